@@ -14,11 +14,11 @@ import (
 	"loggia/node/raftclient"
 )
 
-// access makes the parts that know who asks and what they may do.
+// access builds the components that authenticate callers and check their permissions.
 func (n *Node) access(current *raftclient.Reads) (access.Rights, *tokens.Service) {
 	rows := func() access.View { return n.m.View() }
 	log := n.log.With("component", "access")
-	settle := func(ctx context.Context) { _, _, _ = current.Settle(ctx, "default") } // it answers from what is at hand where no leader does
+	settle := func(ctx context.Context) { _, _, _ = current.Settle(ctx, "default") } // without a leader, the local state is used
 	proxy, _ := outgoing.ParseProxy(n.opts.Issuers.Proxy, n.opts.Issuers.NoProxy)    // checked by config.Options.Validate
 	issuing := tokens.New(tokens.Options{State: func() tokens.View { return rows() }, Settle: settle, Secret: n.id.Secret, Create: n.createPrincipal, Now: time.Now, Logger: log,
 		Proxy: proxy})
@@ -26,7 +26,7 @@ func (n *Node) access(current *raftclient.Reads) (access.Rights, *tokens.Service
 	return access.Rights{Access: a, Names: access.Names{State: rows}}, issuing
 }
 
-// ownOrigin says whether an origin is one of this node's names: the configured one, and those in its certificate.
+// ownOrigin reports whether an origin names this node: it is the configured URL, or its host is in a certificate.
 func (n *Node) ownOrigin(origin string) bool {
 	if n.opts.API.URL != "" && origin == n.opts.API.URL {
 		return true
@@ -42,7 +42,7 @@ func (n *Node) ownOrigin(origin string) bool {
 	return n.hasHost(host)
 }
 
-// createPrincipal makes a user for whom an outside issuer vouches, at the first login. This node leads.
+// createPrincipal creates a user of an external OIDC provider at their first login. It runs on the leader.
 func (n *Node) createPrincipal(ctx context.Context, p gallery.Principal) error {
 	res, err := n.reports.Propose(ctx, command.Header{Principal: "issuer " + string(p.External.Issuer), Time: time.Now()},
 		&command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}})
@@ -52,7 +52,7 @@ func (n *Node) createPrincipal(ctx context.Context, p gallery.Principal) error {
 	return res.Failure()
 }
 
-// rotator keeps the cluster in signing keys while this node leads.
+// rotator returns the leader task that rotates the token signing keys.
 func (n *Node) rotator() *tokens.Rotator {
 	propose := func(ctx context.Context, c command.Command) error {
 		res, err := n.reports.Propose(ctx, command.Header{Principal: "keys", Time: time.Now()}, c)

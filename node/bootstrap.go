@@ -67,7 +67,7 @@ func (n *Node) soleWriterIndex() uint64 {
 	return v.Index()
 }
 
-// afterFounding lets a loop begin when this node knows of its cluster and is a member.
+// afterBootstrap delays a loop until this node's state has the cluster and lists the node as a member.
 func (n *Node) afterFounding(loop func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for {
@@ -82,8 +82,9 @@ func (n *Node) afterFounding(loop func(context.Context) error) func(context.Cont
 	}
 }
 
-// found puts a new cluster into its log, if this node founds one. Every step may be repeated: a crash in between is made good
-// by the next start. Then it notes that the node has a log: without that it must never begin anew under its name (C2).
+// finishBootstrap writes a new cluster to the Raft log, if this node bootstraps one. Every step is idempotent, so the
+// next start completes the work after a crash. It then records that the node has a Raft log, which keeps the node from
+// ever starting with an empty log under the same id (C2).
 func (n *Node) found(ctx context.Context) error {
 	wait := func() {
 		select {
@@ -123,7 +124,7 @@ func (n *Node) foundOnce(ctx context.Context) error {
 		return err
 	}
 	if leader != n.id.Node {
-		return nil // the cluster has grown beyond its founder
+		return nil // another node leads, so the bootstrap is complete
 	}
 	propose := func(c command.Command) error {
 		res, err := n.reports.Propose(ctx, command.Header{Principal: "founder", Time: time.Now()}, c)
@@ -173,8 +174,8 @@ func (n *Node) newCluster() (gallery.Cluster, error) {
 
 func newUUID() string { return uuid.NewString() }
 
-// firstToken makes the operator's access token: its text is left in a file of the founder, mode
-// 0600, before the log takes its hash, so that no crash leaves a cluster without a way in.
+// firstToken creates the operator's access token. It writes the token to a file with mode 0600 before it commits the
+// hash, so that a crash cannot leave a cluster that nobody can log in to.
 func (n *Node) firstToken(propose func(command.Command) error) error {
 	id := newUUID()
 	text, hash := authn.NewToken(id)

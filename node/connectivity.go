@@ -10,13 +10,13 @@ import (
 	"loggia/internal/backoff"
 )
 
-// mingleEvery is how often a node that hears of fewer members than there are joins gossip anew.
+// gossipJoinInterval is how often a node tries to reach the members that gossip does not list as alive.
 const mingleEvery = 10 * time.Second
 
-// mingleWith bounds the nodes contacted at a time. Each sends its list of all members.
+// maxGossipJoins limits the nodes that are contacted at once. Each sends its list of all members.
 const mingleWith = 8
 
-// mingle keeps this node in gossip: the log says where the others are.
+// maintainGossip joins the gossip of missing members, at their addresses in the cluster state.
 func (n *Node) mingle(ctx context.Context) error {
 	for {
 		var addrs []string
@@ -35,7 +35,7 @@ func (n *Node) mingle(ctx context.Context) error {
 			cancel()
 		}
 		bounded, cancel := context.WithTimeout(ctx, mingleEvery)
-		_ = watch.Wait(bounded) // a change or the time: both mean to look again
+		_ = watch.Wait(bounded) // a change and a timeout both start the next pass
 		cancel()
 		select {
 		case <-ctx.Done():
@@ -45,11 +45,11 @@ func (n *Node) mingle(ctx context.Context) error {
 	}
 }
 
-// warmEvery is how often every voter is called: a new leader is then asked over a connection that
-// stands, which saves two round trips when it counts.
+// warmInterval is how often every voter is pinged. The connection to a new leader is then already open, which saves two
+// round trips during a failover.
 const warmEvery = 5 * time.Second
 
-// keepWarm keeps connections to all voters.
+// keepWarm keeps connections to all voters open.
 func (n *Node) keepWarm(ctx context.Context) error {
 	t := time.NewTicker(warmEvery)
 	defer t.Stop()
@@ -84,14 +84,14 @@ func (n *Node) keepWarm(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		// Right after a change the connections that stand are needed for work.
+		// Right after a leader change, leave the open connections to real requests.
 		if backoff.Sleep(ctx, 2*time.Second) != nil {
 			return nil
 		}
 	}
 }
 
-// nodesIn lists the nodes of a region; those that gossip thinks dead come last.
+// nodesIn lists the nodes of a region. Those that gossip reports as dead come last.
 func (n *Node) nodesIn(region gallery.RegionName) []gallery.NodeID {
 	var alive, dead []gallery.NodeID
 	for _, row := range n.m.View().Nodes(region) {

@@ -1,2 +1,2 @@
-// Package node assembles one region node out of its parts and ends them in order.
+// Package node assembles a node from its components, starts them, and stops them in reverse order.
 package node

@@ -88,12 +88,12 @@ func (n *Node) joinHandler() *member.JoinHandler {
 		}}
 }
 
-// admit finds the seat that a join token gives. Its error doesn't tell a wrong secret from a token that is not there.
+// admit returns the Raft role that a join token grants. A wrong secret and an unknown token give the same error.
 func admit(v *state.View, now time.Time, id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
 	if t := v.JoinToken(id); t != nil && t.Hash == secret && now.Before(t.Expires) {
 		return t.Seat, nil
 	}
-	if v.Request(request) != nil { // it joined, and asks again because the answer was lost
+	if v.Request(request) != nil { // the node has joined, and retries because the response was lost
 		return gallery.SeatStandby, nil
 	}
 	return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "join", Message: "the join token is invalid, already used or expired; create one with loggia members join-token"}
@@ -127,7 +127,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 		n.life.after(name, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
-			// Streams do not end by themselves: what is left after a moment is cut.
+			// Streams never end by themselves, so connections that are still open after the timeout are closed.
 			err := s.Shutdown(ctx)
 			if errors.Is(err, context.DeadlineExceeded) {
 				err = s.Close()
@@ -143,7 +143,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 	run("client server", n.port.Clients(), n.behindProxies(clients))
 }
 
-// peerOf tells which node sent a request over the peer port.
+// peerOf returns the node that sent a request over a peer connection.
 func peerOf(r *http.Request) (gallery.NodeID, error) {
 	id, ok := port.PeerFrom(r.Context())
 	if !ok {

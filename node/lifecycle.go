@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// lifecycle ends what was begun, in reverse order, bounded in time.
+// lifecycle stops the components of a node in the reverse order of their start.
 type lifecycle struct {
 	log   *slog.Logger
 	steps []step
@@ -19,15 +19,15 @@ type step struct {
 	end  func(context.Context) error
 }
 
-// stepTime is how long each part may take to end.
+// stopTimeout is how long each component may take to stop.
 const stepTime = 10 * time.Second
 
-// after registers how a part ends, right after it has begun.
+// onStop registers the function that stops a component. Call it right after the component has started.
 func (l *lifecycle) after(name string, end func(context.Context) error) {
 	l.steps = append(l.steps, step{name, end})
 }
 
-// end ends everything that was begun and joins the errors.
+// stop stops all registered components and joins their errors.
 func (l *lifecycle) end() error {
 	var errs []error
 	for i := len(l.steps) - 1; i >= 0; i-- {

@@ -6,23 +6,23 @@ import (
 	"loggia/transfer/frame"
 )
 
-// memory is the node's budget for transfers, dealt out once: packs being filled, frames that arrive, and what
-// is read from stores to be sent. They are three pools, and waiting goes one way only: who holds an arriving
-// frame may wait for a pack, or for another node that reads; who reads waits for nobody.
+// memory divides the node's transfer budget into three pools: packs being filled, arriving frames, and reads from
+// stores. Waiting goes in one direction only, which rules out deadlock. The holder of an arriving frame may wait for a
+// pack or for another node's read. A read never waits for another pool.
 type memory struct {
 	packs, scratch, reads *buffer.Pool
 	enc                   *codec.Encoder
 	dec                   *codec.Decoder
 }
 
-// The shares in the budget, and the codecs' workers: more than cores do not help.
+// The pools' shares of the budget, and the number of codec workers. More workers than cores do not help.
 const (
 	packShare    = 0.5
 	readShare    = 0.3
 	codecWorkers = 2
 
-	// importBuffers is the memory of imports, in bytes, taken while one runs. It is no part of the pools that uploads use: who publishes waits
-	// for who takes in, in this process as over the network.
+	// importBuffers is the memory of imports in bytes, allocated while one runs. It is separate from the upload pools,
+	// because an import waits for its own upload and must not hold the buffers that the upload needs.
 	importBuffers = 32 << 20
 )
 

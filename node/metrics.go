@@ -10,7 +10,7 @@ import (
 	"loggia/node/status"
 )
 
-// gauges tells Prometheus how the node stands, from the state at the moment of the scrape.
+// gauges exports metrics that are computed from the cluster state at each scrape.
 type gauges struct {
 	view     func() *state.View
 	leading  func() bool
@@ -47,7 +47,7 @@ var (
 	descUnsettled = desc("check_failed", "Repositories whose last scrub pass failed or left damage unrepaired.", "store")
 )
 
-// checks tells how the region's own checks stand.
+// checks exports the results of the region's scrubs.
 func (g *gauges) checks(v *state.View, tell func(*prometheus.Desc, float64, ...string)) {
 	for _, s := range v.Stores(g.region) {
 		var found gallery.CheckCounts
@@ -80,7 +80,7 @@ func (g *gauges) checks(v *state.View, tell func(*prometheus.Desc, float64, ...s
 	}
 }
 
-// seconds is a time for Prometheus.
+// seconds converts a time to the Unix seconds that Prometheus expects.
 func seconds(t time.Time) float64 {
 	if t.IsZero() {
 		return 0
@@ -88,7 +88,7 @@ func seconds(t time.Time) float64 {
 	return float64(t.Unix())
 }
 
-// collections tells how the collection of garbage stands.
+// collections exports the state of garbage collection.
 func (g *gauges) collections(v *state.View, tell func(*prometheus.Desc, float64, ...string)) {
 	if c := v.Cluster(); c != nil {
 		tell(descOff, number(c.CollectionOff))
@@ -117,7 +117,7 @@ func (g *gauges) collections(v *state.View, tell func(*prometheus.Desc, float64,
 	}
 }
 
-// linked counts what comes from other regions' stores.
+// directReadBytes counts the bytes that were read directly from other regions' stores.
 func linked(bytes func() int64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_frames_linked_bytes_total",
 		Help: "Bytes that this node read directly from other regions' stores with presigned URLs."}, func() float64 { return float64(bytes()) })

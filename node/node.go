@@ -58,15 +58,15 @@ type Node struct {
 	port *port.Port
 	m    *machine.Machine
 
-	// The log looks for addresses from its first moment, before the node is all there.
-	starting sync.RWMutex // guards that raft and gossip are set
+	// Raft looks up addresses as soon as it is opened, while the node is still starting.
+	starting sync.RWMutex // guards the assignment of raft and gossip
 	raft     *raftlog
 	gossip   *gossip.Gossip
 
 	directory *discovery.Directory
 	peers     *peer.Client
 	reports   *raftclient.Proposer
-	clock     *steady.Clock // of the log's times
+	clock     *steady.Clock // cluster time, which timestamps Raft entries
 	reg       *prometheus.Registry
 	reads     *raftclient.Reads
 	stores    *stores.Keeper
@@ -81,8 +81,8 @@ type Node struct {
 	downloads *activity.Counter
 }
 
-// Start brings a node up: it founds or joins its cluster where it has not before. When Start
-// returns, the port is open; Ready says when the node can serve. A failed start ends what it began.
+// Start starts a node. On its first start, the node bootstraps or joins a cluster. When Start returns, the port is
+// open, and Ready reports when the node can serve. If Start fails, it stops everything that it has started.
 func Start(ctx context.Context, o config.Options, version string, log *slog.Logger) (*Node, error) {
 	if runtime.GOOS == "windows" {
 		return nil, errors.New("nodes do not run on Windows; use Linux for loggia server and loggia dev")
@@ -90,16 +90,16 @@ func Start(ctx context.Context, o config.Options, version string, log *slog.Logg
 	return StartIn(ctx, World{}, o, version, log)
 }
 
-// World is what a node shares with all else on its machine. The zero value is the real one.
+// World is a node's environment: network, clocks and stores. The zero value is the real environment.
 type World struct {
 	Network port.Network
 	Gossip  gossip.Transport
-	Count   func() time.Duration // what has passed, whatever happens to the clock
+	Count   func() time.Duration // monotonic time, unaffected by changes of the system clock
 	Store   func(config.Store) (blobstore.Store, error)
-	Now     func() time.Time // the system clock that cluster time follows and that peers are told
+	Now     func() time.Time // the system clock, which cluster time follows and peers compare with theirs
 }
 
-// StartIn is Start in another world, such as a simulated one.
+// StartIn is Start in another environment, such as a simulated one.
 func StartIn(ctx context.Context, w World, o config.Options, version string, log *slog.Logger) (*Node, error) {
 	if w.Now == nil {
 		w.Now = time.Now
@@ -147,19 +147,19 @@ func (n *Node) start(ctx context.Context) error {
 	return n.assemble()
 }
 
-// local is what a node with these options says of itself.
+// local describes a node with these options, for bootstrap, join and restore.
 func local(o config.Options, version string, log *slog.Logger) member.Local {
 	return member.Local{Dir: member.Dir(o.Data), Hosts: hosts(o), Version: version, Now: time.Now, Log: log,
 		Node: gallery.Node{Region: gallery.RegionName(o.Region), Zone: o.Zone, Address: o.Advertise, GossipAddress: o.Gossip.Advertise, Version: version}}
 }
 
-// Restore makes the node that these options describe the first one of a cluster that goes on from a backup; Start brings it up. Nothing of the node is there
-// before, or when it fails.
+// Restore prepares the data directory of the first node of a cluster that is restored from a backup. Call Start
+// afterwards. The directory must be empty, and it stays empty if Restore fails.
 func Restore(o config.Options, version string, from io.Reader, log *slog.Logger) (recovery.Restored, error) {
 	return recovery.Restore(local(o, version, log), from)
 }
 
-// who returns the node's identity, which it gets once.
+// loadIdentity returns the node's identity. On the first start, it creates one by bootstrapping or joining.
 func (n *Node) who(ctx context.Context, local member.Local) (member.Identity, error) {
 	if err := checkMembership(n.opts); err != nil {
 		return member.Identity{}, err
@@ -197,7 +197,7 @@ func hosts(o config.Options) []string {
 	return out
 }
 
-// openDebug opens the door for profiles where the operator asked for one.
+// openDebug opens the pprof listener, if one is configured.
 func (n *Node) openDebug(ctx context.Context) error {
 	if n.opts.Debug.Listen == "" {
 		return nil
@@ -230,7 +230,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 	return nil
 }
 
-// openLog joins consensus. A node that founds its cluster is its first voter.
+// openLog starts Raft. A node that bootstraps a cluster becomes its first voter.
 func (n *Node) openLog(ctx context.Context) error {
 	dial := func(ctx context.Context, addr, id string) (net.Conn, error) {
 		return n.dial(ctx, port.ProtoRaft, addr, id)
@@ -261,7 +261,8 @@ func (n *Node) openLog(ctx context.Context) error {
 	return raft.Bootstrap()
 }
 
-// setClock holds the clock of the log's times against those of the other voters, before this node leads: then all deadlines are counted by it.
+// setClock compares this node's clock with those of the other voters. It runs before the node starts to lead, because
+// all deadlines then depend on its clock.
 func (n *Node) setClock(ctx context.Context, voters []string) {
 	v := n.clock.Agree(ctx, voters, func(ctx context.Context, id string) (time.Time, error) { return n.peers.Time(ctx, gallery.NodeID(id)) })
 	switch {
@@ -293,7 +294,7 @@ func (n *Node) openGossip(context.Context) error {
 	return nil
 }
 
-// die says that the node must not go on (C1, C3, M4): whoever runs it ends the process.
+// die reports a fatal error (C1, C3, M4). The program that runs the node must then exit.
 func (n *Node) die(err error) {
 	n.halt.set(err)
 	n.log.Error("fatal error; stopping the node", "error", err)
@@ -303,14 +304,14 @@ func (n *Node) die(err error) {
 	}
 }
 
-// Fatal tells why the node must not go on.
+// Fatal delivers the error after which the node must not continue.
 func (n *Node) Fatal() <-chan error { return n.fatal }
 
-// handOver bounds the wait for another leader in a planned stop.
+// transferTimeout limits the wait for another leader during a planned stop.
 const handOver = 3 * time.Second
 
-// Stop ends the node. Leadership goes first, while this node can still pass requests on: then a
-// planned stop costs writers about a round trip. After that the outside, and the log last.
+// Stop shuts the node down. It transfers leadership first, while it can still forward requests, so that a planned stop
+// delays writes by about one round trip. It then stops the other components, and Raft after those that use it.
 func (n *Node) Stop() error {
 	n.drainActivity()
 	if n.raft.IsLeader() {
@@ -323,14 +324,14 @@ func (n *Node) Stop() error {
 	return n.life.end()
 }
 
-// ID is the node's identity; Addr is where its port listens.
+// ID returns the node's id, and Addr the address that its port listens on.
 func (n *Node) ID() gallery.NodeID { return n.id.Node }
 func (n *Node) Addr() string       { return n.port.Addr().String() }
 
-// Dir is the node's directory.
+// Dir returns the node's data directory.
 func (n *Node) Dir() member.Dir { return n.dir }
 
-// Ready says why the node cannot serve; nil: it can.
+// Ready returns nil if the node can serve requests, and otherwise the reason.
 func (n *Node) Ready() error {
 	if err := n.halt.get(); err != nil {
 		return err
@@ -359,7 +360,7 @@ func (n *Node) Ready() error {
 	return nil
 }
 
-// background runs the node's loops; they end together before anything that they use does.
+// background starts the node's loops. On shutdown, they all stop before any component that they use.
 func (n *Node) background(loops map[string]func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	var g errgroup.Group

@@ -18,7 +18,7 @@ import (
 	"loggia/transfer/wire"
 )
 
-// peerService is what other nodes may ask of this one.
+// peerService serves the requests of other nodes.
 type peerService struct {
 	n      *Node
 	reader *download.Reader
@@ -29,14 +29,15 @@ type peerService struct {
 	forwarded http.Handler
 }
 
-// Member implements peer.Service. A node that this one's state does not know yet may call, too, while
-// this one is still catching up: its certificate is the cluster's. One that was removed may not.
+// Member implements peer.Service. A follower also accepts a node that is not in its state yet: the follower may be
+// behind, and the caller has a certificate of the cluster. A removed node is refused.
 func (p *peerService) Member(id gallery.NodeID) bool {
 	v := p.n.m.View()
 	return v.Cluster() == nil || v.Node(id) != nil || !p.n.raft.IsLeader() && !p.n.expelled(string(id))
 }
 
-// expelled says whether a node was removed from the cluster. While it is in the raft configuration it is heard all the same: it may lead, or have the vote that counts.
+// expelled reports whether a node was removed from both the cluster and the Raft configuration. While it is still in
+// the configuration it must be served, because it may be the leader or be needed for a quorum.
 func (n *Node) expelled(id string) bool {
 	c := n.m.View().Cluster()
 	if c == nil || !slices.Contains(c.Removed, gallery.NodeID(id)) {
@@ -87,7 +88,7 @@ func (r *regional) replicaReads(ctx context.Context, node gallery.NodeID, disks 
 func (p *peerService) Live() []peer.Live { return ownLive(p.live) }
 
 func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
-	var region gallery.RegionName // none yet, of a node that this one's state does not know
+	var region gallery.RegionName // stays empty if the caller is not in this node's state yet
 	if n := p.n.m.View().Node(to); n != nil {
 		region = n.Region
 	}
@@ -113,7 +114,7 @@ func (p *peerService) Forwarded() http.Handler {
 	})
 }
 
-// ownLive tells what this node's transfers do.
+// ownLive returns the progress of this node's transfers.
 func ownLive(r *status.Registry) []peer.Live {
 	all, _ := r.All()
 	out := make([]peer.Live, 0, len(all))

@@ -19,7 +19,7 @@ import (
 	"loggia/node/service"
 )
 
-// raftlog is consensus in the words of the rooms that use it.
+// raftlog adapts consensus.Node to the interfaces that the node's components declare.
 type raftlog struct {
 	self  gallery.NodeID
 	raft  *consensus.Node
@@ -47,7 +47,7 @@ func (r *raftlog) Propose(ctx context.Context, data []byte) (command.Result, err
 	return res, nil
 }
 
-// IsLeader says whether this node leads.
+// IsLeader reports whether this node is the leader.
 func (r *raftlog) IsLeader() bool { return r.raft.IsLeader() }
 
 // Leader implements proposal.Log.
@@ -65,10 +65,10 @@ func (r *raftlog) WaitLeader(ctx context.Context) (gallery.NodeID, error) {
 	return gallery.NodeID(id), nil
 }
 
-// errLeaderGone ends calls to a leader that another has replaced: an answer may never come.
+// errLeaderGone cancels requests to a leader that was replaced, since it may never respond.
 var errLeaderGone = errors.New("the leader changed")
 
-// While returns a context that ends, too, when this node no longer takes leader for the leader.
+// While returns a context that is also canceled when the given node is no longer the known leader.
 func (r *raftlog) While(ctx context.Context, leader gallery.NodeID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() { // ends with the context
@@ -88,18 +88,18 @@ func (r *raftlog) While(ctx context.Context, leader gallery.NodeID) (context.Con
 	return ctx, func() { cancel(nil) }
 }
 
-// WaitApplied implements proposal.Log. The index is that of a command.
+// WaitApplied implements raftclient.ProposalLog. The index must be that of a command.
 func (r *raftlog) WaitApplied(ctx context.Context, index uint64) error {
 	return r.m.WaitApplied(ctx, index)
 }
 
-// Applied is the index of the last command applied.
+// Applied returns the index of the last applied command.
 func (r *raftlog) Applied() uint64 {
 	i, _ := r.m.Applied()
 	return i
 }
 
-// Settle waits until this node, which leads, has applied what its predecessors acknowledged.
+// Settle waits until this node, as the leader, has applied everything that earlier leaders acknowledged.
 func (r *raftlog) Settle(ctx context.Context) error {
 	if err := r.raft.Settle(ctx); err != nil {
 		return &gallery.Error{Kind: gallery.ErrNoLeader, Message: "leadership is changing; try again", Err: err}
@@ -118,7 +118,7 @@ func (r *raftlog) ReadIndex(ctx context.Context) (uint64, error) {
 	return i, err
 }
 
-// Servers returns the raft configuration.
+// servers returns the Raft configuration.
 func (r *raftlog) servers() ([]consensus.Server, error) { return r.raft.Servers() }
 
 // seats implements upkeep.Raft.
@@ -185,14 +185,14 @@ func (g group) JoinToken(id gallery.TokenID, secret [32]byte) (string, error) {
 	return membership.Token{CA: ca, ID: string(id), Secret: secret}.Format()
 }
 
-// stateMachine fits the machine to consensus.
+// stateMachine adapts machine.Machine to package consensus.
 type stateMachine struct{ *machine.Machine }
 
 func (m stateMachine) Snapshot() (consensus.Snapshot, error) { return m.Machine.Snapshot(), nil }
 
 func (m stateMachine) Restore(r io.Reader) error { return m.Machine.Restore(r) }
 
-// halted says whether a node has met something after which it must not go on.
+// halted holds the fatal error of a node, if it has had one.
 type halted struct{ err atomic.Pointer[error] }
 
 func (h *halted) set(err error) { h.err.CompareAndSwap(nil, &err) }
@@ -204,7 +204,7 @@ func (h *halted) get() error {
 	return nil
 }
 
-// clusterVersion is what every member understands, as far as this node knows.
+// clusterVersion returns the cluster version in this node's state, or 0 before bootstrap.
 func (n *Node) clusterVersion() uint32 {
 	if c := n.m.View().Cluster(); c != nil {
 		return c.Version

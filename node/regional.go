@@ -29,7 +29,8 @@ import (
 	"loggia/transfer/serve"
 )
 
-// regional is the part of a node that holds its region's bytes and moves them: what takes in, hands out, copies, collects and checks.
+// regional holds the components that store and move the region's data: uploads, downloads, replication, garbage
+// collection and scrubs.
 type regional struct {
 	n   *Node
 	svc service.Services
@@ -56,7 +57,7 @@ type regional struct {
 	importing *importer.Loop
 }
 
-// newRegional makes the parts, each of those before it. Nothing runs yet.
+// newRegional builds the components in the order of their dependencies. Nothing runs yet.
 func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *keyring.Keyring, live *status.Registry) (*regional, error) {
 	r := &regional{n: n, svc: svc, keys: keys, live: live, seeds: download.NewSeeds()}
 	var err error
@@ -90,7 +91,7 @@ func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *key
 
 func (r *regional) log(component string) *slog.Logger { return r.n.log.With("component", component) }
 
-// alive says what gossip thinks of a node.
+// alive reports whether gossip does not consider a node dead.
 func (r *regional) alive(id gallery.NodeID) bool { return r.n.gossip.State(string(id)) != "dead" }
 
 func (r *regional) catchUp(ctx context.Context) error {
@@ -101,13 +102,13 @@ func (r *regional) catchUp(ctx context.Context) error {
 	return r.n.reads.CatchUp(ctx, resumed)
 }
 
-// strong waits for the state of this moment.
+// strong passes a read barrier, and fails if no leader can be reached.
 func (r *regional) strong(ctx context.Context) error {
 	_, _, err := r.n.reads.Settle(ctx, "strong")
 	return err
 }
 
-// ready is told of each store that can be used.
+// storeReady is called for each store that enters service, and so only after the loops have started.
 func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
 	r.depot.Add(id, s)
 	r.loop.Poke()
@@ -115,7 +116,7 @@ func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
 	r.checker.Poke()
 }
 
-// doors makes what clients send to and read from.
+// buildClientTransfers builds the components that serve uploads and downloads.
 func (r *regional) doors(rights access.Rights) {
 	n := r.n
 	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Galleries.FindMetadata,
@@ -134,7 +135,7 @@ func (r *regional) doors(rights access.Rights) {
 		Nodes: n.nodesIn, Authorize: download.SASDisks{Allowed: rights.Allowed}.Authorize, Now: n.clock.Now, Log: r.log("uploads")}
 }
 
-// between makes what finds other regions and holds what goes to them below its limits.
+// buildPeerTransfers builds the components that find replication sources and enforce bandwidth limits.
 func (r *regional) between() {
 	n := r.n
 	r.steer = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
@@ -143,7 +144,7 @@ func (r *regional) between() {
 		Damage: r.damage, Alive: r.alive}
 }
 
-// duties makes what looks after repositories in turns.
+// buildMaintenance builds the garbage collector and the scrubber.
 func (r *regional) duties() {
 	n := r.n
 	r.claims = &schedule.Claims{Self: n.id.Node, Lease: replication.Lease, Reports: n.reports, Version: n.clusterVersion}
@@ -174,7 +175,7 @@ func (r *regional) imports() *importer.Loop {
 		Pool:   buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: n.web.MaxSize, Now: time.Now, Log: r.log("imports")})
 }
 
-// loops are what runs in a member of a cluster.
+// loops returns the loops that start once the node is a member of a cluster.
 func (r *regional) loops() map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
 		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,

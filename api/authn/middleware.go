@@ -9,22 +9,22 @@ import (
 	"loggia/gallery"
 )
 
-// Principal is who asks: a principal of a tenant, or the operator.
+// Principal is an authenticated caller: a principal of a tenant, or the operator.
 type Principal struct {
 	ID     gallery.PrincipalID   // "": the operator, who may do everything
 	Tenant gallery.TenantID      //
 	Kind   gallery.PrincipalKind //
 	AppID  gallery.AppID         // of a service principal: its client id
-	Name   string                // for people
-	Groups []gallery.PrincipalID // that it is in, directly or through others
-	Token  gallery.TokenID       // the access token that was shown, where it was one
-	Until  time.Time             // when what was shown expires; zero: never
+	Name   string                // for display
+	Groups []gallery.PrincipalID // direct and nested memberships
+	Token  gallery.TokenID       // the access token that the caller presented, if any
+	Until  time.Time             // expiry of the presented credential; zero means never
 }
 
 // Operator says whether this is the operator.
 func (p Principal) Operator() bool { return p.ID == "" }
 
-// Actor is the name under which the log and operations remember who asked: the object id, or the operator's token name.
+// Actor returns the name under which the caller's writes are recorded: its object id, or the operator's token name.
 func (p Principal) Actor() string {
 	if p.Operator() {
 		return p.Name
@@ -32,7 +32,7 @@ func (p Principal) Actor() string {
 	return string(p.ID)
 }
 
-// Client is how Azure's messages name who asks: the client id of a program, the name of a person.
+// Client returns the caller's name in Azure's messages: a service principal's client id, or a user's name.
 func (p Principal) Client() string {
 	if p.AppID != "" {
 		return string(p.AppID)
@@ -40,26 +40,26 @@ func (p Principal) Client() string {
 	return p.Name
 }
 
-// Verifier decides whether a token's text is good at this moment.
+// Verifier checks whether a token is currently valid.
 type Verifier interface {
-	// Verify returns who the token stands for, or an error of the kind gallery.ErrUnauthenticated.
+	// Verify returns the token's principal, or an error of the kind gallery.ErrUnauthenticated.
 	Verify(ctx context.Context, token string) (Principal, error)
 }
 
 type key struct{}
 
-// From returns who asks, as Require found out.
+// From returns the caller that Require has authenticated.
 func From(ctx context.Context) (Principal, bool) {
 	p, ok := ctx.Value(key{}).(Principal)
 	return p, ok
 }
 
-// With puts who asks into a context.
+// With returns a context that carries the caller.
 func With(ctx context.Context, p Principal) context.Context {
 	return context.WithValue(ctx, key{}, p)
 }
 
-// Require lets only requests with a good bearer token through to next; refuse answers the others.
+// Require passes requests with a valid bearer token to next, and all others to refuse.
 func Require(v Verifier, next http.Handler, refuse func(http.ResponseWriter, *http.Request, error)) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		p, err := v.Verify(r.Context(), bearer(r.Header.Get("Authorization")))

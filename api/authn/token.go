@@ -1,4 +1,4 @@
-// Package authn tells who is asking.
+// Package authn authenticates the callers of the APIs.
 package authn
 
 import (
@@ -11,22 +11,22 @@ import (
 	"loggia/internal/digest"
 )
 
-// prefix marks an access token, so that people and secret scanners know one when they see it.
+// prefix marks an access token, so that people and secret scanners recognize it.
 const prefix = "loggia-token."
 
-// maxToken bounds the text of a token, in bytes, before it is looked at.
+// maxToken limits the length of a token, in bytes.
 const maxToken = 8 << 10
 
-// ErrMalformed is returned for text that is no access token.
+// ErrMalformed is returned for text that is not an access token.
 var ErrMalformed = errors.New("malformed access token")
 
-// IsToken says whether text begins as an access token does.
+// IsToken reports whether text has the prefix of an access token.
 func IsToken(text string) bool { return strings.HasPrefix(text, prefix) }
 
 var encoding = base64.RawURLEncoding.Strict()
 
-// NewToken makes an access token for the id: its text, which is shown once, and the hash that is
-// kept. The secret has 256 bits, so a plain SHA-256 of it cannot be searched.
+// NewToken generates an access token with an id. It returns the text to show once, and the hash to store. The secret
+// has 256 bits, so an unsalted SHA-256 resists brute force.
 func NewToken(id string) (text string, hash digest.Digest) {
 	var secret [32]byte
 	_, _ = rand.Read(secret[:]) // never fails since Go 1.24
@@ -52,7 +52,7 @@ func ParseToken(text string) (id string, hash digest.Digest, err error) {
 		return "", hash, fmt.Errorf("%w: has no secret", ErrMalformed)
 	}
 	raw, err := encoding.DecodeString(secret)
-	if err != nil || len(raw) != 32 || len(secret) != encoding.EncodedLen(32) { // the decoder passes over line ends
+	if err != nil || len(raw) != 32 || len(secret) != encoding.EncodedLen(32) { // the decoder ignores line breaks
 		return "", hash, fmt.Errorf("%w: secret is not 32 bytes of base64url", ErrMalformed)
 	}
 	return id, digest.Of(raw), nil

@@ -15,7 +15,7 @@ import (
 	"loggia/gallery/rbac"
 )
 
-// Access decides; its errors are of the kinds gallery.ErrForbidden and gallery.ErrUnauthenticated.
+// Access checks permissions. Its errors are of the kinds gallery.ErrForbidden and gallery.ErrUnauthenticated.
 type Access interface {
 	Check(ctx context.Context, action, scope string) error
 	// ReachBelow returns the scopes at or below scope at which the caller may do an action.
@@ -29,7 +29,7 @@ type Guard struct {
 	refuse func(http.ResponseWriter, *http.Request, error)
 }
 
-// New returns a guard; refuse answers who may not.
+// New returns a Guard. refuse writes the error response for a request that is denied.
 func New(a Access, n Names, refuse func(http.ResponseWriter, *http.Request, error)) *Guard {
 	return &Guard{access: a, names: n, refuse: refuse}
 }
@@ -63,7 +63,7 @@ func (g *Guard) Protect(of Rule, h http.Handler) http.Handler {
 
 type stillKey struct{}
 
-// Still checks once more what the route of the context needs: for answers that take long.
+// Still repeats the permission check of the context's route. Long responses call it to notice revoked rights.
 func Still(ctx context.Context) error {
 	if still, ok := ctx.Value(stillKey{}).(func() error); ok {
 		return still()
@@ -112,8 +112,8 @@ func (g *Guard) allowed(rule *Rule, names Names, r *http.Request) error {
 	return Check(r.Context(), g.access, t, r.URL.Path)
 }
 
-// Check asks for a target. A refusal names what the caller named, and not where that lies: the group of a gallery that
-// one may not read is not told.
+// Check checks a permission. A refusal refers to the resource as named, and not by its full id, which would reveal the
+// resource group of a gallery that the caller may not read.
 func Check(ctx context.Context, a Access, t Target, named string) error {
 	err := a.Check(ctx, t.Action, t.Scope)
 	if !errors.Is(err, gallery.ErrForbidden) {

@@ -12,7 +12,7 @@ import (
 	"loggia/gallery"
 )
 
-// switchable is access that may be taken away.
+// switchable is an Access whose permission the test can revoke.
 type switchable struct {
 	Access
 	no bool

@@ -23,14 +23,14 @@ type Rule struct {
 	Filtered bool
 }
 
-// Scope finds where a route's action is needed.
+// Scope returns the scope at which a route's action is needed.
 type Scope func(n Names, r *http.Request) Target
 
-// Target is an action at a scope. Where Action is empty it is the rule's. Or is another action that suffices.
+// Target is an action at a scope. An empty Action means the rule's. Or is an alternative action that also suffices.
 type Target struct{ Scope, Action, Or string }
 
-// Names gives the canonical ids of what the native routes name. What does not exist has an id all the same: that of the
-// place where it would be made.
+// Names converts the names in /v1 routes to canonical ids. A missing resource gets the id that it would be created
+// with.
 type Names interface {
 	// In resolves a subscription (name or id; empty for the caller's own) and an optional resource group,
 	// and returns the names in that scope.

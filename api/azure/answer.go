@@ -11,7 +11,7 @@ import (
 	"loggia/gallery"
 )
 
-// answer is what a route says. A nil body has no content.
+// answer is the response of a route. A nil body means no content.
 type answer struct {
 	status    int
 	body      any
@@ -47,7 +47,7 @@ func (a answer) write(w http.ResponseWriter) {
 		w.Header().Set("ETag", quoteETag(a.etag))
 	}
 	if a.body == nil {
-		// Some clients parse what has a length, or no content type: say neither.
+		// Some clients try to parse a response that has a length or lacks a content type.
 		w.Header().Set("Content-Length", "0")
 		if a.status == http.StatusNoContent {
 			w.Header().Del("Content-Length")
@@ -61,7 +61,7 @@ func (a answer) write(w http.ResponseWriter) {
 		_, _ = w.Write(encoded)
 		return
 	}
-	_ = json.NewEncoder(w).Encode(a.body) // the client is gone; nobody is left to tell
+	_ = json.NewEncoder(w).Encode(a.body) // fails only if the client is gone
 }
 
 func quoteETag(n uint64) string { return `"` + strconv.FormatUint(n, 10) + `"` }
@@ -70,7 +70,7 @@ func (h *handler) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	Refuse(h.o.Log, w, r, err)
 }
 
-// Refuse answers an error as Resource Manager does. What is internal is logged and not told.
+// Refuse writes an error in ARM's format. The text of an internal error is logged and not sent.
 func Refuse(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) {
 	f := toFault(err).Shortened()
 	if f.Code == fault.InternalServerError && r.Context().Err() == nil {
@@ -86,7 +86,7 @@ func Refuse(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error)
 	answer{status: f.Code.Status(), body: map[string]any{"error": f}}.write(w)
 }
 
-// codes is the one table from the domain's kinds to Azure's codes.
+// codes maps error kinds to Azure's error codes.
 var codes = map[gallery.Kind]fault.Code{
 	gallery.ErrNotFound:        fault.ResourceNotFound,
 	gallery.ErrInvalid:         fault.InvalidParameter,
@@ -110,14 +110,14 @@ var codes = map[gallery.Kind]fault.Code{
 	gallery.ErrBlockedBeforeEOL: fault.BlockedBeforeEndOfLife,
 }
 
-// toFault turns any error into one of the wire.
+// toFault converts any error to ARM's format.
 func toFault(err error) *fault.Fault {
 	var f *fault.Fault
 	if errors.As(err, &f) {
 		return f
 	}
 	var large *http.MaxBytesError
-	if errors.As(err, &large) { // of a node that would have passed it on
+	if errors.As(err, &large) { // from a node that would have forwarded the request
 		return fault.New(fault.RequestTooLarge, "The body is larger than %d bytes.", large.Limit)
 	}
 	if gallery.TooLarge(err) {
@@ -134,7 +134,7 @@ func toFault(err error) *fault.Fault {
 	return &fault.Fault{Code: code, Message: told(err), Target: fieldOf(err)}
 }
 
-// told is what of an error is for the caller: its message, without the name of the step that failed.
+// publicMessage returns an error's message without the name of the failed operation.
 func told(err error) string {
 	var g *gallery.Error
 	if !errors.As(err, &g) {

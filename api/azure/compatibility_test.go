@@ -15,8 +15,8 @@ const (
 	subDeploymentPath = subDeploymentsPath + "/{deployment}"
 )
 
-// azureOperations are those of Azure's gallery API and of what stands around it, as its clients know them, with what differs here. The test
-// holds the column "here" against the router's table.
+// azureOperations lists the operations of Azure's gallery API and related APIs, with notes on how Loggia differs. The
+// test checks the list against the route table.
 var azureOperations = []struct{ method, path, note string }{
 	{"GET", subPath + "/providers/Microsoft.Compute/galleries", ""},
 	{"GET", groupPath + "/providers/Microsoft.Compute/galleries", ""},
@@ -161,7 +161,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"POST", subPath + "/providers/{namespace}/register", "all providers are always registered"},
 }
 
-// operationsTable writes the operations part of the page of compatibility.
+// operationsTable generates the table of operations for the compatibility page.
 func operationsTable(t *testing.T) string {
 	served := map[string]bool{}
 	for _, r := range (&handler{}).routes() {

@@ -7,7 +7,7 @@ import (
 	"loggia/gallery"
 )
 
-// envelope is what every tracked resource shows beside its properties.
+// envelope holds the top-level members of a tracked resource, other than its properties.
 type envelope struct {
 	id, name, kind string
 	location       gallery.RegionName
@@ -18,7 +18,7 @@ type envelope struct {
 	updatedBy      string
 }
 
-// on writes the envelope over what a row kept.
+// on writes the envelope's members into a row's stored tree.
 func (e envelope) on(t schema.Tree) schema.Tree {
 	t["id"], t["name"], t["type"] = e.id, e.name, e.kind
 	set(t, "location", string(e.location))
@@ -61,7 +61,7 @@ func idOfVersion(ref gallery.VersionRef, group string) string {
 	return idOfImage(ref.ImageRef, group) + "/versions/" + ref.Version.String()
 }
 
-// artifacts is the segment under which a kind of artifact lies in a gallery.
+// artifacts returns the path segment for images or applications below a gallery.
 func artifacts(kind gallery.ArtifactKind) string {
 	if kind == gallery.ArtifactApplication {
 		return "applications"

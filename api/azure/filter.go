@@ -6,13 +6,13 @@ import (
 	"loggia/api/azure/fault"
 )
 
-// Bounds of a filter.
+// Limits of a filter.
 const (
 	maxFilter = 2 << 10 // bytes
 	maxTerms  = 16
 )
 
-// filter is what clients ask lists for: terms joined by "and", each a comparison of one name with one text, or a function of one.
+// filter is a parsed $filter: terms joined by "and". Each term compares a name with a string, or calls a function.
 type filter []term
 
 type term struct {
@@ -71,7 +71,7 @@ func (s *scanner) sign(c string) bool {
 	return ok
 }
 
-// quoted reads 'text', in which a doubled quote stands for one.
+// quoted reads a string in single quotes, in which a doubled quote stands for one.
 func (s *scanner) quoted() (string, bool) {
 	if !s.sign("'") {
 		return "", false
@@ -135,7 +135,7 @@ func (s *scanner) call(method string) (term, bool) {
 	return t, s.sign(")")
 }
 
-// has says whether a function without a comparison is among the terms.
+// has returns the argument of a function term such as atScope(), and whether the filter has that term.
 func (f filter) has(method string) (string, bool) {
 	for _, t := range f {
 		if t.method == method {
@@ -145,7 +145,7 @@ func (f filter) has(method string) (string, bool) {
 	return "", false
 }
 
-// equal returns the text that a name is compared with by eq.
+// equal returns the string that the filter compares a name with by eq.
 func (f filter) equal(name string) (string, bool) {
 	for _, t := range f {
 		if t.method == "eq" && !t.not && t.name == strings.ToLower(name) {
@@ -155,13 +155,13 @@ func (f filter) equal(name string) (string, bool) {
 	return "", false
 }
 
-// resourceFacts is what filters ask of resources.
+// resourceFacts are the attributes of a resource that a filter can test.
 type resourceFacts struct {
 	name, kind, location, group string
 	tags                        map[string]string
 }
 
-// matches says whether a resource satisfies every term. tagName and tagValue are about one tag.
+// matches reports whether a resource satisfies every term. tagName and tagValue must match the same tag.
 func (f filter) matches(x resourceFacts) bool {
 	if name, ok := f.equal("tagName"); ok {
 		value, hasValue := f.equal("tagValue")

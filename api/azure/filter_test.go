@@ -24,7 +24,7 @@ func TestFilter(t *testing.T) {
 		{"tagName eq 'none'", false},
 		{"startswith(name,'g')", true},
 		{"substringof('x', name)", false},
-		{"unheard eq 'x'", true}, // names that we do not know narrow nothing
+		{"unheard eq 'x'", true}, // unknown names filter nothing out
 	} {
 		f, err := parseFilter(test.filter)
 		if err != nil {

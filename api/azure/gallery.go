@@ -71,7 +71,7 @@ func showGallery(g gallery.Gallery) shown {
 	return shown{tree: t, etag: g.ETag, location: g.Location}
 }
 
-// stateSucceeded is the provisioning state of what is done when it is answered.
+// stateSucceeded is the provisioning state of resources whose writes are synchronous.
 const stateSucceeded = string(gallery.ProvisioningSucceeded)
 
 func (h *handler) getGallery(r *request) (answer, error) {

@@ -15,7 +15,8 @@ import (
 	"loggia/gallery"
 )
 
-// The rows below are what the requests in testdata/golden became; the answers beside them are what clients of each api-version get.
+// The rows below are the results of the requests in testdata/golden. The responses there are what clients of each
+// api-version get.
 
 var (
 	goldenSub  = gallery.SubscriptionID("00000000-0000-4000-8000-0000000000a1")
@@ -23,7 +24,7 @@ var (
 	goldenRef  = gallery.GalleryRef{Subscription: goldenSub, Gallery: "Gal1"}
 )
 
-// goldenCase is one request of one api-version, and the row that it makes, shown again.
+// goldenCase is a request of one api-version, and the row that it creates.
 type goldenCase struct {
 	name    string
 	kind    schema.Kind
@@ -84,7 +85,7 @@ func goldenSnapshot(r *request, t schema.Tree) (shown, error) {
 		State: gallery.SnapshotSucceeded, UniqueID: "unique", Wire: keep(t), Created: goldenTime, ETag: 7}, Content: gallery.Disk{Size: 1 << 30}}), nil
 }
 
-// TestGolden: each request gives the answer beside it, byte for byte.
+// Each request gives its recorded response, byte for byte.
 func TestGolden(t *testing.T) {
 	h := &handler{o: Options{Services: Services{Directory: golden{}}, Now: func() time.Time { return goldenTime }}}
 	for _, c := range goldenCases {
@@ -121,7 +122,7 @@ func TestGolden(t *testing.T) {
 		if err != nil || !bytes.Equal(got, want) {
 			t.Errorf("%s: the answer is not what it was (%v):\n%s", base, err, got)
 		}
-		// What is answered may be sent back as it is, at any api-version: nothing changes.
+		// Sending a response back unchanged, at any api-version, changes nothing.
 		back, err := schema.Decode(c.kind, c.version, got)
 		if err != nil {
 			t.Errorf("%s: the answer sent back: %v", base, err)
@@ -134,7 +135,7 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// golden is a service that knows regions.
+// golden is a service that has only regions.
 type golden struct{ nothing }
 
 func (golden) RegionRows(context.Context) ([]gallery.Region, error) {

@@ -61,7 +61,7 @@ func showGroup(g gallery.ResourceGroup) shown {
 	return shown{tree: t, etag: g.ETag, location: g.Location, operation: g.Operation}
 }
 
-// inGroup checks that the group of the path is there.
+// inGroup checks that the resource group in the path exists.
 func (h *handler) inGroup(r *request) error {
 	_, err := h.o.Services.Resources.Group(r.Context(), r.group())
 	if errors.Is(err, gallery.ErrNotFound) {
@@ -70,7 +70,7 @@ func (h *handler) inGroup(r *request) error {
 	return err
 }
 
-// headGroup answers 204 for a group that is there and 404 for one that is not, which is how clients ask.
+// headGroup responds with 204 if the group exists and 404 otherwise. Clients use it to test for a group.
 func (h *handler) headGroup(r *request) (answer, error) {
 	if err := h.inGroup(r); err != nil {
 		return answer{}, err
@@ -107,7 +107,7 @@ func (h *handler) listGroups(r *request) (answer, error) {
 		})
 }
 
-// sameGroup says whether a row lies in the group of the path; a row of another group is not there.
+// sameGroup returns a not-found error unless a row's group is the one in the path.
 func (r *request) sameGroup(group string) error {
 	if strings.EqualFold(group, r.vars["group"]) {
 		return nil

@@ -25,13 +25,13 @@ type Options struct {
 	Services Services
 	Access   Access
 	Verifier authn.Verifier
-	// Writer wraps the routes that write: the node forwards those to the leader, whole.
+	// Writer wraps the write routes, so that the node forwards their requests to the leader.
 	Writer func(http.Handler) http.Handler
-	// Caller puts who asks into the request's context, for the service.
+	// Caller adds the caller to the request's context, for the service.
 	Caller func(http.Handler) http.Handler
-	// Base is the external origin of a request, "https://host:port", without a slash at its end.
+	// Base returns the external origin of a request, "https://host:port", without a trailing slash.
 	Base func(*http.Request) string
-	// Challenge is the origin's authorization endpoint, told in a 401.
+	// Challenge returns an origin's authorization endpoint, for 401 responses.
 	Challenge func(base string) string
 	Now       func() time.Time
 	Log       *slog.Logger
@@ -41,7 +41,7 @@ type Options struct {
 	TemplateMemory *admission.Limiter
 }
 
-// Handler serves Resource Manager. Owns says which paths are its.
+// Handler serves the ARM API, at the paths for which Owns is true.
 func Handler(o Options) http.Handler { return newHandler(o) }
 
 func newHandler(o Options) *handler {
@@ -53,7 +53,7 @@ func newHandler(o Options) *handler {
 	return h
 }
 
-// Owns says whether a path, as it came, belongs to Resource Manager's routes. Whole scopes come percent-encoded, too.
+// Owns reports whether a path, still percent-encoded, belongs to ARM. Some clients encode a whole scope as one segment.
 func Owns(escaped string) bool {
 	first, _, _ := strings.Cut(strings.TrimLeft(strings.ReplaceAll(strings.ToLower(escaped), "%2f", "/"), "/"), "/")
 	switch first {
@@ -69,7 +69,7 @@ type handler struct {
 	bodyMemory *admission.Limiter
 }
 
-// ServeHTTP finds the route, checks api-version, token and rights, and answers.
+// ServeHTTP finds the route, checks the api-version, token and permissions, and runs the route.
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	identify(w, r)
 	req := &request{Request: r, w: w, h: h}
@@ -89,7 +89,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}).ServeHTTP(w, r)
 }
 
-// prepare finds the route and reads what every request carries.
+// prepare finds the route and reads the parameters that all requests have.
 func (h *handler) prepare(req *request) (*route, error) {
 	id, err := armid.Parse(req.URL.EscapedPath())
 	if errors.Is(err, gallery.ErrNotFound) {
@@ -114,7 +114,7 @@ func (h *handler) prepare(req *request) (*route, error) {
 	return route, nil
 }
 
-// authorized goes on with a request whose sender is known.
+// authorized serves a request whose caller is authenticated.
 func (h *handler) authorized(w http.ResponseWriter, r *http.Request, req *request, route *route) {
 	var serve http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		req := *req
@@ -167,7 +167,7 @@ func (h *handler) do(req *request, route *route) (answer, error) {
 	return a, err
 }
 
-// settle brings the state up to date, and says how old it is where that could not be done.
+// settle brings the state up to date, and reports its age in a header if that failed.
 func (r *request) settle() error {
 	age, stale, err := r.h.o.Services.Reads.Settle(r.Context(), r.URL.Query().Get("consistency"))
 	if err != nil {
@@ -179,8 +179,8 @@ func (r *request) settle() error {
 	return nil
 }
 
-// allowed checks the subscription and the route's action. Of a subscription in which the caller sees nothing it says
-// what it says of one that does not exist (S2).
+// allowed checks the subscription and the route's action. A subscription that the caller cannot see is reported as
+// missing (S2).
 func (r *request) allowed(route *route) error {
 	if sub, ok := r.vars["sub"]; ok && !r.h.o.Access.Sees(r.Context(), gallery.SubscriptionID(strings.ToLower(sub))) {
 		audit.Denied(r.Context(), r.operationName(route), r.resource())
@@ -202,7 +202,7 @@ func (r *request) operationName(route *route) string {
 	return cmp.Or(route.action, r.id.Type()+"/read")
 }
 
-// identify gives the request its ids (contract: correlation is echoed, the client's id too).
+// identify sets the request's ids. As in ARM, the correlation id and the client's request id are echoed.
 func identify(w http.ResponseWriter, r *http.Request) {
 	id := uuid.NewString()
 	w.Header().Set("x-ms-request-id", id)

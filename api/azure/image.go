@@ -18,7 +18,7 @@ type imageService interface {
 	DeleteImage(context.Context, gallery.ImageRef, resource.Write) error
 }
 
-// artifact is what tells images and applications apart on the wire.
+// artifact describes how images and applications differ in ARM.
 type artifact struct {
 	kind       gallery.ArtifactKind
 	definition schema.Kind
@@ -38,7 +38,7 @@ func (r *request) imageRef(a artifact) gallery.ImageRef {
 	return gallery.ImageRef{GalleryRef: r.galleryRef(), Image: gallery.ImageName(r.vars["image"]), Kind: a.kind}
 }
 
-// inGallery checks that group and gallery of the path are there.
+// inGallery checks that the group and the gallery in the path exist.
 func (h *handler) inGallery(r *request) error {
 	if err := h.inGroup(r); err != nil {
 		return err
@@ -47,7 +47,8 @@ func (h *handler) inGallery(r *request) error {
 	return r.parentFault(err, "Microsoft.Compute/galleries", r.vars["gallery"])
 }
 
-// parentFault says of a parent that is not there what a write below it is told; a read is told the same as of the resource.
+// parentFault converts a missing parent to the error that ARM gives for a write. Reads report the resource itself as
+// missing.
 func (r *request) parentFault(err error, kind, name string) error {
 	if err == nil || !errors.Is(err, gallery.ErrNotFound) {
 		return err

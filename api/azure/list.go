@@ -22,8 +22,8 @@ type page struct {
 	NextLink string `json:"nextLink,omitempty"`
 }
 
-// paged answers one page of all, which is ordered by the text that key gives. The next link names the last key of
-// this page, so that what is added or deleted between two pages moves nothing.
+// paged returns one page of all, which must be sorted by key. The next link names the page's last key, so additions and
+// deletions between two requests do not shift the pages.
 func paged[T any](r *request, all []T, key func(T) string, render func(T) (any, error)) (answer, error) {
 	after, err := skipToken(r.URL.Query())
 	if err != nil {
@@ -39,7 +39,7 @@ func paged[T any](r *request, all []T, key func(T) string, render func(T) (any, 
 	return firstPage(r, slices.Values(all), key, render)
 }
 
-// firstPage answers with the first page of rest, which starts after the request's skip token.
+// firstPage returns the first page of rest, which starts after the request's skip token.
 func firstPage[T any](r *request, rest iter.Seq[T], key func(T) string, render func(T) (any, error)) (answer, error) {
 	out := page{Value: []any{}}
 	var last T
@@ -60,7 +60,7 @@ func firstPage[T any](r *request, rest iter.Seq[T], key func(T) string, render f
 
 const skipParam = "$skiptoken"
 
-// maxToken bounds a skip token, in bytes.
+// maxToken limits a skip token, in bytes.
 const maxToken = 1 << 10
 
 func skipToken(q url.Values) (string, error) {
@@ -75,7 +75,7 @@ func skipToken(q url.Values) (string, error) {
 	return string(b), nil
 }
 
-// nextLink is absolute and carries every parameter of this request (clients GET it as it is).
+// nextLink returns an absolute URL with all parameters of this request, because clients use it unchanged.
 func (r *request) nextLink(after string) string {
 	q := r.URL.Query()
 	q.Set(skipParam, base64.RawURLEncoding.EncodeToString([]byte(after)))

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestPages reads a list page by page, by links alone, while it changes between two pages: nothing that stays is missed or shown twice.
+// TestPages follows next links while the list changes. No remaining resource is skipped or repeated.
 func TestPages(t *testing.T) {
 	var all []string
 	for i := range 2*pageSize + 50 {
@@ -38,7 +38,7 @@ func TestPages(t *testing.T) {
 		if link = p.NextLink; link != "" && (!strings.HasPrefix(link, "https://gallery.example:8443/subscriptions/s/resourceGroups?") || !strings.Contains(link, "api-version=2021-04-01")) {
 			t.Fatalf("next link %q", link)
 		}
-		if pages == 0 { // the last of this page goes, and others come before and after it
+		if pages == 0 { // deletes the last item of this page, and adds others before and after it
 			all = slices.Delete(all, pageSize-1, pageSize)
 			all = append(all, "name-00001", "name-99999")
 			slices.Sort(all)

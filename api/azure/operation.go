@@ -22,11 +22,11 @@ type operationService interface {
 // operationVersion is the api-version in the links to operations.
 const operationVersion = "2025-12-03"
 
-// operations is the space of names in which an operation's id follows from its request's.
+// operations is the UUID namespace of operation ids, which derive from request ids.
 var operations = uuid.MustParse("6f7b2c0e-0d0e-4e5a-9a52-0b0b6c1f7c11")
 
-// started is the operation that a write begins. A request that is sent to a second leader, because the first one was lost, begins the same
-// operation: its result may be that of the first.
+// started describes the operation that a write starts. A request that is retried on a new leader gets the same
+// operation id, because it may get the result of its first run.
 func (r *request) started(kind gallery.OperationKind, path string, location gallery.RegionName) *gallery.OperationStart {
 	id := uuid.New()
 	if given := r.Header.Get(v1.RequestIDHeader); given != "" {
@@ -35,7 +35,7 @@ func (r *request) started(kind gallery.OperationKind, path string, location gall
 	return &gallery.OperationStart{ID: gallery.OperationID(id.String()), Subscription: r.sub(), Location: location, Kind: kind, Resource: path}
 }
 
-// operationURL is where an operation is asked for; it is absolute, as clients demand.
+// operationURL returns the URL for polling an operation. Clients require it to be absolute.
 func (r *request) operationURL(id gallery.OperationID, location gallery.RegionName) string {
 	if location == "" {
 		location = "global"
@@ -43,8 +43,8 @@ func (r *request) operationURL(id gallery.OperationID, location gallery.RegionNa
 	return r.base() + "/subscriptions/" + string(r.sub()) + "/providers/Microsoft.Compute/locations/" + string(location) + "/capsOperations/" + string(id) + "?api-version=" + operationVersion
 }
 
-// accepted adds the links of an operation to an answer. Polling each second is cheap while metadata is written; copies
-// take longer, and clients that double their waits by Retry-After are told so by the operation itself.
+// accepted adds an operation's URLs to a response. The first poll is due after 1 second, which suits metadata writes.
+// For replication, the operation's own responses give longer Retry-After values.
 func (r *request) accepted(a answer, id gallery.OperationID, location gallery.RegionName) answer {
 	if id == "" || r.dryRun {
 		return a
@@ -69,10 +69,11 @@ type operationBody struct {
 	Error    *fault.Fault     `json:"error,omitempty"`
 	Resource string           `json:"resourceId,omitempty"`
 	Details  string           `json:"details,omitempty"`
-	Regions  []map[string]any `json:"regions,omitempty"` // ours: the replicas, as $expand=ReplicationStatus tells them
+	Regions  []map[string]any `json:"regions,omitempty"` // an extension: the replicas, as in $expand=ReplicationStatus
 }
 
-// getOperation answers for an operation, whichever node is asked. Who started it may see it, and who may read operations or its resource.
+// getOperation returns an operation, on any node. The caller must have started it, or be allowed to read operations or
+// its resource.
 func (h *handler) getOperation(r *request) (answer, error) {
 	op, err := h.o.Services.Resources.Operation(r.Context(), r.sub(), gallery.OperationID(r.vars["operation"]))
 	if err != nil {
@@ -102,7 +103,7 @@ func (h *handler) operationBody(r *request, op resource.Operation) operationBody
 	return b
 }
 
-// monitor is the Location form: 202 while it runs, then 200 or the failure.
+// monitor serves the Location form of an operation: 202 while it runs, then 200 or its error.
 func (r *request) monitor(op resource.Operation) (answer, error) {
 	switch op.Status {
 	case gallery.OperationInProgress:
@@ -131,7 +132,7 @@ func operationFault(op gallery.Operation) *fault.Fault {
 	return f
 }
 
-// retryAfter grows with the age of what is awaited: 1 s for metadata, up to 5 s for long copies.
+// retryAfter grows with the operation's age, from 1 s for metadata to 5 s for long replications.
 func retryAfter(o resource.Operation, now time.Time) string {
 	switch age := now.Sub(o.Started); {
 	case age < 20*time.Second:
@@ -142,10 +143,10 @@ func retryAfter(o resource.Operation, now time.Time) string {
 	return "5"
 }
 
-// stamp writes a time as Azure does, always with a zone.
+// stamp formats a time as Azure does, always with a zone.
 func stamp(t time.Time) string { return t.UTC().Format("2006-01-02T15:04:05.0000000+00:00") }
 
-// percent of an operation is the mean of its regions.
+// percent returns an operation's progress, averaged over its regions.
 func percent(o resource.Operation) int {
 	if len(o.Regions) == 0 {
 		return 0

@@ -15,7 +15,8 @@ func replicationStatus(v resource.Version, notes map[gallery.ReplicaKey]string, 
 	return map[string]any{"aggregatedState": string(v.Aggregated(v.Regions)), "summary": anys(regionRows(v.Regions, notes, now))}
 }
 
-// regionRows describes regions. notes say of replicas what their workers do right now; nil: what the log knows is said.
+// regionRows describes a version's regions. notes has the live progress of replicas. If it is nil, the committed state
+// is used.
 func regionRows(regions []gallery.RegionStatus, notes map[gallery.ReplicaKey]string, now time.Time) []map[string]any {
 	out := make([]map[string]any, 0, len(regions))
 	for _, s := range regions {
@@ -52,7 +53,7 @@ func replicaRow(rep gallery.Replica, now time.Time) map[string]any {
 	return row
 }
 
-// detailsOf is a region's state in a sentence.
+// detailsOf describes a region's state in a sentence.
 func detailsOf(s gallery.RegionStatus, notes map[gallery.ReplicaKey]string, now time.Time) string {
 	var parts []string
 	done := 0

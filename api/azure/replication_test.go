@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// TestDetailsSayWhatIsDone holds that the text of a region tells of pauses, and of what a worker does right now where that is known.
+// A region's details mention pauses, and the live progress if that is known.
 func TestDetailsSayWhatIsDone(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	key := func(slot int) gallery.ReplicaKey { return gallery.ReplicaKey{Disk: "d", Region: "b", Slot: slot} }

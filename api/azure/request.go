@@ -35,8 +35,8 @@ type request struct {
 	reach     rbac.Reach // set if the caller may read only a part of a list; see allowPartialList
 }
 
-// resource is the canonical id at which rights are asked for: that of the path, of a list or an action that of its parent, of an
-// extension its scope.
+// resource returns the canonical id at which permissions are checked. That is the path itself, the parent of a list or
+// an action, or the scope of an extension.
 func (r *request) resource() string {
 	if r.scope != "" {
 		return r.scope
@@ -52,18 +52,18 @@ func (r *request) group() gallery.GroupRef {
 	return gallery.GroupRef{Subscription: r.sub(), Group: gallery.GroupName(r.vars["group"])}
 }
 
-// base is the origin under which the client reached us.
+// base returns the origin that the client used.
 func (r *request) base() string { return r.h.o.Base(r.Request) }
 
-// condition is what If-Match and If-None-Match ask for (RFC 9110, section 13.1).
+// condition holds the If-Match and If-None-Match headers (RFC 9110, section 13.1).
 type condition struct {
 	given   bool
-	matches []uint64 // If-Match lists; empty with given: any
+	matches []uint64 // the etags in If-Match
 	any     bool     // If-Match: *
 	absent  bool     // If-None-Match: *
 }
 
-// maxETags bounds the entity tags of one header.
+// maxETags limits the entity tags in one header.
 const maxETags = 16
 
 func readCondition(h http.Header) (condition, error) {
@@ -90,8 +90,8 @@ func readCondition(h http.Header) (condition, error) {
 	return c, nil
 }
 
-// parseETags reads a list of entity tags. A tag that this cluster never gave is none: it matches nothing. Weak tags
-// never match strongly, which If-Match asks for.
+// parseETags reads a list of entity tags. It drops tags that this cluster cannot have issued, and weak ones, since
+// If-Match requires a strong comparison.
 func parseETags(v string) ([]uint64, error) {
 	tags := []uint64{}
 	for part := range strings.SplitSeq(v, ",") {
@@ -120,7 +120,7 @@ func unquote(s string) (string, bool) {
 	return s, false
 }
 
-// check holds the condition against the etag of a resource, 0 where it does not exist.
+// check tests the condition against a resource's etag, which is 0 if the resource does not exist.
 func (c condition) check(etag uint64) error {
 	switch {
 	case c.absent && etag != 0:
@@ -133,8 +133,8 @@ func (c condition) check(etag uint64) error {
 	return nil
 }
 
-// conditional is the write of a request that is not merged: the condition holds against what there is, and what there is may not have changed
-// when it is applied.
+// conditional returns the options for a write that replaces a resource without merging. It tests the condition against
+// etag, and makes the write fail if the resource changes before it is applied.
 func (r *request) conditional(etag uint64) (resource.Write, error) {
 	c, err := readCondition(r.Header)
 	if err == nil {
@@ -146,7 +146,7 @@ func (r *request) conditional(etag uint64) (resource.Write, error) {
 	return resource.Write{If: resource.Condition{ETag: etag, Absent: etag == 0}}, nil
 }
 
-// explain says of an error what this request makes of it: a resource that is not there gets Azure's sentence.
+// explain gives a not-found error Azure's wording for this request.
 func (r *request) explain(err error) error {
 	var f *fault.Fault
 	if errors.As(err, &f) {
@@ -158,7 +158,7 @@ func (r *request) explain(err error) error {
 	return err
 }
 
-// notFound is Azure's sentence for a resource that is not there.
+// notFound returns Azure's error for a missing resource.
 func (r *request) notFound() *fault.Fault {
 	kind, name := r.id.Type(), strings.Join(r.id.Names(), "/")
 	if group, ok := r.vars["group"]; ok {

@@ -26,7 +26,7 @@ func FuzzRouter(f *testing.F) {
 		if m.routes == nil {
 			return
 		}
-		// The canonical path leads to the same place.
+		// The canonical path matches the same route.
 		again, err := armid.ParseID(m.path)
 		if err != nil {
 			t.Fatalf("%q: canonical path %q: %v", s, m.path, err)
@@ -135,7 +135,7 @@ func TestRouter(t *testing.T) {
 	}
 }
 
-// TestEveryRouteHasItsRight: a route needs an action, but for those that answer by what the caller may see.
+// Every route has an action, except those that filter their response by the caller's rights.
 func TestEveryRouteHasItsRight(t *testing.T) {
 	var open []string
 	for _, r := range (&handler{}).routes() {
@@ -163,7 +163,7 @@ func TestEveryRouteHasItsRight(t *testing.T) {
 	newRouter([]route{{method: "GET", path: "/x", do: func(*request) (answer, error) { return answer{}, nil }}})
 }
 
-// TestNameAmongFixed: a name is found where a fixed segment of the same spelling leads nowhere.
+// A segment that equals a fixed segment is tried as a name if the fixed one leads to no route.
 func TestNameAmongFixed(t *testing.T) {
 	r := newRouter((&handler{}).routes())
 	for _, path := range []string{"/subscriptions/s/providers/Microsoft.Compute", "/subscriptions/s/providers/Microsoft.Compute/register"} {

@@ -13,12 +13,12 @@ import (
 	"loggia/gallery"
 )
 
-// shown is a resource as the wire shows it.
+// shown is a resource in its ARM form.
 type shown struct {
 	tree      schema.Tree
 	etag      uint64
 	location  gallery.RegionName
-	operation gallery.OperationID // the last one of a resource whose writes last; else ""
+	operation gallery.OperationID // the last operation, for resources with asynchronous writes
 }
 
 // kind describes one kind of tracked resource. Conditions, merging, operations and status codes are common to all.
@@ -62,7 +62,7 @@ func (r *request) newWrite(operation gallery.OperationKind, location gallery.Reg
 		DisksFromSource: true} // ARM bodies cannot hold disk ids
 }
 
-// maxBody bounds the body of a request, in bytes.
+// maxBody limits a request body, in bytes.
 const maxBody = 256 << 10
 
 func (k kind) get(r *request) (answer, error) {
@@ -76,7 +76,7 @@ func (k kind) get(r *request) (answer, error) {
 	return ok(r.render(k.schema, s)).tagged(s.etag), nil
 }
 
-// write is PUT and PATCH.
+// write serves PUT and PATCH.
 func (k kind) write(r *request) (answer, error) {
 	cond, err := readCondition(r.Header)
 	if err != nil {
@@ -147,7 +147,7 @@ func (k kind) newTree(r *request, in schema.Tree) (schema.Tree, error) {
 	return in, err
 }
 
-// delete is DELETE: 204 for what is not there.
+// delete serves DELETE. A missing resource gives 204.
 func (k kind) delete(r *request) (answer, error) {
 	cond, err := readCondition(r.Header)
 	if err != nil {
@@ -173,7 +173,7 @@ func (k kind) delete(r *request) (answer, error) {
 	return r.accepted(empty(http.StatusAccepted), w.Operation.ID, s.location), nil
 }
 
-// location finds the region that a body names, or says which there are.
+// location finds the region that a body names. Its error lists the available regions.
 func (r *request) location(name string) (gallery.RegionName, error) {
 	if name == "" {
 		return "", fault.At(fault.LocationRequired, "location", "The location property is required for this definition.")

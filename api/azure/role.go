@@ -28,7 +28,7 @@ type roleService interface {
 	PrincipalByID(ctx context.Context, id gallery.PrincipalID) (gallery.Principal, error)
 }
 
-// permissionBody is one permission on the wire.
+// permissionBody is a permission in its ARM form.
 type permissionBody struct {
 	Actions        []string `json:"actions"`
 	NotActions     []string `json:"notActions"`
@@ -59,7 +59,7 @@ func roleID(sub gallery.SubscriptionID, id gallery.RoleID) string {
 	return prefix + "/providers/Microsoft.Authorization/roleDefinitions/" + string(id)
 }
 
-// subOfScope is the subscription that a scope lies in, "" for the root.
+// subOfScope returns a scope's subscription, or "" for the root.
 func subOfScope(scope string) gallery.SubscriptionID {
 	segments := strings.Split(strings.Trim(scope, "/"), "/")
 	if len(segments) >= 2 && strings.EqualFold(segments[0], "subscriptions") {
@@ -97,7 +97,7 @@ func toRole(d gallery.RoleDefinition) rbac.Role {
 	return r
 }
 
-// roles are the built-in roles and those of the scope's tenant, by id.
+// roles returns the built-in roles and the custom roles of the scope's tenant, sorted by id.
 func (h *handler) roles(r *request) ([]gallery.RoleDefinition, map[gallery.RoleID]bool, error) {
 	builtIn := map[gallery.RoleID]bool{}
 	var all []gallery.RoleDefinition
@@ -144,7 +144,7 @@ func (h *handler) getRole(r *request) (answer, error) {
 	return answer{}, fault.New(fault.ResourceNotFound, "The role definition '%s' does not exist.", r.vars["id"])
 }
 
-// decodeBody reads a small JSON body; unknown members are passed over.
+// decodeBody reads a small JSON body and ignores unknown members.
 func decodeBody(r *request, v any) error {
 	body, err := io.ReadAll(respond.Body(r.w, r.Request, maxBody))
 	if err != nil {
@@ -209,8 +209,9 @@ func (h *handler) putRole(r *request) (answer, error) {
 	return answer{status: http.StatusCreated, body: showRole(subOfScope(r.scope), d, false)}.tagged(d.ETag), nil
 }
 
-// writableRole finds the custom role of the path, if there is one, and holds the request's condition against it. Whoever changes or deletes a role does so wherever it can
-// be assigned: that needs the right there, too. The write is good for the role that was looked at alone.
+// writableRole finds the custom role in the path, if it exists, and tests the request's condition against it. A change
+// affects every scope at which the role can be assigned, so the caller needs the action at each. The returned write
+// fails if the role changes meanwhile.
 func (h *handler) writableRole(r *request, action string) (resource.Write, *gallery.RoleDefinition, error) {
 	custom, err := h.o.Services.Roles.RoleDefinitions(r.Context(), subOfScope(r.scope))
 	if err != nil {
@@ -226,7 +227,7 @@ func (h *handler) writableRole(r *request, action string) (resource.Write, *gall
 	for _, scope := range d.AssignableScopes {
 		if sub := subOfScope(scope); sub != "" {
 			if _, err := h.o.Services.Directory.Subscription(r.Context(), sub); errors.Is(err, gallery.ErrNotFound) {
-				continue // nobody has rights there any more
+				continue // the scope no longer exists, so nobody can have rights there
 			}
 		}
 		if err := h.o.Access.Check(r.Context(), action, scope); err != nil {
@@ -272,7 +273,7 @@ func showAssignment(a gallery.RoleAssignment) map[string]any {
 		"type": "Microsoft.Authorization/roleAssignments", "properties": p}
 }
 
-// listAssignments shows those at the scope, above and below it; atScope() leaves out what is below.
+// listAssignments lists the assignments above, at and below the scope. atScope() omits those below.
 func (h *handler) listAssignments(r *request) (answer, error) {
 	f, err := parseFilter(r.URL.Query().Get("$filter"))
 	if err != nil {
@@ -299,7 +300,7 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 	return paged(r, kept, func(a gallery.RoleAssignment) string { return string(a.ID) }, func(a gallery.RoleAssignment) (any, error) { return showAssignment(a), nil })
 }
 
-// assignment finds the one of the path; one of another scope is not there.
+// assignment finds the role assignment in the path. One with another scope counts as missing.
 func (h *handler) assignment(r *request) (gallery.RoleAssignment, error) {
 	all, err := h.o.Services.Roles.RoleAssignments(r.Context())
 	if err != nil {
@@ -386,7 +387,7 @@ func (h *handler) deleteAssignment(r *request) (answer, error) {
 	return ok(showAssignment(a)), nil
 }
 
-// listPermissions shows what the caller may do at the scope.
+// listPermissions lists what the caller may do at the scope.
 func (h *handler) listPermissions(r *request) (answer, error) {
 	value := []any{}
 	for _, p := range h.o.Access.Permissions(r.Context(), r.scope) {

@@ -8,14 +8,14 @@ import (
 	"loggia/api/azure/armid"
 )
 
-// route is one line of the table. A route without an action does not start (S1); open is for those that
-// every principal may ask and that answer by what the principal may see.
+// route is an entry of the route table. Each route needs an action, or newRouter panics (S1). The exception is an open
+// route, which any principal may call and which returns only what that principal may see.
 type route struct {
 	method string
 	path   string                // "/subscriptions/{sub}/..."; a first segment "{scope}" stands for any resource
 	action string                // checked at the scope of the path before do is called
-	open   bool                  // no action: the answer holds only what the caller may see
-	write  bool                  // goes to the leader
+	open   bool                  // needs no action, because the response holds only what the caller may see
+	write  bool                  // is forwarded to the leader
 	large  bool                  // its bodies count toward the memory for templates; see admitLarge
 	scope  func(*request) string // where the action is checked; nil: the path's own resource
 	do     func(*request) (answer, error)
@@ -24,11 +24,11 @@ type route struct {
 	filtered bool // a list that also serves callers who may read only a part of it; do must apply request.reads
 }
 
-// node is one step of the tree of paths. Fixed segments are found by their lower case, and win over a name.
+// node is a node of the tree of paths. Fixed segments are matched in lower case, and take precedence over names.
 type node struct {
 	fixed  map[string]*node
 	named  *node
-	name   string // of the named child's value
+	name   string // the variable that the named child binds
 	text   string // the canonical spelling of this segment, "" for a name
 	routes map[string]*route
 }
@@ -36,13 +36,13 @@ type node struct {
 // router finds routes. It is built once and then only read.
 type router struct {
 	absolute *node
-	// extensions begin with "providers", behind any scope.
+	// extensions holds the routes that can follow any scope. They begin with "providers".
 	extensions *node
 }
 
 const scopeSegment = "/{scope}"
 
-// newRouter panics on a route that the table must not hold: it is a constant of the program.
+// newRouter panics on an invalid route, which is a programming error.
 func newRouter(table []route) *router {
 	r := &router{absolute: &node{}, extensions: &node{}}
 	for i := range table {
@@ -93,15 +93,15 @@ func (n *node) child(segment string) *node {
 	return n.fixed[low]
 }
 
-// match is what a path led to.
+// match is the result of looking up a path.
 type match struct {
-	routes map[string]*route // by method; nil where the path leads nowhere
+	routes map[string]*route // by method; nil if no route matches
 	vars   map[string]string
-	path   string // canonical: known segments as they are written in the table, names as they came
-	scope  string // canonical: of an extension, what stands before it; else ""
+	path   string // fixed segments as in the table, and names as in the request
+	scope  string // for an extension, the canonical id of its scope; otherwise ""
 }
 
-// find walks a canonical path. An extension is looked for behind every scope, the last one first, as Resource Manager does.
+// find looks up a canonical path. Like ARM, it tries each prefix as the scope of an extension, the longest first.
 func (r *router) find(id armid.ID) match {
 	segments := segmentsOf(id)
 	for i := len(segments) - 2; i >= 0; i-- {
@@ -118,7 +118,7 @@ func (r *router) find(id armid.ID) match {
 	return r.absolute.walk(segments)
 }
 
-// segmentsOf are the segments of an id in canonical spelling.
+// segmentsOf returns the segments of an id in canonical spelling.
 func segmentsOf(id armid.ID) []string {
 	if id.IsRoot() {
 		return nil
@@ -129,8 +129,8 @@ func segmentsOf(id armid.ID) []string {
 // resource finds the route of a resource that a body or a scope names.
 func (r *router) resource(id armid.ID) match { return r.absolute.walk(segmentsOf(id)) }
 
-// walk follows segments to routes. Fixed segments win; where they lead nowhere, the name is tried. The tree is shallow, so
-// that this is cheap whatever the path.
+// walk matches segments against the tree. It prefers fixed segments, and backtracks to a name if they lead to no route.
+// The tree is shallow, so this is cheap for any path.
 func (n *node) walk(segments []string) match {
 	vars := map[string]string{}
 	routes, path := n.descend(segments, vars)
@@ -167,7 +167,7 @@ func (m match) kind() *kind {
 	return nil
 }
 
-// methods lists what a path answers to, for 405.
+// methods lists the methods of a path, for a 405 response.
 func (m match) methods() string {
 	var out []string
 	for _, method := range []string{http.MethodGet, http.MethodHead, http.MethodPut, http.MethodPatch, http.MethodPost, http.MethodDelete} {

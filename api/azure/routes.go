@@ -19,7 +19,7 @@ const (
 	groupAction   = "Microsoft.Resources/subscriptions/resourceGroups"
 )
 
-// routes is the table of everything that is served. What is not here is 404; what is here without an action does not start.
+// routes returns the table of all ARM routes. Any other path gives 404.
 func (h *handler) routes() []route {
 	get, put, patch, post, del := http.MethodGet, http.MethodPut, http.MethodPatch, http.MethodPost, http.MethodDelete
 	table := []route{

@@ -8,8 +8,8 @@ import (
 	"loggia/gallery/rbac"
 )
 
-// Access decides what the caller of a context may do. A route asks it before its handler runs; handlers ask it only about
-// what a body names.
+// Access checks the permissions of the context's caller. Each route's action is checked before its handler runs, so
+// handlers check only the resources that a body names.
 type Access interface {
 	// Check returns nil when the caller may do action at scope, a canonical id. Its error is a *gallery.Error of the kind
 	// gallery.ErrForbidden, which names client, object, action and scope.
@@ -18,9 +18,9 @@ type Access interface {
 	ReachBelow(ctx context.Context, action, scope string) rbac.Reach
 	// Sees says whether the subscription exists and the caller belongs to its tenant or has a right anywhere in it.
 	Sees(ctx context.Context, sub gallery.SubscriptionID) bool
-	// Permissions are what the caller may do at a scope, one for each role that it has there.
+	// Permissions returns the caller's permissions at a scope, one for each role that it has there.
 	Permissions(ctx context.Context, scope string) []rbac.Permission
-	// Is says whether principal, as an operation remembers it, is the caller.
+	// Is reports whether principal, as recorded in an operation, is the caller.
 	Is(ctx context.Context, principal string) bool
 }
 

@@ -27,7 +27,7 @@ func (r *request) snapshotRef(of gallery.SnapshotKind) gallery.SnapshotRef {
 	return gallery.SnapshotRef{GroupRef: r.group(), Name: gallery.SnapshotName(r.vars["name"]), Kind: of}
 }
 
-// snapshots is the kind of snapshots: bytes in Azure's terms. Clients refuse 201 for them.
+// snapshots is the kind of snapshots. Clients refuse the status 201 for them.
 func (h *handler) snapshots() kind {
 	return h.snapshotKind(gallery.PlainSnapshot, schema.Snapshot, showSnapshot, h.applySnapshot)
 }
@@ -164,7 +164,7 @@ func (h *handler) listSnapshots(r *request, of gallery.SnapshotKind, render func
 	return firstPage(r, kept, snapshotCursor, render)
 }
 
-// The bounds of an access link.
+// Limits on the lifetime of a SAS URL.
 const (
 	minAccess = time.Minute
 	maxAccess = 24 * time.Hour
@@ -180,7 +180,7 @@ func (h *handler) accessRoutes(of gallery.SnapshotKind, path string) []route {
 	}
 }
 
-// beginAccess answers an https link to the snapshot's disk: as a fixed VHD, or raw with ?format=raw.
+// beginAccess creates a SAS URL for the snapshot's disk. It serves a fixed VHD, or raw bytes with ?format=raw.
 func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, error) {
 	var in struct {
 		Access     string `json:"access"`

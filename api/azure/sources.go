@@ -20,7 +20,7 @@ type sourceService interface {
 
 const storagePath = "properties.storageProfile"
 
-// sources fills the disks of a new version from what its body names. Whatever is named, the caller must have the right to read it.
+// sources fills in the disks of a new version from the sources in its body. The caller must be allowed to read each.
 func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.ImageVersion) error {
 	if a.kind == gallery.ArtifactApplication {
 		return h.packageSources(tree, v)
@@ -102,7 +102,7 @@ func cachingOf(tree schema.Tree, lun int) string {
 	return ""
 }
 
-// importsOf makes copies of disks that lie in another domain.
+// importsOf returns the imports that copy disks from another domain.
 func importsOf(disks []gallery.VersionDisk, id string) []gallery.DiskImport {
 	var out []gallery.DiskImport
 	for _, d := range disks {
@@ -170,7 +170,7 @@ func (h *handler) packageSources(tree schema.Tree, v *gallery.ImageVersion) erro
 	return nil
 }
 
-// checkURI refuses what can never be fetched; where it may be fetched from is decided by who fetches it.
+// checkURI refuses a URI that can never be fetched. The importing node decides later whether its origin is allowed.
 func checkURI(text, at string) error {
 	u, err := url.Parse(text)
 	if err != nil || (u.Scheme != "https" && u.Scheme != "http") || u.Host == "" || u.User != nil || len(text) > 2048 {

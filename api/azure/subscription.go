@@ -93,7 +93,7 @@ var provided = []struct {
 	{"Microsoft.Resources", []string{"deployments", "resourceGroups", "subscriptions", "tags", "tenants"}},
 }
 
-// typeVersions are the api-versions that clients are offered, newest first; whatever is well formed is accepted.
+// typeVersions are the advertised api-versions, newest first. Any well-formed api-version is accepted.
 var typeVersions = map[string][]string{
 	"Microsoft.Compute": {"2025-12-03", "2025-03-03", "2024-03-03", "2023-07-03", "2022-08-03", "2022-03-03", "2022-01-03", "2021-10-01", "2021-07-01",
 		"2020-09-30", "2019-12-01", "2019-07-01", "2019-03-01", "2018-06-01"},

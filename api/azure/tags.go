@@ -43,7 +43,7 @@ func (h *handler) getTags(r *request) (answer, error) {
 	return ok(showTags(r.scope, tags(s.tree))).tagged(s.etag), nil
 }
 
-// changeTags is PUT, PATCH and DELETE of the tags of a resource.
+// changeTags serves PUT, PATCH and DELETE for the tags of a resource.
 func (h *handler) changeTags(r *request) (answer, error) {
 	var in struct {
 		Operation  string `json:"operation"`

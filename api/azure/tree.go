@@ -9,8 +9,8 @@ import (
 	"loggia/gallery"
 )
 
-// The helpers below read and write trees of a body. What has another type than asked for counts as absent: the schema
-// has checked the types of whatever a client wrote.
+// The helpers below read and write the JSON trees of bodies. A value of the wrong type counts as absent, since the
+// schema has already checked the types in a request.
 
 func members(t schema.Tree, path string) schema.Tree {
 	for name := range strings.SplitSeq(path, ".") {
@@ -20,7 +20,7 @@ func members(t schema.Tree, path string) schema.Tree {
 	return t
 }
 
-// made returns the object at a path and makes what is missing on the way.
+// made returns the object at a path, and creates it and its parents if they are missing.
 func made(t schema.Tree, path string) schema.Tree {
 	for name := range strings.SplitSeq(path, ".") {
 		next, ok := t[name].(map[string]any)
@@ -59,7 +59,7 @@ func flag(t schema.Tree, path string) bool {
 	return b
 }
 
-// flagIf is a flag that may be absent.
+// flagIf returns an optional boolean.
 func flagIf(t schema.Tree, path string) *bool {
 	if b, ok := member(t, path).(bool); ok {
 		return &b
@@ -127,7 +127,7 @@ func tags(t schema.Tree) map[string]string {
 	return out
 }
 
-// set writes a member; the zero value removes it.
+// set writes a member, or removes it if v is the zero value.
 func set[T comparable](t schema.Tree, path string, v T) {
 	var zero T
 	object, name := cut(path)
@@ -144,7 +144,7 @@ func set[T comparable](t schema.Tree, path string, v T) {
 	t[name] = v
 }
 
-// always writes a member, the zero value too.
+// always writes a member, even if v is the zero value.
 func always(t schema.Tree, path string, v any) {
 	object, name := cut(path)
 	if object != "" {
@@ -181,22 +181,22 @@ func setTags(t schema.Tree, m map[string]string) {
 	t["tags"] = out
 }
 
-// jsonText is a value that is JSON already.
+// jsonText is a value that is already encoded as JSON.
 type jsonText []byte
 
 // MarshalJSON implements json.Marshaler.
 func (j jsonText) MarshalJSON() ([]byte, error) { return j, nil }
 
-// kept is what a row keeps of the wire for the members that mean nothing in here.
+// kept decodes a row's stored ARM body, which holds the members that Loggia only echoes.
 func kept(wire []byte) schema.Tree {
 	t := schema.Tree{}
 	if len(wire) > 0 {
-		_ = json.Unmarshal(wire, &t) // we wrote it; what cannot be read is as if it had never been given
+		_ = json.Unmarshal(wire, &t) // written by keep; anything unreadable counts as absent
 	}
 	return t
 }
 
-// keep writes what a row keeps: the properties, and the members of the envelope that no row has.
+// keep encodes the ARM body to store in a row: the properties, and the top-level members that have no field in the row.
 func keep(t schema.Tree) []byte {
 	out := schema.Tree{}
 	for name, v := range t {
@@ -208,7 +208,7 @@ func keep(t schema.Tree) []byte {
 	}
 	b, err := json.Marshal(out)
 	if err != nil {
-		return nil // a tree that was decoded can be encoded
+		return nil // cannot happen for a decoded tree
 	}
 	return b
 }

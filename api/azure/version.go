@@ -32,7 +32,7 @@ func (r *request) versionRef(a artifact) (gallery.VersionRef, error) {
 	return gallery.VersionRef{ImageRef: r.imageRef(a), Version: n}, err
 }
 
-// inImage checks that group, gallery and definition of the path are there.
+// inImage checks that the group, gallery and definition in the path exist.
 func (h *handler) inImage(a artifact) func(*request) error {
 	return func(r *request) error {
 		if err := h.inGallery(r); err != nil {
@@ -79,7 +79,7 @@ func (r *request) allowPublisher(route *route, refusal error) error {
 	return nil
 }
 
-// loadVersion returns the version of the path. A name that is no version names none that is there.
+// loadVersion returns the version in the path. An invalid version name is reported as not found.
 func (h *handler) loadVersion(r *request, a artifact) (resource.Version, error) {
 	ref, err := r.versionRef(a)
 	if err != nil {
@@ -147,7 +147,7 @@ func (h *handler) applyVersion(r *request, a artifact, v *gallery.ImageVersion, 
 
 const targetsPath = "properties.publishingProfile.targetRegions"
 
-// publishing reads the publishing profile. Regions that are not ours are told together with those that are.
+// publishing reads the publishing profile. The error for an unknown region lists the known ones.
 func (r *request) publishing(tree schema.Tree, stored gallery.PublishingProfile) (gallery.PublishingProfile, error) {
 	p := members(tree, "properties.publishingProfile")
 	out := stored
@@ -198,7 +198,7 @@ func appVersionOf(tree schema.Tree) *gallery.AppVersion {
 		EnableHealthCheck: flag(p, "enableHealthCheck")}
 }
 
-// showVersion is a version as the wire shows it, without its replication status.
+// showVersion returns a version in its ARM form, without its replication status.
 func showVersion(v resource.Version) shown {
 	t := envelope{id: idOfVersion(v.Ref, v.ResourceGroup), name: v.Ref.Version.String(), kind: "Microsoft.Compute/galleries/" + artifacts(v.Ref.Kind) + "/versions",
 		location: v.Location, tags: v.Tags, created: v.Created, updated: v.Updated, createdBy: v.CreatedBy, updatedBy: v.UpdatedBy}.on(kept(v.Wire))
@@ -270,7 +270,7 @@ func orDefault[T ~string](v, otherwise T) T {
 	return v
 }
 
-// showStorage writes the disks' sizes and caching over the sources, which are echoed as they were written.
+// showStorage adds the disks' sizes and caching to the sources, which are echoed as the client wrote them.
 func showStorage(s schema.Tree, v resource.Version) {
 	wire := map[int]schema.Tree{}
 	for _, d := range objects(s, "dataDiskImages") {
@@ -297,7 +297,7 @@ func showStorage(s schema.Tree, v resource.Version) {
 		showDisk(o, d, gib)
 		data = append(data, map[string]any(o))
 	}
-	for lun, o := range wire { // of a disk that is still being imported, what was written is all there is
+	for lun, o := range wire { // a disk that is still being imported has only what the client wrote
 		if len(v.Imports) > 0 && !slices.ContainsFunc(v.Disks, func(d gallery.VersionDisk) bool { return d.LUN == lun }) {
 			data = append(data, map[string]any(o))
 		}
@@ -321,7 +321,7 @@ func showDisk(o schema.Tree, d gallery.VersionDisk, gib int64) {
 	}
 }
 
-// getVersion is GET with $expand.
+// getVersion serves GET with $expand.
 func (h *handler) getVersion(a artifact) func(*request) (answer, error) {
 	return func(r *request) (answer, error) {
 		if err := h.inGroup(r); err != nil {

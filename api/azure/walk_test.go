@@ -16,7 +16,7 @@ import (
 	"loggia/gallery/rbac"
 )
 
-// stranger is a principal without a role; foreign makes it one of another tenant.
+// stranger is a principal without a role. If foreign is set, it belongs to another tenant.
 type stranger struct {
 	foreign bool
 	asked   []string
@@ -38,7 +38,7 @@ func (*stranger) Permissions(context.Context, string) []rbac.Permission { return
 func (*stranger) ReachBelow(context.Context, string, string) rbac.Reach { return nil }
 func (*stranger) Is(context.Context, string) bool                       { return false }
 
-// nothing is a service that must not be asked for more than what the caller may see: anything else panics.
+// nothing is a service that panics on any call except those that list what the caller may see.
 type nothing struct {
 	groupService
 	lockService
@@ -73,7 +73,7 @@ func walker(s *stranger) http.Handler {
 		Challenge: func(string) string { return "" }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 }
 
-// TestEveryRouteRefuses walks every route with a principal who has no role: no use case is asked, and nothing leaks (S1, S2).
+// A principal without a role reaches no use case and learns nothing on any route (S1, S2).
 func TestEveryRouteRefuses(t *testing.T) {
 	for _, route := range (&handler{}).routes() {
 		path := strings.NewReplacer("{scope}", "subscriptions/s", "{version}", "1.0.0").Replace(route.path)

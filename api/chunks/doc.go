@@ -1,2 +1,2 @@
-// Package chunks serves the bytes: uploads, and disks that are pulled.
+// Package chunks serves the /v1 routes that upload and download disks as chunks and frames.
 package chunks

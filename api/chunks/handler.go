@@ -41,7 +41,7 @@ func (h *Handler) ReadFrames(w http.ResponseWriter, r *http.Request) { h.admitte
 // PresignFrames serves POST .../{v}/disks/{lun}/links.
 func (h *Handler) PresignFrames(w http.ResponseWriter, r *http.Request) { h.admittedPresign(w, r) }
 
-// reply answers an upload or the error.
+// reply responds with an upload or an error.
 func (h *Handler) reply(w http.ResponseWriter, r *http.Request, u v1.Upload, err error) {
 	if err != nil {
 		respond.Error(h.log, w, r, err)
@@ -101,10 +101,10 @@ func (h *Handler) AbandonUpload(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// maxWorker bounds the number by which a client tells its workers apart.
+// maxWorker is the highest worker number that a client may use.
 const maxWorker = 1<<16 - 1
 
-// workerOf reads which worker of the client made a batch; a client need not say so.
+// workerOf reads the optional number of the client's worker that produced a batch.
 func workerOf(r *http.Request) (int, error) {
 	s := r.URL.Query().Get("worker")
 	if s == "" {
@@ -132,7 +132,7 @@ func (h *Handler) SendBatch(w http.ResponseWriter, r *http.Request) {
 	w.WriteHeader(http.StatusNoContent)
 }
 
-// gather collects ids into records of a good size.
+// idsPerRecord is how many chunk ids go into one record.
 const gather = 4096
 
 // ListKnownChunks serves GET /v1/uploads/{id}/known.
@@ -160,8 +160,8 @@ func (h *Handler) ListUploadedSpans(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// stream answers records. An error before the first record is an answer of its own, a later one
-// ends the stream.
+// stream responds with records. An error before the first record gives an error response, and a later one ends the
+// stream.
 func (h *Handler) stream(w http.ResponseWriter, r *http.Request, fill func(*wire.Writer) error) {
 	late := &lateWriter{w: w, out: respond.Stream(w)}
 	out := wire.NewWriter(late)
@@ -180,7 +180,7 @@ func (h *Handler) stream(w http.ResponseWriter, r *http.Request, fill func(*wire
 	}
 }
 
-// lateWriter sends the header with the first byte.
+// lateWriter delays the response header until the first byte is written.
 type lateWriter struct {
 	w     http.ResponseWriter
 	out   io.Writer
@@ -195,7 +195,7 @@ func (l *lateWriter) Write(b []byte) (int, error) {
 	return l.out.Write(b)
 }
 
-// version reads which disk is meant.
+// version reads the disk that a request's path names.
 func version(r *http.Request) (Version, error) {
 	v := Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: gallery.LUNOS, Hints: HintsOf(r)}
 	if s := r.PathValue("lun"); s != "os" {
@@ -221,7 +221,7 @@ func (h *Handler) GetManifest(w http.ResponseWriter, r *http.Request) {
 	h.stream(w, r, func(out *wire.Writer) error { return h.d.Tree(r.Context(), v, out) })
 }
 
-// asked reads which chunks of which disk are meant.
+// readRequest reads the disk and the chunks that a request names.
 func asked(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
 	audit.Content(r.Context())
 	v, err := version(r)
@@ -235,7 +235,7 @@ func asked(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
 	return v, asks, err
 }
 
-// presign answers secrets: they go to the client and nowhere else.
+// presign responds with presigned URLs. They are secrets, so they must not be logged or cached.
 func (h *Handler) presign(w http.ResponseWriter, r *http.Request) {
 	v, asks, err := asked(w, r)
 	var l v1.Links
@@ -268,10 +268,10 @@ func (h *Handler) frames(w http.ResponseWriter, r *http.Request) {
 	h.stream(w, r, func(out *wire.Writer) error { return h.d.Frames(r.Context(), v, asks, unchecked, out) })
 }
 
-// maxAsks bounds a request for frames, in bytes: 64 Ki chunks.
+// maxAsks limits a request for frames, in bytes. That is enough for 65,536 chunks.
 const maxAsks = 3 << 20
 
-// readAsks reads a span, then its chunks, then the next span.
+// readAsks reads a sequence of spans, each followed by its wanted chunks.
 func readAsks(body io.Reader) ([]Ask, error) {
 	in := wire.NewReader(body, nil)
 	var asks []Ask

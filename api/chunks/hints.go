@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// Hints is what a client says about the choice of replica. See v1.ZoneHeader.
+// Hints are a client's preferences for the choice of replica. See v1.ZoneHeader.
 type Hints struct {
 	Zone        string
 	AvoidStores []string

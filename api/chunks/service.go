@@ -10,7 +10,7 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Uploads is what the handlers ask for publishing.
+// Uploads is what the upload routes need from the node.
 type Uploads interface {
 	Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, error)
 	Get(id string) (v1.Upload, error)
@@ -22,7 +22,7 @@ type Uploads interface {
 	Abandon(ctx context.Context, id string) error
 }
 
-// Ask is chunks of one span that a client wants.
+// Ask lists the chunks that a client wants from one span.
 type Ask struct {
 	Span int64
 	IDs  []chunk.ID
@@ -36,13 +36,13 @@ type Version struct {
 	Seed                   *chunk.ID // see v1.SeedHeader; nil: the client accepts no deltas
 }
 
-// Disks is what the handlers ask for pulling.
+// Disks is what the download routes need from the node.
 type Disks interface {
 	// Tree writes the nodes of the disk's manifest.
 	Tree(ctx context.Context, d Version, w *wire.Writer) error
-	// Frames writes frames that hold the chunks asked for; one that is not in its span is refused. unchecked: the client checks
-	// each, and asks without it for what came wrong.
+	// Frames writes frames that hold the requested chunks. It refuses a chunk that is not in its span. With unchecked
+	// it skips verification; see v1.UncheckedHeader.
 	Frames(ctx context.Context, d Version, asks []Ask, unchecked bool, w *wire.Writer) error
-	// Presign says which of these chunks the caller may read from the region's store, and gives links to them.
+	// Presign returns presigned URLs for those of the chunks that the caller may read directly from the region's store.
 	Presign(ctx context.Context, d Version, asks []Ask) (v1.Links, error)
 }

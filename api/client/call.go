@@ -23,27 +23,26 @@ import (
 	"loggia/internal/backoff"
 )
 
-// maxAnswer bounds a JSON answer, in bytes.
+// maxAnswer limits a JSON response, in bytes.
 const maxAnswer = 64 << 20
 
-// call is one request and how its answer is read.
+// call describes a request and how to read its response.
 type call struct {
 	method, path string
 	query        url.Values
 	in           any               // JSON body, or nil
-	body         []byte            // raw body, where in is nil
+	body         []byte            // raw body, if in is nil
 	header       map[string]string // further headers
-	out          any               // JSON answer, or nil
-	pin          bool              // only the node in use, no other
+	out          any               // receives the JSON response; may be nil
+	pin          bool              // use only the current node, without failover
 	content      bool              // reads a disk's manifest or frames
 	arm          *ARMResponse      // set for an ARM call, and filled from its response
 }
 
-// leaderless is how long a write is sent again while the cluster has no leader. The request id makes
-// a write that had taken effect answer as it did the first time.
+// noLeaderTimeout is how long a write is retried while the cluster has no leader. Its idempotency key makes that safe.
 const leaderless = 15 * time.Second
 
-// do sends the call to the node in use and, where that cannot be reached or is unavailable, to the others.
+// do sends a call to the current node, and fails over to the others if that is unreachable or unavailable.
 func (c *Client) do(ctx context.Context, k call) error {
 	if k.method != get && k.header == nil {
 		k.header = map[string]string{}
@@ -51,7 +50,7 @@ func (c *Client) do(ctx context.Context, k call) error {
 	if k.method != get {
 		k.header[v1.RequestIDHeader] = uuid.NewString()
 	}
-	maybe := false // an earlier try may have taken effect: that no node can be reached now does not undo it
+	maybe := false // an earlier attempt may have taken effect, whatever happens to later ones
 	for began := time.Now(); ; {
 		err := c.once(ctx, k)
 		maybe = maybe || errors.Is(err, gallery.ErrUnknownOutcome)
@@ -92,7 +91,7 @@ func (c *Client) once(ctx context.Context, k call) error {
 	return nil
 }
 
-// open returns a 2xx answer whose body the caller closes.
+// open returns a 2xx response. The caller closes its body.
 func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 	if k.in != nil {
 		b, err := json.Marshal(k.in)
@@ -126,14 +125,14 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 	return nil, failed.err(k)
 }
 
-// unreachable says whether another node may be asked: nothing of the request can have been done,
-// or doing it twice is harmless since every write carries its request id.
+// unreachable reports whether a call may be retried on another node. Either it had no effect, or repeating it is
+// harmless because every write has an idempotency key.
 func unreachable(err error) bool {
 	var u *url.Error
 	return errors.As(err, &u)
 }
 
-// try sends the call to one node; sent says whether that may have got it, where no answer came.
+// try sends a call to one node. If there is no response, sent reports whether the node may have received it.
 func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Response, sent bool, err error) {
 	var wrote atomic.Bool
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{WroteHeaders: func() { wrote.Store(true) }})
@@ -162,7 +161,7 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 	return resp, wrote.Load(), err
 }
 
-// answer turns an answer that is no 2xx into the error that it carries.
+// checkResponse converts a response that is not 2xx to its error.
 func answer(k call, resp *http.Response) (*http.Response, error) {
 	if resp.StatusCode/100 == 2 {
 		return resp, nil

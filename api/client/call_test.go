@@ -18,11 +18,11 @@ import (
 	"loggia/testing/harness/ports"
 )
 
-// lossy is a node that takes requests in and loses the first answers.
+// lossy is a node that receives requests but loses its first responses.
 type lossy struct {
 	mu   sync.Mutex
-	lost int      // answers yet to lose
-	ids  []string // of the requests that came
+	lost int      // responses still to lose
+	ids  []string // the idempotency keys received
 }
 
 func (l *lossy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -51,7 +51,7 @@ func clientOf(t *testing.T, h http.Handler) *Client {
 	return c
 }
 
-// TestLostAnswer: a write whose answer was lost is sent again as the same write, so that it takes effect once.
+// A write whose response was lost is retried with the same idempotency key.
 func TestLostAnswer(t *testing.T) {
 	l := &lossy{lost: 1}
 	if err := clientOf(t, l).DeleteVersion(t.Context(), "g", "i", "1.0.0", Precondition{}); err != nil {
@@ -62,7 +62,7 @@ func TestLostAnswer(t *testing.T) {
 	}
 }
 
-// TestOutcome: only of a write that a node may have got the outcome is unknown.
+// The outcome is unknown only for a write that a node may have received.
 func TestOutcome(t *testing.T) {
 	c := clientOf(t, &lossy{lost: 100})
 	id := map[string]string{v1.RequestIDHeader: "one"}
@@ -82,7 +82,7 @@ func TestOutcome(t *testing.T) {
 	}
 }
 
-// dying is a node that takes one request in, and cannot be reached from then on until it has refused so many connections.
+// dying is a node that receives one request and then refuses a number of connections.
 type dying struct {
 	refuses, came int
 	ids           map[string]bool
@@ -100,7 +100,8 @@ func (d *dying) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusNoContent, Body: http.NoBody}, nil
 }
 
-// TestNodeDiesWithAWrite: who took the write in and died is waited for, and what became of it is not known where nobody comes back, or where the caller does not wait.
+// The client waits for a node that died after receiving a write. If the node does not return in time, the outcome is
+// unknown.
 func TestNodeDiesWithAWrite(t *testing.T) {
 	for _, tc := range []struct {
 		refuses int

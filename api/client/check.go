@@ -12,7 +12,8 @@ import (
 	"loggia/gallery"
 )
 
-// Check has a region's stores checked and calls fn for each line of the answer. Where the answer breaks off, the check has ended, too.
+// Check scrubs a region's stores and calls fn for each line of the response. If the response breaks off, the scrub ends
+// too.
 func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn func(v1.CheckEvent) error) error {
 	b, err := json.Marshal(r)
 	if err != nil {

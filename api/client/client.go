@@ -20,9 +20,9 @@ import (
 	"loggia/internal/textinput"
 )
 
-// Options says how the cluster is reached.
+// Options configures a Client.
 type Options struct {
-	Addresses []string // https URLs of nodes; the first that answers is used
+	Addresses []string // HTTPS URLs of nodes; the first that responds is used
 	Token     string   // bearer token
 	CACert    string   // file with the cluster's CA in PEM; empty: the system's
 	Agent     string   // User-Agent
@@ -32,26 +32,26 @@ type Options struct {
 	Subscription string
 	// ResourceGroup restricts galleries to one resource group, and is where new ones are created. Optional.
 	ResourceGroup string
-	// Dial makes connections to nodes; nil: as the machine does, through its proxy where it has one.
+	// Dial connects to nodes. If it is nil, the system's network and proxy settings are used.
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Zone is the zone that the client runs in. Reads prefer replicas there. Optional.
 	Zone string
 }
 
-// Client calls a cluster through any of its nodes. It is safe for use by many goroutines.
+// Client calls a cluster through any of its nodes. It is safe for concurrent use.
 type Client struct {
 	bases   []*url.URL
 	token   func() string
 	agent   string
 	http    *http.Client
-	current atomic.Int64 // index in bases of the node that answered last
+	current atomic.Int64 // index in bases of the node that responded last
 	seen    positions
 
 	subscription, resourceGroup string
 	zone                        string
 }
 
-// New returns a client; it connects at the first call.
+// New returns a Client. It does not connect until the first call.
 func New(o Options) (*Client, error) {
 	if len(o.Addresses) == 0 {
 		return nil, errors.New("address: none given; set LOGGIA_ADDRESS or --address")
@@ -90,16 +90,15 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// transport uses HTTP/1.1 with several connections: bulk data then never shares one connection's
-// window with other transfers. Batches and frames pass its buffers by: a record of TLS is 16 KiB, and larger reads than the read
-// buffer go to their reader directly.
+// transport uses HTTP/1.1 with several connections, so that transfers do not share one connection's window. Its buffers
+// can be small: a TLS record is 16 KiB, and reads and writes of batches and frames bypass them.
 func transport(conf *tls.Config) *http.Transport {
 	d := &net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}
 	return &http.Transport{
 		Proxy:                 http.ProxyFromEnvironment,
 		DialContext:           d.DialContext,
 		DialTLSContext:        bulk.TLS(d.DialContext, conf, 10*time.Second),
-		TLSClientConfig:       conf, // behind a proxy
+		TLSClientConfig:       conf, // used behind a proxy
 		TLSNextProto:          map[string]func(string, *tls.Conn) http.RoundTripper{},
 		TLSHandshakeTimeout:   10 * time.Second,
 		MaxIdleConnsPerHost:   16,
@@ -116,15 +115,16 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 // Nodes returns how many addresses the client may use.
 func (c *Client) Nodes() int { return len(c.bases) }
 
-// Next makes the client prefer the address after the one in use, as after a node has failed.
+// Next switches to the next address, for example after a node has failed.
 func (c *Client) Next() { c.current.Add(1) }
 
-// prefer makes the client begin with another address, unless another request has changed that already: of several that fail at one node, one counts.
+// prefer switches to another address, unless a concurrent request has already done so. Several failures at one node
+// thus cause only one switch.
 func (c *Client) prefer(old, now int64) { c.current.CompareAndSwap(old, now) }
 
 func (c *Client) base(n int64) *url.URL { return c.bases[uint64(n)%uint64(len(c.bases))] }
 
-// request builds a request for one base.
+// request builds a request for one address.
 func (c *Client) request(ctx context.Context, base *url.URL, method, path string, query url.Values) (*http.Request, error) {
 	u := *base
 	u.Path = path

@@ -8,7 +8,7 @@ import (
 	"loggia/api/v1"
 )
 
-// Status returns the whole cluster at a glance.
+// Status returns an overview of the cluster.
 func (c *Client) Status(ctx context.Context) (v1.Status, error) {
 	return fetch[v1.Status](ctx, c, "/v1/status", nil)
 }
@@ -23,8 +23,8 @@ func (c *Client) Region(ctx context.Context, name string) (v1.Region, error) {
 	return fetch[v1.Region](ctx, c, escape("v1", "regions", name), nil)
 }
 
-// RemoveRegion removes a region. With lost it is removed even where it held the only copy of
-// something; the answer lists those versions.
+// RemoveRegion removes a region. With lost, it does so even if the region has the last replica of a version, and the
+// response lists those versions.
 func (c *Client) RemoveRegion(ctx context.Context, name string, lost bool) (v1.RegionRemoved, error) {
 	q := url.Values{}
 	if lost {
@@ -39,7 +39,7 @@ func (c *Client) Members(ctx context.Context) (v1.List[v1.Member], error) {
 	return fetch[v1.List[v1.Member]](ctx, c, "/v1/members", nil)
 }
 
-// RemoveMember removes a node for good; its id never comes back.
+// RemoveMember removes a node permanently. Its id cannot rejoin.
 func (c *Client) RemoveMember(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "members", id)})
 }
@@ -49,7 +49,7 @@ func (c *Client) ForceRemoveMember(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "members", id), query: url.Values{"force": {"true"}}})
 }
 
-// JoinToken makes a token with which one node may join.
+// JoinToken creates a token with which one node may join.
 func (c *Client) JoinToken(ctx context.Context, r v1.JoinTokenRequest) (v1.JoinToken, error) {
 	var out v1.JoinToken
 	return out, c.do(ctx, call{method: post, path: "/v1/join-tokens", in: r, out: &out})
@@ -60,7 +60,7 @@ func (c *Client) Tokens(ctx context.Context) (v1.List[v1.Token], error) {
 	return fetch[v1.List[v1.Token]](ctx, c, "/v1/tokens", nil)
 }
 
-// CreateToken makes an access token; its secret is in this answer and nowhere else.
+// CreateToken creates an access token. Only this response contains its secret.
 func (c *Client) CreateToken(ctx context.Context, r v1.TokenRequest) (v1.Token, error) {
 	var out v1.Token
 	return out, c.do(ctx, call{method: post, path: "/v1/tokens", in: r, out: &out})
@@ -71,22 +71,23 @@ func (c *Client) DeleteToken(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "tokens", id)})
 }
 
-// RaftPeers lists the servers of the raft configuration.
+// RaftPeers lists the servers in the Raft configuration.
 func (c *Client) RaftPeers(ctx context.Context) (v1.List[v1.RaftPeer], error) {
 	return fetch[v1.List[v1.RaftPeer]](ctx, c, "/v1/raft/peers", nil)
 }
 
-// TransferLeadership makes the leader hand leadership over.
+// TransferLeadership asks the leader to transfer its role to another voter.
 func (c *Client) TransferLeadership(ctx context.Context) error {
 	return c.do(ctx, call{method: post, path: "/v1/raft/transfer", in: struct{}{}})
 }
 
-// Promote gives a standby a voter's seat.
+// Promote promotes a non-voter to a voter.
 func (c *Client) Promote(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: post, path: "/v1/raft/promote", in: v1.PromoteRequest{ID: id}})
 }
 
-// Backup opens a backup of the cluster's state as the node has it, whose reader checks it. The caller closes it.
+// Backup opens a backup of the node's current cluster state. It is not verified until it is restored or read. The
+// caller closes it.
 func (c *Client) Backup(ctx context.Context) (io.ReadCloser, error) {
 	resp, err := c.open(ctx, call{method: post, path: "/v1/backup"})
 	if err != nil {

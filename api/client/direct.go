@@ -13,45 +13,46 @@ import (
 	"loggia/transfer/pull"
 )
 
-// Direct reads a disk from the region's store by links that the node gives. It is a pull.Direct: what it can't give comes through
-// the node. Close it.
+// Direct reads a disk directly from the region's store, with presigned URLs from the node. It implements pull.Direct,
+// so chunks that it cannot read come through the node. The caller must close it.
 type Direct struct {
 	disk   *Disk
 	stores *ranged.Clients
-	trial  *trial // nil: links are followed at once
+	trial  *trial // nil if the store is assumed to be reachable
 
 	mu      sync.Mutex
-	strikes int       // failures since the last range that came
-	pausing time.Time // until when no link is asked for
-	trouble error     // the last
+	strikes int       // failures since the last successful range
+	pausing time.Time // no presigned URLs are requested until then
+	trouble error     // the last failure
 }
 
 var _ pull.Direct = (*Direct)(nil)
 
-// Direct returns the way past the node.
+// Direct returns a reader that bypasses the node.
 func (d *Disk) Direct() *Direct {
 	return &Direct{disk: d, stores: &ranged.Clients{Options: ranged.Options{Agent: d.c.agent}, Max: maxStores}}
 }
 
-// IfReachable is Direct for who does not know whether the store can be reached from here: one request finds that out, and nobody waits for it
-// for longer than a moment. Only https is followed.
+// IfReachable is Direct for callers that do not know whether the store is reachable. One request tests that in the
+// background, and reads wait at most 100 ms for its result. It uses only HTTPS URLs.
 func (d *Disk) IfReachable() *Direct {
 	way := d.Direct()
 	way.trial = newTrial()
 	return way
 }
 
-// A store that fails so often in a row is left alone for a while: the node gives the same bytes.
+// After maxFailures consecutive failures, the store is not used for directCooldown, and the node sends the data
+// instead.
 const (
 	maxStrikes = 3
 	respite    = 30 * time.Second
 	maxStores  = 100 // origins in one pull: one for each replica
 )
 
-// errNoLinks: the region's store is a directory, or one that does not keep to what a link says.
+// errNoPresign means that the region's store is a directory, or does not enforce the range of a presigned URL.
 var errNoLinks = errors.New("the region's store does not offer presigned URLs")
 
-// Trouble says why something came through the node that could have come by a link; nil where nothing failed.
+// Trouble returns the last error that made a direct read fall back to the node, or nil.
 func (d *Direct) Trouble() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -81,7 +82,7 @@ func (d *Direct) Fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 	return nil
 }
 
-// fetch asks for links and follows them. Its error is that of fn or ctx.
+// fetch requests presigned URLs and reads them. It returns only errors of fn or ctx.
 func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []byte, refs []chunk.Ref) error) error {
 	asked := time.Now()
 	links, err := d.links(ctx, want, false)
@@ -89,7 +90,7 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 		return d.strike(ctx, err, maxStrikes)
 	}
 	if len(links.Ranges) == 0 {
-		return nil // of these chunks none can be had so: of others perhaps
+		return nil // these chunks cannot be read directly, but others may be
 	}
 	store, err := d.stores.Of(links.Origin, links.CA, links.Insecure)
 	if err != nil {
@@ -151,7 +152,7 @@ func (d *Direct) paused() bool {
 	return time.Now().Before(d.pausing)
 }
 
-// strike notes how a range or an answer came out: failures count as so many. It returns ctx's error only.
+// recordResult records the outcome of a request. An error counts as count failures. It returns only the error of ctx.
 func (d *Direct) strike(ctx context.Context, err error, count int) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
@@ -165,7 +166,7 @@ func (d *Direct) strike(ctx context.Context, err error, count int) error {
 	d.trouble = err
 	if d.strikes += count; d.strikes >= maxStrikes {
 		d.pausing = time.Now().Add(respite)
-		d.strikes = maxStrikes - 1 // one more chance then
+		d.strikes = maxStrikes - 1 // after the cooldown, one more failure starts the next
 	}
 	return nil
 }

@@ -25,14 +25,14 @@ import (
 	"loggia/transfer/pull"
 )
 
-// region is a node and its store, both of which a test may turn hostile.
+// region is a node and its store. A test can make either misbehave.
 type region struct {
 	t        *testing.T
 	pack     []byte
 	links    v1.Links
-	answer   func(w http.ResponseWriter) // of the node; nil: links
+	answer   func(w http.ResponseWriter) // the node's response; nil gives valid presigned URLs
 	store    *httptest.Server
-	serve    http.HandlerFunc // of the store
+	serve    http.HandlerFunc // the store's handler
 	asked    atomic.Int64     // requests to the node
 	followed atomic.Int64     // requests to the store
 	direct   *Direct
@@ -94,7 +94,7 @@ func frameOf(i int64) v1.LinkFrame {
 	return v1.LinkFrame{Stored: frameSize, Chunks: []v1.LinkChunk{{ID: digest.Of([]byte{byte(i)}), Length: frameSize}}}
 }
 
-// fetch returns how many frames came, each as it lies in the pack.
+// fetch returns the number of frames received, and checks that each equals its bytes in the pack.
 func (g *region) fetch(ctx context.Context) (came int, err error) {
 	g.t.Helper()
 	err = g.direct.Fetch(ctx, []pull.Want{{Span: 0, IDs: []chunk.ID{digest.Of(nil)}}}, func(stored []byte, refs []chunk.Ref) error {
@@ -124,13 +124,13 @@ func TestDirectReadsFromTheStore(t *testing.T) {
 	}
 }
 
-// TestHostileNode: nothing that a node answers makes the client ask elsewhere, trust anybody, or take what has no bound.
+// No response of a node can redirect the client, make it trust another CA, or make it use unbounded memory.
 func TestHostileNode(t *testing.T) {
 	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("somebody else was asked") }))
 	defer elsewhere.Close()
 	for name, c := range map[string]struct {
 		change func(g *region)
-		want   error // in the trouble; nil: any
+		want   error // expected from Trouble; nil accepts any error
 	}{
 		"plain http":       {func(g *region) { g.links.Origin = elsewhere.URL }, ranged.ErrOrigin},
 		"no origin":        {func(g *region) { g.links.Origin = "" }, errLinks},
@@ -191,7 +191,7 @@ func TestHostileNode(t *testing.T) {
 	}
 }
 
-// TestHostileStore: what a store answers wrongly costs that range, and after some in a row the store is left alone for a while.
+// A bad response from the store fails only that range. After several in a row, the store gets a cooldown.
 func TestHostileStore(t *testing.T) {
 	for name, c := range map[string]struct {
 		serve func(g *region, w http.ResponseWriter, r *http.Request)
@@ -259,7 +259,7 @@ func TestHostileStore(t *testing.T) {
 	})
 }
 
-// TestExpiredLinks: links that have run out are not followed.
+// Expired URLs are not used.
 func TestExpiredLinks(t *testing.T) {
 	g := newRegion(t)
 	g.links.Seconds = 0
@@ -268,7 +268,7 @@ func TestExpiredLinks(t *testing.T) {
 	}
 }
 
-// TestManySpans: no request names more spans than a node takes.
+// No request names more spans than a node accepts.
 func TestManySpans(t *testing.T) {
 	g := newRegion(t)
 	g.links.Ranges = nil
@@ -282,7 +282,7 @@ func TestManySpans(t *testing.T) {
 	}
 }
 
-// TestNothingToLink: that a node has no link for some chunks says nothing against those for others.
+// A response without URLs for some chunks does not stop direct reads of others.
 func TestNothingToLink(t *testing.T) {
 	g := newRegion(t)
 	some := g.links

@@ -19,15 +19,15 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Disk is one disk of a version as package pull wants it. Where an answer breaks the rest is asked for, of
-// another node where there is one.
+// Disk is one disk of a version, as a source for package pull. If a response breaks off, it requests the rest, from
+// another node if there is one.
 type Disk struct {
 	c    *Client
 	path string
 
 	uncounted bool // only the manifest is read
 
-	buffers sync.Pool // *[]byte of usualRecord bytes, one for each request under way
+	buffers sync.Pool // of *[]byte with usualRecord bytes, one for each running request
 
 	failedStores sync.Map // v1.Links.Store -> time.Time of its last failure
 }
@@ -41,7 +41,8 @@ func (c *Client) Disk(g, i, v string, lun int) *Disk {
 	return &Disk{c: c, path: versionPath(g, i, v, "disks", name)}
 }
 
-// goOn is how long a request is sent again while no node answers it, with that pause between; each node is asked twice at least.
+// While no node responds, a request is retried for retryTimeout, with a pause between rounds. Each node is tried at
+// least twice.
 const (
 	goOn  = 2 * time.Minute
 	pause = 2 * time.Second
@@ -53,13 +54,13 @@ func (d *Disk) Tree(ctx context.Context) (pull.NodeReader, error) {
 	return t, d.again(ctx, t.open)
 }
 
-// again calls fn, which asks the node that it is given, until it does not fail for want of one. What one region lacks another may have: all addresses are asked in
-// turn, and once more after a pause as long as one of them did not answer.
+// retry calls fn with each node in turn until it succeeds or fails permanently. Another region may have what one lacks,
+// so all addresses are tried. The round is repeated after a pause as long as some node did not respond.
 func (d *Disk) again(ctx context.Context, fn func(node int64) error) error {
 	return d.againSince(ctx, new(time.Now()), fn)
 }
 
-// againSince is again for work that advances in parts: goOn counts from *progress, which fn moves on.
+// retrySince is retry for work that advances in parts. retryTimeout counts from *progress, which fn updates.
 func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node int64) error) error {
 	for round := 1; ; round++ {
 		var lacking, silent error
@@ -74,7 +75,7 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 			case ctx.Err() != nil:
 				return err
 			case errors.Is(err, gallery.ErrNotFound), errors.Is(err, errLacks), errors.Is(err, gallery.ErrKeyUnavailable):
-				if !errors.Is(lacking, gallery.ErrKeyUnavailable) { // it says more than a region without a replica
+				if !errors.Is(lacking, gallery.ErrKeyUnavailable) { // an unavailable key is a more useful error than a missing replica
 					lacking = err
 				}
 			case errors.Is(err, ErrRejected):
@@ -99,7 +100,7 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 	}
 }
 
-// broken says whether the same request may succeed elsewhere or later.
+// retryable reports whether the same request may succeed on another node or later.
 func broken(err error) bool {
 	var remote *wire.RemoteError
 	if errors.As(err, &remote) {
@@ -109,17 +110,17 @@ func broken(err error) bool {
 		errors.Is(err, io.ErrUnexpectedEOF) || errors.Is(err, errRead)
 }
 
-// errRead marks failures of a connection in the middle of an answer; errLacks a region that lacks something of a disk.
+// errRead marks a connection that failed during a response. errLacks marks a region that lacks chunks of a disk.
 var (
 	errRead  = errors.New("connection lost")
 	errLacks = errors.New("chunks are missing in the region")
 )
 
-// tree reads the manifest's nodes, and after a break passes over those it has given already.
+// tree reads the manifest's nodes. After a reconnect, it skips those that it has already returned.
 type tree struct {
 	d     *Disk
 	ctx   context.Context
-	node  int64 // that answers
+	node  int64 // the cluster node that is being read from
 	body  io.ReadCloser
 	in    *wire.Reader
 	buf   []byte
@@ -146,11 +147,11 @@ func (t *tree) open(node int64) error {
 	return nil
 }
 
-// Next returns a node, or io.EOF behind the last.
+// Next returns a manifest node, or io.EOF after the last one.
 func (t *tree) Next() ([]byte, error) {
 	rec, err := t.in.Next()
 	if err != nil && !errors.Is(err, io.EOF) && t.ctx.Err() == nil {
-		var last error // of the answer that goes on, where it has one
+		var last error // the error of the resumed response, if any
 		t.d.c.prefer(t.node, t.node+1)
 		err = t.d.again(t.ctx, func(node int64) error {
 			if err := t.open(node); err != nil {
@@ -191,7 +192,7 @@ func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn fun
 	return d.fetchAll(ctx, want, map[string]string{v1.UncheckedHeader: "1"}, fn)
 }
 
-// fetchAll requests frames with additional headers until all have come.
+// fetchAll requests frames with additional headers until all have arrived.
 func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string]string, fn func(stored []byte, refs []chunk.Ref) error) error {
 	left, progress := owe(want), time.Now()
 	take := func(stored []byte, refs []chunk.Ref) error {
@@ -205,7 +206,7 @@ func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string
 	}
 	return d.againSince(ctx, &progress, func(node int64) error {
 		rest := left.rest()
-		if len(rest) == 0 { // only the answer's end was lost
+		if len(rest) == 0 { // only the end of the response was lost
 			return nil
 		}
 		body, err := asking(rest)
@@ -252,7 +253,7 @@ func (d *Disk) fetch(ctx context.Context, node int64, body []byte, header map[st
 	}
 }
 
-// buffer takes one of buffers, or makes one.
+// buffer returns a buffer from the pool, or a new one.
 func (d *Disk) buffer() *[]byte {
 	buf, _ := d.buffers.Get().(*[]byte)
 	if buf == nil {
@@ -261,5 +262,5 @@ func (d *Disk) buffer() *[]byte {
 	return buf
 }
 
-// usualRecord holds the frames that publishers make; a longer one gets memory of its own.
+// usualRecord is a buffer size that fits the frames of ordinary uploads. A larger frame gets its own allocation.
 const usualRecord = 1 << 20

@@ -19,10 +19,10 @@ import (
 	"loggia/transfer/wire"
 )
 
-// nodes answer as their names say.
+// nodes are fake nodes whose host names select their behavior.
 type nodes struct{ asked []string }
 
-// waits is a body of which nothing comes.
+// waits is a body that never delivers data.
 type waits struct{ ctx context.Context }
 
 func (w waits) Read([]byte) (int, error) {
@@ -55,7 +55,7 @@ func (n *nodes) RoundTrip(r *http.Request) (*http.Response, error) {
 	return ok, nil
 }
 
-// TestAPullLeavesNodes: one that stands still, or whose region has no copy, while others have what is wanted.
+// A pull fails over from a node that stalls or whose region has no replica.
 func TestAPullLeavesNodes(t *testing.T) {
 	for _, tc := range []struct {
 		nodes string
@@ -94,10 +94,10 @@ func TestAPullLeavesNodes(t *testing.T) {
 	}
 }
 
-// brittle is a node whose every answer breaks behind the frame of the first chunk that was asked for.
+// brittle is a node whose responses all break off after the frame of the first requested chunk.
 type brittle struct {
 	always *chunk.ID // if set, it sends this chunk instead
-	asked  []int     // chunks, in each request
+	asked  []int     // the number of chunks in each request
 }
 
 func (n *brittle) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -127,7 +127,8 @@ func (n *brittle) RoundTrip(r *http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{}, Body: io.NopCloser(&answer)}, nil
 }
 
-// TestABrokenAnswerIsNotFetchedAgain: what came before a break is not asked for again, so a pull ends also where no answer ever does.
+// Chunks that arrived before a response broke off are not requested again, so a pull finishes even if every response
+// breaks.
 func TestABrokenAnswerIsNotFetchedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c, err := New(Options{Addresses: []string{"https://brittle"}})
@@ -151,7 +152,7 @@ func TestABrokenAnswerIsNotFetchedAgain(t *testing.T) {
 	})
 }
 
-// TestPatienceCountsFromProgress: a request goes on for as long as answers bring something new, and no longer where they bring the same again.
+// A request is retried as long as the responses bring new chunks. Repeated chunks do not count as progress.
 func TestPatienceCountsFromProgress(t *testing.T) {
 	var ids []chunk.ID
 	for i := range byte(3 * goOn / pause) {

@@ -1,2 +1,2 @@
-// Package client speaks Loggia's own HTTP surface.
+// Package client is the Go client of Loggia's HTTP API.
 package client

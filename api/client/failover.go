@@ -13,8 +13,8 @@ type failures struct {
 	maybe     bool // a write may have reached a node whose response was lost
 }
 
-// worthAnotherAddress reports whether an error response describes the node or the way to it, and not the request.
-// An upload keeps its position in the queue of a busy node.
+// worthAnotherAddress reports whether an error response is about the node or the network, and not about the request. A
+// busy node does not count, since an upload keeps its position in that node's queue.
 func worthAnotherAddress(err error) bool {
 	return !full(err) && (errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrNoLeader) ||
 		errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, ErrRejected))

@@ -7,22 +7,22 @@ import (
 	"loggia/api/v1"
 )
 
-// Me says who the token stands for.
+// Me describes the principal of the client's token.
 func (c *Client) Me(ctx context.Context) (v1.Identity, error) {
 	return fetch[v1.Identity](ctx, c, "/v1/acl/me", nil)
 }
 
-// Bootstrap makes the first service principal, once in a cluster's life.
+// Bootstrap creates the first service principal. It works once per cluster.
 func (c *Client) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Bootstrap, error) {
 	return send[v1.Bootstrap](ctx, c, post, "/v1/acl/bootstrap", r)
 }
 
-// ReplaceKeys makes a new signing key and drops all others: every token that was issued ends.
+// ReplaceKeys creates a new signing key and drops all others, which invalidates every issued JWT.
 func (c *Client) ReplaceKeys(ctx context.Context) error {
 	return c.do(ctx, call{method: post, path: "/v1/acl/keys/replace", in: struct{}{}})
 }
 
-// Principals lists principals, of one kind where that is given.
+// Principals lists the principals of one kind, or all if kind is empty.
 func (c *Client) Principals(ctx context.Context, kind string) (v1.List[v1.Principal], error) {
 	q := url.Values{}
 	if kind != "" {
@@ -31,7 +31,7 @@ func (c *Client) Principals(ctx context.Context, kind string) (v1.List[v1.Princi
 	return fetch[v1.List[v1.Principal]](ctx, c, "/v1/acl/principals", q)
 }
 
-// Principal returns one, named by its object id, client id or user name.
+// Principal returns a principal by its object id, client id or user name.
 func (c *Client) Principal(ctx context.Context, name string) (v1.Principal, error) {
 	return fetch[v1.Principal](ctx, c, principalPath(name), nil)
 }
@@ -40,12 +40,12 @@ func principalPath(name string, more ...string) string {
 	return escape(append([]string{"v1", "acl", "principals", name}, more...)...)
 }
 
-// CreatePrincipal makes a user, a group or a service principal.
+// CreatePrincipal creates a user, a group or a service principal.
 func (c *Client) CreatePrincipal(ctx context.Context, r v1.PrincipalRequest) (v1.Principal, error) {
 	return send[v1.Principal](ctx, c, post, "/v1/acl/principals", r)
 }
 
-// PatchPrincipal changes what is present.
+// PatchPrincipal changes the fields that the patch holds.
 func (c *Client) PatchPrincipal(ctx context.Context, name string, p v1.PrincipalPatch) (v1.Principal, error) {
 	return send[v1.Principal](ctx, c, patch, principalPath(name), p)
 }
@@ -55,7 +55,7 @@ func (c *Client) DeletePrincipal(ctx context.Context, name string) error {
 	return c.do(ctx, call{method: remove, path: principalPath(name)})
 }
 
-// AddSecret makes a client secret; its text is in this answer and nowhere else.
+// AddSecret creates a client secret. Only this response contains its text.
 func (c *Client) AddSecret(ctx context.Context, name string, r v1.SecretRequest) (v1.Secret, error) {
 	return send[v1.Secret](ctx, c, post, principalPath(name, "secrets"), r)
 }
@@ -80,22 +80,22 @@ func (c *Client) Join(ctx context.Context, name, group string) (v1.Principal, er
 	return send[v1.Principal](ctx, c, put, principalPath(name, "groups", group), struct{}{})
 }
 
-// Leave takes a principal out of a group.
+// Leave removes a principal from a group.
 func (c *Client) Leave(ctx context.Context, name, group string) error {
 	return c.do(ctx, call{method: remove, path: principalPath(name, "groups", group)})
 }
 
-// Issuers lists the outside issuers.
+// Issuers lists the external OIDC providers.
 func (c *Client) Issuers(ctx context.Context) (v1.List[v1.Issuer], error) {
 	return fetch[v1.List[v1.Issuer]](ctx, c, "/v1/acl/issuers", nil)
 }
 
-// CreateIssuer adds an outside issuer.
+// CreateIssuer adds an external OIDC provider.
 func (c *Client) CreateIssuer(ctx context.Context, i v1.Issuer) (v1.Issuer, error) {
 	return send[v1.Issuer](ctx, c, post, "/v1/acl/issuers", i)
 }
 
-// DeleteIssuer removes an outside issuer.
+// DeleteIssuer removes an external OIDC provider.
 func (c *Client) DeleteIssuer(ctx context.Context, name string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "acl", "issuers", name)})
 }
@@ -105,7 +105,7 @@ func (c *Client) Roles(ctx context.Context) (v1.List[v1.Role], error) {
 	return fetch[v1.List[v1.Role]](ctx, c, "/v1/acl/roles", nil)
 }
 
-// Assignments lists role assignments, of one principal where that is given.
+// Assignments lists the role assignments of a principal, or all if principal is empty.
 func (c *Client) Assignments(ctx context.Context, principal string) (v1.List[v1.Assignment], error) {
 	q := url.Values{}
 	if principal != "" {
@@ -119,7 +119,7 @@ func (c *Client) Assign(ctx context.Context, r v1.AssignmentRequest) (v1.Assignm
 	return send[v1.Assignment](ctx, c, post, "/v1/acl/assignments", r)
 }
 
-// Unassign takes a role away.
+// Unassign deletes a role assignment.
 func (c *Client) Unassign(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "acl", "assignments", id)})
 }
@@ -135,7 +135,7 @@ func send[T any](ctx context.Context, c *Client, method, path string, in any) (T
 	return out, c.do(ctx, call{method: method, path: path, in: in, out: &out})
 }
 
-// LoginIssuers lists where people log in: the one that is named, else those of the default tenant. It needs no token.
+// LoginIssuers returns the named OIDC provider, or else those of the default tenant. It needs no token.
 func (c *Client) LoginIssuers(ctx context.Context, name string) (v1.List[v1.LoginIssuer], error) {
 	q := url.Values{}
 	if name != "" {
@@ -149,7 +149,7 @@ func (c *Client) Tenants(ctx context.Context) (v1.List[v1.Tenant], error) {
 	return fetch[v1.List[v1.Tenant]](ctx, c, "/v1/acl/tenants", nil)
 }
 
-// CreateTenant makes a tenant.
+// CreateTenant creates a tenant.
 func (c *Client) CreateTenant(ctx context.Context, t v1.Tenant) (v1.Tenant, error) {
 	return send[v1.Tenant](ctx, c, post, "/v1/acl/tenants", t)
 }
@@ -159,7 +159,7 @@ func (c *Client) Subscriptions(ctx context.Context) (v1.List[v1.Subscription], e
 	return fetch[v1.List[v1.Subscription]](ctx, c, "/v1/acl/subscriptions", nil)
 }
 
-// CreateSubscription makes a subscription.
+// CreateSubscription creates a subscription.
 func (c *Client) CreateSubscription(ctx context.Context, s v1.Subscription) (v1.Subscription, error) {
 	return send[v1.Subscription](ctx, c, post, "/v1/acl/subscriptions", s)
 }

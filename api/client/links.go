@@ -17,16 +17,16 @@ import (
 	"loggia/transfer/wire"
 )
 
-// The bounds of an answer with links. Its chunks are at most those of the spans that were named.
+// Limits of a response with presigned URLs. It cannot have more chunks than the requested spans.
 const (
 	maxLinks     = 32 << 20 // bytes of JSON
 	maxLinkRange = 16 << 20 // bytes of one range
 )
 
-// errLinks: the answer is none that a node gives.
+// errBadPresigned marks a response that no correct node would send.
 var errLinks = errors.New("invalid presigned URL response")
 
-// links asks the node in use, once: what has no link comes another way.
+// presign requests presigned URLs from the current node. It does not retry, since the node can send the chunks itself.
 func (d *Direct) links(ctx context.Context, want []pull.Want, trial bool) (v1.Links, error) {
 	body, err := asking(want)
 	if err != nil {
@@ -44,7 +44,7 @@ func (d *Direct) links(ctx context.Context, want []pull.Want, trial bool) (v1.Li
 	return readLinks(resp.Body)
 }
 
-// readLinks reads and checks an answer. errNoLinks: there are none to be had.
+// readPresigned reads and checks a response. It returns errNoPresign if the store offers no presigned URLs.
 func readLinks(r io.Reader) (l v1.Links, err error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxLinks+1))
 	if err != nil {
@@ -54,7 +54,7 @@ func readLinks(r io.Reader) (l v1.Links, err error) {
 		return l, fmt.Errorf("%w: more than %d bytes", errLinks, maxLinks)
 	}
 	if err := json.Unmarshal(b, &l); err != nil {
-		return l, fmt.Errorf("%w: malformed JSON", errLinks) // without the text, which may hold one
+		return l, fmt.Errorf("%w: malformed JSON", errLinks) // omits the text, which may hold a presigned URL
 	}
 	if l.Origin == "" && len(l.Ranges) == 0 && l.Seconds == 0 {
 		return l, errNoLinks
@@ -62,7 +62,7 @@ func readLinks(r io.Reader) (l v1.Links, err error) {
 	return l, checkLinks(l)
 }
 
-// checkLinks holds an answer to its bounds, before memory or a request is spent on it.
+// checkPresigned enforces the limits of a response before it causes any allocation or request.
 func checkLinks(l v1.Links) error {
 	if len(l.Ranges) > v1.MaxLinkRanges || l.Seconds < 0 || l.Seconds > 3600 || len(l.Ranges) > 0 && l.Origin == "" {
 		return fmt.Errorf("%w: %d ranges for %d s", errLinks, len(l.Ranges), l.Seconds)
@@ -85,7 +85,7 @@ func checkLinks(l v1.Links) error {
 	return nil
 }
 
-// asking writes which chunks are asked for.
+// encodeWanted encodes the list of wanted chunks.
 func asking(want []pull.Want) ([]byte, error) {
 	var body bytes.Buffer
 	w := wire.NewWriter(&body)

@@ -11,7 +11,7 @@ import (
 type Precondition struct {
 	IfMatch  string // etag that the resource must have
 	OnlyNew  bool   // the resource must not exist
-	Strength string // of reads: strong, default, stale
+	Strength string // the consistency of reads: strong, default or stale
 }
 
 func (p Precondition) header() map[string]string {
@@ -103,8 +103,8 @@ func (c *Client) Versions(ctx context.Context, g, i string) (v1.List[v1.Version]
 	return fetch[v1.List[v1.Version]](ctx, c, versionPath(g, i), nil)
 }
 
-// Version returns one version; v may be "latest", which is then resolved for the region, or for
-// the region of the node that answers where region is empty.
+// Version returns one version. v may be "latest", which is resolved in region, or in the responding node's region if
+// that is empty.
 func (c *Client) Version(ctx context.Context, g, i, v, region string) (v1.Version, error) {
 	q := url.Values{}
 	if region != "" {
@@ -118,7 +118,7 @@ func (c *Client) PutVersion(ctx context.Context, v v1.Version, p Precondition) (
 	return store[v1.Version](ctx, c, versionPath(v.Gallery, v.Image, v.Name), v, p)
 }
 
-// PatchVersion changes what the patch holds.
+// PatchVersion changes the fields that the patch holds.
 func (c *Client) PatchVersion(ctx context.Context, g, i, v string, change v1.VersionPatch, p Precondition) (v1.Version, error) {
 	var out v1.Version
 	return out, c.do(ctx, call{method: patch, path: versionPath(g, i, v), in: change, out: &out, header: p.header()})
@@ -129,7 +129,7 @@ func (c *Client) DeleteVersion(ctx context.Context, g, i, v string, p Preconditi
 	return c.do(ctx, call{method: remove, path: versionPath(g, i, v), header: p.header()})
 }
 
-// VersionStatus tells of every replica of a version.
+// VersionStatus describes every replica of a version.
 func (c *Client) VersionStatus(ctx context.Context, g, i, v string) (v1.VersionStatus, error) {
 	return fetch[v1.VersionStatus](ctx, c, versionPath(g, i, v, "status"), nil)
 }
@@ -143,7 +143,7 @@ func (c *Client) Snapshot(ctx context.Context, group, name string) (v1.Snapshot,
 	return fetch[v1.Snapshot](ctx, c, snapshotPath(group, name), nil)
 }
 
-// PutSnapshot makes a snapshot of a disk that an upload made.
+// PutSnapshot creates a snapshot of an uploaded disk.
 func (c *Client) PutSnapshot(ctx context.Context, s v1.Snapshot, p Precondition) (v1.Snapshot, error) {
 	return store[v1.Snapshot](ctx, c, snapshotPath(s.ResourceGroup, s.Name), s, p)
 }

@@ -8,7 +8,7 @@ import (
 	"loggia/transfer/pull"
 )
 
-// owed is a request for chunks, and which of them have come. It holds only what was asked for, whatever a node sends.
+// pendingChunks tracks which of the requested chunks have arrived. It ignores any others that a node sends.
 type owed struct {
 	want []pull.Want
 	came idmap.Map[bool]
@@ -24,7 +24,7 @@ func owe(want []pull.Want) *owed {
 	return o
 }
 
-// settle notes that a frame with these chunks was taken, and says whether any of them was still owed.
+// received records the chunks of an accepted frame, and reports whether any of them was still pending.
 func (o *owed) settle(refs []chunk.Ref) (news bool) {
 	for _, ref := range refs {
 		if came := o.came.Find(ref.ID); came != nil && !*came {
@@ -34,7 +34,7 @@ func (o *owed) settle(refs []chunk.Ref) (news bool) {
 	return news
 }
 
-// rest is what has not come, in the order in which it was wanted.
+// rest returns the chunks that have not arrived, in the order of the request.
 func (o *owed) rest() (rest []pull.Want) {
 	for _, w := range o.want {
 		w.IDs = slices.DeleteFunc(slices.Clone(w.IDs), func(id chunk.ID) bool { return *o.came.Find(id) })

@@ -16,14 +16,15 @@ import (
 	"loggia/transfer/wire"
 )
 
-// patience is how long a publish goes on trying the nodes of its region while none takes anything.
+// publishTimeout is how long a publish keeps trying the nodes of its region without progress.
 const patience = 10 * time.Minute
 
-// PublishDisk uploads a disk and returns the upload with its disk. ask is called while the disk is read already, and says what it is uploaded as; nothing is
-// sent before. It is called once more, with fresh, where an upload of that id has come to its end without a disk, or is in another region: then it returns another id.
+// PublishDisk uploads a disk and returns the completed upload. It starts to read the disk, calls ask for the upload
+// request, and sends nothing before ask returns. If the upload with that id has ended without a disk or is in another
+// region, it calls ask again with fresh set, and ask must return a new id.
 //
-// Called again with the same id, by this process or another, PublishDisk sends only what is not durable. It goes on after a node has failed: with the next one,
-// until none has taken anything for ten minutes.
+// A later call with the same id, from any process, sends only what is not durable yet. If a node fails, PublishDisk
+// resumes on the next one. It gives up after 10 minutes without progress.
 func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, fresh bool) (v1.UploadRequest, error), src publish.Source, o publish.Options, tell func(string)) (v1.Upload, publish.Result, error) {
 	p := &publishing{c: c, ask: ask, patience: backoff.ProgressTimeout{Limit: patience}}
 	for attempt := 0; ; attempt++ {
@@ -31,17 +32,17 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 		if err == nil || ctx.Err() != nil || p.Remote == nil || !again(err) {
 			return p.upload, res, err
 		}
-		if p.moved.Swap(false) && unreachable(err) { // this node takes what it is sent: it is the way to it that broke
+		if p.moved.Swap(false) && unreachable(err) { // the node accepted data, so only the connection failed
 			attempt = 0
 		}
-		if errors.Is(err, gallery.ErrStaleRepository) || full(err) { // all is there, but for what others removed meanwhile; or others are before it
+		if errors.Is(err, gallery.ErrStaleRepository) || full(err) { // neither a concurrent GC run nor a wait in the queue is a lack of progress
 			p.patience.Progressed()
 		}
 		if p.patience.Expired(time.Now()) {
 			return p.upload, res, fmt.Errorf("no node in the region accepted the upload within %v; run the same command again to resume: %w", patience, err)
 		}
 		tell(fmt.Sprintf("upload interrupted, resuming: %v", err))
-		o.Early = 0 // not for a node that may not come back
+		o.Early = 0 // do not read ahead for a node that may not return
 		if attempt > 0 {
 			c.Next()
 		}
@@ -51,22 +52,22 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 	}
 }
 
-// publishing is an upload that is opened while its disk is read: a publish.Remote.
+// publishing is a publish.Remote that opens its upload while the disk is already being read.
 type publishing struct {
 	c        *Client
 	ask      func(ctx context.Context, fresh bool) (v1.UploadRequest, error)
 	request  v1.UploadRequest
 	*Remote  // nil until the upload was opened for the first time
 	upload   v1.Upload
-	closed   error // why the last try did not open it
+	closed   error // why the last attempt could not open it
 	moved    atomic.Bool
 	patience backoff.ProgressTimeout
 }
 
-// errCompleted: an earlier call had done it all.
+// errCompleted means that an earlier call has completed the upload.
 var errCompleted = errors.New("the upload is already complete")
 
-// once takes the upload to the node in use, sends what is missing and commits.
+// once makes one attempt: it moves the upload to the current node, sends what is missing, and commits.
 func (p *publishing) once(ctx context.Context, src publish.Source, o publish.Options) (publish.Result, error) {
 	p.closed = nil
 	res, err := publish.Run(ctx, p, src, o)
@@ -86,7 +87,7 @@ func (p *publishing) once(ctx context.Context, src publish.Source, o publish.Opt
 	return res, err
 }
 
-// Known implements publish.Remote, which calls it first: it opens the upload.
+// Known implements publish.Remote. publish.Run calls it first, so it opens the upload.
 func (p *publishing) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	if p.closed = p.open(ctx); p.closed != nil {
 		return p.closed
@@ -150,17 +151,17 @@ func (p *publishing) create(ctx context.Context) (err error) {
 	return err
 }
 
-// over says whether an upload has ended and there is no disk of it, or not any more.
+// endedWithoutDisk reports whether an upload was abandoned, or its disk has since been deleted.
 func over(u v1.Upload) bool { return u.State == "Abandoned" || u.State == "Completed" && u.Root == "" }
 
-// again says whether another node, or the same one later, may go on with the upload.
+// resumable reports whether an upload can be resumed after err, on another node or later.
 func again(err error) bool {
 	return errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrElsewhere) || errors.Is(err, gallery.ErrNoLeader) ||
 		errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, wire.ErrTruncated) || errors.Is(err, gallery.ErrStaleClaim) ||
 		errors.Is(err, gallery.ErrStaleRepository)
 }
 
-// full says whether a node answered that it takes in as many uploads as it can.
+// nodeFull reports whether err says that all upload slots of a node are taken.
 func full(err error) bool {
 	var g *gallery.Error
 	return errors.As(err, &g) && g.Kind == gallery.ErrUnavailable && g.Field == v1.TargetUploads

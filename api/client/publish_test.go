@@ -14,14 +14,14 @@ import (
 	"loggia/transfer/publish"
 )
 
-// plain is a disk of which nothing is known.
+// plain is a disk without information about holes.
 type plain []byte
 
 func (p plain) Size() int64                              { return int64(len(p)) }
 func (p plain) ReadAt(b []byte, off int64) (int, error)  { return bytes.NewReader(p).ReadAt(b, off) }
 func (p plain) NextData(off int64) (int64, int64, error) { return off, p.Size(), nil }
 
-// TestAnUploadThatIsOver: an id under which there is no disk any more is not gone on with.
+// An upload whose disk no longer exists is not resumed.
 func TestAnUploadThatIsOver(t *testing.T) {
 	for _, dead := range []v1.Upload{{State: "Abandoned"}, {State: "Completed", Disk: "removed"}} {
 		c := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -54,7 +54,7 @@ func TestAnUploadThatIsOver(t *testing.T) {
 	}
 }
 
-// TestAFullNodeLives: however long others are before it, an upload waits for its turn.
+// An upload keeps waiting in the queue of a full node, however long that takes.
 func TestAFullNodeLives(t *testing.T) {
 	for field, want := range map[string]bool{v1.TargetUploads: true, "": false} {
 		_, told := v1.FromError(&gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload", Field: field, Message: "try again later"})

@@ -7,17 +7,17 @@ import (
 	"loggia/api/v1"
 )
 
-// Limits lists the limits of the traffic between regions.
+// Limits lists the bandwidth limits.
 func (c *Client) Limits(ctx context.Context) (v1.List[v1.Limit], error) {
 	return fetch[v1.List[v1.Limit]](ctx, c, "/v1/limits", nil)
 }
 
-// PutLimit sets a limit, or changes it while transfers run.
+// PutLimit sets a bandwidth limit. It also applies to running transfers.
 func (c *Client) PutLimit(ctx context.Context, r v1.LimitRequest) (v1.Limit, error) {
 	return store[v1.Limit](ctx, c, "/v1/limits", r, Precondition{})
 }
 
-// RemoveLimit lifts the limit of what r names; its rate does not count.
+// RemoveLimit removes the limit that r names. r.Rate is ignored.
 func (c *Client) RemoveLimit(ctx context.Context, r v1.LimitRequest) error {
 	q := url.Values{}
 	for name, value := range map[string]string{"from": r.From, "to": r.To, "fromNode": r.FromNode, "toNode": r.ToNode} {
@@ -28,27 +28,27 @@ func (c *Client) RemoveLimit(ctx context.Context, r v1.LimitRequest) error {
 	return c.do(ctx, call{method: remove, path: "/v1/limits", query: q})
 }
 
-// Distances lists what is said of how far regions are from each other.
+// Distances lists the configured link costs between regions.
 func (c *Client) Distances(ctx context.Context) (v1.List[v1.Distance], error) {
 	return fetch[v1.List[v1.Distance]](ctx, c, "/v1/distances", nil)
 }
 
-// PutDistance says how far two regions are from each other.
+// PutDistance sets the link cost between two regions.
 func (c *Client) PutDistance(ctx context.Context, r v1.DistanceRequest) (v1.Distance, error) {
 	return store[v1.Distance](ctx, c, "/v1/distances", r, Precondition{})
 }
 
-// RemoveDistance takes back what was said of two regions.
+// RemoveDistance removes the link cost between two regions.
 func (c *Client) RemoveDistance(ctx context.Context, a, b string) error {
 	return c.do(ctx, call{method: remove, path: "/v1/distances", query: url.Values{"a": {a}, "b": {b}}})
 }
 
-// Pause lets the copies of a version rest, in all its regions where none is named. What is there is kept.
+// Pause pauses a version's replication in the given regions, or in all if there are none. Transferred data is kept.
 func (c *Client) Pause(ctx context.Context, g, i, v string, regions ...string) (v1.Steered, error) {
 	return c.steer(ctx, g, i, v, "pause", regions)
 }
 
-// Resume ends a pause.
+// Resume resumes a paused replication.
 func (c *Client) Resume(ctx context.Context, g, i, v string, regions ...string) (v1.Steered, error) {
 	return c.steer(ctx, g, i, v, "resume", regions)
 }

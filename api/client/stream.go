@@ -8,11 +8,11 @@ import (
 	"loggia/gallery"
 )
 
-// still is how long a node may take to begin a long answer, and for each part of it: one whose machine stands still says nothing, and the kernel keeps its
-// connections. Behind it may lie a store that is slow.
+// stallTimeout is how long a node may take to start a streamed response, and for each part of it. A frozen machine
+// keeps its connections open, so only a timeout detects it. The timeout is long because the node's store may be slow.
 const still = time.Minute
 
-// moving is an answer that ends when nothing of it comes for a while. Only the time inside of Read counts.
+// timedBody is a response body that fails if no data arrives for a while. Only the time spent in Read counts.
 type moving struct {
 	io.ReadCloser
 	timer   *time.Timer
@@ -20,7 +20,7 @@ type moving struct {
 	timeout time.Duration
 }
 
-// stream opens an answer of one node, which must move.
+// stream sends a request to one node and returns the response body, with a stall timeout.
 func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser, error) {
 	k.content = true
 	ctx, cancel := context.WithCancel(ctx)
@@ -35,7 +35,7 @@ func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser,
 		cancel()
 		return nil, withRetryAfter(resp, err)
 	}
-	return &moving{resp.Body, t, cancel, still}, nil // where the time was over just now, the first Read says so
+	return &moving{resp.Body, t, cancel, still}, nil // if the timer has just fired, the first Read fails
 }
 
 // Read implements io.Reader.

@@ -8,21 +8,21 @@ import (
 	"loggia/transfer/pull"
 )
 
-// moment is how long a pull waits to hear whether the store can be reached. Until that is known the node gives everything.
+// trialWait is how long a pull waits to learn whether the store is reachable. Until then, the node sends everything.
 const moment = 100 * time.Millisecond
 
-// trial finds out, beside a pull, whether the region's store can be reached from here.
+// trial tests in the background whether the region's store is reachable.
 type trial struct {
 	moment time.Duration
-	ctx    context.Context // until Close
+	ctx    context.Context // canceled by close
 	end    context.CancelFunc
 	work   sync.WaitGroup
 
 	mu     sync.Mutex
-	asking chan struct{} // guarded by mu; closed when the request under way has ended; nil: none is
-	until  time.Time     // guarded by mu; to which it is waited for
-	over   bool          // guarded by mu; it is known:
-	good   bool          // guarded by mu
+	asking chan struct{} // guarded by mu; closed when the running request ends; nil if there is none
+	until  time.Time     // guarded by mu; callers wait for the request until then
+	over   bool          // guarded by mu; the result is known
+	good   bool          // guarded by mu; the store is reachable
 }
 
 func newTrial() *trial {
@@ -30,13 +30,14 @@ func newTrial() *trial {
 	return &trial{moment: moment, ctx: ctx, end: end}
 }
 
-// close ends a request that is under way.
+// close cancels a running request and waits for it.
 func (t *trial) close() {
 	t.end()
 	t.work.Wait()
 }
 
-// passed says whether the store can be reached, as far as is known after a moment. The first who asks sets off a request for a part of what is wanted.
+// passed reports whether the store is known to be reachable, after waiting up to trialWait. The first call starts a
+// test request for some of the wanted chunks.
 func (t *trial) passed(ctx context.Context, d *Direct, want []pull.Want) bool {
 	t.mu.Lock()
 	if t.over {
@@ -64,7 +65,7 @@ func (t *trial) passed(ctx context.Context, d *Direct, want []pull.Want) bool {
 	return t.good
 }
 
-// ask opens a range. Where there is none for these chunks nothing is known yet.
+// run tries to open a range. If the node offers none for these chunks, the result stays unknown.
 func (t *trial) ask(d *Direct, want []pull.Want) {
 	found, err := d.open(t.ctx, want)
 	t.mu.Lock()
@@ -73,7 +74,7 @@ func (t *trial) ask(d *Direct, want []pull.Want) {
 	t.over, t.good = found || err != nil, found
 }
 
-// open opens the shortest range of what is wanted, to see whether it can be read, and says whether there is one.
+// open tests the store by opening the shortest range of the wanted chunks. found is false if there is none.
 func (d *Direct) open(ctx context.Context, want []pull.Want) (found bool, err error) {
 	links, err := d.links(ctx, want, true)
 	if err != nil || len(links.Ranges) == 0 {

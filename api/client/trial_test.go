@@ -8,7 +8,7 @@ import (
 	"loggia/api/v1"
 )
 
-// tried makes the region's way one that is tried first, and waited for as long as it takes.
+// tried returns a region whose store is tested first, with no limit on the wait for that.
 func tried(t *testing.T) *region {
 	t.Helper()
 	g := newRegion(t)
@@ -27,14 +27,14 @@ func (g *region) want(t *testing.T, frames int, asked, followed int64) {
 	}
 }
 
-// A store that can be reached is read from at once, after one request more.
+// A reachable store is used at once, at the cost of one extra request.
 func TestAStoreThatCanBeReached(t *testing.T) {
 	g := tried(t)
 	g.want(t, 8, 2, 5)
 	g.want(t, 8, 3, 9)
 }
 
-// One that cannot is left alone, without a word.
+// An unreachable store is skipped without an error.
 func TestAStoreThatCannotBeReached(t *testing.T) {
 	for name, change := range map[string]func(g *region){
 		"is gone":      func(g *region) { g.store.Close() },
@@ -58,7 +58,7 @@ func TestAStoreThatCannotBeReached(t *testing.T) {
 	})
 }
 
-// Chunks that no link gives say nothing of the store: the next ones are tried.
+// Chunks without a presigned URL say nothing about the store, so the next ones are tried.
 func TestATrialWithoutARange(t *testing.T) {
 	g := tried(t)
 	some := g.links
@@ -68,7 +68,7 @@ func TestATrialWithoutARange(t *testing.T) {
 	g.want(t, 8, 3, 5)
 }
 
-// Nobody waits for a store that does not answer, and it is read from once it does. Close ends the wait.
+// Reads do not wait for a slow store, and use it once it responds. Close cancels the test request.
 func TestAStoreThatIsSilent(t *testing.T) {
 	for _, answers := range []bool{true, false} {
 		g := tried(t)

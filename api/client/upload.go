@@ -14,41 +14,41 @@ import (
 	"loggia/transfer/wire"
 )
 
-// OpenUpload begins an upload of one disk at the node in use, or returns the one begun under that id.
+// OpenUpload creates an upload of one disk on the current node, or returns the existing one with that id.
 func (c *Client) OpenUpload(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	var out v1.Upload
 	return out, c.do(ctx, call{method: post, path: "/v1/uploads", in: r, out: &out})
 }
 
-// Upload returns how an upload stands.
+// Upload returns the state of an upload.
 func (c *Client) Upload(ctx context.Context, id string) (v1.Upload, error) {
 	return fetch[v1.Upload](ctx, c, escape("v1", "uploads", id), nil)
 }
 
-// ResumeUpload makes the node in use take the upload over, wherever it was before.
+// ResumeUpload moves an upload to the current node.
 func (c *Client) ResumeUpload(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	var out v1.Upload
 	return out, c.do(ctx, call{method: post, path: escape("v1", "uploads", r.ID, "open"), in: r, out: &out, pin: true})
 }
 
-// CommitUpload ends an upload; the answer names its disk. Asked twice it answers twice.
+// CommitUpload completes an upload, and the response names its disk. It is idempotent.
 func (c *Client) CommitUpload(ctx context.Context, id string, u v1.UploadCommit) (v1.Upload, error) {
 	var out v1.Upload
 	return out, c.do(ctx, call{method: post, path: escape("v1", "uploads", id, "commit"), in: u, out: &out, pin: true})
 }
 
-// AbandonUpload gives an upload up.
+// AbandonUpload cancels an upload.
 func (c *Client) AbandonUpload(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "uploads", id)})
 }
 
-// Remote is an open upload at the node in use, as package publish wants it.
+// Remote is an open upload on the current node. It implements publish.Remote.
 type Remote struct {
 	c  *Client
 	id string
 }
 
-// Remote returns the upload's far end. It stays with the node in use: where that fails, so does the call.
+// Remote returns the upload with an id. Its calls use only the current node and do not fail over.
 func (c *Client) Remote(id string) *Remote { return &Remote{c, id} }
 
 // Known calls fn for every chunk that need not be sent.
@@ -75,7 +75,7 @@ func (r *Remote) Spans(ctx context.Context, fn func(manifest.SpanRef) error) err
 	})
 }
 
-// Send sends one batch of frames and leaves.
+// Send sends one batch of frames and manifest leaves.
 func (r *Remote) Send(ctx context.Context, worker int, batch []byte) error {
 	q := url.Values{"worker": {strconv.Itoa(worker)}}
 	return r.c.do(ctx, call{method: post, path: escape("v1", "uploads", r.id, "batches"), query: q, body: batch, pin: true})

@@ -54,7 +54,8 @@ type Versions interface {
 	Source(ctx context.Context, version *gallery.ImageVersion, lun int, format Format, hints chunks.Hints) (Source, error)
 }
 
-// Source is a resolved disk that the caller may read. It holds no resources until it is opened.
+// Source is a resolved disk that the caller may read. It holds no resources until Server.Open has admitted the request,
+// so a download that waits for a slot costs no store request and no memory.
 type Source struct {
 	Type, ID, Note string           // for the activity log: the ARM resource, and how it was reached
 	Caller         *authn.Principal // if the protocol has its own authentication

@@ -13,11 +13,11 @@ import (
 	"time"
 )
 
-// browserTime is how long a person may take.
+// browserTime is how long the user may take to log in.
 const browserTime = 10 * time.Minute
 
-// Browser logs in with a browser on this machine: authorization code with PKCE (RFC 7636) and a redirect to a port of
-// the loopback address (RFC 8252, section 7.3), which listens for one answer.
+// Browser logs in with a browser on this machine. It uses the authorization code flow with PKCE (RFC 7636), and
+// receives one redirect on a loopback port (RFC 8252, section 7.3).
 func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error) {
 	if s.conf.Endpoint.AuthURL == "" {
 		return "", errors.New("the OIDC provider does not support browser login; use --device")
@@ -81,7 +81,7 @@ type answer struct {
 	err  error
 }
 
-// callback takes the redirect. What does not carry our state is somebody else's.
+// callback receives the redirect, and ignores requests without this login's state.
 type callback struct {
 	path   string
 	state  string
@@ -110,7 +110,7 @@ func (c *callback) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	fmt.Fprintln(w, "You are logged in. You can close this page.")
 }
 
-// clean makes text of an address fit for a terminal.
+// clean makes text from a URL safe to print in a terminal.
 func clean(s string) string {
 	out := make([]rune, 0, 200)
 	for _, r := range s {

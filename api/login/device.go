@@ -7,14 +7,14 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// Prompt is what a person has to do elsewhere: open a page and, where there is one, type a code.
+// Prompt tells the user which page to open, and which code to enter there, if any.
 type Prompt struct {
 	URL  string
 	Code string
 }
 
-// Device logs in with a code that the person types on any device (RFC 8628). show is called once; then Device waits
-// until the person has agreed, refused, or taken too long.
+// Device logs in with a code that the user enters on any device (RFC 8628). It calls show once, and then waits until
+// the user approves or denies the login, or the code expires.
 func (s *Session) Device(ctx context.Context, show func(Prompt)) (string, error) {
 	if s.conf.Endpoint.DeviceAuthURL == "" {
 		return "", errors.New("the OIDC provider does not support device login; use --browser")

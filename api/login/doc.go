@@ -1,2 +1,2 @@
-// Package login logs a person in at an outside OpenID Connect issuer and returns its ID token.
+// Package login logs a user in at an external OpenID Connect provider and returns the ID token.
 package login

@@ -17,7 +17,7 @@ import (
 	"golang.org/x/oauth2"
 )
 
-// Issuer is where people log in.
+// Issuer is an OpenID Connect provider.
 type Issuer struct {
 	URL      string
 	ClientID string
@@ -26,13 +26,13 @@ type Issuer struct {
 	ClientSecret string // only for issuers that require one from native applications, such as Google
 }
 
-// The bounds of what an issuer answers.
+// Limits on requests to the provider.
 const (
 	requestTime = 30 * time.Second
 	maxAnswer   = 256 << 10 // bytes
 )
 
-// Session is a login under way. It may be used once.
+// Session is one login. It cannot be reused.
 type Session struct {
 	issuer Issuer
 	conf   oauth2.Config
@@ -52,7 +52,7 @@ type document struct {
 	Scopes []string `json:"scopes_supported"`
 }
 
-// Begin asks the issuer where its endpoints are.
+// Begin fetches the provider's discovery document.
 func Begin(ctx context.Context, i Issuer) (*Session, error) {
 	return BeginWithProxy(ctx, i, http.ProxyFromEnvironment)
 }
@@ -82,10 +82,10 @@ func BeginWithProxy(ctx context.Context, i Issuer, proxy func(*http.Request) (*u
 	return s, nil
 }
 
-// Scopes adds scopes to those that are asked for, such as one that makes the issuer tell groups.
+// Scopes requests further scopes, such as one that makes the provider include groups.
 func (s *Session) Scopes(more ...string) { s.conf.Scopes = append(s.conf.Scopes, more...) }
 
-// safe says whether an endpoint is https, or plain where the issuer itself is on the same host. None is safe, too.
+// safe reports whether an endpoint is empty, uses HTTPS, or uses plain HTTP on the host of an issuer that does so too.
 func safe(issuer, endpoint string) bool {
 	if endpoint == "" {
 		return true
@@ -107,7 +107,7 @@ func newClient(i Issuer, proxy func(*http.Request) (*url.URL, error)) (*http.Cli
 	return &http.Client{Timeout: requestTime, Transport: bounded{t}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, nil
 }
 
-// bounded cuts answers that are too long.
+// bounded truncates responses that are too long.
 type bounded struct{ next http.RoundTripper }
 
 func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
@@ -140,12 +140,12 @@ func (s *Session) get(ctx context.Context, u string, out any) error {
 	return nil
 }
 
-// with makes the library use our client.
+// with returns a context that makes the OAuth library use the session's HTTP client.
 func (s *Session) with(ctx context.Context) context.Context {
 	return context.WithValue(ctx, oauth2.HTTPClient, s.http)
 }
 
-// idToken takes the ID token out of an answer.
+// idToken extracts the ID token from a token response.
 func idToken(t *oauth2.Token, err error) (string, error) {
 	if err != nil {
 		return "", told(err)
@@ -157,7 +157,7 @@ func idToken(t *oauth2.Token, err error) (string, error) {
 	return text, nil
 }
 
-// told is an issuer's refusal in few words: its answers are not for a person to read whole.
+// briefError shortens a provider's error, whose full response is too long for a user.
 func told(err error) error {
 	var r *oauth2.RetrieveError
 	if errors.As(err, &r) && r.ErrorCode != "" {
@@ -166,7 +166,7 @@ func told(err error) error {
 	return fmt.Errorf("log in with the OIDC provider: %w", err)
 }
 
-// nonceOf reads the nonce of an ID token that the cluster is going to check.
+// nonceOf reads an ID token's nonce without verifying the token. The cluster verifies it later.
 func nonceOf(token string) string {
 	parts := strings.Split(token, ".")
 	if len(parts) != 3 {

@@ -12,7 +12,7 @@ import (
 	"testing"
 )
 
-// issuer is an OpenID provider whose every answer may be changed. (That a real one is understood is shown by testing/e2e.)
+// issuer is an OpenID provider whose responses a test can change. testing/e2e uses a real one.
 type issuer struct {
 	*httptest.Server
 	document map[string]string
@@ -79,8 +79,8 @@ func TestBrowser(t *testing.T) {
 	for _, tc := range []struct {
 		name   string
 		change func(*issuer)
-		query  func(asked url.Values) url.Values // what the browser brings back
-		says   string                            // "" for a login
+		query  func(asked url.Values) url.Values // the query of the redirect
+		says   string                            // the expected error, or "" for success
 	}{
 		{"good", nil, func(a url.Values) url.Values { return url.Values{"state": {a.Get("state")}, "code": {"c"}} }, ""},
 		{"refused", nil, func(a url.Values) url.Values {
@@ -114,7 +114,7 @@ func TestBrowser(t *testing.T) {
 				tc.change(i)
 			}
 			back := asked.Get("redirect_uri")
-			// Others who find the port bring nothing.
+			// Other requests to the port have no effect.
 			for _, stray := range []string{"", "?state=x&code=evil", "?code=evil", "/../?state=" + asked.Get("state")} {
 				visit(t, back+stray, http.StatusNotFound)
 			}

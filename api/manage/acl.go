@@ -14,7 +14,7 @@ import (
 type LoginService interface {
 	Me(ctx context.Context) (v1.Identity, error)
 	Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Bootstrap, error)
-	// ReplaceKeys makes a new signing key and drops all others at once: every token that was issued ends.
+	// ReplaceKeys creates a new signing key and drops all others, which invalidates every issued JWT.
 	ReplaceKeys(ctx context.Context) error
 }
 
@@ -32,7 +32,7 @@ type PrincipalService interface {
 	RemoveSecret(ctx context.Context, name, secret string) error
 	PutKey(ctx context.Context, name string, key gallery.PublicKey) (resource.Principal, error)
 	RemoveKey(ctx context.Context, name, key string) error
-	// Join makes a principal a member of a group, Leave takes it out.
+	// Join adds a principal to a group, and Leave removes it.
 	Join(ctx context.Context, name, group string) (resource.Principal, error)
 	Leave(ctx context.Context, name, group string) error
 }
@@ -49,7 +49,7 @@ type DirectoryService interface {
 // IssuerService manages external OIDC providers.
 type IssuerService interface {
 	Issuers(ctx context.Context) ([]gallery.Issuer, error)
-	// LoginIssuers is asked by people who have no token yet.
+	// LoginIssuers serves callers who have no token yet.
 	LoginIssuers(ctx context.Context, name string) ([]gallery.Issuer, error)
 	CreateIssuer(ctx context.Context, i gallery.Issuer) (gallery.Issuer, error)
 	DeleteIssuer(ctx context.Context, name string) error
@@ -58,11 +58,11 @@ type IssuerService interface {
 // RoleService manages role assignments.
 type RoleService interface {
 	Roles(ctx context.Context) ([]rbac.Role, error)
-	// Assignments lists those of a principal, all for an empty name.
+	// Assignments lists the role assignments of a principal, or all of them if the name is empty.
 	Assignments(ctx context.Context, principal string) ([]resource.Assignment, error)
 	Assign(ctx context.Context, a gallery.RoleAssignment) (resource.Assignment, error)
 	Unassign(ctx context.Context, id string) error
-	// UnassignRole removes what Assign makes of the same names.
+	// UnassignRole removes the assignment that Assign creates for the same names.
 	UnassignRole(ctx context.Context, a gallery.RoleAssignment) error
 }
 

@@ -24,7 +24,7 @@ func (h *Handler) CreateBackup(w http.ResponseWriter, r *http.Request) {
 	case err == nil:
 		who, _ := authn.From(r.Context())
 		h.o.Log.Info("backup downloaded; it contains the cluster's secrets", "principal", who.Actor())
-	case out.begun: // only a connection that breaks off says that this is not all
+	case out.begun: // the status is already sent, so only an aborted connection shows that the backup is incomplete
 		h.o.Log.Warn("backup download was interrupted", "error", err)
 		panic(http.ErrAbortHandler)
 	default:

@@ -7,9 +7,9 @@ import (
 	"loggia/api/v1"
 )
 
-// Collecting is what the handlers ask about garbage collection and expiry.
+// Collecting is what the routes of garbage collection and expiry need.
 type Collecting interface {
-	// Collections says how it stands in a region's store; empty names mean all.
+	// Collections returns the state of garbage collection in a region's store. An empty name means all.
 	Collections(ctx context.Context, region, store string) (v1.Collections, error)
 	Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecting, error)
 	SwitchCollection(ctx context.Context, off bool) error

@@ -1,2 +1,2 @@
-// Package manage serves galleries, images, versions, regions, members and tokens in Loggia's own JSON.
+// Package manage serves the /v1 routes that manage resources, identities and the cluster.
 package manage

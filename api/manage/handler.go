@@ -39,7 +39,7 @@ func condition(r *http.Request) (resource.Condition, error) {
 	if v := r.Header.Get("If-Match"); v != "" && v != "*" {
 		n, err := strconv.ParseUint(strings.Trim(v, `"`), 10, 64)
 		if err != nil || n == 0 {
-			// An etag that this cluster never gave matches nothing.
+			// An etag that this cluster cannot have issued matches nothing.
 			return c, &gallery.Error{Kind: gallery.ErrPrecondition, Field: "If-Match", Message: fmt.Sprintf("%s does not match the resource's etag; read it again and retry", v)}
 		}
 		c.ETag = n

@@ -15,11 +15,11 @@ import (
 
 // ScrubService scrubs the stores of this node's region.
 type ScrubService interface {
-	// Check checks the stores of a region that this node belongs to, and calls emit for what it finds and how far it is, one at a time.
+	// Check scrubs the stores of this node's region. It passes findings and progress to emit, never concurrently.
 	Check(ctx context.Context, region string, r v1.CheckRequest, emit func(v1.CheckEvent) error) error
 }
 
-// writeTimeout is how long a reader may take for one line.
+// writeTimeout is how long a client may take to read one line.
 const writeTimeout = 30 * time.Second
 
 // ScrubRegion serves POST /v1/regions/{region}/verify.
@@ -33,7 +33,7 @@ func (h *Handler) ScrubRegion(w http.ResponseWriter, r *http.Request) {
 	err := h.o.Scrub.Check(r.Context(), r.PathValue("region"), in, l.emit)
 	switch {
 	case err == nil:
-		_ = l.emit(v1.CheckEvent{Type: "done"}) // the reader may be gone
+		_ = l.emit(v1.CheckEvent{Type: "done"}) // fails only if the client is gone
 	case l.begun:
 		_ = l.emit(v1.CheckEvent{Type: "failed", Message: err.Error()})
 	case r.Context().Err() == nil:
@@ -41,7 +41,7 @@ func (h *Handler) ScrubRegion(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// lines writes one JSON object a line.
+// lines writes one JSON object per line.
 type lines struct {
 	w     http.ResponseWriter
 	out   *http.ResponseController
@@ -70,6 +70,6 @@ func (l *lines) emit(e v1.CheckEvent) error {
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "send lines", Err: err}
 	}
 	err = l.out.Flush()
-	_ = l.out.SetWriteDeadline(time.Time{}) // of the next answer on this connection
+	_ = l.out.SetWriteDeadline(time.Time{}) // the deadline must not affect the next response on this connection
 	return err
 }

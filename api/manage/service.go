@@ -8,8 +8,8 @@ import (
 	"loggia/gallery"
 )
 
-// Services is what the handlers need of node/service, by subject. Reads answer from the node's state as Settle left
-// it; writes have taken effect on this node's state when they return.
+// Services is what the handlers need from node/service, by subject. Reads use the node's state as of the last read
+// barrier. A write has been applied on this node when it returns.
 type Services struct {
 	Reads     resource.Reads
 	Galleries interface {

@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// Steering is what the handlers ask of the node about the traffic between regions.
+// Steering is what the routes of bandwidth limits and link costs need.
 type Steering interface {
 	Limits(context.Context) ([]gallery.Limit, error)
 	PutLimit(context.Context, gallery.Limit) (gallery.Limit, error)

@@ -20,7 +20,7 @@ type VersionService interface {
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
 	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
-	// Pause lets the copies of a version rest, in all its regions where none is named.
+	// Pause pauses a version's replication in the given regions, or in all if there are none.
 	Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
 	Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error)
 }

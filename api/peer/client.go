@@ -22,21 +22,21 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Dial connects to a node: the connection's other side has proved that it is that node.
+// Dial connects to a node and verifies its identity.
 type Dial func(ctx context.Context, node gallery.NodeID) (net.Conn, error)
 
-// Client calls other nodes. It keeps connections warm and is safe for use by many goroutines.
+// Client sends requests to other nodes over pooled connections. It is safe for concurrent use.
 type Client struct {
 	http *http.Client
-	// Steering paces answers; nil: nothing does. It is set before the first request for frames.
+	// Steering enforces bandwidth limits on responses, and may be nil. Set it before the first request for frames.
 	Steering Steering
 	past     *past
 }
 
-// Log is told of stores that cannot be read from here. Call it before the first request.
+// Log sets the logger for stores that cannot be read directly. Call it before the first request.
 func (c *Client) Log(l *slog.Logger) { c.past.log = l }
 
-// Linked is how many bytes of frames came by links, past their nodes.
+// DirectBytes returns the number of frame bytes that were read directly from other regions' stores.
 func (c *Client) Linked() int64 { return c.past.bytes.Load() }
 
 // NewClient returns a client that connects with dial.
@@ -50,11 +50,11 @@ func NewClient(dial Dial) *Client {
 	}
 	return &Client{http: &http.Client{Transport: &http.Transport{
 		DialContext:         connect, // the scheme below is http: dial has done TLS
-		MaxIdleConnsPerHost: 32,      // two copies with all their flights, and what else there is
+		MaxIdleConnsPerHost: 32,      // enough for all requests of two replications, and other traffic
 		MaxIdleConns:        256,     // one to each of 100 regions for status, and those of transfers
 		IdleConnTimeout:     5 * time.Minute,
 		WriteBufferSize:     64 << 10,
-		ReadBufferSize:      32 << 10, // frames are larger, and pass it by
+		ReadBufferSize:      32 << 10, // reads of whole frames are larger and bypass this buffer
 		DisableCompression:  true,
 	}}, past: newPast()}
 }
@@ -92,7 +92,7 @@ func (c *Client) request(ctx context.Context, method string, node gallery.NodeID
 	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(node), Message: "unexpected response " + resp.Status}
 }
 
-// maxJSON bounds a JSON answer, in bytes.
+// maxJSON limits a JSON response, in bytes.
 const maxJSON = 16 << 20
 
 func (c *Client) json(ctx context.Context, method string, node gallery.NodeID, path string, out any) error {
@@ -107,7 +107,7 @@ func (c *Client) json(ctx context.Context, method string, node gallery.NodeID, p
 	return nil
 }
 
-// Propose asks the leader to put a node's report into the log.
+// Propose asks the leader to commit a node's report.
 func (c *Client) Propose(ctx context.Context, leader gallery.NodeID, data []byte) ([]byte, error) {
 	resp, err := c.request(ctx, http.MethodPost, leader, "/peer/v1/propose", data)
 	if err != nil {
@@ -122,26 +122,26 @@ func (c *Client) Propose(ctx context.Context, leader gallery.NodeID, data []byte
 	return out, nil
 }
 
-// Term asks a node for its raft term.
+// Term asks a node for its Raft term.
 func (c *Client) Term(ctx context.Context, node gallery.NodeID) (uint64, error) {
 	var n number
 	return n.N, c.json(ctx, http.MethodGet, node, "/peer/v1/term", &n)
 }
 
-// Time asks a node for its machine's time, which every answer tells to the second.
+// Time returns a node's system time from the Date header of a response, so it is exact to the second.
 func (c *Client) Time(ctx context.Context, node gallery.NodeID) (time.Time, error) {
 	resp, err := c.request(ctx, http.MethodGet, node, "/peer/v1/term", nil)
 	if err != nil {
 		return time.Time{}, err
 	}
 	defer resp.Body.Close()
-	if _, err := io.Copy(io.Discard, io.LimitReader(resp.Body, maxJSON)); err != nil { // the connection is needed again
+	if _, err := io.Copy(io.Discard, io.LimitReader(resp.Body, maxJSON)); err != nil { // drained so that the connection can be reused
 		return time.Time{}, fmt.Errorf("response of node %s: %w", node, err)
 	}
 	return http.ParseTime(resp.Header.Get("Date"))
 }
 
-// Understands asks a node for the newest cluster version that its binary understands. One that does not know the question fails.
+// Understands asks a node for the newest cluster version that it supports. It fails for a release without that route.
 func (c *Client) Understands(ctx context.Context, node gallery.NodeID) (uint32, error) {
 	var n number
 	err := c.json(ctx, http.MethodGet, node, "/peer/v1/understands", &n)
@@ -171,7 +171,7 @@ func (c *Client) Live(ctx context.Context, node gallery.NodeID) ([]Live, error) 
 	return l, err
 }
 
-// Have asks a node for the pieces of its copy of a disk, announced after m.
+// Have asks a node for the pieces of a disk that it has announced after m.
 func (c *Client) Have(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, m replicate.Mark) (replicate.Have, error) {
 	path := fmt.Sprintf("/peer/v1/disks/%s/have?epoch=%d&seq=%d", disk, m.Epoch, m.Seq)
 	resp, err := c.request(ctx, http.MethodGet, node, path, nil)
@@ -186,17 +186,17 @@ func (c *Client) Have(ctx context.Context, node gallery.NodeID, disk gallery.Dis
 	return replicate.DecodeHave(b)
 }
 
-// busy turns the answer of a node that has too much to do into a replicate.Busy.
+// busy converts the error of an overloaded node to a *replicate.Busy.
 func busy(err error) error {
 	var remote *wire.RemoteError
 	if !errors.As(err, &remote) || remote.Code != CodeBusy {
 		return err
 	}
-	after, _ := time.ParseDuration(remote.Text) // 0: the least
+	after, _ := time.ParseDuration(remote.Text) // an invalid value gives 0, the shortest wait
 	return &replicate.Busy{After: max(0, after)}
 }
 
-// Shares tells a node about limits, and returns what it says of its own.
+// Shares sends this node's use of bandwidth limits to another node, and returns that node's.
 func (c *Client) Shares(ctx context.Context, node gallery.NodeID, own Shares) (Shares, error) {
 	var out Shares
 	body, err := json.Marshal(own)
@@ -214,7 +214,7 @@ func (c *Client) Shares(ctx context.Context, node gallery.NodeID, own Shares) (S
 	return out, nil
 }
 
-// Forward passes a person's request on to the leader and returns its answer.
+// Forward forwards a client's request to another node, usually the leader, and returns its response.
 func (c *Client) Forward(r *http.Request, leader gallery.NodeID, body []byte) (*http.Response, error) {
 	req, err := forwardRequest(r, leader, bytes.NewReader(body))
 	if err != nil {

@@ -14,33 +14,33 @@ import (
 )
 
 const (
-	// hands is how many ranges of an answer are read at once, from a store that was read before.
+	// parallelRanges is how many ranges of a response are read at once from a store that is known to be reachable.
 	hands = 4
-	// mostTogether is how many frames of a range are shown at once. Two are hashed in the time of one (docs/adr/0032); the more there are,
-	// the less often one is left over.
+	// maxFrameBatch is how many frames of a range are delivered at once. Two frames are hashed in the time of one
+	// (decision record 32), and larger batches leave a frame without a partner less often.
 	mostTogether = 8
 )
 
-// errLimited: a limit came while ranges were read. What is under it goes through the nodes, who hold to it.
+// errLimited stops direct reads when a bandwidth limit is set, because only the nodes enforce limits.
 var errLimited = errors.New("a bandwidth limit now applies to this transfer")
 
-// following is the ranges of an answer while they are read.
+// rangeReader reads the presigned ranges of one response.
 type following struct {
 	*asking
 	from *ranged.Client
-	ends time.Time // of the links' life
+	ends time.Time // expiry of the URLs
 
 	mu     sync.Mutex
-	next   int                     // guarded by mu; the first range that nobody reads
-	over   context.CancelCauseFunc // ends all reading
-	idle   context.CancelFunc      // ends waiting for memory to read in: no range is left
-	ended  bool                    // guarded by mu; before its time, for one of these reasons:
-	failed error                   // guarded by mu; the store's fault; nil: a limit came
-	own    error                   // guarded by mu; an error of the frames' user
+	next   int                     // guarded by mu; the first range that is not started
+	over   context.CancelCauseFunc // cancels all reads
+	idle   context.CancelFunc      // cancels the waits for buffers once no range is left
+	ended  bool                    // guarded by mu; reading was stopped early
+	failed error                   // guarded by mu; the store's error, or nil after errLimited
+	own    error                   // guarded by mu; the error of the UseFrames function
 }
 
-// follow reads the ranges. It returns what is left of them where the store fails, and why, or where a limit came; own is an error
-// of the frames' user, or of ctx.
+// readRanges reads the presigned ranges and returns those that remain unread. failed is the store's error, if any. own
+// is an error of the UseFrames function or of ctx.
 func (a *asking) follow(ctx context.Context) (left []wire.Range, failed, own error) {
 	store, err := a.c.past.stores.Of(a.store.Origin, a.store.CA, false)
 	if err != nil {
@@ -71,7 +71,7 @@ func (a *asking) follow(ctx context.Context) (left []wire.Range, failed, own err
 	return left, f.failed, f.own
 }
 
-// help reads ranges beside the others as soon as there is memory for it: they wait for nobody.
+// readInParallel waits for a buffer and then reads ranges too. The other readers do not wait for it.
 func (f *following) help(reading, waiting context.Context) {
 	room, err := f.pool.Get(waiting, usualRecord)
 	if err != nil {
@@ -81,9 +81,9 @@ func (f *following) help(reading, waiting context.Context) {
 	f.read(reading, room.Bytes())
 }
 
-// read reads one range after the other until none is left, or reading is over.
+// read reads ranges until none is left or reading is stopped.
 func (f *following) read(ctx context.Context, room []byte) {
-	most := 1 // The first frame tells how far the store is, and whether it can be read at all.
+	most := 1 // The first frame comes alone, to show the store's latency and whether it is readable.
 	for x := f.take(ctx); x != nil; x = f.take(ctx) {
 		if own, failed := f.through(ctx, x, room, most); own != nil || failed != nil {
 			f.end(own, failed)
@@ -93,7 +93,7 @@ func (f *following) read(ctx context.Context, room []byte) {
 	}
 }
 
-// take returns a range that nobody has read; nil: there is none, or its link has no life any more.
+// nextRange returns a range that is not started, or nil if there is none or the URLs have expired.
 func (f *following) take(ctx context.Context) *wire.Range {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -105,7 +105,7 @@ func (f *following) take(ctx context.Context) *wire.Range {
 	return &f.ranges[f.next-1]
 }
 
-// end ends all reading. What the others hear of it is no news.
+// stop cancels all reads. Only the first error is kept, since the others are its consequences.
 func (f *following) end(own, failed error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -119,8 +119,8 @@ func (f *following) end(own, failed error) {
 	f.over(nil)
 }
 
-// through reads one range, some frames at a time, and leaves in it what has not come. Wrong bytes are the store's fault: all frames that were shown together with
-// them are left, and those of them that were kept come once more.
+// readRange reads a range in batches of frames, and leaves the unread frames in x. Corrupt data counts as a failure of
+// the store. Its whole batch stays in x, so some good frames may be delivered twice.
 func (f *following) through(ctx context.Context, x *wire.Range, room []byte, most int) (own, failed error) {
 	body, err := f.from.Get(ctx, x.Path, x.Offset, x.Length())
 	if err != nil {
@@ -133,7 +133,7 @@ func (f *following) through(ctx context.Context, x *wire.Range, room []byte, mos
 		n, size := fit(x.Frames, most, len(room))
 		in := room
 		if size > len(in) {
-			in = make([]byte, size) // of one frame: at most wire.MaxRecord
+			in = make([]byte, size) // one oversized frame, of at most wire.MaxRecord bytes
 		}
 		if !f.c.free(f.node) {
 			return nil, errLimited
@@ -159,7 +159,8 @@ func (f *following) through(ctx context.Context, x *wire.Range, room []byte, mos
 	return nil, nil
 }
 
-// fit returns how many of the frames, the first at least and most at most, are read into a room of so many bytes, and the bytes that they have.
+// fit returns the number and total size of the leading frames that fit in room bytes. The number is at least 1 and at
+// most most.
 func fit(frames []wire.RangeFrame, most, room int) (n, size int) {
 	n, size = 1, int(frames[0].Stored)
 	for n < min(most, len(frames)) && size+int(frames[n].Stored) <= room {
@@ -169,7 +170,7 @@ func fit(frames []wire.RangeFrame, most, room int) (n, size int) {
 	return n, size
 }
 
-// cut returns the frames that are whole in bytes that have come of them.
+// completeFrames returns the frames that b holds completely.
 func cut(frames []wire.RangeFrame, b []byte) []replicate.Arrived {
 	out := make([]replicate.Arrived, 0, len(frames))
 	for _, f := range frames {

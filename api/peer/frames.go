@@ -18,11 +18,12 @@ import (
 	"loggia/transfer/wire"
 )
 
-// UseFrames is shown frames that arrived, one at least; bytes and refs are valid until it returns. Several calls may be made at once.
+// UseFrames receives one or more frames. Their bytes and refs are valid until it returns. It may be called
+// concurrently.
 type UseFrames func(frames []replicate.Arrived) error
 
-// Frames asks a node for chunks of a disk and calls fn for the frames that arrive, from the node or, by links that it gives, from its store.
-// The error of a node that has too much to do is a *replicate.Busy.
+// Frames requests chunks of a disk from a node and calls fn for the frames that arrive. They come from the node, or
+// directly from its store by presigned URLs. An overloaded node gives a *replicate.Busy.
 func (c *Client) Frames(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, pool *buffer.Pool, want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
 	return c.frames(ctx, node, Asked{Disk: disk}, pool, want, fn)
 }
@@ -54,14 +55,14 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, asked Asked, p
 	if err != nil || len(left) == 0 {
 		return missing, err
 	}
-	// The node gives the same bytes.
+	// Request the rest through the node.
 	a.asked.Links = false
 	more, err := a.ask(ctx, wanted(want, left))
 	return append(missing, more...), err
 }
 
-// Connections is how many Frames reads over, as far as can be said before an answer is there: several where the node's store was read before,
-// 0 where that was not tried yet, or is being tried.
+// Connections estimates how many connections Frames will use for a node. It is more than 1 if the node's store has been
+// read directly, and 0 while it is unknown whether that works.
 func (c *Client) Connections(node gallery.NodeID) int {
 	switch {
 	case !c.free(node):
@@ -74,27 +75,27 @@ func (c *Client) Connections(node gallery.NodeID) int {
 	return 1
 }
 
-// free says whether what comes from a node is under no limit.
+// unlimited reports whether no bandwidth limit applies to traffic from a node.
 func (c *Client) free(node gallery.NodeID) bool { return c.Steering == nil || c.Steering.Free(node) }
 
-// asking is a question for frames and its answers.
+// frameRequest is a request for frames, with the state of its responses.
 type asking struct {
 	c     *Client
 	node  gallery.NodeID
 	asked Asked
 	pool  *buffer.Pool
-	room  []byte // of pool
+	room  []byte // a buffer from pool
 	fn    UseFrames
 
-	// What is to be read from the node's store.
+	// The ranges to read directly from the node's store.
 	store  wire.Store
 	ranges []wire.Range
 }
 
-// usualRecord holds the frames that publishers make, in bytes; a longer one gets memory of its own.
+// usualRecord is a buffer size that fits the frames of ordinary uploads. A larger frame gets its own allocation.
 const usualRecord = 1 << 20
 
-// ask sends the question and takes the answer in: frames at once, links for later.
+// send sends the request and reads the response. It delivers frames at once, and collects presigned ranges for later.
 func (a *asking) ask(ctx context.Context, want []chunk.ID) (missing []chunk.ID, err error) {
 	var body bytes.Buffer
 	body.Grow(len(want)*digest.Size + 4<<10)
@@ -113,7 +114,7 @@ func (a *asking) ask(ctx context.Context, want []chunk.ID) (missing []chunk.ID, 
 	return missing, busy(err)
 }
 
-// arriving returns bytes of the answer at the pace that they may have.
+// limitRate applies the bandwidth limits to a response body.
 func (a *asking) arriving(ctx context.Context, body io.Reader) (paced io.Reader, done func()) {
 	if a.c.Steering == nil {
 		return body, func() {}
@@ -121,7 +122,7 @@ func (a *asking) arriving(ctx context.Context, body io.Reader) (paced io.Reader,
 	return a.c.Steering.Arriving(ctx, a.node, a.asked, body)
 }
 
-// maxRanges bounds the links of one answer: there are never as many as chunks that can be asked for.
+// maxRanges limits the presigned ranges of one response. Each range holds many chunks.
 const maxRanges = 1 << 12
 
 // read reads a stream and returns the ids that it says are missing.
@@ -151,7 +152,7 @@ func (a *asking) read(body io.Reader) (missing []chunk.ID, err error) {
 	}
 }
 
-// wanted returns what of the wanted chunks ranges hold.
+// wanted returns the wanted chunks that the ranges hold.
 func wanted(want []chunk.ID, ranges []wire.Range) []chunk.ID {
 	held := idmap.Make[bool](len(want))
 	for _, x := range ranges {

@@ -16,11 +16,10 @@ import (
 	"loggia/transfer/wire"
 )
 
-// maxCommand bounds a proposed command, in bytes.
+// maxCommand limits the size of a proposed command, in bytes.
 const maxCommand = 32 << 10
 
-// Handler serves the routes of the package. Requests come over connections whose certificate the
-// port has verified; node tells whose it is.
+// Handler serves the routes of this package. The port has verified the caller's certificate, and node returns its id.
 func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *slog.Logger) http.Handler {
 	h := &handler{s: s, log: log}
 	mux := http.NewServeMux()
@@ -54,7 +53,7 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 			return
 		}
 		r = r.WithContext(withNode(r.Context(), id))
-		// Not by the mux, which would redirect a person's path that has doubled slashes.
+		// The mux would redirect a client's path that has double slashes.
 		if strings.HasPrefix(r.URL.Path, "/forward/") {
 			forward.ServeHTTP(w, r)
 			return
@@ -130,7 +129,7 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 	if asked.Base != nil {
 		err = h.s.Deltas(r.Context(), nodeOf(r.Context()), asked.Disk, *asked.Base, want, out)
 	} else {
-		// What is read from the store passes by every limit: then there is no link.
+		// Direct reads would bypass the bandwidth limits, so a limited transfer gets no presigned URLs.
 		err = h.s.Frames(r.Context(), nodeOf(r.Context()), asked.Disk, want, asked.Links && way.Free, out)
 	}
 	if err == nil {

@@ -28,12 +28,12 @@ const (
 	disk     gallery.DiskID = "dddddddd-0000-4000-8000-000000000001"
 )
 
-// service is a node of which the test gives what it is about; nothing else may be asked of it.
+// service is a fake node. Each test sets the functions that it needs, and calling any other panics.
 type service struct {
 	Service
 	have   func(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have
 	frames func(ctx context.Context, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error
-	asked  func(Asked) // told what every request for frames says; may be nil
+	asked  func(Asked) // called for each request for frames; may be nil
 }
 
 func (s *service) Member(n gallery.NodeID) bool { return n == member }
@@ -57,7 +57,7 @@ func (s *service) Outgoing(_ context.Context, _ gallery.NodeID, a Asked, w io.Wr
 	return Way{Writer: w, Free: true, Done: func() {}}, nil
 }
 
-// serve returns a client of a node that answers with h.
+// serve returns a client for a node that is served by h.
 func serve(t *testing.T, h http.Handler) *Client {
 	t.Helper()
 	srv := httptest.NewServer(h)
@@ -68,7 +68,7 @@ func serve(t *testing.T, h http.Handler) *Client {
 	return c
 }
 
-// as is the handler of a service for requests of one node.
+// as returns a service's handler, with every request coming from the node n.
 func as(n gallery.NodeID, s *service) http.Handler {
 	return Handler(s, func(*http.Request) (gallery.NodeID, error) { return n, nil }, slog.New(slog.DiscardHandler))
 }
@@ -81,7 +81,7 @@ func get(h http.Handler, method, path string) *httptest.ResponseRecorder {
 
 func (s *service) Term() uint64 { return 7 }
 
-// TestTime holds that a node of any release tells its machine's time.
+// Nodes of every release report their system time.
 func TestTime(t *testing.T) {
 	before := time.Now().Truncate(time.Second)
 	got, err := serve(t, as(member, &service{})).Time(t.Context(), member)
@@ -133,7 +133,7 @@ func TestHaveRefusesMarksThatAreNone(t *testing.T) {
 	}
 }
 
-// The longest announcement passes; what is longer, or none, is refused by whoever asked, without being read to its end.
+// The largest valid announcement is accepted. The client refuses a longer or malformed one without reading all of it.
 func TestHaveBounds(t *testing.T) {
 	full := replicate.Have{Mark: replicate.Mark{Epoch: 1, Seq: 2}}
 	for span := range int64((replicate.MaxHaveSize - len(full.Encode())) / 12) {
@@ -171,7 +171,7 @@ func TestHaveBounds(t *testing.T) {
 	}
 }
 
-// A question that waits ends with whoever asked it, on both sides.
+// Canceling a waiting request ends it on both the client and the server.
 func TestHaveEndsWithTheQuestion(t *testing.T) {
 	waits, over := make(chan struct{}), make(chan struct{})
 	c := serve(t, as(member, &service{have: func(ctx context.Context, _ gallery.DiskID, m replicate.Mark) replicate.Have {
@@ -229,7 +229,7 @@ func TestBusyIsSaidInTheStream(t *testing.T) {
 	}
 }
 
-// A node that says it is busy for no time that can be read is busy for the least.
+// A busy response with an invalid duration gives the shortest wait.
 func TestBusyWithoutSense(t *testing.T) {
 	for _, text := range []string{"", "soon", "-5s", "1e99h"} {
 		c := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -271,7 +271,7 @@ func TestFramesRefuseWhatIsNoList(t *testing.T) {
 	}
 }
 
-// Who is no member of the cluster, or has no certificate of it, is told nothing by any route.
+// Every route refuses callers that are not members or have no certificate of the cluster.
 func TestOnlyMembersAreAnswered(t *testing.T) {
 	routes := map[string]string{"/peer/v1/propose": "POST", "/peer/v1/term": "GET", "/peer/v1/understands": "GET", "/peer/v1/read-index": "POST",
 		"/peer/v1/hash?index=1": "GET", "/peer/v1/live": "GET", "/peer/v1/disks/" + string(disk) + "/frames": "POST",

@@ -15,7 +15,7 @@ func withNode(ctx context.Context, id gallery.NodeID) context.Context {
 // Caller returns the node whose request a Service is serving.
 func Caller(ctx context.Context) gallery.NodeID { return nodeOf(ctx) }
 
-// nodeOf returns the node that calls; the handler has put it there.
+// nodeOf returns the calling node, which the handler has put into the context.
 func nodeOf(ctx context.Context) gallery.NodeID {
 	id, _ := ctx.Value(nodeKey{}).(gallery.NodeID)
 	return id

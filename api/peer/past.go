@@ -10,31 +10,32 @@ import (
 	"loggia/internal/ranged"
 )
 
-// The measures of reading past other nodes.
+// Parameters of direct reads from other regions' stores.
 const (
-	// respite is how long a store is left alone that cannot be read from here: most never can be, and one request finds that out.
+	// directCooldown is how long an unreachable store is not tried again. Most such stores are never reachable, and one
+	// failed request shows that.
 	respite = 10 * time.Minute
-	// maxStrikes in a row end the trust in a store that could be read before.
+	// maxFailures consecutive failures start the cooldown of a store that was reachable before.
 	maxStrikes = 3
 	maxOrigins = 256
 	connect    = 2 * time.Second
 )
 
-// past knows which nodes' stores can be read from here, past their nodes. It is safe for use by many goroutines.
+// directReads tracks which nodes' stores can be read directly from here. It is safe for concurrent use.
 type past struct {
 	stores *ranged.Clients
-	bytes  atomic.Int64 // that came so
+	bytes  atomic.Int64 // read directly so far
 	log    *slog.Logger
 
 	mu sync.Mutex
 	of map[gallery.NodeID]*ways
 }
 
-// ways is what is known of a node's store.
+// storeAccess is what is known about direct reads from one node's store.
 type ways struct {
-	proven  bool // something came from there
-	trying  bool // a request finds out whether something does
-	strikes int  // failures since all came that a request was given links to
+	proven  bool // a frame has been read from it
+	trying  bool // a request is testing it
+	strikes int  // failures since the last request that read all its ranges
 	until   time.Time
 }
 
@@ -43,14 +44,14 @@ func newPast() *past {
 		log: slog.New(slog.DiscardHandler), of: map[gallery.NodeID]*ways{}}
 }
 
-// free says whether a request asks for links.
+// allowed reports whether a request should ask a node for presigned URLs.
 func (p *past) free(n gallery.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.ready(n) != nil
 }
 
-// known says whether a node's store was read before, and is to be read.
+// known reports whether a node's store has been read before and is not in its cooldown.
 func (p *past) known(n gallery.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -58,7 +59,7 @@ func (p *past) known(n gallery.NodeID) bool {
 	return w != nil && w.proven
 }
 
-// unknown says whether nobody knows yet if a node's store can be read.
+// unknown reports whether it is still unknown if a node's store can be read.
 func (p *past) unknown(n gallery.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +67,7 @@ func (p *past) unknown(n gallery.NodeID) bool {
 	return w == nil || !w.proven && !time.Now().Before(w.until)
 }
 
-// begin says whether links are followed that a request got. Of a store that was not read yet one at a time does.
+// begin reports whether a request may use its presigned URLs. Only one request at a time may test a new store.
 func (p *past) begin(n gallery.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -78,7 +79,7 @@ func (p *past) begin(n gallery.NodeID) bool {
 	return true
 }
 
-// ready returns the ways to a node's store where somebody may go there now. p.mu is held.
+// ready returns the state of a node's store if it may be read now, and otherwise nil. p.mu is held.
 func (p *past) ready(n gallery.NodeID) *ways {
 	w := p.of[n]
 	if w == nil {
@@ -91,7 +92,7 @@ func (p *past) ready(n gallery.NodeID) *ways {
 	return w
 }
 
-// came notes a frame from a node's store.
+// received records a frame from a node's store.
 func (p *past) came(n gallery.NodeID, bytes int) {
 	p.bytes.Add(int64(bytes))
 	p.mu.Lock()
@@ -99,7 +100,7 @@ func (p *past) came(n gallery.NodeID, bytes int) {
 	p.of[n].proven = true
 }
 
-// end notes the end of a request that followed links: whether all came, or what went wrong with one.
+// end records the outcome of a request's direct reads: whether all ranges were read, or the store's error.
 func (p *past) end(n gallery.NodeID, all bool, failed error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -24,23 +24,24 @@ import (
 	"loggia/transfer/wire"
 )
 
-// shop is a node whose store holds some frames of a chunk each, all but the last in one range that links lead to; that one the node sends.
+// sourceNode is a node with frames of one chunk each. It sends the last frame itself, and presigned URLs for the
+// others.
 type shop struct {
 	*Client
-	store  http.HandlerFunc // nil: honest
-	origin string           // "": the store's
+	store  http.HandlerFunc // nil serves the correct bytes
+	origin string           // empty means the store's own
 	frames [][]byte
 	ids    []chunk.ID
 	object []byte
-	each   int // frames of a range; 0: all
+	each   int // frames per range; 0 puts all in one
 
-	// What the last fetch was shown.
-	shown [][]int // frames, by the calls that they came in
-	again int     // frames that had come before
+	// What the last fetch received.
+	shown [][]int // the frames of each call
+	again int     // frames that arrived twice
 
 	mu    sync.Mutex
 	asked [][]chunk.ID // of each request to the node
-	links []bool       // whether it asked for links
+	links []bool       // whether each request asked for presigned URLs
 }
 
 func newShop(t *testing.T) *shop {
@@ -48,7 +49,7 @@ func newShop(t *testing.T) *shop {
 	return newShopOf(t, 1000, 1001, 1002, 1003, 1004)
 }
 
-// newShopOf has frames of these sizes.
+// newSourceNodeOf returns a node with frames of these sizes.
 func newShopOf(t *testing.T, sizes ...int) *shop {
 	t.Helper()
 	s := &shop{}
@@ -104,8 +105,8 @@ func (s *shop) honest(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(s.object))
 }
 
-// fetch asks for everything and says how often each frame was taken. To whoever makes a copy wrong bytes are a lie, those before them are taken, and what was taken already is passed
-// over.
+// fetch requests everything and returns how often each frame was accepted. Like replication, it fails at a corrupt
+// frame, keeps the frames before it, and ignores duplicates.
 func (s *shop) fetch(ctx context.Context, also func(n int) error) (came []int, err error) {
 	return s.fetchInto(ctx, buffer.New(4<<20), also)
 }
@@ -143,7 +144,7 @@ func (s *shop) fetchInto(ctx context.Context, pool *buffer.Pool, also func(n int
 	return came, err
 }
 
-// requests is what the node was asked, since the last time.
+// requests returns the node's requests since the last call.
 func (s *shop) requests() (n []int, links []bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -181,12 +182,13 @@ func TestFramesComeFromTheStore(t *testing.T) {
 	}
 }
 
-// Frames of a range come in its order, some at a time: as many as have room together, after one that comes alone. What has no room at all has memory of its own.
+// The frames of a range arrive in order. The first comes alone, and the others in batches that fit the buffer. A frame
+// that is larger than the buffer gets its own allocation.
 func TestFramesOfARangeComeTogether(t *testing.T) {
 	const room = usualRecord
 	s := newShopOf(t,
 		10,
-		room/2, room/4, room/4, // to the byte
+		room/2, room/4, room/4, // fills the buffer exactly
 		room/2, room/2-1, // one byte is left
 		2,
 		room-1,
@@ -194,7 +196,7 @@ func TestFramesOfARangeComeTogether(t *testing.T) {
 		room+1,
 		3*room, 4,
 		1, 2, 3, 4, 5, 6, 7,
-		8, 9, // of small ones there are enough before the room is full
+		8, 9, // small frames reach the batch limit before the buffer is full
 		7)
 	came, err := s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{len(s.frames)}, []bool{true})
@@ -207,13 +209,14 @@ func TestFramesOfARangeComeTogether(t *testing.T) {
 	}
 }
 
-// What a store refuses, cuts or damages comes from its node, and of it only what had not come. The store is left alone then, until it is tried again.
+// If a store refuses, truncates or corrupts a range, the node sends only the missing frames. The store then gets a
+// cooldown.
 func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 	for name, c := range map[string]struct {
 		store  func(s *shop, w http.ResponseWriter, r *http.Request)
 		origin string
 		left   int // of four
-		again  int // came twice
+		again  int // frames that arrive twice
 	}{
 		"refuses": {store: func(_ *shop, w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }, left: 4},
 		"throttles": {store: func(_ *shop, w http.ResponseWriter, _ *http.Request) {
@@ -222,7 +225,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 		"gives other bytes": {store: func(s *shop, w http.ResponseWriter, r *http.Request) {
 			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(append(bytes.Clone(s.object[:1500]), make([]byte, len(s.object))...)))
 		}, left: 3},
-		"gives other bytes behind right ones": {store: func(s *shop, w http.ResponseWriter, r *http.Request) { // the second is shown together with the third, which is wrong
+		"gives other bytes behind right ones": {store: func(s *shop, w http.ResponseWriter, r *http.Request) { // the second frame is in one batch with the third, which is corrupt
 			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(append(bytes.Clone(s.object[:2500]), make([]byte, len(s.object))...)))
 		}, left: 3, again: 1},
 		"has less": {store: func(s *shop, w http.ResponseWriter, r *http.Request) {
@@ -253,7 +256,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 			if s.again != c.again {
 				t.Errorf("%d frames came again, want %d", s.again, c.again)
 			}
-			for n := 1; c.left < 4 && n < maxStrikes; n++ { // it was good for something: it is tried again
+			for n := 1; c.left < 4 && n < maxStrikes; n++ { // a store that delivered something is tried again
 				came, err = s.fetch(t.Context(), nil)
 				s.want(t, came, err, 1, []int{5, c.left}, []bool{true, false})
 			}
@@ -273,7 +276,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 	}
 }
 
-// crowd is a store that answers nobody before so many requests are there, and may refuse the last of them.
+// crowd is a store that responds only once n requests are waiting. It can refuse the last of them.
 func (s *shop) crowd(n int, refuses bool) http.HandlerFunc {
 	var here atomic.Int64
 	all := make(chan struct{})
@@ -292,7 +295,7 @@ func (s *shop) crowd(n int, refuses bool) http.HandlerFunc {
 	}
 }
 
-// Ranges are read several at a time, from a store that was read before.
+// Ranges are read in parallel from a store that is known to be reachable.
 func TestRangesAreReadAtOnce(t *testing.T) {
 	s := newShopOf(t, slices.Repeat([]int{1000}, 3*hands+1)...)
 	s.each = 2
@@ -309,11 +312,11 @@ func TestRangesAreReadAtOnce(t *testing.T) {
 	s.store = s.crowd(hands, false)
 	came, err = s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
-	// One is enough where there is memory for no more.
+	// Without memory for more, one reader is enough.
 	s.store = s.crowd(1, false)
 	came, err = s.fetchInto(t.Context(), buffer.New(usualRecord), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
-	// One that fails ends the others: what has not come is asked of the node.
+	// One failure cancels the other reads, and the missing frames are requested from the node.
 	s.store = s.crowd(hands, true)
 	came, err = s.fetch(t.Context(), nil)
 	n, links := s.requests()
@@ -322,7 +325,7 @@ func TestRangesAreReadAtOnce(t *testing.T) {
 	}
 	s.asked, s.links = nil, nil
 	s.want(t, came, err, 1, nil, nil)
-	// So does a disk that is full, and nobody is asked again.
+	// A full local disk cancels them too, without another request.
 	s.store = s.crowd(hands, false)
 	full := errors.New("the disk is full")
 	_, err = s.fetch(t.Context(), func(n int) error {
@@ -336,7 +339,7 @@ func TestRangesAreReadAtOnce(t *testing.T) {
 	}
 }
 
-// Of a store that may not be reached only one request finds that out.
+// Only one request tests a store that may be unreachable.
 func TestAStoreIsTriedByOne(t *testing.T) {
 	s := newShop(t)
 	arrived, open := make(chan struct{}), make(chan struct{})
@@ -365,7 +368,8 @@ func TestAStoreIsTriedByOne(t *testing.T) {
 	s.want(t, came, err, 1, []int{5}, []bool{true})
 }
 
-// Who asks for what no store is to send, nodes of a tree say, tries none, and keeps nobody from one.
+// A request that gets no presigned URLs, as for manifest nodes, neither tests the store nor blocks others from doing
+// so.
 func TestWhoGetsNoLinksTriesNoStore(t *testing.T) {
 	s := newShop(t)
 	last := len(s.ids) - 1
@@ -381,7 +385,7 @@ func TestWhoGetsNoLinksTriesNoStore(t *testing.T) {
 	}
 }
 
-// steering limits what comes when it is told to.
+// steering applies a bandwidth limit when the test says so.
 type steering struct {
 	limited atomic.Bool
 	bytes   atomic.Int64
@@ -401,13 +405,14 @@ type counted struct{ n *atomic.Int64 }
 
 func (c counted) Write(b []byte) (int, error) { c.n.Add(int64(len(b))); return len(b), nil }
 
-// A limit that comes while a range is read holds from what is read next on: the rest comes through the node. No store is to blame.
+// A limit that is set during a direct read applies from the next batch on. The rest comes through the node, and the
+// store is not marked as failed.
 func TestALimitEndsReadingPastTheNode(t *testing.T) {
 	s := newShopOf(t, slices.Repeat([]int{1000}, 1+mostTogether+2+1)...)
 	limits := &steering{}
 	s.Steering = limits
 	came, err := s.fetch(t.Context(), func(n int) error {
-		limits.limited.Store(n >= 3) // the node's own frame, the first of the range, and one of those that come together then
+		limits.limited.Store(n >= 3) // after the node's own frame, the first of the range, and one of the next batch
 		return nil
 	})
 	all := len(s.frames)
@@ -423,7 +428,7 @@ func TestALimitEndsReadingPastTheNode(t *testing.T) {
 	}
 }
 
-// An error of the frames' user ends it, and so does the context: nobody is asked again.
+// An error of the UseFrames function or of the context ends the read without a retry.
 func TestWhoUsesFramesEndsReading(t *testing.T) {
 	s := newShop(t)
 	full := errors.New("the disk is full")
@@ -453,7 +458,7 @@ func TestWhoUsesFramesEndsReading(t *testing.T) {
 	s.want(t, came, err, 1, []int{5}, []bool{true})
 }
 
-// Links that nobody asked for, or that lead nowhere, are no answer.
+// A response with unrequested or invalid presigned URLs is an error.
 func TestUnaskedLinks(t *testing.T) {
 	x := wire.Range{Path: "/x", Frames: []wire.RangeFrame{{Stored: 1}}}
 	place := wire.Store{Origin: "https://127.0.0.1:1"}
@@ -478,8 +483,8 @@ func TestUnaskedLinks(t *testing.T) {
 	}
 }
 
-// Nothing is asked for before there is memory to take it in: two nodes that copy from each other would hold what they send, and wait for what they
-// have no room for.
+// No request is sent before its buffer is available. Otherwise two nodes that replicate from each other could deadlock,
+// each holding memory to send while it waits for memory to receive.
 func TestNothingIsAskedForWithoutMemory(t *testing.T) {
 	s := newShop(t)
 	pool := buffer.New(usualRecord)

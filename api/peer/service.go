@@ -12,12 +12,11 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Service is what the handlers ask of the node.
+// Service is what the handlers need from the node.
 type Service interface {
 	// Member says whether the node that a connection's certificate names belongs to the cluster.
 	Member(node gallery.NodeID) bool
-	// Propose puts a node's own report into the log; this node must lead. Other kinds of commands
-	// are refused with gallery.ErrForbidden.
+	// Propose commits a node's own report. This node must be the leader. Other command kinds give gallery.ErrForbidden.
 	Propose(ctx context.Context, from gallery.NodeID, data []byte) ([]byte, error)
 	Term() uint64
 	// Understands returns the newest cluster version that the node's binary understands.
@@ -30,31 +29,31 @@ type Service interface {
 	HashAt(index uint64) (digest.Digest, bool)
 	Live() []Live
 	Reads(disks []gallery.DiskID) []ReplicaReads
-	// Have returns the pieces of a disk whose copy is being made here, announced after m. It waits a few seconds for
-	// some. A disk of which no copy is made here has none.
+	// Have returns the pieces, announced after m, of a disk that is being replicated here. It waits a few seconds for
+	// new ones. Any other disk has none.
 	Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have
-	// Frames writes, for another node, frames that hold the wanted chunks of a disk that is whole here, or of which a copy is being made. It
-	// ends a stream with CodeBusy where too many are sent to already, before the first frame. With links it may write links to
-	// frames in its store instead.
+	// Frames writes frames with the wanted chunks of a disk, from a complete replica or one that is still being
+	// written. If all slots are taken, it ends the stream with CodeBusy before the first frame. With links, it may
+	// write presigned URLs instead of frames.
 	Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error
-	// Deltas is Frames without links, but writes deltas against base where it can.
+	// Deltas is Frames without presigned URLs, but writes deltas against base where it can.
 	Deltas(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, base Base, want []chunk.ID, w *wire.Writer) error
-	// Outgoing returns w at the pace of what may go to a node; it may wait.
+	// Outgoing wraps w in the bandwidth limits for traffic to a node. It may block.
 	Outgoing(ctx context.Context, to gallery.NodeID, r Asked, w io.Writer) (Way, error)
-	// Shares notes what a node says of its limits, and returns what this one says to it.
+	// Shares records another node's use of bandwidth limits, and returns this node's.
 	Shares(from gallery.NodeID, s Shares) Shares
-	// Forwarded serves a person's request that another node passed on.
+	// Forwarded serves the client requests that other nodes forward.
 	Forwarded() http.Handler
 }
 
-// Way is how an answer goes to another node.
+// Way is the rate-limited writer of a response to another node.
 type Way struct {
-	io.Writer        // at the pace that it may have
-	Free      bool   // nothing is limited on it
-	Done      func() // ends it
+	io.Writer        // applies the limits
+	Free      bool   // no limit applies
+	Done      func() // releases it
 }
 
-// Live is a transfer of the answering node at this moment.
+// Live is the current progress of a transfer on the responding node.
 type Live struct {
 	Disk    gallery.DiskID `json:"disk"`
 	Slot    int            `json:"slot"`
@@ -65,7 +64,7 @@ type Live struct {
 	Rate    float64        `json:"rate"`
 	ETA     float64        `json:"eta,omitempty"`   // seconds
 	Started int64          `json:"started"`         // Unix seconds
-	Still   float64        `json:"still,omitempty"` // seconds since a byte last came
+	Still   float64        `json:"still,omitempty"` // seconds since the last byte arrived
 
 	Sources []LiveSource `json:"sources,omitempty"`
 	Retries int          `json:"retries,omitempty"`
@@ -77,7 +76,7 @@ type Live struct {
 // Left returns the bytes still to come.
 func (l Live) Left() int64 { return max(0, l.Total-l.Have-l.Sent) }
 
-// LiveSource is a place that a transfer takes bytes from.
+// LiveSource is a source of a transfer.
 type LiveSource struct {
 	Name     string  `json:"name"`
 	Bytes    int64   `json:"bytes"`
@@ -86,12 +85,12 @@ type LiveSource struct {
 	Failed   string  `json:"failed,omitempty"`
 }
 
-// CodeBusy is the code of an error record that says: ask again later. Its text is a duration.
+// CodeBusy is the code of an error record that asks for a retry. Its text is the time to wait.
 const CodeBusy = "busy"
 
-// IndexHeader carries the log index that a forwarded write reached: the node that passed it on
-// waits for it before it answers, so that the person reads their own write there.
+// IndexHeader carries the Raft index of a forwarded write. The forwarding node waits until it has applied that index
+// before it responds, so that the client can read its own write there.
 const IndexHeader = "Loggia-Index"
 
-// MaxWant bounds the chunks of one request for frames.
+// MaxWant limits the chunks of one request for frames.
 const MaxWant = 1 << 16

@@ -10,16 +10,16 @@ import (
 	"loggia/transfer/pace"
 )
 
-// Sharers says how a receiver's limits are divided.
+// Sharers says how a receiver's bandwidth limits are divided.
 type Sharers struct {
-	Part  int `json:"part"`            // of the node's limit that the sender may use, in thousandths
-	Nodes int `json:"nodes"`           // among which the region's limit is divided before, where Share is not said
-	Share int `json:"share,omitempty"` // of the region's limit that the node may use, in millionths; 0: it is not said
-	// Serial grows with each thing that the receiver says: what was said before may arrive after it, over another connection. 0: it is not said.
+	Part  int `json:"part"`            // the sender's part of the receiving node's limit, in thousandths
+	Nodes int `json:"nodes"`           // the region's limit is divided evenly among this many nodes, if Share is 0
+	Share int `json:"share,omitempty"` // the receiving node's part of its region's limit, in millionths; 0 if unset
+	// Serial orders the receiver's messages, which can overtake each other on different connections. It is 0 if unset.
 	Serial int `json:"serial,omitempty"`
 }
 
-// Valid returns what is said within bounds: who says more than is possible gets the smallest part.
+// Valid returns s with valid values. An impossible value is replaced by the smallest part.
 func (s Sharers) Valid() Sharers {
 	return Sharers{min(max(s.Part, 1), Whole), min(max(s.Nodes, 1), maxNodes), min(max(s.Share, 0), Millionths), max(s.Serial, 0)}
 }
@@ -33,37 +33,38 @@ func (s Sharers) Of(rate int64) int64 {
 	return rate / int64(max(s.Nodes, 1))
 }
 
-// Millionths make a region's limit.
+// Millionths is the Share that stands for a region's whole limit.
 const Millionths = 1_000_000
 
-// Whole is the part of the only sender.
+// Whole is the Part of a sole sender.
 const Whole = 1000
 
 const maxNodes = 1000
 
-// Asked is what a request for frames says of itself.
+// Asked holds the parameters of a request for frames.
 type Asked struct {
 	Disk    gallery.DiskID
 	Class   pace.Class
 	Sharers Sharers
-	Links   bool  // whether the receiver follows links to a store
+	Links   bool  // the receiver accepts presigned URLs
 	Base    *Base // nil: the receiver accepts no deltas
 }
 
-// Steering paces what a client takes in.
+// Steering enforces the bandwidth limits on what a Client receives.
 type Steering interface {
-	// Begin notes a request to a node until end is called. How limits are divided may change meanwhile: then the node is told.
+	// Begin registers a request to a node until end is called. If the division of limits changes meanwhile, that node
+	// is notified.
 	Begin(to gallery.NodeID) (n Sharers, end func())
-	// Free says whether nothing that comes from a node is limited, as this node knows it.
+	// Free reports whether this node knows of no limit on traffic from a node.
 	Free(from gallery.NodeID) bool
-	// Arriving returns body at the pace that it may have; done ends it.
+	// Arriving wraps body in the bandwidth limits. Call done when it has been read.
 	Arriving(ctx context.Context, from gallery.NodeID, r Asked, body io.Reader) (paced io.Reader, done func())
 }
 
 type classKey struct{}
 
-// WithClass gives the requests of a context a class, which may change while they are made. The sources between whoever knows it and this client know
-// nothing of classes.
+// WithClass sets the priority class of a context's requests, which may change while they run. It travels in the
+// context, so that the layers between the caller and this client need not know about classes.
 func WithClass(ctx context.Context, class func() pace.Class) context.Context {
 	return context.WithValue(ctx, classKey{}, class)
 }
@@ -75,7 +76,7 @@ func classOf(ctx context.Context) pace.Class {
 	return pace.Normal
 }
 
-// The headers of a request for frames. A node that does not know them serves all alike.
+// The headers of a request for frames. A node that does not know them treats all requests equally.
 const (
 	classHeader  = "Loggia-Class"
 	partHeader   = "Loggia-Part"
@@ -108,19 +109,20 @@ func readAsked(r *http.Request) Asked {
 		Sharers: Sharers{number(partHeader, Whole), number(nodesHeader, 1), number(shareHeader, 0), number(serialHeader, 0)}.Valid()}
 }
 
-// Shares are what a node says of its limits: to the others of its region which ones it uses, to those that it takes something from their part.
+// Shares is a node's message about bandwidth limits. It tells the other nodes of its region which limits it uses, and
+// tells its sources their part of them.
 type Shares struct {
 	Active  []string `json:"active,omitempty"`
 	Sharers *Sharers `json:"sharers,omitempty"`
-	Parts   *Parts   `json:"parts,omitempty"` // between nodes of a region; nil: the node lends nothing
+	Parts   *Parts   `json:"parts,omitempty"` // only within a region; nil if the node lends nothing
 }
 
-// Parts are what a node says to another one of its region about the region's limits, in millionths of each.
+// Parts is how two nodes of a region negotiate the region's limits. Values are millionths of each limit.
 type Parts struct {
-	Wants map[string]int `json:"wants,omitempty"` // that it could use
-	// Lent is what the one may use of the other's even share. In an answer it holds for the time that node/data/bandwidth says, counted from the question;
-	// in a question it takes back what is more.
+	Wants map[string]int `json:"wants,omitempty"` // what the sender could use
+	// Lent is the part of one node's even share that the other may use. In a response, it is valid for a period that
+	// node/data/bandwidth defines, counted from the request. In a request, it revokes anything lent above that amount.
 	Lent   map[string]int `json:"lent,omitempty"`
-	Serial uint64         `json:"serial"` // of what is lent; it grows
-	Seen   uint64         `json:"seen"`   // the other's serial that was last taken in
+	Serial uint64         `json:"serial"` // increases with each change of Lent
+	Seen   uint64         `json:"seen"`   // the last Serial received from the other node
 }

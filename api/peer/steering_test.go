@@ -13,7 +13,7 @@ import (
 	"loggia/transfer/wire"
 )
 
-// sharing is the steering of a client that says the same of every node.
+// sharing is a Steering that returns the same Sharers for every node.
 type sharing struct{ Sharers }
 
 func (s sharing) Begin(gallery.NodeID) (Sharers, func()) { return s.Sharers, func() {} }
@@ -24,7 +24,7 @@ func (sharing) Arriving(_ context.Context, _ gallery.NodeID, _ Asked, body io.Re
 	return body, func() {}
 }
 
-// TestTheSenderHearsWhatIsAsked holds that the class of a copy, and the sender's part of the receiver's limits, reach whoever paces the answer.
+// The priority class and the sender's part of the receiver's limits reach the sender's rate limiter.
 func TestTheSenderHearsWhatIsAsked(t *testing.T) {
 	var heard Asked
 	s := &service{asked: func(a Asked) { heard = a }, frames: func(context.Context, gallery.DiskID, []chunk.ID, bool, *wire.Writer) error { return nil }}

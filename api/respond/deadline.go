@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// patience is how long the other side may take for a part of a long body, and slowest how many bytes it has to send in each second beyond that: who is slower
-// holds memory that others wait for.
+// A client has ioTimeout for each part of a long body, and must also keep up a minimum average rate in bytes per
+// second. A slower client would hold memory that others are waiting for.
 const (
 	patience = time.Minute
 	slowest  = 4 << 10
 )
 
-// Body returns a request's body that must move: each read has a minute, and all together a minute more than 4 KiB/s take. limit bounds it, in bytes. Where the
-// client or the way to it fails, in whatever manner, reading ends with io.ErrUnexpectedEOF: no error of ours is meant.
+// Body returns a request body of at most limit bytes, with deadlines. Each read may take 1 minute, and all reads
+// together 1 minute more than they would at 4 KiB/s. Any failure of the client or the network gives
+// io.ErrUnexpectedEOF, so that it is not mistaken for an internal error.
 func Body(w http.ResponseWriter, r *http.Request, limit int64) io.Reader {
 	return &moving{r: http.MaxBytesReader(w, r.Body, limit), c: http.NewResponseController(w)}
 }
@@ -26,7 +27,7 @@ type moving struct {
 	c *http.ResponseController
 
 	came  int64
-	spent time.Duration // waiting for it; what we do between reads is not the other side's fault
+	spent time.Duration // time spent in reads; the time between them is the server's
 }
 
 // left is how long the next read may take.
@@ -36,9 +37,8 @@ func (m *moving) left() time.Duration {
 
 // Read implements io.Reader.
 func (m *moving) Read(b []byte) (int, error) {
-	// A server that cannot set deadlines is one without a connection, as in a test. The deadline is
-	// taken back at once: the server goes on listening for the end of the connection, and a deadline
-	// that passes there ends the request.
+	// Setting a deadline fails only without a connection, as in tests. It is cleared right after the read, because the
+	// server keeps reading to detect a closed connection, and a timeout there would cancel the request.
 	began := time.Now()
 	_ = m.c.SetReadDeadline(began.Add(m.left()))
 	n, err := m.r.Read(b)
@@ -50,7 +50,7 @@ func (m *moving) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Stream returns a writer of an answer that must move: each write has a minute.
+// Stream returns a response writer on which each write times out after 1 minute.
 func Stream(w http.ResponseWriter) io.Writer {
 	return &flowing{w: w, c: http.NewResponseController(w)}
 }
@@ -62,7 +62,7 @@ type flowing struct {
 
 // Write implements io.Writer.
 func (f *flowing) Write(b []byte) (int, error) {
-	// As above; the next answer on this connection would meet the deadline, too.
+	// The deadline is cleared afterwards, or it would also affect the next response on this connection.
 	_ = f.c.SetWriteDeadline(time.Now().Add(patience))
 	n, err := f.w.Write(b)
 	_ = f.c.SetWriteDeadline(time.Time{})

@@ -16,7 +16,7 @@ type torn struct{}
 
 func (torn) Read([]byte) (int, error) { return 0, syscall.ECONNRESET }
 
-// TestBodiesThatEndEarly: whatever breaks a body is no error of ours, but a body that is too long is said to be so.
+// A broken body is never an internal error. A body that is too long is reported as such.
 func TestBodiesThatEndEarly(t *testing.T) {
 	read := func(body io.Reader, limit int64) error {
 		_, err := io.ReadAll(Body(httptest.NewRecorder(), httptest.NewRequest(http.MethodPost, "/", body), limit))
@@ -34,7 +34,7 @@ func TestBodiesThatEndEarly(t *testing.T) {
 	}
 }
 
-// TestBodiesThatTrickle: who sends next to nothing has no more time for each byte of it.
+// A client that sends single bytes does not get a new timeout for each.
 func TestBodiesThatTrickle(t *testing.T) {
 	for _, x := range []struct {
 		came  int64

@@ -1,4 +1,4 @@
-// Package respond decodes requests and encodes answers of the JSON surfaces.
+// Package respond decodes the requests and encodes the responses of the JSON APIs.
 package respond
 
 import (
@@ -12,20 +12,20 @@ import (
 	"loggia/gallery"
 )
 
-// maxBody bounds a JSON request, in bytes.
+// maxBody limits a JSON request, in bytes.
 const maxBody = 1 << 20
 
-// JSON answers v.
+// JSON responds with v.
 func JSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	if w.Header().Get("Cache-Control") == "" {
 		w.Header().Set("Cache-Control", "no-cache")
 	}
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // the client is gone; nobody is left to tell
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client is gone
 }
 
-// Error answers err as its kind asks. What is internal is logged and not told.
+// Error responds with the status of err's kind. The text of an internal error is logged and not sent.
 func Error(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) {
 	status, e := v1.FromError(err)
 	if status == http.StatusInternalServerError && r.Context().Err() == nil {
@@ -53,7 +53,7 @@ func Decode(w http.ResponseWriter, r *http.Request, v any) error {
 	return nil
 }
 
-// bad names the field where the decoder knows it.
+// bad converts a decoding error, and names the field if the decoder knows it.
 func bad(err error) error {
 	e := &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: err.Error()}
 	var typ *json.UnmarshalTypeError

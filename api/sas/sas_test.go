@@ -63,7 +63,7 @@ func FuzzRead(f *testing.F) {
 	})
 }
 
-// shelf is one file, or why there is none.
+// shelf serves one file, or fails with an error.
 type shelf struct {
 	data []byte
 	err  error
@@ -121,7 +121,7 @@ func TestHandler(t *testing.T) {
 	}
 }
 
-// broken fails in the middle.
+// broken is a disk whose reads fail halfway.
 type broken struct{}
 
 func (broken) Resolve(context.Context, gallery.SnapshotRef, gallery.AccessID, bool) (fileserver.Source, error) {
@@ -137,14 +137,14 @@ func (failing) ReadAt(p []byte, off int64) (int, error) {
 	return min(len(p), 1000), nil
 }
 
-// TestBrokenOff: a disk that fails on its way is never taken for a whole one.
+// A client can never mistake a download that fails halfway for a complete one.
 func TestBrokenOff(t *testing.T) {
 	s := signer(t, 1)
 	srv := httptest.NewServer(Handler(s, broken{}, server, func() time.Time { return now }, slog.New(slog.DiscardHandler)))
 	defer srv.Close()
 	resp, err := http.Get(srv.URL + Path + token(s, time.Hour))
 	if err != nil {
-		return // it broke before the header: that is no whole disk either
+		return // it failed before the header, which the client notices too
 	}
 	defer resp.Body.Close()
 	if _, err := io.ReadAll(resp.Body); err == nil {
@@ -152,7 +152,7 @@ func TestBrokenOff(t *testing.T) {
 	}
 }
 
-// TestURLIsNotLogged: a link is a right, so it is not in the log when its disk cannot be opened.
+// A SAS URL is a credential, so it is not logged when its disk cannot be opened.
 func TestURLIsNotLogged(t *testing.T) {
 	s, log := signer(t, 1), bytes.Buffer{}
 	h := Handler(s, &shelf{err: errors.New("broken")}, server, func() time.Time { return now }, slog.New(slog.NewTextHandler(&log, nil)))

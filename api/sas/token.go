@@ -1,4 +1,4 @@
-// Package sas serves disks to whoever has a link: signed, for one disk, read-only, until it ends or is taken back.
+// Package sas serves SAS URLs. Each is signed and gives access to one disk until it expires or is revoked.
 package sas
 
 import (
@@ -14,16 +14,16 @@ import (
 	"loggia/gallery"
 )
 
-// Path is where links begin.
+// Path is the prefix of all SAS URLs.
 const Path = "/v1/links/"
 
-// maxToken bounds a token's text, in bytes.
+// maxToken limits the length of a token, in bytes.
 const maxToken = 1 << 10
 
-// errInvalidURL is the one answer to every link that is not good: why is nobody's business (S2).
+// errInvalidURL is the error for every unusable URL. It does not reveal the cause (S2).
 var errInvalidURL = errors.New("the URL is invalid, expired or revoked")
 
-// Signer makes and reads the tokens of links. Every node of a cluster has the same key.
+// Signer creates and verifies the tokens in SAS URLs. All nodes of a cluster have the same key.
 type Signer struct{ key []byte }
 
 // NewSigner derives the key from the cluster's secret (HKDF, RFC 5869).
@@ -32,7 +32,7 @@ func NewSigner(secret []byte) (*Signer, error) {
 	return &Signer{key}, err
 }
 
-// Sign returns the path of a link to a snapshot's disk.
+// Sign returns the path of a SAS URL for a snapshot's disk.
 func (s *Signer) Sign(ref gallery.SnapshotRef, access gallery.Access) string {
 	body := strings.Join([]string{string(ref.Subscription), string(ref.Group), string(ref.Name), string(access.ID)}, "\x00")
 	if ref.Kind != gallery.PlainSnapshot {
@@ -49,7 +49,7 @@ func (s *Signer) sum(b []byte) []byte {
 	return m.Sum(nil)
 }
 
-// Read returns what a token is for. It says nothing of whether the access still stands.
+// Read verifies a token and returns its snapshot and grant. It does not check whether the grant was revoked.
 func (s *Signer) Read(token string, now time.Time) (gallery.SnapshotRef, gallery.AccessID, error) {
 	var ref gallery.SnapshotRef
 	if len(token) > maxToken {

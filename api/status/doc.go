@@ -1,2 +1,2 @@
-// Package status serves health, metrics and the truth about every replica.
+// Package status serves the health checks and the /v1 routes that report the status of the cluster and its replicas.
 package status

@@ -15,9 +15,9 @@ import (
 	"loggia/api/v1"
 )
 
-// Service is what the handlers ask of the node.
+// Service is what the handlers need from the node.
 type Service interface {
-	// Ready says why the node cannot serve; nil: it can.
+	// Ready returns nil if the node can serve requests, and otherwise the reason.
 	Ready() error
 	// Status returns the cluster without its Versions, and separately the versions that q selects.
 	Status(ctx context.Context, q v1.StatusQuery) (v1.Status, iter.Seq[v1.VersionStatus], error)
@@ -29,8 +29,7 @@ type Service interface {
 	AddReads(ctx context.Context, status *v1.VersionStatus)
 }
 
-// Health serves /livez, /readyz and, where metrics is not nil, /metrics, to everybody who can
-// reach the port.
+// Health serves /livez and /readyz, without authentication.
 func Health(s Service) http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { text(w, http.StatusOK, "ok") })
@@ -68,7 +67,7 @@ func (h *Handler) GetVersionStatus(r *http.Request) (v1.VersionStatus, error) {
 	return v, err
 }
 
-// writeTimeout is how long a reader of events may take for one of them.
+// writeTimeout is how long a client may take to read one event.
 const writeTimeout = 30 * time.Second
 
 // WatchEvents streams server-sent events (HTML standard, section 9.2).
@@ -96,7 +95,7 @@ func (h *Handler) WatchEvents(w http.ResponseWriter, r *http.Request) {
 			return err
 		}
 		err = out.Flush()
-		// The next answer on this connection would meet the deadline, too.
+		// Clear the deadline, or it would also affect the next response on this connection.
 		_ = out.SetWriteDeadline(time.Time{})
 		return err
 	})

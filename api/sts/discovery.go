@@ -8,9 +8,8 @@ import (
 	"loggia/api/respond"
 )
 
-// configuration is the document of OpenID Connect Discovery, as far as a token endpoint without a login page has one.
-// The issuer is the document's own address, which clients hold it against; that of the access tokens is another, as
-// it is with AD FS.
+// configuration is the OpenID Connect discovery document, reduced to what a token endpoint without a login page needs.
+// Its issuer is the document's own URL, which clients verify. As with AD FS, access tokens have a different issuer.
 type configuration struct {
 	Issuer        string   `json:"issuer"`
 	AccessIssuer  string   `json:"access_token_issuer"`
@@ -47,7 +46,7 @@ func (h *handler) discovery(w http.ResponseWriter, r *http.Request, prefix []str
 	})
 }
 
-// publicKeys answers the JWK set (RFC 7517).
+// publicKeys serves the JWK set (RFC 7517).
 func (h *handler) publicKeys(w http.ResponseWriter, _ *http.Request) {
 	all := h.o.Service.Keys()
 	if all == nil {

@@ -1,2 +1,3 @@
-// Package sts serves identity to OAuth 2.0 clients: where things are, the token endpoint, and the keys that tokens are signed with.
+// Package sts is the token service for OAuth 2.0 clients. It serves discovery documents, the token endpoint and the
+// public signing keys.
 package sts

@@ -13,11 +13,11 @@ import (
 	"loggia/internal/printable"
 )
 
-// ErrWrite says that a grant needs a write: the leader answers it.
+// ErrWrite means that a grant needs a write, so the leader must serve it.
 var ErrWrite = errors.New("the grant needs a write")
 
-// Error is a refusal of the token endpoint (RFC 6749, section 5.2). Number is Azure's code of it, which its libraries
-// look for in the text.
+// Error is an error of the token endpoint (RFC 6749, section 5.2). Number is Azure's code for it, which Azure's
+// libraries look for in the text.
 type Error struct {
 	Code        string
 	Number      int
@@ -28,7 +28,7 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Code + ": " + e.Description }
 
-// The refusals. Whoever is unknown, disabled or has the wrong secret hears the same.
+// The errors. An unknown client, a disabled one and a wrong secret all give the same error.
 var (
 	ErrClient       = &Error{Code: "invalid_client", Number: 7000215, Description: "The client is unknown, or its secret or assertion is invalid or expired.", Status: http.StatusUnauthorized}
 	ErrUnavailable  = &Error{Code: "temporarily_unavailable", Number: 90033, Description: "The token cannot be issued at the moment; try again.", Status: http.StatusServiceUnavailable, RetryAfter: time.Second}
@@ -37,7 +37,7 @@ var (
 	ErrNoUser       = &Error{Code: "invalid_grant", Number: 50034, Description: "The user does not exist or is disabled.", Status: http.StatusBadRequest}
 )
 
-// Invalid refuses a request whose form is wrong; it names the parameter and the rule.
+// Invalid returns the error for a malformed request. It names the parameter and the rule.
 func Invalid(parameter, rule string, args ...any) *Error {
 	return &Error{Code: "invalid_request", Number: 900144, Description: fmt.Sprintf("The request parameter '%s' %s.", parameter, fmt.Sprintf(rule, args...)), Status: http.StatusBadRequest}
 }
@@ -52,12 +52,13 @@ type refusal struct {
 	CorrelationID string `json:"correlation_id"`
 }
 
-// refuse answers an error. What is no *Error is logged and not told.
+// refuse responds with an error. An error that is not an *Error is logged and not sent.
 func (h *handler) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	Refuse(h.o.Log, h.o.Now(), w, r, err)
 }
 
-// Refuse answers an error as a token endpoint does; one that is no *Error is logged and told as ErrUnavailable.
+// Refuse writes an error in the token endpoint's format. An error that is not an *Error is logged and sent as
+// ErrUnavailable.
 func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Request, err error) {
 	var e *Error
 	if !errors.As(err, &e) {

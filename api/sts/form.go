@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// The bounds of a form.
+// Limits of a form.
 const (
 	maxForm       = 80 << 10 // bytes
 	maxParameters = 32
@@ -35,7 +35,7 @@ const (
 	typeAccess    = "urn:ietf:params:oauth:token-type:access_token"
 )
 
-// readForm reads a request's body; the bytes are returned too, since the leader may have to read them.
+// readForm parses a request's body. It also returns the raw bytes, in case the request must be forwarded to the leader.
 func readForm(w http.ResponseWriter, r *http.Request) (url.Values, []byte, error) {
 	if t, _, err := mime.ParseMediaType(r.Header.Get("Content-Type")); err != nil || t != "application/x-www-form-urlencoded" {
 		return nil, nil, Invalid("Content-Type", "must be application/x-www-form-urlencoded")
@@ -48,7 +48,7 @@ func readForm(w http.ResponseWriter, r *http.Request) (url.Values, []byte, error
 	return v, raw, err
 }
 
-// parseForm reads a form's parameters. None may be there twice (RFC 6749, section 3.2), and an empty one counts as absent.
+// parseForm reads a form's parameters. It refuses duplicates (RFC 6749, section 3.2), and treats empty ones as absent.
 func parseForm(raw string) (url.Values, error) {
 	if strings.Count(raw, "&") >= maxParameters {
 		return nil, Invalid("body", "must have at most %d parameters", maxParameters)
@@ -76,7 +76,7 @@ func known(name string) bool {
 	return false
 }
 
-// grant makes of a form what it asks for.
+// grant converts a form to a Grant.
 func grant(v url.Values, authorization string) (Grant, error) {
 	g := Grant{Type: v.Get(paramGrant), Client: v.Get(paramClient), Secret: v.Get(paramSecret), Assertion: v.Get(paramAssertion), SubjectToken: v.Get(paramSubject)}
 	if err := g.basic(authorization); err != nil {

@@ -14,18 +14,18 @@ import (
 // Options is what a handler needs.
 type Options struct {
 	Service Service
-	// Writer wraps what needs a write: the node forwards it to the leader, whole.
+	// Writer wraps the requests that need a write, so that the node forwards them to the leader.
 	Writer func(http.Handler) http.Handler
-	// Base is the external origin of a request, "https://host:port", without a slash at its end.
+	// Base returns the external origin of a request, "https://host:port", without a trailing slash.
 	Base func(*http.Request) string
-	// Own says whether a base is this node's: a client's assertion for another server must not be good here because
-	// somebody sends it with that server's name.
+	// Own reports whether an origin is this node's. Without that check, an assertion for another server could be
+	// replayed here by sending that server's name as the host.
 	Own func(base string) bool
 	Now func() time.Time
 	Log *slog.Logger
 }
 
-// Handler serves the paths that Owns names; they need no token.
+// Handler serves the paths for which Owns is true. They need no token.
 func Handler(o Options) http.Handler {
 	return &handler{o: o, failures: newThrottle(o.Now)}
 }
@@ -35,7 +35,7 @@ type handler struct {
 	failures *throttle
 }
 
-// methods are what each place answers to.
+// methods lists the allowed methods of each endpoint.
 var methods = map[place][]string{
 	metadataPlace: {http.MethodGet, http.MethodHead}, discoveryPlace: {http.MethodGet, http.MethodHead},
 	keysPlace: {http.MethodGet, http.MethodHead}, tokenPlace: {http.MethodPost},
@@ -62,7 +62,7 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// token answers the token endpoint.
+// token serves the token endpoint.
 func (h *handler) token(w http.ResponseWriter, r *http.Request, prefix []string) {
 	form, raw, err := readForm(w, r)
 	var g Grant
@@ -91,7 +91,7 @@ func (h *handler) token(w http.ResponseWriter, r *http.Request, prefix []string)
 	})).ServeHTTP(w, r)
 }
 
-// audiences is what a client's assertion may be for: this endpoint by its address, or the issuer by its name.
+// audiences returns the valid audiences of a client assertion: this endpoint's URL and the issuer's name.
 func (h *handler) audiences(r *http.Request, prefix []string) []string {
 	var out []string
 	if n, err := h.o.Service.Names(); err == nil {
@@ -104,7 +104,7 @@ func (h *handler) audiences(r *http.Request, prefix []string) []string {
 	return out
 }
 
-// issued is a good answer (RFC 6749, section 5.1). Azure's libraries read the times, too.
+// issued is a successful token response (RFC 6749, section 5.1), with the times that Azure's libraries also read.
 type issued struct {
 	Type       string `json:"token_type"`
 	ExpiresIn  int    `json:"expires_in"`
@@ -130,16 +130,16 @@ func (h *handler) try(w http.ResponseWriter, r *http.Request, g Grant) error {
 	return nil
 }
 
-// unkept answers what no cache may keep (RFC 6749, section 5.1).
+// writeUncached writes a JSON response that must not be cached (RFC 6749, section 5.1).
 func unkept(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Pragma", "no-cache")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(v) // the client is gone; nobody is left to tell
+	_ = json.NewEncoder(w).Encode(v) // fails only if the client is gone
 }
 
-// finish counts what came of a login and answers a refusal.
+// finish records the outcome of a login for throttling, and responds if it failed.
 func (h *handler) finish(w http.ResponseWriter, r *http.Request, g Grant, err error) {
 	if err == nil {
 		h.failures.passed(g.Client, address(r))

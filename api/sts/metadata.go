@@ -7,14 +7,14 @@ import (
 	"loggia/api/respond"
 )
 
-// metadata answers where things are. Each client reads the shape of the api-version that it asks for:
+// metadata serves the cloud's endpoints, in the format of the requested api-version:
 //
-//	before 2018        the flat one of the Azure CLI
-//	2018-01-01         the flat one with cloudEndpoint, which Terraform reads beside the newest
+//	before 2018        the flat format of the Azure CLI
+//	2018-01-01         the flat format with cloudEndpoint, which Terraform reads in addition to the newest
 //	2018-05 to 2020    a list of one cloud
 //	2022-09-01 and on  one cloud
 //
-// All say that one logs in at /adfs: a login endpoint that ends so keeps clients away from Microsoft's own servers.
+// In all of them the login endpoint ends in /adfs, which keeps clients from contacting Microsoft's servers.
 func (h *handler) metadata(w http.ResponseWriter, r *http.Request) {
 	n, err := h.o.Service.Names()
 	if err != nil {
@@ -52,7 +52,7 @@ type flatMetadata struct {
 	Cloud          map[string]cloudEndpoint `json:"cloudEndpoint,omitempty"`
 }
 
-// cloudEndpoint would tell the regions; nobody learns them without a token.
+// cloudEndpoint lists no regions, because they must not be revealed without a token.
 type cloudEndpoint struct {
 	Endpoint string `json:"endpoint"`
 }
@@ -61,7 +61,8 @@ func flat(base string, n Names) flatMetadata {
 	return flatMetadata{Gallery: base + "/", Graph: base + "/", Portal: base + "/", Authentication: authentication{Login: base + "/adfs", Audiences: []string{n.Audience}}}
 }
 
-// cloud is the newer shape. Clients ask for members of services that Loggia has not; they are left empty rather than out.
+// cloud is the newer format. Clients require the members of services that Loggia lacks, so these are empty and not
+// omitted.
 type cloud struct {
 	Portal         string            `json:"portal"`
 	Authentication authentication    `json:"authentication"`

@@ -2,7 +2,7 @@ package sts
 
 import "strings"
 
-// place is a document or an endpoint of identity.
+// endpoint is a document or an endpoint of the token service.
 type place int
 
 const (
@@ -13,7 +13,7 @@ const (
 	keysPlace
 )
 
-// maxPath bounds the paths that are looked at, in bytes.
+// maxPath limits the length of a path, in bytes.
 const maxPath = 512
 
 // Owns says whether a path is served here.
@@ -22,7 +22,7 @@ func Owns(path string) bool {
 	return p != nowhere
 }
 
-// tails are how the paths end, behind a prefix that names whom they are for: "adfs" as the Azure CLI wants it, or a tenant.
+// tails maps the ends of paths to endpoints. They follow a prefix, which is a tenant or, for the Azure CLI, "adfs".
 var tails = map[string]place{
 	".well-known/openid-configuration":      discoveryPlace,
 	"v2.0/.well-known/openid-configuration": discoveryPlace,
@@ -32,7 +32,7 @@ var tails = map[string]place{
 	"discovery/v2.0/keys":                   keysPlace,
 }
 
-// locate finds what a path means, and the prefix as it was written: case and repeated slashes do not count.
+// locate returns a path's endpoint, and its prefix as it was written. It ignores letter case and repeated slashes.
 func locate(path string) (place, []string) {
 	if len(path) > maxPath {
 		return nowhere, nil
@@ -50,7 +50,7 @@ func locate(path string) (place, []string) {
 	return nowhere, nil
 }
 
-// isPrefix says whether segments name whom a document is for: /adfs, /{tenant}, /adfs/adfs or /adfs/{tenant}.
+// isPrefix reports whether segments are a valid prefix: /adfs, /{tenant}, /adfs/adfs or /adfs/{tenant}.
 func isPrefix(segments []string) bool {
 	if len(segments) == 2 {
 		return strings.EqualFold(segments[0], "adfs") && isTenant(segments[1])
@@ -80,7 +80,7 @@ func isUUID(s string) bool {
 	return true
 }
 
-// tenantOf is the tenant that a prefix names; "": any.
+// tenantOf returns the tenant that a prefix names, or "" for any.
 func tenantOf(prefix []string) string {
 	if last := strings.ToLower(prefix[len(prefix)-1]); isUUID(last) {
 		return last

@@ -8,13 +8,13 @@ import (
 	"loggia/gallery"
 )
 
-// Service is what the handlers ask of the node.
+// Service is what the handlers need from the node.
 type Service interface {
-	// Names says what the documents call the cluster; it fails before the cluster is founded.
+	// Names returns the cluster's names for the documents. It fails before bootstrap.
 	Names() (Names, error)
 	// Keys returns the public keys that tokens may be signed with, each a JWK.
 	Keys() []json.RawMessage
-	// Token answers a grant. Its errors are *Error, or ErrWrite where the grant must be answered by a node that leads.
+	// Token issues a token for a grant. It returns an *Error, or ErrWrite if the leader must serve the grant.
 	Token(ctx context.Context, g Grant) (Answer, error)
 }
 
@@ -26,16 +26,16 @@ type Names struct {
 	Audience string           // of access tokens
 }
 
-// Grant is a request for a token whose form is right.
+// Grant is a well-formed token request.
 type Grant struct {
 	Type         string   // GrantClient or GrantExchange
-	Tenant       string   // as the path names it; "": any
-	Client       string   // its id
-	Secret       string   // or
+	Tenant       string   // from the path; empty means any
+	Client       string   // the client id
+	Secret       string   // a client has either a secret or an assertion
 	Assertion    string   // RFC 7523
-	Audiences    []string // what the assertion may be for
-	SubjectToken string   // an outside issuer's ID token
-	Write        bool     // this node leads: it may write
+	Audiences    []string // the valid audiences of the assertion
+	SubjectToken string   // an external provider's ID token
+	Write        bool     // this node is the leader and may write
 }
 
 // The grants.

@@ -17,7 +17,7 @@ import (
 
 const base = "https://gallery.example.org:8443"
 
-// desk is a service that writes down what it was asked.
+// fakeService records the grants that it receives.
 type desk struct {
 	asked []Grant
 	err   error
@@ -158,7 +158,7 @@ func TestDiscovery(t *testing.T) {
 		if c["issuer"] != base+root.issuer || c["token_endpoint"] != base+root.token || c["jwks_uri"] != base+root.keys || c["authorization_endpoint"] == "" {
 			t.Errorf("%s: %v", path, c)
 		}
-		// What the document names must be served.
+		// Every URL in the document must be served.
 		if k := r.do("GET", root.keys, ""); k.Code != 200 || !strings.Contains(k.Body.String(), `"kid":"k"`) {
 			t.Errorf("%s: %d %s", root.keys, k.Code, k.Body)
 		}
@@ -187,7 +187,7 @@ func TestToken(t *testing.T) {
 	}
 }
 
-// TestAudiencesAreOurs: who sends an assertion that was meant for another server gains nothing by that server's name.
+// An assertion for another server is refused, even if the request names that server as its host.
 func TestAudiencesAreOurs(t *testing.T) {
 	r := newRig()
 	q := httptest.NewRequest("POST", "https://elsewhere.example.org/adfs/oauth2/token", strings.NewReader(secretForm))

@@ -12,8 +12,8 @@ import (
 	"loggia/api/audit"
 )
 
-// The bounds of failed logins. A client at an address has few, an address has more: one who tries many clients. No
-// address can lock a client out for others.
+// Limits on failed logins. They apply to each client at an address, and with a higher limit to the address as a whole.
+// Failures from one address never lock a client out elsewhere.
 const (
 	window      = 5 * time.Minute
 	perClient   = 10 // failures of one client from one address in a window
@@ -39,7 +39,7 @@ func newThrottle(now func() time.Time) *throttle {
 	return &throttle{now: now, rows: map[[32]byte]*failures{}}
 }
 
-// address is what counts as one place: an IPv4 address, or the /64 of an IPv6 one.
+// address returns the source of a request for throttling: its IPv4 address, or the /64 of its IPv6 address.
 func address(r *http.Request) string {
 	host, _, err := net.SplitHostPort(r.RemoteAddr)
 	if err != nil {
@@ -51,18 +51,18 @@ func address(r *http.Request) string {
 		return host
 	}
 	if a = a.Unmap().WithZone(""); a.Is6() {
-		p, _ := a.Prefix(64) // 64 bits are there
+		p, _ := a.Prefix(64) // cannot fail for an IPv6 address
 		return p.String()
 	}
 	return a.String()
 }
 
-// keys are what one login counts under.
+// keys returns the two counters of a login: for the client at the address, and for the address alone.
 func keys(client, place string) (both, alone [32]byte) {
 	return sha256.Sum256([]byte("c\x00" + client + "\x00" + place)), sha256.Sum256([]byte("a\x00" + place))
 }
 
-// wait says for how long nothing is tried for the client from there; 0: go on.
+// wait returns how long logins of the client from an address are blocked, or 0.
 func (t *throttle) wait(client, place string) time.Duration {
 	both, alone := keys(client, place)
 	t.mu.Lock()
@@ -98,8 +98,8 @@ func (t *throttle) count(key [32]byte) {
 	f.count++
 }
 
-// room makes room for a row: what has passed goes, and where that is nothing any row: the table is bounded, and an
-// attacker with that many addresses is not stopped by counting.
+// makeRoom drops the expired entries, or an arbitrary one if none has expired. That bounds the table. An attacker with
+// enough addresses to fill it could not be stopped by counting anyway.
 func (t *throttle) room(now time.Time) {
 	if len(t.rows) < maxFailures {
 		return
@@ -120,7 +120,7 @@ func (t *throttle) room(now time.Time) {
 	}
 }
 
-// passed forgets the failures of a client from there.
+// passed clears the failures of a client at an address.
 func (t *throttle) passed(client, place string) {
 	both, _ := keys(client, place)
 	t.mu.Lock()

@@ -2,14 +2,14 @@ package v1
 
 import "time"
 
-// CheckRequest has a region's stores checked: every object that is lost, damaged or orphaned is found.
+// CheckRequest starts a scrub of a region's stores, which finds lost, damaged and orphaned objects.
 type CheckRequest struct {
 	Store  string `json:"store,omitempty"` // name; empty: all
 	Quick  bool   `json:"quick,omitempty"` // existence and lengths only
 	Repair bool   `json:"repair,omitempty"`
 }
 
-// CheckEvent is one line of the answer: its Type says which of the others is set.
+// CheckEvent is one line of the response. Type says which of the other fields is set.
 type CheckEvent struct {
 	Type     string         `json:"type"` // progress, finding, repaired, failed, done
 	Store    string         `json:"store,omitempty"`
@@ -20,7 +20,7 @@ type CheckEvent struct {
 	Message  string         `json:"message,omitempty"`
 }
 
-// CheckProgress is how far the check of one repository is.
+// CheckProgress is the progress of the scrub of one repository.
 type CheckProgress struct {
 	Disks      int64 `json:"disks"`
 	Packs      int64 `json:"packs"`
@@ -29,7 +29,7 @@ type CheckProgress struct {
 	BytesTotal int64 `json:"bytesTotal"`
 }
 
-// CheckFinding is one thing that is not as it should be.
+// CheckFinding is one problem that a scrub has found.
 type CheckFinding struct {
 	Kind   string `json:"kind"` // lost, damaged, unindexed, orphaned, unknown
 	Key    string `json:"key,omitempty"`
@@ -38,10 +38,10 @@ type CheckFinding struct {
 	Detail string `json:"detail,omitempty"`
 }
 
-// Bad says whether something needs repair or a person: what is orphaned goes with the next collection.
+// Bad reports whether the finding needs a repair or an operator. Orphans do not, since garbage collection deletes them.
 func (f *CheckFinding) Bad() bool { return f.Kind != "orphaned" }
 
-// RegionCheck sums up the checks that a region makes of its own stores. Findings are those of each repository's newest turn.
+// RegionCheck summarizes a region's scheduled scrubs. The findings are those of each repository's latest pass.
 type RegionCheck struct {
 	Ended time.Time `json:"ended,omitzero"` // end of the latest scrub pass
 	// End of the last full scrub cycle of the least recently scrubbed repository; absent if one has had none.
@@ -64,5 +64,5 @@ type RegionCheck struct {
 	Running   []string  `json:"running,omitempty"` // nodes and stores with a running scrub
 }
 
-// Bad counts what needs repair or a person.
+// Bad counts the findings that need a repair or an operator.
 func (c *RegionCheck) Bad() int64 { return c.Lost + c.Damaged + c.Unindexed + c.Unknown }

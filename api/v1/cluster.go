@@ -7,7 +7,7 @@ type Member struct {
 	ID      string    `json:"id"`
 	Region  string    `json:"region"`
 	Zone    string    `json:"zone,omitempty"`
-	Address string    `json:"address"` // host:port of its one TLS port
+	Address string    `json:"address"` // host:port of its TLS port
 	Seat    string    `json:"seat"`    // voter, standby
 	Leader  bool      `json:"leader"`
 	Alive   string    `json:"gossip"` // alive, dead or unknown: a hint
@@ -15,7 +15,7 @@ type Member struct {
 	Joined  time.Time `json:"joined"`
 }
 
-// RaftPeer is a server of the raft configuration.
+// RaftPeer is a server in the Raft configuration.
 type RaftPeer struct {
 	ID      string `json:"id"`
 	Region  string `json:"region"`
@@ -24,7 +24,7 @@ type RaftPeer struct {
 	Leader  bool   `json:"leader"`
 }
 
-// PromoteRequest gives a standby a voter's seat.
+// PromoteRequest promotes a non-voter to a voter.
 type PromoteRequest struct {
 	ID string `json:"id"`
 }
@@ -37,7 +37,7 @@ type JoinTokenRequest struct {
 	TTL    string `json:"ttl,omitempty"` // Go duration, default 24h
 }
 
-// JoinToken is shown once.
+// JoinToken is a new join token. Its text cannot be retrieved again.
 type JoinToken struct {
 	Token   string    `json:"token"`
 	Expires time.Time `json:"expires"`
@@ -47,12 +47,11 @@ type JoinToken struct {
 type TokenRequest struct {
 	Name string `json:"name"`
 	TTL  string `json:"ttl,omitempty"` // Go duration; empty: does not expire
-	// Principal whose rights the bearer has: an object id, a client id or a user name. Empty: the caller's own, and
-	// the operator's where the operator asks.
+	// Principal is the object id, client id or user name whose rights the token has. The default is the caller.
 	Principal string `json:"principal,omitempty"`
 }
 
-// Token is an access token; Secret is shown once, when it is made.
+// Token is an access token. Secret is set only in the response that creates it.
 type Token struct {
 	ID        string    `json:"id"`
 	Name      string    `json:"name"`

@@ -2,16 +2,16 @@ package v1
 
 import "time"
 
-// Collection is how the collection of one repository's garbage stands. Bytes are of stored objects.
+// Collection is the state of garbage collection in one repository. Bytes are stored bytes.
 type Collection struct {
 	Region     string `json:"region"`
 	Store      string `json:"store"` // name
 	Slot       int    `json:"slot"`
 	Domain     string `json:"domain"`
 	Collecting string `json:"collecting,omitempty"` // node that runs it
-	// State is Never, Waiting (condemned; the grace time runs), Done, DryRun or Stopped.
+	// State is Never, Waiting (objects are marked and the grace period is running), Done, DryRun or Stopped.
 	State   string    `json:"state"`
-	Reason  string    `json:"reason,omitempty"` // of Stopped
+	Reason  string    `json:"reason,omitempty"` // why it stopped
 	Message string    `json:"message,omitempty"`
 	Held    bool      `json:"held,omitempty"` // waits for an operator
 	Began   time.Time `json:"began,omitzero"`
@@ -27,16 +27,16 @@ type Collection struct {
 	Written        int64 `json:"bytesWritten"`
 
 	Asked    uint64 `json:"asked,omitempty"`    // the newest request
-	Answered uint64 `json:"answered,omitempty"` // the newest request that a run has answered
+	Answered uint64 `json:"answered,omitempty"` // the newest request that a run has served
 }
 
-// Collections is how the collection of garbage stands.
+// Collections is the state of garbage collection.
 type Collections struct {
 	Off   bool         `json:"off"` // until an operator turns it on, as after a recovery
 	Value []Collection `json:"value"`
 }
 
-// CollectRequest has the repositories of a region, or of one of its stores, collected now.
+// CollectRequest starts garbage collection in a region, or in one of its stores.
 type CollectRequest struct {
 	Region string `json:"region"`
 	Store  string `json:"store,omitempty"` // name
@@ -47,23 +47,24 @@ type CollectRequest struct {
 	Purge bool `json:"purge,omitempty"`
 }
 
-// Collecting says what was asked for.
+// Collecting describes the garbage collection that a CollectRequest has started.
 type Collecting struct {
 	Request      uint64 `json:"request"`
 	Repositories int    `json:"repositories"`
 }
 
-// CollectionSwitch turns the collection of garbage on or off, in all regions.
+// CollectionSwitch turns garbage collection on or off in all regions.
 type CollectionSwitch struct {
 	Off bool `json:"off"`
 }
 
-// RegionCollection sums up how the collection of garbage stands in a region. Bytes are of stored objects, and of each repository's newest run.
+// RegionCollection summarizes garbage collection in a region. Bytes are stored bytes, from each repository's latest
+// run.
 type RegionCollection struct {
 	Ended   time.Time `json:"ended,omitzero"` // of the newest run
 	Freed   int64     `json:"bytesFreed"`
-	Waiting int64     `json:"bytesCondemned"` // until the grace time is over
+	Waiting int64     `json:"bytesCondemned"` // marked for deletion after the grace period
 	Running []string  `json:"running,omitempty"`
-	// Stopped names the stores whose newest run stopped without a delete, and why.
+	// Stopped names the stores whose latest run stopped without deleting, with the reasons.
 	Stopped []string `json:"stopped,omitempty"`
 }

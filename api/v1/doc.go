@@ -3,13 +3,14 @@
 // The types and their field comments are published in docs/reference/openapi.json: run make docs after a change.
 package v1
 
-// Headers of requests and answers.
+// Request and response headers.
 const (
-	// RequestIDHeader names a write: sent again within a day it answers as it did the first time.
+	// RequestIDHeader is the idempotency key of a write. A repeat within one day gets the response of the first
+	// request.
 	RequestIDHeader = "Loggia-Request-Id"
-	// AgeHeader is how old the state was that a read answered from, in seconds, where it may be stale.
+	// AgeHeader is the age in seconds of the state behind a response. It is set only if that state may be stale.
 	AgeHeader = "Loggia-State-Age"
-	// UncheckedHeader: "1" in a request for frames says that the client looks at each itself, and will ask without the header for
-	// what is wrong: the node sends what its store gives.
+	// UncheckedHeader, set to "1" in a request for frames, lets the node skip verifying them. The client verifies each
+	// frame itself, and requests corrupt ones again without the header.
 	UncheckedHeader = "Loggia-Unchecked"
 )

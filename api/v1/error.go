@@ -9,12 +9,12 @@ import (
 	"loggia/internal/printable"
 )
 
-// ErrorBody is every answer that is no 2xx.
+// ErrorBody is the body of every error response.
 type ErrorBody struct {
 	Error Error `json:"error"`
 }
 
-// Error says what was wrong. Code is a gallery.Kind.
+// Error describes a failure. Code is a gallery.Kind.
 type Error struct {
 	Code     string `json:"code"`
 	Message  string `json:"message"`
@@ -22,7 +22,7 @@ type Error struct {
 	Target   string `json:"target,omitempty"` // JSON path of the field
 }
 
-// statuses is the one table from kinds to HTTP.
+// statuses maps error kinds to HTTP status codes.
 var statuses = map[gallery.Kind]int{
 	gallery.ErrNotFound:         http.StatusNotFound,
 	gallery.ErrInvalid:          http.StatusBadRequest,
@@ -54,8 +54,8 @@ var statuses = map[gallery.Kind]int{
 	gallery.ErrInternal:         http.StatusInternalServerError,
 }
 
-// FromError returns what is answered for err and the HTTP status. Of an internal error the
-// text stays inside: it may name what the caller must not know.
+// FromError returns the HTTP status and the body for err. It omits the text of an internal error, which could reveal
+// something that the caller must not know.
 func FromError(err error) (int, Error) {
 	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
 		err = &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: fmt.Sprintf("larger than the limit of %d bytes", large.Limit)}
@@ -79,12 +79,12 @@ func FromError(err error) (int, Error) {
 	return status, e
 }
 
-// ToGallery turns an answered error back into the error that it was, as far as its kind goes.
+// ToGallery converts an error response back to an error of the same gallery.Kind.
 func ToGallery(e Error) error {
 	return &answered{message: e.Message, err: &gallery.Error{Kind: gallery.Kind(e.Code), Resource: e.Resource, Field: e.Target, Message: e.Message}}
 }
 
-// answered prints the message alone: it already names operation, resource and field.
+// remoteError prints only the message, which already names the operation, resource and field.
 type answered struct {
 	message string
 	err     *gallery.Error

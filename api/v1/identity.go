@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Identity is who a token stands for.
+// Identity describes the principal that a token belongs to.
 type Identity struct {
 	ID       string    `json:"id,omitempty"` // object id; empty for the operator
 	Kind     string    `json:"kind"`         // Operator, User, ServicePrincipal
@@ -13,13 +13,13 @@ type Identity struct {
 	ClientID string    `json:"clientId,omitempty"`
 	Tenant   string    `json:"tenant,omitempty"`
 	Groups   []string  `json:"groups,omitempty"` // object ids, nested ones too
-	Expires  time.Time `json:"expires,omitzero"` // of what was shown
-	// Region is that of the node that was asked, Subscription the default one, for who belongs to its tenant.
+	Expires  time.Time `json:"expires,omitzero"` // of the presented token
+	// Region is that of the responding node. Subscription is the default one, if the caller belongs to its tenant.
 	Region       string `json:"region"`
 	Subscription string `json:"subscription,omitempty"`
 }
 
-// Bootstrap is the answer to the first making of a principal: what programs log in with.
+// Bootstrap holds the credentials of the first service principal.
 type Bootstrap struct {
 	Tenant       string `json:"tenant"`
 	Subscription string `json:"subscription"`
@@ -28,10 +28,11 @@ type Bootstrap struct {
 	ClientSecret string `json:"clientSecret,omitempty"` // shown once
 }
 
-// BootstrapRequest makes the first service principal and gives it everything, once in a cluster's life.
+// BootstrapRequest creates the first service principal, with all rights. It works once per cluster.
 type BootstrapRequest struct {
 	Name string `json:"name,omitempty"` // default: owner
-	// Secret is made by the client, so that a request sent again still has it: 32 random bytes in base64url. Empty: the node makes it.
+	// Secret is 32 random bytes in base64url. A client that generates it still has it if the response is lost. If it is
+	// empty, the node generates it.
 	Secret string `json:"secret,omitempty"`
 }
 
@@ -43,8 +44,8 @@ type Principal struct {
 	Name     string    `json:"name"`
 	ClientID string    `json:"clientId,omitempty"`
 	UserName string    `json:"userName,omitempty"`
-	Issuer   string    `json:"issuer,omitempty"`  // name of the outside issuer that vouches for it
-	Subject  string    `json:"subject,omitempty"` // there; of a group its value in the group claim
+	Issuer   string    `json:"issuer,omitempty"`  // name of the external OIDC provider that authenticates it
+	Subject  string    `json:"subject,omitempty"` // its subject at that provider; for a group, its value in the group claim
 	Groups   []string  `json:"groups,omitempty"`  // direct memberships
 	Secrets  []Secret  `json:"secrets,omitempty"`
 	Keys     []string  `json:"keys,omitempty"` // ids of public keys
@@ -53,7 +54,7 @@ type Principal struct {
 	ETag     string    `json:"etag,omitempty"`
 }
 
-// PrincipalRequest makes a principal.
+// PrincipalRequest creates a principal.
 type PrincipalRequest struct {
 	Kind     string `json:"kind"`
 	Name     string `json:"name"`
@@ -63,7 +64,7 @@ type PrincipalRequest struct {
 	Tenant   string `json:"tenant,omitempty"`  // default: the caller's, or the default one
 }
 
-// Tenant is an organisation: its principals, and the border of what is shared and deduplicated.
+// Tenant is an organization with its own principals. It is the boundary of sharing and deduplication.
 type Tenant struct {
 	ID      string    `json:"id,omitempty"`
 	Name    string    `json:"name"`
@@ -80,13 +81,13 @@ type Subscription struct {
 	Created time.Time `json:"created,omitzero"`
 }
 
-// PrincipalPatch changes what is present.
+// PrincipalPatch changes the fields that are present.
 type PrincipalPatch struct {
 	Name     *string `json:"name,omitempty"`
 	Disabled *bool   `json:"disabled,omitempty"`
 }
 
-// Secret is a client secret. Its text is in the answer to its making and nowhere else.
+// Secret is a client secret. Its text appears only in the response that creates it.
 type Secret struct {
 	ID      string    `json:"id"`
 	Name    string    `json:"name,omitempty"`
@@ -96,7 +97,7 @@ type Secret struct {
 	Expires time.Time `json:"expires,omitzero"`
 }
 
-// SecretRequest makes a client secret.
+// SecretRequest creates a client secret.
 type SecretRequest struct {
 	Name   string `json:"name,omitempty"`
 	TTL    string `json:"ttl,omitempty"`    // default: a year
@@ -108,7 +109,7 @@ type KeyRequest struct {
 	JWK json.RawMessage `json:"jwk"`
 }
 
-// Issuer is an outside OpenID Connect issuer.
+// Issuer is an external OpenID Connect provider.
 type Issuer struct {
 	ID          string `json:"id,omitempty"`
 	Name        string `json:"name"`
@@ -118,14 +119,14 @@ type Issuer struct {
 	UserClaim   string `json:"userClaim,omitempty"`
 	NameClaim   string `json:"nameClaim,omitempty"`
 	GroupClaim  string `json:"groupClaim,omitempty"`
-	GroupPrefix string `json:"groupPrefix,omitempty"` // values without it are not looked at, and it is cut off
+	GroupPrefix string `json:"groupPrefix,omitempty"` // only group values with this prefix count, and it is removed from them
 	AutoCreate  bool   `json:"autoCreate,omitempty"`
 	Tenant      string `json:"tenant,omitempty"`
 
 	ClientSecret string `json:"clientSecret,omitempty"` // of a native application; not confidential
 }
 
-// LoginIssuer is what a person's client needs of an issuer to log in there.
+// LoginIssuer is what a client needs to log a user in at an external provider.
 type LoginIssuer struct {
 	Name     string `json:"name"`
 	URL      string `json:"url"`

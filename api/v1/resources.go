@@ -2,7 +2,7 @@ package v1
 
 import "time"
 
-// List is every list answer.
+// List is the body of every list response.
 type List[T any] struct {
 	Value []T `json:"value"`
 }
@@ -43,13 +43,13 @@ type Image struct {
 	Updated          time.Time         `json:"updated,omitzero"`
 	ETag             string            `json:"etag,omitempty"`
 
-	// A PUT keeps those of these that it omits.
+	// A PUT that omits any of these keeps its stored value.
 	DefaultRegions       []TargetRegion `json:"defaultRegions,omitempty"`       // of a new version that names none
 	DefaultEncryptionSet *string        `json:"defaultEncryptionSet,omitempty"` // ARM id; for a new version that names none
 	RequireEncryption    *bool          `json:"requireEncryption,omitempty"`    // refuse new and restored plaintext versions
 }
 
-// Version is an image version: what it is and where it is wanted.
+// Version is an image version, with its disks and target regions.
 type Version struct {
 	Gallery                 string            `json:"gallery"`
 	Image                   string            `json:"image"`
@@ -60,9 +60,9 @@ type Version struct {
 	Imports                 []Import          `json:"imports,omitempty"`     // disks still to be imported
 	App                     *App              `json:"application,omitempty"` // of a version of an application
 	TargetRegions           []TargetRegion    `json:"targetRegions"`
-	ReplicaCount            int               `json:"replicaCount,omitempty"`       // where a region has none; default 1
+	ReplicaCount            int               `json:"replicaCount,omitempty"`       // default for regions that set none; default 1
 	StorageClass            string            `json:"storageAccountType,omitempty"` // default Standard_LRS
-	Priority                string            `json:"priority,omitempty"`           // of its copies: high, normal (default) or low
+	Priority                string            `json:"priority,omitempty"`           // of its replication: high, normal (default) or low
 	ExcludeFromLatest       bool              `json:"excludeFromLatest,omitempty"`
 	EndOfLife               *time.Time        `json:"endOfLifeDate,omitempty"`
 	AllowDeletionOfReplicas bool              `json:"allowDeletionOfReplicatedLocations,omitempty"`
@@ -106,7 +106,7 @@ type App struct {
 	RerunAfterReboot bool `json:"rerunAfterReboot,omitempty"`
 }
 
-// VersionPatch changes what is present. AllowDeletionOfReplicas in the same write is honoured.
+// VersionPatch changes the fields that are present. AllowDeletionOfReplicas takes effect in the same write.
 type VersionPatch struct {
 	TargetRegions           *[]TargetRegion    `json:"targetRegions,omitempty"`
 	ReplicaCount            *int               `json:"replicaCount,omitempty"`
@@ -120,19 +120,20 @@ type VersionPatch struct {
 	AllowRemoval bool `json:"allowRemoval,omitempty"`
 }
 
-// Disk is one disk of a version. In a PUT, Disk names the disk that an upload made.
+// Disk is one disk of a version. In a PUT, the field Disk is the id of an uploaded disk.
 type Disk struct {
 	LUN    int    `json:"lun"` // -1 is the OS disk
 	Disk   string `json:"disk"`
 	Size   int64  `json:"size,omitempty"`   // guest bytes
 	Data   int64  `json:"data,omitempty"`   // guest bytes, excluding holes
 	Root   string `json:"root,omitempty"`   // identity of the content
-	SHA256 string `json:"sha256,omitempty"` // flat digest, when the publisher gave or asked for one
+	SHA256 string `json:"sha256,omitempty"` // digest of the whole disk, if the publisher supplied or requested one
 
 	Encrypted bool `json:"encrypted,omitempty"` // read-only
 }
 
-// Import is a disk of a version that is fetched by a node. In a PUT it says from where, which no answer does: a URL may hold a signature.
+// Import is a disk that a node fetches for a version. A PUT gives its URI. Responses omit that, because it may hold a
+// signature.
 type Import struct {
 	LUN      int    `json:"lun"`
 	URI      string `json:"uri,omitempty"`
@@ -140,29 +141,29 @@ type Import struct {
 	Checksum string `json:"checksum,omitempty"`       // sha256:HEX or sha512:HEX of the file as downloaded
 	Member   string `json:"member,omitempty"`         // the disk's name in an archive
 	AsIs     bool   `json:"asIs,omitempty"`           // do not unpack the file or check that it is a disk
-	Reason   string `json:"reason,omitempty"`         // why it failed; write the version again to have it tried again
+	Reason   string `json:"reason,omitempty"`         // why it failed; write the version again to retry
 	Message  string `json:"message,omitempty"`
 }
 
-// TargetRegion is a region where a version is wanted.
+// TargetRegion is a region that a version is replicated to.
 type TargetRegion struct {
 	Name              string `json:"name"`
 	ReplicaCount      int    `json:"regionalReplicaCount,omitempty"`
 	StorageClass      string `json:"storageAccountType,omitempty"`
-	ExcludeFromLatest *bool  `json:"excludeFromLatest,omitempty"` // set, it wins over the version's flag
-	Priority          string `json:"priority,omitempty"`          // where it is not the version's
+	ExcludeFromLatest *bool  `json:"excludeFromLatest,omitempty"` // if set, overrides the version's flag
+	Priority          string `json:"priority,omitempty"`          // if set, overrides the version's priority
 }
 
-// Region is a place with its own nodes and stores.
+// Region is a site with its own nodes and stores.
 type Region struct {
 	Name   string  `json:"name"`
 	Stores []Store `json:"stores"`
 	Nodes  int     `json:"nodes"`
-	Limits []Limit `json:"limits,omitempty"` // that name it, or one of its nodes
+	Limits []Limit `json:"limits,omitempty"` // the bandwidth limits that name it or one of its nodes
 
 	Distances  []Distance        `json:"distances,omitempty"`  // configured link costs to other regions
-	Collection *RegionCollection `json:"collection,omitempty"` // nil: none yet, and none under way
-	Check      *RegionCheck      `json:"check,omitempty"`      // of its own; nil: as above
+	Collection *RegionCollection `json:"collection,omitempty"` // absent until garbage collection has first started
+	Check      *RegionCheck      `json:"check,omitempty"`      // absent until a scheduled scrub has first started
 
 	Restricted bool `json:"restricted,omitempty"` // subscriptions need approval to store data here
 }
@@ -177,20 +178,20 @@ type Store struct {
 	State     string    `json:"state"` // ok, full, unavailable, forbidden
 	Draining  bool      `json:"draining,omitempty"`
 	Reason    string    `json:"reason,omitempty"`
-	Total     int64     `json:"totalBytes,omitempty"` // 0: the store cannot tell
+	Total     int64     `json:"totalBytes,omitempty"` // 0 if unknown
 	Free      int64     `json:"freeBytes,omitempty"`
 	Abilities any       `json:"abilities,omitempty"`
 	Checked   time.Time `json:"checked,omitzero"`
 }
 
-// RegionRemoved lists what a lost region took with it.
+// RegionRemoved lists what was lost with a region.
 type RegionRemoved struct {
-	NoSource []string `json:"noSource,omitempty"` // versions without a copy anywhere, g/i/v; at most 100
+	NoSource []string `json:"noSource,omitempty"` // versions without any replica, as g/i/v; at most 100
 	// Resources lists all that have no complete replica left in the cluster, and the snapshots that were in the region.
 	Resources []AffectedResource `json:"resources,omitempty"`
 }
 
-// Snapshot is the bytes of one disk under a name of a resource group, from which versions are made.
+// Snapshot is a named disk in a resource group, from which versions can be created.
 type Snapshot struct {
 	ResourceGroup string            `json:"resourceGroup"`
 	Name          string            `json:"name"`
@@ -198,7 +199,7 @@ type Snapshot struct {
 	Location      string            `json:"location,omitempty"`
 	OSType        string            `json:"osType,omitempty"`           // Linux, Windows
 	Generation    string            `json:"hyperVGeneration,omitempty"` // V1, V2
-	Disk          string            `json:"disk,omitempty"`             // made by an upload
+	Disk          string            `json:"disk,omitempty"`             // id of an uploaded disk
 	Size          int64             `json:"size,omitempty"`             // guest bytes
 	State         string            `json:"state,omitempty"`            // Creating, Succeeded, Failed
 	Reason        string            `json:"reason,omitempty"`

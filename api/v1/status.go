@@ -2,12 +2,12 @@ package v1
 
 import "time"
 
-// Status is the whole cluster at a glance.
+// Status is an overview of the cluster.
 type Status struct {
 	Cluster      string          `json:"cluster"`
 	Tenant       string          `json:"tenant"`       // the default one
 	Subscription string          `json:"subscription"` // the default one
-	Region       string          `json:"region"`       // of the node that answers
+	Region       string          `json:"region"`       // of the responding node
 	Node         string          `json:"node"`
 	Version      string          `json:"version"`
 	Leader       string          `json:"leader,omitempty"` // node id; empty: none known
@@ -22,14 +22,14 @@ type Status struct {
 	Summary *VersionSummary `json:"summary,omitempty"` // on the first page, unless versions=none
 	Next    string          `json:"next,omitempty"`    // StatusQuery.After for the next page; empty on the last
 
-	ClusterTime time.Time `json:"clusterTime,omitzero"` // by which deadlines are set
+	ClusterTime time.Time `json:"clusterTime,omitzero"` // the time that deadlines are based on
 
 	ClusterVersion    uint32   `json:"clusterVersion,omitempty"`    // the log format and apply rules in use
-	MaxClusterVersion uint32   `json:"maxClusterVersion,omitempty"` // the newest that the answering node supports
+	MaxClusterVersion uint32   `json:"maxClusterVersion,omitempty"` // the newest that the responding node supports
 	VersionHeldBy     []string `json:"versionHeldBy,omitempty"`     // IDs of the nodes that hold it where it is
 }
 
-// VersionStatus tells of every replica of a version.
+// VersionStatus describes every replica of a version.
 type VersionStatus struct {
 	Gallery string         `json:"gallery"`
 	Image   string         `json:"image"`
@@ -80,13 +80,13 @@ type Replica struct {
 	NextRetry time.Time `json:"nextRetry,omitzero"`
 	Started   time.Time `json:"started,omitzero"`
 	Finished  time.Time `json:"finished,omitzero"`
-	Age       float64   `json:"ageSeconds,omitempty"` // of the live detail; 0: fresh
+	Age       float64   `json:"ageSeconds,omitempty"` // age of the live progress; 0 if it is current
 
 	ETANote  string          `json:"etaNote,omitempty"`     // assumptions of the ETA
 	Step     string          `json:"step,omitempty"`        // what happens now, or next: "copying", "waiting for a slot", "retry", "paused"
 	StepAt   time.Time       `json:"stepAt,omitzero"`       // time of the step, if known
 	Sources  []ReplicaSource `json:"sources,omitempty"`     // in use, or tried by this attempt
-	Retries  int             `json:"retries,omitempty"`     // requests of this attempt that were made again
+	Retries  int             `json:"retries,omitempty"`     // repeated requests in this attempt
 	Wasted   int64           `json:"bytesWasted,omitempty"` // received and discarded
 	Priority string          `json:"priority,omitempty"`    // high, low; empty: normal
 	Paused   *Pause          `json:"paused,omitempty"`
@@ -103,11 +103,11 @@ type Replica struct {
 	BytesRead int64 `json:"bytesRead,omitempty"`
 }
 
-// Event is one message of /v1/events: its name is Type, its data the JSON.
+// Event is one server-sent event of /v1/events. Type is also the event's name.
 type Event struct {
-	Type    string         `json:"type"` // "version": Version changed or moved; "deleted"; "hello"
+	Type    string         `json:"type"` // "version" (Version has changed or made progress), "deleted" or "hello"
 	Version *VersionStatus `json:"version,omitempty"`
 	Key     string         `json:"key,omitempty"` // g/i/v
-	// StateAge, of "hello", is that of Status.
+	// StateAge is set in "hello" events, and means the same as in Status.
 	StateAge float64 `json:"stateAge,omitempty"`
 }

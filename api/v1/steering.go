@@ -2,15 +2,15 @@ package v1
 
 import "time"
 
-// Limit bounds the traffic between regions: of a pair (from and to), of all that leaves a region (from) or a node (fromNode), or of all that
-// arrives at one (to, toNode). Bytes are those that an interface counts.
+// Limit is a bandwidth limit. It applies between two regions (from and to), to all that leaves a region or node (from,
+// fromNode), or to all that arrives at one (to, toNode). Bytes are counted as on a network interface.
 type Limit struct {
 	From           string    `json:"from,omitempty"`
 	To             string    `json:"to,omitempty"`
 	FromNode       string    `json:"fromNode,omitempty"`
 	ToNode         string    `json:"toNode,omitempty"`
 	BytesPerSecond int64     `json:"bytesPerSecond"`
-	Rate           string    `json:"rate"` // for people: "12.5 MB/s"
+	Rate           string    `json:"rate"` // human-readable: "12.5 MB/s"
 	Updated        time.Time `json:"updated,omitzero"`
 	By             string    `json:"by,omitempty"`
 }
@@ -24,7 +24,7 @@ type LimitRequest struct {
 	Rate     string `json:"rate"` // digits and a unit: 100Mbit/s, 12.5MB/s, 10MiB/s
 }
 
-// Distance says how far two regions are from each other, in a measure of the operator's.
+// Distance is the link cost between two regions, in a unit of the operator's choice.
 type Distance struct {
 	A        string    `json:"a"`
 	B        string    `json:"b"`
@@ -33,34 +33,34 @@ type Distance struct {
 	By       string    `json:"by,omitempty"`
 }
 
-// DistanceRequest sets the distance of two regions; their order does not count.
+// DistanceRequest sets the link cost between two regions, in both directions.
 type DistanceRequest struct {
 	A        string `json:"a"`
 	B        string `json:"b"`
 	Distance uint32 `json:"distance"` // 1 to 1,000,000
 }
 
-// PauseRequest names the regions whose copies of a version are paused or resumed; none: all.
+// PauseRequest names the regions in which a version's replication is paused or resumed. An empty list means all.
 type PauseRequest struct {
 	Regions []string `json:"regions,omitempty"`
 }
 
-// Steered says how many copies a request changed.
+// Steered is the number of replicas that a request has paused or resumed.
 type Steered struct {
 	Replicas int `json:"replicas"`
 }
 
-// Pause says since when, and by whom, a copy rests.
+// Pause records when and by whom a replication was paused.
 type Pause struct {
 	Since time.Time `json:"since"`
 	By    string    `json:"by,omitempty"`
 }
 
-// ReplicaSource is a place from which a copy is being made.
+// ReplicaSource is a source of a running replication.
 type ReplicaSource struct {
 	Name     string  `json:"name"`
-	Bytes    int64   `json:"bytes"` // that came from it
+	Bytes    int64   `json:"bytes"` // received from it
 	Rate     float64 `json:"bytesPerSecond,omitempty"`
 	InFlight int     `json:"inFlight,omitempty"` // requests
-	Failed   string  `json:"failed,omitempty"`   // why it is not asked any more
+	Failed   string  `json:"failed,omitempty"`   // why it is no longer used
 }

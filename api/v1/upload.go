@@ -2,17 +2,18 @@ package v1
 
 import "time"
 
-// TargetUploads is the target of an Unavailable by which a node says that it has no place for one more upload: it lives, and the client's turn comes.
+// TargetUploads is the target of the Unavailable error of a node whose upload slots are all taken. The node is healthy,
+// and the upload keeps its position in the queue.
 const TargetUploads = "uploads"
 
-// UploadRequest opens an upload of one disk into the region of the node that is asked.
+// UploadRequest opens an upload of one disk into the region of the node that receives it.
 type UploadRequest struct {
-	ID   string   `json:"id"`             // UUID chosen by the client; the same request twice opens once
+	ID   string   `json:"id"`             // UUID chosen by the client, which makes the request idempotent
 	Size int64    `json:"size"`           // guest bytes
 	Kind string   `json:"kind,omitempty"` // disk (a multiple of 512, default) or blob
-	Base []string `json:"base,omitzero"`  // versions g/i/v or g/i/v/lun that the client may read and whose chunks it will not send; null: the node finds some, []: none
-	// Target is the Azure id of what the disk is for: an image version, an application version or a snapshot. The right
-	// to write that is needed. Empty: something in the default group, and the right to write there.
+	Base []string `json:"base,omitzero"`  // readable versions (g/i/v or g/i/v/lun) whose chunks need not be sent; null lets the node choose, [] means none
+	// Target is the ARM id of the image version, application version or snapshot that the disk is for. The caller needs
+	// the right to write it. If it is empty, the caller needs the right to write in the default group.
 	Target string `json:"target,omitempty"`
 	// EncryptionSet is the ARM id of the set that encrypts the disk. The caller needs the right to read it.
 	EncryptionSet string `json:"encryptionSet,omitempty"`
@@ -20,7 +21,7 @@ type UploadRequest struct {
 	Location string `json:"location,omitempty"`
 }
 
-// Upload is a publish under way.
+// Upload is the state of a disk upload.
 type Upload struct {
 	ID      string    `json:"id"`
 	Region  string    `json:"region"`
@@ -29,12 +30,12 @@ type Upload struct {
 	Size    int64     `json:"size"`
 	Epoch   uint64    `json:"epoch"`
 	Expires time.Time `json:"expires,omitzero"`
-	Stored  int64     `json:"bytesDurable"`   // stored bytes that no restart sends again
+	Stored  int64     `json:"bytesDurable"`   // stored bytes that a resumed upload need not send again
 	Disk    string    `json:"disk,omitempty"` // once Completed
 	Root    string    `json:"root,omitempty"`
 }
 
-// UploadCommit ends an upload. The node refuses it unless the root is what it computes itself.
+// UploadCommit completes an upload. The node refuses it unless Root equals the root that it computes itself.
 type UploadCommit struct {
 	Root   string `json:"root"`
 	SHA256 string `json:"sha256,omitempty"` // flat digest of the disk, kept as given

@@ -37,13 +37,13 @@ func (h Handlers) downloads() []Route {
 
 func (h Handlers) uploads() []Route {
 	return []Route{
-		// The body names what it is for.
+		// The handler authorizes the target in the body.
 		{Pattern: "POST /v1/uploads", ID: "createUpload", Summary: "Start an upload",
 			Mode: Local, At: authz.ByHandler, NoChange: true,
 			Params: "subscription", Handler: custom(h.Chunks.CreateUpload, v1.UploadRequest{}, v1.Upload{})},
 		{Pattern: "GET " + uploadPath, ID: "getUpload", Summary: "Get an upload",
 			Mode: Holder, At: authz.Upload, Handler: custom(h.Chunks.GetUpload, nil, v1.Upload{})},
-		// May open it anew, for what the body names.
+		// This can create the upload, so the handler authorizes the target in the body.
 		{Pattern: "POST " + uploadPath + "/open", ID: "resumeUpload", Summary: "Resume an upload on this node",
 			Mode: Local, At: authz.ByHandler, NoChange: true,
 			Params: "subscription", Handler: custom(h.Chunks.ResumeUpload, v1.UploadRequest{}, v1.Upload{})},

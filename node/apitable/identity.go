@@ -13,7 +13,7 @@ func (h Handlers) identity() []Route {
 			Mode: Write, Action: tokensType + "/write", At: authz.Root, Handler: jsonInOut(h.Manage.CreateToken)},
 		{Pattern: "DELETE /v1/tokens/{id}", ID: "revokeToken", Summary: "Revoke an access token",
 			Mode: Write, Action: tokensType + "/delete", At: authz.Root, Handler: noBody(h.Manage.RevokeToken)},
-		// About the caller alone.
+		// The response is only about the caller.
 		{Pattern: "GET /v1/acl/me", ID: "getIdentity", Summary: "Identify the caller",
 			Mode: Read, At: authz.ByHandler, Params: "subscription", Handler: jsonOut(h.Manage.GetIdentity)},
 		{Pattern: "POST /v1/acl/bootstrap", ID: "bootstrapOwner", Summary: "Create the first service principal",

@@ -20,7 +20,7 @@ var units = []struct {
 	{"k", 1e3}, {"m", 1e6}, {"g", 1e9}, {"t", 1e12}, {"p", 1e15},
 }
 
-// ParseBytes reads what Bytes describes.
+// ParseBytes parses a size in the syntax of Bytes.
 func ParseBytes(s string) (Bytes, error) {
 	number, factor := strings.TrimSuffix(strings.ToLower(strings.TrimSpace(s)), "b"), 1.0
 	for _, u := range units {

@@ -1,2 +1,2 @@
-// Package config resolves the options of one region node from flags, environment and file.
+// Package config resolves the options of a node from flags, environment variables and a file.
 package config

@@ -14,22 +14,22 @@ import (
 	"loggia/internal/textinput"
 )
 
-// maxFile bounds a configuration file, in bytes.
+// maxFile limits the size of a configuration file, in bytes.
 const maxFile = 1 << 20
 
-// Setting is one option that a flag or the environment may give.
+// Setting is an option that can be set by a flag or an environment variable.
 type Setting struct {
 	Flag string // --flag; the environment's name is LOGGIA_SERVER_FLAG with underscores
 	Help string
 	set  func(*Options, string) error
 }
 
-// Env returns the name of the environment variable that gives the setting.
+// Env returns the name of the setting's environment variable.
 func (s Setting) Env() string {
 	return "LOGGIA_SERVER_" + strings.ToUpper(strings.ReplaceAll(s.Flag, "-", "_"))
 }
 
-// Settings returns what flags and environment may give, in the order of a help text.
+// Settings lists all settings, in the order of the help text.
 func Settings() []Setting {
 	text := func(f func(*Options) *string) func(*Options, string) error {
 		return func(o *Options, v string) error { *f(o) = v; return nil }
@@ -106,8 +106,8 @@ func Settings() []Setting {
 	}
 }
 
-// Load resolves the options: flags win over the environment, that over the file, that over the
-// defaults. file may be empty. flags holds only what the user gave.
+// Load resolves the options. The order of precedence is flags, environment, file, defaults. file may be empty. flags
+// holds only the flags that the user has set.
 func Load(file string, env func(string) (string, bool), flags map[string]string) (Options, error) {
 	o := Defaults()
 	if file != "" {

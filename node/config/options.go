@@ -20,7 +20,7 @@ import (
 	"loggia/node/debug"
 )
 
-// Options is everything a region node is told from outside, fully resolved.
+// Options is the complete configuration of a node.
 type Options struct {
 	Data      string   `yaml:"data"`      // data directory of the node (mode 0700); required
 	Region    string   `yaml:"region"`    // the node's region
@@ -49,12 +49,12 @@ type Options struct {
 	TrustedProxies []string `yaml:"trusted_proxies"` // IPs and networks (CIDR) whose X-Forwarded-For, X-Forwarded-Host and PROXY protocol headers count
 }
 
-// Debug says where profiles of the node can be had. By default nowhere.
+// Debug configures the pprof listener, which is off by default.
 type Debug struct {
 	Listen string `yaml:"listen"` // pprof listener: unix:/PATH or a loopback IP:PORT; default off
 }
 
-// Collection says when this node collects the garbage of its region's stores, and how fast.
+// Collection configures how often and how fast this node collects the garbage in its region's stores.
 type Collection struct {
 	Period   time.Duration `yaml:"period"`   // interval between garbage collection runs; default 6h
 	Grace    time.Duration `yaml:"grace"`    // delay before marked garbage is deleted; must exceed URL lifetimes, leases and clock skew; default 2h
@@ -62,8 +62,8 @@ type Collection struct {
 	Bytes    Bytes         `yaml:"bytes"`    // bytes read and written per second; default 64 MiB, 0 is unlimited
 }
 
-// Checks says how this node checks its region's stores by itself. While copies are made in the region or publishes taken in, the rates are
-// an eighth.
+// Checks configures the scheduled scrubs of the region's stores. While replication or uploads run in the region, the
+// rates drop to one eighth.
 type Checks struct {
 	Period   time.Duration `yaml:"period"`   // period in which the scrub verifies every pack; default 720h, 0 is never
 	Quick    time.Duration `yaml:"quick"`    // interval between scrub passes (existence and size); default 24h
@@ -72,7 +72,7 @@ type Checks struct {
 	Repair   bool          `yaml:"repair"`   // repair damaged replicas from healthy ones; default true
 }
 
-// Imports says what the node fetches when a user names it by URL. By default nothing.
+// Imports configures which URLs the node may fetch for its users. By default it fetches none.
 type Imports struct {
 	Allow    []string           `yaml:"allow"`    // allowed origins: https://host[:port], https://*.domain; default none
 	Networks []string           `yaml:"networks"` // private networks (CIDR) that these origins may resolve to
@@ -91,15 +91,15 @@ type Issuers struct {
 	NoProxy []string `yaml:"no_proxy"` // domains, addresses and networks that are reached directly
 }
 
-// Account is what a storage account stands for: the URLs below a prefix, fetched with the credentials of an S3
-// bucket where they are given, else as they are.
+// Account maps an Azure storage account to the URLs below a prefix. They are fetched with the credentials of an S3
+// bucket if one is configured, and without credentials otherwise.
 type Account struct {
 	URL          string `yaml:"url"`          // prefix of the URLs that belong to the account
 	Subscription string `yaml:"subscription"` // subscription that owns the account; defaults to the cluster's default
 	S3           *S3    `yaml:"s3"`           // bucket to read from; the URL path after the prefix is the object key
 }
 
-// API is how clients see the node.
+// API configures the address under which clients know the cluster.
 type API struct {
 	URL string `yaml:"url"` // public URL of the cluster, used in responses; defaults to the request's Host header
 }
@@ -110,14 +110,14 @@ type TLS struct {
 	KeyFile  string `yaml:"key_file"`  // private key of that certificate (PEM, unencrypted)
 }
 
-// Gossip is where memberlist listens.
+// Gossip configures the addresses of the gossip protocol.
 type Gossip struct {
 	Listen    string `yaml:"listen"`    // host:port for gossip; default 127.0.0.1:7946
 	Advertise string `yaml:"advertise"` // host:port advertised to other nodes; defaults to gossip.listen
 }
 
-// Cluster says how the node comes to its cluster. A node that has state already ignores Bootstrap,
-// and uses Join to find members whose addresses have changed.
+// Cluster configures how the node bootstraps or joins its cluster. A node that already has state ignores Bootstrap, and
+// uses Join to find members whose addresses have changed.
 type Cluster struct {
 	Bootstrap bool          `yaml:"bootstrap"`  // bootstrap a new cluster; ignored once the node has state
 	Join      []string      `yaml:"join"`       // host:port of nodes to join through
@@ -141,10 +141,11 @@ type Store struct {
 	S3      S3     `yaml:"s3"`
 }
 
-// Links says who may be given links to a store's objects.
+// Links selects who may get presigned URLs for a store's objects.
 type Links string
 
-// Who may. Clients get them when they ask, nodes of other regions for copies that no limit holds.
+// The values of Links. Clients get presigned URLs on request. Nodes of other regions get them for replication that has
+// no bandwidth limit.
 const (
 	LinksAll     Links = "all"
 	LinksClients Links = "clients"
@@ -152,7 +153,7 @@ const (
 	LinksNone    Links = "none"
 )
 
-// S3 is how an S3-compatible store is reached.
+// S3 configures the connection to an S3-compatible store.
 type S3 struct {
 	Endpoint        string `yaml:"endpoint"`         // https://host:port
 	Bucket          string `yaml:"bucket"`           // bucket name
@@ -184,7 +185,7 @@ type Memory struct {
 	ReadCache Bytes `yaml:"read_cache"` // image data that concurrent readers share, default 32 MiB; 0 turns the cache off
 }
 
-// Log is what the node says of itself.
+// Log configures the server log.
 type Log struct {
 	Level  string `yaml:"level"`  // debug, info (default), warn, error
 	Format string `yaml:"format"` // text (default), json
@@ -205,7 +206,7 @@ func Defaults() Options {
 	}
 }
 
-// complete fills in what follows from other options.
+// complete fills in the defaults that depend on other options.
 func (o *Options) complete() {
 	o.API.URL = strings.TrimRight(o.API.URL, "/")
 	o.Backups.complete()
@@ -240,7 +241,7 @@ func (o *Options) complete() {
 
 var regionName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`)
 
-// Validate reports every fault at once. Each names the field and the rule.
+// Validate reports all invalid options at once. Each error names the field and the rule.
 func (o *Options) Validate() error {
 	if err := checkSecretReferences("", reflect.ValueOf(o)); err != nil {
 		return err
@@ -394,7 +395,7 @@ func (s *Store) validate(field string, bad func(string, string, ...any)) {
 	}
 }
 
-// JoinToken returns the token that Cluster gives, read from its file where it is in one.
+// JoinToken returns the configured join token, reading it from its file if necessary.
 func (o *Options) JoinToken() (string, error) {
 	if o.Cluster.TokenFile == "" {
 		return textinput.Trim(o.Cluster.Token), nil

@@ -1,2 +1,2 @@
-// Package debug is the door for profiles of a running node: closed unless an operator opens it, and never open to a network.
+// Package debug serves the pprof profiles of a running node. It is off by default, and never listens on a network.
 package debug

@@ -14,13 +14,13 @@ import (
 	"time"
 )
 
-// The rates at which waiting is sampled while the door is open: too rare to be felt.
+// The sampling rates of the block and mutex profiles. They are low enough to have no noticeable cost.
 const (
 	blockRate     = 10_000 // nanoseconds waited per sample
-	mutexFraction = 100    // one of so many contended locks
+	mutexFraction = 100    // one in this many contended locks is sampled
 )
 
-// Check says whether an address may be opened: "unix:" and the absolute path of a socket, or host:port on loopback.
+// Check validates an address. It must be "unix:" followed by an absolute path, or a loopback host:port.
 func Check(address string) error {
 	if path, ok := strings.CutPrefix(address, "unix:"); ok {
 		if !strings.HasPrefix(path, "/") {
@@ -35,14 +35,14 @@ func Check(address string) error {
 	return nil
 }
 
-// Door serves the profiles of Go's pprof below /debug/pprof/.
+// Server serves Go's pprof profiles below /debug/pprof/.
 type Door struct {
 	server *http.Server
 	done   chan struct{}
-	err    error // of serving; valid after done
+	err    error // the result of Serve; valid once done is closed
 }
 
-// Open listens at an address that passes Check. A socket is the owner's alone (mode 0600); one that an earlier process left is replaced.
+// Open listens at an address that passes Check. A Unix socket gets mode 0600 and replaces any stale socket at its path.
 func Open(ctx context.Context, address string) (*Door, error) {
 	if err := Check(address); err != nil {
 		return nil, err
@@ -94,7 +94,7 @@ func routes() http.Handler {
 	return mux
 }
 
-// Close ends the door and every profile under way, and waits for it.
+// Close stops the server, aborts running profiles and waits for them.
 func (d *Door) Close() error {
 	runtime.SetBlockProfileRate(0)
 	runtime.SetMutexProfileFraction(0)

@@ -24,7 +24,7 @@ func TestOnlyThisMachineMayLookIn(t *testing.T) {
 
 func TestSocketIsTheOwnersAlone(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "debug.sock")
-	for range 2 { // what an earlier process left is replaced
+	for range 2 { // the second run replaces the stale socket
 		d, err := Open(t.Context(), "unix:"+path)
 		if err != nil {
 			t.Fatal(err)
@@ -42,7 +42,7 @@ func TestSocketIsTheOwnersAlone(t *testing.T) {
 	}
 }
 
-// ask gets a page through a socket.
+// ask fetches a page through a Unix socket.
 func ask(t *testing.T, socket, page string) string {
 	t.Helper()
 	tr := &http.Transport{DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {

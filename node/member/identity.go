@@ -17,19 +17,19 @@ import (
 	"loggia/internal/atomicfile"
 )
 
-// Identity is who a node is. A node that lost its disk comes back under a new one (C2).
+// Identity is a node's id and its cluster's secrets. A node that has lost its disk must rejoin with a new id (C2).
 type Identity struct {
 	Node       gallery.NodeID     `json:"node"`
 	Cluster    gallery.ClusterID  `json:"cluster"`
 	Generation uint64             `json:"generation"`
 	Region     gallery.RegionName `json:"region"`
-	Secret     []byte             `json:"secret"`          // of the cluster: unseals its CA key
+	Secret     []byte             `json:"secret"`          // the cluster secret, which unseals the CA key
 	Gossip     []byte             `json:"gossip"`          // the gossip key until its first rotation
-	Bootstrap  bool               `json:"bootstrap"`       // it founds its cluster, and that is not done yet
-	Began      bool               `json:"began,omitempty"` // it has had a log
+	Bootstrap  bool               `json:"bootstrap"`       // the node bootstraps its cluster and has not finished yet
+	Began      bool               `json:"began,omitempty"` // the node has had a Raft log
 }
 
-// Files of the node's directory. All are mode 0600 in a directory of mode 0700.
+// The files of the data directory. All have mode 0600, and the directory has mode 0700.
 const (
 	file     = "node.json"
 	certFile = "node.crt"
@@ -38,10 +38,10 @@ const (
 	sealFile = "ca.sealed"
 )
 
-// Dir is a node's directory.
+// Dir is a node's data directory.
 type Dir string
 
-// ErrNone is returned where the directory holds no node yet.
+// ErrNone is returned for a directory that holds no node yet.
 var ErrNone = errors.New("the data directory is not initialized")
 
 // Load reads the node's identity.
@@ -63,7 +63,7 @@ func (d Dir) Load() (Identity, error) {
 	return id, nil
 }
 
-// Save makes the identity durable, after the keys: a directory with an identity is whole.
+// Save writes the identity durably. Call it after SaveKeys, because a directory with an identity counts as complete.
 func (d Dir) Save(id Identity) error {
 	b, err := json.MarshalIndent(id, "", "  ")
 	if err != nil {
@@ -99,16 +99,16 @@ func (d Dir) Keys() (cert, key, ca []byte, err error) {
 	return cert, key, ca, err
 }
 
-// SaveSealed keeps the sealed CA key of a cluster that this node founds, until the log has it.
+// SaveSealed stores the sealed CA key during bootstrap, until the Raft log has it.
 func (d Dir) SaveSealed(b []byte) error { return atomicfile.Write(d.path(sealFile), b, 0o600) }
 
 // Sealed reads what SaveSealed wrote.
 func (d Dir) Sealed() ([]byte, error) { return os.ReadFile(d.path(sealFile)) }
 
-// CAFile is where clients find the cluster's CA.
+// CAFile returns the path of the cluster's CA certificate, for clients.
 func (d Dir) CAFile() string { return d.path(caFile) }
 
-// Make makes the directory and those below it.
+// Make creates the directory and its subdirectories.
 func (d Dir) Make() error {
 	for _, sub := range []string{"", "raft", "cache", "tmp"} {
 		if err := os.MkdirAll(d.path(sub), 0o700); err != nil {
@@ -118,13 +118,13 @@ func (d Dir) Make() error {
 	return nil
 }
 
-// Raft, Cache and Temp are the parts of the directory.
+// Raft, Cache and Temp return the paths of the subdirectories.
 func (d Dir) Raft() string  { return d.path("raft") }
 func (d Dir) Cache() string { return d.path("cache") }
 func (d Dir) Pages() string { return d.path("pages") }
 func (d Dir) Temp() string  { return d.path("tmp") }
 
-// TokenFile is where a new cluster's first access token is left for its operator.
+// TokenFile returns the path of the operator's first access token.
 func (d Dir) TokenFile() string { return d.path("admin.token") }
 
 func (d Dir) path(name string) string { return filepath.Join(string(d), name) }

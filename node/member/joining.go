@@ -26,7 +26,7 @@ import (
 	"loggia/internal/digest"
 )
 
-// JoinRequest is what a new node says to the cluster: POST /v1/join.
+// JoinRequest is the body of POST /v1/join, which a new node sends.
 type JoinRequest struct {
 	Token  string       `json:"token"`  // id of the join token
 	Secret []byte       `json:"secret"` // of the join token
@@ -36,7 +36,7 @@ type JoinRequest struct {
 	Knows  uint32       `json:"knows"` // command.CurrentVersion of the new node's release
 }
 
-// JoinResponse is what the cluster says to the new node.
+// JoinResponse is the response to a JoinRequest.
 type JoinResponse struct {
 	Cluster    gallery.ClusterID `json:"cluster"`
 	Generation uint64            `json:"generation"`
@@ -47,7 +47,7 @@ type JoinResponse struct {
 	Keyring    Keyring           `json:"keyring,omitzero"` // absent if the leader runs an older release
 }
 
-// Local is what a node says of itself when it founds or joins.
+// Local describes this node when it bootstraps or joins a cluster.
 type Local struct {
 	Dir     Dir
 	Node    gallery.Node // without its id
@@ -55,10 +55,10 @@ type Local struct {
 	Version string
 	Now     func() time.Time
 	Log     *slog.Logger
-	Dial    func(ctx context.Context, addr string) (net.Conn, error) // to the cluster; nil: as the machine does
+	Dial    func(ctx context.Context, addr string) (net.Conn, error) // connects to the cluster; nil uses the system's network
 }
 
-// transport speaks to nodes of which only the CA's hash is known.
+// transport connects to nodes when only the hash of their CA is known.
 func (l Local) transport(ca digest.Digest) *http.Transport {
 	t := &http.Transport{TLSClientConfig: membership.Trust(ca, l.Now)}
 	if l.Dial != nil {
@@ -73,8 +73,7 @@ func random(n int) []byte {
 	return b
 }
 
-// Found makes the identity of the first node of a new cluster. The cluster itself comes to be when
-// the log takes ClusterInit.
+// Found creates the identity of a new cluster's first node. The cluster exists once ClusterInit is committed.
 func Found(l Local) (Identity, error) {
 	id := Identity{Node: gallery.NodeID(NewID()), Cluster: gallery.ClusterID(NewID()), Generation: 1,
 		Region: l.Node.Region, Secret: random(pki.SecretSize), Gossip: random(gossipKeySize), Bootstrap: true}
@@ -107,7 +106,7 @@ func Found(l Local) (Identity, error) {
 	return id, l.Dir.Save(id)
 }
 
-// Join asks the nodes at the addresses, one after the other, to take this node in.
+// Join tries the addresses in order until a node admits this one to its cluster.
 func Join(ctx context.Context, l Local, token string, addrs []string) (Identity, error) {
 	t, err := membership.Parse(token)
 	if err != nil {
@@ -146,7 +145,7 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 	}
 }
 
-// final says whether asking again cannot help.
+// final reports whether a retry cannot help.
 func final(err error) bool {
 	for _, kind := range []error{gallery.ErrUnauthenticated, gallery.ErrInvalid, gallery.ErrConflict, gallery.ErrNotFound,
 		gallery.ErrForbidden, gallery.ErrNotAllowed, membership.ErrUntrusted} {
@@ -194,12 +193,12 @@ func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error
 	return id, l.Dir.Save(id)
 }
 
-// JoinHandler takes new nodes in, on the leader.
+// JoinHandler admits new nodes. It runs on the leader.
 type JoinHandler struct {
 	Propose func(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
 	Cluster func() *gallery.Cluster // not nil once Admit has accepted a token
-	// Admit says which seat a token gives, or refuses: nothing is proposed or signed for who has none. request is the id under which the log remembers
-	// this very request, whose token may be used up by then. The log checks the token itself, too.
+	// Admit returns the Raft role that a token grants. Nothing is proposed or signed unless it succeeds. request is the
+	// idempotency key, by which a retry is recognized after its token was used up. Apply checks the token again.
 	Admit    func(token gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error)
 	Version  func() uint32 // of the cluster
 	Identity Identity
@@ -207,7 +206,7 @@ type JoinHandler struct {
 	Log      *slog.Logger
 }
 
-// ServeHTTP implements POST /v1/join. Who shows a good token gets the cluster's secrets.
+// ServeHTTP serves POST /v1/join. A caller with a valid token receives the cluster's secrets.
 func (d *JoinHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var in JoinRequest
 	err := respond.Decode(w, r, &in)
@@ -222,7 +221,8 @@ func (d *JoinHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	respond.JSON(w, http.StatusOK, out)
 }
 
-// id names a request by all that it shows: whoever repeats it has the token's secret. What a client calls its request proves nothing.
+// id derives the idempotency key from the whole request, so that only a caller with the token's secret can repeat it. A
+// key that the client chooses would prove nothing.
 func (in JoinRequest) id() string {
 	h := sha256.New()
 	for _, part := range [][]byte{[]byte(in.Token), in.Secret, []byte(in.Node.ID), []byte(in.CSR)} {
@@ -237,7 +237,7 @@ func (d *JoinHandler) take(r *http.Request, in JoinRequest) (_ JoinResponse, err
 	if in.Node.Seat, err = d.Admit(gallery.TokenID(in.Token), digest.Of(in.Secret), request); err != nil {
 		return JoinResponse{}, err
 	}
-	if v := d.Version(); in.Knows < v { // it would stop at the first entry that it does not understand
+	if v := d.Version(); in.Knows < v { // the node would stop at the first entry that it does not understand
 		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join", Message: fmt.Sprintf("the cluster has version %d, but this release of Loggia "+
 			"supports only %d: install the same release as the other nodes", v, in.Knows)}
 	}

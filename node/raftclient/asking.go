@@ -12,10 +12,10 @@ import (
 	"loggia/gallery"
 )
 
-// AskLeader is the way of a node's writes to the node that leads. It is safe for use by many goroutines.
+// AskLeader forwards a node's writes to the leader. It is safe for concurrent use.
 //
-// Where no answer comes, or not all of one, its methods fail with gallery.ErrUnknownOutcome if the leader may have got the write, and with
-// gallery.ErrUnavailable if no connection came about: then nothing was done.
+// If the response is missing or incomplete, its methods fail with gallery.ErrUnknownOutcome, because the leader may
+// have received the write. If no connection was made, they fail with gallery.ErrUnavailable, and nothing was changed.
 type AskLeader struct{ Peers *peer.Client }
 
 // Propose implements proposal.Door.
@@ -28,7 +28,8 @@ func (l AskLeader) Propose(ctx context.Context, leader gallery.NodeID, data []by
 	return out, err
 }
 
-// Forward passes a person's write on, with its body. The answer is the leader's, of whatever status; its body is the caller's to close.
+// Forward forwards a client's write request and returns the leader's response, whatever its status. The caller closes
+// the response body.
 func (l AskLeader) Forward(r *http.Request, leader gallery.NodeID, body []byte) (*http.Response, error) {
 	var m mark
 	resp, err := l.Peers.Forward(r.WithContext(m.trace(r.Context())), leader, body)
@@ -38,14 +39,14 @@ func (l AskLeader) Forward(r *http.Request, leader gallery.NodeID, body []byte) 
 	return resp, err
 }
 
-// mark notes whether a request got a connection, over which it may have gone.
+// connTrace records whether a request got a connection, and so may have been sent.
 type mark struct{ connected atomic.Bool }
 
 func (m *mark) trace(ctx context.Context) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { m.connected.Store(true) }})
 }
 
-// unanswered is what becomes of a request that no answer came to.
+// unanswered returns the error for a request that got no response.
 func (m *mark) unanswered(op string, leader gallery.NodeID, err error) error {
 	if !m.connected.Load() {
 		return err
@@ -54,7 +55,7 @@ func (m *mark) unanswered(op string, leader gallery.NodeID, err error) error {
 		Message: "the leader did not respond; the write may or may not have taken effect", Err: err}
 }
 
-// answered says whether the leader itself refused: its word carries no operation and no cause of this side.
+// fromLeader reports whether err is the leader's own refusal. Such an error has no operation and no local cause.
 func answered(err error) bool {
 	var call *url.Error
 	var g *gallery.Error

@@ -16,7 +16,7 @@ import (
 	"loggia/gallery"
 )
 
-// leader is a leader that answers in some way, and a client of it. It says on asked that it got the write.
+// leader starts a fake leader and returns a client for it. The leader signals asked when it receives a write.
 func leader(t *testing.T, answer http.HandlerFunc) (l AskLeader, asked chan struct{}) {
 	t.Helper()
 	asked = make(chan struct{}, 1)
@@ -44,7 +44,7 @@ func refuse(err error) http.HandlerFunc {
 	}
 }
 
-// TestPropose: what the leader says is what it was; where it says nothing, the outcome is unknown.
+// The leader's response decides the outcome. Without a response, the outcome is unknown.
 func TestPropose(t *testing.T) {
 	for name, tc := range map[string]struct {
 		answer http.HandlerFunc
@@ -68,7 +68,7 @@ func TestPropose(t *testing.T) {
 	}
 }
 
-// cut is an answer that promises more than comes.
+// cut sends a truncated response.
 func cut(status int) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Length", "100")
@@ -78,7 +78,7 @@ func cut(status int) http.HandlerFunc {
 	}
 }
 
-// TestReplaced: a leader that is replaced while it has the write may have taken it.
+// A leader that is replaced after it received a write may have committed it.
 func TestReplaced(t *testing.T) {
 	held := make(chan struct{})
 	l, asked := leader(t, func(http.ResponseWriter, *http.Request) { <-held })
@@ -108,7 +108,7 @@ func TestReplaced(t *testing.T) {
 	}
 }
 
-// TestUnreached: without a connection nothing was done.
+// Without a connection, the write cannot have taken effect.
 func TestUnreached(t *testing.T) {
 	c := peer.NewClient(func(context.Context, gallery.NodeID) (net.Conn, error) { return nil, errors.New("no way") })
 	l := AskLeader{c}

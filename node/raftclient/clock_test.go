@@ -13,7 +13,7 @@ import (
 	"loggia/internal/steady"
 )
 
-// applied is a log of one member: what is proposed is applied at once.
+// applied is a Raft log with one member, which applies each proposal at once.
 type applied struct {
 	quiet
 	t     *testing.T
@@ -39,12 +39,12 @@ func (a *applied) Propose(_ context.Context, data []byte) (command.Result, error
 	return res, nil
 }
 
-// machineClock is the clock of a machine, which people may set.
+// machineClock is a system clock that the test can set.
 type machineClock struct{ passed, set time.Duration }
 
 var midnight = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// jumpRig is a leader with a clock of its own, and the state that it leads.
+// jumpRig is a leader with its own clock and state.
 type jumpRig struct {
 	*applied
 	*Proposer
@@ -60,7 +60,8 @@ func newJumpRig(t *testing.T) *jumpRig {
 	return r
 }
 
-// succeed has another node lead from now on, whose process began while its machine's clock was wrong by so much. Two other voters answer, whose clocks are right.
+// succeed makes another node the leader, whose system clock was off by wrong when it started. Two other voters respond
+// with the correct time.
 func (r *jumpRig) succeed(wrong time.Duration) {
 	now := steady.New(func() time.Time { return midnight.Add(r.clock.passed + wrong) }, func() time.Duration { return r.clock.passed },
 		func() time.Time { return r.m.View().Meta().Time })
@@ -70,7 +71,7 @@ func (r *jumpRig) succeed(wrong time.Duration) {
 	r.Proposer = &Proposer{Self: "new", Log: r.applied, Now: now.Now, Version: func() uint32 { return command.CurrentVersion }}
 }
 
-// person has the leader propose a command.
+// person proposes a user's command on the leader.
 func (r *jumpRig) person(c command.Command) {
 	r.t.Helper()
 	res, err := r.Proposer.Propose(r.t.Context(), command.Header{}, c)
@@ -82,7 +83,7 @@ func (r *jumpRig) person(c command.Command) {
 	}
 }
 
-// report is a report of another node, whose clock is wrong by so much.
+// report sends a report from another node, whose clock is off by wrong.
 func (r *jumpRig) report(wrong time.Duration) {
 	r.t.Helper()
 	data, err := command.Encode(command.Header{Time: midnight.Add(r.clock.passed + wrong)}, &command.RegionPut{Region: gallery.Region{Name: "b"}})
@@ -94,8 +95,8 @@ func (r *jumpRig) report(wrong time.Duration) {
 	}
 }
 
-// TestTimeOfTheLogDoesNotJump sets clocks by an hour, there and back. All deadlines of claims and uploads, the collector's grace time and what is remembered of
-// requests are counted in the time of the state: it goes on at its pace.
+// Setting clocks forward or back by an hour must not make cluster time jump. The deadlines of claims and uploads, the
+// GC grace period and the lifetime of idempotency keys all depend on it.
 func TestTimeOfTheLogDoesNotJump(t *testing.T) {
 	for name, jump := range map[string]func(r *jumpRig, by time.Duration){
 		"of the leader":            func(r *jumpRig, by time.Duration) { r.clock.set = by },
@@ -137,7 +138,7 @@ func do[T any](r *jumpRig, c command.Command) *T {
 	return &v
 }
 
-// work has a node collect, up to what may be deleted after the grace time, and take in an upload.
+// work opens an upload, and runs garbage collection up to the start of its grace period.
 func (r *jumpRig) work(lease, grace, life time.Duration) (sweep *command.RepositorySweep) {
 	r.t.Helper()
 	r.person(&command.ClusterInit{Cluster: gallery.Cluster{ID: someID, Tenant: someID, Subscription: someID, Version: command.CurrentVersion}})
@@ -151,8 +152,8 @@ func (r *jumpRig) work(lease, grace, life time.Duration) (sweep *command.Reposit
 	return sweep
 }
 
-// TestJumpsEndNothing sets clocks while a node collects and another one takes in an upload: neither loses its claim, nothing may be deleted before its
-// time, and all of it still ends in time.
+// Clocks are set during garbage collection and an upload. Neither loses its claim, nothing is deleted early, and
+// everything still expires on time.
 func TestJumpsEndNothing(t *testing.T) {
 	const lease, grace = 2 * time.Minute, 30 * time.Minute
 	for _, by := range []time.Duration{time.Hour, -time.Hour} {
@@ -174,7 +175,7 @@ func TestJumpsEndNothing(t *testing.T) {
 		}
 		r.clock.passed += grace
 		r.person(&command.RegionPut{Region: gallery.Region{Name: "a"}})
-		r.clock.passed += grace / 2 // the clock may have gone at three quarters of its pace
+		r.clock.passed += grace / 2 // cluster time may have run at 75% speed
 		r.person(sweep)
 		if n := do[command.Expired](r, &command.ExpireClaims{}).Count; n != 1 {
 			t.Errorf("after a jump by %s and its time %d claims ended", by, n)
@@ -185,7 +186,7 @@ func TestJumpsEndNothing(t *testing.T) {
 	}
 }
 
-// TestLeaderWithWrongClock has a node lead whose machine's clock is 8 days ahead, or behind: what ends with time ends when that has passed, neither before nor after.
+// The leader's system clock is 8 days ahead or behind. Deadlines must still expire neither early nor late.
 func TestLeaderWithWrongClock(t *testing.T) {
 	const lease, grace, life = 2 * time.Minute, 2 * time.Hour, 7 * 24 * time.Hour
 	for _, wrong := range []time.Duration{8 * 24 * time.Hour, -8 * 24 * time.Hour} {
@@ -218,12 +219,12 @@ func TestLeaderWithWrongClock(t *testing.T) {
 	}
 }
 
-// unsettled is a log of a node that has not begun to lead yet.
+// unsettled is the Raft log of a new leader that has not compared its clock yet.
 type unsettled struct{ quiet }
 
 func (*unsettled) Settle(context.Context) error { return &gallery.Error{Kind: gallery.ErrNoLeader} }
 
-// TestNothingBeforeItLeads holds that no entry gets the time of a clock that was not held against others.
+// No entry gets a timestamp from a clock that was not compared with those of the other voters.
 func TestNothingBeforeItLeads(t *testing.T) {
 	log := &unsettled{}
 	p := &Proposer{Self: "self", Log: log, Now: func() time.Time { return midnight }, Version: func() uint32 { return command.CurrentVersion }}

@@ -10,43 +10,45 @@ import (
 	"loggia/gallery"
 )
 
-// ProposalLog is this node's part in consensus.
+// ProposalLog is the part of Raft that a Proposer needs.
 type ProposalLog interface {
-	// Propose returns what applying the entry gave on this node. Errors are gallery errors:
-	// ErrNoLeader where this node does not lead (nothing was done), ErrUnknownOutcome where it
-	// may or may not take effect.
+	// Propose returns the result of applying the entry on this node. It fails with gallery.ErrNoLeader if this node is
+	// not the leader, in which case nothing was changed, and with gallery.ErrUnknownOutcome if the entry may still take
+	// effect.
 	Propose(ctx context.Context, data []byte) (command.Result, error)
-	// Leader returns the node that leads, as far as this one knows.
+	// Leader returns the leader that this node knows of.
 	Leader() (gallery.NodeID, bool)
 	// WaitLeader blocks until a leader is known.
 	WaitLeader(ctx context.Context) (gallery.NodeID, error)
-	// While returns a context that ends, too, when another node leads.
+	// While returns a context that is also canceled when another node becomes the leader.
 	While(ctx context.Context, leader gallery.NodeID) (context.Context, context.CancelFunc)
 	WaitApplied(ctx context.Context, index uint64) error
-	// Settle waits until this node, which has begun to lead, has set its clock by those of others. Error: gallery.ErrNoLeader.
+	// Settle waits until this node, as a new leader, has compared its clock with the other voters'. It fails with
+	// gallery.ErrNoLeader.
 	Settle(ctx context.Context) error
 }
 
-// ProposalForwarder is the leader's narrow door for the reports of nodes.
+// ProposalForwarder sends a node's reports to the leader.
 type ProposalForwarder interface {
-	// Propose returns the leader's answer. Errors are gallery errors: the leader's own, ErrUnavailable where it was not reached (nothing was
-	// done), ErrUnknownOutcome where it may have taken the report and no answer came.
+	// Propose returns the leader's response or error. It fails with gallery.ErrUnavailable if the leader was not
+	// reached, in which case nothing was changed, and with gallery.ErrUnknownOutcome if the response was lost.
 	Propose(ctx context.Context, leader gallery.NodeID, data []byte) ([]byte, error)
 }
 
-// Proposer is safe for use by many goroutines.
+// Proposer commits commands and reports. It is safe for concurrent use.
 type Proposer struct {
 	Self gallery.NodeID
 	Log  ProposalLog
 	Door ProposalForwarder
-	// Now is the time of the log where this node leads, once Log has settled: other nodes' clocks do not count. It does not jump.
+	// Now returns cluster time, which never jumps. It is used only on the leader, after Log.Settle.
 	Now func() time.Time
-	// Version is what every member of the cluster understands, as far as this node knows; 0 before the founding.
+	// Version returns the cluster version in this node's state, or 0 before bootstrap.
 	Version func() uint32
 	Guard   *ClockGuard // optional
 }
 
-// understood refuses what some member might not understand: it would have to stop (M4).
+// checkVersion refuses a command that the cluster version does not allow, because an older member would have to stop at
+// it (M4).
 func (p *Proposer) understood(h command.Header, c command.Command) *gallery.Error {
 	need, have := command.Needs(h, c), max(p.Version(), 1)
 	if need <= have {
@@ -56,8 +58,8 @@ func (p *Proposer) understood(h command.Header, c command.Command) *gallery.Erro
 		Message: fmt.Sprintf("it needs cluster version %d and the cluster has %d: some member runs an older release, is unreachable, or sets cluster.hold_version", need, have)}
 }
 
-// Propose puts a person's command into the log; this node must lead, and its clock gives the time. When it returns, the
-// command has taken effect on this node.
+// Propose commits a user's command with the leader's time. This node must be the leader. When Propose returns, the
+// command has been applied on this node.
 func (p *Proposer) Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error) {
 	if err := p.Log.Settle(ctx); err != nil {
 		return command.Result{}, err
@@ -80,9 +82,9 @@ func (p *Proposer) append(ctx context.Context, h command.Header, c command.Comma
 	return p.Log.Propose(ctx, data)
 }
 
-// Report puts this node's own report into the log through the leader. When it returns, the report has
-// taken effect on this node. A business failure is the error. Others are as with Log and Door: after ErrUnknownOutcome
-// a report may be sent again, as its claim's epoch or its id makes it one.
+// Report commits this node's own report through the leader, and returns once it is applied on this node. If apply
+// rejects the report, that is the error. Other errors are those of Log and Forwarder. A report may be sent again after
+// ErrUnknownOutcome, because its id or its claim's epoch makes it idempotent.
 func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Result, error) {
 	h := command.Header{Principal: "node " + string(p.Self), Time: p.Now()}
 	if err := p.understood(h, c); err != nil {
@@ -111,7 +113,7 @@ func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Resul
 	return res, nil
 }
 
-// send asks another node, which leads.
+// send forwards a report to the leader.
 func (p *Proposer) send(ctx context.Context, leader gallery.NodeID, data []byte) (command.Result, error) {
 	during, over := p.Log.While(ctx, leader)
 	out, err := p.Door.Propose(during, leader, data)
@@ -126,7 +128,7 @@ func (p *Proposer) send(ctx context.Context, leader gallery.NodeID, data []byte)
 	return res, p.Log.WaitApplied(ctx, res.Index)
 }
 
-// reports are the kinds that a node may send of itself.
+// reports are the command kinds that a node may send on its own behalf.
 var reports = map[command.Kind]bool{
 	command.KindStorePut: true, command.KindStoreSetState: true, command.KindRegionPut: true, command.KindNodeUpdate: true,
 	command.KindNodeReport:   true,
@@ -146,8 +148,8 @@ var reports = map[command.Kind]bool{
 	command.KindVersionImportedDisks: true,
 }
 
-// Accept is the leader's side of Report: it refuses what is no report. The time is the leader's: a node whose clock is ahead would end claims and grace
-// times of all others.
+// Accept is the leader's side of Report. It refuses other command kinds. It uses the leader's time, because a node
+// whose clock is ahead would otherwise end the claims and grace periods of all nodes.
 func (p *Proposer) Accept(ctx context.Context, from gallery.NodeID, data []byte) ([]byte, error) {
 	e, err := command.Decode(data)
 	if err != nil {

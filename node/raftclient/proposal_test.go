@@ -10,7 +10,7 @@ import (
 	"loggia/gallery"
 )
 
-// quiet is a log that takes everything.
+// quiet is a Raft log that accepts every proposal.
 type quiet struct{ taken int }
 
 func (q *quiet) Propose(context.Context, []byte) (command.Result, error) {
@@ -27,8 +27,7 @@ func (q *quiet) While(ctx context.Context, _ gallery.NodeID) (context.Context, c
 
 const someID = "aaaaaaaa-0000-4000-8000-000000000001"
 
-// TestUnderstood holds that nothing is proposed that an older member might not understand: neither a kind, nor a field, nor
-// an operation (M4).
+// No command kind, field or operation is proposed that an older member might not understand (M4).
 func TestUnderstood(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	old := &command.VersionDelete{Ref: gallery.VersionRef{ImageRef: gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: someID, Gallery: "g"}, Image: "i"}}}
@@ -58,7 +57,7 @@ func TestUnderstood(t *testing.T) {
 	}
 }
 
-// TestReports holds that a node's door takes reports alone.
+// The leader accepts only reports from other nodes.
 func TestReports(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	snapshot := gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: someID, Group: "g"}, Name: "s"}

@@ -11,33 +11,33 @@ import (
 	"loggia/internal/backoff"
 )
 
-// ReadLog is this node's part in consensus.
+// ReadLog is the part of Raft that Reads needs.
 type ReadLog interface {
 	IsLeader() bool
 	Leader() (gallery.NodeID, bool)
 	WaitLeader(ctx context.Context) (gallery.NodeID, error)
-	// ReadIndex returns an index that includes every write acknowledged before the call; this
-	// node leads.
+	// ReadIndex returns an index that includes every write acknowledged before the call. This node must be the leader.
 	ReadIndex(ctx context.Context) (uint64, error)
-	// While returns a context that ends, too, when another node leads.
+	// While returns a context that is also canceled when another node becomes the leader.
 	While(ctx context.Context, leader gallery.NodeID) (context.Context, context.CancelFunc)
 	WaitApplied(ctx context.Context, index uint64) error
 }
 
-// ReadForwarder asks the leader.
+// ReadForwarder requests a read index from the leader.
 type ReadForwarder interface {
 	ReadIndex(ctx context.Context, leader gallery.NodeID) (uint64, error)
 }
 
-// A read of the default consistency waits for two round trips to the leader, between patience and maxPatience. Then it
-// uses the local state, so that deployments in a partitioned region continue. strict is the timeout of a strong read.
+// A read of the default consistency waits for two round trips to the leader, between minReadWait and maxReadWait. Then
+// it uses the local state, so that deployments in a partitioned region continue. A strong read fails after
+// strongReadTimeout.
 const (
 	patience    = 500 * time.Millisecond
 	maxPatience = 3 * time.Second
 	strict      = 10 * time.Second
 )
 
-// Reads is safe for use by many goroutines.
+// Reads provides read barriers and tracks the age of the local state. It is safe for concurrent use.
 type Reads struct {
 	self gallery.NodeID
 	log  ReadLog
@@ -46,13 +46,14 @@ type Reads struct {
 
 	mu      sync.Mutex
 	settled time.Time // when the state was last known to be current
-	caught  bool      // it has been, once since the start
+	caught  bool      // the state has been current at least once since the start
 
 	timedOut  atomic.Bool  // a wait for the leader has timed out, and none has succeeded since
 	roundTrip atomic.Int64 // nanoseconds that the last successful request for a read index took
 }
 
-// NewReads returns Reads. last is the time of the last entry in the state that the node begins with: without a leader nobody knows how much it lacks. Zero: it has none.
+// NewReads returns a Reads. last is the time of the newest entry in the node's initial state, or zero if it is empty.
+// The age of the state counts from there until a leader responds.
 func NewReads(self gallery.NodeID, log ReadLog, door ReadForwarder, now func() time.Time, last time.Time) *Reads {
 	if at := now(); last.IsZero() || last.After(at) {
 		last = at
@@ -60,8 +61,8 @@ func NewReads(self gallery.NodeID, log ReadLog, door ReadForwarder, now func() t
 	return &Reads{self: self, log: log, door: door, now: now, settled: last}
 }
 
-// Settle brings the state up to date. consistency is strong (or an error), default (a short
-// wait, then stale) or stale (no wait). Where the answer may be stale it says how old it is.
+// Settle brings the state up to date. Consistency "strong" fails without a leader, "default" waits briefly and then
+// accepts stale state, and "stale" does not wait. If the state may be stale, Settle returns its age.
 func (r *Reads) Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error) {
 	switch consistency {
 	case "stale":
@@ -119,7 +120,7 @@ func (r *Reads) CatchUp(ctx context.Context, resumed bool) error {
 	return nil
 }
 
-// CaughtUp says whether the state has been current since the start.
+// CaughtUp reports whether the state has been current at some time since the start.
 func (r *Reads) CaughtUp() bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -133,7 +134,7 @@ func (r *Reads) Age() time.Duration {
 	return r.now().Sub(r.settled)
 }
 
-// settle asks until a leader answers or ctx ends.
+// settle retries the read barrier until it succeeds or ctx ends.
 func (r *Reads) settle(ctx context.Context) error {
 	for {
 		err := r.once(ctx)

@@ -10,7 +10,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// group is a consensus group as a follower sees it: with a leader, with a silent one, or with none.
+// group is a Raft group as a follower sees it. Its leader can be responsive, silent or absent.
 type group struct {
 	leader gallery.NodeID
 	silent bool
@@ -36,7 +36,7 @@ func (g *group) WaitApplied(_ context.Context, i uint64) error {
 	return nil
 }
 
-// door is the way to the leader.
+// forwarder reaches the group's leader.
 type door struct{ *group }
 
 func (d door) ReadIndex(ctx context.Context, _ gallery.NodeID) (uint64, error) {
@@ -66,7 +66,7 @@ func TestReadsSayWhatTheyAre(t *testing.T) {
 		bubble.Test(t, func(t *testing.T) {
 			g := tc.g
 			r := NewReads("me", &g, door{&g}, time.Now, time.Time{})
-			time.Sleep(time.Minute) // the state has its age
+			time.Sleep(time.Minute) // lets the state age
 			began := time.Now()
 			age, stale, err := r.Settle(t.Context(), tc.consistency)
 			if took := time.Since(began); took > tc.within {
@@ -85,7 +85,7 @@ func TestReadsSayWhatTheyAre(t *testing.T) {
 	}
 }
 
-// TestAStartMakesNothingNewer: a node that begins where no leader is answers from a state as old as its last entry.
+// If a node starts without a leader, its state is as old as its last entry.
 func TestAStartMakesNothingNewer(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}

@@ -16,30 +16,30 @@ import (
 	"loggia/node/activity"
 )
 
-// A backup is
+// A backup has this layout, with big-endian numbers:
 //
-//	"loggiabk" version:u16 length:u32   the magic, the version of this layout, the length of what follows, big-endian
+//	"loggiabk" version:u16 length:u32   the magic, the layout version, and the length of secrets
 //	secrets                             JSON
 //	digest                              32 bytes: SHA-256 of everything before
 //	activity                            only in versionWithActivity
-//	state                               a snapshot of the machine (fsm/state), which has a digest of its own
+//	state                               a snapshot of fsm/state, which has its own digest
 const (
 	magic      = "loggiabk"
 	version    = 1
 	maxSecrets = 4 << 10 // bytes
 )
 
-// ErrFormat is wrapped by every refusal of a backup, but for those of its state (state.ErrSnapshot).
+// ErrFormat is wrapped by every error about an invalid backup, except that an invalid state gives state.ErrSnapshot.
 var ErrFormat = errors.New("invalid or damaged backup")
 
-// Secrets are what the nodes of a cluster know and its state does not say.
+// Secrets are the cluster's secrets that the nodes keep outside the cluster state.
 type Secrets struct {
 	Cluster gallery.ClusterID `json:"cluster"`
 	Secret  []byte            `json:"secret"` // unseals the CA's key
-	Gossip  []byte            `json:"gossip"` // key of gossip
+	Gossip  []byte            `json:"gossip"` // the gossip key
 }
 
-// WriteBackup writes a backup. Whoever has it can be the cluster.
+// WriteBackup writes a backup. Anyone who has it can impersonate the cluster.
 func WriteBackup(w io.Writer, s Secrets, state *machine.Snapshot) error {
 	if err := writeSecrets(w, s, version); err != nil {
 		return err
@@ -59,7 +59,7 @@ func writeSecrets(w io.Writer, s Secrets, layout uint16) error {
 	return err
 }
 
-// ReadBackup reads a backup whole, and gives its state to m. Errors: ErrFormat, state.ErrSnapshot, or r's.
+// ReadBackup reads a backup and restores its state into m. It returns ErrFormat, state.ErrSnapshot or an error of r.
 func ReadBackup(r io.Reader, m *machine.Machine) (Secrets, error) {
 	return readBackup(r, m, func([]byte) error { return nil })
 }
@@ -114,7 +114,7 @@ func readPreamble(r io.Reader, keepSegment func([]byte) error) (s Secrets, err e
 	return s, nil
 }
 
-// short tells a file that ends too soon from one that cannot be read.
+// short converts an unexpected end of the file to ErrFormat, and returns other read errors unchanged.
 func short(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("%w: the file is truncated", ErrFormat)
@@ -122,16 +122,16 @@ func short(err error) error {
 	return err
 }
 
-// BackupSource gives backups of a running node. It is safe for use by many goroutines.
+// BackupSource makes backups of a running node. It is safe for concurrent use.
 type BackupSource struct {
 	Secrets  Secrets
 	Machine  *machine.Machine
 	Activity *activity.Log
-	// Settle brings the state up to date, as long as that takes no longer than for any read.
+	// Settle brings the state up to date, with the timeout of an ordinary read.
 	Settle func(ctx context.Context, consistency string) (time.Duration, bool, error)
 }
 
-// Backup writes a backup of the state as this node has it now. A cluster without a leader has backups, too.
+// Backup writes a backup of this node's current state. It also works without a leader.
 func (s BackupSource) Backup(ctx context.Context, w io.Writer) error {
 	if _, _, err := s.Settle(ctx, "default"); err != nil {
 		return err

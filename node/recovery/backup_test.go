@@ -16,7 +16,7 @@ import (
 
 const cluster gallery.ClusterID = "00000000-0000-4000-8000-000000000001"
 
-// founded is a machine with a cluster.
+// founded returns a state machine with a bootstrapped cluster.
 func founded(t testing.TB, id gallery.ClusterID) *machine.Machine {
 	t.Helper()
 	m := machine.New()
@@ -53,7 +53,7 @@ func TestBackup(t *testing.T) {
 	}
 }
 
-// TestGolden: what was written once is read for ever.
+// Backups of earlier releases must stay readable.
 func TestGolden(t *testing.T) {
 	const want = "loggiabk\x00\x01\x00\x00\x00\x52" + `{"cluster":"00000000-0000-4000-8000-000000000001","secret":"AQI=","gossip":"Aw=="}`
 	if got := string(written(t, Secrets{Cluster: cluster, Secret: []byte{1, 2}, Gossip: []byte{3}})); !strings.HasPrefix(got, want) {
@@ -87,7 +87,7 @@ func TestRefused(t *testing.T) {
 	}
 }
 
-// FuzzRead: whatever is read as a backup is written as it was.
+// Any backup that can be read is written back unchanged.
 func FuzzRead(f *testing.F) {
 	f.Add(written(f, Secrets{Cluster: cluster, Secret: []byte("s"), Gossip: []byte("g")}))
 	f.Add([]byte(magic))

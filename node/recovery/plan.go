@@ -15,34 +15,34 @@ import (
 type Plan struct {
 	Index      uint64    `json:"index"` // of the last entry that the node has
 	Term       uint64    `json:"term"`
-	Written    time.Time `json:"written"`    // when the last command was
-	Generation uint64    `json:"generation"` // of the cluster, once it is done
+	Written    time.Time `json:"written"`    // time of the last command
+	Generation uint64    `json:"generation"` // of the cluster after the recovery
 	Members    []Member  `json:"members"`
 
 	HoldDownloads bool `json:"holdDownloads,omitempty"`
 }
 
-// Member is a node, and what becomes of it.
+// Member is a node and what the recovery does with it.
 type Member struct {
 	ID      gallery.NodeID     `json:"id"`
 	Region  gallery.RegionName `json:"region"`
 	Address string             `json:"address"`
-	Voter   bool               `json:"voter"` // until now
+	Voter   bool               `json:"voter"` // before the recovery
 	Fate    Fate               `json:"fate"`
 }
 
-// Fate is what becomes of a node.
+// Fate is what a recovery does with a node.
 type Fate string
 
 // The fates.
 const (
 	Leads   Fate = "leads"   // the node that is recovered
-	Follows Fate = "follows" // it gets the state of that one, and its vote back
-	Removed Fate = "removed" // it is lost, and not let in again
+	Follows Fate = "follows" // it receives the recovered node's state and gets its vote back
+	Removed Fate = "removed" // it is lost and cannot rejoin
 )
 
-// plan holds what the operator says, ids of nodes and names of regions that are lost, against what the node has. Errors: gallery.ErrInvalid where
-// that can't be, gallery.ErrNotAllowed where those that are left need no recovery.
+// plan checks the lost nodes and regions that the operator has named against the node's state. It returns
+// gallery.ErrInvalid if they do not fit it, and gallery.ErrNotAllowed if the remaining voters still form a quorum.
 func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost []string) (Plan, error) {
 	me, cluster := v.Node(self), v.Cluster()
 	if cluster == nil || me == nil {
@@ -97,7 +97,7 @@ func voters(all []consensus.Server) (n int) {
 	return n
 }
 
-// voters lists who votes, for a message.
+// voters lists the voters, for a message.
 func (p Plan) voters() []string {
 	var out []string
 	for _, m := range p.Members {

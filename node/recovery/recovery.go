@@ -1,4 +1,5 @@
-// Package recovery lets one node go on alone after most nodes that vote were lost, or all of them.
+// Package recovery restarts a cluster from one node after it has lost its quorum, or from a backup after it has lost
+// all nodes.
 package recovery
 
 import (
@@ -19,7 +20,7 @@ import (
 	"loggia/node/member"
 )
 
-// Survivor is a node that does not run, with all that it has of the log. It is for one goroutine.
+// Survivor is a stopped node with its Raft log. It is not safe for concurrent use.
 type Survivor struct {
 	dir member.Dir
 	id  member.Identity
@@ -27,8 +28,8 @@ type Survivor struct {
 	m   *machine.Machine
 }
 
-// Open reads the node in dir. Whoever calls must own the directory: what a recovery writes belongs to the node. Errors:
-// identity.ErrNone, consensus.ErrState.
+// Open reads the node in dir. The process must run as the directory's owner, so that the node can read what the
+// recovery writes. It returns member.ErrNone or consensus.ErrState if there is no node or no usable log.
 func Open(dir member.Dir, log *slog.Logger) (*Survivor, error) {
 	id, err := dir.Load()
 	if err != nil {
@@ -56,11 +57,11 @@ func owned(dir string) error {
 	return nil
 }
 
-// Close lets the node's files go.
+// Close closes the node's files.
 func (s *Survivor) Close() error { return s.log.Close() }
 
-// Plan says what Recover does where lost holds the nodes that are gone for good: their ids, or their regions' names. Errors: gallery.ErrInvalid,
-// gallery.ErrNotAllowed.
+// Plan returns what Recover would do. lost names the permanently lost nodes by id or by region. Errors are
+// gallery.ErrInvalid and gallery.ErrNotAllowed.
 func (s *Survivor) Plan(lost []string) (Plan, error) {
 	p, err := plan(s.m.View(), s.id.Node, s.log.Servers(), lost)
 	end := s.log.End()
@@ -80,10 +81,11 @@ func (s *Survivor) HoldDownloads(p *Plan) error {
 	return nil
 }
 
-// generation is that of the cluster from now on: stores remember it, and must not meet it again where the same state is recovered twice.
+// generation returns the cluster's next generation. Stores record it, so it must differ each time that the same state
+// is recovered.
 func (s *Survivor) generation() uint64 { return s.log.Next().Index }
 
-// Recover carries a plan out, once. All of it takes effect, or nothing; then the node may be started.
+// Recover carries out a plan atomically. Call it once, and start the node afterwards.
 func (s *Survivor) Recover(p Plan) error {
 	self := *s.m.View().Node(s.id.Node)
 	steps := s.renewed(slices.ContainsFunc(p.Members, func(m Member) bool { return m.Fate == Follows }))
@@ -109,9 +111,8 @@ func (s *Survivor) Recover(p Plan) error {
 	return token.save(s.dir)
 }
 
-// renewed are the commands that say that the log went on from an earlier state.
-// A sole node first raises the cluster to the version whose recovery rules it needs. Further raises are left to
-// the leader, which honors cluster.hold_version.
+// renewed returns the commands that record a recovery. A sole node first raises the cluster to the version whose
+// recovery rules it needs. Further raises are left to the leader, which honors cluster.hold_version.
 func (s *Survivor) renewed(others bool) (steps []command.Command) {
 	if !others && s.m.View().Cluster().Version < command.FirstReleasedVersion {
 		steps = append(steps, &command.ClusterSetVersion{Version: command.FirstReleasedVersion})
@@ -119,7 +120,7 @@ func (s *Survivor) renewed(others bool) (steps []command.Command) {
 	return append(steps, &command.ClusterSetGeneration{Generation: s.generation()})
 }
 
-// goOn adds commands to the state, and makes that the beginning of the node's log.
+// restartLog applies commands to the state, and makes the result the start of the node's Raft log.
 func (s *Survivor) goOn(steps []command.Command, address string) error {
 	for _, c := range steps {
 		if err := s.apply(c); err != nil {
@@ -129,7 +130,7 @@ func (s *Survivor) goOn(steps []command.Command, address string) error {
 	return s.log.Commit(address)
 }
 
-// apply adds a command at the time of the last one: nothing runs out by it.
+// apply applies a command with the time of the last entry, so that it makes nothing expire.
 func (s *Survivor) apply(c command.Command) error {
 	data, err := command.Encode(command.Header{Principal: "recovery", Time: s.m.View().Meta().Time}, c)
 	if err != nil {
@@ -146,7 +147,7 @@ func (s *Survivor) apply(c command.Command) error {
 	return res.Failure()
 }
 
-// replica fits the machine to consensus.
+// replica adapts machine.Machine to package consensus.
 type replica struct{ *machine.Machine }
 
 func (r replica) Snapshot() (consensus.Snapshot, error) { return r.Machine.Snapshot(), nil }

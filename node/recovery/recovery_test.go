@@ -108,7 +108,7 @@ func run(t *testing.T, dir member.Dir, id gallery.NodeID, f func(*consensus.Node
 	}
 }
 
-// TestAStandbyGoesOn recovers a node that has no voter's seat, in a cluster whose other node is gone: it has the vote now, leads.
+// The recovered node is a non-voter, and the cluster's only other node is lost. It must become a voter and the leader.
 func TestAStandbyGoesOn(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		dir := member.Dir(t.TempDir())
@@ -146,7 +146,7 @@ func TestAStandbyGoesOn(t *testing.T) {
 			propose(n, &command.ClusterInit{Cluster: gallery.Cluster{ID: gallery.ClusterID(west2), Tenant: gallery.TenantID(west2), Subscription: gallery.SubscriptionID(west2),
 				CACert: []byte("cert"), CAKey: []byte("key"), Generation: 1, Version: command.CurrentVersion}})
 			propose(n, &command.NodeJoin{Node: testMember(east, "east", gallery.SeatStandby)})
-			if err := n.AddVoter(t.Context(), string(west), "nowhere:1"); err != nil { // from now on nothing is committed without it
+			if err := n.AddVoter(t.Context(), string(west), "nowhere:1"); err != nil { // from here on, the quorum needs that node
 				t.Fatal(err)
 			}
 		})

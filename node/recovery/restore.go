@@ -20,18 +20,19 @@ import (
 	"loggia/node/member"
 )
 
-// Restored says what came back.
+// Restored describes a restored cluster.
 type Restored struct {
 	Cluster    gallery.ClusterID `json:"cluster"`
-	Generation uint64            `json:"generation"` // of the cluster, from now on
-	Node       gallery.NodeID    `json:"node"`       // the new one
-	Written    time.Time         `json:"written"`    // when the backup's last command was
-	Removed    []gallery.NodeID  `json:"removed"`    // the nodes of before
+	Generation uint64            `json:"generation"` // the cluster's new generation
+	Node       gallery.NodeID    `json:"node"`       // the new node
+	Written    time.Time         `json:"written"`    // time of the backup's last command
+	Removed    []gallery.NodeID  `json:"removed"`    // the former nodes
 	TokenFile  string            `json:"tokenFile"`  // holds a new operator token
 }
 
-// Restore makes a new node, the only one of a cluster that goes on from a backup, in a folder that is empty or not there. Errors: those of backup.Read; gallery.ErrConflict where the
-// folder holds something, gallery.ErrInvalid where the cluster has no such region.
+// Restore creates the only node of a cluster that continues from a backup. The data directory must be empty or missing.
+// Besides the errors of ReadBackup, it returns gallery.ErrConflict if the directory is not empty, and
+// gallery.ErrInvalid if the cluster lacks the node's region.
 func Restore(l member.Local, from io.Reader) (Restored, error) { return restore(l, from, false) }
 
 // RestoreHeld is Restore with a hold on downloads. It raises an older cluster version to the first that has one.
@@ -80,10 +81,10 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 		return out, err
 	}
 	id.Generation = out.Generation
-	return out, l.Dir.Save(id) // the last: without it no node is there
+	return out, l.Dir.Save(id) // last, because the identity marks the directory as complete
 }
 
-// empty is gallery.ErrConflict where a folder holds something: it may be all that is left of a node.
+// empty returns gallery.ErrConflict if a directory has content, which may be all that is left of a node.
 func empty(dir string) error {
 	all, err := os.ReadDir(dir)
 	all = slices.DeleteFunc(all, func(e fs.DirEntry) bool { return e.Name() == member.BootstrapFile }) // from loggia init
@@ -94,14 +95,14 @@ func empty(dir string) error {
 		err = owned(dir)
 	}
 	for _, f := range all {
-		if f.Name() != "lost+found" { // of a disk of its own
+		if f.Name() != "lost+found" { // present if the directory is a mount point
 			return &gallery.Error{Kind: gallery.ErrConflict, Resource: dir, Message: f.Name() + " already exists; use an empty data directory"}
 		}
 	}
 	return err
 }
 
-// sweep empties a folder that was empty.
+// sweep removes what a failed restore has written to an empty directory.
 func sweep(dir string) error {
 	all, err := os.ReadDir(dir)
 	for _, f := range all {
@@ -112,7 +113,7 @@ func sweep(dir string) error {
 	return err
 }
 
-// keys gives the new node a certificate of the cluster.
+// keys issues the new node's certificate from the cluster's CA.
 func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 	ca, err := pki.Unseal(c.CACert, c.CAKey, id.Secret)
 	if err != nil {
@@ -129,7 +130,7 @@ func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 	return l.Dir.SaveKeys(cert, key, ca.CertPEM())
 }
 
-// refound writes the new node's log, in which it takes the place of all others, and returns the cluster's generation.
+// replaceMembers writes a Raft log in which the new node replaces all others, and returns the cluster's generation.
 func refound(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID, last []command.Command) (uint64, error) {
 	log, err := consensus.RecoverFromState(consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log})
 	if err != nil {

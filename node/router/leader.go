@@ -24,13 +24,13 @@ import (
 	"loggia/node/raftclient"
 )
 
-// The bounds of passing a write on.
+// Limits of a forwarded write.
 const (
 	maxBody  = 1 << 20          // bytes
-	patience = 10 * time.Second // for a leader
+	patience = 10 * time.Second // to reach a leader
 )
 
-// forward wraps a write: this node serves it where it leads, else the leader does.
+// forward returns middleware for writes. The leader serves them itself, and other nodes forward them to it.
 func (rt *Router) forward(refuse refusal) func(next http.Handler) http.Handler {
 	return func(next http.Handler) http.Handler { return rt.forwardTo(refuse, next) }
 }
@@ -60,7 +60,7 @@ func (rt *Router) forwardTo(refuse refusal, next http.Handler) http.Handler {
 	})
 }
 
-// unread says why a body could not be passed on.
+// bodyError converts an error from reading a request body.
 func unread(err error) error {
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
@@ -69,7 +69,8 @@ func unread(err error) error {
 	return &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "the request body is incomplete"}
 }
 
-// relay waits until this node's state holds the write, so that the person reads it here, and answers.
+// relay sends another node's response to the client. It first waits until this node has applied the write, so that the
+// client can read its own write here.
 func (rt *Router) relay(w http.ResponseWriter, r *http.Request, resp *http.Response) error {
 	if i, err := strconv.ParseUint(resp.Header.Get(peer.IndexHeader), 10, 64); err == nil {
 		ctx, cancel := context.WithTimeout(r.Context(), patience)
@@ -86,11 +87,11 @@ func (rt *Router) relay(w http.ResponseWriter, r *http.Request, resp *http.Respo
 	}
 	audit.Committed(r.Context())
 	w.WriteHeader(resp.StatusCode)
-	_, _ = io.Copy(w, io.LimitReader(resp.Body, 64<<20)) // the client is gone; nobody is left to tell
+	_, _ = io.Copy(w, io.LimitReader(resp.Body, 64<<20)) // fails only if a connection is gone
 	return nil
 }
 
-// indexed adds the applied index to an answer.
+// indexed adds the applied index to a response.
 type indexed struct {
 	http.ResponseWriter
 	rt *Router
@@ -103,10 +104,10 @@ func (i *indexed) WriteHeader(status int) {
 
 func (i *indexed) Unwrap() http.ResponseWriter { return i.ResponseWriter }
 
-// askAgain is the pause before another leader is asked.
+// retryDelay is the pause between two attempts to reach a leader.
 const askAgain = 20 * time.Millisecond
 
-// pass asks the leader, and the next one where that is lost: the request id makes it one write.
+// sendToLeader forwards a write, and retries if the leader is lost. The idempotency key makes the retries safe.
 func (rt *Router) pass(w http.ResponseWriter, r *http.Request, body []byte, next http.Handler) error {
 	ctx, cancel := context.WithTimeout(r.Context(), patience)
 	defer cancel()
@@ -175,9 +176,9 @@ func (h *holdUnavailable) Write(p []byte) (int, error) {
 
 func (h *holdUnavailable) Unwrap() http.ResponseWriter { return h.ResponseWriter }
 
-// try asks one leader. Where that has no answer for the caller another may be asked.
+// try sends a write to one leader. If done is false, the client has no response yet and the write can be retried.
 func (rt *Router) try(ctx context.Context, w http.ResponseWriter, r *http.Request, leader gallery.NodeID, body []byte, t *tries) (done bool, err error) {
-	// A leader that is cut off does not even refuse: the next one is asked as soon as there is one.
+	// A partitioned leader never responds, so the request is canceled as soon as another one is elected.
 	during, over := rt.o.Leader.While(ctx, leader)
 	defer over()
 	resp, err := raftclient.AskLeader{Peers: rt.o.Peers}.Forward(r.WithContext(during), leader, body)
@@ -193,9 +194,9 @@ func (rt *Router) try(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	return false, nil
 }
 
-// tries is what is known of a write that was passed on.
+// attempts collects the outcomes of forwarding one write.
 type tries struct {
-	maybe  bool   // some leader may have taken it
+	maybe  bool   // a leader may have committed it
 	reason string // the message of the last 503 from a node that was still the leader
 }
 
@@ -208,7 +209,7 @@ func (t *tries) record(body io.Reader) {
 	}
 }
 
-// refusal is the error where no leader is left to be asked.
+// refusal returns the error for the client when no attempt has succeeded.
 func (t *tries) refusal(what string, err error) error {
 	if t.reason != "" {
 		what += fmt.Sprintf(" (last response: %s)", t.reason)

@@ -17,10 +17,10 @@ import (
 	"loggia/gallery"
 )
 
-// last is a leader that is asked once; no other is elected after it.
+// last is a leader that gets one request and has no successor.
 type last struct {
 	Leadership
-	replaced chan struct{} // closed: it leads no more
+	replaced chan struct{} // closed when it loses leadership
 	asked    bool
 }
 
@@ -46,7 +46,7 @@ func (l *last) While(ctx context.Context, _ gallery.NodeID) (context.Context, co
 	return ctx, cancel
 }
 
-// TestWhatBecameOfAWrite: the refusal of a write that was passed on says that nothing was changed only where that is so.
+// The error of a forwarded write says that nothing was changed only if that is certain.
 func TestWhatBecameOfAWrite(t *testing.T) {
 	for name, tc := range map[string]struct {
 		answers func(w http.ResponseWriter) // nil: it cannot be reached
@@ -101,7 +101,7 @@ func TestWhatBecameOfAWrite(t *testing.T) {
 	}
 }
 
-// said is a leader's refusal.
+// said responds with a leader's error.
 func said(k gallery.Kind) func(http.ResponseWriter) {
 	return func(w http.ResponseWriter) {
 		status, e := v1.FromError(k)

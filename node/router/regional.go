@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// regional wraps what only a node of the region in the path can do: this node serves it where it is one, else such a node does.
+// regional returns middleware for requests that a node of the region in the path must serve. Other nodes forward them.
 func (rt *Router) regional(refuse refusal) func(next http.Handler) http.Handler {
 	return func(next http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -30,7 +30,7 @@ func (rt *Router) regional(refuse refusal) func(next http.Handler) http.Handler 
 	}
 }
 
-// passTo asks the nodes of a region in turn and streams the answer of the first that can be reached.
+// sendToRegion tries the nodes of a region in order, and streams the response of the first that can be reached.
 func (rt *Router) passTo(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
 	nodes := rt.o.Nodes(region)
 	if len(nodes) == 0 {
@@ -55,7 +55,7 @@ func (rt *Router) passTo(w http.ResponseWriter, r *http.Request, region gallery.
 	return last
 }
 
-// stream copies an answer and passes on what has come without waiting for more.
+// stream copies a response and flushes after each read.
 func stream(w http.ResponseWriter, from io.Reader) {
 	out := http.NewResponseController(w)
 	b := make([]byte, 32<<10)
@@ -65,7 +65,7 @@ func stream(w http.ResponseWriter, from io.Reader) {
 			if _, werr := w.Write(b[:n]); werr != nil {
 				return
 			}
-			_ = out.Flush() // the next write says whether the client is gone
+			_ = out.Flush() // if the client is gone, the next write fails
 		}
 		if err != nil {
 			return

@@ -1,4 +1,5 @@
-// Package router is the node's HTTP surface: it routes, authenticates, and passes writes on to the leader.
+// Package router routes the requests of clients to the APIs, authenticates them, and forwards those that another node
+// must serve.
 package router
 
 import (
@@ -13,14 +14,14 @@ import (
 	"loggia/gallery"
 )
 
-// Leadership is what the front asks of consensus.
+// Leadership is the part of Raft that a Router needs.
 type Leadership interface {
 	IsLeader() bool
-	// Settle waits until this node, which leads, has applied what its predecessors acknowledged.
+	// Settle waits until this node, as the leader, has applied everything that earlier leaders acknowledged.
 	Settle(ctx context.Context) error
 	// WaitLeader blocks until a leader is known.
 	WaitLeader(ctx context.Context) (gallery.NodeID, error)
-	// While returns a context that ends, too, when another node leads.
+	// While returns a context that is also canceled when another node becomes the leader.
 	While(ctx context.Context, leader gallery.NodeID) (context.Context, context.CancelFunc)
 	WaitApplied(ctx context.Context, index uint64) error
 	Applied() uint64
@@ -51,10 +52,10 @@ type Router struct{ o Options }
 // New returns a Router.
 func New(o Options) *Router { return &Router{o: o} }
 
-// baseHeader tells the leader under which origin a forwarded request came in.
+// baseHeader carries the origin that the client of a forwarded request used.
 const baseHeader = "Loggia-Base"
 
-// Base is the origin under which the sender of a request reached the cluster, without a slash at its end.
+// Base returns the origin that a request's client used to reach the cluster, without a trailing slash.
 func (rt *Router) Base(r *http.Request) string {
 	if b := r.Header.Get(baseHeader); b != "" && IsForwarded(r) {
 		return b
@@ -62,14 +63,14 @@ func (rt *Router) Base(r *http.Request) string {
 	if rt.o.URL != "" {
 		return rt.o.URL
 	}
-	return "https://" + r.Host // the port speaks nothing but TLS
+	return "https://" + r.Host // the port accepts only TLS
 }
 
-// refusal answers an error in the words of a surface: each has clients that understand no other's.
+// refusal writes an error in the format of one API, since each API's clients understand only their own.
 type refusal func(w http.ResponseWriter, r *http.Request, err error)
 
-// current refuses while this node is catching up: a token or an upload that it has not heard of yet
-// may well exist.
+// current returns middleware that refuses requests while this node is catching up. Its state may still lack a valid
+// token or upload.
 func (rt *Router) current(refuse refusal) func(next http.Handler) http.Handler {
 	return func(next http.Handler) http.Handler { return rt.whenCurrent(refuse, next) }
 }
@@ -84,10 +85,10 @@ func (rt *Router) whenCurrent(refuse refusal, next http.Handler) http.Handler {
 	})
 }
 
-// regionHeader tells the leader where a forwarded request came in.
+// regionHeader carries the region that first received a forwarded request.
 const regionHeader = "Loggia-Region"
 
-// describeEntry tells the node that a request is forwarded to where it came in.
+// describeEntry adds this node's region and origin to a request that it is about to forward.
 func (rt *Router) describeEntry(r *http.Request) {
 	r.Header.Set(regionHeader, string(rt.o.Region))
 	r.Header.Set(baseHeader, rt.Base(r))
@@ -103,7 +104,7 @@ func Forwarded(clients http.Handler) http.Handler {
 	})
 }
 
-// caller says who asks, and where.
+// caller adds the principal, the idempotency key and the receiving region to the request's context.
 func (rt *Router) caller(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		c := resource.Caller{Region: rt.o.Region}
@@ -112,7 +113,7 @@ func (rt *Router) caller(next http.Handler) http.Handler {
 			c.Principal = p.Actor()
 		}
 		if id := r.Header.Get(v1.RequestIDHeader); id != "" {
-			// Everybody's ids are their own: nobody gets the result of another's request by naming its id.
+			// Keys are scoped by caller, so that nobody can get the result of another caller's request.
 			c.RequestID = p.Actor() + "/" + id
 		}
 		if IsForwarded(r) {

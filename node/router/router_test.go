@@ -30,7 +30,7 @@ import (
 	"loggia/node/service"
 )
 
-// door lets a token in by its name; only "operator" may do anything.
+// fakeAccess accepts the tokens "operator" and "nobody". Only the operator has permissions.
 type door struct{ asked []string }
 
 func (d *door) Verify(_ context.Context, token string) (authn.Principal, error) {
@@ -69,7 +69,7 @@ func (names) Upload(string) authz.Target {
 	return authz.Target{Scope: "/subscriptions/s", Action: "x/write"}
 }
 
-// reached is what a handler says that came as far as its service: the services here are not there.
+// reached marks a request that got as far as a service. The services in these tests panic.
 const reached = "reached"
 
 type managed struct{}
@@ -150,14 +150,15 @@ func ask(h http.Handler, token string, pattern string) *httptest.ResponseRecorde
 	return w
 }
 
-// asksItself are the routes whose handler, and not the table, checks: about what the body names, or the caller alone.
+// authorizedByHandler lists the routes without a permission check in the table. Their handlers check what the body
+// names, or respond only about the caller.
 var asksItself = []string{
 	"GET /v1/feeds", "POST /v1/feeds", "GET /v1/feeds/{feed}", "POST /v1/feeds/{feed}/rotate", "DELETE /v1/feeds/{feed}",
 	"GET /v1/mirrors", "DELETE /v1/acl/assignments",
 	"GET /v1/catalog/{kind}", "GET /v1/activity",
 	"POST /v1/uploads", "POST /v1/uploads/{id}/open", "GET /v1/acl/me", "POST /v1/acl/assignments", "DELETE /v1/acl/assignments/{id}"}
 
-// Each surface refuses in its own words, also what never reaches it.
+// The router's own errors have the format of the API that the request was for.
 func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
 	for _, test := range []struct {
 		method, path, catching, leaderless string
@@ -182,7 +183,7 @@ func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
 	}
 }
 
-// What is too large to be passed on to the leader is refused for that: a client that is told to come back later would send it for ever.
+// A body that is too large to forward gets a permanent error. After a temporary one, the client would retry forever.
 func TestBodiesThatAreNotPassedOn(t *testing.T) {
 	h := newHandler(&door{}, lost{}, &peer.Client{}, true)
 	const path = "/subscriptions/00000000-0000-4000-8000-000000000001/resourceGroups/g?api-version=2021-04-01"
@@ -214,7 +215,7 @@ func (lost) WaitLeader(context.Context) (gallery.NodeID, error) {
 
 type everything struct{ azure.Access }
 
-// TestEveryRoute walks the table with somebody who has no role, with the operator, and with nobody at all (S1).
+// TestEveryRoute calls each route without a token, as the operator, and as a principal without a role (S1).
 func TestEveryRoute(t *testing.T) {
 	for _, route := range (apitable.Handlers{}).Table() {
 		if route.Public() {
@@ -246,7 +247,7 @@ func TestEveryRoute(t *testing.T) {
 	}
 }
 
-// TestRefusalsAreAlike: what exists and what does not look the same to somebody without a role.
+// An unknown path gives 404 with a token and 401 without one.
 func TestRefusalsAreAlike(t *testing.T) {
 	h := newFront(&door{})
 	for _, path := range []string{"/v1/nothing", "/v1/galleries/g/nothing", "/v3"} {
@@ -259,7 +260,7 @@ func TestRefusalsAreAlike(t *testing.T) {
 	}
 }
 
-// TestOpenPaths need no token, and are not redirected.
+// These paths need no token and are not redirected.
 func TestOpenPaths(t *testing.T) {
 	h := newFront(&door{})
 	for path, want := range map[string]int{"/livez": 200, "/readyz": 200, "//metadata/endpoints?api-version=2018-01-01": 200, "/metadata/endpoints": 200, "/adfs/.well-known/openid-configuration": 200} {

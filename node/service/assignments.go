@@ -30,7 +30,7 @@ func (s *Roles) Roles(ctx context.Context) ([]rbac.Role, error) {
 	return out, nil
 }
 
-// role finds a role by its name or id, and says where it may be assigned.
+// role finds a role by its name or id. The result includes the scopes at which it may be assigned.
 func role(v *state.View, tenant gallery.TenantID, name string) (rbac.Role, error) {
 	row := v.RoleByName(tenant, name)
 	if r, ok := rbac.BuiltInByName(name); ok && row == nil { // a custom role can be older than the built-in one
@@ -79,7 +79,7 @@ func (s *Roles) Assignments(ctx context.Context, principal string) ([]resource.A
 	return out, nil
 }
 
-// scope reads a scope and says whose it is; none is the request's subscription or resource group.
+// scope parses a scope and returns its tenant. An empty scope means the request's subscription or resource group.
 func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, gallery.TenantID, error) {
 	c, err := s.defaults(v)
 	if err != nil {
@@ -101,7 +101,7 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 	}
 	sub := v.Subscription(id.Subscription())
 	if sub == nil {
-		return id.String(), c.Tenant, nil // nobody has a right there but the operator, who is told below
+		return id.String(), c.Tenant, nil // only the operator passes the permission check here, and gets a specific error later
 	}
 	return id.String(), sub.Tenant, nil
 }
@@ -181,7 +181,7 @@ func (s *Roles) UnassignRole(ctx context.Context, r gallery.RoleAssignment) erro
 	return err
 }
 
-// Unassign implements manage.Services.Roles. Without the right to see an assignment it does not exist.
+// Unassign implements manage.Services.Roles. An assignment that the caller may not see is reported as missing.
 func (s *Roles) Unassign(ctx context.Context, id string) error {
 	for _, a := range s.o.State().AssignmentsUnder(gallery.RootScope) {
 		if string(a.ID) != id || !visible(ctx, a.Tenant) {

@@ -16,20 +16,20 @@ import (
 	"loggia/internal/textinput"
 )
 
-// Consensus is what the service asks of consensus and gossip.
+// Consensus is what the service needs from Raft and gossip.
 type Consensus interface {
 	Leader() (gallery.NodeID, bool)
 	Servers() ([]Server, error)
 	TransferLeadership(ctx context.Context) error
-	// Alive says what gossip has heard of a node: alive, dead or unknown.
+	// Alive returns a node's gossip state: alive, dead or unknown.
 	Alive(gallery.NodeID) string
 	// UnconfirmedRegions returns the regions that do not confirm in time that they have this node's state.
 	UnconfirmedRegions(ctx context.Context) []gallery.RegionName
-	// JoinToken writes a join token's text: it carries the hash of the cluster's CA.
+	// JoinToken returns the text of a join token, which includes the hash of the cluster's CA.
 	JoinToken(id gallery.TokenID, secret [32]byte) (string, error)
 }
 
-// Server is a member of the raft configuration.
+// Server is a member of the Raft configuration.
 type Server struct {
 	ID      gallery.NodeID
 	Address string
@@ -82,8 +82,8 @@ func (s *Cluster) Members(context.Context) ([]v1.Member, error) {
 	return out, nil
 }
 
-// RemoveMember implements manage.Services.Cluster. The leader's upkeep takes the node out of the raft
-// configuration. The last voter stays: without it nobody could write any more.
+// RemoveMember implements manage.Services.Cluster. A leader task then removes the node from the Raft configuration. The
+// last voter cannot be removed, because no write would be possible afterwards.
 func (s *Cluster) RemoveMember(ctx context.Context, name string) error {
 	id, err := findNode(s.o.State(), name)
 	if err != nil {
@@ -139,7 +139,7 @@ func (s *Cluster) TransferLeadership(ctx context.Context) error {
 	return s.o.Cluster.TransferLeadership(ctx)
 }
 
-// Promote implements manage.Services.Cluster: the seat is the request, the leader's upkeep carries it out.
+// Promote implements manage.Services.Cluster. It commits the desired Raft role, which a leader task then applies.
 func (s *Cluster) Promote(ctx context.Context, name string) error {
 	id, err := findNode(s.o.State(), name)
 	if err != nil {
@@ -155,7 +155,7 @@ func (s *Cluster) Promote(ctx context.Context, name string) error {
 	return err
 }
 
-// defaultJoinLife is how long a join token may be used where nothing else is asked.
+// defaultJoinLife is the default lifetime of a join token.
 const defaultJoinLife = 24 * time.Hour
 
 // CreateJoinToken stores a single-use token for the region, zone and seat of t. It also returns the token's text.

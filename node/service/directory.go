@@ -9,12 +9,12 @@ import (
 	"loggia/gallery"
 )
 
-// Tenants lists all tenants, whoever asks.
+// Tenants lists all tenants, without filtering by caller.
 func (s *Directory) Tenants(context.Context) ([]gallery.Tenant, error) {
 	return values(s.o.State().Tenants()), nil
 }
 
-// Subscriptions lists all subscriptions, whoever asks.
+// Subscriptions lists all subscriptions, without filtering by caller.
 func (s *Directory) Subscriptions(context.Context) ([]gallery.Subscription, error) {
 	return values(s.o.State().Subscriptions("")), nil
 }

@@ -15,7 +15,7 @@ func (s *Cluster) Distances(context.Context) ([]gallery.Distance, error) {
 	return values(s.o.State().Distances()), nil
 }
 
-// distancesOf returns those from a region.
+// distancesOf returns the configured link costs of a region.
 func distancesOf(v *state.View, r gallery.RegionName) (out []v1.Distance) {
 	for _, d := range v.Distances() {
 		if d.Pair.A == r || d.Pair.B == r {

@@ -61,7 +61,8 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 	return v1.Bootstrap{Tenant: string(c.Tenant), Subscription: string(c.Subscription), ID: string(p.ID), ClientID: string(p.AppID), ClientSecret: text}, nil
 }
 
-// ReplaceKeys implements manage.Services.Identity. The commands have no request id of their own: done twice, it is done again.
+// ReplaceKeys implements manage.Services.Identity. Its commands have no idempotency key, so a repeated request replaces
+// the keys again.
 func (s *Identity) ReplaceKeys(ctx context.Context) error {
 	c := resource.CallerOf(ctx)
 	c.RequestID = ""
@@ -82,7 +83,7 @@ func (s *Identity) ReplaceKeys(ctx context.Context) error {
 	return nil
 }
 
-// awaitKey waits a while until logins work: the leader makes the first signing key right after the cluster was founded.
+// awaitKey waits for a limited time until logins work. The leader creates the first signing key right after bootstrap.
 func (s *Identity) awaitKey(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()

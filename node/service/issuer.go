@@ -11,7 +11,7 @@ import (
 	"loggia/node/auth/tokens"
 )
 
-// issuer finds one of a tenant that the caller deals with, by id or name.
+// issuer finds an issuer by id or name, among the tenants that the caller can see.
 func (s *Identity) issuer(ctx context.Context, name string) (*gallery.Issuer, error) {
 	for _, i := range s.o.State().Issuers() {
 		if (string(i.ID) == name || strings.EqualFold(i.Name, name)) && visible(ctx, i.Tenant) {
@@ -55,8 +55,8 @@ func (s *Identity) DeleteIssuer(ctx context.Context, name string) error {
 	return err
 }
 
-// LoginIssuers lists where people log in: the one that is named, else those of the default tenant. Nobody has to have
-// logged in to ask, and other tenants' issuers are told only to who knows their name (S2).
+// LoginIssuers returns the named OIDC provider, or else those of the default tenant. The route needs no token, so other
+// tenants' providers are revealed only to callers who know their name (S2).
 func (s *Identity) LoginIssuers(_ context.Context, name string) ([]gallery.Issuer, error) {
 	v := s.o.State()
 	c := v.Cluster()

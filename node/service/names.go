@@ -104,7 +104,8 @@ func onlyMatch[ID ~string](noun, name, listCommand string, ids []ID) (ID, error)
 		len(ids), noun, name, ids[:min(len(ids), shownIDs)])
 }
 
-// tenant is whose principals the caller deals with: its own, or for the operator the one that is asked for, or the default one.
+// tenant returns the tenant whose principals the caller manages. That is the caller's own. For the operator it is the
+// requested one, or else the default tenant.
 func (s *core) tenant(ctx context.Context, asked string) (gallery.TenantID, error) {
 	v := s.o.State()
 	c, err := s.defaults(v)
@@ -122,7 +123,7 @@ func (s *core) tenant(ctx context.Context, asked string) (gallery.TenantID, erro
 	return findTenant(v, asked, func(t gallery.TenantID) bool { return visible(ctx, t) })
 }
 
-// visible says whether the caller deals with a tenant: the operator with all.
+// visible reports whether the caller can see a tenant. The operator sees all of them.
 func visible(ctx context.Context, t gallery.TenantID) bool {
 	p, ok := authn.From(ctx)
 	return ok && (p.Operator() || p.Tenant == t)

@@ -114,7 +114,7 @@ func (s *Identity) DeletePrincipal(ctx context.Context, name string) error {
 	return err
 }
 
-// The lives of client secrets.
+// Lifetimes of client secrets.
 const (
 	secretLife    = 365 * 24 * time.Hour
 	maxSecretLife = 10 * secretLife

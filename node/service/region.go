@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// eachRepository calls fn for everything that lies in a region's stores.
+// eachRepository calls fn for each repository in a region's stores.
 func eachRepository(v *state.View, name gallery.RegionName, fn func(s *gallery.Store, r *gallery.Repository)) {
 	for _, s := range v.Stores(name) {
 		for _, k := range v.RepositoryKeys(s.ID) {
@@ -17,12 +17,12 @@ func eachRepository(v *state.View, name gallery.RegionName, fn func(s *gallery.S
 	}
 }
 
-// worker names who is at a repository.
+// worker names the node that holds the claim on a repository.
 func worker(s *gallery.Store, r *gallery.Repository) string {
 	return string(r.Claim.Node) + " in " + s.Name
 }
 
-// regionCollection sums up the newest runs of the collector; nil where there is nothing to tell.
+// regionCollection summarizes the latest garbage collection runs, or returns nil if there are none.
 func regionCollection(v *state.View, name gallery.RegionName) *v1.RegionCollection {
 	var out v1.RegionCollection
 	told := false
@@ -52,7 +52,7 @@ func regionCollection(v *state.View, name gallery.RegionName) *v1.RegionCollecti
 	return &out
 }
 
-// regionCheck sums up the newest turns of the region's own checks; nil where there is nothing to tell.
+// regionCheck summarizes the latest scrub passes, or returns nil if there are none.
 func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 	var sum gallery.CheckCounts
 	out := v1.RegionCheck{Percent: 100}

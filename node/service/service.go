@@ -13,8 +13,8 @@ import (
 	"loggia/gallery/rbac"
 )
 
-// Log is the way into the replicated log. The node must lead: a person's request reaches the
-// leader whole, before it comes here.
+// Log commits commands to the Raft log. The node must be the leader: the router forwards write requests to it before
+// they reach a service.
 type Log interface {
 	Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
 }
@@ -30,9 +30,9 @@ type Options struct {
 	ClusterSecret []byte
 	// CheckKeys fails if removing a node could lose the only usable encryption key. It may be nil.
 	CheckKeys func(context.Context, *gallery.Node) error
-	// NewSigningKey makes a key that signs from now on.
+	// NewSigningKey generates a token signing key that is valid at once.
 	NewSigningKey func() (gallery.SigningKey, error)
-	// Allowed says whether the caller of a context may do action at scope; named is what the caller called it.
+	// Allowed checks that the caller may perform action at scope. Errors refer to the scope as named.
 	Allowed func(ctx context.Context, action, scope, named string) error
 	// Sees reports whether the caller may know that a subscription exists.
 	Sees func(ctx context.Context, sub gallery.SubscriptionID) bool
@@ -44,7 +44,7 @@ type Options struct {
 	FindMirrorFile func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error)
 	// Notes describes the running transfers of a version.
 	Notes func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string
-	// Disk says whether the caller of a context may make something of a disk that it names.
+	// Disk checks that the caller may build a resource from a disk.
 	Disk func(ctx context.Context, id gallery.DiskID) error
 	Now  func() time.Time
 

@@ -45,7 +45,7 @@ func (s *Snapshots) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef,
 		meta:         func(row *gallery.Snapshot) (uint64, gallery.RegionName) { return row.ETag, row.Location },
 		command: func(v *state.View, row, old *gallery.Snapshot, unchanged command.Precondition) (command.Command, error) {
 			if old != nil && old.Disk != "" {
-				row.Import = nil // that of a pending disk belongs to the state machine
+				row.Import = nil // the state machine maintains the import of a pending disk
 			}
 			if err := s.sources.admitImport(ctx, ref.Subscription, row.Import); err != nil {
 				return nil, err

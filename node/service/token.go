@@ -51,7 +51,7 @@ func (s *Identity) DeleteToken(ctx context.Context, id string) error {
 	return err
 }
 
-// mayTouch says whether the caller deals with a token: the operator with all, others with those of their tenant.
+// mayTouch reports whether the caller may manage a token. The operator manages all, and others those of their tenant.
 func (s *Identity) mayTouch(ctx context.Context, v *state.View, t *gallery.AccessToken) bool {
 	if p, ok := authn.From(ctx); ok && p.Operator() {
 		return true
@@ -60,7 +60,7 @@ func (s *Identity) mayTouch(ctx context.Context, v *state.View, t *gallery.Acces
 	return owner != nil && visible(ctx, owner.Tenant)
 }
 
-// tokenOwner is the principal that a new token stands for. Only the operator makes further tokens of the operator.
+// tokenOwner returns the principal of a new token. Only the operator can create operator tokens.
 func (s *Identity) tokenOwner(ctx context.Context, name string) (gallery.PrincipalID, error) {
 	if name == "" {
 		p, _ := authn.From(ctx)

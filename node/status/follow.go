@@ -12,11 +12,11 @@ import (
 	"loggia/internal/backoff"
 )
 
-// The pace of events: while something is copied its bytes are told every tick, else only changes.
+// While replication runs, progress is sent at every tick. Otherwise only changes are sent.
 const (
 	tick    = time.Second
-	silence = 20 * time.Second      // without an event: one goes out so that a dead connection is noticed
-	apart   = 50 * time.Millisecond // between two looks at least: changes that follow each other closely are told together
+	silence = 20 * time.Second      // after this long without an event, one is sent to detect a dead connection
+	apart   = 50 * time.Millisecond // the least time between two checks, so that a burst of changes gives one event
 )
 
 // Follow implements status.Service.
@@ -72,7 +72,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 	}
 }
 
-// named finds the version that a key names, which may be the latest one.
+// named resolves the version that a key names. The key may end in "latest".
 func (b *Board) named(ctx context.Context, key string, age float64) (*gallery.VersionRef, error) {
 	p := strings.Split(key, "/")
 	if len(p) != 3 {
@@ -85,8 +85,8 @@ func (b *Board) named(ctx context.Context, key string, age float64) (*gallery.Ve
 	return &row.Ref, nil
 }
 
-// tell sends what changed since it was last told, of one version or, with nil, of all. busy says that bytes are moving. Other subscriptions may have versions of the same
-// name.
+// emit sends the changes since its last call, for one version or, if only is nil, for all. busy reports that a transfer
+// is running. Versions are tracked by reference, because names repeat across subscriptions.
 func (b *Board) tell(ctx context.Context, v *state.View, only *gallery.VersionRef, told map[gallery.VersionRef]v1.VersionStatus, fn func(v1.Event) error) (busy, said bool, err error) {
 	gone := map[gallery.VersionRef]bool{}
 	for ref := range told {
@@ -126,7 +126,7 @@ func (b *Board) spacing() time.Duration {
 	return min(tick, apart*time.Duration(max(1, len(b.o.State().Regions())/5)))
 }
 
-// rest waits until what was read changes or the time is over. A change is told at once, but not before earliest.
+// wait returns when the watched state changes or d has passed. After a change it returns no sooner than earliest.
 func rest(ctx context.Context, watch *state.Watch, d time.Duration, earliest time.Time) error {
 	bounded, cancel := context.WithTimeout(ctx, d)
 	defer cancel()

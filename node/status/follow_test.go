@@ -14,7 +14,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// Whoever waits hears of a change at once, where it comes apart from the last look; changes that follow each other closely are one.
+// A single change is sent at once. A burst of changes is sent as one event.
 func TestAChangeIsToldAtOnce(t *testing.T) {
 	for after, want := range map[time.Duration]time.Duration{0: apart, 10 * time.Millisecond: apart, apart: apart, 300 * time.Millisecond: 300 * time.Millisecond} {
 		bubble.Test(t, func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestAChangeIsToldAtOnce(t *testing.T) {
 	})
 }
 
-// aged is a state that no leader has confirmed for a while; it holds at most one version.
+// aged is a stale state with at most one version.
 type aged struct {
 	resource.Reads
 	age time.Duration
@@ -65,7 +65,8 @@ func (a aged) Find(context.Context, *state.View, string, string, string, gallery
 	return a.row, nil
 }
 
-// TestAnOldStateSaysSo: events begin with the age of the state, the latest version is told under its name, and what an old state lacks may be there.
+// With a stale state, the stream begins with the state's age, "latest" is resolved to its number, and a missing version
+// is reported as unavailable instead of not found.
 func TestAnOldStateSaysSo(t *testing.T) {
 	row := &gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: gallery.ImageRef{GalleryRef: gallery.GalleryRef{Gallery: "g"}, Image: "i"}, Version: gallery.Version{Major: 1}}}
 	s := state.New()

@@ -12,7 +12,7 @@ import (
 	"loggia/gallery"
 )
 
-// Peers asks other nodes for their transfers.
+// Peers requests the transfers of other nodes.
 type Peers interface {
 	Live(ctx context.Context, node gallery.NodeID) ([]peer.Live, error)
 }
@@ -38,14 +38,14 @@ type sighting struct {
 	at   time.Time
 }
 
-// detail is a transfer and how old the word of it is.
+// detail is the progress of a transfer and the age of that information.
 type detail struct {
 	peer.Live
 	age time.Duration
 }
 
-// askFor bounds the question to other nodes: who does not answer in time is shown with the age of
-// the last answer.
+// pollTimeout limits the requests to other nodes. For a node that does not respond in time, its last response is shown
+// with its age.
 const askFor = time.Second
 
 // Up to alwaysPolled nodes are polled for every request. More are polled at about pollsPerSecond in total, and their
@@ -97,7 +97,8 @@ func (t *Transfers) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) 
 	return out
 }
 
-// gather returns the transfers of claimed replicas. Of a copy only the node that has its claim tells: what another one said last may be older.
+// gather returns the transfers of claimed replicas. For each it uses only the report of the node that holds the claim,
+// because another node's report may be from an earlier attempt.
 func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica) map[gallery.ReplicaKey]detail {
 	ctx, cancel := context.WithTimeout(ctx, askFor)
 	defer cancel()
@@ -143,7 +144,7 @@ func (t *Transfers) ask(ctx context.Context, id gallery.NodeID) {
 	t.seen[id] = sighting{live, t.Now()}
 }
 
-// replica describes one copy: the log's word, and over it the worker's, if that is about the same.
+// replica describes a replica from the cluster state, updated with the progress of its running transfer.
 func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[gallery.ReplicaKey]detail) v1.Replica {
 	out := v1.Replica{Disk: string(p.Key.Disk), LUN: lun, Slot: p.Key.Slot, State: string(p.State), Total: p.Progress.Total, Have: p.Progress.Have,
 		Sent: p.Progress.Sent, Left: p.Progress.Left, Source: p.Source, Attempts: p.Attempts, Reason: string(p.Reason), LastError: p.LastError,
@@ -177,14 +178,14 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		t.explain(v, p, nil, &out)
 	}
 	if disk := v.Disk(p.Key.Disk); out.Total == 0 && disk != nil {
-		out.Total = disk.Stored // until it is known what is there already
+		out.Total = disk.Stored // an upper bound, until the transfer has compared the manifests
 		out.Left = max(0, out.Total-out.Have-out.Sent)
 	}
 	out.UpperBound = out.Left > 0 && (!ok || d.Deltas || d.Total == 0)
 	return out
 }
 
-// worker puts what a worker says over the log's word.
+// applyProgress overrides the committed progress with that of the running transfer.
 func worker(out *v1.Replica, d detail) {
 	out.Total, out.Have, out.Sent = d.Total, d.Have, d.Sent
 	out.Left = max(0, d.Total-d.Have-d.Sent)
@@ -201,7 +202,7 @@ func worker(out *v1.Replica, d detail) {
 	}
 }
 
-// Notes says in words how the copies of a version stand that are not whole.
+// Notes describes the incomplete replicas of a version in words.
 func (t *Transfers) Notes(ctx context.Context, row *gallery.ImageVersion) map[gallery.ReplicaKey]string {
 	v := t.State()
 	live := t.liveOf(ctx, v, row)

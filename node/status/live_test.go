@@ -12,7 +12,7 @@ import (
 	"loggia/gallery"
 )
 
-// workers are nodes that each copy the disk that has their name.
+// workers are nodes that each replicate the disk that has their name.
 type workers struct {
 	Peers
 	polls atomic.Int64

@@ -1,4 +1,4 @@
-// Package status puts together what the log knows of every replica with what the transfers are doing right now.
+// Package status combines the committed state of replicas with the live progress of their transfers.
 package status
 
 import (
@@ -18,7 +18,7 @@ import (
 	"loggia/gallery"
 )
 
-// Metadata is the part of the service that is shown here, too.
+// Metadata is the part of the service whose results the status includes.
 type Metadata interface {
 	Regions(ctx context.Context) ([]v1.Region, error)
 	Members(ctx context.Context) ([]v1.Member, error)
@@ -52,7 +52,7 @@ type Board struct{ o Options }
 // New returns a Board.
 func New(o Options) *Board { return &Board{o: o} }
 
-// Ready says why the node cannot serve.
+// Ready returns nil if the node can serve requests, and otherwise the reason.
 func (b *Board) Ready() error { return b.o.Ready() }
 
 // Status implements status.Service.
@@ -125,7 +125,7 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 	return out, nil
 }
 
-// settle brings the state up to date. Where no leader says in time that it is, it returns how old it may be, in seconds.
+// settle brings the state up to date. If no leader confirms it in time, settle returns its age in seconds.
 func (b *Board) settle(ctx context.Context) (age float64, err error) {
 	old, stale, err := b.o.Barrier.Settle(ctx, "")
 	if err != nil || !stale {
@@ -134,7 +134,7 @@ func (b *Board) settle(ctx context.Context) (age float64, err error) {
 	return max(old, time.Millisecond).Seconds(), nil
 }
 
-// find returns a version. What an old state lacks may be there.
+// find returns a version. If a stale state lacks it, the error is ErrUnavailable, because the version may exist.
 func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, age float64) (*gallery.ImageVersion, error) {
 	row, err := b.o.Find(ctx, v, g, i, number, b.o.Region)
 	if age > 0 && errors.Is(err, gallery.ErrNotFound) {

@@ -12,23 +12,23 @@ import (
 	"loggia/internal/textinput"
 )
 
-// The steps of a copy, for people and programs. They only grow.
+// The steps of a replication. Programs rely on these values, so they may be added to but not changed.
 const (
 	stepPaused    = "paused"
 	stepCopying   = "copying"
-	stepComparing = "comparing"          // what is there with what is wanted
+	stepComparing = "comparing"          // finding the chunks that the region lacks
 	stepRetry     = "retry"              // at StepAt
-	stepSource    = "waiting for source" // no byte comes
+	stepSource    = "waiting for source" // no data is arriving
 	stepStore     = "waiting for a store"
 	stepKey       = "waiting for a key"
 	stepRepair    = "waiting for repair"
-	stepSlot      = "waiting for a slot" // of a node of the region
+	stepSlot      = "waiting for a slot" // on a node of the region
 )
 
-// silent is how long nothing may come before a copy is said to wait for its source.
+// sourceStallTime is how long a transfer may receive nothing before it is shown as waiting for its source.
 const silent = 10 * time.Second
 
-// explain says what happens to a copy that is not whole, what comes next, and what its ETA takes for granted.
+// explain fills in the current or next step of an incomplete replica, and the assumption behind its ETA.
 func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Replica) {
 	out.Priority = string(p.Priority)
 	if p.Paused != nil {
@@ -118,7 +118,8 @@ func sentLocally(region gallery.RegionName, l peer.Live) (bytes int64) {
 	return min(bytes, l.Sent)
 }
 
-// covers says whether a limit holds for what comes to a copy from a region. Where that has several nodes it is not known which one sends.
+// covers reports whether a limit applies to a replica's traffic from a region. If that region has several nodes, the
+// sender is unknown, so their node limits do not count.
 func covers(v *state.View, k gallery.LimitKey, p gallery.Replica, from gallery.RegionName) bool {
 	senders := v.Nodes(from)
 	switch {
@@ -132,10 +133,10 @@ func covers(v *state.View, k gallery.LimitKey, p gallery.Replica, from gallery.R
 	return (k.From == "" || k.From == from) && (k.To == "" || k.To == p.Key.Region)
 }
 
-// near is the part of a limit from which on a transfer is said to be held by it. Others may share it.
+// saturation is the share of a limit above which transfers count as slowed by it. Several may share the limit.
 const near = 0.8
 
-// note is a copy's step in words, for surfaces that have no fields of their own for it.
+// note describes a replica's step in words, for APIs that have no fields for it.
 func note(r v1.Replica) string {
 	text := r.Step
 	switch {

@@ -31,7 +31,7 @@ func keyOf(disk string) gallery.ReplicaKey {
 	return gallery.ReplicaKey{Disk: gallery.DiskID(disk), Region: "b", Slot: 1}
 }
 
-// TestSteps holds what is said of a copy in every state that it can be in.
+// TestSteps asserts the step that is shown for each state of a replica.
 func TestSteps(t *testing.T) {
 	claim := &gallery.Claim{Epoch: 7, Node: worker1}
 	busy := func(l peer.Live) *detail { return &detail{Live: l} }
@@ -91,7 +91,7 @@ func TestSteps(t *testing.T) {
 	}
 }
 
-// TestWhatIsNotKnownYetIsTheDisk holds that a copy whose bytes were not counted yet is said to need all of the disk's, and one that rests what it has not.
+// Until its bytes are counted, a replica needs the disk's whole size. A paused one needs what it still lacks.
 func TestWhatIsNotKnownYetIsTheDisk(t *testing.T) {
 	v := stateWith(t, func(tx *state.Tx) { state.Put(tx, &gallery.Disk{ID: "d", Stored: 100}) })
 	b := &Transfers{Now: func() time.Time { return now }}
@@ -118,7 +118,7 @@ func TestWhatIsNotKnownYetIsTheDisk(t *testing.T) {
 	}
 }
 
-// nodes is other nodes that answer, or do not.
+// nodes are other nodes, which may or may not respond.
 type nodes map[gallery.NodeID][]peer.Live
 
 // Live implements Peers.
@@ -129,7 +129,7 @@ func (n nodes) Live(_ context.Context, id gallery.NodeID) ([]peer.Live, error) {
 	return nil, errors.New("no route")
 }
 
-// TestAnyNodeTells asks a node that has no part in a copy, before and after the worker can't be reached any more.
+// A node that takes no part in a replication reports its progress, also after the worker has become unreachable.
 func TestAnyNodeTells(t *testing.T) {
 	row := gallery.Replica{Key: keyOf("d"), Store: "s", Claim: &gallery.Claim{Epoch: 7, Node: worker1}}
 	v := stateWith(t, func(tx *state.Tx) {
@@ -150,7 +150,7 @@ func TestAnyNodeTells(t *testing.T) {
 	}
 }
 
-// TestOnlyTheClaimsNodeTells: a copy went from one node to another, and what the first one said last is older than that.
+// A replication has moved to another node, so the first node's last report is outdated.
 func TestOnlyTheClaimsNodeTells(t *testing.T) {
 	const worker2 = gallery.NodeID("00000000-0000-4000-8000-000000000002")
 	claimed := func(by gallery.NodeID) *state.View {
@@ -166,7 +166,7 @@ func TestOnlyTheClaimsNodeTells(t *testing.T) {
 	b.live(t.Context(), claimed(worker1))
 	delete(others, worker1)
 	others[worker2] = []peer.Live{{Disk: "d", Slot: 1, Sent: 60}}
-	for range 20 { // nodes come in any order
+	for range 20 { // map order is random
 		live := b.live(t.Context(), claimed(worker2))
 		if d, e := live[keyOf("d")].Sent, live[keyOf("e")].Sent; d != 60 || e != 20 {
 			t.Fatalf("%d and %d bytes, want 60 of the new worker and 20 of the old one", d, e)
@@ -174,7 +174,7 @@ func TestOnlyTheClaimsNodeTells(t *testing.T) {
 	}
 }
 
-// TestAssumption holds that an ETA names a limit only where that holds what comes.
+// An ETA names a limit only if that limit slows the transfer.
 func TestAssumption(t *testing.T) {
 	const source = gallery.NodeID("00000000-0000-4000-8000-000000000009")
 	from := func(name string, rate float64) peer.LiveSource { return peer.LiveSource{Name: name, Rate: rate} }
@@ -193,7 +193,7 @@ func TestAssumption(t *testing.T) {
 		"into the node":                {gallery.LimitKey{ToNode: worker1}, []peer.LiveSource{from("a", .95e6)}, true},
 		"into another node":            {gallery.LimitKey{ToNode: source}, []peer.LiveSource{from("a", .95e6)}, false},
 		"out of the node":              {gallery.LimitKey{FromNode: source}, []peer.LiveSource{from("a", .95e6)}, true},
-		"out of one of two nodes":      {gallery.LimitKey{FromNode: "c1"}, []peer.LiveSource{from("c", .95e6)}, false}, // nobody knows of which
+		"out of one of two nodes":      {gallery.LimitKey{FromNode: "c1"}, []peer.LiveSource{from("c", .95e6)}, false}, // the sending node is unknown
 	} {
 		v := stateWith(t, func(tx *state.Tx) {
 			for id, region := range map[gallery.NodeID]gallery.RegionName{source: "a", worker1: "b", "c1": "c", "c2": "c"} {
@@ -215,7 +215,7 @@ func TestAssumption(t *testing.T) {
 	}
 }
 
-// TestAnImportThatFailedSaysWhy: no region knows of it.
+// A failed import is reported for the version, since no region has a replica of it.
 func TestAnImportThatFailedSaysWhy(t *testing.T) {
 	row := gallery.ImageVersion{Imports: []gallery.DiskImport{{LUN: 1}, {Import: gallery.Import{Reason: gallery.ReasonSourceMissing, Message: "404"}}},
 		Publishing: gallery.PublishingProfile{TargetRegions: []gallery.TargetRegion{{Region: "a"}}}}

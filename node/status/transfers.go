@@ -8,30 +8,30 @@ import (
 	"time"
 )
 
-// Key names the copy that a transfer makes: one disk in one slot of the node's region.
+// Key identifies the replica that a transfer writes: one disk in one slot of the node's region.
 type Key struct {
 	Disk string
 	Slot int
 }
 
-// Source is a place from which a transfer takes bytes.
+// Source is a replication source of a transfer.
 type Source struct {
 	Name     string
-	Bytes    int64 // that came from it
-	InFlight int   // requests that are open
+	Bytes    int64 // received from it
+	InFlight int   // open requests
 	Failed   string
 	Rate     float64 // bytes per second, as Detail.Rate
 }
 
-// Report is what a worker tells of its transfer. Bytes never go backwards.
+// Report is the progress of a transfer. Its byte counts never decrease.
 type Report struct {
-	Total   int64    // stored bytes that the copy needs
+	Total   int64    // stored bytes that the replica needs
 	Have    int64    // of these, bytes that were there before the transfer began
 	Sent    int64    // of these, bytes fetched and kept
-	Source  string   // that is asked now
-	Sources []Source // new ones come to the end; several may have one name
-	Retries int      // requests that were made again
-	Wasted  int64    // bytes that came and were not kept
+	Source  string   // the source in use
+	Sources []Source // new ones are appended; names need not be unique
+	Retries int      // repeated requests
+	Wasted  int64    // bytes that were received and discarded
 	Deltas  bool     // the transfer may use deltas, and so need fewer bytes than are left
 	Saved   int64    // the part of Have that deltas saved
 }
@@ -40,16 +40,16 @@ type Report struct {
 type Detail struct {
 	Key
 	Report
-	Rate    float64 // bytes per second, averaged exponentially over about RateWindow; 0 once nothing comes
+	Rate    float64 // bytes per second, averaged exponentially over about RateWindow; 0 when stalled
 	Started time.Time
-	Moved   time.Time // when a byte last came
+	Moved   time.Time // when the last byte arrived
 	At      time.Time // when this was read
 }
 
 // Left returns the bytes still to come.
 func (d Detail) Left() int64 { return max(0, d.Total-d.Have-d.Sent) }
 
-// ETA returns how long the rest takes if the rate stays; ok is false while there is no rate.
+// ETA returns the remaining time at the current rate, or false if the rate is 0.
 func (d Detail) ETA() (time.Duration, bool) {
 	if d.Rate < 1 {
 		return 0, false
@@ -58,14 +58,14 @@ func (d Detail) ETA() (time.Duration, bool) {
 	return time.Duration(min(seconds, maxETA.Seconds()) * float64(time.Second)), true
 }
 
-// maxETA bounds what is said of the future.
+// maxETA caps the ETA.
 const maxETA = 10 * 365 * 24 * time.Hour
 
-// The measures of the rate.
+// Parameters of the rate measurement.
 const (
 	RateWindow = 10 * time.Second       // the time constant of its average
-	sample     = 250 * time.Millisecond // the shortest time over which it is taken
-	still      = 3 * RateWindow         // after so long without a byte it is 0
+	sample     = 250 * time.Millisecond // the shortest sampling interval
+	still      = 3 * RateWindow         // after this long without data, the rate is 0
 )
 
 // meter averages the rate of a count that only grows.
@@ -76,7 +76,7 @@ type meter struct {
 	age      time.Duration // of the samples in rate
 }
 
-// at returns the meter as it is at a later moment, when the count is n. A clock that goes back changes nothing.
+// at returns the meter's state at a later time, when the count is n. A clock that goes back leaves the rate unchanged.
 func (m meter) at(now time.Time, n int64) meter {
 	dt := now.Sub(m.since)
 	if dt < 0 {
@@ -100,7 +100,7 @@ func (m meter) at(now time.Time, n int64) meter {
 	return m
 }
 
-// seen is the rate as it is at a later moment. Bytes come in frames, so a moment without any proves nothing.
+// seen returns the rate at a later time. Data arrives in frames, so a short gap does not lower it.
 func (m meter) seen(now time.Time, n int64) float64 {
 	if now.Sub(m.since) < time.Second {
 		return m.rate
@@ -108,13 +108,13 @@ func (m meter) seen(now time.Time, n int64) float64 {
 	return m.at(now, n).rate
 }
 
-// Registry holds the transfers under way. It is safe for use by many goroutines.
+// Registry holds the running transfers of a node. It is safe for concurrent use.
 type Registry struct {
 	now func() time.Time
 
 	mu    sync.Mutex
 	table map[Key]*Transfer
-	moved chan struct{} // closed and replaced when something moved
+	moved chan struct{} // closed and replaced at each change
 }
 
 // NewRegistry returns an empty registry that reads time from now.
@@ -133,7 +133,7 @@ type Transfer struct {
 	partial int64   // bytes received that d.Sent does not count yet
 }
 
-// Begin adds a transfer; one under the same key is replaced.
+// Begin adds a transfer, replacing any with the same key.
 func (r *Registry) Begin(k Key) *Transfer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -144,7 +144,7 @@ func (r *Registry) Begin(k Key) *Transfer {
 	return t
 }
 
-// wake tells the watchers; r.mu is held.
+// wake notifies the watchers. r.mu is held.
 func (r *Registry) wake() {
 	close(r.moved)
 	r.moved = make(chan struct{})
@@ -160,7 +160,7 @@ func (t *Transfer) End() {
 	t.r.wake()
 }
 
-// Set tells how far the transfer is.
+// Set records the transfer's progress.
 func (t *Transfer) Set(p Report) {
 	t.r.mu.Lock()
 	defer t.r.mu.Unlock()
@@ -241,7 +241,7 @@ func (t *Transfer) Detail() Detail {
 	return t.detail(t.r.now())
 }
 
-// All returns every transfer, ordered by key, and a channel that closes when something moves.
+// All returns every transfer, ordered by key, and a channel that is closed at the next change.
 func (r *Registry) All() ([]Detail, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -48,7 +48,7 @@ func TestWatchersSeeBeginAndEnd(t *testing.T) {
 	}
 }
 
-// TestStalledRateIsHonest holds that the rate of a transfer that gets nothing falls at once, and to zero.
+// The rate of a stalled transfer starts to fall at once and reaches zero.
 func TestStalledRateIsHonest(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := NewRegistry(time.Now)
@@ -61,7 +61,7 @@ func TestStalledRateIsHonest(t *testing.T) {
 		if d := tr.Detail(); d.Rate > 0.45*(1<<20) || d.Rate < 0.2*(1<<20) || d.Sources[0].Rate > 0.45*(1<<20) || d.At.Sub(d.Moved) != 10*time.Second {
 			t.Errorf("after 10 s of silence: %+v", d)
 		}
-		// Whoever reports without a new byte does not refresh it.
+		// A report without new bytes does not keep the rate up.
 		tr.Set(Report{Total: 1 << 30, Sent: 30 << 20})
 		time.Sleep(31 * time.Second)
 		d := tr.Detail()
@@ -71,7 +71,7 @@ func TestStalledRateIsHonest(t *testing.T) {
 	})
 }
 
-// TestSourcesOfOneName: the nodes of a region have its name, and each has its rate.
+// Sources in one region share its name, but each has its own rate.
 func TestSourcesOfOneName(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		tr := NewRegistry(time.Now).Begin(Key{"d", 1})
@@ -87,7 +87,7 @@ func TestSourcesOfOneName(t *testing.T) {
 	})
 }
 
-// TestClockThatJumps: rates are never negative or absurd, whatever the clock does.
+// Rates stay plausible and non-negative when the clock jumps.
 func TestClockThatJumps(t *testing.T) {
 	now := time.Unix(1e9, 0)
 	r := NewRegistry(func() time.Time { return now })

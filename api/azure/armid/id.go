@@ -6,7 +6,7 @@ import (
 	"loggia/gallery"
 )
 
-// ID is the id of a resource, a collection or an action. The zero ID is the root. An ID is never changed.
+// ID is the id of a resource, a collection or an action. The zero ID is the root. IDs are immutable.
 //
 // parts[i] is a type (or "providers") for even i, and a name (or a namespace) for odd i.
 type ID struct {
@@ -14,7 +14,7 @@ type ID struct {
 	block int      // index of the last block's "providers", plus one; 0 in the first block
 }
 
-// newID finds the last block of parts, which it keeps.
+// newID returns the ID of parts, and retains that slice.
 func newID(parts []string) ID {
 	id := ID{parts: parts}
 	for i := 0; i < len(parts); i += 2 {
@@ -25,8 +25,8 @@ func newID(parts []string) ID {
 	return id
 }
 
-// beginsBlock says whether /providers/{namespace} stands at the head of rest in front of a type. Alone it is the
-// provider itself: a resource of the block that it stands in, with the actions register and unregister.
+// beginsBlock reports whether rest starts with /providers/{namespace} and a type. Without a type, that path names the
+// provider itself, which is a resource of the enclosing block with the actions register and unregister.
 func beginsBlock(rest []string) bool {
 	if len(rest) < 3 || rest[0] != segProviders {
 		return false
@@ -42,13 +42,13 @@ func (id ID) head() int {
 	return id.block + 1
 }
 
-// String returns the id in canonical case, names as they were written. The root is "/".
+// String returns the id with types in canonical case and names as they were written. The root is "/".
 func (id ID) String() string { return "/" + strings.Join(id.parts, "/") }
 
-// Fold returns the id as keys and comparisons use it.
+// Fold returns the id in lower case, for keys and comparisons.
 func (id ID) Fold() string { return fold(id.String()) }
 
-// Equal says whether both name the same thing.
+// Equal reports whether two ids name the same thing.
 func (id ID) Equal(other ID) bool { return id.Fold() == other.Fold() }
 
 // IsRoot says whether id is the root, above all subscriptions.
@@ -57,7 +57,7 @@ func (id ID) IsRoot() bool { return len(id.parts) == 0 }
 // Collection says whether id ends in a type: it is a list of resources, or an action on Parent.
 func (id ID) Collection() bool { return len(id.parts)%2 == 1 }
 
-// Name returns the name of the resource; "" of the root and of a collection.
+// Name returns the name of the resource, or "" for the root and for a collection.
 func (id ID) Name() string {
 	if id.IsRoot() || id.Collection() {
 		return ""
@@ -65,7 +65,7 @@ func (id ID) Name() string {
 	return id.parts[len(id.parts)-1]
 }
 
-// Names returns the names of the last block in order: gallery, definition and version of a version.
+// Names returns the names in the last block. For a version, these are the gallery, the definition and the version.
 func (id ID) Names() []string {
 	var names []string
 	for i := id.head() + 1; i < len(id.parts); i += 2 {
@@ -74,7 +74,7 @@ func (id ID) Names() []string {
 	return names
 }
 
-// Last returns the last type without its namespace and parents: "versions", or of an action "share".
+// Last returns the last type without its namespace and parents, such as "versions" or the action "share".
 func (id ID) Last() string {
 	if id.IsRoot() {
 		return ""
@@ -82,8 +82,8 @@ func (id ID) Last() string {
 	return id.parts[(len(id.parts)-1)&^1]
 }
 
-// Namespace returns the namespace of the last block: "Microsoft.Compute". It is Microsoft.Resources without /providers/,
-// and "" of the root and below /SharedGalleries and /CommunityGalleries, which have none.
+// Namespace returns the namespace of the last block, such as "Microsoft.Compute". An id without /providers/ is in
+// Microsoft.Resources. The root and the ids below /SharedGalleries and /CommunityGalleries give "".
 func (id ID) Namespace() string {
 	switch {
 	case id.block > 0:
@@ -108,7 +108,7 @@ func (id ID) Type() string {
 	return b.String()
 }
 
-// Subscription returns the subscription that the id lies in, or "". It need not exist, nor be a UUID.
+// Subscription returns the id's subscription, or "". It is not checked to exist or to be a UUID.
 func (id ID) Subscription() gallery.SubscriptionID {
 	if len(id.parts) < 2 || id.parts[0] != segSubscriptions {
 		return ""
@@ -116,7 +116,7 @@ func (id ID) Subscription() gallery.SubscriptionID {
 	return gallery.SubscriptionID(id.parts[1])
 }
 
-// Group returns the name of the resource group that the id lies in, or "".
+// Group returns the name of the id's resource group, or "".
 func (id ID) Group() string {
 	if len(id.parts) < 4 || id.parts[0] != segSubscriptions || id.parts[2] != segGroups {
 		return ""
@@ -133,9 +133,8 @@ func (id ID) Location() gallery.RegionName {
 	return gallery.RegionName(id.parts[i+1])
 }
 
-// Parent returns what the id hangs on: of a version its definition, of a gallery its resource group, of a resource
-// group its subscription, of an extension its scope, of a collection and of an action the resource that they belong to.
-// The root is its own parent.
+// Parent returns the enclosing resource: the definition of a version, the resource group of a gallery, the subscription
+// of a resource group, the scope of an extension, or the owner of a collection or action. The root is its own parent.
 func (id ID) Parent() ID {
 	if id.IsRoot() {
 		return id
@@ -147,8 +146,8 @@ func (id ID) Parent() ID {
 	return newID(id.parts[:end:end])
 }
 
-// Resource returns the resource that a request to the id is about, which is where its right is asked: the id, or of a
-// collection and an action its parent.
+// Resource returns the resource at which a request for the id is authorized. That is the parent for a collection or an
+// action, and otherwise the id itself.
 func (id ID) Resource() ID {
 	if id.Collection() {
 		return id.Parent()
@@ -156,8 +155,8 @@ func (id ID) Resource() ID {
 	return id
 }
 
-// Scope returns what stands before the last /providers/: what an extension hangs on, the resource group of a gallery.
-// Without one it is the id itself.
+// Scope returns the part before the last /providers/, such as the scope of an extension or the resource group of a
+// gallery. An id without /providers/ is its own scope.
 func (id ID) Scope() ID {
 	if id.block == 0 {
 		return id
@@ -165,7 +164,7 @@ func (id ID) Scope() ID {
 	return newID(id.parts[: id.block-1 : id.block-1])
 }
 
-// Extension says whether the last block can hang on any scope, or hangs on a resource of another block.
+// Extension reports whether the last block can be attached to any scope, or is attached to a resource of another block.
 func (id ID) Extension() bool {
 	if id.block == 0 {
 		return false
@@ -173,8 +172,8 @@ func (id ID) Extension() bool {
 	return extends(id.parts[id.block], id.parts[id.head()]) || id.Scope().block > 0
 }
 
-// Shape returns the folded id with each name as {}, by which a router can look up its route:
-// /subscriptions/{}/resourcegroups/{}/providers/microsoft.compute/galleries/{}. That of an extension begins with
+// Shape returns the folded id with each name replaced by {}, as a key for routing:
+// /subscriptions/{}/resourcegroups/{}/providers/microsoft.compute/galleries/{}. An extension's shape begins with
 // {scope}: {scope}/providers/microsoft.authorization/locks/{}.
 func (id ID) Shape() string {
 	if id.IsRoot() {
@@ -197,7 +196,7 @@ func (id ID) Shape() string {
 	return b.String()
 }
 
-// Child returns the resource of a type and a name in the same block. Both must be canonical: they come from our own
+// Child returns the id of a child resource in the same block. kind and name must already be canonical, as they are in
 // tables and rows. An empty name gives the collection.
 func (id ID) Child(kind, name string) ID {
 	parts := append(id.parts[:len(id.parts):len(id.parts)], kind)
@@ -207,7 +206,7 @@ func (id ID) Child(kind, name string) ID {
 	return newID(parts)
 }
 
-// Provider returns the resource of a type and a name in a new block that hangs on id, under the same rules as Child.
+// Provider is like Child, but starts a new block in a namespace.
 func (id ID) Provider(namespace, kind, name string) ID {
 	return ID{parts: append(id.parts[:len(id.parts):len(id.parts)], segProviders, namespace)}.Child(kind, name)
 }

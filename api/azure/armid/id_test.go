@@ -259,7 +259,7 @@ func TestMake(t *testing.T) {
 	}
 }
 
-// escape writes an id as a careful client would send it.
+// escape percent-encodes an id as a well-behaved client would.
 func escape(id string) string {
 	s := strings.Split(id, "/")
 	for i := range s {

@@ -8,16 +8,16 @@ import (
 	"loggia/gallery"
 )
 
-// Bounds of an id.
+// Limits of an id.
 const (
 	MaxLength = 2048 // bytes, decoded
 	MaxDepth  = 40   // segments; the deepest that clients send have about 16
 )
 
-// Parse reads the path of a request as it was sent, percent-encoding included (url.URL.EscapedPath). It decodes once.
+// Parse reads a request path that is still percent-encoded (url.URL.EscapedPath). It decodes it once.
 //
-// An encoded slash is refused, but for the first segment: clients of locks encode a whole scope there.
-// Errors are *gallery.Error: ErrInvalid for what no id can be, ErrNotFound for a path that begins with no known word.
+// An encoded slash is refused except in the first segment, where lock clients encode a whole scope. Errors are
+// *gallery.Error: ErrInvalid for a malformed id, and ErrNotFound for an unknown first segment.
 func Parse(rawPath string) (ID, error) {
 	if len(rawPath) > 3*MaxLength {
 		return ID{}, invalid(fmt.Sprintf("must be at most %d bytes", MaxLength))
@@ -32,13 +32,13 @@ func Parse(rawPath string) (ID, error) {
 	return ParseID(plain)
 }
 
-// encodedSlash says whether a slash is encoded behind the first segment.
+// encodedSlash reports whether the path has an encoded slash after its first segment.
 func encodedSlash(rawPath string) bool {
 	_, rest, _ := strings.Cut(strings.TrimLeft(rawPath, "/"), "/")
 	return strings.Contains(rest, "%2F") || strings.Contains(rest, "%2f")
 }
 
-// ParseID reads an id as it stands in a body: nothing in it is encoded. Its errors are those of Parse.
+// ParseID reads an id from a request body, where nothing is percent-encoded. Its errors are those of Parse.
 func ParseID(id string) (ID, error) {
 	if len(id) > MaxLength {
 		return ID{}, invalid(fmt.Sprintf("must be at most %d bytes", MaxLength))
@@ -56,7 +56,7 @@ func ParseID(id string) (ID, error) {
 	return newID(parts), nil
 }
 
-// split cuts an id into its segments. Empty ones do not count.
+// split returns the non-empty segments of an id.
 func split(id string) ([]string, error) {
 	var parts []string
 	for s := range strings.SplitSeq(id, "/") {
@@ -74,7 +74,8 @@ func split(id string) ([]string, error) {
 	return parts, nil
 }
 
-// validSegment says whether s can be a segment. What it refuses could be read in two ways by someone behind us, or is in no name.
+// validSegment reports whether s is a valid segment. It refuses text that later code could interpret in two ways, and
+// characters that no name contains.
 func validSegment(s string) bool {
 	if s == "." || s == ".." || s[0] == ' ' || s[len(s)-1] == ' ' {
 		return false
@@ -88,7 +89,7 @@ func validSegment(s string) bool {
 	return true
 }
 
-// canonicalize gives the static parts their spelling in place, and checks what stands where.
+// canonicalize corrects the case of the fixed segments in place, and checks their positions.
 func canonicalize(parts []string) error {
 	if len(parts) == 0 {
 		return nil

@@ -6,7 +6,7 @@ import (
 	"loggia/gallery"
 )
 
-// The words that ids are read by.
+// The fixed segments that determine the structure of an id.
 const (
 	segSubscriptions = "subscriptions"
 	segGroups        = "resourceGroups"
@@ -22,17 +22,17 @@ const (
 	communityGalleries = "CommunityGalleries"
 )
 
-// roots are the words that an id begins with. The two of galleries that are read by consumers are not resources: they
-// name what is shared, wherever the gallery lies.
+// roots are the valid first segments. SharedGalleries and CommunityGalleries are not resources: they name a gallery for
+// its consumers, whichever subscription it is in.
 var roots = table(segSubscriptions, segProviders, "tenants", sharedGalleries, communityGalleries)
 
-// outsideResources says whether root begins ids that no resource has.
+// outsideResources reports whether the ids below root name something other than resources.
 func outsideResources(root string) bool {
 	return root == sharedGalleries || root == communityGalleries
 }
 
-// types are the canonical spellings of types, and of actions, which stand in their place. Clients compare some of them
-// with regard to case. Others keep the case that they came in.
+// types are the canonical spellings of types and actions. Some clients compare these case-sensitively. Unknown types
+// keep the case of the request.
 var types = table(
 	segSubscriptions, segGroups, segProviders, segLocations, segRegister, segUnregister, "resources", "tagNames", "tagValues",
 	"galleries", "images", "versions", "applications", "scripts", "inVMAccessControlProfiles",
@@ -55,7 +55,7 @@ var namespaces = table(
 	"Loggia.Cluster", "Loggia.Identity",
 )
 
-// extends says whether resources of a type can hang on any scope.
+// extends reports whether resources of a type can be attached to any scope.
 func extends(namespace, kind string) bool {
 	return namespace == nsAuthorization || namespace == nsResources && (kind == "tags" || kind == "links")
 }
@@ -82,8 +82,8 @@ func spellType(root, s string) string {
 	return spell(types, s)
 }
 
-// spellName returns a name as it is kept: namespaces and regions have one spelling, UUIDs of subscriptions are lower
-// case, other names keep theirs.
+// spellName normalizes a name. Namespaces and regions get their canonical spelling, and subscription UUIDs are
+// lower-cased. Other names stay as they are.
 func spellName(kind, name string) string {
 	switch kind {
 	case segProviders:
@@ -98,5 +98,5 @@ func spellName(kind, name string) string {
 	return name
 }
 
-// fold lowers ASCII, of which ids are made.
+// fold converts an id to lower case.
 func fold(s string) string { return strings.ToLower(s) }

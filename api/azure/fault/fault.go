@@ -11,7 +11,7 @@ import (
 	"loggia/internal/printable"
 )
 
-// Code is an error code of the wire. Clients compare it; codes only grow.
+// Code is an ARM error code. Clients compare codes, so existing ones must not change.
 type Code string
 
 // The codes. Each belongs to one HTTP status (Status).
@@ -57,14 +57,14 @@ const (
 	DeploymentNotFound       Code = "DeploymentNotFound"
 	DeploymentFailed         Code = "DeploymentFailed"
 
-	// These are inside failed operations; the Location form of one answers with their status.
+	// These occur in failed operations. The Location form of the operation responds with their status.
 	ReplicationNotCompleted Code = "ReplicationJobsNotCompleted"
 	ImportFailed            Code = "ImportFailed"
 	ResourceDeleted         Code = "ResourceDeleted"
 	OperationTimedOut       Code = "OperationTimedOut"
 )
 
-// statuses is the one table from codes to HTTP.
+// statuses maps codes to HTTP status codes.
 var statuses = map[Code]int{
 	InvalidTemplate: http.StatusBadRequest, DeploymentNotFound: http.StatusNotFound, DeploymentFailed: http.StatusConflict,
 	InvalidParameter: http.StatusBadRequest, InvalidRequestContent: http.StatusBadRequest, InvalidResourceName: http.StatusBadRequest,
@@ -95,7 +95,7 @@ func (c Code) Status() int {
 	return http.StatusInternalServerError
 }
 
-// Fault is one error as it goes over the wire.
+// Fault is an error in ARM's format.
 type Fault struct {
 	Code    Code     `json:"code"`
 	Message string   `json:"message"`
@@ -113,7 +113,8 @@ func At(code Code, target, message string, args ...any) *Fault {
 	return &Fault{Code: code, Target: target, Message: fmt.Sprintf(message, args...)}
 }
 
-// Join makes one fault of many: the first is its head, all are its details. It is nil for none.
+// Join combines faults into one that has the first one's code and message, and all of them as details. It returns nil
+// if there are none.
 func Join(all ...*Fault) *Fault {
 	switch len(all) {
 	case 0:

@@ -38,7 +38,7 @@ func TestJoin(t *testing.T) {
 	}
 }
 
-// TestEveryCodeHasAStatus reads the codes out of the source: one without a status would be answered 500.
+// TestEveryCodeHasAStatus reads the codes from the source, since a code without a status would give 500.
 func TestEveryCodeHasAStatus(t *testing.T) {
 	src, err := os.ReadFile("fault.go")
 	if err != nil {

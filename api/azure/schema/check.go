@@ -9,7 +9,7 @@ import (
 	"loggia/api/azure/fault"
 )
 
-// CheckCreate says what a new resource lacks, and fills in the defaults. A default may depend on the api-version.
+// CheckCreate reports the required members that a new resource lacks, and fills in the defaults of its api-version.
 func CheckCreate(k Kind, v Version, t Tree) error {
 	if location, _ := t["location"].(string); location == "" {
 		return fault.At(fault.LocationRequired, "location", "The location property is required for this definition.")
@@ -74,11 +74,10 @@ func complete(d *decoder, fields []field, t Tree, at string) {
 	}
 }
 
-// securityDefaults is the api-version since which an image is of the second generation, and says that it can be launched trusted, unless a client
-// says otherwise.
+// securityDefaults is the api-version from which an image defaults to generation 2 with support for trusted launch.
 const securityDefaults Version = "2025-03-03"
 
-// secured fills in what a new definition says of its generation and its security.
+// secured fills in the default generation and security type of a new definition.
 func secured(v Version, p Tree) {
 	if p["hyperVGeneration"] == nil {
 		p["hyperVGeneration"] = "V1"
@@ -92,12 +91,12 @@ func secured(v Version, p Tree) {
 			return
 		}
 	}
-	if v.Knows(securityDefaults) && p["hyperVGeneration"] == "V2" { // the first generation cannot be
+	if v.Knows(securityDefaults) && p["hyperVGeneration"] == "V2" { // generation 1 has no trusted launch
 		p["features"] = append(features, Tree{"name": "SecurityType", "value": "TrustedLaunchSupported"})
 	}
 }
 
-// oneStorage: a type and a strategy of storage exclude each other.
+// oneStorage refuses a profile that has both a storage account type and a storage strategy.
 func oneStorage(d *decoder, p Tree, k Kind) {
 	profile, _ := p["publishingProfile"].(Tree)
 	if profile["storageAccountType"] != nil && profile["storageAccountStrategy"] != nil {
@@ -105,7 +104,7 @@ func oneStorage(d *decoder, p Tree, k Kind) {
 	}
 }
 
-// oneSource holds the rule of a new version's sources: one for all disks, or one for each.
+// oneSource requires a new version to have either one source for all disks or one for each disk.
 func oneSource(d *decoder, t Tree) {
 	const at = "galleryImageVersion.properties.storageProfile"
 	p, _ := t["properties"].(Tree)
@@ -145,7 +144,7 @@ func sourced(disk Tree) bool {
 	return len(s) > 0
 }
 
-// CheckUpdate says which immutable members differ between what there is and what it would become.
+// CheckUpdate reports the immutable members that differ between the stored and the updated resource.
 func CheckUpdate(k Kind, old, merged Tree) error {
 	c := &comparison{updatable: k == Image && allows(old, merged)}
 	c.members(kinds[k], old, merged, string(k))
@@ -155,7 +154,7 @@ func CheckUpdate(k Kind, old, merged Tree) error {
 	return nil
 }
 
-// allows says whether an image definition lets its features change.
+// allows reports whether an image definition permits changes of its features.
 func allows(trees ...Tree) bool {
 	for _, t := range trees {
 		p, _ := t["properties"].(Tree)
@@ -194,7 +193,7 @@ func (c *comparison) members(fields []field, old, now Tree, at string) {
 	}
 }
 
-// elements compares what may not change of elements that stay; disks neither come nor go.
+// elements compares the immutable members of the list elements that remain. Disks cannot be added or removed.
 func (c *comparison) elements(f *field, old, now any, at string) {
 	was, _ := old.([]any)
 	is, _ := now.([]any)
@@ -233,7 +232,7 @@ func equal(f *field, a, b any) bool {
 		if f.name == "location" {
 			return normal(a) == normal(b)
 		}
-		// Ids compare without case, and what follows a link's question mark is a signature that is renewed.
+		// Ids are case-insensitive. The query of a URL is ignored, because it is a signature that clients renew.
 		return strings.EqualFold(unsigned(f.name, a), unsigned(f.name, b))
 	}
 	return reflect.DeepEqual(a, b)

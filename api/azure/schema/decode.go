@@ -15,21 +15,21 @@ import (
 	"loggia/api/azure/fault"
 )
 
-// Bounds of a body (S5). Its length is the reader's to bound.
+// Limits of a body (S5). The caller limits its length.
 const (
 	maxDepth   = 24
-	maxText    = 8 << 10  // bytes of a text that has no bound of its own
-	maxTags    = 50       // Azure's bound
+	maxText    = 8 << 10  // bytes of a string that has no limit of its own
+	maxTags    = 50       // Azure's limit
 	maxTag     = 512      // bytes of a tag's name
 	maxTagText = 256      // bytes of its value
-	maxFaults  = 16       // that are told of one body
-	maxOpaque  = 12 << 10 // bytes of JSON that is kept as it comes
+	maxFaults  = 16       // errors reported for one body
+	maxOpaque  = 12 << 10 // bytes of JSON that is stored unparsed
 )
 
-// Decode reads the body of a write: an object whose known members have their types. Members that nobody knows, that the kind shows only, or
-// that are null, are dropped. Names match in any letter case. An empty string for an optional member means unset; it
-// stays in the tree only where it clears a stored value. Texts stand for numbers and dates where that is what clients send.
-// Its error is a *fault.Fault with all that is wrong, each with its path.
+// Decode parses the body of a write and checks the types of its members. It drops unknown, read-only and null members.
+// Names match in any letter case. An empty string for an optional member means unset, and stays in the tree only if it
+// clears a stored value. Numbers and dates may be strings, as some clients send them. The error is a *fault.Fault that
+// lists every problem with its path.
 func Decode(k Kind, _ Version, body []byte) (Tree, error) {
 	raw, err := parse(body)
 	if err != nil {
@@ -46,7 +46,7 @@ func Decode(k Kind, _ Version, body []byte) (Tree, error) {
 	return out, nil
 }
 
-// parse reads one JSON object and bounds its depth before anything is built.
+// parse reads one JSON object, after checking its depth.
 func parse(body []byte) (Tree, error) {
 	malformed := func(why string) error {
 		return fault.New(fault.InvalidRequestContent, "The request content was invalid and could not be deserialized: %s.", why)
@@ -73,7 +73,7 @@ func parse(body []byte) (Tree, error) {
 	return t, nil
 }
 
-// shallow refuses bodies that are nested too deeply, by counting brackets outside of texts.
+// shallow refuses bodies that are nested too deeply, by counting the brackets outside strings.
 func shallow(body []byte) error {
 	depth, inText := 0, false
 	for i := 0; i < len(body); i++ {
@@ -177,7 +177,7 @@ func (d *decoder) flag(v any, at string) (any, bool) {
 	switch x := v.(type) {
 	case bool:
 		return x, true
-	case string: // az's generic --set sends texts
+	case string: // az's generic --set sends strings
 		if b, err := strconv.ParseBool(strings.ToLower(x)); err == nil && len(x) > 1 {
 			return b, true
 		}
@@ -191,7 +191,7 @@ func (d *decoder) number(f *field, v any, at string) (any, bool) {
 	switch x := v.(type) {
 	case json.Number:
 		s = x.String()
-	case string: // templates send numbers as texts
+	case string: // templates send numbers as strings
 		s = strings.TrimSpace(x)
 	}
 	n, err := strconv.ParseInt(s, 10, 64)
@@ -210,11 +210,11 @@ func (d *decoder) number(f *field, v any, at string) (any, bool) {
 	return n, true
 }
 
-// dateForms are how clients write dates; what has no zone is UTC.
+// dateForms are the date formats that clients send. A date without a zone is in UTC.
 var dateForms = []string{time.RFC3339Nano, "2006-01-02T15:04:05.999999999", "2006-01-02 15:04:05",
 	"2006-01-02 15:04:05Z07:00", "2006-01-02T15:04", "2006-01-02T15:04Z07:00", "2006-01-02"}
 
-// DateForm is how dates are answered. Whole seconds have no fraction, because Ansible compares the text.
+// DateForm is the date format of responses. Whole seconds have no fraction, because Ansible compares the text.
 const DateForm = "2006-01-02T15:04:05.9999999+00:00"
 
 func (d *decoder) date(v any, at string) (any, bool) {
@@ -275,7 +275,7 @@ func (d *decoder) list(f *field, v any, at string) (any, bool) {
 	return out, true
 }
 
-// identity tells the elements of a list apart: names of regions are equal when they are written differently.
+// identity returns the key of a list element. Region names are normalized first.
 func identity(f *field, e Tree) string {
 	v, ok := e[f.key]
 	if f.key == "" || !ok {
@@ -284,7 +284,7 @@ func identity(f *field, e Tree) string {
 	return strings.ToLower(strings.ReplaceAll(fmt.Sprint(v), " ", ""))
 }
 
-// required notes what an element lacks: elements are always new.
+// required reports the required members that a list element lacks. Elements are always replaced, never merged.
 func (d *decoder) required(fields []field, t Tree, at string) {
 	for i := range fields {
 		if f := &fields[i]; f.required && t[f.name] == nil {
@@ -343,7 +343,7 @@ func (d *decoder) opaque(f *field, v any, at string) (any, bool) {
 	return d.respell(plain(v), f.values, at), true
 }
 
-// plain turns numbers as they were written into the types that trees hold.
+// plain converts json.Number values to the number types that trees hold.
 func plain(v any) any {
 	switch x := v.(type) {
 	case json.Number:

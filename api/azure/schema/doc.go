@@ -1,5 +1,6 @@
-// Package schema is the one table of the wire's fields: what each is, since which api-version clients know it, and what a write keeps.
+// Package schema describes every field of the ARM bodies: its type, its first api-version, and what a write keeps of
+// it.
 //
-// It works on trees of JSON. Decode makes a tree of what a client sent, Merge lays it over the tree of what there is, the checks
-// say what may not be, Render is what is answered. Rows know nothing of it.
+// It works on JSON trees and knows nothing about rows. Decode parses a request, Merge applies it to the stored tree,
+// CheckCreate and CheckUpdate validate the result, and Render produces the response.
 package schema

@@ -3,10 +3,10 @@ package schema
 // Tree is a JSON object.
 type Tree = map[string]any
 
-// Kind is a kind of resource of the wire.
+// Kind is a kind of ARM resource.
 type Kind string
 
-// The kinds. The text is how messages name the body.
+// The kinds. Messages use the value as the name of the body.
 const (
 	ResourceGroup      Kind = "resourceGroup"
 	Gallery            Kind = "gallery"
@@ -23,15 +23,15 @@ type shape uint8
 const (
 	text     shape = iota
 	flag           // true, false
-	number         // a whole number of 32 bits
-	large          // a whole number of 64 bits
+	number         // a 32-bit integer
+	large          // a 64-bit integer
 	date           // RFC 3339 in UTC
-	choice         // one of some texts, in any case
-	object         // members
-	list           // objects
-	texts          // texts
-	dict           // names with texts
-	anything       // JSON as it comes
+	choice         // one of a list of strings, in any case
+	object         // an object with known members
+	list           // an array of objects
+	texts          // an array of strings
+	dict           // a map of strings
+	anything       // any JSON value
 )
 
 type mode uint8
@@ -40,30 +40,30 @@ type mode uint8
 const (
 	updatable mode = iota
 	immutable      // after creation
-	readOnly       // what a client sends is passed over
+	readOnly       // ignored in requests
 )
 
-// field is one line of the table.
+// field is an entry of the field table.
 type field struct {
 	name     string
 	shape    shape
 	mode     mode
 	since    Version
 	required bool     // when the resource is created
-	sticky   bool     // absent in a PUT: kept
-	max      int      // bytes of a text, elements of a list, the largest number; 0: the shape's own bound
+	sticky   bool     // keeps its value if a PUT omits it
+	max      int      // limit on a string's bytes, a list's elements or a number; 0 uses the shape's default
 	min      int      // the smallest number
 	values   []string // in canonical case: the values of a choice, or the known names inside opaque JSON
 	of       []field  // members, or those of each element
-	key      string   // of a list: the member that tells elements apart
+	key      string   // for a list, the member that identifies an element
 	alias    string   // another name on input
-	def      any      // shown and stored where nothing was given; nil: none
-	note     string   // for the page: how it differs
+	def      any      // the default value, or nil
+	note     string   // how it differs from Azure, for the compatibility page
 }
 
 func make1(name string, s shape) field { return field{name: name, shape: s, since: first} }
 
-// first is the api-version of the first galleries: fields that every client knows.
+// first is the oldest api-version of galleries. Every client knows its fields.
 const first Version = "2018-06-01"
 
 func txt(name string) field     { return make1(name, text) }

@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Merge lays what a client sent over what there is, and returns a new tree. A PUT keeps what its api-version does not know, what is immutable and
-// absent, and members that are known to be left out (sticky); a known member that is absent in a present object goes to its default.
-// Lists are replaced whole, but elements keep what their api-version does not know. A PATCH changes what is present.
+// Merge applies a request to the stored tree and returns a new tree. A PATCH changes only the members that are present.
+// A PUT resets omitted members to their defaults, except those that are immutable, sticky, or unknown to its
+// api-version. Lists are replaced as a whole, but their elements keep the members that the api-version does not know.
 func Merge(k Kind, v Version, old, in Tree, method string) Tree {
 	m := merger{version: v, patch: method == http.MethodPatch}
 	out := m.members(kinds[k], old, in)
@@ -30,12 +30,12 @@ func (m merger) members(fields []field, old, in Tree) Tree {
 	return out
 }
 
-// member decides about one member. nil stands for absent.
+// member merges one member. nil means absent.
 func (m merger) member(f *field, old, in any) any {
 	if f.mode == readOnly || !m.version.Knows(f.since) {
 		return clone(old)
 	}
-	// Terraform updates an application version with an empty link.
+	// Terraform sends an empty mediaLink when it updates an application version.
 	if in == nil || in == "" && f.name == "mediaLink" {
 		return m.absent(f, old)
 	}
@@ -57,13 +57,13 @@ func (m merger) member(f *field, old, in any) any {
 	return clone(in)
 }
 
-// absent is a member that the client knows and did not send.
+// absent returns the new value of a member that the client knows but has omitted.
 func (m merger) absent(f *field, old any) any {
 	switch {
 	case m.patch || f.sticky || f.mode == immutable || f.name == "properties":
 		return clone(old)
 	case f.shape == object:
-		// What is immutable, or not known to the client, survives inside.
+		// Nested members survive if they are immutable or unknown to the client.
 		if o, ok := old.(map[string]any); ok {
 			if kept := m.members(f.of, o, nil); len(kept) > 0 {
 				return kept
@@ -74,7 +74,7 @@ func (m merger) absent(f *field, old any) any {
 	return clone(f.def)
 }
 
-// elements replaces a list, with PATCH too, and keeps in each element what its client could not have sent.
+// elements replaces a list, also in a PATCH. Each element keeps the members that the client could not have sent.
 func (m merger) elements(f *field, old, in any) any {
 	m.patch = false
 	was, _ := old.([]any)

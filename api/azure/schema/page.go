@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// pageOrder is the order of the kinds on the page of compatibility.
+// pageOrder is the order of the kinds on the compatibility page.
 var pageOrder = []Kind{Gallery, Image, ImageVersion, Application, ApplicationVersion, Snapshot, ManagedDisk, ManagedImage, DiskEncryptionSet, ResourceGroup}
 
 var modeWords = map[mode]string{updatable: "updatable", immutable: "immutable", readOnly: "read-only"}
@@ -19,7 +19,7 @@ These rules apply to every resource type and api-version:
 - Features that differ only in order, spacing or letter case are no change.
 `
 
-// Page is the table of fields for people: what is the same here, what differs and how, what is not yet there.
+// Page generates the field tables of the compatibility page, which say how each field differs from Azure.
 func Page() string {
 	var b strings.Builder
 	b.WriteString("\n## Fields\n\n*Kept* means that a PUT that omits the field preserves its value. A write also preserves fields newer than its api-version.\n")

@@ -1,6 +1,6 @@
 package schema
 
-// Render is what is answered of a tree: a copy in which the members that clients crash without are there.
+// Render returns the response for a tree. It is a copy with the members added that some clients crash without.
 func Render(k Kind, v Version, t Tree) Tree {
 	out, _ := clone(t).(Tree)
 	ensureChild(out, "tags") // az cannot set a tag without it

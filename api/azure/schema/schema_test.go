@@ -15,7 +15,7 @@ import (
 // newest is later than every field.
 const newest Version = "2099-01-01"
 
-// sample makes a value of a field; n makes different ones.
+// sample returns a value for a field. Different values of n give different values.
 func sample(f *field, n int) any {
 	switch f.shape {
 	case text:
@@ -48,12 +48,12 @@ func sampleOf(fields []field, n int) Tree {
 	return t
 }
 
-// place is a field and where it is: list elements are entered by [0].
+// place is a field with its path. [0] in the path enters a list element.
 type place struct {
 	field *field
 	path  []string
-	since Version // of it and all around it
-	fixed bool    // something around it is immutable or read-only
+	since Version // the latest of the field's and its parents'
+	fixed bool    // a parent is immutable or read-only
 	list  bool    // it is in an element of a list
 }
 
@@ -100,7 +100,7 @@ func show(v any) string {
 	return string(b)
 }
 
-// TestEveryField walks the table: what each field does when it is left out, and when an older client writes.
+// TestEveryField checks each field of the table when a request omits it, and when an older client writes.
 func TestEveryField(t *testing.T) {
 	count := 0
 	for k, fields := range kinds {
@@ -131,7 +131,7 @@ func TestEveryField(t *testing.T) {
 	}
 }
 
-// testPut is a PUT of the newest client that leaves the field out and sends all around it.
+// testPut sends a PUT at the newest api-version that omits only this field.
 func testPut(t *testing.T, k Kind, p place, name string, old Tree) {
 	t.Helper()
 	in := clone(old).(Tree)
@@ -147,14 +147,14 @@ func testPut(t *testing.T, k Kind, p place, name string, old Tree) {
 	case p.field.mode != updatable || p.field.sticky:
 		want = get(old, p.path)
 	case p.field.shape == object:
-		return // what survives inside is each member's own question
+		return // its members are tested separately
 	}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("%s: PUT without it: got %s, want %s", name, show(got), show(want))
 	}
 }
 
-// testChange is a write of another value.
+// testChange writes a different value to the field.
 func testChange(t *testing.T, k Kind, p place, name string, old Tree) {
 	t.Helper()
 	if p.field.shape == object || p.field.shape == list || p.fixed && p.list {
@@ -201,7 +201,7 @@ func parsed(t *testing.T, s string) Tree {
 	return v
 }
 
-// TestMergeAsClientsWrite are the writes of real clients that would destroy data on a server that takes them at their word.
+// These are writes of real clients that would destroy data if they were applied literally.
 func TestMergeAsClientsWrite(t *testing.T) {
 	const version = `{"location":"a","tags":{"x":"y"},"properties":{
 		"publishingProfile":{"targetRegions":[{"name":"a","regionalReplicaCount":2,"storageAccountType":"Premium_LRS","additionalReplicaSets":[{"regionalReplicaCount":1}]},{"name":"West US","regionalReplicaCount":1}],

@@ -1,7 +1,8 @@
 package schema
 
-// The table. Since-versions before 2022 are those of the published specifications, later ones were read off the models of the Go SDK
-// (armcompute v3 to v8: 2022-01-03, 2022-03-03, 2023-07-03, 2024-03-03, 2025-03-03, 2025-12-03): the first in which a field appears.
+// The field table. Each field has the first api-version in which it appears. Versions before 2022 come from the
+// published specifications, and later ones from the models of the Go SDK (armcompute v3 to v8: 2022-01-03, 2022-03-03,
+// 2023-07-03, 2024-03-03, 2025-03-03, 2025-12-03).
 
 var envelope = []field{
 	txt("id").shown(), txt("name").shown(), txt("type").shown(), txt("etag").shown(), opaque("systemData").shown(),
@@ -114,7 +115,7 @@ func span(name string) field {
 	return members(name, integer("min", 0, 1<<30), integer("max", 0, 1<<30))
 }
 
-// publishing is what images and applications share.
+// publishing returns the publishing profile fields that images and applications share.
 func publishing(replicas int) []field {
 	return []field{
 		elements("targetRegions", "name", 100,

@@ -130,7 +130,7 @@ func (r *rows) assign(tenant gallery.TenantID, who gallery.PrincipalID, role gal
 	return r
 }
 
-// issued is a token service that knows "x.y.NAME".
+// issued is a token service that accepts tokens of the form "x.y.NAME".
 type issued map[string]tokens.Bearer
 
 func (i issued) Verify(_ tokens.View, token string) (tokens.Bearer, error) {
@@ -242,7 +242,7 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestAll: frames that hold other versions' chunks, too, are for those only who may read all content of the domain.
+// Only a caller who may read all content of a domain gets frames that also hold chunks of other versions.
 func TestAll(t *testing.T) {
 	sub := "/subscriptions/" + string(subA)
 	for _, tc := range []struct {
@@ -406,7 +406,7 @@ func TestRightsOnWhatABodyNames(t *testing.T) {
 	}
 }
 
-// TestRightsEndWhileAnAnswerTakesLong asks again with the principal of a request that began before.
+// A long request repeats its permission check with the principal that it started with.
 func TestRightsEndWhileAnAnswerTakesLong(t *testing.T) {
 	scope := "/subscriptions/" + string(subA)
 	for _, tc := range []struct {

@@ -11,8 +11,9 @@ import (
 	"loggia/node/auth/tokens"
 )
 
-// Check returns nil when the caller of the context may do action at scope, a canonical id. Its error is of the kind
-// gallery.ErrForbidden and names client, object, action and scope; gallery.ErrUnauthenticated where nobody asks.
+// Check returns nil if the context's caller may perform action at scope, which is a canonical id. A refusal is a
+// gallery.ErrForbidden that names the client, object, action and scope. Without a caller, the error is a
+// gallery.ErrUnauthenticated.
 func (a *Access) Check(ctx context.Context, action, scope string) error {
 	p, ok := authn.From(ctx)
 	switch {
@@ -33,7 +34,7 @@ func (a *Access) Check(ctx context.Context, action, scope string) error {
 	return Forbidden(p, action, fmt.Sprintf("over scope '%s' or the scope is invalid", scope))
 }
 
-// still says whether what the caller showed when its request began is good at this moment: an answer may take long.
+// still fails if the caller's credential is no longer valid. It can expire or be revoked during a long response.
 func (a *Access) still(v View, p authn.Principal) error {
 	if p.Token != "" && v.AccessToken(p.Token) == nil {
 		return refused("the access token is unknown or revoked")
@@ -47,15 +48,15 @@ func (a *Access) still(v View, p authn.Principal) error {
 	return nil
 }
 
-// Forbidden is the refusal in Azure's words; where says at what.
+// Forbidden returns a refusal in Azure's wording. where names the scope.
 func Forbidden(p authn.Principal, action, where string) error {
 	return &gallery.Error{Kind: gallery.ErrForbidden, Op: action, Message: fmt.Sprintf(
 		"The client '%s' with object id '%s' does not have authorization to perform action '%s' %s. If access was recently granted, please refresh your credentials.",
 		p.Client(), p.ID, action, where)}
 }
 
-// Sees says whether the subscription exists and the caller belongs to its tenant or has a right anywhere in it. Of one
-// that it does not see the caller hears what it would hear of one that does not exist (S2).
+// Sees reports whether the subscription exists and the caller belongs to its tenant or has any right in it. Other
+// subscriptions must be reported to the caller as missing (S2).
 func (a *Access) Sees(ctx context.Context, sub gallery.SubscriptionID) bool {
 	p, ok := authn.From(ctx)
 	v := a.o.State()
@@ -69,13 +70,13 @@ func (a *Access) Sees(ctx context.Context, sub gallery.SubscriptionID) bool {
 	return reaches(assignments(v, p, tenant), sub)
 }
 
-// Is says whether actor, as the log remembers who asked, is the caller.
+// Is reports whether actor, a name that was recorded with a write, is the caller.
 func (a *Access) Is(ctx context.Context, actor string) bool {
 	p, ok := authn.From(ctx)
 	return ok && (p.Operator() || actor == p.Actor())
 }
 
-// Permissions are what the caller may do at a scope.
+// Permissions returns what the caller may do at a scope.
 func (a *Access) Permissions(ctx context.Context, scope string) []rbac.Permission {
 	p, ok := authn.From(ctx)
 	if !ok {
@@ -88,7 +89,7 @@ func (a *Access) Permissions(ctx context.Context, scope string) []rbac.Permissio
 	return rbac.Permissions(assignments(v, p, tenantOf(v, scope)), scope)
 }
 
-// Reach is where the caller may do action in a tenant: it answers for the many resources of a list.
+// Reach returns the scopes of a tenant at which the caller may perform action. It filters a whole list with one lookup.
 func (a *Access) Reach(ctx context.Context, tenant gallery.TenantID, action string) rbac.Reach {
 	p, ok := authn.From(ctx)
 	switch {
@@ -107,8 +108,8 @@ func subscriptionTenant(v View, sub gallery.SubscriptionID) (gallery.TenantID, b
 	return "", false
 }
 
-// tenantOf is the tenant whose assignments count at a scope: that of its subscription, and the default one, which is
-// the cluster's own, at the root.
+// tenantOf returns the tenant whose role assignments apply at a scope. That is the subscription's tenant, or the
+// default tenant for the root scope.
 func tenantOf(v View, scope string) gallery.TenantID {
 	segments := strings.SplitN(strings.TrimPrefix(scope, "/"), "/", 3)
 	if len(segments) >= 2 && strings.EqualFold(segments[0], "subscriptions") {
@@ -121,8 +122,8 @@ func tenantOf(v View, scope string) gallery.TenantID {
 	return ""
 }
 
-// assignments gathers what a principal was given in a tenant, itself and through its groups. An assignment reaches no
-// further than its tenant, be its scope the root: nobody is an owner of what belongs to others (S2).
+// assignments collects the role assignments of a principal and its groups in a tenant. An assignment never applies
+// outside its tenant, even if its scope is the root (S2).
 func assignments(v View, p authn.Principal, tenant gallery.TenantID) []rbac.Assignment {
 	var out []rbac.Assignment
 	if tenant == "" {
@@ -145,7 +146,7 @@ func assignments(v View, p authn.Principal, tenant gallery.TenantID) []rbac.Assi
 	return out
 }
 
-// role finds what a role gives: a built-in one, or one that the tenant defined.
+// role returns the name and permissions of a built-in role or of one of the tenant's custom roles.
 func role(v View, id gallery.RoleID, tenant gallery.TenantID) (string, []rbac.Permission) {
 	if b, ok := rbac.BuiltInByID(string(id)); ok {
 		return b.Name, b.Permissions

@@ -1,2 +1,3 @@
-// Package access decides who asks and what they may do, from the node's own state: it works without a leader.
+// Package access authenticates callers and checks their permissions. It uses the node's local state, so it needs no
+// leader.
 package access

@@ -12,7 +12,7 @@ import (
 	"loggia/gallery/rbac"
 )
 
-// Names gives the ids of what the native routes name: they lie in the default subscription unless In chose another.
+// Names converts the names in /v1 routes to canonical ids. It uses the default subscription unless In selects another.
 type Names struct {
 	State func() View
 	scope resource.Scope
@@ -36,7 +36,7 @@ func (n Names) Subscription() string {
 	return "/subscriptions/none"
 }
 
-// Gallery implements authz.Names. A gallery lies in its group; one that does not exist would be made in the scope's.
+// Gallery implements authz.Names. A gallery that does not exist gets the id that it would have in the request's group.
 func (n Names) Gallery(g string) string {
 	v := n.State()
 	if name, shared := gallery.ParseSharedName(g); shared {
@@ -72,11 +72,11 @@ func (n Names) Upload(id string) authz.Target {
 	if row := n.State().Upload(gallery.UploadID(id)); row != nil {
 		target = row.Target
 	}
-	t, _, _ := n.Wanted(target) // what is in a row was checked when it got there
+	t, _, _ := n.Wanted(target) // the stored target was validated when the upload was opened
 	return t
 }
 
-// writes are the actions that putting a disk into a resource needs, by type.
+// writes maps each resource type to the action that is needed to upload a disk for it.
 var writes = map[string]string{
 	"Microsoft.Compute/galleries/images/versions":       "Microsoft.Compute/galleries/images/versions/write",
 	"Microsoft.Compute/galleries/applications/versions": "Microsoft.Compute/galleries/applications/versions/write",
@@ -85,11 +85,11 @@ var writes = map[string]string{
 	"Microsoft.Compute/images":                          "Microsoft.Compute/images/write",
 }
 
-// anyWrite is what a disk needs that is for nothing in particular.
+// anyWrite is the action that an upload without a target needs.
 const anyWrite = "Microsoft.Compute/galleries/images/versions/write"
 
-// Wanted says what a disk that is meant for target needs, by the canonical id, and whose it will be. No target means
-// anything in the default group of the default subscription; the scope is that group then.
+// Wanted returns the permission that an upload for target needs, and the tenant that will own the disk. target is a
+// canonical id. If it is empty, the scope is the default group of the default subscription.
 func (n Names) Wanted(target string) (authz.Target, gallery.TenantID, error) {
 	v := n.State()
 	c := v.Cluster()

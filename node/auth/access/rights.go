@@ -12,14 +12,14 @@ import (
 	"loggia/gallery"
 )
 
-// Rights answers what handlers cannot know from a route: rights on what a body names.
+// Rights checks permissions on the resources that a request body names, which a route cannot check.
 type Rights struct {
 	*Access
 	Names
 }
 
-// Upload says whether the caller may upload a disk for target: the canonical id of that, and whose it will be. named is
-// what the caller called it.
+// Upload checks that the caller may upload a disk for target. It returns the target's canonical id and the tenant that
+// will own the disk. Errors refer to the target as named.
 func (r Rights) Upload(ctx context.Context, target, named string) (string, gallery.TenantID, error) {
 	t, tenant, err := r.Wanted(target)
 	if err != nil {
@@ -31,18 +31,19 @@ func (r Rights) Upload(ctx context.Context, target, named string) (string, galle
 	return target, tenant, authz.Check(ctx, r.Access, t, named)
 }
 
-// Allowed says whether the caller may do action at scope; named is what the caller called it.
+// Allowed checks that the caller may perform action at scope. Errors refer to the scope as named.
 func (r Rights) Allowed(ctx context.Context, action, scope, named string) error {
 	return authz.Check(ctx, r.Access, authz.Target{Scope: scope, Action: action}, named)
 }
 
-// Read says whether the caller may read a version by its native names.
+// Read checks that the caller may read the version with these /v1 names.
 func (r Rights) Read(ctx context.Context, g, i, v string) error {
 	r.scope = resource.ScopeOf(ctx)
 	return authz.Check(ctx, r.Access, authz.Target{Scope: r.Version(g, i, v), Action: actionReadVersion}, fmt.Sprintf("%s/%s/%s", g, i, v))
 }
 
-// All says whether the caller may read all content of a domain: versions, applications and snapshots of every subscription.
+// All reports whether the caller may read all content of a domain: the versions, applications and snapshots of every
+// subscription.
 func (r Rights) All(ctx context.Context, d gallery.Domain) bool {
 	subscriptions := r.Access.o.State().Subscriptions(d.Tenant())
 	for _, s := range subscriptions {
@@ -63,8 +64,8 @@ const (
 	actionReadContent     = "Microsoft.Compute/snapshots/beginGetAccess/action"
 )
 
-// Disk says whether the caller may make something of a disk that a body names: it may read a version that has it, or
-// may write what the disk was uploaded for. A refusal is an ErrNotFound, for a disk that does not exist, too (S2).
+// Disk checks that the caller may build a resource from a disk. The caller must be allowed to read a version that has
+// the disk, or to write the target that it was uploaded for. A refusal and a missing disk both give ErrNotFound (S2).
 // The version or snapshot is noted as a source for the activity log.
 func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 	v := r.Access.o.State()

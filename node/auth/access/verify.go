@@ -12,7 +12,7 @@ import (
 	"loggia/node/auth/tokens"
 )
 
-// View is the state as access reads it; rows that are not there are nil.
+// View is the part of the cluster state that this package reads. Missing rows are nil.
 type View interface {
 	tokens.View
 	AccessToken(id gallery.TokenID) *gallery.AccessToken
@@ -43,12 +43,12 @@ type Options struct {
 	Log    *slog.Logger
 }
 
-// Access is safe for use by many goroutines.
+// Access authenticates and authorizes callers. It is safe for concurrent use.
 type Access struct{ o Options }
 
 var _ authn.Verifier = (*Access)(nil)
 
-// New returns access.
+// New returns an Access.
 func New(o Options) *Access { return &Access{o} }
 
 func refused(why string) error {
@@ -59,8 +59,8 @@ func expired(why string) error {
 	return &gallery.Error{Kind: gallery.ErrExpired, Op: "authenticate", Message: why}
 }
 
-// Verify implements authn.Verifier: an access token of the cluster, or one of our JWTs. The principal's row is looked at
-// every time, so that disabling somebody works as fast as the log travels.
+// Verify implements authn.Verifier. It accepts the cluster's access tokens and its JWTs. It reads the principal's row
+// on every call, so disabling a principal takes effect as soon as this node has applied it.
 func (a *Access) Verify(ctx context.Context, token string) (authn.Principal, error) {
 	p, err := a.verify(token)
 	if a.o.Settle != nil && (errors.Is(err, errUnknownToken) || errors.Is(err, errGone)) {
@@ -93,7 +93,7 @@ func (a *Access) verify(token string) (authn.Principal, error) {
 	return p, nil
 }
 
-// looksSigned says whether text has the three parts of a JWT.
+// looksSigned reports whether text has the three parts of a JWT.
 func looksSigned(text string) bool {
 	dots := 0
 	for i := range len(text) {
@@ -129,7 +129,7 @@ func (a *Access) static(v View, token string) (authn.Principal, error) {
 
 var errUnknownToken = refused("the access token is unknown or revoked")
 
-// errGone says the same of a principal that was deleted, disabled or moved.
+// errGone does not reveal whether the principal was deleted, disabled or moved.
 var errGone = refused("the principal of the access token does not exist or is disabled")
 
 func (a *Access) principal(v View, id gallery.PrincipalID, vouched []gallery.PrincipalID) (authn.Principal, error) {

@@ -12,14 +12,14 @@ import (
 	"loggia/gallery"
 )
 
-// The bounds of a client's assertion.
+// Limits of a client assertion.
 const (
-	assertionLife = 10 * time.Minute // it may end at most that far ahead
+	assertionLife = 10 * time.Minute // its expiry may be at most this far in the future
 	maxJTI        = 256
 )
 
-// assertedClient is the client that an assertion speaks for, unproven. client_id may be left out (RFC 7521, section
-// 4.2); where it is there it must be the same.
+// assertedClient returns the client that an assertion names, without verifying it. client_id is optional (RFC 7521,
+// section 4.2), but must match if it is present.
 func assertedClient(assertion, client string) string {
 	if len(assertion) > maxToken {
 		return ""
@@ -35,8 +35,8 @@ func assertedClient(assertion, client string) string {
 	return c.Subject
 }
 
-// assertion checks a client's assertion (private_key_jwt, RFC 7523) with the principal's keys. Where there is no such
-// principal it does the same work with a key that nobody has.
+// assertion verifies a client assertion (private_key_jwt, RFC 7523) with the principal's keys. For an unknown principal
+// it uses a decoy key, so that timing does not reveal which clients exist.
 func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	id := ""
 	if p != nil {
@@ -75,8 +75,8 @@ func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	return nil
 }
 
-// clientKeys are the keys of a principal that a kid names, all where it names none of them: certificates are named by
-// thumbprints that a JWK need not carry.
+// clientKeys returns the principal's key with a key id, or all its keys if none has that id. Clients name certificates
+// by thumbprint, which a JWK need not contain.
 func (s *Service) clientKeys(p *gallery.Principal, kid string) []any {
 	var all, named []any
 	if p != nil {
@@ -100,7 +100,7 @@ func (s *Service) clientKeys(p *gallery.Principal, kid string) []any {
 	return s.decoy()
 }
 
-// newDecoy makes a public key whose private half is thrown away.
+// newDecoy generates a public key and discards its private key.
 func newDecoy() []any {
 	k, err := rsa.GenerateKey(rand.Reader, keyBits)
 	if err != nil {
@@ -109,7 +109,7 @@ func newDecoy() []any {
 	return []any{k.Public()}
 }
 
-// CheckKey refuses a JWK that no client may have: it must be a public key for one of the algorithms that are taken.
+// CheckKey validates a client's JWK. It must be a public key for one of the accepted algorithms.
 func CheckKey(jwk []byte) error {
 	var k jose.JSONWebKey
 	bad := func(rule string) error {

@@ -1,2 +1,3 @@
-// Package tokens makes and checks what principals prove themselves with: Loggia's own JWTs, client secrets and assertions, and the ID tokens of outside issuers.
+// Package tokens issues and verifies credentials: Loggia's own JWTs, client secrets, client assertions, and the ID
+// tokens of external OIDC providers.
 package tokens

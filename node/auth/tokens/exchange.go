@@ -17,13 +17,13 @@ import (
 	"loggia/gallery"
 )
 
-// The bounds of what is read of an outside token.
+// Limits on the claims of an external token.
 const (
 	maxSubject       = 255 // bytes, OpenID Connect's own bound
 	maxOutsideGroups = 512
 )
 
-// exchange answers a token exchange (RFC 8693): an outside issuer's ID token against one of ours.
+// exchange serves a token exchange (RFC 8693). It trades an external provider's ID token for an access token.
 func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 	v := s.o.State()
 	who, err := s.outsider(ctx, v, g)
@@ -47,19 +47,20 @@ func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 	return s.mint(v, p, groups, "")
 }
 
-// outsider is whom an outside issuer vouches for.
+// externalUser is a user whom an external provider has authenticated.
 type outsider struct {
 	issuer  *gallery.Issuer
 	subject string
 	name    string
-	login   string // a name that the person knows, such as a mail address
+	login   string // a name that the user recognizes, such as an email address
 	groups  []string
 
 	unverified    bool // subject is an email address that the issuer has not verified
 	groupsOmitted bool // the token only refers to the groups, as Entra ID's do above 200
 }
 
-// outsider checks the subject token: an issuer that is configured, its own keys, its audience and its times.
+// externalUser verifies the subject token. Its issuer must be configured, and its signature, audience and times must be
+// valid.
 func (s *Service) outsider(ctx context.Context, v View, g sts.Grant) (outsider, error) {
 	refuse := func(err error) (outsider, error) {
 		s.o.Logger.Info("an ID token was refused", "error", err)
@@ -107,7 +108,7 @@ func (s *Service) outsider(ctx context.Context, v View, g sts.Grant) (outsider, 
 	return out, nil
 }
 
-// issuerOf finds the issuer that a token claims to be of, unproven: its address and audience together.
+// issuerOf finds the configured issuer by the token's iss and aud claims, without verifying the token.
 func issuerOf(v View, g sts.Grant) *gallery.Issuer {
 	if len(g.SubjectToken) > maxToken {
 		return nil
@@ -147,7 +148,7 @@ func forUs(c *claims, payload []byte, i *gallery.Issuer) error {
 	return nil
 }
 
-// describe reads the claims that the issuer's row names.
+// describe reads the claims that the issuer's configuration selects.
 func describe(i *gallery.Issuer, payload []byte) (outsider, error) {
 	var all map[string]any
 	if err := json.Unmarshal(payload, &all); err != nil {
@@ -192,7 +193,7 @@ func or(s, otherwise string) string {
 	return s
 }
 
-// claim finds a claim by its name, else by a path with dots, as in realm_access.roles.
+// claim finds a claim by its name, or else by a dotted path such as realm_access.roles.
 func claim(all map[string]any, name string) any {
 	if v, ok := all[name]; ok {
 		return v
@@ -205,7 +206,7 @@ func claim(all map[string]any, name string) any {
 	return claim(inner, rest)
 }
 
-// texts reads one text or a list of them; what is no text is passed over.
+// texts reads a string or a list of strings, and skips other values.
 func texts(v any) []string {
 	switch v := v.(type) {
 	case string:
@@ -222,7 +223,7 @@ func texts(v any) []string {
 	return nil
 }
 
-// groupsOf maps the values of the group claim to the groups that stand for them here.
+// groupsOf maps the values of the group claim to this cluster's groups.
 func (s *Service) groupsOf(v View, who outsider) []gallery.PrincipalID {
 	var out []gallery.PrincipalID
 	for _, name := range who.groups {
@@ -238,7 +239,7 @@ func (s *Service) groupsOf(v View, who outsider) []gallery.PrincipalID {
 	return out
 }
 
-// welcome makes a principal for a user who logs in for the first time, where the issuer is configured so.
+// createUser creates a principal at a user's first login, if the issuer's configuration allows that.
 func (s *Service) welcome(ctx context.Context, who outsider, write bool) (*gallery.Principal, error) {
 	switch {
 	case !who.issuer.AutoCreate:
@@ -249,7 +250,7 @@ func (s *Service) welcome(ctx context.Context, who outsider, write bool) (*galle
 	p := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: who.issuer.Tenant, Kind: gallery.KindUser, Name: clip(or(who.name, or(who.login, who.subject))),
 		UserName: who.login, External: &gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject}}
 	if err := s.o.Create(ctx, p); errors.Is(err, gallery.ErrConflict) && p.UserName != "" {
-		p.UserName = "" // somebody else has that name here: it is for people to read, and says nothing of who they are
+		p.UserName = "" // the name is taken; it is only for display and does not identify the user
 		if err = s.o.Create(ctx, p); err != nil && !errors.Is(err, gallery.ErrConflict) {
 			return nil, err
 		}
@@ -264,10 +265,10 @@ func (s *Service) welcome(ctx context.Context, who outsider, write bool) (*galle
 	return made, nil
 }
 
-// maxName bounds a display name that comes from outside, in bytes.
+// maxName limits a display name from an external token, in bytes.
 const maxName = 128
 
-// clip makes a display name of any text.
+// clip turns any text into a valid display name.
 func clip(s string) string {
 	s = strings.Map(func(r rune) rune {
 		if unicode.IsControl(r) || r == utf8.RuneError {

@@ -18,13 +18,13 @@ import (
 	"loggia/gallery"
 )
 
-// provider is an outside issuer: a real server, of which every answer may be changed.
+// provider is an external OIDC provider on a real HTTP server. A test can change each of its responses.
 type provider struct {
 	*httptest.Server
 	kid   string
-	asked atomic.Int32 // times that the keys were read
+	asked atomic.Int32 // counts the requests for its keys
 	keys  func(w http.ResponseWriter)
-	named string // the issuer that its document names; "": itself
+	named string // the issuer in its discovery document; empty means its own URL
 }
 
 func newProvider(t *testing.T) *provider {
@@ -99,7 +99,7 @@ func TestExchange(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	// "others" stands for no group here.
+	// The claim value "others" maps to no group.
 	if got.Principal != "00000000-0000-4000-8000-0000000000a1" || !slices.Equal(got.Groups, []gallery.PrincipalID{groupID}) {
 		t.Errorf("got %+v, want alice in the group of builders", got)
 	}

@@ -30,8 +30,8 @@ func federatedClaims(g sts.Grant) (claims, bool) {
 	return c, err == nil && (strings.HasPrefix(c.Issuer, "https://") || strings.HasPrefix(c.Issuer, "http://"))
 }
 
-// federated answers client_credentials with an external token. Clients present such a token repeatedly, so it is
-// not single-use. Refusals quote only the token, and do not reveal whether the client exists (S2).
+// federated serves client_credentials with an external token. Clients present such a token repeatedly, so it is not
+// single-use. Refusals quote only the token, and do not reveal whether the client exists (S2).
 func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted, error) {
 	if g.Client == "" {
 		return Minted{}, sts.Invalid("client_id", "is required with a federated token")

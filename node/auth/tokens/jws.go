@@ -13,33 +13,33 @@ import (
 	"loggia/gallery"
 )
 
-// The bounds of a token that is looked at.
+// Size limits of a token.
 const (
 	maxToken  = 64 << 10 // bytes, before anything is parsed; fits 200 groups with long names
 	maxClaims = 46 << 10 // bytes of its payload
 )
 
-// Skew is how far clocks may be apart.
+// Skew is the tolerated difference between clocks.
 const Skew = 2 * time.Minute
 
-// The algorithms that are taken from others. Ours is RS256 alone.
+// The accepted algorithms. Loggia's own tokens use only RS256.
 var (
 	ownAlgorithms     = []jose.SignatureAlgorithm{jose.RS256}
 	outsideAlgorithms = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.EdDSA}
 )
 
-// errToken is what every refusal of a token's text is.
+// errToken is wrapped by every error about an invalid token.
 var errToken = errors.New("token refused")
 
 func refused(why string, args ...any) error {
 	return fmt.Errorf("%w: %s", errToken, fmt.Sprintf(why, args...))
 }
 
-// keysOf returns the public keys that a key id may mean; none: it is not known. Keys come from the state or from an
-// issuer's own document, never from a token.
+// keysOf returns the candidate public keys for a key id, or none if the id is unknown. Keys come from the cluster state
+// or from the issuer's key set, never from the token.
 type keysOf func(id string, alg jose.SignatureAlgorithm) []any
 
-// claims is what is read of every token.
+// claims are the claims that all tokens have.
 type claims struct {
 	Issuer    string    `json:"iss"`
 	Subject   string    `json:"sub"`
@@ -50,8 +50,8 @@ type claims struct {
 	Issued    *unixTime `json:"iat"`
 }
 
-// open checks a token's form and signature and returns its payload. What the header says of keys is refused rather
-// than ignored: who sends it wants us to use it.
+// open checks a token's form and signature and returns its payload. A header that supplies its own key is refused
+// rather than ignored, because the sender expects that key to be used.
 func open(token string, algs []jose.SignatureAlgorithm, keys keysOf) ([]byte, error) {
 	if len(token) > maxToken {
 		return nil, refused("longer than %d bytes", maxToken)
@@ -92,7 +92,7 @@ func verified(jws *jose.JSONWebSignature, keys []any) ([]byte, error) {
 	return nil, refused("invalid signature")
 }
 
-// errUnknownKey says that a token names a key that is not known.
+// errUnknownKey is returned for a token with an unknown key id.
 var errUnknownKey = refused("signed with an unknown key")
 
 func header(h jose.Header) error {
@@ -119,7 +119,7 @@ func read(payload []byte) (claims, error) {
 	return c, nil
 }
 
-// timely checks the times of a token: it must say when it ends.
+// checkTimes checks a token's validity period. An expiry is required.
 func (c *claims) timely(now time.Time) error {
 	switch {
 	case c.Expires == nil:
@@ -134,10 +134,10 @@ func (c *claims) timely(now time.Time) error {
 	return nil
 }
 
-// errExpired is a refusal that people can act on: they log in again.
+// errExpired is a separate error, because it tells users to log in again.
 var errExpired = refused("it has expired")
 
-// unixTime is a number of seconds since 1970 (RFC 7519: NumericDate), a fraction is cut off.
+// unixTime is a NumericDate of RFC 7519: seconds since 1970. Fractions are truncated.
 type unixTime int64
 
 // maxUnix is the end of the year 9999.
@@ -157,7 +157,7 @@ func (t *unixTime) UnmarshalJSON(b []byte) error {
 
 func (t unixTime) time() time.Time { return time.Unix(int64(t), 0) }
 
-// audience is one text or a list of them.
+// audience is the aud claim, which is a string or a list of strings.
 type audience []string
 
 func (a *audience) UnmarshalJSON(b []byte) error {
@@ -169,14 +169,14 @@ func (a *audience) UnmarshalJSON(b []byte) error {
 	return json.Unmarshal(b, (*[]string)(a))
 }
 
-// is says whether the token is for aud and nobody else.
+// is reports whether aud is the token's only audience.
 func (a audience) is(aud string) bool { return len(a) == 1 && a[0] == aud }
 
 func (a audience) has(aud ...string) bool {
 	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(aud, s) })
 }
 
-// reason is why a token was refused, for its bearer.
+// reason explains to the caller why its token was refused.
 func reason(err error) string {
 	return strings.TrimPrefix(err.Error(), errToken.Error()+": ")
 }

@@ -19,15 +19,15 @@ import (
 // keyBits is the size of a signing key.
 const keyBits = 2048
 
-// The life of a signing key: it is published a day before it signs, signs for thirty days, and stays published until
-// the last token that it signed has expired.
+// A signing key is published 1 day before it is used, signs for 30 days, and stays published until the last token that
+// it signed has expired.
 const (
 	keyAhead = 24 * time.Hour
 	keyLife  = 30 * 24 * time.Hour
 	keyAfter = TokenLife + 2*Skew
 )
 
-// NewSigningKey makes a key that signs from the time given on.
+// NewSigningKey generates a key that is used from the given time on.
 func NewSigningKey(secret []byte, from time.Time) (gallery.SigningKey, error) {
 	private, err := rsa.GenerateKey(rand.Reader, keyBits)
 	if err != nil {
@@ -49,7 +49,7 @@ func NewSigningKey(secret []byte, from time.Time) (gallery.SigningKey, error) {
 	return gallery.SigningKey{ID: id, Public: public, Private: sealed, NotBefore: from, Retires: from.Add(keyLife)}, nil
 }
 
-// keyring opens signing keys once. A key never changes under its id.
+// keyring caches parsed and unsealed signing keys by id. The key with an id never changes.
 type keyring struct {
 	secret []byte
 
@@ -104,7 +104,7 @@ func (k *keyring) signing(row *gallery.SigningKey) (*rsa.PrivateKey, error) {
 	return p, nil
 }
 
-// forget drops keys that are in the state no more.
+// forget drops the cached keys that are no longer in the cluster state.
 func (k *keyring) forget(rows []*gallery.SigningKey) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -127,8 +127,8 @@ func (k *keyring) forget(rows []*gallery.SigningKey) {
 	}
 }
 
-// current returns the row that signs at now: the newest that may, nil where there is none. A key that should have
-// retired goes on while no other has taken its place: without a leader logins go on.
+// current returns the newest key that may sign at now, or nil. A key that is due for retirement stays in use until it
+// has a successor, so that logins keep working without a leader.
 func current(rows []*gallery.SigningKey, now time.Time) *gallery.SigningKey {
 	var best *gallery.SigningKey
 	for _, r := range rows {
@@ -142,8 +142,8 @@ func current(rows []*gallery.SigningKey, now time.Time) *gallery.SigningKey {
 	return best
 }
 
-// Rotation says what the leader has to do for the keys at now: make one that signs from a time on, drop those that
-// nothing needs any more, or neither.
+// Rotation returns the changes that are due at now: whether to add a key and when it starts to sign, and which keys to
+// drop.
 func Rotation(rows []*gallery.SigningKey, now time.Time) (from time.Time, add bool, drop []string) {
 	signs := current(rows, now)
 	if signs == nil {
@@ -160,7 +160,7 @@ func Rotation(rows []*gallery.SigningKey, now time.Time) (from time.Time, add bo
 	return from, add, drop
 }
 
-// ahead says whether a key waits for its time.
+// hasFutureKey reports whether a key is published but not in use yet.
 func ahead(rows []*gallery.SigningKey, now time.Time) bool {
 	for _, r := range rows {
 		if r.NotBefore.After(now.Add(Skew)) {

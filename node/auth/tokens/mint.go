@@ -12,25 +12,25 @@ import (
 	"loggia/gallery"
 )
 
-// TokenLife is how long an access token is good for.
+// TokenLife is the lifetime of an access token.
 const TokenLife = time.Hour
 
-// MaxGroups bounds the groups that a token carries from an outside issuer.
+// MaxGroups limits the groups from an external provider that a token carries.
 const MaxGroups = 200
 
-// IssuerOf is the issuer of a cluster's tokens: a name, not an address.
+// IssuerOf returns the iss claim of a cluster's tokens. It is only a name and cannot be fetched.
 func IssuerOf(c gallery.ClusterID) string { return "https://sts.loggia/" + string(c) + "/" }
 
-// AudienceOf is whom a cluster's tokens are for.
+// AudienceOf returns the aud claim of a cluster's tokens.
 func AudienceOf(c gallery.ClusterID) string { return "https://gallery.loggia/" + string(c) }
 
-// How a client proved who it is, as Azure's tokens say it (appidacr).
+// The values of Azure's appidacr claim, which says how a client authenticated.
 const (
 	bySecret    = "1"
 	byAssertion = "2"
 )
 
-// body is the payload of our tokens, in the order that people read them.
+// body is the payload of Loggia's tokens. The fields are ordered for human readers.
 type body struct {
 	Audience  string   `json:"aud"`
 	Issuer    string   `json:"iss"`
@@ -58,7 +58,7 @@ type Minted struct {
 	Principal gallery.PrincipalID
 }
 
-// mint signs a token for a principal. groups are those that an outside issuer vouches for.
+// mint signs a token for a principal. groups are the memberships that an external provider has asserted.
 func (s *Service) mint(v View, p *gallery.Principal, groups []gallery.PrincipalID, how string) (Minted, error) {
 	c := v.Cluster()
 	now := s.o.Now()
@@ -86,7 +86,7 @@ func (s *Service) mint(v View, p *gallery.Principal, groups []gallery.PrincipalI
 	return Minted{Token: text, Issued: now, Expires: now.Add(TokenLife), Principal: p.ID}, nil
 }
 
-// errNoKey passes: the leader makes a key as soon as there is none.
+// errNoKey is temporary, because the leader creates a missing key at once.
 var errNoKey = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "issue token", Message: "the cluster has no signing key yet; try again shortly"}
 
 func sign(b any, key any, kid string) (string, error) {
@@ -105,16 +105,16 @@ func sign(b any, key any, kid string) (string, error) {
 	return jws.CompactSerialize()
 }
 
-// Bearer is what one of our tokens says.
+// Bearer holds the claims of a verified Loggia token.
 type Bearer struct {
 	Principal gallery.PrincipalID
 	Tenant    gallery.TenantID
-	Groups    []gallery.PrincipalID // that an outside issuer vouched for
+	Groups    []gallery.PrincipalID // asserted by an external provider
 	Expires   time.Time
 }
 
-// Verify checks one of our tokens against the view: algorithm, key, signature, issuer, audience and times. Whether its
-// principal may still do anything is for the caller to look up. Its error is of the kind gallery.ErrUnauthenticated.
+// Verify checks the algorithm, key, signature, issuer, audience and times of a Loggia token. The caller must still
+// check that the principal exists and is enabled. Errors are of the kind gallery.ErrUnauthenticated.
 func (s *Service) Verify(v View, token string) (Bearer, error) {
 	cluster := v.Cluster()
 	if cluster == nil {

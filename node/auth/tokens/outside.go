@@ -20,38 +20,39 @@ import (
 	"loggia/internal/outgoing"
 )
 
-// The bounds of what an outside issuer is asked for. Its address is an operator's word; what it answers is not.
+// Limits on requests to an external provider. An operator configures its address, but its responses are untrusted.
 const (
-	outsideTime    = 10 * time.Second // one document
+	outsideTime    = 10 * time.Second // for one document
 	maxDocument    = 256 << 10        // bytes
 	maxOutsideKeys = 64
-	freshFor       = time.Hour        // keys are used that long
-	staleFor       = 24 * time.Hour   // and that long while the issuer does not answer
-	askEvery       = 20 * time.Second // at the soonest, whatever key ids tokens name
-	maxIssuers     = 64               // whose keys are kept
+	freshFor       = time.Hour        // keys are cached for this long
+	staleFor       = 24 * time.Hour   // and for this long while the provider is unreachable
+	askEvery       = 20 * time.Second // between two fetches, even if tokens name unknown key ids
+	maxIssuers     = 64               // providers whose keys are cached
 )
 
-// outside keeps the keys of outside issuers.
+// keyCache caches the keys of external providers.
 type outside struct {
 	now   func() time.Time
 	proxy outgoing.Proxy
 
 	mu   sync.Mutex
-	sets map[string]*keySet // by id and etag of the issuer: a changed one begins anew
+	sets map[string]*keySet // by issuer id and etag, so that a changed issuer starts with no keys
 }
 
 func newOutside(now func() time.Time, proxy outgoing.Proxy) *outside {
 	return &outside{now: now, proxy: proxy, sets: map[string]*keySet{}}
 }
 
-// keySet is the keys of one issuer. turn is held by who asks for them; others go on with what is there.
+// keySet holds the keys of one provider. The caller that fetches them holds fetching, and the others use the cached
+// keys.
 type keySet struct {
 	turn chan struct{}
 
 	mu    sync.Mutex
 	keys  []jose.JSONWebKey
-	asked time.Time // when the issuer was asked last
-	got   time.Time // when it answered
+	asked time.Time // time of the last fetch
+	got   time.Time // time of the last successful fetch
 }
 
 func (o *outside) set(i *gallery.Issuer) *keySet {
@@ -69,8 +70,8 @@ func (o *outside) set(i *gallery.Issuer) *keySet {
 	return s
 }
 
-// keysFor returns an issuer's keys for a key id, all of them where the token names none. It asks the issuer where they
-// are not fresh or do not hold the id.
+// keysFor returns a provider's keys with a key id, or all its keys if the id is empty. It fetches them if the cached
+// ones are old or lack that id.
 func (o *outside) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([]any, error) {
 	s := o.set(i)
 	if found, enough := s.find(kid, o.now()); enough {
@@ -82,7 +83,7 @@ func (o *outside) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	found, enough := s.find(kid, o.now()) // another may have asked meanwhile
+	found, enough := s.find(kid, o.now()) // another caller may have fetched them meanwhile
 	if enough {
 		return found, s.silent()
 	}
@@ -96,7 +97,7 @@ func (o *outside) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([
 	return found, nil
 }
 
-// find returns the keys for a key id, and whether the issuer need not, or must not yet, be asked again.
+// find returns the cached keys for a key id. enough is true if a fetch is unnecessary or not allowed yet.
 func (s *keySet) find(kid string, now time.Time) (found []any, enough bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -109,7 +110,7 @@ func (s *keySet) find(kid string, now time.Time) (found []any, enough bool) {
 	return found, fresh || !s.asked.IsZero() && now.Sub(s.asked) < askEvery
 }
 
-// silent is the error of an issuer that has never answered.
+// errIfNeverFetched returns an error if the provider has never responded.
 func (s *keySet) silent() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -162,7 +163,7 @@ func fetchKeys(ctx context.Context, i *gallery.Issuer, proxy outgoing.Proxy) ([]
 	var out []jose.JSONWebKey
 	for _, raw := range set.Keys {
 		var k jose.JSONWebKey
-		// Keys of kinds that we do not know, and those that are not for signatures, are passed over.
+		// Skip keys of unknown types and keys that are not for signatures.
 		if json.Unmarshal(raw, &k) == nil && k.Valid() && k.IsPublic() && (k.Use == "" || k.Use == "sig") {
 			out = append(out, k)
 		}
@@ -177,14 +178,16 @@ func wellKnown(issuer string) string {
 	return issuer + "/.well-known/openid-configuration"
 }
 
-// sameSafety says whether a URL that an issuer names is as safe as its own: https, or plain where the issuer itself is.
+// sameSafety reports whether a URL from a discovery document is as secure as the issuer's. It must use HTTPS, unless
+// the issuer itself uses plain HTTP.
 func sameSafety(issuer, named string) bool {
 	i, err1 := url.Parse(issuer)
 	n, err2 := url.Parse(named)
 	return err1 == nil && err2 == nil && n.Host != "" && n.User == nil && (n.Scheme == "https" || n.Scheme == "http" && i.Scheme == "http" && n.Host == i.Host)
 }
 
-// outsideClient calls an issuer: only the configured proxy, no redirects, no cookies, its own CA where it has one.
+// issuerClient returns the HTTP client for a provider. It uses only the configured proxy, follows no redirects, keeps
+// no cookies, and trusts the provider's CA if one is configured.
 func outsideClient(i *gallery.Issuer, proxy outgoing.Proxy) (*http.Client, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(i.CACert) > 0 {
@@ -228,7 +231,7 @@ func fetch(ctx context.Context, cl *http.Client, u string, out any) error {
 	return nil
 }
 
-// CheckIssuer refuses an issuer that could not be asked safely: it must be https, or on this machine's loopback address.
+// CheckIssuer refuses an issuer that cannot be contacted securely. It must use HTTPS or a loopback address.
 func CheckIssuer(i *gallery.Issuer) error {
 	bad := func(field, rule string) error {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "add issuer", Field: field, Message: rule}

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// maxReplay bounds the assertions that a node remembers: above it none is taken until some have expired, so that
-// filling the table opens nothing.
+// maxReplay limits the assertions that a node remembers. At the limit, new ones are refused until some expire, so that
+// filling the table cannot enable a replay.
 const maxReplay = 64 << 10
 
-// replay remembers what may be used once, until it could not be used anyhow. It is the node's own.
+// replay remembers single-use assertions until they expire. Each node has its own table.
 type replay struct {
 	mu    sync.Mutex
-	seen  map[string]time.Time // until when
-	sweep time.Time            // when to look again for what has passed
+	seen  map[string]time.Time // the expiry of each
+	sweep time.Time            // when to drop expired entries next
 }
 
-// first says whether key is new. full is true where nothing more can be remembered.
+// first records key and reports whether it is new. full is true if the table has no room for it.
 func (r *replay) first(key string, until, now time.Time) (ok, full bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -32,7 +32,7 @@ const (
 
 var start = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
-// rows is a state.
+// rows is a fake cluster state.
 type rows struct {
 	cluster    gallery.Cluster
 	keys       []*gallery.SigningKey
@@ -80,19 +80,19 @@ func (r *rows) external(x gallery.ExternalIdentity, kind gallery.PrincipalKind) 
 	return nil
 }
 
-// rig is a service over rows, with a clock that stands.
+// rig is a Service on fake rows, with a clock that only the test moves.
 type rig struct {
 	*Service
 	rows   *rows
 	now    time.Time
 	secret string
-	// settled is called where the state is brought up to date.
+	// settled is called at each read barrier.
 	settled func()
 }
 
 var clusterSecret = make([]byte, 32)
 
-// firstKey is made once: RSA keys are slow.
+// firstKey is generated once, because generating RSA keys is slow.
 var firstKey = sync.OnceValue(func() gallery.SigningKey {
 	k, err := NewSigningKey(clusterSecret, start.Add(-time.Hour))
 	if err != nil {
@@ -143,7 +143,7 @@ var (
 	})
 )
 
-// signed makes a token with any header.
+// signed returns a token with an arbitrary header.
 func signed(t *testing.T, alg jose.SignatureAlgorithm, key any, header map[jose.HeaderKey]any, claims map[string]any) string {
 	t.Helper()
 	o := (&jose.SignerOptions{}).WithType("JWT")

@@ -11,20 +11,20 @@ import (
 	"loggia/node/controller/schedule"
 )
 
-// Rotator is the leader's duty for the signing keys.
+// Rotator is the leader task that rotates the signing keys.
 type Rotator struct {
 	Watched func() (*state.View, *state.Watch)
 	Propose func(ctx context.Context, c command.Command) error
-	Secret  []byte // the cluster's
+	Secret  []byte // the cluster secret
 	Now     func() time.Time
 	Log     *slog.Logger
 }
 
-// rotateEvery is how often the keys' ages are looked at.
+// rotateEvery is how often the age of the keys is checked.
 const rotateEvery = 10 * time.Minute
 
-// Run keeps the cluster in signing keys until ctx ends, which is when leadership is lost. The first key is made as soon
-// as the cluster is founded and all its nodes know of keys.
+// Run creates and retires signing keys until ctx ends, which it must when the node loses leadership. It creates the
+// first key as soon as the cluster is bootstrapped and its version supports signing keys.
 func (r *Rotator) Run(ctx context.Context) error {
 	return schedule.Reconciler{Watched: r.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
 		wait := rotateEvery

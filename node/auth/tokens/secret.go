@@ -9,11 +9,11 @@ import (
 	"loggia/internal/digest"
 )
 
-// hintLength is how much of a secret is kept in clear, so that people can tell theirs apart.
+// hintLength is how many characters of a secret are stored in plain text, so that users can tell their secrets apart.
 const hintLength = 3
 
-// hasSecret says whether text is one of a principal's secrets that are good at now. Every secret is compared, in
-// constant time, and one comparison is made where there is none.
+// hasSecret reports whether text is one of a principal's unexpired secrets. To keep the timing uniform, it compares
+// every secret in constant time, and makes one comparison even if there is no secret.
 func hasSecret(p *gallery.Principal, text string, now time.Time) bool {
 	h := digest.Of([]byte(text))
 	if p == nil {
@@ -32,7 +32,8 @@ func hasSecret(p *gallery.Principal, text string, now time.Time) bool {
 	return good == 1
 }
 
-// SecretOf makes the row of a client secret. The text has 256 random bits, so a plain SHA-256 of it cannot be searched.
+// SecretOf returns the row of a client secret. The text has 256 random bits, so an unsalted SHA-256 resists brute
+// force.
 func SecretOf(id, text, name string, expires time.Time) (gallery.Secret, error) {
 	if !clientsecret.Valid(text) {
 		return gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "add secret", Field: "secret", Message: "must be 32 random bytes in base64url without padding"}

@@ -13,7 +13,7 @@ import (
 	"loggia/internal/outgoing"
 )
 
-// View is the state as a service reads it; rows that are not there are nil.
+// View is the part of the cluster state that a Service reads. Missing rows are nil.
 type View interface {
 	Cluster() *gallery.Cluster
 	SigningKey(id string) *gallery.SigningKey
@@ -28,19 +28,19 @@ type View interface {
 // Options is what a Service needs.
 type Options struct {
 	State func() View
-	// Create puts a new principal into the log; the node leads. gallery.ErrConflict: another has its names.
+	// Create commits a new principal on the leader. It returns gallery.ErrConflict if one of its names is taken.
 	Create func(ctx context.Context, p gallery.Principal) error
-	// Settle brings the state up to date, as far as a leader can be asked in a moment. A client that is not known here may have been
-	// made on another node just now.
+	// Settle brings the state up to date, if a leader responds in time. An unknown client may just have been created
+	// through another node.
 	Settle func(ctx context.Context)
-	Secret []byte // the cluster's: it opens the signing keys
+	Secret []byte // the cluster secret, which unseals the signing keys
 	Now    func() time.Time
 	Logger *slog.Logger
 	Proxy  outgoing.Proxy // for requests to external issuers; nil: none
 }
 
-// Service issues and checks tokens from the node's own state, so that logins work without a leader. It is safe for use
-// by many goroutines.
+// Service issues and verifies tokens from the node's local state, so that logins work without a leader. It is safe for
+// concurrent use.
 type Service struct {
 	o       Options
 	keys    *keyring
@@ -98,7 +98,7 @@ func (s *Service) Token(ctx context.Context, g sts.Grant) (sts.Answer, error) {
 	return sts.Answer{Token: m.Token, Issued: m.Issued, Expires: m.Expires}, nil
 }
 
-// client answers client_credentials.
+// client serves the client_credentials grant.
 func (s *Service) client(v View, g sts.Grant) (Minted, error) {
 	id := g.Client
 	if g.Assertion != "" {
@@ -106,14 +106,14 @@ func (s *Service) client(v View, g sts.Grant) (Minted, error) {
 	}
 	p := v.PrincipalByApp(gallery.AppID(id))
 	good, how := s.proves(v, p, g)
-	// Only after the same work as for one that is known (S2).
+	// An unknown client is refused only after the same work as a known one, so that timing reveals nothing (S2).
 	if !good || p == nil || p.Disabled || p.Kind != gallery.KindServicePrincipal || g.Tenant != "" && g.Tenant != string(p.Tenant) {
 		return Minted{}, sts.ErrClient
 	}
 	return s.mint(v, p, nil, how)
 }
 
-// proves says whether the client proved that it is p. It does the same work where p is nil.
+// proves reports whether the client has authenticated as p. It does the same work if p is nil.
 func (s *Service) proves(v View, p *gallery.Principal, g sts.Grant) (bool, string) {
 	if g.Assertion != "" {
 		if err := s.assertion(v, p, g); err != nil {

@@ -33,7 +33,7 @@ func TestClientGetsAToken(t *testing.T) {
 	if err := json.Unmarshal(payload, &c); err != nil {
 		t.Fatal(err)
 	}
-	// aud must be one text: Terraform reads no list.
+	// aud must be a single string, because Terraform cannot read a list.
 	for name, want := range map[string]any{"aud": AudienceOf(clusterID), "iss": IssuerOf(clusterID), "oid": string(objectID), "sub": string(objectID),
 		"tid": string(tenantID), "appid": appID, "idtyp": "app", "ver": "1.0", "exp": float64(start.Add(time.Hour).Unix())} {
 		if c[name] != want {
@@ -86,7 +86,7 @@ func TestSeveralSecrets(t *testing.T) {
 	}
 }
 
-// A client that was made on another node a moment ago logs in here, too.
+// A client that was just created through another node can log in.
 func TestAClientFromElsewhere(t *testing.T) {
 	r := newRig(t)
 	late := r.rows.principals
@@ -114,7 +114,7 @@ func TestNoKeyPasses(t *testing.T) {
 	}
 }
 
-// TestTricks forges tokens in every way that is known, each from a good one.
+// Each case applies one known forgery to a valid token.
 func TestTricks(t *testing.T) {
 	r := newRig(t)
 	row := r.rows.keys[0]
@@ -227,7 +227,7 @@ func TestClocksMayDiffer(t *testing.T) {
 	}
 }
 
-// TestRotation turns keys for half a year, looking every hour, and holds what clients rely on.
+// TestRotation rotates keys hourly for half a year, and asserts the properties that clients rely on.
 func TestRotation(t *testing.T) {
 	var keys []*gallery.SigningKey
 	published := map[string]time.Time{}

@@ -1,3 +1,3 @@
-// Package importer makes disks from what rows name by URL, or from disks of another domain: the nodes of a row's region fetch the bytes and
-// take them in like any publish.
+// Package importer creates disks from URLs and from the disks of other domains. The nodes of the resource's region
+// fetch the data and store it as an ordinary upload.
 package importer

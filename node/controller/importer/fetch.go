@@ -32,15 +32,15 @@ type sources struct {
 	client   *outgoing.Client
 	accounts map[string]account
 	max      int64
-	home     func() gallery.SubscriptionID // whose accounts are those that name no subscription
+	home     func() gallery.SubscriptionID // returns the owner of accounts that name no subscription
 }
 
-// account is what a storage account stands for.
+// account is a configured storage account.
 type account struct {
-	subscription gallery.SubscriptionID // "": the default one
+	subscription gallery.SubscriptionID // empty means the default subscription
 	prefix       string
-	bucket       *s3.Store        // or
-	client       *outgoing.Client // fetched as it is, from this origin only
+	bucket       *s3.Store        // set if the account is an S3 bucket
+	client       *outgoing.Client // otherwise: fetches without credentials, from this origin only
 }
 
 var _ Fetcher = (*Web)(nil)
@@ -144,8 +144,8 @@ func (w *sources) Close() error {
 	return err
 }
 
-// open opens a source. A URL that belongs to an account is fetched as the account says; an account that is named and unknown is refused, and so
-// is a URL outside of its prefix.
+// open opens a source. A URL below an account's prefix is fetched with that account's settings. If the import names an
+// account, the account must exist and the URL must be below its prefix.
 func (w *sources) open(ctx context.Context, i *gallery.Import, dir string, told func(done int64)) (Fetched, error) {
 	if i.Account == "" {
 		f, err := w.client.Open(ctx, i.URI, w.max, dir, told)
@@ -175,7 +175,8 @@ func (w *sources) open(ctx context.Context, i *gallery.Import, dir string, told 
 	return w.object(ctx, a, key, dir, told)
 }
 
-// owns says whether an id names the account of the subscription that it belongs to. A bare name is one of the default subscription.
+// owns reports whether an id names the account in the subscription that owns it. A bare name refers to the default
+// subscription.
 func (w *sources) owns(id string, a account) bool {
 	of := a.subscription
 	if of == "" {
@@ -185,14 +186,15 @@ func (w *sources) owns(id string, a account) bool {
 	return err == nil && strings.EqualFold(string(parsed.Subscription()), string(of)) || !strings.Contains(id, "/") && of == w.home()
 }
 
-// keyOf is the name of what lies below an account's prefix. It never leads out of it, however a server reads the path.
+// keyOf returns the object key for the part of a URL after an account's prefix. It refuses any path that a server could
+// resolve to something outside the prefix.
 func keyOf(rest string) (string, error) {
-	path, _, _ := strings.Cut(rest, "?") // a signature, which our own credentials make needless
+	path, _, _ := strings.Cut(rest, "?") // drops a signature, since the account has its own credentials
 	key, err := url.PathUnescape(path)
 	if err != nil || !utf8.ValidString(key) {
 		return "", fmt.Errorf("%w: the path is malformed", outgoing.ErrInvalid)
 	}
-	for plain := key; ; { // a server that unescapes more than once must not find more
+	for plain := key; ; { // some servers unescape more than once
 		for part := range strings.FieldsFuncSeq(plain, func(r rune) bool { return strings.ContainsRune(`/\#;?`, r) }) {
 			if part == "." || part == ".." {
 				return "", fmt.Errorf("%w: the path must not contain . or .. segments", outgoing.ErrInvalid)
@@ -213,7 +215,7 @@ func fetched(f *outgoing.File, err error) (Fetched, error) {
 	return f, nil
 }
 
-// object is one of a bucket, read by large ranges.
+// object is an S3 object that is read in large ranges.
 type object struct {
 	*outgoing.Blocks
 	identity string

@@ -13,7 +13,7 @@ import (
 	"loggia/testing/harness/s3servers"
 )
 
-// TestBuckets: the account of a real S3 server is read with its credentials, which no URL holds.
+// An account on a real S3 server is read with its configured credentials, which are not in the URL.
 func TestBuckets(t *testing.T) {
 	srv := s3servers.Start(t, s3servers.Kinds()[0])
 	bucket := srv.NewBucket(t)

@@ -45,7 +45,7 @@ func fetch(t *testing.T, w *Web, i gallery.Import) ([]byte, error) {
 	return io.ReadAll(io.NewSectionReader(f, 0, f.Size()))
 }
 
-// TestAccounts: a storage account stands for a prefix of URLs, and for nothing beside it.
+// A storage account gives access to the URLs below its prefix and to nothing else.
 func TestAccounts(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("ETag", `"x"`)
@@ -71,10 +71,10 @@ func TestAccounts(t *testing.T) {
 	}
 }
 
-// TestAuthority: a server by https needs a certificate of a known authority, and imports.ca_file makes one known.
+// An HTTPS server needs a certificate from a trusted CA, and imports.ca_file adds one.
 func TestAuthority(t *testing.T) {
 	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "golden") }))
-	srv.Config.ErrorLog = log.New(io.Discard, "", 0) // it says that a client refused it
+	srv.Config.ErrorLog = log.New(io.Discard, "", 0) // hides the logs of refused handshakes
 	srv.StartTLS()
 	defer srv.Close()
 	ca := filepath.Join(t.TempDir(), "ca.crt")
@@ -92,7 +92,7 @@ func TestAuthority(t *testing.T) {
 	}
 }
 
-// TestReasons: what an operator reads, and whether trying again may help.
+// Each error maps to the reason that an operator sees, and is either temporary or permanent.
 func TestReasons(t *testing.T) {
 	for _, test := range []struct {
 		err    error

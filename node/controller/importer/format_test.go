@@ -21,7 +21,7 @@ import (
 	"loggia/transfer/codec"
 )
 
-// TestFormats: an import takes every format in every wrapper, from servers with ranges and without.
+// An import accepts every disk format in every archive or compression, from servers with and without ranges.
 func TestFormats(t *testing.T) {
 	dir := t.TempDir()
 	raw := filepath.Join(dir, "disk.raw")

@@ -26,13 +26,13 @@ import (
 	"loggia/transfer/publish"
 )
 
-// uploads is the space of names in which an upload's id follows from its import's and its source's: whoever goes on with an import goes on with its upload,
-// unless the source changed.
+// uploads is the UUID namespace of upload ids, which derive from the import's id and the source's identity. A retried
+// import therefore resumes its upload, unless the source has changed.
 var uploads = uuid.MustParse("0d5b6a3c-3c3b-4a53-8f1b-6a4d8b1f3f5e")
 
 // once makes one attempt to upload the disks, and sets j.uploads.
 func (l *Loop) once(ctx context.Context, j *job) error {
-	// The right to read the source and to write the row was checked when the row was written; what is left is the node's own work.
+	// The user's permissions were checked when the import was requested. From here on the node acts on its own behalf.
 	ctx = authn.With(ctx, authn.Principal{Name: "import"})
 	if j.staged != nil {
 		return l.publishStaged(ctx, j)
@@ -89,7 +89,7 @@ func (j *job) completion() command.Command {
 	return j.complete(j.uploads[0])
 }
 
-// uploadOf is the id of the upload for what a name stands for. Somebody may have abandoned one.
+// uploadOf derives an upload id from a name. It skips the ids of abandoned uploads.
 func (l *Loop) uploadOf(name string) gallery.UploadID {
 	for {
 		id := gallery.UploadID(uuid.NewSHA1(uploads, []byte(name)).String())
@@ -100,7 +100,7 @@ func (l *Loop) uploadOf(name string) gallery.UploadID {
 	}
 }
 
-// open opens the source. Its identity says whether it is as it was at the last try; stored disks never change.
+// open opens the source. identity changes if the source's content does. Stored disks never change.
 func (l *Loop) open(ctx context.Context, j *job) (_ File, identity string, err error) {
 	if j.imp.Source != "" {
 		if d := l.o.State().Disk(j.imp.Source); d != nil && d.Domain.Encrypted() && j.encryptionSet == "" {
@@ -116,10 +116,10 @@ func (l *Loop) open(ctx context.Context, j *job) (_ File, identity string, err e
 	return f, " " + f.Identity(), nil
 }
 
-// errNoCopy: the source is a disk of which this region has no copy, nor will have one.
+// errNoReplica means that the source disk has no replica in this region and will not get one.
 var errNoCopy = errors.New("the source has no replica in this region")
 
-// stored opens a disk of another domain. One that is on its way into this region may be read later.
+// stored opens a disk of another domain. The error is temporary while the disk is being replicated to this region.
 func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
 	v := l.o.State()
 	if v.Disk(id) == nil {
@@ -181,9 +181,9 @@ func (r remote) Send(ctx context.Context, worker int, batch []byte) error {
 	return err
 }
 
-// reasonOf says why an import failed, and whether trying again cannot help.
+// reasonOf returns the reason for a failed import, and whether the failure is permanent.
 func reasonOf(err error) (gallery.Reason, bool) {
-	// Errors of our own nodes and stores have a kind, also where what is behind them would mean something else of a source.
+	// An error with a gallery.Kind comes from our own nodes or stores, so its cause must not be blamed on the source.
 	if own := (*gallery.Error)(nil); errors.As(err, &own) && !errors.Is(err, blobstore.ErrFull) && (own.Kind == gallery.ErrUnavailable || own.Kind == gallery.ErrInternal) {
 		return gallery.ReasonStoreUnavailable, false
 	}
@@ -192,7 +192,7 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		reason gallery.Reason
 		final  bool
 	}{
-		{blobstore.ErrFull, gallery.ReasonStoreFull, false}, // before ErrLimit, as which an upload says it
+		{blobstore.ErrFull, gallery.ReasonStoreFull, false}, // must precede ErrLimit, because an upload wraps it in one
 		{outgoing.ErrForbidden, gallery.ReasonSourceForbidden, true}, {outgoing.ErrRefused, gallery.ReasonSourceForbidden, true},
 		{blobstore.ErrForbidden, gallery.ReasonSourceForbidden, true},
 		{outgoing.ErrInvalid, gallery.ReasonSourceInvalid, true}, {outgoing.ErrTooLarge, gallery.ReasonSourceInvalid, true},
@@ -216,5 +216,5 @@ func reasonOf(err error) (gallery.Reason, bool) {
 	return gallery.ReasonUnreachable, false
 }
 
-// unsupported is for what a fetcher cannot do.
+// unsupported returns the error for a source that a fetcher cannot read.
 func unsupported(what string) error { return fmt.Errorf("%w: %s", outgoing.ErrForbidden, what) }

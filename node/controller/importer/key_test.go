@@ -38,7 +38,7 @@ func FuzzKeyOf(f *testing.F) {
 			return
 		}
 		below, _, _ := strings.Cut(rest, "?")
-		for range 3 { // a server that unescapes as often as that, and then cleans the path
+		for range 3 { // imitates a server that unescapes up to 3 times and then cleans the path
 			if clean := path.Clean("/golden/" + below); clean != "/golden" && !strings.HasPrefix(clean, "/golden/") {
 				t.Fatalf("%q leads to %q", rest, clean)
 			}
@@ -51,7 +51,7 @@ func FuzzKeyOf(f *testing.F) {
 	})
 }
 
-// TestWithinPrefix: no spelling of a URL leads out of the prefix that an account stands for.
+// No spelling of a URL escapes from an account's prefix.
 func TestWithinPrefix(t *testing.T) {
 	srv := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { t.Errorf("the server was asked for %s", r.URL) }))
 	defer srv.Close()

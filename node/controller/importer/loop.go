@@ -19,27 +19,28 @@ import (
 	"loggia/transfer/buffer"
 )
 
-// Reporter puts this node's reports into the log.
+// Reporter commits this node's reports.
 type Reporter interface {
 	Report(ctx context.Context, c command.Command) (command.Result, error)
 }
 
-// Fetcher opens what an import names by URL.
+// Fetcher opens the URLs of imports.
 type Fetcher interface {
-	// Open opens the bytes. They end with ctx. dir is for a copy where one is needed, and told hears how many bytes of that there are.
+	// Open returns a file that is usable until ctx ends. If it must be downloaded first, the copy goes to dir, and told
+	// receives the number of bytes copied so far.
 	Open(ctx context.Context, i *gallery.Import, dir string, told func(done int64)) (Fetched, error)
 }
 
-// File is bytes that are read at random.
+// File is a file with random access.
 type File interface {
 	diskformat.Source
 	Close() error
 }
 
-// Fetched is a File that others may change between two tries.
+// Fetched is a File whose source may change between two attempts.
 type Fetched interface {
 	File
-	// Identity is another one whenever the bytes are others.
+	// Identity changes whenever the content does.
 	Identity() string
 }
 
@@ -49,30 +50,30 @@ type Options struct {
 	Region  gallery.RegionName
 	Watched func() (*state.View, *state.Watch)
 	State   func() *state.View
-	Alive   func(gallery.NodeID) bool // by rumour; wrong only costs work
+	Alive   func(gallery.NodeID) bool // according to gossip; a wrong result only causes duplicate work
 	Uploads chunks.Uploads
 	Reports Reporter
 	Fetch   Fetcher
 	// Staged opens the content of an uploaded or empty managed disk.
 	Staged func(*gallery.Snapshot) (diskformat.Disk, error)
-	// Disk opens a stored disk, of whatever domain, for reading at random.
+	// Disk opens a stored disk of any domain for random access.
 	Disk    func(ctx context.Context, id gallery.DiskID) (File, error)
 	Pool    *buffer.Pool // for publishing
 	Zstd    diskformat.Decompressor
 	TempDir string
-	MaxSize func() int64 // of what a compressed file unpacks to, in bytes; nil: what the largest disk may take
+	MaxSize func() int64 // limits the unpacked size of a file, in bytes; nil allows the largest disk
 	Now     func() time.Time
 	Log     *slog.Logger
 }
 
-// The pace of the loop.
+// Intervals and timeouts of the loop.
 const (
 	atOnce   = 2
-	patience = time.Hour // of trying without getting on, before an import is given up for a reason that may pass
+	patience = time.Hour // without progress, after which a temporary failure becomes permanent
 	lookAt   = 30 * time.Second
 )
 
-// Loop makes the disks of one region's imports, those of this node's share.
+// Loop runs this node's share of its region's imports.
 type Loop struct {
 	o Options
 
@@ -96,10 +97,10 @@ func (l *Loop) maxSize() int64 {
 	return l.o.MaxSize()
 }
 
-// job is one disk to make.
+// job is the import of one disk.
 type job struct {
 	imp      gallery.Import
-	target   string // id of the row, in Azure's terms
+	target   string // ARM id of the resource
 	content  gallery.ContentKind
 	complete func(gallery.UploadID) command.Command
 	fail     func(gallery.Reason, string) command.Command
@@ -113,12 +114,13 @@ type job struct {
 	// completeDisks replaces complete for a file with several disks. It is nil if only one is allowed.
 	completeDisks func([]gallery.UploadID) command.Command
 
-	// Of the tries so far.
+	// The results of earlier attempts.
 	uploads                    []gallery.UploadID // of the last one
-	copied, verified, unpacked int64              // bytes, of the one that came furthest
+	copied, verified, unpacked int64              // bytes; the maximum over all attempts
 }
 
-// moved notes how far a try came with what is to be done before anything is published. What always fails at the same place does not get on.
+// recordProgress notes how far an attempt got in a phase before the upload. Only a new maximum counts as progress, so
+// an import that always fails at the same point times out.
 func (j *job) moved(furthest *int64, done int64) {
 	if done > *furthest {
 		*furthest = done
@@ -126,7 +128,7 @@ func (j *job) moved(furthest *int64, done int64) {
 	}
 }
 
-// Run looks, compares and works until ctx ends.
+// Run reconciles the imports with the cluster state until ctx ends.
 func (l *Loop) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
@@ -136,7 +138,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	}}.Run(ctx)
 }
 
-// reconcile begins what is wanted and ends what no longer is.
+// reconcile starts the jobs of pending imports and cancels those that are no longer needed.
 func (l *Loop) reconcile(ctx context.Context, v *state.View, work *sync.WaitGroup) {
 	wanted := map[gallery.ImportID]job{}
 	for _, j := range jobs(v, l.o.Region) {
@@ -180,7 +182,7 @@ func (l *Loop) ended(id gallery.ImportID, stop context.CancelFunc) {
 	delete(l.running, id)
 }
 
-// mine shares imports out among the region's nodes that seem to live.
+// mine reports whether an import is assigned to this node. Imports are divided among the region's live nodes.
 func (l *Loop) mine(v *state.View, id gallery.ImportID) bool {
 	var nodes []gallery.NodeID
 	for _, n := range v.Nodes(l.o.Region) {
@@ -250,7 +252,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 	return out
 }
 
-// do works until the disk is there, the import is given up, or ctx ends.
+// do retries an import until it succeeds, fails permanently, or ctx ends.
 func (l *Loop) do(ctx context.Context, j job) {
 	log := l.o.Log.With("import", j.imp.ID, "for", j.target)
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: time.Minute}, nil)
@@ -273,7 +275,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 		case ctx.Err() != nil || !l.wanted(j.imp.ID):
 			return
 		}
-		if errors.Is(err, gallery.ErrStaleRepository) { // all is there, but for what others removed meanwhile
+		if errors.Is(err, gallery.ErrStaleRepository) { // everything was stored, but garbage collection has removed some of it
 			j.patience.Progressed()
 		}
 		reason, final := reasonOf(err)
@@ -294,7 +296,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 	}
 }
 
-// wanted says whether the import still waits to be done.
+// wanted reports whether an import is still pending.
 func (l *Loop) wanted(id gallery.ImportID) bool {
 	return slices.ContainsFunc(jobs(l.o.State(), l.o.Region), func(j job) bool { return j.imp.ID == id })
 }

@@ -26,9 +26,9 @@ func content(n int) []byte {
 	return b
 }
 
-// within lets the loop work for a while of the bubble's time.
+// within runs the loop for a period of virtual time.
 func within(d time.Duration) {
-	time.Sleep(d) // the bubble's clock, not ours
+	time.Sleep(d) // virtual time
 	synctest.Wait()
 }
 
@@ -54,7 +54,7 @@ func TestSnapshot(t *testing.T) {
 	})
 }
 
-// TestVersion: a version's disks are made each for itself, and a package may have any length.
+// The disks of a version are imported independently, and a package may have any length.
 func TestVersion(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, pack, conf := newRig(t), content(1<<20+7), content(13)
@@ -112,7 +112,7 @@ func TestTriesAgain(t *testing.T) {
 	})
 }
 
-// TestPatience: what may pass is tried for an hour, with pauses, and then given up for good.
+// A temporary failure is retried with backoff for an hour, and then becomes permanent.
 func TestPatience(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
@@ -138,7 +138,7 @@ func TestPatience(t *testing.T) {
 	})
 }
 
-// slow is a file that cannot be read any more after hours.
+// slow is a file whose reads fail after hours.
 type slow struct{ File }
 
 func (s slow) ReadAt([]byte, int64) (int, error) {
@@ -146,7 +146,7 @@ func (s slow) ReadAt([]byte, int64) (int, error) {
 	return 0, blobstore.ErrUnavailable
 }
 
-// TestALongImportIsTriedAgain: what was done before a first failure does not count against it.
+// The time spent before the first failure does not count toward the retry timeout.
 func TestALongImportIsTriedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
@@ -166,7 +166,7 @@ func TestALongImportIsTriedAgain(t *testing.T) {
 	})
 }
 
-// TestGivenUp: what cannot pass fails at once, with a message that the log takes, whatever bytes the error holds.
+// A permanent failure is reported at once, with a valid message whatever bytes the error contains.
 func TestGivenUp(t *testing.T) {
 	for _, test := range []struct {
 		name string
@@ -209,7 +209,8 @@ func TestGivenUp(t *testing.T) {
 	}
 }
 
-// TestStored: a disk of another domain is read where this region has a copy, and where it never will the failure says where it is.
+// A disk of another domain is read from this region's replica. If it will never have one, the error names the regions
+// that do.
 func TestStored(t *testing.T) {
 	for _, test := range []struct {
 		name    string
@@ -250,7 +251,7 @@ func TestStored(t *testing.T) {
 	}
 }
 
-// TestWithdrawn: an import whose row goes is ended, and nobody reports about it.
+// An import whose resource is deleted is canceled without a report.
 func TestWithdrawn(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
@@ -268,7 +269,7 @@ func TestWithdrawn(t *testing.T) {
 	})
 }
 
-// TestGoesOn: a node that ended after the upload was whole leaves only the report to be made.
+// If a node stopped after the upload was complete, the next attempt only sends the report.
 func TestGoesOn(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
@@ -291,7 +292,7 @@ func TestGoesOn(t *testing.T) {
 	})
 }
 
-// TestASourceThatChangesBetweenTries: what came of the bytes before is not mixed with those of now.
+// Data from before and after a change of the source is never mixed.
 func TestASourceThatChangesBetweenTries(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries, now := newRig(t), 0, content(1<<20+512)
@@ -316,7 +317,7 @@ func TestASourceThatChangesBetweenTries(t *testing.T) {
 	})
 }
 
-// TestShares: of the nodes that live exactly one takes an import; what a dead one had, another takes.
+// Exactly one live node runs each import, and another one takes over from a dead node.
 func TestShares(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		tries, dead, other := map[gallery.NodeID]int{}, map[gallery.NodeID]bool{}, controllertest.Node(2)

@@ -8,8 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// TestReasonOfAStoreThatIsFull: an upload says of a full store that it is a limit, as it does of a source that is too large. Only the
-// latter is the source's fault, and final.
+// An upload returns ErrLimit both for a full store and for a source that is too large. Only the latter is permanent.
 func TestReasonOfAStoreThatIsFull(t *testing.T) {
 	limit := &gallery.Error{Kind: gallery.ErrLimit, Op: "upload"}
 	if r, final := reasonOf(fmt.Errorf("send batch: %w", limit)); r != gallery.ReasonSourceInvalid || !final {
@@ -21,7 +20,7 @@ func TestReasonOfAStoreThatIsFull(t *testing.T) {
 	}
 }
 
-// TestReasonOfOurOwnStore: a store of the region that refuses, or lacks something, is no fault of the source, and may be mended.
+// A refusal or a missing object in the region's own store is temporary, and is not blamed on the source.
 func TestReasonOfOurOwnStore(t *testing.T) {
 	for _, cause := range []error{blobstore.ErrForbidden, blobstore.ErrNotFound, blobstore.ErrUnavailable} {
 		err := fmt.Errorf("send batch: %w", &gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload", Err: fmt.Errorf("put: %w", cause)})

@@ -91,7 +91,7 @@ func (r *rig) reports() string {
 	return fmt.Sprint(r.done)
 }
 
-// file is bytes.
+// file is a File in memory.
 type file struct {
 	*bytes.Reader
 	identity string
@@ -104,7 +104,7 @@ func of(b []byte) (File, error) {
 func (file) Close() error       { return nil }
 func (f file) Identity() string { return f.identity }
 
-// broken is a file that cannot be read in the middle.
+// broken is a file whose reads fail halfway.
 type broken struct{ file }
 
 func (b broken) ReadAt(p []byte, off int64) (int, error) {
@@ -133,7 +133,7 @@ func (steady) Identity() string { return "" }
 
 type fetcher struct{ *rig }
 
-// root is the content's identity.
+// root returns the manifest root of some content.
 func (r *rig) root(b []byte) string {
 	res, err := publish.Root(r.T.Context(), plain(b), publish.Options{Pool: buffer.New(64 << 20), Workers: 2, TempDir: r.T.TempDir()})
 	if err != nil {
@@ -142,7 +142,7 @@ func (r *rig) root(b []byte) string {
 	return res.Root.String()
 }
 
-// plain is a disk of which nothing is known.
+// plain is a disk without information about holes.
 type plain []byte
 
 func (p plain) Size() int64                                              { return int64(len(p)) }

@@ -7,7 +7,7 @@ import (
 	"loggia/gallery"
 )
 
-// operations ends those whose time is over and forgets the old ones.
+// operations fails the ARM operations that have timed out, and deletes old ones.
 func (l *Leader) operations(ctx context.Context) error {
 	v, _ := l.o.Watched()
 	now := l.o.Now()
@@ -17,7 +17,7 @@ func (l *Leader) operations(ctx context.Context) error {
 	return l.propose(ctx, &command.ExpireOperations{})
 }
 
-// groups goes on with the resource groups that are being deleted, until they are gone.
+// groups continues the deletion of resource groups until they are gone.
 func (l *Leader) groups(ctx context.Context) error {
 	v, _ := l.o.Watched()
 	for _, g := range v.GroupsDeleting() {
@@ -43,8 +43,8 @@ func (l *Leader) sweep(ctx context.Context, ref gallery.GroupRef) error {
 	}
 }
 
-// version raises the cluster version to what every member says that it understands (M4). While one does not answer, or answers as
-// an older release does, nothing changes.
+// version raises the cluster version to the highest that all members support (M4). It changes nothing while a member is
+// unreachable or runs an older release.
 func (l *Leader) version(ctx context.Context) error {
 	v, _ := l.o.Watched()
 	c := v.Cluster()

@@ -17,13 +17,13 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-// oneNode is a log of one machine.
+// oneNode is a Raft log with one state machine.
 type oneNode struct {
 	t     *testing.T
 	m     *machine.Machine
 	index uint64
 	now   time.Time
-	knows map[gallery.NodeID]uint32 // what Understands answers; absent: an error
+	knows map[gallery.NodeID]uint32 // the results of Understands; a missing node gives an error
 	sent  map[command.Kind]int
 }
 
@@ -88,7 +88,7 @@ func (n *oneNode) joinRegion(number int, region gallery.RegionName) gallery.Node
 	return node
 }
 
-// TestCollectorsClaimsRunOut holds that the claim of a collector whose node is gone ends, also where no copy is being made.
+// The GC claim of a lost node expires, even if no replication is running.
 func TestCollectorsClaimsRunOut(t *testing.T) {
 	n, l := newNode(t, command.CurrentVersion)
 	dead, other := n.join(1), n.join(2)
@@ -107,8 +107,8 @@ func TestCollectorsClaimsRunOut(t *testing.T) {
 	n.do(&command.RepositoryClaim{Repository: k, Node: other, Lease: time.Minute})
 }
 
-// TestSuccessorWaitsALease has another node lead a second after a claim was granted, and ten minutes after the last word of another holder. Its machine's clock is
-// wrong. Neither claim ends before the holders had a whole lease to be heard.
+// A node with a wrong clock becomes the leader 1 second after one claim was granted, and 10 minutes after another was
+// last renewed. Neither claim expires before its holder has had a full lease to renew it.
 func TestSuccessorWaitsALease(t *testing.T) {
 	const lease, gap = 2 * time.Minute, 10 * time.Minute
 	for _, wrong := range []time.Duration{0, 8 * 24 * time.Hour, -8 * 24 * time.Hour} {
@@ -147,7 +147,7 @@ func TestSuccessorWaitsALease(t *testing.T) {
 	}
 }
 
-// TestUnreachable holds that a copy which nobody takes up counts as failed after a day, and not before (D8).
+// A replica that no node claims counts as failed after one day, and not before (D8).
 func TestUnreachable(t *testing.T) {
 	n, l := newNode(t, command.CurrentVersion)
 	home := n.join(1)
@@ -202,7 +202,7 @@ func TestUnreachable(t *testing.T) {
 	}
 }
 
-// TestVersionWaitsForAll holds that the cluster version is raised when the last member understands it, and not before.
+// The cluster version is raised only when the last member supports it.
 func TestVersionWaitsForAll(t *testing.T) {
 	n, l := newNode(t, 1)
 	first, second := n.join(1), n.join(2)
@@ -216,7 +216,7 @@ func TestVersionWaitsForAll(t *testing.T) {
 		}
 	}
 	n.knows[first] = command.CurrentVersion
-	want(1) // the second does not answer
+	want(1) // the second node does not respond
 	n.knows[second] = 1
 	want(1)
 	n.knows[second] = command.CurrentVersion + 7
@@ -279,7 +279,7 @@ func TestOperationsAreForgotten(t *testing.T) {
 	}
 }
 
-// TestCollectorsClaimsExpire: one of a node that is gone keeps the region's other nodes from the repository until the leader ends it.
+// The GC claim of a lost node blocks the region's other nodes until the leader expires it.
 func TestCollectorsClaimsExpire(t *testing.T) {
 	n, l := newNode(t, command.CurrentVersion)
 	gone := n.join(1)

@@ -11,8 +11,8 @@ import (
 	"loggia/node/controller/schedule"
 )
 
-// seats keeps the raft configuration what the nodes' seats say. A seat is an operator's committed request (a join
-// token, a promotion); nothing here acts on health (C5).
+// reconcileRoles makes the Raft configuration match the nodes' desired roles. Those come from an operator's join token
+// or promotion. A node's health never triggers a change (C5).
 func (l *Leader) seats(ctx context.Context) error {
 	return schedule.Reconciler{Watched: l.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
 		step, err := l.seat(ctx, v)
@@ -27,7 +27,7 @@ func (l *Leader) seats(ctx context.Context) error {
 	}}.Run(ctx)
 }
 
-// seat takes one step: one server is changed at a time. It says whether it did.
+// changeOneServer makes at most one change to the Raft configuration, and reports whether it did.
 func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 	servers, err := l.o.Raft.Servers()
 	if err != nil {
@@ -37,14 +37,14 @@ func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 	for _, s := range servers {
 		have[s.ID] = s.Voter
 	}
-	voters, kept := 0, false // voters that stay; whether one has to be kept that was removed
+	voters, kept := 0, false // the voters that stay, and whether a removed voter is still needed for a quorum
 	for _, s := range servers {
 		switch {
 		case v.Node(s.ID) != nil:
 			if s.Voter {
 				voters++
 			}
-		case s.ID == l.o.Self: // below
+		case s.ID == l.o.Self: // handled below
 		case s.Voter && !l.lives(ctx, have, s.ID, ""):
 			kept = true
 			l.o.Logger.Warn("deferring removal of a voter: the remaining reachable voters would not form a quorum", "node", s.ID)
@@ -54,12 +54,12 @@ func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 		}
 	}
 	nodes := v.Nodes("")
-	if len(nodes) == 0 { // the founder is none yet
+	if len(nodes) == 0 { // the first node has not been added yet
 		return false, nil
 	}
-	if v.Node(l.o.Self) == nil && !kept && voters > 0 { // else a removed one might lead next, or nobody: then another one gets a vote first
+	if v.Node(l.o.Self) == nil && !kept && voters > 0 { // the next leader must be a member, so other changes come first
 		l.o.Logger.Info("this node was removed; transferring leadership")
-		return true, l.o.Raft.Transfer(ctx) // whoever leads then takes it out of the configuration
+		return true, l.o.Raft.Transfer(ctx) // the next leader removes this node from the configuration
 	}
 	for _, n := range nodes {
 		if _, in := have[n.ID]; !in {
@@ -78,11 +78,11 @@ func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 	return false, nil
 }
 
-// patience is how long a voter may take to answer.
+// pingTimeout is how long a voter may take to respond.
 const patience = 5 * time.Second
 
-// lives says whether a majority answers once one node has lost its vote, or another one has got one: raft counts by the new configuration at once, and without a
-// majority nobody could take the change back.
+// keepsQuorum reports whether a quorum would respond if the node without lost its vote, or the node with gained one.
+// Raft uses a new configuration at once, so a change that loses the quorum could not be undone.
 func (l *Leader) lives(ctx context.Context, voter map[gallery.NodeID]bool, without, with gallery.NodeID) bool {
 	all, answer := 0, 0
 	for id, votes := range voter {
@@ -103,11 +103,11 @@ func (l *Leader) lives(ctx context.Context, voter map[gallery.NodeID]bool, witho
 	return 2*answer > all
 }
 
-// maxVoters is the most that vote: more cost more than they give.
+// maxVoters limits the voters. More would slow down writes for little gain in fault tolerance.
 const maxVoters = 7
 
-// next returns the nodes of which the first that answers is to get a vote: the number of voters is odd whenever no change is
-// under way, so a second one waits for a third. Regions without a voter come first.
+// promotionCandidates returns the nodes to promote, in order of preference. Regions without a voter come first. The
+// number of voters stays odd between changes, so a second voter is added only when a third is waiting too.
 func next(nodes []*gallery.Node, voter map[gallery.NodeID]bool, voters int) []*gallery.Node {
 	var waiting []*gallery.Node
 	held := map[gallery.RegionName]int{}

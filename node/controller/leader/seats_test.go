@@ -51,7 +51,7 @@ func TestVotersAreOdd(t *testing.T) {
 	}
 }
 
-// TestVotesAreOfTheLiving: no change of the voters leaves a cluster without a majority that answers.
+// No change of the voters leaves the cluster without a reachable quorum.
 func TestVotesAreOfTheLiving(t *testing.T) {
 	for _, tc := range []struct {
 		voters, dead  string
@@ -108,18 +108,18 @@ func (g *group) Transfer(context.Context) error {
 	return nil
 }
 
-// TestSteps: what the leader a does next, by the nodes that are members and the servers that raft has, voters in upper case.
+// Each case gives the members and the Raft servers, with voters in upper case, and the next step of the leader a.
 func TestSteps(t *testing.T) {
 	for _, tc := range []struct{ members, servers, dead, want string }{
-		{"", "A", "", ""}, // founding
+		{"", "A", "", ""}, // during bootstrap
 		{"abc", "ABC", "", ""},
 		{"ab", "ABC", "", "remove c"},
 		{"ab", "ABC", "b", ""},        // a and b would need each other
 		{"bc", "ABC", "", "transfer"}, // a was removed itself
-		{"c", "ABC", "", "remove b"},  // and b: first that one goes, or it might lead next
+		{"c", "ABC", "", "remove b"},  // a and b were removed; b goes first, or it might become the next leader
 		{"abc", "Abc", "", "vote b"},
 		{"abc", "Abc", "b", "vote c"},
-		{"abd", "ABCd", "b", "vote d"}, // c had to stay: with d it can go
+		{"abd", "ABCd", "b", "vote d"}, // c was removed, but can go only once d votes
 		{"abc", "A", "", "add b"},
 		{"b", "Ab", "", "vote b"}, // the only voter was removed
 	} {

@@ -1,5 +1,5 @@
-// Package leader is what the leader does for the whole cluster: seats, the cluster version, groups that are going, and all that has
-// had its time.
+// Package leader runs the cluster-wide tasks of the leader: it maintains Raft roles, raises the cluster version,
+// deletes resource groups, and expires claims and old rows.
 package leader
 
 import (
@@ -15,18 +15,18 @@ import (
 	"loggia/gallery"
 )
 
-// Log is the way into the replicated log; this node leads.
+// Log commits commands. This node must be the leader.
 type Log interface {
 	Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
 }
 
-// Raft is the configuration of the consensus group.
+// Raft reads and changes the Raft configuration.
 type Raft interface {
 	Servers() ([]Server, error)
 	AddVoter(ctx context.Context, id gallery.NodeID, address string) error
 	AddStandby(ctx context.Context, id gallery.NodeID, address string) error
 	Remove(ctx context.Context, id gallery.NodeID) error
-	Transfer(ctx context.Context) error // of leadership, to another voter
+	Transfer(ctx context.Context) error // transfers leadership to another voter
 }
 
 // Server is a member of the configuration.
@@ -41,8 +41,8 @@ type Options struct {
 	Watched     func() (*state.View, *state.Watch)
 	Log         Log
 	Raft        Raft
-	Lease       time.Duration                                                // of claims: none is expired before the leader has led that long
-	Unreachable time.Duration                                                // after which a replica that nobody works on counts as failed; default 24 h
+	Lease       time.Duration                                                // of claims; a new leader waits this long before it expires any
+	Unreachable time.Duration                                                // an unclaimed replica counts as failed after this long; default 24 h
 	Understands func(ctx context.Context, id gallery.NodeID) (uint32, error) // newest cluster version of a node's binary
 	Now         func() time.Time
 	Retention   func(context.Context) error         // applies the retention policies once; optional
@@ -50,7 +50,7 @@ type Options struct {
 	Logger      *slog.Logger
 }
 
-// Leader does its duties while this node leads.
+// Leader runs the leader tasks.
 type Leader struct{ o Options }
 
 // New returns a leader.
@@ -61,7 +61,7 @@ func New(o Options) *Leader {
 	return &Leader{o}
 }
 
-// Lead does all duties until ctx ends, which is when leadership is lost.
+// Lead runs all tasks until ctx ends, which it must when the node loses leadership.
 func (l *Leader) Lead(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return l.seats(ctx) })
@@ -81,7 +81,7 @@ func (l *Leader) Lead(ctx context.Context) error {
 	return g.Wait()
 }
 
-// every calls duty at intervals. A failure is not the end: the next call looks anew.
+// every calls a task at intervals. A failed task is retried at the next interval.
 func (l *Leader) every(ctx context.Context, d time.Duration, duty func(context.Context) error) error {
 	t := time.NewTicker(d)
 	defer t.Stop()
@@ -105,8 +105,8 @@ func (l *Leader) propose(ctx context.Context, c command.Command) error {
 	return res.Failure()
 }
 
-// claims ends those whose node has not been heard of. Deadlines are state time: a leader waits
-// one whole lease before it ends any, since the last one may have renewed them unseen.
+// claims expires the claims that were not renewed. Deadlines are in cluster time. A new leader first waits for one full
+// lease, so that every holder has had the chance to renew its claims.
 func (l *Leader) claims(ctx context.Context) error {
 	v, _ := l.o.Watched()
 	now := l.o.Now()
@@ -124,7 +124,7 @@ func (l *Leader) claims(ctx context.Context) error {
 
 type sinceKey struct{}
 
-// Since notes in the context since when this node leads.
+// Since records in the context when this node became the leader.
 func Since(ctx context.Context, t time.Time) context.Context {
 	return context.WithValue(ctx, sinceKey{}, t)
 }
@@ -137,7 +137,7 @@ func (l *Leader) uploads(ctx context.Context) error {
 	return l.propose(ctx, &command.ExpireUploads{})
 }
 
-// requestLife is how long the outcome of a request is kept (M2).
+// requestLife is how long the result of a request is kept under its idempotency key (M2).
 const requestLife = 24 * time.Hour
 
 func (l *Leader) requests(ctx context.Context) error {
@@ -148,14 +148,14 @@ func (l *Leader) requests(ctx context.Context) error {
 	return l.propose(ctx, &command.PruneRequests{})
 }
 
-// unreachable fails replicas that no node has taken up for a day: their region is cut off or empty.
-// The region goes on when it is back.
+// unreachable fails the replicas that no node has claimed for a day, because their region is partitioned or has no
+// nodes. Replication resumes when the region returns.
 func (l *Leader) unreachable(ctx context.Context) error {
 	v, _ := l.o.Watched()
 	now := l.o.Now()
 	for _, region := range v.Regions() {
 		rows := v.ReplicasOfRegion(region.Name)
-		busy := map[gallery.StoreID]bool{} // copies are made in them, and others wait for their turn
+		busy := map[gallery.StoreID]bool{} // stores with a running replication, behind which others are queued
 		for _, r := range rows {
 			busy[r.Store] = busy[r.Store] || r.Claim != nil
 		}

@@ -22,7 +22,7 @@ const (
 	abandonedAfter = 5 * time.Second
 )
 
-// errNoRoom means that all places in memory hold indexes that are being built.
+// errNoRoom means that all slots in memory hold indexes that are being built.
 var errNoRoom = errors.New("the node is indexing other bases")
 
 // indexes holds the indexes that are in memory. An index is built by the requests that need it, one step at a time, so
@@ -58,7 +58,7 @@ type heldIndex struct {
 	used     time.Time
 }
 
-// acquire returns the place of an index, and makes room for it if necessary.
+// acquire returns the slot of an index, and evicts another index if necessary.
 func (x *indexes) acquire(key digest.Digest) (*heldIndex, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -16,11 +16,12 @@ import (
 	"loggia/transfer/wire"
 )
 
-// presignedURLLifetime is how long a client may use a link: some hundred MiB over a slow line, and far less than the grace of a collection.
+// presignedURLLifetime is long enough to read a few hundred MiB over a slow link, and far shorter than the GC grace
+// period.
 const presignedURLLifetime = 5 * time.Minute
 
-// Presign implements chunks.Disks. A range holds frames of which every chunk is in the spans that the client asks of, and so in the
-// disk that it may read: what the pack holds beside them, of other disks, no link opens.
+// Presign implements chunks.Disks. A range covers only frames whose chunks are all in the requested spans, and so in
+// the disk that the client may read. No URL exposes the chunks of other disks in the same pack.
 func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.Ask) (v1.Links, error) {
 	local, err := r.open(ctx, d)
 	if err != nil {
@@ -63,7 +64,7 @@ func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.As
 	return presigned, damaged(err)
 }
 
-// presignRanges makes the links to what can be read directly. A store that gives none is no error.
+// presignRanges presigns the ranges that can be read directly. If the store cannot presign, the result is empty.
 func presignRanges(ctx context.Context, view *stores.Lease, ids []chunk.ID, may func(chunk.ID) bool) (v1.Links, error) {
 	ranges, err := serve.Ranges(view.View, ids, may)
 	if err != nil {
@@ -84,7 +85,8 @@ func presignRanges(ctx context.Context, view *stores.Lease, ids []chunk.ID, may 
 	return out, nil
 }
 
-// sendPresigned writes links to what a node of another region can read directly, and returns the other chunks. It may read all of the domain.
+// sendPresigned writes presigned URLs for the chunks that a node of another region can read directly, and returns the
+// other chunks. A node may read the whole domain.
 func sendPresigned(ctx context.Context, view *stores.Lease, want []chunk.ID, w *wire.Writer) ([]chunk.ID, error) {
 	ranges, err := serve.Ranges(view.View, want, func(chunk.ID) bool { return true })
 	if err != nil {
@@ -92,8 +94,8 @@ func sendPresigned(ctx context.Context, view *stores.Lease, want []chunk.ID, w *
 	}
 	for i, x := range ranges {
 		l, err := view.Link(ctx, x.First, x.Length, presignedURLLifetime)
-		if err != nil || !strings.HasPrefix(l.Origin, "https://") { // what leaves a region is encrypted
-			ranges = ranges[:i] // and the rest is sent
+		if err != nil || !strings.HasPrefix(l.Origin, "https://") { // traffic between regions must be encrypted
+			ranges = ranges[:i] // this node sends the remaining chunks itself
 			break
 		}
 		if i == 0 {

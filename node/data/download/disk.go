@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Disk is a stored disk that is read at random. It ends with the context it was opened with.
+// Disk gives random access to a stored disk. It is usable until the context that it was opened with ends.
 type Disk struct {
 	*replicaSet
 	ctx  context.Context
@@ -61,7 +61,7 @@ func (d *Disk) Close() error {
 	return nil
 }
 
-// Disk opens a disk of which this region has a whole copy.
+// Disk opens a disk that has a complete replica in this region.
 func (r *Reader) Disk(ctx context.Context, id gallery.DiskID) (*Disk, error) {
 	row := r.o.State().Disk(id)
 	if row == nil {

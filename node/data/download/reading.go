@@ -1,4 +1,4 @@
-// Package download hands out what this node's region holds: trees and frames, to clients and to other nodes.
+// Package download serves the manifests, frames and files of this region's replicas to clients and other nodes.
 package download
 
 import (
@@ -29,18 +29,19 @@ import (
 type Options struct {
 	Region gallery.RegionName
 	State  func() *state.View
-	// Settle brings the state up to date, for a bounded time, and says how old it is where that failed.
+	// Settle tries for a limited time to bring the state up to date, and returns its age if that failed.
 	Settle func(ctx context.Context) (age time.Duration, err error)
-	// Newest waits longer for the state of this moment, and fails where no leader can be reached.
+	// Newest waits longer for a read barrier, and fails if no leader can be reached.
 	Newest func(ctx context.Context) error
 	Depot  *stores.Depot
 	Find   func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 	Serve  serve.Options
-	Seeds  *Seeds // copies in the making
-	// All says whether who asks may read everything in a domain. Who may not gets no frame that holds a chunk which is not of the disk: another
-	// version's that shared the rest of it, or, once packs were compacted, anybody's.
+	Seeds  *Seeds // replicas that are still being written
+	// All reports whether the caller may read everything in a domain. Other callers get no frame with a chunk that is
+	// not in the requested disk. A frame can hold chunks of related versions, and after compaction those of any
+	// version.
 	All        func(ctx context.Context, d gallery.Domain) bool
-	MayPresign func(id gallery.StoreID, clients bool) bool // whether links to a store's objects are given to clients, or to other regions
+	MayPresign func(id gallery.StoreID, clients bool) bool // whether clients, or else other regions, may get presigned URLs
 	Damage     *stores.DamageQueue
 	// Fallbacks returns the sources for chunks that a replica cannot supply, best first.
 	Fallbacks func(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
@@ -55,10 +56,10 @@ type Options struct {
 // maxSending limits the responses to other nodes, which regions share. Each reads through some MiB of the pool.
 const maxSending = 24
 
-// busyFor is when a node is to ask again that got no place.
+// busyRetryAfter is how long a node that got no slot should wait before it retries.
 const busyFor = 300 * time.Millisecond
 
-// Reader is safe for use by many goroutines.
+// Reader reads the replicas of this node's region. It is safe for concurrent use.
 type Reader struct {
 	o         Options
 	sending   *admission.Limiter
@@ -127,14 +128,14 @@ func asked(asks []chunks.Ask) []serve.Ask {
 	return out
 }
 
-// DiskFrames writes frames for another node, which may read all of the domain. Of a copy that is being made here it
-// sends what is there, and so of one that is no longer whole. Where the other node can follow links, it gets such
-// to what it can read from the store. to is the other node's region. The error is a *replicate.Busy, and nothing was written, where too many are sent to already.
+// DiskFrames writes frames for a node in the region to. A node may read the whole domain. From an incomplete or damaged
+// replica, DiskFrames sends the chunks that exist. With presign, it sends presigned URLs for what the node can read
+// from the store. If all slots are taken, it writes nothing and returns a *replicate.Busy.
 func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id gallery.DiskID, want []chunk.ID, presign bool, w *wire.Writer) error {
 	return r.sendToPeer(ctx, to, id, nil, want, presign, w)
 }
 
-// DiskDeltas is DiskFrames without links, but writes deltas against base where it can.
+// DiskDeltas is DiskFrames without presigned URLs, but writes deltas against base where it can.
 func (r *Reader) DiskDeltas(ctx context.Context, to gallery.RegionName, id gallery.DiskID, base peer.Base, want []chunk.ID, w *wire.Writer) error {
 	return r.sendToPeer(ctx, to, id, &base, want, false, w)
 }
@@ -161,7 +162,7 @@ func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id galle
 		}
 		defer left.Release()
 		o := r.forPeers()
-		o.Damaged = nil // that it is not whole is known
+		o.Damaged = nil // the replica is already known to be incomplete
 		_, err = serve.Frames(ctx, left.View, want, o, w)
 		return damaged(err)
 	}
@@ -183,7 +184,8 @@ func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id galle
 	return damaged(r.sendPeerDeltas(ctx, to, disk, base, local, local.view.View, want, sendFrames, w))
 }
 
-// sendSeed sends from a copy that is being made: that it ends meanwhile is no damage.
+// sendSeed sends from a replica that is still being written. If that replication ends meanwhile, missing chunks are not
+// reported as damage.
 func (r *Reader) sendSeed(ctx context.Context, seed *Seed, want []chunk.ID, w *wire.Writer) error {
 	o := r.forPeers()
 	o.Damaged = nil
@@ -191,8 +193,8 @@ func (r *Reader) sendSeed(ctx context.Context, seed *Seed, want []chunk.ID, w *w
 	return damaged(err)
 }
 
-// open finds a disk of a version, and this node's replicas of it. What an old state lacks proves nothing: before it refuses
-// for that, or because of its age, it waits for the newest.
+// open finds a disk of a version and this node's replicas of it. A stale state may lack the version or be too old for
+// its gallery, so open waits for a read barrier before it refuses for these reasons.
 func (r *Reader) open(ctx context.Context, d chunks.Version) (*replicaSet, error) {
 	age, err := r.o.Settle(ctx)
 	if err != nil {
@@ -205,7 +207,7 @@ func (r *Reader) open(ctx context.Context, d chunks.Version) (*replicaSet, error
 	return local, err
 }
 
-// held is open in a state of some age.
+// openAt is open without a read barrier, for a state of the given age.
 func (r *Reader) held(ctx context.Context, d chunks.Version, age time.Duration) (*replicaSet, error) {
 	version, disk, err := r.find(ctx, d, age)
 	if err != nil {
@@ -238,7 +240,7 @@ func (r *Reader) find(ctx context.Context, d chunks.Version, age time.Duration) 
 		Message: fmt.Sprintf("has no disk at LUN %d", d.LUN)}
 }
 
-// remains opens the index of a repository of this node that has something left of a disk; nil: none has.
+// remains opens a local repository that still has parts of a disk, or returns nil.
 func (r *Reader) remains(ctx context.Context, disk *gallery.Disk) *stores.Lease {
 	v := r.o.State()
 	for _, row := range v.ReplicasOfDisk(disk.ID) {
@@ -252,7 +254,7 @@ func (r *Reader) remains(ctx context.Context, disk *gallery.Disk) *stores.Lease 
 	return nil
 }
 
-// damaged gives errors of stored bytes their kind: what the region holds is not what it promised.
+// damaged converts an error about missing or corrupt stored data to a gallery.Error.
 func damaged(err error) error {
 	var g *gallery.Error
 	if err == nil || errors.As(err, &g) || errors.Is(err, context.Canceled) {

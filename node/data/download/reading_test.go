@@ -23,7 +23,7 @@ import (
 	"loggia/transfer/wire"
 )
 
-// slow is a copy that has nothing yet, and takes until it is let go to say so.
+// slow is an empty seed whose lookups block until the test releases them.
 type slow struct {
 	serve.Holding
 	let chan struct{}
@@ -38,7 +38,7 @@ func (slow) ReadFrames(context.Context, []index.Location, repository.ReadOptions
 	return nil
 }
 
-// A node that sends to as many others as it can says when to ask again, and sends when one of them is done.
+// A node without free slots tells its peer when to retry, and serves it once a slot is free.
 func TestAFullNodeSaysThatItIsBusy(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const alone = 22 // of maxSending, for one region
@@ -81,7 +81,7 @@ func TestAFullNodeSaysThatItIsBusy(t *testing.T) {
 	})
 }
 
-// A node that was away for a while does not refuse what came meanwhile.
+// A node that was partitioned does not refuse versions that were created meanwhile.
 func TestAnOldStateProvesNothing(t *testing.T) {
 	missing := &gallery.Error{Kind: gallery.ErrNotFound}
 	for name, tc := range map[string]struct {
@@ -103,7 +103,7 @@ func TestAnOldStateProvesNothing(t *testing.T) {
 			},
 			Find: func(context.Context, *state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
 				if newest {
-					return nil, &gallery.Error{Kind: gallery.ErrClaimed} // another answer
+					return nil, &gallery.Error{Kind: gallery.ErrClaimed} // a different error
 				}
 				return nil, missing
 			}})

@@ -12,7 +12,7 @@ import (
 	"loggia/gallery"
 )
 
-// SASDisks opens what links to snapshots lead to.
+// SASDisks resolves SAS URLs to the disks of snapshots.
 type SASDisks struct {
 	Files *Files
 	Now   func() time.Time

@@ -12,10 +12,11 @@ import (
 	"loggia/transfer/serve"
 )
 
-// haveWait is how long a question for pieces may wait for an answer that is not empty.
+// haveWait is how long a request for pieces waits for new ones before it returns none.
 const haveWait = 3 * time.Second
 
-// Seeds holds the copies under way. It is safe for use by many goroutines.
+// Seeds holds the replicas that this node is still writing, so that other nodes can already read from them. It is safe
+// for concurrent use.
 type Seeds struct {
 	mu    sync.Mutex
 	seeds map[gallery.DiskID]*Seed
@@ -25,19 +26,19 @@ type Seeds struct {
 // NewSeeds returns an empty registry.
 func NewSeeds() *Seeds { return &Seeds{seeds: map[gallery.DiskID]*Seed{}, begun: make(chan struct{})} }
 
-// Seed is one copy under way: what its writer has so far. It is a serve.Holding whose parts end with it: then nothing
-// is found any more.
+// Seed is the part of a replica that has been written so far. It is a serve.Holding that finds nothing after End.
 type Seed struct {
 	serve.Holding
 	share *replicate.Share
 	r     *Seeds
 	disk  gallery.DiskID
 
-	mu    sync.RWMutex // held while things are looked up
+	mu    sync.RWMutex // held during lookups
 	ended bool         // guarded by mu
 }
 
-// Begin makes a copy known; End it before what h stands on. A disk of which this node makes several is sent from the one begun last.
+// Begin registers a replica that is being written. Call End before closing what h reads from. If this node writes
+// several replicas of a disk, it serves the one that began last.
 func (r *Seeds) Begin(disk gallery.DiskID, h serve.Holding, share *replicate.Share) *Seed {
 	s := &Seed{Holding: h, share: share, r: r, disk: disk}
 	r.mu.Lock()
@@ -48,14 +49,15 @@ func (r *Seeds) Begin(disk gallery.DiskID, h serve.Holding, share *replicate.Sha
 	return s
 }
 
-// Of returns the copy of a disk; nil: none is being made here.
+// Of returns the seed of a disk, or nil if this node is not replicating it.
 func (r *Seeds) Of(disk gallery.DiskID) *Seed {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.seeds[disk]
 }
 
-// Have returns the pieces of a disk announced after m. It waits a few seconds for some; a disk of which no copy is made has none.
+// Have returns the pieces of a disk that were announced after m. It waits a few seconds for new ones. A disk without a
+// seed has none.
 func (r *Seeds) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have {
 	r.mu.Lock()
 	s, begun := r.seeds[disk], r.begun
@@ -63,7 +65,7 @@ func (r *Seeds) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark)
 	if s != nil {
 		return s.share.Since(ctx, m, haveWait)
 	}
-	// Whoever asks thinks that a copy will begin: not again at once.
+	// The caller expects replication to start here. Wait, so that it does not poll in a tight loop.
 	t := time.NewTimer(haveWait / 3)
 	defer t.Stop()
 	select {
@@ -74,8 +76,8 @@ func (r *Seeds) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark)
 	return replicate.Have{Mark: m}
 }
 
-// End forgets the copy. When it returns nobody looks anything up in it; what was found before can still be read, or is
-// missing.
+// End unregisters the seed and waits for running lookups. Chunks that were found earlier may still be read, or be
+// reported as missing.
 func (s *Seed) End() {
 	s.r.mu.Lock()
 	if s.r.seeds[s.disk] == s {

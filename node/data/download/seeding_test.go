@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// one is a holding of a chunk.
+// one is a serve.Holding with one chunk.
 type one struct{ asked int }
 
 func (o *one) LookupAll(_ []chunk.ID, found func(i int, loc index.Location) error) error {
@@ -48,7 +48,7 @@ func TestASeedEndsWithItsCopy(t *testing.T) {
 	}
 }
 
-// Whoever asks for a copy that is not there yet waits a little, so as not to ask at once again, and hears nothing.
+// A request for a disk without a seed returns nothing, after a short wait that prevents busy polling.
 func TestNoCopyHasNoPieces(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, began, m := NewSeeds(), time.Now(), replicate.Mark{Epoch: 7, Seq: 2}

@@ -26,7 +26,7 @@ type DepotOptions struct {
 	DataKey func(context.Context, gallery.Domain) (*frame.Key, error)
 }
 
-// Depot is safe for use by many goroutines.
+// Depot holds the stores that are in service and caches their open repositories. It is safe for concurrent use.
 type Depot struct {
 	o DepotOptions
 
@@ -35,13 +35,13 @@ type Depot struct {
 	mu     sync.Mutex
 	stores map[gallery.StoreID]blobstore.Store
 	repos  map[gallery.RepositoryKey]*repo
-	unused []*repo // whose view nobody has, the last one used at the end
+	unused []*repo // repositories whose view is not leased, least recently used first
 }
 
-// repo is an open repository and the view of its newest index that was asked for.
+// repo is an open repository with the most recently requested view of its index.
 type repo struct {
 	*repository.Repository
-	turn chan struct{} // holds one while a view is opened; taken before Depot.mu
+	turn chan struct{} // held while a view is being opened; acquired before Depot.mu
 	view *shared
 }
 
@@ -50,7 +50,7 @@ func NewDepot(o DepotOptions) *Depot {
 	return &Depot{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes), stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}
 }
 
-// Add makes a store known, or takes the place of the one with its id.
+// Add registers a store, replacing any with the same id.
 func (d *Depot) Add(id gallery.StoreID, s blobstore.Store) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -74,7 +74,7 @@ func (d *Depot) Remove(id gallery.StoreID) {
 	}
 }
 
-// Has says whether this node can reach a store.
+// Has reports whether a store is in service on this node.
 func (d *Depot) Has(id gallery.StoreID) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -115,9 +115,12 @@ func (d *Depot) repo(k gallery.RepositoryKey) (*repo, error) {
 	return r, nil
 }
 
-// Condemned says which keys of a repository a collector has condemned: they count as absent for whoever adopts. nil: none.
-// Where the list of them is gone or damaged, or was dropped because the collection has ended since row was read, every key counts as condemned: who adopts
-// takes nothing over, and who checks has to ask only about keys that nothing live names. It fails only where the store does.
+// Condemned returns a test for the keys that garbage collection has marked for deletion, or nil if there are none.
+// Writers must treat those objects as absent.
+//
+// If the list of keys is missing or damaged, or the collection has ended since row was read, every key counts as
+// marked. A writer then adopts nothing, and a scrub must test only keys that no live segment refers to. Condemned fails
+// only if the store does.
 func (d *Depot) Condemned(ctx context.Context, row *gallery.Repository) (func(key string) bool, error) {
 	if row.Condemned == nil {
 		return nil, nil
@@ -140,7 +143,7 @@ func (d *Depot) Condemned(ctx context.Context, row *gallery.Repository) (func(ke
 	return func(key string) bool { return list.Contains(strings.TrimPrefix(key, prefix)) }, nil
 }
 
-// Close closes the views; nobody has one any more.
+// Close closes all views. Every lease must have been released.
 func (d *Depot) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -167,7 +170,7 @@ func names(segments []gallery.Segment) string {
 	return b.String()
 }
 
-// Refs turns the log's segments into the repository's.
+// Refs converts segments of the cluster state to those of package repository.
 func Refs(segments []gallery.Segment) []repository.SegmentRef {
 	out := make([]repository.SegmentRef, 0, len(segments))
 	for i := len(segments) - 1; i >= 0; i-- { // the newest first
@@ -177,7 +180,7 @@ func Refs(segments []gallery.Segment) []repository.SegmentRef {
 	return out
 }
 
-// Segments turns the repository's segments into the log's.
+// Segments is the inverse of Refs.
 func Segments(refs []repository.SegmentRef) []gallery.Segment {
 	out := make([]gallery.Segment, 0, len(refs))
 	for _, s := range refs {
@@ -186,7 +189,8 @@ func Segments(refs []repository.SegmentRef) []gallery.Segment {
 	return out
 }
 
-// Complete has what a writer has brought told to the log: with small segments merged, or, where somebody else has merged them meanwhile, as it is.
+// Complete commits a writer's segments through tell, with small segments merged. If another writer has merged them
+// meanwhile, it commits only the writer's own segments.
 func Complete(t repository.Tidy, tell func(add []gallery.Segment, remove []digest.Digest) error) error {
 	err := tell(Segments(t.Add), t.Remove)
 	if errors.Is(err, gallery.ErrStaleRepository) && len(t.Remove) > 0 {

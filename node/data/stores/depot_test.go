@@ -23,7 +23,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// rig is a depot with a repository in whose store a disk was published.
+// rig is a depot with one repository, which holds one disk.
 type rig struct {
 	*Depot
 	store *faults.Store
@@ -45,7 +45,7 @@ func newRig(t *testing.T) *rig {
 	return r
 }
 
-// TestAWaitForAViewEnds: whoever waits for a view that another opens from a store that hangs is no longer than it wants to wait.
+// A caller that waits for another one to open a view returns when its own context ends, even if the store hangs.
 func TestAWaitForAViewEnds(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -67,7 +67,7 @@ func TestAWaitForAViewEnds(t *testing.T) {
 		end()
 		first.Wait()
 
-		r.store.Heal() // and the next one opens it
+		r.store.Heal() // the next call then opens it
 		l, err := r.Open(t.Context(), &r.row)
 		if err != nil {
 			t.Fatal(err)
@@ -76,7 +76,7 @@ func TestAWaitForAViewEnds(t *testing.T) {
 	})
 }
 
-// TestAViewThatIsThereIsLent: it is not waited for, whatever is being opened beside it.
+// An open view is leased at once, even while another view is being opened.
 func TestAViewThatIsThereIsLent(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
@@ -108,7 +108,7 @@ func TestAViewThatIsThereIsLent(t *testing.T) {
 	})
 }
 
-// TestViewsNobodyHas: those of many repositories do not stay open, but for the last ones and what is in use.
+// Only the views that are in use or were used most recently stay open.
 func TestViewsNobodyHas(t *testing.T) {
 	r := newRig(t)
 	open := func(slot int) *Lease {
@@ -156,7 +156,7 @@ func TestViewsNobodyHas(t *testing.T) {
 	again.Release()
 }
 
-// TestWhatIsDamagedIsAbsent for who writes; who reads finds it as long as nothing else has it.
+// Writers treat the chunks of damaged packs as absent. Readers still find them if no other pack has them.
 func TestWhatIsDamagedIsAbsent(t *testing.T) {
 	r := newRig(t)
 	chunks := func(v *repository.View, ids []chunk.ID) int {
@@ -193,7 +193,7 @@ func TestWhatIsDamagedIsAbsent(t *testing.T) {
 	}
 	row := r.row
 	row.Checked = &gallery.Check{Damaged: []digest.Digest{bad}}
-	for range 2 { // a view that is lent again, too
+	for range 2 { // the second lease uses the cached view
 		l, err := r.Open(t.Context(), &row)
 		if err != nil {
 			t.Fatal(err)
@@ -205,7 +205,7 @@ func TestWhatIsDamagedIsAbsent(t *testing.T) {
 	}
 }
 
-// TestCondemnedWithoutAList: where the list is gone or damaged nothing can be adopted, and nobody fails; where the store does, it says so.
+// A missing or damaged list of marked keys is no error, but prevents all adoption. An error of the store is returned.
 func TestCondemnedWithoutAList(t *testing.T) {
 	r := newRig(t)
 	repo, err := r.Repository(r.row.Key)
@@ -248,7 +248,7 @@ func TestCondemnedWithoutAList(t *testing.T) {
 	}
 }
 
-// TestSomebodyElseHasMerged: of two who merge the same segments one tells the log first.
+// Two writers merge the same segments, and only the first merge can be committed.
 func TestSomebodyElseHasMerged(t *testing.T) {
 	ref := func(n byte) repository.SegmentRef { return repository.SegmentRef{Epoch: 1, ID: digest.Of([]byte{n})} }
 	work := repository.Tidy{Own: []repository.SegmentRef{ref(1)}, Add: []repository.SegmentRef{ref(2)}, Remove: []digest.Digest{ref(3).ID}}

@@ -25,7 +25,7 @@ func (k *Keeper) dial(c config.Store, sum blobstore.Checksum) (blobstore.Store, 
 	return s, nil
 }
 
-// location says where a store is, for people, without secrets.
+// location describes a store's location for messages, without secrets.
 func location(c config.Store) string {
 	if c.Kind == "filesystem" {
 		return c.Path

@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// identify returns the store's id: from its identity object, which is written where there is none.
+// identify returns the id in a store's identity object, and creates that object if it is missing.
 func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store, cluster *gallery.Cluster) (gallery.StoreID, error) {
 	nameTaken := k.o.State().StoreNamed(k.o.Region, c.Name) != nil
 	have, err := repository.ReadIdentity(ctx, s)
@@ -30,7 +30,7 @@ func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store
 		if err := repository.WriteIdentity(ctx, s, want); err != nil && !errors.Is(err, repository.ErrIdentity) {
 			return "", err
 		}
-		// Another node of the region may have been faster: what lies there counts.
+		// Another node of the region may have written it first, so use what the store has.
 		have, err = repository.ReadIdentity(ctx, s)
 		if err != nil {
 			return "", err
@@ -39,7 +39,8 @@ func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store
 		return "", err
 	}
 	if have.Cluster == string(cluster.ID) && have.Region == string(k.o.Region) && have.Generation < cluster.Generation {
-		// The cluster was recovered since. From now on nobody touches the store whose state is from before that (C8).
+		// The cluster was recovered since. The new generation locks out nodes whose state is from before the recovery
+		// (C8).
 		have.Generation = cluster.Generation
 		if err := repository.WriteIdentity(ctx, s, have); err != nil {
 			return "", err
@@ -52,7 +53,8 @@ func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store
 	return gallery.StoreID(have.Store), nil
 }
 
-// former returns the id that a store had before it lost its identity object; "": it is new. The log knows which segments each store has, and no two have the same.
+// former returns the id that a store had before it lost its identity object, or "" for a new store. It recognizes the
+// store by its segments, which the cluster state lists and no two stores share.
 func (k *Keeper) former(ctx context.Context, c config.Store, s blobstore.Store) (gallery.StoreID, error) {
 	if err := k.o.Settle(ctx); err != nil {
 		return "", fmt.Errorf("check whether the store is new: %w", err)

@@ -1,4 +1,4 @@
-// Package stores brings the configured stores of this node into service: opened, checked, registered, watched.
+// Package stores opens, checks, registers and monitors the configured stores of this node.
 package stores
 
 import (
@@ -24,7 +24,7 @@ import (
 	"loggia/node/config"
 )
 
-// Reporter puts this node's reports into the log.
+// Reporter commits this node's reports.
 type Reporter interface {
 	Report(ctx context.Context, c command.Command) (command.Result, error)
 }
@@ -35,7 +35,7 @@ type Options struct {
 	Region   gallery.RegionName
 	Stores   []config.Store
 	State    func() *state.View
-	Settle   func(context.Context) error // brings the state up to date; it fails where no leader can be reached
+	Settle   func(context.Context) error // passes a read barrier; fails if no leader can be reached
 	Reports  Reporter
 	Ready    func(id gallery.StoreID, s blobstore.Store) // called when a store enters service
 	Withdraw func(id gallery.StoreID)                    // called when it leaves service
@@ -46,18 +46,18 @@ type Options struct {
 	Fence func(error)
 	// SoleWriterAt is the applied index at startup if this node was the only voter and its region's only node, or else 0.
 	SoleWriterAt uint64
-	// Dial opens a configured store; nil: the real one.
+	// Dial opens a configured store. If it is nil, the real store is opened.
 	Dial func(config.Store) (blobstore.Store, error)
 }
 
-// Keeper is safe for use by many goroutines.
+// Keeper keeps the configured stores in service. It is safe for concurrent use.
 type Keeper struct {
 	o         Options
 	s3Clients s3Clients
 
 	mu     sync.Mutex
 	faults map[string]string                // by store name: why it is not in service yet
-	linked map[gallery.StoreID]config.Links // of stores whose links open nothing else, as the probe saw: who gets some
+	linked map[gallery.StoreID]config.Links // who may get presigned URLs, for stores that passed the probe for them
 	served map[string]gallery.StoreID       // by store name; empty: not served; absent: the first attempt is running
 
 	servedChanged chan struct{}
@@ -74,7 +74,7 @@ func New(o Options) *Keeper {
 	return k
 }
 
-// Faults says which stores are not in service and why.
+// Faults returns the stores that are not in service, with the reasons.
 func (k *Keeper) Faults() map[string]string {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -85,8 +85,8 @@ func (k *Keeper) Faults() map[string]string {
 	return out
 }
 
-// Linked says whether links to a store's objects may be given out, to clients or to other regions: its probe saw that they open nothing else, and
-// its configuration allows it.
+// MayPresign reports whether presigned URLs of a store may be given to clients, or else to other regions. The
+// configuration must allow it, and the probe must have shown that such a URL grants nothing beyond its range.
 func (k *Keeper) Linked(id gallery.StoreID, clients bool) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -107,8 +107,8 @@ func (k *Keeper) note(name string, err error) {
 	k.faults[name] = err.Error()
 }
 
-// Run serves every store until ctx ends. One that cannot be opened is tried again for ever; the
-// others do not wait for it.
+// Run keeps every store in service until ctx ends. A store that cannot be opened is retried forever, without delaying
+// the others.
 func (k *Keeper) Run(ctx context.Context) error {
 	var g errgroup.Group
 	for _, s := range k.o.Stores {
@@ -121,16 +121,16 @@ func (k *Keeper) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// store is one that is in service.
+// store is an open store.
 type store struct {
 	id         gallery.StoreID
 	store      *compose.Store
-	changed    chan struct{} // buffered by one: the state may have changed
-	generation uint64        // of the cluster, as the store's identity says
+	changed    chan struct{} // signals that the store's health may have changed; has a buffer of 1
+	generation uint64        // the cluster generation in the store's identity object
 	abilities  probe.Abilities
 }
 
-// open opens a store, makes sure that it is this cluster's and probes it.
+// open opens a store, checks that it belongs to this cluster, and probes it.
 func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 	cluster := k.o.State().Cluster()
 	if cluster == nil {
@@ -173,7 +173,7 @@ func (s *store) poke() {
 	}
 }
 
-// register tells the log of the store, new or known.
+// register adds a store to the cluster state, or updates it there.
 func (k *Keeper) register(ctx context.Context, c config.Store, s *store) error {
 	abilities, err := json.Marshal(s.abilities)
 	if err != nil {
@@ -189,10 +189,10 @@ func (k *Keeper) register(ctx context.Context, c config.Store, s *store) error {
 	return err
 }
 
-// tellEvery is how often the room of a store is told where nothing else changes.
+// reportInterval is how often a store's free space is reported if nothing else changes.
 const tellEvery = 5 * time.Minute
 
-// watch follows the store's state and tells changes until ctx ends.
+// watch monitors a store's health and reports changes until ctx ends.
 func (k *Keeper) watch(ctx context.Context, c config.Store, s *store) {
 	var g errgroup.Group
 	g.Go(func() error { return s.store.Run(ctx) })
@@ -207,7 +207,8 @@ func (k *Keeper) watch(ctx context.Context, c config.Store, s *store) {
 	_ = g.Wait() // ends with ctx only
 }
 
-// renew has the store say the cluster's generation where that grows while this node runs: another one was recovered, and this one has its state now.
+// renew writes a new cluster generation to the store's identity object. The generation changes while this node runs if
+// another node was recovered and this one has received its state.
 func (k *Keeper) renew(ctx context.Context, c config.Store, s *store) {
 	for ctx.Err() == nil {
 		v := k.o.State()
@@ -255,7 +256,7 @@ func (k *Keeper) tell(ctx context.Context, s *store) {
 	}
 }
 
-// health turns what the watch knows into the log's words.
+// health converts the monitored state of a store to its form in the cluster state.
 func health(s reserve.State) (gallery.StoreState, string, gallery.Capacity) {
 	room := gallery.Capacity{Total: max(0, s.Capacity.Total), Free: max(0, s.Capacity.Free)}
 	reason := gallery.ErrorText(s.Err)

@@ -23,7 +23,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// log is a machine of one region a, which has no store yet.
+// log is a state machine with the region a and no stores.
 type log struct {
 	mu    sync.Mutex
 	m     *machine.Machine
@@ -60,7 +60,7 @@ func (l *log) Report(_ context.Context, c command.Command) (command.Result, erro
 	return res, res.Failure()
 }
 
-// late is a store to which somebody's first write takes its time.
+// late is a store that delays its first write.
 type late struct {
 	*memory.Store
 	delay time.Duration
@@ -78,7 +78,8 @@ func (s late) PutIfAbsent(ctx context.Context, key string, data []byte) (bool, e
 	return s.Store.PutIfAbsent(ctx, key, data)
 }
 
-// TestTwoNodesOpenANewStore: the second one had found it without an owner, too, and its mark arrives when the first is done. Both serve the same store, also after a restart.
+// Two nodes find the same store without an owner, and the second one's identity object arrives after the first node is
+// done. Both must serve the same store id, also after a restart.
 func TestTwoNodesOpenANewStore(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l, s := newLog(t), memory.New(time.Now, 1<<40)

@@ -10,12 +10,12 @@ import (
 	"loggia/transfer/repository"
 )
 
-// maxUnused is how many views stay open that nobody has: each holds tables of its index in memory, up to 768 KiB for a segment, and is made anew from
-// local files in milliseconds.
+// maxUnused limits the views that stay open without a lease. Each keeps up to 768 KiB per segment in memory, and can be
+// reopened from local files in milliseconds.
 const maxUnused = 16
 
-// shared is a view that several borrow. When nobody has it, it is closed if a newer one took its place, and otherwise once more than maxUnused
-// were used since.
+// shared is a reference-counted view. Without users, it is closed when a newer view replaces it or when it drops out of
+// the maxUnused most recently used.
 type shared struct {
 	view  *repository.View
 	repo  *repo
@@ -23,21 +23,21 @@ type shared struct {
 	users int
 }
 
-func (s *shared) close() { _ = s.view.Close() } // files that were only read
+func (s *shared) close() { _ = s.view.Close() } // the files are read-only
 
-// Lease is a borrowed view; Release gives it back.
+// Lease is a view of a repository's index that stays open until Release.
 type Lease struct {
-	// View is for who reads: it finds in packs that the region's check knows to be damaged only what no other pack has.
+	// View is for readers. It uses a pack that is known to be damaged only for chunks that no other pack has.
 	*repository.View
-	// Sound is for who adds to the repository: what only damaged packs have is not there, so it comes anew, and after a recovery nothing is until the store was looked through.
-	// It is View where nothing is doubted.
+	// Sound is for writers. It hides the chunks that only damaged packs have, so that they are written again. After a
+	// recovery it is empty until the repository is reindexed. Otherwise it equals View.
 	Sound *repository.View
 
 	d *Depot
 	s *shared
 }
 
-// doubt makes a difference between the lease's views if something is damaged, or nobody knows what is there.
+// excludeDamage adjusts View and Sound if packs are damaged or the repository needs reindexing.
 func (l *Lease) doubt(row *gallery.Repository) *Lease {
 	if last := row.Checked; last != nil && len(last.Damaged) > 0 {
 		bad := func(p index.Pack) bool { return slices.Contains(last.Damaged, p.ID) }
@@ -49,8 +49,8 @@ func (l *Lease) doubt(row *gallery.Repository) *Lease {
 	return l
 }
 
-// Open lends a view of the repository with exactly the live segments of row. Views are shared; who needs one that another is opening waits for it, until
-// ctx ends.
+// Open leases a view with exactly the live segments of row. Views are shared, so a caller may wait for another one to
+// finish opening it, until ctx ends.
 func (d *Depot) Open(ctx context.Context, row *gallery.Repository) (*Lease, error) {
 	r, err := d.repo(row.Key)
 	if err != nil {
@@ -76,7 +76,7 @@ func (d *Depot) Open(ctx context.Context, row *gallery.Repository) (*Lease, erro
 	return d.lend(r, &shared{view: v, ids: ids, repo: r}).doubt(row), nil
 }
 
-// lend puts a new view in the place of the one that a repository had, and lends it.
+// lend replaces a repository's view with a new one and leases it.
 func (d *Depot) lend(r *repo, s *shared) *Lease {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -101,7 +101,7 @@ func (d *Depot) borrow(r *repo, ids string) *Lease {
 	return &Lease{r.view.view, r.view.view, d, r.view}
 }
 
-// Release gives the view back. Call it once.
+// Release ends the lease. Call it once.
 func (l *Lease) Release() {
 	d, s := l.d, l.s
 	d.mu.Lock()
@@ -119,7 +119,7 @@ func (l *Lease) Release() {
 	}
 }
 
-// drop closes the view of a repository, which nobody has. d.mu is held.
+// drop closes a repository's view, which must have no users. d.mu is held.
 func (d *Depot) drop(r *repo) {
 	d.unused = without(d.unused, r)
 	r.view.close()

@@ -15,12 +15,13 @@ import (
 	"loggia/gallery"
 )
 
-// maxBases is how many versions or snapshots are a base where the client names none: a rebuild is like the
-// newest one, an upgrade in place like the one that it began from.
+// maxBases is how many versions or snapshots serve as bases if the client names none. One is not enough: a rebuild
+// resembles the newest version, but an in-place upgrade resembles the version that it started from.
 const maxBases = 3
 
-// bases finds the disks whose chunks need not come: those of the versions that the client names, and where it names none, of the newest ones beside the
-// target. It may read all of them. What is not here is passed over: it only saves bytes.
+// bases returns the disks whose chunks the client need not send. These are the disks of the versions that it names, or
+// else those of the target's newest siblings. The caller must be allowed to read them. A base without a local replica
+// is skipped, since bases only save bytes.
 func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, target string) ([]*gallery.Disk, error) {
 	if names == nil {
 		return u.beside(ctx, v, target)
@@ -50,8 +51,8 @@ func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, targ
 	return out, nil
 }
 
-// beside finds the disks of what lies beside the target, is whole here, and may be read by the caller: of the newest versions of the same image, or of the newest
-// snapshots of the same group.
+// siblingBases returns the disks of the image's newest versions, or of the group's newest snapshots. It includes only
+// those that have a complete replica here and that the caller may read.
 func (u *Uploads) beside(ctx context.Context, v *state.View, target string) ([]*gallery.Disk, error) {
 	ctx, _ = audit.WithSources(ctx) // these bases are implied, so they are not logged as sources
 	var out []*gallery.Disk
@@ -80,11 +81,11 @@ func (u *Uploads) beside(ctx context.Context, v *state.View, target string) ([]*
 	return out, nil
 }
 
-// neighbours lists the disks of the versions or snapshots beside the target, the newest first.
+// siblings lists the disks of the target's sibling versions or snapshots, newest first.
 func neighbours(v *state.View, target string) [][]gallery.DiskID {
 	id, err := armid.ParseID(target)
 	if err != nil {
-		return nil // it is for nothing in particular
+		return nil // the upload has no target
 	}
 	group := gallery.GroupRef{Subscription: id.Subscription(), Group: gallery.GroupName(id.Group())}
 	switch names := id.Names(); id.Type() {
@@ -111,7 +112,8 @@ func versions(v *state.View, group gallery.GroupRef, names []string, kind galler
 	return out
 }
 
-// snapshots also lists what was uploaded for snapshots that are gone: who makes a version of one deletes it after that, and the next is like it all the same.
+// snapshots also lists the uploads of deleted snapshots. Tools often delete a snapshot once they have made a version
+// from it, and their next upload still resembles it.
 func snapshots(v *state.View, group gallery.GroupRef, target armid.ID) [][]gallery.DiskID {
 	made := map[gallery.DiskID]time.Time{}
 	for _, u := range v.Uploads() {
@@ -134,7 +136,8 @@ func snapshots(v *state.View, group gallery.GroupRef, target armid.ID) [][]galle
 	return out
 }
 
-// place chooses the store that takes the upload: the one that holds a base, if it takes anything, else the one with most room.
+// chooseStore picks the store for an upload. It prefers a writable store that holds a base, and then the one with the
+// most free space.
 func (u *Uploads) place(v *state.View, bases []*gallery.Disk, size int64) (gallery.StoreID, error) {
 	for _, d := range bases {
 		if r := u.copyOf(v, d.ID, ""); r != nil {
@@ -166,7 +169,7 @@ func (u *Uploads) place(v *state.View, bases []*gallery.Disk, size int64) (galle
 	return "", u.noStoreError(v)
 }
 
-// copyOf returns a whole copy of a disk in the slot where uploads land, in a store of this node.
+// replicaOf returns a disk's complete replica in the upload slot of one of this node's stores.
 func (u *Uploads) copyOf(v *state.View, d gallery.DiskID, store gallery.StoreID) *gallery.Replica {
 	for _, r := range v.ReplicasOfDisk(d) {
 		if r.Key.Region == u.o.Region && r.Whole() && r.Key.Slot == gallery.FirstSlot(gallery.ClassStandard) &&
@@ -177,7 +180,7 @@ func (u *Uploads) copyOf(v *state.View, d gallery.DiskID, store gallery.StoreID)
 	return nil
 }
 
-// roots are the manifests of the bases that lie in the upload's own repository.
+// roots returns the bases that are in the upload's own repository.
 func (u *Uploads) roots(v *state.View, bases []*gallery.Disk, in *gallery.Upload) []*gallery.Disk {
 	return slices.DeleteFunc(slices.Clone(bases), func(d *gallery.Disk) bool {
 		return d.Domain != in.Domain || u.copyOf(v, d.ID, in.Store) == nil

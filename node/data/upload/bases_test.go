@@ -29,7 +29,7 @@ func (reader) Disk(_ context.Context, id gallery.DiskID) error {
 	return nil
 }
 
-// TestBeside: where nobody names a base, it is what is newest beside the target, whole here, and may be read.
+// If the client names no base, the bases are the target's newest siblings that are complete here and readable.
 func TestBeside(t *testing.T) {
 	s := state.New()
 	tx := s.Begin(1, 1, time.Unix(0, 0))
@@ -46,7 +46,7 @@ func TestBeside(t *testing.T) {
 		return disk(n)
 	}
 	image := gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: sub, Gallery: "g"}, Image: "i"}
-	for n := 60; n < 67; n++ { // 63 is hidden, 65 is not here; 66 has a data disk, too
+	for n := 60; n < 67; n++ { // 63 is hidden, 65 has no local replica, and 66 also has a data disk
 		row := &gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: image, Version: gallery.Version{Major: uint32(n)}}, Disks: []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: add(n, n != 65)}}}
 		if n == 66 {
 			row.Disks = append(row.Disks, gallery.VersionDisk{LUN: 0, Disk: add(166, true)})
@@ -57,7 +57,7 @@ func TestBeside(t *testing.T) {
 	other.Kind = gallery.ArtifactApplication
 	state.Put(tx, &gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: other, Version: gallery.Version{Major: 99}}, Disks: []gallery.VersionDisk{{Disk: add(99, true)}}})
 	rg := gallery.GroupRef{Subscription: sub, Group: "rg"}
-	for n := 1; n < 4; n++ { // of 3 the snapshot is gone; 5 is in another group
+	for n := 1; n < 4; n++ { // snapshot 3 is deleted, and 5 is in another group
 		state.Put(tx, &gallery.Upload{ID: gallery.UploadID(disk(n)), Disk: add(n, true), Created: time.Unix(int64(n), 0), Target: fmt.Sprintf("%s/snapshots/s%d", inRG, n)})
 		if n < 3 {
 			state.Put(tx, &gallery.Snapshot{Ref: gallery.SnapshotRef{GroupRef: rg, Name: gallery.SnapshotName(fmt.Sprint("s", n))}, Disk: disk(n), Created: time.Unix(int64(n), 0)})

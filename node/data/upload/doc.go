@@ -1,2 +1,2 @@
-// Package upload holds the publishes that this node takes in: a session for each, under its claim.
+// Package upload serves the uploads that this node receives. Each has a session, which holds the upload's claim.
 package upload

@@ -11,7 +11,7 @@ import (
 	"loggia/gallery"
 )
 
-// reports keeps what is reported.
+// reports records the reported commands.
 type reports []command.Command
 
 func (r *reports) Report(_ context.Context, c command.Command) (command.Result, error) {
@@ -19,7 +19,7 @@ func (r *reports) Report(_ context.Context, c command.Command) (command.Result, 
 	return command.Result{}, nil
 }
 
-// TestUploadsInUseGoOn: an upload whose client still sends does not end because it takes long, and one that nobody uses does.
+// An upload does not expire while its client is still sending. An unused one does.
 func TestUploadsInUseGoOn(t *testing.T) {
 	const self, used, left = gallery.NodeID("n"), gallery.UploadID("used"), gallery.UploadID("left")
 	s, now := state.New(), time.Unix(1e9, 0)

@@ -25,14 +25,14 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Take makes this node hold the upload: the session that is here goes on, else one is opened that adopts what
-// earlier ones left on the store.
+// Take makes this node the holder of an upload. It continues the node's session, or else opens one that adopts what
+// earlier sessions left in the store.
 func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	u.Confirm(ctx, r.ID)
 	id := gallery.UploadID(r.ID)
 	row := u.o.State().Upload(id)
 	if row == nil {
-		// The client's word may have come before the log's: opening twice opens once.
+		// The request may arrive before this node has applied the upload's creation. Open is idempotent.
 		if _, err := u.Open(ctx, r); err != nil {
 			return v1.Upload{}, err
 		}
@@ -60,7 +60,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		return v1.Upload{}, err
 	}
 	defer u.leave(s)
-	if row = u.o.State().Upload(id); row == nil || row.State != gallery.UploadOpen { // it ended while it waited
+	if row = u.o.State().Upload(id); row == nil || row.State != gallery.UploadOpen { // the upload ended during the wait
 		u.drop(id, s)
 		return u.Get(r.ID)
 	}
@@ -72,7 +72,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	return u.Get(r.ID)
 }
 
-// ours refuses an upload of another region: its client may know a node there, too.
+// checkRegion refuses an upload of another region. Its client may also know a node there.
 func (u *Uploads) ours(row *gallery.Upload) error {
 	if row.Region == u.o.Region {
 		return nil
@@ -90,7 +90,7 @@ func (u *Uploads) drop(id gallery.UploadID, s *session) {
 	u.shut(s)
 }
 
-// begin opens the session unless it is open under the claim that the log knows.
+// begin opens the session, unless it is already open under the upload's current claim.
 func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row *gallery.Upload) error {
 	if err := s.turn.Acquire(ctx, 1); err != nil {
 		return err
@@ -143,12 +143,13 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	return nil
 }
 
-// moved says whether a collector has condemned keys that the session may rely on: it is opened anew then, and keeps what it has.
+// outdated reports whether garbage collection has marked objects that the session may rely on. The session must then be
+// reopened, and keeps its data.
 func (u *Uploads) moved(s *session) bool {
 	return u.o.State().Repository(s.upload.Repository()).Epoch > s.epoch.repository
 }
 
-// grant returns the claim that this process was given and has not used, or supersedes the live one.
+// grant returns this process's unused claim on the upload, or else takes a new claim that supersedes the current one.
 func (u *Uploads) grant(ctx context.Context, row *gallery.Upload) (command.UploadGranted, error) {
 	u.mu.Lock()
 	g, fresh := u.granted[row.ID]
@@ -189,7 +190,7 @@ func elsewhere(id string) error {
 	return &gallery.Error{Kind: gallery.ErrElsewhere, Op: "upload", Resource: id, Message: "is not open at this node; open it again"}
 }
 
-// open returns the session's intake.
+// open returns the session's ingest pipeline.
 func (s *session) open(ctx context.Context) (*intake.Session, error) {
 	if err := s.turn.Acquire(ctx, 1); err != nil {
 		return nil, err
@@ -201,7 +202,7 @@ func (s *session) open(ctx context.Context) (*intake.Session, error) {
 	return s.in, nil
 }
 
-// Batch takes a batch in; worker is the client's who made it.
+// Batch stores a batch. worker identifies the client's worker that produced it.
 func (u *Uploads) Batch(ctx context.Context, id string, worker int, body io.Reader) error {
 	return u.use(id, func(s *session) error {
 		in, err := s.open(ctx)
@@ -238,7 +239,7 @@ func (u *Uploads) Spans(ctx context.Context, id string, fn func(manifest.SpanRef
 	})
 }
 
-// Commit ends an upload: everything is made durable, and the log is told.
+// Commit makes an upload's data durable and commits its completion.
 func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.Upload, error) {
 	if up, err := u.ended(id); err != nil || up.State != string(gallery.UploadOpen) {
 		return up, err
@@ -270,7 +271,7 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 		}
 		return err
 	})
-	if stale != nil { // the next session looks at the repository as it is now
+	if stale != nil { // the next session sees the current repository
 		u.drop(gallery.UploadID(id), stale)
 	}
 	if err != nil {
@@ -281,7 +282,7 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 	return u.ended(id)
 }
 
-// ended is Get for who wants the disk: somebody may have abandoned the upload.
+// ended is Get for a caller that needs the disk. It fails if the upload was abandoned.
 func (u *Uploads) ended(id string) (v1.Upload, error) {
 	up, err := u.Get(id)
 	if err == nil && up.State == string(gallery.UploadAbandoned) {
@@ -290,8 +291,8 @@ func (u *Uploads) ended(id string) (v1.Upload, error) {
 	return up, err
 }
 
-// complete tells the log. Where no leader can be reached it waits: the bytes are safe, and the
-// upload has until it expires.
+// complete commits a finished upload. Without a leader it keeps retrying until the upload expires, since the data is
+// already durable.
 func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, flat digest.Digest) error {
 	c := &command.UploadComplete{ID: s.upload.ID, Epoch: s.epoch.epoch, RepositoryEpoch: s.epoch.repository,
 		Disk: gallery.DiskID(uuid.NewSHA1(uuid.NameSpaceOID, []byte(s.upload.ID)).String()), Root: res.Root, Table: res.Table,
@@ -320,10 +321,10 @@ func (u *Uploads) tell(ctx context.Context, s *session, c *command.UploadComplet
 	}
 }
 
-// refusals are what the client caused.
+// refusals are the errors that the client has caused.
 var refusals = []error{intake.ErrFrame, intake.ErrLeaf, intake.ErrBatch, intake.ErrPending, intake.ErrTooMuch, wire.ErrCorrupt, wire.ErrLimit, wire.ErrVersion}
 
-// verdict says of what kind an error of the data path is, and whether the session outlives it.
+// classify returns the kind of an ingest error, and whether the session can continue after it.
 func verdict(err error) (gallery.Kind, bool) {
 	is := func(targets ...error) bool {
 		return slices.ContainsFunc(targets, func(t error) bool { return errors.Is(err, t) })
@@ -343,7 +344,7 @@ func verdict(err error) (gallery.Kind, bool) {
 	return gallery.ErrInternal, false
 }
 
-// storeError gives errors of the data path their kind.
+// storeError converts an ingest error to a gallery.Error.
 func storeError(err error) error {
 	var g *gallery.Error
 	if err == nil || errors.As(err, &g) {

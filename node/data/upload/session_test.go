@@ -9,8 +9,8 @@ import (
 	"loggia/gallery"
 )
 
-// TestNothingIsOpenedInASessionThatIsOver: two requests that open an upload at once share a session. Where the first fails, or the
-// session is closed for another reason before the second has its turn, nobody would close what the second opened in it.
+// Two concurrent requests to open an upload share a session. If the first fails or the session is closed meanwhile, the
+// second must not open anything in it, because that would never be closed.
 func TestNothingIsOpenedInASessionThatIsOver(t *testing.T) {
 	const id = "6f6b5c9e-0000-4000-8000-000000000001"
 	u := New(Options{Now: time.Now})

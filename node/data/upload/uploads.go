@@ -23,19 +23,19 @@ import (
 	"loggia/transfer/intake"
 )
 
-// Reporter puts this node's reports into the log.
+// Reporter commits this node's reports.
 type Reporter interface {
 	Report(ctx context.Context, c command.Command) (command.Result, error)
 }
 
-// Rights says what the caller of a context may do.
+// Rights checks the permissions of the context's caller.
 type Rights interface {
-	// Upload says whether it may upload a disk for target: the canonical id of that, and whose the disk will be; named is
-	// what the caller called it.
+	// Upload checks that the caller may upload a disk for target. It returns the target's canonical id and the tenant
+	// that will own the disk. Errors refer to the target as named.
 	Upload(ctx context.Context, target, named string) (string, gallery.TenantID, error)
-	// Read says whether it may read a version.
+	// Read checks that the caller may read a version.
 	Read(ctx context.Context, g, i, v string) error
-	// Disk says whether it may make something of a disk.
+	// Disk checks that the caller may build a resource from a disk.
 	Disk(ctx context.Context, id gallery.DiskID) error
 }
 
@@ -63,22 +63,22 @@ type Options struct {
 	Settle func(ctx context.Context)
 }
 
-// The times of an upload. The claim is renewed with the node's other claims.
+// Timeouts and limits of uploads. An upload's claim is renewed with the node's other claims.
 const (
 	lease = 2 * time.Minute
 	life  = 7 * 24 * time.Hour
-	// renewAfter is how old an upload that is in use may become before it has a whole life before it again.
+	// renewAfter is how often the expiry of an upload in use is reset to its full lifetime.
 	renewAfter = 24 * time.Hour
-	// idle is how long a session without a call is kept: then another node may take over
-	// without a word, and the client finds what is durable.
+	// idleTimeout is how long a session is kept without requests. Its durable data stays, so the client can resume on
+	// any node.
 	idle = 10 * time.Minute
-	// look is how often sessions are looked at.
+	// sweepInterval is how often sessions are checked.
 	look = 5 * time.Second
-	// MaxSessions bounds the uploads that one node takes in at once: each holds buffers.
+	// MaxSessions limits the concurrent uploads of one node, since each holds buffers.
 	MaxSessions = 8
 )
 
-// Uploads is safe for use by many goroutines.
+// Uploads holds the upload sessions of a node. It is safe for concurrent use.
 type Uploads struct {
 	o     Options
 	slots *admission.Limiter
@@ -88,7 +88,7 @@ type Uploads struct {
 	granted  map[gallery.UploadID]grant // claims of this process that no session uses yet
 	renewing map[gallery.UploadID]bool  // claims that are being replaced
 	closed   bool
-	closing  sync.WaitGroup // sessions that ended aside
+	closing  sync.WaitGroup // sessions that are closing in the background
 
 	requested map[gallery.UploadID]time.Time // the last request for an upload; see Confirm
 }
@@ -98,14 +98,14 @@ type grant struct {
 	repository uint64
 }
 
-// session is an open upload. Its turn is held while it is opened, committed or closed.
+// session is an open upload. Its lock is held while it is opened, committed or closed.
 type session struct {
 	upload gallery.Upload
 	epoch  grant
-	turn   *semaphore.Weighted // 1
+	turn   *semaphore.Weighted // a mutex that honors contexts
 	in     *intake.Session     // nil while it is being opened and after it was closed
 	lease  *stores.Lease
-	over   bool // it was taken out of the uploads: nobody would close what is opened in it now
+	over   bool // removed from Uploads; nothing may be opened in it any more
 
 	reservation reservation
 
@@ -117,13 +117,13 @@ type session struct {
 	used  time.Time
 }
 
-// New returns no uploads; Run tends them.
+// New returns an Uploads without sessions. The caller must call Run.
 func New(o Options) *Uploads {
 	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{}, renewing: map[gallery.UploadID]bool{},
 		requested: map[gallery.UploadID]time.Time{}, slots: admission.New(sessionLimits)}
 }
 
-// Run closes sessions that nobody uses, until ctx ends; then it closes them all.
+// Run closes idle sessions until ctx ends, and then closes all sessions.
 func (u *Uploads) Run(ctx context.Context) error {
 	t := time.NewTicker(look)
 	defer t.Stop()
@@ -160,8 +160,9 @@ func (u *Uploads) sweep(older time.Duration) {
 	}
 }
 
-// renew takes new claims for this node's uploads whose repository a collector has changed since they were granted: what is condemned is
-// deleted only when no older claim is left. A session that is open goes on under the new claim when its client comes back.
+// renew replaces the claims of this node's uploads that are older than a garbage collection of their repository. Marked
+// objects are deleted only when no older claim is left. An open session is reopened under the new claim at its client's
+// next request.
 func (u *Uploads) renew(ctx context.Context) {
 	v := u.o.State()
 	for _, row := range v.OpenUploadsOfNode(u.o.Self) {
@@ -175,13 +176,13 @@ func (u *Uploads) renew(ctx context.Context) {
 			u.removeLocked(row.ID)
 		}
 		u.mu.Unlock()
-		if !again { // aside: one that is being opened, or committed, takes as long as its store does
+		if !again { // in the background, because closing can wait for a slow store
 			u.closing.Go(func() { u.reopen(ctx, row.ID, s) })
 		}
 	}
 }
 
-// reopen ends a session, if there is one, and takes a new claim for its upload where nobody has meanwhile.
+// reopen closes an upload's session, if there is one, and takes a new claim unless that has happened meanwhile.
 func (u *Uploads) reopen(ctx context.Context, id gallery.UploadID, s *session) {
 	defer func() {
 		u.mu.Lock()
@@ -200,7 +201,7 @@ func (u *Uploads) reopen(ctx context.Context, id gallery.UploadID, s *session) {
 	}
 }
 
-// prolong puts off the end of uploads that are in use: one may take longer than the life of one that nobody goes on with.
+// prolong extends the expiry of uploads that are in use, since a large upload can take longer than its lifetime.
 func (u *Uploads) prolong(ctx context.Context) {
 	now := u.o.Now()
 	for _, row := range u.o.State().OpenUploadsOfNode(u.o.Self) {
@@ -218,7 +219,7 @@ func (u *Uploads) prolong(ctx context.Context) {
 }
 
 func (u *Uploads) shut(s *session) {
-	if s.turn.Acquire(context.Background(), 1) != nil { // never
+	if s.turn.Acquire(context.Background(), 1) != nil { // cannot fail
 		return
 	}
 	defer s.turn.Release(1)
@@ -233,14 +234,14 @@ func (u *Uploads) shut(s *session) {
 	s.lease.Release()
 }
 
-// Active says how many uploads are open here.
+// Active returns the number of open sessions.
 func (u *Uploads) Active() int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	return len(u.sessions)
 }
 
-// Open begins an upload, or returns the one under that id as it stands.
+// Open creates an upload, or returns the existing one with that id.
 func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	if !gallery.ValidID(r.ID) {
 		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: "must be a UUID in lower case"}
@@ -287,7 +288,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
-	if got.Upload.Target != target { // another opening of the id came first
+	if got.Upload.Target != target { // another request created an upload with this id first
 		if _, _, err := u.o.Rights.Upload(ctx, got.Upload.Target, r.ID); err != nil {
 			return v1.Upload{}, err
 		}
@@ -302,13 +303,13 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	return u.describe(&got.Upload), nil
 }
 
-// actor is who asks, as the log remembers it.
+// actor returns the name under which the caller's writes are recorded.
 func actor(ctx context.Context) string {
 	p, _ := authn.From(ctx)
 	return p.Actor()
 }
 
-// Get returns how an upload stands.
+// Get returns the state of an upload.
 func (u *Uploads) Get(id string) (v1.Upload, error) {
 	row := u.o.State().Upload(gallery.UploadID(id))
 	if row == nil {
