@@ -32,7 +32,7 @@ func (n *Node) openActivity() {
 	n.downloads = activity.NewDownloadCounter(n.m.View, n.reports.Report, n.clock.Now, logger)
 	n.recorder.Open(n.opts.Data)
 	n.downloads.Open(n.opts.Data)
-	n.life.after("activity", func(context.Context) error { // runs after the servers and loops have ended
+	n.life.onStop("activity", func(context.Context) error { // runs after the servers and loops have ended
 		n.recorder.Close()
 		n.downloads.Close()
 		return nil

@@ -56,7 +56,7 @@ func (n *Node) assemble() error {
 	health := machineHealth{node: n, backups: backups}
 	n.reg.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
 		health, healthMetrics{node: n, version: n.version}, prometheus.CollectorFunc(n.collectCertificateExpiry),
-		linked(n.peers.Linked), &gauges{view: n.m.View, leading: n.raft.IsLeader, caughtUp: n.reads.CaughtUp,
+		directReadBytes(n.peers.DirectBytes), &gauges{view: n.m.View, leading: n.raft.IsLeader, caughtUp: n.reads.CaughtUp,
 			region: n.id.Region, live: p.region.live, uploads: p.region.uploads.Active})
 	n.reg.MustRegister(p.region.reader.Collectors()...)
 
@@ -70,15 +70,15 @@ func (n *Node) assemble() error {
 		Report: n.reports.Report, Now: n.clock.Now, Log: p.region.log("feeds")})
 	mirrorChecks, mirrorImports := n.newMirrors(p.mirrors, p.svc.Mirrors, p.rights.Access)
 	loops := map[string]func(context.Context) error{
-		"uploads": p.region.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.mingle, "warm": n.keepWarm,
-		"founding": n.found, "hash": n.checkStateHashes, "backups": n.afterFounding(backups.Run), "health": health.report,
-		"feed digests": n.afterFounding(feedDigests.Run), "mirrors": n.afterFounding(mirrorChecks.Run),
+		"uploads": p.region.uploads.Run, "certificate": n.maintainCertificates, "gossip": n.maintainGossip, "warm": n.keepWarm,
+		"founding": n.finishBootstrap, "hash": n.checkStateHashes, "backups": n.afterBootstrap(backups.Run), "health": health.report,
+		"feed digests": n.afterBootstrap(feedDigests.Run), "mirrors": n.afterBootstrap(mirrorChecks.Run),
 		"activity log": n.activity.Run, "activity recorder": n.recorder.Run, "download counts": n.downloads.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(n.reads), "version hold": n.warnOfLateHold,
 		"upkeep": func(ctx context.Context) error { return n.lead(ctx, p, mirrorImports) },
 	}
 	for name, loop := range p.region.loops() {
-		loops[name] = n.afterFounding(loop)
+		loops[name] = n.afterBootstrap(loop)
 	}
 	n.background(loops)
 	return nil
@@ -100,7 +100,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 	if n.web, err = importer.NewWeb(n.opts.Imports, n.defaultSubscription, n.world.Network.Dial); err != nil {
 		return nil, err
 	}
-	n.life.after("imports", func(context.Context) error { return n.web.Close() })
+	n.life.onStop("imports", func(context.Context) error { return n.web.Close() })
 	p.mirrors = mirror.Finder{Region: n.id.Region, State: n.m.View, Web: func() mirror.Web { return n.web.Client() }}
 	live := status.NewRegistry(time.Now)
 	transfers := &status.Transfers{Self: n.id.Node, State: n.m.View, Peers: n.peers, Now: n.clock.Now,

@@ -68,7 +68,7 @@ func (n *Node) soleWriterIndex() uint64 {
 }
 
 // afterBootstrap delays a loop until this node's state has the cluster and lists the node as a member.
-func (n *Node) afterFounding(loop func(context.Context) error) func(context.Context) error {
+func (n *Node) afterBootstrap(loop func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for {
 			v, watch := n.m.Watched()
@@ -85,7 +85,7 @@ func (n *Node) afterFounding(loop func(context.Context) error) func(context.Cont
 // finishBootstrap writes a new cluster to the Raft log, if this node bootstraps one. Every step is idempotent, so the
 // next start completes the work after a crash. It then records that the node has a Raft log, which keeps the node from
 // ever starting with an empty log under the same id (C2).
-func (n *Node) found(ctx context.Context) error {
+func (n *Node) finishBootstrap(ctx context.Context) error {
 	wait := func() {
 		select {
 		case <-time.After(100 * time.Millisecond):
@@ -93,14 +93,14 @@ func (n *Node) found(ctx context.Context) error {
 		}
 	}
 	for n.id.Bootstrap && ctx.Err() == nil {
-		err := n.foundOnce(ctx)
+		err := n.bootstrapOnce(ctx)
 		if err == nil {
 			break
 		}
 		n.log.Debug("the cluster is not bootstrapped yet", "error", err)
 		wait()
 	}
-	return n.afterFounding(func(ctx context.Context) error {
+	return n.afterBootstrap(func(ctx context.Context) error {
 		id := n.id
 		if id.Began && !id.Bootstrap {
 			return nil
@@ -118,7 +118,7 @@ func (n *Node) found(ctx context.Context) error {
 	})(ctx)
 }
 
-func (n *Node) foundOnce(ctx context.Context) error {
+func (n *Node) bootstrapOnce(ctx context.Context) error {
 	leader, err := n.raft.WaitLeader(ctx)
 	if err != nil {
 		return err

@@ -11,13 +11,13 @@ import (
 )
 
 // gossipJoinInterval is how often a node tries to reach the members that gossip does not list as alive.
-const mingleEvery = 10 * time.Second
+const gossipJoinInterval = 10 * time.Second
 
 // maxGossipJoins limits the nodes that are contacted at once. Each sends its list of all members.
-const mingleWith = 8
+const maxGossipJoins = 8
 
 // maintainGossip joins the gossip of missing members, at their addresses in the cluster state.
-func (n *Node) mingle(ctx context.Context) error {
+func (n *Node) maintainGossip(ctx context.Context) error {
 	for {
 		var addrs []string
 		v, watch := n.m.Watched()
@@ -27,14 +27,14 @@ func (n *Node) mingle(ctx context.Context) error {
 			}
 		}
 		rand.Shuffle(len(addrs), func(i, j int) { addrs[i], addrs[j] = addrs[j], addrs[i] })
-		if addrs = addrs[:min(len(addrs), mingleWith)]; len(addrs) > 0 {
-			bounded, cancel := context.WithTimeout(ctx, mingleEvery)
+		if addrs = addrs[:min(len(addrs), maxGossipJoins)]; len(addrs) > 0 {
+			bounded, cancel := context.WithTimeout(ctx, gossipJoinInterval)
 			if err := n.gossip.Join(bounded, addrs); err != nil && ctx.Err() == nil {
 				n.log.Debug("failed to join gossip", "error", err)
 			}
 			cancel()
 		}
-		bounded, cancel := context.WithTimeout(ctx, mingleEvery)
+		bounded, cancel := context.WithTimeout(ctx, gossipJoinInterval)
 		_ = watch.Wait(bounded) // a change and a timeout both start the next pass
 		cancel()
 		select {
@@ -47,11 +47,11 @@ func (n *Node) mingle(ctx context.Context) error {
 
 // warmInterval is how often every voter is pinged. The connection to a new leader is then already open, which saves two
 // round trips during a failover.
-const warmEvery = 5 * time.Second
+const warmInterval = 5 * time.Second
 
 // keepWarm keeps connections to all voters open.
 func (n *Node) keepWarm(ctx context.Context) error {
-	t := time.NewTicker(warmEvery)
+	t := time.NewTicker(warmInterval)
 	defer t.Stop()
 	for {
 		servers, err := n.raft.servers()

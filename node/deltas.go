@@ -22,7 +22,7 @@ func (r *regional) newDeltas() (*deltas.Engine, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.n.life.after("deltas", func(context.Context) error { return engine.Close() })
+	r.n.life.onStop("deltas", func(context.Context) error { return engine.Close() })
 	r.n.reg.MustRegister(engine.Collectors()...)
 	return engine, nil
 }

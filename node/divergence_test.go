@@ -16,7 +16,7 @@ import (
 	"loggia/testing/harness/bubble"
 )
 
-func TestOnlyTheOddOneOutIsOutvoted(t *testing.T) {
+func TestOnlyAMinorityHashIsOutvoted(t *testing.T) {
 	// One letter per voter, the leader first: its hash, or "-" if it did not respond. This node has hash x.
 	for voters, want := range map[string]hashVerdict{
 		"x": hashConfirmed, "xxx": hashConfirmed, "xxy": hashConfirmed,

@@ -102,7 +102,7 @@ func admit(v *state.View, now time.Time, id gallery.TokenID, secret digest.Diges
 // peerAPI returns the handler of requests from other nodes, including the client requests that they forward.
 func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	log := n.log.With("component", "peers")
-	service := &peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, steer: r.steer, forwarded: router.Forwarded(clients)}
+	service := &peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, limiter: r.limiter, forwarded: router.Forwarded(clients)}
 	h := peer.Handler(service, peerOf, log)
 	h = peer.DataKeyHandler(r.exportDataKey, h, log)
 	h = peer.UsableKeysHandler(r.keys.UsableKeys, h)
@@ -124,7 +124,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 				n.log.Error("HTTP server stopped", "server", name, "error", err)
 			}
 		}()
-		n.life.after(name, func(ctx context.Context) error {
+		n.life.onStop(name, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
 			// Streams never end by themselves, so connections that are still open after the timeout are closed.

@@ -20,19 +20,19 @@ type step struct {
 }
 
 // stopTimeout is how long each component may take to stop.
-const stepTime = 10 * time.Second
+const stopTimeout = 10 * time.Second
 
 // onStop registers the function that stops a component. Call it right after the component has started.
-func (l *lifecycle) after(name string, end func(context.Context) error) {
+func (l *lifecycle) onStop(name string, end func(context.Context) error) {
 	l.steps = append(l.steps, step{name, end})
 }
 
 // stop stops all registered components and joins their errors.
-func (l *lifecycle) end() error {
+func (l *lifecycle) stop() error {
 	var errs []error
 	for i := len(l.steps) - 1; i >= 0; i-- {
 		s := l.steps[i]
-		ctx, cancel := context.WithTimeout(context.Background(), stepTime)
+		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 		began := time.Now()
 		if err := s.end(ctx); err != nil {
 			errs = append(errs, fmt.Errorf("end %s: %w", s.name, err))

@@ -48,9 +48,9 @@ var (
 )
 
 // checks exports the results of the region's scrubs.
-func (g *gauges) checks(v *state.View, tell func(*prometheus.Desc, float64, ...string)) {
+func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...string)) {
 	for _, s := range v.Stores(g.region) {
-		var found gallery.CheckCounts
+		var finishBootstrap gallery.CheckCounts
 		var repairs int64
 		last, whole := time.Time{}, time.Time{}
 		failed := 0
@@ -65,17 +65,17 @@ func (g *gauges) checks(v *state.View, tell func(*prometheus.Desc, float64, ...s
 			if i == 0 || c.Whole.Before(whole) {
 				whole = c.Whole
 			}
-			found, repairs = found.Add(c.Found), repairs+c.Repairs
+			finishBootstrap, repairs = finishBootstrap.Add(c.Found), repairs+c.Repairs
 			if c.Message != "" {
 				failed++
 			}
 		}
-		tell(descChecked, seconds(last), s.Name)
-		tell(descRead, seconds(whole), s.Name)
-		tell(descRepairs, float64(repairs), s.Name)
-		tell(descUnsettled, float64(failed), s.Name)
-		for kind, n := range map[string]int64{"lost": found.Lost, "damaged": found.Damaged, "unindexed": found.Unindexed, "unknown": found.Unknown, "orphaned": found.Orphaned} {
-			tell(descFound, float64(n), s.Name, kind)
+		emit(descChecked, seconds(last), s.Name)
+		emit(descRead, seconds(whole), s.Name)
+		emit(descRepairs, float64(repairs), s.Name)
+		emit(descUnsettled, float64(failed), s.Name)
+		for kind, n := range map[string]int64{"lost": finishBootstrap.Lost, "damaged": finishBootstrap.Damaged, "unindexed": finishBootstrap.Unindexed, "unknown": finishBootstrap.Unknown, "orphaned": finishBootstrap.Orphaned} {
+			emit(descFound, float64(n), s.Name, kind)
 		}
 	}
 }
@@ -89,9 +89,9 @@ func seconds(t time.Time) float64 {
 }
 
 // collections exports the state of garbage collection.
-func (g *gauges) collections(v *state.View, tell func(*prometheus.Desc, float64, ...string)) {
+func (g *gauges) collections(v *state.View, emit func(*prometheus.Desc, float64, ...string)) {
 	if c := v.Cluster(); c != nil {
-		tell(descOff, number(c.CollectionOff))
+		emit(descOff, number(c.CollectionOff))
 	}
 	for _, s := range v.Stores(g.region) {
 		var stored, live, garbage int64
@@ -108,17 +108,17 @@ func (g *gauges) collections(v *state.View, tell func(*prometheus.Desc, float64,
 				stopped[r.Last.Reason]++
 			}
 		}
-		tell(descStored, float64(stored), s.Name)
-		tell(descLive, float64(live), s.Name)
-		tell(descGarbage, float64(garbage), s.Name)
+		emit(descStored, float64(stored), s.Name)
+		emit(descLive, float64(live), s.Name)
+		emit(descGarbage, float64(garbage), s.Name)
 		for why, n := range stopped {
-			tell(descHeld, float64(n), s.Name, string(why))
+			emit(descHeld, float64(n), s.Name, string(why))
 		}
 	}
 }
 
 // directReadBytes counts the bytes that were read directly from other regions' stores.
-func linked(bytes func() int64) prometheus.Collector {
+func directReadBytes(bytes func() int64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_frames_linked_bytes_total",
 		Help: "Bytes that this node read directly from other regions' stores with presigned URLs."}, func() float64 { return float64(bytes()) })
 }
@@ -138,14 +138,14 @@ func (g *gauges) Describe(ch chan<- *prometheus.Desc) {
 
 // Collect implements prometheus.Collector.
 func (g *gauges) Collect(ch chan<- prometheus.Metric) {
-	tell := func(d *prometheus.Desc, v float64, labels ...string) {
+	emit := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
 	v := g.view()
-	tell(descLeading, number(g.leading()))
-	tell(descCurrent, number(g.caughtUp()))
-	tell(descApplied, float64(v.Index()))
-	tell(descUploads, float64(g.uploads()))
+	emit(descLeading, number(g.leading()))
+	emit(descCurrent, number(g.caughtUp()))
+	emit(descApplied, float64(v.Index()))
+	emit(descUploads, float64(g.uploads()))
 	states := map[gallery.ReplicaState]int{gallery.ReplicaUnknown: 0, gallery.ReplicaReplicating: 0, gallery.ReplicaCompleted: 0, gallery.ReplicaFailed: 0, gallery.ReplicaRetiring: 0}
 	for _, r := range v.ReplicasOfRegion(g.region) {
 		if reason, _ := v.ReplicaFault(r); reason != "" {
@@ -155,15 +155,15 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 		}
 	}
 	for s, n := range states {
-		tell(descReplicas, float64(n), string(s))
+		emit(descReplicas, float64(n), string(s))
 	}
 	for _, s := range v.Stores(g.region) {
 		condition, _ := s.Condition()
-		tell(descStore, float64(s.Capacity.Free), s.Name, string(condition))
+		emit(descStore, float64(s.Capacity.Free), s.Name, string(condition))
 	}
-	g.collections(v, tell)
-	g.checks(v, tell)
-	storeMetrics(v, tell)
+	g.collections(v, emit)
+	g.checks(v, emit)
+	storeMetrics(v, emit)
 	left, rate := map[string]int64{}, map[string]float64{}
 	all, _ := g.live.All()
 	for _, d := range all {
@@ -171,8 +171,8 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 		rate[d.Source] += d.Rate
 	}
 	for source := range left {
-		tell(descBytes, float64(left[source]), source)
-		tell(descRate, rate[source], source)
+		emit(descBytes, float64(left[source]), source)
+		emit(descRate, rate[source], source)
 	}
 }
 

@@ -110,7 +110,7 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 	n := &Node{world: w, opts: withPendingBootstrap(o), version: version, dir: member.Dir(o.Data), log: log, fatal: make(chan error, 1), reg: prometheus.NewRegistry()}
 	n.life.log = log
 	if err := n.start(ctx); err != nil {
-		return nil, errors.Join(err, n.life.end())
+		return nil, errors.Join(err, n.life.stop())
 	}
 	return n, nil
 }
@@ -132,7 +132,7 @@ func (n *Node) start(ctx context.Context) error {
 	local := local(n.opts, n.version, n.log)
 	local.Dial = n.world.Network.Dial
 	var err error
-	if n.id, err = n.who(ctx, local); err != nil {
+	if n.id, err = n.loadIdentity(ctx, local); err != nil {
 		return err
 	}
 	if err := n.dir.ClearBootstrap(); err != nil {
@@ -160,7 +160,7 @@ func Restore(o config.Options, version string, from io.Reader, log *slog.Logger)
 }
 
 // loadIdentity returns the node's identity. On the first start, it creates one by bootstrapping or joining.
-func (n *Node) who(ctx context.Context, local member.Local) (member.Identity, error) {
+func (n *Node) loadIdentity(ctx context.Context, local member.Local) (member.Identity, error) {
 	if err := checkMembership(n.opts); err != nil {
 		return member.Identity{}, err
 	}
@@ -202,12 +202,12 @@ func (n *Node) openDebug(ctx context.Context) error {
 	if n.opts.Debug.Listen == "" {
 		return nil
 	}
-	door, err := debug.Open(ctx, n.opts.Debug.Listen)
+	server, err := debug.Open(ctx, n.opts.Debug.Listen)
 	if err != nil {
 		return err
 	}
 	n.log.Warn("the debug listener serves profiles without authentication", "address", n.opts.Debug.Listen)
-	n.life.after("debug", func(context.Context) error { return door.Close() })
+	n.life.onStop("debug", func(context.Context) error { return server.Close() })
 	return nil
 }
 
@@ -222,11 +222,11 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.life.after("port", func(context.Context) error { return n.port.Close() })
+	n.life.onStop("port", func(context.Context) error { return n.port.Close() })
 	n.peers = peer.NewClient(n.dialPeer)
 	n.directory = n.newDirectory()
 	n.peers.Log(n.log.With("component", "sources"))
-	n.life.after("peer connections", func(context.Context) error { n.peers.Close(); return nil })
+	n.life.onStop("peer connections", func(context.Context) error { n.peers.Close(); return nil })
 	return nil
 }
 
@@ -248,12 +248,12 @@ func (n *Node) openLog(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("open the Raft log: %w", err)
 	}
-	n.life.after("log", raft.Close)
+	n.life.onStop("log", raft.Close)
 	n.starting.Lock()
 	n.raft = &raftlog{self: n.id.Node, raft: raft, m: n.m, peers: n.peers}
 	n.starting.Unlock()
 	n.soleWriterAt = n.soleWriterIndex()
-	n.reports = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Door: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion,
+	n.reports = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Forwarder: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion,
 		Guard: raftclient.NewClockGuard(n.clock, n.m.View, n.log)}
 	if has, err := raft.HasState(); err != nil || has || !n.id.Bootstrap {
 		return err
@@ -290,7 +290,7 @@ func (n *Node) openGossip(context.Context) error {
 	n.starting.Lock()
 	n.gossip = g
 	n.starting.Unlock()
-	n.life.after("gossip", func(context.Context) error { return g.Stop() })
+	n.life.onStop("gossip", func(context.Context) error { return g.Stop() })
 	return nil
 }
 
@@ -308,20 +308,20 @@ func (n *Node) die(err error) {
 func (n *Node) Fatal() <-chan error { return n.fatal }
 
 // transferTimeout limits the wait for another leader during a planned stop.
-const handOver = 3 * time.Second
+const transferTimeout = 3 * time.Second
 
 // Stop shuts the node down. It transfers leadership first, while it can still forward requests, so that a planned stop
 // delays writes by about one round trip. It then stops the other components, and Raft after those that use it.
 func (n *Node) Stop() error {
 	n.drainActivity()
 	if n.raft.IsLeader() {
-		ctx, cancel := context.WithTimeout(context.Background(), handOver)
+		ctx, cancel := context.WithTimeout(context.Background(), transferTimeout)
 		if err := n.raft.raft.TransferLeadership(ctx); err != nil {
 			n.log.Info("leadership transfer failed", "error", err)
 		}
 		cancel()
 	}
-	return n.life.end()
+	return n.life.stop()
 }
 
 // ID returns the node's id, and Addr the address that its port listens on.
@@ -373,7 +373,7 @@ func (n *Node) background(loops map[string]func(context.Context) error) {
 			return nil
 		})
 	}
-	n.life.after("loops", func(context.Context) error {
+	n.life.onStop("loops", func(context.Context) error {
 		cancel()
 		return g.Wait()
 	})

@@ -20,11 +20,11 @@ import (
 
 // peerService serves the requests of other nodes.
 type peerService struct {
-	n      *Node
-	reader *download.Reader
-	seeds  *download.Seeds
-	live   *status.Registry
-	steer  *bandwidth.Limiter
+	n       *Node
+	reader  *download.Reader
+	seeds   *download.Seeds
+	live    *status.Registry
+	limiter *bandwidth.Limiter
 
 	forwarded http.Handler
 }
@@ -100,11 +100,11 @@ func (p *peerService) Have(ctx context.Context, disk gallery.DiskID, m replicate
 }
 
 func (p *peerService) Outgoing(ctx context.Context, to gallery.NodeID, r peer.Asked, w io.Writer) (peer.Way, error) {
-	return p.steer.Outgoing(ctx, to, r, w)
+	return p.limiter.Outgoing(ctx, to, r, w)
 }
 
 func (p *peerService) Shares(from gallery.NodeID, s peer.Shares) peer.Shares {
-	return p.steer.Heard(from, s)
+	return p.limiter.Heard(from, s)
 }
 
 func (p *peerService) Forwarded() http.Handler {

@@ -27,7 +27,7 @@ type raftlog struct {
 	peers *peer.Client
 }
 
-// Propose implements proposal.Log.
+// Propose implements raftclient.ProposalLog.
 func (r *raftlog) Propose(ctx context.Context, data []byte) (command.Result, error) {
 	v, _, err := r.raft.Propose(ctx, data)
 	switch {
@@ -50,13 +50,13 @@ func (r *raftlog) Propose(ctx context.Context, data []byte) (command.Result, err
 // IsLeader reports whether this node is the leader.
 func (r *raftlog) IsLeader() bool { return r.raft.IsLeader() }
 
-// Leader implements proposal.Log.
+// Leader implements raftclient.ProposalLog.
 func (r *raftlog) Leader() (gallery.NodeID, bool) {
 	id, _, ok := r.raft.Leader()
 	return gallery.NodeID(id), ok
 }
 
-// WaitLeader implements proposal.Log.
+// WaitLeader implements raftclient.ProposalLog.
 func (r *raftlog) WaitLeader(ctx context.Context) (gallery.NodeID, error) {
 	id, err := r.raft.WaitLeader(ctx)
 	if err != nil {

@@ -49,7 +49,7 @@ type regional struct {
 	pages     *pages.Store
 	uploads   *upload.Uploads
 	reader    *download.Reader
-	steer     *bandwidth.Limiter
+	limiter   *bandwidth.Limiter
 	collector *gc.Loop
 	checker   *scrub.Checker
 	loop      *replication.Loop
@@ -69,7 +69,7 @@ func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *key
 		return nil, err
 	}
 	r.depot = stores.NewDepot(stores.DepotOptions{DataKey: r.keys.DataKey, Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
-	n.life.after("stores", func(context.Context) error { return r.depot.Close() })
+	n.life.onStop("stores", func(context.Context) error { return r.depot.Close() })
 	r.serving = serve.Options{Pool: r.mem.reads, Decoder: r.mem.dec, Encoder: r.mem.enc,
 		Damaged: func(err error) {
 			n.log.Error("stored data is corrupt or missing", "component", "reading", "error", err)
@@ -80,10 +80,10 @@ func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *key
 	}
 	r.keeper = stores.New(stores.Options{Region: n.id.Region, Stores: n.opts.Stores, State: n.m.View, Settle: r.strong, Reports: n.reports, Metrics: counted,
 		Fence: n.raft.raft.Fence, SoleWriterAt: n.soleWriterAt,
-		Self: n.id.Node, Ready: r.ready, Withdraw: r.depot.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
-	r.between()
-	r.doors(rights)
-	r.duties()
+		Self: n.id.Node, Ready: r.storeReady, Withdraw: r.depot.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
+	r.buildPeerTransfers()
+	r.buildClientTransfers(rights)
+	r.buildMaintenance()
 	r.loop = r.replication()
 	r.importing = r.imports()
 	return r, nil
@@ -109,7 +109,7 @@ func (r *regional) strong(ctx context.Context) error {
 }
 
 // storeReady is called for each store that enters service, and so only after the loops have started.
-func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
+func (r *regional) storeReady(id gallery.StoreID, s blobstore.Store) {
 	r.depot.Add(id, s)
 	r.loop.Poke()
 	r.collector.Poke()
@@ -117,7 +117,7 @@ func (r *regional) ready(id gallery.StoreID, s blobstore.Store) {
 }
 
 // buildClientTransfers builds the components that serve uploads and downloads.
-func (r *regional) doors(rights access.Rights) {
+func (r *regional) buildClientTransfers(rights access.Rights) {
 	n := r.n
 	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Galleries.FindMetadata,
 		Allowed:     rights.Allowed,
@@ -126,7 +126,7 @@ func (r *regional) doors(rights access.Rights) {
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
 	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
 		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.opts.Memory.ReadCache), Deltas: r.deltas, MayRead: r.mayRead(rights),
-		MayPresign: r.keeper.Linked,
+		MayPresign: r.keeper.MayPresign,
 		Settle: func(ctx context.Context) (time.Duration, error) {
 			age, _, err := r.n.reads.Settle(ctx, "")
 			return age, err
@@ -136,16 +136,16 @@ func (r *regional) doors(rights access.Rights) {
 }
 
 // buildPeerTransfers builds the components that find replication sources and enforce bandwidth limits.
-func (r *regional) between() {
+func (r *regional) buildPeerTransfers() {
 	n := r.n
-	r.steer = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
-	n.peers.Steering = r.steer
+	r.limiter = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
+	n.peers.Steering = r.limiter
 	r.finder = &replication.Finder{Self: n.id.Node, Region: n.id.Region, Depot: r.depot, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving,
 		Damage: r.damage, Alive: r.alive}
 }
 
 // buildMaintenance builds the garbage collector and the scrubber.
-func (r *regional) duties() {
+func (r *regional) buildMaintenance() {
 	n := r.n
 	r.claims = &schedule.Claims{Self: n.id.Node, Lease: replication.Lease, Reports: n.reports, Version: n.clusterVersion}
 	asked := collect.Rates{Requests: n.opts.Collection.Requests, Bytes: int64(n.opts.Collection.Bytes)}
@@ -163,7 +163,7 @@ func (r *regional) replication() *replication.Loop {
 	return replication.New(replication.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
 		Sources: r.finder, Seeds: r.seeds, Speeds: replicate.NewSpeeds(), Depot: r.depot, Live: r.live, Deltas: r.deltas,
 		Pool: r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
-		ExtraStallTimeout: r.steer.ExtraStallTimeout, Alive: r.finder.Alive, Holding: func() bool { return r.uploads.Active() > 0 || r.claims.Active() },
+		ExtraStallTimeout: r.limiter.ExtraStallTimeout, Alive: r.finder.Alive, Holding: func() bool { return r.uploads.Active() > 0 || r.claims.Active() },
 		Return: r.claims.Return, Now: n.clock.Now, Log: r.log("replication")})
 }
 
@@ -179,7 +179,7 @@ func (r *regional) imports() *importer.Loop {
 func (r *regional) loops() map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
 		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
-		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.steer.Run, "page uploads": r.pages.Run, "encryption keys": r.keys.Run,
+		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.limiter.Run, "page uploads": r.pages.Run, "encryption keys": r.keys.Run,
 		"adoption":  r.checker.RunAdoption,
 		"freshness": func(ctx context.Context) error { return r.n.reads.KeepFresh(ctx, r.n.tightestMaxStale) },
 	}

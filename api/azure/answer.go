@@ -121,7 +121,7 @@ func toFault(err error) *fault.Fault {
 		return fault.New(fault.RequestTooLarge, "The body is larger than %d bytes.", large.Limit)
 	}
 	if gallery.TooLarge(err) {
-		return fault.New(fault.RequestTooLarge, "%s", told(err))
+		return fault.New(fault.RequestTooLarge, "%s", publicMessage(err))
 	}
 	kind := gallery.KindOf(err)
 	code, known := codes[kind]
@@ -131,11 +131,11 @@ func toFault(err error) *fault.Fault {
 	if !known {
 		return fault.New(fault.InternalServerError, "Internal error. See the server log for details.")
 	}
-	return &fault.Fault{Code: code, Message: told(err), Target: fieldOf(err)}
+	return &fault.Fault{Code: code, Message: publicMessage(err), Target: fieldOf(err)}
 }
 
 // publicMessage returns an error's message without the name of the failed operation.
-func told(err error) string {
+func publicMessage(err error) string {
 	var g *gallery.Error
 	if !errors.As(err, &g) {
 		return err.Error()

@@ -57,7 +57,7 @@ func applyGallery(g *gallery.Gallery, tree schema.Tree) error {
 }
 
 func invalidName(err error) error {
-	return fault.At(fault.InvalidResourceName, "name", "%s", told(err))
+	return fault.At(fault.InvalidResourceName, "name", "%s", publicMessage(err))
 }
 
 func showGallery(g gallery.Gallery) shown {

@@ -71,7 +71,7 @@ func consumerRoute(kind gallery.SharedKind, path string, serve func(consumer) (a
 		case !errors.Is(err, gallery.ErrNotFound):
 			return a, err
 		case fieldOf(err) == "region":
-			return answer{}, fault.New(fault.ImageNotFound, "%s", told(err))
+			return answer{}, fault.New(fault.ImageNotFound, "%s", publicMessage(err))
 		}
 		return answer{}, cmp.Or(c.missingRole(), err)
 	}}

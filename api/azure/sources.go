@@ -203,11 +203,11 @@ func (h *handler) findSource(r *request, id, at string) (resource.Source, error)
 func linkedFault(err error, at string) error {
 	switch gallery.KindOf(err) {
 	case gallery.ErrInvalid:
-		return fault.At(fault.InvalidParameter, at, "%s", told(err))
+		return fault.At(fault.InvalidParameter, at, "%s", publicMessage(err))
 	case gallery.ErrNotFound:
-		return fault.At(fault.NotFound, at, "%s", told(err))
+		return fault.At(fault.NotFound, at, "%s", publicMessage(err))
 	case gallery.ErrForbidden:
-		return fault.At(fault.LinkedAuthorization, at, "%s", told(err))
+		return fault.At(fault.LinkedAuthorization, at, "%s", publicMessage(err))
 	}
 	return err
 }

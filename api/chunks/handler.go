@@ -133,14 +133,14 @@ func (h *Handler) SendBatch(w http.ResponseWriter, r *http.Request) {
 }
 
 // idsPerRecord is how many chunk ids go into one record.
-const gather = 4096
+const idsPerRecord = 4096
 
 // ListKnownChunks serves GET /v1/uploads/{id}/known.
 func (h *Handler) ListKnownChunks(w http.ResponseWriter, r *http.Request) {
 	h.stream(w, r, func(out *wire.Writer) error {
-		ids := make([]chunk.ID, 0, gather)
+		ids := make([]chunk.ID, 0, idsPerRecord)
 		err := h.u.Known(r.Context(), r.PathValue("id"), func(id chunk.ID) error {
-			if ids = append(ids, id); len(ids) < gather {
+			if ids = append(ids, id); len(ids) < idsPerRecord {
 				return nil
 			}
 			err := out.Chunks(ids)
@@ -222,7 +222,7 @@ func (h *Handler) GetManifest(w http.ResponseWriter, r *http.Request) {
 }
 
 // readRequest reads the disk and the chunks that a request names.
-func asked(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
+func readRequest(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
 	audit.Content(r.Context())
 	v, err := version(r)
 	if err != nil {
@@ -237,7 +237,7 @@ func asked(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
 
 // presign responds with presigned URLs. They are secrets, so they must not be logged or cached.
 func (h *Handler) presign(w http.ResponseWriter, r *http.Request) {
-	v, asks, err := asked(w, r)
+	v, asks, err := readRequest(w, r)
 	var l v1.Links
 	if err == nil {
 		l, err = h.d.Presign(r.Context(), v, asks)
@@ -251,7 +251,7 @@ func (h *Handler) presign(w http.ResponseWriter, r *http.Request) {
 }
 
 func (h *Handler) frames(w http.ResponseWriter, r *http.Request) {
-	v, asks, err := asked(w, r)
+	v, asks, err := readRequest(w, r)
 	if err != nil {
 		respond.Error(h.log, w, r, err)
 		return

@@ -40,7 +40,7 @@ type call struct {
 }
 
 // noLeaderTimeout is how long a write is retried while the cluster has no leader. Its idempotency key makes that safe.
-const leaderless = 15 * time.Second
+const noLeaderTimeout = 15 * time.Second
 
 // do sends a call to the current node, and fails over to the others if that is unreachable or unavailable.
 func (c *Client) do(ctx context.Context, k call) error {
@@ -59,7 +59,7 @@ func (c *Client) do(ctx context.Context, k call) error {
 			return err
 		}
 		interrupted := backoff.Sleep(ctx, 300*time.Millisecond)
-		if interrupted == nil && time.Since(began) <= leaderless {
+		if interrupted == nil && time.Since(began) <= noLeaderTimeout {
 			continue
 		}
 		if maybe && !errors.Is(err, gallery.ErrUnknownOutcome) {
@@ -116,7 +116,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 			}
 			continue
 		}
-		if resp, err = answer(k, resp); !worthAnotherAddress(err) {
+		if resp, err = checkResponse(k, resp); !worthAnotherAddress(err) {
 			c.prefer(start, start+i)
 			return resp, err
 		}
@@ -162,7 +162,7 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 }
 
 // checkResponse converts a response that is not 2xx to its error.
-func answer(k call, resp *http.Response) (*http.Response, error) {
+func checkResponse(k call, resp *http.Response) (*http.Response, error) {
 	if resp.StatusCode/100 == 2 {
 		return resp, nil
 	}

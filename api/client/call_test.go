@@ -52,7 +52,7 @@ func clientOf(t *testing.T, h http.Handler) *Client {
 }
 
 // A write whose response was lost is retried with the same idempotency key.
-func TestLostAnswer(t *testing.T) {
+func TestLostResponse(t *testing.T) {
 	l := &lossy{lost: 1}
 	if err := clientOf(t, l).DeleteVersion(t.Context(), "g", "i", "1.0.0", Precondition{}); err != nil {
 		t.Fatal(err)

@@ -20,10 +20,10 @@ type Direct struct {
 	stores *ranged.Clients
 	trial  *trial // nil if the store is assumed to be reachable
 
-	mu      sync.Mutex
-	strikes int       // failures since the last successful range
-	pausing time.Time // no presigned URLs are requested until then
-	trouble error     // the last failure
+	mu           sync.Mutex
+	failureCount int       // failures since the last successful range
+	pausing      time.Time // no presigned URLs are requested until then
+	trouble      error     // the last failure
 }
 
 var _ pull.Direct = (*Direct)(nil)
@@ -44,13 +44,13 @@ func (d *Disk) IfReachable() *Direct {
 // After maxFailures consecutive failures, the store is not used for directCooldown, and the node sends the data
 // instead.
 const (
-	maxStrikes = 3
-	respite    = 30 * time.Second
-	maxStores  = 100 // origins in one pull: one for each replica
+	maxFailures    = 3
+	directCooldown = 30 * time.Second
+	maxStores      = 100 // origins in one pull: one for each replica
 )
 
 // errNoPresign means that the region's store is a directory, or does not enforce the range of a presigned URL.
-var errNoLinks = errors.New("the region's store does not offer presigned URLs")
+var errNoPresign = errors.New("the region's store does not offer presigned URLs")
 
 // Trouble returns the last error that made a direct read fall back to the node, or nil.
 func (d *Direct) Trouble() error {
@@ -85,16 +85,16 @@ func (d *Direct) Fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 // fetch requests presigned URLs and reads them. It returns only errors of fn or ctx.
 func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []byte, refs []chunk.Ref) error) error {
 	asked := time.Now()
-	links, err := d.links(ctx, want, false)
+	links, err := d.presign(ctx, want, false)
 	if err != nil {
-		return d.strike(ctx, err, maxStrikes)
+		return d.recordResult(ctx, err, maxFailures)
 	}
 	if len(links.Ranges) == 0 {
 		return nil // these chunks cannot be read directly, but others may be
 	}
 	store, err := d.stores.Of(links.Origin, links.CA, links.Insecure)
 	if err != nil {
-		return d.strike(ctx, err, maxStrikes)
+		return d.recordResult(ctx, err, maxFailures)
 	}
 	runsOut := asked.Add(time.Duration(links.Seconds) * time.Second)
 	for _, r := range links.Ranges {
@@ -107,9 +107,9 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 		}
 		if err != nil && links.Store != "" { // the node sends the rest, from another store
 			d.disk.failedStores.Store(links.Store, time.Now())
-			return d.strike(ctx, err, 1)
+			return d.recordResult(ctx, err, 1)
 		}
-		if err := d.strike(ctx, err, 1); err != nil {
+		if err := d.recordResult(ctx, err, 1); err != nil {
 			return err
 		}
 	}
@@ -153,20 +153,20 @@ func (d *Direct) paused() bool {
 }
 
 // recordResult records the outcome of a request. An error counts as count failures. It returns only the error of ctx.
-func (d *Direct) strike(ctx context.Context, err error, count int) error {
+func (d *Direct) recordResult(ctx context.Context, err error, count int) error {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err == nil {
-		d.strikes = 0
+		d.failureCount = 0
 		return nil
 	}
 	d.trouble = err
-	if d.strikes += count; d.strikes >= maxStrikes {
-		d.pausing = time.Now().Add(respite)
-		d.strikes = maxStrikes - 1 // after the cooldown, one more failure starts the next
+	if d.failureCount += count; d.failureCount >= maxFailures {
+		d.pausing = time.Now().Add(directCooldown)
+		d.failureCount = maxFailures - 1 // after the cooldown, one more failure starts the next
 	}
 	return nil
 }

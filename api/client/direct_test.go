@@ -133,8 +133,8 @@ func TestHostileNode(t *testing.T) {
 		want   error // expected from Trouble; nil accepts any error
 	}{
 		"plain http":       {func(g *region) { g.links.Origin = elsewhere.URL }, ranged.ErrOrigin},
-		"no origin":        {func(g *region) { g.links.Origin = "" }, errLinks},
-		"no ranges at all": {func(g *region) { g.links.Origin, g.links.Ranges, g.links.Seconds = "", nil, 0 }, errNoLinks},
+		"no origin":        {func(g *region) { g.links.Origin = "" }, errBadPresigned},
+		"no ranges at all": {func(g *region) { g.links.Origin, g.links.Ranges, g.links.Seconds = "", nil, 0 }, errNoPresign},
 		"another CA":       {func(g *region) { g.links.CA = "" }, nil},
 		"no CA":            {func(g *region) { g.links.CA = "nonsense" }, ranged.ErrOrigin},
 		"a path of hosts":  {func(g *region) { g.links.Ranges[0].Path = elsewhere.URL + "/x"; g.links.Ranges = g.links.Ranges[:1] }, ranged.ErrOrigin},
@@ -147,22 +147,22 @@ func TestHostileNode(t *testing.T) {
 			g.links.Origin, g.links.Insecure, g.links.CA = strings.Replace(elsewhere.URL, "127.0.0.1", "0.0.0.0", 1), true, ""
 		},
 			ranged.ErrOrigin},
-		"a range without end":  {func(g *region) { g.links.Ranges[0].Length = 1 << 40 }, errLinks},
-		"a negative range":     {func(g *region) { g.links.Ranges[0].Offset = -1 }, errLinks},
-		"overflow":             {func(g *region) { g.links.Ranges[0].Offset = 1<<63 - 1 }, errLinks},
-		"frames beyond it":     {func(g *region) { g.links.Ranges[0].Frames = append(g.links.Ranges[0].Frames, frameOf(9)) }, errLinks},
-		"a frame of no bytes":  {func(g *region) { g.links.Ranges[0].Frames[0].Stored = 0 }, errLinks},
-		"a frame of no chunks": {func(g *region) { g.links.Ranges[0].Frames[0].Chunks = nil }, errLinks},
-		"too many chunks":      {func(g *region) { g.links.Ranges[0].Frames[0].Chunks = make([]v1.LinkChunk, 5000) }, errLinks},
+		"a range without end":  {func(g *region) { g.links.Ranges[0].Length = 1 << 40 }, errBadPresigned},
+		"a negative range":     {func(g *region) { g.links.Ranges[0].Offset = -1 }, errBadPresigned},
+		"overflow":             {func(g *region) { g.links.Ranges[0].Offset = 1<<63 - 1 }, errBadPresigned},
+		"frames beyond it":     {func(g *region) { g.links.Ranges[0].Frames = append(g.links.Ranges[0].Frames, frameOf(9)) }, errBadPresigned},
+		"a frame of no bytes":  {func(g *region) { g.links.Ranges[0].Frames[0].Stored = 0 }, errBadPresigned},
+		"a frame of no chunks": {func(g *region) { g.links.Ranges[0].Frames[0].Chunks = nil }, errBadPresigned},
+		"too many chunks":      {func(g *region) { g.links.Ranges[0].Frames[0].Chunks = make([]v1.LinkChunk, 5000) }, errBadPresigned},
 		"too many ranges": {func(g *region) {
 			for len(g.links.Ranges) <= v1.MaxLinkRanges {
 				g.links.Ranges = append(g.links.Ranges, g.links.Ranges[0])
 			}
-		}, errLinks},
-		"for ever": {func(g *region) { g.links.Seconds = 1 << 30 }, errLinks},
+		}, errBadPresigned},
+		"for ever": {func(g *region) { g.links.Seconds = 1 << 30 }, errBadPresigned},
 		"no JSON": {func(g *region) {
 			g.answer = func(w http.ResponseWriter) { fmt.Fprint(w, "<html>X-Amz-Signature=secret") }
-		}, errLinks},
+		}, errBadPresigned},
 		"an answer without end": {func(g *region) {
 			g.answer = func(w http.ResponseWriter) {
 				line := bytes.Repeat([]byte(" "), 1<<20)
@@ -172,9 +172,9 @@ func TestHostileNode(t *testing.T) {
 					}
 				}
 			}
-		}, errLinks},
+		}, errBadPresigned},
 		"no route": {func(g *region) { g.answer = func(w http.ResponseWriter) { http.NotFound(w, nil) } }, nil},
-		"no links": {func(g *region) { g.links = v1.Links{} }, errNoLinks},
+		"no links": {func(g *region) { g.links = v1.Links{} }, errNoPresign},
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newRegion(t)
@@ -225,7 +225,7 @@ func TestHostileStore(t *testing.T) {
 			g := newRegion(t)
 			g.serve = func(w http.ResponseWriter, r *http.Request) { c.serve(g, w, r) }
 			came, err := g.fetch(t.Context())
-			if err != nil || came != 0 || g.followed.Load() != maxStrikes {
+			if err != nil || came != 0 || g.followed.Load() != maxFailures {
 				t.Errorf("%d frames came by %d requests, %v", came, g.followed.Load(), err)
 			}
 			if trouble := g.direct.Trouble(); trouble == nil || c.want != nil && !errors.Is(trouble, c.want) || strings.Contains(trouble.Error(), "secret") {
@@ -260,7 +260,7 @@ func TestHostileStore(t *testing.T) {
 }
 
 // Expired URLs are not used.
-func TestExpiredLinks(t *testing.T) {
+func TestExpiredURLsAreNotUsed(t *testing.T) {
 	g := newRegion(t)
 	g.links.Seconds = 0
 	if came, err := g.fetch(t.Context()); came != 0 || err != nil || g.followed.Load() != 0 {
@@ -283,11 +283,11 @@ func TestManySpans(t *testing.T) {
 }
 
 // A response without URLs for some chunks does not stop direct reads of others.
-func TestNothingToLink(t *testing.T) {
+func TestChunksWithoutURLs(t *testing.T) {
 	g := newRegion(t)
 	some := g.links
 	g.links = v1.Links{Seconds: 300}
-	for range maxStrikes + 1 {
+	for range maxFailures + 1 {
 		if came, err := g.fetch(t.Context()); came != 0 || err != nil || g.direct.Trouble() != nil {
 			t.Errorf("%d frames came, %v, %v", came, err, g.direct.Trouble())
 		}
@@ -307,7 +307,7 @@ func FuzzReadLinks(f *testing.F) {
 	f.Add([]byte(`{}`))
 	f.Add([]byte(`{"origin":"https://s","seconds":1,"ranges":[{"path":"/","offset":9223372036854775807,"length":1}]}`))
 	f.Fuzz(func(t *testing.T, b []byte) {
-		l, err := readLinks(iotest.OneByteReader(bytes.NewReader(b)))
+		l, err := readPresigned(iotest.OneByteReader(bytes.NewReader(b)))
 		if err != nil {
 			return
 		}

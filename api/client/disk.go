@@ -44,24 +44,24 @@ func (c *Client) Disk(g, i, v string, lun int) *Disk {
 // While no node responds, a request is retried for retryTimeout, with a pause between rounds. Each node is tried at
 // least twice.
 const (
-	goOn  = 2 * time.Minute
-	pause = 2 * time.Second
+	retryTimeout = 2 * time.Minute
+	pause        = 2 * time.Second
 )
 
 // Tree starts to read the manifest.
 func (d *Disk) Tree(ctx context.Context) (pull.NodeReader, error) {
 	t := &tree{d: d, ctx: ctx, buf: make([]byte, wire.MaxNode+64<<10)}
-	return t, d.again(ctx, t.open)
+	return t, d.retry(ctx, t.open)
 }
 
 // retry calls fn with each node in turn until it succeeds or fails permanently. Another region may have what one lacks,
 // so all addresses are tried. The round is repeated after a pause as long as some node did not respond.
-func (d *Disk) again(ctx context.Context, fn func(node int64) error) error {
-	return d.againSince(ctx, new(time.Now()), fn)
+func (d *Disk) retry(ctx context.Context, fn func(node int64) error) error {
+	return d.retrySince(ctx, new(time.Now()), fn)
 }
 
 // retrySince is retry for work that advances in parts. retryTimeout counts from *progress, which fn updates.
-func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node int64) error) error {
+func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node int64) error) error {
 	for round := 1; ; round++ {
 		var lacking, silent error
 		overload := overloadError{wait: pause}
@@ -82,7 +82,7 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 				lacking = cmp.Or(lacking, err)
 			case errors.As(err, &overload): // the node is alive, so wait as long as it takes
 				silent, *progress = err, time.Now()
-			case broken(err):
+			case retryable(err):
 				silent = err
 			default:
 				return err
@@ -91,7 +91,7 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 		if silent == nil {
 			return lacking
 		}
-		if round > 1 && time.Since(*progress) >= goOn {
+		if round > 1 && time.Since(*progress) >= retryTimeout {
 			return silent
 		}
 		if backoff.Sleep(ctx, overload.wait) != nil {
@@ -101,7 +101,7 @@ func (d *Disk) againSince(ctx context.Context, progress *time.Time, fn func(node
 }
 
 // retryable reports whether the same request may succeed on another node or later.
-func broken(err error) bool {
+func retryable(err error) bool {
 	var remote *wire.RemoteError
 	if errors.As(err, &remote) {
 		return remote.Code == string(gallery.ErrUnavailable) || remote.Code == string(gallery.ErrInternal)
@@ -153,7 +153,7 @@ func (t *tree) Next() ([]byte, error) {
 	if err != nil && !errors.Is(err, io.EOF) && t.ctx.Err() == nil {
 		var last error // the error of the resumed response, if any
 		t.d.c.prefer(t.node, t.node+1)
-		err = t.d.again(t.ctx, func(node int64) error {
+		err = t.d.retry(t.ctx, func(node int64) error {
 			if err := t.open(node); err != nil {
 				return err
 			}
@@ -194,22 +194,22 @@ func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn fun
 
 // fetchAll requests frames with additional headers until all have arrived.
 func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string]string, fn func(stored []byte, refs []chunk.Ref) error) error {
-	left, progress := owe(want), time.Now()
+	left, progress := newPendingChunks(want), time.Now()
 	take := func(stored []byte, refs []chunk.Ref) error {
 		if err := fn(stored, refs); err != nil {
 			return err
 		}
-		if left.settle(refs) {
+		if left.received(refs) {
 			progress = time.Now()
 		}
 		return nil
 	}
-	return d.againSince(ctx, &progress, func(node int64) error {
+	return d.retrySince(ctx, &progress, func(node int64) error {
 		rest := left.rest()
 		if len(rest) == 0 { // only the end of the response was lost
 			return nil
 		}
-		body, err := asking(rest)
+		body, err := encodeWanted(rest)
 		if err != nil {
 			return err
 		}

@@ -56,19 +56,19 @@ func (n *nodes) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // A pull fails over from a node that stalls or whose region has no replica.
-func TestAPullLeavesNodes(t *testing.T) {
+func TestPullFailsOver(t *testing.T) {
 	for _, tc := range []struct {
 		nodes string
 		want  error
 		took  time.Duration // at most
 	}{
-		{"silent good", io.EOF, still},
-		{"stuck good", io.EOF, still},
+		{"silent good", io.EOF, stallTimeout},
+		{"stuck good", io.EOF, stallTimeout},
 		{"lacking good", io.EOF, 0},
 		{"lacking lacking", gallery.ErrNotFound, 0},
 		{"down good", io.EOF, 0},
-		{"lacking down", gallery.ErrUnavailable, goOn + pause},
-		{"silent silent", gallery.ErrUnavailable, 4*still + pause},
+		{"lacking down", gallery.ErrUnavailable, retryTimeout + pause},
+		{"silent silent", gallery.ErrUnavailable, 4*stallTimeout + pause},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			var addresses []string
@@ -129,7 +129,7 @@ func (n *brittle) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // Chunks that arrived before a response broke off are not requested again, so a pull finishes even if every response
 // breaks.
-func TestABrokenAnswerIsNotFetchedAgain(t *testing.T) {
+func TestReceivedChunksAreNotFetchedAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		c, err := New(Options{Addresses: []string{"https://brittle"}})
 		if err != nil {
@@ -153,9 +153,9 @@ func TestABrokenAnswerIsNotFetchedAgain(t *testing.T) {
 }
 
 // A request is retried as long as the responses bring new chunks. Repeated chunks do not count as progress.
-func TestPatienceCountsFromProgress(t *testing.T) {
+func TestRetryTimeoutCountsFromProgress(t *testing.T) {
 	var ids []chunk.ID
-	for i := range byte(3 * goOn / pause) {
+	for i := range byte(3 * retryTimeout / pause) {
 		ids = append(ids, chunk.ID{i})
 	}
 	for name, tc := range map[string]struct {
@@ -163,9 +163,9 @@ func TestPatienceCountsFromProgress(t *testing.T) {
 		want error
 		took time.Duration
 	}{
-		"a new chunk each time":   {brittle{}, nil, 3 * goOn},
-		"the same chunk":          {brittle{always: &ids[0]}, errRead, goOn},
-		"a chunk that is not due": {brittle{always: &chunk.ID{1, 1}}, errRead, goOn},
+		"a new chunk each time":   {brittle{}, nil, 3 * retryTimeout},
+		"the same chunk":          {brittle{always: &ids[0]}, errRead, retryTimeout},
+		"a chunk that is not due": {brittle{always: &chunk.ID{1, 1}}, errRead, retryTimeout},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Hour)

@@ -16,7 +16,7 @@ type failures struct {
 // worthAnotherAddress reports whether an error response is about the node or the network, and not about the request. A
 // busy node does not count, since an upload keeps its position in that node's queue.
 func worthAnotherAddress(err error) bool {
-	return !full(err) && (errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrNoLeader) ||
+	return !nodeFull(err) && (errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrNoLeader) ||
 		errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, ErrRejected))
 }
 

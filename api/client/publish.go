@@ -17,7 +17,7 @@ import (
 )
 
 // publishTimeout is how long a publish keeps trying the nodes of its region without progress.
-const patience = 10 * time.Minute
+const publishTimeout = 10 * time.Minute
 
 // PublishDisk uploads a disk and returns the completed upload. It starts to read the disk, calls ask for the upload
 // request, and sends nothing before ask returns. If the upload with that id has ended without a disk or is in another
@@ -26,20 +26,20 @@ const patience = 10 * time.Minute
 // A later call with the same id, from any process, sends only what is not durable yet. If a node fails, PublishDisk
 // resumes on the next one. It gives up after 10 minutes without progress.
 func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, fresh bool) (v1.UploadRequest, error), src publish.Source, o publish.Options, tell func(string)) (v1.Upload, publish.Result, error) {
-	p := &publishing{c: c, ask: ask, patience: backoff.ProgressTimeout{Limit: patience}}
+	p := &publishing{c: c, ask: ask, progress: backoff.ProgressTimeout{Limit: publishTimeout}}
 	for attempt := 0; ; attempt++ {
 		res, err := p.once(ctx, src, o)
-		if err == nil || ctx.Err() != nil || p.Remote == nil || !again(err) {
+		if err == nil || ctx.Err() != nil || p.Remote == nil || !resumable(err) {
 			return p.upload, res, err
 		}
 		if p.moved.Swap(false) && unreachable(err) { // the node accepted data, so only the connection failed
 			attempt = 0
 		}
-		if errors.Is(err, gallery.ErrStaleRepository) || full(err) { // neither a concurrent GC run nor a wait in the queue is a lack of progress
-			p.patience.Progressed()
+		if errors.Is(err, gallery.ErrStaleRepository) || nodeFull(err) { // neither a concurrent GC run nor a wait in the queue is a lack of progress
+			p.progress.Progressed()
 		}
-		if p.patience.Expired(time.Now()) {
-			return p.upload, res, fmt.Errorf("no node in the region accepted the upload within %v; run the same command again to resume: %w", patience, err)
+		if p.progress.Expired(time.Now()) {
+			return p.upload, res, fmt.Errorf("no node in the region accepted the upload within %v; run the same command again to resume: %w", publishTimeout, err)
 		}
 		tell(fmt.Sprintf("upload interrupted, resuming: %v", err))
 		o.Early = 0 // do not read ahead for a node that may not return
@@ -61,7 +61,7 @@ type publishing struct {
 	upload   v1.Upload
 	closed   error // why the last attempt could not open it
 	moved    atomic.Bool
-	patience backoff.ProgressTimeout
+	progress backoff.ProgressTimeout
 }
 
 // errCompleted means that an earlier call has completed the upload.
@@ -99,7 +99,7 @@ func (p *publishing) Known(ctx context.Context, fn func(chunk.ID) error) error {
 func (p *publishing) Send(ctx context.Context, worker int, batch []byte) error {
 	err := p.Remote.Send(ctx, worker, batch)
 	if err == nil {
-		p.patience.Progressed()
+		p.progress.Progressed()
 		p.moved.Store(true)
 	}
 	return err
@@ -117,7 +117,7 @@ func (p *publishing) open(ctx context.Context) (err error) {
 		} else if err != nil {
 			return err
 		}
-		if elsewhere || over(p.upload) {
+		if elsewhere || endedWithoutDisk(p.upload) {
 			if p.request, err = p.ask(ctx, true); err != nil {
 				return err
 			}
@@ -131,7 +131,7 @@ func (p *publishing) open(ctx context.Context) (err error) {
 		if p.upload, err = p.c.ResumeUpload(ctx, p.request); err != nil {
 			return err
 		}
-		if over(p.upload) {
+		if endedWithoutDisk(p.upload) {
 			return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: p.request.ID, Message: "the upload was closed by another client"}
 		}
 	}
@@ -152,17 +152,19 @@ func (p *publishing) create(ctx context.Context) (err error) {
 }
 
 // endedWithoutDisk reports whether an upload was abandoned, or its disk has since been deleted.
-func over(u v1.Upload) bool { return u.State == "Abandoned" || u.State == "Completed" && u.Root == "" }
+func endedWithoutDisk(u v1.Upload) bool {
+	return u.State == "Abandoned" || u.State == "Completed" && u.Root == ""
+}
 
 // resumable reports whether an upload can be resumed after err, on another node or later.
-func again(err error) bool {
+func resumable(err error) bool {
 	return errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrElsewhere) || errors.Is(err, gallery.ErrNoLeader) ||
 		errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, wire.ErrTruncated) || errors.Is(err, gallery.ErrStaleClaim) ||
 		errors.Is(err, gallery.ErrStaleRepository)
 }
 
 // nodeFull reports whether err says that all upload slots of a node are taken.
-func full(err error) bool {
+func nodeFull(err error) bool {
 	var g *gallery.Error
 	return errors.As(err, &g) && g.Kind == gallery.ErrUnavailable && g.Field == v1.TargetUploads
 }

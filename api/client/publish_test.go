@@ -22,7 +22,7 @@ func (p plain) ReadAt(b []byte, off int64) (int, error)  { return bytes.NewReade
 func (p plain) NextData(off int64) (int64, int64, error) { return off, p.Size(), nil }
 
 // An upload whose disk no longer exists is not resumed.
-func TestAnUploadThatIsOver(t *testing.T) {
+func TestEndedUploadIsNotResumed(t *testing.T) {
 	for _, dead := range []v1.Upload{{State: "Abandoned"}, {State: "Completed", Disk: "removed"}} {
 		c := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if r.Method != http.MethodPost || !strings.HasSuffix(r.URL.Path, "/v1/uploads") {
@@ -55,7 +55,7 @@ func TestAnUploadThatIsOver(t *testing.T) {
 }
 
 // An upload keeps waiting in the queue of a full node, however long that takes.
-func TestAFullNodeLives(t *testing.T) {
+func TestUploadWaitsForAFullNode(t *testing.T) {
 	for field, want := range map[string]bool{v1.TargetUploads: true, "": false} {
 		_, told := v1.FromError(&gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload", Field: field, Message: "try again later"})
 		if err := v1.ToGallery(told); full(err) != want || !again(err) {

@@ -37,7 +37,7 @@ func (d *Disk) hints() map[string]string {
 	}
 	var avoid []string
 	for store, failed := range d.failedStores.Range {
-		if time.Since(failed.(time.Time)) < respite {
+		if time.Since(failed.(time.Time)) < directCooldown {
 			avoid = append(avoid, url.QueryEscape(store.(string)))
 		}
 	}
@@ -60,7 +60,7 @@ func openRange(ctx context.Context, store *ranged.Client, r v1.LinkRange, failov
 		cancel(nil)
 		return nil, err
 	}
-	return &moving{body, timer, func() { cancel(nil) }, failoverTimeout}, nil
+	return &timedBody{body, timer, func() { cancel(nil) }, failoverTimeout}, nil
 }
 
 // overloadError is a 429 response with Retry-After.

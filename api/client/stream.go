@@ -10,10 +10,10 @@ import (
 
 // stallTimeout is how long a node may take to start a streamed response, and for each part of it. A frozen machine
 // keeps its connections open, so only a timeout detects it. The timeout is long because the node's store may be slow.
-const still = time.Minute
+const stallTimeout = time.Minute
 
 // timedBody is a response body that fails if no data arrives for a while. Only the time spent in Read counts.
-type moving struct {
+type timedBody struct {
 	io.ReadCloser
 	timer   *time.Timer
 	end     context.CancelFunc
@@ -24,29 +24,29 @@ type moving struct {
 func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser, error) {
 	k.content = true
 	ctx, cancel := context.WithCancel(ctx)
-	t := time.AfterFunc(still, cancel)
+	t := time.AfterFunc(stallTimeout, cancel)
 	resp, _, err := c.try(ctx, c.base(node), k)
 	t.Stop()
 	if err != nil {
 		cancel()
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Err: err}
 	}
-	if _, err = answer(k, resp); err != nil {
+	if _, err = checkResponse(k, resp); err != nil {
 		cancel()
 		return nil, withRetryAfter(resp, err)
 	}
-	return &moving{resp.Body, t, cancel, still}, nil // if the timer has just fired, the first Read fails
+	return &timedBody{resp.Body, t, cancel, stallTimeout}, nil // if the timer has just fired, the first Read fails
 }
 
 // Read implements io.Reader.
-func (m *moving) Read(b []byte) (int, error) {
+func (m *timedBody) Read(b []byte) (int, error) {
 	m.timer.Reset(m.timeout)
 	defer m.timer.Stop()
 	return m.ReadCloser.Read(b)
 }
 
 // Close implements io.Closer.
-func (m *moving) Close() error {
+func (m *timedBody) Close() error {
 	defer m.end()
 	return m.ReadCloser.Close()
 }

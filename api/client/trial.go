@@ -9,14 +9,14 @@ import (
 )
 
 // trialWait is how long a pull waits to learn whether the store is reachable. Until then, the node sends everything.
-const moment = 100 * time.Millisecond
+const trialWait = 100 * time.Millisecond
 
 // trial tests in the background whether the region's store is reachable.
 type trial struct {
-	moment time.Duration
-	ctx    context.Context // canceled by close
-	end    context.CancelFunc
-	work   sync.WaitGroup
+	trialWait time.Duration
+	ctx       context.Context // canceled by close
+	end       context.CancelFunc
+	work      sync.WaitGroup
 
 	mu     sync.Mutex
 	asking chan struct{} // guarded by mu; closed when the running request ends; nil if there is none
@@ -27,7 +27,7 @@ type trial struct {
 
 func newTrial() *trial {
 	ctx, end := context.WithCancel(context.Background())
-	return &trial{moment: moment, ctx: ctx, end: end}
+	return &trial{trialWait: trialWait, ctx: ctx, end: end}
 }
 
 // close cancels a running request and waits for it.
@@ -46,10 +46,10 @@ func (t *trial) passed(ctx context.Context, d *Direct, want []pull.Want) bool {
 	}
 	if t.asking == nil {
 		asking := make(chan struct{})
-		t.asking, t.until = asking, time.Now().Add(t.moment)
+		t.asking, t.until = asking, time.Now().Add(t.trialWait)
 		t.work.Go(func() {
 			defer close(asking)
-			t.ask(d, want[:1])
+			t.run(d, want[:1])
 		})
 	}
 	asking, wait := t.asking, time.NewTimer(time.Until(t.until))
@@ -66,7 +66,7 @@ func (t *trial) passed(ctx context.Context, d *Direct, want []pull.Want) bool {
 }
 
 // run tries to open a range. If the node offers none for these chunks, the result stays unknown.
-func (t *trial) ask(d *Direct, want []pull.Want) {
+func (t *trial) run(d *Direct, want []pull.Want) {
 	found, err := d.open(t.ctx, want)
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -76,7 +76,7 @@ func (t *trial) ask(d *Direct, want []pull.Want) {
 
 // open tests the store by opening the shortest range of the wanted chunks. found is false if there is none.
 func (d *Direct) open(ctx context.Context, want []pull.Want) (found bool, err error) {
-	links, err := d.links(ctx, want, true)
+	links, err := d.presign(ctx, want, true)
 	if err != nil || len(links.Ranges) == 0 {
 		return false, err
 	}

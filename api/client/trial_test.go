@@ -13,7 +13,7 @@ func tried(t *testing.T) *region {
 	t.Helper()
 	g := newRegion(t)
 	g.direct = g.direct.disk.IfReachable()
-	g.direct.trial.moment = time.Hour
+	g.direct.trial.trialWait = time.Hour
 	t.Cleanup(g.direct.Close)
 	return g
 }
@@ -28,14 +28,14 @@ func (g *region) want(t *testing.T, frames int, asked, followed int64) {
 }
 
 // A reachable store is used at once, at the cost of one extra request.
-func TestAStoreThatCanBeReached(t *testing.T) {
+func TestReachableStore(t *testing.T) {
 	g := tried(t)
 	g.want(t, 8, 2, 5)
 	g.want(t, 8, 3, 9)
 }
 
 // An unreachable store is skipped without an error.
-func TestAStoreThatCannotBeReached(t *testing.T) {
+func TestUnreachableStore(t *testing.T) {
 	for name, change := range map[string]func(g *region){
 		"is gone":      func(g *region) { g.store.Close() },
 		"is none":      func(g *region) { g.links = v1.Links{} },
@@ -69,10 +69,10 @@ func TestATrialWithoutARange(t *testing.T) {
 }
 
 // Reads do not wait for a slow store, and use it once it responds. Close cancels the test request.
-func TestAStoreThatIsSilent(t *testing.T) {
+func TestSilentStore(t *testing.T) {
 	for _, answers := range []bool{true, false} {
 		g := tried(t)
-		g.direct.trial.moment = time.Millisecond
+		g.direct.trial.trialWait = time.Millisecond
 		arrived, open := make(chan struct{}, 1), make(chan struct{})
 		honest := g.serve
 		g.serve = func(w http.ResponseWriter, r *http.Request) {

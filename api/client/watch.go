@@ -109,7 +109,7 @@ func (w *watcher) pollForAWhile(ctx context.Context) error {
 
 // transient reports whether a read may succeed later. An error without a kind comes from a broken response.
 func transient(err error) bool {
-	return !errors.Is(err, ErrRejected) && (broken(err) || gallery.KindOf(err) == gallery.ErrInternal)
+	return !errors.Is(err, ErrRejected) && (retryable(err) || gallery.KindOf(err) == gallery.ErrInternal)
 }
 
 // poll emits what has changed since the previous poll.

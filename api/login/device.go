@@ -23,7 +23,7 @@ func (s *Session) Device(ctx context.Context, show func(Prompt)) (string, error)
 	verifier := oauth2.GenerateVerifier()
 	d, err := s.conf.DeviceAuth(ctx, oauth2.S256ChallengeOption(verifier))
 	if err != nil {
-		return "", told(err)
+		return "", briefError(err)
 	}
 	if !safe(s.issuer.URL, d.VerificationURI) || d.VerificationURI == "" {
 		return "", errors.New("the OIDC provider's verification page is not an https URL")

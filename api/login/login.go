@@ -148,7 +148,7 @@ func (s *Session) with(ctx context.Context) context.Context {
 // idToken extracts the ID token from a token response.
 func idToken(t *oauth2.Token, err error) (string, error) {
 	if err != nil {
-		return "", told(err)
+		return "", briefError(err)
 	}
 	text, _ := t.Extra("id_token").(string)
 	if text == "" {
@@ -158,7 +158,7 @@ func idToken(t *oauth2.Token, err error) (string, error) {
 }
 
 // briefError shortens a provider's error, whose full response is too long for a user.
-func told(err error) error {
+func briefError(err error) error {
 	var r *oauth2.RetrieveError
 	if errors.As(err, &r) && r.ErrorCode != "" {
 		return fmt.Errorf("the OIDC provider refused the login: %s %s", clean(r.ErrorCode), clean(r.ErrorDescription))

@@ -29,15 +29,15 @@ type Dial func(ctx context.Context, node gallery.NodeID) (net.Conn, error)
 type Client struct {
 	http *http.Client
 	// Steering enforces bandwidth limits on responses, and may be nil. Set it before the first request for frames.
-	Steering Steering
-	past     *past
+	Steering    Steering
+	directReads *directReads
 }
 
 // Log sets the logger for stores that cannot be read directly. Call it before the first request.
-func (c *Client) Log(l *slog.Logger) { c.past.log = l }
+func (c *Client) Log(l *slog.Logger) { c.directReads.log = l }
 
 // DirectBytes returns the number of frame bytes that were read directly from other regions' stores.
-func (c *Client) Linked() int64 { return c.past.bytes.Load() }
+func (c *Client) DirectBytes() int64 { return c.directReads.bytes.Load() }
 
 // NewClient returns a client that connects with dial.
 func NewClient(dial Dial) *Client {
@@ -56,7 +56,7 @@ func NewClient(dial Dial) *Client {
 		WriteBufferSize:     64 << 10,
 		ReadBufferSize:      32 << 10, // reads of whole frames are larger and bypass this buffer
 		DisableCompression:  true,
-	}}, past: newPast()}
+	}}, directReads: newDirectReads()}
 }
 
 // CloseIdleConnections drops pooled connections to nodes, which may lead to an address that a node has left.
@@ -65,7 +65,7 @@ func (c *Client) CloseIdleConnections() { c.http.CloseIdleConnections() }
 // Close ends idle connections.
 func (c *Client) Close() {
 	c.http.CloseIdleConnections()
-	c.past.stores.Close()
+	c.directReads.stores.Close()
 }
 
 func (c *Client) request(ctx context.Context, method string, node gallery.NodeID, path string, body []byte, header ...http.Header) (*http.Response, error) {

@@ -35,29 +35,29 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, asked Asked, p
 	}
 	defer room.Release()
 	asked.Class, asked.Sharers = classOf(ctx), Sharers{Part: Whole, Nodes: 1}
-	asked.Links = asked.Base == nil && c.free(node) && c.past.free(node)
-	a := &asking{c: c, node: node, pool: pool, room: room.Bytes(), fn: fn, asked: asked}
+	asked.Links = asked.Base == nil && c.unlimited(node) && c.directReads.allowed(node)
+	a := &frameRequest{c: c, node: node, pool: pool, room: room.Bytes(), fn: fn, asked: asked}
 	if c.Steering != nil {
 		var end func()
 		a.asked.Sharers, end = c.Steering.Begin(node)
 		defer end()
 	}
-	missing, err := a.ask(ctx, want)
+	missing, err := a.send(ctx, want)
 	if err != nil || len(a.ranges) == 0 {
 		return missing, err
 	}
 	left := a.ranges
-	if c.past.begin(node) {
+	if c.directReads.begin(node) {
 		var failed error
-		left, failed, err = a.follow(ctx)
-		c.past.end(node, len(left) == 0 && err == nil, failed)
+		left, failed, err = a.readRanges(ctx)
+		c.directReads.end(node, len(left) == 0 && err == nil, failed)
 	}
 	if err != nil || len(left) == 0 {
 		return missing, err
 	}
 	// Request the rest through the node.
 	a.asked.Links = false
-	more, err := a.ask(ctx, wanted(want, left))
+	more, err := a.send(ctx, wanted(want, left))
 	return append(missing, more...), err
 }
 
@@ -65,21 +65,23 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, asked Asked, p
 // read directly, and 0 while it is unknown whether that works.
 func (c *Client) Connections(node gallery.NodeID) int {
 	switch {
-	case !c.free(node):
+	case !c.unlimited(node):
 		return 1
-	case c.past.known(node):
-		return hands
-	case c.past.unknown(node):
+	case c.directReads.known(node):
+		return parallelRanges
+	case c.directReads.unknown(node):
 		return 0
 	}
 	return 1
 }
 
 // unlimited reports whether no bandwidth limit applies to traffic from a node.
-func (c *Client) free(node gallery.NodeID) bool { return c.Steering == nil || c.Steering.Free(node) }
+func (c *Client) unlimited(node gallery.NodeID) bool {
+	return c.Steering == nil || c.Steering.Free(node)
+}
 
 // frameRequest is a request for frames, with the state of its responses.
-type asking struct {
+type frameRequest struct {
 	c     *Client
 	node  gallery.NodeID
 	asked Asked
@@ -96,7 +98,7 @@ type asking struct {
 const usualRecord = 1 << 20
 
 // send sends the request and reads the response. It delivers frames at once, and collects presigned ranges for later.
-func (a *asking) ask(ctx context.Context, want []chunk.ID) (missing []chunk.ID, err error) {
+func (a *frameRequest) send(ctx context.Context, want []chunk.ID) (missing []chunk.ID, err error) {
 	var body bytes.Buffer
 	body.Grow(len(want)*digest.Size + 4<<10)
 	w := wire.NewWriter(&body)
@@ -108,14 +110,14 @@ func (a *asking) ask(ctx context.Context, want []chunk.ID) (missing []chunk.ID, 
 		return nil, err
 	}
 	defer resp.Body.Close()
-	arriving, done := a.arriving(ctx, resp.Body)
+	arriving, done := a.limitRate(ctx, resp.Body)
 	defer done()
 	missing, err = a.read(countArrivals(ctx, arriving))
 	return missing, busy(err)
 }
 
 // limitRate applies the bandwidth limits to a response body.
-func (a *asking) arriving(ctx context.Context, body io.Reader) (paced io.Reader, done func()) {
+func (a *frameRequest) limitRate(ctx context.Context, body io.Reader) (paced io.Reader, done func()) {
 	if a.c.Steering == nil {
 		return body, func() {}
 	}
@@ -126,7 +128,7 @@ func (a *asking) arriving(ctx context.Context, body io.Reader) (paced io.Reader,
 const maxRanges = 1 << 12
 
 // read reads a stream and returns the ids that it says are missing.
-func (a *asking) read(body io.Reader) (missing []chunk.ID, err error) {
+func (a *frameRequest) read(body io.Reader) (missing []chunk.ID, err error) {
 	r := wire.NewReader(body, a.room)
 	r.Grow = func(n int) ([]byte, error) { return make([]byte, n), nil }
 	for {

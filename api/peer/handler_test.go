@@ -109,7 +109,7 @@ func TestHaveCarriesMarkAndPieces(t *testing.T) {
 	}
 }
 
-func TestHaveRefusesMarksThatAreNone(t *testing.T) {
+func TestHaveRefusesInvalidMarks(t *testing.T) {
 	h := as(member, &service{have: func(context.Context, gallery.DiskID, replicate.Mark) replicate.Have {
 		t.Error("the service was asked")
 		return replicate.Have{}
@@ -172,7 +172,7 @@ func TestHaveBounds(t *testing.T) {
 }
 
 // Canceling a waiting request ends it on both the client and the server.
-func TestHaveEndsWithTheQuestion(t *testing.T) {
+func TestHaveEndsWithItsRequest(t *testing.T) {
 	waits, over := make(chan struct{}), make(chan struct{})
 	c := serve(t, as(member, &service{have: func(ctx context.Context, _ gallery.DiskID, m replicate.Mark) replicate.Have {
 		close(waits)
@@ -194,7 +194,7 @@ func TestHaveEndsWithTheQuestion(t *testing.T) {
 	<-over
 }
 
-func TestBusyIsSaidInTheStream(t *testing.T) {
+func TestBusyIsAStreamRecord(t *testing.T) {
 	want := []chunk.ID{digest.Of([]byte("a")), digest.Of([]byte("b"))}
 	for name, x := range map[string]struct {
 		err   error
@@ -230,7 +230,7 @@ func TestBusyIsSaidInTheStream(t *testing.T) {
 }
 
 // A busy response with an invalid duration gives the shortest wait.
-func TestBusyWithoutSense(t *testing.T) {
+func TestBusyWithAnInvalidDuration(t *testing.T) {
 	for _, text := range []string{"", "soon", "-5s", "1e99h"} {
 		c := serve(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			_, _ = io.Copy(io.Discard, r.Body)
@@ -244,7 +244,7 @@ func TestBusyWithoutSense(t *testing.T) {
 	}
 }
 
-func TestFramesRefuseWhatIsNoList(t *testing.T) {
+func TestFramesRefusesAnInvalidList(t *testing.T) {
 	h := as(member, &service{frames: func(context.Context, gallery.DiskID, []chunk.ID, bool, *wire.Writer) error {
 		t.Error("the service was asked")
 		return nil
@@ -272,7 +272,7 @@ func TestFramesRefuseWhatIsNoList(t *testing.T) {
 }
 
 // Every route refuses callers that are not members or have no certificate of the cluster.
-func TestOnlyMembersAreAnswered(t *testing.T) {
+func TestOnlyMembersAreServed(t *testing.T) {
 	routes := map[string]string{"/peer/v1/propose": "POST", "/peer/v1/term": "GET", "/peer/v1/understands": "GET", "/peer/v1/read-index": "POST",
 		"/peer/v1/hash?index=1": "GET", "/peer/v1/live": "GET", "/peer/v1/disks/" + string(disk) + "/frames": "POST",
 		"/peer/v1/disks/" + string(disk) + "/have?epoch=0&seq=0": "GET", "/peer/v1/shares": "POST", "/forward/v1/status": "GET", "/nothing": "GET"}

@@ -25,7 +25,7 @@ func (sharing) Arriving(_ context.Context, _ gallery.NodeID, _ Asked, body io.Re
 }
 
 // The priority class and the sender's part of the receiver's limits reach the sender's rate limiter.
-func TestTheSenderHearsWhatIsAsked(t *testing.T) {
+func TestSenderReceivesClassAndShare(t *testing.T) {
 	var heard Asked
 	s := &service{asked: func(a Asked) { heard = a }, frames: func(context.Context, gallery.DiskID, []chunk.ID, bool, *wire.Writer) error { return nil }}
 	c := serve(t, as(member, s))

@@ -11,8 +11,8 @@ import (
 // A client has ioTimeout for each part of a long body, and must also keep up a minimum average rate in bytes per
 // second. A slower client would hold memory that others are waiting for.
 const (
-	patience = time.Minute
-	slowest  = 4 << 10
+	ioTimeout         = time.Minute
+	minBytesPerSecond = 4 << 10
 )
 
 // Body returns a request body of at most limit bytes, with deadlines. Each read may take 1 minute, and all reads
@@ -32,7 +32,7 @@ type moving struct {
 
 // left is how long the next read may take.
 func (m *moving) left() time.Duration {
-	return min(patience, patience+time.Duration(m.came)*time.Second/slowest-m.spent)
+	return min(ioTimeout, ioTimeout+time.Duration(m.came)*time.Second/minBytesPerSecond-m.spent)
 }
 
 // Read implements io.Reader.
@@ -63,7 +63,7 @@ type flowing struct {
 // Write implements io.Writer.
 func (f *flowing) Write(b []byte) (int, error) {
 	// The deadline is cleared afterwards, or it would also affect the next response on this connection.
-	_ = f.c.SetWriteDeadline(time.Now().Add(patience))
+	_ = f.c.SetWriteDeadline(time.Now().Add(ioTimeout))
 	n, err := f.w.Write(b)
 	_ = f.c.SetWriteDeadline(time.Time{})
 	return n, err

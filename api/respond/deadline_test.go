@@ -40,7 +40,7 @@ func TestBodiesThatTrickle(t *testing.T) {
 		came  int64
 		spent time.Duration
 		want  time.Duration
-	}{{0, 0, patience}, {2, 50 * time.Second, 10 * time.Second}, {2, 2 * patience, -patience}, {slowest * 3600, time.Hour, patience}, {slowest * 60, 90 * time.Second, patience / 2}} {
+	}{{0, 0, ioTimeout}, {2, 50 * time.Second, 10 * time.Second}, {2, 2 * ioTimeout, -ioTimeout}, {minBytesPerSecond * 3600, time.Hour, ioTimeout}, {minBytesPerSecond * 60, 90 * time.Second, ioTimeout / 2}} {
 		m := moving{came: x.came, spent: x.spent}
 		if got := m.left().Round(time.Second); got != x.want {
 			t.Errorf("after %d bytes in %v: %v, want %v", x.came, x.spent, got, x.want)

@@ -138,7 +138,7 @@ func (failing) ReadAt(p []byte, off int64) (int, error) {
 }
 
 // A client can never mistake a download that fails halfway for a complete one.
-func TestBrokenOff(t *testing.T) {
+func TestFailedDownloadIsAborted(t *testing.T) {
 	s := signer(t, 1)
 	srv := httptest.NewServer(Handler(s, broken{}, server, func() time.Time { return now }, slog.New(slog.DiscardHandler)))
 	defer srv.Close()

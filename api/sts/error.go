@@ -80,7 +80,7 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 	if e.Status == http.StatusUnauthorized && r.Header.Get("Authorization") != "" {
 		w.Header().Set("WWW-Authenticate", `Basic realm="loggia"`)
 	}
-	unkept(w, e.Status, refusal{Error: e.Code, Codes: []int{e.Number}, Timestamp: stamp, TraceID: trace, CorrelationID: correlation,
+	writeUncached(w, e.Status, refusal{Error: e.Code, Codes: []int{e.Number}, Timestamp: stamp, TraceID: trace, CorrelationID: correlation,
 		Description: fmt.Sprintf("AADSTS%d: %s Trace ID: %s Correlation ID: %s Timestamp: %s", e.Number, printable.Shorten(e.Description), trace, correlation, stamp)})
 }
 

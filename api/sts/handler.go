@@ -36,7 +36,7 @@ type handler struct {
 }
 
 // methods lists the allowed methods of each endpoint.
-var methods = map[place][]string{
+var methods = map[endpoint][]string{
 	metadataPlace: {http.MethodGet, http.MethodHead}, discoveryPlace: {http.MethodGet, http.MethodHead},
 	keysPlace: {http.MethodGet, http.MethodHead}, tokenPlace: {http.MethodPost},
 }
@@ -126,12 +126,12 @@ func (h *handler) try(w http.ResponseWriter, r *http.Request, g Grant) error {
 	if g.Type == GrantExchange {
 		out.IssuedType = typeAccess
 	}
-	unkept(w, http.StatusOK, out)
+	writeUncached(w, http.StatusOK, out)
 	return nil
 }
 
 // writeUncached writes a JSON response that must not be cached (RFC 6749, section 5.1).
-func unkept(w http.ResponseWriter, status int, v any) {
+func writeUncached(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.Header().Set("Cache-Control", "no-store")
 	w.Header().Set("Pragma", "no-cache")

@@ -3,10 +3,10 @@ package sts
 import "strings"
 
 // endpoint is a document or an endpoint of the token service.
-type place int
+type endpoint int
 
 const (
-	nowhere place = iota
+	nowhere endpoint = iota
 	metadataPlace
 	discoveryPlace
 	tokenPlace
@@ -23,7 +23,7 @@ func Owns(path string) bool {
 }
 
 // tails maps the ends of paths to endpoints. They follow a prefix, which is a tenant or, for the Azure CLI, "adfs".
-var tails = map[string]place{
+var tails = map[string]endpoint{
 	".well-known/openid-configuration":      discoveryPlace,
 	"v2.0/.well-known/openid-configuration": discoveryPlace,
 	"oauth2/token":                          tokenPlace,
@@ -33,7 +33,7 @@ var tails = map[string]place{
 }
 
 // locate returns a path's endpoint, and its prefix as it was written. It ignores letter case and repeated slashes.
-func locate(path string) (place, []string) {
+func locate(path string) (endpoint, []string) {
 	if len(path) > maxPath {
 		return nowhere, nil
 	}

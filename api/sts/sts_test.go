@@ -18,18 +18,20 @@ import (
 const base = "https://gallery.example.org:8443"
 
 // fakeService records the grants that it receives.
-type desk struct {
+type fakeService struct {
 	asked []Grant
 	err   error
 }
 
-func (d *desk) Names() (Names, error) {
+func (d *fakeService) Names() (Names, error) {
 	return Names{Issuer: "https://sts.loggia/c/", Audience: "https://gallery.loggia/c"}, nil
 }
 
-func (d *desk) Keys() []json.RawMessage { return []json.RawMessage{[]byte(`{"kty":"RSA","kid":"k"}`)} }
+func (d *fakeService) Keys() []json.RawMessage {
+	return []json.RawMessage{[]byte(`{"kty":"RSA","kid":"k"}`)}
+}
 
-func (d *desk) Token(_ context.Context, g Grant) (Answer, error) {
+func (d *fakeService) Token(_ context.Context, g Grant) (Answer, error) {
 	d.asked = append(d.asked, g)
 	if d.err != nil && !(g.Write && errors.Is(d.err, ErrWrite)) {
 		return Answer{}, d.err
@@ -40,7 +42,7 @@ func (d *desk) Token(_ context.Context, g Grant) (Answer, error) {
 var clock = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
 type rig struct {
-	desk
+	fakeService
 	http.Handler
 	now       time.Time
 	forwarded int
@@ -48,7 +50,7 @@ type rig struct {
 
 func newRig() *rig {
 	r := &rig{now: clock}
-	r.Handler = Handler(Options{Service: &r.desk, Base: func(q *http.Request) string { return "https://" + q.Host }, Own: func(b string) bool { return b == base },
+	r.Handler = Handler(Options{Service: &r.fakeService, Base: func(q *http.Request) string { return "https://" + q.Host }, Own: func(b string) bool { return b == base },
 		Now: func() time.Time { return r.now }, Log: slog.New(slog.DiscardHandler),
 		Writer: func(next http.Handler) http.Handler {
 			return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { r.forwarded++; next.ServeHTTP(w, q) })
@@ -188,7 +190,7 @@ func TestToken(t *testing.T) {
 }
 
 // An assertion for another server is refused, even if the request names that server as its host.
-func TestAudiencesAreOurs(t *testing.T) {
+func TestAssertionForAnotherServerIsRefused(t *testing.T) {
 	r := newRig()
 	q := httptest.NewRequest("POST", "https://elsewhere.example.org/adfs/oauth2/token", strings.NewReader(secretForm))
 	q.Header.Set("Content-Type", "application/x-www-form-urlencoded")

@@ -58,13 +58,13 @@ func address(r *http.Request) string {
 }
 
 // keys returns the two counters of a login: for the client at the address, and for the address alone.
-func keys(client, place string) (both, alone [32]byte) {
-	return sha256.Sum256([]byte("c\x00" + client + "\x00" + place)), sha256.Sum256([]byte("a\x00" + place))
+func keys(client, source string) (both, alone [32]byte) {
+	return sha256.Sum256([]byte("c\x00" + client + "\x00" + source)), sha256.Sum256([]byte("a\x00" + source))
 }
 
 // wait returns how long logins of the client from an address are blocked, or 0.
-func (t *throttle) wait(client, place string) time.Duration {
-	both, alone := keys(client, place)
+func (t *throttle) wait(client, source string) time.Duration {
+	both, alone := keys(client, source)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return max(t.left(both, perClient), t.left(alone, perAddress))
@@ -79,8 +79,8 @@ func (t *throttle) left(key [32]byte, limit int) time.Duration {
 }
 
 // failed counts a failure.
-func (t *throttle) failed(client, place string) {
-	both, alone := keys(client, place)
+func (t *throttle) failed(client, source string) {
+	both, alone := keys(client, source)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.count(both)
@@ -91,7 +91,7 @@ func (t *throttle) count(key [32]byte) {
 	now := t.now()
 	f := t.rows[key]
 	if f == nil || !now.Before(f.until) {
-		t.room(now)
+		t.makeRoom(now)
 		t.rows[key] = &failures{1, now.Add(window)}
 		return
 	}
@@ -100,7 +100,7 @@ func (t *throttle) count(key [32]byte) {
 
 // makeRoom drops the expired entries, or an arbitrary one if none has expired. That bounds the table. An attacker with
 // enough addresses to fill it could not be stopped by counting anyway.
-func (t *throttle) room(now time.Time) {
+func (t *throttle) makeRoom(now time.Time) {
 	if len(t.rows) < maxFailures {
 		return
 	}
@@ -121,8 +121,8 @@ func (t *throttle) room(now time.Time) {
 }
 
 // passed clears the failures of a client at an address.
-func (t *throttle) passed(client, place string) {
-	both, _ := keys(client, place)
+func (t *throttle) passed(client, source string) {
+	both, _ := keys(client, source)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	delete(t.rows, both)

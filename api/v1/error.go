@@ -81,14 +81,14 @@ func FromError(err error) (int, Error) {
 
 // ToGallery converts an error response back to an error of the same gallery.Kind.
 func ToGallery(e Error) error {
-	return &answered{message: e.Message, err: &gallery.Error{Kind: gallery.Kind(e.Code), Resource: e.Resource, Field: e.Target, Message: e.Message}}
+	return &remoteError{message: e.Message, err: &gallery.Error{Kind: gallery.Kind(e.Code), Resource: e.Resource, Field: e.Target, Message: e.Message}}
 }
 
 // remoteError prints only the message, which already names the operation, resource and field.
-type answered struct {
+type remoteError struct {
 	message string
 	err     *gallery.Error
 }
 
-func (a *answered) Error() string { return a.message }
-func (a *answered) Unwrap() error { return a.err }
+func (a *remoteError) Error() string { return a.message }
+func (a *remoteError) Unwrap() error { return a.err }

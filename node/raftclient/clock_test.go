@@ -97,7 +97,7 @@ func (r *jumpRig) report(wrong time.Duration) {
 
 // Setting clocks forward or back by an hour must not make cluster time jump. The deadlines of claims and uploads, the
 // GC grace period and the lifetime of idempotency keys all depend on it.
-func TestTimeOfTheLogDoesNotJump(t *testing.T) {
+func TestClusterTimeDoesNotJump(t *testing.T) {
 	for name, jump := range map[string]func(r *jumpRig, by time.Duration){
 		"of the leader":            func(r *jumpRig, by time.Duration) { r.clock.set = by },
 		"of a node that reports":   func(r *jumpRig, by time.Duration) { r.report(by) },
@@ -154,7 +154,7 @@ func (r *jumpRig) work(lease, grace, life time.Duration) (sweep *command.Reposit
 
 // Clocks are set during garbage collection and an upload. Neither loses its claim, nothing is deleted early, and
 // everything still expires on time.
-func TestJumpsEndNothing(t *testing.T) {
+func TestClockJumpsExpireNothingEarly(t *testing.T) {
 	const lease, grace = 2 * time.Minute, 30 * time.Minute
 	for _, by := range []time.Duration{time.Hour, -time.Hour} {
 		r := newJumpRig(t)
@@ -225,7 +225,7 @@ type unsettled struct{ quiet }
 func (*unsettled) Settle(context.Context) error { return &gallery.Error{Kind: gallery.ErrNoLeader} }
 
 // No entry gets a timestamp from a clock that was not compared with those of the other voters.
-func TestNothingBeforeItLeads(t *testing.T) {
+func TestNoProposalBeforeTheClockIsCompared(t *testing.T) {
 	log := &unsettled{}
 	p := &Proposer{Self: "self", Log: log, Now: func() time.Time { return midnight }, Version: func() uint32 { return command.CurrentVersion }}
 	c := &command.RegionPut{Region: gallery.Region{Name: "a"}}

@@ -37,7 +37,7 @@ func (r *Reads) Confirm(ctx context.Context) bool {
 	if _, known := r.log.Leader(); !known {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, maxPatience)
+	ctx, cancel := context.WithTimeout(ctx, maxReadWait)
 	defer cancel()
 	return r.settle(ctx) == nil
 }

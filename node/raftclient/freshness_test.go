@@ -61,7 +61,7 @@ func TestAgeCountsFromTheLastLeaderContact(t *testing.T) {
 				t.Errorf("%s: a partitioned site confirmed its state", roundTrip)
 			}
 			site.partitioned.Store(false)
-			time.Sleep(strict + 3*time.Second)
+			time.Sleep(strongReadTimeout + 3*time.Second)
 			if age := r.Age(); age > 3*time.Second {
 				t.Errorf("%s: after the partition: age %s", roundTrip, age)
 			}

@@ -37,9 +37,9 @@ type ProposalForwarder interface {
 
 // Proposer commits commands and reports. It is safe for concurrent use.
 type Proposer struct {
-	Self gallery.NodeID
-	Log  ProposalLog
-	Door ProposalForwarder
+	Self      gallery.NodeID
+	Log       ProposalLog
+	Forwarder ProposalForwarder
 	// Now returns cluster time, which never jumps. It is used only on the leader, after Log.Settle.
 	Now func() time.Time
 	// Version returns the cluster version in this node's state, or 0 before bootstrap.
@@ -49,7 +49,7 @@ type Proposer struct {
 
 // checkVersion refuses a command that the cluster version does not allow, because an older member would have to stop at
 // it (M4).
-func (p *Proposer) understood(h command.Header, c command.Command) *gallery.Error {
+func (p *Proposer) checkVersion(h command.Header, c command.Command) *gallery.Error {
 	need, have := command.Needs(h, c), max(p.Version(), 1)
 	if need <= have {
 		return nil
@@ -64,7 +64,7 @@ func (p *Proposer) Propose(ctx context.Context, h command.Header, c command.Comm
 	if err := p.Log.Settle(ctx); err != nil {
 		return command.Result{}, err
 	}
-	if err := p.understood(h, c); err != nil {
+	if err := p.checkVersion(h, c); err != nil {
 		// Only an operator can change this. Forwarding nodes and Azure clients would retry an ErrUnavailable.
 		err.Kind = gallery.ErrNotAllowed
 		return command.Result{}, err
@@ -87,7 +87,7 @@ func (p *Proposer) append(ctx context.Context, h command.Header, c command.Comma
 // ErrUnknownOutcome, because its id or its claim's epoch makes it idempotent.
 func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Result, error) {
 	h := command.Header{Principal: "node " + string(p.Self), Time: p.Now()}
-	if err := p.understood(h, c); err != nil {
+	if err := p.checkVersion(h, c); err != nil {
 		return command.Result{}, err
 	}
 	data, err := command.Encode(h, c)
@@ -116,7 +116,7 @@ func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Resul
 // send forwards a report to the leader.
 func (p *Proposer) send(ctx context.Context, leader gallery.NodeID, data []byte) (command.Result, error) {
 	during, over := p.Log.While(ctx, leader)
-	out, err := p.Door.Propose(during, leader, data)
+	out, err := p.Forwarder.Propose(during, leader, data)
 	over()
 	if err != nil {
 		return command.Result{}, err
@@ -161,7 +161,7 @@ func (p *Proposer) Accept(ctx context.Context, from gallery.NodeID, data []byte)
 	if e.Operation != nil {
 		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Op: "accept report", Resource: string(from), Message: "a node report cannot start an operation"}
 	}
-	if err := p.understood(e.Header, e.Body); err != nil {
+	if err := p.checkVersion(e.Header, e.Body); err != nil {
 		return nil, err
 	}
 	if err := p.Log.Settle(ctx); err != nil {

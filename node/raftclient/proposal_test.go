@@ -28,7 +28,7 @@ func (q *quiet) While(ctx context.Context, _ gallery.NodeID) (context.Context, c
 const someID = "aaaaaaaa-0000-4000-8000-000000000001"
 
 // No command kind, field or operation is proposed that an older member might not understand (M4).
-func TestUnderstood(t *testing.T) {
+func TestCommandsNeedTheirClusterVersion(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	old := &command.VersionDelete{Ref: gallery.VersionRef{ImageRef: gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: someID, Gallery: "g"}, Image: "i"}}}
 	application := *old
@@ -58,7 +58,7 @@ func TestUnderstood(t *testing.T) {
 }
 
 // The leader accepts only reports from other nodes.
-func TestReports(t *testing.T) {
+func TestOnlyReportsAreAccepted(t *testing.T) {
 	now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	snapshot := gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: someID, Group: "g"}, Name: "s"}
 	operation := &gallery.OperationStart{ID: someID, Location: "a", Kind: gallery.OperationDelete, Resource: "/"}

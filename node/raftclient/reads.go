@@ -32,17 +32,17 @@ type ReadForwarder interface {
 // it uses the local state, so that deployments in a partitioned region continue. A strong read fails after
 // strongReadTimeout.
 const (
-	patience    = 500 * time.Millisecond
-	maxPatience = 3 * time.Second
-	strict      = 10 * time.Second
+	minReadWait       = 500 * time.Millisecond
+	maxReadWait       = 3 * time.Second
+	strongReadTimeout = 10 * time.Second
 )
 
 // Reads provides read barriers and tracks the age of the local state. It is safe for concurrent use.
 type Reads struct {
-	self gallery.NodeID
-	log  ReadLog
-	door ReadForwarder
-	now  func() time.Time
+	self      gallery.NodeID
+	log       ReadLog
+	forwarder ReadForwarder
+	now       func() time.Time
 
 	mu      sync.Mutex
 	settled time.Time // when the state was last known to be current
@@ -54,11 +54,11 @@ type Reads struct {
 
 // NewReads returns a Reads. last is the time of the newest entry in the node's initial state, or zero if it is empty.
 // The age of the state counts from there until a leader responds.
-func NewReads(self gallery.NodeID, log ReadLog, door ReadForwarder, now func() time.Time, last time.Time) *Reads {
+func NewReads(self gallery.NodeID, log ReadLog, forwarder ReadForwarder, now func() time.Time, last time.Time) *Reads {
 	if at := now(); last.IsZero() || last.After(at) {
 		last = at
 	}
-	return &Reads{self: self, log: log, door: door, now: now, settled: last}
+	return &Reads{self: self, log: log, forwarder: forwarder, now: now, settled: last}
 }
 
 // Settle brings the state up to date. Consistency "strong" fails without a leader, "default" waits briefly and then
@@ -68,7 +68,7 @@ func (r *Reads) Settle(ctx context.Context, consistency string) (age time.Durati
 	case "stale":
 		return r.Age(), true, nil
 	case "strong":
-		ctx, cancel := context.WithTimeout(ctx, strict)
+		ctx, cancel := context.WithTimeout(ctx, strongReadTimeout)
 		defer cancel()
 		if err := r.settle(ctx); err != nil {
 			return 0, false, &gallery.Error{Kind: gallery.ErrNoLeader, Op: "strong read", Message: "timed out waiting for a leader; check that a quorum of voters is running", Err: err}
@@ -79,7 +79,7 @@ func (r *Reads) Settle(ctx context.Context, consistency string) (age time.Durati
 		if _, known := r.log.Leader(); !known && r.timedOut.Load() {
 			return r.Age(), true, ctx.Err()
 		}
-		bounded, cancel := context.WithTimeout(ctx, min(max(patience, 2*time.Duration(r.roundTrip.Load())), maxPatience))
+		bounded, cancel := context.WithTimeout(ctx, min(max(minReadWait, 2*time.Duration(r.roundTrip.Load())), maxReadWait))
 		defer cancel()
 		if r.settle(bounded) == nil {
 			return 0, false, nil
@@ -173,12 +173,12 @@ func (r *Reads) once(ctx context.Context) error {
 }
 
 func (r *Reads) readIndex(ctx context.Context, leader gallery.NodeID) (uint64, error) {
-	ctx, cancel := context.WithTimeout(ctx, strict)
+	ctx, cancel := context.WithTimeout(ctx, strongReadTimeout)
 	defer cancel()
 	if leader == r.self {
 		return r.log.ReadIndex(ctx)
 	}
 	during, over := r.log.While(ctx, leader)
 	defer over()
-	return r.door.ReadIndex(during, leader)
+	return r.forwarder.ReadIndex(during, leader)
 }

@@ -37,9 +37,9 @@ func (g *group) WaitApplied(_ context.Context, i uint64) error {
 }
 
 // forwarder reaches the group's leader.
-type door struct{ *group }
+type forwarder struct{ *group }
 
-func (d door) ReadIndex(ctx context.Context, _ gallery.NodeID) (uint64, error) {
+func (d forwarder) ReadIndex(ctx context.Context, _ gallery.NodeID) (uint64, error) {
 	if d.silent {
 		<-ctx.Done()
 		return 0, ctx.Err()
@@ -47,7 +47,7 @@ func (d door) ReadIndex(ctx context.Context, _ gallery.NodeID) (uint64, error) {
 	return d.index, nil
 }
 
-func TestReadsSayWhatTheyAre(t *testing.T) {
+func TestReadsReportTheirStaleness(t *testing.T) {
 	for _, tc := range []struct {
 		name, consistency string
 		g                 group
@@ -57,15 +57,15 @@ func TestReadsSayWhatTheyAre(t *testing.T) {
 	}{
 		{"a follower with a leader", "", group{leader: "other", index: 7}, false, nil, 0},
 		{"the leader", "strong", group{leader: "me", index: 7}, false, nil, 0},
-		{"without a leader it answers after half a second", "default", group{}, true, nil, patience},
-		{"a silent leader is waited for as long", "", group{leader: "other", silent: true}, true, nil, patience},
-		{"strong never degrades", "strong", group{}, false, gallery.ErrNoLeader, strict},
+		{"without a leader it answers after half a second", "default", group{}, true, nil, minReadWait},
+		{"a silent leader is waited for as long", "", group{leader: "other", silent: true}, true, nil, minReadWait},
+		{"strong never degrades", "strong", group{}, false, gallery.ErrNoLeader, strongReadTimeout},
 		{"stale never waits", "stale", group{}, true, nil, 0},
 		{"nonsense", "sometimes", group{leader: "me"}, false, gallery.ErrInvalid, 0},
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			g := tc.g
-			r := NewReads("me", &g, door{&g}, time.Now, time.Time{})
+			r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
 			time.Sleep(time.Minute) // lets the state age
 			began := time.Now()
 			age, stale, err := r.Settle(t.Context(), tc.consistency)
@@ -86,10 +86,10 @@ func TestReadsSayWhatTheyAre(t *testing.T) {
 }
 
 // If a node starts without a leader, its state is as old as its last entry.
-func TestAStartMakesNothingNewer(t *testing.T) {
+func TestRestartKeepsTheAgeOfTheState(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
-		r := NewReads("me", &g, door{&g}, time.Now, time.Now().Add(-time.Hour))
+		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Now().Add(-time.Hour))
 		if age, stale, err := r.Settle(t.Context(), "stale"); age != time.Hour || !stale || err != nil {
 			t.Errorf("age %v, stale %v, error %v, want an hour", age, stale, err)
 		}
@@ -100,10 +100,10 @@ func TestAStartMakesNothingNewer(t *testing.T) {
 	})
 }
 
-func TestCatchUpWaitsForALeaderOnlySoLong(t *testing.T) {
+func TestCatchUpTimesOutWithoutALeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
-		r := NewReads("me", &g, door{&g}, time.Now, time.Time{})
+		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
 		if r.CaughtUp() {
 			t.Fatal("caught up before the start")
 		}
@@ -120,7 +120,7 @@ func TestCatchUpWaitsForALeaderOnlySoLong(t *testing.T) {
 func TestStateThatWasNotResumedNeedsALeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
-		r := NewReads("me", &g, door{&g}, time.Now, time.Time{})
+		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		if err := r.CatchUp(ctx, false); err == nil || r.CaughtUp() {
@@ -136,11 +136,11 @@ func TestStateThatWasNotResumedNeedsALeader(t *testing.T) {
 func TestOnlyTheFirstReadOfAnOutageWaits(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
-		r := NewReads("me", &g, door{&g}, time.Now, time.Time{})
+		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
 		for i, step := range []struct {
 			leader gallery.NodeID
 			wait   time.Duration
-		}{{"", patience}, {"", 0}, {"", 0}, {"other", 0}, {"", patience}, {"", 0}} {
+		}{{"", minReadWait}, {"", 0}, {"", 0}, {"other", 0}, {"", minReadWait}, {"", 0}} {
 			g.leader = step.leader
 			began := time.Now()
 			_, stale, err := r.Settle(t.Context(), "")

@@ -102,10 +102,10 @@ func (s *Survivor) Recover(p Plan) error {
 		}
 	}
 	if _, err := os.Stat(s.dir.TokenFile()); err == nil {
-		return s.goOn(steps, self.Address)
+		return s.restartLog(steps, self.Address)
 	}
 	token := newAdminToken() // only the first node had one, and it may be among the lost
-	if err := s.goOn(append(steps, token.put), self.Address); err != nil {
+	if err := s.restartLog(append(steps, token.put), self.Address); err != nil {
 		return err
 	}
 	return token.save(s.dir)
@@ -121,7 +121,7 @@ func (s *Survivor) renewed(others bool) (steps []command.Command) {
 }
 
 // restartLog applies commands to the state, and makes the result the start of the node's Raft log.
-func (s *Survivor) goOn(steps []command.Command, address string) error {
+func (s *Survivor) restartLog(steps []command.Command, address string) error {
 	for _, c := range steps {
 		if err := s.apply(c); err != nil {
 			return fmt.Errorf("%s: %w", c.Kind(), err)

@@ -74,7 +74,7 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 	if holdDownloads {
 		last = append(last, &command.ClusterSetVersion{Version: max(c.Version, feature.DownloadHold)}, &command.DownloadHold{Held: true})
 	}
-	if out.Generation, err = refound(l, id, m, out.Removed, last); err != nil {
+	if out.Generation, err = replaceMembers(l, id, m, out.Removed, last); err != nil {
 		return out, err
 	}
 	if out.TokenFile, err = l.Dir.TokenFile(), token.save(l.Dir); err != nil {
@@ -131,7 +131,7 @@ func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 }
 
 // replaceMembers writes a Raft log in which the new node replaces all others, and returns the cluster's generation.
-func refound(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID, last []command.Command) (uint64, error) {
+func replaceMembers(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID, last []command.Command) (uint64, error) {
 	log, err := consensus.RecoverFromState(consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log})
 	if err != nil {
 		return 0, err
@@ -144,5 +144,5 @@ func refound(l member.Local, id member.Identity, m *machine.Machine, others []ga
 	self := l.Node
 	self.ID, self.Seat = id.Node, gallery.SeatVoter
 	steps = append(steps, &command.NodeJoin{Node: self}) // the first one needs no join token
-	return generation, errors.Join(s.goOn(append(steps, last...), l.Node.Address), s.Close())
+	return generation, errors.Join(s.restartLog(append(steps, last...), l.Node.Address), s.Close())
 }

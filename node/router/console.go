@@ -29,7 +29,7 @@ func (rt *Router) relayToNode(w http.ResponseWriter, r *http.Request, node galle
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(r.Context(), patience)
+	ctx, cancel := context.WithTimeout(r.Context(), forwardTimeout)
 	defer cancel()
 	resp, err := rt.o.Peers.Forward(r.WithContext(ctx), node, body)
 	if err != nil {

@@ -26,8 +26,8 @@ import (
 
 // Limits of a forwarded write.
 const (
-	maxBody  = 1 << 20          // bytes
-	patience = 10 * time.Second // to reach a leader
+	maxBody        = 1 << 20          // bytes
+	forwardTimeout = 10 * time.Second // to reach a leader
 )
 
 // forward returns middleware for writes. The leader serves them itself, and other nodes forward them to it.
@@ -47,21 +47,21 @@ func (rt *Router) forwardTo(refuse refusal, next http.Handler) http.Handler {
 		}
 		body, err := io.ReadAll(respond.Body(w, r, maxBody))
 		if err != nil {
-			refuse(w, r, unread(err))
+			refuse(w, r, bodyError(err))
 			return
 		}
 		if r.Header.Get(v1.RequestIDHeader) == "" {
 			r.Header.Set(v1.RequestIDHeader, uuid.NewString())
 		}
 		rt.describeEntry(r)
-		if err := rt.pass(w, r, body, next); err != nil {
+		if err := rt.sendToLeader(w, r, body, next); err != nil {
 			refuse(w, r, err)
 		}
 	})
 }
 
 // bodyError converts an error from reading a request body.
-func unread(err error) error {
+func bodyError(err error) error {
 	var large *http.MaxBytesError
 	if errors.As(err, &large) {
 		return &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: "larger than 1 MiB", Err: err}
@@ -73,7 +73,7 @@ func unread(err error) error {
 // client can read its own write here.
 func (rt *Router) relay(w http.ResponseWriter, r *http.Request, resp *http.Response) error {
 	if i, err := strconv.ParseUint(resp.Header.Get(peer.IndexHeader), 10, 64); err == nil {
-		ctx, cancel := context.WithTimeout(r.Context(), patience)
+		ctx, cancel := context.WithTimeout(r.Context(), forwardTimeout)
 		defer cancel()
 		if err := rt.o.Leader.WaitApplied(ctx, i); err != nil {
 			rt.o.Log.Warn("this node has not yet applied a write that it forwarded", "index", i, "error", err)
@@ -105,13 +105,13 @@ func (i *indexed) WriteHeader(status int) {
 func (i *indexed) Unwrap() http.ResponseWriter { return i.ResponseWriter }
 
 // retryDelay is the pause between two attempts to reach a leader.
-const askAgain = 20 * time.Millisecond
+const retryDelay = 20 * time.Millisecond
 
 // sendToLeader forwards a write, and retries if the leader is lost. The idempotency key makes the retries safe.
-func (rt *Router) pass(w http.ResponseWriter, r *http.Request, body []byte, next http.Handler) error {
-	ctx, cancel := context.WithTimeout(r.Context(), patience)
+func (rt *Router) sendToLeader(w http.ResponseWriter, r *http.Request, body []byte, next http.Handler) error {
+	ctx, cancel := context.WithTimeout(r.Context(), forwardTimeout)
 	defer cancel()
-	var t tries
+	var t attempts
 	for {
 		leader, err := rt.o.Leader.WaitLeader(ctx)
 		if err != nil {
@@ -128,14 +128,14 @@ func (rt *Router) pass(w http.ResponseWriter, r *http.Request, body []byte, next
 		if done {
 			return err
 		}
-		if backoff.Sleep(ctx, askAgain) != nil {
+		if backoff.Sleep(ctx, retryDelay) != nil {
 			return t.refusal("the leader did not complete the request in time", err)
 		}
 	}
 }
 
 // serveElected serves a write on this node, which became the leader while forwarding it.
-func (rt *Router) serveElected(w http.ResponseWriter, r *http.Request, next http.Handler, t *tries) error {
+func (rt *Router) serveElected(w http.ResponseWriter, r *http.Request, next http.Handler, t *attempts) error {
 	if _, known := authn.From(r.Context()); known {
 		next = rt.caller(next) // picks up the request id that the previous leader was given
 	}
@@ -177,7 +177,7 @@ func (h *holdUnavailable) Write(p []byte) (int, error) {
 func (h *holdUnavailable) Unwrap() http.ResponseWriter { return h.ResponseWriter }
 
 // try sends a write to one leader. If done is false, the client has no response yet and the write can be retried.
-func (rt *Router) try(ctx context.Context, w http.ResponseWriter, r *http.Request, leader gallery.NodeID, body []byte, t *tries) (done bool, err error) {
+func (rt *Router) try(ctx context.Context, w http.ResponseWriter, r *http.Request, leader gallery.NodeID, body []byte, t *attempts) (done bool, err error) {
 	// A partitioned leader never responds, so the request is canceled as soon as another one is elected.
 	during, over := rt.o.Leader.While(ctx, leader)
 	defer over()
@@ -195,13 +195,13 @@ func (rt *Router) try(ctx context.Context, w http.ResponseWriter, r *http.Reques
 }
 
 // attempts collects the outcomes of forwarding one write.
-type tries struct {
+type attempts struct {
 	maybe  bool   // a leader may have committed it
 	reason string // the message of the last 503 from a node that was still the leader
 }
 
 // record notes a 503 response. Only "no leader" proves that nothing was written. ARM has one code for all causes.
-func (t *tries) record(body io.Reader) {
+func (t *attempts) record(body io.Reader) {
 	var e v1.ErrorBody
 	err := json.NewDecoder(io.LimitReader(body, 64<<10)).Decode(&e)
 	if err != nil || e.Error.Code != string(gallery.ErrNoLeader) {
@@ -210,7 +210,7 @@ func (t *tries) record(body io.Reader) {
 }
 
 // refusal returns the error for the client when no attempt has succeeded.
-func (t *tries) refusal(what string, err error) error {
+func (t *attempts) refusal(what string, err error) error {
 	if t.reason != "" {
 		what += fmt.Sprintf(" (last response: %s)", t.reason)
 	}

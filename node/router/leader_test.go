@@ -47,7 +47,7 @@ func (l *last) While(ctx context.Context, _ gallery.NodeID) (context.Context, co
 }
 
 // The error of a forwarded write says that nothing was changed only if that is certain.
-func TestWhatBecameOfAWrite(t *testing.T) {
+func TestOutcomeOfAForwardedWrite(t *testing.T) {
 	for name, tc := range map[string]struct {
 		answers func(w http.ResponseWriter) // nil: it cannot be reached
 		want    gallery.Kind
@@ -82,7 +82,7 @@ func TestWhatBecameOfAWrite(t *testing.T) {
 				return (&net.Dialer{}).DialContext(ctx, "tcp", leader.Listener.Addr().String())
 			})
 			defer peers.Close()
-			h := newHandler(&door{}, l, peers, true)
+			h := newHandler(&fakeAccess{}, l, peers, true)
 			r := httptest.NewRequest(http.MethodPut, "/v1/galleries/g", strings.NewReader("{}"))
 			r.Header.Set("Authorization", "Bearer operator")
 			w := httptest.NewRecorder()

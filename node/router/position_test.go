@@ -47,7 +47,7 @@ func TestOlderStateIsNotServed(t *testing.T) {
 
 func TestProxiesAreToldNotToBuffer(t *testing.T) {
 	for _, pattern := range []string{"GET /v1/events", "POST /v1/regions/west/verify", "POST /v1/backup"} {
-		if got := ask(newFront(&door{}), "", pattern).Header().Get("X-Accel-Buffering"); got != "no" {
+		if got := ask(newLeader(&fakeAccess{}), "", pattern).Header().Get("X-Accel-Buffering"); got != "no" {
 			t.Errorf("%s: X-Accel-Buffering is %q", pattern, got)
 		}
 	}

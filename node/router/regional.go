@@ -19,11 +19,11 @@ func (rt *Router) regional(refuse refusal) func(next http.Handler) http.Handler 
 			}
 			body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
 			if err != nil {
-				refuse(w, r, unread(err))
+				refuse(w, r, bodyError(err))
 				return
 			}
 			rt.describeEntry(r)
-			if err := rt.passTo(w, r, region, body); err != nil {
+			if err := rt.sendToRegion(w, r, region, body); err != nil {
 				refuse(w, r, err)
 			}
 		})
@@ -31,7 +31,7 @@ func (rt *Router) regional(refuse refusal) func(next http.Handler) http.Handler 
 }
 
 // sendToRegion tries the nodes of a region in order, and streams the response of the first that can be reached.
-func (rt *Router) passTo(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
+func (rt *Router) sendToRegion(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
 	nodes := rt.o.Nodes(region)
 	if len(nodes) == 0 {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "forward to region", Resource: string(region), Message: "it has no nodes"}

@@ -31,9 +31,9 @@ import (
 )
 
 // fakeAccess accepts the tokens "operator" and "nobody". Only the operator has permissions.
-type door struct{ asked []string }
+type fakeAccess struct{ asked []string }
 
-func (d *door) Verify(_ context.Context, token string) (authn.Principal, error) {
+func (d *fakeAccess) Verify(_ context.Context, token string) (authn.Principal, error) {
 	switch token {
 	case "operator":
 		return authn.Principal{Name: "admin"}, nil
@@ -43,7 +43,7 @@ func (d *door) Verify(_ context.Context, token string) (authn.Principal, error) 
 	return authn.Principal{}, &gallery.Error{Kind: gallery.ErrUnauthenticated, Message: "no"}
 }
 
-func (d *door) Check(ctx context.Context, action, scope string) error {
+func (d *fakeAccess) Check(ctx context.Context, action, scope string) error {
 	d.asked = append(d.asked, action+" "+scope)
 	if p, _ := authn.From(ctx); p.Operator() {
 		return nil
@@ -51,7 +51,7 @@ func (d *door) Check(ctx context.Context, action, scope string) error {
 	return &gallery.Error{Kind: gallery.ErrForbidden, Message: "secret-group"}
 }
 
-func (*door) ReachBelow(context.Context, string, string) (none rbac.Reach) { return none }
+func (*fakeAccess) ReachBelow(context.Context, string, string) (none rbac.Reach) { return none }
 
 type names struct{}
 
@@ -100,7 +100,7 @@ type disks struct{ chunks.Disks }
 func (board) Ready() error { return nil }
 
 // newHandler returns the client API of a node with the given Raft role and without services.
-func newHandler(d *door, leader Leadership, peers *peer.Client, caughtUp bool) http.Handler {
+func newHandler(d *fakeAccess, leader Leadership, peers *peer.Client, caughtUp bool) http.Handler {
 	log, services := slog.New(slog.DiscardHandler), absentServices()
 	rt := New(Options{Leader: leader, Peers: peers, Uploads: uploads{}, CaughtUp: func() bool { return caughtUp }, Log: log})
 	mux, health := rt.NewMux(d, names{}, services.Reads), status.Health(board{})
@@ -118,7 +118,7 @@ func newHandler(d *door, leader Leadership, peers *peer.Client, caughtUp bool) h
 		Direct: map[string]http.Handler{"GET /livez": health, "GET /readyz": health}})
 }
 
-func newFront(d *door) http.Handler {
+func newLeader(d *fakeAccess) http.Handler {
 	h := newHandler(d, leads{}, &peer.Client{}, true)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		defer func() {
@@ -152,14 +152,14 @@ func ask(h http.Handler, token string, pattern string) *httptest.ResponseRecorde
 
 // authorizedByHandler lists the routes without a permission check in the table. Their handlers check what the body
 // names, or respond only about the caller.
-var asksItself = []string{
+var authorizedByHandler = []string{
 	"GET /v1/feeds", "POST /v1/feeds", "GET /v1/feeds/{feed}", "POST /v1/feeds/{feed}/rotate", "DELETE /v1/feeds/{feed}",
 	"GET /v1/mirrors", "DELETE /v1/acl/assignments",
 	"GET /v1/catalog/{kind}", "GET /v1/activity",
 	"POST /v1/uploads", "POST /v1/uploads/{id}/open", "GET /v1/acl/me", "POST /v1/acl/assignments", "DELETE /v1/acl/assignments/{id}"}
 
 // The router's own errors have the format of the API that the request was for.
-func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
+func TestErrorsUseTheFormatOfTheirAPI(t *testing.T) {
 	for _, test := range []struct {
 		method, path, catching, leaderless string
 	}{
@@ -171,7 +171,7 @@ func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
 			if want == "" {
 				continue
 			}
-			h := newHandler(&door{}, lost{}, &peer.Client{}, state != "catching up")
+			h := newHandler(&fakeAccess{}, lost{}, &peer.Client{}, state != "catching up")
 			r := httptest.NewRequest(test.method, test.path, strings.NewReader("{}"))
 			r.Header.Set("Authorization", "Bearer operator")
 			w := httptest.NewRecorder()
@@ -184,8 +184,8 @@ func TestRefusalsInTheWordsOfTheSurface(t *testing.T) {
 }
 
 // A body that is too large to forward gets a permanent error. After a temporary one, the client would retry forever.
-func TestBodiesThatAreNotPassedOn(t *testing.T) {
-	h := newHandler(&door{}, lost{}, &peer.Client{}, true)
+func TestBodiesThatCannotBeForwarded(t *testing.T) {
+	h := newHandler(&fakeAccess{}, lost{}, &peer.Client{}, true)
 	const path = "/subscriptions/00000000-0000-4000-8000-000000000001/resourceGroups/g?api-version=2021-04-01"
 	for name, test := range map[string]struct {
 		body io.Reader
@@ -223,15 +223,15 @@ func TestEveryRoute(t *testing.T) {
 		}
 		name := route.Pattern
 		rule := strings.Replace(name, "catalog/{kind}", "catalog/community", 1)
-		d := &door{}
-		h := newFront(d)
+		d := &fakeAccess{}
+		h := newLeader(d)
 		if w := ask(h, "", rule); w.Code != http.StatusUnauthorized || w.Header().Get("Test") != "" {
 			t.Errorf("%s without a token: %d", name, w.Code)
 		}
 		if w := ask(h, "operator", rule); w.Code == http.StatusForbidden || w.Code == http.StatusNotFound || w.Code == http.StatusMethodNotAllowed {
 			t.Errorf("%s for the operator: %d %s", name, w.Code, w.Body)
 		}
-		if slices.Contains(asksItself, name) {
+		if slices.Contains(authorizedByHandler, name) {
 			continue
 		}
 		if len(d.asked) != 1 || !strings.Contains(d.asked[0], "/") || strings.HasPrefix(d.asked[0], " ") {
@@ -248,8 +248,8 @@ func TestEveryRoute(t *testing.T) {
 }
 
 // An unknown path gives 404 with a token and 401 without one.
-func TestRefusalsAreAlike(t *testing.T) {
-	h := newFront(&door{})
+func TestUnknownPaths(t *testing.T) {
+	h := newLeader(&fakeAccess{})
 	for _, path := range []string{"/v1/nothing", "/v1/galleries/g/nothing", "/v3"} {
 		if w := ask(h, "nobody", "GET "+path); w.Code != http.StatusNotFound {
 			t.Errorf("%s: %d, want 404", path, w.Code)
@@ -262,7 +262,7 @@ func TestRefusalsAreAlike(t *testing.T) {
 
 // These paths need no token and are not redirected.
 func TestOpenPaths(t *testing.T) {
-	h := newFront(&door{})
+	h := newLeader(&fakeAccess{})
 	for path, want := range map[string]int{"/livez": 200, "/readyz": 200, "//metadata/endpoints?api-version=2018-01-01": 200, "/metadata/endpoints": 200, "/adfs/.well-known/openid-configuration": 200} {
 		r := httptest.NewRequest("GET", "https://x"+path, nil)
 		w := httptest.NewRecorder()

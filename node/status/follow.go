@@ -14,9 +14,9 @@ import (
 
 // While replication runs, progress is sent at every tick. Otherwise only changes are sent.
 const (
-	tick    = time.Second
-	silence = 20 * time.Second      // after this long without an event, one is sent to detect a dead connection
-	apart   = 50 * time.Millisecond // the least time between two checks, so that a burst of changes gives one event
+	tick              = time.Second
+	keepAliveInterval = 20 * time.Second      // after this long without an event, one is sent to detect a dead connection
+	minEventInterval  = 50 * time.Millisecond // the least time between two checks, so that a burst of changes gives one event
 )
 
 // Follow implements status.Service.
@@ -34,18 +34,18 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 	if err := fn(v1.Event{Type: "hello", StateAge: age}); err != nil {
 		return err
 	}
-	told := map[gallery.VersionRef]v1.VersionStatus{}
+	sent := map[gallery.VersionRef]v1.VersionStatus{}
 	last := b.o.Now()
 	for {
 		looked := time.Now()
 		v, watch := b.o.Watched()
-		busy, said, err := b.tell(ctx, v, only, told, fn)
+		busy, said, err := b.emit(ctx, v, only, sent, fn)
 		if err != nil {
 			return err
 		}
 		if said {
 			last = b.o.Now()
-		} else if b.o.Now().Sub(last) > silence {
+		} else if b.o.Now().Sub(last) > keepAliveInterval {
 			if age, err = b.settle(ctx); err != nil {
 				return err
 			}
@@ -54,11 +54,11 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 			}
 			last = b.o.Now()
 		}
-		wait := silence
+		wait := keepAliveInterval
 		if busy {
 			wait = tick
 		}
-		if err := rest(ctx, watch, wait, looked.Add(b.spacing())); err != nil {
+		if err := waitForChange(ctx, watch, wait, looked.Add(b.spacing())); err != nil {
 			return err
 		}
 		if age > 0 { // a busy stream is never silent, so the client would not learn that the state is current again
@@ -87,9 +87,9 @@ func (b *Board) named(ctx context.Context, key string, age float64) (*gallery.Ve
 
 // emit sends the changes since its last call, for one version or, if only is nil, for all. busy reports that a transfer
 // is running. Versions are tracked by reference, because names repeat across subscriptions.
-func (b *Board) tell(ctx context.Context, v *state.View, only *gallery.VersionRef, told map[gallery.VersionRef]v1.VersionStatus, fn func(v1.Event) error) (busy, said bool, err error) {
+func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRef, sent map[gallery.VersionRef]v1.VersionStatus, fn func(v1.Event) error) (busy, said bool, err error) {
 	gone := map[gallery.VersionRef]bool{}
-	for ref := range told {
+	for ref := range sent {
 		gone[ref] = true
 	}
 	var rows []*gallery.ImageVersion
@@ -103,16 +103,16 @@ func (b *Board) tell(ctx context.Context, v *state.View, only *gallery.VersionRe
 		delete(gone, row.Ref)
 		s := b.version(v, row, live)
 		busy = busy || s.State == string(gallery.AggregatedInProgress) || s.State == string(gallery.AggregatedUnknown)
-		if old, ok := told[row.Ref]; ok && reflect.DeepEqual(old, s) {
+		if old, ok := sent[row.Ref]; ok && reflect.DeepEqual(old, s) {
 			continue
 		}
-		told[row.Ref], said = s, true
+		sent[row.Ref], said = s, true
 		if err := fn(v1.Event{Type: "version", Key: row.Ref.String(), Version: &s}); err != nil {
 			return busy, said, err
 		}
 	}
 	for ref := range gone {
-		delete(told, ref)
+		delete(sent, ref)
 		said = true
 		if err := fn(v1.Event{Type: "deleted", Key: ref.String()}); err != nil {
 			return busy, said, err
@@ -123,11 +123,11 @@ func (b *Board) tell(ctx context.Context, v *state.View, only *gallery.VersionRe
 
 // spacing is the least time between two events. It grows with the regions, as do the size and the rate of changes.
 func (b *Board) spacing() time.Duration {
-	return min(tick, apart*time.Duration(max(1, len(b.o.State().Regions())/5)))
+	return min(tick, minEventInterval*time.Duration(max(1, len(b.o.State().Regions())/5)))
 }
 
-// wait returns when the watched state changes or d has passed. After a change it returns no sooner than earliest.
-func rest(ctx context.Context, watch *state.Watch, d time.Duration, earliest time.Time) error {
+// waitForChange returns when the watched state changes or d has passed. After a change it returns no sooner than earliest.
+func waitForChange(ctx context.Context, watch *state.Watch, d time.Duration, earliest time.Time) error {
 	bounded, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
 	if watch.Wait(bounded) == nil {

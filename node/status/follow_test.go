@@ -15,8 +15,8 @@ import (
 )
 
 // A single change is sent at once. A burst of changes is sent as one event.
-func TestAChangeIsToldAtOnce(t *testing.T) {
-	for after, want := range map[time.Duration]time.Duration{0: apart, 10 * time.Millisecond: apart, apart: apart, 300 * time.Millisecond: 300 * time.Millisecond} {
+func TestChangesAreSentAtOnce(t *testing.T) {
+	for after, want := range map[time.Duration]time.Duration{0: minEventInterval, 10 * time.Millisecond: minEventInterval, minEventInterval: minEventInterval, 300 * time.Millisecond: 300 * time.Millisecond} {
 		bubble.Test(t, func(t *testing.T) {
 			s := state.New()
 			looked := time.Now()
@@ -29,7 +29,7 @@ func TestAChangeIsToldAtOnce(t *testing.T) {
 					t.Error(err)
 				}
 			})
-			if err := rest(t.Context(), watch, time.Second, looked.Add(apart)); err != nil {
+			if err := waitForChange(t.Context(), watch, time.Second, looked.Add(minEventInterval)); err != nil {
 				t.Fatal(err)
 			}
 			if took := time.Since(looked); took != want {
@@ -41,7 +41,7 @@ func TestAChangeIsToldAtOnce(t *testing.T) {
 		began := time.Now()
 		v, watch := state.New().View().Watched()
 		v.AllVersions()
-		if err := rest(t.Context(), watch, time.Second, began); err != nil || time.Since(began) != time.Second {
+		if err := waitForChange(t.Context(), watch, time.Second, began); err != nil || time.Since(began) != time.Second {
 			t.Errorf("without a change %v, %v, want a second", time.Since(began), err)
 		}
 	})
@@ -67,7 +67,7 @@ func (a aged) Find(context.Context, *state.View, string, string, string, gallery
 
 // With a stale state, the stream begins with the state's age, "latest" is resolved to its number, and a missing version
 // is reported as unavailable instead of not found.
-func TestAnOldStateSaysSo(t *testing.T) {
+func TestStaleStateIsReported(t *testing.T) {
 	row := &gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: gallery.ImageRef{GalleryRef: gallery.GalleryRef{Gallery: "g"}, Image: "i"}, Version: gallery.Version{Major: 1}}}
 	s := state.New()
 	tx := s.Begin(1, 1, time.Time{})
@@ -116,7 +116,7 @@ func TestBusyStreamReportsThatItsStateIsCurrentAgain(t *testing.T) {
 		s := state.New()
 		b := New(Options{Barrier: &agedOnce{}, Transfers: &Transfers{Now: time.Now}, State: s.View, Now: time.Now,
 			Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }})
-		ctx, cancel := context.WithTimeout(t.Context(), silence/2)
+		ctx, cancel := context.WithTimeout(t.Context(), keepAliveInterval/2)
 		defer cancel()
 		time.AfterFunc(time.Second, func() {
 			tx := s.Begin(1, 1, time.Time{})

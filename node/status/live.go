@@ -46,7 +46,7 @@ type detail struct {
 
 // pollTimeout limits the requests to other nodes. For a node that does not respond in time, its last response is shown
 // with its age.
-const askFor = time.Second
+const pollTimeout = time.Second
 
 // Up to alwaysPolled nodes are polled for every request. More are polled at about pollsPerSecond in total, and their
 // last responses are reused in between.
@@ -100,7 +100,7 @@ func (t *Transfers) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) 
 // gather returns the transfers of claimed replicas. For each it uses only the report of the node that holds the claim,
 // because another node's report may be from an earlier attempt.
 func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica) map[gallery.ReplicaKey]detail {
-	ctx, cancel := context.WithTimeout(ctx, askFor)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	workers := map[gallery.NodeID]bool{}
 	for _, r := range claimed {
@@ -108,7 +108,7 @@ func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica) map[
 	}
 	var work sync.WaitGroup
 	for _, id := range t.due(workers) {
-		work.Go(func() { t.ask(ctx, id) })
+		work.Go(func() { t.poll(ctx, id) })
 	}
 	work.Wait()
 	t.mu.Lock()
@@ -119,7 +119,7 @@ func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica) map[
 		s := t.seen[r.Claim.Node]
 		if i := slices.IndexFunc(s.live, func(l peer.Live) bool { return l.Disk == r.Key.Disk && l.Slot == r.Key.Slot }); i >= 0 {
 			d := detail{s.live[i], now.Sub(s.at)}
-			if d.age <= pollInterval(len(workers))+askFor {
+			if d.age <= pollInterval(len(workers))+pollTimeout {
 				d.age = 0 // the node has not missed a poll
 			}
 			out[r.Key] = d
@@ -128,7 +128,7 @@ func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica) map[
 	return out
 }
 
-func (t *Transfers) ask(ctx context.Context, id gallery.NodeID) {
+func (t *Transfers) poll(ctx context.Context, id gallery.NodeID) {
 	var live []peer.Live
 	var err error
 	if id == t.Self {
@@ -168,7 +168,7 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 	}
 	d, ok := live[p.Key]
 	if ok {
-		worker(&out, d)
+		applyProgress(&out, d)
 		out.SentLocally = sentLocally(p.Key.Region, d.Live)
 		t.explain(v, p, &d, &out)
 		if out.Rate > 0 {
@@ -186,7 +186,7 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 }
 
 // applyProgress overrides the committed progress with that of the running transfer.
-func worker(out *v1.Replica, d detail) {
+func applyProgress(out *v1.Replica, d detail) {
 	out.Total, out.Have, out.Sent = d.Total, d.Have, d.Sent
 	out.Left = max(0, d.Total-d.Have-d.Sent)
 	out.Rate, out.ETA = d.Rate, d.ETA

@@ -11,7 +11,7 @@ import (
 
 // AddReads implements status.Service. Nodes that do not respond in time are left out of the sums.
 func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
-	ctx, cancel := context.WithTimeout(ctx, askFor)
+	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	v := b.o.State()
 	var mu sync.Mutex

@@ -26,7 +26,7 @@ const (
 )
 
 // sourceStallTime is how long a transfer may receive nothing before it is shown as waiting for its source.
-const silent = 10 * time.Second
+const sourceStallTime = 10 * time.Second
 
 // explain fills in the current or next step of an incomplete replica, and the assumption behind its ETA.
 func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1.Replica) {
@@ -47,7 +47,7 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 		out.Step = stepStore
 	case d != nil && d.Total == 0:
 		out.Step = stepComparing
-	case d != nil && d.Left() > 0 && d.Still > silent.Seconds():
+	case d != nil && d.Left() > 0 && d.Still > sourceStallTime.Seconds():
 		out.Step = stepSource
 	case d != nil || p.Claim != nil:
 		out.Step = stepCopying
@@ -73,7 +73,7 @@ func assumption(v *state.View, p gallery.Replica, l peer.Live, all map[gallery.R
 	text := "at the rate of the last 10 s"
 	for _, limit := range v.Limits() {
 		own := rateUnder(v, limit.Key, p, l)
-		if own <= near*l.Rate || smallest != nil && limit.Rate >= smallest.Rate {
+		if own <= saturation*l.Rate || smallest != nil && limit.Rate >= smallest.Rate {
 			continue
 		}
 		total, transfers := own, 1
@@ -84,7 +84,7 @@ func assumption(v *state.View, p gallery.Replica, l peer.Live, all map[gallery.R
 				}
 			}
 		}
-		if total <= near*float64(limit.Rate) {
+		if total <= saturation*float64(limit.Rate) {
 			continue
 		}
 		smallest, text = limit, fmt.Sprintf("limited to %s by %s", limit.Rate, limit.Key)
@@ -134,7 +134,7 @@ func covers(v *state.View, k gallery.LimitKey, p gallery.Replica, from gallery.R
 }
 
 // saturation is the share of a limit above which transfers count as slowed by it. Several may share the limit.
-const near = 0.8
+const saturation = 0.8
 
 // note describes a replica's step in words, for APIs that have no fields for it.
 func note(r v1.Replica) string {

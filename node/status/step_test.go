@@ -92,7 +92,7 @@ func TestSteps(t *testing.T) {
 }
 
 // Until its bytes are counted, a replica needs the disk's whole size. A paused one needs what it still lacks.
-func TestWhatIsNotKnownYetIsTheDisk(t *testing.T) {
+func TestUncountedReplicaNeedsTheWholeDisk(t *testing.T) {
 	v := stateWith(t, func(tx *state.Tx) { state.Put(tx, &gallery.Disk{ID: "d", Stored: 100}) })
 	b := &Transfers{Now: func() time.Time { return now }}
 	paused, some := &gallery.Pause{Since: now}, gallery.Progress{Total: 90, Have: 10, Sent: 30, Left: 50}
@@ -130,7 +130,7 @@ func (n nodes) Live(_ context.Context, id gallery.NodeID) ([]peer.Live, error) {
 }
 
 // A node that takes no part in a replication reports its progress, also after the worker has become unreachable.
-func TestAnyNodeTells(t *testing.T) {
+func TestAnyNodeReportsProgress(t *testing.T) {
 	row := gallery.Replica{Key: keyOf("d"), Store: "s", Claim: &gallery.Claim{Epoch: 7, Node: worker1}}
 	v := stateWith(t, func(tx *state.Tx) {
 		state.Put(tx, &row)
@@ -151,7 +151,7 @@ func TestAnyNodeTells(t *testing.T) {
 }
 
 // A replication has moved to another node, so the first node's last report is outdated.
-func TestOnlyTheClaimsNodeTells(t *testing.T) {
+func TestOnlyTheClaimHolderCounts(t *testing.T) {
 	const worker2 = gallery.NodeID("00000000-0000-4000-8000-000000000002")
 	claimed := func(by gallery.NodeID) *state.View {
 		return stateWith(t, func(tx *state.Tx) {
@@ -216,7 +216,7 @@ func TestAssumption(t *testing.T) {
 }
 
 // A failed import is reported for the version, since no region has a replica of it.
-func TestAnImportThatFailedSaysWhy(t *testing.T) {
+func TestFailedImportHasAReason(t *testing.T) {
 	row := gallery.ImageVersion{Imports: []gallery.DiskImport{{LUN: 1}, {Import: gallery.Import{Reason: gallery.ReasonSourceMissing, Message: "404"}}},
 		Publishing: gallery.PublishingProfile{TargetRegions: []gallery.TargetRegion{{Region: "a"}}}}
 	b := New(Options{Transfers: &Transfers{}})

@@ -63,9 +63,9 @@ const maxETA = 10 * 365 * 24 * time.Hour
 
 // Parameters of the rate measurement.
 const (
-	RateWindow = 10 * time.Second       // the time constant of its average
-	sample     = 250 * time.Millisecond // the shortest sampling interval
-	still      = 3 * RateWindow         // after this long without data, the rate is 0
+	RateWindow  = 10 * time.Second       // the time constant of its average
+	sample      = 250 * time.Millisecond // the shortest sampling interval
+	rateTimeout = 3 * RateWindow         // after this long without data, the rate is 0
 )
 
 // meter averages the rate of a count that only grows.
@@ -93,7 +93,7 @@ func (m meter) at(now time.Time, n int64) meter {
 	// A young meter takes the plain mean, so that its first sample does not linger.
 	weight := max(1-math.Exp(-float64(dt)/float64(RateWindow)), float64(dt)/float64(m.age))
 	m.rate += weight * (rate - m.rate)
-	if n == m.measured && dt > still {
+	if n == m.measured && dt > rateTimeout {
 		m.rate = 0
 	}
 	m.measured, m.since = n, now
@@ -203,7 +203,7 @@ func (t *Transfer) measure(now time.Time) {
 func (t *Transfer) detail(now time.Time) Detail {
 	d := t.d
 	d.At, d.Rate = now, t.meter.seen(now, d.Sent+t.partial)
-	if now.Sub(d.Moved) > still {
+	if now.Sub(d.Moved) > rateTimeout {
 		d.Rate = 0
 	}
 	if d.Sources = slices.Clone(d.Sources); len(d.Sources) == 0 && d.Source != "" {

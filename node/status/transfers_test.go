@@ -49,7 +49,7 @@ func TestWatchersSeeBeginAndEnd(t *testing.T) {
 }
 
 // The rate of a stalled transfer starts to fall at once and reaches zero.
-func TestStalledRateIsHonest(t *testing.T) {
+func TestStalledRateFallsToZero(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := NewRegistry(time.Now)
 		tr := r.Begin(Key{"d", 1})
@@ -118,7 +118,7 @@ func TestThrottledTransferIsSteady(t *testing.T) {
 		d := tr.Detail()
 		eta, _ := d.ETA()
 		want := time.Duration((total-received)/rate) * time.Second
-		if (eta-want).Abs() > want/10 || d.At.Sub(d.Moved) > silent || d.Sources[0].Rate < near*rate {
+		if (eta-want).Abs() > want/10 || d.At.Sub(d.Moved) > sourceStallTime || d.Sources[0].Rate < saturation*rate {
 			t.Fatalf("after %d bytes: ETA %v, want about %v: %+v", received, eta, want, d)
 		}
 	}

@@ -365,7 +365,7 @@ func TestWanted(t *testing.T) {
 	}
 }
 
-func TestRightsOnWhatABodyNames(t *testing.T) {
+func TestRightsOnResourcesInABody(t *testing.T) {
 	g := gallery.GalleryRef{Subscription: subA, Gallery: "g"}
 	const used, loaded, none = gallery.DiskID("d1"), gallery.DiskID("d2"), gallery.DiskID("d3")
 	scope := "/subscriptions/" + string(subA) + "/resourceGroups/default"
@@ -407,7 +407,7 @@ func TestRightsOnWhatABodyNames(t *testing.T) {
 }
 
 // A long request repeats its permission check with the principal that it started with.
-func TestRightsEndWhileAnAnswerTakesLong(t *testing.T) {
+func TestRightsEndDuringALongResponse(t *testing.T) {
 	scope := "/subscriptions/" + string(subA)
 	for _, tc := range []struct {
 		name string

@@ -59,7 +59,7 @@ func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	case c.ID == "" || len(c.ID) > maxJTI:
 		return refused("jti is required and must have at most %d bytes", maxJTI)
 	}
-	if err := c.timely(now); err != nil {
+	if err := c.checkTimes(now); err != nil {
 		return err
 	}
 	until := c.Expires.time().Add(Skew)

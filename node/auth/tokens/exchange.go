@@ -26,13 +26,13 @@ const (
 // exchange serves a token exchange (RFC 8693). It trades an external provider's ID token for an access token.
 func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 	v := s.o.State()
-	who, err := s.outsider(ctx, v, g)
+	who, err := s.externalUser(ctx, v, g)
 	if err != nil {
 		return Minted{}, err
 	}
 	p := v.UserByExternal(gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject})
 	if p == nil {
-		if p, err = s.welcome(ctx, who, g.Write); err != nil {
+		if p, err = s.createUser(ctx, who, g.Write); err != nil {
 			return Minted{}, err
 		}
 	}
@@ -48,7 +48,7 @@ func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 }
 
 // externalUser is a user whom an external provider has authenticated.
-type outsider struct {
+type externalUser struct {
 	issuer  *gallery.Issuer
 	subject string
 	name    string
@@ -61,10 +61,10 @@ type outsider struct {
 
 // externalUser verifies the subject token. Its issuer must be configured, and its signature, audience and times must be
 // valid.
-func (s *Service) outsider(ctx context.Context, v View, g sts.Grant) (outsider, error) {
-	refuse := func(err error) (outsider, error) {
+func (s *Service) externalUser(ctx context.Context, v View, g sts.Grant) (externalUser, error) {
+	refuse := func(err error) (externalUser, error) {
 		s.o.Logger.Info("an ID token was refused", "error", err)
-		return outsider{}, sts.ErrSubjectToken
+		return externalUser{}, sts.ErrSubjectToken
 	}
 	issuer := issuerOf(v, g)
 	if issuer == nil {
@@ -73,22 +73,22 @@ func (s *Service) outsider(ctx context.Context, v View, g sts.Grant) (outsider, 
 	var asked error
 	payload, err := open(g.SubjectToken, outsideAlgorithms, func(kid string, _ jose.SignatureAlgorithm) []any {
 		var keys []any
-		keys, asked = s.outside.keysFor(ctx, issuer, kid)
+		keys, asked = s.keyCache.keysFor(ctx, issuer, kid)
 		return keys
 	})
 	if asked != nil {
 		s.o.Logger.Warn("failed to fetch the OIDC provider's keys", "issuer", issuer.Name, "error", asked)
-		return outsider{}, sts.ErrUnavailable
+		return externalUser{}, sts.ErrUnavailable
 	}
 	if err != nil {
 		return refuse(err)
 	}
 	c, err := read(payload)
 	if err == nil {
-		err = forUs(&c, payload, issuer)
+		err = checkIssuerAndAudience(&c, payload, issuer)
 	}
 	if err == nil {
-		err = c.timely(s.o.Now())
+		err = c.checkTimes(s.o.Now())
 	}
 	if err != nil {
 		return refuse(err)
@@ -99,7 +99,7 @@ func (s *Service) outsider(ctx context.Context, v View, g sts.Grant) (outsider, 
 	}
 	if out.unverified {
 		s.o.Logger.Info("login refused: the email address is not verified", "issuer", issuer.Name)
-		return outsider{}, sts.ErrUnverifiedEmail
+		return externalUser{}, sts.ErrUnverifiedEmail
 	}
 	if out.groupsOmitted {
 		s.o.Logger.Warn("the issuer omitted the user's groups because there are too many; group roles do not apply",
@@ -129,8 +129,8 @@ func issuerOf(v View, g sts.Grant) *gallery.Issuer {
 	return nil
 }
 
-// forUs checks issuer and audience (OpenID Connect Core, section 3.1.3.7).
-func forUs(c *claims, payload []byte, i *gallery.Issuer) error {
+// checkIssuerAndAudience checks issuer and audience (OpenID Connect Core, section 3.1.3.7).
+func checkIssuerAndAudience(c *claims, payload []byte, i *gallery.Issuer) error {
 	var more struct {
 		Party string `json:"azp"`
 	}
@@ -149,12 +149,12 @@ func forUs(c *claims, payload []byte, i *gallery.Issuer) error {
 }
 
 // describe reads the claims that the issuer's configuration selects.
-func describe(i *gallery.Issuer, payload []byte) (outsider, error) {
+func describe(i *gallery.Issuer, payload []byte) (externalUser, error) {
 	var all map[string]any
 	if err := json.Unmarshal(payload, &all); err != nil {
-		return outsider{}, refused("its claims are malformed")
+		return externalUser{}, refused("its claims are malformed")
 	}
-	out := outsider{issuer: i}
+	out := externalUser{issuer: i}
 	out.subject, _ = claim(all, or(i.UserClaim, "sub")).(string)
 	if out.subject == "" || len(out.subject) > maxSubject {
 		return out, refused("the user claim must be a string of 1 to %d bytes", maxSubject)
@@ -224,7 +224,7 @@ func texts(v any) []string {
 }
 
 // groupsOf maps the values of the group claim to this cluster's groups.
-func (s *Service) groupsOf(v View, who outsider) []gallery.PrincipalID {
+func (s *Service) groupsOf(v View, who externalUser) []gallery.PrincipalID {
 	var out []gallery.PrincipalID
 	for _, name := range who.groups {
 		name, ok := strings.CutPrefix(name, who.issuer.GroupPrefix)
@@ -240,7 +240,7 @@ func (s *Service) groupsOf(v View, who outsider) []gallery.PrincipalID {
 }
 
 // createUser creates a principal at a user's first login, if the issuer's configuration allows that.
-func (s *Service) welcome(ctx context.Context, who outsider, write bool) (*gallery.Principal, error) {
+func (s *Service) createUser(ctx context.Context, who externalUser, write bool) (*gallery.Principal, error) {
 	switch {
 	case !who.issuer.AutoCreate:
 		return nil, sts.ErrNoUser

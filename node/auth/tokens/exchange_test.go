@@ -192,7 +192,7 @@ func TestDisabledUserGetsNothing(t *testing.T) {
 	}
 }
 
-func TestKeysAreAskedForSeldom(t *testing.T) {
+func TestKeyFetchesAreRateLimited(t *testing.T) {
 	r, p := exchangeRig(t)
 	good := p.token(t, nil)
 	for range 5 {
@@ -206,18 +206,18 @@ func TestKeysAreAskedForSeldom(t *testing.T) {
 		_, _ = r.exchanged(t, next) // a key id that is not known yet
 	}
 	if n := p.asked.Load(); n != 1 {
-		t.Errorf("the issuer was asked %d times, want once in %s", n, askEvery)
+		t.Errorf("the issuer was asked %d times, want once in %s", n, minFetchInterval)
 	}
-	r.now = start.Add(askEvery)
+	r.now = start.Add(minFetchInterval)
 	if _, err := r.exchanged(t, next); err != nil {
-		t.Errorf("after %s the new key is not known: %v", askEvery, err)
+		t.Errorf("after %s the new key is not known: %v", minFetchInterval, err)
 	}
 	p.keys = func(w http.ResponseWriter) { w.WriteHeader(http.StatusInternalServerError) }
-	r.now = start.Add(askEvery + freshFor + time.Minute)
+	r.now = start.Add(minFetchInterval + freshFor + time.Minute)
 	if _, err := r.exchanged(t, p.token(t, func(c map[string]any) { c["exp"] = start.Add(48 * time.Hour).Unix() })); err != nil {
 		t.Errorf("the issuer fails, and its keys are not old: %v", err)
 	}
-	r.now = start.Add(askEvery + staleFor + time.Hour)
+	r.now = start.Add(minFetchInterval + staleFor + time.Hour)
 	if _, err := r.exchanged(t, p.token(t, func(c map[string]any) { c["exp"] = start.Add(48 * time.Hour).Unix() })); err != sts.ErrUnavailable {
 		t.Errorf("the issuer has failed for a day: %v, want ErrUnavailable", err)
 	}
@@ -240,7 +240,7 @@ func TestIssuerMisbehaves(t *testing.T) {
 		}},
 		{"too many keys", func(_ *rig, p *provider) {
 			p.keys = func(w http.ResponseWriter) {
-				_ = json.NewEncoder(w).Encode(map[string]any{"keys": make([]map[string]any, maxOutsideKeys+1)})
+				_ = json.NewEncoder(w).Encode(map[string]any{"keys": make([]map[string]any, maxIssuerKeys+1)})
 			}
 		}},
 		{"no JSON", func(_ *rig, p *provider) { p.keys = func(w http.ResponseWriter) { _, _ = w.Write([]byte("<html>")) } }},
@@ -264,7 +264,7 @@ func TestIssuerMisbehaves(t *testing.T) {
 	}
 }
 
-func TestFirstLoginMakesAUser(t *testing.T) {
+func TestFirstLoginCreatesAUser(t *testing.T) {
 	r, p := exchangeRig(t)
 	r.o.Create = func(_ context.Context, p gallery.Principal) error {
 		r.rows.principals = append(r.rows.principals, &p)
@@ -302,7 +302,7 @@ func FuzzSubjectToken(f *testing.F) {
 			t.Fatalf("%q gives %+v", payload, got)
 		}
 		if c, err := read(payload); err == nil {
-			_ = c.timely(start)
+			_ = c.checkTimes(start)
 		}
 		if n := clip(string(payload)); len(n) > maxName {
 			t.Fatalf("name of %d bytes", len(n))

@@ -36,7 +36,7 @@ func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted,
 	if g.Client == "" {
 		return Minted{}, sts.Invalid("client_id", "is required with a federated token")
 	}
-	if err := c.timely(s.o.Now()); err != nil {
+	if err := c.checkTimes(s.o.Now()); err != nil {
 		return Minted{}, clientError(700024, "The federated token was refused: %s. Request a new one.", reason(err))
 	}
 	v := s.o.State()
@@ -92,7 +92,7 @@ func (s *Service) federatedKeys(ctx context.Context, f *gallery.FederatedCredent
 	if len(f.Keys) == 0 {
 		// Credentials with the same issuer and CA share one cache entry.
 		id := digest.Of(fmt.Appendf(nil, "%q %q", f.Issuer, f.CACert)).String()
-		return s.outside.keysFor(ctx, &gallery.Issuer{ID: gallery.IssuerID(id), Name: f.Issuer, URL: f.Issuer, CACert: f.CACert}, kid)
+		return s.keyCache.keysFor(ctx, &gallery.Issuer{ID: gallery.IssuerID(id), Name: f.Issuer, URL: f.Issuer, CACert: f.CACert}, kid)
 	}
 	set, err := parseKeySet(f.Keys)
 	var keys []any
@@ -110,8 +110,8 @@ func parseKeySet(text []byte) ([]jose.JSONWebKey, error) {
 	if err := json.Unmarshal(text, &set); err != nil {
 		return nil, fmt.Errorf("must be a valid JWK set: %.200s", err)
 	}
-	if len(set.Keys) == 0 || len(set.Keys) > maxOutsideKeys {
-		return nil, fmt.Errorf(`must be a JWK set, {"keys": [...]}, with 1 to %d keys`, maxOutsideKeys)
+	if len(set.Keys) == 0 || len(set.Keys) > maxIssuerKeys {
+		return nil, fmt.Errorf(`must be a JWK set, {"keys": [...]}, with 1 to %d keys`, maxIssuerKeys)
 	}
 	if slices.ContainsFunc(set.Keys, func(k jose.JSONWebKey) bool { return !k.Valid() || !k.IsPublic() }) {
 		return nil, errors.New("must hold only public RSA, EC or Ed25519 keys")

@@ -120,7 +120,7 @@ func read(payload []byte) (claims, error) {
 }
 
 // checkTimes checks a token's validity period. An expiry is required.
-func (c *claims) timely(now time.Time) error {
+func (c *claims) checkTimes(now time.Time) error {
 	switch {
 	case c.Expires == nil:
 		return refused("it has no exp claim")

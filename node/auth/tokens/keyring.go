@@ -149,7 +149,7 @@ func Rotation(rows []*gallery.SigningKey, now time.Time) (from time.Time, add bo
 	if signs == nil {
 		return now, true, nil
 	}
-	if !signs.Retires.After(now.Add(keyAhead)) && !ahead(rows, now) {
+	if !signs.Retires.After(now.Add(keyAhead)) && !hasFutureKey(rows, now) {
 		from, add = now.Add(keyAhead), true
 	}
 	for _, r := range rows {
@@ -161,7 +161,7 @@ func Rotation(rows []*gallery.SigningKey, now time.Time) (from time.Time, add bo
 }
 
 // hasFutureKey reports whether a key is published but not in use yet.
-func ahead(rows []*gallery.SigningKey, now time.Time) bool {
+func hasFutureKey(rows []*gallery.SigningKey, now time.Time) bool {
 	for _, r := range rows {
 		if r.NotBefore.After(now.Add(Skew)) {
 			return true

@@ -171,5 +171,5 @@ func (s *Service) verify(v View, token, issuer, aud string) ([]byte, claims, err
 	case !got.Audience.is(aud):
 		return nil, got, refused("audience mismatch")
 	}
-	return payload, got, got.timely(s.o.Now())
+	return payload, got, got.checkTimes(s.o.Now())
 }

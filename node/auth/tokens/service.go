@@ -42,18 +42,18 @@ type Options struct {
 // Service issues and verifies tokens from the node's local state, so that logins work without a leader. It is safe for
 // concurrent use.
 type Service struct {
-	o       Options
-	keys    *keyring
-	used    replay
-	outside *outside
-	decoy   func() []any // a public key that no client has
+	o        Options
+	keys     *keyring
+	used     replay
+	keyCache *keyCache
+	decoy    func() []any // a public key that no client has
 }
 
 var _ sts.Service = (*Service)(nil)
 
 // New returns a service.
 func New(o Options) *Service {
-	return &Service{o: o, keys: newKeyring(o.Secret), used: replay{seen: map[string]time.Time{}}, outside: newOutside(o.Now, o.Proxy),
+	return &Service{o: o, keys: newKeyring(o.Secret), used: replay{seen: map[string]time.Time{}}, keyCache: newKeyCache(o.Now, o.Proxy),
 		decoy: sync.OnceValue(newDecoy)}
 }
 

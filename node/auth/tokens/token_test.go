@@ -87,7 +87,7 @@ func TestSeveralSecrets(t *testing.T) {
 }
 
 // A client that was just created through another node can log in.
-func TestAClientFromElsewhere(t *testing.T) {
+func TestClientCreatedThroughAnotherNode(t *testing.T) {
 	r := newRig(t)
 	late := r.rows.principals
 	r.rows.principals = nil
@@ -106,7 +106,7 @@ func TestAClientFromElsewhere(t *testing.T) {
 	}
 }
 
-func TestNoKeyPasses(t *testing.T) {
+func TestMissingKeyIsTemporary(t *testing.T) {
 	r := newRig(t)
 	r.rows.keys = nil
 	if _, err := r.Token(t.Context(), r.grant()); !errors.Is(err, gallery.ErrUnavailable) {
@@ -115,7 +115,7 @@ func TestNoKeyPasses(t *testing.T) {
 }
 
 // Each case applies one known forgery to a valid token.
-func TestTricks(t *testing.T) {
+func TestForgedTokensAreRefused(t *testing.T) {
 	r := newRig(t)
 	row := r.rows.keys[0]
 	private, err := r.keys.signing(row)

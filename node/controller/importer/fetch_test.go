@@ -72,7 +72,7 @@ func TestAccounts(t *testing.T) {
 }
 
 // An HTTPS server needs a certificate from a trusted CA, and imports.ca_file adds one.
-func TestAuthority(t *testing.T) {
+func TestServerCertificateIsVerified(t *testing.T) {
 	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "golden") }))
 	srv.Config.ErrorLog = log.New(io.Discard, "", 0) // hides the logs of refused handshakes
 	srv.StartTLS()

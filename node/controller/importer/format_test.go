@@ -59,7 +59,7 @@ func TestFormats(t *testing.T) {
 			return nil, nil, err
 		}
 		t.Cleanup(func() { f.Close() })
-		img, err := l.loadImage(t.Context(), &job{imp: imp, content: gallery.ContentDisk, patience: &backoff.ProgressTimeout{}}, f)
+		img, err := l.loadImage(t.Context(), &job{imp: imp, content: gallery.ContentDisk, retryTimeout: &backoff.ProgressTimeout{}}, f)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -39,7 +39,7 @@ func TestGrowingWaitsForReplication(t *testing.T) {
 		r.AddDisk(1)
 		r.sizedSnapshot(controllertest.Disk(1), nil, 1024)
 		defer r.start()()
-		if within(2 * patience); r.reports() != "[]" {
+		if within(2 * retryTimeout); r.reports() != "[]" {
 			t.Errorf("reported %s while the disk is being replicated", r.reports())
 		}
 	})

@@ -32,7 +32,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		return &image.Image{Disks: []image.Disk{{Disk: blob}}}, err
 	}
 	if o.Signature != "" {
-		if err := verifySigned(f, o, func(done int64) { j.moved(&j.verified, done) }); err != nil {
+		if err := verifySigned(f, o, func(done int64) { j.recordProgress(&j.verified, done) }); err != nil {
 			return nil, err
 		}
 		o.Checksum = "" // verified with the signature
@@ -48,7 +48,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 	img, err := image.LoadSource(ctx, f, image.Options{
 		Name: name, Checksum: o.Checksum, Member: o.Member, AsIs: o.AsIs,
 		MaxFile: l.maxSize(), Zstd: l.o.Zstd, TempDir: l.o.TempDir, Room: max(room, 1),
-		Progress: func(done, _ int64) { j.moved(&j.unpacked, done) },
+		Progress: func(done, _ int64) { j.recordProgress(&j.unpacked, done) },
 	})
 	if err != nil {
 		return nil, err

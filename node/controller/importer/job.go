@@ -109,7 +109,7 @@ func (l *Loop) open(ctx context.Context, j *job) (_ File, identity string, err e
 		f, err := l.stored(ctx, j.imp.Source)
 		return f, "", err
 	}
-	f, err := l.o.Fetch.Open(ctx, &j.imp, l.o.TempDir, func(done int64) { j.moved(&j.copied, done) })
+	f, err := l.o.Fetch.Open(ctx, &j.imp, l.o.TempDir, func(done int64) { j.recordProgress(&j.copied, done) })
 	if err != nil {
 		return nil, "", err
 	}
@@ -117,13 +117,13 @@ func (l *Loop) open(ctx context.Context, j *job) (_ File, identity string, err e
 }
 
 // errNoReplica means that the source disk has no replica in this region and will not get one.
-var errNoCopy = errors.New("the source has no replica in this region")
+var errNoReplica = errors.New("the source has no replica in this region")
 
 // stored opens a disk of another domain. The error is temporary while the disk is being replicated to this region.
 func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
 	v := l.o.State()
 	if v.Disk(id) == nil {
-		return nil, fmt.Errorf("%w: it was deleted", errNoCopy)
+		return nil, fmt.Errorf("%w: it was deleted", errNoReplica)
 	}
 	var regions []string
 	for _, r := range v.ReplicasOfDisk(id) {
@@ -133,7 +133,7 @@ func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
 		regions = append(regions, string(r.Key.Region))
 	}
 	slices.Sort(regions)
-	return nil, fmt.Errorf("%w: it is in %s but not in %s; replicate it there first", errNoCopy, strings.Join(slices.Compact(regions), ", "), l.o.Region)
+	return nil, fmt.Errorf("%w: it is in %s but not in %s; replicate it there first", errNoReplica, strings.Join(slices.Compact(regions), ", "), l.o.Region)
 }
 
 func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk diskformat.Disk) error {
@@ -144,7 +144,7 @@ func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk dis
 	if u, err = l.o.Uploads.Take(ctx, r); err != nil || u.State == string(gallery.UploadCompleted) {
 		return err
 	}
-	res, err := publish.Run(ctx, remote{l.o.Uploads, r.ID, j.patience}, disk, publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: 2})
+	res, err := publish.Run(ctx, remote{l.o.Uploads, r.ID, j.retryTimeout}, disk, publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: 2})
 	if errors.Is(err, gallery.ErrQuota) {
 		_ = l.o.Uploads.Abandon(ctx, r.ID) // otherwise it is freed with its target, or expires
 	}
@@ -157,9 +157,9 @@ func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk dis
 
 // remote is an upload in this process.
 type remote struct {
-	u        chunks.Uploads
-	id       string
-	patience *backoff.ProgressTimeout
+	u            chunks.Uploads
+	id           string
+	retryTimeout *backoff.ProgressTimeout
 }
 
 // Known implements publish.Remote.
@@ -176,7 +176,7 @@ func (r remote) Spans(ctx context.Context, fn func(manifest.SpanRef) error) erro
 func (r remote) Send(ctx context.Context, worker int, batch []byte) error {
 	err := r.u.Batch(ctx, r.id, worker, bytes.NewReader(batch))
 	if err == nil {
-		r.patience.Progressed()
+		r.retryTimeout.Progressed()
 	}
 	return err
 }
@@ -196,7 +196,7 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		{outgoing.ErrForbidden, gallery.ReasonSourceForbidden, true}, {outgoing.ErrRefused, gallery.ReasonSourceForbidden, true},
 		{blobstore.ErrForbidden, gallery.ReasonSourceForbidden, true},
 		{outgoing.ErrInvalid, gallery.ReasonSourceInvalid, true}, {outgoing.ErrTooLarge, gallery.ReasonSourceInvalid, true},
-		{outgoing.ErrContent, gallery.ReasonSourceInvalid, true}, {errNoCopy, gallery.ReasonSourceMissing, true},
+		{outgoing.ErrContent, gallery.ReasonSourceInvalid, true}, {errNoReplica, gallery.ReasonSourceMissing, true},
 		{outgoing.ErrMissing, gallery.ReasonSourceMissing, true}, {blobstore.ErrNotFound, gallery.ReasonSourceMissing, true},
 		{diskformat.ErrEmpty, gallery.ReasonSourceInvalid, true}, {diskformat.ErrUnaligned, gallery.ReasonSourceInvalid, true},
 		{diskformat.ErrFormat, gallery.ReasonSourceInvalid, true}, {diskformat.ErrTruncated, gallery.ReasonSourceInvalid, true},

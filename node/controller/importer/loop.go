@@ -68,9 +68,9 @@ type Options struct {
 
 // Intervals and timeouts of the loop.
 const (
-	atOnce   = 2
-	patience = time.Hour // without progress, after which a temporary failure becomes permanent
-	lookAt   = 30 * time.Second
+	maxConcurrentImports = 2
+	retryTimeout         = time.Hour // without progress, after which a temporary failure becomes permanent
+	reconcileInterval    = 30 * time.Second
 )
 
 // Loop runs this node's share of its region's imports.
@@ -86,7 +86,7 @@ type Loop struct {
 
 // New returns a loop; Run makes it work.
 func New(o Options) *Loop {
-	return &Loop{o: o, running: map[gallery.ImportID]context.CancelFunc{}, slots: make(chan struct{}, atOnce),
+	return &Loop{o: o, running: map[gallery.ImportID]context.CancelFunc{}, slots: make(chan struct{}, maxConcurrentImports),
 		overLimit: map[mirroredFile]limitFailure{}}
 }
 
@@ -99,13 +99,13 @@ func (l *Loop) maxSize() int64 {
 
 // job is the import of one disk.
 type job struct {
-	imp      gallery.Import
-	target   string // ARM id of the resource
-	content  gallery.ContentKind
-	complete func(gallery.UploadID) command.Command
-	fail     func(gallery.Reason, string) command.Command
-	patience *backoff.ProgressTimeout
-	staged   *gallery.Snapshot // set for an uploaded or empty managed disk
+	imp          gallery.Import
+	target       string // ARM id of the resource
+	content      gallery.ContentKind
+	complete     func(gallery.UploadID) command.Command
+	fail         func(gallery.Reason, string) command.Command
+	retryTimeout *backoff.ProgressTimeout
+	staged       *gallery.Snapshot // set for an uploaded or empty managed disk
 	// sizeGiB is the requested size of the disk, or 0. Larger content is an error. With grow, smaller content is extended.
 	sizeGiB int64
 	grow    bool
@@ -121,10 +121,10 @@ type job struct {
 
 // recordProgress notes how far an attempt got in a phase before the upload. Only a new maximum counts as progress, so
 // an import that always fails at the same point times out.
-func (j *job) moved(furthest *int64, done int64) {
+func (j *job) recordProgress(furthest *int64, done int64) {
 	if done > *furthest {
 		*furthest = done
-		j.patience.Progressed()
+		j.retryTimeout.Progressed()
 	}
 }
 
@@ -134,7 +134,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	defer work.Wait()
 	return schedule.Reconciler{Watched: l.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
 		l.reconcile(ctx, v, &work)
-		return lookAt
+		return reconcileInterval
 	}}.Run(ctx)
 }
 
@@ -256,7 +256,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 func (l *Loop) do(ctx context.Context, j job) {
 	log := l.o.Log.With("import", j.imp.ID, "for", j.target)
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: time.Minute}, nil)
-	j.patience = &backoff.ProgressTimeout{Limit: patience}
+	j.retryTimeout = &backoff.ProgressTimeout{Limit: retryTimeout}
 	whole := false
 	for {
 		var err error
@@ -276,13 +276,13 @@ func (l *Loop) do(ctx context.Context, j job) {
 			return
 		}
 		if errors.Is(err, gallery.ErrStaleRepository) { // everything was stored, but garbage collection has removed some of it
-			j.patience.Progressed()
+			j.retryTimeout.Progressed()
 		}
 		reason, final := reasonOf(err)
 		if reason == gallery.ReasonSourceInvalid && j.exceedsLimit(err) {
 			reason = gallery.ReasonLimitExceeded // so that the mirror does not reject the file
 		}
-		if final || j.patience.Expired(l.o.Now()) {
+		if final || j.retryTimeout.Expired(l.o.Now()) {
 			log.Warn("import failed permanently", "reason", reason, "error", err)
 			if err := l.report(ctx, j.fail(reason, gallery.ErrorText(err.Error()))); err != nil && ctx.Err() == nil {
 				log.Warn("failed to report the import result; retrying", "error", err)

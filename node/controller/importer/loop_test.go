@@ -113,13 +113,13 @@ func TestTriesAgain(t *testing.T) {
 }
 
 // A temporary failure is retried with backoff for an hour, and then becomes permanent.
-func TestPatience(t *testing.T) {
+func TestTemporaryFailuresTimeOut(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return nil, blobstore.ErrUnavailable }
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
 		defer r.start()()
-		within(patience - time.Minute)
+		within(retryTimeout - time.Minute)
 		if got := r.reports(); got != "[]" {
 			t.Errorf("too soon: %s", got)
 		}
@@ -142,12 +142,12 @@ func TestPatience(t *testing.T) {
 type slow struct{ File }
 
 func (s slow) ReadAt([]byte, int64) (int, error) {
-	time.Sleep(2 * patience)
+	time.Sleep(2 * retryTimeout)
 	return 0, blobstore.ErrUnavailable
 }
 
 // The time spent before the first failure does not count toward the retry timeout.
-func TestALongImportIsTriedAgain(t *testing.T) {
+func TestLongImportIsRetried(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) {
@@ -159,7 +159,7 @@ func TestALongImportIsTriedAgain(t *testing.T) {
 		}
 		r.snapshot(gallery.Import{ID: imp1, URI: "https://a.test/x"})
 		defer r.start()()
-		within(3 * patience)
+		within(3 * retryTimeout)
 		if got := r.reports(); tries.Load() != 2 || got != "[snapshot "+r.root(content(512))+"]" {
 			t.Errorf("after %d tries: %s", tries.Load(), got)
 		}
@@ -167,7 +167,7 @@ func TestALongImportIsTriedAgain(t *testing.T) {
 }
 
 // A permanent failure is reported at once, with a valid message whatever bytes the error contains.
-func TestGivenUp(t *testing.T) {
+func TestPermanentFailures(t *testing.T) {
 	for _, test := range []struct {
 		name string
 		err  error
@@ -252,7 +252,7 @@ func TestStored(t *testing.T) {
 }
 
 // An import whose resource is deleted is canceled without a report.
-func TestWithdrawn(t *testing.T) {
+func TestDeletedImportIsCanceled(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return nil, errors.New("down") }
@@ -270,7 +270,7 @@ func TestWithdrawn(t *testing.T) {
 }
 
 // If a node stopped after the upload was complete, the next attempt only sends the report.
-func TestGoesOn(t *testing.T) {
+func TestResumesAfterACompleteUpload(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, tries := newRig(t), atomic.Int32{}
 		r.fetch = func(*gallery.Import) (File, error) { tries.Add(1); return of(content(512)) }
@@ -318,7 +318,7 @@ func TestASourceThatChangesBetweenTries(t *testing.T) {
 }
 
 // Exactly one live node runs each import, and another one takes over from a dead node.
-func TestShares(t *testing.T) {
+func TestOneLiveNodeRunsEachImport(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		tries, dead, other := map[gallery.NodeID]int{}, map[gallery.NodeID]bool{}, controllertest.Node(2)
 		v := controllertest.NewCluster(t, time.Now, 2, command.CurrentVersion).View()

@@ -23,7 +23,7 @@ import (
 // Receiving a file costs a connection and scratch space. Decoding it costs as much memory as an import.
 var (
 	receiveLimits = admission.Options{Capacity: 8, Headroom: true, MaxWait: 20 * time.Second, StallTimeout: time.Minute}
-	decodeLimits  = admission.Options{Capacity: atOnce}
+	decodeLimits  = admission.Options{Capacity: maxConcurrentImports}
 )
 
 const (
@@ -124,14 +124,14 @@ func (s *Streams) probe(ctx context.Context, request v1.UploadRequest) error {
 }
 
 func (s *Streams) store(ctx context.Context, request v1.UploadRequest, disk image.Disk) (v1.Upload, error) {
-	j := &job{patience: &backoff.ProgressTimeout{Limit: streamRetryLimit}}
+	j := &job{retryTimeout: &backoff.ProgressTimeout{Limit: streamRetryLimit}}
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: 10 * time.Second}, nil)
 	for {
 		err := s.l.publish(ctx, j, request, disk)
 		if err == nil {
 			return s.l.o.Uploads.Open(ctx, request) // it is complete, so this only reads it
 		}
-		if !isTransient(err) || j.patience.Expired(s.l.o.Now()) || backoff.Sleep(ctx, waits.Next()) != nil {
+		if !isTransient(err) || j.retryTimeout.Expired(s.l.o.Now()) || backoff.Sleep(ctx, waits.Next()) != nil {
 			return v1.Upload{}, err
 		}
 	}

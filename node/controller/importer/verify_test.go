@@ -26,7 +26,7 @@ func TestSignatureAndChecksumShareOnePass(t *testing.T) {
 		{"", string(data), nil}, {good, string(data), nil}, {fmt.Sprintf("sha512:%x", sha512.Sum512(data)), string(data), nil},
 		{fmt.Sprintf("sha256:%064x", 1), string(data), image.ErrChecksum}, {good, "other", pgp.ErrSignature},
 	} {
-		j := &job{content: gallery.ContentDisk, patience: &backoff.ProgressTimeout{}}
+		j := &job{content: gallery.ContentDisk, retryTimeout: &backoff.ProgressTimeout{}}
 		j.imp.Options = gallery.ImportOptions{Checksum: c.checksum, Keyring: key.Public(),
 			Signature: base64.StdEncoding.EncodeToString([]byte(key.Sign(c.signed)))}
 		img, err := New(Options{TempDir: t.TempDir()}).loadImage(t.Context(), j, file{Reader: bytes.NewReader(data)})

@@ -26,7 +26,7 @@ func (o *one) ReadFrames(context.Context, []index.Location, repository.ReadOptio
 
 func (o *one) ReadFrame(context.Context, index.Location, []byte) ([]byte, error) { return nil, nil }
 
-func TestASeedEndsWithItsCopy(t *testing.T) {
+func TestSeedEndsWithItsReplication(t *testing.T) {
 	r, h := NewSeeds(), &one{}
 	s := r.Begin("disk", h, replicate.NewShare(3))
 	found := 0
@@ -49,7 +49,7 @@ func TestASeedEndsWithItsCopy(t *testing.T) {
 }
 
 // A request for a disk without a seed returns nothing, after a short wait that prevents busy polling.
-func TestNoCopyHasNoPieces(t *testing.T) {
+func TestDiskWithoutASeedHasNoPieces(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r, began, m := NewSeeds(), time.Now(), replicate.Mark{Epoch: 7, Seq: 2}
 		if h := r.Have(t.Context(), "disk", m); h.Mark != m || len(h.Spans) != 0 {

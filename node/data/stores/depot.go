@@ -41,8 +41,8 @@ type Depot struct {
 // repo is an open repository with the most recently requested view of its index.
 type repo struct {
 	*repository.Repository
-	turn chan struct{} // held while a view is being opened; acquired before Depot.mu
-	view *shared
+	openLock chan struct{} // held while a view is being opened; acquired before Depot.mu
+	view     *shared
 }
 
 // NewDepot returns an empty depot.
@@ -110,7 +110,7 @@ func (d *Depot) repo(k gallery.RepositoryKey) (*repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &repo{Repository: made, turn: make(chan struct{}, 1)}
+	r := &repo{Repository: made, openLock: make(chan struct{}, 1)}
 	d.repos[k] = r
 	return r, nil
 }

@@ -46,7 +46,7 @@ func newRig(t *testing.T) *rig {
 }
 
 // A caller that waits for another one to open a view returns when its own context ends, even if the store hangs.
-func TestAWaitForAViewEnds(t *testing.T) {
+func TestWaitingForAViewHonorsTheContext(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		r.store.Add(faults.Rule{Op: faults.Get, Delay: time.Hour})
@@ -77,7 +77,7 @@ func TestAWaitForAViewEnds(t *testing.T) {
 }
 
 // An open view is leased at once, even while another view is being opened.
-func TestAViewThatIsThereIsLent(t *testing.T) {
+func TestOpenViewIsLeasedAtOnce(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newRig(t)
 		l, err := r.Open(t.Context(), &r.row)
@@ -109,7 +109,7 @@ func TestAViewThatIsThereIsLent(t *testing.T) {
 }
 
 // Only the views that are in use or were used most recently stay open.
-func TestViewsNobodyHas(t *testing.T) {
+func TestUnusedViewsAreClosed(t *testing.T) {
 	r := newRig(t)
 	open := func(slot int) *Lease {
 		row := r.row
@@ -157,7 +157,7 @@ func TestViewsNobodyHas(t *testing.T) {
 }
 
 // Writers treat the chunks of damaged packs as absent. Readers still find them if no other pack has them.
-func TestWhatIsDamagedIsAbsent(t *testing.T) {
+func TestWritersSkipDamagedPacks(t *testing.T) {
 	r := newRig(t)
 	chunks := func(v *repository.View, ids []chunk.ID) int {
 		missing, err := v.Missing(ids)
@@ -249,7 +249,7 @@ func TestCondemnedWithoutAList(t *testing.T) {
 }
 
 // Two writers merge the same segments, and only the first merge can be committed.
-func TestSomebodyElseHasMerged(t *testing.T) {
+func TestConcurrentMerges(t *testing.T) {
 	ref := func(n byte) repository.SegmentRef { return repository.SegmentRef{Epoch: 1, ID: digest.Of([]byte{n})} }
 	work := repository.Tidy{Own: []repository.SegmentRef{ref(1)}, Add: []repository.SegmentRef{ref(2)}, Remove: []digest.Digest{ref(3).ID}}
 	for _, live := range []bool{true, false} {

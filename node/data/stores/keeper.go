@@ -55,10 +55,10 @@ type Keeper struct {
 	o         Options
 	s3Clients s3Clients
 
-	mu     sync.Mutex
-	faults map[string]string                // by store name: why it is not in service yet
-	linked map[gallery.StoreID]config.Links // who may get presigned URLs, for stores that passed the probe for them
-	served map[string]gallery.StoreID       // by store name; empty: not served; absent: the first attempt is running
+	mu      sync.Mutex
+	faults  map[string]string                // by store name: why it is not in service yet
+	presign map[gallery.StoreID]config.Links // who may get presigned URLs, for stores that passed the probe for them
+	served  map[string]gallery.StoreID       // by store name; empty: not served; absent: the first attempt is running
 
 	servedChanged chan struct{}
 	everServed    sync.Map // of store ids, since the process started
@@ -66,7 +66,7 @@ type Keeper struct {
 
 // New returns a keeper; Run does the work.
 func New(o Options) *Keeper {
-	k := &Keeper{o: o, faults: map[string]string{}, linked: map[gallery.StoreID]config.Links{}}
+	k := &Keeper{o: o, faults: map[string]string{}, presign: map[gallery.StoreID]config.Links{}}
 	k.served, k.servedChanged = map[string]gallery.StoreID{}, make(chan struct{}, 1)
 	for _, s := range o.Stores {
 		k.faults[s.Name] = "it is still being opened"
@@ -87,10 +87,10 @@ func (k *Keeper) Faults() map[string]string {
 
 // MayPresign reports whether presigned URLs of a store may be given to clients, or else to other regions. The
 // configuration must allow it, and the probe must have shown that such a URL grants nothing beyond its range.
-func (k *Keeper) Linked(id gallery.StoreID, clients bool) bool {
+func (k *Keeper) MayPresign(id gallery.StoreID, clients bool) bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	to := k.linked[id]
+	to := k.presign[id]
 	if clients {
 		return to == config.LinksAll || to == config.LinksClients
 	}
@@ -155,8 +155,8 @@ func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 		return nil, err
 	}
 	k.mu.Lock()
-	if delete(k.linked, id); found.Links {
-		k.linked[id] = c.Links
+	if delete(k.presign, id); found.Links {
+		k.presign[id] = c.Links
 	}
 	k.mu.Unlock()
 	s := &store{id: id, changed: make(chan struct{}, 1), generation: cluster.Generation, abilities: found}
@@ -190,7 +190,7 @@ func (k *Keeper) register(ctx context.Context, c config.Store, s *store) error {
 }
 
 // reportInterval is how often a store's free space is reported if nothing else changes.
-const tellEvery = 5 * time.Minute
+const reportInterval = 5 * time.Minute
 
 // watch monitors a store's health and reports changes until ctx ends.
 func (k *Keeper) watch(ctx context.Context, c config.Store, s *store) {
@@ -230,7 +230,7 @@ func (k *Keeper) renew(ctx context.Context, c config.Store, s *store) {
 }
 
 func (k *Keeper) tell(ctx context.Context, s *store) {
-	t := time.NewTicker(tellEvery)
+	t := time.NewTicker(reportInterval)
 	defer t.Stop()
 	told := gallery.StoreState("")
 	if row := k.o.State().Store(s.id); row != nil {

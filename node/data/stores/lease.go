@@ -38,7 +38,7 @@ type Lease struct {
 }
 
 // excludeDamage adjusts View and Sound if packs are damaged or the repository needs reindexing.
-func (l *Lease) doubt(row *gallery.Repository) *Lease {
+func (l *Lease) excludeDamage(row *gallery.Repository) *Lease {
 	if last := row.Checked; last != nil && len(last.Damaged) > 0 {
 		bad := func(p index.Pack) bool { return slices.Contains(last.Damaged, p.ID) }
 		l.View, l.Sound = l.View.Avoiding(bad), l.View.Without(bad)
@@ -58,22 +58,22 @@ func (d *Depot) Open(ctx context.Context, row *gallery.Repository) (*Lease, erro
 	}
 	ids := names(row.Segments)
 	if l := d.borrow(r, ids); l != nil {
-		return l.doubt(row), nil
+		return l.excludeDamage(row), nil
 	}
 	select {
-	case r.turn <- struct{}{}:
-		defer func() { <-r.turn }()
+	case r.openLock <- struct{}{}:
+		defer func() { <-r.openLock }()
 	case <-ctx.Done():
 		return nil, fmt.Errorf("wait for the index of repository %s slot %d: %w", row.Key.Store, row.Key.Slot, ctx.Err())
 	}
 	if l := d.borrow(r, ids); l != nil {
-		return l.doubt(row), nil
+		return l.excludeDamage(row), nil
 	}
 	v, err := r.Open(ctx, Refs(row.Segments))
 	if err != nil {
 		return nil, fmt.Errorf("repository %s slot %d: %w", row.Key.Store, row.Key.Slot, err)
 	}
-	return d.lend(r, &shared{view: v, ids: ids, repo: r}).doubt(row), nil
+	return d.lend(r, &shared{view: v, ids: ids, repo: r}).excludeDamage(row), nil
 }
 
 // lend replaces a repository's view with a new one and leases it.

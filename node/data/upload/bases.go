@@ -24,7 +24,7 @@ const maxBases = 3
 // is skipped, since bases only save bytes.
 func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, target string) ([]*gallery.Disk, error) {
 	if names == nil {
-		return u.beside(ctx, v, target)
+		return u.siblingBases(ctx, v, target)
 	}
 	var out []*gallery.Disk
 	for _, name := range names {
@@ -53,15 +53,15 @@ func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, targ
 
 // siblingBases returns the disks of the image's newest versions, or of the group's newest snapshots. It includes only
 // those that have a complete replica here and that the caller may read.
-func (u *Uploads) beside(ctx context.Context, v *state.View, target string) ([]*gallery.Disk, error) {
+func (u *Uploads) siblingBases(ctx context.Context, v *state.View, target string) ([]*gallery.Disk, error) {
 	ctx, _ = audit.WithSources(ctx) // these bases are implied, so they are not logged as sources
 	var out []*gallery.Disk
 	found := 0
-	for _, disks := range neighbours(v, target) {
+	for _, disks := range siblings(v, target) {
 		before := len(out)
 		for _, id := range disks {
 			disk := v.Disk(id)
-			if disk == nil || slices.Contains(out, disk) || u.copyOf(v, id, "") == nil {
+			if disk == nil || slices.Contains(out, disk) || u.replicaOf(v, id, "") == nil {
 				continue
 			}
 			err := u.o.Rights.Disk(ctx, id)
@@ -82,7 +82,7 @@ func (u *Uploads) beside(ctx context.Context, v *state.View, target string) ([]*
 }
 
 // siblings lists the disks of the target's sibling versions or snapshots, newest first.
-func neighbours(v *state.View, target string) [][]gallery.DiskID {
+func siblings(v *state.View, target string) [][]gallery.DiskID {
 	id, err := armid.ParseID(target)
 	if err != nil {
 		return nil // the upload has no target
@@ -138,9 +138,9 @@ func snapshots(v *state.View, group gallery.GroupRef, target armid.ID) [][]galle
 
 // chooseStore picks the store for an upload. It prefers a writable store that holds a base, and then the one with the
 // most free space.
-func (u *Uploads) place(v *state.View, bases []*gallery.Disk, size int64) (gallery.StoreID, error) {
+func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) (gallery.StoreID, error) {
 	for _, d := range bases {
-		if r := u.copyOf(v, d.ID, ""); r != nil {
+		if r := u.replicaOf(v, d.ID, ""); r != nil {
 			if s := v.Store(r.Store); s == nil || s.State == gallery.StoreOK && !s.Draining {
 				return r.Store, nil
 			}
@@ -170,7 +170,7 @@ func (u *Uploads) place(v *state.View, bases []*gallery.Disk, size int64) (galle
 }
 
 // replicaOf returns a disk's complete replica in the upload slot of one of this node's stores.
-func (u *Uploads) copyOf(v *state.View, d gallery.DiskID, store gallery.StoreID) *gallery.Replica {
+func (u *Uploads) replicaOf(v *state.View, d gallery.DiskID, store gallery.StoreID) *gallery.Replica {
 	for _, r := range v.ReplicasOfDisk(d) {
 		if r.Key.Region == u.o.Region && r.Whole() && r.Key.Slot == gallery.FirstSlot(gallery.ClassStandard) &&
 			(store == "" || r.Store == store) && u.o.Depot.Has(r.Store) {
@@ -183,6 +183,6 @@ func (u *Uploads) copyOf(v *state.View, d gallery.DiskID, store gallery.StoreID)
 // roots returns the bases that are in the upload's own repository.
 func (u *Uploads) roots(v *state.View, bases []*gallery.Disk, in *gallery.Upload) []*gallery.Disk {
 	return slices.DeleteFunc(slices.Clone(bases), func(d *gallery.Disk) bool {
-		return d.Domain != in.Domain || u.copyOf(v, d.ID, in.Store) == nil
+		return d.Domain != in.Domain || u.replicaOf(v, d.ID, in.Store) == nil
 	})
 }

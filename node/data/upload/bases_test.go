@@ -30,7 +30,7 @@ func (reader) Disk(_ context.Context, id gallery.DiskID) error {
 }
 
 // If the client names no base, the bases are the target's newest siblings that are complete here and readable.
-func TestBeside(t *testing.T) {
+func TestDefaultBases(t *testing.T) {
 	s := state.New()
 	tx := s.Begin(1, 1, time.Unix(0, 0))
 	disk := func(n int) gallery.DiskID {

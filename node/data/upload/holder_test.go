@@ -82,7 +82,7 @@ func TestSupersededSessionsAreClosed(t *testing.T) {
 		if len(n.requested) != 1 {
 			t.Errorf("%d uploads are remembered, want only the one that exists", len(n.requested))
 		}
-		n.now = n.now.Add(look)
+		n.now = n.now.Add(sweepInterval)
 		n.closeSuperseded()
 		n.closing.Wait()
 		if n.Active() != want || len(n.requested) != 0 {

@@ -20,7 +20,7 @@ func (r *reports) Report(_ context.Context, c command.Command) (command.Result, 
 }
 
 // An upload does not expire while its client is still sending. An unused one does.
-func TestUploadsInUseGoOn(t *testing.T) {
+func TestUploadsInUseDoNotExpire(t *testing.T) {
 	const self, used, left = gallery.NodeID("n"), gallery.UploadID("used"), gallery.UploadID("left")
 	s, now := state.New(), time.Unix(1e9, 0)
 	tx := s.Begin(1, 1, now)

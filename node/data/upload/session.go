@@ -46,7 +46,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if row.State != gallery.UploadOpen {
 		return u.describe(row), nil
 	}
-	if err := u.ours(row); err != nil {
+	if err := u.checkRegion(row); err != nil {
 		return v1.Upload{}, err
 	}
 	if r.EncryptionSet != "" && !row.Domain.Encrypted() {
@@ -73,7 +73,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 }
 
 // checkRegion refuses an upload of another region. Its client may also know a node there.
-func (u *Uploads) ours(row *gallery.Upload) error {
+func (u *Uploads) checkRegion(row *gallery.Upload) error {
 	if row.Region == u.o.Region {
 		return nil
 	}
@@ -92,14 +92,14 @@ func (u *Uploads) drop(id gallery.UploadID, s *session) {
 
 // begin opens the session, unless it is already open under the upload's current claim.
 func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row *gallery.Upload) error {
-	if err := s.turn.Acquire(ctx, 1); err != nil {
+	if err := s.lock.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer s.turn.Release(1)
+	defer s.lock.Release(1)
 	if s.over {
 		return elsewhere(r.ID)
 	}
-	if s.in != nil && s.epoch.epoch == row.Claim.Epoch && !u.moved(s) {
+	if s.in != nil && s.epoch.epoch == row.Claim.Epoch && !u.outdated(s) {
 		return nil
 	}
 	if s.in != nil {
@@ -145,7 +145,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 
 // outdated reports whether garbage collection has marked objects that the session may rely on. The session must then be
 // reopened, and keeps its data.
-func (u *Uploads) moved(s *session) bool {
+func (u *Uploads) outdated(s *session) bool {
 	return u.o.State().Repository(s.upload.Repository()).Epoch > s.epoch.repository
 }
 
@@ -177,7 +177,7 @@ func (u *Uploads) use(id string, fn func(*session) error) error {
 	}
 	var g *gallery.Error
 	if err != nil && !errors.As(err, &g) {
-		if _, lives := verdict(err); !lives {
+		if _, lives := classify(err); !lives {
 			// Its writer has failed: the next session adopts what is durable.
 			u.o.Log.Warn("upload session ended", "upload", id, "error", err)
 			defer u.drop(gallery.UploadID(id), s)
@@ -192,10 +192,10 @@ func elsewhere(id string) error {
 
 // open returns the session's ingest pipeline.
 func (s *session) open(ctx context.Context) (*intake.Session, error) {
-	if err := s.turn.Acquire(ctx, 1); err != nil {
+	if err := s.lock.Acquire(ctx, 1); err != nil {
 		return nil, err
 	}
-	defer s.turn.Release(1)
+	defer s.lock.Release(1)
 	if s.in == nil {
 		return nil, intake.ErrClosed
 	}
@@ -325,7 +325,7 @@ func (u *Uploads) tell(ctx context.Context, s *session, c *command.UploadComplet
 var refusals = []error{intake.ErrFrame, intake.ErrLeaf, intake.ErrBatch, intake.ErrPending, intake.ErrTooMuch, wire.ErrCorrupt, wire.ErrLimit, wire.ErrVersion}
 
 // classify returns the kind of an ingest error, and whether the session can continue after it.
-func verdict(err error) (gallery.Kind, bool) {
+func classify(err error) (gallery.Kind, bool) {
 	is := func(targets ...error) bool {
 		return slices.ContainsFunc(targets, func(t error) bool { return errors.Is(err, t) })
 	}
@@ -350,6 +350,6 @@ func storeError(err error) error {
 	if err == nil || errors.As(err, &g) {
 		return err
 	}
-	kind, _ := verdict(err)
+	kind, _ := classify(err)
 	return &gallery.Error{Kind: kind, Op: "upload", Err: err}
 }

@@ -11,7 +11,7 @@ import (
 
 // Two concurrent requests to open an upload share a session. If the first fails or the session is closed meanwhile, the
 // second must not open anything in it, because that would never be closed.
-func TestNothingIsOpenedInASessionThatIsOver(t *testing.T) {
+func TestClosedSessionCannotBeOpened(t *testing.T) {
 	const id = "6f6b5c9e-0000-4000-8000-000000000001"
 	u := New(Options{Now: time.Now})
 	first, err := u.await(t.Context(), id, time.Now())

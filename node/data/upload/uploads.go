@@ -71,9 +71,9 @@ const (
 	renewAfter = 24 * time.Hour
 	// idleTimeout is how long a session is kept without requests. Its durable data stays, so the client can resume on
 	// any node.
-	idle = 10 * time.Minute
+	idleTimeout = 10 * time.Minute
 	// sweepInterval is how often sessions are checked.
-	look = 5 * time.Second
+	sweepInterval = 5 * time.Second
 	// MaxSessions limits the concurrent uploads of one node, since each holds buffers.
 	MaxSessions = 8
 )
@@ -102,7 +102,7 @@ type grant struct {
 type session struct {
 	upload gallery.Upload
 	epoch  grant
-	turn   *semaphore.Weighted // a mutex that honors contexts
+	lock   *semaphore.Weighted // a mutex that honors contexts
 	in     *intake.Session     // nil while it is being opened and after it was closed
 	lease  *stores.Lease
 	over   bool // removed from Uploads; nothing may be opened in it any more
@@ -125,13 +125,13 @@ func New(o Options) *Uploads {
 
 // Run closes idle sessions until ctx ends, and then closes all sessions.
 func (u *Uploads) Run(ctx context.Context) error {
-	t := time.NewTicker(look)
+	t := time.NewTicker(sweepInterval)
 	defer t.Stop()
 	for {
 		select {
 		case <-t.C:
 			u.closeSuperseded()
-			u.sweep(idle)
+			u.sweep(idleTimeout)
 			u.renew(ctx)
 			u.prolong(ctx)
 		case <-ctx.Done():
@@ -207,7 +207,7 @@ func (u *Uploads) prolong(ctx context.Context) {
 	for _, row := range u.o.State().OpenUploadsOfNode(u.o.Self) {
 		u.mu.Lock()
 		s := u.sessions[row.ID]
-		used := s != nil && (s.users > 0 || now.Sub(s.used) < idle)
+		used := s != nil && (s.users > 0 || now.Sub(s.used) < idleTimeout)
 		u.mu.Unlock()
 		if !used || row.Expires.Sub(now) > life-renewAfter {
 			continue
@@ -219,10 +219,10 @@ func (u *Uploads) prolong(ctx context.Context) {
 }
 
 func (u *Uploads) shut(s *session) {
-	if s.turn.Acquire(context.Background(), 1) != nil { // cannot fail
+	if s.lock.Acquire(context.Background(), 1) != nil { // cannot fail
 		return
 	}
-	defer s.turn.Release(1)
+	defer s.lock.Release(1)
 	s.over = true
 	if s.in == nil {
 		return
@@ -259,7 +259,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	}
 	target, tenant, err := u.o.Rights.Upload(ctx, target, r.ID)
 	if err == nil && row != nil {
-		err = u.ours(row)
+		err = u.checkRegion(row)
 	}
 	if err != nil {
 		return v1.Upload{}, err
@@ -272,11 +272,11 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
-	place, err := u.place(v, bases, r.Size)
+	chooseStore, err := u.chooseStore(v, bases, r.Size)
 	if err != nil {
 		return v1.Upload{}, err
 	}
-	open := &command.UploadOpen{ID: gallery.UploadID(r.ID), Domain: domain, Region: u.o.Region, Store: place, Node: u.o.Self,
+	open := &command.UploadOpen{ID: gallery.UploadID(r.ID), Domain: domain, Region: u.o.Region, Store: chooseStore, Node: u.o.Self,
 		Content: kind, Size: r.Size, Lease: lease, Life: life, Principal: actor(ctx), Target: target, Home: gallery.NormalizeRegion(r.Location)}
 	if cluster := v.Cluster(); cluster == nil || command.Needs(command.Header{}, open) > cluster.Version {
 		open.Home = "" // the rules that need it do not apply yet
@@ -329,11 +329,11 @@ func (u *Uploads) describe(row *gallery.Upload) v1.Upload {
 	u.mu.Lock()
 	s := u.sessions[row.ID]
 	u.mu.Unlock()
-	if s != nil && s.turn.TryAcquire(1) {
+	if s != nil && s.lock.TryAcquire(1) {
 		if s.in != nil {
 			out.Stored = s.in.Durable()
 		}
-		s.turn.Release(1)
+		s.lock.Release(1)
 	}
 	return out
 }

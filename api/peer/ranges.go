@@ -15,24 +15,24 @@ import (
 
 const (
 	// parallelRanges is how many ranges of a response are read at once from a store that is known to be reachable.
-	hands = 4
+	parallelRanges = 4
 	// maxFrameBatch is how many frames of a range are delivered at once. Two frames are hashed in the time of one
 	// (decision record 32), and larger batches leave a frame without a partner less often.
-	mostTogether = 8
+	maxFrameBatch = 8
 )
 
 // errLimited stops direct reads when a bandwidth limit is set, because only the nodes enforce limits.
 var errLimited = errors.New("a bandwidth limit now applies to this transfer")
 
 // rangeReader reads the presigned ranges of one response.
-type following struct {
-	*asking
+type rangeReader struct {
+	*frameRequest
 	from *ranged.Client
 	ends time.Time // expiry of the URLs
 
 	mu     sync.Mutex
 	next   int                     // guarded by mu; the first range that is not started
-	over   context.CancelCauseFunc // cancels all reads
+	cancel context.CancelCauseFunc // cancels all reads
 	idle   context.CancelFunc      // cancels the waits for buffers once no range is left
 	ended  bool                    // guarded by mu; reading was stopped early
 	failed error                   // guarded by mu; the store's error, or nil after errLimited
@@ -41,21 +41,21 @@ type following struct {
 
 // readRanges reads the presigned ranges and returns those that remain unread. failed is the store's error, if any. own
 // is an error of the UseFrames function or of ctx.
-func (a *asking) follow(ctx context.Context) (left []wire.Range, failed, own error) {
-	store, err := a.c.past.stores.Of(a.store.Origin, a.store.CA, false)
+func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, failed, own error) {
+	store, err := a.c.directReads.stores.Of(a.store.Origin, a.store.CA, false)
 	if err != nil {
 		return a.ranges, err, nil
 	}
-	f := &following{asking: a, from: store, ends: time.Now().Add(a.store.Life)}
-	reading, over := context.WithCancelCause(ctx)
-	defer over(nil)
+	f := &rangeReader{frameRequest: a, from: store, ends: time.Now().Add(a.store.Life)}
+	reading, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
 	waiting, idle := context.WithCancel(reading)
 	defer idle()
-	f.over, f.idle = over, idle
+	f.cancel, f.idle = cancel, idle
 	var others sync.WaitGroup
-	if a.c.past.known(a.node) {
-		for range min(hands, len(a.ranges)) - 1 {
-			others.Go(func() { f.help(reading, waiting) })
+	if a.c.directReads.known(a.node) {
+		for range min(parallelRanges, len(a.ranges)) - 1 {
+			others.Go(func() { f.readInParallel(reading, waiting) })
 		}
 	}
 	f.read(reading, a.room)
@@ -72,7 +72,7 @@ func (a *asking) follow(ctx context.Context) (left []wire.Range, failed, own err
 }
 
 // readInParallel waits for a buffer and then reads ranges too. The other readers do not wait for it.
-func (f *following) help(reading, waiting context.Context) {
+func (f *rangeReader) readInParallel(reading, waiting context.Context) {
 	room, err := f.pool.Get(waiting, usualRecord)
 	if err != nil {
 		return
@@ -82,19 +82,19 @@ func (f *following) help(reading, waiting context.Context) {
 }
 
 // read reads ranges until none is left or reading is stopped.
-func (f *following) read(ctx context.Context, room []byte) {
+func (f *rangeReader) read(ctx context.Context, room []byte) {
 	most := 1 // The first frame comes alone, to show the store's latency and whether it is readable.
-	for x := f.take(ctx); x != nil; x = f.take(ctx) {
-		if own, failed := f.through(ctx, x, room, most); own != nil || failed != nil {
-			f.end(own, failed)
+	for x := f.nextRange(ctx); x != nil; x = f.nextRange(ctx) {
+		if own, failed := f.readRange(ctx, x, room, most); own != nil || failed != nil {
+			f.stop(own, failed)
 			return
 		}
-		most = mostTogether
+		most = maxFrameBatch
 	}
 }
 
 // nextRange returns a range that is not started, or nil if there is none or the URLs have expired.
-func (f *following) take(ctx context.Context) *wire.Range {
+func (f *rangeReader) nextRange(ctx context.Context) *wire.Range {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.next == len(f.ranges) || ctx.Err() != nil || time.Now().After(f.ends) {
@@ -106,7 +106,7 @@ func (f *following) take(ctx context.Context) *wire.Range {
 }
 
 // stop cancels all reads. Only the first error is kept, since the others are its consequences.
-func (f *following) end(own, failed error) {
+func (f *rangeReader) stop(own, failed error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.ended {
@@ -116,18 +116,18 @@ func (f *following) end(own, failed error) {
 	if !errors.Is(failed, errLimited) {
 		f.failed = failed
 	}
-	f.over(nil)
+	f.cancel(nil)
 }
 
 // readRange reads a range in batches of frames, and leaves the unread frames in x. Corrupt data counts as a failure of
 // the store. Its whole batch stays in x, so some good frames may be delivered twice.
-func (f *following) through(ctx context.Context, x *wire.Range, room []byte, most int) (own, failed error) {
+func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte, most int) (own, failed error) {
 	body, err := f.from.Get(ctx, x.Path, x.Offset, x.Length())
 	if err != nil {
 		return nil, err
 	}
 	defer body.Close()
-	arriving, done := f.arriving(ctx, body)
+	arriving, done := f.limitRate(ctx, body)
 	defer done()
 	for len(x.Frames) > 0 {
 		n, size := fit(x.Frames, most, len(room))
@@ -135,11 +135,11 @@ func (f *following) through(ctx context.Context, x *wire.Range, room []byte, mos
 		if size > len(in) {
 			in = make([]byte, size) // one oversized frame, of at most wire.MaxRecord bytes
 		}
-		if !f.c.free(f.node) {
+		if !f.c.unlimited(f.node) {
 			return nil, errLimited
 		}
 		got, broke := io.ReadFull(arriving, in[:size])
-		frames := cut(x.Frames[:n], in[:got])
+		frames := completeFrames(x.Frames[:n], in[:got])
 		if len(frames) > 0 {
 			if err := f.fn(frames); errors.Is(err, replicate.ErrCorrupt) {
 				return nil, fmt.Errorf("direct read from the source store: %w", err)
@@ -148,13 +148,13 @@ func (f *following) through(ctx context.Context, x *wire.Range, room []byte, mos
 			}
 		}
 		for _, frame := range frames {
-			f.c.past.came(f.node, len(frame.Stored))
+			f.c.directReads.received(f.node, len(frame.Stored))
 		}
 		x.Frames = x.Frames[len(frames):]
 		if broke != nil {
 			return nil, broke
 		}
-		most = mostTogether
+		most = maxFrameBatch
 	}
 	return nil, nil
 }
@@ -171,7 +171,7 @@ func fit(frames []wire.RangeFrame, most, room int) (n, size int) {
 }
 
 // completeFrames returns the frames that b holds completely.
-func cut(frames []wire.RangeFrame, b []byte) []replicate.Arrived {
+func completeFrames(frames []wire.RangeFrame, b []byte) []replicate.Arrived {
 	out := make([]replicate.Arrived, 0, len(frames))
 	for _, f := range frames {
 		if int(f.Stored) > len(b) {

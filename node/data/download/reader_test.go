@@ -39,7 +39,7 @@ func (slow) ReadFrames(context.Context, []index.Location, repository.ReadOptions
 }
 
 // A node without free slots tells its peer when to retry, and serves it once a slot is free.
-func TestAFullNodeSaysThatItIsBusy(t *testing.T) {
+func TestFullNodeReportsBusy(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const alone = 22 // of maxSending, for one region
 		const disk = gallery.DiskID("d")
@@ -82,7 +82,7 @@ func TestAFullNodeSaysThatItIsBusy(t *testing.T) {
 }
 
 // A node that was partitioned does not refuse versions that were created meanwhile.
-func TestAnOldStateProvesNothing(t *testing.T) {
+func TestStaleStateIsRefreshedBeforeRefusing(t *testing.T) {
 	missing := &gallery.Error{Kind: gallery.ErrNotFound}
 	for name, tc := range map[string]struct {
 		age    time.Duration

@@ -12,8 +12,8 @@ import (
 	"loggia/gallery"
 )
 
-func node(id, region string, seat gallery.Seat, joined int) *gallery.Node {
-	return &gallery.Node{ID: gallery.NodeID(id), Region: gallery.RegionName(region), Seat: seat, Joined: time.Unix(int64(joined), 0)}
+func node(id, region string, changeOneServer gallery.Seat, joined int) *gallery.Node {
+	return &gallery.Node{ID: gallery.NodeID(id), Region: gallery.RegionName(region), Seat: changeOneServer, Joined: time.Unix(int64(joined), 0)}
 }
 
 func TestVotersAreOdd(t *testing.T) {
@@ -42,7 +42,7 @@ func TestVotersAreOdd(t *testing.T) {
 			votes[gallery.NodeID(id)] = true
 		}
 		got := ""
-		if n := next(tc.nodes, votes, len(tc.voters)); len(n) > 0 {
+		if n := promotionCandidates(tc.nodes, votes, len(tc.voters)); len(n) > 0 {
 			got = string(n[0].ID)
 		}
 		if got != tc.want {
@@ -52,7 +52,7 @@ func TestVotersAreOdd(t *testing.T) {
 }
 
 // No change of the voters leaves the cluster without a reachable quorum.
-func TestVotesAreOfTheLiving(t *testing.T) {
+func TestVoterChangesKeepAQuorum(t *testing.T) {
 	for _, tc := range []struct {
 		voters, dead  string
 		without, with gallery.NodeID
@@ -74,7 +74,7 @@ func TestVotesAreOfTheLiving(t *testing.T) {
 			}
 			return 1, nil
 		}}}
-		if got := l.lives(t.Context(), votes, tc.without, tc.with); got != tc.want {
+		if got := l.keepsQuorum(t.Context(), votes, tc.without, tc.with); got != tc.want {
 			t.Errorf("%+v: %v", tc, got)
 		}
 	}
@@ -141,7 +141,7 @@ func TestSteps(t *testing.T) {
 			}
 			return 1, nil
 		}}}
-		if _, err := l.seat(t.Context(), s.View()); err != nil {
+		if _, err := l.changeOneServer(t.Context(), s.View()); err != nil {
 			t.Fatal(err)
 		}
 		if got := strings.Join(g.did, ", "); got != tc.want {

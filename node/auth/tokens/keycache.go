@@ -22,17 +22,17 @@ import (
 
 // Limits on requests to an external provider. An operator configures its address, but its responses are untrusted.
 const (
-	outsideTime    = 10 * time.Second // for one document
-	maxDocument    = 256 << 10        // bytes
-	maxOutsideKeys = 64
-	freshFor       = time.Hour        // keys are cached for this long
-	staleFor       = 24 * time.Hour   // and for this long while the provider is unreachable
-	askEvery       = 20 * time.Second // between two fetches, even if tokens name unknown key ids
-	maxIssuers     = 64               // providers whose keys are cached
+	fetchTimeout     = 10 * time.Second // for one document
+	maxDocument      = 256 << 10        // bytes
+	maxIssuerKeys    = 64
+	freshFor         = time.Hour        // keys are cached for this long
+	staleFor         = 24 * time.Hour   // and for this long while the provider is unreachable
+	minFetchInterval = 20 * time.Second // between two fetches, even if tokens name unknown key ids
+	maxIssuers       = 64               // providers whose keys are cached
 )
 
 // keyCache caches the keys of external providers.
-type outside struct {
+type keyCache struct {
 	now   func() time.Time
 	proxy outgoing.Proxy
 
@@ -40,14 +40,14 @@ type outside struct {
 	sets map[string]*keySet // by issuer id and etag, so that a changed issuer starts with no keys
 }
 
-func newOutside(now func() time.Time, proxy outgoing.Proxy) *outside {
-	return &outside{now: now, proxy: proxy, sets: map[string]*keySet{}}
+func newKeyCache(now func() time.Time, proxy outgoing.Proxy) *keyCache {
+	return &keyCache{now: now, proxy: proxy, sets: map[string]*keySet{}}
 }
 
 // keySet holds the keys of one provider. The caller that fetches them holds fetching, and the others use the cached
 // keys.
 type keySet struct {
-	turn chan struct{}
+	fetching chan struct{}
 
 	mu    sync.Mutex
 	keys  []jose.JSONWebKey
@@ -55,7 +55,7 @@ type keySet struct {
 	got   time.Time // time of the last successful fetch
 }
 
-func (o *outside) set(i *gallery.Issuer) *keySet {
+func (o *keyCache) set(i *gallery.Issuer) *keySet {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	name := fmt.Sprintf("%s/%d", i.ID, i.ETag)
@@ -64,7 +64,7 @@ func (o *outside) set(i *gallery.Issuer) *keySet {
 		if len(o.sets) >= maxIssuers {
 			clear(o.sets)
 		}
-		s = &keySet{turn: make(chan struct{}, 1)}
+		s = &keySet{fetching: make(chan struct{}, 1)}
 		o.sets[name] = s
 	}
 	return s
@@ -72,20 +72,20 @@ func (o *outside) set(i *gallery.Issuer) *keySet {
 
 // keysFor returns a provider's keys with a key id, or all its keys if the id is empty. It fetches them if the cached
 // ones are old or lack that id.
-func (o *outside) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([]any, error) {
+func (o *keyCache) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([]any, error) {
 	s := o.set(i)
 	if found, enough := s.find(kid, o.now()); enough {
-		return found, s.silent()
+		return found, s.errIfNeverFetched()
 	}
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.fetching <- struct{}{}:
+		defer func() { <-s.fetching }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
 	found, enough := s.find(kid, o.now()) // another caller may have fetched them meanwhile
 	if enough {
-		return found, s.silent()
+		return found, s.errIfNeverFetched()
 	}
 	// A caller that disconnects must not make the issuer look unreachable to the others.
 	keys, err := fetchKeys(context.WithoutCancel(ctx), i, o.proxy)
@@ -107,11 +107,11 @@ func (s *keySet) find(kid string, now time.Time) (found []any, enough bool) {
 		}
 	}
 	fresh := len(found) > 0 && now.Sub(s.got) < freshFor
-	return found, fresh || !s.asked.IsZero() && now.Sub(s.asked) < askEvery
+	return found, fresh || !s.asked.IsZero() && now.Sub(s.asked) < minFetchInterval
 }
 
 // errIfNeverFetched returns an error if the provider has never responded.
-func (s *keySet) silent() error {
+func (s *keySet) errIfNeverFetched() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.got.IsZero() {
@@ -133,7 +133,7 @@ func (s *keySet) answered(keys []jose.JSONWebKey, err error, now time.Time) {
 
 // fetchKeys reads the issuer's discovery document (OpenID Connect Discovery, section 4) and then its keys.
 func fetchKeys(ctx context.Context, i *gallery.Issuer, proxy outgoing.Proxy) ([]jose.JSONWebKey, error) {
-	cl, err := outsideClient(i, proxy)
+	cl, err := issuerClient(i, proxy)
 	if err != nil {
 		return nil, err
 	}
@@ -157,8 +157,8 @@ func fetchKeys(ctx context.Context, i *gallery.Issuer, proxy outgoing.Proxy) ([]
 	if err := fetch(ctx, cl, doc.Keys, &set); err != nil {
 		return nil, err
 	}
-	if len(set.Keys) > maxOutsideKeys {
-		return nil, fmt.Errorf("issuer %s: has more than %d keys", i.Name, maxOutsideKeys)
+	if len(set.Keys) > maxIssuerKeys {
+		return nil, fmt.Errorf("issuer %s: has more than %d keys", i.Name, maxIssuerKeys)
 	}
 	var out []jose.JSONWebKey
 	for _, raw := range set.Keys {
@@ -188,7 +188,7 @@ func sameSafety(issuer, named string) bool {
 
 // issuerClient returns the HTTP client for a provider. It uses only the configured proxy, follows no redirects, keeps
 // no cookies, and trusts the provider's CA if one is configured.
-func outsideClient(i *gallery.Issuer, proxy outgoing.Proxy) (*http.Client, error) {
+func issuerClient(i *gallery.Issuer, proxy outgoing.Proxy) (*http.Client, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12}
 	if len(i.CACert) > 0 {
 		conf.RootCAs = x509.NewCertPool()
@@ -196,8 +196,8 @@ func outsideClient(i *gallery.Issuer, proxy outgoing.Proxy) (*http.Client, error
 			return nil, fmt.Errorf("issuer %s: its CA certificate cannot be read", i.Name)
 		}
 	}
-	return &http.Client{Timeout: outsideTime,
-		Transport:     &http.Transport{Proxy: proxy, DialContext: (&net.Dialer{Timeout: outsideTime}).DialContext, TLSClientConfig: conf, MaxResponseHeaderBytes: 32 << 10, DisableKeepAlives: true},
+	return &http.Client{Timeout: fetchTimeout,
+		Transport:     &http.Transport{Proxy: proxy, DialContext: (&net.Dialer{Timeout: fetchTimeout}).DialContext, TLSClientConfig: conf, MaxResponseHeaderBytes: 32 << 10, DisableKeepAlives: true},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errRedirect },
 	}, nil
 }

@@ -57,7 +57,7 @@ type Options struct {
 const maxSending = 24
 
 // busyRetryAfter is how long a node that got no slot should wait before it retries.
-const busyFor = 300 * time.Millisecond
+const busyRetryAfter = 300 * time.Millisecond
 
 // Reader reads the replicas of this node's region. It is safe for concurrent use.
 type Reader struct {
@@ -147,7 +147,7 @@ func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id galle
 	}
 	slot, err := r.sending.TryAcquire(admission.Request{Owner: admission.Owner{Tenant: string(to)}})
 	if err != nil {
-		return &replicate.Busy{After: busyFor}
+		return &replicate.Busy{After: busyRetryAfter}
 	}
 	defer slot.Release()
 	local, err := r.openComplete(ctx, disk)
@@ -200,15 +200,15 @@ func (r *Reader) open(ctx context.Context, d chunks.Version) (*replicaSet, error
 	if err != nil {
 		return nil, err
 	}
-	local, err := r.held(ctx, d, age)
+	local, err := r.openAt(ctx, d, age)
 	if age > 0 && (errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrNoLeader)) && r.o.Newest(ctx) == nil {
-		return r.held(ctx, d, 0)
+		return r.openAt(ctx, d, 0)
 	}
 	return local, err
 }
 
 // openAt is open without a read barrier, for a state of the given age.
-func (r *Reader) held(ctx context.Context, d chunks.Version, age time.Duration) (*replicaSet, error) {
+func (r *Reader) openAt(ctx context.Context, d chunks.Version, age time.Duration) (*replicaSet, error) {
 	version, disk, err := r.find(ctx, d, age)
 	if err != nil {
 		return nil, err

@@ -24,11 +24,11 @@ const (
 )
 
 // errBadPresigned marks a response that no correct node would send.
-var errLinks = errors.New("invalid presigned URL response")
+var errBadPresigned = errors.New("invalid presigned URL response")
 
 // presign requests presigned URLs from the current node. It does not retry, since the node can send the chunks itself.
-func (d *Direct) links(ctx context.Context, want []pull.Want, trial bool) (v1.Links, error) {
-	body, err := asking(want)
+func (d *Direct) presign(ctx context.Context, want []pull.Want, trial bool) (v1.Links, error) {
+	body, err := encodeWanted(want)
 	if err != nil {
 		return v1.Links{}, err
 	}
@@ -41,52 +41,52 @@ func (d *Direct) links(ctx context.Context, want []pull.Want, trial bool) (v1.Li
 		return v1.Links{}, err
 	}
 	defer resp.Body.Close()
-	return readLinks(resp.Body)
+	return readPresigned(resp.Body)
 }
 
 // readPresigned reads and checks a response. It returns errNoPresign if the store offers no presigned URLs.
-func readLinks(r io.Reader) (l v1.Links, err error) {
+func readPresigned(r io.Reader) (l v1.Links, err error) {
 	b, err := io.ReadAll(io.LimitReader(r, maxLinks+1))
 	if err != nil {
 		return l, err
 	}
 	if len(b) > maxLinks {
-		return l, fmt.Errorf("%w: more than %d bytes", errLinks, maxLinks)
+		return l, fmt.Errorf("%w: more than %d bytes", errBadPresigned, maxLinks)
 	}
 	if err := json.Unmarshal(b, &l); err != nil {
-		return l, fmt.Errorf("%w: malformed JSON", errLinks) // omits the text, which may hold a presigned URL
+		return l, fmt.Errorf("%w: malformed JSON", errBadPresigned) // omits the text, which may hold a presigned URL
 	}
 	if l.Origin == "" && len(l.Ranges) == 0 && l.Seconds == 0 {
-		return l, errNoLinks
+		return l, errNoPresign
 	}
-	return l, checkLinks(l)
+	return l, checkPresigned(l)
 }
 
 // checkPresigned enforces the limits of a response before it causes any allocation or request.
-func checkLinks(l v1.Links) error {
+func checkPresigned(l v1.Links) error {
 	if len(l.Ranges) > v1.MaxLinkRanges || l.Seconds < 0 || l.Seconds > 3600 || len(l.Ranges) > 0 && l.Origin == "" {
-		return fmt.Errorf("%w: %d ranges for %d s", errLinks, len(l.Ranges), l.Seconds)
+		return fmt.Errorf("%w: %d ranges for %d s", errBadPresigned, len(l.Ranges), l.Seconds)
 	}
 	for _, r := range l.Ranges {
 		if len(r.Path) > ranged.MaxPath || r.Offset < 0 || r.Length < 1 || r.Length > maxLinkRange || r.Offset+r.Length < 0 {
-			return fmt.Errorf("%w: %d bytes at %d", errLinks, r.Length, r.Offset)
+			return fmt.Errorf("%w: %d bytes at %d", errBadPresigned, r.Length, r.Offset)
 		}
 		sum := int64(0)
 		for _, f := range r.Frames {
 			if f.Stored < frame.HeaderSize || f.Stored > wire.MaxRecord || len(f.Chunks) == 0 || len(f.Chunks) > wire.MaxRefs {
-				return fmt.Errorf("%w: frame of %d bytes and %d chunks", errLinks, f.Stored, len(f.Chunks))
+				return fmt.Errorf("%w: frame of %d bytes and %d chunks", errBadPresigned, f.Stored, len(f.Chunks))
 			}
 			sum += int64(f.Stored)
 		}
 		if sum != r.Length {
-			return fmt.Errorf("%w: frames of %d bytes in a range of %d", errLinks, sum, r.Length)
+			return fmt.Errorf("%w: frames of %d bytes in a range of %d", errBadPresigned, sum, r.Length)
 		}
 	}
 	return nil
 }
 
 // encodeWanted encodes the list of wanted chunks.
-func asking(want []pull.Want) ([]byte, error) {
+func encodeWanted(want []pull.Want) ([]byte, error) {
 	var body bytes.Buffer
 	w := wire.NewWriter(&body)
 	for _, s := range want {

@@ -9,13 +9,13 @@ import (
 )
 
 // pendingChunks tracks which of the requested chunks have arrived. It ignores any others that a node sends.
-type owed struct {
+type pendingChunks struct {
 	want []pull.Want
 	came idmap.Map[bool]
 }
 
-func owe(want []pull.Want) *owed {
-	o := &owed{want: want}
+func newPendingChunks(want []pull.Want) *pendingChunks {
+	o := &pendingChunks{want: want}
 	for _, w := range want {
 		for _, id := range w.IDs {
 			o.came.Place(id)
@@ -25,17 +25,17 @@ func owe(want []pull.Want) *owed {
 }
 
 // received records the chunks of an accepted frame, and reports whether any of them was still pending.
-func (o *owed) settle(refs []chunk.Ref) (news bool) {
+func (o *pendingChunks) received(refs []chunk.Ref) (isNew bool) {
 	for _, ref := range refs {
 		if came := o.came.Find(ref.ID); came != nil && !*came {
-			*came, news = true, true
+			*came, isNew = true, true
 		}
 	}
-	return news
+	return isNew
 }
 
 // rest returns the chunks that have not arrived, in the order of the request.
-func (o *owed) rest() (rest []pull.Want) {
+func (o *pendingChunks) rest() (rest []pull.Want) {
 	for _, w := range o.want {
 		w.IDs = slices.DeleteFunc(slices.Clone(w.IDs), func(id chunk.ID) bool { return *o.came.Find(id) })
 		if len(w.IDs) > 0 {

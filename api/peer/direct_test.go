@@ -26,7 +26,7 @@ import (
 
 // sourceNode is a node with frames of one chunk each. It sends the last frame itself, and presigned URLs for the
 // others.
-type shop struct {
+type sourceNode struct {
 	*Client
 	store  http.HandlerFunc // nil serves the correct bytes
 	origin string           // empty means the store's own
@@ -44,15 +44,15 @@ type shop struct {
 	links []bool       // whether each request asked for presigned URLs
 }
 
-func newShop(t *testing.T) *shop {
+func newSourceNode(t *testing.T) *sourceNode {
 	t.Helper()
-	return newShopOf(t, 1000, 1001, 1002, 1003, 1004)
+	return newSourceNodeOf(t, 1000, 1001, 1002, 1003, 1004)
 }
 
 // newSourceNodeOf returns a node with frames of these sizes.
-func newShopOf(t *testing.T, sizes ...int) *shop {
+func newSourceNodeOf(t *testing.T, sizes ...int) *sourceNode {
 	t.Helper()
-	s := &shop{}
+	s := &sourceNode{}
 	for i, size := range sizes {
 		f := bytes.Repeat([]byte{byte('a' + i)}, size)
 		s.frames, s.ids = append(s.frames, f), append(s.ids, digest.Of(f))
@@ -101,17 +101,17 @@ func newShopOf(t *testing.T, sizes ...int) *shop {
 	return s
 }
 
-func (s *shop) honest(w http.ResponseWriter, r *http.Request) {
+func (s *sourceNode) honest(w http.ResponseWriter, r *http.Request) {
 	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(s.object))
 }
 
 // fetch requests everything and returns how often each frame was accepted. Like replication, it fails at a corrupt
 // frame, keeps the frames before it, and ignores duplicates.
-func (s *shop) fetch(ctx context.Context, also func(n int) error) (came []int, err error) {
+func (s *sourceNode) fetch(ctx context.Context, also func(n int) error) (came []int, err error) {
 	return s.fetchInto(ctx, buffer.New(4<<20), also)
 }
 
-func (s *shop) fetchInto(ctx context.Context, pool *buffer.Pool, also func(n int) error) (came []int, err error) {
+func (s *sourceNode) fetchInto(ctx context.Context, pool *buffer.Pool, also func(n int) error) (came []int, err error) {
 	came = make([]int, len(s.frames))
 	n := 0
 	s.shown, s.again = nil, 0
@@ -145,7 +145,7 @@ func (s *shop) fetchInto(ctx context.Context, pool *buffer.Pool, also func(n int
 }
 
 // requests returns the node's requests since the last call.
-func (s *shop) requests() (n []int, links []bool) {
+func (s *sourceNode) requests() (n []int, links []bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, ids := range s.asked {
@@ -155,7 +155,7 @@ func (s *shop) requests() (n []int, links []bool) {
 	return n, links
 }
 
-func (s *shop) want(t *testing.T, came []int, err error, each int, n []int, links []bool) {
+func (s *sourceNode) want(t *testing.T, came []int, err error, each int, n []int, links []bool) {
 	t.Helper()
 	for _, times := range came {
 		if times != each {
@@ -172,21 +172,21 @@ func (s *shop) want(t *testing.T, came []int, err error, each int, n []int, link
 }
 
 func TestFramesComeFromTheStore(t *testing.T) {
-	s := newShop(t)
+	s := newSourceNode(t)
 	for range 2 {
 		came, err := s.fetch(t.Context(), nil)
 		s.want(t, came, err, 1, []int{5}, []bool{true})
 	}
-	if n := s.Linked(); n != 2*int64(len(s.object)) {
+	if n := s.DirectBytes(); n != 2*int64(len(s.object)) {
 		t.Errorf("%d bytes came by links, want twice %d", n, len(s.object))
 	}
 }
 
 // The frames of a range arrive in order. The first comes alone, and the others in batches that fit the buffer. A frame
 // that is larger than the buffer gets its own allocation.
-func TestFramesOfARangeComeTogether(t *testing.T) {
+func TestFramesOfARangeAreBatched(t *testing.T) {
 	const room = usualRecord
-	s := newShopOf(t,
+	s := newSourceNodeOf(t,
 		10,
 		room/2, room/4, room/4, // fills the buffer exactly
 		room/2, room/2-1, // one byte is left
@@ -204,34 +204,34 @@ func TestFramesOfARangeComeTogether(t *testing.T) {
 	if fmt.Sprint(s.shown) != fmt.Sprint(want) {
 		t.Errorf("frames came as %v, want %v", s.shown, want)
 	}
-	if n := s.Linked(); n != int64(len(s.object)) {
+	if n := s.DirectBytes(); n != int64(len(s.object)) {
 		t.Errorf("%d bytes came by links, want %d", n, len(s.object))
 	}
 }
 
 // If a store refuses, truncates or corrupts a range, the node sends only the missing frames. The store then gets a
 // cooldown.
-func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
+func TestStoreFailuresFallBackToTheNode(t *testing.T) {
 	for name, c := range map[string]struct {
-		store  func(s *shop, w http.ResponseWriter, r *http.Request)
+		store  func(s *sourceNode, w http.ResponseWriter, r *http.Request)
 		origin string
 		left   int // of four
 		again  int // frames that arrive twice
 	}{
-		"refuses": {store: func(_ *shop, w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }, left: 4},
-		"throttles": {store: func(_ *shop, w http.ResponseWriter, _ *http.Request) {
+		"refuses": {store: func(_ *sourceNode, w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }, left: 4},
+		"throttles": {store: func(_ *sourceNode, w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(http.StatusServiceUnavailable)
 		}, left: 4},
-		"gives other bytes": {store: func(s *shop, w http.ResponseWriter, r *http.Request) {
+		"gives other bytes": {store: func(s *sourceNode, w http.ResponseWriter, r *http.Request) {
 			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(append(bytes.Clone(s.object[:1500]), make([]byte, len(s.object))...)))
 		}, left: 3},
-		"gives other bytes behind right ones": {store: func(s *shop, w http.ResponseWriter, r *http.Request) { // the second frame is in one batch with the third, which is corrupt
+		"gives other bytes behind right ones": {store: func(s *sourceNode, w http.ResponseWriter, r *http.Request) { // the second frame is in one batch with the third, which is corrupt
 			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(append(bytes.Clone(s.object[:2500]), make([]byte, len(s.object))...)))
 		}, left: 3, again: 1},
-		"has less": {store: func(s *shop, w http.ResponseWriter, r *http.Request) {
+		"has less": {store: func(s *sourceNode, w http.ResponseWriter, r *http.Request) {
 			http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(s.object[:2500]))
 		}, left: 4},
-		"breaks off": {store: func(s *shop, w http.ResponseWriter, _ *http.Request) {
+		"breaks off": {store: func(s *sourceNode, w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Range", fmt.Sprintf("bytes 0-%d/%d", len(s.object)-1, len(s.object)))
 			w.Header().Set("Content-Length", fmt.Sprint(len(s.object)))
 			w.WriteHeader(http.StatusPartialContent)
@@ -244,7 +244,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 		"is not an origin": {origin: "https://user@127.0.0.1/path", left: 4},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newShop(t)
+			s := newSourceNode(t)
 			if c.store != nil {
 				s.store = func(w http.ResponseWriter, r *http.Request) { c.store(s, w, r) }
 			}
@@ -256,7 +256,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 			if s.again != c.again {
 				t.Errorf("%d frames came again, want %d", s.again, c.again)
 			}
-			for n := 1; c.left < 4 && n < maxStrikes; n++ { // a store that delivered something is tried again
+			for n := 1; c.left < 4 && n < maxFailures; n++ { // a store that delivered something is tried again
 				came, err = s.fetch(t.Context(), nil)
 				s.want(t, came, err, 1, []int{5, c.left}, []bool{true, false})
 			}
@@ -269,7 +269,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 				return
 			}
 			s.store = nil
-			s.past.of[member].until = time.Now()
+			s.directReads.of[member].until = time.Now()
 			came, err = s.fetch(t.Context(), nil)
 			s.want(t, came, err, 1, []int{5}, []bool{true})
 		})
@@ -277,7 +277,7 @@ func TestTheNodeSendsWhatItsStoreDoesNot(t *testing.T) {
 }
 
 // crowd is a store that responds only once n requests are waiting. It can refuse the last of them.
-func (s *shop) crowd(n int, refuses bool) http.HandlerFunc {
+func (s *sourceNode) crowd(n int, refuses bool) http.HandlerFunc {
 	var here atomic.Int64
 	all := make(chan struct{})
 	return func(w http.ResponseWriter, r *http.Request) {
@@ -296,8 +296,8 @@ func (s *shop) crowd(n int, refuses bool) http.HandlerFunc {
 }
 
 // Ranges are read in parallel from a store that is known to be reachable.
-func TestRangesAreReadAtOnce(t *testing.T) {
-	s := newShopOf(t, slices.Repeat([]int{1000}, 3*hands+1)...)
+func TestRangesAreReadInParallel(t *testing.T) {
+	s := newSourceNodeOf(t, slices.Repeat([]int{1000}, 3*parallelRanges+1)...)
 	s.each = 2
 	all := len(s.frames)
 	if n := s.Connections(member); n != 0 {
@@ -306,10 +306,10 @@ func TestRangesAreReadAtOnce(t *testing.T) {
 	s.store = s.crowd(1, false)
 	came, err := s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
-	if n := s.Connections(member); n != hands {
-		t.Errorf("%d connections to a store that was read, want %d", n, hands)
+	if n := s.Connections(member); n != parallelRanges {
+		t.Errorf("%d connections to a store that was read, want %d", n, parallelRanges)
 	}
-	s.store = s.crowd(hands, false)
+	s.store = s.crowd(parallelRanges, false)
 	came, err = s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
 	// Without memory for more, one reader is enough.
@@ -317,7 +317,7 @@ func TestRangesAreReadAtOnce(t *testing.T) {
 	came, err = s.fetchInto(t.Context(), buffer.New(usualRecord), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
 	// One failure cancels the other reads, and the missing frames are requested from the node.
-	s.store = s.crowd(hands, true)
+	s.store = s.crowd(parallelRanges, true)
 	came, err = s.fetch(t.Context(), nil)
 	n, links := s.requests()
 	if len(n) != 2 || n[0] != all || n[1] < s.each || n[1] >= all || links[1] {
@@ -326,7 +326,7 @@ func TestRangesAreReadAtOnce(t *testing.T) {
 	s.asked, s.links = nil, nil
 	s.want(t, came, err, 1, nil, nil)
 	// A full local disk cancels them too, without another request.
-	s.store = s.crowd(hands, false)
+	s.store = s.crowd(parallelRanges, false)
 	full := errors.New("the disk is full")
 	_, err = s.fetch(t.Context(), func(n int) error {
 		if n >= 3 {
@@ -340,8 +340,8 @@ func TestRangesAreReadAtOnce(t *testing.T) {
 }
 
 // Only one request tests a store that may be unreachable.
-func TestAStoreIsTriedByOne(t *testing.T) {
-	s := newShop(t)
+func TestOneRequestTestsANewStore(t *testing.T) {
+	s := newSourceNode(t)
 	arrived, open := make(chan struct{}), make(chan struct{})
 	s.store = func(w http.ResponseWriter, r *http.Request) {
 		close(arrived)
@@ -370,8 +370,8 @@ func TestAStoreIsTriedByOne(t *testing.T) {
 
 // A request that gets no presigned URLs, as for manifest nodes, neither tests the store nor blocks others from doing
 // so.
-func TestWhoGetsNoLinksTriesNoStore(t *testing.T) {
-	s := newShop(t)
+func TestResponseWithoutURLsTestsNoStore(t *testing.T) {
+	s := newSourceNode(t)
 	last := len(s.ids) - 1
 	var inner []int
 	_, err := s.Frames(t.Context(), member, disk, buffer.New(4<<20), s.ids[last:], func([]replicate.Arrived) error {
@@ -380,7 +380,7 @@ func TestWhoGetsNoLinksTriesNoStore(t *testing.T) {
 		return err
 	})
 	s.want(t, inner, err, 1, []int{1, 5}, []bool{true, true})
-	if n := s.Linked(); n != int64(len(s.object)) {
+	if n := s.DirectBytes(); n != int64(len(s.object)) {
 		t.Errorf("%d bytes came by links, want %d", n, len(s.object))
 	}
 }
@@ -407,8 +407,8 @@ func (c counted) Write(b []byte) (int, error) { c.n.Add(int64(len(b))); return l
 
 // A limit that is set during a direct read applies from the next batch on. The rest comes through the node, and the
 // store is not marked as failed.
-func TestALimitEndsReadingPastTheNode(t *testing.T) {
-	s := newShopOf(t, slices.Repeat([]int{1000}, 1+mostTogether+2+1)...)
+func TestLimitStopsDirectReads(t *testing.T) {
+	s := newSourceNodeOf(t, slices.Repeat([]int{1000}, 1+maxFrameBatch+2+1)...)
 	limits := &steering{}
 	s.Steering = limits
 	came, err := s.fetch(t.Context(), func(n int) error {
@@ -429,8 +429,8 @@ func TestALimitEndsReadingPastTheNode(t *testing.T) {
 }
 
 // An error of the UseFrames function or of the context ends the read without a retry.
-func TestWhoUsesFramesEndsReading(t *testing.T) {
-	s := newShop(t)
+func TestCallerErrorStopsDirectReads(t *testing.T) {
+	s := newSourceNode(t)
 	full := errors.New("the disk is full")
 	_, err := s.fetch(t.Context(), func(n int) error {
 		if n == 3 {
@@ -459,7 +459,7 @@ func TestWhoUsesFramesEndsReading(t *testing.T) {
 }
 
 // A response with unrequested or invalid presigned URLs is an error.
-func TestUnaskedLinks(t *testing.T) {
+func TestUnrequestedURLsAreRefused(t *testing.T) {
 	x := wire.Range{Path: "/x", Frames: []wire.RangeFrame{{Stored: 1}}}
 	place := wire.Store{Origin: "https://127.0.0.1:1"}
 	for name, c := range map[string]struct {
@@ -485,8 +485,8 @@ func TestUnaskedLinks(t *testing.T) {
 
 // No request is sent before its buffer is available. Otherwise two nodes that replicate from each other could deadlock,
 // each holding memory to send while it waits for memory to receive.
-func TestNothingIsAskedForWithoutMemory(t *testing.T) {
-	s := newShop(t)
+func TestNoRequestWithoutABuffer(t *testing.T) {
+	s := newSourceNode(t)
 	pool := buffer.New(usualRecord)
 	all, err := pool.Get(t.Context(), usualRecord)
 	if err != nil {

@@ -36,14 +36,14 @@ func Check(address string) error {
 }
 
 // Server serves Go's pprof profiles below /debug/pprof/.
-type Door struct {
+type Server struct {
 	server *http.Server
 	done   chan struct{}
 	err    error // the result of Serve; valid once done is closed
 }
 
 // Open listens at an address that passes Check. A Unix socket gets mode 0600 and replaces any stale socket at its path.
-func Open(ctx context.Context, address string) (*Door, error) {
+func Open(ctx context.Context, address string) (*Server, error) {
 	if err := Check(address); err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func Open(ctx context.Context, address string) (*Door, error) {
 	}
 	runtime.SetBlockProfileRate(blockRate)
 	runtime.SetMutexProfileFraction(mutexFraction)
-	d := &Door{done: make(chan struct{}), server: &http.Server{Handler: routes(), ReadHeaderTimeout: 10 * time.Second}}
+	d := &Server{done: make(chan struct{}), server: &http.Server{Handler: routes(), ReadHeaderTimeout: 10 * time.Second}}
 	go func() { // ends with Close
 		defer close(d.done)
 		if err := d.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
@@ -95,7 +95,7 @@ func routes() http.Handler {
 }
 
 // Close stops the server, aborts running profiles and waits for them.
-func (d *Door) Close() error {
+func (d *Server) Close() error {
 	runtime.SetBlockProfileRate(0)
 	runtime.SetMutexProfileFraction(0)
 	err := d.server.Close()

@@ -18,11 +18,11 @@ import (
 // have received the write. If no connection was made, they fail with gallery.ErrUnavailable, and nothing was changed.
 type AskLeader struct{ Peers *peer.Client }
 
-// Propose implements proposal.Door.
+// Propose implements ProposalForwarder.
 func (l AskLeader) Propose(ctx context.Context, leader gallery.NodeID, data []byte) ([]byte, error) {
-	var m mark
+	var m connTrace
 	out, err := l.Peers.Propose(m.trace(ctx), leader, data)
-	if err != nil && !answered(err) {
+	if err != nil && !fromLeader(err) {
 		err = m.unanswered("propose", leader, err)
 	}
 	return out, err
@@ -31,7 +31,7 @@ func (l AskLeader) Propose(ctx context.Context, leader gallery.NodeID, data []by
 // Forward forwards a client's write request and returns the leader's response, whatever its status. The caller closes
 // the response body.
 func (l AskLeader) Forward(r *http.Request, leader gallery.NodeID, body []byte) (*http.Response, error) {
-	var m mark
+	var m connTrace
 	resp, err := l.Peers.Forward(r.WithContext(m.trace(r.Context())), leader, body)
 	if err != nil {
 		err = m.unanswered("forward to the leader", leader, err)
@@ -40,14 +40,14 @@ func (l AskLeader) Forward(r *http.Request, leader gallery.NodeID, body []byte) 
 }
 
 // connTrace records whether a request got a connection, and so may have been sent.
-type mark struct{ connected atomic.Bool }
+type connTrace struct{ connected atomic.Bool }
 
-func (m *mark) trace(ctx context.Context) context.Context {
+func (m *connTrace) trace(ctx context.Context) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { m.connected.Store(true) }})
 }
 
 // unanswered returns the error for a request that got no response.
-func (m *mark) unanswered(op string, leader gallery.NodeID, err error) error {
+func (m *connTrace) unanswered(op string, leader gallery.NodeID, err error) error {
 	if !m.connected.Load() {
 		return err
 	}
@@ -56,7 +56,7 @@ func (m *mark) unanswered(op string, leader gallery.NodeID, err error) error {
 }
 
 // fromLeader reports whether err is the leader's own refusal. Such an error has no operation and no local cause.
-func answered(err error) bool {
+func fromLeader(err error) bool {
 	var call *url.Error
 	var g *gallery.Error
 	return !errors.As(err, &call) && errors.As(err, &g) && g.Op == ""

@@ -26,7 +26,7 @@ func (u *Uploads) await(ctx context.Context, id gallery.UploadID, created time.T
 	if s := u.enter(id); s != nil {
 		return s, nil
 	}
-	s := &session{turn: semaphore.NewWeighted(1), users: 1}
+	s := &session{lock: semaphore.NewWeighted(1), users: 1}
 	s.client.Evict = func() { u.closing.Go(func() { u.drop(id, s) }) }
 	slot, err := u.slots.Acquire(ctx, admission.Request{Owner: respond.OwnerOf(ctx), Since: created, Client: &s.client})
 	if err != nil {

@@ -79,7 +79,7 @@ func cut(status int) http.HandlerFunc {
 }
 
 // A leader that is replaced after it received a write may have committed it.
-func TestReplaced(t *testing.T) {
+func TestReplacedLeaderGivesUnknownOutcome(t *testing.T) {
 	held := make(chan struct{})
 	l, asked := leader(t, func(http.ResponseWriter, *http.Request) { <-held })
 	t.Cleanup(func() { close(held) }) // before the server is closed
@@ -109,7 +109,7 @@ func TestReplaced(t *testing.T) {
 }
 
 // Without a connection, the write cannot have taken effect.
-func TestUnreached(t *testing.T) {
+func TestUnreachableLeaderGivesUnavailable(t *testing.T) {
 	c := peer.NewClient(func(context.Context, gallery.NodeID) (net.Conn, error) { return nil, errors.New("no way") })
 	l := AskLeader{c}
 	if _, err := l.Propose(t.Context(), "leader", []byte("x")); gallery.KindOf(err) != gallery.ErrUnavailable {

@@ -13,9 +13,9 @@ import (
 
 // reconcileRoles makes the Raft configuration match the nodes' desired roles. Those come from an operator's join token
 // or promotion. A node's health never triggers a change (C5).
-func (l *Leader) seats(ctx context.Context) error {
+func (l *Leader) reconcileRoles(ctx context.Context) error {
 	return schedule.Reconciler{Watched: l.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
-		step, err := l.seat(ctx, v)
+		step, err := l.changeOneServer(ctx, v)
 		if err != nil && ctx.Err() == nil {
 			l.o.Logger.Warn("changing the raft configuration failed; retrying", "error", err)
 		}
@@ -28,7 +28,7 @@ func (l *Leader) seats(ctx context.Context) error {
 }
 
 // changeOneServer makes at most one change to the Raft configuration, and reports whether it did.
-func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
+func (l *Leader) changeOneServer(ctx context.Context, v *state.View) (bool, error) {
 	servers, err := l.o.Raft.Servers()
 	if err != nil {
 		return false, err
@@ -45,7 +45,7 @@ func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 				voters++
 			}
 		case s.ID == l.o.Self: // handled below
-		case s.Voter && !l.lives(ctx, have, s.ID, ""):
+		case s.Voter && !l.keepsQuorum(ctx, have, s.ID, ""):
 			kept = true
 			l.o.Logger.Warn("deferring removal of a voter: the remaining reachable voters would not form a quorum", "node", s.ID)
 		default:
@@ -67,8 +67,8 @@ func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 			return true, l.o.Raft.AddStandby(ctx, n.ID, n.Address)
 		}
 	}
-	for _, n := range next(nodes, have, voters) {
-		if !l.lives(ctx, have, "", n.ID) {
+	for _, n := range promotionCandidates(nodes, have, voters) {
+		if !l.keepsQuorum(ctx, have, "", n.ID) {
 			l.o.Logger.Warn("deferring promotion to voter: the reachable voters would not form a quorum", "node", n.ID, "region", n.Region)
 			continue
 		}
@@ -79,11 +79,11 @@ func (l *Leader) seat(ctx context.Context, v *state.View) (bool, error) {
 }
 
 // pingTimeout is how long a voter may take to respond.
-const patience = 5 * time.Second
+const pingTimeout = 5 * time.Second
 
 // keepsQuorum reports whether a quorum would respond if the node without lost its vote, or the node with gained one.
 // Raft uses a new configuration at once, so a change that loses the quorum could not be undone.
-func (l *Leader) lives(ctx context.Context, voter map[gallery.NodeID]bool, without, with gallery.NodeID) bool {
+func (l *Leader) keepsQuorum(ctx context.Context, voter map[gallery.NodeID]bool, without, with gallery.NodeID) bool {
 	all, answer := 0, 0
 	for id, votes := range voter {
 		if !votes && id != with || id == without {
@@ -94,7 +94,7 @@ func (l *Leader) lives(ctx context.Context, voter map[gallery.NodeID]bool, witho
 			answer++
 			continue
 		}
-		bounded, cancel := context.WithTimeout(ctx, patience)
+		bounded, cancel := context.WithTimeout(ctx, pingTimeout)
 		if _, err := l.o.Understands(bounded, id); err == nil {
 			answer++
 		}
@@ -108,7 +108,7 @@ const maxVoters = 7
 
 // promotionCandidates returns the nodes to promote, in order of preference. Regions without a voter come first. The
 // number of voters stays odd between changes, so a second voter is added only when a third is waiting too.
-func next(nodes []*gallery.Node, voter map[gallery.NodeID]bool, voters int) []*gallery.Node {
+func promotionCandidates(nodes []*gallery.Node, voter map[gallery.NodeID]bool, voters int) []*gallery.Node {
 	var waiting []*gallery.Node
 	held := map[gallery.RegionName]int{}
 	for _, n := range nodes {

@@ -64,7 +64,7 @@ func New(o Options) *Leader {
 // Lead runs all tasks until ctx ends, which it must when the node loses leadership.
 func (l *Leader) Lead(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { return l.seats(ctx) })
+	g.Go(func() error { return l.reconcileRoles(ctx) })
 	g.Go(func() error { return l.every(ctx, 5*time.Second, l.claims) })
 	g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.uploads)) })
 	g.Go(func() error { return l.every(ctx, 10*time.Minute, l.requests) })

@@ -11,7 +11,7 @@ import (
 	"testing"
 )
 
-func TestOnlyThisMachineMayLookIn(t *testing.T) {
+func TestOnlyLocalAddressesAreAccepted(t *testing.T) {
 	for address, good := range map[string]bool{
 		"unix:/run/loggia.sock": true, "127.0.0.1:6060": true, "[::1]:6060": true,
 		"unix:relative": false, "0.0.0.0:6060": false, ":6060": false, "192.0.2.1:6060": false, "localhost:6060": false, "": false,
@@ -22,7 +22,7 @@ func TestOnlyThisMachineMayLookIn(t *testing.T) {
 	}
 }
 
-func TestSocketIsTheOwnersAlone(t *testing.T) {
+func TestSocketIsPrivate(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "debug.sock")
 	for range 2 { // the second run replaces the stale socket
 		d, err := Open(t.Context(), "unix:"+path)

@@ -14,45 +14,45 @@ import (
 const (
 	// directCooldown is how long an unreachable store is not tried again. Most such stores are never reachable, and one
 	// failed request shows that.
-	respite = 10 * time.Minute
+	directCooldown = 10 * time.Minute
 	// maxFailures consecutive failures start the cooldown of a store that was reachable before.
-	maxStrikes = 3
-	maxOrigins = 256
-	connect    = 2 * time.Second
+	maxFailures = 3
+	maxOrigins  = 256
+	connect     = 2 * time.Second
 )
 
 // directReads tracks which nodes' stores can be read directly from here. It is safe for concurrent use.
-type past struct {
+type directReads struct {
 	stores *ranged.Clients
 	bytes  atomic.Int64 // read directly so far
 	log    *slog.Logger
 
 	mu sync.Mutex
-	of map[gallery.NodeID]*ways
+	of map[gallery.NodeID]*storeAccess
 }
 
 // storeAccess is what is known about direct reads from one node's store.
-type ways struct {
-	proven  bool // a frame has been read from it
-	trying  bool // a request is testing it
-	strikes int  // failures since the last request that read all its ranges
-	until   time.Time
+type storeAccess struct {
+	proven   bool // a frame has been read from it
+	trying   bool // a request is testing it
+	failures int  // failures since the last request that read all its ranges
+	until    time.Time
 }
 
-func newPast() *past {
-	return &past{stores: &ranged.Clients{Options: ranged.Options{Agent: "loggia", Connect: connect}, Max: maxOrigins},
-		log: slog.New(slog.DiscardHandler), of: map[gallery.NodeID]*ways{}}
+func newDirectReads() *directReads {
+	return &directReads{stores: &ranged.Clients{Options: ranged.Options{Agent: "loggia", Connect: connect}, Max: maxOrigins},
+		log: slog.New(slog.DiscardHandler), of: map[gallery.NodeID]*storeAccess{}}
 }
 
 // allowed reports whether a request should ask a node for presigned URLs.
-func (p *past) free(n gallery.NodeID) bool {
+func (p *directReads) allowed(n gallery.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.ready(n) != nil
 }
 
 // known reports whether a node's store has been read before and is not in its cooldown.
-func (p *past) known(n gallery.NodeID) bool {
+func (p *directReads) known(n gallery.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.ready(n)
@@ -60,7 +60,7 @@ func (p *past) known(n gallery.NodeID) bool {
 }
 
 // unknown reports whether it is still unknown if a node's store can be read.
-func (p *past) unknown(n gallery.NodeID) bool {
+func (p *directReads) unknown(n gallery.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.of[n]
@@ -68,7 +68,7 @@ func (p *past) unknown(n gallery.NodeID) bool {
 }
 
 // begin reports whether a request may use its presigned URLs. Only one request at a time may test a new store.
-func (p *past) begin(n gallery.NodeID) bool {
+func (p *directReads) begin(n gallery.NodeID) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.ready(n)
@@ -80,10 +80,10 @@ func (p *past) begin(n gallery.NodeID) bool {
 }
 
 // ready returns the state of a node's store if it may be read now, and otherwise nil. p.mu is held.
-func (p *past) ready(n gallery.NodeID) *ways {
+func (p *directReads) ready(n gallery.NodeID) *storeAccess {
 	w := p.of[n]
 	if w == nil {
-		w = &ways{}
+		w = &storeAccess{}
 		p.of[n] = w
 	}
 	if !w.proven && w.trying || time.Now().Before(w.until) {
@@ -93,7 +93,7 @@ func (p *past) ready(n gallery.NodeID) *ways {
 }
 
 // received records a frame from a node's store.
-func (p *past) came(n gallery.NodeID, bytes int) {
+func (p *directReads) received(n gallery.NodeID, bytes int) {
 	p.bytes.Add(int64(bytes))
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -101,19 +101,19 @@ func (p *past) came(n gallery.NodeID, bytes int) {
 }
 
 // end records the outcome of a request's direct reads: whether all ranges were read, or the store's error.
-func (p *past) end(n gallery.NodeID, all bool, failed error) {
+func (p *directReads) end(n gallery.NodeID, all bool, failed error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	w := p.of[n]
 	w.trying = false
 	if all {
-		w.strikes = 0
+		w.failures = 0
 	}
 	if failed == nil {
 		return
 	}
-	if w.strikes++; !w.proven || w.strikes >= maxStrikes {
-		*w = ways{until: time.Now().Add(respite)}
-		p.log.Info("cannot read directly from the source region's store; reading through its node", "peer", n, "for", respite, "why", failed)
+	if w.failures++; !w.proven || w.failures >= maxFailures {
+		*w = storeAccess{until: time.Now().Add(directCooldown)}
+		p.log.Info("cannot read directly from the source region's store; reading through its node", "peer", n, "for", directCooldown, "why", failed)
 	}
 }

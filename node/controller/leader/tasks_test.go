@@ -89,7 +89,7 @@ func (n *oneNode) joinRegion(number int, region gallery.RegionName) gallery.Node
 }
 
 // The GC claim of a lost node expires, even if no replication is running.
-func TestCollectorsClaimsRunOut(t *testing.T) {
+func TestGCClaimsExpireWithoutReplication(t *testing.T) {
 	n, l := newNode(t, command.CurrentVersion)
 	dead, other := n.join(1), n.join(2)
 	n.do(&command.StorePut{Store: gallery.Store{ID: id[gallery.StoreID](300), Region: "a", Name: "main", Class: gallery.ClassStandard, Kind: gallery.KindFilesystem}})
@@ -280,7 +280,7 @@ func TestOperationsAreForgotten(t *testing.T) {
 }
 
 // The GC claim of a lost node blocks the region's other nodes until the leader expires it.
-func TestCollectorsClaimsExpire(t *testing.T) {
+func TestGCClaimOfALostNodeExpires(t *testing.T) {
 	n, l := newNode(t, command.CurrentVersion)
 	gone := n.join(1)
 	store := id[gallery.StoreID](300)
