@@ -21,7 +21,7 @@ type Principal struct {
 	Until  time.Time             // expiry of the presented credential; zero means never
 }
 
-// Operator says whether this is the operator.
+// Operator reports whether this is the operator.
 func (p Principal) Operator() bool { return p.ID == "" }
 
 // Actor returns the name under which the caller's writes are recorded: its object id, or the operator's token name.

@@ -47,7 +47,7 @@ func (a answer) write(w http.ResponseWriter) {
 		w.Header().Set("ETag", quoteETag(a.etag))
 	}
 	if a.body == nil {
-		// Some clients try to parse a response that has a length or lacks a content type.
+		// With a length of 0 and no content type, no client tries to parse the body.
 		w.Header().Set("Content-Length", "0")
 		if a.status == http.StatusNoContent {
 			w.Header().Del("Content-Length")

@@ -120,17 +120,17 @@ func TestGolden(t *testing.T) {
 		}
 		want, err := os.ReadFile(base + ".answer.json")
 		if err != nil || !bytes.Equal(got, want) {
-			t.Errorf("%s: the answer is not what it was (%v):\n%s", base, err, got)
+			t.Errorf("%s: the response differs from the golden file (%v):\n%s", base, err, got)
 		}
 		// Sending a response back unchanged, at any api-version, changes nothing.
 		back, err := schema.Decode(c.kind, c.version, got)
 		if err != nil {
-			t.Errorf("%s: the answer sent back: %v", base, err)
+			t.Errorf("%s: sending the response back: %v", base, err)
 			continue
 		}
 		merged := schema.Merge(c.kind, c.version, s.tree, back, http.MethodPut)
 		if err := schema.CheckUpdate(c.kind, s.tree, merged); err != nil {
-			t.Errorf("%s: the answer sent back changes something: %v", base, err)
+			t.Errorf("%s: sending the response back changes the resource: %v", base, err)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestPages(t *testing.T) {
 		t.Errorf("read %d, the last is %v", len(got), got[len(got)-1])
 	}
 	if _, err := ask("https://x/?%24skiptoken=%21"); err == nil {
-		t.Error("a skip token of nobody was taken")
+		t.Error("an invalid skip token was accepted")
 	}
 	if p, err := ask("https://x/?%24skiptoken=bmFtZS05OTk5OQ"); err != nil || len(p.Value) != 0 || p.NextLink != "" {
 		t.Errorf("after the last: %v, %v", p, err)

@@ -16,7 +16,7 @@ type Access interface {
 	Check(ctx context.Context, action, scope string) error
 	// ReachBelow returns the scopes at or below scope at which the caller may do an action.
 	ReachBelow(ctx context.Context, action, scope string) rbac.Reach
-	// Sees says whether the subscription exists and the caller belongs to its tenant or has a right anywhere in it.
+	// Sees reports whether the subscription exists and the caller belongs to its tenant or has a right anywhere in it.
 	Sees(ctx context.Context, sub gallery.SubscriptionID) bool
 	// Permissions returns the caller's permissions at a scope, one for each role that it has there.
 	Permissions(ctx context.Context, scope string) []rbac.Permission

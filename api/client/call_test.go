@@ -67,10 +67,10 @@ func TestOutcome(t *testing.T) {
 	c := clientOf(t, &lossy{lost: 100})
 	id := map[string]string{v1.RequestIDHeader: "one"}
 	if err := c.once(t.Context(), call{method: remove, path: "/x", header: id}); !errors.Is(err, gallery.ErrUnknownOutcome) {
-		t.Errorf("a write without an answer: %v", err)
+		t.Errorf("a write without a response: %v", err)
 	}
 	if err := c.once(t.Context(), call{method: get, path: "/x"}); !errors.Is(err, gallery.ErrUnavailable) {
-		t.Errorf("a read without an answer: %v", err)
+		t.Errorf("a read without a response: %v", err)
 	}
 	unused, err := ports.Address()
 	if err != nil {
@@ -78,7 +78,7 @@ func TestOutcome(t *testing.T) {
 	}
 	c.bases[0].Host = unused
 	if err := c.once(t.Context(), call{method: remove, path: "/x", header: id}); !errors.Is(err, gallery.ErrUnavailable) {
-		t.Errorf("a write to nobody: %v", err)
+		t.Errorf("a write to an unreachable node: %v", err)
 	}
 }
 

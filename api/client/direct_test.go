@@ -50,7 +50,7 @@ func newRegion(t *testing.T) *region {
 	g.store = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		g.followed.Add(1)
 		if r.Header.Get("Authorization") != "" || len(r.Cookies()) > 0 {
-			t.Error("the store is told who asks")
+			t.Error("the request to the store carries credentials")
 		}
 		g.serve(w, r)
 	}))
@@ -126,7 +126,7 @@ func TestDirectReadsFromTheStore(t *testing.T) {
 
 // No response of a node can redirect the client, make it trust another CA, or make it use unbounded memory.
 func TestHostileNode(t *testing.T) {
-	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("somebody else was asked") }))
+	elsewhere := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("another server got a request") }))
 	defer elsewhere.Close()
 	for name, c := range map[string]struct {
 		change func(g *region)
@@ -182,10 +182,10 @@ func TestHostileNode(t *testing.T) {
 			came, err := g.fetch(t.Context())
 			trouble := g.direct.Trouble()
 			if err != nil || came != 0 || g.followed.Load() != 0 && name != "another CA" {
-				t.Errorf("%d frames came by %d requests, %v", came, g.followed.Load(), err)
+				t.Errorf("%d frames arrived in %d requests, %v", came, g.followed.Load(), err)
 			}
 			if trouble == nil || c.want != nil && !errors.Is(trouble, c.want) || strings.Contains(trouble.Error(), "secret") {
-				t.Errorf("trouble %v, want %v and no link in it", trouble, c.want)
+				t.Errorf("trouble %v, want %v and no URL in it", trouble, c.want)
 			}
 		})
 	}
@@ -226,13 +226,13 @@ func TestHostileStore(t *testing.T) {
 			g.serve = func(w http.ResponseWriter, r *http.Request) { c.serve(g, w, r) }
 			came, err := g.fetch(t.Context())
 			if err != nil || came != 0 || g.followed.Load() != maxFailures {
-				t.Errorf("%d frames came by %d requests, %v", came, g.followed.Load(), err)
+				t.Errorf("%d frames arrived in %d requests, %v", came, g.followed.Load(), err)
 			}
 			if trouble := g.direct.Trouble(); trouble == nil || c.want != nil && !errors.Is(trouble, c.want) || strings.Contains(trouble.Error(), "secret") {
-				t.Errorf("trouble %v, want %v and no link in it", trouble, c.want)
+				t.Errorf("trouble %v, want %v and no URL in it", trouble, c.want)
 			}
 			if _, err := g.fetch(t.Context()); err != nil || g.asked.Load() != 1 {
-				t.Errorf("asked %d times for links to a store that gives nothing, %v", g.asked.Load(), err)
+				t.Errorf("%d presign requests for a failing store, %v", g.asked.Load(), err)
 			}
 		})
 	}
@@ -247,14 +247,14 @@ func TestHostileStore(t *testing.T) {
 			honest(w, r)
 		}
 		if came, err := g.fetch(t.Context()); came != 6 || err != nil {
-			t.Errorf("%d frames came, %v", came, err)
+			t.Errorf("%d frames arrived, %v", came, err)
 		}
 	})
 	t.Run("is not there", func(t *testing.T) {
 		g := newRegion(t)
 		g.store.Close()
 		if came, err := g.fetch(t.Context()); came != 0 || err != nil || g.direct.Trouble() == nil {
-			t.Errorf("%d frames came, %v", came, err)
+			t.Errorf("%d frames arrived, %v", came, err)
 		}
 	})
 }
@@ -289,12 +289,12 @@ func TestChunksWithoutURLs(t *testing.T) {
 	g.links = v1.Links{Seconds: 300}
 	for range maxFailures + 1 {
 		if came, err := g.fetch(t.Context()); came != 0 || err != nil || g.direct.Trouble() != nil {
-			t.Errorf("%d frames came, %v, %v", came, err, g.direct.Trouble())
+			t.Errorf("%d frames arrived, %v, %v", came, err, g.direct.Trouble())
 		}
 	}
 	g.links = some
 	if came, err := g.fetch(t.Context()); came != 8 || err != nil {
-		t.Errorf("%d frames came, %v", came, err)
+		t.Errorf("%d frames arrived, %v", came, err)
 	}
 }
 

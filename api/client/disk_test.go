@@ -144,7 +144,7 @@ func TestReceivedChunksAreNotFetchedAgain(t *testing.T) {
 			return nil
 		})
 		if err != nil || !slices.Equal(came, []chunk.ID{{1}, {2}, {3}}) || !slices.Equal(n.asked, []int{3, 2, 1}) {
-			t.Errorf("%v: %d frames came for requests of %v chunks, want 3 for 3, 2 and 1", err, len(came), n.asked)
+			t.Errorf("%v: %d frames arrived for requests of %v chunks, want 3 for 3, 2 and 1", err, len(came), n.asked)
 		}
 		if !slices.Equal(want[0].IDs, []chunk.ID{{1}, {2}}) {
 			t.Errorf("the caller's list was changed: %v", want)

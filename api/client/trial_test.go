@@ -22,7 +22,7 @@ func (g *region) want(t *testing.T, frames int, asked, followed int64) {
 	t.Helper()
 	came, err := g.fetch(t.Context())
 	if came != frames || err != nil || g.asked.Load() != asked || g.followed.Load() != followed || g.direct.Trouble() != nil {
-		t.Errorf("%d frames, %d requests for links, %d that follow them, %v, trouble %v; want %d, %d, %d", came, g.asked.Load(), g.followed.Load(),
+		t.Errorf("%d frames, %d presign requests, %d store requests, %v, trouble %v; want %d, %d, %d", came, g.asked.Load(), g.followed.Load(),
 			err, g.direct.Trouble(), frames, asked, followed)
 	}
 }
@@ -87,7 +87,7 @@ func TestSilentStore(t *testing.T) {
 			}
 		}
 		if came, err := g.fetch(t.Context()); came != 0 || err != nil {
-			t.Errorf("%d frames came, %v", came, err)
+			t.Errorf("%d frames arrived, %v", came, err)
 		}
 		<-arrived
 		if !answers {

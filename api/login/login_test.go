@@ -162,7 +162,7 @@ func TestDeviceRefusesAnOddPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := s.Device(t.Context(), func(Prompt) { t.Error("it was shown") }); err == nil {
-		t.Error("it went on")
+		t.Error("the login succeeded")
 	}
 }
 

@@ -159,7 +159,7 @@ func (s *sourceNode) want(t *testing.T, came []int, err error, each int, n []int
 	t.Helper()
 	for _, times := range came {
 		if times != each {
-			t.Errorf("frames came %v times", came)
+			t.Errorf("frames arrived %v times", came)
 			break
 		}
 	}
@@ -178,7 +178,7 @@ func TestFramesComeFromTheStore(t *testing.T) {
 		s.want(t, came, err, 1, []int{5}, []bool{true})
 	}
 	if n := s.DirectBytes(); n != 2*int64(len(s.object)) {
-		t.Errorf("%d bytes came by links, want twice %d", n, len(s.object))
+		t.Errorf("%d bytes were read directly, want twice %d", n, len(s.object))
 	}
 }
 
@@ -202,10 +202,10 @@ func TestFramesOfARangeAreBatched(t *testing.T) {
 	s.want(t, came, err, 1, []int{len(s.frames)}, []bool{true})
 	want := [][]int{{21}, {0}, {1, 2, 3}, {4, 5}, {6}, {7}, {8}, {9}, {10}, {11, 12, 13, 14, 15, 16, 17, 18}, {19, 20}}
 	if fmt.Sprint(s.shown) != fmt.Sprint(want) {
-		t.Errorf("frames came as %v, want %v", s.shown, want)
+		t.Errorf("frames arrived as %v, want %v", s.shown, want)
 	}
 	if n := s.DirectBytes(); n != int64(len(s.object)) {
-		t.Errorf("%d bytes came by links, want %d", n, len(s.object))
+		t.Errorf("%d bytes were read directly, want %d", n, len(s.object))
 	}
 }
 
@@ -254,7 +254,7 @@ func TestStoreFailuresFallBackToTheNode(t *testing.T) {
 			came, err := s.fetch(t.Context(), nil)
 			s.want(t, came, err, 1, []int{5, c.left}, []bool{true, false})
 			if s.again != c.again {
-				t.Errorf("%d frames came again, want %d", s.again, c.again)
+				t.Errorf("%d frames arrived twice, want %d", s.again, c.again)
 			}
 			for n := 1; c.left < 4 && n < maxFailures; n++ { // a store that delivered something is tried again
 				came, err = s.fetch(t.Context(), nil)
@@ -301,7 +301,7 @@ func TestRangesAreReadInParallel(t *testing.T) {
 	s.each = 2
 	all := len(s.frames)
 	if n := s.Connections(member); n != 0 {
-		t.Errorf("%d connections to a store that nobody has read, want 0: not known", n)
+		t.Errorf("%d connections to an untested store, want 0 (unknown)", n)
 	}
 	s.store = s.crowd(1, false)
 	came, err := s.fetch(t.Context(), nil)
@@ -381,7 +381,7 @@ func TestResponseWithoutURLsTestsNoStore(t *testing.T) {
 	})
 	s.want(t, inner, err, 1, []int{1, 5}, []bool{true, true})
 	if n := s.DirectBytes(); n != int64(len(s.object)) {
-		t.Errorf("%d bytes came by links, want %d", n, len(s.object))
+		t.Errorf("%d bytes were read directly, want %d", n, len(s.object))
 	}
 }
 

@@ -14,7 +14,7 @@ import (
 
 // Service is what the handlers need from the node.
 type Service interface {
-	// Member says whether the node that a connection's certificate names belongs to the cluster.
+	// Member reports whether the node that a connection's certificate names belongs to the cluster.
 	Member(node gallery.NodeID) bool
 	// Propose commits a node's own report. This node must be the leader. Other command kinds give gallery.ErrForbidden.
 	Propose(ctx context.Context, from gallery.NodeID, data []byte) ([]byte, error)

@@ -40,7 +40,7 @@ func TestSenderReceivesClassAndShare(t *testing.T) {
 			t.Fatal(err)
 		}
 		if heard != want {
-			t.Errorf("the sender heard %+v, want %+v", heard, want)
+			t.Errorf("the sender received %+v, want %+v", heard, want)
 		}
 	}
 }

@@ -163,6 +163,6 @@ func TestURLIsNotLogged(t *testing.T) {
 		t.Fatalf("got %d, log %q; want the failure in the log", w.Code, log.String())
 	}
 	if strings.Contains(log.String(), good) || strings.Contains(w.Body.String(), good) {
-		t.Errorf("the link is in %q or %q", log.String(), w.Body)
+		t.Errorf("the URL is in %q or %q", log.String(), w.Body)
 	}
 }

@@ -16,7 +16,7 @@ const (
 // maxPath limits the length of a path, in bytes.
 const maxPath = 512
 
-// Owns says whether a path is served here.
+// Owns reports whether a path is served here.
 func Owns(path string) bool {
 	p, _ := locate(path)
 	return p != nowhere
@@ -58,7 +58,7 @@ func isPrefix(segments []string) bool {
 	return isTenant(segments[0])
 }
 
-// isTenant says whether a segment can name a tenant.
+// isTenant reports whether a segment can name a tenant.
 func isTenant(s string) bool {
 	switch strings.ToLower(s) {
 	case "adfs", "common", "organizations":

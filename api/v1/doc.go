@@ -1,4 +1,4 @@
-// Package v1 holds the JSON types of Loggia's own HTTP API. See docs/http-api.md.
+// Package v1 holds the JSON types of Loggia's own HTTP API. See docs/reference/http-api.md.
 //
 // The types and their field comments are published in docs/reference/openapi.json: run make docs after a change.
 package v1

@@ -30,7 +30,7 @@ type LinkRange struct {
 	Frames []LinkFrame `json:"frames"`
 }
 
-// LinkFrame is one frame of a range (docs/formats/frame.md).
+// LinkFrame is one frame of a range (docs/reference/formats/frame.md).
 type LinkFrame struct {
 	Stored uint32      `json:"stored"` // bytes
 	Chunks []LinkChunk `json:"chunks"` // all chunks of the frame, in order

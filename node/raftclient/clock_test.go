@@ -114,7 +114,7 @@ func TestClusterTimeDoesNotJump(t *testing.T) {
 				r.clock.passed += time.Minute
 				r.person(&command.RegionPut{Region: gallery.Region{Name: "a"}})
 				if d := state().Sub(was); d < 45*time.Second || d > 75*time.Second {
-					t.Fatalf("the clock %s jumps by %s: in minute %d the state's time goes on by %s", name, by, minute, d)
+					t.Fatalf("the clock %s jumps by %s: in minute %d cluster time advances by %s", name, by, minute, d)
 				}
 			}
 		}

@@ -72,7 +72,7 @@ func (p *Proposer) Propose(ctx context.Context, h command.Header, c command.Comm
 	return p.appendGuarded(ctx, h, c)
 }
 
-// append timestamps a command and puts it into the log.
+// append timestamps a command and appends it to the Raft log.
 func (p *Proposer) append(ctx context.Context, h command.Header, c command.Command) (command.Result, error) {
 	h.Time = p.Now()
 	data, err := command.Encode(h, c)

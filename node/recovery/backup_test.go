@@ -102,7 +102,7 @@ func FuzzRead(f *testing.F) {
 			t.Fatal(err)
 		}
 		if _, err := ReadBackup(&again, machine.New()); err != nil {
-			t.Errorf("written anew: %v", err)
+			t.Errorf("rewritten: %v", err)
 		}
 	})
 }

@@ -242,7 +242,7 @@ func TestEveryRoute(t *testing.T) {
 			t.Errorf("%s for somebody without a role: %d %s, want 403 before the handler", name, w.Code, w.Body)
 		}
 		if strings.Contains(w.Body.String(), "secret-group") {
-			t.Errorf("%s tells where it lies: %s", name, w.Body)
+			t.Errorf("%s reveals the resource group: %s", name, w.Body)
 		}
 	}
 }

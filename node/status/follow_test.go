@@ -33,7 +33,7 @@ func TestChangesAreSentAtOnce(t *testing.T) {
 				t.Fatal(err)
 			}
 			if took := time.Since(looked); took != want {
-				t.Errorf("a change after %v was told after %v, want %v", after, took, want)
+				t.Errorf("a change after %v was sent after %v, want %v", after, took, want)
 			}
 		})
 	}

@@ -80,7 +80,7 @@ func TestSteps(t *testing.T) {
 				t.Errorf("step %q, want %q", got.Step, x.step)
 			}
 			if got.Step == "paused" && (got.Rate != 0 || got.ETA != 0) {
-				t.Errorf("a paused copy has a rate: %+v", got)
+				t.Errorf("a paused replica has a rate: %+v", got)
 			}
 			for _, text := range x.note {
 				if !strings.Contains(note(got), text) {
@@ -146,7 +146,7 @@ func TestAnyNodeReportsProgress(t *testing.T) {
 	delete(others, worker1)
 	at = at.Add(time.Minute)
 	if got = b.replica(v, row, 0, b.live(t.Context(), v)); got.Age != 60 || got.Sent != 40 {
-		t.Errorf("a minute after the worker was last heard: %+v", got)
+		t.Errorf("a minute after the worker's last response: %+v", got)
 	}
 }
 

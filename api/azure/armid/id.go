@@ -51,10 +51,10 @@ func (id ID) Fold() string { return fold(id.String()) }
 // Equal reports whether two ids name the same thing.
 func (id ID) Equal(other ID) bool { return id.Fold() == other.Fold() }
 
-// IsRoot says whether id is the root, above all subscriptions.
+// IsRoot reports whether id is the root, above all subscriptions.
 func (id ID) IsRoot() bool { return len(id.parts) == 0 }
 
-// Collection says whether id ends in a type: it is a list of resources, or an action on Parent.
+// Collection reports whether id ends in a type: it is a list of resources, or an action on Parent.
 func (id ID) Collection() bool { return len(id.parts)%2 == 1 }
 
 // Name returns the name of the resource, or "" for the root and for a collection.

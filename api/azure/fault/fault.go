@@ -133,7 +133,7 @@ func (f *Fault) Error() string {
 	return string(f.Code) + ": " + f.Message
 }
 
-// Is says whether target is a fault of the same code.
+// Is reports whether target is a fault of the same code.
 func (f *Fault) Is(target error) bool {
 	var other *Fault
 	return errors.As(target, &other) && other.Code == f.Code

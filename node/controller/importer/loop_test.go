@@ -340,7 +340,7 @@ func TestOneLiveNodeRunsEachImport(t *testing.T) {
 		dead[other] = true
 		for i := range 100 {
 			if !loops[self].mine(v, gallery.ImportID(fmt.Sprint(i))) {
-				t.Errorf("import %d is nobody's", i)
+				t.Errorf("import %d is assigned to no node", i)
 			}
 		}
 	})

@@ -49,7 +49,7 @@ func sum512(content string) string    { return fmt.Sprintf("%x", sha512.Sum512([
 func gnu(content, name string) string { return sum256(content) + "  " + name + "\n" }
 func bsd(content, name string) string { return "SHA256 (" + name + ") = " + sum256(content) + "\n" }
 
-// In each layout the wanted file has the content "new". The table in docs/mirrors.md has the same rows.
+// In each layout the wanted file has the content "new". The table in docs/platforms/vendors.md has the same rows.
 func TestVendorLayouts(t *testing.T) {
 	key := pgptest.NewKey(t)
 	others := gnu("other", "other.iso")

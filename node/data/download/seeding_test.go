@@ -37,14 +37,14 @@ func TestSeedEndsWithItsReplication(t *testing.T) {
 	next := r.Begin("disk", h, replicate.NewShare(4))
 	s.End()
 	if r.Of("disk") != next {
-		t.Error("the end of an older copy took the newer one away")
+		t.Error("ending an older seed removed the newer one")
 	}
 	if err := s.LookupAll(make([]chunk.ID, 1), count); err != nil || found != 1 || h.asked != 1 {
 		t.Errorf("after its end %d found, %d asked, %v", found, h.asked, err)
 	}
 	next.End()
 	if r.Of("disk") != nil {
-		t.Error("an ended copy is still there")
+		t.Error("an ended seed is still registered")
 	}
 }
 

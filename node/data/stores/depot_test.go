@@ -54,7 +54,7 @@ func TestWaitingForAViewHonorsTheContext(t *testing.T) {
 		opening, end := context.WithCancel(t.Context())
 		first.Go(func() {
 			if _, err := r.Open(opening, &r.row); !errors.Is(err, context.Canceled) {
-				t.Errorf("who opened: %v", err)
+				t.Errorf("the first caller: %v", err)
 			}
 		})
 		synctest.Wait()
@@ -62,7 +62,7 @@ func TestWaitingForAViewHonorsTheContext(t *testing.T) {
 		defer stop()
 		began := time.Now()
 		if _, err := r.Open(waiting, &r.row); !errors.Is(err, context.DeadlineExceeded) || time.Since(began) != time.Second {
-			t.Errorf("who waited: %v after %s", err, time.Since(began))
+			t.Errorf("the waiting caller: %v after %s", err, time.Since(began))
 		}
 		end()
 		first.Wait()
@@ -200,7 +200,7 @@ func TestWritersSkipDamagedPacks(t *testing.T) {
 		}
 		defer l.Release()
 		if read, written := chunks(l.View, all), chunks(l.Sound, all); read != len(all) || written != len(all)-inBad || inBad == 0 {
-			t.Errorf("of %d chunks, %d in a damaged pack, %d are there for who reads and %d for who writes", len(all), inBad, read, written)
+			t.Errorf("of %d chunks, %d in a damaged pack, %d are visible to readers and %d to writers", len(all), inBad, read, written)
 		}
 	}
 }
