@@ -88,7 +88,7 @@ func TestPermanentProxyErrorsEndAtOnce(t *testing.T) {
 			_, pullErr := c.Disk("g", "i", "1.0.0", -1).Tree(t.Context())
 			_, _, loginErr := c.LoginWithSecret(t.Context(), "id", "secret")
 			for _, err := range []error{pullErr, loginErr, c.DeleteGallery(t.Context(), "g", Precondition{})} {
-				if !errors.Is(err, ErrRejected) || again(err) || errors.Is(err, gallery.ErrNotFound) || gallery.TooLarge(err) != (status == 413) ||
+				if !errors.Is(err, ErrRejected) || resumable(err) || errors.Is(err, gallery.ErrNotFound) || gallery.TooLarge(err) != (status == 413) ||
 					!strings.Contains(err.Error(), advice) || strings.Contains(err.Error(), "html") {
 					t.Errorf("%d: %v", status, err)
 				}

@@ -58,8 +58,8 @@ func TestEndedUploadIsNotResumed(t *testing.T) {
 func TestUploadWaitsForAFullNode(t *testing.T) {
 	for field, want := range map[string]bool{v1.TargetUploads: true, "": false} {
 		_, told := v1.FromError(&gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload", Field: field, Message: "try again later"})
-		if err := v1.ToGallery(told); full(err) != want || !again(err) {
-			t.Errorf("%+v: full %v", told, full(err))
+		if err := v1.ToGallery(told); nodeFull(err) != want || !resumable(err) {
+			t.Errorf("%+v: full %v", told, nodeFull(err))
 		}
 	}
 }
