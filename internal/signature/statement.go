@@ -1,5 +1,5 @@
 // Package signature signs and verifies the statement of a version, using Sigstore bundles and ECDSA P-256 keys.
-// It is deterministic and does no I/O, so the state machine can use it. docs/formats/signature.md has the formats.
+// It is deterministic and does no I/O, so the state machine can use it. docs/reference/formats/signature.md has the formats.
 package signature
 
 import (

@@ -14,7 +14,7 @@ import (
 	"loggia/testing/harness/s3servers"
 )
 
-// transitPolicy is the policy in docs/encryption.md.
+// transitPolicy is the policy in docs/operations/encryption.md.
 const transitPolicy = `path "transit/keys/*" { capabilities = ["read"] }
 path "transit/encrypt/*" { capabilities = ["update"] }
 path "transit/decrypt/*" { capabilities = ["update"] }`

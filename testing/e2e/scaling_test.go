@@ -10,7 +10,7 @@ import (
 	"loggia/api/v1"
 )
 
-// TestScalingGuide follows docs/scaling.md.
+// TestScalingGuide follows docs/operations/scaling.md.
 func TestScalingGuide(t *testing.T) {
 	t.Parallel()
 	c := startDev(t, "a,b", "--zones", "3", "--premium")

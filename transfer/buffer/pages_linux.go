@@ -9,7 +9,7 @@ import (
 const hugePage = 2 << 20
 
 // hugePages requests transparent huge pages for new memory before its first use. In a virtual machine, the kernel took
-// 30 times as long to allocate and clear 4 KiB pages (docs/tuning.md). Adjacent heap memory is affected too. If huge
+// 30 times as long to allocate and clear 4 KiB pages (docs/development/tuning.md). Adjacent heap memory is affected too. If huge
 // pages are unavailable, the call has no effect.
 func hugePages(b []byte) {
 	start := uintptr(unsafe.Pointer(unsafe.SliceData(b)))

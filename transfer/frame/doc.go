@@ -1,5 +1,5 @@
 // Package frame encodes and decodes frames, the unit of compression. A frame holds consecutive chunks, and a header
 // that lists the transforms applied to them.
 //
-// docs/formats/frame.md specifies the format.
+// docs/reference/formats/frame.md specifies the format.
 package frame

@@ -1,4 +1,4 @@
 // Package index maps chunks to the frames that hold them. It uses immutable sorted segment files, read with pread.
 //
-// docs/formats/index.md specifies the format.
+// docs/reference/formats/index.md specifies the format.
 package index

@@ -12,7 +12,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Constants of format version 1 (docs/formats/index.md). Sizes are in bytes.
+// Constants of format version 1 (docs/reference/formats/index.md). Sizes are in bytes.
 const (
 	Version    = 1
 	MaxSegment = 64 << 20 // blobstore.MaxObject

@@ -9,7 +9,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Constants and limits of format version 1 (docs/formats/manifest.md).
+// Constants and limits of format version 1 (docs/reference/formats/manifest.md).
 const (
 	Version = 1
 

@@ -11,7 +11,7 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Constants and limits of format version 1 (docs/formats/wire.md). Lengths are in bytes.
+// Constants and limits of format version 1 (docs/reference/formats/wire.md). Lengths are in bytes.
 const (
 	Version    = 1
 	HeaderSize = 8 // the stream header

@@ -8,7 +8,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// reference holds the published figures of one job (docs/performance.md).
+// reference holds the published figures of one job (docs/reference/performance.md).
 type reference struct {
 	job      string
 	ofPipe   float64 // Loggia's time divided by that of zstd -1 piped to mc
