@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/backoff"
 	"loggia/node/data/stores"
 	"loggia/node/member"
 )
@@ -86,12 +87,7 @@ func (n *Node) afterBootstrap(loop func(context.Context) error) func(context.Con
 // next start completes the work after a crash. It then records that the node has a Raft log, which keeps the node from
 // ever starting with an empty log under the same id (C2).
 func (n *Node) finishBootstrap(ctx context.Context) error {
-	wait := func() {
-		select {
-		case <-time.After(100 * time.Millisecond):
-		case <-ctx.Done():
-		}
-	}
+	wait := func() { _ = backoff.Sleep(ctx, 100*time.Millisecond) } // the loops check ctx
 	for n.id.Bootstrap && ctx.Err() == nil {
 		err := n.bootstrapOnce(ctx)
 		if err == nil {

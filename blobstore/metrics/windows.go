@@ -19,7 +19,7 @@ func newWindows() *windows {
 		"Current adaptive limit on concurrent requests to an object store.", []string{"store", "kind"}, nil)}
 }
 
-// Window exports the concurrency limits that of returns. A later call for the same store replaces the function.
+// Window exports the concurrency limits that the function returns. A later call for the same store replaces the function.
 func (m *Metrics) Window(store string, of func() (reads, writes int)) {
 	m.windows.mu.Lock()
 	defer m.windows.mu.Unlock()

@@ -16,9 +16,10 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/atomicfile"
+	"loggia/internal/backoff"
 	"loggia/internal/outgoing"
 	"loggia/node"
 	"loggia/node/config"
@@ -265,14 +266,7 @@ func joinToken(ctx context.Context, first *node.Node, token, region string) (str
 	}
 }
 
-func pause(ctx context.Context) error {
-	select {
-	case <-time.After(50 * time.Millisecond):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
+func pause(ctx context.Context) error { return backoff.Sleep(ctx, 50*time.Millisecond) }
 
 // WaitReady waits until a node is ready to serve requests.
 func WaitReady(ctx context.Context, n *node.Node) error {
