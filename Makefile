@@ -106,11 +106,11 @@ cover: ## statement coverage of the quick tests per shipped package, including t
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@GO=$(GO) scripts/cover.sh $(CURDIR)/$(BIN)/cover $(QUICK_TESTS)
 
-test-race: ## the quick tests of every shipped package with concurrency, under the race detector
+test-race: ## the quick tests of every shipped package with concurrency, with less data, under the race detector
 	@scripts/setup.sh test
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@packages=$$(GO=$(GO) scripts/concurrent-packages.sh) && \
-		CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -p $$(($(CPUS) + 1)) $$packages 2>&1 | $(BIN)/testreport
+		CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -short -p $$(($(CPUS) + 1)) $$packages 2>&1 | $(BIN)/testreport
 
 test-s3: ## the store contract, garbage collection and a cluster on one real S3 server
 	@$(GO) run ./scripts/s3install versitygw

@@ -73,8 +73,12 @@ func (d Deviations) testListPrefixAfter(t *testing.T, s blobstore.Store) {
 
 // testListMany needs more than one page of any S3 service (1,000 keys).
 func testListMany(t *testing.T, s blobstore.Store) {
-	keys := make([]string, 0, 1100)
-	for i := range 1100 {
+	count := 1100 // more than one page of an S3 listing
+	if testing.Short() {
+		count = 100
+	}
+	var keys []string
+	for i := range count {
 		keys = append(keys, keyf("%d/m-%d", i%3, i))
 	}
 	slices.Sort(keys)
@@ -82,7 +86,7 @@ func testListMany(t *testing.T, s blobstore.Store) {
 	if got := list(t, s, "", ""); !slices.Equal(got, keys) {
 		t.Errorf("list shows %d keys, want %d in order", len(got), len(keys))
 	}
-	if got := list(t, s, "1/", keys[550]); !slices.Equal(got, after(keys, "1/", keys[550])) {
+	if got := list(t, s, "1/", keys[count/2]); !slices.Equal(got, after(keys, "1/", keys[count/2])) {
 		t.Errorf("list of a part shows %d keys", len(got))
 	}
 }

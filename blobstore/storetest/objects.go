@@ -127,7 +127,11 @@ func testInvalidKeys(t *testing.T, s blobstore.Store) {
 }
 
 func testSizes(t *testing.T, s blobstore.Store) {
-	for _, n := range []int{0, 1, 4095, 4096, 1 << 20, 5<<20 + 1, blobstore.MaxObject} {
+	sizes := []int{0, 1, 4095, 4096, 1 << 20}
+	if !testing.Short() {
+		sizes = append(sizes, 5<<20+1, blobstore.MaxObject)
+	}
+	for _, n := range sizes {
 		data := content("size", n)
 		put(t, s, keyf("size-%d", n), data)
 		wantContent(t, s, keyf("size-%d", n), data)

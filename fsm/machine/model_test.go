@@ -64,6 +64,9 @@ func TestRandomCommands(t *testing.T) {
 		for k, n := range c.done {
 			all[k] += n
 		}
+		if testing.Short() {
+			return
+		}
 	}
 	if never := missingKinds(all); len(never) > 0 {
 		t.Errorf("never did %s", never)

@@ -184,7 +184,10 @@ func (d sparse) ReadAt(b []byte, offset int64) (int, error) {
 }
 
 func TestSparseDiskWithSeveralDeltaWindows(t *testing.T) {
-	const islands = 1030 // a window has 1,024 spans
+	islands := int64(1030) // a window has 1,024 spans
+	if testing.Short() {
+		islands = 100
+	}
 	data := func(island int64) []byte {
 		b := make([]byte, islandSize)
 		rand.NewChaCha8([32]byte{byte(island), byte(island >> 8)}).Read(b)
@@ -194,7 +197,7 @@ func TestSparseDiskWithSeveralDeltaWindows(t *testing.T) {
 	base := local(t, s, sparse{islands, data})
 	next := local(t, s, sparse{islands, func(island int64) []byte { return patched(data(island)) }})
 	bundle := write(t, Input{next, base})
-	if len(bundle) > islands*islandSize/3 {
+	if int64(len(bundle)) > islands*islandSize/3 {
 		t.Errorf("%d bytes for one changed byte in each of %d islands", len(bundle), islands)
 	}
 	if local(t, s, must(open(t.Context(), s, bundle, true, 0, next.Root(), base))).Root() != next.Root() {

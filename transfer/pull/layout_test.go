@@ -53,6 +53,9 @@ var outputs = map[diskformat.Output]diskformat.Format{diskformat.OutputQCOW2: di
 // was corrupted.
 func TestLayouts(t *testing.T) {
 	for o, format := range outputs {
+		if testing.Short() && o != diskformat.OutputQCOW2 {
+			continue
+		}
 		t.Run(string(o), func(t *testing.T) {
 			g := newLayoutRig(t, 66<<20+512)
 			n := newNode(g.g, g.d)

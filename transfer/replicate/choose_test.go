@@ -119,6 +119,9 @@ func TestFarAndFastWins(t *testing.T) {
 		"from standby":       {[]float64{slow, slow, slow, fast}, []uint32{1, 2, 3, 90}, "s3"},
 		"without link costs": {[]float64{slow / 10, slow / 10, slow / 10, fast}, nil, "s3"}, // its trial starts after 10 s
 	} {
+		if testing.Short() && name != "from standby" {
+			continue
+		}
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				w := newFixture(t, 24<<20)

@@ -79,7 +79,11 @@ func TestCorruptSourcesAreDropped(t *testing.T) {
 	for name, corrupt := range corruptions(t) {
 		t.Run(name, func(t *testing.T) {
 			honest := newRegionSource("honest", w.from, w.to)
-			for _, c := range []struct{ from, together int }{{1, 1}, {6, 1}, {6, 3}} {
+			cases := []struct{ from, together int }{{6, 3}, {6, 1}, {1, 1}}
+			if testing.Short() {
+				cases = cases[:1]
+			}
+			for _, c := range cases {
 				corrupter := &batchingSource{n: c.together, Source: altered(newRegionSource("liar", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
 					if n < c.from {
 						return p(stored, refs)

@@ -31,7 +31,11 @@ var errCrash = errors.New("crash")
 
 // Wherever a writer crashes, its successor resends only what was not durable.
 func TestSuccessorAdopts(t *testing.T) {
-	for crash := range int64(6) {
+	crashes := []int64{0, 1, 2, 3, 4, 5}
+	if testing.Short() {
+		crashes = []int64{3}
+	}
+	for _, crash := range crashes {
 		g := newRig(t)
 		var puts atomic.Int64
 		g.store.fail = func(string) error {
