@@ -117,8 +117,8 @@ func (m *sharingMatrix) routes(names map[string]string) (all []matrixRoute) {
 			add("GET", gallery+path, "", "read", level, "")
 			add("PATCH", gallery+path, tags, "write", level, "")
 		}
-		add("GET", gallery+"/images", "", "read", levelGallery, "")
-		add("GET", gallery+"/images/base/versions", "", "read", levelImage, "")
+		add("GET", gallery+"/images", "", "read", levelImage, `"base"`)
+		add("GET", gallery+"/images/base/versions", "", "read", levelVersion, "1.0.0")
 		add("DELETE", gallery+version, "", "write", levelVersion, "")
 	}
 	add("POST", m.scopes[levelGallery]+"/share", `{"operationType":"Reset"}`, "share", levelGallery, "")
@@ -161,6 +161,8 @@ func (m *sharingMatrix) expect(p matrixPrincipal, r matrixRoute, state string) (
 	switch {
 	case p.token == "":
 		return pick("401 Unauthenticated", "401 AuthenticationFailed"), false
+	case r.verb == "read" && r.listed != "" && (granted || !strings.HasPrefix(r.path, "/v1/") && slices.Contains(matrixVerbs[p.role], "read")):
+		return "200 ", granted // a list has the rows that the role covers; ARM also returns an empty one
 	case visible, catalog, shared && r.listed != "", granted && r.verb == "read":
 		return "200 ", visible
 	case granted:

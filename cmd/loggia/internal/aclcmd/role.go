@@ -46,7 +46,7 @@ func roleAssignments(env *cli.Env) *cobra.Command {
 func assignmentRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client, args []string) (r v1.AssignmentRequest, err error) {
 	r = v1.AssignmentRequest{Role: args[0], Principal: args[1], Scope: cmd.Flag("scope").Value.String()}
 	if r.Scope != "" {
-		r.Scope, err = conn.Scope.IdOfScope(cmd.Context(), cl, r.Scope)
+		r.Scope, err = conn.Scope.IDOfScope(cmd.Context(), cl, r.Scope)
 	}
 	return r, err
 }
@@ -185,7 +185,7 @@ a similar role, run loggia acl role show.`,
 		}
 		p.RoleName, p.Permissions = args[0], []rolePermission{permission}
 		for i, value := range p.AssignableScopes {
-			id, err := env.Conn.Scope.IdOfScope(cmd.Context(), cl, value)
+			id, err := env.Conn.Scope.IDOfScope(cmd.Context(), cl, value)
 			if err != nil {
 				return err
 			}

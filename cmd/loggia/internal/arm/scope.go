@@ -107,7 +107,7 @@ func (s *Scope) TargetID(cmd *cobra.Command, cl *client.Client, args []string) (
 	case id != nil && len(args) > 0:
 		return "", clierr.Usagef("--scope: %.100q: excludes a gallery argument", *id)
 	case id != nil:
-		scope, err := s.IdOfScope(ctx, cl, *id)
+		scope, err := s.IDOfScope(ctx, cl, *id)
 		return strings.TrimRight(scope, "/"), err
 	case len(args) > 0:
 		return s.idOfTarget(ctx, cl, args[0])
@@ -118,8 +118,8 @@ func (s *Scope) TargetID(cmd *cobra.Command, cl *client.Client, args []string) (
 	return sub.Scope(), err
 }
 
-// IdOfScope converts the value of a --scope flag, which is an ARM id or a short name.
-func (s *Scope) IdOfScope(ctx context.Context, cl *client.Client, value string) (string, error) {
+// IDOfScope converts the value of a --scope flag, which is an ARM id or a short name.
+func (s *Scope) IDOfScope(ctx context.Context, cl *client.Client, value string) (string, error) {
 	if strings.HasPrefix(value, "/") {
 		return value, nil
 	}

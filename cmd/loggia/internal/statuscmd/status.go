@@ -263,9 +263,9 @@ func warnIfWithheld(ui *output.Printer, s v1.VersionStatus) {
 }
 
 // watchLines describes a version for status --watch. The first line is withheldText.
-func (view statusView) watchLines(s v1.VersionStatus) []string {
+func (v statusView) watchLines(s v1.VersionStatus) []string {
 	lines := []string{printable.Line(withheldText(s))}
-	for _, b := range view.bars(s.Regions) {
+	for _, b := range v.bars(s.Regions) {
 		lines = append(lines, b.Text())
 	}
 	return lines
