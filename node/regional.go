@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"loggia/blobstore"
+	"loggia/blobstore/limit"
 	"loggia/blobstore/metrics"
 	"loggia/gallery"
 	"loggia/node/auth/access"
@@ -24,7 +25,6 @@ import (
 	"loggia/node/service"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
-	"loggia/transfer/collect"
 	"loggia/transfer/replicate"
 	"loggia/transfer/serve"
 )
@@ -148,13 +148,13 @@ func (r *regional) buildPeerTransfers() {
 func (r *regional) buildMaintenance() {
 	n := r.n
 	r.claims = &schedule.Claims{Self: n.id.Node, Lease: replication.Lease, Reports: n.reports, Version: n.clusterVersion}
-	asked := collect.Rates{Requests: n.opts.Collection.Requests, Bytes: int64(n.opts.Collection.Bytes)}
+	asked := limit.Rates{Requests: n.opts.Collection.Requests, Bytes: int64(n.opts.Collection.Bytes)}
 	r.collector = gc.New(gc.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
 		Claims: r.claims, Settle: r.strong, Depot: r.depot, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
 		Period: n.opts.Collection.Period, Grace: n.opts.Collection.Grace, Rates: asked, Now: n.clock.Now, Log: r.log("collection")})
 	r.checker = scrub.New(scrub.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
 		Claims: r.claims, Settle: r.strong, Depot: r.depot, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
-		Asked: asked, Own: collect.Rates{Requests: n.opts.Checks.Requests, Bytes: int64(n.opts.Checks.Bytes)},
+		Asked: asked, Own: limit.Rates{Requests: n.opts.Checks.Requests, Bytes: int64(n.opts.Checks.Bytes)},
 		Period: n.opts.Checks.Period, Quick: n.opts.Checks.Quick, Repair: n.opts.Checks.Repair, Now: n.clock.Now, Log: r.log("checking")})
 }
 

@@ -6,7 +6,7 @@ import (
 )
 
 // Rates limits a collector's requests to a store.
-type Rates = limit.Rates
+type Rates limit.Rates
 
 // Pace is limit.Pace.
-func Pace(s blobstore.Store, r Rates) blobstore.Store { return limit.Pace(s, r) }
+func Pace(s blobstore.Store, r Rates) blobstore.Store { return limit.Pace(s, limit.Rates(r)) }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/blobstore"
+	"loggia/blobstore/limit"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/testing/harness/bubble"
@@ -143,7 +144,7 @@ func TestRequestsArePaced(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const rate = 10 // per second
 		r := newHarness(t)
-		r.o.Rates = collect.Rates{Requests: rate}
+		r.o.Rates = limit.Rates{Requests: rate}
 		rnd := servetest.Random(t)
 		r.Publish(1, servetest.NewDisk(rnd, 4<<20))
 		r.Publish(2, servetest.NewDisk(rnd, 2<<20))

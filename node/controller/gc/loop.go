@@ -5,13 +5,13 @@ import (
 	"log/slog"
 	"time"
 
+	"loggia/blobstore/limit"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
 	"loggia/transfer/buffer"
-	"loggia/transfer/collect"
 	"loggia/transfer/frame"
 )
 
@@ -31,7 +31,7 @@ type Options struct {
 	TempDir string
 	Period  time.Duration // between runs on a repository
 	Grace   time.Duration // between Condemn and the first delete
-	Rates   collect.Rates
+	Rates   limit.Rates
 	Now     func() time.Time
 	Log     *slog.Logger
 }
