@@ -54,7 +54,6 @@ type qcow2ViewReader struct {
 	disk io.ReaderAt
 }
 
-// ReadAt implements io.ReaderAt.
 func (r qcow2ViewReader) ReadAt(p []byte, off int64) (int, error) {
 	n, eof, err := clip(p, off, r.size)
 	done := 0

@@ -82,7 +82,6 @@ func vhdGeometry(total int64) (cylinders uint16, heads, sectors byte) {
 // Size is the length of the file in bytes.
 func (v *FixedVHD) Size() int64 { return v.size + SectorSize }
 
-// ReadAt implements io.ReaderAt.
 func (v *FixedVHD) ReadAt(p []byte, off int64) (int, error) {
 	n, eof, err := clip(p, off, v.Size())
 	if err != nil || n == 0 {

@@ -27,7 +27,6 @@ type healthMetrics struct {
 	version string
 }
 
-// Describe implements prometheus.Collector.
 func (healthMetrics) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descStoreFull, descStoreCapacity, descStoreUsed,
@@ -37,7 +36,6 @@ func (healthMetrics) Describe(out chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector.
 func (h healthMetrics) Collect(out chan<- prometheus.Metric) {
 	emit := func(d *prometheus.Desc, value float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)

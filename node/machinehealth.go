@@ -30,7 +30,6 @@ type machineHealth struct {
 	backups *backup.Scheduler
 }
 
-// Describe implements prometheus.Collector.
 func (machineHealth) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{
 		descDataDiskSize, descDataDiskFree, descBackupLast, descBackupInterval, descKeysUnreadable,
@@ -39,7 +38,6 @@ func (machineHealth) Describe(out chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector.
 func (h machineHealth) Collect(out chan<- prometheus.Metric) {
 	emit := func(d *prometheus.Desc, value float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)

@@ -184,7 +184,6 @@ func setTags(t schema.Tree, m map[string]string) {
 // jsonText is a value that is already encoded as JSON.
 type jsonText []byte
 
-// MarshalJSON implements json.Marshaler.
 func (j jsonText) MarshalJSON() ([]byte, error) { return j, nil }
 
 // kept decodes a row's stored ARM body, which holds the members that Loggia only echoes.

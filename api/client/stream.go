@@ -38,14 +38,12 @@ func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser,
 	return &timedBody{resp.Body, t, cancel, stallTimeout}, nil // if the timer has just fired, the first Read fails
 }
 
-// Read implements io.Reader.
 func (m *timedBody) Read(b []byte) (int, error) {
 	m.timer.Reset(m.timeout)
 	defer m.timer.Stop()
 	return m.ReadCloser.Read(b)
 }
 
-// Close implements io.Closer.
 func (m *timedBody) Close() error {
 	defer m.end()
 	return m.ReadCloser.Close()

@@ -81,7 +81,6 @@ type smallWrites struct {
 	sent int64
 }
 
-// Write implements io.Writer.
 func (w *smallWrites) Write(p []byte) (done int, err error) {
 	for done < len(p) && err == nil {
 		var n int

@@ -35,7 +35,6 @@ func (m *moving) left() time.Duration {
 	return min(ioTimeout, ioTimeout+time.Duration(m.came)*time.Second/minBytesPerSecond-m.spent)
 }
 
-// Read implements io.Reader.
 func (m *moving) Read(b []byte) (int, error) {
 	// Setting a deadline fails only without a connection, as in tests. It is cleared right after the read, because the
 	// server keeps reading to detect a closed connection, and a timeout there would cancel the request.
@@ -60,7 +59,6 @@ type flowing struct {
 	c *http.ResponseController
 }
 
-// Write implements io.Writer.
 func (f *flowing) Write(b []byte) (int, error) {
 	// The deadline is cleared afterwards, or it would also affect the next response on this connection.
 	_ = f.c.SetWriteDeadline(time.Now().Add(ioTimeout))

@@ -41,7 +41,6 @@ var methods = map[endpoint][]string{
 	keysPlace: {http.MethodGet, http.MethodHead}, tokenPlace: {http.MethodPost},
 }
 
-// ServeHTTP implements http.Handler.
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	where, prefix := locate(r.URL.Path)
 	w.Header().Set("X-Content-Type-Options", "nosniff")

@@ -35,10 +35,8 @@ func (p Position) String() string {
 	return fmt.Sprintf("%s:%d:%d", p.Cluster, p.Generation, p.Index)
 }
 
-// MarshalText implements encoding.TextMarshaler.
 func (p Position) MarshalText() ([]byte, error) { return []byte(p.String()), nil }
 
-// UnmarshalText implements encoding.TextUnmarshaler.
 func (p *Position) UnmarshalText(text []byte) error {
 	if string(text) == "none" {
 		*p = Position{}

@@ -83,7 +83,6 @@ func (b *body) Read(p []byte) (int, error) {
 
 func (b *body) Close() error { return b.f.Close() }
 
-// Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
 	if err := begin(ctx, "stat", key); err != nil {
 		return blobstore.Info{}, err

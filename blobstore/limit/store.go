@@ -72,7 +72,6 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return err
 }
 
-// Get implements blobstore.Store.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
 	slot, err := s.l.acquire(ctx, s.l.reads)
 	if err != nil {
@@ -115,7 +114,6 @@ func (r *reader) Close() error {
 	return r.body.Close()
 }
 
-// Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (info blobstore.Info, err error) {
 	err = s.withSlot(ctx, s.l.reads, "stat", key, func() error {
 		info, err = s.next.Stat(ctx, key)
@@ -143,7 +141,6 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	})
 }
 
-// Delete implements blobstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	return s.withSlot(ctx, s.l.writes, "delete", key, func() error { return s.next.Delete(ctx, key) })
 }

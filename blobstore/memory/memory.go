@@ -38,7 +38,6 @@ func New(now func() time.Time, total int64) *Store {
 	return &Store{now: now, total: total, objects: map[string]object{}}
 }
 
-// Put implements blobstore.Store.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	if err := check(ctx, "put", key, data); err != nil {
 		return err
@@ -102,7 +101,6 @@ func (s *Store) find(ctx context.Context, op, key string) (object, error) {
 	return o, nil
 }
 
-// Get implements blobstore.Store.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
 	o, err := s.find(ctx, "get", key)
 	if err != nil {
@@ -130,7 +128,6 @@ func (b *body) Read(p []byte) (int, error) {
 
 func (b *body) Close() error { return nil }
 
-// Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
 	o, err := s.find(ctx, "stat", key)
 	if err != nil {
@@ -172,7 +169,6 @@ func (s *Store) matching(prefix, after string) []blobstore.Info {
 	return found
 }
 
-// Delete implements blobstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	if err := blobstore.CheckKey(key); err != nil {
 		return fmt.Errorf("delete: %w", err)
@@ -199,7 +195,6 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	return s.set("copy", to, o.data)
 }
 
-// Capacity implements blobstore.Store.
 func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 	if err := ctx.Err(); err != nil {
 		return blobstore.Capacity{}, fmt.Errorf("capacity: %w", err)

@@ -43,7 +43,6 @@ func (s *Store) begin(op string) func(error) {
 	}
 }
 
-// Put implements blobstore.Store.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	end := s.begin("put")
 	err := s.next.Put(ctx, key, data)
@@ -89,7 +88,6 @@ func (r *reader) Close() error {
 	return err
 }
 
-// Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
 	end := s.begin("stat")
 	info, err := s.next.Stat(ctx, key)
@@ -105,7 +103,6 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	return err
 }
 
-// Delete implements blobstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	end := s.begin("delete")
 	err := s.next.Delete(ctx, key)
@@ -121,7 +118,6 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	return err
 }
 
-// Capacity implements blobstore.Store.
 func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 	end := s.begin("capacity")
 	c, err := s.next.Capacity(ctx)

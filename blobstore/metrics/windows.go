@@ -26,10 +26,8 @@ func (m *Metrics) Window(store string, of func() (reads, writes int)) {
 	m.windows.of[store] = of
 }
 
-// Describe implements prometheus.Collector.
 func (w *windows) Describe(c chan<- *prometheus.Desc) { c <- w.desc }
 
-// Collect implements prometheus.Collector.
 func (w *windows) Collect(c chan<- prometheus.Metric) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

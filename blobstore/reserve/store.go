@@ -80,17 +80,14 @@ func (s *Store) claim(n int64, useFloor bool) error {
 	return refused
 }
 
-// Get implements blobstore.Store.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
 	return s.next.Get(ctx, key, off, n)
 }
 
-// Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
 	return s.next.Stat(ctx, key)
 }
 
-// List implements blobstore.Store.
 func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstore.Info) error) error {
 	return s.next.List(ctx, prefix, after, fn)
 }

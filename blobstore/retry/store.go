@@ -39,7 +39,6 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return s.repeat(ctx, "put", key, func() error { return s.next.Put(ctx, key, data) })
 }
 
-// Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (info blobstore.Info, err error) {
 	err = s.repeat(ctx, "stat", key, func() error {
 		info, err = s.next.Stat(ctx, key)
@@ -48,7 +47,6 @@ func (s *Store) Stat(ctx context.Context, key string) (info blobstore.Info, err 
 	return info, err
 }
 
-// Delete implements blobstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	return s.repeat(ctx, "delete", key, func() error { return s.next.Delete(ctx, key) })
 }
@@ -61,7 +59,6 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	return s.repeat(ctx, "copy", to, func() error { return blobstore.Copy(ctx, s.next, from, to) })
 }
 
-// Capacity implements blobstore.Store.
 func (s *Store) Capacity(ctx context.Context) (c blobstore.Capacity, err error) {
 	err = s.repeat(ctx, "capacity", "", func() error {
 		c, err = s.next.Capacity(ctx)
@@ -126,7 +123,6 @@ func (r *reader) open() error {
 	}
 }
 
-// Read implements io.Reader.
 func (r *reader) Read(p []byte) (int, error) {
 	for r.err == nil {
 		n, err := r.body.Read(p)
@@ -162,7 +158,6 @@ func (r *reader) recover(err error) error {
 	return nil
 }
 
-// Close implements io.Closer.
 func (r *reader) Close() error {
 	if r.err == nil {
 		r.err = io.ErrClosedPipe

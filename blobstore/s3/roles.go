@@ -88,7 +88,6 @@ type singleOrigin struct {
 	next   http.RoundTripper
 }
 
-// RoundTrip implements http.RoundTripper.
 func (t singleOrigin) RoundTrip(req *http.Request) (*http.Response, error) {
 	if origin := req.URL.Scheme + "://" + req.URL.Host; !strings.EqualFold(origin, t.origin) {
 		if req.Body != nil {

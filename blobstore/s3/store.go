@@ -80,7 +80,6 @@ func begin(ctx context.Context, op, key string) error {
 	return wrap(ctx, op, key, ctx.Err())
 }
 
-// Stat implements blobstore.Store.
 func (s *Store) Stat(ctx context.Context, key string) (blobstore.Info, error) {
 	if err := begin(ctx, "stat", key); err != nil {
 		return blobstore.Info{}, err
@@ -184,7 +183,6 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	return wrap(ctx, "list", prefix, ctx.Err()) // the iterator ends silently on cancellation
 }
 
-// Delete implements blobstore.Store.
 func (s *Store) Delete(ctx context.Context, key string) error {
 	if err := begin(ctx, "delete", key); err != nil {
 		return err

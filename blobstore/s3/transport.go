@@ -16,7 +16,6 @@ type checked struct{ next http.RoundTripper }
 // maxDocument limits the response to a copy or a listing (1,000 escaped keys of 1 KiB, with their XML tags).
 const maxDocument = 16 << 20
 
-// RoundTrip implements http.RoundTripper.
 func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 	resp, err := c.next.RoundTrip(unwrapBody(req))
 	if err == nil && resp.StatusCode == http.StatusNotFound && req.Method == http.MethodGet {

@@ -38,7 +38,6 @@ func (a *accepted) keep(c net.Conn) net.Conn {
 	return k
 }
 
-// Close implements net.Conn.
 func (c *acceptedConn) Close() error {
 	c.owner.mu.Lock()
 	delete(c.owner.conns, c)

@@ -18,7 +18,6 @@ type PeerConn struct {
 // peerListener wraps each connection in a PeerConn with the node's ID.
 type peerListener struct{ *queue }
 
-// Accept implements net.Listener.
 func (l peerListener) Accept() (net.Conn, error) {
 	for {
 		c, err := l.queue.Accept()

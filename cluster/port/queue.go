@@ -29,7 +29,6 @@ func (q *queue) enqueue(ctx context.Context, c net.Conn) bool {
 	return false
 }
 
-// Accept implements net.Listener.
 func (q *queue) Accept() (net.Conn, error) {
 	select {
 	case c := <-q.conns:
@@ -39,11 +38,9 @@ func (q *queue) Accept() (net.Conn, error) {
 	}
 }
 
-// Close implements net.Listener.
 func (q *queue) Close() error {
 	q.stop()
 	return nil
 }
 
-// Addr implements net.Listener.
 func (q *queue) Addr() net.Addr { return q.addr }

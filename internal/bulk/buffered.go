@@ -19,5 +19,4 @@ func newBufferedConn(c net.Conn) *bufferedConn {
 	return &bufferedConn{c, bufio.NewReaderSize(c, readAhead)}
 }
 
-// Read implements net.Conn.
 func (a *bufferedConn) Read(b []byte) (int, error) { return a.buffered.Read(b) }

@@ -32,7 +32,6 @@ type limited struct {
 	left int64
 }
 
-// Write implements io.Writer.
 func (l *limited) Write(b []byte) (int, error) {
 	fit := b[:min(int64(len(b)), l.left)]
 	n, err := l.w.Write(fit)

@@ -63,7 +63,6 @@ type layer struct {
 	size   int64
 }
 
-// ReadAt implements io.ReaderAt.
 func (l layer) ReadAt(p []byte, offset int64) (n int, err error) {
 	if offset < 0 {
 		return 0, fmt.Errorf("read a layer at the negative offset %d", offset)

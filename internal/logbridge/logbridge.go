@@ -30,7 +30,6 @@ var marks = []struct {
 	{"[INFO]", slog.LevelDebug}, {"[DEBUG]", slog.LevelDebug - 4}, {"[TRACE]", slog.LevelDebug - 8},
 }
 
-// Write implements io.Writer.
 func (w lines) Write(b []byte) (int, error) {
 	for line := range bytes.Lines(b) {
 		text, level := split(strings.TrimSpace(string(line)))

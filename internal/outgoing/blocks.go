@@ -74,7 +74,6 @@ func (f *Blocks) Close() error {
 	return f.spool.Close()
 }
 
-// ReadAt implements io.ReaderAt.
 func (f *Blocks) ReadAt(p []byte, off int64) (int, error) {
 	if off < 0 {
 		return 0, fmt.Errorf("read at %d: negative", off)

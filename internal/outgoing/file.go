@@ -192,7 +192,6 @@ func (f *File) Close() error {
 	return f.spool.Close()
 }
 
-// ReadAt implements io.ReaderAt.
 func (f *File) ReadAt(p []byte, off int64) (int, error) {
 	if f.spool != nil {
 		return f.spool.ReadAt(p, off)

@@ -52,7 +52,6 @@ type byOrigin struct {
 	listed, unlisted transport
 }
 
-// RoundTrip implements http.RoundTripper.
 func (t byOrigin) RoundTrip(req *http.Request) (*http.Response, error) {
 	if t.rules.lists(req.URL) {
 		return t.listed.RoundTrip(req)

@@ -17,7 +17,6 @@ import (
 	"loggia/gallery/rbac"
 )
 
-// Roles implements manage.Services.Roles.
 func (s *Roles) Roles(ctx context.Context) ([]rbac.Role, error) {
 	tenant, err := s.tenant(ctx, "")
 	if err != nil {
@@ -59,7 +58,6 @@ func withNames(v *state.View, a *gallery.RoleAssignment) resource.Assignment {
 	return out
 }
 
-// Assignments implements manage.Services.Roles.
 func (s *Roles) Assignments(ctx context.Context, principal string) ([]resource.Assignment, error) {
 	v := s.o.State()
 	rows := v.AssignmentsUnder(gallery.RootScope)
@@ -106,7 +104,6 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 	return id.String(), sub.Tenant, nil
 }
 
-// Assign implements manage.Services.Roles.
 func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.Assignment, error) {
 	v := s.o.State()
 	scope, tenant, err := s.scope(ctx, v, r.Scope)
@@ -155,7 +152,6 @@ func (s *Roles) assignee(ctx context.Context, v *state.View, name string, tenant
 	return s.principal(ctx, v, name, tenant)
 }
 
-// UnassignRole implements manage.Services.Roles.
 func (s *Roles) UnassignRole(ctx context.Context, r gallery.RoleAssignment) error {
 	v := s.o.State()
 	scope, tenant, err := s.scope(ctx, v, r.Scope)

@@ -36,7 +36,6 @@ type Server struct {
 	Voter   bool
 }
 
-// Regions implements manage.Services.Cluster.
 func (s *Cluster) Regions(context.Context) ([]v1.Region, error) {
 	v := s.o.State()
 	var out []v1.Region
@@ -46,7 +45,6 @@ func (s *Cluster) Regions(context.Context) ([]v1.Region, error) {
 	return out, nil
 }
 
-// Region implements manage.Services.Cluster.
 func (s *Cluster) Region(_ context.Context, name string) (v1.Region, error) {
 	r, err := gallery.ParseRegionName(name)
 	if err != nil {
@@ -70,7 +68,6 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 	return out
 }
 
-// Members implements manage.Services.Cluster.
 func (s *Cluster) Members(context.Context) ([]v1.Member, error) {
 	leader, _ := s.o.Cluster.Leader()
 	out := []v1.Member{}
@@ -115,7 +112,6 @@ func (s *Cluster) ForceRemoveMember(ctx context.Context, name string) error {
 	return err
 }
 
-// RaftPeers implements manage.Services.Cluster.
 func (s *Cluster) RaftPeers(context.Context) ([]v1.RaftPeer, error) {
 	servers, err := s.o.Cluster.Servers()
 	if err != nil {
@@ -134,7 +130,6 @@ func (s *Cluster) RaftPeers(context.Context) ([]v1.RaftPeer, error) {
 	return out, nil
 }
 
-// TransferLeadership implements manage.Services.Cluster.
 func (s *Cluster) TransferLeadership(ctx context.Context) error {
 	return s.o.Cluster.TransferLeadership(ctx)
 }

@@ -9,7 +9,6 @@ import (
 	"loggia/gallery"
 )
 
-// Collections implements manage.Services.Cluster.
 func (s *Cluster) Collections(_ context.Context, region, store string) (v1.Collections, error) {
 	v := s.o.State()
 	out := v1.Collections{Value: []v1.Collection{}}
@@ -72,7 +71,6 @@ func (s *Cluster) Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecti
 	return v1.Collecting{Request: asked.Index, Repositories: asked.Count}, err
 }
 
-// SwitchCollection implements manage.Services.Cluster.
 func (s *Cluster) SwitchCollection(ctx context.Context, off bool) error {
 	_, err := s.propose(ctx, &command.ClusterSetCollection{Off: off})
 	return err

@@ -10,7 +10,6 @@ import (
 	"loggia/gallery"
 )
 
-// Distances implements manage.Services.Cluster.
 func (s *Cluster) Distances(context.Context) ([]gallery.Distance, error) {
 	return values(s.o.State().Distances()), nil
 }
@@ -38,7 +37,6 @@ func pairOf(r gallery.RegionPair) (gallery.RegionPair, error) {
 	return p, p.Validate()
 }
 
-// PutDistance implements manage.Services.Cluster.
 func (s *Cluster) PutDistance(ctx context.Context, d gallery.Distance) (_ gallery.Distance, err error) {
 	if d.Pair, err = pairOf(d.Pair); err != nil {
 		return d, err
@@ -46,7 +44,6 @@ func (s *Cluster) PutDistance(ctx context.Context, d gallery.Distance) (_ galler
 	return put[gallery.Distance](ctx, s.core, &command.DistancePut{Distance: d})
 }
 
-// RemoveDistance implements manage.Services.Cluster.
 func (s *Cluster) RemoveDistance(ctx context.Context, r gallery.RegionPair) error {
 	p, err := pairOf(r)
 	if err != nil {

@@ -16,7 +16,6 @@ import (
 	"loggia/internal/backoff"
 )
 
-// Me implements manage.Services.Identity.
 func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 	p, _ := authn.From(ctx)
 	out := v1.Identity{ID: string(p.ID), Kind: string(p.Kind), Name: p.Name, ClientID: string(p.AppID), Tenant: string(p.Tenant), Expires: p.Until}
@@ -33,7 +32,6 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 	return out, nil
 }
 
-// Bootstrap implements manage.Services.Identity.
 func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Bootstrap, error) {
 	c, err := s.defaults(s.o.State())
 	if err != nil {

@@ -21,7 +21,6 @@ func (s *Identity) issuer(ctx context.Context, name string) (*gallery.Issuer, er
 	return nil, notFound("find issuer", name)
 }
 
-// Issuers implements manage.Services.Identity.
 func (s *Identity) Issuers(ctx context.Context) ([]gallery.Issuer, error) {
 	var out []gallery.Issuer
 	for _, i := range s.o.State().Issuers() {
@@ -32,7 +31,6 @@ func (s *Identity) Issuers(ctx context.Context) ([]gallery.Issuer, error) {
 	return out, nil
 }
 
-// CreateIssuer implements manage.Services.Identity.
 func (s *Identity) CreateIssuer(ctx context.Context, row gallery.Issuer) (gallery.Issuer, error) {
 	tenant, err := s.tenant(ctx, string(row.Tenant))
 	if err != nil {
@@ -45,7 +43,6 @@ func (s *Identity) CreateIssuer(ctx context.Context, row gallery.Issuer) (galler
 	return put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{Absent: true}})
 }
 
-// DeleteIssuer implements manage.Services.Identity.
 func (s *Identity) DeleteIssuer(ctx context.Context, name string) error {
 	i, err := s.issuer(ctx, name)
 	if err != nil {

@@ -24,7 +24,6 @@ func withIssuerName(v *state.View, p *gallery.Principal) resource.Principal {
 	return out
 }
 
-// Principals implements manage.Services.Identity.
 func (s *Identity) Principals(ctx context.Context, kind gallery.PrincipalKind) ([]resource.Principal, error) {
 	if kind != "" && !kind.Valid() {
 		return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "kind", Message: "must be User, Group or ServicePrincipal"}
@@ -43,7 +42,6 @@ func (s *Identity) Principals(ctx context.Context, kind gallery.PrincipalKind) (
 	return out, nil
 }
 
-// Principal implements manage.Services.Identity.
 func (s *Identity) Principal(ctx context.Context, name string) (resource.Principal, error) {
 	v := s.o.State()
 	p, err := s.principal(ctx, v, name)
@@ -53,7 +51,6 @@ func (s *Identity) Principal(ctx context.Context, name string) (resource.Princip
 	return withIssuerName(v, p), nil
 }
 
-// CreatePrincipal implements manage.Services.Identity.
 func (s *Identity) CreatePrincipal(ctx context.Context, p gallery.Principal) (resource.Principal, error) {
 	tenant, err := s.tenant(ctx, string(p.Tenant))
 	if err != nil {
@@ -85,7 +82,6 @@ func (s *Identity) putPrincipal(ctx context.Context, c command.Command) (resourc
 	return withIssuerName(s.o.State(), &p), nil
 }
 
-// PatchPrincipal implements manage.Services.Identity.
 func (s *Identity) PatchPrincipal(ctx context.Context, name string, newName *string, disabled *bool) (resource.Principal, error) {
 	v := s.o.State()
 	p, err := s.principal(ctx, v, name)
@@ -104,7 +100,6 @@ func (s *Identity) PatchPrincipal(ctx context.Context, name string, newName *str
 	return withIssuerName(v, p), nil
 }
 
-// DeletePrincipal implements manage.Services.Identity.
 func (s *Identity) DeletePrincipal(ctx context.Context, name string) error {
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
@@ -133,7 +128,6 @@ func (s *Identity) newSecret(secrets secretSource, chosen, name, ttl string) (ga
 	return tokens.SecretOf(id, secrets.clientSecret(id, chosen), name, s.o.Now().Add(life))
 }
 
-// AddSecret implements manage.Services.Identity.
 func (s *Identity) AddSecret(ctx context.Context, name, label, text, ttl string) (gallery.Secret, string, error) {
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
@@ -154,7 +148,6 @@ func (s *Identity) AddSecret(ctx context.Context, name, label, text, ttl string)
 	return secrets.findClientSecret(&made, text)
 }
 
-// RemoveSecret implements manage.Services.Identity.
 func (s *Identity) RemoveSecret(ctx context.Context, name, secret string) error {
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
@@ -164,7 +157,6 @@ func (s *Identity) RemoveSecret(ctx context.Context, name, secret string) error 
 	return err
 }
 
-// PutKey implements manage.Services.Identity.
 func (s *Identity) PutKey(ctx context.Context, name string, key gallery.PublicKey) (resource.Principal, error) {
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
@@ -178,7 +170,6 @@ func (s *Identity) PutKey(ctx context.Context, name string, key gallery.PublicKe
 	return s.putPrincipal(ctx, &command.PrincipalPut{Principal: row, If: command.Precondition{ETag: p.ETag}})
 }
 
-// RemoveKey implements manage.Services.Identity.
 func (s *Identity) RemoveKey(ctx context.Context, name, key string) error {
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
@@ -196,12 +187,10 @@ func without(keys []gallery.PublicKey, id string) []gallery.PublicKey {
 	return slices.DeleteFunc(slices.Clone(keys), func(k gallery.PublicKey) bool { return k.ID == id })
 }
 
-// Join implements manage.Services.Identity.
 func (s *Identity) Join(ctx context.Context, name, group string) (resource.Principal, error) {
 	return s.setMember(ctx, name, group, true)
 }
 
-// Leave implements manage.Services.Identity.
 func (s *Identity) Leave(ctx context.Context, name, group string) error {
 	_, err := s.setMember(ctx, name, group, false)
 	return err

@@ -10,7 +10,6 @@ import (
 	"loggia/gallery"
 )
 
-// Limits implements manage.Services.Cluster.
 func (s *Cluster) Limits(context.Context) ([]gallery.Limit, error) {
 	return values(s.o.State().Limits()), nil
 }
@@ -47,7 +46,6 @@ func limitKey(v *state.View, k gallery.LimitKey) (_ gallery.LimitKey, err error)
 	return k, k.Validate()
 }
 
-// PutLimit implements manage.Services.Cluster.
 func (s *Cluster) PutLimit(ctx context.Context, l gallery.Limit) (_ gallery.Limit, err error) {
 	if l.Key, err = limitKey(s.o.State(), l.Key); err != nil {
 		return l, err
@@ -55,7 +53,6 @@ func (s *Cluster) PutLimit(ctx context.Context, l gallery.Limit) (_ gallery.Limi
 	return put[gallery.Limit](ctx, s.core, &command.LimitPut{Limit: l})
 }
 
-// RemoveLimit implements manage.Services.Cluster.
 func (s *Cluster) RemoveLimit(ctx context.Context, k gallery.LimitKey) error {
 	k, err := limitKey(s.o.State(), k)
 	if err != nil {
@@ -65,14 +62,12 @@ func (s *Cluster) RemoveLimit(ctx context.Context, k gallery.LimitKey) error {
 	return err
 }
 
-// Pause implements manage.Services.Galleries.
 func (s *Galleries) Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
 	return s.steer(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
 		return &command.TransferPause{Version: ref, Regions: r}
 	})
 }
 
-// Resume implements manage.Services.Galleries.
 func (s *Galleries) Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
 	return s.steer(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
 		return &command.TransferResume{Version: ref, Regions: r}

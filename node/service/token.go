@@ -12,7 +12,6 @@ import (
 	"loggia/gallery"
 )
 
-// Tokens implements manage.Services.Identity.
 func (s *Identity) Tokens(ctx context.Context) ([]gallery.AccessToken, error) {
 	v := s.o.State()
 	return slices.DeleteFunc(values(v.AccessTokens()), func(t gallery.AccessToken) bool { return !s.mayTouch(ctx, v, &t) }), nil
@@ -41,7 +40,6 @@ func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string)
 	return t, authn.FormatToken(string(t.ID), secret), err
 }
 
-// DeleteToken implements manage.Services.Identity.
 func (s *Identity) DeleteToken(ctx context.Context, id string) error {
 	v := s.o.State()
 	if t := v.AccessToken(gallery.TokenID(id)); t != nil && !s.mayTouch(ctx, v, t) {

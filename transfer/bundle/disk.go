@@ -210,7 +210,6 @@ func (d *Disk) NextData(offset int64) (start, end int64, err error) {
 	return start, end, nil
 }
 
-// ReadAt implements io.ReaderAt.
 func (d *Disk) ReadAt(b []byte, offset int64) (int, error) {
 	if offset < 0 {
 		return 0, fmt.Errorf("negative offset %d", offset)

@@ -15,7 +15,6 @@ type Writer struct {
 // NewWriter returns a writer to w. Its waits end with ctx.
 func NewWriter(ctx context.Context, w io.Writer, f *Flow) *Writer { return &Writer{ctx, w, f} }
 
-// Write implements io.Writer.
 func (w *Writer) Write(b []byte) (n int, err error) {
 	for {
 		part := b[n:]
@@ -42,7 +41,6 @@ type Reader struct {
 // NewReader returns a reader of r. Its waits end with ctx.
 func NewReader(ctx context.Context, r io.Reader, f *Flow) *Reader { return &Reader{ctx, r, f} }
 
-// Read implements io.Reader.
 func (r *Reader) Read(b []byte) (int, error) {
 	if most := r.flow.piece(); most > 0 && len(b) > most {
 		b = b[:most]

@@ -78,7 +78,6 @@ type Busy struct {
 	After time.Duration // when to retry
 }
 
-// Error implements error.
 func (b *Busy) Error() string { return fmt.Sprintf("busy for %s", b.After) }
 
 // Errors that end a run. A later run resumes from the data that was stored.

@@ -21,7 +21,6 @@ func newError(status int, code, format string, values ...any) *registryError {
 	return &registryError{status: status, Code: code, Message: fmt.Sprintf(format, values...)}
 }
 
-// Error implements error.
 func (e *registryError) Error() string { return e.Message }
 
 // codes translates the statuses of Loggia's own errors. The specification has no code for server errors, so those get

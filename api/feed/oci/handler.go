@@ -32,7 +32,6 @@ func Handler(catalog feed.Catalog, server *fileserver.Server, base func(*http.Re
 	return &handler{catalog: catalog, server: server, base: base, log: log, pulls: newPulls()}
 }
 
-// ServeHTTP implements http.Handler.
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Docker-Distribution-Api-Version", "registry/2.0")
 	w.Header().Set("X-Content-Type-Options", "nosniff")

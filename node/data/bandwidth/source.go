@@ -152,7 +152,6 @@ type counter struct {
 	n *atomic.Int64
 }
 
-// Read implements io.Reader.
 func (c counter) Read(b []byte) (int, error) {
 	n, err := c.Reader.Read(b)
 	c.n.Add(int64(n))

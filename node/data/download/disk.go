@@ -29,7 +29,6 @@ const windowBytes = 1 << 20
 // Size returns the length in bytes.
 func (d *Disk) Size() int64 { return d.root.Length }
 
-// ReadAt implements io.ReaderAt.
 func (d *Disk) ReadAt(p []byte, off int64) (int, error) {
 	if off < 0 {
 		return 0, fmt.Errorf("read disk at %d: negative offset", off)

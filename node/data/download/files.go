@@ -34,7 +34,6 @@ func NewFiles(r *Reader) *Files {
 // unbuffered bypasses the read-ahead of a Disk. The HTTP handler knows the range and bounds its own buffers.
 type unbuffered struct{ *Disk }
 
-// ReadAt implements io.ReaderAt.
 func (d unbuffered) ReadAt(p []byte, off int64) (int, error) {
 	n, err := d.readAt(d.ctx, d.root, p, off)
 	if err == io.EOF {

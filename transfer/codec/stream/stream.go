@@ -97,7 +97,6 @@ func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 	return out, nil
 }
 
-// Read implements io.Reader.
 func (r *Reader) Read(p []byte) (int, error) {
 	n, err := r.r.Read(p)
 	if err != nil && err != io.EOF {

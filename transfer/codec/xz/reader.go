@@ -48,7 +48,6 @@ func (c *counted) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// Read implements io.Reader.
 func (r *Reader) Read(p []byte) (int, error) {
 	for len(r.left) == 0 && r.err == nil && len(p) > 0 {
 		r.err = r.next()

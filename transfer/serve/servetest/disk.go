@@ -22,7 +22,6 @@ type Disk []byte
 // Size returnsthe disk's length in bytes.
 func (d Disk) Size() int64 { return int64(len(d)) }
 
-// ReadAt implements io.ReaderAt.
 func (d Disk) ReadAt(p []byte, off int64) (int, error) { return bytes.NewReader(d).ReadAt(p, off) }
 
 // NextData reports the rest of the disk as data.

@@ -128,7 +128,6 @@ func acceptDays(flag *pflag.Flag) {
 
 type durationFlag struct{ pflag.Value }
 
-// Set implements pflag.Value.
 func (f durationFlag) Set(text string) error {
 	d, err := textinput.ParseDuration(text)
 	if err != nil {
@@ -137,7 +136,6 @@ func (f durationFlag) Set(text string) error {
 	return f.Value.Set(d.String())
 }
 
-// String implements pflag.Value.
 func (f durationFlag) String() string {
 	d, _ := time.ParseDuration(f.Value.String()) // written by time.Duration.String
 	return textinput.FormatDuration(d)
@@ -157,5 +155,4 @@ type choiceFlag struct {
 	choices []string
 }
 
-// Set implements pflag.Value.
 func (f *choiceFlag) Set(text string) error { return f.Value.Set(textinput.Choice(text, f.choices...)) }
