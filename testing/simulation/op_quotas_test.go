@@ -21,11 +21,11 @@ func (q quota) id() string { return "quota/" + q.Subscription + "/" + q.Region }
 func (quota) check(*sim)   {} // every new version is checked against it
 
 func (q quota) used(s *sim) int64 {
-	return int64(len(all(s, func(v version) bool { return v.owner.subscription == q.Subscription && v.regions[0] == q.Region })))
+	return int64(len(all(s, func(v version) bool { return v.owner.subscription == q.Subscription && v.location == q.Region })))
 }
 
 func (s *sim) overQuota(v version) bool {
-	q, ok := s.model[quota{v1.Quota{Subscription: v.owner.subscription, Region: v.regions[0]}}.id()].(quota)
+	q, ok := s.model[quota{v1.Quota{Subscription: v.owner.subscription, Region: v.location}}.id()].(quota)
 	return ok && q.used(s) >= q.Limit
 }
 

@@ -72,6 +72,7 @@ func (s *sim) createGalleries(t *tenant) {
 type version struct {
 	content
 	galleryID, gallery, image, name string
+	location                        string // its first home, against whose quota it counts also after a drain
 	encrypted, deleted              bool
 	deletions                       int
 }
@@ -102,7 +103,7 @@ func (s *sim) galleryOf(v version) galleryState { return s.model[v.galleryID].(g
 
 // newVersion chooses a name, and target regions that begin with home.
 func (s *sim) newVersion(g galleryState, image, home string, data []byte) version {
-	v := version{galleryID: g.id(), gallery: g.name, image: image, name: s.name("1.0.")}
+	v := version{galleryID: g.id(), gallery: g.name, image: image, name: s.name("1.0."), location: home}
 	definition := map[string]string{"os": "/images/os", "@app": "/applications/app"}[image]
 	v.content = content{owner: g.owner, id: g.id() + definition + "/versions/" + v.name, data: data, regions: []string{home}}
 	for _, region := range s.regionNames() {
