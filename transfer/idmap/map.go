@@ -52,7 +52,7 @@ func Make[V any](n int) *Map[V] {
 	return m
 }
 
-// Len returnsthe number of entries.
+// Len returns the number of entries.
 func (m *Map[V]) Len() int { return int(m.used) - len(m.free) }
 
 func (m *Map[V]) at(number uint32) *entry[V] {

@@ -26,7 +26,7 @@ type Location struct {
 	inPack uint32 // the pack's number in its segment, if source is a Segment
 }
 
-// In returnsthe pack that holds the chunk.
+// In returns the pack that holds the chunk.
 func (l Location) In() Pack { return Pack{Kind: l.Kind, Epoch: l.Epoch, ID: l.Pack, Size: l.PackSize} }
 
 type source interface {

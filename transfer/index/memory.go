@@ -48,7 +48,7 @@ func (m *Memory) Add(p Pack, dir *pack.Directory) {
 	m.packs = append(m.packs, Listed{p, dir})
 }
 
-// Chunks returnsthe number of chunks listed.
+// Chunks returns the number of chunks listed.
 func (m *Memory) Chunks() int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

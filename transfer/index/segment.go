@@ -128,7 +128,7 @@ func Verify(r io.Reader, id digest.Digest) error {
 // Close closes the segment, which must not be used during or after the call.
 func (s *Segment) Close() error { return s.close() }
 
-// Size returnsthe segment's length in bytes.
+// Size returns the segment's length in bytes.
 func (s *Segment) Size() int64 { return s.head.size() }
 
 // ReadAt reads the segment's raw bytes.

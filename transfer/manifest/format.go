@@ -113,13 +113,13 @@ type Shape struct {
 	Span   int64
 }
 
-// Spans returnsthe number of spans.
+// Spans returns the number of spans.
 func (s Shape) Spans() int64 { return (s.Length + s.Span - 1) / s.Span }
 
 // SpanLength returns the length of a span in bytes. Only the last one may be short.
 func (s Shape) SpanLength(span int64) int64 { return min(s.Span, s.Length-span*s.Span) }
 
-// Height returnsthe number of levels of inner nodes above the leaves.
+// Height returns the number of levels of inner nodes above the leaves.
 func (s Shape) Height() int {
 	h := 0
 	for reach := int64(1); reach < s.Spans(); reach *= Fanout {

@@ -68,7 +68,7 @@ type Frame struct {
 	Chunks []chunk.Ref
 }
 
-// End returnsthe offset of the first byte after the frame.
+// End returns the offset of the first byte after the frame.
 func (f Frame) End() int64 { return f.Offset + int64(f.Stored) }
 
 // DataSize returns the total size of the frames, which is also the directory's offset.
@@ -79,7 +79,7 @@ func (d *Directory) DataSize() int64 {
 	return d.Frames[len(d.Frames)-1].End()
 }
 
-// Size returnsthe length of the whole object.
+// Size returns the length of the whole object.
 func (d *Directory) Size() int64 {
 	return d.DataSize() + directorySize(len(d.Frames), d.Chunks()) + TrailerSize
 }

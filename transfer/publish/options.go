@@ -38,7 +38,7 @@ type Source interface {
 	io.ReaderAt
 	// NextData returns the first run of bytes at or after off that may hold data.
 	NextData(off int64) (start, end int64, err error)
-	// Size returnsthe disk's length in bytes.
+	// Size returns the disk's length in bytes.
 	Size() int64
 }
 

@@ -22,7 +22,7 @@ const (
 	nearUpstream = 2
 	// coreTimeout is how long a core region waits for the rest of the core to start.
 	coreTimeout = 2 * time.Second
-	// fallbackStagger delays the fallback to the origin per position, so that one region tries it for all behind it.
+	// fallbackStagger is added per position in the swarm, so that regions fall back to the origin one at a time.
 	fallbackStagger = 5 * time.Second
 )
 

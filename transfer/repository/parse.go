@@ -39,7 +39,7 @@ func (k Keys) Parse(key string) (Object, error) {
 	return o, nil
 }
 
-// Of returnsthe key of an object.
+// Of returns the key of an object.
 func (k Keys) Of(o Object) string {
 	if o.Kind == 'u' {
 		return k.Checkpoint(o.Epoch, o.Seq)

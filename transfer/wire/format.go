@@ -147,10 +147,10 @@ func (e *RemoteError) Error() string {
 	return fmt.Sprintf("the peer ended the stream: %s (%s)", e.Text, e.Code)
 }
 
-// FrameSize returnsthe length of a frame's record in a stream.
+// FrameSize returns the length of a frame's record in a stream.
 func FrameSize(refs, stored int) int { return recordHeaderSize + 4 + refs*refSize + stored }
 
-// LeafSize returnsthe length of a leaf's record in a stream.
+// LeafSize returns the length of a leaf's record in a stream.
 func LeafSize(node int) int { return recordHeaderSize + 8 + node }
 
 // EndSize is the length of the end record.

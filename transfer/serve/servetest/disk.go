@@ -19,7 +19,7 @@ func Random(t testing.TB) *rand.Rand {
 // Disk is an in-memory disk that reports no holes.
 type Disk []byte
 
-// Size returnsthe disk's length in bytes.
+// Size returns the disk's length in bytes.
 func (d Disk) Size() int64 { return int64(len(d)) }
 
 func (d Disk) ReadAt(p []byte, off int64) (int, error) { return bytes.NewReader(d).ReadAt(p, off) }
