@@ -49,6 +49,7 @@ func TestSourceMustNotContradictDefinition(t *testing.T) {
 		create("disks/stated", `"osType":"Linux","hyperVGeneration":"V2",`+copyOf(base.Scope())):                                     "v1 windows",
 		create("snapshots/arm", `"supportedCapabilities":{"architecture":"arm64"},`+copyOf(baseSnapshot)):                            "i v1 windows specialized",
 		create("disks/exported", `"creationData":{"createOption":"FromImage","galleryImageReference":{"id":"`+w.versions+`1.0.0"}}`): "v1 windows arm",
+		create("snapshots/az", `"hyperVGeneration":"V1",`+copyOf(base.Scope())):                                                      "",
 		create("images/default", osDisk):                         "windows specialized",
 		create("images/bios", `"hyperVGeneration":"V1",`+osDisk): "i windows specialized arm",
 	} {

@@ -46,5 +46,8 @@ func knownTraits(row *gallery.Snapshot) resource.Traits {
 	if fromDefinition || row.HyperVGeneration == gallery.GenerationV1 && row.Ref.Kind != gallery.ManagedImage {
 		known.Generation = row.HyperVGeneration
 	}
+	if p.CreationData.CreateOption == "Copy" && p.HyperVGeneration == gallery.GenerationV1 {
+		known.Generation = "" // the Azure CLI sends V1 unless told otherwise, whatever the copied disk is
+	}
 	return known
 }
