@@ -115,7 +115,7 @@ test-race: ## the quick tests of every shipped package with concurrency, with le
 test-s3: ## the store contract, garbage collection and a cluster on one real S3 server
 	@$(GO) run ./scripts/s3install versitygw
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@$(GO_TEST) -tags full -run '^TestRealServers$$/^versitygw$$|^Test(S3|Bucket|Buckets|TwoNodes)$$' ./blobstore/s3 ./blobstore/probe \
+	@$(GO_TEST) -tags full -run '^TestRealServers$$/^versitygw$$|^Test(S3|Bucket|Buckets|ReloadStoreCredentials|Import)$$' ./blobstore/s3 ./blobstore/probe \
 		./transfer/collect ./node/activity/destination ./node/controller/backup ./node/controller/importer ./testing/e2e 2>&1 | $(BIN)/testreport
 
 test-full: ## all tests, with the race detector, real S3 servers and network namespaces (root; RACE=false)
