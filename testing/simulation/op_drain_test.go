@@ -20,10 +20,16 @@ func (s *sim) drainRegion() {
 	if len(s.regions) == 1 || lost { // a drain waits for lost data
 		return
 	}
-	s.audit()
 	regions := s.regionNames()
 	from := pick(s, regions)
 	to := pick(s, slices.DeleteFunc(regions, func(r string) bool { return r == from }))
+	g, _ := some[galleryState](s)
+	for _, home := range []string{to, from} { // the drained region has a newer version than the destination
+		v := s.newVersion(g, "os", home, s.newData())
+		v.regions = v.regions[:1]
+		s.publishVersion(v)
+	}
+	s.audit()
 	before := s.latestIn(to)
 	s.eventually(documented, s.operator, s.nodeIn(), "drain "+from+" to "+to, func(ctx context.Context, c *session) error {
 		left, err := c.DrainRegion(ctx, from, to)
