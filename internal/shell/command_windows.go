@@ -16,12 +16,18 @@ import (
 // Command runs script with cmd.exe: one line as a command line, and several as a batch file. When ctx ends, its process
 // tree is killed.
 func Command(ctx context.Context, script string) *Cmd {
-	cmd := &Cmd{Cmd: exec.CommandContext(ctx, "cmd.exe")}
+	cmd := Program(ctx, "cmd.exe")
 	line := strings.TrimSpace(script)
 	if strings.Contains(line, "\n") { // a command line ends at its first line break
 		line = `"` + cmd.writeBatchFile(line) + `"`
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{CmdLine: `cmd.exe /d /s /c "` + line + `"`} // cmd.exe has its own quoting
+	return cmd
+}
+
+// Program runs a program without a shell. When ctx ends, its process tree is killed.
+func Program(ctx context.Context, program string, args ...string) *Cmd {
+	cmd := &Cmd{Cmd: exec.CommandContext(ctx, program, args...)}
 	cmd.Cancel = func() error {
 		if exec.Command("taskkill", "/t", "/f", "/pid", strconv.Itoa(cmd.Process.Pid)).Run() != nil {
 			return cmd.Process.Kill()

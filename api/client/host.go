@@ -1,0 +1,68 @@
+package client
+
+import (
+	"context"
+	"net/url"
+	"strconv"
+
+	"loggia/api/v1"
+)
+
+func hostPath(name string) string { return escape("v1", "hosts", name) }
+
+func hostQuery(q v1.HostQuery) url.Values {
+	values := url.Values{}
+	for name, value := range map[string]string{"image": q.Image, "state": q.State, "search": q.Search, "after": q.After} {
+		if value != "" {
+			values.Set(name, value)
+		}
+	}
+	for key, value := range q.Labels {
+		values.Add("label", key+"="+value)
+	}
+	if q.Limit != 0 {
+		values.Set("limit", strconv.Itoa(q.Limit))
+	}
+	return values
+}
+
+// AddHost creates a host, and returns it with its credential.
+func (c *Client) AddHost(ctx context.Context, r v1.HostRequest) (v1.Host, error) {
+	var out v1.Host
+	err := c.do(ctx, call{method: post, path: "/v1/hosts", in: r, out: &out})
+	return out, err
+}
+
+// Hosts returns a page of the subscription's hosts.
+func (c *Client) Hosts(ctx context.Context, q v1.HostQuery) (v1.HostList, error) {
+	return fetch[v1.HostList](ctx, c, "/v1/hosts", hostQuery(q))
+}
+
+// Host returns one host.
+func (c *Client) Host(ctx context.Context, name string) (v1.Host, error) {
+	return fetch[v1.Host](ctx, c, hostPath(name), nil)
+}
+
+// PatchHost changes a host's scope or labels, or replaces its credential.
+func (c *Client) PatchHost(ctx context.Context, name string, r v1.HostPatch, p Precondition) (v1.Host, error) {
+	var out v1.Host
+	err := c.do(ctx, call{method: patch, path: hostPath(name), in: r, out: &out, header: p.header()})
+	return out, err
+}
+
+// DeleteHost deletes a host and its credential. The host keeps its images.
+func (c *Client) DeleteHost(ctx context.Context, name string, p Precondition) error {
+	return c.do(ctx, call{method: remove, path: hostPath(name), header: p.header()})
+}
+
+// Rollouts returns the progress of each name that hosts follow. Only the query's Image and Labels apply.
+func (c *Client) Rollouts(ctx context.Context, q v1.HostQuery) (v1.List[v1.Rollout], error) {
+	return fetch[v1.List[v1.Rollout]](ctx, c, "/v1/rollouts", hostQuery(v1.HostQuery{Image: q.Image, Labels: q.Labels}))
+}
+
+// SyncAgent reports for the host whose credential the client has, and may wait for a change.
+func (c *Client) SyncAgent(ctx context.Context, r v1.AgentSync) (v1.AgentSyncResult, error) {
+	var out v1.AgentSyncResult
+	err := c.once(ctx, call{method: post, path: "/v1/agent/sync", in: r, out: &out})
+	return out, err
+}

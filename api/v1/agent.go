@@ -1,0 +1,62 @@
+package v1
+
+import "time"
+
+// The limits of an AgentReport. A node truncates text, and refuses a report with too many items.
+const (
+	MaxReportImages   = 32
+	MaxReportVersions = 16  // for each image
+	MaxReportError    = 512 // bytes
+	MaxReportText     = 128 // bytes in any other text, except Follow
+)
+
+// AgentSync is an agent's only request of its own: a heartbeat, its complete report and a wait for changes.
+type AgentSync struct {
+	Report AgentReport `json:"report"`
+	// Cursor is that of the previous response. If it is still current, the node holds the request until it changes or
+	// WaitSeconds pass.
+	Cursor      string `json:"cursor,omitempty"`
+	WaitSeconds int    `json:"waitSeconds,omitempty"` // a node may wait less, and waits at most 45 s
+}
+
+// AgentSyncResult tells an agent whether to look up its names again.
+type AgentSyncResult struct {
+	Host string `json:"host"`
+	// Cursor changes when something may give the agent work: what a followed name resolves to, the signatures of that
+	// version, or the revocation of a held version. It is the same on all nodes of a region.
+	Cursor    string `json:"cursor"`
+	Duplicate bool   `json:"duplicate,omitempty"` // another agent uses the credential too
+}
+
+// AgentReport is all that an agent says about its host.
+type AgentReport struct {
+	Machine  string `json:"machine"`  // stable across restarts of the agent
+	Session  string `json:"session"`  // random for each process
+	Sequence uint64 `json:"sequence"` // grows with each change within a session, since requests may overtake each other
+
+	Hostname string        `json:"hostname,omitempty"`
+	Agent    string        `json:"agent,omitempty"`    // Loggia's version
+	Platform string        `json:"platform,omitempty"` // such as linux/amd64
+	Region   string        `json:"region,omitempty"`   // in which it resolves names; default: the node's
+	Images   []ImageReport `json:"images,omitempty"`
+}
+
+// ImageReport is the state of one followed name. It holds no progress, so it changes only a few times in an update.
+type ImageReport struct {
+	Follow   string        `json:"follow"` // GALLERY/IMAGE/CHANNEL or GALLERY/IMAGE/latest
+	Driver   string        `json:"driver"`
+	Current  string        `json:"current,omitempty"`
+	Versions []HeldVersion `json:"versions,omitempty"` // including the current one
+	Target   string        `json:"target,omitempty"`   // the version that it is installing, or failed to install
+	// Error is set while the work fails, and ErrorTime is when it first did. LastError outlives a later success.
+	Error     string    `json:"error,omitempty"`
+	LastError string    `json:"lastError,omitempty"`
+	ErrorTime time.Time `json:"errorTime,omitzero"`
+}
+
+// HeldVersion is a version that is installed on a host.
+type HeldVersion struct {
+	Version   string `json:"version"`
+	Root      string `json:"root,omitempty"`      // of the OS disk; a deleted version's number can be used again
+	Withdrawn bool   `json:"withdrawn,omitempty"` // revoked, and blocked as far as the platform allows
+}

@@ -1,0 +1,95 @@
+package v1
+
+import "time"
+
+// The states of a host, and of each name that it follows. A host has the first state in this list that applies.
+const (
+	HostNew      = "new"      // its agent has never made contact
+	HostOffline  = "offline"  // no recent contact; the rest is its last report
+	HostFailed   = "failed"   // its last attempt at the wanted version failed
+	HostUpdating = "updating" // it does not have the wanted version yet
+	HostReady    = "ready"
+)
+
+// Host is a machine whose agent installs images. It belongs to a subscription.
+type Host struct {
+	Name    string            `json:"name"`
+	Scope   []string          `json:"scope"` // what its credential reads: GALLERY or GALLERY/IMAGE
+	Labels  map[string]string `json:"labels,omitempty"`
+	Created time.Time         `json:"created,omitzero"`
+	ETag    string            `json:"etag,omitempty"` // of the scope, the labels and the credential
+
+	State       string      `json:"state"`
+	LastContact time.Time   `json:"lastContact,omitzero"`
+	Region      string      `json:"region,omitempty"` // in which its names are resolved
+	Hostname    string      `json:"hostname,omitempty"`
+	Agent       string      `json:"agent,omitempty"`
+	Platform    string      `json:"platform,omitempty"`
+	Duplicate   bool        `json:"duplicate,omitempty"` // several agents have used its credential recently
+	Images      []HostImage `json:"images,omitempty"`
+
+	Token string `json:"token,omitempty"` // only in the response that creates or rotates the credential
+}
+
+// HostImage is an agent's report on one name, with what the cluster knows about it.
+type HostImage struct {
+	ImageReport
+	State   string   `json:"state"`             // failed, updating or ready, also for an offline host
+	Wanted  string   `json:"wanted,omitempty"`  // what the name resolves to in the host's region, once pending moves apply
+	Revoked []string `json:"revoked,omitempty"` // held versions that are revoked, and that the host has not withdrawn
+}
+
+// HostRequest creates a host.
+type HostRequest struct {
+	Name   string            `json:"name"`
+	Scope  []string          `json:"scope"`
+	Labels map[string]string `json:"labels,omitempty"`
+}
+
+// HostPatch changes the fields that are present.
+type HostPatch struct {
+	Scope  *[]string          `json:"scope,omitempty"`
+	Labels *map[string]string `json:"labels,omitempty"`
+	Rotate bool               `json:"rotate,omitempty"` // replace the credential
+}
+
+// HostQuery selects hosts. All fields are optional.
+type HostQuery struct {
+	// Image is GALLERY/IMAGE, GALLERY/IMAGE/NUMBER for the hosts that hold that version, or GALLERY/IMAGE/CHANNEL for those
+	// that follow that channel or latest.
+	Image  string
+	Labels map[string]string // all must match
+	State  string            // a state, "revoked" or "duplicate"
+	Search string            // part of the name
+	After  string            // HostList.Next of the previous page
+	Limit  int               // default 100, at most 1000
+}
+
+// HostList is a page of hosts, sorted by name.
+type HostList struct {
+	Value  []Host     `json:"value"`
+	Next   string     `json:"next,omitempty"`
+	Counts HostCounts `json:"counts"` // of all pages, before HostQuery.State is applied
+}
+
+// HostCounts counts hosts by state. For a query about an image, the state is that of the matching names.
+type HostCounts struct {
+	Total    int `json:"total"` // the sum of the next five
+	New      int `json:"new"`
+	Offline  int `json:"offline"`
+	Failed   int `json:"failed"`
+	Updating int `json:"updating"`
+	Ready    int `json:"ready"`
+
+	OfflineReady int `json:"offlineReady"` // offline hosts that had the wanted version at their last report
+	Revoked      int `json:"revoked"`      // hosts that hold a revoked version and have not withdrawn it
+	Duplicate    int `json:"duplicate"`
+}
+
+// Rollout is the progress of the hosts that follow one channel, or latest.
+type Rollout struct {
+	Follow   string         `json:"follow"`           // GALLERY/IMAGE/CHANNEL
+	Wanted   []string       `json:"wanted,omitempty"` // several during a rollout by region
+	Counts   HostCounts     `json:"counts"`
+	Versions map[string]int `json:"versions,omitempty"` // hosts by current version
+}

@@ -1,0 +1,92 @@
+// Package driver is the interface between the host agent and a platform that stores images.
+//
+// The agent decides what to do and keeps the journal. A driver has no state of its own, and reads back every change,
+// because several platforms report success after a failure. The agent may be killed at any point of any method.
+package driver
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"loggia/diskformat"
+)
+
+// ErrInUse means that an object was kept because VMs use it, or may use it.
+var ErrInUse = errors.New("in use")
+
+// Driver installs the versions of one followed name. Its methods are not called concurrently.
+type Driver interface {
+	// Staging says how the agent must download disks for Install.
+	Staging() Staging
+	// Plan chooses the object for a release, and changes nothing. The agent checks that the object is Absent and writes it
+	// to its journal before it calls Install. Followed names whose drivers plan the same ID share the object.
+	Plan(ctx context.Context, r Release) (Object, error)
+	// Install creates an Absent object, without making it current.
+	Install(ctx context.Context, o Object, r Release) error
+	// Inspect returns the state of an object on the platform.
+	Inspect(ctx context.Context, o Object) (State, error)
+	// Switch makes an object the current one, and ends its withdrawal. If to is nil, none is current. owned lists all of
+	// the journal's objects for this name, including to. Switch changes nothing if the platform is in that state already.
+	Switch(ctx context.Context, to *Object, owned []Object) error
+	// Withdraw keeps new VMs from using an object that is not current, as far as the platform allows and without harming
+	// running VMs. It may delete the object. It can be repeated.
+	Withdraw(ctx context.Context, o Object) error
+	// Remove deletes an object that is not current, or what there is of a Partial one. It fails with ErrInUse if that could
+	// harm a VM. It can be repeated.
+	Remove(ctx context.Context, o Object) error
+}
+
+// Env is what the agent gives to the constructor of a driver: func New(Config, Env) (Driver, error).
+type Env struct {
+	Name    string // begins the names of objects; by default the image's name
+	Channel string // a channel, or latest
+	WorkDir string // a private directory, for small temporary files
+	Runner  Runner
+}
+
+// Staging describes the disk files that a driver takes.
+type Staging struct {
+	Format diskformat.Format
+	// Dir, if set, is where the agent downloads disks, under hidden names, so that Install can rename or link them.
+	// Otherwise it downloads to its state directory, and Install leaves the files there.
+	Dir string
+}
+
+// Release is a verified version, with the settings of its definition.
+type Release struct {
+	Gallery, Image, Version string
+	Published               time.Time
+	OSType                  string // Linux or Windows
+	Architecture            string // x64 or Arm64
+	UEFI                    bool   // generation V2
+	SecureBoot, TPM         bool   // the definition's security type requires them
+	Disks                   []Disk // the OS disk first
+}
+
+// Disk is a downloaded disk.
+type Disk struct {
+	LUN  int    // -1 is the OS disk
+	Size int64  // guest bytes
+	Path string // absolute
+}
+
+// Object is an installed version, as the journal stores it.
+type Object struct {
+	Version string `json:"version"`
+	// ID identifies the object on this host. With Data, it must tell the object from one that somebody else has created.
+	ID string `json:"id"`
+	// Files are the paths of the installed disks, in the order of Release.Disks, if they are local files. They seed the next
+	// download. Otherwise the agent keeps its last download for that.
+	Files []string          `json:"files,omitempty"`
+	Data  map[string]string `json:"data,omitempty"` // the driver's own
+}
+
+// State is what a platform has of an object.
+type State int
+
+const (
+	Absent    State = iota // nothing, or something that is not the agent's
+	Partial                // an interrupted installation or removal
+	Installed              // complete, whether withdrawn or not
+)
