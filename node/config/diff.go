@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+	"strings"
+
+	"loggia/internal/strictyaml"
 )
 
 // ChangedKeys returns the sorted keys whose values differ, such as "log.level" or "stores[0].s3.bucket".
@@ -16,7 +19,7 @@ func ChangedKeys(before, after Options) []string {
 func changedKeys(before, after reflect.Value, path string) (keys []string) {
 	switch {
 	case before.Kind() == reflect.Struct:
-		for key, field := range fieldsByKey(before.Type()) {
+		for key, field := range strictyaml.Fields(before.Type()) {
 			changed := changedKeys(before.FieldByIndex(field.Index), after.FieldByIndex(field.Index), joinKey(path, key))
 			keys = append(keys, changed...)
 		}
@@ -29,3 +32,5 @@ func changedKeys(before, after reflect.Value, path string) (keys []string) {
 	}
 	return keys
 }
+
+func joinKey(path, key string) string { return strings.TrimPrefix(path+"."+key, ".") }

@@ -1,16 +1,13 @@
 package config
 
 import (
-	"bytes"
-	"errors"
 	"fmt"
 	"io"
 	"os"
 	"strconv"
 	"strings"
 
-	"go.yaml.in/yaml/v3"
-
+	"loggia/internal/strictyaml"
 	"loggia/internal/textinput"
 )
 
@@ -151,19 +148,8 @@ func (o *Options) read(file string) error {
 	if len(b) > maxFile {
 		return fmt.Errorf("configuration %s: larger than %d bytes", file, maxFile)
 	}
-	b = textinput.Normalize(b)
-	d := yaml.NewDecoder(bytes.NewReader(b))
-	var document yaml.Node
-	if err = d.Decode(&document); err == nil {
-		err = o.decode(&document)
-	} else {
-		err = explainSyntaxError(err, string(b))
-	}
-	if err != nil && !errors.Is(err, io.EOF) {
+	if _, err := strictyaml.Decode("", b, o); err != nil {
 		return fmt.Errorf("configuration %s: %w", file, err)
-	}
-	if err := d.Decode(new(Options)); !errors.Is(err, io.EOF) {
-		return fmt.Errorf("configuration %s: contains more than one document", file)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"go.yaml.in/yaml/v3"
+	"loggia/internal/strictyaml"
 )
 
 const minimalFile = "data: /d\nregion: west\n"
@@ -65,9 +65,8 @@ func FuzzDecode(f *testing.F) {
 	f.Add("log: &a {<<: [*a, *a]}")
 	f.Add("checks: {period: 30d, bytes: 1Gi}")
 	f.Fuzz(func(t *testing.T, text string) {
-		var document yaml.Node
 		var o Options
-		if yaml.Unmarshal([]byte(text), &document) == nil && o.decode(&document) == nil && o.Checks.Bytes < 0 {
+		if _, err := strictyaml.Decode("", []byte(text), &o); err == nil && o.Checks.Bytes < 0 {
 			t.Errorf("%q gives the size %d", text, o.Checks.Bytes)
 		}
 	})

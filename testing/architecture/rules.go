@@ -41,7 +41,7 @@ var owners = []owner{
 	{"golang.org/x/oauth2", []string{"api/login"}, "the client has one implementation of user login"},
 	{"github.com/spf13/cobra", []string{"cmd/loggia/internal"}, "only the CLI handles flags"},
 	{"golang.org/x/term", []string{"cmd/loggia/internal"}, "only the CLI uses the terminal"},
-	{"go.yaml.in/yaml/v3", []string{"node/config", "cmd/loggia/internal"}, "files are read by the configuration and printed by the command"},
+	{"go.yaml.in/yaml/v3", []string{"internal/strictyaml", "node/config", "cmd/loggia/internal"}, "files are read by strictyaml and printed by the command"},
 }
 
 // ban forbids imports in some directories. With deep, it also covers their dependencies within this module.
