@@ -85,10 +85,11 @@ func toImage(i gallery.Image) v1.Image {
 		out.EndOfLife = &i.EndOfLife
 	}
 	showDefaults(i, &out)
+	showProperties(i, &out)
 	return out
 }
 
-// replaceImage resets omitted mutable fields and keeps omitted immutable ones and defaults.
+// replaceImage resets omitted mutable fields and keeps omitted immutable ones, defaults and properties.
 func replaceImage(i *gallery.Image, in v1.Image) error {
 	i.Location = cmp.Or(gallery.RegionName(in.Location), i.Location)
 	i.OSType = cmp.Or(osType(in.OSType), i.OSType)
@@ -98,7 +99,15 @@ func replaceImage(i *gallery.Image, in v1.Image) error {
 	i.Architecture = cmp.Or(architecture(in.Architecture), i.Architecture)
 	i.EndOfLife = time.Time{}
 	patch := v1.ImagePatch{Description: &in.Description, EndOfLife: in.EndOfLife, Tags: &in.Tags,
-		DefaultEncryptionSet: in.DefaultEncryptionSet, RequireEncryption: in.RequireEncryption}
+		DefaultEncryptionSet: in.DefaultEncryptionSet, RequireEncryption: in.RequireEncryption,
+		AllowUpdateImage: in.AllowUpdateImage, Recommended: in.Recommended, PurchasePlan: in.PurchasePlan,
+		EULA: in.EULA, PrivacyStatementURI: in.PrivacyStatementURI, ReleaseNoteURI: in.ReleaseNoteURI}
+	if in.Features != nil {
+		patch.Features = &in.Features
+	}
+	if in.DisallowedDiskTypes != nil {
+		patch.DisallowedDiskTypes = &in.DisallowedDiskTypes
+	}
 	if in.DefaultRegions != nil {
 		patch.DefaultRegions = &in.DefaultRegions
 	}
@@ -117,5 +126,6 @@ func patchImage(i *gallery.Image, p v1.ImagePatch) error {
 	assign(&i.Identifier.SKU, p.SKU)
 	assignChoice(&i.HyperVGeneration, p.HyperVGeneration, generation)
 	assignChoice(&i.Architecture, p.Architecture, architecture)
+	patchProperties(i, p)
 	return patchDefaults(i, p)
 }

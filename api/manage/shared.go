@@ -52,9 +52,11 @@ func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], er
 
 func toSharedImage(i resource.SharedImage) v1.Image {
 	d := i.Definition
-	return v1.Image{Gallery: i.Ref.Gallery.String(), Name: i.Ref.Image, ID: i.Ref.ID(), OSType: d.OSType, OSState: d.OSState,
+	out := v1.Image{Gallery: i.Ref.Gallery.String(), Name: i.Ref.Image, ID: i.Ref.ID(), OSType: d.OSType, OSState: d.OSState,
 		Publisher: d.Identifier.Publisher, Offer: d.Identifier.Offer, SKU: d.Identifier.SKU,
 		HyperVGeneration: d.HyperVGeneration, Architecture: d.Architecture, EndOfLife: timeOrNil(d.EndOfLife)}
+	showProperties(d, &out)
+	return out
 }
 
 func toSharedVersion(v resource.SharedVersion) v1.Version {

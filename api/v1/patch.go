@@ -29,6 +29,16 @@ type ImagePatch struct {
 	DefaultEncryptionSet *string         `json:"defaultEncryptionSet,omitempty"` // ARM id; "" removes it
 	RequireEncryption    *bool           `json:"requireEncryption,omitempty"`
 
+	// See Image for their rules. An empty value removes the stored one.
+	Features            *[]Feature    `json:"features,omitempty"`
+	AllowUpdateImage    *bool         `json:"allowUpdateImage,omitempty"`
+	Recommended         *Recommended  `json:"recommended,omitempty"`
+	DisallowedDiskTypes *[]string     `json:"disallowedDiskTypes,omitempty"`
+	PurchasePlan        *PurchasePlan `json:"purchasePlan,omitempty"`
+	EULA                *string       `json:"eula,omitempty"`
+	PrivacyStatementURI *string       `json:"privacyStatementUri,omitempty"`
+	ReleaseNoteURI      *string       `json:"releaseNoteUri,omitempty"`
+
 	// These are immutable: if present, they must equal the stored values.
 	Location         *string `json:"location,omitempty"`
 	OSType           *string `json:"osType,omitempty"`

@@ -47,6 +47,17 @@ type Image struct {
 	DefaultRegions       []TargetRegion `json:"defaultRegions,omitempty"`       // of a new version that names none
 	DefaultEncryptionSet *string        `json:"defaultEncryptionSet,omitempty"` // ARM id; for a new version that names none
 	RequireEncryption    *bool          `json:"requireEncryption,omitempty"`    // refuse new and restored plaintext versions
+
+	// A PUT that omits any of these keeps its stored value too. An empty value removes it. Applications have only the
+	// last three.
+	Features            []Feature     `json:"features,omitzero"`          // immutable unless allowUpdateImage is set
+	AllowUpdateImage    *bool         `json:"allowUpdateImage,omitempty"` // features may change
+	Recommended         *Recommended  `json:"recommended,omitempty"`
+	DisallowedDiskTypes []string      `json:"disallowedDiskTypes,omitzero"`
+	PurchasePlan        *PurchasePlan `json:"purchasePlan,omitempty"`        // immutable
+	EULA                *string       `json:"eula,omitempty"`                // immutable for images
+	PrivacyStatementURI *string       `json:"privacyStatementUri,omitempty"` // immutable for images
+	ReleaseNoteURI      *string       `json:"releaseNoteUri,omitempty"`
 }
 
 // Version is an image version, with its disks and target regions.
