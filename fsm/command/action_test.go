@@ -15,7 +15,7 @@ var internalKinds = []string{
 	"upload.", "download.report", "activity.", "replica.", "upkeep.", "operations.expire", "group.sweep",
 	"repository.compact", "repository.condemn", "repository.sweep", "repository.swept",
 	"repository.claim", "repository.release", "repository.checked", "repository.doubt",
-	"feed.digests",
+	"feed.digests", "host.reports",
 	"mirror.report", "snapshot.complete", "snapshot.fail", "version.imported", "version.importFailed",
 }
 

@@ -24,7 +24,7 @@ var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), node
 	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), expireDefs(), downloadURLDefs(), encryptionSetDefs(),
 	deploymentDefs(), adoptionDefs(), nodeHealthDefs(),
 	expiryHoldDefs(), downloadHoldDefs(), channelDefs(), downloadDefs(),
-	feedDefs(),
+	feedDefs(), hostDefs(),
 	mirrorDefs(), signatureDefs(), federationDefs(),
 	protectionDefs(), activityDefs(),
 	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), bandwidthDefs(), distanceDefs(),

@@ -62,6 +62,9 @@ func subscriptionDelete(e *entry, c *command.SubscriptionDelete) (*none, error) 
 			return nil, fail(gallery.ErrInUse, name, "it has %s", describeList(groups, "resource group", func(g *gallery.ResourceGroup) string { return g.Ref.String() }))
 		}
 	}
+	if n := e.HostCount(c.ID); n > 0 {
+		return nil, fail(gallery.ErrInUse, name, "it has hosts (%d); delete them first", n)
+	}
 	for _, g := range groups {
 		state.Delete(e.Tx, g)
 	}

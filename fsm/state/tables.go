@@ -218,7 +218,7 @@ func inOrder() []anyTable {
 		signatures, federatedCredentials,
 		feeds, feedDigests,
 		downloads, channels, mirrors,
-		buildHistories}
+		buildHistories, hosts, hostStatuses}
 }
 
 // tableOf returns the table of a row type.

@@ -22,6 +22,7 @@ const (
 	tallyDeletedHomes    = "d" // by subscription
 	tallySnapshots       = "g" // by resource group
 	tallyQuota           = "q" // by quota and subscription
+	tallyHosts           = "m" // by subscription
 )
 
 // tally counts the rows that name each distinct target. It is immutable once inserted.
@@ -62,6 +63,8 @@ func (tx *Tx) tallyRow(row any, delta int) {
 		for _, d := range r.Version.Disks {
 			tx.addToTally(key(tallySnapshotTargets, d.Disk), delta, r.Version.Publishing.ReplicaSets()...)
 		}
+	case *gallery.Host:
+		tx.addToTally(key(tallyHosts, r.Ref.Subscription), delta, gallery.TargetRegion{})
 	case *gallery.Snapshot:
 		tx.addToTally(append(key(tallySnapshots), groupKey(r.Ref.GroupRef)...), delta, gallery.TargetRegion{})
 		tx.addToTally(quotaTallyKey(r.Ref.Kind.Quota(), r.Ref.Subscription), delta, gallery.TargetRegion{Region: r.Location})

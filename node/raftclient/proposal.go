@@ -142,6 +142,7 @@ var reports = map[command.Kind]bool{
 	command.KindRepositoryDoubt:  true,
 	command.KindSnapshotComplete: true, command.KindSnapshotFail: true, command.KindVersionImported: true, command.KindVersionImportFailed: true,
 	command.KindMirrorReport:         true,
+	command.KindHostReports:          true,
 	command.KindFeedDigests:          true,
 	command.KindActivityReport:       true,
 	command.KindDownloadReport:       true,

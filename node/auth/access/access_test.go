@@ -77,6 +77,7 @@ func (r *rows) AccessToken(id gallery.TokenID) *gallery.AccessToken {
 func (r *rows) AccessTokenByHash(h digest.Digest) *gallery.AccessToken {
 	return first(r.tokens, func(t *gallery.AccessToken) bool { return t.Hash == h })
 }
+func (r *rows) HostByID(gallery.HostID) *gallery.Host { return nil }
 func (r *rows) Principal(id gallery.PrincipalID) *gallery.Principal {
 	return first(r.principals, func(p *gallery.Principal) bool { return p.ID == id })
 }

@@ -36,6 +36,9 @@ func (a *Access) Check(ctx context.Context, action, scope string) error {
 
 // still fails if the caller's credential is no longer valid. It can expire or be revoked during a long response.
 func (a *Access) still(v View, p authn.Principal) error {
+	if p.Host != "" {
+		return stillHost(v, p)
+	}
 	if p.Token != "" && v.AccessToken(p.Token) == nil {
 		return refused("the access token is unknown or revoked")
 	}

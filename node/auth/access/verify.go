@@ -17,6 +17,7 @@ type View interface {
 	tokens.View
 	AccessToken(id gallery.TokenID) *gallery.AccessToken
 	AccessTokenByHash(hash digest.Digest) *gallery.AccessToken
+	HostByID(id gallery.HostID) *gallery.Host
 	Principal(id gallery.PrincipalID) *gallery.Principal
 	Subscription(id gallery.SubscriptionID) *gallery.Subscription
 	Subscriptions(tenant gallery.TenantID) []*gallery.Subscription
@@ -63,7 +64,7 @@ func expired(why string) error {
 // on every call, so disabling a principal takes effect as soon as this node has applied it.
 func (a *Access) Verify(ctx context.Context, token string) (authn.Principal, error) {
 	p, err := a.verify(token)
-	if a.o.Settle != nil && (errors.Is(err, errUnknownToken) || errors.Is(err, errGone)) {
+	if a.o.Settle != nil && (errors.Is(err, errUnknownToken) || errors.Is(err, errGone) || errors.Is(err, errUnknownHost)) {
 		a.o.Settle(ctx) // it may have been created through another node a moment ago
 		return a.verify(token)
 	}
@@ -109,6 +110,9 @@ func (a *Access) static(v View, token string) (authn.Principal, error) {
 	id, hash, err := authn.ParseToken(token)
 	if err != nil {
 		return authn.Principal{}, refused("the access token is malformed")
+	}
+	if hostID, ok := authn.HostOfToken(id); ok {
+		return host(v, hostID, hash)
 	}
 	row := v.AccessTokenByHash(hash)
 	switch {

@@ -1,0 +1,146 @@
+package command
+
+import (
+	"time"
+
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
+
+// The kinds of hosts.
+const (
+	KindHostPut     Kind = 640
+	KindHostRotate  Kind = 641
+	KindHostDelete  Kind = 642
+	KindHostReports Kind = 643
+)
+
+func hostDefs() []Def {
+	return from(feature.Hosts,
+		def[HostPut, *HostPut, gallery.Host](KindHostPut, "host.put"),
+		def[HostRotate, *HostRotate, gallery.Host](KindHostRotate, "host.rotate"),
+		def[HostDelete, *HostDelete, noValue](KindHostDelete, "host.delete"),
+		def[HostReports, *HostReports, noValue](KindHostReports, "host.reports"),
+	)
+}
+
+// HostPut adds or changes a host. It fails with ErrConflict if a host with another id has the name, and with ErrQuota
+// above gallery.MaxHostsPerSubscription. Its result is the *gallery.Host.
+type HostPut struct {
+	Host gallery.Host `cbor:"1,keyasint"` // apply sets ETag and Created
+	If   Precondition `cbor:"2,keyasint,omitzero"`
+}
+
+// HostRotate replaces the credential of a host. Its result is the *gallery.Host.
+type HostRotate struct {
+	Ref        gallery.HostRef        `cbor:"1,keyasint"`
+	Credential gallery.HostCredential `cbor:"2,keyasint"`
+	If         Precondition           `cbor:"3,keyasint,omitzero"`
+}
+
+// HostDelete removes a host, its credential and its status.
+type HostDelete struct {
+	Ref gallery.HostRef `cbor:"1,keyasint"`
+	If  Precondition    `cbor:"2,keyasint,omitzero"`
+}
+
+// HostReports stores changes in the status of hosts. Build it with PackHostChanges. It skips changes that are invalid
+// or outdated, or whose host was deleted, so that one host cannot fail the reports of others.
+type HostReports struct {
+	Changes []HostChange `cbor:"1,keyasint"`
+}
+
+// HostChange is a host's report, or a transition between online and offline.
+type HostChange struct {
+	Host    gallery.HostID `cbor:"1,keyasint"`
+	Contact time.Time      `cbor:"2,keyasint"` // the last contact
+	// Offline is ignored if the state has a later contact.
+	Offline bool `cbor:"3,keyasint,omitempty"`
+	// Report is nil to keep the stored one. It is ignored if the state has a later one of the same session.
+	Report *HostReport `cbor:"4,keyasint,omitempty"`
+}
+
+// HostReport is an agent's report, or a part of one that is too large for one command.
+type HostReport struct {
+	Agent  gallery.HostAgent   `cbor:"1,keyasint"`
+	Images []gallery.HostImage `cbor:"2,keyasint,omitempty"`
+	// Before and After count the images in the other parts. PackHostChanges sets them.
+	Before int `cbor:"3,keyasint,omitempty"`
+	After  int `cbor:"4,keyasint,omitempty"`
+}
+
+func (*HostPut) Kind() Kind     { return KindHostPut }
+func (*HostRotate) Kind() Kind  { return KindHostRotate }
+func (*HostDelete) Kind() Kind  { return KindHostDelete }
+func (*HostReports) Kind() Kind { return KindHostReports }
+
+func (c *HostPut) Check() error { return c.Host.Validate() }
+
+func (c *HostRotate) Check() error {
+	if err := gallery.CheckHostName(c.Ref.Name); err != nil {
+		return err
+	}
+	return c.Credential.Validate()
+}
+
+func (c *HostDelete) Check() error { return gallery.CheckHostName(c.Ref.Name) }
+
+// Check accepts any batch, which MaxSize bounds. Apply checks each report.
+func (c *HostReports) Check() error { return nil }
+
+// Check checks the limits of a report.
+func (r *HostReport) Check() error {
+	const limit = gallery.MaxHostImages
+	if min(r.Before, r.After) < 0 || max(r.Before, r.After) > limit || r.Before+len(r.Images)+r.After > limit {
+		return invalid("images", "at most %d", limit)
+	}
+	for i := range r.Images {
+		if err := r.Images[i].Validate(); err != nil {
+			return err
+		}
+	}
+	return r.Agent.Validate()
+}
+
+func hostTarget(ref gallery.HostRef) Target { return Target{gallery.HostType, ref.Scope()} }
+
+func (c *HostPut) Action(Resolver) Action    { return hostTarget(c.Host.Ref).write() }
+func (c *HostRotate) Action(Resolver) Action { return hostTarget(c.Ref).action("rotate") }
+func (c *HostDelete) Action(Resolver) Action { return hostTarget(c.Ref).delete() }
+
+// IgnoresLocks implements LockExempt: a lock must not keep a leaked credential valid.
+func (*HostRotate) IgnoresLocks() {}
+
+// maxHostChanges is the space for the changes of one HostReports, in bytes. The rest is for the header.
+const maxHostChanges = MaxSize - 1<<10
+
+// PackHostChanges divides changes into commands that fit MaxSize. They must be committed in order. It omits reports
+// that fail HostReport.Check.
+func PackHostChanges(changes []HostChange) (packed []*HostReports) {
+	free := 0
+	var add func(HostChange)
+	add = func(c HostChange) {
+		encoded, err := Marshal(c)
+		switch {
+		case err != nil:
+			return
+		case len(encoded) > maxHostChanges: // a single valid image always fits
+			first, second, half := *c.Report, *c.Report, len(c.Report.Images)/2
+			first.Images, second.Images = first.Images[:half], second.Images[half:]
+			first.After, second.Before = first.After+len(second.Images), second.Before+half
+			add(HostChange{c.Host, c.Contact, c.Offline, &first})
+			add(HostChange{c.Host, c.Contact, c.Offline, &second})
+			return
+		case len(encoded) > free:
+			packed, free = append(packed, &HostReports{}), maxHostChanges
+		}
+		last := packed[len(packed)-1]
+		last.Changes, free = append(last.Changes, c), free-len(encoded)
+	}
+	for _, c := range changes {
+		if gallery.ValidID(string(c.Host)) && (c.Report == nil || c.Report.Check() == nil) {
+			add(c)
+		}
+	}
+	return packed
+}

@@ -1,0 +1,116 @@
+package machine
+
+import (
+	"fmt"
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+func hostPut(e *entry, c *command.HostPut) (*gallery.Host, error) {
+	row := c.Host
+	name, sub := row.Ref.Name, row.Ref.Subscription
+	e.addNote(fmt.Sprintf("scope %s", row.Scope))
+	row.ETag, row.Created = 0, e.Now()
+	switch old := e.Host(row.Ref); {
+	case old != nil && old.ID == row.ID:
+		row.ETag, row.Created = old.ETag, old.Created
+		if row.Credential != old.Credential {
+			e.addNote("credential rotated")
+		}
+	case c.If.ETag != 0 || c.If.Exists:
+		return nil, fail(gallery.ErrPrecondition, name, "the host was deleted")
+	case old != nil || e.HostByID(row.ID) != nil:
+		return nil, fail(gallery.ErrConflict, name,
+			"the subscription already has a host of this name; choose another name, or rotate that host's credential")
+	case e.Subscription(sub) == nil:
+		return nil, notFound("subscription", sub)
+	case e.HostCount(sub) >= gallery.MaxHostsPerSubscription:
+		return nil, fail(gallery.ErrQuota, name, "a subscription has at most %d hosts; delete one, or use another subscription",
+			gallery.MaxHostsPerSubscription)
+	}
+	if err := checkPrecondition(c.If, name, row.ETag); err != nil {
+		return nil, err
+	}
+	row.ETag = e.Index()
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+func hostRotate(e *entry, c *command.HostRotate) (*gallery.Host, error) {
+	old, err := existingHost(e.View, c.Ref, c.If)
+	if err != nil {
+		return nil, err
+	}
+	row := *old
+	row.Credential, row.ETag = c.Credential, e.Index()
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+func hostDelete(e *entry, c *command.HostDelete) (*none, error) {
+	row, err := existingHost(e.View, c.Ref, c.If)
+	if err == nil {
+		state.Delete(e.Tx, &gallery.HostStatus{Host: row.Ref})
+		state.Delete(e.Tx, row)
+	}
+	return nil, err
+}
+
+func existingHost(view *state.View, ref gallery.HostRef, p command.Precondition) (*gallery.Host, error) {
+	row := view.Host(ref)
+	if row == nil {
+		return nil, notFound("host", ref.Name)
+	}
+	return row, checkPrecondition(p, ref.Name, row.ETag)
+}
+
+func hostReports(e *entry, c *command.HostReports) (*none, error) {
+	for _, change := range c.Changes {
+		if host := e.HostByID(change.Host); host != nil {
+			changeHostStatus(e.Tx, host.Ref, change)
+		}
+	}
+	return nil, nil
+}
+
+func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
+	row := gallery.HostStatus{Host: ref}
+	if old := tx.HostStatus(ref); old != nil {
+		row = *old
+	} else if c.Report == nil {
+		return
+	}
+	// A node's clock can be ahead, and a corrected state time can be behind the stored contact.
+	contact := c.Contact.UTC()
+	if contact.After(tx.Now()) {
+		contact = tx.Now()
+	}
+	if !contact.Before(row.Contact) || row.Contact.After(tx.Now()) {
+		row.Contact, row.Online = contact, !c.Offline
+	} else if !c.Offline {
+		row.Online = true
+	}
+	if r := c.Report; r != nil {
+		if r.Check() != nil {
+			return
+		}
+		if r.Agent.Session != row.Agent.Session || r.Agent.Sequence >= row.Agent.Sequence {
+			row.Agent, row.Images = r.Agent, mergeHostImages(row.Images, r)
+		}
+	}
+	state.Put(tx, &row)
+}
+
+// mergeHostImages replaces the images that a report covers. Those of its other parts stay until these arrive.
+func mergeHostImages(old []gallery.HostImage, r *command.HostReport) []gallery.HostImage {
+	within := func(n int) int { return min(n, len(old)) }
+	end := r.Before + len(r.Images)
+	images := slices.Concat(old[:within(r.Before)], r.Images, old[within(end):within(end+r.After)])
+	for i := range images {
+		images[i].ErrorTime = images[i].ErrorTime.UTC()
+	}
+	return images
+}

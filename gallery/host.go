@@ -1,0 +1,152 @@
+package gallery
+
+import (
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"loggia/internal/digest"
+)
+
+// Limits of hosts. Lengths are in bytes.
+const (
+	MaxHostsPerSubscription = 20_000
+	MaxHostName             = 128
+	MaxHostScopes           = 32
+	MaxHostLabels           = 32
+	MaxHostLabel            = 63 // a key or a value
+)
+
+// HostType is the resource type of hosts, in actions and in the activity log.
+const HostType = "Loggia.Fleet/hosts"
+
+// HostID identifies a host. A host that is deleted and added again has another id.
+type HostID string
+
+// HostRef names a host.
+type HostRef struct {
+	Subscription SubscriptionID `cbor:"1,keyasint"`
+	Name         string         `cbor:"2,keyasint"`
+}
+
+// Scope returns the host's resource id.
+func (r HostRef) Scope() string {
+	return r.Subscription.Scope() + "/providers/" + HostType + "/" + r.Name
+}
+
+// Host is a machine whose agent installs images. What the agent reports is in HostStatus.
+type Host struct {
+	Ref        HostRef           `cbor:"1,keyasint"`
+	ID         HostID            `cbor:"2,keyasint"`
+	Scope      []HostScope       `cbor:"3,keyasint"`
+	Labels     map[string]string `cbor:"4,keyasint,omitempty"`
+	Credential HostCredential    `cbor:"5,keyasint"`
+	ETag       uint64            `cbor:"6,keyasint,omitempty"`
+	Created    time.Time         `cbor:"7,keyasint,omitzero"`
+}
+
+// HostCredential is the stored part of a host's token.
+type HostCredential struct {
+	ID   TokenID       `cbor:"1,keyasint"` // new for each rotation
+	Hash digest.Digest `cbor:"2,keyasint"` // SHA-256 of the secret
+}
+
+// HostScope lets a host read the images of a gallery, or one of them.
+type HostScope struct {
+	// Gallery is a name in the host's subscription, shared:NAME or community:NAME.
+	Gallery string    `cbor:"1,keyasint"`
+	Image   ImageName `cbor:"2,keyasint,omitempty"` // empty for all
+	// Created is that of the image, or else of the gallery. It keeps the scope from covering a later resource of the
+	// same name, which may belong to someone else.
+	Created time.Time `cbor:"3,keyasint,omitzero"`
+}
+
+// ParseHostScope reads GALLERY or GALLERY/IMAGE.
+func ParseHostScope(text string) (HostScope, error) {
+	g, i, hasImage := strings.Cut(text, "/")
+	_, err := ParseGalleryName(g)
+	if shared, ok := ParseSharedName(g); ok && madeOf(shared.Name, 2*MaxName, "._-") {
+		err = nil
+	}
+	if err == nil && hasImage {
+		_, err = ParseImageName(i)
+	}
+	if err != nil {
+		return HostScope{}, invalid("scope", "%.200q must be GALLERY or GALLERY/IMAGE", text)
+	}
+	return HostScope{Gallery: g, Image: ImageName(i)}, nil
+}
+
+// String returns what ParseHostScope reads.
+func (s HostScope) String() string {
+	if s.Image == "" {
+		return s.Gallery
+	}
+	return s.Gallery + "/" + string(s.Image)
+}
+
+// Includes reports whether the scope names an image, or its gallery.
+func (s HostScope) Includes(gallery string, image ImageName) bool {
+	return strings.EqualFold(s.Gallery, gallery) && (s.Image == "" || strings.EqualFold(string(s.Image), string(image)))
+}
+
+// CheckHostName checks the name of a host.
+func CheckHostName(name string) error {
+	if !madeOf(name, MaxHostName, "._-") || !isAlnum(name[0]) || !isAlnum(name[len(name)-1]) || name != strings.ToLower(name) {
+		return invalid("name", "%.200q must be 1 to %d lower-case letters, digits, '.', '_' and '-', "+
+			"starting and ending with a letter or digit", name, MaxHostName)
+	}
+	return nil
+}
+
+// CheckHostLabels checks the labels of a host, or of a query.
+func CheckHostLabels(labels map[string]string) error {
+	if len(labels) > MaxHostLabels {
+		return invalid("labels", "at most %d, got %d", MaxHostLabels, len(labels))
+	}
+	var f faults
+	for _, key := range slices.Sorted(maps.Keys(labels)) {
+		f.unless(madeOf(key, MaxHostLabel, "._-/"), "labels",
+			"the key %.80q must be 1 to %d letters, digits, '.', '_', '-' and '/'", key, MaxHostLabel)
+		value := labels[key]
+		f.unless(len(value) <= MaxHostLabel && value == strings.ToValidUTF8(value, "") &&
+			!strings.ContainsFunc(value, unicode.IsControl), "labels",
+			"the value %.80q must be at most %d bytes of text, without control characters", value, MaxHostLabel)
+	}
+	return f.err()
+}
+
+// Validate checks the rules that do not depend on other rows.
+func (h *Host) Validate() error {
+	if err := CheckHostName(h.Ref.Name); err != nil {
+		return err
+	}
+	if err := CheckHostLabels(h.Labels); err != nil {
+		return err
+	}
+	if len(h.Scope) == 0 || len(h.Scope) > MaxHostScopes {
+		return invalid("scope", "must name 1 to %d galleries or images, got %d", MaxHostScopes, len(h.Scope))
+	}
+	for _, s := range h.Scope {
+		if _, err := ParseHostScope(s.String()); err != nil {
+			return err
+		}
+	}
+	var f faults
+	f.id("subscription", string(h.Ref.Subscription))
+	f.id("id", string(h.ID))
+	if err := f.err(); err != nil {
+		return err
+	}
+	return h.Credential.Validate()
+}
+
+// Validate checks the rules that do not depend on other rows.
+func (c HostCredential) Validate() error {
+	var f faults
+	f.id("credential.id", string(c.ID))
+	f.unless(!c.Hash.IsZero(), "credential.hash", "required")
+	return f.err()
+}

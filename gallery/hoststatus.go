@@ -1,0 +1,93 @@
+package gallery
+
+import (
+	"strings"
+	"time"
+)
+
+// Limits of a host's report. Lengths are in bytes.
+const (
+	MaxHostImages   = 32
+	MaxHostVersions = 16 // for each image
+	MaxHostFollow   = 400
+	MaxHostError    = 512
+	MaxHostText     = 128 // any other text
+)
+
+// HostStatus is what the cluster knows about a host's agent. A host that has never made contact has none.
+type HostStatus struct {
+	Host   HostRef `cbor:"1,keyasint"`
+	Online bool    `cbor:"2,keyasint,omitempty"`
+	// Contact is the last contact as of the last change of this row. Heartbeats do not update it.
+	Contact time.Time   `cbor:"3,keyasint,omitzero"`
+	Agent   HostAgent   `cbor:"4,keyasint"`
+	Images  []HostImage `cbor:"5,keyasint,omitempty"`
+}
+
+// HostAgent describes the agent that sent a host's report.
+type HostAgent struct {
+	Machine   string     `cbor:"1,keyasint,omitempty"`
+	Session   string     `cbor:"2,keyasint,omitempty"`
+	Sequence  uint64     `cbor:"3,keyasint,omitempty"` // orders the reports of a session
+	Hostname  string     `cbor:"4,keyasint,omitempty"`
+	Version   string     `cbor:"5,keyasint,omitempty"`
+	Platform  string     `cbor:"6,keyasint,omitempty"`
+	Region    RegionName `cbor:"7,keyasint,omitempty"` // in which it resolves names
+	Duplicate bool       `cbor:"8,keyasint,omitempty"` // several agents use the credential
+}
+
+// HostImage is an agent's report on one name that it follows. All of it is untrusted.
+type HostImage struct {
+	Follow    string        `cbor:"1,keyasint"`
+	Driver    string        `cbor:"2,keyasint,omitempty"`
+	Current   string        `cbor:"3,keyasint,omitempty"`
+	Versions  []HeldVersion `cbor:"4,keyasint,omitempty"`
+	Target    string        `cbor:"5,keyasint,omitempty"`
+	Error     string        `cbor:"6,keyasint,omitempty"`
+	LastError string        `cbor:"7,keyasint,omitempty"`
+	ErrorTime time.Time     `cbor:"8,keyasint,omitzero"`
+}
+
+// HeldVersion is a version that is installed on a host.
+type HeldVersion struct {
+	Version   string `cbor:"1,keyasint"`
+	Root      string `cbor:"2,keyasint,omitempty"` // of the OS disk
+	Withdrawn bool   `cbor:"3,keyasint,omitempty"`
+}
+
+// SplitFollow splits GALLERY/IMAGE/SELECTOR. Missing parts are empty.
+func SplitFollow(follow string) (gallery string, image ImageName, selector string) {
+	gallery, rest, _ := strings.Cut(follow, "/")
+	name, selector, _ := strings.Cut(rest, "/")
+	return gallery, ImageName(name), selector
+}
+
+// Validate checks the limits.
+func (a *HostAgent) Validate() error {
+	var f faults
+	for _, text := range []string{a.Machine, a.Session, a.Hostname, a.Version, a.Platform, string(a.Region)} {
+		f.text("agent", text, MaxHostText)
+	}
+	return f.err()
+}
+
+// Validate checks the limits.
+func (i *HostImage) Validate() error {
+	if len(i.Versions) > MaxHostVersions {
+		return invalid("versions", "at most %d for each image, got %d", MaxHostVersions, len(i.Versions))
+	}
+	var f faults
+	f.text("follow", i.Follow, MaxHostFollow)
+	f.text("driver", i.Driver, MaxHostText)
+	f.text("current", i.Current, MaxHostText)
+	f.text("target", i.Target, MaxHostText)
+	f.text("error", i.Error, MaxHostError)
+	f.text("lastError", i.LastError, MaxHostError)
+	year := i.ErrorTime.UTC().Year()
+	f.unless(year >= 1 && year <= 9999, "errorTime", "must be in the years 1 to 9999") // others cannot be decoded
+	for _, v := range i.Versions {
+		f.text("versions.version", v.Version, MaxHostText)
+		f.text("versions.root", v.Root, MaxHostText)
+	}
+	return f.err()
+}
