@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 )
 
 const incusMetadata = `architecture: "%[1]s"
@@ -19,9 +20,25 @@ properties:
 // IncusMetadata returns the metadata archive of an Incus or LXD image. It names the image and the version, because
 // those clients reject a server that lists one fingerprint twice.
 func IncusMetadata(id Identity) []byte {
-	text := fmt.Appendf(nil, incusMetadata, id.KernelArchitecture(), id.Created, id.Image, id.Version)
+	return IncusArchive(fmt.Appendf(nil, incusMetadata, id.KernelArchitecture(), id.Created, id.Image, id.Version))
+}
+
+// IncusArchive returns a metadata archive with the given metadata.yaml, which must be shorter than 60 KiB.
+func IncusArchive(text []byte) []byte {
 	size := int64(len(text))
 	return storedXZ(slices.Concat(tarHeader("metadata.yaml", 0o644, 0, size), text, tarSuffix(size)))
+}
+
+// IncusOS returns the "os" of an image. Incus treats a guest as Windows if and only if this contains "windows".
+func IncusOS(image string, isWindows bool) string {
+	switch image = strings.ToLower(image); {
+	case isWindows == strings.Contains(image, "windows"):
+		return image
+	case isWindows:
+		return "windows " + image
+	default:
+		return strings.ReplaceAll(image, "windows", "win")
+	}
 }
 
 // storedXZ returns an xz file that holds 1 to 65,536 bytes in one uncompressed LZMA2 chunk.

@@ -92,16 +92,8 @@ func newProductList(images []feed.Image) productList {
 	return list
 }
 
-// guestOS returns the "os" of an image. Incus treats a guest as Windows if and only if this contains "windows".
 func guestOS(image feed.Image) string {
-	switch isWindows := image.Definition.OSType == gallery.OSWindows; {
-	case isWindows == strings.Contains(image.Name, "windows"):
-		return image.Name
-	case isWindows:
-		return "windows " + image.Name
-	default:
-		return strings.ReplaceAll(image.Name, "windows", "win")
-	}
+	return feedformat.IncusOS(image.Name, image.Definition.OSType == gallery.OSWindows)
 }
 
 func newProduct(image feed.Image, v feed.Version, aliases []string) product {
