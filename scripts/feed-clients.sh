@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Puts the programs that read feeds into one directory of the project's cache, and prints that directory:
 # skopeo, oras, crane, cosign, containerd, ctr, incus, incusd, docker-registry, the OCI distribution conformance suite,
-# and a python with urllib3 and httpx.
+# and a python with urllib3 and httpx. With the argument "incus", it provides only incus and incusd.
 #
 # Needs Go, apt and conda (see conda.sh) the first time. Debian packages are only unpacked, because installing them would
 # start their services.
@@ -11,30 +11,6 @@ bin=${XDG_CACHE_HOME:-$HOME/.cache}/loggia/feed-clients/bin
 mkdir -p "$bin"
 exec 8>"$bin.lock"
 flock 8
-
-for package in skopeo=1.22.0 oras=1.2.3 crane=0.21.6 cosign=3.0.4; do
-  from=$("$(dirname "$0")/conda.sh" "$package")
-  ln -sf "$from/${package%=*}" "$bin/"
-done
-
-conformance=v0.0.0-20260831232431-97274622c111
-if [[ ! -x $bin/$conformance/conformance ]]; then
-  echo "installing: the OCI distribution conformance suite into $bin" >&2
-  GOBIN=$bin/$conformance go install "github.com/opencontainers/distribution-spec/conformance@$conformance"
-fi
-ln -sf "$conformance/conformance" "$bin/"
-
-# These releases offer zstd by default once zstandard is installed, and mishandle a stream of many frames.
-libraries=(urllib3==2.5.0 httpx==0.28.1 zstandard==0.25.0)
-venv=$(dirname "$bin")/python
-if [[ $(cat "$venv/installed" 2>/dev/null) != "${libraries[*]}" ]]; then
-  echo "installing: ${libraries[*]} into $venv" >&2
-  "$("$(dirname "$0")/conda.sh" python=3.13.16)/python" -m venv --clear "$venv"
-  "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check "${libraries[@]}" >&2
-  echo "${libraries[*]}" >"$venv/installed"
-fi
-printf '#!/bin/sh\nexec "%s" "$@"\n' "$venv/bin/python" >"$bin/python"
-chmod +x "$bin/python"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -82,8 +58,39 @@ WRAPPER
 }
 {
   unpack_incusd
-  unpack containerd containerd ctr
   unpack incus-client incus
+} >&2
+if [[ ${1:-} == incus ]]; then
+  echo "$bin"
+  exit
+fi
+
+for package in skopeo=1.22.0 oras=1.2.3 crane=0.21.6 cosign=3.0.4; do
+  from=$("$(dirname "$0")/conda.sh" "$package")
+  ln -sf "$from/${package%=*}" "$bin/"
+done
+
+conformance=v0.0.0-20260831232431-97274622c111
+if [[ ! -x $bin/$conformance/conformance ]]; then
+  echo "installing: the OCI distribution conformance suite into $bin" >&2
+  GOBIN=$bin/$conformance go install "github.com/opencontainers/distribution-spec/conformance@$conformance"
+fi
+ln -sf "$conformance/conformance" "$bin/"
+
+# These releases offer zstd by default once zstandard is installed, and mishandle a stream of many frames.
+libraries=(urllib3==2.5.0 httpx==0.28.1 zstandard==0.25.0)
+venv=$(dirname "$bin")/python
+if [[ $(cat "$venv/installed" 2>/dev/null) != "${libraries[*]}" ]]; then
+  echo "installing: ${libraries[*]} into $venv" >&2
+  "$("$(dirname "$0")/conda.sh" python=3.13.16)/python" -m venv --clear "$venv"
+  "$venv/bin/pip" install --quiet --no-compile --disable-pip-version-check "${libraries[@]}" >&2
+  echo "${libraries[*]}" >"$venv/installed"
+fi
+printf '#!/bin/sh\nexec "%s" "$@"\n' "$venv/bin/python" >"$bin/python"
+chmod +x "$bin/python"
+
+{
+  unpack containerd containerd ctr
   unpack docker-registry docker-registry
 } >&2
 echo "$bin"

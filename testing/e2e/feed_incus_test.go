@@ -5,50 +5,28 @@ package e2e
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
-	"syscall"
 	"testing"
+
+	"loggia/testing/harness/incuslab"
 )
 
-// incusDaemon is an Incus daemon without networks or storage pools, which can hold images but run nothing.
+// incusDaemon is an Incus daemon that trusts the cluster of the feeds.
 type incusDaemon struct {
 	*feedClients
-	dir string
+	daemon *incuslab.Daemon
+	dir    string
 }
 
 func startIncus(t *testing.T, clients *feedClients) incusDaemon {
-	// The daemon calls a public server at start, so its proxy is a closed port.
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	_ = closed.Close()
-	offline := *clients
-	offline.proxy = "http://" + closed.Addr().String()
-	d := incusDaemon{&offline, t.TempDir()}
-	writeIn(t, d.dir, "config.yml", "default-remote: local\nremotes: {}\n")
-
-	daemon := d.command(t.Context(), d.dir, "incusd", "--logfile", filepath.Join(d.dir, "daemon.log"))
-	daemon.Env = append(daemon.Env, "INCUS_SECURITY_APPARMOR=false")
-	// The daemon's mounts end with its namespace.
-	daemon.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Unshareflags: syscall.CLONE_NEWNS}
-	if err := daemon.Start(); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() {
-		if _ = daemon.Wait(); t.Failed() { // the end of the test's context kills it
-			t.Log(loadText(t, filepath.Join(d.dir, "daemon.log")))
-		}
-	})
-	d.incus(t, "admin", "waitready")
-	return d
+	daemon := incuslab.Start(t, clients.bin, "SSL_CERT_FILE="+clients.value("LOGGIA_CACERT"))
+	return incusDaemon{clients, daemon, daemon.Dir}
 }
 
 func (d incusDaemon) incus(t *testing.T, args ...string) string {
 	t.Helper()
-	return d.must(t, d.dir, "incus", args...)
+	return d.daemon.Run(t, args...)
 }
 
 // properties returns those of the local image with an alias, and the path of its disk.
