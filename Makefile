@@ -7,7 +7,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 # All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo.
 export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
 export CGO_ENABLED := 0
-ALL_TAGS := full,clients,devices,realimages
+ALL_TAGS := full,clients,devices,realimages,hosts
 
 # Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
 # -count=1: the test cache does not notice changes to the binary that testing/e2e builds. make lint runs vet.
@@ -44,7 +44,7 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta bench-regions profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-proxies test-windows lint-web test-browser bench-console bench-feeds
+.PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser bench-console bench-feeds
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -137,6 +137,12 @@ test-clients-current: ## the current Azure CLI, the Python and Java SDKs and Ans
 test-feed-clients: ## skopeo, oras, crane, containerd, Incus, curl, urllib3, httpx, the OCI conformance suite and cosign (root)
 	@scripts/setup.sh test
 	@clients=$$(scripts/feed-clients.sh) && LOGGIA_FEED_CLIENTS=$$clients $(GO) test -tags full,clients -count=1 -v -timeout 10m -run '^(TestFeedClients|TestCosign)' ./testing/e2e
+
+test-hosts: build ## the agent on real platforms, killed at each step, and a VM that boots (root; ARGS='-run Incus')
+	@scripts/setup.sh demo boot hosts
+	@scripts/images.sh - boot
+	@incus=$$(scripts/feed-clients.sh incus) && LOGGIA_FEED_CLIENTS=$$incus \
+		$(GO) test -tags hosts -count=1 -v -timeout 60m ./testing/system/hosts -loggia $(LOGGIA_BIN) $(ARGS)
 
 test-proxies: ## publish, pull, feeds, login and the console through nginx and HAProxy
 	@scripts/setup.sh test

@@ -2,9 +2,9 @@
 # Installs the Debian packages that a task needs and this machine lacks. With nothing to install it
 # needs neither root nor network.
 #
-# "all" does not include "peers", the tools that the benchmarks compare against.
+# "all" does not include "boot", "hosts" or "peers", the tools that the benchmarks compare against.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|hosts|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -59,6 +59,11 @@ boot /usr/share/doc/qemu-block-extra qemu-block-extra
 boot syslinux syslinux
 boot /usr/lib/syslinux/mbr/mbr.bin syslinux-common
 boot mcopy mtools
+hosts libvirtd libvirt-daemon
+hosts virsh libvirt-clients
+hosts virt-install virtinst
+hosts /usr/share/OVMF ovmf
+hosts xz xz-utils
 peers restic restic
 peers /usr/bin/aws awscli
 peers casync casync
@@ -106,9 +111,15 @@ unpack_servers() (
 )
 if [[ $tasks == *" all "* || $tasks == *" test "* ]]; then unpack_servers; fi
 
+# Debian 12 has libvirt's services in a package of their own, which is not installed. Elsewhere they come with the daemon.
+if [[ $tasks == *" hosts "* ]] && ! present libvirtd && ! grep -qx VERSION_CODENAME=bookworm /etc/os-release; then
+  echo "setup.sh: installing libvirt could start system services here; install libvirtd yourself, or use Debian 12" >&2
+  exit 1
+fi
+
 missing=()
 while read -r task shows package; do
-  [[ $tasks == *" all "* && $task != peers && $task != boot || $tasks == *" $task "* ]] || continue
+  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != hosts || $tasks == *" $task "* ]] || continue
   present "$shows" || [[ " ${missing[*]-} " == *" $package "* ]] || missing+=("$package")
 done < <(packages)
 ((${#missing[@]})) || exit 0
