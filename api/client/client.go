@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -36,11 +37,14 @@ type Options struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Zone is the zone that the client runs in. Reads prefer replicas there. Optional.
 	Zone string
+	// Fallbacks are further URLs, tried after Addresses. They are not part of Target, so they may change. Optional.
+	Fallbacks []string
 }
 
 // Client calls a cluster through any of its nodes. It is safe for concurrent use.
 type Client struct {
 	bases   []*url.URL
+	given   int // how many of bases are not fallbacks
 	token   func() string
 	agent   string
 	http    *http.Client
@@ -63,7 +67,8 @@ func New(o Options) (*Client, error) {
 		o.TokenSource = func() string { return o.Token }
 	}
 	c := &Client{zone: o.Zone, token: o.TokenSource, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
-	for _, a := range o.Addresses {
+	c.given = len(o.Addresses)
+	for _, a := range slices.Concat(o.Addresses, o.Fallbacks) {
 		u, err := url.Parse(a)
 		if err != nil || u.Scheme != "https" || u.Host == "" || (u.Path != "" && u.Path != "/") {
 			return nil, fmt.Errorf("address: %q: must be an https URL without a path", a)

@@ -74,7 +74,7 @@ func (c *Client) Require(p v1.Position) {
 // Target describes the addresses, subscription and resource group that the client uses. It is a key for saved state.
 func (c *Client) Target() string {
 	parts := []string{c.subscription, c.resourceGroup}
-	for _, base := range c.bases {
+	for _, base := range c.bases[:c.given] {
 		parts = append(parts, base.Host)
 	}
 	return strings.Join(parts, " ")

@@ -17,6 +17,8 @@ type Identity struct {
 	// Region is that of the responding node. Subscription is the default one, if the caller belongs to its tenant.
 	Region       string `json:"region"`
 	Subscription string `json:"subscription,omitempty"`
+
+	RegionNodes []string `json:"regionNodes,omitempty"` // the advertised host:port of each node of the region
 }
 
 // Bootstrap holds the credentials of the first service principal.

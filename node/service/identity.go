@@ -23,6 +23,11 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 		out.Kind = "Operator"
 	}
 	out.Region = string(resource.CallerOf(ctx).Region)
+	if out.Region != "" {
+		for _, node := range s.o.State().Nodes(gallery.RegionName(out.Region)) {
+			out.RegionNodes = append(out.RegionNodes, node.Address)
+		}
+	}
 	if sub, err := s.currentSubscription(ctx, s.o.State()); err == nil && s.o.Sees(ctx, sub) {
 		out.Subscription = string(sub)
 	}

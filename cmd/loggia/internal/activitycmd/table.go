@@ -18,7 +18,7 @@ import (
 )
 
 const (
-	activityWidth = 120
+	activityWidth = output.TableWidth
 	shortIDLength = 8
 )
 

@@ -38,6 +38,9 @@ func (s *Scope) AddFlags(root *cobra.Command) {
 // It looks at the arguments that the command's usage line calls GALLERY or GALLERY/....
 func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
 	placeholders := strings.Fields(cmd.Use)[1:]
+	for n := len(placeholders); n > 0 && n < len(args) && strings.Contains(placeholders[n-1], "..."); n++ {
+		placeholders = append(placeholders, placeholders[n-1])
+	}
 	for i, arg := range args[:min(len(args), len(placeholders))] {
 		args[i] = input.ShortSharedName(arg, placeholders[i])
 		if !strings.Contains(placeholders[i], "GALLERY") || !IsResourceID(arg) {
@@ -54,6 +57,10 @@ func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
 		if form := strings.Trim(placeholders[i], "[]"); !strings.Contains(form, "[") &&
 			strings.Count(form, "/") != strings.Count(name, "/") {
 			return clierr.Usagef("%q is the id of %s, but the command takes %s", arg, name, form)
+		}
+		if i > 0 && placeholders[i] == placeholders[i-1] && strings.Contains(placeholders[i], "...") && s.FromID &&
+			!(strings.EqualFold(s.Subscription, of.Subscription) && strings.EqualFold(s.ResourceGroup, of.ResourceGroup)) {
+			return clierr.Usagef("%q is not in the resource group of the ids before it; use one command for each", arg)
 		}
 		args[i], *s = name, of
 	}

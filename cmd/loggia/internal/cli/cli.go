@@ -30,7 +30,11 @@ func (env *Env) Call(run Action) func(*cobra.Command, []string) error {
 			return err
 		}
 		defer cl.Close()
-		return complete.WithSuggestion(cmd, cl, args, run(cmd, cl, args))
+		if err := run(cmd, cl, args); err != nil {
+			return complete.WithSuggestion(cmd, cl, args, err)
+		}
+		env.Conn.RefreshContext(cmd.Context(), cl)
+		return nil
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/gallery"
@@ -35,14 +36,24 @@ var commonChoices = map[string][]string{
 	"wait":               {"all", "local", "none"},
 }
 
+// The values of --state in version list and host list.
+var (
+	VersionStates = []string{"Unknown", "InProgress", "Completed", "Failed", "Revoked"}
+	HostStates    = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady, "revoked", "duplicate"}
+)
+
 // FlagChoices returns the values of an enumerated flag, or nil.
 func FlagChoices(cmd *cobra.Command, flag string) []string {
-	if flag != "format" && flag != "category" {
+	if flag != "format" && flag != "category" && flag != "state" {
 		return commonChoices[flag]
 	}
 	switch top, _, _ := strings.Cut(input.SubcommandPath(cmd), " "); top + " --" + flag {
 	case "pull --format", "bundle --format": // what is written, not what is read
 		return imagefile.OutputFormats
+	case "version --state":
+		return VersionStates
+	case "host --state":
+		return HostStates
 	case "url --format":
 		return []string{"raw", "qcow2", "vhd"}
 	case "community --category":

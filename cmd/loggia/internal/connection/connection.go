@@ -19,6 +19,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/contexts"
 	"loggia/internal/textinput"
 )
 
@@ -40,7 +41,8 @@ type Settings struct {
 	globalFlags         *pflag.FlagSet
 	contextName         string
 	contextApplied      bool
-	ignoreTokenVariable bool // set by --context
+	saved               *contexts.Context // set if the addresses come from it
+	ignoreTokenVariable bool              // set by --context
 }
 
 // AddFlags adds the global flags that select the cluster, the credentials and the scope.
@@ -74,7 +76,11 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	if err := s.ApplyContext(); err != nil {
 		return nil, err
 	}
-	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Token: token, CACert: s.CACert, Agent: s.Agent,
+	var fallbacks []string
+	if s.saved != nil {
+		fallbacks = s.saved.Fallbacks
+	}
+	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Fallbacks: fallbacks, Token: token, CACert: s.CACert, Agent: s.Agent,
 		Zone: cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")), TokenSource: s.renewing(token), Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup})
 	if err != nil {
 		return nil, clierr.Usage(err)

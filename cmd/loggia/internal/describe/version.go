@@ -21,8 +21,12 @@ import (
 // maxListedNames limits the regions or versions that a table cell or a prompt lists.
 const maxListedNames = 4
 
+// maxStateWidth limits a table's state with its reason. The detail view has the whole text.
+const maxStateWidth = 48
+
 func VersionName(v v1.Version) string { return v.Gallery + "/" + v.Image + "/" + v.Name }
 
+// VersionTable lists versions of one image. If the table is too wide, it omits the gallery and image before it wraps.
 func VersionTable(list ...v1.Version) output.Table {
 	t := output.Table{Head: []string{"VERSION", "STATE", "SIZE", "REGIONS", "LATEST IN", "CHANNELS", "DOWNLOADED", "PUBLISHED"}}
 	for _, v := range list {
@@ -35,15 +39,22 @@ func VersionTable(list ...v1.Version) output.Table {
 			total += " (encrypted)"
 		}
 		latest := Abbreviate(v.LatestIn)
-		if len(v.LatestIn) > maxListedNames && len(v.LatestIn) == len(v.TargetRegions) {
+		if len(v.LatestIn) > 1 && len(v.LatestIn) == len(v.TargetRegions) {
 			latest = "all"
 		} else if latest == "" && (v.ExcludeFromLatest || v.Revocation != nil) {
 			latest = "excluded"
 		}
-		t.Add(VersionName(v), display.Dash(versionStateText(v)), total, Abbreviate(strings.Split(TargetText(v.TargetRegions), ",")),
-			display.Dash(latest), display.Dash(ChannelText(v)), lastDownload(v), display.Time(v.Published))
+		published := display.Time(v.Published)
+		t.Add(VersionName(v), display.Dash(output.Clip(versionStateText(v), maxStateWidth)), total,
+			Abbreviate(strings.Split(TargetText(v.TargetRegions), ",")), display.Dash(latest), display.Dash(ChannelText(v)),
+			lastDownload(v), published[:min(len(published), len("2006-01-02 15:04"))])
 	}
-	return t
+	if len(t.Wrapped(output.TableWidth).Rows) > len(t.Rows) { // always for a shared gallery, whose name has an id
+		for i, v := range list {
+			t.Rows[i][0] = v.Name
+		}
+	}
+	return t.Wrapped(output.TableWidth)
 }
 
 // Abbreviate joins names for a table cell, and counts those that do not fit.

@@ -46,11 +46,14 @@ func contextAddCommand(env *cli.Env) *cobra.Command {
 		Long: `Save --address, --cacert, --token or --token-file, --subscription and --resource-group, or their variables.
 Files are saved by path and read at each use. Omit the token to use "loggia login". The first context becomes current.
 
+If an address is that of a node, and not of a load balancer, the context also learns the other nodes of its region,
+and uses them when that node is down.
+
 If --address and LOGGIA_ADDRESS name different nodes, the variables may describe another cluster. The subscription and
 resource group are then taken only from flags, and so is the token unless the context uses LOGGIA_CACERT.`,
 		Example: "  loggia context add prod --address west1.example.org:7443 --cacert ca.crt --token-file admin.token"}
 	force := cmd.Flags().Bool("force", false, "replace a context of the same name")
-	cmd.RunE = func(_ *cobra.Command, args []string) error {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]
 		if err := contexts.CheckName(name); err != nil {
 			return err
@@ -59,6 +62,7 @@ resource group are then taken only from flags, and so is the token unless the co
 		if err != nil {
 			return clierr.Usage(err)
 		}
+		saved.Fallbacks = env.Conn.DiscoverFallbacks(cmd.Context())
 		return listAfter(env.UI, contexts.Add(name, saved, *force))
 	}
 	return cmd
@@ -90,7 +94,11 @@ func listContexts(ui *output.Printer) error {
 			saved.Token = "(saved)"
 		}
 		entries = append(entries, entry{name, name == file.Current, saved})
-		t.Add(name, output.YesNo(name == file.Current), strings.Join(saved.Addresses, ","),
+		addresses := strings.Join(saved.Addresses, ",")
+		if len(saved.Fallbacks) > 0 {
+			addresses += fmt.Sprintf(" +%d", len(saved.Fallbacks))
+		}
+		t.Add(name, output.YesNo(name == file.Current), addresses,
 			cmp.Or(saved.Token, saved.TokenFile, "(login)"), display.Dash(saved.Subscription), display.Dash(saved.ResourceGroup))
 	}
 	for _, variable := range []string{"LOGGIA_CONTEXT", "LOGGIA_ADDRESS", "LOGGIA_CACERT", "LOGGIA_TOKEN", "LOGGIA_TOKEN_FILE"} {

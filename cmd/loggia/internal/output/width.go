@@ -9,6 +9,9 @@ import (
 	"loggia/internal/printable"
 )
 
+// TableWidth is the number of columns that a wide table is fitted into.
+const TableWidth = 120
+
 const (
 	columnGap     = 2
 	minLastColumn = 20
@@ -51,13 +54,13 @@ func (t Table) Wrapped(width int) Table {
 	return out
 }
 
-// wrapText splits text into lines of at most width characters, after a space or a slash if one is near the end.
+// wrapText splits text into lines of at most width characters, after a space, slash or comma if one is near the end.
 func wrapText(text string, width int) (lines []string) {
 	rest := []rune(text)
 	for len(rest) > width {
 		end := width
 		for i := width; i > width/2; i-- {
-			if rest[i] == ' ' || rest[i-1] == '/' {
+			if rest[i] == ' ' || rest[i-1] == '/' || rest[i-1] == ',' {
 				end = i
 				break
 			}

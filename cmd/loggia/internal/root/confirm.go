@@ -29,6 +29,7 @@ var deletions = map[string]deletion{
 	"community dismiss":      {"Permanently delete the reports about {}?", "Deleted the reports about {}."},
 	"encryption-set delete":  {"Permanently delete encryption set {} and its data key?", "Deleted encryption set {}."},
 	"feed rotate":            {question: "Replace the secret of feed {}? The old one stops working at once."},
+	"host rotate":            {question: "Replace the credential of host {}? The old one stops working at once."},
 	"limit remove":           {done: "Removed the bandwidth limit."},
 	"lock delete":            {done: "Deleted lock {}."},
 	"logout":                 {},

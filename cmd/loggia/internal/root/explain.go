@@ -1,6 +1,8 @@
 package root
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"regexp"
@@ -12,8 +14,9 @@ import (
 
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // fieldFlags lists the flags whose names do not follow from the API field that they set.
@@ -37,6 +40,9 @@ func Explain(cmd *cobra.Command, err error) string {
 	var apiErr *gallery.Error
 	if cmd == nil || !errors.As(err, &apiErr) {
 		return text
+	}
+	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](apiErr.Err); ok {
+		return explainCertificate(text, rejected)
 	}
 	separator := " "
 	if apiErr.Resource == "" {
@@ -69,6 +75,16 @@ func Explain(cmd *cobra.Command, err error) string {
 		faults[i] = strings.Join(parts, ": ")
 	}
 	return strings.Join(faults, "; ")
+}
+
+// explainCertificate rewords a rejected certificate of a node, and adds the next step.
+func explainCertificate(text string, err *tls.CertificateVerificationError) string {
+	reason := strings.TrimPrefix(err.Err.Error(), "x509: ")
+	if errors.As(err, new(x509.UnknownAuthorityError)) {
+		reason = "the node's certificate is not signed by a CA that this command trusts"
+	}
+	_, advice := doctor.ConnectionAdvice(err)
+	return strings.ReplaceAll(text, printable.Line(err.Error()), printable.Line(reason)) + "\n  " + advice
 }
 
 // inputForField names the flag or argument that sets an API field. It returns path if there is none.
@@ -124,14 +140,4 @@ func flagWithValue(flag *pflag.Flag) string {
 		value = strings.Join(list.GetSlice(), ",")
 	}
 	return fmt.Sprintf("--%s %.80q", flag.Name, value)
-}
-
-// unknownCommand is the error for a subcommand that parent does not have.
-func unknownCommand(parent *cobra.Command, name string) error {
-	next := fmt.Sprintf("see %s --help", parent.CommandPath())
-	parent.SuggestionsMinimumDistance = 2
-	if similar := parent.SuggestionsFor(name); len(similar) > 0 {
-		next = fmt.Sprintf("did you mean %s?", strings.Join(similar, " or "))
-	}
-	return clierr.Usagef("unknown command %.80q for %q; %s", name, parent.CommandPath(), next)
 }

@@ -18,6 +18,7 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/deploycmd"
 	"loggia/cmd/loggia/internal/gallerycmd"
+	"loggia/cmd/loggia/internal/hostcmd"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/logincmd"
 	"loggia/cmd/loggia/internal/output"
@@ -43,7 +44,7 @@ func New(version string, out, errOut io.Writer) *cobra.Command {
 every download.
 
 Exit codes: 0 ok, 1 failed, 2 usage or invalid input, 3 not found, 4 denied, 5 conflict,
-6 some regions failed, 7 no leader, 8 unreachable, 9 verification failed, 130 interrupted.
+6 some regions or hosts failed, 7 no leader, 8 unreachable, 9 verification failed, 130 interrupted.
 
 Environment: LOGGIA_ADDRESS (https URLs, comma separated), LOGGIA_TOKEN, LOGGIA_CACERT, LOGGIA_OUTPUT,
 LOGGIA_SUBSCRIPTION, LOGGIA_RESOURCE_GROUP. An ARM resource id is accepted in place of GALLERY[/IMAGE[/VERSION]].
@@ -68,7 +69,7 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 		}
 		return checkOutputFile(ui, cmd)
 	}
-	root.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return clierr.Usage(err) })
+	root.SetFlagErrorFunc(flagError)
 	conn.AddFlags(root)
 	f := root.PersistentFlags()
 	f.StringVarP(&ui.Format, "output", "o", input.Getenv("LOGGIA_OUTPUT", "table"), "output format: table, json or yaml (for pull: the output file)")
@@ -95,6 +96,7 @@ func commands(env *cli.Env) []*cobra.Command {
 		deploycmd.Deploy(env), deploycmd.Deployment(env),
 		gallerycmd.ResourceGroup(env), gallerycmd.EncryptionSet(env), gallerycmd.Gallery(env), gallerycmd.Image(env),
 		gallerycmd.Lock(env),
+		hostcmd.Host(env),
 		logincmd.Context(env), logincmd.Login(env), logincmd.Logout(env.Conn), logincmd.Whoami(env), logincmd.UI(env),
 		publishcmd.Publish(env), publishcmd.Import(env), publishcmd.Mirror(env), publishcmd.Upload(env),
 		pullcmd.Pull(env), pullcmd.Verify(env), pullcmd.NBD(env),

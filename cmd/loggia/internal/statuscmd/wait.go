@@ -1,10 +1,13 @@
 package statuscmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -14,6 +17,7 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/workflow/clierr"
@@ -85,25 +89,39 @@ func Wait(env *cli.Env) *cobra.Command {
 	var target string
 	var timeout time.Duration
 	var throughFailures bool
-	cmd := &cobra.Command{Use: "wait GALLERY/IMAGE/VERSION", Short: "Wait until a version is replicated", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{Use: "wait GALLERY/IMAGE/VERSION", Short: "Wait until a version is replicated, or installed on hosts", Args: cobra.ExactArgs(1),
 		Long: `Wait until a version is replicated, showing progress.
 
 The exit code is 6 if a region has failed and all others are done. Failed regions keep retrying, and
---through-failures waits for them. Interrupting the wait does not stop replication.`}
+--through-failures waits for them. Interrupting the wait does not stop replication.
+
+With --hosts, wait for the hosts that follow a channel. The exit code is 6 as soon as a host fails or the channel
+moves again, and 3 if no host matches. Hosts that are offline when the wait begins are left out, unless they have the
+version or return.`,
+		Example: "  loggia wait prod/debian/stable --hosts --label ring=canary --timeout 1h"}
 	f := cmd.Flags()
 	f.StringVar(&target, "for", "all", "local (the home region), a number of regions, or all")
 	f.DurationVar(&timeout, "timeout", 0, "give up after this long (exit 6)")
-	f.BoolVar(&throughFailures, "through-failures", false, "keep waiting while failed regions retry")
+	f.BoolVar(&throughFailures, "through-failures", false, "keep waiting while failed regions or hosts retry")
+	var hosts hostGoal
+	hosts.addFlags(cmd)
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		g, err := parseGoal("--for", target)
-		if err != nil {
+		labels, labelErr := input.Labels(cmd, "label")
+		if err = cmp.Or(err, hosts.check(cmd, n[2]), labelErr); err != nil {
 			return err
 		}
 		ctx := cmd.Context()
 		if timeout > 0 {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeoutCause(ctx, timeout, waitTimeout(timeout))
+			ctx, cancel = context.WithTimeoutCause(ctx, timeout, someFailed("timed out after "+textinput.FormatDuration(timeout)))
 			defer cancel()
+		}
+		if hosts.enabled {
+			if throughFailures {
+				hosts.maxFailed = math.MaxInt
+			}
+			return waitForHosts(ctx, env.UI, cl, v1.HostQuery{Image: strings.Join(n, "/"), Labels: labels}, hosts)
 		}
 		v, err := cl.Version(ctx, n[0], n[1], n[2], "")
 		if err != nil {
@@ -188,15 +206,6 @@ func settled(s v1.VersionStatus) bool {
 	}
 	return true
 }
-
-// waitTimeout has the exit code of a failed region, although no region need have failed.
-type waitTimeout time.Duration
-
-func (d waitTimeout) Error() string {
-	return "timed out after " + textinput.FormatDuration(time.Duration(d)) + "; replication continues"
-}
-
-func (waitTimeout) Is(target error) bool { return target == clierr.ErrSomeFailed }
 
 // importFailure is invalid input if the source is at fault, and a failed region after an outage.
 func importFailure(version string, s v1.VersionStatus) error {

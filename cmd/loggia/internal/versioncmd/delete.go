@@ -14,6 +14,7 @@ import (
 	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/clierr"
@@ -22,46 +23,96 @@ import (
 )
 
 func versionDelete(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION", Short: "Delete a version from all regions", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION...", Short: "Delete versions from all regions", Args: cobra.MinimumNArgs(1),
+		Long: `Delete versions from all regions. A bare number belongs to the image before it. If one version cannot be deleted,
+the others still are, and the command fails.`,
+		Example: "  loggia version delete prod/debian/1.0.1 1.0.2 1.0.3"}
 	dryRun := cmd.Flags().Bool("dry-run", false, dryRunRemovalHelp)
 	ifMatch := cmd.Flags().String("if-match", "", "fail with exit code 5 unless the version has this etag")
 	output.AddYesFlag(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
-		n, err := input.SplitName(args[0], 3)
-		if err != nil {
+		names, err := versionNames(args)
+		switch {
+		case err != nil:
 			return err
+		case len(names) > 1 && *ifMatch != "":
+			return clierr.Usagef("--if-match: an etag belongs to one version, and %d are named", len(names))
+		case *dryRun:
+			return dryRunRemoval(env.UI, cmd, cl, names)
 		}
-		if *dryRun {
-			return dryRunRemoval(env.UI, cmd, cl, n)
+		restorable := make([]bool, len(names))
+		var permanent []string
+		for i, n := range names {
+			if output.IsTerminal(env.UI.Out, env.UI.Err) {
+				if restorable[i], err = isRestorable(ctx, cl, n); err != nil {
+					return err
+				}
+			}
+			if !restorable[i] {
+				permanent = append(permanent, strings.Join(n, "/"))
+			}
 		}
 		// A deletion needs neither the right to read nor a node that has this route.
-		impact, _ := cl.RemovalImpact(ctx, n[0], n[1], n[2])
-		restorable := false
-		if output.IsTerminal(env.UI.Out, env.UI.Err) {
-			if restorable, err = isRestorable(ctx, cl, n); err != nil {
+		warned := len(permanent) > 0 && env.UI.Prompts(cmd)
+		if warned {
+			impact, _ := removalImpact(ctx, cl, names)
+			output.PrintWarnings(env.UI.Err, impact)
+			what := "version " + permanent[0]
+			if len(permanent) > 1 {
+				what = fmt.Sprintf("%d versions (%s)", len(permanent), output.Abridge(permanent, 10))
+			}
+			if err := env.UI.Confirm(cmd, "Permanently delete "+what+" from all regions?"); err != nil {
 				return err
 			}
 		}
-		if !restorable && env.UI.Prompts(cmd) {
-			output.PrintWarnings(env.UI.Err, impact.Value)
-			impact.Value = nil
-			if err := env.UI.Confirm(cmd, "Permanently delete version "+args[0]+" from all regions?"); err != nil {
-				return err
+		var failures []error
+		for i, n := range names {
+			var impact []v1.Warning
+			if !warned {
+				impact, _ = removalImpact(ctx, cl, names[i:i+1])
+			}
+			if err := cl.DeleteVersion(ctx, n[0], n[1], n[2], client.Precondition{IfMatch: *ifMatch}); err != nil {
+				if failures = append(failures, err); !slices.Contains(failuresOfOneVersion, exit.Code(err)) {
+					break
+				}
+				continue
+			}
+			output.PrintWarnings(env.UI.Err, impact)
+			if name := strings.Join(n, "/"); restorable[i] {
+				env.UI.Report(fmt.Sprintf("Soft-deleted version %s. To undo this: loggia version restore %[1]s", name))
+			} else {
+				env.UI.Report("Deleted version " + name + ".")
 			}
 		}
-		if err := cl.DeleteVersion(ctx, n[0], n[1], n[2], client.Precondition{IfMatch: *ifMatch}); err != nil {
-			return err
-		}
-		output.PrintWarnings(env.UI.Err, impact.Value)
-		if restorable {
-			env.UI.Report(fmt.Sprintf("Soft-deleted version %s. To undo this: loggia version restore %[1]s", args[0]))
-		} else {
-			env.UI.Report("Deleted version " + args[0] + ".")
-		}
-		return nil
+		return errors.Join(failures...)
 	})
 	return cmd
+}
+
+// failuresOfOneVersion are the exit codes after which the next deletion may still succeed.
+var failuresOfOneVersion = []int{exit.NotFound, exit.Conflict, exit.Denied}
+
+// versionNames splits the arguments of version delete, and drops repetitions.
+func versionNames(args []string) (names [][]string, _ error) {
+	var image string
+	for _, arg := range args {
+		if image != "" && !strings.Contains(arg, "/") {
+			arg = image + arg
+		}
+		n, err := input.SplitName(arg, 3)
+		if err != nil {
+			return nil, err
+		}
+		if len(args) > 1 && input.InvalidVersion(n[2]) {
+			return nil, clierr.Usagef("%q: must end with a version number; nothing was deleted", arg)
+		}
+		image = n[0] + "/" + n[1] + "/"
+		if !slices.ContainsFunc(names, func(seen []string) bool { return strings.EqualFold(strings.Join(seen, "/"), arg) }) {
+			names = append(names, n)
+		}
+	}
+	return names, nil
 }
 
 // isRestorable reports whether soft delete is known to keep the version. It fails if there is nothing to delete.
@@ -98,7 +149,7 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 		case *undo && (cmd.Flags().Changed("reason") || *dryRun):
 			return clierr.Usagef("--undo excludes --reason and --dry-run")
 		case *dryRun:
-			return printRemovalImpact(env.UI, cmd, cl, n)
+			return printRemovalImpact(env.UI, cmd, cl, [][]string{n})
 		case *undo:
 			v, err = cl.UndoRevocation(cmd.Context(), n[0], n[1], n[2])
 		default:
@@ -117,33 +168,6 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 		return env.UI.Print(v, describe.VersionTable(v))
 	})
 	return cmd
-}
-
-const dryRunRemovalHelp = "list the regions that would be left without latest or a channel, and change nothing"
-
-// dryRunRemoval previews a deletion. Like the deletion, it fails for a version that is on a channel.
-func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, n []string) error {
-	channels, err := cl.Channels(cmd.Context(), n[0], n[1])
-	if err != nil && !errors.Is(err, gallery.ErrForbidden) { // the caller's rights may end at the version
-		return err
-	}
-	for _, channel := range channels.Value {
-		if slices.ContainsFunc(channel.Regions, func(r v1.ChannelRegion) bool { return r.Version == n[2] || r.Pending == n[2] }) {
-			return &gallery.Error{Kind: gallery.ErrInUse, Resource: strings.Join(n, "/"),
-				Message: "it is on channel " + channel.Name + "; move or delete the channel first"}
-		}
-	}
-	return printRemovalImpact(ui, cmd, cl, n)
-}
-
-func printRemovalImpact(ui *output.Printer, cmd *cobra.Command, cl *client.Client, n []string) error {
-	impact, err := cl.RemovalImpact(cmd.Context(), n[0], n[1], n[2])
-	if err != nil {
-		return err
-	}
-	fmt.Fprintln(ui.Err, output.DryRunNotice)
-	output.PrintWarnings(ui.Err, impact.Value)
-	return ui.Print(impact.Value, output.Table{})
 }
 
 func versionListDeleted(env *cli.Env) *cobra.Command {

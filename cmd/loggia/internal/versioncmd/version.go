@@ -21,11 +21,7 @@ import (
 func Version(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "version", Short: "Manage image versions"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list GALLERY/IMAGE", Short: "List the versions of an image", Args: cobra.ExactArgs(1), RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
-			l, err := cl.Versions(cmd.Context(), n[0], n[1])
-			return output.PrintAll(env.UI, describe.VersionTable, l.Value, err)
-		})},
-		versionShow(env), publishcmd.VersionCopy(env), versionUpdate(env), versionDelete(env), versionRevoke(env),
+		versionList(env), versionShow(env), publishcmd.VersionCopy(env), versionUpdate(env), versionDelete(env), versionRevoke(env),
 		versionListDeleted(env), versionRestore(env), versionPurge(env),
 	)
 	return cmd

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"time"
 
 	"loggia/cmd/loggia/workflow/clierr"
@@ -30,6 +31,10 @@ type Context struct {
 	TokenFile     string   `json:"tokenFile,omitempty"`
 	Subscription  string   `json:"subscription,omitempty"`
 	ResourceGroup string   `json:"resourceGroup,omitempty"`
+
+	// Fallbacks are the other nodes of the region, as a node listed them at the time Discovered.
+	Fallbacks  []string  `json:"fallbacks,omitempty"`
+	Discovered time.Time `json:"discovered,omitzero"`
 }
 
 // File holds all contexts of a user.
@@ -142,6 +147,17 @@ func Add(name string, saved Context, replace bool) error {
 			file.Current = name
 		}
 		file.Contexts[name] = saved
+		return nil
+	})
+}
+
+// SetFallbacks records the result of a discovery, unless the context has got other addresses meanwhile.
+func SetFallbacks(name string, addresses, fallbacks []string, now time.Time) error {
+	return update(func(file *File) error {
+		if saved, ok := file.Contexts[name]; ok && slices.Equal(saved.Addresses, addresses) {
+			saved.Fallbacks, saved.Discovered = fallbacks, now
+			file.Contexts[name] = saved
+		}
 		return nil
 	})
 }

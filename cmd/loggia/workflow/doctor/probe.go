@@ -57,7 +57,7 @@ func (d *doctor) checkNodes(ctx context.Context, prober *http.Client, urls []str
 			address := strings.TrimSuffix(strings.TrimPrefix(url, "https://"), "/")
 			err := results[i].checkNode(ctx, prober, address)
 			if responded[i] = err == nil; err != nil {
-				check, advice := connectionAdvice(err)
+				check, advice := ConnectionAdvice(err)
 				results[i].add(ifUnreachable, check, address, err.Error(), advice)
 			}
 			return nil
@@ -102,14 +102,15 @@ func (d *doctor) checkNode(ctx context.Context, prober *http.Client, address str
 
 const renewAdvice = "If the node has tls.cert_file, renew that file and reload. Otherwise restart the node."
 
-func connectionAdvice(err error) (check, advice string) {
+// ConnectionAdvice classifies a failure to reach a node, and says what to do about it.
+func ConnectionAdvice(err error) (check, advice string) {
 	switch {
 	case errors.As(err, new(x509.HostnameError)):
 		return "certificate", "Use a name in the certificate, or add this one to hosts in the node's configuration and reload."
 	case errors.As(err, new(x509.CertificateInvalidError)):
 		return "certificate", "Check the clocks of both machines. " + renewAdvice
 	case errors.As(err, new(*tls.CertificateVerificationError)):
-		return "certificate", "Pass the cluster's current CA with --cacert: it is ca.crt in any node's data directory."
+		return "certificate", "Pass the cluster's current CA with --cacert or LOGGIA_CACERT: it is ca.crt in any node's data directory."
 	}
 	return "connection", "Check the address, that the node runs (systemctl status loggia), and firewalls and proxies on the way."
 }

@@ -1,0 +1,116 @@
+package hostcmd
+
+import (
+	"encoding/pem"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/connection"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/hostfs"
+)
+
+// agentConfig is the part of an agent's configuration that the cluster supplies.
+type agentConfig struct {
+	Addresses []string `json:"addresses" yaml:"addresses"`
+	CA        string   `json:"ca,omitempty" yaml:"ca,omitempty"`
+	Token     string   `json:"token" yaml:"token"`
+}
+
+const configExample = `
+# Append what this host installs, for example:
+# state: /var/lib/loggia-agent
+# images:
+#   - follow: %s/stable
+#     directory: {path: /srv/images}
+`
+
+func addAddressFlag(cmd *cobra.Command) {
+	cmd.Flags().StringSlice("agent-address", nil,
+		"URLs at which the host reaches the cluster (default: this command's, and the other nodes of their region)")
+}
+
+// printConfig prints the configuration of the host that write returns. All that can fail comes before write, because the
+// credential is shown once.
+func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func() (v1.Host, error)) (err error) {
+	var config agentConfig
+	if config.Addresses, err = agentAddresses(cmd, env.Conn, cl); err != nil {
+		return err
+	}
+	if env.Conn.CACert != "" {
+		if config.CA, err = input.ParseFile("--cacert", env.Conn.CACert, certificates); err != nil {
+			return err
+		}
+	}
+	host, err := write()
+	if err != nil {
+		return err
+	}
+	config.Token = host.Token
+	makePrivate(env.UI)
+	if env.UI.Format == "json" {
+		return env.UI.Print(config, output.Table{})
+	}
+	fmt.Fprintf(env.UI.Out, "# The configuration of loggia agent on %s. It holds the host's credential.\n", host.Name)
+	encoder := yaml.NewEncoder(env.UI.Out)
+	encoder.SetIndent(2)
+	if err := encoder.Encode(config); err != nil {
+		return err
+	}
+	image := "GALLERY"
+	if len(host.Scope) > 0 {
+		image = host.Scope[0]
+	}
+	if !strings.Contains(image, "/") {
+		image += "/IMAGE"
+	}
+	_, err = fmt.Fprintf(env.UI.Out, configExample, image)
+	return err
+}
+
+func agentAddresses(cmd *cobra.Command, conn *connection.Settings, cl *client.Client) ([]string, error) {
+	if !cmd.Flags().Changed("agent-address") {
+		fallbacks, _ := conn.Fallbacks(cmd.Context(), cl) // the given addresses are enough
+		return slices.Concat(connection.NodeURLs(conn.Addresses), fallbacks), nil
+	}
+	given, _ := cmd.Flags().GetStringSlice("agent-address") // defined by addAddressFlag
+	urls := connection.NodeURLs(given)
+	if _, err := client.New(client.Options{Addresses: urls}); err != nil {
+		return nil, clierr.Usagef("--agent-address %q: must be https URLs without a path", given)
+	}
+	return urls, nil
+}
+
+// certificates returns only the certificates of a PEM file, which may also hold a key.
+func certificates(text []byte) (string, error) {
+	var out []byte
+	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
+		if block.Type == "CERTIFICATE" {
+			out = append(out, pem.EncodeToMemory(block)...)
+		}
+	}
+	return string(out), nil
+}
+
+// makePrivate restricts the new file that the shell has opened for the output to its owner.
+func makePrivate(ui *output.Printer) {
+	file, ok := ui.Out.(*os.File)
+	if !ok {
+		return
+	}
+	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && hostfs.Exposed(info) {
+		if info.Size() > 0 || file.Chmod(0o600) != nil {
+			ui.Warn("other users can read the output file, which holds the host's credential; set mode 0600")
+		}
+	}
+}

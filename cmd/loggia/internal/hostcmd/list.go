@@ -1,0 +1,164 @@
+package hostcmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/complete"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/display"
+)
+
+const (
+	pageSize      = 1000
+	maxErrorWidth = 100 // in the list; host show has the whole text
+)
+
+func list(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "list [GALLERY/IMAGE[/VERSION]]", Short: "List hosts, with their versions and state", Args: cobra.MaximumNArgs(1),
+		Long: `List hosts. With a version number, list those that hold it. With a channel or latest, list those that follow it.
+
+A host is new until its agent makes contact, and then ready, updating, failed or offline. An offline host is shown
+with its last report. --state revoked selects the hosts that have not yet withdrawn a revoked version.`,
+		Example: "  loggia host list golden/debian/stable --label site=berlin\n  loggia host list --state failed"}
+	cmd.Flags().StringSlice("label", nil, "only hosts with this KEY=VALUE")
+	state := cmd.Flags().String("state", "", "only this state: "+strings.Join(complete.HostStates, ", "))
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		labels, err := input.Labels(cmd, "label")
+		if err = cmp.Or(err, input.CheckChoice("state", *state, complete.HostStates...)); err != nil {
+			return err
+		}
+		query := v1.HostQuery{Labels: labels, State: *state, Limit: pageSize}
+		if len(args) > 0 {
+			if _, err := input.SplitName(args[0], min(max(strings.Count(args[0], "/")+1, 2), 3)); err != nil {
+				return err
+			}
+			query.Image = args[0]
+		}
+		hosts := []v1.Host{}
+		var page v1.HostList
+		for first := true; first || page.Next != ""; first = false {
+			query.After = page.Next
+			if page, err = cl.Hosts(cmd.Context(), query); err != nil {
+				return err
+			}
+			hosts = append(hosts, page.Value...)
+		}
+		if err := env.UI.Print(hosts, table(hosts, query.Image)); err != nil || !env.UI.PrintsTables() {
+			return err
+		}
+		env.UI.Notef("%s", describe.HostCounts(page.Counts))
+		return nil
+	})
+	return cmd
+}
+
+// table has a row for each name that a host follows. image restricts them to one image or channel.
+func table(hosts []v1.Host, image string) output.Table {
+	if i := strings.LastIndexByte(image, '/'); i >= 0 && !input.InvalidVersion(image[i+1:]) {
+		image = image[:i]
+	}
+	t := output.Table{Head: []string{"HOST", "STATE", "FOLLOWS", "CURRENT", "ALSO HOLDS", "CONTACT", "NOTE"}}
+	now := time.Now()
+	for _, h := range hosts {
+		images := slices.DeleteFunc(slices.Clone(h.Images), func(i v1.HostImage) bool {
+			return image != "" && !strings.HasPrefix(strings.ToLower(i.Follow)+"/", strings.ToLower(image)+"/")
+		})
+		if len(images) == 0 {
+			images = []v1.HostImage{{State: h.State}}
+		}
+		for _, i := range images {
+			state := i.State
+			if h.State == v1.HostOffline {
+				state = h.State
+			}
+			t.Add(h.Name, state, display.Dash(i.Follow), display.Dash(i.Current), display.Dash(describe.Abbreviate(otherVersions(i))),
+				display.Ago(h.LastContact, now), note(h, i))
+		}
+	}
+	return t.Wrapped(output.TableWidth)
+}
+
+func otherVersions(i v1.HostImage) (versions []string) {
+	for _, v := range i.Versions {
+		if v.Withdrawn {
+			v.Version += " (withdrawn)"
+		}
+		if v.Version != i.Current {
+			versions = append(versions, v.Version)
+		}
+	}
+	return versions
+}
+
+// note lists what needs attention, the most urgent first.
+func note(h v1.Host, i v1.HostImage) string {
+	var notes []string
+	if len(i.Revoked) > 0 {
+		notes = append(notes, "holds revoked "+strings.Join(i.Revoked, ", "))
+	}
+	if h.Duplicate {
+		notes = append(notes, "several agents use its credential")
+	}
+	if i.Error != "" {
+		notes = append(notes, output.Clip(i.Error, maxErrorWidth))
+	} else if i.Wanted != "" && i.Wanted != i.Current {
+		notes = append(notes, "needs "+i.Wanted)
+	}
+	return strings.Join(notes, "; ")
+}
+
+func show(env *cli.Env) *cobra.Command {
+	cmd := named(env, "show", "Show a host's versions, state, last contact and last error", "")
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		host, err := cl.Host(cmd.Context(), args[0])
+		if err != nil {
+			return err
+		}
+		return env.UI.Print(host, details(host))
+	})
+	return cmd
+}
+
+func details(h v1.Host) (t output.Table) {
+	t.Detail("Host", h.Name)
+	t.Detail("State", h.State)
+	if h.Duplicate {
+		t.Detail("Warning", "several agents use this credential; add a host for each machine, and run loggia host rotate "+h.Name)
+	}
+	t.Detail("Scope", strings.Join(h.Scope, ", "))
+	t.Detail("Labels", output.OrNone(describe.TagLines(h.Labels))...)
+	contact := display.Ago(h.LastContact, time.Now())
+	if !h.LastContact.IsZero() {
+		contact = fmt.Sprintf("%s (%s)", display.Time(h.LastContact), contact)
+	}
+	t.Detail("Last contact", contact)
+	t.Detail("Region", h.Region)
+	t.Detail("Machine", h.Hostname)
+	t.Detail("Agent", strings.TrimSpace(h.Agent+" "+h.Platform))
+	for _, i := range h.Images {
+		t.Detail("Follows", fmt.Sprintf("%s (%s): %s", i.Follow, i.Driver, i.State))
+		t.Detail("  Current", cmp.Or(i.Current, "none"))
+		if i.Wanted != i.Current {
+			t.Detail("  Wanted", cmp.Or(i.Wanted, "none"))
+		}
+		t.Detail("  Also holds", strings.Join(otherVersions(i), ", "))
+		t.Detail("  Revoked", strings.Join(i.Revoked, ", "))
+		if i.Error != "" {
+			t.Detail("  Error", i.Error, "since "+display.Time(i.ErrorTime))
+		} else if i.LastError != "" {
+			t.Detail("  Last error", i.LastError, "at "+display.Time(i.ErrorTime))
+		}
+	}
+	return t
+}

@@ -1,0 +1,55 @@
+package root
+
+import (
+	"encoding/json"
+	"net/http"
+	"sync/atomic"
+	"testing"
+
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/exit"
+)
+
+func TestWaitForHosts(t *testing.T) {
+	isolateUser(t)
+	at := func(version string, c v1.HostCounts) v1.Rollout {
+		c.Total = c.Ready + c.Updating + c.Failed + c.Offline + c.New
+		return v1.Rollout{Follow: "g/i/stable", Wanted: []string{version}, Counts: c}
+	}
+	type counts = v1.HostCounts
+	for name, test := range map[string]struct {
+		flags string
+		polls []v1.Rollout // the last one repeats
+		code  int
+		want  string
+	}{
+		"converges":       {"-o json", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 2})}, exit.OK, `"ready": 2`},
+		"enough":          {"--percent 95", []v1.Rollout{at("2.0.0", counts{Ready: 19, Updating: 1})}, exit.OK, ""},
+		"not enough":      {"--percent 95 --timeout 300ms", []v1.Rollout{at("2.0.0", counts{Ready: 18, Updating: 1})}, exit.SomeFailed, "timed out"},
+		"fails":           {"--percent 50", []v1.Rollout{at("2.0.0", counts{Ready: 9, Failed: 1})}, exit.SomeFailed, `h1: disk full\x1b`},
+		"may fail":        {"--percent 90 --max-failed 1", []v1.Rollout{at("2.0.0", counts{Ready: 9, Failed: 1})}, exit.OK, ""},
+		"offline before":  {"", []v1.Rollout{at("2.0.0", counts{Ready: 1, Offline: 3, New: 1})}, exit.OK, ""},
+		"all offline":     {"--timeout 300ms", []v1.Rollout{at("2.0.0", counts{Offline: 3})}, exit.SomeFailed, "timed out"},
+		"offline, done":   {"", []v1.Rollout{at("2.0.0", counts{Offline: 3, OfflineReady: 3})}, exit.OK, ""},
+		"goes offline":    {"--timeout 1500ms", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 1, Offline: 1})}, exit.SomeFailed, "timed out"},
+		"rolled back":     {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("1.0.0", counts{Ready: 2})}, exit.SomeFailed, "left version 2.0.0"},
+		"no host":         {"--label ring=canry", []v1.Rollout{{Follow: "g/i/testing"}}, exit.NotFound, "ring=canry"},
+		"no version":      {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, Ready: 1}}}, exit.NotFound, "no version"},
+		"empty label":     {"--label=", nil, exit.Usage, "--label is empty"},
+		"percent too big": {"--percent 101", nil, exit.Usage, "at most 100"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			var polled atomic.Int32
+			url, ca := serveTLS(t, func(w http.ResponseWriter, r *http.Request) {
+				var body any = v1.HostList{Value: []v1.Host{{Name: "h1",
+					Images: []v1.HostImage{{ImageReport: v1.ImageReport{Follow: "g/i/stable", Error: "disk full\x1b"}}}}}}
+				if r.URL.Path == "/v1/rollouts" {
+					body = v1.List[v1.Rollout]{Value: []v1.Rollout{test.polls[min(int(polled.Add(1)), len(test.polls))-1]}}
+				}
+				_ = json.NewEncoder(w).Encode(body)
+			})
+			expectRun(t, "wait g/i/stable --hosts --token t --address "+url+" --cacert "+ca+" "+test.flags, test.code, test.want)
+		})
+	}
+}

@@ -1,0 +1,101 @@
+package versioncmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/gallery"
+)
+
+const dryRunRemovalHelp = "list the regions that would be left without latest or a channel, and change nothing"
+
+// dryRunRemoval previews a deletion. Like the deletion, it fails for a version that is on a channel.
+func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, names [][]string) error {
+	for _, n := range names {
+		channels, err := cl.Channels(cmd.Context(), n[0], n[1])
+		if err != nil && !errors.Is(err, gallery.ErrForbidden) { // the caller's rights may end at the version
+			return err
+		}
+		for _, channel := range channels.Value {
+			if slices.ContainsFunc(channel.Regions, func(r v1.ChannelRegion) bool { return r.Version == n[2] || r.Pending == n[2] }) {
+				return &gallery.Error{Kind: gallery.ErrInUse, Resource: strings.Join(n, "/"),
+					Message: "it is on channel " + channel.Name + "; move or delete the channel first"}
+			}
+		}
+	}
+	return printRemovalImpact(ui, cmd, cl, names)
+}
+
+func printRemovalImpact(ui *output.Printer, cmd *cobra.Command, cl *client.Client, names [][]string) error {
+	impact, err := removalImpact(cmd.Context(), cl, names)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintln(ui.Err, output.DryRunNotice)
+	output.PrintWarnings(ui.Err, impact)
+	return ui.Print(impact, output.Table{})
+}
+
+// removalImpact returns the warnings about removing all the versions. A node judges each on its own, and so cannot tell
+// that latest is removed together with its fallbacks.
+func removalImpact(ctx context.Context, cl *client.Client, names [][]string) ([]v1.Warning, error) {
+	warnings := []v1.Warning{}
+	removed := map[[2]string][]string{}
+	for _, n := range names {
+		impact, err := cl.RemovalImpact(ctx, n[0], n[1], n[2])
+		if err != nil {
+			return warnings, err
+		}
+		warnings = append(warnings, impact.Value...)
+		image := [2]string{strings.ToLower(n[0]), strings.ToLower(n[1])}
+		if removed[image] = append(removed[image], n[2]); len(removed[image]) < 2 || !isLastOfImage(n, names) {
+			continue
+		}
+		versions, err := cl.Versions(ctx, n[0], n[1])
+		if err != nil {
+			return warnings, err
+		}
+		if regions := leftWithoutLatest(versions.Value, removed[image]); len(regions) > 0 {
+			warnings = append(warnings, v1.Warning{Alias: "latest", Regions: regions, Message: fmt.Sprintf(
+				"without these versions, %s/%s has no latest in %s", n[0], n[1], strings.Join(regions, ", "))})
+		}
+	}
+	return warnings, nil
+}
+
+func isLastOfImage(n []string, names [][]string) bool {
+	for _, other := range slices.Backward(names) {
+		if strings.EqualFold(other[0], n[0]) && strings.EqualFold(other[1], n[1]) {
+			return other[2] == n[2]
+		}
+	}
+	return false
+}
+
+// leftWithoutLatest returns the regions whose latest is removed, and in which no complete version can follow it.
+func leftWithoutLatest(versions []v1.Version, removed []string) (regions []string) {
+	covered := map[string]bool{}
+	for _, v := range versions {
+		if slices.Contains(removed, v.Name) {
+			regions = append(regions, v.LatestIn...)
+			continue
+		}
+		for _, target := range v.TargetRegions {
+			excluded := v.ExcludeFromLatest
+			if target.ExcludeFromLatest != nil {
+				excluded = *target.ExcludeFromLatest
+			}
+			covered[target.Name] = covered[target.Name] || !excluded && v.Revocation == nil && v.State == "Completed"
+		}
+	}
+	slices.Sort(regions)
+	return slices.DeleteFunc(regions, func(region string) bool { return covered[region] })
+}

@@ -1,0 +1,108 @@
+package versioncmd
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/arm"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/complete"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/clierr"
+)
+
+// versionFilter holds the flags of version list. A version must match all that are set.
+type versionFilter struct {
+	state, region, channel string
+	tags                   []string
+	olderThan, unusedFor   time.Duration
+}
+
+func versionList(env *cli.Env) *cobra.Command {
+	var filter versionFilter
+	cmd := &cobra.Command{Use: "list GALLERY/IMAGE", Short: "List the versions of an image", Args: cobra.ExactArgs(1),
+		Example: "  loggia version list prod/debian --tag tested=yes --last 5\n" +
+			"  loggia version delete $(loggia version list prod/debian --state failed --quiet)"}
+	f := cmd.Flags()
+	f.StringVar(&filter.state, "state", "", "only this state: "+strings.Join(complete.VersionStates, ", "))
+	f.StringVar(&filter.region, "region", "", "only versions that target this region")
+	f.StringVar(&filter.channel, "channel", "", "only versions that this channel, or latest, resolves to")
+	f.StringSliceVar(&filter.tags, "tag", nil, "only versions with this tag: KEY or KEY=VALUE")
+	f.DurationVar(&filter.olderThan, "older-than", 0, "only versions published longer ago, such as 90d")
+	f.DurationVar(&filter.unusedFor, "unused-for", 0, "only versions neither published nor downloaded within this time")
+	last := f.Int("last", 0, "only the N highest versions that match")
+	quiet := f.BoolP("quiet", "q", false, "print only the names")
+	cmd.RunE = env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		if err := input.CheckChoice("state", filter.state, complete.VersionStates...); err != nil {
+			return err
+		}
+		for _, flag := range []string{"state", "region", "channel", "tag", "older-than", "unused-for", "last"} {
+			// An unset shell variable must not select every version for deletion.
+			if value := f.Lookup(flag).Value.String(); f.Changed(flag) &&
+				(slices.Contains([]string{"", "[]", "0", "0s"}, value) || strings.HasPrefix(value, "-")) {
+				return clierr.Usagef("--%s %q: must not be empty, zero or negative; omit the flag to list all", flag, value)
+			}
+		}
+		l, err := cl.Versions(cmd.Context(), n[0], n[1])
+		if err != nil {
+			return err
+		}
+		if filter.unusedFor > 0 && len(l.Value) > 0 && !arm.IsResourceID(l.Value[0].ID) {
+			return clierr.Usagef("--unused-for: only a gallery's owner sees its downloads; use --older-than")
+		}
+		now := time.Now()
+		list := slices.DeleteFunc(l.Value, func(v v1.Version) bool { return !filter.matches(v, now) })
+		if *last > 0 {
+			list = list[max(0, len(list)-*last):]
+		}
+		if !*quiet {
+			return output.PrintAll(env.UI, describe.VersionTable, list, nil)
+		}
+		for _, v := range list {
+			fmt.Fprintln(env.UI.Out, describe.VersionName(v))
+		}
+		return nil
+	})
+	return cmd
+}
+
+func (f versionFilter) matches(v v1.Version, now time.Time) bool {
+	if v.Revocation != nil {
+		v.State = "Revoked"
+	}
+	inRegion := func(r v1.TargetRegion) bool { return strings.EqualFold(r.Name, f.region) }
+	onChannel := func(c v1.VersionChannel) bool {
+		return strings.EqualFold(c.Name, f.channel) && slices.ContainsFunc(c.Regions, func(region string) bool {
+			return f.region == "" || strings.EqualFold(region, f.region)
+		})
+	}
+	aliases := append([]v1.VersionChannel{{Name: "latest", Regions: v.LatestIn}}, v.Channels...)
+	switch {
+	case f.state != "" && !strings.EqualFold(f.state, v.State),
+		f.region != "" && !slices.ContainsFunc(v.TargetRegions, inRegion),
+		f.channel != "" && !slices.ContainsFunc(aliases, onChannel),
+		f.olderThan > 0 && now.Sub(v.Published) < f.olderThan,
+		f.unusedFor > 0 && min(now.Sub(v.Published), now.Sub(v.LastDownloaded)) < f.unusedFor:
+		return false
+	}
+	return !slices.ContainsFunc(f.tags, func(tag string) bool { return !hasTag(v.Tags, tag) })
+}
+
+// hasTag matches KEY or KEY=VALUE. Keys match in any case, as in ARM.
+func hasTag(tags map[string]string, tag string) bool {
+	wantKey, wantValue, hasValue := strings.Cut(tag, "=")
+	for key, value := range tags {
+		if strings.EqualFold(key, wantKey) && (!hasValue || value == wantValue) {
+			return true
+		}
+	}
+	return false
+}
