@@ -32,6 +32,9 @@ type Request struct {
 	Pair
 	Want  []chunk.ID
 	Spans []int64 // for each of Want, a span that contains it
+	// Seed, if not zero, is the root of a client's seed. Deltas may then also hold chunks that other requests with this
+	// seed wanted.
+	Seed chunk.ID
 
 	Holding serve.Holding // where the chunks are
 	// View and BaseView hold the complete disks. If one is nil, only cached deltas are sent.
@@ -54,6 +57,9 @@ func (e *Engine) Send(ctx context.Context, r Request, w serve.FrameWriter) (sent
 	if err != nil {
 		return 0, r.SendFrames(r.Want)
 	}
+	if groups, err = e.align(ctx, r, groups); err != nil {
+		return 0, err
+	}
 	s := &sending{Request: r, engine: e, out: w, computes: r.View != nil && r.BaseView != nil, lastWrite: time.Now()}
 	plainBytes := 0
 	for _, g := range groups {
@@ -62,10 +68,7 @@ func (e *Engine) Send(ctx context.Context, r Request, w serve.FrameWriter) (sent
 			return sent, err
 		}
 		if n == 0 {
-			for _, ref := range g.refs {
-				plain = append(plain, ref.ID)
-			}
-			plainBytes += g.stored
+			plain, plainBytes = append(plain, g.wanted...), plainBytes+g.stored
 		}
 		if len(plain) > 0 && (s.computes && plainBytes >= plainBatch || time.Since(s.lastWrite) >= maxSilence) {
 			if err := r.SendFrames(plain); err != nil {
@@ -80,10 +83,12 @@ func (e *Engine) Send(ctx context.Context, r Request, w serve.FrameWriter) (sent
 	return sent, r.SendFrames(plain)
 }
 
-// group is the wanted chunks of one stored frame. Targets with the same base want the same groups, however they divide
-// their requests, so they share the cached deltas.
+// group is the chunks of one delta, all from one stored frame. Targets with the same base want the same groups, so they
+// share the cached deltas.
 type group struct {
+	frame  digest.Digest
 	refs   []chunk.Ref // in the frame's order
+	wanted []chunk.ID  // those of refs that the request asks for
 	span   int64
 	plain  int
 	stored int // their share of the frame
@@ -96,6 +101,7 @@ func groupByFrame(r Request) (groups []group, absent []chunk.ID, err error) {
 		offset, length uint32
 	}
 	type frame struct {
+		id            digest.Digest
 		stored, plain uint32
 		parts         []part
 	}
@@ -103,7 +109,7 @@ func groupByFrame(r Request) (groups []group, absent []chunk.ID, err error) {
 	frameOf := make([]*frame, len(r.Want))
 	err = r.Holding.LookupAll(r.Want, func(i int, loc index.Location) error {
 		if byID[loc.FrameID] == nil {
-			byID[loc.FrameID] = &frame{stored: loc.FrameStored, plain: loc.FramePlain}
+			byID[loc.FrameID] = &frame{id: loc.FrameID, stored: loc.FrameStored, plain: loc.FramePlain}
 		}
 		frameOf[i] = byID[loc.FrameID]
 		frameOf[i].parts = append(frameOf[i].parts, part{i, loc.PlainOffset, loc.Length})
@@ -118,9 +124,10 @@ func groupByFrame(r Request) (groups []group, absent []chunk.ID, err error) {
 			continue
 		}
 		slices.SortFunc(f.parts, func(a, b part) int { return cmp.Compare(a.offset, b.offset) })
-		g := group{span: r.Spans[i]}
+		g := group{frame: f.id, span: r.Spans[i]}
 		for _, p := range f.parts {
 			g.refs, g.plain = append(g.refs, chunk.Ref{ID: r.Want[p.position], Length: p.length}), g.plain+int(p.length)
+			g.wanted = append(g.wanted, r.Want[p.position])
 		}
 		g.stored = int(int64(f.stored) * int64(g.plain) / int64(max(f.plain, 1)))
 		groups, f.parts = append(groups, g), nil

@@ -69,7 +69,7 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, ask
 		}
 	}
 	sent, err := r.o.Deltas.Send(ctx, deltas.Request{Pair: deltas.Pair{Disk: s.disk, Base: base.disk}, Want: want, Spans: spans,
-		Holding: local.view.View, View: local.view.View, BaseView: base.view.View,
+		Seed: *d.Seed, Holding: local.view.View, View: local.view.View, BaseView: base.view.View,
 		Admission: admission.RequestFor(ctx, 1), Buffers: r.batchSlots, SendFrames: sendFrames}, w)
 	r.countRead(local.row, sent, 0)
 	return err
