@@ -34,6 +34,7 @@ type HostAgent struct {
 	Platform  string     `cbor:"6,keyasint,omitempty"`
 	Region    RegionName `cbor:"7,keyasint,omitempty"` // in which it resolves names
 	Duplicate bool       `cbor:"8,keyasint,omitempty"` // several agents use the credential
+	Once      bool       `cbor:"9,keyasint,omitempty"` // it exits after each run
 }
 
 // HostImage is an agent's report on one name that it follows. All of it is untrusted.

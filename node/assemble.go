@@ -75,6 +75,7 @@ func (n *Node) assemble() error {
 		"feed digests": n.afterBootstrap(feedDigests.Run), "mirrors": n.afterBootstrap(mirrorChecks.Run),
 		"activity log": n.activity.Run, "activity recorder": n.recorder.Run, "download counts": n.downloads.Run,
 		"discovery": n.directory.Run, "report": n.reportSelf(n.reads), "version hold": n.warnOfLateHold,
+		"hosts":  n.fleet.Run,
 		"upkeep": func(ctx context.Context) error { return n.lead(ctx, p, mirrorImports) },
 	}
 	for name, loop := range p.region.loops() {
@@ -93,6 +94,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		return nil, err
 	}
 	n.openActivity()
+	n.fleet = n.newFleet()
 	keys, err := n.newKeyring()
 	if err != nil {
 		return nil, err
@@ -142,6 +144,7 @@ func (n *Node) lead(ctx context.Context, p *parts, mirrors mirror.Publisher) err
 		g.Go(func() error { return n.deliverActivity(ctx) })
 		g.Go(func() error { return deployments.Run(ctx) })
 		g.Go(func() error { return mirrors.Run(ctx) })
+		g.Go(func() error { return n.fleet.Lead(ctx) })
 		return g.Wait()
 	})
 }

@@ -54,9 +54,10 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 			Chunks: chunks.New(r.uploads, r.reader, log),
 			Files: fileserver.New(fileserver.Options{Service: p.svc.Downloads, Server: server, Resolve: p.files.Resolve,
 				Sign: p.signer.SignDownload, Creator: who.URLCreator}, rt.Base, log),
-			Status:  status.New(p.board, log),
-			Metrics: promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}).ServeHTTP,
-			Join:    n.joinHandler().ServeHTTP,
+			Status:    status.New(p.board, log),
+			Metrics:   promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}).ServeHTTP,
+			Join:      n.joinHandler().ServeHTTP,
+			SyncAgent: n.fleet.ServeSync,
 		},
 		ARM: rt.ARM(p.arm),
 		STS: rt.STS(p.tokens, n.ownOrigin),
@@ -107,6 +108,7 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	h = peer.DataKeyHandler(r.exportDataKey, h, log)
 	h = peer.UsableKeysHandler(r.keys.UsableKeys, h)
 	h = peer.FlushDownloadsHandler(n.flushDownloadsForPeer, h)
+	h = peer.HostContactsHandler(n.hostContactsForPeer, h, log)
 	h = peer.ActivityHandler(n.segmentForPeer, h)
 	return n.directory.Handler(peerOf, h)
 }

@@ -35,6 +35,7 @@ import (
 	"loggia/node/data/stores"
 	"loggia/node/debug"
 	"loggia/node/discovery"
+	"loggia/node/fleet"
 	"loggia/node/member"
 	"loggia/node/raftclient"
 	"loggia/node/recovery"
@@ -79,6 +80,7 @@ type Node struct {
 	activity  *activity.Log
 	recorder  *activity.Recorder
 	downloads *activity.Counter
+	fleet     *fleet.Fleet
 }
 
 // Start starts a node. On its first start, the node bootstraps or joins a cluster. When Start returns, the port is

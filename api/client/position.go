@@ -27,7 +27,7 @@ func (p *positions) required(k call) v1.Position {
 	switch {
 	case k.content:
 		return p.revoked
-	case k.method == get && !k.pin:
+	case k.method == get && !k.pin, k.path == "/v1/agent/sync": // its cursor is a read
 		return p.newest
 	}
 	return v1.Position{}

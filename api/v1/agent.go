@@ -26,6 +26,15 @@ type AgentSyncResult struct {
 	// version, or the revocation of a held version. It is the same on all nodes of a region.
 	Cursor    string `json:"cursor"`
 	Duplicate bool   `json:"duplicate,omitempty"` // another agent uses the credential too
+	// Revoked lists the report's held versions that are revoked, or were when they were deleted.
+	Revoked []RevokedVersion `json:"revoked,omitempty"`
+}
+
+// RevokedVersion is a revoked version, as a report named it.
+type RevokedVersion struct {
+	Follow  string `json:"follow"`
+	Version string `json:"version"`
+	Root    string `json:"root,omitempty"`
 }
 
 // AgentReport is all that an agent says about its host.
@@ -33,6 +42,8 @@ type AgentReport struct {
 	Machine  string `json:"machine"`  // stable across restarts of the agent
 	Session  string `json:"session"`  // random for each process
 	Sequence uint64 `json:"sequence"` // grows with each change within a session, since requests may overtake each other
+	// Once marks an agent that exits after each run. Its host is offline after 150 minutes without contact instead of 3.
+	Once bool `json:"once,omitempty"`
 
 	Hostname string        `json:"hostname,omitempty"`
 	Agent    string        `json:"agent,omitempty"`    // Loggia's version

@@ -67,6 +67,7 @@ type Handlers struct {
 	Files         *fileserver.Handler
 	Status        *status.Handler
 	Metrics, Join http.HandlerFunc
+	SyncAgent     http.HandlerFunc
 }
 
 // Table returns all routes.
@@ -87,6 +88,7 @@ func (h Handlers) Table() []Route {
 	add("Downloads", h.downloads())
 	add("Feeds", h.feeds())
 	add("Mirrors", h.mirrors())
+	add("Hosts", h.agents())
 	add("Uploads", h.uploads())
 	add("Sharing", h.sharing())
 	add("Usage", h.usage())

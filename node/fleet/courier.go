@@ -1,0 +1,147 @@
+package fleet
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"loggia/gallery"
+	"loggia/internal/backoff"
+)
+
+const (
+	// Heartbeats are delivered every deliveryInterval, and new reports at once but at least deliveryPause apart.
+	deliveryInterval = 5 * time.Second
+	deliveryPause    = 250 * time.Millisecond
+	deliveryTimeout  = 10 * time.Second
+	// shortTimeout limits the last delivery of a stopping node, and a query for last contacts.
+	shortTimeout = time.Second
+	// clockLifetime is how long a reading of the tracker's clock is used.
+	clockLifetime = 30 * time.Second
+	// maxBatchItems limits the contacts plus the images of one Request.
+	maxBatchItems = 512
+)
+
+// Request is what a node sends to the leader.
+type Request struct {
+	// Tracker is the tracker on whose clock the contacts are. Any other ignores them.
+	Tracker  uint64
+	Contacts []Contact         `json:",omitempty"`
+	Query    []gallery.HostRef `json:",omitempty"`
+}
+
+// Response is the leader's response.
+type Response struct {
+	Tracker uint64 // new for each term as the leader
+	Now     time.Duration
+	// LastContacts has a cluster time for each host of Request.Query, which is zero if it is unknown.
+	LastContacts []time.Time `json:",omitempty"`
+}
+
+// courier delivers the outbox to the leader. It converts times to the tracker's clock before it sends them, so a Request
+// that the network delays cannot pass for a recent one.
+type courier struct {
+	fleet *Fleet
+
+	// These describe the last response.
+	leader   gallery.NodeID
+	tracker  uint64
+	offset   time.Duration // the tracker's clock minus the outbox's
+	received time.Time
+}
+
+func (c *courier) run(ctx context.Context) {
+	outbox := &c.fleet.outbox
+	for ctx.Err() == nil {
+		var due <-chan time.Time
+		if !outbox.empty() {
+			due = time.After(deliveryInterval)
+		}
+		select {
+		case <-due:
+		case <-outbox.wake:
+		case <-ctx.Done():
+			continue
+		}
+		if err := c.deliver(ctx); err != nil {
+			c.fleet.o.Log.Debug("cannot deliver the contacts of hosts; will retry", "error", err)
+		}
+		_ = backoff.Sleep(ctx, deliveryPause)
+	}
+	if !outbox.empty() {
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shortTimeout)
+		defer cancel()
+		_ = c.deliver(ctx) // otherwise the agents' next requests carry the same reports
+	}
+}
+
+func (c *courier) deliver(ctx context.Context) error {
+	leader, known := c.fleet.o.Leader()
+	if !known {
+		return gallery.ErrNoLeader
+	}
+	if leader != c.leader || time.Since(c.received) > clockLifetime {
+		if err := c.send(ctx, leader, nil); err != nil {
+			return err
+		}
+	}
+	for contacts := c.fleet.outbox.pending(); len(contacts) > 0; {
+		n := 0
+		for items := 0; n < len(contacts) && items < maxBatchItems; n++ {
+			items += 1 + len(contacts[n].Report.Images)
+		}
+		tracker := c.tracker
+		if err := c.send(ctx, leader, contacts[:n]); err != nil {
+			return err
+		}
+		if c.tracker != tracker {
+			notify(c.fleet.outbox.wake)
+			return nil
+		}
+		c.fleet.outbox.confirm(contacts[:n])
+		contacts = contacts[n:]
+	}
+	return nil
+}
+
+// send sends contacts and reads the tracker's clock. If the tracker is a new one, all contacts are undelivered again.
+func (c *courier) send(ctx context.Context, leader gallery.NodeID, contacts []Contact) error {
+	contacts = slices.Clone(contacts)
+	for i := range contacts {
+		contacts[i].First += c.offset
+		contacts[i].Last += c.offset
+	}
+	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
+	defer cancel()
+	response, err := c.fleet.call(ctx, leader, Request{Tracker: c.tracker, Contacts: contacts})
+	if err != nil {
+		return err
+	}
+	if response.Tracker != c.tracker {
+		c.fleet.outbox.redeliver()
+	}
+	c.leader, c.tracker, c.received = leader, response.Tracker, time.Now()
+	c.offset = response.Now - c.fleet.outbox.now()
+	return nil
+}
+
+func (f *Fleet) call(ctx context.Context, leader gallery.NodeID, request Request) (response Response, err error) {
+	if leader == f.o.Self {
+		return f.Receive(request)
+	}
+	err = f.o.Call(ctx, leader, request, &response)
+	return response, err
+}
+
+// LastContacts returns the last contact of each host, or the zero time if the leader does not know it or does not
+// respond within 1 s.
+func (f *Fleet) LastContacts(ctx context.Context, hosts []gallery.HostRef) []time.Time {
+	times := make([]time.Time, len(hosts))
+	if leader, known := f.o.Leader(); known && len(hosts) > 0 {
+		ctx, cancel := context.WithTimeout(ctx, shortTimeout)
+		defer cancel()
+		response, _ := f.call(ctx, leader, Request{Query: hosts})
+		copy(times, response.LastContacts)
+	}
+	return times
+}

@@ -1,0 +1,130 @@
+package fleet
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"slices"
+
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// topic is a part of the state that concerns agents. Equal topics have the same value for every host.
+type topic interface {
+	value(v *state.View) string
+}
+
+// release is the topic of what latest, a channel or a number resolves to in a region.
+type release struct {
+	image    gallery.ImageRef
+	selector string
+	region   gallery.RegionName
+	audience state.Audience
+}
+
+func (t release) value(v *state.View) string {
+	if state.CheckDownloads(v) != nil {
+		return "held"
+	}
+	selector, _ := gallery.ParseSelector(t.selector) // it is the text of a Selector
+	row, err := v.Resolve(t.image, selector, t.region, t.audience)
+	if err != nil {
+		return string(gallery.KindOf(err))
+	}
+	text := fmt.Append(nil, row.Ref, state.RevocationUndone(v, row.Ref))
+	for _, attached := range row.Disks {
+		if disk := v.Disk(attached.Disk); disk != nil {
+			text = fmt.Appendf(text, " %v=%s", attached.LUN, disk.Root)
+		}
+	}
+	for _, signature := range v.Signatures(row.Ref) {
+		text = fmt.Appendf(text, " %s", signature.ID)
+	}
+	return string(text)
+}
+
+// revocation is the topic of whether a version is revoked. Its value is empty for a version that never was, so that
+// installing or pruning such a version leaves the cursor as it is.
+type revocation struct {
+	version  gallery.VersionRef
+	audience state.Audience
+}
+
+func (t revocation) value(v *state.View) string {
+	switch err, undone := v.Withheld(t.version, t.audience), state.RevocationUndone(v, t.version); {
+	case gallery.KindOf(err) == gallery.ErrRevoked:
+		return fmt.Sprintf("%s revoked", t.version)
+	case err == nil && undone > 0:
+		return fmt.Sprintf("%s undone at %d", t.version, undone)
+	}
+	return ""
+}
+
+// topicsOf returns the topics of a report. Names outside the host's scope have none, so the cursor reveals nothing
+// about them.
+func topicsOf(v *state.View, host *gallery.Host, report *command.HostReport) (all []topic) {
+	for _, image := range report.Images {
+		followed, ok := state.HostFollows(v, host, image.Follow)
+		if !ok {
+			continue
+		}
+		all = append(all, release{followed.Image, followed.Selector.String(), report.Agent.Region, followed.Audience})
+		numbers := []string{image.Current, image.Target}
+		for _, held := range image.Versions {
+			numbers = append(numbers, held.Version)
+		}
+		slices.Sort(numbers)
+		for _, text := range slices.Compact(numbers) {
+			if number, err := gallery.ParseVersion(text); err == nil {
+				all = append(all, revocation{gallery.VersionRef{ImageRef: followed.Image, Version: number}, followed.Audience})
+			}
+		}
+	}
+	return all
+}
+
+// observation is the value that a topic had in one state.
+type observation struct {
+	topic topic
+	value string
+}
+
+// observe evaluates topics. It omits unknown versions, with which a host could otherwise create any number of groups.
+func observe(v *state.View, topics []topic) (seen []observation) {
+	for _, t := range topics {
+		if r, ok := t.(revocation); !ok || v.Version(r.version) != nil || v.Moderation(r.version) != nil {
+			seen = append(seen, observation{t, t.value(v)})
+		}
+	}
+	return seen
+}
+
+// revokedIn returns the held versions of a report that are revoked.
+func revokedIn(v *state.View, host *gallery.Host, report *command.HostReport) (revoked []v1.RevokedVersion) {
+	for _, image := range report.Images {
+		followed, ok := state.HostFollows(v, host, image.Follow)
+		for _, held := range image.Versions {
+			if number, err := gallery.ParseVersion(held.Version); ok && err == nil && v.Revocation(gallery.VersionRef{ImageRef: followed.Image, Version: number}) != nil {
+				revoked = append(revoked, v1.RevokedVersion{Follow: image.Follow, Version: held.Version, Root: held.Root})
+			}
+		}
+	}
+	return revoked
+}
+
+func cursorOf(host *gallery.Host, seen []observation, revoked []v1.RevokedVersion) string {
+	h := sha256.New()
+	fmt.Fprintln(h, revoked)
+	for _, scope := range host.Scope {
+		fmt.Fprintln(h, scope, scope.Created.UnixNano())
+	}
+	for _, o := range seen {
+		if o.value != "" {
+			fmt.Fprintln(h, o.value)
+		}
+	}
+	return hex.EncodeToString(h.Sum(nil)[:16])
+}

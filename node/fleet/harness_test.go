@@ -1,0 +1,223 @@
+package fleet
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/uuid"
+
+	"loggia/api/authn"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/node/controller/controllertest"
+	"loggia/testing/harness/bubble"
+)
+
+// cluster is three nodes of region a on one state machine, in virtual time.
+type cluster struct {
+	*controllertest.Cluster
+	nodes []*testNode
+
+	mu       sync.Mutex
+	leader   *testNode
+	stepDown func()
+}
+
+type testNode struct {
+	*Fleet
+	stop        func()
+	partitioned atomic.Bool
+	views       atomic.Int64 // calls of Options.State
+}
+
+func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
+	bubble.Test(t, func(t *testing.T) {
+		c := &cluster{Cluster: controllertest.NewCluster(t, time.Now, 1, command.CurrentVersion), stepDown: func() {}}
+		for i := range 3 {
+			time.Sleep(time.Hour) // so that the nodes' clocks differ
+			c.nodes = append(c.nodes, c.newNode(controllertest.Node(i)))
+		}
+		c.elect(0)
+		defer func() {
+			for _, n := range c.nodes {
+				n.stop()
+			}
+			c.stepDown()
+		}()
+		test(t, c)
+	})
+}
+
+func (c *cluster) newNode(id gallery.NodeID) *testNode {
+	n := &testNode{}
+	n.Fleet = New(Options{Self: id, Region: "a", Propose: c.Report, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		State: func() *state.View { n.views.Add(1); return c.View() },
+		Leader: func() (gallery.NodeID, bool) {
+			if leader := c.currentLeader(); leader != nil && !n.partitioned.Load() {
+				return leader.o.Self, true
+			}
+			return "", false
+		},
+		Call: func(_ context.Context, _ gallery.NodeID, in, out any) error {
+			var request Request
+			c.Must(recode(in, &request))
+			response, err := c.currentLeader().Receive(request)
+			c.Must(recode(response, out))
+			return err
+		}})
+	n.stop = c.Start(n.Run)
+	return n
+}
+
+func recode(from, to any) error {
+	encoded, err := json.Marshal(from)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(encoded, to)
+}
+
+func (c *cluster) currentLeader() *testNode {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.leader
+}
+
+func (c *cluster) elect(node int) {
+	c.stepDown()
+	c.mu.Lock()
+	c.leader = c.nodes[node]
+	c.mu.Unlock()
+	c.stepDown = c.Start(c.nodes[node].Lead)
+	synctest.Wait()
+}
+
+// publish creates version 0.0.n of g/i in region a.
+func (c *cluster) publish(n int) gallery.VersionRef {
+	c.AddDisk(n)
+	version := controllertest.Version(n, "a")
+	c.Do(&command.VersionPut{Version: version})
+	return version.Ref
+}
+
+// entriesDuring counts the Raft entries that work causes, including those of the next 10 s.
+func (c *cluster) entriesDuring(work func()) uint64 {
+	before := c.Entries()
+	work()
+	time.Sleep(10 * time.Second)
+	return c.Entries() - before
+}
+
+// agent is one process with a host's credential.
+type agent struct {
+	c      *cluster
+	host   gallery.Host
+	report v1.AgentReport
+	cursor string
+}
+
+func newCredential() gallery.HostCredential {
+	id := uuid.NewString()
+	return gallery.HostCredential{ID: gallery.TokenID(id), Hash: digest.Of([]byte(id))}
+}
+
+// addHost adds a host whose scope is g, and returns an agent that follows g/i/latest.
+func (c *cluster) addHost(name string) *agent {
+	host := gallery.Host{Ref: gallery.HostRef{Subscription: controllertest.Subscription, Name: name},
+		ID: gallery.HostID(uuid.NewString()), Credential: newCredential(),
+		Scope: []gallery.HostScope{{Gallery: "g", Created: c.View().Gallery(controllertest.Image.GalleryRef).Created}}}
+	c.Do(&command.HostPut{Host: host})
+	return (&agent{c: c, host: host}).restarted(name)
+}
+
+// restarted returns a new process on a machine.
+func (a agent) restarted(machine string) *agent {
+	a.report = v1.AgentReport{Machine: machine, Hostname: machine, Session: uuid.NewString(), Once: a.report.Once,
+		Images: []v1.ImageReport{{Follow: "g/i/latest", Driver: "directory"}}}
+	return &a
+}
+
+func (a *agent) install(version string) *agent {
+	a.report.Sequence++
+	a.report.Images = []v1.ImageReport{{Follow: "g/i/latest", Driver: "directory", Current: version,
+		Versions: []v1.HeldVersion{{Version: version}}}}
+	return a
+}
+
+type response struct {
+	status int
+	v1.AgentSyncResult
+}
+
+// send starts a request. The channel delivers its response.
+func (a *agent) send(node int, body []byte) chan response {
+	caller := authn.Principal{Host: a.host.ID, Token: a.host.Credential.ID}
+	r := httptest.NewRequestWithContext(authn.With(context.Background(), caller), http.MethodPost, "/", bytes.NewReader(body))
+	done := make(chan response, 1)
+	go func() {
+		w := httptest.NewRecorder()
+		a.c.nodes[node].ServeSync(w, r)
+		out := response{status: w.Code}
+		if err := json.Unmarshal(w.Body.Bytes(), &out.AgentSyncResult); err != nil {
+			a.c.T.Error(err)
+		}
+		done <- out
+	}()
+	synctest.Wait()
+	return done
+}
+
+func (a *agent) poll(node, seconds int) chan response {
+	body, err := json.Marshal(v1.AgentSync{Report: a.report, Cursor: a.cursor, WaitSeconds: seconds})
+	a.c.Must(err)
+	return a.send(node, body)
+}
+
+// sync reports without waiting, and keeps the cursor.
+func (a *agent) sync(node int) response {
+	a.c.T.Helper()
+	out := <-a.poll(node, 0)
+	if out.status != http.StatusOK {
+		a.c.T.Fatalf("status %d", out.status)
+	}
+	a.cursor = out.Cursor
+	return out
+}
+
+// run lets agents make contact every 40 s, each time with another node.
+func run(period time.Duration, agents ...*agent) {
+	for round, began := 0, time.Now(); time.Since(began) < period; round++ {
+		for _, a := range agents {
+			a.sync(round % 3)
+			time.Sleep(40 * time.Second / time.Duration(len(agents)))
+		}
+	}
+}
+
+// status returns the stored status, once pending changes have had time to commit.
+func (a *agent) status() gallery.HostStatus {
+	time.Sleep(10 * time.Second)
+	if status := a.c.View().HostStatus(a.host.Ref); status != nil {
+		return *status
+	}
+	return gallery.HostStatus{}
+}
+
+func (a *agent) expect(online bool, current string) {
+	a.c.T.Helper()
+	if s := a.status(); s.Online != online || len(s.Images) != 1 || s.Images[0].Current != current {
+		a.c.T.Fatalf("status %+v, want online %t with version %q", s, online, current)
+	}
+}

@@ -1,0 +1,103 @@
+package fleet
+
+import (
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"loggia/fsm/command"
+	"loggia/gallery"
+)
+
+// A host may cause changeBurst changes at once, and then one per changeInterval. Later ones wait and are merged.
+const (
+	changeBurst    = 20
+	changeInterval = 30 * time.Second
+)
+
+// record is what the tracker knows about one host.
+type record struct {
+	budget *rate.Limiter
+
+	contacted bool          // during this term
+	last      time.Duration // the last contact, if contacted
+
+	report   *command.HostReport // the one to store
+	reported time.Duration       // the last contact of its session
+
+	credential         gallery.TokenID
+	sessions, machines spans
+}
+
+// newRecord starts from the stored status, which may be nil, so that an older report cannot replace it.
+func newRecord(status *gallery.HostStatus, at moment) *record {
+	r := &record{budget: rate.NewLimiter(rate.Every(changeInterval), changeBurst)}
+	if status != nil {
+		r.report = &command.HostReport{Agent: status.Agent, Images: status.Images}
+		r.reported = min(at.now-at.clusterTime.Sub(status.Contact), 0) // it is of an earlier term, whatever the clocks say
+	}
+	return r
+}
+
+// setCredential forgets who used a credential that has been replaced.
+func (r *record) setCredential(id gallery.TokenID) {
+	if r.credential != id {
+		r.credential, r.sessions, r.machines = id, nil, nil
+	}
+}
+
+func (r *record) add(c Contact, now time.Duration) {
+	agent := c.Report.Agent
+	c.Last = min(c.Last, now)
+	r.sessions.add(agent.Session, c, now)
+	r.machines.add(agent.Machine, c, now)
+	if !r.contacted || c.Last > r.last {
+		r.contacted, r.last = true, c.Last
+	}
+	switch {
+	case r.report != nil && agent.Session == r.report.Agent.Session:
+		r.reported = max(r.reported, c.Last)
+		if agent.Sequence >= r.report.Agent.Sequence {
+			r.report = c.Report
+		}
+	case r.report == nil || c.Last >= r.reported && !r.competes(agent, now):
+		r.report, r.reported = c.Report, c.Last
+	}
+}
+
+// competes reports whether an agent runs beside the one whose report counts. Its reports are then ignored, or the
+// status would alternate between the two.
+func (r *record) competes(agent gallery.HostAgent, now time.Duration) bool {
+	if now-r.reported > timeoutOf(r.report.Agent) {
+		return false
+	}
+	return r.sessions.interleave(now) || agent.Machine != r.report.Agent.Machine && r.machines.interleave(now)
+}
+
+// change returns what makes the stored status match the record, or nil if it does.
+func (r *record) change(host *gallery.Host, at moment) *command.HostChange {
+	if r.report == nil {
+		return nil
+	}
+	stored := at.view.HostStatus(host.Ref)
+	if stored == nil {
+		stored = &gallery.HostStatus{}
+	}
+	timeout := timeoutOf(r.report.Agent)
+	grace := at.now-at.listening <= timeout
+	online := r.contacted && at.now-r.last <= timeout || stored.Online && grace
+
+	report := &command.HostReport{Agent: r.report.Agent, Images: withinScope(at.view, host, r.report.Images)}
+	report.Agent.Duplicate = r.sessions.interleave(at.now) || r.machines.interleave(at.now) || stored.Agent.Duplicate && grace
+	if sameContent(report, &command.HostReport{Agent: stored.Agent, Images: stored.Images}) {
+		if online == stored.Online {
+			return nil
+		}
+		report = nil
+	}
+	contact := stored.Contact
+	if last := at.clusterTimeOf(r.last); r.contacted && last.After(contact) {
+		contact = last
+	}
+	return &command.HostChange{Host: host.ID, Contact: contact, Offline: !online, Report: report}
+}
