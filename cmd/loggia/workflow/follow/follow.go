@@ -1,5 +1,6 @@
 // Package follow decides which version a host installs. It keeps a local file at the latest version of an image or at
-// a channel's, and never returns to a version that it saw revoked unless the revocation was undone.
+// a channel's, and never returns to a version that it saw revoked unless the revocation was undone. The host agent
+// uses the same Loop and Memory.
 package follow
 
 import (
@@ -15,13 +16,8 @@ import (
 	"loggia/api/v1"
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
-	"loggia/internal/backoff"
-	"loggia/internal/filelock"
 	"loggia/transfer/pull"
 )
-
-// pollTimeout limits one lookup of "latest".
-const pollTimeout = time.Minute
 
 // Options say which file is kept up to date, and how.
 type Options struct {
@@ -51,7 +47,7 @@ type followState struct {
 	Content  string `json:"content"` // version, root and format
 	Stamp    string `json:"stamp"`   // size and modification time of the output
 	HookDone bool   `json:"hookDone"`
-	memory
+	Memory
 }
 
 type follower struct {
@@ -69,29 +65,17 @@ func (f *follower) sidecar(suffix string) string {
 // Run keeps the file at the latest version until ctx ends. It retries after errors, unless the first check is fatal.
 func Run(ctx context.Context, o Options) error {
 	f := &follower{Options: o}
-	lock, err := os.OpenFile(f.sidecar(".lock"), os.O_RDWR|os.O_CREATE, 0o600)
-	if err != nil {
+	lock, err := Lock(f.sidecar(".lock"))
+	if _, open := errors.AsType[*os.PathError](err); open {
 		return clierr.Usagef("--output: %w", err)
+	} else if errors.Is(err, ErrLocked) {
+		return clierr.Usagef("--output %s: another loggia pull --follow is updating this file", f.File)
+	} else if err != nil {
+		return err
 	}
 	defer lock.Close()
-	if locked, err := filelock.TryLock(lock); err != nil {
-		return err
-	} else if !locked {
-		return clierr.Usagef("--output %s: another loggia pull --follow is updating this file", f.File)
-	}
 	f.saved = load(f.sidecar(""), &f.state)
-	for first := true; ; first = false {
-		err := f.update(ctx)
-		if first && err != nil && f.Fatal != nil && f.Fatal(err) {
-			return err
-		}
-		if err != nil && ctx.Err() == nil && f.Warn != nil {
-			f.Warn(err)
-		}
-		if backoff.Sleep(ctx, f.Interval) != nil {
-			return nil
-		}
-	}
+	return Loop{Check: f.update, Delay: func(error) time.Duration { return f.Interval }, Fatal: f.Fatal, Warn: f.Warn}.Run(ctx)
 }
 
 // update runs one check. A state that cannot be saved does not stop it: the next steps may be what frees the disk.
@@ -99,7 +83,7 @@ func (f *follower) update(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, f.save()) }()
 	v, content, err := f.check(ctx)
 	install := err == nil && (f.state.Content != content || f.state.Stamp != f.stamp())
-	if !install && !f.tidy && (err == nil || withdrawn(err)) {
+	if !install && !f.tidy && (err == nil || Withdrawn(err)) {
 		pull.RemoveLeftovers(f.File) // of a version that is no longer wanted; they may have filled the disk
 		f.tidy = true
 	}
@@ -123,32 +107,22 @@ func (f *follower) update(ctx context.Context) (err error) {
 	return nil
 }
 
-// withdrawn reports whether a check found that there is no version to install.
-func withdrawn(err error) bool {
+// Withdrawn reports whether a check found that there is no version to install.
+func Withdrawn(err error) bool {
 	return errors.Is(err, gallery.ErrRevoked) || errors.Is(err, gallery.ErrNotFound)
 }
 
 // check returns the version to install, and what the state's Content is once it is installed.
 func (f *follower) check(ctx context.Context) (v v1.Version, content string, err error) {
-	poll, cancel := context.WithTimeout(ctx, pollTimeout)
-	defer cancel()
-	defer func() {
-		if poll.Err() != nil { // the node does not respond
-			f.Client.Next()
-		}
-	}()
-	if v, err = f.state.resolve(poll, f.Client, f.Name, f.sidecar("")); err != nil {
-		return v, "", err
-	}
-	if v.Revocation != nil {
-		return v, "", &gallery.Error{Kind: gallery.ErrRevoked, Message: fmt.Sprintf("version %s was revoked: %s", v.Name, v.Revocation.Reason)}
-	}
 	var disk v1.Disk
-	if f.Select != nil {
-		disk, err = f.Select(poll, v)
-	} else if len(v.Disks) > 0 {
-		disk = v.Disks[0]
-	}
+	v, err = f.state.Lookup(ctx, f.Client, f.Name, f.sidecar(""), func(ctx context.Context, v v1.Version) (err error) {
+		if f.Select != nil {
+			disk, err = f.Select(ctx, v)
+		} else if len(v.Disks) > 0 {
+			disk = v.Disks[0]
+		}
+		return err
+	})
 	return v, v.Name + " " + disk.Root + " " + f.Format, err
 }
 
@@ -157,7 +131,7 @@ func (f *follower) install(ctx context.Context, v v1.Version, content string) er
 	err := f.Install(ctx, v, f.state.Content == "")
 	f.state.Position = f.Client.Position()
 	if errors.Is(err, gallery.ErrRevoked) {
-		f.state.noteRevoked(releaseOf(v), f.state.Position)
+		f.state.NoteRevoked(ReleaseOf(v), f.state.Position)
 	}
 	if err != nil {
 		return err

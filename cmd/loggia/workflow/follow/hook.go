@@ -1,6 +1,7 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,37 +36,23 @@ func ShellHook(script, file string, stdout, stderr io.Writer) func(context.Conte
 
 // runHook runs the hook until it ends or has to be ended.
 func (f *follower) runHook(ctx context.Context, v v1.Version) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	done := make(chan error, 1)
-	go func() { done <- f.Hook(ctx, v) }()
-	end := func(reason error) error {
-		if cancel(); <-done == nil {
-			return nil
-		}
-		return reason
-	}
-	wait := f.HookTimeout
-	if wait == 0 {
-		wait = HookGrace
-	}
-	for warned := false; ; warned, wait = true, f.Interval {
-		select {
-		case err := <-done:
-			return err
-		case <-time.After(wait):
-		}
+	timer, warned := time.NewTimer(cmp.Or(f.HookTimeout, HookGrace)), false
+	defer timer.Stop()
+	return Supervise(ctx, func(ctx context.Context) error { return f.Hook(ctx, v) }, timer.C, func() error {
 		if f.HookTimeout > 0 {
-			return end(fmt.Errorf("killed after --exec-timeout %s", f.HookTimeout))
+			return fmt.Errorf("killed after --exec-timeout %s", f.HookTimeout)
 		}
 		_, content, err := f.check(ctx)
 		_ = f.save() // update reports a failure
-		if err == nil && content != f.state.Content || withdrawn(err) {
-			return end(fmt.Errorf("killed because it ran for more than %s and the version was replaced or withdrawn", HookGrace))
+		if err == nil && content != f.state.Content || Withdrawn(err) {
+			return fmt.Errorf("killed because it ran for more than %s and the version was replaced or withdrawn", HookGrace)
 		}
 		if !warned && f.Log != nil {
 			fmt.Fprintf(f.Log, "warning: --exec for version %s has run for %s and will be killed when the version changes; "+
 				"set --exec-timeout to choose a limit\n", v.Name, HookGrace)
 		}
-	}
+		warned = true
+		timer.Reset(f.Interval)
+		return nil
+	})
 }

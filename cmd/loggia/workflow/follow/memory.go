@@ -29,44 +29,62 @@ type Name struct {
 	Region         string // in which latest or the channel is resolved; empty: the node's
 }
 
-// release identifies a version together with its content.
-type release struct {
+// Release identifies a version together with its content.
+type Release struct {
 	Version   string    `json:"version"`
 	Roots     string    `json:"roots"` // of all disks
 	Published time.Time `json:"published,omitzero"`
 }
 
-func releaseOf(v v1.Version) release {
+// ReleaseOf returns the identity of a version.
+func ReleaseOf(v v1.Version) Release {
 	var roots []string
 	for _, d := range v.Disks {
 		roots = append(roots, d.Root)
 	}
-	return release{Version: v.Name, Roots: strings.Join(roots, " "), Published: v.Published}
+	return Release{Version: v.Name, Roots: strings.Join(roots, " "), Published: v.Published}
 }
 
-func (r release) same(other release) bool {
+// Same reports whether two releases have the same number and content.
+func (r Release) Same(other Release) bool {
 	return r.Version == other.Version && r.Roots == other.Roots
 }
 
 // revocation is a release that the host saw revoked.
 type revocation struct {
-	release
+	Release
 	Seen v1.Position `json:"seen"`
 }
 
-// memory is what a host knows about one image.
+// Memory is what a host knows about one image.
 //
 // The position keeps it from nodes that have missed a revocation. The revocations cover what a position cannot: a
 // restored cluster, whose state is newer but may lack them, and nodes of releases that report no position.
-type memory struct {
+type Memory struct {
 	Position v1.Position  `json:"position,omitzero"`
-	Offered  release      `json:"offered,omitzero"` // result of the last lookup
+	Offered  Release      `json:"offered,omitzero"` // result of the last lookup
 	Revoked  []revocation `json:"revoked,omitempty"`
+}
+
+// Lookup returns the version to install, which is not revoked (R2) and has passed accept (R8). It moves the client to
+// its next address if a node does not respond in time. path names the memory's file in errors.
+func (m *Memory) Lookup(ctx context.Context, cl *client.Client, name Name, path string,
+	accept func(context.Context, v1.Version) error) (v v1.Version, err error) {
+	err = WithTimeout(ctx, cl, func(ctx context.Context) error {
+		if v, err = m.resolve(ctx, cl, name, path); err != nil {
+			return err
+		}
+		if r := v.Revocation; r != nil {
+			return &gallery.Error{Kind: gallery.ErrRevoked, Message: fmt.Sprintf("version %s was revoked: %s", v.Name, r.Reason)}
+		}
+		return accept(ctx, v)
+	})
+	return v, err
 }
 
 // resolve looks up a version, and fails with gallery.ErrRevoked if the cluster offers one that was seen revoked. path
 // names the memory's file in that error.
-func (m *memory) resolve(ctx context.Context, cl *client.Client, name Name, path string) (v1.Version, error) {
+func (m *Memory) resolve(ctx context.Context, cl *client.Client, name Name, path string) (v1.Version, error) {
 	cl.Require(m.Position)
 	defer func() { m.Position = cl.Position() }()
 	v, err := cl.Version(ctx, name.Gallery, name.Image, name.Version, name.Region)
@@ -74,19 +92,19 @@ func (m *memory) resolve(ctx context.Context, cl *client.Client, name Name, path
 		return v, err
 	}
 	if m.Offered.Version != "" && m.Offered.Version != v.Name {
-		if err := m.checkOffered(ctx, cl, name); err != nil {
+		if _, err := m.Recheck(ctx, cl, name, m.Offered); err != nil {
 			return v, err
 		}
 	}
 	if err != nil {
 		return v, err
 	}
-	offered := releaseOf(v)
+	offered := ReleaseOf(v)
 	if v.Revocation != nil {
-		m.noteRevoked(offered, cl.Position())
+		m.NoteRevoked(offered, cl.Position())
 		return v, nil
 	}
-	if i := slices.IndexFunc(m.Revoked, func(r revocation) bool { return r.same(offered) }); i >= 0 {
+	if i := slices.IndexFunc(m.Revoked, func(r revocation) bool { return r.Same(offered) }); i >= 0 {
 		undone, err := m.Revoked[i].undone(ctx, cl, name, v)
 		if err != nil {
 			return v, fmt.Errorf("version %s was revoked, and an undo is not confirmed: %w", v.Name, err)
@@ -102,26 +120,33 @@ func (m *memory) resolve(ctx context.Context, cl *client.Client, name Name, path
 	return v, nil
 }
 
-// checkOffered finds out whether the cluster stopped offering the previous version because it was revoked.
-func (m *memory) checkOffered(ctx context.Context, cl *client.Client, name Name) error {
-	v, err := cl.Version(ctx, name.Gallery, name.Image, m.Offered.Version, "")
+// Recheck finds out whether a release that the cluster offered earlier has been revoked. See IsRevoked for the result.
+// exists is true if the cluster still shows that release.
+func (m *Memory) Recheck(ctx context.Context, cl *client.Client, name Name, r Release) (exists bool, err error) {
+	v, err := cl.Version(ctx, name.Gallery, name.Image, r.Version, "")
 	switch {
 	case err == nil && v.Revocation != nil:
-		m.noteRevoked(releaseOf(v), cl.Position())
+		m.NoteRevoked(ReleaseOf(v), cl.Position())
 	case errors.Is(err, gallery.ErrRevoked): // the consumers of a shared gallery get no details
-		m.noteRevoked(m.Offered, cl.Position())
+		m.NoteRevoked(r, cl.Position())
 	case errors.Is(err, gallery.ErrNotFound), errors.Is(err, gallery.ErrForbidden):
-	default:
-		return err
+	case err != nil:
+		return false, err
 	}
-	return nil
+	return err == nil && r.Same(ReleaseOf(v)), nil
 }
 
-func (m *memory) noteRevoked(r release, seen v1.Position) {
-	m.Revoked = slices.DeleteFunc(m.Revoked, func(old revocation) bool { return old.same(r) })
+// IsRevoked reports whether the host saw a release revoked, and has not been offered it after an undo.
+func (m *Memory) IsRevoked(r Release) bool {
+	return slices.ContainsFunc(m.Revoked, func(old revocation) bool { return old.Same(r) })
+}
+
+// NoteRevoked records a revocation that the host learned of at a position.
+func (m *Memory) NoteRevoked(r Release, seen v1.Position) {
+	m.Revoked = slices.DeleteFunc(m.Revoked, func(old revocation) bool { return old.Same(r) })
 	m.Revoked = append(m.Revoked[max(0, len(m.Revoked)+1-maxRevocations):], revocation{r, seen})
 	if m.Offered.Version == r.Version {
-		m.Offered = release{}
+		m.Offered = Release{}
 	}
 }
 
@@ -158,12 +183,12 @@ func Resolve(ctx context.Context, cl *client.Client, name Name, dir string) (v1.
 	}
 	key := sha256.Sum256([]byte(strings.ToLower(cl.Target() + " " + name.Gallery + "/" + name.Image)))
 	path := filepath.Join(dir, fmt.Sprintf("%x.json", key[:16]))
-	var m memory
+	var m Memory
 	saved := load(path, &m)
 	before := m.Position
 	v, err := m.resolve(ctx, cl, name, path)
 	if before.Cluster != "" && before.Cluster != m.Position.Cluster {
-		m = memory{}
+		m = Memory{}
 		v, err = m.resolve(ctx, cl, name, path)
 	}
 	if (saved != "" || err == nil) && os.MkdirAll(dir, 0o700) == nil {
