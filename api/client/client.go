@@ -39,6 +39,8 @@ type Options struct {
 	Zone string
 	// Fallbacks are further URLs, tried after Addresses. They are not part of Target, so they may change. Optional.
 	Fallbacks []string
+	// CAPEM is the cluster's CA in PEM. If it is set, CACert is not read.
+	CAPEM string
 }
 
 // Client calls a cluster through any of its nodes. It is safe for concurrent use.
@@ -77,7 +79,12 @@ func New(o Options) (*Client, error) {
 		c.bases = append(c.bases, u)
 	}
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(16)}
-	if o.CACert != "" {
+	if o.CAPEM != "" {
+		conf.RootCAs = x509.NewCertPool()
+		if !conf.RootCAs.AppendCertsFromPEM([]byte(o.CAPEM)) {
+			return nil, errors.New("CA certificate: the text contains no certificate in PEM")
+		}
+	} else if o.CACert != "" {
 		pem, err := textinput.ReadFile(o.CACert)
 		if err != nil {
 			return nil, fmt.Errorf("CA certificate: %w", err)

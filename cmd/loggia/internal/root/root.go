@@ -10,6 +10,7 @@ import (
 
 	"loggia/cmd/loggia/internal/aclcmd"
 	"loggia/cmd/loggia/internal/activitycmd"
+	"loggia/cmd/loggia/internal/agentcmd"
 	"loggia/cmd/loggia/internal/appcmd"
 	"loggia/cmd/loggia/internal/bundlecmd"
 	"loggia/cmd/loggia/internal/cli"
@@ -89,6 +90,7 @@ func commands(env *cli.Env) []*cobra.Command {
 		manCommand(),
 		aclcmd.Token(env), aclcmd.ACL(env),
 		activitycmd.Activity(env),
+		agentcmd.Agent(env),
 		appcmd.App(env),
 		bundlecmd.Bundle(env),
 		clustercmd.Doctor(env), clustercmd.Region(env), clustercmd.Store(env), clustercmd.Members(env),

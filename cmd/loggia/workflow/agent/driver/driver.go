@@ -22,12 +22,12 @@ type Driver interface {
 	// Plan chooses the object for a release, and changes nothing. The agent checks that the object is Absent and writes it
 	// to its journal before it calls Install. Followed names whose drivers plan the same ID share the object.
 	Plan(ctx context.Context, r Release) (Object, error)
-	// Install creates an Absent object, without making it current.
+	// Install creates an Absent object, without making it current. It fails if something else is in its place.
 	Install(ctx context.Context, o Object, r Release) error
 	// Inspect returns the state of an object on the platform.
 	Inspect(ctx context.Context, o Object) (State, error)
-	// Switch makes an object the current one, and ends its withdrawal. If to is nil, none is current. owned lists all of
-	// the journal's objects for this name, including to. Switch changes nothing if the platform is in that state already.
+	// Switch makes an object the current one, and ends its withdrawal. If to is nil, none is current. owned lists the
+	// objects installed for this name, including to. Switch changes nothing if the platform is in that state already.
 	Switch(ctx context.Context, to *Object, owned []Object) error
 	// Withdraw keeps new VMs from using an object that is not current, as far as the platform allows and without harming
 	// running VMs. It may delete the object. It can be repeated.
@@ -42,12 +42,14 @@ type Env struct {
 	Name    string // begins the names of objects; by default the image's name
 	Channel string // a channel, or latest
 	WorkDir string // a private directory, for small temporary files
+	BaseDir string // the configuration file's directory, to which paths in it are relative
 	Runner  Runner
 }
 
 // Staging describes the disk files that a driver takes.
 type Staging struct {
-	Format diskformat.Format
+	Format  diskformat.Format
+	Dynamic bool // a dynamic VHD instead of a fixed one
 	// Dir, if set, is where the agent downloads disks, under hidden names, so that Install can rename or link them.
 	// Otherwise it downloads to its state directory, and Install leaves the files there.
 	Dir string
@@ -55,13 +57,16 @@ type Staging struct {
 
 // Release is a verified version, with the settings of its definition.
 type Release struct {
-	Gallery, Image, Version string
-	Published               time.Time
-	OSType                  string // Linux or Windows
-	Architecture            string // x64 or Arm64
-	UEFI                    bool   // generation V2
-	SecureBoot, TPM         bool   // the definition's security type requires them
-	Disks                   []Disk // the OS disk first
+	Gallery, Image string
+	// Version names objects. It is the number, with a suffix as in 1.2.0-1a2b3c4d if the host holds other content under
+	// that number.
+	Version         string
+	Published       time.Time
+	OSType          string // Linux or Windows
+	Architecture    string // x64 or Arm64
+	UEFI            bool   // generation V2
+	SecureBoot, TPM bool   // the definition's security type requires them
+	Disks           []Disk // the OS disk first
 }
 
 // Disk is a downloaded disk.

@@ -4,9 +4,11 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"os"
+	"os/exec"
 	"strings"
 	"time"
 
@@ -24,6 +26,7 @@ const (
 type Runner struct {
 	Timeout time.Duration // default DefaultTimeout
 	Env     []string      // added to the agent's environment
+	Dir     string        // the working directory; default: the agent's
 }
 
 // CommandError is a command that could not start, timed out or exited with an error.
@@ -39,26 +42,54 @@ func (e *CommandError) Error() string {
 
 func (e *CommandError) Unwrap() error { return e.Err }
 
-// Run returns a command's standard output. stdin may be nil. After the timeout, it kills the command and its children.
+// Run returns a command's standard output. stdin may be nil. The command and its children are killed after the timeout,
+// and when the agent dies.
 func (r Runner) Run(ctx context.Context, stdin io.Reader, program string, args ...string) ([]byte, error) {
+	stdout := &limitedBuffer{limit: maxOutput}
+	err := r.run(ctx, stdin, stdout, program, args)
+	if err == nil && stdout.truncated {
+		err = &CommandError{Command: commandName(program, args), Err: fmt.Errorf("printed more than %d MiB", maxOutput>>20)}
+	}
+	return stdout.buf.Bytes(), err
+}
+
+// RunForStatus is Run for a command whose output matters only if it fails.
+func (r Runner) RunForStatus(ctx context.Context, program string, args ...string) error {
+	return r.run(ctx, nil, nil, program, args)
+}
+
+// run treats standard output like standard error if stdout is nil.
+func (r Runner) run(ctx context.Context, stdin io.Reader, stdout io.Writer, program string, args []string) error {
 	timeout := cmp.Or(r.Timeout, DefaultTimeout)
 	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("killed after %s", timeout))
 	defer cancel()
-	stdout, stderr := &limitedBuffer{limit: maxOutput}, &limitedBuffer{limit: maxErrorOutput}
-	cmd := shell.Program(ctx, program, args...)
-	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Env = stdin, stdout, stderr, append(os.Environ(), r.Env...)
-	cmd.WaitDelay = 5 * time.Second // a detached worker may keep the pipes open
-	err := cmd.Run()
-	switch {
-	case err != nil && ctx.Err() != nil:
-		err = context.Cause(ctx)
-	case err == nil && stdout.truncated:
-		err = fmt.Errorf("printed more than %d MiB", maxOutput>>20)
-	case err == nil:
-		return stdout.buf.Bytes(), nil
+	stderr := &tailBuffer{}
+	if stdout == nil {
+		stdout = stderr
 	}
-	name := strings.Join(append([]string{program}, args[:min(len(args), 2)]...), " ")
-	return stdout.buf.Bytes(), &CommandError{Command: name, Stderr: strings.TrimSpace(stderr.buf.String()), Err: err}
+	cmd := shell.Program(ctx, program, args...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr, cmd.Dir = stdin, stdout, stderr, r.Dir
+	cmd.Env = append(os.Environ(), r.Env...)
+	cmd.WaitDelay = 5 * time.Second // a detached worker may keep the pipes open
+	err := runAttached(cmd)
+	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
+		return nil
+	}
+	return &CommandError{Command: commandName(program, args), Stderr: strings.TrimSpace(string(*stderr)),
+		Err: cmp.Or(context.Cause(ctx), err)}
+}
+
+func commandName(program string, args []string) string {
+	return strings.Join(append([]string{program}, args[:min(len(args), 2)]...), " ")
+}
+
+// tailBuffer keeps the last maxErrorOutput bytes, since progress messages precede an error.
+type tailBuffer []byte
+
+func (b *tailBuffer) Write(p []byte) (int, error) {
+	*b = append(*b, p...)
+	*b = (*b)[max(0, len(*b)-maxErrorOutput):]
+	return len(p), nil
 }
 
 // limitedBuffer keeps the first bytes that it is given.

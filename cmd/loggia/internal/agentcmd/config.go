@@ -1,0 +1,285 @@
+package agentcmd
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/workflow/agent"
+	"loggia/cmd/loggia/workflow/agent/driver"
+	"loggia/gallery"
+	"loggia/internal/hostfs"
+	"loggia/internal/signature"
+	"loggia/internal/strictyaml"
+)
+
+// config is the agent's file. loggia host add prints its first three keys.
+type config struct {
+	Addresses []string `yaml:"addresses"`
+	CA        string   `yaml:"ca"`
+	Token     string   `yaml:"token"`
+
+	State     string        `yaml:"state"`
+	Region    string        `yaml:"region"`
+	Bandwidth string        `yaml:"bandwidth"`
+	Timeout   time.Duration `yaml:"timeout"` // of one platform command or check
+	Images    []imageConfig `yaml:"images"`
+}
+
+type imageConfig struct {
+	Follow    string            `yaml:"follow"`
+	Name      string            `yaml:"name"`
+	VerifyKey *string           `yaml:"verify_key"`
+	SignedAs  string            `yaml:"signed_as"`
+	Keep      *int              `yaml:"keep"`
+	Check     []string          `yaml:"check"`
+	Env       map[string]string `yaml:"env"`
+	Drivers   driverSections    `yaml:",inline"`
+}
+
+// driverSection is one driver's part of an image. open is nil if the image does not use the driver.
+type driverSection struct {
+	name     string
+	settings any
+	open     func(driver.Env) (driver.Driver, error)
+}
+
+func section[C any](name string, c *C, open func(C, driver.Env) (driver.Driver, error)) driverSection {
+	if c == nil {
+		return driverSection{name: name}
+	}
+	return driverSection{name, c, func(env driver.Env) (driver.Driver, error) { return open(*c, env) }}
+}
+
+func driverNames() string {
+	var names []string
+	for _, s := range (driverSections{}).all() {
+		names = append(names, s.name)
+	}
+	return strings.Join(names, ", ")
+}
+
+// load reads and validates the whole file. It changes nothing on the host.
+func load(path, version string, log *slog.Logger) (agent.Options, error) {
+	c := config{Timeout: driver.DefaultTimeout}
+	pos, err := strictyaml.DecodeFile(path, &c)
+	if err != nil {
+		return agent.Options{}, err
+	}
+	base, err := filepath.Abs(filepath.Dir(path))
+	if err != nil {
+		return agent.Options{}, err
+	}
+	o := agent.Options{State: relativeTo(base, c.State), Region: c.Region, Version: version, Log: log}
+	rate, rateErr := c.rate(pos.At("bandwidth"))
+	var clientErr error
+	o.Client, clientErr = c.client(pos, version)
+	errs := []error{clientErr, rateErr, c.validate(pos)}
+	for i, section := range c.Images {
+		env := driver.Env{BaseDir: base, Runner: driver.Runner{Timeout: c.Timeout, Dir: base}}
+		image, err := section.open(pos.At("images", i), o.State, env)
+		if err == nil {
+			err = checkConflicts(pos.At("images", i), image, o.Images)
+			o.Images = append(o.Images, image)
+		}
+		errs = append(errs, err)
+	}
+	if err := errors.Join(errs...); err != nil {
+		return o, err
+	}
+	if info, err := os.Stat(path); err == nil && hostfs.Exposed(info) {
+		log.Warn("other users can read the host's token; restrict the file with chmod 600", "file", path)
+	}
+	o.Download = newDownloader(o.Client, o.State, rate, log).download
+	return o, nil
+}
+
+func relativeTo(base, path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	return filepath.Join(base, path)
+}
+
+func (c config) client(pos strictyaml.Position, version string) (*client.Client, error) {
+	const hint = "the file must start with the output of loggia host add"
+	token := strings.TrimSpace(c.Token)
+	switch {
+	case len(c.Addresses) == 0:
+		return nil, pos.At("addresses").Errorf("is required; %s", hint)
+	case token == "":
+		return nil, pos.At("token").Errorf("is required; %s", hint)
+	case strings.ContainsFunc(token, func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }):
+		return nil, pos.At("token").Errorf("must be one word of ASCII characters; it may have been wrapped when it was copied")
+	case c.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(c.CA)):
+		return nil, pos.At("ca").Errorf("must be the text of a certificate in PEM, as loggia host add prints it")
+	}
+	cl, err := client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + version})
+	if err != nil {
+		return nil, pos.At("addresses").Errorf("%s", strings.TrimPrefix(err.Error(), "address: "))
+	}
+	return cl, nil
+}
+
+func (c config) rate(pos strictyaml.Position) (gallery.Rate, error) {
+	if c.Bandwidth == "" {
+		return 0, nil
+	}
+	rate, err := gallery.ParseRate(c.Bandwidth)
+	if err != nil || rate.Validate() != nil {
+		return 0, pos.Errorf("%.40q: must be a rate of at least %s, such as 20Mbit/s or 2.5MB/s; omit it for no limit",
+			c.Bandwidth, gallery.MinRate)
+	}
+	return rate, nil
+}
+
+func (c config) validate(pos strictyaml.Position) error {
+	var errs []error
+	if c.State == "" {
+		errs = append(errs, pos.At("state").Errorf("is required: a directory for the journal, such as /var/lib/loggia-agent"))
+	}
+	if _, err := gallery.ParseRegionName(c.Region); c.Region != "" && err != nil {
+		errs = append(errs, pos.At("region").Errorf("%.80q: must be the name of a region", c.Region))
+	}
+	if c.Timeout < time.Second {
+		errs = append(errs, pos.At("timeout").Errorf("must be at least 1s"))
+	}
+	if n := len(c.Images); n == 0 || n > v1.MaxReportImages {
+		errs = append(errs, pos.At("images").Errorf("must list 1 to %d images; see loggia agent --help", v1.MaxReportImages))
+	}
+	return errors.Join(errs...)
+}
+
+var (
+	validName     = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,79}$`)
+	validVariable = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+)
+
+// open validates an image and creates its driver. env has the settings that all images share.
+func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env) (image agent.Image, err error) {
+	if image.Gallery, image.Image, image.Channel, err = parseFollow(c.Follow); err != nil {
+		return image, pos.At("follow").Errorf("%.200q: %v", c.Follow, err)
+	}
+	if image.Name = cmp.Or(c.Name, image.Image); !validName.MatchString(image.Name) {
+		return image, pos.At("name").Errorf("%.100q: must be up to 80 letters, digits, dots, dashes and underscores, "+
+			"and start with a letter or digit", image.Name)
+	}
+	if c.Keep != nil {
+		if image.Keep = *c.Keep; image.Keep < 1 {
+			return image, pos.At("keep").Errorf("must be at least 1, which is the current version; omit it to keep all versions")
+		}
+	}
+	if err := c.loadTrust(pos, env.BaseDir, &image); err != nil {
+		return image, err
+	}
+	for _, name := range slices.Sorted(maps.Keys(c.Env)) {
+		if !validVariable.MatchString(name) || strings.Contains(c.Env[name], "\x00") {
+			return image, pos.At("env").Errorf("%.80q: a name must be letters, digits and underscores, and a value must be text", name)
+		}
+		env.Runner = env.Runner.With(name + "=" + c.Env[name])
+	}
+	chosen := slices.DeleteFunc(c.Drivers.all(), func(s driverSection) bool { return s.open == nil })
+	if len(chosen) != 1 {
+		return image, pos.Errorf("must have exactly one of the sections %s; write {} for one without settings", driverNames())
+	}
+	settings, err := json.Marshal(chosen[0].settings)
+	if err != nil {
+		return image, err
+	}
+	image.DriverName, image.Settings = chosen[0].name, fingerprint(settings)
+	env.Name, env.Channel, env.WorkDir = image.Name, image.Channel, image.WorkDir(state)
+	if image.Driver, err = chosen[0].open(env); err != nil {
+		return image, pos.At(image.DriverName).Errorf("%v", err)
+	}
+	if c.Check == nil {
+		return image, nil
+	}
+	if len(c.Check) == 0 || c.Check[0] == "" {
+		return image, pos.At("check").Errorf("must list a program and its arguments, such as [/usr/local/bin/boot-test]")
+	}
+	runner := env.Runner.With("LOGGIA_NAME="+image.Name, "LOGGIA_CHANNEL="+image.Channel,
+		"LOGGIA_FORMAT="+string(image.Driver.Staging().Output()))
+	image.Check = func(ctx context.Context, r driver.Release) error {
+		return runner.With(r.Variables()...).RunForStatus(ctx, c.Check[0], c.Check[1:]...)
+	}
+	return image, nil
+}
+
+// fingerprint identifies a driver's settings. It skips those that are not set, so that a release can add more.
+func fingerprint(settings []byte) string {
+	var fields map[string]json.RawMessage
+	_ = json.Unmarshal(settings, &fields)
+	maps.DeleteFunc(fields, func(_ string, value json.RawMessage) bool {
+		return slices.Contains([]string{`""`, "0", "false", "null"}, string(value))
+	})
+	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s", fields)))
+}
+
+func parseFollow(text string) (galleryName, image, channel string, err error) {
+	parts := strings.Split(text, "/")
+	if len(parts) != 3 {
+		return "", "", "", errors.New("must be GALLERY/IMAGE/CHANNEL or GALLERY/IMAGE/latest")
+	}
+	if _, shared := gallery.ParseSharedName(parts[0]); !shared {
+		_, err = gallery.ParseGalleryName(parts[0])
+	}
+	if _, imageErr := gallery.ParseImageName(parts[1]); err != nil || imageErr != nil {
+		return "", "", "", cmp.Or(err, imageErr)
+	}
+	selector, err := gallery.ParseSelector(parts[2])
+	if err != nil || selector.Number != nil {
+		return "", "", "", errors.New("must end in latest or the name of a channel; to pin a version, give it a channel")
+	}
+	return parts[0], parts[1], selector.String(), nil
+}
+
+func (c imageConfig) loadTrust(pos strictyaml.Position, base string, image *agent.Image) (err error) {
+	image.Trust.SignedAs = c.SignedAs
+	if _, err := input.SplitName(c.SignedAs, 2); c.SignedAs != "" && (err != nil || c.VerifyKey == nil) {
+		return pos.At("signed_as").Errorf("must be GALLERY/IMAGE, and needs verify_key")
+	}
+	if c.VerifyKey == nil {
+		return nil
+	}
+	if *c.VerifyKey == "" || strings.Contains(*c.VerifyKey, "-----") {
+		return pos.At("verify_key").Errorf("must be the path of a file with public keys in PEM")
+	}
+	if image.Trust.Keys, err = input.ParseFile("file", relativeTo(base, *c.VerifyKey), signature.ParsePublicKeys); err != nil {
+		return pos.At("verify_key").Errorf("%v", err)
+	}
+	return nil
+}
+
+// checkConflicts refuses an image whose objects could not be told from those of an earlier one.
+func checkConflicts(pos strictyaml.Position, image agent.Image, earlier []agent.Image) error {
+	for _, other := range earlier {
+		if other.DriverName != image.DriverName || !strings.EqualFold(other.Name, image.Name) {
+			continue
+		}
+		dir := image.Driver.Staging().Dir
+		samePlace := other.Settings == image.Settings || dir != "" && dir == other.Driver.Staging().Dir
+		sameImage := strings.EqualFold(other.Gallery+"/"+other.Image, image.Gallery+"/"+image.Image)
+		// The IDs of exec do not say which platform they are on.
+		if sameImage && other.Channel == image.Channel || !sameImage && samePlace || image.DriverName == "exec" && !samePlace {
+			return pos.Errorf("has the name %q and the driver %s, like the entry for %s; set another name for one of them",
+				image.Name, image.DriverName, other.Follow())
+		}
+	}
+	return nil
+}

@@ -1,0 +1,133 @@
+package agentcmd
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/imagefile"
+	"loggia/cmd/loggia/workflow/agent"
+	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/diskformat"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/transfer/chunk"
+	"loggia/transfer/image"
+	"loggia/transfer/known"
+	"loggia/transfer/pace"
+	"loggia/transfer/pull"
+)
+
+const bandwidthKey pace.Key = "host"
+
+// downloader pulls disks through the nodes, which offer hosts no presigned URLs. Its downloads share one limit.
+type downloader struct {
+	client    *client.Client
+	manifests known.Folder // of earlier downloads, which tell a node the base for its deltas
+	pacer     *pace.Pacer
+	log       *slog.Logger
+}
+
+func newDownloader(cl *client.Client, state string, rate gallery.Rate, log *slog.Logger) *downloader {
+	d := &downloader{client: cl, manifests: known.Folder(filepath.Join(state, "manifests")), pacer: pace.New(nil), log: log}
+	if rate > 0 {
+		d.pacer.Set(map[pace.Key]int64{bandwidthKey: int64(rate)})
+	}
+	return d
+}
+
+func (d *downloader) download(ctx context.Context, q agent.Download) error {
+	root, err := digest.Parse(q.Disk.Root)
+	if err != nil {
+		return fmt.Errorf("root of the disk: %w", err)
+	}
+	nodes := known.NewRecorder()
+	o := pull.Options{Root: root, Out: q.Path, TempDir: filepath.Dir(q.Path), Deltas: pull.DeltasAuto, Nodes: nodes.Put}
+	format := imagefile.OutputFlags{Format: string(q.Format)}
+	format.Apply(&o, q.Version, root)
+	log := d.log.With("image", q.Gallery+"/"+q.Image, "version", q.Version.Name, "disk", describe.DiskName(q.Disk.LUN))
+	if q.Seed.Path != "" {
+		if err := d.openSeed(ctx, q.Seed, &o); err != nil {
+			log.Warn("downloading without a seed", "error", err)
+		} else {
+			defer o.SeedDone()
+		}
+	}
+	flow := d.pacer.Flow(q.Path, pace.Normal, bandwidthKey)
+	defer flow.Close()
+	log.Info("downloading", "data", display.Size(q.Disk.Data))
+	began := time.Now()
+	p, err := pull.Run(ctx, pacedDisk{d.client.Disk(q.Gallery, q.Image, q.Version.Name, q.Disk.LUN), flow}, o)
+	if errors.Is(err, pull.ErrVerification) {
+		err = &gallery.Error{Kind: gallery.ErrVerification, Op: "pull", Err: err}
+	}
+	if err != nil {
+		return err
+	}
+	_ = nodes.Keep(ctx, d.manifests, manifestKey(root), root) // without it, the next download chunks its seed
+	log.Info("downloaded", "wire", display.Size(p.Wire), "deltas", display.Size(p.Deltas), "reused", display.Size(p.Seeded+p.Resumed),
+		"took", time.Since(began).Round(10*time.Millisecond))
+	return nil
+}
+
+func (d *downloader) openSeed(ctx context.Context, seed agent.Seed, o *pull.Options) error {
+	var disk localimage.Disk
+	var err error
+	if seed.Format == diskformat.Raw { // its guest decides what it looks like
+		disk, err = localimage.OpenBlob(seed.Path)
+	} else if disks, openErr := localimage.Open(ctx, seed.Path, image.Options{Format: seed.Format, AsIs: true}); openErr != nil {
+		err = openErr
+	} else {
+		disk = disks[0]
+	}
+	if err != nil {
+		return err
+	}
+	o.Seed, o.SeedDone = disk, sync.OnceFunc(func() { disk.Close() })
+	if root, err := digest.Parse(seed.Root); err == nil {
+		if m, err := d.manifests.Open(manifestKey(root)); err == nil && m.Root() == root {
+			o.Known = m
+		}
+	}
+	return nil
+}
+
+// manifestKey files a manifest under its root. A file's own stamp would change when a driver links or moves the file.
+func manifestKey(root digest.Digest) diskformat.Stamp {
+	return diskformat.Stamp{Device: binary.BigEndian.Uint64(root[:]), Inode: binary.BigEndian.Uint64(root[8:]), Size: 1}
+}
+
+// pacedDisk waits before it accepts each frame, so that TCP slows the node down, and so that a pull sees a slow link
+// and requests deltas.
+type pacedDisk struct {
+	*client.Disk
+	flow *pace.Flow
+}
+
+type frameFunc = func(stored []byte, refs []chunk.Ref) error
+
+func (d pacedDisk) paced(ctx context.Context, fn frameFunc) frameFunc {
+	return func(stored []byte, refs []chunk.Ref) error {
+		if _, err := pace.NewWriter(ctx, io.Discard, d.flow).Write(stored); err != nil {
+			return err
+		}
+		return fn(stored, refs)
+	}
+}
+
+func (d pacedDisk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn frameFunc) error {
+	return d.Disk.Fetch(ctx, want, checked, d.paced(ctx, fn))
+}
+
+func (d pacedDisk) FetchDeltas(ctx context.Context, seed chunk.ID, want []pull.Want, fn frameFunc) error {
+	return d.Disk.FetchDeltas(ctx, seed, want, d.paced(ctx, fn))
+}

@@ -1,0 +1,148 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"loggia/cmd/loggia/workflow/agent/driver"
+)
+
+// absenceGrace is how long the journal keeps an absent object. A platform may finish an import after the agent has died.
+const absenceGrace = time.Hour
+
+// needsWithdrawal leaves a shared object to the last name that switches away from it.
+func needsWithdrawal(h held) bool {
+	return h.Revoked && (h.current || !h.Withdrawn && !h.currentElsewhere && h.AbsentSince.IsZero())
+}
+
+// withdraw switches away from revoked objects and blocks them. It blocks them even if the switch fails.
+func (w *worker) withdraw(ctx context.Context, g goal, revoked []held) error {
+	if len(revoked) == 0 {
+		return nil
+	}
+	var errs error
+	if !revoked[0].current || !w.switchToKept(ctx, g) {
+		errs = w.restoreCurrent(ctx)
+	}
+	for _, h := range revoked {
+		errs = errors.Join(errs, w.withObject(ctx, h.ID, func(h held) error {
+			if !h.Revoked || h.Withdrawn || h.currentElsewhere {
+				return nil
+			}
+			return w.withdrawObject(ctx, h)
+		}))
+	}
+	return errs
+}
+
+// switchToKept switches to the wanted version if that needs neither a download nor a check. The update that follows
+// reports any failure.
+func (w *worker) switchToKept(ctx context.Context, g goal) bool {
+	for _, h := range w.objects(func(h held) bool { return w.satisfies(h, g) && h.Complete && (h.Checked || w.Check == nil) }) {
+		if state, err := w.Driver.Inspect(ctx, h.Object); err == nil && state == driver.Installed {
+			return w.switchTo(ctx, h.ID) == nil
+		}
+	}
+	return false
+}
+
+// restoreCurrent makes the platform agree with the journal, which a kill during a switch leaves behind. No version is
+// current afterwards if the journal's is revoked or gone.
+func (w *worker) restoreCurrent(ctx context.Context) error {
+	for _, h := range w.objects(func(h held) bool { return h.current && !h.Revoked }) {
+		if state, err := w.Driver.Inspect(ctx, h.Object); err != nil {
+			return fmt.Errorf("inspect version %s: %w", h.Version, err)
+		} else if state == driver.Installed {
+			return w.switchTo(ctx, h.ID)
+		}
+	}
+	return w.switchToNone(ctx)
+}
+
+// withdrawObject blocks a revoked object. The caller has its lock.
+func (w *worker) withdrawObject(ctx context.Context, h held) error {
+	state, err := w.inspect(ctx, h.Object)
+	if err != nil || state == driver.Absent {
+		return err
+	}
+	if state == driver.Partial {
+		if err := w.remove(ctx, h); !errors.Is(err, driver.ErrInUse) {
+			return err
+		}
+	}
+	if err := w.Driver.Withdraw(ctx, h.Object); err != nil {
+		return fmt.Errorf("withdraw revoked version %s: %w", h.Release.Version, err)
+	}
+	w.log.Warn("withdrew a revoked version", "version", h.Release.Version, "object", h.ID)
+	w.updateObject(h.ID, func(o *object) { o.Withdrawn = o.Revoked })
+	if state, err = w.inspect(ctx, h.Object); err == nil && state == driver.Absent {
+		w.forget(h.ID)
+	}
+	return err
+}
+
+// remove deletes an object from the platform and the journal. The caller has its lock.
+func (w *worker) remove(ctx context.Context, h held) error {
+	if err := w.Driver.Remove(ctx, h.Object); err != nil {
+		return fmt.Errorf("remove version %s: %w", h.Release.Version, err)
+	}
+	w.forget(h.ID)
+	w.log.Info("removed", "version", h.Release.Version, "object", h.ID)
+	return nil
+}
+
+// tidy inspects the objects that are not current, and removes partial ones, those beyond Keep and unwanted downloads.
+// A wanted version that is not current yet does not count towards Keep.
+func (w *worker) tidy(ctx context.Context, g goal, switched bool) (errs error) {
+	if switched {
+		w.sweep(nil)
+	} else {
+		w.sweep(w.downloadsOf(g))
+	}
+	kept := len(w.objects(func(h held) bool { return h.current }))
+	for _, h := range w.objects(func(h held) bool { return !h.current && (switched || !w.satisfies(h, g)) }) {
+		var state driver.State
+		err := w.withObject(ctx, h.ID, func(h held) (err error) {
+			if state, err = w.inspect(ctx, h.Object); err == nil && state == driver.Absent &&
+				!h.AbsentSince.IsZero() && time.Since(h.AbsentSince) > absenceGrace {
+				w.forget(h.ID)
+			}
+			return err
+		})
+		switch {
+		case err != nil || state == driver.Absent:
+		case state == driver.Installed && (w.Keep == 0 || kept < w.Keep):
+			if kept++; h.Revoked && !h.AbsentSince.IsZero() { // it has appeared late
+				err = w.withdraw(ctx, g, w.objects(needsWithdrawal))
+			}
+		default:
+			if !switched {
+				if err := w.restoreCurrent(ctx); err != nil {
+					return errors.Join(errs, err)
+				}
+			}
+			err = w.withObject(ctx, h.ID, func(h held) error { return w.prune(ctx, h) })
+		}
+		errs = errors.Join(errs, err)
+	}
+	return errs
+}
+
+// prune removes an object, or leaves it to the other names that need it. The caller has its lock.
+func (w *worker) prune(ctx context.Context, h held) error {
+	if h.neededElsewhere {
+		w.updateObject(h.ID, func(o *object) { delete(o.Uses, w.key) })
+		return nil
+	}
+	err := w.remove(ctx, h)
+	if errors.Is(err, driver.ErrInUse) {
+		if !w.inUse[h.ID] {
+			w.log.Info("keeping a version that may be in use", "reason", err)
+		}
+		w.inUse[h.ID] = true
+		return nil
+	}
+	return err
+}

@@ -1,0 +1,250 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/follow"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/internal/printable"
+)
+
+const (
+	// auditInterval is how often a worker compares the platform with the journal while nothing changes.
+	auditInterval = 10 * time.Minute
+	// maxQuietFailures is the number of consecutive network failures of an update that are not reported as its failure.
+	maxQuietFailures = 2
+)
+
+var retryPolicy = backoff.Policy{Base: 5 * time.Second, Max: 10 * time.Minute}
+
+// errOutdated ends a pass whose lookup no longer holds.
+var errOutdated = errors.New("the wanted version or a revocation has changed")
+
+// worker reconciles one followed name.
+type worker struct {
+	Image
+	agent         *agent
+	key, imageKey string
+	followed      follow.Name
+	entry         *entry // guarded by agent.mu
+	log           *slog.Logger
+
+	wake         chan struct{}
+	disconnected atomic.Bool // it waits for the cluster, so that any successful report wakes it
+	diskWasFull  bool
+	inUse        map[string]bool // the objects that were logged as in use
+	attempts
+}
+
+// attempts is what a worker knows about its work on one release.
+type attempts struct {
+	release         follow.Release
+	audited         time.Time // the end of the last pass, if it succeeded
+	failures        int
+	networkFailures int
+	retryAt         time.Time
+	updateErr       error // not retried before retryAt
+}
+
+func newWorker(a *agent, image Image) *worker {
+	return &worker{Image: image, agent: a, key: image.Key(), imageKey: strings.ToLower(image.Gallery + "/" + image.Image),
+		followed: follow.Name{Gallery: image.Gallery, Image: image.Image, Version: image.Channel, Region: a.Region},
+		entry:    a.journal.Entries[image.Key()], wake: make(chan struct{}, 1), inUse: map[string]bool{},
+		log: a.Log.With("follow", image.Follow(), "driver", image.DriverName)}
+}
+
+func (w *worker) wakeUp() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *worker) run(ctx context.Context) error {
+	warn := func(err error) { w.log.Warn("not up to date", "error", err) }
+	if !w.agent.Once {
+		return follow.Loop{Check: w.reconcile, Delay: w.delay, Wake: w.wake, Warn: warn}.Run(ctx)
+	}
+	err := w.reconcile(ctx)
+	if err != nil && ctx.Err() == nil {
+		warn(err)
+		return fmt.Errorf("%s: %w", w.Follow(), err)
+	}
+	return nil
+}
+
+// jitter returns a duration between d and 1.25 d.
+func jitter(d time.Duration) time.Duration { return d + rand.N(d/4+1) }
+
+func (w *worker) delay(err error) time.Duration {
+	if err == nil {
+		w.failures, w.retryAt = 0, time.Time{}
+		return jitter(auditInterval)
+	}
+	if !time.Now().Before(w.retryAt) {
+		w.retryAt = time.Now().Add(jitter(retryPolicy.Ceiling(w.failures)))
+		w.failures++
+	}
+	return time.Until(w.retryAt)
+}
+
+// reconcile runs passes until one is not overtaken by a change.
+func (w *worker) reconcile(ctx context.Context) error {
+	for {
+		select {
+		case <-w.wake: // the lookup covers it
+		default:
+		}
+		if err := w.pass(ctx, w.lookup(ctx)); !errors.Is(err, errOutdated) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// pass does what a lookup calls for. Withdrawals come first, and need neither the cluster nor a replacement.
+func (w *worker) pass(ctx context.Context, g goal) error {
+	if !g.unknown() && !g.release.Same(w.release) {
+		w.attempts = attempts{release: g.release}
+	}
+	revoked := w.objects(needsWithdrawal)
+	if g.err == nil && len(revoked) == 0 && time.Since(w.audited) < auditInterval {
+		return nil
+	}
+	if !g.unknown() {
+		w.audited = time.Time{}
+	}
+	// A failure matters only to the drivers that use the directory, and they report it.
+	_ = os.MkdirAll(w.WorkDir(w.agent.State), 0o700)
+	if g.err == nil {
+		w.setTarget(g)
+	}
+	failure := w.withdraw(ctx, g, revoked)
+	var updateErr error
+	if g.err == nil {
+		var tidyErr error
+		if w.interruptible(ctx, g, revoked, func(ctx context.Context) {
+			if updateErr = w.updateWithBackoff(ctx, g); !errors.Is(updateErr, errOutdated) && ctx.Err() == nil {
+				tidyErr = w.tidy(ctx, g, updateErr == nil)
+			}
+		}) || errors.Is(updateErr, errOutdated) {
+			return errOutdated
+		}
+		failure = errors.Join(failure, tidyErr)
+	} else if follow.Withdrawn(g.err) {
+		w.sweep(nil)
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	return w.conclude(g, updateErr, errors.Join(failure, w.agent.commit(func() {})))
+}
+
+// interruptible runs work, and cancels it if the wanted version changes or another held version is revoked.
+func (w *worker) interruptible(ctx context.Context, g goal, revoked []held, work func(context.Context)) (outdated bool) {
+	_ = follow.Supervise(ctx, func(ctx context.Context) error { work(ctx); return nil }, w.wake, func() error {
+		now := w.lookup(ctx)
+		outdated = !now.unknown() && !now.release.Same(g.release) || len(w.objects(func(h held) bool {
+			return needsWithdrawal(h) && !slices.ContainsFunc(revoked, func(known held) bool { return known.ID == h.ID })
+		})) > 0
+		if outdated {
+			return errOutdated
+		}
+		return nil
+	})
+	return outdated
+}
+
+// updateWithBackoff keeps the changes of other names from repeating a failed installation or check too early.
+func (w *worker) updateWithBackoff(ctx context.Context, g goal) error {
+	if w.updateErr != nil && time.Now().Before(w.retryAt) {
+		return w.updateErr
+	}
+	err := w.update(ctx, g)
+	w.updateErr = nil
+	switch {
+	case err == nil || ctx.Err() != nil || errors.Is(err, errOutdated):
+		w.networkFailures = 0
+	case isNetworkError(err):
+		w.networkFailures++
+		w.disconnected.Store(true)
+	default:
+		w.updateErr = err
+	}
+	return err
+}
+
+func isNetworkError(err error) bool {
+	return errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrNoLeader) ||
+		errors.Is(err, gallery.ErrUnauthenticated) || errors.Is(err, client.ErrRejected)
+}
+
+// setTarget reports the version that the worker is about to install. An error about another version no longer applies.
+func (w *worker) setTarget(g goal) {
+	if len(w.objects(func(h held) bool { return h.current && h.Complete && w.satisfies(h, g) })) > 0 {
+		return
+	}
+	w.agent.update(func() {
+		if w.entry.Target != g.version.Name {
+			w.entry.Target, w.entry.Error = g.version.Name, ""
+		}
+	})
+}
+
+// conclude reports the result of a pass. Only what is wrong with this host is its Error, which fails a rollout. An
+// unreachable cluster is not, and neither is a name that has no version.
+func (w *worker) conclude(g goal, updateErr, failure error) error {
+	all := errors.Join(failure, g.err, updateErr)
+	if !g.unknown() && !follow.Withdrawn(g.err) {
+		failure = errors.Join(failure, g.err)
+	}
+	if !isNetworkError(updateErr) || w.networkFailures > maxQuietFailures {
+		failure = errors.Join(failure, updateErr)
+	}
+	if g.unknown() && failure == nil {
+		return all
+	}
+	w.agent.update(func() {
+		e := w.entry
+		if text := errorText(cmp.Or(failure, all)); text != "" {
+			if e.Error == "" && (failure != nil || text != e.LastError) {
+				e.ErrorTime = time.Now().UTC().Truncate(time.Second)
+			}
+			e.LastError = text
+		}
+		e.Error = errorText(failure)
+		switch {
+		case g.unknown():
+		case follow.Withdrawn(g.err) || g.err == nil && updateErr == nil:
+			e.Target = ""
+		default:
+			e.Target = g.version.Name
+		}
+	})
+	if g.empty() && failure == nil {
+		w.log.Warn("there is no version to install", "reason", g.err)
+		return nil
+	}
+	if all == nil {
+		w.audited = time.Now()
+	}
+	return all
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return truncate(printable.Line(strings.ReplaceAll(err.Error(), "\n", "; ")))
+}
