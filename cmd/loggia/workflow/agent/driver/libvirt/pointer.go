@@ -1,0 +1,98 @@
+package libvirt
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+
+	"loggia/cmd/loggia/workflow/agent/driver"
+	"loggia/internal/atomicfile"
+	"loggia/internal/feedformat"
+)
+
+const (
+	// variablePrefix begins the keys of driver.Object.Data that the pointer file holds.
+	variablePrefix = "IMAGE_"
+
+	bootUEFI       = "uefi,firmware.feature0.name=secure-boot,firmware.feature0.enabled=no"
+	bootSecureUEFI = "uefi,firmware.feature0.name=secure-boot,firmware.feature0.enabled=yes," +
+		"firmware.feature1.name=enrolled-keys,firmware.feature1.enabled=yes"
+)
+
+// variables returns what virt-install needs to know about a release. A volume cannot hold these settings.
+func variables(r driver.Release, files []string, format string) map[string]string {
+	v := map[string]string{
+		"IMAGE_VERSION": r.Version,
+		"IMAGE_FORMAT":  format,
+		"IMAGE_ARCH":    feedformat.Identity{Architecture: r.Architecture}.KernelArchitecture(),
+		"IMAGE_OS_TYPE": "linux", "IMAGE_OSINFO": "linux2020",
+		"IMAGE_FIRMWARE": "bios", "IMAGE_BOOT": "hd",
+		"IMAGE_TPM": "none",
+	}
+	if r.OSType == "Windows" {
+		v["IMAGE_OS_TYPE"], v["IMAGE_OSINFO"] = "windows", "win2k19"
+	}
+	switch {
+	case r.UEFI && r.SecureBoot:
+		v["IMAGE_FIRMWARE"], v["IMAGE_BOOT"] = "uefi-secureboot", bootSecureUEFI
+	case r.UEFI:
+		v["IMAGE_FIRMWARE"], v["IMAGE_BOOT"] = "uefi", bootUEFI
+	}
+	if r.TPM {
+		v["IMAGE_TPM"] = "default"
+	}
+	for i, disk := range r.Disks {
+		name := "IMAGE_DISK"
+		if disk.LUN >= 0 {
+			name = "IMAGE_LUN" + strconv.Itoa(disk.LUN)
+		}
+		v[name], v[name+"_GIB"] = files[i], strconv.FormatInt((disk.Size+1<<30-1)>>30, 10)
+	}
+	return v
+}
+
+// pointer is the file that names the current version. It holds assignments for a POSIX shell.
+type pointer struct {
+	path   string
+	header string // its first line, which tells it from a user's file and from that of another agent
+}
+
+func newPointer(dir string, env driver.Env) pointer {
+	return pointer{filepath.Join(dir, env.Name+"-"+env.Channel+".env"), fmt.Sprintf("# Written by loggia agent (%q)\n", env.WorkDir)}
+}
+
+func (p pointer) text(o *driver.Object) string {
+	text := p.header
+	for _, name := range slices.Sorted(maps.Keys(o.Data)) {
+		if strings.HasPrefix(name, variablePrefix) {
+			text += fmt.Sprintf("%s='%s'\n", name, strings.ReplaceAll(o.Data[name], `'`, `'\''`))
+		}
+	}
+	return text
+}
+
+// set makes the file name an object, or deletes it if to is nil. It leaves a foreign file alone.
+func (p pointer) set(to *driver.Object) error {
+	old, err := os.ReadFile(p.path)
+	if err != nil && !errors.Is(err, os.ErrNotExist) {
+		return err
+	}
+	isOwned := strings.HasPrefix(string(old), p.header)
+	switch {
+	case to == nil && isOwned:
+		if err := os.Remove(p.path); err != nil {
+			return err
+		}
+		return atomicfile.SyncDir(filepath.Dir(p.path))
+	case to == nil, string(old) == p.text(to):
+		return nil
+	case exists(p.path) && !isOwned:
+		return fmt.Errorf("%s exists, and this agent did not write it: delete it, or set another name in the agent's configuration", p.path)
+	}
+	return atomicfile.Write(p.path, []byte(p.text(to)), 0o644)
+}

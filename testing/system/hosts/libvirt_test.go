@@ -1,0 +1,291 @@
+//go:build hosts
+
+package hosts
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+)
+
+// libvirtd runs a system daemon in namespaces of its own, in which its fixed paths are empty. $1 is the test's directory.
+// The daemon requires Debian's user for QEMU, which only the package with its services creates.
+const libvirtd = `set -e
+for dir in /run /var/lib /var/log /var/cache /etc/libvirt /sys/fs/cgroup; do mount -t tmpfs -o mode=755 none $dir; done
+{ grep -v ^libvirt-qemu: /etc/passwd; echo libvirt-qemu:x:64055:64055::/:/bin/false; } >/run/passwd
+{ grep -v ^libvirt-qemu: /etc/group; echo libvirt-qemu:x:64055:; } >/run/group
+mount --bind /run/passwd /etc/passwd
+mount --bind /run/group /etc/group
+printf '%s\n' 'stdio_handler = "file"' 'cgroup_controllers = []' 'namespaces = []' 'security_driver = "none"' >/etc/libvirt/qemu.conf
+printf '%s\n' "unix_sock_dir = \"$1\"" 'auth_unix_rw = "none"' 'unix_sock_rw_perms = "0700"' >/etc/libvirt/libvirtd.conf
+PATH=$PATH:/usr/sbin exec libvirtd 2>"$1/daemon.log"`
+
+// libvirtHost is a real libvirt daemon with the pools loggia, for the agent, and vms.
+type libvirtHost struct {
+	dir, uri string
+	env      []string
+}
+
+func startLibvirt(t *testing.T) *libvirtHost {
+	dir, err := os.MkdirTemp("", "libvirt") // unlike t.TempDir, it can be opened to QEMU's user
+	must(t, err)
+	t.Cleanup(func() { must(t, os.RemoveAll(dir)) })
+	must(t, os.Chmod(dir, 0o755))
+	h := &libvirtHost{dir: dir, uri: "qemu+unix:///system?socket=" + dir + "/libvirt-sock"}
+	h.env = []string{"PATH=" + os.Getenv("PATH"), "HOME=" + dir, "LIBVIRT_DEFAULT_URI=" + h.uri}
+
+	daemon := exec.Command("sh", "-c", libvirtd, "sh", dir)
+	daemon.Env, daemon.Stderr = h.env, os.Stderr
+	daemon.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Unshareflags: syscall.CLONE_NEWNS | syscall.CLONE_NEWNET}
+	must(t, daemon.Start())
+	t.Cleanup(func() {
+		if _, _ = daemon.Process.Kill(), daemon.Wait(); t.Failed() {
+			log, err := os.ReadFile(filepath.Join(dir, "daemon.log"))
+			t.Logf("libvirtd's log (%v):\n%s", err, log)
+		}
+	})
+	eventually(t, func() error {
+		_, err := os.Stat(filepath.Join(dir, "libvirt-sock"))
+		return err
+	})
+	for _, pool := range []string{"loggia", "vms"} {
+		h.virsh(t, "pool-define-as", pool, "dir", "--target", filepath.Join(dir, pool))
+		h.virsh(t, "pool-start", pool, "--build")
+	}
+	t.Cleanup(func() { // QEMU outlives the daemon
+		for domain := range strings.FieldsSeq(h.virsh(t, "list", "--uuid")) {
+			h.virsh(t, "destroy", domain)
+		}
+	})
+	return h
+}
+
+func (h *libvirtHost) virsh(t *testing.T, args ...string) string {
+	t.Helper()
+	return run(t, h.env, "virsh", append([]string{"--quiet"}, args...)...)
+}
+
+func (h *libvirtHost) setup(t *testing.T) hostSetup {
+	virsh, err := exec.LookPath("virsh")
+	must(t, err)
+	// The driver changes the files itself, before each refresh.
+	return hostSetup{driver: fmt.Sprintf("libvirt: {pool: loggia, path: %s/loggia, uri: %q}", h.dir, h.uri),
+		env: h.env, programs: []string{virsh}, changing: ` pool-refresh `}
+}
+
+func (h *libvirtHost) revokedState() string { return usable }
+
+func (h *libvirtHost) volume(image, version string) string {
+	return filepath.Join(h.dir, "loggia", image+"-"+version+".qcow2")
+}
+
+// pointer returns the expansion of text in a shell that has read the pointer file, or "" if there is none.
+func (h *libvirtHost) pointer(t *testing.T, image, text string) string {
+	return run(t, h.env, "sh", "-c", `[ ! -e "$0" ] || { . "$0" && echo "`+text+`"; }`, filepath.Join(h.dir, "loggia", image+"-stable.env"))
+}
+
+func (h *libvirtHost) list(t *testing.T, image string) listing {
+	l := listing{current: h.pointer(t, image, "$IMAGE_VERSION"), versions: map[string]string{}}
+	listed := map[string]bool{}
+	for row := range strings.Lines(h.virsh(t, "vol-list", "loggia")) {
+		name := strings.Fields(row)[0]
+		listed[name] = true
+		version, ok := strings.CutPrefix(strings.TrimSuffix(name, ".qcow2"), image+"-")
+		if ok && version != "stable.env" && version != "0.9.0" || strings.HasPrefix(name, ".") {
+			l.versions[version] = usable
+		}
+	}
+	files, err := os.ReadDir(filepath.Join(h.dir, "loggia"))
+	must(t, err)
+	for _, file := range files {
+		if !listed[file.Name()] {
+			l.versions[file.Name()] = "not a volume"
+		}
+	}
+	return l
+}
+
+func (h *libvirtHost) wantDisk(t *testing.T, image, version, raw string) {
+	want := h.volume(image, version) + " qcow2 x86_64 linux uefi"
+	if got := h.pointer(t, image, "$IMAGE_DISK $IMAGE_FORMAT $IMAGE_ARCH $IMAGE_OS_TYPE $IMAGE_FIRMWARE"); got != want {
+		t.Errorf("the pointer has %q, want %q", got, want)
+	}
+	wantSameDisk(t, h.volume(image, version), "qcow2", raw)
+}
+
+// unchanged returns a check that a file keeps its content.
+func unchanged(t *testing.T, file string) func(*testing.T) {
+	sum := func(t *testing.T) [sha256.Size]byte {
+		content, err := os.ReadFile(file)
+		must(t, err)
+		return sha256.Sum256(content)
+	}
+	want := sum(t)
+	return func(t *testing.T) {
+		if sum(t) != want {
+			t.Errorf("%s has changed", file)
+		}
+	}
+}
+
+func (h *libvirtHost) addForeign(t *testing.T, image string) func(*testing.T) {
+	file := h.volume(image, "0.9.0")
+	h.virsh(t, "vol-create-as", "loggia", filepath.Base(file), "1M", "--format", "qcow2")
+	return unchanged(t, file)
+}
+
+// define defines a domain with one disk element.
+func (h *libvirtHost) define(t *testing.T, name, disk string) {
+	file := filepath.Join(t.TempDir(), "domain.xml")
+	must(t, os.WriteFile(file, fmt.Appendf(nil, `<domain type="qemu"><name>%s</name><uuid>%.16x</uuid><memory unit="MiB">32</memory>
+<os><type>hvm</type></os><devices>%s</devices></domain>`, name, sha256.Sum256([]byte(name)), disk), 0o600))
+	h.virsh(t, "define", file)
+}
+
+func fileDisk(file, format string) string {
+	return fmt.Sprintf(`<disk type="file"><driver type=%q/><source file=%q/><target dev="vda"/></disk>`, format, file)
+}
+
+// overlay creates a qcow2 file outside all pools, so that only a domain can lead the driver to it.
+func (h *libvirtHost) overlay(t *testing.T, name, backing string) string {
+	file := filepath.Join(h.dir, name+".qcow2")
+	run(t, nil, "qemu-img", "create", "-f", "qcow2", "-b", backing, "-F", "qcow2", file)
+	return file
+}
+
+// use starts a paused VM on an overlay. libvirt then gives the backing file to QEMU's user.
+func (h *libvirtHost) use(t *testing.T, image, version string) *vm {
+	name := image + "-" + version
+	h.define(t, name, fileDisk(h.overlay(t, name, h.volume(image, version)), "qcow2"))
+	h.virsh(t, "start", name, "--paused")
+	checkBacking := unchanged(t, h.volume(image, version))
+	return &vm{
+		check: func(t *testing.T) {
+			checkBacking(t)
+			if state := h.virsh(t, "domstate", name); state != "paused" {
+				t.Errorf("the VM %s is %s", name, state)
+			}
+		},
+		delete: func(t *testing.T) {
+			h.virsh(t, "destroy", name)
+			h.virsh(t, "undefine", name)
+		},
+	}
+}
+
+func TestLibvirt(t *testing.T) {
+	t.Parallel()
+	runScenario(t, startLibvirt(t))
+}
+
+// TestLibvirtSparesUsedVolumes gives one version each kind of user in turn.
+func TestLibvirtSparesUsedVolumes(t *testing.T) {
+	t.Parallel()
+	c, h := startCluster(t), startLibvirt(t)
+	c.loggia(t, "image", "create", "g/db")
+	a := c.addAgent(t, "db", h.setup(t))
+	c.release(t, "db", "1.0.0", "--data-disk", "3="+c.disk(t, "db", "data"))
+	a.converge(t)
+	base, data := h.volume("db", "1.0.0"), h.pointer(t, "db", "$IMAGE_LUN3")
+	wantSameDisk(t, data, "qcow2", c.disk(t, "db", "data"))
+	top := h.overlay(t, "top", h.overlay(t, "middle", base))
+	h.define(t, "vm", fileDisk(top, "qcow2"))
+	for _, version := range []string{"2.0.0", "3.0.0"} {
+		c.release(t, "db", version)
+		a.converge(t)
+	}
+	wantKept := func(reason string) {
+		t.Helper()
+		log, _, err := a.once(t, 0)
+		if h.list(t, "db").versions["1.0.0"] != usable || err != nil || !strings.Contains(strings.ReplaceAll(log, `\"`, `"`), reason) {
+			t.Fatalf("want the version kept with the reason %q; the agent ended with %v:\n%s", reason, err, log)
+		}
+	}
+	wantKept(`in use by the domain "vm"`) // stopped, through 2 overlays
+
+	h.virsh(t, "start", "vm", "--paused")
+	h.define(t, "vm", "")
+	wantKept(`in use by the domain "vm"`) // only until it stops
+	h.virsh(t, "managedsave", "vm")
+	wantKept(`in use by the domain "vm"`) // only in its saved state
+	h.virsh(t, "managedsave-remove", "vm")
+
+	h.define(t, "vm", fileDisk(top, "qcow2"))
+	h.virsh(t, "snapshot-create-as", "vm", "--name=--before the update")
+	h.define(t, "vm", "")
+	wantKept(`in use by the snapshot "--before the update" of the domain "vm"`)
+	h.virsh(t, "undefine", "vm", "--snapshots-metadata")
+
+	h.define(t, "vm", fmt.Sprintf(`<disk type="volume"><driver type="qcow2"/><source pool="loggia" volume=%q/><target dev="vda"/></disk>`,
+		filepath.Base(data)))
+	wantKept(`in use by the domain "vm"`) // only the data disk, as a volume
+
+	h.define(t, "vm", fileDisk(filepath.Join(h.dir, "unmounted.qcow2"), "qcow2"))
+	wantKept(`may be in use: the domain "vm": qemu-img`)
+
+	// The guest of a raw disk may write any header, so the chain of this file does not count.
+	h.define(t, "vm", fileDisk(top, "raw"))
+	detached := filepath.Join(h.dir, "vms", "detached.qcow2")
+	run(t, nil, "qemu-img", "create", "-f", "qcow2", "-b", "../loggia/"+filepath.Base(base), "-F", "qcow2", detached)
+	wantKept(`in use by the volume "detached.qcow2" of the pool "vms"`)
+
+	must(t, os.Remove(detached))
+	a.converge(t)
+	if got := h.list(t, "db"); len(got.versions) != 2 || got.current != "3.0.0" {
+		t.Errorf("without users, libvirt lists %+v", got)
+	}
+	if a.converge(t); a.changes(t) != 0 {
+		t.Errorf("an agent without work refreshed the pool %d times", a.changes(t))
+	}
+}
+
+// virtInstall runs the command of docs/platforms/libvirt.md with more options, and under emulation.
+func (h *libvirtHost) virtInstall(t *testing.T, image string, options ...string) string {
+	manual, err := os.ReadFile("../../../docs/platforms/libvirt.md")
+	must(t, err)
+	_, recipe, found := strings.Cut(string(manual), "\n    . /var/lib/libvirt/loggia/debian-stable.env &&")
+	if !found {
+		t.Fatal("the manual has no recipe that reads the pointer file")
+	}
+	recipe, _, _ = strings.Cut(recipe, "\n\n")
+	script := `. "$0" &&` + strings.Replace(recipe, "pool=default", "pool=vms", 1) + ` --virt-type qemu --network none --graphics none "$@"`
+	return run(t, h.env, "sh", append([]string{"-c", script, filepath.Join(h.dir, "loggia", image+"-stable.env")}, options...)...)
+}
+
+func TestLibvirtBootsAVM(t *testing.T) {
+	t.Parallel()
+	c, h := startCluster(t), startLibvirt(t)
+	c.loggia(t, "image", "create", "g/windows", "--os-type", "Windows")
+	c.release(t, "windows", "1.0.0")
+	c.addAgent(t, "windows", h.setup(t)).converge(t)
+	if xml := h.virtInstall(t, "windows", "--dry-run", "--print-xml"); !strings.Contains(xml, `firmware="efi"`) ||
+		!strings.Contains(xml, "microsoft.com/win") {
+		t.Errorf("want a Windows domain with UEFI:\n%s", xml)
+	}
+
+	c.loggia(t, "image", "create", "g/debian", "--generation", "V1")
+	c.loggia(t, "publish", filepath.Join(os.Getenv("LOGGIA_IMAGES"), "boot.raw"), "g/debian/1.0.0")
+	c.loggia(t, "channel", "set", "g/debian/stable", "1.0.0")
+	a := c.addAgent(t, "debian", h.setup(t))
+	a.converge(t)
+	console := filepath.Join(h.dir, "console.log")
+	h.virtInstall(t, "debian", "--serial", "file,path="+console)
+
+	// The guest reads most of its files after this, so it also shows that a revocation does not harm it.
+	c.loggia(t, "version", "revoke", "g/debian/1.0.0", "--reason", "bad kernel")
+	if log, _, _ := a.once(t, 0); h.list(t, "debian").current != "" {
+		t.Fatalf("the pointer names the revoked version:\n%s", log)
+	}
+	eventually(t, func() error {
+		text, err := os.ReadFile(console)
+		if !strings.Contains(string(text), "debian login:") {
+			return fmt.Errorf("no login prompt (%v); the console has:\n%s", err, text)
+		}
+		return nil
+	})
+}
