@@ -27,6 +27,8 @@ type Config struct {
 
 // The keys of driver.Object.Data.
 const (
+	remoteKey      = "remote"
+	projectKey     = "project"
 	fingerprintKey = "fingerprint"
 	metadataKey    = "metadata" // the text of metadata.yaml, which the fingerprint depends on
 )
@@ -67,10 +69,15 @@ func (d *incus) Plan(_ context.Context, r driver.Release) (driver.Object, error)
 		return driver.Object{}, err
 	}
 	return driver.Object{Version: r.Version, ID: d.id(sum),
-		Data: map[string]string{fingerprintKey: sum, metadataKey: string(text)}}, nil
+		Data: map[string]string{remoteKey: d.Remote, projectKey: d.Project, fingerprintKey: sum, metadataKey: string(text)}}, nil
 }
 
 func (d *incus) id(fingerprint string) string { return d.Remote + ":" + d.Project + "/" + fingerprint }
+
+// at returns a driver for an object's remote and project, since the configuration may have changed after it was planned.
+func (d *incus) at(o driver.Object) *incus {
+	return &incus{Config: Config{Remote: o.Data[remoteKey], Project: o.Data[projectKey]}, env: d.env, alias: d.alias}
+}
 
 func (d *incus) Install(ctx context.Context, o driver.Object, r driver.Release) error {
 	archive, err := filepath.Abs(filepath.Join(d.env.WorkDir, "metadata.tar.xz"))
@@ -92,9 +99,7 @@ func (d *incus) Install(ctx context.Context, o driver.Object, r driver.Release) 
 
 // Inspect never returns Partial, because Incus lists an image only once it is complete.
 func (d *incus) Inspect(ctx context.Context, o driver.Object) (driver.State, error) {
-	if o.ID != d.id(o.Data[fingerprintKey]) { // installed before the remote or the project was changed
-		return driver.Absent, nil
-	}
+	d = d.at(o)
 	var paths []string
 	if err := d.get(ctx, d.url("images"), &paths); err != nil {
 		return driver.Absent, err
@@ -108,15 +113,15 @@ func (d *incus) Inspect(ctx context.Context, o driver.Object) (driver.State, err
 }
 
 func (d *incus) Switch(ctx context.Context, to *driver.Object, owned []driver.Object) error {
+	var want string
+	if to != nil {
+		d, want = d.at(*to), to.Data[fingerprintKey]
+	}
 	current, err := d.aliasTarget(ctx)
 	if err != nil {
 		return err
 	}
-	var want string
-	if to != nil {
-		want = to.Data[fingerprintKey]
-	}
-	isOwned := slices.ContainsFunc(owned, func(o driver.Object) bool { return o.Data[fingerprintKey] == current })
+	isOwned := slices.ContainsFunc(owned, func(o driver.Object) bool { return o.ID == d.id(current) })
 	aliasURL := d.url("images/aliases/" + url.PathEscape(d.alias))
 	switch {
 	case current == want, to == nil && !isOwned:
@@ -145,21 +150,21 @@ func (d *incus) Withdraw(ctx context.Context, o driver.Object) error {
 	if state, err := d.Inspect(ctx, o); err != nil || state == driver.Absent {
 		return err
 	}
-	return d.delete(ctx, o)
+	return d.at(o).delete(ctx, o)
 }
 
 func (d *incus) Remove(ctx context.Context, o driver.Object) error {
 	if state, err := d.Inspect(ctx, o); err != nil || state == driver.Absent {
 		return err
 	}
-	user, err := d.findUser(ctx, o.Data[fingerprintKey])
+	user, err := d.at(o).findUser(ctx, o.Data[fingerprintKey])
 	switch {
 	case err != nil:
 		return fmt.Errorf("may be %w: %w", driver.ErrInUse, err)
 	case user != "":
 		return fmt.Errorf("%w by %s", driver.ErrInUse, user)
 	}
-	return d.delete(ctx, o)
+	return d.at(o).delete(ctx, o)
 }
 
 func (d *incus) delete(ctx context.Context, o driver.Object) error {

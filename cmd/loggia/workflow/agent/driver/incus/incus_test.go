@@ -70,11 +70,17 @@ func TestFollowedNamesShareNoImage(t *testing.T) {
 	if _, canary, _ := plan(t, Config{}, "canary"); canary.Data[fingerprintKey] == stable.Data[fingerprintKey] {
 		t.Error("2 channels have one fingerprint")
 	}
-	other, _, _ := plan(t, Config{Project: "other"}, "stable")
-	fakeIncus(t, listed(stable))
-	if state, err := other.Inspect(t.Context(), stable); state != driver.Absent || err != nil {
-		t.Errorf("the same image in another project has the state %v (%v)", state, err)
+}
+
+func TestObjectsStayInTheirProject(t *testing.T) {
+	_, old, _ := plan(t, Config{Project: "old"}, "stable")
+	d, planned, _ := plan(t, Config{}, "stable")
+	fakeIncus(t, `*project=default*) echo '[]' ;; "image delete --project=old"*) echo deleting >&2; exit 1 ;;`+listed(old))
+	if state, err := d.Inspect(t.Context(), planned); state != driver.Absent || err != nil || planned.ID == old.ID {
+		t.Errorf("%s has the state %v (%v)", planned.ID, state, err)
 	}
+	wantError(t, d.Withdraw(t.Context(), old), "deleting")
+	wantError(t, d.Remove(t.Context(), old), "deleting")
 }
 
 func TestChangesAreReadBack(t *testing.T) {
