@@ -96,7 +96,7 @@ func (h *libvirtHost) list(t *testing.T, image string) listing {
 		name := strings.Fields(row)[0]
 		listed[name] = true
 		version, ok := strings.CutPrefix(strings.TrimSuffix(name, ".qcow2"), image+"-")
-		if ok && version != "stable.env" && version != "0.9.0" || strings.HasPrefix(name, ".") {
+		if ok && version != "stable.env" && version != "0.9.0" || name[0] == '.' && name != ".downloads" {
 			l.versions[version] = usable
 		}
 	}
@@ -278,8 +278,8 @@ func TestLibvirtBootsAVM(t *testing.T) {
 
 	// The guest reads most of its files after this, so it also shows that a revocation does not harm it.
 	c.loggia(t, "version", "revoke", "g/debian/1.0.0", "--reason", "bad kernel")
-	if log, _, _ := a.once(t, 0); h.list(t, "debian").current != "" {
-		t.Fatalf("the pointer names the revoked version:\n%s", log)
+	if a.converge(t); h.list(t, "debian").current != "" {
+		t.Fatal("the pointer names the revoked version")
 	}
 	eventually(t, func() error {
 		text, err := os.ReadFile(console)

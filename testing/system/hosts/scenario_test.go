@@ -5,7 +5,6 @@ package hosts
 import (
 	"fmt"
 	"maps"
-	"strings"
 	"testing"
 )
 
@@ -181,8 +180,7 @@ func (s *scenario) killAndResume(point int, want listing) bool {
 		resumed, _, err = s.agent.once(s.t, 0)
 		log += "(killed)\n" + resumed
 	}
-	// The agent may count it as a failure that the channel has no version.
-	if err != nil && (want.current != "" || !strings.Contains(log, "revoked")) {
+	if err != nil {
 		s.t.Fatalf("the agent failed (%v):\n%s", err, log)
 	}
 	if err := s.compare(want); err != nil {

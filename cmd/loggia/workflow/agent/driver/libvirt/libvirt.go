@@ -64,7 +64,12 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	return &libvirt{Config: c, runner: env.Runner, files: files, pointer: newPointer(c.Path, env)}, nil
 }
 
-func (d *libvirt) Staging() driver.Staging { return d.files.Staging() }
+// Staging uses a subdirectory, because a pool lists hidden files too.
+func (d *libvirt) Staging() driver.Staging {
+	staging := d.files.Staging()
+	staging.Dir = path.Join(d.Path, ".downloads")
+	return staging
+}
 
 func (d *libvirt) Plan(ctx context.Context, r driver.Release) (driver.Object, error) {
 	if err := d.checkPool(ctx); err != nil {
