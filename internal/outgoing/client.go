@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"net/http"
 	"net/url"
@@ -87,12 +88,12 @@ func (c *Client) redirect(req *http.Request, via []*http.Request) error {
 }
 
 // get requests a range, or the whole file if from is negative.
-func (c *Client) get(ctx context.Context, text string, from, to int64, match string) (*http.Response, error) {
-	return c.request(ctx, http.MethodGet, text, from, to, match)
+func (c *Client) get(ctx context.Context, text string, from, to int64, header http.Header) (*http.Response, error) {
+	return c.request(ctx, http.MethodGet, text, from, to, header)
 }
 
 // request expects that the URL which the user gave has passed Check.
-func (c *Client) request(ctx context.Context, method, text string, from, to int64, match string) (*http.Response, error) {
+func (c *Client) request(ctx context.Context, method, text string, from, to int64, header http.Header) (*http.Response, error) {
 	if err := c.checkTarget(text); err != nil {
 		return nil, err
 	}
@@ -103,9 +104,7 @@ func (c *Client) request(ctx context.Context, method, text string, from, to int6
 	if from >= 0 {
 		req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to))
 	}
-	if match != "" {
-		req.Header.Set("If-Match", match)
-	}
+	maps.Copy(req.Header, header)
 	req.Header.Set("User-Agent", "loggia-import")
 	req.Header.Set("Accept-Encoding", "identity")
 	resp, err := c.http.Do(req)

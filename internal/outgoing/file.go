@@ -19,7 +19,8 @@ import (
 )
 
 // File provides random access to a remote file. It uses range requests if the server supports them, and otherwise
-// downloads the file to disk. Reads use the context passed to Open. It is safe for concurrent use.
+// downloads the file to disk. Of an Azure page blob, it downloads only the written pages. Reads use the context passed to
+// Open. It is safe for concurrent use.
 type File struct {
 	ctx  context.Context
 	c    *Client
@@ -30,6 +31,8 @@ type File struct {
 	sum  string // SHA-256 of the downloaded file
 
 	validators []string
+	header     http.Header // of range requests
+	pages      *dataRanges // nil unless it is a page blob
 
 	spool  *os.File // the downloaded file; nil if ranges are used
 	blocks *Blocks
@@ -41,8 +44,13 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 	if err := c.Check(url); err != nil {
 		return nil, err
 	}
-	f := &File{ctx: ctx, c: c, url: url}
-	resp, err := c.get(ctx, url, 0, 0, "")
+	f := &File{ctx: ctx, c: c, url: url, header: http.Header{}}
+	resp, err := c.get(ctx, url, 0, 0, nil)
+	if err == nil && isPageBlob(resp) && !strings.HasPrefix(resp.Header.Get("ETag"), `"`) {
+		resp.Body.Close()
+		f.header.Set("X-Ms-Version", blobAPIVersion) // the default for anonymous requests has unquoted ETags
+		resp, err = c.get(ctx, url, 0, 0, f.header)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -53,12 +61,18 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 	if total, ok := total(resp); ok && f.etag != "" && contentCoding(resp) == "" && !c.unstable.contains(url) {
 		f.size, f.validators = total, validators(resp)
 		f.follow(resp)
-		f.blocks = NewBlocks(ctx, total, dir, progress, f.fetch)
-		return f, tooLarge(total, max)
+		f.header.Set("If-Match", f.etag)
+		f.blocks = NewBlocks(ctx, total, dir, progress, f.fetchData)
+		if err = tooLarge(total, max); err == nil && isPageBlob(resp) {
+			if f.pages, err = f.listPages(); errors.Is(err, ErrChanged) {
+				c.unstable.add(url)
+			}
+		}
+		return f, err
 	}
 	if resp.StatusCode == http.StatusPartialContent { // the ranges cannot be combined safely
 		resp.Body.Close()
-		if resp, err = c.get(ctx, url, -1, -1, ""); err != nil {
+		if resp, err = c.get(ctx, url, -1, -1, nil); err != nil {
 			return nil, err
 		}
 		defer resp.Body.Close()
@@ -212,9 +226,9 @@ func (f *File) follow(resp *http.Response) {
 // requestRange requests a range from the last redirect target. If that fails, it starts again from the original URL.
 func (f *File) requestRange(from, to int64) (*http.Response, error) {
 	at := *f.at.Load()
-	resp, err := f.c.get(f.ctx, at, from, to, f.etag)
+	resp, err := f.c.get(f.ctx, at, from, to, f.header)
 	if err != nil && at != f.url && !errors.Is(err, ErrChanged) && f.ctx.Err() == nil {
-		resp, err = f.c.get(f.ctx, f.url, from, to, f.etag)
+		resp, err = f.c.get(f.ctx, f.url, from, to, f.header)
 	}
 	if err == nil {
 		f.follow(resp)

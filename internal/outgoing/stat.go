@@ -28,9 +28,9 @@ func (c *Client) Stat(ctx context.Context, url string) (Info, error) {
 	if err := c.Check(url); err != nil {
 		return Info{}, err
 	}
-	resp, err := c.request(ctx, http.MethodHead, url, -1, -1, "")
+	resp, err := c.request(ctx, http.MethodHead, url, -1, -1, nil)
 	if errors.Is(err, ErrRefused) || errors.Is(err, ErrMissing) || errors.Is(err, errStatus) {
-		resp, err = c.get(ctx, url, 0, 0, "") // presigned URLs and some servers allow only GET
+		resp, err = c.get(ctx, url, 0, 0, nil) // presigned URLs and some servers allow only GET
 	}
 	if err != nil {
 		return Info{}, err
@@ -80,7 +80,7 @@ func (c *Client) ReadAll(ctx context.Context, url string, limit int64) ([]byte, 
 	if err := c.Check(url); err != nil {
 		return nil, err
 	}
-	resp, err := c.get(ctx, url, -1, -1, "")
+	resp, err := c.get(ctx, url, -1, -1, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 
@@ -105,8 +106,25 @@ func Load(ctx context.Context, path string, o Options) (*Image, error) {
 }
 
 // LoadSource is Load for any random-access input. Closing the Image leaves src open.
+//
+// If src has a method DataRanges() iter.Seq2[int64, int64], it must yield the start and end of the parts that may hold
+// data, in order. The rest counts as zeros and is not read.
 func LoadSource(ctx context.Context, src diskformat.Source, o Options) (*Image, error) {
-	return load(ctx, o, func(*loader) (file, error) { return file{Source: src, name: o.Name}, nil })
+	return load(ctx, o, func(*loader) (file, error) { return file{Source: withHoles(src), name: o.Name}, nil })
+}
+
+func withHoles(src diskformat.Source) diskformat.Source {
+	sparse, ok := src.(interface {
+		DataRanges() iter.Seq2[int64, int64]
+	})
+	if !ok {
+		return src
+	}
+	var pieces []diskformat.Piece
+	for start, end := range sparse.DataRanges() {
+		pieces = append(pieces, diskformat.Piece{At: start, Length: end - start, Source: src, Offset: start})
+	}
+	return diskformat.Assemble(src.Size(), pieces...)
 }
 
 // LoadStream is Load for a pipe. It copies r to a scratch file first.
