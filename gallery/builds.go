@@ -22,4 +22,5 @@ type Build struct {
 	Content digest.Digest   `cbor:"2,keyasint,omitzero"`  // of its disks' roots; zero if its import did not finish
 	Sources []digest.Digest `cbor:"3,keyasint,omitempty"` // the files known to have this content; see Mirror.SourceKey
 	Revoked bool            `cbor:"4,keyasint,omitempty"` // when it was deleted
+	Root    digest.Digest   `cbor:"5,keyasint,omitzero"`  // of a revoked build's OS disk, by which hosts know it
 }

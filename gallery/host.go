@@ -92,6 +92,19 @@ func (s HostScope) Includes(gallery string, image ImageName) bool {
 	return strings.EqualFold(s.Gallery, gallery) && (s.Image == "" || strings.EqualFold(string(s.Image), string(image)))
 }
 
+// Grant returns the id of the resource that the scope covers, given the gallery that has its name. It returns "" if the
+// scope was made for an earlier resource.
+func (s HostScope) Grant(g *Gallery, findImage func(ImageRef) *Image) string {
+	if s.Image == "" {
+		if g.Created.Equal(s.Created) {
+			return g.Scope()
+		}
+	} else if image := findImage(ImageRef{GalleryRef: g.Ref, Image: s.Image}); image != nil && image.Created.Equal(s.Created) {
+		return image.Scope()
+	}
+	return ""
+}
+
 // CheckHostName checks the name of a host.
 func CheckHostName(name string) error {
 	if !madeOf(name, MaxHostName, "._-") || !isAlnum(name[0]) || !isAlnum(name[len(name)-1]) || name != strings.ToLower(name) {

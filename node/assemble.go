@@ -114,7 +114,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Allowed: p.rights.Allowed, Disk: p.rights.Disk, Sees: who.Sees, AllowedWithin: who.AllowedWithin, Reach: who.Reach,
 		Activity: n.activity, Destinations: n.activityDestinations, FlushDownloads: n.flushAllDownloads,
 		SignSAS: p.signer.Sign, NewSigningKey: n.newSigningKey, CheckKeys: keys.CheckRemoval,
-		Notes: transfers.Notes, FindMirrorFile: previewWith(p.mirrors)})
+		Notes: transfers.Notes, FindMirrorFile: previewWith(p.mirrors), HostContacts: n.fleet.LastContacts})
 	if p.region, err = n.newRegional(p.rights, p.svc, keys, live); err != nil {
 		return nil, err
 	}

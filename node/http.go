@@ -47,7 +47,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 	server, health := fileserver.NewServer(r.log("files")), status.Health(p.board)
 	catalog := feeds.New(feeds.Options{Region: n.id.Region, State: n.m.View, Settle: n.reads.Settle, CaughtUp: n.reads.CaughtUp,
 		ClusterSecret: n.id.Secret, Access: who, Disks: p.files})
-	all := rt.Handler(router.Handlers{Mux: mux, Verifier: who, Console: ui,
+	all := rt.Handler(router.Handlers{Mux: mux, Verifier: who.WithHosts(), Console: ui,
 		V1: apitable.Handlers{
 			Manage: manage.New(manage.Options{Services: p.svc.ForV1(), Keys: n.keyRotation(), Backup: p.backup, Scrub: r.checker,
 				Files: importer.NewStreams(r.importing), Base: rt.Base, API: mux, Log: log}),

@@ -43,6 +43,10 @@ func (g *Guard) Protect(of Rule, h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		names, r, err := g.scoped(rule, r)
 		noteAttempt(rule, names, r)
+		if p, _ := authn.From(r.Context()); p.Host != "" && !rule.Hosts {
+			err = &gallery.Error{Kind: gallery.ErrForbidden, Resource: r.URL.Path,
+				Message: "the credential of a host can only pull the images in its scope; log in with another credential"}
+		}
 		if err == nil {
 			r, err = markShared(rule, r)
 		}

@@ -21,6 +21,8 @@ type Rule struct {
 	NoChange bool
 	// Filtered also admits a caller who has the action only below the scope. The handler must pass its rows to Readable.
 	Filtered bool
+	// Hosts admits the credential of a host, which all other routes refuse. The action is still checked.
+	Hosts bool
 }
 
 // Scope returns the scope at which a route's action is needed.

@@ -60,6 +60,16 @@ func (c *Client) Rollouts(ctx context.Context, q v1.HostQuery) (v1.List[v1.Rollo
 	return fetch[v1.List[v1.Rollout]](ctx, c, "/v1/rollouts", hostQuery(v1.HostQuery{Image: q.Image, Labels: q.Labels}))
 }
 
+// ImageHolders counts the hosts that hold any version of an image.
+func (c *Client) ImageHolders(ctx context.Context, g, i string) (v1.Holders, error) {
+	return fetch[v1.Holders](ctx, c, escape("v1", "galleries", g, "images", i, "hosts"), nil)
+}
+
+// VersionHolders counts the hosts that hold a version.
+func (c *Client) VersionHolders(ctx context.Context, g, i, v string) (v1.Holders, error) {
+	return fetch[v1.Holders](ctx, c, versionPath(g, i, v, "hosts"), nil)
+}
+
 // SyncAgent reports for the host whose credential the client has, and may wait for a change.
 func (c *Client) SyncAgent(ctx context.Context, r v1.AgentSync) (v1.AgentSyncResult, error) {
 	var out v1.AgentSyncResult

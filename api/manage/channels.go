@@ -79,7 +79,11 @@ func (h *Handler) DeleteChannel(r *http.Request) error {
 func (h *Handler) RevokeVersion(r *http.Request, in v1.Revocation) (v1.Version, error) {
 	return get(r, versionRef, func(ctx context.Context, ref gallery.VersionRef) (resource.Version, error) {
 		return h.s.Galleries.RevokeVersion(ctx, ref, in.Reason)
-	}, toVersion)
+	}, func(v resource.Version) v1.Version {
+		out := toVersion(v)
+		out.Hosts = v.Holders
+		return out
+	})
 }
 
 // UndoRevocation serves DELETE .../{v}/revocation.

@@ -38,6 +38,7 @@ type Services struct {
 	Sharing   SharingService
 	Mirrors   MirrorService
 	Feeds     FeedService
+	Hosts     HostService
 	Snapshots SnapshotService
 	Directory DirectoryService
 	Roles     RoleService

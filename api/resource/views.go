@@ -1,6 +1,9 @@
 package resource
 
-import "loggia/gallery"
+import (
+	"loggia/api/v1"
+	"loggia/gallery"
+)
 
 // Version is a version with its disks and replication status.
 type Version struct {
@@ -16,6 +19,7 @@ type Version struct {
 
 	RevocationUndone   uint64
 	UnconfirmedRegions []gallery.RegionName // after a revocation: those that may not know of it
+	Holders            *v1.Holders          // after a revocation, if any host holds it
 }
 
 // Snapshot is a snapshot with its disk.

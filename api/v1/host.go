@@ -14,7 +14,8 @@ const (
 // Host is a machine whose agent installs images. It belongs to a subscription.
 type Host struct {
 	Name    string            `json:"name"`
-	Scope   []string          `json:"scope"` // what its credential reads: GALLERY or GALLERY/IMAGE
+	Scope   []string          `json:"scope"`            // what its credential reads: GALLERY or GALLERY/IMAGE
+	Lapsed  []string          `json:"lapsed,omitempty"` // entries of Scope whose resource was deleted or is no longer shared
 	Labels  map[string]string `json:"labels,omitempty"`
 	Created time.Time         `json:"created,omitzero"`
 	ETag    string            `json:"etag,omitempty"` // of the scope, the labels and the credential
@@ -55,8 +56,9 @@ type HostPatch struct {
 
 // HostQuery selects hosts. All fields are optional.
 type HostQuery struct {
-	// Image is GALLERY/IMAGE, GALLERY/IMAGE/NUMBER for the hosts that hold that version, or GALLERY/IMAGE/CHANNEL for those
-	// that follow that channel or latest.
+	// Image is GALLERY, GALLERY/IMAGE, GALLERY/IMAGE/NUMBER for the hosts that hold that version, or GALLERY/IMAGE/CHANNEL
+	// for those that follow that channel or latest. Hosts then have only the matching reports. Except for a number, it
+	// also selects the new hosts that have it in their scope.
 	Image  string
 	Labels map[string]string // all must match
 	State  string            // a state, "revoked" or "duplicate"
@@ -92,4 +94,11 @@ type Rollout struct {
 	Wanted   []string       `json:"wanted,omitempty"` // several during a rollout by region
 	Counts   HostCounts     `json:"counts"`
 	Versions map[string]int `json:"versions,omitempty"` // hosts by current version
+}
+
+// Holders counts the hosts that hold a version or an image, including those of other subscriptions and tenants.
+type Holders struct {
+	Hosts   int `json:"hosts"`
+	Current int `json:"current"` // those on which it is current
+	Offline int `json:"offline"` // those that are offline
 }

@@ -94,6 +94,8 @@ type Version struct {
 
 	// UnconfirmedRegions is only in the response to a revocation: the regions that may not know of it yet.
 	UnconfirmedRegions []string `json:"unconfirmedRegions,omitempty"`
+	// Hosts is only in the response to a revocation, and only if a host holds the version.
+	Hosts *Holders `json:"hosts,omitempty"`
 	// RevocationUndone is read-only: the Raft index at which a revocation was last undone.
 	RevocationUndone uint64 `json:"revocationUndone,omitempty"`
 

@@ -93,6 +93,11 @@ func rememberRemoved(tx *state.Tx, v *gallery.ImageVersion) {
 	image := v.Ref.ImageRef
 	m := tx.Mirror(image)
 	build := gallery.Build{Version: v.Ref.Version, Content: contentOf(tx.View, v), Revoked: tx.Revocation(v.Ref) != nil}
+	for _, d := range v.Disks {
+		if disk := tx.Disk(d.Disk); build.Revoked && d.LUN == gallery.LUNOS && disk != nil {
+			build.Root = disk.Root
+		}
+	}
 	switch {
 	case image.Kind != gallery.ArtifactImage:
 	case len(v.Imports) == 0 && (build.Revoked || m != nil):

@@ -25,16 +25,10 @@ func HostGallery(v *View, sub gallery.SubscriptionID, name string) (*gallery.Gal
 // resource was deleted or is no longer shared.
 func HostGrant(v *View, sub gallery.SubscriptionID, s gallery.HostScope) string {
 	g, _ := HostGallery(v, sub, s.Gallery)
-	switch {
-	case g == nil:
-	case s.Image != "":
-		if image := v.Image(gallery.ImageRef{GalleryRef: g.Ref, Image: s.Image}); image != nil && image.Created.Equal(s.Created) {
-			return image.Scope()
-		}
-	case g.Created.Equal(s.Created):
-		return g.Scope()
+	if g == nil {
+		return ""
 	}
-	return ""
+	return s.Grant(g, v.Image)
 }
 
 // HostReads reports whether a host's scope covers an image, which need not exist.
@@ -54,12 +48,23 @@ type Followed struct {
 // HostFollows resolves GALLERY/IMAGE/SELECTOR in a host's report. It returns false if the name is malformed, or if the
 // image does not exist or is outside the host's scope. Such a name must have no effect, and reveal nothing.
 func HostFollows(v *View, host *gallery.Host, follow string) (Followed, bool) {
-	galleryName, name, last := gallery.SplitFollow(follow)
-	selector, err := gallery.ParseSelector(last)
-	if _, badName := gallery.ParseImageName(string(name)); err != nil || badName != nil || !HostReads(v, host, galleryName, name) {
+	if galleryName, image, _ := gallery.SplitFollow(follow); !HostReads(v, host, galleryName, image) {
 		return Followed{}, false
 	}
-	g, audience := HostGallery(v, host.Ref.Subscription, galleryName)
+	return ResolveFollow(v, host.Ref.Subscription, follow)
+}
+
+// ResolveFollow is HostFollows for a host of the subscription whose scope has no limit.
+func ResolveFollow(v *View, sub gallery.SubscriptionID, follow string) (Followed, bool) {
+	galleryName, name, last := gallery.SplitFollow(follow)
+	selector, err := gallery.ParseSelector(last)
+	if _, badName := gallery.ParseHostScope(galleryName + "/" + string(name)); err != nil || badName != nil {
+		return Followed{}, false
+	}
+	g, audience := HostGallery(v, sub, galleryName)
+	if g == nil {
+		return Followed{}, false
+	}
 	image := v.Image(gallery.ImageRef{GalleryRef: g.Ref, Image: name})
 	if image == nil {
 		return Followed{}, false

@@ -24,6 +24,7 @@ type Retention struct {
 	incomplete       map[*gallery.ImageVersion][]gallery.RegionName
 	latest           map[gallery.RegionName]regionLatest
 	channels         map[gallery.Version]string // see channelExemptions
+	followers        map[string][]Follower      // by current version; see currentOnHost
 }
 
 // versionClass selects the versions that a version is ranked against.
@@ -213,6 +214,8 @@ func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrives
 		return r.channels[row.Ref.Version], ""
 	case r.policy.KeepUsed > 0 && r.now.Sub(r.view.Downloads(row.Ref).Last) <= r.policy.KeepUsed:
 		return "downloaded on " + r.view.Downloads(row.Ref).Last.UTC().Format(time.DateOnly), ""
+	case r.policy.KeepUsed > 0 && r.currentOnHost(row):
+		return "current on a host", ""
 	case row.Importing():
 		return "being imported", ""
 	case row.ImportFailed():

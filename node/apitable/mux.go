@@ -3,6 +3,7 @@ package apitable
 import (
 	"fmt"
 	"net/http"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -50,7 +51,7 @@ func (m *Mux) Handler(route Route) http.Handler {
 			return h
 		}
 		return m.o.Guard.Protect(authz.Rule{Path: path, Action: route.Action, At: route.At, Shared: route.Shared,
-			NoChange: route.NoChange, Filtered: route.Filtered}, h)
+			NoChange: route.NoChange, Filtered: route.Filtered, Hosts: slices.Contains(openToHosts, route.ID)}, h)
 	}
 	serve := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var err error

@@ -49,6 +49,7 @@ var Parameters = map[string]Parameter{
 	"path.lun":       inPath("lun", text, "os, or the LUN of a data disk"),
 	"path.file":      inPath("file", text, "NAME.raw, NAME.qcow2 or NAME.vhd; append .sha256 for the checksum"),
 	"path.feed":      inPath("feed", text, "Feed name"),
+	"path.host":      inPath("host", text, "Host name"),
 	"path.id":        inPath("id", text, "Id of the object"),
 	"path.name":      inPath("name", text, "Name of the object"),
 	"path.group":     inPath("group", text, "Resource group of a snapshot, or group of a principal"),
@@ -106,6 +107,12 @@ var Parameters = map[string]Parameter{
 	"status.limit":    query("limit", integer, "Page size; default: unlimited"),
 	"status.after":    query("after", text, "The previous page's next"),
 	"status.problems": query("problems", oneOf("all", "none"), "Problems to list; none makes the request cheaper"),
+
+	"host.image":    query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a held version, a followed channel or latest"),
+	"host.label":    query("label", text, "KEY=VALUE; repeatable, and all must match"),
+	"host.state":    query("state", oneOf("new", "offline", "failed", "updating", "ready", "revoked", "duplicate"), "Host state"),
+	"host.search":   query("search", text, "Part of the host's name"),
+	"rollout.image": query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a channel or latest"),
 
 	"file.regions":           query("regions", text, "REGION[=COUNT[=CLASS]], comma-separated; default: the image's, or the home region"),
 	"file.location":          query("location", text, "Home region; default: that of the node"),

@@ -88,6 +88,7 @@ func (h Handlers) Table() []Route {
 	add("Downloads", h.downloads())
 	add("Feeds", h.feeds())
 	add("Mirrors", h.mirrors())
+	add("Hosts", h.hosts())
 	add("Hosts", h.agents())
 	add("Uploads", h.uploads())
 	add("Sharing", h.sharing())

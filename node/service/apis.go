@@ -13,6 +13,7 @@ func (s Services) ForV1() manage.Services {
 		Identity:  s.Identity,
 		Mirrors:   s.Mirrors,
 		Feeds:     s.Feeds,
+		Hosts:     s.Hosts,
 		Cluster:   s.Cluster,
 		Sharing:   s.Sharing,
 		Snapshots: s.Snapshots,

@@ -6,6 +6,7 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/node/hostview"
 )
 
 // RevokeVersion refuses all further reads of a version, with a reason that readers see.
@@ -19,6 +20,9 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 	}
 	out, err := s.Version(ctx, ref)
 	out.LostAliases = lost
+	if holders := hostview.New(s.o.State()).Holders(ref.ImageRef, &ref.Version); holders.Hosts > 0 {
+		out.Holders = &holders
+	}
 	if err == nil && s.o.Cluster != nil {
 		out.UnconfirmedRegions = s.o.Cluster.UnconfirmedRegions(ctx)
 	}

@@ -52,6 +52,9 @@ type Options struct {
 	// in which a node has not. It may be nil.
 	FlushDownloads func(ctx context.Context, skip []gallery.RegionName) []gallery.RegionName
 
+	// HostContacts returns the last contact of each host, or the zero time if that is unknown. It may be nil.
+	HostContacts func(context.Context, []gallery.HostRef) []time.Time
+
 	Activity ActivityLog
 	// Reach returns the scopes of a tenant at which the caller may perform an action.
 	Reach func(ctx context.Context, tenant gallery.TenantID, action string) rbac.Reach

@@ -52,6 +52,10 @@ func (s *Sharing) sharedGallery(ctx context.Context, v *state.View, ref gallery.
 		return nil, resource.SharedGallery{}, notShared(ref)
 	}
 	view, ok := s.consumerView(ctx, v, g, q.Subscription)
+	if caller, _ := authn.From(ctx); caller.Host != "" { // it reads its scope, and nothing else that its tenant may
+		host := v.HostByID(caller.Host)
+		ok = host != nil && state.HostReads(v, host, ref.Gallery.String(), gallery.ImageName(ref.Image))
+	}
 	if !ok {
 		return nil, resource.SharedGallery{}, notShared(ref)
 	}

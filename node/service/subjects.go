@@ -17,6 +17,7 @@ type Services struct {
 	Downloads   *Downloads
 	Mirrors     *Mirrors
 	Feeds       *Feeds
+	Hosts       *Hosts
 	Resources   *Resources
 	Deployments *Deployments
 	Directory   *Directory
@@ -42,6 +43,7 @@ func New(o Options) Services {
 	s.Mirrors = &Mirrors{core: c, galleries: s.Galleries,
 		previews: admission.New(admission.Options{Capacity: 4, Headroom: true, MaxWait: 20 * time.Second})}
 	s.Feeds = &Feeds{core: c}
+	s.Hosts = &Hosts{core: c, sharing: s.Sharing}
 	s.Resources = &Resources{core: c}
 	s.Deployments = &Deployments{core: c}
 	s.Identity = &Identity{core: c}

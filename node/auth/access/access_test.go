@@ -78,6 +78,7 @@ func (r *rows) AccessTokenByHash(h digest.Digest) *gallery.AccessToken {
 	return first(r.tokens, func(t *gallery.AccessToken) bool { return t.Hash == h })
 }
 func (r *rows) HostByID(gallery.HostID) *gallery.Host { return nil }
+func (r *rows) Image(gallery.ImageRef) *gallery.Image { return nil }
 func (r *rows) Principal(id gallery.PrincipalID) *gallery.Principal {
 	return first(r.principals, func(p *gallery.Principal) bool { return p.ID == id })
 }

@@ -132,6 +132,9 @@ func assignments(v View, p authn.Principal, tenant gallery.TenantID) []rbac.Assi
 	if tenant == "" {
 		return nil
 	}
+	if p.Host != "" {
+		return hostAssignments(v, p.Host)
+	}
 	gather := func(id gallery.PrincipalID) {
 		for _, row := range v.AssignmentsOf(id) {
 			if row.Tenant != tenant {

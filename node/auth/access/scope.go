@@ -67,6 +67,9 @@ func ownSubscription(v View, p authn.Principal) gallery.SubscriptionID {
 	if p.Operator() {
 		return fallback
 	}
+	if host := v.HostByID(p.Host); host != nil {
+		return host.Ref.Subscription
+	}
 	roles := assignments(v, p, p.Tenant)
 	var oldest *gallery.Subscription
 	for _, s := range v.Subscriptions(p.Tenant) {

@@ -25,6 +25,7 @@ type View interface {
 	AssignmentsOf(id gallery.PrincipalID) []*gallery.RoleAssignment
 	Role(id gallery.RoleID) *gallery.RoleDefinition
 	Gallery(ref gallery.GalleryRef) *gallery.Gallery
+	Image(ref gallery.ImageRef) *gallery.Image
 	SharedGallery(name gallery.SharedName) *gallery.Gallery
 	Upload(id gallery.UploadID) *gallery.Upload
 	UploadOfDisk(id gallery.DiskID) *gallery.Upload
@@ -61,8 +62,17 @@ func expired(why string) error {
 }
 
 // Verify implements authn.Verifier. It accepts the cluster's access tokens and its JWTs. It reads the principal's row
-// on every call, so disabling a principal takes effect as soon as this node has applied it.
+// on every call, so disabling a principal takes effect as soon as this node has applied it. It refuses the
+// credentials of hosts; see WithHosts.
 func (a *Access) Verify(ctx context.Context, token string) (authn.Principal, error) {
+	p, err := a.authenticate(ctx, token)
+	if p.Host != "" {
+		return authn.Principal{}, refused("the credential of a host is only for loggia agent and loggia pull")
+	}
+	return p, err
+}
+
+func (a *Access) authenticate(ctx context.Context, token string) (authn.Principal, error) {
 	p, err := a.verify(token)
 	if a.o.Settle != nil && (errors.Is(err, errUnknownToken) || errors.Is(err, errGone) || errors.Is(err, errUnknownHost)) {
 		a.o.Settle(ctx) // it may have been created through another node a moment ago

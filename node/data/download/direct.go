@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"loggia/api/authn"
 	"loggia/api/chunks"
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -26,6 +27,9 @@ func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.As
 	local, err := r.open(ctx, d)
 	if err != nil {
 		return v1.Links{}, err
+	}
+	if caller, _ := authn.From(ctx); caller.Host != "" { // a presigned URL would outlive the host's credential
+		return v1.Links{}, nil
 	}
 	root, err := manifest.Open(ctx, local, local.disk.Root)
 	if err != nil {

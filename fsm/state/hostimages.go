@@ -1,0 +1,96 @@
+package state
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"loggia/gallery"
+)
+
+// OSRoot returns the root of a version's OS disk as hosts report it, or "".
+func OSRoot(v *View, row *gallery.ImageVersion) string {
+	for _, d := range row.Disks {
+		if disk := v.Disk(d.Disk); d.LUN == gallery.LUNOS && disk != nil {
+			return disk.Root.String()
+		}
+	}
+	return ""
+}
+
+// HeldRevoked reports whether a version on a host is revoked, or was when it was deleted. The image's build history
+// limits how many deleted versions are known.
+func HeldRevoked(v *View, image gallery.ImageRef, held gallery.HeldVersion) bool {
+	number, err := gallery.ParseVersion(held.Version)
+	if err != nil {
+		return false
+	}
+	ref := gallery.VersionRef{ImageRef: image, Version: number}
+	row := v.Version(ref)
+	if deleted := v.DeletedVersion(ref); deleted != nil {
+		row = &deleted.Version
+	}
+	if row != nil && held.Is(row.Ref.Version.String(), OSRoot(v, row)) {
+		return v.Revocation(ref) != nil
+	}
+	history := BuildHistory(v, image)
+	return history != nil && slices.ContainsFunc(history.Builds, func(b gallery.Build) bool {
+		return b.Revoked && b.Version == number && held.Is(b.Version.String(), b.Root.String())
+	})
+}
+
+// Follower is a host's report on one name of an image.
+type Follower struct {
+	Status *gallery.HostStatus
+	Report *gallery.HostImage
+}
+
+// Followers yields the reports that name an image, from its own subscription and through its shared name. Any host can
+// claim to follow any image, so check each report against its host's scope.
+func Followers(v *View, image gallery.ImageRef) iter.Seq[Follower] {
+	return func(yield func(Follower) bool) {
+		g := v.Gallery(image.GalleryRef)
+		if g == nil || image.Kind != gallery.ArtifactImage {
+			return
+		}
+		names := []string{string(g.Ref.Gallery)}
+		if name, shared := g.SharedName(); shared {
+			names = append(names, name.String())
+		}
+		for _, name := range names {
+			for next := range v.iterate(hostStatuses.name, "follows", followedKey(image.Subscription, name, image.Image), false) {
+				status := next.(*gallery.HostStatus)
+				for i := range status.Images {
+					g, definition, _ := gallery.SplitFollow(status.Images[i].Follow)
+					matches := strings.EqualFold(g, name) && strings.EqualFold(string(definition), string(image.Image))
+					if matches && !yield(Follower{status, &status.Images[i]}) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
+// currentOnHost reports whether a version is the current one of a host, online or not. A consumer's host counts only if
+// it can read the version.
+func (r *Retention) currentOnHost(row *gallery.ImageVersion) bool {
+	if r.followers == nil {
+		r.followers = map[string][]Follower{}
+		for f := range Followers(r.view, r.image) {
+			r.followers[f.Report.Current] = append(r.followers[f.Report.Current], f)
+		}
+	}
+	followers := r.followers[row.Ref.Version.String()]
+	if len(followers) == 0 {
+		return false
+	}
+	root, offered := OSRoot(r.view, row), len(r.view.OfferedRegions(row)) > 0
+	return slices.ContainsFunc(followers, func(f Follower) bool {
+		if !f.Report.CurrentVersion().Is(f.Report.Current, root) {
+			return false
+		}
+		followed, ok := HostFollows(r.view, r.view.Host(f.Status.Host), f.Report.Follow)
+		return ok && followed.Image.Fold() == r.image.Fold() && (followed.Audience == Owner || offered)
+	})
+}

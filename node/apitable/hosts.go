@@ -1,0 +1,42 @@
+package apitable
+
+import (
+	"loggia/api/authz"
+	"loggia/gallery"
+)
+
+const hostPath = "/v1/hosts/{host}"
+
+func (h Handlers) hosts() []Route {
+	return []Route{
+		// The two lists also serve callers with rights on the images.
+		{Pattern: "GET /v1/hosts", ID: "listHosts", Summary: "List hosts",
+			Mode: Read, Action: gallery.HostType + "/read", At: authz.ByHandler,
+			Params:  "subscription host.image host.label host.state host.search limit status.after",
+			Handler: jsonOut(h.Manage.ListHosts)},
+		{Pattern: "GET /v1/rollouts", ID: "listRollouts", Summary: "Count the hosts that follow each channel, by state",
+			Mode: Read, Action: gallery.HostType + "/read", At: authz.ByHandler,
+			Params: "subscription rollout.image host.label", Handler: jsonOut(h.Manage.ListRollouts)},
+		{Pattern: "POST /v1/hosts", ID: "addHost", Summary: "Add a host and create its credential",
+			Mode: Write, Action: gallery.HostType + "/write", At: authz.Subscription,
+			Params: "subscription", Handler: jsonInOut(h.Manage.AddHost)},
+		{Pattern: "GET " + hostPath, ID: "getHost", Summary: "Get a host",
+			Mode: Read, Action: gallery.HostType + "/read", At: authz.Subscription,
+			Params: "subscription", Handler: jsonOut(h.Manage.GetHost)},
+		{Pattern: "PATCH " + hostPath, ID: "patchHost", Summary: "Change a host, or replace its credential",
+			Mode: Write, Action: gallery.HostType + "/write", At: authz.Subscription,
+			Params: "subscription ifMatch", Handler: jsonInOut(h.Manage.PatchHost)},
+		{Pattern: "DELETE " + hostPath, ID: "deleteHost", Summary: "Delete a host and its credential",
+			Mode: Write, Action: gallery.HostType + "/delete", At: authz.Subscription,
+			Params: "subscription ifMatch", Handler: noBody(h.Manage.DeleteHost)},
+		{Pattern: "GET " + imagePath + "/hosts", ID: "countImageHolders", Summary: "Count the hosts that hold a version of an image",
+			Mode: Read, Action: versionsType + "/read", At: authz.Image, Handler: jsonOut(h.Manage.CountImageHolders)},
+		{Pattern: "GET " + versionPath + "/hosts", ID: "countVersionHolders", Summary: "Count the hosts that hold a version",
+			Mode: Read, Action: versionsType + "/read", At: authz.Version, Handler: jsonOut(h.Manage.CountVersionHolders)},
+	}
+}
+
+// openToHosts lists the ids of the routes that accept the credential of a host: those that an agent needs. None may
+// return a URL that works without the credential, so presignFrames offers none to a host.
+var openToHosts = []string{"syncAgent", "getIdentity", "getImage", "listVersions", "getVersion", "listChannels",
+	"listSignatures", "getManifest", "readFrames", "presignFrames"}

@@ -1,0 +1,208 @@
+// Package hostview compares what hosts have reported with what they should have. It reads only the cluster state, so
+// every node gives the same result.
+package hostview
+
+import (
+	"slices"
+	"strconv"
+
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// Fleet evaluates hosts in one state. It caches its lookups, and is not safe for concurrent use.
+type Fleet struct {
+	view    *state.View
+	names   map[nameKey]*name
+	grants  map[grantKey]bool
+	revoked map[heldKey]bool
+}
+
+// New returns a Fleet.
+func New(v *state.View) *Fleet {
+	return &Fleet{view: v, names: map[nameKey]*name{}, grants: map[grantKey]bool{}, revoked: map[heldKey]bool{}}
+}
+
+type (
+	grantKey struct {
+		subscription gallery.SubscriptionID
+		scope        gallery.HostScope
+	}
+	heldKey struct {
+		name *name
+		held gallery.HeldVersion
+	}
+)
+
+// granted reports whether an entry of a host's scope still gives access.
+func (f *Fleet) granted(host *gallery.Host, s gallery.HostScope) bool {
+	key := grantKey{host.Ref.Subscription, s}
+	live, known := f.grants[key]
+	if !known {
+		live = state.HostGrant(f.view, key.subscription, s) != ""
+		f.grants[key] = live
+	}
+	return live
+}
+
+// reads is state.HostReads with a cache.
+func (f *Fleet) reads(host *gallery.Host, n *name) bool {
+	return slices.ContainsFunc(host.Scope, func(s gallery.HostScope) bool {
+		return s.Includes(n.gallery, n.image) && f.granted(host, s)
+	})
+}
+
+// image evaluates one report. A name outside the host's scope is treated like one that does not exist.
+func (f *Fleet) image(host *gallery.Host, region gallery.RegionName, r *gallery.HostImage) evaluation {
+	out := evaluation{report: r}
+	n := f.name(host.Ref.Subscription, r.Follow)
+	readable := n.imageExists && f.reads(host, n)
+	var wanted release
+	if readable {
+		wanted = f.wanted(n, region)
+		for _, held := range r.Held() {
+			if !held.Withdrawn && f.isRevoked(n, held) && !slices.Contains(out.revoked, held.Version) {
+				out.revoked = append(out.revoked, held.Version)
+			}
+		}
+	}
+	out.wanted = wanted.version
+	switch {
+	case r.CurrentVersion().Is(wanted.version, wanted.root) && (r.Error == "" || readable && n.exists):
+		out.state = v1.HostReady
+	case r.Error != "" && (r.Target == "" || r.Target == wanted.version || !readable):
+		out.state = v1.HostFailed
+	default:
+		out.state = v1.HostUpdating
+	}
+	return out
+}
+
+func (f *Fleet) isRevoked(n *name, held gallery.HeldVersion) bool {
+	key := heldKey{n, held}
+	revoked, known := f.revoked[key]
+	if !known {
+		revoked = state.HeldRevoked(f.view, n.followed.Image, held)
+		f.revoked[key] = revoked
+	}
+	return revoked
+}
+
+// evaluation is what the cluster knows about one report.
+type evaluation struct {
+	report        *gallery.HostImage
+	state, wanted string
+	revoked       []string
+}
+
+// summary is a host with some of its reports.
+type summary struct {
+	host   *gallery.Host
+	status *gallery.HostStatus // nil for a new host
+	images []evaluation
+}
+
+// summarize evaluates the reports that include accepts, or all if it is nil.
+func (f *Fleet) summarize(host *gallery.Host, include func(*gallery.Host, *gallery.HostImage) bool) summary {
+	s := summary{host: host, status: f.view.HostStatus(host.Ref)}
+	if s.status == nil {
+		return s
+	}
+	for i := range s.status.Images {
+		if r := &s.status.Images[i]; include == nil || include(host, r) {
+			s.images = append(s.images, f.image(host, s.status.Agent.Region, r))
+		}
+	}
+	return s
+}
+
+// progress returns the worst state of the images.
+func (s summary) progress() string {
+	worst := v1.HostReady
+	for _, image := range s.images {
+		if image.state == v1.HostFailed || worst == v1.HostReady {
+			worst = image.state
+		}
+	}
+	return worst
+}
+
+func (s summary) state() string {
+	switch {
+	case s.status == nil:
+		return v1.HostNew
+	case !s.status.Online:
+		return v1.HostOffline
+	}
+	return s.progress()
+}
+
+func (s summary) holdsRevoked() bool {
+	return slices.ContainsFunc(s.images, func(e evaluation) bool { return len(e.revoked) > 0 })
+}
+
+func (s summary) duplicate() bool { return s.status != nil && s.status.Agent.Duplicate }
+
+func (s summary) addTo(c *v1.HostCounts) {
+	c.Total++
+	switch s.state() {
+	case v1.HostNew:
+		c.New++
+	case v1.HostOffline:
+		if c.Offline++; s.progress() == v1.HostReady {
+			c.OfflineReady++
+		}
+	case v1.HostFailed:
+		c.Failed++
+	case v1.HostUpdating:
+		c.Updating++
+	default:
+		c.Ready++
+	}
+	if s.holdsRevoked() {
+		c.Revoked++
+	}
+	if s.duplicate() {
+		c.Duplicate++
+	}
+}
+
+// Count counts the hosts of a subscription, or of all subscriptions if sub is empty.
+func Count(v *state.View, sub gallery.SubscriptionID) (counts v1.HostCounts) {
+	f := New(v)
+	for host := range v.Hosts(sub) {
+		f.summarize(host, nil).addTo(&counts)
+	}
+	return counts
+}
+
+// Describe returns a host with all its reports. Its last contact is the stored one.
+func (f *Fleet) Describe(host *gallery.Host) v1.Host { return f.describe(f.summarize(host, nil)) }
+
+func (f *Fleet) describe(s summary) v1.Host {
+	out := v1.Host{Name: s.host.Ref.Name, Labels: s.host.Labels, Created: s.host.Created,
+		ETag: strconv.FormatUint(s.host.ETag, 10), State: s.state()}
+	for _, entry := range s.host.Scope {
+		if out.Scope = append(out.Scope, entry.String()); !f.granted(s.host, entry) {
+			out.Lapsed = append(out.Lapsed, entry.String())
+		}
+	}
+	if s.status == nil {
+		return out
+	}
+	agent := s.status.Agent
+	out.LastContact, out.Region, out.Duplicate = s.status.Contact, string(agent.Region), agent.Duplicate
+	out.Hostname, out.Agent, out.Platform = agent.Hostname, agent.Version, agent.Platform
+	for _, e := range s.images {
+		r := e.report
+		image := v1.HostImage{State: e.state, Wanted: e.wanted, Revoked: e.revoked, ImageReport: v1.ImageReport{
+			Follow: r.Follow, Driver: r.Driver, Current: r.Current, Target: r.Target,
+			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime}}
+		for _, held := range r.Versions {
+			image.Versions = append(image.Versions, v1.HeldVersion(held))
+		}
+		out.Images = append(out.Images, image)
+	}
+	return out
+}

@@ -1,0 +1,151 @@
+package hostview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// The sizes of a page.
+const (
+	defaultLimit = 100
+	maxLimit     = 1000
+)
+
+// The values of HostQuery.State that are not states.
+const (
+	filterRevoked   = "revoked"
+	filterDuplicate = "duplicate"
+)
+
+var filters = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady, filterRevoked, filterDuplicate}
+
+// Query is a valid v1.HostQuery.
+type Query struct {
+	v1.HostQuery
+	// About is the gallery or image in HostQuery.Image, or zero.
+	About gallery.HostScope
+
+	selector *gallery.Selector
+}
+
+func invalid(field, format string, args ...any) error {
+	return &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: fmt.Sprintf(format, args...)}
+}
+
+// ParseQuery checks a query.
+func ParseQuery(in v1.HostQuery) (Query, error) {
+	q := Query{HostQuery: in}
+	q.Limit, q.Search = cmp.Or(in.Limit, defaultLimit), strings.ToLower(in.Search)
+	switch {
+	case q.Limit < 1 || q.Limit > maxLimit:
+		return q, invalid("limit", "%d must be 1 to %d", in.Limit, maxLimit)
+	case q.State != "" && !slices.Contains(filters, q.State):
+		return q, invalid("state", "%.40q must be one of %s", in.State, strings.Join(filters, ", "))
+	}
+	if in.Image != "" {
+		parts := strings.SplitN(in.Image, "/", 3)
+		var err error
+		q.About, err = gallery.ParseHostScope(strings.Join(parts[:min(len(parts), 2)], "/"))
+		if err == nil && len(parts) == 3 {
+			q.selector = new(gallery.Selector)
+			*q.selector, err = gallery.ParseSelector(parts[2])
+		}
+		if err != nil {
+			return q, invalid("image", "%.200q must be GALLERY, GALLERY/IMAGE or GALLERY/IMAGE/VERSION, "+
+				"where VERSION is a number, a channel or latest", in.Image)
+		}
+	}
+	return q, gallery.CheckHostLabels(in.Labels)
+}
+
+func (q *Query) byNumber() bool { return q.selector != nil && q.selector.Number != nil }
+
+func (q *Query) matchesHost(host *gallery.Host) bool {
+	for key, want := range q.Labels {
+		if got, ok := host.Labels[key]; !ok || got != want {
+			return false
+		}
+	}
+	return strings.Contains(host.Ref.Name, q.Search)
+}
+
+// overlaps reports whether an entry of a scope has an image in common with the query.
+func (q *Query) overlaps(s gallery.HostScope) bool {
+	return s.Includes(q.About.Gallery, q.About.Image) || q.About.Includes(s.Gallery, s.Image)
+}
+
+func (q *Query) matchesState(s summary) bool {
+	switch q.State {
+	case filterRevoked:
+		return s.holdsRevoked()
+	case filterDuplicate:
+		return s.duplicate()
+	}
+	return q.State == "" || q.State == s.state()
+}
+
+// reportFilter returns whether a report is about the query's image. A report outside its host's scope never is, so that
+// a host cannot affect the rollouts of other images.
+func (f *Fleet) reportFilter(sub gallery.SubscriptionID, q *Query) func(*gallery.Host, *gallery.HostImage) bool {
+	var number, root string
+	if q.byNumber() {
+		number = q.selector.String()
+		if n := f.name(sub, q.Image); n.imageExists {
+			root = f.root(gallery.VersionRef{ImageRef: n.followed.Image, Version: *q.selector.Number})
+		}
+	}
+	return func(host *gallery.Host, r *gallery.HostImage) bool {
+		n := f.name(sub, r.Follow)
+		switch {
+		case q.Image != "" && !q.About.Includes(n.gallery, n.image) || !f.reads(host, n):
+			return false
+		case q.byNumber():
+			return r.Holds(number, root)
+		}
+		return q.selector == nil || strings.EqualFold(n.selector, q.selector.String())
+	}
+}
+
+// List returns a page of a subscription's hosts. With an image in the query, hosts have only the reports about it.
+// If restricted is set, they have nothing else about their machines and other galleries either.
+func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.HostList {
+	out := v1.HostList{Value: []v1.Host{}}
+	var include func(*gallery.Host, *gallery.HostImage) bool
+	if q.Image != "" {
+		include = f.reportFilter(sub, &q)
+	}
+	for host := range f.view.Hosts(sub) {
+		if !q.matchesHost(host) {
+			continue
+		}
+		s := f.summarize(host, include)
+		mayFollow := func(entry gallery.HostScope) bool { return q.overlaps(entry) && f.granted(host, entry) }
+		if q.Image != "" && len(s.images) == 0 && (s.status != nil || q.byNumber() || !slices.ContainsFunc(host.Scope, mayFollow)) {
+			continue
+		}
+		switch s.addTo(&out.Counts); {
+		case host.Ref.Name <= q.After || !q.matchesState(s):
+		case len(out.Value) == q.Limit:
+			out.Next = out.Value[q.Limit-1].Name
+		case restricted:
+			out.Value = append(out.Value, f.describeRestricted(s, &q))
+		default:
+			out.Value = append(out.Value, f.describe(s))
+		}
+	}
+	return out
+}
+
+func (f *Fleet) describeRestricted(s summary, q *Query) v1.Host {
+	host := *s.host
+	host.Scope = slices.DeleteFunc(slices.Clone(host.Scope), func(entry gallery.HostScope) bool { return !q.overlaps(entry) })
+	s.host = &host
+	out := f.describe(s)
+	out.ETag, out.Hostname, out.Agent, out.Platform = "", "", "", ""
+	return out
+}

@@ -1,0 +1,112 @@
+package hostview
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// Rollouts returns the progress of each existing channel or latest that a subscription's hosts follow, by name. A
+// channel that the query names need not exist. A new host counts for every name in its scope.
+func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, error) {
+	if q.byNumber() {
+		return nil, invalid("image", "%q names a version; a rollout is that of a channel or latest", q.Image)
+	}
+	rollouts := map[string]*v1.Rollout{}
+	byName := map[*name]*v1.Rollout{}
+	rolloutOf := func(follow string) *v1.Rollout {
+		n := f.name(sub, follow)
+		r, known := byName[n]
+		if !known && n.imageExists && n.followed.Selector.Number == nil && (n.exists || q.selector != nil) {
+			text := f.canonical(n)
+			if rollouts[text] == nil {
+				rollouts[text] = &v1.Rollout{Follow: text, Versions: map[string]int{}}
+			}
+			r = rollouts[text]
+		}
+		byName[n] = r
+		return r
+	}
+	if q.selector != nil {
+		rolloutOf(q.Image)
+	}
+	include, newHosts := f.reportFilter(sub, &q), map[string]int{}
+	for host := range f.view.Hosts(sub) {
+		if !q.matchesHost(host) {
+			continue
+		}
+		s := f.summarize(host, include)
+		if s.status == nil {
+			f.countScopes(host, newHosts)
+		}
+		var counted []*v1.Rollout
+		for _, e := range s.images {
+			if r := rolloutOf(e.report.Follow); r != nil && !slices.Contains(counted, r) {
+				counted = append(counted, r)
+				// A host may install one name with several drivers.
+				others := func(e evaluation) bool { return rolloutOf(e.report.Follow) != r }
+				addToRollout(r, summary{host, s.status, slices.DeleteFunc(slices.Clone(s.images), others)})
+			}
+		}
+	}
+	out := []v1.Rollout{}
+	for _, text := range slices.Sorted(maps.Keys(rollouts)) {
+		r := rollouts[text]
+		g, image, _ := gallery.SplitFollow(strings.ToLower(text))
+		r.Counts.New = newHosts[g] + newHosts[g+"/"+string(image)]
+		if r.Counts.Total += r.Counts.New; r.Counts.Total > 0 {
+			slices.SortFunc(r.Wanted, compareVersions)
+			out = append(out, *r)
+		}
+	}
+	return out, nil
+}
+
+// canonical spells an existing name as its resources do.
+func (f *Fleet) canonical(n *name) string {
+	image := n.followed.Image
+	galleryName := string(image.Gallery)
+	if _, shared := gallery.ParseSharedName(n.gallery); shared {
+		sharedName, _ := f.view.Gallery(image.GalleryRef).SharedName()
+		galleryName = sharedName.String()
+	}
+	return galleryName + "/" + string(image.Image) + "/" + n.followed.Selector.String()
+}
+
+// countScopes counts a host for each gallery in its scope, and for each image of another gallery, by lower-case name.
+func (f *Fleet) countScopes(host *gallery.Host, counts map[string]int) {
+	var live []string
+	for _, s := range host.Scope {
+		if text := strings.ToLower(s.String()); f.granted(host, s) && !slices.Contains(live, text) {
+			live = append(live, text)
+		}
+	}
+	for _, text := range live {
+		if g, _, isImage := strings.Cut(text, "/"); !isImage || !slices.Contains(live, g) {
+			counts[text]++
+		}
+	}
+}
+
+func addToRollout(r *v1.Rollout, s summary) {
+	s.addTo(&r.Counts)
+	for i, e := range s.images {
+		if e.wanted != "" && !slices.Contains(r.Wanted, e.wanted) {
+			r.Wanted = append(r.Wanted, e.wanted)
+		}
+		current := e.report.Current
+		_, err := gallery.ParseVersion(current) // readers of the image see no other text from hosts
+		if err == nil && !slices.ContainsFunc(s.images[:i], func(o evaluation) bool { return o.report.Current == current }) {
+			r.Versions[current]++
+		}
+	}
+}
+
+func compareVersions(a, b string) int {
+	x, _ := gallery.ParseVersion(a)
+	y, _ := gallery.ParseVersion(b)
+	return x.Compare(y)
+}
