@@ -1,0 +1,313 @@
+// Package proxmox installs versions as VM templates on the local Proxmox VE node, with qm and pvesh.
+//
+// The current template has the name and the tag NAME-CHANNEL. The others are named NAME-CHANNEL-VERSION.
+package proxmox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"loggia/cmd/loggia/workflow/agent/driver"
+	"loggia/diskformat"
+)
+
+const (
+	// partialName is the name of a VM until its installation is verified.
+	partialName = "loggia-partial"
+	// withdrawnLock blocks cloning. Proxmox itself never sets it on a template, which has no snapshots.
+	withdrawnLock = "rollback"
+)
+
+// baseStorageTypes rename a template's volumes from vm-* to base-*. Thick LVM and some plugins do not.
+var baseStorageTypes = []string{"btrfs", "cifs", "dir", "glusterfs", "lvmthin", "nfs", "rbd", "zfs", "zfspool"}
+
+type templates struct {
+	Config
+	runner driver.Runner
+	name   string // of the current template
+	poll   time.Duration
+}
+
+// Staging asks for qcow2, because Proxmox guesses the format and could misread a raw disk.
+func (t *templates) Staging() driver.Staging { return driver.Staging{Format: diskformat.QCOW2} }
+
+func (t *templates) Plan(ctx context.Context, r driver.Release) (driver.Object, error) {
+	guests, err := t.guests(ctx)
+	if err != nil {
+		return driver.Object{}, err
+	}
+	volumes, err := t.volumes(ctx, t.Storage)
+	if err != nil {
+		return driver.Object{}, err
+	}
+	taken := map[scalar]bool{}
+	for _, g := range guests {
+		taken[g.VMID] = true
+	}
+	for _, v := range volumes { // Remove would take a former guest's volume for the template's
+		taken[v.VMID] = true
+	}
+	size := t.MaxVMID - t.MinVMID + 1
+	start := rand.IntN(size)
+	for i := range size {
+		if vmid := strconv.Itoa(t.MinVMID + (start+i)%size); !taken[scalar(vmid)] {
+			data := map[string]string{"name": t.name, "storage": t.Storage}
+			return driver.Object{Version: r.Version, ID: vmid + "/" + uuid.NewString(), Data: data}, nil
+		}
+	}
+	return driver.Object{}, fmt.Errorf("no VMID from %d to %d is free; change min_vmid or max_vmid", t.MinVMID, t.MaxVMID)
+}
+
+// Install creates the VM without disks, and then imports them. qm create writes the UUID only after its imports, so
+// an interruption would leave disks that cannot be told from somebody else's.
+func (t *templates) Install(ctx context.Context, o driver.Object, r driver.Release) error {
+	vmid, smbios, err := splitID(o)
+	if err := errors.Join(err, checkDisks(r.Disks)); err != nil {
+		return err
+	}
+	create := []string{"create", vmid, "--name=" + partialName, "--smbios1=uuid=" + smbios}
+	v, err := t.qm(ctx, o, append(create, t.machineArgs(r)...)...)
+	if err != nil {
+		return err
+	}
+	if _, err = t.set(ctx, o, v, t.diskArgs(r)...); err != nil {
+		return err
+	}
+	if v, err = t.qm(ctx, o, "template", vmid); err != nil {
+		return err
+	}
+	if err := t.checkConverted(ctx, v, len(r.Disks)); err != nil {
+		return err
+	}
+	return t.mark(ctx, o, v, false)
+}
+
+// checkConverted reads back qm template, which exits 0 if its task fails, and sets the flag before it converts disks.
+func (t *templates) checkConverted(ctx context.Context, v *vm, disks int) error {
+	drives := v.drives(false)
+	converted := v.value("template") == "1" && len(drives) >= disks
+	if converted && slices.ContainsFunc(drives, func(id string) bool { return !strings.Contains(id, "base-"+v.id+"-") }) {
+		var storage struct{ Type string }
+		if err := t.get(ctx, &storage, "/storage/"+t.Storage); err != nil {
+			return err
+		}
+		converted = !slices.Contains(baseStorageTypes, storage.Type)
+	}
+	if !converted {
+		return fmt.Errorf("qm template %s did not convert the VM and all of its disks; see the node's task log", v.id)
+	}
+	return nil
+}
+
+func (t *templates) Inspect(ctx context.Context, o driver.Object) (driver.State, error) {
+	v, err := t.findIdle(ctx, o)
+	if err != nil || v == nil {
+		return driver.Absent, err
+	}
+	if v.value("name") == partialName {
+		return driver.Partial, nil
+	}
+	// qm destroy frees the disks before it deletes the configuration.
+	volumes, err := t.volumes(ctx, storageOf(o))
+	if err != nil {
+		return driver.Absent, err
+	}
+	present := volumesOf(volumes, v.id)
+	for _, id := range v.drives(false) {
+		if strings.HasPrefix(id, storageOf(o)+":") && !slices.Contains(present, id) {
+			return driver.Partial, nil
+		}
+	}
+	return driver.Installed, nil
+}
+
+// Switch clears the old template first, because Packer would silently choose between two of one name.
+func (t *templates) Switch(ctx context.Context, to *driver.Object, owned []driver.Object) error {
+	var next *vm
+	if to != nil {
+		var err error
+		if next, err = t.find(ctx, *to); err != nil {
+			return err
+		}
+		if next == nil || next.value("name") == partialName {
+			return fmt.Errorf("the template of version %s is missing or incomplete", to.Version)
+		}
+		if next.value("lock") == withdrawnLock {
+			if next, err = t.qm(ctx, *to, "unlock", next.id); err != nil {
+				return err
+			}
+		}
+		if lock := next.value("lock"); lock != "" && !marked(*to, next, true) {
+			return fmt.Errorf("template %s is locked (%s)", next.id, lock)
+		}
+	}
+	for _, o := range owned {
+		if to != nil && o.ID == to.ID {
+			continue
+		}
+		v, err := t.find(ctx, o)
+		if err == nil && v != nil && (v.value("name") == currentName(o) || slices.Contains(v.tags(), currentName(o))) {
+			err = t.mark(ctx, o, v, false)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if to == nil {
+		return nil
+	}
+	return t.mark(ctx, *to, next, true)
+}
+
+// An object keeps the name and the storage that it was planned with, whatever the configuration says later.
+func currentName(o driver.Object) string { return o.Data["name"] }
+func storageOf(o driver.Object) string   { return o.Data["storage"] }
+
+func nameOf(o driver.Object, current bool) string {
+	if current {
+		return currentName(o)
+	}
+	return currentName(o) + "-" + o.Version
+}
+
+func marked(o driver.Object, v *vm, current bool) bool {
+	return v.value("name") == nameOf(o, current) && slices.Contains(v.tags(), currentName(o)) == current
+}
+
+// mark gives a template the name and tag of the current one, or those of a kept one. Other tags stay.
+func (t *templates) mark(ctx context.Context, o driver.Object, v *vm, current bool) error {
+	if marked(o, v, current) {
+		return nil
+	}
+	args := []string{"--name=" + nameOf(o, current)}
+	tags := slices.DeleteFunc(v.tags(), func(tag string) bool { return tag == currentName(o) })
+	if current {
+		tags = append(tags, currentName(o))
+	}
+	if len(tags) > 0 {
+		args = append(args, "--tags="+strings.Join(tags, ";"))
+	} else if len(v.tags()) > 0 {
+		args = append(args, "--delete=tags")
+	}
+	if v.value("lock") == withdrawnLock {
+		args = append(args, "--skiplock=1")
+	}
+	changed, err := t.set(ctx, o, v, args...)
+	if err == nil && !marked(o, changed, current) {
+		err = fmt.Errorf("qm set %s did not change the name and tags", v.id)
+	}
+	return err
+}
+
+func (t *templates) Withdraw(ctx context.Context, o driver.Object) error {
+	v, err := t.find(ctx, o)
+	if err != nil || v == nil || v.value("lock") == withdrawnLock {
+		return err
+	}
+	if v, err = t.set(ctx, o, v, "--lock="+withdrawnLock); err == nil && v.value("lock") != withdrawnLock {
+		err = fmt.Errorf("qm set %s did not lock the template", v.id)
+	}
+	return err
+}
+
+func (t *templates) Remove(ctx context.Context, o driver.Object) error {
+	v, err := t.findIdle(ctx, o)
+	if err != nil || v == nil {
+		return err
+	}
+	if lock := v.value("lock"); lock != "" && lock != withdrawnLock {
+		return fmt.Errorf("%w: template %s is locked (%s)", driver.ErrInUse, v.id, lock)
+	}
+	if v.value("protection") == "1" {
+		return fmt.Errorf("%w: template %s is protected", driver.ErrInUse, v.id)
+	}
+	volumes, err := t.volumes(ctx, storageOf(o))
+	if err != nil {
+		return err
+	}
+	own := volumesOf(volumes, v.id)
+	for _, clone := range volumes {
+		if slices.ContainsFunc(own, func(id string) bool { return strings.HasPrefix(clone.ID, id+"/") }) {
+			return fmt.Errorf("%w: VM %s is a linked clone of template %s", driver.ErrInUse, clone.VMID, v.id)
+		}
+	}
+	if v.value("name") == partialName {
+		if err := t.freeUnreferenced(ctx, o, v, own); err != nil {
+			return err
+		}
+	}
+	return t.destroy(ctx, o, v)
+}
+
+// freeUnreferenced deletes what an interrupted import or conversion left outside the configuration.
+// qm destroy --destroy-unreferenced-disks would search every storage, where Plan has not checked the VMID.
+func (t *templates) freeUnreferenced(ctx context.Context, o driver.Object, v *vm, own []string) error {
+	referenced := v.drives(true)
+	for _, id := range own {
+		if slices.Contains(referenced, id) {
+			continue
+		}
+		// pvesh exits 0 if the task fails.
+		if _, err := t.runner.Run(ctx, nil, "pvesh", "delete", contentPath(storageOf(o))+"/"+id); err != nil {
+			return err
+		}
+		volumes, err := t.volumes(ctx, storageOf(o))
+		if err != nil {
+			return err
+		}
+		if slices.Contains(volumesOf(volumes, v.id), id) {
+			return fmt.Errorf("could not free the volume %s of an interrupted import; see the node's task log", id)
+		}
+	}
+	return nil
+}
+
+func (t *templates) destroy(ctx context.Context, o driver.Object, v *vm) error {
+	args := []string{"destroy", v.id}
+	if v.value("lock") == withdrawnLock { // stays locked if Proxmox refuses
+		args = append(args, "--skiplock=1")
+	}
+	if _, err := t.runner.Run(ctx, nil, "qm", args...); err != nil {
+		if strings.Contains(err.Error(), "still in use by linked clone") {
+			return fmt.Errorf("%w: %w", driver.ErrInUse, err)
+		}
+		return err
+	}
+	if left, err := t.find(ctx, o); err != nil {
+		return err
+	} else if left != nil {
+		return fmt.Errorf("qm destroy %s left the template; see the node's task log", v.id)
+	}
+	// qm destroy only warns about a disk that it cannot free. Without the UUID, a later run cannot prove whose it is.
+	volumes, err := t.volumes(ctx, storageOf(o))
+	if left := volumesOf(volumes, v.id); err == nil && len(left) > 0 {
+		err = fmt.Errorf("qm destroy %s left %s; delete that with pvesm free", v.id, strings.Join(left, ", "))
+	}
+	return err
+}
+
+// set changes a VM, unless its configuration has changed since it was read.
+func (t *templates) set(ctx context.Context, o driver.Object, v *vm, options ...string) (*vm, error) {
+	return t.qm(ctx, o, append([]string{"set", v.id, "--digest=" + v.value("digest")}, options...)...)
+}
+
+// qm runs a command and returns the VM as it is afterwards. Options have the form --key=value, so that no value is
+// read as an option.
+func (t *templates) qm(ctx context.Context, o driver.Object, args ...string) (*vm, error) {
+	if _, err := t.runner.Run(ctx, nil, "qm", args...); err != nil {
+		return nil, err
+	}
+	v, err := t.find(ctx, o)
+	if err == nil && v == nil {
+		err = fmt.Errorf("VM %s is missing after qm %s; see the node's task log", args[1], args[0])
+	}
+	return v, err
+}
