@@ -1,0 +1,90 @@
+package glance
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"strings"
+
+	"loggia/cmd/loggia/workflow/agent/driver"
+)
+
+const (
+	statusActive      = "active"
+	statusDeactivated = "deactivated"
+)
+
+// image is what the client prints about an image. A listing has only the ID, name and status.
+type image struct {
+	ID, Name, Status string
+	Protected        bool
+	Properties       struct {
+		Hidden        bool   `json:"os_hidden"`
+		HashAlgorithm string `json:"os_hash_algo"`
+		Hash          string `json:"os_hash_value"`
+	}
+}
+
+// complete reports whether Install has verified the image.
+func (i *image) complete() bool {
+	return i.Name != partialName(i.ID) && (i.Status == statusActive || i.Status == statusDeactivated)
+}
+
+// openstack runs the client and, unless into is nil, decodes its output. Options have the form --key=value and
+// operands begin with a letter or digit, so that no value is read as an option.
+func (g *images) openstack(ctx context.Context, into any, args ...string) error {
+	if into != nil {
+		args = append(args, "--format=json")
+	}
+	if g.Cloud != "" {
+		args = append(args, "--os-cloud="+g.Cloud)
+	}
+	out, err := g.runner.Run(ctx, nil, "openstack", args...)
+	if err != nil || into == nil {
+		return err
+	}
+	if strings.TrimSpace(string(out)) == "null" || json.Unmarshal(out, into) != nil {
+		return fmt.Errorf("openstack %s %s: unexpected output %.100q", args[0], args[1], out)
+	}
+	return nil
+}
+
+// show returns an image, or nil if Glance has responded that there is none. Any other failure is an error.
+func (g *images) show(ctx context.Context, id string) (*image, error) {
+	var i image
+	err := g.openstack(ctx, &i, "image", "show", id)
+	failure, failed := errors.AsType[*driver.CommandError](err)
+	switch {
+	case failed && strings.HasSuffix(failure.Stderr, "No Image found for "+id):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	case i.Status == "":
+		return nil, errNoStatus
+	case i.ID != id: // the client also matches names
+		return nil, nil
+	}
+	return &i, nil
+}
+
+// The client exits 0 if it gets Glance's list of API versions in place of an image.
+var errNoStatus = errors.New("openstack printed an image without a status; check that the image endpoint ends in /v2")
+
+// visible lists the images of a name that are not hidden, including those of other owners.
+func (g *images) visible(ctx context.Context, name string) (list []image, err error) {
+	err = g.openstack(ctx, &list, "image", "list", "--name="+name)
+	return list, err
+}
+
+// set changes an image and reads it back. The client exits 0 if Glance refuses to deactivate or reactivate.
+func (g *images) set(ctx context.Context, id string, done func(*image) bool, options ...string) error {
+	if err := g.openstack(ctx, nil, append([]string{"image", "set", id}, options...)...); err != nil {
+		return err
+	}
+	i, err := g.show(ctx, id)
+	if err == nil && (i == nil || !done(i)) {
+		err = fmt.Errorf("openstack image set %s %s had no effect; check that Glance's policy allows it", id, options[0])
+	}
+	return err
+}
