@@ -141,7 +141,7 @@ test-feed-clients: ## skopeo, oras, crane, containerd, Incus, curl, urllib3, htt
 test-hosts: build ## the agent on real platforms, killed at each step, and a VM that boots (root; ARGS='-run Incus')
 	@scripts/setup.sh demo boot hosts
 	@scripts/images.sh - boot
-	@incus=$$(scripts/feed-clients.sh incus) && LOGGIA_FEED_CLIENTS=$$incus \
+	@incus=$$(scripts/feed-clients.sh incus) && glance=$$(scripts/glance.sh) && LOGGIA_FEED_CLIENTS=$$incus LOGGIA_GLANCE=$$glance \
 		$(GO) test -tags hosts -count=1 -v -timeout 60m ./testing/system/hosts -loggia $(LOGGIA_BIN) $(ARGS)
 
 test-proxies: ## publish, pull, feeds, login and the console through nginx and HAProxy
