@@ -19,8 +19,9 @@ func (n *Node) newConsole(svc service.Services, who *access.Access, board *statu
 		return nil, err
 	}
 	return console.New(console.Options{Node: n.id.Node, Secret: n.id.Secret, Verifier: who, Issuer: n.issuerNamed, Proxy: proxy,
-		Views: consoleview.Views{State: n.m.View, Reads: svc.Reads, Roles: svc.Roles, Access: who, Board: board},
-		Now:   time.Now, Log: n.log.With("component", "console")})
+		Views: consoleview.Views{State: n.m.View, Reads: svc.Reads, Roles: svc.Roles, Definitions: svc.Galleries,
+			Sharing: svc.Sharing, Hosts: svc.Hosts, Access: who, Board: board},
+		Now: time.Now, Log: n.log.With("component", "console")})
 }
 
 func (n *Node) issuerNamed(name string) *gallery.Issuer {

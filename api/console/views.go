@@ -28,6 +28,8 @@ type Views interface {
 	Galleries(context.Context, Query) (GalleryPage, error)
 	Images(context.Context, Query) (Page[Image], error)
 	Versions(context.Context, Query) (VersionPage, error)
+	SharedVersions(context.Context, Query) (Page[SharedVersion], error)
+	Releases(context.Context, Query) (Page[ReleasedImage], error)
 	Search(context.Context, Query) (Page[Match], error)
 	Attention(context.Context, Query) (Attention, error)
 	Assignments(context.Context, Query) (Page[v1.Assignment], error)
@@ -66,6 +68,8 @@ type VersionPage struct {
 	Signed    int                `json:"signed"`    // versions
 
 	RetentionBlocked string `json:"retentionBlocked,omitempty"` // why the image keeps more than its policy allows
+
+	Rollouts []v1.Rollout `json:"rollouts,omitempty"`
 }
 
 // Summary describes the versions of one image that the caller may read.
@@ -84,7 +88,42 @@ type Alias struct {
 	Regions int    `json:"regions"`
 }
 
+// ReleasedImage is an image on the overview, with its channels and then "latest".
+type ReleasedImage struct {
+	Match
+	Releases []Release `json:"releases"`
+}
+
+// Release says what "latest" or a channel resolves to.
+type Release struct {
+	Name    string      `json:"name"`
+	Serves  []Served    `json:"serves,omitempty"`
+	Pending []Served    `json:"pending,omitempty"` // moves that wait for replication
+	Changed time.Time   `json:"changed,omitzero"`  // consumers do not learn when a channel moved
+	Rollout *v1.Rollout `json:"rollout,omitempty"` // nil if no host follows it
+}
+
+// Served is a version with a number of regions.
+type Served struct {
+	Version string `json:"version"`
+	Regions int    `json:"regions"`
+}
+
+// SharedVersion is a row of a shared or community image.
+type SharedVersion struct {
+	Name      string    `json:"name"`
+	Size      int64     `json:"size"`
+	Published time.Time `json:"published"`
+	EndOfLife time.Time `json:"endOfLife,omitzero"`
+	Excluded  bool      `json:"excluded,omitempty"`
+	Aliases   []Alias   `json:"aliases,omitempty"`
+
+	Regions     int                  `json:"regions"`
+	RegionNames []gallery.RegionName `json:"regionNames"` // at most MaxCells
+}
+
 // Match is a result of the search. It names a gallery, an image or a version.
+// What is shared with the caller has no subscription, and its gallery is shared:NAME or community:NAME.
 type Match struct {
 	Subscription string            `json:"subscription"`
 	Names        []string          `json:"names"`
@@ -128,6 +167,11 @@ type Version struct {
 	Signed       bool      `json:"signed,omitempty"`
 	EndOfLife    time.Time `json:"endOfLife,omitzero"`
 
+	// Only the rows of a VersionPage have these.
+	Publisher string   `json:"publisher,omitempty"`
+	Tags      []string `json:"tags,omitempty"` // the first few, as KEY=VALUE
+	MoreTags  int      `json:"moreTags,omitempty"`
+
 	Downloads      int64     `json:"downloads,omitempty"`
 	LastDownloaded time.Time `json:"lastDownloaded,omitzero"`
 
@@ -152,7 +196,7 @@ type Cell struct {
 	Error    string  `json:"error,omitempty"`
 }
 
-// Attention lists the versions of all subscriptions that are not fully replicated.
+// Attention lists the versions of all subscriptions that are not fully replicated, and other problems.
 type Attention struct {
 	Healthy   int           `json:"healthy"`
 	Problems  Page[Version] `json:"problems"`  // always the first page
@@ -162,6 +206,15 @@ type Attention struct {
 
 	FailingMirrors Page[FailingMirror] `json:"failingMirrors"`           // always the first page
 	MirrorsWaiting string              `json:"mirrorsWaiting,omitempty"` // why, if the caller can read a mirror
+
+	Hosts []HostProblems `json:"hosts,omitempty"` // at most PageSize
+}
+
+// HostProblems counts hosts of which some have failed, hold a revoked version or share a credential.
+type HostProblems struct {
+	Subscription string        `json:"subscription"`
+	Image        string        `json:"image,omitempty"` // GALLERY/IMAGE/CHANNEL; empty for all hosts of the subscription
+	Counts       v1.HostCounts `json:"counts"`
 }
 
 // FailingMirror is an image that its mirror does not keep current.
@@ -181,6 +234,8 @@ func (h *handler) views() http.Handler {
 	mux.Handle("GET /ui/data/galleries", h.serve(view(h.o.Views.Galleries)))
 	mux.Handle("GET /ui/data/images", h.serve(view(h.o.Views.Images)))
 	mux.Handle("GET /ui/data/versions", h.serve(view(h.o.Views.Versions)))
+	mux.Handle("GET /ui/data/shared-versions", h.serve(view(h.o.Views.SharedVersions)))
+	mux.Handle("GET /ui/data/releases", h.serve(view(h.o.Views.Releases)))
 	mux.Handle("GET /ui/data/search", h.serve(view(h.o.Views.Search)))
 	mux.Handle("GET /ui/data/attention", h.serve(view(h.o.Views.Attention)))
 	mux.Handle("GET /ui/data/assignments", h.serve(view(h.o.Views.Assignments)))

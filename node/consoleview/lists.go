@@ -20,11 +20,14 @@ import (
 
 // Views implements console.Views.
 type Views struct {
-	State  func() *state.View
-	Reads  *service.Reads
-	Roles  *service.Roles
-	Access *access.Access
-	Board  *status.Board
+	State       func() *state.View
+	Definitions *service.Galleries
+	Sharing     *service.Sharing
+	Hosts       *service.Hosts
+	Reads       *service.Reads
+	Roles       *service.Roles
+	Access      *access.Access
+	Board       *status.Board
 }
 
 // Settle implements console.Views.
@@ -98,6 +101,11 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 			return page, err
 		}
 	}
+	if r.readsChannels(image) && ref.Kind != gallery.ArtifactApplication {
+		if page.Rollouts, err = s.rollouts(ctx, r, ref.Subscription, ref.String()); err != nil {
+			return page, err
+		}
+	}
 	for _, v := range versions {
 		if v.Encrypted() {
 			page.Encrypted++
@@ -107,12 +115,14 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 		}
 	}
 	versions = slices.DeleteFunc(versions, func(v *gallery.ImageVersion) bool {
-		return !matches(q.Search, v.Tags, v.Ref.Version.String())
+		return q.Search != "" && !matches(q.Search, v.Tags, v.Ref.Version.String(), r.publisher(v))
 	})
 	describe := s.Board.Describer(ctx, r.view)
 	aliases := r.view.Aliases(image.Ref, state.Owner)
 	page.Page = paged(versions, q.Page, func(v *gallery.ImageVersion) console.Version {
 		row := summarize(r.view, v, describe(v))
+		row.Publisher = r.publisher(v)
+		row.Tags, row.MoreTags = rowTags(v.Tags, q.Search)
 		if all := aliases(v); len(all) > 0 && all[0].Selector == (gallery.Selector{}) {
 			for i, cell := range row.Cells {
 				row.Cells[i].Latest = slices.Contains(all[0].Regions, gallery.RegionName(cell.Region))
@@ -170,9 +180,13 @@ func matches(search string, tags map[string]string, texts ...string) bool {
 
 // paged converts only the rows of the requested page.
 func paged[In, Out any](all []In, number int, convert func(In) Out) console.Page[Out] {
-	page := console.Page[Out]{Rows: []Out{}, Total: len(all), Pages: max(1, (len(all)+console.PageSize-1)/console.PageSize)}
+	return pagedBy(console.PageSize, all, number, convert)
+}
+
+func pagedBy[In, Out any](size int, all []In, number int, convert func(In) Out) console.Page[Out] {
+	page := console.Page[Out]{Rows: []Out{}, Total: len(all), Pages: max(1, (len(all)+size-1)/size)}
 	page.Page = min(max(number, 1), page.Pages)
-	for _, row := range all[(page.Page-1)*console.PageSize : min(len(all), page.Page*console.PageSize)] {
+	for _, row := range all[(page.Page-1)*size : min(len(all), page.Page*size)] {
 		page.Rows = append(page.Rows, convert(row))
 	}
 	return page

@@ -20,7 +20,10 @@ import (
 
 // newViews has g/i with the versions 1.0.0 to 1.0.29, which are complete in north. The last one waits for south.
 func newViews(t testing.TB) (*memservice.Cluster, Views, gallery.Image) {
-	c := memservice.New(t)
+	return viewsOf(memservice.New(t))
+}
+
+func viewsOf(c *memservice.Cluster) (*memservice.Cluster, Views, gallery.Image) {
 	image, disk := c.AddImage(), c.UploadDisk("north")
 	for i := range 30 {
 		ref, err := gallery.ParseVersionRef(memservice.Subscription, fmt.Sprint("g/i/1.0.", i))
@@ -35,7 +38,8 @@ func newViews(t testing.TB) (*memservice.Cluster, Views, gallery.Image) {
 		}))
 	}
 	board := status.New(status.Options{Transfers: &status.Transfers{Own: func() []peer.Live { return nil }, Now: time.Now}, Now: time.Now})
-	return c, Views{State: c.Machine.View, Reads: c.Reads, Roles: c.Roles, Access: c.Rights.Access, Board: board}, image
+	return c, Views{State: c.Machine.View, Reads: c.Reads, Roles: c.Roles, Definitions: c.Galleries, Sharing: c.Sharing,
+		Hosts: c.Hosts, Access: c.Rights.Access, Board: board}, image
 }
 
 func TestListsShowOnlyWhatTheCallerMayRead(t *testing.T) {

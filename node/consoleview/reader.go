@@ -56,6 +56,11 @@ func (r *reader) readsVersion(v *gallery.ImageVersion) bool {
 	return r.allowed(v.Ref.Subscription, definitionType(v.Ref.ImageRef)+"/versions/read", v.Scope())
 }
 
+// readsChannels needs the right to read all versions of the image, as /v1 does.
+func (r *reader) readsChannels(i *gallery.Image) bool {
+	return r.allowed(i.Ref.Subscription, definitionType(i.Ref)+"/versions/read", i.Scope())
+}
+
 func (r *reader) images(g *gallery.Gallery) []*gallery.Image {
 	return slices.DeleteFunc(r.view.Artifacts(g.Ref), func(i *gallery.Image) bool { return !r.readsImage(i) })
 }

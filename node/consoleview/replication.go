@@ -14,7 +14,7 @@ import (
 )
 
 // Attention implements console.Views.
-func (s Views) Attention(ctx context.Context, q console.Query) (out console.Attention, _ error) {
+func (s Views) Attention(ctx context.Context, q console.Query) (out console.Attention, err error) {
 	r := s.reader(ctx)
 	describe := s.Board.Describer(ctx, r.view)
 	var problems, running, waiting []console.Version
@@ -46,7 +46,8 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 	out.WithoutLatest = paged(r.imagesWithoutLatest(), 1, same)
 	failing, wait := r.mirrorProblems(time.Now())
 	out.FailingMirrors, out.MirrorsWaiting = paged(failing, 1, same), wait
-	return out, nil
+	out.Hosts, err = s.hostProblems(ctx, r)
+	return out, err
 }
 
 func (r *reader) imagesWithoutLatest() (out []console.MissingLatest) {

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"loggia/api/console"
+	"loggia/api/resource"
 	"loggia/gallery"
 )
 
@@ -14,15 +15,19 @@ const maxSearchWords = 10
 
 // Search finds galleries, images and versions in all subscriptions, in that order. Each word must occur in the path,
 // description or tags of a result or of its parents. A match hides its children, so "debian" lists no versions.
+// Shared and community images follow the caller's own.
 func (s Views) Search(ctx context.Context, q console.Query) (console.Page[console.Match], error) {
 	r, words := s.reader(ctx), strings.Fields(q.Search)
 	if len(words) > maxSearchWords {
 		return console.Page[console.Match]{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "q", Message: "must have at most 10 words"}
 	}
+	if len(words) == 0 {
+		return paged([]console.Match{}, q.Page, same), nil
+	}
 	var found [3][]console.Match
 	// visit returns the words that a resource does not match. It is a result if there are none.
 	visit := func(words []string, m console.Match, texts ...string) []string {
-		texts = append(texts, strings.Join(m.Names, "/"), m.Description)
+		texts = append(texts, displayPath(m.Names), m.Description)
 		left := slices.DeleteFunc(slices.Clone(words), func(word string) bool { return matches(word, m.Tags, texts...) })
 		if len(left) == 0 {
 			m.Tags = matchingTags(words, m.Tags)
@@ -32,7 +37,7 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 	}
 	for _, g := range r.view.Galleries("") {
 		images := r.images(g)
-		if len(words) == 0 || len(images) == 0 && !r.readsGallery(g) {
+		if len(images) == 0 && !r.readsGallery(g) {
 			continue
 		}
 		if err := s.Reads.Fresh(ctx, g.Ref); err != nil {
@@ -56,6 +61,17 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 			for _, v := range r.versions(i) {
 				visit(inImage, console.Match{Subscription: sub, Names: []string{name, imageName(i.Ref), v.Ref.Version.String()}, Tags: v.Tags})
 			}
+		}
+	}
+	for _, i := range append(s.sharedImages(ctx, r, gallery.SharedDirect), s.sharedImages(ctx, r, gallery.SharedCommunity)...) {
+		name, id := i.Ref.Gallery.String(), i.Definition.Identifier
+		inImage := visit(words, console.Match{Names: []string{name, i.Ref.Image}}, id.Publisher, id.Offer, id.SKU)
+		if len(inImage) == 0 || slices.ContainsFunc(inImage, func(word string) bool { return !strings.ContainsAny(word, "0123456789") }) {
+			continue // consumers see no tags, so only a number can match a version
+		}
+		versions, _ := s.Sharing.SharedVersions(ctx, i.Ref, resource.SharedQuery{}) // none if it was just unshared
+		for _, v := range slices.Backward(versions) {
+			visit(inImage, console.Match{Names: []string{name, i.Ref.Image, v.Ref.Version}})
 		}
 	}
 	return paged(slices.Concat(found[:]...), q.Page, same), nil

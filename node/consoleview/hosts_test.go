@@ -1,0 +1,87 @@
+package consoleview
+
+import (
+	"context"
+	"fmt"
+	"testing"
+	"time"
+
+	"loggia/api/console"
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/testing/harness/memservice"
+)
+
+// addFailedHost adds a host that cannot install the stable channel of an image.
+func addFailedHost(c *memservice.Cluster, sub gallery.SubscriptionID, name, image string, offline bool) {
+	c.Must(c.Hosts.AddHost(resource.WithScope(c.Operator, resource.Scope{Subscription: sub}), v1.HostRequest{Name: name, Scope: []string{image}}))
+	host := c.Machine.View().Host(gallery.HostRef{Subscription: sub, Name: name})
+	c.Apply(&command.HostReports{Changes: []command.HostChange{{Host: host.ID, Contact: time.Now(), Offline: offline,
+		Report: &command.HostReport{Agent: gallery.HostAgent{Region: "north"},
+			Images: []gallery.HostImage{{Follow: image + "/stable", Error: "disk full"}}}}}})
+}
+
+func TestHostsForEachRole(t *testing.T) {
+	c, views, image := newViews(t)
+	setStable(c, image, "1.0.3")
+	consumer, partner := newConsumer(c, image)
+	shared, _ := c.Machine.View().Gallery(image.Ref.GalleryRef).SharedName()
+	addFailedHost(c, memservice.Subscription, "a", "g/i", false)
+	addFailedHost(c, memservice.Subscription, "b", "g/i", false)
+	addFailedHost(c, memservice.Subscription, "c", "g/i", true)
+	addFailedHost(c, partner, "d", shared.String()+"/i", false)
+	stranger := c.AddTenant("other")
+
+	for name, test := range map[string]struct {
+		ctx      context.Context
+		selected gallery.SubscriptionID
+		want     string
+	}{
+		"subscription": {c.As("", "Reader", memservice.Subscription.Scope()), memservice.Subscription,
+			`problem "" 2; stable 2 of 3; image 2 of 3; `},
+		"image":                        {c.As("", "Reader", image.Scope()), memservice.Subscription, `problem "g/i/stable" 2; stable 2 of 3; image 2 of 3; `},
+		"version":                      {c.As("", "Reader", image.Scope()+"/versions/1.0.2"), memservice.Subscription, ""},
+		"consumer":                     {consumer, partner, `problem "" 1; stable 1 of 1; `},
+		"consumer selecting the owner": {consumer, memservice.Subscription, `problem "" 1; `},
+		"other tenant":                 {c.As("other", "Owner", stranger.Scope()), memservice.Subscription, ""},
+	} {
+		q, got := console.Query{Subscription: test.selected, Gallery: "g", Image: "i"}, ""
+		attention, err := views.Attention(test.ctx, q)
+		c.Must(nil, err)
+		for _, p := range attention.Hosts {
+			got += fmt.Sprintf("problem %q %d; ", p.Image, p.Counts.Failed)
+		}
+		releases, err := views.Releases(test.ctx, q)
+		c.Must(nil, err)
+		for _, row := range releases.Rows {
+			for _, r := range row.Releases {
+				if r.Rollout != nil {
+					got += fmt.Sprintf("%s %d of %d; ", r.Name, r.Rollout.Counts.Failed, r.Rollout.Counts.Total)
+				}
+			}
+		}
+		versions, _ := views.Versions(test.ctx, q)
+		for _, r := range versions.Rollouts {
+			got += fmt.Sprintf("image %d of %d; ", r.Counts.Failed, r.Counts.Total)
+		}
+		if got != test.want {
+			t.Errorf("%s: got %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestOverviewBeforeTheClusterHasHosts(t *testing.T) {
+	c, views, image := viewsOf(memservice.NewAt(t, feature.Hosts-1))
+	setStable(c, image, "1.0.3")
+	q := console.Query{Subscription: memservice.Subscription}
+	attention, err := views.Attention(c.Operator, q)
+	c.Must(nil, err)
+	page, err := views.Releases(c.Operator, q)
+	c.Must(nil, err)
+	if len(attention.Hosts) > 0 || page.Total != 1 || page.Rows[0].Releases[0].Rollout != nil {
+		t.Errorf("got %+v and %+v", attention, page)
+	}
+}

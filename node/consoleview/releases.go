@@ -1,0 +1,120 @@
+package consoleview
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"loggia/api/console"
+	"loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// releasePageSize is small because an image has a row for each channel.
+const releasePageSize = 10
+
+// released is an image of the overview. Its releases are computed only if it is on the requested page.
+type released struct {
+	console.Match
+	changed  time.Time
+	releases func() []console.Release
+}
+
+// Releases lists the images of all subscriptions and those shared with the caller, most recently changed first.
+func (s Views) Releases(ctx context.Context, q console.Query) (console.Page[console.ReleasedImage], error) {
+	r := s.reader(ctx)
+	all := slices.DeleteFunc(append(s.ownReleases(ctx, r), s.sharedReleases(ctx, r)...), func(i released) bool {
+		return !matches(q.Search, nil, displayPath(i.Names))
+	})
+	slices.SortStableFunc(all, func(a, b released) int { return b.changed.Compare(a.changed) })
+	page := pagedBy(releasePageSize, all, q.Page, func(i released) console.ReleasedImage {
+		return console.ReleasedImage{Match: i.Match, Releases: i.releases()}
+	})
+	return page, s.addRollouts(ctx, r, q.Subscription, page.Rows)
+}
+
+func (s Views) ownReleases(ctx context.Context, r *reader) (out []released) {
+	for _, g := range r.view.Galleries("") {
+		images := slices.DeleteFunc(r.images(g), func(i *gallery.Image) bool { return !r.readsChannels(i) })
+		if len(images) == 0 || s.Reads.Fresh(ctx, g.Ref) != nil {
+			continue
+		}
+		for _, image := range images {
+			versions := r.view.Versions(image.Ref)
+			if len(versions) == 0 {
+				continue
+			}
+			changed := versions[len(versions)-1].Created
+			for _, c := range r.view.Channels(image.Ref) {
+				if c.Updated.After(changed) {
+					changed = c.Updated
+				}
+			}
+			match := console.Match{Subscription: string(g.Ref.Subscription), Names: []string{string(g.Ref.Gallery), imageName(image.Ref)}}
+			out = append(out, released{match, changed, func() []console.Release {
+				channels, _ := s.Definitions.Channels(ctx, image.Ref) // none if the image was just deleted
+				return append(channelReleases(channels), latestRelease(r.view, image.Ref))
+			}})
+		}
+	}
+	return out
+}
+
+// sharedReleases leaves out community galleries, which anyone can publish.
+func (s Views) sharedReleases(ctx context.Context, r *reader) (out []released) {
+	for _, image := range s.sharedImages(ctx, r, gallery.SharedDirect) {
+		latest, err := s.Sharing.SharedVersion(ctx, image.Ref, resource.SharedQuery{Listing: true})
+		channels, _ := s.Sharing.SharedChannels(ctx, image.Ref, resource.SharedQuery{})
+		releases := channelReleases(channels)
+		if err == nil {
+			releases = append(releases, console.Release{Name: latestName, Changed: latest.Published,
+				Serves: []console.Served{{Version: latest.Ref.Version, Regions: len(latest.Regions)}}})
+		}
+		if len(releases) > 0 {
+			match := console.Match{Names: []string{image.Ref.Gallery.String(), image.Ref.Image}}
+			out = append(out, released{match, latest.Published, func() []console.Release { return releases }})
+		}
+	}
+	return out
+}
+
+var latestName = gallery.Selector{}.String()
+
+func channelReleases(channels []v1.Channel) (out []console.Release) {
+	for _, c := range channels {
+		release := console.Release{Name: c.Name, Changed: c.Updated}
+		for _, region := range c.Regions {
+			release.Serves = countRegion(release.Serves, region.Version)
+			if !region.NotTargeted {
+				release.Pending = countRegion(release.Pending, region.Pending)
+			}
+		}
+		out = append(out, release)
+	}
+	return out
+}
+
+func latestRelease(v *state.View, image gallery.ImageRef) console.Release {
+	release := console.Release{Name: latestName}
+	for _, region := range v.Regions() {
+		if row, err := v.Resolve(image, gallery.Selector{}, region.Name, state.Owner); err == nil {
+			release.Serves = countRegion(release.Serves, row.Ref.Version.String())
+			if row.Created.After(release.Changed) {
+				release.Changed = row.Created
+			}
+		}
+	}
+	return release
+}
+
+// countRegion adds one region to a version's count. It ignores the empty version.
+func countRegion(all []console.Served, version string) []console.Served {
+	if i := slices.IndexFunc(all, func(s console.Served) bool { return s.Version == version }); i >= 0 {
+		all[i].Regions++
+	} else if version != "" {
+		all = append(all, console.Served{Version: version, Regions: 1})
+	}
+	return all
+}
