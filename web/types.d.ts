@@ -1,7 +1,7 @@
 // The fields that the console uses of api/console/views.go, api/v1 and the ARM responses.
 
 type Child = Node | string | number | false | null | undefined | Child[];
-type Params = Record<string, string | number | undefined>;
+type Params = Record<string, string | string[] | number | undefined>;
 type Tone = 'ok' | 'info' | 'warn' | 'bad' | 'plain';
 type Can = (action: string) => boolean;
 type List<T> = { value: T[]; nextLink?: string };
@@ -19,19 +19,46 @@ interface Summary {
   downloads: number; lastDownloaded?: string;
 }
 interface ImageRow extends Summary { name: string; osType: string; newest?: VersionRow }
-interface VersionPage extends Page<VersionRow>, Summary { retention: RetentionPolicy; retentionBlocked?: string; encrypted: number; signed: number }
+interface VersionPage extends Page<VersionRow>, Summary {
+  retention: RetentionPolicy; retentionBlocked?: string; encrypted: number; signed: number; rollouts?: Rollout[];
+}
 interface VersionRow {
   subscription: string; gallery: string; image: string; name: string; size: number; published: string; error?: string;
   excluded?: boolean; importing?: boolean; revoked?: boolean; encrypted?: boolean; signed?: boolean; endOfLife?: string;
   downloads?: number; lastDownloaded?: string; regions: number; complete: number; cells: Cell[];
+  publisher?: string; tags?: string[]; moreTags?: number;
 }
+interface SharedVersionRow {
+  name: string; size: number; published: string; endOfLife?: string; excluded?: boolean; aliases?: Summary['aliases'];
+  regions: number; regionNames: string[];
+}
+interface ReleasedImage extends Match { releases: Release[] }
+interface Release { name: string; serves?: Served[]; pending?: Served[]; changed?: string; rollout?: Rollout }
+interface Served { version: string; regions: number }
 interface Progress { state: string; percent: number; rate?: number; eta?: number; atMost?: boolean; step?: string; note?: string; error?: string }
 interface Cell extends Progress { region: string; replicas: number; latest?: boolean }
 interface Match { subscription: string; names: string[]; description?: string; tags?: Record<string, string> }
 interface Attention {
   healthy: number; problems: Page<VersionRow>; transfers: Page<VersionRow>; withoutLatest: Page<Match & { regions: string[] }>;
-  failingMirrors: Page<Match & { error: string }>; mirrorsWaiting?: string;
+  failingMirrors: Page<Match & { error: string }>; mirrorsWaiting?: string; hosts?: HostProblems[];
 }
+interface HostProblems { subscription: string; image?: string; counts: HostCounts }
+
+interface Host {
+  name: string; scope: string[]; lapsed?: string[]; labels?: Record<string, string>; created?: string; etag: string; state: string;
+  lastContact?: string; region?: string; hostname?: string; agent?: string; platform?: string; duplicate?: boolean; images?: HostImage[];
+}
+interface HostImage {
+  follow: string; driver: string; state: string; current?: string; wanted?: string; versions?: { version: string; withdrawn?: boolean }[];
+  revoked?: string[]; error?: string; lastError?: string; errorTime?: string;
+}
+interface HostList { value: Host[] | null; next?: string; counts: HostCounts }
+interface HostCounts {
+  total: number; new: number; offline: number; failed: number; updating: number; ready: number;
+  offlineReady: number; revoked: number; duplicate: number;
+}
+interface Holders { hosts: number; current?: number; offline?: number }
+interface Rollout { follow: string; counts: HostCounts }
 
 interface Identity { name: string; kind: string; region: string; subscription?: string }
 interface Subscription { subscriptionId: string; displayName: string }

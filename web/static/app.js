@@ -1,7 +1,7 @@
 // Loads the view that the address names, and keeps it current.
 import { ApiError } from './lib/api.js';
 import { byId, h, patch } from './lib/dom.js';
-import { href, navigate, param } from './lib/route.js';
+import { href, navigate, param, SHARED_GALLERY } from './lib/route.js';
 import { loadSession, session } from './lib/session.js';
 import { errorNotice, heading, link } from './lib/widgets.js';
 import { applyTheme, frame, freshness } from './views/frame.js';
@@ -10,6 +10,8 @@ import { finishLogin, loginPage } from './views/login.js';
 /** @type {[RegExp, () => Promise<{default: (...names: string[]) => Promise<View>}>][]} */
 const ROUTES = [
   [/^$/, () => import('./views/overview.js')],
+  [new RegExp(`^${SHARED_GALLERY}/images/([^/]+)$`), () => import('./views/shared-image.js')],
+  [new RegExp(`^${SHARED_GALLERY}/images/([^/]+)/versions/([^/]+)$`), () => import('./views/shared-version.js')],
   [/^galleries$/, () => import('./views/galleries.js')],
   [/^galleries\/([^/]+)$/, () => import('./views/gallery.js')],
   [/^galleries\/([^/]+)\/access$/, () => import('./views/access.js')],
@@ -19,6 +21,9 @@ const ROUTES = [
   [/^galleries\/([^/]+)\/images\/([^/]+)$/, () => import('./views/image.js')],
   [/^galleries\/([^/]+)\/images\/([^/]+)\/policies$/, () => import('./views/policies.js')],
   [/^galleries\/([^/]+)\/images\/([^/]+)\/versions\/([^/]+)$/, () => import('./views/version.js')],
+  [/^hosts$/, () => import('./views/hosts.js')],
+  [/^hosts\/([^/]+)$/, () => import('./views/host.js')],
+  [/^cluster$/, () => import('./views/cluster.js')],
   [/^catalog$/, () => import('./views/catalog.js')],
   [/^activity$/, () => import('./views/activity.js')],
   [/^usage$/, () => import('./views/usage.js')],

@@ -45,15 +45,15 @@ export class Cluster {
     return stdout.trim();
   }
 
-  /** Calls /v1 as the operator. Like the CLI, it retries during an election. */
-  async api(method, path, body, { id = crypto.randomUUID(), retries = 15 } = {}) {
-    const headers = { 'Authorization': `Bearer ${this.env.LOGGIA_TOKEN}`, 'Loggia-Request-Id': id };
+  /** Calls /v1 as the operator, unless a token is given. Like the CLI, it retries during an election. */
+  async api(method, path, body, { id = crypto.randomUUID(), retries = 15, token = this.env.LOGGIA_TOKEN } = {}) {
+    const headers = { 'Authorization': `Bearer ${token}`, 'Loggia-Request-Id': id };
     const options = { method, ca: readFileSync(this.env.LOGGIA_CACERT), headers };
     const [response] = await once(request(`${this.address()}/v1${path}`, options).end(JSON.stringify(body)), 'response');
     const content = await text(response);
     if (response.statusCode === 503 && retries > 0) {
       await sleep(1000);
-      return this.api(method, path, body, { id, retries: retries - 1 });
+      return this.api(method, path, body, { id, retries: retries - 1, token });
     }
     if (response.statusCode >= 300) throw new Error(`${method} ${path}: ${response.statusCode} ${content}`);
     return JSON.parse(content || 'null');

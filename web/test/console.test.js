@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import {
   check, cluster, command, createDisk, createUser, dialog, follow, heading, HOSTILE, logIn, open, page, press, row, see, step, story, submit,
+  table,
 } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
@@ -26,6 +27,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await page.goto(cluster.loginLink);
     await see('already used');
     await page.goto(await cluster.sh('loggia ui'));
+    await follow('Cluster');
     await see('Quorum is 2');
   });
 
@@ -63,6 +65,8 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     const inAsia = (version) => row(version).locator('td[data-label=asia]');
     await see('latest', inAsia('1.1.0'));
     await see(/B\/s · .* left/, inAsia('1.2.0'));
+    await see('team=web', row('1.2.0'));
+    await see('by admin', row('1.2.0'));
     await check('image');
     await cluster.sh('loggia limit remove --to asia');
     await see('100%', inAsia('1.2.0'));
@@ -247,7 +251,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     const { id, token } = await createUser('auditor', '/');
     const [gallery, version] = await Promise.all(['/galleries/prod', VERSION].map((path) => cluster.api('GET', path)));
     await cluster.api('DELETE', `${IMAGE}/versions/1.0.0`);
-    await logIn(token.secret, '/');
+    await logIn(token.secret, '/cluster');
     await see('Quorum is 2');
     for (const path of [VERSION, IMAGE, '/galleries/prod/access', '/galleries/ci/access']) {
       await open(path);
@@ -285,6 +289,9 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await see('Production images');
     assert.deepEqual(await page.locator('tbody a').allTextContents(), ['prod']);
     await follow('Overview');
+    await see('latest', row('prod/debian', table('Releases')));
+    assert.equal(await row('', table('Releases')).count(), 1);
+    await follow('Cluster');
     await see('Your roles do not cover this');
     await open('/callback?code=code&state=state');
     await see('not started in this browser');
@@ -293,7 +300,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
   step('a stopped node and one without a quorum show the age of their data', async () => {
     await logIn('wrong', '/');
     await see('malformed');
-    await logIn(cluster.env.LOGGIA_TOKEN, '/');
+    await logIn(cluster.env.LOGGIA_TOKEN, '/cluster');
     await see('Quorum is 2');
     await cluster.stop();
     await see(/The data below is \d+\ss old/);
@@ -302,5 +309,8 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await see('No leader');
     await see('1 of 3');
     await check('partitioned');
+    await follow('Overview');
+    await table('Releases').waitFor();
+    await see('No leader');
   });
 });

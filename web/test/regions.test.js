@@ -42,8 +42,13 @@ story(`${COUNT} regions`, () => cluster.start(), () => {
   step('long lists are paged and can be searched', async () => {
     await follow('Overview');
     await see('site07', table('Live transfers'));
-    assert.deepEqual(await Promise.all(['Live transfers', 'Stores', 'Nodes'].map((name) => row('', table(name)).count())), [1, MAX_ROWS, MAX_ROWS]);
+    await see('Moves to 1.1.0 in 1 region', row('stable', table('Releases')));
+    assert.equal(await row('', table('Live transfers')).count(), 1);
     await check('many-overview');
+    await follow('Cluster');
+    await table('Nodes').waitFor();
+    assert.deepEqual(await Promise.all(['Stores', 'Nodes'].map((name) => row('', table(name)).count())), [MAX_ROWS, MAX_ROWS]);
+    await check('many-cluster');
     await page.getByLabel('Search nodes').fill('site13');
     await gone(row('west', table('Nodes')));
     await see('site13', table('Nodes'));

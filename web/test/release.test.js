@@ -280,14 +280,21 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await see('3 versions');
   });
 
-  step('a mirror imports the vendor’s file', async () => {
-    await cluster.sh('loggia image create prod/upstream');
+  step('a mirror creates its image and imports the vendor’s file', async () => {
     await open('/galleries/prod/mirrors');
     await press('New mirror');
-    await dialog().getByRole('combobox').selectOption('upstream');
-    await fill({ 'disk image': vendorURL('/disk.raw'), 'checksum list': vendorURL('/SHA256SUMS') });
+    await dialog().getByRole('combobox').first().selectOption('debian');
+    await dialog().getByLabel('Name (letters').waitFor({ state: 'hidden' });
+    assert.match(await command(), /^loggia mirror create prod\/debian /);
+    await dialog().getByRole('combobox').first().selectOption('Create a new image');
+    await dialog().getByLabel('Architecture').selectOption('Arm64');
+    await fill({ 'Name (letters': 'upstream', 'disk image': vendorURL('/disk.raw'), 'checksum list': vendorURL('/SHA256SUMS') });
     await check('new-mirror');
-    await submit();
+    await send({ 'Check every': '1s' });
+    await dialog().getByRole('alert').waitFor();
+    await assert.rejects(cluster.api('GET', '/galleries/prod/images/upstream'), /404/);
+    await submit({ 'Check every': '6h' });
+    assert.equal((await cluster.api('GET', '/galleries/prod/images/upstream')).architecture, 'Arm64');
     await see('current', row('upstream'));
     assert.equal((await cluster.api('GET', '/galleries/prod/images/upstream/versions')).value.length, 1);
     await press('Edit', row('upstream'));
@@ -387,17 +394,31 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     assert.deepEqual((await page.locator('main button').allTextContents()).filter((name) => !['Copy', 'Download URL'].includes(name)), []);
   });
 
-  step('a consumer in another tenant lands on what is shared with them', async () => {
+  step('a consumer in another tenant sees, searches and browses what is shared with them', async () => {
     const { id: tenant } = await cluster.api('POST', '/acl/tenants', { name: 'partner' });
     const { id: subscription } = await cluster.api('POST', '/acl/subscriptions', { name: 'apps', tenant });
     const { id } = await cluster.api('POST', '/acl/principals', { kind: 'ServicePrincipal', name: 'consumer', tenant });
     await cluster.api('POST', '/acl/assignments', { principal: id, role: 'Reader', scope: `/subscriptions/${subscription}` });
     await cluster.sh(`loggia share add prod --subscription-ids ${subscription}`);
-    await logIn((await cluster.api('POST', '/tokens', { name: 'consumer', principal: id })).secret, '/');
-    await heading('Shared with you');
+    const { secret } = await cluster.api('POST', '/tokens', { name: 'consumer', principal: id });
+    await logIn(secret, '/');
+    await see('1.1.0', row('stable', table('Releases')));
+    await see('Shared with you', table('Releases'));
+    await check('consumer-overview');
+    await follow('PROD/debian');
+    await see('1.1.0', stable());
+    await see('stable', version('1.1.0'));
+    await check('shared-image');
+    await cluster.sh(`mkdir consumer; cd consumer; LOGGIA_TOKEN=${secret} ${await page.locator('code').textContent()}; cmp disk.raw ../vendor/disk.raw`);
+    await follow('Shared with you');
     await see('stable 1.1.0');
     await check('shared');
-    await page.locator('.card', { hasText: 'debian' }).getByRole('button', { name: 'Download URL' }).first().click();
+    await page.getByLabel('Search all galleries').fill('debian 1.0');
+    await page.keyboard.press('Enter');
+    await follow('PROD/debian/1.0.0');
+    await heading('debian 1.0.0');
+    await check('shared-version');
+    await press('Download URL');
     await press('Create URL');
     assert.ok((await page.request.head(await dialog().getByRole('link').getAttribute('href'))).ok());
   });

@@ -32,7 +32,9 @@ export async function fill(fields) {
 export async function send(fields = {}) {
   await fill(fields);
   const shown = await command();
-  if (shown.startsWith('loggia ')) assert.doesNotMatch(await cluster.sh(`${shown} --help`), /Available Commands/, shown);
+  for (const part of shown.startsWith('loggia ') ? shown.split(' && ') : []) {
+    assert.doesNotMatch(await cluster.sh(`${part} --help`), /Available Commands/, part);
+  }
   await dialog().locator('footer button').last().click();
   return shown;
 }

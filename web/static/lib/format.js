@@ -82,5 +82,14 @@ export function diskName(version, lun) {
 /** @param {Version | VersionRow} version */
 export const versionName = (version) => `${version.gallery}/${version.image}/${version.name}`;
 
+/** Commands name a shared version by its id. @param {Version} version */
+export const cliName = (version) => (version.gallery.includes(':') ? version.id : versionName(version));
+
+/** The name of a shared gallery has neither its kind nor its subscription id. @param {string} gallery */
+export const galleryLabel = (gallery) => gallery.replace(/^(community:|shared:([^-]+-){5})/, '');
+
+/** @param {string[]} names a gallery, and optionally an image and a version or channel */
+export const displayPath = ([gallery, ...rest]) => [galleryLabel(gallery), ...rest].join('/');
+
 /** @param {number[]} values */
 export const sum = (values) => values.reduce((total, value) => total + value, 0);

@@ -5,7 +5,7 @@ export const param = (name) => new URLSearchParams(location.search).get(name) ??
 
 /** @param {Params} params */
 export function queryString(params) {
-  const present = Object.entries(params).filter(([, value]) => value).map(([name, value]) => [name, String(value)]);
+  const present = Object.entries(params).flatMap(([name, values]) => [values].flat().filter(Boolean).map((value) => [name, String(value)]));
   return present.length ? `?${new URLSearchParams(present)}` : '';
 }
 
@@ -25,14 +25,13 @@ export function resourcePath(...names) {
 /** @param {Version | VersionRow} version */
 export const versionPath = (version) => resourcePath(version.gallery, version.image, version.name);
 
-export const refresh = () => dispatchEvent(new Event('refresh'));
+/** Matches the path of a shared or community gallery, which belongs to the catalog. */
+export const SHARED_GALLERY = 'galleries/((?:shared|community)(?::|%3[Aa])[^/]+)';
 
-/** False until the user has left the page on which the console opened. */
-export let navigated = false;
+export const refresh = () => dispatchEvent(new Event('refresh'));
 
 /** @param {string} address */
 export function navigate(address) {
-  navigated = true;
   history.pushState(null, '', address);
   refresh();
 }
@@ -41,7 +40,7 @@ let filterTimer = 0;
 
 /** Changes a filter and returns to the first page. @param {string} name @param {string} value */
 export function setFilter(name, value) {
-  history.replaceState(null, '', withParams({ [name]: value, [`${name}Page`]: '', page: '', before: '' }));
+  history.replaceState(null, '', withParams({ [name]: value, [`${name}Page`]: '', page: '', before: '', after: '' }));
   clearTimeout(filterTimer);
   filterTimer = setTimeout(refresh, 150);
 }

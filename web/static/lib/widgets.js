@@ -1,6 +1,6 @@
 import { ApiError } from './api.js';
 import { byId, h } from './dom.js';
-import { localTime, nameList, number } from './format.js';
+import { count, localTime, nameList, number } from './format.js';
 import { href, resourcePath, withParams } from './route.js';
 
 /** @param {string} address @param {Child} text */
@@ -51,7 +51,7 @@ export function breadcrumbs(...names) {
     names.map((name, i) => h('span', {}, i + 1 < names.length ? link(href(resourcePath(...names.slice(0, i + 1))), name) : name)));
 }
 
-/** @param {string} title @param {Child} actions @param {...Child} content */
+/** @param {Child} title @param {Child} actions @param {...Child} content */
 export function card(title, actions, ...content) {
   return h('section.card', {}, h('header', {}, h('h2', {}, title), h('div.actions', {}, actions)), content);
 }
@@ -114,6 +114,19 @@ export const notAllowed = (action) => empty('Your roles do not cover this', `Ask
 
 /** @param {Tone} tone @param {Child} title @param {...Child} content */
 export const notice = (tone, title, ...content) => h(`div.notice.${tone}`, {}, h('strong', {}, title), h('div', {}, content));
+
+const MAX_PROBLEMS = 6;
+
+/** Folds all but the first few. @param {Child[]} notices absent ones are left out @param {string} whenNone */
+export function problemList(notices, whenNone) {
+  const problems = notices.filter(Boolean);
+  const folded = problems.splice(MAX_PROBLEMS);
+  return h('section.stack', { 'aria-label': 'Problems' }, problems.length ? problems : notice('ok', whenNone),
+    folded.length > 0 && h('details', {}, h('summary', {}, count(folded.length, 'more problem')), h('div.stack', {}, folded)));
+}
+
+/** @param {string} command */
+export const runAdvice = (command) => [' Run ', h('code', {}, command), '.'];
 
 /** The regions that a change leaves without latest or a channel. @param {Warning[]} [all] */
 export const warnings = (all = []) => all.length > 0 && h('div.stack', {}, all.map(({ alias, regions }) =>

@@ -1,11 +1,11 @@
 import { regionNames, v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { bytes, nameList, sum } from '../lib/format.js';
+import { bytes, galleryLabel, nameList, sum } from '../lib/format.js';
 import { filterMenu, noMatches, searchBox, selectField, textField } from '../lib/forms.js';
-import { param, resourcePath, versionPath } from '../lib/route.js';
+import { href, param, resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { badge, button, card, copyable, empty, externalLink, facts, heading, pager, time } from '../lib/widgets.js';
+import { badge, button, card, copyable, empty, externalLink, facts, heading, link, pager, time } from '../lib/widgets.js';
 import { regionsByVersion } from './channels.js';
 
 const PAGE_SIZE = 24;
@@ -16,7 +16,7 @@ export default async function catalog() {
   /** @type {[List<CatalogImage>, string[]]} */
   const [{ value }, regions] =
     await Promise.all([v1(`/catalog/${community ? 'community' : 'shared'}`, { params: { region: param('region') } }), regionNames()]);
-  const images = value.filter((image) => [image.name, galleryName(image), image.publisher, image.offer, image.sku, image.osType]
+  const images = value.filter((image) => [image.name, image.gallery, image.publisher, image.offer, image.sku, image.osType]
     .join(' ').toLowerCase().includes(param('q').trim().toLowerCase()));
   const pages = Math.ceil(images.length / PAGE_SIZE);
   const page = Math.max(1, Math.min(pages, parseInt(param('page')) || 1));
@@ -37,9 +37,6 @@ export default async function catalog() {
   };
 }
 
-/** @param {CatalogImage} image */
-const galleryName = (image) => image.gallery.replace(/^\w+:/, '');
-
 /** @param {CatalogImage} image @param {boolean} community */
 async function imageCard(image, community) {
   const { latest } = image;
@@ -47,7 +44,7 @@ async function imageCard(image, community) {
   const channels = await v1List(`${resourcePath(latest.gallery, latest.image)}/channels`);
   const [disk] = latest.disks ?? [];
   const download = disk && button('Download URL', async () => (await import('./version-actions.js')).createDownloadURL(latest, disk));
-  return card(image.name, [badge('info', `latest ${latest.name}`), download, community && button('Report', () => report(latest))],
+  return card(link(href(resourcePath(image.gallery, image.name)), image.name), [badge('info', `latest ${latest.name}`), download, community && button('Report', () => report(latest))],
     facts({
       'Platform': `${image.osType} · ${image.architecture} · ${image.hyperVGeneration}`,
       'Size': bytes(sum((latest.disks ?? []).map((disk) => disk.size ?? 0))),
@@ -56,7 +53,7 @@ async function imageCard(image, community) {
       'Channels': channels.length > 0 && channels.map(({ name, regions }) =>
         badge('ok', `${name} ${regionsByVersion(regions, 'version').map(({ version }) => version).join(', ')}`)),
       'Identifier': `${image.publisher}:${image.offer}:${image.sku}`,
-      'Gallery': galleryName(image),
+      'Gallery': galleryLabel(image.gallery),
       'Publisher': externalLink(image.publisherUri),
       'Contact': image.publisherContact,
       'Legal agreement': externalLink(image.eula),
@@ -65,7 +62,7 @@ async function imageCard(image, community) {
 }
 
 /** @param {Version} version */
-function report(version) {
+export function report(version) {
   confirmAction({
     title: `Report ${version.image} ${version.name}`,
     text: 'The operators of this cluster receive the report and can quarantine the version.',

@@ -3,6 +3,7 @@ import { count, nameList } from '../lib/format.js';
 import { imageAction } from '../lib/permissions.js';
 import { href, resourcePath } from '../lib/route.js';
 import { badge, button, card, detail, link, table, time } from '../lib/widgets.js';
+import { rolloutView } from './rollout.js';
 
 const actions = () => import('./channel-actions.js');
 
@@ -21,11 +22,15 @@ export function channelsCard(image, channels, page, can) {
   const newest = page.rows.find((version) => !version.revoked && !version.error)?.name;
   const promote = (/** @type {string | undefined} */ channel, /** @type {string | undefined} */ version) => async () =>
     (await actions()).promote(image.gallery, image.name, version, channel);
+  const { rollouts = [] } = page;
+  const rolloutOf = (/** @type {string} */ name) => rollouts.find(({ follow }) => follow.endsWith(`/${name}`));
+  const hosts = (/** @type {string} */ name) => (rollouts.length ? [rolloutView(rolloutOf(name))] : []);
+  /** @type {Child[][]} */
   const rows = channels.map((channel) => {
     const serving = regionsByVersion(channel.regions, 'version');
     return [
       [badge('ok', channel.name), serving.length > 1 && badge('plain', 'staged'), channel.requiredKey && badge('plain', 'signature required')],
-      position(channel), time(channel.updated),
+      position(channel), ...hosts(channel.name), time(channel.updated),
       h('div.actions', {},
         moves && button('Move', promote(channel.name, serving.length > 1 ? serving[0].version : newest)),
         moves && channel.regions.some(canRollBack) &&
@@ -34,14 +39,19 @@ export function channelsCard(image, channels, page, can) {
         can(imageAction(image.name, 'channels/delete')) && button('Remove', async () => (await actions()).deleteChannel(channel), 'danger')),
     ];
   });
-  return (channels.length > 0 || moves && page.versions > 0) &&
+  if (rolloutOf('latest')) {
+    const serving = (page.aliases ?? []).filter(({ name }) => name === 'latest').map(({ version, regions }) =>
+      h('div.wrap', {}, link(href(resourcePath(image.gallery, image.name, version)), version), detail(`in ${count(regions, 'region')}`)));
+    rows.push([badge('info', 'latest'), serving.length ? serving : badge('warn', 'no version'), ...hosts('latest'), '–', '']);
+  }
+  return (rows.length > 0 || moves && page.versions > 0) &&
     card('Channels', moves && button(channels.length ? 'New channel' : 'Promote a version', promote(channels.length ? '' : undefined, newest)),
-      table('Channels', ['Channel', 'Serves', 'Last moved', ''], rows,
+      table('Channels', ['Channel', 'Serves', ...rollouts.length ? ['Hosts'] : [], 'Last moved', ''], rows,
         h('p.hint', {}, 'A channel such as stable names a version that you have tested. You can move it region by region, and roll it back.')));
 }
 
 /** @param {Channel} channel */
-function position({ gallery, image, regions }) {
+export function position({ gallery, image, regions }) {
   const versionLink = (/** @type {string} */ version) => link(href(resourcePath(gallery, image, version)), version);
   const serving = regionsByVersion(regions, 'version');
   const waiting = (/** @type {boolean} */ notTargeted) => regionsByVersion(regions.filter((r) => Boolean(r.notTargeted) === notTargeted), 'pending');

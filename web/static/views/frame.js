@@ -3,16 +3,18 @@ import { request } from '../lib/api.js';
 import { byId, formValues, h, valueOf } from '../lib/dom.js';
 import { duration } from '../lib/format.js';
 import { field, select } from '../lib/forms.js';
-import { href, navigate, param } from '../lib/route.js';
+import { href, navigate, param, SHARED_GALLERY } from '../lib/route.js';
 import { session } from '../lib/session.js';
 import { button, errorNotice, notice } from '../lib/widgets.js';
 
 const SECTIONS = [
   { path: '', label: 'Overview', icon: 'M4 4h6v8H4zM14 4h6v4h-6zM4 16h6v4H4zM14 12h6v8h-6z' },
   { path: 'galleries', label: 'Galleries', icon: 'M12 3l9 5-9 5-9-5zM3 12l9 5 9-5M3 16l9 5 9-5' },
+  { path: 'hosts', label: 'Hosts', icon: 'M4 4h16v7H4zM4 13h16v7H4zM7 7.5h2M7 16.5h2' },
   { path: 'catalog', label: 'Catalog', icon: 'M3 12a9 9 0 1018 0 9 9 0 10-18 0h18M12 3c-5 5-5 13 0 18 5-5 5-13 0-18' },
   { path: 'activity', label: 'Activity', icon: 'M3 12h4l3-8 4 16 3-8h4' },
   { path: 'usage', label: 'Usage', icon: 'M4 20h16M7 16v-5M12 16V5M17 16V8' },
+  { path: 'cluster', label: 'Cluster', icon: 'M9 3h6v6H9zM3 15h6v6H3zM15 15h6v6h-6zM12 9v3M6 15v-3h12v3' },
   { path: 'settings', label: 'Settings', icon: 'M4 7h9M19 7h1M4 17h1M11 17h9M13 7a3 3 0 106 0 3 3 0 10-6 0M5 17a3 3 0 106 0 3 3 0 10-6 0' },
 ];
 
@@ -50,7 +52,7 @@ function searchForm() {
 
 /** @param {Child} content */
 export function frame(content) {
-  const section = location.pathname.split('/')[2];
+  const section = location.pathname.match(`^/ui/${SHARED_GALLERY}`) ? 'catalog' : location.pathname.split('/')[2];
   const subscriptions = select({ onchange: (event) => navigate(href(`/${section}`, { subscription: valueOf(event.target) })) },
     session.subscriptions.map((s) => [s.subscriptionId, s.displayName]), param('subscription'));
   const themes = select({ 'aria-label': 'Theme', onchange: (event) => applyTheme(valueOf(event.target)) },

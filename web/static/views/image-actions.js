@@ -26,6 +26,32 @@ export async function encryptionSets(current) {
   return (current ? [current, ...others] : others).map((id) => [id, lastSegment(id)]);
 }
 
+export const nameField = () =>
+  textField('Name (letters, digits, dots, dashes and underscores)', 'name', { maxlength: 80, pattern: '[A-Za-z0-9][\\w.\\-]*' });
+
+export const platformFields = () => [
+  fieldRow(selectField('Operating system', 'osType', ['Linux', 'Windows']), selectField('Architecture', 'architecture', ['x64', 'Arm64'])),
+  fieldRow(selectField('Firmware', 'hyperVGeneration', [['V2', 'UEFI (V2)'], ['V1', 'BIOS (V1)']]),
+    selectField('State', 'osState', ['Generalized', 'Specialized'])),
+];
+
+/** @param {string} gallery @param {Record<string, string>} values of nameField and platformFields; the others are optional */
+export function createCommand(gallery, { name, description, osType, architecture, hyperVGeneration, osState, publisher, offer, sku, tags = '' }) {
+  return cli('image', 'create', `${gallery}/${name || 'NAME'}`, `--os-type=${osType}`, `--architecture=${architecture}`,
+    `--generation=${hyperVGeneration}`, `--os-state=${osState}`,
+    ...Object.entries({ description, publisher, offer, sku }).map(([flag, text]) => text && `--${flag}=${text}`), ...tagFlags(tags));
+}
+
+/** Creates an image. @param {string} gallery @param {Record<string, string>} values as for createCommand @returns {Promise<Definition>} */
+export function putImage(gallery, { name, description, osType, architecture, hyperVGeneration, osState, publisher, offer, sku, tags = '' }) {
+  return v1(resourcePath(gallery, name), { method: 'PUT', onlyNew: true, body: {
+    description, osType, architecture, hyperVGeneration, osState, tags: changedTags(tags),
+    publisher: publisher || gallery,
+    offer: offer || name.slice(0, MAX_OFFER).replace(/\.+$/, ''),
+    sku: sku || (!offer && name.slice(MAX_OFFER)) || 'default',
+  } });
+}
+
 /** @param {string} gallery */
 export function createImage(gallery) {
   confirmAction({
@@ -33,26 +59,16 @@ export function createImage(gallery) {
     text: 'An image holds the versions of one system. Its platform and identifier cannot change later.',
     verb: 'Create',
     fields: [
-      textField('Name (letters, digits, dots, dashes and underscores)', 'name', { maxlength: 80, pattern: '[A-Za-z0-9][\\w.\\-]*' }),
+      nameField(),
       optionalField('Description', 'description'),
-      fieldRow(selectField('Operating system', 'osType', ['Linux', 'Windows']), selectField('Architecture', 'architecture', ['x64', 'Arm64'])),
-      fieldRow(selectField('Firmware', 'hyperVGeneration', [['V2', 'UEFI (V2)'], ['V1', 'BIOS (V1)']]),
-        selectField('State', 'osState', ['Generalized', 'Specialized'])),
+      platformFields(),
       moreOptions(fieldRow(optionalField('Publisher', 'publisher', { placeholder: gallery }),
         optionalField('Offer', 'offer', { placeholder: 'The name' }), optionalField('SKU', 'sku', { placeholder: 'default' })), tagsField()),
     ],
-    command: ({ name, description, osType, architecture, hyperVGeneration, osState, publisher, offer, sku, tags }) =>
-      cli('image', 'create', `${gallery}/${name || 'NAME'}`, `--os-type=${osType}`, `--architecture=${architecture}`,
-        `--generation=${hyperVGeneration}`, `--os-state=${osState}`,
-        ...Object.entries({ description, publisher, offer, sku }).map(([flag, text]) => text && `--${flag}=${text}`), ...tagFlags(tags)),
-    run: async ({ name, publisher, offer, sku, tags, ...body }) => {
-      const identifier = {
-        publisher: publisher || gallery,
-        offer: offer || name.slice(0, MAX_OFFER).replace(/\.+$/, ''),
-        sku: sku || (!offer && name.slice(MAX_OFFER)) || 'default',
-      };
-      await v1(resourcePath(gallery, name), { method: 'PUT', onlyNew: true, body: { ...body, ...identifier, tags: changedTags(tags) } });
-      navigate(href(resourcePath(gallery, name)));
+    command: (values) => createCommand(gallery, values),
+    run: async (values) => {
+      await putImage(gallery, values);
+      navigate(href(resourcePath(gallery, values.name)));
     },
   });
 }

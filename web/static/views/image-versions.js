@@ -6,7 +6,7 @@ import { versionAction } from '../lib/permissions.js';
 import { matrixCell, regionColumns, replicationSummary } from '../lib/progress.js';
 import { href, refresh, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { button, card, detail, empty, link, pager, table, time } from '../lib/widgets.js';
+import { button, card, detail, empty, link, pager, prose, table, time } from '../lib/widgets.js';
 import { aliasBadge, stateBadges, useSummary } from './version-badges.js';
 
 /** The selection survives paging and searching within one image. */
@@ -29,7 +29,8 @@ export function versionsCard(image, page, locks, can) {
         (page.aliases ?? []).map(({ name, ...alias }) => alias.version === version.name && !(regions && name === 'latest') &&
           aliasBadge(name, alias.regions, version.regions)),
         stateBadges({ ...version, locked: locks.some((lock) => lock.id.includes(`/versions/${version.name}/`)) })),
-      detail(version.size > 0 && `${bytes(version.size)} · `, time(version.published)))),
+      detail(version.size > 0 && `${bytes(version.size)} · `, time(version.published), version.publisher && ` by ${version.publisher}`),
+      version.tags && prose(version.tags.map((tag) => h('span.tag', {}, tag)), version.moreTags && h('span.detail', {}, `+${version.moreTags}`)))),
     ...(regions?.map((region) => (version.importing || version.error ? replicationSummary(version) : matrixCell(version, region)))
       ?? [replicationSummary(version)]),
     useSummary(version),

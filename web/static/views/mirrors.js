@@ -1,8 +1,8 @@
-import { v1, v1List } from '../lib/api.js';
+import { ApiError, v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
-import { h } from '../lib/dom.js';
+import { h, valueOf } from '../lib/dom.js';
 import { ago, parsePeriod, period } from '../lib/format.js';
-import { checkbox, fieldRow, optionalField, periodField, selectField, textArea, textField } from '../lib/forms.js';
+import { checkbox, field, fieldRow, optionalField, periodField, select, textArea, textField } from '../lib/forms.js';
 import { listCard } from '../lib/paging.js';
 import { imageAction } from '../lib/permissions.js';
 import { href, resourcePath } from '../lib/route.js';
@@ -10,6 +10,9 @@ import { cli } from '../lib/session.js';
 import { badge, button, detail, empty, link, prose } from '../lib/widgets.js';
 import { imageNames } from './feeds.js';
 import { galleryHeader, loadGallery } from './gallery.js';
+import { createCommand, nameField, platformFields, putImage } from './image-actions.js';
+
+const NEW_IMAGE = '';
 
 /** @type {Record<string, Tone>} */
 const TONES = { checking: 'info', importing: 'info', current: 'ok', failing: 'bad', waiting: 'warn' };
@@ -46,28 +49,42 @@ export default async function mirrorsView(name) {
         h('div.actions', {}, may('sync/action') && button('Check now', () => sync(mirror)),
           may('write') && button('Edit', () => edit(name, [], mirror)), may('delete') && button('Remove', () => remove(mirror), 'danger')),
       ],
-      actions: may('write') && button('New mirror', () => create(name, mirrors), 'primary'),
+      actions: may('write') && button('New mirror', () => create(name, mirrors, can(imageAction('', 'write'))), 'primary'),
       whenEmpty: empty('No mirrors', 'A mirror imports each new build of a vendor’s image as a version.'),
     })],
   };
 }
 
-/** @param {string} gallery @param {Mirror[]} mirrors */
-async function create(gallery, mirrors) {
+/** @param {string} gallery @param {Mirror[]} mirrors @param {boolean} mayCreateImage */
+async function create(gallery, mirrors, mayCreateImage) {
   const images = (await imageNames(gallery)).filter((name) => !mirrors.some(({ image }) => image === name));
-  if (!images.length) throw new Error('Create an image for the mirror first. Each image can have one mirror.');
-  edit(gallery, images);
+  if (!images.length && !mayCreateImage) throw new Error('Ask an owner to create an image for the mirror. Each image can have one mirror.');
+  edit(gallery, mayCreateImage ? [NEW_IMAGE, ...images] : images);
+}
+
+/** A menu of images, with the fields of a new one while that is selected. @param {string[]} images */
+function imageFields(images) {
+  const definition = h('fieldset', { 'aria-label': 'New image' }, nameField(), platformFields());
+  const choose = (/** @type {string} */ image) => ['hidden', 'disabled'].forEach((name) => definition.toggleAttribute(name, image !== NEW_IMAGE));
+  choose(images[0]);
+  const menu = select({ name: 'image', oninput: (event) => choose(valueOf(event.target)) }, images.map((name) => [name, name || 'Create a new image']));
+  return [field('Image', menu), definition];
 }
 
 /** @param {string} gallery @param {string[]} images to choose from @param {Mirror} [mirror] */
 function edit(gallery, images, mirror) {
+  /** Images that this dialog has created, for another attempt. @type {Map<string, Definition>} */
+  const created = new Map();
+  /** A refused mirror leaves no image, unless the user may not delete it. @param {string} name */
+  const removeCreated = (name) => created.has(name) &&
+    v1(resourcePath(gallery, name), { method: 'DELETE', etag: created.get(name)?.etag }).then(() => created.delete(name), () => false);
   confirmAction({
     title: mirror ? `Edit the mirror of ${gallery}/${mirror.image}` : `New mirror in ${gallery}`,
     text: 'Versions are added with your rights and the image’s defaults. Both origins must be in the nodes’ imports.allow. ' +
       'In their paths, * matches any part of a name, and the highest match wins.',
     verb: 'Save',
     fields: [
-      !mirror && selectField('Image', 'image', images),
+      !mirror && imageFields(images),
       textField('URL of the disk image', 'url', { type: 'url', value: mirror?.url }),
       optionalField('URL of its checksum list', 'checksums', { type: 'url', value: mirror?.checksums, placeholder: 'https://…/SHA512SUMS' }),
       fieldRow(periodField('Check every', 'interval', { required: true, value: period(mirror?.intervalSeconds ?? 6 * 3600) }),
@@ -75,14 +92,24 @@ function edit(gallery, images, mirror) {
       textArea('The vendor’s PGP public keys, to require a signature', 'keyring', mirror?.keyring),
       Boolean(mirror?.keyring) && checkbox('Remove the keys and stop checking signatures', 'removeKeyring'),
     ],
-    command: ({ image = mirror?.image, url, checksums, interval, member, keyring, removeKeyring }) => cli('mirror', 'create', `${gallery}/${image}`,
-      `--url=${url || 'URL'}`, checksums && `--checksums=${checksums}`, `--interval=${interval}`, member && `--member=${member}`,
-      removeKeyring ? '--remove-keyring' : keyring && '--keyring=vendor.asc',
-      Boolean(mirror?.location) && `--location=${mirror?.location}`),
-    run: ({ image, interval, keyring, removeKeyring, ...settings }) => v1(mirrorPath(gallery, mirror?.image ?? image), {
-      method: 'PUT',
-      body: { ...settings, ...(removeKeyring ? { removeKeyring: true } : { keyring }), intervalSeconds: parsePeriod(interval), location: mirror?.location },
-    }),
+    command: (values) => {
+      const { image = mirror?.image, name, url, checksums, interval, member, keyring, removeKeyring } = values;
+      const command = cli('mirror', 'create', `${gallery}/${image || name || 'NAME'}`,
+        `--url=${url || 'URL'}`, checksums && `--checksums=${checksums}`, `--interval=${interval}`, member && `--member=${member}`,
+        removeKeyring ? '--remove-keyring' : keyring && '--keyring=vendor.asc',
+        Boolean(mirror?.location) && `--location=${mirror?.location}`);
+      return image === NEW_IMAGE ? `${createCommand(gallery, values)} && ${command}` : command;
+    },
+    run: async (values) => {
+      const { image, name, url, checksums, member, interval, keyring, removeKeyring } = values;
+      if (image === NEW_IMAGE && !created.has(name)) created.set(name, await putImage(gallery, values));
+      const body = { url, checksums, member, ...(removeKeyring ? { removeKeyring: true } : { keyring }),
+        intervalSeconds: parsePeriod(interval), location: mirror?.location };
+      await v1(mirrorPath(gallery, mirror?.image ?? (image || name)), { method: 'PUT', body }).catch(async (error) => {
+        if (error instanceof ApiError && error.status >= 400 && error.status < 500) await removeCreated(name);
+        throw error;
+      });
+    },
   });
 }
 

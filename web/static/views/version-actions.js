@@ -1,13 +1,14 @@
 import { v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { diskName, versionName } from '../lib/format.js';
+import { cliName, diskName, versionName } from '../lib/format.js';
 import { checkbox, selectField, textField } from '../lib/forms.js';
 import { imageAction, versionAction } from '../lib/permissions.js';
 import { versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { changedTags, tagFlags, tagsField } from '../lib/tags.js';
-import { button, copyable, detail, notice, time, warnings } from '../lib/widgets.js';
+import { button, copyable, detail, errorNotice, notice, time, warnings } from '../lib/widgets.js';
+import { holdersNotice } from './holders.js';
 import { changedEndOfLife, endOfLifeField, endOfLifeFlag } from './image-actions.js';
 
 /** @param {Version} version @param {Replica[]} replicas @param {Can} can */
@@ -80,13 +81,16 @@ function editVersion(version) {
 
 /** @param {Version} version */
 async function revoke(version) {
-  const lost = warnings(await v1List(`${versionPath(version)}/impact`));
+  const [lost, held] = await Promise.all([
+    v1List(`${versionPath(version)}/impact`).then(warnings),
+    holdersNotice(version, 'Each agent withdraws it at its next contact. Running VMs are not stopped.').catch(errorNotice),
+  ]);
   confirmAction({
     title: `Revoke ${versionName(version)}`,
     text: 'All new downloads are refused, and latest and channels move back. The data is kept, and you can undo this.',
     verb: 'Revoke',
     danger: true,
-    fields: [lost, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
+    fields: [lost, held, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
     command: ({ reason }) => cli('version', 'revoke', versionName(version), `--reason=${reason || 'TEXT'}`),
     run: async (body) => {
       /** @type {{unconfirmedRegions?: string[]}} */
@@ -111,7 +115,6 @@ function undoRevocation(version) {
 /** @param {Version} version @param {Disk} disk */
 export function createDownloadURL(version, { lun }) {
   const disk = lun < 0 ? 'os' : String(lun);
-  const name = version.gallery.includes(':') ? version.id : versionName(version); // a shared version is named by its id
   confirmAction({
     title: `Download URL: ${diskName(version, lun)} of ${version.image} ${version.name}`,
     text: 'Anyone who has the URL can download this disk until the URL expires.',
@@ -121,7 +124,7 @@ export function createDownloadURL(version, { lun }) {
       selectField('Format', 'format', version.application ? ['raw'] : ['raw', 'qcow2', 'vhd']),
       selectField('Valid for', 'hours', [['1', '1 hour'], ['24', '1 day'], ['168', '7 days']]),
     ],
-    command: ({ format, hours }) => cli('url', name, '--disk', disk, '--format', format, '--ttl', `${hours}h`),
+    command: ({ format, hours }) => cli('url', cliName(version), '--disk', disk, '--format', format, '--ttl', `${hours}h`),
     run: async ({ format, hours }) => {
       /** @type {{url: string, file: string, expires: string}} */
       const { url, file, expires } =

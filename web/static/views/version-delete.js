@@ -5,6 +5,7 @@ import { count, nameList, versionName } from '../lib/format.js';
 import { href, navigate, resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { bar, detail, notice, warnings } from '../lib/widgets.js';
+import { holdersNotice, KEPT_ON_HOSTS, selectionHoldersNotice } from './holders.js';
 
 /** @param {string} name of the gallery */
 async function permanence(name) {
@@ -24,7 +25,7 @@ export async function deleteVersion(version) {
     verb: 'Delete',
     danger: true,
     command: () => cli('version', 'delete', versionName(version)),
-    preview: async () => warnings(await v1List(`${versionPath(version)}/impact`)),
+    preview: () => Promise.all([v1List(`${versionPath(version)}/impact`).then(warnings), holdersNotice(version, KEPT_ON_HOSTS)]),
     run: async () => {
       await v1(versionPath(version), { method: 'DELETE', etag: version.etag });
       navigate(href(resourcePath(version.gallery, version.image)));
@@ -51,6 +52,7 @@ export async function deleteVersions(image, names, { aliases = [] }, onDeleted) 
     verb: 'Delete',
     danger: true,
     command: () => `for v in ${names.join(' ')}; do ${cli('version', 'delete')} ${image.gallery}/${image.name}/"$v"; done`,
+    preview: () => selectionHoldersNotice(image, names),
     run: async (_, { report, signal }) => {
       const refused = [];
       for (const [i, name] of names.entries()) {

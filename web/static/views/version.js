@@ -1,6 +1,6 @@
 import { v1, v1List } from '../lib/api.js';
 import { h } from '../lib/dom.js';
-import { ago, bytes, count, diskName, lastSegment, number, sum, versionName } from '../lib/format.js';
+import { ago, bytes, cliName, count, diskName, lastSegment, number, sum, versionName } from '../lib/format.js';
 import { listCard } from '../lib/paging.js';
 import { permissions } from '../lib/permissions.js';
 import { progressView, refreshSecondsFor } from '../lib/progress.js';
@@ -57,7 +57,7 @@ export default async function versionView(...names) {
 }
 
 /** @param {Version} version @param {Signature[]} signatures @param {ManagementLock[]} [locks] */
-function badges(version, signatures, locks = []) {
+export function badges(version, signatures, locks = []) {
   const targets = version.targetRegions.length;
   return [
     version.latestIn && aliasBadge('latest', version.latestIn.length, targets),
@@ -120,7 +120,7 @@ function scriptsCard({ install, update, remove, rerunAfterReboot }, actions) {
 }
 
 /** @param {Version} version */
-function disksCard(version) {
+export function disksCard(version) {
   const { application: app } = version;
   const rows = (version.disks ?? []).map((disk) => [
     [diskName(version, disk.lun), app && detail(disk.lun === 0 ? app.packageFileName : app.configFileName)],
@@ -128,7 +128,7 @@ function disksCard(version) {
     [h('code', { title: disk.root }, disk.root?.slice(0, 24)), disk.sha256 && detail(`SHA-256 ${disk.sha256}`)],
     !version.revocation && button('Download URL', () => createDownloadURL(version, disk)),
   ]);
-  const [name, title] = [versionName(version), app ? 'Files' : 'Disks'];
+  const [name, title] = [cliName(version), app ? 'Files' : 'Disks'];
   return rows.length > 0 && card(title, '', table(title, [app ? 'File' : 'Disk', 'Size', 'Content digest', ''], rows),
     !version.revocation && copyable(app ? cli('app', 'pull', name, '-o', 'package') : cli('pull', name, '-o', 'disk.raw')));
 }

@@ -1,0 +1,117 @@
+// The nodes and stores of the cluster, and their problems. They need a role at the scope /.
+import { v1 } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { bytes, count, sum } from '../lib/format.js';
+import { listCard } from '../lib/paging.js';
+import { permissions } from '../lib/permissions.js';
+import { badge, bar, detail, empty, heading, notAllowed, notice, problemList, runAdvice, tiles } from '../lib/widgets.js';
+
+const READ_STATUS = 'Loggia.Cluster/status/read';
+const LOW_SPACE = 0.1;
+
+/** @typedef {Status & {voters: string[], reachable: number, quorum: number}} Cluster */
+
+/** @returns {Promise<View>} */
+export default async function clusterView() {
+  const cluster = await loadCluster();
+  return {
+    title: 'Cluster',
+    content: [
+      heading('Cluster', ''),
+      cluster
+        ? [problemList(clusterProblems(cluster), 'No problems with nodes or stores'), summary(cluster), stores(cluster), nodes(cluster)]
+        : h('div.card', {}, notAllowed(`${READ_STATUS} at the scope /`)),
+    ],
+  };
+}
+
+/** Returns undefined if the user may not read it. */
+export async function loadCluster() {
+  const can = await permissions('');
+  if (!can(READ_STATUS)) return undefined;
+  /** @type {Status} */
+  const status = await v1('/status', { params: { versions: 'none' } });
+  /** @type {List<{id: string, voter: boolean}>} */
+  const peers = can('Loggia.Cluster/raft/peers/read')
+    ? await v1('/raft/peers')
+    : { value: status.members.map(({ id, seat }) => ({ id, voter: seat === 'voter' })) }; // a promotion may be pending
+  const voters = peers.value.filter((peer) => peer.voter).map((peer) => peer.id);
+  const reachable = status.members.filter((member) => voters.includes(member.id) && member.gossip === 'alive').length;
+  return { ...status, voters, reachable, quorum: Math.floor(voters.length / 2) + 1 };
+}
+
+/** @param {Store} store */
+const freeFraction = ({ totalBytes, freeBytes = 0 }) => (totalBytes ? freeBytes / totalBytes : 1);
+
+/** @param {Cluster} cluster @param {(problem: Problem) => boolean} [shown] selects among the findings of loggia status */
+export function clusterProblems({ leader, members, regions, voters, quorum, problems = [] }, shown = ({ check }) => !['latest', 'mirror'].includes(check)) {
+  return [
+    !leader && notice('bad', 'No leader',
+      `Changes need ${quorum} of ${count(voters.length, 'voter')}. Start the stopped nodes or repair the network.`),
+    ...members.map((member) => member.gossip !== 'alive' &&
+      notice('bad', `Node ${member.address} in ${member.region} is unreachable`, 'Check its process and its network.')),
+    ...regions.flatMap((region) => [...region.stores.map((store) => storeProblem(region, store)), scrubProblem(region)]),
+    ...problems.map((problem) => shown(problem) &&
+      notice(problem.severity === 'failed' ? 'bad' : 'warn', `${problem.subject}: ${problem.detail}`, problem.advice)),
+  ];
+}
+
+/** @param {Region} region @param {Store} store */
+function storeProblem(region, store) {
+  const name = `Store ${region.name}/${store.name}`;
+  if (store.state !== 'ok') return notice('bad', `${name} is ${store.state}`, detail(store.reason), runAdvice('loggia store list'));
+  return freeFraction(store) < LOW_SPACE &&
+    notice('warn', `${name} is nearly full`, `${bytes(store.freeBytes)} is free. Delete old versions or add a store.`);
+}
+
+/** @param {Region} region */
+function scrubProblem({ name, check }) {
+  if (!check || !(check.failed || check.lost || check.damaged)) return undefined;
+  return notice('warn', `The last scrub of ${name} ${check.failed ? 'failed' : 'found missing or corrupt objects'}`,
+    detail(check.message), `It repaired ${count(check.repaired, 'replica')}.`, runAdvice(`loggia region show ${name}`));
+}
+
+/** @param {Cluster} cluster */
+function summary({ regions, members, voters, reachable, quorum }) {
+  const leader = members.find((member) => member.leader);
+  return tiles(
+    ['Regions', regions.length, `${count(members.length, 'node')}, ${count(sum(regions.map((r) => r.stores.length)), 'store')}`],
+    ['Leader', leader?.region ?? 'None', leader?.address],
+    ['Voters reachable', `${reachable} of ${voters.length}`, `Quorum is ${quorum}`]);
+}
+
+/** Stores that need attention come first. @param {Cluster} cluster */
+function stores({ regions }) {
+  const urgency = (/** @type {Store} */ store) => (store.state === 'ok' ? Number(freeFraction(store) < LOW_SPACE) : 2);
+  return listCard({
+    title: 'Stores',
+    columns: ['Region', 'Store', 'Zone', 'Class', 'State', 'Space'],
+    items: regions.flatMap((region) => region.stores.map((store) => ({ ...store, region: region.name }))).sort((a, b) => urgency(b) - urgency(a)),
+    texts: (store) => [store.region, store.name, store.zone, store.state],
+    row: (store) => [
+      store.region, store.name, store.zone ?? '–', `${store.class}, ${store.kind}`,
+      [badge(store.state === 'ok' ? 'ok' : 'bad', store.state), store.draining && badge('warn', 'draining')],
+      store.totalBytes
+        ? [bar(freeFraction(store) < LOW_SPACE ? 'warn' : 'info', 'Used space', 1 - freeFraction(store)),
+          detail(`${bytes(store.freeBytes)} free of ${bytes(store.totalBytes)}`)]
+        : detail('Not reported'),
+    ],
+    whenEmpty: empty('No stores', 'Add one under stores: in the configuration of a node.'),
+  });
+}
+
+/** Unreachable nodes come first, then voters. @param {Cluster} cluster */
+function nodes({ members, voters, node }) {
+  const rank = (/** @type {Member} */ member) => (member.gossip === 'alive' ? Number(voters.includes(member.id)) : 2);
+  return listCard({
+    title: 'Nodes',
+    columns: ['Region', 'Address', 'Zone', 'Role', 'State', 'Version'],
+    items: members.toSorted((a, b) => rank(b) - rank(a)),
+    texts: (member) => [member.region, member.address, member.zone, member.version],
+    row: (member) => [
+      member.region, [member.address, ' ', member.id === node && badge('plain', 'this node')], member.zone ?? '–',
+      [voters.includes(member.id) ? 'voter ' : 'non-voter ', member.leader && badge('info', 'leader')],
+      member.gossip === 'alive' ? badge('ok', 'alive') : badge('bad', 'unreachable'), member.version,
+    ],
+  });
+}

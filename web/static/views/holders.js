@@ -1,0 +1,34 @@
+// Says how many hosts hold a version, before it is revoked or deleted.
+import { v1 } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { count, number } from '../lib/format.js';
+import { resourcePath } from '../lib/route.js';
+import { notice } from '../lib/widgets.js';
+
+export const KEPT_ON_HOSTS = 'Deletion does not withdraw a version from hosts. Revocation does.';
+
+/** @param {...string} names gallery, image and optionally version @returns {Promise<Holders>} */
+const holders = (...names) => v1(`${resourcePath(...names)}/hosts`);
+
+/** @param {Holders} holders @param {string} what */
+const holdText = ({ hosts }, what) => `${count(hosts, 'host')} ${hosts === 1 ? 'holds' : 'hold'} ${what}`;
+
+/** @param {Holders} holders */
+const useText = ({ current, offline }) => `It is current on ${current ? number(current) : 'none'}.` +
+  (offline ? ` ${count(offline, 'host')} ${offline === 1 ? 'is' : 'are'} offline.` : '');
+
+/** @param {Version} version @param {string} consequence */
+export async function holdersNotice({ gallery, image, name }, consequence) {
+  const found = await holders(gallery, image, name);
+  return found.hosts > 0 && notice('warn', holdText(found, 'this version'), `${useText(found)} ${consequence}`);
+}
+
+/** @param {Definition} image @param {string[]} versions */
+export async function selectionHoldersNotice({ gallery, name }, versions) {
+  const lines = [];
+  for (const version of (await holders(gallery, name)).hosts > 0 ? versions : []) {
+    const found = await holders(gallery, name, version).catch(() => undefined); // someone else may have deleted it
+    if (found?.hosts) lines.push(h('div', {}, `${holdText(found, version)}. ${useText(found)}`));
+  }
+  return lines.length > 0 && notice('warn', 'Some are on hosts', lines, KEPT_ON_HOSTS);
+}
