@@ -46,7 +46,7 @@ func replaceVersion(v *gallery.ImageVersion, in v1.Version) error {
 func replaceSources(v *gallery.ImageVersion, in v1.Version) error {
 	if len(in.Disks) > 0 {
 		v.Disks = each(in.Disks, func(d v1.Disk) gallery.VersionDisk {
-			return gallery.VersionDisk{LUN: d.LUN, Disk: gallery.DiskID(d.Disk)}
+			return gallery.VersionDisk{LUN: d.LUN, Disk: gallery.DiskID(d.Disk), HostCaching: d.HostCaching}
 		})
 	}
 	var imports []gallery.DiskImport

@@ -142,7 +142,8 @@ type Disk struct {
 	Root   string `json:"root,omitempty"`   // identity of the content
 	SHA256 string `json:"sha256,omitempty"` // digest of the whole disk, if the publisher supplied or requested one
 
-	Encrypted bool `json:"encrypted,omitempty"` // read-only
+	Encrypted   bool   `json:"encrypted,omitempty"`   // read-only
+	HostCaching string `json:"hostCaching,omitempty"` // write-only and immutable: None (default), ReadOnly or ReadWrite
 }
 
 // Import is a disk that a node fetches for a version. A PUT gives its URI. Responses omit that, because it may hold a

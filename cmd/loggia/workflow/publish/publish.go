@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 
 	"loggia/api/client"
 	"loggia/api/v1"
@@ -41,12 +42,15 @@ type Request struct {
 	SHA256  bool
 }
 
-// Source is one local disk of a version.
+// Source is one disk of a version.
 type Source struct {
 	LUN  int
 	Path string
 	Disk localimage.Disk
 	Root string // if known, the manifest root that Disk must have
+
+	HostCaching string      // default: None
+	Remote      *RemoteDisk // in place of Disk, for Publish only; Path is then only a label
 }
 
 // Publish uploads the sources and creates the version. It does not wait for replication.
@@ -56,7 +60,7 @@ func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
 	if err == nil {
 		v, err = p.create(ctx, v, request, r)
 	}
-	if errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition) {
+	if (errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition)) && !hasRemote(r.Sources) {
 		v, err = alreadyPublished(ctx, p.Client, r.Version, r.Sources)
 	}
 	if err != nil {
@@ -93,7 +97,17 @@ func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRe
 			return v, &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Resource: s.Path,
 				Message: fmt.Sprintf("its content has the digest %s instead of %s, so no version was created", done.Root, s.Root)}
 		}
-		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk})
+		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk, HostCaching: s.HostCaching})
+	}
+	created, err := p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
+	if !errors.Is(err, gallery.ErrInvalid) || !strings.Contains(err.Error(), `unknown field "hostCaching"`) {
+		return created, err
+	}
+	if p.Warn != nil {
+		p.Warn(v.Name + ": hostCaching is not kept, because the cluster runs an earlier release")
+	}
+	for i := range v.Disks {
+		v.Disks[i].HostCaching = ""
 	}
 	return p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
 }

@@ -18,13 +18,12 @@ import (
 // uploadFile returns the path that stores the upload id of an interrupted publish of this file. It returns "" for a
 // pipe or block device: changes to those cannot be detected, so a resumed publish could mix old and new data.
 func uploadFile(s Source, target string) (string, error) {
+	if s.Remote != nil {
+		return uploadFileFor(fmt.Sprintf("%s\n%s\n%d", s.Remote.Identity, target, s.LUN))
+	}
 	stamp := s.Disk.Stamp()
 	if stamp.Size == 0 || stamp.Changed.IsZero() { // without a change time, another file can have the same stamp
 		return "", nil
-	}
-	dir, err := userdir.State()
-	if err != nil {
-		return "", fmt.Errorf("directory for resume state: %w", err)
 	}
 	path, err := filepath.Abs(s.Path)
 	if err != nil {
@@ -32,7 +31,15 @@ func uploadFile(s Source, target string) (string, error) {
 	}
 	what := fmt.Sprintf("%s\n%d %d %d %d %d\n%s\n%d", path, stamp.Device, stamp.Inode, stamp.Size, stamp.Modified.UnixNano(), stamp.Changed.UnixNano(),
 		target, s.LUN)
-	sum := sha256.Sum256([]byte(what + s.Disk.Variant()))
+	return uploadFileFor(what + s.Disk.Variant())
+}
+
+func uploadFileFor(key string) (string, error) {
+	dir, err := userdir.State()
+	if err != nil {
+		return "", fmt.Errorf("directory for resume state: %w", err)
+	}
+	sum := sha256.Sum256([]byte(key))
 	return filepath.Join(dir, "uploads", hex.EncodeToString(sum[:16])), nil
 }
 

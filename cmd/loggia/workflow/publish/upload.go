@@ -36,14 +36,27 @@ type upload struct {
 
 // open returns the request that starts or resumes the upload. With restart, it gets a new id.
 func (u upload) open(_ context.Context, restart bool) (r v1.UploadRequest, err error) {
-	r = u.request
+	r, err = u.resumeRequest(restart)
 	r.Size = u.source.Disk.Size()
+	return r, err
+}
+
+// resumeRequest is open without the size.
+func (u upload) resumeRequest(restart bool) (r v1.UploadRequest, err error) {
+	r = u.request
 	r.ID, err = uploadID(u.source, r.Target+r.EncryptionSet, u.fresh || restart)
 	return r, err
 }
 
 // send uploads one disk. After an error, the result still has the id of an upload that was opened.
 func (p Publisher) send(ctx context.Context, u upload) (v1.Upload, error) {
+	if u.source.Remote != nil {
+		return p.sendRemote(ctx, u)
+	}
+	return p.sendDisk(ctx, u)
+}
+
+func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 	var id string
 	open := func(ctx context.Context, restart bool) (v1.UploadRequest, error) {
 		r, err := u.open(ctx, restart)
@@ -53,6 +66,9 @@ func (p Publisher) send(ctx context.Context, u upload) (v1.Upload, error) {
 	tracker, nodes := p.Track(u.name, u.source.Path), known.NewRecorder()
 	o := transferOptions()
 	o.SHA256, o.Early, o.Nodes, o.Progress = u.sha256, earlySpans, nodes.Put, tracker.Progress
+	if u.source.Remote != nil {
+		o.Early, o.Workers = 0, remoteWorkers // early spans would be downloaded twice
+	}
 	done, result, err := p.Client.PublishDisk(ctx, open, u.source.Disk, o, tracker.Note)
 	tracker.Done(result, err)
 	if err != nil {
