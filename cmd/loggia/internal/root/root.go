@@ -22,6 +22,7 @@ import (
 	"loggia/cmd/loggia/internal/hostcmd"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/logincmd"
+	"loggia/cmd/loggia/internal/migratecmd"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/pullcmd"
@@ -100,6 +101,7 @@ func commands(env *cli.Env) []*cobra.Command {
 		gallerycmd.Lock(env),
 		hostcmd.Host(env),
 		logincmd.Context(env), logincmd.Login(env), logincmd.Logout(env.Conn), logincmd.Whoami(env), logincmd.UI(env),
+		migratecmd.Migrate(env),
 		publishcmd.Publish(env), publishcmd.Import(env), publishcmd.Mirror(env), publishcmd.Upload(env),
 		pullcmd.Pull(env), pullcmd.Verify(env), pullcmd.NBD(env),
 		servercmd.Init(env.UI), servercmd.Server(env), servercmd.Config(env.UI), servercmd.Dev(env),

@@ -1,0 +1,300 @@
+package migrate
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/google/uuid"
+
+	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/backoff"
+	"loggia/internal/textinput"
+)
+
+// Limits of the calls to Azure Resource Manager.
+const (
+	requestTimeout   = 2 * time.Minute
+	operationTimeout = time.Hour
+	maxTries         = 8
+	maxRetryAfter    = 10 * time.Minute
+	maxResponse      = 32 << 20
+	maxPages         = 10_000
+)
+
+// caVariable names a file with further CA certificates. az reads the same variable.
+const caVariable = "REQUESTS_CA_BUNDLE"
+
+// Azure calls the Resource Manager of one subscription with the login of az. It is not safe for concurrent use.
+type Azure struct {
+	login    *azLogin
+	endpoint *url.URL
+	roots    *x509.CertPool // nil: the system's
+	http     *http.Client
+	agent    string
+}
+
+// Connect asks az for its active cloud. agent is the User-Agent.
+func Connect(ctx context.Context, subscription, agent string) (*Azure, error) {
+	id, err := uuid.Parse(subscription)
+	if err != nil {
+		return nil, clierr.Usagef("--subscription: %.80q: must be the id of an Azure subscription; see az account list", subscription)
+	}
+	a := &Azure{login: &azLogin{run: runAz, subscription: id.String()}, agent: agent}
+	endpoint, err := a.login.endpoint(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if a.endpoint, err = url.Parse(endpoint); err != nil || a.endpoint.Scheme != "https" || a.endpoint.Host == "" {
+		return nil, fmt.Errorf("the Resource Manager endpoint of az is %.200q, not an https URL; see az cloud show", endpoint)
+	}
+	if a.roots, err = trustedRoots(os.Getenv(caVariable)); err != nil {
+		return nil, clierr.Usagef("%s: %w", caVariable, err)
+	}
+	a.http = newHTTPClient(&http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute,
+		TLSClientConfig: &tls.Config{RootCAs: a.roots, MinVersion: tls.VersionTLS12}})
+	return a, nil
+}
+
+// newHTTPClient follows no redirects, so that the token stays with the endpoint.
+func newHTTPClient(transport http.RoundTripper) *http.Client {
+	return &http.Client{Transport: transport, Timeout: requestTimeout,
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+}
+
+func trustedRoots(file string) (*x509.CertPool, error) {
+	if file == "" {
+		return nil, nil
+	}
+	pem, err := textinput.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	roots, err := x509.SystemCertPool()
+	if err != nil {
+		roots = x509.NewCertPool()
+	}
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("%s contains no certificate", file)
+	}
+	return roots, nil
+}
+
+// Close ends idle connections.
+func (a *Azure) Close() { a.http.CloseIdleConnections() }
+
+// azureError is an error response or a failed operation. It has no gallery.Kind, which would blame the destination.
+type azureError struct {
+	Code, Message string
+	status        int // 0 for an operation
+}
+
+func (e *azureError) Error() string {
+	return fmt.Sprintf("Azure: %s: %.1000s", cmp.Or(e.Code, fmt.Sprint("HTTP status ", e.status)), e.Message)
+}
+
+func statusOf(err error) int {
+	if e, ok := errors.AsType[*azureError](err); ok {
+		return e.status
+	}
+	return 0
+}
+
+type response struct {
+	status int
+	header http.Header
+	body   []byte
+}
+
+func (r response) decode(out any) error {
+	if err := json.Unmarshal(r.body, out); err != nil {
+		return fmt.Errorf("unexpected response from Azure: %w", err)
+	}
+	return nil
+}
+
+func (r response) retryAfter(fallback time.Duration) time.Duration {
+	text := r.header.Get("Retry-After")
+	if seconds, err := strconv.ParseInt(text, 10, 32); err == nil {
+		fallback = time.Duration(seconds) * time.Second
+	} else if at, err := http.ParseTime(text); err == nil {
+		fallback = time.Until(at)
+	}
+	return min(max(fallback, time.Second), maxRetryAfter)
+}
+
+// link returns the relative URL of a resource id.
+func link(id, apiVersion string) string {
+	return (&url.URL{Path: id, RawQuery: "api-version=" + apiVersion}).String()
+}
+
+// send makes a request and retries it after throttling and transient failures. All requests of a migration are
+// idempotent. It ignores the host of target, so that a link in a response cannot lead the token elsewhere.
+func (a *Azure) send(ctx context.Context, method, target string, in any) (r response, err error) {
+	u, err := url.Parse(target)
+	if err != nil {
+		return r, errors.New("unexpected response from Azure: a link is malformed")
+	}
+	u = &url.URL{Scheme: a.endpoint.Scheme, Host: a.endpoint.Host, Path: u.Path, RawPath: u.RawPath, RawQuery: u.RawQuery}
+	var body []byte
+	if in != nil {
+		if body, err = json.Marshal(in); err != nil {
+			return r, err
+		}
+	}
+	waits, renewed := backoff.New(backoff.Policy{Base: time.Second, Max: 30 * time.Second}, nil), false
+	for try := 1; ; try++ {
+		r, err = a.sendOnce(ctx, method, u.String(), body)
+		switch {
+		case r.status == http.StatusUnauthorized && !renewed:
+			a.login.discardToken()
+			renewed = true
+		case err == nil || try >= maxTries || !retriable(err):
+			return r, err
+		default:
+			if err := backoff.Sleep(ctx, r.retryAfter(waits.Next())); err != nil {
+				return r, err
+			}
+		}
+	}
+}
+
+func retriable(err error) bool {
+	if status := statusOf(err); status != 0 {
+		return status == http.StatusRequestTimeout || status == http.StatusTooManyRequests ||
+			status >= 500 && status != http.StatusNotImplemented
+	}
+	return !errors.Is(err, errLogin) && !errors.As(err, new(*tls.CertificateVerificationError))
+}
+
+func (a *Azure) sendOnce(ctx context.Context, method, target string, body []byte) (r response, err error) {
+	token, err := a.login.currentToken(ctx)
+	if err != nil {
+		return r, err
+	}
+	if method == http.MethodPut && ctx.Err() == nil { // a cleanup must not overtake the creation of a disk
+		ctx = context.WithoutCancel(ctx)
+	}
+	req, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))
+	if err != nil {
+		return r, err
+	}
+	req.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {"application/json"}, "User-Agent": {a.agent}}
+	resp, err := a.http.Do(req)
+	if err != nil {
+		return r, fmt.Errorf("connect to %s: %w", a.endpoint.Host, withCAAdvice(errors.Unwrap(err)))
+	}
+	defer resp.Body.Close()
+	r = response{status: resp.StatusCode, header: resp.Header}
+	if r.body, err = io.ReadAll(io.LimitReader(resp.Body, maxResponse)); err != nil || r.status/100 == 2 {
+		return r, err
+	}
+	var failure struct{ Error azureError }
+	_ = json.Unmarshal(r.body, &failure) // a proxy's response has only a status
+	failure.Error.status = r.status
+	return r, &failure.Error
+}
+
+func withCAAdvice(err error) error {
+	if unknown, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+		return fmt.Errorf("%w; for a private CA, set %s to its certificate file", unknown, caVariable)
+	}
+	return err
+}
+
+func (a *Azure) get(ctx context.Context, target string, out any) error {
+	r, err := a.send(ctx, http.MethodGet, target, nil)
+	if err != nil {
+		return err
+	}
+	return r.decode(out)
+}
+
+// list returns all pages of a collection.
+func list[T any](ctx context.Context, a *Azure, target string) (all []T, err error) {
+	for range maxPages {
+		var page struct {
+			Value    []T
+			NextLink string
+		}
+		if err := a.get(ctx, target, &page); err != nil {
+			return nil, err
+		}
+		if all, target = append(all, page.Value...), page.NextLink; target == "" {
+			return all, nil
+		}
+	}
+	return nil, fmt.Errorf("unexpected response from Azure: a list has more than %d pages", maxPages)
+}
+
+// operate sends a request and waits for its operation. If out is not nil, it receives the result of an action.
+func (a *Azure) operate(ctx context.Context, method, target string, in, out any) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, operationTimeout,
+		fmt.Errorf("the operation in Azure did not end within %v", operationTimeout))
+	defer cancel()
+	r, err := a.send(ctx, method, target, in)
+	if err != nil {
+		return err
+	}
+	if operation := r.header.Get("Azure-AsyncOperation"); operation != "" {
+		output, err := a.awaitOperation(ctx, operation)
+		if err != nil || out == nil {
+			return err
+		}
+		if len(output) > 0 {
+			return response{body: output}.decode(out)
+		}
+	}
+	for location := ""; r.status == http.StatusAccepted; {
+		if location != "" && backoff.Sleep(ctx, r.retryAfter(2*time.Second)) != nil {
+			return context.Cause(ctx)
+		}
+		if location = cmp.Or(r.header.Get("Location"), location); location == "" {
+			return errors.New("unexpected response from Azure: an operation has no URL")
+		}
+		if r, err = a.send(ctx, http.MethodGet, location, nil); err != nil {
+			return err
+		}
+	}
+	if out == nil {
+		return nil
+	}
+	return r.decode(out)
+}
+
+// awaitOperation polls an Azure-AsyncOperation URL, and returns the operation's output if it has one.
+func (a *Azure) awaitOperation(ctx context.Context, target string) (json.RawMessage, error) {
+	for {
+		var op struct {
+			Status     string
+			Error      azureError
+			Properties struct{ Output json.RawMessage }
+		}
+		r, err := a.send(ctx, http.MethodGet, target, nil)
+		if err == nil {
+			err = r.decode(&op)
+		}
+		switch status := strings.ToLower(op.Status); {
+		case err != nil || status == "succeeded":
+			return op.Properties.Output, err
+		case status == "failed" || status == "canceled":
+			op.Error.Code = cmp.Or(op.Error.Code, op.Status)
+			return nil, &op.Error
+		}
+		if backoff.Sleep(ctx, r.retryAfter(2*time.Second)) != nil {
+			return nil, context.Cause(ctx)
+		}
+	}
+}
