@@ -25,7 +25,8 @@ type ChannelRegion struct {
 	Revoked string `json:"revoked,omitempty"`
 }
 
-// ChannelRequest creates or moves a channel.
+// ChannelRequest creates or moves a channel. With If-None-Match and a RequiredKey, which may be empty, it can create a
+// channel that has no version yet.
 type ChannelRequest struct {
 	Version     string   `json:"version,omitempty"`     // a number; may be absent if only the key changes
 	Regions     []string `json:"regions,omitempty"`     // default: all

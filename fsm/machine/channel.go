@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 type channelStack = []gallery.ChannelEntry
@@ -56,7 +57,8 @@ func channelToSet(tx *state.Tx, c *command.ChannelSet) (*gallery.Channel, error)
 	if image == nil {
 		return nil, notFound(definitionNoun(c.Image), c.Image)
 	}
-	if c.Version == nil || tx.Channel(c.Image, c.Name) != nil {
+	mayCreate := c.Version != nil || c.If.Absent && knows(tx.View, feature.EmptyChannels)
+	if !mayCreate || tx.Channel(c.Image, c.Name) != nil {
 		return existingChannel(tx.View, c.Image, c.Name, c.If)
 	}
 	row := &gallery.Channel{Image: image.Ref, Name: c.Name, Created: tx.Now()}

@@ -55,6 +55,7 @@ const (
 const (
 	CurrentSignatures         = 12 // a channel's key needs a signature of an application's current custom actions
 	DownloadHold              = 12 // a recovery can hold downloads
+	EmptyChannels             = 12 // a channel can be created without a version
 	Hosts                     = 12 // hosts, their credentials and their reports
 	MirrorBuilds              = 12 // an image remembers its content, and a mirror does not add it again
 	MirrorRegions             = 12 // mirrors leave a region that is drained or removed
