@@ -127,6 +127,8 @@ func boundsOf(t schema.Tree, path string) gallery.Bounds {
 }
 
 func setBounds(t schema.Tree, path string, b gallery.Bounds) {
+	delete(members(t, path), "min") // /v1 may have removed what the kept body still has
+	delete(members(t, path), "max")
 	if b.Min == nil && b.Max == nil {
 		return
 	}
@@ -161,7 +163,7 @@ func showImage(i gallery.Image) shown {
 	showFeatures(p, i.Features)
 	setBounds(p, "recommended.vCPUs", i.Recommended.VCPUs)
 	setBounds(p, "recommended.memory", i.Recommended.Memory)
-	if len(i.DisallowedTypes) > 0 {
+	if len(i.DisallowedTypes) > 0 || member(p, "disallowed.diskTypes") != nil {
 		always(p, "disallowed.diskTypes", anys(i.DisallowedTypes))
 	}
 	if i.PurchasePlan != (gallery.PurchasePlan{}) {

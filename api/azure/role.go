@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/api/authn"
 	"loggia/api/azure/armid"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
@@ -297,7 +298,27 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 		}
 		kept = append(kept, a)
 	}
-	return paged(r, kept, func(a gallery.RoleAssignment) string { return string(a.ID) }, func(a gallery.RoleAssignment) (any, error) { return showAssignment(a), nil })
+	return paged(r, kept, func(a gallery.RoleAssignment) string { return string(a.ID) }, func(a gallery.RoleAssignment) (any, error) {
+		out := showAssignment(a)
+		if strings.EqualFold(r.URL.Query().Get("$expand"), "principalName") {
+			set(members(out, "properties"), "principalName", h.assigneeName(r, a))
+		}
+		return out, nil
+	})
+}
+
+// assigneeName returns the name by which a role can be assigned to the principal, for $expand=principalName, which is
+// an extension. It returns "" for a principal of another tenant, and ignores a name that an external user chose.
+func (h *handler) assigneeName(r *request, a gallery.RoleAssignment) string {
+	caller, _ := authn.From(r.Context())
+	p, err := h.o.Services.Roles.PrincipalByID(r.Context(), a.Principal)
+	switch {
+	case err != nil || p.Tenant != a.Tenant || !caller.Operator() && caller.Tenant != p.Tenant:
+		return ""
+	case p.UserName != "" || p.Kind == gallery.KindUser && p.External != nil:
+		return p.UserName
+	}
+	return p.Name
 }
 
 // assignment finds the role assignment in the path. One with another scope counts as missing.
