@@ -36,3 +36,10 @@ func (f *failures) err(k call) error {
 	}
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Err: errors.Join(f.network...)}
 }
+
+// Failover returns a function that is like Next, but does nothing if the client has switched addresses meanwhile. Call
+// Failover before a request and the function after its timeout, so that concurrent timeouts cause only one switch.
+func (c *Client) Failover() (next func()) {
+	start := c.current.Load()
+	return func() { c.prefer(start, start+1) }
+}

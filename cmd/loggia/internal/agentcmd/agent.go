@@ -4,6 +4,7 @@ package agentcmd
 import (
 	"log/slog"
 	"os"
+	"runtime/debug"
 
 	"github.com/spf13/cobra"
 
@@ -40,6 +41,7 @@ The drivers are ` + driverNames() + `.`,
 			return clierr.Usage(err)
 		}
 		defer o.Client.Close()
+		debug.SetTraceback("crash") // a panic would exit with 2, after which systemd does not restart the agent
 		o.Once = once
 		o.Hostname, _ = os.Hostname()
 		return agent.Run(cmd.Context(), o)

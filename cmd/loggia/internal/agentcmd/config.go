@@ -50,7 +50,8 @@ type imageConfig struct {
 	Keep      *int              `yaml:"keep"`
 	Check     []string          `yaml:"check"`
 	Env       map[string]string `yaml:"env"`
-	Drivers   driverSections    `yaml:",inline"`
+
+	driverSections
 }
 
 // driverSection is one driver's part of an image. open is nil if the image does not use the driver.
@@ -194,7 +195,7 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 		}
 		env.Runner = env.Runner.With(name + "=" + c.Env[name])
 	}
-	chosen := slices.DeleteFunc(c.Drivers.all(), func(s driverSection) bool { return s.open == nil })
+	chosen := slices.DeleteFunc(c.all(), func(s driverSection) bool { return s.open == nil })
 	if len(chosen) != 1 {
 		return image, pos.Errorf("must have exactly one of the sections %s; write {} for one without settings", driverNames())
 	}
@@ -207,11 +208,14 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 	if image.Driver, err = chosen[0].open(env); err != nil {
 		return image, pos.At(image.DriverName).Errorf("%v", err)
 	}
-	if c.Check == nil {
+	if c.Check == nil && !hasKey(pos, "check") {
 		return image, nil
 	}
 	if len(c.Check) == 0 || c.Check[0] == "" {
 		return image, pos.At("check").Errorf("must list a program and its arguments, such as [/usr/local/bin/boot-test]")
+	}
+	if err := env.Runner.Find(c.Check[0]); err != nil {
+		return image, pos.At("check").Errorf("%v", err)
 	}
 	runner := env.Runner.With("LOGGIA_NAME="+image.Name, "LOGGIA_CHANNEL="+image.Channel,
 		"LOGGIA_FORMAT="+string(image.Driver.Staging().Output()))
@@ -230,6 +234,9 @@ func fingerprint(settings []byte) string {
 	})
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s", fields)))
 }
+
+// hasKey finds a key without a value, as a template leaves it. That must not turn a safeguard off.
+func hasKey(pos strictyaml.Position, key string) bool { return pos.At(key).Line() != pos.Line() }
 
 func parseFollow(text string) (galleryName, image, channel string, err error) {
 	parts := strings.Split(text, "/")
@@ -254,10 +261,10 @@ func (c imageConfig) loadTrust(pos strictyaml.Position, base string, image *agen
 	if _, err := input.SplitName(c.SignedAs, 2); c.SignedAs != "" && (err != nil || c.VerifyKey == nil) {
 		return pos.At("signed_as").Errorf("must be GALLERY/IMAGE, and needs verify_key")
 	}
-	if c.VerifyKey == nil {
+	if c.VerifyKey == nil && !hasKey(pos, "verify_key") {
 		return nil
 	}
-	if *c.VerifyKey == "" || strings.Contains(*c.VerifyKey, "-----") {
+	if c.VerifyKey == nil || *c.VerifyKey == "" || strings.Contains(*c.VerifyKey, "-----") {
 		return pos.At("verify_key").Errorf("must be the path of a file with public keys in PEM")
 	}
 	if image.Trust.Keys, err = input.ParseFile("file", relativeTo(base, *c.VerifyKey), signature.ParsePublicKeys); err != nil {

@@ -223,8 +223,6 @@ func (w *worker) objects(match func(held) bool) []held {
 	return slices.DeleteFunc(w.viewAll(), func(h held) bool { return !match(h) })
 }
 
-func anyObject(held) bool { return true }
-
 // object returns the object with this ID, whichever names use it.
 func (w *worker) object(id string) (held, bool) {
 	w.agent.mu.Lock()

@@ -27,10 +27,13 @@ func (g goal) unknown() bool {
 		!errors.Is(g.err, gallery.ErrVerification) && !errors.Is(g.err, gallery.ErrInvalid)
 }
 
-// empty reports whether the name exists, but has no version that may be used. That is no failure of the host.
+// missing reports whether the cluster offers no version.
+func (g goal) missing() bool { return follow.Withdrawn(g.err) && g.version.Name == "" }
+
+// empty reports whether the name exists, but has no version that may be used. Even --once then succeeds.
 func (g goal) empty() bool {
 	e, ok := errors.AsType[*gallery.Error](g.err)
-	return errors.Is(g.err, gallery.ErrRevoked) || ok && e.Kind == gallery.ErrNotFound && e.Field == "region"
+	return g.missing() && (errors.Is(g.err, gallery.ErrRevoked) || ok && e.Field == "region")
 }
 
 // lookup resolves the followed name, and marks the held versions that are revoked. All names of an image share its

@@ -114,9 +114,7 @@ func (w *worker) tidy(ctx context.Context, g goal, switched bool) (errs error) {
 		switch {
 		case err != nil || state == driver.Absent:
 		case state == driver.Installed && (w.Keep == 0 || kept < w.Keep):
-			if kept++; h.Revoked && !h.AbsentSince.IsZero() { // it has appeared late
-				err = w.withdraw(ctx, g, w.objects(needsWithdrawal))
-			}
+			kept++
 		default:
 			if !switched {
 				if err := w.restoreCurrent(ctx); err != nil {

@@ -85,6 +85,7 @@ func (s *syncer) exchange(ctx context.Context, wait time.Duration) error {
 		case <-request.Done():
 		}
 	}()
+	next := s.Client.Failover()
 	result, err := s.Client.SyncAgent(request, v1.AgentSync{Report: report, Cursor: s.cursor, WaitSeconds: int(wait / time.Second)})
 	switch {
 	case err == nil:
@@ -95,7 +96,7 @@ func (s *syncer) exchange(ctx context.Context, wait time.Duration) error {
 	case errors.Is(request.Err(), context.Canceled):
 		return errReportChanged
 	case request.Err() != nil:
-		s.Client.Next()
+		next()
 	case errors.Is(err, gallery.ErrNotFound):
 		return fmt.Errorf("the cluster does not support host agents; upgrade it, or use loggia pull --follow: %w", err)
 	case errors.Is(err, gallery.ErrUnauthenticated):

@@ -130,40 +130,44 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 	if g.err == nil {
 		w.setTarget(g)
 	}
-	failure := w.withdraw(ctx, g, revoked)
-	var updateErr error
+	withdrawErr := w.withdraw(ctx, g, revoked)
+	var updateErr, tidyErr error
+	outdated := false
 	if g.err == nil {
-		var tidyErr error
-		if w.interruptible(ctx, g, revoked, func(ctx context.Context) {
+		outdated = w.interruptible(ctx, g, revoked, func(ctx context.Context) {
 			if updateErr = w.updateWithBackoff(ctx, g); !errors.Is(updateErr, errOutdated) && ctx.Err() == nil {
 				tidyErr = w.tidy(ctx, g, updateErr == nil)
 			}
-		}) || errors.Is(updateErr, errOutdated) {
-			return errOutdated
-		}
-		failure = errors.Join(failure, tidyErr)
+		})
 	} else if follow.Withdrawn(g.err) {
 		w.sweep(nil)
 	}
-	if ctx.Err() != nil {
+	switch {
+	case ctx.Err() != nil:
 		return ctx.Err()
+	case outdated || w.revokedSince(revoked) || errors.Is(errors.Join(withdrawErr, updateErr, tidyErr), errOutdated):
+		return errOutdated
 	}
-	return w.conclude(g, updateErr, errors.Join(failure, w.agent.commit(func() {})))
+	return w.conclude(g, updateErr, errors.Join(withdrawErr, tidyErr, w.agent.commit(func() {})))
 }
 
 // interruptible runs work, and cancels it if the wanted version changes or another held version is revoked.
 func (w *worker) interruptible(ctx context.Context, g goal, revoked []held, work func(context.Context)) (outdated bool) {
 	_ = follow.Supervise(ctx, func(ctx context.Context) error { work(ctx); return nil }, w.wake, func() error {
 		now := w.lookup(ctx)
-		outdated = !now.unknown() && !now.release.Same(g.release) || len(w.objects(func(h held) bool {
-			return needsWithdrawal(h) && !slices.ContainsFunc(revoked, func(known held) bool { return known.ID == h.ID })
-		})) > 0
-		if outdated {
+		if outdated = !now.unknown() && !now.release.Same(g.release) || w.revokedSince(revoked); outdated {
 			return errOutdated
 		}
 		return nil
 	})
 	return outdated
+}
+
+// revokedSince reports whether an object other than the known ones needs to be withdrawn.
+func (w *worker) revokedSince(known []held) bool {
+	return slices.ContainsFunc(w.objects(needsWithdrawal), func(h held) bool {
+		return !slices.ContainsFunc(known, func(k held) bool { return k.ID == h.ID })
+	})
 }
 
 // updateWithBackoff keeps the changes of other names from repeating a failed installation or check too early.
@@ -206,7 +210,7 @@ func (w *worker) setTarget(g goal) {
 // unreachable cluster is not, and neither is a name that has no version.
 func (w *worker) conclude(g goal, updateErr, failure error) error {
 	all := errors.Join(failure, g.err, updateErr)
-	if !g.unknown() && !follow.Withdrawn(g.err) {
+	if !g.unknown() && !g.missing() {
 		failure = errors.Join(failure, g.err)
 	}
 	if !isNetworkError(updateErr) || w.networkFailures > maxQuietFailures {
@@ -226,7 +230,7 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 		e.Error = errorText(failure)
 		switch {
 		case g.unknown():
-		case follow.Withdrawn(g.err) || g.err == nil && updateErr == nil:
+		case g.err == nil && updateErr == nil:
 			e.Target = ""
 		default:
 			e.Target = g.version.Name

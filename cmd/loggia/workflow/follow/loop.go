@@ -69,9 +69,10 @@ func Supervise[T any](ctx context.Context, work func(context.Context) error, eve
 func WithTimeout(ctx context.Context, cl *client.Client, requests func(context.Context) error) error {
 	poll, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
+	next := cl.Failover()
 	err := requests(poll)
 	if poll.Err() != nil && ctx.Err() == nil {
-		cl.Next()
+		next()
 	}
 	return err
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -51,6 +52,18 @@ func (r Runner) Run(ctx context.Context, stdin io.Reader, program string, args .
 		err = &CommandError{Command: commandName(program, args), Err: fmt.Errorf("printed more than %d MiB", maxOutput>>20)}
 	}
 	return stdout.buf.Bytes(), err
+}
+
+// Find fails if a program does not exist or cannot be run.
+func (r Runner) Find(program string) error {
+	if filepath.Base(program) != program && !filepath.IsAbs(program) && r.Dir != "" {
+		program = filepath.Join(r.Dir, program)
+	}
+	_, err := exec.LookPath(program)
+	if e, ok := errors.AsType[*exec.Error](err); ok {
+		return fmt.Errorf("program %.200q: %w; the program and each argument are separate items of the list", e.Name, e.Err)
+	}
+	return err
 }
 
 // RunForStatus is Run for a command whose output matters only if it fails.

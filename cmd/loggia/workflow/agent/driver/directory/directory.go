@@ -12,13 +12,18 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
+	"syscall"
 	"time"
 
 	"loggia/cmd/loggia/workflow/agent/driver"
 	"loggia/internal/atomicfile"
 	"loggia/internal/hostfs"
 )
+
+// errSharingViolation is how Windows refuses to delete an open file.
+const errSharingViolation = syscall.Errno(32)
 
 // Config is the directory section of an image.
 type Config struct {
@@ -151,6 +156,9 @@ func (d *directory) Remove(_ context.Context, o driver.Object) error {
 	}
 	for _, path := range paths {
 		err = errors.Join(err, os.Remove(path))
+	}
+	if runtime.GOOS == "windows" && errors.Is(err, errSharingViolation) {
+		return fmt.Errorf("%w: %w", driver.ErrInUse, err)
 	}
 	return errors.Join(err, atomicfile.SyncDir(filepath.Dir(paths[0])))
 }

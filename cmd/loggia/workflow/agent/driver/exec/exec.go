@@ -3,6 +3,7 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 		return nil, errors.New("command is required: a list of the program and its arguments, such as [/usr/local/bin/images]")
 	}
 	staging, err := driver.ParseFormat(c.Format)
-	if err != nil {
+	if err := cmp.Or(err, env.Runner.Find(c.Command[0])); err != nil {
 		return nil, err
 	}
 	return &execDriver{command: c.Command, staging: staging, env: env}, nil

@@ -1,0 +1,212 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"loggia/api/client"
+	"loggia/api/respond"
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+// fakeCluster serves versions and long polls from a state that the test sets. It works in virtual time.
+type fakeCluster struct {
+	access client.Options
+
+	mu       sync.Mutex
+	position v1.Position
+	changed  chan struct{}
+	versions map[string]v1.Version // by GALLERY/IMAGE/NUMBER
+	channels map[string]string     // GALLERY/IMAGE/CHANNEL -> number
+	purged   []v1.RevokedVersion   // revoked and then deleted; Follow is GALLERY/IMAGE
+	refusal  error                 // the response to all requests
+	frozen   string                // the address of a node that never responds
+	report   v1.AgentReport
+	errors   []string // of all reports
+	requests int
+}
+
+// pipes is a listener in memory.
+type pipes struct {
+	conns  chan net.Conn
+	closed context.Context
+	close  func()
+}
+
+func (p pipes) Accept() (net.Conn, error) {
+	select {
+	case conn := <-p.conns:
+		return conn, nil
+	case <-p.closed.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+func (p pipes) Close() error { p.close(); return nil }
+func (pipes) Addr() net.Addr { return &net.TCPAddr{} }
+
+func (p pipes) dial(context.Context, string, string) (net.Conn, error) {
+	near, far := net.Pipe()
+	select {
+	case p.conns <- far:
+		return near, nil
+	case <-p.closed.Done():
+		return nil, net.ErrClosed
+	}
+}
+
+func newCluster(t *testing.T) *fakeCluster {
+	c := &fakeCluster{position: v1.Position{Cluster: "c", Generation: 1, Index: 1}, changed: make(chan struct{}),
+		versions: map[string]v1.Version{}, channels: map[string]string{}}
+	listener := pipes{conns: make(chan net.Conn)}
+	listener.closed, listener.close = context.WithCancel(context.Background())
+	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: c, ErrorLog: log.New(io.Discard, "", 0)}}
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	c.access = client.Options{Addresses: []string{"https://127.0.0.1:1", "https://127.0.0.1:2"}, Dial: listener.dial,
+		CAPEM: string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))}
+	return c
+}
+
+// change runs fn as one Raft entry.
+func (c *fakeCluster) change(fn func()) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.position.Index++
+	fn()
+	close(c.changed)
+	c.changed = make(chan struct{})
+}
+
+// publish creates GALLERY/IMAGE/NUMBER with one disk for each root.
+func (c *fakeCluster) publish(name string, roots ...string) {
+	v := v1.Version{Name: path.Base(name), Published: time.Now()}
+	for i, root := range roots {
+		v.Disks = append(v.Disks, v1.Disk{LUN: i - 1, Root: root, Data: 1})
+	}
+	c.change(func() { c.versions[name] = v })
+}
+
+func (c *fakeCluster) move(channel, number string) { c.change(func() { c.channels[channel] = number }) }
+
+// release publishes a version of g/i, whose root is its number, and moves stable to it.
+func (c *fakeCluster) release(number string) {
+	c.publish("g/i/"+number, number)
+	c.move(stable, number)
+}
+
+// revoke revokes a version of g/i, and moves its channels to the fallback, if there is one.
+func (c *fakeCluster) revoke(number, fallback string) {
+	c.change(func() {
+		v := c.versions["g/i/"+number]
+		v.Revocation = &v1.Revocation{Reason: "backdoor"}
+		c.versions["g/i/"+number] = v
+		for name, current := range c.channels {
+			if strings.HasPrefix(name, "g/i/") && current == number && fallback != "" {
+				c.channels[name] = fallback
+			}
+		}
+	})
+}
+
+func (c *fakeCluster) undo(number string) {
+	c.change(func() {
+		v := c.versions["g/i/"+number]
+		v.Revocation, v.RevocationUndone = nil, c.position.Index
+		c.versions["g/i/"+number], c.channels[stable] = v, number
+	})
+}
+
+func (c *fakeCluster) delete(number string) {
+	c.change(func() {
+		if v := c.versions["g/i/"+number]; v.Revocation != nil {
+			c.purged = append(c.purged, v1.RevokedVersion{Follow: stable, Version: number, Root: v.Disks[0].Root})
+		}
+		delete(c.versions, "g/i/"+number)
+	})
+}
+
+func (c *fakeCluster) refuse(err error) { c.change(func() { c.refusal = err }) }
+
+// reported returns the last report on the first image.
+func (c *fakeCluster) reported() v1.ImageReport {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.report.Images[0]
+}
+
+func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	var request v1.AgentSync
+	body, _ := io.ReadAll(r.Body)
+	_ = json.Unmarshal(body, &request)
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.requests++
+	wait := func(change <-chan struct{}, timeout time.Duration) {
+		c.mu.Unlock()
+		defer c.mu.Lock()
+		select {
+		case <-change:
+		case <-time.After(timeout):
+		case <-r.Context().Done():
+		}
+	}
+	if r.Host == c.frozen {
+		wait(nil, time.Hour)
+		return
+	}
+	var out any
+	var err error
+	if r.Method == http.MethodPost && c.refusal == nil {
+		c.report = request.Report
+		for _, image := range c.report.Images {
+			if image.Error != "" {
+				c.errors = append(c.errors, image.Error)
+			}
+		}
+		if request.Cursor == c.position.String() {
+			wait(c.changed, time.Duration(request.WaitSeconds)*time.Second)
+		}
+		out = v1.AgentSyncResult{Host: "h", Cursor: c.position.String(), Revoked: c.purged}
+	} else {
+		out, err = c.get(strings.Split(r.URL.Path, "/"))
+	}
+	w.Header().Set(v1.PositionHeader, c.position.String())
+	if err = cmp.Or(c.refusal, err); err != nil {
+		status, e := v1.FromError(err)
+		respond.JSON(w, status, v1.ErrorBody{Error: e})
+		return
+	}
+	respond.JSON(w, http.StatusOK, out)
+}
+
+// get serves /v1/galleries/G/images/I and its versions.
+func (c *fakeCluster) get(parts []string) (any, error) {
+	if len(parts) < 8 {
+		return v1.Image{OSType: "Linux"}, nil
+	}
+	image := fmt.Sprintf("%s/%s/", parts[3], parts[5])
+	number, isChannel := c.channels[image+parts[7]]
+	v, exists := c.versions[image+cmp.Or(number, parts[7])]
+	switch {
+	case !exists:
+		return nil, gallery.ErrNotFound
+	case isChannel && v.Revocation != nil:
+		return nil, gallery.ErrRevoked
+	}
+	return v, nil
+}
