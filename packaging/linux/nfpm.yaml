@@ -8,7 +8,8 @@ license: Apache-2.0
 description: |-
   Self-hosted compute gallery
   Stores versioned VM images, replicates them between regions and verifies
-  every download. This package has the server and the command-line client.
+  every download. This package has the server, the host agent and the
+  command-line client.
 recommends: [ca-certificates]
 overrides:
   deb: {depends: [passwd]}
@@ -18,6 +19,7 @@ rpm:
 contents:
   - {src: archive/loggia, dst: /usr/bin/loggia}
   - {src: linux/loggia.service, dst: /usr/lib/systemd/system/loggia.service}
+  - {src: linux/loggia-agent.service, dst: /usr/lib/systemd/system/loggia-agent.service}
   - {src: linux/loggia.example.yaml, dst: /etc/loggia/loggia.example.yaml, type: config}
   - {src: archive/completions/loggia.bash, dst: /usr/share/bash-completion/completions/loggia}
   - {src: archive/completions/loggia.fish, dst: /usr/share/fish/vendor_completions.d/loggia.fish}

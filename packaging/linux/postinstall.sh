@@ -14,9 +14,10 @@ done
 
 if [ -d /run/systemd/system ]; then
 	systemctl daemon-reload || true
+	systemctl try-restart loggia-agent.service || true # it resumes wherever it was stopped
 fi
 if [ -e /etc/loggia/loggia.yaml ]; then
 	echo "To run this version, on one node at a time: systemctl restart loggia"
-else
+elif [ ! -e /etc/loggia/agent.yaml ]; then
 	echo "To run a node on this machine: loggia init --region NAME --advertise IP"
 fi

@@ -5,7 +5,7 @@ set -e
 case $1 in
 remove | 0)
 	if [ -d /run/systemd/system ]; then
-		systemctl disable --now loggia.service || true
+		systemctl disable --now loggia.service loggia-agent.service || true
 	fi
 	;;
 esac
