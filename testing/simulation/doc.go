@@ -2,7 +2,7 @@
 // HTTP, over a simulated network and in-memory stores that fail by rule.
 //
 // TestModel lets two tenants run seeded random operations, mixed with faults, and compares the cluster with a reference
-// model. Its hosts run the loop of `loggia pull --follow`. A failure prints the broken property, the seed and the
+// model. Its hosts run `loggia agent` and `loggia pull --follow`. A failure prints the broken property, the seed and the
 // operations. The seed fixes the choices but not the goroutine schedule, so a failure can take a few runs to repeat.
 //
 // To cover a new feature, add one op_SUBJECT_test.go file (op_locks_test.go is a short one):

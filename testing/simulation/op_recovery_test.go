@@ -242,6 +242,9 @@ func (s *sim) jumpAhead() {
 	s.note("FAULT: the clock jumps")
 	s.stop(s.nodes[0])
 	s.disconnect()
+	for _, h := range all[fleetHost](s) {
+		h.stop() // 10 days of retries would take long to simulate
+	}
 	<-time.After(10 * 24 * time.Hour)
 	s.start(s.nodes[0])
 	s.awaitNodes()

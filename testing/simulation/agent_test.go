@@ -1,0 +1,123 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"log/slog"
+	"net"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/workflow/agent"
+	"loggia/cmd/loggia/workflow/agent/driver"
+	"loggia/cmd/loggia/workflow/agent/driver/directory"
+	"loggia/internal/digest"
+	"loggia/transfer/pull"
+	"loggia/transfer/serve/servetest"
+)
+
+const (
+	agentIP      = "10.0.3.2"
+	agentKeeps   = 2
+	agentLogSize = 64 << 10
+)
+
+// agentProcess runs `loggia agent` with the directory driver, on the channel "stable" of one image.
+type agentProcess struct {
+	gallery, region, token string
+	dir                    string
+	downloads              atomic.Int32
+
+	addresses []string // while it runs
+	cancel    func()
+}
+
+func (p *agentProcess) images() string { return filepath.Join(p.dir, "images") }
+
+// start runs the agent with the addresses of its region, unless it already does.
+func (p *agentProcess) start(s *sim) {
+	var addresses []string
+	for _, m := range s.nodes {
+		if m.region == p.region {
+			addresses = append(addresses, "https://"+m.ip+":"+apiPort)
+		}
+	}
+	if slices.Equal(addresses, p.addresses) {
+		return
+	}
+	p.stop()
+	network := s.net.Host(agentIP)
+	cl, err := client.New(client.Options{Addresses: addresses, Token: p.token, CACert: s.ca,
+		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return network.Dial(ctx, addr) }})
+	s.require(err)
+	d, err := directory.New(directory.Config{Path: p.images()}, driver.Env{Name: "os", Channel: "stable"})
+	s.require(err)
+	log, err := os.OpenFile(filepath.Join(p.dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
+	s.require(err)
+	ctx, cancel := context.WithCancel(s.t.Context())
+	done := make(chan error, 1)
+	go func() {
+		done <- agent.Run(ctx, agent.Options{Client: cl, State: filepath.Join(p.dir, "state"), Log: slog.New(slog.NewTextHandler(log, nil)),
+			Download: func(ctx context.Context, q agent.Download) error { return p.download(ctx, cl, q) },
+			Images: []agent.Image{{Gallery: p.gallery, Image: "os", Channel: "stable", Name: "os", DriverName: "directory", Driver: d,
+				Keep: agentKeeps}}})
+	}()
+	p.addresses, p.cancel = addresses, func() {
+		cancel()
+		if err := <-done; err != nil {
+			s.t.Errorf("the agent failed: %v", err)
+		}
+		cl.Close()
+		log.Close()
+	}
+}
+
+func (p *agentProcess) stop() {
+	if p.addresses != nil {
+		p.addresses = nil
+		p.cancel()
+	}
+}
+
+func (p *agentProcess) download(ctx context.Context, cl *client.Client, q agent.Download) error {
+	root, err := digest.Parse(q.Disk.Root)
+	if err != nil {
+		return err
+	}
+	o := pull.Options{Root: root, Out: q.Path, NoSync: true, TempDir: p.dir, InFlight: 1, Workers: 1, Deltas: pull.DeltasAlways}
+	if seed, err := os.ReadFile(q.Seed.Path); err == nil {
+		o.Seed = servetest.Disk(seed)
+	}
+	p.downloads.Add(1)
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	_, err = pull.Run(ctx, cl.Disk(q.Gallery, q.Image, q.Version.Name, q.Disk.LUN), o)
+	return err
+}
+
+// listing returns the current version and all versions, as the directory shows them.
+func (p *agentProcess) listing() (current string, held []string) {
+	versionOf := func(path string) string {
+		return strings.TrimSuffix(strings.TrimPrefix(filepath.Base(path), "os-"), ".raw")
+	}
+	files, _ := filepath.Glob(filepath.Join(p.images(), "os-1.*"))
+	for _, file := range files {
+		held = append(held, versionOf(file))
+	}
+	if target, err := os.Readlink(filepath.Join(p.images(), "os-stable.raw")); err == nil {
+		current = versionOf(target)
+	}
+	return current, held
+}
+
+// log returns the end of the agent's log.
+func (p *agentProcess) log() string {
+	text, _ := os.ReadFile(filepath.Join(p.dir, "log"))
+	return string(text[max(0, len(text)-agentLogSize):])
+}
