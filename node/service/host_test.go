@@ -378,6 +378,11 @@ func (f fleet) addMany(n int) {
 func BenchmarkTenThousandHosts(b *testing.B) {
 	f := newFleet(b)
 	f.addMany(10_000)
+	for major := range uint32(2) { // so that only hosts keep 1.0.0 and 2.0.0
+		putInRegions(f.Cluster, f.image, major+3, "north", "south")
+		finishInSouth(f.Cluster)
+		f.move(major + 3)
+	}
 	for name, run := range map[string]func(){
 		"list":     func() { f.Must(f.Hosts.Hosts(f.Operator, v1.HostQuery{})) },
 		"rollouts": func() { f.Must(f.Hosts.Rollouts(f.Operator, v1.HostQuery{Image: "g/i/stable"})) },

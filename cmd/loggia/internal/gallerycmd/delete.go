@@ -77,6 +77,7 @@ func deleteTree(ui *output.Printer, cmd *cobra.Command, cl *client.Client, plan 
 			return err
 		}
 	}
+	output.PrintWarnings(ui.Err, plan.Warnings())
 	if o.dryRun {
 		fmt.Fprintf(ui.Err, "%s\nthis would delete %s\n", output.DryRunNotice, describePlan(plan))
 		return ui.Print(plan, planTable(plan))

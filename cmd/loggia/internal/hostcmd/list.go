@@ -137,6 +137,9 @@ func details(h v1.Host) (t output.Table) {
 		t.Detail("Warning", "several agents use this credential; add a host for each machine, and run loggia host rotate "+h.Name)
 	}
 	t.Detail("Scope", strings.Join(h.Scope, ", "))
+	if len(h.Lapsed) > 0 {
+		t.Detail("Warning", strings.Join(h.Lapsed, ", ")+" was deleted or is no longer shared; set the scope again with loggia host update")
+	}
 	t.Detail("Labels", output.OrNone(describe.TagLines(h.Labels))...)
 	contact := display.Ago(h.LastContact, time.Now())
 	if !h.LastContact.IsZero() {

@@ -19,6 +19,7 @@ import (
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/display"
+	"loggia/cmd/loggia/workflow/removal"
 	"loggia/gallery"
 )
 
@@ -53,11 +54,9 @@ the others still are, and the command fails.`,
 				permanent = append(permanent, strings.Join(n, "/"))
 			}
 		}
-		// A deletion needs neither the right to read nor a node that has this route.
 		warned := len(permanent) > 0 && env.UI.Prompts(cmd)
 		if warned {
-			impact, _ := removalImpact(ctx, cl, names)
-			output.PrintWarnings(env.UI.Err, impact)
+			output.PrintWarnings(env.UI.Err, deletionWarnings(ctx, cl, names))
 			what := "version " + permanent[0]
 			if len(permanent) > 1 {
 				what = fmt.Sprintf("%d versions (%s)", len(permanent), output.Abridge(permanent, 10))
@@ -70,7 +69,7 @@ the others still are, and the command fails.`,
 		for i, n := range names {
 			var impact []v1.Warning
 			if !warned {
-				impact, _ = removalImpact(ctx, cl, names[i:i+1])
+				impact = deletionWarnings(ctx, cl, names[i:i+1])
 			}
 			if err := cl.DeleteVersion(ctx, n[0], n[1], n[2], client.Precondition{IfMatch: *ifMatch}); err != nil {
 				if failures = append(failures, err); !slices.Contains(failuresOfOneVersion, exit.Code(err)) {
@@ -131,7 +130,8 @@ func isRestorable(ctx context.Context, cl *client.Client, n []string) (bool, err
 func versionRevoke(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "revoke GALLERY/IMAGE/VERSION", Short: "Refuse all reads of a version, and move latest and channels back",
 		Long: `Readers get the reason as an error, also those of a shared gallery. The replicas are kept, so --undo takes effect
-at once. Copies that were made earlier are not affected. For an application, write GALLERY/@APP/VERSION.
+at once. Hosts that run loggia agent withdraw the version. Other copies that were made earlier are not affected.
+For an application, write GALLERY/@APP/VERSION.
 
 The command waits up to 5 seconds for every node to confirm, and names the regions that have not.`,
 		Args: cobra.ExactArgs(1),
@@ -160,7 +160,7 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 		if err != nil {
 			return err
 		}
-		output.PrintWarnings(env.UI.Err, v.Warnings)
+		output.PrintWarnings(env.UI.Err, slices.Concat(v.Warnings, removal.HolderWarnings(args[0], v.Hosts)))
 		if len(v.UnconfirmedRegions) > 0 {
 			fmt.Fprintf(env.UI.Err, "warning: %s did not confirm the revocation and may still serve the version until reconnected "+
 				"or past the gallery's --max-stale; repeat this command to check again\n", strings.Join(v.UnconfirmedRegions, ", "))

@@ -12,10 +12,11 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/removal"
 	"loggia/gallery"
 )
 
-const dryRunRemovalHelp = "list the regions that would be left without latest or a channel, and change nothing"
+const dryRunRemovalHelp = "list the regions that would be left without latest or a channel, count the hosts that hold it, and change nothing"
 
 // dryRunRemoval previews a deletion. Like the deletion, it fails for a version that is on a channel.
 func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, names [][]string) error {
@@ -40,8 +41,24 @@ func printRemovalImpact(ui *output.Printer, cmd *cobra.Command, cl *client.Clien
 		return err
 	}
 	fmt.Fprintln(ui.Err, output.DryRunNotice)
-	output.PrintWarnings(ui.Err, impact)
+	output.PrintWarnings(ui.Err, slices.Concat(impact, holderWarnings(cmd.Context(), cl, names)))
 	return ui.Print(impact, output.Table{})
+}
+
+// deletionWarnings ignores errors, since a deletion needs neither the right to read nor a node that has these routes.
+func deletionWarnings(ctx context.Context, cl *client.Client, names [][]string) []v1.Warning {
+	impact, _ := removalImpact(ctx, cl, names)
+	return append(impact, holderWarnings(ctx, cl, names)...)
+}
+
+// holderWarnings says how many hosts hold each version. Older nodes cannot tell.
+func holderWarnings(ctx context.Context, cl *client.Client, names [][]string) (warnings []v1.Warning) {
+	for _, n := range names {
+		if holders, err := cl.VersionHolders(ctx, n[0], n[1], n[2]); err == nil {
+			warnings = append(warnings, removal.HolderWarnings(strings.Join(n, "/"), &holders)...)
+		}
+	}
+	return warnings
 }
 
 // removalImpact returns the warnings about removing all the versions. A node judges each on its own, and so cannot tell

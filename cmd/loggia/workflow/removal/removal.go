@@ -27,6 +27,7 @@ type Definition struct {
 	Name        string              `json:"name"`
 	Versions    []v1.Version        `json:"versions"`
 	SoftDeleted []v1.DeletedVersion `json:"softDeletedVersions"`
+	Hosts       *v1.Holders         `json:"hosts,omitempty"` // nil if no host holds a version
 }
 
 // Name returns GALLERY or GALLERY/IMAGE.
@@ -77,7 +78,11 @@ func Read(ctx context.Context, cl *client.Client, galleryName, image string) (Pl
 		if err != nil {
 			return p, err
 		}
-		p.Definitions = append(p.Definitions, Definition{d.Name, versions.Value, deleted.Value})
+		definition := Definition{Name: d.Name, Versions: versions.Value, SoftDeleted: deleted.Value}
+		if holders, _ := cl.ImageHolders(ctx, galleryName, d.Name); holders.Hosts > 0 { // older nodes lack the route
+			definition.Hosts = &holders
+		}
+		p.Definitions = append(p.Definitions, definition)
 	}
 	return p, nil
 }
