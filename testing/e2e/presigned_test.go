@@ -165,3 +165,20 @@ func TestPullWithPresignedURLs(t *testing.T) {
 		}
 	}
 }
+
+// A presigned URL would outlive the host's credential.
+func TestHostGetsNoPresignedURLs(t *testing.T) {
+	t.Parallel()
+	s := startServers(t, []string{"a"}, map[string]string{"a": bucket(t, s3servers.VersityGW, "all")})
+	dir := t.TempDir()
+	one := image(t, filepath.Join(dir, "one"), 8, seeded.Seed(t))
+	s.ok(t, "publish", one, "g/i/1.0.0")
+	host := s.with("LOGGIA_TOKEN=" + read[struct{ Token string }](t, s.user, "host", "add", "h", "--scope", "g").Token)
+	for name, caller := range map[string]user{"operator": s.user, "host": host} {
+		r := caller.run(t, "pull", "g/i/1.0.0", "-o", filepath.Join(dir, name), "--links")
+		if r.code != 0 || strings.Contains(r.err, "does not offer presigned URLs") != (name == "host") {
+			t.Errorf("%s: exit %d: %s", name, r.code, r.err)
+		}
+		same(t, filepath.Join(dir, name), one)
+	}
+}
