@@ -34,6 +34,7 @@ func TestWaitForHosts(t *testing.T) {
 		"goes offline":    {"--timeout 1500ms", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 1, Offline: 1})}, exit.SomeFailed, "timed out"},
 		"rolled back":     {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("1.0.0", counts{Ready: 2})}, exit.SomeFailed, "left version 2.0.0"},
 		"no host":         {"--label ring=canry", []v1.Rollout{{Follow: "g/i/testing"}}, exit.NotFound, "ring=canry"},
+		"only new hosts":  {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, New: 1}}}, exit.NotFound, "has made contact"},
 		"no version":      {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, Ready: 1}}}, exit.NotFound, "no version"},
 		"empty label":     {"--label=", nil, exit.Usage, "--label is empty"},
 		"percent too big": {"--percent 101", nil, exit.Usage, "at most 100"},

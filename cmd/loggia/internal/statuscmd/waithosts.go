@@ -143,7 +143,9 @@ func pollRollout(ctx context.Context, cl *client.Client, query v1.HostQuery) (v1
 		if len(rollout.Wanted) > 0 {
 			return rollout, nil
 		}
-		problem = "it has no version in the hosts' regions"
+		if rollout.Counts.New < rollout.Counts.Total { // the regions of new hosts are unknown
+			problem = "it has no version in the hosts' regions"
+		}
 	}
 	return v1.Rollout{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: query.Image, Message: problem + "; see loggia host list"}
 }
