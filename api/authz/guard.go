@@ -128,6 +128,10 @@ func Check(ctx context.Context, a Access, t Target, named string) error {
 	}
 	audit.Denied(ctx, t.Action, t.Scope)
 	p, _ := authn.From(ctx)
+	if p.Host != "" {
+		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: named,
+			Message: "it is outside the scope of " + p.Name + "; correct the name, or run loggia host update --scope"}
+	}
 	return &gallery.Error{Kind: gallery.ErrForbidden, Resource: named, Message: fmt.Sprintf(
 		"the client %q with object id %q is not authorized to "+
 			"perform %s at this scope; ask an owner to assign a role that allows it", p.Client(), p.ID, t.Action)}

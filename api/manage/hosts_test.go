@@ -76,7 +76,7 @@ func TestHostReadsOnlyItsScope(t *testing.T) {
 	for _, path := range []string{"", "/versions", "/versions/latest", "/versions/1.0.0/signatures", "/channels"} {
 		host(200, "GET /galleries/g/images/i"+path, "")
 		host(403, "GET /galleries/g/images/i2"+path, "")
-		host(403, "GET /galleries/g2/images/i"+path, "")
+		host(403, "GET /galleries/g2/images/i"+path, "", "outside the scope of host h")
 	}
 	host(200, "GET /acl/me", "", "host h")
 	if _, err := f.Rights.Verify(t.Context(), f.token(added)); gallery.KindOf(err) != gallery.ErrUnauthenticated {
