@@ -18,6 +18,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/apitable"
+	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
 
@@ -117,24 +118,26 @@ func TestHostIsRefusedOnAllOtherRoutes(t *testing.T) {
 }
 
 func TestHostScopeDoesNotCoverALaterResource(t *testing.T) {
-	f := newHostsFixture(t)
-	ofGallery := f.asHost(f.operator(200, "POST /hosts", `{"name":"a","scope":["g2"]}`))
-	ofImage := f.asHost(f.operator(200, "POST /hosts", `{"name":"b","scope":["g2/i"]}`))
-	recreate := func(paths ...string) {
-		for _, path := range paths {
-			f.operator(204, "DELETE /galleries/g2"+path, "")
+	bubble.Test(t, func(t *testing.T) {
+		f := newHostsFixture(t)
+		ofGallery := f.asHost(f.operator(200, "POST /hosts", `{"name":"a","scope":["g2"]}`))
+		ofImage := f.asHost(f.operator(200, "POST /hosts", `{"name":"b","scope":["g2/i"]}`))
+		recreate := func(paths ...string) {
+			for _, path := range paths {
+				f.operator(204, "DELETE /galleries/g2"+path, "")
+			}
+			time.Sleep(time.Second) // creation times tell resources apart
+			f.addImage("g2/images/i")
 		}
-		time.Sleep(2 * time.Millisecond) // creation times tell resources apart
-		f.addImage("g2/images/i")
-	}
-	recreate("/images/i/versions/1.0.0", "/images/i")
-	ofGallery(200, "GET /galleries/g2/images/i", "")
-	ofImage(403, "GET /galleries/g2/images/i", "")
-	recreate("/images/i/versions/1.0.0", "/images/i", "")
-	ofGallery(403, "GET /galleries/g2/images/i", "")
-	f.operator(200, "PATCH /hosts/a", `{"labels":{"a":"b"}}`, `"lapsed":["g2"]`)
-	f.operator(200, "PATCH /hosts/a", `{"scope":["g2"]}`)
-	ofGallery(200, "GET /galleries/g2/images/i", "")
+		recreate("/images/i/versions/1.0.0", "/images/i")
+		ofGallery(200, "GET /galleries/g2/images/i", "")
+		ofImage(403, "GET /galleries/g2/images/i", "")
+		recreate("/images/i/versions/1.0.0", "/images/i", "")
+		ofGallery(403, "GET /galleries/g2/images/i", "")
+		f.operator(200, "PATCH /hosts/a", `{"labels":{"a":"b"}}`, `"lapsed":["g2"]`)
+		f.operator(200, "PATCH /hosts/a", `{"scope":["g2"]}`)
+		ofGallery(200, "GET /galleries/g2/images/i", "")
+	})
 }
 
 func TestNobodyGainsAccessThroughAHost(t *testing.T) {
