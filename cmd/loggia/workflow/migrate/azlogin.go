@@ -69,8 +69,8 @@ func (l *azLogin) currentToken(ctx context.Context) (string, error) {
 	}
 	var out struct {
 		AccessToken string
-		Unix        int64  `json:"expires_on"` // older releases of az lack it
-		Local       string `json:"expiresOn"`
+		Unix        json.Number `json:"expires_on"` // older releases of az lack it
+		Local       string      `json:"expiresOn"`
 	}
 	if err := l.run(ctx, &out, "account", "get-access-token", "--subscription", l.subscription); err != nil {
 		return "", err
@@ -78,8 +78,9 @@ func (l *azLogin) currentToken(ctx context.Context) (string, error) {
 	if out.AccessToken == "" {
 		return "", fmt.Errorf("%w: az account get-access-token printed no token", errLogin)
 	}
-	expires := time.Unix(out.Unix, 0)
-	if out.Unix == 0 {
+	seconds, err := out.Unix.Int64()
+	expires := time.Unix(seconds, 0)
+	if err != nil {
 		expires, _ = time.ParseInLocation(time.DateTime, out.Local, time.Local) // if unreadable, renew often
 	}
 	l.token, l.renewAt = out.AccessToken, time.Now().Add(max(time.Until(expires.Add(-renewalMargin)), 30*time.Second))

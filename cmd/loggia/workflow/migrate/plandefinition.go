@@ -54,9 +54,10 @@ func (p *planner) planDefinitions(ctx context.Context) error {
 
 func (p *planner) planDefinition(ctx context.Context, d *definitionPlan) error {
 	d.properties = map[string]json.RawMessage{}
+	end := property[time.Time](d.source, "endOfLifeDate")
 	for _, name := range slices.Sorted(maps.Keys(d.source.Properties)) {
 		switch {
-		case name == "endOfLifeDate" && property[time.Time](d.source, name).Before(time.Now()):
+		case name == "endOfLifeDate" && !end.IsZero() && end.Before(time.Now()):
 			p.omit(d.Name, "a definition's end-of-life date that has passed")
 		case slices.Contains(immutableProperties, name) || slices.Contains(mutableProperties, name):
 			d.properties[name] = d.source.Properties[name]

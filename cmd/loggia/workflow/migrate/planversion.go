@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -150,6 +151,10 @@ func (p *planner) readUEFISettings(ctx context.Context, d *definitionPlan, v *ve
 		return nil, nil
 	}
 	expanded, err := p.Azure.expand(ctx, v.source, "UefiSettings")
+	if statusOf(err) == http.StatusBadRequest {
+		p.omit(v.Name, "UEFI settings, which Azure does not return")
+		return nil, nil
+	}
 	if settings := expanded.SecurityProfile.UEFISettings; len(settings) > 0 {
 		return settings, err
 	}
@@ -202,6 +207,7 @@ func (p *planner) planCopy(ctx context.Context, d *definitionPlan, v *versionPla
 		v.set(Conflict, "it has no complete replica in Azure; repeat this when it has one")
 		return nil
 	}
+	v.source.Properties.StorageProfile = status.StorageProfile // a list entry need not be complete
 	for _, disk := range v.source.disks() {
 		v.TemporaryDisks = append(v.TemporaryDisks, TemporaryDisk{Location: regionName(region.Name), SizeGiB: disk.SizeInGB,
 			ID:   p.temporaryGroupID() + "/providers/Microsoft.Compute/disks/" + temporaryDiskName(v.source.ID, disk.LUN),
