@@ -176,6 +176,8 @@ func TestMigrateFromAzure(t *testing.T) {
 	// Variables never select the source, and a dry run writes nothing.
 	u.with("LOGGIA_SUBSCRIPTION="+subscription, "LOGGIA_RESOURCE_GROUP=default").fails(t, 2,
 		[]string{"--subscription is required", "--resource-group is required"}, "migrate", "azure", "--gallery", "prod")
+	u.fails(t, 3, []string{"--to-resource-group"}, migrate("--to-resource-group", "missing", "--dry-run")...)
+	u.fails(t, 3, []string{"--to-subscription"}, migrate("--to-subscription", "missing", "--dry-run")...)
 	u.fails(t, 2, []string{"northeurope, westeurope"}, append(slices.Clone(base), "--region", "westus=west")...)
 	prints(u.run(t, append(slices.Clone(base), "--region", "westeurope=west", "--latest", "1", "--dry-run")...),
 		"prod/debian/2.0.0 create west=1 prod/debian/1.10.0 create west=1", "-os (20 GiB, westeurope)", "--region northeurope=",

@@ -3,6 +3,8 @@ package migratecmd
 
 import (
 	"cmp"
+	"context"
+	"errors"
 	"fmt"
 	"path"
 	"slices"
@@ -10,6 +12,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/api/client"
+	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
@@ -109,6 +113,9 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 		return err
 	}
 	defer cl.Close()
+	if err := checkDestination(ctx, cl, scope); err != nil {
+		return err
+	}
 	if o.encryptionSet != "" {
 		set, err := scope.GetEncryptionSet(ctx, cl, o.encryptionSet)
 		if err != nil {
@@ -143,6 +150,24 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 	}
 	err = m.Run(ctx, plan)
 	return cmp.Or(err, ui.Print(plan, table(plan)))
+}
+
+// checkDestination fails early for a missing scope. The cluster's own errors would name the flags of the source.
+func checkDestination(ctx context.Context, cl *client.Client, scope *arm.Scope) error {
+	group, err := scope.GroupID(ctx, cl)
+	if errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrForbidden) {
+		return &gallery.Error{Kind: gallery.KindOf(err), Message: fmt.Sprintf("you have no access to the destination's subscription %q; "+
+			"check --to-subscription and LOGGIA_SUBSCRIPTION", scope.Subscription)}
+	}
+	if err != nil {
+		return err
+	}
+	_, err = cl.ARM(ctx, client.ARMRequest{Path: group, APIVersion: arm.ResourcesAPIVersion}, nil)
+	if errors.Is(err, gallery.ErrNotFound) && scope.ResourceGroup != "" {
+		return &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf("the destination has no resource group %q; "+
+			"create it, or check --to-resource-group and LOGGIA_RESOURCE_GROUP", scope.ResourceGroup)}
+	}
+	return nil // a role on the gallery alone is enough
 }
 
 func table(plan *migrate.Plan) output.Table {
