@@ -27,7 +27,7 @@ const (
 // Limits for connections that have not completed the handshake.
 const (
 	handshakeTimeout = 10 * time.Second
-	maxPending       = 256
+	maxPending       = 1024 // the agents of a stopping node all reconnect at once
 )
 
 // Credentials are a node's certificate and trusted CAs. They may change while the port is open.
