@@ -167,14 +167,15 @@ func notifySystemd(state string, log *slog.Logger) {
 }
 
 // memoryCheckInterval is how often the server measures its live heap.
-const memoryCheckInterval = time.Minute
+const memoryCheckInterval = 10 * time.Second
 
 // adjustMemoryLimit raises the soft memory limit while the live heap is close to it. Otherwise Go's garbage collector would use
-// half of the CPUs and free almost nothing. The cluster state takes about 10 KiB per version.
+// half of the CPUs and free almost nothing. The cluster state takes about 10 KiB per version, and a waiting agent
+// about 70 KiB, more than half of it in goroutine stacks, which count against the limit too.
 func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
 	t := time.NewTicker(memoryCheckInterval)
 	defer t.Stop()
-	held := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	held := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	for more := false; ; {
 		select {
 		case <-t.C:
@@ -182,11 +183,11 @@ func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
 			return
 		}
 		metrics.Read(held)
-		want := minMemoryLimit(int64(held[0].Value.Uint64()))
+		want := minMemoryLimit(int64(held[0].Value.Uint64())) + int64(held[1].Value.Uint64())
 		debug.SetMemoryLimit(max(limit, want))
 		if is := want > limit; is != more {
 			more = is
-			log.Warn("effective memory limit changed to fit the cluster state; see memory.limit", "enough", !more, "MiB", max(limit, want)>>20)
+			log.Warn("effective memory limit changed to fit the cluster state and the open connections; see memory.limit", "enough", !more, "MiB", max(limit, want)>>20)
 		}
 	}
 }
