@@ -53,7 +53,7 @@ type Engine struct {
 	memory                *memory // nil while idle
 	memoryIdle, cacheIdle *time.Timer
 
-	computed, reused, savedSending, savedReceiving, failures atomic.Int64
+	computed, computedBytes, reused, savedSending, savedReceiving, failures atomic.Int64
 }
 
 // memory is what an Engine holds only while it is used.
@@ -168,6 +168,8 @@ func (e *Engine) Collectors() []prometheus.Collector {
 	return []prometheus.Collector{
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_deltas_computed_total",
 			Help: "Deltas that this node computed."}, load(&e.computed)),
+		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_delta_computed_bytes_total",
+			Help: "Uncompressed bytes of the chunks for which this node computed deltas."}, load(&e.computedBytes)),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_deltas_reused_total",
 			Help: "Deltas that this node sent from its cache."}, load(&e.reused)),
 		prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_delta_sent_saved_bytes_total",

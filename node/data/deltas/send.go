@@ -272,6 +272,7 @@ func (s *sending) compute(ctx context.Context, index *delta.Index, g group) ([]b
 		return nil, err
 	}
 	e.computed.Add(1)
+	e.computedBytes.Add(int64(g.plain))
 	if len(enc.encoded) > g.stored-g.stored/32 {
 		return nil, nil
 	}

@@ -1,0 +1,137 @@
+// Command fleet measures three nodes under many simulated agents, and the deltas for real agents that update together.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/testing/bench/measure"
+	"loggia/testing/harness/clusterlab"
+)
+
+const (
+	galleryName, imageName, channel = "golden", "debian", "stable"
+
+	image  = galleryName + "/" + imageName
+	follow = image + "/" + channel
+
+	oldVersion, newVersion = "1.0.0", "2.0.0"
+
+	maxPeakMiB = 256
+)
+
+// nodes are the nodes of the only region, which has the name of the first.
+var nodes = []string{"a", "a2", "a3"}
+
+// bench is one run. Its exported fields go into the JSON.
+type bench struct {
+	Machine   measure.Machine  `json:"machine"`
+	Simulated *simulatedResult `json:"simulated,omitempty"`
+	Real      *realResult      `json:"real,omitempty"`
+	measure.Verdicts
+
+	loggia, images, upgrade string
+	simulated, real, mib    int
+	idle, ramp              time.Duration
+}
+
+func main() {
+	var b bench
+	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
+	flag.IntVar(&b.simulated, "agents", 1000, "simulated agents; 0 skips that part")
+	flag.DurationVar(&b.ramp, "ramp", 5*time.Second, "period in which the simulated agents start")
+	flag.DurationVar(&b.idle, "idle", 4*time.Minute, "length of the idle phase; the default exceeds the offline timeout")
+	flag.IntVar(&b.real, "real", 20, "real agents; 0 skips that part")
+	flag.StringVar(&b.images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1.raw and the upgrade")
+	flag.StringVar(&b.upgrade, "upgrade", "v2b", "image to which the real agents update: v2b (in place) or v2 (rebuilt)")
+	flag.IntVar(&b.mib, "mib", 0, "give the real agents generated images of this size instead")
+	out := flag.String("out", "bin/bench/fleet", "directory of fleet.json")
+	clusterlab.Main("fleet", func(ctx context.Context) (err error) {
+		flag.Parse()
+		if min(b.simulated, b.real, b.mib) < 0 || b.ramp < 0 || b.idle <= 0 {
+			return errors.New("-agents, -real, -mib and -ramp must not be negative, and -idle must be positive")
+		}
+		if b.loggia, err = filepath.Abs(b.loggia); err != nil {
+			return err
+		}
+		b.Machine = measure.ThisMachine()
+		if b.simulated > 0 {
+			err = b.withCluster(ctx, b.runSimulated)
+		}
+		if b.real > 0 && err == nil {
+			err = b.withCluster(ctx, b.runReal)
+		}
+		return errors.Join(err, b.Verdicts.Print(os.Stdout), measure.WriteJSON(filepath.Join(*out, "fleet.json"), b), b.Err())
+	})
+}
+
+type cluster struct {
+	*clusterlab.Cluster
+	dir      string
+	operator *client.Client
+}
+
+func (b *bench) withCluster(ctx context.Context, job func(context.Context, cluster) error) (err error) {
+	dir, err := os.MkdirTemp("", "loggia-fleet-")
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	lab, err := clusterlab.New(ctx, clusterlab.Options{Loggia: b.loggia, Dir: dir, Regions: nodes,
+		Seconds: map[string]string{nodes[1]: nodes[0], nodes[2]: nodes[0]}})
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, lab.Close()) }()
+	c := cluster{Cluster: lab, dir: dir}
+	if c.operator, err = c.client(0, lab.Token()); err != nil {
+		return err
+	}
+	defer c.operator.Close()
+	return job(ctx, c)
+}
+
+// client returns a client with connections of its own, which prefers one node.
+func (c cluster) client(node int, token string) (*client.Client, error) {
+	var addresses []string
+	for i := range nodes {
+		addresses = append(addresses, c.Address(nodes[(node+i)%len(nodes)]))
+	}
+	return client.New(client.Options{Addresses: addresses, Token: token, CACert: c.CACert()})
+}
+
+// publish publishes both versions, and sets the channel to the old one.
+func (c cluster) publish(ctx context.Context, oldFile, newFile string) error {
+	for _, v := range [][2]string{{oldFile, oldVersion}, {newFile, newVersion}} {
+		if _, err := c.Run(ctx, io.Discard, nodes[0], "publish", v[0], image+"/"+v[1], "--wait", "local"); err != nil {
+			return err
+		}
+	}
+	return c.move(ctx, oldVersion)
+}
+
+func (c cluster) move(ctx context.Context, version string) error {
+	_, err := c.operator.SetChannel(ctx, galleryName, imageName, channel, v1.ChannelRequest{Version: version}, client.Precondition{})
+	return err
+}
+
+// probe measures the CPU time and the peak memory of the nodes.
+func (c cluster) probe() measure.Probe {
+	servers := map[string]int{}
+	for _, node := range nodes {
+		servers[node] = c.Node(node).PID()
+	}
+	return measure.Probe{Servers: servers}
+}
+
+func peakOf(cost measure.Cost) int64 { return cost.ServerRSS(func(string) bool { return true }) }
+
+func hostName(i int) string { return fmt.Sprintf("host-%05d", i) }
