@@ -145,3 +145,19 @@ groups:
         annotations:
           summary: Retention and other expiry wait for an operator.
           runbook_url: docs/operations/clock.md#expiry-is-held
+
+      - alert: LoggiaHostsFailing
+        expr: max by (job) (loggia_hosts{state="failed"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "Hosts that cannot install their release: {{ $value }}."
+          runbook_url: docs/operations/monitoring.md#hosts-are-failing
+
+      - alert: LoggiaHostsHoldRevokedVersion
+        expr: max by (job) (loggia_hosts_holding_revoked) > 0
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "Hosts that have not withdrawn a revoked version: {{ $value }}."
+          runbook_url: docs/operations/monitoring.md#hosts-hold-a-revoked-version

@@ -285,3 +285,35 @@ tests:
               summary: Retention and other expiry wait for an operator.
               runbook_url: docs/operations/clock.md#expiry-is-held
       - {alertname: LoggiaExpiryHeld, eval_time: 22m, exp_alerts: []}
+
+  - name: LoggiaHostsFailing
+    interval: 1m
+    input_series: # the leader changes after 20 minutes
+      - {series: 'loggia_hosts{job="loggia", instance="a", state="failed"}', values: '2x19 stale'}
+      - {series: 'loggia_hosts{job="loggia", instance="b", state="failed"}', values: '_x20 2x19 0x9'}
+      - {series: 'loggia_hosts{job="loggia", instance="b", state="offline"}', values: '_x20 7x29'}
+    alert_rule_test:
+      - {alertname: LoggiaHostsFailing, eval_time: 25m, exp_alerts: []}
+      - alertname: LoggiaHostsFailing
+        eval_time: 35m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: "Hosts that cannot install their release: 2."
+              runbook_url: docs/operations/monitoring.md#hosts-are-failing
+      - {alertname: LoggiaHostsFailing, eval_time: 45m, exp_alerts: []}
+
+  - name: LoggiaHostsHoldRevokedVersion
+    interval: 1m
+    input_series:
+      - {series: 'loggia_hosts_holding_revoked{job="loggia", instance="a"}', values: '900x2 1x16 0x9'}
+    alert_rule_test:
+      - {alertname: LoggiaHostsHoldRevokedVersion, eval_time: 10m, exp_alerts: []}
+      - alertname: LoggiaHostsHoldRevokedVersion
+        eval_time: 17m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loggia}
+            exp_annotations:
+              summary: "Hosts that have not withdrawn a revoked version: 1."
+              runbook_url: docs/operations/monitoring.md#hosts-hold-a-revoked-version
+      - {alertname: LoggiaHostsHoldRevokedVersion, eval_time: 22m, exp_alerts: []}

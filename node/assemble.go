@@ -59,6 +59,7 @@ func (n *Node) assemble() error {
 		directReadBytes(n.peers.DirectBytes), &gauges{view: n.m.View, leading: n.raft.IsLeader, caughtUp: n.reads.CaughtUp,
 			region: n.id.Region, live: p.region.live, uploads: p.region.uploads.Active})
 	n.reg.MustRegister(p.region.reader.Collectors()...)
+	n.reg.MustRegister(n.fleet)
 
 	clients, err := n.clientAPI(p)
 	if err != nil {

@@ -70,9 +70,13 @@ func (c *Client) VersionHolders(ctx context.Context, g, i, v string) (v1.Holders
 	return fetch[v1.Holders](ctx, c, versionPath(g, i, v, "hosts"), nil)
 }
 
-// SyncAgent reports for the host whose credential the client has, and may wait for a change.
+// SyncAgent reports for the host whose credential the client has, and may wait for a change. After a response from
+// a node without a leader, the client uses its next address.
 func (c *Client) SyncAgent(ctx context.Context, r v1.AgentSync) (v1.AgentSyncResult, error) {
 	var out v1.AgentSyncResult
 	err := c.once(ctx, call{method: post, path: "/v1/agent/sync", in: r, out: &out})
+	if out.NoLeader {
+		c.Next()
+	}
 	return out, err
 }

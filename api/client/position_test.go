@@ -23,6 +23,7 @@ func TestClientRequiresWhatItHasSeen(t *testing.T) {
 	read := func() error { _, err := c.Gallery(t.Context(), "g"); return err }
 	write := func() error { return c.DeleteGallery(t.Context(), "g", Precondition{}) }
 	frames := func() error { return c.Disk("g", "i", "1.0.0", -1).MarkUsed(t.Context()) }
+	sync := func() error { _, err := c.SyncAgent(t.Context(), v1.AgentSync{}); return err }
 	for i, step := range []struct {
 		call           func() error
 		position       string
@@ -32,6 +33,7 @@ func TestClientRequiresWhatItHasSeen(t *testing.T) {
 		{read, "c:1:10", "", "none", "c:1:10"},
 		{write, "c:1:12", "", "none", "c:1:12"},
 		{write, "c:1:11", "", "none", "c:1:12"},
+		{sync, "c:1:12", "", "c:1:12", "c:1:12"},
 		{read, "", "", "c:1:12", "c:1:12"}, // an earlier release
 		{read, "c:1:13", gallery.ErrNotFound, "c:1:12", "c:1:13"},
 		{frames, "c:1:5", "", "none", "c:1:13"},

@@ -26,6 +26,8 @@ type AgentSyncResult struct {
 	// version, or the revocation of a held version. It is the same on all nodes of a region.
 	Cursor    string `json:"cursor"`
 	Duplicate bool   `json:"duplicate,omitempty"` // another agent uses the credential too
+	// NoLeader is set if the node knows no leader, so that it may lack a release and cannot pass the report on.
+	NoLeader bool `json:"noLeader,omitempty"`
 	// Revoked lists the report's held versions that are revoked, or were when they were deleted.
 	Revoked []RevokedVersion `json:"revoked,omitempty"`
 }

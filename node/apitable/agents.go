@@ -8,7 +8,7 @@ import (
 
 func (h Handlers) agents() []Route {
 	return []Route{
-		// Open to the credentials of hosts, and to no others.
+		// The handler refuses every caller that is not a host.
 		{Pattern: "POST /v1/agent/sync", ID: "syncAgent", Summary: "Report for a host, and wait for changes",
 			Mode: Local, Action: gallery.HostType + "/sync/action", At: authz.ByHandler, NoChange: true,
 			Handler: custom(h.SyncAgent, v1.AgentSync{}, v1.AgentSyncResult{})},

@@ -107,7 +107,7 @@ func revokedIn(v *state.View, host *gallery.Host, report *command.HostReport) (r
 	for _, image := range report.Images {
 		followed, ok := state.HostFollows(v, host, image.Follow)
 		for _, held := range image.Versions {
-			if number, err := gallery.ParseVersion(held.Version); ok && err == nil && v.Revocation(gallery.VersionRef{ImageRef: followed.Image, Version: number}) != nil {
+			if ok && state.HeldRevoked(v, followed.Image, held) {
 				revoked = append(revoked, v1.RevokedVersion{Follow: image.Follow, Version: held.Version, Root: held.Root})
 			}
 		}

@@ -1,7 +1,7 @@
 // Package fleet is the node's side of the agent protocol (ADR 44).
 //
 // Any node serves an agent's request from its own state, and notes the contact in its outbox. The outbox delivers
-// contacts to the leader's tracker, which keeps them in memory and proposes only what has changed.
+// contacts to the leader's tracker, which keeps them in memory and proposes only what has changed (M10).
 package fleet
 
 import (

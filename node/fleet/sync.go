@@ -35,6 +35,9 @@ func (f *Fleet) ServeSync(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case r.Context().Err() != nil: // the agent has left
 	case err != nil:
+		if errors.Is(err, gallery.ErrUnauthenticated) {
+			w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
+		}
 		respond.Error(f.o.Log, w, r, err)
 	default:
 		respond.JSON(w, http.StatusOK, result)
@@ -112,7 +115,8 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 	revoked := revokedIn(view, host, report)
 	if cursor := cursorOf(host, seen, revoked); cursor != known || ctx.Err() != nil {
 		status := view.HostStatus(host.Ref)
-		return v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked,
+		_, hasLeader := f.o.Leader()
+		return v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
 			Duplicate: status != nil && status.Agent.Duplicate}, true, nil
 	}
 	ctx, wake := context.WithCancel(ctx)

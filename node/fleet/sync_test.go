@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
+	"loggia/testing/harness/signer"
 )
 
 // ended returns the response of a request, or one without a status if it still waits.
@@ -34,6 +35,10 @@ func TestChangesThatEndAWait(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		held := c.publish(1)
 		a := c.addHost("a").install("0.0.1")
+		a.report.Images = append(a.report.Images, v1.ImageReport{Follow: "G/I/stable"})
+		setChannel := func(to gallery.VersionRef) {
+			c.Do(&command.ChannelSet{Image: to.ImageRef, Name: "stable", Version: &to.Version})
+		}
 		var latest gallery.VersionRef
 		for _, step := range []struct {
 			name    string
@@ -41,6 +46,13 @@ func TestChangesThatEndAWait(t *testing.T) {
 			revoked int
 		}{
 			{"a release", func() { latest = c.publish(2) }, 0},
+			{"its signature", func() {
+				row := c.View().Version(latest)
+				c.Do(&command.SignatureAdd{Version: latest, Published: row.Created, Disks: []gallery.DiskID{row.Disks[0].Disk},
+					Bundle: signer.New(t).Sign([]byte("statement"))})
+			}, 0},
+			{"a new channel", func() { setChannel(held) }, 0},
+			{"its move", func() { setChannel(latest) }, 0},
 			{"a revocation of a held version", func() { c.revoke(held) }, 1},
 			{"its undo", func() { c.Do(&command.VersionRevoke{Ref: held, Undo: true}) }, 0},
 			{"a revocation of the release", func() { c.revoke(latest) }, 0},
@@ -61,6 +73,20 @@ func TestChangesThatEndAWait(t *testing.T) {
 			if got := ended(request); got.status != http.StatusOK || got.Cursor == a.cursor || len(got.Revoked) != step.revoked {
 				t.Fatalf("after %s: %+v", step.name, got)
 			}
+		}
+	})
+}
+
+func TestAgentLearnsOfARevokedVersionThatWasDeleted(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		held := c.publish(1)
+		c.publish(2)
+		a := c.addHost("a").install("0.0.1")
+		before := a.sync(0).Cursor
+		c.revoke(held)
+		c.Do(&command.VersionDelete{Ref: held})
+		if got := a.sync(1); got.Cursor == before || len(got.Revoked) != 1 || got.Revoked[0].Version != "0.0.1" {
+			t.Errorf("%+v", got)
 		}
 	})
 }

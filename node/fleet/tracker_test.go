@@ -136,7 +136,9 @@ func TestPartitionedNode(t *testing.T) {
 		a.expect(true, "1.0.0")
 		c.nodes[2].partitioned.Store(true)
 		for range 10 {
-			a.install("2.0.0").sync(2)
+			if !a.install("2.0.0").sync(2).NoLeader {
+				t.Error("the agent is not told")
+			}
 			time.Sleep(40 * time.Second)
 		}
 		a.expect(false, "1.0.0")

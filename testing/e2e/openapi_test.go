@@ -58,6 +58,7 @@ func TestOpenAPI(t *testing.T) {
 	script.variables["BUNDLE"] = string(signer.New(t).Sign([]byte(c.run(t, "sign", "g/i/1.0.0", "--print-statement").out)))
 	script.variables["VENDOR"] = vendor.URL
 	script.checkEvents()
+	script.checkAgent()
 	for line := range strings.Lines(repositoryFile(t, "testing/e2e/testdata/openapi.txt")) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			script.run(line)
@@ -134,6 +135,18 @@ func (s specScript) joinRequest() string {
 		s.t.Fatal(err)
 	}
 	return string(body)
+}
+
+// checkAgent sends the request that needs a host's credential.
+func (s specScript) checkAgent() {
+	const sync = ` POST /agent/sync {"report":{"machine":"m","session":"s","images":[{"follow":"g/i/latest","driver":"exec"}]}}`
+	s.run(`200 POST /hosts {"name":"agent","scope":["g"]} -> token`)
+	s.run("403" + sync)
+	host := s
+	host.token = s.variables["token"]
+	host.run("200" + sync)
+	s.run("204 DELETE /hosts/agent")
+	host.run("401" + sync)
 }
 
 // checkEvents validates the endless event stream up to its first version.
