@@ -70,6 +70,7 @@ dist: $(NFPM) ## archives, deb, rpm, OCI image and Helm chart in bin/dist (TARGE
 docs: ## regenerate the generated pages of docs/reference and the Helm chart's schema
 	LOGGIA_GOLDEN=new $(GO) test -count=1 -run '^Test(ReferencePages|CompatibilityPage)$$' ./cmd/loggia/internal/root ./api/azure ./scripts/openapi
 	document=$$($(GO) run ./scripts/openapi) && printf '%s\n' "$$document" > docs/reference/openapi.json
+	schema=$$($(GO) run ./scripts/galleryschema) && printf '%s\n' "$$schema" > docs/reference/gallery-file.schema.json
 	schema=$$($(GO) run ./scripts/helmschema) && printf '%s\n' "$$schema" > packaging/helm/loggia/values.schema.json
 
 tools: $(NFPM) gate-tools ## install nfpm, the linters and the S3 servers in advance

@@ -57,6 +57,7 @@ const (
 	DownloadHold              = 12 // a recovery can hold downloads
 	EmptyChannels             = 12 // a channel can be created without a version
 	Hosts                     = 12 // hosts, their credentials and their reports
+	ImageProperties           = 12 // nodes that support this version serve all properties of a definition on /v1
 	MirrorBuilds              = 12 // an image remembers its content, and a mirror does not add it again
 	MirrorRegions             = 12 // mirrors leave a region that is drained or removed
 	MirrorSources             = 12 // wildcards, keyrings and mirrors without a checksum list

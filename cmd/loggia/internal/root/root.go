@@ -12,6 +12,7 @@ import (
 	"loggia/cmd/loggia/internal/activitycmd"
 	"loggia/cmd/loggia/internal/agentcmd"
 	"loggia/cmd/loggia/internal/appcmd"
+	"loggia/cmd/loggia/internal/applycmd"
 	"loggia/cmd/loggia/internal/bundlecmd"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/clustercmd"
@@ -93,6 +94,7 @@ func commands(env *cli.Env) []*cobra.Command {
 		activitycmd.Activity(env),
 		agentcmd.Agent(env),
 		appcmd.App(env),
+		applycmd.Apply(env), applycmd.Export(env),
 		bundlecmd.Bundle(env),
 		clustercmd.Doctor(env), clustercmd.Region(env), clustercmd.Store(env), clustercmd.Members(env),
 		clustercmd.Operator(env),

@@ -1,0 +1,118 @@
+package applycmd
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/spf13/cobra"
+
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/apply"
+	"loggia/cmd/loggia/workflow/clierr"
+)
+
+type applyFlags struct {
+	files                   []string
+	dryRun, exitCode, prune bool
+}
+
+var errDrift = errors.New("the cluster differs from the declared settings")
+
+func Apply(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "apply -f FILE", GroupID: cli.GroupResources, Args: cobra.NoArgs,
+		Short: "Make the cluster match the galleries that a file declares",
+		Long: `Validate a YAML file, print how the cluster differs from it, and write those differences. A repeat changes
+nothing, and an interrupted run can be repeated. loggia export prints such a file.
+
+A setting that the file omits returns to its default. Nothing is deleted without --prune, which deletes only inside
+the declared galleries, and never a version or a definition that has one. On a terminal, apply asks before it
+deletes something, sets a retention policy that would, or moves a channel back.
+
+With --dry-run --exit-code, the exit code is 0 if the cluster matches, 1 if it differs, and higher after a failure.`,
+		Example: `  loggia apply -f gallery.yaml
+  loggia apply -f galleries/ --prune --dry-run --exit-code`}
+	var flags applyFlags
+	f := cmd.Flags()
+	f.StringArrayVarP(&flags.files, "file", "f", nil, "YAML file, directory or - for standard input; may be repeated"+input.RequiredSuffix)
+	f.BoolVar(&flags.dryRun, "dry-run", false, "print the plan and change nothing")
+	f.BoolVar(&flags.exitCode, "exit-code", false, "with --dry-run, exit with 1 if there are changes")
+	f.BoolVar(&flags.prune, "prune", false, "delete what the declared galleries have in addition")
+	output.AddYesFlag(cmd)
+	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		err := runApply(env, cmd, flags)
+		if flags.exitCode && exit.Code(err) == exit.Failed && !errors.Is(err, errDrift) {
+			return clierr.Usage(err) // 1 means drift
+		}
+		return err
+	}
+	return cmd
+}
+
+func runApply(env *cli.Env, cmd *cobra.Command, flags applyFlags) error {
+	switch {
+	case flags.exitCode && !flags.dryRun:
+		return clierr.Usagef("--exit-code needs --dry-run")
+	case cmd.Flags().Changed("resource-group"):
+		return clierr.Usagef("--resource-group: give each gallery's resourceGroup in the file instead")
+	}
+	declared, err := apply.Load(flags.files, cmd.InOrStdin())
+	if err != nil {
+		return err
+	}
+	selected := env.Conn.Scope.Subscription
+	o, err := connect(env.Conn, cmp.Or(declared.Subscription, selected))
+	if err != nil {
+		return err
+	}
+	defer o.Client.Close()
+	if declared.Subscription != "" && cmd.Flags().Changed("subscription") {
+		if same, err := sameSubscription(cmd, env.Conn, o, selected); err != nil || !same {
+			return cmp.Or(err, clierr.Usagef("--subscription %.80q: the file names the subscription %.80q; remove one of them",
+				selected, declared.Subscription))
+		}
+	}
+	plan, err := apply.NewPlan(cmd.Context(), o, declared, flags.prune)
+	if err != nil {
+		return err
+	}
+	if flags.dryRun {
+		env.UI.Notef(output.DryRunNotice)
+	}
+	if env.UI.PrintsTables() {
+		printPlan(env.UI, plan)
+	}
+	switch err = plan.Err(); {
+	case err != nil:
+		err = fmt.Errorf("nothing was changed:\n%w", err)
+	case len(plan.Changes) == 0:
+	case flags.exitCode:
+		err = errDrift
+	case !flags.dryRun:
+		err = execute(env.UI, cmd, plan)
+	}
+	if !env.UI.PrintsTables() {
+		return errors.Join(err, env.UI.Print(plan, output.Table{}))
+	}
+	return err
+}
+
+func execute(ui *output.Printer, cmd *cobra.Command, plan *apply.Plan) error {
+	if slices.ContainsFunc(plan.Changes, func(c *apply.Change) bool { return c.Destructive }) {
+		if !ui.PrintsTables() && ui.Prompts(cmd) {
+			printPlan(&output.Printer{Out: ui.Err, Err: ui.Err}, plan)
+		}
+		if err := ui.Confirm(cmd, "Some of these changes delete something or cannot be undone. Apply them?"); err != nil {
+			return err
+		}
+	}
+	err := plan.Execute(cmd.Context())
+	if ui.PrintsTables() {
+		printResult(ui, plan)
+	}
+	return err
+}

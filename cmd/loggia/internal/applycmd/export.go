@@ -1,0 +1,79 @@
+// Package applycmd implements the commands that keep a gallery's settings in a file: export and apply.
+package applycmd
+
+import (
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	"loggia/cmd/loggia/internal/arm"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/connection"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/workflow/apply"
+	"loggia/internal/strictyaml"
+)
+
+// connect selects a subscription, and no resource group. The caller closes the client.
+func connect(conn *connection.Settings, subscription string) (apply.Options, error) {
+	inGroup := func(group string) (*client.Client, error) {
+		return conn.ClientIn(arm.Scope{Subscription: subscription, ResourceGroup: group})
+	}
+	cl, err := inGroup("")
+	return apply.Options{Client: cl, InGroup: inGroup, KeyWait: arm.KeyWaitTimeout}, err
+}
+
+// sameSubscription reports whether another name selects the subscription of o. The empty name is the caller's own.
+func sameSubscription(cmd *cobra.Command, conn *connection.Settings, o apply.Options, other string) (bool, error) {
+	id, err := o.Client.SubscriptionID(cmd.Context())
+	if err != nil {
+		return false, err
+	}
+	cl, err := conn.ClientIn(arm.Scope{Subscription: other})
+	if err != nil {
+		return false, err
+	}
+	defer cl.Close()
+	me, err := cl.Me(cmd.Context())
+	return me.Subscription == string(id), err
+}
+
+func Export(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "export [GALLERY...]", GroupID: cli.GroupResources,
+		Short: "Print the settings of galleries as a file for loggia apply",
+		Long: `Print the settings of a subscription as YAML: galleries, definitions, channels, mirrors, feeds, sharing, locks,
+encryption sets, principals, roles and assignments. With galleries or --resource-group, print only those galleries
+and what they refer to.
+
+The output is sorted, and omits defaults, secrets, versions and the positions of channels. Comments at its top say
+what else was left out, such as the kinds that you may not read.`,
+		Example: "  loggia export > gallery.yaml\n  loggia export prod > prod.yaml"}
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		scope := env.Conn.Scope
+		o, err := connect(env.Conn, scope.Subscription)
+		if err != nil {
+			return err
+		}
+		defer o.Client.Close()
+		own, err := sameSubscription(cmd, env.Conn, o, "")
+		if err != nil {
+			return err
+		}
+		exported, err := apply.Export(cmd.Context(), o, apply.Selection{Galleries: args, ResourceGroup: scope.ResourceGroup,
+			NameSubscription: !own})
+		if err != nil {
+			return err
+		}
+		for _, note := range exported.Notes {
+			env.UI.Warn(note)
+		}
+		if env.UI.Format == "json" {
+			return env.UI.Print(strictyaml.Plain(exported.File), output.Table{})
+		}
+		text, err := exported.YAML()
+		if err == nil {
+			_, err = env.UI.Out.Write(text)
+		}
+		return err
+	}
+	return cmd
+}

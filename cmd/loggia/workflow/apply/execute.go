@@ -1,0 +1,69 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"loggia/gallery"
+)
+
+// Execute writes the changes of a plan, and marks those that are done. It stops at the first failure. A new plan then
+// continues from there.
+func (p *Plan) Execute(ctx context.Context) error {
+	if p.err != nil {
+		return p.err
+	}
+	for rest := p.Changes; len(rest) > 0; {
+		n := 1
+		for n < len(rest) && rest[n].order() == rest[0].order() {
+			n++
+		}
+		err := forEach(ctx, rest[:n], func(c *Change) error {
+			err := p.s.write(ctx, c)
+			if c.Done = err == nil; err != nil {
+				return fmt.Errorf("%s %s: %w", c.Action, c.address, explain(err))
+			}
+			return nil
+		})
+		if err != nil {
+			return err
+		}
+		rest = rest[n:]
+	}
+	return nil
+}
+
+// write reads the resource again and compares it with what the plan saw. The write is conditional on the etag of that
+// read, if its API has etags.
+func (s *session) write(ctx context.Context, c *Change) error {
+	now, err := c.settings.get(ctx, s, c.address)
+	if err != nil {
+		return err
+	}
+	if now.settings != nil {
+		_ = normalize(c.address, now.settings)
+	}
+	switch {
+	case c.kind == kindAssignment: // has no settings, and its writes can be repeated
+	case c.Action == Delete && now.settings == nil:
+		return nil
+	case (c.old == nil) != (now.settings == nil), c.old != nil && len(compare(c.old, now.settings)) > 0:
+		return gallery.ErrPrecondition
+	}
+	if c.Action == Delete {
+		return ignoreNotFound(c.settings.(remover).remove(ctx, s, c.address, now))
+	}
+	return c.settings.put(ctx, s, c, now)
+}
+
+func explain(err error) error {
+	switch {
+	case errors.Is(err, gallery.ErrPrecondition):
+		return refusef(gallery.ErrPrecondition, "", "someone changed it after the plan was made; run the command again")
+	case errors.Is(err, gallery.ErrInvalid) && strings.Contains(err.Error(), "unknown field"):
+		return refusef(gallery.ErrNotAllowed, "", "%v; upgrade the cluster, which does not have this setting", err)
+	}
+	return err
+}

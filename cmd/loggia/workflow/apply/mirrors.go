@@ -1,0 +1,98 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	apiresource "loggia/api/resource"
+	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/pgp"
+	"loggia/internal/printable"
+)
+
+func mirrorSettings(m v1.Mirror) *Mirror {
+	return &Mirror{URL: m.URL, Checksums: m.Checksums, Member: m.Member, Location: m.Location, Keyring: m.Keyring,
+		Interval: time.Duration(m.IntervalSeconds) * time.Second}
+}
+
+func (s *session) readMirrors(ctx context.Context, f *File) error {
+	mirrors, err := s.Client.Mirrors(ctx)
+	for _, m := range mirrors.Value {
+		if g := f.Galleries[m.Gallery]; g != nil && g.Images[m.Image] != nil {
+			g.Images[m.Image].Mirror = mirrorSettings(m)
+		}
+	}
+	return s.tolerate(kindMirror, scope{}, err)
+}
+
+func isRedacted(url string) bool { return strings.Contains(url, "?") && url == printable.URL(url) }
+
+func (m *Mirror) normalize(address) error {
+	interval := cmp.Or(m.Interval, gallery.DefaultMirrorInterval)
+	m.Interval = m.Interval.Truncate(time.Second)
+	omit(&m.Interval, gallery.DefaultMirrorInterval)
+	if m.Keyring != "" {
+		keyring, err := pgp.ParseKeyring([]byte(m.Keyring))
+		if err != nil {
+			return invalidf("keyring", "%v", err)
+		}
+		if m.Keyring, err = keyring.Armor(); err != nil {
+			return invalidf("keyring", "%v", err)
+		}
+	}
+	return apiresource.CheckMirror(gallery.Mirror{URL: m.URL, Checksums: m.Checksums, Member: m.Member, Keyring: m.Keyring,
+		Interval: interval, Location: placeholderRegion})
+}
+
+// adopt fills in the queries that an export has redacted. A stored query is never sent to another URL.
+func (m *Mirror) adopt(_ context.Context, _ *session, c *Change) error {
+	old, exists := c.old.(*Mirror)
+	if !exists {
+		if c.skip = isRedacted(m.URL) || isRedacted(m.Checksums); c.skip {
+			c.warnf("it is not created, because its URL has a redacted query; declare the whole URL, or run loggia mirror create once")
+		}
+		return nil
+	}
+	adopt := func(key string, want *string, stored string) error {
+		switch {
+		case printable.URL(*want) == printable.URL(stored) && (isRedacted(*want) || isRedacted(stored)):
+			*want = stored // which the cluster redacts for a caller who may not change it
+		case isRedacted(*want):
+			return refusef(gallery.ErrConflict, key, "has a redacted query, but differs from the stored URL; declare the whole URL")
+		}
+		return nil
+	}
+	return cmp.Or(adopt("url", &m.URL, old.URL), adopt("checksums", &m.Checksums, old.Checksums))
+}
+
+func (m *Mirror) check(_ context.Context, _ *session, c *Change) error {
+	if isRedacted(m.URL) || isRedacted(m.Checksums) {
+		return refusef(gallery.ErrForbidden, "", "you may not change this mirror")
+	}
+	if c.changes("keyring") && m.Keyring == "" {
+		c.warnf("the mirror will no longer verify signatures")
+	}
+	return nil
+}
+
+func (*Mirror) get(ctx context.Context, s *session, at address) (stored, error) {
+	m, err := s.Client.Mirror(ctx, at.gallery, at.definition)
+	if err != nil {
+		return stored{}, ignoreNotFound(err)
+	}
+	return stored{settings: mirrorSettings(m)}, nil
+}
+
+func (m *Mirror) put(ctx context.Context, s *session, c *Change, _ stored) error {
+	_, err := s.Client.PutMirror(ctx, c.gallery, c.definition, v1.MirrorSettings{URL: m.URL, Checksums: m.Checksums,
+		Member: m.Member, IntervalSeconds: int64(m.Interval / time.Second), Location: m.Location, Keyring: m.Keyring,
+		RemoveKeyring: m.Keyring == "" && c.changes("keyring")})
+	return err
+}
+
+func (*Mirror) remove(ctx context.Context, s *session, at address, _ stored) error {
+	return s.Client.DeleteMirror(ctx, at.gallery, at.definition)
+}

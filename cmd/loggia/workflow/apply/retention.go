@@ -1,0 +1,63 @@
+package apply
+
+import (
+	"cmp"
+	"context"
+	"strings"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/gallery"
+)
+
+func retentionSettings(p v1.RetentionPolicy) *Retention {
+	return &Retention{Keep: p.Keep, MaxVersions: p.MaxVersions, MaxAge: time.Duration(p.MaxAgeSeconds) * time.Second,
+		KeepUsed: time.Duration(p.KeepUsedSeconds) * time.Second}
+}
+
+func (r *Retention) policy() v1.RetentionPolicy {
+	return v1.RetentionPolicy{Keep: r.Keep, MaxVersions: r.MaxVersions, MaxAgeSeconds: int64(r.MaxAge / time.Second),
+		KeepUsedSeconds: int64(r.KeepUsed / time.Second)}
+}
+
+func (r *Retention) normalize(address) error {
+	err := gallery.RetentionPolicy(*r).Validate()
+	*r = *retentionSettings(r.policy())
+	return err
+}
+
+// check names the versions that the policy would delete or shrink, except those that the file puts on a channel.
+func (r *Retention) check(ctx context.Context, s *session, c *Change) error {
+	if _, exists := s.current[definitionIn(c.scope).key()]; !exists || *r == (Retention{}) {
+		return nil
+	}
+	preview, err := s.Client.PreviewRetention(ctx, c.gallery, c.definition, r.policy())
+	if err != nil {
+		return err
+	}
+	affected := map[gallery.RetentionAction][]string{}
+	for _, d := range preview.Versions {
+		if action := gallery.RetentionAction(cmp.Or(d.Blocked, d.Action)); !s.released[release(c.scope, d.Version)] {
+			affected[action] = append(affected[action], d.Version)
+		}
+	}
+	if versions := affected[gallery.RetentionDelete]; len(versions) > 0 {
+		c.Destructive = true
+		c.warnf("the policy will delete these versions: %s", strings.Join(versions, ", "))
+	}
+	if versions := affected[gallery.RetentionShrink]; len(versions) > 0 {
+		c.Destructive = true
+		c.warnf("the policy will shrink these versions to their home region: %s", strings.Join(versions, ", "))
+	}
+	return nil
+}
+
+func (*Retention) get(ctx context.Context, s *session, at address) (stored, error) {
+	r, err := s.Client.Retention(ctx, at.gallery, at.definition)
+	return stored{settings: retentionSettings(r.Policy)}, err
+}
+
+func (r *Retention) put(ctx context.Context, s *session, c *Change, _ stored) error {
+	_, err := s.Client.PutRetention(ctx, c.gallery, c.definition, r.policy())
+	return err
+}
