@@ -192,6 +192,10 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
     await inert();
     await check('catalog');
     await cluster.sh(`mkdir pulled; cd pulled; ${await page.locator('code').textContent()}; cmp disk.raw ../disk.raw`);
+    await follow('nightly');
+    await see('Page 1 of 2');
+    await follow('1.0.28');
+    await heading('nightly 1.0.28');
     await press('Report');
     await submit({ Details: 'Contains a miner' });
     assert.match(await cluster.sh('loggia community reports'), /Contains a miner/);

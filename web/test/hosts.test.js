@@ -62,7 +62,7 @@ story('hosts', () => cluster.start(), () => {
     await page.reload();
     await see('shop-35');
     assert.equal((await shownHosts()).length, 4);
-    await page.getByLabel('Labels').fill('ring');
+    await page.getByLabel('Label=value').fill('ring');
     await see('Clear the filters');
     await page.keyboard.type('=canary');
     await see('lab-2');
@@ -76,7 +76,7 @@ story('hosts', () => cluster.start(), () => {
     await see(`${SHOPS} of ${SHOPS + 3} hosts ready`, row('stable', table('Channels')));
     await page.getByLabel('Select 1.0.0').check();
     await press('Delete 1 selected');
-    await see(`${SHOPS + 2} hosts hold 1.0.0. It is current on 2.`, dialog());
+    await see(`${SHOPS + 2} hosts hold 1.0.0. It is current on 2 of them.`, dialog());
     await open(`${IMAGE}/versions/1.1.0`);
     await press('Delete');
     await see(`${SHOPS} hosts hold this version`, dialog());

@@ -85,7 +85,10 @@ export const versionName = (version) => `${version.gallery}/${version.image}/${v
 /** Commands name a shared version by its id. @param {Version} version */
 export const cliName = (version) => (version.gallery.includes(':') ? version.id : versionName(version));
 
-/** The name of a shared gallery has neither its kind nor its subscription id. @param {string} gallery */
+/** The full name of a shared or community gallery, which tells publishers apart. @param {string} gallery */
+export const uniqueName = (gallery) => gallery.replace(/^\w+:/, '');
+
+/** The short name of a shared gallery has no subscription id. @param {string} gallery */
 export const galleryLabel = (gallery) => gallery.replace(/^(community:|shared:([^-]+-){5})/, '');
 
 /** @param {string[]} names a gallery, and optionally an image and a version or channel */

@@ -1,7 +1,7 @@
 import { regionNames, v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
-import { bytes, galleryLabel, nameList, sum } from '../lib/format.js';
+import { bytes, nameList, sum, uniqueName } from '../lib/format.js';
 import { filterMenu, noMatches, searchBox, selectField, textField } from '../lib/forms.js';
 import { href, param, resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
@@ -16,7 +16,7 @@ export default async function catalog() {
   /** @type {[List<CatalogImage>, string[]]} */
   const [{ value }, regions] =
     await Promise.all([v1(`/catalog/${community ? 'community' : 'shared'}`, { params: { region: param('region') } }), regionNames()]);
-  const images = value.filter((image) => [image.name, image.gallery, image.publisher, image.offer, image.sku, image.osType]
+  const images = value.filter((image) => [image.name, uniqueName(image.gallery), image.publisher, image.offer, image.sku, image.osType]
     .join(' ').toLowerCase().includes(param('q').trim().toLowerCase()));
   const pages = Math.ceil(images.length / PAGE_SIZE);
   const page = Math.max(1, Math.min(pages, parseInt(param('page')) || 1));
@@ -53,7 +53,7 @@ async function imageCard(image, community) {
       'Channels': channels.length > 0 && channels.map(({ name, regions }) =>
         badge('ok', `${name} ${regionsByVersion(regions, 'version').map(({ version }) => version).join(', ')}`)),
       'Identifier': `${image.publisher}:${image.offer}:${image.sku}`,
-      'Gallery': galleryLabel(image.gallery),
+      'Gallery': uniqueName(image.gallery),
       'Publisher': externalLink(image.publisherUri),
       'Contact': image.publisherContact,
       'Legal agreement': externalLink(image.eula),

@@ -14,8 +14,8 @@ const holders = (...names) => v1(`${resourcePath(...names)}/hosts`);
 const holdText = ({ hosts }, what) => `${count(hosts, 'host')} ${hosts === 1 ? 'holds' : 'hold'} ${what}`;
 
 /** @param {Holders} holders */
-const useText = ({ current, offline }) => `It is current on ${current ? number(current) : 'none'}.` +
-  (offline ? ` ${count(offline, 'host')} ${offline === 1 ? 'is' : 'are'} offline.` : '');
+const useText = ({ current = 0, offline = 0 }) =>
+  `It is current on ${number(current)} of them${offline ? `, and ${number(offline)} ${offline === 1 ? 'is' : 'are'} offline` : ''}.`;
 
 /** @param {Version} version @param {string} consequence */
 export async function holdersNotice({ gallery, image, name }, consequence) {

@@ -64,7 +64,7 @@ function imageRow({ follow, driver, state, wanted, current, versions = [], revok
         withdrawn && badge('plain', 'withdrawn')))
       : detail('None'),
     error || lastError
-      ? [prose(error ?? lastError), detail(error ? 'Failing' : 'Resolved', errorTime && [error ? ' since ' : '; it began ', time(errorTime)])]
+      ? [prose(error ?? lastError), detail(error ? 'Failing' : 'Resolved', errorTime && [error ? ' since ' : '. It first failed ', time(errorTime)])]
       : detail('None'),
   ];
 }

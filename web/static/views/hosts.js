@@ -82,20 +82,22 @@ function controls(rollouts) {
       ['new', 'New'], ['revoked', 'Revoked version'], ['duplicate', 'Duplicate credential']]),
     filterMenu('Image', 'image', [['', 'Any image'],
       ...[...images].filter(Boolean).map((name) => /** @type {[string, string]} */ ([name, displayPath(name.split('/'))]))]),
-    searchBox('Labels (KEY=VALUE)', 'label'), searchBox('Filter by name'),
+    searchBox('Label=value', 'label'), searchBox('Filter by name'),
   ];
 }
 
-/** The counts follow all filters except the state. @param {Partial<HostCounts>} [counts] */
-function summary({ ready = 0, updating = 0, failed = 0, offline = 0, new: added = 0, offlineReady = 0, revoked = 0, duplicate = 0 } = {}) {
+/** The counts follow all filters except the state. @param {HostCounts} [counts] */
+function summary(counts) {
+  const { offline, offlineReady = 0, revoked = 0, duplicate = 0 } = counts ?? {};
   const only = (/** @type {string} */ state, /** @type {string} */ text) => link(withParams({ state, after: '' }), text);
+  const total = (/** @type {keyof HostCounts} */ state) => (counts ? only(state, number(counts[state])) : '–');
   return [
     tiles(
-      ['Ready', only('ready', number(ready)), 'Have the release'],
-      ['Updating', only('updating', number(updating)), 'Do not have it yet'],
-      ['Failed', only('failed', number(failed)), 'Could not install it'],
-      ['Offline', only('offline', number(offline)), offline ? `${number(offlineReady)} with the release` : 'No recent contact'],
-      ['New', only('new', number(added)), 'No contact yet']),
+      ['Ready', total('ready'), 'Have the release'],
+      ['Updating', total('updating'), 'Do not have it yet'],
+      ['Failed', total('failed'), 'Could not install it'],
+      ['Offline', total('offline'), offline ? `${number(offlineReady)} with the release` : 'No recent contact'],
+      ['New', total('new'), 'No contact yet']),
     h('div.stack', {},
       revoked > 0 && notice('bad', only('revoked', `${count(revoked, 'host')} with a revoked version`)),
       duplicate > 0 && notice('warn', only('duplicate', `${count(duplicate, 'credential')} in use on several machines`))),
@@ -117,7 +119,7 @@ function hostRow(host) {
       error && detail(error.length > MAX_ROW_ERROR ? `${error.slice(0, MAX_ROW_ERROR)}…` : error)],
     [images.slice(0, MAX_ROW_IMAGES).map(imageLine), !images.length && detail('None reported'),
       images.length > MAX_ROW_IMAGES && detail(`and ${images.length - MAX_ROW_IMAGES} more`)],
-    [lastContact(host), host.region && detail(`via ${host.region}`)],
+    [lastContact(host), host.region && detail(`in ${host.region}`)],
   ];
 }
 

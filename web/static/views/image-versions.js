@@ -29,7 +29,7 @@ export function versionsCard(image, page, locks, can) {
         (page.aliases ?? []).map(({ name, ...alias }) => alias.version === version.name && !(regions && name === 'latest') &&
           aliasBadge(name, alias.regions, version.regions)),
         stateBadges({ ...version, locked: locks.some((lock) => lock.id.includes(`/versions/${version.name}/`)) })),
-      detail(version.size > 0 && `${bytes(version.size)} · `, time(version.published), version.publisher && ` by ${version.publisher}`),
+      detail(version.size > 0 && `${bytes(version.size)} · `, time(version.published)), version.publisher && detail(`by ${version.publisher}`),
       version.tags && prose(version.tags.map((tag) => h('span.tag', {}, tag)), version.moreTags && h('span.detail', {}, `+${version.moreTags}`)))),
     ...(regions?.map((region) => (version.importing || version.error ? replicationSummary(version) : matrixCell(version, region)))
       ?? [replicationSummary(version)]),

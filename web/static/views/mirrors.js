@@ -64,7 +64,7 @@ async function create(gallery, mirrors, mayCreateImage) {
 
 /** A menu of images, with the fields of a new one while that is selected. @param {string[]} images */
 function imageFields(images) {
-  const definition = h('fieldset', { 'aria-label': 'New image' }, nameField(), platformFields());
+  const definition = h('fieldset.fields', { 'aria-label': 'New image' }, nameField(), platformFields());
   const choose = (/** @type {string} */ image) => ['hidden', 'disabled'].forEach((name) => definition.toggleAttribute(name, image !== NEW_IMAGE));
   choose(images[0]);
   const menu = select({ name: 'image', oninput: (event) => choose(valueOf(event.target)) }, images.map((name) => [name, name || 'Create a new image']));

@@ -5,12 +5,19 @@ import { progressView, refreshSecondsFor, replicationSummary } from '../lib/prog
 import { href, param, resourcePath, versionPath } from '../lib/route.js';
 import { session } from '../lib/session.js';
 import { card, detail, heading, link, notice, pager, problemList, runAdvice, table } from '../lib/widgets.js';
-import { clusterProblems, loadCluster } from './cluster.js';
+import clusterView, { clusterProblems, loadCluster } from './cluster.js';
 import { releasesCard } from './releases.js';
 import { hostsAddress } from './rollout.js';
 
+/** Links from earlier releases search and page the stores and nodes on the overview. */
+const CLUSTER_PARAMS = ['stores', 'storesPage', 'nodes', 'nodesPage'];
+
 /** @returns {Promise<View>} */
 export default async function overview() {
+  if (CLUSTER_PARAMS.some(param)) {
+    history.replaceState(null, '', `/ui/cluster${location.search}`);
+    return clusterView();
+  }
   /** @type {[Attention, Page<ReleasedImage>, import('./cluster.js').Cluster | undefined]} */
   const [attention, releases, cluster] = await Promise.all([list('attention'), list('releases', { page: param('qPage') }), loadCluster()]);
   const linkedMirrors = attention.failingMirrors.rows.map(({ names }) => names.join('/'));
@@ -31,9 +38,9 @@ export default async function overview() {
 
 /** @param {HostProblems} problems */
 function hostProblems({ subscription, image, counts: { failed, revoked, duplicate } }) {
-  const name = session.subscriptions.length > 1 && session.subscriptions.find((s) => s.subscriptionId === subscription)?.displayName;
+  const name = subscription !== param('subscription') && session.subscriptions.find((s) => s.subscriptionId === subscription)?.displayName;
   const hosts = (/** @type {string} */ state, /** @type {string} */ text) =>
-    [link(hostsAddress({ subscription, image, state }), text), image && ` on ${displayPath(image.split('/'))}`, name && ` in ${name}`];
+    [link(hostsAddress({ subscription, image, state }), text), image && ` on ${displayPath(image.split('/'))}`, name && ` in the subscription ${name}`];
   return [
     revoked > 0 && notice('bad', hosts('revoked', `${count(revoked, 'host')} with a revoked version`)),
     failed > 0 && notice('bad', hosts('failed', count(failed, 'failed host'))),

@@ -1,7 +1,7 @@
 // An image of a shared or community gallery, as its consumers see it.
 import { list, v1, v1List } from '../lib/api.js';
 import { h } from '../lib/dom.js';
-import { bytes, count, galleryLabel, isPast, nameList } from '../lib/format.js';
+import { bytes, count, galleryLabel, isPast, nameList, uniqueName } from '../lib/format.js';
 import { noMatches, searchBox } from '../lib/forms.js';
 import { href, resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
@@ -13,7 +13,8 @@ import { aliasBadge, stateBadges } from './version-badges.js';
 export function catalogBreadcrumbs(gallery, image, version) {
   const kind = gallery.startsWith('shared:') ? 'shared' : '';
   return h('nav.breadcrumbs', { 'aria-label': 'Breadcrumbs' }, [
-    link(href('/catalog', { kind }), kind ? 'Shared with you' : 'Catalog'), link(href('/catalog', { kind, q: galleryLabel(gallery) }), galleryLabel(gallery)),
+    link(href('/catalog', { kind }), kind ? 'Shared with you' : 'Catalog'),
+    link(href('/catalog', { kind, q: uniqueName(gallery) }), galleryLabel(gallery)),
     ...version ? [link(href(resourcePath(gallery, image)), image), version] : [image],
   ].map((crumb) => h('span', {}, crumb)));
 }
@@ -39,13 +40,14 @@ export default async function sharedImageView(gallery, name) {
       facts({
         'Platform': `${image.osType} · ${image.architecture} · ${image.hyperVGeneration}`,
         'Identifier': `${image.publisher}:${image.offer}:${image.sku}`,
+        'Gallery': uniqueName(gallery),
         'End of life': image.endOfLifeDate?.slice(0, 10) ?? 'None',
       }),
       channels.length > 0 && card('Channels', '',
         table('Channels', ['Channel', 'Serves'], channels.map((channel) => [badge('ok', channel.name), position(channel)])),
         h('div.body', {}, detail('To download what a channel serves in your region'),
           copyable(cli('pull', `${image.id}/Versions/${(channels.find((c) => c.name === 'stable') ?? channels[0]).name}`, '-o', 'disk.raw')))),
-      card(count(page.total, 'version'), searchBox('Filter by version or channel'),
+      card(count(page.total, 'version'), searchBox('Version or channel'),
         table('Versions', ['Version', 'Published', 'Size', 'Regions'], rows,
           noMatches() || empty('No versions', 'The publisher offers none at the moment.')), pager(page)),
     ],
