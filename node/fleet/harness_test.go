@@ -104,6 +104,9 @@ func (c *cluster) elect(node int) {
 	synctest.Wait()
 }
 
+// elapse advances the virtual time.
+func (*cluster) elapse(d time.Duration) { time.Sleep(d) }
+
 // publish creates version 0.0.n of g/i in region a.
 func (c *cluster) publish(n int) gallery.VersionRef {
 	c.AddDisk(n)

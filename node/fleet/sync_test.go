@@ -70,6 +70,7 @@ func TestChangesThatEndAWait(t *testing.T) {
 				t.Fatalf("before %s: %+v", step.name, got)
 			}
 			step.change()
+			c.elapse(time.Second)
 			if got := ended(request); got.status != http.StatusOK || got.Cursor == a.cursor || len(got.Revoked) != step.revoked {
 				t.Fatalf("after %s: %+v", step.name, got)
 			}
@@ -131,7 +132,7 @@ func TestUnrelatedEntriesCostNothingPerWaiter(t *testing.T) {
 			requests = append(requests, a.poll(1, 45))
 		}
 		before := c.nodes[1].views.Load()
-		time.Sleep(10 * time.Second) // their reports commit
+		c.elapse(10 * time.Second) // their reports commit
 		c.addHost("h").sync(0)
 		c.AddDisk(7)
 		c.Do(&command.RegionPut{Region: gallery.Region{Name: "c"}})
@@ -142,6 +143,12 @@ func TestUnrelatedEntriesCostNothingPerWaiter(t *testing.T) {
 			t.Errorf("%d evaluations", reads)
 		}
 		c.publish(2)
+		c.elapse(waiters * wakeInterval / 2)
+		synctest.Wait()
+		if waiting := c.nodes[1].polls.count(); waiting < waiters/3 || waiting > waiters*2/3 {
+			t.Errorf("%d requests still wait, want about half", waiting)
+		}
+		c.elapse(waiters * wakeInterval / 2)
 		for _, request := range requests {
 			if ended(request).status != http.StatusOK {
 				t.Fatal("a request missed the release")
@@ -223,7 +230,7 @@ func TestRequestLimits(t *testing.T) {
 		for range v1.MaxReportImages {
 			a.report.Images = append(a.report.Images, v1.ImageReport{Follow: "g/i/latest", Error: long, LastError: long})
 		}
-		time.Sleep(time.Second)
+		c.elapse(time.Second)
 		a.sync(1)
 		if images := a.status().Images; len(images) != v1.MaxReportImages || images[31].Error != long[:v1.MaxReportError-1] {
 			t.Errorf("the largest report: %.200v", images)

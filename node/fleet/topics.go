@@ -2,9 +2,20 @@ package fleet
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
+	"time"
 
 	"loggia/fsm/state"
+	"loggia/internal/backoff"
+)
+
+// A group is woken one request per wakeInterval, or faster if that would take longer than maxWakeTime. Each woken agent
+// causes a read barrier and TLS handshakes, and hundreds of those at once can delay Raft's heartbeats.
+const (
+	wakeInterval = 10 * time.Millisecond
+	maxWakeTime  = 5 * time.Second
 )
 
 // topics groups the waiting requests by what they have observed. One goroutine per group watches the state, so a Raft
@@ -21,7 +32,7 @@ type group struct {
 	cancel  context.CancelFunc
 }
 
-// subscribe calls wake when one of the observations is outdated, which it may already be.
+// subscribe calls wake when one of the observations is outdated, which it may already be. A call may follow unsubscribe.
 func (t *topics) subscribe(seen []observation, wake func()) (unsubscribe func()) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -40,6 +51,7 @@ func (t *topics) subscribe(seen []observation, wake func()) (unsubscribe func())
 		defer t.mu.Unlock()
 		for i, g := range joined {
 			if delete(g.waiters, &wake); len(g.waiters) == 0 {
+				g.cancel()
 				t.remove(seen[i], g)
 			}
 		}
@@ -58,16 +70,21 @@ func (t *topics) watch(ctx context.Context, o observation, g *group) {
 		}
 	}
 	t.mu.Lock()
-	defer t.mu.Unlock()
 	t.remove(o, g)
-	for wake := range g.waiters {
+	waiters := slices.Collect(maps.Keys(g.waiters))
+	t.mu.Unlock()
+	began := time.Now()
+	for i, wake := range waiters {
+		due := time.Duration(i) * min(wakeInterval, maxWakeTime/time.Duration(len(waiters)))
+		if i > 0 && backoff.Sleep(ctx, due-time.Since(began)) != nil {
+			return // all have left
+		}
 		(*wake)()
 	}
 }
 
-// remove ends a group. The caller holds t.mu.
+// remove closes a group to new requests. The caller holds t.mu.
 func (t *topics) remove(o observation, g *group) {
-	g.cancel()
 	if t.groups[o] == g {
 		delete(t.groups, o)
 	}

@@ -13,9 +13,9 @@ import (
 
 func TestNoWorkWithoutHosts(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
-		time.Sleep(time.Minute)
+		c.elapse(time.Minute)
 		before := c.nodes[0].views.Load()
-		time.Sleep(24 * time.Hour)
+		c.elapse(24 * time.Hour)
 		if reads := c.nodes[0].views.Load() - before; reads != 0 {
 			t.Errorf("the leader read the state %d times", reads)
 		}
@@ -33,11 +33,11 @@ func TestHeartbeatsStayOutOfRaft(t *testing.T) {
 		}
 		a.sync(2)
 		last := time.Now()
-		time.Sleep(10 * time.Second)
+		c.elapse(10 * time.Second)
 		if got := c.nodes[1].LastContacts(t.Context(), []gallery.HostRef{a.host.Ref, {}}); !got[0].Equal(last) || !got[1].IsZero() {
 			t.Errorf("last contacts %v, want %v and none", got, last)
 		}
-		if n := c.entriesDuring(func() { time.Sleep(time.Hour) }); n != 1 || !a.status().Contact.Equal(last) {
+		if n := c.entriesDuring(func() { c.elapse(time.Hour) }); n != 1 || !a.status().Contact.Equal(last) {
 			t.Errorf("going offline took %d entries: %+v", n, a.status())
 		}
 		a.expect(false, "1.0.0")
@@ -69,7 +69,7 @@ func TestFlappingHostIsLimited(t *testing.T) {
 		n := c.entriesDuring(func() {
 			for i := range 600 {
 				flapping.install(fmt.Sprint("1.0.", i)).sync(i % 3)
-				time.Sleep(time.Second)
+				c.elapse(time.Second)
 			}
 		})
 		if limit := uint64(changeBurst + 11*time.Minute/changeInterval); n > limit {
@@ -77,7 +77,7 @@ func TestFlappingHostIsLimited(t *testing.T) {
 		}
 		quiet.install("1.0.0").sync(1)
 		quiet.expect(true, "1.0.0")
-		time.Sleep(changeInterval)
+		c.elapse(changeInterval)
 		flapping.expect(true, "1.0.599")
 	})
 }
@@ -95,7 +95,7 @@ func TestOlderReportsAreIgnored(t *testing.T) {
 		for _, newLeader := range []bool{false, true} {
 			c.nodes[2].partitioned.Store(true)
 			a.restarted("a").install("3.0.0").sync(2)
-			time.Sleep(time.Second)
+			c.elapse(time.Second)
 			newest := fmt.Sprint("4.0.0-", newLeader)
 			a.restarted("a").install(newest).sync(0)
 			a.expect(true, newest)
@@ -117,7 +117,7 @@ func TestDelayedDeliveryIsNotRecent(t *testing.T) {
 		report, err := parseReport(a.install("1.0.0").report, "a")
 		c.Must(err)
 		delayed := Request{Tracker: clock.Tracker, Contacts: []Contact{{a.host.ID, a.host.Credential.ID, clock.Now, clock.Now, report}}}
-		time.Sleep(time.Minute)
+		c.elapse(time.Minute)
 		a.restarted("a").install("2.0.0").sync(1)
 		a.expect(true, "2.0.0")
 		for range 2 {
@@ -139,10 +139,10 @@ func TestPartitionedNode(t *testing.T) {
 			if !a.install("2.0.0").sync(2).NoLeader {
 				t.Error("the agent is not told")
 			}
-			time.Sleep(40 * time.Second)
+			c.elapse(40 * time.Second)
 		}
 		a.expect(false, "1.0.0")
-		time.Sleep(time.Hour)
+		c.elapse(time.Hour)
 		c.nodes[2].partitioned.Store(false)
 		a.expect(false, "2.0.0")
 	})
@@ -156,11 +156,11 @@ func TestGraceAfterLeaderChange(t *testing.T) {
 			n.stop()
 		}
 		c.stepDown()
-		time.Sleep(time.Hour)
+		c.elapse(time.Hour)
 		for i, n := range c.nodes {
 			c.nodes[i] = c.newNode(n.o.Self)
 		}
-		if n := c.entriesDuring(func() { c.elect(1); time.Sleep(2 * time.Minute) }); n != 0 {
+		if n := c.entriesDuring(func() { c.elect(1); c.elapse(2 * time.Minute) }); n != 0 {
 			t.Errorf("%d entries during the grace period", n)
 		}
 		if n := c.entriesDuring(func() { run(10*time.Minute, staying) }); n != 1 {
@@ -194,7 +194,7 @@ func TestCronRunsCauseNoEntries(t *testing.T) {
 		a.expect(true, "1.0.0")
 		n := c.entriesDuring(func() {
 			for i := range 8 {
-				time.Sleep(time.Hour)
+				c.elapse(time.Hour)
 				c.elect(i / 3)
 				a.restarted("a").install("1.0.0").sync(i % 3)
 			}
@@ -202,7 +202,7 @@ func TestCronRunsCauseNoEntries(t *testing.T) {
 		if n != 0 {
 			t.Errorf("%d entries", n)
 		}
-		time.Sleep(onceOfflineTimeout + scanInterval)
+		c.elapse(onceOfflineTimeout + scanInterval)
 		a.expect(false, "1.0.0")
 	})
 }
@@ -214,7 +214,7 @@ func TestRestartAndReplacementAreNoDuplicates(t *testing.T) {
 			previous := a
 			a = a.restarted(machine)
 			a.sync(0)
-			time.Sleep(2 * time.Second)
+			c.elapse(2 * time.Second)
 			previous.sync(1) // it was under way
 			run(2*time.Minute, a)
 			if s := a.status(); s.Agent.Duplicate || s.Agent.Machine != machine {
@@ -261,7 +261,7 @@ func TestDuplicateCronMachines(t *testing.T) {
 			for i := range n {
 				for _, machine := range machines {
 					a.restarted(machine).sync(i % 3)
-					time.Sleep(time.Hour / time.Duration(len(machines)))
+					c.elapse(time.Hour / time.Duration(len(machines)))
 				}
 			}
 		}
