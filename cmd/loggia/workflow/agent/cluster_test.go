@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"path"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -34,6 +35,7 @@ type fakeCluster struct {
 	channels map[string]string     // GALLERY/IMAGE/CHANNEL -> number
 	purged   []v1.RevokedVersion   // revoked and then deleted; Follow is GALLERY/IMAGE
 	refusal  error                 // the response to all requests
+	held     bool                  // channels do not resolve, as during a download hold
 	frozen   string                // the address of a node that never responds
 	report   v1.AgentReport
 	errors   []string // of all reports
@@ -181,7 +183,7 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if request.Cursor == c.position.String() {
 			wait(c.changed, time.Duration(request.WaitSeconds)*time.Second)
 		}
-		out = v1.AgentSyncResult{Host: "h", Cursor: c.position.String(), Revoked: c.purged}
+		out = v1.AgentSyncResult{Host: "h", Cursor: c.position.String(), Revoked: c.revoked()}
 	} else {
 		out, err = c.get(strings.Split(r.URL.Path, "/"))
 	}
@@ -194,6 +196,17 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	respond.JSON(w, http.StatusOK, out)
 }
 
+// revoked returns the revoked versions of g/i, including deleted ones. The caller holds the lock.
+func (c *fakeCluster) revoked() []v1.RevokedVersion {
+	all := slices.Clone(c.purged)
+	for _, v := range c.versions {
+		if v.Revocation != nil {
+			all = append(all, v1.RevokedVersion{Follow: stable, Version: v.Name, Root: v.Disks[0].Root})
+		}
+	}
+	return all
+}
+
 // get serves /v1/galleries/G/images/I and its versions.
 func (c *fakeCluster) get(parts []string) (any, error) {
 	if len(parts) < 8 {
@@ -203,6 +216,8 @@ func (c *fakeCluster) get(parts []string) (any, error) {
 	number, isChannel := c.channels[image+parts[7]]
 	v, exists := c.versions[image+cmp.Or(number, parts[7])]
 	switch {
+	case isChannel && c.held:
+		return nil, gallery.ErrUnavailable
 	case !exists:
 		return nil, gallery.ErrNotFound
 	case isChannel && v.Revocation != nil:

@@ -78,6 +78,9 @@ func (w *worker) findInstalled(ctx context.Context, g goal) (h held, found bool,
 	for _, h := range w.objects(func(h held) bool { return w.satisfies(h, g) }) {
 		if err := w.withObject(ctx, h.ID, func(h held) (err error) {
 			found, err = w.completeOrAbsent(ctx, h)
+			if errors.Is(err, driver.ErrInUse) && h.Switched > 0 {
+				return nil // it has lost a disk, and VMs still use the rest; the driver may plan another object
+			}
 			return err
 		}); err != nil || found {
 			return h, found, err

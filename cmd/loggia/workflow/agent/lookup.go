@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -55,6 +56,9 @@ func (w *worker) lookup(ctx context.Context) (g goal) {
 				g.release, err = follow.Release{}, failed
 			}
 		}
+		if (goal{err: err}).unknown() {
+			w.noteReportedRevocations(&memory)
+		}
 		w.remember(memory, g.release)
 		return err
 	})
@@ -84,7 +88,7 @@ func (w *worker) recheckHeld(ctx context.Context, memory *follow.Memory, offered
 		}
 		if err := follow.WithTimeout(ctx, cl, func(ctx context.Context) error {
 			exists, err := memory.Recheck(ctx, cl, w.followed, h.Release)
-			if err == nil && !exists && w.revokedBeforeDeletion(h) {
+			if err == nil && !exists && w.reportedRevoked(h) { // a deleted version cannot be looked up
 				memory.NoteRevoked(h.Release, cl.Position())
 			}
 			return err
@@ -95,13 +99,26 @@ func (w *worker) recheckHeld(ctx context.Context, memory *follow.Memory, offered
 	return nil
 }
 
-// revokedBeforeDeletion consults the response to the last report, since a deleted version cannot be looked up.
-func (w *worker) revokedBeforeDeletion(h held) bool {
+// noteReportedRevocations lets a withdrawal proceed while lookups fail, as they do during a download hold.
+func (w *worker) noteReportedRevocations(memory *follow.Memory) {
+	for _, h := range w.objects(func(h held) bool { return !h.Revoked }) {
+		if !memory.IsRevoked(h.Release) && w.reportedRevoked(h) {
+			memory.NoteRevoked(h.Release, w.agent.Client.Position())
+		}
+	}
+}
+
+// reportedRevoked consults the response to the last report.
+func (w *worker) reportedRevoked(h held) bool {
 	w.agent.mu.Lock()
 	defer w.agent.mu.Unlock()
-	return slices.ContainsFunc(w.agent.revoked, func(r v1.RevokedVersion) bool {
-		return strings.EqualFold(r.Follow, w.Follow()) && r.Version == h.Release.Version && r.Root == h.Disks[0].Root
-	})
+	return slices.ContainsFunc(w.agent.revoked, h.isNamedBy)
+}
+
+// isNamedBy reports whether r is the object's version.
+func (o object) isNamedBy(r v1.RevokedVersion) bool {
+	image := strings.ToLower(path.Dir(r.Follow))
+	return image == o.Image && r.Version == o.Release.Version && r.Root == o.Disks[0].Root
 }
 
 // remember stores the memory and applies it to the image's objects. offered is a release that may be installed.
@@ -115,6 +132,7 @@ func (w *worker) remember(memory follow.Memory, offered follow.Release) {
 			case o.Image != w.imageKey:
 			case o.Release.Same(offered):
 				o.Revoked, o.Withdrawn = false, false // the switch ends the withdrawal
+				a.revoked = slices.DeleteFunc(a.revoked, o.isNamedBy)
 			case !o.Revoked && memory.IsRevoked(o.Release):
 				o.Revoked = true
 				for key := range o.Uses {

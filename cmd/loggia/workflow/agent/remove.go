@@ -9,22 +9,27 @@ import (
 	"loggia/cmd/loggia/workflow/agent/driver"
 )
 
-// absenceGrace is how long the journal keeps an absent object. A platform may finish an import after the agent has died.
-const absenceGrace = time.Hour
+const (
+	// absenceGrace is how long the journal keeps an absent object. A platform may finish an import after the agent has died.
+	absenceGrace = time.Hour
+	// withdrawStepTimeout is how long each attempt to switch away may delay the blocking of a revoked version.
+	withdrawStepTimeout = 2 * time.Minute
+)
 
 // needsWithdrawal leaves a shared object to the last name that switches away from it.
 func needsWithdrawal(h held) bool {
 	return h.Revoked && (h.current || !h.Withdrawn && !h.currentElsewhere && h.AbsentSince.IsZero())
 }
 
-// withdraw switches away from revoked objects and blocks them. It blocks them even if the switch fails.
+// withdraw switches away from revoked objects and blocks them. It blocks them even if the switch fails or hangs.
 func (w *worker) withdraw(ctx context.Context, g goal, revoked []held) error {
-	if len(revoked) == 0 {
-		return nil
-	}
-	var errs error
+	var switchErr, errs error
+	timedOut := false
 	if !revoked[0].current || !w.switchToKept(ctx, g) {
-		errs = w.restoreCurrent(ctx)
+		limited, cancel := context.WithTimeout(ctx, withdrawStepTimeout)
+		switchErr = w.restoreCurrent(limited)
+		timedOut = switchErr != nil && limited.Err() != nil
+		cancel()
 	}
 	for _, h := range revoked {
 		errs = errors.Join(errs, w.withObject(ctx, h.ID, func(h held) error {
@@ -34,12 +39,40 @@ func (w *worker) withdraw(ctx context.Context, g goal, revoked []held) error {
 			return w.withdrawObject(ctx, h)
 		}))
 	}
+	if timedOut && ctx.Err() == nil { // the platform may only be slow
+		switchErr = w.restoreCurrent(ctx)
+	}
+	return errors.Join(switchErr, errs)
+}
+
+// inspectAbsentRevoked finds the revoked objects that a platform has finished importing after the agent gave up. While a
+// version is offered, tidy does that.
+func (w *worker) inspectAbsentRevoked(ctx context.Context) (errs error) {
+	for _, h := range w.objects(isAbsentRevoked) {
+		errs = errors.Join(errs, w.withObject(ctx, h.ID, func(h held) error {
+			_, err := w.inspectOrExpire(ctx, h)
+			return err
+		}))
+	}
 	return errs
+}
+
+func isAbsentRevoked(h held) bool { return h.Revoked && !h.AbsentSince.IsZero() }
+
+// inspectOrExpire is inspect, and forgets an object that has been absent for long. The caller has its lock.
+func (w *worker) inspectOrExpire(ctx context.Context, h held) (driver.State, error) {
+	state, err := w.inspect(ctx, h.Object)
+	if err == nil && state == driver.Absent && !h.AbsentSince.IsZero() && time.Since(h.AbsentSince) > absenceGrace {
+		w.forget(h.ID)
+	}
+	return state, err
 }
 
 // switchToKept switches to the wanted version if that needs neither a download nor a check. The update that follows
 // reports any failure.
 func (w *worker) switchToKept(ctx context.Context, g goal) bool {
+	ctx, cancel := context.WithTimeout(ctx, withdrawStepTimeout)
+	defer cancel()
 	for _, h := range w.objects(func(h held) bool { return w.satisfies(h, g) && h.Complete && (h.Checked || w.Check == nil) }) {
 		if state, err := w.Driver.Inspect(ctx, h.Object); err == nil && state == driver.Installed {
 			return w.switchTo(ctx, h.ID) == nil
@@ -105,10 +138,7 @@ func (w *worker) tidy(ctx context.Context, g goal, switched bool) (errs error) {
 	for _, h := range w.objects(func(h held) bool { return !h.current && (switched || !w.satisfies(h, g)) }) {
 		var state driver.State
 		err := w.withObject(ctx, h.ID, func(h held) (err error) {
-			if state, err = w.inspect(ctx, h.Object); err == nil && state == driver.Absent &&
-				!h.AbsentSince.IsZero() && time.Since(h.AbsentSince) > absenceGrace {
-				w.forget(h.ID)
-			}
+			state, err = w.inspectOrExpire(ctx, h)
 			return err
 		})
 		switch {

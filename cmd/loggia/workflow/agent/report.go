@@ -43,7 +43,7 @@ func (w *worker) report() v1.ImageReport {
 		return cmp.Or(trueFirst(a.current, b.current), trueFirst(a.Revoked && !a.Withdrawn, b.Revoked && !b.Withdrawn))
 	})
 	for _, h := range all {
-		version := v1.HeldVersion{Version: h.Release.Version, Root: h.Disks[0].Root, Withdrawn: h.Withdrawn}
+		version := v1.HeldVersion{Version: h.Release.Version, Root: h.Disks[0].Root, Withdrawn: h.Withdrawn && !h.current}
 		if !h.Complete || len(r.Versions) == v1.MaxReportVersions || slices.Contains(r.Versions, version) {
 			continue
 		}

@@ -122,7 +122,7 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 	if g.err == nil && len(revoked) == 0 && time.Since(w.audited) < auditInterval {
 		return nil
 	}
-	if !g.unknown() {
+	if !g.unknown() || len(revoked) > 0 {
 		w.audited = time.Time{}
 	}
 	// A failure matters only to the drivers that use the directory, and they report it.
@@ -130,17 +130,21 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 	if g.err == nil {
 		w.setTarget(g)
 	}
-	withdrawErr := w.withdraw(ctx, g, revoked)
-	var updateErr, tidyErr error
-	outdated := false
-	if g.err == nil {
+	var withdrawErr, updateErr, tidyErr error
+	outdated := len(revoked) > 0 &&
+		w.interruptible(ctx, g, revoked, func(ctx context.Context) { withdrawErr = w.withdraw(ctx, g, revoked) })
+	switch {
+	case outdated:
+	case g.err == nil:
 		outdated = w.interruptible(ctx, g, revoked, func(ctx context.Context) {
 			if updateErr = w.updateWithBackoff(ctx, g); !errors.Is(updateErr, errOutdated) && ctx.Err() == nil {
 				tidyErr = w.tidy(ctx, g, updateErr == nil)
 			}
 		})
-	} else if follow.Withdrawn(g.err) {
+	case follow.Withdrawn(g.err):
 		w.sweep(nil)
+		outdated = len(w.objects(isAbsentRevoked)) > 0 &&
+			w.interruptible(ctx, g, revoked, func(ctx context.Context) { tidyErr = w.inspectAbsentRevoked(ctx) })
 	}
 	switch {
 	case ctx.Err() != nil:
