@@ -56,8 +56,11 @@ func (c *Client) DeleteHost(ctx context.Context, name string, p Precondition) er
 }
 
 // Rollouts returns the progress of each name that hosts follow. Only the query's Image and Labels apply.
+// It is a strong read, because a node that has missed a move would report the previous rollout as complete.
 func (c *Client) Rollouts(ctx context.Context, q v1.HostQuery) (v1.List[v1.Rollout], error) {
-	return fetch[v1.List[v1.Rollout]](ctx, c, "/v1/rollouts", hostQuery(v1.HostQuery{Image: q.Image, Labels: q.Labels}))
+	values := hostQuery(v1.HostQuery{Image: q.Image, Labels: q.Labels})
+	values.Set("consistency", "strong")
+	return fetch[v1.List[v1.Rollout]](ctx, c, "/v1/rollouts", values)
 }
 
 // ImageHolders counts the hosts that hold any version of an image.

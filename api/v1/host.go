@@ -94,6 +94,10 @@ type Rollout struct {
 	Wanted   []string       `json:"wanted,omitempty"` // several during a rollout by region
 	Counts   HostCounts     `json:"counts"`
 	Versions map[string]int `json:"versions,omitempty"` // hosts by current version
+
+	// ByWanted counts the hosts that should have each version of Wanted. New hosts are in none, and neither are those in
+	// whose region the name has no version.
+	ByWanted map[string]HostCounts `json:"byWanted,omitempty"`
 }
 
 // Holders counts the hosts that hold a version or an image, including those of other subscriptions and tenants.

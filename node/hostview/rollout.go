@@ -23,7 +23,7 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 		if !known && n.imageExists && n.followed.Selector.Number == nil && (n.exists || q.selector != nil) {
 			text := f.canonical(n)
 			if rollouts[text] == nil {
-				rollouts[text] = &v1.Rollout{Follow: text, Versions: map[string]int{}}
+				rollouts[text] = &v1.Rollout{Follow: text, Versions: map[string]int{}, ByWanted: map[string]v1.HostCounts{}}
 			}
 			r = rollouts[text]
 		}
@@ -58,7 +58,7 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 		g, image, _ := gallery.SplitFollow(strings.ToLower(text))
 		r.Counts.New = newHosts[g] + newHosts[g+"/"+string(image)]
 		if r.Counts.Total += r.Counts.New; r.Counts.Total > 0 {
-			slices.SortFunc(r.Wanted, compareVersions)
+			r.Wanted = slices.SortedFunc(maps.Keys(r.ByWanted), compareVersions)
 			out = append(out, *r)
 		}
 	}
@@ -93,10 +93,12 @@ func (f *Fleet) countScopes(host *gallery.Host, counts map[string]int) {
 
 func addToRollout(r *v1.Rollout, s summary) {
 	s.addTo(&r.Counts)
+	if wanted := s.images[0].wanted; wanted != "" { // the same for all drivers
+		counts := r.ByWanted[wanted]
+		s.addTo(&counts)
+		r.ByWanted[wanted] = counts
+	}
 	for i, e := range s.images {
-		if e.wanted != "" && !slices.Contains(r.Wanted, e.wanted) {
-			r.Wanted = append(r.Wanted, e.wanted)
-		}
 		current := e.report.Current
 		_, err := gallery.ParseVersion(current) // readers of the image see no other text from hosts
 		if err == nil && !slices.ContainsFunc(s.images[:i], func(o evaluation) bool { return o.report.Current == current }) {

@@ -197,6 +197,8 @@ func TestHostListsAndRollouts(t *testing.T) {
 		{Follow: "g/i/latest", Wanted: []string{"2.0.0"}, Versions: map[string]int{"2.0.0": 1}, Counts: v1.HostCounts{Total: 2, New: 1, Ready: 1}},
 		{Follow: "g/i/stable", Wanted: []string{"2.0.0"}, Versions: map[string]int{"1.0.0": 2, "2.0.0": 2},
 			Counts: v1.HostCounts{Total: 5, New: 1, Ready: 1, Failed: 1, Updating: 1, Offline: 1, OfflineReady: 1}}}
+	want[0].ByWanted = map[string]v1.HostCounts{"2.0.0": {Total: 1, Ready: 1}}
+	want[1].ByWanted = map[string]v1.HostCounts{"2.0.0": {Total: 4, Ready: 1, Failed: 1, Updating: 1, Offline: 1, OfflineReady: 1}}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, %v; want %+v", got, err, want)
 	}

@@ -14,9 +14,19 @@ func TestWaitForHosts(t *testing.T) {
 	isolateUser(t)
 	at := func(version string, c v1.HostCounts) v1.Rollout {
 		c.Total = c.Ready + c.Updating + c.Failed + c.Offline + c.New
-		return v1.Rollout{Follow: "g/i/stable", Wanted: []string{version}, Counts: c}
+		known := c
+		known.Total, known.New = c.Total-c.New, 0
+		return v1.Rollout{Follow: "g/i/stable", Wanted: []string{version}, Counts: c, ByWanted: map[string]v1.HostCounts{version: known}}
 	}
 	type counts = v1.HostCounts
+	// staged adds ready hosts in a region that has another version, or none.
+	staged := func(version string, ready int, c counts) v1.Rollout {
+		r := at("2.0.0", c)
+		if r.Counts.Total, r.Counts.Ready = r.Counts.Total+ready, r.Counts.Ready+ready; version != "" {
+			r.Wanted, r.ByWanted[version] = []string{version, "2.0.0"}, counts{Total: ready, Ready: ready}
+		}
+		return r
+	}
 	for name, test := range map[string]struct {
 		flags string
 		polls []v1.Rollout // the last one repeats
@@ -33,6 +43,11 @@ func TestWaitForHosts(t *testing.T) {
 		"offline, done":   {"", []v1.Rollout{at("2.0.0", counts{Offline: 3, OfflineReady: 3})}, exit.OK, ""},
 		"goes offline":    {"--timeout 1500ms", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 1, Offline: 1})}, exit.SomeFailed, "timed out"},
 		"rolled back":     {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("1.0.0", counts{Ready: 2})}, exit.SomeFailed, "left version 2.0.0"},
+		"staged":          {"--percent 90 --timeout 300ms", []v1.Rollout{staged("1.0.0", 99, counts{Updating: 1})}, exit.SomeFailed, "timed out"},
+		"staged, done":    {"", []v1.Rollout{staged("1.0.0", 99, counts{Ready: 1})}, exit.OK, ""},
+		"first region":    {"--percent 90 --timeout 300ms", []v1.Rollout{staged("", 99, counts{Updating: 1})}, exit.SomeFailed, "timed out"},
+		"region reverts":  {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), staged("1.0.0", 1, counts{Ready: 1})}, exit.SomeFailed, "left version 2.0.0"},
+		"host deleted":    {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 1})}, exit.OK, ""},
 		"no host":         {"--label ring=canry", []v1.Rollout{{Follow: "g/i/testing"}}, exit.NotFound, "ring=canry"},
 		"only new hosts":  {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, New: 1}}}, exit.NotFound, "has made contact"},
 		"no version":      {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, Ready: 1}}}, exit.NotFound, "no version"},
@@ -46,6 +61,9 @@ func TestWaitForHosts(t *testing.T) {
 				var body any = v1.HostList{Value: []v1.Host{{Name: "h1",
 					Images: []v1.HostImage{{ImageReport: v1.ImageReport{Follow: "g/i/stable", Error: "disk full\x1b"}}}}}}
 				if r.URL.Path == "/v1/rollouts" {
+					if r.URL.Query().Get("consistency") != "strong" {
+						t.Error("a stale node could pass the gate")
+					}
 					body = v1.List[v1.Rollout]{Value: []v1.Rollout{test.polls[min(int(polled.Add(1)), len(test.polls))-1]}}
 				}
 				_ = json.NewEncoder(w).Encode(body)

@@ -97,7 +97,7 @@ The exit code is 6 if a region has failed and all others are done. Failed region
 
 With --hosts, wait for the hosts that follow a channel. The exit code is 6 as soon as a host fails or the channel
 moves again, and 3 if no host matches. Hosts that are offline when the wait begins are left out, unless they have the
-version or return.`,
+version or return. If the regions have different versions, --percent applies to each version.`,
 		Example: "  loggia wait prod/debian/stable --hosts --label ring=canary --timeout 1h"}
 	f := cmd.Flags()
 	f.StringVar(&target, "for", "all", "local (the home region), a number of regions, or all")

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
 	"slices"
 	"strings"
@@ -66,24 +67,45 @@ func (g hostGoal) check(cmd *cobra.Command, name string) error {
 
 // hostTally judges the successive counts of one wait.
 type hostTally struct {
-	hostGoal
-	// absent hosts are left out: those that lack the version and have been offline or new since the wait began. A host that
-	// goes offline later still counts, since the update may be the cause.
-	absent int
+	percent  float64
+	previous map[string]v1.HostCounts // by wanted version
+	// absent counts the hosts that are left out, by wanted version: those that lack it and have been offline since the wait
+	// began. A host that goes offline later still counts, since the update may be the cause.
+	absent map[string]int
 }
 
-// add returns how many hosts have the version, and how many must.
-func (t *hostTally) add(c v1.HostCounts) (have, need int) {
-	t.absent = min(t.absent, c.New+c.Offline-c.OfflineReady)
-	need = int(math.Ceil(float64(c.Total-t.absent)*t.percent/100 - 1e-9))
-	return c.Ready + c.OfflineReady, max(need, 1)
+// leftVersion returns a version that the channel has left in a region since the previous counts, or "".
+func (t *hostTally) leftVersion(r v1.Rollout) string {
+	gained := slices.ContainsFunc(r.Wanted, func(v string) bool { return r.ByWanted[v].Total > t.previous[v].Total })
+	for _, version := range slices.Sorted(maps.Keys(t.previous)) {
+		if now := r.ByWanted[version].Total; now == 0 || now < t.previous[version].Total && gained {
+			return version
+		}
+	}
+	return ""
+}
+
+// add reports whether the goal is met, and how many hosts that leaves out. The goal applies to each wanted version, so
+// that the regions that keep their version cannot outnumber those that get a new one.
+func (t *hostTally) add(r v1.Rollout) (met bool, leftOut int) {
+	met, leftOut = len(r.ByWanted) > 0, r.Counts.Total
+	for version, c := range r.ByWanted {
+		lacking := c.Offline - c.OfflineReady
+		if absent, known := t.absent[version]; !known || lacking < absent {
+			t.absent[version] = lacking
+		}
+		awaited := c.Total - t.absent[version]
+		need := int(math.Ceil(float64(awaited)*t.percent/100 - 1e-9))
+		met, leftOut = met && c.Ready+c.OfflineReady >= max(need, 1), leftOut-awaited
+	}
+	t.previous = r.ByWanted
+	return met, leftOut
 }
 
 // waitForHosts polls the rollout of GALLERY/IMAGE/CHANNEL until it meets the goal.
 func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, query v1.HostQuery, g hostGoal) error {
-	tally := hostTally{g, math.MaxInt}
+	tally := hostTally{percent: g.percent, absent: map[string]int{}}
 	var shown string
-	var awaited []string // the versions that were wanted at first
 	for heard := time.Now(); ; {
 		rollout, err := pollRollout(ctx, cl, query)
 		if err == nil {
@@ -92,18 +114,16 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 				shown = line
 				ui.Notef("%s", line)
 			}
-			if awaited == nil {
-				awaited = rollout.Wanted
-			}
-			if i := slices.IndexFunc(awaited, func(v string) bool { return !slices.Contains(rollout.Wanted, v) }); i >= 0 {
-				return someFailed(fmt.Sprintf("%s left version %s during the wait; see loggia activity", query.Image, awaited[i]))
+			if version := tally.leftVersion(rollout); version != "" {
+				return someFailed(fmt.Sprintf("%s left version %s during the wait; see loggia activity", query.Image, version))
 			}
 			if rollout.Counts.Failed > g.maxFailed {
 				return hostFailures(ctx, cl, query, rollout.Counts.Failed)
 			}
-			if have, need := tally.add(rollout.Counts); have >= need {
-				if tally.absent > 0 {
-					ui.Warnf("%d offline or new hosts were not waited for; see loggia host list %s", tally.absent, query.Image)
+			if met, leftOut := tally.add(rollout); met {
+				if leftOut > 0 {
+					ui.Warnf("not waited for: %d of the hosts, which are offline, new or in a region without a version; "+
+						"see loggia host list %s", leftOut, query.Image)
 				}
 				return ui.Print(rollout, output.Table{})
 			}
