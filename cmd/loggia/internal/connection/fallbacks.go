@@ -19,12 +19,13 @@ const (
 )
 
 // Fallbacks returns the URLs of the region's nodes that are not among the addresses. If none of the addresses is a node's
-// own, they lead to a load balancer or through NAT, and it returns none.
+// own, they lead to a load balancer or through NAT, and it returns none. Saved fallbacks count too, since the node of a
+// context's address may have been removed.
 func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (urls []string, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()
 	me, err := cl.Me(ctx)
-	if err != nil || len(me.RegionNodes) < 2 {
+	if err != nil || len(me.RegionNodes) == 0 {
 		return nil, err
 	}
 	var given []string
@@ -37,6 +38,7 @@ func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (urls []str
 			direct = true
 		} else if u, err := url.Parse(node); err == nil && "https://"+u.Host == node {
 			urls = append(urls, node)
+			direct = direct || s.saved != nil && slices.Contains(s.saved.Fallbacks, node)
 		}
 	}
 	if !direct {

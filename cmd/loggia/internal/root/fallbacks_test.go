@@ -6,8 +6,10 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/workflow/contexts"
 )
 
 func TestContextLearnsTheNodesOfItsRegion(t *testing.T) {
@@ -39,4 +41,13 @@ func TestContextLearnsTheNodesOfItsRegion(t *testing.T) {
 	expectRun(t, "whoami --context before-join", exit.OK, "second")
 	expectRun(t, "whoami --context balanced", exit.Unreachable, "")
 	expectRun(t, "whoami --context direct --address "+first, exit.Unreachable, "")
+
+	// The first node is removed, and the context is due for a refresh.
+	nodes.Store(fmt.Sprintf("%q", strings.TrimPrefix(second, "https://")))
+	if err := contexts.SetFallbacks("direct", []string{first}, []string{second}, time.Time{}); err != nil {
+		t.Fatal(err)
+	}
+	for range 2 {
+		expectRun(t, "whoami --context direct", exit.OK, "second")
+	}
 }

@@ -151,8 +151,16 @@ func Add(name string, saved Context, replace bool) error {
 	})
 }
 
-// SetFallbacks records the result of a discovery, unless the context has got other addresses meanwhile.
+// SetFallbacks records the result of a discovery, unless the context has got other addresses meanwhile. The user has not
+// asked for this write, so it replaces neither a symbolic link nor, under sudo, the file of another user.
 func SetFallbacks(name string, addresses, fallbacks []string, now time.Time) error {
+	path, err := filePath()
+	if err != nil {
+		return err
+	}
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() || hostfs.Owner(info) != os.Geteuid() {
+		return err
+	}
 	return update(func(file *File) error {
 		if saved, ok := file.Contexts[name]; ok && slices.Equal(saved.Addresses, addresses) {
 			saved.Fallbacks, saved.Discovered = fallbacks, now
