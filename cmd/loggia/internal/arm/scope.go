@@ -58,9 +58,9 @@ func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
 			strings.Count(form, "/") != strings.Count(name, "/") {
 			return clierr.Usagef("%q is the id of %s, but the command takes %s", arg, name, form)
 		}
-		if i > 0 && placeholders[i] == placeholders[i-1] && strings.Contains(placeholders[i], "...") && s.FromID &&
+		if i > 0 && placeholders[i] == placeholders[i-1] && strings.Contains(placeholders[i], "...") &&
 			!(strings.EqualFold(s.Subscription, of.Subscription) && strings.EqualFold(s.ResourceGroup, of.ResourceGroup)) {
-			return clierr.Usagef("%q is not in the resource group of the ids before it; use one command for each", arg)
+			return clierr.Usagef("%q would change the scope of the arguments before it; use one command for each", arg)
 		}
 		args[i], *s = name, of
 	}

@@ -1,6 +1,7 @@
 package root
 
 import (
+	"fmt"
 	"io"
 	"net/http"
 	"strings"
@@ -33,5 +34,13 @@ func TestMissingCA(t *testing.T) {
 		if text := Explain(cmd, err); exit.Code(err) != exit.Unreachable || strings.Contains(text, "x509") || !strings.Contains(text, "--cacert") {
 			t.Errorf("%s: exit code %d: %s", line, exit.Code(err), text)
 		}
+	}
+}
+
+func TestIDDoesNotMoveEarlierNamesToItsScope(t *testing.T) {
+	isolateUser(t)
+	const id = "/subscriptions/7f6b5b0e-3c53-4f0a-9d5e-0a1b2c3d4e5f/resourceGroups/%s/providers/Microsoft.Compute/galleries/g/images/i/versions/2.0.0"
+	for _, first := range []string{"g/i/1.0.0", fmt.Sprintf(id, "test")} {
+		expectRun(t, "version delete "+first+" "+fmt.Sprintf(id, "prod"), exit.Usage, "would change the scope")
 	}
 }
