@@ -188,8 +188,9 @@ func (a *rangeAdder) UnmarshalXML(d *xml.Decoder, element xml.StartElement) erro
 	if r.Start < 0 || r.End < r.Start {
 		return fmt.Errorf("%w: the page list has an invalid range", ErrContent)
 	}
-	if r.Start < a.segment.end && r.End >= a.segment.start {
-		a.into.add(dataRange{max(r.Start, a.segment.start), min(r.End, a.segment.end-1) + 1})
+	if r.Start >= a.segment.end || r.End < a.segment.start { // as from a cache that ignores x-ms-range
+		return fmt.Errorf("%w: the page list is for another part of the blob", ErrContent)
 	}
+	a.into.add(dataRange{max(r.Start, a.segment.start), min(r.End, a.segment.end-1) + 1})
 	return nil
 }

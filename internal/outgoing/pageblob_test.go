@@ -124,6 +124,8 @@ func TestPageList(t *testing.T) {
 		"refused":              {respond(403, "", nil), all},
 		"refused halfway": {respond(403, "", func(_ *http.Request, s dataRange) bool { return s.start > 0 }),
 			append(slices.Clone(written[:3]), dataRange{maxSegment - 512, size})},
+		"cached first segment": {respond(200, "<PageList><PageRange><Start>0</Start><End>511</End></PageRange></PageList>", nil),
+			[]dataRange{{0, 512}, {maxSegment, size}}},
 		"truncated":       {respond(200, "<PageList><PageRange><Start>0</Start><End>511</End></PageRange>", nil), all},
 		"other document":  {respond(200, "<Error/>", nil), all},
 		"range lacks End": {respond(200, "<PageList><PageRange><Start>0</Start></PageRange></PageList>", nil), all},
