@@ -63,6 +63,8 @@ func TestPlanVersion(t *testing.T) {
 		{two, "", Options{Regions: regions{"eastus": {"east"}}}, "skip no --region"},
 		{two, `{"region": "West Europe", "state": "Failed"}`, Options{}, "conflict it has no complete replica"},
 		{customerKey, "", Options{}, "conflict it has a customer-managed key"},
+		{`"targetRegions": [{"name": "westeurope", "encryption": {"dataDiskImages": [{"lun": 0, "diskEncryptionSetId": "/key"}]}}]`,
+			"", Options{}, "conflict it has a customer-managed key"},
 		{customerKey, home, Options{AllowPlaintext: true}, "create"},
 		{customerKey, home, Options{EncryptionSet: "/set"}, "create"},
 		{`"targetRegions": [{"encryption": {"osDiskImage": {"securityProfile": {"confidentialVMEncryptionType": "EncryptedWithPmk"}}}}]`,

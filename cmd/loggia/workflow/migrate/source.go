@@ -162,9 +162,15 @@ func (v sourceVersion) disks() []sourceDisk {
 	return all
 }
 
+// hasCustomerKey does not rely on the storage profile, which may be incomplete in a list entry.
 func (v sourceVersion) hasCustomerKey() bool {
 	return slices.ContainsFunc(v.targets(), func(t sourceTarget) bool {
-		return slices.ContainsFunc(v.disks(), func(d sourceDisk) bool { return t.encryptionSet(d.LUN) != "" })
+		for _, d := range t.Encryption.DataDiskImages {
+			if d.DiskEncryptionSetID != "" {
+				return true
+			}
+		}
+		return t.encryptionSet(gallery.LUNOS) != ""
 	})
 }
 
