@@ -241,7 +241,7 @@ func (s *session) checkIdentifiers(changes []*Change) {
 }
 
 // checkPropertiesServed fails if ARM has properties that an older server omits on /v1, since they would be lost.
-func (s *session) checkPropertiesServed(ctx context.Context, in scope, images []v1.Image) error {
+func (s *session) checkPropertiesServed(ctx context.Context, collection string, images []v1.Image) error {
 	hasProperties := func(i v1.Image) bool {
 		c := Change{Fields: compare(new(ImageSettings), imageSettings(i))}
 		return slices.ContainsFunc(newProperties, c.changes)
@@ -260,11 +260,11 @@ func (s *session) checkPropertiesServed(ctx context.Context, in scope, images []
 			EULA, PrivacyStatementURI, ReleaseNoteURI string
 		}
 	}
-	all, err := client.ARMList[armImage](ctx, s.Client, galleriesAPI.at(s.id(in)+"/images"))
+	all, err := client.ARMList[armImage](ctx, s.Client, galleriesAPI.at(collection))
 	for _, i := range all {
 		if p := i.Properties; len(p.Features)+len(p.Disallowed.DiskTypes) > 0 || p.AllowUpdateImage || p.Recommended != (v1.Recommended{}) ||
 			p.PurchasePlan != (v1.PurchasePlan{}) || p.EULA+p.PrivacyStatementURI+p.ReleaseNoteURI != "" {
-			return refusef(gallery.ErrNotAllowed, "", "image %s has features or other properties that this server does not "+
+			return refusef(gallery.ErrNotAllowed, "", "definition %s has features or other properties that this server does not "+
 				"report on /v1; upgrade the cluster", i.Name)
 		}
 	}

@@ -315,7 +315,17 @@ func TestOlderClusters(t *testing.T) {
 		return old
 	}
 	_, err := Export(t.Context(), c.Options, Selection{})
-	contains(t, fmt.Sprint(err), "image debian has features", "upgrade the cluster")
+	contains(t, fmt.Sprint(err), "debian has features", "upgrade the cluster")
+}
+
+func TestExportNamesWhatItCannotDeclare(t *testing.T) {
+	c := newCluster(t)
+	c.apply("galleries: {prod: {images: {debian: }}, other: }\nprincipals: {ci: }", false)
+	galleries := memservice.Subscription.Scope() + "/resourceGroups/default/providers/Microsoft.Compute/galleries/"
+	for _, path := range []string{"prod/images/debian/versions/1.0.0", "future", "other"} {
+		c.Must(c.Client.Assign(t.Context(), v1.AssignmentRequest{Principal: "ci", Role: "Reader", Scope: galleries + path}))
+	}
+	contains(t, c.export("prod"), "Reader for ci on galleries/prod/images/debian/versions/1.0.0", "galleries/future", "!other")
 }
 
 func TestPastEndOfLife(t *testing.T) {

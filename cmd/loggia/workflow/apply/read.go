@@ -3,6 +3,7 @@ package apply
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -50,12 +51,15 @@ func (s *session) readGallery(ctx context.Context, name string, g *Gallery) erro
 	}
 	images, err := s.Client.Images(ctx, name)
 	if err == nil {
-		err = s.checkPropertiesServed(ctx, in, images.Value)
+		err = s.checkPropertiesServed(ctx, s.id(in)+"/images", images.Value)
 	}
 	if err := s.tolerate(kindImage, in, err); err != nil {
 		return err
 	}
 	apps, err := s.Client.Applications(ctx, name)
+	if err == nil {
+		err = s.checkPropertiesServed(ctx, s.id(in)+"/applications", apps.Value)
+	}
 	if err := s.tolerate(kindApplication, in, err); err != nil {
 		return err
 	}
@@ -149,18 +153,17 @@ func (s *session) attachmentsByID(f *File, k kind) map[string]attachments {
 	return index
 }
 
-// noteUnattached reports a lock or an assignment on a scope that the format lacks, such as a version, or that does not
-// exist.
+// noteUnattached reports a lock or an assignment on a resource that the format lacks, such as a version, or that does
+// not exist. It skips the galleries that were not selected.
 func (s *session) noteUnattached(f *File, what, id string) {
 	_, path, isResource := strings.Cut(id, computeProvider)
-	parts := strings.Split(path, "/")
-	if len(parts) > 1 && parts[0] == "galleries" {
-		for name := range f.Galleries {
-			if strings.EqualFold(name, parts[1]) {
-				s.notef("left out: %s on %s, which the file cannot declare", what, path)
-			}
+	if rest, inGallery := strings.CutPrefix(path, "galleries/"); inGallery {
+		name, _, _ := strings.Cut(rest, "/")
+		if s.galleryGroups[strings.ToLower(name)] != "" && !containsName(slices.Collect(maps.Keys(f.Galleries)), name) {
+			return
 		}
-	} else if _, known := s.scopeOf(id); isResource && !known {
+	}
+	if isResource {
 		s.notef("left out: %s on %s, which the file cannot declare", what, path)
 	}
 }
