@@ -69,9 +69,11 @@ func (f *Fleet) image(host *gallery.Host, region gallery.RegionName, r *gallery.
 	}
 	out.wanted = wanted.version
 	switch {
+	case r.Error != "" && r.Target != "" && r.Target == wanted.version: // even if it was current before that attempt
+		out.state = v1.HostFailed
 	case r.CurrentVersion().Is(wanted.version, wanted.root) && (r.Error == "" || readable && n.exists):
 		out.state = v1.HostReady
-	case r.Error != "" && (r.Target == "" || r.Target == wanted.version || !readable):
+	case r.Error != "" && (r.Target == "" || !readable):
 		out.state = v1.HostFailed
 	default:
 		out.state = v1.HostUpdating

@@ -107,6 +107,8 @@ func TestStateOfAFollowedName(t *testing.T) {
 		"empty":                    {f.holding(), "updating 2.0.0"},
 		"number used again":        {otherContent, "updating 2.0.0"},
 		"failed at the wanted":     {with(f.holding(1), "g/i/stable", "2.0.0", "disk full"), "failed 2.0.0"},
+		"failed to switch back":    {with(f.holding(2, 1), "g/i/stable", "2.0.0", "locked"), "failed 2.0.0"},
+		"failed only to prune":     {with(f.holding(2, 1), "g/i/stable", "", "locked"), "ready 2.0.0"},
 		"failed at another":        {with(f.holding(1), "g/i/stable", "3.0.0", "disk full"), "updating 2.0.0"},
 		"failed without a target":  {with(f.holding(1), "g/i/stable", "", "no driver"), "failed 2.0.0"},
 		"rolled back from failure": {with(f.holding(2), "G/I/Stable", "3.0.0", "disk full"), "ready 2.0.0"},

@@ -251,6 +251,19 @@ func TestFailedCheckIsRetriedWithBackoff(t *testing.T) {
 	})
 }
 
+func TestSwitchEndsTheFailureBeforePruning(t *testing.T) {
+	test(t, func(h *host) {
+		h.images[0].Keep = 1
+		h.install("1.0.0")
+		h.on("switch i-2.0.0", fail(errBroken))
+		h.release("2.0.0")
+		h.start()
+		h.on("remove i-1.0.0", hang)
+		h.sleep(time.Minute)
+		h.wantReport("current=2.0.0 target= held=[2.0.0 1.0.0]", "")
+	})
+}
+
 func TestKeep(t *testing.T) {
 	test(t, func(h *host) {
 		h.images[0].Keep = 2

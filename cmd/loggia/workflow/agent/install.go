@@ -251,7 +251,9 @@ func (w *worker) switchTo(ctx context.Context, id string) error {
 			w.updateObject(id, func(o *object) {
 				w.agent.journal.Switches++
 				o.Uses[w.key] = use{Settings: h.Settings, Checked: true, Switched: w.agent.journal.Switches}
-				w.entry.Current = id
+				if w.entry.Current = id; w.entry.Target == h.Release.Version {
+					w.entry.Error = "" // that of an earlier attempt would make the host failed until pruning ends
+				}
 			})
 			w.log.Info("switched", "version", h.Release.Version)
 		}
