@@ -16,14 +16,18 @@ if mode == "run":
     sys.exit(int(sock.recv(16) or 1))
 
 import gc
+import logging
 import signal
 
 import openstack.connection  # noqa: F401
-import openstackclient.compute.v2.server  # noqa: F401
-import openstackclient.image.v2.image  # noqa: F401
 from openstackclient import shell
-from openstackclient.common import clientmanager  # noqa: F401
 
+# Printing help loads the plugins and fills the client's caches, without any request.
+try:
+    shell.main(["server", "list", "--help"])
+except SystemExit:
+    pass
+logging.getLogger().handlers.clear()
 gc.freeze()
 signal.signal(signal.SIGCHLD, signal.SIG_IGN)
 sock.bind(path + ".tmp")
