@@ -14,8 +14,8 @@ import (
 // A group is woken one request per wakeInterval, or faster if that would take longer than maxWakeTime. Each woken agent
 // causes a read barrier and TLS handshakes, and hundreds of those at once can delay Raft's heartbeats.
 const (
-	wakeInterval = 10 * time.Millisecond
-	maxWakeTime  = 5 * time.Second
+	wakeInterval = 20 * time.Millisecond
+	maxWakeTime  = 7 * time.Second
 )
 
 // topics groups the waiting requests by what they have observed. One goroutine per group watches the state, so a Raft

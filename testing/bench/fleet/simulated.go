@@ -30,14 +30,14 @@ type simulatedResult struct {
 	// From the request that moves the channel to an agent's lookup of the new version.
 	LearnedMedian time.Duration `json:"learnedMedian"`
 	LearnedP99    time.Duration `json:"learnedP99"`
-	Elections     int           `json:"elections"`
 	Stop          time.Duration `json:"stop"` // of one node while its agents wait
 }
 
 type phase struct {
 	measure.Cost
-	Entries  int64 `json:"entries"`  // in the Raft log
-	Failures int64 `json:"failures"` // of the agents' requests
+	Entries   int64 `json:"entries"`  // in the Raft log
+	Failures  int64 `json:"failures"` // of the agents' requests
+	Elections int   `json:"elections"`
 }
 
 func (p phase) percentOfCore() float64 { return 100 * p.AllCPU().Seconds() / p.Wall.Seconds() }
@@ -58,10 +58,6 @@ func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
 	}
 	s := simulation{c, make([]*simulatedAgent, b.simulated)}
 	if err := s.addHosts(ctx); err != nil {
-		return err
-	}
-	elections, err := s.elections()
-	if err != nil {
 		return err
 	}
 
@@ -102,10 +98,6 @@ func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
 	}
 	slices.Sort(delays)
 	r.LearnedMedian, r.LearnedP99 = delays[len(delays)/2], delays[(len(delays)*99+99)/100-1]
-	if r.Elections, err = s.elections(); err != nil {
-		return err
-	}
-	r.Elections -= elections
 	began := time.Now()
 	if err := s.Node(nodes[2]).Stop(); err != nil {
 		return err
@@ -118,15 +110,16 @@ func (b *bench) reportSimulated(r *simulatedResult) error {
 	b.AtMost("idle: Raft entries", float64(r.Idle.Entries), 0, "")
 	b.AtMost("idle: CPU time of all nodes", r.Idle.percentOfCore(), 10, "% of a core")
 	b.AtMost("99% of the agents learn of a move", r.LearnedP99.Seconds(), 10, "s")
-	b.AtMost("elections", float64(r.Elections), 0, "")
+	b.AtMost("elections", float64(r.Start.Elections+r.Idle.Elections+r.Move.Elections), 0, "")
 	peak := max(peakOf(r.Start.Cost), peakOf(r.Idle.Cost), peakOf(r.Move.Cost))
 	b.AtMost("peak memory of a node with simulated agents", float64(peak)/(1<<20), maxPeakMiB, "MiB")
 
 	t := measure.Table{Head: []string{fmt.Sprint(r.Agents, " agents"), "s", "nodes' % of a core", "peak MiB of a node",
-		"Raft entries", "failed requests"}}
+		"Raft entries", "failed requests", "elections", "others' % of a core"}}
 	for i, p := range []phase{r.Start, r.Idle, r.Move} {
 		t.Row([]string{"start", "idle", "move"}[i], fmt.Sprintf("%.1f", p.Wall.Seconds()), fmt.Sprintf("%.1f", p.percentOfCore()),
-			measure.MiB(peakOf(p.Cost)), p.Entries, p.Failures)
+			measure.MiB(peakOf(p.Cost)), p.Entries, p.Failures, p.Elections,
+			fmt.Sprintf("%.0f", 100*p.Foreign.Seconds()/p.Wall.Seconds()))
 	}
 	defer fmt.Printf("agents learn of the move in %.2f s (median) and %.2f s (99%%); a node stops in %.2f s\n\n",
 		r.LearnedMedian.Seconds(), r.LearnedP99.Seconds(), r.Stop.Seconds())
@@ -163,9 +156,17 @@ func (s simulation) measure(ctx context.Context, work func() error) (p phase, er
 	if err != nil {
 		return p, err
 	}
+	elections, err := s.elections()
+	if err != nil {
+		return p, err
+	}
 	if p.Cost, err = s.probe().Around(work); err != nil {
 		return p, err
 	}
+	if p.Elections, err = s.elections(); err != nil {
+		return p, err
+	}
+	p.Elections -= elections
 	p.Entries, p.Failures, err = counters()
 	p.Entries, p.Failures = p.Entries-entries, p.Failures-failures
 	return p, err
