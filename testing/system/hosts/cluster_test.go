@@ -21,7 +21,7 @@ import (
 const (
 	region      = "a"
 	diskSize    = 1 << 20
-	waitTimeout = 5 * time.Minute
+	waitTimeout = 2 * time.Minute
 )
 
 var binary = flag.String("loggia", "", "absolute path of the loggia binary")
@@ -115,7 +115,9 @@ func (c *cluster) servedBytes(t *testing.T) (sum float64) {
 	t.Helper()
 	for _, name := range []string{"loggia_replica_read_bytes_total", "loggia_read_cache_hit_bytes_total"} {
 		value, err := c.Metric(t.Context(), region, name)
-		must(t, err)
+		if err != nil && !strings.Contains(err.Error(), "has no metric") { // a series appears with its first byte
+			t.Fatal(err)
+		}
 		sum += value
 	}
 	return sum

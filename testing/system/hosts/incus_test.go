@@ -5,6 +5,8 @@ package hosts
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -135,10 +137,12 @@ func TestIncusBesideAFeed(t *testing.T) {
 	var feed struct{ SimplestreamsURL string }
 	must(t, json.Unmarshal([]byte(c.loggia(t, "feed", "show", "golden", "-o", "json")), &feed))
 	h.Run(t, "remote", "add", "feed", feed.SimplestreamsURL, "--protocol", "simplestreams")
-	eventually(t, func() error {
-		must(t, os.RemoveAll(filepath.Join(h.Dir, "cache")))
-		if !strings.Contains(h.Run(t, "image", "alias", "list", "feed:"), "debian/stable") {
-			return os.ErrNotExist
+	eventually(t, func() error { // Incus would cache an index without the image
+		response, err := c.HTTP(region).Get(feed.SimplestreamsURL + "/streams/v1/images.json")
+		must(t, err)
+		defer response.Body.Close()
+		if index, err := io.ReadAll(response.Body); !strings.Contains(string(index), "debian/stable") {
+			return fmt.Errorf("the feed lists %s (%v)", index, err)
 		}
 		return nil
 	})

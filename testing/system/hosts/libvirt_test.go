@@ -16,6 +16,7 @@ import (
 // libvirtd runs a system daemon in namespaces of its own, in which its fixed paths are empty. $1 is the test's directory.
 // The daemon requires Debian's user for QEMU, which only the package with its services creates.
 const libvirtd = `set -e
+mount -t sysfs none /sys # lists the network devices of this namespace
 for dir in /run /var/lib /var/log /var/cache /etc/libvirt /sys/fs/cgroup; do mount -t tmpfs -o mode=755 none $dir; done
 { grep -v ^libvirt-qemu: /etc/passwd; echo libvirt-qemu:x:64055:64055::/:/bin/false; } >/run/passwd
 { grep -v ^libvirt-qemu: /etc/group; echo libvirt-qemu:x:64055:; } >/run/group
