@@ -103,9 +103,9 @@ func (h *incusHost) addForeign(t *testing.T, image string) func(*testing.T) {
 	must(t, os.WriteFile(archive, feedformat.IncusMetadata(feedformat.Identity{Image: image, Version: "1.0.0", Created: 1}), 0o600))
 	run(t, nil, "qemu-img", "create", "-f", "qcow2", disk, "1M")
 	h.incus(t, "image", "import", archive, disk, "--alias", image+"/1.0.0")
-	want := h.incus(t, "image", "info", image+"/1.0.0", "--vm")
+	want := h.incus(t, "image", "show", image+"/1.0.0", "--vm")
 	return func(t *testing.T) {
-		if got := h.incus(t, "image", "info", image+"/1.0.0", "--vm"); got != want {
+		if got := h.incus(t, "image", "show", image+"/1.0.0", "--vm"); got != want {
 			t.Errorf("a foreign image changed from\n%s\nto\n%s", want, got)
 		}
 	}

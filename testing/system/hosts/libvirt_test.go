@@ -184,6 +184,31 @@ func TestLibvirt(t *testing.T) {
 	runScenario(t, startLibvirt(t))
 }
 
+// A rollback only replaces the pointer file, so the scenario has no kill point in it. Here, every listing is one.
+func TestLibvirtKilledDuringRollback(t *testing.T) {
+	t.Parallel()
+	c, h := startCluster(t), startLibvirt(t)
+	c.loggia(t, "image", "create", "g/debian")
+	setup := h.setup(t)
+	setup.changing = ` vol-list `
+	s := &scenario{t: t, cluster: c, platform: h, image: "debian", agent: c.addAgent(t, "debian", setup), current: "2.0.0",
+		checkForeign: h.addForeign(t, "debian")}
+	c.release(t, "debian", "1.0.0")
+	s.agent.converge(t)
+	c.loggia(t, "publish", c.disk(t, "debian", "2.0.0"), "g/debian/2.0.0")
+	for point := 1; ; point += 2 {
+		c.loggia(t, "channel", "set", "g/debian/stable", "2.0.0")
+		s.agent.converge(t)
+		c.loggia(t, "channel", "rollback", "g/debian/stable")
+		if !s.killAndResume(point, listing{"1.0.0", map[string]string{"1.0.0": usable, "2.0.0": usable}}) {
+			if point < 5 {
+				t.Errorf("no kill point was after the switch; the last was %d", point-2)
+			}
+			return
+		}
+	}
+}
+
 // TestLibvirtSparesUsedVolumes gives one version each kind of user in turn.
 func TestLibvirtSparesUsedVolumes(t *testing.T) {
 	t.Parallel()
