@@ -21,7 +21,7 @@ import (
 const (
 	region      = "a"
 	diskSize    = 1 << 20
-	waitTimeout = 2 * time.Minute
+	waitTimeout = 5 * time.Minute
 )
 
 var binary = flag.String("loggia", "", "absolute path of the loggia binary")

@@ -22,6 +22,8 @@ for dir in /run /var/lib /var/log /var/cache /etc/libvirt /sys/fs/cgroup; do mou
 { grep -v ^libvirt-qemu: /etc/group; echo libvirt-qemu:x:64055:; } >/run/group
 mount --bind /run/passwd /etc/passwd
 mount --bind /run/group /etc/group
+# If only root may use KVM, libvirt probes QEMU again for nearly every command.
+if [ -e /dev/kvm ]; then install -m 0 /dev/null /run/no-kvm; mount --bind /run/no-kvm /dev/kvm; fi
 printf '%s\n' 'stdio_handler = "file"' 'cgroup_controllers = []' 'namespaces = []' 'security_driver = "none"' >/etc/libvirt/qemu.conf
 printf '%s\n' "unix_sock_dir = \"$1\"" 'auth_unix_rw = "none"' 'unix_sock_rw_perms = "0700"' >/etc/libvirt/libvirtd.conf
 PATH=$PATH:/usr/sbin exec libvirtd 2>"$1/daemon.log"`
