@@ -5,9 +5,11 @@ package hosts
 import (
 	"crypto/sha256"
 	"fmt"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -285,17 +287,47 @@ func (h *libvirtHost) virtInstall(t *testing.T, image string, options ...string)
 	return run(t, h.env, "sh", append([]string{"-c", script, filepath.Join(h.dir, "loggia", image+"-stable.env")}, options...)...)
 }
 
+// TestLibvirtFirmware checks which firmware libvirt selects for the pointer's values.
+func TestLibvirtFirmware(t *testing.T) {
+	t.Parallel()
+	c, h := startCluster(t), startLibvirt(t)
+	for _, image := range []struct {
+		name, definition string
+		trusted          bool
+	}{
+		{"linux", `{"osType": "Linux", "hyperVGeneration": "V2"}`, false},
+		{"windows", `{"osType": "Windows", "hyperVGeneration": "V2", "features": [{"name": "SecurityType", "value": "TrustedLaunch"}]}`, true},
+	} {
+		request, err := http.NewRequest("PUT", c.Address(region)+"/v1/galleries/g/images/"+image.name, strings.NewReader(image.definition))
+		must(t, err)
+		request.Header = http.Header{"Authorization": {"Bearer " + c.Token()}, "Content-Type": {"application/json"}}
+		response, err := c.HTTP(region).Do(request)
+		must(t, err)
+		if response.Body.Close(); response.StatusCode >= 300 {
+			t.Fatalf("create %s: %s", image.name, response.Status)
+		}
+		c.release(t, image.name, "1.0.0")
+		c.addAgent(t, image.name, h.setup(t)).converge(t)
+
+		xml := h.virtInstall(t, image.name, "--name", image.name, "--print-xml")
+		tpm := regexp.MustCompile(`(?s)<tpm.*</tpm>`) // starting with one would need swtpm
+		if tpm.MatchString(xml) != image.trusted || !strings.Contains(xml, map[bool]string{false: "/linux/", true: "/win/"}[image.trusted]) {
+			t.Errorf("%s has the wrong TPM or OS:\n%s", image.name, xml)
+		}
+		file := filepath.Join(t.TempDir(), "domain.xml")
+		must(t, os.WriteFile(file, []byte(tpm.ReplaceAllString(xml, "")), 0o600))
+		h.virsh(t, "create", file, "--paused")
+		xml = h.virsh(t, "dumpxml", image.name)
+		if !strings.Contains(xml, "OVMF_CODE") || strings.Contains(xml, "secure='yes'") != image.trusted {
+			t.Errorf("%s has the wrong firmware:\n%s", image.name, xml)
+		}
+		h.virsh(t, "destroy", image.name)
+	}
+}
+
 func TestLibvirtBootsAVM(t *testing.T) {
 	t.Parallel()
 	c, h := startCluster(t), startLibvirt(t)
-	c.loggia(t, "image", "create", "g/windows", "--os-type", "Windows")
-	c.release(t, "windows", "1.0.0")
-	c.addAgent(t, "windows", h.setup(t)).converge(t)
-	if xml := h.virtInstall(t, "windows", "--dry-run", "--print-xml"); !strings.Contains(xml, `firmware="efi"`) ||
-		!strings.Contains(xml, "microsoft.com/win") {
-		t.Errorf("want a Windows domain with UEFI:\n%s", xml)
-	}
-
 	c.loggia(t, "image", "create", "g/debian", "--generation", "V1")
 	c.loggia(t, "publish", filepath.Join(os.Getenv("LOGGIA_IMAGES"), "boot.raw"), "g/debian/1.0.0")
 	c.loggia(t, "channel", "set", "g/debian/stable", "1.0.0")
