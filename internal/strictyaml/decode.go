@@ -22,6 +22,7 @@ const (
 
 type decoder struct {
 	file        string
+	lenient     bool // see DecodeLenient
 	depth, size int
 	aborted     bool
 	errs        []error
@@ -69,7 +70,7 @@ func (d *decoder) decode(n *yaml.Node, out reflect.Value, path string) {
 	value := resolve(n)
 	_, isText := out.Addr().Interface().(encoding.TextUnmarshaler)
 	switch kind := out.Kind(); {
-	case !strings.HasPrefix(value.ShortTag(), "!!"):
+	case !d.lenient && !strings.HasPrefix(value.ShortTag(), "!!"):
 		d.fail(n, path, "YAML tags such as %.64q are not supported; quote a value that starts with !", value.Tag)
 	case !isText && (kind == reflect.Struct || kind == reflect.Map):
 		d.decodeMapping(n, out, path, map[string]bool{})
@@ -78,13 +79,13 @@ func (d *decoder) decode(n *yaml.Node, out reflect.Value, path string) {
 	case value.Kind != yaml.ScalarNode:
 		d.fail(n, path, "must be a single value; quote it if it starts with [ or {")
 	default:
-		if err := decodeScalar(value, out); err != nil {
+		if err := d.decodeScalar(value, out); err != nil {
 			d.fail(n, path, "%s", strings.TrimPrefix(err.Error(), fmt.Sprintf("line %d: ", value.Line)))
 		}
 	}
 }
 
-func decodeScalar(n *yaml.Node, out reflect.Value) (err error) {
+func (d *decoder) decodeScalar(n *yaml.Node, out reflect.Value) (err error) {
 	switch target := out.Addr().Interface().(type) {
 	case *time.Duration:
 		*target, err = textinput.ParseDuration(n.Value)
@@ -97,7 +98,7 @@ func decodeScalar(n *yaml.Node, out reflect.Value) (err error) {
 	err = n.Decode(out.Addr().Interface())
 	var number float64
 	switch whole := out.CanInt() || out.CanUint(); {
-	case whole && (err != nil || n.Decode(&number) != nil || number != float64(int64(number))):
+	case whole && (err != nil || !d.lenient && (n.Decode(&number) != nil || number != float64(int64(number)))):
 		return fmt.Errorf("%.64q: must be a whole number, without quotes", n.Value)
 	case err == nil:
 		return nil

@@ -35,6 +35,17 @@ func DecodeFile(path string, target any) (Position, error) {
 // text may be UTF-8 or UTF-16, with any line endings, and may be empty. file is only for messages. The error joins up
 // to 20 values of type *Error.
 func Decode(file string, text []byte, target any) (Position, error) {
+	return (&decoder{file: file}).decodeDocument(text, target)
+}
+
+// DecodeLenient is like Decode, but ignores YAML tags such as !env, and truncates a fraction where a whole number
+// belongs. It is for released formats that accept both.
+func DecodeLenient(file string, text []byte, target any) (Position, error) {
+	return (&decoder{file: file, lenient: true}).decodeDocument(text, target)
+}
+
+func (d *decoder) decodeDocument(text []byte, target any) (Position, error) {
+	file := d.file
 	root := Position{file: file}
 	if len(text) > textinput.MaxFileSize {
 		return root, root.Errorf("larger than %d bytes", textinput.MaxFileSize)
@@ -52,7 +63,6 @@ func Decode(file string, text []byte, target any) (Position, error) {
 	} else if !errors.Is(err, io.EOF) {
 		return root, syntaxError(file, err, string(text))
 	}
-	d := decoder{file: file}
 	d.decode(document.Content[0], reflect.ValueOf(target).Elem(), "")
 	if len(d.errs) == 0 {
 		root.root = document.Content[0]

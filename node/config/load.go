@@ -148,7 +148,7 @@ func (o *Options) read(file string) error {
 	if len(b) > maxFile {
 		return fmt.Errorf("configuration %s: larger than %d bytes", file, maxFile)
 	}
-	if _, err := strictyaml.Decode("", b, o); err != nil {
+	if _, err := strictyaml.DecodeLenient("", b, o); err != nil {
 		return fmt.Errorf("configuration %s: %w", file, err)
 	}
 	return nil

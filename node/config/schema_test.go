@@ -33,6 +33,18 @@ stores:
 	}
 }
 
+func TestReleasedSpellingsStillLoad(t *testing.T) {
+	o, err := Load(write(t, minimalFile+`zone: !custom a
+checks: !section {requests: 2.9, period: !time 40d}
+hosts: !list [!name a.example]
+stores: [{name: a, kind: filesystem, path: /a}]
+`), none, nil)
+	if err != nil || o.Zone != "a" || o.Checks.Requests != 2 || o.Checks.Period != 40*24*time.Hour ||
+		!slices.Equal(o.Hosts, []string{"a.example"}) {
+		t.Errorf("got %+v, %v", o, err)
+	}
+}
+
 func TestErrorsNameKeyAndFix(t *testing.T) {
 	for line, want := range map[string]string{
 		"regoin: x":                    `line 3: unknown key "regoin"; did you mean "region"?`,
@@ -66,7 +78,7 @@ func FuzzDecode(f *testing.F) {
 	f.Add("checks: {period: 30d, bytes: 1Gi}")
 	f.Fuzz(func(t *testing.T, text string) {
 		var o Options
-		if _, err := strictyaml.Decode("", []byte(text), &o); err == nil && o.Checks.Bytes < 0 {
+		if _, err := strictyaml.DecodeLenient("", []byte(text), &o); err == nil && o.Checks.Bytes < 0 {
 			t.Errorf("%q gives the size %d", text, o.Checks.Bytes)
 		}
 	})
