@@ -21,7 +21,12 @@ func (c *Client) PreviewRetention(ctx context.Context, g, i string, p v1.Retenti
 
 // PutRetention replaces a definition's retention policy.
 func (c *Client) PutRetention(ctx context.Context, g, i string, p v1.RetentionPolicy) (v1.Retention, error) {
-	return store[v1.Retention](ctx, c, retentionPath(g, i), p, Precondition{})
+	return c.PutRetentionIf(ctx, g, i, p, Precondition{})
+}
+
+// PutRetentionIf is PutRetention with a condition on the definition's etag. Older servers ignore the condition.
+func (c *Client) PutRetentionIf(ctx context.Context, g, i string, p v1.RetentionPolicy, when Precondition) (v1.Retention, error) {
+	return store[v1.Retention](ctx, c, retentionPath(g, i), p, when)
 }
 
 // RemoveRetention removes a definition's retention policy.

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"time"
 
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -13,7 +14,7 @@ import (
 // RetentionService is what the retention routes need.
 type RetentionService interface {
 	Retention(context.Context, gallery.ImageRef, *gallery.RetentionPolicy) (v1.Retention, error)
-	PutRetention(context.Context, gallery.ImageRef, gallery.RetentionPolicy) (v1.Retention, error)
+	PutRetention(context.Context, gallery.ImageRef, resource.Condition, gallery.RetentionPolicy) (v1.Retention, error)
 }
 
 // GetRetention serves GET .../{i}/retention.
@@ -34,13 +35,17 @@ func (h *Handler) PreviewRetention(r *http.Request, in v1.RetentionPolicy) (out 
 	return h.s.Galleries.Retention(r.Context(), ref, &policy)
 }
 
-// PutRetention serves PUT .../{i}/retention.
+// PutRetention serves PUT .../{i}/retention. If-Match refers to the definition's etag.
 func (h *Handler) PutRetention(r *http.Request, in v1.RetentionPolicy) (out v1.Retention, err error) {
 	ref, policy, err := parseRetention(r, in)
 	if err != nil {
 		return out, err
 	}
-	return h.s.Galleries.PutRetention(r.Context(), ref, policy)
+	unchanged, err := condition(r)
+	if err != nil {
+		return out, err
+	}
+	return h.s.Galleries.PutRetention(r.Context(), ref, unchanged, policy)
 }
 
 // DeleteRetention serves DELETE .../{i}/retention.

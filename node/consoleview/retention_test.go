@@ -8,6 +8,7 @@ import (
 
 	"loggia/api/console"
 	"loggia/api/peer"
+	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/node/status"
@@ -23,7 +24,7 @@ func (southOffline) Members(context.Context) ([]v1.Member, error) {
 func TestVersionsSayWhyRetentionIsBlocked(t *testing.T) {
 	c, views, image := newViews(t)
 	views.Board = status.New(status.Options{Transfers: &status.Transfers{Own: func() []peer.Live { return nil }, Now: time.Now}, Now: time.Now, Metadata: southOffline{}})
-	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, gallery.RetentionPolicy{MaxVersions: 5}))
+	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, resource.Condition{}, gallery.RetentionPolicy{MaxVersions: 5}))
 	page, err := views.Versions(c.Operator, console.Query{Subscription: memservice.Subscription, Gallery: "g", Image: "i"})
 	if err != nil || !strings.HasSuffix(page.RetentionBlocked, "1 version: versions are incomplete in south") {
 		t.Errorf("got %q, %v", page.RetentionBlocked, err)

@@ -236,7 +236,7 @@ func TestKeepUsedSparesTheCurrentVersionOfHosts(t *testing.T) {
 	f.Must(f.Galleries.RevokeVersion(f.Operator, f.version(3), "bad"))
 
 	policy := gallery.RetentionPolicy{MaxVersions: 2, KeepUsed: time.Hour}
-	f.Must(f.Galleries.PutRetention(f.Operator, f.image.Ref, policy))
+	f.Must(f.Galleries.PutRetention(f.Operator, f.image.Ref, resource.Condition{}, policy))
 	f.commit(offline(reportOf(f.add("h", nil), "south", f.holding(1, 2))), reportOf(consumer, "north", byOwnName, revoked, readable))
 	const spared = "keep current on a host"
 	wantDecisions(t, f.Galleries, f.image, policy, spared, "delete", "delete", spared, "keep", "keep")

@@ -108,11 +108,12 @@ func (c *downloadCollector) collect(ctx context.Context) {
 
 // PutRetention replaces a definition's policy; the zero policy removes it. The caller must be allowed to do by hand
 // what a policy does.
-func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, policy gallery.RetentionPolicy) (v1.Retention, error) {
+func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, unchanged resource.Condition,
+	policy gallery.RetentionPolicy) (v1.Retention, error) {
 	if err := policy.Validate(); err != nil {
 		return v1.Retention{}, err
 	}
-	_, err := s.UpdateImage(ctx, ref, resource.Write{MustExist: true}, func(image *gallery.Image) error {
+	_, err := s.UpdateImage(ctx, ref, resource.Write{MustExist: true, If: unchanged}, func(image *gallery.Image) error {
 		for _, verb := range []string{"/read", "/write", "/delete"} {
 			if err := s.o.Allowed(ctx, versionTypeOf(ref)+verb, image.Scope(), ref.String()); err != nil {
 				return err

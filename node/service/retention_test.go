@@ -80,22 +80,22 @@ func TestRetentionPolicy(t *testing.T) {
 				t.Errorf("%+v, want %s", d, want)
 			}
 		}
-		if _, err := c.Galleries.PutRetention(c.As("", "Reader", ""), image.Ref, policy); !errors.Is(err, gallery.ErrForbidden) {
+		if _, err := c.Galleries.PutRetention(c.As("", "Reader", ""), image.Ref, resource.Condition{}, policy); !errors.Is(err, gallery.ErrForbidden) {
 			t.Errorf("a reader sets a policy: %v", err)
 		}
 		for _, bad := range []gallery.RetentionPolicy{{Keep: -1}, {Keep: 3, MaxVersions: 2}, {MaxAge: time.Second}, {MaxAge: 1 << 62}} {
-			if _, err := c.Galleries.PutRetention(c.Operator, image.Ref, bad); !errors.Is(err, gallery.ErrInvalid) {
+			if _, err := c.Galleries.PutRetention(c.Operator, image.Ref, resource.Condition{}, bad); !errors.Is(err, gallery.ErrInvalid) {
 				t.Errorf("%+v: %v", bad, err)
 			}
 		}
 		enforce("0:2 1:2 2:2 3:2 4:2 5:1 6:2")
-		c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, policy))
+		c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, resource.Condition{}, policy))
 		outdated := &command.RetentionApply{Ref: versions[4].Ref, Do: gallery.RetentionDelete}
 		if result, _ := c.Propose(c.Operator, command.Header{Time: time.Now()}, outdated); !errors.Is(result.Failure(), gallery.ErrPrecondition) {
 			t.Errorf("an outdated decision: %v", result.Failure())
 		}
 		enforce("0:2 1:2 3:1 4:2 5:1 6:2")
-		c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, gallery.RetentionPolicy{MaxAge: time.Hour}))
+		c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, resource.Condition{}, gallery.RetentionPolicy{MaxAge: time.Hour}))
 		enforce("0:2 1:2 3:1 4:2 5:1 6:2")
 		time.Sleep(72 * time.Hour)
 		const publicID = "/CommunityGalleries/p/Images/i/Versions/4.0.0"

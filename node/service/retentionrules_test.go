@@ -129,7 +129,7 @@ func TestAnOfflineRegionBlocksOnlyWhatItMayHaveServed(t *testing.T) {
 			return []gallery.RegionName{"south"}
 		}})
 	policy := gallery.RetentionPolicy{MaxVersions: 1, KeepUsed: time.Hour}
-	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, policy))
+	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, resource.Condition{}, policy))
 	const blocked = "keep/delete blocked: may be in use: a node in south has not reported"
 	wantDecisions(t, s.Galleries, image, policy, "delete", blocked, blocked, "keep")
 	c.Must(nil, s.Galleries.EnforceRetention(t.Context()))
