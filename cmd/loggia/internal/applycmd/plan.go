@@ -50,7 +50,7 @@ func printPlan(ui *output.Printer, plan *apply.Plan) {
 	}
 }
 
-// printResult also runs after a failure, so that no generated secret is lost.
+// printResult also runs after a failure, to show the outputs of the changes that were made.
 func printResult(ui *output.Printer, plan *apply.Plan) {
 	done := 0
 	for _, c := range plan.Changes {

@@ -143,14 +143,17 @@ func (ch *Channel) checkSigned(ctx context.Context, s *session, v v1.Version) (e
 	return nil
 }
 
-// checkMove keeps a file that nobody has updated from undoing a rollback, and warns if it undoes a later release.
+// checkMove keeps a file that nobody has updated from undoing a rollback, and warns if it undoes another move.
 func (ch *Channel) checkMove(ctx context.Context, s *session, c *Change) error {
 	history, err := s.Client.ChannelHistory(ctx, c.gallery, c.definition, c.name)
 	if err != nil {
 		return err
 	}
+	released := false // in all regions
 	for _, move := range history.Value {
-		if action := gallery.ChannelAction(move.Action); move.Version == ch.Version && action == gallery.ChannelActionSet {
+		if action := gallery.ChannelAction(move.Action); move.Version == ch.Version && action == gallery.ChannelActionSet &&
+			len(move.Regions) == 0 {
+			released = true
 			break
 		} else if move.Version == ch.Version && action == gallery.ChannelActionRollback {
 			return refusef(gallery.ErrConflict, "version", "the channel was rolled back from %s; declare another version, or "+
@@ -165,6 +168,9 @@ func (ch *Channel) checkMove(ctx context.Context, s *session, c *Change) error {
 		if number.Compare(want) > 0 {
 			c.Destructive = true
 			c.warnf("this moves the channel back from %s", number)
+		} else if released && number != want { // loggia channel set can roll back too
+			c.Destructive = true
+			c.warnf("this undoes the move back from %s to %s", want, number)
 		}
 	}
 	return nil

@@ -201,6 +201,9 @@ func (i *ImageSettings) check(ctx context.Context, s *session, c *Change) error 
 			return refusef(gallery.ErrImmutable, key, "can change only with allowUpdateImage: true")
 		}
 	}
+	if c.changes("requireEncryption") && !i.RequireEncryption {
+		c.warnf("the image will accept unencrypted versions")
+	}
 	regions, _ := i.defaultRegions()
 	for _, r := range regions {
 		if err := s.checkRegion("defaultRegions", r.Name); err != nil && c.changes("defaultRegions") {

@@ -31,10 +31,10 @@ type Change struct {
 	Name     string        `json:"name"`
 	Fields   []FieldChange `json:"fields,omitempty"`
 	Warnings []string      `json:"warnings,omitempty"`
-	// Destructive changes lose something that another apply cannot bring back, or move a channel back.
+	// Destructive changes lose something that another apply cannot bring back, or undo the move of a channel.
 	Destructive bool `json:"destructive,omitempty"`
 	Done        bool `json:"done"`
-	// Outputs are what the cluster generated, such as a feed's secret.
+	// Outputs are what the cluster generated, such as a client id. They hold no secrets, since CI logs keep them.
 	Outputs map[string]string `json:"outputs,omitempty"`
 
 	resource          // as declared; for a deletion, as stored

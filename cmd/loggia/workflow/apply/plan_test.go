@@ -150,7 +150,14 @@ func TestChannels(t *testing.T) {
 
 	c.Must(c.Client.RollbackChannel(ctx, "prod", "debian", "stable", v1.ChannelRollback{}, client.Precondition{}))
 	c.refuses(stable("version: 1.1.0"), false, "rolled back from 1.1.0")
-	c.apply(stable("version: 1.2.0"), false)
+	c.Must(c.Client.SetChannel(ctx, "prod", "debian", "stable", v1.ChannelRequest{Version: "1.1.0", Regions: []string{"north"}}, client.Precondition{}))
+	c.refuses(stable("version: 1.1.0"), false, "rolled back from 1.1.0") // a trial in one region is no release
+	contains(t, describe(c.apply(stable("version: 1.2.0"), false)), "!undoes")
+	c.Must(c.Client.SetChannel(ctx, "prod", "debian", "stable", v1.ChannelRequest{Version: "1.0.0"}, client.Precondition{}))
+	p := c.apply(stable("version: 1.2.0"), false)
+	if contains(t, describe(p), "undoes the move back from 1.2.0 to 1.0.0"); !p.Changes[0].Destructive {
+		t.Error("undoing the move needs no confirmation")
+	}
 	c.Must(c.Client.RevokeVersion(ctx, "prod", "debian", "1.2.0", "does not boot"))
 	c.refuses(stable("version: 1.2.0"), false, "1.2.0 is revoked (does not boot)")
 
@@ -172,6 +179,29 @@ func TestRetentionNamesVersions(t *testing.T) {
 	if contains(t, describe(p), "will delete these versions: 1.2.0, 1.0.0\n"); !p.Changes[1].Destructive {
 		t.Error("the policy needs no confirmation")
 	}
+}
+
+func TestRetentionIsConditional(t *testing.T) {
+	c, ctx := newCluster(t), t.Context()
+	c.apply(debian(""), false)
+	p := c.plan(debian("retention: {keep: 1}"), false)
+	c.intercept = func(_ http.ResponseWriter, r *http.Request) bool {
+		if r.Header.Get("If-Match") != "" { // after the last read
+			c.Must(c.Client.PutRetention(ctx, "prod", "debian", v1.RetentionPolicy{Keep: 9}))
+		}
+		return false
+	}
+	contains(t, fmt.Sprint(p.Execute(ctx)), "someone changed it")
+	contains(t, c.export(), "keep: 9")
+}
+
+func TestPlanWarnsOfLostProtection(t *testing.T) {
+	c := newCluster(t)
+	c.apply(prod("locks: {l: }, images: {debian: {requireEncryption: true, channels: {stable: }}, other: }")+
+		"principals: {ci: {disabled: true}}", false)
+	const warning = "\n  it no longer protects versions from the retention policy of debian\n"
+	contains(t, describe(c.plan(prod("images: {debian: {retention: {maxVersions: 1}}, other: }")+"principals: {ci: }", true)),
+		"delete lock l on prod"+warning, "delete channel prod/debian/stable"+warning, "accept unencrypted", "enables it again")
 }
 
 func TestMirrorQueriesStaySecret(t *testing.T) {

@@ -79,6 +79,9 @@ func (p *PrincipalSettings) check(ctx context.Context, s *session, c *Change) er
 	if p.Disabled && s.isCaller(c.principal) {
 		return refusef(gallery.ErrNotAllowed, "disabled", "this could lock you out; have another principal apply it")
 	}
+	if c.changes("disabled") && !p.Disabled {
+		c.warnf("this enables it again, with its roles and credentials; to prevent that, declare disabled: true")
+	}
 	if c.Action != Create || p.Issuer == "" {
 		return nil
 	}

@@ -52,8 +52,10 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 			continue
 		}
 		c := &Change{Action: Delete, Destructive: true, resource: r, old: r.settings}
-		if policy := s.declared.find(address{kind: kindRetention, scope: r.scope}); r.kind == kindChannel && policy != nil && !isDefault(policy) {
-			c.warnf("it no longer protects its versions from the retention policy")
+		if r.kind == kindChannel || r.kind == kindLock {
+			if names := s.policiesWithin(r.scope); len(names) > 0 {
+				c.warnf("it no longer protects versions from the retention policy of %s", strings.Join(names, ", "))
+			}
 		}
 		deletions = append(deletions, c)
 	}

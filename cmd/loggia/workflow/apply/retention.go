@@ -52,12 +52,28 @@ func (r *Retention) check(ctx context.Context, s *session, c *Change) error {
 	return nil
 }
 
+// get reads the definition first: its etag covers the policy.
 func (*Retention) get(ctx context.Context, s *session, at address) (stored, error) {
+	definition, err := s.Client.Image(ctx, at.gallery, at.definition)
+	if err != nil {
+		return stored{}, err
+	}
 	r, err := s.Client.Retention(ctx, at.gallery, at.definition)
-	return stored{settings: retentionSettings(r.Policy)}, err
+	return stored{settings: retentionSettings(r.Policy), etag: definition.ETag}, err
 }
 
-func (r *Retention) put(ctx context.Context, s *session, c *Change, _ stored) error {
-	_, err := s.Client.PutRetention(ctx, c.gallery, c.definition, r.policy())
+func (r *Retention) put(ctx context.Context, s *session, c *Change, old stored) error {
+	_, err := s.Client.PutRetentionIf(ctx, c.gallery, c.definition, r.policy(), old.unchanged())
 	return err
+}
+
+// policiesWithin names the definitions of a gallery or definition scope that have a policy once the plan has run.
+func (s *session) policiesWithin(in scope) (names []string) {
+	for _, r := range s.current {
+		inside := strings.EqualFold(r.gallery, in.gallery) && (in.definition == "" || strings.EqualFold(r.definition, in.definition))
+		if r.kind == kindRetention && inside && !isDefault(cmp.Or(s.declared.find(r.address), r.settings)) {
+			names = append(names, r.definition)
+		}
+	}
+	return sortedSet(names)
 }

@@ -54,14 +54,13 @@ func everything(t *testing.T, c *cluster) string {
 func TestRoundTrip(t *testing.T) {
 	first, second := newFurnishedCluster(t), newFurnishedCluster(t)
 	file := everything(t, first)
-	var secret string
+	var outputs string
 	for _, c := range first.apply(file, false).Changes {
-		secret += c.Outputs["secret"]
+		outputs += jsonText(c.Outputs)
 	}
 	feed, err := first.Client.Feed(t.Context(), "golden")
-	if err != nil || secret == "" || secret != feed.Secret {
-		t.Errorf("the secrets in the plan are %q, and the feed has %q: %v", secret, feed.Secret, err)
-	}
+	first.Must(nil, err)
+	contains(t, outputs, "loggia feed show golden", "!"+feed.Secret)
 	exported := first.export()
 	if diff := cmp.Diff(file, exported); diff != "" {
 		t.Fatalf("the export differs from the file:\n%s", diff)
