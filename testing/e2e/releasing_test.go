@@ -8,6 +8,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -15,7 +17,7 @@ import (
 	"loggia/testing/harness/ciissuer"
 )
 
-// TestReleasing runs docs/guide/16-releasing.md from top to bottom. Each block runs with the credentials of the role in its
+// TestReleasing runs docs/guide/17-releasing.md from top to bottom. Each block runs with the credentials of the role in its
 // first line, and a host in each region runs the block for hosts.
 func TestReleasing(t *testing.T) {
 	t.Parallel()
@@ -26,38 +28,36 @@ func TestReleasing(t *testing.T) {
 		return user{environment(t.TempDir(), "LOGGIA_ADDRESS="+c.address(region), "LOGGIA_CACERT="+c.vars["LOGGIA_CACERT"])}
 	}
 	job := anonymous("west").with("ACTIONS_ID_TOKEN_REQUEST_URL="+ci.RequestURL(), "ACTIONS_ID_TOKEN_REQUEST_TOKEN="+ciissuer.RequestToken)
-	roles := map[string]user{"# Administrator": c.with("CI_ISSUER="+ci.URL, "CI_SUBJECT="+ciissuer.Subject), "# CI job": job}
+	roles := map[string]user{"# Administrator": c.with("CI_ISSUER="+ci.URL, "CI_SUBJECT="+ciissuer.Subject,
+		"WEST="+c.address("west"), "EAST="+c.address("east")), "# CI job": job}
 
 	hosts := map[string]string{} // directory by region
 	startHosts := func(block string) {
 		for _, region := range []string{"west", "east"} {
 			hosts[region] = t.TempDir()
-			for _, name := range []string{"pub.pem", "host.token"} {
-				writeIn(t, hosts[region], name, loadText(t, filepath.Join(dir, name)))
-			}
-			runInBackground(t, anonymous(region), hosts[region], block)
+			writeIn(t, hosts[region], "pub.pem", loadText(t, filepath.Join(dir, "pub.pem")))
+			writeIn(t, hosts[region], "host.yaml", loadText(t, filepath.Join(dir, region+"-1.yaml")))
+			last := strings.LastIndex(block, "loggia agent")
+			host := user{environment(t.TempDir())}
+			runScript(t, host, hosts[region], block[:last])
+			runInBackground(t, host, hosts[region], block[last:])
 		}
 	}
 	// hostHas waits until a region's host has gone through exactly these versions.
 	hostHas := func(region string, history ...string) {
 		t.Helper()
-		want := ""
-		for _, version := range history {
-			want += "template.raw is now version " + version + "\n"
-		}
 		eventually(t, fmt.Sprint("the host in ", region, " to follow ", history), func() error {
-			log, got := loadText(t, filepath.Join(hosts[region], "log")), ""
-			for line := range strings.Lines(log) {
-				if strings.Contains(line, "is now version") {
-					got += line
-				}
+			log := loadText(t, filepath.Join(hosts[region], "log"))
+			var got []string
+			for _, match := range regexp.MustCompile(`switched.* version=(\S+)`).FindAllStringSubmatch(log, -1) {
+				got = append(got, match[1])
 			}
-			if got != want {
+			if !slices.Equal(got, history) {
 				return fmt.Errorf("its output: %s", log)
 			}
 			return nil
 		})
-		same(t, filepath.Join(hosts[region], "template.raw"), disks[history[len(history)-1]])
+		same(t, filepath.Join(hosts[region], "images", "debian-stable.raw"), disks[history[len(history)-1]])
 	}
 
 	// Each check runs after the first block that contains its text.
@@ -73,14 +73,16 @@ func TestReleasing(t *testing.T) {
 			job.fails(t, 4, nil, "version", "delete", "prod/debian/1.0.0")
 			job.fails(t, 4, nil, "channel", "set", "prod/debian/stable", "1.0.0")
 		}},
-		{"--follow", func(string) {
+		{"loggia agent", func(string) {
 			hostHas("west", "1.0.0")
 			hostHas("east", "1.0.0")
+			c.awaitText(t, "2 hosts: 2 ready", "host", "list")
 		}},
 		{"1.1.0 --regions east", func(output string) {
 			if !strings.Contains(output, "disk os") {
 				t.Errorf("no difference in %s", output)
 			}
+			same(t, filepath.Join(hosts["east"], "images", "debian-stable.raw"), disks["1.1.0"]) // wait has returned
 			hostHas("east", "1.0.0", "1.1.0")
 			if v := read[v1.Version](t, c.at("west"), "version", "show", "prod/debian/stable"); v.Name != "1.0.0" {
 				t.Errorf("west has %s", v.Name)
@@ -94,7 +96,7 @@ func TestReleasing(t *testing.T) {
 			c.fails(t, 5, []string{"does not boot"}, "pull", "prod/debian/1.1.0", "-o", filepath.Join(dir, "revoked"))
 		}},
 	}
-	for _, block := range shellBlocks(repositoryFile(t, "docs/guide/16-releasing.md")) {
+	for _, block := range shellBlocks(repositoryFile(t, "docs/guide/17-releasing.md")) {
 		role, commands, _ := strings.Cut(block, "\n")
 		var output string
 		if u, ok := roles[role]; ok {

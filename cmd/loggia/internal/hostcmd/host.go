@@ -55,7 +55,7 @@ pass the file to loggia agent. The credential is shown once; it reads the scope 
 }
 
 func rotate(env *cli.Env) *cobra.Command {
-	cmd := named(env, "rotate", "Replace a host's credential, and print the start of its configuration", " > host.yaml")
+	cmd := named(env, "rotate", "Replace a host's credential, and print the start of its configuration", "")
 	addAddressFlag(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return printConfig(cmd, env, cl, func() (v1.Host, error) {
