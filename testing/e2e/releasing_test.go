@@ -76,7 +76,8 @@ func TestReleasing(t *testing.T) {
 		{"loggia agent", func(string) {
 			hostHas("west", "1.0.0")
 			hostHas("east", "1.0.0")
-			c.awaitText(t, "2 hosts: 2 ready", "host", "list")
+			c.awaitText(t, "east-1", "host", "list", "--state", "ready")
+			c.awaitText(t, "west-1", "host", "list", "--state", "ready")
 		}},
 		{"1.1.0 --regions east", func(output string) {
 			if !strings.Contains(output, "disk os") {
