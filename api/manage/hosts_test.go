@@ -118,7 +118,7 @@ func TestHostIsRefusedOnAllOtherRoutes(t *testing.T) {
 }
 
 func TestHostScopeDoesNotCoverALaterResource(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) { // in which time stands still
 		f := newHostsFixture(t)
 		ofGallery := f.asHost(f.operator(200, "POST /hosts", `{"name":"a","scope":["g2"]}`))
 		ofImage := f.asHost(f.operator(200, "POST /hosts", `{"name":"b","scope":["g2/i"]}`))
@@ -126,7 +126,6 @@ func TestHostScopeDoesNotCoverALaterResource(t *testing.T) {
 			for _, path := range paths {
 				f.operator(204, "DELETE /galleries/g2"+path, "")
 			}
-			time.Sleep(time.Second) // creation times tell resources apart
 			f.addImage("g2/images/i")
 		}
 		recreate("/images/i/versions/1.0.0", "/images/i")

@@ -33,7 +33,7 @@ func galleryPut(e *entry, c *command.GalleryPut) (*gallery.Gallery, error) {
 		if err := prepareNewGallery(e, &row); err != nil {
 			return nil, err
 		}
-		row.Created, row.CreatedBy = e.Now(), e.Principal
+		row.Created, row.CreatedBy = unboundTime(e.Tx), e.Principal
 	}
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	state.Put(e.Tx, &row)

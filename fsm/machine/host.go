@@ -3,6 +3,7 @@ package machine
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -37,6 +38,24 @@ func hostPut(e *entry, c *command.HostPut) (*gallery.Host, error) {
 	row.ETag = e.Index()
 	state.Put(e.Tx, &row)
 	return &row, nil
+}
+
+// unboundTime returns the creation time for a gallery or image. It differs from those that scopes are bound to, even
+// if the state's time has stood still since an earlier resource of the same name was created.
+func unboundTime(tx *state.Tx) time.Time {
+	bound := map[time.Duration]bool{}
+	for host := range tx.Hosts("") {
+		for _, s := range host.Scope {
+			if !s.Created.Before(tx.Now()) {
+				bound[s.Created.Sub(tx.Now())] = true
+			}
+		}
+	}
+	var offset time.Duration
+	for bound[offset] {
+		offset++
+	}
+	return tx.Now().Add(offset)
 }
 
 func hostRotate(e *entry, c *command.HostRotate) (*gallery.Host, error) {

@@ -34,7 +34,7 @@ func imagePut(e *entry, c *command.ImagePut) (*gallery.Image, error) {
 		if err := checkNewImage(e, &row); err != nil {
 			return nil, err
 		}
-		row.Created, row.CreatedBy = e.Now(), e.Principal
+		row.Created, row.CreatedBy = unboundTime(e.Tx), e.Principal
 	}
 	if !row.EndOfLife.IsZero() && !row.EndOfLife.After(e.Now()) && (old == nil || !row.EndOfLife.Equal(old.EndOfLife)) {
 		return nil, invalid(name, "properties.endOfLifeDate", "must be in the future")
