@@ -13,9 +13,11 @@ const (
 	maxTagLength = 40 // characters of KEY=VALUE
 )
 
-// publisher names who created a version. An operator token is recorded by its name, and a deleted principal keeps its id.
+// publisher names who created a version. An operator token is recorded by its name. A principal that was deleted or
+// belongs to another tenant than the caller keeps its id (S2).
 func (r *reader) publisher(v *gallery.ImageVersion) string {
-	if p := r.view.Principal(gallery.PrincipalID(v.CreatedBy)); p != nil {
+	p := r.view.Principal(gallery.PrincipalID(v.CreatedBy))
+	if p != nil && (r.caller.Operator() || p.Tenant == r.caller.Tenant) {
 		return p.Name
 	}
 	return v.CreatedBy

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/api/authn"
 	"loggia/api/console"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -16,6 +17,7 @@ import (
 // reader filters one view of the state by the caller's rights.
 type reader struct {
 	view    *state.View
+	caller  authn.Principal
 	allowed func(sub gallery.SubscriptionID, action, scope string) bool
 }
 
@@ -25,7 +27,8 @@ func (s Views) reader(ctx context.Context) *reader {
 		action string
 	}
 	view, reaches := s.State(), map[key]rbac.Reach{}
-	return &reader{view: view, allowed: func(sub gallery.SubscriptionID, action, scope string) bool {
+	caller, _ := authn.From(ctx)
+	return &reader{view: view, caller: caller, allowed: func(sub gallery.SubscriptionID, action, scope string) bool {
 		reach, cached := reaches[key{sub, action}]
 		if !cached {
 			if row := view.Subscription(sub); row != nil {

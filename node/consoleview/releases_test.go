@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"loggia/api/authn"
 	"loggia/api/console"
 	"loggia/api/resource"
 	"loggia/api/v1"
@@ -113,6 +114,15 @@ func TestVersionRowsHaveTagsAndThePublishersName(t *testing.T) {
 		}
 		if search == "" && page.Rows[1].Publisher != "operator" {
 			t.Errorf("the operator's version is by %q", page.Rows[1].Publisher)
+		}
+	}
+	member := c.As("", "Reader", memservice.Subscription.Scope())
+	guest, _ := authn.From(member)
+	guest.Tenant = "another"
+	for ctx, want := range map[context.Context]int{member: 1, authn.With(member, guest): 0} {
+		page, err := views.Versions(ctx, console.Query{Subscription: image.Ref.Subscription, Gallery: "g", Image: "i", Search: "contributor"})
+		if err != nil || len(page.Rows) != want {
+			t.Errorf("want %d rows with the publisher's name, got %+v, %v", want, page.Rows, err)
 		}
 	}
 }
