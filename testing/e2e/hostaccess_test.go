@@ -76,3 +76,22 @@ func TestHostCredential(t *testing.T) {
 	s.ok(t, "host", "delete", "berlin-1")
 	host.fails(t, 4, []string{"host was deleted"}, "pull", "g/i/latest", "-o", out)
 }
+
+func TestHostOfEncryptedAndCommunityImages(t *testing.T) {
+	t.Parallel()
+	s, dir := startServers(t, []string{"a"}, nil), t.TempDir()
+	plain, secret := image(t, filepath.Join(dir, "plain"), 2, 1), image(t, filepath.Join(dir, "secret"), 2, 2)
+	s.ok(t, "encryption-set", "create", "set")
+	s.ok(t, "publish", plain, "public/i/1.0.0")
+	s.ok(t, "publish", secret, "g/i/1.0.0", "--encryption-set", "set")
+	community := "community:" + filepath.Base(read[struct{ UniqueID string }](t, s.user, "share", "community", "public",
+		"--prefix", "example", "--eula", "terms", "--publisher-email", "images@example.org",
+		"--publisher-url", "https://example.org").UniqueID)
+	for _, h := range []struct{ name, gallery, want string }{{"owner", "g", secret}, {"consumer", community, plain}} {
+		config := writeIn(t, dir, h.name+".yaml", s.ok(t, "host", "add", h.name, "--scope", h.gallery)+fmt.Sprintf(
+			"\nstate: %s.state\nimages: [{follow: %q, directory: {path: %[1]s, format: raw}}]\n", h.name, h.gallery+"/i/latest"))
+		s.ok(t, "agent", "--config", config, "--once")
+		same(t, filepath.Join(dir, h.name, "i-latest.raw"), h.want)
+		s.ok(t, "wait", h.gallery+"/i/latest", "--hosts", "--timeout", "1m")
+	}
+}
