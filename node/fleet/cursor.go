@@ -48,16 +48,19 @@ func (t release) value(v *state.View) string {
 
 // revocation is the topic of whether a version is revoked. Its value is empty for a version that never was, so that
 // installing or pruning such a version leaves the cursor as it is.
-type revocation struct {
-	version  gallery.VersionRef
-	audience state.Audience
-}
+type revocation struct{ version gallery.VersionRef }
+
+// unknownVersion is the value for a version that does not exist. A deletion wakes the version's holders, because
+// a watcher may not have run between it and the revocation before it.
+const unknownVersion = "unknown"
 
 func (t revocation) value(v *state.View) string {
-	switch err, undone := v.Withheld(t.version, t.audience), state.RevocationUndone(v, t.version); {
-	case gallery.KindOf(err) == gallery.ErrRevoked:
+	switch undone := state.RevocationUndone(v, t.version); {
+	case v.Version(t.version) == nil:
+		return unknownVersion
+	case v.Revocation(t.version) != nil: // also in quarantine, since the host may already hold it
 		return fmt.Sprintf("%s revoked", t.version)
-	case err == nil && undone > 0:
+	case undone > 0:
 		return fmt.Sprintf("%s undone at %d", t.version, undone)
 	}
 	return ""
@@ -79,7 +82,7 @@ func topicsOf(v *state.View, host *gallery.Host, report *command.HostReport) (al
 		slices.Sort(numbers)
 		for _, text := range slices.Compact(numbers) {
 			if number, err := gallery.ParseVersion(text); err == nil {
-				all = append(all, revocation{gallery.VersionRef{ImageRef: followed.Image, Version: number}, followed.Audience})
+				all = append(all, revocation{gallery.VersionRef{ImageRef: followed.Image, Version: number}})
 			}
 		}
 	}
@@ -95,8 +98,8 @@ type observation struct {
 // observe evaluates topics. It omits unknown versions, with which a host could otherwise create any number of groups.
 func observe(v *state.View, topics []topic) (seen []observation) {
 	for _, t := range topics {
-		if r, ok := t.(revocation); !ok || v.Version(r.version) != nil || v.Moderation(r.version) != nil {
-			seen = append(seen, observation{t, t.value(v)})
+		if value := t.value(v); value != unknownVersion {
+			seen = append(seen, observation{t, value})
 		}
 	}
 	return seen

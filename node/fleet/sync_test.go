@@ -92,6 +92,46 @@ func TestAgentLearnsOfARevokedVersionThatWasDeleted(t *testing.T) {
 	})
 }
 
+// A node that is catching up applies both entries before a watcher runs.
+func TestRevocationAndDeletionAtOnceOutdateAnObservation(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		held := c.publish(1)
+		topics := []topic{revocation{held}}
+		seen := observe(c.View(), topics)
+		c.revoke(held)
+		c.Do(&command.VersionDelete{Ref: held})
+		woken := make(chan struct{}, 1)
+		defer c.nodes[0].topics.subscribe(seen, func() { notify(woken) })()
+		if synctest.Wait(); len(woken) == 0 {
+			t.Error("the request was not woken")
+		}
+		if seen := observe(c.View(), topics); seen != nil {
+			t.Errorf("the deleted version is still observed: %v", seen)
+		}
+	})
+}
+
+func TestRevocationInQuarantineWakesAConsumer(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		held := c.publish(1)
+		c.publish(2)
+		a := c.addHost("a").install("0.0.1")
+		c.Do(&command.GalleryShare{Ref: held.GalleryRef, GUID: string(a.host.ID), Update: gallery.SharingUpdate{
+			Operation: gallery.ShareAdd, Subscriptions: []gallery.SubscriptionID{held.Subscription}}})
+		shared, _ := c.View().Gallery(held.GalleryRef).SharedName()
+		a.host.Scope[0].Gallery, a.report.Images[0].Follow = shared.String(), shared.String()+"/i/latest"
+		c.Do(&command.HostPut{Host: a.host})
+		c.Do(&command.ReportDecide{Version: held, PublicID: "public",
+			Quarantine: &gallery.Violation{Category: "Other", Details: "malware"}})
+		a.sync(0)
+		request := a.poll(0, 45)
+		c.revoke(held)
+		if got := ended(request); len(got.Revoked) != 1 {
+			t.Errorf("%+v", got)
+		}
+	})
+}
+
 func TestInstallingKeepsTheCursor(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		c.publish(1)
