@@ -71,7 +71,8 @@ func (f *Fleet) image(host *gallery.Host, region gallery.RegionName, r *gallery.
 	switch {
 	case r.Error != "" && r.Target != "" && r.Target == wanted.version: // even if it was current before that attempt
 		out.state = v1.HostFailed
-	case r.CurrentVersion().Is(wanted.version, wanted.root) && (r.Error == "" || readable && n.exists):
+	// Agents report a misspelled name or region only in LastError.
+	case r.CurrentVersion().Is(wanted.version, wanted.root) && readable && n.exists && f.view.Region(region) != nil:
 		out.state = v1.HostReady
 	case r.Error != "" && (r.Target == "" || !readable):
 		out.state = v1.HostFailed

@@ -113,7 +113,8 @@ func TestStateOfAFollowedName(t *testing.T) {
 		"failed without a target":  {with(f.holding(1), "g/i/stable", "", "no driver"), "failed 2.0.0"},
 		"rolled back from failure": {with(f.holding(2), "G/I/Stable", "3.0.0", "disk full"), "ready 2.0.0"},
 		"latest is on its way":     {with(f.holding(2), "g/i/latest", "", ""), "updating 3.0.0"},
-		"channel not created yet":  {with(f.holding(), "g/i/next", "", ""), "ready "},
+		"channel not created yet":  {with(f.holding(), "g/i/next", "", ""), "updating "},
+		"no such image":            {with(f.holding(), "g/j/stable", "", ""), "updating "},
 		"misspelled":               {with(f.holding(), "g/i/stabel", "", "no channel"), "failed "},
 		"outside the scope":        {with(f.holding(), "other/i/stable", "", "forbidden"), "failed "},
 		"malformed":                {with(f.holding(), "g\x00i", "", "invalid"), "failed "},
@@ -122,6 +123,9 @@ func TestStateOfAFollowedName(t *testing.T) {
 		if got := f.show("h"); got.Images[0].State+" "+got.Images[0].Wanted != test.want || got.State != got.Images[0].State {
 			t.Errorf("%s: got %+v, want %s", name, got, test.want)
 		}
+	}
+	if f.commit(reportOf(host, "nowhere", f.holding())); f.show("h").State != v1.HostUpdating {
+		t.Errorf("in a region that does not exist: got %+v", f.show("h"))
 	}
 	f.move(3)
 	f.commit(reportOf(host, "south", f.holding(2)))
