@@ -5,6 +5,7 @@ package hosts
 import (
 	"crypto/sha256"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
@@ -295,16 +296,20 @@ func TestLibvirtFirmware(t *testing.T) {
 		name, definition string
 		trusted          bool
 	}{
-		{"linux", `{"osType": "Linux", "hyperVGeneration": "V2"}`, false},
-		{"windows", `{"osType": "Windows", "hyperVGeneration": "V2", "features": [{"name": "SecurityType", "value": "TrustedLaunch"}]}`, true},
+		{"linux", `"osType": "Linux"`, false},
+		{"windows", `"osType": "Windows", "features": [{"name": "SecurityType", "value": "TrustedLaunch"}]`, true},
 	} {
-		request, err := http.NewRequest("PUT", c.Address(region)+"/v1/galleries/g/images/"+image.name, strings.NewReader(image.definition))
+		body := fmt.Sprintf(`{%s, "hyperVGeneration": "V2", "architecture": "x64", "osState": "Generalized",
+"publisher": "g", "offer": "o", "sku": %q}`,
+			image.definition, image.name)
+		request, err := http.NewRequest("PUT", c.Address(region)+"/v1/galleries/g/images/"+image.name, strings.NewReader(body))
 		must(t, err)
 		request.Header = http.Header{"Authorization": {"Bearer " + c.Token()}, "Content-Type": {"application/json"}}
 		response, err := c.HTTP(region).Do(request)
 		must(t, err)
-		if response.Body.Close(); response.StatusCode >= 300 {
-			t.Fatalf("create %s: %s", image.name, response.Status)
+		result, err := io.ReadAll(response.Body)
+		if response.Body.Close(); err != nil || response.StatusCode >= 300 {
+			t.Fatalf("create %s: %s (%v)", image.name, result, err)
 		}
 		c.release(t, image.name, "1.0.0")
 		c.addAgent(t, image.name, h.setup(t)).converge(t)
