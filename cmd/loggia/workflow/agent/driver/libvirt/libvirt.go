@@ -101,8 +101,8 @@ func (d *libvirt) Inspect(ctx context.Context, o driver.Object) (driver.State, e
 	return state, d.syncPool(ctx, o.Files)
 }
 
-func (d *libvirt) Switch(ctx context.Context, to *driver.Object, _ []driver.Object) error {
-	if err := d.pointer.set(to); err != nil {
+func (d *libvirt) Switch(ctx context.Context, to *driver.Object, owned []driver.Object) error {
+	if err := errors.Join(d.pointer.set(to), d.pointer.removeEarlier(owned)); err != nil {
 		return err
 	}
 	return d.syncPool(ctx, []string{d.pointer.path})

@@ -148,6 +148,18 @@ func TestForeignPointerIsKept(t *testing.T) {
 	}
 }
 
+func TestSwitchRemovesThePointerOfAnEarlierPath(t *testing.T) {
+	earlier, d := newDriver(t), newDriver(t)
+	earlier.pointer.header = d.pointer.header
+	old, current := driver.Object{Files: []string{earlier.Path + "/a"}}, driver.Object{Files: []string{d.Path + "/a"}}
+	must(t, earlier.pointer.set(&old))
+	fakeCommands(t, "*vol-list*) echo "+d.pointer.path+" ;;")
+	must(t, d.Switch(t.Context(), &current, []driver.Object{old, current}))
+	if exists(earlier.pointer.path) || !exists(d.pointer.path) {
+		t.Error("want only the pointer of the configured path")
+	}
+}
+
 func FuzzQCOW2BackingName(f *testing.F) {
 	const overlay = "QFI\xfb\x00\x00\x00\x03" + "\x00\x00\x00\x00\x00\x00\x00\x14" + "\x00\x00\x00\x04" + "base"
 	if name, err := qcow2BackingName(strings.NewReader(overlay)); name != "base" || err != nil {

@@ -27,7 +27,7 @@ const (
 // variables returns what virt-install needs to know about a release. A volume cannot hold these settings.
 func variables(r driver.Release, files []string, format string) map[string]string {
 	v := map[string]string{
-		"IMAGE_VERSION": r.Version,
+		"IMAGE_VERSION": driver.Number(r.Version),
 		"IMAGE_FORMAT":  format,
 		"IMAGE_ARCH":    feedformat.Identity{Architecture: r.Architecture}.KernelArchitecture(),
 		"IMAGE_OS_TYPE": "linux", "IMAGE_OSINFO": "linux2020",
@@ -95,4 +95,14 @@ func (p pointer) set(to *driver.Object) error {
 		return fmt.Errorf("%s exists, and this agent did not write it: delete it, or set another name in the agent's configuration", p.path)
 	}
 	return atomicfile.Write(p.path, []byte(p.text(to)), 0o644)
+}
+
+// removeEarlier deletes the pointers that an earlier path has left beside the objects, since they would never move again.
+func (p pointer) removeEarlier(owned []driver.Object) (err error) {
+	for _, o := range owned {
+		if dir := filepath.Dir(o.Files[0]); !sameFile(dir, filepath.Dir(p.path)) {
+			err = errors.Join(err, pointer{filepath.Join(dir, filepath.Base(p.path)), p.header}.set(nil))
+		}
+	}
+	return err
 }
