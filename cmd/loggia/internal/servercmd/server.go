@@ -171,7 +171,8 @@ const memoryCheckInterval = 10 * time.Second
 
 // adjustMemoryLimit raises the soft memory limit while the live heap is close to it. Otherwise Go's garbage collector would use
 // half of the CPUs and free almost nothing. The cluster state takes about 10 KiB per version, and a waiting agent
-// about 70 KiB, more than half of it in goroutine stacks, which count against the limit too.
+// about 70 KiB, more than half of it in goroutine stacks, which count against the limit too. Every collection scans them, so
+// they get as much headroom again.
 func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
 	t := time.NewTicker(memoryCheckInterval)
 	defer t.Stop()
@@ -183,7 +184,7 @@ func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
 			return
 		}
 		metrics.Read(held)
-		want := minMemoryLimit(int64(held[0].Value.Uint64())) + int64(held[1].Value.Uint64())
+		want := minMemoryLimit(int64(held[0].Value.Uint64())) + 2*int64(held[1].Value.Uint64())
 		debug.SetMemoryLimit(max(limit, want))
 		if is := want > limit; is != more {
 			more = is

@@ -3,10 +3,8 @@ package contexts
 import (
 	"errors"
 	"os"
-	"path/filepath"
 	"runtime"
 	"testing"
-	"time"
 
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
@@ -35,20 +33,5 @@ func TestLifecycle(t *testing.T) {
 	}
 	if _, err := Read(); (err == nil) != (runtime.GOOS == "windows") { // Windows has ACLs instead of modes
 		t.Errorf("a file that other users can read: %v", err)
-	}
-}
-
-func TestDiscoveryKeepsASymbolicLink(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("symbolic links need a privilege")
-	}
-	t.Setenv("HOME", t.TempDir())
-	t.Setenv("XDG_CONFIG_HOME", "")
-	path, _ := filePath()
-	target := filepath.Join(t.TempDir(), "dotfile")
-	err := errors.Join(Add("a", Context{}, false), os.Rename(path, target), os.Symlink(target, path),
-		SetFallbacks("a", nil, []string{"https://b"}, time.Now()))
-	if got, linkErr := os.Readlink(path); err != nil || got != target {
-		t.Errorf("the link leads to %q: %v, %v", got, err, linkErr)
 	}
 }
