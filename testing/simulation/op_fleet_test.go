@@ -57,8 +57,7 @@ type fleetHost struct {
 	like version // any version of the image
 }
 
-func (h fleetHost) id() string     { return h.like.owner.scope() + "/hosts/" + h.name }
-func (h fleetHost) follow() string { return h.gallery + "/os/stable" }
+func (h fleetHost) id() string { return h.like.owner.scope() + "/hosts/" + h.name }
 
 // addHost gives a gallery its only host. The credential must not read the other gallery, and the other tenant must not
 // see the host.

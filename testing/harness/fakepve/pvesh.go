@@ -56,6 +56,7 @@ func (s *State) get(c command, path string) (any, error) {
 	case config != nil:
 		g := s.Guests[config[2]]
 		if g == nil || g.Node != config[1] || g.Type != "qemu" {
+			//lint:ignore ST1005 Proxmox capitalizes this message
 			return nil, fmt.Errorf("Configuration file 'nodes/%s/qemu-server/%s.conf' does not exist", config[1], config[2])
 		}
 		result := object{"digest": g.digest()}

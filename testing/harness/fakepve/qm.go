@@ -43,6 +43,7 @@ func (s *State) qm(c command) error {
 	}
 	g := s.Guests[vmid]
 	if g == nil || g.Node != nodeName || g.Type != "qemu" {
+		//lint:ignore ST1005 Proxmox capitalizes this message
 		return fmt.Errorf("Configuration file 'nodes/%s/qemu-server/%s.conf' does not exist", nodeName, vmid)
 	}
 	if verb == "unlock" {
