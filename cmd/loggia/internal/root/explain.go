@@ -81,7 +81,7 @@ func Explain(cmd *cobra.Command, err error) string {
 func explainCertificate(text string, err *tls.CertificateVerificationError) string {
 	reason := strings.TrimPrefix(err.Err.Error(), "x509: ")
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
-		reason = "the node's certificate is not signed by a CA that this command trusts"
+		reason = "the node's certificate is signed by an unknown authority"
 	}
 	_, advice := doctor.ConnectionAdvice(err)
 	return strings.ReplaceAll(text, printable.Line(err.Error()), printable.Line(reason)) + "\n  " + advice
