@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -60,8 +61,10 @@ func (s *Hosts) Rollouts(ctx context.Context, in v1.HostQuery) ([]v1.Rollout, er
 		return hostview.New(v).Rollouts(sub, q)
 	}
 	reads, releases := s.mayAt(ctx, v, sub, readFeedAction), s.mayAt(ctx, v, sub, writeChannelAction)
-	if q.About.Image != "" && !reads(q.About) && !releases(q.About) {
-		if err := s.o.Allowed(ctx, readHostsAction, sub.Scope(), q.Image); err != nil {
+	row := v.Subscription(sub)
+	hasNoRole := row == nil || len(s.o.Reach(ctx, row.Tenant, readFeedAction))+len(s.o.Reach(ctx, row.Tenant, writeChannelAction)) == 0
+	if hasNoRole || q.About.Image != "" && !reads(q.About) && !releases(q.About) {
+		if err := s.o.Allowed(ctx, readHostsAction, sub.Scope(), cmp.Or(q.Image, "rollouts")); err != nil {
 			return nil, err
 		}
 	}

@@ -38,14 +38,24 @@ func TestPageBlobImportFollowsTheData(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("ETag", `"1"`)
 		w.Header().Set("X-Ms-Blob-Type", "PageBlob")
+		if blob.read.Load() > 64<<20 { // fail without downloading all of it
+			http.NotFound(w, r)
+			return
+		}
 		if r.URL.Query().Get("comp") != "pagelist" {
 			http.ServeContent(w, r, "disk.bin", time.Time{}, io.NewSectionReader(blob, 0, size))
 			return
 		}
 		w.Header().Set("Content-Type", "application/xml")
+		var first, last int64
+		if _, err := fmt.Sscanf(r.Header.Get("X-Ms-Range"), "bytes=%d-%d", &first, &last); err != nil {
+			t.Error(err)
+		}
 		fmt.Fprint(w, "<PageList>")
 		for _, p := range pieces {
-			fmt.Fprintf(w, "<PageRange><Start>%d</Start><End>%d</End></PageRange>", p.At, p.At+p.Length-1)
+			if start, end := max(p.At, first), min(p.At+p.Length-1, last); start <= end {
+				fmt.Fprintf(w, "<PageRange><Start>%d</Start><End>%d</End></PageRange>", start, end)
+			}
 		}
 		fmt.Fprint(w, "</PageList>")
 	}))

@@ -38,7 +38,9 @@ func (s *Scope) AddFlags(root *cobra.Command) {
 // It looks at the arguments that the command's usage line calls GALLERY or GALLERY/....
 func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
 	placeholders := strings.Fields(cmd.Use)[1:]
-	for n := len(placeholders); n > 0 && n < len(args) && strings.Contains(placeholders[n-1], "..."); n++ {
+	// The app commands resolve their further arguments themselves, each in its own scope.
+	repeats := func(form string) bool { return strings.Contains(form, "...") && !strings.Contains(form, "APP") }
+	for n := len(placeholders); n > 0 && n < len(args) && repeats(placeholders[n-1]); n++ {
 		placeholders = append(placeholders, placeholders[n-1])
 	}
 	for i, arg := range args[:min(len(args), len(placeholders))] {
@@ -58,7 +60,7 @@ func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
 			strings.Count(form, "/") != strings.Count(name, "/") {
 			return clierr.Usagef("%q is the id of %s, but the command takes %s", arg, name, form)
 		}
-		if i > 0 && placeholders[i] == placeholders[i-1] && strings.Contains(placeholders[i], "...") &&
+		if i > 0 && repeats(placeholders[i-1]) &&
 			!(strings.EqualFold(s.Subscription, of.Subscription) && strings.EqualFold(s.ResourceGroup, of.ResourceGroup)) {
 			return clierr.Usagef("%q would change the scope of the arguments before it; use one command for each", arg)
 		}
