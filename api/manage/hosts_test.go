@@ -194,7 +194,7 @@ func TestHostOfAnotherTenantReadsASharedGallery(t *testing.T) {
 	publisher(200, "GET /galleries/g/images/i/hosts", "", `"hosts":1`)
 	publisher(200, "GET /hosts?image=g/i", "", `"total":0`)
 	publisher(403, "GET /hosts?subscription="+string(sub), "")
-	publisher(200, "GET /rollouts?subscription="+string(sub), "", `"value":[]`)
+	publisher(403, "GET /rollouts?subscription="+string(sub), "")
 	publisher(200, "PUT /galleries/g/images/i/versions/1.0.0/revocation", `{"reason":"bad"}`, `"hosts":{"hosts":1,"current":1`)
 
 	share("g", gallery.ShareRemove)
