@@ -79,7 +79,10 @@ func (d *directory) point(link, file string) error {
 	if err := os.Remove(temporary); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := d.symlink(filepath.Base(file), temporary); err != nil && os.Link(file, temporary) != nil {
+	if err = d.symlink(filepath.Base(file), temporary); err == nil {
+		_, err = os.Lstat(temporary) // Wine reports success and creates nothing
+	}
+	if err != nil && os.Link(file, temporary) != nil {
 		return fmt.Errorf("link %s: %w", link, err)
 	}
 	if err := hostfs.Rename(temporary, link); err != nil {
