@@ -108,7 +108,7 @@ func TestHostIsRefusedOnAllOtherRoutes(t *testing.T) {
 	f := newHostsFixture(t)
 	host := f.asHost(f.operator(200, "POST /hosts", `{"name":"h","scope":["g"]}`))
 	needed := strings.Fields("syncAgent getIdentity getImage listVersions getVersion listChannels listSignatures " +
-		"getManifest readFrames presignFrames")
+		"listBootHints getManifest readFrames presignFrames")
 	names, others := strings.NewReplacer("{g}", "g", "{i}", "i", "{v}", "1.0.0", " /v1", " "), regexp.MustCompile(`\{[^}]*\}`)
 	for _, route := range (apitable.Handlers{}).Table() {
 		if !route.Public() && strings.Contains(route.Pattern, " /v1/") && !slices.Contains(needed, route.ID) {

@@ -20,6 +20,7 @@ type Services struct {
 		RetentionService
 		SoftDeleteService
 		SignatureService
+		BootHintService
 	}
 	Identity interface {
 		LoginService

@@ -25,7 +25,7 @@ var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), node
 	deploymentDefs(), adoptionDefs(), nodeHealthDefs(),
 	expiryHoldDefs(), downloadHoldDefs(), channelDefs(), downloadDefs(),
 	feedDefs(), hostDefs(),
-	mirrorDefs(), signatureDefs(), federationDefs(),
+	mirrorDefs(), signatureDefs(), federationDefs(), bootHintDefs(),
 	protectionDefs(), activityDefs(),
 	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), bandwidthDefs(), distanceDefs(),
 	sharingDefs())

@@ -119,6 +119,8 @@ var handlers = map[command.Kind]handler{
 	command.KindMirrorReport:          of(mirrorReport),
 	command.KindSignatureAdd:          of(signatureAdd),
 	command.KindSignatureDelete:       of(signatureDelete),
+	command.KindBootHintPut:           of(bootHintPut),
+	command.KindBootHintDelete:        of(bootHintDelete),
 	command.KindFederatedPut:          of(federatedPut),
 	command.KindFederatedDelete:       of(federatedDelete),
 	command.KindLockPut:               of(lockPut),

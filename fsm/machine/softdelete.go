@@ -47,6 +47,7 @@ func purgeVersion(tx *state.Tx, d *gallery.DeletedVersion) {
 	dropDownloads(tx, d.Version.Ref)
 	dropFeedDigests(tx, d.Version.Ref)
 	dropSignatures(tx, d.Version.Ref)
+	dropBootHints(tx, d.Version.Ref)
 	if tx.Revocation(d.Version.Ref) != nil { // it may have been soft-deleted under an older cluster version
 		passRevocationToDisks(tx, &d.Version)
 	}

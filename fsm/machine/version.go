@@ -330,6 +330,7 @@ func removeVersion(e *entry, row *gallery.ImageVersion, purge bool) {
 	state.Delete(e.Tx, row)
 	dropDownloads(e.Tx, row.Ref)
 	dropSignatures(e.Tx, row.Ref)
+	dropBootHints(e.Tx, row.Ref)
 	trackMirror(e.Tx, row.Ref, nil)
 	dropFromChannels(e.Tx, row.Ref)
 	passRevocationToDisks(e.Tx, row)

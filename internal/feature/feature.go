@@ -53,6 +53,7 @@ const (
 
 // Cluster version 12.
 const (
+	BootHints                 = 12 // a version stores the order in which a boot reads its disks
 	CurrentSignatures         = 12 // a channel's key needs a signature of an application's current custom actions
 	DownloadHold              = 12 // a recovery can hold downloads
 	EmptyChannels             = 12 // a channel can be created without a version

@@ -39,4 +39,4 @@ func (h Handlers) hosts() []Route {
 // openToHosts lists the ids of the routes that accept the credential of a host: those that an agent needs. None may
 // return a URL that works without the credential, so presignFrames offers none to a host.
 var openToHosts = []string{"syncAgent", "getIdentity", "getImage", "listVersions", "getVersion", "listChannels",
-	"listSignatures", "getManifest", "readFrames", "presignFrames"}
+	"listSignatures", "listBootHints", "getManifest", "readFrames", "presignFrames"}

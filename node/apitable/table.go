@@ -84,6 +84,7 @@ func (h Handlers) Table() []Route {
 	add("Images", h.applications())
 	add("Versions", h.versions())
 	add("Versions", h.signatures())
+	add("Versions", h.bootHints())
 	add("Channels", h.channels())
 	add("Downloads", h.downloads())
 	add("Feeds", h.feeds())

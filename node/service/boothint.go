@@ -1,0 +1,46 @@
+package service
+
+import (
+	"context"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
+
+// BootHints implements manage.BootHintService.
+func (s *Galleries) BootHints(ctx context.Context, g, i, number string, region gallery.RegionName) ([]gallery.BootHint, error) {
+	v := s.o.State()
+	version, err := s.FindMetadata(ctx, v, g, i, number, region)
+	if err != nil {
+		return nil, err
+	}
+	return values(v.BootHints(version.Ref)), nil
+}
+
+// CheckBootHint implements manage.BootHintService.
+func (s *Galleries) CheckBootHint(_ context.Context, hint gallery.BootHint) error {
+	v := s.o.State()
+	if c := v.Cluster(); c != nil && c.Version < feature.BootHints {
+		return errorf(gallery.ErrNotAllowed, "boot hints need cluster version %d, and this cluster has %d; upgrade all nodes",
+			feature.BootHints, c.Version)
+	}
+	if locks := v.BlockingLocks((&command.BootHintPut{Version: hint.Version}).Action(v).ID, false); len(locks) > 0 {
+		return errorf(gallery.ErrLocked, "the lock %q on %s blocks the write; remove it and try again", locks[0].Name, locks[0].Scope)
+	}
+	hint.Order = make([]byte, gallery.MaxBootHint)
+	return state.CheckBootHint(v, &hint)
+}
+
+// PutBootHint implements manage.BootHintService.
+func (s *Galleries) PutBootHint(ctx context.Context, hint gallery.BootHint) error {
+	_, err := s.propose(ctx, &command.BootHintPut{Version: hint.Version, LUN: hint.LUN, Root: hint.Root, Order: hint.Order})
+	return err
+}
+
+// DeleteBootHints implements manage.BootHintService.
+func (s *Galleries) DeleteBootHints(ctx context.Context, ref gallery.VersionRef) error {
+	_, err := s.propose(ctx, &command.BootHintDelete{Version: ref})
+	return err
+}
