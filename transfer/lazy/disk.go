@@ -48,6 +48,10 @@ type Disk struct {
 	decoder *codec.Decoder
 	log     *slog.Logger
 
+	cacheSize     int64
+	cacheFailures atomic.Int64 // of writes
+	recording     recording
+
 	// Fetches are shared between readers, so they end with the disk and not with a read.
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -65,7 +69,7 @@ type Disk struct {
 
 // Open downloads and verifies the manifest. It takes 48 bytes of memory per chunk.
 func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
-	d := &Disk{source: source, log: o.Log, inFlight: map[chunk.ID]*pending{},
+	d := &Disk{source: source, log: o.Log, cacheSize: o.CacheSize, inFlight: map[chunk.ID]*pending{},
 		demandSlots: make(chan struct{}, demandRequests), backgroundSlots: make(chan struct{}, backgroundRequests)}
 	d.readWarning.Interval, d.writeWarning.Interval = time.Minute, time.Minute
 	d.lastMiss.Store(&time.Time{})
@@ -129,8 +133,13 @@ func (d *Disk) Size() int64 { return d.root.Length }
 // Fetched returns the compressed bytes received so far, without the manifest.
 func (d *Disk) Fetched() int64 { return d.fetched.Load() }
 
+// extentAt returns the number of the first extent that ends after off.
+func (d *Disk) extentAt(off int64) int {
+	return sort.Search(len(d.extents), func(i int) bool { return d.extents[i].end() > off })
+}
+
 func (d *Disk) overlapping(start, end int64) []extent {
-	rest := d.extents[sort.Search(len(d.extents), func(i int) bool { return d.extents[i].end() > start }):]
+	rest := d.extents[d.extentAt(start):]
 	return rest[:sort.Search(len(rest), func(i int) bool { return rest[i].at >= end })]
 }
 
@@ -157,8 +166,10 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 	clear(p)
 	end := off + int64(len(p))
 	place := func(e extent, data []byte) { copy(p[max(0, e.at-off):], data[max(0, off-e.at):]) }
+	extents := d.overlapping(off, end)
+	d.recording.add(d.extentAt(off), extents)
 	var missing []extent
-	for _, e := range d.overlapping(off, end) {
+	for _, e := range extents {
 		if data := d.cached(e); data != nil {
 			place(e, data)
 		} else {
@@ -167,9 +178,13 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 	}
 	results := d.request(missing, d.demandSlots)
 	d.prefetch(d.readAhead.next(off, end))
-	for i, result := range results {
+	for i := range results {
 		d.lastMiss.Store(new(time.Now()))
-		data, err := result.wait(ctx, missing[i])
+		data, err := results[i].wait(ctx, missing[i])
+		// A background request can fail because of another chunk, or time out just after this read has joined it.
+		if err != nil && results[i].background && ctx.Err() == nil {
+			data, err = d.request(missing[i:i+1], d.demandSlots)[0].wait(ctx, missing[i])
+		}
 		if err != nil {
 			return err
 		}

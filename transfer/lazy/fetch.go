@@ -12,8 +12,8 @@ import (
 	"loggia/transfer/pull"
 )
 
-// Limits on concurrent requests. Read-ahead and Fill have a separate limit, so they never take slots from blocked
-// reads.
+// Limits on concurrent requests. Read-ahead, Prefetch and Fill have a separate limit, so they never take slots from
+// blocked reads.
 const (
 	demandRequests     = 8
 	backgroundRequests = 4
@@ -26,6 +26,8 @@ type pending struct {
 	done chan struct{}
 	data []byte
 	err  error
+
+	background bool // no read started the request
 }
 
 // finish sets the result unless it is already set. The caller holds Disk.mu.
@@ -73,7 +75,7 @@ func (d *Disk) request(extents []extent, slots chan struct{}) []*pending {
 		if results[i], isNew = d.track(e.ID); !isNew {
 			continue
 		}
-		started[e.ID] = results[i]
+		started[e.ID], results[i].background = results[i], slots == d.backgroundSlots
 		if span := e.at / d.root.Shape().Span; len(wants) == 0 || wants[len(wants)-1].Span != span {
 			wants = append(wants, pull.Want{Span: span})
 		}
@@ -115,6 +117,7 @@ func (d *Disk) receive(stored []byte, refs []chunk.Ref) error {
 	}
 	d.mu.Unlock()
 	if err := d.cache.Put(d.ctx, delivered); err != nil && d.ctx.Err() == nil {
+		d.cacheFailures.Add(1)
 		d.writeWarning.Do(func() { d.log.Warn("cannot write to the cache; reads continue from the cluster", "error", err) })
 	}
 	d.mu.Lock()

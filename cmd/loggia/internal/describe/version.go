@@ -105,6 +105,9 @@ func ShowVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n [
 	}
 	t := versionDetails(v)
 	t.Detail("Signatures", signatureLines(ctx, cl, n[0], n[1], v.Name)...)
+	if lines := bootHintLines(ctx, cl, n[0], n[1], v.Name); len(lines) > 0 {
+		t.Detail("Boot hints", lines...)
+	}
 	if arm.IsResourceID(v.ID) {
 		t.Detail("Locks", lockLines(ctx, cl, v.ID)...)
 	}
@@ -177,6 +180,17 @@ func diskLabel(v v1.Version, lun int) string {
 		return "OS disk"
 	}
 	return fmt.Sprint("Data disk ", lun)
+}
+
+func bootHintLines(ctx context.Context, cl *client.Client, g, image, version string) (lines []string) {
+	hints, err := cl.BootHints(ctx, g, image, version)
+	if err != nil {
+		return []string{unknownBecause(err)}
+	}
+	for _, h := range hints.Value {
+		lines = append(lines, fmt.Sprintf("disk %s, recorded %s", DiskName(h.LUN), display.Time(h.Recorded)))
+	}
+	return lines
 }
 
 func signatureLines(ctx context.Context, cl *client.Client, g, image, version string) (lines []string) {

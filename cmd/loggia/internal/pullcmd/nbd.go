@@ -49,7 +49,8 @@ const (
 type nbdOptions struct {
 	socket, disk string
 	socketMode   fs.FileMode
-	fill         bool
+	fill, record bool
+	noPrefetch   bool
 	timeout      time.Duration
 	lazy         lazy.Options
 	verify       trust.Flags
@@ -63,7 +64,10 @@ func NBD(env *cli.Env) *cobra.Command {
 verified, and kept in a cache that all versions share. The socket appears when the disk is ready.
 
 VERSION may be latest or a channel, but an overlay works only with the version that it was created on.
-Use the version number when you start the command again for an existing VM.`,
+Use the version number when you start the command again for an existing VM.
+
+With --record, boot a VM and then interrupt the command. It saves the order of the reads as the
+version's boot hint, which other hosts prefetch.`,
 		Example: `  loggia nbd prod/debian/1.0.0 --socket /run/debian.sock --fill`}
 	f := cmd.Flags()
 	f.StringVar(&o.socket, "socket", "", "path of the Unix socket to create (required)")
@@ -72,6 +76,8 @@ Use the version number when you start the command again for an existing VM.`,
 	f.StringVar(&o.lazy.CacheDir, "cache", "", "cache directory (default: loggia/nbd in $XDG_CACHE_HOME or ~/.cache)")
 	cacheSize := f.String("cache-size", "10GiB", "size limit of the cache, at least 16MiB")
 	f.BoolVar(&o.fill, "fill", false, "fetch the whole disk in the background and keep it cached while this command runs")
+	f.BoolVar(&o.record, "record", false, "save the order of reads as the boot hint on exit; needs the right to write the version")
+	f.BoolVar(&o.noPrefetch, "no-prefetch", false, "ignore the version's boot hint")
 	f.DurationVar(&o.timeout, "timeout", 10*time.Minute,
 		"how long a fetch waits for a node or a new token before the VM gets an I/O error; 0 for no limit")
 	o.verify.Add(cmd)
@@ -130,11 +136,20 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 		return fmt.Errorf("root of the disk: %w", err)
 	}
 	log := o.lazy.Log
+	hint := bootHint{client: cl, version: v, disk: d, log: log}
+	if o.record {
+		if err := hint.checkWritable(ctx); err != nil {
+			return err
+		}
+	}
 	disk, err := lazy.Open(ctx, newRetryingSource(cl, v, d, o.timeout, log), o.lazy)
 	if err != nil {
 		return err
 	}
 	defer disk.Close()
+	if o.record {
+		disk.Record()
+	}
 	if o.fill {
 		pin, err := disk.Pin(ctx)
 		if errors.Is(err, chunkcache.ErrFull) {
@@ -155,12 +170,20 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", display.Size(d.Size), "socket", o.socket)
 	var filling sync.WaitGroup
 	filling.Go(func() { markUsed(ctx, cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log) })
-	if o.fill {
-		filling.Go(func() { fillCache(ctx, disk, log) })
-	}
+	filling.Go(func() {
+		if !o.noPrefetch {
+			hint.prefetch(ctx, disk)
+		}
+		if o.fill {
+			fillCache(ctx, disk, log)
+		}
+	})
 	nbd.Serve(ctx, listener, disk, log)
 	filling.Wait()
 	log.Info("stopped", "fetched_bytes", disk.Fetched())
+	if o.record {
+		return hint.save(ctx, disk)
+	}
 	return nil
 }
 

@@ -40,6 +40,8 @@ var deletions = map[string]deletion{
 	"share remove":           {},
 	"store remove":           {question: "Remove store {} from the cluster?"},
 	"version purge":          {"Permanently delete the soft-deleted version {}?", "Purged version {}."},
+
+	"version delete-boot-hint": {"Permanently delete the boot hints of {}?", "Deleted the boot hints of {}."},
 }
 
 // nouns names what a parent command manages, where its name does not.

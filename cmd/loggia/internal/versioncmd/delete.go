@@ -197,6 +197,15 @@ func versionRestore(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
+func versionDeleteBootHint(env *cli.Env) *cobra.Command {
+	cmd := &cobra.Command{Use: "delete-boot-hint GALLERY/IMAGE/VERSION", Short: "Delete what loggia nbd --record saved for a version's disks",
+		Args: cobra.ExactArgs(1), Example: "  loggia version delete-boot-hint prod/debian/1.0.0"}
+	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+		return cl.DeleteBootHints(cmd.Context(), n[0], n[1], n[2])
+	})
+	return cmd
+}
+
 func versionPurge(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "purge GALLERY/IMAGE/VERSION", Short: "Permanently delete a soft-deleted version",
 		Args: cobra.ExactArgs(1), Example: "  loggia version purge prod/debian/1.0.0"}

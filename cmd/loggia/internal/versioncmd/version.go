@@ -22,7 +22,7 @@ func Version(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "version", Short: "Manage image versions"}
 	cmd.AddCommand(
 		versionList(env), versionShow(env), publishcmd.VersionCopy(env), versionUpdate(env), versionDelete(env), versionRevoke(env),
-		versionListDeleted(env), versionRestore(env), versionPurge(env),
+		versionListDeleted(env), versionRestore(env), versionPurge(env), versionDeleteBootHint(env),
 	)
 	return cmd
 }
