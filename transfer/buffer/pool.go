@@ -6,7 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"runtime"
+	"slices"
 	"sync"
+	"weak"
 
 	"loggia/internal/admission"
 )
@@ -23,16 +26,26 @@ var ErrTooLarge = errors.New("buffer is larger than the pool's budget")
 // Pool hands out buffers whose total size stays within its budget. Tenants share it fairly, and small requests cannot
 // starve a large one. It is safe for concurrent use.
 //
+// A buffer that stays idle for a whole cycle of the garbage collector is dropped. Collections are frequent when the
+// process nears its memory limit, so the buffers of finished work make room for other work.
+//
 // Goroutines that wait for a buffer while holding another can deadlock. Request all the memory for a step at once, or
 // use an order that rules out cycles.
 type Pool struct {
 	budget int64
 	shares *admission.Limiter // holds at least the lent bytes
 
-	mu   sync.Mutex
-	lent int64            // bytes in use; lent + idle <= budget
-	idle int64            // bytes of the buffers in free
-	free map[int][][]byte // by size class
+	mu       sync.Mutex
+	lent     int64                // bytes in use; lent + idle <= budget
+	idle     int64                // bytes of the buffers in free
+	free     map[int][]idleBuffer // by size class, oldest first
+	cycle    int64                // calls of dropStale so far
+	watching bool                 // dropStale runs after the next collection
+}
+
+type idleBuffer struct {
+	b     []byte
+	since int64 // Pool.cycle when it was released
 }
 
 // New returns a pool that allocates on demand. A budget of 0 means DefaultBudget, and the minimum is 4 KiB.
@@ -41,7 +54,7 @@ func New(budget int64) *Pool {
 		budget = DefaultBudget
 	}
 	budget = max(budget, minClass)
-	return &Pool{budget: budget, free: make(map[int][][]byte),
+	return &Pool{budget: budget, free: make(map[int][]idleBuffer),
 		shares: admission.New(admission.Options{Capacity: budget, StallTimeout: admission.StallTimeout})}
 }
 
@@ -103,8 +116,8 @@ func class(n int) int {
 func (p *Pool) take(c int, slot *admission.Slot) []byte {
 	if fit := p.fitting(c); fit == c || fit > 0 && slot.Resize(int64(fit)) {
 		idle := p.free[fit]
-		b := idle[len(idle)-1]
-		idle[len(idle)-1] = nil
+		b := idle[len(idle)-1].b
+		idle[len(idle)-1] = idleBuffer{}
 		p.free[fit] = idle[:len(idle)-1]
 		p.idle -= int64(fit)
 		p.lent += int64(fit)
@@ -149,7 +162,35 @@ func (p *Pool) fitting(c int) int {
 func (p *Pool) put(b []byte) {
 	p.lent -= int64(cap(b))
 	p.idle += int64(cap(b))
-	p.free[cap(b)] = append(p.free[cap(b)], b)
+	p.free[cap(b)] = append(p.free[cap(b)], idleBuffer{b, p.cycle})
+	p.watch()
+}
+
+// watch schedules dropStale for after the next garbage collection. The caller must hold p.mu.
+func (p *Pool) watch() {
+	if p.watching || p.idle == 0 {
+		return
+	}
+	p.watching = true
+	// An object with a pointer never shares its allocation, so the next collection frees it.
+	runtime.AddCleanup(new(*byte), func(pool weak.Pointer[Pool]) {
+		if p := pool.Value(); p != nil {
+			p.mu.Lock()
+			defer p.mu.Unlock()
+			p.dropStale()
+			p.watching = false
+			p.watch()
+		}
+	}, weak.Make(p))
+}
+
+// dropStale drops the buffers that have been idle since before the previous call. The caller must hold p.mu.
+func (p *Pool) dropStale() {
+	for c, idle := range p.free {
+		p.free[c] = slices.DeleteFunc(idle, func(b idleBuffer) bool { return b.since < p.cycle })
+		p.idle -= int64(c) * int64(len(idle)-len(p.free[c]))
+	}
+	p.cycle++
 }
 
 func (p *Pool) lend(slot *admission.Slot, c, n int) *Buffer {
