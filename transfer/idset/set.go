@@ -4,6 +4,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"loggia/transfer/chunk"
 	"loggia/transfer/idmap"
@@ -16,7 +17,15 @@ const (
 	// 16 million chunks of a 1 TiB disk make at most three levels of at most three runs, and every
 	// entry is written three times.
 	fanin = 4
+
+	// Each set may keep reserveStep entries in memory. It reserves more, in steps of that size, from sharedLimit. That
+	// bounds the memory of concurrent transfers, and does not slow down a single one.
+	reserveStep = 1 << 15
+	sharedLimit = 2 * DefaultLimit
 )
+
+// sharedReserved is how much of sharedLimit the open sets of the process have reserved.
+var sharedReserved atomic.Int64
 
 // ErrClosed is returned after Close.
 var ErrClosed = errors.New("id set is closed")
@@ -31,9 +40,12 @@ type Set struct {
 	memory idmap.Map[uint64]
 	runs   []*run // oldest first, with non-increasing levels
 	closed bool
+
+	reserved int // entries of sharedLimit
 }
 
-// New returns an empty set that spills to dir above limit entries. The defaults are os.TempDir and DefaultLimit.
+// New returns an empty set that spills to dir above limit entries, or earlier while other sets of the process are large.
+// The defaults are os.TempDir and DefaultLimit.
 func New(dir string, limit int) *Set {
 	if limit <= 0 {
 		limit = DefaultLimit
@@ -62,13 +74,26 @@ func (s *Set) add(id chunk.ID, value uint64) error {
 	if s.closed {
 		return ErrClosed
 	}
-	if s.memory.Len() >= s.limit {
+	if s.memory.Len() >= s.limit || !s.hasRoom() {
 		if err := s.spill(); err != nil {
 			return err
 		}
 	}
 	s.memory.Set(id, value)
 	return nil
+}
+
+// hasRoom reports whether another entry may stay in memory, and reserves more of sharedLimit if necessary.
+func (s *Set) hasRoom() bool {
+	if s.memory.Len() < reserveStep+s.reserved {
+		return true
+	}
+	if sharedReserved.Add(reserveStep) > sharedLimit {
+		sharedReserved.Add(-reserveStep)
+		return false
+	}
+	s.reserved += reserveStep
+	return true
 }
 
 // Get returns the value of id. It fails with ErrClosed or an error from the temporary files.
@@ -131,6 +156,8 @@ func (s *Set) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed, s.memory = true, idmap.Map[uint64]{}
+	sharedReserved.Add(-int64(s.reserved))
+	s.reserved = 0
 	var errs []error
 	for _, r := range s.runs {
 		errs = append(errs, r.close())
