@@ -20,10 +20,10 @@ func Write(path string, data []byte, mode fs.FileMode) error {
 	return WriteFunc(path, mode, content(data))
 }
 
-// WriteCache is like Write, but does not sync. A power failure may leave a corrupt file, so use it only for data that
-// readers verify and can recreate.
-func WriteCache(path string, data []byte, mode fs.FileMode) error {
-	return replace(path, mode, content(data), (*os.File).Close)
+// WriteCache is like WriteFunc, but does not sync. A power failure may leave a corrupt file, so use it only for data
+// that readers verify and can recreate.
+func WriteCache(path string, mode fs.FileMode, write func(io.Writer) error) error {
+	return replace(path, mode, write, (*os.File).Close)
 }
 
 func content(data []byte) func(io.Writer) error {

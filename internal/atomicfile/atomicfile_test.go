@@ -33,7 +33,7 @@ func TestWriteReplacesWithMode(t *testing.T) {
 func TestWriteCache(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
 	for _, want := range []string{"first", "second"} {
-		if err := WriteCache(path, []byte(want), 0o600); err != nil {
+		if err := WriteCache(path, 0o600, content([]byte(want))); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := os.ReadFile(path); err != nil || string(got) != want {

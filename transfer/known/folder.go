@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,8 +17,12 @@ import (
 )
 
 const (
-	// MaxBytes is the maximum size of one manifest, enough for about 50 GB of data. Larger images are not cached.
+	// MaxBytes is the size up to which every release caches a manifest.
 	MaxBytes = 32 << 20
+	// maxManifest is the maximum size of one manifest, enough for about 70 GB of data. Larger images are not cached.
+	maxManifest = 128 << 20
+	// maxNodes bounds the memory for the positions of a manifest's nodes. It is enough for a disk of almost 4 TiB.
+	maxNodes = 1 << 16
 	// maxFiles and maxTotal limit a folder. The least recently used manifests are removed first.
 	maxFiles = 64
 	maxTotal = 256 << 20
@@ -37,11 +42,11 @@ func (d Folder) path(s diskformat.Stamp) string {
 }
 
 // save writes a manifest and trims the folder. It does not sync, because nodes are verified when they are read.
-func (d Folder) save(s diskformat.Stamp, b []byte) error {
+func (d Folder) save(s diskformat.Stamp, write func(io.Writer) error) error {
 	if err := os.MkdirAll(string(d), 0o700); err != nil {
 		return err
 	}
-	if err := atomicfile.WriteCache(d.path(s), b, 0o600); err != nil {
+	if err := atomicfile.WriteCache(d.path(s), 0o600, write); err != nil {
 		return err
 	}
 	return d.trim()

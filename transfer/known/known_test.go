@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"maps"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -117,10 +118,10 @@ func TestKeep(t *testing.T) {
 // An incomplete or oversized manifest is not cached.
 func TestKeepNothing(t *testing.T) {
 	d := Folder(t.TempDir())
-	whole, part, overflow := NewRecorder(), NewRecorder(), NewRecorder()
+	whole, part, overflow, crowded := NewRecorder(), NewRecorder(), NewRecorder(), NewRecorder()
 	i := newImage(t, whole, 1)
 	n := 0
-	err := whole.nodes(func(id chunk.ID, node []byte) error {
+	err := whole.each(func(id chunk.ID, node []byte) error {
 		if n++; n == 2 {
 			return nil
 		}
@@ -129,12 +130,13 @@ func TestKeepNothing(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for k := range byte(MaxBytes>>20 + 1) {
-		if err := overflow.Put(t.Context(), chunk.ID{k}, make([]byte, manifest.MaxNode)); err != nil {
-			t.Fatal(err)
-		}
+	overflow.records.spilled = maxManifest - 10<<10
+	newImage(t, overflow, 1)
+	for k := range maxNodes {
+		_ = crowded.Put(t.Context(), chunk.ID{byte(k), byte(k >> 8)}, []byte{1})
 	}
-	for name, r := range map[string]*Recorder{"incomplete": part, "too large": overflow} {
+	newImage(t, crowded, 1)
+	for name, r := range map[string]*Recorder{"incomplete": part, "too large": overflow, "too many nodes": crowded} {
 		if err := r.Keep(t.Context(), d, stamp(t, i.path), i.root.ID()); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
@@ -144,18 +146,73 @@ func TestKeepNothing(t *testing.T) {
 	}
 }
 
-// nodes calls fn for each recorded node.
-func (r *Recorder) nodes(fn func(chunk.ID, []byte) error) error {
-	m, err := parse(appendRecord(bytes.Clone(r.b), chunk.ID{}, nil))
-	if err != nil {
-		return err
-	}
-	for id, b := range m.nodes {
-		if err := fn(id, b); err != nil {
+// each calls fn for each recorded node.
+func (r *Recorder) each(fn func(chunk.ID, []byte) error) error {
+	m := Manifest{file: &r.records, nodes: r.nodes}
+	for id := range m.nodes {
+		b, err := m.Node(context.Background(), id)
+		if err := errors.Join(err, fn(id, b)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// pad records n nodes of the maximum size that belong to no manifest.
+func pad(t *testing.T, r *Recorder, tag, n byte) {
+	node := make([]byte, manifest.MaxNode)
+	for k := range n {
+		_ = r.Put(t.Context(), chunk.ID{tag, k}, node)
+		if len(r.records.tail) > recorderMemory {
+			t.Fatalf("%d bytes in memory", len(r.records.tail))
+		}
+	}
+}
+
+// A large manifest is cached without being held in memory.
+func TestLargeManifest(t *testing.T) {
+	d, r := Folder(t.TempDir()), NewRecorder()
+	pad(t, r, 1, 5)
+	spilled := newImage(t, r, 1)
+	pad(t, r, 2, MaxBytes>>20)
+	for _, i := range []image{spilled, newImage(t, r, 2)} {
+		s := stamp(t, i.path)
+		if err := r.Keep(t.Context(), d, s, i.root.ID()); err != nil {
+			t.Fatal(err)
+		}
+		m, err := d.Open(s)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !maps.Equal(chunks(t, m), i.at) {
+			t.Error("the chunks differ from those recorded")
+		}
+		if err := os.Remove(d.path(s)); err != nil {
+			t.Fatal(err)
+		}
+		if err := m.Chunks(t.Context(), func(chunk.Ref, int64) error { return nil }); !errors.Is(err, ErrDamaged) {
+			t.Errorf("after the file was removed: %v", err)
+		}
+	}
+}
+
+// Without a temporary directory, small manifests are still cached.
+func TestNoTemporaryDirectory(t *testing.T) {
+	d := Folder(t.TempDir())
+	for padding, want := range map[byte]error{0: nil, 5: fs.ErrNotExist} {
+		r := NewRecorder()
+		i := newImage(t, r, 1)
+		for _, name := range []string{"TMPDIR", "TMP"} {
+			t.Setenv(name, filepath.Join(string(d), "missing"))
+		}
+		pad(t, r, 1, padding)
+		if err := r.Keep(t.Context(), d, stamp(t, i.path), i.root.ID()); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := d.Open(stamp(t, i.path)); !errors.Is(err, want) {
+			t.Errorf("%d MiB: got %v, want %v", padding, err, want)
+		}
+	}
 }
 
 func TestTrim(t *testing.T) {
@@ -193,7 +250,7 @@ func FuzzParse(f *testing.F) {
 	f.Add([]byte("loggia known 2\n"))
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, b []byte) {
-		m, err := parse(b)
+		m, err := parse(bytes.NewReader(b), int64(len(b)))
 		if err != nil {
 			if !errors.Is(err, ErrDamaged) {
 				t.Errorf("got %v", err)
@@ -202,7 +259,7 @@ func FuzzParse(f *testing.F) {
 		}
 		n := 0
 		for _, node := range m.nodes {
-			n += len(node)
+			n += node.length
 		}
 		if n > len(b) {
 			t.Errorf("%d bytes of nodes out of %d", n, len(b))

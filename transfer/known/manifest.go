@@ -1,7 +1,6 @@
 package known
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -23,10 +22,29 @@ const (
 // ErrDamaged is returned for a malformed manifest file.
 var ErrDamaged = errors.New("damaged manifest of a local image")
 
-// Manifest is a cached manifest that has been loaded into memory.
+// Manifest is a cached manifest. Its nodes are read on demand, and it keeps no file open.
 type Manifest struct {
 	root  chunk.ID
-	nodes map[chunk.ID][]byte
+	file  io.ReaderAt
+	nodes map[chunk.ID]extent
+}
+
+// extent is the position of a node in a manifest file.
+type extent struct {
+	offset int64
+	length int
+}
+
+// namedFile opens a file for each read, so that other processes can replace or remove it on Windows too.
+type namedFile string
+
+func (path namedFile) ReadAt(b []byte, offset int64) (int, error) {
+	f, err := os.Open(string(path))
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	return f.ReadAt(b, offset)
 }
 
 // Open reads the manifest of the file with the given stamp. It returns fs.ErrNotExist if there is none.
@@ -36,40 +54,46 @@ func (d Folder) Open(s diskformat.Stamp) (*Manifest, error) {
 		return nil, err
 	}
 	defer f.Close()
-	b, err := io.ReadAll(io.LimitReader(f, MaxBytes+1))
+	info, err := f.Stat()
 	if err != nil {
 		return nil, err
 	}
-	m, err := parse(b)
+	m, err := parse(f, info.Size())
 	if err != nil {
 		return nil, err
 	}
+	m.file = namedFile(f.Name())
 	d.used(s)
 	return m, nil
 }
 
-// parse parses a manifest file. The result points into b.
-func parse(b []byte) (*Manifest, error) {
-	if len(b) > MaxBytes {
-		return nil, fmt.Errorf("%w: it is longer than %d bytes", ErrDamaged, MaxBytes)
+// parse finds the nodes in a manifest file. It reads only the headers of the records.
+func parse(file io.ReaderAt, size int64) (*Manifest, error) {
+	if size > maxManifest {
+		return nil, fmt.Errorf("%w: it is longer than %d bytes", ErrDamaged, maxManifest)
 	}
-	b, ok := bytes.CutPrefix(b, []byte(magic))
-	if !ok {
+	var head [recordHead]byte
+	if n, _ := file.ReadAt(head[:len(magic)], 0); string(head[:n]) != magic {
 		return nil, fmt.Errorf("%w: it does not start with the manifest file header", ErrDamaged)
 	}
-	m := &Manifest{nodes: make(map[chunk.ID][]byte)}
-	for len(b) >= recordHead {
-		id, n := chunk.ID(b[:32]), binary.LittleEndian.Uint32(b[32:recordHead])
-		b = b[recordHead:]
-		if n == 0 && len(b) == 0 {
+	m := &Manifest{file: file, nodes: make(map[chunk.ID]extent)}
+	for at, count := int64(len(magic)), 0; size-at >= recordHead; count++ {
+		if n, err := file.ReadAt(head[:], at); n < recordHead {
+			return nil, err
+		}
+		at += recordHead
+		id, n := chunk.ID(head[:32]), int64(binary.LittleEndian.Uint32(head[32:]))
+		switch {
+		case n == 0 && at == size:
 			m.root = id
 			return m, nil
+		case n == 0 || n > size-at || n > manifest.MaxNode:
+			return nil, fmt.Errorf("%w: a node of %d bytes where %d follow", ErrDamaged, n, size-at)
+		case count == maxNodes:
+			return nil, fmt.Errorf("%w: it has more than %d nodes", ErrDamaged, maxNodes)
 		}
-		if n == 0 || int64(n) > int64(len(b)) || n > manifest.MaxNode {
-			return nil, fmt.Errorf("%w: a node of %d bytes where %d follow", ErrDamaged, n, len(b))
-		}
-		m.nodes[id] = b[:n:n]
-		b = b[n:]
+		m.nodes[id] = extent{at, int(n)}
+		at += n
 	}
 	return nil, fmt.Errorf("%w: it is truncated", ErrDamaged)
 }
@@ -100,9 +124,13 @@ func (m *Manifest) Chunks(ctx context.Context, fn func(ref chunk.Ref, at int64) 
 
 // Node implements manifest.Getter.
 func (m *Manifest) Node(_ context.Context, id chunk.ID) ([]byte, error) {
-	b, ok := m.nodes[id]
+	at, ok := m.nodes[id]
 	if !ok {
 		return nil, fmt.Errorf("%w: node %s is missing", ErrDamaged, id.Short())
+	}
+	b := make([]byte, at.length)
+	if n, err := m.file.ReadAt(b, at.offset); n < len(b) {
+		return nil, fmt.Errorf("%w: read node %s: %w", ErrDamaged, id.Short(), err)
 	}
 	return b, nil
 }

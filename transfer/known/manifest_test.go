@@ -7,7 +7,7 @@ import (
 )
 
 func TestWrongMagic(t *testing.T) {
-	if _, err := parse([]byte("other")); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "manifest file header") {
+	if _, err := parse(strings.NewReader("other"), 5); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "manifest file header") {
 		t.Errorf("got %v", err)
 	}
 }
