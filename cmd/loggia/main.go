@@ -12,6 +12,7 @@ import (
 
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/journal"
+	"loggia/cmd/loggia/internal/memlimit"
 	"loggia/cmd/loggia/internal/root"
 )
 
@@ -27,6 +28,7 @@ func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	// The second signal ends the process at once.
 	context.AfterFunc(ctx, stop)
+	memlimit.LimitClient(ctx)
 	cmd, err := root.New(version, os.Stdout, os.Stderr).ExecuteContextC(ctx)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, journal.Prefix(os.Stderr, slog.LevelError)+"loggia: "+root.Explain(cmd, err))

@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
@@ -30,19 +29,12 @@ import (
 	"loggia/cmd/loggia/workflow/signing"
 )
 
-// bundleMemoryLimit makes the garbage collector keep a bundle command within 256 MiB.
-const bundleMemoryLimit = 160 << 20
-
 func Bundle(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "bundle", Short: "Carry versions to other clusters and air-gapped hosts as files", GroupID: cli.GroupImages,
 		Long: `A bundle is one file with a version's disks, settings and signatures. With a base, it holds only the
 differences from a version that the receiver has. Use - as the file name to stream it.`}
 	cmd.AddCommand(createCommand(env), importCommand(env), extractCommand(env.UI), showCommand(env.UI))
 	return cmd
-}
-
-func limitBundleMemory() {
-	debug.SetMemoryLimit(min(debug.SetMemoryLimit(-1), bundleMemoryLimit))
 }
 
 // resolveBase returns the version that --base names, or nil if the flag is absent.
@@ -67,7 +59,6 @@ func resolveBase(cmd *cobra.Command, cl *client.Client, base, region string) (*v
 
 // openBundle opens a bundle, and shows the progress of reading a file. The command that feeds a stream shows its own.
 func openBundle(ctx context.Context, ui *output.Printer, path, tempDir string) (_ *bundling.Bundle, closeBundle func(), err error) {
-	limitBundleMemory()
 	if path == imagefile.Stdio && output.IsTerminal(os.Stdin) {
 		return nil, nil, clierr.Usagef("standard input is a terminal; pipe a bundle into it or name a file")
 	}

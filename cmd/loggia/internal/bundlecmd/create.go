@@ -63,7 +63,6 @@ receiver then needs the base: as a version for import, or as a local image for e
 }
 
 func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundling.CreateOptions, out string) error {
-	limitBundleMemory()
 	started := time.Now()
 	export, err := bundling.Prepare(ctx, cl, o)
 	if err != nil {

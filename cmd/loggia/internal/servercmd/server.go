@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime/debug"
-	"runtime/metrics"
 	"sync"
 	"syscall"
 	"time"
@@ -23,6 +22,7 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/journal"
+	"loggia/cmd/loggia/internal/memlimit"
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/dev"
 	"loggia/node"
@@ -169,22 +169,19 @@ func notifySystemd(state string, log *slog.Logger) {
 // memoryCheckInterval is how often the server measures its live heap.
 const memoryCheckInterval = 10 * time.Second
 
-// adjustMemoryLimit raises the soft memory limit while the live heap is close to it. Otherwise Go's garbage collector would use
-// half of the CPUs and free almost nothing. The cluster state takes about 10 KiB per version, and a waiting agent
-// about 70 KiB, more than half of it in goroutine stacks, which count against the limit too. Every collection scans them, so
-// they get as much headroom again.
+// adjustMemoryLimit raises the soft memory limit while the live heap is close to it. The cluster state takes about 10 KiB
+// per version, and a waiting agent about 70 KiB, more than half of it in goroutine stacks. Transfer buffers count as live
+// bytes, but alone they do not raise the limit.
 func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
 	t := time.NewTicker(memoryCheckInterval)
 	defer t.Stop()
-	held := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	for more := false; ; {
 		select {
 		case <-t.C:
 		case <-ctx.Done():
 			return
 		}
-		metrics.Read(held)
-		want := minMemoryLimit(int64(held[0].Value.Uint64())) + 2*int64(held[1].Value.Uint64())
+		want := memlimit.Needed()
 		debug.SetMemoryLimit(max(limit, want))
 		if is := want > limit; is != more {
 			more = is
@@ -192,7 +189,3 @@ func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
 		}
 	}
 }
-
-// minMemoryLimit returns the lowest memory limit at which garbage collection of n live bytes stays cheap. Transfer buffers
-// count as live bytes, but alone they do not raise the limit.
-func minMemoryLimit(n int64) int64 { return n + n/4 }

@@ -1,0 +1,56 @@
+// Package memlimit manages the Go runtime's soft memory limit. Without one, the heap grows to twice its live size.
+package memlimit
+
+import (
+	"context"
+	"math"
+	"runtime/debug"
+	"runtime/metrics"
+	"time"
+)
+
+const (
+	// clientLimit keeps a command within 256 MiB, with room for the program's code and for Needed.
+	clientLimit = 160 << 20
+	// clientInterval is how often a command measures its live heap.
+	clientInterval = time.Second
+)
+
+// Needed returns the lowest limit at which garbage collection stays cheap. Below it, the collector would use half of
+// the CPUs and free almost nothing. Goroutine stacks count against the limit too. Every collection scans them, so they
+// get as much headroom again.
+func Needed() int64 {
+	held := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
+	metrics.Read(held)
+	live, stacks := int64(held[0].Value.Uint64()), int64(held[1].Value.Uint64())
+	return live + live/4 + 2*stacks
+}
+
+// LimitClient sets the limit for client commands, unless GOMEMLIMIT has set one. It raises the limit while a command
+// needs more, such as for the window of a compressed image. It stops when ctx ends or a server sets its own limit.
+func LimitClient(ctx context.Context) { limitClient(ctx, debug.SetMemoryLimit, Needed) }
+
+// limitClient takes debug.SetMemoryLimit as set, which only returns the current limit for a negative argument.
+func limitClient(ctx context.Context, set func(int64) int64, needed func() int64) {
+	if set(-1) != math.MaxInt64 {
+		return
+	}
+	limit := int64(clientLimit)
+	set(limit)
+	go func() {
+		for tick := time.Tick(clientInterval); ; {
+			select {
+			case <-tick:
+			case <-ctx.Done():
+				return
+			}
+			if set(-1) != limit {
+				return
+			}
+			if want := max(clientLimit, needed()); want != limit {
+				limit = want
+				set(limit)
+			}
+		}
+	}()
+}
