@@ -1,4 +1,5 @@
-// Command memory measures the peak memory of the command and of the nodes over disks of very different sizes.
+// Command memory measures the peak memory of the command and of the nodes over disks of very different sizes, and
+// with ten times the data of the other benchmarks.
 package main
 
 import (
@@ -20,10 +21,14 @@ func main() {
 	b := bench{}
 	flag.StringVar(&b.Loggia, "loggia", "bin/loggia", "the binary")
 	flag.StringVar(&b.Out, "out", "bin/bench/memory", "folder of memory.json")
-	flag.StringVar(&b.Work, "work", "", "folder for disks and stores, about 8 GiB (default: the one for temporary files)")
+	flag.StringVar(&b.Work, "work", "", "folder for disks and stores, 8 GiB or 3.8 GB per copy (default: the one for temporary files)")
 	flag.IntVar(&b.DataMiB, "data", 1024, "data on each disk, spread evenly over it, which does not compress")
 	flag.IntVar(&b.Transfers, "transfers", 10, "pulls at once in the job that shares a node's buffers")
 	flag.Uint64Var(&b.Seed, "seed", 1, "of the disks' bytes")
+	flag.StringVar(&b.Images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1.raw and v2.raw")
+	flag.StringVar(&b.Baseline, "baseline", "", "another binary, such as the last release, that also runs the row data")
+	flag.IntVar(&b.Copies, "copies", 10, "copies of the Debian image (1.2 GB of data each) on the disks of the row data")
+	rows := flag.String("rows", "sizes,data", "rows to run: sizes (disks of -sizes), data (disks of -copies) or both")
 	sizes := flag.String("sizes", "1,4,20,1024", "of the disks, in GiB")
 	manifest := flag.Bool("manifest", false, "compare two manifests of a full disk of 1 TiB in this process, print what that took, and end")
 	clusterlab.Main("memory", func(ctx context.Context) error {
@@ -31,6 +36,13 @@ func main() {
 		if *manifest {
 			found, err := compareManifests(ctx)
 			return errors.Join(err, json.NewEncoder(os.Stdout).Encode(found))
+		}
+		b.rows = strings.Split(*rows, ",")
+		if slices.ContainsFunc(b.rows, func(row string) bool { return row != "sizes" && row != "data" }) {
+			return fmt.Errorf("-rows %q: must be sizes, data or sizes,data", *rows)
+		}
+		if b.Copies < 1 || b.Copies > 255 {
+			return fmt.Errorf("-copies %d: must be from 1 to 255", b.Copies)
 		}
 		for _, s := range strings.Split(*sizes, ",") {
 			var gib int64
@@ -48,6 +60,9 @@ type bench struct {
 	Loggia    string  `json:"-"`
 	Out       string  `json:"-"`
 	Work      string  `json:"-"`
+	Images    string  `json:"-"`
+	Baseline  string  `json:"-"`
+	Copies    int     `json:"copies"`
 	DataMiB   int     `json:"dataMiB"`
 	Transfers int     `json:"transfers"`
 	Seed      uint64  `json:"seed"`
@@ -56,10 +71,12 @@ type bench struct {
 	Machine  measure.Machine `json:"machine"`
 	Results  []result        `json:"results"`
 	Manifest *manifestResult `json:"manifest"`
+	Large    []largeResult   `json:"data"`
 	measure.Verdicts
 
-	dir string
-	c   *clusterlab.Cluster
+	rows []string
+	dir  string
+	c    *clusterlab.Cluster
 }
 
 func (b *bench) run(ctx context.Context) (err error) {
@@ -71,14 +88,36 @@ func (b *bench) run(ctx context.Context) (err error) {
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(b.dir)) }()
 	b.Machine = measure.ThisMachine()
+	if slices.Contains(b.rows, "sizes") {
+		err = b.runSizes(ctx)
+	}
+	if err == nil && slices.Contains(b.rows, "data") {
+		err = b.runData(ctx)
+	}
+	return errors.Join(err, b.report()) // partial results are reported too
+}
+
+func (b *bench) runData(ctx context.Context) error {
+	fmt.Printf("peak memory (VmHWM, reset before each job) with %d copies of the Debian image\n", b.Copies)
+	if err := b.large(ctx, current, b.Loggia); err != nil || b.Baseline == "" {
+		return err
+	}
+	baseline, err := filepath.Abs(b.Baseline)
+	if err != nil {
+		return err
+	}
+	return b.large(ctx, released, baseline)
+}
+
+func (b *bench) runSizes(ctx context.Context) error {
 	fmt.Printf("peak memory (VmHWM, reset before each job) over disks of %v GiB with %d MiB of data each\n", b.Sizes, b.DataMiB)
 	if err := b.manifests(ctx); err != nil {
 		return err
 	}
 	for _, gib := range slices.Sorted(slices.Values(b.Sizes)) {
 		if err := b.disk(ctx, gib); err != nil {
-			return errors.Join(fmt.Errorf("disk of %d GiB: %w", gib, err), b.report()) // still report the partial results
+			return fmt.Errorf("disk of %d GiB: %w", gib, err)
 		}
 	}
-	return b.report()
+	return nil
 }

@@ -29,8 +29,21 @@ var processes = []process{
 	{"node b", func(c measure.Cost) int64 { return node(c, regionB) }},
 }
 
-// report prints a row for each job and process and a column for each size.
 func (b *bench) report() error {
+	var errs []error
+	if b.Manifest != nil {
+		errs = append(errs, b.reportSizes())
+	}
+	if len(b.Large) > 0 {
+		errs = append(errs, b.reportLarge())
+	}
+	errs = append(errs, b.Print(os.Stdout), measure.WriteJSON(filepath.Join(b.Out, "memory.json"), b))
+	fmt.Println("numbers:", b.Out)
+	return errors.Join(append(errs, b.Err())...)
+}
+
+// reportSizes prints a row for each job and process and a column for each size.
+func (b *bench) reportSizes() error {
 	t := measure.Table{Head: []string{"peak MiB"}}
 	for _, gib := range b.Sizes {
 		t.Head = append(t.Head, fmt.Sprintf("%d GiB", gib))
@@ -60,7 +73,7 @@ func (b *bench) report() error {
 		}
 	}
 	fmt.Println()
-	errs := []error{t.Print(os.Stdout)}
+	err := t.Print(os.Stdout)
 	if m := b.Manifest; m != nil {
 		fmt.Printf("\ntwo manifests of a full disk of 1 TiB, %d leaves and %d chunks each, %d leaves differ: %d nodes of %s MB read to tell, peak %s MiB\n\n",
 			m.Leaves, m.Chunks, m.Differences, m.NodesRead, measure.MB(m.NodeBytes), measure.MiB(m.Cost.RSS))
@@ -72,9 +85,7 @@ func (b *bench) report() error {
 			b.AtMost(p.name+": flat: a job over a larger disk, in the smallest's memory", worst[p.name], maxGrowth, "")
 		}
 	}
-	errs = append(errs, b.Print(os.Stdout), measure.WriteJSON(filepath.Join(b.Out, "memory.json"), b))
-	fmt.Println("numbers:", b.Out)
-	return errors.Join(append(errs, b.Err())...)
+	return err
 }
 
 // jobs lists the jobs in the order in which they were first done.
