@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/api/client"
@@ -53,6 +54,7 @@ func TestOnlyTheDivergedNodeStops(t *testing.T) {
 					odd.m.Apply(index+50, term, entry)
 				}
 				<-time.After(3 * hashCheckInterval)
+				synctest.Wait()
 
 				for _, n := range c.nodes {
 					select {

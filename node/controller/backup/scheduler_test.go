@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"loggia/fsm/command"
@@ -47,6 +48,7 @@ func TestSchedule(t *testing.T) {
 		after := func(d time.Duration, what string, wantWritten int32, wantFiles int) {
 			t.Helper()
 			<-time.After(d)
+			synctest.Wait() // an attempt may be due at the same instant
 			if files, _ := os.ReadDir(dir); written.Load() != wantWritten || len(files) != wantFiles+1 {
 				t.Fatalf("%s: %d written, files %v", what, written.Load(), files)
 			}
