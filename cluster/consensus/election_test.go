@@ -124,6 +124,35 @@ func TestTransferSkipsKnownUnreachableVoter(t *testing.T) {
 	}
 }
 
+func TestRepeatedTransfersToALaggingVoterDoNotBlockWrites(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := newLab(t, 1, 3)
+		leader := l.leader()
+		voters, _, err := leader.transferCandidates()
+		if err != nil {
+			t.Fatal(err)
+		}
+		l.net.Isolate(string(voters[0].ID))
+		l.write("missed")
+		pause(2*appendTimeout + appendTimeout/4)
+		for range 2 {
+			if leader.tryTransfer(t.Context(), voters[0]) == nil {
+				t.Fatal("an unreachable voter took over")
+			}
+		}
+		start := time.Now()
+		l.write("after")
+		if took := time.Since(start); took > plannedGoal {
+			t.Errorf("writes failed for %v, want at most %v", took, plannedGoal)
+		}
+		if err := leader.TransferLeadership(t.Context()); err != nil {
+			t.Errorf("transfer to the other voter: %v", err)
+		}
+		l.net.HealAll()
+		l.equal()
+	})
+}
+
 func TestMinorityRejectsWrites(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLab(t, 1, 3)

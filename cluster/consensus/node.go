@@ -32,6 +32,8 @@ type Node struct {
 	failing map[string]bool // voters that don't answer this leader's heartbeats
 	changed chan struct{}   // closed and replaced when the leader changes
 	rounds  rounds
+
+	timedOut map[raft.ServerID]transferAttempt // each voter's last leadership transfer that timed out; guarded by mu
 }
 
 // leadership is Raft's latest notification of whether this node leads. Every notification increments epoch, because two
@@ -75,7 +77,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		return nil, errors.Join(err, st.close())
 	}
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
-	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, changed: make(chan struct{})}
+	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, timedOut: map[raft.ServerID]transferAttempt{}, changed: make(chan struct{})}
 	n.o.notifier = &notifier{spawn: n.spawn, followers: map[raft.ServerID]*follower{}}
 	n.o.batching = &batching{wakeUp: map[raft.ServerID]chan struct{}{}, servers: func() []raft.Server {
 		if r := st.raft.Load(); r != nil {

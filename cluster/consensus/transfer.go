@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -19,7 +20,7 @@ func (n *Node) TransferLeadership(ctx context.Context) error {
 		return err
 	}
 	if len(silent) == 0 {
-		if err = n.wait(ctx, n.raft.LeadershipTransfer()); err == nil {
+		if err = n.tryTransfer(ctx, answering...); err == nil {
 			return nil
 		}
 	}
@@ -27,13 +28,53 @@ func (n *Node) TransferLeadership(ctx context.Context) error {
 		if !n.IsLeader() || ctx.Err() != nil {
 			break
 		}
-		e := n.wait(ctx, n.raft.LeadershipTransferToServer(s.ID, s.Address))
+		e := n.tryTransfer(ctx, s)
 		if e == nil {
 			return nil
 		}
 		err = errors.Join(err, e)
 	}
 	return err
+}
+
+// transferBackoff is how long a voter gets no further attempt after one that timed out. Raft queues an attempt for the
+// goroutine that replicates to the voter, which may be waiting for a retry or a response. A second attempt would block
+// on that queue, and Raft would refuse writes meanwhile, or in all later terms if it lost leadership first.
+const transferBackoff = 3 * appendTimeout
+
+var errTransferBackoff = errors.New("the last leadership transfer timed out; try again in 30 s")
+
+// tryTransfer makes one attempt, to a single voter or to the one that Raft picks from all of them.
+func (n *Node) tryTransfer(ctx context.Context, to ...raft.Server) error {
+	start, term := time.Now(), n.raft.CurrentTerm()
+	n.mu.Lock()
+	waiting := slices.ContainsFunc(to, func(s raft.Server) bool {
+		last := n.timedOut[s.ID]
+		return last.term == term && start.Sub(last.at) < transferBackoff
+	})
+	n.mu.Unlock()
+	if waiting {
+		return errTransferBackoff
+	}
+	var err error
+	if len(to) == 1 {
+		err = n.wait(ctx, n.raft.LeadershipTransferToServer(to[0].ID, to[0].Address))
+	} else {
+		err = n.wait(ctx, n.raft.LeadershipTransfer())
+	}
+	if err != nil && (ctx.Err() != nil || time.Since(start) >= n.raft.ReloadableConfig().ElectionTimeout) {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		for _, s := range to {
+			n.timedOut[s.ID] = transferAttempt{term, start}
+		}
+	}
+	return err
+}
+
+type transferAttempt struct {
+	term uint64
+	at   time.Time
 }
 
 // transferCandidates returns the other voters, split by whether they respond to heartbeats.
