@@ -22,7 +22,7 @@ func main() {
 	flag.StringVar(&b.Out, "out", "bin/bench/peers", "folder of peers.json")
 	flag.StringVar(&b.Store, "store", "minio", "what regions a and b keep objects in: minio, versitygw or filesystem")
 	flag.StringVar(&b.Work, "work", "", "folder for stores and outputs, about 40 GiB (default: the one for temporary files)")
-	flag.IntVar(&b.Reps, "reps", 3, "repetitions")
+	flag.IntVar(&b.Reps, "reps", 4, "repetitions; with an even number, the baseline goes first as often as second")
 	flag.BoolVar(&b.small, "small", false, "try the rig with images of some MiB, made for it")
 	flag.BoolVar(&b.profiles, "profiles", false, "compare nothing: do each job once with Loggia, and print where processor time, heap and waiting are")
 	install := flag.Bool("install", false, "install the peers that the Go module proxy has, and end")

@@ -19,6 +19,7 @@ type result struct {
 	Job     string       `json:"job"`
 	Rep     int          `json:"repetition"`
 	Cost    measure.Cost `json:"cost"`
+	Data    int64        `json:"data"`             // bytes of the image without its holes
 	Stored  int64        `json:"stored,omitempty"` // bytes in the store after a publish or replicate
 	Objects int64        `json:"objects,omitempty"`
 	Written int64        `json:"written,omitempty"` // bytes that the pulled file occupies
@@ -26,6 +27,9 @@ type result struct {
 
 // seconds is the job's time.
 func (r result) seconds() float64 { return r.Cost.Wall.Seconds() }
+
+// rate is the job's speed in MB of the image's data per second, however little of it had to be transferred.
+func (r result) rate() float64 { return float64(r.Data) / 1e6 / r.seconds() }
 
 // add imports the results of an earlier run and returns its number of repetitions. Ratios are computed within a
 // repetition, so that run may come from another machine.
@@ -51,11 +55,24 @@ func (b *bench) add(file string) (done int, err error) {
 	return done, nil
 }
 
-// pairedRepetition runs one repetition and, with -baseline, the same jobs on a separate cluster of that binary.
+// pairedRepetition runs one repetition and, with -baseline, the same jobs on a separate cluster of that binary. The two
+// take turns to go first, because the order alone changes times by up to a fifth.
 func (b *bench) pairedRepetition(ctx context.Context, rep int) error {
-	if err := b.repetition(ctx, rep); err != nil || b.baseline == "" {
+	if b.baseline == "" {
+		return b.repetition(ctx, rep)
+	}
+	first, second := b.repetition, b.baselineRepetition
+	if rep%2 == 1 {
+		first, second = second, first
+	}
+	if err := first(ctx, rep); err != nil {
 		return err
 	}
+	return second(ctx, rep)
+}
+
+func (b *bench) baselineRepetition(ctx context.Context, rep int) error {
+	defer fmt.Println("end of the baseline")
 	fmt.Println("baseline:", b.baseline)
 	old := *b
 	old.Loggia, old.Results, old.Failures = b.baseline, nil, nil
@@ -151,6 +168,9 @@ func (s *site) do(ctx context.Context, t tool, j job, rep int) (result, error) {
 	r := result{Tool: t.Name, Job: j.Name, Rep: rep}
 	cmd, err := s.ready(ctx, t, j)
 	if err != nil {
+		return r, err
+	}
+	if r.Data, err = measure.Allocated(s.b.image(j.image)); err != nil {
 		return r, err
 	}
 	if r.Cost, err = s.probe(t).Run(ctx, cmd); err != nil {

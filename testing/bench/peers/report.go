@@ -22,7 +22,7 @@ func (b *bench) report() error {
 	for _, name := range slices.Sorted(maps.Keys(b.Missing)) {
 		fmt.Printf("  %-13s left out: %s\n", name, b.Missing[name])
 	}
-	fmt.Println("\nmedians; wire: bytes over the links between client, a and b; CPU: command and servers; RSS: command / Loggia's nodes; ratios: medians over repetitions")
+	fmt.Println("\nmedians; MB/s: of the image's data; wire: bytes over the links between client, a and b; CPU: command and servers; RSS: command / Loggia's nodes; ratios: medians over repetitions")
 	var errs []error
 	for _, j := range b.jobs {
 		if err := b.table(j); err != nil {
@@ -71,11 +71,12 @@ func (b *bench) table(j job) error {
 		return nil
 	}
 	slices.SortFunc(rows, func(x, y row) int { return cmp.Compare(x.wall.Median, y.wall.Median) })
-	t := measure.Table{Head: []string{j.Name, "s", "min", "max", "of best peer", "of zstd pipe", "wire MB", "stored MB", "objects", "CPU command", "CPU servers", "RSS MiB", "nodes", "file MB"}}
+	t := measure.Table{Head: []string{j.Name, "s", "min", "max", "MB/s", "of best peer", "of zstd pipe", "Loggia / this", "wire MB", "stored MB", "objects", "CPU command", "CPU servers", "RSS MiB", "nodes", "file MB"}}
 	for _, r := range rows {
 		median := func(number func(result) float64) float64 { return measure.Over(r.all, number).Median }
-		t.Row(r.tool, fmt.Sprintf("%.2f", r.wall.Median), fmt.Sprintf("%.2f", r.wall.Min), fmt.Sprintf("%.2f", r.wall.Max),
+		t.Row(r.tool, fmt.Sprintf("%.2f", r.wall.Median), fmt.Sprintf("%.2f", r.wall.Min), fmt.Sprintf("%.2f", r.wall.Max), number(median(result.rate), "%.0f"),
 			number(b.ratio(r.all, b.of(j.Name, best), result.seconds).Median, "%.2f"), number(b.ratio(r.all, b.of(j.Name, "zstd-pipe"), result.seconds).Median, "%.2f"),
+			number(b.ratio(b.of(j.Name, loggia), r.all, result.seconds).Median, "%.2f"),
 			number(median(wireBytes)/1e6, "%.1f"), number(median(func(r result) float64 { return float64(r.Stored) })/1e6, "%.1f"), number(median(func(r result) float64 { return float64(r.Objects) }), "%.0f"),
 			number(median(func(r result) float64 { return r.Cost.CPU.Seconds() }), "%.2f"), number(median(func(r result) float64 { return (r.Cost.AllCPU() - r.Cost.CPU).Seconds() }), "%.2f"),
 			number(median(func(r result) float64 { return float64(r.Cost.RSS) })/(1<<20), "%.0f"), number(median(func(r result) float64 { return float64(nodeRSS(r)) })/(1<<20), "%.0f"),
