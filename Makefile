@@ -260,9 +260,10 @@ bench-nightly: build ## store growth over 100 nightly versions (STORE as above)
 	@scripts/images.sh - v1 v2
 	@$(GO) run ./testing/bench/nightly -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/nightly -store $(or $(STORE),filesystem) $(ARGS)
 
-bench-memory: build ## peak memory of command and nodes over disks of 1, 4 and 20 GiB and 1 TiB
+bench-memory: build ## peak memory of command and nodes over disks of 1 GiB to 1 TiB, and with 12 GB of data
 	@scripts/setup.sh demo
-	@$(GO) run ./testing/bench/memory -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/memory $(ARGS)
+	@$(if $(findstring -rows sizes ,$(ARGS) ),true,scripts/images.sh - v1 v2)
+	@$(GO) run ./testing/bench/memory -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/memory $(ARGS)
 
 bench-encryption: build ## CPU time of an encrypted publish and pull compared with plain ones
 	@$(GO) run ./testing/bench/encryption -loggia $(LOGGIA_BIN) $(ARGS)
