@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"slices"
 	"time"
 
 	"loggia/api/client"
@@ -57,18 +56,26 @@ func (b bootHint) save(ctx context.Context, disk *lazy.Disk) error {
 	return nil
 }
 
-// prefetch follows the hint, if there is one. Reads do not depend on it, so a failure is only logged.
-func (b bootHint) prefetch(ctx context.Context, disk *lazy.Disk) {
+// load returns the order, or nil if the disk has no hint. Reads do not depend on it, so a failure is only logged.
+func (b bootHint) load(ctx context.Context) []byte {
 	listCtx, cancel := context.WithTimeout(ctx, hintTimeout)
 	defer cancel()
 	hints, err := b.client.BootHints(listCtx, b.version.Gallery, b.version.Image, b.version.Name)
-	i := slices.IndexFunc(hints.Value, func(h v1.BootHint) bool { return h.LUN == b.disk.LUN && h.Root == b.disk.Root })
-	if err == nil && i >= 0 {
-		if err = disk.Prefetch(ctx, hints.Value[i].Order); err == nil {
-			b.log.Info("prefetched the boot hint", "fetched_bytes", disk.Fetched())
+	if err != nil && ctx.Err() == nil {
+		b.log.Warn("cannot read the boot hint; reads continue on demand", "error", err)
+	}
+	for _, h := range hints.Value {
+		if h.LUN == b.disk.LUN && h.Root == b.disk.Root {
+			return h.Order
 		}
 	}
-	if err != nil && ctx.Err() == nil {
+	return nil
+}
+
+func (b bootHint) prefetch(ctx context.Context, disk *lazy.Disk, order []byte) {
+	if err := disk.Prefetch(ctx, order); err == nil {
+		b.log.Info("prefetched the boot hint", "fetched_bytes", disk.Fetched())
+	} else if ctx.Err() == nil {
 		b.log.Warn("cannot prefetch the boot hint; reads continue on demand", "error", err)
 	}
 }

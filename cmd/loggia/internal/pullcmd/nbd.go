@@ -142,6 +142,12 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 			return err
 		}
 	}
+	loaded := make(chan []byte, 1)
+	if o.noPrefetch {
+		close(loaded)
+	} else {
+		go func() { loaded <- hint.load(ctx) }() // while the manifest arrives
+	}
 	disk, err := lazy.Open(ctx, newRetryingSource(cl, v, d, o.timeout, log), o.lazy)
 	if err != nil {
 		return err
@@ -171,8 +177,8 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	var filling sync.WaitGroup
 	filling.Go(func() { markUsed(ctx, cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log) })
 	filling.Go(func() {
-		if !o.noPrefetch {
-			hint.prefetch(ctx, disk)
+		if order := <-loaded; order != nil {
+			hint.prefetch(ctx, disk, order)
 		}
 		if o.fill {
 			fillCache(ctx, disk, log)
