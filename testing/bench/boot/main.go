@@ -10,25 +10,34 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
+	"loggia/testing/bench/measure"
 	"loggia/testing/harness/clusterlab"
 )
 
 const (
 	region, hypervisor = "a", "host" // network namespaces
 	version            = "bench/debian/1.0.0"
+	allMethods         = "local, hinted (NBD with a recorded boot), nbd (without), release, pull and nginx"
 
 	maxShare    = 0.25 // of the stored bytes
-	maxSlowdown = 1.25 // against a local file
+	maxSlowdown = 1.25 // against a local file, without a round-trip time
+
+	maxHintedSlowdown = 1.1 // against a local file
+	maxHintedBytes    = 1.2 // against the release
 )
 
 var (
 	loggia   = flag.String("loggia", "bin/loggia", "the binary")
 	image    = flag.String("image", "", "raw disk that boots with a BIOS to a serial login (scripts/images.sh - boot)")
-	mbit     = flag.Int("mbit", 100, "bandwidth between region and hypervisor")
-	selected = flag.String("methods", "local,nbd,pull,nginx", "what to compare; local must come first")
+	baseline = flag.String("baseline", "", "binary of the last release, whose loggia nbd is the method release")
+	mbit     = flag.Int("mbit", 0, "bandwidth between region and hypervisor; 0 for no limit")
+	rtt      = flag.Duration("rtt", 50*time.Millisecond, "round-trip time between region and hypervisor")
+	selected = flag.String("methods", "local,hinted,release", "what to compare: "+allMethods)
+	rounds   = flag.Int("rounds", 3, "boots per method")
 	kvm      = flag.Bool("kvm", true, "use KVM where it works; false always emulates")
 	timeout  = flag.Duration("timeout", 15*time.Minute, "limit of each boot")
 )
@@ -44,6 +53,9 @@ func main() {
 }
 
 func run(ctx context.Context) (err error) {
+	if *rounds < 1 || *baseline == "" && strings.Contains(*selected, "release") {
+		return errors.New("-rounds must be positive, and the method release needs -baseline")
+	}
 	var b bench
 	if *image, err = filepath.Abs(*image); err != nil {
 		return err
@@ -53,7 +65,7 @@ func run(ctx context.Context) (err error) {
 	}
 	defer os.RemoveAll(b.dir)
 	b.Cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: *loggia, Dir: b.dir, Regions: []string{region},
-		Extra: []string{hypervisor}, Networks: true, RateMbit: *mbit})
+		Extra: []string{hypervisor}, Networks: true, RateMbit: *mbit, RTT: *rtt})
 	if err != nil {
 		return err
 	}
@@ -65,36 +77,78 @@ func run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("%.1f MiB stored, %d Mbit/s\n\n", float64(stored)/(1<<20), *mbit)
+	fmt.Printf("%.1f MiB stored, -mbit %d, -rtt %s\n\n", float64(stored)/(1<<20), *mbit, *rtt)
 	return b.compare(ctx, stored)
 }
 
-func (b bench) compare(ctx context.Context, stored int64) (failed error) {
-	fmt.Println("method  to login  against local      received  of stored  accelerator")
-	var local time.Duration
-	for name := range strings.SplitSeq(*selected, ",") {
-		r, err := b.measure(ctx, name)
-		if err != nil {
-			fmt.Printf("%-6s failed\n", name)
-			failed = errors.Join(failed, fmt.Errorf("%s: %w", name, err))
-			continue
-		}
-		took, received := r.took, r.received
-		if name == "local" {
-			local = took
-		}
-		share, slowdown := float64(received)/float64(stored), "-"
-		if local > 0 {
-			slowdown = fmt.Sprintf("%.2f", took.Seconds()/local.Seconds())
-		}
-		fmt.Printf("%-6s %7.1f s %14s %9.1f MiB %9.1f%%  %s\n", name, took.Seconds(), slowdown, float64(received)/(1<<20),
-			100*share, r.accelerator)
-		if name == "nbd" && (share >= maxShare || local > 0 && took.Seconds() > maxSlowdown*local.Seconds()) {
-			failed = errors.Join(failed,
-				fmt.Errorf("nbd must fetch under %.0f%% and take at most %.2f times as long as local", 100*maxShare, maxSlowdown))
+// compare boots with each method once per round, in reverse order every second round, and prints the medians.
+func (b bench) compare(ctx context.Context, stored int64) error {
+	methods := strings.Split(*selected, ",")
+	if slices.Contains(methods, "hinted") {
+		if err := b.record(ctx); err != nil {
+			return fmt.Errorf("record: %w", err)
 		}
 	}
+	seconds, received := map[string][]float64{}, map[string][]float64{}
+	order := slices.Clone(methods)
+	for round := range *rounds {
+		for _, name := range order {
+			r, err := b.measure(ctx, name)
+			if err != nil {
+				return fmt.Errorf("%s: %w", name, err)
+			}
+			fmt.Printf("round %d: %-7s %5.1f s %6.1f MiB  %s\n", round+1, name, r.took.Seconds(), float64(r.received)/(1<<20), r.accelerator)
+			seconds[name], received[name] = append(seconds[name], r.took.Seconds()), append(received[name], float64(r.received))
+		}
+		slices.Reverse(order)
+	}
+	fmt.Println("\nmethod   to login  against local      received  of stored")
+	for _, name := range methods {
+		slowdown, bytes := "-", median(received[name])
+		if local := seconds["local"]; local != nil {
+			slowdown = fmt.Sprintf("%.2f", median(seconds[name])/median(local))
+		}
+		fmt.Printf("%-7s %7.1f s %14s %9.1f MiB %9.1f%%\n", name, median(seconds[name]), slowdown, bytes/(1<<20), 100*bytes/float64(stored))
+	}
+	fmt.Println()
+	failed := errors.Join(
+		verdict("hinted, of the local time", seconds["hinted"], seconds["local"], maxHintedSlowdown),
+		verdict("hinted, of the release's bytes", received["hinted"], received["release"], maxHintedBytes),
+		verdict("nbd, of the stored bytes", received["nbd"], []float64{float64(stored)}, maxShare))
+	if *rtt == 0 {
+		failed = errors.Join(failed, verdict("nbd, of the local time", seconds["nbd"], seconds["local"], maxSlowdown))
+	}
 	return failed
+}
+
+// verdict compares the ratio of two medians with its target, unless one of the methods did not run.
+func verdict(what string, values, reference []float64, limit float64) error {
+	if values == nil || reference == nil {
+		return nil
+	}
+	ratio := median(values) / median(reference)
+	if ratio > limit {
+		fmt.Printf("MISSED  %s: %.2f, target %.2f\n", what, ratio, limit)
+		return fmt.Errorf("missed the target: %s", what)
+	}
+	fmt.Printf("met     %s: %.2f, target %.2f\n", what, ratio, limit)
+	return nil
+}
+
+func median(values []float64) float64 { return measure.SpreadOf(values).Median }
+
+// record saves a boot hint, as a host next to the cluster would.
+func (b bench) record(ctx context.Context) error {
+	if *rtt > 0 {
+		if err := b.Lab.SetRTT(0); err != nil {
+			return err
+		}
+	}
+	_, err := b.measure(ctx, "record")
+	if err == nil && *rtt > 0 {
+		err = b.Lab.SetRTT(*rtt)
+	}
+	return err
 }
 
 func treeSize(dir string) (total int64, err error) {

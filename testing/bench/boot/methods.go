@@ -9,7 +9,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"time"
 
 	"loggia/internal/backoff"
@@ -23,6 +25,11 @@ type result struct {
 
 // measure boots once. It counts everything that the hypervisor receives, with packet headers.
 func (b bench) measure(ctx context.Context, method string) (r result, err error) {
+	if b.dir, err = os.MkdirTemp(b.dir, method); err != nil { // no boot finds the files of another
+		return r, err
+	}
+	defer os.RemoveAll(b.dir)
+	stop := notRunning
 	ctx, cancel := context.WithTimeout(ctx, *timeout)
 	defer cancel()
 	before, err := b.Lab.Counters(hypervisor)
@@ -35,15 +42,15 @@ func (b bench) measure(ctx context.Context, method string) (r result, err error)
 	case "pull":
 		backing = filepath.Join(b.dir, "pulled")
 		_, err = b.Run(ctx, io.Discard, hypervisor, "pull", version, "-o", backing)
-	case "nbd":
+	case "nbd", "hinted", "record", "release":
 		socket := filepath.Join(b.dir, "socket")
 		backing = "nbd+unix:///?socket=" + socket
-		err = startServer(ctx, b.CLI(ctx, hypervisor, "nbd", version, "--socket", socket), socket)
+		stop, err = startServer(ctx, b.nbdCommand(ctx, method, socket), socket)
 	case "nginx":
-		backing, err = b.startNginx(ctx)
+		backing, stop, err = b.startNginx(ctx)
 		start, format = time.Now(), "qcow2" // its setup corresponds to the publish
 	default:
-		err = errors.New("-methods takes local, nbd, pull and nginx")
+		err = errors.New("-methods takes " + allMethods)
 	}
 	if err == nil {
 		r.accelerator, err = b.boot(ctx, backing, format)
@@ -51,50 +58,74 @@ func (b bench) measure(ctx context.Context, method string) (r result, err error)
 	r.took = time.Since(start)
 	after, countErr := b.Lab.Counters(hypervisor)
 	r.received = after.Received - before.Received
-	return r, errors.Join(err, countErr)
+	return r, errors.Join(err, countErr, stop())
 }
 
-// startServer runs a command until ctx ends, and waits for it to create a file.
-func startServer(ctx context.Context, cmd *exec.Cmd, file string) error {
+func (b bench) nbdCommand(ctx context.Context, method, socket string) *exec.Cmd {
+	args := []string{"nbd", version, "--socket", socket, "--cache", filepath.Join(b.dir, "cache")}
+	switch method {
+	case "nbd":
+		args = append(args, "--no-prefetch")
+	case "record":
+		args = append(args, "--record")
+	}
+	cmd := b.CLI(ctx, hypervisor, args...)
+	if method == "release" {
+		cmd.Args[slices.Index(cmd.Args, *loggia)] = *baseline // the arguments of the program that enters the namespace
+	}
+	return cmd
+}
+
+// startServer starts a command and waits for it to create a file. stop is never nil; it ends the command with SIGTERM.
+func startServer(ctx context.Context, cmd *exec.Cmd, file string) (stop func() error, _ error) {
 	var output strings.Builder
 	cmd.Stderr = &output
 	if err := cmd.Start(); err != nil {
-		return err
+		return notRunning, err
 	}
 	context.AfterFunc(ctx, func() { _ = cmd.Process.Kill() })
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
+	stop = func() error {
+		_ = cmd.Process.Signal(syscall.SIGTERM)
+		if err := <-ended; err != nil {
+			return fmt.Errorf("%s: %w: %s", cmd, err, output.String())
+		}
+		return nil
+	}
 	for len(ended) == 0 && backoff.Sleep(ctx, 10*time.Millisecond) == nil {
 		if _, err := os.Stat(file); err == nil {
-			return nil
+			return stop, nil
 		}
 	}
-	err := <-ended
-	return fmt.Errorf("%s: %v: %s", cmd, err, output.String())
+	return stop, fmt.Errorf("%s did not appear", file)
 }
 
+func notRunning() error { return nil }
+
 // startNginx serves the image as a compressed qcow2 and returns its URL.
-func (b bench) startNginx(ctx context.Context) (string, error) {
-	_, err := b.Run(ctx, io.Discard, region, "pull", version, "--format", "qcow2", "--compress",
+func (b bench) startNginx(ctx context.Context) (url string, stop func() error, err error) {
+	_, err = b.Run(ctx, io.Discard, region, "pull", version, "--format", "qcow2", "--compress",
 		"-o", filepath.Join(b.dir, "disk.qcow2"))
 	if err != nil {
-		return "", err
+		return "", notRunning, err
 	}
 	// Installing the package would start a system service.
 	unpack := exec.CommandContext(ctx, "sh", "-c", "apt-get -qq download nginx && dpkg -x nginx_*.deb .")
 	unpack.Dir = b.dir
 	if out, err := unpack.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("unpack nginx: %w: %s", err, out)
+		return "", notRunning, fmt.Errorf("unpack nginx: %w: %s", err, out)
 	}
 	address := b.Lab.Addr(region, 0).String() + ":8080"
 	config := `daemon off; master_process off; pid nginx.pid; events {}
 http { access_log off; sendfile on; server { listen ` + address + `; root .; }
 client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_temp_path tmp; scgi_temp_path tmp; }`
 	if err := os.WriteFile(filepath.Join(b.dir, "nginx.conf"), []byte(config), 0o600); err != nil {
-		return "", err
+		return "", notRunning, err
 	}
 	nginx := b.Lab.Command(region, filepath.Join(b.dir, "usr/sbin/nginx"), "-p", b.dir, "-c", "nginx.conf", "-e", "stderr")
-	return "http://" + address + "/disk.qcow2", startServer(ctx, nginx, filepath.Join(b.dir, "nginx.pid"))
+	stop, err = startServer(ctx, nginx, filepath.Join(b.dir, "nginx.pid"))
+	return "http://" + address + "/disk.qcow2", stop, err
 }
 
 // boot runs a VM on a qcow2 overlay until it shows the login prompt. It returns the accelerator that QEMU used.
