@@ -107,6 +107,7 @@ func (m *sharingMatrix) routes(names map[string]string) (all []matrixRoute) {
 	content := func(gallery, verb string) {
 		add("GET", gallery+version+"/disks/os/tree", "", verb, levelVersion, "")
 		add("GET", gallery+version+"/disks/os/content/disk.raw", "", verb, levelVersion, "")
+		add("GET", gallery+version+"/boot-hints", "", verb, levelVersion, "")
 		add("GET", gallery+version+"/urls", "", verb, levelVersion, "")
 		add("POST", gallery+version+"/disks/os/frames", noChunks.String(), verb, levelVersion, "")
 		add("POST", gallery+version+"/disks/os/links", noChunks.String(), verb, levelVersion, "")
