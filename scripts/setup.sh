@@ -35,6 +35,9 @@ test zip zip
 test cpio cpio
 test sfdisk fdisk
 test mke2fs e2fsprogs
+test mkfs.xfs xfsprogs
+test mkfs.btrfs btrfs-progs
+test mount mount
 test ip iproute2
 test nsenter util-linux
 test haproxy haproxy

@@ -8,7 +8,7 @@ import (
 
 // resolveLocally reuses the chunks that the output or the seed already has, and sends the others to missing.
 func (p *puller) resolveLocally(ctx context.Context, spans <-chan span, missing chan<- *job) error {
-	l := &local{puller: p, buf: make([]byte, max(maxExtentBytes, p.root.Params.Max))}
+	l := &local{puller: p, buf: make([]byte, max(maxBatchBytes, p.root.Params.Max))}
 	for s := range spans {
 		if err := l.resolveSpan(ctx, s, missing); err != nil {
 			return err
@@ -21,8 +21,10 @@ func (p *puller) resolveLocally(ctx context.Context, spans <-chan span, missing 
 // local finds chunks in the output and the seed. It is not safe for concurrent use.
 type local struct {
 	*puller
-	buf        []byte // fits the longest chunk or a seed extent
+	buf        []byte // fits the longest chunk or a batch
 	seedExtent seedExtent
+	cloned     []guestRange // the parts of seedExtent that were cloned, in ascending order
+	blocks     []byte       // buffer for reading them back
 	hasher     chunk.Hasher
 }
 
@@ -68,8 +70,8 @@ func pass(ctx context.Context, j *job, missing chan<- *job) error {
 	}
 }
 
-// resolveChunk handles the chunk at guest offset at. It reuses a copy in the output if there is one, and otherwise
-// calls queueFromSeed.
+// resolveChunk handles the chunk at guest offset at. It reuses a copy in the output if there is one and the chunk
+// cannot be cloned instead. Otherwise it calls queueFromSeed.
 func (l *local) resolveChunk(ref chunk.Ref, at int64, missing func(ref chunk.Ref, at int64)) error {
 	off, ok, err := l.done.Get(ref.ID)
 	if err != nil {
@@ -86,11 +88,20 @@ func (l *local) resolveChunk(ref chunk.Ref, at int64, missing func(ref chunk.Ref
 		}
 		return l.done.Add(ref.ID, uint64(at))
 	}
-	if ok && l.out.holds(b, ref.ID, int64(off)) {
+	if ok && !l.clonable(ref.ID) && l.out.holds(b, ref.ID, int64(off)) {
 		l.seeded.Add(int64(len(b)))
 		return l.out.write(b, at)
 	}
 	return l.queueFromSeed(seedChunk{ref, at, ok}, missing)
+}
+
+// clonable reports whether the pull clones and the seed lists the chunk.
+func (l *local) clonable(id chunk.ID) bool {
+	if l.cloneAlign == 0 {
+		return false
+	}
+	_, ok, err := l.seed.Get(id)
+	return ok && err == nil
 }
 
 // queueFromSeed adds a chunk to the current extent if the seed's manifest lists it. Otherwise it calls missing.

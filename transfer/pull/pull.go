@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"loggia/diskformat"
+	"loggia/internal/hostfs"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
 	"loggia/transfer/idset"
@@ -56,6 +57,7 @@ type Progress struct {
 	Wire    int64 // stored bytes that were fetched
 	Direct  int64 // the part of Wire that was read directly from the store
 	Deltas  int64 // the part of Wire that was deltas
+	Shared  int64 // the part of Seeded that shares its blocks with the seed, and so takes no new space
 }
 
 // Done returns the number of guest bytes that are complete.
@@ -66,6 +68,9 @@ type Options struct {
 	Root chunk.ID // manifest root of the disk
 	Out  string   // a file, replaced atomically at the end, or a block device, written in place
 	Seed SeedSource
+	// SeedFile, if set, maps Seed to its file. If that is on the same XFS or btrfs as Out, reused blocks are cloned and
+	// then verified in Out. A pull with Repack does not clone.
+	SeedFile *diskformat.FileMap
 	// SeedDone, if set, is called after the last read of Seed and of the Source, and before Out is replaced. If either
 	// reads Out, close it here: Windows cannot replace an open file. A pull that fails may not call it.
 	SeedDone func()
@@ -129,18 +134,21 @@ type puller struct {
 	root manifest.Root
 	out  *output
 	done *idset.Set // chunk -> guest offset at which this run has written it
-	seed *idset.Set // chunk -> unverified offset in the seed; nil without a usable Options.Known
+	seed *idset.Set // chunk -> unverified offset in the seed; nil without a usable Options.Known, unless the pull clones
 	dec  *codec.Decoder
 
-	deltas *deltas // nil if deltas are not used
+	deltas     *deltas  // nil if deltas are not used
+	cloneAlign int64    // alignment of cloned ranges; 0 if the pull does not clone
+	uncached   *os.File // the output, for reads that bypass the page cache; may be nil
 
-	resumed, seeded, fetched, wire, direct atomic.Int64
+	resumed, seeded, shared, fetched, wire, direct atomic.Int64
 
 	progressMu sync.Mutex // serializes calls of Options.Progress
 }
 
 func (p *puller) progress() Progress {
 	out := Progress{Total: p.root.Data, Resumed: p.resumed.Load(), Seeded: p.seeded.Load(), Fetched: p.fetched.Load(), Wire: p.wire.Load(), Direct: p.direct.Load()}
+	out.Shared = min(p.shared.Load(), out.Seeded)
 	if p.deltas != nil {
 		out.Deltas = p.deltas.wire.Load()
 	}
@@ -206,6 +214,10 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 	if p.seed != nil {
 		defer p.seed.Close()
 	}
+	if p.cloneAlign = p.probeCloning(); p.cloneAlign > 0 {
+		p.uncached, _ = hostfs.ReopenDirect(p.out.file)
+		defer p.uncached.Close()
+	}
 	if p.o.Seed == nil || p.seed != nil {
 		return p.pipeline(ctx, cancel, p.streamed(stream))
 	}
@@ -217,6 +229,10 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 	if p.deltas != nil {
 		p.deltas.base.Offsets = idset.New(p.o.TempDir, idsInMemory)
 		defer p.deltas.base.Offsets.Close()
+	}
+	if p.cloneAlign > 0 {
+		p.seed = idset.New(p.o.TempDir, idsInMemory)
+		defer p.seed.Close()
 	}
 	if err := p.copyFromSeed(ctx, kept); err != nil {
 		return err

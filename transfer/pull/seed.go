@@ -41,6 +41,7 @@ func (p *puller) loadKnown(ctx context.Context) error {
 
 // copyFromSeed chunks the seed with the disk's parameters, and writes each chunk that the disk needs to its first
 // offset. A chunk is hashed and written from the same buffer, so concurrent changes to the seed are harmless.
+// If the pull clones, it only lists those chunks in p.seed, and the pipeline takes them from there.
 func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 	first := idset.New(p.o.TempDir, idsInMemory)
 	defer first.Close()
@@ -109,7 +110,7 @@ func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset
 					return err
 				}
 			}
-			return p.fromSeed(piece.ID, data, first)
+			return p.fromSeed(piece.ID, start+piece.Offset, data, first)
 		})
 		if err == nil && tree != nil {
 			_, _ = tree.AddLeaf(ctx, start/span, &leaf) // on error, the root matches no version and the source guesses the base
@@ -121,11 +122,14 @@ func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset
 	}
 }
 
-// fromSeed writes a chunk unless the disk does not need it or it was already written.
-func (p *puller) fromSeed(id chunk.ID, data []byte, first *idset.Set) error {
+// fromSeed writes or lists the chunk at offset off of the seed, unless the disk does not need it or already has it.
+func (p *puller) fromSeed(id chunk.ID, off int64, data []byte, first *idset.Set) error {
 	at, ok, err := first.Get(id)
 	if err != nil || !ok {
 		return err
+	}
+	if p.cloneAlign > 0 {
+		return p.seed.Add(id, uint64(off))
 	}
 	if fresh, err := p.done.AddNew(id, at); err != nil || !fresh {
 		return err

@@ -75,7 +75,7 @@ func (d *downloader) download(ctx context.Context, q agent.Download) error {
 	}
 	_ = nodes.Keep(ctx, d.manifests, manifestKey(root), root) // without it, the next download chunks its seed
 	log.Info("downloaded", "wire", display.Size(p.Wire), "deltas", display.Size(p.Deltas), "reused", display.Size(p.Seeded+p.Resumed),
-		"took", time.Since(began).Round(10*time.Millisecond))
+		"shared", display.Size(p.Shared), "took", time.Since(began).Round(10*time.Millisecond))
 	return nil
 }
 
@@ -92,7 +92,7 @@ func (d *downloader) openSeed(ctx context.Context, seed agent.Seed, o *pull.Opti
 	if err != nil {
 		return err
 	}
-	o.Seed, o.SeedDone = disk, sync.OnceFunc(func() { disk.Close() })
+	o.Seed, o.SeedFile, o.SeedDone = disk, diskformat.MapFile(disk.Disk), sync.OnceFunc(func() { disk.Close() })
 	if root, err := digest.Parse(seed.Root); err == nil {
 		if m, err := d.manifests.Open(manifestKey(root)); err == nil && m.Root() == root {
 			o.Known = m

@@ -3,6 +3,7 @@ package pullcmd
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -24,6 +25,7 @@ import (
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/deltapolicy"
 	"loggia/internal/digest"
@@ -34,7 +36,7 @@ import (
 
 func Pull(env *cli.Env) *cobra.Command {
 	var out, seed, disk, region, links, deltas string
-	var noSync bool
+	var noSync, asJSON bool
 	var as imagefile.OutputFlags
 	var follow followFlags
 	var seedFlags imagefile.InputFlags
@@ -42,7 +44,8 @@ func Pull(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Download and verify a disk; VERSION may be latest or a channel", Args: cobra.ExactArgs(1),
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
 Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
-output itself. Run the same command again to resume an interrupted pull.
+output itself. On XFS and btrfs, the output shares those blocks with a seed on the same file system.
+Run the same command again to resume an interrupted pull.
 
 Data comes directly from the region's object store if it is reachable over HTTPS, otherwise through the
 node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both need space.`}
@@ -53,6 +56,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.Lookup("links").NoOptDefVal = linksAlways
 	f.StringVar(&deltas, "deltas", deltapolicy.Auto, "compress new data against similar data in the seed: auto (on slow links), always or never")
 	f.BoolVar(&noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
+	f.BoolVar(&asJSON, "json", false, "also print the summary on standard output, as one line of JSON")
 	f.StringVar(&seedFlags.Member, "member", "", "name of the disk in a --seed archive that holds several")
 	f.BoolVar(&seedFlags.AsIs, "as-is", false, "do not unpack --seed, and accept it even if it does not look like a complete disk")
 	as.Add(cmd)
@@ -64,6 +68,9 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if out == "" {
 			return clierr.Usagef("--output is required: the file to write")
+		}
+		if asJSON && out == imagefile.Stdio {
+			return clierr.Usagef("--json cannot be used with --output -: both write to standard output")
 		}
 		if links != linksAuto && links != linksAlways && links != linksNever {
 			return clierr.Usagef("--links %q: must be auto, always or never", links)
@@ -85,7 +92,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 			return err
 		}
 		target := Target{Disk: disk, Out: out, seed: seed, seedFlags: seedFlags,
-			links: links, deltas: deltaMode, noSync: noSync, Format: as, verify: verify}
+			links: links, deltas: deltaMode, noSync: noSync, asJSON: asJSON, Format: as, verify: verify}
 		if follow.enabled {
 			return followVersion(cmd.Context(), env.UI, cl, n, region, target, follow)
 		}
@@ -151,6 +158,7 @@ type Target struct {
 	links  string // the value of --links; "" means auto
 	deltas pull.DeltaMode
 	noSync bool
+	asJSON bool
 	Format imagefile.OutputFlags
 	verify trust.Flags
 
@@ -196,6 +204,9 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	}}
 	if older != nil {
 		opts.Seed, opts.SeedDone, opts.Known = older, closeSeed, localimage.KnownChunks(older.CacheKey())
+		if q.Out != imagefile.Stdio && !older.Image.Unpacked { // sharing with a temporary file saves nothing
+			opts.SeedFile = diskformat.MapFile(older.Disk)
+		}
 	}
 	q.Format.Apply(&opts, v, root)
 	src := cl.Disk(v.Gallery, v.Image, v.Name, d.LUN)
@@ -222,12 +233,32 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	if direct != nil && (p.Direct > 0 || q.links == linksAlways) {
 		wire += ": " + display.Size(p.Direct) + " directly from the store, " + display.Size(p.Wire-p.Direct) + " through the node"
 	}
-	fmt.Fprintf(ui.Err, "%s: %s of data verified in %s: %s fetched (%s), %s reused, %s resumed\n", q.Out, display.Size(p.Total),
-		took.Round(10*time.Millisecond), display.Size(p.Fetched), wire, display.Size(p.Seeded), display.Size(p.Resumed))
+	reused := display.Size(p.Seeded) + " reused"
+	if p.Shared > 0 {
+		reused += " (" + display.Size(p.Shared) + " shared with the seed)"
+	}
+	fmt.Fprintf(ui.Err, "%s: %s of data verified in %s: %s fetched (%s), %s, %s resumed\n", q.Out, display.Size(p.Total),
+		took.Round(10*time.Millisecond), display.Size(p.Fetched), wire, reused, display.Size(p.Resumed))
 	if direct != nil && direct.Trouble() != nil {
 		fmt.Fprintf(ui.Err, "direct read failed: %v; the rest came through the node\n", direct.Trouble())
 	}
-	return nil
+	if !q.asJSON {
+		return nil
+	}
+	return json.NewEncoder(ui.Out).Encode(summary{Output: q.Out, Version: v.Name, Data: p.Total, Fetched: p.Fetched,
+		Wire: p.Wire, Reused: p.Seeded, Shared: p.Shared, Resumed: p.Resumed})
+}
+
+// summary is the output of pull --json. The numbers are bytes, as in pull.Progress.
+type summary struct {
+	Output  string `json:"output"`
+	Version string `json:"version"`
+	Data    int64  `json:"data"`
+	Fetched int64  `json:"fetched"`
+	Wire    int64  `json:"wire"`
+	Reused  int64  `json:"reused"`
+	Shared  int64  `json:"shared"`
+	Resumed int64  `json:"resumed"`
 }
 
 // Run is pull.Run, except that the output "-" is standard output. Seeds and formats other than raw need random
