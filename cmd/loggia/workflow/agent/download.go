@@ -83,11 +83,12 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		if verified {
 			continue
 		}
-		if err := w.requireSpace(g.version.Disks[i:]); err != nil {
+		seed := w.seedFor(file)
+		if err := w.requireSpace(g.version.Disks[i:], seed); err != nil {
 			return fmt.Errorf("download version %s: %w", g.version.Name, err)
 		}
 		err := w.agent.Download(ctx, Download{Gallery: w.Gallery, Image: w.Image.Image, Version: g.version, Disk: g.version.Disks[i],
-			Path: file.Path, Format: w.Driver.Staging().Output(), Seed: w.seedFor(file)})
+			Path: file.Path, Format: w.Driver.Staging().Output(), Seed: seed})
 		if errors.Is(err, gallery.ErrRevoked) || errors.Is(err, gallery.ErrNotFound) {
 			if now := w.lookup(ctx); !now.unknown() && !now.release.Same(g.release) {
 				return errOutdated
@@ -100,7 +101,7 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		w.agent.update(func() { w.entry.Downloads = append(slices.DeleteFunc(w.entry.Downloads, file.samePath), file) })
 		w.sweep(wanted)
 	}
-	w.diskWasFull = false
+	w.diskWasFull, w.freeTried = false, 0
 	return nil
 }
 
@@ -177,15 +178,24 @@ func (w *worker) releaseSpace(g goal, err error) {
 	w.sweep(nil)
 }
 
+// minSpaceGain is by how much the free space must grow before a download that may share blocks is retried.
+const minSpaceGain = 16 << 20
+
 // requireSpace keeps retries from filling the disk again. The first attempt is not checked, because a file system may
-// compress.
-func (w *worker) requireSpace(disks []v1.Disk) error {
+// compress. A download that may share blocks with its seed needs an unknown amount, so it is retried whenever there is
+// more space than before.
+func (w *worker) requireSpace(disks []v1.Disk, seed Seed) error {
 	var needed int64
 	for _, d := range disks {
 		needed += d.Data
 	}
-	if space, err := hostfs.SpaceOf(w.stagingDir()); w.diskWasFull && err == nil && space.Free < needed {
-		return fmt.Errorf("%s needs %s: %w", w.stagingDir(), display.Size(needed), syscall.ENOSPC)
+	if seed.Path != "" && hostfs.CloneAlignment(w.stagingDir()) > 0 {
+		needed = min(needed, w.freeTried+minSpaceGain)
 	}
+	space, err := hostfs.SpaceOf(w.stagingDir())
+	if w.diskWasFull && err == nil && space.Free < needed {
+		return fmt.Errorf("%s needs at least %s: %w", w.stagingDir(), display.Size(needed), syscall.ENOSPC)
+	}
+	w.freeTried = max(w.freeTried, space.Free)
 	return nil
 }

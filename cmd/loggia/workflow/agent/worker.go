@@ -44,6 +44,7 @@ type worker struct {
 	wake         chan struct{}
 	disconnected atomic.Bool // it waits for the cluster, so that any successful report wakes it
 	diskWasFull  bool
+	freeTried    int64           // the most free space with which a download has started since the last complete one
 	inUse        map[string]bool // the objects that were logged as in use
 	attempts
 }
