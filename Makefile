@@ -44,7 +44,7 @@ FUZZSEED  ?=
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta bench-regions profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser bench-console bench-feeds bench-fleet
+.PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser bench-console bench-feeds bench-fleet bench-clone
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -238,6 +238,12 @@ bench-delta: build ## bytes, time and memory of delta compression, compared with
 	@scripts/images.sh - v1 v2 v2b
 	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
 	@$(GO) run ./testing/bench/delta -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/delta $(ARGS)
+
+bench-clone: build ## new disk space and time of a seeded pull on XFS, compared with the last release (root)
+	@scripts/setup.sh demo test
+	@scripts/images.sh - v1 v2 v2b
+	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
+	@$(GO) run ./testing/bench/clone -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/clone $(ARGS)
 
 bench-fleet: build ## 1,000 simulated agents on three nodes, and the deltas for 20 real ones
 	@$(if $(findstring -mib,$(ARGS))$(findstring -real 0,$(ARGS)),true,scripts/setup.sh demo && scripts/images.sh - v1 v2 v2b)
