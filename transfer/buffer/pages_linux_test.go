@@ -6,7 +6,6 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-	"time"
 	"unsafe"
 )
 
@@ -31,10 +30,10 @@ func wantsHugePages(t *testing.T, address uintptr) bool {
 func TestCollectedBufferWithdrawsHugePages(t *testing.T) {
 	middle := uintptr(unsafe.Pointer(&allocate(4 * hugePage)[2*hugePage]))
 	for collections := 0; wantsHugePages(t, middle); collections++ {
-		if collections == 1000 {
+		if collections == 10_000 {
 			t.Fatal("the freed memory still requests huge pages")
 		}
 		runtime.GC()
-		time.Sleep(10 * time.Millisecond) // cleanups run in another goroutine
+		runtime.Gosched() // cleanups run in another goroutine
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"loggia/testing/harness/bubble"
 )
 
 // fakeRuntime stands in for the Go runtime, whose limit applies to the whole test process.
@@ -34,7 +36,7 @@ func (r *fakeRuntime) expect(t *testing.T, needed, want int64) {
 }
 
 func TestClientLimitFollowsNeed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		r := start(t, math.MaxInt64)
 		r.expect(t, 10<<20, clientLimit)
 		r.expect(t, 300<<20, 300<<20)
@@ -43,7 +45,7 @@ func TestClientLimitFollowsNeed(t *testing.T) {
 }
 
 func TestOtherLimitsAreKept(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		start(t, 1<<30).expect(t, 2<<30, 1<<30) // GOMEMLIMIT
 		server := start(t, math.MaxInt64)
 		server.limit.Store(208 << 20)
