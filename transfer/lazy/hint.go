@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"sync"
-
-	"loggia/gallery"
 )
 
 // A hint lists chunks in the order of their first read. It numbers the chunks of the manifest from 0, without holes, so
@@ -45,19 +43,19 @@ func (r *recording) add(first int, extents []extent) {
 }
 
 // Hint returns the recording for Prefetch, and the guest bytes that it covers. It omits the last reads if it would
-// exceed gallery.MaxBootHint.
-func (d *Disk) Hint() (hint []byte, data int64) {
+// exceed limit bytes.
+func (d *Disk) Hint(limit int) (hint []byte, data int64) {
 	d.recording.mu.Lock()
 	defer d.recording.mu.Unlock()
-	hint, count := encodeHint(d.recording.order)
+	hint, count := encodeHint(d.recording.order, limit)
 	for _, n := range d.recording.order[:count] {
 		data += int64(d.extents[n].Length)
 	}
 	return hint, data
 }
 
-// encodeHint returns a hint of the first count chunks of order.
-func encodeHint(order []int) (hint []byte, count int) {
+// encodeHint returns a hint of the first count chunks of order, as many as fit in limit bytes.
+func encodeHint(order []int, limit int) (hint []byte, count int) {
 	hint = []byte{hintFormat}
 	for end := 0; count < len(order); {
 		start, length := order[count], 1
@@ -65,7 +63,7 @@ func encodeHint(order []int) (hint []byte, count int) {
 			length++
 		}
 		longer := binary.AppendUvarint(binary.AppendVarint(hint, int64(start-end)), uint64(length))
-		if len(longer) > gallery.MaxBootHint {
+		if len(longer) > limit {
 			break
 		}
 		hint, end, count = longer, start+length, count+length
@@ -75,7 +73,7 @@ func encodeHint(order []int) (hint []byte, count int) {
 
 // decodeHint reads an untrusted hint for a disk with the given number of chunks. No chunk may occur twice.
 func decodeHint(hint []byte, chunks int) (order []int, _ error) {
-	if len(hint) == 0 || len(hint) > gallery.MaxBootHint || hint[0] != hintFormat {
+	if len(hint) == 0 || hint[0] != hintFormat {
 		return nil, errBadHint
 	}
 	seen := make([]bool, chunks)

@@ -10,19 +10,20 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"loggia/gallery"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"
 )
 
+const hintLimit = 1000
+
 func hintOfAll(d *Disk) []byte {
 	order := make([]int, len(d.extents))
 	for i := range order {
 		order[i] = i
 	}
-	hint, _ := encodeHint(order)
+	hint, _ := encodeHint(order, hintLimit)
 	return hint
 }
 
@@ -41,7 +42,7 @@ func TestPrefetchedBootNeedsNoSource(t *testing.T) {
 	cold := s.open(t, t.TempDir(), 32*mib)
 	cold.Record()
 	boot(cold)
-	hint, data := cold.Hint()
+	hint, data := cold.Hint(hintLimit)
 	order, err := decodeHint(hint, len(cold.extents))
 	if must(t, err); order[0] != cold.extentAt(7*mib) || data < mib+300_000 || data > 2*mib {
 		t.Errorf("recorded %d bytes in the order %v", data, order)
@@ -52,7 +53,7 @@ func TestPrefetchedBootNeedsNoSource(t *testing.T) {
 	must(t, warm.Prefetch(t.Context(), hintOfAll(warm)))
 	must(t, warm.Fill(t.Context()))
 	boot(warm)
-	if again, _ := warm.Hint(); !slices.Equal(again, hint) {
+	if again, _ := warm.Hint(hintLimit); !slices.Equal(again, hint) {
 		t.Errorf("with a warm cache the hint is %v, want %v", again, hint)
 	}
 
@@ -144,9 +145,9 @@ func TestPrefetchGivesWayToReadsAndCannotFailThem(t *testing.T) {
 
 func TestHintKeepsTheFirstReadsThatFit(t *testing.T) {
 	order := servetest.Random(t).Perm(100_000)
-	hint, count := encodeHint(order)
+	hint, count := encodeHint(order, hintLimit)
 	got, err := decodeHint(hint, len(order))
-	if must(t, err); count < gallery.MaxBootHint/5 || !slices.Equal(got, order[:count]) {
+	if must(t, err); len(hint) > hintLimit || count < hintLimit/5 || !slices.Equal(got, order[:count]) {
 		t.Errorf("%d bytes hold %d chunks, and %d are decoded", len(hint), count, len(got))
 	}
 }
@@ -165,7 +166,7 @@ func FuzzDecodeHint(f *testing.F) {
 		if len(order) > chunks || slices.ContainsFunc(order, func(n int) bool { return n < 0 || n >= chunks }) {
 			t.Fatalf("decoded %v", order)
 		}
-		encoded, _ := encodeHint(order)
+		encoded, _ := encodeHint(order, hintLimit)
 		if again, err := decodeHint(encoded, chunks); err != nil || !slices.Equal(again, order) {
 			t.Errorf("%v became %v: %v", order, again, err)
 		}

@@ -41,7 +41,7 @@ func (b bootHint) checkWritable(ctx context.Context) error {
 
 // save stores the disk's recording. It runs after ctx has ended.
 func (b bootHint) save(ctx context.Context, disk *lazy.Disk) error {
-	order, data := disk.Hint()
+	order, data := disk.Hint(gallery.MaxBootHint)
 	if data < minRecording {
 		return fmt.Errorf("--record: no hint was saved, because only %s of data was read and a hint needs %s; "+
 			"boot a VM before you stop the command", display.Size(data), display.Size(minRecording))
