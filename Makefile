@@ -280,10 +280,11 @@ bench-scale: build ## read throughput with 1 to 8 replicas, 1,000 readers, and f
 bench-activity: build ## memory and query time with 1,000,000 activity events
 	@$(GO) run ./testing/bench/activity -loggia $(LOGGIA_BIN) $(ARGS)
 
-bench-boot: build ## boot Debian over NBD, compared with a local file, a pull and nginx (root)
+bench-boot: build ## boot Debian over NBD with a boot hint, compared with a local file and the last release (root)
 	@scripts/setup.sh demo boot
 	@scripts/images.sh - boot
-	@$(GO) run ./testing/bench/boot -loggia $(LOGGIA_BIN) -image $(LOGGIA_IMAGES)/boot.raw $(ARGS)
+	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
+	@$(GO) run ./testing/bench/boot -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -image $(LOGGIA_IMAGES)/boot.raw $(ARGS)
 
 bench-pageblob: build ## peak memory of a node during a 4 GiB page-blob upload
 	@$(GO) run ./testing/bench/pageblob -loggia $(LOGGIA_BIN) $(ARGS)
