@@ -48,6 +48,7 @@ const (
 	singleNode                   // a node, by chunk id
 	writtenPack                  // a node pack as it was written, by pack id
 	readWindow                   // a range of a node pack as read from the store; not verified
+	pooledFrame                  // like plainFrame, but its buffer is reused after eviction, so only borrow may read it
 )
 
 type cached struct {
@@ -73,6 +74,18 @@ func (c *NodeCache) get(k cacheKey) cached {
 	return *e.Value.(*cached)
 }
 
+// borrow calls use with the bytes of k, during which they are not evicted. It reports whether k is cached.
+func (c *NodeCache) borrow(k cacheKey, use func([]byte)) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e, ok := c.held[k]
+	if ok {
+		c.recent.MoveToFront(e)
+		use(e.Value.(*cached).b)
+	}
+	return ok
+}
+
 // put adds or replaces an entry. The newest entry is never evicted, even if it exceeds the limit.
 func (c *NodeCache) put(x cached) {
 	c.mu.Lock()
@@ -81,7 +94,7 @@ func (c *NodeCache) put(x cached) {
 		c.drop(e)
 	}
 	c.held[x.key] = c.recent.PushFront(&x)
-	c.size += len(x.b)
+	c.size += cap(x.b)
 	for c.size > c.limit && c.recent.Len() > 1 {
 		c.drop(c.recent.Back())
 	}
@@ -91,7 +104,10 @@ func (c *NodeCache) put(x cached) {
 func (c *NodeCache) drop(e *list.Element) {
 	x := c.recent.Remove(e).(*cached)
 	delete(c.held, x.key)
-	c.size -= len(x.b)
+	c.size -= cap(x.b)
+	if x.key.kind == pooledFrame {
+		plainFrames.Put(&x.b)
+	}
 }
 
 // within returns the n bytes at pack offset off, or nil if x does not cover all of them.

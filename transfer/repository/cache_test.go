@@ -135,7 +135,7 @@ func TestNodeCacheIsShared(t *testing.T) {
 		}
 		sum := 0
 		for _, e := range c.held {
-			sum += len(e.Value.(*cached).b)
+			sum += cap(e.Value.(*cached).b)
 		}
 		if sum != c.size || sum > limit || len(c.held) != c.recent.Len() {
 			t.Fatalf("%d bytes held, %d counted, limit %d", sum, c.size, limit)

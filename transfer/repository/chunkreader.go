@@ -9,6 +9,7 @@ import (
 
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
+	"loggia/transfer/frame"
 	"loggia/transfer/index"
 )
 
@@ -19,10 +20,13 @@ const parallelFrameReads = 4
 // chunks while it receives: two nodes that send to each other would each wait for the other's pool.
 var storedFrames = sync.Pool{New: func() any { return new([]byte) }}
 
+// plainFrames holds the buffers of decompressed frames that no cache has.
+var plainFrames = sync.Pool{New: func() any { return new([]byte) }}
+
 // ChunkReader reads scattered chunks of a view, and is safe for concurrent use.
 type ChunkReader struct {
 	View   *View
-	Frames *NodeCache // keeps decompressed frames; a few MiB save most reads
+	Frames *NodeCache // keeps decompressed frames; a few MiB save most reads; may be nil
 }
 
 // ReadChunks fills dst with the chunks, one after the other. It verifies the frames, but not each chunk. It returns
@@ -51,37 +55,45 @@ func (c ChunkReader) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byt
 	g.SetLimit(parallelFrameReads)
 	for _, loc := range frames {
 		g.Go(func() error {
-			plain, err := c.frame(ctx, loc)
-			if err != nil {
-				return err
-			}
-			for _, p := range parts[loc.FrameID] {
-				if int64(p.offset)+int64(len(p.dst)) > int64(len(plain)) {
-					return fmt.Errorf("%w: frame %s is shorter than its chunks", ErrDamaged, loc.FrameID.Short())
+			return c.withFrame(ctx, loc, func(plain []byte) error {
+				for _, p := range parts[loc.FrameID] {
+					if int64(p.offset)+int64(len(p.dst)) > int64(len(plain)) {
+						return fmt.Errorf("%w: frame %s is shorter than its chunks", ErrDamaged, loc.FrameID.Short())
+					}
+					copy(p.dst, plain[p.offset:])
 				}
-				copy(p.dst, plain[p.offset:])
-			}
-			return nil
+				return nil
+			})
 		})
 	}
 	return g.Wait()
 }
 
-func (c ChunkReader) frame(ctx context.Context, loc index.Location) ([]byte, error) {
-	key := c.View.cacheKey(plainFrame, loc.FrameID)
-	if plain := c.Frames.get(key).b; plain != nil {
-		return plain, nil
+// withFrame calls use with a decompressed frame, which it must not keep.
+func (c ChunkReader) withFrame(ctx context.Context, loc index.Location, use func(plain []byte) error) (err error) {
+	key := c.View.cacheKey(pooledFrame, loc.FrameID)
+	if c.Frames != nil && c.Frames.borrow(key, func(plain []byte) { err = use(plain) }) {
+		return err
 	}
-	buf := storedFrames.Get().(*[]byte)
-	defer storedFrames.Put(buf)
-	stored, err := c.View.ReadFrame(ctx, loc, *buf)
+	stored, plain := storedFrames.Get().(*[]byte), *plainFrames.Get().(*[]byte)
+	defer storedFrames.Put(stored)
+	if *stored, err = c.View.ReadFrame(ctx, loc, *stored); err != nil {
+		return err
+	}
+	dec, err := c.View.DecoderFor(ctx, *stored)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	*buf = stored
-	plain, err := c.View.unpack(ctx, loc, stored)
-	if err == nil {
+	if cap(plain) < int(loc.FramePlain)+frame.Slack { // a size that also fits most other frames
+		plain = make([]byte, 0, frame.DefaultTarget+frame.DefaultTarget/8)
+	}
+	if plain, err = frame.Decode(plain[:0], *stored, dec); err != nil {
+		return fmt.Errorf("%w: frame %s: %w", ErrDamaged, loc.FrameID.Short(), err)
+	}
+	if err = use(plain); c.Frames != nil {
 		c.Frames.put(cached{key: key, b: plain})
+	} else {
+		plainFrames.Put(&plain)
 	}
-	return plain, err
+	return err
 }
