@@ -8,6 +8,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"sync"
 	"testing"
 
 	"loggia/internal/digest"
@@ -97,6 +98,53 @@ func walk(t testing.TB, d delta.Disk, fn func(ref chunk.Ref, offset int64)) {
 	if err != nil {
 		t.Fatal(err)
 	}
+}
+
+func TestDissimilarChunksAreNotEncoded(t *testing.T) {
+	ctx, random := t.Context(), servetest.Random(t)
+	v1 := servetest.Solid(random, 1<<20)
+	p := publishPair(t, v1, servetest.Solid(random, 1<<20), servetest.Params())
+	index := must(delta.NewIndex(ctx, p.base, p.target, must(delta.Windows(ctx, p.base, p.target))[0]))
+	if err := index.Step(ctx, p.chunks); err != nil || !index.Complete() {
+		t.Fatalf("the index is incomplete: %v", err)
+	}
+	encoder := delta.Encoder{MinSimilarity: 0.5}
+	for fromBase, want := range map[int]bool{0: false, 64 << 10: false, 448 << 10: true} {
+		plain := servetest.Solid(random, 512<<10)
+		copy(plain[1:], v1[:fromBase])
+		encoded := must(encoder.Encode(ctx, nil, index, p.chunks, []chunk.Ref{{Length: uint32(len(plain))}}, plain))
+		if delta.Is(encoded) != want {
+			t.Errorf("%d bytes from the base: a delta of %d bytes", fromBase, len(encoded))
+		}
+	}
+}
+
+// With room for one frame, buffers are evicted and reused while other readers copy chunks.
+func TestConcurrentReadsShareFrameBuffers(t *testing.T) {
+	v1 := servetest.Solid(servetest.Random(t), 2<<20)
+	p := publishPair(t, v1, v1, servetest.Params())
+	var refs []chunk.Ref
+	walk(t, p.base, func(ref chunk.Ref, _ int64) { refs = append(refs, ref) })
+	var readers sync.WaitGroup
+	small := repository.NewNodeCache(1)
+	for _, frames := range []*repository.NodeCache{small, small, small, nil} {
+		readers.Go(func() {
+			rest := []byte(v1)
+			for part := range slices.Chunk(refs, len(refs)/20+1) {
+				size := 0
+				for _, ref := range part {
+					size += int(ref.Length)
+				}
+				got := make([]byte, size)
+				err := repository.ChunkReader{View: p.chunks.View, Frames: frames}.ReadChunks(t.Context(), part, got)
+				if err != nil || !bytes.Equal(got, rest[:size]) {
+					t.Errorf("wrong bytes at %d: %v", len(v1)-len(rest), err)
+				}
+				rest = rest[size:]
+			}
+		})
+	}
+	readers.Wait()
 }
 
 func TestRoundTripFromRepositoryAndFile(t *testing.T) {

@@ -8,8 +8,12 @@ import (
 	"loggia/transfer/codec"
 )
 
-// Encoder makes deltas. It holds about 8 MiB and is not safe for concurrent use. The zero value is ready to use.
+// Encoder makes deltas. It holds up to 7 MiB and is not safe for concurrent use. The zero value is ready to use.
 type Encoder struct {
+	// MinSimilarity, from 0 to 1, is the estimated fraction of the chunks' content that the base must have. Below it,
+	// Encode appends nothing.
+	MinSimilarity float64
+
 	zstd       codec.DictionaryEncoder
 	dictionary []byte
 }
@@ -21,7 +25,10 @@ func (e *Encoder) Encode(ctx context.Context, dst []byte, index *Index, base Rea
 	if len(plain) == 0 || len(plain) > MaxPlain || totalLength(refs) != int64(len(plain)) {
 		return nil, fmt.Errorf("%w: %d bytes for chunks of %d bytes", ErrLimit, len(plain), totalLength(refs))
 	}
-	similar := index.similar(refs, plain)
+	similar, common := index.similar(plain)
+	if float64(common) < e.MinSimilarity*float64(len(plain)) {
+		return dst, nil
+	}
 	if e.dictionary, err = readDictionary(ctx, e.dictionary, base, similar); err != nil {
 		return nil, err
 	}

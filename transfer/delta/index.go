@@ -18,10 +18,13 @@ const (
 	// stepBytes is how much of the base one call of Index.Step reads.
 	stepBytes = 4 << 20
 
-	// A run of base chunks, at most maxGap positions apart, must share minShared fingerprints with a delta's chunks.
-	// For a rebuilt Debian image, 4 instead of 1 halves the CPU time and costs no bytes.
-	minShared = 4
+	// A base chunk matches if a delta's chunks have minMatch of its fingerprints: a single one is usually boilerplate.
+	// A run of matches, at most maxGap positions apart, must have minShared in all. Up to maxFill chunks between two
+	// matches are added, because they hold what the sketches missed.
+	minMatch  = 2
+	minShared = 6
 	maxGap    = 8
+	maxFill   = 3
 )
 
 // Index finds the chunks of a base that resemble new chunks. It covers the chunks of one window that the target disk no
@@ -29,6 +32,7 @@ const (
 type Index struct {
 	chunks   []chunk.Ref // in disk order
 	entries  []uint64    // fingerprint<<numberBits | position in chunks; sorted once complete
+	filter   []byte      // a bit for each fingerprint, by filterBit; saves most searches in entries
 	sketched int         // number of chunks processed so far
 	buf      []byte
 }
@@ -58,7 +62,7 @@ func (x *Index) Step(ctx context.Context, base Reader) error {
 	if err := baseError(ctx, base.ReadChunks(ctx, x.chunks[x.sketched:end], x.buf)); err != nil {
 		return err
 	}
-	var scratch [sketchSize + 1]uint64
+	var scratch [sketchSize]uint64
 	for data := x.buf; x.sketched < end; x.sketched++ {
 		n := x.chunks[x.sketched].Length
 		for _, fingerprint := range sketch(&scratch, data[:n]) {
@@ -70,25 +74,39 @@ func (x *Index) Step(ctx context.Context, base Reader) error {
 		slices.Sort(x.entries)
 		x.entries = slices.CompactFunc(x.entries, func(a, b uint64) bool { return a>>numberBits == b>>numberBits })
 		x.buf = nil
+		x.buildFilter()
 	}
 	return nil
 }
 
-// similar returns the base chunks that share a fingerprint with one of the chunks, in disk order. If they exceed the
-// limits of a delta, those that share the most are kept.
-func (x *Index) similar(refs []chunk.Ref, plain []byte) []chunk.Ref {
-	shared := map[uint64]int{}
-	var scratch [sketchSize + 1]uint64
-	for _, ref := range refs {
-		for _, fingerprint := range sketch(&scratch, plain[:ref.Length]) {
-			i, _ := slices.BinarySearch(x.entries, fingerprint<<numberBits)
-			if i < len(x.entries) && x.entries[i]>>numberBits == fingerprint {
-				shared[x.entries[i]&numberMask]++
-			}
-		}
-		plain = plain[ref.Length:]
+func (x *Index) buildFilter() {
+	x.filter = make([]byte, len(x.entries)/2+1)
+	for _, e := range x.entries {
+		i, bit := x.filterBit(e >> numberBits)
+		x.filter[i] |= bit
 	}
-	dropIsolated(shared)
+}
+
+func (x *Index) filterBit(fingerprint uint64) (i uint64, bit byte) {
+	return fingerprint * uint64(len(x.filter)) >> fingerprintBits, 1 << (fingerprint % 8)
+}
+
+// similar returns, in disk order, the base chunks of which plain has a fingerprint. If they exceed the limits of a
+// delta, those that share the most are kept. It also estimates how many of their bytes plain has.
+func (x *Index) similar(plain []byte) (_ []chunk.Ref, common int) {
+	shared, found := map[uint64]int{}, map[int]bool{}
+	for fingerprint, n := nextSample(plain); n > 0 && len(x.entries) > 0; fingerprint, n = nextSample(plain) {
+		plain = plain[n:]
+		if i, bit := x.filterBit(fingerprint); x.filter[i]&bit == 0 {
+			continue
+		}
+		i, _ := slices.BinarySearch(x.entries, fingerprint<<numberBits)
+		if i < len(x.entries) && x.entries[i]>>numberBits == fingerprint && !found[i] {
+			shared[x.entries[i]&numberMask]++
+			found[i] = true
+		}
+	}
+	selectRuns(shared)
 	best := slices.SortedFunc(maps.Keys(shared), func(a, b uint64) int {
 		return cmp.Or(cmp.Compare(shared[b], shared[a]), cmp.Compare(a, b))
 	})
@@ -103,21 +121,27 @@ func (x *Index) similar(refs []chunk.Ref, plain []byte) []chunk.Ref {
 	out := make([]chunk.Ref, len(best))
 	for i, number := range best {
 		out[i] = x.chunks[number]
+		common += shared[number] * int(out[i].Length) / sketchSize
 	}
-	return out
+	return out, common
 }
 
-// dropIsolated removes weak matches that have no neighbors. Each would make both sides read and decompress a whole
-// frame of the base to save a few bytes.
-func dropIsolated(shared map[uint64]int) {
+// selectRuns removes weak matches that have no neighbors. Each would make both sides read and decompress a whole
+// frame of the base to save a few bytes. It fills the short gaps of the other runs.
+func selectRuns(shared map[uint64]int) {
+	maps.DeleteFunc(shared, func(_ uint64, n int) bool { return n < minMatch })
 	for rest := slices.Sorted(maps.Keys(shared)); len(rest) > 0; {
 		n, sum := 1, shared[rest[0]]
 		for ; n < len(rest) && rest[n]-rest[n-1] <= maxGap; n++ {
 			sum += shared[rest[n]]
 		}
-		if sum < minShared {
-			for _, number := range rest[:n] {
+		for i, number := range rest[:n] {
+			if sum < minShared {
 				delete(shared, number)
+			} else if i > 0 && number-rest[i-1] <= maxFill+1 {
+				for between := rest[i-1] + 1; between < number; between++ {
+					shared[between] = 0
+				}
 			}
 		}
 		rest = rest[n:]
@@ -129,7 +153,7 @@ func (x *Index) MarshalBinary() ([]byte, error) {
 	if !x.Complete() {
 		return nil, fmt.Errorf("the index covers only %d of %d chunks", x.sketched, len(x.chunks))
 	}
-	b := make([]byte, 0, 4+len(x.chunks)*refSize+len(x.entries)*8)
+	b := make([]byte, 0, 4+len(x.chunks)*refSize+len(x.entries)*8+64) // with room to encrypt it in place
 	b = appendRefs(binary.LittleEndian.AppendUint32(b, uint32(len(x.chunks))), x.chunks)
 	for _, e := range x.entries {
 		b = binary.LittleEndian.AppendUint64(b, e)
@@ -150,5 +174,6 @@ func (x *Index) UnmarshalBinary(b []byte) error {
 		}
 	}
 	*x = Index{chunks: chunks, entries: entries, sketched: len(chunks)}
+	x.buildFilter()
 	return nil
 }

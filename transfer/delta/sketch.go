@@ -5,7 +5,8 @@ import "slices"
 // Sketches only guide the encoder. They are not part of the format and may change.
 const (
 	sketchSize      = 8
-	sampleBits      = 7 // one window in 128 is sampled
+	windowBytes     = 32
+	sampleLimit     = 1 << (64 - 8) // lower hashes are sampled: one window in 256
 	fingerprintBits = 40
 )
 
@@ -20,23 +21,33 @@ var gear = func() (table [256]uint64) {
 	return table
 }()
 
-// sketch returns the smallest distinct fingerprints of a chunk's 32-byte windows, in buf. Two chunks share about the
-// same fraction of their sketches as of their content.
-func sketch(buf *[sketchSize + 1]uint64, data []byte) []uint64 {
-	smallest := buf[:0]
-	var hash uint64
-	for _, b := range data {
-		if hash = hash<<2 + gear[b]; hash>>(64-sampleBits) != 0 {
-			continue
-		}
-		fingerprint := hash * 0x9e3779b97f4a7c15 >> (64 - fingerprintBits)
-		if len(smallest) == sketchSize && fingerprint >= smallest[sketchSize-1] {
-			continue
-		}
-		if i, found := slices.BinarySearch(smallest, fingerprint); !found {
-			smallest = slices.Insert(smallest, i, fingerprint)
-			smallest = smallest[:min(len(smallest), sketchSize)]
+// sketch returns the fingerprints of up to 8 windows of a chunk, in buf: the first sampled one in each eighth. So it
+// reads only a small part of a chunk, and other data has about the same fraction of the sketch as of the content.
+func sketch(buf *[sketchSize]uint64, data []byte) []uint64 {
+	found := buf[:0]
+	// A chunk that is short or mostly zeros needs a second pass, which skips nothing.
+	for _, stride := range []int{len(data) / sketchSize, 0} {
+		for at := 0; len(found) < sketchSize; at = max(at, len(found)*stride) {
+			fingerprint, n := nextSample(data[at:])
+			if at += n; n == 0 {
+				break
+			}
+			if !slices.Contains(found, fingerprint) {
+				found = append(found, fingerprint)
+			}
 		}
 	}
-	return smallest
+	return found
+}
+
+// nextSample returns the fingerprint and the end of the first sampled window, or zeros. Whether a window is sampled
+// depends only on its bytes.
+func nextSample(data []byte) (fingerprint uint64, end int) {
+	var hash uint64
+	for i, b := range data {
+		if hash = hash<<2 + gear[b]; hash < sampleLimit && i >= windowBytes-1 {
+			return hash * 0x9e3779b97f4a7c15 >> (64 - fingerprintBits), i + 1
+		}
+	}
+	return 0, 0
 }

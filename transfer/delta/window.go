@@ -84,7 +84,7 @@ func changedSpans(ctx context.Context, base, target Disk, w Window, fn func(span
 
 // replaced lists, in disk order, the chunks that the base has in the changed spans of w and the target does not.
 func replaced(ctx context.Context, base, target Disk, w Window) (refs []chunk.Ref, err error) {
-	seen := map[uint64]struct{}{} // keyed by id prefix; a collision only loses a candidate
+	seen := map[uint32]struct{}{} // keyed by id prefix; a collision only loses a candidate
 	visit := func(d Disk, ref manifest.SpanRef, collect bool) error {
 		if ref.ID.IsZero() {
 			return nil
@@ -94,7 +94,7 @@ func replaced(ctx context.Context, base, target Disk, w Window) (refs []chunk.Re
 			return err
 		}
 		for _, e := range leaf.Entries {
-			key := binary.LittleEndian.Uint64(e.ID[:])
+			key := binary.LittleEndian.Uint32(e.ID[:])
 			if _, ok := seen[key]; ok || e.Hole() || len(seen) == 2*windowChunks {
 				continue
 			}

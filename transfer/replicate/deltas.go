@@ -2,6 +2,7 @@ package replicate
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"loggia/internal/deltapolicy"
@@ -38,6 +39,9 @@ const (
 	// deltaGrace is how long a request for deltas is never overdue: its source may be indexing the base.
 	deltaGrace = 30 * time.Second
 )
+
+// rebuiltFrames holds the buffers in which decoded deltas are compressed.
+var rebuiltFrames = sync.Pool{New: func() any { return new([]byte) }}
 
 // deltas is the receiving side of delta compression in one run.
 type deltas struct {
@@ -112,7 +116,9 @@ func (d *deltas) begin(ctx context.Context, f *request) (_ context.Context, fetc
 // receive passes a delta on as a frame, or adds its chunks to undecoded. A bad delta does not count against its
 // source, because the fault may lie with the target's copy of the base.
 func (d *deltas) receive(ctx context.Context, f *request, a Arrived, undecoded map[chunk.ID]bool, fn func([]Arrived) error) (saved int, err error) {
-	stored, err := d.rebuild(ctx, a)
+	buf := rebuiltFrames.Get().(*[]byte)
+	defer rebuiltFrames.Put(buf)
+	stored, err := d.rebuild(ctx, (*buf)[:0], a)
 	if ctx.Err() != nil {
 		return 0, ctx.Err()
 	}
@@ -128,14 +134,14 @@ func (d *deltas) receive(ctx context.Context, f *request, a Arrived, undecoded m
 		d.meter.wasted(f.from, int64(len(a.Stored)))
 		return -len(a.Stored), nil
 	}
-	saved = len(stored) - len(a.Stored)
+	*buf, saved = stored, len(stored)-len(a.Stored)
 	if d.Decoded != nil {
 		d.Decoded(a.Refs, a.Stored, saved)
 	}
 	return saved, fn([]Arrived{{Stored: stored, Refs: a.Refs, saved: saved}})
 }
 
-func (d *deltas) rebuild(ctx context.Context, a Arrived) ([]byte, error) {
+func (d *deltas) rebuild(ctx context.Context, dst []byte, a Arrived) ([]byte, error) {
 	select {
 	case decoder := <-d.decoders:
 		defer func() { d.decoders <- decoder }()
@@ -143,7 +149,7 @@ func (d *deltas) rebuild(ctx context.Context, a Arrived) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		stored, _, err := frame.Encode(nil, plain, d.Encoder)
+		stored, _, err := frame.Encode(dst, plain, d.Encoder)
 		return stored, err
 	case <-ctx.Done():
 		return nil, ctx.Err()

@@ -83,11 +83,14 @@ func (c *cache) get(key digest.Digest) (value []byte, ok bool) {
 	return value, err == nil
 }
 
-func (c *cache) put(key digest.Digest, value []byte) {
+func (c *cache) put(key digest.Digest, value []byte) { c.putUsing(nil, key, value) }
+
+// putUsing is put that encrypts the value in buf, if that has room. buf may be value[:0].
+func (c *cache) putUsing(buf []byte, key digest.Digest, value []byte) {
 	if c.file == nil {
 		return
 	}
-	sealed := c.aead.Seal(nil, nil, value, key[:])
+	sealed := c.aead.Seal(buf, nil, value, key[:])
 	space := int64(max(len(sealed), minEntrySpace))
 	if space > c.size {
 		return

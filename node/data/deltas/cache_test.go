@@ -2,6 +2,7 @@ package deltas
 
 import (
 	"bytes"
+	"slices"
 	"testing"
 
 	"loggia/internal/digest"
@@ -17,7 +18,11 @@ func TestCacheIsBoundedAndEncrypted(t *testing.T) {
 	key := func(i int) digest.Digest { return digest.Of([]byte{byte(i)}) }
 	value := func(i int) []byte { return bytes.Repeat([]byte{'p', 'l', 'a', 'i', 'n', byte(i)}, i*150) }
 	for i := range count {
-		c.put(key(i), value(i))
+		if b := slices.Grow(value(i), 64); i%2 == 0 {
+			c.putUsing(b[:0], key(i), b)
+		} else {
+			c.put(key(i), b)
+		}
 		for j := range i + 1 {
 			got, ok := c.get(key(j))
 			if ok && !bytes.Equal(got, value(j)) || !ok && j == i || ok && j <= i-10 || ok != c.has(key(j)) {

@@ -24,8 +24,11 @@ import (
 )
 
 const (
-	// workers is how many deltas or index steps a node computes at once. Each encoder holds about 9 MiB.
+	// workers is how many deltas or index steps a node computes at once. Each encoder holds up to 9 MiB.
 	workers = 2
+	// minSimilarity is how much of a group the base must have. Below it, a delta saves too little for the CPU time of
+	// both sides.
+	minSimilarity = 0.05
 	// frameCacheBytes is the size of the cache of decompressed frames, for sending and receiving together.
 	frameCacheBytes = 12 << 20
 
@@ -106,7 +109,7 @@ func (e *Engine) use() *memory {
 	if e.memory == nil {
 		e.memory = &memory{frames: repository.NewNodeCache(frameCacheBytes), encoders: make(chan *encoder, workers)}
 		for range workers {
-			e.memory.encoders <- new(encoder)
+			e.memory.encoders <- &encoder{Encoder: delta.Encoder{MinSimilarity: minSimilarity}}
 		}
 	}
 	return e.memory

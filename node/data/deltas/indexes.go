@@ -144,7 +144,7 @@ func (s *sending) step(ctx context.Context, h *heldIndex, window delta.Window) (
 	}
 	b, err := h.index.MarshalBinary()
 	if err == nil {
-		cache.put(h.key, b)
+		cache.putUsing(b[:0], h.key, b)
 	}
 	return err
 }

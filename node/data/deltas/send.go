@@ -265,7 +265,8 @@ func (s *sending) compute(ctx context.Context, index *delta.Index, g group) ([]b
 	enc := <-encoders // there is one for each slot
 	defer func() { encoders <- enc }()
 	enc.plain = slices.Grow(enc.plain[:0], g.plain)[:g.plain]
-	if err := (chunkReader{e, s.View}).ReadChunks(ctx, g.refs, enc.plain); err != nil {
+	// The new frame is needed only once, so it bypasses the cache of frames.
+	if err := (repository.ChunkReader{View: s.View}).ReadChunks(ctx, g.refs, enc.plain); err != nil {
 		return nil, err
 	}
 	if enc.encoded, err = enc.Encode(ctx, enc.encoded[:0], index, chunkReader{e, s.BaseView}, g.refs, enc.plain); err != nil {
