@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 
 	"loggia/testing/bench/measure"
 )
@@ -11,15 +12,22 @@ import (
 // job is measured once with each binary.
 type job func(ctx context.Context, s sites) (result, error)
 
-// compare runs a job with the release and with the current binary in turn. It returns the ratios of the medians.
+// compare runs a job with the release and with the current binary in alternating order, and returns the ratios of the
+// medians. If mbit is 0, the link has no limit or latency, and deltas are forced on.
 func (b *bench) compare(ctx context.Context, dir, name string, mbit, repetitions int, run job) (bytes, time float64, err error) {
 	results := map[string][]result{}
+	programs := []struct{ name, binary string }{{current, b.loggia}, {released, b.baseline}}
+	link, config := fmt.Sprintf("at %d Mbit/s", mbit), ""
+	if mbit == 0 {
+		link, config = "on loopback", "deltas: {mode: always}\n"
+	}
 	for range repetitions {
-		for _, p := range []struct{ name, binary string }{{released, b.baseline}, {current, b.loggia}} {
-			err := withSites(ctx, dir, p.binary, mbit, "", func(s sites) error {
+		slices.Reverse(programs)
+		for _, p := range programs {
+			err := withSites(ctx, dir, p.binary, mbit, config, func(s sites) error {
 				r, err := run(ctx, s)
 				if err == nil {
-					r.Job, r.Program = fmt.Sprintf("%s at %d Mbit/s", name, mbit), p.name
+					r.Job, r.Program = name+" "+link, p.name
 					results[p.name] = append(results[p.name], r)
 					b.keep(r)
 				}
@@ -63,16 +71,17 @@ func (b *bench) seededPull(image string) job {
 	}
 }
 
+// The limits relative to the release, which has deltas too.
 const (
-	rebuildGoal = 0.6 // of the release's bytes
-	upgradeGoal = 0.45
+	bytesGoal = 1.02
+	timeGoal  = 1.1
 )
 
 func (b *bench) rebuild(ctx context.Context, dir string) error {
 	bytes, time, err := b.compare(ctx, dir, "replicate the rebuild", slowMbit, 1, b.replication("v2"))
 	if err == nil {
-		b.AtMost("rebuild: bytes relative to the release", bytes, rebuildGoal, "")
-		b.AtMost("rebuild: time at 20 Mbit/s relative to the release", time, 0.7, "")
+		b.AtMost("rebuild: bytes relative to the release", bytes, bytesGoal, "")
+		b.AtMost("rebuild: time at 20 Mbit/s relative to the release", time, timeGoal, "")
 	}
 	return err
 }
@@ -80,7 +89,7 @@ func (b *bench) rebuild(ctx context.Context, dir string) error {
 func (b *bench) upgrade(ctx context.Context, dir string) error {
 	bytes, _, err := b.compare(ctx, dir, "replicate the upgrade", slowMbit, 1, b.replication("v2b"))
 	if err == nil {
-		b.AtMost("in-place upgrade: bytes relative to the release", bytes, upgradeGoal, "")
+		b.AtMost("in-place upgrade: bytes relative to the release", bytes, bytesGoal, "")
 	}
 	return err
 }
@@ -88,7 +97,16 @@ func (b *bench) upgrade(ctx context.Context, dir string) error {
 func (b *bench) fast(ctx context.Context, dir string) error {
 	_, time, err := b.compare(ctx, dir, "replicate the rebuild", fastMbit, b.repetitions, b.replication("v2"))
 	if err == nil {
-		b.AtMost("rebuild: time at 1 Gbit/s relative to the release", time, 1.1, "")
+		b.AtMost("rebuild: time at 1 Gbit/s relative to the release", time, timeGoal, "")
+	}
+	return err
+}
+
+func (b *bench) loopback(ctx context.Context, dir string) error {
+	bytes, time, err := b.compare(ctx, dir, "replicate the rebuild", 0, b.repetitions, b.replication("v2"))
+	if err == nil {
+		b.AtMost("rebuild with deltas on loopback: time relative to the release", time, 0.6, "")
+		b.AtMost("rebuild with deltas on loopback: bytes relative to the release", bytes, bytesGoal, "")
 	}
 	return err
 }
@@ -96,7 +114,7 @@ func (b *bench) fast(ctx context.Context, dir string) error {
 func (b *bench) pullUpgrade(ctx context.Context, dir string) error {
 	bytes, _, err := b.compare(ctx, dir, "pull the upgrade", slowMbit, 1, b.seededPull("v2b"))
 	if err == nil {
-		b.AtMost("pull of the in-place upgrade: bytes relative to the release", bytes, upgradeGoal, "")
+		b.AtMost("pull of the in-place upgrade: bytes relative to the release", bytes, bytesGoal, "")
 	}
 	return err
 }
@@ -104,7 +122,7 @@ func (b *bench) pullUpgrade(ctx context.Context, dir string) error {
 func (b *bench) pullRebuild(ctx context.Context, dir string) error {
 	bytes, _, err := b.compare(ctx, dir, "pull the rebuild", slowMbit, 1, b.seededPull("v2"))
 	if err == nil {
-		b.AtMost("pull of the rebuild: bytes relative to the release", bytes, rebuildGoal, "")
+		b.AtMost("pull of the rebuild: bytes relative to the release", bytes, bytesGoal, "")
 	}
 	return err
 }

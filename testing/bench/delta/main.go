@@ -27,6 +27,7 @@ var rows = []row{
 	{name: "rebuild", run: (*bench).rebuild},
 	{name: "upgrade", run: (*bench).upgrade},
 	{name: "fast", run: (*bench).fast},
+	{name: "loopback", run: (*bench).loopback},
 	{name: "pull", run: (*bench).pullUpgrade},
 	{name: "pull-rebuild", run: (*bench).pullRebuild, optional: true},
 	{name: "bundle-upgrade", run: bundleRow("the upgrade", "v2b")},
@@ -68,7 +69,7 @@ func main() {
 	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
 	flag.StringVar(&b.baseline, "baseline", "bin/loggia-release", "the binary of the last release")
 	flag.StringVar(&b.images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1.raw, v2.raw and v2b.raw")
-	flag.IntVar(&b.repetitions, "repetitions", 3, "runs of each binary in the row fast")
+	flag.IntVar(&b.repetitions, "repetitions", 3, "runs of each binary in the rows fast and loopback")
 	out := flag.String("out", "bin/bench/delta", "directory of delta.json")
 	chosen := flag.String("rows", strings.Join(usual, ","), "rows to run, of "+strings.Join(all, ", "))
 	clusterlab.Main("delta", func(ctx context.Context) (err error) {
