@@ -63,6 +63,8 @@ var bugs = []bug{
 		right: "if err := w.await(ctx, sent); err != nil {", wrong: "if err := ctx.Err(); err != nil {"},
 	{name: "a pulled chunk is not checked", rule: "D10", file: "transfer/pull/fetch.go", pkg: "transfer/pull", tests: ".",
 		right: "if id != received[i] {", wrong: "if id.IsZero() {"},
+	{name: "cloned blocks are hashed from the seed", rule: "D10", file: "transfer/pull/seedextent.go", pkg: "transfer/pull", tests: "^TestCloning$",
+		right: "if !cloned {", wrong: "if cloned || !cloned {"},
 	{name: "a reader gets chunks without authorization", rule: "S2", file: "transfer/serve/tree.go", pkg: "transfer/serve", tests: ".",
 		right: "return !may(r.ID)", wrong: "return false"},
 	{name: "GC deletes data that an active claim is writing", rule: "D2", file: "transfer/collect/run.go", pkg: "transfer/collect", tests: ".",
