@@ -148,7 +148,8 @@ func (p *Port) accept(ctx context.Context) {
 func (p *Port) dispatch(ctx context.Context, c net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	t := tls.Server(p.withProxyHeader(c), p.serverConfig())
+	batching := &batchingConn{Conn: p.withProxyHeader(c)}
+	t := tls.Server(batching, p.serverConfig())
 	if err := t.HandshakeContext(ctx); err != nil {
 		p.o.Log.Debug("handshake failed", "from", c.RemoteAddr().String(), "error", err)
 		c.Close()
@@ -160,6 +161,8 @@ func (p *Port) dispatch(ctx context.Context, c net.Conn) {
 		q = p.raft
 	case ProtoPeer:
 		q = p.peers
+	case protoH2:
+		batching.enable()
 	}
 	if !q.enqueue(ctx, t) {
 		t.Close()

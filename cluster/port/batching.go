@@ -1,0 +1,89 @@
+package port
+
+import (
+	"net"
+	"sync"
+	"time"
+)
+
+const (
+	fullRecord   = 16 << 10 // a TLS record of the maximum size is longer than this
+	batchBytes   = 7 * fullRecord
+	batchDelay   = time.Millisecond
+	closeTimeout = 5 * time.Second // for the last batch
+)
+
+var batchBuffers = sync.Pool{New: func() any { return new([batchBytes + 2*fullRecord]byte) }}
+
+// batchingConn lies below TLS and joins the records of a bulk response into few system calls. HTTP/2 needs it: a DATA
+// frame of 16 KiB and its header make one full record and one of 9 bytes, and each would become a TCP segment.
+//
+// It holds back only full records and the one that follows, for at most batchDelay. A later Write returns their error.
+type batchingConn struct {
+	net.Conn
+
+	mu        sync.Mutex
+	enabled   bool
+	afterFull bool
+	buffer    *[batchBytes + 2*fullRecord]byte // nil if held is 0
+	held      int
+	timer     *time.Timer
+	err       error
+}
+
+func (c *batchingConn) enable() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.enabled = true
+}
+
+func (c *batchingConn) Write(p []byte) (int, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	full := len(p) > fullRecord
+	hold := c.enabled && (full || c.afterFull) && len(p) <= 2*fullRecord
+	if c.afterFull = full; !hold {
+		if c.flush(); c.err != nil {
+			return 0, c.err
+		}
+		return c.Conn.Write(p)
+	}
+	if c.buffer == nil {
+		c.buffer = batchBuffers.Get().(*[batchBytes + 2*fullRecord]byte)
+		c.timer = time.AfterFunc(batchDelay, func() {
+			c.mu.Lock()
+			defer c.mu.Unlock()
+			c.flush()
+		})
+	}
+	if c.held += copy(c.buffer[c.held:], p); c.held >= batchBytes {
+		c.flush()
+	}
+	if c.err != nil {
+		return 0, c.err
+	}
+	return len(p), nil
+}
+
+// flush is called with c.mu held.
+func (c *batchingConn) flush() {
+	if c.buffer == nil {
+		return
+	}
+	if c.timer.Stop(); c.err == nil {
+		_, c.err = c.Conn.Write(c.buffer[:c.held])
+	}
+	batchBuffers.Put(c.buffer)
+	c.buffer, c.held = nil, 0
+}
+
+// Close sends what is held back, unless a write is in progress, which it interrupts.
+func (c *batchingConn) Close() error {
+	if c.mu.TryLock() {
+		defer c.mu.Unlock()
+		if c.buffer != nil && c.SetWriteDeadline(time.Now().Add(closeTimeout)) == nil {
+			c.flush()
+		}
+	}
+	return c.Conn.Close()
+}
