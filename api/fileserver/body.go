@@ -1,9 +1,12 @@
 package fileserver
 
 import (
+	"cmp"
 	"io"
 	"net/http"
 	"strconv"
+	"sync"
+	"time"
 
 	"loggia/api/respond"
 )
@@ -13,7 +16,7 @@ type bodyWriter struct {
 	http.ResponseWriter
 	download *Download
 	encoding string
-	buffer   []byte
+	file     *io.SectionReader // http.ServeContent seeks to the start of the range
 	readErr  error
 }
 
@@ -28,51 +31,78 @@ func (w *bodyWriter) WriteHeader(status int) {
 }
 
 // ReadFrom implements io.ReaderFrom. http.ServeContent ignores its results.
-func (w *bodyWriter) ReadFrom(body io.Reader) (int64, error) {
+func (w *bodyWriter) ReadFrom(io.Reader) (int64, error) {
 	out := &smallWrites{next: respond.Stream(w.ResponseWriter)}
 	var err error
 	switch w.encoding {
 	case "zstd":
 		err = w.sendZstd(out)
 	case "gzip":
-		err = w.sendGzip(out, body)
+		err = w.sendGzip(out)
 	default:
 		var length int64
 		if length, err = strconv.ParseInt(w.Header().Get("Content-Length"), 10, 64); err == nil {
-			err = w.sendPlain(out, body, length)
+			err = w.sendPlain(out, length)
 		}
 	}
 	return out.sent, err
 }
 
-func (w *bodyWriter) sendPlain(out io.Writer, body io.Reader, length int64) error {
-	for length > 0 {
-		block, err := w.nextBlock(length)
-		if err != nil {
-			return err
-		}
-		if _, w.readErr = io.ReadFull(body, block); w.readErr != nil {
-			return w.readErr
-		}
-		if _, err := out.Write(block); err != nil {
-			return err
-		}
-		length -= int64(len(block))
-	}
-	return nil
+func (w *bodyWriter) sendPlain(out io.Writer, length int64) error {
+	read := func(p []byte, off int64) (int, []Frame, error) { return ReadPlain(w.file, p, off) }
+	return w.sendBlocks(length, read, func(b *block) error {
+		_, err := out.Write(b.buffer[:b.length])
+		return err
+	})
 }
 
-// nextBlock checks the access and returns the buffer for the next read, sized for the server's current load.
-func (w *bodyWriter) nextBlock(remaining int64) ([]byte, error) {
-	if w.readErr = w.download.check(); w.readErr != nil {
-		return nil, w.readErr
+// block is a buffer and the results of a FrameReader.
+type block struct {
+	buffer []byte
+	length int
+	frames []Frame
+	err    error
+}
+
+// sendBlocks reads length bytes and calls send for each block, after it has checked the access. If the buffer budget
+// allows it, the next block is read meanwhile.
+func (w *bodyWriter) sendBlocks(length int64, read FrameReader, send func(*block) error) error {
+	s := w.download.server
+	off, err := w.file.Seek(0, io.SeekCurrent)
+	end := off + length
+	load := func(b *block, off int64) {
+		limit := s.bufferSize()
+		size := min(limit, end-off)
+		if held := int64(cap(b.buffer)); held < size || held > limit {
+			b.buffer = make([]byte, size)
+		}
+		b.length, b.frames, b.err = read(b.buffer[:size], off)
 	}
-	limit := w.download.server.bufferSize()
-	size := min(limit, remaining)
-	if held := int64(len(w.buffer)); held < size || held > limit {
-		w.buffer = make([]byte, size)
+	var reading sync.WaitGroup
+	defer reading.Wait()
+	defer s.convoys.leave(w)
+	current, next := new(block), new(block)
+	for ahead := false; off < end && err == nil; {
+		began := time.Now()
+		if reading.Wait(); ahead {
+			current, next = next, current
+		} else {
+			load(current, off)
+		}
+		if w.readErr = cmp.Or(w.download.check(), current.err); w.readErr != nil {
+			return w.readErr
+		}
+		off += int64(current.length)
+		if ahead = off < end && 2*maxBuffer*s.downloads.Held() <= bufferBudget; ahead {
+			reading.Go(func() { load(next, off) })
+		} else {
+			next.buffer = nil
+		}
+		if err = send(current); s.convoys.advance(w, off) && off < end {
+			time.Sleep(min(time.Since(began)/pauseShare, maxPause))
+		}
 	}
-	return w.buffer[:size], nil
+	return err
 }
 
 // smallWrites splits large writes, because each write has its own deadline.

@@ -19,8 +19,8 @@ type Frame struct {
 	Stored         int // the part begins with this many bytes of zstd; the rest of it is undefined
 }
 
-// FrameReader reads a block of at least 1 and at most len(p) bytes at off. Parts that it lists, in ascending order, are
-// left as they are stored. All other bytes are plain.
+// FrameReader reads a block of at least 1 byte at off into p. Parts that it lists, in ascending order, are left as they
+// are stored. All other bytes are plain. n exceeds len(p) only if the block ends with such a part.
 type FrameReader func(p []byte, off int64) (n int, frames []Frame, err error)
 
 // ReadPlain fills p and lists no frames. It serves the parts of a file that are not stored.
@@ -82,36 +82,27 @@ func (w *bodyWriter) sendZstd(out io.Writer) error {
 		}
 		return err
 	}
-	for off := int64(0); off < d.Size; {
-		block, err := w.nextBlock(d.Size - off)
-		if err != nil {
-			return err
-		}
-		n, frames, err := d.ReadFrames(block, off)
-		if w.readErr = err; err != nil {
-			return err
-		}
+	return w.sendBlocks(d.Size, d.ReadFrames, func(b *block) error {
 		done := 0
-		for _, f := range frames {
-			if err := compress(block[done:f.Offset]); err != nil {
+		for _, f := range b.frames {
+			if err := compress(b.buffer[done:f.Offset]); err != nil {
 				return err
 			}
-			if _, err := out.Write(block[f.Offset:][:f.Stored]); err != nil {
+			if _, err := out.Write(b.buffer[f.Offset:][:f.Stored]); err != nil {
 				return err
 			}
 			done = f.Offset + f.Length
 		}
-		if err := compress(block[done:n]); err != nil {
-			return err
+		if done == b.length {
+			return nil
 		}
-		off += int64(n)
-	}
-	return nil
+		return compress(b.buffer[done:b.length])
+	})
 }
 
-func (w *bodyWriter) sendGzip(out io.Writer, body io.Reader) error {
+func (w *bodyWriter) sendGzip(out io.Writer) error {
 	compressed := codec.NewGzipWriter(out)
-	if err := w.sendPlain(compressed, body, w.download.Size); err != nil {
+	if err := w.sendPlain(compressed, w.download.Size); err != nil {
 		return err
 	}
 	return compressed.Close()

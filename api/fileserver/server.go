@@ -79,6 +79,8 @@ type File struct {
 	Extents func(offset, length int64, add func(offset, length int64) error) error
 	// ReadFrames reads the same bytes as ReadAt, partly compressed. If it is nil, responses are never compressed.
 	ReadFrames FrameReader
+	// ShareDistance is how many bytes apart downloads can be and still share the work of reading. 0 means that they cannot.
+	ShareDistance int64
 }
 
 // Server sends disks as files, for every protocol of a node.
@@ -87,6 +89,7 @@ type Server struct {
 	downloads, anonymous, hashing *admission.Limiter
 	checksums                     *lru.Cache[checksumKey, *checksum]
 	encoder                       *codec.Encoder
+	convoys                       convoys
 }
 
 // NewServer returns a Server.
@@ -96,7 +99,8 @@ func NewServer(log *slog.Logger) *Server {
 	anonymous := DownloadLimits
 	anonymous.Capacity = max(1, anonymous.Capacity*anonymousShare/100)
 	return &Server{log: log, checksums: checksums, encoder: encoder, downloads: admission.New(DownloadLimits),
-		anonymous: admission.New(anonymous), hashing: admission.New(admission.Options{Capacity: maxHashing})}
+		anonymous: admission.New(anonymous), hashing: admission.New(admission.Options{Capacity: maxHashing}),
+		convoys: convoys{offsets: map[convoyKey]map[*bodyWriter]int64{}}}
 }
 
 // Download is an admitted request for a file. The handler may rename the File or replace it by a view of it.
@@ -181,8 +185,8 @@ func (d *Download) Send() error {
 	if d.ReadFrames != nil {
 		header.Add("Vary", "Accept-Encoding, User-Agent")
 	}
-	out := &bodyWriter{ResponseWriter: d.Writer, download: d, encoding: d.encoding()}
-	http.ServeContent(out, r, "", d.Modified, io.NewSectionReader(d, 0, d.Size))
+	out := &bodyWriter{ResponseWriter: d.Writer, download: d, encoding: d.encoding(), file: io.NewSectionReader(d, 0, d.Size)}
+	http.ServeContent(out, r, "", d.Modified, out.file)
 	if out.readErr != nil {
 		if r.Context().Err() == nil { // the path is not logged, because it can be a secret
 			d.server.log.Warn("download aborted", "name", d.Name, "disk", d.Disk, "error", out.readErr)

@@ -5,72 +5,117 @@ import (
 	"fmt"
 	"io"
 
+	"loggia/api/fileserver"
+	"loggia/internal/admission"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
-	"loggia/transfer/serve"
 )
 
-// block is a range of guest bytes that is being read. As a serve.FrameWriter it copies verified chunks into p.
+// block is a range of a disk or file that is being read into p.
 type block struct {
-	fallback
-	p       []byte
-	off     int64
-	ids     []chunk.ID // in disk order
-	extents map[chunk.ID][]manifest.Extent
+	p           []byte
+	extents     []manifest.Extent // the data, in order, with offsets relative to p; for passthrough, also some beyond p
+	passthrough bool              // whether frames may stay compressed
+
+	// The results of fill, as in fileserver.FrameReader.
+	length int64
+	frames []fileserver.Frame
+}
+
+// add lists an extent at an offset of the block, or clears it if it is a hole.
+func (b *block) add(x manifest.Extent, at int64) {
+	if x.Offset = at; x.Entry.Hole() {
+		clear(b.target(x))
+	} else {
+		b.extents = append(b.extents, x)
+	}
+}
+
+// target returns the part of p that an extent covers.
+func (b *block) target(x manifest.Extent) []byte {
+	end := int64(len(b.p))
+	return b.p[min(x.Offset, end):min(x.Offset+x.Length, end)]
+}
+
+func (b *block) copyChunk(x manifest.Extent, data []byte) error {
+	if int64(x.Skip)+x.Length > int64(len(data)) {
+		return fmt.Errorf("%w: chunk %s has %d bytes", repository.ErrDamaged, x.Entry.ID.Short(), len(data))
+	}
+	copy(b.target(x), data[x.Skip:])
+	return nil
 }
 
 // readAt reads guest bytes like io.ReaderAt.
 func (s *replicaSet) readAt(ctx context.Context, root manifest.Root, p []byte, off int64) (int, error) {
-	n := int(max(0, min(int64(len(p)), root.Length-off)))
-	b, err := s.newBlock(ctx, root, p[:n], min(off, root.Length))
+	n := max(0, min(int64(len(p)), root.Length-off))
+	b := &block{p: p[:n]}
+	err := manifest.Extents(ctx, s, root, min(off, root.Length), n, func(x manifest.Extent) error {
+		b.add(x, x.Offset-off)
+		return nil
+	})
 	if err == nil {
-		err = s.fill(ctx, b, b)
+		err = s.fill(ctx, b)
 	}
 	switch {
 	case err != nil:
 		return 0, err
-	case n < len(p):
-		return n, io.EOF
+	case int(n) < len(p):
+		return int(n), io.EOF
 	}
-	return n, nil
+	return int(n), nil
 }
 
-// newBlock lists the chunks of a range and clears its holes.
-func (s *replicaSet) newBlock(ctx context.Context, root manifest.Root, p []byte, off int64) (*block, error) {
-	b := &block{p: p, off: off, extents: map[chunk.ID][]manifest.Extent{}}
-	b.decoder, b.wanted, b.use = s.reader.o.Serve.Decoder, map[chunk.ID]bool{}, b.copyChunk
-	return b, manifest.Extents(ctx, s, root, off, int64(len(p)), func(x manifest.Extent) error {
-		id := x.Entry.ID
-		if x.Entry.Hole() {
-			clear(p[x.Offset-off:][:x.Length])
-			return nil
-		}
-		if !b.wanted[id] {
-			b.ids = append(b.ids, id)
-		}
-		b.wanted[id], b.extents[id] = true, append(b.extents[id], x)
+// fill reads the extents of a block. It never waits for a client.
+func (s *replicaSet) fill(ctx context.Context, b *block) error {
+	if b.length = int64(len(b.p)); len(b.extents) == 0 {
 		return nil
+	}
+	r := s.reader
+	r.requests.Add(1)
+	defer r.requests.Add(-1)
+	slot, err := r.batchSlots.Acquire(ctx, admission.RequestFor(ctx, 1))
+	if err != nil {
+		return err
+	}
+	defer slot.Release()
+	alone := r.cache.limit == 0 || r.cache.soleReader(s) && s.disk.Stored > r.cache.limit
+	return s.withReplica(ctx, demand{chunks: len(b.extents)}, func(ctx context.Context, local *replica) error {
+		if local.view != nil {
+			from := blockReader{cachedView: cachedView{local.view.View, r, local.row}, block: b, alone: alone}
+			if err := from.read(ctx); !repository.Unreadable(err) {
+				return err
+			}
+		}
+		return local.fillDamaged(ctx, b)
 	})
 }
 
-func (b *block) copyChunk(id chunk.ID, data []byte) error {
-	for _, x := range b.extents[id] {
-		if int64(x.Skip)+x.Length > int64(len(data)) {
-			return fmt.Errorf("%w: chunk %s has %d bytes", repository.ErrDamaged, id.Short(), len(data))
+// fillDamaged reads a block from a replica that lacks some of it. It reports the damage and reads around it.
+func (c *replica) fillDamaged(ctx context.Context, b *block) error {
+	b.length, b.frames = int64(len(b.p)), nil
+	var ids []chunk.ID
+	extents, o := map[chunk.ID][]manifest.Extent{}, c.reader.o.Serve
+	w := &fallback{decoder: o.Decoder, wanted: map[chunk.ID]bool{}, use: func(id chunk.ID, data []byte) error {
+		for _, x := range extents[id] {
+			if err := b.copyChunk(x, data); err != nil {
+				return err
+			}
 		}
-		copy(b.p[x.Offset-b.off:], data[x.Skip:][:x.Length])
+		return nil
+	}}
+	for _, x := range b.extents {
+		if id := x.Entry.ID; x.Offset < b.length {
+			if !w.wanted[id] {
+				ids = append(ids, id)
+			}
+			w.wanted[id], extents[id] = true, append(extents[id], x)
+		}
 	}
-	return nil
-}
-
-// fill sends the frames of a block to w, which must account for every chunk.
-func (s *replicaSet) fill(ctx context.Context, b *block, w serve.FrameWriter) error {
-	o := s.reader.o.Serve
 	o.Encoder = nil // partly wanted frames are decoded right away
-	err := s.sendFrames(ctx, b.ids, o, w)
-	if err == nil && len(b.wanted) > 0 {
-		err = fmt.Errorf("read disk at %d: %w, and no other replica has a good copy", b.off, repository.ErrDamaged)
+	err := c.sendFrames(ctx, ids, false, o, w)
+	if err == nil && len(w.wanted) > 0 {
+		err = fmt.Errorf("read %d chunks: %w, and no other replica has a good copy", len(w.wanted), repository.ErrDamaged)
 	}
 	return err
 }

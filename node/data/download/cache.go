@@ -17,6 +17,8 @@ import (
 const (
 	// cacheIdleTimeout is how long an unused cache keeps its memory.
 	cacheIdleTimeout = 10 * time.Second
+	// soleReaderDelay is how long a reader of blocks must be the only one before it bypasses the cache.
+	soleReaderDelay = 100 * time.Millisecond
 	// cacheEntryOverhead is the approximate size of an entry without its frame.
 	cacheEntryOverhead = 320
 	// cacheLoadBytes limits the frames that one reader loads, and so keeps alive, at a time.
@@ -25,8 +27,9 @@ const (
 
 // frameKey includes the deduplication domain, so that a hit reveals nothing about another domain's content.
 type frameKey struct {
-	domain gallery.Domain
-	frame  digest.Digest
+	domain  gallery.Domain
+	frame   digest.Digest
+	decoded bool // the entry has the decrypted and decompressed bytes
 }
 
 type cacheEntry struct {
@@ -35,9 +38,12 @@ type cacheEntry struct {
 	loaded chan struct{}
 	stored []byte // set before loaded is closed; nil if the load failed
 	inLRU  *list.Element
+
+	mu       sync.Mutex
+	verified []chunkPosition // chunks of a decoded frame that need no further hashing
 }
 
-// frameCache is an LRU cache of verified frames, as stored. Concurrent misses of one frame share a load.
+// frameCache is an LRU cache of verified frames, as stored and decoded. Concurrent misses of one frame share a load.
 type frameCache struct {
 	limit    int64
 	hitBytes atomic.Int64
@@ -47,6 +53,9 @@ type frameCache struct {
 	lru     list.List
 	size    int64
 	idle    *time.Timer
+
+	lastReader *replicaSet // of a block
+	alternated time.Time   // when lastReader changed
 }
 
 func newFrameCache(limit int64) *frameCache {
@@ -71,6 +80,28 @@ func (c *frameCache) entry(key frameKey, store gallery.StoreID) (e *cacheEntry, 
 		c.lru.MoveToFront(e.inLRU)
 	}
 	return e, created
+}
+
+// soleReader records that s reads a block, and reports whether nobody else has done so for soleReaderDelay.
+func (c *frameCache) soleReader(s *replicaSet) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.lastReader != s && c.lastReader != nil {
+		c.alternated = time.Now()
+	}
+	c.lastReader = s
+	return time.Since(c.alternated) > soleReaderDelay
+}
+
+// find returns an entry, which may still be loading, or nil.
+func (c *frameCache) find(key frameKey) *cacheEntry {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	e := c.entries[key]
+	if e != nil && e.inLRU != nil {
+		c.lru.MoveToFront(e.inLRU)
+	}
+	return e
 }
 
 // finish ends a load; stored is nil if it failed.
@@ -161,7 +192,7 @@ func (v cachedView) load(ctx context.Context, locs []index.Location) ([][]byte, 
 	var misses []index.Location
 	for i, loc := range locs {
 		var created bool
-		if entries[i], created = cache.entry(frameKey{v.row.Domain, loc.FrameID}, v.row.Store); created {
+		if entries[i], created = cache.entry(frameKey{domain: v.row.Domain, frame: loc.FrameID}, v.row.Store); created {
 			own[loc.FrameID], misses = entries[i], append(misses, loc)
 		}
 	}

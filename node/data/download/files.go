@@ -3,7 +3,6 @@ package download
 import (
 	"context"
 	"fmt"
-	"io"
 	"slices"
 	"time"
 
@@ -19,6 +18,9 @@ import (
 // maxLayouts is the number of qcow2 layouts in memory. Each takes about 256 KiB plus 2 KiB per GiB of data.
 const maxLayouts = 32
 
+// shareDistances divides the cache. It holds frames both stored and decoded, often for several groups of readers.
+const shareDistances = 8
+
 // Files opens the disks of versions as raw, qcow2 or VHD files, with the same bytes that a pull writes.
 type Files struct {
 	reader  *Reader
@@ -29,17 +31,6 @@ type Files struct {
 func NewFiles(r *Reader) *Files {
 	layouts, _ := lru.New[gallery.DiskID, *diskformat.QCOW2View](maxLayouts) // fails only for a size below 1
 	return &Files{reader: r, layouts: layouts}
-}
-
-// unbuffered bypasses the read-ahead of a Disk. The HTTP handler knows the range and bounds its own buffers.
-type unbuffered struct{ *Disk }
-
-func (d unbuffered) ReadAt(p []byte, off int64) (int, error) {
-	n, err := d.readAt(d.ctx, d.root, p, off)
-	if err == io.EOF {
-		return n, err
-	}
-	return n, damaged(err)
 }
 
 // Resolve finds a disk of a version by the names of a /v1 request.
@@ -112,35 +103,36 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 	if err != nil {
 		return fileserver.File{}, damaged(err)
 	}
-	d := unbuffered{&Disk{ctx: ctx, replicaSet: local, root: root}}
-	f := fileserver.File{ReaderAt: d, Size: d.Size(), Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format),
-		Extents: d.extents, ReadFrames: d.readFrames}
+	d := &Disk{ctx: ctx, replicaSet: local, root: root}
+	f := fileserver.File{Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format), Extents: d.extents,
+		ShareDistance: fs.reader.cache.limit / shareDistances}
+	file := &fileReader{disk: d, size: d.Size(), format: d}
+	file.locate = func(off int64) (int64, int64) {
+		if off < d.Size() {
+			return off, d.Size() - off
+		}
+		return -1, file.size - off
+	}
 	switch format {
 	case diskformat.OutputVHD:
 		vhd, err := diskformat.NewFixedVHD(d, d.Size(), [16]byte(d.disk.Root[:16]), created)
 		if err != nil {
 			return f, damaged(err)
 		}
-		f.ReaderAt, f.Size = vhd, vhd.Size()
-		f.ReadFrames = d.framesWithin(vhd, func(off int64) (int64, int64) {
-			if off < d.Size() {
-				return off, d.Size() - off
-			}
-			return -1, vhd.Size() - off
-		})
+		file.format, file.size = vhd, vhd.Size()
 	case diskformat.OutputQCOW2:
 		view, err := fs.layout(d)
 		if err != nil {
 			return f, damaged(err)
 		}
-		f.ReaderAt, f.Size, f.Extents = view.Reader(d), view.Size(), nil
-		f.ReadFrames = d.framesWithin(f.ReaderAt, view.Locate)
+		file.format, file.size, file.locate, f.Extents = view.Reader(d), view.Size(), view.Locate, nil
 	}
+	f.ReaderAt, f.ReadFrames, f.Size = file, file.readFrames, file.size
 	return f, nil
 }
 
 // extents lists the parts of a range that are not holes. Bytes past the disk's end, a VHD's footer, count as data.
-func (d unbuffered) extents(offset, length int64, add func(offset, length int64) error) error {
+func (d *Disk) extents(offset, length int64, add func(offset, length int64) error) error {
 	start, end := min(offset, d.Size()), min(offset+length, d.Size())
 	err := manifest.Extents(d.ctx, d, d.root, start, end-start, func(x manifest.Extent) error {
 		if x.Entry.Hole() {
@@ -154,7 +146,7 @@ func (d unbuffered) extents(offset, length int64, add func(offset, length int64)
 	return err
 }
 
-func (fs *Files) layout(d unbuffered) (*diskformat.QCOW2View, error) {
+func (fs *Files) layout(d *Disk) (*diskformat.QCOW2View, error) {
 	if view, ok := fs.layouts.Get(d.disk.ID); ok {
 		return view, nil
 	}

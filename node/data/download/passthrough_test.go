@@ -2,24 +2,79 @@ package download
 
 import (
 	"bytes"
+	"context"
+	"io"
+	"math/rand/v2"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"loggia/api/fileserver"
+	"loggia/blobstore"
 	"loggia/blobstore/compose"
 	"loggia/diskformat"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
 	"loggia/transfer/buffer"
+	"loggia/transfer/frame"
+	"loggia/transfer/replicate"
 	"loggia/transfer/serve"
 	"loggia/transfer/serve/servetest"
 )
 
-// storedAs publishes disks into one repository and opens the last one in each format.
-func storedAs(t *testing.T, versions ...servetest.Disk) (*servetest.Region, map[diskformat.Output]fileserver.File) {
-	region, s := servetest.In(t, servetest.Memory(), "00000001", 1), state.New()
-	disk := &gallery.Disk{ID: "d", Domain: "00000001"}
+const (
+	plainDomain     = "00000001"
+	encryptedDomain = "11111111-1111-4111-8111-111111111111-22222222-2222-4222-8222-222222222222"
+)
+
+// storedDisk is a node with one disk. It is also the node's store, decoder and source of keys.
+type storedDisk struct {
+	blobstore.Store
+	t       *testing.T
+	region  *servetest.Region
+	files   *Files
+	disk    *gallery.Disk
+	content []byte
+	key     *frame.Key
+
+	decoded           atomic.Int64
+	flip, keyDisabled atomic.Bool
+}
+
+func (s *storedDisk) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
+	body, err := s.Store.Get(ctx, key, off, n)
+	if err != nil || !s.flip.Load() {
+		return body, err
+	}
+	defer body.Close()
+	data, err := io.ReadAll(body)
+	data[len(data)/2] ^= 1
+	return io.NopCloser(bytes.NewReader(data)), err
+}
+
+func (s *storedDisk) Decompress(dst, src []byte) ([]byte, error) {
+	plain, err := s.region.Decoder.Decompress(dst, src)
+	s.decoded.Add(int64(len(plain)))
+	return plain, err
+}
+
+func (s *storedDisk) DataKey(context.Context) (*frame.Key, error) {
+	if s.keyDisabled.Load() {
+		return nil, &gallery.Error{Kind: gallery.ErrForbidden}
+	}
+	return s.key, nil
+}
+
+// storedAs publishes disks into one repository and serves the last one.
+func storedAs(t *testing.T, domain gallery.Domain, cacheBytes int64, versions ...servetest.Disk) *storedDisk {
+	region, s := servetest.In(t, servetest.Memory(), string(domain), 1), state.New()
+	disk := &gallery.Disk{ID: "d", Domain: domain}
+	d := &storedDisk{Store: region.Store, t: t, region: region, disk: disk, content: versions[len(versions)-1]}
+	if domain.Encrypted() {
+		d.key, _ = frame.NewKey(make([]byte, frame.KeySize))
+		region.Repo.Encryption = d
+	}
 	for _, content := range versions {
 		disk.Root = region.Publish(content, servetest.Params()).Root
 	}
@@ -33,44 +88,64 @@ func storedAs(t *testing.T, versions ...servetest.Disk) (*servetest.Region, map[
 		t.Fatal(err)
 	}
 	pool := buffer.New(24 << 20)
-	depot := stores.NewDepot(stores.DepotOptions{Cache: t.TempDir(), Pool: pool, Decoder: region.Decoder})
+	depot := stores.NewDepot(stores.DepotOptions{Cache: t.TempDir(), Pool: pool, Decoder: d,
+		DataKey: func(ctx context.Context, _ gallery.Domain) (*frame.Key, error) { return d.DataKey(ctx) }})
 	t.Cleanup(func() { _ = depot.Close() })
-	depot.Add("s", compose.Wrap(region.Store, compose.Options{}))
-	reader := New(Options{Region: "a", State: s.View, Depot: depot, Serve: serve.Options{Pool: pool, Decoder: region.Decoder}})
-	out := map[diskformat.Output]fileserver.File{}
-	for _, format := range []diskformat.Output{diskformat.OutputRaw, diskformat.OutputQCOW2, diskformat.OutputVHD} {
-		f, err := NewFiles(reader).open(t.Context(), &replicaSet{reader: reader, disk: disk}, format, time.Unix(1e9, 0))
-		if err != nil {
-			t.Fatal(err)
-		}
-		out[format] = f
-	}
-	return region, out
+	depot.Add("s", compose.Wrap(d, compose.Options{}))
+	d.files = NewFiles(New(Options{Region: "a", State: s.View, Depot: depot, CacheBytes: cacheBytes,
+		Serve:     serve.Options{Pool: pool, Decoder: d},
+		Fallbacks: func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return nil }}))
+	return d
 }
 
-// checkFrames compares ReadFrames with ReadAt, and returns the number of bytes that stayed compressed.
-func checkFrames(t *testing.T, region *servetest.Region, f fileserver.File, blockSize int) (passed int) {
-	t.Helper()
-	want := make([]byte, f.Size)
-	if _, err := f.ReadAt(want, 0); err != nil {
-		t.Fatal(err)
+var formats = []diskformat.Output{diskformat.OutputRaw, diskformat.OutputQCOW2, diskformat.OutputVHD}
+
+func (s *storedDisk) open(format diskformat.Output) fileserver.File {
+	f, err := s.files.open(s.t.Context(), &replicaSet{reader: s.files.reader, disk: s.disk}, format, time.Unix(1e9, 0))
+	if err != nil {
+		s.t.Fatal(err)
 	}
+	return f
+}
+
+// plain checks ReadAt against the format's own reader on the published content, and returns the file.
+func (s *storedDisk) plain(f fileserver.File, format diskformat.Output) []byte {
+	got, want := make([]byte, f.Size), make([]byte, f.Size)
+	if _, err := f.ReadAt(got, 0); err != nil {
+		s.t.Fatal(err)
+	}
+	if view, _ := s.files.layouts.Get(s.disk.ID); format == diskformat.OutputQCOW2 {
+		view.Reader(bytes.NewReader(s.content)).ReadAt(want, 0)
+	} else {
+		want = s.content
+	}
+	if !bytes.HasPrefix(got, want) {
+		s.t.Fatalf("wrong bytes in the %s file", format)
+	}
+	return got
+}
+
+// checkFrames compares ReadFrames with want, and returns the number of bytes that stayed compressed.
+func (s *storedDisk) checkFrames(f fileserver.File, want []byte, blockSize int) (passed int) {
+	t := s.t
+	t.Helper()
 	for off := 0; off < len(want); {
-		p := bytes.Repeat([]byte{0xAA}, min(blockSize, len(want)-off))
-		n, frames, err := f.ReadFrames(p, int64(off))
+		size := min(blockSize, len(want)-off)
+		p := bytes.Repeat([]byte{0xAA}, size+frame.DefaultTarget)
+		n, frames, err := f.ReadFrames(p[:size:size], int64(off))
 		if err != nil || n < 1 {
 			t.Fatalf("at %d: %d bytes, %v", off, n, err)
 		}
 		end := 0
 		for _, x := range frames {
-			plain, err := region.Decoder.Decompress(make([]byte, 0, x.Length), p[x.Offset:][:x.Stored])
+			plain, err := s.region.Decoder.Decompress(make([]byte, 0, x.Length), p[x.Offset:x.Offset+x.Stored:size])
 			if err != nil || len(plain) != x.Length || x.Offset < end {
 				t.Fatalf("at %d: frame %+v after %d: %d bytes, %v", off, x, end, len(plain), err)
 			}
 			copy(p[x.Offset:], plain)
 			passed, end = passed+x.Length, x.Offset+x.Length
 		}
-		if end > n || !bytes.Equal(p[:n], want[off:][:n]) {
+		if end > n || n > max(size, end) || !bytes.Equal(p[:n], want[off:][:n]) {
 			t.Fatalf("wrong bytes in the block of %d at %d", n, off)
 		}
 		off += n
@@ -78,31 +153,47 @@ func checkFrames(t *testing.T, region *servetest.Region, f fileserver.File, bloc
 	return passed
 }
 
+func text(r *rand.Rand, size int) servetest.Disk {
+	d := make(servetest.Disk, size)
+	for i := range d {
+		d[i] = 'a' + byte(r.IntN(4))
+	}
+	return d
+}
+
 func TestFramesDecodeToTheFile(t *testing.T) {
 	r := servetest.Random(t)
 	first := servetest.NewDisk(r, 9<<20)
 	copy(first[3<<20:], first[100<<10:300<<10]) // chunks that occur twice in a block
-	for _, versions := range [][]servetest.Disk{{first}, {first, servetest.Change(r, first, 12)}} {
-		region, formats := storedAs(t, versions...)
-		for _, f := range formats {
-			checkFrames(t, region, f, 4<<20)
-			checkFrames(t, region, f, 256<<10+r.IntN(1<<20))
+	for i, versions := range [][]servetest.Disk{{first}, {first, servetest.Change(r, first, 12)}} {
+		s := storedAs(t, plainDomain, int64(i)<<21, versions...)
+		for _, format := range formats {
+			f := s.open(format)
+			want := s.plain(f, format)
+			s.checkFrames(f, want, 4<<20)
+			s.checkFrames(f, want, 64<<10+r.IntN(1<<20))
 		}
 	}
 }
 
 func TestFramesOfAFirstVersionPassThrough(t *testing.T) {
-	r := servetest.Random(t)
-	text := make(servetest.Disk, 4<<20)
-	for i := range text {
-		text[i] = 'a' + byte(r.IntN(4))
-	}
-	region, formats := storedAs(t, text)
-	for format, f := range formats {
-		for _, blockSize := range []int{4 << 20, 768 << 10} {
-			if passed := checkFrames(t, region, f, blockSize); passed != len(text) {
-				t.Errorf("%s in blocks of %d: %d of %d bytes stayed compressed", format, blockSize, passed, len(text))
+	s := storedAs(t, plainDomain, 0, text(servetest.Random(t), 4<<20))
+	for _, format := range formats {
+		f := s.open(format)
+		for _, blockSize := range []int{4 << 20, 768 << 10, 256 << 10} {
+			if passed := s.checkFrames(f, s.plain(f, format), blockSize); passed != len(s.content) {
+				t.Errorf("%s in blocks of %d: %d of %d bytes stayed compressed", format, blockSize, passed, len(s.content))
 			}
 		}
+	}
+}
+
+func TestFramesAroundAHolePassThroughAsQCOW2(t *testing.T) {
+	content := text(servetest.Random(t), 2<<20)
+	clear(content[128<<10 : 256<<10])
+	s := storedAs(t, plainDomain, 0, content)
+	f := s.open(diskformat.OutputQCOW2)
+	if passed := s.checkFrames(f, s.plain(f, diskformat.OutputQCOW2), 4<<20); passed != len(content)-128<<10 {
+		t.Errorf("%d bytes stayed compressed", passed)
 	}
 }

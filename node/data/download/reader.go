@@ -64,6 +64,7 @@ type Reader struct {
 	o         Options
 	sending   *admission.Limiter
 	fallbacks chan struct{} // semaphore
+	decoding  chan struct{} // semaphore
 
 	balancer   *balancer
 	cache      *frameCache
@@ -80,7 +81,7 @@ func New(o Options) *Reader {
 		slots = max(slots, o.Serve.Pool.Budget()/batchBytes)
 	}
 	r := &Reader{o: o, sending: admission.New(admission.Options{Capacity: maxSending, Headroom: true}), fallbacks: make(chan struct{}, maxFallbacks),
-		cache: newFrameCache(o.CacheBytes), stats: newReadStats(),
+		cache: newFrameCache(o.CacheBytes), stats: newReadStats(), decoding: make(chan struct{}, maxDecoding),
 		batchSlots: admission.New(admission.Options{Capacity: slots, StallTimeout: admission.StallTimeout})}
 	r.balancer = &balancer{probe: r.probeStore, stores: map[gallery.StoreID]*storeLoad{}}
 	return r

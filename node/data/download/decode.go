@@ -1,0 +1,203 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"golang.org/x/sync/errgroup"
+
+	"loggia/api/fileserver"
+	"loggia/transfer/chunk"
+	"loggia/transfer/frame"
+	"loggia/transfer/index"
+	"loggia/transfer/repository"
+)
+
+const (
+	// maxDecoding limits the frames that a node decompresses and hashes at once.
+	maxDecoding = 8
+	// minRemembered is the smallest chunk that is hashed only once per cache entry. It bounds the entry's list.
+	minRemembered = 4 << 10
+)
+
+// blockReader reads one block from a replica.
+type blockReader struct {
+	cachedView
+	*block
+	// alone is set if no other reader would profit from the cache. Frames then pass through reused memory, and only
+	// those that are partly needed are cached, because the next block probably needs the rest.
+	alone bool
+	key   *frame.Key // nil if the repository is not encrypted
+}
+
+// read stops at the first missing or corrupt frame.
+func (r *blockReader) read(ctx context.Context) (err error) {
+	if r.key, err = r.DataKey(ctx); err != nil { // before any cache hit, so that a disabled key ends those too
+		return err
+	}
+	ids, locs := make([]chunk.ID, len(r.extents)), make([]index.Location, len(r.extents))
+	for i, x := range r.extents {
+		ids[i] = x.Entry.ID
+	}
+	err = r.LookupAll(ids, func(i int, loc index.Location) error {
+		locs[i] = loc
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	if slices.ContainsFunc(locs, func(loc index.Location) bool { return loc.FrameID.IsZero() }) {
+		return repository.ErrMissing
+	}
+	var group []*frameUse
+	size := 0
+	for _, use := range r.plan(locs) {
+		if e := r.reader.cache.find(r.decodedKey(use)); e != nil && use.compressed == nil {
+			<-e.loaded
+			err = r.copyParts(use, e, true)
+		} else if size += int(use.loc.FrameStored); size > cacheLoadBytes {
+			err = r.readGroup(ctx, group)
+			group, size = []*frameUse{use}, int(use.loc.FrameStored)
+		} else {
+			group = append(group, use)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	err = r.readGroup(ctx, group)
+	slices.SortFunc(r.frames, func(a, b fileserver.Frame) int { return a.Offset - b.Offset })
+	return err
+}
+
+func (r *blockReader) decodedKey(use *frameUse) frameKey {
+	return frameKey{domain: r.row.Domain, frame: use.loc.FrameID, decoded: true}
+}
+
+func (r *blockReader) caches(use *frameUse) bool { return !r.alone || !use.complete() }
+
+func (r *blockReader) readGroup(ctx context.Context, uses []*frameUse) error {
+	locs, position, size := make([]index.Location, len(uses)), map[chunk.ID]int{}, 0
+	for i, use := range uses {
+		locs[i], position[use.loc.FrameID], size = use.loc, i, size+int(use.loc.FrameStored)
+	}
+	if !r.alone {
+		stored, err := r.load(ctx, locs)
+		if err != nil {
+			return err
+		}
+		return r.useFrames(uses, stored)
+	}
+	// The frames are collected, because two are hashed as fast as one and several cores decompress them.
+	stored, left, used := make([][]byte, len(uses)), len(uses), 0
+	o := repository.ReadOptions{Room: size, Unchecked: func(index.Location) bool { return true }}
+	return r.View.ReadFrames(ctx, locs, o, func(loc index.Location, data, room []byte) error {
+		stored[position[loc.FrameID]], used = append(room[used:used], data...), used+len(data)
+		if left--; left > 0 {
+			return nil
+		}
+		var hasher chunk.Hasher
+		var want []chunk.ID
+		for i, use := range uses {
+			if use.compressed != nil || r.caches(use) { // otherwise the hashes of its chunks cover all that is used
+				hasher.Add(stored[i])
+				want = append(want, use.loc.FrameID)
+			}
+		}
+		if !slices.Equal(hasher.IDs(), want) {
+			return repository.ErrDamaged
+		}
+		return r.useFrames(uses, stored)
+	})
+}
+
+// useFrames puts frames into the block, and decompresses several at once.
+func (r *blockReader) useFrames(uses []*frameUse, stored [][]byte) (err error) {
+	var decoding errgroup.Group
+	for i := 0; i < len(uses) && err == nil; i++ {
+		if uses[i].parts != nil {
+			r.reader.decoding <- struct{}{} // its holders wait only for CPU time
+			decoding.Go(func() error {
+				defer func() { <-r.reader.decoding }()
+				return r.decode(uses[i], stored[i])
+			})
+		}
+		if uses[i].compressed != nil {
+			err = r.pass(uses[i], stored[i], r.key)
+		}
+	}
+	return errors.Join(err, decoding.Wait())
+}
+
+// decode leaves the entry of a frame that does not decompress empty, which copyParts reports.
+func (r *blockReader) decode(use *frameUse, stored []byte) error {
+	decoder := frame.WithKey(r.Decoder, r.key)
+	if !r.caches(use) {
+		scratch := r.Pool.Try(frame.DefaultTarget + frame.Slack)
+		defer scratch.Release()
+		var room []byte
+		if scratch != nil {
+			room = scratch.Bytes()[:0]
+		}
+		plain, _ := frame.Decode(room, stored, decoder)
+		return r.copyParts(use, &cacheEntry{stored: plain}, false)
+	}
+	e, created := r.reader.cache.entry(r.decodedKey(use), r.row.Store)
+	if created {
+		plain, _ := frame.Decode(nil, stored, decoder)
+		r.reader.cache.finish(e, plain)
+	}
+	<-e.loaded
+	return r.copyParts(use, e, !created)
+}
+
+// copyParts copies chunks from a decompressed frame into the block.
+func (r *blockReader) copyParts(use *frameUse, e *cacheEntry, hit bool) error {
+	if !e.verify(use.parts) {
+		return fmt.Errorf("%w: chunks of frame %s", repository.ErrDamaged, use.loc.FrameID.Short())
+	}
+	for _, part := range use.parts {
+		if err := r.copyChunk(part.Extent, e.stored[part.plainOffset:][:part.Entry.Length]); err != nil {
+			return err
+		}
+		if hit {
+			r.reader.cache.hitBytes.Add(int64(len(r.target(part.Extent))))
+		}
+	}
+	return nil
+}
+
+// chunkPosition is a chunk at an offset of a decompressed frame.
+type chunkPosition struct {
+	chunk.Ref
+	offset uint32
+}
+
+// verify reports whether a decompressed frame has these chunks (D3). It hashes those that no reader has verified yet.
+func (e *cacheEntry) verify(parts []framePart) bool {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	var hasher chunk.Hasher
+	var fresh []chunkPosition
+	for _, part := range parts {
+		at := chunkPosition{chunk.Ref{ID: part.Entry.ID, Length: part.Entry.Length}, part.plainOffset}
+		if int64(at.offset)+int64(at.Length) > int64(len(e.stored)) {
+			return false
+		}
+		if !slices.Contains(e.verified, at) {
+			hasher.Add(e.stored[at.offset:][:at.Length])
+			fresh = append(fresh, at)
+		}
+	}
+	if !slices.EqualFunc(hasher.IDs(), fresh, func(id chunk.ID, at chunkPosition) bool { return id == at.ID }) {
+		return false
+	}
+	for _, at := range fresh {
+		if at.Length >= minRemembered && !slices.Contains(e.verified, at) {
+			e.verified = append(e.verified, at)
+		}
+	}
+	return true
+}

@@ -1,0 +1,123 @@
+package download
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"sort"
+	"sync"
+
+	"loggia/api/fileserver"
+	"loggia/transfer/frame"
+	"loggia/transfer/manifest"
+)
+
+// A fileReader keeps a window of extents, because listing them verifies and decodes a whole leaf.
+const (
+	windowExtents = 512 // about 12 MiB of data
+	keptExtents   = 64  // from the previous window, because a passthrough block lists more than it reads
+)
+
+var errWindowFull = errors.New("the window of extents is full")
+
+// fileReader reads a file that contains a disk. It is safe for concurrent use.
+type fileReader struct {
+	disk   *Disk
+	size   int64
+	format io.ReaderAt // has the bytes that the format adds
+	// locate maps an offset of the file to n bytes at a guest address, or at -1 if the format adds them.
+	locate func(off int64) (guest, n int64)
+
+	mu     sync.Mutex
+	window []manifest.Extent // adjacent, in order
+}
+
+// ReadAt implements io.ReaderAt.
+func (f *fileReader) ReadAt(p []byte, off int64) (int, error) {
+	if off < 0 || off >= f.size {
+		return f.format.ReadAt(p, off) // returns the error
+	}
+	n, _, err := f.read(&block{p: p}, off)
+	if err == nil && n < len(p) {
+		err = io.EOF
+	}
+	return n, err
+}
+
+// readFrames is a fileserver.FrameReader.
+func (f *fileReader) readFrames(p []byte, off int64) (int, []fileserver.Frame, error) {
+	return f.read(&block{p: p, passthrough: true}, off)
+}
+
+func (f *fileReader) read(b *block, off int64) (int, []fileserver.Frame, error) {
+	b.p = b.p[:min(int64(len(b.p)), f.size-off)]
+	end := int64(len(b.p))
+	if b.passthrough { // shows whether the last frame is whole
+		end = min(end+frame.DefaultTarget, f.size-off)
+	}
+	var err error
+	for at := int64(0); at < end && err == nil; {
+		guest, n := f.locate(off + at)
+		if n = min(n, end-at); guest >= 0 {
+			n, err = f.list(b, at, guest, n)
+		} else {
+			_, _, err = fileserver.ReadPlain(f.format, b.target(manifest.Extent{Offset: at, Length: n}), off+at)
+		}
+		at += n
+	}
+	if err == nil {
+		err = f.disk.fill(f.disk.ctx, b)
+	}
+	if err != nil {
+		return 0, nil, damaged(err)
+	}
+	return int(b.length), b.frames, nil
+}
+
+// list adds up to n guest bytes to a block at an offset, and returns how many it added.
+func (f *fileReader) list(b *block, at, guest, n int64) (int64, error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if len(f.window) == 0 || guest < f.window[0].Offset || guest >= f.windowEnd() {
+		if err := f.moveWindow(guest); err != nil {
+			return 0, err
+		}
+	}
+	end := min(guest+n, f.windowEnd())
+	first := sort.Search(len(f.window), func(i int) bool { return f.window[i].Offset+f.window[i].Length > guest })
+	for _, x := range f.window[first:] {
+		if x.Offset >= end {
+			break
+		}
+		from := max(x.Offset, guest)
+		x.Skip, x.Length = x.Skip+uint32(from-x.Offset), min(x.Offset+x.Length, end)-from
+		b.add(x, at+from-guest)
+	}
+	return end - guest, nil
+}
+
+func (f *fileReader) windowEnd() int64 {
+	last := f.window[len(f.window)-1]
+	return last.Offset + last.Length
+}
+
+// moveWindow lists extents from a guest address on, but not beyond its leaf.
+func (f *fileReader) moveWindow(guest int64) error {
+	drop := len(f.window)
+	if drop > 0 && guest == f.windowEnd() {
+		drop = max(0, drop-keptExtents)
+	}
+	f.window = slices.Delete(f.window, 0, drop)
+	d, span := f.disk, f.disk.root.Shape().Span
+	err := manifest.Extents(d.ctx, d, d.root, guest, min(span-guest%span, d.Size()-guest), func(x manifest.Extent) error {
+		if len(f.window) == windowExtents {
+			return errWindowFull
+		}
+		f.window = append(f.window, x)
+		return nil
+	})
+	if errors.Is(err, errWindowFull) {
+		return nil
+	}
+	return err
+}
