@@ -19,8 +19,8 @@ type Frame struct {
 	Stored         int // the part begins with this many bytes of zstd; the rest of it is undefined
 }
 
-// FrameReader reads a block of at least 1 byte at off into p. Parts that it lists, in ascending order, are left as they
-// are stored. All other bytes are plain. n exceeds len(p) only if the block ends with such a part.
+// FrameReader reads a block of at least 1 byte at off into p. Parts that it lists, in ascending order, are
+// compressed. All other bytes are plain. n exceeds len(p) only if the block ends with such a part.
 type FrameReader func(p []byte, off int64) (n int, frames []Frame, err error)
 
 // ReadPlain fills p and lists no frames. It serves the parts of a file that are not stored.

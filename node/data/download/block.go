@@ -16,6 +16,7 @@ import (
 type block struct {
 	p           []byte
 	extents     []manifest.Extent // the data, in order, with offsets relative to p; for passthrough, also some beyond p
+	alone       bool              // see replicaSet.readsAlone
 	passthrough bool              // whether frames may stay compressed
 
 	// The results of fill, as in fileserver.FrameReader.
@@ -49,7 +50,7 @@ func (b *block) copyChunk(x manifest.Extent, data []byte) error {
 // readAt reads guest bytes like io.ReaderAt.
 func (s *replicaSet) readAt(ctx context.Context, root manifest.Root, p []byte, off int64) (int, error) {
 	n := max(0, min(int64(len(p)), root.Length-off))
-	b := &block{p: p[:n]}
+	b := &block{p: p[:n], alone: s.readsAlone()}
 	err := manifest.Extents(ctx, s, root, min(off, root.Length), n, func(x manifest.Extent) error {
 		b.add(x, x.Offset-off)
 		return nil
@@ -66,6 +67,13 @@ func (s *replicaSet) readAt(ctx context.Context, root manifest.Root, p []byte, o
 	return int(n), nil
 }
 
+// readsAlone reports that no other reader would profit from the cache. Frames then pass through reused memory, and only
+// those that are partly needed are cached, because the next block probably needs the rest.
+func (s *replicaSet) readsAlone() bool {
+	cache := s.reader.cache
+	return cache.limit == 0 || cache.soleReader(s) && s.disk.Stored > cache.limit
+}
+
 // fill reads the extents of a block. It never waits for a client.
 func (s *replicaSet) fill(ctx context.Context, b *block) error {
 	if b.length = int64(len(b.p)); len(b.extents) == 0 {
@@ -79,10 +87,9 @@ func (s *replicaSet) fill(ctx context.Context, b *block) error {
 		return err
 	}
 	defer slot.Release()
-	alone := r.cache.limit == 0 || r.cache.soleReader(s) && s.disk.Stored > r.cache.limit
 	return s.withReplica(ctx, demand{chunks: len(b.extents)}, func(ctx context.Context, local *replica) error {
 		if local.view != nil {
-			from := blockReader{cachedView: cachedView{local.view.View, r, local.row}, block: b, alone: alone}
+			from := blockReader{cachedView: cachedView{local.view.View, r, local.row}, block: b}
 			if err := from.read(ctx); !repository.Unreadable(err) {
 				return err
 			}

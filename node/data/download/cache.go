@@ -27,10 +27,18 @@ const (
 
 // frameKey includes the deduplication domain, so that a hit reveals nothing about another domain's content.
 type frameKey struct {
-	domain  gallery.Domain
-	frame   digest.Digest
-	decoded bool // the entry has the decrypted and decompressed bytes
+	domain gallery.Domain
+	frame  digest.Digest
+	form   frameForm
 }
+
+type frameForm byte
+
+const (
+	asStored     frameForm = iota
+	decoded                // decrypted and decompressed
+	recompressed           // a piece of a file; frameKey.frame is a hash of its position
+)
 
 type cacheEntry struct {
 	key    frameKey

@@ -26,10 +26,7 @@ const (
 type blockReader struct {
 	cachedView
 	*block
-	// alone is set if no other reader would profit from the cache. Frames then pass through reused memory, and only
-	// those that are partly needed are cached, because the next block probably needs the rest.
-	alone bool
-	key   *frame.Key // nil if the repository is not encrypted
+	key *frame.Key // nil if the repository is not encrypted
 }
 
 // read stops at the first missing or corrupt frame.
@@ -73,7 +70,7 @@ func (r *blockReader) read(ctx context.Context) (err error) {
 }
 
 func (r *blockReader) decodedKey(use *frameUse) frameKey {
-	return frameKey{domain: r.row.Domain, frame: use.loc.FrameID, decoded: true}
+	return frameKey{domain: r.row.Domain, frame: use.loc.FrameID, form: decoded}
 }
 
 func (r *blockReader) caches(use *frameUse) bool { return !r.alone || !use.complete() }

@@ -37,6 +37,24 @@ func TestReadersShareDecompression(t *testing.T) {
 	}
 }
 
+func TestReadersShareCompression(t *testing.T) {
+	r := servetest.Random(t)
+	first := text(r, 3<<20)
+	second := bytes.Clone(first)
+	for at := 0; at < len(second); at += 200 << 10 { // no frame of the first version stays whole
+		second[at]++
+	}
+	s := storedAs(t, plainDomain, 32<<20, first, second)
+	s.checkFrames(s.open(diskformat.OutputRaw), second, 4<<20)
+	once := s.encoded.Load()
+	for _, blockSize := range []int{512 << 10, 700 << 10, 1 << 20} {
+		s.checkFrames(s.open(diskformat.OutputRaw), second, blockSize)
+	}
+	if all := s.encoded.Load(); once < 2<<20 || all != once {
+		t.Errorf("one reader compressed %d bytes, and four %d", once, all)
+	}
+}
+
 func TestCacheHitsNeedTheKey(t *testing.T) {
 	s := storedAs(t, encryptedDomain, 32<<20, text(servetest.Random(t), 1<<20))
 	f := s.open(diskformat.OutputRaw)

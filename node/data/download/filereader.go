@@ -22,9 +22,10 @@ var errWindowFull = errors.New("the window of extents is full")
 
 // fileReader reads a file that contains a disk. It is safe for concurrent use.
 type fileReader struct {
-	disk   *Disk
-	size   int64
-	format io.ReaderAt // has the bytes that the format adds
+	disk     *Disk
+	identity string // equal only for files with the same bytes
+	size     int64
+	format   io.ReaderAt // has the bytes that the format adds
 	// locate maps an offset of the file to n bytes at a guest address, or at -1 if the format adds them.
 	locate func(off int64) (guest, n int64)
 
@@ -50,7 +51,7 @@ func (f *fileReader) readFrames(p []byte, off int64) (int, []fileserver.Frame, e
 }
 
 func (f *fileReader) read(b *block, off int64) (int, []fileserver.Frame, error) {
-	b.p = b.p[:min(int64(len(b.p)), f.size-off)]
+	b.p, b.alone = b.p[:min(int64(len(b.p)), f.size-off)], f.disk.readsAlone()
 	end := int64(len(b.p))
 	if b.passthrough { // shows whether the last frame is whole
 		end = min(end+frame.DefaultTarget, f.size-off)
@@ -70,6 +71,9 @@ func (f *fileReader) read(b *block, off int64) (int, []fileserver.Frame, error) 
 	}
 	if err != nil {
 		return 0, nil, damaged(err)
+	}
+	if b.passthrough && !b.alone && f.disk.reader.o.Serve.Encoder != nil {
+		f.compressShared(b, off)
 	}
 	return int(b.length), b.frames, nil
 }

@@ -106,7 +106,7 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 	d := &Disk{ctx: ctx, replicaSet: local, root: root}
 	f := fileserver.File{Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format), Extents: d.extents,
 		ShareDistance: fs.reader.cache.limit / shareDistances}
-	file := &fileReader{disk: d, size: d.Size(), format: d}
+	file := &fileReader{disk: d, size: d.Size(), format: d, identity: fmt.Sprint(f.ETag, " ", created.Unix())}
 	file.locate = func(off int64) (int64, int64) {
 		if off < d.Size() {
 			return off, d.Size() - off

@@ -17,6 +17,7 @@ import (
 	"loggia/gallery"
 	"loggia/node/data/stores"
 	"loggia/transfer/buffer"
+	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/replicate"
 	"loggia/transfer/serve"
@@ -28,7 +29,7 @@ const (
 	encryptedDomain = "11111111-1111-4111-8111-111111111111-22222222-2222-4222-8222-222222222222"
 )
 
-// storedDisk is a node with one disk. It is also the node's store, decoder and source of keys.
+// storedDisk is a node with one disk. It is also the node's store, codec and source of keys.
 type storedDisk struct {
 	blobstore.Store
 	t       *testing.T
@@ -38,7 +39,7 @@ type storedDisk struct {
 	content []byte
 	key     *frame.Key
 
-	decoded           atomic.Int64
+	decoded, encoded  atomic.Int64
 	flip, keyDisabled atomic.Bool
 }
 
@@ -59,6 +60,11 @@ func (s *storedDisk) Decompress(dst, src []byte) ([]byte, error) {
 	return plain, err
 }
 
+func (s *storedDisk) Compress(dst, src []byte) ([]byte, bool) {
+	s.encoded.Add(int64(len(src)))
+	return s.region.Encoder.Compress(dst, src)
+}
+
 func (s *storedDisk) DataKey(context.Context) (*frame.Key, error) {
 	if s.keyDisabled.Load() {
 		return nil, &gallery.Error{Kind: gallery.ErrForbidden}
@@ -75,8 +81,10 @@ func storedAs(t *testing.T, domain gallery.Domain, cacheBytes int64, versions ..
 		d.key, _ = frame.NewKey(make([]byte, frame.KeySize))
 		region.Repo.Encryption = d
 	}
+	var bases []chunk.ID
 	for _, content := range versions {
-		disk.Root = region.Publish(content, servetest.Params()).Root
+		disk.Root = region.Publish(content, servetest.Params(), bases...).Root
+		bases = append(bases, disk.Root)
 	}
 	row := &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk.ID, Region: "a", Slot: 1}, Domain: disk.Domain, Store: "s",
 		State: gallery.ReplicaCompleted}
@@ -93,7 +101,7 @@ func storedAs(t *testing.T, domain gallery.Domain, cacheBytes int64, versions ..
 	t.Cleanup(func() { _ = depot.Close() })
 	depot.Add("s", compose.Wrap(d, compose.Options{}))
 	d.files = NewFiles(New(Options{Region: "a", State: s.View, Depot: depot, CacheBytes: cacheBytes,
-		Serve:     serve.Options{Pool: pool, Decoder: d},
+		Serve:     serve.Options{Pool: pool, Decoder: d, Encoder: d},
 		Fallbacks: func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return nil }}))
 	return d
 }

@@ -1,46 +1,81 @@
 package main
 
 import (
+	"archive/tar"
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io"
 	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"loggia/internal/backoff"
+	"loggia/internal/feedformat"
 )
 
 // download is one way to fetch the image with curl.
 type download struct {
 	name, url, ca string
 	zstd          bool
+	server        int // process id
+	want          *reference
 }
 
 type timing struct {
-	bytes            int64 // on the wire
-	firstByte, total float64
+	bytes                int64 // on the wire
+	firstByte, total     float64
+	serverCPU, clientCPU float64
 }
 
-// run discards the body. With decode, the time includes its decompression.
+// run checks the body. With decode, curl decompresses it, and the time includes that.
 func (d download) run(ctx context.Context, decode bool) (t timing, err error) {
-	args := []string{"-fsS", "--noproxy", "*", "--cacert", d.ca, "-o", os.DevNull,
-		"-w", "%{size_download} %{time_starttransfer} %{time_total}", d.url}
+	cmd := exec.CommandContext(ctx, "curl", "-fsS", "--noproxy", "*", "--cacert", d.ca,
+		"-w", "%{stderr}%{size_download} %{time_starttransfer} %{time_total}", d.url)
+	check := d.want.checkPlain
 	if d.zstd {
-		args = append(args, "-H", "Accept-Encoding: zstd")
+		if cmd.Args = append(cmd.Args, "-H", "Accept-Encoding: zstd"); decode {
+			cmd.Args = append(cmd.Args, "--compressed")
+		} else {
+			check = d.want.checkZstd
+		}
 	}
-	if d.zstd && decode {
-		args = append(args, "--compressed")
+	var pipe [2]int
+	if err := unix.Pipe2(pipe[:], unix.O_CLOEXEC); err != nil {
+		return t, err
 	}
-	out, err := output(exec.CommandContext(ctx, "curl", args...))
-	if err == nil {
-		_, err = fmt.Sscan(string(out), &t.bytes, &t.firstByte, &t.total)
+	_, _ = unix.FcntlInt(uintptr(pipe[0]), unix.F_SETPIPE_SZ, 1<<20) // a small pipe only costs time
+	body, out := os.NewFile(uintptr(pipe[0]), "body"), os.NewFile(uintptr(pipe[1]), "body")
+	var report bytes.Buffer
+	cmd.Stdout, cmd.Stderr = out, &report
+	err = cmd.Start()
+	if out.Close(); err != nil {
+		return t, errors.Join(err, body.Close())
 	}
+	if err := errors.Join(check(pipeReader{body}), body.Close(), cmd.Wait()); err != nil {
+		return t, fmt.Errorf("%s: %w: %s", d.name, err, report.Bytes())
+	}
+	_, err = fmt.Sscan(report.String(), &t.bytes, &t.firstByte, &t.total)
 	return t, err
+}
+
+// pipeReader lets a nearly empty pipe fill, because waking up for each of curl's writes costs more than the check.
+type pipeReader struct{ pipe io.Reader }
+
+func (r pipeReader) Read(p []byte) (int, error) {
+	n, err := r.pipe.Read(p)
+	if n < min(len(p), 128<<10) {
+		time.Sleep(200 * time.Microsecond)
+	}
+	return n, err
 }
 
 func output(cmd *exec.Cmd) ([]byte, error) {
@@ -83,7 +118,7 @@ func startRegistry(ctx context.Context, dir string) (*registry, error) {
 		return nil, err
 	}
 	for range 100 {
-		if _, err = (download{url: "https://" + r.address + "/v2/", ca: r.cert}).run(ctx, false); err == nil {
+		if _, err = output(exec.CommandContext(ctx, "curl", "-fsS", "--noproxy", "*", "--cacert", r.cert, "https://"+r.address+"/v2/")); err == nil {
 			return r, nil
 		}
 		_ = backoff.Sleep(ctx, 100*time.Millisecond) // the next attempt reports a cancellation
@@ -128,4 +163,23 @@ func (r *registry) copyFrom(ctx context.Context, source, sourceCA string) (strin
 		return "", fmt.Errorf("not a manifest with one layer: %s", text)
 	}
 	return manifest.Layers[0].Digest, nil
+}
+
+// references returns the layer, which the registry has verified against its digest, and the qcow2 file in it.
+func (r *registry) references(digest string) (layer, file *reference, err error) {
+	hex := strings.TrimPrefix(digest, "sha256:")
+	blob, err := os.Open(filepath.Join(r.dir, "data/docker/registry/v2/blobs/sha256", hex[:2], hex, "data")) // open until exit
+	if err != nil {
+		return nil, nil, err
+	}
+	entry := &tar.Header{}
+	for archive := tar.NewReader(blob); entry.Size == 0; {
+		if entry, err = archive.Next(); err != nil {
+			return nil, nil, err
+		}
+	}
+	if layer, err = newReference(io.NewSectionReader(blob, 0, feedformat.LayerSize(entry.Size))); err == nil {
+		file, err = newReference(io.NewSectionReader(blob, feedformat.LayerDiskOffset, entry.Size))
+	}
+	return layer, file, err
 }

@@ -1,4 +1,4 @@
-// Command feeds measures downloads of a Debian image from a feed, beside Debian's docker-registry.
+// Command feeds measures downloads of a Debian image from a feed, beside the last release and Debian's docker-registry.
 package main
 
 import (
@@ -9,6 +9,9 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -22,12 +25,13 @@ import (
 const region = "a"
 
 var (
-	binary  = flag.String("loggia", "bin/loggia", "the binary")
-	image   = flag.String("image", "", "the disk image")
-	clients = flag.String("clients", "", "the directory that scripts/feed-clients.sh prints")
-	store   = flag.String("s3", "", "minio or versitygw (default: a filesystem store)")
-	rounds  = flag.Int("rounds", 5, "interleaved runs; the median counts")
-	pulls   = flag.Int("pulls", 50, "concurrent pulls, of which every second one accepts zstd")
+	binary   = flag.String("loggia", "bin/loggia", "the binary")
+	baseline = flag.String("baseline", "", "the binary of the last release; empty: no comparison")
+	image    = flag.String("image", "", "the disk image")
+	clients  = flag.String("clients", "", "the directory that scripts/feed-clients.sh prints")
+	store    = flag.String("s3", "", "minio or versitygw (default: a filesystem store)")
+	rounds   = flag.Int("rounds", 3, "interleaved runs; the median counts")
+	pulls    = flag.Int("pulls", 50, "concurrent pulls, of which every second one accepts zstd")
 )
 
 func main() { clusterlab.Main("feeds", run) }
@@ -41,40 +45,71 @@ func run(ctx context.Context) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	c, err := clusterlab.New(ctx, clusterlab.Options{Loggia: *binary, Dir: dir, Regions: []string{region}, S3: *store})
-	if err != nil {
-		return err
+	binaries := []string{*binary}
+	if *baseline != "" {
+		binaries = append(binaries, *baseline)
 	}
-	defer c.Close()
-	feed, stored, err := publish(ctx, c)
-	if err != nil {
-		return err
+	builds := make([]build, len(binaries))
+	for i := range builds {
+		b, home := &builds[i], filepath.Join(dir, fmt.Sprint(i))
+		if err := os.Mkdir(home, 0o700); err != nil {
+			return err
+		}
+		if b.Cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: binaries[i], Dir: home, Regions: []string{region}, S3: *store}); err != nil {
+			return err
+		}
+		defer b.Close()
+		if b.feed, b.stored, err = publish(ctx, b.Cluster); err != nil {
+			return err
+		}
 	}
 	peer, err := startRegistry(ctx, filepath.Join(dir, "registry"))
 	if err != nil {
 		return err
 	}
 	defer peer.stop()
-	layer, err := peer.copyFrom(ctx, feed.Registry+"/debian:1.0.0", c.CACert())
+	digest, err := peer.copyFrom(ctx, builds[0].feed.Registry+"/debian:1.0.0", builds[0].CACert())
 	if err != nil {
 		return err
 	}
-	file, blob := feed.FilesURL+"/debian/debian-1.0.0.qcow2", c.Address(region)+"/v2/bench/debian/blobs/"+layer
-	downloads := []download{
-		{name: "file", url: file, ca: c.CACert()}, {name: "file, zstd", url: file, ca: c.CACert(), zstd: true},
-		{name: "layer", url: blob, ca: c.CACert()}, {name: "layer, zstd", url: blob, ca: c.CACert(), zstd: true},
-		{name: "layer from docker-registry", url: "https://" + peer.address + "/v2/debian/blobs/" + layer, ca: peer.cert},
+	layer, file, err := peer.references(digest)
+	if err != nil {
+		return err
+	}
+	downloads := []download{{name: "layer from docker-registry", url: "https://" + peer.address + "/v2/debian/blobs/" + digest,
+		ca: peer.cert, server: peer.cmd.Process.Pid, want: layer}}
+	var crowds [][]download
+	for i, b := range builds {
+		prefix := []string{"", "release: "}[i]
+		files := b.downloads(prefix+"file", b.feed.FilesURL+"/debian/debian-1.0.0.qcow2", file)
+		layers := b.downloads(prefix+"layer", b.Address(region)+"/v2/bench/debian/blobs/"+digest, layer)
+		if downloads, crowds = append(downloads, files...), append(crowds, layers); i == 0 {
+			downloads = append(downloads, layers...)
+		}
 	}
 	var verdicts measure.Verdicts
-	if err := compare(ctx, downloads, stored, &verdicts); err != nil {
+	if err := compare(ctx, downloads, builds[0].stored, &verdicts); err != nil {
 		return err
 	}
-	peak, err := crowd(ctx, c, downloads[2:4])
-	if err != nil {
+	if err := compareCrowds(ctx, crowds, &verdicts); err != nil {
 		return err
 	}
-	verdicts.AtMost(fmt.Sprintf("node's memory during %d pulls", *pulls), float64(peak)/(1<<20), 256, "MiB")
 	return errors.Join(verdicts.Print(os.Stdout), verdicts.Err())
+}
+
+// build is a cluster of one binary, with the image in a feed.
+type build struct {
+	*clusterlab.Cluster
+	feed   v1.Feed
+	stored int64
+}
+
+// downloads returns a plain download and one with zstd.
+func (b build) downloads(name, url string, want *reference) []download {
+	plain := download{name: name, url: url, ca: b.CACert(), server: b.Node(region).PID(), want: want}
+	compressed := plain
+	compressed.name, compressed.zstd = name+", zstd", true
+	return []download{plain, compressed}
 }
 
 // publish returns a feed that lists the image, and the image's stored bytes.
@@ -98,41 +133,105 @@ func publish(ctx context.Context, c *clusterlab.Cluster) (feed v1.Feed, stored i
 	return feed, usage.Bytes, err
 }
 
-// compare times the downloads. Each one with zstd follows the same one without.
+// withCPU runs a job and adds the CPU time of the server, and that of curl and the checks.
+func withCPU(server int, job func() (timing, error)) (timing, error) {
+	before, err := measure.CPU(server)
+	clientBefore := clientCPU()
+	t, jobErr := job()
+	after, afterErr := measure.CPU(server)
+	t.serverCPU, t.clientCPU = (after - before).Seconds(), (clientCPU() - clientBefore).Seconds()
+	return t, errors.Join(err, jobErr, afterErr)
+}
+
+// clientCPU returns the CPU time of this process and of its children that have ended.
+func clientCPU() (sum time.Duration) {
+	for _, who := range []int{syscall.RUSAGE_SELF, syscall.RUSAGE_CHILDREN} {
+		var u syscall.Rusage
+		_ = syscall.Getrusage(who, &u) // fails only for invalid arguments
+		sum += time.Duration(u.Utime.Nano() + u.Stime.Nano())
+	}
+	return sum
+}
+
+// compare times the downloads, in the opposite order in every second round. The first is docker-registry's.
 func compare(ctx context.Context, downloads []download, stored int64, verdicts *measure.Verdicts) error {
-	runs := make([][]timing, len(downloads))
+	runs, order := map[string][]timing{}, slices.Clone(downloads)
 	for range *rounds {
-		for i, d := range downloads {
-			t, err := d.run(ctx, true)
+		for _, d := range order {
+			t, err := withCPU(d.server, func() (timing, error) { return d.run(ctx, true) })
 			if err != nil {
 				return err
 			}
-			runs[i] = append(runs[i], t)
+			runs[d.name] = append(runs[d.name], t)
 		}
+		slices.Reverse(order)
 	}
-	table := measure.Table{Head: []string{"download", "MB", "of stored", "first byte, s", "median, s", "of docker-registry"}}
-	seconds := func(i int) float64 { return measure.Over(runs[i], func(t timing) float64 { return t.total }).Median }
-	for i, d := range downloads {
-		size, first := runs[i][0].bytes, measure.Over(runs[i], func(t timing) float64 { return t.firstByte }).Max
-		table.Row(d.name, measure.MB(size), fmt.Sprintf("%.2f", float64(size)/float64(stored)), fmt.Sprintf("%.3f", first),
-			fmt.Sprintf("%.2f", seconds(i)), fmt.Sprintf("%.2f", seconds(i)/seconds(len(downloads)-1)))
-		if d.zstd {
-			verdicts.AtMost(d.name+": bytes of stored bytes", float64(size)/float64(stored), 1.15, "")
-			verdicts.AtMost(d.name+": time of that without", seconds(i)/seconds(i-1), 1, "")
+	seconds := func(name string) float64 {
+		return measure.Over(runs[name], func(t timing) float64 { return t.total }).Median
+	}
+	cpu := func(name string) float64 {
+		return measure.Over(runs[name], func(t timing) float64 { return t.serverCPU }).Median
+	}
+	registry := seconds(downloads[0].name)
+	table := measure.Table{Head: []string{"download", "MB sent", "first byte, s", "median, s", "MB/s of the file", "of docker-registry",
+		"server CPU, s", "client CPU, s"}}
+	for _, d := range downloads {
+		size, first := runs[d.name][0].bytes, measure.Over(runs[d.name], func(t timing) float64 { return t.firstByte }).Max
+		table.Row(d.name, measure.MB(size), fmt.Sprintf("%.3f", first), fmt.Sprintf("%.2f", seconds(d.name)),
+			fmt.Sprintf("%.0f", float64(d.want.content.Size())/1e6/seconds(d.name)), fmt.Sprintf("%.2f", seconds(d.name)/registry),
+			fmt.Sprintf("%.2f", cpu(d.name)),
+			fmt.Sprintf("%.2f", measure.Over(runs[d.name], func(t timing) float64 { return t.clientCPU }).Median))
+		if d.server != downloads[1].server {
+			continue
 		}
-		if i < len(downloads)-1 {
-			verdicts.AtMost(d.name+": first byte", first, 1, "s")
+		verdicts.AtMost(d.name+": first byte", first, 1, "s")
+		cpuGoal := 0.75
+		if d.zstd {
+			cpuGoal = 0.5
+			verdicts.AtMost(d.name+": bytes of stored bytes", float64(size)/float64(stored), 1.15, "")
+			verdicts.AtMost(d.name+": time of that without", seconds(d.name)/seconds(strings.TrimSuffix(d.name, ", zstd")), 1, "")
+		} else {
+			verdicts.AtMost(d.name+": time of docker-registry's", seconds(d.name)/registry, 1, "")
+		}
+		if old := "release: " + d.name; runs[old] != nil {
+			verdicts.AtMost(d.name+": node's CPU time of the release's", cpu(d.name)/cpu(old), cpuGoal, "")
+			verdicts.AtMost(d.name+": bytes of the release's", float64(size)/float64(runs[old][0].bytes), 1.02, "")
 		}
 	}
 	return table.Print(os.Stdout)
 }
 
-// crowd returns the node's peak memory during concurrent downloads.
-func crowd(ctx context.Context, c *clusterlab.Cluster, downloads []download) (int64, error) {
-	pid := c.Node(region).PID()
-	if err := measure.ResetPeak(pid); err != nil {
-		return 0, err
+// compareCrowds runs concurrent downloads once for each build, the current one first.
+func compareCrowds(ctx context.Context, crowds [][]download, verdicts *measure.Verdicts) error {
+	name := fmt.Sprintf("%d downloads", *pulls)
+	table := measure.Table{Head: []string{name, "s", "MB/s of the files", "server CPU, s", "client CPU, s", "peak MiB"}}
+	var current float64
+	for i, downloads := range crowds {
+		pid := downloads[0].server
+		if err := measure.ResetPeak(pid); err != nil {
+			return err
+		}
+		t, err := withCPU(pid, func() (timing, error) { return crowd(ctx, downloads) })
+		peak, peakErr := measure.PeakRSS(pid)
+		if err := errors.Join(err, peakErr); err != nil {
+			return err
+		}
+		table.Row(downloads[0].name, fmt.Sprintf("%.1f", t.total),
+			fmt.Sprintf("%.0f", float64(int64(*pulls)*downloads[0].want.content.Size())/1e6/t.total),
+			fmt.Sprintf("%.1f", t.serverCPU), fmt.Sprintf("%.1f", t.clientCPU), measure.MiB(peak))
+		if i == 0 {
+			current = t.total
+			verdicts.AtMost(name+": node's memory", float64(peak)/(1<<20), 256, "MiB")
+		} else {
+			verdicts.AtMost(name+": time of the release's", current/t.total, 0.4, "")
+		}
 	}
+	fmt.Println()
+	return table.Print(os.Stdout)
+}
+
+func crowd(ctx context.Context, downloads []download) (timing, error) {
+	began := time.Now()
 	g, ctx := errgroup.WithContext(ctx)
 	for n := range *pulls {
 		g.Go(func() error {
@@ -140,8 +239,6 @@ func crowd(ctx context.Context, c *clusterlab.Cluster, downloads []download) (in
 			return err
 		})
 	}
-	if err := g.Wait(); err != nil {
-		return 0, err
-	}
-	return measure.PeakRSS(pid)
+	err := g.Wait()
+	return timing{total: time.Since(began).Seconds()}, err
 }
