@@ -21,12 +21,17 @@ type reference struct {
 	content *io.SectionReader
 	sum     uint32
 	decoder *codec.Decoder
-	frames  sync.Map // from seenFrame to its decompressed length
+	frames  sync.Map // from seenFrame to *checkedFrame
 }
 
 type seenFrame struct {
 	offset int64
 	sum    uint32
+}
+
+type checkedFrame struct {
+	once   sync.Once
+	length int
 }
 
 func newReference(content *io.SectionReader) (r *reference, err error) {
@@ -56,28 +61,33 @@ func (r *reference) checkZstd(body io.Reader) error {
 	frames.Buffer(make([]byte, 1<<20), 2*codec.MaxPlain)
 	frames.Split(splitFrames)
 	var offset int64
-	var got, want []byte
 	for frames.Scan() {
 		key := seenFrame{offset, crc32.Checksum(frames.Bytes(), castagnoli)}
-		length, seen := r.frames.Load(key)
-		if !seen {
-			if got == nil {
-				got, want = make([]byte, 0, codec.MaxPlain), make([]byte, codec.MaxPlain)
-			}
-			plain, err := r.decoder.Decompress(got, frames.Bytes())
-			if n, _ := r.content.ReadAt(want[:len(plain)], offset); err != nil || !bytes.Equal(plain, want[:n]) {
-				return fmt.Errorf("wrong zstd frame for offset %d (decoder: %v)", offset, err)
-			}
-			length = len(plain)
-			r.frames.Store(key, length)
+		entry, _ := r.frames.LoadOrStore(key, new(checkedFrame))
+		f := entry.(*checkedFrame)
+		if f.once.Do(func() { f.length = r.checkFrame(frames.Bytes(), offset) }); f.length == 0 {
+			return fmt.Errorf("wrong zstd frame for offset %d", offset)
 		}
-		offset += int64(length.(int))
+		offset += int64(f.length)
 	}
 	if offset != r.content.Size() {
 		return fmt.Errorf("got %d of %d bytes (reader: %v)", offset, r.content.Size(), frames.Err())
 	}
 	return frames.Err()
 }
+
+// checkFrame returns the decompressed length of a frame, or 0 if it does not hold the bytes at offset.
+func (r *reference) checkFrame(stored []byte, offset int64) int {
+	buffers := frameBuffers.Get().(*[2][codec.MaxPlain]byte)
+	defer frameBuffers.Put(buffers)
+	plain, _ := r.decoder.Decompress(buffers[0][:0], stored) // nil on failure
+	if n, _ := r.content.ReadAt(buffers[1][:len(plain)], offset); !bytes.Equal(plain, buffers[1][:n]) {
+		return 0
+	}
+	return len(plain)
+}
+
+var frameBuffers = sync.Pool{New: func() any { return new([2][codec.MaxPlain]byte) }}
 
 // splitFrames is a bufio.SplitFunc for zstd frames without checksums (RFC 8878).
 func splitFrames(data []byte, _ bool) (int, []byte, error) {

@@ -38,7 +38,8 @@ type timing struct {
 
 // run checks the body. With decode, curl decompresses it, and the time includes that.
 func (d download) run(ctx context.Context, decode bool) (t timing, err error) {
-	cmd := exec.CommandContext(ctx, "curl", "-fsS", "--noproxy", "*", "--cacert", d.ca,
+	// With its default buffer, curl would make several system calls for each 16 KiB.
+	cmd := exec.CommandContext(ctx, "stdbuf", "-o256K", "curl", "-fsS", "--noproxy", "*", "--cacert", d.ca,
 		"-w", "%{stderr}%{size_download} %{time_starttransfer} %{time_total}", d.url)
 	check := d.want.checkPlain
 	if d.zstd {
