@@ -228,10 +228,11 @@ bench-peers: build ## compare with other tools and the last release (STORE=minio
 	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
 	@$(GO) run ./testing/bench/peers -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
 
-bench-feeds: build ## downloads from a feed, with and without zstd, beside docker-registry
+bench-feeds: build ## downloads from a feed, with and without zstd, beside the last release and docker-registry
 	@scripts/setup.sh demo test
 	@scripts/images.sh - v1
-	@$(GO) run ./testing/bench/feeds -loggia $(LOGGIA_BIN) -image $(LOGGIA_IMAGES)/v1.raw -clients "$$(scripts/feed-clients.sh)" $(ARGS)
+	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
+	@$(GO) run ./testing/bench/feeds -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -image $(LOGGIA_IMAGES)/v1.raw -clients "$$(scripts/feed-clients.sh)" $(ARGS)
 
 bench-delta: build ## bytes, time and memory of delta compression, compared with the last release and zstd
 	@scripts/setup.sh demo
