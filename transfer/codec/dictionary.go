@@ -6,41 +6,40 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// frameStart is zstd's magic, a descriptor that announces 4 bytes of content size, and a window of 4 MiB.
-const frameStart = "\x28\xb5\x2f\xfd\x80\x60"
+// dictionaryWindow is the longest distance of a match: enough for a frame and a dictionary of three times its size.
+const dictionaryWindow = 2 << 20
 
-// DictionaryEncoder compresses in the zstd format, each input against its own raw dictionary. It holds about 1 MiB and a
-// copy of both, and is not safe for concurrent use. The zero value is ready to use.
-//
-// It does not use the zstd library's encoder, which hashes every position of each new dictionary twice. That takes twice
-// as long as the compression.
-type DictionaryEncoder struct{ state *dictionaryState }
+// DictionaryEncoder compresses with zstd at its default level, each input against its own raw dictionary. It holds
+// about 6 MiB and is not safe for concurrent use. The zero value is ready to use.
+type DictionaryEncoder struct{ enc *zstd.Encoder }
 
-type dictionaryState struct {
-	matcher   matcher
-	blocks    blockWriter
-	sequences []sequence
+// Compress appends one zstd frame without a dictionary id to dst. The dictionary has at least 8 bytes.
+func (e *DictionaryEncoder) Compress(dst, src, dictionary []byte) (_ []byte, err error) {
+	raw := zstd.WithEncoderDictRaw(0, dictionary)
+	if e.enc == nil {
+		e.enc, err = zstd.NewWriter(nil, raw, zstd.WithEncoderLevel(zstd.SpeedDefault), zstd.WithEncoderConcurrency(1),
+			zstd.WithWindowSize(dictionaryWindow), zstd.WithEncoderCRC(false), zstd.WithLowerEncoderMem(true))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("create zstd encoder: %w", err)
+	}
+	// The streaming interface indexes the dictionary once. EncodeAll would do it again, in a second set of tables.
+	out := &appender{dst}
+	if err := e.enc.ResetWithOptions(out, raw); err != nil {
+		return nil, fmt.Errorf("set zstd dictionary: %w", err)
+	}
+	if _, err := e.enc.Write(src); err != nil {
+		return nil, err
+	}
+	err = e.enc.Close()
+	return out.b, err
 }
 
-// Compress appends one zstd frame without a dictionary id to dst. The dictionary has at least 8 bytes. Neither it nor
-// src may exceed MaxPlain.
-func (e *DictionaryEncoder) Compress(dst, src, dictionary []byte) ([]byte, error) {
-	if len(dictionary) < 8 || max(len(dictionary), len(src)) > MaxPlain {
-		return nil, fmt.Errorf("compress %d bytes with a dictionary of %d: the limit is %d for each, and a dictionary needs 8",
-			len(src), len(dictionary), MaxPlain)
-	}
-	if e.state == nil {
-		e.state = new(dictionaryState)
-	}
-	s := e.state
-	s.matcher.reset(dictionary, src)
-	dst = appendUint(append(dst, frameStart...), uint64(len(src)), 4)
-	for start, last := len(dictionary), false; !last; start += maxBlock {
-		end := min(start+maxBlock, len(s.matcher.data))
-		s.sequences, last = s.matcher.find(s.sequences[:0], start, end), end == len(s.matcher.data)
-		dst = s.blocks.append(dst, s.matcher.data[start:end], s.sequences, last)
-	}
-	return dst, nil
+type appender struct{ b []byte }
+
+func (a *appender) Write(p []byte) (int, error) {
+	a.b = append(a.b, p...)
+	return len(p), nil
 }
 
 // DictionaryDecoder reverses DictionaryEncoder. It is not safe for concurrent use. The zero value is ready to use.

@@ -8,7 +8,7 @@ import (
 	"loggia/transfer/codec"
 )
 
-// Encoder makes deltas. It holds up to 7 MiB and is not safe for concurrent use. The zero value is ready to use.
+// Encoder makes deltas. It holds about 8 MiB and is not safe for concurrent use. The zero value is ready to use.
 type Encoder struct {
 	// MinSimilarity, from 0 to 1, is the estimated fraction of the chunks' content that the base must have. Below it,
 	// Encode appends nothing.

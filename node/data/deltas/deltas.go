@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// workers is how many deltas or index steps a node computes at once. Each encoder holds up to 9 MiB.
+	// workers is how many deltas or index steps a node computes at once. Each encoder holds about 9 MiB.
 	workers = 2
 	// minSimilarity is how much of a group the base must have. Below it, a delta saves too little for the CPU time of
 	// both sides.
