@@ -10,8 +10,12 @@ import (
 )
 
 const (
-	// clientLimit keeps a command within 256 MiB, with room for the program's code and for Needed.
+	// clientLimit is the usual limit of a command.
 	clientLimit = 160 << 20
+	// clientCeiling is the highest limit that keeps a command within 256 MiB, including the program's code. A command
+	// accepts more frequent collections to stay there, until it needs more than maxAtCeiling.
+	clientCeiling = 208 << 20
+	maxAtCeiling  = 240 << 20
 	// clientInterval is how often a command measures its live heap.
 	clientInterval = time.Second
 )
@@ -47,7 +51,11 @@ func limitClient(ctx context.Context, set func(int64) int64, needed func() int64
 			if set(-1) != limit {
 				return
 			}
-			if want := max(clientLimit, needed()); want != limit {
+			want := max(clientLimit, needed())
+			if want <= maxAtCeiling {
+				want = min(want, clientCeiling)
+			}
+			if want != limit {
 				limit = want
 				set(limit)
 			}

@@ -39,6 +39,8 @@ func TestClientLimitFollowsNeed(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := start(t, math.MaxInt64)
 		r.expect(t, 10<<20, clientLimit)
+		r.expect(t, 180<<20, 180<<20)
+		r.expect(t, maxAtCeiling, clientCeiling)
 		r.expect(t, 300<<20, 300<<20)
 		r.expect(t, 10<<20, clientLimit)
 	})
