@@ -11,6 +11,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/testing/harness/seeded"
+	"loggia/transfer/chunk"
 	"loggia/transfer/publish"
 )
 
@@ -85,6 +86,9 @@ func TestStoreErrorIsFinal(t *testing.T) {
 	s := g.open(d, nil)
 	if _, err := attempt(s, d); !errors.Is(err, blobstore.ErrUnavailable) {
 		t.Fatalf("got %v", err)
+	}
+	if _, err := s.frameOf(0, chunk.Ref{ID: chunk.Hash([]byte("lost")), Length: 4}); !errors.Is(err, blobstore.ErrUnavailable) {
+		t.Errorf("a leaf whose chunk the store error has lost: %v", err)
 	}
 	store.left.Store(1 << 40)
 	if _, err := attempt(s, d); err == nil {

@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path/filepath"
@@ -42,7 +43,7 @@ func (k *uploadStore) frame(id chunk.ID) (manifest.Frame, bool, error) {
 		return nil
 	})
 	if err != nil || at.Kind != pack.Data {
-		return manifest.Frame{}, false, err
+		return manifest.Frame{}, false, cmp.Or(err, k.w.Err()) // a chunk that a store error has lost is not the client's fault
 	}
 	return frameAt(at)
 }

@@ -274,6 +274,13 @@ func (w *Writer) allocate(ctx context.Context, size int) (*buffer.Buffer, error)
 	return w.opts.Pool.Get(ctx, size)
 }
 
+// Err returns the error that stopped the Writer, if any. A stopped Writer has lost the chunks that were not durable.
+func (w *Writer) Err() error {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	return w.failed()
+}
+
 // failed returns the error that stopped the Writer, if any. The caller must hold w.mu.
 func (w *Writer) failed() error {
 	if w.closed {
