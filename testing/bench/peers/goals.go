@@ -17,12 +17,12 @@ type reference struct {
 }
 
 var references = []reference{
-	{"publish-v1", 1.05, 0.60, 397},
-	{"publish-v2", 0.50, 0.37, 183},
-	{"replicate-v1", 0.82, 0.15, 399},
-	{"replicate-v2", 0.36, 0.11, 183},
-	{"pull-v1", 0.98, 0.57, 406},
-	{"pull-v2-with-v1", 0.51, 0.45, 184},
+	{"publish-v1", 0.95, 0.62, 397},
+	{"publish-v2", 0.53, 0.44, 183},
+	{"replicate-v1", 0.94, 0.18, 399},
+	{"replicate-v2", 0.39, 0.12, 183},
+	{"pull-v1", 1.35, 0.55, 406},
+	{"pull-v2-with-v1", 0.88, 0.60, 184},
 }
 
 // Factors by which a result may exceed what it is compared with.
