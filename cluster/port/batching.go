@@ -22,7 +22,7 @@ var batchBuffers = sync.Pool{New: func() any { return new([batchBytes + 2*fullRe
 type batchingConn struct {
 	net.Conn
 
-	mu        sync.Mutex
+	lock      chan struct{} // not a mutex: it is held during writes, and waiting for a mutex stops virtual time
 	enabled   bool
 	afterFull bool
 	buffer    *[batchBytes + 2*fullRecord]byte // nil if held is 0
@@ -31,15 +31,21 @@ type batchingConn struct {
 	err       error
 }
 
+func newBatchingConn(c net.Conn) *batchingConn {
+	return &batchingConn{Conn: c, lock: make(chan struct{}, 1)}
+}
+
+func (c *batchingConn) unlock() { <-c.lock }
+
 func (c *batchingConn) enable() {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.lock <- struct{}{}
+	defer c.unlock()
 	c.enabled = true
 }
 
 func (c *batchingConn) Write(p []byte) (int, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+	c.lock <- struct{}{}
+	defer c.unlock()
 	full := len(p) > fullRecord
 	hold := c.enabled && (full || c.afterFull) && len(p) <= 2*fullRecord
 	if c.afterFull = full; !hold {
@@ -51,8 +57,8 @@ func (c *batchingConn) Write(p []byte) (int, error) {
 	if c.buffer == nil {
 		c.buffer = batchBuffers.Get().(*[batchBytes + 2*fullRecord]byte)
 		c.timer = time.AfterFunc(batchDelay, func() {
-			c.mu.Lock()
-			defer c.mu.Unlock()
+			c.lock <- struct{}{}
+			defer c.unlock()
 			c.flush()
 		})
 	}
@@ -65,7 +71,7 @@ func (c *batchingConn) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// flush is called with c.mu held.
+// flush is called with c.lock held.
 func (c *batchingConn) flush() {
 	if c.buffer == nil {
 		return
@@ -79,11 +85,13 @@ func (c *batchingConn) flush() {
 
 // Close sends what is held back, unless a write is in progress, which it interrupts.
 func (c *batchingConn) Close() error {
-	if c.mu.TryLock() {
-		defer c.mu.Unlock()
+	select {
+	case c.lock <- struct{}{}:
+		defer c.unlock()
 		if c.buffer != nil && c.SetWriteDeadline(time.Now().Add(closeTimeout)) == nil {
 			c.flush()
 		}
+	default:
 	}
 	return c.Conn.Close()
 }

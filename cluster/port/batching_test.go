@@ -2,14 +2,22 @@ package port
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"net"
+	"os"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"loggia/testing/harness/bubble"
 )
+
+func enabledBatching(conn net.Conn) *batchingConn {
+	c := newBatchingConn(conn)
+	c.enable()
+	return c
+}
 
 // batchingPipe returns a connection, and a function that returns the bytes and the number of writes that have arrived.
 func batchingPipe(t *testing.T) (*batchingConn, func() ([]byte, int)) {
@@ -25,7 +33,7 @@ func batchingPipe(t *testing.T) (*batchingConn, func() ([]byte, int)) {
 			arrived <- bytes.Clone(buffer[:n])
 		}
 	}()
-	return &batchingConn{Conn: near, enabled: true}, func() (all []byte, writes int) {
+	return enabledBatching(near), func() (all []byte, writes int) {
 		for synctest.Wait(); len(arrived) > 0; writes++ {
 			all = append(all, <-arrived...)
 		}
@@ -66,13 +74,27 @@ func TestBatchingWithAStalledClient(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		defer far.Close()
-		c, record := &batchingConn{Conn: near, enabled: true}, make([]byte, fullRecord+22)
+		c, record := enabledBatching(near), make([]byte, fullRecord+22)
 		c.Write(record)
 		time.Sleep(2 * batchDelay) // the timer's write blocks
 		began := time.Now()
 		c.Close()
 		if _, err := c.Write(record); err != io.ErrClosedPipe || time.Since(began) > 0 {
 			t.Errorf("%v after %v", err, time.Since(began))
+		}
+	})
+}
+
+func TestBatchingWriteBehindAStalledOneTimesOut(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		near, far := net.Pipe()
+		defer far.Close()
+		c, record := enabledBatching(near), make([]byte, fullRecord+22)
+		c.SetWriteDeadline(time.Now().Add(time.Minute))
+		c.Write(record)
+		<-time.After(2 * batchDelay) // the timer's write blocks
+		if _, err := c.Write(record); !errors.Is(err, os.ErrDeadlineExceeded) {
+			t.Errorf("got %v", err)
 		}
 	})
 }

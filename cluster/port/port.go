@@ -148,7 +148,7 @@ func (p *Port) accept(ctx context.Context) {
 func (p *Port) dispatch(ctx context.Context, c net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	batching := &batchingConn{Conn: p.withProxyHeader(c)}
+	batching := newBatchingConn(p.withProxyHeader(c))
 	t := tls.Server(batching, p.serverConfig())
 	if err := t.HandshakeContext(ctx); err != nil {
 		p.o.Log.Debug("handshake failed", "from", c.RemoteAddr().String(), "error", err)
