@@ -45,6 +45,7 @@ FUZZSEED  ?=
 .PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta bench-regions profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser bench-console bench-feeds bench-fleet bench-clone
+.PHONY: test-kubernetes test-systemd test-ceph test-keycloak
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -144,6 +145,9 @@ test-hosts: build ## the agent on real platforms, killed at each step, and a VM 
 	@scripts/images.sh - boot
 	@incus=$$(scripts/feed-clients.sh incus) && glance=$$(scripts/glance.sh) && LOGGIA_FEED_CLIENTS=$$incus LOGGIA_GLANCE=$$glance \
 		$(GO) test -tags hosts -count=1 -v -timeout 60m ./testing/system/hosts -loggia $(LOGGIA_BIN) $(ARGS)
+
+test-kubernetes test-systemd test-ceph test-keycloak: build
+	@LOGGIA=$(LOGGIA_BIN) testing/services/$(@:test-%=%).sh
 
 test-proxies: ## publish, pull, feeds, login and the console through nginx and HAProxy
 	@scripts/setup.sh test

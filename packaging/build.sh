@@ -22,7 +22,7 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)} ||
 export SOURCE_DATE_EPOCH MAINTAINER=${MAINTAINER:-The Loggia authors}
 if [[ -z ${VERSION-} ]]; then
   # An untagged commit sorts after the last release and before the next.
-  last=$(git describe --tags --abbrev=0 --match 'v[0-9]*' --exclude '*-*' 2>/dev/null || echo v0.3.0)
+  last=$(git describe --tags --abbrev=0 --match 'v[0-9]*' --exclude '*-*' 2>/dev/null || echo v0.4.0)
   VERSION=$(git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null) ||
     VERSION=${last%.*}.$((${last##*.} + 1))-$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).g$(git rev-parse --short=12 HEAD)
   git diff --quiet HEAD || VERSION+=-dirty

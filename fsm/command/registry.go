@@ -84,7 +84,8 @@ func Allowed(k Kind, clusterVersion uint32) bool {
 //	10 the kinds from 230 on, and the fields and apply rules that are gated on 10
 //	11 the kinds from 400 on, and the fields and apply rules that are gated on 11; the hash omits message text
 //	12 the kinds from 600 on, and the fields and apply rules that are gated on 12
-const CurrentVersion = 12
+//	13 the kinds from 700 on, and the fields and apply rules that are gated on 13
+const CurrentVersion = 13
 
 // def describes a kind with a body of type B and a result of type R; noValue stands for none.
 func def[B any, P interface {

@@ -51,7 +51,7 @@ const (
 	WiderQuotas             = 11 // soft-deleted versions and application packages count against quotas
 )
 
-// Cluster version 12.
+// Cluster version 12, release 0.4.0.
 const (
 	BootHints                 = 12 // a version stores the order in which a boot reads its disks
 	CurrentSignatures         = 12 // a channel's key needs a signature of an application's current custom actions
@@ -66,4 +66,13 @@ const (
 	DrainKeepsLatest          = 12 // a drain excludes from latest what would replace the destination's latest
 	RetentionProtectsReleases = 12 // retention counts excluded versions separately and spares the fallback of latest
 	RecordedUndo              = 12 // the undo of a revocation records its index
+)
+
+// Cluster version 13.
+const (
+	HostConnections = 13 // hosts have their own addresses, and report the addresses and CAs that they know
+	HostQuota       = 13 // the number of hosts is an adjustable quota, and stored reports are bounded
+	HostRevocations = 13 // a revocation outlives its image, for the hosts that still hold the version
+	IssuerChanges   = 13 // an OIDC issuer's settings can be changed
+	SignedListTimes = 13 // a mirror remembers when its last checksum list was signed
 )
