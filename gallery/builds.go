@@ -16,6 +16,17 @@ type BuildHistory struct {
 	Builds []Build  `cbor:"2,keyasint"` // oldest first
 }
 
+// MaxRevokedContents limits the RevokedContent rows of a subscription. Beyond it, the oldest is forgotten.
+const MaxRevokedContents = 5000
+
+// RevokedContent is a version that was revoked when it was deleted. It outlives its image, gallery and resource group,
+// for the hosts that still hold the version.
+type RevokedContent struct {
+	Version VersionRef    `cbor:"1,keyasint"`
+	Root    digest.Digest `cbor:"2,keyasint"` // of the OS disk
+	Index   uint64        `cbor:"3,keyasint"` // of the entry that wrote the row
+}
+
 // Build is the content of a version.
 type Build struct {
 	Version Version         `cbor:"1,keyasint"`

@@ -37,7 +37,7 @@ type HostAgent struct {
 	Once      bool       `cbor:"9,keyasint,omitempty"` // it exits after each run
 }
 
-// HostImage is an agent's report on one name that it follows. All of it is untrusted.
+// HostImage is an agent's report on one name that it follows. All but Source is untrusted.
 type HostImage struct {
 	Follow    string        `cbor:"1,keyasint"`
 	Driver    string        `cbor:"2,keyasint,omitempty"`
@@ -47,6 +47,10 @@ type HostImage struct {
 	Error     string        `cbor:"6,keyasint,omitempty"`
 	LastError string        `cbor:"7,keyasint,omitempty"`
 	ErrorTime time.Time     `cbor:"8,keyasint,omitzero"`
+	// Retired marks a name that the host no longer follows, but still holds versions of.
+	Retired bool `cbor:"9,keyasint,omitempty" since:"13"`
+	// Source is the gallery that a shared name referred to while the host could read it. The leader sets it.
+	Source GalleryRef `cbor:"10,keyasint,omitzero" since:"13"`
 }
 
 // HeldVersion is a version that is installed on a host.

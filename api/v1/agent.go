@@ -8,6 +8,7 @@ const (
 	MaxReportVersions = 16  // for each image
 	MaxReportError    = 512 // bytes
 	MaxReportText     = 128 // bytes in any other text, except Follow
+	MaxSyncUnlisted   = 500 // in AgentSync.Unlisted
 )
 
 // AgentSync is an agent's only request of its own: a heartbeat, its complete report and a wait for changes.
@@ -17,6 +18,8 @@ type AgentSync struct {
 	// WaitSeconds pass.
 	Cursor      string `json:"cursor,omitempty"`
 	WaitSeconds int    `json:"waitSeconds,omitempty"` // a node may wait less, and waits at most 45 s
+	// Unlisted are held versions that exceed the report's limits. The result says which are revoked. They are not stored.
+	Unlisted []RevokedVersion `json:"unlisted,omitempty"`
 }
 
 // AgentSyncResult tells an agent whether to look up its names again.
@@ -52,6 +55,9 @@ type AgentReport struct {
 	Platform string        `json:"platform,omitempty"` // such as linux/amd64
 	Region   string        `json:"region,omitempty"`   // in which it resolves names; default: the node's
 	Images   []ImageReport `json:"images,omitempty"`
+	// RetiredImages count towards MaxReportImages. They are apart from Images, because nodes of release 0.4.0 would take
+	// them for followed names.
+	RetiredImages []ImageReport `json:"retiredImages,omitempty"`
 }
 
 // ImageReport is the state of one followed name. It holds no progress, so it changes only a few times in an update.
@@ -65,6 +71,8 @@ type ImageReport struct {
 	Error     string    `json:"error,omitempty"`
 	LastError string    `json:"lastError,omitempty"`
 	ErrorTime time.Time `json:"errorTime,omitzero"`
+	// Retired marks a name that was removed from the agent's file. The host no longer follows it, but still holds versions.
+	Retired bool `json:"retired,omitempty"`
 }
 
 // HeldVersion is a version that is installed on a host.

@@ -79,6 +79,7 @@ func mirrorDelete(e *entry, c *command.MirrorDelete) (*none, error) {
 // dropMirror removes the mirror and the build history of an image that is being deleted.
 func dropMirror(tx *state.Tx, ref gallery.ImageRef) {
 	if history := state.BuildHistory(tx.View, ref); history != nil {
+		keepRevocations(tx, ref, history.Builds...) // of versions that were deleted before cluster version 13
 		state.Delete(tx, history)
 	}
 	if row := tx.Mirror(ref); row != nil {

@@ -98,6 +98,7 @@ func rememberRemoved(tx *state.Tx, v *gallery.ImageVersion) {
 			build.Root = disk.Root
 		}
 	}
+	keepRevocations(tx, image, build)
 	switch {
 	case image.Kind != gallery.ArtifactImage:
 	case len(v.Imports) == 0 && (build.Revoked || m != nil):

@@ -74,6 +74,7 @@ func subscriptionDelete(e *entry, c *command.SubscriptionDelete) (*none, error) 
 	for _, d := range e.DiagnosticSettings(c.ID.Scope()) {
 		state.Delete(e.Tx, d)
 	}
+	trimRevokedContents(e.Tx, c.ID, 0)
 	dropAssignments(e.Tx, c.ID.Scope())
 	state.Delete(e.Tx, row)
 	pruneRegionAccess(e.Tx)

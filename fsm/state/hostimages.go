@@ -18,27 +18,6 @@ func OSRoot(v *View, row *gallery.ImageVersion) string {
 	return ""
 }
 
-// HeldRevoked reports whether a version on a host is revoked, or was when it was deleted. The image's build history
-// limits how many deleted versions are known.
-func HeldRevoked(v *View, image gallery.ImageRef, held gallery.HeldVersion) bool {
-	number, err := gallery.ParseVersion(held.Version)
-	if err != nil {
-		return false
-	}
-	ref := gallery.VersionRef{ImageRef: image, Version: number}
-	row := v.Version(ref)
-	if deleted := v.DeletedVersion(ref); deleted != nil {
-		row = &deleted.Version
-	}
-	if row != nil && held.Is(row.Ref.Version.String(), OSRoot(v, row)) {
-		return v.Revocation(ref) != nil
-	}
-	history := BuildHistory(v, image)
-	return history != nil && slices.ContainsFunc(history.Builds, func(b gallery.Build) bool {
-		return b.Revoked && b.Version == number && held.Is(b.Version.String(), b.Root.String())
-	})
-}
-
 // Follower is a host's report on one name of an image.
 type Follower struct {
 	Status *gallery.HostStatus
@@ -87,7 +66,7 @@ func (r *Retention) currentOnHost(row *gallery.ImageVersion) bool {
 	}
 	root, offered := OSRoot(r.view, row), len(r.view.OfferedRegions(row)) > 0
 	return slices.ContainsFunc(followers, func(f Follower) bool {
-		if !f.Report.CurrentVersion().Is(f.Report.Current, root) {
+		if f.Report.Retired || !f.Report.CurrentVersion().Is(f.Report.Current, root) {
 			return false
 		}
 		followed, ok := HostFollows(r.view, r.view.Host(f.Status.Host), f.Report.Follow)

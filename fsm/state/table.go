@@ -30,7 +30,7 @@ type Row interface {
 		gallery.Lock | gallery.DeletedVersion | gallery.DiagnosticSetting |
 		gallery.Event | gallery.ActivityHead | gallery.ActivitySegment |
 		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance | gallery.Quota | gallery.PriceTable | gallery.UsageRecord |
-		gallery.Mirror | gallery.BuildHistory | gallery.Signature | gallery.FederatedCredential |
+		gallery.Mirror | gallery.BuildHistory | gallery.RevokedContent | gallery.Signature | gallery.FederatedCredential |
 		gallery.Channel | gallery.Feed | gallery.FeedDigests | gallery.Host | gallery.HostStatus | gallery.BootHint |
 		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL | gallery.Downloads |
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet

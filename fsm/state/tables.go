@@ -218,7 +218,7 @@ func inOrder() []anyTable {
 		signatures, federatedCredentials,
 		feeds, feedDigests,
 		downloads, channels, mirrors,
-		buildHistories, hosts, hostStatuses, bootHints}
+		buildHistories, hosts, hostStatuses, bootHints, revokedContents}
 }
 
 // tableOf returns the table of a row type.

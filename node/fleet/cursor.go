@@ -74,7 +74,9 @@ func topicsOf(v *state.View, host *gallery.Host, report *command.HostReport) (al
 		if !ok {
 			continue
 		}
-		all = append(all, release{followed.Image, followed.Selector.String(), report.Agent.Region, followed.Audience})
+		if !image.Retired {
+			all = append(all, release{followed.Image, followed.Selector.String(), report.Agent.Region, followed.Audience})
+		}
 		numbers := []string{image.Current, image.Target}
 		for _, held := range image.Versions {
 			numbers = append(numbers, held.Version)
@@ -105,15 +107,26 @@ func observe(v *state.View, topics []topic) (seen []observation) {
 	return seen
 }
 
-// revokedIn returns the held versions of a report that are revoked.
-func revokedIn(v *state.View, host *gallery.Host, report *command.HostReport) (revoked []v1.RevokedVersion) {
-	for _, image := range report.Images {
-		followed, ok := state.HostFollows(v, host, image.Follow)
-		for _, held := range image.Versions {
-			if ok && state.HeldRevoked(v, followed.Image, held) {
-				revoked = append(revoked, v1.RevokedVersion{Follow: image.Follow, Version: held.Version, Root: held.Root})
-			}
+// revokedIn returns the held versions that are revoked. It reads the names without topics through the request's own
+// watch.
+func revokedIn(v, own *state.View, host *gallery.Host, report *command.HostReport,
+	unlisted []v1.RevokedVersion) (revoked []v1.RevokedVersion) {
+	add := func(v *state.View, follow string, held gallery.HeldVersion) {
+		if state.HostHoldsRevoked(v, host, follow, held) {
+			revoked = append(revoked, v1.RevokedVersion{Follow: follow, Version: held.Version, Root: held.Root})
 		}
+	}
+	for _, image := range report.Images {
+		view := v
+		if _, hasTopics := state.HostFollows(v, host, image.Follow); !hasTopics {
+			view = own
+		}
+		for _, held := range image.Versions {
+			add(view, image.Follow, held)
+		}
+	}
+	for _, held := range unlisted { // without a watch, so they are noticed when the poll ends
+		add(v, held.Follow, gallery.HeldVersion{Version: held.Version, Root: held.Root})
 	}
 	return revoked
 }

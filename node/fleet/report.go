@@ -9,7 +9,6 @@ import (
 
 	"loggia/api/v1"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -18,8 +17,9 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 	if in.Machine == "" || in.Session == "" {
 		return nil, invalid("report", "machine and session are required")
 	}
-	if len(in.Images) > v1.MaxReportImages {
-		return nil, invalid("report.images", "at most %d, got %d", v1.MaxReportImages, len(in.Images))
+	images := slices.Concat(in.Images, in.RetiredImages)
+	if len(images) > v1.MaxReportImages {
+		return nil, invalid("report.images", "at most %d, got %d", v1.MaxReportImages, len(images))
 	}
 	region, err := gallery.ParseRegionName(cmp.Or(in.Region, string(defaultRegion)))
 	if err != nil {
@@ -29,10 +29,11 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 	out := &command.HostReport{Agent: gallery.HostAgent{Machine: short(in.Machine), Session: short(in.Session),
 		Sequence: in.Sequence, Hostname: short(in.Hostname), Version: short(in.Agent), Platform: short(in.Platform),
 		Region: region, Once: in.Once}}
-	for _, i := range in.Images {
+	for n, i := range images {
 		image := gallery.HostImage{Follow: truncate(i.Follow, gallery.MaxHostFollow), Driver: short(i.Driver),
 			Current: short(i.Current), Target: short(i.Target), Error: truncate(i.Error, v1.MaxReportError),
-			LastError: truncate(i.LastError, v1.MaxReportError), ErrorTime: i.ErrorTime.UTC().Truncate(time.Second)}
+			LastError: truncate(i.LastError, v1.MaxReportError), ErrorTime: i.ErrorTime.UTC().Truncate(time.Second),
+			Retired: i.Retired || n >= len(in.Images)}
 		for _, held := range i.Versions {
 			image.Versions = append(image.Versions,
 				gallery.HeldVersion{Version: short(held.Version), Root: short(held.Root), Withdrawn: held.Withdrawn})
@@ -54,25 +55,6 @@ func truncate(text string, limit int) string {
 	return strings.ToValidUTF8(text, "")
 }
 
-// withinScope returns the images of a report, with each name that the host may not read turned into a failure.
-func withinScope(v *state.View, host *gallery.Host, images []gallery.HostImage) []gallery.HostImage {
-	images = slices.Clone(images)
-	for i, image := range images {
-		galleryName, name, selector := gallery.SplitFollow(image.Follow)
-		problem := ""
-		if _, err := gallery.ParseSelector(selector); err != nil {
-			problem = "the name must be GALLERY/IMAGE/CHANNEL or GALLERY/IMAGE/latest; correct the agent's configuration"
-		} else if !state.HostReads(v, host, galleryName, name) {
-			problem = "the image is outside this host's scope; extend the scope, or correct the agent's configuration"
-		}
-		if problem != "" {
-			images[i] = gallery.HostImage{Follow: image.Follow, Driver: image.Driver, Error: problem, LastError: problem,
-				ErrorTime: image.ErrorTime}
-		}
-	}
-	return images
-}
-
 // sameContent reports whether two reports differ at most in their session and sequence.
 func sameContent(a, b *command.HostReport) bool {
 	agent := a.Agent
@@ -80,6 +62,6 @@ func sameContent(a, b *command.HostReport) bool {
 	return agent == b.Agent && slices.EqualFunc(a.Images, b.Images, func(x, y gallery.HostImage) bool {
 		return x.Follow == y.Follow && x.Driver == y.Driver && x.Current == y.Current && x.Target == y.Target &&
 			x.Error == y.Error && x.LastError == y.LastError && x.ErrorTime.Equal(y.ErrorTime) &&
-			slices.Equal(x.Versions, y.Versions)
+			x.Retired == y.Retired && x.Source == y.Source && slices.Equal(x.Versions, y.Versions)
 	})
 }

@@ -77,8 +77,11 @@ func (f *Fleet) sync(ctx context.Context, caller authn.Principal, request v1.Age
 	if err != nil {
 		return result, err
 	}
+	if n := len(request.Unlisted); n > v1.MaxSyncUnlisted {
+		return result, invalid("unlisted", "at most %d, got %d", v1.MaxSyncUnlisted, n)
+	}
 	f.requests.Add(1)
-	f.outbox.add(caller.Host, caller.Token, report)
+	f.outbox.add(caller.Host, caller.Token, storable(f.o.State(), report))
 
 	// The jitter spreads out the agents that one release has woken together.
 	wait := time.Duration(min(max(request.WaitSeconds, 0), maxWaitSeconds)) * time.Second
@@ -92,14 +95,14 @@ func (f *Fleet) sync(ctx context.Context, caller authn.Principal, request v1.Age
 		defer leave()
 	}
 	for done := false; !done && err == nil; {
-		result, done, err = f.await(ctx, caller, report, request.Cursor)
+		result, done, err = f.await(ctx, caller, report, request)
 	}
 	return result, err
 }
 
 // await returns the result if it is due. Otherwise it waits until the cursor may have changed or ctx ends.
 func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *command.HostReport,
-	known string) (result v1.AgentSyncResult, done bool, err error) {
+	request v1.AgentSync) (result v1.AgentSyncResult, done bool, err error) {
 	if f.polls.stopped.Load() {
 		return result, true, errStopping
 	}
@@ -112,8 +115,8 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 		return result, true, errHostGone
 	}
 	seen := observe(view, topicsOf(own, host, report))
-	revoked := revokedIn(view, host, report)
-	if cursor := cursorOf(host, seen, revoked); cursor != known || ctx.Err() != nil {
+	revoked := revokedIn(view, own, host, report, request.Unlisted)
+	if cursor := cursorOf(host, seen, revoked); cursor != request.Cursor || ctx.Err() != nil {
 		status := view.HostStatus(host.Ref)
 		_, hasLeader := f.o.Leader()
 		return v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,

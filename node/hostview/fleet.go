@@ -201,7 +201,7 @@ func (f *Fleet) describe(s summary) v1.Host {
 		r := e.report
 		image := v1.HostImage{State: e.state, Wanted: e.wanted, Revoked: e.revoked, ImageReport: v1.ImageReport{
 			Follow: r.Follow, Driver: r.Driver, Current: r.Current, Target: r.Target,
-			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime}}
+			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime, Retired: r.Retired}}
 		for _, held := range r.Versions {
 			image.Versions = append(image.Versions, v1.HeldVersion(held))
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"loggia/cmd/loggia/workflow/agent/driver"
@@ -117,6 +118,7 @@ func (w *worker) install(ctx context.Context, g goal) (h held, err error) {
 		var planned driver.Object
 		r.Version = name
 		if planned, err = w.Driver.Plan(ctx, r); err == nil {
+			planned.Image, planned.Roots = w.imageKey, strings.Fields(g.release.Roots)
 			err = w.lockObject(ctx, planned.ID, func() error { return w.create(ctx, g, planned, r) })
 		}
 		if err == nil {
@@ -178,7 +180,7 @@ func (w *worker) addObject(g goal, planned driver.Object) {
 	j := &w.agent.journal
 	o := j.find(w.DriverName, planned.ID)
 	if o == nil {
-		o = &object{Driver: w.DriverName, Image: w.imageKey, Uses: map[string]use{}}
+		o = &object{Driver: w.DriverName, Uses: map[string]use{}}
 		j.Objects = append(j.Objects, o)
 	}
 	o.Object, o.Release, o.AbsentSince, o.Disks = planned, g.release, time.Time{}, w.downloadsOf(g)

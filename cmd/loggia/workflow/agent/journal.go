@@ -48,10 +48,10 @@ type entry struct {
 }
 
 // object is something that the agent has created on a platform, or was about to. Driver and ID identify it.
+// Its Image is a key of journal.Images.
 type object struct {
 	driver.Object
 	Driver  string         `json:"driver"`
-	Image   string         `json:"image"` // a key of journal.Images
 	Release follow.Release `json:"release"`
 	Disks   []diskFile     `json:"disks"` // with a path if the object is local files
 	Uses    map[string]use `json:"uses"`  // by Image.Key

@@ -27,7 +27,9 @@ type Driver interface {
 	// Inspect returns the state of an object on the platform.
 	Inspect(ctx context.Context, o Object) (State, error)
 	// Switch makes an object the current one, and ends its withdrawal. If to is nil, none is current. owned lists the
-	// objects installed for this name, including to. Switch changes nothing if the platform is in that state already.
+	// objects installed for this name, including to and those of a gallery that it followed earlier. Switch changes nothing
+	// if the platform is in that state already. It never makes a second holder of the current name: if something that is
+	// not owned has the name, a switch to an object fails, and a switch to nil leaves it alone.
 	Switch(ctx context.Context, to *Object, owned []Object) error
 	// Withdraw keeps new VMs from using an object that is not current, as far as the platform allows and without harming
 	// running VMs. It may delete the object. It can be repeated.
@@ -35,6 +37,28 @@ type Driver interface {
 	// Remove deletes an object that is not current, or what there is of a Partial one. It fails with ErrInUse if that could
 	// harm a VM. It can be repeated.
 	Remove(ctx context.Context, o Object) error
+}
+
+// Finder is a Driver that can recognize its objects without the journal, so that the agent can adopt them after its
+// state was lost or restored from a backup. Neither its markers nor its proof of ownership may depend on Env.WorkDir,
+// which changes with the state directory and the followed gallery.
+type Finder interface {
+	// Find lists the complete objects, withdrawn or not, that an agent has installed for this Env.Name and Env.Channel in
+	// the configured place, except those with the ID of a known one. The agent calls it after each start, until it
+	// succeeds. It adopts the objects of the image that it follows, and then withdraws and prunes them like any other.
+	//
+	// Clones and snapshots inherit markers, so a marker counts only if it names the object's own ID. An object of
+	// release 0.4.0 has no such marker. Find may return it, without Roots, if its other properties rule out a clone.
+	//
+	// Find fails if something that is neither known nor verified has the current name, and says how to resolve that. It
+	// returns the verified objects even then. It may add markers to known objects, and changes nothing else.
+	Find(ctx context.Context, known []Object) ([]Found, error)
+}
+
+// Found is an object that the journal lacks, with all that Plan and the agent had set.
+type Found struct {
+	Object
+	Current bool // it has the current name; several may, and the next Switch corrects that
 }
 
 // Env is what the agent gives to the constructor of a driver: func New(Config, Env) (Driver, error).
@@ -85,6 +109,12 @@ type Object struct {
 	// download. Otherwise the agent keeps its last download for that.
 	Files []string          `json:"files,omitempty"`
 	Data  map[string]string `json:"data,omitempty"` // the driver's own
+
+	// The agent sets the rest after Plan. A Finder stores it on the platform during Install, and Find returns it.
+	Image string `json:"image"` // GALLERY/IMAGE, in any case
+	// Roots identify the content of the disks, in the order of Release.Disks. Each has 64 hexadecimal digits. If Find
+	// leaves them out, the agent withdraws the object by its number, and installs the version again if it is wanted.
+	Roots []string `json:"roots,omitempty"`
 }
 
 // State is what a platform has of an object.
