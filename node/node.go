@@ -256,7 +256,7 @@ func (n *Node) openLog(ctx context.Context) error {
 	n.starting.Unlock()
 	n.soleWriterAt = n.soleWriterIndex()
 	n.reports = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Forwarder: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion,
-		Guard: raftclient.NewClockGuard(n.clock, n.m.View, n.log)}
+		Guard: raftclient.NewClockGuard(n.clock, n.m.View, n.log), Logger: n.log}
 	if has, err := raft.HasState(); err != nil || has || !n.id.Bootstrap {
 		return err
 	}

@@ -8,26 +8,28 @@ import (
 	"loggia/gallery"
 )
 
-// internalKinds bypass admission: node reports, housekeeping, and uploads, which change no resource until a put uses them.
-var internalKinds = []string{
-	"cluster.init", "cluster.setVersion", "cluster.setGeneration", "node.report",
-	"store.put", "store.setState", "store.served", "dataKey.report", "deployment.stage", "deployment.report",
-	"upload.", "download.report", "activity.", "replica.", "upkeep.", "operations.expire", "group.sweep",
-	"repository.compact", "repository.condemn", "repository.sweep", "repository.swept",
-	"repository.claim", "repository.release", "repository.checked", "repository.doubt",
-	"feed.digests", "host.reports",
-	"mirror.report", "snapshot.complete", "snapshot.fail", "version.imported", "version.importFailed",
+// leaderKinds are proposed only by the leader's own tasks, and bypass admission.
+var leaderKinds = []string{
+	"cluster.init", "cluster.setVersion", "cluster.setGeneration", "deployment.stage", "deployment.report",
+	"upkeep.", "operations.expire", "group.sweep",
 }
+
+// sharedKinds are user commands that a node may also send for itself.
+var sharedKinds = []string{"region.put", "node.update"}
 
 type oneGallery struct{ stored *gallery.Gallery }
 
 func (o oneGallery) Gallery(gallery.GalleryRef) *gallery.Gallery { return o.stored }
 
-func TestEveryKindIsAUserCommandOrInternal(t *testing.T) {
+func TestEveryKindDeclaresItsSender(t *testing.T) {
 	for _, d := range Defs() {
 		c, user := d.body().(UserCommand)
-		if user == slices.ContainsFunc(internalKinds, func(prefix string) bool { return strings.HasPrefix(d.Name, prefix) }) {
-			t.Errorf("%s must either have an Action method or be listed in internalKinds", d.Name)
+		leader := slices.ContainsFunc(leaderKinds, func(prefix string) bool { return strings.HasPrefix(d.Name, prefix) })
+		switch report := d.Kind.IsReport(); {
+		case !user && !report && !leader:
+			t.Errorf("%s must have an Action method, be declared with report, or be listed in leaderKinds", d.Name)
+		case leader && (user || report), user && report != slices.Contains(sharedKinds, d.Name):
+			t.Errorf("%s has conflicting senders: user %v, any node %v, leader %v", d.Name, user, report, leader)
 		}
 		if !user {
 			continue

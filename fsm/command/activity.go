@@ -19,11 +19,11 @@ const ActivitySince = feature.ActivityLog
 
 func activityDefs() []Def {
 	return from(ActivitySince,
-		def[ActivityReport, *ActivityReport, noValue](KindActivityReport, "activity.report"),
+		report[ActivityReport, *ActivityReport, noValue](KindActivityReport, "activity.report"),
 		def[ExpireActivity, *ExpireActivity, Expired](KindExpireActivity, "upkeep.expireActivity"),
 		def[DiagnosticPut, *DiagnosticPut, gallery.DiagnosticSetting](KindDiagnosticPut, "diagnostic.put"),
 		def[DiagnosticDelete, *DiagnosticDelete, noValue](KindDiagnosticDelete, "diagnostic.delete"),
-		def[DiagnosticProgress, *DiagnosticProgress, noValue](KindDiagnosticProgress, "activity.delivered"),
+		report[DiagnosticProgress, *DiagnosticProgress, noValue](KindDiagnosticProgress, "activity.delivered"),
 	)
 }
 

@@ -12,7 +12,7 @@ const AdoptionSince = feature.Adoption
 const KindReplicaAdopt Kind = 440
 
 func adoptionDefs() []Def {
-	return from(AdoptionSince, def[ReplicaAdopt, *ReplicaAdopt, noValue](KindReplicaAdopt, "replica.adopt"))
+	return from(AdoptionSince, report[ReplicaAdopt, *ReplicaAdopt, noValue](KindReplicaAdopt, "replica.adopt"))
 }
 
 // ReplicaAdopt completes an unreadable replica on a store whose index has all of its chunks.

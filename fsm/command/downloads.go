@@ -18,7 +18,7 @@ const (
 )
 
 func downloadDefs() []Def {
-	return from(DownloadsSince, def[DownloadReport, *DownloadReport, noValue](KindDownloadReport, "download.report"))
+	return from(DownloadsSince, report[DownloadReport, *DownloadReport, noValue](KindDownloadReport, "download.report"))
 }
 
 // DownloadReport adds the downloads that a node has served. Entries of purged versions are ignored.

@@ -10,7 +10,7 @@ func encryptionSetDefs() []Def {
 	return from(10,
 		def[EncryptionSetPut, *EncryptionSetPut, gallery.EncryptionSet](KindEncryptionSetPut, "encryptionSet.put"),
 		def[EncryptionSetDelete, *EncryptionSetDelete, noValue](KindEncryptionSetDelete, "encryptionSet.delete"),
-		def[DataKeyReport, *DataKeyReport, noValue](KindDataKeyReport, "dataKey.report"))
+		report[DataKeyReport, *DataKeyReport, noValue](KindDataKeyReport, "dataKey.report"))
 }
 
 func encryptionSetTarget(ref gallery.EncryptionSetRef) Target {

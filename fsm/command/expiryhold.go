@@ -22,7 +22,7 @@ func expiryHoldDefs() []Def {
 	return from(ExpiryHoldSince,
 		def[ExpiryHold, *ExpiryHold, noValue](KindExpiryHold, "expiry.hold"),
 		def[ExpiryResume, *ExpiryResume, noValue](KindExpiryResume, "expiry.resume"),
-		def[RepositoryDoubt, *RepositoryDoubt, noValue](KindRepositoryDoubt, "repository.doubt"))
+		report[RepositoryDoubt, *RepositoryDoubt, noValue](KindRepositoryDoubt, "repository.doubt"))
 }
 
 // ExpiryHold sets a gallery.ExpiryHold. An existing hold keeps its reason.

@@ -15,7 +15,7 @@ func feedDefs() []Def {
 		def[FeedCreate, *FeedCreate, gallery.Feed](KindFeedCreate, "feed.create"),
 		def[FeedRotate, *FeedRotate, gallery.Feed](KindFeedRotate, "feed.rotate"),
 		def[FeedDelete, *FeedDelete, noValue](KindFeedDelete, "feed.delete"),
-		def[FeedDigests, *FeedDigests, noValue](KindFeedDigests, "feed.digests"),
+		report[FeedDigests, *FeedDigests, noValue](KindFeedDigests, "feed.digests"),
 	)
 }
 

@@ -20,7 +20,7 @@ func hostDefs() []Def {
 		def[HostPut, *HostPut, gallery.Host](KindHostPut, "host.put"),
 		def[HostRotate, *HostRotate, gallery.Host](KindHostRotate, "host.rotate"),
 		def[HostDelete, *HostDelete, noValue](KindHostDelete, "host.delete"),
-		def[HostReports, *HostReports, noValue](KindHostReports, "host.reports"),
+		report[HostReports, *HostReports, noValue](KindHostReports, "host.reports"),
 	)
 }
 

@@ -4,7 +4,7 @@ import "loggia/gallery"
 
 func importDisksDefs() []Def {
 	return from(10,
-		def[VersionImportedDisks, *VersionImportedDisks, gallery.ImageVersion](KindVersionImportedDisks, "version.importedDisks"))
+		report[VersionImportedDisks, *VersionImportedDisks, gallery.ImageVersion](KindVersionImportedDisks, "version.importedDisks"))
 }
 
 // VersionImportedDisks is VersionImported for a file with several disks, such as an OVA. The import must

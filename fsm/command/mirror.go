@@ -18,7 +18,7 @@ func mirrorDefs() []Def {
 		def[MirrorPut, *MirrorPut, gallery.Mirror](KindMirrorPut, "mirror.put"),
 		def[MirrorDelete, *MirrorDelete, noValue](KindMirrorDelete, "mirror.delete"),
 		def[MirrorSync, *MirrorSync, gallery.Mirror](KindMirrorSync, "mirror.sync"),
-		def[MirrorReport, *MirrorReport, noValue](KindMirrorReport, "mirror.report"),
+		report[MirrorReport, *MirrorReport, noValue](KindMirrorReport, "mirror.report"),
 	)
 }
 

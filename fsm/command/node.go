@@ -8,9 +8,9 @@ import (
 func nodeDefs() []Def {
 	return append([]Def{
 		def[NodeJoin, *NodeJoin, gallery.Node](KindNodeJoin, "node.join"),
-		def[NodeUpdate, *NodeUpdate, gallery.Node](KindNodeUpdate, "node.update"),
+		report[NodeUpdate, *NodeUpdate, gallery.Node](KindNodeUpdate, "node.update"),
 		def[NodeRemove, *NodeRemove, noValue](KindNodeRemove, "node.remove"),
-	}, from(10, def[NodeReport, *NodeReport, noValue](KindNodeReport, "node.report"))...)
+	}, from(10, report[NodeReport, *NodeReport, noValue](KindNodeReport, "node.report"))...)
 }
 
 // NodeJoin adds a node, and its region if that is new. It consumes one use of a join token, whose region, Raft role and

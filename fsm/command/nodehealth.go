@@ -6,7 +6,7 @@ import "loggia/gallery"
 const KindNodeReportHealth Kind = 441
 
 func nodeHealthDefs() []Def {
-	return from(11, def[NodeReportHealth, *NodeReportHealth, noValue](KindNodeReportHealth, "node.reportHealth"))
+	return from(11, report[NodeReportHealth, *NodeReportHealth, noValue](KindNodeReportHealth, "node.reportHealth"))
 }
 
 // NodeReportHealth replaces the health of a node. Errors: ErrNotFound.

@@ -4,7 +4,7 @@ import "loggia/gallery"
 
 func regionDefs() []Def {
 	return append([]Def{
-		def[RegionPut, *RegionPut, gallery.Region](KindRegionPut, "region.put"),
+		report[RegionPut, *RegionPut, gallery.Region](KindRegionPut, "region.put"),
 		def[RegionRemove, *RegionRemove, RegionRemoved](KindRegionRemove, "region.remove"),
 	}, from(11, def[RegionDrain, *RegionDrain, RegionDrained](KindRegionDrain, "region.drain"))...)
 }

@@ -14,6 +14,7 @@ type Def struct {
 	Version uint16 // newest version of the body that this binary writes and reads
 	Since   uint32 // cluster version from which it may be proposed (M4); later fields have their own since tags
 
+	report        bool     // see Kind.IsReport
 	fieldVersions []uint32 // cluster versions that added fields to the body
 	body          func() Command
 	result        func() any // nil: no value
@@ -62,6 +63,10 @@ func (k Kind) String() string {
 	return "unknown"
 }
 
+// IsReport reports whether any node may send this kind to the leader on its own behalf. Only the leader proposes the
+// other kinds.
+func (k Kind) IsReport() bool { return defs[k].report }
+
 // Allowed reports whether every member of a cluster of this version understands kind k. A kind that is not allowed must
 // not be proposed. Needs also considers the fields that a command uses.
 func Allowed(k Kind, clusterVersion uint32) bool {
@@ -98,6 +103,16 @@ func def[B any, P interface {
 	if _, none := any(new(R)).(*noValue); !none {
 		d.result = func() any { return new(R) }
 	}
+	return d
+}
+
+// report is def for a kind that any node may send to the leader. Apply must tolerate that it arrives late or twice.
+func report[B any, P interface {
+	*B
+	Command
+}, R any](k Kind, name string) Def {
+	d := def[B, P, R](k, name)
+	d.report = true
 	return d
 }
 

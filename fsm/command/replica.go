@@ -9,12 +9,12 @@ import (
 
 func replicaDefs() []Def {
 	return []Def{
-		def[ReplicaClaim, *ReplicaClaim, ReplicaGranted](KindReplicaClaim, "replica.claim"),
-		def[ReplicaCheckpoint, *ReplicaCheckpoint, Checkpointed](KindReplicaCheckpoint, "replica.checkpoint"),
-		def[ReplicaComplete, *ReplicaComplete, gallery.Replica](KindReplicaComplete, "replica.complete"),
-		def[ReplicaFail, *ReplicaFail, gallery.Replica](KindReplicaFail, "replica.fail"),
-		def[ReplicaRelease, *ReplicaRelease, noValue](KindReplicaRelease, "replica.release"),
-		def[ReplicaMarkLost, *ReplicaMarkLost, gallery.Replica](KindReplicaMarkLost, "replica.markLost"),
+		report[ReplicaClaim, *ReplicaClaim, ReplicaGranted](KindReplicaClaim, "replica.claim"),
+		report[ReplicaCheckpoint, *ReplicaCheckpoint, Checkpointed](KindReplicaCheckpoint, "replica.checkpoint"),
+		report[ReplicaComplete, *ReplicaComplete, gallery.Replica](KindReplicaComplete, "replica.complete"),
+		report[ReplicaFail, *ReplicaFail, gallery.Replica](KindReplicaFail, "replica.fail"),
+		report[ReplicaRelease, *ReplicaRelease, noValue](KindReplicaRelease, "replica.release"),
+		report[ReplicaMarkLost, *ReplicaMarkLost, gallery.Replica](KindReplicaMarkLost, "replica.markLost"),
 	}
 }
 

@@ -11,16 +11,16 @@ import (
 
 func repositoryDefs() []Def {
 	return slices.Concat([]Def{
-		def[RepositoryCompact, *RepositoryCompact, gallery.Repository](KindRepositoryCompact, "repository.compact"),
-		def[RepositoryCondemn, *RepositoryCondemn, gallery.Repository](KindRepositoryCondemn, "repository.condemn"),
-		def[RepositorySwept, *RepositorySwept, noValue](KindRepositorySwept, "repository.swept"),
+		report[RepositoryCompact, *RepositoryCompact, gallery.Repository](KindRepositoryCompact, "repository.compact"),
+		report[RepositoryCondemn, *RepositoryCondemn, gallery.Repository](KindRepositoryCondemn, "repository.condemn"),
+		report[RepositorySwept, *RepositorySwept, noValue](KindRepositorySwept, "repository.swept"),
 	}, from(3,
-		def[RepositoryClaim, *RepositoryClaim, gallery.Repository](KindRepositoryClaim, "repository.claim"),
-		def[RepositoryRelease, *RepositoryRelease, noValue](KindRepositoryRelease, "repository.release"),
-		def[RepositorySweep, *RepositorySweep, noValue](KindRepositorySweep, "repository.sweep"),
+		report[RepositoryClaim, *RepositoryClaim, gallery.Repository](KindRepositoryClaim, "repository.claim"),
+		report[RepositoryRelease, *RepositoryRelease, noValue](KindRepositoryRelease, "repository.release"),
+		report[RepositorySweep, *RepositorySweep, noValue](KindRepositorySweep, "repository.sweep"),
 		def[RepositoryAsk, *RepositoryAsk, RepositoriesAsked](KindRepositoryAsk, "repository.ask"),
 	), from(4,
-		def[RepositoryChecked, *RepositoryChecked, noValue](KindRepositoryChecked, "repository.checked"),
+		report[RepositoryChecked, *RepositoryChecked, noValue](KindRepositoryChecked, "repository.checked"),
 	))
 }
 

@@ -10,12 +10,12 @@ func snapshotDefs() []Def {
 	return from(2,
 		def[SnapshotPut, *SnapshotPut, gallery.Snapshot](KindSnapshotPut, "snapshot.put"),
 		def[SnapshotDelete, *SnapshotDelete, noValue](KindSnapshotDelete, "snapshot.delete"),
-		def[SnapshotComplete, *SnapshotComplete, gallery.Snapshot](KindSnapshotComplete, "snapshot.complete"),
-		def[SnapshotFail, *SnapshotFail, gallery.Snapshot](KindSnapshotFail, "snapshot.fail"),
+		report[SnapshotComplete, *SnapshotComplete, gallery.Snapshot](KindSnapshotComplete, "snapshot.complete"),
+		report[SnapshotFail, *SnapshotFail, gallery.Snapshot](KindSnapshotFail, "snapshot.fail"),
 		def[SnapshotGrant, *SnapshotGrant, gallery.Snapshot](KindSnapshotGrant, "snapshot.grantAccess"),
 		def[SnapshotRevoke, *SnapshotRevoke, gallery.Snapshot](KindSnapshotRevoke, "snapshot.revokeAccess"),
-		def[VersionImported, *VersionImported, gallery.ImageVersion](KindVersionImported, "version.imported"),
-		def[VersionImportFailed, *VersionImportFailed, gallery.ImageVersion](KindVersionImportFailed, "version.importFailed"),
+		report[VersionImported, *VersionImported, gallery.ImageVersion](KindVersionImported, "version.imported"),
+		report[VersionImportFailed, *VersionImportFailed, gallery.ImageVersion](KindVersionImportFailed, "version.importFailed"),
 	)
 }
 

@@ -8,8 +8,8 @@ import (
 
 func storeDefs() []Def {
 	return append(storeOperationDefs(),
-		def[StorePut, *StorePut, gallery.Store](KindStorePut, "store.put"),
-		def[StoreSetState, *StoreSetState, noValue](KindStoreSetState, "store.setState"),
+		report[StorePut, *StorePut, gallery.Store](KindStorePut, "store.put"),
+		report[StoreSetState, *StoreSetState, noValue](KindStoreSetState, "store.setState"),
 		def[StoreRemove, *StoreRemove, RegionRemoved](KindStoreRemove, "store.remove"),
 	)
 }

@@ -12,8 +12,8 @@ const StoreOperationsSince = feature.StoreOperations
 func storeOperationDefs() []Def {
 	return from(StoreOperationsSince,
 		def[StoreDrain, *StoreDrain, noValue](KindStoreDrain, "store.drain"),
-		def[StoresServed, *StoresServed, noValue](KindStoresServed, "store.served"),
-		def[ReplicaDamaged, *ReplicaDamaged, noValue](KindReplicaDamaged, "replica.damaged"),
+		report[StoresServed, *StoresServed, noValue](KindStoresServed, "store.served"),
+		report[ReplicaDamaged, *ReplicaDamaged, noValue](KindReplicaDamaged, "replica.damaged"),
 	)
 }
 

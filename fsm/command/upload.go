@@ -9,12 +9,12 @@ import (
 
 func uploadDefs() []Def {
 	return append([]Def{
-		def[UploadOpen, *UploadOpen, UploadGranted](KindUploadOpen, "upload.open"),
-		def[UploadReopen, *UploadReopen, UploadGranted](KindUploadReopen, "upload.reopen"),
-		def[UploadRenew, *UploadRenew, gallery.Upload](KindUploadRenew, "upload.renew"),
-		def[UploadAbandon, *UploadAbandon, noValue](KindUploadAbandon, "upload.abandon"),
-		def[UploadComplete, *UploadComplete, gallery.Upload](KindUploadComplete, "upload.complete"),
-	}, from(11, def[UploadReserve, *UploadReserve, gallery.Upload](KindUploadReserve, "upload.reserve"))...)
+		report[UploadOpen, *UploadOpen, UploadGranted](KindUploadOpen, "upload.open"),
+		report[UploadReopen, *UploadReopen, UploadGranted](KindUploadReopen, "upload.reopen"),
+		report[UploadRenew, *UploadRenew, gallery.Upload](KindUploadRenew, "upload.renew"),
+		report[UploadAbandon, *UploadAbandon, noValue](KindUploadAbandon, "upload.abandon"),
+		report[UploadComplete, *UploadComplete, gallery.Upload](KindUploadComplete, "upload.complete"),
+	}, from(11, report[UploadReserve, *UploadReserve, gallery.Upload](KindUploadReserve, "upload.reserve"))...)
 }
 
 // KindUploadReserve is the kind of UploadReserve.

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
+	"sync"
 	"time"
 
 	"loggia/fsm/command"
@@ -30,7 +32,7 @@ type ProposalLog interface {
 
 // ProposalForwarder sends a node's reports to the leader.
 type ProposalForwarder interface {
-	// Propose returns the leader's response or error. It fails with gallery.ErrUnavailable if the leader was not
+	// Propose returns the leader's response or error. It fails with gallery.ErrNoLeader if the leader was not
 	// reached, in which case nothing was changed, and with gallery.ErrUnknownOutcome if the response was lost.
 	Propose(ctx context.Context, leader gallery.NodeID, data []byte) ([]byte, error)
 }
@@ -44,7 +46,37 @@ type Proposer struct {
 	Now func() time.Time
 	// Version returns the cluster version in this node's state, or 0 before bootstrap.
 	Version func() uint32
-	Guard   *ClockGuard // optional
+	Guard   *ClockGuard  // optional
+	Logger  *slog.Logger // optional
+
+	refusals sync.Map // command.Kind -> time.Time of the last warning
+}
+
+// refusalLogInterval limits the warnings about one kind of report, because its sender keeps retrying.
+const refusalLogInterval = 10 * time.Minute
+
+// logRefusal warns of a report that did not reach the Raft log, and will not until a node is upgraded.
+func (p *Proposer) logRefusal(kind command.Kind, err error) {
+	if last, ok := p.refusals.Load(kind); p.Logger == nil || ok && time.Since(last.(time.Time)) < refusalLogInterval {
+		return
+	}
+	p.refusals.Store(kind, time.Now())
+	p.Logger.Warn("a node report was refused; check that all nodes run the same release", "report", kind.String(), "error", err)
+}
+
+// checkReport refuses a command that a node may not send on its own behalf.
+func (p *Proposer) checkReport(from gallery.NodeID, h command.Header, kind command.Kind) error {
+	err := &gallery.Error{Kind: gallery.ErrForbidden, Op: "accept report", Resource: string(from)}
+	switch {
+	case !kind.IsReport():
+		err.Message = kind.String() + " is not a node report"
+	case h.Operation != nil:
+		err.Message = "a node report cannot start an operation"
+	default:
+		return nil
+	}
+	p.logRefusal(kind, err)
+	return err
 }
 
 // checkVersion refuses a command that the cluster version does not allow, because an older member would have to stop at
@@ -87,6 +119,10 @@ func (p *Proposer) append(ctx context.Context, h command.Header, c command.Comma
 // ErrUnknownOutcome, because its id or its claim's epoch makes it idempotent.
 func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Result, error) {
 	h := command.Header{Principal: "node " + string(p.Self), Time: p.Now()}
+	// The leader checks its own reports too, so that a single node behaves like a follower.
+	if err := p.checkReport(p.Self, h, c.Kind()); err != nil {
+		return command.Result{}, err
+	}
 	if err := p.checkVersion(h, c); err != nil {
 		return command.Result{}, err
 	}
@@ -103,6 +139,9 @@ func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Resul
 		res, err = p.Propose(ctx, h, c)
 	} else {
 		res, err = p.send(ctx, leader, data)
+	}
+	if errors.Is(err, gallery.ErrForbidden) || errors.Is(err, gallery.ErrInvalid) {
+		p.logRefusal(c.Kind(), err)
 	}
 	if err != nil {
 		return res, fmt.Errorf("report %s: %w", c.Kind(), err)
@@ -128,27 +167,6 @@ func (p *Proposer) send(ctx context.Context, leader gallery.NodeID, data []byte)
 	return res, p.Log.WaitApplied(ctx, res.Index)
 }
 
-// reports are the command kinds that a node may send on its own behalf.
-var reports = map[command.Kind]bool{
-	command.KindStorePut: true, command.KindStoreSetState: true, command.KindRegionPut: true, command.KindNodeUpdate: true,
-	command.KindNodeReport:   true,
-	command.KindStoresServed: true, command.KindReplicaDamaged: true, command.KindDataKeyReport: true,
-	command.KindUploadOpen: true, command.KindUploadReopen: true, command.KindUploadRenew: true,
-	command.KindUploadAbandon: true, command.KindUploadComplete: true, command.KindUploadReserve: true,
-	command.KindReplicaClaim: true, command.KindReplicaCheckpoint: true, command.KindReplicaComplete: true,
-	command.KindReplicaFail: true, command.KindReplicaRelease: true, command.KindReplicaMarkLost: true,
-	command.KindRepositoryCompact: true, command.KindRepositoryCondemn: true, command.KindRepositorySwept: true,
-	command.KindRepositoryClaim: true, command.KindRepositoryRelease: true, command.KindRepositoryChecked: true, command.KindRepositorySweep: true,
-	command.KindRepositoryDoubt:  true,
-	command.KindSnapshotComplete: true, command.KindSnapshotFail: true, command.KindVersionImported: true, command.KindVersionImportFailed: true,
-	command.KindMirrorReport:         true,
-	command.KindHostReports:          true,
-	command.KindFeedDigests:          true,
-	command.KindActivityReport:       true,
-	command.KindDownloadReport:       true,
-	command.KindVersionImportedDisks: true,
-}
-
 // Accept is the leader's side of Report. It refuses other command kinds. It uses the leader's time, because a node
 // whose clock is ahead would otherwise end the claims and grace periods of all nodes.
 func (p *Proposer) Accept(ctx context.Context, from gallery.NodeID, data []byte) ([]byte, error) {
@@ -156,11 +174,8 @@ func (p *Proposer) Accept(ctx context.Context, from gallery.NodeID, data []byte)
 	if err != nil {
 		return nil, &gallery.Error{Kind: gallery.ErrInvalid, Op: "accept report", Err: err}
 	}
-	if !reports[e.Kind] {
-		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Op: "accept report", Resource: string(from), Message: e.Kind.String() + " is not a node report"}
-	}
-	if e.Operation != nil {
-		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Op: "accept report", Resource: string(from), Message: "a node report cannot start an operation"}
+	if err := p.checkReport(from, e.Header, e.Kind); err != nil {
+		return nil, err
 	}
 	if err := p.checkVersion(e.Header, e.Body); err != nil {
 		return nil, err

@@ -92,8 +92,16 @@ func NewCluster(t *testing.T, clock func() time.Time, nodes int, version uint32)
 	return c
 }
 
-// Report applies a command, as a node's reporter does.
+// Report applies a command, as a node's reporter does. It fails the test if a follower may not send that kind.
 func (c *Cluster) Report(ctx context.Context, cmd command.Command) (command.Result, error) {
+	if !cmd.Kind().IsReport() {
+		c.T.Errorf("%s is not declared as a node report", cmd.Kind())
+	}
+	return c.Commit(ctx, cmd)
+}
+
+// Commit applies a command of any kind.
+func (c *Cluster) Commit(ctx context.Context, cmd command.Command) (command.Result, error) {
 	if c.Before != nil {
 		c.Before(cmd)
 	}
@@ -132,7 +140,7 @@ func (c *Cluster) Entries() uint64 {
 // Do applies a command that must succeed.
 func (c *Cluster) Do(cmd command.Command) command.Result {
 	c.T.Helper()
-	res, err := c.Report(c.T.Context(), cmd)
+	res, err := c.Commit(c.T.Context(), cmd)
 	if err != nil {
 		c.T.Fatalf("%s: %v", cmd.Kind(), err)
 	}
