@@ -2,7 +2,6 @@ package client
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -13,14 +12,12 @@ import (
 	"net/url"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	"github.com/google/uuid"
 
 	"loggia/api/azure/fault"
 	"loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/backoff"
 )
 
 // maxAnswer limits a JSON response, in bytes.
@@ -39,9 +36,6 @@ type call struct {
 	arm          *ARMResponse      // set for an ARM call, and filled from its response
 }
 
-// noLeaderTimeout is how long a write is retried while the cluster has no leader. Its idempotency key makes that safe.
-const noLeaderTimeout = 15 * time.Second
-
 // do sends a call to the current node, and fails over to the others if that is unreachable or unavailable.
 func (c *Client) do(ctx context.Context, k call) error {
 	if k.method != get && k.header == nil {
@@ -50,26 +44,10 @@ func (c *Client) do(ctx context.Context, k call) error {
 	if k.method != get {
 		k.header[v1.RequestIDHeader] = uuid.NewString()
 	}
-	maybe := false // an earlier attempt may have taken effect, whatever happens to later ones
-	for began := time.Now(); ; {
-		err := c.once(ctx, k)
-		maybe = maybe || errors.Is(err, gallery.ErrUnknownOutcome)
-		again := errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, gallery.ErrUnknownOutcome) || maybe && errors.Is(err, gallery.ErrUnavailable)
-		if !again || k.pin {
-			return err
-		}
-		interrupted := backoff.Sleep(ctx, 300*time.Millisecond)
-		if interrupted == nil && time.Since(began) <= noLeaderTimeout {
-			continue
-		}
-		if maybe && !errors.Is(err, gallery.ErrUnknownOutcome) {
-			err = &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: k.method + " " + k.path, Err: err}
-		}
-		if maybe {
-			return err
-		}
-		return cmp.Or(interrupted, err)
+	if k.pin {
+		return c.once(ctx, k)
 	}
+	return c.retrier.run(ctx, k.method+" "+k.path, func() error { return c.once(ctx, k) })
 }
 
 func (c *Client) once(ctx context.Context, k call) error {
@@ -81,14 +59,26 @@ func (c *Client) once(ctx context.Context, k call) error {
 	if k.arm != nil {
 		*k.arm = armResponse(resp)
 	}
-	if k.out == nil || k.arm != nil && resp.ContentLength == 0 {
-		_, err := io.Copy(io.Discard, io.LimitReader(resp.Body, maxAnswer))
-		return err
+	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
+	if err != nil {
+		return brokenResponse(k, err)
 	}
-	if err := json.NewDecoder(io.LimitReader(resp.Body, maxAnswer)).Decode(k.out); err != nil {
+	if k.out == nil || k.arm != nil && resp.ContentLength == 0 {
+		return nil
+	}
+	if err := json.NewDecoder(bytes.NewReader(body)).Decode(k.out); err != nil {
 		return fmt.Errorf("%s %s: read response: %w", k.method, k.path, err)
 	}
 	return nil
+}
+
+// brokenResponse is the error for a connection that failed in the middle of a response.
+func brokenResponse(k call, err error) error {
+	kind := gallery.ErrUnavailable
+	if k.header[v1.RequestIDHeader] != "" {
+		kind = gallery.ErrUnknownOutcome
+	}
+	return &gallery.Error{Kind: kind, Op: k.method + " " + k.path, Message: "the response broke off", Err: err}
 }
 
 // open returns a 2xx response. The caller closes its body.
@@ -168,8 +158,12 @@ func checkResponse(k call, resp *http.Response) (*http.Response, error) {
 	}
 	defer resp.Body.Close()
 	var e v1.ErrorBody
-	b, _ := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
-	if strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json") && json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
+	b, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
+	isJSON := strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
+	if isJSON && err != nil {
+		return nil, brokenResponse(k, err)
+	}
+	if isJSON && json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
 		var arm struct{ Error fault.Fault }
 		if k.arm != nil && json.Unmarshal(b, &arm) == nil {
 			return nil, armError{&arm.Error, resp.StatusCode}

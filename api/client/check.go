@@ -19,7 +19,7 @@ func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn
 	if err != nil {
 		return err
 	}
-	resp, err := c.open(ctx, call{method: post, path: escape("v1", "regions", region, "verify"), body: b})
+	resp, err := c.openRetrying(ctx, call{method: post, path: escape("v1", "regions", region, "verify"), body: b})
 	if err != nil {
 		return err
 	}

@@ -37,6 +37,11 @@ type Options struct {
 	Dial func(ctx context.Context, network, addr string) (net.Conn, error)
 	// Zone is the zone that the client runs in. Reads prefer replicas there. Optional.
 	Zone string
+	// RetryTimeout is how long calls are repeated while no address responds or the nodes are unavailable, as during a
+	// restart. With 0, each address is tried once. Calls wait at least 15 seconds for an election in any case.
+	RetryTimeout time.Duration
+	// Notifier is told when a call has been repeated for a few seconds, if RetryTimeout is set. Optional.
+	Notifier Notifier
 	// Fallbacks are further URLs, tried after Addresses. They are not part of Target, so they may change. Optional.
 	Fallbacks []string
 	// CAPEM is the cluster's CA in PEM. If it is set, CACert is not read.
@@ -52,6 +57,7 @@ type Client struct {
 	http    *http.Client
 	current atomic.Int64 // index in bases of the node that responded last
 	seen    positions
+	retrier retrier
 
 	subscription, resourceGroup string
 	zone                        string
@@ -69,6 +75,7 @@ func New(o Options) (*Client, error) {
 		o.TokenSource = func() string { return o.Token }
 	}
 	c := &Client{zone: o.Zone, token: o.TokenSource, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
+	c.retrier.timeout, c.retrier.notifier = o.RetryTimeout, o.Notifier
 	c.given = len(o.Addresses)
 	for _, a := range slices.Concat(o.Addresses, o.Fallbacks) {
 		u, err := url.Parse(a)

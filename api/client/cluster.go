@@ -89,7 +89,7 @@ func (c *Client) Promote(ctx context.Context, id string) error {
 // Backup opens a backup of the node's current cluster state. It is not verified until it is restored or read. The
 // caller closes it.
 func (c *Client) Backup(ctx context.Context) (io.ReadCloser, error) {
-	resp, err := c.open(ctx, call{method: post, path: "/v1/backup"})
+	resp, err := c.openRetrying(ctx, call{method: post, path: "/v1/backup"})
 	if err != nil {
 		return nil, err
 	}

@@ -34,14 +34,17 @@ func (c *Client) LoginWithFederatedToken(ctx context.Context, clientID, jwt stri
 
 // requestToken tries each node until one is available. The expiry is by the local clock.
 func (c *Client) requestToken(ctx context.Context, form url.Values) (token string, expires time.Time, err error) {
-	start := c.current.Load()
-	for i := range int64(c.Nodes()) {
-		token, expires, err = c.requestTokenFrom(ctx, start+i, form.Encode())
-		if !worthAnotherAddress(err) {
-			c.prefer(start, start+i)
-			break
+	err = c.retrier.run(ctx, "log in", func() error {
+		start := c.current.Load()
+		for i := range int64(c.Nodes()) {
+			token, expires, err = c.requestTokenFrom(ctx, start+i, form.Encode())
+			if !worthAnotherAddress(err) {
+				c.prefer(start, start+i)
+				break
+			}
 		}
-	}
+		return err
+	})
 	return token, expires, err
 }
 
@@ -64,7 +67,11 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 		Error       string `json:"error"`
 		Description string `json:"error_description"`
 	}
-	err = json.NewDecoder(io.LimitReader(resp.Body, 64<<10)).Decode(&out)
+	body, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
+	if err != nil {
+		return "", time.Time{}, brokenResponse(call{method: post, path: req.URL.Path}, err)
+	}
+	err = json.Unmarshal(body, &out)
 	switch {
 	case resp.StatusCode != http.StatusOK && out.Error == "":
 		return "", time.Time{}, proxyError(call{method: post, path: req.URL.Path, body: []byte(form)}, resp.StatusCode)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/url"
 	"strconv"
 
@@ -82,7 +83,8 @@ func (r *Remote) Send(ctx context.Context, worker int, batch []byte) error {
 }
 
 func (r *Remote) records(ctx context.Context, what string, fn func(wire.Record) error) error {
-	resp, err := r.c.open(ctx, call{method: get, path: escape("v1", "uploads", r.id, what), pin: true})
+	k := call{method: get, path: escape("v1", "uploads", r.id, what), pin: true}
+	resp, err := r.c.open(ctx, k)
 	if err != nil {
 		return err
 	}
@@ -92,6 +94,9 @@ func (r *Remote) records(ctx context.Context, what string, fn func(wire.Record) 
 		rec, err := in.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
+		}
+		if errors.As(err, new(net.Error)) {
+			return brokenResponse(k, err)
 		}
 		if err == nil {
 			err = fn(rec)

@@ -15,7 +15,7 @@ import (
 // AskLeader forwards a node's writes to the leader. It is safe for concurrent use.
 //
 // If the response is missing or incomplete, its methods fail with gallery.ErrUnknownOutcome, because the leader may
-// have received the write. If no connection was made, they fail with gallery.ErrUnavailable, and nothing was changed.
+// have received the write. If no connection was made, they fail with gallery.ErrNoLeader, and nothing was changed.
 type AskLeader struct{ Peers *peer.Client }
 
 // Propose implements ProposalForwarder.
@@ -48,8 +48,8 @@ func (m *connTrace) trace(ctx context.Context) context.Context {
 
 // unanswered returns the error for a request that got no response.
 func (m *connTrace) unanswered(op string, leader gallery.NodeID, err error) error {
-	if !m.connected.Load() {
-		return err
+	if !m.connected.Load() { // an election is about to begin, and clients wait for those
+		return &gallery.Error{Kind: gallery.ErrNoLeader, Op: op, Message: "the leader cannot be reached", Err: err}
 	}
 	return &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: op, Resource: string(leader),
 		Message: "the leader did not respond; the write may or may not have taken effect", Err: err}

@@ -108,18 +108,18 @@ func TestReplacedLeaderGivesUnknownOutcome(t *testing.T) {
 	}
 }
 
-// Without a connection, the write cannot have taken effect.
-func TestUnreachableLeaderGivesUnavailable(t *testing.T) {
+// Without a connection, the write cannot have taken effect. Clients of all releases retry it after ErrNoLeader.
+func TestUnreachableLeaderGivesNoLeader(t *testing.T) {
 	c := peer.NewClient(func(context.Context, gallery.NodeID) (net.Conn, error) { return nil, errors.New("no way") })
 	l := AskLeader{c}
-	if _, err := l.Propose(t.Context(), "leader", []byte("x")); gallery.KindOf(err) != gallery.ErrUnavailable {
+	if _, err := l.Propose(t.Context(), "leader", []byte("x")); gallery.KindOf(err) != gallery.ErrNoLeader {
 		t.Errorf("a report: %v", err)
 	}
 	resp, err := l.Forward(httptest.NewRequest(http.MethodPut, "/v1/galleries/g", http.NoBody), "leader", []byte("{}"))
 	if err == nil {
 		resp.Body.Close()
 	}
-	if gallery.KindOf(err) != gallery.ErrUnavailable {
+	if gallery.KindOf(err) != gallery.ErrNoLeader {
 		t.Errorf("a person's write: %v", err)
 	}
 }

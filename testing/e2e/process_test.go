@@ -50,6 +50,7 @@ func environment(state string, more ...string) []string {
 			env = append(env, v)
 		}
 	}
+	env = append(env, "LOGGIA_RETRY_TIMEOUT=0") // a test that expects a failure need not wait for it
 	return append(append(env, "XDG_STATE_HOME="+state, "XDG_CACHE_HOME="+state, "XDG_CONFIG_HOME="+state, "GORACE=exitcode=66 atexit_sleep_ms=0"), more...)
 }
 

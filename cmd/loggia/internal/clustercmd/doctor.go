@@ -26,6 +26,7 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 		if timeout <= 0 {
 			return clierr.Usagef("--timeout %v: must be positive", timeout)
 		}
+		env.Conn.NoRetry = true
 		anonymous, err := env.Conn.ClientWith("") // resolves and validates the addresses and the CA file
 		if err != nil {
 			return err

@@ -138,6 +138,7 @@ func flagCompletion(conn *connection.Settings, cmd *cobra.Command, flag string) 
 
 // Propose returns the completions that begin with the typed text, or none if the cluster is unreachable.
 func Propose(conn *connection.Settings, ask source, typed string) ([]string, cobra.ShellCompDirective) {
+	conn.NoRetry = true
 	cl, err := conn.Client()
 	if err != nil {
 		return nil, cobra.ShellCompDirectiveNoFileComp

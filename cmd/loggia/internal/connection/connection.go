@@ -34,6 +34,7 @@ type Settings struct {
 	CACert    string
 	Scope     arm.Scope
 	Zone      string
+	NoRetry   bool // for callers that must not wait for a cluster that is down
 
 	token, tokenFile string
 	session          serviceSession
@@ -76,16 +77,34 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	if err := s.ApplyContext(); err != nil {
 		return nil, err
 	}
+	retryTimeout, err := s.retryTimeout()
+	if err != nil {
+		return nil, err
+	}
 	var fallbacks []string
 	if s.saved != nil {
 		fallbacks = s.saved.Fallbacks
 	}
 	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Fallbacks: fallbacks, Token: token, CACert: s.CACert, Agent: s.Agent,
+		RetryTimeout: retryTimeout, Notifier: s.UI,
 		Zone: cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")), TokenSource: s.renewing(token), Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup})
 	if err != nil {
 		return nil, clierr.Usage(err)
 	}
 	return cl, nil
+}
+
+// retryTimeout returns how long a command waits for a node that restarts.
+func (s *Settings) retryTimeout() (time.Duration, error) {
+	if s.NoRetry {
+		return 0, nil
+	}
+	text := cmp.Or(input.Getenv("LOGGIA_RETRY_TIMEOUT", ""), "15s")
+	timeout, err := textinput.ParseDuration(text)
+	if err != nil || timeout < 0 {
+		return 0, clierr.Usagef("LOGGIA_RETRY_TIMEOUT %q: must be a duration such as 2m, or 0 to fail at once", text)
+	}
+	return timeout, nil
 }
 
 // ClientIn is like Client, but looks names up in another scope.

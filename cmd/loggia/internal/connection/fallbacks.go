@@ -63,6 +63,7 @@ func endpoints(ctx context.Context, address string) (list []string) {
 
 // DiscoverFallbacks is Fallbacks for a new context. It returns none if the cluster is unreachable or needs a login.
 func (s *Settings) DiscoverFallbacks(ctx context.Context) []string {
+	s.NoRetry = true
 	cl, err := s.Client()
 	if err != nil {
 		return nil
