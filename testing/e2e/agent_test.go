@@ -17,13 +17,17 @@ import (
 	"loggia/testing/harness/signer"
 )
 
-// awaitFiles waits until a directory has exactly these files, hidden ones included. A link is NAME>TARGET.
+// awaitFiles waits until a directory has exactly these files, hidden ones included, apart from the driver's
+// inventory. A link is NAME>TARGET.
 func awaitFiles(t *testing.T, dir, want string) {
 	t.Helper()
 	eventually(t, "the files "+want, func() error {
 		files, _ := os.ReadDir(dir)
 		var names []string
 		for _, f := range files {
+			if isInventory, _ := filepath.Match(".i-*.json", f.Name()); isInventory {
+				continue
+			}
 			target, _ := os.Readlink(filepath.Join(dir, f.Name()))
 			names = append(names, strings.TrimSuffix(f.Name()+">"+target, ">"))
 		}

@@ -107,6 +107,7 @@ func load(path, version string, log *slog.Logger) (agent.Options, error) {
 	if info, err := os.Stat(path); err == nil && hostfs.Exposed(info) {
 		log.Warn("other users can read the host's token; restrict the file with chmod 600", "file", path)
 	}
+	o.Retired = retiredDrivers{o.State, c.Timeout}
 	o.Download = newDownloader(o.Client, o.State, rate, log).download
 	return o, nil
 }
@@ -204,6 +205,7 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 		return image, err
 	}
 	image.DriverName, image.Settings = chosen[0].name, fingerprint(settings)
+	image.Definition = definition{c.driverSections, env.BaseDir, env.Runner.Env}.String()
 	env.Name, env.Channel, env.WorkDir = image.Name, image.Channel, image.WorkDir(state)
 	if image.Driver, err = chosen[0].open(env); err != nil {
 		return image, pos.At(image.DriverName).Errorf("%v", err)

@@ -16,12 +16,10 @@ import (
 	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/workflow/agent"
 	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
-	"loggia/transfer/image"
 	"loggia/transfer/known"
 	"loggia/transfer/pace"
 	"loggia/transfer/pull"
@@ -80,15 +78,7 @@ func (d *downloader) download(ctx context.Context, q agent.Download) error {
 }
 
 func (d *downloader) openSeed(ctx context.Context, seed agent.Seed, o *pull.Options) error {
-	var disk localimage.Disk
-	var err error
-	if seed.Format == diskformat.Raw { // its guest decides what it looks like
-		disk, err = localimage.OpenBlob(seed.Path)
-	} else if disks, openErr := localimage.Open(ctx, seed.Path, image.Options{Format: seed.Format, AsIs: true}); openErr != nil {
-		err = openErr
-	} else {
-		disk = disks[0]
-	}
+	disk, err := seed.Open(ctx)
 	if err != nil {
 		return err
 	}

@@ -2,8 +2,9 @@
 //
 // Each followed name has a worker, so that a slow platform delays no other. A worker looks up the wanted version and
 // the revocations, and then withdraws, installs, checks, switches and prunes. Every step can be repeated. An object is
-// in the journal before it is created, and the agent touches no others. One more goroutine holds a long poll, which
-// carries the report and wakes the workers.
+// in the journal before it is created, and the agent touches no others unless their driver proves them to be its own.
+// A name that was removed from the configuration keeps a worker, which only withdraws. One more goroutine holds a long
+// poll, which carries the report and wakes the workers.
 package agent
 
 import (
@@ -34,7 +35,8 @@ type Options struct {
 	Region   string // in which names are resolved; default: the node's
 	Images   []Image
 	Download func(context.Context, Download) error
-	Once     bool // return after one attempt at each image
+	Once     bool         // return after one attempt at each image
+	Retired  DriverOpener // optional
 
 	Hostname, Version string       // for the report
 	Log               *slog.Logger // optional
@@ -48,8 +50,10 @@ type Image struct {
 	Driver                  driver.Driver
 	// Settings identifies the driver's configuration. When it changes, the wanted version is planned again.
 	Settings string
-	Keep     int            // versions to keep, including the current one; 0 keeps all
-	Trust    signing.Policy // without keys, no signature is required
+	// Definition is stored in the journal, so that Options.Retired can open the driver after the image was removed.
+	Definition string
+	Keep       int            // versions to keep, including the current one; 0 keeps all
+	Trust      signing.Policy // without keys, no signature is required
 	// Check must accept an installed version before it becomes current. It must return when ctx ends. Optional.
 	Check func(context.Context, driver.Release) error
 }
@@ -75,6 +79,7 @@ type agent struct {
 	journal  journal
 	saved    string // the journal as it is on disk
 	reported []v1.ImageReport
+	unlisted []v1.RevokedVersion // held versions that the report has no room for
 	sequence uint64
 	changed  chan struct{}       // closed when the report changes
 	revoked  []v1.RevokedVersion // from the last response to a report

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -209,6 +210,9 @@ func (c *fakeCluster) revoked() []v1.RevokedVersion {
 
 // get serves /v1/galleries/G/images/I and its versions.
 func (c *fakeCluster) get(parts []string) (any, error) {
+	if len(parts) == 7 {
+		return v1.List[v1.Version]{Value: slices.Collect(maps.Values(c.versions))}, nil
+	}
 	if len(parts) < 8 {
 		return v1.Image{OSType: "Linux"}, nil
 	}

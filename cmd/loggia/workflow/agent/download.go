@@ -43,7 +43,7 @@ func (w *worker) stagingDir() string {
 
 // downloadPrefix starts the names of an entry's downloads. Other agents may use the same staging directory.
 func (a *agent) downloadPrefix(key string) string {
-	return "loggia-" + shortHash(a.State+" "+key) + "-"
+	return "loggia-" + shortHash(a.journal.FirstState+" "+key) + "-"
 }
 
 // downloadsOf returns the files to which the disks of a version are downloaded.

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -15,6 +16,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/cmd/loggia/workflow/agent/driver"
+	"loggia/cmd/loggia/workflow/agent/driver/directory"
 	"loggia/diskformat"
 	"loggia/testing/harness/bubble"
 )
@@ -33,7 +35,8 @@ type host struct {
 	current   map[string]string // NAME-CHANNEL -> ID
 	calls     []string          // such as "install i-1.0.0"
 	plans     int
-	randomIDs bool // as on Glance and Proxmox
+	contents  map[string]string // of downloads, by root; the default is the root itself
+	randomIDs bool              // as on Glance and Proxmox
 	// hook runs before and after each call, and in the middle of those that take two steps. Its error fails the call.
 	hook func(ctx context.Context, call string) error
 }
@@ -65,7 +68,8 @@ func stateDir(t *testing.T) string {
 
 func (h *host) image(follow string) Image {
 	n := strings.Split(follow, "/")
-	return Image{Gallery: n[0], Image: n[1], Channel: n[2], Name: n[1], DriverName: "fake", Driver: &fakeDriver{h, n[1], n[2]}}
+	return Image{Gallery: n[0], Image: n[1], Channel: n[2], Name: n[1], DriverName: "fake", Definition: "fake",
+		Driver: &fakeDriver{h, n[1], n[2]}}
 }
 
 func (h *host) must(err error) {
@@ -131,7 +135,7 @@ func (h *host) download(ctx context.Context, q Download) error {
 	return h.call(ctx, "download "+q.Disk.Root, func() {
 		seed, _ := os.ReadFile(q.Seed.Path)
 		h.calls = append(h.calls, fmt.Sprintf("seed %q for %s", seed, q.Disk.Root))
-		_ = os.WriteFile(partial, []byte(q.Disk.Root), 0o600)
+		_ = os.WriteFile(partial, []byte(cmp.Or(h.contents[q.Disk.Root], q.Disk.Root)), 0o600)
 	}, func() { _ = os.Rename(partial, q.Path) })
 }
 
@@ -146,7 +150,15 @@ func (h *host) run(ctx context.Context, once bool) error {
 	cl, err := client.New(h.access)
 	h.must(err)
 	defer cl.Close()
-	return Run(ctx, Options{Client: cl, State: h.state, Images: h.images, Download: h.download, Once: once})
+	return Run(ctx, Options{Client: cl, State: h.state, Images: h.images, Download: h.download, Once: once, Retired: h})
+}
+
+// OpenDriver implements DriverOpener. A definition is fake, or the path of a directory.
+func (h *host) OpenDriver(image Image) (driver.Driver, error) {
+	if image.DriverName == "fake" {
+		return &fakeDriver{h, image.Name, image.Channel}, nil
+	}
+	return directory.New(directory.Config{Path: image.Definition}, driver.Env{Name: image.Name, Channel: image.Channel})
 }
 
 // once runs the agent with --once, and requires success.

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -13,7 +12,8 @@ import (
 	"loggia/gallery"
 )
 
-// errOtherContent means that a planned ID belongs to a version that was deleted, and whose number is in use again.
+// errOtherContent means that a planned ID belongs to a damaged object, or to a version of the same number that was
+// deleted or came from a gallery that is no longer followed.
 var errOtherContent = errors.New("holds other content under this version's number")
 
 // satisfies reports whether an object is the wanted version, as the driver's settings would install it.
@@ -43,6 +43,9 @@ func (w *worker) inspect(ctx context.Context, o driver.Object) (driver.State, er
 		return state, fmt.Errorf("inspect version %s: %w", o.Version, err)
 	}
 	w.updateObject(o.ID, func(o *object) {
+		if o.Damaged && state == driver.Installed {
+			state = driver.Partial
+		}
 		since := cmp.Or(o.AbsentSince, time.Now())
 		o.Complete, o.AbsentSince = state == driver.Installed, time.Time{}
 		if state == driver.Absent {
@@ -92,7 +95,7 @@ func (w *worker) findInstalled(ctx context.Context, g goal) (h held, found bool,
 
 // completeOrAbsent reports whether an object is complete, and otherwise removes what there is of it.
 func (w *worker) completeOrAbsent(ctx context.Context, h held) (bool, error) {
-	state, err := w.inspect(ctx, h.Object)
+	state, err := w.examine(ctx, h)
 	if err != nil || state != driver.Partial {
 		return err == nil && state == driver.Installed, err
 	}
@@ -135,7 +138,9 @@ func (w *worker) install(ctx context.Context, g goal) (h held, err error) {
 func (w *worker) create(ctx context.Context, g goal, planned driver.Object, r driver.Release) error {
 	old, known := w.object(planned.ID)
 	if same := old.Image == w.imageKey && old.Release.Same(g.release); known && same {
-		if complete, err := w.completeOrAbsent(ctx, old); err != nil {
+		if complete, err := w.completeOrAbsent(ctx, old); errors.Is(err, driver.ErrInUse) && old.Damaged {
+			return fmt.Errorf("%s %w, and is %w", old.ID, errOtherContent, err)
+		} else if err != nil {
 			return err
 		} else if complete {
 			w.updateObject(old.ID, w.addUse)
@@ -148,7 +153,7 @@ func (w *worker) create(ctx context.Context, g goal, planned driver.Object, r dr
 			return err
 		case state == driver.Absent && !old.current && !old.currentElsewhere:
 			w.forget(old.ID)
-		case old.Image != w.imageKey:
+		case old.Image != w.imageKey && old.usedElsewhere:
 			return fmt.Errorf("%s belongs to the image %s; set another name for one of them", old.ID, old.Image)
 		default:
 			return fmt.Errorf("%s %w", old.ID, errOtherContent)
@@ -183,7 +188,7 @@ func (w *worker) addObject(g goal, planned driver.Object) {
 		o = &object{Driver: w.DriverName, Uses: map[string]use{}}
 		j.Objects = append(j.Objects, o)
 	}
-	o.Object, o.Release, o.AbsentSince, o.Disks = planned, g.release, time.Time{}, w.downloadsOf(g)
+	o.Object, o.Release, o.AbsentSince, o.Damaged, o.Disks = planned, g.release, time.Time{}, false, w.downloadsOf(g)
 	for i := range o.Disks {
 		if o.Disks[i].Path = ""; i < len(planned.Files) {
 			o.Disks[i].Path = planned.Files[i]
@@ -229,44 +234,4 @@ func (w *worker) check(ctx context.Context, g goal, h held) error {
 		})
 		return nil
 	})
-}
-
-// owned returns the objects that may be current on the platform.
-func (w *worker) owned() (owned []driver.Object) {
-	for _, h := range slices.Backward(w.objects(func(h held) bool { return h.Complete || h.current })) {
-		owned = append(owned, h.Object)
-	}
-	return owned
-}
-
-// switchTo makes a complete object current, unless it is revoked.
-func (w *worker) switchTo(ctx context.Context, id string) error {
-	return w.lockObject(ctx, id, func() error {
-		h, ok := w.object(id)
-		if !ok || h.Revoked {
-			return errOutdated
-		}
-		if err := w.Driver.Switch(ctx, &h.Object, w.owned()); err != nil {
-			return fmt.Errorf("switch to version %s: %w", h.Release.Version, err)
-		}
-		if !h.current {
-			w.updateObject(id, func(o *object) {
-				w.agent.journal.Switches++
-				o.Uses[w.key] = use{Settings: h.Settings, Checked: true, Switched: w.agent.journal.Switches}
-				if w.entry.Current = id; w.entry.Target == h.Release.Version {
-					w.entry.Error = "" // that of an earlier attempt would make the host failed until pruning ends
-				}
-			})
-			w.log.Info("switched", "version", h.Release.Version)
-		}
-		return nil
-	})
-}
-
-func (w *worker) switchToNone(ctx context.Context) error {
-	if err := w.Driver.Switch(ctx, nil, w.owned()); err != nil {
-		return fmt.Errorf("unset the current version: %w", err)
-	}
-	w.agent.update(func() { w.entry.Current = "" })
-	return nil
 }

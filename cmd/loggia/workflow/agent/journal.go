@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"loggia/cmd/loggia/workflow/agent/driver"
@@ -30,13 +31,16 @@ type journal struct {
 	Images   map[string]follow.Memory `json:"images"`   // by GALLERY/IMAGE in lower case
 	Entries  map[string]*entry        `json:"entries"`  // by Image.Key
 	Objects  []*object                `json:"objects"`  // oldest first
+	// FirstState is the state directory in which the journal was created. The names of downloads keep depending on it.
+	FirstState string `json:"firstState,omitempty"`
 }
 
 // entry is the state of one followed name.
 type entry struct {
 	Driver     string         `json:"driver"`
-	Current    string         `json:"current,omitempty"` // an object's ID
-	Offered    follow.Release `json:"offered,omitzero"`  // its part of the image's memory
+	Definition string         `json:"definition,omitempty"` // as in Image
+	Current    string         `json:"current,omitempty"`    // an object's ID
+	Offered    follow.Release `json:"offered,omitzero"`     // its part of the image's memory
 	StagingDir string         `json:"stagingDir"`
 	Downloads  []diskFile     `json:"downloads,omitempty"` // complete ones, oldest first
 
@@ -58,6 +62,7 @@ type object struct {
 
 	Complete    bool      `json:"complete,omitempty"` // when it was last inspected
 	AbsentSince time.Time `json:"absentSince,omitzero"`
+	Damaged     bool      `json:"damaged,omitempty"` // a file does not match its root
 	Revoked     bool      `json:"revoked,omitempty"`
 	Withdrawn   bool      `json:"withdrawn,omitempty"`
 }
@@ -67,6 +72,8 @@ type use struct {
 	Settings string `json:"settings"`           // under which it planned the object
 	Checked  bool   `json:"checked,omitempty"`  // it passed the check, or has been current
 	Switched uint64 `json:"switched,omitempty"` // journal.Switches when it last became current
+	// RolledBack is set if a lower version has become current since then. Such a version is no fallback.
+	RolledBack bool `json:"rolledBack,omitempty"`
 }
 
 // diskFile is a local copy of a disk.
@@ -80,7 +87,7 @@ type diskFile struct {
 
 func (a *agent) journalPath() string { return filepath.Join(a.State, "journal.json") }
 
-// parseJournal decodes a journal. It never replaces a corrupt one, because the objects in it would become foreign.
+// parseJournal decodes a journal. It never replaces a corrupt one, because not every driver can find its objects again.
 func parseJournal(text []byte) (j journal, err error) {
 	switch err = json.Unmarshal(text, &j); {
 	case j.Format > journalFormat:
@@ -88,7 +95,7 @@ func parseJournal(text []byte) (j journal, err error) {
 	case err != nil || j.Format != journalFormat || j.Images == nil || j.Entries == nil ||
 		slices.Contains(slices.Collect(maps.Values(j.Entries)), nil) ||
 		slices.ContainsFunc(j.Objects, func(o *object) bool { return o == nil || o.Uses == nil || len(o.Disks) == 0 }):
-		return j, errors.New("is corrupt; restore it, or delete it and the images that the agent has installed")
+		return j, errors.New("is corrupt; restore it, or delete it so that the agent looks for its images on the platform")
 	}
 	return j, nil
 }
@@ -104,10 +111,15 @@ func (a *agent) openJournal() error {
 		return fmt.Errorf("%s %w", a.journalPath(), err)
 	}
 	a.saved = string(text)
+	a.journal.FirstState = cmp.Or(a.journal.FirstState, a.State)
+	for _, o := range a.journal.Objects {
+		o.Roots = strings.Fields(o.Release.Roots) // release 0.4.0 did not store them
+	}
 	for _, image := range a.Images {
 		if a.journal.Entries[image.Key()] == nil {
 			a.journal.Entries[image.Key()] = &entry{Driver: image.DriverName}
 		}
+		a.journal.Entries[image.Key()].Definition = image.Definition
 		a.workers = append(a.workers, newWorker(a, image))
 	}
 	for key, e := range a.journal.Entries {
@@ -120,15 +132,13 @@ func (a *agent) openJournal() error {
 			e.Downloads = nil
 		}
 		e.StagingDir = dir
-		if w == nil && slices.ContainsFunc(a.journal.Objects, func(o *object) bool { _, used := o.Uses[key]; return used }) {
-			a.Log.Warn("an image is no longer configured; its versions stay, even if they are revoked", "image", key)
-		}
 	}
+	a.addRetiredWorkers()
 	a.update(func() {})
 	return nil
 }
 
-// worker returns the worker of an entry, or nil if the entry is not configured.
+// worker returns the worker of an entry, or nil.
 func (a *agent) worker(key string) *worker {
 	for _, w := range a.workers {
 		if w.key == key {
@@ -174,8 +184,9 @@ type held struct {
 	object
 	use
 	current          bool
-	currentElsewhere bool // for another configured name
-	neededElsewhere  bool // another configured name uses it, or it is the current one of a name that was removed
+	currentElsewhere bool // for another name, which can switch away from it
+	usedElsewhere    bool // by another configured name
+	neededElsewhere  bool // that, or it is the current one of a name that was removed
 }
 
 // view copies an object. The caller holds the lock.
@@ -184,9 +195,10 @@ func (w *worker) view(o *object) held {
 	h.Uses = nil
 	for key := range o.Uses {
 		if e := w.agent.journal.Entries[key]; key != w.key && e != nil {
-			configured := w.agent.worker(key) != nil
-			h.currentElsewhere = h.currentElsewhere || configured && e.Current == o.ID
-			h.neededElsewhere = h.neededElsewhere || configured || e.Current == o.ID
+			other := w.agent.worker(key)
+			h.currentElsewhere = h.currentElsewhere || other != nil && other.hasDriver() && e.Current == o.ID
+			h.usedElsewhere = h.usedElsewhere || other != nil && !other.retired
+			h.neededElsewhere = h.neededElsewhere || h.usedElsewhere || e.Current == o.ID
 		}
 	}
 	return h

@@ -47,7 +47,9 @@ func (w *worker) lookup(ctx context.Context) (g goal) {
 		memory.Offered, memory.Revoked = w.entry.Offered, slices.Clone(memory.Revoked)
 		a.mu.Unlock()
 
-		g.version, err = memory.Lookup(ctx, a.Client, w.followed, a.journalPath(), w.accept)
+		if err = errRetired; !w.retired {
+			g.version, err = memory.Lookup(ctx, a.Client, w.followed, a.journalPath(), w.accept)
+		}
 		if err == nil {
 			g.release = follow.ReleaseOf(g.version)
 		}
@@ -115,10 +117,10 @@ func (w *worker) reportedRevoked(h held) bool {
 	return slices.ContainsFunc(w.agent.revoked, h.isNamedBy)
 }
 
-// isNamedBy reports whether r is the object's version.
+// isNamedBy reports whether r is the object's version. An object that was adopted without roots has only a number.
 func (o object) isNamedBy(r v1.RevokedVersion) bool {
 	image := strings.ToLower(path.Dir(r.Follow))
-	return image == o.Image && r.Version == o.Release.Version && r.Root == o.Disks[0].Root
+	return image == o.Image && r.Version == o.Release.Version && (r.Root == o.Disks[0].Root || o.Disks[0].Root == "")
 }
 
 // remember stores the memory and applies it to the image's objects. offered is a release that may be installed.

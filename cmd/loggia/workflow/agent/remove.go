@@ -42,6 +42,11 @@ func (w *worker) withdraw(ctx context.Context, g goal, revoked []held) error {
 	if timedOut && ctx.Err() == nil { // the platform may only be slow
 		switchErr = w.restoreCurrent(ctx)
 	}
+	if switchErr != nil { // an interrupted switch may have left any of them current, so the next pass repeats it all
+		for _, h := range revoked {
+			w.updateObject(h.ID, func(o *object) { o.Withdrawn = false })
+		}
+	}
 	return errors.Join(switchErr, errs)
 }
 
@@ -74,7 +79,7 @@ func (w *worker) switchToKept(ctx context.Context, g goal) bool {
 	ctx, cancel := context.WithTimeout(ctx, withdrawStepTimeout)
 	defer cancel()
 	for _, h := range w.objects(func(h held) bool { return w.satisfies(h, g) && h.Complete && (h.Checked || w.Check == nil) }) {
-		if state, err := w.Driver.Inspect(ctx, h.Object); err == nil && state == driver.Installed {
+		if w.usable(ctx, h.ID) {
 			return w.switchTo(ctx, h.ID) == nil
 		}
 	}

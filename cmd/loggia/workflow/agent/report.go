@@ -13,8 +13,21 @@ import (
 // publishReport wakes the long poll if the journal's change shows in the report. The caller holds the lock.
 func (a *agent) publishReport() {
 	var images []v1.ImageReport
-	for _, w := range a.workers {
-		images = append(images, w.report())
+	a.unlisted = nil
+	for _, w := range a.workers { // the retired ones are last
+		r := w.report()
+		offered := slices.ContainsFunc(r.Versions, func(v v1.HeldVersion) bool { return !v.Withdrawn })
+		if !w.retired || len(images) < v1.MaxReportImages && (offered || r.Error != "") {
+			images = append(images, r)
+		} else {
+			r.Versions = nil
+		}
+		for _, h := range w.viewAll() {
+			held := v1.HeldVersion{Version: h.Release.Version, Root: h.Disks[0].Root}
+			if !h.Revoked && !slices.Contains(r.Versions, held) && len(a.unlisted) < v1.MaxSyncUnlisted {
+				a.unlisted = append(a.unlisted, v1.RevokedVersion{Follow: r.Follow, Version: held.Version, Root: held.Root})
+			}
+		}
 	}
 	if !reflect.DeepEqual(images, a.reported) {
 		a.reported = images
@@ -29,7 +42,14 @@ func (a *agent) report() (v1.AgentReport, <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return v1.AgentReport{Machine: a.journal.Machine, Session: a.session, Sequence: a.sequence, Hostname: a.Hostname,
-		Agent: a.Version, Platform: runtime.GOOS + "/" + runtime.GOARCH, Region: a.Region, Once: a.Once, Images: a.reported}, a.changed
+		Agent: a.Version, Platform: runtime.GOOS + "/" + runtime.GOARCH, Region: a.Region, Once: a.Once,
+		Images: a.reported[:len(a.Images)], RetiredImages: a.reported[len(a.Images):]}, a.changed
+}
+
+func (a *agent) unlistedVersions() []v1.RevokedVersion {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.unlisted
 }
 
 // report describes one name. If it has too many versions, the current one and those that await withdrawal come first.
@@ -37,7 +57,7 @@ func (a *agent) report() (v1.AgentReport, <-chan struct{}) {
 func (w *worker) report() v1.ImageReport {
 	e := w.entry
 	r := v1.ImageReport{Follow: w.Follow(), Driver: w.DriverName, Target: e.Target, Error: e.Error, LastError: e.LastError,
-		ErrorTime: e.ErrorTime}
+		ErrorTime: e.ErrorTime, Retired: w.retired}
 	all := w.viewAll()
 	slices.SortStableFunc(all, func(a, b held) int {
 		return cmp.Or(trueFirst(a.current, b.current), trueFirst(a.Revoked && !a.Withdrawn, b.Revoked && !b.Withdrawn))
@@ -47,7 +67,7 @@ func (w *worker) report() v1.ImageReport {
 		if !h.Complete || len(r.Versions) == v1.MaxReportVersions || slices.Contains(r.Versions, version) {
 			continue
 		}
-		if r.Versions = append(r.Versions, version); h.current {
+		if r.Versions = append(r.Versions, version); h.current && version.Root != "" { // without a root, its content is unknown
 			r.Current = version.Version
 		}
 	}

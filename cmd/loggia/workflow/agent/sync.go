@@ -86,7 +86,8 @@ func (s *syncer) exchange(ctx context.Context, wait time.Duration) error {
 		}
 	}()
 	next := s.Client.Failover()
-	result, err := s.Client.SyncAgent(request, v1.AgentSync{Report: report, Cursor: s.cursor, WaitSeconds: int(wait / time.Second)})
+	result, err := s.Client.SyncAgent(request, v1.AgentSync{Report: report, Unlisted: s.unlistedVersions(), Cursor: s.cursor,
+		WaitSeconds: int(wait / time.Second)})
 	switch {
 	case err == nil:
 		s.apply(result)

@@ -40,9 +40,13 @@ type worker struct {
 	followed      follow.Name
 	entry         *entry // guarded by agent.mu
 	log           *slog.Logger
+	retired       bool // the name is no longer in the configuration
 
 	wake         chan struct{}
 	disconnected atomic.Bool // it waits for the cluster, so that any successful report wakes it
+	searched     bool        // the platform has no objects of this name that the journal lacks
+	searchErr    error
+	inspected    time.Time // the objects of a retired name
 	diskWasFull  bool
 	freeTried    int64           // the most free space with which a download has started since the last complete one
 	inUse        map[string]bool // the objects that were logged as in use
@@ -108,6 +112,9 @@ func (w *worker) reconcile(ctx context.Context) error {
 		case <-w.wake: // the lookup covers it
 		default:
 		}
+		if w.searchErr = w.search(ctx); w.searchErr != nil {
+			w.audited = time.Time{}
+		}
 		if err := w.pass(ctx, w.lookup(ctx)); !errors.Is(err, errOutdated) || ctx.Err() != nil {
 			return err
 		}
@@ -131,7 +138,7 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 	if g.err == nil {
 		w.setTarget(g)
 	}
-	var withdrawErr, updateErr, tidyErr error
+	var withdrawErr, updateErr, tidyErr, fallbackErr error
 	outdated := len(revoked) > 0 &&
 		w.interruptible(ctx, g, revoked, func(ctx context.Context) { withdrawErr = w.withdraw(ctx, g, revoked) })
 	switch {
@@ -142,18 +149,26 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 				tidyErr = w.tidy(ctx, g, updateErr == nil)
 			}
 		})
+	case w.retired:
+		outdated = w.interruptible(ctx, g, revoked, w.inspectRetired)
 	case follow.Withdrawn(g.err):
 		w.sweep(nil)
 		outdated = len(w.objects(isAbsentRevoked)) > 0 &&
 			w.interruptible(ctx, g, revoked, func(ctx context.Context) { tidyErr = w.inspectAbsentRevoked(ctx) })
 	}
+	if failed := cmp.Or(g.err, updateErr); !outdated && failed != nil && !errors.Is(failed, errOutdated) && w.needsFallback(g) {
+		outdated = w.interruptible(ctx, g, revoked, func(ctx context.Context) { fallbackErr = w.fallBack(ctx, g) })
+	}
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
-	case outdated || w.revokedSince(revoked) || errors.Is(errors.Join(withdrawErr, updateErr, tidyErr), errOutdated):
+	case outdated || w.revokedSince(revoked) || errors.Is(errors.Join(withdrawErr, updateErr, tidyErr, fallbackErr), errOutdated):
 		return errOutdated
 	}
-	return w.conclude(g, updateErr, errors.Join(withdrawErr, tidyErr, w.agent.commit(func() {})))
+	if errors.Is(g.err, errRetired) {
+		g.err = nil
+	}
+	return w.conclude(g, updateErr, errors.Join(withdrawErr, w.searchErr, tidyErr, fallbackErr, w.agent.commit(func() {})))
 }
 
 // interruptible runs work, and cancels it if the wanted version changes or another held version is revoked.

@@ -55,6 +55,12 @@ type Finder interface {
 	Find(ctx context.Context, known []Object) ([]Found, error)
 }
 
+// Locator is a Driver that cannot tell its objects from others, but knows where a version would be. After each start,
+// the agent fails if it finds a revoked version there that the journal lacks.
+type Locator interface {
+	Locate(version string) Object
+}
+
 // Found is an object that the journal lacks, with all that Plan and the agent had set.
 type Found struct {
 	Object

@@ -2,7 +2,8 @@
 // one, such as debian-stable.raw. The files are for copying, so it deletes pruned and revoked ones.
 //
 // A file is the agent's if it has the journaled path, size and modification time. The time is that of the version's
-// publication, so it is the same after a reinstallation, and survives a backup or a change of owner.
+// publication, so it is the same after a reinstallation, and survives a backup or a change of owner. A hidden inventory,
+// such as .debian-stable.json, repeats what the journal knows about the files.
 package directory
 
 import (
@@ -31,14 +32,25 @@ type Config struct {
 	Format string `yaml:"format"` // default raw
 }
 
+// Files is the driver, as other drivers use it.
+type Files interface {
+	driver.Driver
+	// List is Find without regard to links: no object is Current.
+	List(known []driver.Object) ([]driver.Found, error)
+}
+
 type directory struct {
-	staging driver.Staging
-	env     driver.Env
-	symlink func(target, name string) error
+	staging   driver.Staging
+	env       driver.Env
+	inventory string // a file's path
+	symlink   func(target, name string) error
 }
 
 // New checks the configuration. The agent creates the directory before its first download.
-func New(c Config, env driver.Env) (driver.Driver, error) {
+func New(c Config, env driver.Env) (driver.Driver, error) { return NewFiles(c, env, "") }
+
+// NewFiles is New with a subdirectory for the inventory.
+func NewFiles(c Config, env driver.Env, subdirectory string) (Files, error) {
 	if c.Path == "" {
 		return nil, errors.New("path is required: the directory for the files")
 	}
@@ -55,7 +67,8 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	if info, err := os.Stat(staging.Dir); err == nil && !info.IsDir() {
 		return nil, fmt.Errorf("path %s: must be a directory", staging.Dir)
 	}
-	return &directory{staging: staging, env: env, symlink: os.Symlink}, nil
+	inventory := filepath.Join(staging.Dir, subdirectory, "."+env.Name+"-"+env.Channel+".json")
+	return &directory{staging: staging, env: env, inventory: inventory, symlink: os.Symlink}, nil
 }
 
 func (d *directory) Staging() driver.Staging { return d.staging }
@@ -119,6 +132,9 @@ func (d *directory) Install(_ context.Context, o driver.Object, r driver.Release
 			return errForeign(path)
 		}
 	}
+	if _, err := d.record(nil, o); err != nil {
+		return err
+	}
 	for i, path := range o.Files {
 		staged := r.Disks[i].Path
 		if err := os.Chtimes(staged, time.Time{}, modified(o)); err != nil {
@@ -157,6 +173,7 @@ func (d *directory) Remove(_ context.Context, o driver.Object) error {
 	for _, path := range paths {
 		err = errors.Join(err, os.Remove(path))
 	}
+	_, _ = d.record(nil) // an entry without files is harmless
 	if runtime.GOOS == "windows" && errors.Is(err, errSharingViolation) {
 		return fmt.Errorf("%w: %w", driver.ErrInUse, err)
 	}

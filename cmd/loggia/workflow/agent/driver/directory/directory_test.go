@@ -132,3 +132,16 @@ func TestLinkOfAnEarlierFormatIsRemoved(t *testing.T) {
 		f.want("os-1.0.0.qcow2=qcow2 os-stable.qcow2=qcow2")
 	})
 }
+
+func FuzzInventory(f *testing.F) {
+	f.Add([]byte(`[{"version":"1.0.0","id":"/etc/passwd","files":["/etc/passwd"],"roots":["r"]}]`))
+	f.Add([]byte(`[{"version":"/../../x","id":"/x","files":["/x"],"roots":["r"]},{}]`))
+	d := &directory{staging: driver.Staging{Dir: filepath.FromSlash("/images")}, env: driver.Env{Name: "os"}}
+	f.Fuzz(func(t *testing.T, text []byte) {
+		for _, o := range parseInventory(text) {
+			if d.couldHavePlanned(o) && (filepath.Dir(o.ID) != d.staging.Dir || !strings.HasPrefix(filepath.Base(o.ID), "os-")) {
+				t.Errorf("accepted %+v", o)
+			}
+		}
+	})
+}

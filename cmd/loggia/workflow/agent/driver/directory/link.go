@@ -38,6 +38,7 @@ func (d *directory) ownsLink(link string, owned []driver.Object) bool {
 
 // Switch replaces each disk's link atomically, that of the OS disk last.
 func (d *directory) Switch(_ context.Context, to *driver.Object, owned []driver.Object) error {
+	_, _ = d.record(owned) // another channel may have installed them; a full disk must not stop a withdrawal
 	var links []string
 	if to != nil {
 		for i := range to.Files {

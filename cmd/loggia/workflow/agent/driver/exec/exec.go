@@ -50,7 +50,11 @@ func (d *execDriver) run(ctx context.Context, action string, o driver.Object, va
 func (d *execDriver) Staging() driver.Staging { return d.staging }
 
 func (d *execDriver) Plan(_ context.Context, r driver.Release) (driver.Object, error) {
-	return driver.Object{Version: r.Version, ID: d.env.Name + "-" + r.Version}, nil
+	return d.Locate(r.Version), nil
+}
+
+func (d *execDriver) Locate(version string) driver.Object {
+	return driver.Object{Version: version, ID: d.env.Name + "-" + version}
 }
 
 func (d *execDriver) Install(ctx context.Context, o driver.Object, r driver.Release) error {

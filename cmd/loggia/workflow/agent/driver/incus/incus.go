@@ -89,7 +89,8 @@ func (d *incus) Install(ctx context.Context, o driver.Object, r driver.Release) 
 	}
 	defer os.Remove(archive)
 	// The command fails if the import of a killed agent has finished meanwhile, so the listing decides.
-	_, importErr := d.run(ctx, "image", "import", "--quiet", "--project="+d.Project, "--", archive, r.Disks[0].Path, d.Remote+":")
+	_, importErr := d.run(ctx, "image", "import", "--quiet", "--project="+d.Project, "--", archive, r.Disks[0].Path, d.Remote+":",
+		markerProperty+"="+marker(o))
 	state, err := d.Inspect(ctx, o)
 	if state == driver.Installed {
 		return nil
@@ -129,8 +130,7 @@ func (d *incus) Switch(ctx context.Context, to *driver.Object, owned []driver.Ob
 	case current == "":
 		err = d.send(ctx, "POST", d.url("images/aliases"), map[string]string{"name": d.alias, "target": want})
 	case !isOwned:
-		return fmt.Errorf("the alias %s names the image %.12s, which this agent did not install: "+
-			"delete the alias, or set another name in the agent's configuration", d.alias, current)
+		return d.errForeignAlias(current)
 	case to == nil:
 		_, err = d.run(ctx, "query", "--request=DELETE", aliasURL)
 	default: // one write, so that the alias always exists
@@ -143,6 +143,11 @@ func (d *incus) Switch(ctx context.Context, to *driver.Object, owned []driver.Ob
 		return fmt.Errorf("after the change, the alias %s names %q instead of %q", d.alias, current, want)
 	}
 	return err
+}
+
+func (d *incus) errForeignAlias(target string) error {
+	return fmt.Errorf("the alias %s names the image %.12s, which this agent did not install or has no record of: "+
+		"delete the alias, or set another name in the agent's configuration", d.alias, target)
 }
 
 // Withdraw deletes the image, because its fingerprint stays usable without an alias. Instances keep their disks.
@@ -232,7 +237,7 @@ func (d *incus) get(ctx context.Context, url string, into any) error {
 	return nil
 }
 
-func (d *incus) send(ctx context.Context, method, url string, fields map[string]string) error {
+func (d *incus) send(ctx context.Context, method, url string, fields any) error {
 	body, err := json.Marshal(fields)
 	if err != nil {
 		return err

@@ -139,3 +139,17 @@ func TestMetadataDescribesTheDefinition(t *testing.T) {
 		}
 	}
 }
+
+func TestFindIgnoresInheritedMarkers(t *testing.T) {
+	d, _, _ := plan(t, Config{}, "stable")
+	const properties = `"properties": {"loggia.alias": "debian/stable", "version": "1.0.0", "loggia.object": "own g/debian root"}`
+	for _, target := range []string{"own", "copy"} {
+		fakeIncus(t, `*/aliases*) echo '[{"name": "debian/stable", "target": "`+target+`"}]' ;;
+			*) echo '[{"fingerprint": "own", `+properties+`}, {"fingerprint": "copy", `+properties+`}]' ;;`)
+		found, err := d.(driver.Finder).Find(t.Context(), nil)
+		if len(found) != 1 || found[0].ID != "local:default/own" || found[0].Image != "g/debian" || found[0].Roots[0] != "root" ||
+			found[0].Current != (target == "own") || (err == nil) != (target == "own") {
+			t.Errorf("the alias names %s: found %+v, %v", target, found, err)
+		}
+	}
+}

@@ -13,6 +13,7 @@ import (
 	"os"
 	"path"
 	"regexp"
+	"slices"
 
 	"loggia/cmd/loggia/workflow/agent/driver"
 	"loggia/cmd/loggia/workflow/agent/driver/directory"
@@ -35,7 +36,7 @@ var (
 type libvirt struct {
 	Config
 	runner  driver.Runner
-	files   driver.Driver // creates, recognizes and deletes the volumes' files
+	files   directory.Files // creates, recognizes and deletes the volumes' files
 	pointer pointer
 }
 
@@ -57,17 +58,19 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 		return nil, fmt.Errorf("uri %q: the agent writes local files, so use a local QEMU connection such as qemu:///system", c.URI)
 	}
 	c.Path = path.Clean(c.Path)
-	files, err := directory.New(directory.Config{Path: c.Path, Format: c.Format}, env)
+	files, err := directory.NewFiles(directory.Config{Path: c.Path, Format: c.Format}, env, downloadsDir)
 	if err != nil {
 		return nil, err
 	}
 	return &libvirt{Config: c, runner: env.Runner, files: files, pointer: newPointer(c.Path, env)}, nil
 }
 
-// Staging uses a subdirectory, because a pool lists hidden files too.
+// downloadsDir is the subdirectory for downloads and the inventory, because a pool lists hidden files too.
+const downloadsDir = ".downloads"
+
 func (d *libvirt) Staging() driver.Staging {
 	staging := d.files.Staging()
-	staging.Dir = path.Join(d.Path, ".downloads")
+	staging.Dir = path.Join(d.Path, downloadsDir)
 	return staging
 }
 
@@ -102,10 +105,26 @@ func (d *libvirt) Inspect(ctx context.Context, o driver.Object) (driver.State, e
 }
 
 func (d *libvirt) Switch(ctx context.Context, to *driver.Object, owned []driver.Object) error {
-	if err := errors.Join(d.pointer.set(to), d.pointer.removeEarlier(owned)); err != nil {
+	_, _ = d.files.List(owned) // adds those that another channel has installed to the inventory
+	if err := errors.Join(d.pointer.set(to, owned), d.pointer.removeEarlier(owned)); err != nil {
 		return err
 	}
 	return d.syncPool(ctx, []string{d.pointer.path})
+}
+
+func (d *libvirt) Find(_ context.Context, known []driver.Object) ([]driver.Found, error) {
+	found, listErr := d.files.List(known)
+	text, err := d.pointer.read()
+	owned := slices.Clone(known)
+	for i, f := range found {
+		found[i].Current = pointsTo(text, f.Object)
+		owned = append(owned, f.Object)
+	}
+	// The header proves nothing here: the agent may have lost the state that it had when it wrote the file.
+	if err == nil && exists(d.pointer.path) && !pointsTo(text, owned...) && !dangles(text) {
+		err = d.pointer.errForeign()
+	}
+	return found, errors.Join(listErr, err)
 }
 
 // Withdraw leaves the volumes in place. Moving them would keep existing VMs from starting again, and no pointer names them.

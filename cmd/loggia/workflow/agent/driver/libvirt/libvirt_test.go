@@ -123,7 +123,7 @@ func TestPointerValuesStayText(t *testing.T) {
 	r := driver.Release{Version: "1'; exit 3; '$HOME", OSType: "Windows", Architecture: "Arm64", UEFI: true, SecureBoot: true, TPM: true,
 		Disks: []driver.Disk{{LUN: -1, Size: 1<<30 + 1}, {LUN: 2, Size: 1 << 30}}}
 	o := driver.Object{Data: variables(r, []string{"/os", "/data"}, "raw")}
-	must(t, d.pointer.set(&o))
+	must(t, d.pointer.set(&o, nil))
 	out, err := exec.Command("/bin/sh", "-c", `. "$0" && echo "$IMAGE_VERSION|$IMAGE_ARCH $IMAGE_OS_TYPE $IMAGE_FIRMWARE $IMAGE_TPM`+
 		` $IMAGE_DISK $IMAGE_DISK_GIB $IMAGE_LUN2 $IMAGE_LUN2_GIB"`, d.pointer.path).Output()
 	if want := r.Version + "|aarch64 windows uefi-secureboot default /os 2 /data 1\n"; err != nil || string(out) != want {
@@ -138,11 +138,11 @@ func TestForeignPointerIsKept(t *testing.T) {
 	for name, create := range map[string]func() error{
 		"empty file":    func() error { return os.WriteFile(p.path, nil, 0o600) },
 		"broken link":   func() error { return os.Symlink("missing", p.path) },
-		"another agent": func() error { return otherAgent.set(o) },
+		"another agent": func() error { return otherAgent.set(o, nil) },
 	} {
 		must(t, create())
-		wantError(t, p.set(o), "did not write it")
-		if err := errors.Join(p.set(nil), os.Remove(p.path)); err != nil {
+		wantError(t, p.set(o, nil), "did not write it")
+		if err := errors.Join(p.set(nil, nil), os.Remove(p.path)); err != nil {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -152,7 +152,7 @@ func TestSwitchRemovesThePointerOfAnEarlierPath(t *testing.T) {
 	earlier, d := newDriver(t), newDriver(t)
 	earlier.pointer.header = d.pointer.header
 	old, current := driver.Object{Files: []string{earlier.Path + "/a"}}, driver.Object{Files: []string{d.Path + "/a"}}
-	must(t, earlier.pointer.set(&old))
+	must(t, earlier.pointer.set(&old, nil))
 	fakeCommands(t, "*vol-list*) echo "+d.pointer.path+" ;;")
 	must(t, d.Switch(t.Context(), &current, []driver.Object{old, current}))
 	if exists(earlier.pointer.path) || !exists(d.pointer.path) {
@@ -173,4 +173,21 @@ func FuzzQCOW2BackingName(f *testing.F) {
 			t.Errorf("got %q (%v)", name, err)
 		}
 	})
+}
+
+func TestPointerOutlivesTheStateDirectory(t *testing.T) {
+	d := newDriver(t)
+	volume := filepath.Join(d.Path, "debian-1.0.0.qcow2")
+	must(t, os.WriteFile(volume, nil, 0o600))
+	o := driver.Object{ID: volume, Files: []string{volume}, Data: map[string]string{"IMAGE_DISK": volume}}
+	must(t, d.pointer.set(&o, nil))
+	if _, err := d.Find(t.Context(), nil); err == nil {
+		t.Error("a pointer to an unknown volume was accepted")
+	}
+	d.pointer = newPointer(d.Path, driver.Env{Name: "debian", Channel: "stable", WorkDir: "moved"})
+	_, err := d.Find(t.Context(), []driver.Object{o})
+	must(t, errors.Join(err, d.pointer.set(nil, []driver.Object{o})))
+	if exists(d.pointer.path) {
+		t.Error("the pointer was left")
+	}
 }

@@ -59,11 +59,13 @@ func variables(r driver.Release, files []string, format string) map[string]strin
 // pointer is the file that names the current version. It holds assignments for a POSIX shell.
 type pointer struct {
 	path   string
-	header string // its first line, which tells it from a user's file and from that of another agent
+	header string // its first line
 }
 
+const headerStart = "# Written by loggia agent "
+
 func newPointer(dir string, env driver.Env) pointer {
-	return pointer{filepath.Join(dir, env.Name+"-"+env.Channel+".env"), fmt.Sprintf("# Written by loggia agent (%q)\n", env.WorkDir)}
+	return pointer{filepath.Join(dir, env.Name+"-"+env.Channel+".env"), fmt.Sprintf("%s(%q)\n", headerStart, env.WorkDir)}
 }
 
 func (p pointer) text(o *driver.Object) string {
@@ -76,23 +78,59 @@ func (p pointer) text(o *driver.Object) string {
 	return text
 }
 
+// read returns the file's text, which is empty if there is no file.
+func (p pointer) read() (string, error) {
+	text, err := os.ReadFile(p.path)
+	if errors.Is(err, os.ErrNotExist) {
+		err = nil
+	}
+	return string(text), err
+}
+
+// diskOf returns the OS disk that an agent's pointer names, or "". Such a path needs no escapes.
+func diskOf(text string) string {
+	_, rest, _ := strings.Cut(text, "\nIMAGE_DISK='")
+	if disk, _, ok := strings.Cut(rest, "'"); ok && strings.HasPrefix(text, headerStart) {
+		return disk
+	}
+	return ""
+}
+
+func pointsTo(text string, objects ...driver.Object) bool {
+	return slices.ContainsFunc(objects, func(o driver.Object) bool { return o.ID != "" && o.ID == diskOf(text) })
+}
+
+// dangles reports whether an agent's pointer names a volume that is gone.
+func dangles(text string) bool { return diskOf(text) != "" && !exists(diskOf(text)) }
+
+// owns tells the agent's file from a user's and from that of another agent. The header alone would not do, since it
+// changes with the state directory and the followed gallery.
+func (p pointer) owns(text string, owned []driver.Object) bool {
+	return strings.HasPrefix(text, p.header) || pointsTo(text, owned...) || dangles(text)
+}
+
+func (p pointer) errForeign() error {
+	return fmt.Errorf("%s exists, and this agent did not write it or has lost its record: "+
+		"delete it, or set another name in the agent's configuration", p.path)
+}
+
 // set makes the file name an object, or deletes it if to is nil. It leaves a foreign file alone.
-func (p pointer) set(to *driver.Object) error {
-	old, err := os.ReadFile(p.path)
-	if err != nil && !errors.Is(err, os.ErrNotExist) {
+func (p pointer) set(to *driver.Object, owned []driver.Object) error {
+	old, err := p.read()
+	if err != nil {
 		return err
 	}
-	isOwned := strings.HasPrefix(string(old), p.header)
+	isOwned := p.owns(old, owned)
 	switch {
 	case to == nil && isOwned:
 		if err := os.Remove(p.path); err != nil {
 			return err
 		}
 		return atomicfile.SyncDir(filepath.Dir(p.path))
-	case to == nil, string(old) == p.text(to):
+	case to == nil, old == p.text(to):
 		return nil
 	case exists(p.path) && !isOwned:
-		return fmt.Errorf("%s exists, and this agent did not write it: delete it, or set another name in the agent's configuration", p.path)
+		return p.errForeign()
 	}
 	return atomicfile.Write(p.path, []byte(p.text(to)), 0o644)
 }
@@ -101,7 +139,7 @@ func (p pointer) set(to *driver.Object) error {
 func (p pointer) removeEarlier(owned []driver.Object) (err error) {
 	for _, o := range owned {
 		if dir := filepath.Dir(o.Files[0]); !sameFile(dir, filepath.Dir(p.path)) {
-			err = errors.Join(err, pointer{filepath.Join(dir, filepath.Base(p.path)), p.header}.set(nil))
+			err = errors.Join(err, pointer{filepath.Join(dir, filepath.Base(p.path)), p.header}.set(nil, owned))
 		}
 	}
 	return err
