@@ -11,6 +11,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/servercmd"
@@ -29,13 +30,17 @@ func backupCommand(env *cli.Env) *cobra.Command {
 stays in the stores. If all nodes are lost, "loggia operator restore" rebuilds the cluster from both.
 
 The file contains the cluster's secrets. Protect it like a node's data directory.
-The backup is verified before it replaces an existing file.`,
-		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			if err := input.CheckParentDirectory(args[0]); err != nil {
-				return err
+The backup is verified before it replaces an existing file. FILE may be - for standard output; the backup
+is then complete only if the exit code is 0.`,
+		PreRunE: func(_ *cobra.Command, args []string) error {
+			if args[0] == imagefile.Stdio && output.IsTerminal(env.UI.Out) {
+				return clierr.Usagef("standard output is a terminal; redirect it, and omit -t from kubectl exec or podman exec")
 			}
-			m := machine.New()
-			err := atomicfile.WriteFunc(args[0], 0o600, func(w io.Writer) error {
+			return input.CheckParentDirectory(args[0])
+		},
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
+			m, name := machine.New(), args[0]
+			write := func(w io.Writer) error {
 				from, err := cl.Backup(cmd.Context())
 				if err != nil {
 					return err
@@ -43,11 +48,16 @@ The backup is verified before it replaces an existing file.`,
 				defer from.Close()
 				_, err = recovery.ReadBackup(io.TeeReader(from, w), m)
 				return err
-			})
+			}
+			if name == imagefile.Stdio {
+				name, err = "standard output", write(env.UI.Out)
+			} else {
+				err = atomicfile.WriteFunc(name, 0o600, write)
+			}
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", args[0], len(m.View().AllVersions()), display.Time(m.View().Meta().Time))
+			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", name, len(m.View().AllVersions()), display.Time(m.View().Meta().Time))
 			return nil
 		})}
 }
@@ -56,27 +66,34 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "restore FILE", Short: "Restore a cluster from a backup after losing all nodes", Args: cobra.ExactArgs(1),
 		Long: `Create a single-node cluster from a backup. This command takes the options of "loggia server". The data
 directory must be empty and the region must exist in the backup. Then start the node and join others to it.
+FILE may be - for standard input.
 
 Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
 "loggia operator recover".`}
 	options, hold := servercmd.NodeFlags(cmd), addHoldDownloadsFlag(cmd)
-	cmd.RunE = func(_ *cobra.Command, args []string) (err error) {
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := options()
 		if err != nil {
 			return clierr.Usage(err)
 		}
-		f, err := os.Open(args[0])
-		if err != nil {
-			return err
+		from, name := cmd.InOrStdin(), "from standard input"
+		if args[0] != imagefile.Stdio {
+			f, err := os.Open(args[0])
+			if err != nil {
+				return err
+			}
+			defer f.Close()
+			from, name = f, args[0]
+		} else if output.IsTerminal(from) {
+			return clierr.Usagef("standard input is a terminal; redirect a backup to it, and omit -t from kubectl exec or podman run")
 		}
-		defer func() { err = errors.Join(err, f.Close()) }()
 		restore := node.Restore
 		if *hold {
 			restore = node.RestoreHeld
 		}
-		r, err := restore(o, env.Version, f, slog.New(slog.DiscardHandler))
+		r, err := restore(o, env.Version, from, slog.New(slog.DiscardHandler))
 		if err != nil {
-			return fmt.Errorf("restore %s: %w", args[0], err)
+			return fmt.Errorf("restore %s: %w", name, err)
 		}
 		t := output.Table{Head: []string{"CLUSTER", "NODE", "REGION", "LAST WRITE"}}
 		t.Add(string(r.Cluster), string(r.Node), o.Region, display.Time(r.Written))

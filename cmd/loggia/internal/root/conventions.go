@@ -91,6 +91,19 @@ func checkOutputFile(ui *output.Printer, cmd *cobra.Command) error {
 	return input.CheckParentDirectory(file)
 }
 
+// warnOfDash warns if a flag that names a new file or directory is "-", which is not standard output there.
+func warnOfDash(ui *output.Printer, cmd *cobra.Command) {
+	names := []string{"cache", "data", "dir", "profile", "socket", "state-dir", "store-path"}
+	if cmd.Name() == "init" {
+		names = append(names, "config")
+	}
+	for _, name := range names {
+		if flag := cmd.Flags().Lookup(name); flag != nil && flag.Value.String() == "-" {
+			ui.Warn(fmt.Sprintf(`--%s - names a file or directory, not standard output; use ./- to avoid this warning`, name))
+		}
+	}
+}
+
 // checkFormat rejects an unknown --output before the command runs. If a command defines its own --output, that flag
 // names a file and the format comes from the environment.
 func checkFormat(ui *output.Printer, cmd *cobra.Command) error {

@@ -70,6 +70,7 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 		if err := cmp.Or(checkRequired(cmd), checkFormat(ui, cmd)); err != nil {
 			return err
 		}
+		warnOfDash(ui, cmd)
 		return checkOutputFile(ui, cmd)
 	}
 	root.SetFlagErrorFunc(flagError)

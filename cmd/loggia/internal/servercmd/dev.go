@@ -68,6 +68,9 @@ func printEnvironment(ui *output.Printer, cluster dev.Cluster, envFile string) e
 			assign(e[0], e[1])
 		}
 	}
+	if envFile == "-" {
+		envFile = ""
+	}
 	if envFile != "" {
 		if err := input.CheckParentDirectory(envFile); err != nil { // not earlier, because it may be in --data
 			return err
