@@ -37,6 +37,7 @@ type State struct {
 	Guests   map[string]*Guest // by VMID
 	Volumes  map[string]Volume // by volume ID
 	Storages map[string]string // their types
+	Release  string            // of Proxmox VE, such as 9.2
 	// Faults apply to the commands that begin with the key, such as "qm template".
 	Faults map[string]Fault
 	// Worker is the command whose detached worker still runs. It ends after WorkerPolls listings of the tasks.
@@ -49,6 +50,7 @@ type State struct {
 type Guest struct {
 	Node, Type string
 	Config     map[string]string
+	NoStats    bool // the cluster's listing lacks its name, as for a new guest or one on a node that is down
 }
 
 // Volume is a disk image.
@@ -56,9 +58,13 @@ type Volume struct {
 	VMID string
 	File string // a copy of the imported file
 	Busy bool   // it cannot be freed
+	// Unlisted is the number of listings that will leave it out. Unreadable also fails direct reads while that lasts.
+	Unlisted   int
+	Unreadable bool
 }
 
-// Node is a node with the storages local (dir), tank (zfspool), thin (lvmthin) and thick (lvm).
+// Node is the node pve1 of a cluster. Each node has the storages local (dir), tank (zfspool), thin (lvmthin) and thick (lvm),
+// and all share ceph (rbd). A volume is on the node of its guest, so setting Guest.Node migrates both.
 type Node struct {
 	Dir string // contains qm and pvesh
 }
@@ -87,8 +93,8 @@ func New(t *testing.T) *Node {
 		t.Fatal(err)
 	}
 	n.Edit(t, func(s *State) {
-		*s = State{Guests: map[string]*Guest{}, Volumes: map[string]Volume{}, Faults: map[string]Fault{},
-			Storages: map[string]string{"local": "dir", "tank": "zfspool", "thin": "lvmthin", "thick": "lvm"}}
+		*s = State{Guests: map[string]*Guest{}, Volumes: map[string]Volume{}, Faults: map[string]Fault{}, Release: "9.2",
+			Storages: map[string]string{"local": "dir", "tank": "zfspool", "thin": "lvmthin", "thick": "lvm", "ceph": "rbd"}}
 	})
 	return n
 }
@@ -142,10 +148,11 @@ type command struct {
 	options  map[string]string
 	fault    Fault
 	dir      string
+	node     string // on which it runs
 }
 
 func parse(dir string, line []string) command {
-	c := command{line: line, options: map[string]string{}, dir: dir}
+	c := command{line: line, options: map[string]string{}, dir: dir, node: nodeName}
 	for _, arg := range line[2:] {
 		if key, value, _ := strings.Cut(arg, "="); strings.HasPrefix(key, "-") {
 			c.options[strings.TrimLeft(key, "-")] = value

@@ -3,6 +3,7 @@
 package fakepve
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -12,7 +13,8 @@ import (
 
 var (
 	configPath  = regexp.MustCompile(`^/nodes/([^/]+)/qemu/(\d+)/config$`)
-	contentPath = regexp.MustCompile(`^/nodes/localhost/storage/([^/]+)/content(?:/(.+))?$`)
+	guestPath   = regexp.MustCompile(`^/nodes/([^/]+)/qemu/(\d+)$`)
+	contentPath = regexp.MustCompile(`^/nodes/([^/]+)/storage/([^/]+)/content(?:/(.+))?$`)
 )
 
 type object = map[string]any
@@ -20,12 +22,25 @@ type object = map[string]any
 func (s *State) pvesh(c command) error {
 	path := c.operands[0]
 	if parts := contentPath.FindStringSubmatch(path); parts != nil && c.line[1] == "delete" {
-		if id := parts[2]; s.Volumes[id].Busy || s.hasClone(id) {
+		if id := parts[3]; s.Volumes[id].Busy || s.hasClone(id) {
 			fmt.Fprintf(os.Stderr, "could not remove '%s'\n", id)
 		} else {
 			delete(s.Volumes, id)
 		}
 		return nil
+	}
+	if parts := configPath.FindStringSubmatch(path); parts != nil && c.line[1] == "set" {
+		return s.qm(c.on(parts[1], "set", parts[2]))
+	}
+	if parts := guestPath.FindStringSubmatch(path); parts != nil && c.line[1] == "delete" {
+		g := s.Guests[parts[2]]
+		passesEarlyChecks := g != nil && g.Node == parts[1] && g.Config["protection"] != "1"
+		err := s.qm(c.on(parts[1], "destroy", parts[2]))
+		if err != nil && passesEarlyChecks { // the task has failed
+			fmt.Fprintln(os.Stderr, err)
+			return nil
+		}
+		return err
 	}
 	if c.line[1] != "get" || c.options["output-format"] != "json" {
 		return fmt.Errorf("not imitated: %q", c.line)
@@ -37,13 +52,46 @@ func (s *State) pvesh(c command) error {
 	return json.NewEncoder(os.Stdout).Encode(result)
 }
 
+// on returns the qm command that has the effect of an API call.
+func (c command) on(node, verb, vmid string) command {
+	c.node, c.line, c.operands = node, []string{"qm", verb, vmid}, []string{vmid}
+	return c
+}
+
+// sees reports whether a node's storage has a volume.
+func (s *State) sees(node, storage, id string) bool {
+	v, exists := s.Volumes[id]
+	home := nodeName
+	if g := s.Guests[v.VMID]; g != nil {
+		home = g.Node
+	}
+	return exists && strings.HasPrefix(id, storage+":") &&
+		(s.Storages[storage] == "rbd" || home == strings.Replace(node, "localhost", nodeName, 1))
+}
+
 func (s *State) get(c command, path string) (any, error) {
 	list := []object{}
 	config, content := configPath.FindStringSubmatch(path), contentPath.FindStringSubmatch(path)
 	switch storage := strings.TrimPrefix(path, "/storage/"); {
 	case path == "/cluster/resources" && c.options["type"] == "vm":
-		for vmid, g := range s.Guests { // names and template flags come from statistics, which a new VM lacks
-			list = append(list, object{"vmid": json.Number(vmid), "node": g.Node, "type": g.Type, "status": "unknown"})
+		for vmid, g := range s.Guests {
+			entry := object{"vmid": json.Number(vmid), "node": g.Node, "type": g.Type, "status": "unknown"}
+			if tags := g.Config["tags"]; tags != "" {
+				entry["tags"] = tags
+			}
+			if !g.NoStats {
+				entry["name"], entry["status"] = g.Config["name"], "stopped"
+				entry["template"] = json.Number(cmp.Or(g.Config["template"], "0"))
+			}
+			list = append(list, entry)
+		}
+	case path == "/version":
+		return object{"release": s.Release, "version": s.Release + ".1"}, nil
+	case path == "/nodes/localhost/qemu":
+		for vmid, g := range s.Guests {
+			if g.Node == nodeName && g.Type == "qemu" {
+				list = append(list, object{"vmid": json.Number(vmid), "name": g.Config["name"], "status": "stopped"})
+			}
 		}
 	case path == "/nodes/localhost/tasks":
 		if s.Worker == nil || c.options["source"] != "active" || c.options["vmid"] != s.Worker[2] {
@@ -66,12 +114,25 @@ func (s *State) get(c command, path string) (any, error) {
 			}
 		}
 		return result, nil
-	case content != nil && s.Storages[content[1]] != "":
+	case content != nil && content[3] != "":
+		if v := s.Volumes[content[3]]; !s.sees(content[1], content[2], content[3]) || v.Unreadable && v.Unlisted > 0 {
+			return nil, fmt.Errorf("volume_size_info on '%s' failed - no format", content[3])
+		}
+		return object{"format": "raw", "size": 1, "used": 1}, nil
+	case content != nil && s.Storages[content[2]] != "":
 		for id, v := range s.Volumes {
-			if strings.HasPrefix(id, content[1]+":") {
+			switch {
+			case !s.sees(content[1], content[2], id):
+			case v.Unlisted > 0:
+				fmt.Fprintf(os.Stderr, "failed to stat '%s'\n", id)
+				v.Unlisted--
+				s.Volumes[id] = v
+			default:
 				list = append(list, object{"volid": id, "vmid": json.Number(v.VMID), "content": "images"})
 			}
 		}
+	case s.Storages[storage] == "rbd":
+		return object{"storage": storage, "type": "rbd", "shared": 1}, nil
 	case s.Storages[storage] != "":
 		return object{"storage": storage, "type": s.Storages[storage]}, nil
 	default:

@@ -18,14 +18,15 @@ import (
 )
 
 var (
-	driveOption = regexp.MustCompile(`^(scsi([12]?[0-9]|30)|efidisk0|tpmstate0)$`)
+	driveOption = regexp.MustCompile(`^(scsi([12]?[0-9]|30)|sata[0-5]|efidisk0|tpmstate0)$`)
 	// formats has the values that each other option accepts.
 	formats = map[string]string{
 		"name": `(?i)[a-z0-9]([a-z0-9-]*[a-z0-9])?(\.[a-z0-9]([a-z0-9-]*[a-z0-9])?)*`, "tags": `\w[\w+.-]*(;\w[\w+.-]*)*`,
 		"smbios1": `uuid=[0-9a-f-]{36}`, "ostype": `l26|win10|win11`, "arch": `x86_64|aarch64`, "bios": `seabios|ovmf`,
-		"machine": `q35`, "scsihw": `virtio-scsi-single`, "boot": `order=scsi0`, "lock": `backup|create|rollback`,
-		"memory": `\d+`, "cores": `\d+`, "net0": `virtio,.+`, "serial0": `socket`, "description": `.*`, "ciuser": `.*`,
-		"protection": `[01]`, "skiplock": `[01]`, "digest": `[0-9a-f]{40}`, "delete": `tags`,
+		"machine": `q35`, "scsihw": `virtio-scsi-single`, "boot": `order=(scsi|sata)0`, "lock": `backup|create|rollback`,
+		"memory": `\d+`, "cores": `\d+`, "net0": `virtio,.+`, "net1": `virtio,.+`, "serial0": `socket`, "description": `(?s).*`,
+		"protection": `[01]`, "skiplock": `[01]`, "digest": `[0-9a-f]{40}`, "delete": `tags|lock`, "ciuser": `.*`,
+		"ipconfig0": `ip=.+`, "ipconfig1": `ip=.+`, "cpu": `host|kvm64|x86-64-v[234](-AES)?`, "ciupgrade": `[01]`,
 	}
 	errKilled = errors.New("killed")
 )
@@ -33,6 +34,9 @@ var (
 func (s *State) qm(c command) error {
 	for key, value := range c.options {
 		format, known := formats[key]
+		if strings.HasPrefix(s.Release, "7.") && (key == "ciupgrade" || key == "cpu" && strings.HasPrefix(value, "x86-64-v")) {
+			known = false // qemu-server 8.0.2 and 8.0.4 added them
+		}
 		if !driveOption.MatchString(key) && (!known || !regexp.MustCompile(`^(?:`+format+`)$`).MatchString(value)) {
 			return fmt.Errorf("400 Parameter verification failed.\n%s: invalid format", key)
 		}
@@ -42,9 +46,9 @@ func (s *State) qm(c command) error {
 		return s.create(c, vmid)
 	}
 	g := s.Guests[vmid]
-	if g == nil || g.Node != nodeName || g.Type != "qemu" {
+	if g == nil || g.Node != c.node || g.Type != "qemu" {
 		//lint:ignore ST1005 Proxmox capitalizes this message
-		return fmt.Errorf("Configuration file 'nodes/%s/qemu-server/%s.conf' does not exist", nodeName, vmid)
+		return fmt.Errorf("Configuration file 'nodes/%s/qemu-server/%s.conf' does not exist", c.node, vmid)
 	}
 	if verb == "unlock" {
 		delete(g.Config, "lock")

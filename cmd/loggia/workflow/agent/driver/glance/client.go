@@ -19,11 +19,15 @@ const (
 type image struct {
 	ID, Name, Status string
 	Protected        bool
-	Properties       struct {
-		Hidden        bool   `json:"os_hidden"`
-		HashAlgorithm string `json:"os_hash_algo"`
-		Hash          string `json:"os_hash_value"`
-	}
+	Properties       map[string]any
+}
+
+func (i *image) hidden() bool { return i.Properties["os_hidden"] == true }
+
+// text returns a property, or "".
+func (i *image) text(key string) string {
+	value, _ := i.Properties[key].(string)
+	return value
 }
 
 // complete reports whether Install has verified the image.

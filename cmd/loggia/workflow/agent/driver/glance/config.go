@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 	"unicode"
+	"unicode/utf8"
 
 	"loggia/cmd/loggia/workflow/agent/driver"
 )
@@ -20,15 +22,26 @@ type Config struct {
 	Visibility string `yaml:"visibility"` // private (default), shared, community or public
 	// Servers says whose servers keep an image from being deleted: all (default, needs the admin role), project or none.
 	Servers    string            `yaml:"servers"`
-	Properties map[string]string `yaml:"properties"` // added to the OS disk's image
+	Properties map[string]string `yaml:"properties"` // added to the OS disk's image, like the rest
+	Tags       []string          `yaml:"tags"`
+	MinDisk    int64             `yaml:"min_disk"` // GiB; it is at least the disk's size
+	MinRAM     int64             `yaml:"min_ram"`  // MiB
 }
 
 var (
 	// Without a colon or comma, a name cannot be read as a filter expression.
-	namePattern = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,199}$`)
-	// The client passes properties as keyword arguments, so other keys could replace the image's ID, name or file.
-	propertyPattern  = regexp.MustCompile(`^(cinder_|hw_|hypervisor_|img_|os_|trait:|vmware_)\w+$`)
-	reservedProperty = regexp.MustCompile(`^(hw_(architecture|firmware_type|tpm_version)|os_(glance.*|hash_.*|hidden|secure_boot|type))$`)
+	namePattern     = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,199}$`)
+	propertyPattern = regexp.MustCompile(`^[A-Za-z][\w.:-]{0,254}$`)
+	derivedProperty = regexp.MustCompile(`^(architecture|hw_(architecture|firmware_type|tpm_version)|loggia_.*|` +
+		`needs_secure_boot|os_(glance.*|hash_.*|hidden|secure_boot|type)|owner_specified\..*)$`)
+	// reservedProperties are an image's own fields, and the keyword arguments of the SDK's create_image. The client passes
+	// properties as such arguments, so these keys could replace the image's ID, name or file.
+	reservedProperties = strings.Fields(`all_stores all_stores_must_succeed allow_duplicates base_path checksum cls connection
+		container container_format created_at data deleted deleted_at direct_url disable_vendor_agent disk_format file filename
+		hash_algo hash_value id import_method is_hidden is_protected is_public location locations md5 meta metadata microversion
+		min_disk min_ram name owner owner_id properties protected remote_image_id remote_region remote_service_interface
+		resource_type schema self sha256 size status store stores tags timeout updated_at uri url use_import validate_checksum
+		virtual_size visibility wait`)
 )
 
 // New returns a driver for the project that the openstack client is configured for.
@@ -53,12 +66,24 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	for key, value := range c.Properties {
 		switch {
 		case !propertyPattern.MatchString(key):
-			return nil, fmt.Errorf("property %q: must begin with cinder_, hw_, hypervisor_, img_, os_, trait: or vmware_", key)
-		case reservedProperty.MatchString(key):
+			return nil, fmt.Errorf("property %q: must be a letter and up to 254 letters, digits, dots, colons, dashes and underscores", key)
+		case key == "min_disk" || key == "min_ram" || key == "tags" || key == "visibility":
+			return nil, fmt.Errorf("property %s: is a setting of its own; move it out of properties", key)
+		case slices.Contains(reservedProperties, key):
+			return nil, fmt.Errorf("property %q: is reserved by Glance or the openstack client; choose another key", key)
+		case derivedProperty.MatchString(key):
 			return nil, fmt.Errorf("property %s: is set by Glance or from the image definition; remove it", key)
 		case strings.ContainsFunc(value, unicode.IsControl):
 			return nil, fmt.Errorf("property %s: %q must not contain control characters", key, value)
 		}
+	}
+	for _, tag := range c.Tags {
+		if tag == "" || utf8.RuneCountInString(tag) > 255 || strings.ContainsFunc(tag, unicode.IsControl) {
+			return nil, fmt.Errorf("tag %.300q: must be 1 to 255 characters, without control characters", tag)
+		}
+	}
+	if min(c.MinDisk, c.MinRAM) < 0 || max(c.MinDisk, c.MinRAM) > math.MaxInt32 {
+		return nil, fmt.Errorf("min_disk %d (GiB) and min_ram %d (MiB): must be from 0 to %d", c.MinDisk, c.MinRAM, math.MaxInt32)
 	}
 	name := env.Name + "-" + env.Channel
 	if !namePattern.MatchString(name) {
@@ -67,10 +92,12 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	return &images{Config: c, runner: env.Runner, name: name, poll: 5 * time.Second}, nil
 }
 
-// propertyArgs returns the options that set the properties of a disk's image.
-func (g *images) propertyArgs(r driver.Release, lun int) []string {
+// createArgs returns the options that describe a disk's image.
+func (g *images) createArgs(r driver.Release, disk driver.Disk) []string {
+	minDisk, minRAM := (disk.Size+1<<30-1)>>30, int64(0)
 	properties := map[string]string{"loggia_image": r.Gallery + "/" + r.Image, "loggia_version": r.Version}
-	if lun < 0 {
+	if disk.LUN < 0 {
+		minDisk, minRAM = max(minDisk, g.MinDisk), g.MinRAM
 		properties["os_type"] = strings.ToLower(r.OSType)
 		properties["architecture"], properties["hw_firmware_type"] = "x86_64", "bios"
 		switch {
@@ -88,7 +115,7 @@ func (g *images) propertyArgs(r driver.Release, lun int) []string {
 		}
 		maps.Copy(properties, g.Properties)
 	}
-	var args []string
+	args := []string{fmt.Sprint("--min-disk=", minDisk), fmt.Sprint("--min-ram=", minRAM)}
 	for _, key := range slices.Sorted(maps.Keys(properties)) {
 		args = append(args, "--property="+key+"="+properties[key])
 	}

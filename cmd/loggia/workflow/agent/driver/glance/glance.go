@@ -23,6 +23,7 @@ import (
 
 	"loggia/cmd/loggia/workflow/agent/driver"
 	"loggia/diskformat"
+	"loggia/internal/backoff"
 )
 
 // maxPolls limits the wait for an uploaded image to become active.
@@ -80,15 +81,26 @@ func (g *images) Plan(_ context.Context, r driver.Release) (driver.Object, error
 
 func (g *images) Install(ctx context.Context, o driver.Object, r driver.Release) error {
 	for _, disk := range slices.Backward(r.Disks) {
-		p := part{o.ID, g.name}
+		p, options := part{o.ID, g.name}, []string{"--hidden", "--" + g.Visibility}
 		if disk.LUN >= 0 {
 			p = part{o.Data[lunKey(disk.LUN)], g.name + "-" + lunKey(disk.LUN)}
 		}
-		if err := g.upload(ctx, p.id, disk.Path, g.propertyArgs(r, disk.LUN)); err != nil {
+		i, err := g.upload(ctx, p.id, disk.Path, g.createArgs(r, disk))
+		if err != nil {
 			return err
 		}
-		hidden := func(i *image) bool { return i.complete() && i.Properties.Hidden }
-		if err := g.set(ctx, p.id, hidden, "--hidden", "--name="+p.name, "--"+g.Visibility); err != nil {
+		if disk.LUN < 0 {
+			for key := range g.Properties {
+				if _, stored := i.Properties[key]; !stored {
+					return fmt.Errorf("image %s lacks the property %s, which the openstack client may reserve; choose another key", i.ID, key)
+				}
+			}
+			for _, tag := range g.Tags { // not before it is hidden: Octavia uses the newest visible image that has its tag
+				options = append(options, "--tag="+tag)
+			}
+		}
+		hidden := func(i *image) bool { return i.complete() && i.hidden() }
+		if err := g.set(ctx, p.id, hidden, append(options, "--name="+p.name)...); err != nil {
 			return err
 		}
 	}
@@ -96,38 +108,36 @@ func (g *images) Install(ctx context.Context, o driver.Object, r driver.Release)
 }
 
 // upload creates a private image under its partial name, and verifies what Glance has stored.
-func (g *images) upload(ctx context.Context, id, path string, properties []string) error {
+func (g *images) upload(ctx context.Context, id, path string, options []string) (*image, error) {
 	i := new(image)
 	err := g.openstack(ctx, i, append([]string{"image", "create", partialName(id), "--id=" + id, "--private",
-		"--file=" + path, "--disk-format=" + g.Format, "--container-format=bare"}, properties...)...)
+		"--file=" + path, "--disk-format=" + g.Format, "--container-format=bare"}, options...)...)
 	// Older clients print the image as it was before the upload.
 	for polls := range maxPolls {
 		if err != nil || i == nil || i.Status != "queued" && i.Status != "saving" {
 			break
 		}
-		select {
-		case <-ctx.Done():
-			return context.Cause(ctx)
-		case <-time.After(time.Duration(min(polls, 1)) * g.poll):
+		if err := backoff.Sleep(ctx, time.Duration(min(polls, 1))*g.poll); err != nil {
+			return nil, err
 		}
 		i, err = g.show(ctx, id)
 	}
 	switch {
 	case err != nil:
-		return err
+		return nil, err
 	case i == nil:
-		return fmt.Errorf("image %s is missing after its upload; see Glance's log", id)
+		return nil, fmt.Errorf("image %s is missing after its upload; see Glance's log", id)
 	case i.Status == "":
-		return errNoStatus
+		return nil, errNoStatus
 	case i.Status != statusActive:
-		return fmt.Errorf("image %s is %s after its upload; see Glance's log", id, i.Status)
+		return nil, fmt.Errorf("image %s is %s after its upload; see Glance's log", id, i.Status)
 	}
-	return verify(i, path)
+	return i, verify(i, path)
 }
 
 // verify compares Glance's digest with that of the file. The client does not.
 func verify(i *image, path string) error {
-	algorithm := i.Properties.HashAlgorithm
+	algorithm, stored := i.text("os_hash_algo"), i.text("os_hash_value")
 	newHash := map[string]func() hash.Hash{"sha256": sha256.New, "sha384": sha512.New384, "sha512": sha512.New}[algorithm]
 	if newHash == nil {
 		return fmt.Errorf("cannot verify image %s: its hash algorithm %q is not sha256, sha384 or sha512", i.ID, algorithm)
@@ -141,8 +151,8 @@ func verify(i *image, path string) error {
 	if _, err := io.Copy(h, f); err != nil {
 		return err
 	}
-	if sum := hex.EncodeToString(h.Sum(nil)); sum != i.Properties.Hash {
-		return fmt.Errorf("image %s has the %s digest %.16s, but the uploaded file has %.16s", i.ID, algorithm, i.Properties.Hash, sum)
+	if sum := hex.EncodeToString(h.Sum(nil)); sum != stored {
+		return fmt.Errorf("image %s has the %s digest %.16s, but the uploaded file has %.16s", i.ID, algorithm, stored, sum)
 	}
 	return nil
 }
@@ -171,14 +181,21 @@ func (g *images) Inspect(ctx context.Context, o driver.Object) (driver.State, er
 	if err != nil {
 		return driver.Absent, err
 	}
-	found, err := g.existing(ctx, o)
-	switch {
-	case len(found) == 0:
-		return driver.Absent, err
-	case len(found) < len(parts) || slices.ContainsFunc(found, func(i *image) bool { return !i.complete() }):
-		return driver.Partial, nil
+	for confirming := false; ; confirming = true {
+		found, err := g.existing(ctx, o)
+		switch {
+		case len(found) == 0:
+			return driver.Absent, err
+		case len(found) == len(parts) && !slices.ContainsFunc(found, func(i *image) bool { return !i.complete() }):
+			return driver.Installed, nil
+		case confirming || slices.ContainsFunc(found, func(i *image) bool { return i.Name == partialName(i.ID) }):
+			return driver.Partial, nil
+		}
+		// The agent deletes what is Partial, so one response is not enough to show that a verified image is gone.
+		if err := backoff.Sleep(ctx, g.poll); err != nil {
+			return driver.Absent, err
+		}
 	}
-	return driver.Installed, nil
 }
 
 // Switch hides the old images before it shows the new ones, so that a name never finds disks of two versions.
@@ -224,12 +241,12 @@ func (g *images) Switch(ctx context.Context, to *driver.Object, owned []driver.O
 		}
 	}
 	for _, p := range slices.Backward(hide) {
-		if err := g.set(ctx, p.id, func(i *image) bool { return i.Properties.Hidden }, "--hidden"); err != nil {
+		if err := g.set(ctx, p.id, (*image).hidden, "--hidden"); err != nil {
 			return err
 		}
 	}
 	for _, p := range reveal {
-		if err := g.set(ctx, p.id, func(i *image) bool { return !i.Properties.Hidden }, "--unhidden", "--name="+p.name); err != nil {
+		if err := g.set(ctx, p.id, func(i *image) bool { return !i.hidden() }, "--unhidden", "--name="+p.name); err != nil {
 			return err
 		}
 	}

@@ -1,4 +1,5 @@
-// Package proxmox installs versions as VM templates on the local Proxmox VE node, with qm and pvesh.
+// Package proxmox installs versions as VM templates on the local Proxmox VE node, with qm and pvesh. It follows
+// a template that is migrated to another node.
 //
 // The current template has the name and the tag NAME-CHANNEL. The others are named NAME-CHANNEL-VERSION.
 package proxmox
@@ -17,10 +18,11 @@ import (
 
 	"loggia/cmd/loggia/workflow/agent/driver"
 	"loggia/diskformat"
+	"loggia/internal/backoff"
 )
 
 const (
-	// partialName is the name of a VM until its installation is verified.
+	// partialName is the name of a VM until its installation is verified, and again once its removal has begun.
 	partialName = "loggia-partial"
 	// withdrawnLock blocks cloning. Proxmox itself never sets it on a template, which has no snapshots.
 	withdrawnLock = "rollback"
@@ -44,7 +46,7 @@ func (t *templates) Plan(ctx context.Context, r driver.Release) (driver.Object, 
 	if err != nil {
 		return driver.Object{}, err
 	}
-	volumes, err := t.volumes(ctx, t.Storage)
+	volumes, err := t.volumes(ctx, "localhost", t.Storage)
 	if err != nil {
 		return driver.Object{}, err
 	}
@@ -70,11 +72,11 @@ func (t *templates) Plan(ctx context.Context, r driver.Release) (driver.Object, 
 // an interruption would leave disks that cannot be told from somebody else's.
 func (t *templates) Install(ctx context.Context, o driver.Object, r driver.Release) error {
 	vmid, smbios, err := splitID(o)
-	if err := errors.Join(err, checkDisks(r.Disks)); err != nil {
+	if err := errors.Join(err, t.checkDisks(r.Disks)); err != nil {
 		return err
 	}
 	create := []string{"create", vmid, "--name=" + partialName, "--smbios1=uuid=" + smbios}
-	v, err := t.qm(ctx, o, append(create, t.machineArgs(r)...)...)
+	v, err := t.qm(ctx, o, append(create, t.machineArgs(r, t.major(ctx))...)...)
 	if err != nil {
 		return err
 	}
@@ -107,26 +109,30 @@ func (t *templates) checkConverted(ctx context.Context, v *vm, disks int) error 
 	return nil
 }
 
+// Inspect reports a template that has lost a disk as Partial, so that the agent replaces it. Remove spares it.
 func (t *templates) Inspect(ctx context.Context, o driver.Object) (driver.State, error) {
-	v, err := t.findIdle(ctx, o)
-	if err != nil || v == nil {
-		return driver.Absent, err
-	}
-	if v.value("name") == partialName {
-		return driver.Partial, nil
-	}
-	// qm destroy frees the disks before it deletes the configuration.
-	volumes, err := t.volumes(ctx, storageOf(o))
-	if err != nil {
-		return driver.Absent, err
-	}
-	present := volumesOf(volumes, v.id)
-	for _, id := range v.drives(false) {
-		if strings.HasPrefix(id, storageOf(o)+":") && !slices.Contains(present, id) {
+	for confirming := false; ; confirming = true {
+		v, err := t.findIdle(ctx, o)
+		if err != nil || v == nil {
+			return driver.Absent, err
+		}
+		if v.value("name") == partialName {
 			return driver.Partial, nil
 		}
+		volumes, err := t.volumes(ctx, v.node, v.storages(o)...)
+		switch {
+		case err != nil:
+			return driver.Absent, err
+		case t.missingDisk(ctx, v, volumes) == "":
+			return driver.Installed, nil
+		case confirming:
+			return driver.Partial, nil
+		}
+		// The storage may be slow, or the template may have just left the node.
+		if err := backoff.Sleep(ctx, t.poll); err != nil {
+			return driver.Absent, err
+		}
 	}
-	return driver.Installed, nil
 }
 
 // Switch clears the old template first, because Packer would silently choose between two of one name.
@@ -141,7 +147,7 @@ func (t *templates) Switch(ctx context.Context, to *driver.Object, owned []drive
 			return fmt.Errorf("the template of version %s is missing or incomplete", to.Version)
 		}
 		if next.value("lock") == withdrawnLock {
-			if next, err = t.qm(ctx, *to, "unlock", next.id); err != nil {
+			if next, err = t.set(ctx, *to, next, "--delete=lock"); err != nil {
 				return err
 			}
 		}
@@ -197,9 +203,6 @@ func (t *templates) mark(ctx context.Context, o driver.Object, v *vm, current bo
 	} else if len(v.tags()) > 0 {
 		args = append(args, "--delete=tags")
 	}
-	if v.value("lock") == withdrawnLock {
-		args = append(args, "--skiplock=1")
-	}
 	changed, err := t.set(ctx, o, v, args...)
 	if err == nil && !marked(o, changed, current) {
 		err = fmt.Errorf("qm set %s did not change the name and tags", v.id)
@@ -218,96 +221,41 @@ func (t *templates) Withdraw(ctx context.Context, o driver.Object) error {
 	return err
 }
 
-func (t *templates) Remove(ctx context.Context, o driver.Object) error {
-	v, err := t.findIdle(ctx, o)
-	if err != nil || v == nil {
-		return err
+// set changes a VM, unless its configuration has changed since it was read. It returns the VM as it is afterwards.
+func (t *templates) set(ctx context.Context, o driver.Object, v *vm, options ...string) (*vm, error) {
+	if err := t.change(ctx, v, "set", append([]string{"--digest=" + v.value("digest")}, options...)...); err != nil {
+		return nil, err
 	}
-	if lock := v.value("lock"); lock != "" && lock != withdrawnLock {
-		return fmt.Errorf("%w: template %s is locked (%s)", driver.ErrInUse, v.id, lock)
-	}
-	if v.value("protection") == "1" {
-		return fmt.Errorf("%w: template %s is protected", driver.ErrInUse, v.id)
-	}
-	volumes, err := t.volumes(ctx, storageOf(o))
-	if err != nil {
-		return err
-	}
-	own := volumesOf(volumes, v.id)
-	for _, clone := range volumes {
-		if slices.ContainsFunc(own, func(id string) bool { return strings.HasPrefix(clone.ID, id+"/") }) {
-			return fmt.Errorf("%w: VM %s is a linked clone of template %s", driver.ErrInUse, clone.VMID, v.id)
-		}
-	}
-	if v.value("name") == partialName {
-		if err := t.freeUnreferenced(ctx, o, v, own); err != nil {
-			return err
-		}
-	}
-	return t.destroy(ctx, o, v)
+	return t.readBack(ctx, o, "set", v.id)
 }
 
-// freeUnreferenced deletes what an interrupted import or conversion left outside the configuration.
-// qm destroy --destroy-unreferenced-disks would search every storage, where Plan has not checked the VMID.
-func (t *templates) freeUnreferenced(ctx context.Context, o driver.Object, v *vm, own []string) error {
-	referenced := v.drives(true)
-	for _, id := range own {
-		if slices.Contains(referenced, id) {
-			continue
-		}
-		// pvesh exits 0 if the task fails.
-		if _, err := t.runner.Run(ctx, nil, "pvesh", "delete", contentPath(storageOf(o))+"/"+id); err != nil {
-			return err
-		}
-		volumes, err := t.volumes(ctx, storageOf(o))
-		if err != nil {
-			return err
-		}
-		if slices.Contains(volumesOf(volumes, v.id), id) {
-			return fmt.Errorf("could not free the volume %s of an interrupted import; see the node's task log", id)
-		}
+// change runs qm set or qm destroy, and passes the agent's own lock. qm knows only the VMs of the local node; pvesh
+// reaches the others, but exits 0 if a task fails.
+func (t *templates) change(ctx context.Context, v *vm, verb string, options ...string) error {
+	if v.value("lock") == withdrawnLock {
+		options = append(options, "--skiplock=1")
 	}
-	return nil
-}
-
-func (t *templates) destroy(ctx context.Context, o driver.Object, v *vm) error {
-	args := []string{"destroy", v.id}
-	if v.value("lock") == withdrawnLock { // stays locked if Proxmox refuses
-		args = append(args, "--skiplock=1")
-	}
-	if _, err := t.runner.Run(ctx, nil, "qm", args...); err != nil {
-		if strings.Contains(err.Error(), "still in use by linked clone") {
-			return fmt.Errorf("%w: %w", driver.ErrInUse, err)
-		}
-		return err
-	}
-	if left, err := t.find(ctx, o); err != nil {
-		return err
-	} else if left != nil {
-		return fmt.Errorf("qm destroy %s left the template; see the node's task log", v.id)
-	}
-	// qm destroy only warns about a disk that it cannot free. Without the UUID, a later run cannot prove whose it is.
-	volumes, err := t.volumes(ctx, storageOf(o))
-	if left := volumesOf(volumes, v.id); err == nil && len(left) > 0 {
-		err = fmt.Errorf("qm destroy %s left %s; delete that with pvesm free", v.id, strings.Join(left, ", "))
+	_, err := t.runner.Run(ctx, nil, "qm", append([]string{verb, v.id}, options...)...)
+	if err != nil && strings.Contains(err.Error(), "/"+v.id+".conf' does not exist") {
+		call := map[string][]string{"set": {"set", v.path() + "/config"}, "destroy": {"delete", v.path()}}[verb]
+		_, err = t.runner.Run(ctx, nil, "pvesh", append(call, options...)...)
 	}
 	return err
 }
 
-// set changes a VM, unless its configuration has changed since it was read.
-func (t *templates) set(ctx context.Context, o driver.Object, v *vm, options ...string) (*vm, error) {
-	return t.qm(ctx, o, append([]string{"set", v.id, "--digest=" + v.value("digest")}, options...)...)
-}
-
-// qm runs a command and returns the VM as it is afterwards. Options have the form --key=value, so that no value is
-// read as an option.
+// qm runs a command on the local node and returns the VM as it is afterwards. Options have the form --key=value, so that
+// no value is read as an option.
 func (t *templates) qm(ctx context.Context, o driver.Object, args ...string) (*vm, error) {
 	if _, err := t.runner.Run(ctx, nil, "qm", args...); err != nil {
 		return nil, err
 	}
+	return t.readBack(ctx, o, args[0], args[1])
+}
+
+func (t *templates) readBack(ctx context.Context, o driver.Object, verb, vmid string) (*vm, error) {
 	v, err := t.find(ctx, o)
 	if err == nil && v == nil {
-		err = fmt.Errorf("VM %s is missing after qm %s; see the node's task log", args[1], args[0])
+		err = fmt.Errorf("VM %s is missing after qm %s; see the node's task log", vmid, verb)
 	}
 	return v, err
 }

@@ -122,6 +122,9 @@ func TestNewValidates(t *testing.T) {
 		"max_vmid 9000:":     {Storage: "tank", MaxVMID: 9000},
 		`option "start"`:     {Storage: "tank", Options: map[string]string{"start": "1"}},
 		`option "smbios1"`:   {Storage: "tank", Options: map[string]string{"smbios1": "uuid=1"}},
+		`bus "ide"`:          {Storage: "tank", Bus: "ide"},
+		`disk option "file"`: {Storage: "tank", DiskOptions: map[string]string{"file": "x"}},
+		`value "on,file=x"`:  {Storage: "tank", DiskOptions: map[string]string{"discard": "on,file=x"}},
 		"control characters": {Storage: "tank", Options: map[string]string{"ciuser": "a\nb"}},
 	} {
 		if _, err := New(c, driver.Env{Name: "debian", Channel: "stable"}); err == nil || !strings.Contains(err.Error(), want) {
@@ -134,7 +137,7 @@ func TestSettingsComeFromTheRelease(t *testing.T) {
 	f := newFixture(t, Config{Storage: "tank", Options: map[string]string{"ciuser": "--force", "net0": "", "memory": "512"}})
 	f.wantConfig(f.install(f.release("1.0.0")), map[string]string{"name": "debian-13-stable-1.0.0", "template": "1", "tags": "",
 		"ostype": "l26", "bios": "", "efidisk0": "", "tpmstate0": "", "ciuser": "--force", "net0": "", "memory": "512",
-		"scsi0": "tank:base-ID-disk-0", "scsi1": "tank:vm-ID-cloudinit,media=cdrom", "boot": "order=scsi0"})
+		"scsi0": "tank:base-ID-disk-0", "scsi1": "", "scsi30": "tank:vm-ID-cloudinit,media=cdrom", "boot": "order=scsi0"})
 
 	r := f.release("2.0.0", 3, 63)
 	r.OSType, r.UEFI, r.SecureBoot, r.TPM = "Windows", true, true, true
@@ -150,8 +153,92 @@ func TestSettingsComeFromTheRelease(t *testing.T) {
 
 	r = f.release("3.0.0-1a2b3c4d")
 	r.Architecture, r.UEFI = "Arm64", true
-	f.wantConfig(f.install(r), map[string]string{"arch": "aarch64", "bios": "ovmf", "machine": "",
+	f.wantConfig(f.install(r), map[string]string{"arch": "aarch64", "bios": "ovmf", "machine": "", "cpu": "",
 		"efidisk0": "tank:base-ID-disk-0,efitype=4m,pre-enrolled-keys=0"})
+}
+
+func TestDefaultsGiveAWorkingClone(t *testing.T) {
+	type values = map[string]string
+	modern := values{"ipconfig0": "ip=dhcp", "cpu": "x86-64-v2-AES", "ciupgrade": "0"}
+	for name, c := range map[string]struct {
+		release       string
+		options, want values
+	}{
+		"9":          {"9.2", nil, modern},
+		"10":         {"10.0", nil, modern},
+		"7":          {"7.4", nil, values{"ipconfig0": "ip=dhcp", "cpu": "", "ciupgrade": ""}},
+		"unknown":    {"", nil, modern},
+		"overridden": {"8.0", values{"cpu": "host", "ciupgrade": "", "ipconfig0": ""}, values{"cpu": "host", "ciupgrade": "", "ipconfig0": ""}},
+		"two NICs":   {"9.2", values{"net1": "virtio,bridge=b"}, values{"ipconfig0": "ip=dhcp", "ipconfig1": ""}},
+		"other NIC":  {"9.2", values{"net0": "", "net1": "virtio,bridge=b"}, values{"ipconfig0": "", "ipconfig1": "ip=dhcp"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			f := newFixture(t, Config{Storage: "tank", Options: c.options})
+			f.edit(func(s *fakepve.State) { s.Release = c.release })
+			f.wantConfig(f.install(f.release("1.0.0")), c.want)
+		})
+	}
+
+	// A wrong guess is refused, and leaves nothing.
+	f := newFixture(t, Config{Storage: "tank"})
+	f.edit(func(s *fakepve.State) { s.Release, s.Faults["pvesh get /version"] = "7.4", fakepve.Unreachable })
+	before, r := f.state(), f.release("1.0.0")
+	f.wantError(f.Install(t.Context(), f.plan(r), r), "verification failed")
+	f.wantUnchanged(before)
+}
+
+func TestBusAndDiskOptions(t *testing.T) {
+	f := newFixture(t, Config{Storage: "tank", Bus: "sata", DiskOptions: map[string]string{"ssd": "1", "discard": "on"}})
+	f.wantConfig(f.install(f.release("1.0.0", 0)), map[string]string{"boot": "order=sata0", "scsi0": "",
+		"sata0": "tank:base-ID-disk-0,discard=on,ssd=1", "sata1": "tank:base-ID-disk-1,discard=on,ssd=1",
+		"sata5": "tank:vm-ID-cloudinit,media=cdrom"})
+	r := f.release("2.0.0", 0, 1, 2, 3, 4)
+	f.wantError(f.Install(t.Context(), f.plan(r), r), "at most 5")
+}
+
+func TestMigratedTemplate(t *testing.T) {
+	for _, storage := range []string{"ceph", "tank"} {
+		f, ctx := newFixture(t, Config{Storage: storage}), t.Context()
+		empty, one, two := f.state(), f.install(f.release("1.0.0")), f.install(f.release("2.0.0"))
+		owned := []driver.Object{one, two}
+		f.must(f.Switch(ctx, &one, owned))
+		f.edit(func(s *fakepve.State) { s.Guests[vmid(one)].Node = "pve2" })
+		f.wantState(one, driver.Installed)
+		f.must(errors.Join(f.Switch(ctx, &two, owned), f.Withdraw(ctx, one)))
+		f.wantConfig(one, map[string]string{"name": "debian-13-stable-1.0.0", "tags": "", "lock": "rollback"})
+		f.must(f.Switch(ctx, &one, owned))
+		f.wantConfig(one, map[string]string{"name": "debian-13-stable", "lock": ""})
+		f.must(errors.Join(f.Switch(ctx, nil, owned), f.Withdraw(ctx, one)))
+
+		f.fail("pvesh delete", fakepve.Ignored)
+		f.wantError(f.Remove(ctx, one), "task log of the node pve2")
+		f.fail("", "")
+		f.must(errors.Join(f.Remove(ctx, one), f.Remove(ctx, two)))
+		f.wantUnchanged(empty)
+	}
+}
+
+func TestMissingDiskDestroysNothing(t *testing.T) {
+	f := newFixture(t, Config{Storage: "local"})
+	o := f.install(f.release("1.0.0"))
+	hide := func(listings int, unreadable bool) {
+		f.edit(func(s *fakepve.State) {
+			s.Volumes[s.Guests[vmid(o)].Volume("scsi0")] = fakepve.Volume{VMID: vmid(o), Unlisted: listings, Unreadable: unreadable}
+		})
+	}
+	hide(100, false)
+	f.wantState(o, driver.Installed)
+	hide(2, true) // the first listing and the first direct read fail
+	f.wantState(o, driver.Installed)
+
+	hide(100, true)
+	f.wantState(o, driver.Partial)
+	changes, err := len(f.state().Changes), f.Remove(t.Context(), o)
+	if f.wantError(err, "cannot be read"); !errors.Is(err, driver.ErrInUse) || len(f.state().Changes) != changes {
+		t.Errorf("got %v after %q", err, f.state().Changes[changes:])
+	}
+	hide(0, false)
+	f.wantState(o, driver.Installed)
 }
 
 func TestInstallRefusesWhatQMCannotExpress(t *testing.T) {
@@ -292,9 +379,11 @@ func TestRemove(t *testing.T) {
 		f.qm("clone", vmid(o), "100")
 		f.must(f.Withdraw(ctx, o))
 		wantKept("VM 100 is a linked clone")
-		o.Data["storage"] = "thin" // as if the disks had been moved
-		wantKept("still in use by linked clone")
-		o.Data["storage"] = storage
+		f.edit(func(s *fakepve.State) {
+			s.Volumes[s.Guests["100"].Volume("scsi0")] = fakepve.Volume{VMID: "100", Unlisted: 1}
+		})
+		f.wantError(f.Remove(ctx, o), "in use: qm destroy")
+		f.wantConfig(o, map[string]string{"name": "debian-13-stable-1.0.0", "lock": "rollback"})
 		f.qm("destroy", "100")
 
 		f.fail("qm destroy", fakepve.Ignored)
@@ -355,7 +444,7 @@ func TestFailedLookupIsNotAbsent(t *testing.T) {
 	f, ctx := newFixture(t, Config{Storage: "tank"}), t.Context()
 	o := f.install(f.release("1.0.0"))
 	before := f.state()
-	for _, path := range []string{"/cluster", "/nodes/pve1", "/nodes/localhost/tasks", "/nodes/localhost/storage"} {
+	for _, path := range []string{"/cluster", "/nodes/pve1", "/nodes/localhost/tasks", "/nodes/pve1/storage"} {
 		for _, fault := range []fakepve.Fault{fakepve.Unreachable, fakepve.Null, fakepve.Ignored} {
 			f.fail("pvesh get "+path, fault)
 			_, err := f.Inspect(ctx, o)
@@ -364,8 +453,4 @@ func TestFailedLookupIsNotAbsent(t *testing.T) {
 		f.wantError(f.Remove(ctx, o), "pvesh get "+path)
 	}
 	f.wantUnchanged(before)
-
-	// A migrated template still exists, although the local qm cannot change it.
-	f.edit(func(s *fakepve.State) { clear(s.Faults); s.Guests[vmid(o)].Node = "pve2" })
-	f.wantError(f.Withdraw(ctx, o), "does not exist")
 }

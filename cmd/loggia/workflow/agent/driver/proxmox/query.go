@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
-	"time"
 
 	"loggia/cmd/loggia/workflow/agent/driver"
+	"loggia/internal/backoff"
 )
 
 // maxPolls limits the wait for a task that an earlier agent process started.
@@ -42,6 +43,19 @@ func (t *templates) get(ctx context.Context, into any, path string, options ...s
 	return nil
 }
 
+// major returns the major release of the local node. If that is unknown, it assumes a supported one: an older qm create
+// refuses the newer defaults, whereas leaving them out would silently give clones that do not boot.
+func (t *templates) major(ctx context.Context) int {
+	var version struct{ Release scalar }
+	if t.get(ctx, &version, "/version") == nil {
+		number, _, _ := strings.Cut(string(version.Release), ".")
+		if major, err := strconv.Atoi(number); err == nil {
+			return major
+		}
+	}
+	return 8
+}
+
 // guest is a VM or container on any node. The listing's names and template flags lag, so they are not used.
 type guest struct {
 	VMID       scalar
@@ -59,12 +73,38 @@ type volume struct {
 	VMID scalar
 }
 
-func (t *templates) volumes(ctx context.Context, storage string) (list []volume, err error) {
-	err = t.get(ctx, &list, contentPath(storage), "--content=images")
-	return list, err
+// volumes lists storages as a node sees them. A file storage leaves out a volume that it cannot read, and still succeeds.
+func (t *templates) volumes(ctx context.Context, node string, storages ...string) (all []volume, err error) {
+	for _, storage := range storages {
+		var list []volume
+		if err := t.get(ctx, &list, contentPath(node, storage), "--content=images"); err != nil {
+			return nil, err
+		}
+		all = append(all, list...)
+	}
+	return all, nil
 }
 
-func contentPath(storage string) string { return "/nodes/localhost/storage/" + storage + "/content" }
+func contentPath(node, storage string) string {
+	return "/nodes/" + node + "/storage/" + storage + "/content"
+}
+
+// storageIn returns the storage that a volume ID names.
+func storageIn(id string) string {
+	storage, _, _ := strings.Cut(id, ":")
+	return storage
+}
+
+// missingDisk returns a disk of a VM that a listing lacks and that cannot be read directly either, or "".
+func (t *templates) missingDisk(ctx context.Context, v *vm, listed []volume) string {
+	for _, id := range v.drives(false) {
+		if !slices.ContainsFunc(listed, func(other volume) bool { return other.ID == id }) &&
+			t.get(ctx, new(struct{}), v.volumePath(id)) != nil {
+			return id
+		}
+	}
+	return ""
+}
 
 // volumesOf returns the IDs of the volumes that a VMID owns.
 func volumesOf(volumes []volume, vmid string) (ids []string) {
@@ -82,22 +122,39 @@ type vm struct {
 	config   map[string]scalar
 }
 
+func (v *vm) path() string { return "/nodes/" + v.node + "/qemu/" + v.id }
+
+func (v *vm) volumePath(id string) string { return contentPath(v.node, storageIn(id)) + "/" + id }
+
 func (v *vm) value(key string) string { return string(v.config[key]) }
 
 func (v *vm) tags() []string {
 	return strings.FieldsFunc(v.value("tags"), func(r rune) bool { return strings.ContainsRune(";, ", r) })
 }
 
-// drives returns the volume IDs in the configuration. Without cdroms, it leaves out ISOs and the cloud-init drive.
-func (v *vm) drives(cdroms bool) (ids []string) {
+// drives returns the volume IDs in the configuration. Without all, it leaves out ISOs, the cloud-init drive and
+// detached disks.
+func (v *vm) drives(all bool) (ids []string) {
 	for key, value := range v.config {
 		options := strings.Split(string(value), ",")
-		if driveKey.MatchString(key) && (cdroms || !slices.Contains(options, "media=cdrom")) {
+		isVolume := driveKey.MatchString(key) && strings.Contains(options[0], ":") && !strings.HasPrefix(options[0], "/")
+		if isVolume && (all || !slices.Contains(options, "media=cdrom") && !strings.HasPrefix(key, "unused")) {
 			ids = append(ids, options[0])
 		}
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// storages returns where a VM's disks are, which a migration can change. Without disks, it is the planned storage.
+func (v *vm) storages(o driver.Object) (storages []string) {
+	for _, id := range v.drives(false) {
+		storages = append(storages, storageIn(id))
+	}
+	if storages == nil {
+		return []string{storageOf(o)}
+	}
+	return slices.Compact(storages)
 }
 
 // find returns an object's VM, or nil if its VMID is free or somebody else's. Only the SMBIOS UUID proves ownership:
@@ -116,7 +173,7 @@ func (t *templates) find(ctx context.Context, o driver.Object) (*vm, error) {
 		return nil, nil
 	}
 	v := &vm{id: vmid, node: guests[i].Node}
-	if err := t.get(ctx, &v.config, "/nodes/"+v.node+"/qemu/"+vmid+"/config", "--current=1"); err != nil {
+	if err := t.get(ctx, &v.config, v.path()+"/config", "--current=1"); err != nil {
 		return nil, err
 	}
 	if !slices.Contains(strings.Split(v.value("smbios1"), ","), "uuid="+uuid) {
@@ -148,10 +205,8 @@ func (t *templates) findIdle(ctx context.Context, o driver.Object) (*vm, error) 
 		if polls == maxPolls {
 			return nil, fmt.Errorf("VM %s: the task %s is still running; see the node's task log", vmid, tasks[i].Type)
 		}
-		select {
-		case <-ctx.Done():
-			return nil, context.Cause(ctx)
-		case <-time.After(t.poll):
+		if err := backoff.Sleep(ctx, t.poll); err != nil {
+			return nil, err
 		}
 	}
 }
