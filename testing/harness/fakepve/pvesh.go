@@ -87,12 +87,9 @@ func (s *State) get(c command, path string) (any, error) {
 		}
 	case path == "/version":
 		return object{"release": s.Release, "version": s.Release + ".1"}, nil
-	case path == "/nodes/localhost/qemu":
-		for vmid, g := range s.Guests {
-			if g.Node == nodeName && g.Type == "qemu" {
-				list = append(list, object{"vmid": json.Number(vmid), "name": g.Config["name"], "status": "stopped"})
-			}
-		}
+	case path == "/cluster/status":
+		list = append(list, object{"type": "cluster", "name": "lab"}, object{"type": "node", "name": "pve2", "local": 0},
+			object{"type": "node", "name": nodeName, "local": 1})
 	case path == "/nodes/localhost/tasks":
 		if s.Worker == nil || c.options["source"] != "active" || c.options["vmid"] != s.Worker[2] {
 			break

@@ -94,7 +94,7 @@ func (h *glanceHost) addSnapshot(t *testing.T, name, image, version string) (che
 }
 
 func (h *glanceHost) addForeign(t *testing.T, image string) func(*testing.T) {
-	return h.addSnapshot(t, image+"-stable", image, "1.0.0")
+	return h.addSnapshot(t, image+"-stable-backup", image, "1.0.0")
 }
 
 func (h *glanceHost) use(t *testing.T, image, version string) *vm {

@@ -9,6 +9,7 @@ import (
 	"io"
 	"net/http"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -45,6 +46,10 @@ func (g *glanceDriver) addDisk(lun int) {
 func (g *glanceDriver) tryInstall(ctx context.Context) (driver.Object, error) {
 	o, err := g.Plan(ctx, g.release)
 	must(g.T, err)
+	o.Image = "g/" + g.release.Image
+	for range g.release.Disks {
+		o.Roots = append(o.Roots, strings.Repeat("a", 64))
+	}
 	return o, g.Install(ctx, o, g.release)
 }
 
@@ -141,6 +146,70 @@ func TestGlanceDriver(t *testing.T) {
 		g.wantError(g.Switch(ctx, &o, owned), "missing or incomplete")
 		g.wantRemoved(o)
 		g.wantError(g.Install(ctx, o, g.release), "409") // the ID of a deleted image
+	})
+
+	t.Run("metadata", func(t *testing.T) {
+		g := h.driver(t, glance.Config{MinRAM: 512, Tags: []string{"--amphora"}, Properties: map[string]string{"image_original_user": "debian"}})
+		o := g.install()
+		i := g.images()[o.ID]
+		wantProperties(t, i, glanceImage{"min_disk": 1.0, "min_ram": 512.0, "image_original_user": "debian"})
+		if i.text("tags") != "[--amphora]" {
+			t.Errorf("the tags are %v", i["tags"])
+		}
+		_, err := h.driver(t, glance.Config{Properties: map[string]string{"needs_config_drive": "optional"}}).tryInstall(t.Context())
+		g.wantError(err, "lacks the property needs_config_drive")
+	})
+
+	t.Run("one-wrong-response", func(t *testing.T) {
+		g := h.driver(t, glance.Config{})
+		g.addDisk(0)
+		o := g.install()
+		g.intercept(func(w http.ResponseWriter, r *http.Request) bool {
+			switch {
+			case strings.HasSuffix(r.URL.Path, o.Data["lun0"]):
+				http.NotFound(w, r)
+			case strings.HasSuffix(r.URL.Path, "/images"):
+				w.Header().Set("Content-Type", "application/json")
+				_, _ = io.WriteString(w, `{"images": []}`)
+			case strings.HasSuffix(r.URL.Path, o.ID): // it is read last
+				h.intercept.Store(nil)
+				return false
+			default:
+				return false
+			}
+			return true
+		})
+		g.wantState(o, driver.Installed)
+	})
+
+	t.Run("lost-state", func(t *testing.T) {
+		g, ctx := (&glanceHost{url: h.url, env: h.keystone}).driver(t, glance.Config{}), t.Context()
+		wantFound := func(known []driver.Object, want ...driver.Found) error {
+			t.Helper()
+			found, err := g.Driver.(driver.Finder).Find(ctx, known)
+			if !reflect.DeepEqual(found, want) {
+				t.Fatalf("found %+v (%v), want %+v", found, err, want)
+			}
+			return err
+		}
+		other := h.driver(t, glance.Config{Visibility: "community"}, "OS_TOKEN=another-project")
+		foreign := other.install()
+		must(t, other.Switch(ctx, &foreign, []driver.Object{foreign}))
+		g.addDisk(3)
+		one, two := g.install(), g.install()
+		owned := []driver.Object{one, two}
+		must(t, g.Switch(ctx, &two, owned))
+		must(t, wantFound(nil, driver.Found{Object: two, Current: true}, driver.Found{Object: one}))
+
+		h.request(t, "PATCH", "/images/"+one.ID, "application/openstack-images-v2.1-json-patch",
+			`[{"op": "remove", "path": "/loggia_disk0"}, {"op": "remove", "path": "/loggia_disk1"}]`)
+		one.Roots = nil // as release 0.4.0 made it
+		check := h.addSnapshot(t, "lost-state-stable", "lost-state", "1.0.0")
+		g.wantError(wantFound(owned[1:], driver.Found{Object: one}), "has the name lost-state-stable")
+		g.wantError(g.Switch(ctx, &one, owned), "has the name lost-state-stable")
+		wantProperties(t, g.images()[two.ID], glanceImage{"os_hidden": false})
+		must(t, g.Switch(ctx, nil, owned))
+		check(t)
 	})
 
 	t.Run("killed-upload", func(t *testing.T) {

@@ -30,6 +30,7 @@ type glanceHost struct {
 	dir       string // has the faster one
 	url       string // of Glance itself
 	env       []string
+	keystone  []string // like env, with a login that tells the client its project
 	servers   sync.Map // the IDs of images in use
 	intercept atomic.Pointer[interceptor]
 }
@@ -80,6 +81,11 @@ func startGlance(t *testing.T) *glanceHost {
 			return
 		}
 		switch {
+		case strings.HasSuffix(r.URL.Path, "/auth/tokens"): // Keystone, for OS_AUTH_TYPE=v3token
+			w.Header().Set("X-Subject-Token", glanceProject)
+			fmt.Fprintf(w, `{"token": {"expires_at": "2999-01-01T00:00:00Z", "methods": ["token"], "user": {"id": "tester"},
+				"project": {"id": %q}, "catalog": [{"type": "image", "endpoints": [{"interface": "public", "url": "http://%s/v2"}]}]}}`,
+				glanceProject, r.Host)
 		case strings.HasPrefix(r.URL.Path, "/identity"): // openstack server list checks the version
 			fmt.Fprintf(w, `{"version": {"id": "v3.14", "status": "stable",
 				"links": [{"rel": "self", "href": "http://%s/identity/v3/"}]}}`, r.Host)
@@ -93,6 +99,8 @@ func startGlance(t *testing.T) *glanceHost {
 	h.env = []string{"HOME=" + h.dir, "no_proxy=127.0.0.1", "OS_AUTH_TYPE=admin_token", "OS_TOKEN=" + glanceProject,
 		"OS_ENDPOINT=" + server.URL + "/v2", "OS_IDENTITY_ENDPOINT_OVERRIDE=" + server.URL + "/identity/v3",
 		"OS_COMPUTE_ENDPOINT_OVERRIDE=" + server.URL + "/compute/v2.1"}
+	h.keystone = []string{"HOME=" + h.dir, "no_proxy=127.0.0.1", "OS_AUTH_TYPE=v3token", "OS_TOKEN=" + glanceProject,
+		"OS_AUTH_URL=" + server.URL + "/identity/v3", "OS_PROJECT_ID=" + glanceProject}
 	return h
 }
 

@@ -32,7 +32,7 @@ func (h *proxmoxHost) nextVMID() string {
 func (h *proxmoxHost) setup(t *testing.T) hostSetup {
 	h.Edit(t, func(s *fakepve.State) { clear(s.Guests); clear(s.Volumes) })
 	return hostSetup{driver: "proxmox: {storage: local, min_vmid: 9000, max_vmid: 9005, options: {cores: 2}}", env: h.Env(),
-		programs: []string{h.Dir + "/qm", h.Dir + "/pvesh"}, changing: `^(qm|pvesh delete)`}
+		programs: []string{h.Dir + "/qm", h.Dir + "/pvesh"}, changing: `^(qm|pvesh (set|delete))`}
 }
 
 func (h *proxmoxHost) revokedState() string { return blocked }
@@ -104,9 +104,9 @@ func (h *proxmoxHost) unchanged(t *testing.T, vmid string) func(*testing.T) {
 	}
 }
 
-// addForeign creates a template in the agent's range of VMIDs, with the markers of the current one.
+// addForeign creates a template in the agent's range of VMIDs, with the markers of a kept one and the current tag.
 func (h *proxmoxHost) addForeign(t *testing.T, image string) func(*testing.T) {
-	must(t, h.QM(t, "create", "9000", "--name="+image+"-stable", "--tags="+image+"-stable", "--scsi0=local:1",
+	must(t, h.QM(t, "create", "9000", "--name="+image+"-stable-1.0.0", "--tags="+image+"-stable", "--scsi0=local:1",
 		"--description=g/"+image+"/1.0.0, managed by loggia agent"))
 	must(t, h.QM(t, "template", "9000"))
 	return h.unchanged(t, "9000")

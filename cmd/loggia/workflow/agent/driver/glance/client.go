@@ -15,9 +15,11 @@ const (
 	statusDeactivated = "deactivated"
 )
 
-// image is what the client prints about an image. A listing has only the ID, name and status.
+// image is what the client prints about an image. A listing lacks the properties, and calls the owner Project.
 type image struct {
 	ID, Name, Status string
+	Owner, Project   string
+	Visibility       string
 	Protected        bool
 	Properties       map[string]any
 }
@@ -75,10 +77,20 @@ func (g *images) show(ctx context.Context, id string) (*image, error) {
 // The client exits 0 if it gets Glance's list of API versions in place of an image.
 var errNoStatus = errors.New("openstack printed an image without a status; check that the image endpoint ends in /v2")
 
-// visible lists the images of a name that are not hidden, including those of other owners.
-func (g *images) visible(ctx context.Context, name string) (list []image, err error) {
-	err = g.openstack(ctx, &list, "image", "list", "--name="+name)
+// list lists images, including those of other owners. Without --hidden, it lists those that are not hidden.
+func (g *images) list(ctx context.Context, filters ...string) (list []image, err error) {
+	err = g.openstack(ctx, &list, append([]string{"image", "list", "--long"}, filters...)...)
 	return list, err
+}
+
+// listAll lists visible and hidden images.
+func (g *images) listAll(ctx context.Context, filters ...string) ([]image, error) {
+	visible, err := g.list(ctx, filters...)
+	if err != nil {
+		return nil, err
+	}
+	hidden, err := g.list(ctx, append(filters, "--hidden")...)
+	return append(visible, hidden...), err
 }
 
 // set changes an image and reads it back. The client exits 0 if Glance refuses to deactivate or reactivate.

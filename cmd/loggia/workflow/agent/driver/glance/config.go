@@ -93,7 +93,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 }
 
 // createArgs returns the options that describe a disk's image.
-func (g *images) createArgs(r driver.Release, disk driver.Disk) []string {
+func (g *images) createArgs(o driver.Object, r driver.Release, disk driver.Disk) []string {
 	minDisk, minRAM := (disk.Size+1<<30-1)>>30, int64(0)
 	properties := map[string]string{"loggia_image": r.Gallery + "/" + r.Image, "loggia_version": r.Version}
 	if disk.LUN < 0 {
@@ -114,6 +114,7 @@ func (g *images) createArgs(r driver.Release, disk driver.Disk) []string {
 			properties["hw_tpm_version"] = "2.0"
 		}
 		maps.Copy(properties, g.Properties)
+		maps.Copy(properties, diskProperties(o, r))
 	}
 	args := []string{fmt.Sprint("--min-disk=", minDisk), fmt.Sprint("--min-ram=", minRAM)}
 	for _, key := range slices.Sorted(maps.Keys(properties)) {

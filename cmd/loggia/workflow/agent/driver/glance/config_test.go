@@ -1,6 +1,7 @@
 package glance
 
 import (
+	"reflect"
 	"strings"
 	"testing"
 
@@ -48,10 +49,33 @@ func TestCreateArgs(t *testing.T) {
 		{LUN: -1, Size: 10<<30 + 1}: "--min-disk=11 ",
 		{LUN: 0, Size: 2 << 30}:     "--min-disk=2 --min-ram=0 --property=loggia_",
 	} {
-		if got := strings.Join(d.(*images).createArgs(driver.Release{}, disk), " "); !strings.HasPrefix(got, want) {
+		if got := strings.Join(d.(*images).createArgs(driver.Object{}, driver.Release{}, disk), " "); !strings.HasPrefix(got, want) {
 			t.Errorf("%+v: got %q, want %q", disk, got, want)
 		}
 	}
+}
+
+func TestOnlyAnImagesOwnMarkersCount(t *testing.T) {
+	const id, other = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
+	want := driver.Object{ID: id, Version: "1.0.0", Image: "g/debian", Roots: []string{"aa", "bb"},
+		Data: map[string]string{"name": "debian-stable", "lun3": other}}
+	i := image{ID: id, Name: "debian-stable", Properties: map[string]any{"loggia_image": "g/debian", "loggia_version": "1.0.0",
+		"owner_specified.openstack.object": "images/" + partialName(id)}}
+	wantOnlyOwn := func(want driver.Object) {
+		t.Helper()
+		if got, ok := i.object(); !ok || !reflect.DeepEqual(got, want) {
+			t.Errorf("got %+v (%v), want %+v", got, ok, want)
+		}
+		snapshot := image{ID: other, Name: i.Name, Properties: i.Properties}
+		if got, ok := snapshot.object(); ok {
+			t.Errorf("took a snapshot for %+v", got)
+		}
+	}
+	wantOnlyOwn(driver.Object{ID: id, Version: "1.0.0", Image: "g/debian", Data: map[string]string{"name": "debian-stable"}}) // of 0.4.0
+	for key, value := range diskProperties(want, driver.Release{Disks: []driver.Disk{{LUN: -1}, {LUN: 3}}}) {
+		i.Properties[key] = value
+	}
+	wantOnlyOwn(want)
 }
 
 func TestIDFromTheJournalIsNeverAnOption(t *testing.T) {

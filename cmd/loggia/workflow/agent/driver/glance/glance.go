@@ -85,7 +85,7 @@ func (g *images) Install(ctx context.Context, o driver.Object, r driver.Release)
 		if disk.LUN >= 0 {
 			p = part{o.Data[lunKey(disk.LUN)], g.name + "-" + lunKey(disk.LUN)}
 		}
-		i, err := g.upload(ctx, p.id, disk.Path, g.createArgs(r, disk))
+		i, err := g.upload(ctx, p.id, disk.Path, g.createArgs(o, r, disk))
 		if err != nil {
 			return err
 		}
@@ -200,31 +200,34 @@ func (g *images) Inspect(ctx context.Context, o driver.Object) (driver.State, er
 
 // Switch hides the old images before it shows the new ones, so that a name never finds disks of two versions.
 func (g *images) Switch(ctx context.Context, to *driver.Object, owned []driver.Object) error {
-	listed := map[string]bool{}
-	status := map[string]string{} // of the visible images, by ID
-	var hide, reveal []part
+	visible, ours := map[string][]image{}, map[string]bool{} // by name; by ID
+	status := map[string]string{}                            // of the visible images, by ID
+	var next, hide, reveal []part
 	for _, o := range owned {
 		parts, err := partsOf(o)
 		if err != nil {
 			return err
 		}
 		for _, p := range parts {
-			if !listed[p.name] {
-				listed[p.name] = true
-				list, err := g.visible(ctx, p.name)
-				if err != nil {
+			if _, listed := visible[p.name]; !listed {
+				if visible[p.name], err = g.list(ctx, "--name="+p.name); err != nil {
 					return err
 				}
-				for _, i := range list {
+				for _, i := range visible[p.name] {
 					status[i.ID] = i.Status
 				}
 			}
-			if current := to != nil && o.ID == to.ID; current && status[p.id] != statusActive {
-				reveal = append(reveal, p)
-			} else if !current && status[p.id] != "" {
+			if ours[p.id] = true; to != nil && o.ID == to.ID {
+				if next = parts; status[p.id] != statusActive {
+					reveal = append(reveal, p)
+				}
+			} else if status[p.id] != "" {
 				hide = append(hide, p)
 			}
 		}
+	}
+	if err := g.checkNamesFree(ctx, next, ours, visible); err != nil {
+		return err
 	}
 	// The old version stays current if the new one is unusable.
 	for _, p := range reveal {

@@ -89,6 +89,9 @@ func (t *templates) Install(ctx context.Context, o driver.Object, r driver.Relea
 	if err := t.checkConverted(ctx, v, len(r.Disks)); err != nil {
 		return err
 	}
+	if v, err = t.writeRecord(ctx, o, v); err != nil {
+		return err
+	}
 	return t.mark(ctx, o, v, false)
 }
 
@@ -146,6 +149,9 @@ func (t *templates) Switch(ctx context.Context, to *driver.Object, owned []drive
 		if next == nil || next.value("name") == partialName {
 			return fmt.Errorf("the template of version %s is missing or incomplete", to.Version)
 		}
+		if err := t.checkNameFree(ctx, *to, owned); err != nil {
+			return err
+		}
 		if next.value("lock") == withdrawnLock {
 			if next, err = t.set(ctx, *to, next, "--delete=lock"); err != nil {
 				return err
@@ -167,10 +173,18 @@ func (t *templates) Switch(ctx context.Context, to *driver.Object, owned []drive
 			return err
 		}
 	}
-	if to == nil {
+	if to == nil || marked(*to, next, true) {
 		return nil
 	}
-	return t.mark(ctx, *to, next, true)
+	if err := t.mark(ctx, *to, next, true); err != nil {
+		return err
+	}
+	// Another entry or agent may have taken the name at the same time. After a failed read, the next switch checks again.
+	err := t.checkNameFree(ctx, *to, owned)
+	if errors.Is(err, errNameTaken) {
+		return errors.Join(err, t.Switch(ctx, nil, owned))
+	}
+	return err
 }
 
 // An object keeps the name and the storage that it was planned with, whatever the configuration says later.

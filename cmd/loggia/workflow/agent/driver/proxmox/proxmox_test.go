@@ -67,6 +67,7 @@ func (f *fixture) release(version string, luns ...int) driver.Release {
 func (f *fixture) plan(r driver.Release) driver.Object {
 	o, err := f.Plan(f.Context(), r)
 	f.must(err)
+	o.Image, o.Roots = "g/debian", []string{strings.Repeat("a", 64)}
 	return o
 }
 

@@ -56,10 +56,11 @@ func (t *templates) major(ctx context.Context) int {
 	return 8
 }
 
-// guest is a VM or container on any node. The listing's names and template flags lag, so they are not used.
+// guest is a VM or container on any node. Its name and template flag come from statistics, which lag, and which
+// a node that is down lacks.
 type guest struct {
-	VMID       scalar
-	Node, Type string
+	VMID, Name, Template, Tags scalar
+	Node, Type                 string
 }
 
 func (t *templates) guests(ctx context.Context) (list []guest, err error) {
@@ -116,7 +117,7 @@ func volumesOf(volumes []volume, vmid string) (ids []string) {
 	return ids
 }
 
-// vm is the configuration of a VM that the agent created.
+// vm is the configuration of a VM.
 type vm struct {
 	id, node string
 	config   map[string]scalar
@@ -128,8 +129,25 @@ func (v *vm) volumePath(id string) string { return contentPath(v.node, storageIn
 
 func (v *vm) value(key string) string { return string(v.config[key]) }
 
-func (v *vm) tags() []string {
-	return strings.FieldsFunc(v.value("tags"), func(r rune) bool { return strings.ContainsRune(";, ", r) })
+func (v *vm) tags() []string { return splitTags(v.value("tags")) }
+
+func splitTags(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return strings.ContainsRune(";, ", r) })
+}
+
+func (v *vm) hasUUID(uuid string) bool {
+	return slices.Contains(strings.Split(v.value("smbios1"), ","), "uuid="+uuid)
+}
+
+// is reports whether the VM is an object's.
+func (v *vm) is(o driver.Object) bool {
+	vmid, uuid, err := splitID(o)
+	return err == nil && vmid == v.id && v.hasUUID(uuid)
+}
+
+func (t *templates) read(ctx context.Context, g guest) (*vm, error) {
+	v := &vm{id: string(g.VMID), node: g.Node}
+	return v, t.get(ctx, &v.config, v.path()+"/config", "--current=1")
 }
 
 // drives returns the volume IDs in the configuration. Without all, it leaves out ISOs, the cloud-init drive and
@@ -172,12 +190,9 @@ func (t *templates) find(ctx context.Context, o driver.Object) (*vm, error) {
 	if i < 0 {
 		return nil, nil
 	}
-	v := &vm{id: vmid, node: guests[i].Node}
-	if err := t.get(ctx, &v.config, v.path()+"/config", "--current=1"); err != nil {
+	v, err := t.read(ctx, guests[i])
+	if err != nil || !v.hasUUID(uuid) {
 		return nil, err
-	}
-	if !slices.Contains(strings.Split(v.value("smbios1"), ","), "uuid="+uuid) {
-		return nil, nil
 	}
 	return v, nil
 }
