@@ -373,6 +373,17 @@ func TestConfigurationChanges(t *testing.T) {
 	})
 }
 
+func TestChangedSettingsSpareTheVersionForARollback(t *testing.T) {
+	test(t, func(h *host) {
+		h.images[0].Keep, h.randomIDs = 2, true
+		h.install("1.0.0", "2.0.0")
+		h.images[0].Settings = "other options"
+		h.once()
+		h.wantCalls("install", 3)
+		h.want("1.0.0 2.0.0*")
+	})
+}
+
 func TestLostOrCorruptState(t *testing.T) {
 	test(t, func(h *host) {
 		h.install("1.0.0")

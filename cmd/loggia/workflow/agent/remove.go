@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"loggia/cmd/loggia/workflow/agent/driver"
@@ -140,7 +141,10 @@ func (w *worker) tidy(ctx context.Context, g goal, switched bool) (errs error) {
 		w.sweep(w.downloadsOf(g))
 	}
 	kept := len(w.objects(func(h held) bool { return h.current }))
-	for _, h := range w.objects(func(h held) bool { return !h.current && (switched || !w.satisfies(h, g)) }) {
+	for _, h := range duplicatesLast(w.objects(func(h held) bool { return h.current || switched || !w.satisfies(h, g) })) {
+		if h.current {
+			continue
+		}
 		var state driver.State
 		err := w.withObject(ctx, h.ID, func(h held) (err error) {
 			state, err = w.inspectOrExpire(ctx, h)
@@ -161,6 +165,20 @@ func (w *worker) tidy(ctx context.Context, g goal, switched bool) (errs error) {
 		errs = errors.Join(errs, err)
 	}
 	return errs
+}
+
+// duplicatesLast moves further objects of one version behind the other unrevoked ones. A change of the driver's settings
+// installs the current version again, and its old object must not take the place of the version for a rollback.
+func duplicatesLast(objects []held) []held {
+	var first, last []held
+	for _, h := range objects {
+		if h.Revoked || slices.ContainsFunc(first, func(f held) bool { return f.Complete && f.Release.Version == h.Release.Version }) {
+			last = append(last, h)
+		} else {
+			first = append(first, h)
+		}
+	}
+	return append(first, last...)
 }
 
 // prune removes an object, or leaves it to the other names that need it. The caller has its lock.
