@@ -149,7 +149,8 @@ func TestGlanceDriver(t *testing.T) {
 	})
 
 	t.Run("metadata", func(t *testing.T) {
-		g := h.driver(t, glance.Config{MinRAM: 512, Tags: []string{"--amphora"}, Properties: map[string]string{"image_original_user": "debian"}})
+		g := h.driver(t, glance.Config{MinRAM: 512, Tags: []string{"--amphora"},
+			Properties: map[string]string{"image_original_user": "debian"}})
 		o := g.install()
 		i := g.images()[o.ID]
 		wantProperties(t, i, glanceImage{"min_disk": 1.0, "min_ram": 512.0, "image_original_user": "debian"})

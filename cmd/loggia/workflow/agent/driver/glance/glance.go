@@ -92,7 +92,8 @@ func (g *images) Install(ctx context.Context, o driver.Object, r driver.Release)
 		if disk.LUN < 0 {
 			for key := range g.Properties {
 				if _, stored := i.Properties[key]; !stored {
-					return fmt.Errorf("image %s lacks the property %s, which the openstack client may reserve; choose another key", i.ID, key)
+					return fmt.Errorf("image %s lacks the property %s, which the openstack client may reserve; choose another key",
+						i.ID, key)
 				}
 			}
 			for _, tag := range g.Tags { // not before it is hidden: Octavia uses the newest visible image that has its tag

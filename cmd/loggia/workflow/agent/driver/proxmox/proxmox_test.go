@@ -161,6 +161,7 @@ func TestSettingsComeFromTheRelease(t *testing.T) {
 func TestDefaultsGiveAWorkingClone(t *testing.T) {
 	type values = map[string]string
 	modern := values{"ipconfig0": "ip=dhcp", "cpu": "x86-64-v2-AES", "ciupgrade": "0"}
+	own := values{"cpu": "host", "ciupgrade": "", "ipconfig0": ""}
 	for name, c := range map[string]struct {
 		release       string
 		options, want values
@@ -169,7 +170,7 @@ func TestDefaultsGiveAWorkingClone(t *testing.T) {
 		"10":         {"10.0", nil, modern},
 		"7":          {"7.4", nil, values{"ipconfig0": "ip=dhcp", "cpu": "", "ciupgrade": ""}},
 		"unknown":    {"", nil, modern},
-		"overridden": {"8.0", values{"cpu": "host", "ciupgrade": "", "ipconfig0": ""}, values{"cpu": "host", "ciupgrade": "", "ipconfig0": ""}},
+		"overridden": {"8.0", own, own},
 		"two NICs":   {"9.2", values{"net1": "virtio,bridge=b"}, values{"ipconfig0": "ip=dhcp", "ipconfig1": ""}},
 		"other NIC":  {"9.2", values{"net0": "", "net1": "virtio,bridge=b"}, values{"ipconfig0": "", "ipconfig1": "ip=dhcp"}},
 	} {
