@@ -4,6 +4,7 @@ import (
 	"encoding"
 	"fmt"
 	"reflect"
+	"regexp"
 	"strings"
 	"time"
 
@@ -21,8 +22,10 @@ const (
 )
 
 type decoder struct {
+	decoded
 	file        string
 	lenient     bool // see DecodeLenient
+	firstOnly   bool // see DecodeFirst
 	depth, size int
 	aborted     bool
 	errs        []error
@@ -32,6 +35,13 @@ func (d *decoder) fail(n *yaml.Node, path, format string, args ...any) {
 	if !d.aborted {
 		d.errs = append(d.errs, &Error{File: d.file, Line: n.Line, Path: path, Message: fmt.Sprintf(format, args...)})
 		d.aborted = len(d.errs) >= maxErrors
+	}
+}
+
+func (d *decoder) warn(n *yaml.Node, path, format string, args ...any) {
+	if len(d.warnings) < maxErrors {
+		at := Error{File: d.file, Line: n.Line, Path: path, Message: fmt.Sprintf(format, args...)}
+		d.warnings = append(d.warnings, at.Error())
 	}
 }
 
@@ -79,10 +89,28 @@ func (d *decoder) decode(n *yaml.Node, out reflect.Value, path string) {
 	case value.Kind != yaml.ScalarNode:
 		d.fail(n, path, "must be a single value; quote it if it starts with [ or {")
 	default:
+		if !isText && out.Type() != reflect.TypeFor[time.Duration]() && (out.CanInt() || out.CanUint() || out.CanFloat()) {
+			value = d.asDecimal(value, path)
+		}
 		if err := d.decodeScalar(value, out); err != nil {
 			d.fail(n, path, "%s", strings.TrimPrefix(err.Error(), fmt.Sprintf("line %d: ", value.Line)))
 		}
 	}
+}
+
+// octal matches the numbers that the library reads as octal, and that have another value in decimal.
+var octal = regexp.MustCompile(`^([-+]?)0+([1-7][0-7]+)$`)
+
+// asDecimal removes the leading zeros of a number.
+func (d *decoder) asDecimal(n *yaml.Node, path string) *yaml.Node {
+	parts := octal.FindStringSubmatch(strings.ReplaceAll(n.Value, "_", ""))
+	if parts == nil || n.ShortTag() == "!!str" {
+		return n
+	}
+	decimal := *n
+	decimal.Value = parts[1] + parts[2]
+	d.warn(n, path, "%.64s is read as %.64s, not as an octal number; remove the leading zero", n.Value, decimal.Value)
+	return &decimal
 }
 
 func (d *decoder) decodeScalar(n *yaml.Node, out reflect.Value) (err error) {
@@ -139,14 +167,17 @@ func (d *decoder) decodeMapping(n *yaml.Node, out reflect.Value, path string, do
 		out.Set(reflect.MakeMap(out.Type()))
 	}
 	var merged []*yaml.Node
-	entries, lines := resolve(n).Content, map[string]int{}
+	entries, keys := resolve(n).Content, map[string]int{}
+	if len(entries) > 2*maxScannedKeys {
+		d.keys[resolve(n)] = keys
+	}
 	for i := 0; i+1 < len(entries) && d.admit(entries[i]); i += 2 {
 		key, value := resolve(entries[i]), entries[i+1]
-		switch first, duplicate := lines[key.Value]; {
+		switch first, duplicate := keys[key.Value]; {
 		case key.Kind != yaml.ScalarNode:
 			d.fail(entries[i], path, "a key must be a single value; quote it if it starts with [ or {")
 		case duplicate:
-			d.fail(entries[i], path, "duplicate key %.64q; merge it with the one on line %d", key.Value, first)
+			d.fail(entries[i], path, "duplicate key %.64q; merge it with the one on line %d", key.Value, entries[first].Line)
 		case key.ShortTag() == "!!merge" && resolve(value).Kind == yaml.SequenceNode:
 			merged = resolve(value).Content
 		case key.ShortTag() == "!!merge":
@@ -155,7 +186,7 @@ func (d *decoder) decodeMapping(n *yaml.Node, out reflect.Value, path string, do
 			done[key.Value] = true
 			d.decodeEntry(key, value, out, path)
 		}
-		lines[key.Value] = entries[i].Line
+		keys[key.Value] = i
 	}
 	d.depth++
 	for _, source := range merged {
@@ -173,6 +204,9 @@ func (d *decoder) decodeEntry(key, value *yaml.Node, out reflect.Value, path str
 		out.SetMapIndex(reflect.ValueOf(key.Value).Convert(out.Type().Key()), element)
 	} else if field, known := Fields(out.Type())[key.Value]; known {
 		d.decode(value, out.FieldByIndex(field.Index), extend(path, key.Value))
+		if isNull(value) && strings.HasSuffix(field.Tag.Get("yaml"), ",nullempty") {
+			out.FieldByIndex(field.Index).Set(reflect.MakeSlice(field.Type, 0, 0))
+		}
 	} else {
 		d.fail(key, path, "unknown key %.64q; %s", key.Value, suggestKey(key.Value, Fields(out.Type())))
 	}

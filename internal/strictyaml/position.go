@@ -32,11 +32,29 @@ func location(file string, line int) string {
 	return file + ":" + strconv.Itoa(line)
 }
 
+// maxScannedKeys is the size above which a mapping gets an index, so that an error for each key takes linear time.
+const maxScannedKeys = 32
+
+// decoded is what remains of a file after decoding.
+type decoded struct {
+	root     *yaml.Node
+	keys     map[*yaml.Node]map[string]int // indexes into the Content of large mappings
+	warnings []string
+}
+
 // Position is a place in a decoded file, for the caller's own validation errors. The zero Position has no file or line.
 type Position struct {
-	file  string
-	root  *yaml.Node
-	steps []any
+	file    string
+	decoded *decoded
+	steps   []any
+}
+
+// Warnings returns up to 20 messages about the whole file, on input that may not mean what its author expects.
+func (p Position) Warnings() []string {
+	if p.decoded == nil {
+		return nil
+	}
+	return p.decoded.warnings
 }
 
 // At returns the position of a nested value. A step is a key (string) or a list index (int).
@@ -47,10 +65,13 @@ func (p Position) At(steps ...any) Position {
 
 // Line returns the line of the value's key or list item. If the file omits it, that of its nearest parent is used.
 func (p Position) Line() (line int) {
-	n := p.root
+	if p.decoded == nil {
+		return 0
+	}
+	n := p.decoded.root
 	for _, step := range p.steps {
 		var label *yaml.Node
-		if label, n = child(n, step); n == nil {
+		if label, n = p.decoded.child(n, step); n == nil {
 			break
 		}
 		line = label.Line
@@ -71,11 +92,14 @@ func (p Position) Errorf(format string, args ...any) error {
 }
 
 // child returns a value of a mapping or list, and the node that introduces it. It does not follow merge keys.
-func child(n *yaml.Node, step any) (label, value *yaml.Node) {
-	if n == nil {
+func (d *decoded) child(n *yaml.Node, step any) (label, value *yaml.Node) {
+	n = resolve(n)
+	if key, isKey := step.(string); isKey && d.keys[n] != nil {
+		if i, found := d.keys[n][key]; found {
+			return n.Content[i], n.Content[i+1]
+		}
 		return nil, nil
 	}
-	n = resolve(n)
 	if i, isIndex := step.(int); isIndex && n.Kind == yaml.SequenceNode && 0 <= i && i < len(n.Content) {
 		return n.Content[i], n.Content[i]
 	}

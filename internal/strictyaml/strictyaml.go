@@ -3,8 +3,9 @@
 //
 // A target consists of structs with `yaml:"key"` tags (or `yaml:",inline"`), maps with string keys, slices, pointers,
 // strings, booleans, numbers, time.Duration in the syntax of textinput.ParseDuration, and types that implement
-// encoding.TextUnmarshaler. A string gets its value as written, so 1.10 stays "1.10". A missing or null value leaves
-// its field unchanged, so that callers can set defaults first. Anchors, aliases and merge keys work.
+// encoding.TextUnmarshaler. A string gets its value as written, so 1.10 stays "1.10", and 010 is the number 10. A
+// missing or null value leaves its field unchanged, so that callers can set defaults first. The exception is a slice
+// with the tag `yaml:"key,nullempty"`, which null makes empty but not nil. Anchors, aliases and merge keys work.
 package strictyaml
 
 import (
@@ -44,6 +45,11 @@ func DecodeLenient(file string, text []byte, target any) (Position, error) {
 	return (&decoder{file: file, lenient: true}).decodeDocument(text, target)
 }
 
+// DecodeFirst is like DecodeLenient, but only warns of further documents.
+func DecodeFirst(file string, text []byte, target any) (Position, error) {
+	return (&decoder{file: file, lenient: true, firstOnly: true}).decodeDocument(text, target)
+}
+
 func (d *decoder) decodeDocument(text []byte, target any) (Position, error) {
 	file := d.file
 	root := Position{file: file}
@@ -52,20 +58,32 @@ func (d *decoder) decodeDocument(text []byte, target any) (Position, error) {
 	}
 	text = textinput.Normalize(text)
 	parser := yaml.NewDecoder(bytes.NewReader(text))
-	var document, second yaml.Node
+	var document yaml.Node
 	if err := parser.Decode(&document); errors.Is(err, io.EOF) {
 		return root, nil
 	} else if err != nil {
 		return root, syntaxError(file, err, string(text))
 	}
-	if err := parser.Decode(&second); err == nil {
-		return root, &Error{File: file, Line: second.Line, Message: "contains more than one document"}
-	} else if !errors.Is(err, io.EOF) {
-		return root, syntaxError(file, err, string(text))
+	for {
+		var next yaml.Node
+		err := parser.Decode(&next)
+		switch {
+		case errors.Is(err, io.EOF):
+		case err == nil && isNull(next.Content[0]): // a final ---
+			continue
+		case d.firstOnly:
+			d.warn(&next, "", "only the first document is read")
+		case err == nil:
+			return root, &Error{File: file, Line: next.Line, Message: "contains more than one document"}
+		default:
+			return root, syntaxError(file, err, string(text))
+		}
+		break
 	}
-	d.decode(document.Content[0], reflect.ValueOf(target).Elem(), "")
+	d.root, d.keys = document.Content[0], map[*yaml.Node]map[string]int{}
+	d.decode(d.root, reflect.ValueOf(target).Elem(), "")
 	if len(d.errs) == 0 {
-		root.root = document.Content[0]
+		root.decoded = &d.decoded
 	}
 	return root, errors.Join(d.errs...)
 }

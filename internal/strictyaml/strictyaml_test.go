@@ -23,6 +23,8 @@ type sample struct {
 	Address  *netip.Addr       `yaml:"address"`
 	Tags     map[string]string `yaml:"tags"`
 	Items    []sample          `yaml:"items"`
+	Only     []string          `yaml:"only,nullempty"`
+	Ratio    float64           `yaml:"ratio"`
 }
 
 func TestDecode(t *testing.T) {
@@ -39,7 +41,7 @@ items:
 			{Common: Common{"b"}, On: new(true), MaxStale: 48 * time.Hour}}}
 	windows := strings.ReplaceAll(text, "\n", "\r\n")
 	utf16 := "\xff\xfe" + strings.Join(strings.Split(windows, ""), "\x00") + "\x00"
-	for _, form := range []string{text, "\ufeff" + windows, utf16, "---\n" + text + "...\n"} {
+	for _, form := range []string{text, "\ufeff" + windows, utf16, "---\n" + text + "...\n", text + "---\n"} {
 		got := sample{Count: 7}
 		if _, err := Decode("f", []byte(form), &got); err != nil || !cmp.Equal(got, want) {
 			t.Errorf("%q: %v\n%s", form, err, cmp.Diff(want, got))
@@ -63,6 +65,8 @@ func TestErrors(t *testing.T) {
 		"name: !env X":               "YAML tags",
 		"- a":                        `must consist of "key: value" entries`,
 		"name: a\n---\nname: b":      "f:2: contains more than one document",
+		"name: a\n---\n---\nname: b": "f:3: contains more than one document",
+		"count: '010'":               "must be a whole number",
 		"tags:\n\ta: b":              "line 2 is indented with a tab",
 		"&a {items: [*a]}":           "too large",
 		"&a {<<: *a}":                "too large",
@@ -84,6 +88,49 @@ func TestPosition(t *testing.T) {
 	got := errors.Join(item.At("count").Errorf("odd"), item.At("on").Errorf("required"), root.At("tags").Errorf("none"))
 	if want := "f:5: items[1].count: odd\nf:4: items[1].on: required\nf: tags: none"; got.Error() != want {
 		t.Errorf("got %v, want %s", got, want)
+	}
+}
+
+func TestPositionInLargeMapping(t *testing.T) {
+	text := "tags:\n"
+	for i := range 2 * maxScannedKeys {
+		text += fmt.Sprintf("  k%d: v\n", i)
+	}
+	root, err := Decode("f", []byte(text), new(sample))
+	if err != nil || len(root.decoded.keys) != 1 {
+		t.Fatalf("no index: %v", err)
+	}
+	if found, missing := root.At("tags", "k40").Line(), root.At("tags", "x").Line(); found != 42 || missing != 1 {
+		t.Errorf("got lines %d and %d", found, missing)
+	}
+}
+
+func TestLeadingZeros(t *testing.T) {
+	for _, c := range []struct {
+		text   string
+		want   int
+		warned bool
+	}{{"010", 10, true}, {"-0017", -17, true}, {"0_100", 100, true}, {"!!int 010", 10, true}, {"007", 7, false},
+		{"019", 19, false}, {"0", 0, false}, {"100", 100, false}, {"0o10", 8, false}, {"0x10", 16, false}} {
+		for _, decode := range []func(string, []byte, any) (Position, error){Decode, DecodeLenient} {
+			var got sample
+			root, err := decode("f", []byte("count: &n "+c.text+"\nratio: *n\nname: *n"), &got)
+			if err != nil || got.Count != c.want || got.Ratio != float64(c.want) || !strings.HasSuffix(c.text, got.Name) {
+				t.Errorf("%s: got %+v, %v", c.text, got, err)
+			}
+			if warnings := fmt.Sprint(root.Warnings()); strings.Contains(warnings, "f:1: count: ") != c.warned {
+				t.Errorf("%s: warnings: %s", c.text, warnings)
+			}
+		}
+	}
+}
+
+func TestNullList(t *testing.T) {
+	for text, isNil := range map[string]bool{"name: a": true, "only:\n# - a": false, "only: ~": false, "<<: {only: }": false} {
+		var got sample
+		if _, err := Decode("f", []byte(text+"\nitems:"), &got); err != nil || (got.Only == nil) != isNil || got.Items != nil {
+			t.Errorf("%q: got %#v, %v", text, got, err)
+		}
 	}
 }
 

@@ -37,6 +37,13 @@ func TestFlagsOverEnvironmentOverFile(t *testing.T) {
 	}
 }
 
+func TestLeadingZeroIsDecimal(t *testing.T) {
+	o, warnings, err := LoadWithWarnings(write(t, "data: /d\nregion: west\nbackups: {directory: /b, keep: 010}\n"), none, nil)
+	if err != nil || o.Backups.Keep != 10 || len(warnings) != 1 || !strings.Contains(warnings[0], "line 3: backups.keep: 010 is read as 10") {
+		t.Fatalf("got %d, %q, %v", o.Backups.Keep, warnings, err)
+	}
+}
+
 func TestUnknownKeyIsRefused(t *testing.T) {
 	_, err := Load(write(t, "data: /d\nregion: west\nregoin: x\n"), none, nil)
 	if err == nil || !strings.Contains(err.Error(), "regoin") {

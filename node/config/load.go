@@ -106,10 +106,16 @@ func Settings() []Setting {
 // Load resolves the options. The order of precedence is flags, environment, file, defaults. file may be empty. flags
 // holds only the flags that the user has set.
 func Load(file string, env func(string) (string, bool), flags map[string]string) (Options, error) {
+	o, _, err := LoadWithWarnings(file, env, flags)
+	return o, err
+}
+
+// LoadWithWarnings is like Load, and also reports values in the file that may not mean what their author expects.
+func LoadWithWarnings(file string, env func(string) (string, bool), flags map[string]string) (_ Options, warnings []string, err error) {
 	o := Defaults()
 	if file != "" {
-		if err := o.read(file); err != nil {
-			return Options{}, err
+		if warnings, err = o.read(file); err != nil {
+			return Options{}, nil, err
 		}
 	}
 	for _, s := range Settings() {
@@ -124,32 +130,36 @@ func Load(file string, env func(string) (string, bool), flags map[string]string)
 			continue
 		}
 		if err := s.set(&o, textinput.Trim(v)); err != nil {
-			return Options{}, fmt.Errorf("%s: %w", from, err)
+			return Options{}, warnings, fmt.Errorf("%s: %w", from, err)
 		}
 	}
 	o.complete()
 	if err := o.Validate(); err != nil {
-		return Options{}, err
+		return Options{}, warnings, err
 	}
-	return o, nil
+	return o, warnings, nil
 }
 
 // read decodes the file strictly: an unknown key is an error.
-func (o *Options) read(file string) error {
+func (o *Options) read(file string) (warnings []string, _ error) {
 	f, err := os.Open(file)
 	if err != nil {
-		return fmt.Errorf("configuration: %w", err)
+		return nil, fmt.Errorf("configuration: %w", err)
 	}
 	defer f.Close()
 	b, err := io.ReadAll(io.LimitReader(f, maxFile+1))
 	if err != nil {
-		return fmt.Errorf("configuration %s: %w", file, err)
+		return nil, fmt.Errorf("configuration %s: %w", file, err)
 	}
 	if len(b) > maxFile {
-		return fmt.Errorf("configuration %s: larger than %d bytes", file, maxFile)
+		return nil, fmt.Errorf("configuration %s: larger than %d bytes", file, maxFile)
 	}
-	if _, err := strictyaml.DecodeLenient("", b, o); err != nil {
-		return fmt.Errorf("configuration %s: %w", file, err)
+	root, err := strictyaml.DecodeLenient("", b, o)
+	if err != nil {
+		return nil, fmt.Errorf("configuration %s: %w", file, err)
 	}
-	return nil
+	for _, warning := range root.Warnings() {
+		warnings = append(warnings, "configuration "+file+": "+warning)
+	}
+	return warnings, nil
 }

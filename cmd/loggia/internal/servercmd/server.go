@@ -54,7 +54,11 @@ func NodeFlags(cmd *cobra.Command) func() (config.Options, error) {
 	return func() (config.Options, error) {
 		given := map[string]string{}
 		f.Visit(func(fl *pflag.Flag) { given[fl.Name] = fl.Value.String() })
-		return config.Load(file, os.LookupEnv, given)
+		o, warnings, err := config.LoadWithWarnings(file, os.LookupEnv, given)
+		for _, warning := range warnings {
+			fmt.Fprintln(cmd.ErrOrStderr(), "warning:", warning)
+		}
+		return o, err
 	}
 }
 

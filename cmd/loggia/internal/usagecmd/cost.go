@@ -1,13 +1,11 @@
 package usagecmd
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/csv"
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/spf13/cobra"
-	"go.yaml.in/yaml/v3"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
@@ -25,6 +22,7 @@ import (
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/printable"
+	"loggia/internal/strictyaml"
 	"loggia/internal/textinput"
 )
 
@@ -130,9 +128,12 @@ An omitted region matches any.
     - {from: west, to: east, price: 0.08}`,
 			Example: "  loggia price set prices.yaml",
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-				prices, err := readPrices(args[0])
+				prices, warnings, err := readPrices(args[0])
 				if err != nil {
 					return clierr.Usagef("%s: %w", args[0], err)
+				}
+				for _, warning := range warnings {
+					env.UI.Warnf("%s: %s", args[0], warning)
 				}
 				stored, err := cl.PutPrices(cmd.Context(), prices)
 				return printPrices(env.UI, stored, err)
@@ -145,34 +146,46 @@ An omitted region matches any.
 	return cmd
 }
 
-func readPrices(path string) (prices v1.Prices, err error) {
-	text, err := textinput.ReadFile(path)
-	if err != nil {
-		return prices, err
-	}
-	decoder := yaml.NewDecoder(bytes.NewReader(text))
-	decoder.KnownFields(true)
-	if err = decoder.Decode(&prices); errors.Is(err, io.EOF) {
-		return prices, errors.New("the file is empty; write {} to remove all prices")
-	} else if err != nil {
-		return prices, err
-	}
-	return prices, requirePrices(text)
+// priceFile is v1.Prices with optional prices, so that a missing one is not read as free.
+type priceFile struct {
+	Currency string `yaml:"currency"`
+	Storage  []struct {
+		Class  string   `yaml:"class"`
+		Region string   `yaml:"region"`
+		Price  *float64 `yaml:"price"`
+	} `yaml:"storage"`
+	Egress []struct {
+		From  string   `yaml:"from"`
+		To    string   `yaml:"to"`
+		Price *float64 `yaml:"price"`
+	} `yaml:"egress"`
 }
 
-// requirePrices refuses entries without a price, which would otherwise be read as free.
-func requirePrices(text []byte) error {
-	var table struct{ Storage, Egress []yaml.Node }
-	if err := yaml.Unmarshal(text, &table); err != nil {
-		return err
+func readPrices(path string) (prices v1.Prices, warnings []string, err error) {
+	text, err := textinput.ReadFile(path)
+	if err != nil {
+		return prices, nil, err
 	}
-	for _, node := range slices.Concat(table.Storage, table.Egress) {
-		var entry struct{ Price *float64 }
-		if err := node.Decode(&entry); err != nil || entry.Price == nil {
-			return fmt.Errorf("line %d: the entry has no price; write \"price: 0\" if it is free", node.Line)
+	var file *priceFile
+	root, err := strictyaml.DecodeFirst("", text, &file)
+	if err != nil || file == nil {
+		return prices, nil, cmp.Or(err, errors.New("the file is empty; write {} to remove all prices"))
+	}
+	const noPrice = `line %d: the entry has no price; write "price: 0" if it is free`
+	prices.Currency = file.Currency
+	for i, p := range file.Storage {
+		if p.Price == nil {
+			return prices, nil, fmt.Errorf(noPrice, root.At("storage", i).Line())
 		}
+		prices.Storage = append(prices.Storage, v1.StoragePrice{Class: p.Class, Region: p.Region, Price: *p.Price})
 	}
-	return nil
+	for i, p := range file.Egress {
+		if p.Price == nil {
+			return prices, nil, fmt.Errorf(noPrice, root.At("egress", i).Line())
+		}
+		prices.Egress = append(prices.Egress, v1.EgressPrice{From: p.From, To: p.To, Price: *p.Price})
+	}
+	return prices, root.Warnings(), nil
 }
 
 func printPrices(ui *output.Printer, prices v1.Prices, err error) error {
