@@ -87,6 +87,9 @@ func (g generator) object(t reflect.Type) schema {
 		if choices := strings.Split(field.Tag.Get("choices"), ","); len(choices) > 1 {
 			property = schema{"enum": choices, "default": choices[0]}
 		}
+		if strings.HasSuffix(field.Tag.Get("yaml"), ",nullempty") { // without the key it means all, so apply refuses an empty list
+			property["type"], property["minItems"] = "array", 1
+		}
 		if embedding := field.Index[:len(field.Index)-1]; len(embedding) > 0 {
 			owner = t.FieldByIndex(embedding).Type
 		}

@@ -29,9 +29,10 @@ func Apply(env *cli.Env) *cobra.Command {
 		Long: `Validate a YAML file, print how the cluster differs from it, and write those differences. A repeat changes
 nothing, and an interrupted run can be repeated. loggia export prints such a file.
 
-A setting that the file omits returns to its default. Nothing is deleted without --prune, which deletes only inside
-the declared galleries, and never a version or a definition that has one. On a terminal, apply asks before it
-deletes something, sets a retention policy that would, or moves a channel back.
+A setting that the file omits returns to its default, but only with --prune does an omission enable a principal or
+take it out of a group. Nothing is deleted without --prune, which deletes only inside the declared galleries, and
+never a version or a definition that has one. On a terminal, apply asks before it deletes something, sets a retention
+policy that would, removes a protection, or moves a channel back.
 
 With --dry-run --exit-code, the exit code is 0 if the cluster matches, 1 if it differs, and higher after a failure.`,
 		Example: `  loggia apply -f gallery.yaml
@@ -106,7 +107,7 @@ func execute(ui *output.Printer, cmd *cobra.Command, plan *apply.Plan) error {
 		if !ui.PrintsTables() && ui.Prompts(cmd) {
 			printPlan(&output.Printer{Out: ui.Err, Err: ui.Err}, plan)
 		}
-		if err := ui.Confirm(cmd, "Some of these changes delete something or cannot be undone. Apply them?"); err != nil {
+		if err := ui.Confirm(cmd, "Some of these changes delete something, remove a protection or cannot be undone. Apply them?"); err != nil {
 			return err
 		}
 	}

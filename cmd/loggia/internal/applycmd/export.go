@@ -22,7 +22,7 @@ func connect(conn *connection.Settings, subscription string) (apply.Options, err
 	return apply.Options{Client: cl, InGroup: inGroup, KeyWait: arm.KeyWaitTimeout}, err
 }
 
-// sameSubscription reports whether another name selects the subscription of o. The empty name is the caller's own.
+// sameSubscription reports whether another name selects the subscription of o.
 func sameSubscription(cmd *cobra.Command, conn *connection.Settings, o apply.Options, other string) (bool, error) {
 	id, err := o.Client.SubscriptionID(cmd.Context())
 	if err != nil {
@@ -54,12 +54,7 @@ what else was left out, such as the kinds that you may not read.`,
 			return err
 		}
 		defer o.Client.Close()
-		own, err := sameSubscription(cmd, env.Conn, o, "")
-		if err != nil {
-			return err
-		}
-		exported, err := apply.Export(cmd.Context(), o, apply.Selection{Galleries: args, ResourceGroup: scope.ResourceGroup,
-			NameSubscription: !own})
+		exported, err := apply.Export(cmd.Context(), o, apply.Selection{Galleries: args, ResourceGroup: scope.ResourceGroup})
 		if err != nil {
 			return err
 		}

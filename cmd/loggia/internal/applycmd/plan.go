@@ -19,7 +19,11 @@ func printPlan(ui *output.Printer, plan *apply.Plan) {
 	counts := map[apply.Action]int{}
 	for _, c := range plan.Changes {
 		counts[c.Action]++
-		printLine(ui, "%s %s %s", c.Action, c.Kind, c.Name)
+		if c.Destructive && (c.Action == apply.Create || c.Action == apply.Update) {
+			printLine(ui, "%s %s %s (destructive)", c.Action, c.Kind, c.Name)
+		} else {
+			printLine(ui, "%s %s %s", c.Action, c.Kind, c.Name)
+		}
 		for _, f := range c.Fields {
 			switch from, to := apply.ValueText(f.From), apply.ValueText(f.To); {
 			case c.Action == apply.Create:

@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 
 	"loggia/api/client"
@@ -29,11 +28,12 @@ func (s *session) readCustomActions(ctx context.Context, in scope, apps map[stri
 
 // normalize keeps the order, which signatures cover.
 func (a *CustomActions) normalize(address) (err error) {
+	seen := map[string]bool{}
 	for n, action := range a.Actions {
-		sameName := func(other CustomAction) bool { return strings.EqualFold(other.Name, action.Name) }
-		if action.Name == "" || action.Script == "" || slices.ContainsFunc(a.Actions[:n], sameName) {
+		if action.Name == "" || action.Script == "" || seen[strings.ToLower(action.Name)] {
 			err = invalidf("customActions", "action %d needs a script and a name of its own", n+1)
 		}
+		seen[strings.ToLower(action.Name)] = true
 		for i := range action.Parameters {
 			if invalid := normalizeByTags(&action.Parameters[i]); invalid != nil {
 				err = invalidf("customActions", "action %.64q: %v", action.Name, invalid)

@@ -13,13 +13,17 @@ import (
 	"loggia/internal/signature"
 )
 
-// channelSettings describes a channel whose regions differ as "1.1.0 in east, 1.0.0 in west".
+// channelSettings describes a channel whose regions differ as "1.1.0 in east, 1.0.0 in west". A revoked version that was
+// set last is part of the description: it returns if its revocation is undone, unless the channel is set again.
 func channelSettings(c v1.Channel) *Channel {
 	out := &Channel{RequiredKey: c.RequiredKey}
 	var perRegion []string
 	staged := false
 	for i, r := range c.Regions {
 		version := cmp.Or(r.Pending, r.Version)
+		if r.Revoked != "" {
+			version = cmp.Or(version, "none") + " (behind the revoked " + r.Revoked + ")"
+		}
 		staged = staged || i > 0 && version != out.Version
 		out.Version, perRegion = version, append(perRegion, cmp.Or(version, "none")+" in "+r.Name)
 	}
@@ -88,8 +92,15 @@ func (ch *Channel) check(ctx context.Context, s *session, c *Change) error {
 			return errNoEmptyChannels
 		}
 	}
-	if c.changes("requiredKey") && ch.RequiredKey == "" {
-		c.warnf("the channel will accept unsigned versions")
+	if c.Action == Update {
+		stored, err := s.Client.Channel(ctx, c.gallery, c.definition, c.name)
+		if err != nil {
+			return err
+		}
+		for _, r := range stored.Regions {
+			c.rollbackTargets = append(c.rollbackTargets, r.Previous, r.Pending)
+		}
+		c.rollbackTargets = without(sortedSet(c.rollbackTargets), []string{""})
 	}
 	for _, number := range ch.versions() {
 		v, err := s.Client.Version(ctx, c.gallery, c.definition, number.String(), "")
@@ -166,14 +177,33 @@ func (ch *Channel) checkMove(ctx context.Context, s *session, c *Change) error {
 	}
 	for _, number := range old.versions() {
 		if number.Compare(want) > 0 {
-			c.Destructive = true
-			c.warnf("this moves the channel back from %s", number)
+			c.warnDestructive("this moves the channel back from %s", number)
 		} else if released && number != want { // loggia channel set can roll back too
-			c.Destructive = true
-			c.warnf("this undoes the move back from %s to %s", want, number)
+			c.warnDestructive("this undoes the move back from %s to %s", want, number)
 		}
 	}
 	return nil
+}
+
+// warnOfFollowers says who depends on a channel that is to be deleted.
+func (ch *Channel) warnOfFollowers(ctx context.Context, s *session, c *Change) error {
+	if ch.Version != "" {
+		c.warnf("it serves %s; pulls of it will fail, and whatever follows it gets no more updates", ch.Version)
+	}
+	if definitionIn(c.scope).kind == kindApplication { // hosts follow only images
+		return nil
+	}
+	rollouts, err := s.Client.Rollouts(ctx, v1.HostQuery{Image: c.title()})
+	if errors.Is(err, gallery.ErrForbidden) {
+		c.warnf("hosts may follow it; you may not list them")
+		return nil
+	}
+	for _, r := range rollouts.Value {
+		if n := r.Counts.Total - r.Counts.New; n > 0 {
+			c.warnf("hosts that follow it: %d; see loggia host list %s", n, c.title())
+		}
+	}
+	return ignoreNotFound(err)
 }
 
 func (*Channel) get(ctx context.Context, s *session, at address) (stored, error) {

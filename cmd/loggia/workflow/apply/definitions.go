@@ -104,7 +104,8 @@ func (i *ImageSettings) normalize(at address) error {
 	row.OSState, row.HyperVGeneration, row.Architecture = gallery.StateGeneralized, gallery.GenerationV2, gallery.ArchX64
 	row.Identifier, row.DisallowedTypes, row.PurchasePlan = id, i.DisallowedDiskTypes, gallery.PurchasePlan(i.PurchasePlan)
 	row.Recommended = gallery.Recommended{VCPUs: gallery.Bounds(i.Recommended.VCPUs), Memory: gallery.Bounds(i.Recommended.Memory)}
-	for _, f := range i.features() {
+	features := i.features()
+	for _, f := range features[:min(len(features), 1000)] { // far above the limit; Validate compares all pairs
 		row.Features = append(row.Features, gallery.Feature(f))
 	}
 	for _, r := range regions {
@@ -201,8 +202,8 @@ func (i *ImageSettings) check(ctx context.Context, s *session, c *Change) error 
 			return refusef(gallery.ErrImmutable, key, "can change only with allowUpdateImage: true")
 		}
 	}
-	if c.changes("requireEncryption") && !i.RequireEncryption {
-		c.warnf("the image will accept unencrypted versions")
+	if c.changes("defaultEncryptionSet") && i.DefaultEncryptionSet == "" {
+		c.warnDestructive("new versions will no longer be encrypted by default")
 	}
 	regions, _ := i.defaultRegions()
 	for _, r := range regions {

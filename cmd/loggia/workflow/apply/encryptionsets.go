@@ -80,6 +80,7 @@ func (set *SetSettings) check(_ context.Context, s *session, c *Change) error {
 		return s.checkGroup("", group)
 	}
 	if c.changes("key") {
+		c.Destructive = c.Destructive || set.Key == ""
 		c.warnf("every region rewraps the data key with its key %s", cmp.Or(set.Key, name))
 	}
 	return nil

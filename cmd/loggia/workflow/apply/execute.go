@@ -15,22 +15,24 @@ func (p *Plan) Execute(ctx context.Context) error {
 	if p.err != nil {
 		return p.err
 	}
-	for rest := p.Changes; len(rest) > 0; {
+	for rest := p.steps; len(rest) > 0; {
 		n := 1
-		for n < len(rest) && rest[n].order() == rest[0].order() {
+		for n < len(rest) && compareSteps(rest[n], rest[0]) == 0 {
 			n++
 		}
-		err := forEach(ctx, rest[:n], func(c *Change) error {
-			err := p.s.write(ctx, c)
-			if c.Done = err == nil; err != nil {
-				return fmt.Errorf("%s %s: %w", c.Action, c.address, explain(err))
-			}
-			return nil
-		})
-		if err != nil {
+		if err := forEach(ctx, rest[:n], func(st step) error { return p.s.run(ctx, st) }); err != nil {
 			return err
 		}
 		rest = rest[n:]
+	}
+	return nil
+}
+
+func (s *session) run(ctx context.Context, st step) error {
+	err := s.write(ctx, st.write)
+	st.of.Done, st.of.Outputs = err == nil && st.last, st.write.Outputs
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", st.of.Action, st.of.address, explain(err))
 	}
 	return nil
 }

@@ -18,8 +18,6 @@ import (
 type Selection struct {
 	Galleries     []string
 	ResourceGroup string
-	// NameSubscription makes the file name its subscription.
-	NameSubscription bool
 }
 
 // Exported is a file, with notes on what it lacks.
@@ -73,11 +71,21 @@ func Export(ctx context.Context, o Options, selection Selection) (Exported, erro
 		return Exported{}, err
 	}
 	s.finishExport(f)
-	if selection.NameSubscription {
-		f.Subscription = s.subscriptionNames().label(s.subscription.ID)
-	}
+	f.Subscription = s.exportedSubscription()
 	s.noteUnread()
 	return Exported{f, slices.Compact(slices.Sorted(slices.Values(s.notes)))}, nil
+}
+
+// exportedSubscription ties an export to its subscription, unless that is the cluster's default. Tenants may use the
+// same names, so only a caller who sees all subscriptions can tell that a name is unique.
+func (s *session) exportedSubscription() string {
+	switch {
+	case s.subscription.Default:
+		return ""
+	case slices.ContainsFunc(s.subscriptions, func(sub v1.Subscription) bool { return sub.Default }):
+		return s.subscriptionNames().label(s.subscription.ID)
+	}
+	return s.subscription.ID
 }
 
 func containsName(names []string, name string) bool {

@@ -24,8 +24,8 @@ func (s *session) readFeeds(ctx context.Context, f *File) error {
 }
 
 func (f *Feed) normalize(at address) error {
-	if f.Images != nil && len(f.Images) == 0 { // an empty list must not publish every image
-		return invalidf("images", "is empty; name an image, or omit the key to serve all")
+	if f.Images != nil && len(f.Images) == 0 { // an empty or null list must not publish every image
+		return invalidf("images", "is empty; name an image, remove the feed, or omit the key to serve all")
 	}
 	row := gallery.Feed{Name: at.name, Gallery: galleryRef("gallery")}
 	for _, image := range f.Images {
@@ -58,6 +58,9 @@ func (f *Feed) check(_ context.Context, s *session, c *Change) error {
 	if c.Action, c.Destructive = Replace, true; !c.old.(*Feed).Anonymous {
 		c.warnf("its secret stops working")
 	}
+	if c.changes("images") && len(f.Images) == 0 {
+		c.warnf("it will serve all images of the gallery, including future ones")
+	}
 	if !s.prune {
 		return refusef(gallery.ErrImmutable, "", "a feed cannot be changed; pass --prune to delete it and create it again")
 	}
@@ -76,7 +79,7 @@ func (*Feed) get(ctx context.Context, s *session, at address) (stored, error) {
 }
 
 func (f *Feed) put(ctx context.Context, s *session, c *Change, old stored) error {
-	if c.Action == Replace {
+	if old.settings != nil {
 		if err := f.remove(ctx, s, c.address, old); err != nil {
 			return err
 		}

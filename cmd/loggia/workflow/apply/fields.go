@@ -83,6 +83,11 @@ func sortedSet(names []string) []string {
 	return slices.CompactFunc(names, strings.EqualFold)
 }
 
+// without returns the names that others lacks, ignoring case.
+func without(names, others []string) []string {
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return containsName(others, name) })
+}
+
 // omit replaces a default with the zero value.
 func omit[T comparable](value *T, byDefault T) {
 	if *value == byDefault {
@@ -243,8 +248,8 @@ func (r resource) problem(err error) error {
 const maxProblems = 20
 
 func joinProblems(all []error) error {
-	if more := len(all) - maxProblems; more > 0 {
-		all = append(all[:maxProblems:maxProblems], fmt.Errorf("and %d more", more))
+	if len(all) > maxProblems {
+		all = append(all[:maxProblems:maxProblems], errors.New("and more"))
 	}
 	return errors.Join(all...)
 }

@@ -16,6 +16,8 @@ import "time"
 //	region     the name of a region
 //	set        a list whose order and duplicates do not matter
 //	url        its query may be a secret
+//
+// The tag protects marks a field whose return to the default is destructive, and holds the plan's warning.
 type File struct {
 	Subscription       string                    `yaml:"subscription"` // name or id; default: the selected one
 	ResourceGroups     map[string]*ResourceGroup `yaml:"resourceGroups"`
@@ -37,7 +39,7 @@ type Access struct {
 }
 
 type Lock struct {
-	Level string `yaml:"level" choices:"CanNotDelete,ReadOnly"`
+	Level string `yaml:"level" choices:"CanNotDelete,ReadOnly" protects:"the lock will allow changes"`
 	Notes string `yaml:"notes"`
 }
 
@@ -59,7 +61,7 @@ type EncryptionSet struct {
 type SetSettings struct {
 	Location   string            `yaml:"location" apply:"immutable,keep,region"` // default: the region of the node
 	Key        string            `yaml:"key"`                                    // in the key providers; default: the set's name
-	AutoRotate bool              `yaml:"autoRotate"`
+	AutoRotate bool              `yaml:"autoRotate" protects:"the set will no longer follow new versions of its key"`
 	Tags       map[string]string `yaml:"tags"`
 }
 
@@ -74,19 +76,21 @@ type PrincipalSettings struct {
 	DisplayName string `yaml:"displayName"`                   // of a user without an issuer
 	Issuer      string `yaml:"issuer" apply:"immutable,name"` // name of an external OIDC provider
 	Subject     string `yaml:"subject" apply:"immutable"`     // at that provider
-	Disabled    bool   `yaml:"disabled"`
+	Disabled    *bool  `yaml:"disabled"`                      // without --prune, omitting it does not enable the principal
 }
 
 type Membership struct {
-	Groups []string `yaml:"groups" apply:"name,set"` // all groups that it is a direct member of
+	// its direct groups; without --prune, it stays in those that are omitted, unless the list is []
+	Groups []string `yaml:"groups" apply:"name,set"`
 }
 
 type FederatedCredential struct {
-	Issuer   string `yaml:"issuer"`   // equals the token's iss
-	Subject  string `yaml:"subject"`  // equals the token's sub
-	Audience string `yaml:"audience"` // default: api://AzureADTokenExchange
-	CACert   string `yaml:"caCert"`   // PEM
-	JWKS     string `yaml:"jwks"`     // the issuer's keys, as JSON text
+	Issuer  string `yaml:"issuer"`  // equals the token's iss
+	Subject string `yaml:"subject"` // equals the token's sub
+	// default: api://AzureADTokenExchange
+	Audience string `yaml:"audience" protects:"tokens for the default audience will be accepted"`
+	CACert   string `yaml:"caCert"` // PEM
+	JWKS     string `yaml:"jwks"`   // the issuer's keys, as JSON text
 }
 
 type Role struct {
@@ -94,7 +98,7 @@ type Role struct {
 	Permission      `yaml:",inline"`
 	MorePermissions []Permission `yaml:"morePermissions"` // each with its own exceptions
 	// GALLERY[/IMAGE], resourceGroup:NAME, subscription:NAME or an ARM id; default: the subscription
-	AssignableScopes []string `yaml:"assignableScopes" apply:"name,set"`
+	AssignableScopes []string `yaml:"assignableScopes,nullempty" apply:"name,set"`
 }
 
 type Permission struct {
@@ -118,7 +122,7 @@ type GallerySettings struct {
 	Location       string            `yaml:"location" apply:"immutable,keep,region"` // default: the region of the node
 	Description    string            `yaml:"description"`
 	MaxStale       time.Duration     `yaml:"maxStale"` // maximum age of the state that a partitioned region serves
-	SoftDelete     bool              `yaml:"softDelete"`
+	SoftDelete     bool              `yaml:"softDelete" protects:"deleted versions can no longer be restored"`
 	SoftDeleteDays int               `yaml:"softDeleteDays"` // default: 7
 	Tags           map[string]string `yaml:"tags"`
 }
@@ -137,7 +141,7 @@ type Community struct {
 }
 
 type Feed struct {
-	Images    []string `yaml:"images" apply:"name,set"` // default: all, including future ones
+	Images    []string `yaml:"images,nullempty" apply:"name,set"` // without the key: all, including future ones
 	Anonymous bool     `yaml:"anonymous"`
 	Gzip      bool     `yaml:"gzip"`
 }
@@ -189,7 +193,7 @@ type ImageSettings struct {
 	PurchasePlan         PurchasePlan      `yaml:"purchasePlan" apply:"immutable"`
 	DefaultRegions       []string          `yaml:"defaultRegions"`                    // each as REGION[=COUNT[=CLASS]]
 	DefaultEncryptionSet string            `yaml:"defaultEncryptionSet" apply:"name"` // NAME or GROUP/NAME
-	RequireEncryption    bool              `yaml:"requireEncryption"`
+	RequireEncryption    bool              `yaml:"requireEncryption" protects:"the image will accept unencrypted versions"`
 }
 
 type Recommended struct {
@@ -236,8 +240,9 @@ type Retention struct {
 }
 
 type Channel struct {
-	Version     string `yaml:"version" apply:"keep"` // in all regions; without it, the channel is not moved
-	RequiredKey string `yaml:"requiredKey"`          // PEM public key that must have signed each version
+	Version string `yaml:"version" apply:"keep"` // in all regions; without it, the channel is not moved
+	// PEM public key that must have signed each version
+	RequiredKey string `yaml:"requiredKey" protects:"the channel will accept unsigned versions"`
 }
 
 type Mirror struct {
@@ -246,5 +251,6 @@ type Mirror struct {
 	Member    string        `yaml:"member"`                       // the disk's name, if the file is an archive
 	Interval  time.Duration `yaml:"interval"`                     // default: 6h
 	Location  string        `yaml:"location" apply:"keep,region"` // the region that downloads
-	Keyring   string        `yaml:"keyring"`                      // armored PGP public keys
+	// armored PGP public keys
+	Keyring string `yaml:"keyring" protects:"the mirror will no longer verify signatures"`
 }

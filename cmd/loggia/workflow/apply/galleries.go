@@ -32,13 +32,24 @@ func (g *GallerySettings) normalize(at address) error {
 }
 
 func (g *GallerySettings) check(_ context.Context, s *session, c *Change) error {
-	if c.changes("softDelete") && !g.SoftDelete {
-		c.warnf("deleted versions can no longer be restored")
-	}
 	if c.Action == Create {
 		return s.checkGroup("resourceGroup", g.ResourceGroup)
 	}
+	old := c.old.(*GallerySettings)
+	if g.SoftDelete && g.restorableDays() < old.restorableDays() {
+		c.warnDestructive("deleted versions can be restored for only %d days", g.restorableDays())
+	}
+	if old.MaxStale > 0 && g.MaxStale == 0 {
+		c.warnDestructive("a partitioned region will serve its state, without later revocations, for any length of time")
+	}
 	return nil
+}
+
+func (g *GallerySettings) restorableDays() int {
+	if !g.SoftDelete {
+		return 0
+	}
+	return cmp.Or(g.SoftDeleteDays, gallery.DefaultSoftDeleteDays)
 }
 
 func (*GallerySettings) get(ctx context.Context, s *session, at address) (stored, error) {

@@ -28,16 +28,20 @@ type Declaration struct {
 	index          map[address]int // into resources, by key
 	subscriptionAt strictyaml.Position
 	problems       []error
+	warnings       []string
+	brokenLinks    []string // in directories; each may have led to files
 }
 
 // Load reads and validates files. A path may be a directory, whose .yaml and .yml files are read recursively, or "-"
 // for stdin. All errors are usage errors.
 func Load(paths []string, stdin io.Reader) (*Declaration, error) {
-	files, err := listFiles(paths)
+	d := &Declaration{index: map[address]int{}}
+	files, err := d.listFiles(paths)
 	if err != nil {
 		return nil, clierr.Usage(err)
 	}
-	d := &Declaration{index: map[address]int{}}
+	var all [][]resource // by file; counted before the costly validation
+	distinct := map[address]bool{}
 	for _, name := range files {
 		var text []byte
 		if name == "-" {
@@ -49,9 +53,16 @@ func Load(paths []string, stdin io.Reader) (*Declaration, error) {
 		if err != nil {
 			return nil, clierr.Usage(err)
 		}
-		if d.addFile(name, text); len(d.resources) > maxResources {
-			return nil, clierr.Usagef("%s: the files declare more than %d resources; apply them in parts", name, maxResources)
+		resources := d.decode(name, text)
+		for _, r := range resources {
+			if distinct[r.key()] = true; len(distinct) > maxResources {
+				return nil, clierr.Usagef("%s: the files declare more than %d resources; apply them in parts", name, maxResources)
+			}
 		}
+		all = append(all, resources)
+	}
+	for _, resources := range all {
+		d.addFile(resources)
 	}
 	switch {
 	case len(d.problems) > 0:
@@ -63,7 +74,7 @@ func Load(paths []string, stdin io.Reader) (*Declaration, error) {
 }
 
 // listFiles skips hidden files and directories, such as .github, unless they are named.
-func listFiles(paths []string) (files []string, err error) {
+func (d *Declaration) listFiles(paths []string) (files []string, err error) {
 	for _, root := range paths {
 		if info, err := os.Stat(root); root == "-" || err != nil || !info.IsDir() {
 			files = append(files, root)
@@ -84,6 +95,9 @@ func listFiles(paths []string) (files []string, err error) {
 				if target, err := os.Stat(filepath.Join(root, path)); err == nil && target.IsDir() {
 					return fmt.Errorf("%s is a link to a directory, which is not followed; name the files and directories "+
 						"with one -f each", filepath.Join(root, path))
+				} else if err != nil {
+					d.brokenLinks = append(d.brokenLinks, filepath.Join(root, path))
+					d.warnings = append(d.warnings, filepath.Join(root, path)+" is skipped: it is a link whose target cannot be read")
 				}
 			}
 			if len(files) > maxFiles {
@@ -101,13 +115,15 @@ func listFiles(paths []string) (files []string, err error) {
 	return files, nil
 }
 
-func (d *Declaration) addFile(name string, text []byte) {
+// decode returns the resources of a file, not yet validated.
+func (d *Declaration) decode(name string, text []byte) []resource {
 	var f File
 	root, err := strictyaml.Decode(name, text, &f)
 	if err != nil {
 		d.problems = append(d.problems, err)
-		return
+		return nil
 	}
+	d.warnings = append(d.warnings, root.Warnings()...)
 	switch at := root.At("subscription"); {
 	case d.Subscription == "":
 		d.Subscription, d.subscriptionAt = f.Subscription, at
@@ -115,8 +131,19 @@ func (d *Declaration) addFile(name string, text []byte) {
 		d.problems = append(d.problems, at.Errorf("%.80q differs from the subscription at %s; apply each subscription "+
 			"separately", f.Subscription, d.subscriptionAt))
 	}
+	resources := flatten(&f, root)
+	if len(resources) == 0 && f.Subscription == "" {
+		d.warnings = append(d.warnings, name+" declares nothing")
+	}
+	return resources
+}
+
+func (d *Declaration) addFile(resources []resource) {
 	seen := map[address]bool{}
-	for _, r := range flatten(&f, root) {
+	for _, r := range resources {
+		if len(d.problems) > maxProblems {
+			return
+		}
 		if err := normalize(r.address, r.settings); err != nil {
 			d.problems = append(d.problems, r.problem(err))
 		}

@@ -72,8 +72,8 @@ func (m *Mirror) check(_ context.Context, _ *session, c *Change) error {
 	if isRedacted(m.URL) || isRedacted(m.Checksums) {
 		return refusef(gallery.ErrForbidden, "", "you may not change this mirror")
 	}
-	if c.changes("keyring") && m.Keyring == "" {
-		c.warnf("the mirror will no longer verify signatures")
+	if c.changes("checksums") && m.Checksums == "" {
+		c.warnDestructive("the mirror will no longer verify downloads against this checksum list")
 	}
 	return nil
 }

@@ -10,6 +10,7 @@ import (
 
 	"loggia/api/client"
 	"loggia/api/v1"
+	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 	"loggia/internal/strictyaml"
 )
@@ -31,7 +32,7 @@ type Change struct {
 	Name     string        `json:"name"`
 	Fields   []FieldChange `json:"fields,omitempty"`
 	Warnings []string      `json:"warnings,omitempty"`
-	// Destructive changes lose something that another apply cannot bring back, or undo the move of a channel.
+	// Destructive changes delete something, remove a protection, or undo the move of a channel.
 	Destructive bool `json:"destructive,omitempty"`
 	Done        bool `json:"done"`
 	// Outputs are what the cluster generated, such as a client id. They hold no secrets, since CI logs keep them.
@@ -41,10 +42,18 @@ type Change struct {
 	old      settings // nil if it does not exist
 	skip     bool
 	problem  error
+	// rollbackTargets are the versions that a change of a channel may expose to retention.
+	rollbackTargets []string
 }
 
 func (c *Change) warnf(format string, args ...any) {
 	c.Warnings = append(c.Warnings, fmt.Sprintf(format, args...))
+}
+
+// warnDestructive adds a warning that needs a confirmation.
+func (c *Change) warnDestructive(format string, args ...any) {
+	c.Destructive = true
+	c.warnf(format, args...)
 }
 
 // changes reports whether the value of a key changes.
@@ -52,15 +61,16 @@ func (c *Change) changes(key string) bool {
 	return slices.ContainsFunc(c.Fields, func(f FieldChange) bool { return f.field.key == key })
 }
 
-// Plan lists the writes that make a cluster match a Declaration, in their order.
+// Plan lists the changes that make a cluster match a Declaration, in the order in which they complete.
 type Plan struct {
 	Subscription string    `json:"subscription"`
 	Changes      []*Change `json:"changes"`
 	Notes        []string  `json:"notes,omitempty"`
 	Problems     []string  `json:"problems,omitempty"` // nothing is written if there are any
 
-	s   *session
-	err error
+	s     *session
+	steps []step
+	err   error
 }
 
 // Err returns the reasons why the plan cannot be executed, or nil.
@@ -69,6 +79,10 @@ func (p *Plan) Err() error { return p.err }
 // NewPlan compares a cluster with a Declaration, which it takes over, and writes nothing. With prune, the plan also
 // deletes what the declared galleries have in addition.
 func NewPlan(ctx context.Context, o Options, d *Declaration, prune bool) (*Plan, error) {
+	if prune && len(d.brokenLinks) > 0 {
+		return nil, clierr.Usagef("%s is a link whose target cannot be read, and --prune would delete what that declares; "+
+			"repair or remove the link", d.brokenLinks[0])
+	}
 	s, err := newSession(ctx, o)
 	if err != nil {
 		return nil, err
@@ -87,10 +101,16 @@ func NewPlan(ctx context.Context, o Options, d *Declaration, prune bool) (*Plan,
 		return nil, err
 	}
 	changes = append(changes, deletions...)
-	slices.SortStableFunc(changes, func(a, b *Change) int { return cmp.Compare(a.order(), b.order()) })
 	s.checkIdentifiers(changes)
-	s.checkLocks(changes)
-	return s.summarize(changes), nil
+	steps := s.schedule(changes)
+	finish := map[*Change]int{}
+	for i, step := range steps {
+		finish[step.of] = i
+	}
+	slices.SortStableFunc(changes, func(a, b *Change) int { return cmp.Compare(finish[a], finish[b]) })
+	p := s.summarize(changes)
+	p.steps = steps
+	return p, nil
 }
 
 func (s *session) readForPlan(ctx context.Context) error {
@@ -103,7 +123,7 @@ func (s *session) readForPlan(ctx context.Context) error {
 	if err := s.readPrincipals(ctx, f, s.principals.declaredIDs()); err != nil {
 		return err
 	}
-	s.notes, s.current = nil, map[address]resource{} // those notes are for exports
+	s.notes, s.current = slices.Clone(s.declared.warnings), map[address]resource{} // the notes so far are for exports
 	for _, r := range flatten(f, strictyaml.Position{}) {
 		_ = normalize(r.address, r.settings)
 		s.current[r.key()] = r
@@ -185,6 +205,9 @@ func (s *session) compareAndCheck(ctx context.Context, c *Change) error {
 		if region, _ := f.To.(string); f.field.has("region") && s.checkRegion(f.Field, region) != nil {
 			return s.checkRegion(f.Field, region)
 		}
+		if warning := f.field.Tag.Get("protects"); warning != "" && f.To == nil {
+			c.warnDestructive("%s", warning)
+		}
 	}
 	if settings, ok := c.settings.(checker); ok {
 		return settings.check(ctx, s, c)
@@ -195,19 +218,6 @@ func (s *session) compareAndCheck(ctx context.Context, c *Change) error {
 func immutable(f FieldChange) error {
 	return refusef(gallery.ErrImmutable, f.Field, "cannot change from %s to %s after creation; declare the stored value, "+
 		"or use another name", ValueText(f.From), ValueText(f.To))
-}
-
-// order sorts changes into batches: locks that are lifted, writes by kind, deletions, and the other locks.
-func (c *Change) order() int {
-	switch {
-	case c.kind == kindLock && c.liftsLock():
-		return -1
-	case c.kind == kindLock:
-		return 3 * int(kindLock)
-	case c.Action == Delete:
-		return 2*int(kindLock) - int(c.kind)
-	}
-	return int(c.kind)
 }
 
 func (s *session) summarize(changes []*Change) *Plan {

@@ -96,7 +96,7 @@ func TestLocks(t *testing.T) {
 	c.apply(prod("locks: {l: }, description: x"), false) // relaxed first
 	c.refuses(prod("locks: {l: }, images: {debian: }"), true, "delete image prod/old: blocked by the lock")
 	c.apply(prod(frozen+", description: y"), false) // tightened last
-	contains(t, describe(c.apply(debian(""), true)), "delete lock l on prod\nupdate gallery prod", "delete image prod/old")
+	contains(t, describe(c.apply(debian(""), true)), "delete lock l on prod\ndelete image prod/old")
 }
 
 func TestPrune(t *testing.T) {
@@ -127,7 +127,7 @@ func TestCallerCannotLockItselfOut(t *testing.T) {
 	c := newCluster(t)
 	me := c.connect(c.As("", "Owner", "/"), "")
 	me.apply("principals: {Owner: {groups: [admins]}, admins: {kind: Group}}", false)
-	me.refuses("principals: {Owner: }", false, "leaving admins could lock you out")
+	me.refuses("principals: {Owner: }", true, "leaving admins could lock you out")
 	me.refuses("principals: {Owner: {groups: [admins], disabled: true}}", false, "lock you out")
 }
 

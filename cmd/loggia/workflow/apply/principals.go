@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
 	"strings"
 
 	"loggia/api/v1"
@@ -12,7 +13,10 @@ import (
 )
 
 func principalSettings(p v1.Principal) *PrincipalSettings {
-	out := &PrincipalSettings{Kind: p.Kind, Issuer: p.Issuer, Subject: p.Subject, Disabled: p.Disabled}
+	out := &PrincipalSettings{Kind: p.Kind, Issuer: p.Issuer, Subject: p.Subject}
+	if p.Disabled {
+		out.Disabled = new(true)
+	}
 	if p.Kind == string(gallery.KindUser) && !choseOwnName(p) {
 		out.DisplayName = p.Name
 	}
@@ -75,12 +79,25 @@ func (*PrincipalSettings) resolve(s *session, at *address) error {
 	return d.checkUnique(at.principal)
 }
 
+func (p *PrincipalSettings) disabled() bool { return valueOf(p.Disabled) }
+
+// adopt keeps a principal disabled that the file says nothing about: someone may have disabled it since.
+func (p *PrincipalSettings) adopt(_ context.Context, s *session, c *Change) error {
+	if old, exists := c.old.(*PrincipalSettings); exists && old.disabled() && p.Disabled == nil && !s.prune {
+		p.Disabled = old.Disabled
+		c.warnf("it stays disabled; declare disabled: true, or disabled: false to enable it")
+	} else if !p.disabled() {
+		p.Disabled = nil
+	}
+	return nil
+}
+
 func (p *PrincipalSettings) check(ctx context.Context, s *session, c *Change) error {
-	if p.Disabled && s.isCaller(c.principal) {
+	if c.changes("disabled") && p.disabled() && s.isCaller(c.principal) {
 		return refusef(gallery.ErrNotAllowed, "disabled", "this could lock you out; have another principal apply it")
 	}
-	if c.changes("disabled") && !p.Disabled {
-		c.warnf("this enables it again, with its roles and credentials; to prevent that, declare disabled: true")
+	if c.changes("disabled") && !p.disabled() {
+		c.warnDestructive("this enables it again, with its roles and credentials; to prevent that, declare disabled: true")
 	}
 	if c.Action != Create || p.Issuer == "" {
 		return nil
@@ -124,7 +141,7 @@ func (p *PrincipalSettings) put(ctx context.Context, s *session, c *Change, _ st
 		_, err = s.Client.PatchPrincipal(ctx, s.principals.id(c.principal), v1.PrincipalPatch{Name: &name})
 	}
 	if err == nil && c.changes("disabled") {
-		_, err = s.Client.PatchPrincipal(ctx, s.principals.id(c.principal), v1.PrincipalPatch{Disabled: &p.Disabled})
+		_, err = s.Client.PatchPrincipal(ctx, s.principals.id(c.principal), v1.PrincipalPatch{Disabled: new(p.disabled())})
 	}
 	return err
 }
@@ -157,9 +174,19 @@ func (m *Membership) resolve(s *session, _ *address) (err error) {
 	return nil
 }
 
+// adopt keeps the groups that the file omits. They belong to the whole tenant, and the file may be that of one gallery.
+func (m *Membership) adopt(_ context.Context, s *session, c *Change) error {
+	declaresNone := m.Groups != nil && len(m.Groups) == 0
+	if omitted := without(c.old.(*Membership).Groups, m.Groups); len(omitted) > 0 && !s.prune && !declaresNone {
+		m.Groups = sortedSet(slices.Concat(m.Groups, omitted))
+		c.warnf("it stays in %s, which the file omits; --prune takes it out", strings.Join(omitted, ", "))
+	}
+	return nil
+}
+
 func (m *Membership) check(_ context.Context, s *session, c *Change) error {
-	for _, group := range c.old.(*Membership).Groups {
-		if !containsName(m.Groups, group) && s.isCaller(c.principal) {
+	for _, group := range without(c.old.(*Membership).Groups, m.Groups) {
+		if c.warnDestructive("it leaves %s, and loses that group's roles in all subscriptions", group); s.isCaller(c.principal) {
 			return refusef(gallery.ErrNotAllowed, "groups", "leaving %s could lock you out; have another principal apply it, "+
 				"or run loggia acl group remove", group)
 		}
@@ -221,6 +248,17 @@ func (*FederatedCredential) resolve(s *session, at *address) error {
 		return invalidf("", "only a service principal can have federated credentials")
 	}
 	return nil
+}
+
+func (f *FederatedCredential) check(_ context.Context, _ *session, c *Change) error {
+	if f.CACert+f.JWKS == "" && (c.changes("caCert") || c.changes("jwks")) {
+		c.warnDestructive("the issuer's keys will be fetched from any server that the system's CAs trust")
+	}
+	return nil
+}
+
+func (*FederatedCredential) remove(ctx context.Context, s *session, at address, _ stored) error {
+	return s.Client.DeleteFederatedCredential(ctx, s.principals.id(at.principal), at.name)
 }
 
 func (*FederatedCredential) get(ctx context.Context, s *session, at address) (stored, error) {

@@ -15,6 +15,7 @@ import (
 // and only with prune.
 func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (deletions []*Change, _ error) {
 	var extra []resource
+	outside := map[scope][]string{}
 	for key, r := range s.current {
 		switch _, removable := r.settings.(remover); {
 		case wanted[key]:
@@ -22,7 +23,13 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 			s.notef("%s is not declared and still works; remove it with loggia acl principal federation remove", r.address)
 		case removable && r.gallery != "":
 			extra = append(extra, r)
+		case r.kind == kindAssignment && s.concerns(r.scope) && (s.me.ID == "" || s.principals.id(r.principal) != s.me.ID):
+			outside[r.scope] = append(outside[r.scope], r.name+" for "+r.principal)
 		}
+	}
+	for in, roles := range outside {
+		s.notef("roles on %s that are not declared and still apply: %s; remove them with loggia acl role unassign",
+			in, strings.Join(sortedSet(roles), ", "))
 	}
 	if !s.prune {
 		if len(extra) > 0 {
@@ -59,7 +66,28 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 		}
 		deletions = append(deletions, c)
 	}
-	return deletions, err
+	if err != nil {
+		return nil, err
+	}
+	return deletions, forEach(ctx, deletions, func(c *Change) error {
+		if channel, ok := c.settings.(*Channel); ok {
+			return channel.warnOfFollowers(ctx, s, c)
+		}
+		return nil
+	})
+}
+
+// concerns reports whether a scope outside the galleries is declared, or is above something that is.
+func (s *session) concerns(in scope) bool {
+	if in.set != "" {
+		return s.declared.find(address{kind: kindSet, scope: in}) != nil
+	}
+	for name, group := range s.galleryGroups {
+		if strings.EqualFold(group, in.group) && s.declared.find(address{kind: kindGallery, scope: scope{gallery: name}}) != nil {
+			return true
+		}
+	}
+	return in.group == "" || s.declared.find(address{kind: kindGroup, scope: in}) != nil
 }
 
 // reasonToKeep says why an undeclared definition must not be deleted, or returns "".

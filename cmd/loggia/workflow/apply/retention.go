@@ -26,10 +26,33 @@ func (r *Retention) normalize(address) error {
 	return err
 }
 
+// mildest returns a policy that shrinks or deletes a version only if both policies would.
+func (r *Retention) mildest(other *Retention) *Retention {
+	both := Retention{KeepUsed: max(r.KeepUsed, other.KeepUsed)}
+	if r.MaxVersions > 0 && other.MaxVersions > 0 {
+		both.MaxVersions = max(r.MaxVersions, other.MaxVersions)
+	}
+	if (r.Keep > 0) == (other.Keep > 0) { // otherwise one of them shrinks versions, and spares the newest from maxAge
+		both.Keep = max(r.Keep, other.Keep)
+		if r.MaxAge > 0 && other.MaxAge > 0 {
+			both.MaxAge = max(r.MaxAge, other.MaxAge)
+		}
+	}
+	if both == (Retention{KeepUsed: both.KeepUsed}) {
+		return &Retention{}
+	}
+	return &both
+}
+
 // check names the versions that the policy would delete or shrink, except those that the file puts on a channel.
 func (r *Retention) check(ctx context.Context, s *session, c *Change) error {
 	if _, exists := s.current[definitionIn(c.scope).key()]; !exists || *r == (Retention{}) {
 		return nil
+	}
+	if old := c.old.(*Retention); r.KeepUsed < old.KeepUsed {
+		c.warnDestructive("the policy spares fewer versions that are in use")
+	} else if r.Keep < old.Keep && r.MaxAge > 0 {
+		c.warnDestructive("maxAge applies to more of the newest versions")
 	}
 	preview, err := s.Client.PreviewRetention(ctx, c.gallery, c.definition, r.policy())
 	if err != nil {
@@ -42,12 +65,10 @@ func (r *Retention) check(ctx context.Context, s *session, c *Change) error {
 		}
 	}
 	if versions := affected[gallery.RetentionDelete]; len(versions) > 0 {
-		c.Destructive = true
-		c.warnf("the policy will delete these versions: %s", strings.Join(versions, ", "))
+		c.warnDestructive("the policy will delete these versions: %s", strings.Join(versions, ", "))
 	}
 	if versions := affected[gallery.RetentionShrink]; len(versions) > 0 {
-		c.Destructive = true
-		c.warnf("the policy will shrink these versions to their home region: %s", strings.Join(versions, ", "))
+		c.warnDestructive("the policy will shrink these versions to their home region: %s", strings.Join(versions, ", "))
 	}
 	return nil
 }

@@ -133,6 +133,9 @@ func (r *Role) permissions() []Permission {
 }
 
 func (r *Role) normalize(at address) error {
+	if r.AssignableScopes != nil && len(r.AssignableScopes) == 0 {
+		return invalidf("assignableScopes", "is empty; name a scope, or omit the key for the whole subscription")
+	}
 	for i := range r.MorePermissions {
 		_ = normalizeByTags(&r.MorePermissions[i]) // only sorts
 	}
@@ -167,6 +170,9 @@ func (r *Role) resolve(s *session, at *address) error {
 
 // check only warns, because ARM accepts such actions and an export must apply.
 func (r *Role) check(_ context.Context, _ *session, c *Change) error {
+	if old, exists := c.old.(*Role); exists {
+		r.warnOfLostLimits(c, old)
+	}
 	for _, p := range r.permissions() {
 		for _, action := range slices.Concat(p.Actions, p.NotActions) {
 			if !actionPattern.MatchString(action) {
@@ -175,6 +181,19 @@ func (r *Role) check(_ context.Context, _ *session, c *Change) error {
 		}
 	}
 	return nil
+}
+
+func (r *Role) warnOfLostLimits(c *Change, old *Role) {
+	if c.changes("assignableScopes") && len(r.AssignableScopes) == 0 {
+		c.warnDestructive("the role can be assigned anywhere in the subscription")
+	}
+	was, now := old.permissions(), r.permissions()
+	for i := range min(len(was), len(now)) {
+		lost := slices.Concat(without(was[i].NotActions, now[i].NotActions), without(was[i].NotDataActions, now[i].NotDataActions))
+		if len(lost) > 0 {
+			c.warnDestructive("the role no longer excludes %s", strings.Join(lost, ", "))
+		}
+	}
 }
 
 // request addresses a custom role. The subscription in its path selects the tenant.

@@ -79,8 +79,7 @@ func (sh *Sharing) resolve(s *session, _ *address) error {
 func (sh *Sharing) check(_ context.Context, _ *session, c *Change) error {
 	old := c.old.(*Sharing)
 	if old.mode() == gallery.SharingCommunity && old.Community.Prefix != sh.Community.Prefix {
-		c.Destructive = true
-		c.warnf("the gallery loses its public name for good")
+		c.warnDestructive("the gallery loses its public name for good")
 	}
 	if sh.mode() == gallery.SharingCommunity && old.mode() != gallery.SharingCommunity {
 		c.warnf("every authenticated principal can read this gallery")
