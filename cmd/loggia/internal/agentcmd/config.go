@@ -83,6 +83,9 @@ func load(path, version string, log *slog.Logger) (agent.Options, error) {
 	if err != nil {
 		return agent.Options{}, err
 	}
+	for _, warning := range pos.Warnings() {
+		log.Warn(warning)
+	}
 	base, err := filepath.Abs(filepath.Dir(path))
 	if err != nil {
 		return agent.Options{}, err
@@ -92,7 +95,7 @@ func load(path, version string, log *slog.Logger) (agent.Options, error) {
 	var clientErr error
 	o.Client, clientErr = c.client(pos, version)
 	errs := []error{clientErr, rateErr, c.validate(pos)}
-	for i, section := range c.Images {
+	for i, section := range c.Images[:min(len(c.Images), v1.MaxReportImages)] { // validate refuses more
 		env := driver.Env{BaseDir: base, Runner: driver.Runner{Timeout: c.Timeout, Dir: base}}
 		image, err := section.open(pos.At("images", i), o.State, env)
 		if err == nil {
