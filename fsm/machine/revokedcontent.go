@@ -29,12 +29,15 @@ func keepRevocations(tx *state.Tx, image gallery.ImageRef, builds ...gallery.Bui
 
 // trimRevokedContents deletes the oldest rows of a subscription, until at most limit are left.
 func trimRevokedContents(tx *state.Tx, sub gallery.SubscriptionID, limit int) {
-	rows := state.RevokedContents(tx.View, sub)
-	if len(rows) <= limit {
-		return
-	}
-	slices.SortStableFunc(rows, func(a, b *gallery.RevokedContent) int { return cmp.Compare(a.Index, b.Index) })
-	for _, row := range rows[:len(rows)-limit] {
+	for _, row := range oldestRevokedContents(state.RevokedContents(tx.View, sub), limit) {
 		state.Delete(tx, row)
 	}
+}
+
+func oldestRevokedContents(rows []*gallery.RevokedContent, limit int) []*gallery.RevokedContent {
+	if len(rows) <= limit {
+		return nil
+	}
+	slices.SortStableFunc(rows, func(a, b *gallery.RevokedContent) int { return cmp.Compare(a.Index, b.Index) })
+	return rows[:len(rows)-limit]
 }

@@ -4,6 +4,7 @@ package hosts
 
 import (
 	"bytes"
+	"maps"
 	"os"
 	"path/filepath"
 	"testing"
@@ -39,4 +40,23 @@ func TestIncusLostState(t *testing.T) {
 func TestLibvirtLostState(t *testing.T) {
 	t.Parallel()
 	runLostState(t, startLibvirt(t))
+}
+
+// Release 0.4.0 imported images without the marker.
+func TestIncusMarksEarlierImages(t *testing.T) {
+	t.Parallel()
+	c, h := startCluster(t), startIncus(t)
+	c.loggia(t, "image", "create", "g/debian")
+	a := c.addAgent(t, "debian", h.setup(t))
+	c.release(t, "debian", "1.0.0")
+	a.converge(t)
+	before := h.find(t, "debian", "1.0.0")
+	h.incus(t, "image", "unset-property", before.Fingerprint, "loggia.object")
+	if maps.Equal(h.find(t, "debian", "1.0.0").Properties, before.Properties) {
+		t.Fatal("the marker is still there")
+	}
+	a.converge(t)
+	if after := h.find(t, "debian", "1.0.0"); !maps.Equal(after.Properties, before.Properties) {
+		t.Errorf("the properties are %v, want %v", after.Properties, before.Properties)
+	}
 }

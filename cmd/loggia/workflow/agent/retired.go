@@ -83,9 +83,12 @@ func (w *worker) inherited() (objects []driver.Object) {
 		if w.retired || !other.retired || other.currentName() != w.currentName() {
 			continue
 		}
-		dir := w.stagingDir()
+		dirs := []string{w.stagingDir()}
+		if strings.HasPrefix(filepath.Base(dirs[0]), ".") { // a driver may stage in a hidden subdirectory
+			dirs = append(dirs, filepath.Dir(dirs[0]))
+		}
 		for _, o := range other.owned() {
-			if len(o.Files) == 0 || slices.Contains([]string{dir, filepath.Dir(dir)}, filepath.Dir(o.Files[0])) {
+			if len(o.Files) == 0 || slices.Contains(dirs, filepath.Dir(o.Files[0])) {
 				objects = append(objects, o)
 			}
 		}
