@@ -2,7 +2,6 @@ package filesystem
 
 import (
 	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -41,9 +40,7 @@ func sweep(tmp string, before time.Time) error {
 		if err != nil || !st.Mode().IsRegular() || st.ModTime().After(before) {
 			continue
 		}
-		if err := os.Remove(filepath.Join(tmp, e.Name())); err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return err
-		}
+		_ = os.Remove(filepath.Join(tmp, e.Name())) // a file system that has become read-only must still open
 	}
 	return nil
 }

@@ -31,10 +31,10 @@ type Abilities struct {
 	SkewAlarm   bool     `json:"skewAlarm"`   // the skew exceeds a minute
 	ExpiryRules []string `json:"expiryRules"` // lifecycle rules that would delete objects
 
-	// Warnings describe settings that waste space or could not be checked. The store is usable regardless.
+	// Warnings describe settings that waste space, may lose data or could not be checked. The store is usable regardless.
 	Warnings []string `json:"warnings,omitempty"`
-	// Full means that the store had no space for the probe. Capabilities whose test needs a write are then copied from
-	// Options.Previous.
+	// Full means that the store had no space for the probe, or that the probe was read-only. Capabilities whose test
+	// needs a write are then copied from Options.Previous.
 	Full bool `json:"full,omitempty"`
 
 	ProbedAt time.Time `json:"probedAt"`

@@ -25,7 +25,11 @@ func (p *prober) conditionalPut(ctx context.Context) error {
 	if err != nil {
 		return p.unable(ctx, err)
 	}
-	second, err := c.PutIfAbsent(ctx, key, []byte("others"))
+	var second bool
+	err = rewrite(ctx, func() (err error) {
+		second, err = c.PutIfAbsent(ctx, key, []byte("others"))
+		return err
+	})
 	if err != nil {
 		return p.unable(ctx, err)
 	}

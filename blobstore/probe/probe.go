@@ -11,6 +11,7 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/blobstore"
+	"loggia/internal/backoff"
 )
 
 // Options configures a probe.
@@ -21,10 +22,16 @@ type Options struct {
 	// Previous is the result of an earlier successful probe of the same store, or nil. With it, a store that is
 	// full passes, so that reads and deletes go on.
 	Previous *Abilities
+	// ReadOnly skips the tests that write, and takes their results from Previous, which must be set.
+	ReadOnly bool
 }
 
-// cleanupTimeout limits the deletion of the probe's objects.
-const cleanupTimeout = 30 * time.Second
+const (
+	// cleanupTimeout limits the deletion of the probe's objects.
+	cleanupTimeout = 30 * time.Second
+	rewritePause   = 1100 * time.Millisecond
+	maxRewrites    = 3
+)
 
 // Probe tests s with temporary objects, which it deletes afterwards. s must not be decorated. If the error wraps
 // ErrUnfit, the returned abilities are still valid. Other errors mean that the probe could not be completed.
@@ -35,31 +42,38 @@ func Probe(ctx context.Context, s blobstore.Store, o Options) (a Abilities, err 
 	if o.ID == "" {
 		o.ID = uuid.NewString()
 	}
+	if o.ReadOnly && o.Previous == nil {
+		return a, errors.New("probe: ReadOnly needs the previous results")
+	}
 	p := &prober{s: s, now: o.Now, prefix: "probe-" + o.ID + "/"}
 	p.found = Abilities{Checksum: blobstore.ChecksumNone, ProbedAt: o.Now().UTC()}
 	defer func() {
 		err = errors.Join(err, p.clean(ctx))
 	}()
 	for _, step := range []struct {
-		name string
-		try  func(context.Context) error
+		name   string
+		writes bool
+		try    func(context.Context) error
 	}{
-		{"clock", p.clock}, // first, because a wrong clock makes all other requests fail
-		{"expiry rules", p.expiry},
-		{"settings", p.settings},
-		{"write and read", p.readAfterWrite},
-		{"ranges", p.ranges},
-		{"overwrite", p.overwrite},
-		{"list", p.list},
-		{"clock of objects", p.clockOfObjects},
-		{"conditional put", p.conditionalPut},
-		{"checksums", p.checksums},
-		{"copy", p.copy},
-		{"links", p.links},
-		{"capacity", p.capacity},
-		{"delete", p.delete},
+		{"clock", false, p.clock}, // first, because a wrong clock makes all other requests fail
+		{"expiry rules", false, p.expiry},
+		{"settings", false, p.settings},
+		{"write and read", true, p.readAfterWrite},
+		{"ranges", false, p.ranges},
+		{"overwrite", true, p.overwrite},
+		{"list", false, p.list},
+		{"clock of objects", true, p.clockOfObjects},
+		{"conditional put", true, p.conditionalPut},
+		{"checksums", true, p.checksums},
+		{"copy", true, p.copy},
+		{"links", false, p.links},
+		{"capacity", false, p.capacity},
+		{"delete", true, p.delete},
 	} {
-		err := step.try(ctx)
+		err := blobstore.ErrFull
+		if !step.writes || !o.ReadOnly {
+			err = step.try(ctx)
+		}
 		if errors.Is(err, blobstore.ErrFull) && o.Previous != nil {
 			p.inherit(*o.Previous)
 			break
@@ -92,13 +106,24 @@ func (p *prober) key(name string) string {
 // data is long enough to have a range in its middle, and differs between probes.
 func (p *prober) data() []byte { return bytes.Repeat([]byte(p.prefix), 100) }
 
+// rewrite changes an object that was just written, and waits if that is throttled. Cloudflare R2 and Google Cloud Storage
+// allow one write per second to an object.
+func rewrite(ctx context.Context, write func() error) error {
+	for try := 1; ; try++ {
+		err := write()
+		if !errors.Is(err, blobstore.ErrThrottled) || try == maxRewrites || backoff.Sleep(ctx, rewritePause) != nil {
+			return err
+		}
+	}
+}
+
 // clean deletes the test objects, even if ctx is canceled.
 func (p *prober) clean(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
 	defer cancel()
 	var errs []error
 	for _, key := range p.keys {
-		if err := p.s.Delete(ctx, key); err != nil {
+		if err := rewrite(ctx, func() error { return p.s.Delete(ctx, key) }); err != nil {
 			errs = append(errs, fmt.Errorf("clean up after the probe: %w", err))
 		}
 	}
@@ -217,7 +242,7 @@ func (p *prober) ranges(ctx context.Context) error {
 }
 
 func (p *prober) overwrite(ctx context.Context) error {
-	err := p.s.Put(ctx, p.prefix+"object", p.data())
+	err := rewrite(ctx, func() error { return p.s.Put(ctx, p.prefix+"object", p.data()) })
 	if errors.Is(err, blobstore.ErrForbidden) {
 		return nil // an object lock, or a policy that only allows new objects
 	}
@@ -243,7 +268,7 @@ func (p *prober) capacity(ctx context.Context) error {
 }
 
 func (p *prober) delete(ctx context.Context) error {
-	err := p.s.Delete(ctx, p.prefix+"object")
+	err := rewrite(ctx, func() error { return p.s.Delete(ctx, p.prefix+"object") })
 	if errors.Is(err, blobstore.ErrForbidden) {
 		return nil
 	}

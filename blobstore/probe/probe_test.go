@@ -12,6 +12,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/memory"
+	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
 
@@ -133,4 +134,61 @@ func TestCanceledProbeCleansUp(t *testing.T) {
 		t.Errorf("got %v, want canceled", err)
 	}
 	wantEmpty(t, s)
+}
+
+// perObjectLimit allows one write per second to an object.
+type perObjectLimit struct {
+	*memory.Store
+	written map[string]time.Time
+}
+
+func (s perObjectLimit) admit(key string) error {
+	if time.Since(s.written[key]) < time.Second {
+		return blobstore.ErrThrottled
+	}
+	s.written[key] = time.Now()
+	return nil
+}
+
+func (s perObjectLimit) Put(ctx context.Context, key string, data []byte) error {
+	if err := s.admit(key); err != nil {
+		return err
+	}
+	return s.Store.Put(ctx, key, data)
+}
+
+func (s perObjectLimit) PutIfAbsent(ctx context.Context, key string, data []byte) (bool, error) {
+	if err := s.admit(key); err != nil {
+		return false, err
+	}
+	return s.Store.PutIfAbsent(ctx, key, data)
+}
+
+func (s perObjectLimit) Delete(ctx context.Context, key string) error {
+	if err := s.admit(key); err != nil {
+		return err
+	}
+	return s.Store.Delete(ctx, key)
+}
+
+func TestWriteLimitPerObject(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		s := perObjectLimit{memory.New(time.Now, 0), map[string]time.Time{}}
+		if a, err := Probe(t.Context(), s, Options{}); err != nil || !a.ConditionalPut {
+			t.Errorf("found %+v, %v", a, err)
+		}
+		wantEmpty(t, s)
+	})
+}
+
+func TestReadOnlyProbe(t *testing.T) {
+	s := faults.New(memory.New(nil, 0))
+	if _, err := Probe(t.Context(), s, Options{ReadOnly: true}); err == nil {
+		t.Error("it passed without previous results")
+	}
+	previous := Abilities{ReadAfterWrite: true, Range: true, Overwrite: true, Delete: true, Links: true}
+	a, err := Probe(t.Context(), s, Options{Previous: &previous, ReadOnly: true})
+	if writes := s.Calls(faults.Put) + s.Calls(faults.Delete); err != nil || !a.Full || !a.Links || writes > 0 {
+		t.Errorf("found %+v, %v with %d writes", a, err, writes)
+	}
 }

@@ -68,7 +68,7 @@ type Store struct {
 	written  int64 // bytes of puts that ended since checked
 	reserved int64 // >= 0
 	denied   int64 // size of the last write that the floor refused; 0 once it would fit
-	refused  bool  // the store returned ErrFull since the last poll
+	refused  error // an ErrFull that the store returned since the last poll
 	err      error // of the last poll
 	status   Status
 }
@@ -115,7 +115,7 @@ func (s *Store) Check(ctx context.Context) State {
 		if err == nil {
 			s.capacity = c
 			s.written -= before // writes that finished during this poll still count until the next one
-			s.refused = false
+			s.refused = nil
 		}
 	})
 	return s.State()
@@ -172,12 +172,12 @@ func (s *Store) update(change func()) {
 
 func (s *Store) statusLocked() Status {
 	switch {
-	case s.refused:
-		return Full
 	case errors.Is(s.err, blobstore.ErrForbidden):
 		return Forbidden
 	case s.err != nil:
 		return Unavailable
+	case s.refused != nil:
+		return Full
 	case s.checked.IsZero():
 		return Unknown
 	case s.atFloorLocked():
@@ -239,8 +239,8 @@ func (s *Store) Reserve(n int64) (release func(), err error) {
 // refuseLocked returns ErrFull if n more bytes would leave less free space than the floor.
 func (s *Store) refuseLocked(n int64) error {
 	switch {
-	case s.refused:
-		return fmt.Errorf("%w: the store rejected a write", blobstore.ErrFull)
+	case s.refused != nil:
+		return s.refused
 	case s.capacity.Known && n > s.roomLocked():
 		return fmt.Errorf("%w: %d bytes free, %d reserved", blobstore.ErrFull, max(0, s.freeLocked()), s.o.Floor)
 	}

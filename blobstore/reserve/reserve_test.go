@@ -3,6 +3,7 @@ package reserve
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -221,6 +222,20 @@ func TestThrottledStoreStaysAvailable(t *testing.T) {
 	s.Check(t.Context())
 	want(t, s, OK)
 	says = blobstore.ErrUnavailable
+	s.Check(t.Context())
+	want(t, s, Unavailable)
+}
+
+func TestFullStoreGoesDown(t *testing.T) {
+	quota := fmt.Errorf("%w: over quota", blobstore.ErrFull)
+	below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Put, Err: quota})
+	s := New(below, Options{})
+	for range 2 {
+		if err := s.Put(t.Context(), "k", nil); !errors.Is(err, quota) {
+			t.Errorf("got %v, want the store's reason", err)
+		}
+	}
+	below.Add(faults.Rule{Err: blobstore.ErrUnavailable})
 	s.Check(t.Context())
 	want(t, s, Unavailable)
 }

@@ -56,7 +56,7 @@ func (s *Store) grow(ctx context.Context, op, key string, n int64, call func() e
 		s.pending -= n
 		switch {
 		case errors.Is(err, blobstore.ErrFull):
-			s.refused = true // until the next poll
+			s.refused = err // until the next poll
 		case err == nil:
 			s.written += n
 		}
@@ -73,7 +73,7 @@ func (s *Store) claim(n int64, useFloor bool) error {
 		}
 		if refused == nil {
 			s.pending += n
-		} else if !s.refused {
+		} else if s.refused == nil {
 			s.denied = n
 		}
 	})

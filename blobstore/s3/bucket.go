@@ -56,6 +56,11 @@ func (s *Store) Warnings(ctx context.Context) []string {
 
 	effects, err := s.lifecycle(ctx)
 	unreadable(err, "lifecycle rules, which may delete image data", "GetLifecycleConfiguration")
+	if effects.unknownClass != "" {
+		warnings = append(warnings, fmt.Sprintf("a lifecycle rule moves objects to the unknown storage class %.64q, which may "+
+			"delete image data, as a cloud tier of Ceph does: remove the rule unless objects in that class stay readable",
+			effects.unknownClass))
+	}
 	if effects.tiering {
 		warnings = append(warnings, "a lifecycle rule moves objects to another storage class: reads and scrubs may cost more")
 	}

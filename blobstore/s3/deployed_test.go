@@ -57,6 +57,36 @@ func TestLifecycleRules(t *testing.T) {
 	}
 }
 
+func TestTransitionWarnings(t *testing.T) {
+	for class, mayDelete := range map[string]bool{"STANDARD_IA": false, "coldline": false, "CLOUDTIER": true} {
+		s := mockBucket(t, func(w http.ResponseWriter, r *http.Request) {
+			if !r.URL.Query().Has("lifecycle") {
+				answer(w, http.StatusNotImplemented, "NotImplemented")
+				return
+			}
+			fmt.Fprintf(w, "<L><Rule><Transition><StorageClass>STANDARD_IA</StorageClass></Transition>"+
+				"<Transition><StorageClass>%s</StorageClass></Transition></Rule></L>", class)
+		})
+		got := s.Warnings(t.Context())
+		if len(got) != 1 || strings.Contains(got[0], `"`+class+`", which may delete`) != mayDelete {
+			t.Errorf("%s: got %q", class, got)
+		}
+	}
+}
+
+// Ceph RGW 16 sends the end of a chunked body after its response to HEAD /.
+func TestClockDoesNotShareItsConnection(t *testing.T) {
+	clients := make(chan string, 2)
+	s := mockBucket(t, func(_ http.ResponseWriter, r *http.Request) { clients <- r.RemoteAddr })
+	_, err := s.Time(t.Context())
+	if _, next := s.Capacity(t.Context()); err != nil || next != nil {
+		t.Fatal(err, next)
+	}
+	if first, second := <-clients, <-clients; first == second {
+		t.Error("the next request used the same connection")
+	}
+}
+
 func FuzzParseLifecycle(f *testing.F) {
 	f.Add([]byte("<L><Rule><Action><Delete/></Action></Rule></L>"), "ours/")
 	f.Fuzz(func(t *testing.T, doc []byte, prefix string) {

@@ -52,6 +52,7 @@ func (t lifecycleTag) isSet() bool { return t.Key != "" }
 type lifecycleEffects struct {
 	destructive       []string // rules that delete objects or make them unreadable
 	tiering           bool     // a rule moves objects to a class that stays readable
+	unknownClass      string   // a rule moves objects to this class, which may not stay readable
 	expiresNoncurrent bool     // a rule removes the deleted versions of all objects
 }
 
@@ -78,12 +79,15 @@ func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
 		if all && (noncurrent.NoncurrentDays > 0 && noncurrent.NewerNoncurrentVersions == 0 || rule.Action.Delete != nil) {
 			effects.expiresNoncurrent = true
 		}
-		switch archive := slices.IndexFunc(rule.Transitions, needsRestore); {
+		archive, unknown := slices.IndexFunc(rule.Transitions, needsRestore), slices.IndexFunc(rule.Transitions, unknownClass)
+		switch {
 		case rule.noncurrentOnly():
 		case rule.deletes():
 			effects.destructive = append(effects.destructive, name)
 		case archive >= 0:
 			effects.destructive = append(effects.destructive, name+" (transition to "+rule.Transitions[archive]+")")
+		case unknown >= 0:
+			effects.unknownClass = cmp.Or(rule.Transitions[unknown], "(none)")
 		case len(rule.Transitions) > 0 || rule.Action.SetStorageClass != "": // every class of Google's is online
 			effects.tiering = true
 		}
@@ -119,4 +123,14 @@ func (r lifecycleRule) noncurrentOnly() bool {
 func needsRestore(class string) bool {
 	class = strings.ToUpper(strings.TrimSpace(class))
 	return class == "GLACIER" || strings.Contains(class, "ARCHIVE")
+}
+
+// onlineClasses are the storage classes of AWS and Google whose objects stay readable.
+var onlineClasses = []string{"STANDARD", "STANDARD_IA", "ONEZONE_IA", "INTELLIGENT_TIERING", "GLACIER_IR", "REDUCED_REDUNDANCY",
+	"NEARLINE", "COLDLINE"}
+
+// unknownClass reports whether a class is one that the server's operator has defined. It may be a cloud tier of Ceph,
+// which by default deletes the object after the transition.
+func unknownClass(class string) bool {
+	return !slices.Contains(onlineClasses, strings.ToUpper(strings.TrimSpace(class)))
 }

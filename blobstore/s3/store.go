@@ -224,6 +224,7 @@ func (s *Store) Time(ctx context.Context) (time.Time, error) {
 	if err != nil {
 		return time.Time{}, wrap(ctx, "time", "", err)
 	}
+	req.Close = true // Ceph RGW 16 sends a stray chunk after this response, which would corrupt the next one
 	resp, err := s.transport.RoundTrip(req)
 	if err != nil {
 		return time.Time{}, wrap(ctx, "time", "", err)
