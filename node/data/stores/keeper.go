@@ -125,6 +125,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 type store struct {
 	id         gallery.StoreID
 	store      *compose.Store
+	writes     *writeGuard
 	changed    chan struct{} // signals that the store's health may have changed; has a buffer of 1
 	generation uint64        // the cluster generation in the store's identity object
 	abilities  probe.Abilities
@@ -140,11 +141,12 @@ func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
-	id, err := k.identify(ctx, c, bare, cluster)
+	writes := newWriteGuard(bare, k.o.Self)
+	id, err := k.admit(ctx, c, writes, cluster)
 	if err != nil {
 		return nil, err
 	}
-	found, err := k.probeStore(ctx, c.Name, id, bare)
+	found, err := k.probeStore(ctx, c.Name, id, writes)
 	if err != nil {
 		return nil, err
 	}
@@ -154,13 +156,14 @@ func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
 	if bare, err = k.dial(c, found.Checksum); err != nil {
 		return nil, err
 	}
+	writes = writes.on(bare)
 	k.mu.Lock()
 	if delete(k.presign, id); found.Links {
 		k.presign[id] = c.Links
 	}
 	k.mu.Unlock()
-	s := &store{id: id, changed: make(chan struct{}, 1), generation: cluster.Generation, abilities: found}
-	s.store = compose.Wrap(bare, compose.Options{Name: c.Name, Metrics: k.o.Metrics, Limiter: limit.New(limit.Options{}), Reserve: reserve.Options{
+	s := &store{id: id, writes: writes, changed: make(chan struct{}, 1), generation: cluster.Generation, abilities: found}
+	s.store = compose.Wrap(writes, compose.Options{Name: c.Name, Metrics: k.o.Metrics, Limiter: limit.New(limit.Options{}), Reserve: reserve.Options{
 		Floor: int64(c.Reserve), Now: k.o.Now, Changed: func(reserve.State) { s.poke() }}})
 	s.store.Space.Check(ctx)
 	return s, nil
@@ -179,7 +182,7 @@ func (k *Keeper) register(ctx context.Context, c config.Store, s *store) error {
 	if err != nil {
 		return err
 	}
-	st, reason, room := health(s.store.Space.State())
+	st, reason, room := s.health()
 	row := gallery.Store{ID: s.id, Region: k.o.Region, Name: c.Name, Zone: c.Zone, Class: gallery.StoreClass(c.Class), Kind: gallery.StoreKind(c.Kind),
 		Location: location(c), State: st, Reason: reason, Capacity: room, Abilities: abilities, Checked: k.o.Now()}
 	if tracksServed(k.o.State()) {
@@ -189,8 +192,11 @@ func (k *Keeper) register(ctx context.Context, c config.Store, s *store) error {
 	return err
 }
 
-// reportInterval is how often a store's free space is reported if nothing else changes.
-const reportInterval = 5 * time.Minute
+const (
+	// reportInterval is how often a store's free space is reported if nothing else changes.
+	reportInterval = 5 * time.Minute
+	reportRetry    = 10 * time.Second
+)
 
 // watch monitors a store's health and reports changes until ctx ends.
 func (k *Keeper) watch(ctx context.Context, c config.Store, s *store) {
@@ -198,6 +204,10 @@ func (k *Keeper) watch(ctx context.Context, c config.Store, s *store) {
 	g.Go(func() error { return s.store.Run(ctx) })
 	g.Go(func() error {
 		k.tell(ctx, s)
+		return nil
+	})
+	g.Go(func() error {
+		k.watchWrites(ctx, c.Name, s)
 		return nil
 	})
 	g.Go(func() error {
@@ -229,31 +239,53 @@ func (k *Keeper) renew(ctx context.Context, c config.Store, s *store) {
 	}
 }
 
+// tell reports a store's state when it changes, and once per reportInterval.
 func (k *Keeper) tell(ctx context.Context, s *store) {
 	t := time.NewTicker(reportInterval)
 	defer t.Stop()
-	told := gallery.StoreState("")
+	var told command.StoreSetState
 	if row := k.o.State().Store(s.id); row != nil {
-		told = row.State
+		told.State, told.Reason = row.State, row.Reason
 	}
 	for {
 		select {
 		case <-t.C:
-			told = ""
+			told.State = ""
 		case <-s.changed:
 		case <-ctx.Done():
 			return
 		}
-		st, reason, room := health(s.store.Space.State())
-		if st == told {
+		row := k.o.State().Store(s.id)
+		if row == nil {
 			continue
 		}
-		if _, err := k.o.Reports.Report(ctx, &command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: room}); err != nil {
+		st, reason, room := s.health()
+		if told.State == "" && st == gallery.StoreOK && row.State == gallery.StoreFull {
+			_ = s.writes.test(ctx) // another node may have seen a write fail
+			s.writes.requestTest()
+			st, reason, room = s.health()
+		}
+		if st == told.State && (st != gallery.StoreFull || reason == told.Reason && row.State != gallery.StoreOK) {
+			continue
+		}
+		report := command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: room}
+		if _, err := k.o.Reports.Report(ctx, &report); err != nil {
 			k.o.Log.Warn("failed to report the store's state", "id", s.id, "state", st, "error", err)
+			t.Reset(reportRetry)
 			continue
 		}
-		told = st
+		told = report
+		t.Reset(reportInterval)
 	}
+}
+
+// health returns a store's state for the cluster. One that can be read but not written is full.
+func (s *store) health() (gallery.StoreState, string, gallery.Capacity) {
+	st, reason, room := health(s.store.Space.State())
+	if failure := s.writes.failed(); failure != nil && (st == gallery.StoreOK || st == gallery.StoreFull) {
+		return gallery.StoreFull, gallery.ErrorText(failure.Error()), room
+	}
+	return st, reason, room
 }
 
 // health converts the monitored state of a store to its form in the cluster state.

@@ -3,28 +3,98 @@ package stores
 import (
 	"context"
 	"encoding/json"
+	"errors"
+	"time"
 
-	"loggia/blobstore"
 	"loggia/blobstore/probe"
 	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/node/config"
+	"loggia/transfer/repository"
 )
 
-// probeStore tests a store and logs the warnings. A registered store passes even if it is full.
-func (k *Keeper) probeStore(ctx context.Context, name string, id gallery.StoreID, s blobstore.Store) (probe.Abilities, error) {
-	options := probe.Options{Now: k.o.Now}
+// The pause between tests of a store's writes is 10% of the time for which they have failed, within these limits.
+const (
+	minTestPause = 5 * time.Second
+	maxTestPause = time.Minute
+	// A write that gets no response may hold a thread of the server, which reads need too.
+	maxBlockedTestPause = 5 * time.Minute
+)
+
+// previousProbe returns the results with which a store is registered, or nil.
+func (k *Keeper) previousProbe(id gallery.StoreID) *probe.Abilities {
 	var previous probe.Abilities
-	if row := k.o.State().Store(id); row != nil && json.Unmarshal(row.Abilities, &previous) == nil {
-		options.Previous = &previous
+	if row := k.o.State().Store(id); row == nil || json.Unmarshal(row.Abilities, &previous) != nil {
+		return nil
 	}
-	found, err := probe.Probe(ctx, s, options)
+	return &previous
+}
+
+// admit returns the id of a store of this cluster. A registered store passes even if its writes fail.
+func (k *Keeper) admit(ctx context.Context, c config.Store, g *writeGuard, cluster *gallery.Cluster) (gallery.StoreID, error) {
+	have, err := repository.ReadIdentity(ctx, g.Store)
+	if err != nil && !errors.Is(err, repository.ErrNoIdentity) {
+		return "", err
+	}
+	id := gallery.StoreID(have.Store)
+	ours := have.Cluster == string(cluster.ID) && have.Region == string(k.o.Region) && have.Generation <= cluster.Generation
+	if ours && k.previousProbe(id) != nil {
+		if have.Generation < cluster.Generation {
+			have.Generation, g.identity = cluster.Generation, &have
+		}
+		if err := g.test(ctx); g.failed() == nil {
+			return id, err
+		}
+		g.requestTest()
+		return id, nil
+	}
+	return k.identify(ctx, c, g.Store, cluster)
+}
+
+// probeStore tests a store and logs the warnings.
+func (k *Keeper) probeStore(ctx context.Context, name string, id gallery.StoreID, g *writeGuard) (probe.Abilities, error) {
+	found, err := probe.Probe(ctx, g.Store, probe.Options{Now: k.o.Now, Previous: k.previousProbe(id), ReadOnly: g.failed() != nil})
 	if err != nil {
 		return found, err
 	}
 	for _, warning := range found.Warnings {
 		k.o.Log.Warn("check the store's bucket settings", "store", name, "warning", warning)
 	}
-	if found.Full {
-		k.o.Log.Warn("the store is full: reads and deletes work, writes fail until it has space", "store", name)
-	}
 	return found, nil
+}
+
+// watchWrites tests a store's writes whenever one fails or is slow, and then until they work again.
+func (k *Keeper) watchWrites(ctx context.Context, name string, s *store) {
+	for ctx.Err() == nil {
+		select {
+		case <-s.writes.suspect:
+			k.awaitWrites(ctx, name, s)
+			_ = backoff.Sleep(ctx, minTestPause)
+		case <-ctx.Done():
+		}
+	}
+}
+
+// awaitWrites returns when a test write succeeds or ctx ends.
+func (k *Keeper) awaitWrites(ctx context.Context, name string, s *store) {
+	var logged *writeFailure
+	for began := time.Now(); s.writes.test(ctx) != nil; {
+		failure, limit := s.writes.failed(), maxTestPause
+		if failure != nil && failure != logged {
+			k.o.Log.Warn("the store serves only reads", "store", name, "error", failure.cause)
+			logged = failure
+		}
+		if failure != nil && failure.blocked() {
+			limit = maxBlockedTestPause
+		}
+		s.poke()
+		if backoff.Sleep(ctx, min(max(time.Since(began)/10, minTestPause), limit)) != nil {
+			return
+		}
+	}
+	if logged != nil {
+		k.o.Log.Info("the store accepts writes again", "store", name)
+		s.store.Space.Check(ctx) // forgets the rejected writes
+	}
+	s.poke()
 }

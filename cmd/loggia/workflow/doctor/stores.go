@@ -34,7 +34,7 @@ func (d *doctor) checkStore(s v1.StoreStatus) {
 	}
 	switch {
 	case s.State == "full":
-		d.add(Failed, "store", name, detail, spaceAdvice)
+		d.add(Failed, "store", name, detail, spaceAdvice+" If it denies writes, fix its permissions.")
 	case s.State == "forbidden":
 		d.add(Failed, "store", name, detail, "Fix its credentials or permissions, then reload the region's nodes.")
 	case s.State != "ok":

@@ -1,0 +1,224 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"loggia/blobstore"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/transfer/repository"
+)
+
+const (
+	// slowWrite is how long a write may take before a test write checks whether the store still accepts any.
+	slowWrite = 10 * time.Second
+	// How long test writes must go without a response or fail, and how long they must be throttled, to count as failed.
+	writeTimeout    = 30 * time.Second
+	throttleTimeout = 2 * time.Minute
+
+	// The size of a test write. After a rejection it is that of the rejected object, which a quota may have no room for.
+	minTestSize = 1 << 10
+	maxTestSize = 8 << 20
+	minTestRate = 128 << 10 // bytes per second; extends writeTimeout
+)
+
+var errNoResponse = errors.New("no response")
+
+// writeFailure is the error of a store that can be read but not written. It counts as blobstore.ErrFull, whatever the
+// cause, so writers fail without retries and the replicas stay readable.
+type writeFailure struct{ cause error }
+
+func (f *writeFailure) Error() string {
+	if f.blocked() {
+		return "reads work, but writes get " + f.cause.Error() + "; check whether the store's pool is full"
+	}
+	return "reads work, but writes fail: " + f.cause.Error()
+}
+
+func (f *writeFailure) Unwrap() error { return blobstore.ErrFull }
+
+func (f *writeFailure) blocked() bool { return errors.Is(f.cause, errNoResponse) }
+
+// writeGuard finds out whether a store's writes fail while its reads work, and then ends the writes that would hang.
+// It wraps the bare store, so that its test writes do not queue behind those. It is safe for concurrent use.
+type writeGuard struct {
+	blobstore.Store
+	key     string        // of the test object
+	suspect chan struct{} // signals a write that failed or is slow; has a buffer of 1
+
+	mu       sync.Mutex
+	failure  *writeFailure
+	testSize int
+	pending  map[context.Context]context.CancelCauseFunc // the writes in progress
+	// identity, if set, has a cluster generation that the store lacks. Nothing else changes the store before it is
+	// written (C8).
+	identity *repository.Identity
+}
+
+func newWriteGuard(s blobstore.Store, self gallery.NodeID) *writeGuard {
+	return &writeGuard{Store: s, key: "probe-" + string(self) + "/write", suspect: make(chan struct{}, 1),
+		pending: map[context.Context]context.CancelCauseFunc{}}
+}
+
+// on returns a guard with the same findings for another client of the same store. g must no longer be used.
+func (g *writeGuard) on(s blobstore.Store) *writeGuard {
+	return &writeGuard{Store: s, key: g.key, suspect: g.suspect, pending: g.pending, failure: g.failure, identity: g.identity}
+}
+
+// Unwrap returns the store below.
+func (g *writeGuard) Unwrap() blobstore.Store { return g.Store }
+
+func (g *writeGuard) Put(ctx context.Context, key string, data []byte) error {
+	return g.write(ctx, len(data), func(ctx context.Context) error { return g.Store.Put(ctx, key, data) })
+}
+
+func (g *writeGuard) Copy(ctx context.Context, from, to string) error {
+	return g.write(ctx, 0, func(ctx context.Context) error { return blobstore.Copy(ctx, g.Store, from, to) })
+}
+
+// Delete is attempted even while writes fail, because it may be what ends that.
+func (g *writeGuard) Delete(ctx context.Context, key string) error {
+	g.mu.Lock()
+	failure, outdated := g.failure, g.identity != nil
+	g.mu.Unlock()
+	if failure != nil && outdated {
+		return failure
+	}
+	return g.Store.Delete(ctx, key)
+}
+
+// write is attempted if the store only rejects writes: a quota may have room for the small objects of a GC run.
+func (g *writeGuard) write(parent context.Context, size int, call func(context.Context) error) error {
+	ctx, cancel := context.WithCancelCause(parent)
+	defer cancel(nil)
+	g.mu.Lock()
+	if failure := g.failure; failure != nil && (failure.blocked() || g.identity != nil) {
+		g.mu.Unlock()
+		return failure
+	}
+	g.pending[ctx] = cancel
+	g.mu.Unlock()
+
+	slow := time.AfterFunc(slowWrite, g.requestTest)
+	err := call(ctx)
+	slow.Stop()
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	delete(g.pending, ctx)
+	if err == nil || parent.Err() != nil {
+		return err
+	}
+	if errors.Is(err, blobstore.ErrFull) || errors.Is(err, blobstore.ErrForbidden) {
+		g.testSize = max(g.testSize, min(size, maxTestSize))
+	}
+	g.requestTest()
+	if g.failure != nil {
+		return g.failure
+	}
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+	return err
+}
+
+func (g *writeGuard) requestTest() {
+	select {
+	case g.suspect <- struct{}{}:
+	default:
+	}
+}
+
+// failed returns why writes fail, or nil if they are not known to.
+func (g *writeGuard) failed() *writeFailure {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.failure
+}
+
+// test updates the guard's state with test writes, and returns their error. If the store cannot be read either, that is
+// an outage: the state stays, and the error is that of the read.
+func (g *writeGuard) test(ctx context.Context) (err error) {
+	for began := time.Now(); ; {
+		if unreadable := within(ctx, writeTimeout, g.tryRead); unreadable != nil {
+			return unreadable
+		}
+		limit := writeTimeout
+		if errors.Is(err, blobstore.ErrThrottled) {
+			limit = throttleTimeout
+		}
+		if err != nil && (blobstore.Permanent(err) || time.Since(began) >= limit) {
+			g.fail(err)
+			return err
+		}
+		if err != nil && backoff.Sleep(ctx, 2*time.Second) != nil {
+			return ctx.Err()
+		}
+		g.mu.Lock()
+		size, identity := max(g.testSize, minTestSize), g.identity
+		g.mu.Unlock()
+		err = within(ctx, writeTimeout+time.Duration(size/minTestRate)*time.Second, func(ctx context.Context) error {
+			return g.tryWrite(ctx, size, identity)
+		})
+		if err == nil {
+			g.mu.Lock()
+			g.failure, g.testSize, g.identity = nil, 0, nil
+			g.mu.Unlock()
+			return nil
+		}
+	}
+}
+
+func (g *writeGuard) tryRead(ctx context.Context) error {
+	_, err := repository.ReadIdentity(ctx, g.Store)
+	return err
+}
+
+func (g *writeGuard) tryWrite(ctx context.Context, size int, identity *repository.Identity) error {
+	if identity != nil {
+		if err := repository.WriteIdentity(ctx, g.Store, *identity); err != nil {
+			return err
+		}
+	}
+	if err := g.Store.Put(ctx, g.key, make([]byte, size)); err != nil {
+		return err
+	}
+	// A service that allows one write per second to an object may throttle the delete. The next test reuses the key.
+	if err := g.Store.Delete(ctx, g.key); !errors.Is(err, blobstore.ErrThrottled) {
+		return err
+	}
+	return nil
+}
+
+func (g *writeGuard) fail(cause error) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.failure == nil || blobstore.KindOf(g.failure.cause) != blobstore.KindOf(cause) { // messages differ by request id
+		g.failure = &writeFailure{cause}
+	}
+	if g.failure.blocked() {
+		for _, cancel := range g.pending {
+			cancel(g.failure)
+		}
+	}
+}
+
+// within returns after limit even if call ignores its context, as a write to a frozen file system does.
+func within(ctx context.Context, limit time.Duration, call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("%w within %v", errNoResponse, limit))
+	defer cancel()
+	result := make(chan error, 1)
+	go func() { result <- call(ctx) }()
+	select {
+	case err := <-result:
+		if err == nil || ctx.Err() == nil {
+			return err
+		}
+	case <-ctx.Done():
+	}
+	return context.Cause(ctx)
+}

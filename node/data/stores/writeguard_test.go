@@ -1,0 +1,225 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"loggia/blobstore"
+	"loggia/blobstore/memory"
+	"loggia/blobstore/reserve"
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/node/config"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/faults"
+	"loggia/transfer/repository"
+)
+
+// testNode is a running keeper with one store.
+type testNode struct {
+	blobstore.Store // as it is served
+	stop            func()
+}
+
+// startNode returns once the store is in service.
+func startNode(t *testing.T, l *log, reports Reporter, bucket blobstore.Store) testNode {
+	t.Helper()
+	ready := make(chan blobstore.Store, 1)
+	k := New(Options{
+		Self: "00000001-0000-4000-8000-000000000001", Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}},
+		State: l.m.View, Settle: func(context.Context) error { return nil }, Reports: reports,
+		Ready: func(_ gallery.StoreID, s blobstore.Store) { ready <- s }, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		Dial: func(config.Store) (blobstore.Store, error) { return bucket, nil },
+	})
+	ctx, cancel := context.WithCancel(t.Context())
+	var running sync.WaitGroup
+	running.Go(func() { _ = k.Run(ctx) })
+	stop := func() { cancel(); running.Wait() }
+	t.Cleanup(stop)
+	select {
+	case s := <-ready:
+		time.Sleep(time.Second)
+		return testNode{s, stop}
+	case <-time.After(3 * time.Minute):
+		t.Fatalf("not in service: %v", k.Faults())
+		return testNode{}
+	}
+}
+
+// wantState asserts that the store is in a state for all of a period.
+func wantState(t *testing.T, l *log, period time.Duration, state gallery.StoreState, reason string) {
+	t.Helper()
+	for range period / time.Second {
+		time.Sleep(time.Second)
+		if row := l.m.View().Stores("a")[0]; row.State != state || !strings.Contains(row.Reason, reason) {
+			t.Fatalf("the store is %s (%s), want %s (%s)", row.State, row.Reason, state, reason)
+		}
+	}
+}
+
+func TestStoreWhoseWritesFail(t *testing.T) {
+	for reason, rule := range map[string]faults.Rule{
+		"no response":  {Op: faults.Put, Delay: 1000 * time.Hour},
+		"over quota":   {Op: faults.Put, Err: fmt.Errorf("%w: over quota", blobstore.ErrFull)},
+		"cap exceeded": {Op: faults.Put, Err: fmt.Errorf("%w: cap exceeded", blobstore.ErrForbidden)},
+		"status 500":   {Op: faults.Put, Err: fmt.Errorf("%w: status 500", blobstore.ErrUnavailable)},
+		"no quorum":    {Op: faults.Put, Err: fmt.Errorf("%w: no quorum", blobstore.ErrThrottled)},
+	} {
+		t.Run(reason, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
+				n := startNode(t, l, l, bucket)
+				bucket.Add(rule)
+				refuses := func() {
+					t.Helper()
+					if err := n.Put(t.Context(), "k", nil); !errors.Is(err, blobstore.ErrFull) || !strings.Contains(err.Error(), reason) {
+						t.Fatalf("put: got %v, want ErrFull with the reason", err)
+					}
+					if _, err := repository.ReadIdentity(t.Context(), n); err != nil {
+						t.Fatal(err)
+					}
+					wantState(t, l, 6*time.Minute, gallery.StoreFull, reason)
+				}
+				bounded, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
+				defer cancel()
+				if err := n.Put(bounded, "k", nil); err == nil || bounded.Err() != nil || !strings.Contains(err.Error(), reason) {
+					t.Fatalf("first put: %v", err)
+				}
+				time.Sleep(throttleTimeout + 10*time.Second)
+				refuses()
+				n.stop()
+				n = startNode(t, l, l, bucket)
+				refuses()
+
+				bucket.Heal()
+				time.Sleep(2 * time.Minute)
+				wantState(t, l, time.Minute, gallery.StoreOK, "")
+				puts := bucket.Calls(faults.Put)
+				wantState(t, l, 6*time.Minute, gallery.StoreOK, "")
+				if err := n.Put(t.Context(), "k", nil); err != nil || bucket.Calls(faults.Put) != puts+1 {
+					t.Errorf("after the recovery: %v, and %d puts instead of 1", err, bucket.Calls(faults.Put)-puts)
+				}
+				_ = bucket.List(t.Context(), "probe-", "", func(i blobstore.Info) error {
+					t.Errorf("%s is left", i.Key)
+					return nil
+				})
+			})
+		})
+	}
+}
+
+func TestTroubleThatIsNoWriteFailure(t *testing.T) {
+	for name, rule := range map[string]faults.Rule{
+		"a slow upload":  {Op: faults.Put, Prefix: "k", Delay: 5 * time.Minute},
+		"a short pause":  {Op: faults.Put, Count: 2, Delay: 25 * time.Second},
+		"a few errors":   {Op: faults.Put, Count: 5, Err: blobstore.ErrUnavailable},
+		"a silent store": {Delay: 2 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
+				n := startNode(t, l, l, bucket)
+				bucket.Add(rule)
+				if err := n.Put(t.Context(), "k", nil); err != nil {
+					t.Error(err)
+				}
+				if row := l.m.View().Stores("a")[0]; row.State == gallery.StoreFull {
+					t.Errorf("the store is full: %s", row.Reason)
+				}
+			})
+		})
+	}
+}
+
+// almostFull has room only for small objects.
+type almostFull struct{ blobstore.Store }
+
+func (s almostFull) Put(ctx context.Context, key string, data []byte) error {
+	if len(data) > 64<<10 {
+		return blobstore.ErrFull
+	}
+	return s.Store.Put(ctx, key, data)
+}
+
+func TestQuotaWithRoomForSmallObjects(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := newLog(t)
+		n := startNode(t, l, l, almostFull{memory.New(time.Now, 1<<40)})
+		if err := n.Put(t.Context(), "pack", make([]byte, 128<<10)); !errors.Is(err, blobstore.ErrFull) {
+			t.Fatal(err)
+		}
+		wantState(t, l, 6*time.Minute, gallery.StoreFull, "writes fail")
+		if err := n.Put(reserve.WithFloorAccess(t.Context()), "list", nil); err != nil {
+			t.Errorf("a write of the garbage collection: %v", err)
+		}
+	})
+}
+
+func TestIdleNodeDoesNotCallAFullStoreOK(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
+		writer := startNode(t, l, l, bucket)
+		startNode(t, l, l, bucket)
+		bucket.Add(faults.Rule{Op: faults.Put, Err: blobstore.ErrForbidden})
+		_ = writer.Put(t.Context(), "k", nil)
+		wantState(t, l, 11*time.Minute, gallery.StoreFull, "denied")
+		writer.stop()
+		bucket.Heal()
+		time.Sleep(2 * time.Minute)
+		wantState(t, l, time.Minute, gallery.StoreOK, "")
+	})
+}
+
+// leaderless fails all reports during a period.
+type leaderless struct {
+	*log
+	from, until time.Time
+}
+
+func (l leaderless) Report(ctx context.Context, c command.Command) (command.Result, error) {
+	if now := time.Now(); now.After(l.from) && now.Before(l.until) {
+		return command.Result{}, gallery.ErrNoLeader
+	}
+	return l.log.Report(ctx, c)
+}
+
+func TestStateIsReportedAfterAnElection(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
+		n := startNode(t, l, leaderless{l, time.Now().Add(time.Second / 2), time.Now().Add(time.Minute)}, bucket)
+		bucket.Add(faults.Rule{Err: blobstore.ErrForbidden})
+		_ = n.Put(t.Context(), "k", nil)
+		time.Sleep(time.Minute + reportRetry)
+		wantState(t, l, time.Minute, gallery.StoreForbidden, "")
+	})
+}
+
+// After a recovery, a store that rejects the new generation serves reads, and changes in no other way.
+func TestNewGenerationComesBeforeOtherWrites(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l, bucket := newLog(t), faults.New(memory.New(time.Now, 1<<40))
+		startNode(t, l, l, bucket).stop()
+		identity := fmt.Appendf(nil, `{"format": 1, "cluster": %q, "generation": 0, "region": "a", "store": %q}`,
+			l.m.View().Cluster().ID, l.m.View().Stores("a")[0].ID)
+		if err := bucket.Put(t.Context(), repository.IdentityKey, identity); err != nil {
+			t.Fatal(err)
+		}
+		bucket.Add(faults.Rule{Op: faults.Put, Prefix: repository.IdentityKey, Err: blobstore.ErrFull})
+		n := startNode(t, l, l, bucket)
+		ctx := reserve.WithFloorAccess(t.Context())
+		if put, del := n.Put(ctx, "k", nil), n.Delete(ctx, "k"); !errors.Is(put, blobstore.ErrFull) || !errors.Is(del, blobstore.ErrFull) {
+			t.Errorf("put: %v, delete: %v", put, del)
+		}
+		bucket.Heal()
+		time.Sleep(time.Minute)
+		if have, err := repository.ReadIdentity(ctx, n); err != nil || have.Generation != 1 || n.Put(ctx, "k", nil) != nil {
+			t.Errorf("after the recovery: %+v, %v", have, err)
+		}
+	})
+}
