@@ -36,6 +36,8 @@ The default paths are those of the deb and rpm packages; --dir keeps everything 
 	f.StringVar(&o.StorePath, "store-path", "", "directory for images (default "+setup.SystemStore+")")
 	f.StringVar(&o.S3.Endpoint, "s3-endpoint", "", "keep images in S3 instead, at this https URL")
 	f.StringVar(&o.S3.Bucket, "s3-bucket", "", "S3 bucket")
+	f.StringVar(&o.S3.Prefix, "s3-prefix", "", "keep the objects under this prefix of the bucket")
+	f.StringVar(&o.S3.CAFile, "s3-ca-file", "", "CA certificates of the S3 server (default: the system's)")
 	f.StringVar(&o.S3.Region, "s3-region", "", "S3 region used to sign requests")
 	f.StringVar(&o.S3.CredentialsFile, "s3-credentials-file", "", "S3 keys, in the AWS shared credentials format")
 	f.BoolVar(&o.Force, "force", false, "replace an existing configuration file")

@@ -66,6 +66,9 @@ func (o *Options) resolvePaths() (err error) {
 			return err
 		}
 	}
+	if o.S3.CAFile, err = PermanentPath("--s3-ca-file", o.S3.CAFile); err != nil {
+		return err
+	}
 	o.S3.CredentialsFile, err = PermanentPath("--s3-credentials-file", o.S3.CredentialsFile)
 	return err
 }
@@ -183,7 +186,9 @@ func (o *Options) render() string {
 	b.WriteString("    kind: s3\n    s3:\n")
 	set("      endpoint", o.S3.Endpoint)
 	set("      bucket", o.S3.Bucket)
+	set("      prefix", o.S3.Prefix)
 	set("      region", o.S3.Region)
+	set("      ca_file", o.S3.CAFile)
 	set("      credentials_file", o.S3.CredentialsFile)
 	return b.String()
 }
