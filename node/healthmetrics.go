@@ -15,7 +15,7 @@ var (
 		"Incomplete replicas of this node's region: pending (queued or copying), failed or paused.", "region", "state")
 	descFeedDigestsFailed = desc("feed_digests_failed", "Versions that feeds do not list because their digests could not be computed.")
 	descMirrorsFailing    = desc("mirrors_failing", "Mirrors whose last check or import failed, or is overdue.")
-	descStoreFull         = desc("store_full", "1 if the store has reached its reserve or quota, else 0.", "region", "store")
+	descStoreFull         = desc("store_full", "1 if the store has reached its reserve or its writes fail, else 0.", "region", "store")
 	descStoreCapacity     = desc("store_capacity_bytes", "Size of the store. Absent if it is unknown.", "region", "store")
 	descStoreUsed         = desc("store_used_bytes", "Size of the store minus its free space. Absent if it is unknown.",
 		"region", "store")

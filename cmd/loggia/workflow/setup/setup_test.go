@@ -53,3 +53,12 @@ func TestInvalidOptionsWriteNothing(t *testing.T) {
 		}
 	}
 }
+
+func TestS3PrefixAndCAAreWritten(t *testing.T) {
+	o := Options{S3: config.S3{Endpoint: "https://s3.test", Bucket: "images", Prefix: "loggia", CAFile: "/etc/s3.crt"}}
+	for _, want := range []string{"prefix: ", "loggia", "ca_file: ", "/etc/s3.crt"} {
+		if _, stores, _ := strings.Cut(o.render(), "stores:"); !strings.Contains(stores, want) {
+			t.Errorf("%s lacks %q", stores, want)
+		}
+	}
+}
