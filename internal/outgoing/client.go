@@ -2,6 +2,7 @@ package outgoing
 
 import (
 	"context"
+	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -10,6 +11,8 @@ import (
 	"net/http"
 	"net/url"
 	"time"
+
+	"loggia/internal/backoff"
 )
 
 // Limits of a request.
@@ -28,6 +31,8 @@ type Options struct {
 	CA       *x509.CertPool // nil: the system's
 	Resolver *net.Resolver  // nil: the system's
 	Proxy    Proxy          // nil: no proxy; environment variables are ignored
+	// RetryFor is how long each request for a file is repeated after transient errors. With 0, only a range is, 3 times.
+	RetryFor time.Duration
 	// Dial replaces the machine's network, for simulations. Names are resolved only if Resolver is set.
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 }
@@ -37,6 +42,7 @@ type Client struct {
 	rules    *rules
 	http     *http.Client
 	unstable unstableURLs
+	retryFor time.Duration
 }
 
 // New returns a client.
@@ -45,7 +51,7 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &Client{rules: r}
+	c := &Client{rules: r, retryFor: o.RetryFor}
 	c.http = &http.Client{CheckRedirect: c.redirect,
 		Transport: byOrigin{rules: r, listed: newTransport(r, o), unlisted: newTransport(&rules{publicOnly: true}, o)}}
 	return c, nil
@@ -128,7 +134,27 @@ func (c *Client) request(ctx context.Context, method, text string, from, to int6
 	return resp, nil
 }
 
-var errStatus = errors.New("unexpected response")
+// retry repeats try while it fails with a transient error, for Options.RetryFor.
+func (c *Client) retry(ctx context.Context, try func() error) error {
+	waits := backoff.New(backoff.Policy{Base: time.Second, Max: 30 * time.Second}, nil)
+	for began := time.Now(); ; {
+		err := try()
+		if err == nil || c.retryFor == 0 || !transient(err) || errors.As(err, new(*tls.CertificateVerificationError)) {
+			return err
+		}
+		if time.Since(began) >= c.retryFor {
+			return Final{fmt.Errorf("still failing after %v: %w", c.retryFor, err)}
+		}
+		if err := waits.Wait(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+var (
+	errStatus    = errors.New("unexpected response")
+	errThrottled = fmt.Errorf("%w", errStatus)
+)
 
 func status(resp *http.Response) error {
 	switch code := resp.StatusCode; {
@@ -142,7 +168,9 @@ func status(resp *http.Response) error {
 		return ErrChanged
 	case code == http.StatusRequestedRangeNotSatisfiable:
 		return fmt.Errorf("%w: it is empty", ErrContent)
-	case code == http.StatusRequestTimeout || code == http.StatusTooEarly || code == http.StatusTooManyRequests:
+	case code == http.StatusTooManyRequests || code == http.StatusServiceUnavailable:
+		return fmt.Errorf("%w %d", errThrottled, code)
+	case code == http.StatusRequestTimeout || code == http.StatusTooEarly:
 		return fmt.Errorf("%w %d", errStatus, code) // possibly transient
 	case code/100 == 4:
 		return fmt.Errorf("%w: HTTP status %d", ErrRefused, code)

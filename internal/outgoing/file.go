@@ -45,11 +45,16 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 		return nil, err
 	}
 	f := &File{ctx: ctx, c: c, url: url, header: http.Header{}}
-	resp, err := c.get(ctx, url, 0, 0, nil)
+	var resp *http.Response
+	getFirstByte := func() (err error) {
+		resp, err = c.get(ctx, url, 0, 0, f.header)
+		return err
+	}
+	err := c.retry(ctx, getFirstByte)
 	if err == nil && isPageBlob(resp) && !strings.HasPrefix(resp.Header.Get("ETag"), `"`) {
 		resp.Body.Close()
 		f.header.Set("X-Ms-Version", blobAPIVersion) // the default for anonymous requests has unquoted ETags
-		resp, err = c.get(ctx, url, 0, 0, f.header)
+		err = c.retry(ctx, getFirstByte)
 	}
 	if err != nil {
 		return nil, err
@@ -61,7 +66,9 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 	if total, ok := total(resp); ok && f.etag != "" && contentCoding(resp) == "" && !c.unstable.contains(url) {
 		f.size, f.validators = total, validators(resp)
 		f.follow(resp)
-		f.header.Set("If-Match", f.etag)
+		if !isPageBlob(resp) { // exports of managed disks take no conditions; each response's ETag is compared anyway
+			f.header.Set("If-Match", f.etag)
+		}
 		f.blocks = NewBlocks(ctx, total, dir, progress, f.fetchData)
 		if err = tooLarge(total, max); err == nil && isPageBlob(resp) {
 			if f.pages, err = f.listPages(); errors.Is(err, ErrChanged) {

@@ -28,6 +28,8 @@ const (
 	maxListRequests = 20_000
 	maxListTime     = 10 * time.Minute
 
+	throttledListPause = 3 * time.Second
+
 	minHole   = 256 << 10 // a smaller hole is downloaded, which is faster than another request
 	maxRanges = 1 << 18
 )
@@ -79,7 +81,7 @@ func (f *File) rangesIn(start, end int64) iter.Seq2[int64, int64] {
 func (f *File) fetchData(b []byte, off int64) error {
 	clear(b)
 	for start, end := range f.rangesIn(off, off+int64(len(b))) {
-		if err := f.fetch(b[start-off:end-off], start); err != nil {
+		if err := f.c.retry(f.ctx, func() error { return f.fetch(b[start-off:end-off], start) }); err != nil {
 			return err
 		}
 	}
@@ -107,6 +109,7 @@ func (f *File) listPages() (*dataRanges, error) {
 			start = segment.end
 		case errors.Is(err, ErrChanged) || f.ctx.Err() != nil:
 			return nil, err
+		case errors.Is(err, errThrottled) && f.c.retryFor > 0 && backoff.Sleep(ctx, throttledListPause) == nil:
 		case errors.Is(err, ErrRefused) && !l.unpaged:
 			l.unpaged = true
 		case transient(err) && length > minSegment && backoff.Sleep(ctx, time.Second) == nil:
@@ -147,8 +150,8 @@ func (l *pageLister) listOnce(ctx context.Context, segment dataRange, marker str
 		separator = "&"
 	}
 	resp, err := f.c.request(ctx, http.MethodGet, at+separator+query.Encode(), -1, -1, http.Header{
-		"If-Match": {f.etag}, "X-Ms-Version": {blobAPIVersion},
-		"X-Ms-Range": {fmt.Sprintf("bytes=%d-%d", segment.start, segment.end-1)}})
+		"X-Ms-Version": {blobAPIVersion},
+		"X-Ms-Range":   {fmt.Sprintf("bytes=%d-%d", segment.start, segment.end-1)}})
 	if err != nil {
 		return "", err
 	}

@@ -36,6 +36,10 @@ func (p *pageBlob) ReadAt(b []byte, off int64) (int, error) {
 }
 
 func (p *pageBlob) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("If-Match") != "" { // as the export of a managed disk
+		w.WriteHeader(http.StatusBadRequest)
+		return
+	}
 	w.Header().Set("X-Ms-Blob-Type", "PageBlob")
 	if w.Header().Set("ETag", `"0x1"`); !r.URL.Query().Has("sig") && r.Header.Get("X-Ms-Version") == "" {
 		w.Header().Set("ETag", "0x1")
@@ -46,8 +50,7 @@ func (p *pageBlob) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var segment dataRange
-	if _, err := fmt.Sscanf(r.Header.Get("X-Ms-Range"), "bytes=%d-%d", &segment.start, &segment.end); err != nil ||
-		r.Header.Get("If-Match") != `"0x1"` {
+	if _, err := fmt.Sscanf(r.Header.Get("X-Ms-Range"), "bytes=%d-%d", &segment.start, &segment.end); err != nil {
 		w.WriteHeader(http.StatusBadRequest)
 		return
 	}

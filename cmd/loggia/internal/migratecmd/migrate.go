@@ -173,6 +173,10 @@ func checkDestination(ctx context.Context, cl *client.Client, scope *arm.Scope) 
 func table(plan *migrate.Plan) output.Table {
 	t := output.Table{Head: []string{"NAME", "ACTION", "DETAILS"}}
 	for _, item := range plan.Items {
+		if item.Action == migrate.Exists && len(item.Differences) > 0 {
+			t.Add(item.Name, "differs", strings.Join(item.Differences, "; "))
+			continue
+		}
 		t.Add(item.Name, string(item.Action), cmp.Or(item.Reason, strings.Join(item.Regions, ",")))
 	}
 	return t

@@ -29,6 +29,7 @@ const (
 	requestTimeout   = 2 * time.Minute
 	operationTimeout = time.Hour
 	maxTries         = 8
+	retryTimeout     = 10 * time.Minute // of a throttled request, and of a request for a disk's data
 	maxRetryAfter    = 10 * time.Minute
 	maxResponse      = 32 << 20
 	maxPages         = 10_000
@@ -155,13 +156,14 @@ func (a *Azure) send(ctx context.Context, method, target string, in any) (r resp
 		}
 	}
 	waits, renewed := backoff.New(backoff.Policy{Base: time.Second, Max: 30 * time.Second}, nil), false
-	for try := 1; ; try++ {
+	for try, began := 1, time.Now(); ; try++ {
 		r, err = a.sendOnce(ctx, method, u.String(), body)
+		throttled := r.status == http.StatusTooManyRequests || r.status == http.StatusServiceUnavailable
 		switch {
 		case r.status == http.StatusUnauthorized && !renewed:
 			a.login.discardToken()
 			renewed = true
-		case err == nil || try >= maxTries || !retriable(err):
+		case err == nil || !retriable(err) || try >= maxTries && (!throttled || time.Since(began) >= retryTimeout):
 			return r, err
 		default:
 			if err := backoff.Sleep(ctx, r.retryAfter(waits.Next())); err != nil {

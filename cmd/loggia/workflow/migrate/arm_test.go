@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -160,4 +161,17 @@ func TestCreateDisk(t *testing.T) {
 			t.Errorf("%s lacks %s: %v", body, want, err)
 		}
 	}
+}
+
+func TestThrottlingIsOutlasted(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		busy := slices.Repeat([]exchange{{"GET /", 429, "", []string{"Retry-After", "30"}}}, 20)
+		a, _ := scripted(t, slices.Concat(busy, []exchange{{"GET /", 200, "{}", nil}}, busy, busy[:1])...)
+		if err := a.get(t.Context(), "/", &object{}); err != nil {
+			t.Error(err)
+		}
+		if err := a.get(t.Context(), "/", &object{}); statusOf(err) != 429 {
+			t.Errorf("after more than %v: %v", retryTimeout, err)
+		}
+	})
 }

@@ -63,6 +63,8 @@ type Item struct {
 	Reason         string          `json:"reason,omitempty"`
 	Regions        []string        `json:"regions,omitempty"` // as REGION=COUNT[=CLASS]
 	TemporaryDisks []TemporaryDisk `json:"temporaryDisks,omitempty"`
+	// Differences says how a resource that exists differs from Azure. A migration does not change it.
+	Differences []string `json:"differences,omitempty"`
 
 	err error // of Failed
 }
@@ -163,7 +165,9 @@ func (o Options) Check() error {
 func (m Migration) Plan(ctx context.Context) (*Plan, error) {
 	p := &planner{Migration: m, client: m.Publisher.Client, azureRegions: map[string]bool{},
 		Plan: &Plan{Source: m.groupID(m.ResourceGroup) + "/providers/Microsoft.Compute/galleries/" + m.Gallery}}
-	for _, step := range []func(context.Context) error{p.readRegions, p.planGallery, p.planDefinitions, p.planDisks} {
+	for _, step := range []func(context.Context) error{
+		p.readRegions, p.planGallery, p.planDefinitions, p.listDeletedDefinitions, p.planDisks,
+	} {
 		if err := step(ctx); err != nil {
 			return nil, withKind(err)
 		}
@@ -250,6 +254,7 @@ func (p *planner) planGallery(ctx context.Context) error {
 	p.gallery.Action, p.galleryID, p.newGallery.Location = Exists, existing.ID, existing.Location
 	if existing.Description != p.newGallery.Description || !maps.Equal(existing.Tags, source.Tags) ||
 		p.newGallery.SoftDelete != nil && !*cmp.Or(existing.SoftDelete, new(false)) {
+		p.gallery.differ("another description, tags or soft delete setting")
 		p.omit(p.gallery.Name, "a different description, tags or soft delete setting: the existing gallery is not changed")
 	}
 	return p.readDeletedVersions(ctx, existing)

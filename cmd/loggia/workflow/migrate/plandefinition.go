@@ -94,6 +94,7 @@ func (p *planner) compareDefinition(d *definitionPlan, existing definition) {
 		names = append(names, "tags")
 	}
 	for _, name := range names {
+		d.differ("a different %s", name)
 		p.omit(d.Name, "a different %s: the existing definition is not changed", name)
 	}
 }

@@ -86,6 +86,13 @@ func (p *planner) planVersions(ctx context.Context, d *definitionPlan) error {
 			p.add(name).set(Skip, "its state in Azure is %s", source.Properties.ProvisioningState)
 		case len(selected) == 0 || selected[0].Name != source.Name:
 			p.omit(name, "versions beyond --latest %d", p.Latest)
+			existing := stored.versions[versionKey(d.source.Name, source.number)]
+			if existing.Tags[versionTag] == source.identity() && existing.Revocation == nil {
+				v := &versionPlan{Item: &Item{Name: name, Action: Exists}, source: source}
+				if p.compareSettings(v, existing); len(v.Differences) > 0 {
+					p.Items = append(p.Items, v.Item)
+				}
+			}
 		default:
 			v := &versionPlan{Item: p.add(name), source: source, latest: latest[source.Name]}
 			selected, d.versions = selected[1:], append(d.versions, v)
@@ -94,6 +101,8 @@ func (p *planner) planVersions(ctx context.Context, d *definitionPlan) error {
 			}
 		}
 	}
+	highestFirst := func(a, b v1.Version) int { return storedNumber(b.Name).Compare(storedNumber(a.Name)) }
+	p.listDeleted(d.Name, slices.SortedFunc(maps.Values(stored.versions), highestFirst), all)
 	if stored.maxVersions > 0 && len(d.versions) > stored.maxVersions {
 		p.omit(d.Name, "versions that the retention policy will delete again; add --latest %d", stored.maxVersions)
 	}
@@ -127,12 +136,7 @@ func (p *planner) planVersion(ctx context.Context, d *definitionPlan, v *version
 // compareVersion handles the copy that an earlier run made.
 func (p *planner) compareVersion(ctx context.Context, d *definitionPlan, v *versionPlan, existing v1.Version) (err error) {
 	v.Action = Exists
-	want, _ := v.source.settings()
-	sameEnd := (want.EndOfLife == nil) == (existing.EndOfLife == nil) &&
-		(want.EndOfLife == nil || want.EndOfLife.Unix() == existing.EndOfLife.Unix())
-	if !sameEnd || want.ExcludeFromLatest != existing.ExcludeFromLatest || !maps.Equal(want.Tags, existing.Tags) {
-		p.omit(v.Name, "different tags, end of life or excludeFromLatest: the existing version is not changed")
-	}
+	p.compareSettings(v, existing)
 	if v.uefi, err = p.readUEFISettings(ctx, d, v); err != nil || v.uefi == nil {
 		return err
 	}

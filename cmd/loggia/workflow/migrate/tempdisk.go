@@ -6,28 +6,18 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
-	"os"
 	"strings"
 	"time"
 
-	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/backoff"
-	"loggia/internal/outgoing"
-	"loggia/transfer/image"
 )
 
 const (
 	// diskTag marks a temporary disk. Its value is the fingerprint of the source gallery.
 	diskTag        = "loggia-temporary-disk"
-	sasLifetime    = 24 * time.Hour
 	cleanupTimeout = 10 * time.Minute
-	maxExportSize  = 64 << 40
 )
-
-// exportNetworks are the non-public networks that a SAS URL may lead to, such as those of private endpoints and Azure Stack.
-var exportNetworks = []string{"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "127.0.0.0/8", "::1/128", "fc00::/7"}
 
 type object = map[string]any
 
@@ -155,46 +145,4 @@ func (a *Azure) removeDisk(ctx context.Context, id, galleryID string) error {
 			return errors.Join(revokeErr, err)
 		}
 	}
-}
-
-// exportedDisk is the content of a managed disk, read from its SAS URL.
-type exportedDisk struct {
-	diskformat.Disk
-	release func()
-}
-
-// Close ends the export.
-func (d exportedDisk) Close() error {
-	defer d.release()
-	return d.Disk.Close()
-}
-
-// export grants read access to a disk and opens its content. The SAS URL stays in this process.
-func (a *Azure) export(ctx context.Context, id string) (exportedDisk, error) {
-	var access struct{ AccessSAS string }
-	err := a.operate(ctx, http.MethodPost, link(id+"/beginGetAccess", diskAPI),
-		object{"access": "Read", "durationInSeconds": int(sasLifetime.Seconds())}, &access)
-	if err != nil {
-		return exportedDisk{}, err
-	}
-	sas, err := url.Parse(access.AccessSAS)
-	if err != nil || sas.Scheme != "https" {
-		return exportedDisk{}, errors.New("unexpected response from Azure: no https SAS URL")
-	}
-	web, err := outgoing.New(outgoing.Options{CA: a.roots, Proxy: http.ProxyFromEnvironment,
-		Policy: outgoing.Policy{Allow: []string{"https://" + sas.Host}, Networks: exportNetworks}})
-	if err != nil {
-		return exportedDisk{}, err
-	}
-	file, err := web.Open(ctx, access.AccessSAS, maxExportSize, os.TempDir(), nil)
-	if err != nil {
-		web.Close()
-		return exportedDisk{}, withCAAdvice(err)
-	}
-	release := func() { file.Close(); web.Close() }
-	disk, err := image.New(ctx, file, image.Options{Format: diskformat.VHD, AsIs: true, MaxSize: maxExportSize})
-	if err != nil {
-		release()
-	}
-	return exportedDisk{disk, release}, err
 }
