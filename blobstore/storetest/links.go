@@ -95,8 +95,9 @@ func nothingElse(t *testing.T, l blobstore.Linker) {
 		},
 	} {
 		resp := follow(t, made, change)
-		if name == "two and first" && resp.Header.Get("Content-Range") == "bytes 100-149/3145728" {
-			continue // Garage ignores the second header and sends only the signed range
+		twice := name == "two and first" || name == "two headers"
+		if twice && resp.Header.Get("Content-Range") == "bytes 100-149/3145728" {
+			continue // Garage ignores the second header and Ceph the first; both send only the signed range
 		}
 		if status := resp.StatusCode; status/100 == 2 {
 			t.Errorf("%s: status %d", name, status)
