@@ -12,7 +12,7 @@ import (
 
 // Limits of hosts. Lengths are in bytes.
 const (
-	MaxHostsPerSubscription = 20_000
+	MaxHostsPerSubscription = 20_000 // the default of QuotaHosts
 	MaxHostName             = 128
 	MaxHostScopes           = 32
 	MaxHostLabels           = 32

@@ -18,6 +18,7 @@ const (
 	QuotaImages      QuotaName = "Images"
 	QuotaDiskSize    QuotaName = "DiskSize"    // bytes of one disk or application package
 	QuotaStoredBytes QuotaName = "StoredBytes" // compressed bytes of all replicas and unfinished uploads
+	QuotaHosts       QuotaName = "Hosts"       // of all regions together
 )
 
 // Unlimited is the default of a quota that applies only where an operator sets it.
@@ -51,6 +52,7 @@ func QuotaTypes() []QuotaType {
 		{QuotaImages, "Managed images", MaxSnapshots, maxQuotaCount},
 		{QuotaDiskSize, "Largest disk", MaxDiskSize, MaxDiskSize},
 		{QuotaStoredBytes, "Stored bytes", Unlimited, maxStoredBytes},
+		{QuotaHosts, "Hosts, in all regions together", MaxHostsPerSubscription, maxQuotaCount},
 	}
 }
 
@@ -109,6 +111,7 @@ func (q *Quota) Validate() error {
 	}
 	if q.Key.Region != "" {
 		f.region("region", q.Key.Region)
+		f.unless(q.Key.Name != QuotaHosts, "region", "%s: the quota Hosts counts all regions together; leave the region out", q.Key.Region)
 	}
 	return f.err()
 }

@@ -154,6 +154,14 @@ groups:
           summary: "Hosts that cannot install their release: {{ $value }}."
           runbook_url: docs/operations/monitoring.md#hosts-are-failing
 
+      - alert: LoggiaHostsOffline
+        expr: max by (job) (loggia_hosts{state="offline"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Hosts that learn of no release or revocation: {{ $value }}."
+          runbook_url: docs/operations/monitoring.md#hosts-are-offline
+
       - alert: LoggiaHostsHoldRevokedVersion
         expr: max by (job) (loggia_hosts_holding_revoked) > 0
         for: 15m

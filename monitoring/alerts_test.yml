@@ -303,6 +303,23 @@ tests:
               runbook_url: docs/operations/monitoring.md#hosts-are-failing
       - {alertname: LoggiaHostsFailing, eval_time: 45m, exp_alerts: []}
 
+  - name: LoggiaHostsOffline
+    interval: 1m
+    input_series: # the leader changes after 20 minutes
+      - {series: 'loggia_hosts{job="loggia", instance="a", state="offline"}', values: '2x19 stale'}
+      - {series: 'loggia_hosts{job="loggia", instance="b", state="offline"}', values: '_x20 2x49 0x9'}
+      - {series: 'loggia_hosts{job="loggia", instance="b", state="new"}', values: '_x20 7x29'}
+    alert_rule_test:
+      - {alertname: LoggiaHostsOffline, eval_time: 55m, exp_alerts: []}
+      - alertname: LoggiaHostsOffline
+        eval_time: 65m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: "Hosts that learn of no release or revocation: 2."
+              runbook_url: docs/operations/monitoring.md#hosts-are-offline
+      - {alertname: LoggiaHostsOffline, eval_time: 75m, exp_alerts: []}
+
   - name: LoggiaHostsHoldRevokedVersion
     interval: 1m
     input_series:

@@ -50,14 +50,14 @@ interface Host {
 }
 interface HostImage {
   follow: string; driver: string; state: string; current?: string; wanted?: string; versions?: { version: string; withdrawn?: boolean }[];
-  revoked?: string[]; error?: string; lastError?: string; errorTime?: string;
+  obstacle?: string; revoked?: string[]; error?: string; lastError?: string; errorTime?: string;
 }
 interface HostList { value: Host[] | null; next?: string; counts: HostCounts }
 interface HostCounts {
   total: number; new: number; offline: number; failed: number; updating: number; ready: number;
   offlineReady: number; revoked: number; duplicate: number;
 }
-interface Holders { hosts: number; current?: number; offline?: number }
+interface Holders { hosts: number; current?: number; offline?: number; failed?: number }
 interface Rollout { follow: string; counts: HostCounts }
 
 interface Identity { name: string; kind: string; region: string; subscription?: string }

@@ -58,3 +58,8 @@ func (c *Client) UndoRevocation(ctx context.Context, g, i, v string) (v1.Version
 func (c *Client) RemovalImpact(ctx context.Context, g, i, v string) (v1.List[v1.Warning], error) {
 	return fetch[v1.List[v1.Warning]](ctx, c, versionPath(g, i, v, "impact"), nil)
 }
+
+// Fallbacks names the versions that "latest" and channels would return to if a version were revoked.
+func (c *Client) Fallbacks(ctx context.Context, g, i, v string) (v1.List[v1.Fallback], error) {
+	return fetch[v1.List[v1.Fallback]](ctx, c, versionPath(g, i, v, "fallbacks"), nil)
+}

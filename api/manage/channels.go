@@ -20,6 +20,7 @@ type ChannelService interface {
 	RevokeVersion(ctx context.Context, ref gallery.VersionRef, reason string) (resource.Version, error)
 	UndoRevocation(context.Context, gallery.VersionRef) (resource.Version, error)
 	RemovalImpact(context.Context, gallery.VersionRef) ([]gallery.Alias, error)
+	Fallbacks(context.Context, gallery.VersionRef) ([]v1.Fallback, error)
 }
 
 func channelRef(r *http.Request) (ref resource.ChannelRef, err error) {
@@ -96,6 +97,11 @@ func (h *Handler) GetRemovalImpact(r *http.Request) (v1.List[v1.Warning], error)
 	return get(r, versionRef, h.s.Galleries.RemovalImpact, func(lost []gallery.Alias) v1.List[v1.Warning] {
 		return list(resource.Warnings(lost))
 	})
+}
+
+// ListFallbacks serves GET .../{v}/fallbacks.
+func (h *Handler) ListFallbacks(r *http.Request) (v1.List[v1.Fallback], error) {
+	return get(r, versionRef, h.s.Galleries.Fallbacks, list)
 }
 
 func regionStrings(regions []gallery.RegionName) []string {

@@ -66,3 +66,10 @@ type Warning struct {
 	Regions []string `json:"regions"`
 	Message string   `json:"message"`
 }
+
+// Fallback is the version that "latest" or a channel would return to in some regions, without its present one.
+type Fallback struct {
+	Alias   string   `json:"alias"`
+	Version string   `json:"version"`
+	Regions []string `json:"regions"`
+}

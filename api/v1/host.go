@@ -6,10 +6,13 @@ import "time"
 const (
 	HostNew      = "new"      // its agent has never made contact
 	HostOffline  = "offline"  // no recent contact; the rest is its last report
-	HostFailed   = "failed"   // its last attempt at the wanted version failed
-	HostUpdating = "updating" // it does not have the wanted version yet
-	HostReady    = "ready"
+	HostFailed   = "failed"   // it failed to install the wanted version or to withdraw a revoked one, or cannot get it
+	HostUpdating = "updating" // it does not have the wanted version yet, or there is none
+	HostReady    = "ready"    // the wanted version is current, and no revoked version of the image is offered
 )
+
+// HostRetired is the state of a name that a host no longer follows, unless it has a revoked version to withdraw.
+const HostRetired = "retired"
 
 // Host is a machine whose agent installs images. It belongs to a subscription.
 type Host struct {
@@ -35,9 +38,12 @@ type Host struct {
 // HostImage is an agent's report on one name, with what the cluster knows about it.
 type HostImage struct {
 	ImageReport
-	State   string   `json:"state"`             // failed, updating or ready, also for an offline host
-	Wanted  string   `json:"wanted,omitempty"`  // what the name resolves to in the host's region, once pending moves apply
-	Revoked []string `json:"revoked,omitempty"` // held versions that are revoked, and that the host has not withdrawn
+	State string `json:"state"` // failed, updating, ready or retired, also for an offline host
+	// Wanted is the version that was released for the host's region: a channel's newest unrevoked entry, even if it has
+	// not arrived there, or what latest resolves to.
+	Wanted   string   `json:"wanted,omitempty"`
+	Obstacle string   `json:"obstacle,omitempty"` // what keeps the host from getting a release, unknown to its agent
+	Revoked  []string `json:"revoked,omitempty"`  // held versions that are revoked, and that the host has not withdrawn
 }
 
 // HostRequest creates a host.
@@ -67,7 +73,7 @@ type HostQuery struct {
 	Limit  int               // default 100, at most 1000
 }
 
-// HostList is a page of hosts, sorted by name.
+// HostList is a page of hosts, sorted by name. A page with large reports has fewer hosts than the limit.
 type HostList struct {
 	Value  []Host     `json:"value"`
 	Next   string     `json:"next,omitempty"`
@@ -96,8 +102,10 @@ type Rollout struct {
 	Versions map[string]int `json:"versions,omitempty"` // hosts by current version
 
 	// ByWanted counts the hosts that should have each version of Wanted. New hosts are in none, and neither are those in
-	// whose region the name has no version.
+	// whose region the name has no version. Hosts that follow latest count as updating for a higher version that is still
+	// being replicated to their region.
 	ByWanted map[string]HostCounts `json:"byWanted,omitempty"`
+	Regions  map[string]string     `json:"regions,omitempty"` // the version of Wanted for each region that has hosts
 }
 
 // Holders counts the hosts that hold a version or an image, including those of other subscriptions and tenants.
@@ -105,4 +113,6 @@ type Holders struct {
 	Hosts   int `json:"hosts"`
 	Current int `json:"current"` // those on which it is current
 	Offline int `json:"offline"` // those that are offline
+	// Failed counts the hosts for which the version is released and that fail to get it. They need not hold it.
+	Failed int `json:"failed,omitempty"`
 }

@@ -25,7 +25,7 @@ func hostDefs() []Def {
 }
 
 // HostPut adds or changes a host. It fails with ErrConflict if a host with another id has the name, and with ErrQuota
-// above gallery.MaxHostsPerSubscription. Its result is the *gallery.Host.
+// above gallery.QuotaHosts. Its result is the *gallery.Host.
 type HostPut struct {
 	Host gallery.Host `cbor:"1,keyasint"` // apply sets ETag and Created
 	If   Precondition `cbor:"2,keyasint,omitzero"`

@@ -121,15 +121,12 @@ func Needs(h Header, c Command) uint32 {
 	if !ok {
 		return ^uint32(0)
 	}
-	n := max(d.Since, highestSinceInUse(reflect.ValueOf(c)))
+	n := max(d.Since, highestSinceInUse(reflect.ValueOf(c)), quotaSince(c))
 	if h.Origin != nil {
 		n = max(n, ActivitySince)
 	}
 	if h.Operation != nil {
 		n = max(n, feature.Operations, highestSinceInUse(reflect.ValueOf(h.Operation)))
-	}
-	if namesStoredBytes(c) { // older nodes refuse the name
-		n = max(n, feature.StoredBytes)
 	}
 	if namesSubscriptionDeployment(c) {
 		n = max(n, feature.SubscriptionDeployments)

@@ -1,6 +1,9 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
 func usageDefs() []Def {
 	return from(10,
@@ -68,12 +71,20 @@ func (c *RetentionApply) Action(r Resolver) Action {
 	return versionTarget(r, c.Ref).write()
 }
 
-func namesStoredBytes(c Command) bool {
+// quotaSince returns the cluster version that introduced the quota that a command names. Older nodes refuse the name.
+func quotaSince(c Command) uint32 {
+	var name gallery.QuotaName
 	switch c := c.(type) {
 	case *QuotaPut:
-		return c.Quota.Key.Name == gallery.QuotaStoredBytes
+		name = c.Quota.Key.Name
 	case *QuotaRemove:
-		return c.Key.Name == gallery.QuotaStoredBytes
+		name = c.Key.Name
 	}
-	return false
+	switch name {
+	case gallery.QuotaStoredBytes:
+		return feature.StoredBytes
+	case gallery.QuotaHosts:
+		return feature.HostQuota
+	}
+	return 0
 }

@@ -15,6 +15,7 @@ func hostPut(e *entry, c *command.HostPut) (*gallery.Host, error) {
 	name, sub := row.Ref.Name, row.Ref.Subscription
 	e.addNote(fmt.Sprintf("scope %s", row.Scope))
 	row.ETag, row.Created = 0, e.Now()
+	limit, _ := e.QuotaLimit(gallery.QuotaHosts, sub, "")
 	switch old := e.Host(row.Ref); {
 	case old != nil && old.ID == row.ID:
 		row.ETag, row.Created = old.ETag, old.Created
@@ -28,9 +29,9 @@ func hostPut(e *entry, c *command.HostPut) (*gallery.Host, error) {
 			"the subscription already has a host of this name; choose another name, or rotate that host's credential")
 	case e.Subscription(sub) == nil:
 		return nil, notFound("subscription", sub)
-	case e.HostCount(sub) >= gallery.MaxHostsPerSubscription:
-		return nil, fail(gallery.ErrQuota, name, "a subscription has at most %d hosts; delete one, or use another subscription",
-			gallery.MaxHostsPerSubscription)
+	case int64(e.HostCount(sub)) >= limit:
+		return nil, fail(gallery.ErrQuota, name,
+			"the subscription may have %d hosts; delete one, or ask an operator to raise the quota Hosts", limit)
 	}
 	if err := checkPrecondition(c.If, name, row.ETag); err != nil {
 		return nil, err

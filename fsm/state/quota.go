@@ -44,6 +44,8 @@ func (v *View) QuotaUsed(name gallery.QuotaName, sub gallery.SubscriptionID, at 
 		return int64(n)
 	case gallery.QuotaStoredBytes:
 		return v.StoredBytes(sub)[at]
+	case gallery.QuotaHosts:
+		return int64(v.HostCount(sub))
 	case gallery.QuotaDiskSize:
 		return v.largestDisk(sub, at)
 	}

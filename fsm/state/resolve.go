@@ -170,19 +170,23 @@ func (v *View) LostAliases(ref gallery.VersionRef, after *gallery.PublishingProf
 		return nil
 	}
 	for _, alias := range v.Aliases(ref.ImageRef, Owner)(row) {
-		channel := v.Channel(ref.ImageRef, alias.Selector.Channel)
 		alias.Regions = slices.DeleteFunc(alias.Regions, func(region gallery.RegionName) bool {
 			stays := after != nil && slices.ContainsFunc(after.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == region })
-			if channel != nil {
-				return stays || v.ChannelPosition(channel, region, Owner).Previous != nil
-			}
-			return stays && !after.ExcludedFromLatest(region) || v.latest(ref.ImageRef, region, Owner, row) != nil
+			return stays && (alias.Selector.Channel != "" || !after.ExcludedFromLatest(region)) || Fallback(v, row, alias.Selector, region) != nil
 		})
 		if len(alias.Regions) > 0 {
 			lost = append(lost, alias)
 		}
 	}
 	return lost
+}
+
+// Fallback returns what "latest" or a channel would resolve to in a region without row, its present version, or nil.
+func Fallback(v *View, row *gallery.ImageVersion, alias gallery.Selector, region gallery.RegionName) *gallery.ImageVersion {
+	if channel := v.Channel(row.Ref.ImageRef, alias.Channel); channel != nil {
+		return v.ChannelPosition(channel, region, Owner).Previous
+	}
+	return v.latest(row.Ref.ImageRef, region, Owner, row)
 }
 
 // RegionsWithoutLatest lists the regions that have a complete version of a definition but no "latest", because all

@@ -32,5 +32,8 @@ func (h Handlers) channels() []Route {
 		{Pattern: "GET " + versionPath + "/impact", ID: "getRemovalImpact",
 			Summary: "List the warnings for deleting or revoking a version",
 			Mode:    Read, Action: versionsType + "/read", At: authz.Version, Handler: jsonOut(h.Manage.GetRemovalImpact)},
+		{Pattern: "GET " + versionPath + "/fallbacks", ID: "listFallbacks",
+			Summary: "List what latest and channels would return to without a version",
+			Mode:    Read, Action: versionsType + "/read", At: authz.Version, Handler: jsonOut(h.Manage.ListFallbacks)},
 	}
 }

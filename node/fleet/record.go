@@ -7,6 +7,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/node/hostview"
 )
 
 // A host may cause changeBurst changes at once, and then one per changeInterval. Later ones wait and are merged.
@@ -89,15 +90,15 @@ func (r *record) change(host *gallery.Host, at moment) *command.HostChange {
 
 	report := &command.HostReport{Agent: r.report.Agent, Images: withinScope(at.view, host, r.report.Images)}
 	report.Agent.Duplicate = r.sessions.interleave(at.now) || r.machines.interleave(at.now) || stored.Agent.Duplicate && grace
-	if sameContent(report, &command.HostReport{Agent: stored.Agent, Images: stored.Images}) {
-		if online == stored.Online {
-			return nil
-		}
-		report = nil
-	}
 	contact := stored.Contact
 	if last := at.clusterTimeOf(r.last); r.contacted && last.After(contact) {
 		contact = last
+	}
+	if sameContent(report, &command.HostReport{Agent: stored.Agent, Images: stored.Images}) {
+		if online == stored.Online && !hostview.RefusalStands(at.view, host, stored, contact) {
+			return nil
+		}
+		report = nil
 	}
 	return &command.HostChange{Host: host.ID, Contact: contact, Offline: !online, Report: report}
 }

@@ -12,6 +12,14 @@ import (
 	"loggia/gallery"
 )
 
+// The bytes that are kept of a report's texts. No valid version, root or driver name is longer.
+const (
+	maxNumberBytes = 32
+	maxRootBytes   = 64
+	maxDriverBytes = 32
+	maxErrorBytes  = 4 << 10 // all errors of a report together
+)
+
 // parseReport converts an agent's report. It truncates text, and refuses whatever else exceeds a limit.
 func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.HostReport, error) {
 	if in.Machine == "" || in.Session == "" {
@@ -29,18 +37,31 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 	out := &command.HostReport{Agent: gallery.HostAgent{Machine: short(in.Machine), Session: short(in.Session),
 		Sequence: in.Sequence, Hostname: short(in.Hostname), Version: short(in.Agent), Platform: short(in.Platform),
 		Region: region, Once: in.Once}}
+	number := func(text string) string { return truncate(text, maxNumberBytes) }
 	for n, i := range images {
-		image := gallery.HostImage{Follow: truncate(i.Follow, gallery.MaxHostFollow), Driver: short(i.Driver),
-			Current: short(i.Current), Target: short(i.Target), Error: truncate(i.Error, v1.MaxReportError),
-			LastError: truncate(i.LastError, v1.MaxReportError), ErrorTime: i.ErrorTime.UTC().Truncate(time.Second),
-			Retired: i.Retired || n >= len(in.Images)}
+		image := gallery.HostImage{Follow: truncate(i.Follow, gallery.MaxHostFollow), Driver: truncate(i.Driver, maxDriverBytes),
+			Current: number(i.Current), Target: number(i.Target), Error: i.Error, LastError: i.LastError,
+			ErrorTime: i.ErrorTime.UTC().Truncate(time.Second), Retired: i.Retired || n >= len(in.Images)}
 		for _, held := range i.Versions {
 			image.Versions = append(image.Versions,
-				gallery.HeldVersion{Version: short(held.Version), Root: short(held.Root), Withdrawn: held.Withdrawn})
+				gallery.HeldVersion{Version: number(held.Version), Root: truncate(held.Root, maxRootBytes), Withdrawn: held.Withdrawn})
 		}
 		out.Images = append(out.Images, image)
 	}
+	shortenErrors(out.Images)
 	return out, out.Check()
+}
+
+// shortenErrors gives each error an equal share of maxErrorBytes.
+func shortenErrors(images []gallery.HostImage) {
+	var texts []*string
+	for i := range images {
+		texts = append(texts, &images[i].Error, &images[i].LastError)
+	}
+	texts = slices.DeleteFunc(texts, func(text *string) bool { return *text == "" })
+	for _, text := range texts {
+		*text = truncate(*text, min(maxErrorBytes/len(texts), v1.MaxReportError))
+	}
 }
 
 func invalid(field, format string, args ...any) error {

@@ -272,7 +272,8 @@ func TestRequestLimits(t *testing.T) {
 		}
 		c.elapse(time.Second)
 		a.sync(1)
-		if images := a.status().Images; len(images) != v1.MaxReportImages || images[31].Error != long[:v1.MaxReportError-1] {
+		if images := a.status().Images; len(images) != v1.MaxReportImages || !strings.HasPrefix(long, images[31].Error) ||
+			images[31].Error == "" || len(images[31].Error) > maxErrorBytes/v1.MaxReportImages {
 			t.Errorf("the largest report: %.200v", images)
 		}
 	})

@@ -53,50 +53,23 @@ func (f *Fleet) reads(host *gallery.Host, n *name) bool {
 	})
 }
 
-// image evaluates one report. A name outside the host's scope is treated like one that does not exist.
-func (f *Fleet) image(host *gallery.Host, region gallery.RegionName, r *gallery.HostImage) evaluation {
-	out := evaluation{report: r}
-	n := f.name(host.Ref.Subscription, r.Follow)
-	readable := n.imageExists && f.reads(host, n)
-	var wanted release
-	if readable {
-		wanted = f.wanted(n, region)
-		for _, held := range r.Held() {
-			if !held.Withdrawn && f.isRevoked(n, held) && !slices.Contains(out.revoked, held.Version) {
-				out.revoked = append(out.revoked, held.Version)
-			}
-		}
-	}
-	out.wanted = wanted.version
-	switch {
-	case r.Error != "" && r.Target != "" && r.Target == wanted.version: // even if it was current before that attempt
-		out.state = v1.HostFailed
-	// Agents report a misspelled name or region only in LastError.
-	case r.CurrentVersion().Is(wanted.version, wanted.root) && readable && n.exists && f.view.Region(region) != nil:
-		out.state = v1.HostReady
-	case r.Error != "" && (r.Target == "" || !readable):
-		out.state = v1.HostFailed
-	default:
-		out.state = v1.HostUpdating
-	}
-	return out
+// names reports whether a host's scope names an image, even if that entry has lapsed.
+func names(host *gallery.Host, n *name) bool {
+	return slices.ContainsFunc(host.Scope, func(s gallery.HostScope) bool { return s.Includes(n.gallery, n.image) })
 }
 
-func (f *Fleet) isRevoked(n *name, held gallery.HeldVersion) bool {
+// isRevoked is state.HostHoldsRevoked. Its result is the same for all hosts that can read the image, and is cached for those.
+func (f *Fleet) isRevoked(host *gallery.Host, n *name, follow string, held gallery.HeldVersion) bool {
+	if !f.reads(host, n) {
+		return state.HostHoldsRevoked(f.view, host, follow, held)
+	}
 	key := heldKey{n, held}
 	revoked, known := f.revoked[key]
 	if !known {
-		revoked = state.HeldRevoked(f.view, n.followed.Image, held)
+		revoked = state.HostHoldsRevoked(f.view, host, follow, held)
 		f.revoked[key] = revoked
 	}
 	return revoked
-}
-
-// evaluation is what the cluster knows about one report.
-type evaluation struct {
-	report        *gallery.HostImage
-	state, wanted string
-	revoked       []string
 }
 
 // summary is a host with some of its reports.
@@ -106,29 +79,23 @@ type summary struct {
 	images []evaluation
 }
 
-// summarize evaluates the reports that include accepts, or all if it is nil.
+// summarize evaluates a host, and keeps the reports that include accepts, or all if it is nil.
 func (f *Fleet) summarize(host *gallery.Host, include func(*gallery.Host, *gallery.HostImage) bool) summary {
 	s := summary{host: host, status: f.view.HostStatus(host.Ref)}
-	if s.status == nil {
-		return s
-	}
-	for i := range s.status.Images {
-		if r := &s.status.Images[i]; include == nil || include(host, r) {
-			s.images = append(s.images, f.image(host, s.status.Agent.Region, r))
-		}
+	if s.status != nil {
+		s.images = slices.DeleteFunc(f.evaluate(host, s.status), func(e evaluation) bool { return include != nil && !include(host, e.report) })
 	}
 	return s
 }
 
-// progress returns the worst state of the images.
+// progress returns the worst state of the images. A host without any is not ready.
 func (s summary) progress() string {
-	worst := v1.HostReady
-	for _, image := range s.images {
-		if image.state == v1.HostFailed || worst == v1.HostReady {
-			worst = image.state
+	for _, worst := range []string{v1.HostFailed, v1.HostUpdating, v1.HostReady} {
+		if slices.ContainsFunc(s.images, func(e evaluation) bool { return e.state == worst }) {
+			return worst
 		}
 	}
-	return worst
+	return v1.HostUpdating
 }
 
 func (s summary) state() string {
@@ -199,7 +166,7 @@ func (f *Fleet) describe(s summary) v1.Host {
 	out.Hostname, out.Agent, out.Platform = agent.Hostname, agent.Version, agent.Platform
 	for _, e := range s.images {
 		r := e.report
-		image := v1.HostImage{State: e.state, Wanted: e.wanted, Revoked: e.revoked, ImageReport: v1.ImageReport{
+		image := v1.HostImage{State: e.state, Wanted: e.version, Obstacle: e.obstacle, Revoked: e.revoked, ImageReport: v1.ImageReport{
 			Follow: r.Follow, Driver: r.Driver, Current: r.Current, Target: r.Target,
 			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime, Retired: r.Retired}}
 		for _, held := range r.Versions {

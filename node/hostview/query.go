@@ -2,6 +2,7 @@ package hostview
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -14,6 +15,7 @@ import (
 const (
 	defaultLimit = 100
 	maxLimit     = 1000
+	maxPageBytes = 1 << 20 // of JSON; the host that exceeds it is the last
 )
 
 // The values of HostQuery.State that are not states.
@@ -90,7 +92,7 @@ func (q *Query) matchesState(s summary) bool {
 }
 
 // reportFilter returns whether a report is about the query's image. A report outside its host's scope never is, so that
-// a host cannot affect the rollouts of other images.
+// a host cannot affect the rollouts of other images. A host whose scope has lapsed still follows its names.
 func (f *Fleet) reportFilter(sub gallery.SubscriptionID, q *Query) func(*gallery.Host, *gallery.HostImage) bool {
 	var number, root string
 	if q.byNumber() {
@@ -102,19 +104,19 @@ func (f *Fleet) reportFilter(sub gallery.SubscriptionID, q *Query) func(*gallery
 	return func(host *gallery.Host, r *gallery.HostImage) bool {
 		n := f.name(sub, r.Follow)
 		switch {
-		case q.Image != "" && !q.About.Includes(n.gallery, n.image) || !f.reads(host, n):
+		case q.Image != "" && !q.About.Includes(n.gallery, n.image) || !names(host, n):
 			return false
 		case q.byNumber():
-			return r.Holds(number, root)
+			return f.reads(host, n) && r.Holds(number, root)
 		}
-		return q.selector == nil || strings.EqualFold(n.selector, q.selector.String())
+		return q.selector == nil || !r.Retired && strings.EqualFold(n.selector, q.selector.String())
 	}
 }
 
 // List returns a page of a subscription's hosts. With an image in the query, hosts have only the reports about it.
 // If restricted is set, they have nothing else about their machines and other galleries either.
 func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.HostList {
-	out := v1.HostList{Value: []v1.Host{}}
+	out, pageBytes := v1.HostList{Value: []v1.Host{}}, 0
 	var include func(*gallery.Host, *gallery.HostImage) bool
 	if q.Image != "" {
 		include = f.reportFilter(sub, &q)
@@ -130,12 +132,17 @@ func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.Ho
 		}
 		switch s.addTo(&out.Counts); {
 		case host.Ref.Name <= q.After || !q.matchesState(s):
-		case len(out.Value) == q.Limit:
-			out.Next = out.Value[q.Limit-1].Name
-		case restricted:
-			out.Value = append(out.Value, f.describeRestricted(s, &q))
+		case len(out.Value) == q.Limit || pageBytes >= maxPageBytes:
+			out.Next = out.Value[len(out.Value)-1].Name
 		default:
-			out.Value = append(out.Value, f.describe(s))
+			var described v1.Host
+			if restricted {
+				described = f.describeRestricted(s, &q)
+			} else {
+				described = f.describe(s)
+			}
+			encoded, _ := json.Marshal(described) // only its size matters
+			out.Value, pageBytes = append(out.Value, described), pageBytes+len(encoded)
 		}
 	}
 	return out

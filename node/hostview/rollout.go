@@ -23,7 +23,8 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 		if !known && n.imageExists && n.followed.Selector.Number == nil && (n.exists || q.selector != nil) {
 			text := f.canonical(n)
 			if rollouts[text] == nil {
-				rollouts[text] = &v1.Rollout{Follow: text, Versions: map[string]int{}, ByWanted: map[string]v1.HostCounts{}}
+				rollouts[text] = &v1.Rollout{Follow: text, Versions: map[string]int{}, ByWanted: map[string]v1.HostCounts{},
+					Regions: map[string]string{}}
 			}
 			r = rollouts[text]
 		}
@@ -42,13 +43,14 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 		if s.status == nil {
 			f.countScopes(host, newHosts)
 		}
+		s.images = slices.DeleteFunc(s.images, func(e evaluation) bool { return e.report.Retired })
 		var counted []*v1.Rollout
 		for _, e := range s.images {
 			if r := rolloutOf(e.report.Follow); r != nil && !slices.Contains(counted, r) {
 				counted = append(counted, r)
 				// A host may install one name with several drivers.
 				others := func(e evaluation) bool { return rolloutOf(e.report.Follow) != r }
-				addToRollout(r, summary{host, s.status, slices.DeleteFunc(slices.Clone(s.images), others)})
+				f.addToRollout(r, summary{host, s.status, slices.DeleteFunc(slices.Clone(s.images), others)})
 			}
 		}
 	}
@@ -91,12 +93,19 @@ func (f *Fleet) countScopes(host *gallery.Host, counts map[string]int) {
 	}
 }
 
-func addToRollout(r *v1.Rollout, s summary) {
+func (f *Fleet) addToRollout(r *v1.Rollout, s summary) {
 	s.addTo(&r.Counts)
-	if wanted := s.images[0].wanted; wanted != "" { // the same for all drivers
+	wanted, awaited := s.images[0].version, s // the same for all drivers
+	if incoming := s.images[0].incoming; incoming != "" {
+		wanted, awaited.images = incoming, nil // no host can have it yet
+	}
+	if wanted != "" {
 		counts := r.ByWanted[wanted]
-		s.addTo(&counts)
+		awaited.addTo(&counts)
 		r.ByWanted[wanted] = counts
+	}
+	if region := s.status.Agent.Region; wanted != "" && f.view.Region(region) != nil {
+		r.Regions[string(region)] = wanted
 	}
 	for i, e := range s.images {
 		current := e.report.Current

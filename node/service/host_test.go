@@ -112,7 +112,7 @@ func TestStateOfAFollowedName(t *testing.T) {
 		"failed at another":        {with(f.holding(1), "g/i/stable", "3.0.0", "disk full"), "updating 2.0.0"},
 		"failed without a target":  {with(f.holding(1), "g/i/stable", "", "no driver"), "failed 2.0.0"},
 		"rolled back from failure": {with(f.holding(2), "G/I/Stable", "3.0.0", "disk full"), "ready 2.0.0"},
-		"latest is on its way":     {with(f.holding(2), "g/i/latest", "", ""), "updating 3.0.0"},
+		"latest is on its way":     {with(f.holding(2), "g/i/latest", "", ""), "ready 2.0.0"},
 		"channel not created yet":  {with(f.holding(), "g/i/next", "", ""), "updating "},
 		"no such image":            {with(f.holding(), "g/j/stable", "", ""), "updating "},
 		"misspelled":               {with(f.holding(), "g/i/stabel", "", "no channel"), "failed "},
@@ -124,7 +124,7 @@ func TestStateOfAFollowedName(t *testing.T) {
 			t.Errorf("%s: got %+v, want %s", name, got, test.want)
 		}
 	}
-	if f.commit(reportOf(host, "nowhere", f.holding())); f.show("h").State != v1.HostUpdating {
+	if f.commit(reportOf(host, "nowhere", f.holding())); f.show("h").State != v1.HostFailed {
 		t.Errorf("in a region that does not exist: got %+v", f.show("h"))
 	}
 	f.move(3)
@@ -203,6 +203,7 @@ func TestHostListsAndRollouts(t *testing.T) {
 		{Follow: "g/i/latest", Wanted: []string{"2.0.0"}, Versions: map[string]int{"2.0.0": 1}, Counts: v1.HostCounts{Total: 2, New: 1, Ready: 1}},
 		{Follow: "g/i/stable", Wanted: []string{"2.0.0"}, Versions: map[string]int{"1.0.0": 2, "2.0.0": 2},
 			Counts: v1.HostCounts{Total: 5, New: 1, Ready: 1, Failed: 1, Updating: 1, Offline: 1, OfflineReady: 1}}}
+	want[0].Regions, want[1].Regions = map[string]string{"south": "2.0.0"}, map[string]string{"north": "2.0.0", "south": "2.0.0"}
 	want[0].ByWanted = map[string]v1.HostCounts{"2.0.0": {Total: 1, Ready: 1}}
 	want[1].ByWanted = map[string]v1.HostCounts{"2.0.0": {Total: 4, Ready: 1, Failed: 1, Updating: 1, Offline: 1, OfflineReady: 1}}
 	if err != nil || !reflect.DeepEqual(got, want) {

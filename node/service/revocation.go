@@ -2,9 +2,12 @@ package service
 
 import (
 	"context"
+	"slices"
 
 	"loggia/api/resource"
+	"loggia/api/v1"
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/hostview"
 )
@@ -42,6 +45,29 @@ func (s *Galleries) RemovalImpact(_ context.Context, ref gallery.VersionRef) ([]
 	v := s.o.State()
 	_, err := found(v.Version(ref), "get version", ref.String())
 	return v.LostAliases(ref, nil), err
+}
+
+// Fallbacks lists what the aliases of a version would resolve to if it were revoked.
+func (s *Galleries) Fallbacks(_ context.Context, ref gallery.VersionRef) (out []v1.Fallback, _ error) {
+	v := s.o.State()
+	row := v.Version(ref)
+	if row == nil {
+		return nil, notFound("get version", ref.String())
+	}
+	for _, alias := range v.Aliases(ref.ImageRef, state.Owner)(row) {
+		for _, region := range alias.Regions {
+			next := v1.Fallback{Alias: alias.Selector.String(), Version: versionNumber(state.Fallback(v, row, alias.Selector, region))}
+			if next.Version == "" {
+				continue
+			}
+			at := slices.IndexFunc(out, func(f v1.Fallback) bool { return f.Alias == next.Alias && f.Version == next.Version })
+			if at < 0 {
+				at, out = len(out), append(out, next)
+			}
+			out[at].Regions = append(out[at].Regions, string(region))
+		}
+	}
+	return out, nil
 }
 
 // checkDiskNotRevoked refuses a disk that the caller can read only as part of a revoked version or its export.

@@ -48,11 +48,16 @@ func RegionsWithoutLatest(v *state.View, image gallery.ImageRef) (regions []stri
 	return regions
 }
 
-func latestProblem(v *state.View, image gallery.ImageRef, regions []string) v1.Problem {
-	scope := ""
-	if image.Subscription != v.Cluster().Subscription {
-		scope = " --subscription " + string(image.Subscription)
+// subscriptionFlag returns what a suggested command needs to select a subscription.
+func subscriptionFlag(v *state.View, sub gallery.SubscriptionID) string {
+	if sub == v.Cluster().Subscription {
+		return ""
 	}
+	return " --subscription " + string(sub)
+}
+
+func latestProblem(v *state.View, image gallery.ImageRef, regions []string) v1.Problem {
+	scope := subscriptionFlag(v, image.Subscription)
 	return v1.Problem{Severity: v1.SeverityWarning, Check: "latest", Subject: image.String(),
 		Detail: "no latest version in " + strings.Join(regions, ", ") + ": every version there is excluded or revoked",
 		Advice: fmt.Sprintf("Publish a version, or include one again. To list them, run: loggia version list %s%s", image, scope)}

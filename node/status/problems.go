@@ -20,6 +20,7 @@ var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	MirrorProblems,
 	latestProblems,
 	feedProblems,
+	hostProblems,
 }
 
 // Problems lists the conditions in a cluster state that need an operator, failures first.

@@ -8,6 +8,7 @@ import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { detail, notice, prose, table, time } from '../lib/widgets.js';
 import { canRollBack, regionsByVersion } from './channels.js';
+import { failingHostsNotice } from './holders.js';
 
 /** @param {{gallery: string, image: string, name: string}} channel */
 const channelPath = ({ gallery, image, name }) => `${resourcePath(gallery, image)}/channels/${encodeURIComponent(name)}`;
@@ -42,6 +43,7 @@ export async function promote(gallery, image, version, name) {
     preview: async (values) => [
       channels.length > 0 && !find(values.name) && notice('warn', `${values.name} is a new channel`,
         `Hosts that use ${nameList(channels.map((channel) => channel.name))} keep their version.`),
+      await failingHostsNotice({ gallery, image, name: values.version }),
       movePreview(find(values.name), await v1(resourcePath(gallery, image, values.version)), pickedNames(regions, values)),
     ],
     // The conditions keep a concurrent move or rollback from being overwritten.

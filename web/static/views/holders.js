@@ -2,8 +2,8 @@
 import { v1 } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { count, number } from '../lib/format.js';
-import { resourcePath } from '../lib/route.js';
-import { notice } from '../lib/widgets.js';
+import { href, resourcePath } from '../lib/route.js';
+import { link, notice } from '../lib/widgets.js';
 
 export const KEPT_ON_HOSTS = 'Deletion does not withdraw a version from hosts. Revocation does.';
 
@@ -31,4 +31,11 @@ export async function selectionHoldersNotice({ gallery, name }, versions) {
     if (found?.hosts) lines.push(h('div', {}, `${holdText(found, version)}. ${useText(found)}`));
   }
   return lines.length > 0 && notice('warn', 'Some are on hosts', lines, KEPT_ON_HOSTS);
+}
+
+/** Not everyone who sees a version may count its hosts. @param {{gallery: string, image: string, name: string}} version */
+export async function failingHostsNotice({ gallery, image, name }) {
+  const { failed = 0 } = await holders(gallery, image, name).catch(() => ({ failed: 0 }));
+  return failed > 0 && notice('bad', `${name} fails on ${count(failed, 'host')}`,
+    link(href('/hosts', { image: `${gallery}/${image}`, state: 'failed' }), 'Show the failed hosts'));
 }

@@ -52,12 +52,13 @@ export default async function hostView(name) {
 }
 
 /** @param {HostImage} report */
-function imageRow({ follow, driver, state, wanted, current, versions = [], revoked = [], error, lastError, errorTime }) {
+function imageRow({ follow, driver, state, wanted, obstacle, current, versions = [], revoked = [], error, lastError, errorTime }) {
   const [gallery, image = ''] = follow.split('/');
   const held = versions.toSorted((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }));
   return [
     [prose(link(href(resourcePath(gallery, image)), displayPath(follow.split('/')))), detail(`Driver: ${driver}`)],
-    [stateView(state), wanted !== current && detail(wanted ? `Wants ${wanted}` : 'No version to install')],
+    [stateView(state), wanted !== current && detail(wanted ? `Wants ${wanted}` : 'No version to install'),
+      obstacle && prose(obstacle)],
     held.length
       ? held.map(({ version, withdrawn }) => h('div.prose.wrap', {}, link(href(resourcePath(gallery, image, version)), version),
         version === current && badge('ok', 'current'), revoked.includes(version) && badge('bad', 'revoked'),

@@ -95,7 +95,7 @@ function summary(counts) {
     tiles(
       ['Ready', total('ready'), 'Have the release'],
       ['Updating', total('updating'), 'Do not have it yet'],
-      ['Failed', total('failed'), 'Could not install it'],
+      ['Failed', total('failed'), 'Cannot get or install it'],
       ['Offline', total('offline'), offline ? `${number(offlineReady)} with the release` : 'No recent contact'],
       ['New', total('new'), 'No contact yet']),
     h('div.stack', {},
@@ -110,7 +110,7 @@ function hostRow(host) {
   const urgency = (/** @type {HostImage} */ { follow, state, revoked }) =>
     4 * Number(`${follow}/`.startsWith(`${param('image').replace(/\/[\d.]+$/, '')}/`)) + 2 * Number(state === 'failed') + Number(Boolean(revoked));
   const images = (host.images ?? []).toSorted((a, b) => urgency(b) - urgency(a));
-  const error = images.find((image) => image.error)?.error ?? '';
+  const error = images.map((image) => image.obstacle ?? image.error).find(Boolean) ?? '';
   return [
     [prose(host.etag ? link(href(`/hosts/${encodeURIComponent(host.name)}`), host.name) : host.name),
       labels.length > 0 && h('div.prose', {}, labels.slice(0, MAX_ROW_LABELS), labels.length > MAX_ROW_LABELS &&

@@ -21,7 +21,8 @@ export default async function overview() {
   /** @type {[Attention, Page<ReleasedImage>, import('./cluster.js').Cluster | undefined]} */
   const [attention, releases, cluster] = await Promise.all([list('attention'), list('releases', { page: param('qPage') }), loadCluster()]);
   const linkedMirrors = attention.failingMirrors.rows.map(({ names }) => names.join('/'));
-  const notLinked = (/** @type {Problem} */ { check, subject }) => check !== 'latest' && !(check === 'mirror' && linkedMirrors.includes(subject));
+  const notLinked = (/** @type {Problem} */ { check, subject }) =>
+    !['latest', 'hosts'].includes(check) && !(check === 'mirror' && linkedMirrors.includes(subject));
   return {
     title: 'Overview',
     refreshSeconds: refreshSecondsFor(attention.transfers.rows.flatMap((version) => version.cells)),

@@ -79,9 +79,14 @@ function editVersion(version) {
   });
 }
 
+/** @param {{alias: string, version: string, regions: string[]}[]} all */
+const fallbackNotice = (all) => all.length > 0 &&
+  notice('info', all.map(({ alias, version, regions }) => `${alias} falls back to ${version} in ${regions.join(', ')}.`).join(' '));
+
 /** @param {Version} version */
 async function revoke(version) {
-  const [lost, held] = await Promise.all([
+  const [fallbacks, lost, held] = await Promise.all([
+    v1List(`${versionPath(version)}/fallbacks`).then(fallbackNotice),
     v1List(`${versionPath(version)}/impact`).then(warnings),
     holdersNotice(version, 'Each agent withdraws it at its next contact. Running VMs are not stopped.').catch(errorNotice),
   ]);
@@ -90,7 +95,7 @@ async function revoke(version) {
     text: 'All new downloads are refused, and latest and channels move back. The data is kept, and you can undo this.',
     verb: 'Revoke',
     danger: true,
-    fields: [lost, held, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
+    fields: [fallbacks, lost, held, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
     command: ({ reason }) => cli('version', 'revoke', versionName(version), `--reason=${reason || 'TEXT'}`),
     run: async (body) => {
       /** @type {{unconfirmedRegions?: string[]}} */

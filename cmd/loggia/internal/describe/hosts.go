@@ -1,10 +1,14 @@
 package describe
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"strings"
 
+	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/output"
 )
 
 // HostCounts summarizes hosts in one line, such as "5 hosts: 3 ready, 1 failed, 1 offline".
@@ -32,4 +36,17 @@ func hostStates(c v1.HostCounts) string {
 		}
 	}
 	return strings.Join(parts, ", ")
+}
+
+// HostFailure says why a host has failed on a name.
+func HostFailure(i v1.HostImage) string {
+	return cmp.Or(i.Obstacle, i.Error, "it has not withdrawn a revoked version that it holds under another name")
+}
+
+// WarnOfFailingHosts says so if hosts fail on a version. It ignores errors, since the caller may not be allowed to count them.
+func WarnOfFailingHosts(ctx context.Context, ui *output.Printer, cl *client.Client, galleryName, image, version string) {
+	if holders, _ := cl.VersionHolders(ctx, galleryName, image, version); holders.Failed > 0 {
+		ui.Warnf("%s/%s/%s fails on %d of its hosts; see loggia host list %[1]s/%[2]s --state failed",
+			galleryName, image, version, holders.Failed)
+	}
 }

@@ -103,6 +103,7 @@ func ShowVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n [
 	if !ui.PrintsTables() {
 		return ui.Print(v, output.Table{})
 	}
+	defer WarnOfFailingHosts(ctx, ui, cl, n[0], n[1], v.Name)
 	t := versionDetails(v)
 	t.Detail("Signatures", signatureLines(ctx, cl, n[0], n[1], v.Name)...)
 	if lines := bootHintLines(ctx, cl, n[0], n[1], v.Name); len(lines) > 0 {

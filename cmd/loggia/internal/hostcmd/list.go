@@ -21,6 +21,7 @@ import (
 
 const (
 	pageSize      = 1000
+	listWidth     = 100
 	maxErrorWidth = 100 // in the list; host show has the whole text
 )
 
@@ -86,7 +87,7 @@ func table(hosts []v1.Host, image string) output.Table {
 				display.Ago(h.LastContact, now), note(h, i))
 		}
 	}
-	return t.Wrapped(output.TableWidth)
+	return t.Wrapped(listWidth)
 }
 
 func otherVersions(i v1.HostImage) (versions []string) {
@@ -110,8 +111,10 @@ func note(h v1.Host, i v1.HostImage) string {
 	if h.Duplicate {
 		notes = append(notes, "several agents use its credential")
 	}
-	if i.Error != "" {
-		notes = append(notes, output.Clip(i.Error, maxErrorWidth))
+	if i.State == v1.HostFailed || i.Error != "" {
+		notes = append(notes, output.Clip(describe.HostFailure(i), maxErrorWidth))
+	} else if i.State == v1.HostUpdating && i.Wanted == "" && !i.Retired {
+		notes = append(notes, "nothing is released for it")
 	} else if i.Wanted != "" && i.Wanted != i.Current {
 		notes = append(notes, "needs "+i.Wanted)
 	}
@@ -155,6 +158,7 @@ func details(h v1.Host) (t output.Table) {
 		if i.Wanted != i.Current {
 			t.Detail("  Wanted", cmp.Or(i.Wanted, "none"))
 		}
+		t.Detail("  Obstacle", i.Obstacle)
 		t.Detail("  Also holds", strings.Join(otherVersions(i), ", "))
 		t.Detail("  Revoked", strings.Join(i.Revoked, ", "))
 		if i.Error != "" {

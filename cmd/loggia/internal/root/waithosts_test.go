@@ -27,39 +27,56 @@ func TestWaitForHosts(t *testing.T) {
 		}
 		return r
 	}
+	in := func(r v1.Rollout, regions map[string]string) v1.Rollout {
+		r.Regions = regions
+		return r
+	}
+	twoRegions := map[string]string{"east": "1.0.0", "west": "2.0.0"}
+	latest, stranded := in(staged("1.0.0", 1, counts{Ready: 1}), twoRegions), at("2.0.0", counts{Ready: 1})
+	latest.Follow, stranded.Counts = "g/i/latest", counts{Total: 2, Ready: 1, Failed: 1}
 	for name, test := range map[string]struct {
 		flags string
 		polls []v1.Rollout // the last one repeats
 		code  int
 		want  string
 	}{
-		"converges":       {"-o json", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 2})}, exit.OK, `"ready": 2`},
-		"enough":          {"--percent 95", []v1.Rollout{at("2.0.0", counts{Ready: 19, Updating: 1})}, exit.OK, ""},
-		"not enough":      {"--percent 95 --timeout 300ms", []v1.Rollout{at("2.0.0", counts{Ready: 18, Updating: 1})}, exit.SomeFailed, "timed out"},
-		"fails":           {"--percent 50", []v1.Rollout{at("2.0.0", counts{Ready: 9, Failed: 1})}, exit.SomeFailed, `h1: disk full\x1b`},
-		"may fail":        {"--percent 90 --max-failed 1", []v1.Rollout{at("2.0.0", counts{Ready: 9, Failed: 1})}, exit.OK, ""},
-		"offline before":  {"", []v1.Rollout{at("2.0.0", counts{Ready: 1, Offline: 3, New: 1})}, exit.OK, ""},
-		"all offline":     {"--timeout 300ms", []v1.Rollout{at("2.0.0", counts{Offline: 3})}, exit.SomeFailed, "timed out"},
-		"offline, done":   {"", []v1.Rollout{at("2.0.0", counts{Offline: 3, OfflineReady: 3})}, exit.OK, ""},
-		"goes offline":    {"--timeout 1500ms", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 1, Offline: 1})}, exit.SomeFailed, "timed out"},
-		"rolled back":     {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("1.0.0", counts{Ready: 2})}, exit.SomeFailed, "left version 2.0.0"},
-		"staged":          {"--percent 90 --timeout 300ms", []v1.Rollout{staged("1.0.0", 99, counts{Updating: 1})}, exit.SomeFailed, "timed out"},
-		"staged, done":    {"", []v1.Rollout{staged("1.0.0", 99, counts{Ready: 1})}, exit.OK, ""},
-		"first region":    {"--percent 90 --timeout 300ms", []v1.Rollout{staged("", 99, counts{Updating: 1})}, exit.SomeFailed, "timed out"},
-		"region reverts":  {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), staged("1.0.0", 1, counts{Ready: 1})}, exit.SomeFailed, "left version 2.0.0"},
-		"host deleted":    {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 1})}, exit.OK, ""},
-		"no host":         {"--label ring=canry", []v1.Rollout{{Follow: "g/i/testing"}}, exit.NotFound, "ring=canry"},
-		"only new hosts":  {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, New: 1}}}, exit.NotFound, "has made contact"},
-		"no version":      {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, Ready: 1}}}, exit.NotFound, "no version"},
-		"empty label":     {"--label=", nil, exit.Usage, "--label is empty"},
-		"percent too big": {"--percent 101", nil, exit.Usage, "at most 100"},
+		"converges":      {"-o json", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 2})}, exit.OK, `"ready": 2`},
+		"enough":         {"--percent 95", []v1.Rollout{at("2.0.0", counts{Ready: 19, Updating: 1})}, exit.OK, ""},
+		"not enough":     {"--percent 95 --timeout 300ms", []v1.Rollout{at("2.0.0", counts{Ready: 18, Updating: 1})}, exit.SomeFailed, "timed out"},
+		"fails":          {"--percent 50", []v1.Rollout{at("2.0.0", counts{Ready: 9, Failed: 1})}, exit.SomeFailed, `h1: disk full\x1b`},
+		"may fail":       {"--percent 90 --max-failed 1", []v1.Rollout{at("2.0.0", counts{Ready: 9, Failed: 1})}, exit.OK, ""},
+		"offline before": {"", []v1.Rollout{at("2.0.0", counts{Ready: 1, Offline: 3, New: 1})}, exit.OK, ""},
+		"all offline":    {"--timeout 300ms", []v1.Rollout{at("2.0.0", counts{Offline: 3})}, exit.SomeFailed, "timed out"},
+		"offline, done":  {"", []v1.Rollout{at("2.0.0", counts{Offline: 3, OfflineReady: 3})}, exit.OK, ""},
+		"goes offline":   {"--timeout 1500ms", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 1, Offline: 1})}, exit.SomeFailed, "timed out"},
+		"rolled back":    {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("1.0.0", counts{Ready: 2})}, exit.SomeFailed, "left version 2.0.0"},
+		"staged":         {"--percent 90 --timeout 300ms", []v1.Rollout{staged("1.0.0", 99, counts{Updating: 1})}, exit.SomeFailed, "timed out"},
+		"staged, done":   {"", []v1.Rollout{staged("1.0.0", 99, counts{Ready: 1})}, exit.OK, ""},
+		"first region":   {"--percent 90 --timeout 300ms", []v1.Rollout{staged("", 99, counts{Updating: 1})}, exit.SomeFailed, "timed out"},
+		"region reverts": {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), staged("1.0.0", 1, counts{Ready: 1})}, exit.SomeFailed, "left version 2.0.0"},
+		"host deleted":   {"", []v1.Rollout{at("2.0.0", counts{Updating: 2}), at("2.0.0", counts{Ready: 1})}, exit.OK, ""},
+		"last of a region deleted": {"", []v1.Rollout{in(staged("1.0.0", 1, counts{Updating: 1}), twoRegions),
+			in(at("2.0.0", counts{Ready: 1}), map[string]string{"west": "2.0.0"})}, exit.OK, ""},
+		"region moves": {"", []v1.Rollout{in(staged("1.0.0", 1, counts{Updating: 1}), twoRegions),
+			in(at("1.0.0", counts{Ready: 2}), map[string]string{"east": "1.0.0", "west": "1.0.0"})}, exit.SomeFailed, "left version 2.0.0"},
+		"failure is cured":  {"", []v1.Rollout{at("2.0.0", counts{Failed: 1}), at("2.0.0", counts{Ready: 1})}, exit.OK, ""},
+		"stranded":          {"--max-failed 1 --timeout 300ms", []v1.Rollout{stranded}, exit.SomeFailed, "timed out"},
+		"expected version":  {"--version 2.0.0", []v1.Rollout{in(staged("1.0.0", 1, counts{Ready: 1}), twoRegions)}, exit.OK, ""},
+		"other version":     {"--version 3.0.0", []v1.Rollout{at("2.0.0", counts{Ready: 1})}, exit.SomeFailed, "not 3.0.0"},
+		"latest differs":    {"--version 2.0.0", []v1.Rollout{latest}, exit.SomeFailed, "1.0.0 in east"},
+		"version is a name": {"--version stable", nil, exit.Usage, "must be a number"},
+		"no host":           {"--label ring=canry", []v1.Rollout{{Follow: "g/i/testing"}}, exit.NotFound, "ring=canry"},
+		"only new hosts":    {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, New: 1}}}, exit.NotFound, "has made contact"},
+		"no version":        {"", []v1.Rollout{{Follow: "g/i/stable", Counts: counts{Total: 1, Ready: 1}}}, exit.NotFound, "no version"},
+		"empty label":       {"--label=", nil, exit.Usage, "--label is empty"},
+		"percent too big":   {"--percent 101", nil, exit.Usage, "at most 100"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var polled atomic.Int32
 			url, ca := serveTLS(t, func(w http.ResponseWriter, r *http.Request) {
 				var body any = v1.HostList{Value: []v1.Host{{Name: "h1",
-					Images: []v1.HostImage{{ImageReport: v1.ImageReport{Follow: "g/i/stable", Error: "disk full\x1b"}}}}}}
+					Images: []v1.HostImage{{State: v1.HostFailed, ImageReport: v1.ImageReport{Follow: "g/i/stable", Error: "disk full\x1b"}}}}}}
 				if r.URL.Path == "/v1/rollouts" {
 					if r.URL.Query().Get("consistency") != "strong" {
 						t.Error("a stale node could pass the gate")
@@ -68,7 +85,11 @@ func TestWaitForHosts(t *testing.T) {
 				}
 				_ = json.NewEncoder(w).Encode(body)
 			})
-			expectRun(t, "wait g/i/stable --hosts --token t --address "+url+" --cacert "+ca+" "+test.flags, test.code, test.want)
+			follow := "g/i/stable"
+			if name == "latest differs" {
+				follow = latest.Follow
+			}
+			expectRun(t, "wait "+follow+" --hosts --token t --address "+url+" --cacert "+ca+" "+test.flags, test.code, test.want)
 		})
 	}
 }

@@ -51,7 +51,9 @@ func Status(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			warnIfStale(env.UI, s.StateAge)
+			if warnIfStale(env.UI, s.StateAge); s.StateAge == 0 {
+				defer describe.WarnOfFailingHosts(cmd.Context(), env.UI, cl, n[0], n[1], s.Name)
+			}
 			if wide || !env.UI.PrintsTables() {
 				warnIfWithheld(env.UI, s)
 				return env.UI.Print(s, replicaTable(s))

@@ -95,10 +95,11 @@ func Wait(env *cli.Env) *cobra.Command {
 The exit code is 6 if a region has failed and all others are done. Failed regions keep retrying, and
 --through-failures waits for them. Interrupting the wait does not stop replication.
 
-With --hosts, wait for the hosts that follow a channel. The exit code is 6 as soon as a host fails or the channel
-moves again, and 3 if no host matches. Hosts that are offline when the wait begins are left out, unless they have the
-version or return. If the regions have different versions, --percent applies to each version.`,
-		Example: "  loggia wait prod/debian/stable --hosts --label ring=canary --timeout 1h"}
+With --hosts, wait until the hosts that follow a channel have its version and no revoked one. The exit code is 6 if a
+host fails or cannot get the version in its region, if the channel moves again, or if its version is not --version.
+It is 3 if no host matches. Hosts that are offline when the wait begins are left out, unless they have the version or
+return. If the regions have different versions, --percent applies to each version.`,
+		Example: "  loggia wait prod/debian/stable --hosts --version 1.2.0 --label ring=canary --timeout 1h"}
 	f := cmd.Flags()
 	f.StringVar(&target, "for", "all", "local (the home region), a number of regions, or all")
 	f.DurationVar(&timeout, "timeout", 0, "give up after this long (exit 6)")

@@ -1,6 +1,7 @@
 package statuscmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,6 +29,9 @@ const (
 	hostPollTimeout  = 30 * time.Second
 	maxHostOutage    = time.Minute
 	maxListedHosts   = 5
+	// failurePolls is the number of consecutive polls that must show too many failures. The first may precede the agents'
+	// reaction to a change that has cured them.
+	failurePolls = 3
 )
 
 // hostGoal holds the flags of wait --hosts.
@@ -35,11 +39,13 @@ type hostGoal struct {
 	enabled   bool
 	percent   float64
 	maxFailed int
+	version   string
 }
 
 func (g *hostGoal) addFlags(cmd *cobra.Command) {
 	f := cmd.Flags()
 	f.BoolVar(&g.enabled, "hosts", false, "wait until the hosts that follow a channel, or latest, have installed its version")
+	f.StringVar(&g.version, "version", "", "with --hosts: fail unless this is the version that was released for them")
 	f.StringSlice("label", nil, "with --hosts: only hosts with this KEY=VALUE")
 	f.Float64Var(&g.percent, "percent", 100, "with --hosts: the share of the hosts that is enough")
 	f.IntVar(&g.maxFailed, "max-failed", 0, "with --hosts: fail only if more hosts than this have failed")
@@ -48,8 +54,8 @@ func (g *hostGoal) addFlags(cmd *cobra.Command) {
 func (g hostGoal) check(cmd *cobra.Command, name string) error {
 	given := cmd.Flags().Changed
 	switch {
-	case !g.enabled && slices.ContainsFunc([]string{"label", "percent", "max-failed"}, given):
-		return clierr.Usagef("--label, --percent and --max-failed need --hosts")
+	case !g.enabled && slices.ContainsFunc([]string{"label", "percent", "max-failed", "version"}, given):
+		return clierr.Usagef("--label, --percent, --max-failed and --version need --hosts")
 	case !g.enabled:
 	case given("for"):
 		return clierr.Usagef("--for counts regions; with --hosts, use --percent")
@@ -59,16 +65,36 @@ func (g hostGoal) check(cmd *cobra.Command, name string) error {
 		return clierr.Usagef("--hosts: the version must be a channel or latest, not %q; loggia host list shows who holds a version", name)
 	case !(g.percent > 0 && g.percent <= 100):
 		return clierr.Usagef("--percent %v: must be above 0 and at most 100", g.percent)
+	case given("version") && input.InvalidVersion(g.version):
+		return clierr.Usagef("--version %.80q: must be a number such as 1.2.0", g.version)
 	case g.maxFailed < 0:
 		return clierr.Usagef("--max-failed %d: must not be negative", g.maxFailed)
 	}
 	return nil
 }
 
+// checkVersion fails unless --version is released for the hosts. Regions that a staged move of a channel has left out
+// may keep another version, and are returned.
+func (g hostGoal) checkVersion(r v1.Rollout) (others []string, err error) {
+	if g.version == "" {
+		return nil, nil
+	}
+	for _, region := range slices.Sorted(maps.Keys(r.Regions)) {
+		if version := r.Regions[region]; version != g.version {
+			others = append(others, version+" in "+region)
+		}
+	}
+	if !slices.Contains(r.Wanted, g.version) || len(r.Wanted) > 1 && strings.HasSuffix(r.Follow, "/latest") {
+		return nil, someFailed(fmt.Sprintf("%s is %s for these hosts, not %s; release that version in their regions",
+			r.Follow, cmp.Or(output.Abridge(others, maxListedHosts), strings.Join(r.Wanted, ", ")), g.version))
+	}
+	return others, nil
+}
+
 // hostTally judges the successive counts of one wait.
 type hostTally struct {
 	percent  float64
-	previous map[string]v1.HostCounts // by wanted version
+	previous v1.Rollout
 	// absent counts the hosts that are left out, by wanted version: those that lack it and have been offline since the wait
 	// began. A host that goes offline later still counts, since the update may be the cause.
 	absent map[string]int
@@ -76,9 +102,15 @@ type hostTally struct {
 
 // leftVersion returns a version that the channel has left in a region since the previous counts, or "".
 func (t *hostTally) leftVersion(r v1.Rollout) string {
-	gained := slices.ContainsFunc(r.Wanted, func(v string) bool { return r.ByWanted[v].Total > t.previous[v].Total })
-	for _, version := range slices.Sorted(maps.Keys(t.previous)) {
-		if now := r.ByWanted[version].Total; now == 0 || now < t.previous[version].Total && gained {
+	for _, region := range slices.Sorted(maps.Keys(t.previous.Regions)) {
+		if was, now := t.previous.Regions[region], r.Regions[region]; now != "" && now != was {
+			return was
+		}
+	}
+	// Nodes of release 0.4.0 do not name the regions. A move then shows as hosts that have gone over to another version.
+	gained := slices.ContainsFunc(r.Wanted, func(v string) bool { return r.ByWanted[v].Total > t.previous.ByWanted[v].Total })
+	for _, version := range t.previous.Wanted {
+		if r.Regions == nil && gained && r.ByWanted[version].Total < t.previous.ByWanted[version].Total {
 			return version
 		}
 	}
@@ -86,19 +118,24 @@ func (t *hostTally) leftVersion(r v1.Rollout) string {
 }
 
 // add reports whether the goal is met, and how many hosts that leaves out. The goal applies to each wanted version, so
-// that the regions that keep their version cannot outnumber those that get a new one.
+// that the regions that keep their version cannot outnumber those that get a new one. Hosts that fail for want of any
+// version count against each.
 func (t *hostTally) add(r v1.Rollout) (met bool, leftOut int) {
-	met, leftOut = len(r.ByWanted) > 0, r.Counts.Total
+	stranded := r.Counts.Failed
+	for _, c := range r.ByWanted {
+		stranded -= c.Failed
+	}
+	met, leftOut = len(r.ByWanted) > 0, r.Counts.Total-stranded
 	for version, c := range r.ByWanted {
 		lacking := c.Offline - c.OfflineReady
 		if absent, known := t.absent[version]; !known || lacking < absent {
 			t.absent[version] = lacking
 		}
 		awaited := c.Total - t.absent[version]
-		need := int(math.Ceil(float64(awaited)*t.percent/100 - 1e-9))
+		need := int(math.Ceil(float64(awaited+stranded)*t.percent/100 - 1e-9))
 		met, leftOut = met && c.Ready+c.OfflineReady >= max(need, 1), leftOut-awaited
 	}
-	t.previous = r.ByWanted
+	t.previous = r
 	return met, leftOut
 }
 
@@ -106,26 +143,40 @@ func (t *hostTally) add(r v1.Rollout) (met bool, leftOut int) {
 func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, query v1.HostQuery, g hostGoal) error {
 	tally := hostTally{percent: g.percent, absent: map[string]int{}}
 	var shown string
-	for heard := time.Now(); ; {
+	var failures error // what the last polls have shown
+	for heard, failingPolls := time.Now(), 0; ; {
 		rollout, err := pollRollout(ctx, cl, query)
 		if err == nil {
 			heard = time.Now()
-			if line := fmt.Sprintf("%s is %s; %s", query.Image, strings.Join(rollout.Wanted, ", "), describe.HostCounts(rollout.Counts)); line != shown {
+			line := fmt.Sprintf("%s is %s; %s", query.Image, strings.Join(rollout.Wanted, ", "), describe.HostCounts(rollout.Counts))
+			if line != shown {
 				shown = line
 				ui.Notef("%s", line)
 			}
 			if version := tally.leftVersion(rollout); version != "" {
 				return someFailed(fmt.Sprintf("%s left version %s during the wait; see loggia activity", query.Image, version))
 			}
-			if rollout.Counts.Failed > g.maxFailed {
-				return hostFailures(ctx, cl, query, rollout.Counts.Failed)
+			others, err := g.checkVersion(rollout)
+			if err != nil {
+				return err
 			}
-			if met, leftOut := tally.add(rollout); met {
+			switch met, leftOut := tally.add(rollout); {
+			case rollout.Counts.Failed > g.maxFailed:
+				failures = hostFailures(ctx, cl, query, rollout.Counts.Failed)
+				if failingPolls++; failingPolls == failurePolls {
+					return failures
+				}
+			case met:
+				if len(others) > 0 {
+					ui.Warnf("%s is staged by region, and stays at %s", query.Image, output.Abridge(others, maxListedHosts))
+				}
 				if leftOut > 0 {
-					ui.Warnf("not waited for: %d of the hosts, which are offline, new or in a region without a version; "+
+					ui.Warnf("not waited for: %d of the hosts, which are offline, new or in a region without a release; "+
 						"see loggia host list %s", leftOut, query.Image)
 				}
 				return ui.Print(rollout, output.Table{})
+			default:
+				failures, failingPolls = nil, 0
 			}
 		} else if retryable(err) && time.Since(heard) < maxHostOutage {
 			cl.Next()
@@ -133,6 +184,9 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 		}
 		if err == nil {
 			err = backoff.Sleep(ctx, hostPollInterval)
+		}
+		if failures != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			return failures
 		}
 		if err != nil {
 			return exit.StoppedWaiting(ctx, err, "the rollout continues (see loggia host list "+query.Image+")")
@@ -172,13 +226,13 @@ func pollRollout(ctx context.Context, cl *client.Client, query v1.HostQuery) (v1
 
 // hostFailures names the first hosts that have failed, with their errors.
 func hostFailures(ctx context.Context, cl *client.Client, query v1.HostQuery, failed int) error {
-	text := fmt.Sprintf("%d of the hosts failed and will retry; see loggia host list %s --state failed", failed, query.Image)
+	text := fmt.Sprintf("%d of the hosts failed; see loggia host list %s --state failed", failed, query.Image)
 	query.State, query.Limit = v1.HostFailed, maxListedHosts
 	hosts, _ := cl.Hosts(ctx, query) // the count is enough
 	for _, host := range hosts.Value {
 		for _, image := range host.Images {
-			if strings.EqualFold(image.Follow, query.Image) && image.Error != "" {
-				text += "\n" + host.Name + ": " + output.Clip(image.Error, v1.MaxReportError)
+			if image.State == v1.HostFailed {
+				text += "\n" + host.Name + ": " + output.Clip(describe.HostFailure(image), v1.MaxReportError)
 			}
 		}
 	}

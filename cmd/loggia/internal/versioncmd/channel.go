@@ -11,6 +11,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
+	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/clierr"
@@ -83,6 +84,9 @@ Without VERSION, only --require-key is changed.`,
 		}
 		if listErr == nil { // the caller may be allowed only to move channels
 			reportNewChannel(env.UI, channel, existing)
+		}
+		if request.Version != "" {
+			defer describe.WarnOfFailingHosts(cmd.Context(), env.UI, cl, n[0], n[1], request.Version)
 		}
 		return env.UI.Print(channel, channelTable(channel))
 	})

@@ -16,7 +16,7 @@ import (
 	"loggia/gallery"
 )
 
-const dryRunRemovalHelp = "list the regions that would be left without latest or a channel, count the hosts that hold it, and change nothing"
+const dryRunRemovalHelp = "show what latest and channels would fall back to, count the hosts that hold it, and change nothing"
 
 // dryRunRemoval previews a deletion. Like the deletion, it fails for a version that is on a channel.
 func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, names [][]string) error {
@@ -41,6 +41,12 @@ func printRemovalImpact(ui *output.Printer, cmd *cobra.Command, cl *client.Clien
 		return err
 	}
 	fmt.Fprintln(ui.Err, output.DryRunNotice)
+	if n := names[0]; len(names) == 1 { // otherwise a fallback may be removed too
+		fallbacks, _ := cl.Fallbacks(cmd.Context(), n[0], n[1], n[2]) // older nodes lack the route
+		for _, f := range fallbacks.Value {
+			ui.Notef("%s would fall back to %s in %s", f.Alias, f.Version, strings.Join(f.Regions, ", "))
+		}
+	}
 	output.PrintWarnings(ui.Err, slices.Concat(impact, holderWarnings(cmd.Context(), cl, names)))
 	return ui.Print(impact, output.Table{})
 }

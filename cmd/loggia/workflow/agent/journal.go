@@ -44,6 +44,8 @@ type entry struct {
 	StagingDir string         `json:"stagingDir"`
 	Downloads  []diskFile     `json:"downloads,omitempty"` // complete ones, oldest first
 
+	Refused bool `json:"refused,omitempty"` // Error is from a pass whose lookup failed
+
 	// As in v1.ImageReport.
 	Target    string    `json:"target,omitempty"`
 	Error     string    `json:"error,omitempty"`

@@ -214,14 +214,15 @@ func isNetworkError(err error) bool {
 		errors.Is(err, gallery.ErrUnauthenticated) || errors.Is(err, client.ErrRejected)
 }
 
-// setTarget reports the version that the worker is about to install. An error about another version no longer applies.
+// setTarget reports the version that the worker is about to install. An error about another version no longer applies,
+// and neither does that of an earlier lookup, such as for a missing signature.
 func (w *worker) setTarget(g goal) {
 	if len(w.objects(func(h held) bool { return h.current && h.Complete && w.satisfies(h, g) })) > 0 {
 		return
 	}
 	w.agent.update(func() {
-		if w.entry.Target != g.version.Name {
-			w.entry.Target, w.entry.Error = g.version.Name, ""
+		if w.entry.Target != g.version.Name || w.entry.Refused {
+			w.entry.Target, w.entry.Error, w.entry.Refused = g.version.Name, "", false
 		}
 	})
 }
@@ -247,7 +248,7 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 			}
 			e.LastError = text
 		}
-		e.Error = errorText(failure)
+		e.Error, e.Refused = errorText(failure), failure != nil && g.err != nil
 		switch {
 		case g.unknown():
 		case g.err == nil && updateErr == nil:

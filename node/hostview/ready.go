@@ -1,0 +1,104 @@
+package hostview
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// signatureRetry is the time that an agent has to act on a new signature, before its unchanged error counts again.
+const signatureRetry = time.Minute
+
+// evaluation is what the cluster knows about a host's report on one name.
+type evaluation struct {
+	report *gallery.HostImage
+	name   *name
+	release
+	state   string
+	revoked []string // the versions of this report that are revoked and not withdrawn
+}
+
+// evaluate returns the evaluations of all of a host's reports. It is the only definition of ready: the released version
+// is current, and the host offers no revoked version of that image under any name.
+func (f *Fleet) evaluate(host *gallery.Host, status *gallery.HostStatus) []evaluation {
+	all := make([]evaluation, len(status.Images))
+	for i := range all {
+		all[i] = f.evaluateName(host, status, &status.Images[i])
+	}
+	for _, offer := range all {
+		if len(offer.revoked) == 0 {
+			continue
+		}
+		for i := range all {
+			e := &all[i]
+			sameImage := strings.EqualFold(e.name.gallery, offer.name.gallery) && e.name.image.Fold() == offer.name.image.Fold()
+			if !sameImage || e.state == v1.HostFailed || e.report.Retired && len(e.revoked) == 0 {
+				continue
+			}
+			if e.state = v1.HostUpdating; offer.report.Error != "" {
+				e.state = v1.HostFailed
+			}
+		}
+	}
+	return all
+}
+
+// evaluateName ignores revoked versions in the state that it sets. A name outside the host's scope is treated like one
+// that does not exist.
+func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *gallery.HostImage) evaluation {
+	e := evaluation{report: r, name: f.name(host.Ref.Subscription, r.Follow)}
+	readable := f.reads(host, e.name)
+	switch {
+	case r.Retired:
+	case readable && e.name.exists:
+		e.release = f.release(e.name, status.Agent.Region)
+	case !readable && names(host, e.name):
+		e.obstacle = "its scope is that of a gallery or image that was deleted or unshared; set it again with loggia host update"
+	}
+	for _, held := range r.Held() {
+		if !held.Withdrawn && f.isRevoked(host, e.name, r.Follow, held) && !slices.Contains(e.revoked, held.Version) {
+			e.revoked = append(e.revoked, held.Version)
+		}
+	}
+	current := r.CurrentVersion()
+	switch {
+	case r.Retired:
+		e.state = v1.HostRetired
+	case e.obstacle != "":
+		e.state = v1.HostFailed
+	case e.signedSince(status.Contact):
+		e.state = v1.HostUpdating
+	case r.Error != "" && r.Target != "" && r.Target == e.version: // even if it was current before that attempt
+		e.state = v1.HostFailed
+	case e.version != "" && current.Is(e.version, e.root) && !current.Withdrawn:
+		e.state = v1.HostReady
+	case r.Error != "" && (r.Target == "" || !readable):
+		e.state = v1.HostFailed
+	default:
+		e.state = v1.HostUpdating
+	}
+	return e
+}
+
+// signedSince reports whether the host refused the release for want of a signature, and one was added after a time.
+// Agents report that refusal only as text.
+func (e evaluation) signedSince(t time.Time) bool {
+	return e.signed.After(t) && e.report.Target == e.version && strings.Contains(e.report.Error, "no trusted signature")
+}
+
+// RefusalStands reports whether a host is counted as updating only because of a new signature, although it has repeated
+// its refusal at the given contact, long after that. Storing the contact makes it failed again.
+func RefusalStands(v *state.View, host *gallery.Host, status *gallery.HostStatus, contact time.Time) bool {
+	for i := range status.Images {
+		if r := &status.Images[i]; r.Error != "" {
+			if e := New(v).evaluateName(host, status, r); e.signedSince(status.Contact) && !e.signedSince(contact.Add(-signatureRetry)) {
+				return true
+			}
+		}
+	}
+	return false
+}

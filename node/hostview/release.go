@@ -1,0 +1,123 @@
+package hostview
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+type nameKey struct {
+	subscription gallery.SubscriptionID
+	follow       string
+}
+
+// name is GALLERY/IMAGE/SELECTOR as the hosts of a subscription see it, regardless of their scopes.
+type name struct {
+	gallery  string
+	image    gallery.ImageName
+	selector string
+
+	imageExists bool // followed is set
+	exists      bool // so does the channel, if it names one
+	followed    state.Followed
+	releases    map[gallery.RegionName]release
+}
+
+// release is what the hosts of one region should hold for a name.
+type release struct {
+	version, root string    // empty if nothing is released there
+	signed        time.Time // when the version got its newest signature
+	incoming      string    // the version that latest will resolve to once it is replicated, if that is another
+	obstacle      string    // why these hosts cannot become ready until an operator acts
+}
+
+func (f *Fleet) name(sub gallery.SubscriptionID, follow string) *name {
+	n := f.names[nameKey{sub, follow}]
+	if n != nil {
+		return n
+	}
+	n = &name{releases: map[gallery.RegionName]release{}}
+	n.gallery, n.image, n.selector = gallery.SplitFollow(follow)
+	n.followed, n.imageExists = state.ResolveFollow(f.view, sub, follow)
+	channel := n.followed.Selector.Channel
+	n.exists = n.imageExists && (channel == "" || f.view.Channel(n.followed.Image, channel) != nil)
+	f.names[nameKey{sub, follow}] = n
+	return n
+}
+
+// release returns what was released for an existing name in a region. For a channel, that is its newest unrevoked
+// entry there, whether or not it has arrived. Otherwise it is what the name resolves to.
+func (f *Fleet) release(n *name, region gallery.RegionName) release {
+	out, known := n.releases[region]
+	if known {
+		return out
+	}
+	image, selector, audience := n.followed.Image, n.followed.Selector, n.followed.Audience
+	var row *gallery.ImageVersion
+	staged := false // no move has included the region yet
+	if channel := f.view.Channel(image, selector.Channel); channel != nil {
+		row, staged = f.channelTarget(channel, region, audience), len(channel.Stack(region)) == 0
+	} else {
+		row, _ = f.view.Resolve(image, selector, region, audience)
+	}
+	if selector == (gallery.Selector{}) {
+		out.incoming = f.incomingLatest(n.followed, region, row)
+	}
+	if row != nil {
+		out.version, out.root = row.Ref.Version.String(), state.OSRoot(f.view, row)
+		for _, signature := range f.view.Signatures(row.Ref) {
+			if signature.Created.After(out.signed) {
+				out.signed = signature.Created
+			}
+		}
+	}
+	switch {
+	case f.view.Region(region) == nil:
+		out.obstacle = fmt.Sprintf("the cluster has no region %s; correct region in the agent's file", region)
+	case row == nil:
+		if _, err := f.view.Resolve(image, selector, "", audience); err == nil && !staged && out.incoming == "" {
+			out.obstacle = fmt.Sprintf("%s has no version in %s; release one that is replicated there", selector, region)
+		}
+	case !targets(row, region):
+		out.obstacle = fmt.Sprintf("%s is not replicated to %s; add the region with loggia version update", out.version, region)
+	case row.ImportFailed():
+		out.obstacle = fmt.Sprintf("the import of %s failed; import it again, or move the channel", out.version)
+	}
+	n.releases[region] = out
+	return out
+}
+
+func targets(row *gallery.ImageVersion, region gallery.RegionName) bool {
+	_, targeted := row.Publishing.Target(region)
+	return targeted
+}
+
+// visible reports whether a version may be offered to an audience, now or once it is replicated.
+func (f *Fleet) visible(row *gallery.ImageVersion, audience state.Audience) bool {
+	return row != nil && f.view.Withheld(row.Ref, audience) == nil && (audience != state.Consumer || !row.Encrypted())
+}
+
+func (f *Fleet) channelTarget(c *gallery.Channel, region gallery.RegionName, audience state.Audience) *gallery.ImageVersion {
+	for _, entry := range c.Stack(region) {
+		if row := f.view.Version(gallery.VersionRef{ImageRef: c.Image, Version: entry.Version}); f.visible(row, audience) {
+			return row
+		}
+	}
+	return nil
+}
+
+// incomingLatest returns the highest version above the present latest that is being replicated to a region, or "".
+func (f *Fleet) incomingLatest(n state.Followed, region gallery.RegionName, present *gallery.ImageVersion) string {
+	for _, row := range slices.Backward(f.view.Versions(n.Image)) {
+		if row == present {
+			break
+		}
+		if f.visible(row, n.Audience) && len(row.Imports) == 0 && targets(row, region) && !row.Publishing.ExcludedFromLatest(region) {
+			return row.Ref.Version.String()
+		}
+	}
+	return ""
+}
