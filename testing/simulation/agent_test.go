@@ -4,8 +4,10 @@ package simulation
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"net"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,7 +35,10 @@ type agentProcess struct {
 	gallery, region, token string
 	dir                    string
 	downloads              atomic.Int32
+	history                diskHistory
 
+	file      []string // the addresses in its file, beside which ca.crt is its CA
+	keepFile  bool     // nobody updates the file
 	addresses []string // while it runs
 	cancel    func()
 }
@@ -48,19 +53,28 @@ func (p *agentProcess) start(s *sim) {
 			addresses = append(addresses, "https://"+m.ip+":"+apiPort)
 		}
 	}
+	if p.keepFile {
+		addresses = p.file
+	}
 	if slices.Equal(addresses, p.addresses) {
 		return
 	}
 	p.stop()
+	ca := filepath.Join(p.dir, "ca.crt")
+	if !p.keepFile {
+		bundle, err := os.ReadFile(s.ca)
+		s.require(errors.Join(err, os.WriteFile(ca, bundle, 0o600)))
+		p.file = addresses
+	}
 	network := s.net.Host(agentIP)
-	cl, err := client.New(client.Options{Addresses: addresses, Token: p.token, CACert: s.ca,
+	cl, err := client.New(client.Options{Addresses: addresses, Token: p.token, CACert: ca,
 		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return network.Dial(ctx, addr) }})
 	s.require(err)
 	d, err := directory.New(directory.Config{Path: p.images()}, driver.Env{Name: "os", Channel: "stable"})
 	s.require(err)
 	log, err := os.OpenFile(filepath.Join(p.dir, "log"), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o600)
 	s.require(err)
-	ctx, cancel := context.WithCancel(s.t.Context())
+	ctx, cancel := context.WithCancel(httptrace.WithClientTrace(s.t.Context(), &httptrace.ClientTrace{GetConn: func(string) { p.recordDisk() }}))
 	done := make(chan error, 1)
 	go func() {
 		done <- agent.Run(ctx, agent.Options{Client: cl, State: filepath.Join(p.dir, "state"), Log: slog.New(slog.NewTextHandler(log, nil)),

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strconv"
 	"testing"
@@ -65,7 +66,8 @@ type sim struct {
 }
 
 // TestModel runs random operations and faults against the reference model. LOGGIA_SEED is the first seed,
-// LOGGIA_SEEDS the number of seeds and LOGGIA_STEPS the number of operations in each.
+// LOGGIA_SEEDS the number of seeds and LOGGIA_STEPS the number of operations in each. LOGGIA_OFTEN is a regular
+// expression: every third operation is then one whose name matches it.
 func TestModel(t *testing.T) {
 	first, steps := seeded.Seed(t), setting(t, "LOGGIA_STEPS", 100)
 	for i := range setting(t, "LOGGIA_SEEDS", 4) {
@@ -105,6 +107,7 @@ func simulate(t *testing.T, seed uint64, steps int) {
 		s.note("%d. %s", step+1, op.name)
 		op.run(s)
 		s.checkEvents()
+		s.checkReadyHosts()
 		<-time.After(time.Duration(s.rand.IntN(500)) * time.Millisecond)
 	}
 	s.note("final audit")
@@ -114,6 +117,9 @@ func simulate(t *testing.T, seed uint64, steps int) {
 }
 
 func (s *sim) nextOperation() operation {
+	if only := os.Getenv("LOGGIA_OFTEN"); only != "" && s.oneIn(3) {
+		return pick(s, slices.DeleteFunc(slices.Clone(operations), func(op operation) bool { return !regexp.MustCompile(only).MatchString(op.name) }))
+	}
 	total := 0
 	for _, op := range operations {
 		total += op.weight

@@ -134,18 +134,21 @@ func (h fleetHost) await(s *sim, limit time.Duration) {
 	}
 	s.awaitCalm()
 	h.start(s)
+	s.checkReadyHosts()
 	if err := s.within(limit, func() error { return h.converged(s, want) }); err != nil {
 		s.violate(hostsFollow, "%s in %s, after %v: %v\n%s", h.name, h.region, limit, err, h.log())
 	}
+	ready := want.name != "" && want.id == h.released(s).id
 	s.eventually(fleetKnown, h.like.owner.user, s.nodeIn(), "show "+h.name, func(ctx context.Context, c *session) error {
 		got, err := c.Host(ctx, h.name)
 		current, held := h.listing()
 		if err == nil && (len(got.Images) != 1 || got.Images[0].Current != current || len(got.Images[0].Versions) != len(held) ||
-			len(got.Images[0].Revoked) > 0 || got.Duplicate || got.State == v1.HostOffline || want.name != "" && got.State != v1.HostReady) {
+			len(got.Images[0].Revoked) > 0 || got.Duplicate || got.State == v1.HostOffline || ready != (got.State == v1.HostReady)) {
 			err = fmt.Errorf("got %+v, but it holds %v with %q current", got, held, current)
 		}
 		return err
 	})
+	h.forgetOlderDisks()
 }
 
 func (h fleetHost) check(s *sim) {

@@ -24,22 +24,10 @@ func (s *sim) replaceNode() {
 	}
 	s.audit()
 	m := pick(s, s.nodes[1:])
-	id := string(m.ID())
-	err := s.try(s.operator, s.nodes[0], func(ctx context.Context, c *session) error { return c.RemoveMember(ctx, id) })
-	s.note("    remove %s: %v", m.name, outcome(err))
-	if err != nil {
-		s.must(s.operator, "remove it by force", func(ctx context.Context, c *session) error { return c.ForceRemoveMember(ctx, id) })
-	}
-	s.eventually(agreed, s.operator, s.nodes[0], "wait until "+m.name+" has left", func(ctx context.Context, c *session) error {
-		peers, err := c.RaftPeers(ctx)
-		if slices.ContainsFunc(peers.Value, func(p v1.RaftPeer) bool { return p.ID == id }) {
-			return errors.New("it is still a Raft peer")
-		}
-		return err
-	})
+	forced := s.removeNode(m, s.nodes[0])
 	s.kill(m)
 	s.require(os.RemoveAll(m.conf.Data))
-	keyLost := err == nil && !slices.ContainsFunc(s.nodes, func(o *machine) bool { return o != m && o.region == m.region })
+	keyLost := !forced && !slices.ContainsFunc(s.nodes, func(o *machine) bool { return o != m && o.region == m.region })
 	if keyLost {
 		s.require(os.WriteFile(m.conf.Encryption.KeyFile, s.newKey(), 0o600))
 	}
@@ -53,9 +41,29 @@ func (s *sim) replaceNode() {
 	s.audit()
 }
 
+// removeNode removes a member, and reports whether that needed force.
+func (s *sim) removeNode(m, through *machine) (forced bool) {
+	id := string(m.ID())
+	err := s.try(s.operator, through, func(ctx context.Context, c *session) error { return c.RemoveMember(ctx, id) })
+	s.note("    remove %s: %v", m.name, outcome(err))
+	if err != nil {
+		s.must(s.operator, "remove it by force", func(ctx context.Context, c *session) error { return c.ForceRemoveMember(ctx, id) })
+	}
+	s.eventually(agreed, s.operator, through, "wait until "+m.name+" has left", func(ctx context.Context, c *session) error {
+		peers, err := c.RaftPeers(ctx)
+		if slices.ContainsFunc(peers.Value, func(p v1.RaftPeer) bool { return p.ID == id }) {
+			return errors.New("it is still a Raft peer")
+		}
+		return err
+	})
+	return err != nil
+}
+
 // join starts a node with an empty data directory as a new member. The first node of each region votes.
-func (s *sim) join(m *machine) {
-	first, seat := s.nodes[0], "standby"
+func (s *sim) join(m *machine) { s.joinThrough(m, s.nodes[0]) }
+
+func (s *sim) joinThrough(m, first *machine) {
+	seat := "standby"
 	if m.name == m.region+"1" {
 		seat = "voter"
 	}
