@@ -2,6 +2,7 @@ package gallery
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"loggia/internal/digest"
@@ -52,6 +53,8 @@ type MirrorStatus struct {
 	// Offered is the version whose content the source had at the last successful check.
 	Offered  *Version         `cbor:"8,keyasint,omitempty" since:"12"`
 	Rejected *MirrorRejection `cbor:"9,keyasint,omitempty" since:"12"`
+	// Signed is the time of the newest PGP signature that was accepted. A new build must not have an older one.
+	Signed time.Time `cbor:"10,keyasint,omitzero" since:"13"`
 }
 
 // MirrorRejection is a file that was downloaded and could not be used. While the source offers the same file, checks
@@ -80,6 +83,7 @@ type MirrorImport struct {
 
 	File   MirrorFile    `cbor:"5,keyasint,omitzero" since:"12"`
 	Source digest.Digest `cbor:"6,keyasint,omitzero" since:"12"` // see Mirror.SourceKey
+	Signed time.Time     `cbor:"7,keyasint,omitzero" since:"13"` // time of the list's or the file's PGP signature
 }
 
 // Validate checks the rules that do not depend on other rows, except the form of the URLs, since URL parsing can differ between releases.
@@ -94,6 +98,28 @@ func (m *Mirror) Validate() error {
 		"interval", "%v must be between 1 minute and 90 days", m.Interval)
 	f.region("location", m.Location)
 	return f.err()
+}
+
+// InheritStatus gives m the status of the mirror that it replaces. Signature times carry over only if m has a keyring
+// and the same paths, since another series of builds has its own dates.
+func (m *Mirror) InheritStatus(old *Mirror) {
+	m.Status = old.Status
+	if m.Keyring != "" && urlPath(m.URL) == urlPath(old.URL) && urlPath(m.Checksums) == urlPath(old.Checksums) {
+		return
+	}
+	m.Status.Signed = time.Time{}
+	if old.Status.Pending != nil {
+		pending := *old.Status.Pending
+		pending.Signed, m.Status.Pending = time.Time{}, &pending
+	}
+}
+
+// urlPath avoids net/url, whose rules can differ between releases.
+func urlPath(url string) string {
+	url, _, _ = strings.Cut(url, "?")
+	_, url, _ = strings.Cut(url, "://")
+	_, path, _ := strings.Cut(url, "/")
+	return path
 }
 
 // SourceKey identifies a file before it is downloaded: by its checksum, or else by its URL and validator. It is zero

@@ -1,6 +1,8 @@
 package command
 
 import (
+	"time"
+
 	"loggia/gallery"
 	"loggia/internal/checksum"
 )
@@ -51,6 +53,8 @@ type MirrorReport struct {
 	Error    string           `cbor:"5,keyasint,omitempty"`
 	// File is the file to import. With it, Checksum may be empty.
 	File gallery.MirrorFile `cbor:"6,keyasint,omitzero" since:"12"`
+	// Signed is the time of the PGP signature. That of File.Signature is unverified until the import succeeds.
+	Signed time.Time `cbor:"7,keyasint,omitzero" since:"13"`
 }
 
 func (*MirrorPut) Kind() Kind    { return KindMirrorPut }

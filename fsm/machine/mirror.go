@@ -32,10 +32,10 @@ func mirrorPut(e *entry, c *command.MirrorPut) (*gallery.Mirror, error) {
 	}
 	row.Image, row.CreatedBy, row.Status = image.Ref, e.Principal, gallery.MirrorStatus{}
 	if old := e.Mirror(row.Image); old != nil {
-		row.Status = old.Status
 		if row.Keyring == "" && !c.RemoveKeyring { // no keyring is stored below cluster version 12
 			row.Keyring = old.Keyring
 		}
+		row.InheritStatus(old)
 	} else if len(e.Mirrors(row.Image.Subscription)) >= gallery.MaxMirrors {
 		return nil, fail(gallery.ErrQuota, name, "a subscription can have at most %d mirrors; delete one first", gallery.MaxMirrors)
 	} else if len(e.Versions(row.Image)) == 0 {
@@ -102,13 +102,18 @@ func mirrorReport(e *entry, c *command.MirrorReport) (*none, error) {
 		failMirrorImport(e, row, c.Error)
 		return nil, nil
 	case known:
-		markCurrent(e.View, &row.Status, version)
+		verified := c.Signed.UTC()
+		if c.File.Signature != "" {
+			verified = time.Time{} // only an import verifies the signature of a file
+		}
+		markCurrent(e.View, &row.Status, version, verified)
 	case rejected != nil && rejected.Checksum == c.Checksum && rejected.File == c.File &&
 		!s.Requested && e.Now().Before(rejected.Until):
 		failMirror(e.Tx, row, rejected.Error)
 		return nil, nil
 	default:
-		pending := &gallery.MirrorImport{ID: c.Import, Version: datedVersion(e.Tx, old), Checksum: c.Checksum, File: c.File}
+		pending := &gallery.MirrorImport{ID: c.Import, Version: datedVersion(e.Tx, old), Checksum: c.Checksum, File: c.File,
+			Signed: c.Signed.UTC()}
 		if e.knows(feature.MirrorBuilds) {
 			pending.Source = old.SourceKey(c.Checksum, c.File)
 		}
@@ -118,8 +123,11 @@ func mirrorReport(e *entry, c *command.MirrorReport) (*none, error) {
 	return nil, nil
 }
 
-// markCurrent records that the source has the content of a version.
-func markCurrent(view *state.View, s *gallery.MirrorStatus, version gallery.Version) {
+// markCurrent records that the source has the content of a version, and when it was signed.
+func markCurrent(view *state.View, s *gallery.MirrorStatus, version gallery.Version, signed time.Time) {
+	if signed.After(s.Signed) {
+		s.Signed = signed
+	}
 	s.Pending, s.Failures, s.Error, s.Rejected = nil, 0, "", nil
 	if knows(view, feature.MirrorBuilds) {
 		s.Offered = &version
@@ -201,7 +209,7 @@ func trackMirror(tx *state.Tx, ref gallery.VersionRef, row *gallery.ImageVersion
 	case len(row.Imports) == 0:
 		pending.File = gallery.MirrorFile{URL: pending.File.URL}
 		s.Last = &pending
-		markCurrent(tx.View, s, pending.Version)
+		markCurrent(tx.View, s, pending.Version, pending.Signed)
 		rememberBuild(tx, ref.ImageRef, gallery.Build{Version: ref.Version, Content: contentOf(tx.View, row)}, pending.Source)
 		putMirror(tx, mirror)
 	}

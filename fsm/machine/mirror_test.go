@@ -315,3 +315,40 @@ func TestMirrorKeepsKeyringUntilRemoved(t *testing.T) {
 		}
 	}
 }
+
+func TestMirrorRemembersVerifiedSignatureTimes(t *testing.T) {
+	r := newMirrorHarness(t)
+	year := func(n int) time.Time { return time.Date(n, 1, 1, 0, 0, 0, 0, time.UTC) }
+	want := func(when string, n int) {
+		t.Helper()
+		if got := r.status().Signed; !got.Equal(year(n)) {
+			t.Errorf("%s: %v, want the year %d", when, got, n)
+		}
+	}
+	report := func(digit string, n int, fileSignature string) {
+		c := r.report(digit, "")
+		c.Signed, c.File.Signature = year(n), fileSignature
+		r.do(c)
+	}
+	put := func(url, list string) {
+		r.do(&command.MirrorPut{Mirror: gallery.Mirror{Image: r.image, URL: url, Checksums: list, Keyring: "keys",
+			Interval: time.Hour, Location: "a"}})
+	}
+	report("1", 2021, "c2ln")
+	want("before the import has verified the file", 1)
+	r.finish(r.start())
+	want("after the import", 2021)
+	report("1", 2025, "c2ln")
+	want("a known file, whose signature nobody verifies", 2021)
+	report("1", 2023, "")
+	report("1", 2022, "")
+	want("lists of a known file", 2023)
+
+	put("https://other.example/d.img?sig=2", "https://other.example/SHA256SUMS")
+	want("another server", 2023)
+	report("2", 2024, "")
+	importing := r.start()
+	put("https://other.example/lts/d.img", "https://other.example/lts/SHA256SUMS")
+	r.finish(importing)
+	want("another series", 1)
+}

@@ -80,7 +80,7 @@ func discardKnownBuild(e *entry, importing, finished *gallery.ImageVersion) bool
 	if m := e.Mirror(image); m != nil && m.Status.Pending != nil && m.Status.Pending.ID == importing.Imports[0].ID {
 		row := *m
 		rememberBuild(e.Tx, image, build, m.Status.Pending.Source)
-		markCurrent(e.View, &row.Status, build.Version)
+		markCurrent(e.View, &row.Status, build.Version, m.Status.Pending.Signed)
 		putMirror(e.Tx, row)
 	}
 	removeVersion(e, importing, false)

@@ -9,6 +9,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
 	"github.com/ProtonMail/go-crypto/openpgp/armor"
@@ -32,7 +33,10 @@ var (
 )
 
 // Keyring is a set of public keys.
-type Keyring struct{ keys openpgp.EntityList }
+type Keyring struct {
+	exports openpgp.EntityList // as in the file, where a key may appear several times
+	keys    openpgp.EntityList // each key once
+}
 
 // ParseKeyring reads public keys in binary form, or in one or more armored blocks. Errors quote nothing of the input.
 func ParseKeyring(data []byte) (Keyring, error) {
@@ -52,7 +56,11 @@ func ParseKeyring(data []byte) (Keyring, error) {
 			return Keyring{}, errors.New("it holds a private key; use the output of gpg --export")
 		}
 	}
-	return Keyring{keys}, nil
+	k := Keyring{exports: keys, keys: mergeExports(keys)}
+	if err := k.checkRevocationsApplied(packets); err != nil {
+		return Keyring{}, err
+	}
+	return k, nil
 }
 
 // dearmor returns the packets of all armored blocks, or data itself if it is binary.
@@ -80,7 +88,7 @@ func (k Keyring) Armor() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, key := range k.keys {
+	for _, key := range k.exports {
 		small := *key
 		small.Identities = map[string]*openpgp.Identity{}
 		if primary := key.PrimaryIdentity(); primary != nil {
@@ -143,6 +151,20 @@ func (k Keyring) Verify(signed io.Reader, signature []byte) (string, error) {
 		return "", fmt.Errorf("%w: %s", ErrSignature, strings.TrimPrefix(err.Error(), "openpgp: "))
 	}
 	return fmt.Sprintf("%X", signer.PrimaryKey.Fingerprint), nil
+}
+
+// SignedAt returns the time of the signature that Verify would check, or zero if there is none. It verifies nothing.
+func (k Keyring) SignedAt(signature []byte) time.Time {
+	for packets := packet.NewReader(bytes.NewReader(signature)); ; {
+		next, err := packets.Next()
+		s, ok := next.(*packet.Signature)
+		if err != nil || !ok || s.IssuerKeyId == nil {
+			return time.Time{}
+		}
+		if len(k.keys.KeysByIdUsage(*s.IssuerKeyId, packet.KeyFlagSign)) > 0 {
+			return s.CreationTime.UTC()
+		}
+	}
 }
 
 // firstSignature returns the first packet if it is a signature, or nil.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/ProtonMail/go-crypto/openpgp/packet"
 
@@ -76,8 +77,68 @@ func FuzzInputs(f *testing.F) {
 		if !ok {
 			signature, _ = ParseSignature(data)
 		}
+		keyring.SignedAt(signature)
 		if _, err := keyring.Verify(bytes.NewReader(text), signature); err == nil && string(text) != "text" {
 			t.Errorf("%q passes as signed", text)
 		}
 	})
+}
+
+func TestKeyListedTwice(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(key pgptest.Key) error
+		subkey bool
+	}{
+		"revoked":                     {change: func(k pgptest.Key) error { return k.RevokeKey(packet.KeyRetired, "", nil) }},
+		"revoked, signed by a subkey": {func(k pgptest.Key) error { k.Subkeys = nil; return k.RevokeKey(packet.KeyRetired, "", nil) }, true},
+		"revoked subkey": {func(k pgptest.Key) error {
+			return k.RevokeSubkey(&k.Subkeys[1], packet.KeyRetired, "", nil)
+		}, true},
+		"expired": {change: func(k pgptest.Key) error {
+			identity, lifetime := k.PrimaryIdentity(), uint32(60)
+			identity.SelfSignature.CreationTime, identity.SelfSignature.KeyLifetimeSecs = time.Now(), &lifetime
+			return identity.SelfSignature.SignUserId(identity.Name, k.PrimaryKey, k.PrivateKey, nil)
+		}},
+	} {
+		key := pgptest.NewKey(t)
+		if c.subkey {
+			if err := key.AddSigningSubkey(&packet.Config{Algorithm: packet.PubKeyAlgoEdDSA}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		older, signature := key.Public(), []byte(key.Sign("text"))
+		if _, err := stored(t, older+older).Verify(strings.NewReader("text"), signature); err != nil {
+			t.Errorf("%s, before the change: %v", name, err)
+		}
+		if err := c.change(key); err != nil {
+			t.Fatal(err)
+		}
+		for _, text := range []string{older + key.Public(), key.Public() + older} {
+			keyring := stored(t, text)
+			_, err := keyring.Verify(strings.NewReader("text"), signature)
+			if !errors.Is(err, ErrSignature) || len(keyring.Fingerprints()) != 1 {
+				t.Errorf("%s: %v, keys %v", name, err, keyring.Fingerprints())
+			}
+		}
+	}
+}
+
+func TestAppendedRevocationIsNotSkipped(t *testing.T) {
+	key := pgptest.NewKey(t)
+	file, _ := dearmor([]byte(key.Public() + pgptest.NewKey(t).Public()))
+	packets := bytes.NewBuffer(file)
+	if err := errors.Join(key.RevokeKey(packet.KeyRetired, "", nil), key.Revocations[0].Serialize(packets)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ParseKeyring(packets.Bytes()); err == nil || !strings.Contains(err.Error(), "revocation") {
+		t.Errorf("got %v", err)
+	}
+}
+
+func TestSignedAtIgnoresOtherKeys(t *testing.T) {
+	key, then := pgptest.NewKey(t), time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC)
+	signatures := pgptest.NewKey(t).Sign("text") + key.At(then).Sign("text")
+	if got := stored(t, key.Public()).SignedAt([]byte(signatures)); !got.Equal(then) {
+		t.Errorf("got %v", got)
+	}
 }

@@ -124,10 +124,10 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKey
 		return resource.MirrorPreview{}, err
 	}
 	if old := v.Mirror(m.Image); old != nil {
-		m.Status = old.Status
 		if !removeKeyring {
 			m.Keyring = cmp.Or(m.Keyring, old.Keyring)
 		}
+		m.InheritStatus(old)
 	}
 	slot, err := s.previews.Acquire(ctx, admission.RequestFor(ctx, 1))
 	if err != nil {

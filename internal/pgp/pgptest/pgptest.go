@@ -5,6 +5,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/ProtonMail/go-crypto/openpgp"
 	"github.com/ProtonMail/go-crypto/openpgp/armor"
@@ -15,16 +16,24 @@ import (
 // Key is a vendor's key pair.
 type Key struct {
 	*openpgp.Entity
-	t testing.TB
+	t      testing.TB
+	config *packet.Config // for signatures
 }
 
-// NewKey generates a key.
+// NewKey generates a key that was created in 2020.
 func NewKey(t testing.TB) Key {
-	entity, err := openpgp.NewEntity("Vendor", "", "images@example.org", &packet.Config{Algorithm: packet.PubKeyAlgoEdDSA})
+	created := func() time.Time { return time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC) }
+	entity, err := openpgp.NewEntity("Vendor", "", "images@example.org", &packet.Config{Algorithm: packet.PubKeyAlgoEdDSA, Time: created})
 	if err != nil {
 		t.Fatal(err)
 	}
-	return Key{entity, t}
+	return Key{Entity: entity, t: t}
+}
+
+// At returns the key with a fixed time for its signatures.
+func (k Key) At(when time.Time) Key {
+	k.config = &packet.Config{Time: func() time.Time { return when }}
+	return k
 }
 
 func (k Key) text(write func(io.Writer) error) string {
@@ -51,20 +60,20 @@ func (k Key) Public() string {
 
 // Sign returns a binary detached signature.
 func (k Key) Sign(content string) string {
-	return k.text(func(w io.Writer) error { return openpgp.DetachSign(w, k.Entity, strings.NewReader(content), nil) })
+	return k.text(func(w io.Writer) error { return openpgp.DetachSign(w, k.Entity, strings.NewReader(content), k.config) })
 }
 
 // SignArmored returns an armored detached signature.
 func (k Key) SignArmored(content string) string {
 	return k.text(func(w io.Writer) error {
-		return openpgp.ArmoredDetachSign(w, k.Entity, strings.NewReader(content), nil)
+		return openpgp.ArmoredDetachSign(w, k.Entity, strings.NewReader(content), k.config)
 	})
 }
 
 // Clearsign returns a cleartext message.
 func (k Key) Clearsign(content string) string {
 	return k.text(func(out io.Writer) error {
-		w, err := clearsign.Encode(out, k.PrivateKey, nil)
+		w, err := clearsign.Encode(out, k.PrivateKey, k.config)
 		if err != nil {
 			return err
 		}

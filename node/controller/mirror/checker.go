@@ -1,6 +1,7 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -92,6 +93,9 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 	if c.State().Cluster().Version >= feature.MirrorSources {
 		report.File = offer.File
 	}
+	if c.State().Cluster().Version >= feature.SignedListTimes {
+		report.Signed = offer.Signed
+	}
 	return report
 }
 
@@ -105,7 +109,7 @@ func (c Finder) Find(ctx context.Context, m *gallery.Mirror) (Offer, error) {
 	}
 	offer, err := findOffer(ctx, c.Web(), m, func(checksum string) bool { return imported(checksum, gallery.MirrorFile{}) })
 	if err == nil && !imported(offer.Checksum, offer.File) {
-		err = checkNotOlder(m, offer.File.URL)
+		err = cmp.Or(checkNotOlder(m, offer.File.URL), checkNotReplayed(m, offer))
 	}
 	if errors.Is(err, outgoing.ErrForbidden) {
 		err = fmt.Errorf("in region %s: %w", c.Region, err)

@@ -36,9 +36,10 @@ type Web interface {
 // Offer is the file that a mirror's source has.
 type Offer struct {
 	File     gallery.MirrorFile
-	List     string // URL of the checksum list, without wildcards
-	Checksum string // ALGORITHM:HEX
-	Signer   string // fingerprint of the key that signed the list
+	List     string    // URL of the checksum list, without wildcards
+	Checksum string    // ALGORITHM:HEX
+	Signer   string    // fingerprint of the key that signed the list
+	Signed   time.Time // time of the list's or the file's signature
 }
 
 // search is one check of a mirror's source.
@@ -77,7 +78,7 @@ func findOffer(ctx context.Context, web Web, m *gallery.Mirror, imported func(ch
 		}
 	}
 	if err == nil && s.keyring != nil && out.Signer == "" {
-		out.File.Signature, err = s.fileSignature(ctx, parsePattern(out.File.URL))
+		err = s.addFileSignature(ctx, &out)
 	}
 	if err == nil {
 		err = web.Check(out.File.URL) // names from the server may have made it too long
@@ -91,7 +92,8 @@ func (s *search) findListed(ctx context.Context, file, lists pattern) (out Offer
 		if err != nil {
 			return fmt.Errorf("cannot read the checksum list %s: %w", at, err)
 		}
-		text, signer, err := s.verifyList(ctx, at, text)
+		found := Offer{List: at.url("")}
+		text, err = s.verifyList(ctx, at, text, &found)
 		if err != nil {
 			return fmt.Errorf("the checksum list %s: %w", at, err)
 		}
@@ -104,8 +106,8 @@ func (s *search) findListed(ctx context.Context, file, lists pattern) (out Offer
 			if errors.Is(err, checksum.ErrNotListed) {
 				return fmt.Errorf("%w; check both URLs, and use * where the name changes with each build", err)
 			}
-			out = Offer{File: gallery.MirrorFile{URL: file.url("")}, List: at.url(""),
-				Checksum: sum.Algorithm + ":" + sum.Hex, Signer: signer}
+			out = found
+			out.File.URL, out.Checksum = file.url(""), sum.Algorithm+":"+sum.Hex
 			return err
 		})
 	})

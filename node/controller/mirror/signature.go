@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
+	"loggia/gallery"
 	"loggia/internal/checksum"
 	"loggia/internal/outgoing"
 	"loggia/internal/pgp"
@@ -16,11 +18,11 @@ import (
 // signatureSuffixes are what vendors append to a file's name for its signature.
 var signatureSuffixes = []string{".asc", ".gpg", ".sign", ".sig"}
 
-// verifyList returns the signed text of a list and the key that signed it. The signature is in the list or beside it.
-// signer is empty without a keyring, or if there is no signature; the file must then have one.
-func (s *search) verifyList(ctx context.Context, at pattern, list []byte) (text []byte, signer string, err error) {
+// verifyList returns the signed text of a list, and sets the offer's Signer and Signed. The signature is in the list or
+// beside it. Signer stays empty without a keyring, or if there is no signature; the file must then have one.
+func (s *search) verifyList(ctx context.Context, at pattern, list []byte, out *Offer) (text []byte, err error) {
 	if s.keyring == nil {
-		return list, "", nil
+		return list, nil
 	}
 	text, signature, ok := pgp.SplitClearsigned(list)
 	if !ok {
@@ -33,14 +35,16 @@ func (s *search) verifyList(ctx context.Context, at pattern, list []byte) (text 
 		})
 	}
 	if !ok {
-		return list, "", err
+		return list, err
 	}
-	signer, err = s.keyring.Verify(bytes.NewReader(text), signature)
-	return text, signer, err
+	out.Signed = s.keyring.SignedAt(signature)
+	out.Signer, err = s.keyring.Verify(bytes.NewReader(text), signature)
+	return text, err
 }
 
-// fileSignature returns the detached signature of a file in base64. The import verifies it.
-func (s *search) fileSignature(ctx context.Context, file pattern) (string, error) {
+// addFileSignature adds the detached signature of an offer's file. The import verifies it.
+func (s *search) addFileSignature(ctx context.Context, out *Offer) error {
+	file := parsePattern(out.File.URL)
 	var signature []byte
 	ok, err := s.findSignature(ctx, file, func(data []byte) (ok bool) {
 		signature, ok = pgp.ParseSignature(data)
@@ -50,7 +54,19 @@ func (s *search) fileSignature(ctx context.Context, file pattern) (string, error
 		err = fmt.Errorf("the mirror has a keyring, but no PGP signature was found in or beside the checksum list, "+
 			"or beside %s (tried %s)", file, strings.Join(signatureSuffixes, ", "))
 	}
-	return base64.StdEncoding.EncodeToString(signature), err
+	out.File.Signature, out.Signed = base64.StdEncoding.EncodeToString(signature), s.keyring.SignedAt(signature)
+	return err
+}
+
+// checkNotReplayed fails if an offer was signed before one that the mirror has accepted. Old signatures stay valid, so
+// a server could otherwise make any earlier build the latest version.
+func checkNotReplayed(m *gallery.Mirror, offer Offer) error {
+	if offer.Signed.IsZero() || !offer.Signed.Before(m.Status.Signed) {
+		return nil
+	}
+	return fmt.Errorf("the PGP signature of %s is older than the last one, of %s; the server may lag behind or replay "+
+		"an old build; if the vendor has gone back to it, delete the mirror and create it again",
+		offer.Signed.UTC().Format(time.RFC3339), m.Status.Signed.UTC().Format(time.RFC3339))
 }
 
 // findSignature reads the files beside signed until parse accepts one.

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+	"time"
 
 	"loggia/gallery"
 	"loggia/internal/outgoing"
@@ -167,6 +168,23 @@ func TestPatternDoesNotGoBack(t *testing.T) {
 	}
 	if m.URL = "https://a.example/9*/d.img"; checkNotOlder(m, "https://a.example/9/d.img") != nil {
 		t.Error("the last import does not match the new pattern, so it must not count")
+	}
+}
+
+func TestOlderSignatureIsRefused(t *testing.T) {
+	then, list := time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC), gnu("old", "d.img")
+	key := pgptest.NewKey(t).At(then)
+	for _, files := range []site{{"SUMS": key.Clearsign(list)}, {"SUMS": list, "SUMS.sig": key.Sign(list)},
+		{"SUMS": list, "d.img.asc": key.SignArmored("old")}} {
+		files["d.img"] = "old"
+		m := gallery.Mirror{URL: "d.img", Checksums: "SUMS", Keyring: key.Public()}
+		offer, err := files.find(t, m)
+		if m.Status.Signed = then; err != nil || checkNotReplayed(&m, offer) != nil {
+			t.Errorf("a signature of the same time: %+v, %v", offer, err)
+		}
+		if m.Status.Signed = then.Add(time.Second); checkNotReplayed(&m, offer) == nil {
+			t.Errorf("accepted %+v", offer)
+		}
 	}
 }
 
