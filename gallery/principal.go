@@ -84,6 +84,9 @@ type Principal struct {
 	ETag     uint64            `cbor:"12,keyasint"`
 	Created  time.Time         `cbor:"13,keyasint,omitzero"`
 	Updated  time.Time         `cbor:"14,keyasint,omitzero"`
+
+	// LoginName is the user name that the provider sent at the last login, if it differs from UserName. It is not unique.
+	LoginName string `cbor:"15,keyasint,omitempty" since:"13"`
 }
 
 // Secret returns the secret with an id, or nil.
@@ -115,6 +118,7 @@ func (p *Principal) Validate() error {
 	f.unless(p.Name != "", "name", "required")
 	f.text("name", p.Name, maxDisplay)
 	f.text("userName", p.UserName, maxUserName)
+	f.text("loginName", p.LoginName, maxUserName)
 	f.unless(p.UserName == "" || p.Kind == KindUser, "userName", "allowed only for users")
 	f.unless((p.AppID != "") == (p.Kind == KindServicePrincipal), "appId",
 		"required for service principals and not allowed for others")

@@ -21,7 +21,7 @@ func (n *Node) access(current *raftclient.Reads) (access.Rights, *tokens.Service
 	settle := func(ctx context.Context) { _, _, _ = current.Settle(ctx, "default") } // without a leader, the local state is used
 	proxy, _ := outgoing.ParseProxy(n.opts.Issuers.Proxy, n.opts.Issuers.NoProxy)    // checked by config.Options.Validate
 	issuing := tokens.New(tokens.Options{State: func() tokens.View { return rows() }, Settle: settle, Secret: n.id.Secret, Create: n.createPrincipal, Now: time.Now, Logger: log,
-		Proxy: proxy})
+		Reports: n.reports, Proxy: proxy})
 	a := access.New(access.Options{State: rows, Tokens: issuing, Settle: settle, Now: time.Now, Log: log})
 	return access.Rights{Access: a, Names: access.Names{State: rows}}, issuing
 }

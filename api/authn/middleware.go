@@ -21,6 +21,8 @@ type Principal struct {
 	Until  time.Time             // expiry of the presented credential; zero means never
 	// Host is set if the caller is a host's agent. ID is then the same id, and Token is the id of its credential.
 	Host gallery.HostID
+	// UnmatchedGroup is a value of the login's group claim that differs from a group's subject only by its path.
+	UnmatchedGroup string
 }
 
 // Operator reports whether this is the operator.

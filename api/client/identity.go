@@ -95,6 +95,11 @@ func (c *Client) CreateIssuer(ctx context.Context, i v1.Issuer) (v1.Issuer, erro
 	return send[v1.Issuer](ctx, c, post, "/v1/acl/issuers", i)
 }
 
+// PatchIssuer changes the settings that the patch holds. The provider keeps its users and groups.
+func (c *Client) PatchIssuer(ctx context.Context, name string, p v1.IssuerPatch) (v1.Issuer, error) {
+	return send[v1.Issuer](ctx, c, patch, escape("v1", "acl", "issuers", name), p)
+}
+
 // DeleteIssuer removes an external OIDC provider.
 func (c *Client) DeleteIssuer(ctx context.Context, name string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "acl", "issuers", name)})

@@ -51,7 +51,9 @@ type IssuerService interface {
 	Issuers(ctx context.Context) ([]gallery.Issuer, error)
 	// LoginIssuers serves callers who have no token yet.
 	LoginIssuers(ctx context.Context, name string) ([]gallery.Issuer, error)
+	// CreateIssuer adopts the principals of a removed issuer if i has its id.
 	CreateIssuer(ctx context.Context, i gallery.Issuer) (gallery.Issuer, error)
+	UpdateIssuer(ctx context.Context, name string, sameSubjects bool, change func(*gallery.Issuer)) (gallery.Issuer, error)
 	DeleteIssuer(ctx context.Context, name string) error
 }
 
@@ -137,8 +139,28 @@ func (h *Handler) ListIssuers(r *http.Request) (v1.List[v1.Issuer], error) {
 // CreateIssuer serves POST /v1/acl/issuers.
 func (h *Handler) CreateIssuer(r *http.Request, in v1.Issuer) (v1.Issuer, error) {
 	row, err := h.s.Identity.CreateIssuer(r.Context(), gallery.Issuer{Tenant: gallery.TenantID(in.Tenant), Name: in.Name,
+		ID:  gallery.IssuerID(in.Adopt),
 		URL: in.URL, ClientID: in.ClientID, ClientSecret: in.ClientSecret, CACert: []byte(in.CACert), UserClaim: in.UserClaim,
 		NameClaim: in.NameClaim, GroupClaim: in.GroupClaim, GroupPrefix: in.GroupPrefix, AutoCreate: in.AutoCreate})
+	return showIssuer(row), err
+}
+
+// PatchIssuer serves PATCH /v1/acl/issuers/{issuer}.
+func (h *Handler) PatchIssuer(r *http.Request, in v1.IssuerPatch) (v1.Issuer, error) {
+	row, err := h.s.Identity.UpdateIssuer(r.Context(), r.PathValue("issuer"), in.SameSubjects, func(i *gallery.Issuer) {
+		assign(&i.Name, in.Name)
+		assign(&i.URL, in.URL)
+		assign(&i.ClientID, in.ClientID)
+		assign(&i.ClientSecret, in.ClientSecret)
+		assign(&i.UserClaim, in.UserClaim)
+		assign(&i.NameClaim, in.NameClaim)
+		assign(&i.GroupClaim, in.GroupClaim)
+		assign(&i.GroupPrefix, in.GroupPrefix)
+		assign(&i.AutoCreate, in.AutoCreate)
+		if in.CACert != nil {
+			i.CACert = []byte(*in.CACert)
+		}
+	})
 	return showIssuer(row), err
 }
 

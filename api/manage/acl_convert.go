@@ -44,6 +44,7 @@ func showPrincipal(p resource.Principal) v1.Principal {
 		ClientID: string(p.AppID), UserName: p.UserName, Disabled: p.Disabled, Created: p.Created, ETag: etag(p.ETag)}
 	if p.External != nil {
 		out.Issuer, out.Subject = cmp.Or(p.IssuerName, string(p.External.Issuer)), p.External.Subject
+		out.LoginName, out.IssuerRemoved = p.LoginName, p.IssuerName == ""
 	}
 	for _, g := range p.Groups {
 		out.Groups = append(out.Groups, string(g))

@@ -19,6 +19,8 @@ type Identity struct {
 	Subscription string `json:"subscription,omitempty"`
 
 	RegionNodes []string `json:"regionNodes,omitempty"` // the advertised host:port of each node of the region
+
+	Warning string `json:"warning,omitempty"` // about the login, such as a group that did not match
 }
 
 // Bootstrap holds the credentials of the first service principal.
@@ -54,6 +56,9 @@ type Principal struct {
 	Disabled bool      `json:"disabled,omitempty"`
 	Created  time.Time `json:"created,omitzero"`
 	ETag     string    `json:"etag,omitempty"`
+
+	LoginName     string `json:"loginName,omitempty"`     // the name of the last login, if it differs from userName
+	IssuerRemoved bool   `json:"issuerRemoved,omitempty"` // issuer is then the id that the provider had
 }
 
 // PrincipalRequest creates a principal.
@@ -126,6 +131,25 @@ type Issuer struct {
 	Tenant      string `json:"tenant,omitempty"`
 
 	ClientSecret string `json:"clientSecret,omitempty"` // of a native application; not confidential
+	// Adopt is the id of a removed issuer. The new one gets that id, and with it the users, groups and their roles.
+	Adopt string `json:"adopt,omitempty"`
+}
+
+// IssuerPatch changes the fields that are present. An empty string restores a field's default.
+type IssuerPatch struct {
+	Name         *string `json:"name,omitempty"`
+	URL          *string `json:"url,omitempty"`
+	ClientID     *string `json:"clientId,omitempty"`
+	ClientSecret *string `json:"clientSecret,omitempty"`
+	CACert       *string `json:"caCert,omitempty"`
+	UserClaim    *string `json:"userClaim,omitempty"`
+	NameClaim    *string `json:"nameClaim,omitempty"`
+	GroupClaim   *string `json:"groupClaim,omitempty"`
+	GroupPrefix  *string `json:"groupPrefix,omitempty"`
+	AutoCreate   *bool   `json:"autoCreate,omitempty"`
+
+	// SameSubjects confirms that each subject means the same user or group under a new url or userClaim.
+	SameSubjects bool `json:"sameSubjects,omitempty"`
 }
 
 // LoginIssuer is what a client needs to log a user in at an external provider.

@@ -18,7 +18,8 @@ type IssuerPut struct {
 	If     Precondition   `cbor:"2,keyasint,omitzero"`
 }
 
-// IssuerDelete removes an external OIDC provider. Its principals stay, but can no longer log in through it.
+// IssuerDelete removes an external OIDC provider. Its principals stay, but can no longer log in, unless a new
+// provider gets its id.
 type IssuerDelete struct {
 	ID gallery.IssuerID `cbor:"1,keyasint"`
 	If Precondition     `cbor:"2,keyasint,omitzero"`

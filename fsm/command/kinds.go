@@ -73,6 +73,7 @@ const (
 	KindPrincipalSetDisabled  Kind = 154
 	KindPrincipalSetMember    Kind = 155
 	KindACLBootstrap          Kind = 156
+	KindPrincipalLoginName    Kind = 720
 
 	KindRolePut          Kind = 160
 	KindRoleDelete       Kind = 161

@@ -1,9 +1,12 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
 func principalDefs() []Def {
-	return from(2,
+	return append(from(2,
 		def[PrincipalPut, *PrincipalPut, gallery.Principal](KindPrincipalPut, "principal.put"),
 		def[PrincipalDelete, *PrincipalDelete, noValue](KindPrincipalDelete, "principal.delete"),
 		def[PrincipalAddSecret, *PrincipalAddSecret, gallery.Principal](KindPrincipalAddSecret, "principal.addSecret"),
@@ -11,7 +14,9 @@ func principalDefs() []Def {
 		def[PrincipalSetDisabled, *PrincipalSetDisabled, gallery.Principal](KindPrincipalSetDisabled, "principal.setDisabled"),
 		def[PrincipalSetMember, *PrincipalSetMember, gallery.Principal](KindPrincipalSetMember, "principal.setMember"),
 		def[ACLBootstrap, *ACLBootstrap, gallery.Principal](KindACLBootstrap, "acl.bootstrap"),
-	)
+	), from(feature.LoginNames,
+		report[PrincipalLoginName, *PrincipalLoginName, gallery.Principal](KindPrincipalLoginName, "principal.loginName"),
+	)...)
 }
 
 // PrincipalPut creates or replaces a principal. It fails with ErrConflict if another principal has the same client id,
@@ -48,6 +53,13 @@ type PrincipalSetDisabled struct {
 	Disabled bool                `cbor:"2,keyasint,omitempty"`
 }
 
+// PrincipalLoginName sets the LoginName of a user who has logged in at the reporting node. Its result is the
+// *gallery.Principal.
+type PrincipalLoginName struct {
+	ID   gallery.PrincipalID `cbor:"1,keyasint"`
+	Name string              `cbor:"2,keyasint,omitempty"`
+}
+
 // PrincipalSetMember adds a principal to a group of its tenant, or removes it. Its result is the *gallery.Principal.
 type PrincipalSetMember struct {
 	ID     gallery.PrincipalID `cbor:"1,keyasint"`
@@ -69,11 +81,14 @@ func (*PrincipalAddSecret) Kind() Kind    { return KindPrincipalAddSecret }
 func (*PrincipalRemoveSecret) Kind() Kind { return KindPrincipalRemoveSecret }
 func (*PrincipalSetDisabled) Kind() Kind  { return KindPrincipalSetDisabled }
 func (*PrincipalSetMember) Kind() Kind    { return KindPrincipalSetMember }
+func (*PrincipalLoginName) Kind() Kind    { return KindPrincipalLoginName }
 func (*ACLBootstrap) Kind() Kind          { return KindACLBootstrap }
 
 func (c *PrincipalPut) Check() error { return c.Principal.Validate() }
 
 func (c *PrincipalDelete) Check() error { return checkID("id", c.ID) }
+
+func (c *PrincipalLoginName) Check() error { return checkID("id", c.ID) }
 
 func (c *PrincipalAddSecret) Check() error { return first(checkID("id", c.ID), c.Secret.Validate()) }
 

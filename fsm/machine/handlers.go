@@ -83,6 +83,7 @@ var handlers = map[command.Kind]handler{
 	command.KindPrincipalAddSecret:    of(principalAddSecret),
 	command.KindPrincipalRemoveSecret: of(principalRemoveSecret),
 	command.KindPrincipalSetDisabled:  of(principalSetDisabled),
+	command.KindPrincipalLoginName:    of(principalLoginName),
 	command.KindPrincipalSetMember:    of(principalSetMember),
 	command.KindACLBootstrap:          of(aclBootstrap),
 	command.KindRolePut:               of(rolePut),

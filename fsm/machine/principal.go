@@ -180,6 +180,13 @@ func principalSetDisabled(e *entry, c *command.PrincipalSetDisabled) (*gallery.P
 	})
 }
 
+func principalLoginName(e *entry, c *command.PrincipalLoginName) (*gallery.Principal, error) {
+	return changePrincipal(e.Tx, c.ID, func(row *gallery.Principal) error {
+		row.LoginName = c.Name
+		return row.Validate()
+	})
+}
+
 func principalSetMember(e *entry, c *command.PrincipalSetMember) (*gallery.Principal, error) {
 	return changePrincipal(e.Tx, c.ID, func(row *gallery.Principal) error {
 		row.Groups = without(row.Groups, c.Group)

@@ -73,6 +73,6 @@ const (
 	HostConnections = 13 // hosts have their own addresses, and report the addresses and CAs that they know
 	HostQuota       = 13 // the number of hosts is an adjustable quota
 	HostRevocations = 13 // a revocation outlives its image, for the hosts that still hold the version
-	IssuerChanges   = 13 // an OIDC issuer's settings can be changed
+	LoginNames      = 13 // a user's current name at its OIDC provider is recorded
 	SignedListTimes = 13 // a mirror remembers when its last checksum list was signed
 )

@@ -78,6 +78,8 @@ func (h Handlers) identity() []Route {
 			Mode: Read, Action: issuersType + "/read", At: authz.Root, Handler: jsonOut(h.Manage.ListIssuers)},
 		{Pattern: "POST /v1/acl/issuers", ID: "createIssuer", Summary: "Add an OIDC provider",
 			Mode: Write, Action: issuersType + "/write", At: authz.Root, Handler: jsonInOut(h.Manage.CreateIssuer)},
+		{Pattern: "PATCH /v1/acl/issuers/{issuer}", ID: "patchIssuer", Summary: "Update an OIDC provider",
+			Mode: Write, Action: issuersType + "/write", At: authz.Root, Handler: jsonInOut(h.Manage.PatchIssuer)},
 		{Pattern: "DELETE /v1/acl/issuers/{issuer}", ID: "deleteIssuer", Summary: "Remove an OIDC provider",
 			Mode: Write, Action: issuersType + "/delete", At: authz.Root, Handler: noBody(h.Manage.DeleteIssuer)},
 		{Pattern: "GET /v1/acl/roles", ID: "listRoles", Summary: "List roles",

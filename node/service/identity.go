@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/google/uuid"
@@ -33,6 +34,11 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 	}
 	for _, g := range p.Groups {
 		out.Groups = append(out.Groups, string(g))
+	}
+	if p.UnmatchedGroup != "" {
+		out.Warning = fmt.Sprintf("your group %q gives you no roles, because its path differs from the subject of the "+
+			"group of that name; an administrator can correct the subject, or the issuer's --group-prefix "+
+			"(/ for Keycloak's full paths); then log in again", p.UnmatchedGroup)
 	}
 	return out, nil
 }

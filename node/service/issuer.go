@@ -1,12 +1,14 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"strings"
 
 	"github.com/google/uuid"
 
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/auth/tokens"
 )
@@ -36,11 +38,75 @@ func (s *Identity) CreateIssuer(ctx context.Context, row gallery.Issuer) (galler
 	if err != nil {
 		return gallery.Issuer{}, err
 	}
-	row.ID, row.Tenant = gallery.IssuerID(uuid.NewString()), tenant
+	if row.Tenant = tenant; row.ID == "" {
+		row.ID = gallery.IssuerID(uuid.NewString())
+	} else if err := s.checkAdoption(ctx, &row); err != nil {
+		return gallery.Issuer{}, err
+	}
 	if err := tokens.CheckIssuer(&row); err != nil {
 		return gallery.Issuer{}, err
 	}
 	return put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{Absent: true}})
+}
+
+// checkAdoption checks that a new issuer may take the id of a removed one, which its principals still refer to.
+func (s *Identity) checkAdoption(ctx context.Context, row *gallery.Issuer) error {
+	if err := s.mayControlPrincipals(ctx); err != nil {
+		return err
+	}
+	v := s.o.State()
+	if users, groups := countPrincipals(v, row); users+groups == 0 || v.Issuer(row.ID) != nil {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "adopt", Message: "must be the id of a removed issuer " +
+			"that has users or groups in this tenant; see the column ISSUER of loggia acl principal list"}
+	}
+	return nil
+}
+
+// UpdateIssuer changes an issuer. A new URL or user claim could give the roles of its principals to other people, so
+// the caller must confirm it with sameSubjects.
+func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects bool, change func(*gallery.Issuer)) (gallery.Issuer, error) {
+	if err := s.mayControlPrincipals(ctx); err != nil {
+		return gallery.Issuer{}, err
+	}
+	old, err := s.issuer(ctx, name)
+	if err != nil {
+		return gallery.Issuer{}, err
+	}
+	row := *old
+	change(&row)
+	if err := cmp.Or(tokens.CheckIssuer(&row), row.Validate()); err != nil {
+		return gallery.Issuer{}, err
+	}
+	switch users, groups := countPrincipals(s.o.State(), old); {
+	case sameSubjects:
+	case row.URL != old.URL && users+groups > 0:
+		return gallery.Issuer{}, &gallery.Error{Kind: gallery.ErrConflict, Field: "url", Message: "the users and groups of " +
+			old.Name + " would keep their roles at the new URL; confirm with --same-subjects if it is the same provider, " +
+			"or else add another issuer"}
+	case cmp.Or(row.UserClaim, "sub") != cmp.Or(old.UserClaim, "sub") && users > 0:
+		return gallery.Issuer{}, &gallery.Error{Kind: gallery.ErrConflict, Field: "userClaim", Message: "the users of " +
+			old.Name + " are identified by the old claim; confirm with --same-subjects if both claims have the same values, " +
+			"or else delete these users first"}
+	}
+	return put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{ETag: old.ETag}})
+}
+
+// mayControlPrincipals guards changes to an issuer that has principals: whoever sets its URL can log in as any of them.
+func (s *Identity) mayControlPrincipals(ctx context.Context) error {
+	return s.o.Allowed(ctx, "Loggia.Identity/principals/write", gallery.RootScope, "")
+}
+
+func countPrincipals(v *state.View, i *gallery.Issuer) (users, groups int) {
+	for _, p := range v.Principals(i.Tenant) {
+		switch {
+		case p.External == nil || p.External.Issuer != i.ID:
+		case p.Kind == gallery.KindUser:
+			users++
+		default:
+			groups++
+		}
+	}
+	return users, groups
 }
 
 func (s *Identity) DeleteIssuer(ctx context.Context, name string) error {

@@ -3,9 +3,11 @@ package service
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"loggia/api/authn"
 	"loggia/fsm/state"
@@ -75,8 +77,50 @@ func (s *core) principal(ctx context.Context, v *state.View, name string, also .
 	if len(preferred) == 0 {
 		preferred = others
 	}
+	if len(preferred) == 0 {
+		if users := usersKnownAs(v, own, name, nil); len(users) > 0 {
+			return nil, errorf(gallery.ErrNotFound, "no principal has the user name %.100q; if you mean a user who is "+
+				"called that at an OIDC provider, use the id: %s", name, describeUsers(v, users))
+		}
+	}
 	match, err := onlyMatch("principal", name, "loggia acl principal list", preferred)
-	return v.Principal(match), err
+	if err != nil {
+		return nil, err
+	}
+	p := v.Principal(match)
+	if rivals := usersKnownAs(v, p.Tenant, name, p); p.Kind == gallery.KindUser && len(rivals) > 0 {
+		return nil, errorf(gallery.ErrConflict, "%d users are known as %.100q; use one of their ids: %s",
+			len(rivals)+1, name, describeUsers(v, append([]*gallery.Principal{p}, rivals...)))
+	}
+	return p, nil
+}
+
+// usersKnownAs returns the external users, other than the name's owner, whom a person could mean by a name. The
+// provider may have passed the name on to them. They control these names, so a name never selects them.
+func usersKnownAs(v *state.View, tenant gallery.TenantID, name string, owner *gallery.Principal) []*gallery.Principal {
+	return slices.DeleteFunc(v.Principals(tenant), func(p *gallery.Principal) bool {
+		switch {
+		case name == "" || p.Kind != gallery.KindUser || p.External == nil || owner != nil && p.ID == owner.ID:
+			return true
+		case strings.EqualFold(p.LoginName, name), p.UserName == "" && strings.EqualFold(p.Name, name):
+			return false
+		}
+		// Until a login has recorded its name, only the display name shows that an account was created again.
+		return owner == nil || p.UserName != "" || p.LoginName != "" || p.Name != owner.Name
+	})
+}
+
+// describeUsers lists ids with the facts that tell their users apart.
+func describeUsers(v *state.View, users []*gallery.Principal) string {
+	var out []string
+	for _, p := range users[:min(len(users), shownIDs)] {
+		origin := "no issuer"
+		if p.External != nil {
+			origin = "issuer " + cmp.Or(withIssuerName(v, p).IssuerName, "removed")
+		}
+		out = append(out, fmt.Sprintf("%s (%s, created %s)", p.ID, origin, p.Created.Format(time.RFC3339)))
+	}
+	return strings.Join(out, ", ")
 }
 
 // principalsNamed matches user names and display names, except the display names that external users chose.
@@ -91,6 +135,9 @@ func principalsNamed(v *state.View, tenant gallery.TenantID, name string) []gall
 	return ids
 }
 
+// shownIDs limits the candidates that an error lists.
+const shownIDs = 5
+
 // onlyMatch returns the single id that a name resolved to.
 func onlyMatch[ID ~string](noun, name, listCommand string, ids []ID) (ID, error) {
 	switch len(ids) {
@@ -99,7 +146,6 @@ func onlyMatch[ID ~string](noun, name, listCommand string, ids []ID) (ID, error)
 	case 1:
 		return ids[0], nil
 	}
-	const shownIDs = 5
 	return "", errorf(gallery.ErrConflict, "%d %ss have the name %q; use an id, such as one of %v",
 		len(ids), noun, name, ids[:min(len(ids), shownIDs)])
 }

@@ -100,7 +100,7 @@ func (a *Access) verify(token string) (authn.Principal, error) {
 	if p.Tenant != b.Tenant {
 		return authn.Principal{}, errGone
 	}
-	p.Until = b.Expires
+	p.Until, p.UnmatchedGroup = b.Expires, b.UnmatchedGroup
 	return p, nil
 }
 

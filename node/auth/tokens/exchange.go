@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"net/http"
+	"path"
 	"slices"
 	"strings"
+	"time"
 	"unicode"
 	"unicode/utf8"
 
@@ -14,7 +16,9 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/sts"
+	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // Limits on the claims of an external token.
@@ -22,6 +26,9 @@ const (
 	maxSubject       = 255 // bytes, OpenID Connect's own bound
 	maxOutsideGroups = 512
 )
+
+// loginNameTimeout limits how long a login waits for the leader to record a changed name.
+const loginNameTimeout = 3 * time.Second
 
 // exchange serves a token exchange (RFC 8693). It trades an external provider's ID token for an access token.
 func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
@@ -39,12 +46,33 @@ func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 	if p.Disabled || p.Tenant != who.issuer.Tenant {
 		return Minted{}, sts.ErrNoUser
 	}
-	groups := s.groupsOf(v, who)
-	if len(groups) > MaxGroups {
+	groups := groupsOf(v, who)
+	if len(groups.ids) > MaxGroups {
 		return Minted{}, &sts.Error{Code: "invalid_grant", Number: 50034, Status: http.StatusBadRequest,
 			Description: "The user is in more groups than a token can carry; assign roles to fewer groups of the issuer."}
 	}
+	if groups.unmatchedPath != "" {
+		s.o.Logger.Warn("a group path matches no group's subject; check the issuer's group prefix",
+			"issuer", who.issuer.Name, "user", p.ID, "group", groups.unmatchedPath)
+	}
+	s.recordLoginName(ctx, v, p, who.login)
 	return s.mint(v, p, groups, "")
+}
+
+// recordLoginName keeps a user's name at the provider current, so that a command that uses the name does not reach its
+// former owner. A failure is left to the next login, because logins must work without a leader.
+func (s *Service) recordLoginName(ctx context.Context, v View, p *gallery.Principal, name string) {
+	if strings.EqualFold(name, p.UserName) {
+		name = ""
+	}
+	if name = clip(name); name == p.LoginName || v.Cluster().Version < feature.LoginNames {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, loginNameTimeout)
+	defer cancel()
+	if _, err := s.o.Reports.Report(ctx, &command.PrincipalLoginName{ID: p.ID, Name: name}); err != nil {
+		s.o.Logger.Warn("failed to record a user's login name", "principal", p.ID, "error", err)
+	}
 }
 
 // externalUser is a user whom an external provider has authenticated.
@@ -223,17 +251,37 @@ func texts(v any) []string {
 	return nil
 }
 
+// claimedGroups are the memberships that an external provider has asserted.
+type claimedGroups struct {
+	ids []gallery.PrincipalID
+	// unmatchedPath is a value that misses a group only because one of them is a path, such as Keycloak's /builders.
+	unmatchedPath string
+}
+
 // groupsOf maps the values of the group claim to this cluster's groups.
-func (s *Service) groupsOf(v View, who externalUser) []gallery.PrincipalID {
-	var out []gallery.PrincipalID
-	for _, name := range who.groups {
-		name, ok := strings.CutPrefix(name, who.issuer.GroupPrefix)
-		if !ok || name == "" || len(name) > maxSubject {
+func groupsOf(v View, who externalUser) (out claimedGroups) {
+	isNew := func(p *gallery.Principal) bool {
+		return p != nil && !p.Disabled && p.Tenant == who.issuer.Tenant && !slices.Contains(out.ids, p.ID)
+	}
+	find := func(subject string) *gallery.Principal {
+		return v.GroupByExternal(gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: subject})
+	}
+	var unmatched []string
+	for _, value := range who.groups {
+		subject, ok := strings.CutPrefix(value, who.issuer.GroupPrefix)
+		if subject == "" || len(subject) > maxSubject {
 			continue
 		}
-		p := v.GroupByExternal(gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: name})
-		if p != nil && !p.Disabled && p.Tenant == who.issuer.Tenant && !slices.Contains(out, p.ID) {
-			out = append(out, p.ID)
+		switch p := find(subject); {
+		case ok && isNew(p):
+			out.ids = append(out.ids, p.ID)
+		case ok && p == nil, !ok && who.issuer.GroupPrefix == "/": // other prefixes exclude values on purpose
+			unmatched = append(unmatched, value)
+		}
+	}
+	for _, value := range unmatched {
+		if name := path.Base(value); isNew(find(name)) || isNew(find("/"+name)) {
+			out.unmatchedPath = clip(value)
 		}
 	}
 	return out
@@ -250,7 +298,7 @@ func (s *Service) createUser(ctx context.Context, who externalUser, write bool) 
 	p := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: who.issuer.Tenant, Kind: gallery.KindUser, Name: clip(or(who.name, or(who.login, who.subject))),
 		UserName: who.login, External: &gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject}}
 	if err := s.o.Create(ctx, p); errors.Is(err, gallery.ErrConflict) && p.UserName != "" {
-		p.UserName = "" // the name is taken; it is only for display and does not identify the user
+		p.UserName = "" // the name is taken, and becomes the LoginName
 		if err = s.o.Create(ctx, p); err != nil && !errors.Is(err, gallery.ErrConflict) {
 			return nil, err
 		}

@@ -15,7 +15,9 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"loggia/api/sts"
+	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 // provider is an external OIDC provider on a real HTTP server. A test can change each of its responses.
@@ -137,6 +139,59 @@ func TestExchangeMapsClaims(t *testing.T) {
 		got, err := r.exchanged(t, p.token(t, tc.claims))
 		if err != tc.err || len(got.Groups) != tc.groups {
 			t.Errorf("%s: got %v, %v; want %d groups, %v", tc.name, got, err, tc.groups, tc.err)
+		}
+	}
+}
+
+func TestGroupPathsGetAHint(t *testing.T) {
+	for _, c := range []struct {
+		subject, prefix, claim, hint string
+		groups                       int
+	}{
+		{"builders", "", "/builders", "/builders", 0},
+		{"builders", "/", "/builders", "", 1},
+		{"builders", "/", "/eng/builders", "/eng/builders", 0},
+		{"builders", "/", "builders", "builders", 0},
+		{"/builders", "", "builders", "builders", 0},
+		{"/builders", "/", "/builders", "/builders", 0},
+		{"builders", "", "/others", "", 0},
+		{"builders", "/eng/", "/contractors/builders", "", 0},
+		{"builders", "/", "/contractors/builders /builders", "", 1},
+	} {
+		r, p := exchangeRig(t)
+		r.rows.principals[2].External.Subject, r.rows.issuers[0].GroupPrefix = c.subject, c.prefix
+		got, err := r.exchanged(t, p.token(t, func(claims map[string]any) { claims["groups"] = strings.Fields(c.claim) }))
+		if err != nil || got.UnmatchedGroup != c.hint || len(got.Groups) != c.groups {
+			t.Errorf("%+v: got %+v, %v", c, got, err)
+		}
+	}
+}
+
+// leaderless records login names, and commits none.
+type leaderless struct{ names []string }
+
+func (l *leaderless) Report(_ context.Context, c command.Command) (command.Result, error) {
+	l.names = append(l.names, c.(*command.PrincipalLoginName).Name)
+	return command.Result{}, gallery.ErrNoLeader
+}
+
+func TestLoginReportsOnlyAChangedName(t *testing.T) {
+	for _, c := range []struct {
+		version             uint32
+		userName, loginName string
+		want                []string
+	}{
+		{feature.LoginNames, "Alice@example.org", "", nil},
+		{feature.LoginNames, "", "", []string{"alice@example.org"}},
+		{feature.LoginNames, "former", "alice@example.org", nil},
+		{feature.LoginNames, "alice@example.org", "interim", []string{""}},
+		{feature.LoginNames - 1, "", "", nil},
+	} {
+		r, p := exchangeRig(t)
+		reports, alice := &leaderless{}, r.rows.principals[1]
+		r.o.Reports, r.rows.cluster.Version, alice.UserName, alice.LoginName = reports, c.version, c.userName, c.loginName
+		if _, err := r.exchanged(t, p.token(t, nil)); err != nil || !slices.Equal(reports.names, c.want) {
+			t.Errorf("%+v: reported %q, %v", c, reports.names, err)
 		}
 	}
 }

@@ -68,7 +68,7 @@ func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted,
 		return Minted{}, mismatch
 	}
 	log.Info("a service principal logged in with a federated token", "subject", c.Subject)
-	return s.mint(v, p, nil, byAssertion)
+	return s.mint(v, p, claimedGroups{}, byAssertion)
 }
 
 func clientError(number int, format string, args ...any) error {

@@ -234,7 +234,7 @@ func fetch(ctx context.Context, cl *http.Client, u string, out any) error {
 // CheckIssuer refuses an issuer that cannot be contacted securely. It must use HTTPS or a loopback address.
 func CheckIssuer(i *gallery.Issuer) error {
 	bad := func(field, rule string) error {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "add issuer", Field: field, Message: rule}
+		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "configure issuer", Field: field, Message: rule}
 	}
 	u, err := url.Parse(i.URL)
 	if err != nil || u.Host == "" {

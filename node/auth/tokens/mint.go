@@ -32,22 +32,23 @@ const (
 
 // body is the payload of Loggia's tokens. The fields are ordered for human readers.
 type body struct {
-	Audience  string   `json:"aud"`
-	Issuer    string   `json:"iss"`
-	Issued    int64    `json:"iat"`
-	NotBefore int64    `json:"nbf"`
-	Expires   int64    `json:"exp"`
-	AppID     string   `json:"appid,omitempty"`
-	AppACR    string   `json:"appidacr,omitempty"`
-	IDType    string   `json:"idtyp"` // app or user
-	Object    string   `json:"oid"`
-	Subject   string   `json:"sub"`
-	Tenant    string   `json:"tid"`
-	Name      string   `json:"name,omitempty"`
-	UPN       string   `json:"upn,omitempty"`
-	Groups    []string `json:"groups,omitempty"`
-	Unique    string   `json:"uti"`
-	Version   string   `json:"ver"`
+	Audience       string   `json:"aud"`
+	Issuer         string   `json:"iss"`
+	Issued         int64    `json:"iat"`
+	NotBefore      int64    `json:"nbf"`
+	Expires        int64    `json:"exp"`
+	AppID          string   `json:"appid,omitempty"`
+	AppACR         string   `json:"appidacr,omitempty"`
+	IDType         string   `json:"idtyp"` // app or user
+	Object         string   `json:"oid"`
+	Subject        string   `json:"sub"`
+	Tenant         string   `json:"tid"`
+	Name           string   `json:"name,omitempty"`
+	UPN            string   `json:"upn,omitempty"`
+	Groups         []string `json:"groups,omitempty"`
+	UnmatchedGroup string   `json:"unmatched_group,omitempty"`
+	Unique         string   `json:"uti"`
+	Version        string   `json:"ver"`
 }
 
 // Minted is an access token.
@@ -58,8 +59,8 @@ type Minted struct {
 	Principal gallery.PrincipalID
 }
 
-// mint signs a token for a principal. groups are the memberships that an external provider has asserted.
-func (s *Service) mint(v View, p *gallery.Principal, groups []gallery.PrincipalID, how string) (Minted, error) {
+// mint signs a token for a principal.
+func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how string) (Minted, error) {
 	c := v.Cluster()
 	now := s.o.Now()
 	row := current(v.SigningKeys(), now)
@@ -72,11 +73,11 @@ func (s *Service) mint(v View, p *gallery.Principal, groups []gallery.PrincipalI
 	}
 	b := body{Audience: AudienceOf(c.ID), Issuer: IssuerOf(c.ID), Issued: now.Unix(), NotBefore: now.Unix(), Expires: now.Add(TokenLife).Unix(),
 		AppID: string(p.AppID), AppACR: how, IDType: "app", Object: string(p.ID), Subject: string(p.ID), Tenant: string(p.Tenant), Name: p.Name,
-		UPN: p.UserName, Unique: uuid.NewString(), Version: "1.0"}
+		UPN: p.UserName, UnmatchedGroup: groups.unmatchedPath, Unique: uuid.NewString(), Version: "1.0"}
 	if p.Kind == gallery.KindUser {
 		b.IDType = "user"
 	}
-	for _, g := range groups {
+	for _, g := range groups.ids {
 		b.Groups = append(b.Groups, string(g))
 	}
 	text, err := sign(b, private, row.ID)
@@ -111,6 +112,8 @@ type Bearer struct {
 	Tenant    gallery.TenantID
 	Groups    []gallery.PrincipalID // asserted by an external provider
 	Expires   time.Time
+
+	UnmatchedGroup string // see authn.Principal
 }
 
 // Verify checks the algorithm, key, signature, issuer, audience and times of a Loggia token. The caller must still
@@ -131,11 +134,14 @@ func (s *Service) Verify(v View, token string) (Bearer, error) {
 		Object string   `json:"oid"`
 		Tenant string   `json:"tid"`
 		Groups []string `json:"groups"`
+
+		UnmatchedGroup string `json:"unmatched_group"`
 	}
 	if err := json.Unmarshal(payload, &got); err != nil || !gallery.ValidID(got.Object) || c.Subject != got.Object || len(got.Groups) > MaxGroups {
 		return Bearer{}, unauthenticated("the access token was refused: its claims are malformed")
 	}
-	out := Bearer{Principal: gallery.PrincipalID(got.Object), Tenant: gallery.TenantID(got.Tenant), Expires: c.Expires.time()}
+	out := Bearer{Principal: gallery.PrincipalID(got.Object), Tenant: gallery.TenantID(got.Tenant), Expires: c.Expires.time(),
+		UnmatchedGroup: got.UnmatchedGroup}
 	for _, g := range got.Groups {
 		out.Groups = append(out.Groups, gallery.PrincipalID(g))
 	}

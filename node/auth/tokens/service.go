@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"loggia/api/sts"
+	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/outgoing"
 )
@@ -25,11 +26,17 @@ type View interface {
 	FederatedCredentials(id gallery.PrincipalID) []*gallery.FederatedCredential
 }
 
+// Reporter commits the reports of a node.
+type Reporter interface {
+	Report(ctx context.Context, c command.Command) (command.Result, error)
+}
+
 // Options is what a Service needs.
 type Options struct {
 	State func() View
 	// Create commits a new principal on the leader. It returns gallery.ErrConflict if one of its names is taken.
-	Create func(ctx context.Context, p gallery.Principal) error
+	Create  func(ctx context.Context, p gallery.Principal) error
+	Reports Reporter
 	// Settle brings the state up to date, if a leader responds in time. An unknown client may just have been created
 	// through another node.
 	Settle func(ctx context.Context)
@@ -110,7 +117,7 @@ func (s *Service) client(v View, g sts.Grant) (Minted, error) {
 	if !good || p == nil || p.Disabled || p.Kind != gallery.KindServicePrincipal || g.Tenant != "" && g.Tenant != string(p.Tenant) {
 		return Minted{}, sts.ErrClient
 	}
-	return s.mint(v, p, nil, how)
+	return s.mint(v, p, claimedGroups{}, how)
 }
 
 // proves reports whether the client has authenticated as p. It does the same work if p is nil.

@@ -273,7 +273,7 @@ func TestRotation(t *testing.T) {
 func TestOldKeySignsUntilThereIsANewOne(t *testing.T) {
 	r := newRig(t)
 	r.now = start.Add(2 * keyLife)
-	if _, err := r.mint(r.rows, r.rows.principals[0], nil, ""); err != nil {
+	if _, err := r.mint(r.rows, r.rows.principals[0], claimedGroups{}, ""); err != nil {
 		t.Errorf("a cluster that had no leader for a month issues no tokens: %v", err)
 	}
 }
@@ -296,7 +296,7 @@ func FuzzVerify(f *testing.F) {
 	key := firstKey()
 	r.rows.keys = []*gallery.SigningKey{&key}
 	s := New(Options{State: func() View { return r.rows }, Secret: clusterSecret, Now: func() time.Time { return r.now }})
-	m, err := s.mint(r.rows, &gallery.Principal{ID: objectID, Tenant: tenantID}, nil, "")
+	m, err := s.mint(r.rows, &gallery.Principal{ID: objectID, Tenant: tenantID}, claimedGroups{}, "")
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -31,7 +31,8 @@ export default async function principalView(name) {
         can(`${PRINCIPALS}/delete`) && button('Delete', () => remove(principal), 'danger')),
       facts({
         'Object id': principal.id, 'Client id': principal.clientId, 'Login name': principal.userName, 'Tenant': principal.tenant,
-        'OIDC provider': principal.issuer, 'Subject': principal.subject, 'Created': time(principal.created),
+        'Logs in as': principal.loginName, 'OIDC provider': principal.issuerRemoved ? `${principal.issuer} (removed)` : principal.issuer,
+        'Subject': principal.subject, 'Created': time(principal.created),
         'History': link(href('/activity', { caller: principal.id }), 'Activity'),
       }),
       roles, groupsCard(principal, groups, writes), service && secretsCard(principal, writes), federation,

@@ -28,10 +28,10 @@ export default () => settingsView('Principals', `${PRINCIPALS}/read`, async (can
     title: 'Principals',
     columns: ['Name', 'Kind', 'Login', 'Created'],
     items: principals.sort((a, b) => a.name.localeCompare(b.name)),
-    texts: ({ name, id, kind, clientId, userName }) => [name, id, KINDS[kind].label, clientId, userName],
-    row: ({ id, name, kind, disabled, clientId, userName, issuer, created }) => [
+    texts: ({ name, id, kind, clientId, userName, loginName }) => [name, id, KINDS[kind].label, clientId, userName, loginName],
+    row: ({ id, name, kind, disabled, clientId, userName, loginName, issuer, issuerRemoved, created }) => [
       h('div.prose.wrap', {}, link(principalAddress(id), name), disabled && badge('warn', 'disabled')), KINDS[kind].label,
-      [prose(clientId ?? userName), issuer && detail(`through ${issuer}`)], time(created),
+      [prose(clientId ?? loginName ?? userName), issuer && detail(issuerRemoved ? 'its provider was removed' : `through ${issuer}`)], time(created),
     ],
     actions: can(`${PRINCIPALS}/write`) && button('New principal', () => create(principals), 'primary'),
     whenEmpty: empty('No principals', 'Create a service principal for a pipeline, or a user for a person.'),

@@ -17,7 +17,6 @@ import (
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/internal/clientsecret"
 )
@@ -85,6 +84,12 @@ func principalTable(list ...v1.Principal) output.Table {
 		if p.UserName != "" {
 			name += " (" + p.UserName + ")"
 		}
+		if p.LoginName != "" {
+			name += ", logs in as " + p.LoginName
+		}
+		if p.IssuerRemoved {
+			state += ", issuer removed"
+		}
 		t.Add(p.ID, p.Kind, name, display.Dash(p.ClientID), display.Dash(p.Issuer), state)
 	}
 	return t
@@ -115,7 +120,12 @@ func principalCommand(env *cli.Env) *cobra.Command {
 	cmd.AddCommand(createPrincipalCommand(env), list, showPrincipalCommand(env),
 		switchCommand(env, "disable", "Disable a principal and reject its tokens", true), switchCommand(env, "enable", "Enable a disabled principal", false),
 		&cobra.Command{Use: "delete PRINCIPAL", Short: "Delete a principal and its role assignments", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.DeletePrincipal(cmd.Context(), args[0])
+			p, _ := cl.Principal(cmd.Context(), args[0]) // only for the warning
+			if err := cl.DeletePrincipal(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			warnIfRecreated(cmd.Context(), env.UI, cl, p)
+			return nil
 		})}, secretCommand(env), keyCommand(env), federationCommand(env))
 	return cmd
 }
@@ -198,6 +208,7 @@ func showPrincipalCommand(env *cli.Env) *cobra.Command {
 func switchCommand(env *cli.Env, use, short string, off bool) *cobra.Command {
 	return &cobra.Command{Use: use + " PRINCIPAL", Short: short, Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		p, err := cl.PatchPrincipal(cmd.Context(), args[0], v1.PrincipalPatch{Disabled: &off})
+		warnIfStale(env.UI, args[0], p)
 		return output.PrintOne(env.UI, principalTable, p, err)
 	})}
 }
@@ -258,10 +269,18 @@ func groupCommand(env *cli.Env) *cobra.Command {
 	cmd.AddCommand(
 		&cobra.Command{Use: "add GROUP PRINCIPAL", Short: "Add a principal to a group", Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			p, err := cl.Join(cmd.Context(), args[1], args[0])
+			warnIfStale(env.UI, args[1], p)
 			return output.PrintOne(env.UI, principalTable, p, err)
 		})},
 		&cobra.Command{Use: "remove GROUP PRINCIPAL", Short: "Remove a principal from a group", Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.Leave(cmd.Context(), args[1], args[0])
+			if err := cl.Leave(cmd.Context(), args[1], args[0]); err != nil {
+				return err
+			}
+			member, group := checkName(cmd.Context(), env.UI, cl, args[1]), checkName(cmd.Context(), env.UI, cl, args[0])
+			if group.Issuer != "" && group.Issuer == member.Issuer && !group.IssuerRemoved {
+				env.UI.Warnf("%s stays a member if the group claim of %s says so; remove the member there too", args[1], group.Issuer)
+			}
+			return nil
 		})})
 	return cmd
 }
@@ -280,58 +299,5 @@ func roleCommand(env *cli.Env) *cobra.Command {
 			}
 			return env.UI.Print(l.Value, t)
 		})}, roleShow(env), roleCreate(env), roleDelete(env), roleAssignments(env), roleAssign(env), roleUnassign(env))
-	return cmd
-}
-
-func issuerTable(list ...v1.Issuer) output.Table {
-	t := output.Table{Head: []string{"ID", "NAME", "URL", "CLIENT ID", "GROUP CLAIM", "AUTO-CREATE"}}
-	for _, i := range list {
-		t.Add(i.ID, i.Name, i.URL, i.ClientID, display.Dash(i.GroupClaim), output.YesNo(i.AutoCreate))
-	}
-	return t
-}
-
-func issuerCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "issuer", Short: "Manage external OpenID Connect (OIDC) providers"}
-	var i v1.Issuer
-	var ca string
-	add := &cobra.Command{Use: "add NAME", Short: "Add a trusted OIDC provider", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		i.Name = args[0]
-		if ca != "" {
-			b, err := input.ReadFile(ca, maxKeyFile)
-			if err != nil {
-				return err
-			}
-			i.CACert = string(b)
-		}
-		made, err := cl.CreateIssuer(cmd.Context(), i)
-		if err != nil {
-			return err
-		}
-		if finding, open := doctor.OpenIssuer(made); open {
-			fmt.Fprintf(env.UI.Err, "warning: %s. %s\n", finding.Detail, finding.Advice)
-		}
-		return env.UI.Print(made, issuerTable(made))
-	})}
-	f := add.Flags()
-	f.StringVar(&i.URL, "url", "", "issuer URL, exactly as in the iss claim")
-	f.StringVar(&i.ClientID, "client-id", "", "client id registered for this cluster at the provider")
-	f.StringVar(&i.ClientSecret, "client-secret", "",
-		"secret of a desktop or device client, as Google requires; NOT confidential: anyone who reaches the cluster can read it")
-	f.StringVar(&ca, "issuer-ca", "", "CA certificate file of the provider (default: system CAs)")
-	f.StringVar(&i.UserClaim, "user-claim", "", "claim with the user's permanent id (default: sub)")
-	f.StringVar(&i.NameClaim, "name-claim", "", "claim with the display name (default: name)")
-	f.StringVar(&i.GroupClaim, "group-claim", "", "claim with the user's groups")
-	f.StringVar(&i.GroupPrefix, "group-prefix", "", "use only groups with this prefix, and strip it")
-	f.BoolVar(&i.AutoCreate, "auto-create", false, "create users at their first login")
-	f.StringVar(&i.Tenant, "tenant", "", "tenant name or id (default: your own)")
-	cmd.AddCommand(add,
-		&cobra.Command{Use: "list", Short: "List OIDC providers", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			l, err := cl.Issuers(cmd.Context())
-			return output.PrintAll(env.UI, issuerTable, l.Value, err)
-		})},
-		&cobra.Command{Use: "remove NAME", Short: "Remove an OIDC provider", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.DeleteIssuer(cmd.Context(), args[0])
-		})})
 	return cmd
 }

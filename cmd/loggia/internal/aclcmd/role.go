@@ -63,6 +63,7 @@ func roleAssign(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		checkName(cmd.Context(), env.UI, cl, args[1])
 		warnOfMissingScope(cmd.Context(), env.UI, cl, a.Scope)
 		return env.UI.Print(a, assignmentTable(cmd.Context(), env.UI, cl, a))
 	})
@@ -83,6 +84,7 @@ func roleUnassign(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		checkName(cmd.Context(), env.UI, cl, args[1])
 		return cl.UnassignRole(cmd.Context(), request)
 	})
 	return cmd

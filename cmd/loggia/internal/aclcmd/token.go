@@ -25,6 +25,9 @@ func Token(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		if r.Principal != "" {
+			checkName(cmd.Context(), env.UI, cl, r.Principal)
+		}
 		found, err := lookup.Token(cmd.Context(), cl, t.Name)
 		warnIfNameTaken(env.UI, "token", t.Name, t.ID, found, err)
 		return env.UI.Print(t, output.Table{Rows: [][]string{{t.Secret}}})

@@ -131,6 +131,12 @@ func loginUser(env *cli.Env, cmd *cobra.Command, cl *client.Client, o loginOptio
 		return err
 	}
 	fmt.Fprintf(env.UI.Err, "logged in at %s until %s\n", where.Name, expires.Format(time.RFC3339))
+	if user, err := env.Conn.ClientWith(token); err == nil {
+		defer user.Close()
+		if me, _ := user.Me(ctx); me.Warning != "" {
+			env.UI.Warn(me.Warning)
+		}
+	}
 	return nil
 }
 
@@ -167,6 +173,9 @@ func Whoami(env *cli.Env) *cobra.Command {
 		me, err := cl.Me(cmd.Context())
 		if err != nil {
 			return err
+		}
+		if me.Warning != "" {
+			env.UI.Warn(me.Warning)
 		}
 		t := output.Table{Head: []string{"KIND", "NAME", "ID", "CLIENT ID", "TENANT", "GROUPS", "EXPIRES"}}
 		t.Add(me.Kind, me.Name, display.Dash(me.ID), display.Dash(me.ClientID), display.Dash(me.Tenant), fmt.Sprint(len(me.Groups)), display.Time(me.Expires))

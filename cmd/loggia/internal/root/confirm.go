@@ -22,6 +22,7 @@ var deletingVerbs = []string{"delete", "remove", "purge"}
 // deletions lists the commands for which defaultDeletion is wrong, and those that delete under another verb.
 var deletions = map[string]deletion{
 	"acl group remove":       {done: "Removed member {}."},
+	"acl issuer remove":      {"Remove issuer {}? Its users can no longer log in.", "Removed issuer {}."},
 	"acl keys replace":       {"Replace all signing keys? Every user must log in again.", "Replaced the signing keys."},
 	"acl principal delete":   {"Permanently delete principal {} with its secrets and role assignments?", "Deleted principal {}."},
 	"acl role unassign":      {done: "Removed the role assignment."},

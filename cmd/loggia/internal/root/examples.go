@@ -23,6 +23,7 @@ loggia acl role list
 loggia acl role unassign Reader ci --scope prod/debian
 loggia acl role unassign "$ASSIGNMENT_ID"
 loggia acl issuer add corp --url https://login.example.org --client-id loggia --auto-create
+loggia acl issuer update corp --group-claim groups --group-prefix /
 loggia acl issuer list
 loggia acl issuer remove corp
 loggia acl tenant create research

@@ -50,6 +50,12 @@ func (s *session) readDirectory(ctx context.Context, _ *File) error {
 			d.labels[p.ID] = p.ID // unless it is declared
 		}
 	}
+	for _, p := range all.Value { // as in the cluster, a login name selects nobody, but makes a user's name ambiguous
+		if ids := d.ids[strings.ToLower(p.LoginName)]; len(s.declared.resources) > 0 && len(ids) > 0 &&
+			d.byID[ids[0]].Kind == string(gallery.KindUser) {
+			d.addNames(p.ID, p.LoginName)
+		}
+	}
 	for _, r := range s.declared.resources {
 		if r.kind == kindPrincipal {
 			d.declare(r.principal, r.settings.(*PrincipalSettings))

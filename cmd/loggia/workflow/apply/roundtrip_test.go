@@ -95,7 +95,7 @@ var leftOutRows = map[string]string{
 
 // leftOutFields lists the fields of the other tables that an export omits, by reason.
 var leftOutFields = map[string]string{
-	"credentials": "Principal.Secrets Principal.Keys Mirror.Principal Mirror.Groups Mirror.Token",
+	"credentials": "Principal.Secrets Principal.Keys Principal.LoginName Mirror.Principal Mirror.Groups Mirror.Token",
 	"state": "Channel.Default Channel.Regional Channel.History Feed.Rotated Mirror.Status EncryptionSet.Fingerprint " +
 		"EncryptionSet.Keys ResourceGroup.Deleting ResourceGroup.Operation ResourceGroup.DeletedBy Gallery.Wire",
 	"only ARM sets them, and apply keeps them": "Gallery.SoftDelete.GraceDays Lock.Owners ResourceGroup.ManagedBy " +
