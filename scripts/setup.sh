@@ -2,9 +2,9 @@
 # Installs the Debian packages that a task needs and this machine lacks. With nothing to install it
 # needs neither root nor network.
 #
-# "all" does not include "boot", "hosts" or "peers", the tools that the benchmarks compare against.
+# "all" does not include "boot", "hosts", "keycloak" or "peers", the tools that the benchmarks compare against.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|hosts|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|hosts|keycloak|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -67,6 +67,11 @@ hosts virsh libvirt-clients
 hosts virt-install virtinst
 hosts /usr/share/OVMF ovmf
 hosts xz xz-utils
+keycloak java default-jre-headless
+keycloak mvn maven
+keycloak curl curl
+keycloak jq jq
+keycloak openssl openssl
 peers restic restic
 peers /usr/bin/aws awscli
 peers casync casync
@@ -122,7 +127,7 @@ fi
 
 missing=()
 while read -r task shows package; do
-  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != hosts || $tasks == *" $task "* ]] || continue
+  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != hosts && $task != keycloak || $tasks == *" $task "* ]] || continue
   present "$shows" || [[ " ${missing[*]-} " == *" $package "* ]] || missing+=("$package")
 done < <(packages)
 ((${#missing[@]})) || exit 0
