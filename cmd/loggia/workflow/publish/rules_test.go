@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -58,7 +59,7 @@ func TestRefusedPublishKeepsNothing(t *testing.T) {
 			_, refusal := p.Publish(ctx, request)
 			usage, err := cl.Usage(ctx, "west")
 			must(err)
-			stored := usage.Value[len(usage.Value)-1]
+			stored := usage.Value[slices.IndexFunc(usage.Value, func(u v1.Usage) bool { return u.Name == "StoredBytes" })]
 			if fits := limit > 2*size; fits && (refusal != nil || stored.Current < 2*size) ||
 				!fits && (!errors.Is(refusal, gallery.ErrQuota) || stored.Current != 0) || stored.Limit != limit {
 				t.Errorf("limit %d: %v, with usage %+v", limit, refusal, stored)
