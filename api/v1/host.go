@@ -8,7 +8,7 @@ const (
 	HostOffline  = "offline"  // no recent contact; the rest is its last report
 	HostFailed   = "failed"   // it failed to install the wanted version or to withdraw a revoked one, or cannot get it
 	HostUpdating = "updating" // it does not have the wanted version yet, or there is none
-	HostReady    = "ready"    // the wanted version is current, and no revoked version of the image is offered
+	HostReady    = "ready"    // the wanted version is current, and no revoked version is offered
 )
 
 // HostRetired is the state of a name that a host no longer follows, unless it has a revoked version to withdraw.

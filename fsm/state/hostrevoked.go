@@ -41,6 +41,9 @@ func HeldRevoked(v *View, image gallery.ImageRef, held gallery.HeldVersion) bool
 	if root, err := digest.Parse(held.Root); err == nil && find(v, revokedContents, revokedContentKey(ref, root)) != nil {
 		return true
 	}
+	if held.Root == "" && row == nil && len(list(v, revokedContents, "id", versionKey(ref))) > 0 {
+		return true
+	}
 	history := BuildHistory(v, image)
 	return history != nil && slices.ContainsFunc(history.Builds, func(b gallery.Build) bool {
 		return b.Revoked && b.Version == number && held.Is(b.Version.String(), b.Root.String())

@@ -53,9 +53,10 @@ func (f *Fleet) reads(host *gallery.Host, n *name) bool {
 	})
 }
 
-// names reports whether a host's scope names an image, even if that entry has lapsed.
-func names(host *gallery.Host, n *name) bool {
-	return slices.ContainsFunc(host.Scope, func(s gallery.HostScope) bool { return s.Includes(n.gallery, n.image) })
+// follows reports whether a host counts for a name. Its scope must name the image, even if that entry has lapsed, or have
+// covered it once: only then does a stored report have versions.
+func follows(host *gallery.Host, n *name, r *gallery.HostImage) bool {
+	return len(r.Versions) > 0 || slices.ContainsFunc(host.Scope, func(s gallery.HostScope) bool { return s.Includes(n.gallery, n.image) })
 }
 
 // isRevoked is state.HostHoldsRevoked. Its result is the same for all hosts that can read the image, and is cached for those.

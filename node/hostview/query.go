@@ -92,7 +92,7 @@ func (q *Query) matchesState(s summary) bool {
 }
 
 // reportFilter returns whether a report is about the query's image. A report outside its host's scope never is, so that
-// a host cannot affect the rollouts of other images. A host whose scope has lapsed still follows its names.
+// a host cannot affect the rollouts of other images. A host whose scope has lapsed or shrunk still counts.
 func (f *Fleet) reportFilter(sub gallery.SubscriptionID, q *Query) func(*gallery.Host, *gallery.HostImage) bool {
 	var number, root string
 	if q.byNumber() {
@@ -104,7 +104,7 @@ func (f *Fleet) reportFilter(sub gallery.SubscriptionID, q *Query) func(*gallery
 	return func(host *gallery.Host, r *gallery.HostImage) bool {
 		n := f.name(sub, r.Follow)
 		switch {
-		case q.Image != "" && !q.About.Includes(n.gallery, n.image) || !names(host, n):
+		case q.Image != "" && !q.About.Includes(n.gallery, n.image) || !follows(host, n, r):
 			return false
 		case q.byNumber():
 			return f.reads(host, n) && r.Holds(number, root)

@@ -23,7 +23,7 @@ type evaluation struct {
 }
 
 // evaluate returns the evaluations of all of a host's reports. It is the only definition of ready: the released version
-// is current, and the host offers no revoked version of that image under any name.
+// is current, and the host offers no revoked version under any name.
 func (f *Fleet) evaluate(host *gallery.Host, status *gallery.HostStatus) []evaluation {
 	all := make([]evaluation, len(status.Images))
 	for i := range all {
@@ -35,8 +35,7 @@ func (f *Fleet) evaluate(host *gallery.Host, status *gallery.HostStatus) []evalu
 		}
 		for i := range all {
 			e := &all[i]
-			sameImage := strings.EqualFold(e.name.gallery, offer.name.gallery) && e.name.image.Fold() == offer.name.image.Fold()
-			if !sameImage || e.state == v1.HostFailed || e.report.Retired && len(e.revoked) == 0 {
+			if e.state == v1.HostFailed || e.report.Retired && len(e.revoked) == 0 {
 				continue
 			}
 			if e.state = v1.HostUpdating; offer.report.Error != "" {
@@ -56,8 +55,8 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 	case r.Retired:
 	case readable && e.name.exists:
 		e.release = f.release(e.name, status.Agent.Region)
-	case !readable && names(host, e.name):
-		e.obstacle = "its scope is that of a gallery or image that was deleted or unshared; set it again with loggia host update"
+	case !readable && follows(host, e.name, r):
+		e.obstacle = "its scope no longer covers the image; set it with loggia host update, or change the agent's file"
 	}
 	for _, held := range r.Held() {
 		if !held.Withdrawn && f.isRevoked(host, e.name, r.Follow, held) && !slices.Contains(e.revoked, held.Version) {
@@ -74,7 +73,7 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 		e.state = v1.HostUpdating
 	case r.Error != "" && r.Target != "" && r.Target == e.version: // even if it was current before that attempt
 		e.state = v1.HostFailed
-	case e.version != "" && current.Is(e.version, e.root) && !current.Withdrawn:
+	case e.version != "" && current.Is(e.version, e.root) && !current.Withdrawn && !e.importing:
 		e.state = v1.HostReady
 	case r.Error != "" && (r.Target == "" || !readable):
 		e.state = v1.HostFailed

@@ -178,6 +178,16 @@ func TestAHostWithALapsedScopeIsCounted(t *testing.T) {
 	s.expect("the image was created again", host, v1.HostFailed, "loggia host update")
 }
 
+func TestAHostWhoseScopeHasShrunkIsCounted(t *testing.T) {
+	s := newSite(t)
+	s.publish(1)
+	s.move("stable", 1)
+	host := *s.report("h", "north", s.holding("stable", 1))
+	host.Scope = []gallery.HostScope{{Gallery: "other"}}
+	s.Apply(&command.HostPut{Host: host})
+	s.expect("outside its scope", &host, v1.HostFailed, "no longer covers")
+}
+
 func TestASignatureCuresARefusal(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := newSite(t)

@@ -29,6 +29,7 @@ type name struct {
 // release is what the hosts of one region should hold for a name.
 type release struct {
 	version, root string    // empty if nothing is released there
+	importing     bool      // its content is not known yet
 	signed        time.Time // when the version got its newest signature
 	incoming      string    // the version that latest will resolve to once it is replicated, if that is another
 	obstacle      string    // why these hosts cannot become ready until an operator acts
@@ -67,7 +68,7 @@ func (f *Fleet) release(n *name, region gallery.RegionName) release {
 		out.incoming = f.incomingLatest(n.followed, region, row)
 	}
 	if row != nil {
-		out.version, out.root = row.Ref.Version.String(), state.OSRoot(f.view, row)
+		out.version, out.root, out.importing = row.Ref.Version.String(), state.OSRoot(f.view, row), len(row.Imports) > 0
 		for _, signature := range f.view.Signatures(row.Ref) {
 			if signature.Created.After(out.signed) {
 				out.signed = signature.Created

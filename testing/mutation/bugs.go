@@ -113,7 +113,7 @@ var bugs = []bug{
 	{name: "hosts: a refusal outlives the signature that cures it", file: "node/hostview/ready.go", pkg: "node/hostview", tests: ".",
 		right: "return e.signed.After(t) &&", wrong: "return false &&"},
 	{name: "hosts: one whose scope has lapsed is not counted", file: "node/hostview/query.go", pkg: "node/hostview", tests: ".",
-		right: "|| !names(host, n):", wrong: "|| !f.reads(host, n):"},
+		right: "|| !follows(host, n, r):", wrong: "|| !f.reads(host, n):"},
 	{name: "hosts: a page has any size", file: "node/hostview/query.go", pkg: "node/hostview", tests: ".",
 		right: "|| pageBytes >= maxPageBytes:", wrong: "|| pageBytes < 0:"},
 	{name: "an upload uses a base that the caller may not read", rule: "S2", file: "node/data/upload/bases.go", pkg: "node/data/upload", tests: ".",

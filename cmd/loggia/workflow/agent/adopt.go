@@ -7,6 +7,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"loggia/api/v1"
 	"loggia/cmd/loggia/workflow/agent/driver"
@@ -15,18 +16,22 @@ import (
 	"loggia/gallery"
 )
 
-// search looks for objects of this name that the journal lacks, as after the loss of the state directory. It does
-// nothing once it has succeeded.
+// search looks for objects of this name that the journal lacks, as after the loss of the state directory. It repeats a
+// successful search with each audit, since a node of the platform may have returned, or another version been revoked.
 func (w *worker) search(ctx context.Context) (err error) {
-	if w.searched || w.retired {
+	if time.Since(w.searched) < auditInterval || w.retired {
 		return nil
 	}
+	done := false
 	switch d := w.Driver.(type) {
 	case driver.Finder:
 		err = w.adoptFound(ctx, d)
-		w.searched = err == nil
+		done = err == nil
 	case driver.Locator:
-		w.searched, err = w.refuseUnknownRevoked(ctx, d)
+		done, err = w.refuseUnknownRevoked(ctx, d)
+	}
+	if done {
+		w.searched = time.Now()
 	}
 	return err
 }
@@ -72,7 +77,7 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 			}
 		}
 	}
-	damaged := f.Current && slices.ContainsFunc(o.Disks, func(d diskFile) bool { return d.Path != "" && d.verify(ctx) != nil })
+	damaged := f.Current && slices.ContainsFunc(o.Disks, func(d diskFile) bool { return d.Path != "" && isDamage(d.verify(ctx)) })
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}

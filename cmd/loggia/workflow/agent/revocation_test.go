@@ -2,12 +2,14 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -163,6 +165,15 @@ func (d findingDriver) Find(_ context.Context, known []driver.Object) ([]driver.
 	return slices.DeleteFunc(slices.Clone(d.found), func(f driver.Found) bool {
 		return slices.ContainsFunc(known, func(o driver.Object) bool { return o.ID == f.ID })
 	}), nil
+}
+
+func TestOnlyTheFilesOwnFaultIsDamage(t *testing.T) {
+	for err, want := range map[error]bool{nil: false, errors.New("wrong digest"): true, syscall.EIO: true,
+		&os.PathError{Op: "open", Err: syscall.EMFILE}: false} {
+		if isDamage(err) != want {
+			t.Errorf("%v: want %v", err, want)
+		}
+	}
 }
 
 func TestAdoptionWithoutRoots(t *testing.T) {

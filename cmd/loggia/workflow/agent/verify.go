@@ -2,7 +2,9 @@ package agent
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"syscall"
 
 	"loggia/cmd/loggia/workflow/agent/driver"
 	"loggia/cmd/loggia/workflow/localimage"
@@ -28,6 +30,8 @@ func (w *worker) examine(ctx context.Context, h held) (driver.State, error) {
 		}
 		if err := file.verify(ctx); ctx.Err() != nil {
 			return state, ctx.Err()
+		} else if err != nil && !isDamage(err) {
+			return state, fmt.Errorf("verify %s: %w", file.Path, err)
 		} else if err != nil {
 			w.log.Warn("a kept file is damaged", "version", h.Release.Version, "file", file.Path, "error", err)
 			w.updateObject(h.ID, func(o *object) { o.Damaged, o.Complete = true, false })
@@ -35,6 +39,12 @@ func (w *worker) examine(ctx context.Context, h held) (driver.State, error) {
 		}
 	}
 	return state, nil
+}
+
+// isDamage reports whether an error of verify is the file's fault, and not that of a limit, a permission or a mount.
+func isDamage(err error) bool {
+	errno, fromSystem := errors.AsType[syscall.Errno](err)
+	return err != nil && (!fromSystem || errno == syscall.EIO)
 }
 
 // usable reports whether an object is complete and undamaged.

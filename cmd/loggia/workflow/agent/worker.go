@@ -44,7 +44,7 @@ type worker struct {
 
 	wake         chan struct{}
 	disconnected atomic.Bool // it waits for the cluster, so that any successful report wakes it
-	searched     bool        // the platform has no objects of this name that the journal lacks
+	searched     time.Time   // when the last complete search ended
 	searchErr    error
 	inspected    time.Time // the objects of a retired name
 	diskWasFull  bool
@@ -251,7 +251,7 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 		e.Error, e.Refused = errorText(failure), failure != nil && g.err != nil
 		switch {
 		case g.unknown():
-		case g.err == nil && updateErr == nil:
+		case g.err == nil && updateErr == nil && w.searchErr == nil: // after a failed search, the platform may offer anything
 			e.Target = ""
 		default:
 			e.Target = g.version.Name

@@ -32,6 +32,8 @@ const (
 var baseStorageTypes = []string{"btrfs", "cifs", "dir", "glusterfs", "lvmthin", "nfs", "rbd", "zfs", "zfspool"}
 
 type templates struct {
+	unreadable string // the object in which the last Inspect missed a disk
+
 	Config
 	runner driver.Runner
 	name   string // of the current template
@@ -114,6 +116,7 @@ func (t *templates) checkConverted(ctx context.Context, v *vm, disks int) error 
 
 // Inspect reports a template that has lost a disk as Partial, so that the agent replaces it. Remove spares it.
 func (t *templates) Inspect(ctx context.Context, o driver.Object) (driver.State, error) {
+	t.unreadable = ""
 	for confirming := false; ; confirming = true {
 		v, err := t.findIdle(ctx, o)
 		if err != nil || v == nil {
@@ -129,6 +132,7 @@ func (t *templates) Inspect(ctx context.Context, o driver.Object) (driver.State,
 		case t.missingDisk(ctx, v, volumes) == "":
 			return driver.Installed, nil
 		case confirming:
+			t.unreadable = o.ID
 			return driver.Partial, nil
 		}
 		// The storage may be slow, or the template may have just left the node.

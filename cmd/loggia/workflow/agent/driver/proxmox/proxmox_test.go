@@ -240,6 +240,7 @@ func TestMissingDiskDestroysNothing(t *testing.T) {
 		t.Errorf("got %v after %q", err, f.state().Changes[changes:])
 	}
 	hide(0, false)
+	f.wantError(f.Remove(t.Context(), o), "can be read again")
 	f.wantState(o, driver.Installed)
 }
 

@@ -44,6 +44,9 @@ func (t *templates) Remove(ctx context.Context, o driver.Object) error {
 		return fmt.Errorf("template %s may be %w, and its disk %s cannot be read; if that is lost, run qm destroy %[1]s",
 			v.id, driver.ErrInUse, id)
 	}
+	if t.unreadable == o.ID {
+		return fmt.Errorf("template %s may be %w, and its disks can be read again", v.id, driver.ErrInUse)
+	}
 	if v, err = t.set(ctx, o, v, "--name="+partialName); err != nil {
 		return err
 	}
