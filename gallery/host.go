@@ -45,6 +45,8 @@ type Host struct {
 	Credential HostCredential    `cbor:"5,keyasint"`
 	ETag       uint64            `cbor:"6,keyasint,omitempty"`
 	Created    time.Time         `cbor:"7,keyasint,omitzero"`
+	// Addresses are the URLs at which the host reaches the cluster. If there are none, it uses those of the nodes.
+	Addresses []string `cbor:"8,keyasint,omitempty" since:"13"`
 }
 
 // HostCredential is the stored part of a host's token.
@@ -137,6 +139,9 @@ func (h *Host) Validate() error {
 		return err
 	}
 	if err := CheckHostLabels(h.Labels); err != nil {
+		return err
+	}
+	if err := checkHostAddresses(h.Addresses); err != nil {
 		return err
 	}
 	if len(h.Scope) == 0 || len(h.Scope) > MaxHostScopes {

@@ -35,6 +35,11 @@ type HostAgent struct {
 	Region    RegionName `cbor:"7,keyasint,omitempty"` // in which it resolves names
 	Duplicate bool       `cbor:"8,keyasint,omitempty"` // several agents use the credential
 	Once      bool       `cbor:"9,keyasint,omitempty"` // it exits after each run
+
+	// Addresses and CAs are short digests of those that it knows, separated by spaces.
+	Addresses string `cbor:"10,keyasint,omitempty" since:"13"`
+	CAs       string `cbor:"11,keyasint,omitempty" since:"13"`
+	Learns    bool   `cbor:"12,keyasint,omitempty" since:"13"` // it learns them from the cluster, unlike an agent of 0.4.0
 }
 
 // HostImage is an agent's report on one name that it follows. All but Source is untrusted.
@@ -73,6 +78,7 @@ func (a *HostAgent) Validate() error {
 	for _, text := range []string{a.Machine, a.Session, a.Hostname, a.Version, a.Platform, string(a.Region)} {
 		f.text("agent", text, MaxHostText)
 	}
+	f.text("agent", a.Addresses+a.CAs, maxHostKnown)
 	return f.err()
 }
 

@@ -42,7 +42,8 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		return nil, err
 	}
 	rt := router.New(router.Options{Self: n.id.Node, Region: n.id.Region, URL: n.opts.API.URL, Leader: n.raft, Peers: n.peers,
-		Uploads: r.uploads, Nodes: n.nodesIn, CaughtUp: n.reads.CaughtUp, Position: n.position, Confirm: n.reads.Confirm, Log: log})
+		Uploads: r.uploads, Nodes: n.nodesIn, CaughtUp: n.reads.CaughtUp, Position: n.position, Confirm: n.reads.Confirm,
+		State: n.m.View, Log: log})
 	mux := rt.NewMux(who, p.rights.Names, p.svc.Reads)
 	server, health := fileserver.NewServer(r.log("files")), status.Health(p.board)
 	catalog := feeds.New(feeds.Options{Region: n.id.Region, State: n.m.View, Settle: n.reads.Settle, CaughtUp: n.reads.CaughtUp,

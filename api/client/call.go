@@ -90,7 +90,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 		}
 		k.body = b
 	}
-	tries := int64(len(c.bases))
+	tries := int64(c.Nodes())
 	if k.pin {
 		tries = 1
 	}

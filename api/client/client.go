@@ -46,6 +46,10 @@ type Options struct {
 	Fallbacks []string
 	// CAPEM is the cluster's CA in PEM. If it is set, CACert is not read.
 	CAPEM string
+	// Nodes are tried after Fallbacks, and may be in other regions than Region, which is that of Addresses. Those resolve
+	// latest and channels in Region, and serve downloads only if its nodes cannot. Optional.
+	Nodes  []v1.NodeAddress
+	Region string
 }
 
 // Client calls a cluster through any of its nodes. It is safe for concurrent use.
@@ -55,9 +59,14 @@ type Client struct {
 	token   func() string
 	agent   string
 	http    *http.Client
-	current atomic.Int64 // index in bases of the node that responded last
+	current atomic.Int64 // index in addresses of the node that responded last
 	seen    positions
 	retrier retrier
+
+	addresses atomic.Pointer[addressList] // bases, and those of Options.Nodes or Learn
+	region    string
+	ownCAs    []byte // in PEM; nil for the system's
+	transport trustingTransport
 
 	subscription, resourceGroup string
 	zone                        string
@@ -76,36 +85,36 @@ func New(o Options) (*Client, error) {
 	}
 	c := &Client{zone: o.Zone, token: o.TokenSource, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
 	c.retrier.timeout, c.retrier.notifier = o.RetryTimeout, o.Notifier
-	c.given = len(o.Addresses)
+	c.given, c.region = len(o.Addresses), o.Region
 	for _, a := range slices.Concat(o.Addresses, o.Fallbacks) {
-		u, err := url.Parse(a)
-		if err != nil || u.Scheme != "https" || u.Host == "" || (u.Path != "" && u.Path != "/") {
-			return nil, fmt.Errorf("address: %q: must be an https URL without a path", a)
+		u, err := parseAddress(a)
+		if err != nil {
+			return nil, err
 		}
-		u.Path = ""
 		c.bases = append(c.bases, u)
 	}
-	conf := &tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(16)}
+	list, err := c.extend(o.Nodes, o.Region)
+	if err != nil {
+		return nil, err
+	}
+	c.addresses.Store(list)
+	var roots *x509.CertPool
 	if o.CAPEM != "" {
-		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM([]byte(o.CAPEM)) {
+		c.ownCAs, roots = []byte(o.CAPEM), x509.NewCertPool()
+		if !roots.AppendCertsFromPEM(c.ownCAs) {
 			return nil, errors.New("CA certificate: the text contains no certificate in PEM")
 		}
 	} else if o.CACert != "" {
-		pem, err := textinput.ReadFile(o.CACert)
-		if err != nil {
+		if c.ownCAs, err = textinput.ReadFile(o.CACert); err != nil {
 			return nil, fmt.Errorf("CA certificate: %w", err)
 		}
-		conf.RootCAs = x509.NewCertPool()
-		if !conf.RootCAs.AppendCertsFromPEM(pem) {
+		if roots = x509.NewCertPool(); !roots.AppendCertsFromPEM(c.ownCAs) {
 			return nil, fmt.Errorf("CA certificate %s: contains no certificate", o.CACert)
 		}
 	}
-	t := transport(conf)
-	if o.Dial != nil {
-		t.Proxy, t.DialContext, t.DialTLSContext = nil, o.Dial, nil
-	}
-	c.http = &http.Client{Transport: t}
+	c.transport.dial = o.Dial
+	c.transport.trust(roots)
+	c.http = &http.Client{Transport: &c.transport}
 	return c, nil
 }
 
@@ -132,7 +141,7 @@ func transport(conf *tls.Config) *http.Transport {
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Nodes returns how many addresses the client may use.
-func (c *Client) Nodes() int { return len(c.bases) }
+func (c *Client) Nodes() int { return len(c.addresses.Load().urls) }
 
 // Next switches to the next address, for example after a node has failed.
 func (c *Client) Next() { c.current.Add(1) }
@@ -141,7 +150,10 @@ func (c *Client) Next() { c.current.Add(1) }
 // thus cause only one switch.
 func (c *Client) prefer(old, now int64) { c.current.CompareAndSwap(old, now) }
 
-func (c *Client) base(n int64) *url.URL { return c.bases[uint64(n)%uint64(len(c.bases))] }
+func (c *Client) base(n int64) *url.URL {
+	urls := c.addresses.Load().urls
+	return urls[uint64(n)%uint64(len(urls))]
+}
 
 // request builds a request for one address.
 func (c *Client) request(ctx context.Context, base *url.URL, method, path string, query url.Values) (*http.Request, error) {
@@ -154,6 +166,9 @@ func (c *Client) request(ctx context.Context, base *url.URL, method, path string
 	}
 	if token := c.token(); token != "" {
 		req.Header.Set("Authorization", "Bearer "+token)
+	}
+	if c.region != "" && c.addresses.Load().remote[base.Host] {
+		req.Header.Set(v1.HomeRegionHeader, c.region)
 	}
 	if c.agent != "" {
 		req.Header.Set("User-Agent", c.agent)

@@ -67,6 +67,11 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 		overload := overloadError{wait: pause}
 		start := d.c.current.Load()
 		for i := range int64(d.c.Nodes()) {
+			// A busy region, or one that the version does not target, is no outage that would justify the other's bandwidth.
+			answered := errors.As(silent, &overload) || silent == nil && errors.Is(lacking, gallery.ErrNotFound)
+			if answered && d.c.isRemote(start+i) && !d.c.isRemote(start) {
+				continue
+			}
 			err := fn(start + i)
 			switch {
 			case err == nil:

@@ -43,7 +43,7 @@ func (c *Client) Host(ctx context.Context, name string) (v1.Host, error) {
 	return fetch[v1.Host](ctx, c, hostPath(name), nil)
 }
 
-// PatchHost changes a host's scope or labels, or replaces its credential.
+// PatchHost changes a host's scope, labels or addresses, or replaces its credential.
 func (c *Client) PatchHost(ctx context.Context, name string, r v1.HostPatch, p Precondition) (v1.Host, error) {
 	var out v1.Host
 	err := c.do(ctx, call{method: patch, path: hostPath(name), in: r, out: &out, header: p.header()})
@@ -61,6 +61,12 @@ func (c *Client) Rollouts(ctx context.Context, q v1.HostQuery) (v1.List[v1.Rollo
 	values := hostQuery(v1.HostQuery{Image: q.Image, Labels: q.Labels})
 	values.Set("consistency", "strong")
 	return fetch[v1.List[v1.Rollout]](ctx, c, "/v1/rollouts", values)
+}
+
+// StrandedHosts lists the hosts of all subscriptions that a change of the cluster would or might cut off.
+func (c *Client) StrandedHosts(ctx context.Context, q v1.StrandedQuery) (v1.StrandedHosts, error) {
+	return fetch[v1.StrandedHosts](ctx, c, "/v1/stranded-hosts",
+		url.Values{"ca": {q.CA}, "node": {q.Node}, "region": {q.Region}, "consistency": {"strong"}})
 }
 
 // ImageHolders counts the hosts that hold any version of an image.

@@ -20,6 +20,7 @@ type HostService interface {
 	DeleteHost(ctx context.Context, name string, w resource.Write) error
 	Hosts(context.Context, v1.HostQuery) (v1.HostList, error)
 	Rollouts(context.Context, v1.HostQuery) ([]v1.Rollout, error)
+	StrandedHosts(context.Context, v1.StrandedQuery) (v1.StrandedHosts, error)
 	ImageHolders(context.Context, gallery.ImageRef) (v1.Holders, error)
 	VersionHolders(context.Context, gallery.VersionRef) (v1.Holders, error)
 }
@@ -56,6 +57,12 @@ func (h *Handler) ListHosts(r *http.Request) (v1.HostList, error) {
 // ListRollouts serves GET /v1/rollouts.
 func (h *Handler) ListRollouts(r *http.Request) (v1.List[v1.Rollout], error) {
 	return get(r, hostQuery, h.s.Hosts.Rollouts, list)
+}
+
+// ListStrandedHosts serves GET /v1/stranded-hosts.
+func (h *Handler) ListStrandedHosts(r *http.Request) (v1.StrandedHosts, error) {
+	q := r.URL.Query()
+	return h.s.Hosts.StrandedHosts(r.Context(), v1.StrandedQuery{CA: q.Get("ca"), Node: q.Get("node"), Region: q.Get("region")})
 }
 
 // CountImageHolders serves GET .../images/{i}/hosts.

@@ -47,7 +47,7 @@ func (h *Handler) ListVersions(r *http.Request) (out v1.List[v1.Version], err er
 func (h *Handler) GetVersion(r *http.Request) (out v1.Version, err error) {
 	if ref, q, shared := sharedRequest(r); shared {
 		if !ref.Numbered() {
-			q.Region = cmp.Or(q.Region, resource.CallerOf(r.Context()).Region)
+			q.Region = cmp.Or(q.Region, resource.CallerOf(r.Context()).NameRegion())
 		}
 		version, err := h.s.Sharing.SharedVersion(r.Context(), ref, q)
 		return toSharedVersion(version), err

@@ -1,6 +1,7 @@
 package resource
 
 import (
+	"cmp"
 	"context"
 
 	"loggia/gallery"
@@ -11,7 +12,11 @@ type Caller struct {
 	RequestID string             // idempotency key: a repeated request gets the first result
 	Principal string             // recorded as the author of writes
 	Region    gallery.RegionName // of the node that received the request
+	Home      gallery.RegionName // the caller's own region, if it is known; it differs from Region after a failover
 }
+
+// NameRegion returns the region in which the caller's latest and channels are resolved.
+func (c Caller) NameRegion() gallery.RegionName { return cmp.Or(c.Home, c.Region) }
 
 // Scope is where the short names of a /v1 request are looked up.
 type Scope struct {

@@ -31,6 +31,8 @@ type AgentSyncResult struct {
 	Duplicate bool   `json:"duplicate,omitempty"` // another agent uses the credential too
 	// NoLeader is set if the node knows no leader, so that it may lack a release and cannot pass the report on.
 	NoLeader bool `json:"noLeader,omitempty"`
+	// Connection is set if the report has one.
+	Connection *Connection `json:"connection,omitempty"`
 	// Revoked lists the report's held versions that are revoked, or were when they were deleted.
 	Revoked []RevokedVersion `json:"revoked,omitempty"`
 }
@@ -49,11 +51,13 @@ type AgentReport struct {
 	Sequence uint64 `json:"sequence"` // grows with each change within a session, since requests may overtake each other
 	// Once marks an agent that exits after each run. Its host is offline after 150 minutes without contact instead of 3.
 	Once bool `json:"once,omitempty"`
+	// Connection is set by agents that learn the cluster's addresses and CAs.
+	Connection *KnownConnection `json:"connection,omitempty"`
 
 	Hostname string        `json:"hostname,omitempty"`
 	Agent    string        `json:"agent,omitempty"`    // Loggia's version
 	Platform string        `json:"platform,omitempty"` // such as linux/amd64
-	Region   string        `json:"region,omitempty"`   // in which it resolves names; default: the node's
+	Region   string        `json:"region,omitempty"`   // in which it resolves names; default: the last reported, or the node's
 	Images   []ImageReport `json:"images,omitempty"`
 	// RetiredImages count towards MaxReportImages. They are apart from Images, because nodes of release 0.4.0 would take
 	// them for followed names.

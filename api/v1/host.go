@@ -32,6 +32,10 @@ type Host struct {
 	Duplicate   bool        `json:"duplicate,omitempty"` // several agents have used its credential recently
 	Images      []HostImage `json:"images,omitempty"`
 
+	// Lists omit these two.
+	Addresses  []string `json:"addresses,omitempty"`  // at which it reaches the cluster, in place of the nodes'
+	TrustedCAs []string `json:"trustedCAs,omitempty"` // the first digits of the SHA-256 of each CA that its agent has stored
+
 	Token string `json:"token,omitempty"` // only in the response that creates or rotates the credential
 }
 
@@ -51,6 +55,8 @@ type HostRequest struct {
 	Name   string            `json:"name"`
 	Scope  []string          `json:"scope"`
 	Labels map[string]string `json:"labels,omitempty"`
+
+	Addresses []string `json:"addresses,omitempty"` // as in Host
 }
 
 // HostPatch changes the fields that are present.
@@ -58,6 +64,8 @@ type HostPatch struct {
 	Scope  *[]string          `json:"scope,omitempty"`
 	Labels *map[string]string `json:"labels,omitempty"`
 	Rotate bool               `json:"rotate,omitempty"` // replace the credential
+
+	Addresses *[]string `json:"addresses,omitempty"` // as in Host; an empty list selects the nodes'
 }
 
 // HostQuery selects hosts. All fields are optional.

@@ -19,6 +19,8 @@ type Identity struct {
 	Subscription string `json:"subscription,omitempty"`
 
 	RegionNodes []string `json:"regionNodes,omitempty"` // the advertised host:port of each node of the region
+	// Nodes lists up to 16 nodes for failover, starting with those of the caller's region.
+	Nodes []NodeAddress `json:"nodes,omitempty"`
 
 	Warning string `json:"warning,omitempty"` // about the login, such as a group that did not match
 }

@@ -114,6 +114,10 @@ var Parameters = map[string]Parameter{
 	"host.search":   query("search", text, "Part of the host's name"),
 	"rollout.image": query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a channel or latest"),
 
+	"stranded.ca":     query("ca", oneOf("activate", "retire"), "The step of a CA rotation"),
+	"stranded.node":   query("node", text, "The node to remove"),
+	"stranded.region": query("region", text, "The region to remove"),
+
 	"file.regions":           query("regions", text, "REGION[=COUNT[=CLASS]], comma-separated; default: the image's, or the home region"),
 	"file.location":          query("location", text, "Home region; default: that of the node"),
 	"file.encryptionSet":     query("encryptionSet", text, "ARM id of an encryption set; default: the image's"),

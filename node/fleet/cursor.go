@@ -134,6 +134,9 @@ func revokedIn(v, own *state.View, host *gallery.Host, report *command.HostRepor
 func cursorOf(host *gallery.Host, seen []observation, revoked []v1.RevokedVersion) string {
 	h := sha256.New()
 	fmt.Fprintln(h, revoked)
+	for _, address := range host.Addresses {
+		fmt.Fprintln(h, address)
+	}
 	for _, scope := range host.Scope {
 		fmt.Fprintln(h, scope, scope.Created.UnixNano())
 	}

@@ -14,6 +14,7 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/node/reach"
 )
 
 const (
@@ -53,7 +54,7 @@ func (f *Fleet) serveSync(w http.ResponseWriter, r *http.Request) (result v1.Age
 	if err != nil {
 		return result, err
 	}
-	return f.sync(r.Context(), caller, request)
+	return f.sync(r.Context(), caller, request, r.Host)
 }
 
 // decodeSync ignores unknown fields, because agents may be newer than the node.
@@ -71,17 +72,20 @@ func decodeSync(body io.Reader) (request v1.AgentSync, err error) {
 	return request, nil
 }
 
-// sync notes the contact, and waits while the request's cursor is current.
-func (f *Fleet) sync(ctx context.Context, caller authn.Principal, request v1.AgentSync) (result v1.AgentSyncResult, err error) {
-	report, err := parseReport(request.Report, f.o.Region)
+// sync notes the contact, and waits while the request's cursor is current. called is the address that the agent has used.
+func (f *Fleet) sync(ctx context.Context, caller authn.Principal, request v1.AgentSync,
+	called string) (result v1.AgentSyncResult, err error) {
+	view := f.o.State()
+	report, err := parseReport(request.Report, f.defaultRegion(view, caller.Host, request.Report.Connection))
 	if err != nil {
 		return result, err
 	}
+	reach.Record(view, &report.Agent, request.Report.Connection, called)
 	if n := len(request.Unlisted); n > v1.MaxSyncUnlisted {
 		return result, invalid("unlisted", "at most %d, got %d", v1.MaxSyncUnlisted, n)
 	}
 	f.requests.Add(1)
-	f.outbox.add(caller.Host, caller.Token, storable(f.o.State(), report))
+	f.outbox.add(caller.Host, caller.Token, storable(view, report))
 
 	// The jitter spreads out the agents that one release has woken together.
 	wait := time.Duration(min(max(request.WaitSeconds, 0), maxWaitSeconds)) * time.Second
@@ -114,13 +118,21 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 	if host == nil || host.Credential.ID != caller.Token {
 		return result, true, errHostGone
 	}
-	seen := observe(view, topicsOf(own, host, report))
+	topics, learns := topicsOf(own, host, report), request.Report.Connection != nil
+	if learns {
+		topics = append(topics, access{report.Agent.Region})
+	}
+	seen := observe(view, topics)
 	revoked := revokedIn(view, own, host, report, request.Unlisted)
 	if cursor := cursorOf(host, seen, revoked); cursor != request.Cursor || ctx.Err() != nil {
 		status := view.HostStatus(host.Ref)
 		_, hasLeader := f.o.Leader()
-		return v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
-			Duplicate: status != nil && status.Agent.Duplicate}, true, nil
+		result = v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
+			Duplicate: status != nil && status.Agent.Duplicate}
+		if learns {
+			result.Connection = f.connection(view, host, report.Agent.Region)
+		}
+		return result, true, nil
 	}
 	ctx, wake := context.WithCancel(ctx)
 	defer wake()

@@ -11,7 +11,9 @@ import (
 	"loggia/api/peer"
 	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/reach"
 )
 
 // Leadership is the part of Raft that a Router needs.
@@ -43,6 +45,7 @@ type Options struct {
 	// Position identifies the node's state. Confirm reports whether that could be brought up to date.
 	Position func() v1.Position
 	Confirm  func(context.Context) bool
+	State    func() *state.View
 	Log      *slog.Logger
 }
 
@@ -115,6 +118,11 @@ func (rt *Router) caller(next http.Handler) http.Handler {
 		if id := r.Header.Get(v1.RequestIDHeader); id != "" {
 			// Keys are scoped by caller, so that nobody can get the result of another caller's request.
 			c.RequestID = p.Actor() + "/" + id
+		}
+		if home := gallery.RegionName(r.Header.Get(v1.HomeRegionHeader)); home != "" && rt.o.State().Region(home) != nil {
+			c.Home = home
+		} else if p.Host != "" {
+			c.Home = reach.HostRegion(rt.o.State(), p.Host)
 		}
 		if IsForwarded(r) {
 			if name, err := gallery.ParseRegionName(r.Header.Get(regionHeader)); err == nil {

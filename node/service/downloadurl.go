@@ -24,7 +24,7 @@ import (
 func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 	r v1.DownloadURLRequest) (gallery.DownloadURL, error) {
 	v, region := s.o.State(), resource.CallerOf(ctx).Region
-	row, err := s.galleries.Find(ctx, v, g, i, number, region)
+	row, err := s.galleries.Find(ctx, v, g, i, number, resource.CallerOf(ctx).NameRegion())
 	if err != nil {
 		return gallery.DownloadURL{}, err
 	}

@@ -37,6 +37,9 @@ func (s *Hosts) AddHost(ctx context.Context, in v1.HostRequest) (v1.Host, error)
 	if err := s.setScope(ctx, v, &row, in.Scope); err != nil {
 		return v1.Host{}, err
 	}
+	if err := setHostAddresses(v, &row, in.Addresses); err != nil {
+		return v1.Host{}, err
+	}
 	if err := row.Validate(); err != nil {
 		return v1.Host{}, err
 	}
@@ -85,6 +88,11 @@ func (s *Hosts) patch(ctx context.Context, v *state.View, row *gallery.Host, pat
 			return err
 		}
 	}
+	if patch.Addresses != nil {
+		if err := setHostAddresses(v, row, *patch.Addresses); err != nil {
+			return err
+		}
+	}
 	if !patch.Rotate {
 		return nil
 	}
@@ -127,6 +135,10 @@ func (s *Hosts) withToken(ctx context.Context, row *gallery.Host, secrets secret
 func (s *Hosts) describe(ctx context.Context, row *gallery.Host) v1.Host {
 	out := []v1.Host{hostview.New(s.o.State()).Describe(row)}
 	s.addContacts(ctx, row.Ref.Subscription, out)
+	out[0].Addresses = row.Addresses
+	if status := s.o.State().HostStatus(row.Ref); status != nil && status.Agent.CAs != "" {
+		out[0].TrustedCAs = strings.Fields(status.Agent.CAs)
+	}
 	return out[0]
 }
 

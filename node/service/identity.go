@@ -15,6 +15,7 @@ import (
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 	"loggia/internal/backoff"
+	"loggia/node/reach"
 )
 
 func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
@@ -28,6 +29,7 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 		for _, node := range s.o.State().Nodes(gallery.RegionName(out.Region)) {
 			out.RegionNodes = append(out.RegionNodes, node.Address)
 		}
+		out.Nodes = reach.Nodes(s.o.State(), resource.CallerOf(ctx).NameRegion())
 	}
 	if sub, err := s.currentSubscription(ctx, s.o.State()); err == nil && s.o.Sees(ctx, sub) {
 		out.Subscription = string(sub)

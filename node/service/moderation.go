@@ -19,7 +19,7 @@ func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 	}
 	var q resource.SharedQuery
 	if !ref.Numbered() {
-		q.Region = resource.CallerOf(ctx).Region
+		q.Region = resource.CallerOf(ctx).NameRegion()
 	}
 	v := s.o.State()
 	row, err := s.lookUpShared(ctx, v, ref, q)

@@ -158,7 +158,7 @@ func (s *Sharing) SharedVersionByID(ctx context.Context, id string, region galle
 
 // sharedSource is Source for the id of a shared version, which must be available in the caller's region.
 func (s *Sharing) sharedSource(ctx context.Context, into gallery.SubscriptionID, id string) (resource.Source, error) {
-	row, err := s.SharedVersionByID(ctx, id, resource.CallerOf(ctx).Region)
+	row, err := s.SharedVersionByID(ctx, id, resource.CallerOf(ctx).NameRegion())
 	if err != nil {
 		return resource.Source{}, err
 	}

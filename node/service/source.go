@@ -42,7 +42,7 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 	}
 	v := s.o.State()
 	if id.Type() == versionType {
-		if id, err = readableVersionID(v, id, resource.CallerOf(ctx).Region); err != nil {
+		if id, err = readableVersionID(v, id, resource.CallerOf(ctx).NameRegion()); err != nil {
 			return resource.Source{}, err
 		}
 	}

@@ -140,7 +140,7 @@ func (s *Galleries) Version(_ context.Context, ref gallery.VersionRef) (resource
 func (s *Galleries) SelectVersion(ctx context.Context, ref gallery.ImageRef, selector gallery.Selector,
 	region gallery.RegionName) (resource.Version, error) {
 	v := s.o.State()
-	row, err := resolveMetadata(v, ref, selector, cmp.Or(region, resource.CallerOf(ctx).Region))
+	row, err := resolveMetadata(v, ref, selector, cmp.Or(region, resource.CallerOf(ctx).NameRegion()))
 	if err != nil {
 		return resource.Version{}, err
 	}

@@ -4,13 +4,13 @@ package agentcmd
 import (
 	"log/slog"
 	"os"
-	"runtime/debug"
+	"os/signal"
+	"syscall"
 
 	"github.com/spf13/cobra"
 
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/journal"
-	"loggia/cmd/loggia/workflow/agent"
 	"loggia/cmd/loggia/workflow/clierr"
 )
 
@@ -30,21 +30,23 @@ Its file starts with the output of loggia host add, which replaces the connectio
       keep: 2
       directory: {path: /srv/images, format: raw}
 
-The drivers are ` + driverNames() + `.`,
+The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 		Example: "  loggia agent --config /etc/loggia/agent.yaml\n  loggia agent --config host.yaml --once"}
 	cmd.Flags().StringVar(&path, "config", "", "the agent's configuration file (required)")
 	cmd.Flags().BoolVar(&once, "once", false, "make one attempt at each image, report, and exit; the exit code is not 0 if one failed")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		log := journal.NewLogger("text", slog.LevelInfo, env.UI.Err)
+		reload := make(chan os.Signal, 1)
+		if !once {
+			signal.Notify(reload, syscall.SIGHUP)
+			defer signal.Stop(reload)
+		}
 		o, err := load(path, env.Version, log)
 		if err != nil {
 			return clierr.Usage(err)
 		}
-		defer o.Client.Close()
-		debug.SetTraceback("crash") // a panic would exit with 2, after which systemd does not restart the agent
 		o.Once = once
-		o.Hostname, _ = os.Hostname()
-		return agent.Run(cmd.Context(), o)
+		return run(cmd.Context(), path, o, reload)
 	}
 	return cmd
 }

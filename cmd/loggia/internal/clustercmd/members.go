@@ -33,11 +33,21 @@ func removeMemberCommand(env *cli.Env) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node permanently; its id cannot be reused", Args: cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			if force {
-				return cl.ForceRemoveMember(cmd.Context(), args[0])
+			question := "Permanently remove node " + args[0] + "? Its id cannot be used again."
+			if proceed, err := approve(env.UI, cmd, cl, v1.StrandedQuery{Node: args[0]}, question); !proceed {
+				return err
 			}
-			return cl.RemoveMember(cmd.Context(), args[0])
+			remove := cl.RemoveMember
+			if force {
+				remove = cl.ForceRemoveMember
+			}
+			if err := remove(cmd.Context(), args[0]); err != nil {
+				return err
+			}
+			env.UI.Report("Removed node " + args[0] + ".")
+			return nil
 		})}
+	addStrandingFlags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "remove it even if no other node can use its encryption key")
 	return cmd
 }

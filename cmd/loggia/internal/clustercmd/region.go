@@ -25,10 +25,14 @@ func Region(env *cli.Env) *cobra.Command {
 	cmd.AddCommand(regionAccessCommands(env)...)
 	var lost bool
 	del := &cobra.Command{Use: "remove REGION", Short: "Remove a region that no version targets or depends on", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		if proceed, err := approve(env.UI, cmd, cl, v1.StrandedQuery{Region: args[0]}, "Permanently delete region "+args[0]+"?"); !proceed {
+			return err
+		}
 		r, err := cl.RemoveRegion(cmd.Context(), args[0], lost)
 		if err != nil {
 			return err
 		}
+		defer env.UI.Report("Deleted region " + args[0] + ".")
 		t := output.Table{}
 		for _, a := range r.Resources {
 			t.Add(a.Name, a.State, a.Kind, a.ID)
@@ -40,6 +44,7 @@ func Region(env *cli.Env) *cobra.Command {
 		}
 		return env.UI.Print(r, t)
 	})}
+	addStrandingFlags(del)
 	del.Flags().BoolVar(&lost, "lost", false, "remove a permanently lost region, and list the versions, snapshots and disks that had their only replica there")
 	cmd.AddCommand(
 		&cobra.Command{Use: "list", Short: "List the regions", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {

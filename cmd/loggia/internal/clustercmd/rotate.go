@@ -20,7 +20,7 @@ import (
 func caCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "ca", Short: "Inspect and rotate the cluster's certificate authority",
 		Long: `Rotate the CA without downtime: prepare a new one, install the exported bundle on every client,
-activate the new CA, then retire the old one.`,
+activate the new CA, then retire the old one. Host agents learn the new CA by themselves.`,
 		Example: `  loggia operator ca prepare
   loggia operator ca export > bundle.crt    # install it on every client
   loggia operator ca activate --cacert bundle.crt
@@ -50,14 +50,20 @@ func keyStatusCommand(env *cli.Env, use, short, example string, show func(v1.Clu
 }
 
 func caStepCommand(env *cli.Env, step, short string) *cobra.Command {
-	return &cobra.Command{Use: step, Short: short, Example: "  loggia operator ca " + step, Args: cobra.NoArgs,
+	strands := step == v1.RotateActivate || step == v1.RotateRetire
+	cmd := &cobra.Command{Use: step, Short: short, Example: "  loggia operator ca " + step, Args: cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			if step == v1.RotateActivate {
+			if dryRun, _ := cmd.Flags().GetBool("dry-run"); step == v1.RotateActivate && !dryRun {
 				keys, err := cl.ClusterKeys(cmd.Context())
 				if err != nil {
 					return err
 				}
 				if err := checkTrustsNextCA(env.Conn, keys); err != nil {
+					return err
+				}
+			}
+			if strands {
+				if proceed, err := approve(env.UI, cmd, cl, v1.StrandedQuery{CA: step}, ""); !proceed {
 					return err
 				}
 			}
@@ -67,6 +73,10 @@ func caStepCommand(env *cli.Env, step, short string) *cobra.Command {
 			}
 			return printCAs(env.UI, keys)
 		})}
+	if strands {
+		addStrandingFlags(cmd)
+	}
+	return cmd
 }
 
 // checkTrustsNextCA keeps operators from locking themselves out with a CA file that has only the old CA.

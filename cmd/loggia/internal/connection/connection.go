@@ -81,11 +81,12 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	var fallbacks []string
+	var found contexts.Discovery
 	if s.saved != nil {
-		fallbacks = s.saved.Fallbacks
+		found = s.saved.Discovery
 	}
-	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Fallbacks: fallbacks, Token: token, CACert: s.CACert, Agent: s.Agent,
+	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Token: token, CACert: s.CACert, Agent: s.Agent,
+		Fallbacks: found.Fallbacks, Nodes: found.Remote, Region: found.Region,
 		RetryTimeout: retryTimeout, Notifier: s.UI,
 		Zone: cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")), TokenSource: s.renewing(token), Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup})
 	if err != nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"loggia/api/client"
+	"loggia/api/v1"
 	"loggia/cmd/loggia/workflow/contexts"
 )
 
@@ -18,34 +19,47 @@ const (
 	maxFallbacks      = 16
 )
 
-// Fallbacks returns the URLs of the region's nodes that are not among the addresses. If none of the addresses is a node's
-// own, they lead to a load balancer or through NAT, and it returns none. Saved fallbacks count too, since the node of a
-// context's address may have been removed.
-func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (urls []string, _ error) {
+// Fallbacks returns the nodes that are not among the addresses. If none of the addresses is a node's own, they lead to a
+// load balancer or through NAT, and it returns none. Saved fallbacks count too, since the node of a context's address may
+// have been removed.
+func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (found contexts.Discovery, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()
 	me, err := cl.Me(ctx)
-	if err != nil || len(me.RegionNodes) == 0 {
-		return nil, err
+	if err != nil {
+		return found, err
+	}
+	var nodes []v1.NodeAddress // those of the region, which Nodes may cut short and 0.4.0 lists only here
+	for _, node := range slices.Sorted(slices.Values(NodeURLs(me.RegionNodes))) {
+		nodes = append(nodes, v1.NodeAddress{URL: node, Region: me.Region})
+	}
+	if nodes = slices.Concat(me.Nodes, nodes); len(nodes) == 0 {
+		return found, nil
 	}
 	var given []string
 	for _, address := range NodeURLs(s.Addresses) {
 		given = append(given, endpoints(ctx, address)...)
 	}
+	found.Region = nodes[0].Region
 	direct := false
-	for _, node := range NodeURLs(me.RegionNodes) {
-		if slices.ContainsFunc(endpoints(ctx, node), func(e string) bool { return slices.Contains(given, e) }) {
+	for i, node := range nodes {
+		u, err := url.Parse(node.URL)
+		switch {
+		case err != nil || "https://"+u.Host != node.URL || slices.Contains(nodes[:i], node):
+		case slices.ContainsFunc(endpoints(ctx, node.URL), func(e string) bool { return slices.Contains(given, e) }):
 			direct = true
-		} else if u, err := url.Parse(node); err == nil && "https://"+u.Host == node {
-			urls = append(urls, node)
-			direct = direct || s.saved != nil && slices.Contains(s.saved.Fallbacks, node)
+		case len(found.Fallbacks)+len(found.Remote) == maxFallbacks:
+		case node.Region == found.Region:
+			found.Fallbacks = append(found.Fallbacks, node.URL)
+		default:
+			found.Remote = append(found.Remote, node)
 		}
+		direct = direct || s.saved != nil && slices.Contains(s.saved.URLs(), node.URL)
 	}
 	if !direct {
-		return nil, ctx.Err()
+		return contexts.Discovery{}, ctx.Err()
 	}
-	slices.Sort(urls)
-	return urls[:min(len(urls), maxFallbacks)], nil
+	return found, nil
 }
 
 // endpoints returns the host:port of a URL, by name and by each IP address.
@@ -62,25 +76,35 @@ func endpoints(ctx context.Context, address string) (list []string) {
 }
 
 // DiscoverFallbacks is Fallbacks for a new context. It returns none if the cluster is unreachable or needs a login.
-func (s *Settings) DiscoverFallbacks(ctx context.Context) []string {
+func (s *Settings) DiscoverFallbacks(ctx context.Context) (found contexts.Discovery) {
 	s.NoRetry = true
 	cl, err := s.Client()
 	if err != nil {
-		return nil
+		return found
 	}
 	defer cl.Close()
-	urls, _ := s.Fallbacks(ctx, cl)
-	return urls
+	found, _ = s.Fallbacks(ctx, cl)
+	return found
 }
 
 // RefreshContext updates the fallbacks of the context in use, if they are old. A failure waits for the next interval.
+// The context of a cluster's only node checks each time, so that it knows the second before the first can fail.
 func (s *Settings) RefreshContext(ctx context.Context, cl *client.Client) {
-	if s.saved == nil || time.Since(s.saved.Discovered).Abs() < discoveryInterval || ctx.Err() != nil {
+	if s.saved == nil || ctx.Err() != nil {
 		return
 	}
-	urls, err := s.Fallbacks(ctx, cl)
-	if err != nil {
-		urls = s.saved.Fallbacks
+	if home := cl.AwayFrom(); home != "" {
+		s.UI.Notef("note: region %s is unavailable; used %s, with the names of %[1]s", home, cl.Address())
 	}
-	_ = contexts.SetFallbacks(s.contextName, s.saved.Addresses, urls, time.Now()) // the file may be read-only
+	due := time.Since(s.saved.Discovered).Abs() >= discoveryInterval
+	if alone := s.saved.Region != "" && len(s.saved.URLs()) == 0; !due && !alone {
+		return
+	}
+	found, err := s.Fallbacks(ctx, cl)
+	if err != nil {
+		found = s.saved.Discovery
+	}
+	if found.Discovered = time.Now(); due || len(found.URLs()) > 0 {
+		_ = contexts.SetFallbacks(s.contextName, s.saved.Addresses, found) // the file may be read-only
+	}
 }

@@ -35,14 +35,14 @@ pass the file to loggia agent. The credential is shown once; it reads the scope 
 		Example: "  loggia host add berlin-1 --scope golden --label site=berlin > host.yaml"}
 	scope := cmd.Flags().StringSlice("scope", nil, scopeHelp+input.RequiredSuffix)
 	cmd.Flags().StringSlice("label", nil, "KEY=VALUE, by which host list and wait select hosts")
-	addAddressFlag(cmd)
+	addAddressFlag(cmd, " (default: this command's, and the other nodes)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		labels, err := input.Labels(cmd, "label")
 		if err != nil {
 			return err
 		}
-		return printConfig(cmd, env, cl, func() (v1.Host, error) {
-			host, err := cl.AddHost(cmd.Context(), v1.HostRequest{Name: args[0], Scope: *scope, Labels: labels})
+		return printConfig(cmd, env, cl, func(addresses []string) (v1.Host, error) {
+			host, err := cl.AddHost(cmd.Context(), v1.HostRequest{Name: args[0], Scope: *scope, Labels: labels, Addresses: addresses})
 			if errors.Is(err, gallery.ErrConflict) {
 				if _, missing := cl.Host(cmd.Context(), args[0]); missing == nil {
 					err = fmt.Errorf("%w; for a new configuration, run loggia host rotate %s", err, args[0])
@@ -56,28 +56,33 @@ pass the file to loggia agent. The credential is shown once; it reads the scope 
 
 func rotate(env *cli.Env) *cobra.Command {
 	cmd := named(env, "rotate", "Replace a host's credential, and print the start of its configuration", "")
-	addAddressFlag(cmd)
+	addAddressFlag(cmd, " (default: those that the host has)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		return printConfig(cmd, env, cl, func() (v1.Host, error) {
-			return cl.PatchHost(cmd.Context(), args[0], v1.HostPatch{Rotate: true}, client.Precondition{})
+		return printConfig(cmd, env, cl, func(addresses []string) (v1.Host, error) {
+			change := v1.HostPatch{Rotate: true}
+			if addresses != nil {
+				change.Addresses = &addresses
+			}
+			return cl.PatchHost(cmd.Context(), args[0], change, client.Precondition{})
 		})
 	})
 	return cmd
 }
 
 func update(env *cli.Env) *cobra.Command {
-	cmd := named(env, "update", "Change a host's scope or labels", " --label ring=canary")
+	cmd := named(env, "update", "Change a host's scope, labels or addresses", " --label ring=canary")
 	f := cmd.Flags()
 	scope := f.StringSlice("scope", nil, "replace "+scopeHelp)
 	f.StringSlice("label", nil, "KEY=VALUE; sets this label and keeps the others")
 	dropped := f.StringSlice("remove-label", nil, "KEY; removes this label")
+	addAddressFlag(cmd, `; "" selects the nodes' again`)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		added, err := input.Labels(cmd, "label")
 		if err != nil {
 			return err
 		}
-		if !f.Changed("scope") && len(added)+len(*dropped) == 0 {
-			return clierr.Usagef("nothing to change; pass --scope, --label or --remove-label")
+		if !f.Changed("scope") && !f.Changed("agent-address") && len(added)+len(*dropped) == 0 {
+			return clierr.Usagef("nothing to change; pass --scope, --label, --remove-label or --agent-address")
 		}
 		host, err := cl.Host(cmd.Context(), args[0])
 		if err != nil {
@@ -95,6 +100,13 @@ func update(env *cli.Env) *cobra.Command {
 		change := v1.HostPatch{Labels: &labels}
 		if f.Changed("scope") {
 			change.Scope = scope
+		}
+		if f.Changed("agent-address") {
+			addresses, err := agentAddresses(cmd)
+			if err != nil {
+				return err
+			}
+			change.Addresses = new(append([]string{}, addresses...)) // null would change nothing
 		}
 		if host, err = cl.PatchHost(cmd.Context(), args[0], change, client.Precondition{IfMatch: host.ETag}); err != nil {
 			return err

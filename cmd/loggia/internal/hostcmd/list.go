@@ -152,6 +152,8 @@ func details(h v1.Host) (t output.Table) {
 	t.Detail("Region", h.Region)
 	t.Detail("Machine", h.Hostname)
 	t.Detail("Agent", strings.TrimSpace(h.Agent+" "+h.Platform))
+	t.Detail("Addresses", strings.Join(h.Addresses, ", "))
+	t.Detail("Trusted CAs", strings.Join(h.TrustedCAs, ", "))
 	for _, i := range h.Images {
 		t.Detail("Follows", fmt.Sprintf("%s (%s): %s", i.Follow, i.Driver, i.State))
 		t.Detail("  Current", cmp.Or(i.Current, "none"))

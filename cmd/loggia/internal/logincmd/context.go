@@ -46,8 +46,8 @@ func contextAddCommand(env *cli.Env) *cobra.Command {
 		Long: `Save --address, --cacert, --token or --token-file, --subscription and --resource-group, or their variables.
 Files are saved by path and read at each use. Omit the token to use "loggia login". The first context becomes current.
 
-If an address is that of a node, and not of a load balancer, the context also learns the other nodes of its region,
-and uses them when that node is down.
+If an address is that of a node, and not of a load balancer, the context also learns the other nodes, and uses them
+when that node is down. Those of other regions come last, and resolve latest and channels in the context's region.
 
 If --address and LOGGIA_ADDRESS name different nodes, the variables may describe another cluster. The subscription and
 resource group are then taken only from flags, and so is the token unless the context uses LOGGIA_CACERT.`,
@@ -62,7 +62,7 @@ resource group are then taken only from flags, and so is the token unless the co
 		if err != nil {
 			return clierr.Usage(err)
 		}
-		saved.Fallbacks = env.Conn.DiscoverFallbacks(cmd.Context())
+		saved.Discovery = env.Conn.DiscoverFallbacks(cmd.Context())
 		return listAfter(env.UI, contexts.Add(name, saved, *force))
 	}
 	return cmd
@@ -95,8 +95,8 @@ func listContexts(ui *output.Printer) error {
 		}
 		entries = append(entries, entry{name, name == file.Current, saved})
 		addresses := strings.Join(saved.Addresses, ",")
-		if len(saved.Fallbacks) > 0 {
-			addresses += fmt.Sprintf(" +%d", len(saved.Fallbacks))
+		if n := len(saved.URLs()); n > 0 {
+			addresses += fmt.Sprintf(" +%d", n)
 		}
 		t.Add(name, output.YesNo(name == file.Current), addresses,
 			cmp.Or(saved.Token, saved.TokenFile, "(login)"), display.Dash(saved.Subscription), display.Dash(saved.ResourceGroup))

@@ -34,7 +34,6 @@ var deletions = map[string]deletion{
 	"limit remove":           {done: "Removed the bandwidth limit."},
 	"lock delete":            {done: "Deleted lock {}."},
 	"logout":                 {},
-	"members remove":         {"Permanently remove node {}? Its id cannot be used again.", "Removed node {}."},
 	"quota remove":           {done: "Removed the override of quota {}."},
 	"region distance remove": {done: "Removed the link cost."},
 	"retention remove":       {done: "Removed the retention policy of {}."},

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/workflow/contexts"
@@ -44,7 +43,7 @@ func TestContextLearnsTheNodesOfItsRegion(t *testing.T) {
 
 	// The first node is removed, and the context is due for a refresh.
 	nodes.Store(fmt.Sprintf("%q", strings.TrimPrefix(second, "https://")))
-	if err := contexts.SetFallbacks("direct", []string{first}, []string{second}, time.Time{}); err != nil {
+	if err := contexts.SetFallbacks("direct", []string{first}, contexts.Discovery{Fallbacks: []string{second}}); err != nil {
 		t.Fatal(err)
 	}
 	for range 2 {

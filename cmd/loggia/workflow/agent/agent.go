@@ -32,7 +32,7 @@ import (
 type Options struct {
 	Client   *client.Client
 	State    string // the directory of the journal and of downloads
-	Region   string // in which names are resolved; default: the node's
+	Region   string // in which names are resolved; default: that of the client's first address
 	Images   []Image
 	Download func(context.Context, Download) error
 	Once     bool         // return after one attempt at each image
@@ -83,6 +83,8 @@ type agent struct {
 	sequence uint64
 	changed  chan struct{}       // closed when the report changes
 	revoked  []v1.RevokedVersion // from the last response to a report
+
+	learned, stored connection // what the client uses, and what is on disk
 }
 
 // Run reconciles until ctx ends. With Options.Once, it returns the errors of the only attempt.
@@ -102,12 +104,14 @@ func Run(ctx context.Context, o Options) error {
 	if err := a.openJournal(); err != nil {
 		return err
 	}
+	a.loadConnection()
 	s := &syncer{agent: a}
-	firstErr := s.exchange(ctx, 0)
+	firstErr := s.connect(ctx)
 
 	syncCtx, stopSync := context.WithCancel(ctx)
 	var syncing, working sync.WaitGroup
 	syncing.Go(func() { s.run(syncCtx, firstErr) })
+	syncing.Go(func() { a.returnToPreferred(syncCtx) })
 	errs := make([]error, len(a.workers))
 	for i, w := range a.workers {
 		working.Go(func() { errs[i] = w.run(ctx) })

@@ -41,6 +41,9 @@ type fakeCluster struct {
 	report   v1.AgentReport
 	errors   []string // of all reports
 	requests int
+
+	connection           *v1.Connection
+	polledAt, resolvedIn string // the address of the last report, and the region of the last lookup that named one
 }
 
 // pipes is a listener in memory.
@@ -175,7 +178,7 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var out any
 	var err error
 	if r.Method == http.MethodPost && c.refusal == nil {
-		c.report = request.Report
+		c.report, c.polledAt = request.Report, r.Host
 		for _, image := range c.report.Images {
 			if image.Error != "" {
 				c.errors = append(c.errors, image.Error)
@@ -184,8 +187,9 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if request.Cursor == c.position.String() {
 			wait(c.changed, time.Duration(request.WaitSeconds)*time.Second)
 		}
-		out = v1.AgentSyncResult{Host: "h", Cursor: c.position.String(), Revoked: c.revoked()}
+		out = v1.AgentSyncResult{Host: "h", Connection: c.connection, Cursor: c.position.String(), Revoked: c.revoked()}
 	} else {
+		c.resolvedIn = cmp.Or(r.URL.Query().Get("region"), c.resolvedIn)
 		out, err = c.get(strings.Split(r.URL.Path, "/"))
 	}
 	w.Header().Set(v1.PositionHeader, c.position.String())

@@ -48,7 +48,9 @@ func (w *worker) lookup(ctx context.Context) (g goal) {
 		a.mu.Unlock()
 
 		if err = errRetired; !w.retired {
-			g.version, err = memory.Lookup(ctx, a.Client, w.followed, a.journalPath(), w.accept)
+			name := w.followed
+			name.Region = a.region()
+			g.version, err = memory.Lookup(ctx, a.Client, name, a.journalPath(), w.accept)
 		}
 		if err == nil {
 			g.release = follow.ReleaseOf(g.version)

@@ -42,7 +42,8 @@ func (a *agent) report() (v1.AgentReport, <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	return v1.AgentReport{Machine: a.journal.Machine, Session: a.session, Sequence: a.sequence, Hostname: a.Hostname,
-		Agent: a.Version, Platform: runtime.GOOS + "/" + runtime.GOARCH, Region: a.Region, Once: a.Once,
+		Agent: a.Version, Platform: runtime.GOOS + "/" + runtime.GOARCH, Once: a.Once,
+		Region: cmp.Or(a.Region, a.learned.Region), Connection: a.known(),
 		Images: a.reported[:len(a.Images)], RetiredImages: a.reported[len(a.Images):]}, a.changed
 }
 

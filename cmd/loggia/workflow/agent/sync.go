@@ -30,6 +30,16 @@ type syncer struct {
 	*agent
 	cursor    string
 	duplicate bool
+	unstored  bool // the last attempt to store the connection failed
+}
+
+// connect is the first exchange. An agent that runs once cannot leave addresses that time out to a later attempt.
+func (s *syncer) connect(ctx context.Context) error {
+	err := s.exchange(ctx, 0)
+	for n := 1; s.Once && n < s.Client.Nodes() && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil; n++ {
+		err = s.exchange(ctx, 0)
+	}
+	return err
 }
 
 // run holds long polls until ctx ends. err is the result of the previous exchange.
@@ -85,12 +95,12 @@ func (s *syncer) exchange(ctx context.Context, wait time.Duration) error {
 		case <-request.Done():
 		}
 	}()
-	next := s.Client.Failover()
+	next, address := s.Client.Failover(), s.Client.Address()
 	result, err := s.Client.SyncAgent(request, v1.AgentSync{Report: report, Unlisted: s.unlistedVersions(), Cursor: s.cursor,
 		WaitSeconds: int(wait / time.Second)})
 	switch {
 	case err == nil:
-		s.apply(result)
+		s.apply(result, address == s.Client.Address() && address == s.Client.Addresses()[0])
 		return nil
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -107,7 +117,15 @@ func (s *syncer) exchange(ctx context.Context, wait time.Duration) error {
 	return err
 }
 
-func (s *syncer) apply(result v1.AgentSyncResult) {
+// apply acts on a response. first tells whether it came from the file's first address.
+func (s *syncer) apply(result v1.AgentSyncResult, first bool) {
+	if result.Connection != nil && !result.NoLeader { // a node without a leader may have been removed long ago
+		err := s.learn(*result.Connection, first)
+		if err != nil && !s.unstored {
+			s.Log.Warn("cannot store the cluster's addresses and CAs", "error", err)
+		}
+		s.unstored = err != nil
+	}
 	s.mu.Lock()
 	s.revoked = result.Revoked
 	s.mu.Unlock()

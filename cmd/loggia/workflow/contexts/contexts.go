@@ -13,6 +13,7 @@ import (
 	"slices"
 	"time"
 
+	"loggia/api/v1"
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/userdir"
@@ -32,9 +33,25 @@ type Context struct {
 	Subscription  string   `json:"subscription,omitempty"`
 	ResourceGroup string   `json:"resourceGroup,omitempty"`
 
-	// Fallbacks are the other nodes of the region, as a node listed them at the time Discovered.
-	Fallbacks  []string  `json:"fallbacks,omitempty"`
-	Discovered time.Time `json:"discovered,omitzero"`
+	Discovery
+}
+
+// Discovery is the other nodes of a context's cluster, as a node listed them at the time Discovered.
+type Discovery struct {
+	Fallbacks []string `json:"fallbacks,omitempty"` // of its region
+	Region    string   `json:"region,omitempty"`
+	// Remote is apart from Fallbacks because release 0.4.0 would use those nodes without keeping its region.
+	Remote     []v1.NodeAddress `json:"remote,omitempty"`
+	Discovered time.Time        `json:"discovered,omitzero"`
+}
+
+// URLs returns all nodes, in the order of preference.
+func (d Discovery) URLs() []string {
+	urls := slices.Clone(d.Fallbacks)
+	for _, node := range d.Remote {
+		urls = append(urls, node.URL)
+	}
+	return urls
 }
 
 // File holds all contexts of a user.
@@ -153,7 +170,7 @@ func Add(name string, saved Context, replace bool) error {
 
 // SetFallbacks records the result of a discovery, unless the context has got other addresses meanwhile. The user has not
 // asked for this write, so it replaces neither a symbolic link nor, under sudo, the file of another user.
-func SetFallbacks(name string, addresses, fallbacks []string, now time.Time) error {
+func SetFallbacks(name string, addresses []string, found Discovery) error {
 	path, err := filePath()
 	if err != nil {
 		return err
@@ -163,7 +180,7 @@ func SetFallbacks(name string, addresses, fallbacks []string, now time.Time) err
 	}
 	return update(func(file *File) error {
 		if saved, ok := file.Contexts[name]; ok && slices.Equal(saved.Addresses, addresses) {
-			saved.Fallbacks, saved.Discovered = fallbacks, now
+			saved.Discovery = found
 			file.Contexts[name] = saved
 		}
 		return nil

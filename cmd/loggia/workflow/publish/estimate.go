@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,7 +36,7 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	if err != nil {
 		return v1.Estimate{}, err
 	}
-	v = r.withDefaults(image, me.Region)
+	v = r.withDefaults(image, cmp.Or(p.Client.AwayFrom(), me.Region))
 	if err := p.review(ctx, r, v, image); err != nil {
 		return v1.Estimate{}, err
 	}

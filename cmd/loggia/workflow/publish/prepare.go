@@ -25,7 +25,7 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 	if err != nil {
 		return v, request, err
 	}
-	v = r.withDefaults(image, connected)
+	v = r.withDefaults(image, cmp.Or(p.Client.AwayFrom(), connected))
 	definition := r.definition()
 	if err := cmp.Or(checkTargets(v, regions), checkVersion(v, r.Sources), checkDefinition(definition)); err != nil {
 		return v, request, err

@@ -118,7 +118,7 @@ func (p Publisher) Snapshot(ctx context.Context, s v1.Snapshot, groupID string, 
 	if err != nil {
 		return s, err
 	}
-	s.Location = cmp.Or(s.Location, connected)
+	s.Location = cmp.Or(s.Location, p.Client.AwayFrom(), connected)
 	id := groupID + "/providers/Microsoft.Compute/snapshots/" + s.Name
 	request := v1.UploadRequest{Target: id, Location: otherThan(connected, s.Location)}
 	done, err := p.send(ctx, upload{name: "upload", source: from, request: request, fresh: fresh})

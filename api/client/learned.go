@@ -1,0 +1,148 @@
+package client
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"net"
+	"net/http"
+	"net/url"
+	"slices"
+	"sync/atomic"
+
+	"loggia/api/v1"
+)
+
+// addressList is the addresses of a client, in the order of preference. It is never modified.
+type addressList struct {
+	urls   []*url.URL
+	remote map[string]bool // by URL.Host: the nodes of other regions
+}
+
+func parseAddress(address string) (*url.URL, error) {
+	u, err := url.Parse(address)
+	if err != nil || u.Scheme != "https" || u.Host == "" || (u.Path != "" && u.Path != "/") {
+		return nil, fmt.Errorf("address: %q: must be an https URL without a path", address)
+	}
+	u.Path = ""
+	return u, nil
+}
+
+// extend returns the client's own addresses, followed by those of the nodes that are not among them.
+func (c *Client) extend(nodes []v1.NodeAddress, home string) (*addressList, error) {
+	list := &addressList{urls: slices.Clone(c.bases), remote: map[string]bool{}}
+	for _, node := range nodes {
+		u, err := parseAddress(node.URL)
+		if err != nil {
+			return nil, err
+		}
+		if list.remote[u.Host] = node.Region != "" && node.Region != home; list.index(u) < 0 {
+			list.urls = append(list.urls, u)
+		}
+	}
+	return list, nil
+}
+
+func (l *addressList) index(u *url.URL) int {
+	return slices.IndexFunc(l.urls, func(other *url.URL) bool { return other.Host == u.Host })
+}
+
+func (c *Client) isRemote(n int64) bool { return c.addresses.Load().remote[c.base(n).Host] }
+
+// Addresses returns the URLs of Options.Addresses.
+func (c *Client) Addresses() (urls []string) {
+	for _, u := range c.bases[:c.given] {
+		urls = append(urls, u.String())
+	}
+	return urls
+}
+
+// Address returns the URL that the next call tries first.
+func (c *Client) Address() string { return c.base(c.current.Load()).String() }
+
+// AwayFrom returns Options.Region while the client uses a node of another region, and otherwise "".
+func (c *Client) AwayFrom() string {
+	if c.isRemote(c.current.Load()) {
+		return c.region
+	}
+	return ""
+}
+
+// ReturnToPreferred switches to the first address before the current one whose node reaches a leader, if there is one.
+// It delays no other call.
+func (c *Client) ReturnToPreferred(ctx context.Context) {
+	start := c.current.Load()
+	for i := range start % int64(c.Nodes()) {
+		resp, _, err := c.try(ctx, c.base(i), call{method: get, path: "/v1/acl/me", query: url.Values{"consistency": {"strong"}}})
+		if err != nil {
+			continue
+		}
+		if resp.Body.Close(); resp.StatusCode == http.StatusOK {
+			c.prefer(start, i)
+			return
+		}
+	}
+}
+
+// Learn makes the client use a cluster's addresses after its own, and trust that cluster's CAs besides its own, in place
+// of those of an earlier call. It stops trusting those of Options.CACert or CAPEM whose Fingerprint is in retired. After
+// an error, nothing has changed.
+func (c *Client) Learn(cluster v1.Connection, retired []string) error {
+	list, err := c.extend(cluster.Addresses, cluster.Region)
+	if err != nil {
+		return err
+	}
+	roots := x509.NewCertPool()
+	if c.ownCAs == nil {
+		if system, err := x509.SystemCertPool(); err == nil {
+			roots = system
+		}
+	}
+	for block, rest := pem.Decode(c.ownCAs); block != nil; block, rest = pem.Decode(rest) {
+		if text := pem.EncodeToMemory(block); !slices.Contains(retired, Fingerprint(string(text))) {
+			roots.AppendCertsFromPEM(text)
+		}
+	}
+	if len(cluster.CAs) == 0 || slices.ContainsFunc(cluster.CAs, func(ca string) bool { return !roots.AppendCertsFromPEM([]byte(ca)) }) {
+		return errors.New("the cluster's CAs must be certificates in PEM")
+	}
+	c.transport.trust(roots)
+	current := c.base(c.current.Load())
+	c.addresses.Store(list)
+	c.current.Store(int64(max(list.index(current), 0)))
+	return nil
+}
+
+// Fingerprint returns the SHA-256 of a certificate in PEM, as in v1.CA.
+func Fingerprint(certificate string) string {
+	block, _ := pem.Decode([]byte(certificate))
+	return fmt.Sprintf("%x", sha256.Sum256(cmp.Or(block, &pem.Block{}).Bytes))
+}
+
+// trustingTransport is a transport whose CAs can be replaced while requests run.
+type trustingTransport struct {
+	dial    func(ctx context.Context, network, addr string) (net.Conn, error) // Options.Dial
+	current atomic.Pointer[http.Transport]
+}
+
+// trust sets the CAs, or the system's if roots is nil. No later request uses an earlier connection or TLS session.
+func (t *trustingTransport) trust(roots *x509.CertPool) {
+	next := transport(&tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(16), RootCAs: roots})
+	if t.dial != nil {
+		next.Proxy, next.DialContext, next.DialTLSContext = nil, t.dial, nil
+	}
+	if old := t.current.Swap(next); old != nil {
+		old.CloseIdleConnections()
+	}
+}
+
+func (t *trustingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	return t.current.Load().RoundTrip(r)
+}
+
+func (t *trustingTransport) CloseIdleConnections() { t.current.Load().CloseIdleConnections() }

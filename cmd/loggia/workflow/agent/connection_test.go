@@ -1,0 +1,100 @@
+package agent
+
+import (
+	"encoding/pem"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"testing"
+	"time"
+
+	"loggia/api/client"
+	"loggia/api/v1"
+	"loggia/cluster/pki"
+	"loggia/gallery"
+)
+
+const (
+	firstNode   = "127.0.0.1:1"
+	learnedNode = "127.0.0.1:3"
+)
+
+// tell makes the cluster announce its CAs and one node of another region.
+func (c *fakeCluster) tell(region string, cas ...string) {
+	c.change(func() {
+		c.connection = &v1.Connection{Addresses: []v1.NodeAddress{{URL: "https://" + learnedNode, Region: "east"}}, CAs: cas,
+			Region: "west", NodeRegion: region}
+	})
+}
+
+func otherCA(t *testing.T) string {
+	ca, err := pki.NewCA("other", time.Now())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(ca.CertPEM())
+}
+
+func TestLearnedAddressOutlastsTheFilesAndKeepsTheRegion(t *testing.T) {
+	test(t, func(h *host) {
+		h.access.Addresses = h.access.Addresses[:1]
+		h.tell("west", h.access.CAPEM)
+		h.release("1.0.0")
+		h.once()
+		h.tell("east", h.access.CAPEM)
+		h.change(func() { h.frozen = firstNode })
+		h.release("1.1.0")
+		h.start()
+		h.sleep(time.Minute)
+		h.change(func() {
+			known := h.report.Connection
+			if h.report.Images[0].Current != "1.1.0" || h.report.Region != "west" || h.resolvedIn != "west" ||
+				len(known.Addresses) != 2 || !slices.Equal(known.CAs, []string{client.Fingerprint(h.access.CAPEM)}) {
+				h.t.Errorf("report %+v with %+v, resolved in %q", h.report, known, h.resolvedIn)
+			}
+			h.frozen = ""
+		})
+		h.sleep(4 * returnInterval)
+		h.change(func() {
+			if h.polledAt != firstNode {
+				h.t.Errorf("the agent stays at %s", h.polledAt)
+			}
+		})
+	})
+}
+
+func TestLearnedCAsAreTrustedUntilTheyAreRetired(t *testing.T) {
+	test(t, func(h *host) {
+		served, other := h.access.CAPEM, otherCA(h.t)
+		h.tell("west", served, other)
+		h.release("1.0.0")
+		h.once()
+		h.access.CAPEM = other // the file knows only a CA that the nodes do not use
+		h.once()
+
+		h.access.CAPEM = served
+		h.tell("west", other)
+		for range 2 {
+			if err := h.run(h.t.Context(), true); !errors.Is(err, gallery.ErrUnavailable) {
+				h.t.Fatalf("with the file's retired CA: %v", err)
+			}
+		}
+		h.tell("west", served) // a restore
+		h.must(os.Remove(filepath.Join(h.state, "connection.json")))
+		h.once()
+	})
+}
+
+func TestUnusableConnectionChangesNothing(t *testing.T) {
+	test(t, func(h *host) {
+		h.release("1.0.0")
+		h.tell("west", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("no")})))
+		h.once()
+		h.must(os.WriteFile(filepath.Join(h.state, "connection.json"), []byte("{"), 0o600))
+		h.once()
+		if cas := h.report.Connection.CAs; len(cas) > 0 {
+			h.t.Fatalf("reported %q", cas)
+		}
+	})
+}

@@ -1,0 +1,130 @@
+// Package reach derives from the cluster state how clients and hosts reach the cluster, and which hosts a change would
+// cut off.
+package reach
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/pem"
+	"slices"
+	"strings"
+
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
+
+const (
+	maxNodes     = 16 // in the list that a client gets
+	maxHomeNodes = 8  // at the start of that list, so that a large region leaves room for the others
+
+	// The cluster stores short digests of what an agent knows, at most 256 bytes for each host.
+	maxKnownAddresses = 32
+	maxKnownCAs       = 2
+	caDigits          = 16
+)
+
+// Nodes returns the addresses that a client of a region should try: those of the region, then one of each other region
+// in turn. It omits other regions' nodes of releases that would resolve the client's names in their own region.
+func Nodes(v *state.View, home gallery.RegionName) (list []v1.NodeAddress) {
+	nodes := slices.DeleteFunc(slices.Clone(v.Nodes("")), func(n *gallery.Node) bool {
+		return n.Region != home && max(n.MaxClusterVersion, v.Cluster().Version) < feature.HostConnections
+	})
+	slices.SortFunc(nodes, func(a, b *gallery.Node) int {
+		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.Address, b.Address))
+	})
+	rank, count := map[gallery.NodeID]int{}, map[gallery.RegionName]int{}
+	for _, n := range nodes {
+		if count[n.Region]++; n.Region != home || count[home] > maxHomeNodes {
+			rank[n.ID] = count[n.Region]
+		}
+	}
+	slices.SortStableFunc(nodes, func(a, b *gallery.Node) int { return rank[a.ID] - rank[b.ID] })
+	for _, n := range nodes[:min(len(nodes), maxNodes)] {
+		list = append(list, v1.NodeAddress{URL: "https://" + n.Address, Region: string(n.Region)})
+	}
+	return list
+}
+
+// Addresses returns what the agent of a host in a region is told to use.
+func Addresses(v *state.View, host *gallery.Host, region gallery.RegionName) (list []v1.NodeAddress) {
+	if len(host.Addresses) == 0 {
+		return Nodes(v, region)
+	}
+	for _, address := range host.Addresses {
+		list = append(list, v1.NodeAddress{URL: address, Region: string(RegionAt(v, address))})
+	}
+	return list
+}
+
+// CAs returns the cluster's CAs in PEM.
+func CAs(v *state.View) (list []string) {
+	for _, ca := range v.Cluster().CurrentKeys().CA.All() {
+		list = append(list, string(ca.Cert))
+	}
+	return list
+}
+
+// RegionAt returns the region of the node that has a URL, or "".
+func RegionAt(v *state.View, address string) gallery.RegionName {
+	for _, n := range v.Nodes("") {
+		if endpoint(n.Address) == endpoint(address) {
+			return n.Region
+		}
+	}
+	return ""
+}
+
+// HostRegion returns the region that a host has last reported, or "" if there is none or it was removed.
+func HostRegion(v *state.View, id gallery.HostID) gallery.RegionName {
+	if host := v.HostByID(id); host != nil {
+		if status := v.HostStatus(host.Ref); status != nil && v.Region(status.Agent.Region) != nil {
+			return status.Agent.Region
+		}
+	}
+	return ""
+}
+
+// Record stores in a report what its agent knows. An agent of 0.4.0 does not say, but knows the address that it has
+// called.
+func Record(v *state.View, agent *gallery.HostAgent, known *v1.KnownConnection, called string) {
+	if v.Cluster().Version < feature.HostConnections {
+		return
+	}
+	if agent.Learns = known != nil; !agent.Learns {
+		known = &v1.KnownConnection{Addresses: []string{called}}
+	}
+	var addresses, cas []string
+	for _, address := range known.Addresses[:min(len(known.Addresses), maxKnownAddresses)] {
+		addresses = append(addresses, addressKey(address))
+	}
+	for _, ca := range known.CAs[:min(len(known.CAs), maxKnownCAs)] {
+		if _, err := hex.DecodeString(ca); err == nil && len(ca) >= caDigits {
+			cas = append(cas, strings.ToLower(ca[:caDigits]))
+		}
+	}
+	agent.Addresses, agent.CAs = strings.Join(addresses, " "), strings.Join(cas, " ")
+}
+
+// endpoint gives the spellings of one address the same text.
+func endpoint(address string) string {
+	address = strings.TrimPrefix(strings.ToLower(address), "https://")
+	return strings.TrimSuffix(strings.TrimSuffix(address, "/"), ":443")
+}
+
+func addressKey(address string) string {
+	sum := sha256.Sum256([]byte(endpoint(address)))
+	return base64.RawURLEncoding.EncodeToString(sum[:4])
+}
+
+func caKey(ca *gallery.SealedKey) string {
+	block, _ := pem.Decode(ca.Cert)
+	if block == nil {
+		return ""
+	}
+	sum := sha256.Sum256(block.Bytes)
+	return hex.EncodeToString(sum[:])[:caDigits]
+}

@@ -1,0 +1,58 @@
+package service
+
+import (
+	"context"
+	"net/url"
+	"strings"
+
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/node/reach"
+)
+
+// StrandedHosts returns the hosts of all subscriptions that a change of the cluster would or might cut off.
+func (s *Hosts) StrandedHosts(_ context.Context, q v1.StrandedQuery) (none v1.StrandedHosts, err error) {
+	v := s.o.State()
+	switch cas := v.Cluster().CurrentKeys().CA; {
+	case q == v1.StrandedQuery{CA: v1.RotateActivate} && cas.Next != nil:
+		return reach.WithoutCA(v, cas.Next), nil
+	case q == v1.StrandedQuery{CA: v1.RotateActivate} || q == v1.StrandedQuery{CA: v1.RotateRetire}:
+		if cas.Previous == nil {
+			return none, errorf(gallery.ErrConflict, "there is no CA to %s; see loggia operator ca status", q.CA)
+		}
+		return reach.WithoutCA(v, cas.Active), nil
+	case q.Node != "" && q == v1.StrandedQuery{Node: q.Node}:
+		id, err := findNode(v, q.Node)
+		if err == nil && v.Node(id) == nil {
+			err = errorf(gallery.ErrNotFound, "node %q does not exist; see loggia members", q.Node)
+		}
+		if err != nil {
+			return none, err
+		}
+		return reach.WithoutNodes(v, id, ""), nil
+	case q.Region != "" && q == v1.StrandedQuery{Region: q.Region}:
+		region := gallery.NormalizeRegion(q.Region)
+		if v.Region(region) == nil {
+			return none, errorf(gallery.ErrNotFound, "region %.80q does not exist; see loggia region list", q.Region)
+		}
+		return reach.WithoutNodes(v, "", region), nil
+	}
+	return none, errorf(gallery.ErrInvalid, "pass exactly one of node, region and ca, which is activate or retire")
+}
+
+// setHostAddresses refuses what the cluster cannot store with an error that clients do not retry.
+func setHostAddresses(v *state.View, row *gallery.Host, addresses []string) error {
+	if version := v.Cluster().Version; len(addresses) > 0 && version < feature.HostConnections {
+		return errorf(gallery.ErrNotAllowed, "storing a host's addresses needs cluster version %d, and this cluster has %d; "+
+			"finish the upgrade", feature.HostConnections, version)
+	}
+	for _, address := range addresses {
+		if u, err := url.Parse(address); err != nil || u.Hostname() == "" || strings.TrimSuffix(address, "/") != "https://"+u.Host {
+			return errorf(gallery.ErrInvalid, "address %.200q must be an https URL without a path", address)
+		}
+	}
+	row.Addresses = addresses
+	return nil
+}
