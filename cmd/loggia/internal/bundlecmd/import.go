@@ -79,7 +79,7 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		if existed {
 			fmt.Fprintf(env.UI.Err, "%s already exists with this content\n", strings.Join(n, "/"))
 		} else {
-			fmt.Fprintf(env.UI.Err, "%s is durable in %s\n", strings.Join(n, "/"), v.Location)
+			publishcmd.ReportDurable(env.UI, cl, strings.Join(n, "/"), v.Location)
 		}
 		return statuscmd.WaitAndPrint(ctx, env.UI, cl, v, goal)
 	})

@@ -144,8 +144,17 @@ func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(ui.Err, "%s/%s/%s is durable in %s\n", r.Version.Gallery, r.Version.Image, r.Version.Name, v.Location)
+	ReportDurable(ui, cl, r.Version.Gallery+"/"+r.Version.Image+"/"+r.Version.Name, v.Location)
 	return statuscmd.WaitAndPrint(ctx, ui, cl, v, g)
+}
+
+// ReportDurable says where a new version is stored. After a failover, that is not its home region.
+func ReportDurable(ui *output.Printer, cl *client.Client, name, home string) {
+	if cl.AwayFrom() == home && home != "" {
+		ui.Notef("%s is durable at %s; region %s is unavailable, and gets it on its return", name, cl.Address(), home)
+	} else {
+		ui.Notef("%s is durable in %s", name, home)
+	}
 }
 
 func openSources(ctx context.Context, ui *output.Printer, file string, o Options) ([]publish.Source, error) {
