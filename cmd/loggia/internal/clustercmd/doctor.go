@@ -40,6 +40,7 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 		if err != nil {
 			return err
 		}
+		env.Conn.Rediscover(cmd.Context()) // it is the usual command after nodes have joined
 		return printFindings(env.UI, findings)
 	}
 	return cmd

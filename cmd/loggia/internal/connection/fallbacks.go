@@ -87,6 +87,18 @@ func (s *Settings) DiscoverFallbacks(ctx context.Context) (found contexts.Discov
 	return found
 }
 
+// Rediscover updates the fallbacks of the context in use, whatever their age. It keeps them if it finds none.
+func (s *Settings) Rediscover(ctx context.Context) {
+	if s.saved == nil {
+		return
+	}
+	s.Addresses = s.saved.Addresses
+	if found := s.DiscoverFallbacks(ctx); len(found.URLs()) > 0 {
+		found.Discovered = time.Now()
+		_ = contexts.SetFallbacks(s.contextName, s.saved.Addresses, found) // the file may be read-only
+	}
+}
+
 // RefreshContext updates the fallbacks of the context in use, if they are old. A failure waits for the next interval.
 // The context of a cluster's only node checks each time, so that it knows the second before the first can fail.
 func (s *Settings) RefreshContext(ctx context.Context, cl *client.Client) {
