@@ -18,7 +18,7 @@ type fixture string
 
 // eachFixture runs test on the fixtures of every release.
 func eachFixture(t *testing.T, test func(*testing.T, fixture)) {
-	for _, release := range []string{"1972e91", "73016d7", "906ea47c"} {
+	for _, release := range []string{"1972e91", "73016d7", "906ea47c", "fd523019"} {
 		t.Run(release, func(t *testing.T) { eachStage(t, release, test) })
 	}
 }

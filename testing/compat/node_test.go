@@ -112,12 +112,7 @@ func (s *server) start() (stop func()) {
 }
 
 func (s *server) client(tokenFile string) *client.Client {
-	c, err := client.New(client.Options{Addresses: []string{address},
-		Token: s.line(s.t, tokenFile), CACert: s.path("data/ca.crt"),
-		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return s.host.Dial(ctx, addr) }})
-	check(s.t, err)
-	s.t.Cleanup(func() { c.Close() })
-	return c
+	return s.connect(client.Options{Token: s.line(s.t, tokenFile)})
 }
 
 // checkContent pulls every version, verifies the store and checks what each token may do.

@@ -6,8 +6,7 @@
 # the CLI's list of versions and the SHA-256 of their images:
 #   log/       a Raft log that starts at bootstrap
 #   snapshot/  a Raft snapshot (written by "operator restore") and the log entries after it
-# A release with cluster version 10 or later also gets the resources of features.sh, and one with version 11 or later
-# those of releases.sh.
+# A release also gets the resources of features.sh from cluster version 10 on, of releases.sh from 11, and of hosts.sh from 12.
 set -euo pipefail
 loggia=$(realpath "$1") archive=$(realpath "$2") port=${PORT:-24710} pid= vendor= releases=
 vendor_url=http://127.0.0.1:$((port + 2))
@@ -54,6 +53,7 @@ save() {
 	"$loggia" version list g/i -o json >"$1/versions.json"
 	[ -z "$features" ] || save_features "$1"
 	[ -z "$releases" ] || save_releases "$1"
+	[ -z "$hosts" ] || save_hosts "$1"
 	"$loggia" operator backup "$1/backup"
 	kill "$pid"
 	wait "$pid"
@@ -86,6 +86,11 @@ fi
 if [ -n "$releases" ]; then
 	. "$here/releases.sh"
 	create_releases
+fi
+hosts=$("$loggia" status -o json | jq 'select(.clusterVersion >= 12) | true')
+if [ -n "$hosts" ]; then
+	. "$here/hosts.sh"
+	create_hosts
 fi
 "$loggia" operator collect --region west
 save log
