@@ -30,6 +30,7 @@ type request struct {
 
 	bodyLocation gallery.RegionName // of the resource in a PUT
 	writeRefusal error              // set if the caller may change only the sharing profile; see allowSharingAdmin
+	warning      string             // about the source of a new version
 
 	wholeList bool       // see Call.WholeList
 	reach     rbac.Reach // set if the caller may read only a part of a list; see allowPartialList

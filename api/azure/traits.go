@@ -9,7 +9,11 @@ import (
 	"loggia/gallery"
 )
 
-// checkTraits refuses an OS disk that is known to differ from what the definition of the new version promises.
+const generationWarning = "The source has the generation V1, which the Azure CLI sends by default, but the image definition has V2. " +
+	"The version will boot with UEFI. If the disk needs BIOS, use a definition with the generation V1."
+
+// checkTraits refuses an OS disk that is known to differ from what the definition of the new version promises, and
+// warns of one that may.
 func (h *handler) checkTraits(r *request, v *gallery.ImageVersion, src resource.Source, id, at string) error {
 	image, err := h.o.Services.Galleries.Image(r.Context(), v.Ref.ImageRef)
 	if errors.Is(err, gallery.ErrNotFound) { // a dry run needs no parent
@@ -22,6 +26,9 @@ func (h *handler) checkTraits(r *request, v *gallery.ImageVersion, src resource.
 		return fault.At(fault.Conflict, at,
 			"The source '%s' has the %s %s, but the image definition '%s' has %s. Use a definition with the %s %s.",
 			id, name, has, image.Ref.Image, needs, name, has)
+	}
+	if src.Generation == gallery.GenerationV1 && image.HyperVGeneration == gallery.GenerationV2 {
+		r.warning = generationWarning
 	}
 	return nil
 }

@@ -51,7 +51,7 @@ func TestSourceMustNotContradictDefinition(t *testing.T) {
 		create("disks/exported", `"creationData":{"createOption":"FromImage","galleryImageReference":{"id":"`+w.versions+`1.0.0"}}`): "v1 windows arm",
 		create("snapshots/az", `"hyperVGeneration":"V1",`+copyOf(base.Scope())):                                                      "",
 		create("images/default", osDisk):                         "windows specialized",
-		create("images/bios", `"hyperVGeneration":"V1",`+osDisk): "i windows specialized arm",
+		create("images/bios", `"hyperVGeneration":"V1",`+osDisk): "windows specialized",
 	} {
 		for _, storage := range []string{`"source":{"id":%q}`, `"osDiskImage":{"source":{"id":%q}}`} {
 			body := `{"location":"north","properties":{"storageProfile":{` + fmt.Sprintf(storage, source) + `}}}`
@@ -63,6 +63,16 @@ func TestSourceMustNotContradictDefinition(t *testing.T) {
 				} else {
 					w.do("PUT", id, body)
 				}
+			}
+		}
+	}
+	for i, data := range []string{`"hyperVGeneration":"V1",` + copyOf(baseSnapshot), copyOf(computeInGroup + "/disks/az0")} {
+		source := create(fmt.Sprint("disks/az", i), data)
+		for definition, want := range map[string]bool{"i": true, "v1": false} {
+			result := w.do("PUT", fmt.Sprint(g, definition, "/versions/3.0.", i),
+				`{"location":"north","properties":{"storageProfile":{"source":{"id":"`+source+`"}}}}`)
+			if strings.Contains(result.Warning, "generation V1") != want {
+				t.Errorf("%s in %s: warning %q", source, definition, result.Warning)
 			}
 		}
 	}

@@ -104,6 +104,9 @@ func (h *handler) updateVersion(r *request, a artifact, w resource.Write, e edit
 	apply := func(v *gallery.ImageVersion, tree schema.Tree) error {
 		stored := *v
 		err := h.applyVersion(r, a, v, tree)
+		if r.warning != "" {
+			w.Operation.Warning = r.warning
+		}
 		if err == nil && w.MaybeCreateOnly && stored.ETag != 0 && reflect.DeepEqual(show(*v).tree, show(stored).tree) {
 			*v = stored // a repeated PUT spells out defaults, which must not count as a change
 		}

@@ -11,8 +11,9 @@ import (
 
 // knownTraits returns the traits of a snapshot, managed disk or managed image that somebody has stated.
 //
-// loggia upload records Linux and V2 unless told otherwise, copies inherit them, and a managed image defaults to V1.
-// So these values count only if an ARM request named them, or if they come from a definition.
+// loggia upload records Linux and V2 unless told otherwise, and copies inherit them. So these values count only if an
+// ARM request named them, or if they come from a definition. The Azure CLI sends V1 unless told otherwise, so V1 counts
+// only if it was given to loggia upload, or comes from a definition.
 func knownTraits(row *gallery.Snapshot) resource.Traits {
 	var wire struct {
 		Properties struct {
@@ -36,18 +37,18 @@ func knownTraits(row *gallery.Snapshot) resource.Traits {
 			known.Architecture = architecture
 		}
 	}
-	if row.Ref.Kind == gallery.PlainSnapshot && p.CreationData.CreateOption == "Upload" {
+	fromUpload := row.Ref.Kind == gallery.PlainSnapshot && cmp.Or(p.CreationData.CreateOption, "Upload") == "Upload"
+	if fromUpload {
 		known.OSType, known.Generation = "", "" // an ARM update by an earlier release has copied the defaults
 	}
 	fromDefinition := p.CreationData.CreateOption == "FromImage" && len(p.CreationData.GalleryImageReference) > 0
 	if fromDefinition || row.OSType == gallery.OSWindows {
 		known.OSType = row.OSType
 	}
-	if fromDefinition || row.HyperVGeneration == gallery.GenerationV1 && row.Ref.Kind != gallery.ManagedImage {
+	if fromDefinition || fromUpload && row.HyperVGeneration == gallery.GenerationV1 {
 		known.Generation = row.HyperVGeneration
-	}
-	if p.CreationData.CreateOption == "Copy" && p.HyperVGeneration == gallery.GenerationV1 {
-		known.Generation = "" // the Azure CLI sends V1 unless told otherwise, whatever the copied disk is
+	} else if known.Generation == gallery.GenerationV1 {
+		known.Generation = ""
 	}
 	return known
 }
