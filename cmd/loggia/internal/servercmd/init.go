@@ -9,7 +9,6 @@ import (
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/setup"
-	"loggia/node"
 	"loggia/node/member"
 )
 
@@ -46,6 +45,9 @@ The default paths are those of the deb and rpm packages; --dir keeps everything 
 		if err != nil {
 			return err
 		}
+		if err := checkWritten(written.File); err != nil {
+			ui.Warn(err.Error())
+		}
 		return ui.Print(map[string]string{"config": written.File, "data": written.Data, "address": "https://" + written.Advertise},
 			nextSteps(written))
 	}
@@ -77,8 +79,8 @@ func Config(ui *output.Printer) *cobra.Command {
 	const example = "  loggia config validate /etc/loggia/loggia.yaml"
 	validate := &cobra.Command{Use: "validate [FILE]", Short: "Check a node's configuration without starting it",
 		Long: `Check the settings that "loggia server" would use, and the certificate, credential and token files that
-they name. Run it as the server's user, with the server's variables and flags. It writes nothing and connects to
-nothing. The exit code is 0 for a valid configuration and 2 otherwise.`,
+they name. Run it as root or the server's user, with the server's variables and flags. It writes nothing and
+connects to nothing. The exit code is 0 for a valid configuration and 2 otherwise.`,
 		Example: example, Args: cobra.MaximumNArgs(1)}
 	load := NodeFlags(validate)
 	validate.RunE = func(cmd *cobra.Command, args []string) error {
@@ -92,7 +94,7 @@ nothing. The exit code is 0 for a valid configuration and 2 otherwise.`,
 		}
 		o, err := load()
 		if err == nil {
-			err = node.CheckConfig(o)
+			err = checkConfig(o, cmd.Flag("config").Value.String())
 		}
 		if err != nil {
 			return clierr.Usage(err)

@@ -1,0 +1,5 @@
+//go:build !linux
+
+package servercmd
+
+func asOwnerOf(string, func(user string) error) error { return nil }
