@@ -99,6 +99,9 @@ type ImageVersion struct {
 	// ExcludedByDrain means that a region drain, not the owner, took the version out of latest, so retention still counts
 	// it as a release. Only apply sets it.
 	ExcludedByDrain bool `cbor:"41,keyasint,omitempty" since:"12"`
+
+	// BIOSOnly means that the OS disk was imported, and has an MBR without an EFI partition. Only apply sets it.
+	BIOSOnly bool `cbor:"45,keyasint,omitempty" since:"13"`
 }
 
 // DiskImport is a version's disk that is still to be imported. It moves to Disks when the import completes.

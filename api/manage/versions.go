@@ -110,7 +110,7 @@ func toVersion(v resource.Version) v1.Version {
 		BlockDeletionBeforeEOL:  v.Safety.BlockDeletionBeforeEndOfLife,
 		Tags:                    v.Tags, State: string(v.Aggregated(v.Regions)), Published: v.Created, Updated: v.Updated, ETag: etag(v.ETag)}
 	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
-	out.Encrypted = out.EncryptionSet != ""
+	out.Encrypted, out.BIOSOnly = out.EncryptionSet != "", v.BIOSOnly
 	out.DownloadCount, out.LastDownloaded = v.Downloads.Count, v.Downloads.Last
 	if !p.EndOfLife.IsZero() {
 		out.EndOfLife = &p.EndOfLife

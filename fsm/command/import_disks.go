@@ -13,6 +13,8 @@ type VersionImportedDisks struct {
 	Ref     gallery.VersionRef `cbor:"1,keyasint"`
 	Import  gallery.ImportID   `cbor:"2,keyasint"`
 	Uploads []gallery.UploadID `cbor:"3,keyasint"` // the OS disk, then the data disks from LUN 0
+
+	BIOSOnly bool `cbor:"4,keyasint,omitempty" since:"13"` // as in gallery.ImageVersion
 }
 
 func (*VersionImportedDisks) Kind() Kind { return KindVersionImportedDisks }

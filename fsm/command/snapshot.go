@@ -75,6 +75,8 @@ type VersionImported struct {
 	Ref    gallery.VersionRef `cbor:"1,keyasint"`
 	Import gallery.ImportID   `cbor:"2,keyasint"`
 	Upload gallery.UploadID   `cbor:"3,keyasint"`
+
+	BIOSOnly bool `cbor:"4,keyasint,omitempty" since:"13"` // as in gallery.ImageVersion
 }
 
 // VersionImportFailed marks an import of a version as failed. It fails with ErrStaleClaim if the import is not running.

@@ -337,7 +337,8 @@ func importingVersion(view *state.View, ref gallery.VersionRef, id gallery.Impor
 }
 
 func versionImported(e *entry, c *command.VersionImported) (*gallery.ImageVersion, error) {
-	return versionImportedDisks(e, &command.VersionImportedDisks{Ref: c.Ref, Import: c.Import, Uploads: []gallery.UploadID{c.Upload}})
+	return versionImportedDisks(e, &command.VersionImportedDisks{Ref: c.Ref, Import: c.Import, Uploads: []gallery.UploadID{c.Upload},
+		BIOSOnly: c.BIOSOnly})
 }
 
 func versionImportedDisks(e *entry, c *command.VersionImportedDisks) (*gallery.ImageVersion, error) {
@@ -353,7 +354,7 @@ func versionImportedDisks(e *entry, c *command.VersionImportedDisks) (*gallery.I
 		return nil, fail(gallery.ErrConflict, c.Ref.String(), "an import with several disks must be the version's only source")
 	}
 	row := *v
-	row.Disks = slices.Clone(v.Disks)
+	row.Disks, row.BIOSOnly = slices.Clone(v.Disks), v.BIOSOnly || c.BIOSOnly
 	domain := e.DiskDomain(v, v.Imports[i].LUN, g.Domain())
 	for n, upload := range c.Uploads {
 		d, err := importedDisk(e.View, upload, domain, v.Location, v.Ref.Content())

@@ -67,6 +67,7 @@ func versionPut(e *entry, c *command.VersionPut) (*gallery.ImageVersion, error) 
 		return nil, err
 	}
 	row.ExcludedByDrain = staysExcludedByDrain(&row, old)
+	row.BIOSOnly = old != nil && old.BIOSOnly
 	row.Operation = e.waitForVersion(&row)
 	row.ETag, row.Updated, row.UpdatedBy = e.Index(), e.Now(), e.Principal
 	putVersion(e.Tx, &row)

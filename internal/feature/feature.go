@@ -70,6 +70,7 @@ const (
 
 // Cluster version 13.
 const (
+	BIOSOnlyImports = 13 // a version records that its imported OS disk has an MBR and no EFI partition
 	HostConnections = 13 // hosts have their own addresses, and report the addresses and CAs that they know
 	HostQuota       = 13 // the number of hosts is an adjustable quota
 	HostRevocations = 13 // a revocation outlives its image, for the hosts that still hold the version

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/binary"
 	"hash/crc32"
+	"io"
 	"math"
 	"math/bits"
 
@@ -73,6 +74,24 @@ func readMBR(b []byte) (mbr structure, protective bool) {
 		}
 	}
 	return mbr, protective
+}
+
+// BIOSOnly reports whether a disk has an MBR partition table without an EFI system partition, so that UEFI cannot boot
+// it. It returns false if the first sector cannot be read.
+func BIOSOnly(disk io.ReaderAt) bool {
+	b := make([]byte, diskformat.SectorSize)
+	if n, _ := disk.ReadAt(b, 0); n < len(b) {
+		return false
+	}
+	if mbr, protective := readMBR(b); protective || mbr.end == 0 || hasMagic(b, 3, "NTFS    ") {
+		return false
+	}
+	for i := range 4 {
+		if b[446+16*i+4] == 0xef {
+			return false
+		}
+	}
+	return true
 }
 
 func readGPT(b []byte, sector uint64) (structure, bool) {

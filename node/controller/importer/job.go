@@ -55,6 +55,12 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 	for _, warning := range img.Warnings {
 		l.o.Log.Warn("import warning", "for", j.target, "warning", warning)
 	}
+	if j.biosOnly = j.osOf != nil && image.BIOSOnly(img.Disks[0]); j.biosOnly {
+		if d := l.o.State().Image(j.osOf.ImageRef); d != nil && d.HyperVGeneration == gallery.GenerationV2 {
+			l.o.Log.Warn("the disk has an MBR and no EFI partition, but its definition boots with UEFI; "+
+				"use one from loggia image create --generation V1", "for", j.target)
+		}
+	}
 	j.uploads = nil
 	for n, disk := range img.Disks {
 		if len(img.Disks) > 1 { // other IDs, so that the shortcut above cannot drop data disks
@@ -83,7 +89,12 @@ func (l *Loop) publishStaged(ctx context.Context, j *job) error {
 
 // completion is the report of a finished import.
 func (j *job) completion() command.Command {
-	if len(j.uploads) > 1 {
+	switch several := len(j.uploads) > 1; {
+	case j.biosOnly && several:
+		return &command.VersionImportedDisks{Ref: *j.osOf, Import: j.imp.ID, Uploads: j.uploads, BIOSOnly: true}
+	case j.biosOnly:
+		return &command.VersionImported{Ref: *j.osOf, Import: j.imp.ID, Upload: j.uploads[0], BIOSOnly: true}
+	case several:
 		return j.completeDisks(j.uploads)
 	}
 	return j.complete(j.uploads[0])

@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/transfer/buffer"
 )
@@ -114,7 +115,11 @@ type job struct {
 	// completeDisks replaces complete for a file with several disks. It is nil if only one is allowed.
 	completeDisks func([]gallery.UploadID) command.Command
 
+	// osOf is set for the OS disk of a version, if the cluster can record that it is BIOS-only.
+	osOf *gallery.VersionRef
+
 	// The results of earlier attempts.
+	biosOnly                   bool
 	uploads                    []gallery.UploadID // of the last one
 	copied, verified, unpacked int64              // bytes; the maximum over all attempts
 }
@@ -239,7 +244,11 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 					return &command.VersionImportedDisks{Ref: row.Ref, Import: i.ID, Uploads: uploads}
 				}
 			}
-			out = append(out, job{imp: i.Import, target: target, content: row.Ref.Content(), completeDisks: completeDisks,
+			var osOf *gallery.VersionRef
+			if c := v.Cluster(); c != nil && c.Version >= feature.BIOSOnlyImports && i.LUN == gallery.LUNOS {
+				osOf = &row.Ref
+			}
+			out = append(out, job{imp: i.Import, target: target, content: row.Ref.Content(), completeDisks: completeDisks, osOf: osOf,
 				encryptionSet: row.EncryptionSetID(i.LUN),
 				complete: func(u gallery.UploadID) command.Command {
 					return &command.VersionImported{Ref: row.Ref, Import: i.ID, Upload: u}

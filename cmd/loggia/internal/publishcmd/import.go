@@ -53,10 +53,12 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 		}
 		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
 			Checksum: sum, Member: o.image.Member, AsIs: o.image.AsIs}
-		v, err := NewPublisher(env.UI, cl).Import(cmd.Context(), request, from)
+		publisher := NewPublisher(env.UI, cl)
+		v, err := publisher.Import(cmd.Context(), request, from)
 		if err != nil {
 			return err
 		}
+		defer publisher.CheckImportedFirmware(cmd.Context(), v.Gallery, v.Image, v.Name)
 		return statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, goal)
 	})
 	return cmd

@@ -34,6 +34,7 @@ func Mirror(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			NewPublisher(env.UI, cl).CheckImportedFirmware(ctx, g, i, m.Version)
 			return showMirror(env.UI, m)
 		}),
 		onImage(env, "delete", "Delete a mirror and keep its versions", func(ctx context.Context, cl *client.Client, g, i string) error {
@@ -202,6 +203,7 @@ func awaitMirror(ctx context.Context, ui *output.Printer, cl *client.Client, m v
 	if m.State == v1.MirrorCurrent && announced != "" && announced != m.Version && m.Offered != "" {
 		fmt.Fprintf(ui.Err, "the file has the content of version %s, so no version was added\n", m.Offered)
 	}
+	NewPublisher(ui, cl).CheckImportedFirmware(ctx, m.Gallery, m.Image, m.Version)
 	switch err := showMirror(ui, m); {
 	case err != nil:
 		return err

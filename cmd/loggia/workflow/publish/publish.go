@@ -58,6 +58,7 @@ type Source struct {
 func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
 	v, request, err := p.prepare(ctx, r)
 	if err == nil {
+		p.checkFirmware(ctx, r)
 		v, err = p.create(ctx, v, request, r)
 	}
 	if (errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition)) && !hasRemote(r.Sources) {
