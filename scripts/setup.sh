@@ -2,9 +2,9 @@
 # Installs the Debian packages that a task needs and this machine lacks. With nothing to install it
 # needs neither root nor network.
 #
-# "all" does not include "boot", "hosts", "keycloak" or "peers", the tools that the benchmarks compare against.
+# "all" does not include "boot", "hosts", "keycloak", "systemd" or "peers", the tools that the benchmarks compare against.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|hosts|keycloak|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|hosts|keycloak|systemd|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -48,6 +48,11 @@ clients npm npm
 browser chromium chromium
 browser node nodejs
 browser npm npm
+systemd systemd-nspawn systemd-container
+systemd mmdebstrap mmdebstrap
+systemd ip iproute2
+systemd pgrep procps
+systemd mount mount
 windows mmdebstrap mmdebstrap
 windows mount mount
 demo mmdebstrap mmdebstrap
@@ -127,7 +132,7 @@ fi
 
 missing=()
 while read -r task shows package; do
-  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != hosts && $task != keycloak || $tasks == *" $task "* ]] || continue
+  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != hosts && $task != keycloak && $task != systemd || $tasks == *" $task "* ]] || continue
   present "$shows" || [[ " ${missing[*]-} " == *" $package "* ]] || missing+=("$package")
 done < <(packages)
 ((${#missing[@]})) || exit 0
