@@ -17,6 +17,7 @@ type diagnosticService interface {
 	DiagnosticSettings(ctx context.Context, scope string) ([]gallery.DiagnosticSetting, error)
 	DiagnosticSetting(ctx context.Context, scope, name string) (gallery.DiagnosticSetting, error)
 	PutDiagnosticSetting(context.Context, gallery.DiagnosticSetting, resource.Write) (gallery.DiagnosticSetting, error)
+	RepeatSettingDeletion(context.Context) error
 	DeleteDiagnosticSetting(context.Context, gallery.DiagnosticSetting, resource.Write) error
 }
 
@@ -43,6 +44,7 @@ func (h *handler) diagnosticRoutes() []route {
 		service: h.o.Services.Activity,
 		load:    diagnosticService.DiagnosticSetting, save: diagnosticService.PutDiagnosticSetting,
 		remove: diagnosticService.DeleteDiagnosticSetting,
+		repeat: diagnosticService.RepeatSettingDeletion,
 		decode: decodeDiagnosticSetting, show: showDiagnosticSetting, list: h.listDiagnosticSettings,
 		etag: func(d gallery.DiagnosticSetting) uint64 { return d.ETag }}.routes()
 }

@@ -15,6 +15,7 @@ type extensionKind[Service, T any] struct {
 	load    func(s Service, ctx context.Context, scope, name string) (T, error)
 	save    func(Service, context.Context, T, resource.Write) (T, error)
 	remove  func(Service, context.Context, T, resource.Write) error
+	repeat  func(Service, context.Context) error // nil if an earlier run of this request removed the resource
 	decode  func(*request) (T, error)
 	show    func(T) any
 	etag    func(T) uint64
@@ -60,6 +61,9 @@ func (k extensionKind[Service, T]) put(r *request) (answer, error) {
 }
 
 func (k extensionKind[Service, T]) delete(r *request) (answer, error) {
+	if k.repeat(k.service, r.Context()) == nil {
+		return empty(http.StatusOK), nil
+	}
 	row, missing := k.stored(r)
 	w, err := r.conditional(k.etag(row))
 	if err != nil || missing != nil {

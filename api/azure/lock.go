@@ -15,6 +15,7 @@ type lockService interface {
 	Locks(ctx context.Context, scope string, below bool) ([]gallery.Lock, error)
 	ManagementLock(ctx context.Context, scope, name string) (gallery.Lock, error)
 	PutLock(context.Context, gallery.Lock, resource.Write) (gallery.Lock, error)
+	RepeatLockDeletion(context.Context) error
 	DeleteLock(context.Context, gallery.Lock, resource.Write) error
 }
 
@@ -32,6 +33,7 @@ func (h *handler) lockRoutes() []route {
 	return extensionKind[lockService, gallery.Lock]{typ: gallery.LockType, created: http.StatusCreated,
 		service: h.o.Services.Resources,
 		load:    lockService.ManagementLock, save: lockService.PutLock, remove: lockService.DeleteLock,
+		repeat: lockService.RepeatLockDeletion,
 		decode: decodeLock, show: showLock, list: h.listLocks, etag: func(l gallery.Lock) uint64 { return l.ETag }}.routes()
 }
 

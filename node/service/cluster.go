@@ -82,6 +82,9 @@ func (s *Cluster) Members(context.Context) ([]v1.Member, error) {
 // RemoveMember implements manage.Services.Cluster. A leader task then removes the node from the Raft configuration. The
 // last voter cannot be removed, because no write would be possible afterwards.
 func (s *Cluster) RemoveMember(ctx context.Context, name string) error {
+	if s.repeated(ctx, command.KindNodeRemove) {
+		return nil
+	}
 	id, err := findNode(s.o.State(), name)
 	if err != nil {
 		return err
@@ -96,6 +99,9 @@ func (s *Cluster) RemoveMember(ctx context.Context, name string) error {
 
 // ForceRemoveMember is RemoveMember without the check for encryption keys.
 func (s *Cluster) ForceRemoveMember(ctx context.Context, name string) error {
+	if s.repeated(ctx, command.KindNodeRemove) {
+		return nil
+	}
 	id, err := findNode(s.o.State(), name)
 	if err != nil {
 		return err

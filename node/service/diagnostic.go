@@ -34,6 +34,14 @@ func (s *Activity) PutDiagnosticSetting(ctx context.Context, d gallery.Diagnosti
 	return commit[gallery.DiagnosticSetting](ctx, s.core, w, &command.DiagnosticPut{Setting: d, If: precondition(w)})
 }
 
+// RepeatSettingDeletion fails with ErrNotFound unless an earlier run of the caller's request has deleted a diagnostic setting.
+func (s *Activity) RepeatSettingDeletion(ctx context.Context) error {
+	if !s.repeated(ctx, command.KindDiagnosticDelete) {
+		return gallery.ErrNotFound
+	}
+	return nil
+}
+
 // DeleteDiagnosticSetting deletes a diagnostic setting.
 func (s *Activity) DeleteDiagnosticSetting(ctx context.Context, d gallery.DiagnosticSetting, w resource.Write) error {
 	if err := s.checkExport(ctx, d.Scope); err != nil {

@@ -95,6 +95,9 @@ func (s *Feeds) RotateFeed(ctx context.Context, name string) (resource.Feed, err
 
 // DeleteFeed deletes a feed.
 func (s *Feeds) DeleteFeed(ctx context.Context, name string) error {
+	if s.repeated(ctx, command.KindFeedDelete) {
+		return nil
+	}
 	row, err := s.findForWrite(ctx, name)
 	if err == nil {
 		_, err = s.propose(ctx, &command.FeedDelete{Gallery: row.Gallery, Name: name})

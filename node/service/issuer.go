@@ -110,6 +110,9 @@ func countPrincipals(v *state.View, i *gallery.Issuer) (users, groups int) {
 }
 
 func (s *Identity) DeleteIssuer(ctx context.Context, name string) error {
+	if s.repeated(ctx, command.KindIssuerDelete) {
+		return nil
+	}
 	i, err := s.issuer(ctx, name)
 	if err != nil {
 		return err

@@ -23,6 +23,14 @@ func (s *Resources) PutLock(ctx context.Context, l gallery.Lock, w resource.Writ
 	return commit[gallery.Lock](ctx, s.core, w, &command.LockPut{Lock: l, If: precondition(w)})
 }
 
+// RepeatLockDeletion fails with ErrNotFound unless an earlier run of the caller's request has deleted a lock.
+func (s *Resources) RepeatLockDeletion(ctx context.Context) error {
+	if !s.repeated(ctx, command.KindLockDelete) {
+		return gallery.ErrNotFound
+	}
+	return nil
+}
+
 // DeleteLock deletes a lock.
 func (s *Resources) DeleteLock(ctx context.Context, l gallery.Lock, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.LockDelete{Scope: l.Scope, Name: l.Name, If: precondition(w)})

@@ -101,6 +101,9 @@ func (s *Identity) PatchPrincipal(ctx context.Context, name string, newName *str
 }
 
 func (s *Identity) DeletePrincipal(ctx context.Context, name string) error {
+	if s.repeated(ctx, command.KindPrincipalDelete) {
+		return nil
+	}
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
 		return err
@@ -171,6 +174,9 @@ func (s *Identity) PutKey(ctx context.Context, name string, key gallery.PublicKe
 }
 
 func (s *Identity) RemoveKey(ctx context.Context, name, key string) error {
+	if s.repeated(ctx, command.KindPrincipalPut) {
+		return nil
+	}
 	p, err := s.principal(ctx, s.o.State(), name)
 	if err != nil {
 		return err

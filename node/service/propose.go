@@ -7,6 +7,7 @@ import (
 	"loggia/api/audit"
 	"loggia/api/resource"
 	"loggia/fsm/command"
+	"loggia/fsm/machine"
 )
 
 // submit commits a command in the caller's name. Every write of this package goes through it.
@@ -28,6 +29,18 @@ func (s *core) submit(ctx context.Context, w resource.Write, c command.Command) 
 		audit.Committed(ctx)
 	}
 	return result, result.Failure()
+}
+
+// repeated reports whether the caller's request has already succeeded with a command of this kind. A deletion that
+// looks up its target checks this first, because the target is gone after the first run.
+func (s *core) repeated(ctx context.Context, kind command.Kind) bool {
+	v := s.o.State()
+	request := v.Request(resource.CallerOf(ctx).RequestID)
+	if request == nil || command.Kind(request.Kind) != kind || v.Meta().Time.Sub(request.Time) > machine.RequestLife {
+		return false
+	}
+	first, err := command.DecodeResult(request.Result)
+	return err == nil && first.Err == nil
 }
 
 // commit submits a command whose result is a T.

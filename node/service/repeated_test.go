@@ -1,0 +1,50 @@
+package service_test
+
+import (
+	"context"
+	"errors"
+	"testing"
+	"time"
+
+	"loggia/api/resource"
+	"loggia/gallery"
+	"loggia/node/service"
+	"loggia/testing/harness/memservice"
+)
+
+// allVoters is a Raft configuration in which every node votes.
+type allVoters struct {
+	service.Consensus
+	c *memservice.Cluster
+}
+
+func (a allVoters) Servers() (servers []service.Server, _ error) {
+	for _, n := range a.c.Machine.View().Nodes("") {
+		servers = append(servers, service.Server{ID: n.ID, Voter: true})
+	}
+	return servers, nil
+}
+
+// A client repeats a deletion whose response was lost, and by then the name no longer resolves.
+func TestRepeatedDeletionSucceeds(t *testing.T) {
+	c := memservice.New(t)
+	image := c.AddImage()
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "p"}))
+	c.Must(c.Feeds.CreateFeed(c.Operator, gallery.Feed{Name: "f", Gallery: image.Ref.GalleryRef}, true))
+	members := service.New(service.Options{State: c.Machine.View, Log: c, Now: time.Now, Cluster: allVoters{c: c}}).Cluster
+	for name, remove := range map[string]func(context.Context) error{
+		"principal": func(ctx context.Context) error { return c.Identity.DeletePrincipal(ctx, "p") },
+		"feed":      func(ctx context.Context) error { return c.Feeds.DeleteFeed(ctx, "f") },
+		"member":    func(ctx context.Context) error { return members.RemoveMember(ctx, "south") },
+	} {
+		as := func(key string) context.Context {
+			return resource.WithCaller(c.Operator, resource.Caller{RequestID: name + key})
+		}
+		if err := errors.Join(remove(as("first")), remove(as("first"))); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+		if err := remove(as("second")); !errors.Is(err, gallery.ErrNotFound) {
+			t.Errorf("%s, in another request: %v", name, err)
+		}
+	}
+}
