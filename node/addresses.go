@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -81,15 +82,20 @@ func (n *Node) dialPeer(ctx context.Context, id gallery.NodeID) (net.Conn, error
 
 // dial connects to a node at address, or at another one known for it. The certificate proves which node it is.
 func (n *Node) dial(ctx context.Context, proto, address, id string) (net.Conn, error) {
+	if byIP := n.gossipEndpoint(id, address); byIP != "" {
+		for _, candidate := range []string{address, byIP} {
+			if conn, err := n.dialBriefly(ctx, proto, candidate, id); err == nil {
+				return conn, nil
+			}
+		}
+	}
 	fallbacks := slices.DeleteFunc(n.addresses(id), func(other string) bool { return other == address })
 	if len(fallbacks) == 0 {
 		return n.port.Dial(ctx, proto, address, id)
 	}
 	var errs []error
 	for _, candidate := range append([]string{address}, fallbacks...) {
-		attempt, cancel := context.WithTimeout(ctx, n.dialTimeout())
-		conn, err := n.port.Dial(attempt, proto, candidate, id)
-		cancel()
+		conn, err := n.dialBriefly(ctx, proto, candidate, id)
 		if err == nil {
 			if candidate != address {
 				n.directory.Record(gallery.NodeID(id), candidate)
@@ -99,4 +105,26 @@ func (n *Node) dial(ctx context.Context, proto, address, id string) (net.Conn, e
 		errs = append(errs, err)
 	}
 	return nil, errors.Join(errs...)
+}
+
+func (n *Node) dialBriefly(ctx context.Context, proto, address, id string) (net.Conn, error) {
+	ctx, cancel := context.WithTimeout(ctx, n.dialTimeout())
+	defer cancel()
+	return n.port.Dial(ctx, proto, address, id)
+}
+
+// gossipEndpoint replaces the host name in a live node's address by the IP from which it gossips, or returns "". DNS
+// caches keep the IP of a replaced pod for 30 seconds.
+func (n *Node) gossipEndpoint(id, address string) string {
+	n.starting.RLock()
+	members := n.gossip
+	n.starting.RUnlock()
+	host, port, err := net.SplitHostPort(address)
+	if _, notIP := netip.ParseAddr(host); err != nil || notIP == nil || members == nil {
+		return ""
+	}
+	if member := members.Member(id); member.State == gossip.IsAlive {
+		return net.JoinHostPort(member.Host, port)
+	}
+	return ""
 }

@@ -55,8 +55,12 @@ func (c *simulatedCluster) must(err error) {
 
 // start runs a node with an empty data directory at 10.0.0.number.
 func (c *simulatedCluster) start(number int, flags map[string]string) *Node {
+	return c.startIn(c.t.TempDir(), number, flags)
+}
+
+func (c *simulatedCluster) startIn(data string, number int, flags map[string]string) *Node {
 	ip := fmt.Sprint("10.0.0.", number)
-	flags["data"], flags["region"], flags["listen"], flags["gossip-listen"] = c.t.TempDir(), "a", ip+":7443", ip+":7946"
+	flags["data"], flags["region"], flags["listen"], flags["gossip-listen"] = data, "a", ip+":7443", ip+":7946"
 	options, err := config.Load("", func(string) (string, bool) { return "", false }, flags)
 	c.must(err)
 	host := c.network.Host(ip)

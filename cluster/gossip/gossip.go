@@ -60,6 +60,7 @@ type Member struct {
 	ID    string
 	Meta  Meta
 	State Alive
+	Host  string // the IP address from which it gossips
 }
 
 // Gossip is this node's participant in the gossip protocol. It is safe for concurrent use.
@@ -191,7 +192,7 @@ func (g *Gossip) note(n *memberlist.Node, s Alive) {
 	id := nodeID(n.Name)
 	names := slices.DeleteFunc(g.seen[id], func(m namedMember) bool { return m.name == n.Name || m.State != IsAlive })
 	if s == IsAlive || len(names) == 0 {
-		names = append(names, namedMember{Member{id, meta, s}, n.Name})
+		names = append(names, namedMember{Member{id, meta, s, n.Addr.String()}, n.Name})
 	}
 	g.seen[id] = names
 }

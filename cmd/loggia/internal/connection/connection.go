@@ -100,7 +100,7 @@ func (s *Settings) retryTimeout() (time.Duration, error) {
 	if s.NoRetry {
 		return 0, nil
 	}
-	text := cmp.Or(input.Getenv("LOGGIA_RETRY_TIMEOUT", ""), "15s")
+	text := cmp.Or(input.Getenv("LOGGIA_RETRY_TIMEOUT", ""), "20s")
 	timeout, err := textinput.ParseDuration(text)
 	if err != nil || timeout < 0 {
 		return 0, clierr.Usagef("LOGGIA_RETRY_TIMEOUT %q: must be a duration such as 2m, or 0 to fail at once", text)
