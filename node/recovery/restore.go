@@ -95,7 +95,9 @@ func empty(dir string) error {
 		err = owned(dir)
 	}
 	for _, f := range all {
-		if f.Name() != "lost+found" { // present if the directory is a mount point
+		// A start without a join token leaves empty directories, and a mount point has lost+found.
+		inside, unreadable := os.ReadDir(filepath.Join(dir, f.Name()))
+		if f.Name() != "lost+found" && (unreadable != nil || len(inside) > 0) {
 			return &gallery.Error{Kind: gallery.ErrConflict, Resource: dir, Message: f.Name() + " already exists; use an empty data directory"}
 		}
 	}
