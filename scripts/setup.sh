@@ -2,9 +2,9 @@
 # Installs the Debian packages that a task needs and this machine lacks. With nothing to install it
 # needs neither root nor network.
 #
-# "all" does not include "boot", "hosts", "keycloak", "systemd" or "peers", the tools that the benchmarks compare against.
+# "all" does not include "boot", "hosts", "keycloak", "kubernetes", "systemd" or "peers", the tools that the benchmarks compare against.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|hosts|keycloak|systemd|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|hosts|keycloak|kubernetes|systemd|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -77,6 +77,14 @@ keycloak mvn maven
 keycloak curl curl
 keycloak jq jq
 keycloak openssl openssl
+kubernetes iptables iptables
+kubernetes /usr/lib/cni/bridge containernetworking-plugins
+kubernetes ip iproute2
+kubernetes sysctl procps
+kubernetes gcc gcc
+kubernetes /usr/include/stdio.h libc6-dev
+kubernetes jq jq
+kubernetes openssl openssl
 peers restic restic
 peers /usr/bin/aws awscli
 peers casync casync
@@ -132,7 +140,7 @@ fi
 
 missing=()
 while read -r task shows package; do
-  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != hosts && $task != keycloak && $task != systemd || $tasks == *" $task "* ]] || continue
+  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != hosts && $task != keycloak && $task != kubernetes && $task != systemd || $tasks == *" $task "* ]] || continue
   present "$shows" || [[ " ${missing[*]-} " == *" $package "* ]] || missing+=("$package")
 done < <(packages)
 ((${#missing[@]})) || exit 0

@@ -28,3 +28,35 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
     {{- end }}
   {{- end }}
 {{- end }}
+
+{{- define "loggia.bytes" }}
+  {{- $units := dict "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "P" 1e15 "Ki" 1024 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 "Pi" 1125899906842624 }}
+  {{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
+  {{- mulf (trimSuffix $unit (toString .)) (get $units $unit | default 1) }}
+{{- end }}
+
+{{- /* Refuses an upgrade that would fail halfway, or start a pod as a node that was removed. */}}
+{{- define "loggia.checkVolumes" }}
+  {{- $release := (index . 0).Release }}
+  {{- $name := index . 1 }}
+  {{- $size := (index . 3).size }}
+  {{- $set := printf "%s-%s" $release.Name $name }}
+  {{- with lookup "apps/v1" "StatefulSet" $release.Namespace $set }}
+    {{- $current := (first .spec.volumeClaimTemplates).spec.resources.requests.storage }}
+    {{- if ne (include "loggia.bytes" $current) (include "loggia.bytes" $size) }}
+      {{- fail (printf "regions.%s.persistence.size: %v differs from the StatefulSet's %s; set that in your values file, or follow 'Grow a volume' in the manual" $name $size $current) }}
+    {{- end }}
+  {{- end }}
+  {{- with (lookup "v1" "ConfigMap" $release.Namespace $release.Name).data }}
+    {{- $configured := . }}
+    {{- range until (int ((index $ 2).replicas | default 1)) }}
+      {{- if not (hasKey $configured (printf "%s-%d.yaml" $set .)) }}
+        {{- $claim := printf "data-%s-%d" $set . }}
+        {{- $found := lookup "v1" "PersistentVolumeClaim" $release.Namespace $claim }}
+        {{- if and $found (not (dig "metadata" "annotations" "loggia/reuse" "" $found)) }}
+          {{- fail (printf "regions.%s: the claim %s is left from an earlier pod; delete it if that node was removed, or else run: kubectl annotate pvc %s loggia/reuse=true" $name $claim $claim) }}
+        {{- end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+{{- end }}

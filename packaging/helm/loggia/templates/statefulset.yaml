@@ -1,6 +1,7 @@
 {{- range $name, $region := .Values.regions }}
 {{- $repository := required "image.repository: say where you pushed the image" $.Values.image.repository }}
 {{- $persistence := merge (deepCopy ($region.persistence | default dict)) $.Values.persistence }}
+{{- include "loggia.checkVolumes" (list $ $name $region $persistence) }}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -59,7 +60,7 @@ spec:
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
-            # For kubectl exec. Only the pod that created the cluster has the token.
+            # For kubectl exec. Only the pod that created or recovered the cluster has the token.
             - {name: LOGGIA_ADDRESS, value: "https://127.0.0.1:7443"}
             - {name: LOGGIA_CACERT, value: /var/lib/loggia/data/ca.crt}
             - {name: LOGGIA_TOKEN_FILE, value: /var/lib/loggia/data/admin.token}
@@ -68,19 +69,24 @@ spec:
             - {name: https, containerPort: 7443}
             - {name: gossip-tcp, containerPort: 7946}
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
+          {{- if semverCompare ">=1.30-0" $.Capabilities.KubeVersion.Version }}
+          # Keep serving until the Service has stopped sending connections here.
+          lifecycle: {preStop: {sleep: {seconds: 5}}}
+          {{- end }}
           startupProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}
-            periodSeconds: 5
+            periodSeconds: 1
             timeoutSeconds: 5
-            failureThreshold: 120
+            failureThreshold: 600
           livenessProbe:
             httpGet: {path: /livez, port: https, scheme: HTTPS}
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
             httpGet: {path: /readyz, port: https, scheme: HTTPS}
-            periodSeconds: 5
+            periodSeconds: 2
             timeoutSeconds: 5
+            failureThreshold: 8
           resources: {{ toJson $.Values.resources }}
           securityContext:
             allowPrivilegeEscalation: false
