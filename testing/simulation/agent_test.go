@@ -27,6 +27,7 @@ import (
 const (
 	agentIP      = "10.0.3.2"
 	agentKeeps   = 2
+	dialTimeout  = 10 * time.Second // as in the client's own dialer
 	agentLogSize = 64 << 10
 )
 
@@ -68,7 +69,11 @@ func (p *agentProcess) start(s *sim) {
 	}
 	network := s.net.Host(agentIP)
 	cl, err := client.New(client.Options{Addresses: addresses, Token: p.token, CACert: ca,
-		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) { return network.Dial(ctx, addr) }})
+		Dial: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+			defer cancel()
+			return network.Dial(ctx, addr)
+		}})
 	s.require(err)
 	d, err := directory.New(directory.Config{Path: p.images()}, driver.Env{Name: "os", Channel: "stable"})
 	s.require(err)
