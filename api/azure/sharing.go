@@ -213,6 +213,6 @@ func showQuarantine(properties schema.Tree, reason *gallery.Violation) {
 // sourceContext makes shared sources resolve in the location of the resource that is being written.
 func (r *request) sourceContext() context.Context {
 	caller := resource.CallerOf(r.Context())
-	caller.Region = orDefault(r.bodyLocation, caller.Region)
+	caller.Region, caller.Home = orDefault(r.bodyLocation, caller.Region), orDefault(r.bodyLocation, caller.Home)
 	return resource.WithCaller(r.Context(), caller)
 }

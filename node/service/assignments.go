@@ -153,6 +153,9 @@ func (s *Roles) assignee(ctx context.Context, v *state.View, name string, tenant
 }
 
 func (s *Roles) UnassignRole(ctx context.Context, r gallery.RoleAssignment) error {
+	if s.repeated(ctx, command.KindAssignmentDelete) {
+		return nil
+	}
 	v := s.o.State()
 	scope, tenant, err := s.scope(ctx, v, r.Scope)
 	if err != nil {
@@ -179,6 +182,9 @@ func (s *Roles) UnassignRole(ctx context.Context, r gallery.RoleAssignment) erro
 
 // Unassign implements manage.Services.Roles. An assignment that the caller may not see is reported as missing.
 func (s *Roles) Unassign(ctx context.Context, id string) error {
+	if s.repeated(ctx, command.KindAssignmentDelete) {
+		return nil
+	}
 	for _, a := range s.o.State().AssignmentsUnder(gallery.RootScope) {
 		if string(a.ID) != id || !visible(ctx, a.Tenant) {
 			continue

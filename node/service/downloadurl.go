@@ -94,7 +94,7 @@ func (s *Downloads) managesURLs(ctx context.Context, row *gallery.ImageVersion) 
 // DownloadURLs implements fileserver.Service.
 func (s *Downloads) DownloadURLs(ctx context.Context, g, i, number string) ([]gallery.DownloadURL, error) {
 	v, caller := s.o.State(), resource.CallerOf(ctx)
-	row, err := s.galleries.FindMetadata(ctx, v, g, i, number, caller.Region)
+	row, err := s.galleries.FindMetadata(ctx, v, g, i, number, caller.NameRegion())
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +108,7 @@ func (s *Downloads) DownloadURLs(ctx context.Context, g, i, number string) ([]ga
 
 // RevokeDownloadURLs implements fileserver.Service.
 func (s *Downloads) RevokeDownloadURLs(ctx context.Context, g, i, number string, id gallery.AccessID) error {
-	row, err := s.galleries.FindMetadata(ctx, s.o.State(), g, i, number, resource.CallerOf(ctx).Region)
+	row, err := s.galleries.FindMetadata(ctx, s.o.State(), g, i, number, resource.CallerOf(ctx).NameRegion())
 	if err == nil {
 		_, err = s.propose(ctx, &command.DownloadURLRevoke{Version: row.Ref, ID: id, AnyCreator: s.managesURLs(ctx, row)})
 	}

@@ -45,8 +45,8 @@ func (s *Resources) DeleteGroup(ctx context.Context, ref gallery.GroupRef, w res
 	return err
 }
 
-// setLocation normalizes a location. An empty one becomes the fallback, or else the region that received the request.
+// setLocation normalizes a location. An empty one becomes the fallback, or else the caller's own region.
 func setLocation(ctx context.Context, location *gallery.RegionName, fallback gallery.RegionName) (err error) {
-	*location, err = gallery.ParseRegionName(string(cmp.Or(*location, fallback, resource.CallerOf(ctx).Region)))
+	*location, err = gallery.ParseRegionName(string(cmp.Or(*location, fallback, resource.CallerOf(ctx).NameRegion())))
 	return err
 }

@@ -24,7 +24,7 @@ func (s *Galleries) checkDefaultSet(ctx context.Context, row, old *gallery.Image
 // fillFromDefaults completes a new version from its image's defaults.
 func fillFromDefaults(ctx context.Context, v *state.View, row *gallery.ImageVersion) {
 	if image := v.Image(row.Ref.ImageRef); image != nil {
-		image.Defaults.Fill(row, resource.CallerOf(ctx).Region)
+		image.Defaults.Fill(row, resource.CallerOf(ctx).NameRegion())
 	}
 }
 

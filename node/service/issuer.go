@@ -40,7 +40,7 @@ func (s *Identity) CreateIssuer(ctx context.Context, row gallery.Issuer) (galler
 	}
 	if row.Tenant = tenant; row.ID == "" {
 		row.ID = gallery.IssuerID(uuid.NewString())
-	} else if err := s.checkAdoption(ctx, &row); err != nil {
+	} else if err := s.checkAdoption(ctx, &row); err != nil && !s.repeated(ctx, command.KindIssuerPut) {
 		return gallery.Issuer{}, err
 	}
 	if err := tokens.CheckIssuer(&row); err != nil {
@@ -69,7 +69,9 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 		return gallery.Issuer{}, err
 	}
 	old, err := s.issuer(ctx, name)
-	if err != nil {
+	if first, repeated := s.firstResult(ctx, command.KindIssuerPut); err != nil && repeated { // it has renamed the issuer
+		return *first.(*gallery.Issuer), nil
+	} else if err != nil {
 		return gallery.Issuer{}, err
 	}
 	row := *old

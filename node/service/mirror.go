@@ -84,7 +84,7 @@ func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror, remove
 	if removeKeyring && m.Keyring != "" {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "removeKeyring", Message: "cannot be combined with keyring"}
 	}
-	region := resource.CallerOf(ctx).Region
+	region := resource.CallerOf(ctx).NameRegion()
 	version := gallery.ImageVersion{Location: m.Location}
 	if image := v.Image(m.Image); image != nil {
 		image.Defaults.Fill(&version, region)

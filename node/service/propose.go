@@ -34,13 +34,19 @@ func (s *core) submit(ctx context.Context, w resource.Write, c command.Command) 
 // repeated reports whether the caller's request has already succeeded with a command of this kind. A deletion that
 // looks up its target checks this first, because the target is gone after the first run.
 func (s *core) repeated(ctx context.Context, kind command.Kind) bool {
+	_, ok := s.firstResult(ctx, kind)
+	return ok
+}
+
+// firstResult returns the result of a request for which repeated is true.
+func (s *core) firstResult(ctx context.Context, kind command.Kind) (value any, ok bool) {
 	v := s.o.State()
 	request := v.Request(resource.CallerOf(ctx).RequestID)
 	if request == nil || command.Kind(request.Kind) != kind || v.Meta().Time.Sub(request.Time) > machine.RequestLife {
-		return false
+		return nil, false
 	}
 	first, err := command.DecodeResult(request.Result)
-	return err == nil && first.Err == nil
+	return first.Value, err == nil && first.Err == nil
 }
 
 // commit submits a command whose result is a T.

@@ -31,10 +31,14 @@ func TestRepeatedDeletionSucceeds(t *testing.T) {
 	image := c.AddImage()
 	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "p"}))
 	c.Must(c.Feeds.CreateFeed(c.Operator, gallery.Feed{Name: "f", Gallery: image.Ref.GalleryRef}, true))
+	reader := gallery.RoleAssignment{Principal: "q", Role: "Reader", Scope: memservice.Subscription.Scope()}
+	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "q"}))
+	c.Must(c.Roles.Assign(c.Operator, reader))
 	members := service.New(service.Options{State: c.Machine.View, Log: c, Now: time.Now, Cluster: allVoters{c: c}}).Cluster
 	for name, remove := range map[string]func(context.Context) error{
 		"principal": func(ctx context.Context) error { return c.Identity.DeletePrincipal(ctx, "p") },
 		"feed":      func(ctx context.Context) error { return c.Feeds.DeleteFeed(ctx, "f") },
+		"role":      func(ctx context.Context) error { return c.Roles.UnassignRole(ctx, reader) },
 		"member":    func(ctx context.Context) error { return members.RemoveMember(ctx, "south") },
 	} {
 		as := func(key string) context.Context {
@@ -46,5 +50,27 @@ func TestRepeatedDeletionSucceeds(t *testing.T) {
 		if err := remove(as("second")); !errors.Is(err, gallery.ErrNotFound) {
 			t.Errorf("%s, in another request: %v", name, err)
 		}
+	}
+}
+
+func TestRepeatedRenameOfAnIssuerSucceeds(t *testing.T) {
+	c := memservice.New(t)
+	c.Must(c.Identity.CreateIssuer(c.Operator, gallery.Issuer{Name: "old", URL: "https://login.example.org", ClientID: "loggia"}))
+	ctx := resource.WithCaller(c.Operator, resource.Caller{RequestID: "rename"})
+	for range 2 {
+		if got, err := c.Identity.UpdateIssuer(ctx, "old", false, func(i *gallery.Issuer) { i.Name = "new" }); err != nil || got.Name != "new" {
+			t.Fatalf("got %+v, %v", got, err)
+		}
+	}
+}
+
+// A client that has failed over from south still creates its resources there.
+func TestDefaultLocationAfterAFailover(t *testing.T) {
+	c := memservice.New(t)
+	ctx := resource.WithCaller(c.Operator, resource.Caller{Region: "north", Home: "south"})
+	ref := gallery.GalleryRef{Subscription: memservice.Subscription, Gallery: "away"}
+	c.Must(c.Galleries.UpdateGallery(ctx, ref, resource.Write{}, func(*gallery.Gallery) error { return nil }))
+	if got := c.Machine.View().Gallery(ref).Location; got != "south" {
+		t.Errorf("the gallery is in %s", got)
 	}
 }

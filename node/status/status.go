@@ -2,6 +2,7 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -136,7 +137,7 @@ func (b *Board) settle(ctx context.Context) (age float64, err error) {
 
 // find returns a version. If a stale state lacks it, the error is ErrUnavailable, because the version may exist.
 func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, age float64) (*gallery.ImageVersion, error) {
-	row, err := b.o.Find(ctx, v, g, i, number, b.o.Region)
+	row, err := b.o.Find(ctx, v, g, i, number, cmp.Or(resource.CallerOf(ctx).Home, b.o.Region))
 	if age > 0 && errors.Is(err, gallery.ErrNotFound) {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Resource: g + "/" + i + "/" + number,
 			Message: fmt.Sprintf("not found on this node, which has no leader; its state is %.0f s old", age)}

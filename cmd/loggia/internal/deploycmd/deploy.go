@@ -160,7 +160,7 @@ func runDeployment(ctx context.Context, env *cli.Env, cl *client.Client, o deplo
 		if err != nil {
 			return err
 		}
-		body["location"] = cmp.Or(o.location, me.Region)
+		body["location"] = cmp.Or(o.location, cl.AwayFrom(), me.Region)
 	}
 	request.Method, request.Body = http.MethodPut, body
 	if o.whatIf {
@@ -190,7 +190,7 @@ func createGroupForDeployment(ctx context.Context, conn *connection.Settings, cl
 	id, err := conn.Scope.GroupID(ctx, cl)
 	if err == nil {
 		_, err = cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: arm.ResourcesAPIVersion,
-			Body: arm.ResourceGroup{Location: me.Region}}, nil)
+			Body: arm.ResourceGroup{Location: cmp.Or(cl.AwayFrom(), me.Region)}}, nil)
 	}
 	return err
 }

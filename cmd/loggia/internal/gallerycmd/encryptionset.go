@@ -54,7 +54,7 @@ func encryptionSetCreate(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		set.Location = cmp.Or(set.Location, me.Region)
+		set.Location = cmp.Or(set.Location, cl.AwayFrom(), me.Region)
 		onlyNew := client.Precondition{OnlyNew: true}
 		if ref.IsDefault() { // created on first use, as by publish
 			if err := publish.IgnoreConflict(cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: ref.GroupRef.Scope(),

@@ -65,7 +65,7 @@ func resourceGroupCreate(env *cli.Env) *cobra.Command {
 		}
 		var made arm.ResourceGroup
 		request := client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: arm.ResourcesAPIVersion,
-			Body: arm.ResourceGroup{Location: cmp.Or(group.Location, me.Region), Tags: edit.Apply(nil)},
+			Body: arm.ResourceGroup{Location: cmp.Or(group.Location, cl.AwayFrom(), me.Region), Tags: edit.Apply(nil)},
 			If:   client.Precondition{OnlyNew: true}}
 		if _, err = cl.ARM(ctx, request, &made); errors.Is(err, gallery.ErrPrecondition) {
 			made, err = patchResourceGroup(ctx, cl, id, group.Location, edit)

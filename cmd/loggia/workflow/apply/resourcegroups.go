@@ -21,7 +21,7 @@ type armResource struct {
 func (s *session) armBody(c *Change, location string, tags map[string]string) armResource {
 	body := armResource{Tags: map[string]string{}}
 	if maps.Copy(body.Tags, tags); c.Action == Create {
-		body.Location = cmp.Or(location, s.me.Region)
+		body.Location = cmp.Or(location, s.Client.AwayFrom(), s.me.Region)
 	}
 	return body
 }

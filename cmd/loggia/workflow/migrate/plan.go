@@ -199,13 +199,13 @@ func (p *planner) readRegions(ctx context.Context) error {
 	status, err := p.client.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone, NoProblems: true})
 	if errors.Is(err, gallery.ErrForbidden) {
 		me, err := p.client.Me(ctx)
-		p.connected = me.Region
+		p.connected = cmp.Or(p.client.AwayFrom(), me.Region)
 		return err
 	}
 	if err != nil {
 		return err
 	}
-	p.connected, p.regions = status.Region, status.Regions
+	p.connected, p.regions = cmp.Or(p.client.AwayFrom(), status.Region), status.Regions
 	for _, name := range slices.Concat(slices.Collect(maps.Values(p.Regions))...) {
 		if _, known := p.region(name); !known && len(p.regions) > 0 {
 			return clierr.Usagef("--region: %q is not a region of this cluster; see loggia region list", name)
