@@ -84,6 +84,15 @@ func (s *sim) replaceAllNodes(h fleetHost) {
 	s.unattended(h, func() {
 		for _, m := range s.nodes {
 			peer := s.beside(m, 0)
+			s.eventually(hostsFollow, s.operator, peer, "wait as members remove does", func(ctx context.Context, c *session) error {
+				stranded, err := c.StrandedHosts(ctx, v1.StrandedQuery{Node: string(m.ID())})
+				if slices.ContainsFunc(stranded.Value, func(o v1.StrandedHost) bool {
+					return o.Name == h.name && o.Subscription == h.like.owner.subscription
+				}) {
+					return fmt.Errorf("it would strand %+v", stranded)
+				}
+				return err
+			})
 			s.removeNode(m, peer)
 			changeAddress(s.cluster, m, 0)
 			s.require(os.RemoveAll(m.conf.Data))
