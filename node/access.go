@@ -16,19 +16,19 @@ import (
 
 // access builds the components that authenticate callers and check their permissions.
 func (n *Node) access(current *raftclient.Reads) (access.Rights, *tokens.Service) {
-	rows := func() access.View { return n.m.View() }
+	rows := func() access.View { return n.machine.View() }
 	log := n.log.With("component", "access")
-	settle := func(ctx context.Context) { _, _, _ = current.Settle(ctx, "default") } // without a leader, the local state is used
-	proxy, _ := outgoing.ParseProxy(n.opts.Issuers.Proxy, n.opts.Issuers.NoProxy)    // checked by config.Options.Validate
+	settle := func(ctx context.Context) { _, _, _ = current.Barrier(ctx, "default") } // without a leader, the local state is used
+	proxy, _ := outgoing.ParseProxy(n.config.Issuers.Proxy, n.config.Issuers.NoProxy) // checked by config.Options.Validate
 	issuing := tokens.New(tokens.Options{State: func() tokens.View { return rows() }, Settle: settle, Secret: n.id.Secret, Create: n.createPrincipal, Now: time.Now, Logger: log,
-		Reports: n.reports, Proxy: proxy})
+		Reports: n.proposer, Proxy: proxy})
 	a := access.New(access.Options{State: rows, Tokens: issuing, Settle: settle, Now: time.Now, Log: log})
 	return access.Rights{Access: a, Names: access.Names{State: rows}}, issuing
 }
 
 // ownOrigin reports whether an origin names this node: it is the configured URL, or its host is in a certificate.
 func (n *Node) ownOrigin(origin string) bool {
-	if n.opts.API.URL != "" && origin == n.opts.API.URL {
+	if n.config.API.URL != "" && origin == n.config.API.URL {
 		return true
 	}
 	u, err := url.Parse(origin)
@@ -44,7 +44,7 @@ func (n *Node) ownOrigin(origin string) bool {
 
 // createPrincipal creates a user of an external OIDC provider at their first login. It runs on the leader.
 func (n *Node) createPrincipal(ctx context.Context, p gallery.Principal) error {
-	res, err := n.reports.Propose(ctx, command.Header{Principal: "issuer " + string(p.External.Issuer), Time: time.Now()},
+	res, err := n.proposer.Propose(ctx, command.Header{Principal: "issuer " + string(p.External.Issuer), Time: time.Now()},
 		&command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}})
 	if err != nil {
 		return err
@@ -55,13 +55,13 @@ func (n *Node) createPrincipal(ctx context.Context, p gallery.Principal) error {
 // rotator returns the leader task that rotates the token signing keys.
 func (n *Node) rotator() *tokens.Rotator {
 	propose := func(ctx context.Context, c command.Command) error {
-		res, err := n.reports.Propose(ctx, command.Header{Principal: "keys", Time: time.Now()}, c)
+		res, err := n.proposer.Propose(ctx, command.Header{Principal: "keys", Time: time.Now()}, c)
 		if err != nil {
 			return err
 		}
 		return res.Failure()
 	}
-	return &tokens.Rotator{Watched: n.m.Watched, Propose: propose, Secret: n.id.Secret, Now: time.Now, Log: n.log.With("component", "keys")}
+	return &tokens.Rotator{Watched: n.machine.Watched, Propose: propose, Secret: n.id.Secret, Now: time.Now, Log: n.log.With("component", "keys")}
 }
 
 func (n *Node) newSigningKey() (gallery.SigningKey, error) {

@@ -26,18 +26,18 @@ const (
 // openActivity creates the parts of the activity log and registers their metrics.
 func (n *Node) openActivity() {
 	logger := n.log.With("component", "activity")
-	n.activity = &activity.Log{State: n.m.View, Archive: activity.ArchiveIn(n.opts.Data), PeerCopies: n.peerSegments,
+	n.activity = &activity.Log{State: n.machine.View, Archive: activity.ArchiveIn(n.config.Data), PeerCopies: n.peerSegments,
 		Now: n.clock.Now, Logger: logger}
-	n.recorder = activity.NewRecorder(n.reports.Report, n.clock.Now, logger)
-	n.downloads = activity.NewDownloadCounter(n.m.View, n.reports.Report, n.clock.Now, logger)
-	n.recorder.Open(n.opts.Data)
-	n.downloads.Open(n.opts.Data)
+	n.recorder = activity.NewRecorder(n.proposer.Report, n.clock.Now, logger)
+	n.downloads = activity.NewDownloadCounter(n.machine.View, n.proposer.Report, n.clock.Now, logger)
+	n.recorder.Open(n.config.Data)
+	n.downloads.Open(n.config.Data)
 	n.life.onStop("activity", func(context.Context) error { // runs after the servers and loops have ended
 		n.recorder.Close()
 		n.downloads.Close()
 		return nil
 	})
-	n.reg.MustRegister(
+	n.metrics.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "loggia_activity_queued_events",
 			Help: "Events that this node has not yet committed to the activity log."},
 			func() float64 { queued, _ := n.recorder.Stats(); return float64(queued) }),
@@ -48,7 +48,7 @@ func (n *Node) openActivity() {
 			Help: "Diagnostic settings whose last delivery failed."},
 			func() float64 {
 				healthy := func(s *gallery.DiagnosticSetting) bool { return s.FailingSince.IsZero() }
-				return float64(len(slices.DeleteFunc(n.m.View().AllDiagnosticSettings(), healthy)))
+				return float64(len(slices.DeleteFunc(n.machine.View().AllDiagnosticSettings(), healthy)))
 			}))
 }
 
@@ -88,7 +88,7 @@ func (n *Node) peerSegments(ctx context.Context, last uint64) iter.Seq[[]byte] {
 }
 
 func (n *Node) segmentForPeer(r *http.Request, last uint64) ([]byte, error) {
-	v := n.m.View()
+	v := n.machine.View()
 	if from, err := peerOf(r); err != nil || v.Node(from) == nil || v.ActivitySegment(last) == nil {
 		return nil, gallery.ErrNotFound
 	}
@@ -100,7 +100,7 @@ func (n *Node) activityDestinations(scope string) (names []string) {
 	grants := func(sub string) bool {
 		return sub == "*" || strings.EqualFold(gallery.SubscriptionID(sub).Scope(), scope)
 	}
-	for _, d := range n.opts.Activity.Destinations {
+	for _, d := range n.config.Activity.Destinations {
 		if scope == gallery.RootScope || slices.ContainsFunc(d.Subscriptions, grants) ||
 			len(d.Subscriptions) == 0 && grants(string(n.defaultSubscription())) {
 			names = append(names, d.Name)
@@ -112,12 +112,12 @@ func (n *Node) activityDestinations(scope string) (names []string) {
 // deliverActivity runs while this node is the leader.
 func (n *Node) deliverActivity(ctx context.Context) error {
 	send := func(ctx context.Context, s *gallery.DiagnosticSetting, events []gallery.Event) error {
-		for _, d := range n.opts.Activity.Destinations {
+		for _, d := range n.config.Activity.Destinations {
 			if d.Name == s.Destination && slices.Contains(n.activityDestinations(s.Scope), d.Name) {
 				return destination.Send(ctx, d, n.id.Cluster, events)
 			}
 		}
 		return errors.New("this node's activity.destinations does not offer it to the subscription")
 	}
-	return (&activity.Delivery{Log: n.activity, Send: send, Report: n.reports.Report}).Run(ctx)
+	return (&activity.Delivery{Log: n.activity, Send: send, Report: n.proposer.Report}).Run(ctx)
 }

@@ -15,12 +15,12 @@ import (
 )
 
 // dialTimeout limits a connection attempt to an address that may be out of date.
-func (n *Node) dialTimeout() time.Duration { return max(2*time.Second, 4*n.opts.Cluster.RTT) }
+func (n *Node) dialTimeout() time.Duration { return max(2*time.Second, 4*n.config.Cluster.RTT) }
 
 func (n *Node) newDirectory() *discovery.Directory {
 	return discovery.New(discovery.Options{
-		Self: n.id.Node, Address: n.opts.Advertise, Seeds: n.opts.Cluster.Join, Timeout: 2 * n.dialTimeout(),
-		Members: func() []*gallery.Node { return n.m.View().Nodes("") },
+		Self: n.id.Node, Address: n.config.Advertise, Seeds: n.config.Cluster.Join, Timeout: 2 * n.dialTimeout(),
+		Members: func() []*gallery.Node { return n.machine.View().Nodes("") },
 		Healthy: func(id gallery.NodeID) bool {
 			_, hasLeader := n.raft.Leader()
 			return hasLeader && n.gossip.State(string(id)) == gossip.IsAlive
@@ -43,7 +43,7 @@ func (n *Node) addresses(id string) (candidates []string) {
 	}
 	announced, _ := n.directory.Address(gallery.NodeID(id))
 	add(announced)
-	if row := n.m.View().Node(gallery.NodeID(id)); row != nil {
+	if row := n.machine.View().Node(gallery.NodeID(id)); row != nil {
 		add(row.Address)
 	}
 	n.starting.RLock()

@@ -15,7 +15,7 @@ func TestNodeWithAStaleNameIsReachedAtItsGossipAddress(t *testing.T) {
 		c.must(err)
 		n := c.start(4, map[string]string{"join": "10.0.0.1:7443", "token": join.Token})
 		c.must(n.Stop())
-		n = c.startIn(n.opts.Data, 5, map[string]string{"join": "10.0.0.1:7443", "advertise": "stale.example:7443", "gossip-advertise": "10.0.0.5:7946"})
+		n = c.startIn(n.config.Data, 5, map[string]string{"join": "10.0.0.1:7443", "advertise": "stale.example:7443", "gossip-advertise": "10.0.0.5:7946"})
 		<-time.After(15 * time.Second)
 		c.must(n.Ready())
 	})

@@ -22,7 +22,7 @@ import (
 
 // bootstrap creates the identity of a new cluster's first node, unless one of its stores belongs to a cluster.
 func (n *Node) bootstrap(ctx context.Context, local member.Local) (member.Identity, error) {
-	keeper := stores.New(stores.Options{Stores: n.opts.Stores, Dial: n.world.Store, Log: n.log})
+	keeper := stores.New(stores.Options{Stores: n.config.Stores, Dial: n.world.Store, Log: n.log})
 	if err := keeper.CheckUnowned(ctx); err != nil {
 		return member.Identity{}, secondClusterError(err, "use an empty store")
 	}
@@ -45,7 +45,7 @@ func (n *Node) refuseIfDialed() error {
 	host, _, _ := net.SplitHostPort((*from).String())
 	cause := errors.New("a node at " + host + " expects a member of its cluster at this address")
 	err := secondClusterError(cause, "stop the old cluster's nodes")
-	err = fmt.Errorf("%w. In each case, empty %s first", err, n.opts.Data)
+	err = fmt.Errorf("%w. In each case, empty %s first", err, n.config.Data)
 	n.raft.raft.Fence(err)
 	return err
 }
@@ -59,7 +59,7 @@ func secondClusterError(cause error, toStartOver string) error {
 // soleWriterIndex returns the applied index if this node is the only voter and its region's only node, or else 0.
 // Right after the log is opened, nothing in its stores can be newer than that.
 func (n *Node) soleWriterIndex() uint64 {
-	v := n.m.View()
+	v := n.machine.View()
 	servers, err := n.raft.servers()
 	otherVoter := slices.ContainsFunc(servers, func(s consensus.Server) bool { return s.Voter && s.ID != string(n.id.Node) })
 	if err != nil || otherVoter || !n.raft.raft.Resumed() || len(v.Nodes(n.id.Region)) != 1 {
@@ -72,7 +72,7 @@ func (n *Node) soleWriterIndex() uint64 {
 func (n *Node) afterBootstrap(loop func(context.Context) error) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for {
-			v, watch := n.m.Watched()
+			v, watch := n.machine.Watched()
 			if v.Cluster() != nil && v.Node(n.id.Node) != nil {
 				return loop(ctx)
 			}
@@ -123,13 +123,13 @@ func (n *Node) bootstrapOnce(ctx context.Context) error {
 		return nil // another node leads, so the bootstrap is complete
 	}
 	propose := func(c command.Command) error {
-		res, err := n.reports.Propose(ctx, command.Header{Principal: "founder", Time: time.Now()}, c)
+		res, err := n.proposer.Propose(ctx, command.Header{Principal: "founder", Time: time.Now()}, c)
 		if err != nil {
 			return err
 		}
 		return res.Failure()
 	}
-	if n.m.View().Cluster() == nil {
+	if n.machine.View().Cluster() == nil {
 		if err := n.refuseIfDialed(); err != nil {
 			return err
 		}
@@ -141,10 +141,10 @@ func (n *Node) bootstrapOnce(ctx context.Context) error {
 			return err
 		}
 	}
-	v := n.m.View()
+	v := n.machine.View()
 	if v.Node(n.id.Node) == nil {
-		self := gallery.Node{ID: n.id.Node, Region: n.id.Region, Zone: n.opts.Zone, Address: n.opts.Advertise,
-			GossipAddress: n.opts.Gossip.Advertise, Seat: gallery.SeatVoter, Version: n.version}
+		self := gallery.Node{ID: n.id.Node, Region: n.id.Region, Zone: n.config.Zone, Address: n.config.Advertise,
+			GossipAddress: n.config.Gossip.Advertise, Seat: gallery.SeatVoter, Version: n.version}
 		if err := propose(&command.NodeJoin{Node: self}); err != nil {
 			return err
 		}

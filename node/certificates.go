@@ -33,11 +33,11 @@ type reloadable struct {
 // renewAtStart replaces an expired or outdated certificate without waiting for a leader, which the node could
 // not reach with it.
 func (n *Node) renewAtStart(context.Context) error {
-	if err := checkHosts(n.opts.Hosts); err != nil {
+	if err := checkHosts(n.config.Hosts); err != nil {
 		n.log.Warn("invalid host name", "error", err)
 	}
-	cluster := n.m.View().Cluster()
-	if cluster == nil && n.cred.Keyring().CA.Active == nil {
+	cluster := n.machine.View().Cluster()
+	if cluster == nil && n.credentials.Keyring().CA.Active == nil {
 		// An older release kept the CA key only in the log. It is safe to take from an entry that is not known
 		// to be committed, because the first node creates the CA before it writes any entry.
 		data, err := n.raft.raft.OldestCommand()
@@ -50,8 +50,8 @@ func (n *Node) renewAtStart(context.Context) error {
 			}
 		}
 	}
-	err := n.cred.Update(cluster, hosts(n.opts))
-	if n.cred.Current().Cert.Leaf == nil {
+	err := n.credentials.Update(cluster, hosts(n.config))
+	if n.credentials.Current().Cert.Leaf == nil {
 		return err
 	}
 	return nil // maintainCertificates retries and logs any failure
@@ -61,7 +61,7 @@ func (n *Node) renewAtStart(context.Context) error {
 func (n *Node) maintainCertificates(ctx context.Context) error {
 	var lastFailure string
 	for ctx.Err() == nil {
-		view, watch := n.m.Watched()
+		view, watch := n.machine.Watched()
 		n.reloaded.mu.Lock()
 		options := n.reloaded.options.Load()
 		err := errors.Join(n.installKeys(view.Cluster(), hosts(*options)), n.loadAPICertificate(options.TLS))
@@ -80,17 +80,17 @@ func (n *Node) maintainCertificates(ctx context.Context) error {
 }
 
 func (n *Node) installKeys(cluster *gallery.Cluster, hosts []string) error {
-	if err := n.cred.Update(cluster, hosts); err != nil {
+	if err := n.credentials.Update(cluster, hosts); err != nil {
 		return err
 	}
-	keys, err := n.cred.GossipKeys()
+	keys, err := n.credentials.GossipKeys()
 	if err != nil {
 		return err
 	}
 	if err := n.gossip.SetKeys(keys); err != nil {
 		return err
 	}
-	keyring := n.cred.Keyring()
+	keyring := n.credentials.Keyring()
 	n.reloaded.installed.Store(&keyring)
 	return nil
 }
@@ -116,10 +116,10 @@ func (n *Node) loadAPICertificate(files config.TLS) error {
 
 // certificateFor selects the certificate for a client that is not a member. nil means the node's own.
 func (n *Node) certificateFor(hello *tls.ClientHelloInfo) *tls.Certificate {
-	if cert := n.cred.JoinCertificate(hello); cert != nil {
+	if cert := n.credentials.JoinCertificate(hello); cert != nil {
 		return cert
 	}
-	if cert := n.reloaded.apiCert.Load(); cert != nil && cert.Serves(hello.ServerName, n.cred.Current().Cert.Leaf) {
+	if cert := n.reloaded.apiCert.Load(); cert != nil && cert.Serves(hello.ServerName, n.credentials.Current().Cert.Leaf) {
 		return &cert.Certificate
 	}
 	return nil
@@ -132,7 +132,7 @@ func (n *Node) hasHost(host string) bool {
 }
 
 func (n *Node) installedKeys() peer.InstalledKeys {
-	keys := peer.InstalledKeys{CertificateExpires: n.cred.Current().Cert.Leaf.NotAfter}
+	keys := peer.InstalledKeys{CertificateExpires: n.credentials.Current().Cert.Leaf.NotAfter}
 	if keyring := n.reloaded.installed.Load(); keyring != nil {
 		keys.Generation, keys.Serial = keyring.Generation, keyring.Serial
 	}
@@ -143,7 +143,7 @@ func (n *Node) installedKeys() peer.InstalledKeys {
 func (p *peerService) InstalledKeys() peer.InstalledKeys { return p.n.installedKeys() }
 
 func (n *Node) keyRotation() *member.Rotation {
-	return &member.Rotation{Identity: n.id, State: n.m.View, Propose: n.reports.Propose, Now: n.clock.Now, Log: n.log,
+	return &member.Rotation{Identity: n.id, State: n.machine.View, Propose: n.proposer.Propose, Now: n.clock.Now, Log: n.log,
 		Installed: func(ctx context.Context, id gallery.NodeID) (peer.InstalledKeys, error) {
 			if id == n.id.Node {
 				return n.installedKeys(), nil
@@ -157,7 +157,7 @@ var certificateExpiry = prometheus.NewDesc("loggia_certificate_expiry_timestamp_
 	[]string{"certificate"}, nil)
 
 func (n *Node) collectCertificateExpiry(out chan<- prometheus.Metric) {
-	credentials := n.cred.Current()
+	credentials := n.credentials.Current()
 	certs := map[string]*x509.Certificate{"node": credentials.Cert.Leaf, "ca": credentials.CA}
 	if cert := n.reloaded.apiCert.Load(); cert != nil {
 		certs["api"] = cert.Leaf

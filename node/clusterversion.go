@@ -10,7 +10,7 @@ import (
 
 // versionLimit is the highest cluster version that this node accepts a raise to.
 func (n *Node) versionLimit() uint32 {
-	return cmp.Or(uint32(n.opts.Cluster.HoldVersion), command.CurrentVersion)
+	return cmp.Or(uint32(n.config.Cluster.HoldVersion), command.CurrentVersion)
 }
 
 // heldVersion returns a member's cluster.hold_version as gossip knows it; 0 means no hold.
@@ -21,10 +21,10 @@ func (n *Node) heldVersion(id gallery.NodeID) uint32 {
 // warnOfLateHold logs a warning if the cluster version is, or turns out to be, above this node's hold.
 func (n *Node) warnOfLateHold(ctx context.Context) error {
 	for {
-		view, watch := n.m.Watched()
+		view, watch := n.machine.Watched()
 		if cluster := view.Cluster(); cluster != nil && cluster.Version > n.versionLimit() {
 			n.log.Warn("cluster.hold_version is below the cluster version, which cannot be lowered",
-				"hold_version", n.opts.Cluster.HoldVersion, "cluster_version", cluster.Version)
+				"hold_version", n.config.Cluster.HoldVersion, "cluster_version", cluster.Version)
 			return nil
 		}
 		if watch.Wait(ctx) != nil {

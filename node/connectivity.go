@@ -20,7 +20,7 @@ const maxGossipJoins = 8
 func (n *Node) maintainGossip(ctx context.Context) error {
 	for {
 		var addrs []string
-		v, watch := n.m.Watched()
+		v, watch := n.machine.Watched()
 		for _, row := range v.Nodes("") {
 			if row.ID != n.id.Node && row.GossipAddress != "" && n.gossip.State(string(row.ID)) != "alive" {
 				addrs = append(addrs, row.GossipAddress)
@@ -94,7 +94,7 @@ func (n *Node) keepWarm(ctx context.Context) error {
 // nodesIn lists the nodes of a region. Those that gossip reports as dead come last.
 func (n *Node) nodesIn(region gallery.RegionName) []gallery.NodeID {
 	var alive, dead []gallery.NodeID
-	for _, row := range n.m.View().Nodes(region) {
+	for _, row := range n.machine.View().Nodes(region) {
 		if n.gossip.State(string(row.ID)) == "dead" {
 			dead = append(dead, row.ID)
 		} else {

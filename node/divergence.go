@@ -31,7 +31,7 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 		return ctx.Err() == nil
 	}
 	for wait(hashCheckInterval) {
-		index, hash := n.m.Hash()
+		index, hash := n.machine.Hash()
 		if !wait(hashCheckDelay) {
 			break
 		}
@@ -39,7 +39,7 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 		if index != confirmedCurrent {
 			n.checkAtLeadersIndex(ctx, index)
 		}
-		if index, hash, ok := n.m.LatestHash(); ok {
+		if index, hash, ok := n.machine.LatestHash(); ok {
 			check(index, hash, &confirmedCheckpoint)
 		}
 	}
@@ -59,7 +59,7 @@ func (n *Node) checkAtLeadersIndex(ctx context.Context, applied uint64) {
 	if err != nil || committed >= applied {
 		return
 	}
-	if hash, ok := n.m.HashAt(committed); ok {
+	if hash, ok := n.machine.HashAt(committed); ok {
 		n.checkStateHash(ctx, committed, hash)
 	}
 }

@@ -50,8 +50,8 @@ func TestOnlyTheDivergedNodeStops(t *testing.T) {
 				if name == "follower ahead" {
 					entry, err := command.Encode(command.Header{Time: time.Now()}, &command.ExpiryHold{Reason: gallery.HoldOperator})
 					c.must(err)
-					index, term := odd.m.Applied()
-					odd.m.Apply(index+50, term, entry)
+					index, term := odd.machine.Applied()
+					odd.machine.Apply(index+50, term, entry)
 				}
 				<-time.After(3 * hashCheckInterval)
 				synctest.Wait()
@@ -84,13 +84,13 @@ func (c *simulatedCluster) diverge(n *Node) {
 		c.must(to.Restore(&snapshot))
 	}
 	wrong := machine.New()
-	copyState(wrong, n.m)
+	copyState(wrong, n.machine)
 	c.must(c.client.HoldExpiry(c.t.Context(), "committed"))
 	<-time.After(time.Second)
 	entry, err := command.Encode(command.Header{Time: time.Now()}, &command.ExpiryHold{Reason: gallery.HoldOperator, Detail: "other"})
 	c.must(err)
-	index, term := n.m.Applied()
+	index, term := n.machine.Applied()
 	result := wrong.Apply(index, term, entry).(command.Result)
 	c.must(result.Failure())
-	copyState(n.m, wrong)
+	copyState(n.machine, wrong)
 }

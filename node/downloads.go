@@ -16,7 +16,7 @@ const flushDownloadsTimeout = 5 * time.Second
 func (n *Node) flushAllDownloads(ctx context.Context, skip []gallery.RegionName) (failed []gallery.RegionName) {
 	ctx, cancel := context.WithTimeout(ctx, flushDownloadsTimeout)
 	defer cancel()
-	nodes := n.m.View().Nodes("")
+	nodes := n.machine.View().Nodes("")
 	errs := make([]error, len(nodes))
 	var requests sync.WaitGroup
 	for i, row := range nodes {
@@ -40,7 +40,7 @@ func (n *Node) flushAllDownloads(ctx context.Context, skip []gallery.RegionName)
 }
 
 func (n *Node) flushDownloadsForPeer(r *http.Request) error {
-	if from, err := peerOf(r); err != nil || n.m.View().Node(from) == nil {
+	if from, err := peerOf(r); err != nil || n.machine.View().Node(from) == nil {
 		return gallery.ErrForbidden
 	}
 	return n.downloads.Flush(r.Context())

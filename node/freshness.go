@@ -14,7 +14,7 @@ import (
 
 // position identifies this node's state for clients.
 func (n *Node) position() v1.Position {
-	view := n.m.View()
+	view := n.machine.View()
 	cluster := view.Cluster()
 	if cluster == nil {
 		return v1.Position{}
@@ -24,7 +24,7 @@ func (n *Node) position() v1.Position {
 
 // tightestMaxStale returns the lowest staleness limit of any gallery, or 0 if none has one.
 func (n *Node) tightestMaxStale() (limit time.Duration) {
-	for _, g := range n.m.View().Galleries("") {
+	for _, g := range n.machine.View().Galleries("") {
 		if g.MaxStale > 0 && (limit == 0 || g.MaxStale < limit) {
 			limit = g.MaxStale
 		}

@@ -40,7 +40,7 @@ func (h healthMetrics) Collect(out chan<- prometheus.Metric) {
 	emit := func(d *prometheus.Desc, value float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	view, region := h.node.m.View(), h.node.id.Region
+	view, region := h.node.machine.View(), h.node.id.Region
 	_, hasLeader := h.node.raft.Leader()
 	emit(descHasLeader, number(hasLeader))
 	emit(descExpiryHeld, number(view.ExpiryHold() != nil))

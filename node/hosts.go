@@ -8,12 +8,12 @@ import (
 )
 
 func (n *Node) newFleet() *fleet.Fleet {
-	return fleet.New(fleet.Options{Self: n.id.Node, Region: n.id.Region, State: n.m.View, Leader: n.raft.Leader,
-		Call: n.peers.HostContacts, Propose: n.reports.Report, Now: n.clock.Now, Log: n.log.With("component", "hosts")})
+	return fleet.New(fleet.Options{Self: n.id.Node, Region: n.id.Region, State: n.machine.View, Leader: n.raft.Leader,
+		Call: n.peers.HostContacts, Propose: n.proposer.Report, Now: n.clock.Now, Log: n.log.With("component", "hosts")})
 }
 
 func (n *Node) hostContactsForPeer(r *http.Request, request fleet.Request) (fleet.Response, error) {
-	if from, err := peerOf(r); err != nil || n.m.View().Node(from) == nil {
+	if from, err := peerOf(r); err != nil || n.machine.View().Node(from) == nil {
 		return fleet.Response{}, gallery.ErrForbidden
 	}
 	return n.fleet.Receive(request)

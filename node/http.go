@@ -37,26 +37,26 @@ import (
 // clientAPI returns the handler of all APIs that clients use.
 func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 	r, who, log := p.region, p.rights.Access, n.log.With("component", "api")
-	ui, err := n.newConsole(p.svc, who, p.board)
+	ui, err := n.newConsole(p.services, who, p.board)
 	if err != nil {
 		return nil, err
 	}
-	rt := router.New(router.Options{Self: n.id.Node, Region: n.id.Region, URL: n.opts.API.URL, Leader: n.raft, Peers: n.peers,
+	rt := router.New(router.Options{Self: n.id.Node, Region: n.id.Region, URL: n.config.API.URL, Leader: n.raft, Peers: n.peers,
 		Uploads: r.uploads, Nodes: n.nodesIn, CaughtUp: n.reads.CaughtUp, Position: n.position, Confirm: n.reads.Confirm,
-		State: n.m.View, Log: log})
-	mux := rt.NewMux(who, p.rights.Names, p.svc.Reads)
+		State: n.machine.View, Log: log})
+	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
 	server, health := fileserver.NewServer(r.log("files")), status.Health(p.board)
-	catalog := feeds.New(feeds.Options{Region: n.id.Region, State: n.m.View, Settle: n.reads.Settle, CaughtUp: n.reads.CaughtUp,
+	catalog := feeds.New(feeds.Options{Region: n.id.Region, State: n.machine.View, Settle: n.reads.Barrier, CaughtUp: n.reads.CaughtUp,
 		ClusterSecret: n.id.Secret, Access: who, Disks: p.files})
 	all := rt.Handler(router.Handlers{Mux: mux, Verifier: who.WithHosts(), Console: ui,
 		V1: apitable.Handlers{
-			Manage: manage.New(manage.Options{Services: p.svc.ForV1(), Keys: n.keyRotation(), Backup: p.backup, Scrub: r.checker,
+			Manage: manage.New(manage.Options{Services: p.services.ForV1(), Keys: n.keyRotation(), Backup: p.backup, Scrub: r.checker,
 				Files: importer.NewStreams(r.importing), Base: rt.Base, API: mux, Log: log}),
 			Chunks: chunks.New(r.uploads, r.reader, log),
-			Files: fileserver.New(fileserver.Options{Service: p.svc.Downloads, Server: server, Resolve: p.files.Resolve,
+			Files: fileserver.New(fileserver.Options{Service: p.services.Downloads, Server: server, Resolve: p.files.Resolve,
 				Sign: p.signer.SignDownload, Creator: who.URLCreator}, rt.Base, log),
 			Status:    status.New(p.board, log),
-			Metrics:   promhttp.HandlerFor(n.reg, promhttp.HandlerOpts{}).ServeHTTP,
+			Metrics:   promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{}).ServeHTTP,
 			Join:      n.joinHandler().ServeHTTP,
 			SyncAgent: n.fleet.ServeSync,
 		},
@@ -83,10 +83,10 @@ func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
 }
 
 func (n *Node) joinHandler() *member.JoinHandler {
-	return &member.JoinHandler{Propose: n.reports.Propose, Identity: n.id, Version: n.clusterVersion, Now: time.Now, Log: n.log,
-		Cluster: func() *gallery.Cluster { return n.m.View().Cluster() },
+	return &member.JoinHandler{Propose: n.proposer.Propose, Identity: n.id, Version: n.clusterVersion, Now: time.Now, Log: n.log,
+		Cluster: func() *gallery.Cluster { return n.machine.View().Cluster() },
 		Admit: func(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
-			return admit(n.m.View(), time.Now(), id, secret, request)
+			return admit(n.machine.View(), time.Now(), id, secret, request)
 		}}
 }
 

@@ -8,8 +8,8 @@ import (
 )
 
 func (n *Node) newKeyring() (*keyring.Keyring, error) {
-	return keyring.New(keyring.Options{Self: n.id.Node, Region: n.id.Region, Config: n.opts.Encryption, DataDir: n.opts.Data,
-		State: n.m.View, Watched: n.m.Watched, Report: n.reports.Report, Fetch: n.peers.DataKey, Probe: n.peers.UsableKeys,
+	return keyring.New(keyring.Options{Self: n.id.Node, Region: n.id.Region, Config: n.config.Encryption, DataDir: n.config.Data,
+		State: n.machine.View, Watched: n.machine.Watched, Report: n.proposer.Report, Fetch: n.peers.DataKey, Probe: n.peers.UsableKeys,
 		Log: n.log.With("component", "encryption")})
 }
 

@@ -42,7 +42,7 @@ func (h machineHealth) Collect(out chan<- prometheus.Metric) {
 	emit := func(d *prometheus.Desc, value float64, labels ...string) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
 	}
-	if space, err := hostfs.SpaceOf(h.node.opts.Data); err == nil {
+	if space, err := hostfs.SpaceOf(h.node.config.Data); err == nil {
 		emit(descDataDiskSize, float64(space.Total))
 		emit(descDataDiskFree, float64(space.Free))
 	}
@@ -50,7 +50,7 @@ func (h machineHealth) Collect(out chan<- prometheus.Metric) {
 		emit(descBackupLast, float64(status.Last))
 		emit(descBackupInterval, status.Interval.Seconds())
 	}
-	view := h.node.m.View()
+	view := h.node.machine.View()
 	for _, region := range view.Regions() {
 		emit(descKeysUnreadable, float64(len(view.UnreadableKeys(region.Name))), string(region.Name))
 	}
@@ -61,18 +61,18 @@ func (h machineHealth) report(ctx context.Context) error {
 	n := h.node
 	var health gallery.NodeHealth
 	for backoff.Sleep(ctx, healthInterval) == nil {
-		if space, err := hostfs.SpaceOf(n.opts.Data); err == nil {
+		if space, err := hostfs.SpaceOf(n.config.Data); err == nil {
 			before := health.LowDisk
 			if health.LowDisk = lowDisk(space, before); health.LowDisk != before && health.LowDisk.Total > 0 {
-				n.log.Warn("the data directory's disk is nearly full", "directory", n.opts.Data, "free", space.Free)
+				n.log.Warn("the data directory's disk is nearly full", "directory", n.config.Data, "free", space.Free)
 			}
 		}
 		health.Backups = h.backups.Status()
-		row := n.m.View().Node(n.id.Node)
+		row := n.machine.View().Node(n.id.Node)
 		if row == nil || row.Health == health || !command.Allowed(command.KindNodeReportHealth, n.clusterVersion()) {
 			continue
 		}
-		if _, err := n.reports.Report(ctx, &command.NodeReportHealth{ID: row.ID, Health: health}); err != nil {
+		if _, err := n.proposer.Report(ctx, &command.NodeReportHealth{ID: row.ID, Health: health}); err != nil {
 			n.log.Debug("could not report the node's health; retrying", "error", err)
 		}
 	}

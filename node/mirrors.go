@@ -22,9 +22,9 @@ func (n *Node) newMirrors(finder mirror.Finder, mirrors *service.Mirrors, who *a
 			return use(authn.With(ctx, creator), m)
 		}
 	}
-	checker := mirror.Checker{Finder: finder, Self: n.id.Node, Watched: n.m.Watched, Reports: n.reports, Now: n.clock.Now,
+	checker := mirror.Checker{Finder: finder, Self: n.id.Node, Watched: n.machine.Watched, Reports: n.proposer, Now: n.clock.Now,
 		Authorize: asCreator(func(ctx context.Context, m *gallery.Mirror) error { return mirrors.MayImport(ctx, m.Image) })}
-	return checker, mirror.Publisher{Watched: n.m.Watched, Reports: n.reports, Import: asCreator(mirrors.Import)}
+	return checker, mirror.Publisher{Watched: n.machine.Watched, Reports: n.proposer, Import: asCreator(mirrors.Import)}
 }
 
 // previewWith implements service.Options.FindMirrorFile.

@@ -43,21 +43,21 @@ import (
 
 // Node is a running region node.
 type Node struct {
-	world World
-	opts  config.Options
-	dir   member.Dir
-	id    member.Identity
-	log   *slog.Logger
-	life  lifecycle
-	fatal chan error
-	halt  halted
+	world  World
+	config config.Options
+	dir    member.Dir
+	id     member.Identity
+	log    *slog.Logger
+	life   lifecycle
+	fatal  chan error
+	halt   halted
 
 	reloaded reloadable
 	proxies  atomic.Pointer[trustedproxy.List]
 
-	cred *member.Credentials
-	port *port.Port
-	m    *machine.Machine
+	credentials *member.Credentials
+	port        *port.Port
+	machine     *machine.Machine
 
 	// Raft looks up addresses as soon as it is opened, while the node is still starting.
 	starting sync.RWMutex // guards the assignment of raft and gossip
@@ -66,9 +66,9 @@ type Node struct {
 
 	directory *discovery.Directory
 	peers     *peer.Client
-	reports   *raftclient.Proposer
+	proposer  *raftclient.Proposer
 	clock     *steady.Clock // cluster time, which timestamps Raft entries
-	reg       *prometheus.Registry
+	metrics   *prometheus.Registry
 	reads     *raftclient.Reads
 	stores    *stores.Keeper
 	web       *importer.Web // fetches imports and mirrors
@@ -109,7 +109,7 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 	if w.Count == nil {
 		w.Count = steady.Count
 	}
-	n := &Node{world: w, opts: withPendingBootstrap(o), version: version, dir: member.Dir(o.Data), log: log, fatal: make(chan error, 1), reg: prometheus.NewRegistry()}
+	n := &Node{world: w, config: withPendingBootstrap(o), version: version, dir: member.Dir(o.Data), log: log, fatal: make(chan error, 1), metrics: prometheus.NewRegistry()}
 	n.life.log = log
 	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, n.life.stop())
@@ -118,11 +118,11 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 }
 
 func (n *Node) start(ctx context.Context) error {
-	n.reloaded.options.Store(&n.opts)
-	if err := n.setTrustedProxies(n.opts.TrustedProxies); err != nil {
+	n.reloaded.options.Store(&n.config)
+	if err := n.setTrustedProxies(n.config.TrustedProxies); err != nil {
 		return err
 	}
-	if err := n.loadAPICertificate(n.opts.TLS); err != nil {
+	if err := n.loadAPICertificate(n.config.TLS); err != nil {
 		return err
 	}
 	if err := n.dir.CheckUser(os.Geteuid()); err != nil {
@@ -131,7 +131,7 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.dir.Make(); err != nil {
 		return err
 	}
-	local := local(n.opts, n.version, n.log)
+	local := local(n.config, n.version, n.log)
 	local.Dial = n.world.Network.Dial
 	var err error
 	if n.id, err = n.loadIdentity(ctx, local); err != nil {
@@ -140,7 +140,7 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.dir.ClearBootstrap(); err != nil {
 		return err
 	}
-	n.log = n.log.With("node", string(n.id.Node)[:8], "region", n.opts.Region)
+	n.log = n.log.With("node", string(n.id.Node)[:8], "region", n.config.Region)
 	for _, begin := range []func(context.Context) error{n.openDebug, n.openPort, n.openLog, n.renewAtStart, n.openGossip} {
 		if err := begin(ctx); err != nil {
 			return err
@@ -163,21 +163,21 @@ func Restore(o config.Options, version string, from io.Reader, log *slog.Logger)
 
 // loadIdentity returns the node's identity. On the first start, it creates one by bootstrapping or joining.
 func (n *Node) loadIdentity(ctx context.Context, local member.Local) (member.Identity, error) {
-	if err := checkMembership(n.opts); err != nil {
+	if err := checkMembership(n.config); err != nil {
 		return member.Identity{}, err
 	}
 	id, err := n.dir.Load()
 	switch {
 	case err == nil || !errors.Is(err, member.ErrNone):
 		return id, err
-	case n.opts.Cluster.Bootstrap:
+	case n.config.Cluster.Bootstrap:
 		return n.bootstrap(ctx, local)
 	}
-	token, err := n.opts.JoinToken()
+	token, err := n.config.JoinToken()
 	if err != nil {
 		return id, err
 	}
-	return member.Join(ctx, local, token, n.opts.Cluster.Join)
+	return member.Join(ctx, local, token, n.config.Cluster.Join)
 }
 
 // hosts are the names in the node's certificate.
@@ -201,24 +201,24 @@ func hosts(o config.Options) []string {
 
 // openDebug opens the pprof listener, if one is configured.
 func (n *Node) openDebug(ctx context.Context) error {
-	if n.opts.Debug.Listen == "" {
+	if n.config.Debug.Listen == "" {
 		return nil
 	}
-	server, err := debug.Open(ctx, n.opts.Debug.Listen)
+	server, err := debug.Open(ctx, n.config.Debug.Listen)
 	if err != nil {
 		return err
 	}
-	n.log.Warn("the debug listener serves profiles without authentication", "address", n.opts.Debug.Listen)
+	n.log.Warn("the debug listener serves profiles without authentication", "address", n.config.Debug.Listen)
 	n.life.onStop("debug", func(context.Context) error { return server.Close() })
 	return nil
 }
 
 func (n *Node) openPort(ctx context.Context) (err error) {
-	n.m = machine.NewWithArchive(activity.ArchiveIn(n.opts.Data))
-	if n.cred, err = member.OpenCredentials(n.dir, n.id, time.Now, n.log); err != nil {
+	n.machine = machine.NewWithArchive(activity.ArchiveIn(n.config.Data))
+	if n.credentials, err = member.OpenCredentials(n.dir, n.id, time.Now, n.log); err != nil {
 		return err
 	}
-	n.port, err = port.Listen(ctx, n.opts.Listen, port.Options{Credentials: n.cred.Current, CertificateFor: n.certificateFor,
+	n.port, err = port.Listen(ctx, n.config.Listen, port.Options{Credentials: n.credentials.Current, CertificateFor: n.certificateFor,
 		TrustedProxy: n.trustsProxy,
 		Expelled:     n.expelled, NodeHello: n.notePeer, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
 	if err != nil {
@@ -237,13 +237,13 @@ func (n *Node) openLog(ctx context.Context) error {
 	dial := func(ctx context.Context, addr, id string) (net.Conn, error) {
 		return n.dial(ctx, port.ProtoRaft, addr, id)
 	}
-	n.clock = steady.New(n.world.Now, n.world.Count, func() time.Time { return n.m.View().Meta().Time })
+	n.clock = steady.New(n.world.Now, n.world.Count, func() time.Time { return n.machine.View().Meta().Time })
 	raft, err := consensus.Open(ctx, consensus.Options{
-		NodeID: string(n.id.Node), Address: n.opts.Advertise, Dir: n.dir.Raft(), RTT: n.opts.Cluster.RTT,
-		Transport: consensus.StreamTransport(n.port.Raft(), dial), Machine: stateMachine{n.m}, Logger: n.log.With("component", "raft"),
+		NodeID: string(n.id.Node), Address: n.config.Advertise, Dir: n.dir.Raft(), RTT: n.config.Cluster.RTT,
+		Transport: consensus.StreamTransport(n.port.Raft(), dial), Machine: stateMachine{n.machine}, Logger: n.log.With("component", "raft"),
 		OnFatal: n.die, Addresses: n.address, Begin: n.setClock, Began: n.id.Began,
 		RollbackPossible: func() bool {
-			cluster := n.m.View().Cluster()
+			cluster := n.machine.View().Cluster()
 			return cluster == nil || cluster.Version <= command.FirstReleasedVersion
 		},
 	})
@@ -252,11 +252,11 @@ func (n *Node) openLog(ctx context.Context) error {
 	}
 	n.life.onStop("log", raft.Close)
 	n.starting.Lock()
-	n.raft = &raftlog{self: n.id.Node, raft: raft, m: n.m, peers: n.peers}
+	n.raft = &raftlog{self: n.id.Node, raft: raft, m: n.machine, peers: n.peers}
 	n.starting.Unlock()
 	n.soleWriterAt = n.soleWriterIndex()
-	n.reports = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Forwarder: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion,
-		Guard: raftclient.NewClockGuard(n.clock, n.m.View, n.log), Logger: n.log}
+	n.proposer = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Forwarder: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion,
+		Guard: raftclient.NewClockGuard(n.clock, n.machine.View, n.log), Logger: n.log}
 	if has, err := raft.HasState(); err != nil || has || !n.id.Bootstrap {
 		return err
 	}
@@ -277,14 +277,14 @@ func (n *Node) setClock(ctx context.Context, voters []string) {
 }
 
 func (n *Node) openGossip(context.Context) error {
-	keys, err := n.cred.GossipKeys()
+	keys, err := n.credentials.GossipKeys()
 	if err != nil {
 		return err
 	}
-	g, err := gossip.Start(gossip.Options{Node: string(n.id.Node), Cluster: string(n.id.Cluster), Bind: n.opts.Gossip.Listen,
-		Advertise: n.opts.Gossip.Advertise, Key: keys[0], NameByAddress: n.clusterVersion() >= feature.GossipByAddress,
-		Meta: gossip.Meta{Region: n.opts.Region, Zone: n.opts.Zone, Address: n.opts.Advertise,
-			HoldVersion: uint32(n.opts.Cluster.HoldVersion)},
+	g, err := gossip.Start(gossip.Options{Node: string(n.id.Node), Cluster: string(n.id.Cluster), Bind: n.config.Gossip.Listen,
+		Advertise: n.config.Gossip.Advertise, Key: keys[0], NameByAddress: n.clusterVersion() >= feature.GossipByAddress,
+		Meta: gossip.Meta{Region: n.config.Region, Zone: n.config.Zone, Address: n.config.Advertise,
+			HoldVersion: uint32(n.config.Cluster.HoldVersion)},
 		Output: logbridge.Writer(n.log.With("component", "gossip")), OnFatal: n.die, Transport: n.world.Gossip})
 	if err != nil {
 		return err
@@ -338,7 +338,7 @@ func (n *Node) Ready() error {
 	if err := n.halt.get(); err != nil {
 		return err
 	}
-	v := n.m.View()
+	v := n.machine.View()
 	switch {
 	case v.Cluster() == nil:
 		return errors.New("the cluster is not bootstrapped yet, or this node has not reached it")

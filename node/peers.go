@@ -32,14 +32,14 @@ type peerService struct {
 // Member implements peer.Service. A follower also accepts a node that is not in its state yet: the follower may be
 // behind, and the caller has a certificate of the cluster. A removed node is refused.
 func (p *peerService) Member(id gallery.NodeID) bool {
-	v := p.n.m.View()
+	v := p.n.machine.View()
 	return v.Cluster() == nil || v.Node(id) != nil || !p.n.raft.IsLeader() && !p.n.expelled(string(id))
 }
 
 // expelled reports whether a node was removed from both the cluster and the Raft configuration. While it is still in
 // the configuration it must be served, because it may be the leader or be needed for a quorum.
 func (n *Node) expelled(id string) bool {
-	c := n.m.View().Cluster()
+	c := n.machine.View().Cluster()
 	if c == nil || !slices.Contains(c.Removed, gallery.NodeID(id)) {
 		return false
 	}
@@ -55,7 +55,7 @@ func (n *Node) expelled(id string) bool {
 
 func (p *peerService) Propose(ctx context.Context, from gallery.NodeID, data []byte) ([]byte, error) {
 	defer p.expedite(ctx)
-	return p.n.reports.Accept(ctx, from, data)
+	return p.n.proposer.Accept(ctx, from, data)
 }
 
 // expedite sends the caller its pending Raft entries, because it will wait for them when it has the response.
@@ -70,7 +70,7 @@ func (p *peerService) ReadIndex(ctx context.Context) (uint64, error) {
 	return p.n.raft.ReadIndex(ctx)
 }
 
-func (p *peerService) HashAt(i uint64) (digest.Digest, bool) { return p.n.m.HashAt(i) }
+func (p *peerService) HashAt(i uint64) (digest.Digest, bool) { return p.n.machine.HashAt(i) }
 
 func (p *peerService) Reads(disks []gallery.DiskID) []peer.ReplicaReads { return p.reader.Reads(disks) }
 
@@ -89,7 +89,7 @@ func (p *peerService) Live() []peer.Live { return ownLive(p.live) }
 
 func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
 	var region gallery.RegionName // stays empty if the caller is not in this node's state yet
-	if n := p.n.m.View().Node(to); n != nil {
+	if n := p.n.machine.View().Node(to); n != nil {
 		region = n.Region
 	}
 	return p.reader.DiskFrames(ctx, region, disk, want, links, w)

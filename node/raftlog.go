@@ -206,7 +206,7 @@ func (h *halted) get() error {
 
 // clusterVersion returns the cluster version in this node's state, or 0 before bootstrap.
 func (n *Node) clusterVersion() uint32 {
-	if c := n.m.View().Cluster(); c != nil {
+	if c := n.machine.View().Cluster(); c != nil {
 		return c.Version
 	}
 	return 0

@@ -32,8 +32,8 @@ import (
 // regional holds the components that store and move the region's data: uploads, downloads, replication, garbage
 // collection and scrubs.
 type regional struct {
-	n   *Node
-	svc service.Services
+	n        *Node
+	services service.Services
 
 	mem     *memory
 	keys    *keyring.Keyring
@@ -59,12 +59,12 @@ type regional struct {
 
 // newRegional builds the components in the order of their dependencies. Nothing runs yet.
 func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *keyring.Keyring, live *status.Registry) (*regional, error) {
-	r := &regional{n: n, svc: svc, keys: keys, live: live, seeds: download.NewSeeds()}
+	r := &regional{n: n, services: svc, keys: keys, live: live, seeds: download.NewSeeds()}
 	var err error
-	if r.mem, err = newMemory(int64(n.opts.Memory.Buffers)); err != nil {
+	if r.mem, err = newMemory(int64(n.config.Memory.Buffers)); err != nil {
 		return nil, err
 	}
-	counted, err := metrics.New(n.reg)
+	counted, err := metrics.New(n.metrics)
 	if err != nil {
 		return nil, err
 	}
@@ -74,11 +74,11 @@ func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *key
 		Damaged: func(err error) {
 			n.log.Error("stored data is corrupt or missing", "component", "reading", "error", err)
 		}}
-	r.damage = stores.NewDamageQueue(n.m.View, n.reports, n.clock.Now, r.log("stores"))
+	r.damage = stores.NewDamageQueue(n.machine.View, n.proposer, n.clock.Now, r.log("stores"))
 	if r.deltas, err = r.newDeltas(); err != nil {
 		return nil, err
 	}
-	r.keeper = stores.New(stores.Options{Region: n.id.Region, Stores: n.opts.Stores, State: n.m.View, Settle: r.strong, Reports: n.reports, Metrics: counted,
+	r.keeper = stores.New(stores.Options{Region: n.id.Region, Stores: n.config.Stores, State: n.machine.View, Settle: r.strong, Reports: n.proposer, Metrics: counted,
 		Fence: n.raft.raft.Fence, SoleWriterAt: n.soleWriterAt,
 		Self: n.id.Node, Ready: r.storeReady, Withdraw: r.depot.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
 	r.buildPeerTransfers()
@@ -104,7 +104,7 @@ func (r *regional) catchUp(ctx context.Context) error {
 
 // strong passes a read barrier, and fails if no leader can be reached.
 func (r *regional) strong(ctx context.Context) error {
-	_, _, err := r.n.reads.Settle(ctx, "strong")
+	_, _, err := r.n.reads.Barrier(ctx, "strong")
 	return err
 }
 
@@ -119,26 +119,26 @@ func (r *regional) storeReady(id gallery.StoreID, s blobstore.Store) {
 // buildClientTransfers builds the components that serve uploads and downloads.
 func (r *regional) buildClientTransfers(rights access.Rights) {
 	n := r.n
-	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.m.View, Reports: n.reports, Depot: r.depot, Find: r.svc.Galleries.FindMetadata,
+	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.machine.View, Reports: n.proposer, Depot: r.depot, Find: r.services.Galleries.FindMetadata,
 		Allowed:     rights.Allowed,
-		Settle:      func(ctx context.Context) { _, _, _ = r.n.reads.Settle(ctx, "") }, // without a leader, the local state serves
+		Settle:      func(ctx context.Context) { _, _, _ = r.n.reads.Barrier(ctx, "") }, // without a leader, the local state serves
 		StoreFaults: r.keeper.Faults,
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
-	r.reader = download.New(download.Options{Region: n.id.Region, State: n.m.View, Depot: r.depot, Find: r.svc.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
-		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.opts.Memory.ReadCache), Deltas: r.deltas, MayRead: r.mayRead(rights),
+	r.reader = download.New(download.Options{Region: n.id.Region, State: n.machine.View, Depot: r.depot, Find: r.services.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
+		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.config.Memory.ReadCache), Deltas: r.deltas, MayRead: r.mayRead(rights),
 		MayPresign: r.keeper.MayPresign,
 		Settle: func(ctx context.Context) (time.Duration, error) {
-			age, _, err := r.n.reads.Settle(ctx, "")
+			age, _, err := r.n.reads.Barrier(ctx, "")
 			return age, err
 		}, Newest: r.strong})
-	r.pages = &pages.Store{Dir: n.dir.Pages(), Self: n.id.Node, Region: n.id.Region, State: n.m.View, Settle: r.strong,
+	r.pages = &pages.Store{Dir: n.dir.Pages(), Self: n.id.Node, Region: n.id.Region, State: n.machine.View, Settle: r.strong,
 		Nodes: n.nodesIn, Authorize: download.SASDisks{Allowed: rights.Allowed}.Authorize, Now: n.clock.Now, Log: r.log("uploads")}
 }
 
 // buildPeerTransfers builds the components that find replication sources and enforce bandwidth limits.
 func (r *regional) buildPeerTransfers() {
 	n := r.n
-	r.limiter = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
+	r.limiter = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
 	n.peers.Steering = r.limiter
 	r.finder = &replication.Finder{Self: n.id.Node, Region: n.id.Region, Depot: r.depot, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving,
 		Damage: r.damage, Alive: r.alive}
@@ -147,20 +147,20 @@ func (r *regional) buildPeerTransfers() {
 // buildMaintenance builds the garbage collector and the scrubber.
 func (r *regional) buildMaintenance() {
 	n := r.n
-	r.claims = &schedule.Claims{Self: n.id.Node, Lease: replication.Lease, Reports: n.reports, Version: n.clusterVersion}
-	asked := limit.Rates{Requests: n.opts.Collection.Requests, Bytes: int64(n.opts.Collection.Bytes)}
-	r.collector = gc.New(gc.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
+	r.claims = &schedule.Claims{Self: n.id.Node, Lease: replication.Lease, Reports: n.proposer, Version: n.clusterVersion}
+	asked := limit.Rates{Requests: n.config.Collection.Requests, Bytes: int64(n.config.Collection.Bytes)}
+	r.collector = gc.New(gc.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Reports: n.proposer,
 		Claims: r.claims, Settle: r.strong, Depot: r.depot, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
-		Period: n.opts.Collection.Period, Grace: n.opts.Collection.Grace, Rates: asked, Now: n.clock.Now, Log: r.log("collection")})
-	r.checker = scrub.New(scrub.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
+		Period: n.config.Collection.Period, Grace: n.config.Collection.Grace, Rates: asked, Now: n.clock.Now, Log: r.log("collection")})
+	r.checker = scrub.New(scrub.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Reports: n.proposer,
 		Claims: r.claims, Settle: r.strong, Depot: r.depot, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
-		Asked: asked, Own: limit.Rates{Requests: n.opts.Checks.Requests, Bytes: int64(n.opts.Checks.Bytes)},
-		Period: n.opts.Checks.Period, Quick: n.opts.Checks.Quick, Repair: n.opts.Checks.Repair, Now: n.clock.Now, Log: r.log("checking")})
+		Asked: asked, Own: limit.Rates{Requests: n.config.Checks.Requests, Bytes: int64(n.config.Checks.Bytes)},
+		Period: n.config.Checks.Period, Quick: n.config.Checks.Quick, Repair: n.config.Checks.Repair, Now: n.clock.Now, Log: r.log("checking")})
 }
 
 func (r *regional) replication() *replication.Loop {
 	n := r.n
-	return replication.New(replication.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Reports: n.reports,
+	return replication.New(replication.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Reports: n.proposer,
 		Sources: r.finder, Seeds: r.seeds, Speeds: replicate.NewSpeeds(), Depot: r.depot, Live: r.live, Deltas: r.deltas,
 		Pool: r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
 		ExtraStallTimeout: r.limiter.ExtraStallTimeout, Alive: r.finder.Alive, Holding: func() bool { return r.uploads.Active() > 0 || r.claims.Active() },
@@ -169,7 +169,7 @@ func (r *regional) replication() *replication.Loop {
 
 func (r *regional) imports() *importer.Loop {
 	n := r.n
-	return importer.New(importer.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.m.Watched, State: n.m.View, Alive: r.alive, Uploads: r.uploads, Reports: n.reports, Fetch: n.web,
+	return importer.New(importer.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Alive: r.alive, Uploads: r.uploads, Reports: n.proposer, Fetch: n.web,
 		Staged: r.pages.Open,
 		Disk:   func(ctx context.Context, id gallery.DiskID) (importer.File, error) { return r.reader.Disk(ctx, id) },
 		Pool:   buffer.New(importBuffers), Zstd: r.mem.dec, TempDir: n.dir.Temp(), MaxSize: n.web.MaxSize, Now: time.Now, Log: r.log("imports")})

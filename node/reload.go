@@ -33,12 +33,12 @@ func (n *Node) Reload(o config.Options) (needRestart []string, err error) {
 	}
 	n.reloaded.mu.Lock()
 	defer n.reloaded.mu.Unlock()
-	applied := n.opts
+	applied := n.config
 	applied.Hosts, applied.TLS = o.Hosts, o.TLS
 	n.reloaded.options.Store(&applied)
-	err = errors.Join(n.installKeys(n.m.View().Cluster(), hosts(applied)), n.loadAPICertificate(o.TLS),
+	err = errors.Join(n.installKeys(n.machine.View().Cluster(), hosts(applied)), n.loadAPICertificate(o.TLS),
 		n.setTrustedProxies(o.TrustedProxies), n.stores.ReloadCredentials(o.Stores), n.web.Reload(o.Imports))
-	return slices.DeleteFunc(config.ChangedKeys(n.opts, o), noRestartNeeded.MatchString), err
+	return slices.DeleteFunc(config.ChangedKeys(n.config, o), noRestartNeeded.MatchString), err
 }
 
 // CheckConfig verifies the files, variables and data directory that the options refer to. It writes nothing and

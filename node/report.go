@@ -16,15 +16,15 @@ const reportInterval = time.Second
 func (n *Node) reportSelf(reads *raftclient.Reads) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for ctx.Err() == nil {
-			view, watch := n.m.Watched()
+			view, watch := n.machine.Watched()
 			if n.pendingReport(view) == nil {
 				_ = watch.Wait(ctx) // fails only when ctx ends
 				continue
 			}
 			// Catch up first: a stale row would be reported needlessly, or with its old seat.
-			_, _, err := reads.Settle(ctx, "strong")
-			if report := n.pendingReport(n.m.View()); err == nil && report != nil {
-				if _, err := n.reports.Report(ctx, report); err != nil && ctx.Err() == nil {
+			_, _, err := reads.Barrier(ctx, "strong")
+			if report := n.pendingReport(n.machine.View()); err == nil && report != nil {
+				if _, err := n.proposer.Report(ctx, report); err != nil && ctx.Err() == nil {
 					n.log.Warn("reporting this node's address and version failed; retrying", "error", err)
 				}
 			}
@@ -41,7 +41,7 @@ func (n *Node) pendingReport(view *state.View) command.Command {
 		return nil
 	}
 	actual := *stored
-	actual.Address, actual.GossipAddress, actual.Version = n.opts.Advertise, n.opts.Gossip.Advertise, n.version
+	actual.Address, actual.GossipAddress, actual.Version = n.config.Advertise, n.config.Gossip.Advertise, n.version
 	var report command.Command = &command.NodeUpdate{Node: actual}
 	if command.Allowed(command.KindNodeReport, cluster.Version) {
 		actual.MaxClusterVersion = command.CurrentVersion

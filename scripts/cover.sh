@@ -7,7 +7,7 @@ cd "$(dirname "$0")/.." || exit 1
 go=${GO:-go} out=$1
 shift
 
-LOGGIA_COVERPKG=$("$go" list ./... | grep -Ev '^loggia/(testing|scripts)/|/(storetest|servetest)$' | paste -sd,) || exit 1
+LOGGIA_COVERPKG=$("$go" list ./... | grep -Ev '^loggia/(testing|scripts)/|/(storetest|servetest|nodetest)$' | paste -sd,) || exit 1
 export LOGGIA_COVERPKG LOGGIA_COVERDIR=$out/counters
 rm -rf "$LOGGIA_COVERDIR" && mkdir -p "$LOGGIA_COVERDIR" || exit 1
 

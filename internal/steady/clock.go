@@ -111,3 +111,14 @@ func (c *Clock) begin(right time.Time, disputed bool) {
 		c.at = least
 	}
 }
+
+// Source tells the time. A component gets the node's *Clock if it compares times with those in the cluster state, and
+// System otherwise.
+type Source interface {
+	Now() time.Time
+}
+
+// System is the system clock.
+type System struct{}
+
+func (System) Now() time.Time { return time.Now() }

@@ -39,5 +39,5 @@ func (r *Reads) Confirm(ctx context.Context) bool {
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxReadWait)
 	defer cancel()
-	return r.settle(ctx) == nil
+	return r.retry(ctx) == nil
 }

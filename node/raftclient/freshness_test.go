@@ -48,13 +48,13 @@ func TestAgeCountsFromTheLastLeaderContact(t *testing.T) {
 			r, stop := site.start(t, 20*time.Second)
 			defer stop()
 			time.Sleep(time.Hour)
-			if _, stale, err := r.Settle(t.Context(), ""); stale || err != nil {
+			if _, stale, err := r.Barrier(t.Context(), ""); stale || err != nil {
 				t.Errorf("%s: a connected site's read: stale %v, error %v", roundTrip, stale, err)
 			}
 			time.Sleep(time.Hour)
 			site.partitioned.Store(true)
 			time.Sleep(10 * time.Second)
-			if age, stale, _ := r.Settle(t.Context(), ""); !stale || age < 10*time.Second || age > 15*time.Second {
+			if age, stale, _ := r.Barrier(t.Context(), ""); !stale || age < 10*time.Second || age > 15*time.Second {
 				t.Errorf("%s: 10 s into a partition: age %s, stale %v", roundTrip, age, stale)
 			}
 			if r.Confirm(t.Context()) {

@@ -45,7 +45,7 @@ type Reads struct {
 	now       func() time.Time
 
 	mu      sync.Mutex
-	settled time.Time // when the state was last known to be current
+	current time.Time // when the state was last known to be current
 	caught  bool      // the state has been current at least once since the start
 
 	timedOut  atomic.Bool  // a wait for the leader has timed out, and none has succeeded since
@@ -58,30 +58,30 @@ func NewReads(self gallery.NodeID, log ReadLog, forwarder ReadForwarder, now fun
 	if at := now(); last.IsZero() || last.After(at) {
 		last = at
 	}
-	return &Reads{self: self, log: log, forwarder: forwarder, now: now, settled: last}
+	return &Reads{self: self, log: log, forwarder: forwarder, now: now, current: last}
 }
 
-// Settle brings the state up to date. Consistency "strong" fails without a leader, "default" waits briefly and then
-// accepts stale state, and "stale" does not wait. If the state may be stale, Settle returns its age.
-func (r *Reads) Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error) {
+// Barrier brings the state up to date. Consistency "strong" fails without a leader, "default" waits briefly and then
+// accepts stale state, and "stale" does not wait. If the state may be stale, Barrier returns its age.
+func (r *Reads) Barrier(ctx context.Context, consistency string) (age time.Duration, stale bool, err error) {
 	switch consistency {
-	case "stale":
+	case Stale:
 		return r.Age(), true, nil
-	case "strong":
+	case Strong:
 		ctx, cancel := context.WithTimeout(ctx, strongReadTimeout)
 		defer cancel()
-		if err := r.settle(ctx); err != nil {
+		if err := r.retry(ctx); err != nil {
 			return 0, false, &gallery.Error{Kind: gallery.ErrNoLeader, Op: "strong read", Message: "timed out waiting for a leader; check that a quorum of voters is running", Err: err}
 		}
 		return 0, false, nil
-	case "", "default":
+	case "", Default:
 		// One wait covers a leadership transfer. After that, waiting would only slow every read down.
 		if _, known := r.log.Leader(); !known && r.timedOut.Load() {
 			return r.Age(), true, ctx.Err()
 		}
 		bounded, cancel := context.WithTimeout(ctx, min(max(minReadWait, 2*time.Duration(r.roundTrip.Load())), maxReadWait))
 		defer cancel()
-		if r.settle(bounded) == nil {
+		if r.retry(bounded) == nil {
 			return 0, false, nil
 		}
 		if ctx.Err() == nil {
@@ -103,7 +103,7 @@ const (
 // node had applied before; if it does not, CatchUp waits for a leader without a timeout.
 func (r *Reads) CatchUp(ctx context.Context, resumed bool) error {
 	if !resumed {
-		return r.settle(ctx)
+		return r.retry(ctx)
 	}
 	bounded, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
@@ -111,7 +111,7 @@ func (r *Reads) CatchUp(ctx context.Context, resumed bool) error {
 	if err == nil {
 		bounded, cancel := context.WithTimeout(ctx, catchUpTimeout)
 		defer cancel()
-		err = r.settle(bounded)
+		err = r.retry(bounded)
 	}
 	r.timedOut.Store(err != nil)
 	r.mu.Lock()
@@ -131,11 +131,11 @@ func (r *Reads) CaughtUp() bool {
 func (r *Reads) Age() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.now().Sub(r.settled)
+	return r.now().Sub(r.current)
 }
 
-// settle retries the read barrier until it succeeds or ctx ends.
-func (r *Reads) settle(ctx context.Context) error {
+// retry repeats the read barrier until it succeeds or ctx ends.
+func (r *Reads) retry(ctx context.Context) error {
 	for {
 		err := r.once(ctx)
 		if err == nil {
@@ -166,8 +166,8 @@ func (r *Reads) once(ctx context.Context) error {
 	defer r.mu.Unlock()
 	r.caught = true
 	r.timedOut.Store(false)
-	if began.After(r.settled) {
-		r.settled = began
+	if began.After(r.current) {
+		r.current = began
 	}
 	return nil
 }

@@ -68,7 +68,7 @@ func TestReadsReportTheirStaleness(t *testing.T) {
 			r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
 			time.Sleep(time.Minute) // lets the state age
 			began := time.Now()
-			age, stale, err := r.Settle(t.Context(), tc.consistency)
+			age, stale, err := r.Barrier(t.Context(), tc.consistency)
 			if took := time.Since(began); took > tc.within {
 				t.Errorf("%s: took %v, want at most %v", tc.name, took, tc.within)
 			}
@@ -90,11 +90,11 @@ func TestRestartKeepsTheAgeOfTheState(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
 		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Now().Add(-time.Hour))
-		if age, stale, err := r.Settle(t.Context(), "stale"); age != time.Hour || !stale || err != nil {
+		if age, stale, err := r.Barrier(t.Context(), "stale"); age != time.Hour || !stale || err != nil {
 			t.Errorf("age %v, stale %v, error %v, want an hour", age, stale, err)
 		}
 		g.leader = "other"
-		if _, stale, err := r.Settle(t.Context(), ""); stale || err != nil || r.Age() != 0 {
+		if _, stale, err := r.Barrier(t.Context(), ""); stale || err != nil || r.Age() != 0 {
 			t.Errorf("with a leader: age %v, stale %v, error %v", r.Age(), stale, err)
 		}
 	})
@@ -143,7 +143,7 @@ func TestOnlyTheFirstReadOfAnOutageWaits(t *testing.T) {
 		}{{"", minReadWait}, {"", 0}, {"", 0}, {"other", 0}, {"", minReadWait}, {"", 0}} {
 			g.leader = step.leader
 			began := time.Now()
-			_, stale, err := r.Settle(t.Context(), "")
+			_, stale, err := r.Barrier(t.Context(), "")
 			if took := time.Since(began); took != step.wait || stale != (g.leader == "") || err != nil {
 				t.Errorf("read %d took %v, want %v; stale %v, error %v", i, took, step.wait, stale, err)
 			}

@@ -35,7 +35,7 @@ var simulatedBugs = []bug{
 	{name: "hosts: one that lacks the release is ready", file: "node/hostview/ready.go", violates: "a ready host had the release",
 		right: `e.version != "" && current.Is(e.version, e.root) &&`, wrong: `e.version != "" &&`},
 	{name: "a restart loses a partitioned site's downloads", file: "node/activity.go", violates: "retention never deletes",
-		right: "n.downloads.Open(n.opts.Data)", wrong: ""},
+		right: "n.downloads.Open(n.config.Data)", wrong: ""},
 	{name: "staleness counts from the last read", file: "node/raftclient/freshness.go", violates: "within its limit on staleness",
 		right: "_ = r.once(ctx)", wrong: ""},
 	{name: "a drain moves the destination's latest", file: "fsm/machine/regiondrain.go", violates: "the drain moved latest",
