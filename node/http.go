@@ -41,17 +41,43 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	rt := router.New(router.Options{Self: n.id.Node, Region: n.id.Region, URL: n.config.API.URL, Leader: n.raft, Peers: n.peers,
-		Uploads: r.uploads, Nodes: n.nodesIn, CaughtUp: n.reads.CaughtUp, Position: n.position, Confirm: n.reads.Confirm,
-		State: n.machine.View, Log: log})
+	rt := router.New(router.Options{
+		Self:     n.id.Node,
+		Region:   n.id.Region,
+		URL:      n.config.API.URL,
+		Leader:   n.raft,
+		Peers:    n.peers,
+		Uploads:  r.uploads,
+		Nodes:    n.nodesIn,
+		CaughtUp: n.reads.CaughtUp,
+		Position: n.position,
+		Confirm:  n.reads.Confirm,
+		State:    n.machine.View,
+		Log:      log,
+	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
 	server, health := fileserver.NewServer(r.log("files")), status.Health(p.board)
-	catalog := feeds.New(feeds.Options{Region: n.id.Region, State: n.machine.View, Settle: n.reads.Barrier, CaughtUp: n.reads.CaughtUp,
-		ClusterSecret: n.id.Secret, Access: who, Disks: p.files})
+	catalog := feeds.New(feeds.Options{
+		Region:        n.id.Region,
+		State:         n.machine.View,
+		Settle:        n.reads.Barrier,
+		CaughtUp:      n.reads.CaughtUp,
+		ClusterSecret: n.id.Secret,
+		Access:        who,
+		Disks:         p.files,
+	})
 	all := rt.Handler(router.Handlers{Mux: mux, Verifier: who.WithHosts(), Console: ui,
 		V1: apitable.Handlers{
-			Manage: manage.New(manage.Options{Services: p.services.ForV1(), Keys: n.keyRotation(), Backup: p.backup, Scrub: r.checker,
-				Files: importer.NewStreams(r.importing), Base: rt.Base, API: mux, Log: log}),
+			Manage: manage.New(manage.Options{
+				Services: p.services.ForV1(),
+				Keys:     n.keyRotation(),
+				Backup:   p.backup,
+				Scrub:    r.checker,
+				Files:    importer.NewStreams(r.importing),
+				Base:     rt.Base,
+				API:      mux,
+				Log:      log,
+			}),
 			Chunks: chunks.New(r.uploads, r.reader, log),
 			Files: fileserver.New(fileserver.Options{Service: p.services.Downloads, Server: server, Resolve: p.files.Resolve,
 				Sign: p.signer.SignDownload, Creator: who.URLCreator}, rt.Base, log),
@@ -77,8 +103,14 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
 	log := n.log.With("component", "links")
 	disks := download.SASDisks{Files: p.files, Allowed: p.rights.Allowed, Now: n.clock.Now}
-	uploads := sas.PageBlobs{Signer: p.signer, Route: p.region.pages.Route, Forward: n.peers.Forward, TempDir: n.dir.Temp(),
-		Now: n.clock.Now, Log: log}
+	uploads := sas.PageBlobs{
+		Signer:  p.signer,
+		Route:   p.region.pages.Route,
+		Forward: n.peers.Forward,
+		TempDir: n.dir.Temp(),
+		Now:     n.clock.Now,
+		Log:     log,
+	}
 	return authn.Optional(p.rights.Access, uploads.Handler(sas.Handler(p.signer, disks, server, n.clock.Now, log)))
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -179,4 +180,19 @@ func number(b bool) float64 {
 		return 1
 	}
 	return 0
+}
+
+func (n *Node) registerMetrics(p *parts) {
+	n.metrics.MustRegister(
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		machineHealth{node: n, backups: p.backups},
+		healthMetrics{node: n, version: n.version},
+		prometheus.CollectorFunc(n.collectCertificateExpiry),
+		directReadBytes(n.peers.DirectBytes),
+		&gauges{view: n.machine.View, leading: n.raft.IsLeader, caughtUp: n.reads.CaughtUp,
+			region: n.id.Region, live: p.region.live, uploads: p.region.uploads.Active},
+		n.fleet,
+	)
+	n.metrics.MustRegister(p.region.reader.Collectors()...)
 }
