@@ -8,8 +8,8 @@ import (
 )
 
 func (n *Node) newFleet() *fleet.Fleet {
-	return fleet.New(fleet.Options{Self: n.id.Node, Region: n.id.Region, State: n.machine.View, Leader: n.raft.Leader,
-		Call: n.peers.HostContacts, Propose: n.proposer.Report, Now: n.clock.Now, Log: n.log.With("component", "hosts")})
+	return fleet.New(fleet.Options{Self: n.id.Node, Region: n.id.Region, State: n.machine, Raft: n.raft,
+		Peers: n.peers, Reporter: n.proposer, Clock: n.clock, Log: n.log.With("component", "hosts")})
 }
 
 func (n *Node) hostContactsForPeer(r *http.Request, request fleet.Request) (fleet.Response, error) {

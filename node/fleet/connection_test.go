@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"slices"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"

@@ -1,6 +1,6 @@
 // Package fleet is the node's side of the agent protocol (ADR 44).
 //
-// Any node serves an agent's request from its own state, and notes the contact in its outbox. The outbox delivers
+// Any node serves an agent's request from its own state, and notes the contact in memory. A sender delivers the
 // contacts to the leader's tracker, which keeps them in memory and proposes only what has changed (M10).
 package fleet
 
@@ -10,31 +10,40 @@ import (
 	"sync/atomic"
 	"time"
 
-	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 // Options is what a Fleet needs.
 type Options struct {
-	Self   gallery.NodeID
-	Region gallery.RegionName
-	State  func() *state.View
-	Leader func() (gallery.NodeID, bool)
-	// Call passes a Request to another node's Receive, and decodes its Response.
-	Call    func(ctx context.Context, node gallery.NodeID, request, response any) error
-	Propose func(context.Context, command.Command) (command.Result, error)
-	Now     func() time.Time // cluster time
-	Log     *slog.Logger
+	Self     gallery.NodeID
+	Region   gallery.RegionName
+	State    raftclient.State
+	Reporter raftclient.Reporter
+	Raft     Raft
+	Peers    Peers
+	Clock    steady.Source // cluster time
+	Log      *slog.Logger
+}
+
+// Raft tells which node leads.
+type Raft interface {
+	Leader() (gallery.NodeID, bool)
+}
+
+// Peers passes a Request to the leader's Receive, and decodes its Response. *peer.Client implements it.
+type Peers interface {
+	HostContacts(ctx context.Context, leader gallery.NodeID, request, response any) error
 }
 
 // Fleet is safe for concurrent use.
 type Fleet struct {
-	o       Options
-	outbox  outbox
-	polls   polls
-	topics  topics
-	tracker atomic.Pointer[tracker] // nil unless this node leads
+	o        Options
+	contacts contactLog
+	polls    polls
+	topics   topics
+	tracker  atomic.Pointer[tracker] // nil unless this node leads
 
 	requests, changes, deferred atomic.Int64
 }
@@ -42,15 +51,15 @@ type Fleet struct {
 // New returns a Fleet. It needs Run, and Lead while the node is the leader.
 func New(o Options) *Fleet {
 	return &Fleet{o: o,
-		outbox: outbox{start: time.Now(), hosts: map[gallery.HostID][]*entry{}, wake: make(chan struct{}, 1)},
-		polls:  polls{hosts: map[gallery.HostID][]*poll{}},
-		topics: topics{state: o.State, groups: map[observation]*group{}}}
+		contacts: contactLog{start: time.Now(), hosts: map[gallery.HostID][]*entry{}, wake: make(chan struct{}, 1)},
+		polls:    polls{hosts: map[gallery.HostID][]*poll{}},
+		topics:   topics{state: o.State, groups: map[observation]*group{}}}
 }
 
 // Run delivers contacts to the leader. When ctx ends, it also ends the waiting requests and refuses new ones.
 func (f *Fleet) Run(ctx context.Context) error {
 	defer context.AfterFunc(ctx, f.polls.stop)()
-	(&courier{fleet: f}).run(ctx)
+	(&sender{fleet: f}).run(ctx)
 	f.polls.stop()
 	return nil
 }

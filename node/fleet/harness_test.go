@@ -16,11 +16,12 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/authn"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/steady"
 	"loggia/node/controller/controllertest"
 	"loggia/testing/harness/bubble"
 )
@@ -37,9 +38,10 @@ type cluster struct {
 
 type testNode struct {
 	*Fleet
+	cluster     *cluster
 	stop        func()
 	partitioned atomic.Bool
-	views       atomic.Int64 // calls of Options.State
+	views       atomic.Int64 // reads of the state
 }
 
 func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
@@ -61,24 +63,30 @@ func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
 }
 
 func (c *cluster) newNode(id gallery.NodeID) *testNode {
-	n := &testNode{}
-	n.Fleet = New(Options{Self: id, Region: "a", Propose: c.Report, Now: time.Now, Log: slog.New(slog.DiscardHandler),
-		State: func() *state.View { n.views.Add(1); return c.View() },
-		Leader: func() (gallery.NodeID, bool) {
-			if leader := c.currentLeader(); leader != nil && !n.partitioned.Load() {
-				return leader.o.Self, true
-			}
-			return "", false
-		},
-		Call: func(_ context.Context, _ gallery.NodeID, in, out any) error {
-			var request Request
-			c.Must(recode(in, &request))
-			response, err := c.currentLeader().Receive(request)
-			c.Must(recode(response, out))
-			return err
-		}})
+	n := &testNode{cluster: c}
+	n.Fleet = New(Options{Self: id, Region: "a", State: n, Reporter: c, Raft: n, Peers: n, Clock: steady.System{},
+		Log: slog.New(slog.DiscardHandler)})
 	n.stop = c.Start(n.Run)
 	return n
+}
+
+func (n *testNode) View() *state.View { n.views.Add(1); return n.cluster.View() }
+
+func (n *testNode) Watched() (*state.View, *state.Watch) { return n.View().Watched() }
+
+func (n *testNode) Leader() (gallery.NodeID, bool) {
+	if leader := n.cluster.currentLeader(); leader != nil && !n.partitioned.Load() {
+		return leader.o.Self, true
+	}
+	return "", false
+}
+
+func (n *testNode) HostContacts(_ context.Context, _ gallery.NodeID, in, out any) error {
+	var request Request
+	n.cluster.Must(recode(in, &request))
+	response, err := n.cluster.currentLeader().Receive(request)
+	n.cluster.Must(recode(response, out))
+	return err
 }
 
 func recode(from, to any) error {

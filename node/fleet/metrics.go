@@ -3,7 +3,7 @@ package fleet
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/node/hostview"
 )
 
@@ -43,7 +43,7 @@ func (f *Fleet) Collect(out chan<- prometheus.Metric) {
 	if f.tracker.Load() == nil { // a partitioned node would export outdated counts
 		return
 	}
-	counts := hostview.Count(f.o.State(), "")
+	counts := hostview.Count(f.o.State.View(), "")
 	for state, n := range map[string]int{v1.HostNew: counts.New, v1.HostOffline: counts.Offline, v1.HostFailed: counts.Failed,
 		v1.HostUpdating: counts.Updating, v1.HostReady: counts.Ready} {
 		gauge(descHosts, n, state)

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"

@@ -1,18 +1,24 @@
 package fleet
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"slices"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"loggia/api/authn"
 	"loggia/api/respond"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/reach"
 )
@@ -75,7 +81,7 @@ func decodeSync(body io.Reader) (request v1.AgentSync, err error) {
 // sync notes the contact, and waits while the request's cursor is current. called is the address that the agent has used.
 func (f *Fleet) sync(ctx context.Context, caller authn.Principal, request v1.AgentSync,
 	called string) (result v1.AgentSyncResult, err error) {
-	view := f.o.State()
+	view := f.o.State.View()
 	report, err := parseReport(request.Report, f.defaultRegion(view, caller.Host, request.Report.Connection))
 	if err != nil {
 		return result, err
@@ -85,7 +91,7 @@ func (f *Fleet) sync(ctx context.Context, caller authn.Principal, request v1.Age
 		return result, invalid("unlisted", "at most %d, got %d", v1.MaxSyncUnlisted, n)
 	}
 	f.requests.Add(1)
-	f.outbox.add(caller.Host, caller.Token, storable(view, report))
+	f.contacts.add(caller.Host, caller.Token, storable(view, report))
 
 	// The jitter spreads out the agents that one release has woken together.
 	wait := time.Duration(min(max(request.WaitSeconds, 0), maxWaitSeconds)) * time.Second
@@ -112,7 +118,7 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 	}
 	// The request's own watch covers only its host and the galleries and images that it names. The groups of its topics
 	// watch the rest.
-	view := f.o.State()
+	view := f.o.State.View()
 	own, watch := view.Watched()
 	host := own.HostByID(caller.Host)
 	if host == nil || host.Credential.ID != caller.Token {
@@ -126,7 +132,7 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 	revoked := revokedIn(view, own, host, report, request.Unlisted)
 	if cursor := cursorOf(host, seen, revoked); cursor != request.Cursor || ctx.Err() != nil {
 		status := view.HostStatus(host.Ref)
-		_, hasLeader := f.o.Leader()
+		_, hasLeader := f.o.Raft.Leader()
 		result = v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
 			Duplicate: status != nil && status.Agent.Duplicate}
 		if learns {
@@ -139,4 +145,93 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 	defer f.topics.subscribe(seen, wake)()
 	_ = watch.Wait(ctx) // the next call finds out why it returned
 	return result, false, nil
+}
+
+// access is the topic of the addresses and CAs that the hosts of a region are told.
+type access struct{ region gallery.RegionName }
+
+func (t access) value(v *state.View) string {
+	return fmt.Sprint(v.Region(t.region) != nil, reach.Nodes(v, t.region), reach.CAs(v))
+}
+
+// defaultRegion returns the region of a host whose report names none. It does not change when the host fails over.
+func (f *Fleet) defaultRegion(v *state.View, host gallery.HostID, known *v1.KnownConnection) gallery.RegionName {
+	region := reach.HostRegion(v, host)
+	if region == "" && known != nil && len(known.Addresses) > 0 {
+		region = reach.RegionAt(v, known.Addresses[0])
+	}
+	return cmp.Or(region, f.o.Region)
+}
+
+// connection returns what an agent that has reported a region should know.
+func (f *Fleet) connection(v *state.View, host *gallery.Host, region gallery.RegionName) *v1.Connection {
+	if v.Region(region) == nil {
+		region = f.o.Region
+	}
+	return &v1.Connection{Addresses: reach.Addresses(v, host, region), CAs: reach.CAs(v), Region: string(region),
+		NodeRegion: string(f.o.Region)}
+}
+
+// maxPollsPerHost limits the waiting requests of one host on one node.
+const maxPollsPerHost = 8
+
+var errStopping = &gallery.Error{Kind: gallery.ErrUnavailable, Message: "this node is stopping; try again, or use another node"}
+
+// polls admits the requests that wait.
+type polls struct {
+	stopped atomic.Bool
+
+	mu    sync.Mutex
+	hosts map[gallery.HostID][]*poll
+}
+
+type poll struct {
+	session string
+	end     func()
+}
+
+// enter admits a request, which end makes respond. It ends an earlier request of the same session, because a proxy may
+// not have passed on that the agent canceled it.
+func (p *polls) enter(host gallery.HostID, session string, end func()) (leave func(), err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if i := slices.IndexFunc(p.hosts[host], func(other *poll) bool { return other.session == session }); i >= 0 {
+		p.hosts[host][i].end()
+		p.hosts[host] = slices.Delete(p.hosts[host], i, i+1)
+	}
+	if len(p.hosts[host]) >= maxPollsPerHost {
+		return nil, &gallery.Error{Kind: gallery.ErrLimit, Message: fmt.Sprintf(
+			"%d agents are already waiting with this credential; give each machine its own with loggia host add", maxPollsPerHost)}
+	}
+	entered := &poll{session, end}
+	p.hosts[host] = append(p.hosts[host], entered)
+	return func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.hosts[host] = slices.DeleteFunc(p.hosts[host], func(other *poll) bool { return other == entered })
+		if len(p.hosts[host]) == 0 {
+			delete(p.hosts, host)
+		}
+	}, nil
+}
+
+// stop ends all requests. A request that enters later sees stopped before it waits.
+func (p *polls) stop() {
+	p.stopped.Store(true)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, waiting := range p.hosts {
+		for _, one := range waiting {
+			one.end()
+		}
+	}
+}
+
+func (p *polls) count() (n int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, waiting := range p.hosts {
+		n += len(waiting)
+	}
+	return n
 }

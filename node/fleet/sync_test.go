@@ -9,7 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"

@@ -7,8 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"loggia/fsm/state"
 	"loggia/internal/backoff"
+	"loggia/node/raftclient"
 )
 
 // A group is woken one request per wakeInterval, or faster if that would take longer than maxWakeTime. Each woken agent
@@ -21,7 +21,7 @@ const (
 // topics groups the waiting requests by what they have observed. One goroutine per group watches the state, so a Raft
 // entry costs work per request only if it changes that request's topic.
 type topics struct {
-	state func() *state.View
+	state raftclient.State
 
 	mu     sync.Mutex
 	groups map[observation]*group
@@ -61,7 +61,7 @@ func (t *topics) subscribe(seen []observation, wake func()) (unsubscribe func())
 // watch wakes a group when its topic has another value.
 func (t *topics) watch(ctx context.Context, o observation, g *group) {
 	for {
-		view, watch := t.state().Watched()
+		view, watch := t.state.Watched()
 		if o.topic.value(view) != o.value {
 			break
 		}

@@ -74,7 +74,7 @@ type moment struct {
 }
 
 func (t *tracker) moment() moment {
-	return moment{view: t.fleet.o.State(), now: t.now(), listening: t.listening, clusterTime: t.fleet.o.Now()}
+	return moment{view: t.fleet.o.State.View(), now: t.now(), listening: t.listening, clusterTime: t.fleet.o.Clock.Now()}
 }
 
 func (m moment) clusterTimeOf(t time.Duration) time.Time { return m.clusterTime.Add(t - m.now).UTC() }
@@ -94,11 +94,11 @@ func (f *Fleet) Lead(ctx context.Context) error {
 		records: map[gallery.HostID]*record{}, touched: map[gallery.HostID]bool{}, scanned: -scanInterval}
 	f.tracker.Store(t)
 	defer f.tracker.CompareAndSwap(t, nil)
-	notify(f.outbox.wake)
+	notify(f.contacts.wake)
 	for {
 		changes, nextScan := t.collect()
 		for _, batch := range command.PackHostChanges(changes) {
-			if _, err := f.o.Propose(ctx, batch); err != nil {
+			if _, err := f.o.Reporter.Report(ctx, batch); err != nil {
 				f.o.Log.Debug("cannot commit the reports of hosts; will retry", "error", err)
 				break // the next scan finds the same changes
 			}
@@ -126,7 +126,7 @@ func (t *tracker) collect() (changes []command.HostChange, nextScan <-chan time.
 			t.listening = now
 		}
 		t.scanned = now
-		view := t.fleet.o.State()
+		view := t.fleet.o.State.View()
 		for id := range t.records {
 			t.touched[id] = true
 		}

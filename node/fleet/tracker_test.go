@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 )
@@ -178,7 +178,7 @@ func TestNewLeaderLearnsWhatTheOldOneHadNotCommitted(t *testing.T) {
 		c.nodes[0].tracker.Store(&tracker{fleet: c.nodes[0].Fleet, id: 2, start: time.Now(),
 			records: map[gallery.HostID]*record{}, touched: map[gallery.HostID]bool{}})
 		a.install("1.0.0").sync(2)
-		if s := a.status(); s.Online || len(c.nodes[2].outbox.pending()) > 0 {
+		if s := a.status(); s.Online || len(c.nodes[2].contacts.pending()) > 0 {
 			t.Fatalf("want a delivered report that is not committed: %+v", s)
 		}
 		c.elect(1)

@@ -84,7 +84,8 @@ type summary struct {
 func (f *Fleet) summarize(host *gallery.Host, include func(*gallery.Host, *gallery.HostImage) bool) summary {
 	s := summary{host: host, status: f.view.HostStatus(host.Ref)}
 	if s.status != nil {
-		s.images = slices.DeleteFunc(f.evaluate(host, s.status), func(e evaluation) bool { return include != nil && !include(host, e.report) })
+		excluded := func(e evaluation) bool { return include != nil && !include(host, e.report) }
+		s.images = slices.DeleteFunc(f.evaluate(host, s.status), excluded)
 	}
 	return s
 }

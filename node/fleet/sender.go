@@ -38,90 +38,90 @@ type Response struct {
 	LastContacts []time.Time `json:",omitempty"`
 }
 
-// courier delivers the outbox to the leader. It converts times to the tracker's clock before it sends them, so a Request
-// that the network delays cannot pass for a recent one.
-type courier struct {
+// sender delivers a node's contacts to the leader in batches. It converts their times to the tracker's clock, so a
+// Request that the network delays cannot pass for a recent one.
+type sender struct {
 	fleet *Fleet
 
 	// These describe the last response.
 	leader   gallery.NodeID
 	tracker  uint64
-	offset   time.Duration // the tracker's clock minus the outbox's
+	offset   time.Duration // the tracker's clock minus the contact log's
 	received time.Time
 }
 
-func (c *courier) run(ctx context.Context) {
-	outbox := &c.fleet.outbox
+func (s *sender) run(ctx context.Context) {
+	contacts := &s.fleet.contacts
 	for ctx.Err() == nil {
 		var due <-chan time.Time
-		if !outbox.empty() {
+		if !contacts.empty() {
 			due = time.After(deliveryInterval)
 		}
 		select {
 		case <-due:
-		case <-outbox.wake:
+		case <-contacts.wake:
 		case <-ctx.Done():
 			continue
 		}
-		if err := c.deliver(ctx); err != nil {
-			c.fleet.o.Log.Debug("cannot deliver the contacts of hosts; will retry", "error", err)
+		if err := s.deliver(ctx); err != nil {
+			s.fleet.o.Log.Debug("cannot deliver the contacts of hosts; will retry", "error", err)
 		}
 		_ = backoff.Sleep(ctx, deliveryPause)
 	}
-	if !outbox.empty() {
+	if !contacts.empty() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), shortTimeout)
 		defer cancel()
-		_ = c.deliver(ctx) // otherwise the agents' next requests carry the same reports
+		_ = s.deliver(ctx) // otherwise the agents' next requests carry the same reports
 	}
 }
 
-func (c *courier) deliver(ctx context.Context) error {
-	leader, known := c.fleet.o.Leader()
+func (s *sender) deliver(ctx context.Context) error {
+	leader, known := s.fleet.o.Raft.Leader()
 	if !known {
 		return gallery.ErrNoLeader
 	}
-	if leader != c.leader || time.Since(c.received) > clockLifetime {
-		if err := c.send(ctx, leader, nil); err != nil {
+	if leader != s.leader || time.Since(s.received) > clockLifetime {
+		if err := s.send(ctx, leader, nil); err != nil {
 			return err
 		}
 	}
-	for contacts := c.fleet.outbox.pending(); len(contacts) > 0; {
+	for contacts := s.fleet.contacts.pending(); len(contacts) > 0; {
 		n := 0
 		for items := 0; n < len(contacts) && items < maxBatchItems; n++ {
 			items += 1 + len(contacts[n].Report.Images)
 		}
-		tracker := c.tracker
-		if err := c.send(ctx, leader, contacts[:n]); err != nil {
+		tracker := s.tracker
+		if err := s.send(ctx, leader, contacts[:n]); err != nil {
 			return err
 		}
-		if c.tracker != tracker {
-			notify(c.fleet.outbox.wake)
+		if s.tracker != tracker {
+			notify(s.fleet.contacts.wake)
 			return nil
 		}
-		c.fleet.outbox.confirm(contacts[:n])
+		s.fleet.contacts.confirm(contacts[:n])
 		contacts = contacts[n:]
 	}
 	return nil
 }
 
 // send sends contacts and reads the tracker's clock. If the tracker is a new one, all contacts are undelivered again.
-func (c *courier) send(ctx context.Context, leader gallery.NodeID, contacts []Contact) error {
+func (s *sender) send(ctx context.Context, leader gallery.NodeID, contacts []Contact) error {
 	contacts = slices.Clone(contacts)
 	for i := range contacts {
-		contacts[i].First += c.offset
-		contacts[i].Last += c.offset
+		contacts[i].First += s.offset
+		contacts[i].Last += s.offset
 	}
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
-	response, err := c.fleet.call(ctx, leader, Request{Tracker: c.tracker, Contacts: contacts})
+	response, err := s.fleet.call(ctx, leader, Request{Tracker: s.tracker, Contacts: contacts})
 	if err != nil {
 		return err
 	}
-	if response.Tracker != c.tracker {
-		c.fleet.outbox.redeliver()
+	if response.Tracker != s.tracker {
+		s.fleet.contacts.redeliver()
 	}
-	c.leader, c.tracker, c.received = leader, response.Tracker, time.Now()
-	c.offset = response.Now - c.fleet.outbox.now()
+	s.leader, s.tracker, s.received = leader, response.Tracker, time.Now()
+	s.offset = response.Now - s.fleet.contacts.now()
 	return nil
 }
 
@@ -129,7 +129,7 @@ func (f *Fleet) call(ctx context.Context, leader gallery.NodeID, request Request
 	if leader == f.o.Self {
 		return f.Receive(request)
 	}
-	err = f.o.Call(ctx, leader, request, &response)
+	err = f.o.Peers.HostContacts(ctx, leader, request, &response)
 	return response, err
 }
 
@@ -137,7 +137,7 @@ func (f *Fleet) call(ctx context.Context, leader gallery.NodeID, request Request
 // respond within 1 s.
 func (f *Fleet) LastContacts(ctx context.Context, hosts []gallery.HostRef) []time.Time {
 	times := make([]time.Time, len(hosts))
-	if leader, known := f.o.Leader(); known && len(hosts) > 0 {
+	if leader, known := f.o.Raft.Leader(); known && len(hosts) > 0 {
 		ctx, cancel := context.WithTimeout(ctx, shortTimeout)
 		defer cancel()
 		response, _ := f.call(ctx, leader, Request{Query: hosts})

@@ -20,7 +20,7 @@ const (
 	maxSessions = 4
 )
 
-// Contact sums up the requests of one agent process. Its times count from the start of the outbox, or in a Request from
+// Contact sums up the requests of one agent process. Its times count from the start of the node's log, or in a Request from
 // the start of the tracker. System clocks have no part in them.
 type Contact struct {
 	Host        gallery.HostID
@@ -36,8 +36,8 @@ func timeoutOf(agent gallery.HostAgent) time.Duration {
 	return offlineTimeout
 }
 
-// outbox holds a node's contacts until they are delivered, and after that until they time out, for the next leader.
-type outbox struct {
+// contactLog holds a node's contacts until they are delivered, and after that until they time out, for the next leader.
+type contactLog struct {
 	start time.Time
 	wake  chan struct{} // signals a new session or report
 
@@ -50,12 +50,12 @@ type entry struct {
 	delivered bool
 }
 
-func (o *outbox) now() time.Duration { return time.Since(o.start) }
+func (l *contactLog) now() time.Duration { return time.Since(l.start) }
 
-func (o *outbox) add(host gallery.HostID, credential gallery.TokenID, report *command.HostReport) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	now, entries := o.now(), o.hosts[host]
+func (l *contactLog) add(host gallery.HostID, credential gallery.TokenID, report *command.HostReport) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now, entries := l.now(), l.hosts[host]
 	for _, e := range entries {
 		if e.Report.Agent.Session != report.Agent.Session {
 			continue
@@ -63,7 +63,7 @@ func (o *outbox) add(host gallery.HostID, credential gallery.TokenID, report *co
 		e.Credential, e.Last, e.delivered = credential, now, false
 		if report.Agent.Sequence >= e.Report.Agent.Sequence {
 			if !sameContent(report, e.Report) {
-				notify(o.wake)
+				notify(l.wake)
 			}
 			e.Report = report
 		}
@@ -73,53 +73,53 @@ func (o *outbox) add(host gallery.HostID, credential gallery.TokenID, report *co
 		slices.SortStableFunc(entries, func(a, b *entry) int { return cmp.Compare(a.Last, b.Last) })
 		entries = slices.Delete(entries, 0, 1)
 	}
-	o.hosts[host] = append(entries, &entry{Contact: Contact{host, credential, now, now, report}})
-	notify(o.wake)
+	l.hosts[host] = append(entries, &entry{Contact: Contact{host, credential, now, now, report}})
+	notify(l.wake)
 }
 
 // pending returns the undelivered contacts, and drops the delivered ones that have timed out.
-func (o *outbox) pending() (contacts []Contact) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	now := o.now()
-	for host, entries := range o.hosts {
-		o.hosts[host] = slices.DeleteFunc(entries, func(e *entry) bool {
+func (l *contactLog) pending() (contacts []Contact) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	now := l.now()
+	for host, entries := range l.hosts {
+		l.hosts[host] = slices.DeleteFunc(entries, func(e *entry) bool {
 			if !e.delivered {
 				contacts = append(contacts, e.Contact)
 			}
 			return e.delivered && now-e.Last > timeoutOf(e.Report.Agent)
 		})
-		if len(o.hosts[host]) == 0 {
-			delete(o.hosts, host)
+		if len(l.hosts[host]) == 0 {
+			delete(l.hosts, host)
 		}
 	}
 	return contacts
 }
 
 // confirm marks contacts as delivered, unless they have changed since pending returned them.
-func (o *outbox) confirm(contacts []Contact) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
+func (l *contactLog) confirm(contacts []Contact) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	for _, c := range contacts {
-		for _, e := range o.hosts[c.Host] {
+		for _, e := range l.hosts[c.Host] {
 			e.delivered = e.delivered || e.Contact == c
 		}
 	}
 }
 
 // redeliver marks all contacts as undelivered.
-func (o *outbox) redeliver() {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	for _, entries := range o.hosts {
+func (l *contactLog) redeliver() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, entries := range l.hosts {
 		for _, e := range entries {
 			e.delivered = false
 		}
 	}
 }
 
-func (o *outbox) empty() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return len(o.hosts) == 0
+func (l *contactLog) empty() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.hosts) == 0
 }
