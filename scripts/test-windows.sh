@@ -13,7 +13,7 @@ cd "$(dirname "$(readlink -f "$0")")/.."
 packages=(
   ./api/{client,login} ./diskformat
   ./internal/{appinstall,atomicfile,hostfs,nbd,ranged,shell,signature,terminal,textinput}
-  ./cmd/loggia/workflow/{bundling,contexts,follow,localimage}
+  ./agent/{follow,localimage} ./cmd/loggia/workflow/{bundling,contexts}
   ./transfer/{bundle,idset,image,known,lazy,publish,pull}
   ./testing/system/windows
 )

@@ -1,4 +1,4 @@
-// Package printable makes untrusted text safe to show in a terminal or an error message.
+// Package printable formats values for people, and makes untrusted text safe to show in a terminal or an error message.
 package printable
 
 import (

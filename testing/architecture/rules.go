@@ -5,6 +5,7 @@ import "strings"
 // layers lists the top-level directories, outermost first. A package may import only from its own and lower layers.
 var layers = [][]string{
 	{"cmd"},        // commands and their workflows
+	{"agent"},      // the daemon that installs versions on a host
 	{"node"},       // wires all the parts together
 	{"api"},        // HTTP APIs, which reach the node through interfaces
 	{"web"},        // the embedded console
@@ -57,6 +58,7 @@ var impure = []string{"net", "os", "syscall", "golang.org/x/sys", "math/rand", "
 
 var bans = []ban{
 	{[]string{"cmd/loggia/workflow"}, []string{"loggia/cmd/loggia/internal"}, false, "workflows run without flags or a terminal, so that tests and other programs can call them"},
+	{[]string{"agent"}, []string{"loggia/node", "loggia/cluster", "loggia/fsm"}, false, "a host knows the cluster only through its API"},
 	{[]string{"fsm"}, impure, true, "the same bytes at the same index give the same state: no network, disk, randomness or environment"},
 	{[]string{"gallery"}, impure, true, "rules are pure: they run in apply"},
 	{[]string{"fsm"}, []string{"loggia/transfer", "loggia/blobstore", "loggia/diskformat"}, true, "the machine knows names and digests of content, not content"},

@@ -12,11 +12,11 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"loggia/agent"
+	"loggia/agent/driver"
+	"loggia/agent/driver/directory"
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/agent"
-	"loggia/cmd/loggia/workflow/agent/driver"
-	"loggia/cmd/loggia/workflow/agent/driver/directory"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/apply"
 	"loggia/testing/harness/bubble"
 )

@@ -26,7 +26,7 @@ var simulatedBugs = []bug{
 
 	{name: "revocation: a mirror remembers only the last checksum", file: "internal/feature/feature.go",
 		violates: "the mirror's image has the versions", right: "12 // an image remembers", wrong: "99 // an image remembers"},
-	{name: "revocation: a host installs the version again after a restore", file: "cmd/loggia/workflow/follow/memory.go",
+	{name: "revocation: a host installs the version again after a restore", file: "agent/follow/memory.go",
 		violates: "a host never installs", right: "; !undone {", wrong: "; !undone && false {"},
 	{name: "revocation: no backup follows it", file: "node/controller/backup/withdrawal.go", violates: "revoked content never returns",
 		right: `"purge", "revoke", `, wrong: `"purge", `},

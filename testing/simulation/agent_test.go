@@ -15,10 +15,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"loggia/agent"
+	"loggia/agent/driver"
+	"loggia/agent/driver/directory"
 	"loggia/api/client"
-	"loggia/cmd/loggia/workflow/agent"
-	"loggia/cmd/loggia/workflow/agent/driver"
-	"loggia/cmd/loggia/workflow/agent/driver/directory"
 	"loggia/internal/digest"
 	"loggia/transfer/pull"
 	"loggia/transfer/serve/servetest"

@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
+	"loggia/agent/follow"
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/workflow/follow"
 	"loggia/internal/digest"
 	"loggia/transfer/pull"
 )

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"loggia/api/client"
+	"loggia/api/signing"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/workflow/signing"
 	"loggia/gallery"
 	"loggia/internal/signature"
 	"loggia/testing/harness/signer"

@@ -13,8 +13,8 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/cmd/loggia/workflow/agent/driver"
-	"loggia/cmd/loggia/workflow/agent/driver/glance"
+	"loggia/agent/driver"
+	"loggia/agent/driver/glance"
 	"loggia/testing/harness/disks"
 )
 

@@ -15,10 +15,10 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/internal/clientsecret"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func ACL(env *cli.Env) *cobra.Command {
@@ -90,7 +90,7 @@ func principalTable(list ...v1.Principal) output.Table {
 		if p.IssuerRemoved {
 			state += ", issuer removed"
 		}
-		t.Add(p.ID, p.Kind, name, display.Dash(p.ClientID), display.Dash(p.Issuer), state)
+		t.Add(p.ID, p.Kind, name, printable.Dash(p.ClientID), printable.Dash(p.Issuer), state)
 	}
 	return t
 }
@@ -189,7 +189,7 @@ func showPrincipalCommand(env *cli.Env) *cobra.Command {
 		}
 		t := principalTable(p)
 		for _, s := range p.Secrets {
-			t.Add("secret "+s.ID, display.Dash(s.Name), s.Hint+"...", "", "expires "+display.Time(s.Expires), "")
+			t.Add("secret "+s.ID, printable.Dash(s.Name), s.Hint+"...", "", "expires "+printable.Time(s.Expires), "")
 		}
 		for _, k := range p.Keys {
 			t.Add("key "+k, "", "", "", "", "")

@@ -13,15 +13,15 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/doctor"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func issuerTable(list ...v1.Issuer) output.Table {
 	t := output.Table{Head: []string{"ID", "NAME", "URL", "CLIENT ID", "GROUP CLAIM", "AUTO-CREATE"}}
 	for _, i := range list {
-		t.Add(i.ID, i.Name, i.URL, i.ClientID, display.Dash(i.GroupClaim), output.YesNo(i.AutoCreate))
+		t.Add(i.ID, i.Name, i.URL, i.ClientID, printable.Dash(i.GroupClaim), output.YesNo(i.AutoCreate))
 	}
 	return t
 }

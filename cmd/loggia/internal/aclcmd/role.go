@@ -20,10 +20,9 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
 
@@ -271,7 +270,7 @@ func roleTable(r roleDefinition) (t output.Table) {
 	add("Name", r.Properties.RoleName)
 	add("ID", r.Name)
 	add("Built in", output.YesNo(r.builtIn()))
-	add("Description", display.Dash(r.Properties.Description))
+	add("Description", printable.Dash(r.Properties.Description))
 	add("Assignable at", r.Properties.AssignableScopes...)
 	for _, p := range r.Properties.Permissions {
 		add("Actions", p.Actions...)

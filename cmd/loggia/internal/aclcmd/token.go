@@ -11,9 +11,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 func Token(env *cli.Env) *cobra.Command {
@@ -43,7 +43,7 @@ func Token(env *cli.Env) *cobra.Command {
 			t := output.Table{Head: []string{"ID", "NAME", "PRINCIPAL", "CREATED", "EXPIRES"}}
 			principals := describe.Labels(cmd.Context(), env.UI, cl, lookup.Principals)
 			for _, k := range l.Value {
-				t.Add(k.ID, k.Name, cmp.Or(principals.Label(k.Principal), "(operator)"), display.Time(k.Created), display.Time(k.Expires))
+				t.Add(k.ID, k.Name, cmp.Or(principals.Label(k.Principal), "(operator)"), printable.Time(k.Created), printable.Time(k.Expires))
 			}
 			return env.UI.Print(l.Value, t)
 		})},

@@ -13,9 +13,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 // diagnosticSetting is the part of ARM's resource that the CLI shows.
@@ -105,7 +105,7 @@ func diagnosticTable(settings ...diagnosticSetting) output.Table {
 	t := output.Table{Head: []string{"EXPORT", "DESTINATION", "CATEGORIES", "DELIVERED UP TO", "FAILING SINCE"}}
 	for _, s := range settings {
 		d := s.Properties.Delivery
-		t.Add(s.Name, d.Destination, strings.Join(d.Categories, ","), fmt.Sprint(d.Delivered), display.Time(d.FailingSince))
+		t.Add(s.Name, d.Destination, strings.Join(d.Categories, ","), fmt.Sprint(d.Delivered), printable.Time(d.FailingSince))
 	}
 	return t
 }

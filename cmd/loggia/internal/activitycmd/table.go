@@ -11,10 +11,10 @@ import (
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/internal/printable"
 )
 
 const (
@@ -31,8 +31,8 @@ func wideEventTable(events []gallery.Event) output.Table {
 		if e.Count > 1 {
 			status += fmt.Sprintf(" (%d requests)", e.Count)
 		}
-		t.Add(display.Time(e.Time), cmp.Or(e.CallerName, e.Caller, "-"), display.Dash(e.Address), strings.TrimPrefix(e.Operation, e.Provider()+"/"),
-			arm.ShortResource(e.Resource), status, display.Dash(e.Note))
+		t.Add(printable.Time(e.Time), cmp.Or(e.CallerName, e.Caller, "-"), printable.Dash(e.Address), strings.TrimPrefix(e.Operation, e.Provider()+"/"),
+			arm.ShortResource(e.Resource), status, printable.Dash(e.Note))
 	}
 	return t
 }
@@ -74,8 +74,8 @@ func (l eventLayout) table(events []gallery.Event) output.Table {
 		} else if e.Note != "" {
 			notes = append(notes, l.withNames(e.Note))
 		}
-		t.Add(display.Time(e.Time), l.withNames(cmp.Or(e.CallerName, e.Caller, "-")), display.Dash(e.Address), shortOperation(e),
-			l.withNames(eventResource(e.Resource)), e.Status, display.Dash(strings.Join(notes, "; ")))
+		t.Add(printable.Time(e.Time), l.withNames(cmp.Or(e.CallerName, e.Caller, "-")), printable.Dash(e.Address), shortOperation(e),
+			l.withNames(eventResource(e.Resource)), e.Status, printable.Dash(strings.Join(notes, "; ")))
 	}
 	return t.Wrapped(activityWidth)
 }

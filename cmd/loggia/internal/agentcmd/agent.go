@@ -11,7 +11,7 @@ import (
 
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/journal"
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 )
 
 func Agent(env *cli.Env) *cobra.Command {

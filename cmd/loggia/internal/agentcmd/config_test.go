@@ -10,7 +10,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"loggia/cmd/loggia/workflow/agent"
+	"loggia/agent"
 )
 
 const (

@@ -11,14 +11,14 @@ import (
 	"sync"
 	"time"
 
+	"loggia/agent"
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/imagefile"
-	"loggia/cmd/loggia/workflow/agent"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/printable"
 	"loggia/transfer/chunk"
 	"loggia/transfer/known"
 	"loggia/transfer/pace"
@@ -62,7 +62,7 @@ func (d *downloader) download(ctx context.Context, q agent.Download) error {
 	}
 	flow := d.pacer.Flow(q.Path, pace.Normal, bandwidthKey)
 	defer flow.Close()
-	log.Info("downloading", "data", display.Size(q.Disk.Data))
+	log.Info("downloading", "data", printable.Size(q.Disk.Data))
 	began := time.Now()
 	p, err := pull.Run(ctx, pacedDisk{d.client.Disk(q.Gallery, q.Image, q.Version.Name, q.Disk.LUN), flow}, o)
 	if errors.Is(err, pull.ErrVerification) {
@@ -72,8 +72,8 @@ func (d *downloader) download(ctx context.Context, q agent.Download) error {
 		return err
 	}
 	_ = nodes.Keep(ctx, d.manifests, manifestKey(root), root) // without it, the next download chunks its seed
-	log.Info("downloaded", "wire", display.Size(p.Wire), "deltas", display.Size(p.Deltas), "reused", display.Size(p.Seeded+p.Resumed),
-		"shared", display.Size(p.Shared), "took", time.Since(began).Round(10*time.Millisecond))
+	log.Info("downloaded", "wire", printable.Size(p.Wire), "deltas", printable.Size(p.Deltas), "reused", printable.Size(p.Seeded+p.Resumed),
+		"shared", printable.Size(p.Shared), "took", time.Since(began).Round(10*time.Millisecond))
 	return nil
 }
 

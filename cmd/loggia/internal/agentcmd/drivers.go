@@ -1,12 +1,12 @@
 package agentcmd
 
 import (
-	"loggia/cmd/loggia/workflow/agent/driver/directory"
-	"loggia/cmd/loggia/workflow/agent/driver/exec"
-	"loggia/cmd/loggia/workflow/agent/driver/glance"
-	"loggia/cmd/loggia/workflow/agent/driver/incus"
-	"loggia/cmd/loggia/workflow/agent/driver/libvirt"
-	"loggia/cmd/loggia/workflow/agent/driver/proxmox"
+	"loggia/agent/driver/directory"
+	"loggia/agent/driver/exec"
+	"loggia/agent/driver/glance"
+	"loggia/agent/driver/incus"
+	"loggia/agent/driver/libvirt"
+	"loggia/agent/driver/proxmox"
 )
 
 // driverSections has the section of each driver. An image sets exactly one.

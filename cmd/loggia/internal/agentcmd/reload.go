@@ -4,8 +4,8 @@ import (
 	"context"
 	"os"
 
-	"loggia/cmd/loggia/workflow/agent"
-	"loggia/cmd/loggia/workflow/follow"
+	"loggia/agent"
+	"loggia/agent/follow"
 )
 
 // run runs the agent, and starts it again with the file's new content at each signal. An invalid file changes nothing.

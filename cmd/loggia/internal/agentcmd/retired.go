@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"time"
 
-	"loggia/cmd/loggia/workflow/agent"
-	"loggia/cmd/loggia/workflow/agent/driver"
+	"loggia/agent"
+	"loggia/agent/driver"
 )
 
 // definition is the part of an entry that its driver needs. The journal keeps it after the entry is removed.

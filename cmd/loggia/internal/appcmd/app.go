@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/agent/localimage"
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
@@ -18,11 +19,10 @@ import (
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/pullcmd"
 	"loggia/cmd/loggia/internal/trust"
-	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // appName splits GALLERY/APP[/VERSION] into n parts, and adds the @ that marks an application in the API.
@@ -55,7 +55,7 @@ func appList(env *cli.Env) *cobra.Command {
 			}
 			t := output.Table{Head: []string{"APPLICATION", "OS", "DESCRIPTION", "UPDATED"}}
 			for _, a := range apps.Value {
-				t.Add(a.Gallery+"/"+a.Name, a.OSType, display.Dash(a.Description), display.Time(a.Updated))
+				t.Add(a.Gallery+"/"+a.Name, a.OSType, printable.Dash(a.Description), printable.Time(a.Updated))
 			}
 			return env.UI.Print(apps.Value, t)
 		})}

@@ -23,11 +23,11 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/trust"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
+	"loggia/internal/clierr"
 	"loggia/internal/digest"
+	"loggia/internal/printable"
 	"loggia/transfer/pull"
 )
 
@@ -252,7 +252,7 @@ func appStatus(env *cli.Env) *cobra.Command {
 			if r.Installed != nil {
 				installed = r.Installed.Version
 			}
-			t.Add(r.Name, installed, last.Action+" "+last.Release.Version, last.State, display.Time(last.Started), display.Dash(last.Error))
+			t.Add(r.Name, installed, last.Action+" "+last.Release.Version, last.State, printable.Time(last.Started), printable.Dash(last.Error))
 		}
 		return env.UI.Print(records, t)
 	}

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 const ResourcesAPIVersion = "2021-04-01"

@@ -15,8 +15,8 @@ import (
 	"loggia/api/azure/armid"
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/input"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 // Scope selects where the names in a command's arguments are looked up.

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/api/signing"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/imagefile"
@@ -24,9 +25,8 @@ import (
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/bundling"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/signing"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Bundle(env *cli.Env) *cobra.Command {
@@ -124,11 +124,11 @@ cluster and does not verify the signatures. Use - to read standard input.`,
 
 func bundleTable(d bundling.Description, bytes int64) (t output.Table) {
 	t.Add("Version", d.Name)
-	t.Add("Base", display.Dash(d.Base))
-	t.Add("Published", display.Time(d.Published))
-	t.Add("Bundle size", display.Size(bytes))
+	t.Add("Base", printable.Dash(d.Base))
+	t.Add("Published", printable.Time(d.Published))
+	t.Add("Bundle size", printable.Size(bytes))
 	def := d.Definition
-	t.Add("Definition", display.Dash(strings.TrimSpace(strings.Join([]string{def.OSType, def.OSState, def.Generation, def.Architecture}, " "))))
+	t.Add("Definition", printable.Dash(strings.TrimSpace(strings.Join([]string{def.OSType, def.OSState, def.Generation, def.Architecture}, " "))))
 	if d.Encrypted {
 		t.Add("Encrypted", "in its cluster; this bundle is plaintext")
 	}
@@ -136,13 +136,13 @@ func bundleTable(d bundling.Description, bytes int64) (t output.Table) {
 		t.Add("Latest", "excluded")
 	}
 	if d.Settings.EndOfLife != nil {
-		t.Add("End of life", display.Time(*d.Settings.EndOfLife))
+		t.Add("End of life", printable.Time(*d.Settings.EndOfLife))
 	}
 	for _, key := range slices.Sorted(maps.Keys(d.Settings.Tags)) {
 		t.Add("Tag", key+"="+d.Settings.Tags[key])
 	}
 	for _, disk := range d.Disks {
-		text := display.Size(disk.Size) + ", root " + disk.Root.Short()
+		text := printable.Size(disk.Size) + ", root " + disk.Root.Short()
 		if disk.Base != nil {
 			text += ", needs root " + disk.Base.Root.Short()
 		}

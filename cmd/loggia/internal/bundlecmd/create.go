@@ -16,8 +16,8 @@ import (
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/bundling"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/transfer/bundle"
 )
 
@@ -74,7 +74,7 @@ func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundli
 		b := progress.NewBoard(ui.Err)
 		defer b.Close()
 		written, err = export.Write(ctx, w, func(p bundle.Progress) {
-			b.Set(progress.Bar{Name: "bundle", Done: p.Done, Total: p.Total, Note: display.Size(p.Written) + " written"}.WithRate(started))
+			b.Set(progress.Bar{Name: "bundle", Done: p.Done, Total: p.Total, Note: printable.Size(p.Written) + " written"}.WithRate(started))
 		})
 		return err
 	}
@@ -90,6 +90,6 @@ func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundli
 	if export.Base != "" {
 		what += " against " + export.Base
 	}
-	fmt.Fprintf(ui.Err, "%s: wrote %s, %s in %s\n", out, what, display.Size(written), time.Since(started).Round(10*time.Millisecond))
+	fmt.Fprintf(ui.Err, "%s: wrote %s, %s in %s\n", out, what, printable.Size(written), time.Since(started).Round(10*time.Millisecond))
 	return nil
 }

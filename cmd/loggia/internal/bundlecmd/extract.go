@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/agent/localimage"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
@@ -19,10 +20,9 @@ import (
 	"loggia/cmd/loggia/internal/pullcmd"
 	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/bundling"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	transfer "loggia/transfer/publish"
 	"loggia/transfer/pull"
 )
@@ -129,7 +129,7 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 		o.as.Apply(&opts, v1.Version{Published: b.Published}, d.Root)
 		p, err := pullcmd.Run(ctx, ui, disk, opts)
 		if bars.Close(); err == nil {
-			fmt.Fprintf(ui.Err, "%s: disk %s of %s, %s of data verified in %s\n", o.out, d.Label(), b.Name, display.Size(p.Total),
+			fmt.Fprintf(ui.Err, "%s: disk %s of %s, %s of data verified in %s\n", o.out, d.Label(), b.Name, printable.Size(p.Total),
 				time.Since(started).Round(10*time.Millisecond))
 		}
 		return err

@@ -8,13 +8,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/api/signing"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/publishcmd"
 	"loggia/cmd/loggia/internal/statuscmd"
 	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/bundling"
-	"loggia/cmd/loggia/workflow/signing"
 )
 
 func importCommand(env *cli.Env) *cobra.Command {

@@ -15,10 +15,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
 
@@ -153,10 +152,10 @@ func collectionTable(all v1.Collections) output.Table {
 		}
 		last := "-"
 		if !x.Ended.IsZero() {
-			last = display.Time(x.Ended)
+			last = printable.Time(x.Ended)
 		}
-		t.Add(x.Region, x.Store, fmt.Sprint(x.Slot), x.Domain[:min(8, len(x.Domain))], state, last, fmt.Sprint(x.Objects), display.Size(x.Bytes), display.Size(x.Live),
-			display.Size(x.GarbageBytes), display.Size(x.Compacted), why)
+		t.Add(x.Region, x.Store, fmt.Sprint(x.Slot), x.Domain[:min(8, len(x.Domain))], state, last, fmt.Sprint(x.Objects), printable.Size(x.Bytes), printable.Size(x.Live),
+			printable.Size(x.GarbageBytes), printable.Size(x.Compacted), why)
 	}
 	if all.Off {
 		t.Add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator gc on")

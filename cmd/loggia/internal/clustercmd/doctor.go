@@ -10,8 +10,8 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/doctor"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
 

@@ -8,7 +8,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/printable"
 )
 
 func Members(env *cli.Env) *cobra.Command {
@@ -19,7 +19,7 @@ func Members(env *cli.Env) *cobra.Command {
 		}
 		t := output.Table{Head: []string{"NODE", "REGION", "ZONE", "ADDRESS", "SEAT", "LEADER", "GOSSIP", "VERSION"}}
 		for _, m := range l.Value {
-			t.Add(m.ID, m.Region, display.Dash(m.Zone), m.Address, m.Seat, output.YesNo(m.Leader), display.Dash(m.Alive), m.Version)
+			t.Add(m.ID, m.Region, printable.Dash(m.Zone), m.Address, m.Seat, output.YesNo(m.Leader), printable.Dash(m.Alive), m.Version)
 		}
 		return env.UI.Print(l.Value, t)
 	})}

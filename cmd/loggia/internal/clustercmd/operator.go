@@ -9,7 +9,7 @@ import (
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/printable"
 )
 
 func Operator(env *cli.Env) *cobra.Command {
@@ -57,7 +57,7 @@ records. A recovery, a restore and an unconfirmed clock jump set it. "loggia sta
 				if err := cl.ResumeExpiry(cmd.Context(), time.Now()); err != nil {
 					return err
 				}
-				fmt.Fprintln(env.UI.Err, "expiry resumed; cluster time is", display.Time(time.Now()))
+				fmt.Fprintln(env.UI.Err, "expiry resumed; cluster time is", printable.Time(time.Now()))
 				return nil
 			})})
 	return cmd

@@ -15,10 +15,10 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/servercmd"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/fsm/machine"
 	"loggia/internal/atomicfile"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/node"
 	"loggia/node/member"
 	"loggia/node/recovery"
@@ -57,7 +57,7 @@ is then complete only if the exit code is 0.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", name, len(m.View().AllVersions()), display.Time(m.View().Meta().Time))
+			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", name, len(m.View().AllVersions()), printable.Time(m.View().Meta().Time))
 			return nil
 		})}
 }
@@ -96,7 +96,7 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 			return fmt.Errorf("restore %s: %w", name, err)
 		}
 		t := output.Table{Head: []string{"CLUSTER", "NODE", "REGION", "LAST WRITE"}}
-		t.Add(string(r.Cluster), string(r.Node), o.Region, display.Time(r.Written))
+		t.Add(string(r.Cluster), string(r.Node), o.Region, printable.Time(r.Written))
 		if err := env.UI.Print(r, t); err != nil {
 			return err
 		}
@@ -158,7 +158,7 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 	if err := ui.Print(p, t); err != nil {
 		return err
 	}
-	fmt.Fprintf(ui.Err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, display.Time(p.Written))
+	fmt.Fprintf(ui.Err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, printable.Time(p.Written))
 	if !done {
 		fmt.Fprintln(ui.Err, "nothing was changed; add --yes to apply this plan")
 		return nil

@@ -14,10 +14,10 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Region(env *cli.Env) *cobra.Command {
@@ -94,13 +94,13 @@ func regionTable(list ...v1.Region) output.Table {
 		for _, s := range r.Stores {
 			free, total := "-", "-"
 			if s.Total > 0 {
-				free, total = display.Size(s.Free), display.Size(s.Total)
+				free, total = printable.Size(s.Free), printable.Size(s.Total)
 			}
 			state := s.State
 			if s.Reason != "" {
 				state += " (" + s.Reason + ")"
 			}
-			t.Add(name, nodes, s.Name, s.Kind, display.Dash(s.Zone), s.Class, state, free, total)
+			t.Add(name, nodes, s.Name, s.Kind, printable.Dash(s.Zone), s.Class, state, free, total)
 			name, nodes = "", ""
 		}
 		if len(r.Stores) == 0 {
@@ -138,7 +138,7 @@ configured cost ranks last.`}
 func distanceTable(list ...v1.Distance) output.Table {
 	t := output.Table{Head: []string{"REGION", "REGION", "DISTANCE", "SET", "BY"}}
 	for _, d := range list {
-		t.Add(d.A, d.B, strconv.FormatUint(uint64(d.Distance), 10), display.Time(d.Updated), display.Dash(d.By))
+		t.Add(d.A, d.B, strconv.FormatUint(uint64(d.Distance), 10), printable.Time(d.Updated), printable.Dash(d.By))
 	}
 	return t
 }

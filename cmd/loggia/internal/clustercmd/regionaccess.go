@@ -7,8 +7,8 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 func regionAccessCommands(env *cli.Env) []*cobra.Command {
@@ -69,7 +69,7 @@ func regionAccessDecide(env *cli.Env, verb, short string, state gallery.RegionAc
 func regionAccessTable(list ...v1.RegionAccess) output.Table {
 	t := output.Table{Head: []string{"REGION", "SUBSCRIPTION", "NAME", "STATE", "UPDATED", "REASON"}}
 	for _, a := range list {
-		t.Add(a.Region, a.Subscription, display.Dash(a.SubscriptionName), a.State, display.Time(a.Updated), display.Dash(a.Reason))
+		t.Add(a.Region, a.Subscription, printable.Dash(a.SubscriptionName), a.State, printable.Time(a.Updated), printable.Dash(a.Reason))
 	}
 	return t
 }

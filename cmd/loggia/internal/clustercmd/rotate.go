@@ -12,8 +12,8 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
 
@@ -145,7 +145,7 @@ func printBundle(ui *output.Printer, keys v1.ClusterKeys) error {
 func printCAs(ui *output.Printer, keys v1.ClusterKeys) error {
 	t := output.Table{Head: []string{"CA", "SHA-256", "EXPIRES"}}
 	for _, ca := range keys.CAs {
-		t.Add(ca.Role, ca.Fingerprint, display.Time(ca.Expires))
+		t.Add(ca.Role, ca.Fingerprint, printable.Time(ca.Expires))
 	}
 	err := printKeys(ui, keys, t)
 	switch keys.CAPhase {
@@ -169,7 +169,7 @@ func printKeys(ui *output.Printer, keys v1.ClusterKeys, summary output.Table) er
 		} else if !node.Current {
 			state = "behind"
 		}
-		summary.Add(node.ID, node.Region, display.Time(node.CertificateExpires), state)
+		summary.Add(node.ID, node.Region, printable.Time(node.CertificateExpires), state)
 	}
 	return ui.Print(keys, summary)
 }

@@ -15,9 +15,9 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/backoff"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Store(env *cli.Env) *cobra.Command {
@@ -137,7 +137,7 @@ func storeStatusTable(all ...v1.StoreStatus) output.Table {
 	for _, s := range all {
 		free := "-"
 		if s.Total > 0 {
-			free = display.Size(s.Free)
+			free = printable.Size(s.Free)
 		}
 		var notes []string
 		if problem := cmp.Or(s.DrainError, s.Reason); problem != "" {
@@ -149,9 +149,9 @@ func storeStatusTable(all ...v1.StoreStatus) output.Table {
 		if s.Draining && s.Replicas+s.Uploads == 0 {
 			notes = append(notes, "drained, ready to remove")
 		}
-		t.Add(s.Region+"/"+s.Name, describe.StoreStateText(s.Store), s.Class, display.Dash(s.Zone), fmt.Sprint(len(s.Nodes)),
+		t.Add(s.Region+"/"+s.Name, describe.StoreStateText(s.Store), s.Class, printable.Dash(s.Zone), fmt.Sprint(len(s.Nodes)),
 			fmt.Sprint(s.Replicas), fmt.Sprint(s.Pending), fmt.Sprint(len(s.LastCopies)), free, s.Location,
-			display.Dash(strings.Join(append(notes, s.Warnings...), "; ")))
+			printable.Dash(strings.Join(append(notes, s.Warnings...), "; ")))
 	}
 	return t
 }

@@ -18,8 +18,8 @@ import (
 	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/contexts"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
 

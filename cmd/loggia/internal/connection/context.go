@@ -10,9 +10,9 @@ import (
 
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/input"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/contexts"
 	"loggia/cmd/loggia/workflow/setup"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
 

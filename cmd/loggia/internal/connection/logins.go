@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"loggia/cmd/loggia/internal/input"
-	"loggia/cmd/loggia/workflow/userdir"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
 	"loggia/internal/hostfs"
+	"loggia/internal/userdir"
 )
 
 // logins is the content of the file of saved logins.

@@ -9,7 +9,7 @@ import (
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
 

@@ -25,8 +25,8 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 type deployOptions struct {

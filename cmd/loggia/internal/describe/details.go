@@ -13,9 +13,9 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
+	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
 
@@ -40,7 +40,7 @@ func GalleryDetails(g v1.Gallery) (t output.Table) {
 		t.Detail("Max stale", textinput.FormatDuration(time.Duration(g.MaxStale*float64(time.Second))))
 	}
 	t.Detail("Tags", output.OrNone(TagLines(g.Tags))...)
-	t.Detail("Updated", display.Time(g.Updated))
+	t.Detail("Updated", printable.Time(g.Updated))
 	t.Detail("Id", g.ID)
 	return t
 }
@@ -59,7 +59,7 @@ func DefinitionDetails(i v1.Image) (t output.Table) {
 	t.Detail("Defaults", DefaultsText(i))
 	t.Detail("End of life", endOfLifeText(i.EndOfLife))
 	t.Detail("Tags", output.OrNone(TagLines(i.Tags))...)
-	t.Detail("Updated", display.Time(i.Updated))
+	t.Detail("Updated", printable.Time(i.Updated))
 	t.Detail("Id", i.ID)
 	return t
 }
@@ -104,7 +104,7 @@ func DefaultsText(i v1.Image) string {
 func LimitTable(list ...v1.Limit) output.Table {
 	t := output.Table{Head: []string{"FROM", "TO", "RATE", "SET", "BY"}}
 	for _, l := range list {
-		t.Add(LimitSide(l.From, l.FromNode), LimitSide(l.To, l.ToNode), l.Rate, display.Time(l.Updated), display.Dash(l.By))
+		t.Add(LimitSide(l.From, l.FromNode), LimitSide(l.To, l.ToNode), l.Rate, printable.Time(l.Updated), printable.Dash(l.By))
 	}
 	return t
 }

@@ -14,8 +14,8 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/arm"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // maxListedNames limits the regions or versions that a table cell or a prompt lists.
@@ -34,7 +34,7 @@ func VersionTable(list ...v1.Version) output.Table {
 		for _, d := range v.Disks {
 			bytes += d.Size
 		}
-		total := display.Size(bytes)
+		total := printable.Size(bytes)
 		if v.Encrypted {
 			total += " (encrypted)"
 		}
@@ -44,9 +44,9 @@ func VersionTable(list ...v1.Version) output.Table {
 		} else if latest == "" && (v.ExcludeFromLatest || v.Revocation != nil) {
 			latest = "excluded"
 		}
-		published := display.Time(v.Published)
-		t.Add(VersionName(v), display.Dash(output.Clip(versionStateText(v), maxStateWidth)), total,
-			Abbreviate(strings.Split(TargetText(v.TargetRegions), ",")), display.Dash(latest), display.Dash(ChannelText(v)),
+		published := printable.Time(v.Published)
+		t.Add(VersionName(v), printable.Dash(output.Clip(versionStateText(v), maxStateWidth)), total,
+			Abbreviate(strings.Split(TargetText(v.TargetRegions), ",")), printable.Dash(latest), printable.Dash(ChannelText(v)),
 			lastDownload(v), published[:min(len(published), len("2006-01-02 15:04"))])
 	}
 	if len(t.Wrapped(output.TableWidth).Rows) > len(t.Rows) { // always for a shared gallery, whose name has an id
@@ -91,7 +91,7 @@ func lastDownload(v v1.Version) string {
 	if !arm.IsResourceID(v.ID) { // consumers of a shared gallery are not told
 		return "-"
 	}
-	return display.Ago(v.LastDownloaded, time.Now())
+	return printable.Ago(v.LastDownloaded, time.Now())
 }
 
 // ShowVersion prints the detail view. JSON and YAML hold only the version itself.
@@ -119,7 +119,7 @@ func ShowVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n [
 func versionDetails(v v1.Version) (t output.Table) {
 	t.Detail("Version", VersionName(v))
 	t.Detail("State", versionStateText(v))
-	t.Detail("Published", display.Time(v.Published))
+	t.Detail("Published", printable.Time(v.Published))
 	t.Detail("Home region", v.Location)
 	t.Detail("Regions", strings.ReplaceAll(TargetText(v.TargetRegions), ",", ", "))
 	latest := cmp.Or(strings.Join(v.LatestIn, ", "), "no region")
@@ -133,7 +133,7 @@ func versionDetails(v v1.Version) (t output.Table) {
 	}
 	t.Detail("Channels", output.OrNone(channels)...)
 	if v.DownloadCount > 0 {
-		t.Detail("Downloads", fmt.Sprintf("%d, last at %s", v.DownloadCount, display.Time(v.LastDownloaded)))
+		t.Detail("Downloads", fmt.Sprintf("%d, last at %s", v.DownloadCount, printable.Time(v.LastDownloaded)))
 	} else if arm.IsResourceID(v.ID) {
 		t.Detail("Downloads", "none")
 	}
@@ -144,9 +144,9 @@ func versionDetails(v v1.Version) (t output.Table) {
 	t.Detail("End of life", end)
 	t.Detail("Tags", output.OrNone(TagLines(v.Tags))...)
 	for _, d := range v.Disks {
-		lines := []string{fmt.Sprintf("%s, with %s of data", display.Size(d.Size), display.Size(d.Data)), "digest " + d.Root}
+		lines := []string{fmt.Sprintf("%s, with %s of data", printable.Size(d.Size), printable.Size(d.Data)), "digest " + d.Root}
 		if v.App != nil {
-			lines[0] = display.Size(d.Size)
+			lines[0] = printable.Size(d.Size)
 		}
 		if d.SHA256 != "" {
 			lines = append(lines, "SHA-256 "+d.SHA256)
@@ -189,7 +189,7 @@ func bootHintLines(ctx context.Context, cl *client.Client, g, image, version str
 		return []string{unknownBecause(err)}
 	}
 	for _, h := range hints.Value {
-		lines = append(lines, fmt.Sprintf("disk %s, recorded %s", DiskName(h.LUN), display.Time(h.Recorded)))
+		lines = append(lines, fmt.Sprintf("disk %s, recorded %s", DiskName(h.LUN), printable.Time(h.Recorded)))
 	}
 	return lines
 }
@@ -200,7 +200,7 @@ func signatureLines(ctx context.Context, cl *client.Client, g, image, version st
 		return []string{unknownBecause(err)}
 	}
 	for _, s := range signatures.Value {
-		lines = append(lines, fmt.Sprintf("%s, key %s", s.ID, display.Dash(s.Key)))
+		lines = append(lines, fmt.Sprintf("%s, key %s", s.ID, printable.Dash(s.Key)))
 	}
 	if len(lines) > 0 {
 		lines = append(lines, "(not verified here; see loggia signature verify)")

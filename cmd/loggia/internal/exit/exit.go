@@ -8,10 +8,10 @@ import (
 	"io/fs"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
+	"loggia/internal/clierr"
 	"loggia/transfer/image"
 	"loggia/transfer/pull"
 )

@@ -15,9 +15,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/removal"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 // deleteOptions are the flags of the commands that delete a gallery or a definition.
@@ -143,7 +143,7 @@ func planContents(p removal.Plan) string {
 func planTable(p removal.Plan) (t output.Table) {
 	for _, d := range p.Definitions {
 		for _, v := range d.Versions {
-			t.Add(describe.VersionName(v), v.State, display.Dash(describe.ChannelText(v)))
+			t.Add(describe.VersionName(v), v.State, printable.Dash(describe.ChannelText(v)))
 		}
 		for _, v := range d.SoftDeleted {
 			t.Add(arm.ShortResource(v.ID), "soft-deleted", "-")
@@ -218,7 +218,7 @@ func printPurges(ui *output.Printer, deleted []v1.DeletedVersion, effect string)
 	var t output.Table
 	for _, d := range deleted {
 		t.Head = []string{"VERSION", "DELETED", "RESTORABLE UNTIL"}
-		t.Add(arm.ShortResource(d.ID), display.Time(d.Deleted), display.Time(d.Expires))
+		t.Add(arm.ShortResource(d.ID), printable.Time(d.Deleted), printable.Time(d.Expires))
 	}
 	return ui.Print(append([]v1.DeletedVersion{}, deleted...), t)
 }

@@ -13,9 +13,9 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Gallery(env *cli.Env) *cobra.Command {
@@ -72,7 +72,7 @@ func galleryCreate(env *cli.Env) *cobra.Command {
 func galleryTable(list ...v1.Gallery) output.Table {
 	t := output.Table{Head: []string{"GALLERY", "LOCATION", "DESCRIPTION", "UPDATED"}}
 	for _, g := range list {
-		t.Add(g.Name, g.Location, display.Dash(g.Description), display.Time(g.Updated))
+		t.Add(g.Name, g.Location, printable.Dash(g.Description), printable.Time(g.Updated))
 	}
 	return t
 }

@@ -16,10 +16,10 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Image(env *cli.Env) *cobra.Command {
@@ -90,12 +90,12 @@ func imageCreate(env *cli.Env) *cobra.Command {
 func imageTable(list ...v1.Image) output.Table {
 	t := output.Table{Head: []string{"IMAGE", "OS", "STATE", "GENERATION", "ARCHITECTURE", "PUBLISHER/OFFER/SKU", "UPDATED"}}
 	for _, i := range list {
-		t.Add(i.Gallery+"/"+i.Name, i.OSType, i.OSState, i.HyperVGeneration, i.Architecture, i.Publisher+"/"+i.Offer+"/"+i.SKU, display.Time(i.Updated))
+		t.Add(i.Gallery+"/"+i.Name, i.OSType, i.OSState, i.HyperVGeneration, i.Architecture, i.Publisher+"/"+i.Offer+"/"+i.SKU, printable.Time(i.Updated))
 	}
 	if slices.ContainsFunc(list, func(i v1.Image) bool { return describe.DefaultsText(i) != "" }) {
 		t.Head = append(t.Head, "DEFAULTS")
 		for n, i := range list {
-			t.Rows[n] = append(t.Rows[n], display.Dash(describe.DefaultsText(i)))
+			t.Rows[n] = append(t.Rows[n], printable.Dash(describe.DefaultsText(i)))
 		}
 	}
 	return t

@@ -14,8 +14,8 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 func Lock(env *cli.Env) *cobra.Command {
@@ -110,7 +110,7 @@ func lockDelete(env *cli.Env) *cobra.Command {
 func lockTable(locks ...arm.ManagementLock) output.Table {
 	t := output.Table{Head: []string{"LOCK", "LEVEL", "SCOPE", "NOTES"}}
 	for _, l := range locks {
-		t.Add(l.Name, l.Properties.Level, arm.ShortResource(strings.TrimSuffix(l.ID, arm.LocksPath+"/"+l.Name)), display.Dash(l.Properties.Notes))
+		t.Add(l.Name, l.Properties.Level, arm.ShortResource(strings.TrimSuffix(l.ID, arm.LocksPath+"/"+l.Name)), printable.Dash(l.Properties.Notes))
 	}
 	return t
 }

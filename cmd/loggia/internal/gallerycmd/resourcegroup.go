@@ -17,9 +17,8 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/tagedit"
 	"loggia/gallery"
+	"loggia/internal/printable"
 )
 
 func ResourceGroup(env *cli.Env) *cobra.Command {
@@ -75,7 +74,7 @@ func resourceGroupCreate(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func patchResourceGroup(ctx context.Context, cl *client.Client, id, location string, edit tagedit.Edit) (out arm.ResourceGroup, err error) {
+func patchResourceGroup(ctx context.Context, cl *client.Client, id, location string, edit input.TagChange) (out arm.ResourceGroup, err error) {
 	request := client.ARMRequest{Path: id, APIVersion: arm.ResourcesAPIVersion}
 	err = edit.Write("", func() (map[string]string, string, error) {
 		var current arm.ResourceGroup
@@ -146,7 +145,7 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 func resourceGroupTable(groups ...arm.ResourceGroup) output.Table {
 	t := output.Table{Head: []string{"GROUP", "LOCATION", "TAGS", "ID"}}
 	for _, g := range groups {
-		t.Add(g.Name, g.Location, display.Dash(strings.Join(describe.TagLines(g.Tags), ",")), g.ID)
+		t.Add(g.Name, g.Location, printable.Dash(strings.Join(describe.TagLines(g.Tags), ",")), g.ID)
 	}
 	return t
 }

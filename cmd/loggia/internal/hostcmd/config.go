@@ -16,9 +16,9 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/contexts"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/hostfs"
 )
 

@@ -15,8 +15,8 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
 	"loggia/cmd/loggia/internal/input"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 const scopeHelp = "what the host may read: GALLERY or GALLERY/IMAGE"

@@ -16,7 +16,7 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/printable"
 )
 
 const (
@@ -83,8 +83,8 @@ func table(hosts []v1.Host, image string) output.Table {
 			if h.State == v1.HostOffline {
 				state = h.State
 			}
-			t.Add(h.Name, state, display.Dash(i.Follow), display.Dash(i.Current), display.Dash(describe.Abbreviate(otherVersions(i))),
-				display.Ago(h.LastContact, now), note(h, i))
+			t.Add(h.Name, state, printable.Dash(i.Follow), printable.Dash(i.Current), printable.Dash(describe.Abbreviate(otherVersions(i))),
+				printable.Ago(h.LastContact, now), note(h, i))
 		}
 	}
 	return t.Wrapped(listWidth)
@@ -144,9 +144,9 @@ func details(h v1.Host) (t output.Table) {
 		t.Detail("Warning", strings.Join(h.Lapsed, ", ")+" was deleted or is no longer shared; set the scope again with loggia host update")
 	}
 	t.Detail("Labels", output.OrNone(describe.TagLines(h.Labels))...)
-	contact := display.Ago(h.LastContact, time.Now())
+	contact := printable.Ago(h.LastContact, time.Now())
 	if !h.LastContact.IsZero() {
-		contact = fmt.Sprintf("%s (%s)", display.Time(h.LastContact), contact)
+		contact = fmt.Sprintf("%s (%s)", printable.Time(h.LastContact), contact)
 	}
 	t.Detail("Last contact", contact)
 	t.Detail("Region", h.Region)
@@ -164,9 +164,9 @@ func details(h v1.Host) (t output.Table) {
 		t.Detail("  Also holds", strings.Join(otherVersions(i), ", "))
 		t.Detail("  Revoked", strings.Join(i.Revoked, ", "))
 		if i.Error != "" {
-			t.Detail("  Error", i.Error, "since "+display.Time(i.ErrorTime))
+			t.Detail("  Error", i.Error, "since "+printable.Time(i.ErrorTime))
 		} else if i.LastError != "" {
-			t.Detail("  Last error", i.LastError, "at "+display.Time(i.ErrorTime))
+			t.Detail("  Last error", i.LastError, "at "+printable.Time(i.ErrorTime))
 		}
 	}
 	return t

@@ -12,12 +12,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/agent/localimage"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
 	"loggia/internal/checksum"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 	"loggia/transfer/image"
 )

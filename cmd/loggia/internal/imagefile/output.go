@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/agent/localimage"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
+	"loggia/internal/clierr"
 	"loggia/internal/digest"
 	"loggia/transfer/codec"
 	"loggia/transfer/pull"

@@ -8,8 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/tagedit"
+	"loggia/internal/clierr"
 )
 
 // RequiredSuffix ends the help of a flag that must be given. Package root enforces it.
@@ -68,7 +67,7 @@ func AddTagFlags(cmd *cobra.Command) {
 }
 
 // TagEdit reads the flags of AddTagFlags.
-func TagEdit(cmd *cobra.Command) (edit tagedit.Edit, _ error) {
+func TagEdit(cmd *cobra.Command) (edit TagChange, _ error) {
 	values := func(flag string) []string {
 		list, _ := cmd.Flags().GetStringSlice(flag) // defined by AddTagFlags
 		return list
@@ -112,4 +111,17 @@ func parseTagFlag(flag string, list []string) (map[string]string, error) {
 		m[k] = v
 	}
 	return m, nil
+}
+
+// Labels reads a flag of KEY=VALUE pairs that select or describe hosts.
+func Labels(cmd *cobra.Command, flag string) (map[string]string, error) {
+	list, _ := cmd.Flags().GetStringSlice(flag)      // defined by the caller
+	if cmd.Flags().Changed(flag) && len(list) == 0 { // an unset shell variable must not select every host
+		return nil, clierr.Usagef("--%s is empty; pass KEY=VALUE, or omit the flag", flag)
+	}
+	labels, err := parseTagFlag("--"+flag, list)
+	if err == nil && len(labels) < len(list) {
+		err = clierr.Usagef("--%s %q: a host has one value for each key", flag, strings.Join(list, ","))
+	}
+	return labels, err
 }

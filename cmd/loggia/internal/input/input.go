@@ -14,8 +14,8 @@ import (
 
 	"loggia/api/azure/armid"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
 

@@ -13,9 +13,9 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/contexts"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Context(env *cli.Env) *cobra.Command {
@@ -99,7 +99,7 @@ func listContexts(ui *output.Printer) error {
 			addresses += fmt.Sprintf(" +%d", n)
 		}
 		t.Add(name, output.YesNo(name == file.Current), addresses,
-			cmp.Or(saved.Token, saved.TokenFile, "(login)"), display.Dash(saved.Subscription), display.Dash(saved.ResourceGroup))
+			cmp.Or(saved.Token, saved.TokenFile, "(login)"), printable.Dash(saved.Subscription), printable.Dash(saved.ResourceGroup))
 	}
 	for _, variable := range []string{"LOGGIA_CONTEXT", "LOGGIA_ADDRESS", "LOGGIA_CACERT", "LOGGIA_TOKEN", "LOGGIA_TOKEN_FILE"} {
 		if file.Current != "" && input.Getenv(variable, "") != "" {

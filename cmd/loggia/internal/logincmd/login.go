@@ -16,9 +16,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 // loginOptions holds the flags of loggia login.
@@ -178,7 +178,7 @@ func Whoami(env *cli.Env) *cobra.Command {
 			env.UI.Warn(me.Warning)
 		}
 		t := output.Table{Head: []string{"KIND", "NAME", "ID", "CLIENT ID", "TENANT", "GROUPS", "EXPIRES"}}
-		t.Add(me.Kind, me.Name, display.Dash(me.ID), display.Dash(me.ClientID), display.Dash(me.Tenant), fmt.Sprint(len(me.Groups)), display.Time(me.Expires))
+		t.Add(me.Kind, me.Name, printable.Dash(me.ID), printable.Dash(me.ClientID), printable.Dash(me.Tenant), fmt.Sprint(len(me.Groups)), printable.Time(me.Expires))
 		return env.UI.Print(me, t)
 	})}
 }

@@ -17,9 +17,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/publishcmd"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/migrate"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 // Migrate returns loggia migrate.

@@ -11,7 +11,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 )
 

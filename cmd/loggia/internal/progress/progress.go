@@ -12,7 +12,6 @@ import (
 	"golang.org/x/term"
 
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/printable"
 	"loggia/internal/terminal"
 	"loggia/internal/textinput"
@@ -167,16 +166,16 @@ func (n Bar) Percent() int {
 // Text formats a bar as one plain line.
 func (n Bar) Text() string {
 	if n.Total == 0 && n.Done > 0 { // a stream of unknown length
-		return fmt.Sprintf("%-12s %s%s", n.Name, display.Size(n.Done), n.tail())
+		return fmt.Sprintf("%-12s %s%s", n.Name, printable.Size(n.Done), n.tail())
 	}
-	s := fmt.Sprintf("%-12s %3d%%  %s of %s", printable.Line(n.Name), n.Percent(), display.Size(n.Done), display.Size(n.Total))
+	s := fmt.Sprintf("%-12s %3d%%  %s of %s", printable.Line(n.Name), n.Percent(), printable.Size(n.Done), printable.Size(n.Total))
 	return s + n.tail()
 }
 
 func (n Bar) tail() string {
 	s := ""
 	if n.Rate > 0 {
-		s += fmt.Sprintf("  %s/s", display.Size(int64(n.Rate)))
+		s += fmt.Sprintf("  %s/s", printable.Size(int64(n.Rate)))
 	}
 	if n.ETA > 0 {
 		s += fmt.Sprintf("  %s left", textinput.FormatDuration(n.ETA.Round(time.Second)))
@@ -193,7 +192,7 @@ func (n Bar) graphic(width int) string {
 		return n.Text()
 	}
 	head := fmt.Sprintf("%-12s ", printable.Line(n.Name))
-	tail := fmt.Sprintf(" %3d%%  %s of %s%s", n.Percent(), display.Size(n.Done), display.Size(n.Total), n.tail())
+	tail := fmt.Sprintf(" %3d%%  %s of %s%s", n.Percent(), printable.Size(n.Done), printable.Size(n.Total), n.tail())
 	room := max(10, min(40, width-1-len(head)-len(tail)-2)) // the last column stays free: some terminals wrap there
 	full := room * n.Percent() / 100
 	line := head + "[" + strings.Repeat("=", full) + strings.Repeat(" ", room-full) + "]" + tail

@@ -14,8 +14,8 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/statuscmd"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 func Import(env *cli.Env) *cobra.Command {

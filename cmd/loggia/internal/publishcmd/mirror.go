@@ -17,10 +17,9 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/clierr"
 	"loggia/internal/pgp"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
@@ -155,7 +154,7 @@ func previewMirror(ctx context.Context, ui *output.Printer, cl *client.Client, g
 	}
 	var bytes, signature string
 	if p.Size > 0 {
-		bytes = display.Size(p.Size)
+		bytes = printable.Size(p.Size)
 	}
 	if p.SignedBy != "" {
 		signature = "the list is signed by " + p.SignedBy
@@ -224,7 +223,7 @@ func mirrorList(env *cli.Env) *cobra.Command {
 			}
 			t := output.Table{Head: []string{"IMAGE", "STATE", "VERSION", "CHECKED", "URL"}}
 			for _, m := range all.Value {
-				t.Add(m.Gallery+"/"+m.Image, m.State, m.Version, display.Time(m.Checked), printable.URL(m.URL))
+				t.Add(m.Gallery+"/"+m.Image, m.State, m.Version, printable.Time(m.Checked), printable.URL(m.URL))
 			}
 			return env.UI.Print(all, t)
 		})}
@@ -245,7 +244,7 @@ func showMirror(ui *output.Printer, m v1.Mirror) error {
 		{"Source", source}, {"Importing", m.Importing}, {"Version", m.Version}, {"File", m.File}, {"Checksum", m.Checksum},
 		{"URL", printable.URL(m.URL)}, {"Checksums", printable.URL(m.Checksums)}, {"PGP keys", keys}, {"Member", m.Member},
 		{"Region", m.Location}, {"Interval", textinput.FormatDuration(time.Duration(m.IntervalSeconds) * time.Second)},
-		{"Checked", display.Time(m.Checked)}, {"Next check", display.Time(m.NextCheck)}, {"Runs as", m.CreatedBy},
+		{"Checked", printable.Time(m.Checked)}, {"Next check", printable.Time(m.NextCheck)}, {"Runs as", m.CreatedBy},
 	}))
 }
 

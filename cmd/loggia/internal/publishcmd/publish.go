@@ -23,10 +23,9 @@ import (
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/statuscmd"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
@@ -265,7 +264,7 @@ func printEstimate(ui *output.Printer, estimate v1.Estimate) error {
 	output.PrintWarnings(ui.Err, estimate.Warnings)
 	t := output.Table{Head: []string{"REGION", "REPLICAS", "TO SEND", "TIME"}}
 	for _, r := range estimate.Regions {
-		bytes, took := display.Size(r.Bytes), "no limit set"
+		bytes, took := printable.Size(r.Bytes), "no limit set"
 		switch {
 		case r.Bytes == 0:
 			took = "-"

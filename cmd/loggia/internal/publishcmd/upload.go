@@ -16,9 +16,9 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
+	"loggia/internal/printable"
 	transfer "loggia/transfer/publish"
 )
 
@@ -73,7 +73,7 @@ func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file s
 
 func snapshotTable(s v1.Snapshot) output.Table {
 	return output.Table{Head: []string{"GROUP", "NAME", "LOCATION", "SIZE", "STATE"},
-		Rows: [][]string{{s.ResourceGroup, s.Name, s.Location, display.Size(s.Size), s.State}}}
+		Rows: [][]string{{s.ResourceGroup, s.Name, s.Location, printable.Size(s.Size), s.State}}}
 }
 
 // uploadBar shows the upload of one disk. It implements publish.Tracker.
@@ -85,7 +85,7 @@ type uploadBar struct {
 }
 
 func (u uploadBar) Progress(p transfer.Progress) {
-	u.board.Set(progress.Bar{Name: u.name, Done: p.AllocatedRead, Total: p.Allocated, Note: display.Size(p.SentStored) + " sent"}.WithRate(u.started))
+	u.board.Set(progress.Bar{Name: u.name, Done: p.AllocatedRead, Total: p.Allocated, Note: printable.Size(p.SentStored) + " sent"}.WithRate(u.started))
 }
 
 func (u uploadBar) Note(text string) { u.board.Set(progress.Bar{Name: u.name, Note: text}) }
@@ -93,7 +93,7 @@ func (u uploadBar) Note(text string) { u.board.Set(progress.Bar{Name: u.name, No
 func (u uploadBar) Done(result transfer.Result, err error) {
 	u.board.Close()
 	if err == nil {
-		fmt.Fprintf(u.out, "%s: %s of data, sent %s in %s\n", u.path, display.Size(result.Data), display.Size(result.SentStored),
+		fmt.Fprintf(u.out, "%s: %s of data, sent %s in %s\n", u.path, printable.Size(result.Data), printable.Size(result.SentStored),
 			time.Since(u.started).Round(100*time.Millisecond))
 	}
 }

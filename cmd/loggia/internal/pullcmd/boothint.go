@@ -8,9 +8,9 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/transfer/lazy"
 )
 
@@ -44,7 +44,7 @@ func (b bootHint) save(ctx context.Context, disk *lazy.Disk) error {
 	order, data := disk.Hint(gallery.MaxBootHint)
 	if data < minRecording {
 		return fmt.Errorf("--record: no hint was saved, because only %s of data was read and a hint needs %s; "+
-			"boot a VM before you stop the command", display.Size(data), display.Size(minRecording))
+			"boot a VM before you stop the command", printable.Size(data), printable.Size(minRecording))
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), hintTimeout)
 	defer cancel()
@@ -52,7 +52,7 @@ func (b bootHint) save(ctx context.Context, disk *lazy.Disk) error {
 	if err := b.client.SaveBootHint(ctx, v.Gallery, v.Image, v.Name, hint); err != nil {
 		return fmt.Errorf("--record: save the boot hint: %w", err)
 	}
-	b.log.Info("saved the boot hint", "covers", display.Size(data), "hint_bytes", len(order))
+	b.log.Info("saved the boot hint", "covers", printable.Size(data), "hint_bytes", len(order))
 	return nil
 }
 

@@ -10,16 +10,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/agent/follow"
 	"loggia/api/client"
+	"loggia/api/signing"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/follow"
-	"loggia/cmd/loggia/workflow/signing"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
 

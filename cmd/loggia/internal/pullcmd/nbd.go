@@ -26,14 +26,14 @@ import (
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/trust"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/userdir"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/chunkcache"
+	"loggia/internal/clierr"
 	"loggia/internal/digest"
 	"loggia/internal/nbd"
+	"loggia/internal/printable"
+	"loggia/internal/userdir"
 	"loggia/node/config"
 	"loggia/transfer/chunk"
 	"loggia/transfer/lazy"
@@ -173,7 +173,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	if err := os.Chmod(o.socket, o.socketMode); err != nil {
 		return errors.Join(err, listener.Close())
 	}
-	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", display.Size(d.Size), "socket", o.socket)
+	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", printable.Size(d.Size), "socket", o.socket)
 	var filling sync.WaitGroup
 	filling.Go(func() { markUsed(ctx, cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log) })
 	filling.Go(func() {

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/agent/localimage"
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
@@ -22,14 +23,13 @@ import (
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/internal/trust"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/deltapolicy"
 	"loggia/internal/digest"
 	"loggia/internal/hostfs"
+	"loggia/internal/printable"
 	"loggia/transfer/known"
 	"loggia/transfer/pull"
 )
@@ -200,7 +200,7 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	started := time.Now()
 	nodes := known.NewRecorder()
 	opts := pull.Options{Root: root, Out: q.Out, TempDir: imagefile.TempDirFor(q.Out), NoSync: q.noSync, Deltas: q.deltas, Nodes: nodes.Put, Progress: func(p pull.Progress) {
-		b.Set(progress.Bar{Name: "pull", Done: p.Done(), Total: p.Total, Note: display.Size(p.Wire) + " fetched"}.WithRate(started))
+		b.Set(progress.Bar{Name: "pull", Done: p.Done(), Total: p.Total, Note: printable.Size(p.Wire) + " fetched"}.WithRate(started))
 	}}
 	if older != nil {
 		opts.Seed, opts.SeedDone, opts.Known = older, closeSeed, localimage.KnownChunks(older.CacheKey())
@@ -226,19 +226,19 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	if q.Out != imagefile.Stdio {
 		localimage.RememberFile(ctx, nodes, q.Out, root)
 	}
-	took, wire := time.Since(started), display.Size(p.Wire)+" on the wire"
+	took, wire := time.Since(started), printable.Size(p.Wire)+" on the wire"
 	if p.Deltas > 0 {
-		wire += ", " + display.Size(p.Deltas) + " of it as deltas"
+		wire += ", " + printable.Size(p.Deltas) + " of it as deltas"
 	}
 	if direct != nil && (p.Direct > 0 || q.links == linksAlways) {
-		wire += ": " + display.Size(p.Direct) + " directly from the store, " + display.Size(p.Wire-p.Direct) + " through the node"
+		wire += ": " + printable.Size(p.Direct) + " directly from the store, " + printable.Size(p.Wire-p.Direct) + " through the node"
 	}
-	reused := display.Size(p.Seeded) + " reused"
+	reused := printable.Size(p.Seeded) + " reused"
 	if p.Shared > 0 {
-		reused += " (" + display.Size(p.Shared) + " shared with the seed)"
+		reused += " (" + printable.Size(p.Shared) + " shared with the seed)"
 	}
-	fmt.Fprintf(ui.Err, "%s: %s of data verified in %s: %s fetched (%s), %s, %s resumed\n", q.Out, display.Size(p.Total),
-		took.Round(10*time.Millisecond), display.Size(p.Fetched), wire, reused, display.Size(p.Resumed))
+	fmt.Fprintf(ui.Err, "%s: %s of data verified in %s: %s fetched (%s), %s, %s resumed\n", q.Out, printable.Size(p.Total),
+		took.Round(10*time.Millisecond), printable.Size(p.Fetched), wire, reused, printable.Size(p.Resumed))
 	if direct != nil && direct.Trouble() != nil {
 		fmt.Fprintf(ui.Err, "direct read failed: %v; the rest came through the node\n", direct.Trouble())
 	}

@@ -17,10 +17,9 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 	"loggia/transfer/buffer"
 	transfer "loggia/transfer/publish"
@@ -167,7 +166,7 @@ func checkTable(c scrubResult) output.Table {
 	t := output.Table{Head: []string{"KIND", "STORE", "SLOT", "SIZE", "KEY", "REPLICA", "DETAIL"}}
 	for _, e := range c.Findings {
 		f := e.Finding
-		t.Add(f.Kind, e.Store, fmt.Sprint(e.Slot), display.Size(f.Size), display.Dash(f.Key), display.Dash(f.Disk), display.Dash(f.Detail))
+		t.Add(f.Kind, e.Store, fmt.Sprint(e.Slot), printable.Size(f.Size), printable.Dash(f.Key), printable.Dash(f.Disk), printable.Dash(f.Detail))
 	}
 	for _, r := range c.Repaired {
 		t.Add("repaired", "", "", "", "", "", r)

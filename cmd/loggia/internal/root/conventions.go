@@ -13,7 +13,7 @@ import (
 	"loggia/cmd/loggia/internal/complete"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
 

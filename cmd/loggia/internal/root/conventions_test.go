@@ -16,7 +16,7 @@ import (
 	"loggia/cmd/loggia/internal/complete"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
 

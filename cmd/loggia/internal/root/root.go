@@ -32,7 +32,7 @@ import (
 	"loggia/cmd/loggia/internal/statuscmd"
 	"loggia/cmd/loggia/internal/usagecmd"
 	"loggia/cmd/loggia/internal/versioncmd"
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 )
 
 // New returns the loggia command with all its subcommands.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 )
 
 // releaseVerbs are words that other tools use for the steps of a release, with the command that does each here.

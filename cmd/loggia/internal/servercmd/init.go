@@ -7,8 +7,8 @@ import (
 
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/setup"
+	"loggia/internal/clierr"
 	"loggia/node/member"
 )
 

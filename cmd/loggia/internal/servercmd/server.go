@@ -23,8 +23,8 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/memlimit"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/dev"
+	"loggia/internal/clierr"
 	"loggia/node"
 	"loggia/node/config"
 )

@@ -13,9 +13,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Community(env *cli.Env) *cobra.Command {
@@ -89,10 +89,10 @@ func communityReports(env *cli.Env) *cobra.Command {
 		t := output.Table{Head: []string{"ID", "EVENT", "TIME", "BY", "CATEGORY", "DETAILS"}}
 		for _, v := range versions.Value {
 			for _, r := range v.Reports {
-				t.Add(v.ID, "reported", display.Time(r.Time), r.By, r.Category, r.Details)
+				t.Add(v.ID, "reported", printable.Time(r.Time), r.By, r.Category, r.Details)
 			}
 			if q := v.Quarantine; q != nil {
-				t.Add(v.ID, "quarantined", display.Time(q.Time), q.By, q.Category, q.Details)
+				t.Add(v.ID, "quarantined", printable.Time(q.Time), q.By, q.Category, q.Details)
 			}
 		}
 		return env.UI.Print(versions.Value, t)

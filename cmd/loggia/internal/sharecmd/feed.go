@@ -12,8 +12,8 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func Feed(env *cli.Env) *cobra.Command {
@@ -112,7 +112,7 @@ func printFeed(ui *output.Printer, f v1.Feed, err error) error {
 	return ui.Print(f, output.Table{Rows: [][]string{
 		{"name", f.Name}, {"gallery", f.Gallery}, {"images", feedImages(f)}, {"access", feedAccess(f)},
 		{"gzip", fmt.Sprint(f.Gzip)}, {"versions", feedVersions(f)},
-		{"files", f.FilesURL}, {"registry", f.Registry}, {"simplestreams", display.Dash(f.SimplestreamsURL)}, {"secret", display.Dash(f.Secret)},
+		{"files", f.FilesURL}, {"registry", f.Registry}, {"simplestreams", printable.Dash(f.SimplestreamsURL)}, {"secret", printable.Dash(f.Secret)},
 	}})
 }
 

@@ -20,9 +20,9 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 // sharingUpdate is the body of POST share.

@@ -14,9 +14,9 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
 
@@ -52,7 +52,7 @@ The URL goes to standard output. With --output json you also get the URL of its 
 		if env.UI.PrintsTables() {
 			// The checksum URL has the same signature, and standard error often ends up in logs.
 			fmt.Fprintf(env.UI.Err, "version %s, id %s, expires %s; for the SHA-256, insert .sha256 before the ?\n",
-				u.Version, u.ID, display.Time(u.Expires))
+				u.Version, u.ID, printable.Time(u.Expires))
 		}
 		return env.UI.Print(u, output.Table{Rows: [][]string{{u.URL}}})
 	})
@@ -71,7 +71,7 @@ func urlList(env *cli.Env) *cobra.Command {
 			}
 			t := output.Table{Head: []string{"ID", "FILE", "CREATED BY", "EXPIRES"}}
 			for _, u := range urls.Value {
-				t.Add(u.ID, u.File, u.CreatedBy, display.Time(u.Expires))
+				t.Add(u.ID, u.File, u.CreatedBy, printable.Time(u.Expires))
 			}
 			return env.UI.Print(urls.Value, t)
 		})}

@@ -15,7 +15,6 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
 	"loggia/internal/printable"
 )
@@ -152,10 +151,10 @@ func collectionText(c *v1.RegionCollection) string {
 	}
 	var out []string
 	if !c.Ended.IsZero() {
-		out = append(out, "last "+display.Time(c.Ended), display.Size(c.Freed)+" freed")
+		out = append(out, "last "+printable.Time(c.Ended), printable.Size(c.Freed)+" freed")
 	}
 	if c.Waiting > 0 {
-		out = append(out, display.Size(c.Waiting)+" marked for deletion after the grace period")
+		out = append(out, printable.Size(c.Waiting)+" marked for deletion after the grace period")
 	}
 	if len(c.Stopped) > 0 {
 		out = append(out, "ABORTED, nothing deleted: "+strings.Join(c.Stopped, "; "))
@@ -173,14 +172,14 @@ func checkText(c *v1.RegionCheck) string {
 	}
 	var out []string
 	if !c.Ended.IsZero() {
-		out = append(out, "last "+display.Time(c.Ended), findings(c))
+		out = append(out, "last "+printable.Time(c.Ended), findings(c))
 		if c.Repaired > 0 {
 			out = append(out, fmt.Sprintf("%d replicas repaired", c.Repaired))
 		}
 		if c.Whole.IsZero() {
 			out = append(out, fmt.Sprintf("first full scrub at %.0f%%", c.Percent))
 		} else {
-			out = append(out, fmt.Sprintf("last full scrub %s, next at %.0f%%", display.Time(c.Whole), c.Percent))
+			out = append(out, fmt.Sprintf("last full scrub %s, next at %.0f%%", printable.Time(c.Whole), c.Percent))
 		}
 	}
 	if c.Failed > 0 {

@@ -18,8 +18,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
@@ -133,7 +132,7 @@ func replicaTable(list ...v1.VersionStatus) output.Table {
 			for _, p := range r.Replicas {
 				rate, eta, fault := "-", "-", "-"
 				if p.Rate > 0 {
-					rate = display.Size(int64(p.Rate)) + "/s"
+					rate = printable.Size(int64(p.Rate)) + "/s"
 				}
 				if p.ETA > 0 {
 					eta = (time.Duration(p.ETA * float64(time.Second))).Round(time.Second).String()
@@ -145,7 +144,7 @@ func replicaTable(list ...v1.VersionStatus) output.Table {
 					fault = p.Reason + ": " + p.LastError
 				}
 				t.Add(v.Gallery+"/"+v.Image+"/"+v.Name, r.Region, p.State, describe.DiskName(p.LUN), fmt.Sprint(p.Slot), p.Store,
-					display.Size(p.Total), display.Size(p.Have), display.Size(p.Sent), leftText(p), rate, eta, display.Dash(sourceText(p)), display.Dash(stepText(p)), fmt.Sprint(p.Retries), display.Dash(p.Priority), display.Size(p.BytesRead), fault)
+					printable.Size(p.Total), printable.Size(p.Have), printable.Size(p.Sent), leftText(p), rate, eta, printable.Dash(sourceText(p)), printable.Dash(stepText(p)), fmt.Sprint(p.Retries), printable.Dash(p.Priority), printable.Size(p.BytesRead), fault)
 			}
 		}
 	}
@@ -154,9 +153,9 @@ func replicaTable(list ...v1.VersionStatus) output.Table {
 
 func leftText(p v1.Replica) string {
 	if p.UpperBound {
-		return "at most " + display.Size(p.Left)
+		return "at most " + printable.Size(p.Left)
 	}
-	return display.Size(p.Left)
+	return printable.Size(p.Left)
 }
 
 // stateText is a version's state, why it is withheld, and why a disk of it could not be imported.
@@ -181,7 +180,7 @@ func sourceText(p v1.Replica) string {
 		case len(p.Sources) == 1 || s.Rate < 1:
 			out = append(out, s.Name)
 		default:
-			out = append(out, fmt.Sprintf("%s %s/s", s.Name, display.Size(int64(s.Rate))))
+			out = append(out, fmt.Sprintf("%s %s/s", s.Name, printable.Size(int64(s.Rate))))
 		}
 	}
 	if len(out) == 0 {
@@ -212,7 +211,7 @@ func statusTable(s v1.Status, view statusView) output.Table {
 	t := output.Table{}
 	t.Add("cluster", s.Cluster)
 	t.Add("served by", s.Node+" in "+s.Region)
-	t.Add("leader", display.Dash(s.Leader))
+	t.Add("leader", printable.Dash(s.Leader))
 	t.Add("cluster version", clusterVersionText(s))
 	t.Add("applied index", fmt.Sprint(s.Applied))
 	t.Add("members", fmt.Sprint(len(s.Members)))

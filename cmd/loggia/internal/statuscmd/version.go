@@ -7,7 +7,6 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/internal/printable"
 )
 
@@ -61,14 +60,14 @@ func regionProgressTable(regions []v1.RegionStatus) output.Table {
 			done = 100
 		}
 		if b.Rate > 0 {
-			rate = display.Size(int64(b.Rate)) + "/s"
+			rate = printable.Size(int64(b.Rate)) + "/s"
 		}
 		if b.ETA > 0 {
 			eta = b.ETA.Round(time.Second).String()
 		}
 		p, _ := decisiveReplica(r)
 		t.Add(output.Clip(r.Region, regionNameWidth), r.State, fmt.Sprintf("%d/%d", complete, len(r.Replicas)), fmt.Sprintf("%d%%", done),
-			display.Size(sent), rate, eta, display.Dash(activityText(p)))
+			printable.Size(sent), rate, eta, printable.Dash(activityText(p)))
 	}
 	t.ClipLastColumn(statusWidth)
 	return t

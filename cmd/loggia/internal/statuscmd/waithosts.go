@@ -19,9 +19,9 @@ import (
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/clierr"
 )
 
 const (

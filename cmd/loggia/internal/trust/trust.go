@@ -11,16 +11,16 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/agent/follow"
 	"loggia/api/client"
+	"loggia/api/signing"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/input"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/follow"
-	"loggia/cmd/loggia/workflow/signing"
-	"loggia/cmd/loggia/workflow/userdir"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 	"loggia/internal/signature"
+	"loggia/internal/userdir"
 )
 
 // Flags make a command accept only signed versions.

@@ -19,8 +19,7 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/clierr"
 	"loggia/internal/printable"
 	"loggia/internal/strictyaml"
 	"loggia/internal/textinput"
@@ -82,8 +81,8 @@ func costTable(cost v1.Cost, withSubscription bool) output.Table {
 		if withSubscription && r.Subscription != "" {
 			r.Name += " (" + r.Subscription + ")"
 		}
-		t.Add(r.Name, display.Size(r.StorageBytes), decimal(r.StorageGiBMonths), display.Size(r.EgressBytes),
-			decimal(r.StorageCost), decimal(r.EgressCost), decimal(r.Cost), display.Size(r.StoredBytes), display.Size(r.SentBytes))
+		t.Add(r.Name, printable.Size(r.StorageBytes), decimal(r.StorageGiBMonths), printable.Size(r.EgressBytes),
+			decimal(r.StorageCost), decimal(r.EgressCost), decimal(r.Cost), printable.Size(r.StoredBytes), printable.Size(r.SentBytes))
 	}
 	return t
 }

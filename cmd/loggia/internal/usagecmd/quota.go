@@ -14,10 +14,10 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/node/config"
 )
 
@@ -44,7 +44,7 @@ func quotaValue(name string, n int64) string {
 		return "none"
 	}
 	if gallery.QuotaName(name).InBytes() {
-		return display.Size(n)
+		return printable.Size(n)
 	}
 	return strconv.FormatInt(n, 10)
 }

@@ -14,10 +14,10 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
 
@@ -145,7 +145,7 @@ func channelTable(channels ...v1.Channel) output.Table {
 			if channel.RequiredKey != "" {
 				notes = append(notes, "requires a signature")
 			}
-			t.Add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, display.Dash(r.Version), display.Dash(r.Previous), display.Dash(strings.Join(notes, "; ")))
+			t.Add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, printable.Dash(r.Version), printable.Dash(r.Previous), printable.Dash(strings.Join(notes, "; ")))
 		}
 	}
 	return t
@@ -168,7 +168,7 @@ func channelHistory(env *cli.Env) *cobra.Command {
 				if regions == "" {
 					regions = "all"
 				}
-				t.Add(display.Time(m.Time), action, m.Version, regions, display.Dash(m.By))
+				t.Add(printable.Time(m.Time), action, m.Version, regions, printable.Dash(m.By))
 			}
 			return env.UI.Print(moves.Value, t)
 		})}

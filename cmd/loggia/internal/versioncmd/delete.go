@@ -17,10 +17,10 @@ import (
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/cmd/loggia/workflow/removal"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 func versionDelete(env *cli.Env) *cobra.Command {
@@ -180,7 +180,7 @@ func versionListDeleted(env *cli.Env) *cobra.Command {
 		}
 		t := output.Table{Head: []string{"VERSION", "DELETED", "BY", "RESTORABLE UNTIL"}}
 		for _, d := range deleted.Value {
-			t.Add(arm.ShortResource(d.ID), display.Time(d.Deleted), display.Dash(d.DeletedBy), display.Time(d.Expires))
+			t.Add(arm.ShortResource(d.ID), printable.Time(d.Deleted), printable.Dash(d.DeletedBy), printable.Time(d.Expires))
 		}
 		return env.UI.Print(deleted.Value, t)
 	})

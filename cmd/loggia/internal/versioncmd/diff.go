@@ -12,7 +12,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/diff"
-	"loggia/cmd/loggia/workflow/display"
+	"loggia/internal/printable"
 )
 
 func Diff(env *cli.Env) *cobra.Command {
@@ -50,19 +50,19 @@ func diffTable(r diff.Report) output.Table {
 		} else if s.To == "" {
 			change = "removed"
 		}
-		t.Add(s.Name, display.Dash(s.From), display.Dash(s.To), change)
+		t.Add(s.Name, printable.Dash(s.From), printable.Dash(s.To), change)
 	}
 	for _, d := range r.Disks {
-		from, to, change := display.Size(d.FromSize), display.Size(d.ToSize), d.Change
+		from, to, change := printable.Size(d.FromSize), printable.Size(d.ToSize), d.Change
 		switch {
 		case d.Bytes == nil:
 			change += "; bytes unknown: " + d.Note
 		case change == "added":
-			from, change = "-", fmt.Sprintf("added: %s of data", display.Size(d.Bytes.Added))
+			from, change = "-", fmt.Sprintf("added: %s of data", printable.Size(d.Bytes.Added))
 		case change == "removed":
-			to, change = "-", fmt.Sprintf("removed: %s of data", display.Size(d.Bytes.Removed))
+			to, change = "-", fmt.Sprintf("removed: %s of data", printable.Size(d.Bytes.Removed))
 		case change == "changed":
-			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", display.Size(d.Bytes.Added), display.Size(d.Bytes.Removed), display.Size(d.Bytes.Shared))
+			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", printable.Size(d.Bytes.Added), printable.Size(d.Bytes.Removed), printable.Size(d.Bytes.Shared))
 		}
 		t.Add("disk "+describe.DiskName(d.LUN), from, to, change)
 	}

@@ -16,7 +16,7 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 )
 
 // versionFilter holds the flags of version list. A version must match all that are set.

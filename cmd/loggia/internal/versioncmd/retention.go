@@ -12,9 +12,9 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
 
@@ -138,7 +138,7 @@ func printRetention(ui *output.Printer, r v1.Retention, err error) error {
 	}
 	t := output.Table{Head: []string{"VERSION", "PUBLISHED", "ACTION", "REASON"}}
 	for _, d := range r.Versions {
-		t.Add(d.Version, display.Time(d.Published), d.Action, d.Reason)
+		t.Add(d.Version, printable.Time(d.Published), d.Action, d.Reason)
 	}
 	return ui.Print(r, t)
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/api/signing"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
@@ -15,10 +16,9 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/trust"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/signing"
 	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/internal/signature"
 )
 
@@ -131,7 +131,7 @@ func sign(ctx context.Context, ui *output.Printer, cl *client.Client, n signing.
 func signatureTable(list ...v1.Signature) output.Table {
 	t := output.Table{Head: []string{"ID", "KEY", "SIGNED AS", "ATTACHED", "BY"}}
 	for _, s := range list {
-		t.Add(s.ID, display.Dash(s.Key), display.Dash(s.SignedAs), display.Time(s.Created), display.Dash(s.CreatedBy))
+		t.Add(s.ID, printable.Dash(s.Key), printable.Dash(s.SignedAs), printable.Time(s.Created), printable.Dash(s.CreatedBy))
 	}
 	return t
 }

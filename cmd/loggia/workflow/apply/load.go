@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 	"loggia/internal/strictyaml"
 	"loggia/internal/textinput"
 )

@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/strictyaml"
 )
 

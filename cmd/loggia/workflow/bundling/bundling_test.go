@@ -14,7 +14,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/cmd/loggia/workflow/signing"
+	"loggia/api/signing"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/signature"

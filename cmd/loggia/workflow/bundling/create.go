@@ -11,10 +11,10 @@ import (
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/signing"
+	"loggia/api/signing"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/digest"
 	"loggia/transfer/bundle"
 )

@@ -11,8 +11,8 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/signing"
+	"loggia/api/signing"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/signature"

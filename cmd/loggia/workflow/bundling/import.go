@@ -9,14 +9,14 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/agent/localimage"
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/api/signing"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/publish"
-	"loggia/cmd/loggia/workflow/signing"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/internal/signature"
 	transfer "loggia/transfer/publish"
 )

@@ -7,9 +7,9 @@ import (
 	"io"
 	"os"
 
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/agent/localimage"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 	"loggia/transfer/bundle"
 	"loggia/transfer/pull"
 )

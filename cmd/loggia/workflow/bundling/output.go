@@ -9,8 +9,8 @@ import (
 	"os"
 	"path/filepath"
 
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/atomicfile"
+	"loggia/internal/clierr"
 	"loggia/internal/hostfs"
 )
 

@@ -13,15 +13,15 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
-	"loggia/cmd/loggia/workflow/userdir"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/clierr"
 	"loggia/internal/filelock"
 	"loggia/internal/hostfs"
+	"loggia/internal/printable"
 	"loggia/internal/textinput"
+	"loggia/internal/userdir"
 )
 
 // Context says how to reach one cluster.
@@ -138,7 +138,7 @@ func update(change func(*File) error) error {
 		return err
 	}
 	if len(content) >= textinput.MaxFileSize {
-		return fmt.Errorf("%s would exceed %s; remove unused contexts", path, display.Size(textinput.MaxFileSize))
+		return fmt.Errorf("%s would exceed %s; remove unused contexts", path, printable.Size(textinput.MaxFileSize))
 	}
 	return atomicfile.Write(path, append(content, '\n'), 0o600)
 }

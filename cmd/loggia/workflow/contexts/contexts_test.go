@@ -6,8 +6,8 @@ import (
 	"runtime"
 	"testing"
 
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 func TestLifecycle(t *testing.T) {

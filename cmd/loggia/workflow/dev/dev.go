@@ -17,9 +17,9 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/atomicfile"
 	"loggia/internal/backoff"
+	"loggia/internal/clierr"
 	"loggia/internal/outgoing"
 	"loggia/node"
 	"loggia/node/config"

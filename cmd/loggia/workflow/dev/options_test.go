@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 	"loggia/node/config"
 )
 

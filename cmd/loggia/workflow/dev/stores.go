@@ -6,7 +6,7 @@ import (
 	"regexp"
 	"strings"
 
-	"loggia/cmd/loggia/workflow/clierr"
+	"loggia/internal/clierr"
 	"loggia/node/config"
 )
 

@@ -14,9 +14,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
-	"loggia/cmd/loggia/workflow/display"
+	v1 "loggia/api/v1"
+	"loggia/internal/clierr"
+	"loggia/internal/printable"
 	"loggia/internal/textinput"
 	"loggia/node/auth/tokens"
 )
@@ -122,7 +122,7 @@ func (d *doctor) checkExpiry(subject string, expires time.Time, warningDays int,
 	} else if expires.Before(now.AddDate(0, 0, warningDays)) {
 		status = Warning
 	}
-	d.add(status, "certificate", subject, "valid until "+display.Time(expires), advice)
+	d.add(status, "certificate", subject, "valid until "+printable.Time(expires), advice)
 }
 
 // checkClock reports a node's clock offset, less the latency and the 1 s resolution of the Date header.

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/display"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
+	"loggia/internal/printable"
 )
 
 // checkConsensus checks the cluster CA and the quorum.
@@ -38,7 +38,7 @@ func (d *doctor) checkQuorum(status v1.Status, peers []v1.RaftPeer, reports []v1
 	for _, m := range status.Members {
 		if m.Alive != "alive" && m.ID != status.Node {
 			down[m.ID] = true
-			d.add(Warning, "gossip", m.Address, fmt.Sprintf("node %s in %s is %s", m.ID, m.Region, display.Dash(m.Alive)),
+			d.add(Warning, "gossip", m.Address, fmt.Sprintf("node %s in %s is %s", m.ID, m.Region, printable.Dash(m.Alive)),
 				"Start it, and open its gossip port for TCP and UDP. If it is gone for good: loggia members remove "+m.ID)
 		}
 	}

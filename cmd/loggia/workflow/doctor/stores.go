@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/display"
+	v1 "loggia/api/v1"
+	"loggia/internal/printable"
 )
 
 func (d *doctor) checkStores(ctx context.Context, cl *client.Client, status v1.Status) {
@@ -30,7 +30,7 @@ func (d *doctor) checkStore(s v1.StoreStatus) {
 	const spaceAdvice = "Add space or another store, or delete old versions."
 	name, detail := s.Region+"/"+s.Name, strings.TrimSuffix(s.State+": "+s.Reason, ": ")
 	if s.Total > 0 {
-		detail += fmt.Sprintf(", %s of %s free", display.Size(s.Free), display.Size(s.Total))
+		detail += fmt.Sprintf(", %s of %s free", printable.Size(s.Free), printable.Size(s.Total))
 	}
 	switch {
 	case s.State == "full":

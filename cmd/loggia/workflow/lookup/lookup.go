@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 // Names maps ids to names. Names need not be unique.

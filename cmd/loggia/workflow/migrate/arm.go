@@ -19,8 +19,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/internal/backoff"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 )
 

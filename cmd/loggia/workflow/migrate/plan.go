@@ -15,10 +15,10 @@ import (
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/clierr"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 // Options say what to copy.

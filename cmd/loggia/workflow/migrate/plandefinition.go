@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 type definitionPlan struct {

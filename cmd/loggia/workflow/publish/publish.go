@@ -8,9 +8,9 @@ import (
 	"fmt"
 	"strings"
 
+	"loggia/agent/localimage"
 	"loggia/api/client"
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/localimage"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 

@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/v1"
+	"loggia/agent/localimage"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/dev"
-	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/backoff"

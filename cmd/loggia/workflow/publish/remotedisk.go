@@ -8,8 +8,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/agent/localimage"
+	v1 "loggia/api/v1"
 	"loggia/diskformat"
 	"loggia/gallery"
 )

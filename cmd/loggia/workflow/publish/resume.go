@@ -11,8 +11,8 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/cmd/loggia/workflow/userdir"
 	"loggia/internal/atomicfile"
+	"loggia/internal/userdir"
 )
 
 // uploadFile returns the path that stores the upload id of an interrupted publish of this file. It returns "" for a

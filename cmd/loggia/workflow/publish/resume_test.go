@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/agent/localimage"
 	"loggia/gallery"
 )
 

@@ -13,10 +13,10 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/agent/localimage"
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/dev"
-	"loggia/cmd/loggia/workflow/localimage"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/transfer/buffer"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"os"
 
-	"loggia/api/v1"
-	"loggia/cmd/loggia/workflow/localimage"
+	"loggia/agent/localimage"
+	v1 "loggia/api/v1"
 	"loggia/transfer/buffer"
 	"loggia/transfer/known"
 	transfer "loggia/transfer/publish"

@@ -13,9 +13,9 @@ import (
 	"strconv"
 	"strings"
 
-	"loggia/cmd/loggia/workflow/clierr"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/clierr"
 	"loggia/internal/textinput"
 	"loggia/node"
 	"loggia/node/config"

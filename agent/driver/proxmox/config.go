@@ -1,0 +1,170 @@
+package proxmox
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"loggia/agent/driver"
+)
+
+// Config is the proxmox section of a followed image.
+type Config struct {
+	Storage string `yaml:"storage"`
+	// Templates get a random free VMID from this range, so that a VMID is unlikely to name two versions over time.
+	MinVMID int `yaml:"min_vmid"`
+	MaxVMID int `yaml:"max_vmid"`
+	// Options are passed to qm create. An empty value removes a default.
+	Options map[string]string `yaml:"options"`
+	Bus     string            `yaml:"bus"` // scsi (default), or sata for guests without VirtIO drivers
+	// DiskOptions are added to the drives of the version's disks.
+	DiskOptions map[string]string `yaml:"disk_options"`
+}
+
+const (
+	defaultMinVMID = 900_000
+	defaultMaxVMID = 999_999
+
+	// allowedOptions leaves out what the driver sets, and what would start, restore or overwrite a VM.
+	allowedOptions = `agent|balloon|cicustom|citype|ciupgrade|ciuser|cores|cpu|hotplug|ipconfig[0-9]|localtime|memory|` +
+		`nameserver|net[0-9]|numa|pool|rng0|searchdomain|serial0|sockets|sshkeys|tablet|vga`
+	allowedDiskOptions = `aio|backup|cache|discard|format|iothread|replicate|ssd`
+)
+
+var (
+	storagePattern = regexp.MustCompile(`^[A-Za-z][\w.-]*[A-Za-z0-9]$`)
+	optionPattern  = regexp.MustCompile(`^(` + allowedOptions + `)$`)
+	diskOption     = regexp.MustCompile(`^(` + allowedDiskOptions + `)=\w+$`)
+	notInLabel     = regexp.MustCompile(`[^a-z0-9]+`)
+
+	// lastSlot of each bus holds the cloud-init drive, so that a clone can add disks after those of the version.
+	lastSlot = map[string]int{"scsi": 30, "sata": 5}
+)
+
+// New returns a driver for the Proxmox node that the agent runs on.
+func New(c Config, env driver.Env) (driver.Driver, error) {
+	if !storagePattern.MatchString(c.Storage) {
+		return nil, fmt.Errorf("storage %q: must be the ID of a Proxmox storage for disk images, such as local-lvm", c.Storage)
+	}
+	c.MinVMID, c.MaxVMID = cmp.Or(c.MinVMID, defaultMinVMID), cmp.Or(c.MaxVMID, defaultMaxVMID)
+	if c.MinVMID < 100 || c.MaxVMID < c.MinVMID || c.MaxVMID > 999_999_999 {
+		return nil, fmt.Errorf("min_vmid %d and max_vmid %d: must be a range within 100 to 999999999", c.MinVMID, c.MaxVMID)
+	}
+	for key, value := range c.Options {
+		if !optionPattern.MatchString(key) {
+			return nil, fmt.Errorf("option %q: must be one of %s", key, strings.ReplaceAll(allowedOptions, "|", ", "))
+		}
+		if strings.ContainsFunc(value, unicode.IsControl) {
+			return nil, fmt.Errorf("option %s: %q must not contain control characters", key, value)
+		}
+	}
+	if c.Bus = cmp.Or(c.Bus, "scsi"); lastSlot[c.Bus] == 0 {
+		return nil, fmt.Errorf("bus %q: must be scsi or sata", c.Bus)
+	}
+	for key, value := range c.DiskOptions {
+		if !diskOption.MatchString(key + "=" + value) {
+			return nil, fmt.Errorf("disk option %q with the value %q: must be one of %s, with a single word as its value",
+				key, value, strings.ReplaceAll(allowedDiskOptions, "|", ", "))
+		}
+	}
+	if label(env.Name) == "" {
+		return nil, fmt.Errorf("name %q: must contain a letter or digit", env.Name)
+	}
+	return &templates{Config: c, runner: env.Runner, name: label(env.Name + "-" + env.Channel), poll: 2 * time.Second}, nil
+}
+
+// label turns text into a DNS label, as Proxmox requires of names. The result is also a valid tag.
+func label(text string) string {
+	return strings.Trim(notInLabel.ReplaceAllString(strings.ToLower(text), "-"), "-")
+}
+
+// checkDisks refuses disks that a qm command cannot express.
+func (t *templates) checkDisks(disks []driver.Disk) error {
+	if limit := lastSlot[t.Bus]; len(disks) > limit {
+		return fmt.Errorf("the version has %d disks; a Proxmox template holds at most %d on the bus %s", len(disks), limit, t.Bus)
+	}
+	for _, disk := range disks {
+		// A comma would begin another drive option.
+		if !filepath.IsAbs(disk.Path) || strings.ContainsAny(disk.Path, ",\n") {
+			return fmt.Errorf("qm cannot import %q: choose an absolute state directory without commas", disk.Path)
+		}
+	}
+	return nil
+}
+
+// options returns the configured options and the defaults for a major release of Proxmox VE.
+func (t *templates) options(r driver.Release, major int) map[string]string {
+	options := map[string]string{"memory": "2048", "net0": "virtio,bridge=vmbr0", "serial0": "socket"}
+	if major >= 8 {
+		options["ciupgrade"] = "0" // an upgrade at the first boot would undo a pin or a rollback
+		if r.Architecture != "Arm64" {
+			options["cpu"] = "x86-64-v2-AES" // the RHEL 9 family does not boot on Proxmox's default, kvm64
+		}
+	}
+	maps.Copy(options, t.Options)
+	// Proxmox tells cloud-init only about NICs that have an ipconfig. The first gets DHCP.
+	for _, n := range strings.Split("0123456789", "") {
+		if options["net"+n] != "" {
+			if _, set := options["ipconfig"+n]; !set {
+				options["ipconfig"+n] = "ip=dhcp"
+			}
+			break
+		}
+	}
+	maps.DeleteFunc(options, func(_, value string) bool { return value == "" })
+	return options
+}
+
+// machineArgs returns the options of qm create that describe the machine.
+func (t *templates) machineArgs(r driver.Release, major int) []string {
+	osType := "l26"
+	if r.OSType == "Windows" {
+		osType = "win10"
+		if r.TPM { // the type for Windows 11, which requires a TPM
+			osType = "win11"
+		}
+	}
+	args := []string{"--ostype=" + osType, "--scsihw=virtio-scsi-single",
+		fmt.Sprintf("--description=%s/%s/%s, managed by loggia agent", r.Gallery, r.Image, r.Version)}
+	switch {
+	case r.Architecture == "Arm64":
+		args = append(args, "--arch=aarch64", "--bios=ovmf")
+	case r.UEFI:
+		args = append(args, "--machine=q35", "--bios=ovmf")
+	}
+	return append(args, pairs("--", t.options(r, major))...)
+}
+
+// pairs returns PREFIXKEY=VALUE for each option, in the order of the keys.
+func pairs(prefix string, options map[string]string) (list []string) {
+	for _, key := range slices.Sorted(maps.Keys(options)) {
+		list = append(list, prefix+key+"="+options[key])
+	}
+	return list
+}
+
+// diskArgs returns the options of qm set that import and allocate the disks.
+func (t *templates) diskArgs(r driver.Release) []string {
+	args, options := []string{"--boot=order=" + t.Bus + "0"}, strings.Join(pairs(",", t.DiskOptions), "")
+	for i, disk := range r.Disks {
+		args = append(args, fmt.Sprintf("--%s%d=%s:0,import-from=%s%s", t.Bus, i, t.Storage, disk.Path, options))
+	}
+	args = append(args, fmt.Sprintf("--%s%d=%s:cloudinit", t.Bus, lastSlot[t.Bus], t.Storage))
+	if r.UEFI || r.Architecture == "Arm64" {
+		keys := "0"
+		if r.SecureBoot {
+			keys = "1"
+		}
+		args = append(args, "--efidisk0="+t.Storage+":1,efitype=4m,pre-enrolled-keys="+keys)
+	}
+	if r.TPM {
+		args = append(args, "--tpmstate0="+t.Storage+":1,version=v2.0")
+	}
+	return args
+}

@@ -1,0 +1,89 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"syscall"
+
+	"loggia/agent/driver"
+	"loggia/agent/localimage"
+	"loggia/diskformat"
+	"loggia/transfer/buffer"
+	"loggia/transfer/image"
+	"loggia/transfer/publish"
+)
+
+// verifyMemory is the memory for reading one file, in bytes.
+const verifyMemory = 64 << 20
+
+// examine is inspect for an object that is about to become current. It also reads the object's local files, because a
+// damaged one keeps its size and time, and then returns Partial. The caller has the object's lock.
+func (w *worker) examine(ctx context.Context, h held) (driver.State, error) {
+	state, err := w.inspect(ctx, h.Object)
+	if err != nil || state != driver.Installed || h.current {
+		return state, err
+	}
+	for _, file := range h.Disks {
+		if file.Path == "" {
+			continue
+		}
+		if err := file.verify(ctx); ctx.Err() != nil {
+			return state, ctx.Err()
+		} else if err != nil && !isDamage(err) {
+			return state, fmt.Errorf("verify %s: %w", file.Path, err)
+		} else if err != nil {
+			w.log.Warn("a kept file is damaged", "version", h.Release.Version, "file", file.Path, "error", err)
+			w.updateObject(h.ID, func(o *object) { o.Damaged, o.Complete = true, false })
+			return driver.Partial, nil
+		}
+	}
+	return state, nil
+}
+
+// isDamage reports whether an error of verify is the file's fault, and not that of a limit, a permission or a mount.
+func isDamage(err error) bool {
+	errno, fromSystem := errors.AsType[syscall.Errno](err)
+	return err != nil && (!fromSystem || errno == syscall.EIO)
+}
+
+// usable reports whether an object is complete and undamaged.
+func (w *worker) usable(ctx context.Context, id string) (usable bool) {
+	_ = w.withObject(ctx, id, func(h held) error {
+		state, err := w.examine(ctx, h)
+		usable = err == nil && state == driver.Installed
+		return err
+	})
+	return usable
+}
+
+// verify compares the guest bytes of a file with its root.
+func (f diskFile) verify(ctx context.Context) error {
+	root, err := f.contentRoot(ctx)
+	if err == nil && root != f.Root {
+		err = fmt.Errorf("its content digest is %s instead of %s", root, f.Root)
+	}
+	return err
+}
+
+func (f diskFile) contentRoot(ctx context.Context) (string, error) {
+	disk, err := Seed{Path: f.Path, Format: f.Format}.Open(ctx)
+	if err != nil {
+		return "", err
+	}
+	defer disk.Close()
+	result, err := publish.Root(ctx, disk, publish.Options{Pool: buffer.New(verifyMemory)})
+	return result.Root.String(), err
+}
+
+// Open opens the disk in the file.
+func (s Seed) Open(ctx context.Context) (localimage.Disk, error) {
+	if s.Format == diskformat.Raw { // its guest decides what it looks like
+		return localimage.OpenBlob(s.Path)
+	}
+	disks, err := localimage.Open(ctx, s.Path, image.Options{Format: s.Format, AsIs: true})
+	if err != nil {
+		return localimage.Disk{}, err
+	}
+	return disks[0], nil
+}

@@ -1,0 +1,275 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"loggia/agent/follow"
+	"loggia/api/client"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/internal/printable"
+)
+
+const (
+	// auditInterval is how often a worker compares the platform with the journal while nothing changes.
+	auditInterval = 10 * time.Minute
+	// maxQuietFailures is the number of consecutive network failures of an update that are not reported as its failure.
+	maxQuietFailures = 2
+)
+
+var retryPolicy = backoff.Policy{Base: 5 * time.Second, Max: 10 * time.Minute}
+
+// errOutdated ends a pass whose lookup no longer holds.
+var errOutdated = errors.New("the wanted version or a revocation has changed")
+
+// worker reconciles one followed name.
+type worker struct {
+	Image
+	agent         *agent
+	key, imageKey string
+	followed      follow.Name
+	entry         *entry // guarded by agent.mu
+	log           *slog.Logger
+	retired       bool // the name is no longer in the configuration
+
+	wake         chan struct{}
+	disconnected atomic.Bool // it waits for the cluster, so that any successful report wakes it
+	searched     time.Time   // when the last complete search ended
+	searchErr    error
+	inspected    time.Time // the objects of a retired name
+	diskWasFull  bool
+	freeTried    int64           // the most free space with which a download has started since the last complete one
+	inUse        map[string]bool // the objects that were logged as in use
+	attempts
+}
+
+// attempts is what a worker knows about its work on one release.
+type attempts struct {
+	release         follow.Release
+	audited         time.Time // the end of the last pass, if it succeeded
+	failures        int
+	networkFailures int
+	retryAt         time.Time
+	updateErr       error // not retried before retryAt
+}
+
+func newWorker(a *agent, image Image) *worker {
+	return &worker{Image: image, agent: a, key: image.Key(), imageKey: strings.ToLower(image.Gallery + "/" + image.Image),
+		followed: follow.Name{Gallery: image.Gallery, Image: image.Image, Version: image.Channel},
+		entry:    a.journal.Entries[image.Key()], wake: make(chan struct{}, 1), inUse: map[string]bool{},
+		log: a.Log.With("follow", image.Follow(), "driver", image.DriverName)}
+}
+
+func (w *worker) wakeUp() {
+	select {
+	case w.wake <- struct{}{}:
+	default:
+	}
+}
+
+func (w *worker) run(ctx context.Context) error {
+	warn := func(err error) { w.log.Warn("not up to date", "error", err) }
+	if !w.agent.Once {
+		return follow.Loop{Check: w.reconcile, Delay: w.delay, Wake: w.wake, Warn: warn}.Run(ctx)
+	}
+	err := w.reconcile(ctx)
+	if err != nil && ctx.Err() == nil {
+		warn(err)
+		return fmt.Errorf("%s: %w", w.Follow(), err)
+	}
+	return nil
+}
+
+// jitter returns a duration between d and 1.25 d.
+func jitter(d time.Duration) time.Duration { return d + rand.N(d/4+1) }
+
+func (w *worker) delay(err error) time.Duration {
+	if err == nil {
+		w.failures, w.retryAt = 0, time.Time{}
+		return jitter(auditInterval)
+	}
+	if !time.Now().Before(w.retryAt) {
+		w.retryAt = time.Now().Add(jitter(retryPolicy.Ceiling(w.failures)))
+		w.failures++
+	}
+	return time.Until(w.retryAt)
+}
+
+// reconcile runs passes until one is not overtaken by a change.
+func (w *worker) reconcile(ctx context.Context) error {
+	for {
+		select {
+		case <-w.wake: // the lookup covers it
+		default:
+		}
+		if w.searchErr = w.search(ctx); w.searchErr != nil {
+			w.audited = time.Time{}
+		}
+		if err := w.pass(ctx, w.lookup(ctx)); !errors.Is(err, errOutdated) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// pass does what a lookup calls for. Withdrawals come first, and need neither the cluster nor a replacement.
+func (w *worker) pass(ctx context.Context, g goal) error {
+	if !g.unknown() && !g.release.Same(w.release) {
+		w.attempts = attempts{release: g.release}
+	}
+	revoked := w.objects(needsWithdrawal)
+	if g.err == nil && len(revoked) == 0 && time.Since(w.audited) < auditInterval {
+		return nil
+	}
+	if !g.unknown() || len(revoked) > 0 {
+		w.audited = time.Time{}
+	}
+	// A failure matters only to the drivers that use the directory, and they report it.
+	_ = os.MkdirAll(w.WorkDir(w.agent.State), 0o700)
+	if g.err == nil {
+		w.setTarget(g)
+	}
+	var withdrawErr, updateErr, tidyErr, fallbackErr error
+	outdated := len(revoked) > 0 &&
+		w.interruptible(ctx, g, revoked, func(ctx context.Context) { withdrawErr = w.withdraw(ctx, g, revoked) })
+	switch {
+	case outdated:
+	case g.err == nil:
+		outdated = w.interruptible(ctx, g, revoked, func(ctx context.Context) {
+			if updateErr = w.updateWithBackoff(ctx, g); !errors.Is(updateErr, errOutdated) && ctx.Err() == nil {
+				tidyErr = w.tidy(ctx, g, updateErr == nil)
+			}
+		})
+	case w.retired:
+		outdated = w.interruptible(ctx, g, revoked, w.inspectRetired)
+	case follow.Withdrawn(g.err):
+		w.sweep(nil)
+		outdated = len(w.objects(isAbsentRevoked)) > 0 &&
+			w.interruptible(ctx, g, revoked, func(ctx context.Context) { tidyErr = w.inspectAbsentRevoked(ctx) })
+	}
+	if failed := cmp.Or(g.err, updateErr); !outdated && failed != nil && !errors.Is(failed, errOutdated) && w.needsFallback(g) {
+		outdated = w.interruptible(ctx, g, revoked, func(ctx context.Context) { fallbackErr = w.fallBack(ctx, g) })
+	}
+	switch {
+	case ctx.Err() != nil:
+		return ctx.Err()
+	case outdated || w.revokedSince(revoked) || errors.Is(errors.Join(withdrawErr, updateErr, tidyErr, fallbackErr), errOutdated):
+		return errOutdated
+	}
+	if errors.Is(g.err, errRetired) {
+		g.err = nil
+	}
+	return w.conclude(g, updateErr, errors.Join(withdrawErr, w.searchErr, tidyErr, fallbackErr, w.agent.commit(func() {})))
+}
+
+// interruptible runs work, and cancels it if the wanted version changes or another held version is revoked.
+func (w *worker) interruptible(ctx context.Context, g goal, revoked []held, work func(context.Context)) (outdated bool) {
+	_ = follow.Supervise(ctx, func(ctx context.Context) error { work(ctx); return nil }, w.wake, func() error {
+		now := w.lookup(ctx)
+		if outdated = !now.unknown() && !now.release.Same(g.release) || w.revokedSince(revoked); outdated {
+			return errOutdated
+		}
+		return nil
+	})
+	return outdated
+}
+
+// revokedSince reports whether an object other than the known ones needs to be withdrawn.
+func (w *worker) revokedSince(known []held) bool {
+	return slices.ContainsFunc(w.objects(needsWithdrawal), func(h held) bool {
+		return !slices.ContainsFunc(known, func(k held) bool { return k.ID == h.ID })
+	})
+}
+
+// updateWithBackoff keeps the changes of other names from repeating a failed installation or check too early.
+func (w *worker) updateWithBackoff(ctx context.Context, g goal) error {
+	if w.updateErr != nil && time.Now().Before(w.retryAt) {
+		return w.updateErr
+	}
+	err := w.update(ctx, g)
+	w.updateErr = nil
+	switch {
+	case err == nil || ctx.Err() != nil || errors.Is(err, errOutdated):
+		w.networkFailures = 0
+	case isNetworkError(err):
+		w.networkFailures++
+		w.disconnected.Store(true)
+	default:
+		w.updateErr = err
+	}
+	return err
+}
+
+func isNetworkError(err error) bool {
+	return errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrNoLeader) ||
+		errors.Is(err, gallery.ErrUnauthenticated) || errors.Is(err, client.ErrRejected)
+}
+
+// setTarget reports the version that the worker is about to install. An error about another version no longer applies,
+// and neither does that of an earlier lookup, such as for a missing signature.
+func (w *worker) setTarget(g goal) {
+	if len(w.objects(func(h held) bool { return h.current && h.Complete && w.satisfies(h, g) })) > 0 {
+		return
+	}
+	w.agent.update(func() {
+		if w.entry.Target != g.version.Name || w.entry.Refused {
+			w.entry.Target, w.entry.Error, w.entry.Refused = g.version.Name, "", false
+		}
+	})
+}
+
+// conclude reports the result of a pass. Only what is wrong with this host is its Error, which fails a rollout. An
+// unreachable cluster is not, and neither is a name that has no version.
+func (w *worker) conclude(g goal, updateErr, failure error) error {
+	all := errors.Join(failure, g.err, updateErr)
+	if !g.unknown() && !g.missing() {
+		failure = errors.Join(failure, g.err)
+	}
+	if !isNetworkError(updateErr) || w.networkFailures > maxQuietFailures {
+		failure = errors.Join(failure, updateErr)
+	}
+	if g.unknown() && failure == nil {
+		return all
+	}
+	w.agent.update(func() {
+		e := w.entry
+		if text := errorText(cmp.Or(failure, all)); text != "" {
+			if e.Error == "" && (failure != nil || text != e.LastError) {
+				e.ErrorTime = time.Now().UTC().Truncate(time.Second)
+			}
+			e.LastError = text
+		}
+		e.Error, e.Refused = errorText(failure), failure != nil && g.err != nil
+		switch {
+		case g.unknown():
+		case g.err == nil && updateErr == nil && w.searchErr == nil: // after a failed search, the platform may offer anything
+			e.Target = ""
+		default:
+			e.Target = g.version.Name
+		}
+	})
+	if g.empty() && failure == nil {
+		w.log.Warn("there is no version to install", "reason", g.err)
+		return nil
+	}
+	if all == nil {
+		w.audited = time.Now()
+	}
+	return all
+}
+
+func errorText(err error) string {
+	if err == nil {
+		return ""
+	}
+	return truncate(printable.Line(strings.ReplaceAll(err.Error(), "\n", "; ")))
+}

@@ -1,0 +1,60 @@
+package input
+
+import (
+	"errors"
+	"maps"
+	"slices"
+	"strings"
+
+	"loggia/gallery"
+)
+
+// maxTagAttempts bounds the retries when other writers keep changing the resource.
+const maxTagAttempts = 20
+
+// TagChange is a change of tags. The zero value changes nothing. Keys match in any case, as in ARM.
+type TagChange struct {
+	Replace *map[string]string // if set, applied first
+	Remove  []string
+	Add     map[string]string
+}
+
+// Apply returns the edited copy of a set of tags. It is never nil, because JSON null means "unchanged".
+func (e TagChange) Apply(current map[string]string) map[string]string {
+	if e.Replace != nil {
+		current = *e.Replace
+	}
+	out := map[string]string{}
+	dropped := slices.AppendSeq(slices.Clone(e.Remove), maps.Keys(e.Add))
+	for key, value := range current {
+		if !slices.ContainsFunc(dropped, func(other string) bool { return strings.EqualFold(key, other) }) {
+			out[key] = value
+		}
+	}
+	maps.Copy(out, e.Add)
+	return out
+}
+
+// Write calls write with the new tags, or with nil if they stay. If those depend on the current tags, it makes the write
+// conditional on the etag from read, and starts over when another writer came between. The user's ifMatch is never retried.
+func (e TagChange) Write(ifMatch string, read func() (tags map[string]string, etag string, err error),
+	write func(tags *map[string]string, ifMatch string) error) error {
+	switch {
+	case e.Replace != nil:
+		return write(new(e.Apply(nil)), ifMatch)
+	case len(e.Add)+len(e.Remove) == 0:
+		return write(nil, ifMatch)
+	}
+	for attempt := 1; ; attempt++ {
+		current, etag, err := read()
+		if err != nil {
+			return err
+		}
+		if ifMatch != "" && ifMatch != "*" {
+			return write(new(e.Apply(current)), ifMatch)
+		}
+		if err := write(new(e.Apply(current)), etag); !errors.Is(err, gallery.ErrPrecondition) || attempt == maxTagAttempts {
+			return err
+		}
+	}
+}
