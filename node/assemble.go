@@ -129,7 +129,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 	if p.region, err = n.newRegional(p.rights, p.services, keys, live); err != nil {
 		return nil, err
 	}
-	n.stores, p.files = p.region.keeper, download.NewFiles(p.region.reader)
+	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
 	p.board = status.New(status.Options{
 		Self:        n.id.Node,
 		Region:      n.id.Region,

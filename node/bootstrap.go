@@ -22,8 +22,8 @@ import (
 
 // bootstrap creates the identity of a new cluster's first node, unless one of its stores belongs to a cluster.
 func (n *Node) bootstrap(ctx context.Context, local member.Local) (member.Identity, error) {
-	keeper := stores.New(stores.Options{Stores: n.config.Stores, Dial: n.world.Store, Log: n.log})
-	if err := keeper.CheckUnowned(ctx); err != nil {
+	manager := stores.New(stores.Options{Stores: n.config.Stores, Dial: n.world.Store, Log: n.log})
+	if err := manager.CheckUnowned(ctx); err != nil {
 		return member.Identity{}, secondClusterError(err, "use an empty store")
 	}
 	if err := ctx.Err(); err != nil {

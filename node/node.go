@@ -70,7 +70,7 @@ type Node struct {
 	clock     *steady.Clock // cluster time, which timestamps Raft entries
 	metrics   *prometheus.Registry
 	reads     *raftclient.Reads
-	stores    *stores.Keeper
+	stores    *stores.Manager
 	web       *importer.Web // fetches imports and mirrors
 	version   string        // of the binary
 

@@ -37,7 +37,7 @@ type regional struct {
 
 	mem     *memory
 	keys    *keyring.Keyring
-	depot   *stores.Depot
+	repos   *stores.RepositoryCache
 	damage  *stores.DamageQueue
 	serving serve.Options
 	claims  *schedule.Claims
@@ -53,7 +53,7 @@ type regional struct {
 	collector *gc.Loop
 	checker   *scrub.Checker
 	loop      *replication.Loop
-	keeper    *stores.Keeper
+	manager   *stores.Manager
 	importing *importer.Loop
 }
 
@@ -68,8 +68,8 @@ func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *key
 	if err != nil {
 		return nil, err
 	}
-	r.depot = stores.NewDepot(stores.DepotOptions{DataKey: r.keys.DataKey, Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
-	n.life.onStop("stores", func(context.Context) error { return r.depot.Close() })
+	r.repos = stores.NewRepositoryCache(stores.CacheOptions{DataKey: r.keys.DataKey, Cache: n.dir.Cache(), Pool: r.mem.reads, Decoder: r.mem.dec})
+	n.life.onStop("stores", func(context.Context) error { return r.repos.Close() })
 	r.serving = serve.Options{Pool: r.mem.reads, Decoder: r.mem.dec, Encoder: r.mem.enc,
 		Damaged: func(err error) {
 			n.log.Error("stored data is corrupt or missing", "component", "reading", "error", err)
@@ -78,9 +78,9 @@ func (n *Node) newRegional(rights access.Rights, svc service.Services, keys *key
 	if r.deltas, err = r.newDeltas(); err != nil {
 		return nil, err
 	}
-	r.keeper = stores.New(stores.Options{Region: n.id.Region, Stores: n.config.Stores, State: n.machine.View, Settle: r.strong, Reports: n.proposer, Metrics: counted,
+	r.manager = stores.New(stores.Options{Region: n.id.Region, Stores: n.config.Stores, State: n.machine.View, Settle: r.strong, Reports: n.proposer, Metrics: counted,
 		Fence: n.raft.raft.Fence, SoleWriterAt: n.soleWriterAt,
-		Self: n.id.Node, Ready: r.storeReady, Withdraw: r.depot.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
+		Self: n.id.Node, Ready: r.storeReady, Withdraw: r.repos.Remove, Now: time.Now, Log: r.log("stores"), Dial: n.world.Store})
 	r.buildPeerTransfers()
 	r.buildClientTransfers(rights)
 	r.buildMaintenance()
@@ -110,7 +110,7 @@ func (r *regional) strong(ctx context.Context) error {
 
 // storeReady is called for each store that enters service, and so only after the loops have started.
 func (r *regional) storeReady(id gallery.StoreID, s blobstore.Store) {
-	r.depot.Add(id, s)
+	r.repos.Add(id, s)
 	r.loop.Poke()
 	r.collector.Poke()
 	r.checker.Poke()
@@ -119,14 +119,14 @@ func (r *regional) storeReady(id gallery.StoreID, s blobstore.Store) {
 // buildClientTransfers builds the components that serve uploads and downloads.
 func (r *regional) buildClientTransfers(rights access.Rights) {
 	n := r.n
-	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.machine.View, Reports: n.proposer, Depot: r.depot, Find: r.services.Galleries.FindMetadata,
+	r.uploads = upload.New(upload.Options{Rights: rights, Self: n.id.Node, Region: n.id.Region, State: n.machine.View, Reports: n.proposer, Repos: r.repos, Find: r.services.Galleries.FindMetadata,
 		Allowed:     rights.Allowed,
 		Settle:      func(ctx context.Context) { _, _, _ = r.n.reads.Barrier(ctx, "") }, // without a leader, the local state serves
-		StoreFaults: r.keeper.Faults,
+		StoreFaults: r.manager.Faults,
 		Pool:        r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(), Now: time.Now, Log: r.log("uploads")})
-	r.reader = download.New(download.Options{Region: n.id.Region, State: n.machine.View, Depot: r.depot, Find: r.services.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
+	r.reader = download.New(download.Options{Region: n.id.Region, State: n.machine.View, Repos: r.repos, Find: r.services.Galleries.Find, Serve: r.serving, Seeds: r.seeds, All: rights.All,
 		Damage: r.damage, Fallbacks: r.finder.Holders, CacheBytes: int64(n.config.Memory.ReadCache), Deltas: r.deltas, MayRead: r.mayRead(rights),
-		MayPresign: r.keeper.MayPresign,
+		MayPresign: r.manager.MayPresign,
 		Settle: func(ctx context.Context) (time.Duration, error) {
 			age, _, err := r.n.reads.Barrier(ctx, "")
 			return age, err
@@ -140,7 +140,7 @@ func (r *regional) buildPeerTransfers() {
 	n := r.n
 	r.limiter = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
 	n.peers.Steering = r.limiter
-	r.finder = &replication.Finder{Self: n.id.Node, Region: n.id.Region, Depot: r.depot, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving,
+	r.finder = &replication.Finder{Self: n.id.Node, Region: n.id.Region, Repos: r.repos, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving,
 		Damage: r.damage, Alive: r.alive}
 }
 
@@ -150,10 +150,10 @@ func (r *regional) buildMaintenance() {
 	r.claims = &schedule.Claims{Self: n.id.Node, Lease: replication.Lease, Reports: n.proposer, Version: n.clusterVersion}
 	asked := limit.Rates{Requests: n.config.Collection.Requests, Bytes: int64(n.config.Collection.Bytes)}
 	r.collector = gc.New(gc.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Reports: n.proposer,
-		Claims: r.claims, Settle: r.strong, Depot: r.depot, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
+		Claims: r.claims, Settle: r.strong, Repos: r.repos, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
 		Period: n.config.Collection.Period, Grace: n.config.Collection.Grace, Rates: asked, Now: n.clock.Now, Log: r.log("collection")})
 	r.checker = scrub.New(scrub.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Reports: n.proposer,
-		Claims: r.claims, Settle: r.strong, Depot: r.depot, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
+		Claims: r.claims, Settle: r.strong, Repos: r.repos, Pool: r.mem.packs, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
 		Asked: asked, Own: limit.Rates{Requests: n.config.Checks.Requests, Bytes: int64(n.config.Checks.Bytes)},
 		Period: n.config.Checks.Period, Quick: n.config.Checks.Quick, Repair: n.config.Checks.Repair, Now: n.clock.Now, Log: r.log("checking")})
 }
@@ -161,7 +161,7 @@ func (r *regional) buildMaintenance() {
 func (r *regional) replication() *replication.Loop {
 	n := r.n
 	return replication.New(replication.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Reports: n.proposer,
-		Sources: r.finder, Seeds: r.seeds, Speeds: replicate.NewSpeeds(), Depot: r.depot, Live: r.live, Deltas: r.deltas,
+		Sources: r.finder, Seeds: r.seeds, Speeds: replicate.NewSpeeds(), Repos: r.repos, Live: r.live, Deltas: r.deltas,
 		Pool: r.mem.packs, Scratch: r.mem.scratch, Decoder: r.mem.dec, Encoder: r.mem.enc, TempDir: n.dir.Temp(),
 		ExtraStallTimeout: r.limiter.ExtraStallTimeout, Alive: r.finder.Alive, Holding: func() bool { return r.uploads.Active() > 0 || r.claims.Active() },
 		Return: r.claims.Return, Now: n.clock.Now, Log: r.log("replication")})
@@ -178,7 +178,7 @@ func (r *regional) imports() *importer.Loop {
 // loops returns the loops that start once the node is a member of a cluster.
 func (r *regional) loops() map[string]func(context.Context) error {
 	return map[string]func(context.Context) error{
-		"stores": r.keeper.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
+		"stores": r.manager.Run, "catching up": r.catchUp, "replication": r.loop.Run, "imports": r.importing.Run, "collection": r.collector.Run,
 		"checks": r.checker.Run, "damage reports": r.damage.Run, "steering": r.limiter.Run, "page uploads": r.pages.Run, "encryption keys": r.keys.Run,
 		"adoption":  r.checker.RunAdoption,
 		"freshness": func(ctx context.Context) error { return r.n.reads.KeepFresh(ctx, r.n.tightestMaxStale) },

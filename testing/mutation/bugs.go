@@ -95,7 +95,7 @@ var bugs = []bug{
 	{name: "an urgent replication waits for others under a low limit", file: "transfer/pace/flow.go", pkg: "node/data/bandwidth", tests: "SmallLimits",
 		right: "return f.virtual < o.virtual", wrong: "return f.virtual > o.virtual"},
 	{name: "a store without its identity object is treated as new", file: "node/data/stores/identity.go", pkg: "testing/e2e", tests: "TestStoreWithoutIdentityObject",
-		right: "former, err := k.former(ctx, c, s)", wrong: "former, err := gallery.StoreID(\"\"), error(nil)"},
+		right: "former, err := m.former(ctx, c, s)", wrong: "former, err := gallery.StoreID(\"\"), error(nil)"},
 	{name: "a replica is marked unreachable at once", rule: "D8", file: "node/controller/leader/leader.go", pkg: "node/controller/leader", tests: "Unreachable",
 		right: "now.Sub(r.Wanted) < l.o.Unreachable {", wrong: "now.Sub(r.Wanted) < 0 {"},
 	{name: "a new leader expires claims at once", rule: "D5", file: "node/controller/leader/leader.go", pkg: "node/controller/leader", tests: "Successor",

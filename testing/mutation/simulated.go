@@ -12,7 +12,7 @@ const documented = "requests succeed or are refused as documented: "
 // simulatedBugs are faults of a released version, which the simulation's reference model must find.
 var simulatedBugs = []bug{
 	{name: "a first node without its data creates a second cluster", file: "node/bootstrap.go", violates: "nodes agree",
-		right: "keeper.CheckUnowned(ctx); err != nil {", wrong: "keeper.CheckUnowned(ctx); err != nil && false {"},
+		right: "manager.CheckUnowned(ctx); err != nil {", wrong: "manager.CheckUnowned(ctx); err != nil && false {"},
 	{name: "a restore leaves no operator token", file: "node/recovery/restore.go", violates: documented + "the restore left no",
 		right: "token.save(l.Dir); err != nil {", wrong: "error(nil); err != nil {"},
 	{name: "status does not report that GC is off", file: "node/status/checks.go", violates: documented + "status does not say",

@@ -25,7 +25,7 @@ type Repository struct {
 	Now    time.Time // the clock, which only the test moves
 	Key    gallery.RepositoryKey
 	Faults *faults.Store
-	Depot  *stores.Depot
+	Repos  *stores.RepositoryCache
 	Disks  map[int]PublishedDisk
 }
 
@@ -42,9 +42,9 @@ func NewRepository(t *testing.T) *Repository {
 		Faults: faults.New(memory.New(time.Now, 0))}
 	r.Cluster = NewCluster(t, func() time.Time { return r.Now }, 2, command.CurrentVersion)
 	r.Region = servetest.In(t, r.Faults, string(r.Key.Domain), r.Key.Slot)
-	r.Depot = stores.NewDepot(stores.DepotOptions{Cache: t.TempDir(), Pool: r.Reads, Decoder: r.Decoder})
-	r.Depot.Add(r.Key.Store, r.Faults)
-	t.Cleanup(func() { r.Must(r.Depot.Close()) })
+	r.Repos = stores.NewRepositoryCache(stores.CacheOptions{Cache: t.TempDir(), Pool: r.Reads, Decoder: r.Decoder})
+	r.Repos.Add(r.Key.Store, r.Faults)
+	t.Cleanup(func() { r.Must(r.Repos.Close()) })
 	r.writeIdentity(1)
 	return r
 }

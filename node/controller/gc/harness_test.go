@@ -26,7 +26,7 @@ type harness struct {
 func newHarness(t *testing.T) *harness {
 	r := &harness{Repository: controllertest.NewRepository(t)}
 	r.Loop = New(Options{Self: controllertest.Node(1), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r,
-		Settle: func(context.Context) error { return nil }, Claims: r.Claims(1), Depot: r.Depot, Pool: r.Packs, Encoder: r.Encoder,
+		Settle: func(context.Context) error { return nil }, Claims: r.Claims(1), Repos: r.Repos, Pool: r.Packs, Encoder: r.Encoder,
 		TempDir: t.TempDir(), Period: 6 * time.Hour, Grace: grace, Now: r.Clock, Log: slog.New(slog.DiscardHandler)})
 	return r
 }

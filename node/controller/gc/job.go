@@ -38,7 +38,7 @@ type job struct {
 }
 
 func (j *job) run(ctx context.Context) error {
-	bare, err := j.o.Depot.Repository(j.key)
+	bare, err := j.o.Repos.Repository(j.key)
 	if err != nil {
 		return err
 	}

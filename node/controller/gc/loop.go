@@ -25,7 +25,7 @@ type Options struct {
 	Claims  *schedule.Claims // of this node
 	// Settle is a read barrier. It fails if no leader can be reached.
 	Settle  func(context.Context) error
-	Depot   *stores.Depot
+	Repos   *stores.RepositoryCache
 	Pool    *buffer.Pool // packs
 	Encoder frame.Compressor
 	TempDir string
@@ -46,7 +46,7 @@ type Loop struct {
 // New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
 	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Now()}}
-	l.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Depot.Has(id) }, Since: feature.GarbageCollection,
+	l.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Repos.Has(id) }, Since: feature.GarbageCollection,
 		Due: func(r *gallery.Repository, b schedule.Beginning, c *gallery.Cluster) (time.Time, bool) {
 			return l.due(r, b, c.CollectionOff)
 		},

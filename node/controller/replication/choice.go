@@ -36,7 +36,7 @@ func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 	backlog, ranks := status.NewBacklog(v, l.o.Region), map[*gallery.Replica]int{}
 	for _, row := range rows {
 		l.reconcileJob(v, row)
-		if row.Whole() || row.Paused != nil || !l.o.Depot.Has(row.Store) || row.Claim != nil && row.Claim.Node != l.o.Self {
+		if row.Whole() || row.Paused != nil || !l.o.Repos.Has(row.Store) || row.Claim != nil && row.Claim.Node != l.o.Self {
 			continue
 		}
 		if row.Claim == nil && row.NextRetry.After(now) {

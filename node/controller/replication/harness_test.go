@@ -28,7 +28,7 @@ var node, disk = controllertest.Node, controllertest.Disk
 // replicate from a source that sends nothing.
 type harness struct {
 	*controllertest.Cluster
-	depot        *stores.Depot
+	repos        *stores.RepositoryCache
 	dec          *codec.Decoder
 	openRequests atomic.Int64
 	fault        error       // returned for every request; nil: requests hang
@@ -49,8 +49,8 @@ func newHarnessOf(t *testing.T, nodes int, version uint32) *harness {
 	if r.dec, err = codec.NewDecoder(1); err != nil {
 		t.Fatal(err)
 	}
-	r.depot = stores.NewDepot(stores.DepotOptions{Cache: t.TempDir(), Pool: buffer.New(8 << 20), Decoder: r.dec})
-	r.depot.Add(controllertest.Store(2), memory.New(time.Now, 0))
+	r.repos = stores.NewRepositoryCache(stores.CacheOptions{Cache: t.TempDir(), Pool: buffer.New(8 << 20), Decoder: r.dec})
+	r.repos.Add(controllertest.Store(2), memory.New(time.Now, 0))
 	return r
 }
 
@@ -84,7 +84,7 @@ func (r *harness) wantClaims(n int, versions ...int) {
 // start runs the loop of a node of region b.
 func (r *harness) start(n int) {
 	dir := r.T.TempDir()
-	l := New(Options{Self: node(n), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r, Sources: silent{r}, Seeds: download.NewSeeds(), Depot: r.depot,
+	l := New(Options{Self: node(n), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r, Sources: silent{r}, Seeds: download.NewSeeds(), Repos: r.repos,
 		Live: status.NewRegistry(time.Now), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir, Holding: func() bool { return false }, Return: func(context.Context, *state.View) error { return nil },
 		ExtraStallTimeout: func() time.Duration { return 24 * time.Hour }, Alive: func(id gallery.NodeID) bool { return !r.dead[id] }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 	r.loops = append(r.loops, l)
@@ -96,7 +96,7 @@ func (r *harness) stop() {
 	for _, end := range r.end {
 		end()
 	}
-	if err := r.depot.Close(); err != nil {
+	if err := r.repos.Close(); err != nil {
 		r.T.Error(err)
 	}
 	r.dec.Close()

@@ -163,13 +163,13 @@ func identity(disk *gallery.Disk) replicate.Identity {
 // copy transfers the disk and commits the replica.
 func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGranted, sources []replicate.Source, peeked *replicate.Peeked) error {
 	o := j.l.o
-	key, err := o.Depot.DataKey(ctx, disk.Domain)
+	key, err := o.Repos.DataKey(ctx, disk.Domain)
 	if err != nil {
 		return err
 	}
 	v := o.State()
 	row := v.Repository(g.Replica.Repository())
-	view, err := o.Depot.Open(ctx, row)
+	view, err := o.Repos.Open(ctx, row)
 	if err != nil {
 		return err
 	}
@@ -183,7 +183,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	adopt := g.Replica.Claim.Predecessors
 	var skip func(string) bool
 	if len(adopt) > 0 {
-		if skip, err = o.Depot.Condemned(ctx, row); err != nil {
+		if skip, err = o.Repos.Condemned(ctx, row); err != nil {
 			return err
 		}
 	}

@@ -43,7 +43,7 @@ type Options struct {
 	Sources Sources
 	Seeds   *download.Seeds
 	Speeds  *replicate.Speeds // of sources
-	Depot   *stores.Depot
+	Repos   *stores.RepositoryCache
 	Deltas  *deltas.Engine // nil: none are requested
 	Live    *status.Registry
 	Pool    *buffer.Pool // packs

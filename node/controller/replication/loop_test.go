@@ -258,7 +258,7 @@ func TestLeaseFromBeforeRestartIsReleased(t *testing.T) {
 		r.publish(1, "")
 		r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease})
 		before := r.Replica(1).Claim.Epoch
-		r.depot = stores.NewDepot(stores.DepotOptions{})
+		r.repos = stores.NewRepositoryCache(stores.CacheOptions{})
 		r.start(1)
 		time.Sleep(Beat + time.Second)
 		if row := r.Replica(1); row.Claim != nil || !slices.Contains(row.Tried, before) {

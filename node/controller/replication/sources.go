@@ -20,7 +20,7 @@ import (
 type Finder struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
-	Depot   *stores.Depot
+	Repos   *stores.RepositoryCache
 	Peers   *peer.Client
 	Scratch *buffer.Pool
 	Serve   serve.Options
@@ -46,7 +46,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 			continue
 		}
 		origin = r.Key.Region
-		if r.Key.Region == f.Region && f.Depot.Has(r.Store) {
+		if r.Key.Region == f.Region && f.Repos.Has(r.Store) {
 			s := f.local(v, r)
 			if v.Readable(r) && r.Reason != gallery.ReasonDamaged {
 				local = append(local, s)
@@ -109,7 +109,7 @@ func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaK
 		if !r.Whole() && !r.Remains() || r.Key == but {
 			continue
 		}
-		if r.Key.Region == f.Region && f.Depot.Has(r.Store) {
+		if r.Key.Region == f.Region && f.Repos.Has(r.Store) {
 			out = append(out, f.local(v, r))
 			continue
 		}
@@ -252,7 +252,7 @@ func (r *sourceRepository) Key() string { return fmt.Sprint(r.row.Key.Store, "/"
 
 // Fetch implements replicate.Source.
 func (r *sourceRepository) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []replicate.Arrived) error) ([]chunk.ID, error) {
-	view, err := r.f.Depot.Open(ctx, r.row)
+	view, err := r.f.Repos.Open(ctx, r.row)
 	if err != nil {
 		return nil, err
 	}

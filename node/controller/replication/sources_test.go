@@ -84,7 +84,7 @@ func TestSourceSelection(t *testing.T) {
 			if err := tx.Commit(); err != nil {
 				t.Fatal(err)
 			}
-			f := &Finder{Self: "here1", Region: "here", Depot: stores.NewDepot(stores.DepotOptions{}),
+			f := &Finder{Self: "here1", Region: "here", Repos: stores.NewRepositoryCache(stores.CacheOptions{}),
 				Alive: func(id gallery.NodeID) bool { return !strings.Contains(c.dead, string(id)) }}
 			var got []string
 			seen := map[gallery.RegionName]bool{} // one node of each region is enough to compare
@@ -123,11 +123,11 @@ func replica(disk gallery.DiskID, c copyOf) *gallery.Replica {
 // Each local repository is a separate source with a stable key, so a run can continue from the others if one is lost.
 func TestLocalRepositoriesHaveDistinctKeys(t *testing.T) {
 	const disk = gallery.DiskID("d")
-	f := &Finder{Self: "here1", Region: "here", Depot: stores.NewDepot(stores.DepotOptions{})}
+	f := &Finder{Self: "here1", Region: "here", Repos: stores.NewRepositoryCache(stores.CacheOptions{})}
 	s := state.New()
 	tx := s.Begin(1, 1, time.Unix(0, 0))
 	for slot, store := range []gallery.StoreID{"fast", "fast", "slow"} {
-		f.Depot.Add(store, memory.New(time.Now, 0))
+		f.Repos.Add(store, memory.New(time.Now, 0))
 		row := replica(disk, copyOf{"here", slot, "whole", slot})
 		row.Store = store
 		state.Put(tx, row)

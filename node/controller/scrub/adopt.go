@@ -65,7 +65,7 @@ func (a *adopter) search(ctx context.Context, v *state.View, r *gallery.Replica,
 		key := r.Repository()
 		key.Store = store.ID
 		repo := v.Repository(key)
-		if !a.o.Depot.Has(store.ID) || repo.Unsure || len(repo.Segments) == 0 || r.Whole() && r.Store == store.ID {
+		if !a.o.Repos.Has(store.ID) || repo.Unsure || len(repo.Segments) == 0 || r.Whole() && r.Store == store.ID {
 			continue
 		}
 		attempt := adoption{r.Key, key, repo.Changed}
@@ -87,7 +87,7 @@ func (a *adopter) search(ctx context.Context, v *state.View, r *gallery.Replica,
 }
 
 func (a *adopter) adopt(ctx context.Context, d *gallery.Disk, r gallery.ReplicaKey, repo *gallery.Repository) (bool, error) {
-	view, err := a.o.Depot.Open(ctx, repo)
+	view, err := a.o.Repos.Open(ctx, repo)
 	if err != nil {
 		return false, err
 	}

@@ -19,7 +19,7 @@ func TestAdoptsAReplicaThatMovedAfterTheBackup(t *testing.T) {
 	r, ctx := sound(t), t.Context()
 	r.Do(&command.ClusterSetGeneration{Generation: 2})
 	r.Do(&command.StoresServed{Node: node(1)})
-	r.Depot.Remove(store(2))
+	r.Repos.Remove(store(2))
 	c := r.checker(1)
 	c.o.Period = 0
 	a := &adopter{o: c.o}
@@ -27,7 +27,7 @@ func TestAdoptsAReplicaThatMovedAfterTheBackup(t *testing.T) {
 		r.Do(&command.StorePut{Store: gallery.Store{ID: store(n), Region: "b", Name: name, Class: gallery.ClassStandard,
 			Kind: gallery.KindFilesystem, Nodes: []gallery.NodeID{node(1)}}})
 		r.Key.Store = store(n)
-		repo, err := r.Depot.Repository(r.Key)
+		repo, err := r.Repos.Repository(r.Key)
 		r.Must(err)
 		r.Must(repo.Store.Delete(ctx, repository.IdentityKey))
 		r.Must(repository.WriteIdentity(ctx, repo.Store,
@@ -39,11 +39,11 @@ func TestAdoptsAReplicaThatMovedAfterTheBackup(t *testing.T) {
 		}
 	}
 
-	r.Depot.Add(store(3), memory.New(time.Now, 0))
+	r.Repos.Add(store(3), memory.New(time.Now, 0))
 	if addStore(3, "empty"); r.Replica(1).Store != store(2) {
 		t.Fatalf("adopted by an empty store: %+v", r.Replica(1))
 	}
-	r.Depot.Add(store(4), r.Faults)
+	r.Repos.Add(store(4), r.Faults)
 	addStore(4, "new")
 	if got := r.Replica(1); got.Store != store(4) || got.State != gallery.ReplicaCompleted || r.missing(r.chunks(1)) > 0 {
 		t.Errorf("not adopted: %+v", got)

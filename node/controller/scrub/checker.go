@@ -35,7 +35,7 @@ type Options struct {
 	Settle  func(context.Context) error // brings the state up to date
 	Reports schedule.Reporter
 	Claims  *schedule.Claims // of this node
-	Depot   *stores.Depot
+	Repos   *stores.RepositoryCache
 	Pool    *buffer.Pool // packs
 	Encoder frame.Compressor
 	TempDir string
@@ -63,7 +63,7 @@ func New(o Options) *Checker {
 	c := &Checker{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Now()}}
 	c.weigh.o = o
 	c.o.Own.Weight = c.weigh.weight
-	c.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Depot.Has(id) }, Since: feature.Scrubs,
+	c.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Repos.Has(id) }, Since: feature.Scrubs,
 		Due: func(r *gallery.Repository, b schedule.Beginning, _ *gallery.Cluster) (time.Time, bool) {
 			return c.due(r, b)
 		},
@@ -92,7 +92,7 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 			continue
 		}
 		found++
-		if !c.o.Depot.Has(s.ID) {
+		if !c.o.Repos.Has(s.ID) {
 			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: s.Name, Message: "the store is not in service on this node"}
 		}
 		if err := c.store(ctx, s, r, emit); err != nil {
@@ -177,7 +177,7 @@ func within(prefixes []string, key string) bool {
 
 // repository opens a repository with rate limits.
 func (c *Checker) repository(k gallery.RepositoryKey, r limit.Rates) (*repository.Repository, error) {
-	bare, err := c.o.Depot.Repository(k)
+	bare, err := c.o.Repos.Repository(k)
 	if err != nil {
 		return nil, err
 	}

@@ -33,7 +33,7 @@ func newHarness(t *testing.T) *harness { return &harness{controllertest.NewRepos
 // checker returns the scrub controller of node n, which runs daily and verifies everything within 10 days.
 func (r *harness) checker(n int) *Checker {
 	return New(Options{Self: node(n), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r, Claims: r.Claims(n),
-		Settle: func(context.Context) error { return r.Fail }, Depot: r.Depot, Pool: r.Packs, Encoder: r.Encoder, TempDir: r.T.TempDir(),
+		Settle: func(context.Context) error { return r.Fail }, Repos: r.Repos, Pool: r.Packs, Encoder: r.Encoder, TempDir: r.T.TempDir(),
 		Period: 10 * day, Quick: day, Repair: true, Now: r.Clock, Log: slog.New(slog.DiscardHandler)})
 }
 
@@ -118,7 +118,7 @@ func (r *harness) listed(key string) bool {
 // chunks returns the ids of a disk's chunks and tree nodes.
 func (r *harness) chunks(n int) (out []chunk.ID) {
 	r.T.Helper()
-	l, err := r.Depot.Open(context.Background(), r.Row())
+	l, err := r.Repos.Open(context.Background(), r.Row())
 	r.Must(err)
 	defer l.Release()
 	all, err := scrub.Relies(context.Background(), l.View, collect.Disk{Root: r.Disks[n].Root, Table: r.Disks[n].Table}, func(id chunk.ID, _ index.Pack) error {
@@ -134,7 +134,7 @@ func (r *harness) chunks(n int) (out []chunk.ID) {
 // missing returns how many of the chunks a new replica would have to download.
 func (r *harness) missing(ids []chunk.ID) int {
 	r.T.Helper()
-	l, err := r.Depot.Open(context.Background(), r.Row())
+	l, err := r.Repos.Open(context.Background(), r.Row())
 	r.Must(err)
 	defer l.Release()
 	gone, err := l.Sound.Missing(ids)

@@ -319,7 +319,7 @@ func TestPartlyDuplicatedPack(t *testing.T) {
 	if x := r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 1 || !r.listed(mine) {
 		t.Fatalf("%+v", x)
 	}
-	l, err := r.Depot.Open(t.Context(), r.Row())
+	l, err := r.Repos.Open(t.Context(), r.Row())
 	r.Must(err)
 	defer l.Release()
 	twice := false

@@ -69,7 +69,7 @@ func (j *job) flagIncomplete(ctx context.Context) error {
 	if !command.Allowed(command.KindReplicaDamaged, v.Cluster().Version) {
 		return nil
 	}
-	view, err := j.o.Depot.Open(ctx, v.Repository(j.key))
+	view, err := j.o.Repos.Open(ctx, v.Repository(j.key))
 	if err != nil {
 		return err
 	}

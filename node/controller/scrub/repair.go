@@ -122,7 +122,7 @@ func (j *job) segmentsToRewrite(v *repository.View) ([]int, error) {
 // mark marks the replicas that are no longer complete as lost.
 func (j *job) mark(ctx context.Context) error {
 	v := j.o.State()
-	view, err := j.o.Depot.Open(ctx, v.Repository(j.key))
+	view, err := j.o.Repos.Open(ctx, v.Repository(j.key))
 	if err != nil {
 		return err
 	}

@@ -68,7 +68,7 @@ func (t *pass) preempted() bool {
 	v := t.o.State()
 	for _, s := range v.Stores(t.o.Region) {
 		for _, r := range v.RepositoriesOfStore(s.ID) {
-			if urgent(r) && r.Repair.Index > t.claim && (r.Claim == nil || r.Key == t.key) && t.o.Depot.Has(s.ID) {
+			if urgent(r) && r.Repair.Index > t.claim && (r.Claim == nil || r.Key == t.key) && t.o.Repos.Has(s.ID) {
 				return true
 			}
 		}

@@ -29,7 +29,7 @@ func (r *Reader) sendPeerDeltas(ctx context.Context, to gallery.RegionName, disk
 		return sendFrames(want)
 	}
 	// Deltas are plaintext, so a region without the data key sends only its encrypted frames.
-	if _, err := r.o.Depot.DataKey(ctx, disk.Domain); err != nil {
+	if _, err := r.o.Repos.DataKey(ctx, disk.Domain); err != nil {
 		return sendFrames(want)
 	}
 	if local != nil {

@@ -14,7 +14,7 @@ import (
 func (r *Reader) readable(ctx context.Context, disk *gallery.Disk, hints chunks.Hints) (*replicaSet, error) {
 	set, err := r.replicas(disk, hints)
 	if err == nil {
-		_, err = r.o.Depot.DataKey(ctx, disk.Domain)
+		_, err = r.o.Repos.DataKey(ctx, disk.Domain)
 	}
 	return set, err
 }

@@ -45,7 +45,7 @@ func (s *replicaSet) candidates() (out []candidate, err error) {
 			continue
 		}
 		store := v.Store(row.Store)
-		if store == nil || !o.Depot.Has(row.Store) {
+		if store == nil || !o.Repos.Has(row.Store) {
 			if _, text := v.ReplicaFault(row); text != "" {
 				fault = text
 			}
@@ -128,7 +128,7 @@ func (s *replicaSet) attempt(ctx context.Context, candidates []candidate, d dema
 
 // probeStore checks that a replica's store responds.
 func (r *Reader) probeStore(ctx context.Context, row *gallery.Replica) error {
-	repo, err := r.o.Depot.Repository(row.Repository())
+	repo, err := r.o.Repos.Repository(row.Repository())
 	if err != nil {
 		return err
 	}

@@ -90,17 +90,17 @@ func newZones(t *testing.T, cacheBytes int64) *zones {
 	}
 	z.other = publish("00000002", 1)
 	pool := buffer.New(24 << 20)
-	depot := stores.NewDepot(stores.DepotOptions{Cache: t.TempDir(), Pool: pool, Decoder: region.Decoder})
-	t.Cleanup(func() { _ = depot.Close() })
+	repos := stores.NewRepositoryCache(stores.CacheOptions{Cache: t.TempDir(), Pool: pool, Decoder: region.Decoder})
+	t.Cleanup(func() { _ = repos.Close() })
 	for i := range z.stores {
 		name := fmt.Sprint(i + 1)
 		state.Put(tx, &gallery.Store{ID: gallery.StoreID(name), Region: "a", Name: name, Zone: name, State: gallery.StoreOK})
-		depot.Add(gallery.StoreID(name), compose.Wrap(&z.stores[i], compose.Options{}))
+		repos.Add(gallery.StoreID(name), compose.Wrap(&z.stores[i], compose.Options{}))
 	}
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	z.reader = New(Options{Region: "a", State: s.View, Depot: depot, CacheBytes: cacheBytes,
+	z.reader = New(Options{Region: "a", State: s.View, Repos: repos, CacheBytes: cacheBytes,
 		Serve:     serve.Options{Pool: pool, Decoder: region.Decoder},
 		Fallbacks: func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return nil }})
 	return z

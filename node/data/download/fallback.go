@@ -40,7 +40,7 @@ func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChu
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	key, err := r.o.Depot.DataKey(ctx, c.disk.Domain)
+	key, err := r.o.Repos.DataKey(ctx, c.disk.Domain)
 	if err != nil {
 		return nil, err
 	}

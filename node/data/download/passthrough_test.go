@@ -96,11 +96,11 @@ func storedAs(t *testing.T, domain gallery.Domain, cacheBytes int64, versions ..
 		t.Fatal(err)
 	}
 	pool := buffer.New(24 << 20)
-	depot := stores.NewDepot(stores.DepotOptions{Cache: t.TempDir(), Pool: pool, Decoder: d,
+	repos := stores.NewRepositoryCache(stores.CacheOptions{Cache: t.TempDir(), Pool: pool, Decoder: d,
 		DataKey: func(ctx context.Context, _ gallery.Domain) (*frame.Key, error) { return d.DataKey(ctx) }})
-	t.Cleanup(func() { _ = depot.Close() })
-	depot.Add("s", compose.Wrap(d, compose.Options{}))
-	d.files = NewFiles(New(Options{Region: "a", State: s.View, Depot: depot, CacheBytes: cacheBytes,
+	t.Cleanup(func() { _ = repos.Close() })
+	repos.Add("s", compose.Wrap(d, compose.Options{}))
+	d.files = NewFiles(New(Options{Region: "a", State: s.View, Repos: repos, CacheBytes: cacheBytes,
 		Serve:     serve.Options{Pool: pool, Decoder: d, Encoder: d},
 		Fallbacks: func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return nil }}))
 	return d

@@ -33,7 +33,7 @@ type Options struct {
 	Settle func(ctx context.Context) (age time.Duration, err error)
 	// Newest waits longer for a read barrier, and fails if no leader can be reached.
 	Newest func(ctx context.Context) error
-	Depot  *stores.Depot
+	Repos  *stores.RepositoryCache
 	Find   func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 	Serve  serve.Options
 	Seeds  *Seeds // replicas that are still being written
@@ -245,10 +245,10 @@ func (r *Reader) find(ctx context.Context, d chunks.Version, age time.Duration) 
 func (r *Reader) remains(ctx context.Context, disk *gallery.Disk) *stores.Lease {
 	v := r.o.State()
 	for _, row := range v.ReplicasOfDisk(disk.ID) {
-		if row.Key.Region != r.o.Region || !row.Remains() || !r.o.Depot.Has(row.Store) {
+		if row.Key.Region != r.o.Region || !row.Remains() || !r.o.Repos.Has(row.Store) {
 			continue
 		}
-		if view, err := r.o.Depot.Open(ctx, v.Repository(row.Repository())); err == nil {
+		if view, err := r.o.Repos.Open(ctx, v.Repository(row.Repository())); err == nil {
 			return view
 		}
 	}

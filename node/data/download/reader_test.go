@@ -49,7 +49,7 @@ func TestFullNodeReportsBusy(t *testing.T) {
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		r := New(Options{State: s.View, Depot: stores.NewDepot(stores.DepotOptions{}), Seeds: NewSeeds(),
+		r := New(Options{State: s.View, Repos: stores.NewRepositoryCache(stores.CacheOptions{}), Seeds: NewSeeds(),
 			Serve: serve.Options{Pool: buffer.New(1 << 20)}})
 		h := slow{let: make(chan struct{})}
 		defer r.o.Seeds.Begin(disk, h, replicate.NewShare(1)).End()

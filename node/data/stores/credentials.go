@@ -56,12 +56,12 @@ func (c *s3Clients) setCredentials(name string, credentials s3.Credentials) erro
 
 // ReloadCredentials applies the credentials of a new configuration. It skips stores that were added or moved,
 // because their credentials are not meant for the bucket in service.
-func (k *Keeper) ReloadCredentials(configured []config.Store) error {
+func (m *Manager) ReloadCredentials(configured []config.Store) error {
 	var errs []error
 	for _, c := range configured {
 		same := func(running config.Store) bool { return running.Name == c.Name && location(running) == location(c) }
-		if c.Kind == "s3" && slices.ContainsFunc(k.o.Stores, same) {
-			errs = append(errs, k.s3Clients.setCredentials(c.Name, c.S3.Options().Credentials))
+		if c.Kind == "s3" && slices.ContainsFunc(m.o.Stores, same) {
+			errs = append(errs, m.s3Clients.setCredentials(c.Name, c.S3.Options().Credentials))
 		}
 	}
 	return errors.Join(errs...)

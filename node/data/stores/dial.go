@@ -9,16 +9,16 @@ import (
 )
 
 // dial opens a configured store without decorators.
-func (k *Keeper) dial(c config.Store, sum blobstore.Checksum) (blobstore.Store, error) {
-	if k.o.Dial != nil {
-		return k.o.Dial(c)
+func (m *Manager) dial(c config.Store, sum blobstore.Checksum) (blobstore.Store, error) {
+	if m.o.Dial != nil {
+		return m.o.Dial(c)
 	}
 	if c.Kind == "filesystem" {
 		return filesystem.Open(c.Path, filesystem.Options{})
 	}
 	o := c.S3.Options()
 	o.Checksum = sum
-	s, err := k.s3Clients.open(c.Name, o)
+	s, err := m.s3Clients.open(c.Name, o)
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", c.Name, err)
 	}

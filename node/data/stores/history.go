@@ -23,8 +23,8 @@ type history struct {
 	missing map[gallery.RepositoryKey][]gallery.Segment
 }
 
-func (k *Keeper) readHistory(ctx context.Context, s *store) (history, error) {
-	h, v := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}, k.o.State()
+func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
+	h, v := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}, m.o.State()
 	for _, key := range v.RepositoryKeys(s.id) {
 		keys, err := repository.NewKeys(string(key.Domain), key.Slot)
 		if err != nil {
@@ -53,32 +53,32 @@ func (k *Keeper) readHistory(ctx context.Context, s *store) (history, error) {
 
 // checkAgainstStart stops a sole writer that was rolled back. It needs no leader, and it is exact where
 // checkAgainstCluster is not, because every start adds entries to the log.
-func (k *Keeper) checkAgainstStart(c config.Store, s *store, h history) error {
-	_, servedBefore := k.everServed.Load(s.id)
-	if at := k.o.SoleWriterAt; at > 0 && h.newest > at && !servedBefore && len(k.o.State().Nodes(k.o.Region)) == 1 {
-		return k.storeIsNewer(c, h, at)
+func (m *Manager) checkAgainstStart(c config.Store, s *store, h history) error {
+	_, servedBefore := m.everServed.Load(s.id)
+	if at := m.o.SoleWriterAt; at > 0 && h.newest > at && !servedBefore && len(m.o.State().Nodes(m.o.Region)) == 1 {
+		return m.storeIsNewer(c, h, at)
 	}
-	k.everServed.Store(s.id, true)
+	m.everServed.Store(s.id, true)
 	return nil
 }
 
 // checkAgainstCluster waits for a leader if the local state does not explain the store, since it may just be behind.
-func (k *Keeper) checkAgainstCluster(ctx context.Context, c config.Store, h history) error {
-	if h.newest <= k.o.State().Index() && len(h.missing) == 0 {
+func (m *Manager) checkAgainstCluster(ctx context.Context, c config.Store, h history) error {
+	if h.newest <= m.o.State().Index() && len(h.missing) == 0 {
 		return nil
 	}
 	for {
-		err := k.o.Settle(ctx)
-		if index := k.o.State().Index(); err == nil && h.newest > index {
-			return k.storeIsNewer(c, h, index)
+		err := m.o.Settle(ctx)
+		if index := m.o.State().Index(); err == nil && h.newest > index {
+			return m.storeIsNewer(c, h, index)
 		}
 		if err == nil {
-			err = k.reportMissing(ctx, c, h)
+			err = m.reportMissing(ctx, c, h)
 		}
 		if err == nil || errors.Is(err, gallery.ErrNotFound) {
 			return err
 		}
-		k.note(c.Name, err)
+		m.note(c.Name, err)
 		if backoff.Sleep(ctx, firstPause) != nil {
 			return ctx.Err()
 		}
@@ -87,30 +87,30 @@ func (k *Keeper) checkAgainstCluster(ctx context.Context, c config.Store, h hist
 
 // reportMissing keeps writers from deduplicating against live segments that are gone. Their packs may be gone too,
 // while the node's cache still has the segments.
-func (k *Keeper) reportMissing(ctx context.Context, c config.Store, h history) error {
-	v := k.o.State()
+func (m *Manager) reportMissing(ctx context.Context, c config.Store, h history) error {
+	v := m.o.State()
 	for key, missing := range h.missing {
 		row := v.Repository(key)
 		if row.Unsure || !slices.ContainsFunc(missing, func(s gallery.Segment) bool { return slices.Contains(row.Segments, s) }) {
 			continue
 		}
-		log := k.o.Log.With("store", c.Name, "domain", key.Domain, "slot", key.Slot)
+		log := m.o.Log.With("store", c.Name, "domain", key.Domain, "slot", key.Slot)
 		if !command.Allowed(command.KindRepositoryDoubt, v.Cluster().Version) {
-			log.Error("index segments are missing from the store; run `loggia verify --repair --region " + string(k.o.Region) + "`")
+			log.Error("index segments are missing from the store; run `loggia verify --repair --region " + string(m.o.Region) + "`")
 			continue
 		}
 		log.Error("index segments are missing from the store, or this node was rolled back; rebuilding the index")
-		if _, err := k.o.Reports.Report(ctx, &command.RepositoryDoubt{Repository: key}); err != nil {
+		if _, err := m.o.Reports.Report(ctx, &command.RepositoryDoubt{Repository: key}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (k *Keeper) storeIsNewer(c config.Store, h history, index uint64) error {
+func (m *Manager) storeIsNewer(c config.Store, h history, index uint64) error {
 	err := fmt.Errorf("store %s/%s was written at Raft index %d, but the cluster state ends at %d: the data directory was rolled back, "+
 		"for example from a VM snapshot. Put the newest data directory back, or accept the loss of the later writes with "+
-		"`loggia operator recover`", k.o.Region, c.Name, h.newest, index)
-	k.o.Fence(err)
+		"`loggia operator recover`", m.o.Region, c.Name, h.newest, index)
+	m.o.Fence(err)
 	return err
 }

@@ -15,18 +15,18 @@ import (
 )
 
 // identify returns the id in a store's identity object, and creates that object if it is missing.
-func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store, cluster *gallery.Cluster) (gallery.StoreID, error) {
-	nameTaken := k.o.State().StoreNamed(k.o.Region, c.Name) != nil
+func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Store, cluster *gallery.Cluster) (gallery.StoreID, error) {
+	nameTaken := m.o.State().StoreNamed(m.o.Region, c.Name) != nil
 	have, err := repository.ReadIdentity(ctx, s)
 	if errors.Is(err, repository.ErrNoIdentity) {
-		former, err := k.former(ctx, c, s)
+		former, err := m.former(ctx, c, s)
 		if err != nil {
 			return "", err
 		}
 		if former == "" && nameTaken {
-			return "", k.nameConflict(c) // write nothing: this may be the mount point of a missing file system
+			return "", m.nameConflict(c) // write nothing: this may be the mount point of a missing file system
 		}
-		want := repository.Identity{Cluster: string(cluster.ID), Generation: cluster.Generation, Region: string(k.o.Region), Store: cmp.Or(string(former), uuid.NewString())}
+		want := repository.Identity{Cluster: string(cluster.ID), Generation: cluster.Generation, Region: string(m.o.Region), Store: cmp.Or(string(former), uuid.NewString())}
 		if err := repository.WriteIdentity(ctx, s, want); err != nil && !errors.Is(err, repository.ErrIdentity) {
 			return "", err
 		}
@@ -38,7 +38,7 @@ func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store
 	} else if err != nil {
 		return "", err
 	}
-	if have.Cluster == string(cluster.ID) && have.Region == string(k.o.Region) && have.Generation < cluster.Generation {
+	if have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) && have.Generation < cluster.Generation {
 		// The cluster was recovered since. The new generation locks out nodes whose state is from before the recovery
 		// (C8).
 		have.Generation = cluster.Generation
@@ -46,21 +46,21 @@ func (k *Keeper) identify(ctx context.Context, c config.Store, s blobstore.Store
 			return "", err
 		}
 	}
-	if have.Cluster != string(cluster.ID) || have.Region != string(k.o.Region) || have.Generation != cluster.Generation {
+	if have.Cluster != string(cluster.ID) || have.Region != string(m.o.Region) || have.Generation != cluster.Generation {
 		return "", fmt.Errorf("%w: %s says cluster %s generation %d region %s; this is cluster %s generation %d region %s", repository.ErrIdentity,
-			repository.IdentityKey, have.Cluster, have.Generation, have.Region, cluster.ID, cluster.Generation, k.o.Region)
+			repository.IdentityKey, have.Cluster, have.Generation, have.Region, cluster.ID, cluster.Generation, m.o.Region)
 	}
 	return gallery.StoreID(have.Store), nil
 }
 
 // former returns the id that a store had before it lost its identity object, or "" for a new store. It recognizes the
 // store by its segments, which the cluster state lists and no two stores share.
-func (k *Keeper) former(ctx context.Context, c config.Store, s blobstore.Store) (gallery.StoreID, error) {
-	if err := k.o.Settle(ctx); err != nil {
+func (m *Manager) former(ctx context.Context, c config.Store, s blobstore.Store) (gallery.StoreID, error) {
+	if err := m.o.Settle(ctx); err != nil {
 		return "", fmt.Errorf("check whether the store is new: %w", err)
 	}
-	v := k.o.State()
-	for _, row := range v.Stores(k.o.Region) {
+	v := m.o.State()
+	for _, row := range v.Stores(m.o.Region) {
 		if row.Location != location(c) {
 			continue
 		}
@@ -71,7 +71,7 @@ func (k *Keeper) former(ctx context.Context, c config.Store, s blobstore.Store) 
 			}
 			switch _, err := s.Stat(ctx, keys.Segment(r.Segments[0].Epoch, r.Segments[0].ID)); {
 			case err == nil:
-				k.o.Log.Warn("the store's identity file was missing; rewriting it", "store", c.Name, "id", row.ID, "key", repository.IdentityKey)
+				m.o.Log.Warn("the store's identity file was missing; rewriting it", "store", c.Name, "id", row.ID, "key", repository.IdentityKey)
 				return row.ID, nil
 			case !errors.Is(err, blobstore.ErrNotFound):
 				return "", err

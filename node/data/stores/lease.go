@@ -33,7 +33,7 @@ type Lease struct {
 	// recovery it is empty until the repository is reindexed. Otherwise it equals View.
 	Sound *repository.View
 
-	d *Depot
+	c *RepositoryCache
 	s *shared
 }
 
@@ -51,13 +51,13 @@ func (l *Lease) excludeDamage(row *gallery.Repository) *Lease {
 
 // Open leases a view with exactly the live segments of row. Views are shared, so a caller may wait for another one to
 // finish opening it, until ctx ends.
-func (d *Depot) Open(ctx context.Context, row *gallery.Repository) (*Lease, error) {
-	r, err := d.repo(row.Key)
+func (c *RepositoryCache) Open(ctx context.Context, row *gallery.Repository) (*Lease, error) {
+	r, err := c.repo(row.Key)
 	if err != nil {
 		return nil, err
 	}
 	ids := names(row.Segments)
-	if l := d.borrow(r, ids); l != nil {
+	if l := c.borrow(r, ids); l != nil {
 		return l.excludeDamage(row), nil
 	}
 	select {
@@ -66,46 +66,46 @@ func (d *Depot) Open(ctx context.Context, row *gallery.Repository) (*Lease, erro
 	case <-ctx.Done():
 		return nil, fmt.Errorf("wait for the index of repository %s slot %d: %w", row.Key.Store, row.Key.Slot, ctx.Err())
 	}
-	if l := d.borrow(r, ids); l != nil {
+	if l := c.borrow(r, ids); l != nil {
 		return l.excludeDamage(row), nil
 	}
 	v, err := r.Open(ctx, Refs(row.Segments))
 	if err != nil {
 		return nil, fmt.Errorf("repository %s slot %d: %w", row.Key.Store, row.Key.Slot, err)
 	}
-	return d.lend(r, &shared{view: v, ids: ids, repo: r}).excludeDamage(row), nil
+	return c.lend(r, &shared{view: v, ids: ids, repo: r}).excludeDamage(row), nil
 }
 
 // lend replaces a repository's view with a new one and leases it.
-func (d *Depot) lend(r *repo, s *shared) *Lease {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (c *RepositoryCache) lend(r *repo, s *shared) *Lease {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if r.view != nil && r.view.users == 0 {
-		d.drop(r)
+		c.drop(r)
 	}
 	r.view = s
 	s.users++
-	return &Lease{s.view, s.view, d, s}
+	return &Lease{s.view, s.view, c, s}
 }
 
-func (d *Depot) borrow(r *repo, ids string) *Lease {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (c *RepositoryCache) borrow(r *repo, ids string) *Lease {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if r.view == nil || r.view.ids != ids {
 		return nil
 	}
 	if r.view.users == 0 {
-		d.unused = without(d.unused, r)
+		c.unused = without(c.unused, r)
 	}
 	r.view.users++
-	return &Lease{r.view.view, r.view.view, d, r.view}
+	return &Lease{r.view.view, r.view.view, c, r.view}
 }
 
 // Release ends the lease. Call it once.
 func (l *Lease) Release() {
-	d, s := l.d, l.s
-	d.mu.Lock()
-	defer d.mu.Unlock()
+	c, s := l.c, l.s
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if s.users--; s.users > 0 {
 		return
 	}
@@ -113,15 +113,15 @@ func (l *Lease) Release() {
 		s.close()
 		return
 	}
-	d.unused = append(d.unused, s.repo)
-	if len(d.unused) > maxUnused {
-		d.drop(d.unused[0])
+	c.unused = append(c.unused, s.repo)
+	if len(c.unused) > maxUnused {
+		c.drop(c.unused[0])
 	}
 }
 
-// drop closes a repository's view, which must have no users. d.mu is held.
-func (d *Depot) drop(r *repo) {
-	d.unused = without(d.unused, r)
+// drop closes a repository's view, which must have no users. c.mu is held.
+func (c *RepositoryCache) drop(r *repo) {
+	c.unused = without(c.unused, r)
 	r.view.close()
 	r.view = nil
 }

@@ -27,18 +27,18 @@ var (
 )
 
 // serve keeps one configured store in service until ctx ends.
-func (k *Keeper) serve(ctx context.Context, c config.Store) {
-	log := k.o.Log.With("store", c.Name)
+func (m *Manager) serve(ctx context.Context, c config.Store) {
+	log := m.o.Log.With("store", c.Name)
 	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, lastPause) {
-		nameTaken := k.o.State().StoreNamed(k.o.Region, c.Name) != nil
-		s, err := k.open(ctx, c)
+		nameTaken := m.o.State().StoreNamed(m.o.Region, c.Name) != nil
+		s, err := m.open(ctx, c)
 		if err == nil {
-			err = k.operate(ctx, c, s)
+			err = m.operate(ctx, c, s)
 		}
 		if errors.Is(err, errRemoved) {
 			log.Warn("store was removed from the cluster; delete it from the configuration, or a restart adds it again")
-			k.setServed(c.Name, "")
-			err = k.monitor(ctx, s, false)
+			m.setServed(c.Name, "")
+			err = m.monitor(ctx, s, false)
 		}
 		if ctx.Err() != nil {
 			return
@@ -46,17 +46,17 @@ func (k *Keeper) serve(ctx context.Context, c config.Store) {
 		if errors.Is(err, errReplaced) {
 			pause = firstPause
 		}
-		k.note(c.Name, err)
-		k.setServed(c.Name, "")
+		m.note(c.Name, err)
+		m.setServed(c.Name, "")
 		log.Error("store is not in service", "error", err, "again", pause)
-		k.awaitRetry(ctx, c.Name, nameTaken, pause)
+		m.awaitRetry(ctx, c.Name, nameTaken, pause)
 	}
 }
 
 // awaitRetry waits for the backoff, or until the store that held the name is removed.
-func (k *Keeper) awaitRetry(ctx context.Context, name string, nameTaken bool, pause time.Duration) {
+func (m *Manager) awaitRetry(ctx context.Context, name string, nameTaken bool, pause time.Duration) {
 	timeout := time.After(pause)
-	for v := k.o.State(); !nameTaken || v.StoreNamed(k.o.Region, name) != nil; v = k.o.State() {
+	for v := m.o.State(); !nameTaken || v.StoreNamed(m.o.Region, name) != nil; v = m.o.State() {
 		select {
 		case <-v.Changed():
 		case <-v.Replaced():
@@ -69,76 +69,76 @@ func (k *Keeper) awaitRetry(ctx context.Context, name string, nameTaken bool, pa
 }
 
 // operate registers an open store and serves it. It returns the reason why that ended.
-func (k *Keeper) operate(ctx context.Context, c config.Store, s *store) error {
-	if other := k.setServed(c.Name, s.id); other != "" {
+func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
+	if other := m.setServed(c.Name, s.id); other != "" {
 		return fmt.Errorf("it has the same %s as store %q; each store needs its own location", repository.IdentityKey, other)
 	}
 	defer func() {
 		if ctx.Err() == nil {
-			k.o.Withdraw(s.id)
+			m.o.Withdraw(s.id)
 		}
 	}()
-	written, err := k.readHistory(ctx, s)
+	written, err := m.readHistory(ctx, s)
 	if err != nil {
 		return err
 	}
-	if err := k.checkAgainstStart(c, s, written); err != nil {
+	if err := m.checkAgainstStart(c, s, written); err != nil {
 		return err
 	}
-	known := k.o.State().Store(s.id) != nil
+	known := m.o.State().Store(s.id) != nil
 	if known { // reads must not wait for a leader
-		k.o.Ready(s.id, s.store)
+		m.o.Ready(s.id, s.store)
 	}
-	if err := k.checkAgainstCluster(ctx, c, written); err != nil {
+	if err := m.checkAgainstCluster(ctx, c, written); err != nil {
 		return err
 	}
-	if err := k.registerWithRetry(ctx, c, s); err != nil {
+	if err := m.registerWithRetry(ctx, c, s); err != nil {
 		return err
 	}
 	if !known {
-		k.o.Ready(s.id, s.store)
+		m.o.Ready(s.id, s.store)
 	}
-	k.note(c.Name, nil)
-	k.o.Log.Info("store in service", "store", c.Name, "id", s.id, "kind", c.Kind)
+	m.note(c.Name, nil)
+	m.o.Log.Info("store in service", "store", c.Name, "id", s.id, "kind", c.Kind)
 
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
-	watcher.Go(func() { k.watch(watching, c, s) })
-	return k.monitor(ctx, s, true)
+	watcher.Go(func() { m.watch(watching, c, s) })
+	return m.monitor(ctx, s, true)
 }
 
 // registerWithRetry returns once the cluster has accepted or rejected the store.
-func (k *Keeper) registerWithRetry(ctx context.Context, c config.Store, s *store) error {
+func (m *Manager) registerWithRetry(ctx context.Context, c config.Store, s *store) error {
 	for {
-		err := k.register(ctx, c, s)
+		err := m.register(ctx, c, s)
 		if err == nil || errors.Is(err, gallery.ErrImmutable) || errors.Is(err, gallery.ErrInvalid) {
 			return err
 		}
 		if errors.Is(err, gallery.ErrConflict) {
-			return k.nameConflict(c)
+			return m.nameConflict(c)
 		}
-		k.note(c.Name, err)
+		m.note(c.Name, err)
 		if backoff.Sleep(ctx, firstPause) != nil {
 			return ctx.Err()
 		}
 	}
 }
 
-func (k *Keeper) nameConflict(c config.Store) error {
+func (m *Manager) nameConflict(c config.Store) error {
 	return fmt.Errorf("%s does not hold the data of store %s/%s; check the location or mount, give a new store "+
-		"another name, or run `loggia store remove %[2]s/%[3]s --lost` if the data is gone", location(c), k.o.Region, c.Name)
+		"another name, or run `loggia store remove %[2]s/%[3]s --lost` if the data is gone", location(c), m.o.Region, c.Name)
 }
 
 // monitor returns errReplaced when the location no longer holds the store, and errRemoved when a registered store
 // leaves the cluster state.
-func (k *Keeper) monitor(ctx context.Context, s *store, registered bool) error {
+func (m *Manager) monitor(ctx context.Context, s *store, registered bool) error {
 	tick := time.NewTicker(identityInterval)
 	defer tick.Stop()
-	generation := k.o.State().Cluster().Generation
+	generation := m.o.State().Cluster().Generation
 	for {
-		v := k.o.State()
+		v := m.o.State()
 		if registered && v.Store(s.id) == nil {
 			if v.Cluster().Generation != generation {
 				return errors.New("the cluster was recovered to a state without this store")

@@ -14,23 +14,23 @@ const ownerCheckTimeout = 10 * time.Second
 
 // CheckUnowned fails if a configured store belongs to a cluster. It writes nothing. A store that cannot be read only
 // causes a warning: its identity file keeps a new cluster from using it later.
-func (k *Keeper) CheckUnowned(ctx context.Context) error {
-	for _, c := range k.o.Stores {
-		owner, err := k.readOwner(ctx, c)
+func (m *Manager) CheckUnowned(ctx context.Context) error {
+	for _, c := range m.o.Stores {
+		owner, err := m.readOwner(ctx, c)
 		switch {
 		case err == nil:
 			return fmt.Errorf("store %s (%s) belongs to cluster %s", c.Name, location(c), owner.Cluster)
 		case errors.Is(err, repository.ErrIdentityFormat):
 			return fmt.Errorf("store %s (%s) belongs to a cluster: %w", c.Name, location(c), err)
 		case !errors.Is(err, repository.ErrNoIdentity):
-			k.o.Log.Warn("could not check whether the store belongs to an existing cluster", "store", c.Name, "error", err)
+			m.o.Log.Warn("could not check whether the store belongs to an existing cluster", "store", c.Name, "error", err)
 		}
 	}
 	return nil
 }
 
-func (k *Keeper) readOwner(ctx context.Context, c config.Store) (repository.Identity, error) {
-	s, err := k.dial(c, "")
+func (m *Manager) readOwner(ctx context.Context, c config.Store) (repository.Identity, error) {
+	s, err := m.dial(c, "")
 	if err != nil {
 		return repository.Identity{}, err
 	}

@@ -22,23 +22,23 @@ const (
 )
 
 // previousProbe returns the results with which a store is registered, or nil.
-func (k *Keeper) previousProbe(id gallery.StoreID) *probe.Abilities {
+func (m *Manager) previousProbe(id gallery.StoreID) *probe.Abilities {
 	var previous probe.Abilities
-	if row := k.o.State().Store(id); row == nil || json.Unmarshal(row.Abilities, &previous) != nil {
+	if row := m.o.State().Store(id); row == nil || json.Unmarshal(row.Abilities, &previous) != nil {
 		return nil
 	}
 	return &previous
 }
 
 // admit returns the id of a store of this cluster. A registered store passes even if its writes fail.
-func (k *Keeper) admit(ctx context.Context, c config.Store, g *writeGuard, cluster *gallery.Cluster) (gallery.StoreID, error) {
+func (m *Manager) admit(ctx context.Context, c config.Store, g *writeGuard, cluster *gallery.Cluster) (gallery.StoreID, error) {
 	have, err := repository.ReadIdentity(ctx, g.Store)
 	if err != nil && !errors.Is(err, repository.ErrNoIdentity) {
 		return "", err
 	}
 	id := gallery.StoreID(have.Store)
-	ours := have.Cluster == string(cluster.ID) && have.Region == string(k.o.Region) && have.Generation <= cluster.Generation
-	if ours && k.previousProbe(id) != nil {
+	ours := have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) && have.Generation <= cluster.Generation
+	if ours && m.previousProbe(id) != nil {
 		if have.Generation < cluster.Generation {
 			have.Generation, g.identity = cluster.Generation, &have
 		}
@@ -48,27 +48,27 @@ func (k *Keeper) admit(ctx context.Context, c config.Store, g *writeGuard, clust
 		g.requestTest()
 		return id, nil
 	}
-	return k.identify(ctx, c, g.Store, cluster)
+	return m.identify(ctx, c, g.Store, cluster)
 }
 
 // probeStore tests a store and logs the warnings.
-func (k *Keeper) probeStore(ctx context.Context, name string, id gallery.StoreID, g *writeGuard) (probe.Abilities, error) {
-	found, err := probe.Probe(ctx, g.Store, probe.Options{Now: k.o.Now, Previous: k.previousProbe(id), ReadOnly: g.failed() != nil})
+func (m *Manager) probeStore(ctx context.Context, name string, id gallery.StoreID, g *writeGuard) (probe.Abilities, error) {
+	found, err := probe.Probe(ctx, g.Store, probe.Options{Now: m.o.Now, Previous: m.previousProbe(id), ReadOnly: g.failed() != nil})
 	if err != nil {
 		return found, err
 	}
 	for _, warning := range found.Warnings {
-		k.o.Log.Warn("check the store's bucket settings", "store", name, "warning", warning)
+		m.o.Log.Warn("check the store's bucket settings", "store", name, "warning", warning)
 	}
 	return found, nil
 }
 
 // watchWrites tests a store's writes whenever one fails or is slow, and then until they work again.
-func (k *Keeper) watchWrites(ctx context.Context, name string, s *store) {
+func (m *Manager) watchWrites(ctx context.Context, name string, s *store) {
 	for ctx.Err() == nil {
 		select {
 		case <-s.writes.suspect:
-			k.awaitWrites(ctx, name, s)
+			m.awaitWrites(ctx, name, s)
 			_ = backoff.Sleep(ctx, minTestPause)
 		case <-ctx.Done():
 		}
@@ -76,12 +76,12 @@ func (k *Keeper) watchWrites(ctx context.Context, name string, s *store) {
 }
 
 // awaitWrites returns when a test write succeeds or ctx ends.
-func (k *Keeper) awaitWrites(ctx context.Context, name string, s *store) {
+func (m *Manager) awaitWrites(ctx context.Context, name string, s *store) {
 	var logged *writeFailure
 	for began := time.Now(); s.writes.test(ctx) != nil; {
 		failure, limit := s.writes.failed(), maxTestPause
 		if failure != nil && failure != logged {
-			k.o.Log.Warn("the store serves only reads", "store", name, "error", failure.cause)
+			m.o.Log.Warn("the store serves only reads", "store", name, "error", failure.cause)
 			logged = failure
 		}
 		if failure != nil && failure.blocked() {
@@ -93,7 +93,7 @@ func (k *Keeper) awaitWrites(ctx context.Context, name string, s *store) {
 		}
 	}
 	if logged != nil {
-		k.o.Log.Info("the store accepts writes again", "store", name)
+		m.o.Log.Info("the store accepts writes again", "store", name)
 		s.store.Space.Check(ctx) // forgets the rejected writes
 	}
 	s.poke()

@@ -14,17 +14,17 @@ import (
 
 // setServed records the id under which a configured store is served; empty if it is not.
 // If another configured store has that id, it changes nothing and returns that store's name.
-func (k *Keeper) setServed(name string, id gallery.StoreID) (duplicate string) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	for other, served := range k.served {
+func (m *Manager) setServed(name string, id gallery.StoreID) (duplicate string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for other, served := range m.served {
 		if id != "" && served == id && other != name {
 			return other
 		}
 	}
-	k.served[name] = id
+	m.served[name] = id
 	select {
-	case k.servedChanged <- struct{}{}:
+	case m.servedChanged <- struct{}{}:
 	default:
 	}
 	return ""
@@ -36,14 +36,14 @@ func tracksServed(v *state.View) bool {
 }
 
 // reportServed keeps the cluster's record of the stores that this node serves up to date, until ctx ends.
-func (k *Keeper) reportServed(ctx context.Context) {
+func (m *Manager) reportServed(ctx context.Context) {
 	var reported []command.StoreFault
 	for ctx.Err() == nil {
-		v := k.o.State()
-		report, outdated := k.servedReport(v)
+		v := m.o.State()
+		report, outdated := m.servedReport(v)
 		if tracksServed(v) && (outdated || !slices.Equal(report.Faults, reported)) {
-			if _, err := k.o.Reports.Report(ctx, report); err != nil {
-				k.o.Log.Debug("could not report the served stores; retrying", "error", err)
+			if _, err := m.o.Reports.Report(ctx, report); err != nil {
+				m.o.Log.Debug("could not report the served stores; retrying", "error", err)
 			} else {
 				reported = report.Faults
 			}
@@ -53,34 +53,34 @@ func (k *Keeper) reportServed(ctx context.Context) {
 		select {
 		case <-v.Changed():
 		case <-v.Replaced():
-		case <-k.servedChanged:
+		case <-m.servedChanged:
 		case <-ctx.Done():
 		}
 	}
 }
 
 // servedReport returns what this node serves, and whether the cluster state says otherwise.
-func (k *Keeper) servedReport(v *state.View) (report *command.StoresServed, outdated bool) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	report = &command.StoresServed{Node: k.o.Self}
-	for _, id := range k.served {
+func (m *Manager) servedReport(v *state.View) (report *command.StoresServed, outdated bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	report = &command.StoresServed{Node: m.o.Self}
+	for _, id := range m.served {
 		if id != "" {
 			report.Stores = append(report.Stores, id)
 		}
 	}
-	for _, s := range v.Stores(k.o.Region) {
-		_, attempted := k.served[s.Name]
+	for _, s := range v.Stores(m.o.Region) {
+		_, attempted := m.served[s.Name]
 		configured := func(c config.Store) bool { return c.Name == s.Name && location(c) == s.Location }
 		switch {
 		case slices.Contains(report.Stores, s.ID):
-		case !attempted && s.Unserved == "" && slices.ContainsFunc(k.o.Stores, configured):
+		case !attempted && s.Unserved == "" && slices.ContainsFunc(m.o.Stores, configured):
 			report.Stores = append(report.Stores, s.ID) // still opening: a restart must not move replicas
-		case attempted && k.faults[s.Name] != "":
-			report.Faults = append(report.Faults, command.StoreFault{ID: s.ID, Reason: gallery.ErrorText(k.faults[s.Name])})
+		case attempted && m.faults[s.Name] != "":
+			report.Faults = append(report.Faults, command.StoreFault{ID: s.ID, Reason: gallery.ErrorText(m.faults[s.Name])})
 		}
 		untracked := len(s.Nodes) == 0 && s.Unserved == "" // registered before the upgrade
-		outdated = outdated || untracked || slices.Contains(report.Stores, s.ID) != slices.Contains(s.Nodes, k.o.Self)
+		outdated = outdated || untracked || slices.Contains(report.Stores, s.ID) != slices.Contains(s.Nodes, m.o.Self)
 	}
 	return report, outdated
 }

@@ -21,7 +21,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// testNode is a running keeper with one store.
+// testNode is a running manager with one store.
 type testNode struct {
 	blobstore.Store // as it is served
 	stop            func()

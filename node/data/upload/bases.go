@@ -149,7 +149,7 @@ func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) 
 	var best *gallery.Store
 	var why error
 	for _, s := range v.Stores(u.o.Region) {
-		if s.Class != gallery.ClassStandard || s.Draining || !u.o.Depot.Has(s.ID) {
+		if s.Class != gallery.ClassStandard || s.Draining || !u.o.Repos.Has(s.ID) {
 			continue
 		}
 		if s.State != gallery.StoreOK {
@@ -173,7 +173,7 @@ func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) 
 func (u *Uploads) replicaOf(v *state.View, d gallery.DiskID, store gallery.StoreID) *gallery.Replica {
 	for _, r := range v.ReplicasOfDisk(d) {
 		if r.Key.Region == u.o.Region && r.Whole() && r.Key.Slot == gallery.FirstSlot(gallery.ClassStandard) &&
-			(store == "" || r.Store == store) && u.o.Depot.Has(r.Store) {
+			(store == "" || r.Store == store) && u.o.Repos.Has(r.Store) {
 			return r
 		}
 	}

@@ -68,9 +68,9 @@ func TestDefaultBases(t *testing.T) {
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	d := stores.NewDepot(stores.DepotOptions{})
+	d := stores.NewRepositoryCache(stores.CacheOptions{})
 	d.Add("s", &filesystem.Store{})
-	u := New(Options{Rights: reader{}, Region: "a", State: s.View, Depot: d})
+	u := New(Options{Rights: reader{}, Region: "a", State: s.View, Repos: d})
 	for target, want := range map[string][]int{
 		inRG + "/galleries/g/images/i/versions/70.0.0":       {66, 166, 64, 62},
 		inRG + "/galleries/g/applications/i/versions/70.0.0": {99},

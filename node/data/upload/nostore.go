@@ -16,7 +16,7 @@ func (u *Uploads) noStoreError(v *state.View) error {
 	}
 	for _, s := range v.Stores(u.o.Region) {
 		switch {
-		case !u.o.Depot.Has(s.ID):
+		case !u.o.Repos.Has(s.ID):
 		case s.Class != gallery.ClassStandard:
 			causes = append(causes, "store "+s.Name+" has class "+string(s.Class))
 		case s.Draining:

@@ -52,7 +52,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if r.EncryptionSet != "" && !row.Domain.Encrypted() {
 		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrConflict, Resource: r.ID, Message: "the upload was opened without encryption"}
 	}
-	if _, err := u.o.Depot.DataKey(ctx, row.Domain); err != nil {
+	if _, err := u.o.Repos.DataKey(ctx, row.Domain); err != nil {
 		return v1.Upload{}, err
 	}
 	s, err := u.await(ctx, id, row.Created)
@@ -115,11 +115,11 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	up := got.Upload
 	var skip func(string) bool
 	if len(up.Claim.Predecessors) > 0 {
-		if skip, err = u.o.Depot.Condemned(ctx, v.Repository(up.Repository())); err != nil {
+		if skip, err = u.o.Repos.Condemned(ctx, v.Repository(up.Repository())); err != nil {
 			return storeError(err)
 		}
 	}
-	view, err := u.o.Depot.Open(ctx, v.Repository(up.Repository()))
+	view, err := u.o.Repos.Open(ctx, v.Repository(up.Repository()))
 	if err != nil {
 		return storeError(err)
 	}

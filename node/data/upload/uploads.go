@@ -46,7 +46,7 @@ type Options struct {
 	Region  gallery.RegionName
 	State   func() *state.View
 	Reports Reporter
-	Depot   *stores.Depot
+	Repos   *stores.RepositoryCache
 	Find    func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 	Pool    *buffer.Pool // packs
 	Scratch *buffer.Pool // frames being checked

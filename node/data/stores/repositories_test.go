@@ -23,9 +23,9 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// rig is a depot with one repository, which holds one disk.
+// rig is a repository cache with one repository, which holds one disk.
 type rig struct {
-	*Depot
+	*RepositoryCache
 	store *faults.Store
 	row   gallery.Repository
 }
@@ -35,7 +35,7 @@ func newRig(t *testing.T) *rig {
 		Domain: gallery.DomainOf("aaaaaaaa-0000-4000-8000-000000000001")}}}
 	region := servetest.In(t, r.store, string(r.row.Key.Domain), r.row.Key.Slot)
 	r.row.Segments = Segments(region.Publish(servetest.NewDisk(servetest.Random(t), 1<<20), servetest.Params()).Index.Add)
-	r.Depot = NewDepot(DepotOptions{Cache: t.TempDir(), Pool: region.Reads, Decoder: region.Decoder})
+	r.RepositoryCache = NewRepositoryCache(CacheOptions{Cache: t.TempDir(), Pool: region.Reads, Decoder: region.Decoder})
 	r.Add(r.row.Key.Store, r.store)
 	t.Cleanup(func() {
 		if err := r.Close(); err != nil {

@@ -17,8 +17,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// DepotOptions is what a Depot needs.
-type DepotOptions struct {
+// CacheOptions is what a RepositoryCache needs.
+type CacheOptions struct {
 	Cache   string             // directory of index segments; can be lost
 	Pool    *buffer.Pool       // for reads
 	Decoder frame.Decompressor //
@@ -26,9 +26,9 @@ type DepotOptions struct {
 	DataKey func(context.Context, gallery.Domain) (*frame.Key, error)
 }
 
-// Depot holds the stores that are in service and caches their open repositories. It is safe for concurrent use.
-type Depot struct {
-	o DepotOptions
+// RepositoryCache holds the stores that are in service and caches their open repositories. It is safe for concurrent use.
+type RepositoryCache struct {
+	o CacheOptions
 
 	nodes *repository.NodeCache
 
@@ -41,62 +41,62 @@ type Depot struct {
 // repo is an open repository with the most recently requested view of its index.
 type repo struct {
 	*repository.Repository
-	openLock chan struct{} // held while a view is being opened; acquired before Depot.mu
+	openLock chan struct{} // held while a view is being opened; acquired before RepositoryCache.mu
 	view     *shared
 }
 
-// NewDepot returns an empty depot.
-func NewDepot(o DepotOptions) *Depot {
-	return &Depot{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes), stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}
+// NewRepositoryCache returns an empty repository cache.
+func NewRepositoryCache(o CacheOptions) *RepositoryCache {
+	return &RepositoryCache{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes), stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}
 }
 
 // Add registers a store, replacing any with the same id.
-func (d *Depot) Add(id gallery.StoreID, s blobstore.Store) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.stores[id] = s
+func (c *RepositoryCache) Add(id gallery.StoreID, s blobstore.Store) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.stores[id] = s
 }
 
 // Remove forgets a store. Views that are in use stay open until they are released.
-func (d *Depot) Remove(id gallery.StoreID) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.stores, id)
-	for k, r := range d.repos {
+func (c *RepositoryCache) Remove(id gallery.StoreID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.stores, id)
+	for k, r := range c.repos {
 		if k.Store != id {
 			continue
 		}
 		if r.view != nil && r.view.users == 0 {
-			d.drop(r)
+			c.drop(r)
 		}
 		r.view = nil
-		delete(d.repos, k)
+		delete(c.repos, k)
 	}
 }
 
 // Has reports whether a store is in service on this node.
-func (d *Depot) Has(id gallery.StoreID) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return d.stores[id] != nil
+func (c *RepositoryCache) Has(id gallery.StoreID) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.stores[id] != nil
 }
 
 // Repository opens a repository of a store that this node has.
-func (d *Depot) Repository(k gallery.RepositoryKey) (*repository.Repository, error) {
-	r, err := d.repo(k)
+func (c *RepositoryCache) Repository(k gallery.RepositoryKey) (*repository.Repository, error) {
+	r, err := c.repo(k)
 	if err != nil {
 		return nil, err
 	}
 	return r.Repository, nil
 }
 
-func (d *Depot) repo(k gallery.RepositoryKey) (*repo, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if r, ok := d.repos[k]; ok {
+func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if r, ok := c.repos[k]; ok {
 		return r, nil
 	}
-	s, ok := d.stores[k.Store]
+	s, ok := c.stores[k.Store]
 	if !ok {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open repository", Resource: string(k.Store), Message: "the store is not configured on this node"}
 	}
@@ -104,14 +104,14 @@ func (d *Depot) repo(k gallery.RepositoryKey) (*repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	made, err := repository.New(repository.Options{Store: s, Keys: keys, Pool: d.o.Pool, Decoder: d.o.Decoder, Nodes: d.nodes,
-		Encryption: d.keySource(k.Domain),
-		Cache:      filepath.Join(d.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot))})
+	made, err := repository.New(repository.Options{Store: s, Keys: keys, Pool: c.o.Pool, Decoder: c.o.Decoder, Nodes: c.nodes,
+		Encryption: c.keySource(k.Domain),
+		Cache:      filepath.Join(c.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot))})
 	if err != nil {
 		return nil, err
 	}
 	r := &repo{Repository: made, openLock: make(chan struct{}, 1)}
-	d.repos[k] = r
+	c.repos[k] = r
 	return r, nil
 }
 
@@ -121,11 +121,11 @@ func (d *Depot) repo(k gallery.RepositoryKey) (*repo, error) {
 // If the list of keys is missing or damaged, or the collection has ended since row was read, every key counts as
 // marked. A writer then adopts nothing, and a scrub must test only keys that no live segment refers to. Condemned fails
 // only if the store does.
-func (d *Depot) Condemned(ctx context.Context, row *gallery.Repository) (func(key string) bool, error) {
+func (c *RepositoryCache) Condemned(ctx context.Context, row *gallery.Repository) (func(key string) bool, error) {
 	if row.Condemned == nil {
 		return nil, nil
 	}
-	r, err := d.Repository(row.Key)
+	r, err := c.Repository(row.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -144,19 +144,19 @@ func (d *Depot) Condemned(ctx context.Context, row *gallery.Repository) (func(ke
 }
 
 // Close closes all views. Every lease must have been released.
-func (d *Depot) Close() error {
-	d.mu.Lock()
-	defer d.mu.Unlock()
+func (c *RepositoryCache) Close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	var errs []error
-	for _, r := range d.repos {
+	for _, r := range c.repos {
 		if r.view != nil {
 			errs = append(errs, r.view.view.Close())
 			r.view = nil
 		}
 	}
-	for _, s := range d.stores {
-		if c, ok := s.(interface{ Close() error }); ok {
-			errs = append(errs, c.Close())
+	for _, s := range c.stores {
+		if closer, ok := s.(interface{ Close() error }); ok {
+			errs = append(errs, closer.Close())
 		}
 	}
 	return errors.Join(errs...)

@@ -29,7 +29,7 @@ type Reporter interface {
 	Report(ctx context.Context, c command.Command) (command.Result, error)
 }
 
-// Options is what a Keeper needs.
+// Options is what a Manager needs.
 type Options struct {
 	Self     gallery.NodeID
 	Region   gallery.RegionName
@@ -50,8 +50,8 @@ type Options struct {
 	Dial func(config.Store) (blobstore.Store, error)
 }
 
-// Keeper keeps the configured stores in service. It is safe for concurrent use.
-type Keeper struct {
+// Manager keeps the configured stores in service. It is safe for concurrent use.
+type Manager struct {
 	o         Options
 	s3Clients s3Clients
 
@@ -64,22 +64,22 @@ type Keeper struct {
 	everServed    sync.Map // of store ids, since the process started
 }
 
-// New returns a keeper; Run does the work.
-func New(o Options) *Keeper {
-	k := &Keeper{o: o, faults: map[string]string{}, presign: map[gallery.StoreID]config.Links{}}
-	k.served, k.servedChanged = map[string]gallery.StoreID{}, make(chan struct{}, 1)
+// New returns a manager; Run does the work.
+func New(o Options) *Manager {
+	m := &Manager{o: o, faults: map[string]string{}, presign: map[gallery.StoreID]config.Links{}}
+	m.served, m.servedChanged = map[string]gallery.StoreID{}, make(chan struct{}, 1)
 	for _, s := range o.Stores {
-		k.faults[s.Name] = "it is still being opened"
+		m.faults[s.Name] = "it is still being opened"
 	}
-	return k
+	return m
 }
 
 // Faults returns the stores that are not in service, with the reasons.
-func (k *Keeper) Faults() map[string]string {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	out := make(map[string]string, len(k.faults))
-	for n, why := range k.faults {
+func (m *Manager) Faults() map[string]string {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	out := make(map[string]string, len(m.faults))
+	for n, why := range m.faults {
 		out[n] = why
 	}
 	return out
@@ -87,37 +87,37 @@ func (k *Keeper) Faults() map[string]string {
 
 // MayPresign reports whether presigned URLs of a store may be given to clients, or else to other regions. The
 // configuration must allow it, and the probe must have shown that such a URL grants nothing beyond its range.
-func (k *Keeper) MayPresign(id gallery.StoreID, clients bool) bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	to := k.presign[id]
+func (m *Manager) MayPresign(id gallery.StoreID, clients bool) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	to := m.presign[id]
 	if clients {
 		return to == config.LinksAll || to == config.LinksClients
 	}
 	return to == config.LinksAll || to == config.LinksRegions
 }
 
-func (k *Keeper) note(name string, err error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
+func (m *Manager) note(name string, err error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if err == nil {
-		delete(k.faults, name)
+		delete(m.faults, name)
 		return
 	}
-	k.faults[name] = err.Error()
+	m.faults[name] = err.Error()
 }
 
 // Run keeps every store in service until ctx ends. A store that cannot be opened is retried forever, without delaying
 // the others.
-func (k *Keeper) Run(ctx context.Context) error {
+func (m *Manager) Run(ctx context.Context) error {
 	var g errgroup.Group
-	for _, s := range k.o.Stores {
+	for _, s := range m.o.Stores {
 		g.Go(func() error {
-			k.serve(ctx, s)
+			m.serve(ctx, s)
 			return nil
 		})
 	}
-	k.reportServed(ctx)
+	m.reportServed(ctx)
 	return g.Wait()
 }
 
@@ -132,39 +132,39 @@ type store struct {
 }
 
 // open opens a store, checks that it belongs to this cluster, and probes it.
-func (k *Keeper) open(ctx context.Context, c config.Store) (*store, error) {
-	cluster := k.o.State().Cluster()
+func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
+	cluster := m.o.State().Cluster()
 	if cluster == nil {
 		return nil, errors.New("the cluster is not bootstrapped yet")
 	}
-	bare, err := k.dial(c, "")
+	bare, err := m.dial(c, "")
 	if err != nil {
 		return nil, err
 	}
-	writes := newWriteGuard(bare, k.o.Self)
-	id, err := k.admit(ctx, c, writes, cluster)
+	writes := newWriteGuard(bare, m.o.Self)
+	id, err := m.admit(ctx, c, writes, cluster)
 	if err != nil {
 		return nil, err
 	}
-	found, err := k.probeStore(ctx, c.Name, id, writes)
+	found, err := m.probeStore(ctx, c.Name, id, writes)
 	if err != nil {
 		return nil, err
 	}
 	if found.SkewAlarm {
-		k.o.Log.Warn("clock skew detected on the store", "store", c.Name, "milliseconds", found.SkewMillis)
+		m.o.Log.Warn("clock skew detected on the store", "store", c.Name, "milliseconds", found.SkewMillis)
 	}
-	if bare, err = k.dial(c, found.Checksum); err != nil {
+	if bare, err = m.dial(c, found.Checksum); err != nil {
 		return nil, err
 	}
 	writes = writes.on(bare)
-	k.mu.Lock()
-	if delete(k.presign, id); found.Links {
-		k.presign[id] = c.Links
+	m.mu.Lock()
+	if delete(m.presign, id); found.Links {
+		m.presign[id] = c.Links
 	}
-	k.mu.Unlock()
+	m.mu.Unlock()
 	s := &store{id: id, writes: writes, changed: make(chan struct{}, 1), generation: cluster.Generation, abilities: found}
-	s.store = compose.Wrap(writes, compose.Options{Name: c.Name, Metrics: k.o.Metrics, Limiter: limit.New(limit.Options{}), Reserve: reserve.Options{
-		Floor: int64(c.Reserve), Now: k.o.Now, Changed: func(reserve.State) { s.poke() }}})
+	s.store = compose.Wrap(writes, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limit.New(limit.Options{}), Reserve: reserve.Options{
+		Floor: int64(c.Reserve), Now: m.o.Now, Changed: func(reserve.State) { s.poke() }}})
 	s.store.Space.Check(ctx)
 	return s, nil
 }
@@ -177,18 +177,18 @@ func (s *store) poke() {
 }
 
 // register adds a store to the cluster state, or updates it there.
-func (k *Keeper) register(ctx context.Context, c config.Store, s *store) error {
+func (m *Manager) register(ctx context.Context, c config.Store, s *store) error {
 	abilities, err := json.Marshal(s.abilities)
 	if err != nil {
 		return err
 	}
 	st, reason, room := s.health()
-	row := gallery.Store{ID: s.id, Region: k.o.Region, Name: c.Name, Zone: c.Zone, Class: gallery.StoreClass(c.Class), Kind: gallery.StoreKind(c.Kind),
-		Location: location(c), State: st, Reason: reason, Capacity: room, Abilities: abilities, Checked: k.o.Now()}
-	if tracksServed(k.o.State()) {
-		row.Nodes = []gallery.NodeID{k.o.Self}
+	row := gallery.Store{ID: s.id, Region: m.o.Region, Name: c.Name, Zone: c.Zone, Class: gallery.StoreClass(c.Class), Kind: gallery.StoreKind(c.Kind),
+		Location: location(c), State: st, Reason: reason, Capacity: room, Abilities: abilities, Checked: m.o.Now()}
+	if tracksServed(m.o.State()) {
+		row.Nodes = []gallery.NodeID{m.o.Self}
 	}
-	_, err = k.o.Reports.Report(ctx, &command.StorePut{Store: row})
+	_, err = m.o.Reports.Report(ctx, &command.StorePut{Store: row})
 	return err
 }
 
@@ -199,19 +199,19 @@ const (
 )
 
 // watch monitors a store's health and reports changes until ctx ends.
-func (k *Keeper) watch(ctx context.Context, c config.Store, s *store) {
+func (m *Manager) watch(ctx context.Context, c config.Store, s *store) {
 	var g errgroup.Group
 	g.Go(func() error { return s.store.Run(ctx) })
 	g.Go(func() error {
-		k.tell(ctx, s)
+		m.tell(ctx, s)
 		return nil
 	})
 	g.Go(func() error {
-		k.watchWrites(ctx, c.Name, s)
+		m.watchWrites(ctx, c.Name, s)
 		return nil
 	})
 	g.Go(func() error {
-		k.renew(ctx, c, s)
+		m.renew(ctx, c, s)
 		return nil
 	})
 	_ = g.Wait() // ends with ctx only
@@ -219,15 +219,15 @@ func (k *Keeper) watch(ctx context.Context, c config.Store, s *store) {
 
 // renew writes a new cluster generation to the store's identity object. The generation changes while this node runs if
 // another node was recovered and this one has received its state.
-func (k *Keeper) renew(ctx context.Context, c config.Store, s *store) {
+func (m *Manager) renew(ctx context.Context, c config.Store, s *store) {
 	for ctx.Err() == nil {
-		v := k.o.State()
+		v := m.o.State()
 		var again <-chan time.Time
 		if now := v.Cluster(); now != nil && now.Generation != s.generation {
-			if _, err := k.identify(ctx, c, s.store, now); err == nil {
+			if _, err := m.identify(ctx, c, s.store, now); err == nil {
 				s.generation = now.Generation
 			} else {
-				k.o.Log.Warn("failed to refresh the store's identity file; retrying", "store", c.Name, "error", err)
+				m.o.Log.Warn("failed to refresh the store's identity file; retrying", "store", c.Name, "error", err)
 				again = time.After(lastPause)
 			}
 		}
@@ -240,11 +240,11 @@ func (k *Keeper) renew(ctx context.Context, c config.Store, s *store) {
 }
 
 // tell reports a store's state when it changes, and once per reportInterval.
-func (k *Keeper) tell(ctx context.Context, s *store) {
+func (m *Manager) tell(ctx context.Context, s *store) {
 	t := time.NewTicker(reportInterval)
 	defer t.Stop()
 	var told command.StoreSetState
-	if row := k.o.State().Store(s.id); row != nil {
+	if row := m.o.State().Store(s.id); row != nil {
 		told.State, told.Reason = row.State, row.Reason
 	}
 	for {
@@ -255,7 +255,7 @@ func (k *Keeper) tell(ctx context.Context, s *store) {
 		case <-ctx.Done():
 			return
 		}
-		row := k.o.State().Store(s.id)
+		row := m.o.State().Store(s.id)
 		if row == nil {
 			continue
 		}
@@ -269,8 +269,8 @@ func (k *Keeper) tell(ctx context.Context, s *store) {
 			continue
 		}
 		report := command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: room}
-		if _, err := k.o.Reports.Report(ctx, &report); err != nil {
-			k.o.Log.Warn("failed to report the store's state", "id", s.id, "state", st, "error", err)
+		if _, err := m.o.Reports.Report(ctx, &report); err != nil {
+			m.o.Log.Warn("failed to report the store's state", "id", s.id, "state", st, "error", err)
 			t.Reset(reportRetry)
 			continue
 		}
