@@ -73,7 +73,8 @@ func (c *Client) WaitARM(ctx context.Context, started ARMResponse) error {
 	if err != nil {
 		return err
 	}
-	for delay := 50 * time.Millisecond; ; delay = min(2*delay, time.Second) {
+	delays := backoff.Policy{Base: 50 * time.Millisecond, Max: time.Second}
+	for polls := 0; ; polls++ {
 		var op struct {
 			Status gallery.OperationStatus `json:"status"`
 			Error  *fault.Fault            `json:"error"`
@@ -88,7 +89,7 @@ func (c *Client) WaitARM(ctx context.Context, started ARMResponse) error {
 			f := cmp.Or(op.Error, fault.New(fault.Conflict, "The operation ended with status %q.", op.Status))
 			return armError{f, f.Code.Status()}
 		}
-		if err := backoff.Sleep(ctx, delay); err != nil {
+		if err := backoff.Sleep(ctx, delays.Ceiling(polls)); err != nil {
 			return err
 		}
 	}

@@ -16,8 +16,8 @@ import (
 	"time"
 	"unicode"
 
-	"loggia/api/v1"
-	"loggia/internal/bulk"
+	v1 "loggia/api/v1"
+	"loggia/internal/httpclient"
 	"loggia/internal/textinput"
 )
 
@@ -118,23 +118,12 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// transport uses HTTP/1.1 with several connections, so that transfers do not share one connection's window. Its buffers
-// can be small: a TLS record is 16 KiB, and reads and writes of batches and frames bypass them.
 func transport(conf *tls.Config) *http.Transport {
 	d := &net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}
-	return &http.Transport{
-		Proxy:                 http.ProxyFromEnvironment,
-		DialContext:           d.DialContext,
-		DialTLSContext:        bulk.TLS(d.DialContext, conf, 10*time.Second),
-		TLSClientConfig:       conf, // used behind a proxy
-		TLSNextProto:          map[string]func(string, *tls.Conn) http.RoundTripper{},
-		TLSHandshakeTimeout:   10 * time.Second,
-		MaxIdleConnsPerHost:   16,
-		IdleConnTimeout:       90 * time.Second,
-		ExpectContinueTimeout: time.Second,
-		ReadBufferSize:        32 << 10,
-		DisableCompression:    true,
-	}
+	t := httpclient.Bulk(httpclient.Options{Proxy: http.ProxyFromEnvironment, Dial: d.DialContext, TLS: conf,
+		HandshakeTimeout: 10 * time.Second, MaxIdlePerHost: 16})
+	t.ExpectContinueTimeout = time.Second
+	return t
 }
 
 // Close ends idle connections.

@@ -7,19 +7,18 @@ import (
 	"math/rand/v2"
 	"net/http"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
+	"loggia/internal/httpclient"
 	"loggia/internal/ranged"
 )
 
 const (
 	// failoverTimeout is how long a store may be silent when another one holds a replica.
 	failoverTimeout = time.Second
-	// maxRetryAfter caps a node's Retry-After, in seconds.
-	maxRetryAfter = 60
+	maxRetryAfter   = time.Minute
 )
 
 var errStoreStalled = errors.New("the store stopped responding")
@@ -73,10 +72,10 @@ func (e overloadError) Unwrap() error { return e.error }
 
 // withRetryAfter marks the error of an overloaded node. Jitter keeps rejected clients from returning together.
 func withRetryAfter(resp *http.Response, err error) error {
-	seconds, invalid := strconv.Atoi(resp.Header.Get("Retry-After"))
-	if resp.StatusCode != http.StatusTooManyRequests || invalid != nil {
+	wait, ok := httpclient.RetryAfter(resp.Header.Get("Retry-After"), maxRetryAfter)
+	if resp.StatusCode != http.StatusTooManyRequests || !ok {
 		return err
 	}
-	wait := time.Duration(min(max(seconds, 1), maxRetryAfter)) * time.Second
+	wait = max(wait, time.Second)
 	return overloadError{err, wait + rand.N(wait/2)}
 }

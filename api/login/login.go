@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"golang.org/x/oauth2"
+
+	"loggia/internal/httpclient"
 )
 
 // Issuer is an OpenID Connect provider.
@@ -103,8 +105,8 @@ func newClient(i Issuer, proxy func(*http.Request) (*url.URL, error)) (*http.Cli
 			return nil, errors.New("the issuer's CA certificate cannot be read")
 		}
 	}
-	t := &http.Transport{Proxy: proxy, DisableKeepAlives: true, TLSClientConfig: conf, MaxResponseHeaderBytes: 32 << 10}
-	return &http.Client{Timeout: requestTime, Transport: bounded{t}, CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}, nil
+	t := httpclient.Unpooled(httpclient.Options{Proxy: proxy, TLS: conf, MaxHeaderBytes: 32 << 10})
+	return &http.Client{Timeout: requestTime, Transport: bounded{t}, CheckRedirect: httpclient.NoRedirects}, nil
 }
 
 // bounded truncates responses that are too long.

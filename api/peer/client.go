@@ -15,9 +15,10 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/httpclient"
 	"loggia/transfer/replicate"
 	"loggia/transfer/wire"
 )
@@ -48,15 +49,14 @@ func NewClient(dial Dial) *Client {
 		}
 		return dial(ctx, gallery.NodeID(host))
 	}
-	return &Client{http: &http.Client{Transport: &http.Transport{
-		DialContext:         connect, // the scheme below is http: dial has done TLS
-		MaxIdleConnsPerHost: 32,      // enough for all requests of two replications, and other traffic
-		MaxIdleConns:        256,     // one to each of 100 regions for status, and those of transfers
-		IdleConnTimeout:     5 * time.Minute,
-		WriteBufferSize:     64 << 10,
-		ReadBufferSize:      32 << 10, // reads of whole frames are larger and bypass this buffer
-		DisableCompression:  true,
-	}}, directReads: newDirectReads()}
+	t := httpclient.Bulk(httpclient.Options{
+		Dial:           connect, // the scheme below is http: dial has done TLS
+		MaxIdlePerHost: 32,      // enough for all requests of two replications, and other traffic
+		MaxIdle:        256,     // one to each of 100 regions for status, and those of transfers
+		IdleTimeout:    5 * time.Minute,
+	})
+	t.WriteBufferSize = 64 << 10
+	return &Client{http: &http.Client{Transport: t}, directReads: newDirectReads()}
 }
 
 // CloseIdleConnections drops pooled connections to nodes, which may lead to an address that a node has left.

@@ -29,7 +29,7 @@ func (u *upload) Read(p []byte) (int, error) {
 	return u.pass(len(p), func(b []byte) (int, error) { return copy(p, b), nil })
 }
 
-// WriteTo implements io.WriterTo, so that connections of package bulk can send the body without copying it.
+// WriteTo implements io.WriterTo, so that connections of httpclient.Bulk can send the body without copying it.
 func (u *upload) WriteTo(w io.Writer) (n int64, err error) {
 	for {
 		m, err := u.pass(writeSize, w.Write)

@@ -16,7 +16,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"loggia/blobstore"
-	"loggia/internal/bulk"
+	"loggia/internal/httpclient"
 	"loggia/internal/textinput"
 )
 
@@ -178,26 +178,15 @@ func (o Options) transport() (transport *http.Transport, ca []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	protocols := new(http.Protocols)
-	protocols.SetHTTP1(true)
 	dial := (&net.Dialer{Timeout: o.ConnectTimeout, KeepAlive: 15 * time.Second}).DialContext
 	// Some services close the connection after every response, so TLS sessions are cached.
-	conf := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true, ClientSessionCache: tls.NewLRUClientSessionCache(o.MaxIdleConns)}
-	return &http.Transport{
-		Proxy:                 o.Proxy,
-		DialContext:           dial,
-		DialTLSContext:        bulk.TLS(dial, conf, o.ConnectTimeout),
-		Protocols:             protocols,
-		TLSClientConfig:       conf, // behind a proxy
-		TLSHandshakeTimeout:   o.ConnectTimeout,
-		ResponseHeaderTimeout: o.AnswerTimeout,
-		ExpectContinueTimeout: time.Second,
-		MaxIdleConns:          o.MaxIdleConns,
-		MaxIdleConnsPerHost:   o.MaxIdleConns,
-		IdleConnTimeout:       90 * time.Second,
-		ReadBufferSize:        32 << 10,
-		DisableCompression:    true, // else the transport would change lengths
-	}, ca, nil
+	conf := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true,
+		ClientSessionCache: tls.NewLRUClientSessionCache(o.MaxIdleConns)}
+	transport = httpclient.Bulk(httpclient.Options{Proxy: o.Proxy, Dial: dial, TLS: conf,
+		HandshakeTimeout: o.ConnectTimeout, HeaderTimeout: o.AnswerTimeout,
+		MaxIdle: o.MaxIdleConns, MaxIdlePerHost: o.MaxIdleConns})
+	transport.ExpectContinueTimeout = time.Second
+	return transport, ca, nil
 }
 
 // roots returns the CAs in CAFile, as a pool and in PEM. Both are nil if the system roots are used.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"loggia/internal/httpclient"
 	"loggia/internal/textinput"
 )
 
@@ -74,7 +75,7 @@ func (c Credentials) instanceRole() (credentials.Provider, error) {
 		endpoint = origin + path
 	}
 	return &roleProvider{name: c.String(), now: time.Now, source: &credentials.IAM{
-		Client: roleClient(origin, &http.Transport{DisableKeepAlives: true}), Endpoint: endpoint,
+		Client: roleClient(origin, httpclient.Unpooled(httpclient.Options{})), Endpoint: endpoint,
 	}}, nil
 }
 

@@ -23,7 +23,7 @@ func (p Policy) Validate() error {
 	return nil
 }
 
-// Ceiling returns the longest possible n-th wait.
+// Ceiling returns the longest possible n-th delay, which is the delay of a loop without jitter.
 func (p Policy) Ceiling(n int) time.Duration {
 	d := p.Base
 	for range n {

@@ -15,13 +15,14 @@ func Acquire(ctx context.Context, path string) (*os.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	for delay := time.Millisecond; ; delay = min(2*delay, 20*time.Millisecond) {
+	delays := backoff.Policy{Base: time.Millisecond, Max: 20 * time.Millisecond}
+	for attempt := 0; ; attempt++ {
 		locked, err := TryLock(f)
 		if locked {
 			return f, nil
 		}
 		if err == nil {
-			err = backoff.Sleep(ctx, delay)
+			err = backoff.Sleep(ctx, delays.Ceiling(attempt))
 		}
 		if err != nil {
 			f.Close()

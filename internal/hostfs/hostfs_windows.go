@@ -10,6 +10,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/windows"
+
+	"loggia/internal/backoff"
 )
 
 // TempDirVariable is the environment variable that sets the temporary directory.
@@ -62,7 +64,8 @@ func Rename(from, to string) (err error) {
 		}()
 	}
 	deadline := time.Now().Add(renameTimeout)
-	for delay := time.Millisecond; ; delay = min(2*delay, 50*time.Millisecond) {
+	delays := backoff.Policy{Base: time.Millisecond, Max: 50 * time.Millisecond}
+	for attempt := 0; ; attempt++ {
 		err = os.Rename(from, to)
 		if !errors.Is(err, windows.ERROR_ACCESS_DENIED) && !errors.Is(err, windows.ERROR_SHARING_VIOLATION) {
 			return err
@@ -70,7 +73,7 @@ func Rename(from, to string) (err error) {
 		if time.Now().After(deadline) {
 			return fmt.Errorf("%w (Windows cannot replace an open file; close the programs that use it)", err)
 		}
-		time.Sleep(delay)
+		time.Sleep(delays.Ceiling(attempt))
 	}
 }
 

@@ -8,6 +8,8 @@ import (
 	"net/netip"
 	"syscall"
 	"time"
+
+	"loggia/internal/httpclient"
 )
 
 type transport interface {
@@ -20,10 +22,10 @@ func newTransport(r *rules, o Options) transport {
 	// The check is on the address that is dialed, whatever the name resolved to before.
 	dialer := &net.Dialer{Timeout: dialTimeout, Resolver: o.Resolver,
 		ControlContext: func(_ context.Context, _, address string, _ syscall.RawConn) error { return r.dials(address) }}
-	direct := &http.Transport{DialContext: dialer.DialContext,
-		TLSClientConfig:     &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
-		TLSHandshakeTimeout: dialTimeout, ResponseHeaderTimeout: headerTimeout, MaxResponseHeaderBytes: maxHeader,
-		IdleConnTimeout: time.Minute, MaxIdleConnsPerHost: 4, DisableCompression: true}
+	direct := httpclient.Pooled(httpclient.Options{Dial: dialer.DialContext,
+		TLS:              &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
+		HandshakeTimeout: dialTimeout, HeaderTimeout: headerTimeout, MaxHeaderBytes: maxHeader,
+		IdleTimeout: time.Minute, MaxIdlePerHost: 4, NoCompression: true})
 	if o.Dial != nil {
 		direct.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
 			if host, port, err := net.SplitHostPort(address); err == nil && o.Resolver != nil {

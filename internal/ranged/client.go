@@ -15,7 +15,7 @@ import (
 	"syscall"
 	"time"
 
-	"loggia/internal/bulk"
+	"loggia/internal/httpclient"
 )
 
 // Options configures a Client for one origin.
@@ -71,7 +71,7 @@ func New(o Options) (*Client, error) {
 	}
 	c := &Client{origin: u, agent: o.Agent, stall: cmp.Or(o.Stall, stall)}
 	c.http = &http.Client{Transport: transport(conf, c.stall, cmp.Or(o.Connect, connect)),
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+		CheckRedirect: httpclient.NoRedirects}
 	return c, nil
 }
 
@@ -83,7 +83,9 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 func transport(conf *tls.Config, stall, connect time.Duration) *http.Transport {
 	d := &net.Dialer{Timeout: connect, KeepAlive: 15 * time.Second, Control: allowed}
-	dial := func(ctx context.Context, network, address string) (net.Conn, error) {
+	t := httpclient.Bulk(httpclient.Options{Proxy: http.ProxyFromEnvironment, Dial: d.DialContext, TLS: conf,
+		HandshakeTimeout: connect, HeaderTimeout: stall, MaxHeaderBytes: 64 << 10, MaxIdlePerHost: 16})
+	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		// On Windows, the dialer replaces 0.0.0.0 with a loopback address before it calls Control.
 		if _, err := netip.ParseAddrPort(address); err == nil {
 			if err := allowed(network, address, nil); err != nil {
@@ -92,22 +94,7 @@ func transport(conf *tls.Config, stall, connect time.Duration) *http.Transport {
 		}
 		return d.DialContext(ctx, network, address)
 	}
-	protocols := new(http.Protocols)
-	protocols.SetHTTP1(true)
-	return &http.Transport{
-		Proxy:                  http.ProxyFromEnvironment,
-		DialContext:            dial,
-		DialTLSContext:         bulk.TLS(d.DialContext, conf, connect),
-		Protocols:              protocols,
-		TLSClientConfig:        conf, // behind a proxy
-		TLSHandshakeTimeout:    connect,
-		ResponseHeaderTimeout:  stall,
-		MaxResponseHeaderBytes: 64 << 10,
-		MaxIdleConnsPerHost:    16,
-		IdleConnTimeout:        90 * time.Second,
-		ReadBufferSize:         32 << 10, // larger reads bypass the buffer
-		DisableCompression:     true,
-	}
+	return t
 }
 
 // allowed checks the address being dialed. A presigned URL must never reach the cloud metadata or credential services

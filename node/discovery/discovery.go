@@ -18,11 +18,7 @@ import (
 	"loggia/internal/backoff"
 )
 
-// The interval between rounds doubles from minInterval to maxInterval.
-const (
-	minInterval = 500 * time.Millisecond
-	maxInterval = 10 * time.Second
-)
+var searchBackoff = backoff.Policy{Base: 500 * time.Millisecond, Max: 10 * time.Second}
 
 // Options configures a Directory.
 type Options struct {
@@ -84,9 +80,9 @@ func (d *Directory) Record(id gallery.NodeID, address string) {
 
 // Run contacts every member once, and again while it is unhealthy, until ctx ends.
 func (d *Directory) Run(ctx context.Context) error {
-	for interval := minInterval; ; interval = min(2*interval, maxInterval) {
+	for searches := 0; ; searches++ {
 		d.search(ctx)
-		if backoff.Sleep(ctx, interval) != nil {
+		if backoff.Sleep(ctx, searchBackoff.Ceiling(searches)) != nil {
 			return nil
 		}
 	}

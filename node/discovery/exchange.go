@@ -11,6 +11,7 @@ import (
 
 	"loggia/api/respond"
 	"loggia/gallery"
+	"loggia/internal/httpclient"
 )
 
 const (
@@ -69,8 +70,8 @@ func (d *Directory) exchange(ctx context.Context, address string) (message, erro
 	if err != nil {
 		return message{}, err
 	}
-	transport := &http.Transport{DisableKeepAlives: true,
-		DialContext: func(context.Context, string, string) (net.Conn, error) { return d.o.Dial(ctx, address) }}
+	transport := httpclient.Unpooled(httpclient.Options{
+		Dial: func(context.Context, string, string) (net.Conn, error) { return d.o.Dial(ctx, address) }})
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return message{}, err

@@ -17,13 +17,14 @@ import (
 	"time"
 
 	"loggia/api/respond"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cluster/membership"
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
+	"loggia/internal/httpclient"
 )
 
 // JoinRequest is the body of POST /v1/join, which a new node sends.
@@ -60,7 +61,7 @@ type Local struct {
 
 // transport connects to nodes when only the hash of their CA is known.
 func (l Local) transport(ca digest.Digest) *http.Transport {
-	t := &http.Transport{TLSClientConfig: membership.Trust(ca, l.Now)}
+	t := httpclient.Pooled(httpclient.Options{TLS: membership.Trust(ca, l.Now)})
 	if l.Dial != nil {
 		t.DialContext = func(ctx context.Context, _, addr string) (net.Conn, error) { return l.Dial(ctx, addr) }
 	}

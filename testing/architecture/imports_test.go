@@ -125,6 +125,7 @@ func TestSourceFinds(t *testing.T) {
 		"clock elsewhere": {"a.go", "node", `package p; import "time"; var x = time.Now()`, ""},
 		"duration":        {"a.go", "fsm", `package p; import "time"; var x = time.Second`, ""},
 		"goroutine":       {"a.go", "fsm", `package p; func f() { go f() }`, "a goroutine"},
+		"transport":       {"a.go", "node", `package p; import "net/http"; var t = &http.Transport{}`, "use internal/httpclient"},
 		"init":            {"a.go", "node", `package p; func init() {}`, "work in init"},
 		"sleep":           {"a_test.go", "node", `package p; import "time"; func f() { time.Sleep(1) }`, "wait for a condition"},
 		"virtual sleep":   {"a_test.go", "node", sleeps, ""},

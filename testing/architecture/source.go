@@ -69,6 +69,11 @@ func (s *scan) Visit(n ast.Node) ast.Visitor {
 		}
 		// In a file that imports bubble, any function but a test may be a helper that runs inside a bubble.
 		s.bubble = (s.virtual != "" || s.synctest != "") && !isTest(n)
+	case *ast.CompositeLit:
+		sel, ok := n.Type.(*ast.SelectorExpr)
+		if ok && s.shipped && s.of(sel, "http") && sel.Sel.Name == "Transport" && s.file != "internal/httpclient/transport.go" {
+			s.fault(n.Pos(), "an http.Transport literal: use internal/httpclient")
+		}
 	case *ast.SelectorExpr:
 		s.selector(n)
 	case *ast.CallExpr:

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"loggia/internal/backoff"
 )
 
 // A failed source is retried with exponential backoff, starting at backoffBase. After maxFailures consecutive failures it
@@ -173,7 +175,7 @@ func (p *sourceSet) failed(s *sourceState, mark int, progressed bool, err error)
 	case s.failures == mark:
 		s.failures++
 	}
-	rest = backoffBase << min(max(0, s.failures-1), maxFailures)
+	rest = backoff.Policy{Base: backoffBase, Max: backoffBase << maxFailures}.Ceiling(s.failures - 1)
 	s.rest = p.now().Add(rest)
 	if s.failures >= maxFailures {
 		s.out = p.now().Add(exclusionTime)

@@ -9,11 +9,9 @@ import (
 )
 
 // Peers do not announce tree nodes, so a region outside the core polls for them.
-const (
-	firstNodePoll = 50 * time.Millisecond
-	lastNodePoll  = 500 * time.Millisecond
-	nodeTimeout   = time.Minute
-)
+var nodePollBackoff = backoff.Policy{Base: 50 * time.Millisecond, Max: 500 * time.Millisecond}
+
+const nodeTimeout = time.Minute
 
 // fromUpstream requests tree nodes from the upstream regions in turn. Otherwise the origin would send the trees once
 // per region. What has not arrived after nodeTimeout remains in left, and later calls make one attempt without waiting
@@ -21,7 +19,7 @@ const (
 func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left missingNodes) error {
 	r := n.r
 	deadline := r.sourceSet.now().Add(nodeTimeout)
-	for delay := firstNodePoll; len(left) > 0 && r.relayed.Load(); delay = min(2*delay, lastNodePoll) {
+	for polls := 0; len(left) > 0 && r.relayed.Load(); polls++ {
 		if s := n.nextUpstream(); s != nil {
 			before := len(left)
 			if _, err := n.from(ctx, s, want, left); err != nil {
@@ -39,7 +37,7 @@ func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left missingN
 		if n.upstreamLags = n.upstreamLags || r.sourceSet.now().After(deadline); n.upstreamLags {
 			return nil
 		}
-		if err := backoff.Sleep(ctx, delay); err != nil {
+		if err := backoff.Sleep(ctx, nodePollBackoff.Ceiling(polls)); err != nil {
 			return err
 		}
 	}

@@ -92,11 +92,11 @@ func Preview(ctx context.Context, arm ARM, request Request, internal func(messag
 	return Plan{Report: r.report(), Changes: r.changes, Template: r.root.template.Export()}, nil
 }
 
+var pollBackoff = backoff.Policy{Base: 10 * time.Millisecond, Max: time.Second}
+
 const (
-	minPollInterval = 10 * time.Millisecond
-	maxPollInterval = time.Second
-	reportInterval  = 2 * time.Second
-	retryPeriod     = 2 * time.Minute // for a resource that gets 503
+	reportInterval = 2 * time.Second
+	retryPeriod    = 2 * time.Minute // for a resource that gets 503
 
 	// A run that has computed more than maxIdleWork gives its memory back after waiting for maxLargeRunWait.
 	maxIdleWork     = 16 << 20
@@ -122,7 +122,7 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 	}
 	var reportedAt time.Time
 	reported, began := 0, time.Now()
-	for interval := minPollInterval; !r.advance(); interval = min(2*interval, maxPollInterval) {
+	for polls := 0; !r.advance(); polls++ {
 		if err := ctx.Err(); err != nil {
 			return Report{}, err
 		}
@@ -135,7 +135,7 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 			}
 			reported, reportedAt = r.events, time.Now()
 		}
-		if backoff.Sleep(ctx, interval) != nil {
+		if backoff.Sleep(ctx, pollBackoff.Ceiling(polls)) != nil {
 			return Report{}, ctx.Err()
 		}
 	}

@@ -9,11 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"strconv"
 	"strings"
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/httpclient"
 	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
 	"loggia/node/config"
@@ -89,7 +89,7 @@ func newReceiver(hook *config.Webhook) (*receiver, error) {
 		return nil, fmt.Errorf("webhook.%w", err)
 	}
 	r := &receiver{url: hook.URL, structured: hook.Mode == "structured",
-		transport: &http.Transport{Proxy: proxy, TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}}}
+		transport: httpclient.Pooled(httpclient.Options{Proxy: proxy, TLS: &tls.Config{MinVersion: tls.VersionTLS12}})}
 	if hook.TokenFile != "" {
 		token, err := textinput.ReadFile(hook.TokenFile)
 		if err != nil {
@@ -143,16 +143,6 @@ func (r *receiver) send(ctx context.Context, batch []cloudEvent) (retryAfter tim
 	default:
 		err = fmt.Errorf("the webhook responded with status %d", status)
 	}
-	return parseRetryAfter(response.Header.Get("Retry-After")), err
-}
-
-// parseRetryAfter reads a number of seconds or an HTTP date, and returns 0 for anything else.
-func parseRetryAfter(value string) time.Duration {
-	var wait time.Duration
-	if seconds, err := strconv.ParseUint(value, 10, 32); err == nil {
-		wait = time.Duration(seconds) * time.Second
-	} else if date, err := http.ParseTime(value); err == nil {
-		wait = time.Until(date)
-	}
-	return min(max(wait, 0), maxRetryAfter)
+	retryAfter, _ = httpclient.RetryAfter(response.Header.Get("Retry-After"), maxRetryAfter)
+	return retryAfter, err
 }

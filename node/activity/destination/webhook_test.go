@@ -80,12 +80,3 @@ func TestStructuredWebhookBehindAProxy(t *testing.T) {
 		t.Errorf("got %#v", err)
 	}
 }
-
-func TestParseRetryAfter(t *testing.T) {
-	for value, want := range map[string]time.Duration{"7": 7 * time.Second, "99999999": maxRetryAfter, "-1": 0, "soon": 0,
-		"Fri, 01 Jan 2100 00:00:00 GMT": maxRetryAfter, "Sat, 01 Jan 2000 00:00:00 GMT": 0} {
-		if got := parseRetryAfter(value); got != want {
-			t.Errorf("%q: %v, want %v", value, got, want)
-		}
-	}
-}

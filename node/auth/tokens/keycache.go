@@ -17,6 +17,7 @@ import (
 	"github.com/go-jose/go-jose/v4"
 
 	"loggia/gallery"
+	"loggia/internal/httpclient"
 	"loggia/internal/outgoing"
 )
 
@@ -197,7 +198,8 @@ func issuerClient(i *gallery.Issuer, proxy outgoing.Proxy) (*http.Client, error)
 		}
 	}
 	return &http.Client{Timeout: fetchTimeout,
-		Transport:     &http.Transport{Proxy: proxy, DialContext: (&net.Dialer{Timeout: fetchTimeout}).DialContext, TLSClientConfig: conf, MaxResponseHeaderBytes: 32 << 10, DisableKeepAlives: true},
+		Transport: httpclient.Unpooled(httpclient.Options{Proxy: proxy, TLS: conf, MaxHeaderBytes: 32 << 10,
+			Dial: (&net.Dialer{Timeout: fetchTimeout}).DialContext}),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errRedirect },
 	}, nil
 }

@@ -157,7 +157,7 @@ func (c *Controller) retryIn(failed *gallery.FeedDigests) time.Duration {
 	if failed == nil {
 		return 0
 	}
-	delay := min(lastRetry, firstRetry<<min(failed.Failures-1, 20))
+	delay := backoff.Policy{Base: firstRetry, Max: lastRetry}.Ceiling(failed.Failures - 1)
 	if left := failed.Updated.Add(delay).Sub(c.o.Now()); left <= lastRetry { // more means that the clock was set back
 		return left
 	}

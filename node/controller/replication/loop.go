@@ -12,6 +12,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/deltas"
 	"loggia/node/data/download"
@@ -69,9 +70,6 @@ const (
 	Beat = 30 * time.Second
 	// maxJobs limits concurrent replications on one node. Each uses up to 40 MiB of the pool while it transfers data.
 	maxJobs = 2
-
-	minRetryDelay = 2 * time.Second
-	maxRetryDelay = 5 * time.Minute
 )
 
 // Loop runs this node's share of the region's replications.
@@ -200,9 +198,6 @@ func (l *Loop) drop(stale []uint64) {
 // retry returns the time of the next attempt. It uses exponential backoff with jitter, so that regions do not retry
 // together.
 func retry(now time.Time, attempts int) time.Time {
-	d := maxRetryDelay
-	if attempts < 8 {
-		d = min(d, minRetryDelay<<attempts)
-	}
+	d := backoff.Policy{Base: 2 * time.Second, Max: 5 * time.Minute}.Ceiling(attempts)
 	return now.Add(d/2 + rand.N(d/2+1))
 }

@@ -8,6 +8,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 )
 
 // ErrLater means that a job cannot run yet. It is not a failure.
@@ -30,11 +31,7 @@ type Options struct {
 	Log   *slog.Logger
 }
 
-// The range of the backoff after a failure.
-const (
-	minRetryDelay = time.Second
-	maxRetryDelay = 10 * time.Minute
-)
+var retryBackoff = backoff.Policy{Base: time.Second, Max: 10 * time.Minute}
 
 // Loop runs a job on the repositories of this node's stores, one at a time.
 type Loop struct {
@@ -86,7 +83,7 @@ func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey) {
 	default:
 		log.Warn("scheduled run failed; retrying", "error", err)
 		p.failures++
-		p.until = l.o.Now().Add(min(maxRetryDelay, minRetryDelay<<min(p.failures, 20)))
+		p.until = l.o.Now().Add(retryBackoff.Ceiling(p.failures))
 	}
 	l.wait[k] = p
 }

@@ -15,6 +15,7 @@ import (
 	vault "github.com/hashicorp/vault/api"
 
 	"loggia/gallery"
+	"loggia/internal/httpclient"
 	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
 	"loggia/node/config"
@@ -44,9 +45,9 @@ func newTransit(c config.Vault) (*transit, error) {
 	}
 	// Not vault.DefaultConfig: it lets the environment change the address or turn off TLS verification.
 	options := &vault.Config{Address: c.Address, MaxRetries: 1, HttpClient: &http.Client{
-		Transport: &http.Transport{Proxy: proxy, TLSClientConfig: tlsConfig, DisableKeepAlives: true},
+		Transport: httpclient.Unpooled(httpclient.Options{Proxy: proxy, TLS: tlsConfig}),
 		// The Vault client follows a standby's redirect itself.
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		CheckRedirect: httpclient.NoRedirects,
 	}}
 	client, err := vault.NewClient(options)
 	if err != nil {

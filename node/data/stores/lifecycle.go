@@ -29,7 +29,7 @@ var (
 // serve keeps one configured store in service until ctx ends.
 func (m *Manager) serve(ctx context.Context, c config.Store) {
 	log := m.o.Log.With("store", c.Name)
-	for pause := firstPause; ctx.Err() == nil; pause = min(2*pause, lastPause) {
+	for attempt := 0; ctx.Err() == nil; attempt++ {
 		nameTaken := m.o.State().StoreNamed(m.o.Region, c.Name) != nil
 		s, err := m.open(ctx, c)
 		if err == nil {
@@ -44,8 +44,9 @@ func (m *Manager) serve(ctx context.Context, c config.Store) {
 			return
 		}
 		if errors.Is(err, errReplaced) {
-			pause = firstPause
+			attempt = 0
 		}
+		pause := backoff.Policy{Base: firstPause, Max: lastPause}.Ceiling(attempt)
 		m.note(c.Name, err)
 		m.setServed(c.Name, "")
 		log.Error("store is not in service", "error", err, "again", pause)

@@ -16,6 +16,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/internal/clierr"
+	"loggia/internal/httpclient"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
 	"loggia/node/auth/tokens"
@@ -42,8 +43,8 @@ func newProbeClient(caFile string, timeout time.Duration) (*http.Client, error) 
 	}
 	return &http.Client{
 		Timeout:       timeout,
-		Transport:     &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: conf, DisableKeepAlives: true},
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		Transport:     httpclient.Unpooled(httpclient.Options{Proxy: http.ProxyFromEnvironment, TLS: conf}),
+		CheckRedirect: httpclient.NoRedirects,
 	}, nil
 }
 

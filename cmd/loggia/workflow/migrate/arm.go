@@ -13,7 +13,6 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -21,6 +20,7 @@ import (
 
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
+	"loggia/internal/httpclient"
 	"loggia/internal/textinput"
 )
 
@@ -64,15 +64,14 @@ func Connect(ctx context.Context, subscription, agent string) (*Azure, error) {
 	if a.roots, err = trustedRoots(os.Getenv(caVariable)); err != nil {
 		return nil, clierr.Usagef("%s: %w", caVariable, err)
 	}
-	a.http = newHTTPClient(&http.Transport{Proxy: http.ProxyFromEnvironment, IdleConnTimeout: time.Minute,
-		TLSClientConfig: &tls.Config{RootCAs: a.roots, MinVersion: tls.VersionTLS12}})
+	a.http = newHTTPClient(httpclient.Pooled(httpclient.Options{Proxy: http.ProxyFromEnvironment, IdleTimeout: time.Minute,
+		TLS: &tls.Config{RootCAs: a.roots, MinVersion: tls.VersionTLS12}}))
 	return a, nil
 }
 
 // newHTTPClient follows no redirects, so that the token stays with the endpoint.
 func newHTTPClient(transport http.RoundTripper) *http.Client {
-	return &http.Client{Transport: transport, Timeout: requestTimeout,
-		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+	return &http.Client{Transport: transport, Timeout: requestTimeout, CheckRedirect: httpclient.NoRedirects}
 }
 
 func trustedRoots(file string) (*x509.CertPool, error) {
@@ -127,11 +126,8 @@ func (r response) decode(out any) error {
 }
 
 func (r response) retryAfter(fallback time.Duration) time.Duration {
-	text := r.header.Get("Retry-After")
-	if seconds, err := strconv.ParseInt(text, 10, 32); err == nil {
-		fallback = time.Duration(seconds) * time.Second
-	} else if at, err := http.ParseTime(text); err == nil {
-		fallback = time.Until(at)
+	if wait, ok := httpclient.RetryAfter(r.header.Get("Retry-After"), maxRetryAfter); ok {
+		fallback = wait
 	}
 	return min(max(fallback, time.Second), maxRetryAfter)
 }

@@ -1,4 +1,4 @@
-package bulk
+package httpclient
 
 import (
 	"bytes"
@@ -25,7 +25,7 @@ func echo(t *testing.T) (string, *http.Client) {
 	t.Cleanup(srv.Close)
 	roots := x509.NewCertPool()
 	roots.AddCert(srv.Certificate())
-	tr := &http.Transport{DialTLSContext: TLS((&net.Dialer{}).DialContext, &tls.Config{RootCAs: roots}, time.Minute)}
+	tr := &http.Transport{DialTLSContext: dialTLS((&net.Dialer{}).DialContext, &tls.Config{RootCAs: roots}, time.Minute)}
 	t.Cleanup(tr.CloseIdleConnections)
 	return srv.URL, &http.Client{Transport: tr}
 }
@@ -88,7 +88,7 @@ func TestHandshakeFails(t *testing.T) {
 	url, _ := echo(t)
 	addr := url[len("https://"):]
 	var d net.Dialer
-	if _, err := TLS(d.DialContext, &tls.Config{}, time.Minute)(t.Context(), "tcp", addr); !errors.As(err, new(x509.UnknownAuthorityError)) {
+	if _, err := dialTLS(d.DialContext, &tls.Config{}, time.Minute)(t.Context(), "tcp", addr); !errors.As(err, new(x509.UnknownAuthorityError)) {
 		t.Errorf("unknown CA: %v", err)
 	}
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
@@ -97,7 +97,7 @@ func TestHandshakeFails(t *testing.T) {
 	}
 	defer silent.Close()
 	var timeout net.Error
-	if _, err := TLS(d.DialContext, &tls.Config{}, time.Millisecond)(t.Context(), "tcp", silent.Addr().String()); !errors.As(err, &timeout) || !timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) {
+	if _, err := dialTLS(d.DialContext, &tls.Config{}, time.Millisecond)(t.Context(), "tcp", silent.Addr().String()); !errors.As(err, &timeout) || !timeout.Timeout() || errors.Is(err, context.DeadlineExceeded) {
 		t.Errorf("nobody answers: %v, want a timeout of its own", err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
@@ -105,10 +105,10 @@ func TestHandshakeFails(t *testing.T) {
 		defer cancel()
 		return d.DialContext(ctx, network, addr)
 	}
-	if _, err := TLS(dial, &tls.Config{}, time.Minute)(ctx, "tcp", silent.Addr().String()); !errors.Is(err, context.Canceled) {
+	if _, err := dialTLS(dial, &tls.Config{}, time.Minute)(ctx, "tcp", silent.Addr().String()); !errors.Is(err, context.Canceled) {
 		t.Errorf("called back: %v", err)
 	}
-	if _, err := TLS(d.DialContext, &tls.Config{}, time.Minute)(t.Context(), "tcp", "nowhere"); err == nil {
+	if _, err := dialTLS(d.DialContext, &tls.Config{}, time.Minute)(t.Context(), "tcp", "nowhere"); err == nil {
 		t.Error("an address without a port")
 	}
 }
