@@ -1,29 +1,37 @@
 package node
 
 import (
-	"context"
 	"net"
 	"net/url"
-	"time"
 
-	"loggia/fsm/command"
-	"loggia/gallery"
 	"loggia/internal/outgoing"
+	"loggia/internal/steady"
 	"loggia/node/auth/access"
 	"loggia/node/auth/tokens"
-	"loggia/node/raftclient"
 )
 
 // access builds the components that authenticate callers and check their permissions.
-func (n *Node) access(current *raftclient.Reads) (access.Rights, *tokens.Service) {
+func (n *Node) access() (access.Rights, *tokens.Service) {
 	rows := func() access.View { return n.machine.View() }
-	log := n.log.With("component", "access")
-	settle := func(ctx context.Context) { _, _, _ = current.Barrier(ctx, "default") } // without a leader, the local state is used
 	proxy, _ := outgoing.ParseProxy(n.config.Issuers.Proxy, n.config.Issuers.NoProxy) // checked by config.Options.Validate
-	issuing := tokens.New(tokens.Options{State: func() tokens.View { return rows() }, Settle: settle, Secret: n.id.Secret, Create: n.createPrincipal, Now: time.Now, Logger: log,
-		Reports: n.proposer, Proxy: proxy})
-	a := access.New(access.Options{State: rows, Tokens: issuing, Settle: settle, Now: time.Now, Log: log})
-	return access.Rights{Access: a, Names: access.Names{State: rows}}, issuing
+	issuer := tokens.New(tokens.Options{
+		State:   func() tokens.View { return n.machine.View() },
+		Reads:   n.reads,
+		Writer:  n.proposer,
+		Reports: n.proposer,
+		Secret:  n.id.Secret,
+		Proxy:   proxy,
+		Clock:   steady.System{},
+		Logger:  n.logger("access"),
+	})
+	checks := access.New(access.Options{
+		State:  rows,
+		Reads:  n.reads,
+		Tokens: issuer,
+		Clock:  steady.System{},
+		Log:    n.logger("access"),
+	})
+	return access.Rights{Access: checks, Names: access.Names{State: rows}}, issuer
 }
 
 // ownOrigin reports whether an origin names this node: it is the configured URL, or its host is in a certificate.
@@ -42,28 +50,7 @@ func (n *Node) ownOrigin(origin string) bool {
 	return n.hasHost(host)
 }
 
-// createPrincipal creates a user of an external OIDC provider at their first login. It runs on the leader.
-func (n *Node) createPrincipal(ctx context.Context, p gallery.Principal) error {
-	res, err := n.proposer.Propose(ctx, command.Header{Principal: "issuer " + string(p.External.Issuer), Time: time.Now()},
-		&command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}})
-	if err != nil {
-		return err
-	}
-	return res.Failure()
-}
-
 // rotator returns the leader task that rotates the token signing keys.
 func (n *Node) rotator() *tokens.Rotator {
-	propose := func(ctx context.Context, c command.Command) error {
-		res, err := n.proposer.Propose(ctx, command.Header{Principal: "keys", Time: time.Now()}, c)
-		if err != nil {
-			return err
-		}
-		return res.Failure()
-	}
-	return &tokens.Rotator{Watched: n.machine.Watched, Propose: propose, Secret: n.id.Secret, Now: time.Now, Log: n.log.With("component", "keys")}
-}
-
-func (n *Node) newSigningKey() (gallery.SigningKey, error) {
-	return tokens.NewSigningKey(n.id.Secret, time.Now())
+	return &tokens.Rotator{State: n.machine, Writer: n.proposer, Secret: n.id.Secret, Log: n.logger("keys")}
 }

@@ -2,11 +2,8 @@ package node
 
 import (
 	"context"
-	"errors"
-	"iter"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -15,21 +12,17 @@ import (
 	"loggia/gallery"
 	"loggia/internal/feature"
 	"loggia/node/activity"
-	"loggia/node/activity/destination"
 )
 
-const (
-	segmentFetchTimeout  = 15 * time.Second
-	activityDrainTimeout = time.Second
-)
+const activityDrainTimeout = time.Second
 
 // openActivity creates the parts of the activity log and registers their metrics.
 func (n *Node) openActivity() {
 	logger := n.log.With("component", "activity")
-	n.activity = &activity.Log{State: n.machine.View, Archive: activity.ArchiveIn(n.config.Data), PeerCopies: n.peerSegments,
-		Now: n.clock.Now, Logger: logger}
-	n.recorder = activity.NewRecorder(n.proposer.Report, n.clock.Now, logger)
-	n.downloads = activity.NewDownloadCounter(n.machine.View, n.proposer.Report, n.clock.Now, logger)
+	n.recorder = activity.NewRecorder(n.proposer, n.clock, logger)
+	n.downloads = activity.NewDownloadCounter(n.machine, n.proposer, n.clock, logger)
+	n.activity = &activity.Log{State: n.machine, Archive: activity.ArchiveIn(n.config.Data), Peers: n.activityPeers(),
+		Clock: n.clock, Logger: logger}
 	n.recorder.Open(n.config.Data)
 	n.downloads.Open(n.config.Data)
 	n.life.onStop("activity", func(context.Context) error { // runs after the servers and loops have ended
@@ -71,22 +64,6 @@ func (n *Node) drainActivity() {
 	}
 }
 
-func (n *Node) peerSegments(ctx context.Context, last uint64) iter.Seq[[]byte] {
-	return func(yield func([]byte) bool) {
-		for _, id := range n.nodesIn("") {
-			if id == n.id.Node {
-				continue
-			}
-			ctx, cancel := context.WithTimeout(ctx, segmentFetchTimeout)
-			data, err := n.peers.ActivitySegment(ctx, id, last, activity.MaxSegmentSize)
-			cancel()
-			if err == nil && !yield(data) {
-				return
-			}
-		}
-	}
-}
-
 func (n *Node) segmentForPeer(r *http.Request, last uint64) ([]byte, error) {
 	v := n.machine.View()
 	if from, err := peerOf(r); err != nil || v.Node(from) == nil || v.ActivitySegment(last) == nil {
@@ -95,29 +72,22 @@ func (n *Node) segmentForPeer(r *http.Request, last uint64) ([]byte, error) {
 	return n.activity.Archive.Read(v.ActivitySegment(last))
 }
 
-// activityDestinations returns the names of the destinations that a scope's diagnostic settings may use.
-func (n *Node) activityDestinations(scope string) (names []string) {
-	grants := func(sub string) bool {
-		return sub == "*" || strings.EqualFold(gallery.SubscriptionID(sub).Scope(), scope)
-	}
-	for _, d := range n.config.Activity.Destinations {
-		if scope == gallery.RootScope || slices.ContainsFunc(d.Subscriptions, grants) ||
-			len(d.Subscriptions) == 0 && grants(string(n.defaultSubscription())) {
-			names = append(names, d.Name)
-		}
-	}
-	return names
-}
-
 // deliverActivity runs while this node is the leader.
 func (n *Node) deliverActivity(ctx context.Context) error {
-	send := func(ctx context.Context, s *gallery.DiagnosticSetting, events []gallery.Event) error {
-		for _, d := range n.config.Activity.Destinations {
-			if d.Name == s.Destination && slices.Contains(n.activityDestinations(s.Scope), d.Name) {
-				return destination.Send(ctx, d, n.id.Cluster, events)
-			}
-		}
-		return errors.New("this node's activity.destinations does not offer it to the subscription")
+	return (&activity.Delivery{Log: n.activity, Destinations: n.activityDestinations(), Reports: n.proposer}).Run(ctx)
+}
+
+func (n *Node) activityDestinations() activity.Destinations {
+	return activity.Destinations{Cluster: n.id.Cluster, Configured: n.config.Activity.Destinations, State: n.machine}
+}
+
+func (n *Node) activityPeers() activity.Peers {
+	return activity.Peers{Self: n.id.Node, Downloads: n.downloads, Roster: n.roster, Client: n.peers, Log: n.log}
+}
+
+func (n *Node) flushDownloadsForPeer(r *http.Request) error {
+	if from, err := peerOf(r); err != nil || n.machine.View().Node(from) == nil {
+		return gallery.ErrForbidden
 	}
-	return (&activity.Delivery{Log: n.activity, Send: send, Report: n.proposer.Report}).Run(ctx)
+	return n.downloads.Flush(r.Context())
 }

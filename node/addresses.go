@@ -19,19 +19,29 @@ func (n *Node) dialTimeout() time.Duration { return max(2*time.Second, 4*n.confi
 
 func (n *Node) newDirectory() *discovery.Directory {
 	return discovery.New(discovery.Options{
-		Self: n.id.Node, Address: n.config.Advertise, Seeds: n.config.Cluster.Join, Timeout: 2 * n.dialTimeout(),
-		Members: func() []*gallery.Node { return n.machine.View().Nodes("") },
-		Healthy: func(id gallery.NodeID) bool {
-			_, hasLeader := n.raft.Leader()
-			return hasLeader && n.gossip.State(string(id)) == gossip.IsAlive
-		},
-		Moved:      n.peers.CloseIdleConnections,
-		LookupHost: net.DefaultResolver.LookupHost,
-		Dial: func(ctx context.Context, address string) (net.Conn, error) {
-			return n.port.Dial(ctx, port.ProtoPeer, address, "")
-		},
-		Log: n.log.With("component", "discovery"),
+		Self:     n.id.Node,
+		Address:  n.config.Advertise,
+		Seeds:    n.config.Cluster.Join,
+		Timeout:  2 * n.dialTimeout(),
+		Cluster:  searchedCluster{n},
+		Resolver: net.DefaultResolver,
+		Moved:    n.peers.CloseIdleConnections,
+		Log:      n.logger("discovery"),
 	})
+}
+
+// searchedCluster implements discovery.Cluster. It holds the node because the directory exists before Raft and gossip.
+type searchedCluster struct{ n *Node }
+
+func (c searchedCluster) Members() []*gallery.Node { return c.n.machine.View().Nodes("") }
+
+func (c searchedCluster) Healthy(id gallery.NodeID) bool {
+	_, hasLeader := c.n.raft.Leader()
+	return hasLeader && c.n.gossip.State(string(id)) == gossip.IsAlive
+}
+
+func (c searchedCluster) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return c.n.port.Dial(ctx, port.ProtoPeer, address, "")
 }
 
 // addresses lists where a node may be, the most likely address first.

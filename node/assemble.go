@@ -7,15 +7,16 @@ import (
 	"time"
 
 	"loggia/api/azure"
-	"loggia/api/peer"
 	"loggia/api/sas"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/auth/access"
 	"loggia/node/auth/tokens"
 	"loggia/node/controller/backup"
 	"loggia/node/controller/importer"
 	"loggia/node/controller/mirror"
 	"loggia/node/data/download"
+	"loggia/node/member"
 	"loggia/node/raftclient"
 	"loggia/node/recovery"
 	"loggia/node/service"
@@ -57,7 +58,7 @@ func (n *Node) assemble() error {
 		"discovery":         n.directory.Run,
 		"warm":              n.keepWarm,
 		"hash":              n.checkStateHashes,
-		"report":            n.reportSelf(n.reads),
+		"report":            n.reportSelf,
 		"health":            machineHealth{node: n, backups: p.backups}.report,
 		"version hold":      n.warnOfLateHold,
 		"activity log":      n.activity.Run,
@@ -77,8 +78,9 @@ func (n *Node) assemble() error {
 // newParts builds the components in the order of their dependencies. Nothing runs yet.
 func (n *Node) newParts() (_ *parts, err error) {
 	p := &parts{}
-	n.reads = raftclient.NewReads(n.id.Node, n.raft, n.peers, time.Now, n.machine.View().Meta().Time)
-	p.rights, p.tokens = n.access(n.reads)
+	n.reads = raftclient.NewReads(n.id.Node, n.raft, n.peers, n.machine.View().Meta().Time)
+	n.roster = member.Roster{State: n.machine, Gossip: n.gossip}
+	p.rights, p.tokens = n.access()
 	if p.signer, err = sas.NewSigner(n.id.Secret); err != nil {
 		return nil, err
 	}
@@ -93,70 +95,61 @@ func (n *Node) newParts() (_ *parts, err error) {
 	}
 	n.life.onStop("imports", func(context.Context) error { return n.web.Close() })
 	p.mirrors = n.newMirrorFinder()
-	live := status.NewRegistry(time.Now)
+	live := status.NewRegistry(steady.System{})
 	transfers := &status.Transfers{
 		Self:  n.id.Node,
-		State: n.machine.View,
+		State: n.machine,
+		Own:   live,
 		Peers: n.peers,
-		Now:   n.clock.Now,
-		Own:   func() []peer.Live { return ownLive(live) },
+		Clock: n.clock,
 	}
-
-	who := p.rights.Access
 	p.services = service.New(service.Options{
-		State:          n.machine.View,
-		Log:            n.proposer,
-		Settle:         n.reads.Barrier,
-		Age:            n.reads.Age,
-		Now:            time.Now,
-		Cluster:        group{r: n.raft, gossip: n.gossip},
-		ClusterSecret:  n.id.Secret,
-		Allowed:        p.rights.Allowed,
-		Disk:           p.rights.Disk,
-		Sees:           who.Sees,
-		AllowedWithin:  who.AllowedWithin,
-		Reach:          who.Reach,
-		Activity:       n.activity,
-		Destinations:   n.activityDestinations,
-		FlushDownloads: n.flushAllDownloads,
-		SignSAS:        p.signer.Sign,
-		NewSigningKey:  n.newSigningKey,
-		CheckKeys:      keys.CheckRemoval,
-		Notes:          transfers.Notes,
-		FindMirrorFile: previewWith(p.mirrors),
-		HostContacts:   n.fleet.LastContacts,
+		State:         n.machine,
+		Reads:         n.reads,
+		Log:           n.proposer,
+		Cluster:       group{r: n.raft, gossip: n.gossip},
+		Access:        p.rights,
+		ClusterSecret: n.id.Secret,
+		Signer:        p.signer,
+		Keys:          keys,
+		Mirrors:       p.mirrors,
+		Transfers:     transfers,
+		Fleet:         n.fleet,
+		Activity:      n.activity,
+		Downloads:     n.activityPeers(),
+		Destinations:  n.activityDestinations(),
 	})
 	if p.region, err = n.newRegional(p.rights, p.services, keys, live); err != nil {
 		return nil, err
 	}
 	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
 	p.board = status.New(status.Options{
-		Self:        n.id.Node,
-		Region:      n.id.Region,
-		Version:     n.version,
-		Watched:     n.machine.Watched,
-		State:       n.machine.View,
-		Metadata:    p.services.Cluster,
-		Barrier:     p.services.Reads,
-		Find:        p.services.Galleries.FindMetadata,
-		Leader:      n.raft.Leader,
-		Transfers:   transfers,
-		Ready:       n.Ready,
-		HeldVersion: n.heldVersion,
-		Reads:       p.region.replicaReads,
-		Now:         n.clock.Now,
+		Self:      n.id.Node,
+		Region:    n.id.Region,
+		Version:   n.version,
+		State:     n.machine,
+		Barrier:   p.services.Reads,
+		Metadata:  p.services.Cluster,
+		Versions:  p.services.Galleries,
+		Transfers: transfers,
+		Node:      n,
+		Raft:      n.raft,
+		Roster:    n.roster,
+		Reader:    p.region.reader,
+		Peers:     n.peers,
+		Clock:     n.clock,
 	})
 	p.backup = recovery.BackupSource{
 		Machine:  n.machine,
 		Activity: n.activity,
-		Settle:   n.reads.Barrier,
+		Reads:    n.reads,
 		Secrets:  recovery.Secrets{Cluster: n.id.Cluster, Secret: n.id.Secret, Gossip: n.id.Gossip},
 	}
 	p.arm = azure.Options{
 		TemplateMemory: azure.NewTemplateMemory(),
 		Services:       p.services.ForARM(),
-		Access:         who,
-		Verifier:       who,
+		Access:         p.rights.Access,
+		Verifier:       p.rights.Access,
 		Now:            time.Now,
 		Record:         n.recordActivity,
 	}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"loggia/api/peer"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/config"
@@ -24,10 +23,9 @@ const certificateCheckInterval = 5 * time.Second
 
 // reloadable is the part of a node's setup that changes while it runs.
 type reloadable struct {
-	mu        sync.Mutex // serializes changes
-	options   atomic.Pointer[config.Options]
-	apiCert   atomic.Pointer[member.APICertificate] // nil unless tls.cert_file is set
-	installed atomic.Pointer[member.Keyring]        // the cluster keys that TLS and gossip both use
+	mu      sync.Mutex // serializes changes
+	options atomic.Pointer[config.Options]
+	apiCert atomic.Pointer[member.APICertificate] // nil unless tls.cert_file is set
 }
 
 // renewAtStart replaces an expired or outdated certificate without waiting for a leader, which the node could
@@ -90,8 +88,7 @@ func (n *Node) installKeys(cluster *gallery.Cluster, hosts []string) error {
 	if err := n.gossip.SetKeys(keys); err != nil {
 		return err
 	}
-	keyring := n.credentials.Keyring()
-	n.reloaded.installed.Store(&keyring)
+	n.credentials.MarkInstalled()
 	return nil
 }
 
@@ -129,27 +126,6 @@ func (n *Node) certificateFor(hello *tls.ClientHelloInfo) *tls.Certificate {
 func (n *Node) hasHost(host string) bool {
 	cert := n.reloaded.apiCert.Load()
 	return slices.Contains(hosts(*n.reloaded.options.Load()), host) || cert != nil && cert.Lists(host)
-}
-
-func (n *Node) installedKeys() peer.InstalledKeys {
-	keys := peer.InstalledKeys{CertificateExpires: n.credentials.Current().Cert.Leaf.NotAfter}
-	if keyring := n.reloaded.installed.Load(); keyring != nil {
-		keys.Generation, keys.Serial = keyring.Generation, keyring.Serial
-	}
-	return keys
-}
-
-// InstalledKeys implements peer.Service.
-func (p *peerService) InstalledKeys() peer.InstalledKeys { return p.n.installedKeys() }
-
-func (n *Node) keyRotation() *member.Rotation {
-	return &member.Rotation{Identity: n.id, State: n.machine.View, Propose: n.proposer.Propose, Now: n.clock.Now, Log: n.log,
-		Installed: func(ctx context.Context, id gallery.NodeID) (peer.InstalledKeys, error) {
-			if id == n.id.Node {
-				return n.installedKeys(), nil
-			}
-			return n.peers.InstalledKeys(ctx, id)
-		}}
 }
 
 var certificateExpiry = prometheus.NewDesc("loggia_certificate_expiry_timestamp_seconds",

@@ -5,17 +5,11 @@ import (
 	"context"
 
 	"loggia/fsm/command"
-	"loggia/gallery"
 )
 
 // versionLimit is the highest cluster version that this node accepts a raise to.
 func (n *Node) versionLimit() uint32 {
 	return cmp.Or(uint32(n.config.Cluster.HoldVersion), command.CurrentVersion)
-}
-
-// heldVersion returns a member's cluster.hold_version as gossip knows it; 0 means no hold.
-func (n *Node) heldVersion(id gallery.NodeID) uint32 {
-	return n.gossip.Member(string(id)).Meta.HoldVersion
 }
 
 // warnOfLateHold logs a warning if the cluster version is, or turns out to be, above this node's hold.

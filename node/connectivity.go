@@ -90,16 +90,3 @@ func (n *Node) keepWarm(ctx context.Context) error {
 		}
 	}
 }
-
-// nodesIn lists the nodes of a region. Those that gossip reports as dead come last.
-func (n *Node) nodesIn(region gallery.RegionName) []gallery.NodeID {
-	var alive, dead []gallery.NodeID
-	for _, row := range n.machine.View().Nodes(region) {
-		if n.gossip.State(string(row.ID)) == "dead" {
-			dead = append(dead, row.ID)
-		} else {
-			alive = append(alive, row.ID)
-		}
-	}
-	return append(alive, dead...)
-}

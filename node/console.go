@@ -19,7 +19,7 @@ func (n *Node) newConsole(svc service.Services, who *access.Access, board *statu
 		return nil, err
 	}
 	return console.New(console.Options{Node: n.id.Node, Secret: n.id.Secret, Verifier: who, Issuer: n.issuerNamed, Proxy: proxy,
-		Views: consoleview.Views{State: n.machine.View, Reads: svc.Reads, Roles: svc.Roles, Definitions: svc.Galleries,
+		Views: consoleview.Views{State: n.machine, Reads: svc.Reads, Roles: svc.Roles, Definitions: svc.Galleries,
 			Sharing: svc.Sharing, Hosts: svc.Hosts, Access: who, Board: board},
 		Now: time.Now, Log: n.log.With("component", "console")})
 }

@@ -7,20 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 )
-
-// position identifies this node's state for clients.
-func (n *Node) position() v1.Position {
-	view := n.machine.View()
-	cluster := view.Cluster()
-	if cluster == nil {
-		return v1.Position{}
-	}
-	return v1.Position{Cluster: string(cluster.ID), Generation: cluster.Generation, Index: view.Index()}
-}
 
 // tightestMaxStale returns the lowest staleness limit of any gallery, or 0 if none has one.
 func (n *Node) tightestMaxStale() (limit time.Duration) {

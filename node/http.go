@@ -23,9 +23,7 @@ import (
 	"loggia/api/sas"
 	"loggia/api/status"
 	"loggia/cluster/port"
-	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/digest"
 	"loggia/node/apitable"
 	"loggia/node/controller/importer"
 	"loggia/node/data/download"
@@ -42,18 +40,16 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		return nil, err
 	}
 	rt := router.New(router.Options{
-		Self:     n.id.Node,
-		Region:   n.id.Region,
-		URL:      n.config.API.URL,
-		Leader:   n.raft,
-		Peers:    n.peers,
-		Uploads:  r.uploads,
-		Nodes:    n.nodesIn,
-		CaughtUp: n.reads.CaughtUp,
-		Position: n.position,
-		Confirm:  n.reads.Confirm,
-		State:    n.machine.View,
-		Log:      log,
+		Self:    n.id.Node,
+		Region:  n.id.Region,
+		URL:     n.config.API.URL,
+		Leader:  n.raft,
+		Peers:   n.peers,
+		Uploads: r.uploads,
+		Roster:  n.roster,
+		State:   n.machine,
+		Reads:   n.reads,
+		Log:     log,
 	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
 	server, health := fileserver.NewServer(r.log("files")), status.Health(p.board)
@@ -66,11 +62,21 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Access:        who,
 		Disks:         p.files,
 	})
+	join := &member.JoinHandler{Identity: n.id, State: n.machine, Writer: n.proposer, Log: n.log}
+	rotation := &member.Rotation{
+		Identity:    n.id,
+		Credentials: n.credentials,
+		State:       n.machine,
+		Writer:      n.proposer,
+		Peers:       n.peers,
+		Clock:       n.clock,
+		Log:         n.log,
+	}
 	all := rt.Handler(router.Handlers{Mux: mux, Verifier: who.WithHosts(), Console: ui,
 		V1: apitable.Handlers{
 			Manage: manage.New(manage.Options{
 				Services: p.services.ForV1(),
-				Keys:     n.keyRotation(),
+				Keys:     rotation,
 				Backup:   p.backup,
 				Scrub:    r.checker,
 				Files:    importer.NewStreams(r.importing),
@@ -83,7 +89,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 				Sign: p.signer.SignDownload, Creator: who.URLCreator}, rt.Base, log),
 			Status:    status.New(p.board, log),
 			Metrics:   promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{}).ServeHTTP,
-			Join:      n.joinHandler().ServeHTTP,
+			Join:      join.ServeHTTP,
 			SyncAgent: n.fleet.ServeSync,
 		},
 		ARM: rt.ARM(p.arm),
@@ -112,25 +118,6 @@ func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
 		Log:     log,
 	}
 	return authn.Optional(p.rights.Access, uploads.Handler(sas.Handler(p.signer, disks, server, n.clock.Now, log)))
-}
-
-func (n *Node) joinHandler() *member.JoinHandler {
-	return &member.JoinHandler{Propose: n.proposer.Propose, Identity: n.id, Version: n.clusterVersion, Now: time.Now, Log: n.log,
-		Cluster: func() *gallery.Cluster { return n.machine.View().Cluster() },
-		Admit: func(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
-			return admit(n.machine.View(), time.Now(), id, secret, request)
-		}}
-}
-
-// admit returns the Raft role that a join token grants. A wrong secret and an unknown token give the same error.
-func admit(v *state.View, now time.Time, id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
-	if t := v.JoinToken(id); t != nil && t.Hash == secret && now.Before(t.Expires) {
-		return t.Seat, nil
-	}
-	if v.Request(request) != nil { // the node has joined, and retries because the response was lost
-		return gallery.SeatStandby, nil
-	}
-	return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "join", Message: "the join token is invalid, already used or expired; create one with loggia members join-token"}
 }
 
 // peerAPI returns the handler of requests from other nodes, including the client requests that they forward.

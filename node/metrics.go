@@ -8,17 +8,13 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/node/status"
 )
 
 // gauges exports metrics that are computed from the cluster state at each scrape.
 type gauges struct {
-	view     func() *state.View
-	leading  func() bool
-	caughtUp func() bool
-	region   gallery.RegionName
-	live     *status.Registry
-	uploads  func() int
+	node   *Node
+	region gallery.RegionName
+	data   *regional
 }
 
 var (
@@ -41,17 +37,17 @@ var (
 )
 
 var (
-	descFound     = desc("check_findings", "Problems found by the latest scrub passes, by kind.", "store", "kind")
-	descChecked   = desc("check_last_timestamp_seconds", "End of the last scrub pass on the least recently scrubbed repository (0: never).", "store")
-	descRead      = desc("check_round_timestamp_seconds", "End of the last full scrub cycle of the store (0: never).", "store")
-	descRepairs   = desc("check_repairs", "Replicas repaired by scrubs in this region.", "store")
-	descUnsettled = desc("check_failed", "Repositories whose last scrub pass failed or left damage unrepaired.", "store")
+	descFound       = desc("check_findings", "Problems found by the latest scrub passes, by kind.", "store", "kind")
+	descChecked     = desc("check_last_timestamp_seconds", "End of the last scrub pass on the least recently scrubbed repository (0: never).", "store")
+	descRead        = desc("check_round_timestamp_seconds", "End of the last full scrub cycle of the store (0: never).", "store")
+	descRepairs     = desc("check_repairs", "Replicas repaired by scrubs in this region.", "store")
+	descScrubFailed = desc("check_failed", "Repositories whose last scrub pass failed or left damage unrepaired.", "store")
 )
 
 // checks exports the results of the region's scrubs.
 func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...string)) {
 	for _, s := range v.Stores(g.region) {
-		var finishBootstrap gallery.CheckCounts
+		var found gallery.CheckCounts
 		var repairs int64
 		last, whole := time.Time{}, time.Time{}
 		failed := 0
@@ -66,7 +62,7 @@ func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...s
 			if i == 0 || c.Whole.Before(whole) {
 				whole = c.Whole
 			}
-			finishBootstrap, repairs = finishBootstrap.Add(c.Found), repairs+c.Repairs
+			found, repairs = found.Add(c.Found), repairs+c.Repairs
 			if c.Message != "" {
 				failed++
 			}
@@ -74,8 +70,8 @@ func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...s
 		emit(descChecked, seconds(last), s.Name)
 		emit(descRead, seconds(whole), s.Name)
 		emit(descRepairs, float64(repairs), s.Name)
-		emit(descUnsettled, float64(failed), s.Name)
-		for kind, n := range map[string]int64{"lost": finishBootstrap.Lost, "damaged": finishBootstrap.Damaged, "unindexed": finishBootstrap.Unindexed, "unknown": finishBootstrap.Unknown, "orphaned": finishBootstrap.Orphaned} {
+		emit(descScrubFailed, float64(failed), s.Name)
+		for kind, n := range map[string]int64{"lost": found.Lost, "damaged": found.Damaged, "unindexed": found.Unindexed, "unknown": found.Unknown, "orphaned": found.Orphaned} {
 			emit(descFound, float64(n), s.Name, kind)
 		}
 	}
@@ -130,7 +126,7 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 
 func (g *gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descLeading, descCurrent, descApplied, descReplicas, descStore, descUploads, descBytes, descRate,
-		descStored, descLive, descGarbage, descHeld, descOff, descFound, descChecked, descRead, descRepairs, descUnsettled,
+		descStored, descLive, descGarbage, descHeld, descOff, descFound, descChecked, descRead, descRepairs, descScrubFailed,
 		descStoreAvailable, descStoreDraining, descStoreRepairs, descStoreReplicas} {
 		ch <- d
 	}
@@ -140,11 +136,11 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	emit := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
-	v := g.view()
-	emit(descLeading, number(g.leading()))
-	emit(descCurrent, number(g.caughtUp()))
+	v := g.node.machine.View()
+	emit(descLeading, number(g.node.raft.IsLeader()))
+	emit(descCurrent, number(g.node.reads.CaughtUp()))
 	emit(descApplied, float64(v.Index()))
-	emit(descUploads, float64(g.uploads()))
+	emit(descUploads, float64(g.data.uploads.Active()))
 	states := map[gallery.ReplicaState]int{gallery.ReplicaUnknown: 0, gallery.ReplicaReplicating: 0, gallery.ReplicaCompleted: 0, gallery.ReplicaFailed: 0, gallery.ReplicaRetiring: 0}
 	for _, r := range v.ReplicasOfRegion(g.region) {
 		if reason, _ := v.ReplicaFault(r); reason != "" {
@@ -164,7 +160,7 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	g.checks(v, emit)
 	storeMetrics(v, emit)
 	left, rate := map[string]int64{}, map[string]float64{}
-	all, _ := g.live.All()
+	all, _ := g.data.live.All()
 	for _, d := range all {
 		left[d.Source] += d.Left()
 		rate[d.Source] += d.Rate
@@ -190,8 +186,7 @@ func (n *Node) registerMetrics(p *parts) {
 		healthMetrics{node: n, version: n.version},
 		prometheus.CollectorFunc(n.collectCertificateExpiry),
 		directReadBytes(n.peers.DirectBytes),
-		&gauges{view: n.machine.View, leading: n.raft.IsLeader, caughtUp: n.reads.CaughtUp,
-			region: n.id.Region, live: p.region.live, uploads: p.region.uploads.Active},
+		&gauges{node: n, region: n.id.Region, data: p.region},
 		n.fleet,
 	)
 	n.metrics.MustRegister(p.region.reader.Collectors()...)

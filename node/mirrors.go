@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"loggia/api/authn"
-	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/node/auth/access"
 	"loggia/node/controller/mirror"
@@ -25,13 +24,4 @@ func (n *Node) newMirrors(finder mirror.Finder, mirrors *service.Mirrors, who *a
 	checker := mirror.Checker{Finder: finder, Self: n.id.Node, Watched: n.machine.Watched, Reports: n.proposer, Now: n.clock.Now,
 		Authorize: asCreator(func(ctx context.Context, m *gallery.Mirror) error { return mirrors.MayImport(ctx, m.Image) })}
 	return checker, mirror.Publisher{Watched: n.machine.Watched, Reports: n.proposer, Import: asCreator(mirrors.Import)}
-}
-
-// previewWith implements service.Options.FindMirrorFile.
-func previewWith(finder mirror.Finder) func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error) {
-	return func(ctx context.Context, m *gallery.Mirror) (resource.MirrorPreview, error) {
-		offer, err := finder.Find(ctx, m)
-		return resource.MirrorPreview{CheckedIn: finder.Region, File: offer.File, List: offer.List,
-			Checksum: offer.Checksum, Signer: offer.Signer}, err
-	}
 }

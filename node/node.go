@@ -66,6 +66,7 @@ type Node struct {
 
 	directory *discovery.Directory
 	peers     *peer.Client
+	roster    member.Roster
 	proposer  *raftclient.Proposer
 	clock     *steady.Clock // cluster time, which timestamps Raft entries
 	metrics   *prometheus.Registry
@@ -109,7 +110,15 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 	if w.Count == nil {
 		w.Count = steady.Count
 	}
-	n := &Node{world: w, config: withPendingBootstrap(o), version: version, dir: member.Dir(o.Data), log: log, fatal: make(chan error, 1), metrics: prometheus.NewRegistry()}
+	n := &Node{
+		world:   w,
+		config:  withPendingBootstrap(o),
+		version: version,
+		dir:     member.Dir(o.Data),
+		log:     log,
+		fatal:   make(chan error, 1),
+		metrics: prometheus.NewRegistry(),
+	}
 	n.life.log = log
 	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, n.life.stop())
@@ -151,7 +160,7 @@ func (n *Node) start(ctx context.Context) error {
 
 // local describes a node with these options, for bootstrap, join and restore.
 func local(o config.Options, version string, log *slog.Logger) member.Local {
-	return member.Local{Dir: member.Dir(o.Data), Hosts: hosts(o), Version: version, Now: time.Now, Log: log,
+	return member.Local{Dir: member.Dir(o.Data), Hosts: hosts(o), Version: version, Log: log,
 		Node: gallery.Node{Region: gallery.RegionName(o.Region), Zone: o.Zone, Address: o.Advertise, GossipAddress: o.Gossip.Advertise, Version: version}}
 }
 
@@ -215,12 +224,19 @@ func (n *Node) openDebug(ctx context.Context) error {
 
 func (n *Node) openPort(ctx context.Context) (err error) {
 	n.machine = machine.NewWithArchive(activity.ArchiveIn(n.config.Data))
-	if n.credentials, err = member.OpenCredentials(n.dir, n.id, time.Now, n.log); err != nil {
+	if n.credentials, err = member.OpenCredentials(n.dir, n.id, n.log); err != nil {
 		return err
 	}
-	n.port, err = port.Listen(ctx, n.config.Listen, port.Options{Credentials: n.credentials.Current, CertificateFor: n.certificateFor,
-		TrustedProxy: n.trustsProxy,
-		Expelled:     n.expelled, NodeHello: n.notePeer, Now: time.Now, Log: n.log.With("component", "port"), Network: n.world.Network})
+	n.port, err = port.Listen(ctx, n.config.Listen, port.Options{
+		Credentials:    n.credentials.Current,
+		CertificateFor: n.certificateFor,
+		TrustedProxy:   n.trustsProxy,
+		Expelled:       n.expelled,
+		NodeHello:      n.notePeer,
+		Now:            time.Now,
+		Log:            n.log.With("component", "port"),
+		Network:        n.world.Network,
+	})
 	if err != nil {
 		return err
 	}
@@ -255,8 +271,15 @@ func (n *Node) openLog(ctx context.Context) error {
 	n.raft = &raftlog{self: n.id.Node, raft: raft, m: n.machine, peers: n.peers}
 	n.starting.Unlock()
 	n.soleWriterAt = n.soleWriterIndex()
-	n.proposer = &raftclient.Proposer{Self: n.id.Node, Log: n.raft, Forwarder: raftclient.AskLeader{Peers: n.peers}, Now: n.clock.Now, Version: n.clusterVersion,
-		Guard: raftclient.NewClockGuard(n.clock, n.machine.View, n.log), Logger: n.log}
+	n.proposer = &raftclient.Proposer{
+		Self:      n.id.Node,
+		Log:       n.raft,
+		Forwarder: raftclient.AskLeader{Peers: n.peers},
+		State:     n.machine,
+		Clock:     n.clock,
+		Guard:     raftclient.NewClockGuard(n.clock, n.machine, n.log),
+		Logger:    n.log,
+	}
 	if has, err := raft.HasState(); err != nil || has || !n.id.Bootstrap {
 		return err
 	}

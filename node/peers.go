@@ -74,18 +74,7 @@ func (p *peerService) HashAt(i uint64) (digest.Digest, bool) { return p.n.machin
 
 func (p *peerService) Reads(disks []gallery.DiskID) []peer.ReplicaReads { return p.reader.Reads(disks) }
 
-// replicaReads returns the read counters of any node.
-func (r *regional) replicaReads(ctx context.Context, node gallery.NodeID, disks []gallery.DiskID) ([]peer.ReplicaReads, error) {
-	switch {
-	case node == r.n.id.Node:
-		return r.reader.Reads(disks), nil
-	case !r.alive(node):
-		return nil, gallery.ErrUnavailable
-	}
-	return r.n.peers.Reads(ctx, node, disks)
-}
-
-func (p *peerService) Live() []peer.Live { return ownLive(p.live) }
+func (p *peerService) Live() []peer.Live { return p.live.Live() }
 
 func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
 	var region gallery.RegionName // stays empty if the caller is not in this node's state yet
@@ -114,20 +103,4 @@ func (p *peerService) Forwarded() http.Handler {
 	})
 }
 
-// ownLive returns the progress of this node's transfers.
-func ownLive(r *status.Registry) []peer.Live {
-	all, _ := r.All()
-	out := make([]peer.Live, 0, len(all))
-	for _, d := range all {
-		l := peer.Live{Disk: gallery.DiskID(d.Disk), Slot: d.Slot, Source: d.Source, Total: d.Total, Have: d.Have, Sent: d.Sent, Rate: d.Rate, Started: d.Started.Unix(),
-			Still: max(0, d.At.Sub(d.Moved).Seconds()), Retries: d.Retries, Wasted: d.Wasted, Deltas: d.Deltas, Saved: d.Saved}
-		for _, s := range d.Sources {
-			l.Sources = append(l.Sources, peer.LiveSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate, InFlight: s.InFlight, Failed: s.Failed})
-		}
-		if eta, ok := d.ETA(); ok {
-			l.ETA = eta.Seconds()
-		}
-		out = append(out, l)
-	}
-	return out
-}
+func (p *peerService) InstalledKeys() peer.InstalledKeys { return p.n.credentials.Installed() }

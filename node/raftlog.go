@@ -16,6 +16,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/node/controller/leader"
+	"loggia/node/raftclient"
 	"loggia/node/service"
 )
 
@@ -205,12 +206,7 @@ func (h *halted) get() error {
 }
 
 // clusterVersion returns the cluster version in this node's state, or 0 before bootstrap.
-func (n *Node) clusterVersion() uint32 {
-	if c := n.machine.View().Cluster(); c != nil {
-		return c.Version
-	}
-	return 0
-}
+func (n *Node) clusterVersion() uint32 { return raftclient.ClusterVersion(n.machine) }
 
 // understands asks a member for the newest cluster version that it accepts.
 func (n *Node) understands(ctx context.Context, id gallery.NodeID) (uint32, error) {

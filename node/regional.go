@@ -132,7 +132,7 @@ func (r *regional) buildClientTransfers(rights access.Rights) {
 			return age, err
 		}, Newest: r.strong})
 	r.pages = &pages.Store{Dir: n.dir.Pages(), Self: n.id.Node, Region: n.id.Region, State: n.machine.View, Settle: r.strong,
-		Nodes: n.nodesIn, Authorize: download.SASDisks{Allowed: rights.Allowed}.Authorize, Now: n.clock.Now, Log: r.log("uploads")}
+		Nodes: n.roster.NodesIn, Authorize: download.SASDisks{Allowed: rights.Allowed}.Authorize, Now: n.clock.Now, Log: r.log("uploads")}
 }
 
 // buildPeerTransfers builds the components that find replication sources and enforce bandwidth limits.

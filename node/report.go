@@ -12,26 +12,24 @@ import (
 
 const reportInterval = time.Second
 
-// reportSelf returns a loop that keeps this node's addresses and build version current in the cluster state.
-func (n *Node) reportSelf(reads *raftclient.Reads) func(context.Context) error {
-	return func(ctx context.Context) error {
-		for ctx.Err() == nil {
-			view, watch := n.machine.Watched()
-			if n.pendingReport(view) == nil {
-				_ = watch.Wait(ctx) // fails only when ctx ends
-				continue
-			}
-			// Catch up first: a stale row would be reported needlessly, or with its old seat.
-			_, _, err := reads.Barrier(ctx, "strong")
-			if report := n.pendingReport(n.machine.View()); err == nil && report != nil {
-				if _, err := n.proposer.Report(ctx, report); err != nil && ctx.Err() == nil {
-					n.log.Warn("reporting this node's address and version failed; retrying", "error", err)
-				}
-			}
-			_ = backoff.Sleep(ctx, reportInterval)
+// reportSelf keeps this node's addresses and build version current in the cluster state.
+func (n *Node) reportSelf(ctx context.Context) error {
+	for ctx.Err() == nil {
+		view, watch := n.machine.Watched()
+		if n.pendingReport(view) == nil {
+			_ = watch.Wait(ctx) // fails only when ctx ends
+			continue
 		}
-		return nil
+		// Catch up first: a stale row would be reported needlessly, or with its old Raft role.
+		_, _, err := n.reads.Barrier(ctx, raftclient.Strong)
+		if report := n.pendingReport(n.machine.View()); err == nil && report != nil {
+			if _, err := n.proposer.Report(ctx, report); err != nil && ctx.Err() == nil {
+				n.log.Warn("reporting this node's address and version failed; retrying", "error", err)
+			}
+		}
+		_ = backoff.Sleep(ctx, reportInterval)
 	}
+	return nil
 }
 
 // pendingReport returns the command that brings this node's row up to date, or nil.

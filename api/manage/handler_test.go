@@ -28,10 +28,9 @@ type caller func(status int, request, body string, texts ...string) string
 func newCaller(ctx context.Context, t *testing.T, c *memservice.Cluster) caller {
 	log := slog.New(slog.DiscardHandler)
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(log, w, r, err) }
-	here := func(h http.Handler) http.Handler { return h }
 	table := apitable.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log})}.Table()
 	h := apitable.NewMux(apitable.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
-		ToLeader: here, ToRegion: here, FindHolder: here, ToHolder: here, Refuse: refuse})
+		Router: memservice.Here{}})
 	h.Register(table)
 	return func(status int, request, body string, texts ...string) string {
 		t.Helper()

@@ -13,7 +13,9 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/activity"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
@@ -45,8 +47,8 @@ func TestDownloadsSurviveARestart(t *testing.T) {
 					return nil
 				})
 				m.Must(nil, err)
-				start := func(report activity.Report) *activity.Counter {
-					counter := activity.NewDownloadCounter(m.Machine.View, report, time.Now, slog.New(slog.DiscardHandler))
+				start := func(report nodetest.Log) *activity.Counter {
+					counter := activity.NewDownloadCounter(m.Machine, report, steady.System{}, slog.New(slog.DiscardHandler))
 					counter.Open(dir)
 					return counter
 				}
@@ -83,8 +85,8 @@ func TestDownloadsSurviveARestart(t *testing.T) {
 func TestEventsKeepTheirTimeAcrossARestart(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		dir, began := t.TempDir(), time.Now()
-		start := func(report activity.Report) *activity.Recorder {
-			r := activity.NewRecorder(report, time.Now, slog.New(slog.DiscardHandler))
+		start := func(report nodetest.Log) *activity.Recorder {
+			r := activity.NewRecorder(report, steady.System{}, slog.New(slog.DiscardHandler))
 			r.Open(dir)
 			return r
 		}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"loggia/api/v1"
@@ -14,7 +15,9 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/activity/destination"
+	"loggia/node/config"
 	"loggia/node/controller/schedule"
+	"loggia/node/raftclient"
 )
 
 const (
@@ -24,18 +27,23 @@ const (
 	deliveryBatch    = 200 // events
 )
 
+// Sender delivers events to the destination of a setting. Destinations implements it.
+type Sender interface {
+	Send(context.Context, *gallery.DiagnosticSetting, []gallery.Event) error
+}
+
 // Delivery sends events to the destinations of all diagnostic settings. It runs on the leader. A setting's position is
 // committed only after its destination has acknowledged the events, so each event arrives at least once.
 type Delivery struct {
-	Log    *Log
-	Send   func(context.Context, *gallery.DiagnosticSetting, []gallery.Event) error
-	Report Report
+	Log          *Log
+	Destinations Sender
+	Reports      raftclient.Reporter
 }
 
 // Run keeps one worker for each setting, so that a slow destination delays no other.
 func (d *Delivery) Run(ctx context.Context) error {
 	return schedule.Workers[uint64, *gallery.DiagnosticSetting]{
-		Watched: func() (*state.View, *state.Watch) { return d.Log.State().Watched() },
+		Watched: d.Log.State.Watched,
 		List:    (*state.View).AllDiagnosticSettings,
 		Key:     func(s *gallery.DiagnosticSetting) uint64 { return s.ETag }, // no two settings share one
 		Work:    d.follow,
@@ -45,7 +53,7 @@ func (d *Delivery) Run(ctx context.Context) error {
 // follow delivers until the setting is replaced or deleted.
 func (d *Delivery) follow(ctx context.Context, setting *gallery.DiagnosticSetting) {
 	for delay := time.Duration(0); backoff.Sleep(ctx, delay) == nil; {
-		s := d.Log.State().DiagnosticSetting(setting.Scope, setting.Name)
+		s := d.Log.State.View().DiagnosticSetting(setting.Scope, setting.Name)
 		if s == nil || s.ETag != setting.ETag {
 			return
 		}
@@ -60,7 +68,7 @@ func (d *Delivery) follow(ctx context.Context, setting *gallery.DiagnosticSettin
 			}
 			d.Log.Logger.Warn("cannot deliver activity events; will retry", "setting", s.ID(), "in", delay, "error", err)
 			if s.FailingSince.IsZero() { // if this report fails, the next attempt repeats it
-				_, _ = d.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag, Failed: true})
+				_, _ = d.Reports.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag, Failed: true})
 			}
 		case more:
 			delay = 0
@@ -82,7 +90,7 @@ func (d *Delivery) deliverBatch(ctx context.Context, s *gallery.DiagnosticSettin
 	}
 	events := slices.DeleteFunc(page.Value, func(e gallery.Event) bool { return !slices.Contains(s.Categories, e.Category) })
 	if len(events) > 0 {
-		err = d.Send(limited, s, events)
+		err = d.Destinations.Send(limited, s, events)
 	}
 	if err == nil {
 		return page.Next != 0, d.commit(ctx, s, cmp.Or(page.Next, page.Head))
@@ -100,6 +108,41 @@ func (d *Delivery) deliverBatch(ctx context.Context, s *gallery.DiagnosticSettin
 func (d *Delivery) commit(ctx context.Context, s *gallery.DiagnosticSetting, sequence uint64) error {
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
-	_, err := d.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag, Delivered: sequence})
+	_, err := d.Reports.Report(ctx, &command.DiagnosticProgress{Scope: s.Scope, Name: s.Name, ETag: s.ETag, Delivered: sequence})
 	return err
+}
+
+// Destinations are the receivers of events that a node's configuration offers.
+type Destinations struct {
+	Cluster    gallery.ClusterID
+	Configured []config.ActivityDestination
+	State      raftclient.State
+}
+
+// OfferedTo returns the names of the destinations that a scope's diagnostic settings may use.
+func (d Destinations) OfferedTo(scope string) (names []string) {
+	grants := func(sub string) bool {
+		return sub == "*" || strings.EqualFold(gallery.SubscriptionID(sub).Scope(), scope)
+	}
+	var defaultSubscription string
+	if c := d.State.View().Cluster(); c != nil {
+		defaultSubscription = string(c.Subscription)
+	}
+	for _, to := range d.Configured {
+		if scope == gallery.RootScope || slices.ContainsFunc(to.Subscriptions, grants) ||
+			len(to.Subscriptions) == 0 && grants(defaultSubscription) {
+			names = append(names, to.Name)
+		}
+	}
+	return names
+}
+
+// Send implements Sender.
+func (d Destinations) Send(ctx context.Context, s *gallery.DiagnosticSetting, events []gallery.Event) error {
+	for _, to := range d.Configured {
+		if to.Name == s.Destination && slices.Contains(d.OfferedTo(s.Scope), to.Name) {
+			return destination.Send(ctx, to, d.Cluster, events)
+		}
+	}
+	return errors.New("this node's activity.destinations does not offer it to the subscription")
 }

@@ -21,6 +21,8 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 const (
@@ -38,10 +40,10 @@ const (
 // Retention relies on the time of the last use, so that time survives a crash: before a version is served, the backlog
 // file says that it is in use until reserveTime from then. A crash can lose only counts.
 type Counter struct {
-	state  func() *state.View
-	report Report
-	now    func() time.Time
-	log    *slog.Logger
+	state   raftclient.State
+	reports raftclient.Reporter
+	clock   steady.Source
+	log     *slog.Logger
 
 	flushing chan struct{} // held during a flush
 	due      chan struct{} // makes Run flush at once
@@ -65,9 +67,9 @@ type reservation struct {
 }
 
 // NewDownloadCounter returns an empty counter.
-func NewDownloadCounter(state func() *state.View, report Report, now func() time.Time, log *slog.Logger) *Counter {
+func NewDownloadCounter(state raftclient.State, reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *Counter {
 	lastRead, _ := lru.New[audit.Use, time.Time](maxRangeClients) // fails only for a size below 1
-	return &Counter{state: state, report: report, now: now, log: log, flushing: make(chan struct{}, 1),
+	return &Counter{state: state, reports: reports, clock: clock, log: log, flushing: make(chan struct{}, 1),
 		due: make(chan struct{}, 1), pending: map[gallery.VersionRef]command.DownloadEntry{},
 		reserved: map[gallery.VersionRef]reservation{}, lastRead: lastRead}
 }
@@ -103,7 +105,7 @@ func (c *Counter) save(change uint64) {
 		c.mu.Unlock()
 		return
 	}
-	now, changes := c.now(), c.changes
+	now, changes := c.clock.Now(), c.changes
 	maps.DeleteFunc(c.reserved, func(_ gallery.VersionRef, r reservation) bool { return r.entry.Last.Before(now) })
 	var reserved []command.DownloadEntry
 	for _, r := range c.reserved {
@@ -118,7 +120,7 @@ func (c *Counter) save(change uint64) {
 // Add notes a use of a version, and ignores other resources. It waits for the local disk once per version and
 // reserveTime, and never for the network.
 func (c *Counter) Add(use audit.Use) {
-	if version := versionOf(c.state(), use.Resource); version != nil {
+	if version := versionOf(c.state.View(), use.Resource); version != nil {
 		c.save(c.count(version, use))
 	}
 }
@@ -133,7 +135,7 @@ func (c *Counter) FlushSoon() {
 
 // count notes a use in memory, and returns the change that must be saved before the use may proceed.
 func (c *Counter) count(version *gallery.ImageVersion, use audit.Use) (change uint64) {
-	now, client := c.now(), audit.Use{Resource: version.Scope(), Client: use.Client}
+	now, client := c.clock.Now(), audit.Use{Resource: version.Scope(), Client: use.Client}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	entry := c.pending[version.Ref]
@@ -217,7 +219,7 @@ func (c *Counter) Flush(ctx context.Context) error {
 // reportUnconfirmed commits the batches in order. The caller holds c.flushing, so nobody else changes them.
 func (c *Counter) reportUnconfirmed(ctx context.Context) error {
 	for len(c.unconfirmed) > 0 {
-		if _, err := c.report(ctx, &c.unconfirmed[0]); err != nil {
+		if _, err := c.reports.Report(ctx, &c.unconfirmed[0]); err != nil {
 			return err
 		}
 		c.mu.Lock()

@@ -11,7 +11,9 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/activity"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
 )
@@ -27,11 +29,11 @@ func TestCounter(t *testing.T) {
 		c.Must(nil, err)
 		var entries int
 		var responseErr error // the entry is committed all the same
-		counter := activity.NewDownloadCounter(c.Machine.View, func(_ context.Context, report command.Command) (command.Result, error) {
+		counter := activity.NewDownloadCounter(c.Machine, nodetest.Log(func(_ context.Context, report command.Command) (command.Result, error) {
 			entries++
 			c.Apply(report)
 			return command.Result{}, responseErr
-		}, time.Now, slog.New(slog.DiscardHandler))
+		}), steady.System{}, slog.New(slog.DiscardHandler))
 		use := func(client string, part audit.Part) {
 			counter.Add(audit.Use{Resource: version.Scope(), Client: client, Part: part})
 		}

@@ -10,27 +10,33 @@ import (
 	"time"
 
 	"loggia/api/v1"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 const syncRetryInterval = 30 * time.Second
 
+// SegmentSource has other nodes' copies of the log. Peers implements it.
+type SegmentSource interface {
+	// Copies yields the file of the segment that ends with an event from each other node that has one.
+	Copies(ctx context.Context, last uint64) iter.Seq[[]byte]
+}
+
 // Log reads a node's copy of the activity log. It is safe for concurrent use.
 type Log struct {
-	State   func() *state.View
+	State   raftclient.State
 	Archive Archive
-	// PeerCopies yields the file of a segment from each other node that has one. It may be nil.
-	PeerCopies func(ctx context.Context, last uint64) iter.Seq[[]byte]
-	Now        func() time.Time
-	Logger     *slog.Logger
+	Peers   SegmentSource
+	Clock   steady.Source
+	Logger  *slog.Logger
 }
 
 // Run fetches missing segments and deletes expired ones until ctx ends.
 func (l *Log) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
-		v, watch := l.State().Watched()
+		v, watch := l.State.Watched()
 		var err error
 		for _, s := range v.ActivitySegments() {
 			if ctx.Err() == nil && !l.Archive.has(s) {
@@ -39,7 +45,7 @@ func (l *Log) Run(ctx context.Context) error {
 				}
 			}
 		}
-		if err = errors.Join(err, l.Archive.prune(l.State())); err != nil && ctx.Err() == nil {
+		if err = errors.Join(err, l.Archive.prune(l.State.View())); err != nil && ctx.Err() == nil {
 			l.Logger.Warn("cannot synchronize the activity log; will retry", "error", err)
 		}
 		wait, cancel := context.WithTimeout(ctx, syncRetryInterval)
@@ -66,11 +72,9 @@ func (l *Log) load(ctx context.Context, s *gallery.ActivitySegment) (data []byte
 	if !errors.Is(err, fs.ErrNotExist) {
 		l.Logger.Warn("activity log segment is unreadable; fetching it from another node", "file", l.Archive.path(s), "error", err)
 	}
-	if l.PeerCopies != nil {
-		for data := range l.PeerCopies(ctx, s.Last) {
-			if events, err := verifySegment(data, s); err == nil {
-				return data, events, l.Archive.write(s, data)
-			}
+	for data := range l.Peers.Copies(ctx, s.Last) {
+		if events, err := verifySegment(data, s); err == nil {
+			return data, events, l.Archive.write(s, data)
 		}
 	}
 	return nil, nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf(
@@ -80,7 +84,7 @@ func (l *Log) load(ctx context.Context, s *gallery.ActivitySegment) (data []byte
 
 // Verify checks the hash chain from the oldest retained event to the head in the cluster state (S8).
 func (l *Log) Verify(ctx context.Context) (v1.ActivityVerified, error) {
-	v := l.State()
+	v := l.State.View()
 	head := v.ActivityHead()
 	out := v1.ActivityVerified{Last: head.Sequence, Hash: head.Hash.String()}
 	var previous digest.Digest

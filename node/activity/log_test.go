@@ -19,7 +19,9 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/activity/destination"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
 )
@@ -35,7 +37,7 @@ type testLog struct {
 func newTestLog(t testing.TB) *testLog {
 	archive := ArchiveIn(t.TempDir())
 	m := machine.NewWithArchive(archive)
-	return &testLog{t: t, machine: m, Log: &Log{State: m.View, Archive: archive, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}}
+	return &testLog{t: t, machine: m, Log: &Log{State: m, Archive: archive, Peers: copies{}, Clock: steady.System{}, Logger: slog.New(slog.DiscardHandler)}}
 }
 
 func (l *testLog) report(_ context.Context, c command.Command) (command.Result, error) {
@@ -46,8 +48,8 @@ func (l *testLog) report(_ context.Context, c command.Command) (command.Result, 
 func (l *testLog) apply(c command.Command) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	entry, err := command.Encode(command.Header{Time: l.Now()}, c)
-	if result, ok := l.machine.Apply(l.State().Index()+1, 1, entry).(command.Result); !ok || result.Err != nil {
+	entry, err := command.Encode(command.Header{Time: l.Clock.Now()}, c)
+	if result, ok := l.machine.Apply(l.State.View().Index()+1, 1, entry).(command.Result); !ok || result.Err != nil {
 		l.t.Errorf("%s: %v, %v", c.Kind(), err, result.Err)
 	}
 }
@@ -56,7 +58,7 @@ func (l *testLog) apply(c command.Command) {
 func (l *testLog) fill(n int) []gallery.Event {
 	events := make([]gallery.Event, n)
 	for i := range events {
-		events[i] = gallery.Event{Sequence: uint64(i + 1), Time: l.Now().Add(time.Duration(i-n) * time.Minute),
+		events[i] = gallery.Event{Sequence: uint64(i + 1), Time: l.Clock.Now().Add(time.Duration(i-n) * time.Minute),
 			Category: gallery.CategoryDataAccess, Resource: fmt.Sprintf("/s/%d/G/%d", i%3, i%13), Caller: fmt.Sprint("user", i%2)}
 	}
 	for batch := range slices.Chunk(events, 100) {
@@ -80,7 +82,7 @@ func (l *testLog) all(q v1.ActivityQuery, visible ...string) (events []gallery.E
 func TestQueryMatchesAFullScan(t *testing.T) {
 	l, random := newTestLog(t), rand.New(rand.NewPCG(seeded.Seed(t), 0))
 	events := l.fill(2500)
-	if n := len(l.State().RecentEvents()); n != 2500%gallery.EventsPerSegment {
+	if n := len(l.State.View().RecentEvents()); n != 2500%gallery.EventsPerSegment {
 		t.Errorf("%d events are still in memory", n)
 	}
 	pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
@@ -105,7 +107,7 @@ func TestQueryMatchesAFullScan(t *testing.T) {
 func TestVerifyFindsEveryChange(t *testing.T) {
 	l := newTestLog(t)
 	l.fill(1030)
-	segment := l.State().ActivitySegments()[0]
+	segment := l.State.View().ActivitySegments()[0]
 	good, events, err := l.load(t.Context(), segment)
 	if err != nil {
 		t.Fatal(err)
@@ -121,14 +123,14 @@ func TestVerifyFindsEveryChange(t *testing.T) {
 	}
 	changed["edited and rehashed"] = encode(events)
 	for name, data := range changed {
-		l.PeerCopies = nil
+		l.Peers = copies{}
 		if err := l.Archive.write(segment, data); err != nil {
 			t.Fatal(err)
 		}
 		if _, err := l.Verify(t.Context()); !errors.Is(err, gallery.ErrVerification) {
 			t.Errorf("%s: got %v", name, err)
 		}
-		l.PeerCopies = func(context.Context, uint64) iter.Seq[[]byte] { return slices.Values([][]byte{data, good}) }
+		l.Peers = copies{data, good}
 		if v, err := l.Verify(t.Context()); err != nil || v.Events != 1030 {
 			t.Errorf("%s, with a good copy on a peer: %+v, %v", name, v, err)
 		}
@@ -139,9 +141,9 @@ func TestRetention(t *testing.T) {
 	l := newTestLog(t)
 	events := l.fill(2100)
 	for _, step := range []struct{ expired, first, files int }{{1500, 1025, 1}, {2090, 2091, 0}} {
-		l.Now = func() time.Time { return events[step.expired].Time.Add(gallery.ActivityRetention) }
+		l.Clock = nodetest.Clock(func() time.Time { return events[step.expired].Time.Add(gallery.ActivityRetention) })
 		l.apply(&command.ExpireActivity{})
-		pruneErr := l.Archive.prune(l.State())
+		pruneErr := l.Archive.prune(l.State.View())
 		files, _ := os.ReadDir(l.Archive.dir)
 		v, err := l.Verify(t.Context())
 		shown := len(l.all(v1.ActivityQuery{}, "/"))
@@ -153,12 +155,12 @@ func TestRetention(t *testing.T) {
 
 func TestRecorderCountsEveryRequest(t *testing.T) {
 	l, leaderless := newTestLog(t), true
-	r := NewRecorder(func(ctx context.Context, c command.Command) (command.Result, error) {
+	r := NewRecorder(nodetest.Log(func(ctx context.Context, c command.Command) (command.Result, error) {
 		if leaderless {
 			return command.Result{}, gallery.ErrNoLeader
 		}
 		return l.report(ctx, c)
-	}, time.Now, l.Logger)
+	}), steady.System{}, l.Logger)
 	for i := range 500 {
 		r.Record(gallery.Event{Caller: "noisy", Status: gallery.EventFailed, Resource: fmt.Sprint(i, strings.Repeat("é\xff", 999))})
 		r.Record(gallery.Event{Caller: "puller", Origin: gallery.Origin{CorrelationID: fmt.Sprint(i)}})
@@ -187,8 +189,8 @@ func TestDeliveryResumesOnTheNextLeader(t *testing.T) {
 		var received atomic.Uint64
 		for _, capacity := range []uint64{400, 1100} {
 			term, cancel := context.WithTimeout(t.Context(), 10*time.Second)
-			d := Delivery{Log: l.Log, Report: l.report}
-			d.Send = func(ctx context.Context, s *gallery.DiagnosticSetting, events []gallery.Event) error {
+			d := Delivery{Log: l.Log, Reports: nodetest.Log(l.report)}
+			d.Destinations = sender(func(ctx context.Context, s *gallery.DiagnosticSetting, events []gallery.Event) error {
 				if s.Name == "hangs" {
 					<-ctx.Done()
 				} else if events[0].Sequence == received.Load()+1 && received.Load() < capacity {
@@ -196,10 +198,10 @@ func TestDeliveryResumesOnTheNextLeader(t *testing.T) {
 					return nil
 				}
 				return errors.New("refused")
-			}
+			})
 			err := d.Run(term)
 			cancel()
-			s := l.State().DiagnosticSetting("/", "works")
+			s := l.State.View().DiagnosticSetting("/", "works")
 			if err != nil || received.Load() != capacity || s.Delivered != capacity || s.FailingSince.IsZero() != (capacity == 1100) {
 				t.Errorf("received %d of %d: %+v, %v", received.Load(), capacity, s, err)
 			}
@@ -210,8 +212,8 @@ func TestDeliveryResumesOnTheNextLeader(t *testing.T) {
 func FuzzSegment(f *testing.F) {
 	l := newTestLog(f)
 	l.fill(3)
-	seed, _ := encodeSegment(l.State().RecentEvents())
-	want := gallery.SegmentOf(l.State().RecentEvents())
+	seed, _ := encodeSegment(l.State.View().RecentEvents())
+	want := gallery.SegmentOf(l.State.View().RecentEvents())
 	f.Add(seed)
 	f.Fuzz(func(t *testing.T, data []byte) {
 		if events, err := verifySegment(data, want); err == nil && (len(events) != 3 || events[1].Caller != "user1") {
@@ -228,15 +230,25 @@ func TestDeliveryWaitsAsToldAndKeepsPartialProgress(t *testing.T) {
 		l.fill(10)
 		var attempts []string
 		start := time.Now()
-		d := Delivery{Log: l.Log, Report: l.report}
-		d.Send = func(_ context.Context, _ *gallery.DiagnosticSetting, events []gallery.Event) error {
+		d := Delivery{Log: l.Log, Reports: nodetest.Log(l.report)}
+		d.Destinations = sender(func(_ context.Context, _ *gallery.DiagnosticSetting, events []gallery.Event) error {
 			attempts = append(attempts, fmt.Sprint(events[0].Sequence, "@", time.Since(start)))
 			return &destination.Interrupted{Delivered: 2, RetryAfter: 5 * time.Minute, Err: errors.New("rate limit")}
-		}
+		})
 		term, cancel := context.WithTimeout(t.Context(), 11*time.Minute)
 		defer cancel()
 		if err := d.Run(term); err != nil || fmt.Sprint(attempts) != "[1@0s 3@5m0s 5@10m0s]" {
 			t.Errorf("attempts %v, %v", attempts, err)
 		}
 	})
+}
+
+type copies [][]byte
+
+func (c copies) Copies(context.Context, uint64) iter.Seq[[]byte] { return slices.Values(c) }
+
+type sender func(context.Context, *gallery.DiagnosticSetting, []gallery.Event) error
+
+func (f sender) Send(ctx context.Context, s *gallery.DiagnosticSetting, events []gallery.Event) error {
+	return f(ctx, s, events)
 }

@@ -14,10 +14,10 @@ import (
 
 // Query returns one page of the events that match q and lie in one of the visible scopes.
 func (l *Log) Query(ctx context.Context, q v1.ActivityQuery, visible []string) (v1.ActivityPage, error) {
-	if cutoff := l.Now().Add(-gallery.ActivityRetention); q.Since.Before(cutoff) {
+	if cutoff := l.Clock.Now().Add(-gallery.ActivityRetention); q.Since.Before(cutoff) {
 		q.Since = cutoff
 	}
-	v, s := l.State(), newSearch(q, visible)
+	v, s := l.State.View(), newSearch(q, visible)
 	if !q.OldestFirst {
 		s.scanEvents(v.RecentEvents())
 	}

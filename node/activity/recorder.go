@@ -10,6 +10,8 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 // Limits of one node's Recorder.
@@ -29,16 +31,13 @@ const (
 	maxMerged = 100000
 )
 
-// Report commits a node's command through the leader.
-type Report func(context.Context, command.Command) (command.Result, error)
-
 // Recorder batches and rate-limits the events of requests that propose no command. The first of identical requests is
 // queued at once; its repeats within a window become one event with a count. Downloads are never dropped: beyond the
 // limits they are merged by caller and resource. An event with a count has the time of its last request.
 type Recorder struct {
-	report Report
-	now    func() time.Time
-	log    *slog.Logger
+	reports raftclient.Reporter
+	clock   steady.Source
+	log     *slog.Logger
 
 	flushing chan struct{} // held during a flush; not a mutex, so that waiting for it can be canceled
 	backlog  backlogFile   // guarded by flushing
@@ -69,8 +68,8 @@ func (t tally) plus(other tally) tally {
 }
 
 // NewRecorder returns an empty recorder.
-func NewRecorder(report Report, now func() time.Time, log *slog.Logger) *Recorder {
-	return &Recorder{report: report, now: now, log: log, flushing: make(chan struct{}, 1),
+func NewRecorder(reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *Recorder {
+	return &Recorder{reports: reports, clock: clock, log: log, flushing: make(chan struct{}, 1),
 		repeats: map[gallery.Event]tally{}, merged: map[gallery.Event]tally{}, failuresBy: map[string]int{}}
 }
 
@@ -117,7 +116,7 @@ func (r *Recorder) Record(e gallery.Event) {
 	key.CorrelationID, key.Method = "", ""
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	request := tally{1, r.now()}
+	request := tally{1, r.clock.Now()}
 	if repeats, seen := r.repeats[key]; seen {
 		r.repeats[key] = repeats.plus(request)
 	} else if r.admit(&e) {
@@ -190,7 +189,7 @@ func (r *Recorder) endWindow() {
 	if r.dropped > 0 && len(r.queue) < maxQueued {
 		r.enqueue(gallery.Event{Category: gallery.CategorySecurity, Operation: "Loggia.Cluster/activity/drop/action",
 			Resource: "/providers/Loggia.Cluster/activity", Status: gallery.EventFailed, Code: "TooManyRequests"},
-			tally{r.dropped, r.now()})
+			tally{r.dropped, r.clock.Now()})
 		r.dropped = 0
 	}
 	r.repeats, r.failuresBy, r.failures = map[gallery.Event]tally{}, map[string]int{}, 0
@@ -236,7 +235,7 @@ func (r *Recorder) flush(ctx context.Context) {
 	for left, _ := r.Stats(); left > 0 && ctx.Err() == nil; {
 		r.queueMerged()
 		batch := r.nextBatch()
-		if _, err := r.report(ctx, &command.ActivityReport{Events: batch}); err != nil {
+		if _, err := r.reports.Report(ctx, &command.ActivityReport{Events: batch}); err != nil {
 			r.log.Debug("cannot report activity events; will retry", "error", err)
 			r.save()
 			return

@@ -15,14 +15,20 @@ import (
 
 // Options is what a Mux needs from the node.
 type Options struct {
-	Guard *authz.Guard
-	Reads resource.Reads
-	// ToLeader and ToRegion run a handler if this is the right node, and otherwise forward the request.
-	ToLeader, ToRegion func(http.Handler) http.Handler
-	// FindHolder brings the row of the upload in the path up to date. ToHolder is like ToLeader for that upload's node.
-	FindHolder, ToHolder func(http.Handler) http.Handler
-	// Refuse responds with an error.
-	Refuse func(http.ResponseWriter, *http.Request, error)
+	Guard  *authz.Guard
+	Reads  resource.Reads
+	Router Router
+}
+
+// Router brings a request to the node that must serve it. *router.Router implements it.
+type Router interface {
+	// ToLeader, ToRegion and ToHolder run a handler if this is the right node, and otherwise forward the request.
+	ToLeader(http.Handler) http.Handler
+	ToRegion(http.Handler) http.Handler
+	ToHolder(http.Handler) http.Handler
+	// FindHolder brings the row of the upload in the path up to date.
+	FindHolder(http.Handler) http.Handler
+	Refuse(http.ResponseWriter, *http.Request, error)
 }
 
 // Mux serves the routes of authenticated callers.
@@ -62,7 +68,7 @@ func (m *Mux) Handler(route Route) http.Handler {
 			err = route.Handler.serve(w, r)
 		}
 		if err != nil {
-			m.o.Refuse(w, r, err)
+			m.o.Router.Refuse(w, r, err)
 		}
 	})
 	// Reads and writes are authorized against current state, so the barrier and the forwarding come first.
@@ -70,22 +76,22 @@ func (m *Mux) Handler(route Route) http.Handler {
 	case Local:
 		return guard(serve)
 	case Read:
-		return m.settled(guard(serve))
+		return m.afterBarrier(guard(serve))
 	case Write, Leader:
-		return m.o.ToLeader(guard(serve))
+		return m.o.Router.ToLeader(guard(serve))
 	case Regional:
-		return guard(m.o.ToRegion(serve))
+		return guard(m.o.Router.ToRegion(serve))
 	case Holder:
-		return m.o.FindHolder(guard(m.o.ToHolder(serve)))
+		return m.o.Router.FindHolder(guard(m.o.Router.ToHolder(serve)))
 	}
 	panic(fmt.Sprintf("route %s has no mode", route.Pattern))
 }
 
-func (m *Mux) settled(next http.Handler) http.Handler {
+func (m *Mux) afterBarrier(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		age, stale, err := m.o.Reads.Settle(r.Context(), r.URL.Query().Get("consistency"))
 		if err != nil {
-			m.o.Refuse(w, r, err)
+			m.o.Router.Refuse(w, r, err)
 			return
 		}
 		if stale {
@@ -100,7 +106,7 @@ func (m *Mux) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if h, pattern := m.mux.Handler(r); pattern == "" {
 		probe := statusProbe{header: http.Header{}}
 		if h.ServeHTTP(&probe, r); probe.status == http.StatusNotFound {
-			m.o.Refuse(w, r, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "no such route"})
+			m.o.Router.Refuse(w, r, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "no such route"})
 			return
 		}
 	}

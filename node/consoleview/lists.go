@@ -14,13 +14,14 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/auth/access"
+	"loggia/node/raftclient"
 	"loggia/node/service"
 	"loggia/node/status"
 )
 
 // Views implements console.Views.
 type Views struct {
-	State       func() *state.View
+	State       raftclient.State
 	Definitions *service.Galleries
 	Sharing     *service.Sharing
 	Hosts       *service.Hosts

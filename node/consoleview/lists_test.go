@@ -5,15 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"loggia/api/console"
-	"loggia/api/peer"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/status"
 	"loggia/testing/harness/memservice"
 )
@@ -37,8 +36,8 @@ func viewsOf(c *memservice.Cluster) (*memservice.Cluster, Views, gallery.Image) 
 			return nil
 		}))
 	}
-	board := status.New(status.Options{Transfers: &status.Transfers{Own: func() []peer.Live { return nil }, Now: time.Now}, Now: time.Now})
-	return c, Views{State: c.Machine.View, Reads: c.Reads, Roles: c.Roles, Definitions: c.Galleries, Sharing: c.Sharing,
+	board := status.New(status.Options{Transfers: &status.Transfers{Own: status.NewRegistry(steady.System{}), Clock: steady.System{}}, Clock: steady.System{}})
+	return c, Views{State: c.Machine, Reads: c.Reads, Roles: c.Roles, Definitions: c.Galleries, Sharing: c.Sharing,
 		Hosts: c.Hosts, Access: c.Rights.Access, Board: board}, image
 }
 

@@ -26,7 +26,7 @@ func (s Views) reader(ctx context.Context) *reader {
 		sub    gallery.SubscriptionID
 		action string
 	}
-	view, reaches := s.State(), map[key]rbac.Reach{}
+	view, reaches := s.State.View(), map[key]rbac.Reach{}
 	caller, _ := authn.From(ctx)
 	return &reader{view: view, caller: caller, allowed: func(sub gallery.SubscriptionID, action, scope string) bool {
 		reach, cached := reaches[key{sub, action}]

@@ -4,13 +4,12 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"time"
 
 	"loggia/api/console"
-	"loggia/api/peer"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/status"
 	"loggia/testing/harness/memservice"
 )
@@ -23,7 +22,7 @@ func (southOffline) Members(context.Context) ([]v1.Member, error) {
 
 func TestVersionsSayWhyRetentionIsBlocked(t *testing.T) {
 	c, views, image := newViews(t)
-	views.Board = status.New(status.Options{Transfers: &status.Transfers{Own: func() []peer.Live { return nil }, Now: time.Now}, Now: time.Now, Metadata: southOffline{}})
+	views.Board = status.New(status.Options{Transfers: &status.Transfers{Own: status.NewRegistry(steady.System{}), Clock: steady.System{}}, Clock: steady.System{}, Metadata: southOffline{}})
 	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, resource.Condition{}, gallery.RetentionPolicy{MaxVersions: 5}))
 	page, err := views.Versions(c.Operator, console.Query{Subscription: memservice.Subscription, Gallery: "g", Image: "i"})
 	if err != nil || !strings.HasSuffix(page.RetentionBlocked, "1 version: versions are incomplete in south") {

@@ -27,13 +27,24 @@ type Options struct {
 	Seeds   []string // host:port; a host name may resolve to several nodes
 	Timeout time.Duration
 
-	Members    func() []*gallery.Node    // from the cluster state
-	Healthy    func(gallery.NodeID) bool // false: keep looking for that node
-	Moved      func()                    // called when a node announces a different address
-	LookupHost func(ctx context.Context, host string) ([]string, error)
+	Cluster  Cluster
+	Resolver Resolver
+	Moved    func() // called when a node announces a different address
+	Log      *slog.Logger
+}
+
+// Cluster is what a node knows about the others, and how it reaches them.
+type Cluster interface {
+	Members() []*gallery.Node
+	// Healthy reports whether the search for a node can stop.
+	Healthy(gallery.NodeID) bool
 	// Dial connects to whichever node of the cluster listens at the address.
-	Dial func(ctx context.Context, address string) (net.Conn, error)
-	Log  *slog.Logger
+	Dial(ctx context.Context, address string) (net.Conn, error)
+}
+
+// Resolver looks up the host names of seeds. *net.Resolver implements it.
+type Resolver interface {
+	LookupHost(ctx context.Context, host string) ([]string, error)
 }
 
 // Directory holds the addresses that other nodes have announced to this one. It is safe for concurrent use.
@@ -92,11 +103,11 @@ func (d *Directory) Run(ctx context.Context) error {
 func (d *Directory) search(ctx context.Context) {
 	r := &round{Directory: d}
 	defer r.calls.Wait()
-	members := d.o.Members()
+	members := d.o.Cluster.Members()
 	useSeeds := len(members) == 0
 	for _, member := range members {
 		address, known := d.Address(member.ID)
-		if member.ID == d.o.Self || known && d.o.Healthy(member.ID) {
+		if member.ID == d.o.Self || known && d.o.Cluster.Healthy(member.ID) {
 			continue
 		}
 		useSeeds = true
@@ -105,7 +116,7 @@ func (d *Directory) search(ctx context.Context) {
 			r.contact(ctx, address)
 		}
 	}
-	if useSeeds || !d.o.Healthy(d.o.Self) {
+	if useSeeds || !d.o.Cluster.Healthy(d.o.Self) {
 		for _, seed := range d.o.Seeds {
 			r.calls.Go(func() { r.contactSeed(ctx, seed) })
 		}
@@ -154,7 +165,7 @@ func (r *round) contactSeed(ctx context.Context, seed string) {
 	lookup, cancel := context.WithTimeout(ctx, r.o.Timeout)
 	defer cancel()
 	host, port, _ := net.SplitHostPort(seed) // validated with the configuration
-	ips, err := r.o.LookupHost(lookup, host)
+	ips, err := r.o.Resolver.LookupHost(lookup, host)
 	if err != nil && ctx.Err() == nil {
 		r.o.Log.Warn("cannot resolve a cluster.join address", "address", seed, "error", err)
 	}

@@ -22,17 +22,13 @@ func TestSearchFollowsSeedsAndSuggestions(t *testing.T) {
 	nodes, listeners := map[gallery.NodeID]*Directory{}, map[string]string{}
 	for _, id := range []gallery.NodeID{"a", "b", "c", "d"} {
 		d := New(Options{Self: id, Address: string(id) + ":1", Seeds: []string{"all:1"}, Timeout: time.Minute,
-			Members: func() []*gallery.Node { return []*gallery.Node{{ID: "d", Address: "old:1"}} },
-			Healthy: func(gallery.NodeID) bool { return false },
-			LookupHost: func(context.Context, string) ([]string, error) {
-				return []string{"dead", "a", "b", "c"}, nil
-			},
-			Dial: func(_ context.Context, address string) (net.Conn, error) {
+			Resolver: addresses{"dead", "a", "b", "c"},
+			Cluster: lost{gallery.Node{ID: "d", Address: "old:1"}, func(_ context.Context, address string) (net.Conn, error) {
 				if listeners[address] == "" {
 					return nil, errors.New("connection refused")
 				}
 				return net.Dial("tcp", listeners[address])
-			},
+			}},
 			Log: slog.New(slog.DiscardHandler)})
 		server := httptest.NewServer(d.Handler(func(*http.Request) (gallery.NodeID, error) { return "a", nil }, nil))
 		defer server.Close()
@@ -62,11 +58,9 @@ func TestRejectedCertificateIsLoggedOnce(t *testing.T) {
 	dialer := tls.Dialer{Config: member.Client().Transport.(*http.Transport).TLSClientConfig}
 	var log strings.Builder
 	d := New(Options{Self: "a", Address: "a:1", Timeout: time.Minute,
-		Members: func() []*gallery.Node { return []*gallery.Node{{ID: "b", Address: member.Listener.Addr().String()}} },
-		Healthy: func(gallery.NodeID) bool { return false },
-		Dial: func(ctx context.Context, address string) (net.Conn, error) {
+		Cluster: lost{gallery.Node{ID: "b", Address: member.Listener.Addr().String()}, func(ctx context.Context, address string) (net.Conn, error) {
 			return dialer.DialContext(ctx, "tcp", address)
-		},
+		}},
 		Log: slog.New(slog.NewTextHandler(&log, nil))})
 	d.search(t.Context())
 	d.search(t.Context())
@@ -74,3 +68,19 @@ func TestRejectedCertificateIsLoggedOnce(t *testing.T) {
 		t.Errorf("log: %s", &log)
 	}
 }
+
+// lost is a cluster with one member, which is never healthy.
+type lost struct {
+	member gallery.Node
+	dial   func(context.Context, string) (net.Conn, error)
+}
+
+func (c lost) Members() []*gallery.Node    { return []*gallery.Node{&c.member} }
+func (c lost) Healthy(gallery.NodeID) bool { return false }
+func (c lost) Dial(ctx context.Context, address string) (net.Conn, error) {
+	return c.dial(ctx, address)
+}
+
+type addresses []string
+
+func (a addresses) LookupHost(context.Context, string) ([]string, error) { return a, nil }

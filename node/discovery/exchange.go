@@ -71,7 +71,7 @@ func (d *Directory) exchange(ctx context.Context, address string) (message, erro
 		return message{}, err
 	}
 	transport := httpclient.Unpooled(httpclient.Options{
-		Dial: func(context.Context, string, string) (net.Conn, error) { return d.o.Dial(ctx, address) }})
+		Dial: func(context.Context, string, string) (net.Conn, error) { return d.o.Cluster.Dial(ctx, address) }})
 	response, err := transport.RoundTrip(request)
 	if err != nil {
 		return message{}, err

@@ -10,24 +10,27 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
+	"loggia/api/peer"
 	"loggia/cluster/membership"
 	"loggia/cluster/pki"
 	"loggia/cluster/port"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/steady"
 )
 
 // Credentials keeps the node's certificate valid and in step with the cluster's CA. It is safe for concurrent use.
 type Credentials struct {
-	dir Dir
-	id  Identity
-	now func() time.Time
-	log *slog.Logger
+	dir   Dir
+	id    Identity
+	clock steady.Source
+	log   *slog.Logger
 
 	updating sync.Mutex // serializes Update
 	current  atomic.Pointer[nodeKeys]
+
+	installed atomic.Pointer[Keyring] // the cluster keys that TLS and gossip both use
 }
 
 // nodeKeys is immutable once it is published.
@@ -40,7 +43,7 @@ type nodeKeys struct {
 }
 
 // OpenCredentials reads the key files. It tolerates a missing or damaged certificate, which Update replaces.
-func OpenCredentials(dir Dir, id Identity, now func() time.Time, log *slog.Logger) (*Credentials, error) {
+func OpenCredentials(dir Dir, id Identity, log *slog.Logger) (*Credentials, error) {
 	keyring, err := dir.loadKeyring()
 	if err != nil {
 		return nil, err
@@ -50,7 +53,7 @@ func OpenCredentials(dir Dir, id Identity, now func() time.Time, log *slog.Logge
 	if err = errors.Join(err, keys.parse(id.Cluster)); err != nil {
 		log.Warn("the node's certificate files are unusable and will be replaced", "error", err)
 	}
-	c := &Credentials{dir: dir, id: id, now: now, log: log}
+	c := &Credentials{dir: dir, id: id, clock: steady.System{}, log: log}
 	c.current.Store(keys)
 	return c, nil
 }
@@ -122,7 +125,7 @@ func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
 
 // reissueReason says why the certificate must be replaced, or returns "".
 func (c *Credentials) reissueReason(keys *nodeKeys, hosts []string) string {
-	leaf, now := keys.credentials.Cert.Leaf, c.now()
+	leaf, now := keys.credentials.Cert.Leaf, c.clock.Now()
 	switch {
 	case leaf == nil:
 		return "unusable files"
@@ -165,7 +168,7 @@ func (c *Credentials) issue(ca *pki.CA, hosts []string) (cert, key []byte, err e
 	if err != nil {
 		return nil, nil, err
 	}
-	cert, err = ca.Issue(csr, pki.Node{Cluster: string(c.id.Cluster), ID: string(c.id.Node)}, hosts, c.now())
+	cert, err = ca.Issue(csr, pki.Node{Cluster: string(c.id.Cluster), ID: string(c.id.Node)}, hosts, c.clock.Now())
 	return cert, key, err
 }
 
@@ -181,4 +184,16 @@ func (c *Credentials) issueChain(sealed *gallery.SealedKey, hosts []string) (*tl
 	}
 	pair, err := tls.X509KeyPair(slices.Concat(cert, sealed.Cert), key)
 	return &pair, err
+}
+
+// MarkInstalled records that gossip uses the current keys too.
+func (c *Credentials) MarkInstalled() { c.installed.Store(new(c.Keyring())) }
+
+// Installed tells a key rotation which keys this node uses.
+func (c *Credentials) Installed() peer.InstalledKeys {
+	keys := peer.InstalledKeys{CertificateExpires: c.Current().Cert.Leaf.NotAfter}
+	if keyring := c.installed.Load(); keyring != nil {
+		keys.Generation, keys.Serial = keyring.Generation, keyring.Serial
+	}
+	return keys
 }

@@ -10,12 +10,14 @@ import (
 	"loggia/api/v1"
 	"loggia/cluster/pki"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/nodetest"
 )
 
 func bootstrapped(t *testing.T) *Credentials {
 	t.Helper()
 	dir := Dir(t.TempDir())
-	id, err := Found(Local{Dir: dir, Now: time.Now})
+	id, err := Found(Local{Dir: dir})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -24,7 +26,7 @@ func bootstrapped(t *testing.T) *Credentials {
 
 func reopen(t *testing.T, c *Credentials) *Credentials {
 	t.Helper()
-	c, err := OpenCredentials(c.dir, c.id, time.Now, slog.New(slog.DiscardHandler))
+	c, err := OpenCredentials(c.dir, c.id, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -49,7 +51,7 @@ func TestRenewalAfterTwoThirds(t *testing.T) {
 	for days, want := range map[int]bool{-1: true, 0: false, 59: false, 61: true, 400: true} {
 		c := bootstrapped(t)
 		before := c.Current().Cert.Leaf
-		c.now = func() time.Time { return time.Now().AddDate(0, 0, days) }
+		c.clock = nodetest.Clock(func() time.Time { return time.Now().AddDate(0, 0, days) })
 		if err := c.Update(nil, nil); err != nil || before.Equal(c.Current().Cert.Leaf) == want {
 			t.Errorf("day %d: want renewal %v; error %v", days, want, err)
 		}
@@ -69,7 +71,7 @@ func TestOldCAIsTrustedUntilRetired(t *testing.T) {
 			x509.ExtKeyUsageClientAuth, time.Now())
 		return err == nil
 	}
-	rotation, original := Rotation{Identity: c.id, Now: time.Now}, c.Keyring().ClusterKeys
+	rotation, original := Rotation{Identity: c.id, Clock: steady.System{}}, c.Keyring().ClusterKeys
 	keys := original
 	for _, step := range []string{v1.RotatePrepare, v1.RotateActivate, v1.RotateRetire} {
 		var err error

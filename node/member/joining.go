@@ -25,6 +25,7 @@ import (
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/internal/httpclient"
+	"loggia/node/raftclient"
 )
 
 // JoinRequest is the body of POST /v1/join, which a new node sends.
@@ -54,14 +55,13 @@ type Local struct {
 	Node    gallery.Node // without its id
 	Hosts   []string
 	Version string
-	Now     func() time.Time
 	Log     *slog.Logger
 	Dial    func(ctx context.Context, addr string) (net.Conn, error) // connects to the cluster; nil uses the system's network
 }
 
 // transport connects to nodes when only the hash of their CA is known.
 func (l Local) transport(ca digest.Digest) *http.Transport {
-	t := httpclient.Pooled(httpclient.Options{TLS: membership.Trust(ca, l.Now)})
+	t := httpclient.Pooled(httpclient.Options{TLS: membership.Trust(ca, time.Now)})
 	if l.Dial != nil {
 		t.DialContext = func(ctx context.Context, _, addr string) (net.Conn, error) { return l.Dial(ctx, addr) }
 	}
@@ -78,7 +78,7 @@ func random(n int) []byte {
 func Found(l Local) (Identity, error) {
 	id := Identity{Node: gallery.NodeID(NewID()), Cluster: gallery.ClusterID(NewID()), Generation: 1,
 		Region: l.Node.Region, Secret: random(pki.SecretSize), Gossip: random(gossipKeySize), Bootstrap: true}
-	ca, err := pki.NewCA(string(id.Cluster), l.Now())
+	ca, err := pki.NewCA(string(id.Cluster), time.Now())
 	if err != nil {
 		return id, err
 	}
@@ -86,7 +86,7 @@ func Found(l Local) (Identity, error) {
 	if err != nil {
 		return id, err
 	}
-	cert, err := ca.Issue(csr, pki.Node{Cluster: string(id.Cluster), ID: string(id.Node)}, l.Hosts, l.Now())
+	cert, err := ca.Issue(csr, pki.Node{Cluster: string(id.Cluster), ID: string(id.Node)}, l.Hosts, time.Now())
 	if err != nil {
 		return id, err
 	}
@@ -196,14 +196,9 @@ func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error
 
 // JoinHandler admits new nodes. It runs on the leader.
 type JoinHandler struct {
-	Propose func(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
-	Cluster func() *gallery.Cluster // not nil once Admit has accepted a token
-	// Admit returns the Raft role that a token grants. Nothing is proposed or signed unless it succeeds. request is the
-	// idempotency key, by which a retry is recognized after its token was used up. Apply checks the token again.
-	Admit    func(token gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error)
-	Version  func() uint32 // of the cluster
 	Identity Identity
-	Now      func() time.Time
+	State    raftclient.State
+	Writer   raftclient.Writer
 	Log      *slog.Logger
 }
 
@@ -213,7 +208,7 @@ func (d *JoinHandler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	err := respond.Decode(w, r, &in)
 	var out JoinResponse
 	if err == nil {
-		out, err = d.take(r, in)
+		out, err = d.join(r, in)
 	}
 	if err != nil {
 		respond.Error(d.Log, w, r, err)
@@ -233,25 +228,25 @@ func (in JoinRequest) id() string {
 	return "join-" + hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-func (d *JoinHandler) take(r *http.Request, in JoinRequest) (_ JoinResponse, err error) {
+func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err error) {
 	request := in.id()
-	if in.Node.Seat, err = d.Admit(gallery.TokenID(in.Token), digest.Of(in.Secret), request); err != nil {
+	if in.Node.Seat, err = d.admit(gallery.TokenID(in.Token), digest.Of(in.Secret), request); err != nil {
 		return JoinResponse{}, err
 	}
-	if v := d.Version(); in.Knows < v { // the node would stop at the first entry that it does not understand
+	if v := raftclient.ClusterVersion(d.State); in.Knows < v { // the node would stop at the first entry that it does not understand
 		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join", Message: fmt.Sprintf("the cluster has version %d, but this release of Loggia "+
 			"supports only %d: install the same release as the other nodes", v, in.Knows)}
 	}
-	ca, err := keyringOf(d.Cluster()).authority(d.Identity.Secret)
+	ca, err := keyringOf(d.State.View().Cluster()).authority(d.Identity.Secret)
 	if err != nil {
 		return JoinResponse{}, err
 	}
-	cert, err := ca.Issue([]byte(in.CSR), pki.Node{Cluster: string(d.Identity.Cluster), ID: string(in.Node.ID)}, in.Hosts, d.Now())
+	cert, err := ca.Issue([]byte(in.CSR), pki.Node{Cluster: string(d.Identity.Cluster), ID: string(in.Node.ID)}, in.Hosts, time.Now())
 	if err != nil {
 		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "csr", Err: err}
 	}
-	h := command.Header{RequestID: request, Principal: "join token " + in.Token, Time: d.Now()}
-	res, err := d.Propose(r.Context(), h, &command.NodeJoin{Node: in.Node, Token: gallery.TokenID(in.Token), Hash: digest.Of(in.Secret)})
+	h := command.Header{RequestID: request, Principal: "join token " + in.Token, Time: time.Now()}
+	res, err := d.Writer.Propose(r.Context(), h, &command.NodeJoin{Node: in.Node, Token: gallery.TokenID(in.Token), Hash: digest.Of(in.Secret)})
 	if err == nil {
 		err = res.Failure()
 	}
@@ -260,5 +255,19 @@ func (d *JoinHandler) take(r *http.Request, in JoinRequest) (_ JoinResponse, err
 	}
 	d.Log.Info("node joined", "node", in.Node.ID, "region", in.Node.Region, "seat", in.Node.Seat)
 	return JoinResponse{Cluster: d.Identity.Cluster, Generation: d.Identity.Generation, Cert: string(cert), CA: string(ca.CertPEM()),
-		Secret: d.Identity.Secret, Gossip: d.Identity.Gossip, Keyring: keyringOf(d.Cluster())}, nil
+		Secret: d.Identity.Secret, Gossip: d.Identity.Gossip, Keyring: keyringOf(d.State.View().Cluster())}, nil
+}
+
+// admit returns the Raft role that a join token grants. Nothing is proposed or signed unless it succeeds, and apply
+// checks the token again. A wrong secret and an unknown token give the same error.
+func (d *JoinHandler) admit(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
+	v := d.State.View()
+	if t := v.JoinToken(id); t != nil && t.Hash == secret && time.Now().Before(t.Expires) {
+		return t.Seat, nil
+	}
+	if v.Request(request) != nil { // the node has joined, and retries because the response was lost
+		return gallery.SeatStandby, nil
+	}
+	return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "join",
+		Message: "the join token is invalid, already used or expired; create one with loggia members join-token"}
 }

@@ -16,6 +16,8 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 const (
@@ -28,19 +30,20 @@ const (
 // Rotation replaces the cluster's CA or gossip key in three steps: prepare, activate and retire. Nodes that are
 // one step apart can talk to each other, so the last two steps require that every node has installed the one before.
 type Rotation struct {
-	Identity  Identity
-	State     func() *state.View
-	Propose   func(context.Context, command.Header, command.Command) (command.Result, error)
-	Installed func(context.Context, gallery.NodeID) (peer.InstalledKeys, error)
-	Now       func() time.Time
-	Log       *slog.Logger
+	Identity    Identity
+	Credentials *Credentials
+	State       raftclient.State
+	Writer      raftclient.Writer
+	Peers       *peer.Client
+	Clock       steady.Source
+	Log         *slog.Logger
 }
 
 var errNoCluster = &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
 
 // Status describes the keys and asks every node whether it has installed them.
 func (r *Rotation) Status(ctx context.Context) (v1.ClusterKeys, error) {
-	view := r.State()
+	view := r.State.View()
 	if view.Cluster() == nil {
 		return v1.ClusterKeys{}, errNoCluster
 	}
@@ -76,7 +79,7 @@ func phase(set gallery.KeySet) string {
 
 // Rotate runs one step. This node must be the leader.
 func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.RotateRequest) (v1.ClusterKeys, error) {
-	view := r.State()
+	view := r.State.View()
 	if view.Cluster() == nil {
 		return v1.ClusterKeys{}, errNoCluster
 	}
@@ -103,7 +106,7 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 		}
 	}
 	keys.Serial++
-	result, err := r.Propose(ctx, command.Header{Principal: principal}, &command.ClusterSetKeys{Keys: keys})
+	result, err := r.Writer.Propose(ctx, command.Header{Principal: principal}, &command.ClusterSetKeys{Keys: keys})
 	if err == nil {
 		err = result.Failure()
 	}
@@ -152,7 +155,7 @@ func advance(set gallery.KeySet, step string, prepare func(gallery.KeySet) (gall
 }
 
 func (r *Rotation) prepareCA(set gallery.KeySet) (gallery.KeySet, error) {
-	ca, err := pki.NewCA(string(r.Identity.Cluster), r.Now())
+	ca, err := pki.NewCA(string(r.Identity.Cluster), r.Clock.Now())
 	if err != nil {
 		return set, err
 	}
@@ -191,7 +194,7 @@ func (r *Rotation) pollNodes(ctx context.Context, view *state.View) []v1.NodeKey
 func (r *Rotation) pollNode(ctx context.Context, node *gallery.Node, wanted Keyring) v1.NodeKeys {
 	report := v1.NodeKeys{ID: string(node.ID), Region: string(node.Region)}
 	for {
-		installed, err := r.Installed(ctx, node.ID)
+		installed, err := r.installed(ctx, node.ID)
 		if err != nil {
 			report.Error = err.Error()
 			return report
@@ -220,4 +223,11 @@ func requireCurrent(nodes []v1.NodeKeys) error {
 	return &gallery.Error{Kind: gallery.ErrConflict, Message: "these nodes have not confirmed the last rotation step " +
 		"and could be locked out: " + strings.Join(behind, ", ") +
 		`; start them or remove them with "loggia members remove ID", then retry`}
+}
+
+func (r *Rotation) installed(ctx context.Context, id gallery.NodeID) (peer.InstalledKeys, error) {
+	if id == r.Identity.Node {
+		return r.Credentials.Installed(), nil
+	}
+	return r.Peers.InstalledKeys(ctx, id)
 }

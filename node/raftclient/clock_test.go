@@ -11,6 +11,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/steady"
+	"loggia/node/nodetest"
 )
 
 // applied is a Raft log with one member, which applies each proposal at once.
@@ -55,7 +56,7 @@ func newJumpRig(t *testing.T) *jumpRig {
 	r := &jumpRig{applied: &applied{t: t, m: machine.New()}}
 	now := steady.New(func() time.Time { return midnight.Add(r.clock.passed + r.clock.set) }, func() time.Duration { return r.clock.passed },
 		func() time.Time { return r.m.View().Meta().Time })
-	r.Proposer = &Proposer{Self: "self", Log: r.applied, Now: now.Now, Version: func() uint32 { return command.CurrentVersion }}
+	r.Proposer = &Proposer{Self: "self", Log: r.applied, Clock: now, State: stateAt(command.CurrentVersion)}
 	r.person(&command.RegionPut{Region: gallery.Region{Name: "a"}})
 	return r
 }
@@ -68,7 +69,7 @@ func (r *jumpRig) succeed(wrong time.Duration) {
 	r.begin = func(ctx context.Context) {
 		now.Agree(ctx, []string{"b", "c"}, func(context.Context, string) (time.Time, error) { return midnight.Add(r.clock.passed), nil })
 	}
-	r.Proposer = &Proposer{Self: "new", Log: r.applied, Now: now.Now, Version: func() uint32 { return command.CurrentVersion }}
+	r.Proposer = &Proposer{Self: "new", Log: r.applied, Clock: now, State: stateAt(command.CurrentVersion)}
 }
 
 // person proposes a user's command on the leader.
@@ -227,7 +228,7 @@ func (*unsettled) Settle(context.Context) error { return &gallery.Error{Kind: ga
 // No entry gets a timestamp from a clock that was not compared with those of the other voters.
 func TestNoProposalBeforeTheClockIsCompared(t *testing.T) {
 	log := &unsettled{}
-	p := &Proposer{Self: "self", Log: log, Now: func() time.Time { return midnight }, Version: func() uint32 { return command.CurrentVersion }}
+	p := &Proposer{Self: "self", Log: log, Clock: nodetest.Clock(func() time.Time { return midnight }), State: stateAt(command.CurrentVersion)}
 	c := &command.RegionPut{Region: gallery.Region{Name: "a"}}
 	data, err := command.Encode(command.Header{Time: midnight}, c)
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 	"loggia/internal/steady"
@@ -27,7 +26,7 @@ const exclusive = math.MaxInt32
 // first entry that carries a jump, and keeps entries with the old time from following an operator's correction.
 type ClockGuard struct {
 	clock *steady.Clock
-	state func() *state.View
+	state State
 	log   *slog.Logger
 
 	proposals *semaphore.Weighted // a read-write lock that honors contexts
@@ -35,14 +34,14 @@ type ClockGuard struct {
 	deferred atomic.Pointer[command.ExpiryHold]
 }
 
-// NewClockGuard returns a guard for the clock that is also the Proposer's Now.
-func NewClockGuard(clock *steady.Clock, state func() *state.View, log *slog.Logger) *ClockGuard {
+// NewClockGuard returns a guard for the clock that is also the Proposer's Clock.
+func NewClockGuard(clock *steady.Clock, state State, log *slog.Logger) *ClockGuard {
 	return &ClockGuard{clock: clock, state: state, log: log, proposals: semaphore.NewWeighted(exclusive)}
 }
 
 // dueHold returns the hold that must be committed before any other entry, or nil.
 func (g *ClockGuard) dueHold() *command.ExpiryHold {
-	cluster := g.state().Cluster()
+	cluster := g.state.View().Cluster()
 	if cluster == nil || cluster.ExpiryHold != nil {
 		return nil
 	}
@@ -88,7 +87,7 @@ func (p *Proposer) ExpiryHeld(ctx context.Context) (bool, error) {
 	if err := p.holdAfterJump(ctx); err != nil {
 		return true, err
 	}
-	return p.Guard.deferred.Load() != nil || p.Guard.state().ExpiryHold() != nil, nil
+	return p.Guard.deferred.Load() != nil || p.Guard.state.View().ExpiryHold() != nil, nil
 }
 
 // appendGuarded is append under the rules of the ClockGuard, if there is one.

@@ -28,8 +28,8 @@ func (r *jumpRig) systemTime() time.Time { return midnight.Add(r.clock.passed + 
 
 func (r *jumpRig) restart() *steady.Clock {
 	clock := steady.New(r.systemTime, func() time.Duration { return r.clock.passed }, func() time.Time { return r.m.View().Meta().Time })
-	r.Proposer = &Proposer{Self: "self", Log: r.applied, Now: clock.Now, Version: func() uint32 { return command.CurrentVersion },
-		Guard: NewClockGuard(clock, r.m.View, slog.New(slog.DiscardHandler))}
+	r.Proposer = &Proposer{Self: "self", Log: r.applied, Clock: clock, State: stateAt(command.CurrentVersion),
+		Guard: NewClockGuard(clock, r.m, slog.New(slog.DiscardHandler))}
 	return clock
 }
 

@@ -38,3 +38,11 @@ type Reporter interface {
 type Writer interface {
 	Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
 }
+
+// ClusterVersion returns the cluster version in a node's state, or 0 before bootstrap.
+func ClusterVersion(s State) uint32 {
+	if c := s.View().Cluster(); c != nil {
+		return c.Version
+	}
+	return 0
+}

@@ -35,7 +35,7 @@ func (l remoteLeader) ReadIndex(ctx context.Context, _ gallery.NodeID) (uint64, 
 
 func (s *remoteSite) start(t *testing.T, maxStale time.Duration) (r *Reads, stop func()) {
 	s.group = &group{leader: "other"}
-	r = NewReads("me", s, remoteLeader{s}, time.Now, time.Time{})
+	r = NewReads("me", s, remoteLeader{s}, time.Time{})
 	ctx, stop := context.WithCancel(t.Context())
 	go func() { _ = r.KeepFresh(ctx, func() time.Duration { return maxStale }) }()
 	return r, stop

@@ -10,6 +10,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
 )
 
 // ProposalLog is the part of Raft that a Proposer needs.
@@ -42,12 +43,10 @@ type Proposer struct {
 	Self      gallery.NodeID
 	Log       ProposalLog
 	Forwarder ProposalForwarder
-	// Now returns cluster time, which never jumps. It is used only on the leader, after Log.Settle.
-	Now func() time.Time
-	// Version returns the cluster version in this node's state, or 0 before bootstrap.
-	Version func() uint32
-	Guard   *ClockGuard  // optional
-	Logger  *slog.Logger // optional
+	State     State
+	Clock     steady.Source // cluster time, which never jumps
+	Guard     *ClockGuard   // optional
+	Logger    *slog.Logger  // optional
 
 	refusals sync.Map // command.Kind -> time.Time of the last warning
 }
@@ -82,7 +81,7 @@ func (p *Proposer) checkReport(from gallery.NodeID, h command.Header, kind comma
 // checkVersion refuses a command that the cluster version does not allow, because an older member would have to stop at
 // it (M4).
 func (p *Proposer) checkVersion(h command.Header, c command.Command) *gallery.Error {
-	need, have := command.Needs(h, c), max(p.Version(), 1)
+	need, have := command.Needs(h, c), max(ClusterVersion(p.State), 1)
 	if need <= have {
 		return nil
 	}
@@ -106,7 +105,7 @@ func (p *Proposer) Propose(ctx context.Context, h command.Header, c command.Comm
 
 // append timestamps a command and appends it to the Raft log.
 func (p *Proposer) append(ctx context.Context, h command.Header, c command.Command) (command.Result, error) {
-	h.Time = p.Now()
+	h.Time = p.Clock.Now()
 	data, err := command.Encode(h, c)
 	if err != nil {
 		return command.Result{}, err
@@ -118,7 +117,7 @@ func (p *Proposer) append(ctx context.Context, h command.Header, c command.Comma
 // rejects the report, that is the error. Other errors are those of Log and Forwarder. A report may be sent again after
 // ErrUnknownOutcome, because its id or its claim's epoch makes it idempotent.
 func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Result, error) {
-	h := command.Header{Principal: "node " + string(p.Self), Time: p.Now()}
+	h := command.Header{Principal: "node " + string(p.Self), Time: p.Clock.Now()}
 	// The leader checks its own reports too, so that a single node behaves like a follower.
 	if err := p.checkReport(p.Self, h, c.Kind()); err != nil {
 		return command.Result{}, err

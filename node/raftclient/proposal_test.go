@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"loggia/fsm/command"
+	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 // quiet is a Raft log that accepts every proposal.
@@ -49,7 +51,7 @@ func TestCommandsNeedTheirClusterVersion(t *testing.T) {
 		{"a new field in a new cluster", 2, command.Header{Time: now}, &application, true},
 	} {
 		log := &quiet{}
-		p := &Proposer{Self: "self", Log: log, Now: func() time.Time { return now }, Version: func() uint32 { return x.cluster }}
+		p := &Proposer{Self: "self", Log: log, Clock: nodetest.Clock(func() time.Time { return now }), State: stateAt(x.cluster)}
 		_, err := p.Propose(t.Context(), x.h, x.c)
 		if x.ok != (err == nil) || !x.ok && !errors.Is(err, gallery.ErrNotAllowed) || x.ok != (log.taken == 1) {
 			t.Errorf("%s: %v, %d taken", x.name, err, log.taken)
@@ -75,7 +77,7 @@ func TestOnlyReportsAreAccepted(t *testing.T) {
 		{"a right", command.Header{Time: now}, &command.PrincipalSetDisabled{ID: someID}, false},
 	} {
 		log := &quiet{}
-		p := &Proposer{Self: "self", Log: log, Now: func() time.Time { return now }, Version: func() uint32 { return 2 }}
+		p := &Proposer{Self: "self", Log: log, Clock: nodetest.Clock(func() time.Time { return now }), State: stateAt(2)}
 		b, err := command.Encode(x.h, x.c)
 		if err != nil {
 			t.Fatalf("%s: %v", x.name, err)
@@ -85,4 +87,17 @@ func TestOnlyReportsAreAccepted(t *testing.T) {
 			t.Errorf("%s: %v", x.name, err)
 		}
 	}
+}
+
+// stateAt returns a state with the given cluster version, or one before bootstrap for 0.
+func stateAt(version uint32) State {
+	s := state.New()
+	if version != 0 {
+		tx := s.Begin(1, 1, time.Time{})
+		state.Put(tx, &gallery.Cluster{Version: version})
+		if err := tx.Commit(); err != nil {
+			panic(err)
+		}
+	}
+	return nodetest.State(s.View)
 }

@@ -42,7 +42,6 @@ type Reads struct {
 	self      gallery.NodeID
 	log       ReadLog
 	forwarder ReadForwarder
-	now       func() time.Time
 
 	mu      sync.Mutex
 	current time.Time // when the state was last known to be current
@@ -54,11 +53,11 @@ type Reads struct {
 
 // NewReads returns a Reads. last is the time of the newest entry in the node's initial state, or zero if it is empty.
 // The age of the state counts from there until a leader responds.
-func NewReads(self gallery.NodeID, log ReadLog, forwarder ReadForwarder, now func() time.Time, last time.Time) *Reads {
-	if at := now(); last.IsZero() || last.After(at) {
+func NewReads(self gallery.NodeID, log ReadLog, forwarder ReadForwarder, last time.Time) *Reads {
+	if at := time.Now(); last.IsZero() || last.After(at) {
 		last = at
 	}
-	return &Reads{self: self, log: log, forwarder: forwarder, now: now, current: last}
+	return &Reads{self: self, log: log, forwarder: forwarder, current: last}
 }
 
 // Barrier brings the state up to date. Consistency "strong" fails without a leader, "default" waits briefly and then
@@ -131,7 +130,7 @@ func (r *Reads) CaughtUp() bool {
 func (r *Reads) Age() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.now().Sub(r.current)
+	return time.Since(r.current)
 }
 
 // retry repeats the read barrier until it succeeds or ctx ends.
@@ -153,12 +152,12 @@ func (r *Reads) once(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	began := r.now()
+	began := time.Now()
 	index, err := r.readIndex(ctx, leader)
 	if err != nil {
 		return err
 	}
-	r.roundTrip.Store(int64(r.now().Sub(began)))
+	r.roundTrip.Store(int64(time.Since(began)))
 	if err := r.log.WaitApplied(ctx, index); err != nil {
 		return err
 	}

@@ -65,7 +65,7 @@ func TestReadsReportTheirStaleness(t *testing.T) {
 	} {
 		bubble.Test(t, func(t *testing.T) {
 			g := tc.g
-			r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
+			r := NewReads("me", &g, forwarder{&g}, time.Time{})
 			time.Sleep(time.Minute) // lets the state age
 			began := time.Now()
 			age, stale, err := r.Barrier(t.Context(), tc.consistency)
@@ -89,7 +89,7 @@ func TestReadsReportTheirStaleness(t *testing.T) {
 func TestRestartKeepsTheAgeOfTheState(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
-		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Now().Add(-time.Hour))
+		r := NewReads("me", &g, forwarder{&g}, time.Now().Add(-time.Hour))
 		if age, stale, err := r.Barrier(t.Context(), "stale"); age != time.Hour || !stale || err != nil {
 			t.Errorf("age %v, stale %v, error %v, want an hour", age, stale, err)
 		}
@@ -103,7 +103,7 @@ func TestRestartKeepsTheAgeOfTheState(t *testing.T) {
 func TestCatchUpTimesOutWithoutALeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
-		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
+		r := NewReads("me", &g, forwarder{&g}, time.Time{})
 		if r.CaughtUp() {
 			t.Fatal("caught up before the start")
 		}
@@ -120,7 +120,7 @@ func TestCatchUpTimesOutWithoutALeader(t *testing.T) {
 func TestStateThatWasNotResumedNeedsALeader(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
-		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
+		r := NewReads("me", &g, forwarder{&g}, time.Time{})
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		if err := r.CatchUp(ctx, false); err == nil || r.CaughtUp() {
@@ -136,7 +136,7 @@ func TestStateThatWasNotResumedNeedsALeader(t *testing.T) {
 func TestOnlyTheFirstReadOfAnOutageWaits(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		g := group{}
-		r := NewReads("me", &g, forwarder{&g}, time.Now, time.Time{})
+		r := NewReads("me", &g, forwarder{&g}, time.Time{})
 		for i, step := range []struct {
 			leader gallery.NodeID
 			wait   time.Duration

@@ -18,6 +18,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 )
 
@@ -41,7 +42,7 @@ func goldenEntries(t *testing.T) map[string][]byte {
 }
 
 func proposer(self gallery.NodeID, log ProposalLog) *Proposer {
-	return &Proposer{Self: self, Log: log, Now: func() time.Time { return midnight }, Version: func() uint32 { return command.CurrentVersion }}
+	return &Proposer{Self: self, Log: log, Clock: nodetest.Clock(func() time.Time { return midnight }), State: stateAt(command.CurrentVersion)}
 }
 
 func TestLeaderAcceptsEveryCommandThatAFollowerBuilds(t *testing.T) {

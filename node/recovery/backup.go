@@ -9,11 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"time"
 
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/node/activity"
+	"loggia/node/raftclient"
 )
 
 // A backup has this layout, with big-endian numbers:
@@ -127,13 +127,12 @@ type BackupSource struct {
 	Secrets  Secrets
 	Machine  *machine.Machine
 	Activity *activity.Log
-	// Settle brings the state up to date, with the timeout of an ordinary read.
-	Settle func(ctx context.Context, consistency string) (time.Duration, bool, error)
+	Reads    raftclient.ReadBarrier
 }
 
 // Backup writes a backup of this node's current state. It also works without a leader.
 func (s BackupSource) Backup(ctx context.Context, w io.Writer) error {
-	if _, _, err := s.Settle(ctx, "default"); err != nil {
+	if _, _, err := s.Reads.Barrier(ctx, raftclient.Default); err != nil {
 		return err
 	}
 	state := s.Machine.Snapshot()

@@ -125,7 +125,7 @@ func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 	if err != nil {
 		return err
 	}
-	cert, err := ca.Issue(csr, pki.Node{Cluster: string(id.Cluster), ID: string(id.Node)}, l.Hosts, l.Now())
+	cert, err := ca.Issue(csr, pki.Node{Cluster: string(id.Cluster), ID: string(id.Node)}, l.Hosts, time.Now())
 	if err != nil {
 		return err
 	}

@@ -29,9 +29,9 @@ type Handlers struct {
 
 // Handler combines the APIs into the handler of the client port.
 func (rt *Router) Handler(h Handlers) http.Handler {
-	table, current := h.V1.Table(), rt.current(rt.refuseV1)
+	table, current := h.V1.Table(), rt.current(rt.Refuse)
 	h.Mux.Register(table)
-	guarded := authn.Require(h.Verifier, rt.monotonic(rt.refuseV1, rt.caller(h.Mux)), rt.refuseV1)
+	guarded := authn.Require(h.Verifier, rt.monotonic(rt.Refuse, rt.caller(h.Mux)), rt.Refuse)
 	mux := http.NewServeMux()
 	for _, route := range table {
 		switch route.Auth {
@@ -67,15 +67,14 @@ func dispatch(tokens, arm, rest http.Handler) http.Handler {
 	})
 }
 
-func (rt *Router) refuseV1(w http.ResponseWriter, r *http.Request, err error) {
+// Refuse responds with an error in the format of /v1.
+func (rt *Router) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	respond.Error(rt.o.Log, w, r, err)
 }
 
 // NewMux returns an empty mux for /v1, which authorizes each request and forwards it as its route's mode requires.
 func (rt *Router) NewMux(access authz.Access, names authz.Names, reads resource.Reads) *apitable.Mux {
-	return apitable.NewMux(apitable.Options{Guard: authz.New(access, names, rt.refuseV1), Reads: reads, Refuse: rt.refuseV1,
-		ToLeader: rt.forward(rt.refuseV1), ToRegion: rt.regional(rt.refuseV1),
-		FindHolder: rt.confirmUpload, ToHolder: rt.toHolder(rt.refuseV1)})
+	return apitable.NewMux(apitable.Options{Guard: authz.New(access, names, rt.Refuse), Reads: reads, Router: rt})
 }
 
 // STS returns the token service, which forwards its writes to the leader. own reports whether an origin is this node's.

@@ -35,6 +35,9 @@ func (rt *Router) forward(refuse refusal) func(next http.Handler) http.Handler {
 	return func(next http.Handler) http.Handler { return rt.forwardTo(refuse, next) }
 }
 
+// ToLeader runs a /v1 handler if this node is the leader, and otherwise forwards the request.
+func (rt *Router) ToLeader(next http.Handler) http.Handler { return rt.forwardTo(rt.Refuse, next) }
+
 func (rt *Router) forwardTo(refuse refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if IsForwarded(r) || rt.o.Leader.IsLeader() {

@@ -24,26 +24,26 @@ func (rt *Router) monotonic(refuse refusal, next http.Handler) http.Handler {
 			refuse(w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: v1.MinPositionHeader, Message: err.Error()})
 			return
 		}
-		if !rt.o.Position().Includes(seen) && !rt.o.Confirm(r.Context()) && !rt.o.Position().Includes(seen) {
+		if !rt.position().Includes(seen) && !rt.o.Reads.Confirm(r.Context()) && !rt.position().Includes(seen) {
 			refuse(w, r, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node in " + string(rt.o.Region) +
 				" cannot reach a leader, and its state is older than one that this client has seen, so it may lack a " +
 				"revocation; wait until it reconnects, or use another node"})
 			return
 		}
-		next.ServeHTTP(&positioned{ResponseWriter: w, position: rt.o.Position}, r)
+		next.ServeHTTP(&positioned{ResponseWriter: w, router: rt}, r)
 	})
 }
 
 // positioned adds the node's position to a response that has none when its header is sent.
 type positioned struct {
 	http.ResponseWriter
-	position func() v1.Position
-	stamped  bool
+	router  *Router
+	stamped bool
 }
 
 func (p *positioned) stamp() {
 	if !p.stamped && p.Header().Get(v1.PositionHeader) == "" {
-		p.Header().Set(v1.PositionHeader, p.position().String())
+		p.Header().Set(v1.PositionHeader, p.router.position().String())
 	}
 	p.stamped = true
 }
@@ -63,8 +63,18 @@ func (p *positioned) Unwrap() http.ResponseWriter { return p.ResponseWriter }
 // reportUnapplied gives a response the position of a forwarded write that this node has not applied yet.
 func (rt *Router) reportUnapplied(w http.ResponseWriter, r *http.Request, index uint64) {
 	if r.Header.Get(v1.MinPositionHeader) != "" {
-		position := rt.o.Position()
+		position := rt.position()
 		position.Index = max(position.Index, index)
 		w.Header().Set(v1.PositionHeader, position.String())
 	}
+}
+
+// position identifies this node's state for clients.
+func (rt *Router) position() v1.Position {
+	view := rt.o.State.View()
+	cluster := view.Cluster()
+	if cluster == nil {
+		return v1.Position{}
+	}
+	return v1.Position{Cluster: string(cluster.ID), Generation: cluster.Generation, Index: view.Index()}
 }

@@ -6,9 +6,13 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+	"time"
 
 	"loggia/api/respond"
 	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 func TestOlderStateIsNotServed(t *testing.T) {
@@ -27,16 +31,23 @@ func TestOlderStateIsNotServed(t *testing.T) {
 		{"another cluster, and this one has a leader", "d:1:900", true, 200, "c:1:11"},
 		{"nonsense", "c:1", true, 400, ""},
 	} {
-		index := uint64(10)
-		rt := &Router{o: Options{Confirm: func(context.Context) bool { return tc.leader },
-			Position: func() v1.Position { return v1.Position{Cluster: "c", Generation: 1, Index: index} }}}
+		s := state.New()
+		apply := func(index uint64) {
+			tx := s.Begin(index, 1, time.Time{})
+			state.Put(tx, &gallery.Cluster{ID: "c", Generation: 1})
+			if err := tx.Commit(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		apply(10)
+		rt := New(Options{Reads: freshness{leader: tc.leader}, State: nodetest.State(s.View)})
 		refuse := func(w http.ResponseWriter, r *http.Request, err error) {
 			respond.Error(slog.New(slog.DiscardHandler), w, r, err)
 		}
 		w, r := httptest.NewRecorder(), httptest.NewRequest(http.MethodGet, "/v1/galleries", nil)
 		r.Header.Set(v1.MinPositionHeader, tc.seen)
 		rt.monotonic(refuse, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			index++ // the handler may have seen this entry
+			apply(11) // the handler may have seen this entry
 			_, _ = w.Write([]byte("{}"))
 		})).ServeHTTP(w, r)
 		if got := w.Result().Header.Get(v1.PositionHeader); w.Code != tc.status || got != tc.position {
@@ -52,3 +63,8 @@ func TestProxiesAreToldNotToBuffer(t *testing.T) {
 		}
 	}
 }
+
+type freshness struct{ caughtUp, leader bool }
+
+func (f freshness) CaughtUp() bool               { return f.caughtUp }
+func (f freshness) Confirm(context.Context) bool { return f.leader }

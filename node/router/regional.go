@@ -8,31 +8,29 @@ import (
 	"loggia/gallery"
 )
 
-// regional returns middleware for requests that a node of the region in the path must serve. Other nodes forward them.
-func (rt *Router) regional(refuse refusal) func(next http.Handler) http.Handler {
-	return func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			region := gallery.RegionName(r.PathValue("region"))
-			if IsForwarded(r) || region == rt.o.Region {
-				next.ServeHTTP(w, r)
-				return
-			}
-			body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
-			if err != nil {
-				refuse(w, r, bodyError(err))
-				return
-			}
-			rt.describeEntry(r)
-			if err := rt.sendToRegion(w, r, region, body); err != nil {
-				refuse(w, r, err)
-			}
-		})
-	}
+// ToRegion runs next if this node is in the region in the path, and otherwise forwards the request there.
+func (rt *Router) ToRegion(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		region := gallery.RegionName(r.PathValue("region"))
+		if IsForwarded(r) || region == rt.o.Region {
+			next.ServeHTTP(w, r)
+			return
+		}
+		body, err := io.ReadAll(http.MaxBytesReader(w, r.Body, maxBody))
+		if err != nil {
+			rt.Refuse(w, r, bodyError(err))
+			return
+		}
+		rt.describeEntry(r)
+		if err := rt.sendToRegion(w, r, region, body); err != nil {
+			rt.Refuse(w, r, err)
+		}
+	})
 }
 
 // sendToRegion tries the nodes of a region in order, and streams the response of the first that can be reached.
 func (rt *Router) sendToRegion(w http.ResponseWriter, r *http.Request, region gallery.RegionName, body []byte) error {
-	nodes := rt.o.Nodes(region)
+	nodes := rt.o.Roster.NodesIn(region)
 	if len(nodes) == 0 {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "forward to region", Resource: string(region), Message: "it has no nodes"}
 	}

@@ -11,8 +11,10 @@ import (
 	"loggia/api/peer"
 	"loggia/api/resource"
 	"loggia/api/v1"
-	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/admission"
+	"loggia/node/member"
+	"loggia/node/raftclient"
 	"loggia/node/reach"
 )
 
@@ -29,6 +31,14 @@ type Leadership interface {
 	Applied() uint64
 }
 
+// Freshness tells how current the local state is. *raftclient.Reads implements it.
+type Freshness interface {
+	// CaughtUp reports whether the node has applied enough of the Raft log since its start to serve requests.
+	CaughtUp() bool
+	// Confirm reports whether the state could be brought up to date.
+	Confirm(context.Context) bool
+}
+
 // Options is what a Router needs to decide which node serves a request, and to forward it there.
 type Options struct {
 	Self   gallery.NodeID
@@ -38,22 +48,20 @@ type Options struct {
 	Leader  Leadership
 	Peers   *peer.Client
 	Uploads Uploads
-	// Nodes lists the nodes of a region, starting with those that are likely to respond.
-	Nodes func(gallery.RegionName) []gallery.NodeID
-	// CaughtUp reports whether the node has applied enough of the Raft log since its start to serve requests.
-	CaughtUp func() bool
-	// Position identifies the node's state. Confirm reports whether that could be brought up to date.
-	Position func() v1.Position
-	Confirm  func(context.Context) bool
-	State    func() *state.View
-	Log      *slog.Logger
+	Roster  member.Roster
+	State   raftclient.State
+	Reads   Freshness
+	Log     *slog.Logger
 }
 
 // Router sends each request to the right API and the right node. It is safe for concurrent use.
-type Router struct{ o Options }
+type Router struct {
+	o           Options
+	uploadSlots *admission.Limiter // of requests that are streamed to the holder of an upload
+}
 
 // New returns a Router.
-func New(o Options) *Router { return &Router{o: o} }
+func New(o Options) *Router { return &Router{o: o, uploadSlots: admission.New(uploadForwardLimits)} }
 
 // baseHeader carries the origin that the client of a forwarded request used.
 const baseHeader = "Loggia-Base"
@@ -80,7 +88,7 @@ func (rt *Router) current(refuse refusal) func(next http.Handler) http.Handler {
 
 func (rt *Router) whenCurrent(refuse refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !rt.o.CaughtUp() {
+		if !rt.o.Reads.CaughtUp() {
 			refuse(w, r, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "this node is catching up with the cluster; try again in a moment"})
 			return
 		}
@@ -119,10 +127,10 @@ func (rt *Router) caller(next http.Handler) http.Handler {
 			// Keys are scoped by caller, so that nobody can get the result of another caller's request.
 			c.RequestID = p.Actor() + "/" + id
 		}
-		if home := gallery.RegionName(r.Header.Get(v1.HomeRegionHeader)); home != "" && rt.o.State().Region(home) != nil {
+		if home := gallery.RegionName(r.Header.Get(v1.HomeRegionHeader)); home != "" && rt.o.State.View().Region(home) != nil {
 			c.Home = home
 		} else if p.Host != "" {
-			c.Home = reach.HostRegion(rt.o.State(), p.Host)
+			c.Home = reach.HostRegion(rt.o.State.View(), p.Host)
 		}
 		if IsForwarded(r) {
 			if name, err := gallery.ParseRegionName(r.Header.Get(regionHeader)); err == nil {

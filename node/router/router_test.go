@@ -102,7 +102,7 @@ func (board) Ready() error { return nil }
 // newHandler returns the client API of a node with the given Raft role and without services.
 func newHandler(d *fakeAccess, leader Leadership, peers *peer.Client, caughtUp bool) http.Handler {
 	log, services := slog.New(slog.DiscardHandler), absentServices()
-	rt := New(Options{Leader: leader, Peers: peers, Uploads: uploads{}, CaughtUp: func() bool { return caughtUp }, Log: log})
+	rt := New(Options{Leader: leader, Peers: peers, Uploads: uploads{}, Reads: freshness{caughtUp: caughtUp}, Log: log})
 	mux, health := rt.NewMux(d, names{}, services.Reads), status.Health(board{})
 	return rt.Handler(Handlers{Mux: mux, Verifier: d,
 		V1: apitable.Handlers{

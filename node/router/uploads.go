@@ -35,40 +35,37 @@ const (
 	holderPingTimeout  = 10 * time.Second
 )
 
-// confirmUpload runs before the permission check, which needs the upload's row.
-func (rt *Router) confirmUpload(next http.Handler) http.Handler {
+// FindHolder runs before the permission check, which needs the upload's row.
+func (rt *Router) FindHolder(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		rt.o.Uploads.Confirm(r.Context(), r.PathValue("id"))
 		next.ServeHTTP(w, r)
 	})
 }
 
-// toHolder streams a request to the node that holds the upload in its path, so that a load balancer needs no affinity.
+// ToHolder streams a request to the node that holds the upload in its path, so that a load balancer needs no affinity.
 // If that node is gone, the client resumes the upload, which moves it to the node that receives that request.
-func (rt *Router) toHolder(refuse refusal) func(next http.Handler) http.Handler {
-	slots := admission.New(uploadForwardLimits)
-	return func(next http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			holder, other := rt.o.Uploads.Holder(r.PathValue("id"))
-			if !other || IsForwarded(r) {
-				next.ServeHTTP(w, r)
-				return
-			}
-			switch err := rt.streamTo(w, r, holder, slots); {
-			case err == nil:
-			case r.Method != http.MethodPost: // any node can describe or abandon an upload
-				next.ServeHTTP(w, r)
-			default:
-				refuse(w, r, err)
-			}
-		})
-	}
+func (rt *Router) ToHolder(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		holder, other := rt.o.Uploads.Holder(r.PathValue("id"))
+		if !other || IsForwarded(r) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		switch err := rt.streamTo(w, r, holder); {
+		case err == nil:
+		case r.Method != http.MethodPost: // any node can describe or abandon an upload
+			next.ServeHTTP(w, r)
+		default:
+			rt.Refuse(w, r, err)
+		}
+	})
 }
 
 // streamTo lets another node serve a request. If it returns an error, nothing was written.
-func (rt *Router) streamTo(w http.ResponseWriter, r *http.Request, node gallery.NodeID, slots *admission.Limiter) error {
+func (rt *Router) streamTo(w http.ResponseWriter, r *http.Request, node gallery.NodeID) error {
 	w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))
-	slot, err := slots.Acquire(r.Context(), admission.RequestFor(r.Context(), 1))
+	slot, err := rt.uploadSlots.Acquire(r.Context(), admission.RequestFor(r.Context(), 1))
 	if err != nil {
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload",
 			Message: "this node is forwarding too many uploads; try again later"}

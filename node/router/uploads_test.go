@@ -14,7 +14,6 @@ import (
 
 	"loggia/api/audit"
 	"loggia/api/peer"
-	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/publish"
@@ -27,10 +26,9 @@ func (u uploads) Holder(string) (gallery.NodeID, bool) { return u.holder, u.hold
 func forwarder(t *testing.T, dial peer.Dial) http.Handler {
 	log, peers := slog.New(slog.DiscardHandler), peer.NewClient(dial)
 	t.Cleanup(peers.Close)
-	rt := &Router{o: Options{Uploads: uploads{holder: "holder"}, Peers: peers, Log: log}}
-	refuse := func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(log, w, r, err) }
+	rt := New(Options{Uploads: uploads{holder: "holder"}, Peers: peers, Log: log})
 	local := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
-	return audit.Handler(rt.toHolder(refuse)(local), nil, nil, IsForwarded)
+	return audit.Handler(rt.ToHolder(local), nil, nil, IsForwarded)
 }
 
 func forwarderTo(t *testing.T, holder http.HandlerFunc) http.Handler {

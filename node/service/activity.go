@@ -47,9 +47,9 @@ func (s *Activity) activityScopes(ctx context.Context) (scopes []string) {
 	if isOperator(ctx) {
 		return []string{gallery.RootScope}
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	for _, tenant := range v.Tenants() {
-		reach := s.o.Reach(ctx, tenant.ID, actionReadActivity)
+		reach := s.o.Access.Reach(ctx, tenant.ID, actionReadActivity)
 		if !slices.Contains(reach, gallery.RootScope) {
 			scopes = append(scopes, reach...)
 			continue
@@ -75,6 +75,6 @@ func (s *Activity) VerifyActivity(ctx context.Context) (v1.ActivityVerified, err
 }
 
 func (s *core) logsActivity() bool {
-	c := s.o.State().Cluster()
+	c := s.o.State.View().Cluster()
 	return c != nil && c.Version >= feature.ActivityLog
 }

@@ -23,7 +23,7 @@ func (s *Roles) Roles(ctx context.Context) ([]rbac.Role, error) {
 		return nil, err
 	}
 	out := rbac.BuiltIns()
-	for _, r := range s.o.State().Roles(tenant) {
+	for _, r := range s.o.State.View().Roles(tenant) {
 		out = append(out, rbac.Role{ID: string(r.ID), Name: r.Name, Description: r.Description})
 	}
 	return out, nil
@@ -59,7 +59,7 @@ func withNames(v *state.View, a *gallery.RoleAssignment) resource.Assignment {
 }
 
 func (s *Roles) Assignments(ctx context.Context, principal string) ([]resource.Assignment, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	rows := v.AssignmentsUnder(gallery.RootScope)
 	if principal != "" {
 		p, err := s.principal(ctx, v, principal)
@@ -105,12 +105,12 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 }
 
 func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.Assignment, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	scope, tenant, err := s.scope(ctx, v, r.Scope)
 	if err != nil {
 		return resource.Assignment{}, err
 	}
-	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/write", scope, scope); err != nil {
+	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/write", scope, scope); err != nil {
 		return resource.Assignment{}, err
 	}
 	name := string(r.Principal)
@@ -134,14 +134,14 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 	made, err := put[gallery.RoleAssignment](ctx, s.core, &command.AssignmentPut{If: command.Precondition{Absent: true},
 		Assignment: gallery.RoleAssignment{ID: gallery.AssignmentID(uuid.NewString()), Tenant: tenant, Scope: scope, Principal: p.ID, PrincipalKind: p.Kind, Role: gallery.RoleID(what.ID)}})
 	if errors.Is(err, gallery.ErrAssignmentExists) {
-		if old := s.o.State().AssignmentOf(p.ID, gallery.RoleID(what.ID), scope); old != nil {
-			return withNames(s.o.State(), old), nil
+		if old := s.o.State.View().AssignmentOf(p.ID, gallery.RoleID(what.ID), scope); old != nil {
+			return withNames(s.o.State.View(), old), nil
 		}
 	}
 	if err != nil {
 		return resource.Assignment{}, err
 	}
-	return withNames(s.o.State(), &made), nil
+	return withNames(s.o.State.View(), &made), nil
 }
 
 // assignee resolves the principal of an assignment in a tenant.
@@ -156,12 +156,12 @@ func (s *Roles) UnassignRole(ctx context.Context, r gallery.RoleAssignment) erro
 	if s.repeated(ctx, command.KindAssignmentDelete) {
 		return nil
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	scope, tenant, err := s.scope(ctx, v, r.Scope)
 	if err != nil {
 		return err
 	}
-	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", scope, scope); err != nil {
+	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", scope, scope); err != nil {
 		return err
 	}
 	p, err := s.assignee(ctx, v, string(r.Principal), tenant)
@@ -185,11 +185,11 @@ func (s *Roles) Unassign(ctx context.Context, id string) error {
 	if s.repeated(ctx, command.KindAssignmentDelete) {
 		return nil
 	}
-	for _, a := range s.o.State().AssignmentsUnder(gallery.RootScope) {
+	for _, a := range s.o.State.View().AssignmentsUnder(gallery.RootScope) {
 		if string(a.ID) != id || !visible(ctx, a.Tenant) {
 			continue
 		}
-		if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", a.Scope, id); errors.Is(err, gallery.ErrForbidden) {
+		if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", a.Scope, id); errors.Is(err, gallery.ErrForbidden) {
 			continue
 		} else if err != nil {
 			return err
@@ -203,8 +203,8 @@ func (s *Roles) Unassign(ctx context.Context, id string) error {
 // GalleryAssignments lists the role assignments above, at and below a gallery. Principals of other tenants than the
 // caller's have no name.
 func (s *Roles) GalleryAssignments(ctx context.Context, g *gallery.Gallery) (out []resource.Assignment, err error) {
-	v, scope := s.o.State(), g.Scope()
-	if err := s.o.Allowed(ctx, "Microsoft.Authorization/roleAssignments/read", scope, string(g.Ref.Gallery)); err != nil {
+	v, scope := s.o.State.View(), g.Scope()
+	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/read", scope, string(g.Ref.Gallery)); err != nil {
 		return nil, err
 	}
 	sub, err := found(v.Subscription(g.Ref.Subscription), "get subscription", string(g.Ref.Subscription))

@@ -11,7 +11,7 @@ import (
 
 // BootHints implements manage.BootHintService.
 func (s *Galleries) BootHints(ctx context.Context, g, i, number string, region gallery.RegionName) ([]gallery.BootHint, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	version, err := s.FindMetadata(ctx, v, g, i, number, region)
 	if err != nil {
 		return nil, err
@@ -21,7 +21,7 @@ func (s *Galleries) BootHints(ctx context.Context, g, i, number string, region g
 
 // CheckBootHint implements manage.BootHintService.
 func (s *Galleries) CheckBootHint(_ context.Context, hint gallery.BootHint) error {
-	v := s.o.State()
+	v := s.o.State.View()
 	if c := v.Cluster(); c != nil && c.Version < feature.BootHints {
 		return errorf(gallery.ErrNotAllowed, "boot hints need cluster version %d, and this cluster has %d; upgrade all nodes",
 			feature.BootHints, c.Version)

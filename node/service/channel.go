@@ -15,7 +15,7 @@ import (
 
 // Channels lists the channels of a definition by name.
 func (s *Galleries) Channels(_ context.Context, ref gallery.ImageRef) (out []v1.Channel, _ error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	if v.Image(ref) == nil {
 		return nil, notFound("list channels", ref.String())
 	}
@@ -27,7 +27,7 @@ func (s *Galleries) Channels(_ context.Context, ref gallery.ImageRef) (out []v1.
 
 // Channel returns one channel.
 func (s *Galleries) Channel(_ context.Context, ref resource.ChannelRef) (v1.Channel, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	c, err := found(v.Channel(ref.Image, ref.Name), "get channel", ref.String())
 	if err != nil {
 		return v1.Channel{}, err
@@ -37,7 +37,7 @@ func (s *Galleries) Channel(_ context.Context, ref resource.ChannelRef) (v1.Chan
 
 // ChannelHistory lists the recent moves of a channel, newest first.
 func (s *Galleries) ChannelHistory(_ context.Context, ref resource.ChannelRef) ([]gallery.ChannelMove, error) {
-	c, err := found(s.o.State().Channel(ref.Image, ref.Name), "get channel", ref.String())
+	c, err := found(s.o.State.View().Channel(ref.Image, ref.Name), "get channel", ref.String())
 	return c.History, err
 }
 
@@ -70,7 +70,7 @@ func versionNumber(row *gallery.ImageVersion) string {
 
 // SharedChannels lists the channels of a shared image. Consumers learn only what each region serves to them.
 func (s *Sharing) SharedChannels(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (out []v1.Channel, _ error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	image, err := s.sharedImage(ctx, v, ref, q)
 	if err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (s *Galleries) SetChannel(ctx context.Context, ref resource.ChannelRef, w r
 // checkKeyChange asks for the right to write the definition if a channel's required key would change. Otherwise
 // whoever moves a channel could remove the key that restricts them.
 func (s *Galleries) checkKeyChange(ctx context.Context, ref resource.ChannelRef, key string) error {
-	v, current := s.o.State(), ""
+	v, current := s.o.State.View(), ""
 	if c := v.Channel(ref.Image, ref.Name); c != nil {
 		current = c.RequiredKey
 	}
@@ -122,7 +122,7 @@ func (s *Galleries) checkKeyChange(ctx context.Context, ref resource.ChannelRef,
 	if image == nil || key == current {
 		return nil
 	}
-	return s.o.Allowed(ctx, strings.TrimSuffix(versionTypeOf(ref.Image), "/versions")+"/write", image.Scope(), ref.String())
+	return s.o.Access.Allowed(ctx, strings.TrimSuffix(versionTypeOf(ref.Image), "/versions")+"/write", image.Scope(), ref.String())
 }
 
 // RollbackChannel moves a channel back to the version that it had before.

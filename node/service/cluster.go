@@ -37,7 +37,7 @@ type Server struct {
 }
 
 func (s *Cluster) Regions(context.Context) ([]v1.Region, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	var out []v1.Region
 	for _, r := range v.Regions() {
 		out = append(out, region(v, r))
@@ -50,7 +50,7 @@ func (s *Cluster) Region(_ context.Context, name string) (v1.Region, error) {
 	if err != nil {
 		return v1.Region{}, err
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	row := v.Region(r)
 	if row == nil {
 		return v1.Region{}, notFound("get region", name)
@@ -71,7 +71,7 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 func (s *Cluster) Members(context.Context) ([]v1.Member, error) {
 	leader, _ := s.o.Cluster.Leader()
 	out := []v1.Member{}
-	for _, n := range s.o.State().Nodes("") {
+	for _, n := range s.o.State.View().Nodes("") {
 		out = append(out, v1.Member{ID: string(n.ID), Region: string(n.Region), Zone: n.Zone, Address: n.Address, Seat: string(n.Seat),
 			Leader: n.ID == leader, Alive: s.o.Cluster.Alive(n.ID), Version: n.Version, Joined: n.Joined})
 	}
@@ -85,12 +85,12 @@ func (s *Cluster) RemoveMember(ctx context.Context, name string) error {
 	if s.repeated(ctx, command.KindNodeRemove) {
 		return nil
 	}
-	id, err := findNode(s.o.State(), name)
+	id, err := findNode(s.o.State.View(), name)
 	if err != nil {
 		return err
 	}
-	if node := s.o.State().Node(id); node != nil && s.o.CheckKeys != nil {
-		if err := s.o.CheckKeys(ctx, node); err != nil {
+	if node := s.o.State.View().Node(id); node != nil {
+		if err := s.o.Keys.CheckRemoval(ctx, node); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func (s *Cluster) ForceRemoveMember(ctx context.Context, name string) error {
 	if s.repeated(ctx, command.KindNodeRemove) {
 		return nil
 	}
-	id, err := findNode(s.o.State(), name)
+	id, err := findNode(s.o.State.View(), name)
 	if err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func (s *Cluster) ForceRemoveMember(ctx context.Context, name string) error {
 	if err != nil {
 		return err
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	if !slices.ContainsFunc(servers, func(srv Server) bool { return srv.Voter && srv.ID != id && v.Node(srv.ID) != nil }) {
 		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "remove member", Resource: name, Message: "this is the only voter; first promote another node (loggia operator raft promote) or join more nodes"}
 	}
@@ -124,7 +124,7 @@ func (s *Cluster) RaftPeers(context.Context) ([]v1.RaftPeer, error) {
 		return nil, err
 	}
 	leader, _ := s.o.Cluster.Leader()
-	v := s.o.State()
+	v := s.o.State.View()
 	out := []v1.RaftPeer{}
 	for _, srv := range servers {
 		p := v1.RaftPeer{ID: string(srv.ID), Address: srv.Address, Voter: srv.Voter, Leader: srv.ID == leader}
@@ -142,11 +142,11 @@ func (s *Cluster) TransferLeadership(ctx context.Context) error {
 
 // Promote implements manage.Services.Cluster. It commits the desired Raft role, which a leader task then applies.
 func (s *Cluster) Promote(ctx context.Context, name string) error {
-	id, err := findNode(s.o.State(), name)
+	id, err := findNode(s.o.State.View(), name)
 	if err != nil {
 		return err
 	}
-	row := s.o.State().Node(id)
+	row := s.o.State.View().Node(id)
 	if row == nil {
 		return notFound("promote", name)
 	}
@@ -173,7 +173,7 @@ func (s *Cluster) CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl 
 	}
 	ctx, secrets := s.secretSource(ctx)
 	id := gallery.TokenID(uuid.NewString())
-	t.ID, t.Hash, t.Expires, t.Uses = id, secrets.hash(id), s.o.Now().Add(life), 1
+	t.ID, t.Hash, t.Expires, t.Uses = id, secrets.hash(id), time.Now().Add(life), 1
 	if t, err = put[gallery.JoinToken](ctx, s.core, &command.JoinTokenPut{Token: t}); err != nil {
 		return t, "", err
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 func (s *Cluster) Collections(_ context.Context, region, store string) (v1.Collections, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	out := v1.Collections{Value: []v1.Collection{}}
 	if c := v.Cluster(); c != nil {
 		out.Off = c.CollectionOff
@@ -58,7 +58,7 @@ func (s *Cluster) Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecti
 	}
 	c := &command.RepositoryAsk{Region: region, DryRun: r.DryRun, Accept: r.Accept, Purge: r.Purge}
 	if r.Store != "" {
-		for _, st := range s.o.State().Stores(region) {
+		for _, st := range s.o.State.View().Stores(region) {
 			if st.Name == r.Store {
 				c.Store = st.ID
 			}

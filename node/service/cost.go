@@ -21,7 +21,7 @@ const (
 
 // Cost prices the versions of a subscription for a period. A period that ends in the future assumes no further changes.
 func (s *Usage) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQuery) (v1.Cost, error) {
-	v, now := s.o.State(), s.o.Now().UTC()
+	v, now := s.o.State.View(), time.Now().UTC()
 	if applied := v.Meta().Time; !now.After(applied) { // this node's clock may be behind the leader's
 		now = applied.Add(time.Millisecond)
 	}
@@ -38,7 +38,7 @@ func (s *Usage) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQ
 	if q.All && !isOperator(ctx) { // a role at the root covers only its own tenant
 		readable := map[gallery.SubscriptionID]bool{}
 		for _, row := range v.Subscriptions("") {
-			readable[row.ID] = s.o.Reach(ctx, row.Tenant, "Microsoft.CostManagement/query/read").Covers(row.ID.Scope())
+			readable[row.ID] = s.o.Access.Reach(ctx, row.Tenant, "Microsoft.CostManagement/query/read").Covers(row.ID.Scope())
 		}
 		records = slices.DeleteFunc(records, func(u *gallery.UsageRecord) bool { return !readable[u.Version.Subscription] })
 	}

@@ -13,12 +13,12 @@ import (
 
 // Deployments lists the deployments of a resource group by name. An empty group name selects those at subscription scope.
 func (s *Deployments) Deployments(_ context.Context, ref gallery.GroupRef) ([]gallery.Deployment, error) {
-	return values(s.o.State().DeploymentsOfGroup(ref)), nil
+	return values(s.o.State.View().DeploymentsOfGroup(ref)), nil
 }
 
 // Deployment returns one deployment.
 func (s *Deployments) Deployment(_ context.Context, ref gallery.DeploymentRef) (gallery.Deployment, error) {
-	return found(s.o.State().Deployment(ref), "get deployment", ref.Name)
+	return found(s.o.State.View().Deployment(ref), "get deployment", ref.Name)
 }
 
 // DeploymentInput decrypts the input of a running deployment.

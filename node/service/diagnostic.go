@@ -13,12 +13,12 @@ import (
 
 // DiagnosticSettings lists the diagnostic settings of a scope.
 func (s *Activity) DiagnosticSettings(_ context.Context, scope string) ([]gallery.DiagnosticSetting, error) {
-	return values(s.o.State().DiagnosticSettings(scope)), nil
+	return values(s.o.State.View().DiagnosticSettings(scope)), nil
 }
 
 // DiagnosticSetting returns one diagnostic setting.
 func (s *Activity) DiagnosticSetting(_ context.Context, scope, name string) (gallery.DiagnosticSetting, error) {
-	return found(s.o.State().DiagnosticSetting(scope, name), "get diagnostic setting", name)
+	return found(s.o.State.View().DiagnosticSetting(scope, name), "get diagnostic setting", name)
 }
 
 // PutDiagnosticSetting creates or replaces a diagnostic setting.
@@ -27,7 +27,7 @@ func (s *Activity) PutDiagnosticSetting(ctx context.Context, d gallery.Diagnosti
 	if err := cmp.Or(s.checkExport(ctx, d.Scope), d.Validate()); err != nil {
 		return d, err
 	}
-	if offered := s.o.Destinations(d.Scope); !slices.Contains(offered, d.Destination) {
+	if offered := s.o.Destinations.OfferedTo(d.Scope); !slices.Contains(offered, d.Destination) {
 		return d, errorf(gallery.ErrInvalid, "unknown destination %q (available: %s); the operator adds them under activity.destinations",
 			d.Destination, cmp.Or(strings.Join(offered, ", "), "none"))
 	}
@@ -56,5 +56,5 @@ func (s *Activity) checkExport(ctx context.Context, scope string) error {
 	if scope == gallery.RootScope && !isOperator(ctx) {
 		return errorf(gallery.ErrForbidden, "a diagnostic setting at the root scope covers all tenants and needs an operator token")
 	}
-	return s.o.Allowed(ctx, actionReadActivity, scope, scope)
+	return s.o.Access.Allowed(ctx, actionReadActivity, scope, scope)
 }

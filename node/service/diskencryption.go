@@ -15,7 +15,7 @@ import (
 // CheckEncryptionSets checks that the caller may use the sets that a version names and did not name before.
 // The image's default set needs no right.
 func (s *Encryption) CheckEncryptionSets(ctx context.Context, row *gallery.ImageVersion, before []gallery.DiskEncryption) error {
-	image := cmp.Or(s.o.State().Image(row.Ref.ImageRef), &gallery.Image{})
+	image := cmp.Or(s.o.State.View().Image(row.Ref.ImageRef), &gallery.Image{})
 	for _, d := range row.Encryption {
 		if image.Defaults.UsesSet(d.Set) || slices.ContainsFunc(before, func(old gallery.DiskEncryption) bool { return old.Set.Equal(d.Set) }) {
 			continue
@@ -23,7 +23,7 @@ func (s *Encryption) CheckEncryptionSets(ctx context.Context, row *gallery.Image
 		if d.Set.Subscription != row.Ref.Subscription {
 			return errorf(gallery.ErrInvalid, "The encryption set '%s' must be in the version's subscription.", d.Set.Scope())
 		}
-		if err := s.o.Allowed(ctx, gallery.EncryptionSetType+"/read", d.Set.Scope(), d.Set.Scope()); err != nil {
+		if err := s.o.Access.Allowed(ctx, gallery.EncryptionSetType+"/read", d.Set.Scope(), d.Set.Scope()); err != nil {
 			return err
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func (s *Cluster) Distances(context.Context) ([]gallery.Distance, error) {
-	return values(s.o.State().Distances()), nil
+	return values(s.o.State.View().Distances()), nil
 }
 
 // distancesOf returns the configured link costs of a region.

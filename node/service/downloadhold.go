@@ -9,7 +9,7 @@ import (
 
 // ResumeDownloads releases the hold that a recovery can set.
 func (s *Cluster) ResumeDownloads(ctx context.Context) error {
-	if state.CheckDownloads(s.o.State()) == nil {
+	if state.CheckDownloads(s.o.State.View()) == nil {
 		return nil
 	}
 	_, err := s.propose(ctx, &command.DownloadHold{})

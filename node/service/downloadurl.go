@@ -23,7 +23,7 @@ import (
 // CreateDownloadURL implements fileserver.Service.
 func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 	r v1.DownloadURLRequest) (gallery.DownloadURL, error) {
-	v, region := s.o.State(), resource.CallerOf(ctx).Region
+	v, region := s.o.State.View(), resource.CallerOf(ctx).Region
 	row, err := s.galleries.Find(ctx, v, g, i, number, resource.CallerOf(ctx).NameRegion())
 	if err != nil {
 		return gallery.DownloadURL{}, err
@@ -88,19 +88,19 @@ func (s *Downloads) managesURLs(ctx context.Context, row *gallery.ImageVersion) 
 	if row.App != nil {
 		action = "Microsoft.Compute/galleries/applications/versions/write"
 	}
-	return s.o.Allowed(ctx, action, row.Scope(), "") == nil
+	return s.o.Access.Allowed(ctx, action, row.Scope(), "") == nil
 }
 
 // DownloadURLs implements fileserver.Service.
 func (s *Downloads) DownloadURLs(ctx context.Context, g, i, number string) ([]gallery.DownloadURL, error) {
-	v, caller := s.o.State(), resource.CallerOf(ctx)
+	v, caller := s.o.State.View(), resource.CallerOf(ctx)
 	row, err := s.galleries.FindMetadata(ctx, v, g, i, number, caller.NameRegion())
 	if err != nil {
 		return nil, err
 	}
 	all := s.managesURLs(ctx, row)
 	urls := slices.DeleteFunc(values(v.DownloadURLs(row.Ref)), func(u gallery.DownloadURL) bool {
-		return !u.Matches(row) || !u.Expires.After(s.o.Now()) || !all && u.CreatedBy != caller.Principal
+		return !u.Matches(row) || !u.Expires.After(time.Now()) || !all && u.CreatedBy != caller.Principal
 	})
 	slices.SortStableFunc(urls, func(a, b gallery.DownloadURL) int { return a.Created.Compare(b.Created) })
 	return urls, nil
@@ -108,7 +108,7 @@ func (s *Downloads) DownloadURLs(ctx context.Context, g, i, number string) ([]ga
 
 // RevokeDownloadURLs implements fileserver.Service.
 func (s *Downloads) RevokeDownloadURLs(ctx context.Context, g, i, number string, id gallery.AccessID) error {
-	row, err := s.galleries.FindMetadata(ctx, s.o.State(), g, i, number, resource.CallerOf(ctx).NameRegion())
+	row, err := s.galleries.FindMetadata(ctx, s.o.State.View(), g, i, number, resource.CallerOf(ctx).NameRegion())
 	if err == nil {
 		_, err = s.propose(ctx, &command.DownloadURLRevoke{Version: row.Ref, ID: id, AnyCreator: s.managesURLs(ctx, row)})
 	}
@@ -117,13 +117,13 @@ func (s *Downloads) RevokeDownloadURLs(ctx context.Context, g, i, number string,
 
 // ValidDownloadURL implements fileserver.Service.
 func (s *Downloads) ValidDownloadURL(_ context.Context, id gallery.AccessID) (*gallery.DownloadURL, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	u := v.DownloadURL(id)
 	switch {
 	case u == nil:
 		return nil, errorf(gallery.ErrForbidden,
 			"the URL was revoked or has expired, or its version was deleted or unshared; create a new one with loggia url")
-	case !u.Expires.After(s.o.Now()):
+	case !u.Expires.After(time.Now()):
 		return nil, errorf(gallery.ErrForbidden, "the URL expired at %s; create a new one with loggia url",
 			u.Expires.Format(time.RFC3339))
 	case !u.Matches(v.Version(u.Version)):

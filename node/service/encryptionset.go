@@ -26,7 +26,7 @@ func withDataKeys(v *state.View, row *gallery.EncryptionSet) resource.Encryption
 
 // EncryptionSets lists the encryption sets of a subscription by group and name.
 func (s *Encryption) EncryptionSets(_ context.Context, sub gallery.SubscriptionID) (out []resource.EncryptionSet, _ error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	for _, row := range v.EncryptionSets(sub) {
 		out = append(out, withDataKeys(v, row))
 	}
@@ -35,7 +35,7 @@ func (s *Encryption) EncryptionSets(_ context.Context, sub gallery.SubscriptionI
 
 // EncryptionSet returns one encryption set.
 func (s *Encryption) EncryptionSet(_ context.Context, ref gallery.EncryptionSetRef) (resource.EncryptionSet, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row := v.EncryptionSet(ref)
 	if row == nil {
 		return resource.EncryptionSet{}, notFound("get encryption set", ref.String())
@@ -45,9 +45,9 @@ func (s *Encryption) EncryptionSet(_ context.Context, ref gallery.EncryptionSetR
 
 // EncryptionSetUsers returns the sorted ARM ids of the versions that use a set and that the caller may read.
 func (s *Encryption) EncryptionSetUsers(ctx context.Context, ref gallery.EncryptionSetRef) (ids []string, _ error) {
-	for _, v := range s.o.State().EncryptedVersions(ref.Subscription) {
+	for _, v := range s.o.State.View().EncryptedVersions(ref.Subscription) {
 		if slices.ContainsFunc(v.Encryption, func(d gallery.DiskEncryption) bool { return d.Set.Equal(ref) }) &&
-			s.o.Allowed(ctx, versionType+"/read", v.Scope(), v.Scope()) == nil {
+			s.o.Access.Allowed(ctx, versionType+"/read", v.Scope(), v.Scope()) == nil {
 			ids = append(ids, v.Scope())
 		}
 	}
@@ -76,7 +76,7 @@ func (s *Encryption) UpdateEncryptionSet(ctx context.Context, ref gallery.Encryp
 	if err != nil {
 		return resource.EncryptionSet{}, err
 	}
-	return withDataKeys(s.o.State(), &row), nil
+	return withDataKeys(s.o.State.View(), &row), nil
 }
 
 // DeleteEncryptionSet deletes an encryption set that no version uses.

@@ -20,7 +20,7 @@ const estimateBases = 3
 // uploaded to the caller's region. change applies the patch of the request.
 func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change resource.Change[gallery.ImageVersion],
 	request v1.EstimateRequest) (out v1.Estimate, err error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	old, row := v.Version(ref), gallery.ImageVersion{Ref: ref, ResourceGroup: gallery.DefaultGroup}
 	if old != nil {
 		if row, err = deepCopy(old); err != nil {
@@ -139,7 +139,7 @@ func (s *Usage) basesIn(ctx context.Context, v *state.View, image gallery.ImageR
 			!strings.EqualFold(base.EncryptionSetID(gallery.LUNOS), encryptionSet) {
 			continue
 		}
-		if s.o.Allowed(ctx, versionTypeOf(image)+"/read", base.Scope(), base.Ref.String()) != nil {
+		if s.o.Access.Allowed(ctx, versionTypeOf(image)+"/read", base.Scope(), base.Ref.String()) != nil {
 			break
 		}
 		if names = append(names, base.Ref.String()); len(names) == estimateBases {

@@ -23,7 +23,7 @@ func (s *Cluster) HoldExpiry(ctx context.Context, in v1.HoldExpiryRequest) error
 
 // ResumeExpiry releases the hold and sets cluster time to this node's clock. It runs on the leader.
 func (s *Cluster) ResumeExpiry(ctx context.Context, in v1.ResumeExpiryRequest) error {
-	now := s.o.Now().UTC()
+	now := time.Now().UTC()
 	if in.Now.IsZero() {
 		return errorf(gallery.ErrInvalid, "now: must be the caller's current time")
 	}

@@ -11,7 +11,7 @@ import (
 
 // FederatedCredentials implements manage.FederationService.
 func (s *Identity) FederatedCredentials(ctx context.Context, principal string) ([]gallery.FederatedCredential, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	p, err := s.principal(ctx, v, principal)
 	if err != nil {
 		return nil, err
@@ -22,7 +22,7 @@ func (s *Identity) FederatedCredentials(ctx context.Context, principal string) (
 // PutFederatedCredential implements manage.FederationService.
 func (s *Identity) PutFederatedCredential(ctx context.Context, principal string,
 	row gallery.FederatedCredential) (gallery.FederatedCredential, error) {
-	p, err := s.principal(ctx, s.o.State(), principal)
+	p, err := s.principal(ctx, s.o.State.View(), principal)
 	if err != nil {
 		return row, err
 	}
@@ -35,7 +35,7 @@ func (s *Identity) PutFederatedCredential(ctx context.Context, principal string,
 
 // DeleteFederatedCredential implements manage.FederationService.
 func (s *Identity) DeleteFederatedCredential(ctx context.Context, principal, name string) error {
-	p, err := s.principal(ctx, s.o.State(), principal)
+	p, err := s.principal(ctx, s.o.State.View(), principal)
 	if err == nil {
 		_, err = s.propose(ctx, &command.FederatedDelete{Principal: p.ID, Name: name})
 	}

@@ -29,7 +29,7 @@ func (s *Feeds) CreateFeed(ctx context.Context, row gallery.Feed, anonymous bool
 	if !anonymous {
 		row.SecretID = gallery.AccessID(uuid.NewString())
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	if err := s.checkShare(ctx, v, row.Gallery); err != nil {
 		return resource.Feed{}, err
 	}
@@ -38,7 +38,7 @@ func (s *Feeds) CreateFeed(ctx context.Context, row gallery.Feed, anonymous bool
 	}
 	if !anonymous {
 		for _, scope := range servedScopes(v, &row) {
-			if err := s.o.Allowed(ctx, readFeedAction, scope, row.Gallery.String()); errors.Is(err, gallery.ErrForbidden) {
+			if err := s.o.Access.Allowed(ctx, readFeedAction, scope, row.Gallery.String()); errors.Is(err, gallery.ErrForbidden) {
 				return resource.Feed{}, errorf(gallery.ErrForbidden, "the secret of a private feed reads every version, "+
 					"including encrypted ones, so you also need %s on its images; ask for the role Reader on gallery %s",
 					readFeedAction, row.Gallery)
@@ -52,7 +52,7 @@ func (s *Feeds) CreateFeed(ctx context.Context, row gallery.Feed, anonymous bool
 
 // Feeds lists the feeds that the caller may see, without their secrets.
 func (s *Feeds) Feeds(ctx context.Context) (out []resource.Feed, err error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	sub, err := s.currentSubscription(ctx, v)
 	if err != nil {
 		return nil, err
@@ -61,10 +61,10 @@ func (s *Feeds) Feeds(ctx context.Context) (out []resource.Feed, err error) {
 	if subscription == nil {
 		return nil, notFound("list feeds", string(sub))
 	}
-	reach := slices.Concat(s.o.Reach(ctx, subscription.Tenant, readGalleryAction),
-		s.o.Reach(ctx, subscription.Tenant, gallery.ShareAction))
+	reach := slices.Concat(s.o.Access.Reach(ctx, subscription.Tenant, readGalleryAction),
+		s.o.Access.Reach(ctx, subscription.Tenant, gallery.ShareAction))
 	if len(reach) == 0 {
-		return nil, s.o.Allowed(ctx, readGalleryAction, sub.Scope(), "feeds")
+		return nil, s.o.Access.Allowed(ctx, readGalleryAction, sub.Scope(), "feeds")
 	}
 	for _, row := range v.Feeds() {
 		if g := v.Gallery(row.Gallery); g.Tenant == subscription.Tenant && reach.Covers(g.Scope()) {
@@ -76,7 +76,7 @@ func (s *Feeds) Feeds(ctx context.Context) (out []resource.Feed, err error) {
 
 // Feed returns a feed, with its secret if the caller may have it.
 func (s *Feeds) Feed(ctx context.Context, name string) (resource.Feed, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row, err := s.find(ctx, v, name)
 	if err != nil {
 		return resource.Feed{}, err
@@ -112,7 +112,7 @@ func (s *Feeds) commitFeed(ctx context.Context, c command.Command) (resource.Fee
 	if err != nil {
 		return resource.Feed{}, err
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	return s.describe(v, &row, s.mayHaveSecret(ctx, v, &row)), nil
 }
 
@@ -133,7 +133,7 @@ func (s *Feeds) find(ctx context.Context, v *state.View, name string) (*gallery.
 }
 
 func (s *Feeds) findForWrite(ctx context.Context, name string) (*gallery.Feed, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row, err := s.find(ctx, v, name)
 	if err != nil {
 		return nil, err
@@ -143,7 +143,7 @@ func (s *Feeds) findForWrite(ctx context.Context, name string) (*gallery.Feed, e
 
 // checkShare requires the right to share a gallery.
 func (s *Feeds) checkShare(ctx context.Context, v *state.View, ref gallery.GalleryRef) error {
-	return s.o.Allowed(ctx, gallery.ShareAction, feedGalleryScope(v, ref), ref.String())
+	return s.o.Access.Allowed(ctx, gallery.ShareAction, feedGalleryScope(v, ref), ref.String())
 }
 
 // feedGalleryScope also has a result for a gallery that does not exist, so that a refusal does not reveal it.
@@ -168,7 +168,7 @@ func (s *Feeds) mayHaveSecret(ctx context.Context, v *state.View, row *gallery.F
 	if !s.may(ctx, v, row, gallery.ShareAction) {
 		return false
 	}
-	reach := s.o.Reach(ctx, v.Gallery(row.Gallery).Tenant, readFeedAction)
+	reach := s.o.Access.Reach(ctx, v.Gallery(row.Gallery).Tenant, readFeedAction)
 	return !slices.ContainsFunc(servedScopes(v, row), func(scope string) bool { return !reach.Covers(scope) })
 }
 
@@ -179,7 +179,7 @@ func (s *Feeds) sees(ctx context.Context, v *state.View, row *gallery.Feed) bool
 // may checks a right without logging a denial.
 func (s *Feeds) may(ctx context.Context, v *state.View, row *gallery.Feed, action string) bool {
 	g := v.Gallery(row.Gallery)
-	return g != nil && s.o.Reach(ctx, g.Tenant, action).Covers(g.Scope())
+	return g != nil && s.o.Access.Reach(ctx, g.Tenant, action).Covers(g.Scope())
 }
 
 func (s *Feeds) describe(v *state.View, row *gallery.Feed, withSecret bool) resource.Feed {

@@ -14,12 +14,12 @@ import (
 
 // Galleries lists the galleries of a subscription, ordered by name.
 func (s *Galleries) Galleries(_ context.Context, sub gallery.SubscriptionID) ([]gallery.Gallery, error) {
-	return values(s.o.State().Galleries(sub)), nil
+	return values(s.o.State.View().Galleries(sub)), nil
 }
 
 // Gallery returns one gallery.
 func (s *Galleries) Gallery(_ context.Context, ref gallery.GalleryRef) (gallery.Gallery, error) {
-	return found(s.o.State().Gallery(ref), "get gallery", ref.String())
+	return found(s.o.State.View().Gallery(ref), "get gallery", ref.String())
 }
 
 // UpdateGallery creates or changes a gallery.
@@ -58,7 +58,7 @@ func (s *Galleries) DeleteGallery(ctx context.Context, ref gallery.GalleryRef, w
 
 // deleteIn submits the deletion of a gallery or of something in it.
 func (s *Galleries) deleteIn(ctx context.Context, ref gallery.GalleryRef, w resource.Write, c command.Command) error {
-	if err := checkGroup(s.o.State(), ref, w); err != nil {
+	if err := checkGroup(s.o.State.View(), ref, w); err != nil {
 		return err
 	}
 	_, err := s.submit(ctx, w, c)

@@ -12,12 +12,12 @@ import (
 
 // Groups lists the resource groups of a subscription.
 func (s *Resources) Groups(_ context.Context, sub gallery.SubscriptionID) ([]gallery.ResourceGroup, error) {
-	return values(s.o.State().Groups(sub)), nil
+	return values(s.o.State.View().Groups(sub)), nil
 }
 
 // Group returns one resource group.
 func (s *Resources) Group(_ context.Context, ref gallery.GroupRef) (gallery.ResourceGroup, error) {
-	return found(s.o.State().Group(ref), "get resource group", ref.String())
+	return found(s.o.State.View().Group(ref), "get resource group", ref.String())
 }
 
 // UpdateGroup creates or changes a resource group.

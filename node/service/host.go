@@ -27,7 +27,7 @@ type Hosts struct {
 
 // AddHost creates a host, and returns it with its credential.
 func (s *Hosts) AddHost(ctx context.Context, in v1.HostRequest) (v1.Host, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	ref, err := s.ref(ctx, v, in.Name)
 	if err != nil {
 		return v1.Host{}, err
@@ -51,7 +51,7 @@ func (s *Hosts) AddHost(ctx context.Context, in v1.HostRequest) (v1.Host, error)
 
 // PatchHost changes a host. It returns the credential if the patch replaces it.
 func (s *Hosts) PatchHost(ctx context.Context, name string, w resource.Write, patch v1.HostPatch) (v1.Host, error) {
-	ref, err := s.ref(ctx, s.o.State(), name)
+	ref, err := s.ref(ctx, s.o.State.View(), name)
 	if err != nil {
 		return v1.Host{}, err
 	}
@@ -102,7 +102,7 @@ func (s *Hosts) patch(ctx context.Context, v *state.View, row *gallery.Host, pat
 
 // DeleteHost deletes a host, which ends its access.
 func (s *Hosts) DeleteHost(ctx context.Context, name string, w resource.Write) error {
-	ref, err := s.ref(ctx, s.o.State(), name)
+	ref, err := s.ref(ctx, s.o.State.View(), name)
 	if err == nil {
 		_, err = s.propose(ctx, &command.HostDelete{Ref: ref, If: precondition(w)})
 	}
@@ -133,10 +133,10 @@ func (s *Hosts) withToken(ctx context.Context, row *gallery.Host, secrets secret
 }
 
 func (s *Hosts) describe(ctx context.Context, row *gallery.Host) v1.Host {
-	out := []v1.Host{hostview.New(s.o.State()).Describe(row)}
+	out := []v1.Host{hostview.New(s.o.State.View()).Describe(row)}
 	s.addContacts(ctx, row.Ref.Subscription, out)
 	out[0].Addresses = row.Addresses
-	if status := s.o.State().HostStatus(row.Ref); status != nil && status.Agent.CAs != "" {
+	if status := s.o.State.View().HostStatus(row.Ref); status != nil && status.Agent.CAs != "" {
 		out[0].TrustedCAs = strings.Fields(status.Agent.CAs)
 	}
 	return out[0]
@@ -202,7 +202,7 @@ func (s *Hosts) checkReads(ctx context.Context, v *state.View, sub gallery.Subsc
 		return errorf(gallery.ErrNotFound, "gallery %q does not exist or is not shared with you in this subscription", name)
 	}
 	for _, action := range []string{readImageAction, readFeedAction} {
-		err := s.o.Allowed(ctx, action, scopeOfEntry(v, sub, entry), entry.String())
+		err := s.o.Access.Allowed(ctx, action, scopeOfEntry(v, sub, entry), entry.String())
 		if errors.Is(err, gallery.ErrForbidden) {
 			return errorf(gallery.ErrForbidden, "the host's credential reads every version of %s, so you also need %s on it; "+
 				"ask for the role Reader there", entry, action)
@@ -228,7 +228,7 @@ func (s *Hosts) checkMayHaveCredential(ctx context.Context, v *state.View, row *
 	for _, entry := range row.Scope {
 		_, shared := gallery.ParseSharedName(entry.Gallery)
 		lapsed := state.HostGrant(v, sub, entry) == ""
-		if lapsed && (!shared || s.o.AllowedWithin(ctx, v.Subscription(sub), readSharedAction)) {
+		if lapsed && (!shared || s.o.Access.AllowedWithin(ctx, v.Subscription(sub), readSharedAction)) {
 			continue
 		}
 		if err := s.checkReads(ctx, v, sub, entry); err != nil {

@@ -18,7 +18,7 @@ const (
 
 // Host returns one host.
 func (s *Hosts) Host(ctx context.Context, name string) (v1.Host, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	ref, err := s.ref(ctx, v, name)
 	if err != nil {
 		return v1.Host{}, err
@@ -33,14 +33,14 @@ func (s *Hosts) Host(ctx context.Context, name string) (v1.Host, error) {
 // Hosts returns a page of hosts. A caller who may not read hosts, but may move the channels of the query's gallery or
 // image, sees the part of each host that concerns it.
 func (s *Hosts) Hosts(ctx context.Context, in v1.HostQuery) (v1.HostList, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	sub, q, err := s.query(ctx, v, in)
 	if err != nil {
 		return v1.HostList{}, err
 	}
 	restricted := q.Image != "" && !s.readsHosts(ctx, v, sub) && s.mayAt(ctx, v, sub, writeChannelAction)(q.About)
 	if !restricted {
-		if err := s.o.Allowed(ctx, readHostsAction, sub.Scope(), "hosts"); err != nil {
+		if err := s.o.Access.Allowed(ctx, readHostsAction, sub.Scope(), "hosts"); err != nil {
 			return v1.HostList{}, err
 		}
 	}
@@ -52,7 +52,7 @@ func (s *Hosts) Hosts(ctx context.Context, in v1.HostQuery) (v1.HostList, error)
 // Rollouts returns the progress of the names that hosts follow. It has no names of hosts, so a caller who may not read
 // hosts gets those of the images that it may read or release.
 func (s *Hosts) Rollouts(ctx context.Context, in v1.HostQuery) ([]v1.Rollout, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	sub, q, err := s.query(ctx, v, v1.HostQuery{Image: in.Image, Labels: in.Labels})
 	if err != nil {
 		return nil, err
@@ -62,9 +62,9 @@ func (s *Hosts) Rollouts(ctx context.Context, in v1.HostQuery) ([]v1.Rollout, er
 	}
 	reads, releases := s.mayAt(ctx, v, sub, readFeedAction), s.mayAt(ctx, v, sub, writeChannelAction)
 	row := v.Subscription(sub)
-	hasNoRole := row == nil || len(s.o.Reach(ctx, row.Tenant, readFeedAction))+len(s.o.Reach(ctx, row.Tenant, writeChannelAction)) == 0
+	hasNoRole := row == nil || len(s.o.Access.Reach(ctx, row.Tenant, readFeedAction))+len(s.o.Access.Reach(ctx, row.Tenant, writeChannelAction)) == 0
 	if hasNoRole || q.About.Image != "" && !reads(q.About) && !releases(q.About) {
-		if err := s.o.Allowed(ctx, readHostsAction, sub.Scope(), cmp.Or(q.Image, "rollouts")); err != nil {
+		if err := s.o.Access.Allowed(ctx, readHostsAction, sub.Scope(), cmp.Or(q.Image, "rollouts")); err != nil {
 			return nil, err
 		}
 	}
@@ -88,7 +88,7 @@ func (s *Hosts) query(ctx context.Context, v *state.View, in v1.HostQuery) (gall
 // readsHosts checks the right without logging a denial.
 func (s *Hosts) readsHosts(ctx context.Context, v *state.View, sub gallery.SubscriptionID) bool {
 	row := v.Subscription(sub)
-	return row != nil && s.o.Reach(ctx, row.Tenant, readHostsAction).Covers(sub.Scope())
+	return row != nil && s.o.Access.Reach(ctx, row.Tenant, readHostsAction).Covers(sub.Scope())
 }
 
 // mayAt returns whether the caller has an action on a gallery or image of the subscription. It logs no denial.
@@ -97,7 +97,7 @@ func (s *Hosts) mayAt(ctx context.Context, v *state.View, sub gallery.Subscripti
 	if row == nil {
 		return func(gallery.HostScope) bool { return false }
 	}
-	reach := s.o.Reach(ctx, row.Tenant, action)
+	reach := s.o.Access.Reach(ctx, row.Tenant, action)
 	return func(entry gallery.HostScope) bool {
 		_, shared := gallery.ParseSharedName(entry.Gallery)
 		return !shared && reach.Covers(scopeOfEntry(v, sub, entry))
@@ -106,14 +106,14 @@ func (s *Hosts) mayAt(ctx context.Context, v *state.View, sub gallery.Subscripti
 
 // addContacts brings the last contacts up to date, since the state has only those of the last changes.
 func (s *Hosts) addContacts(ctx context.Context, sub gallery.SubscriptionID, hosts []v1.Host) {
-	if s.o.HostContacts == nil || !slices.ContainsFunc(hosts, func(h v1.Host) bool { return h.State != v1.HostNew }) {
+	if !slices.ContainsFunc(hosts, func(h v1.Host) bool { return h.State != v1.HostNew }) {
 		return
 	}
 	refs := make([]gallery.HostRef, len(hosts))
 	for i, host := range hosts {
 		refs[i] = gallery.HostRef{Subscription: sub, Name: host.Name}
 	}
-	for i, contact := range s.o.HostContacts(ctx, refs) {
+	for i, contact := range s.o.Fleet.LastContacts(ctx, refs) {
 		if i < len(hosts) && hosts[i].State != v1.HostNew && contact.After(hosts[i].LastContact) {
 			hosts[i].LastContact = contact.UTC()
 		}
@@ -122,14 +122,14 @@ func (s *Hosts) addContacts(ctx context.Context, sub gallery.SubscriptionID, hos
 
 // ImageHolders counts the hosts of all subscriptions that hold any version of an image.
 func (s *Hosts) ImageHolders(_ context.Context, ref gallery.ImageRef) (v1.Holders, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	_, err := found(v.Image(ref), "count hosts", ref.String())
 	return hostview.New(v).Holders(ref, nil), err
 }
 
 // VersionHolders counts the hosts of all subscriptions that hold a version.
 func (s *Hosts) VersionHolders(_ context.Context, ref gallery.VersionRef) (v1.Holders, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	_, err := found(v.Version(ref), "count hosts", ref.String())
 	return hostview.New(v).Holders(ref.ImageRef, &ref.Version), err
 }

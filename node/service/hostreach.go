@@ -14,7 +14,7 @@ import (
 
 // StrandedHosts returns the hosts of all subscriptions that a change of the cluster would or might cut off.
 func (s *Hosts) StrandedHosts(_ context.Context, q v1.StrandedQuery) (none v1.StrandedHosts, err error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	switch cas := v.Cluster().CurrentKeys().CA; {
 	case q == v1.StrandedQuery{CA: v1.RotateActivate} && cas.Next != nil:
 		return reach.WithoutCA(v, cas.Next), nil

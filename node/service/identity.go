@@ -15,6 +15,7 @@ import (
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 	"loggia/internal/backoff"
+	"loggia/node/auth/tokens"
 	"loggia/node/reach"
 )
 
@@ -26,12 +27,12 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 	}
 	out.Region = string(resource.CallerOf(ctx).Region)
 	if out.Region != "" {
-		for _, node := range s.o.State().Nodes(gallery.RegionName(out.Region)) {
+		for _, node := range s.o.State.View().Nodes(gallery.RegionName(out.Region)) {
 			out.RegionNodes = append(out.RegionNodes, node.Address)
 		}
-		out.Nodes = reach.Nodes(s.o.State(), resource.CallerOf(ctx).NameRegion())
+		out.Nodes = reach.Nodes(s.o.State.View(), resource.CallerOf(ctx).NameRegion())
 	}
-	if sub, err := s.currentSubscription(ctx, s.o.State()); err == nil && s.o.Sees(ctx, sub) {
+	if sub, err := s.currentSubscription(ctx, s.o.State.View()); err == nil && s.o.Access.Sees(ctx, sub) {
 		out.Subscription = string(sub)
 	}
 	for _, g := range p.Groups {
@@ -46,7 +47,7 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 }
 
 func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Bootstrap, error) {
-	c, err := s.defaults(s.o.State())
+	c, err := s.defaults(s.o.State.View())
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
@@ -78,8 +79,8 @@ func (s *Identity) ReplaceKeys(ctx context.Context) error {
 	c := resource.CallerOf(ctx)
 	c.RequestID = ""
 	ctx = resource.WithCaller(ctx, c)
-	old := s.o.State().SigningKeys()
-	k, err := s.o.NewSigningKey()
+	old := s.o.State.View().SigningKeys()
+	k, err := tokens.NewSigningKey(s.o.ClusterSecret, time.Now())
 	if err != nil {
 		return err
 	}
@@ -98,7 +99,7 @@ func (s *Identity) ReplaceKeys(ctx context.Context) error {
 func (s *Identity) awaitKey(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()
-	for len(s.o.State().SigningKeys()) == 0 {
+	for len(s.o.State.View().SigningKeys()) == 0 {
 		if backoff.Sleep(ctx, 20*time.Millisecond) != nil {
 			return
 		}

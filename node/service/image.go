@@ -11,7 +11,7 @@ import (
 
 // Images lists the image or application definitions of a gallery.
 func (s *Galleries) Images(_ context.Context, ref gallery.GalleryRef, kind gallery.ArtifactKind) ([]gallery.Image, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	if kind == gallery.ArtifactApplication {
 		return values(v.Applications(ref)), nil
 	}
@@ -20,7 +20,7 @@ func (s *Galleries) Images(_ context.Context, ref gallery.GalleryRef, kind galle
 
 // Image returns one image or application definition.
 func (s *Galleries) Image(_ context.Context, ref gallery.ImageRef) (gallery.Image, error) {
-	return found(s.o.State().Image(ref), "get image", ref.String())
+	return found(s.o.State.View().Image(ref), "get image", ref.String())
 }
 
 // UpdateImage creates or changes a definition. Its location defaults to the gallery's, unless that region was removed.
@@ -51,7 +51,7 @@ func (s *Galleries) UpdateImage(ctx context.Context, ref gallery.ImageRef, w res
 
 // DeleteImage deletes a definition that has no versions.
 func (s *Galleries) DeleteImage(ctx context.Context, ref gallery.ImageRef, w resource.Write) error {
-	if err := checkGroup(s.o.State(), ref.GalleryRef, w); err != nil {
+	if err := checkGroup(s.o.State.View(), ref.GalleryRef, w); err != nil {
 		return err
 	}
 	if _, err := s.PurgedWith(ctx, ref); err != nil {

@@ -18,7 +18,7 @@ func (s *Galleries) checkDefaultSet(ctx context.Context, row, old *gallery.Image
 	if set == nil || old != nil && old.Defaults.UsesSet(*set) {
 		return nil
 	}
-	return s.o.Allowed(ctx, gallery.EncryptionSetType+"/read", set.Scope(), set.Scope())
+	return s.o.Access.Allowed(ctx, gallery.EncryptionSetType+"/read", set.Scope(), set.Scope())
 }
 
 // fillFromDefaults completes a new version from its image's defaults.

@@ -15,7 +15,7 @@ import (
 
 // issuer finds an issuer by id or name, among the tenants that the caller can see.
 func (s *Identity) issuer(ctx context.Context, name string) (*gallery.Issuer, error) {
-	for _, i := range s.o.State().Issuers() {
+	for _, i := range s.o.State.View().Issuers() {
 		if (string(i.ID) == name || strings.EqualFold(i.Name, name)) && visible(ctx, i.Tenant) {
 			return i, nil
 		}
@@ -25,7 +25,7 @@ func (s *Identity) issuer(ctx context.Context, name string) (*gallery.Issuer, er
 
 func (s *Identity) Issuers(ctx context.Context) ([]gallery.Issuer, error) {
 	var out []gallery.Issuer
-	for _, i := range s.o.State().Issuers() {
+	for _, i := range s.o.State.View().Issuers() {
 		if visible(ctx, i.Tenant) {
 			out = append(out, *i)
 		}
@@ -54,7 +54,7 @@ func (s *Identity) checkAdoption(ctx context.Context, row *gallery.Issuer) error
 	if err := s.mayControlPrincipals(ctx); err != nil {
 		return err
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	if users, groups := countPrincipals(v, row); users+groups == 0 || v.Issuer(row.ID) != nil {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "adopt", Message: "must be the id of a removed issuer " +
 			"that has users or groups in this tenant; see the column ISSUER of loggia acl principal list"}
@@ -79,7 +79,7 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 	if err := cmp.Or(tokens.CheckIssuer(&row), row.Validate()); err != nil {
 		return gallery.Issuer{}, err
 	}
-	switch users, groups := countPrincipals(s.o.State(), old); {
+	switch users, groups := countPrincipals(s.o.State.View(), old); {
 	case sameSubjects:
 	case row.URL != old.URL && users+groups > 0:
 		return gallery.Issuer{}, &gallery.Error{Kind: gallery.ErrConflict, Field: "url", Message: "the users and groups of " +
@@ -95,7 +95,7 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 
 // mayControlPrincipals guards changes to an issuer that has principals: whoever sets its URL can log in as any of them.
 func (s *Identity) mayControlPrincipals(ctx context.Context) error {
-	return s.o.Allowed(ctx, "Loggia.Identity/principals/write", gallery.RootScope, "")
+	return s.o.Access.Allowed(ctx, "Loggia.Identity/principals/write", gallery.RootScope, "")
 }
 
 func countPrincipals(v *state.View, i *gallery.Issuer) (users, groups int) {
@@ -126,7 +126,7 @@ func (s *Identity) DeleteIssuer(ctx context.Context, name string) error {
 // LoginIssuers returns the named OIDC provider, or else those of the default tenant. The route needs no token, so other
 // tenants' providers are revealed only to callers who know their name (S2).
 func (s *Identity) LoginIssuers(_ context.Context, name string) ([]gallery.Issuer, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	c := v.Cluster()
 	var out []gallery.Issuer
 	for _, i := range v.Issuers() {

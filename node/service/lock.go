@@ -10,12 +10,12 @@ import (
 
 // Locks lists the locks that apply to a scope, and optionally those below it.
 func (s *Resources) Locks(_ context.Context, scope string, below bool) ([]gallery.Lock, error) {
-	return values(s.o.State().Locks(scope, below)), nil
+	return values(s.o.State.View().Locks(scope, below)), nil
 }
 
 // ManagementLock returns one lock.
 func (s *Resources) ManagementLock(_ context.Context, scope, name string) (gallery.Lock, error) {
-	return found(s.o.State().Lock(scope, name), "get lock", name)
+	return found(s.o.State.View().Lock(scope, name), "get lock", name)
 }
 
 // PutLock creates or replaces a lock.

@@ -12,7 +12,7 @@ import (
 
 // GrantWriteAccess creates a SAS URL for uploading a managed disk and returns its path.
 func (s *Snapshots) GrantWriteAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row, err := found(v.Snapshot(ref), "grant access", ref.String())
 	if err != nil {
 		return "", err

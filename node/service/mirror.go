@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"loggia/api/audit"
 	"loggia/api/authn"
@@ -28,7 +29,7 @@ type Mirrors struct {
 // Mirrors lists the mirrors of the request's subscription whose images the caller may read.
 func (s *Mirrors) Mirrors(ctx context.Context) (out []resource.Mirror, _ error) {
 	const action = "Microsoft.Compute/galleries/images/read"
-	v := s.o.State()
+	v := s.o.State.View()
 	sub, err := s.currentSubscription(ctx, v)
 	if err != nil {
 		return nil, err
@@ -37,9 +38,9 @@ func (s *Mirrors) Mirrors(ctx context.Context) (out []resource.Mirror, _ error) 
 	if subscription == nil {
 		return nil, notFound("list mirrors", string(sub))
 	}
-	reach := s.o.Reach(ctx, subscription.Tenant, action)
+	reach := s.o.Access.Reach(ctx, subscription.Tenant, action)
 	if len(reach) == 0 {
-		return nil, s.o.Allowed(ctx, action, sub.Scope(), "mirrors")
+		return nil, s.o.Access.Allowed(ctx, action, sub.Scope(), "mirrors")
 	}
 	for _, m := range v.Mirrors(sub) {
 		if reach.Covers(v.Image(m.Image).Scope()) {
@@ -51,7 +52,7 @@ func (s *Mirrors) Mirrors(ctx context.Context) (out []resource.Mirror, _ error) 
 
 // Mirror returns the mirror of an image.
 func (s *Mirrors) Mirror(ctx context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
-	row, err := found(s.o.State().Mirror(ref), "get mirror", ref.String())
+	row, err := found(s.o.State.View().Mirror(ref), "get mirror", ref.String())
 	if err != nil {
 		return resource.Mirror{}, err
 	}
@@ -61,7 +62,7 @@ func (s *Mirrors) Mirror(ctx context.Context, ref gallery.ImageRef) (resource.Mi
 // PutMirror creates or replaces a mirror, which then uses the caller's rights.
 // Without m.Keyring, the stored keyring is kept unless removeKeyring is set.
 func (s *Mirrors) PutMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.Mirror, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	_, err := found(v.Image(m.Image), "create mirror", m.Image.String())
 	if err == nil {
 		err = s.MayImport(ctx, m.Image)
@@ -116,7 +117,7 @@ func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror, remove
 
 // PreviewMirror finds the file that a mirror would import, with this node's imports configuration.
 func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.MirrorPreview, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	if err := prepareMirror(ctx, v, &m, removeKeyring); err != nil {
 		return resource.MirrorPreview{}, err
 	}
@@ -135,7 +136,7 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKey
 			Message: "this node is running too many previews; try again later"}
 	}
 	defer slot.Release()
-	out, err := s.o.FindMirrorFile(ctx, &m)
+	out, err := s.o.Mirrors.Preview(ctx, &m)
 	if err != nil {
 		return resource.MirrorPreview{}, &gallery.Error{Kind: gallery.ErrConflict, Op: "preview mirror", Message: err.Error()}
 	}
@@ -162,11 +163,11 @@ func (s *Mirrors) DeleteMirror(ctx context.Context, ref gallery.ImageRef) error 
 
 // MayImport fails if the caller may not add versions to an image.
 func (s *Mirrors) MayImport(ctx context.Context, ref gallery.ImageRef) error {
-	image, err := found(s.o.State().Image(ref), "import", ref.String())
-	if err != nil || s.o.Allowed(ctx, rbac.ActionCreateVersion, image.Scope(), "") == nil {
+	image, err := found(s.o.State.View().Image(ref), "import", ref.String())
+	if err != nil || s.o.Access.Allowed(ctx, rbac.ActionCreateVersion, image.Scope(), "") == nil {
 		return err
 	}
-	return s.o.Allowed(ctx, versionType+"/write", image.Scope(), ref.String())
+	return s.o.Access.Allowed(ctx, versionType+"/write", image.Scope(), ref.String())
 }
 
 // Import creates a mirror's pending version. It runs on the leader, with the mirror's creator in ctx.
@@ -192,7 +193,7 @@ func (s *Mirrors) Import(ctx context.Context, m *gallery.Mirror) error {
 func (s *Mirrors) importOptions(m *gallery.Mirror) gallery.ImportOptions {
 	pending := m.Status.Pending
 	o := gallery.ImportOptions{Checksum: pending.Checksum, Member: m.Member,
-		Mirrored: s.o.State().Cluster().Version >= feature.MirrorBuilds}
+		Mirrored: s.o.State.View().Cluster().Version >= feature.MirrorBuilds}
 	if pending.Checksum == "" {
 		o.Validator = pending.File.Validator
 	}
@@ -204,8 +205,8 @@ func (s *Mirrors) importOptions(m *gallery.Mirror) gallery.ImportOptions {
 
 // describe adds a mirror's condition. It hides the queries of its URLs from callers who may not change it.
 func (s *Mirrors) describe(ctx context.Context, m gallery.Mirror) resource.Mirror {
-	v := s.o.State()
-	out := resource.Mirror{Mirror: m, Problem: state.MirrorProblem(v, &m, s.o.Now()), Waiting: state.MirrorWait(v)}
+	v := s.o.State.View()
+	out := resource.Mirror{Mirror: m, Problem: state.MirrorProblem(v, &m, time.Now()), Waiting: state.MirrorWait(v)}
 	if last := m.Status.Last; last != nil && resource.HasWildcard(m.URL) {
 		out.File = printable.URL(last.File.URL)
 	}
@@ -214,7 +215,7 @@ func (s *Mirrors) describe(ctx context.Context, m gallery.Mirror) resource.Mirro
 	}
 	image, sub := v.Image(m.Image), v.Subscription(m.Image.Subscription)
 	if image == nil || sub == nil ||
-		!s.o.Reach(ctx, sub.Tenant, "Microsoft.Compute/galleries/images/mirrors/write").Covers(image.Scope()) {
+		!s.o.Access.Reach(ctx, sub.Tenant, "Microsoft.Compute/galleries/images/mirrors/write").Covers(image.Scope()) {
 		out.URL, out.Checksums = printable.URL(m.URL), printable.URL(m.Checksums)
 	}
 	return out

@@ -21,7 +21,7 @@ func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 	if !ref.Numbered() {
 		q.Region = resource.CallerOf(ctx).NameRegion()
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	row, err := s.lookUpShared(ctx, v, ref, q)
 	if err != nil {
 		return err
@@ -35,7 +35,7 @@ func (s *Sharing) ReportVersion(ctx context.Context, ref gallery.SharedRef, repo
 
 // Reports lists the reported and the quarantined versions.
 func (s *Sharing) Reports(ctx context.Context) ([]v1.ReportedVersion, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	caller, authenticated := authn.From(ctx)
 	var out []v1.ReportedVersion
 	for _, m := range v.Moderations() {
@@ -60,7 +60,7 @@ func (s *Sharing) DecideReports(ctx context.Context, id string, reason *gallery.
 	if !ok || ref.Gallery.Kind != gallery.SharedCommunity || !ref.Numbered() {
 		return errorf(gallery.ErrInvalid, "%.200q must have the form /CommunityGalleries/NAME/Images/IMAGE/Versions/NUMBER", id)
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	c := &command.ReportDecide{Quarantine: reason}
 	for _, m := range v.Moderations() { // these may no longer be public
 		if strings.EqualFold(m.PublicID, ref.ID()) {

@@ -153,7 +153,7 @@ func onlyMatch[ID ~string](noun, name, listCommand string, ids []ID) (ID, error)
 // tenant returns the tenant whose principals the caller manages. That is the caller's own. For the operator it is the
 // requested one, or else the default tenant.
 func (s *core) tenant(ctx context.Context, asked string) (gallery.TenantID, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	c, err := s.defaults(v)
 	if err != nil {
 		return "", err

@@ -11,7 +11,7 @@ import (
 
 // Operation returns an operation of the subscription with its progress.
 func (s *Resources) Operation(_ context.Context, sub gallery.SubscriptionID, id gallery.OperationID) (resource.Operation, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row := v.Operation(id)
 	if row == nil || row.Subscription != sub {
 		return resource.Operation{}, notFound("get operation", string(id))

@@ -11,14 +11,14 @@ import (
 
 // Prices returns the price table.
 func (s *Usage) Prices(context.Context) (gallery.PriceTable, error) {
-	return *s.o.State().Prices(), nil
+	return *s.o.State.View().Prices(), nil
 }
 
 // PutPrices replaces the price table.
 func (s *Usage) PutPrices(ctx context.Context, t gallery.PriceTable) (gallery.PriceTable, error) {
 	var invalid error
 	resolve := func(region *gallery.RegionName) {
-		name, err := optionalRegion(s.o.State(), string(*region), "prices")
+		name, err := optionalRegion(s.o.State.View(), string(*region), "prices")
 		*region, invalid = name, cmp.Or(invalid, err)
 	}
 	t.Storage, t.Egress = slices.Clone(t.Storage), slices.Clone(t.Egress)

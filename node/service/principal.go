@@ -32,7 +32,7 @@ func (s *Identity) Principals(ctx context.Context, kind gallery.PrincipalKind) (
 	if err != nil {
 		return nil, err
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	var out []resource.Principal
 	for _, p := range v.Principals(tenant) {
 		if kind == "" || p.Kind == kind {
@@ -43,7 +43,7 @@ func (s *Identity) Principals(ctx context.Context, kind gallery.PrincipalKind) (
 }
 
 func (s *Identity) Principal(ctx context.Context, name string) (resource.Principal, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	p, err := s.principal(ctx, v, name)
 	if err != nil {
 		return resource.Principal{}, err
@@ -79,11 +79,11 @@ func (s *Identity) putPrincipal(ctx context.Context, c command.Command) (resourc
 	if err != nil {
 		return resource.Principal{}, err
 	}
-	return withIssuerName(s.o.State(), &p), nil
+	return withIssuerName(s.o.State.View(), &p), nil
 }
 
 func (s *Identity) PatchPrincipal(ctx context.Context, name string, newName *string, disabled *bool) (resource.Principal, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	p, err := s.principal(ctx, v, name)
 	switch {
 	case err != nil:
@@ -104,7 +104,7 @@ func (s *Identity) DeletePrincipal(ctx context.Context, name string) error {
 	if s.repeated(ctx, command.KindPrincipalDelete) {
 		return nil
 	}
-	p, err := s.principal(ctx, s.o.State(), name)
+	p, err := s.principal(ctx, s.o.State.View(), name)
 	if err != nil {
 		return err
 	}
@@ -128,11 +128,11 @@ func (s *Identity) newSecret(secrets secretSource, chosen, name, ttl string) (ga
 		return gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl", Message: "must be at most 10 years"}
 	}
 	id := uuid.NewString()
-	return tokens.SecretOf(id, secrets.clientSecret(id, chosen), name, s.o.Now().Add(life))
+	return tokens.SecretOf(id, secrets.clientSecret(id, chosen), name, time.Now().Add(life))
 }
 
 func (s *Identity) AddSecret(ctx context.Context, name, label, text, ttl string) (gallery.Secret, string, error) {
-	p, err := s.principal(ctx, s.o.State(), name)
+	p, err := s.principal(ctx, s.o.State.View(), name)
 	if err != nil {
 		return gallery.Secret{}, "", err
 	}
@@ -152,7 +152,7 @@ func (s *Identity) AddSecret(ctx context.Context, name, label, text, ttl string)
 }
 
 func (s *Identity) RemoveSecret(ctx context.Context, name, secret string) error {
-	p, err := s.principal(ctx, s.o.State(), name)
+	p, err := s.principal(ctx, s.o.State.View(), name)
 	if err != nil {
 		return err
 	}
@@ -161,7 +161,7 @@ func (s *Identity) RemoveSecret(ctx context.Context, name, secret string) error 
 }
 
 func (s *Identity) PutKey(ctx context.Context, name string, key gallery.PublicKey) (resource.Principal, error) {
-	p, err := s.principal(ctx, s.o.State(), name)
+	p, err := s.principal(ctx, s.o.State.View(), name)
 	if err != nil {
 		return resource.Principal{}, err
 	}
@@ -177,7 +177,7 @@ func (s *Identity) RemoveKey(ctx context.Context, name, key string) error {
 	if s.repeated(ctx, command.KindPrincipalPut) {
 		return nil
 	}
-	p, err := s.principal(ctx, s.o.State(), name)
+	p, err := s.principal(ctx, s.o.State.View(), name)
 	if err != nil {
 		return err
 	}
@@ -203,7 +203,7 @@ func (s *Identity) Leave(ctx context.Context, name, group string) error {
 }
 
 func (s *Identity) setMember(ctx context.Context, name, group string, member bool) (resource.Principal, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	p, err := s.principal(ctx, v, name)
 	if err != nil {
 		return resource.Principal{}, err

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"loggia/api/audit"
 	"loggia/api/resource"
@@ -16,7 +17,7 @@ func (s *core) submit(ctx context.Context, w resource.Write, c command.Command) 
 		return command.Result{}, c.Check()
 	}
 	who := resource.CallerOf(ctx)
-	header := command.Header{RequestID: who.RequestID, Principal: who.Principal, Time: s.o.Now(), Operation: w.Operation}
+	header := command.Header{RequestID: who.RequestID, Principal: who.Principal, Time: time.Now(), Operation: w.Operation}
 	_, logged := c.(command.UserCommand)
 	if logged && s.logsActivity() {
 		header.Origin = new(audit.OriginOf(ctx))
@@ -40,7 +41,7 @@ func (s *core) repeated(ctx context.Context, kind command.Kind) bool {
 
 // firstResult returns the result of a request for which repeated is true.
 func (s *core) firstResult(ctx context.Context, kind command.Kind) (value any, ok bool) {
-	v := s.o.State()
+	v := s.o.State.View()
 	request := v.Request(resource.CallerOf(ctx).RequestID)
 	if request == nil || command.Kind(request.Kind) != kind || v.Meta().Time.Sub(request.Time) > machine.RequestLife {
 		return nil, false

@@ -11,7 +11,7 @@ import (
 // checkPurgeRight fails unless the caller may purge the versions of a definition's kind at a scope. effect says what needs it.
 func (s *core) checkPurgeRight(ctx context.Context, kind gallery.ArtifactKind, scope, effect string) error {
 	action := versionTypeOf(gallery.ImageRef{Kind: kind}) + "/purge/action"
-	err := s.o.Allowed(ctx, action, scope, scope)
+	err := s.o.Access.Allowed(ctx, action, scope, scope)
 	if errors.Is(err, gallery.ErrForbidden) {
 		return errorf(gallery.ErrForbidden, "%s needs the permission '%s' on '%s'.", effect, action, scope)
 	}
@@ -38,7 +38,7 @@ func (s *core) admitSoftDeletePolicy(ctx context.Context, v *state.View, row, ol
 // PurgedWith returns the ids of the soft-deleted versions that deleting a definition would purge. It fails if the caller
 // may not purge them.
 func (s *Galleries) PurgedWith(ctx context.Context, ref gallery.ImageRef) ([]string, error) {
-	return s.purgedWith(ctx, s.o.State(), ref)
+	return s.purgedWith(ctx, s.o.State.View(), ref)
 }
 
 func (s *core) purgedWith(ctx context.Context, v *state.View, ref gallery.ImageRef) (ids []string, _ error) {
@@ -54,7 +54,7 @@ func (s *core) purgedWith(ctx context.Context, v *state.View, ref gallery.ImageR
 
 // admitGroupPurges requires the purge right for the soft-deleted versions in a resource group.
 func (s *core) admitGroupPurges(ctx context.Context, ref gallery.GroupRef) error {
-	v := s.o.State()
+	v := s.o.State.View()
 	for _, g := range v.GalleriesOfGroup(ref) {
 		for _, definition := range v.Artifacts(g.Ref) {
 			if _, err := s.purgedWith(ctx, v, definition.Ref); err != nil {

@@ -19,7 +19,7 @@ func (s *Cluster) RestrictRegion(ctx context.Context, region string, restricted 
 
 // RegionAccess lists the restricted regions with the state of one subscription's request.
 func (s *Cluster) RegionAccess(_ context.Context, sub gallery.SubscriptionID) (out []resource.RegionAccess, _ error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	for _, region := range v.Regions() {
 		if region.Restricted {
 			none := &gallery.RegionAccess{Region: region.Name, Subscription: sub, State: "NotRequested"}
@@ -31,7 +31,7 @@ func (s *Cluster) RegionAccess(_ context.Context, sub gallery.SubscriptionID) (o
 
 // RegionRequests lists the requests of all subscriptions.
 func (s *Cluster) RegionRequests(context.Context) (out []resource.RegionAccess, _ error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	for _, row := range v.RegionAccesses() {
 		out = append(out, withSubscriptionName(v, row))
 	}
@@ -40,7 +40,7 @@ func (s *Cluster) RegionRequests(context.Context) (out []resource.RegionAccess, 
 
 // PutRegionAccess records a request or a decision. The subscription is an id or a name.
 func (s *Cluster) PutRegionAccess(ctx context.Context, in gallery.RegionAccess) (resource.RegionAccess, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	name := string(in.Subscription)
 	sub := gallery.SubscriptionID(strings.ToLower(name))
 	if !gallery.ValidID(string(sub)) {

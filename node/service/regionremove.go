@@ -25,7 +25,7 @@ func (s *Cluster) RemoveRegion(ctx context.Context, name string, lost bool) (out
 		out.NoSource = append(out.NoSource, ref.String())
 	}
 	// From the state, since the lists of a result are truncated.
-	v := s.o.State()
+	v := s.o.State.View()
 	noSource := func(d gallery.VersionDisk) bool {
 		return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), (*gallery.Replica).Whole)
 	}
@@ -56,14 +56,14 @@ func (s *Cluster) DrainRegion(ctx context.Context, name string, in v1.RegionDrai
 		return out, err
 	}
 	// Clients poll, so a step that would change nothing stays out of the Raft log.
-	v := s.o.State()
+	v := s.o.State.View()
 	if out = drainStatus(v, region); v.Region(region) != nil && v.Region(c.To) != nil && out.Pending == 0 {
 		return out, nil
 	}
 	if _, err := s.propose(ctx, c); err != nil {
 		return v1.RegionDrain{}, err
 	}
-	after := s.o.State()
+	after := s.o.State.View()
 	out = drainStatus(after, region)
 	out.Aliases = drainedAliases(v, after, region, c.To)
 	return out, nil

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"time"
 
 	"loggia/api/resource"
 	"loggia/gallery"
@@ -34,7 +33,7 @@ func TestRepeatedDeletionSucceeds(t *testing.T) {
 	reader := gallery.RoleAssignment{Principal: "q", Role: "Reader", Scope: memservice.Subscription.Scope()}
 	c.Must(c.Identity.CreatePrincipal(c.Operator, gallery.Principal{Kind: gallery.KindServicePrincipal, Name: "q"}))
 	c.Must(c.Roles.Assign(c.Operator, reader))
-	members := service.New(service.Options{State: c.Machine.View, Log: c, Now: time.Now, Cluster: allVoters{c: c}}).Cluster
+	members := service.New(service.Options{State: c.Machine, Log: c, Keys: memservice.Idle{}, Cluster: allVoters{c: c}}).Cluster
 	for name, remove := range map[string]func(context.Context) error{
 		"principal": func(ctx context.Context) error { return c.Identity.DeletePrincipal(ctx, "p") },
 		"feed":      func(ctx context.Context) error { return c.Feeds.DeleteFeed(ctx, "f") },

@@ -10,7 +10,7 @@ import (
 // SourceReplaced reports whether source, the disk that a version's source has now, differs from the version's disk.
 // It is false while the cluster version is too low to record a warning.
 func (s *Galleries) SourceReplaced(_ context.Context, version *gallery.ImageVersion, lun int, source gallery.DiskID) bool {
-	v := s.o.State()
+	v := s.o.State.View()
 	now := v.Disk(source)
 	if now == nil || v.Cluster().Version < feature.OperationWarnings {
 		return false

@@ -13,6 +13,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/printable"
+	"loggia/node/raftclient"
 )
 
 // versionTypeOf returns the ARM type of a definition's versions.
@@ -25,7 +26,7 @@ func versionTypeOf(ref gallery.ImageRef) string {
 
 // Retention says what a policy would do now. If proposed is nil, it uses the definition's own.
 func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, proposed *gallery.RetentionPolicy) (v1.Retention, error) {
-	image, err := found(s.o.State().Image(ref), "get retention policy", ref.String())
+	image, err := found(s.o.State.View().Image(ref), "get retention policy", ref.String())
 	policy := image.Retention
 	if err == nil && proposed != nil {
 		policy, err = *proposed, proposed.Validate()
@@ -35,7 +36,7 @@ func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, propose
 	}
 	out := v1.Retention{Versions: []v1.RetentionDecision{}, Policy: v1.RetentionPolicy{Keep: policy.Keep, MaxVersions: policy.MaxVersions,
 		MaxAgeSeconds: int64(policy.MaxAge / time.Second), KeepUsedSeconds: int64(policy.KeepUsed / time.Second)}}
-	held := s.o.State().ExpiryHold() != nil
+	held := s.o.State.View().ExpiryHold() != nil
 	for _, d := range slices.Backward(s.decideRetention(ctx, ref, policy, &downloadCollector{s: s})) {
 		if held && d.changes() {
 			d.Blocked, d.Reason = d.Action, "blocked: "+d.Reason+", but expiry is held"
@@ -62,8 +63,8 @@ func (d *retentionDecision) block(cause string) {
 func (s *Galleries) decideRetention(ctx context.Context, ref gallery.ImageRef, policy gallery.RetentionPolicy,
 	downloads *downloadCollector) []retentionDecision {
 	decide := func() (all []retentionDecision) {
-		v := s.o.State()
-		retention, servedIn := v.Retention(ref, policy, s.o.Now()), state.ServedIn(v, downloads.unreported)
+		v := s.o.State.View()
+		retention, servedIn := v.Retention(ref, policy, time.Now()), state.ServedIn(v, downloads.unreported)
 		for _, row := range v.Versions(ref) {
 			d := retentionDecision{row, retention.Evaluate(row)}
 			if policy.KeepUsed > 0 && d.changes() {
@@ -93,17 +94,14 @@ type downloadCollector struct {
 }
 
 func (c *downloadCollector) collect(ctx context.Context) {
-	if c.s.o.FlushDownloads == nil {
-		return
-	}
 	for { // after a timeout, the reports of the other regions are seconds old
-		failed := c.s.o.FlushDownloads(ctx, c.unreported)
+		failed := c.s.o.Downloads.FlushDownloads(ctx, c.unreported)
 		if len(failed) == 0 {
 			break
 		}
 		c.unreported = append(c.unreported, failed...)
 	}
-	_, _, c.err = c.s.o.Settle(ctx, "strong")
+	_, _, c.err = c.s.o.Reads.Barrier(ctx, raftclient.Strong)
 }
 
 // PutRetention replaces a definition's policy; the zero policy removes it. The caller must be allowed to do by hand
@@ -115,7 +113,7 @@ func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, unch
 	}
 	_, err := s.UpdateImage(ctx, ref, resource.Write{MustExist: true, If: unchanged}, func(image *gallery.Image) error {
 		for _, verb := range []string{"/read", "/write", "/delete"} {
-			if err := s.o.Allowed(ctx, versionTypeOf(ref)+verb, image.Scope(), ref.String()); err != nil {
+			if err := s.o.Access.Allowed(ctx, versionTypeOf(ref)+verb, image.Scope(), ref.String()); err != nil {
 				return err
 			}
 		}
@@ -131,7 +129,7 @@ func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, unch
 // EnforceRetention applies all policies once. It runs on the leader.
 func (s *Galleries) EnforceRetention(ctx context.Context) error {
 	ctx = resource.WithCaller(ctx, resource.Caller{Principal: "retention"})
-	v, downloads := s.o.State(), &downloadCollector{s: s}
+	v, downloads := s.o.State.View(), &downloadCollector{s: s}
 	var failure error
 	for _, g := range v.Galleries("") {
 		for _, image := range v.Artifacts(g.Ref) {

@@ -119,15 +119,14 @@ func TestAnOfflineRegionBlocksOnlyWhatItMayHaveServed(t *testing.T) {
 	finishInSouth(c)
 	putInRegions(c, image, 1, "north") // south may not know
 	timeouts := 0
-	s := service.New(service.Options{State: c.Machine.View, Log: c, Now: time.Now,
-		Settle: func(context.Context, string) (time.Duration, bool, error) { return 0, false, nil },
-		FlushDownloads: func(_ context.Context, skip []gallery.RegionName) []gallery.RegionName {
+	s := service.New(service.Options{State: c.Machine, Log: c, Reads: memservice.Idle{},
+		Downloads: flusher(func(skip []gallery.RegionName) []gallery.RegionName {
 			if slices.Contains(skip, "south") {
 				return nil
 			}
 			timeouts++
 			return []gallery.RegionName{"south"}
-		}})
+		})})
 	policy := gallery.RetentionPolicy{MaxVersions: 1, KeepUsed: time.Hour}
 	c.Must(c.Galleries.PutRetention(c.Operator, image.Ref, resource.Condition{}, policy))
 	const blocked = "keep/delete blocked: may be in use: a node in south has not reported"
@@ -160,4 +159,10 @@ func TestDrainKeepsOrReportsTheLatestOfTheDestination(t *testing.T) {
 			t.Errorf("cluster version %d: latest is %s in south and %s in north", version, south, v.Latest("north", image.Ref).Ref)
 		}
 	}
+}
+
+type flusher func(skip []gallery.RegionName) []gallery.RegionName
+
+func (f flusher) FlushDownloads(_ context.Context, skip []gallery.RegionName) []gallery.RegionName {
+	return f(skip)
 }

@@ -17,13 +17,13 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 	if err := gallery.CheckRevocationReason(reason); err != nil {
 		return resource.Version{}, err
 	}
-	lost := s.o.State().LostAliases(ref, nil)
+	lost := s.o.State.View().LostAliases(ref, nil)
 	if _, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Reason: reason}); err != nil {
 		return resource.Version{}, err
 	}
 	out, err := s.Version(ctx, ref)
 	out.LostAliases = lost
-	if holders := hostview.New(s.o.State()).Holders(ref.ImageRef, &ref.Version); holders.Hosts > 0 {
+	if holders := hostview.New(s.o.State.View()).Holders(ref.ImageRef, &ref.Version); holders.Hosts > 0 {
 		out.Holders = &holders
 	}
 	if err == nil && s.o.Cluster != nil {
@@ -42,14 +42,14 @@ func (s *Galleries) UndoRevocation(ctx context.Context, ref gallery.VersionRef) 
 
 // RemovalImpact lists the aliases that would resolve to nothing if a version were deleted or revoked.
 func (s *Galleries) RemovalImpact(_ context.Context, ref gallery.VersionRef) ([]gallery.Alias, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	_, err := found(v.Version(ref), "get version", ref.String())
 	return v.LostAliases(ref, nil), err
 }
 
 // Fallbacks lists what the aliases of a version would resolve to if it were revoked.
 func (s *Galleries) Fallbacks(_ context.Context, ref gallery.VersionRef) (out []v1.Fallback, _ error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row := v.Version(ref)
 	if row == nil {
 		return nil, notFound("get version", ref.String())
@@ -72,9 +72,9 @@ func (s *Galleries) Fallbacks(_ context.Context, ref gallery.VersionRef) (out []
 
 // checkDiskNotRevoked refuses a disk that the caller can read only as part of a revoked version or its export.
 func (s *Sources) checkDiskNotRevoked(ctx context.Context, id gallery.DiskID) (revoked error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	for _, row := range v.VersionsOfDisk(id) {
-		if s.o.Allowed(ctx, versionTypeOf(row.Ref.ImageRef)+"/read", row.Scope(), "") != nil {
+		if s.o.Access.Allowed(ctx, versionTypeOf(row.Ref.ImageRef)+"/read", row.Scope(), "") != nil {
 			continue
 		}
 		if _, revoked = resolve(v, row.Ref.ImageRef, gallery.Selector{Number: &row.Ref.Version}, ""); revoked == nil {
@@ -82,7 +82,7 @@ func (s *Sources) checkDiskNotRevoked(ctx context.Context, id gallery.DiskID) (r
 		}
 	}
 	for _, row := range v.SnapshotsOfDisk(id) {
-		if s.o.Allowed(ctx, row.Ref.Kind.Type()+"/read", row.Scope(), "") != nil {
+		if s.o.Access.Allowed(ctx, row.Ref.Kind.Type()+"/read", row.Scope(), "") != nil {
 			continue
 		}
 		if revoked = v.ExportWithheld(row); revoked == nil {

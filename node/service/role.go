@@ -10,7 +10,7 @@ import (
 
 // RoleDefinitions lists the custom roles of the subscription's tenant. The root scope has none.
 func (s *Roles) RoleDefinitions(_ context.Context, id gallery.SubscriptionID) ([]gallery.RoleDefinition, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	sub := v.Subscription(id)
 	if sub == nil {
 		return nil, nil
@@ -31,7 +31,7 @@ func (s *Roles) DeleteRoleDefinition(ctx context.Context, id gallery.RoleID, w r
 
 // RoleAssignments lists the role assignments of all tenants.
 func (s *Roles) RoleAssignments(context.Context) ([]gallery.RoleAssignment, error) {
-	return values(s.o.State().AssignmentsUnder(gallery.RootScope)), nil
+	return values(s.o.State.View().AssignmentsUnder(gallery.RootScope)), nil
 }
 
 // PutRoleAssignment creates a role assignment.
@@ -47,5 +47,5 @@ func (s *Roles) DeleteRoleAssignment(ctx context.Context, a gallery.RoleAssignme
 
 // PrincipalByID returns a principal of any tenant.
 func (s *Roles) PrincipalByID(_ context.Context, id gallery.PrincipalID) (gallery.Principal, error) {
-	return found(s.o.State().Principal(id), "get principal", string(id))
+	return found(s.o.State.View().Principal(id), "get principal", string(id))
 }

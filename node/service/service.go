@@ -7,59 +7,77 @@ import (
 	"time"
 
 	"loggia/api/resource"
-	"loggia/fsm/command"
+	"loggia/api/sas"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/node/raftclient"
 )
-
-// Log commits commands to the Raft log. The node must be the leader: the router forwards write requests to it before
-// they reach a service.
-type Log interface {
-	Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
-}
 
 // Options is what the services need.
 type Options struct {
-	State   func() *state.View
-	Log     Log
+	State raftclient.State
+	Reads Freshness
+	// Log needs this node to be the leader. The router forwards write requests before they reach a service.
+	Log     raftclient.Writer
 	Cluster Consensus
-	Settle  func(ctx context.Context, consistency string) (time.Duration, bool, error)
-	Age     func() time.Duration // since the state was last known to be current
+	Access  Authorizer
 	// ClusterSecret encrypts the parameters of running deployments, and is the root of derived secrets.
 	ClusterSecret []byte
-	// CheckKeys fails if removing a node could lose the only usable encryption key. It may be nil.
-	CheckKeys func(context.Context, *gallery.Node) error
-	// NewSigningKey generates a token signing key that is valid at once.
-	NewSigningKey func() (gallery.SigningKey, error)
-	// Allowed checks that the caller may perform action at scope. Errors refer to the scope as named.
-	Allowed func(ctx context.Context, action, scope, named string) error
-	// Sees reports whether the caller may know that a subscription exists.
-	Sees func(ctx context.Context, sub gallery.SubscriptionID) bool
-	// AllowedWithin reports whether the caller may do an action on a subscription or one of its resource groups.
-	AllowedWithin func(ctx context.Context, sub *gallery.Subscription, action string) bool
-	// SignSAS signs a SAS URL for the disk of a snapshot and returns its path.
-	SignSAS func(ref gallery.SnapshotRef, access gallery.Access) string
-	// FindMirrorFile returns the file that a mirror would import, as seen from this node.
-	FindMirrorFile func(context.Context, *gallery.Mirror) (resource.MirrorPreview, error)
-	// Notes describes the running transfers of a version.
-	Notes func(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string
-	// Disk checks that the caller may build a resource from a disk.
-	Disk func(ctx context.Context, id gallery.DiskID) error
-	Now  func() time.Time
 
-	// FlushDownloads has all nodes outside the skipped regions commit their download counts. It returns the regions
-	// in which a node has not. It may be nil.
-	FlushDownloads func(ctx context.Context, skip []gallery.RegionName) []gallery.RegionName
+	Signer       *sas.Signer
+	Keys         Keyring
+	Mirrors      MirrorFinder
+	Transfers    Transfers
+	Fleet        Fleet
+	Activity     ActivityLog
+	Downloads    DownloadCounters
+	Destinations Destinations
+}
 
-	// HostContacts returns the last contact of each host, or the zero time if that is unknown. It may be nil.
-	HostContacts func(context.Context, []gallery.HostRef) []time.Time
+// Freshness updates the local state and knows its age. *raftclient.Reads implements it.
+type Freshness interface {
+	raftclient.ReadBarrier
+	Age() time.Duration
+}
 
-	Activity ActivityLog
-	// Reach returns the scopes of a tenant at which the caller may perform an action.
-	Reach func(ctx context.Context, tenant gallery.TenantID, action string) rbac.Reach
-	// Destinations lists where the diagnostic settings of a scope may send events.
-	Destinations func(scope string) []string
+// Authorizer checks the caller's permissions on what a request body names. access.Rights implements it.
+type Authorizer interface {
+	Allowed(ctx context.Context, action, scope, named string) error
+	AllowedWithin(ctx context.Context, sub *gallery.Subscription, action string) bool
+	Sees(ctx context.Context, sub gallery.SubscriptionID) bool
+	Disk(ctx context.Context, id gallery.DiskID) error
+	Reach(ctx context.Context, tenant gallery.TenantID, action string) rbac.Reach
+}
+
+// Keyring knows which nodes can use the encryption keys. *keyring.Keyring implements it.
+type Keyring interface {
+	CheckRemoval(context.Context, *gallery.Node) error
+}
+
+// MirrorFinder finds the file that a mirror would import. mirror.Finder implements it.
+type MirrorFinder interface {
+	Preview(context.Context, *gallery.Mirror) (resource.MirrorPreview, error)
+}
+
+// Transfers describes the running transfers of a version. *status.Transfers implements it.
+type Transfers interface {
+	Notes(ctx context.Context, v *gallery.ImageVersion) map[gallery.ReplicaKey]string
+}
+
+// Fleet knows when hosts last polled. *fleet.Fleet implements it.
+type Fleet interface {
+	LastContacts(context.Context, []gallery.HostRef) []time.Time
+}
+
+// DownloadCounters are those of all nodes. activity.Peers implements it.
+type DownloadCounters interface {
+	FlushDownloads(ctx context.Context, skip []gallery.RegionName) (failed []gallery.RegionName)
+}
+
+// Destinations lists where diagnostic settings may send events. activity.Destinations implements it.
+type Destinations interface {
+	OfferedTo(scope string) []string
 }
 
 // core is what all subjects share: the state, the write path and the resolution of names.
@@ -71,12 +89,12 @@ type core struct {
 // Settle brings the local state up to date as far as the consistency (strong, default or stale) requires.
 // For a stale read it returns the age of the state.
 func (s *Reads) Settle(ctx context.Context, consistency string) (time.Duration, bool, error) {
-	return s.o.Settle(ctx, consistency)
+	return s.o.Reads.Barrier(ctx, consistency)
 }
 
 // Fresh fails if the local state is older than the gallery allows for reads. The gallery need not exist.
 func (s *Reads) Fresh(_ context.Context, ref gallery.GalleryRef) error {
-	return s.o.State().Gallery(ref).Fresh(s.o.Age())
+	return s.o.State.View().Gallery(ref).Fresh(s.o.Reads.Age())
 }
 
 // defaults returns the cluster row, which names the default subscription and tenant.

@@ -30,7 +30,7 @@ func (s *Sharing) consumerView(ctx context.Context, v *state.View, g *gallery.Ga
 	name, shared := g.SharedName()
 	caller, authenticated := authn.From(ctx)
 	member := func(sub *gallery.Subscription) bool {
-		return sub != nil && (only == "" || only == sub.ID) && s.o.AllowedWithin(ctx, sub, readSharedAction)
+		return sub != nil && (only == "" || only == sub.ID) && s.o.Access.AllowedWithin(ctx, sub, readSharedAction)
 	}
 	out := resource.SharedGallery{Name: name, Community: g.Sharing.Community}
 	out.ToSubscription = slices.ContainsFunc(g.Sharing.Subscriptions, func(id gallery.SubscriptionID) bool {
@@ -59,7 +59,7 @@ func (s *Sharing) sharedGallery(ctx context.Context, v *state.View, ref gallery.
 	if !ok {
 		return nil, resource.SharedGallery{}, notShared(ref)
 	}
-	if g.Fresh(s.o.Age()) != nil {
+	if g.Fresh(s.o.Reads.Age()) != nil {
 		return nil, view, &gallery.Error{Kind: gallery.ErrNoLeader, Resource: ref.ID(),
 			Message: "this region has been without a leader for longer than the publisher allows; try another region"}
 	}
@@ -153,7 +153,7 @@ func (s *Sharing) SharedVersionByID(ctx context.Context, id string, region galle
 		return nil, errorf(gallery.ErrInvalid,
 			"%.200q must have the form /SharedGalleries/NAME/Images/IMAGE[/Versions/VERSION] or /CommunityGalleries/...", id)
 	}
-	return s.sharedVersion(ctx, s.o.State(), ref, resource.SharedQuery{Region: region})
+	return s.sharedVersion(ctx, s.o.State.View(), ref, resource.SharedQuery{Region: region})
 }
 
 // sharedSource is Source for the id of a shared version, which must be available in the caller's region.
@@ -162,7 +162,7 @@ func (s *Sharing) sharedSource(ctx context.Context, into gallery.SubscriptionID,
 	if err != nil {
 		return resource.Source{}, err
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	private, err := armid.ParseID(row.Scope())
 	if err != nil {
 		return resource.Source{}, err

@@ -10,11 +10,11 @@ import (
 
 // SharedGalleries lists the galleries of one kind that are shared with the caller, by lower-case name.
 func (s *Sharing) SharedGalleries(ctx context.Context, kind gallery.SharedKind, q resource.SharedQuery) ([]resource.SharedGallery, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	var out []resource.SharedGallery
 	for _, g := range v.SharedGalleries(kind) {
 		view, ok := s.consumerView(ctx, v, g, q.Subscription)
-		if ok && g.Fresh(s.o.Age()) == nil && galleryOfferedIn(v, g, q.Region) {
+		if ok && g.Fresh(s.o.Reads.Age()) == nil && galleryOfferedIn(v, g, q.Region) {
 			out = append(out, view)
 		}
 	}
@@ -23,7 +23,7 @@ func (s *Sharing) SharedGalleries(ctx context.Context, kind gallery.SharedKind, 
 
 // SharedGallery returns one gallery that is shared with the caller.
 func (s *Sharing) SharedGallery(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedGallery, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	g, view, err := s.sharedGallery(ctx, v, ref, q)
 	if err == nil && !galleryOfferedIn(v, g, q.Region) {
 		err = notShared(ref)
@@ -33,7 +33,7 @@ func (s *Sharing) SharedGallery(ctx context.Context, ref gallery.SharedRef, q re
 
 // SharedImages lists the image definitions of a shared gallery, by lower-case name.
 func (s *Sharing) SharedImages(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) ([]resource.SharedImage, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	g, _, err := s.sharedGallery(ctx, v, ref, q)
 	if err != nil {
 		return nil, err
@@ -49,7 +49,7 @@ func (s *Sharing) SharedImages(ctx context.Context, ref gallery.SharedRef, q res
 
 // SharedImage returns one image definition of a shared gallery.
 func (s *Sharing) SharedImage(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedImage, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	image, err := s.sharedImage(ctx, v, ref, q)
 	if err != nil {
 		return resource.SharedImage{}, err
@@ -62,7 +62,7 @@ func (s *Sharing) SharedImage(ctx context.Context, ref gallery.SharedRef, q reso
 
 // SharedVersions lists the versions of a shared image in numeric order.
 func (s *Sharing) SharedVersions(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) ([]resource.SharedVersion, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	image, err := s.sharedImage(ctx, v, ref, q)
 	if err != nil {
 		return nil, err
@@ -79,7 +79,7 @@ func (s *Sharing) SharedVersions(ctx context.Context, ref gallery.SharedRef, q r
 
 // SharedVersion returns one version of a shared image, which may be named by "latest" or a channel.
 func (s *Sharing) SharedVersion(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedVersion, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row, err := s.sharedMetadata(ctx, v, ref, q)
 	if err != nil {
 		return resource.SharedVersion{}, err

@@ -26,5 +26,5 @@ func (s *Sharing) admitSharing(ctx context.Context, g, old *gallery.Gallery) err
 	if old == nil || reflect.DeepEqual(g.Sharing, old.Sharing) {
 		return nil
 	}
-	return s.o.Allowed(ctx, gallery.ShareAction, old.Scope(), old.Ref.String())
+	return s.o.Access.Allowed(ctx, gallery.ShareAction, old.Scope(), old.Ref.String())
 }

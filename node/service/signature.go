@@ -12,7 +12,7 @@ import (
 
 // Signatures implements manage.SignatureService.
 func (s *Galleries) Signatures(_ context.Context, ref gallery.VersionRef) ([]gallery.Signature, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	if v.Version(ref) == nil {
 		return nil, notFound("list signatures", ref.String())
 	}
@@ -28,7 +28,7 @@ func oldestFirst(rows []*gallery.Signature) []gallery.Signature {
 // SharedSignatures implements manage.SignatureService. Readers of a community gallery get only the signatures made
 // under a public name, since any other digest would let them confirm a guess of the private name.
 func (s *Galleries) SharedSignatures(ctx context.Context, ref gallery.SharedRef) ([]gallery.Signature, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	version, err := s.sharing.sharedMetadata(ctx, v, ref, resource.SharedQuery{})
 	if err != nil {
 		return nil, err

@@ -22,7 +22,7 @@ func snapshot(v *state.View, row *gallery.Snapshot) resource.Snapshot {
 
 // Snapshot returns one snapshot.
 func (s *Snapshots) Snapshot(_ context.Context, ref gallery.SnapshotRef) (resource.Snapshot, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row := v.Snapshot(ref)
 	if row == nil {
 		return resource.Snapshot{}, notFound("get snapshot", ref.String())
@@ -62,7 +62,7 @@ func (s *Snapshots) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef,
 	if err != nil {
 		return resource.Snapshot{}, err
 	}
-	return snapshot(s.o.State(), &row), nil
+	return snapshot(s.o.State.View(), &row), nil
 }
 
 // DeleteSnapshot deletes a snapshot.
@@ -77,11 +77,11 @@ func (s *Snapshots) GrantAccess(ctx context.Context, ref gallery.SnapshotRef, li
 }
 
 func (s *Snapshots) grantAccess(ctx context.Context, c *command.SnapshotGrant, w resource.Write) (string, error) {
-	if row := s.o.State().Snapshot(c.Ref); row != nil { // checked again for every download
+	if row := s.o.State.View().Snapshot(c.Ref); row != nil { // checked again for every download
 		if err := gallery.ExportPolicyOf(row.Wire).Check(); err != nil {
 			return "", err
 		}
-		if err := s.o.State().ExportWithheld(row); err != nil {
+		if err := s.o.State.View().ExportWithheld(row); err != nil {
 			return "", err
 		}
 	}
@@ -91,7 +91,7 @@ func (s *Snapshots) grantAccess(ctx context.Context, c *command.SnapshotGrant, w
 		return "", err
 	}
 	// The grant is the last one. After a repeated request, it has the id of the first run.
-	return s.o.SignSAS(row.Ref, row.Access[len(row.Access)-1]), nil
+	return s.o.Signer.Sign(row.Ref, row.Access[len(row.Access)-1]), nil
 }
 
 // RevokeAccess revokes all SAS URLs of the snapshot.

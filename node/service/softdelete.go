@@ -12,7 +12,7 @@ import (
 
 // DeletedVersions lists the soft-deleted versions of a definition in numeric order.
 func (s *Galleries) DeletedVersions(_ context.Context, ref gallery.ImageRef) ([]gallery.DeletedVersion, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	if v.Image(ref) == nil {
 		return nil, notFound("list deleted versions", ref.String())
 	}

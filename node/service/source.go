@@ -40,7 +40,7 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 	if err := s.checkLinked(ctx, id, id.Type()+"/read"); err != nil {
 		return resource.Source{}, err
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	if id.Type() == versionType {
 		if id, err = readableVersionID(v, id, resource.CallerOf(ctx).NameRegion()); err != nil {
 			return resource.Source{}, err
@@ -143,10 +143,10 @@ func (s *Sources) CheckStorageAccount(ctx context.Context, text string) error {
 
 // checkLinked checks an action on a resource that the request body refers to.
 func (s *Sources) checkLinked(ctx context.Context, id armid.ID, action string) error {
-	if !s.o.Sees(ctx, id.Subscription()) {
+	if !s.o.Access.Sees(ctx, id.Subscription()) {
 		return sourceNotFound(id)
 	}
-	err := s.o.Allowed(ctx, action, id.String(), id.String())
+	err := s.o.Access.Allowed(ctx, action, id.String(), id.String())
 	if errors.Is(err, gallery.ErrForbidden) {
 		return errorf(gallery.ErrForbidden,
 			"The client has permission to write the resource, but not to perform '%s' on the linked scope '%s'.", action, id)
@@ -197,7 +197,7 @@ func (s *Sources) admitDisk(ctx context.Context, w resource.Write, id gallery.Di
 	if w.DisksFromSource {
 		return nil
 	}
-	err := s.o.Disk(ctx, id)
+	err := s.o.Access.Disk(ctx, id)
 	if errors.Is(err, gallery.ErrNotFound) {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: fmt.Sprintf("no disk %.80s", id)}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func (s *Cluster) Limits(context.Context) ([]gallery.Limit, error) {
-	return values(s.o.State().Limits()), nil
+	return values(s.o.State.View().Limits()), nil
 }
 
 // limitsOf returns the limits that name a region or one of its nodes.
@@ -47,14 +47,14 @@ func limitKey(v *state.View, k gallery.LimitKey) (_ gallery.LimitKey, err error)
 }
 
 func (s *Cluster) PutLimit(ctx context.Context, l gallery.Limit) (_ gallery.Limit, err error) {
-	if l.Key, err = limitKey(s.o.State(), l.Key); err != nil {
+	if l.Key, err = limitKey(s.o.State.View(), l.Key); err != nil {
 		return l, err
 	}
 	return put[gallery.Limit](ctx, s.core, &command.LimitPut{Limit: l})
 }
 
 func (s *Cluster) RemoveLimit(ctx context.Context, k gallery.LimitKey) error {
-	k, err := limitKey(s.o.State(), k)
+	k, err := limitKey(s.o.State.View(), k)
 	if err != nil {
 		return err
 	}

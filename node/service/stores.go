@@ -17,7 +17,7 @@ import (
 
 // Stores implements manage.StoreAdmin.
 func (s *Cluster) Stores(_ context.Context, region string) (out []v1.StoreStatus, err error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	var name gallery.RegionName
 	if region != "" {
 		if name, err = gallery.ParseRegionName(region); err != nil {
@@ -38,7 +38,7 @@ func (s *Cluster) Stores(_ context.Context, region string) (out []v1.StoreStatus
 
 // Store implements manage.StoreAdmin.
 func (s *Cluster) Store(_ context.Context, region, name string) (v1.StoreStatus, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row, err := findStore(v, region, name)
 	if err != nil {
 		return v1.StoreStatus{}, err
@@ -48,7 +48,7 @@ func (s *Cluster) Store(_ context.Context, region, name string) (v1.StoreStatus,
 
 // SetDraining implements manage.StoreAdmin.
 func (s *Cluster) SetDraining(ctx context.Context, region, name string, draining bool) error {
-	row, err := findStore(s.o.State(), region, name)
+	row, err := findStore(s.o.State.View(), region, name)
 	if err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (s *Cluster) SetDraining(ctx context.Context, region, name string, draining
 
 // RemoveStore implements manage.StoreAdmin.
 func (s *Cluster) RemoveStore(ctx context.Context, region, name string, r v1.StoreRemoval) (v1.StoreRemoved, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	// A retry gets its first result, although the name is now free or belongs to the replacement.
 	if q := v.Request(resource.CallerOf(ctx).RequestID); q != nil && command.Kind(q.Kind) == command.KindStoreRemove {
 		if first, err := command.DecodeResult(q.Result); err == nil {

@@ -12,7 +12,7 @@ import (
 
 // Defaults returns the cluster's default tenant and subscription.
 func (s *Directory) Defaults(context.Context) (gallery.TenantID, gallery.SubscriptionID, error) {
-	c, err := s.defaults(s.o.State())
+	c, err := s.defaults(s.o.State.View())
 	if err != nil {
 		return "", "", err
 	}
@@ -27,7 +27,7 @@ func (s *Directory) CreateTenant(ctx context.Context, t gallery.Tenant) (gallery
 
 // CreateSubscription creates a subscription, by default in the default tenant. An empty id is generated.
 func (s *Directory) CreateSubscription(ctx context.Context, sub gallery.Subscription) (gallery.Subscription, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	c, err := s.defaults(v)
 	if err != nil {
 		return sub, err

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/google/uuid"
 
@@ -13,7 +14,7 @@ import (
 )
 
 func (s *Identity) Tokens(ctx context.Context) ([]gallery.AccessToken, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	return slices.DeleteFunc(values(v.AccessTokens()), func(t gallery.AccessToken) bool { return !s.mayTouch(ctx, v, &t) }), nil
 }
 
@@ -31,7 +32,7 @@ func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string)
 	id := gallery.TokenID(uuid.NewString())
 	t := gallery.AccessToken{ID: id, Hash: secrets.hash(id), Name: name, Principal: name, Owner: owner}
 	if life > 0 {
-		t.Expires = s.o.Now().Add(life)
+		t.Expires = time.Now().Add(life)
 	}
 	if t, err = put[gallery.AccessToken](ctx, s.core, &command.AccessTokenPut{Token: t}); err != nil {
 		return t, "", err
@@ -41,7 +42,7 @@ func (s *Identity) CreateToken(ctx context.Context, name, principal, ttl string)
 }
 
 func (s *Identity) DeleteToken(ctx context.Context, id string) error {
-	v := s.o.State()
+	v := s.o.State.View()
 	if t := v.AccessToken(gallery.TokenID(id)); t != nil && !s.mayTouch(ctx, v, t) {
 		return notFound("delete token", id)
 	}
@@ -64,7 +65,7 @@ func (s *Identity) tokenOwner(ctx context.Context, name string) (gallery.Princip
 		p, _ := authn.From(ctx)
 		return p.ID, nil
 	}
-	p, err := s.principal(ctx, s.o.State(), name)
+	p, err := s.principal(ctx, s.o.State.View(), name)
 	if err != nil {
 		return "", err
 	}

@@ -40,7 +40,7 @@ func update[T any](ctx context.Context, s *core, t target[T], w resource.Write, 
 	}
 	defer unlock()
 	for attempt := 0; ; attempt++ {
-		v := s.o.State()
+		v := s.o.State.View()
 		row, c, err := t.prepare(v, &w, change)
 		switch {
 		case err != nil:

@@ -13,7 +13,7 @@ import (
 
 // Usage returns the quotas of a subscription in one region, or in all if the name is empty.
 func (s *Usage) Usage(_ context.Context, sub gallery.SubscriptionID, region gallery.RegionName) ([]v1.Usage, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	region, err := optionalRegion(v, string(region), "region")
 	if err != nil {
 		return nil, err
@@ -47,7 +47,7 @@ func optionalRegion(v *state.View, name, field string) (gallery.RegionName, erro
 
 // Quotas lists the overrides of default limits.
 func (s *Usage) Quotas(context.Context) ([]gallery.Quota, error) {
-	return values(s.o.State().Quotas()), nil
+	return values(s.o.State.View().Quotas()), nil
 }
 
 // PutQuota overrides a default limit. Existing resources above the new limit stay.

@@ -122,13 +122,13 @@ func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersi
 // so that a page of a long list pays only for its own rows.
 func (s *Galleries) Versions(_ context.Context, ref gallery.ImageRef) (
 	[]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	return v.Versions(ref), statusAdder(v, ref), nil
 }
 
 // Version returns one version.
 func (s *Galleries) Version(_ context.Context, ref gallery.VersionRef) (resource.Version, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row := v.Version(ref)
 	if row == nil {
 		return resource.Version{}, notFound("get version", ref.String())
@@ -139,7 +139,7 @@ func (s *Galleries) Version(_ context.Context, ref gallery.VersionRef) (resource
 // SelectVersion returns a version by number, "latest" or channel. The default region is the one that received the request.
 func (s *Galleries) SelectVersion(ctx context.Context, ref gallery.ImageRef, selector gallery.Selector,
 	region gallery.RegionName) (resource.Version, error) {
-	v := s.o.State()
+	v := s.o.State.View()
 	row, err := resolveMetadata(v, ref, selector, cmp.Or(region, resource.CallerOf(ctx).NameRegion()))
 	if err != nil {
 		return resource.Version{}, err
@@ -149,17 +149,17 @@ func (s *Galleries) SelectVersion(ctx context.Context, ref gallery.ImageRef, sel
 
 // Notes describes the running transfers of a version.
 func (s *Galleries) Notes(ctx context.Context, v resource.Version) map[gallery.ReplicaKey]string {
-	return s.o.Notes(ctx, &v.ImageVersion)
+	return s.o.Transfers.Notes(ctx, &v.ImageVersion)
 }
 
 // UpdateVersion creates or changes a version. The target regions default to its location.
 // An import without an id is a new request to fetch a disk.
 func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write,
 	change resource.Change[gallery.ImageVersion]) (resource.Version, error) {
-	if c := s.o.State().Cluster(); w.AllowRemoval && c != nil && c.Version < feature.AllowRemoval {
+	if c := s.o.State.View().Cluster(); w.AllowRemoval && c != nil && c.Version < feature.AllowRemoval {
 		return s.updateWithStoredAllowance(ctx, ref, w, change)
 	}
-	before := s.o.State()
+	before := s.o.State.View()
 	row, err := update(ctx, s.core, target[gallery.ImageVersion]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
@@ -188,7 +188,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 				return nil, err
 			}
 			if w.MaybeCreateOnly && old != nil && (w.Restore || !repeatsCreation(row, old)) {
-				if err := s.o.Allowed(ctx, versionTypeOf(ref.ImageRef)+"/write", old.Scope(), ref.String()); err != nil {
+				if err := s.o.Access.Allowed(ctx, versionTypeOf(ref.ImageRef)+"/write", old.Scope(), ref.String()); err != nil {
 					return nil, err
 				}
 			}
@@ -209,7 +209,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 	if err != nil {
 		return resource.Version{}, err
 	}
-	out := withStatus(s.o.State(), &row)
+	out := withStatus(s.o.State.View(), &row)
 	out.LostAliases = before.LostAliases(ref, &row.Publishing)
 	return out, nil
 }
@@ -257,7 +257,7 @@ func setRegions(ctx context.Context, row *gallery.ImageVersion) error {
 // DeleteVersion deletes a version in all regions.
 func (s *Galleries) DeleteVersion(ctx context.Context, ref gallery.VersionRef, w resource.Write) error {
 	c := &command.VersionDelete{Ref: ref, If: precondition(w)}
-	v := s.o.State()
+	v := s.o.State.View()
 	if row := v.Version(ref); w.Purge && row != nil && v.Gallery(ref.GalleryRef).SoftDeletePolicy().Enabled {
 		if err := s.checkPurgeRight(ctx, ref.Kind, row.Scope(), "Bypassing soft delete"); err != nil {
 			return err

@@ -21,7 +21,7 @@ const (
 
 // Follow implements status.Service.
 func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error) error {
-	age, err := b.settle(ctx)
+	age, err := b.catchUp(ctx)
 	if err != nil {
 		return err
 	}
@@ -35,24 +35,24 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 		return err
 	}
 	sent := map[gallery.VersionRef]v1.VersionStatus{}
-	last := b.o.Now()
+	last := b.o.Clock.Now()
 	for {
 		looked := time.Now()
-		v, watch := b.o.Watched()
+		v, watch := b.o.State.Watched()
 		busy, said, err := b.emit(ctx, v, only, sent, fn)
 		if err != nil {
 			return err
 		}
 		if said {
-			last = b.o.Now()
-		} else if b.o.Now().Sub(last) > keepAliveInterval {
-			if age, err = b.settle(ctx); err != nil {
+			last = b.o.Clock.Now()
+		} else if b.o.Clock.Now().Sub(last) > keepAliveInterval {
+			if age, err = b.catchUp(ctx); err != nil {
 				return err
 			}
 			if err := fn(v1.Event{Type: "hello", StateAge: age}); err != nil {
 				return err
 			}
-			last = b.o.Now()
+			last = b.o.Clock.Now()
 		}
 		wait := keepAliveInterval
 		if busy {
@@ -62,7 +62,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 			return err
 		}
 		if age > 0 { // a busy stream is never silent, so the client would not learn that the state is current again
-			if age, err = b.settle(ctx); err == nil && age == 0 {
+			if age, err = b.catchUp(ctx); err == nil && age == 0 {
 				err = fn(v1.Event{Type: "hello"})
 			}
 			if err != nil {
@@ -78,7 +78,7 @@ func (b *Board) named(ctx context.Context, key string, age float64) (*gallery.Ve
 	if len(p) != 3 {
 		return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "version", Message: "must be gallery/image/version"}
 	}
-	row, err := b.find(ctx, b.o.State(), p[0], p[1], p[2], age)
+	row, err := b.find(ctx, b.o.State.View(), p[0], p[1], p[2], age)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +123,7 @@ func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRe
 
 // spacing is the least time between two events. It grows with the regions, as do the size and the rate of changes.
 func (b *Board) spacing() time.Duration {
-	return min(tick, minEventInterval*time.Duration(max(1, len(b.o.State().Regions())/5)))
+	return min(tick, minEventInterval*time.Duration(max(1, len(b.o.State.View().Regions())/5)))
 }
 
 // waitForChange returns when the watched state changes or d has passed. After a change it returns no sooner than earliest.

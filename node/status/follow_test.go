@@ -6,11 +6,12 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/peer"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 )
 
@@ -58,7 +59,7 @@ func (a aged) Settle(context.Context, string) (time.Duration, bool, error) {
 	return a.age, a.age > 0, nil
 }
 
-func (a aged) Find(context.Context, *state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
+func (a aged) FindMetadata(context.Context, *state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
 	if a.row == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound}
 	}
@@ -79,7 +80,7 @@ func TestStaleStateIsReported(t *testing.T) {
 		t.Fatal(err)
 	}
 	board := func(m aged) *Board {
-		return New(Options{Barrier: m, Find: m.Find, State: s.View, Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }, Transfers: &Transfers{Own: func() []peer.Live { return nil }, Now: time.Now}, Now: time.Now})
+		return New(Options{Barrier: m, Versions: m, State: nodetest.State(s.View), Transfers: &Transfers{Own: NewRegistry(steady.System{}), Clock: steady.System{}}, Clock: steady.System{}})
 	}
 	for _, age := range []time.Duration{0, 90 * time.Second} {
 		var got []v1.Event
@@ -114,8 +115,7 @@ func (a *agedOnce) Settle(context.Context, string) (time.Duration, bool, error) 
 func TestBusyStreamReportsThatItsStateIsCurrentAgain(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		s := state.New()
-		b := New(Options{Barrier: &agedOnce{}, Transfers: &Transfers{Now: time.Now}, State: s.View, Now: time.Now,
-			Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }})
+		b := New(Options{Barrier: &agedOnce{}, Transfers: &Transfers{Clock: steady.System{}}, State: nodetest.State(s.View), Clock: steady.System{}})
 		ctx, cancel := context.WithTimeout(t.Context(), keepAliveInterval/2)
 		defer cancel()
 		time.AfterFunc(time.Second, func() {

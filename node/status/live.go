@@ -10,6 +10,8 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 // Peers requests the transfers of other nodes.
@@ -21,10 +23,10 @@ type Peers interface {
 // Its methods are safe for concurrent use.
 type Transfers struct {
 	Self  gallery.NodeID
-	State func() *state.View
-	Own   func() []peer.Live // the transfers of this node
+	State raftclient.State
+	Own   *Registry // the transfers of this node
 	Peers Peers
-	Now   func() time.Time
+	Clock steady.Source
 
 	queues queues
 
@@ -88,7 +90,7 @@ func (t *Transfers) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) 
 	if t.polled == nil {
 		t.polled, t.seen = map[gallery.NodeID]time.Time{}, map[gallery.NodeID]sighting{}
 	}
-	now, interval := t.Now(), pollInterval(len(workers))
+	now, interval := t.Clock.Now(), pollInterval(len(workers))
 	for id := range workers {
 		if id == t.Self || now.Sub(t.polled[id]).Abs() >= interval {
 			t.polled[id], out = now, append(out, id)
@@ -114,7 +116,7 @@ func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica) map[
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	out := map[gallery.ReplicaKey]detail{}
-	now := t.Now()
+	now := t.Clock.Now()
 	for _, r := range claimed {
 		s := t.seen[r.Claim.Node]
 		if i := slices.IndexFunc(s.live, func(l peer.Live) bool { return l.Disk == r.Key.Disk && l.Slot == r.Key.Slot }); i >= 0 {
@@ -132,7 +134,7 @@ func (t *Transfers) poll(ctx context.Context, id gallery.NodeID) {
 	var live []peer.Live
 	var err error
 	if id == t.Self {
-		live = t.Own()
+		live = t.Own.Live()
 	} else {
 		live, err = t.Peers.Live(ctx, id)
 	}
@@ -141,7 +143,7 @@ func (t *Transfers) poll(ctx context.Context, id gallery.NodeID) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.seen[id] = sighting{live, t.Now()}
+	t.seen[id] = sighting{live, t.Clock.Now()}
 }
 
 // replica describes a replica from the cluster state, updated with the progress of its running transfer.
@@ -204,7 +206,7 @@ func applyProgress(out *v1.Replica, d detail) {
 
 // Notes describes the incomplete replicas of a version in words.
 func (t *Transfers) Notes(ctx context.Context, row *gallery.ImageVersion) map[gallery.ReplicaKey]string {
-	v := t.State()
+	v := t.State.View()
 	live := t.liveOf(ctx, v, row)
 	out := map[gallery.ReplicaKey]string{}
 	for _, r := range v.ObservedStatus(row) {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 
+	"loggia/api/peer"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -13,7 +14,7 @@ import (
 func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
-	v := b.o.State()
+	v := b.o.State.View()
 	var mu sync.Mutex
 	var requests sync.WaitGroup
 	for i := range status.Regions {
@@ -33,7 +34,7 @@ func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
 		}
 		for _, node := range v.Nodes(gallery.RegionName(region.Region)) {
 			requests.Go(func() {
-				counts, err := b.o.Reads(ctx, node.ID, disks)
+				counts, err := b.readsOf(ctx, node.ID, disks)
 				if err != nil {
 					return
 				}
@@ -50,4 +51,15 @@ func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
 		}
 	}
 	requests.Wait()
+}
+
+// readsOf returns the read counters of any node.
+func (b *Board) readsOf(ctx context.Context, node gallery.NodeID, disks []gallery.DiskID) ([]peer.ReplicaReads, error) {
+	switch {
+	case node == b.o.Self:
+		return b.o.Reader.Reads(disks), nil
+	case !b.o.Roster.Alive(node):
+		return nil, gallery.ErrUnavailable
+	}
+	return b.o.Peers.Reads(ctx, node, disks)
 }

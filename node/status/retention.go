@@ -116,5 +116,5 @@ func (b *Board) RetentionBlocked(ctx context.Context, v *state.View, image *gall
 		return "", nil
 	}
 	members, err := b.o.Metadata.Members(ctx)
-	return newRetentionCheck(v, b.o.Now(), members).blocked(image, v.ExpiryHold() != nil), err
+	return newRetentionCheck(v, b.o.Clock.Now(), members).blocked(image, v.ExpiryHold() != nil), err
 }

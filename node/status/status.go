@@ -17,6 +17,9 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/member"
+	"loggia/node/raftclient"
 )
 
 // Metadata is the part of the service whose results the status includes.
@@ -26,25 +29,29 @@ type Metadata interface {
 	Limits(ctx context.Context) ([]gallery.Limit, error)
 }
 
+// Versions looks up a version by its /v1 names. *service.Galleries implements it.
+type Versions interface {
+	FindMetadata(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
+}
+
 // Options is what a Board needs.
 type Options struct {
 	Self      gallery.NodeID
 	Region    gallery.RegionName
 	Version   string // of the binary
-	Watched   func() (*state.View, *state.Watch)
-	State     func() *state.View
-	Metadata  Metadata
+	State     raftclient.State
 	Barrier   resource.Reads
+	Metadata  Metadata
+	Versions  Versions
 	Transfers *Transfers
-	// Find looks up a version by its /v1 names.
-	Find   func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
-	Leader func() (gallery.NodeID, bool)
-	Ready  func() error
-	Now    func() time.Time
-
-	HeldVersion func(gallery.NodeID) uint32 // a member's cluster.hold_version; 0 or a nil function: no hold
-
-	Reads func(context.Context, gallery.NodeID, []gallery.DiskID) ([]peer.ReplicaReads, error)
+	Node      interface{ Ready() error }
+	Raft      interface{ Leader() (gallery.NodeID, bool) }
+	Roster    member.Roster
+	Reader    interface {
+		Reads([]gallery.DiskID) []peer.ReplicaReads
+	} // *download.Reader
+	Peers *peer.Client
+	Clock steady.Source
 }
 
 // Board implements the service of package api/status. It is safe for concurrent use.
@@ -54,15 +61,15 @@ type Board struct{ o Options }
 func New(o Options) *Board { return &Board{o: o} }
 
 // Ready returns nil if the node can serve requests, and otherwise the reason.
-func (b *Board) Ready() error { return b.o.Ready() }
+func (b *Board) Ready() error { return b.o.Node.Ready() }
 
 // Status implements status.Service.
 func (b *Board) Status(ctx context.Context, given v1.StatusQuery) (v1.Status, iter.Seq[v1.VersionStatus], error) {
-	age, err := b.settle(ctx)
+	age, err := b.catchUp(ctx)
 	if err != nil {
 		return v1.Status{}, nil, err
 	}
-	v := b.o.State()
+	v := b.o.State.View()
 	q, err := parseQuery(v, given)
 	if err != nil {
 		return v1.Status{}, nil, err
@@ -72,7 +79,7 @@ func (b *Board) Status(ctx context.Context, given v1.StatusQuery) (v1.Status, it
 		return v1.Status{}, nil, err
 	}
 	if !q.NoProblems { // those of retention are warnings, which come last
-		out.Problems = append(Problems(v, b.o.Now()), retentionProblems(v, b.o.Now(), out.Members)...)
+		out.Problems = append(Problems(v, b.o.Clock.Now()), retentionProblems(v, b.o.Clock.Now(), out.Members)...)
 	}
 	versions := b.selectVersions(ctx, v, q, &out)
 	return out, versions, nil
@@ -85,13 +92,13 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 		out.Cluster, out.Tenant, out.Subscription = string(c.ID), string(c.Tenant), string(c.Subscription)
 		out.ClusterVersion, out.MaxClusterVersion = c.Version, command.CurrentVersion
 		for _, n := range v.Nodes("") {
-			if b.o.HeldVersion != nil && b.o.HeldVersion(n.ID) == c.Version {
+			if b.o.Roster.HeldVersion(n.ID) == c.Version {
 				out.VersionHeldBy = append(out.VersionHeldBy, string(n.ID))
 			}
 		}
 	}
-	out.ClusterTime = b.o.Now().UTC()
-	if l, ok := b.o.Leader(); ok {
+	out.ClusterTime = b.o.Clock.Now().UTC()
+	if l, ok := b.o.Raft.Leader(); ok {
 		out.Leader = string(l)
 	}
 	if out.Regions, err = b.o.Metadata.Regions(ctx); err != nil {
@@ -109,14 +116,14 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 
 // Version implements status.Service.
 func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionStatus, error) {
-	age, err := b.settle(ctx)
+	age, err := b.catchUp(ctx)
 	if err != nil {
 		return v1.VersionStatus{}, err
 	}
 	if err := b.o.Barrier.Fresh(ctx, resource.ScopeOf(ctx).Gallery(g)); err != nil {
 		return v1.VersionStatus{}, err
 	}
-	v := b.o.State()
+	v := b.o.State.View()
 	row, err := b.find(ctx, v, g, i, number, age)
 	if err != nil {
 		return v1.VersionStatus{}, err
@@ -126,8 +133,8 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 	return out, nil
 }
 
-// settle brings the state up to date. If no leader confirms it in time, settle returns its age in seconds.
-func (b *Board) settle(ctx context.Context) (age float64, err error) {
+// catchUp brings the state up to date. If no leader confirms it in time, it returns its age in seconds.
+func (b *Board) catchUp(ctx context.Context) (age float64, err error) {
 	old, stale, err := b.o.Barrier.Settle(ctx, "")
 	if err != nil || !stale {
 		return 0, err
@@ -137,7 +144,7 @@ func (b *Board) settle(ctx context.Context) (age float64, err error) {
 
 // find returns a version. If a stale state lacks it, the error is ErrUnavailable, because the version may exist.
 func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, age float64) (*gallery.ImageVersion, error) {
-	row, err := b.o.Find(ctx, v, g, i, number, cmp.Or(resource.CallerOf(ctx).Home, b.o.Region))
+	row, err := b.o.Versions.FindMetadata(ctx, v, g, i, number, cmp.Or(resource.CallerOf(ctx).Home, b.o.Region))
 	if age > 0 && errors.Is(err, gallery.ErrNotFound) {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Resource: g + "/" + i + "/" + number,
 			Message: fmt.Sprintf("not found on this node, which has no leader; its state is %.0f s old", age)}

@@ -51,7 +51,7 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 		out.Step = stepSource
 	case d != nil || p.Claim != nil:
 		out.Step = stepCopying
-	case p.NextRetry.After(t.Now()):
+	case p.NextRetry.After(t.Clock.Now()):
 		out.Step, out.StepAt = stepRetry, p.NextRetry
 	case p.Reason == gallery.ReasonNoSource:
 		out.Step = stepSource

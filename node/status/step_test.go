@@ -10,6 +10,7 @@ import (
 	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 var now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
@@ -70,7 +71,7 @@ func TestSteps(t *testing.T) {
 				state.Put(tx, &gallery.Limit{Key: gallery.LimitKey{From: "a", To: "b"}, Rate: 12_500_000})
 				state.Put(tx, &gallery.Limit{Key: gallery.LimitKey{To: "elsewhere"}, Rate: 1_000_000})
 			})
-			b := &Transfers{Now: func() time.Time { return now }}
+			b := &Transfers{Clock: nodetest.Clock(func() time.Time { return now })}
 			live := map[gallery.ReplicaKey]detail{}
 			if x.live != nil {
 				live[x.row.Key] = *x.live
@@ -94,7 +95,7 @@ func TestSteps(t *testing.T) {
 // Until its bytes are counted, a replica needs the disk's whole size. A paused one needs what it still lacks.
 func TestUncountedReplicaNeedsTheWholeDisk(t *testing.T) {
 	v := stateWith(t, func(tx *state.Tx) { state.Put(tx, &gallery.Disk{ID: "d", Stored: 100}) })
-	b := &Transfers{Now: func() time.Time { return now }}
+	b := &Transfers{Clock: nodetest.Clock(func() time.Time { return now })}
 	paused, some := &gallery.Pause{Since: now}, gallery.Progress{Total: 90, Have: 10, Sent: 30, Left: 50}
 	for name, x := range map[string]struct {
 		row  gallery.Replica
@@ -138,7 +139,7 @@ func TestAnyNodeReportsProgress(t *testing.T) {
 	})
 	at := now
 	others := nodes{worker1: {{Disk: "d", Slot: 1, Total: 100, Have: 10, Sent: 40, Rate: 5, ETA: 10, Retries: 2, Wasted: 3, Sources: []peer.LiveSource{{Name: "a", Bytes: 40, InFlight: 1}}}}}
-	b := &Transfers{Self: "me", Peers: others, Now: func() time.Time { return at }}
+	b := &Transfers{Self: "me", Peers: others, Clock: nodetest.Clock(func() time.Time { return at })}
 	got := b.replica(v, row, 0, b.live(t.Context(), v))
 	if got.Left != 50 || got.Retries != 2 || got.Wasted != 3 || len(got.Sources) != 1 || got.Age != 0 || got.ETANote == "" {
 		t.Errorf("%+v", got)
@@ -162,7 +163,7 @@ func TestOnlyTheClaimHolderCounts(t *testing.T) {
 		})
 	}
 	others := nodes{worker1: {{Disk: "d", Slot: 1, Sent: 10}, {Disk: "e", Slot: 1, Sent: 20}}}
-	b := &Transfers{Self: "me", Peers: others, Now: func() time.Time { return now }}
+	b := &Transfers{Self: "me", Peers: others, Clock: nodetest.Clock(func() time.Time { return now })}
 	b.live(t.Context(), claimed(worker1))
 	delete(others, worker1)
 	others[worker2] = []peer.Live{{Disk: "d", Slot: 1, Sent: 60}}

@@ -6,6 +6,10 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"loggia/api/peer"
+	"loggia/gallery"
+	"loggia/internal/steady"
 )
 
 // Key identifies the replica that a transfer writes: one disk in one slot of the node's region.
@@ -110,16 +114,16 @@ func (m meter) seen(now time.Time, n int64) float64 {
 
 // Registry holds the running transfers of a node. It is safe for concurrent use.
 type Registry struct {
-	now func() time.Time
+	clock steady.Source
 
 	mu    sync.Mutex
 	table map[Key]*Transfer
 	moved chan struct{} // closed and replaced at each change
 }
 
-// NewRegistry returns an empty registry that reads time from now.
-func NewRegistry(now func() time.Time) *Registry {
-	return &Registry{now: now, table: map[Key]*Transfer{}, moved: make(chan struct{})}
+// NewRegistry returns an empty registry.
+func NewRegistry(clock steady.Source) *Registry {
+	return &Registry{clock: clock, table: map[Key]*Transfer{}, moved: make(chan struct{})}
 }
 
 // Transfer is one entry of a registry, fed by the worker that owns it.
@@ -137,7 +141,7 @@ type Transfer struct {
 func (r *Registry) Begin(k Key) *Transfer {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	now := r.now()
+	now := r.clock.Now()
 	t := &Transfer{r: r, d: Detail{Key: k, Started: now, Moved: now}, meter: meter{since: now}}
 	r.table[k] = t
 	r.wake()
@@ -164,7 +168,7 @@ func (t *Transfer) End() {
 func (t *Transfer) Set(p Report) {
 	t.r.mu.Lock()
 	defer t.r.mu.Unlock()
-	now, d := t.r.now(), &t.d
+	now, d := t.r.clock.Now(), &t.d
 	if p.Sent > d.Sent {
 		d.Moved, t.partial = now, max(0, t.partial-(p.Sent-d.Sent))
 	}
@@ -187,7 +191,7 @@ func (t *Transfer) Set(p Report) {
 func (t *Transfer) Received(bytes int) {
 	t.r.mu.Lock()
 	defer t.r.mu.Unlock()
-	t.d.Moved, t.partial = t.r.now(), t.partial+int64(bytes)
+	t.d.Moved, t.partial = t.r.clock.Now(), t.partial+int64(bytes)
 	t.measure(t.d.Moved)
 }
 
@@ -238,7 +242,7 @@ func apportion(total float64, sources []Source) {
 func (t *Transfer) Detail() Detail {
 	t.r.mu.Lock()
 	defer t.r.mu.Unlock()
-	return t.detail(t.r.now())
+	return t.detail(t.r.clock.Now())
 }
 
 // All returns every transfer, ordered by key, and a channel that is closed at the next change.
@@ -246,7 +250,7 @@ func (r *Registry) All() ([]Detail, <-chan struct{}) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	out := make([]Detail, 0, len(r.table))
-	now := r.now()
+	now := r.clock.Now()
 	for _, t := range r.table {
 		out = append(out, t.detail(now))
 	}
@@ -254,4 +258,24 @@ func (r *Registry) All() ([]Detail, <-chan struct{}) {
 		return cmp.Or(cmp.Compare(a.Disk, b.Disk), cmp.Compare(a.Slot, b.Slot))
 	})
 	return out, r.moved
+}
+
+// Live returns the progress of all transfers, as other nodes receive it.
+func (r *Registry) Live() []peer.Live {
+	all, _ := r.All()
+	out := make([]peer.Live, 0, len(all))
+	for _, d := range all {
+		l := peer.Live{Disk: gallery.DiskID(d.Disk), Slot: d.Slot, Source: d.Source, Total: d.Total, Have: d.Have,
+			Sent: d.Sent, Rate: d.Rate, Started: d.Started.Unix(), Still: max(0, d.At.Sub(d.Moved).Seconds()),
+			Retries: d.Retries, Wasted: d.Wasted, Deltas: d.Deltas, Saved: d.Saved}
+		for _, s := range d.Sources {
+			l.Sources = append(l.Sources, peer.LiveSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate,
+				InFlight: s.InFlight, Failed: s.Failed})
+		}
+		if eta, ok := d.ETA(); ok {
+			l.ETA = eta.Seconds()
+		}
+		out = append(out, l)
+	}
+	return out
 }

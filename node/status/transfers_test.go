@@ -4,12 +4,14 @@ import (
 	"testing"
 	"time"
 
+	"loggia/internal/steady"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 )
 
 func TestRateAndETA(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := NewRegistry(time.Now)
+		r := NewRegistry(steady.System{})
 		tr := r.Begin(Key{"d", 1})
 		for i := int64(1); i <= 60; i++ {
 			time.Sleep(time.Second) // virtual
@@ -31,7 +33,7 @@ func TestRateAndETA(t *testing.T) {
 }
 
 func TestWatchersSeeBeginAndEnd(t *testing.T) {
-	r := NewRegistry(time.Now)
+	r := NewRegistry(steady.System{})
 	_, moved := r.All()
 	tr := r.Begin(Key{"d", 1})
 	<-moved
@@ -51,7 +53,7 @@ func TestWatchersSeeBeginAndEnd(t *testing.T) {
 // The rate of a stalled transfer starts to fall at once and reaches zero.
 func TestStalledRateFallsToZero(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		r := NewRegistry(time.Now)
+		r := NewRegistry(steady.System{})
 		tr := r.Begin(Key{"d", 1})
 		for i := int64(1); i <= 30; i++ {
 			time.Sleep(time.Second)
@@ -74,7 +76,7 @@ func TestStalledRateFallsToZero(t *testing.T) {
 // Sources in one region share its name, but each has its own rate.
 func TestSourcesOfOneName(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		tr := NewRegistry(time.Now).Begin(Key{"d", 1})
+		tr := NewRegistry(steady.System{}).Begin(Key{"d", 1})
 		for i := int64(1); i <= 60; i++ {
 			time.Sleep(time.Second)
 			tr.Set(Report{Total: 1 << 30, Sent: 4 * i << 20, Sources: []Source{{Name: "east", Bytes: i << 20}, {Name: "east", Bytes: 3 * i << 20}}})
@@ -90,7 +92,7 @@ func TestSourcesOfOneName(t *testing.T) {
 // Rates stay plausible and non-negative when the clock jumps.
 func TestClockThatJumps(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	r := NewRegistry(func() time.Time { return now })
+	r := NewRegistry(nodetest.Clock(func() time.Time { return now }))
 	tr := r.Begin(Key{"d", 1})
 	sent := int64(0)
 	for _, step := range []time.Duration{time.Second, -time.Hour, time.Second, time.Second, 24 * time.Hour, time.Second} {
@@ -107,7 +109,7 @@ func TestClockThatJumps(t *testing.T) {
 func TestThrottledTransferIsSteady(t *testing.T) {
 	const rate, burst, total = 100_000, 4_000_000, 100_000_000
 	now := time.Unix(1e9, 0)
-	tr := NewRegistry(func() time.Time { return now }).Begin(Key{"d", 1})
+	tr := NewRegistry(nodetest.Clock(func() time.Time { return now })).Begin(Key{"d", 1})
 	tr.Set(Report{Total: total, Sources: []Source{{Name: "west", InFlight: 4}}})
 	for received := int64(rate); received < total/2; received += rate {
 		now = now.Add(time.Second)

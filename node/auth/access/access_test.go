@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/auth/tokens"
+	"loggia/node/nodetest"
 )
 
 const (
@@ -153,7 +154,7 @@ func people() *rows {
 }
 
 func with(r *rows) *Access {
-	return New(Options{State: func() View { return r }, Now: func() time.Time { return now }, Log: slog.New(slog.DiscardHandler),
+	return New(Options{State: func() View { return r }, Clock: nodetest.Clock(func() time.Time { return now }), Reads: nodetest.Barrier(nil), Log: slog.New(slog.DiscardHandler),
 		Tokens: issued{"x.y.alice": {Principal: alice, Tenant: tenantA, Expires: now.Add(time.Hour)}, "x.y.bob": {Principal: bob, Tenant: tenantB},
 			"x.y.moved": {Principal: bob, Tenant: tenantA}, "x.y.group": {Principal: inner, Tenant: tenantA}, "x.y.nobody": {Principal: custom2, Tenant: tenantA}}})
 }
@@ -417,7 +418,9 @@ func TestRightsEndDuringALongResponse(t *testing.T) {
 	}{
 		{"disabled", func(r *rows, _ *Access) { r.principals[0].Disabled = true }},
 		{"deleted", func(r *rows, _ *Access) { r.principals = r.principals[1:] }},
-		{"expired", func(_ *rows, a *Access) { a.o.Now = func() time.Time { return now.Add(2 * time.Hour) } }},
+		{"expired", func(_ *rows, a *Access) {
+			a.o.Clock = nodetest.Clock(func() time.Time { return now.Add(2 * time.Hour) })
+		}},
 		{"role taken away", func(r *rows, _ *Access) { r.assignments = nil }},
 	} {
 		r := people().assign(tenantA, alice, reader, scope)

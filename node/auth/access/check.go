@@ -42,7 +42,7 @@ func (a *Access) still(v View, p authn.Principal) error {
 	if p.Token != "" && v.AccessToken(p.Token) == nil {
 		return refused("the access token is unknown or revoked")
 	}
-	if !p.Until.IsZero() && a.o.Now().After(p.Until.Add(tokens.Skew)) {
+	if !p.Until.IsZero() && a.o.Clock.Now().After(p.Until.Add(tokens.Skew)) {
 		return expired("the access token has expired")
 	}
 	if row := v.Principal(p.ID); !p.Operator() && (row == nil || row.Disabled) {

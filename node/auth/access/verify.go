@@ -9,7 +9,9 @@ import (
 	"loggia/api/authn"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/steady"
 	"loggia/node/auth/tokens"
+	"loggia/node/raftclient"
 )
 
 // View is the part of the cluster state that this package reads. Missing rows are nil.
@@ -39,10 +41,9 @@ type Options struct {
 	Tokens interface {
 		Verify(v tokens.View, token string) (tokens.Bearer, error)
 	}
-	// Settle brings the state up to date, if a leader responds in time. Optional.
-	Settle func(context.Context)
-	Now    func() time.Time
-	Log    *slog.Logger
+	Reads raftclient.ReadBarrier
+	Clock steady.Source
+	Log   *slog.Logger
 }
 
 // Access authenticates and authorizes callers. It is safe for concurrent use.
@@ -74,8 +75,9 @@ func (a *Access) Verify(ctx context.Context, token string) (authn.Principal, err
 
 func (a *Access) authenticate(ctx context.Context, token string) (authn.Principal, error) {
 	p, err := a.verify(token)
-	if a.o.Settle != nil && (errors.Is(err, errUnknownToken) || errors.Is(err, errGone) || errors.Is(err, errUnknownHost)) {
-		a.o.Settle(ctx) // it may have been created through another node a moment ago
+	if errors.Is(err, errUnknownToken) || errors.Is(err, errGone) || errors.Is(err, errUnknownHost) {
+		// It may have been created through another node a moment ago. Without a leader, the local state is used.
+		_, _, _ = a.o.Reads.Barrier(ctx, raftclient.Default)
 		return a.verify(token)
 	}
 	return p, err
@@ -128,7 +130,7 @@ func (a *Access) static(v View, token string) (authn.Principal, error) {
 	switch {
 	case row == nil || string(row.ID) != id:
 		return authn.Principal{}, errUnknownToken
-	case row.Expired(a.o.Now()):
+	case row.Expired(a.o.Clock.Now()):
 		return authn.Principal{}, expired("the access token expired at " + row.Expires.Format(time.RFC3339))
 	case row.Owner == "":
 		return authn.Principal{Name: row.Principal, Token: row.ID, Until: row.Expires}, nil

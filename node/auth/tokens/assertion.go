@@ -50,7 +50,7 @@ func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	if err != nil {
 		return err
 	}
-	now := s.o.Now()
+	now := s.o.Clock.Now()
 	switch {
 	case p == nil || c.Issuer != id || c.Subject != id:
 		return refused("iss and sub must be the client's id")

@@ -116,7 +116,7 @@ func (s *Service) externalUser(ctx context.Context, v View, g sts.Grant) (extern
 		err = checkIssuerAndAudience(&c, payload, issuer)
 	}
 	if err == nil {
-		err = c.checkTimes(s.o.Now())
+		err = c.checkTimes(s.o.Clock.Now())
 	}
 	if err != nil {
 		return refuse(err)
@@ -297,9 +297,13 @@ func (s *Service) createUser(ctx context.Context, who externalUser, write bool) 
 	}
 	p := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: who.issuer.Tenant, Kind: gallery.KindUser, Name: clip(or(who.name, or(who.login, who.subject))),
 		UserName: who.login, External: &gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject}}
-	if err := s.o.Create(ctx, p); errors.Is(err, gallery.ErrConflict) && p.UserName != "" {
+	create := func() error {
+		put := &command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}}
+		return commit(ctx, s.o.Writer, "issuer "+string(who.issuer.ID), put)
+	}
+	if err := create(); errors.Is(err, gallery.ErrConflict) && p.UserName != "" {
 		p.UserName = "" // the name is taken, and becomes the LoginName
-		if err = s.o.Create(ctx, p); err != nil && !errors.Is(err, gallery.ErrConflict) {
+		if err = create(); err != nil && !errors.Is(err, gallery.ErrConflict) {
 			return nil, err
 		}
 	} else if err != nil && !errors.Is(err, gallery.ErrConflict) {

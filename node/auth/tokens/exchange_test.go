@@ -18,6 +18,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/feature"
+	"loggia/node/nodetest"
 )
 
 // provider is an external OIDC provider on a real HTTP server. A test can change each of its responses.
@@ -321,10 +322,11 @@ func TestIssuerMisbehaves(t *testing.T) {
 
 func TestFirstLoginCreatesAUser(t *testing.T) {
 	r, p := exchangeRig(t)
-	r.o.Create = func(_ context.Context, p gallery.Principal) error {
+	r.o.Writer = nodetest.Log(func(_ context.Context, c command.Command) (command.Result, error) {
+		p := c.(*command.PrincipalPut).Principal
 		r.rows.principals = append(r.rows.principals, &p)
-		return p.Validate()
-	}
+		return command.Result{}, p.Validate()
+	})
 	bob := p.token(t, func(c map[string]any) { c["sub"], c["name"] = "bob", "Bob\x00\u202e"+strings.Repeat("é", 200) })
 	r.rows.issuers[0].AutoCreate = true
 	g := sts.Grant{Type: sts.GrantExchange, SubjectToken: bob}

@@ -36,13 +36,13 @@ func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted,
 	if g.Client == "" {
 		return Minted{}, sts.Invalid("client_id", "is required with a federated token")
 	}
-	if err := c.checkTimes(s.o.Now()); err != nil {
+	if err := c.checkTimes(s.o.Clock.Now()); err != nil {
 		return Minted{}, clientError(700024, "The federated token was refused: %s. Request a new one.", reason(err))
 	}
 	v := s.o.State()
 	p, credential := matchingCredential(v, g, c)
 	if credential == nil {
-		s.o.Settle(ctx)
+		s.catchUp(ctx)
 		v = s.o.State()
 		p, credential = matchingCredential(v, g, c)
 	}

@@ -19,6 +19,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/httpclient"
 	"loggia/internal/outgoing"
+	"loggia/internal/steady"
 )
 
 // Limits on requests to an external provider. An operator configures its address, but its responses are untrusted.
@@ -34,15 +35,15 @@ const (
 
 // keyCache caches the keys of external providers.
 type keyCache struct {
-	now   func() time.Time
+	clock steady.Source
 	proxy outgoing.Proxy
 
 	mu   sync.Mutex
 	sets map[string]*keySet // by issuer id and etag, so that a changed issuer starts with no keys
 }
 
-func newKeyCache(now func() time.Time, proxy outgoing.Proxy) *keyCache {
-	return &keyCache{now: now, proxy: proxy, sets: map[string]*keySet{}}
+func newKeyCache(clock steady.Source, proxy outgoing.Proxy) *keyCache {
+	return &keyCache{clock: clock, proxy: proxy, sets: map[string]*keySet{}}
 }
 
 // keySet holds the keys of one provider. The caller that fetches them holds fetching, and the others use the cached
@@ -50,10 +51,10 @@ func newKeyCache(now func() time.Time, proxy outgoing.Proxy) *keyCache {
 type keySet struct {
 	fetching chan struct{}
 
-	mu    sync.Mutex
-	keys  []jose.JSONWebKey
-	asked time.Time // time of the last fetch
-	got   time.Time // time of the last successful fetch
+	mu      sync.Mutex
+	keys    []jose.JSONWebKey
+	fetched time.Time // time of the last fetch
+	got     time.Time // time of the last successful fetch
 }
 
 func (o *keyCache) set(i *gallery.Issuer) *keySet {
@@ -75,7 +76,7 @@ func (o *keyCache) set(i *gallery.Issuer) *keySet {
 // ones are old or lack that id.
 func (o *keyCache) keysFor(ctx context.Context, i *gallery.Issuer, kid string) ([]any, error) {
 	s := o.set(i)
-	if found, enough := s.find(kid, o.now()); enough {
+	if found, enough := s.find(kid, o.clock.Now()); enough {
 		return found, s.errIfNeverFetched()
 	}
 	select {
@@ -84,17 +85,17 @@ func (o *keyCache) keysFor(ctx context.Context, i *gallery.Issuer, kid string) (
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	found, enough := s.find(kid, o.now()) // another caller may have fetched them meanwhile
+	found, enough := s.find(kid, o.clock.Now()) // another caller may have fetched them meanwhile
 	if enough {
 		return found, s.errIfNeverFetched()
 	}
 	// A caller that disconnects must not make the issuer look unreachable to the others.
 	keys, err := fetchKeys(context.WithoutCancel(ctx), i, o.proxy)
-	s.answered(keys, err, o.now())
+	s.answered(keys, err, o.clock.Now())
 	if err != nil && len(found) == 0 {
 		return nil, err
 	}
-	found, _ = s.find(kid, o.now())
+	found, _ = s.find(kid, o.clock.Now())
 	return found, nil
 }
 
@@ -108,7 +109,7 @@ func (s *keySet) find(kid string, now time.Time) (found []any, enough bool) {
 		}
 	}
 	fresh := len(found) > 0 && now.Sub(s.got) < freshFor
-	return found, fresh || !s.asked.IsZero() && now.Sub(s.asked) < minFetchInterval
+	return found, fresh || !s.fetched.IsZero() && now.Sub(s.fetched) < minFetchInterval
 }
 
 // errIfNeverFetched returns an error if the provider has never responded.
@@ -126,7 +127,7 @@ var errSilent = errors.New("the OIDC provider was recently unreachable; try agai
 func (s *keySet) answered(keys []jose.JSONWebKey, err error, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.asked = now
+	s.fetched = now
 	if err == nil {
 		s.keys, s.got = keys, now
 	}

@@ -62,7 +62,7 @@ type Minted struct {
 // mint signs a token for a principal.
 func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how string) (Minted, error) {
 	c := v.Cluster()
-	now := s.o.Now()
+	now := s.o.Clock.Now()
 	row := current(v.SigningKeys(), now)
 	if c == nil || row == nil {
 		return Minted{}, errNoKey
@@ -177,5 +177,5 @@ func (s *Service) verify(v View, token, issuer, aud string) ([]byte, claims, err
 	case !got.Audience.is(aud):
 		return nil, got, refused("audience mismatch")
 	}
-	return payload, got, got.checkTimes(s.o.Now())
+	return payload, got, got.checkTimes(s.o.Clock.Now())
 }

@@ -19,6 +19,7 @@ import (
 	"loggia/api/sts"
 	"loggia/gallery"
 	"loggia/internal/clientsecret"
+	"loggia/node/nodetest"
 )
 
 const (
@@ -109,7 +110,7 @@ func newRig(t *testing.T) *rig {
 	r.secret = text
 	r.rows = &rows{cluster: gallery.Cluster{ID: clusterID, Tenant: tenantID}, keys: []*gallery.SigningKey{&key},
 		principals: []*gallery.Principal{{ID: objectID, Tenant: tenantID, Kind: gallery.KindServicePrincipal, AppID: appID, Name: "deployer", Secrets: []gallery.Secret{secret}}}}
-	r.Service = New(Options{State: func() View { return r.rows }, Settle: func(context.Context) { r.settled() }, Secret: clusterSecret, Now: func() time.Time { return r.now }, Logger: slog.New(slog.DiscardHandler)})
+	r.Service = New(Options{State: func() View { return r.rows }, Reads: nodetest.Barrier(func(context.Context) error { r.settled(); return nil }), Secret: clusterSecret, Clock: nodetest.Clock(func() time.Time { return r.now }), Logger: slog.New(slog.DiscardHandler)})
 	return r
 }
 

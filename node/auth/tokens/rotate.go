@@ -9,15 +9,15 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/schedule"
+	"loggia/node/raftclient"
 )
 
 // Rotator is the leader task that rotates the signing keys.
 type Rotator struct {
-	Watched func() (*state.View, *state.Watch)
-	Propose func(ctx context.Context, c command.Command) error
-	Secret  []byte // the cluster secret
-	Now     func() time.Time
-	Log     *slog.Logger
+	State  raftclient.State
+	Writer raftclient.Writer
+	Secret []byte // the cluster secret
+	Log    *slog.Logger
 }
 
 // rotateEvery is how often the age of the keys is checked.
@@ -26,7 +26,7 @@ const rotateEvery = 10 * time.Minute
 // Run creates and retires signing keys until ctx ends, which it must when the node loses leadership. It creates the
 // first key as soon as the cluster is bootstrapped and its version supports signing keys.
 func (r *Rotator) Run(ctx context.Context) error {
-	return schedule.Reconciler{Watched: r.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
+	return schedule.Reconciler{Watched: r.State.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
 		wait := rotateEvery
 		if c := v.Cluster(); c != nil && command.Needs(command.Header{}, &command.SigningKeyPut{}) <= c.Version {
 			if err := r.step(ctx, v.SigningKeys()); err != nil && ctx.Err() == nil {
@@ -39,19 +39,19 @@ func (r *Rotator) Run(ctx context.Context) error {
 }
 
 func (r *Rotator) step(ctx context.Context, rows []*gallery.SigningKey) error {
-	from, add, drop := Rotation(rows, r.Now())
+	from, add, drop := Rotation(rows, time.Now())
 	if add {
 		k, err := NewSigningKey(r.Secret, from)
 		if err != nil {
 			return err
 		}
-		if err := r.Propose(ctx, &command.SigningKeyPut{Key: k}); err != nil {
+		if err := commit(ctx, r.Writer, "keys", &command.SigningKeyPut{Key: k}); err != nil {
 			return err
 		}
 		r.Log.Info("created a new token signing key", "key", k.ID, "from", from)
 	}
 	for _, id := range drop {
-		if err := r.Propose(ctx, &command.SigningKeyDelete{ID: id}); err != nil {
+		if err := commit(ctx, r.Writer, "keys", &command.SigningKeyDelete{ID: id}); err != nil {
 			return err
 		}
 		r.Log.Info("deleted a retired signing key", "key", id)

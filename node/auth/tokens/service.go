@@ -12,6 +12,8 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/outgoing"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 // View is the part of the cluster state that a Service reads. Missing rows are nil.
@@ -26,24 +28,16 @@ type View interface {
 	FederatedCredentials(id gallery.PrincipalID) []*gallery.FederatedCredential
 }
 
-// Reporter commits the reports of a node.
-type Reporter interface {
-	Report(ctx context.Context, c command.Command) (command.Result, error)
-}
-
 // Options is what a Service needs.
 type Options struct {
-	State func() View
-	// Create commits a new principal on the leader. It returns gallery.ErrConflict if one of its names is taken.
-	Create  func(ctx context.Context, p gallery.Principal) error
-	Reports Reporter
-	// Settle brings the state up to date, if a leader responds in time. An unknown client may just have been created
-	// through another node.
-	Settle func(ctx context.Context)
-	Secret []byte // the cluster secret, which unseals the signing keys
-	Now    func() time.Time
-	Logger *slog.Logger
-	Proxy  outgoing.Proxy // for requests to external issuers; nil: none
+	State   func() View
+	Reads   raftclient.ReadBarrier
+	Writer  raftclient.Writer
+	Reports raftclient.Reporter
+	Secret  []byte // the cluster secret, which unseals the signing keys
+	Clock   steady.Source
+	Logger  *slog.Logger
+	Proxy   outgoing.Proxy // for requests to external issuers; nil: none
 }
 
 // Service issues and verifies tokens from the node's local state, so that logins work without a leader. It is safe for
@@ -60,7 +54,7 @@ var _ sts.Service = (*Service)(nil)
 
 // New returns a service.
 func New(o Options) *Service {
-	return &Service{o: o, keys: newKeyring(o.Secret), used: replay{seen: map[string]time.Time{}}, keyCache: newKeyCache(o.Now, o.Proxy),
+	return &Service{o: o, keys: newKeyring(o.Secret), used: replay{seen: map[string]time.Time{}}, keyCache: newKeyCache(o.Clock, o.Proxy),
 		decoy: sync.OnceValue(newDecoy)}
 }
 
@@ -95,7 +89,7 @@ func (s *Service) Token(ctx context.Context, g sts.Grant) (sts.Answer, error) {
 	} else {
 		m, err = s.client(s.o.State(), g)
 		if errors.Is(err, sts.ErrClient) {
-			s.o.Settle(ctx)
+			s.catchUp(ctx)
 			m, err = s.client(s.o.State(), g)
 		}
 	}
@@ -129,5 +123,20 @@ func (s *Service) proves(v View, p *gallery.Principal, g sts.Grant) (bool, strin
 		}
 		return true, byAssertion
 	}
-	return hasSecret(p, g.Secret, s.o.Now()), bySecret
+	return hasSecret(p, g.Secret, s.o.Clock.Now()), bySecret
+}
+
+// catchUp updates the state if a leader responds in time. An unknown client may have just been created through another
+// node.
+func (s *Service) catchUp(ctx context.Context) {
+	_, _, _ = s.o.Reads.Barrier(ctx, raftclient.Default)
+}
+
+// commit proposes a command on the leader in the name of a principal.
+func commit(ctx context.Context, w raftclient.Writer, principal string, c command.Command) error {
+	result, err := w.Propose(ctx, command.Header{Principal: principal, Time: time.Now()}, c)
+	if err != nil {
+		return err
+	}
+	return result.Failure()
 }

@@ -16,6 +16,7 @@ import (
 
 	"loggia/api/sts"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 func TestClientGetsAToken(t *testing.T) {
@@ -295,7 +296,7 @@ func FuzzVerify(f *testing.F) {
 	r := &rig{now: start, rows: &rows{cluster: gallery.Cluster{ID: clusterID, Tenant: tenantID}}}
 	key := firstKey()
 	r.rows.keys = []*gallery.SigningKey{&key}
-	s := New(Options{State: func() View { return r.rows }, Secret: clusterSecret, Now: func() time.Time { return r.now }})
+	s := New(Options{State: func() View { return r.rows }, Secret: clusterSecret, Clock: nodetest.Clock(func() time.Time { return r.now })})
 	m, err := s.mint(r.rows, &gallery.Principal{ID: objectID, Tenant: tenantID}, claimedGroups{}, "")
 	if err != nil {
 		f.Fatal(err)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -97,6 +98,13 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 		report.Signed = offer.Signed
 	}
 	return report
+}
+
+// Preview is Find for the API.
+func (c Finder) Preview(ctx context.Context, m *gallery.Mirror) (resource.MirrorPreview, error) {
+	offer, err := c.Find(ctx, m)
+	return resource.MirrorPreview{CheckedIn: c.Region, File: offer.File, List: offer.List,
+		Checksum: offer.Checksum, Signer: offer.Signer}, err
 }
 
 // Find returns the file that a mirror would import. It downloads no image and changes nothing.

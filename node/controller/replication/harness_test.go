@@ -12,6 +12,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
@@ -85,7 +86,7 @@ func (r *harness) wantClaims(n int, versions ...int) {
 func (r *harness) start(n int) {
 	dir := r.T.TempDir()
 	l := New(Options{Self: node(n), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r, Sources: silent{r}, Seeds: download.NewSeeds(), Repos: r.repos,
-		Live: status.NewRegistry(time.Now), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir, Holding: func() bool { return false }, Return: func(context.Context, *state.View) error { return nil },
+		Live: status.NewRegistry(steady.System{}), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir, Holding: func() bool { return false }, Return: func(context.Context, *state.View) error { return nil },
 		ExtraStallTimeout: func() time.Duration { return 24 * time.Hour }, Alive: func(id gallery.NodeID) bool { return !r.dead[id] }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
 	r.loops = append(r.loops, l)
 	r.end = append(r.end, r.Start(l.Run))

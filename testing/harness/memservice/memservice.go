@@ -5,7 +5,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"log/slog"
+	"net/http"
 	"sync"
 	"testing"
 	"time"
@@ -15,11 +17,13 @@ import (
 	"loggia/api/authn"
 	"loggia/api/azure"
 	"loggia/api/resource"
+	"loggia/api/respond"
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/steady"
 	"loggia/node/activity"
 	"loggia/node/auth/access"
 	"loggia/node/service"
@@ -56,15 +60,10 @@ func NewAt(t testing.TB, version uint32) *Cluster {
 	c.Operator = c.requestOf(authn.Principal{Name: "operator"})
 	view := func() access.View { return c.Machine.View() }
 	c.Rights = access.Rights{Names: access.Names{State: view},
-		Access: access.New(access.Options{State: view, Now: time.Now, Log: slog.New(slog.DiscardHandler)})}
-	c.Events = &activity.Log{State: c.Machine.View, Archive: archive, Now: time.Now, Logger: slog.New(slog.DiscardHandler)}
-	c.Services = service.New(service.Options{ClusterSecret: make([]byte, pki.SecretSize), State: c.Machine.View, Log: c, Now: time.Now,
-		Activity: c.Events, Reach: c.Rights.Reach, Destinations: func(string) []string { return []string{"siem"} },
-		Allowed: c.Rights.Allowed, Disk: c.Rights.Disk, Sees: c.Rights.Sees, AllowedWithin: c.Rights.AllowedWithin,
-		Age:    func() time.Duration { return 0 },
-		Settle: func(context.Context, string) (time.Duration, bool, error) { return 0, false, nil },
-		Notes:  func(context.Context, *gallery.ImageVersion) map[gallery.ReplicaKey]string { return nil },
-	})
+		Access: access.New(access.Options{State: view, Reads: Idle{}, Clock: steady.System{}, Log: slog.New(slog.DiscardHandler)})}
+	c.Events = &activity.Log{State: c.Machine, Archive: archive, Peers: Idle{}, Clock: steady.System{}, Logger: slog.New(slog.DiscardHandler)}
+	c.Services = service.New(service.Options{ClusterSecret: make([]byte, pki.SecretSize), State: c.Machine, Log: c, Access: c.Rights,
+		Activity: c.Events, Reads: Idle{}, Keys: Idle{}, Transfers: Idle{}, Fleet: Idle{}, Downloads: Idle{}, Destinations: Idle{}})
 	c.ARM = azure.NewRegistry(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Log: slog.Default(), Now: time.Now})
 	c.Apply(&command.ClusterInit{Cluster: gallery.Cluster{
 		ID: newID[gallery.ClusterID](), Tenant: Tenant, Subscription: Subscription, Version: version}})
@@ -91,7 +90,7 @@ func (c *Cluster) addRegion(name gallery.RegionName) {
 	c.Apply(&command.StorePut{Store: store})
 }
 
-// Propose implements service.Log.
+// Propose implements raftclient.Writer.
 func (c *Cluster) Propose(_ context.Context, h command.Header, body command.Command) (command.Result, error) {
 	entry, err := command.Encode(h, body)
 	if err != nil {
@@ -175,4 +174,29 @@ func (c *Cluster) As(tenant, role, scope string) context.Context {
 
 func (c *Cluster) requestOf(p authn.Principal) context.Context {
 	return resource.WithCaller(authn.With(c.t.Context(), p), resource.Caller{Principal: p.Actor(), Region: "north"})
+}
+
+// Idle stands in for the rest of a node whose state is current, and which has no peers, transfers or polling hosts.
+// It offers the destination "siem".
+type Idle struct{}
+
+func (Idle) Barrier(context.Context, string) (time.Duration, bool, error)               { return 0, false, nil }
+func (Idle) Age() time.Duration                                                         { return 0 }
+func (Idle) CheckRemoval(context.Context, *gallery.Node) error                          { return nil }
+func (Idle) Notes(context.Context, *gallery.ImageVersion) map[gallery.ReplicaKey]string { return nil }
+func (Idle) LastContacts(context.Context, []gallery.HostRef) []time.Time                { return nil }
+func (Idle) FlushDownloads(context.Context, []gallery.RegionName) []gallery.RegionName  { return nil }
+func (Idle) Copies(context.Context, uint64) iter.Seq[[]byte]                            { return func(func([]byte) bool) {} }
+func (Idle) OfferedTo(string) []string                                                  { return []string{"siem"} }
+
+// Here is an apitable.Router that serves every request on this node.
+type Here struct{}
+
+func (Here) ToLeader(h http.Handler) http.Handler   { return h }
+func (Here) ToRegion(h http.Handler) http.Handler   { return h }
+func (Here) ToHolder(h http.Handler) http.Handler   { return h }
+func (Here) FindHolder(h http.Handler) http.Handler { return h }
+
+func (Here) Refuse(w http.ResponseWriter, r *http.Request, err error) {
+	respond.Error(slog.New(slog.DiscardHandler), w, r, err)
 }

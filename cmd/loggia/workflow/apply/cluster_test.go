@@ -62,7 +62,7 @@ func newClusterAt(t *testing.T, version uint32) *cluster {
 		})
 	}
 	mux := apitable.NewMux(apitable.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
-		ToLeader: here, ToRegion: here, FindHolder: here, ToHolder: here, Refuse: refuse})
+		Router: memservice.Here{}})
 	mux.Register(apitable.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log, Base: base})}.Table())
 	native := authn.Require(c, withCaller(mux), refuse)
 	arm := azure.Handler(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Verifier: c, Writer: here,

@@ -1,0 +1,34 @@
+package member
+
+import (
+	"loggia/cluster/gossip"
+	"loggia/gallery"
+	"loggia/node/raftclient"
+)
+
+// Roster combines the members in the cluster state with what gossip knows about them.
+type Roster struct {
+	State  raftclient.State
+	Gossip *gossip.Gossip
+}
+
+// Alive reports whether gossip does not consider a node dead.
+func (r Roster) Alive(id gallery.NodeID) bool { return r.Gossip.State(string(id)) != "dead" }
+
+// NodesIn lists the nodes of a region, or of all regions for "". Those that gossip reports as dead come last.
+func (r Roster) NodesIn(region gallery.RegionName) []gallery.NodeID {
+	var alive, dead []gallery.NodeID
+	for _, row := range r.State.View().Nodes(region) {
+		if r.Alive(row.ID) {
+			alive = append(alive, row.ID)
+		} else {
+			dead = append(dead, row.ID)
+		}
+	}
+	return append(alive, dead...)
+}
+
+// HeldVersion returns a member's cluster.hold_version; 0 means no hold.
+func (r Roster) HeldVersion(id gallery.NodeID) uint32 {
+	return r.Gossip.Member(string(id)).Meta.HoldVersion
+}
