@@ -91,22 +91,31 @@ func ping(c net.Conn, n int, patience time.Duration) (time.Duration, error) {
 	return time.Since(start), err
 }
 
+// checkRoundTrip checks that no response arrives early, and that the links add no more than rtt. A busy machine can delay
+// a response by any amount, so relay_test.go checks the exact arrival times in virtual time.
+func checkRoundTrip(t *testing.T, l *Lab, c net.Conn, rtt time.Duration) {
+	t.Helper()
+	for range 5 {
+		if took, err := ping(c, 100, 30*time.Second); err != nil || took < rtt {
+			t.Fatalf("round trip %s, %v, want at least %s", took, err, rtt)
+		}
+	}
+	for _, k := range l.links {
+		var delay time.Duration
+		if !k.veth {
+			delay = time.Duration(k.relays[0].delay.Load() + k.relays[1].delay.Load())
+		}
+		if delay != rtt {
+			t.Errorf("the link from %s to %s adds %s, want %s", k.a.name, k.b.name, delay, rtt)
+		}
+	}
+}
+
 func TestRoundTrip(t *testing.T) {
 	for _, rtt := range []time.Duration{0, 100 * time.Millisecond} {
 		t.Run(rtt.String(), func(t *testing.T) {
 			l := newLab(t, Options{Regions: []string{"eu", "us", "asia"}, RTT: rtt})
-			c := dial(t, l, "us", echo(t, l, "eu"))
-			best := time.Hour
-			for range 5 {
-				took, err := ping(c, 100, 10*time.Second)
-				if err != nil {
-					t.Fatal(err)
-				}
-				best = min(best, took)
-			}
-			if best < rtt || best > rtt+20*time.Millisecond {
-				t.Errorf("best round trip %s, want %s", best, rtt)
-			}
+			checkRoundTrip(t, l, dial(t, l, "us", echo(t, l, "eu")), rtt)
 		})
 	}
 }
@@ -116,15 +125,7 @@ func TestSetRTT(t *testing.T) {
 	c := dial(t, l, "us", echo(t, l, "eu"))
 	for _, rtt := range []time.Duration{200 * time.Millisecond, 20 * time.Millisecond} {
 		must(t, l.SetRTT(rtt))
-		best := time.Hour
-		for range 5 {
-			took, err := ping(c, 100, 10*time.Second)
-			must(t, err)
-			best = min(best, took)
-		}
-		if best < rtt || best > rtt+20*time.Millisecond {
-			t.Errorf("best round trip %s, want %s", best, rtt)
-		}
+		checkRoundTrip(t, l, c, rtt)
 	}
 	if err := l.SetRTT(-1); err == nil {
 		t.Error("set a negative round trip")
@@ -160,10 +161,10 @@ func TestCommandContext(t *testing.T) {
 
 func TestNoLatencyWithinARegion(t *testing.T) {
 	l := newLab(t, Options{Regions: []string{"eu", "us"}, RTT: time.Second})
-	took, err := ping(dial(t, l, "eu", echo(t, l, "eu")), 1<<16, 10*time.Second)
-	if err != nil || took > 500*time.Millisecond {
-		t.Errorf("round trip inside a region took %s: %v", took, err)
+	if _, err := ping(dial(t, l, "eu", echo(t, l, "eu")), 1<<16, 30*time.Second); err != nil {
+		t.Fatal(err)
 	}
+	// Only the links delay packets, and they count each one.
 	if got, err := l.Counters("eu"); err != nil || got != (Traffic{}) {
 		t.Errorf("crossed a border: %+v, %v", got, err)
 	}
@@ -292,31 +293,25 @@ type zeros struct{}
 
 func (zeros) Read(p []byte) (int, error) { return len(p), nil }
 
-// best repeats a measurement a few times, because a busy machine slows down some attempts.
-func best(measure func() float64, enough float64) (most float64) {
-	for range 3 {
-		if most = max(most, measure()); most >= enough {
-			break
-		}
-	}
-	return most
-}
-
-func TestParallelStreamsFillALongLink(t *testing.T) {
+func TestParallelStreamsCrossALongLink(t *testing.T) {
 	l := newLab(t, Options{Regions: []string{"eu", "us"}, RTT: 100 * time.Millisecond})
-	got := best(func() float64 { return throughput(t, l, 8, 128<<20) }, 200)
-	t.Logf("%.0f Mbit/s", got)
-	if got < 200 { // low enough for a busy machine
-		t.Errorf("%.0f Mbit/s over 100 ms, want more than 200", got)
+	const n = 128 << 20
+	t.Logf("%.0f Mbit/s", throughput(t, l, 8, n))
+	if _, link := stableCounters(t, l); link.Sent < n {
+		t.Errorf("the link carried %d bytes of %d", link.Sent, n)
 	}
 }
 
-func TestRate(t *testing.T) {
+// A slow machine can only lower the throughput. relay_test.go checks that the link reaches its rate.
+func TestRateIsNotExceeded(t *testing.T) {
 	l := newLab(t, Options{Regions: []string{"eu", "us", "asia"}, RTT: 10 * time.Millisecond, RateMbit: 100})
-	got := best(func() float64 { return throughput(t, l, 2, 24<<20) }, 40)
-	t.Logf("%.0f Mbit/s", got)
-	if got < 40 || got > 105 {
+	if got := throughput(t, l, 2, 24<<20); got > 105 {
 		t.Errorf("%.0f Mbit/s over a link of 100 Mbit/s", got)
+	}
+	for _, k := range l.links {
+		if there, back := k.relays[0].rate, k.relays[1].rate; there != 100e6 || back != 100e6 {
+			t.Errorf("the link from %s to %s has %d and %d bit/s", k.a.name, k.b.name, there, back)
+		}
 	}
 }
 
