@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"loggia/api/v1"
 	"loggia/testing/harness/seeded"
@@ -28,11 +27,11 @@ func TestRegionLoss(t *testing.T) {
 
 	s.daemons["a"].kill(t)
 	t.Run("a write from a surviving region", func(t *testing.T) {
-		began := time.Now()
+		// cluster/consensus measures the failover time, in virtual time.
 		s.at("b").ok(t, "gallery", "create", "after")
-		// Failover time is not checked, because the machine may be busy. cluster/consensus measures it in virtual time.
-		if took := time.Since(began); took > waitTimeout {
-			t.Errorf("the write took %v", took)
+		s.at("c").ok(t, "gallery", "show", "after")
+		if s.leader(t, "b") == "a" {
+			t.Error("the killed region still leads")
 		}
 	})
 	t.Run("target regions change", func(t *testing.T) {
@@ -67,21 +66,19 @@ func TestRegionLoss(t *testing.T) {
 	t.Run("no leader", func(t *testing.T) { leaderless(t, s, dir, one, two) })
 }
 
-// planned stops the leader's region with SIGTERM. The next write must not be delayed.
+// planned stops the leader's region with SIGTERM. The next write must succeed without a retry by the client.
+// TestPlannedStopTransfersLeadership in cluster/consensus limits its delay, in virtual time.
 func planned(t *testing.T, s *servers) {
 	first := s.leader(t, "b")
 	other := map[string]string{"a": "b", "b": "c", "c": "a"}[first]
 	s.daemons[first].stop(t)
-	began := time.Now()
 	s.at(other).ok(t, "gallery", "create", "handed")
-	if took := time.Since(began); took > waitTimeout/2 {
-		t.Errorf("a write after a planned stop took %v", took)
-	}
 	if next := s.leader(t, other); next == first {
 		t.Errorf("the stopped region %s still leads", next)
 	}
 	s.begin(first)
 	s.ready(t, first)
+	s.at(first).ok(t, "gallery", "show", "handed")
 }
 
 // leaderless stops two of three regions. Reads and pulls must work in the third, and writes must exit with 7.
