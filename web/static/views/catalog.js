@@ -1,12 +1,12 @@
 import { regionNames, v1, v1List } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
+import { regionsByVersion } from '../lib/channel-regions.js';
 import { h } from '../lib/dom.js';
 import { bytes, nameList, sum, uniqueName } from '../lib/format.js';
 import { filterMenu, noMatches, searchBox, selectField, textField } from '../lib/forms.js';
 import { href, param, resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, copyable, empty, externalLink, facts, heading, link, pager, time } from '../lib/widgets.js';
-import { regionsByVersion } from './channels.js';
 
 const PAGE_SIZE = 24;
 

@@ -1,4 +1,5 @@
 import { regionNames, v1, v1List } from '../lib/api.js';
+import { canRollBack, regionsByVersion } from '../lib/channel-regions.js';
 import { confirmAction, inform } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { nameList } from '../lib/format.js';
@@ -7,7 +8,6 @@ import { namePicker, pickedNames } from '../lib/pickers.js';
 import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { detail, notice, prose, table, time } from '../lib/widgets.js';
-import { canRollBack, regionsByVersion } from './channels.js';
 import { failingHostsNotice } from './holders.js';
 
 /** @param {{gallery: string, image: string, name: string}} channel */

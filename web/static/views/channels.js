@@ -1,3 +1,4 @@
+import { canRollBack, regionsByVersion } from '../lib/channel-regions.js';
 import { h } from '../lib/dom.js';
 import { count, nameList } from '../lib/format.js';
 import { imageAction } from '../lib/permissions.js';
@@ -6,15 +7,6 @@ import { badge, button, card, detail, link, table, time } from '../lib/widgets.j
 import { rolloutView } from './rollout.js';
 
 const actions = () => import('./channel-actions.js');
-
-/** Groups a channel's regions by one of their versions. @param {ChannelRegion[]} regions @param {'version' | 'pending' | 'revoked'} key */
-export function regionsByVersion(regions, key) {
-  const versions = [...new Set(regions.flatMap((region) => region[key] ?? []))].sort((a, b) => b.localeCompare(a, 'en', { numeric: true }));
-  return versions.map((version) => ({ version, names: regions.filter((region) => region[key] === version).map(({ name }) => name) }));
-}
-
-/** @param {ChannelRegion} region */
-export const canRollBack = ({ version, previous, pending, revoked }) => Boolean(previous || pending || revoked && version);
 
 /** @param {Definition} image @param {Channel[]} channels @param {VersionPage} page @param {Can} can */
 export function channelsCard(image, channels, page, can) {
