@@ -104,7 +104,7 @@ func (c *Cache) locked(ctx context.Context, fn func(usage *os.File) error) error
 	defer cancel()
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	if err := os.MkdirAll(c.dir, 0o700); err != nil { // users delete caches
+	if err := os.MkdirAll(filepath.Join(c.dir, "pins"), 0o700); err != nil { // users delete caches
 		return err
 	}
 	usage, err := filelock.Acquire(ctx, filepath.Join(c.dir, "usage"))
