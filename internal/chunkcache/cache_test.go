@@ -1,0 +1,228 @@
+package chunkcache_test
+
+import (
+	"bytes"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"loggia/internal/chunkcache"
+	"loggia/internal/digest"
+	"loggia/testing/harness/bubble"
+)
+
+const block = 4096
+
+// chunk returns one block that is filled with a letter. The tests name chunks by these letters.
+func chunk(letter rune) chunkcache.Chunk {
+	data := bytes.Repeat([]byte{byte(letter)}, block)
+	return chunkcache.Chunk{ID: digest.Of(data), Data: data}
+}
+
+func chunks(letters string) (all []chunkcache.Chunk) {
+	for _, letter := range letters {
+		all = append(all, chunk(letter))
+	}
+	return all
+}
+
+func lengths(letters string) map[digest.Digest]uint32 {
+	all := map[digest.Digest]uint32{}
+	for _, c := range chunks(letters) {
+		all[c.ID] = block
+	}
+	return all
+}
+
+func fileOf(dir string, letter rune) string {
+	name := chunk(letter).ID.String()
+	return filepath.Join(dir, "chunks", name[:2], name)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+func open(t *testing.T, dir string, blocks int64) *chunkcache.Cache {
+	t.Helper()
+	c, err := chunkcache.Open(t.Context(), dir, blocks*block)
+	must(t, err)
+	return c
+}
+
+// filled returns a cache of 10 blocks whose chunks were last used long ago, in the order of the letters.
+func filled(t *testing.T, letters string) (c *chunkcache.Cache, dir string) {
+	t.Helper()
+	dir = t.TempDir()
+	c = open(t, dir, 10)
+	must(t, c.Put(t.Context(), chunks(letters)))
+	for i, letter := range letters {
+		used := time.Date(1999, 1, 1, i, 0, 0, 0, time.UTC)
+		must(t, os.Chtimes(fileOf(dir, letter), used, used))
+	}
+	return c, dir
+}
+
+func held(c *chunkcache.Cache) (letters string) {
+	for letter := 'a'; letter <= 'z'; letter++ {
+		if c.Has(chunk(letter).ID) {
+			letters += string(letter)
+		}
+	}
+	return letters
+}
+
+func holds(t *testing.T, c *chunkcache.Cache, want string) {
+	t.Helper()
+	if got := held(c); got != want {
+		t.Errorf("the cache holds %q, want %q", got, want)
+	}
+}
+
+func TestChunksOutliveTheProcess(t *testing.T) {
+	_, dir := filled(t, "a")
+	c := open(t, dir, 10)
+	if got, err := c.Get(chunk('a').ID, block); err != nil || !bytes.Equal(got, chunk('a').Data) {
+		t.Errorf("got %d bytes, %v", len(got), err)
+	}
+	if _, err := c.Get(chunk('b').ID, block); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("a miss: %v", err)
+	}
+}
+
+func TestCorruptChunkIsRemoved(t *testing.T) {
+	for name, content := range map[string][]byte{"changed": chunk('x').Data, "truncated": chunk('a').Data[:10], "empty": nil} {
+		t.Run(name, func(t *testing.T) {
+			c, dir := filled(t, "ab")
+			must(t, os.WriteFile(fileOf(dir, 'a'), content, 0o600))
+			if got, err := c.Get(chunk('a').ID, block); got != nil || !errors.Is(err, chunkcache.ErrCorrupt) {
+				t.Errorf("got %d bytes, %v", len(got), err)
+			}
+			holds(t, c, "b")
+			must(t, c.Put(t.Context(), chunks("a")))
+			_, err := c.Get(chunk('a').ID, block)
+			must(t, err)
+		})
+	}
+}
+
+func TestLeastRecentlyUsedChunksAreEvicted(t *testing.T) {
+	c, _ := filled(t, "abcdefghij")
+	_, err := c.Get(chunk('a').ID, block)
+	must(t, err)
+	must(t, c.Put(t.Context(), chunks("kl")))
+	holds(t, c, "adefghijkl")
+}
+
+func TestRepeatedChunksTakeNoSpace(t *testing.T) {
+	c, _ := filled(t, "abcdefghi")
+	must(t, c.Put(t.Context(), chunks("abjjj")))
+	holds(t, c, "abcdefghij")
+}
+
+func TestOpenShrinksToASmallerLimit(t *testing.T) {
+	_, dir := filled(t, "abcdefghij")
+	foreign := filepath.Join(dir, "chunks", "notes.txt")
+	must(t, os.WriteFile(foreign, nil, 0o600))
+	holds(t, open(t, dir, 5), "ghij") // 90% of the limit
+	_, err := os.Stat(foreign)
+	must(t, err)
+}
+
+func TestLimitHoldsAfterDamageToTheUsageFile(t *testing.T) {
+	for _, content := range [][]byte{nil, make([]byte, 16)} {
+		c, dir := filled(t, "abcdefghij")
+		must(t, os.WriteFile(filepath.Join(dir, "usage"), content, 0o600))
+		must(t, c.Put(t.Context(), chunks("k")))
+		holds(t, c, "bcdefghijk")
+	}
+}
+
+func TestCacheSurvivesTheDeletionOfItsDirectory(t *testing.T) {
+	c, dir := filled(t, "ab")
+	must(t, os.RemoveAll(dir))
+	must(t, c.Put(t.Context(), chunks("c")))
+	holds(t, c, "c")
+	must(t, os.RemoveAll(dir))
+	pin, err := c.Pin(t.Context(), lengths("a"))
+	must(t, err)
+	must(t, pin.Close())
+}
+
+func TestPinsProtectChunksFromOtherProcesses(t *testing.T) {
+	c, dir := filled(t, "abcdefghij")
+	pin, err := c.Pin(t.Context(), lengths("ab"))
+	must(t, err)
+	other := open(t, dir, 10)
+	must(t, other.Put(t.Context(), chunks("kl")))
+	holds(t, c, "abefghijkl")
+
+	must(t, pin.Close())
+	must(t, other.Put(t.Context(), chunks("mn")))
+	holds(t, c, "efghijklmn")
+	if left, err := os.ReadDir(filepath.Join(dir, "pins")); err != nil || len(left) > 0 {
+		t.Errorf("released pins are left: %v, %v", left, err)
+	}
+}
+
+func TestPinsMustFitTogether(t *testing.T) {
+	c, _ := filled(t, "")
+	for _, letters := range []string{"abcdef", "defghi"} { // shared chunks count once
+		pin, err := c.Pin(t.Context(), lengths(letters))
+		must(t, err)
+		defer pin.Close()
+	}
+	if _, err := c.Pin(t.Context(), lengths("j")); !errors.Is(err, chunkcache.ErrFull) || !strings.Contains(err.Error(), "at least 1 MiB") {
+		t.Errorf("a pin beyond 90%% of the limit: %v", err)
+	}
+}
+
+func TestFullCacheScansAgainAfterAMinute(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c, _ := filled(t, "abcdefghi")
+		pin, err := c.Pin(t.Context(), lengths("abcdefghi"))
+		must(t, err)
+		if err := c.Put(t.Context(), chunks("jk")); !errors.Is(err, chunkcache.ErrFull) {
+			t.Errorf("beside the pins: %v", err)
+		}
+		must(t, pin.Close())
+		if err := c.Put(t.Context(), chunks("jk")); !errors.Is(err, chunkcache.ErrFull) {
+			t.Errorf("within the minute: %v", err)
+		}
+		time.Sleep(time.Minute)
+		must(t, c.Put(t.Context(), chunks("jk")))
+		holds(t, c, "bcdefghijk")
+	})
+}
+
+func TestConcurrentWritersShareTheLimit(t *testing.T) {
+	dir := t.TempDir()
+	var writers sync.WaitGroup
+	for _, letters := range []string{"abcdefghijklm", "hijklmnopqrst", "nopqrstuvwxyz"} {
+		c := open(t, dir, 10)
+		writers.Go(func() {
+			for _, one := range chunks(letters) {
+				if err := c.Put(t.Context(), []chunkcache.Chunk{one}); err != nil {
+					t.Error(err)
+				}
+			}
+		})
+	}
+	writers.Wait()
+	c := open(t, dir, 100)
+	if len(held(c)) != 10 {
+		t.Errorf("the cache holds %q, want 10 chunks", held(c))
+	}
+	for _, one := range chunks(held(c)) {
+		_, err := c.Get(one.ID, block)
+		must(t, err)
+	}
+}
