@@ -1,4 +1,4 @@
-# make help lists the targets. build and test need only Go; other targets install what they need (CONTRIBUTING.md).
+# make help lists the main targets. build and test need only Go; other targets install what they need (CONTRIBUTING.md).
 
 GO      ?= go
 BIN     := bin
@@ -21,7 +21,7 @@ export LOGGIA_TOOLS  := $(or $(LOGGIA_TOOLS),$(CACHE)/tools/bin)
 export LOGGIA_IMAGES := $(or $(LOGGIA_IMAGES),$(CACHE)/images)
 LOGGIA_BIN := $(CURDIR)/$(BIN)/loggia
 
-# Figures and JSON of the benches; ARGS passes flags to them (make bench-fanout ARGS='-mib 64').
+# JSON results of the benchmarks; ARGS passes flags to them (make bench NAME=fleet ARGS='-agents 100').
 BENCH_OUT ?= $(CURDIR)/$(BIN)/bench
 ARGS      ?=
 
@@ -42,16 +42,22 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
-.PHONY: bench bench-boot bench-encryption bench-peers bench-fanout bench-longpipe bench-nightly bench-memory bench-pageblob bench-scale bench-many bench-activity bench-delta bench-regions profiles
+.PHONY: help-all bench profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
-.PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser bench-console bench-feeds bench-fleet bench-clone
+.PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-keycloak
 .DEFAULT_GOAL := help
 
 ##@ Build and try
 
-help: ## this list
-	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z-]+:.*## / { printf "  make %-20s %s\n", $$1, $$2 }' Makefile
+MAIN_TARGETS := build demo dist docs clean lint apidiff test test-race test-full cover bench
+
+help: ## the main targets
+	@$(MAKE) --no-print-directory help-all | grep $(MAIN_TARGETS:%=-e '^  make % ')
+	@printf '\nmake help-all lists all targets.\n'
+
+help-all: ## all targets
+	@awk -F ':.*## ' '/^##@ / { printf "\n%s\n", substr($$0, 5) } /^[a-z0-9-]+:.*## / { printf "  make %-20s %s\n", $$1, $$2 }' Makefile
 
 build: ## build bin/loggia, a static binary
 	$(GO) build -ldflags '-X main.version=$(VERSION)' -o $(BIN)/ ./cmd/loggia
@@ -104,7 +110,7 @@ test: ## quick tests: need only Go, no root
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@$(QUICK_TESTS) 2>&1 | $(BIN)/testreport
 
-cover: ## statement coverage of the quick tests per shipped package, including the end-to-end binary
+cover: ## statement coverage of the quick tests per shipped package; fails below 75%
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@GO=$(GO) scripts/cover.sh $(CURDIR)/$(BIN)/cover $(QUICK_TESTS)
 
@@ -146,6 +152,10 @@ test-hosts: build ## the agent on real platforms, killed at each step, and a VM 
 	@incus=$$(scripts/feed-clients.sh incus) && glance=$$(scripts/glance.sh) && LOGGIA_FEED_CLIENTS=$$incus LOGGIA_GLANCE=$$glance \
 		$(GO) test -tags hosts -count=1 -v -timeout 60m ./testing/system/hosts -loggia $(LOGGIA_BIN) $(ARGS)
 
+test-kubernetes: ## the Helm chart on a real kubelet (root)
+test-systemd: ## the deb under systemd-nspawn, and the image under podman (root)
+test-ceph: ## stores on Ceph RGW, and the RBD example
+test-keycloak: ## logins on Keycloak, and transit keys on Vault
 test-kubernetes test-systemd test-ceph test-keycloak: build
 	@LOGGIA=$(LOGGIA_BIN) testing/services/$(@:test-%=%).sh
 
@@ -214,91 +224,15 @@ test-bandwidth: build ## check bandwidth limits against the kernel's counters (r
 
 ##@ Benchmarks
 
-bench-console: build web/node_modules ## size and time of the console's first view with 10,000 versions
-	@node web/test/bench.js $(ARGS)
+NAME := # not from the environment, where WSL sets it to the host name
+bench: ## run a benchmark (NAME=peers, flags in ARGS; NAME=list lists them)
+	@GO=$(GO) LOGGIA=$(LOGGIA_BIN) BENCH_OUT=$(BENCH_OUT) STORE=$(STORE) scripts/bench.sh $(or $(NAME),throughput) $(ARGS)
 
-bench: build ## throughput compared with zstd and a plain copy
-	@scripts/setup.sh demo
-	@scripts/images.sh - v1 v2 v2b sparse
-	@$(GO) run ./testing/bench/throughput -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES)
-	@$(GO) run ./testing/bench/arm -loggia $(LOGGIA_BIN)
-	$(GO) test -tags full -run '^$$' -bench . -benchmem ./transfer/...
+bench-%:
+	@$(MAKE) --no-print-directory bench NAME=$*
 
-bench-peers: build ## compare with other tools and the last release (STORE=minio, versitygw or filesystem)
-	@scripts/setup.sh demo peers
-	@$(GO) run ./scripts/s3install
-	@$(GO) run ./testing/bench/peers -install
-	@scripts/images.sh - v1 v2 v2b rand sparse
-	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
-	@$(GO) run ./testing/bench/peers -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/peers -store $(or $(STORE),minio) $(ARGS)
-
-bench-feeds: build ## downloads from a feed, with and without zstd, beside the last release and docker-registry
-	@scripts/setup.sh demo test
-	@scripts/images.sh - v1
-	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
-	@$(GO) run ./testing/bench/feeds -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -image $(LOGGIA_IMAGES)/v1.raw -clients "$$(scripts/feed-clients.sh)" $(ARGS)
-
-bench-delta: build ## bytes, time and memory of delta compression, compared with the last release and zstd
-	@scripts/setup.sh demo
-	@scripts/images.sh - v1 v2 v2b
-	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
-	@$(GO) run ./testing/bench/delta -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/delta $(ARGS)
-
-bench-clone: build ## new disk space and time of a seeded pull on XFS, compared with the last release (root)
-	@scripts/setup.sh demo test
-	@scripts/images.sh - v1 v2 v2b
-	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
-	@$(GO) run ./testing/bench/clone -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/clone $(ARGS)
-
-bench-fleet: build ## 1,000 simulated agents on three nodes, and the deltas for 20 real ones
-	@$(if $(findstring -mib,$(ARGS))$(findstring -real 0,$(ARGS)),true,scripts/setup.sh demo && scripts/images.sh - v1 v2 v2b)
-	@$(GO) run ./testing/bench/fleet -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/fleet $(ARGS)
-
-bench-fanout: build ## replicate from one origin to four regions
-	@scripts/setup.sh demo
-	@$(GO) run ./testing/bench/fanout -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/fanout $(ARGS)
-
-bench-regions: build ## CPU time per region at 10, 40 and 100 regions
-	@$(GO) run ./testing/bench/regions -loggia $(LOGGIA_BIN) -out $(BENCH_OUT)/regions $(ARGS)
-
-bench-longpipe: build ## replicate over 1 Gbit/s links with high latency
-	@scripts/setup.sh demo
-	@scripts/images.sh - v1 v2
-	@$(GO) run ./testing/bench/longpipe -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/longpipe $(ARGS)
-
-bench-nightly: build ## store growth over 100 nightly versions (STORE as above)
-	@scripts/setup.sh demo
-	@scripts/images.sh - v1 v2
-	@$(GO) run ./testing/bench/nightly -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/nightly -store $(or $(STORE),filesystem) $(ARGS)
-
-bench-memory: build ## peak memory of command and nodes over disks of 1 GiB to 1 TiB, and with 12 GB of data
-	@scripts/setup.sh demo
-	@$(if $(findstring -rows sizes ,$(ARGS) ),true,scripts/images.sh - v1 v2)
-	@$(GO) run ./testing/bench/memory -loggia $(LOGGIA_BIN) -images $(LOGGIA_IMAGES) -out $(BENCH_OUT)/memory $(ARGS)
-
-bench-encryption: build ## CPU time of an encrypted publish and pull compared with plain ones
-	@$(GO) run ./testing/bench/encryption -loggia $(LOGGIA_BIN) $(ARGS)
-
-bench-scale: build ## read throughput with 1 to 8 replicas, 1,000 readers, and failing zones
-	@$(GO) run ./testing/bench/scale -loggia $(LOGGIA_BIN) $(ARGS)
-
-bench-activity: build ## memory and query time with 1,000,000 activity events
-	@$(GO) run ./testing/bench/activity -loggia $(LOGGIA_BIN) $(ARGS)
-
-bench-boot: build ## boot Debian over NBD with a boot hint, compared with a local file and the last release (root)
-	@scripts/setup.sh demo boot
-	@scripts/images.sh - boot
-	@release=$$(scripts/release-source.sh) && $(GO) -C "$$release" build -o $(LOGGIA_BIN)-release ./cmd/loggia
-	@$(GO) run ./testing/bench/boot -loggia $(LOGGIA_BIN) -baseline $(LOGGIA_BIN)-release -image $(LOGGIA_IMAGES)/boot.raw $(ARGS)
-
-bench-pageblob: build ## peak memory of a node during a 4 GiB page-blob upload
-	@$(GO) run ./testing/bench/pageblob -loggia $(LOGGIA_BIN) $(ARGS)
-
-bench-many: build ## CPU time and memory at 1,000 and 10,000 versions
-	@$(GO) run ./testing/bench/many -loggia $(LOGGIA_BIN) $(ARGS)
-
-profiles: ## CPU, heap and blocking profiles of each job (STORE as above)
-	@$(MAKE) --no-print-directory bench-peers ARGS='-profiles -tools loggia -jobs pull-v1-links,replicate-v2,pull-v2-with-v1,publish-rand $(ARGS)'
+profiles: ## CPU, heap and blocking profiles of each job of the peers benchmark
+	@$(MAKE) --no-print-directory bench NAME=peers ARGS='-profiles -tools loggia -jobs pull-v1-links,replicate-v2,pull-v2-with-v1,publish-rand $(ARGS)'
 
 # Tools and dependencies
 

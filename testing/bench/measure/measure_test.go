@@ -3,9 +3,7 @@ package measure
 import (
 	"bytes"
 	"context"
-	"encoding/xml"
 	"errors"
-	"io"
 	"math"
 	"os"
 	"os/exec"
@@ -96,30 +94,6 @@ func TestPeak(t *testing.T) {
 	}
 	if busy, err := Busy(); err != nil || busy <= 0 {
 		t.Error(busy, err)
-	}
-}
-
-func TestFigure(t *testing.T) {
-	f := Figure{Title: "links <&>", Step: 0.25, Unit: "s", Panels: []Panel{
-		{Title: "up", Unit: "MB/s", Limit: 12.5, Series: []Series{{"a", []float64{0, 5, 12}}, {"b", nil}}},
-		{Title: "down"},
-	}}
-	var b bytes.Buffer
-	if err := f.SVG(&b); err != nil {
-		t.Fatal(err)
-	}
-	for d := xml.NewDecoder(&b); ; {
-		if _, err := d.Token(); errors.Is(err, io.EOF) {
-			break
-		} else if err != nil {
-			t.Fatal(err)
-		}
-	}
-	if got := Sparkline([]float64{0, 0, 5, 5, 10, 10}, 10, 3); got != "▁▅█" {
-		t.Errorf("got %q", got)
-	}
-	if got := Sparkline(nil, 1, 10); got != "" {
-		t.Errorf("of nothing: %q", got)
 	}
 }
 

@@ -16,9 +16,7 @@ import (
 // elsewhere lists the goals that involve no other tool. Each has its own benchmark, which writes its verdicts to a
 // file.
 var elsewhere = []struct{ goals, target, file string }{
-	{"copies to four regions", "bench-fanout", "fanout/fanout.json"},
-	{"copies over long lines", "bench-longpipe", "longpipe/longpipe.json"},
-	{"memory over disk sizes, and with ten transfers", "bench-memory", "memory/memory.json"},
+	{"memory over disk sizes, and with ten transfers", "bench NAME=memory", "memory/memory.json"},
 	{"bytes sent again after kill -9", "faults", "faults/faults.json"},
 }
 

@@ -29,8 +29,6 @@ type Options struct {
 	Networks bool              // gives each region a network namespace; otherwise all use loopback
 	RTT      time.Duration     // between any two of them; needs Networks
 	RateMbit int
-	Hub      bool     // one shaped line per region instead of a link per pair; needs Networks, and no RTT
-	Buffer   int      // maximum TCP socket buffer in bytes; 0 keeps the kernel's default
 	S3       string   // versitygw or minio; empty: the filesystem store
 	S3Helper []string // the command that calls ServeS3 with the appended arguments; defaults to Main's helper
 	Voters   int      // how many of the first regions vote; 0: all. The others run at a lower CPU priority.
@@ -69,7 +67,7 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 func (c *Cluster) build(ctx context.Context) (err error) {
 	if c.o.Networks {
 		c.Lab, err = netlab.New(netlab.Options{Regions: append(append([]string(nil), c.o.Regions...), c.o.Extra...),
-			RTT: c.o.RTT, RateMbit: c.o.RateMbit, Hub: c.o.Hub, TCPBuffer: c.o.Buffer})
+			RTT: c.o.RTT, RateMbit: c.o.RateMbit})
 	} else {
 		err = c.reservePorts()
 	}

@@ -25,11 +25,8 @@ func (l *Lab) Counters(region string) (Traffic, error) {
 	return sum, err
 }
 
-// Between returns the traffic between region and another region. It returns ErrOneLine in hub mode.
+// Between returns the traffic between region and another region.
 func (l *Lab) Between(region, other string) (Traffic, error) {
-	if l.hub != nil {
-		return Traffic{}, ErrOneLine
-	}
 	all, err := l.region(region).traffic()
 	return all[l.region(other).device()], err
 }

@@ -5,8 +5,6 @@
 // when it is due, because many kernels lack netem. Packets keep their offload header, which avoids splitting 64 KiB
 // segments and computing checksums.
 //
-// In hub mode, each region instead has one link to a router. The kernel shapes that link, and there is no latency.
-//
 // The namespaces are unnamed, so after this process exits, even by a crash, each disappears with its last process.
 // Commands die with this process. Their children may survive a crash, and the next call of New kills them. The package
 // needs root and /dev/net/tun.

@@ -24,22 +24,14 @@ const (
 // ErrForbidden means that the environment does not allow creating network namespaces.
 var ErrForbidden = errors.New("network namespaces are forbidden here: they need root (CAP_SYS_ADMIN, CAP_NET_ADMIN) and /dev/net/tun")
 
-// ErrNoRelay means that packets cannot be delayed, because the lab was created without latency and rate, or with a hub.
-var ErrNoRelay = errors.New("the lab was made without a round trip and without a rate, or with a hub")
-
-// ErrOneLine means that the lab has a hub, so traffic is not counted per pair of regions.
-var ErrOneLine = errors.New("regions with a hub have one line each, which counts what they exchange with all others")
+// ErrNoRelay means that packets cannot be delayed, because the lab was created without latency and rate.
+var ErrNoRelay = errors.New("the lab was made without a round trip and without a rate")
 
 // Options describe a lab.
 type Options struct {
 	Regions  []string
 	RTT      time.Duration // between any two regions
 	RateMbit int           // of each region's link, per direction, in 10^6 bit/s; 0 means no limit
-
-	// Hub gives each region one link to a central router instead of a link to every other region. The kernel forwards
-	// the packets and shapes both ends of each link (HTB). There is no latency, and a region's one interface counts all
-	// its traffic.
-	Hub bool
 
 	// TCPBuffer is the maximum buffer of a TCP socket per direction, in bytes. It limits one stream's throughput under
 	// latency. 0 keeps the kernel's defaults (tcp_rmem, tcp_wmem).
@@ -63,9 +55,6 @@ func (o Options) Validate() error {
 		seen[r] = true
 	}
 	errs = append(errs, validRTT(o.RTT))
-	if o.Hub && o.RTT != 0 {
-		errs = append(errs, fmt.Errorf("round trip %s: want 0 with a hub, whose packets the kernel carries", o.RTT))
-	}
 	if o.RateMbit < 0 {
 		errs = append(errs, fmt.Errorf("rate %d Mbit/s: want 0 or more", o.RateMbit))
 	}
@@ -86,8 +75,7 @@ func validRTT(d time.Duration) error {
 type Lab struct {
 	options Options
 	regions []*namespace
-	links   []*link // one per pair, but none with a hub
-	hub     *hub    // nil without Options.Hub
+	links   []*link // one per pair
 	ctx     context.Context
 	cancel  context.CancelFunc // kills the commands and stops the relays
 	relays  errgroup.Group
@@ -120,11 +108,6 @@ func (l *Lab) build() error {
 		if err := ns.setTCPBuffer(l.options.TCPBuffer); err != nil {
 			return fmt.Errorf("region %s: %w", name, err)
 		}
-	}
-	if l.options.Hub {
-		var err error
-		l.hub, err = newHub(l.regions, l.options.RateMbit)
-		return err
 	}
 	lines := make([]line, len(l.regions))
 	for i, a := range l.regions {
@@ -163,9 +146,6 @@ func (l *Lab) SetRTT(d time.Duration) error {
 	if err := validRTT(d); err != nil {
 		return err
 	}
-	if l.hub != nil {
-		return ErrNoRelay
-	}
 	for _, k := range l.links {
 		if k.veth {
 			return ErrNoRelay
@@ -193,9 +173,6 @@ func (l *Lab) setCut(cut bool, a, b string) error {
 	if b != "" {
 		l.region(b) // panics when unknown
 	}
-	if l.hub != nil {
-		return l.hub.setCut(cut, ra, b, l.regions)
-	}
 	for _, k := range l.links {
 		other := k.peer(ra)
 		if other == nil || (b != "" && other.name != b) {
@@ -213,9 +190,6 @@ func (l *Lab) inodes() map[uint64]bool {
 	for _, ns := range l.regions {
 		all[ns.inode] = true
 	}
-	if l.hub != nil {
-		all[l.hub.ns.inode] = true
-	}
 	return all
 }
 
@@ -230,10 +204,6 @@ func (l *Lab) Close() error {
 	errs = append(errs, l.relays.Wait())
 	for _, ns := range l.regions {
 		errs = append(errs, ns.handle.Close())
-	}
-	if l.hub != nil {
-		errs = append(errs, l.hub.ns.handle.Close())
-		l.hub = nil
 	}
 	l.links, l.regions = nil, nil
 	return errors.Join(errs...)

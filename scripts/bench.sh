@@ -1,0 +1,91 @@
+#!/usr/bin/env bash
+# Builds Loggia, installs what a benchmark needs, and runs it. make bench calls this script and sets its variables.
+# Usage: bench.sh NAME [FLAG...]
+set -euo pipefail
+cd "$(dirname "$0")/.."
+name=$1
+shift
+
+benchmarks='throughput  publish, replicate and pull compared with zstd and a plain copy (the default)
+peers       the same compared with other tools and the last release (STORE=minio, versitygw or filesystem)
+delta       bytes, time and memory of delta compression
+feeds       downloads from a feed, compared with docker-registry
+fleet       1,000 simulated agents on three nodes, and the deltas for 20 real ones
+boot        a Debian boot over NBD, compared with a local file
+memory      peak memory with disks of 1 GiB to 1 TiB, and with 12 GB of data
+clone       new disk space and time of a seeded pull on XFS
+many        CPU time and memory at 1,000 and 10,000 versions
+regions     CPU time per region at 10, 40 and 100 regions'
+
+if [[ $name == list ]]; then
+  echo "$benchmarks"
+  exit
+elif ! cut -d' ' -f1 <<<"$benchmarks" | grep -xF -- "$name" >/dev/null; then
+  printf "bench: no benchmark '%s'; choose NAME from:\n%s\n" "$name" "$benchmarks" >&2
+  exit 2
+fi
+
+run() { "$GO" run "./testing/bench/$name" -loggia "$LOGGIA" "$@"; }
+
+# compare builds the last release, and passes it to the benchmark as the baseline.
+compare() {
+  local release
+  release=$(scripts/release-source.sh)
+  "$GO" -C "$release" build -o "$LOGGIA-release" ./cmd/loggia
+  run -baseline "$LOGGIA-release" "$@"
+}
+
+make --no-print-directory build
+paths=(-images "$LOGGIA_IMAGES" -out "$BENCH_OUT/$name")
+
+case $name in
+throughput)
+  scripts/setup.sh demo
+  scripts/images.sh - v1 v2 v2b sparse
+  run -images "$LOGGIA_IMAGES" "$@"
+  "$GO" run ./testing/bench/arm -loggia "$LOGGIA"
+  "$GO" test -tags full -run '^$' -bench . -benchmem ./transfer/...
+  ;;
+peers)
+  scripts/setup.sh demo peers
+  "$GO" run ./scripts/s3install
+  "$GO" run ./testing/bench/peers -install
+  scripts/images.sh - v1 v2 v2b rand sparse
+  compare "${paths[@]}" -store "${STORE:-minio}" "$@"
+  ;;
+delta)
+  scripts/setup.sh demo
+  scripts/images.sh - v1 v2 v2b
+  compare "${paths[@]}" "$@"
+  ;;
+feeds)
+  scripts/setup.sh demo test
+  scripts/images.sh - v1
+  clients=$(scripts/feed-clients.sh)
+  compare -image "$LOGGIA_IMAGES/v1.raw" -clients "$clients" "$@"
+  ;;
+fleet)
+  if [[ $* != *-mib* && $* != *'-real 0'* ]]; then # only real agents use the Debian images
+    scripts/setup.sh demo
+    scripts/images.sh - v1 v2 v2b
+  fi
+  run "${paths[@]}" "$@"
+  ;;
+boot)
+  scripts/setup.sh demo boot
+  scripts/images.sh - boot
+  compare -image "$LOGGIA_IMAGES/boot.raw" "$@"
+  ;;
+memory)
+  scripts/setup.sh demo
+  [[ "$* " == *'-rows sizes '* ]] || scripts/images.sh - v1 v2
+  run "${paths[@]}" "$@"
+  ;;
+clone)
+  scripts/setup.sh demo test
+  scripts/images.sh - v1 v2 v2b
+  compare "${paths[@]}" "$@"
+  ;;
+many) run "$@" ;;
+regions) run -out "$BENCH_OUT/$name" "$@" ;;
+esac
