@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 	"maps"
-	"time"
 
 	"loggia/api/azure"
 	"loggia/api/sas"
@@ -150,7 +149,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Services:       p.services.ForARM(),
 		Access:         p.rights.Access,
 		Verifier:       p.rights.Access,
-		Now:            time.Now,
+		Clock:          steady.System{},
 		Record:         n.recordActivity,
 	}
 	p.backups, err = n.newBackups(p)

@@ -80,13 +80,20 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 				Backup:   p.backup,
 				Scrub:    r.checker,
 				Files:    importer.NewStreams(r.importing),
-				Base:     rt.Base,
+				Origin:   rt,
 				API:      mux,
 				Log:      log,
 			}),
 			Chunks: chunks.New(r.uploads, r.reader, log),
-			Files: fileserver.New(fileserver.Options{Service: p.services.Downloads, Server: server, Resolve: p.files.Resolve,
-				Sign: p.signer.SignDownload, Creator: who.URLCreator}, rt.Base, log),
+			Files: fileserver.New(fileserver.Options{
+				Service: p.services.Downloads,
+				Server:  server,
+				Disks:   p.files,
+				Signer:  p.signer,
+				Access:  who,
+				Origin:  rt,
+				Log:     log,
+			}),
 			Status:    status.New(p.board, log),
 			Metrics:   promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{}).ServeHTTP,
 			Join:      join.ServeHTTP,
@@ -99,7 +106,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 			"GET /livez":           health,
 			"GET /readyz":          health,
 			feed.FilesPath:         files.Handler(catalog, server, log),
-			feed.RegistryPath:      oci.Handler(catalog, server, rt.Base, log),
+			feed.RegistryPath:      oci.Handler(catalog, server, rt, log),
 			feed.SimplestreamsPath: simplestreams.Handler(catalog, server, log),
 		}})
 	return audit.Handler(all, n.recordActivity, n.downloads.Add, router.IsForwarded), nil
@@ -111,13 +118,13 @@ func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
 	disks := download.SASDisks{Files: p.files, Allowed: p.rights.Allowed, Now: n.clock.Now}
 	uploads := sas.PageBlobs{
 		Signer:  p.signer,
-		Route:   p.region.pages.Route,
-		Forward: n.peers.Forward,
+		Uploads: p.region.pages,
+		Peers:   n.peers,
 		TempDir: n.dir.Temp(),
-		Now:     n.clock.Now,
+		Clock:   n.clock,
 		Log:     log,
 	}
-	return authn.Optional(p.rights.Access, uploads.Handler(sas.Handler(p.signer, disks, server, n.clock.Now, log)))
+	return authn.Optional(p.rights.Access, uploads.Handler(sas.Handler(p.signer, disks, server, n.clock, log)))
 }
 
 // peerAPI returns the handler of requests from other nodes, including the client requests that they forward.

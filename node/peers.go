@@ -88,7 +88,7 @@ func (p *peerService) Have(ctx context.Context, disk gallery.DiskID, m replicate
 	return p.seeds.Have(ctx, disk, m)
 }
 
-func (p *peerService) Outgoing(ctx context.Context, to gallery.NodeID, r peer.Asked, w io.Writer) (peer.Way, error) {
+func (p *peerService) Outgoing(ctx context.Context, to gallery.NodeID, r peer.FrameParams, w io.Writer) (peer.Way, error) {
 	return p.limiter.Outgoing(ctx, to, r, w)
 }
 

@@ -139,7 +139,7 @@ func (r *regional) buildClientTransfers(rights access.Rights) {
 func (r *regional) buildPeerTransfers() {
 	n := r.n
 	r.limiter = bandwidth.New(bandwidth.Options{Self: n.id.Node, Region: n.id.Region, Watched: n.machine.Watched, State: n.machine.View, Peers: n.peers, Now: time.Now, Log: r.log("steering")})
-	n.peers.Steering = r.limiter
+	n.peers.Limiter = r.limiter
 	r.finder = &replication.Finder{Self: n.id.Node, Region: n.id.Region, Repos: r.repos, Peers: n.peers, Scratch: r.mem.scratch, Serve: r.serving,
 		Damage: r.damage, Alive: r.alive}
 }

@@ -260,7 +260,7 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	if err != nil {
 		return p, err
 	}
-	p.Ref, p.Started = gallery.DeploymentRef{Group: group, Name: r.vars["deployment"]}, h.o.Now()
+	p.Ref, p.Started = gallery.DeploymentRef{Group: group, Name: r.vars["deployment"]}, h.o.Clock.Now()
 	if err := p.Ref.Validate(); err != nil {
 		return p, invalidName(err)
 	}

@@ -14,10 +14,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"loggia/api/apitest"
 	"loggia/api/authn"
 	"loggia/api/azure"
 	"loggia/api/azure/template"
 	"loggia/internal/admission"
+	"loggia/internal/steady"
 )
 
 // anyToken authenticates every request as one principal.
@@ -30,9 +32,8 @@ func (p anyToken) Verify(context.Context, string) (authn.Principal, error) {
 // serveAs returns the HTTP handler, with a new Contributor as the caller.
 func (w *workflow) serveAs(memory *admission.Limiter) (http.Handler, authn.Principal) {
 	who, _ := authn.From(w.As("", "Contributor", groupID))
-	same := func(h http.Handler) http.Handler { return h }
-	return azure.Handler(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Verifier: anyToken(who), Writer: same, Caller: same,
-		Base: func(r *http.Request) string { return "https://" + r.Host }, Now: time.Now, Log: slog.Default(), TemplateMemory: memory}), who
+	return azure.Handler(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Verifier: anyToken(who), Router: apitest.Router{},
+		Clock: steady.System{}, Log: slog.Default(), TemplateMemory: memory}), who
 }
 
 func httpRequest(method, id string, body io.Reader) *http.Request {

@@ -15,13 +15,14 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
 )
 
 func TestWaitingDeploymentsShareOneBudget(t *testing.T) {
 	deploymentTest(t, func(w *workflow) {
 		memory := azure.NewTemplateMemory()
 		w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(),
-			Now: time.Now, TemplateMemory: memory})
+			Clock: steady.System{}, TemplateMemory: memory})
 		body := w.deployment("Incremental", `{variables: {v: "[length(map(range(0,30),lambda('i',padLeft(1,4000000))))]"},
 			resources: [{type: "Microsoft.Compute/galleries/images/versions", apiVersion: "2023-07-03", name: "g/i/1.0.0",
 			location: "north", properties: {publishingProfile: {targetRegions: [{name: "north"}, {name: "south"}]},

@@ -16,6 +16,7 @@ import (
 	"loggia/api/azure/template"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/controller/deployer"
 	"loggia/testing/harness/bubble"
 )
@@ -192,7 +193,7 @@ func TestDeploymentHasOnlyTheCallersRights(t *testing.T) {
 		w.do("DELETE", groupID+"/providers/Microsoft.Authorization/roleAssignments/"+string(assignment.ID), "")
 		w.Must(w.Roles.Assign(w.Operator, gallery.RoleAssignment{Principal: who.ID, Role: "Reader", Scope: groupID}))
 		var events []gallery.Event
-		w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
+		w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(), Clock: steady.System{},
 			Record: func(e gallery.Event) { events = append(events, e) }})
 		w.lead()
 		w.contains(w.deploymentIs("Failed"), "AuthorizationFailed")

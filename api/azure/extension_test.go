@@ -2,15 +2,15 @@ package azure_test
 
 import (
 	"log/slog"
-	"net/http"
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
+	"loggia/api/apitest"
 	"loggia/api/authn"
 	"loggia/api/azure"
 	"loggia/api/resource"
+	"loggia/internal/steady"
 	"loggia/testing/harness/memservice"
 )
 
@@ -18,9 +18,8 @@ import (
 func TestRepeatedDeletionOfALockKeepsItsStatus(t *testing.T) {
 	c := memservice.New(t)
 	operator, _ := authn.From(c.Operator)
-	same := func(h http.Handler) http.Handler { return h }
-	h := azure.Handler(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Verifier: anyToken(operator), Writer: same, Caller: same,
-		Base: func(*http.Request) string { return "" }, Now: time.Now, Log: slog.Default()})
+	h := azure.Handler(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Verifier: anyToken(operator), Router: apitest.Router{},
+		Clock: steady.System{}, Log: slog.Default()})
 	for _, step := range []struct {
 		method, key string
 		status      int

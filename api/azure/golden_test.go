@@ -13,6 +13,7 @@ import (
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 // The rows below are the results of the requests in testdata/golden. The responses there are what clients of each
@@ -87,7 +88,7 @@ func goldenSnapshot(r *request, t schema.Tree) (shown, error) {
 
 // Each request gives its recorded response, byte for byte.
 func TestGolden(t *testing.T) {
-	h := &handler{o: Options{Services: Services{Directory: golden{}}, Now: func() time.Time { return goldenTime }}}
+	h := &handler{o: Options{Services: Services{Directory: golden{}}, Clock: nodetest.Clock(func() time.Time { return goldenTime })}}
 	for _, c := range goldenCases {
 		base := filepath.Join("testdata", "golden", c.name+"-"+string(c.version))
 		in, err := os.ReadFile(base + ".request.json")

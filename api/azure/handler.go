@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/google/uuid"
 
@@ -15,26 +14,30 @@ import (
 	"loggia/api/authn"
 	"loggia/api/azure/armid"
 	"loggia/api/azure/fault"
+	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/steady"
 )
+
+// Router is what the handler needs from the node's router.
+type Router interface {
+	respond.Origin
+	// OnLeader runs next on the leader.
+	OnLeader(refuse respond.Refusal, next http.Handler) http.Handler
+	// WithCaller adds the caller to the request's context, for the service.
+	WithCaller(refuse respond.Refusal, next http.Handler) http.Handler
+}
 
 // Options is what a handler needs.
 type Options struct {
 	Services Services
 	Access   Access
 	Verifier authn.Verifier
-	// Writer wraps the write routes, so that the node forwards their requests to the leader.
-	Writer func(http.Handler) http.Handler
-	// Caller adds the caller to the request's context, for the service.
-	Caller func(http.Handler) http.Handler
-	// Base returns the external origin of a request, "https://host:port", without a trailing slash.
-	Base func(*http.Request) string
-	// Challenge returns an origin's authorization endpoint, for 401 responses.
-	Challenge func(base string) string
-	Now       func() time.Time
-	Log       *slog.Logger
+	Router   Router
+	Clock    steady.Source
+	Log      *slog.Logger
 	// Record queues an event for the activity log. It may be nil.
 	Record func(gallery.Event)
 	// TemplateMemory is shared by the handler and the registry of a node. Without it, each has its own budget.
@@ -78,10 +81,11 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.refuse(w, r, err)
 		return
 	}
-	authn.Require(h.o.Verifier, h.o.Caller(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	authn.Require(h.o.Verifier, h.o.Router.WithCaller(h.refuse, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.authorized(w, r, req, route)
 	})), func(w http.ResponseWriter, r *http.Request, err error) {
-		w.Header().Set("WWW-Authenticate", `Bearer authorization_uri="`+h.o.Challenge(h.o.Base(r))+`", error="invalid_token", error_description="the token is missing, malformed, expired or from another issuer"`)
+		w.Header().Set("WWW-Authenticate", `Bearer authorization_uri="`+h.o.Router.Base(r)+`/adfs", error="invalid_token", `+
+			`error_description="the token is missing, malformed, expired or from another issuer"`)
 		if r.Header.Get("Authorization") == "" {
 			err = fault.New(fault.AuthenticationFailed, "Authentication failed. The 'Authorization' header is missing.")
 		}
@@ -122,7 +126,7 @@ func (h *handler) authorized(w http.ResponseWriter, r *http.Request, req *reques
 		h.serve(&req, route)
 	})
 	if route.write {
-		serve = h.o.Writer(serve)
+		serve = h.o.Router.OnLeader(h.refuse, serve)
 	}
 	if route.large {
 		serve = h.admitLarge(serve)
@@ -146,7 +150,7 @@ func (h *handler) serve(req *request, route *route) {
 
 func (h *handler) do(req *request, route *route) (answer, error) {
 	if !route.write && !req.onLeader {
-		if err := req.settle(); err != nil {
+		if err := req.readBarrier(); err != nil {
 			return answer{}, err
 		}
 	}
@@ -167,9 +171,9 @@ func (h *handler) do(req *request, route *route) (answer, error) {
 	return a, err
 }
 
-// settle brings the state up to date, and reports its age in a header if that failed.
-func (r *request) settle() error {
-	age, stale, err := r.h.o.Services.Reads.Settle(r.Context(), r.URL.Query().Get("consistency"))
+// readBarrier brings the state up to date, and reports its age in a header if that failed.
+func (r *request) readBarrier() error {
+	age, stale, err := r.h.o.Services.Reads.Barrier(r.Context(), r.URL.Query().Get("consistency"))
 	if err != nil {
 		return err
 	}

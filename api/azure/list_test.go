@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"loggia/api/apitest"
 )
 
 // TestPages follows next links while the list changes. No remaining resource is skipped or repeated.
@@ -15,7 +17,7 @@ func TestPages(t *testing.T) {
 	for i := range 2*pageSize + 50 {
 		all = append(all, fmt.Sprintf("name-%05d", 2*i))
 	}
-	h := &handler{o: Options{Base: func(*http.Request) string { return "https://gallery.example:8443" }}}
+	h := &handler{o: Options{Router: apitest.Router{URL: "https://gallery.example:8443"}}}
 	ask := func(link string) (page, error) {
 		u, err := url.Parse(link)
 		if err != nil {

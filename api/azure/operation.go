@@ -87,13 +87,13 @@ func (h *handler) getOperation(r *request) (answer, error) {
 	if r.URL.Query().Get("monitor") == "true" {
 		return r.monitor(op)
 	}
-	return ok(h.operationBody(r, op)).with("Retry-After", retryAfter(op, h.o.Now())), nil
+	return ok(h.operationBody(r, op)).with("Retry-After", retryAfter(op, h.o.Clock.Now())), nil
 }
 
 func (h *handler) operationBody(r *request, op resource.Operation) operationBody {
 	b := operationBody{ID: r.path, Name: string(op.ID), Status: string(op.Status), Started: stamp(op.Started), Resource: op.Resource, Percent: 100}
 	if op.Status == gallery.OperationInProgress {
-		b.Percent, b.Details, b.Regions = float64(percent(op)), strings.TrimSpace(op.Warning+" "+op.Note), regionRows(op.Regions, nil, h.o.Now())
+		b.Percent, b.Details, b.Regions = float64(percent(op)), strings.TrimSpace(op.Warning+" "+op.Note), regionRows(op.Regions, nil, h.o.Clock.Now())
 		return b
 	}
 	b.Ended, b.Details = stamp(op.Ended), op.Warning
@@ -108,7 +108,7 @@ func (r *request) monitor(op resource.Operation) (answer, error) {
 	switch op.Status {
 	case gallery.OperationInProgress:
 		return r.accepted(empty(http.StatusAccepted), op.ID, op.Location).with("Location", r.operationURL(op.ID, op.Location)+"&monitor=true").
-			with("Retry-After", retryAfter(op, r.h.o.Now())), nil
+			with("Retry-After", retryAfter(op, r.h.o.Clock.Now())), nil
 	case gallery.OperationFailed:
 		return answer{}, operationFault(op.Operation)
 	}

@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"strings"
 	"testing"
-	"time"
 
 	"loggia/api/azure"
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/testing/harness/memservice"
 )
 
@@ -99,7 +99,7 @@ func TestProtectionRoutes(t *testing.T) {
 func TestOnlyACopyLogsItsSource(t *testing.T) {
 	w := newWorkflow(t, command.CurrentVersion)
 	var events []gallery.Event
-	w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(), Now: time.Now,
+	w.ARM = azure.NewRegistry(azure.Options{Services: w.ForARM(), Access: w.Rights.Access, Log: slog.Default(), Clock: steady.System{},
 		Record: func(e gallery.Event) { events = append(events, e) }})
 	dryRun := newCall("PUT", w.versions+"1.0.0", fromBase)
 	dryRun.DryRun = true

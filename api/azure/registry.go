@@ -39,9 +39,9 @@ func (h *handler) kinds() []kind {
 // It is safe for concurrent use.
 type Registry struct{ h *handler }
 
-// NewRegistry returns a registry. It uses only Service, Access, Now and Log of the options.
+// NewRegistry returns a registry. It does not use the Router and Verifier of the options.
 func NewRegistry(o Options) *Registry {
-	o.Base = func(*http.Request) string { return "" }
+	o.Router = nil
 	return &Registry{newHandler(o)}
 }
 

@@ -54,7 +54,12 @@ func (r *request) group() gallery.GroupRef {
 }
 
 // base returns the origin that the client used.
-func (r *request) base() string { return r.h.o.Base(r.Request) }
+func (r *request) base() string {
+	if r.h.o.Router == nil { // a call through the Registry
+		return ""
+	}
+	return r.h.o.Router.Base(r.Request)
+}
 
 // condition holds the If-Match and If-None-Match headers (RFC 9110, section 13.1).
 type condition struct {

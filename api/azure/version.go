@@ -347,7 +347,7 @@ func (h *handler) getVersion(a artifact) func(*request) (answer, error) {
 		}
 		out := r.render(a.version, s)
 		if status {
-			always(out, "properties.replicationStatus", replicationStatus(v, h.o.Services.Galleries.Notes(r.Context(), v), h.o.Now()))
+			always(out, "properties.replicationStatus", replicationStatus(v, h.o.Services.Galleries.Notes(r.Context(), v), h.o.Clock.Now()))
 		}
 		return ok(out).tagged(s.etag), nil
 	}

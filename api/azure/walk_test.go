@@ -10,10 +10,12 @@ import (
 	"testing"
 	"time"
 
+	"loggia/api/apitest"
 	"loggia/api/authn"
 	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/internal/steady"
 )
 
 // stranger is a principal without a role. If foreign is set, it belongs to another tenant.
@@ -45,8 +47,8 @@ type nothing struct {
 	diagnosticService
 }
 
-func (nothing) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
-func (nothing) Fresh(context.Context, gallery.GalleryRef) error             { return nil }
+func (nothing) Barrier(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
+func (nothing) Fresh(context.Context, gallery.GalleryRef) error              { return nil }
 func (nothing) Subscriptions(context.Context) ([]gallery.Subscription, error) {
 	return []gallery.Subscription{{ID: "secret"}}, nil
 }
@@ -67,10 +69,9 @@ func isConsumerRoute(r route) bool {
 }
 
 func walker(s *stranger) http.Handler {
-	same := func(h http.Handler) http.Handler { return h }
 	return Handler(Options{Services: Services{Reads: nothing{}, Directory: nothing{}, Resources: nothing{}, Activity: nothing{}},
-		Access: s, Verifier: s, Writer: same, Caller: same, Base: func(*http.Request) string { return "https://x" },
-		Challenge: func(string) string { return "" }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+		Access: s, Verifier: s, Router: apitest.Router{URL: "https://x"},
+		Clock: steady.System{}, Log: slog.New(slog.DiscardHandler)})
 }
 
 // A principal without a role reaches no use case and learns nothing on any route (S1, S2).

@@ -12,8 +12,10 @@ import (
 	"testing"
 	"time"
 
+	"loggia/api/apitest"
 	"loggia/api/authn"
 	"loggia/api/v1"
+	"loggia/node/nodetest"
 	"loggia/web"
 )
 
@@ -36,7 +38,7 @@ func newBrowser(t *testing.T) *browser {
 	b := &browser{now: time.Now()}
 	var err error
 	b.console, err = New(Options{Node: "self", Secret: make([]byte, 32), Verifier: b, Views: b,
-		Now: func() time.Time { return b.now }, Log: slog.New(slog.DiscardHandler)})
+		Clock: nodetest.Clock(func() time.Time { return b.now }), Log: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -55,8 +57,7 @@ func (b *browser) send(method, path, body string, headers ...string) *httptest.R
 	echo := func(w http.ResponseWriter, r *http.Request) {
 		fmt.Fprint(w, r.URL.Path, " ", r.Header.Get("Authorization"))
 	}
-	b.console.Handler(Router{API: http.HandlerFunc(echo), Base: func(*http.Request) string { return "https://node" },
-		Current: func(next http.Handler) http.Handler { return next }}).ServeHTTP(w, r)
+	b.console.Handler(apitest.Router{URL: "https://node"}, http.HandlerFunc(echo)).ServeHTTP(w, r)
 	if cookies := w.Result().Cookies(); len(cookies) > 0 {
 		b.cookies = cookies
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/steady"
 )
 
 // Browsers limit a cookie to 4 KiB, and the token of a user with 200 groups is larger.
@@ -24,10 +25,10 @@ const (
 type cookieJar struct {
 	aead   cipher.AEAD
 	prefix string // differs between clusters, because all ports of a host share cookies
-	now    func() time.Time
+	clock  steady.Source
 }
 
-func newCookieJar(secret []byte, now func() time.Time) (*cookieJar, error) {
+func newCookieJar(secret []byte, clock steady.Source) (*cookieJar, error) {
 	derived, err := hkdf.Key(sha256.New, secret, nil, "loggia console cookies 1", 36)
 	if err != nil {
 		return nil, err
@@ -37,7 +38,7 @@ func newCookieJar(secret []byte, now func() time.Time) (*cookieJar, error) {
 		return nil, err
 	}
 	aead, err := cipher.NewGCMWithRandomNonce(block)
-	return &cookieJar{aead: aead, prefix: fmt.Sprintf("__Host-loggia-%x", derived[32:]), now: now}, err
+	return &cookieJar{aead: aead, prefix: fmt.Sprintf("__Host-loggia-%x", derived[32:]), clock: clock}, err
 }
 
 func (j *cookieJar) partName(name string, part int) string {
@@ -45,7 +46,7 @@ func (j *cookieJar) partName(name string, part int) string {
 }
 
 func (j *cookieJar) set(w http.ResponseWriter, name string, value []byte, lifetime time.Duration) error {
-	plain := append(binary.BigEndian.AppendUint64(nil, uint64(j.now().Add(lifetime).Unix())), value...)
+	plain := append(binary.BigEndian.AppendUint64(nil, uint64(j.clock.Now().Add(lifetime).Unix())), value...)
 	text := base64.RawURLEncoding.EncodeToString(j.aead.Seal(nil, nil, plain, []byte(name)))
 	if len(text) > cookiePartSize*maxCookieParts {
 		return &gallery.Error{Kind: gallery.ErrInvalid,
@@ -82,7 +83,7 @@ func (j *cookieJar) get(r *http.Request, name string) []byte {
 		return nil
 	}
 	plain, err := j.aead.Open(nil, nil, sealed, []byte(name))
-	if err != nil || j.now().Unix() >= int64(binary.BigEndian.Uint64(plain)) {
+	if err != nil || j.clock.Now().Unix() >= int64(binary.BigEndian.Uint64(plain)) {
 		return nil
 	}
 	return plain[8:]

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 
 	"loggia/api/authn"
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/outgoing"
+	"loggia/internal/steady"
 )
 
 const (
@@ -31,19 +31,18 @@ type Options struct {
 	Secret   []byte // the cluster secret, so that a session is valid on every node
 	Verifier authn.Verifier
 	Views    Views
-	Issuer   func(name string) *gallery.Issuer
 	Proxy    outgoing.Proxy // for requests to OIDC providers
-	Now      func() time.Time
+	Clock    steady.Source
 	Log      *slog.Logger
 }
 
 // Router is what the console needs from the node's router.
-type Router struct {
-	API     http.Handler                    // serves all paths that are not the console's
-	Base    func(*http.Request) string      // the external origin of a request
-	Current func(http.Handler) http.Handler // refuses requests while the node catches up
-	// Relay lets another node serve a request.
-	Relay func(http.ResponseWriter, *http.Request, gallery.NodeID) error
+type Router interface {
+	respond.Origin
+	// WhenCurrent refuses requests while the node catches up.
+	WhenCurrent(refuse respond.Refusal, next http.Handler) http.Handler
+	// RelayToNode lets another node serve a request. If it returns an error, nothing was written.
+	RelayToNode(http.ResponseWriter, *http.Request, gallery.NodeID) error
 }
 
 // Console is safe for concurrent use.
@@ -55,21 +54,22 @@ type Console struct {
 
 // New returns a console.
 func New(o Options) (*Console, error) {
-	cookies, err := newCookieJar(o.Secret, o.Now)
-	return &Console{o: o, cookies: cookies, links: &linkStore{now: o.Now}}, err
+	cookies, err := newCookieJar(o.Secret, o.Clock)
+	return &Console{o: o, cookies: cookies, links: &linkStore{clock: o.Clock}}, err
 }
 
 type handler struct {
 	*Console
 	router Router
+	api    http.Handler // serves all paths that are not the console's
 }
 
 // endpoint returns a JSON response, or nil if it has written the response itself.
 type endpoint func(http.ResponseWriter, *http.Request) (any, error)
 
 // Handler puts the console in front of the node's APIs.
-func (c *Console) Handler(router Router) http.Handler {
-	h := &handler{c, router}
+func (c *Console) Handler(router Router, api http.Handler) http.Handler {
+	h := &handler{c, router, api}
 	script := http.NewServeMux()
 	script.Handle("POST /ui/auth/token", h.serve(h.loginWithToken))
 	script.Handle("POST /ui/auth/links", h.serve(h.createLink))
@@ -77,12 +77,12 @@ func (c *Console) Handler(router Router) http.Handler {
 	script.Handle("POST /ui/auth/oidc/start", h.serve(h.startOIDC))
 	script.Handle("POST /ui/auth/oidc/finish", h.serve(h.finishOIDC))
 	script.Handle("POST /ui/auth/logout", h.serve(h.logout))
-	script.Handle("/ui/data/", h.withSession(h.settled(authn.Require(c.o.Verifier, h.views(), h.refuse))))
-	script.Handle(apiPrefix+"/", h.withSession(http.StripPrefix(apiPrefix, router.API)))
+	script.Handle("/ui/data/", h.withSession(h.afterBarrier(authn.Require(c.o.Verifier, h.views(), h.refuse))))
+	script.Handle(apiPrefix+"/", h.withSession(http.StripPrefix(apiPrefix, api)))
 
 	mux := http.NewServeMux()
 	for _, prefix := range []string{"/ui/auth/", "/ui/data/", apiPrefix + "/"} {
-		mux.Handle(prefix, h.sameOrigin(router.Current(script)))
+		mux.Handle(prefix, h.sameOrigin(router.WhenCurrent(h.refuse, script)))
 	}
 	mux.Handle(root, h.serve(serveAsset))
 
@@ -98,7 +98,7 @@ func (c *Console) Handler(router Router) http.Handler {
 			w.Header().Set("Cache-Control", "no-store")
 			mux.ServeHTTP(w, r)
 		default:
-			router.API.ServeHTTP(w, r)
+			api.ServeHTTP(w, r)
 		}
 	})
 }

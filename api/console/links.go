@@ -13,6 +13,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/steady"
 )
 
 const (
@@ -29,7 +30,7 @@ type link struct {
 
 // linkStore holds the unused login links of this node in memory, oldest first.
 type linkStore struct {
-	now   func() time.Time
+	clock steady.Source
 	mu    sync.Mutex
 	links []link
 }
@@ -37,7 +38,7 @@ type linkStore struct {
 func (s *linkStore) add(caller, token string) (code string, expires time.Time, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.now()
+	now := s.clock.Now()
 	s.links = slices.DeleteFunc(s.links, func(l link) bool { return !now.Before(l.expires) })
 	var own []int
 	for i, l := range s.links {
@@ -61,7 +62,7 @@ func (s *linkStore) take(code string) (token string, ok bool) {
 	hash := digest.Of([]byte(code))
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	i := slices.IndexFunc(s.links, func(l link) bool { return l.code == hash && s.now().Before(l.expires) })
+	i := slices.IndexFunc(s.links, func(l link) bool { return l.code == hash && s.clock.Now().Before(l.expires) })
 	if i < 0 {
 		return "", false
 	}
@@ -85,7 +86,7 @@ func (h *handler) createLink(_ http.ResponseWriter, r *http.Request) (any, error
 func (h *handler) redeemLink(w http.ResponseWriter, r *http.Request) (any, error) {
 	invalid := unauthenticated("this login link was already used or has expired; run loggia ui for a new one")
 	if node := gallery.NodeID(r.PathValue("node")); node != h.o.Node { // a load balancer chose another node
-		if !gallery.ValidID(string(node)) || h.router.Relay(w, r, node) != nil {
+		if !gallery.ValidID(string(node)) || h.router.RelayToNode(w, r, node) != nil {
 			return nil, invalid
 		}
 		return nil, nil

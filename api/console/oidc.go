@@ -30,7 +30,7 @@ type pendingLogin struct {
 }
 
 func (h *handler) discover(ctx context.Context, name string) (*login.Session, error) {
-	issuer := h.o.Issuer(name)
+	issuer := h.o.Views.Issuer(name)
 	if issuer == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf("there is no OIDC provider named %.64q", name)}
 	}
@@ -106,7 +106,7 @@ func (h *handler) exchange(r *http.Request, idToken string) (string, error) {
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	r.Body, r.ContentLength = io.NopCloser(strings.NewReader(form)), int64(len(form))
 	response := &bufferedResponse{header: http.Header{}}
-	h.router.API.ServeHTTP(response, r)
+	h.api.ServeHTTP(response, r)
 
 	var out struct {
 		Token       string `json:"access_token"`

@@ -24,7 +24,9 @@ const (
 // Views computes the paged lists of the console. Each one contains only what the caller may read.
 // They are not a public API: web/types.d.ts changes with them.
 type Views interface {
-	Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
+	Barrier(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
+	// Issuer returns the OIDC provider of that name, or nil. It needs no caller.
+	Issuer(name string) *gallery.Issuer
 	Galleries(context.Context, Query) (GalleryPage, error)
 	Images(context.Context, Query) (Page[Image], error)
 	Versions(context.Context, Query) (VersionPage, error)
@@ -259,10 +261,10 @@ func view[T any](load func(context.Context, Query) (T, error)) endpoint {
 	}
 }
 
-// settled brings the state up to date, or reports its age as /v1 does.
-func (h *handler) settled(next http.Handler) http.Handler {
+// afterBarrier brings the state up to date, or reports its age as /v1 does.
+func (h *handler) afterBarrier(next http.Handler) http.Handler {
 	return h.serve(func(w http.ResponseWriter, r *http.Request) (any, error) {
-		age, stale, err := h.o.Views.Settle(r.Context(), "")
+		age, stale, err := h.o.Views.Barrier(r.Context(), "")
 		if err != nil {
 			return nil, err
 		}

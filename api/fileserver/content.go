@@ -41,7 +41,7 @@ func (h *Handler) content(w http.ResponseWriter, r *http.Request) error {
 	}
 	disk := chunks.Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: lun,
 		Hints: chunks.HintsOf(r)}
-	source, err := h.o.Resolve(ctx, disk, format)
+	source, err := h.o.Disks.Resolve(ctx, disk, format)
 	if err != nil {
 		return err
 	}

@@ -16,7 +16,7 @@ import (
 
 // Service manages download URLs. Versions are named as in the request path.
 type Service interface {
-	Settle(ctx context.Context, consistency string) (time.Duration, bool, error)
+	Barrier(ctx context.Context, consistency string) (time.Duration, bool, error)
 	CreateDownloadURL(ctx context.Context, g, i, v string, r v1.DownloadURLRequest) (gallery.DownloadURL, error)
 	DownloadURLs(ctx context.Context, g, i, v string) ([]gallery.DownloadURL, error)
 	// RevokeDownloadURLs revokes one URL, or all that the caller can list if id is empty.
@@ -25,26 +25,37 @@ type Service interface {
 	ValidDownloadURL(ctx context.Context, id gallery.AccessID) (*gallery.DownloadURL, error)
 }
 
+// Disks finds the disks of versions. *download.Files implements it.
+type Disks interface {
+	Resolve(ctx context.Context, disk chunks.Version, format string) (Source, error)
+}
+
+// Signer signs download URLs. *sas.Signer implements it.
+type Signer interface {
+	SignDownload(id gallery.AccessID, path string) string
+}
+
+// Access finds the principal on whose behalf a download URL reads. *access.Access implements it.
+type Access interface {
+	URLCreator(*gallery.DownloadURL) (authn.Principal, error)
+}
+
 // Options connects a Handler to the node.
 type Options struct {
 	Service Service
 	Server  *Server
-	Resolve func(ctx context.Context, disk chunks.Version, format string) (Source, error)
-	Sign    func(id gallery.AccessID, path string) string
-	Creator func(*gallery.DownloadURL) (authn.Principal, error)
+	Disks   Disks
+	Signer  Signer
+	Access  Access
+	Origin  respond.Origin
+	Log     *slog.Logger
 }
 
 // Handler serves disks as files, and the routes of download URLs.
-type Handler struct {
-	o    Options
-	base func(*http.Request) string
-	log  *slog.Logger
-}
+type Handler struct{ o Options }
 
-// New returns a Handler. base returns the origin that the client used.
-func New(o Options, base func(*http.Request) string, log *slog.Logger) *Handler {
-	return &Handler{o: o, base: base, log: log}
-}
+// New returns a Handler.
+func New(o Options) *Handler { return &Handler{o} }
 
 // DownloadDisk serves GET .../{v}/disks/{lun}/content/{file}.
 func (h *Handler) DownloadDisk(w http.ResponseWriter, r *http.Request) {
@@ -59,7 +70,7 @@ func (h *Handler) CreateDownloadURL(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) route(serve func(http.ResponseWriter, *http.Request) error) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := serve(w, r); err != nil {
-			respond.Error(h.log, w, r, err)
+			respond.Error(h.o.Log, w, r, err)
 		}
 	})
 }

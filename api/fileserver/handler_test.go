@@ -13,13 +13,14 @@ import (
 	"testing"
 	"time"
 
+	"loggia/api/apitest"
 	"loggia/api/authn"
 	"loggia/api/chunks"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
 
-// node serves one disk through a Handler. It keeps at most one download URL, which it learns of only in Settle.
+// node serves one disk through a Handler. It keeps at most one download URL, which it learns of only in Barrier.
 type node struct {
 	Service
 	http.Handler
@@ -32,19 +33,8 @@ type node struct {
 
 func newNode(content []byte) *node {
 	n := &node{content: content}
-	h := New(Options{Service: n, Server: newServer(),
-		Sign: func(id gallery.AccessID, path string) string {
-			return fmt.Sprintf("%x", sha256.Sum256([]byte(string(id)+path)))
-		},
-		Creator: func(u *gallery.DownloadURL) (authn.Principal, error) {
-			return authn.Principal{Name: u.CreatedBy}, n.creatorErr
-		},
-		Resolve: func(ctx context.Context, disk chunks.Version, format string) (Source, error) {
-			caller, _ := authn.From(ctx)
-			n.resolved = fmt.Sprintf("%s %d %s for %q", disk.Number, disk.LUN, format, caller.Name)
-			return sourceOf("a", content), nil
-		},
-	}, func(*http.Request) string { return "https://node.test" }, slog.New(slog.DiscardHandler))
+	h := New(Options{Service: n, Server: newServer(), Disks: n, Signer: n, Access: n,
+		Origin: apitest.Router{URL: "https://node.test"}, Log: slog.New(slog.DiscardHandler)})
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /{v}/urls", h.CreateDownloadURL)
 	mux.HandleFunc("GET /{v}/{lun}/{file}", h.DownloadDisk)
@@ -52,7 +42,21 @@ func newNode(content []byte) *node {
 	return n
 }
 
-func (n *node) Settle(context.Context, string) (time.Duration, bool, error) {
+func (*node) SignDownload(id gallery.AccessID, path string) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte(string(id)+path)))
+}
+
+func (n *node) URLCreator(u *gallery.DownloadURL) (authn.Principal, error) {
+	return authn.Principal{Name: u.CreatedBy}, n.creatorErr
+}
+
+func (n *node) Resolve(ctx context.Context, disk chunks.Version, format string) (Source, error) {
+	caller, _ := authn.From(ctx)
+	n.resolved = fmt.Sprintf("%s %d %s for %q", disk.Number, disk.LUN, format, caller.Name)
+	return sourceOf("a", n.content), nil
+}
+
+func (n *node) Barrier(context.Context, string) (time.Duration, bool, error) {
 	n.known = n.created
 	return 0, false, nil
 }

@@ -30,8 +30,8 @@ func (h *Handler) create(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	out := describe(u)
-	file := h.base(r) + (&url.URL{Path: u.Path}).EscapedPath()
-	query := "?" + v1.SignatureParam + "=" + string(u.ID) + "." + h.o.Sign(u.ID, u.Path)
+	file := h.o.Origin.Base(r) + (&url.URL{Path: u.Path}).EscapedPath()
+	query := "?" + v1.SignatureParam + "=" + string(u.ID) + "." + h.o.Signer.SignDownload(u.ID, u.Path)
 	out.URL, out.SHA256URL = file+query, file+checksumSuffix+query
 	w.Header().Set("Cache-Control", "no-store")
 	respond.JSON(w, http.StatusOK, out)
@@ -40,7 +40,7 @@ func (h *Handler) create(w http.ResponseWriter, r *http.Request) error {
 
 // ListDownloadURLs serves GET .../{v}/urls.
 func (h *Handler) ListDownloadURLs(r *http.Request) (out v1.List[v1.DownloadURL], err error) {
-	if _, _, err := h.o.Service.Settle(r.Context(), r.URL.Query().Get("consistency")); err != nil {
+	if _, _, err := h.o.Service.Barrier(r.Context(), r.URL.Query().Get("consistency")); err != nil {
 		return out, err
 	}
 	rows, err := h.o.Service.DownloadURLs(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"))
@@ -71,7 +71,7 @@ func (h *Handler) Authenticate(signed, unsigned http.Handler) http.Handler {
 		if err != nil {
 			return err
 		}
-		creator, err := h.o.Creator(u)
+		creator, err := h.o.Access.URLCreator(u)
 		if err != nil {
 			return err
 		}
@@ -85,7 +85,7 @@ func (h *Handler) Authenticate(signed, unsigned http.Handler) http.Handler {
 func (h *Handler) verify(r *http.Request) (*gallery.DownloadURL, error) {
 	text, signature, _ := strings.Cut(r.URL.Query().Get(v1.SignatureParam), ".")
 	id := gallery.AccessID(text)
-	if !hmac.Equal([]byte(signature), []byte(h.o.Sign(id, strings.TrimSuffix(r.URL.Path, checksumSuffix)))) {
+	if !hmac.Equal([]byte(signature), []byte(h.o.Signer.SignDownload(id, strings.TrimSuffix(r.URL.Path, checksumSuffix)))) {
 		return nil, &gallery.Error{Kind: gallery.ErrForbidden,
 			Message: "the signature does not match the URL; use it exactly as loggia url printed it"}
 	}
@@ -93,7 +93,7 @@ func (h *Handler) verify(r *http.Request) (*gallery.DownloadURL, error) {
 		return u, nil
 	}
 	// Another node may have created it a moment ago.
-	if _, _, err := h.o.Service.Settle(r.Context(), ""); err != nil {
+	if _, _, err := h.o.Service.Barrier(r.Context(), ""); err != nil {
 		return nil, err
 	}
 	return h.o.Service.ValidDownloadURL(r.Context(), id)
@@ -104,7 +104,7 @@ func (h *Handler) stillAllowed(ctx context.Context) error {
 	if id, ok := ctx.Value(urlKey{}).(gallery.AccessID); ok {
 		u, err := h.o.Service.ValidDownloadURL(ctx, id)
 		if err == nil {
-			_, err = h.o.Creator(u)
+			_, err = h.o.Access.URLCreator(u)
 		}
 		if err != nil {
 			return err

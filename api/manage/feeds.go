@@ -52,7 +52,7 @@ func (h *Handler) DeleteFeed(r *http.Request) error {
 }
 
 func (h *Handler) showFeed(r *http.Request, f resource.Feed) v1.Feed {
-	base := h.o.Base(r)
+	base := h.o.Origin.Base(r)
 	out := v1.Feed{
 		FeedRequest: v1.FeedRequest{Name: f.Name, Gallery: f.Gallery.String(), Anonymous: f.Anonymous(), Gzip: f.Gzip,
 			Images: each(f.Images, func(name gallery.ImageName) string { return string(name) })},

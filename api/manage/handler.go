@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"loggia/api/resource"
+	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -19,8 +20,8 @@ type Options struct {
 	Backup   BackupService
 	Scrub    ScrubService
 	Files    FileIngester
-	API      http.Handler               // serves the /v1 requests of authenticated callers
-	Base     func(*http.Request) string // the origin that the client used
+	API      http.Handler // serves the /v1 requests of authenticated callers
+	Origin   respond.Origin
 	Log      *slog.Logger
 }
 

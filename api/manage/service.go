@@ -32,7 +32,7 @@ type Services struct {
 	Cluster interface {
 		ClusterService
 		RegionAccessService
-		Steering
+		BandwidthService
 		Collecting
 		StoreAdmin
 	}

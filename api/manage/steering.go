@@ -8,8 +8,8 @@ import (
 	"loggia/gallery"
 )
 
-// Steering is what the routes of bandwidth limits and link costs need.
-type Steering interface {
+// BandwidthService is what the routes of bandwidth limits and link costs need.
+type BandwidthService interface {
 	Limits(context.Context) ([]gallery.Limit, error)
 	PutLimit(context.Context, gallery.Limit) (gallery.Limit, error)
 	RemoveLimit(context.Context, gallery.LimitKey) error

@@ -15,7 +15,7 @@ import (
 	"strings"
 	"time"
 
-	v1 "loggia/api/v1"
+	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/httpclient"
@@ -29,8 +29,8 @@ type Dial func(ctx context.Context, node gallery.NodeID) (net.Conn, error)
 // Client sends requests to other nodes over pooled connections. It is safe for concurrent use.
 type Client struct {
 	http *http.Client
-	// Steering enforces bandwidth limits on responses, and may be nil. Set it before the first request for frames.
-	Steering    Steering
+	// Limiter enforces bandwidth limits on responses, and may be nil. Set it before the first request for frames.
+	Limiter     Limiter
 	directReads *directReads
 }
 

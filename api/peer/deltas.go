@@ -31,7 +31,7 @@ type Base struct {
 // Deltas is Frames, but accepts deltas. Everything comes through the node, one frame or delta at a time.
 func (c *Client) Deltas(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, base Base, pool *buffer.Pool,
 	want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
-	return c.frames(ctx, node, Asked{Disk: disk, Base: &base}, pool, want, fn)
+	return c.frames(ctx, node, FrameParams{Disk: disk, Base: &base}, pool, want, fn)
 }
 
 func (b *Base) addTo(h http.Header) {

@@ -397,7 +397,7 @@ func (*steering) Begin(gallery.NodeID) (Sharers, func()) {
 
 func (s *steering) Free(gallery.NodeID) bool { return !s.limited.Load() }
 
-func (s *steering) Arriving(_ context.Context, _ gallery.NodeID, _ Asked, body io.Reader) (io.Reader, func()) {
+func (s *steering) Arriving(_ context.Context, _ gallery.NodeID, _ FrameParams, body io.Reader) (io.Reader, func()) {
 	return io.TeeReader(body, counted{&s.bytes}), func() {}
 }
 
@@ -410,7 +410,7 @@ func (c counted) Write(b []byte) (int, error) { c.n.Add(int64(len(b))); return l
 func TestLimitStopsDirectReads(t *testing.T) {
 	s := newSourceNodeOf(t, slices.Repeat([]int{1000}, 1+maxFrameBatch+2+1)...)
 	limits := &steering{}
-	s.Steering = limits
+	s.Limiter = limits
 	came, err := s.fetch(t.Context(), func(n int) error {
 		limits.limited.Store(n >= 3) // after the node's own frame, the first of the range, and one of the next batch
 		return nil
@@ -476,7 +476,7 @@ func TestUnrequestedURLsAreRefused(t *testing.T) {
 		}}))
 		limits := &steering{}
 		limits.limited.Store(c.limited)
-		cl.Steering = limits
+		cl.Limiter = limits
 		if _, err := cl.Frames(t.Context(), member, disk, buffer.New(4<<20), []chunk.ID{{}}, nil); err == nil {
 			t.Errorf("%s: no error", name)
 		}

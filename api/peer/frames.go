@@ -25,21 +25,21 @@ type UseFrames func(frames []replicate.Arrived) error
 // Frames requests chunks of a disk from a node and calls fn for the frames that arrive. They come from the node, or
 // directly from its store by presigned URLs. An overloaded node gives a *replicate.Busy.
 func (c *Client) Frames(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, pool *buffer.Pool, want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
-	return c.frames(ctx, node, Asked{Disk: disk}, pool, want, fn)
+	return c.frames(ctx, node, FrameParams{Disk: disk}, pool, want, fn)
 }
 
-func (c *Client) frames(ctx context.Context, node gallery.NodeID, asked Asked, pool *buffer.Pool, want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
+func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FrameParams, pool *buffer.Pool, want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
 	room, err := pool.Get(ctx, usualRecord)
 	if err != nil {
 		return nil, err
 	}
 	defer room.Release()
-	asked.Class, asked.Sharers = classOf(ctx), Sharers{Part: Whole, Nodes: 1}
-	asked.Links = asked.Base == nil && c.unlimited(node) && c.directReads.allowed(node)
-	a := &frameRequest{c: c, node: node, pool: pool, room: room.Bytes(), fn: fn, asked: asked}
-	if c.Steering != nil {
+	params.Class, params.Sharers = classOf(ctx), Sharers{Part: Whole, Nodes: 1}
+	params.Links = params.Base == nil && c.unlimited(node) && c.directReads.allowed(node)
+	a := &frameRequest{c: c, node: node, pool: pool, room: room.Bytes(), fn: fn, params: params}
+	if c.Limiter != nil {
 		var end func()
-		a.asked.Sharers, end = c.Steering.Begin(node)
+		a.params.Sharers, end = c.Limiter.Begin(node)
 		defer end()
 	}
 	missing, err := a.send(ctx, want)
@@ -56,7 +56,7 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, asked Asked, p
 		return missing, err
 	}
 	// Request the rest through the node.
-	a.asked.Links = false
+	a.params.Links = false
 	more, err := a.send(ctx, wanted(want, left))
 	return append(missing, more...), err
 }
@@ -77,17 +77,17 @@ func (c *Client) Connections(node gallery.NodeID) int {
 
 // unlimited reports whether no bandwidth limit applies to traffic from a node.
 func (c *Client) unlimited(node gallery.NodeID) bool {
-	return c.Steering == nil || c.Steering.Free(node)
+	return c.Limiter == nil || c.Limiter.Free(node)
 }
 
 // frameRequest is a request for frames, with the state of its responses.
 type frameRequest struct {
-	c     *Client
-	node  gallery.NodeID
-	asked Asked
-	pool  *buffer.Pool
-	room  []byte // a buffer from pool
-	fn    UseFrames
+	c      *Client
+	node   gallery.NodeID
+	params FrameParams
+	pool   *buffer.Pool
+	room   []byte // a buffer from pool
+	fn     UseFrames
 
 	// The ranges to read directly from the node's store.
 	store  wire.Store
@@ -105,7 +105,7 @@ func (a *frameRequest) send(ctx context.Context, want []chunk.ID) (missing []chu
 	if err := errors.Join(w.Chunks(want), w.End()); err != nil {
 		return nil, err
 	}
-	resp, err := a.c.request(ctx, http.MethodPost, a.node, "/peer/v1/disks/"+string(a.asked.Disk)+"/frames", body.Bytes(), a.asked.header())
+	resp, err := a.c.request(ctx, http.MethodPost, a.node, "/peer/v1/disks/"+string(a.params.Disk)+"/frames", body.Bytes(), a.params.header())
 	if err != nil {
 		return nil, err
 	}
@@ -118,10 +118,10 @@ func (a *frameRequest) send(ctx context.Context, want []chunk.ID) (missing []chu
 
 // limitRate applies the bandwidth limits to a response body.
 func (a *frameRequest) limitRate(ctx context.Context, body io.Reader) (paced io.Reader, done func()) {
-	if a.c.Steering == nil {
+	if a.c.Limiter == nil {
 		return body, func() {}
 	}
-	return a.c.Steering.Arriving(ctx, a.node, a.asked, body)
+	return a.c.Limiter.Arriving(ctx, a.node, a.params, body)
 }
 
 // maxRanges limits the presigned ranges of one response. Each range holds many chunks.
@@ -144,7 +144,7 @@ func (a *frameRequest) read(body io.Reader) (missing []chunk.ID, err error) {
 			}
 		case rec.Kind == wire.KindMissing:
 			missing = append(missing, rec.IDs...)
-		case rec.Kind == wire.KindStore && a.asked.Links && a.store.Origin == "":
+		case rec.Kind == wire.KindStore && a.params.Links && a.store.Origin == "":
 			a.store = rec.Store
 		case rec.Kind == wire.KindRange && a.store.Origin != "" && len(a.ranges) < maxRanges:
 			a.ranges = append(a.ranges, rec.Range)

@@ -115,9 +115,9 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 		respond.Error(h.log, w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: "body", Message: "want list", Err: err})
 		return
 	}
-	asked := readAsked(r)
-	asked.Base = readBase(r.Header, len(want))
-	way, err := h.s.Outgoing(r.Context(), nodeOf(r.Context()), asked, respond.Stream(w))
+	params := readFrameParams(r)
+	params.Base = readBase(r.Header, len(want))
+	way, err := h.s.Outgoing(r.Context(), nodeOf(r.Context()), params, respond.Stream(w))
 	if err != nil {
 		respond.Error(h.log, w, r, err)
 		return
@@ -126,11 +126,11 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", wire.ContentType)
 	w.Header().Set("Cache-Control", "no-store")
 	out := wire.NewWriter(way)
-	if asked.Base != nil {
-		err = h.s.Deltas(r.Context(), nodeOf(r.Context()), asked.Disk, *asked.Base, want, out)
+	if params.Base != nil {
+		err = h.s.Deltas(r.Context(), nodeOf(r.Context()), params.Disk, *params.Base, want, out)
 	} else {
 		// Direct reads would bypass the bandwidth limits, so a limited transfer gets no presigned URLs.
-		err = h.s.Frames(r.Context(), nodeOf(r.Context()), asked.Disk, want, asked.Links && way.Free, out)
+		err = h.s.Frames(r.Context(), nodeOf(r.Context()), params.Disk, want, params.Links && way.Free, out)
 	}
 	if err == nil {
 		err = out.End()

@@ -33,7 +33,7 @@ type service struct {
 	Service
 	have   func(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have
 	frames func(ctx context.Context, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error
-	asked  func(Asked) // called for each request for frames; may be nil
+	asked  func(FrameParams) // called for each request for frames; may be nil
 }
 
 func (s *service) Member(n gallery.NodeID) bool { return n == member }
@@ -50,7 +50,7 @@ func (s *service) Frames(ctx context.Context, _ gallery.NodeID, d gallery.DiskID
 	return s.frames(ctx, d, want, links, w)
 }
 
-func (s *service) Outgoing(_ context.Context, _ gallery.NodeID, a Asked, w io.Writer) (Way, error) {
+func (s *service) Outgoing(_ context.Context, _ gallery.NodeID, a FrameParams, w io.Writer) (Way, error) {
 	if s.asked != nil {
 		s.asked(a)
 	}

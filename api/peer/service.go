@@ -39,7 +39,7 @@ type Service interface {
 	// Deltas is Frames without presigned URLs, but writes deltas against base where it can.
 	Deltas(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, base Base, want []chunk.ID, w *wire.Writer) error
 	// Outgoing wraps w in the bandwidth limits for traffic to a node. It may block.
-	Outgoing(ctx context.Context, to gallery.NodeID, r Asked, w io.Writer) (Way, error)
+	Outgoing(ctx context.Context, to gallery.NodeID, r FrameParams, w io.Writer) (Way, error)
 	// Shares records another node's use of bandwidth limits, and returns this node's.
 	Shares(from gallery.NodeID, s Shares) Shares
 	// Forwarded serves the client requests that other nodes forward.

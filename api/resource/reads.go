@@ -9,9 +9,9 @@ import (
 
 // Reads makes the local state current enough for a read.
 type Reads interface {
-	// Settle brings the state up to date as far as the consistency (strong, default or stale) requires.
+	// Barrier brings the state up to date as far as the consistency (strong, default or stale) requires.
 	// For a stale read it returns the age of the state.
-	Settle(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
+	Barrier(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
 	// Fresh fails if the state is older than the gallery allows for reads.
 	Fresh(context.Context, gallery.GalleryRef) error
 }

@@ -15,6 +15,15 @@ import (
 // maxBody limits a JSON request, in bytes.
 const maxBody = 1 << 20
 
+// Origin knows the address under which clients reach this node. *router.Router implements it.
+type Origin interface {
+	// Base returns the external origin of a request, "https://host:port", without a trailing slash.
+	Base(*http.Request) string
+}
+
+// Refusal writes an error in the format of one API, since each API's clients understand only their own.
+type Refusal func(w http.ResponseWriter, r *http.Request, err error)
+
 // JSON responds with v.
 func JSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")

@@ -6,12 +6,12 @@ import (
 	"log/slog"
 	"net/http"
 	"strings"
-	"time"
 
 	"loggia/api/audit"
 	"loggia/api/fileserver"
 	"loggia/api/respond"
 	"loggia/gallery"
+	"loggia/internal/steady"
 )
 
 // Disks resolves SAS URLs.
@@ -22,7 +22,7 @@ type Disks interface {
 }
 
 // Handler serves Path: GET and HEAD, with ranges. The URL is the credential.
-func Handler(s *Signer, d Disks, server *fileserver.Server, now func() time.Time, log *slog.Logger) http.Handler {
+func Handler(s *Signer, d Disks, server *fileserver.Server, clock steady.Source, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("X-Content-Type-Options", "nosniff")
 		if r.Method != http.MethodGet && r.Method != http.MethodHead {
@@ -30,7 +30,7 @@ func Handler(s *Signer, d Disks, server *fileserver.Server, now func() time.Time
 			http.Error(w, "only GET and HEAD are allowed", http.StatusMethodNotAllowed)
 			return
 		}
-		ref, access, err := s.Read(strings.TrimPrefix(r.URL.Path, Path), now())
+		ref, access, err := s.Read(strings.TrimPrefix(r.URL.Path, Path), clock.Now())
 		var source fileserver.Source
 		if err == nil {
 			audit.Download(r.Context(), ref.Kind.Type(), ref.Scope()) // so that a refusal is logged too

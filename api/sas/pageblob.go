@@ -20,6 +20,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/hostfs"
+	"loggia/internal/steady"
 )
 
 const (
@@ -52,14 +53,24 @@ type Upload struct {
 	Extents Extents
 }
 
+// Uploads locates the uploads of managed disks. *pages.Store implements it.
+type Uploads interface {
+	// Route fails with gallery.ErrNotFound if the access has expired or was revoked.
+	Route(context.Context, gallery.SnapshotRef, gallery.AccessID) (Route, error)
+}
+
+// Peers sends a client's request to another node. *peer.Client implements it.
+type Peers interface {
+	Forward(r *http.Request, to gallery.NodeID, body []byte) (*http.Response, error)
+}
+
 // PageBlobs serves managed disks with the part of Azure's Blob API that uploads need.
 type PageBlobs struct {
-	Signer *Signer
-	// Route fails with gallery.ErrNotFound if the access has expired or was revoked.
-	Route   func(context.Context, gallery.SnapshotRef, gallery.AccessID) (Route, error)
-	Forward func(r *http.Request, to gallery.NodeID, body []byte) (*http.Response, error)
+	Signer  *Signer
+	Uploads Uploads
+	Peers   Peers
 	TempDir string
-	Now     func() time.Time
+	Clock   steady.Source
 	Log     *slog.Logger
 
 	spooled, bodiless *admission.Limiter
@@ -71,10 +82,10 @@ func (b PageBlobs) Handler(downloads http.Handler) http.Handler {
 	buffers := admission.Options{Capacity: bufferedWrites}
 	local, forwarded := admission.New(buffers), admission.New(buffers)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		ref, access, err := b.Signer.Read(strings.TrimPrefix(r.URL.Path, Path), b.Now())
+		ref, access, err := b.Signer.Read(strings.TrimPrefix(r.URL.Path, Path), b.Clock.Now())
 		var route Route
 		if err == nil && ref.Kind == gallery.ManagedDisk {
-			route, err = b.Route(r.Context(), ref, access)
+			route, err = b.Uploads.Route(r.Context(), ref, access)
 		}
 		if route.Upload != nil || len(route.Nodes) > 0 {
 			w, r = respond.Watch(w, r, admission.Owner{Tenant: string(route.Tenant), User: ref.Scope()})
@@ -142,7 +153,7 @@ func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *admi
 
 func (b PageBlobs) forward(w http.ResponseWriter, r *http.Request, nodes []gallery.NodeID, body []byte) error {
 	for _, node := range nodes {
-		resp, err := b.Forward(r, node, body)
+		resp, err := b.Peers.Forward(r, node, body)
 		if err != nil {
 			continue // not logged: the error contains the secret URL
 		}

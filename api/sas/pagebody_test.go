@@ -42,14 +42,19 @@ func TestOnlyCompleteBodiesAreWritten(t *testing.T) {
 	}
 }
 
+// echoPeers respond with the request's body, except for the node "down".
+type echoPeers struct{}
+
+func (echoPeers) Forward(_ *http.Request, to gallery.NodeID, body []byte) (*http.Response, error) {
+	if to == "down" {
+		return nil, errors.New("connection refused")
+	}
+	return &http.Response{StatusCode: 201, Header: http.Header{"Etag": {string(to)}},
+		Body: io.NopCloser(strings.NewReader(string(body)))}, nil
+}
+
 func TestForwardSkipsUnreachableNodes(t *testing.T) {
-	b := PageBlobs{Forward: func(_ *http.Request, to gallery.NodeID, body []byte) (*http.Response, error) {
-		if to == "down" {
-			return nil, errors.New("connection refused")
-		}
-		return &http.Response{StatusCode: 201, Header: http.Header{"Etag": {string(to)}},
-			Body: io.NopCloser(strings.NewReader(string(body)))}, nil
-	}}
+	b := PageBlobs{Peers: echoPeers{}}
 	w, r := httptest.NewRecorder(), httptest.NewRequest("PUT", "/", nil)
 	err := b.forward(w, r, []gallery.NodeID{"down", "first", "second"}, []byte("pages"))
 	if err != nil || w.Code != 201 || w.Header().Get("ETag") != "first" || w.Body.String() != "pages" {

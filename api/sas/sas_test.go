@@ -14,6 +14,7 @@ import (
 
 	"loggia/api/fileserver"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 var now = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
@@ -87,7 +88,7 @@ func (s *shelf) Resolve(_ context.Context, got gallery.SnapshotRef, access galle
 
 func TestHandler(t *testing.T) {
 	s, disk := signer(t, 1), &shelf{data: []byte("0123456789")}
-	h := Handler(s, disk, server, func() time.Time { return now }, slog.New(slog.DiscardHandler))
+	h := Handler(s, disk, server, nodetest.Clock(func() time.Time { return now }), slog.New(slog.DiscardHandler))
 	good := Path + token(s, time.Hour) + "?format=raw"
 	for _, test := range []struct {
 		name, method, path, ranges string
@@ -140,7 +141,7 @@ func (failing) ReadAt(p []byte, off int64) (int, error) {
 // A client can never mistake a download that fails halfway for a complete one.
 func TestFailedDownloadIsAborted(t *testing.T) {
 	s := signer(t, 1)
-	srv := httptest.NewServer(Handler(s, broken{}, server, func() time.Time { return now }, slog.New(slog.DiscardHandler)))
+	srv := httptest.NewServer(Handler(s, broken{}, server, nodetest.Clock(func() time.Time { return now }), slog.New(slog.DiscardHandler)))
 	defer srv.Close()
 	resp, err := http.Get(srv.URL + Path + token(s, time.Hour))
 	if err != nil {
@@ -155,7 +156,7 @@ func TestFailedDownloadIsAborted(t *testing.T) {
 // A SAS URL is a credential, so it is not logged when its disk cannot be opened.
 func TestURLIsNotLogged(t *testing.T) {
 	s, log := signer(t, 1), bytes.Buffer{}
-	h := Handler(s, &shelf{err: errors.New("broken")}, server, func() time.Time { return now }, slog.New(slog.NewTextHandler(&log, nil)))
+	h := Handler(s, &shelf{err: errors.New("broken")}, server, nodetest.Clock(func() time.Time { return now }), slog.New(slog.NewTextHandler(&log, nil)))
 	good := token(s, time.Hour)
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, Path+good, nil))

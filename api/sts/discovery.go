@@ -32,7 +32,7 @@ func (h *handler) discovery(w http.ResponseWriter, r *http.Request, prefix []str
 		respond.Error(h.o.Log, w, r, err)
 		return
 	}
-	root := h.o.Base(r) + "/" + strings.Join(prefix, "/")
+	root := h.o.Router.Base(r) + "/" + strings.Join(prefix, "/")
 	v2 := ""
 	if strings.Contains(strings.ToLower(r.URL.Path), "/v2.0/") {
 		v2 = "/v2.0"

@@ -54,7 +54,7 @@ type refusal struct {
 
 // refuse responds with an error. An error that is not an *Error is logged and not sent.
 func (h *handler) refuse(w http.ResponseWriter, r *http.Request, err error) {
-	Refuse(h.o.Log, h.o.Now(), w, r, err)
+	Refuse(h.o.Log, h.o.Clock.Now(), w, r, err)
 }
 
 // Refuse writes an error in the token endpoint's format. An error that is not an *Error is logged and sent as

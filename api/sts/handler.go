@@ -9,25 +9,32 @@ import (
 	"net/http"
 	"strings"
 	"time"
+
+	"loggia/api/respond"
+	"loggia/internal/steady"
 )
+
+// Router is what the handler needs from the node's router.
+type Router interface {
+	respond.Origin
+	// OnLeader runs next on the leader.
+	OnLeader(refuse respond.Refusal, next http.Handler) http.Handler
+}
 
 // Options is what a handler needs.
 type Options struct {
 	Service Service
-	// Writer wraps the requests that need a write, so that the node forwards them to the leader.
-	Writer func(http.Handler) http.Handler
-	// Base returns the external origin of a request, "https://host:port", without a trailing slash.
-	Base func(*http.Request) string
+	Router  Router
 	// Own reports whether an origin is this node's. Without that check, an assertion for another server could be
 	// replayed here by sending that server's name as the host.
-	Own func(base string) bool
-	Now func() time.Time
-	Log *slog.Logger
+	Own   func(base string) bool
+	Clock steady.Source
+	Log   *slog.Logger
 }
 
 // Handler serves the paths for which Owns is true. They need no token.
 func Handler(o Options) http.Handler {
-	return &handler{o: o, failures: newThrottle(o.Now)}
+	return &handler{o: o, failures: newThrottle(o.Clock)}
 }
 
 type handler struct {
@@ -85,7 +92,7 @@ func (h *handler) token(w http.ResponseWriter, r *http.Request, prefix []string)
 	}
 	g.Write = true
 	r.Body = io.NopCloser(bytes.NewReader(raw))
-	h.o.Writer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	h.o.Router.OnLeader(h.refuse, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		h.finish(w, r, g, h.try(w, r, g))
 	})).ServeHTTP(w, r)
 }
@@ -96,7 +103,7 @@ func (h *handler) audiences(r *http.Request, prefix []string) []string {
 	if n, err := h.o.Service.Names(); err == nil {
 		out = append(out, n.Issuer)
 	}
-	if base := h.o.Base(r); h.o.Own(base) {
+	if base := h.o.Router.Base(r); h.o.Own(base) {
 		root := base + "/" + strings.Join(prefix, "/")
 		out = append(out, root, root+"/v2.0", root+"/oauth2/token", root+"/oauth2/v2.0/token")
 	}

@@ -21,7 +21,7 @@ func (h *handler) metadata(w http.ResponseWriter, r *http.Request) {
 		respond.Error(h.o.Log, w, r, err)
 		return
 	}
-	base := h.o.Base(r)
+	base := h.o.Router.Base(r)
 	switch v := r.URL.Query().Get("api-version"); {
 	case v < "2018":
 		respond.JSON(w, http.StatusOK, flat(base, n))

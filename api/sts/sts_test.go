@@ -13,6 +13,9 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"loggia/api/respond"
+	"loggia/node/nodetest"
 )
 
 const base = "https://gallery.example.org:8443"
@@ -50,12 +53,17 @@ type rig struct {
 
 func newRig() *rig {
 	r := &rig{now: clock}
-	r.Handler = Handler(Options{Service: &r.fakeService, Base: func(q *http.Request) string { return "https://" + q.Host }, Own: func(b string) bool { return b == base },
-		Now: func() time.Time { return r.now }, Log: slog.New(slog.DiscardHandler),
-		Writer: func(next http.Handler) http.Handler {
-			return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { r.forwarded++; next.ServeHTTP(w, q) })
-		}})
+	r.Handler = Handler(Options{Service: &r.fakeService, Router: r, Own: func(b string) bool { return b == base },
+		Clock: r, Log: slog.New(slog.DiscardHandler)})
 	return r
+}
+
+func (r *rig) Now() time.Time { return r.now }
+
+func (*rig) Base(q *http.Request) string { return "https://" + q.Host }
+
+func (r *rig) OnLeader(_ respond.Refusal, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, q *http.Request) { r.forwarded++; next.ServeHTTP(w, q) })
 }
 
 func (r *rig) do(method, path, form string, header ...string) *httptest.ResponseRecorder {
@@ -333,7 +341,7 @@ func TestManyClientsFromOneAddressAreLimited(t *testing.T) {
 
 func TestThrottleIsBounded(t *testing.T) {
 	now := clock
-	h := newThrottle(func() time.Time { return now })
+	h := newThrottle(nodetest.Clock(func() time.Time { return now }))
 	for i := range 2 * maxFailures {
 		h.failed(fmt.Sprint(i), fmt.Sprint(i))
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"loggia/api/audit"
+	"loggia/internal/steady"
 )
 
 // Limits on failed logins. They apply to each client at an address, and with a higher limit to the address as a whole.
@@ -23,7 +24,7 @@ const (
 
 // throttle counts failed logins.
 type throttle struct {
-	now func() time.Time
+	clock steady.Source
 
 	mu    sync.Mutex
 	rows  map[[32]byte]*failures
@@ -35,8 +36,8 @@ type failures struct {
 	until time.Time
 }
 
-func newThrottle(now func() time.Time) *throttle {
-	return &throttle{now: now, rows: map[[32]byte]*failures{}}
+func newThrottle(clock steady.Source) *throttle {
+	return &throttle{clock: clock, rows: map[[32]byte]*failures{}}
 }
 
 // address returns the source of a request for throttling: its IPv4 address, or the /64 of its IPv6 address.
@@ -75,7 +76,7 @@ func (t *throttle) left(key [32]byte, limit int) time.Duration {
 	if f == nil || f.count < limit {
 		return 0
 	}
-	return max(0, f.until.Sub(t.now()))
+	return max(0, f.until.Sub(t.clock.Now()))
 }
 
 // failed counts a failure.
@@ -88,7 +89,7 @@ func (t *throttle) failed(client, source string) {
 }
 
 func (t *throttle) count(key [32]byte) {
-	now := t.now()
+	now := t.clock.Now()
 	f := t.rows[key]
 	if f == nil || !now.Before(f.until) {
 		t.makeRoom(now)

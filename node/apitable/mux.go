@@ -89,7 +89,7 @@ func (m *Mux) Handler(route Route) http.Handler {
 
 func (m *Mux) afterBarrier(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		age, stale, err := m.o.Reads.Settle(r.Context(), r.URL.Query().Get("consistency"))
+		age, stale, err := m.o.Reads.Barrier(r.Context(), r.URL.Query().Get("consistency"))
 		if err != nil {
 			m.o.Router.Refuse(w, r, err)
 			return

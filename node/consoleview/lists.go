@@ -31,9 +31,19 @@ type Views struct {
 	Board       *status.Board
 }
 
-// Settle implements console.Views.
-func (s Views) Settle(ctx context.Context, consistency string) (time.Duration, bool, error) {
-	return s.Reads.Settle(ctx, consistency)
+// Barrier implements console.Views.
+func (s Views) Barrier(ctx context.Context, consistency string) (time.Duration, bool, error) {
+	return s.Reads.Barrier(ctx, consistency)
+}
+
+// Issuer implements console.Views.
+func (s Views) Issuer(name string) *gallery.Issuer {
+	for _, issuer := range s.State.View().Issuers() {
+		if strings.EqualFold(issuer.Name, name) {
+			return issuer
+		}
+	}
+	return nil
 }
 
 // Galleries lists the galleries that the caller may read, or in which it may read a definition.

@@ -17,11 +17,11 @@ func (rt *Router) withConsole(ui *console.Console, api http.Handler) http.Handle
 	if ui == nil {
 		return api
 	}
-	return ui.Handler(console.Router{API: api, Base: rt.Base, Current: rt.current(rt.Refuse), Relay: rt.relayToNode})
+	return ui.Handler(rt, api)
 }
 
-// relayToNode lets a member serve a request. If it returns an error, nothing was written.
-func (rt *Router) relayToNode(w http.ResponseWriter, r *http.Request, node gallery.NodeID) error {
+// RelayToNode lets a member serve a request. If it returns an error, nothing was written.
+func (rt *Router) RelayToNode(w http.ResponseWriter, r *http.Request, node gallery.NodeID) error {
 	if IsForwarded(r) || !slices.Contains(rt.o.Roster.NodesIn(""), node) {
 		return errors.New("no route to the node")
 	}

@@ -12,6 +12,7 @@ import (
 	"loggia/api/respond"
 	"loggia/api/sas"
 	"loggia/api/sts"
+	"loggia/internal/steady"
 	"loggia/node/apitable"
 )
 
@@ -80,15 +81,18 @@ func (rt *Router) NewMux(access authz.Access, names authz.Names, reads resource.
 // STS returns the token service, which forwards its writes to the leader. own reports whether an origin is this node's.
 func (rt *Router) STS(service sts.Service, own func(origin string) bool) http.Handler {
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { sts.Refuse(rt.o.Log, time.Now(), w, r, err) }
-	return rt.whenCurrent(refuse, sts.Handler(sts.Options{Service: service, Writer: rt.forward(refuse), Base: rt.Base, Own: own,
-		Now: time.Now, Log: rt.o.Log}))
+	return rt.WhenCurrent(refuse, sts.Handler(sts.Options{Service: service, Router: rt, Own: own,
+		Clock: steady.System{}, Log: rt.o.Log}))
 }
 
 // ARM returns the Resource Manager API. It sets the options that concern routing.
 func (rt *Router) ARM(o azure.Options) http.Handler {
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { azure.Refuse(rt.o.Log, w, r, err) }
-	o.Writer, o.Base, o.Log = rt.forward(refuse), rt.Base, rt.o.Log
-	o.Caller = func(next http.Handler) http.Handler { return rt.monotonic(refuse, rt.caller(next)) }
-	o.Challenge = func(base string) string { return base + "/adfs" }
-	return rt.whenCurrent(refuse, azure.Handler(o))
+	o.Router, o.Log = rt, rt.o.Log
+	return rt.WhenCurrent(refuse, azure.Handler(o))
+}
+
+// WithCaller implements azure.Router.
+func (rt *Router) WithCaller(refuse respond.Refusal, next http.Handler) http.Handler {
+	return rt.monotonic(refuse, rt.caller(next))
 }

@@ -30,15 +30,11 @@ const (
 	forwardTimeout = 10 * time.Second // to reach a leader
 )
 
-// forward returns middleware for writes. The leader serves them itself, and other nodes forward them to it.
-func (rt *Router) forward(refuse refusal) func(next http.Handler) http.Handler {
-	return func(next http.Handler) http.Handler { return rt.forwardTo(refuse, next) }
-}
-
 // ToLeader runs a /v1 handler if this node is the leader, and otherwise forwards the request.
-func (rt *Router) ToLeader(next http.Handler) http.Handler { return rt.forwardTo(rt.Refuse, next) }
+func (rt *Router) ToLeader(next http.Handler) http.Handler { return rt.OnLeader(rt.Refuse, next) }
 
-func (rt *Router) forwardTo(refuse refusal, next http.Handler) http.Handler {
+// OnLeader is ToLeader for an API with its own format of errors.
+func (rt *Router) OnLeader(refuse respond.Refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if IsForwarded(r) || rt.o.Leader.IsLeader() {
 			if err := rt.o.Leader.Settle(r.Context()); err != nil {

@@ -145,7 +145,7 @@ func TestAForwarderThatIsElectedRepeatsTheSameWrite(t *testing.T) {
 	rt := &Router{o: Options{Self: "self", Leader: &elected{}, Peers: peers}}
 	var key string
 	var refused error
-	handler := rt.caller(rt.forwardTo(func(_ http.ResponseWriter, _ *http.Request, err error) { refused = err },
+	handler := rt.caller(rt.OnLeader(func(_ http.ResponseWriter, _ *http.Request, err error) { refused = err },
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			key = resource.CallerOf(r.Context()).RequestID
 			said(gallery.ErrNoLeader)(w)

@@ -3,6 +3,7 @@ package router
 import (
 	"net/http"
 
+	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -12,7 +13,7 @@ import (
 // The position is compared before the handler reads the state and reported afterwards, so both err on the safe side.
 // A node that a leader confirms as current serves any client: the position that it was sent then belongs to another
 // cluster, or to a history that was lost.
-func (rt *Router) monotonic(refuse refusal, next http.Handler) http.Handler {
+func (rt *Router) monotonic(refuse respond.Refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		text := r.Header.Get(v1.MinPositionHeader)
 		if text == "" || IsForwarded(r) {

@@ -10,6 +10,7 @@ import (
 	"loggia/api/authn"
 	"loggia/api/peer"
 	"loggia/api/resource"
+	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/admission"
@@ -77,16 +78,14 @@ func (rt *Router) Base(r *http.Request) string {
 	return "https://" + r.Host // the port accepts only TLS
 }
 
-// refusal writes an error in the format of one API, since each API's clients understand only their own.
-type refusal func(w http.ResponseWriter, r *http.Request, err error)
-
 // current returns middleware that refuses requests while this node is catching up. Its state may still lack a valid
 // token or upload.
-func (rt *Router) current(refuse refusal) func(next http.Handler) http.Handler {
-	return func(next http.Handler) http.Handler { return rt.whenCurrent(refuse, next) }
+func (rt *Router) current(refuse respond.Refusal) func(next http.Handler) http.Handler {
+	return func(next http.Handler) http.Handler { return rt.WhenCurrent(refuse, next) }
 }
 
-func (rt *Router) whenCurrent(refuse refusal, next http.Handler) http.Handler {
+// WhenCurrent refuses requests while the node catches up.
+func (rt *Router) WhenCurrent(refuse respond.Refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !rt.o.Reads.CaughtUp() {
 			refuse(w, r, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "this node is catching up with the cluster; try again in a moment"})

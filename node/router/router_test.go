@@ -26,6 +26,7 @@ import (
 	"loggia/api/sts"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
+	"loggia/internal/steady"
 	"loggia/node/apitable"
 	"loggia/node/service"
 )
@@ -74,8 +75,8 @@ const reached = "reached"
 
 type managed struct{}
 
-func (managed) Settle(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
-func (managed) Fresh(context.Context, gallery.GalleryRef) error             { return nil }
+func (managed) Barrier(context.Context, string) (time.Duration, bool, error) { return 0, false, nil }
+func (managed) Fresh(context.Context, gallery.GalleryRef) error              { return nil }
 
 // absentServices returns services whose use cases panic when they are called.
 func absentServices() manage.Services {
@@ -106,14 +107,14 @@ func newHandler(d *fakeAccess, leader Leadership, peers *peer.Client, caughtUp b
 	mux, health := rt.NewMux(d, names{}, services.Reads), status.Health(board{})
 	return rt.Handler(Handlers{Mux: mux, Verifier: d,
 		V1: apitable.Handlers{
-			Manage:  manage.New(manage.Options{Services: services, Base: rt.Base, API: mux, Log: log}),
+			Manage:  manage.New(manage.Options{Services: services, Origin: rt, API: mux, Log: log}),
 			Chunks:  chunks.New(uploads{}, disks{}, log),
-			Files:   fileserver.New(fileserver.Options{}, rt.Base, log),
+			Files:   fileserver.New(fileserver.Options{Origin: rt, Log: log}),
 			Status:  status.New(board{}, log),
 			Metrics: func(http.ResponseWriter, *http.Request) { panic(reached) },
 			Join:    http.NotFound,
 		},
-		ARM:    rt.ARM(azure.Options{Verifier: d, Access: everything{}, Now: time.Now}),
+		ARM:    rt.ARM(azure.Options{Verifier: d, Access: everything{}, Clock: steady.System{}}),
 		STS:    rt.STS(tokens{}, func(string) bool { return true }),
 		Direct: map[string]http.Handler{"GET /livez": health, "GET /readyz": health}})
 }

@@ -86,9 +86,9 @@ type core struct {
 	updating sync.Map // resource key -> channel that is closed when its update ends
 }
 
-// Settle brings the local state up to date as far as the consistency (strong, default or stale) requires.
+// Barrier brings the local state up to date as far as the consistency (strong, default or stale) requires.
 // For a stale read it returns the age of the state.
-func (s *Reads) Settle(ctx context.Context, consistency string) (time.Duration, bool, error) {
+func (s *Reads) Barrier(ctx context.Context, consistency string) (time.Duration, bool, error) {
 	return s.o.Reads.Barrier(ctx, consistency)
 }
 

@@ -55,7 +55,7 @@ type aged struct {
 	row *gallery.ImageVersion
 }
 
-func (a aged) Settle(context.Context, string) (time.Duration, bool, error) {
+func (a aged) Barrier(context.Context, string) (time.Duration, bool, error) {
 	return a.age, a.age > 0, nil
 }
 
@@ -107,7 +107,7 @@ type agedOnce struct {
 	calls int
 }
 
-func (a *agedOnce) Settle(context.Context, string) (time.Duration, bool, error) {
+func (a *agedOnce) Barrier(context.Context, string) (time.Duration, bool, error) {
 	a.calls++
 	return time.Minute, a.calls == 1, nil
 }

@@ -135,7 +135,7 @@ func (b *Board) Version(ctx context.Context, g, i, number string) (v1.VersionSta
 
 // catchUp brings the state up to date. If no leader confirms it in time, it returns its age in seconds.
 func (b *Board) catchUp(ctx context.Context) (age float64, err error) {
-	old, stale, err := b.o.Barrier.Settle(ctx, "")
+	old, stale, err := b.o.Barrier.Barrier(ctx, "")
 	if err != nil || !stale {
 		return 0, err
 	}

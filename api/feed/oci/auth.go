@@ -66,7 +66,7 @@ func (h *handler) challenge(r *http.Request) string {
 	if r.URL.Path == tokenPath {
 		return `Basic realm="loggia"`
 	}
-	challenge := fmt.Sprintf(`Bearer realm=%q,service="loggia"`, h.base(r)+tokenPath)
+	challenge := fmt.Sprintf(`Bearer realm=%q,service="loggia"`, h.origin.Base(r)+tokenPath)
 	if route := routePattern.FindStringSubmatch(r.URL.Path); route != nil {
 		challenge += fmt.Sprintf(`,scope="repository:%s:pull"`, route[1]) // open has validated the name
 	}

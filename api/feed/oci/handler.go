@@ -10,6 +10,7 @@ import (
 
 	"loggia/api/feed"
 	"loggia/api/fileserver"
+	"loggia/api/respond"
 	"loggia/gallery"
 )
 
@@ -22,14 +23,14 @@ var (
 type handler struct {
 	catalog feed.Catalog
 	server  *fileserver.Server
-	base    func(*http.Request) string
+	origin  respond.Origin
 	log     *slog.Logger
 	pulls   pulls
 }
 
-// Handler serves the paths below feed.RegistryPath. base returns the origin that the client used.
-func Handler(catalog feed.Catalog, server *fileserver.Server, base func(*http.Request) string, log *slog.Logger) http.Handler {
-	return &handler{catalog: catalog, server: server, base: base, log: log, pulls: newPulls()}
+// Handler serves the paths below feed.RegistryPath.
+func Handler(catalog feed.Catalog, server *fileserver.Server, origin respond.Origin, log *slog.Logger) http.Handler {
+	return &handler{catalog: catalog, server: server, origin: origin, log: log, pulls: newPulls()}
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"loggia/api/apitest"
 	"loggia/api/feed"
 	"loggia/gallery"
 )
@@ -28,7 +29,7 @@ func (c failingCatalog) Open(ctx context.Context, _, password string) (feed.Feed
 func refusal(t *testing.T, kind gallery.Kind, path string) (*httptest.ResponseRecorder, registryError) {
 	t.Helper()
 	w := httptest.NewRecorder()
-	base := func(*http.Request) string { return "https://node" }
+	base := apitest.Router{URL: "https://node"}
 	Handler(failingCatalog{kind}, nil, base, slog.New(slog.DiscardHandler)).ServeHTTP(w, &http.Request{Method: "GET", URL: &url.URL{Path: path}})
 	var body struct{ Errors []registryError }
 	if err := json.Unmarshal(w.Body.Bytes(), &body); err != nil || len(body.Errors) != 1 {

@@ -116,7 +116,7 @@ func TestBriefUseTakesNoShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		r := newThreeNodes(t)
 		time.Sleep(300 * time.Millisecond)
-		w, err := r.of(node(2)).Outgoing(t.Context(), node(4), peer.Asked{Disk: "d", Class: pace.Normal, Sharers: soleSource}, io.Discard)
+		w, err := r.of(node(2)).Outgoing(t.Context(), node(4), peer.FrameParams{Disk: "d", Class: pace.Normal, Sharers: soleSource}, io.Discard)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -277,7 +277,7 @@ func TestReceiversDivideByDemand(t *testing.T) {
 		take := func(i int) {
 			n, end := r.of(node(i + 2)).Begin(node(1))
 			out, in := io.Pipe()
-			w, err := r.of(node(1)).Outgoing(ctx, node(i+2), peer.Asked{Disk: "d", Class: pace.Normal, Sharers: n}, in)
+			w, err := r.of(node(1)).Outgoing(ctx, node(i+2), peer.FrameParams{Disk: "d", Class: pace.Normal, Sharers: n}, in)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -291,7 +291,7 @@ func TestReceiversDivideByDemand(t *testing.T) {
 			})
 			work.Go(func() {
 				defer out.Close()
-				body, over := r.of(node(i+2)).Arriving(ctx, node(1), peer.Asked{Disk: "d"}, out)
+				body, over := r.of(node(i+2)).Arriving(ctx, node(1), peer.FrameParams{Disk: "d"}, out)
 				defer over()
 				_, _ = io.Copy(&got[i], body)
 			})

@@ -89,7 +89,7 @@ func (s *Limiter) remoteRegion(id gallery.NodeID) gallery.RegionName {
 
 // Outgoing wraps w with the limits for sending to a node. Under a small limit it blocks until the transfer has a free
 // stream slot, so that slow transfers hold little memory.
-func (s *Limiter) Outgoing(ctx context.Context, to gallery.NodeID, r peer.Asked, w io.Writer) (peer.Way, error) {
+func (s *Limiter) Outgoing(ctx context.Context, to gallery.NodeID, r peer.FrameParams, w io.Writer) (peer.Way, error) {
 	region := s.remoteRegion(to)
 	if region == "" {
 		return peer.Way{Writer: w, Free: true, Done: func() {}}, nil
@@ -109,7 +109,7 @@ func (s *Limiter) Outgoing(ctx context.Context, to gallery.NodeID, r peer.Asked,
 	}}, nil
 }
 
-// Free implements peer.Steering.
+// Free implements peer.Limiter.
 func (s *Limiter) Free(from gallery.NodeID) bool {
 	region := s.remoteRegion(from)
 	return region == "" || !slices.ContainsFunc(s.o.State().Limits(), func(l *gallery.Limit) bool {
@@ -119,7 +119,7 @@ func (s *Limiter) Free(from gallery.NodeID) bool {
 }
 
 // Arriving wraps body with the inbound limits and counts its bytes. The caller must call done afterwards.
-func (s *Limiter) Arriving(ctx context.Context, from gallery.NodeID, r peer.Asked, body io.Reader) (paced io.Reader, done func()) {
+func (s *Limiter) Arriving(ctx context.Context, from gallery.NodeID, r peer.FrameParams, body io.Reader) (paced io.Reader, done func()) {
 	if s.remoteRegion(from) == "" {
 		return body, func() {}
 	}

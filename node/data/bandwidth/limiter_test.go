@@ -152,7 +152,7 @@ func (r *harness) into(s *sink, from, to int, n peer.Sharers) (stop func()) {
 		work.Go(func() {
 			frame := make([]byte, 256<<10)
 			for ctx.Err() == nil {
-				w, err := r.of(node(from)).Outgoing(ctx, node(to), peer.Asked{Disk: "d", Class: pace.Normal, Sharers: n}, s)
+				w, err := r.of(node(from)).Outgoing(ctx, node(to), peer.FrameParams{Disk: "d", Class: pace.Normal, Sharers: n}, s)
 				for err == nil {
 					_, err = w.Write(frame)
 					if ctx.Err() != nil {
@@ -288,7 +288,7 @@ func TestReceiverLimitsTheTotal(t *testing.T) {
 		var work sync.WaitGroup
 		for from := range 2 {
 			work.Go(func() {
-				in, done := s.Arriving(ctx, node(1+4*from), peer.Asked{Disk: "d"}, endless{})
+				in, done := s.Arriving(ctx, node(1+4*from), peer.FrameParams{Disk: "d"}, endless{})
 				defer done()
 				for ctx.Err() == nil {
 					n, _ := io.CopyN(io.Discard, in, 64<<10)
@@ -323,14 +323,14 @@ func TestSourcesShareInboundLimit(t *testing.T) {
 			work.Go(func() {
 				defer end()
 				out, in := io.Pipe()
-				w, err := r.of(node(from)).Outgoing(ctx, node(3), peer.Asked{Disk: "d", Sharers: n}, meter{in, arrived[from]})
+				w, err := r.of(node(from)).Outgoing(ctx, node(3), peer.FrameParams{Disk: "d", Sharers: n}, meter{in, arrived[from]})
 				if err != nil {
 					t.Error(err)
 					return
 				}
 				defer w.Done()
 				work.Go(func() {
-					body, over := s.Arriving(ctx, node(from), peer.Asked{Disk: "d"}, out)
+					body, over := s.Arriving(ctx, node(from), peer.FrameParams{Disk: "d"}, out)
 					defer over()
 					_, _ = io.Copy(io.Discard, body)
 					out.Close()
@@ -435,7 +435,7 @@ func TestWhatIsLimitedIsNotFree(t *testing.T) {
 			from, to := r.of(node(1)), r.of(node(3))
 			way := func() peer.Way {
 				t.Helper()
-				w, err := from.Outgoing(t.Context(), node(3), peer.Asked{Disk: "d", Sharers: soleSource}, io.Discard)
+				w, err := from.Outgoing(t.Context(), node(3), peer.FrameParams{Disk: "d", Sharers: soleSource}, io.Discard)
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -451,7 +451,7 @@ func TestWhatIsLimitedIsNotFree(t *testing.T) {
 			if after.Free != want || to.Free(node(1)) != want {
 				t.Errorf("%s: unlimited for the sender %t, for the receiver %t, want %t", k, after.Free, to.Free(node(1)), want)
 			}
-			if neighbors, err := from.Outgoing(t.Context(), node(2), peer.Asked{Disk: "d"}, io.Discard); err != nil || !neighbors.Free || !from.Free(node(2)) {
+			if neighbors, err := from.Outgoing(t.Context(), node(2), peer.FrameParams{Disk: "d"}, io.Discard); err != nil || !neighbors.Free || !from.Free(node(2)) {
 				t.Errorf("%s: within a region: free %t, %t, %v", k, neighbors.Free, from.Free(node(2)), err)
 			}
 		})

@@ -21,7 +21,7 @@ func (r *harness) sendResponses(ctx context.Context, work *sync.WaitGroup, disk 
 		work.Go(func() {
 			frame := make([]byte, 256<<10)
 			for ctx.Err() == nil {
-				w, err := r.of(node(1)).Outgoing(ctx, node(3), peer.Asked{Disk: disk, Class: c, Sharers: soleSource}, s)
+				w, err := r.of(node(1)).Outgoing(ctx, node(3), peer.FrameParams{Disk: disk, Class: c, Sharers: soleSource}, s)
 				for n := 0; err == nil && n < 4<<20; n += len(frame) {
 					_, err = w.Write(frame)
 				}
@@ -75,7 +75,7 @@ func TestStreamSlots(t *testing.T) {
 		defer r.end()
 		r.limit(gallery.LimitKey{From: "a", To: "b"}, mb)
 		open := func(ctx context.Context) (peer.Way, error) {
-			return r.of(node(1)).Outgoing(ctx, node(3), peer.Asked{Disk: "d", Sharers: soleSource}, &sink{})
+			return r.of(node(1)).Outgoing(ctx, node(3), peer.FrameParams{Disk: "d", Sharers: soleSource}, &sink{})
 		}
 		var ways []peer.Way
 		for range 2 {

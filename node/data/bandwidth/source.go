@@ -27,7 +27,7 @@ const (
 	minSourcePart = 20
 )
 
-// Begin implements peer.Steering.
+// Begin implements peer.Limiter.
 func (s *Limiter) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -64,7 +64,7 @@ func NewAt(t testing.TB, version uint32) *Cluster {
 	c.Events = &activity.Log{State: c.Machine, Archive: archive, Peers: Idle{}, Clock: steady.System{}, Logger: slog.New(slog.DiscardHandler)}
 	c.Services = service.New(service.Options{ClusterSecret: make([]byte, pki.SecretSize), State: c.Machine, Log: c, Access: c.Rights,
 		Activity: c.Events, Reads: Idle{}, Keys: Idle{}, Transfers: Idle{}, Fleet: Idle{}, Downloads: Idle{}, Destinations: Idle{}})
-	c.ARM = azure.NewRegistry(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Log: slog.Default(), Now: time.Now})
+	c.ARM = azure.NewRegistry(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Log: slog.Default(), Clock: steady.System{}})
 	c.Apply(&command.ClusterInit{Cluster: gallery.Cluster{
 		ID: newID[gallery.ClusterID](), Tenant: Tenant, Subscription: Subscription, Version: version}})
 	c.addRegion("north")

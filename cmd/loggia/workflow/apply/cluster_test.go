@@ -12,10 +12,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/google/uuid"
 
+	"loggia/api/apitest"
 	"loggia/api/authn"
 	"loggia/api/authz"
 	"loggia/api/azure"
@@ -26,6 +26,7 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
 	"loggia/node/apitable"
 	"loggia/testing/harness/memservice"
 )
@@ -53,20 +54,13 @@ func newCluster(t *testing.T) *cluster { return newClusterAt(t, command.CurrentV
 func newClusterAt(t *testing.T, version uint32) *cluster {
 	c, log := &cluster{Cluster: memservice.NewAt(t, version)}, slog.New(slog.DiscardHandler)
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { respond.Error(log, w, r, err) }
-	here := func(h http.Handler) http.Handler { return h }
-	base := func(r *http.Request) string { return "https://" + r.Host }
-	withCaller := func(h http.Handler) http.Handler {
-		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			p, _ := authn.From(r.Context())
-			h.ServeHTTP(w, r.WithContext(apiresource.WithCaller(r.Context(), apiresource.Caller{Principal: p.Actor(), Region: "north"})))
-		})
-	}
+	var rt callerRouter
 	mux := apitable.NewMux(apitable.Options{Guard: authz.New(c.Rights, c.Rights.Names, refuse), Reads: c.Reads,
 		Router: memservice.Here{}})
-	mux.Register(apitable.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log, Base: base})}.Table())
-	native := authn.Require(c, withCaller(mux), refuse)
-	arm := azure.Handler(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Verifier: c, Writer: here,
-		Caller: withCaller, Base: base, Now: time.Now, Log: log})
+	mux.Register(apitable.Handlers{Manage: manage.New(manage.Options{Services: c.ForV1(), Log: log, Origin: rt})}.Table())
+	native := authn.Require(c, rt.WithCaller(refuse, mux), refuse)
+	arm := azure.Handler(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Verifier: c, Router: rt,
+		Clock: steady.System{}, Log: log})
 	c.server = httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case c.intercept != nil && c.intercept(w, r):
@@ -191,4 +185,13 @@ func contains(t *testing.T, text string, parts ...string) {
 			t.Errorf("want %q in:\n%s", part, text)
 		}
 	}
+}
+
+type callerRouter struct{ apitest.Router }
+
+func (callerRouter) WithCaller(_ respond.Refusal, next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		p, _ := authn.From(r.Context())
+		next.ServeHTTP(w, r.WithContext(apiresource.WithCaller(r.Context(), apiresource.Caller{Principal: p.Actor(), Region: "north"})))
+	})
 }

@@ -41,8 +41,8 @@ const Whole = 1000
 
 const maxNodes = 1000
 
-// Asked holds the parameters of a request for frames.
-type Asked struct {
+// FrameParams holds the parameters of a request for frames.
+type FrameParams struct {
 	Disk    gallery.DiskID
 	Class   pace.Class
 	Sharers Sharers
@@ -50,15 +50,15 @@ type Asked struct {
 	Base    *Base // nil: the receiver accepts no deltas
 }
 
-// Steering enforces the bandwidth limits on what a Client receives.
-type Steering interface {
+// Limiter enforces the bandwidth limits on what a Client receives.
+type Limiter interface {
 	// Begin registers a request to a node until end is called. If the division of limits changes meanwhile, that node
 	// is notified.
 	Begin(to gallery.NodeID) (n Sharers, end func())
 	// Free reports whether this node knows of no limit on traffic from a node.
 	Free(from gallery.NodeID) bool
 	// Arriving wraps body in the bandwidth limits. Call done when it has been read.
-	Arriving(ctx context.Context, from gallery.NodeID, r Asked, body io.Reader) (paced io.Reader, done func())
+	Arriving(ctx context.Context, from gallery.NodeID, r FrameParams, body io.Reader) (paced io.Reader, done func())
 }
 
 type classKey struct{}
@@ -86,7 +86,7 @@ const (
 	linksHeader  = "Loggia-Links"
 )
 
-func (a Asked) header() http.Header {
+func (a FrameParams) header() http.Header {
 	h := http.Header{classHeader: {a.Class.String()}, partHeader: {strconv.Itoa(a.Sharers.Part)}, nodesHeader: {strconv.Itoa(a.Sharers.Nodes)},
 		shareHeader: {strconv.Itoa(a.Sharers.Share)}, serialHeader: {strconv.Itoa(a.Sharers.Serial)}}
 	if a.Links {
@@ -96,7 +96,7 @@ func (a Asked) header() http.Header {
 	return h
 }
 
-func readAsked(r *http.Request) Asked {
+func readFrameParams(r *http.Request) FrameParams {
 	number := func(name string, otherwise int) int {
 		n, err := strconv.Atoi(r.Header.Get(name))
 		if err != nil {
@@ -104,7 +104,7 @@ func readAsked(r *http.Request) Asked {
 		}
 		return n
 	}
-	return Asked{Disk: gallery.DiskID(r.PathValue("disk")), Class: pace.ParseClass(r.Header.Get(classHeader)),
+	return FrameParams{Disk: gallery.DiskID(r.PathValue("disk")), Class: pace.ParseClass(r.Header.Get(classHeader)),
 		Links:   r.Header.Get(linksHeader) == "1",
 		Sharers: Sharers{number(partHeader, Whole), number(nodesHeader, 1), number(shareHeader, 0), number(serialHeader, 0)}.Valid()}
 }
