@@ -106,7 +106,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		State:         n.machine,
 		Reads:         n.reads,
 		Log:           n.proposer,
-		Cluster:       group{r: n.raft, gossip: n.gossip},
+		Cluster:       clusterControl{log: n.raft, gossip: n.gossip},
 		Access:        p.rights,
 		ClusterSecret: n.id.Secret,
 		Signer:        p.signer,

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net"
 	"slices"
 	"time"
@@ -16,8 +18,11 @@ import (
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
 	"loggia/internal/backoff"
+	"loggia/internal/feature"
+	"loggia/node/config"
 	"loggia/node/data/stores"
 	"loggia/node/member"
+	"loggia/node/recovery"
 )
 
 // bootstrap creates the identity of a new cluster's first node, unless one of its stores belongs to a cluster.
@@ -183,4 +188,21 @@ func (n *Node) firstToken(propose func(command.Command) error) error {
 		n.log.Info("cluster bootstrapped", "cluster", n.id.Cluster, "token", n.dir.TokenFile())
 	}
 	return err
+}
+
+// withPendingBootstrap turns cluster.bootstrap on if loggia init prepared the data directory for a new cluster.
+func withPendingBootstrap(o config.Options) config.Options {
+	o.Cluster.Bootstrap = o.Cluster.Bootstrap || len(o.Cluster.Join) == 0 && member.Dir(o.Data).BootstrapPending()
+	return o
+}
+
+// RestoreHeld is Restore for a cluster that serves no downloads until an operator resumes them. It raises the cluster
+// version to one that has this hold, and returns gallery.ErrInvalid if the options forbid that.
+func RestoreHeld(o config.Options, version string, from io.Reader, log *slog.Logger) (recovery.Restored, error) {
+	if limit := o.Cluster.HoldVersion; limit != 0 && limit < feature.DownloadHold {
+		return recovery.Restored{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "cluster.hold_version",
+			Message: fmt.Sprintf("%d: holding downloads needs cluster version %d; remove the setting, or keep hosts out with a firewall",
+				limit, feature.DownloadHold)}
+	}
+	return recovery.RestoreHeld(local(o, version, log), from)
 }

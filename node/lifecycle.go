@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 )
 
 // lifecycle stops the components of a node in the reverse order of their start.
@@ -42,4 +45,35 @@ func (l *lifecycle) stop() error {
 	}
 	l.steps = nil
 	return errors.Join(errs...)
+}
+
+// halted holds the fatal error of a node, if it has had one.
+type halted struct{ err atomic.Pointer[error] }
+
+func (h *halted) set(err error) { h.err.CompareAndSwap(nil, &err) }
+
+func (h *halted) get() error {
+	if p := h.err.Load(); p != nil {
+		return *p
+	}
+	return nil
+}
+
+// background starts the node's loops. On shutdown, they all stop before any component that they use.
+func (n *Node) background(loops map[string]func(context.Context) error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	var g errgroup.Group
+	for name, loop := range loops {
+		g.Go(func() error {
+			err := loop(ctx)
+			if err != nil && ctx.Err() == nil {
+				n.log.Error("a node component stopped", "part", name, "error", err)
+			}
+			return nil
+		})
+	}
+	n.life.onStop("loops", func(context.Context) error {
+		cancel()
+		return g.Wait()
+	})
 }

@@ -1,3 +1,4 @@
+// Package node assembles a node from its components, starts them, and stops them in reverse order.
 package node
 
 import (
@@ -15,7 +16,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"golang.org/x/sync/errgroup"
 
 	"loggia/api/peer"
 	"loggia/blobstore"
@@ -268,13 +268,13 @@ func (n *Node) openLog(ctx context.Context) error {
 	}
 	n.life.onStop("log", raft.Close)
 	n.starting.Lock()
-	n.raft = &raftlog{self: n.id.Node, raft: raft, m: n.machine, peers: n.peers}
+	n.raft = &raftlog{self: n.id.Node, raft: raft, machine: n.machine, peers: n.peers}
 	n.starting.Unlock()
 	n.soleWriterAt = n.soleWriterIndex()
 	n.proposer = &raftclient.Proposer{
 		Self:      n.id.Node,
 		Log:       n.raft,
-		Forwarder: raftclient.AskLeader{Peers: n.peers},
+		Forwarder: raftclient.Forwarder{Peers: n.peers},
 		State:     n.machine,
 		Clock:     n.clock,
 		Guard:     raftclient.NewClockGuard(n.clock, n.machine, n.log),
@@ -383,23 +383,4 @@ func (n *Node) Ready() error {
 		return fmt.Errorf("store %s is not in service: %s", name, why)
 	}
 	return nil
-}
-
-// background starts the node's loops. On shutdown, they all stop before any component that they use.
-func (n *Node) background(loops map[string]func(context.Context) error) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var g errgroup.Group
-	for name, loop := range loops {
-		g.Go(func() error {
-			err := loop(ctx)
-			if err != nil && ctx.Err() == nil {
-				n.log.Error("a node component stopped", "part", name, "error", err)
-			}
-			return nil
-		})
-	}
-	n.life.onStop("loops", func(context.Context) error {
-		cancel()
-		return g.Wait()
-	})
 }

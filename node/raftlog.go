@@ -5,27 +5,21 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync/atomic"
 
 	"loggia/api/peer"
 	"loggia/cluster/consensus"
-	"loggia/cluster/gossip"
-	"loggia/cluster/membership"
-	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/node/controller/leader"
-	"loggia/node/raftclient"
-	"loggia/node/service"
 )
 
 // raftlog adapts consensus.Node to the interfaces that the node's components declare.
 type raftlog struct {
-	self  gallery.NodeID
-	raft  *consensus.Node
-	m     *machine.Machine
-	peers *peer.Client
+	self    gallery.NodeID
+	raft    *consensus.Node
+	machine *machine.Machine
+	peers   *peer.Client
 }
 
 // Propose implements raftclient.ProposalLog.
@@ -91,12 +85,12 @@ func (r *raftlog) While(ctx context.Context, leader gallery.NodeID) (context.Con
 
 // WaitApplied implements raftclient.ProposalLog. The index must be that of a command.
 func (r *raftlog) WaitApplied(ctx context.Context, index uint64) error {
-	return r.m.WaitApplied(ctx, index)
+	return r.machine.WaitApplied(ctx, index)
 }
 
 // Applied returns the index of the last applied command.
 func (r *raftlog) Applied() uint64 {
-	i, _ := r.m.Applied()
+	i, _ := r.machine.Applied()
 	return i
 }
 
@@ -108,7 +102,7 @@ func (r *raftlog) Settle(ctx context.Context) error {
 	return nil
 }
 
-// ReadIndex implements reads.Log.
+// ReadIndex implements raftclient.ReadLog.
 func (r *raftlog) ReadIndex(ctx context.Context) (uint64, error) {
 	i, err := r.raft.ReadIndex(ctx, func(ctx context.Context, id string) (uint64, error) {
 		return r.peers.Term(ctx, gallery.NodeID(id))
@@ -122,7 +116,7 @@ func (r *raftlog) ReadIndex(ctx context.Context) (uint64, error) {
 // servers returns the Raft configuration.
 func (r *raftlog) servers() ([]consensus.Server, error) { return r.raft.Servers() }
 
-// seats implements upkeep.Raft.
+// seats implements leader.Raft.
 type seats struct{ r *raftlog }
 
 func (s seats) Servers() ([]leader.Server, error) {
@@ -148,65 +142,12 @@ func (s seats) Remove(ctx context.Context, id gallery.NodeID) error {
 
 func (s seats) Transfer(ctx context.Context) error { return s.r.raft.TransferLeadership(ctx) }
 
-// group implements service.Cluster.
-type group struct {
-	r      *raftlog
-	gossip *gossip.Gossip
-}
-
-func (g group) Leader() (gallery.NodeID, bool) { return g.r.Leader() }
-
-func (g group) Servers() ([]service.Server, error) {
-	all, err := g.r.servers()
-	var out []service.Server
-	for _, v := range all {
-		out = append(out, service.Server{ID: gallery.NodeID(v.ID), Address: v.Address, Voter: v.Voter})
-	}
-	return out, err
-}
-
-func (g group) TransferLeadership(ctx context.Context) error {
-	if err := g.r.raft.TransferLeadership(ctx); err != nil {
-		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "transfer leadership", Err: err}
-	}
-	return nil
-}
-
-func (g group) Alive(id gallery.NodeID) string { return string(g.gossip.State(string(id))) }
-
-func (g group) JoinToken(id gallery.TokenID, secret [32]byte) (string, error) {
-	cluster := g.r.m.View().Cluster()
-	if cluster == nil {
-		return "", &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
-	}
-	ca, err := pki.HashPEM(cluster.CACert)
-	if err != nil {
-		return "", err
-	}
-	return membership.Token{CA: ca, ID: string(id), Secret: secret}.Format()
-}
-
 // stateMachine adapts machine.Machine to package consensus.
 type stateMachine struct{ *machine.Machine }
 
 func (m stateMachine) Snapshot() (consensus.Snapshot, error) { return m.Machine.Snapshot(), nil }
 
 func (m stateMachine) Restore(r io.Reader) error { return m.Machine.Restore(r) }
-
-// halted holds the fatal error of a node, if it has had one.
-type halted struct{ err atomic.Pointer[error] }
-
-func (h *halted) set(err error) { h.err.CompareAndSwap(nil, &err) }
-
-func (h *halted) get() error {
-	if p := h.err.Load(); p != nil {
-		return *p
-	}
-	return nil
-}
-
-// clusterVersion returns the cluster version in this node's state, or 0 before bootstrap.
-func (n *Node) clusterVersion() uint32 { return raftclient.ClusterVersion(n.machine) }
 
 // understands asks a member for the newest cluster version that it accepts.
 func (n *Node) understands(ctx context.Context, id gallery.NodeID) (uint32, error) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/http"
 	"os"
 	"regexp"
 	"slices"
@@ -14,6 +15,7 @@ import (
 	"loggia/blobstore/s3"
 	"loggia/cluster/membership"
 	"loggia/internal/textinput"
+	"loggia/internal/trustedproxy"
 	"loggia/node/config"
 	"loggia/node/data/keyring"
 	"loggia/node/member"
@@ -117,4 +119,23 @@ func checkMembership(o config.Options) error {
 	}
 	_, err = membership.Parse(token)
 	return err
+}
+
+// setTrustedProxies applies trusted_proxies to new connections and requests.
+func (n *Node) setTrustedProxies(entries []string) error {
+	list, err := trustedproxy.Parse(entries)
+	if err != nil {
+		return fmt.Errorf("trusted_proxies: %w", err)
+	}
+	n.proxies.Store(&list)
+	return nil
+}
+
+func (n *Node) trustsProxy(peer net.Addr) bool { return n.proxies.Load().Trusts(peer.String()) }
+
+// behindProxies gives next the address and host of the client instead of a trusted proxy's.
+func (n *Node) behindProxies(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		next.ServeHTTP(w, n.proxies.Load().Resolve(r))
+	})
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -51,3 +52,26 @@ func (n *Node) pendingReport(view *state.View) command.Command {
 	}
 	return report
 }
+
+// versionLimit is the highest cluster version that this node accepts a raise to.
+func (n *Node) versionLimit() uint32 {
+	return cmp.Or(uint32(n.config.Cluster.HoldVersion), command.CurrentVersion)
+}
+
+// warnOfLateHold logs a warning if the cluster version is, or turns out to be, above this node's hold.
+func (n *Node) warnOfLateHold(ctx context.Context) error {
+	for {
+		view, watch := n.machine.Watched()
+		if cluster := view.Cluster(); cluster != nil && cluster.Version > n.versionLimit() {
+			n.log.Warn("cluster.hold_version is below the cluster version, which cannot be lowered",
+				"hold_version", n.config.Cluster.HoldVersion, "cluster_version", cluster.Version)
+			return nil
+		}
+		if watch.Wait(ctx) != nil {
+			return nil
+		}
+	}
+}
+
+// clusterVersion returns the cluster version in this node's state, or 0 before bootstrap.
+func (n *Node) clusterVersion() uint32 { return raftclient.ClusterVersion(n.machine) }

@@ -118,3 +118,49 @@ func (h Handlers) cluster() []Route {
 			Handler: jsonInOut(h.Manage.RotateClusterKey)},
 	}
 }
+
+func (h Handlers) status() []Route {
+	return []Route{
+		{Pattern: "GET /metrics", ID: "getMetrics", Summary: "Get Prometheus metrics",
+			Mode: Local, Action: statusType + "/read", At: authz.Root, Handler: custom(h.Metrics, nil, nil)},
+		{Pattern: "GET /v1/status", ID: "getStatus", Summary: "Get the cluster's status",
+			Mode: Local, Action: statusType + "/read", At: authz.Root,
+			Params:  "status.versions gallery image region status.state status.limit status.after status.problems",
+			Handler: custom(h.Status.GetStatus, nil, v1.Status{})},
+		{Pattern: "GET /v1/events", ID: "watchEvents", Summary: "Stream version changes",
+			Mode: Local, Action: statusType + "/read", At: authz.VersionOrRoot,
+			Params: "version subscription", Handler: custom(h.Status.WatchEvents, nil, events)},
+		// Checked for each event.
+		{Pattern: "GET /v1/activity", ID: "listActivity", Summary: "Query the activity log",
+			Mode: Read, Action: "Microsoft.Insights/eventtypes/values/read", At: authz.ByHandler,
+			Params:  "scope caller status category provider correlationId since until limit before after",
+			Handler: jsonOut(h.Manage.ListActivity)},
+		{Pattern: "POST /v1/activity/verify", ID: "verifyActivity", Summary: "Verify this node's activity log",
+			Mode: Read, Action: "Loggia.Cluster/activity/verify/action", At: authz.Root,
+			Handler: jsonOut(h.Manage.VerifyActivity)},
+	}
+}
+
+func (h Handlers) usage() []Route {
+	return []Route{
+		{Pattern: "GET /v1/usage", ID: "listUsage", Summary: "List quota usage",
+			Mode: Read, Action: "Microsoft.Compute/locations/usages/read", At: authz.Subscription,
+			Params: "subscription region", Handler: jsonOut(h.Manage.ListUsage)},
+		{Pattern: "GET /v1/cost", ID: "getCost", Summary: "Get the cost of a period",
+			Mode: Read, Action: "Microsoft.CostManagement/query/read", At: authz.SubscriptionOrAll,
+			Params: "subscription cost.by cost.from cost.to cost.all", Handler: jsonOut(h.Manage.GetCost)},
+		{Pattern: "GET /v1/prices", ID: "getPrices", Summary: "Get the price table",
+			Mode: Read, Action: "Microsoft.CostManagement/query/read", At: authz.Subscription,
+			Params: "subscription", Handler: jsonOut(h.Manage.GetPrices)},
+		{Pattern: "PUT /v1/prices", ID: "putPrices", Summary: "Replace the price table",
+			Mode: Write, Action: "Loggia.Cluster/prices/write", At: authz.Root,
+			Handler: jsonInOut(h.Manage.PutPrices)},
+		{Pattern: "GET /v1/quotas", ID: "listQuotas", Summary: "List quota overrides",
+			Mode: Read, Action: "Loggia.Cluster/quotas/read", At: authz.Root, Handler: jsonOut(h.Manage.ListQuotas)},
+		{Pattern: "PUT /v1/quotas", ID: "putQuota", Summary: "Override a quota",
+			Mode: Write, Action: "Loggia.Cluster/quotas/write", At: authz.Root, Handler: jsonInOut(h.Manage.PutQuota)},
+		{Pattern: "DELETE /v1/quotas", ID: "deleteQuota", Summary: "Remove a quota override",
+			Mode: Write, Action: "Loggia.Cluster/quotas/delete", At: authz.Root,
+			Params: "quota.name quota.subscription region", Handler: noBody(h.Manage.DeleteQuota)},
+	}
+}

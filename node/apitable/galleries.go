@@ -130,3 +130,97 @@ func (h Handlers) sharing() []Route {
 			Params: "report.id", Handler: jsonIn(h.Manage.QuarantineVersion)},
 	}
 }
+
+// applications has the one route that an application does not share with an image.
+func (h Handlers) applications() []Route {
+	return []Route{
+		{Pattern: "GET " + galleryPath + "/applications", ID: "listApplications", Summary: "List application definitions",
+			Mode: Read, Action: galleriesType + "/applications/read", At: authz.Gallery, Filtered: true,
+			Handler: jsonOut(h.Manage.ListApplications)},
+	}
+}
+
+func (h Handlers) bootHints() []Route {
+	return []Route{
+		{Pattern: "GET " + versionPath + "/boot-hints", ID: "listBootHints", Summary: "List boot hints",
+			Mode: Local, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Params: "region", Handler: jsonOut(h.Manage.ListBootHints)},
+		{Pattern: "POST " + versionPath + "/boot-hints", ID: "saveBootHint", Summary: "Set the boot hint of a disk",
+			Mode: Write, Action: versionsType + "/write", At: authz.Version, Handler: jsonIn(h.Manage.SaveBootHint)},
+		{Pattern: "POST " + versionPath + "/boot-hints/check", ID: "checkBootHint", Summary: "Check that a boot hint can be set",
+			Mode: Leader, Action: versionsType + "/write", At: authz.Version, NoChange: true,
+			Handler: jsonIn(h.Manage.CheckBootHint)},
+		{Pattern: "DELETE " + versionPath + "/boot-hints", ID: "deleteBootHints", Summary: "Delete boot hints",
+			Mode: Write, Action: versionsType + "/write", At: authz.Version, Handler: noBody(h.Manage.DeleteBootHints)},
+	}
+}
+
+func (h Handlers) signatures() []Route {
+	return []Route{
+		{Pattern: "GET " + versionPath + "/signatures", ID: "listSignatures", Summary: "List signatures",
+			Mode: Read, Action: versionsType + "/read", At: authz.Version, Shared: true,
+			Handler: jsonOut(h.Manage.ListSignatures)},
+		{Pattern: "POST " + versionPath + "/signatures", ID: "addSignature", Summary: "Attach a Sigstore bundle",
+			Mode: Write, Action: versionsType + "/signatures/write", At: authz.Version,
+			Handler: jsonInOut(h.Manage.AddSignature)},
+		{Pattern: "DELETE " + versionPath + "/signatures/{id}", ID: "deleteSignature", Summary: "Delete a signature",
+			Mode: Write, Action: versionsType + "/signatures/delete", At: authz.Version,
+			Handler: noBody(h.Manage.DeleteSignature)},
+	}
+}
+
+const (
+	channelPath  = imagePath + "/channels/{channel}"
+	channelsType = imagesType + "/channels"
+)
+
+// channels also has the routes of revocation. Whoever may read the versions of a definition may read its channels.
+func (h Handlers) channels() []Route {
+	return []Route{
+		{Pattern: "GET " + imagePath + "/channels", ID: "listChannels", Summary: "List channels",
+			Mode: Read, Action: versionsType + "/read", At: authz.Image, Shared: true, Handler: jsonOut(h.Manage.ListChannels)},
+		{Pattern: "GET " + channelPath, ID: "getChannel", Summary: "Get a channel",
+			Mode: Read, Action: versionsType + "/read", At: authz.Image, Handler: jsonOut(h.Manage.GetChannel)},
+		{Pattern: "GET " + channelPath + "/history", ID: "getChannelHistory", Summary: "List the moves of a channel",
+			Mode: Read, Action: versionsType + "/read", At: authz.Image, Handler: jsonOut(h.Manage.GetChannelHistory)},
+		{Pattern: "PUT " + channelPath, ID: "putChannel", Summary: "Create or move a channel",
+			Mode: Write, Action: channelsType + "/write", At: authz.Image,
+			Params: conditional, Handler: jsonInOut(h.Manage.PutChannel)},
+		{Pattern: "POST " + channelPath + "/rollback", ID: "rollbackChannel", Summary: "Move a channel back",
+			Mode: Write, Action: channelsType + "/write", At: authz.Image,
+			Params: "ifMatch", Handler: jsonInOut(h.Manage.RollbackChannel)},
+		{Pattern: "DELETE " + channelPath, ID: "deleteChannel", Summary: "Delete a channel",
+			Mode: Write, Action: channelsType + "/delete", At: authz.Image,
+			Params: "ifMatch", Handler: noBody(h.Manage.DeleteChannel)},
+		{Pattern: "PUT " + versionPath + "/revocation", ID: "revokeVersion", Summary: "Revoke a version",
+			Mode: Write, Action: versionsType + "/revoke/action", At: authz.Version, Handler: jsonInOut(h.Manage.RevokeVersion)},
+		{Pattern: "DELETE " + versionPath + "/revocation", ID: "undoRevocation", Summary: "Undo a revocation",
+			Mode: Write, Action: versionsType + "/revoke/action", At: authz.Version, Handler: jsonOut(h.Manage.UndoRevocation)},
+		{Pattern: "GET " + versionPath + "/impact", ID: "getRemovalImpact",
+			Summary: "List the warnings for deleting or revoking a version",
+			Mode:    Read, Action: versionsType + "/read", At: authz.Version, Handler: jsonOut(h.Manage.GetRemovalImpact)},
+		{Pattern: "GET " + versionPath + "/fallbacks", ID: "listFallbacks",
+			Summary: "List what latest and channels would return to without a version",
+			Mode:    Read, Action: versionsType + "/read", At: authz.Version, Handler: jsonOut(h.Manage.ListFallbacks)},
+	}
+}
+
+func (h Handlers) mirrors() []Route {
+	const path = imagePath + "/mirror"
+	return []Route{
+		{Pattern: "GET /v1/mirrors", ID: "listMirrors", Summary: "List the mirrors that the caller may read",
+			Mode: Read, Action: imagesType + "/read", At: authz.ByHandler,
+			Params: "subscription", Handler: jsonOut(h.Manage.ListMirrors)},
+		{Pattern: "GET " + path, ID: "getMirror", Summary: "Get an image's mirror",
+			Mode: Read, Action: imagesType + "/read", At: authz.Image, Handler: jsonOut(h.Manage.GetMirror)},
+		{Pattern: "PUT " + path, ID: "putMirror", Summary: "Create or replace an image's mirror",
+			Mode: Write, Action: imagesType + "/mirrors/write", At: authz.Image, Handler: jsonInOut(h.Manage.PutMirror)},
+		{Pattern: "POST " + path + "/preview", ID: "previewMirror", Summary: "Find the file that a mirror would import",
+			Mode: Read, Action: imagesType + "/mirrors/write", At: authz.Image, NoChange: true,
+			Handler: jsonInOut(h.Manage.PreviewMirror)},
+		{Pattern: "POST " + path + "/sync", ID: "syncMirror", Summary: "Check a mirror's source now",
+			Mode: Write, Action: imagesType + "/mirrors/sync/action", At: authz.Image, Handler: jsonOut(h.Manage.SyncMirror)},
+		{Pattern: "DELETE " + path, ID: "deleteMirror", Summary: "Delete an image's mirror",
+			Mode: Write, Action: imagesType + "/mirrors/delete", At: authz.Image, Handler: noBody(h.Manage.DeleteMirror)},
+	}
+}

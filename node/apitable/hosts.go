@@ -2,6 +2,7 @@ package apitable
 
 import (
 	"loggia/api/authz"
+	"loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -43,3 +44,12 @@ func (h Handlers) hosts() []Route {
 // return a URL that works without the credential, so presignFrames offers none to a host.
 var openToHosts = []string{"syncAgent", "getIdentity", "getImage", "listVersions", "getVersion", "listChannels",
 	"listSignatures", "listBootHints", "getManifest", "readFrames", "presignFrames"}
+
+func (h Handlers) agents() []Route {
+	return []Route{
+		// The handler refuses every caller that is not a host.
+		{Pattern: "POST /v1/agent/sync", ID: "syncAgent", Summary: "Report for a host, and wait for changes",
+			Mode: Local, Action: gallery.HostType + "/sync/action", At: authz.ByHandler, NoChange: true,
+			Handler: custom(h.SyncAgent, v1.AgentSync{}, v1.AgentSyncResult{})},
+	}
+}

@@ -12,29 +12,29 @@ import (
 	"loggia/gallery"
 )
 
-// AskLeader forwards a node's writes to the leader. It is safe for concurrent use.
+// Forwarder forwards a node's writes to the leader. It is safe for concurrent use.
 //
 // If the response is missing or incomplete, its methods fail with gallery.ErrUnknownOutcome, because the leader may
 // have received the write. If no connection was made, they fail with gallery.ErrNoLeader, and nothing was changed.
-type AskLeader struct{ Peers *peer.Client }
+type Forwarder struct{ Peers *peer.Client }
 
 // Propose implements ProposalForwarder.
-func (l AskLeader) Propose(ctx context.Context, leader gallery.NodeID, data []byte) ([]byte, error) {
+func (f Forwarder) Propose(ctx context.Context, leader gallery.NodeID, data []byte) ([]byte, error) {
 	var m connTrace
-	out, err := l.Peers.Propose(m.trace(ctx), leader, data)
+	out, err := f.Peers.Propose(m.trace(ctx), leader, data)
 	if err != nil && !fromLeader(err) {
-		err = m.unanswered("propose", leader, err)
+		err = m.noResponse("propose", leader, err)
 	}
 	return out, err
 }
 
 // Forward forwards a client's write request and returns the leader's response, whatever its status. The caller closes
 // the response body.
-func (l AskLeader) Forward(r *http.Request, leader gallery.NodeID, body []byte) (*http.Response, error) {
+func (f Forwarder) Forward(r *http.Request, leader gallery.NodeID, body []byte) (*http.Response, error) {
 	var m connTrace
-	resp, err := l.Peers.Forward(r.WithContext(m.trace(r.Context())), leader, body)
+	resp, err := f.Peers.Forward(r.WithContext(m.trace(r.Context())), leader, body)
 	if err != nil {
-		err = m.unanswered("forward to the leader", leader, err)
+		err = m.noResponse("forward to the leader", leader, err)
 	}
 	return resp, err
 }
@@ -46,8 +46,8 @@ func (m *connTrace) trace(ctx context.Context) context.Context {
 	return httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { m.connected.Store(true) }})
 }
 
-// unanswered returns the error for a request that got no response.
-func (m *connTrace) unanswered(op string, leader gallery.NodeID, err error) error {
+// noResponse returns the error for a request that got no response.
+func (m *connTrace) noResponse(op string, leader gallery.NodeID, err error) error {
 	if !m.connected.Load() { // an election is about to begin, and clients wait for those
 		return &gallery.Error{Kind: gallery.ErrNoLeader, Op: op, Message: "the leader cannot be reached", Err: err}
 	}

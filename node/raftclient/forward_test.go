@@ -17,7 +17,7 @@ import (
 )
 
 // leader starts a fake leader and returns a client for it. The leader signals asked when it receives a write.
-func leader(t *testing.T, answer http.HandlerFunc) (l AskLeader, asked chan struct{}) {
+func leader(t *testing.T, answer http.HandlerFunc) (l Forwarder, asked chan struct{}) {
 	t.Helper()
 	asked = make(chan struct{}, 1)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -32,7 +32,7 @@ func leader(t *testing.T, answer http.HandlerFunc) (l AskLeader, asked chan stru
 		return (&net.Dialer{}).DialContext(ctx, "tcp", server.Listener.Addr().String())
 	})
 	t.Cleanup(c.Close)
-	return AskLeader{c}, asked
+	return Forwarder{c}, asked
 }
 
 func refuse(err error) http.HandlerFunc {
@@ -111,7 +111,7 @@ func TestReplacedLeaderGivesUnknownOutcome(t *testing.T) {
 // Without a connection, the write cannot have taken effect. Clients of all releases retry it after ErrNoLeader.
 func TestUnreachableLeaderGivesNoLeader(t *testing.T) {
 	c := peer.NewClient(func(context.Context, gallery.NodeID) (net.Conn, error) { return nil, errors.New("no way") })
-	l := AskLeader{c}
+	l := Forwarder{c}
 	if _, err := l.Propose(t.Context(), "leader", []byte("x")); gallery.KindOf(err) != gallery.ErrNoLeader {
 		t.Errorf("a report: %v", err)
 	}

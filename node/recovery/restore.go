@@ -10,11 +10,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/google/uuid"
+
+	"loggia/api/authn"
 	"loggia/cluster/consensus"
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/internal/atomicfile"
 	"loggia/internal/feature"
 	"loggia/node/activity"
 	"loggia/node/member"
@@ -147,4 +151,21 @@ func replaceMembers(l member.Local, id member.Identity, m *machine.Machine, othe
 	self.ID, self.Seat = id.Node, gallery.SeatVoter
 	steps = append(steps, &command.NodeJoin{Node: self}) // the first one needs no join token
 	return generation, errors.Join(s.restartLog(append(steps, last...), l.Node.Address), s.Close())
+}
+
+// adminToken is a new operator token. The state has only hashes, so a recovered cluster may otherwise have no way in.
+type adminToken struct {
+	text string
+	put  *command.AccessTokenPut
+}
+
+func newAdminToken() adminToken {
+	id := uuid.NewString()
+	text, hash := authn.NewToken(id)
+	row := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin-recovery", Principal: "admin"}
+	return adminToken{text, &command.AccessTokenPut{Token: row}}
+}
+
+func (t adminToken) save(dir member.Dir) error {
+	return atomicfile.Write(dir.TokenFile(), []byte(t.text+"\n"), 0o600)
 }

@@ -180,7 +180,7 @@ func (rt *Router) try(ctx context.Context, w http.ResponseWriter, r *http.Reques
 	// A partitioned leader never responds, so the request is canceled as soon as another one is elected.
 	during, over := rt.o.Leader.While(ctx, leader)
 	defer over()
-	resp, err := raftclient.AskLeader{Peers: rt.o.Peers}.Forward(r.WithContext(during), leader, body)
+	resp, err := raftclient.Forwarder{Peers: rt.o.Peers}.Forward(r.WithContext(during), leader, body)
 	if err != nil {
 		t.maybe = t.maybe || errors.Is(err, gallery.ErrUnknownOutcome)
 		return false, err

@@ -4,7 +4,10 @@ import (
 	"cmp"
 	"context"
 
+	"github.com/google/uuid"
+
 	"loggia/api/resource"
+	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -36,4 +39,34 @@ func (s *core) currentSubscription(ctx context.Context, v *state.View) (gallery.
 		return "", err
 	}
 	return cmp.Or(resource.ScopeOf(ctx).Subscription, c.Subscription), nil
+}
+
+// Defaults returns the cluster's default tenant and subscription.
+func (s *Directory) Defaults(context.Context) (gallery.TenantID, gallery.SubscriptionID, error) {
+	c, err := s.defaults(s.o.State.View())
+	if err != nil {
+		return "", "", err
+	}
+	return c.Tenant, c.Subscription, nil
+}
+
+// CreateTenant creates a tenant. An empty id is generated.
+func (s *Directory) CreateTenant(ctx context.Context, t gallery.Tenant) (gallery.Tenant, error) {
+	t.ID = cmp.Or(t.ID, gallery.TenantID(uuid.NewString()))
+	return put[gallery.Tenant](ctx, s.core, &command.TenantPut{Tenant: t, If: command.Precondition{Absent: true}})
+}
+
+// CreateSubscription creates a subscription, by default in the default tenant. An empty id is generated.
+func (s *Directory) CreateSubscription(ctx context.Context, sub gallery.Subscription) (gallery.Subscription, error) {
+	v := s.o.State.View()
+	c, err := s.defaults(v)
+	if err != nil {
+		return sub, err
+	}
+	sub.Tenant, err = findTenant(v, string(cmp.Or(sub.Tenant, c.Tenant)), func(gallery.TenantID) bool { return true })
+	if err != nil {
+		return sub, err
+	}
+	sub.ID = cmp.Or(sub.ID, gallery.SubscriptionID(uuid.NewString()))
+	return put[gallery.Subscription](ctx, s.core, &command.SubscriptionPut{Subscription: sub, If: command.Precondition{Absent: true}})
 }

@@ -152,7 +152,7 @@ func onlyMatch[ID ~string](noun, name, listCommand string, ids []ID) (ID, error)
 
 // tenant returns the tenant whose principals the caller manages. That is the caller's own. For the operator it is the
 // requested one, or else the default tenant.
-func (s *core) tenant(ctx context.Context, asked string) (gallery.TenantID, error) {
+func (s *core) tenant(ctx context.Context, name string) (gallery.TenantID, error) {
 	v := s.o.State.View()
 	c, err := s.defaults(v)
 	if err != nil {
@@ -163,10 +163,10 @@ func (s *core) tenant(ctx context.Context, asked string) (gallery.TenantID, erro
 	if p.Operator() {
 		own = c.Tenant
 	}
-	if asked == "" || asked == string(own) {
+	if name == "" || name == string(own) {
 		return own, nil
 	}
-	return findTenant(v, asked, func(t gallery.TenantID) bool { return visible(ctx, t) })
+	return findTenant(v, name, func(t gallery.TenantID) bool { return visible(ctx, t) })
 }
 
 // visible reports whether the caller can see a tenant. The operator sees all of them.

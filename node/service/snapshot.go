@@ -2,6 +2,8 @@ package service
 
 import (
 	"context"
+	"iter"
+	"math/rand/v2"
 	"time"
 
 	"github.com/google/uuid"
@@ -98,4 +100,37 @@ func (s *Snapshots) grantAccess(ctx context.Context, c *command.SnapshotGrant, w
 func (s *Snapshots) RevokeAccess(ctx context.Context, ref gallery.SnapshotRef, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.SnapshotRevoke{Ref: ref})
 	return err
+}
+
+// GrantWriteAccess creates a SAS URL for uploading a managed disk and returns its path.
+func (s *Snapshots) GrantWriteAccess(ctx context.Context, ref gallery.SnapshotRef, life time.Duration, w resource.Write) (string, error) {
+	v := s.o.State.View()
+	row, err := found(v.Snapshot(ref), "grant access", ref.String())
+	if err != nil {
+		return "", err
+	}
+	var nodes []gallery.NodeID
+	for _, store := range v.Stores(row.Location) {
+		for _, id := range store.Nodes {
+			if store.Class == gallery.ClassStandard && !store.Draining && s.o.Cluster.Alive(id) != "dead" {
+				nodes = append(nodes, id)
+			}
+		}
+	}
+	if len(nodes) == 0 {
+		return "", errorf(gallery.ErrUnavailable, "no running node serves a standard store in region %q; try again later", row.Location)
+	}
+	return s.grantAccess(ctx, &command.SnapshotGrant{Ref: ref, Life: life, WriteTo: nodes[rand.IntN(len(nodes))]}, w)
+}
+
+// SnapshotsAfter lists the snapshots of after's subscription and kind that follow it, by group and name.
+func (s *Snapshots) SnapshotsAfter(_ context.Context, after gallery.SnapshotRef) iter.Seq[resource.Snapshot] {
+	v := s.o.State.View()
+	return func(yield func(resource.Snapshot) bool) {
+		for row := range v.SnapshotsAfter(after) {
+			if row.Ref.Kind == after.Kind && !yield(snapshot(v, row)) {
+				return
+			}
+		}
+	}
 }

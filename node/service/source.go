@@ -1,7 +1,9 @@
 package service
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -14,6 +16,7 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 const (
@@ -205,4 +208,69 @@ func (s *Sources) admitDisk(ctx context.Context, w resource.Write, id gallery.Di
 		return err
 	}
 	return s.checkDiskNotRevoked(ctx, id)
+}
+
+// knownTraits returns the traits of a snapshot, managed disk or managed image that somebody has stated.
+//
+// loggia upload records Linux and V2 unless told otherwise, and copies inherit them. So these values count only if an
+// ARM request named them, or if they come from a definition. The Azure CLI sends V1 unless told otherwise, so V1 counts
+// only if it was given to loggia upload, or comes from a definition.
+func knownTraits(row *gallery.Snapshot) resource.Traits {
+	var wire struct {
+		Properties struct {
+			OSType, HyperVGeneration string
+			CreationData             struct {
+				CreateOption          string
+				GalleryImageReference map[string]any
+			}
+			SupportedCapabilities struct{ Architecture string }
+			StorageProfile        struct {
+				OSDisk struct{ OSType, OSState string }
+			}
+		}
+	}
+	_ = json.Unmarshal(row.Wire, &wire) // what is missing or unreadable is unknown
+	p := wire.Properties
+	known := resource.Traits{OSType: cmp.Or(p.OSType, p.StorageProfile.OSDisk.OSType), OSState: p.StorageProfile.OSDisk.OSState,
+		Generation: p.HyperVGeneration, Architecture: row.Architecture}
+	for _, architecture := range []string{gallery.ArchX64, gallery.ArchArm64} { // the schema stores any text here
+		if strings.EqualFold(p.SupportedCapabilities.Architecture, architecture) {
+			known.Architecture = architecture
+		}
+	}
+	fromUpload := row.Ref.Kind == gallery.PlainSnapshot && cmp.Or(p.CreationData.CreateOption, "Upload") == "Upload"
+	if fromUpload {
+		known.OSType, known.Generation = "", "" // an ARM update by an earlier release has copied the defaults
+	}
+	fromDefinition := p.CreationData.CreateOption == "FromImage" && len(p.CreationData.GalleryImageReference) > 0
+	if fromDefinition || row.OSType == gallery.OSWindows {
+		known.OSType = row.OSType
+	}
+	if fromDefinition || fromUpload && row.HyperVGeneration == gallery.GenerationV1 {
+		known.Generation = row.HyperVGeneration
+	} else if known.Generation == gallery.GenerationV1 {
+		known.Generation = ""
+	}
+	return known
+}
+
+// SourceReplaced reports whether source, the disk that a version's source has now, differs from the version's disk.
+// It is false while the cluster version is too low to record a warning.
+func (s *Galleries) SourceReplaced(_ context.Context, version *gallery.ImageVersion, lun int, source gallery.DiskID) bool {
+	v := s.o.State.View()
+	now := v.Disk(source)
+	if now == nil || v.Cluster().Version < feature.OperationWarnings {
+		return false
+	}
+	for _, d := range version.Disks {
+		own := v.Disk(d.Disk)
+		if d.LUN != lun || own == nil {
+			continue
+		}
+		if own.Domain != now.Domain { // a copy into another domain need not keep the digest
+			return own.Root != now.Root && now.Created.After(version.Created)
+		}
+		return own.Root != now.Root
+	}
+	return len(version.Imports) == 0
 }

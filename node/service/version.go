@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"slices"
 
 	"loggia/api/audit"
@@ -265,4 +266,11 @@ func (s *Galleries) DeleteVersion(ctx context.Context, ref gallery.VersionRef, w
 		c.Purge = true
 	}
 	return s.deleteIn(ctx, ref.GalleryRef, w, c)
+}
+
+// VersionsAfter is Versions from a cursor on. Its cost depends only on the rows that the caller reads.
+func (s *Galleries) VersionsAfter(_ context.Context, ref gallery.ImageRef, after *gallery.Version) (
+	iter.Seq[*gallery.ImageVersion], func(*gallery.ImageVersion) resource.Version) {
+	v := s.o.State.View()
+	return v.VersionsOfImageAfter(ref, after), func(row *gallery.ImageVersion) resource.Version { return withStatus(v, row) }
 }

@@ -2,11 +2,16 @@ package status
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"time"
 
 	"loggia/api/v1"
 	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/internal/textinput"
+	"loggia/node/hostview"
 )
 
 // problemChecks find the problems that "loggia status", "loggia doctor" and the console show.
@@ -33,4 +38,146 @@ func Problems(v *state.View, now time.Time) (out []v1.Problem) {
 	}
 	slices.SortStableFunc(out, func(a, b v1.Problem) int { return cmp.Compare(a.Severity, b.Severity) })
 	return out
+}
+
+func downloadHoldProblems(v *state.View, _ time.Time) []v1.Problem {
+	if state.CheckDownloads(v) == nil {
+		return nil
+	}
+	return []v1.Problem{{Severity: v1.SeverityWarning, Check: "downloads", Subject: "cluster",
+		Detail: "downloads are held because the cluster was recovered or restored",
+		Advice: "Repeat the revocations that were lost, then run: loggia operator downloads resume"}}
+}
+
+// expiryProblems reports a hold on expiry.
+func expiryProblems(v *state.View, _ time.Time) []v1.Problem {
+	hold := v.ExpiryHold()
+	if hold == nil {
+		return nil
+	}
+	release := "loggia operator expiry resume"
+	if v.Cluster().Version < feature.ExpiryHold {
+		release = "loggia operator gc on"
+	}
+	var cause, first string
+	switch hold.Reason {
+	case gallery.HoldRecovery:
+		cause, first = "the cluster was recovered or restored", "Redo the locks and policy changes that were lost"
+	case gallery.HoldClock:
+		cause, first = "the leader's clock jumped "+hold.Detail, "Check the leader's clock and fix it if it is wrong"
+	default:
+		cause, first = fmt.Sprintf("an operator held it: %q", hold.Detail), "Check that the reason no longer applies"
+	}
+	return []v1.Problem{{Severity: v1.SeverityWarning, Check: "expiry", Subject: "cluster",
+		Detail: "retention and other expiry are held because " + cause, Advice: first + ", then run: " + release}}
+}
+
+// feedProblems reports versions that feeds cannot list. It names none, because they belong to tenants.
+func feedProblems(v *state.View, _ time.Time) []v1.Problem {
+	failed := v.FailedDigestsInFeeds()
+	if len(failed) == 0 {
+		return nil
+	}
+	return []v1.Problem{{Severity: v1.SeverityWarning, Check: "feeds", Subject: "cluster",
+		Detail: fmt.Sprintf("feeds do not list %d of their versions, because their digests could not be computed", len(failed)),
+		Advice: "Nodes keep retrying. For the version and the error, run: loggia feed list"}}
+}
+
+// hostProblems names the subscriptions that have failed hosts, or hosts with a revoked version.
+func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
+	for _, sub := range v.Subscriptions("") {
+		counts := hostview.Count(v, sub.ID)
+		add := func(n int, what, hostState string) {
+			subject, scope := "hosts", subscriptionFlag(v, sub.ID)
+			if scope != "" {
+				subject += " of " + string(sub.ID)
+			}
+			if n > 0 {
+				out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "hosts", Subject: subject,
+					Detail: fmt.Sprintf("%d of %d %s", n, counts.Total, what),
+					Advice: "To list them, run: loggia host list --state " + hostState + scope})
+			}
+		}
+		add(counts.Revoked, "with a revoked version that is not withdrawn", "revoked")
+		add(counts.Failed, "failed", v1.HostFailed)
+	}
+	return out
+}
+
+// MirrorProblems lists the mirrors that do not keep their image current.
+func MirrorProblems(v *state.View, now time.Time) (out []v1.Problem) {
+	for _, m := range v.Mirrors("") {
+		if problem := state.MirrorProblem(v, m, now); problem != "" {
+			name := string(m.Image.Gallery) + "/" + string(m.Image.Image)
+			out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "mirror", Subject: name, Detail: problem,
+				Advice: "Remove the cause, then run loggia mirror sync " + name + " --subscription " + string(m.Image.Subscription) + "."})
+		}
+	}
+	return out
+}
+
+func gcProblems(v *state.View, _ time.Time) []v1.Problem {
+	if !v.Cluster().CollectionOff {
+		return nil
+	}
+	return []v1.Problem{{Severity: v1.SeverityWarning, Check: "gc", Subject: "cluster",
+		Detail: "garbage collection is off, so deleted data keeps its space",
+		Advice: "After a recovery, check that no version is missing. Then run: loggia operator gc on"}}
+}
+
+func keyProblems(v *state.View, _ time.Time) (out []v1.Problem) {
+	for _, region := range v.Regions() {
+		sets := v.UnreadableKeys(region.Name)
+		if len(sets) == 0 {
+			continue
+		}
+		key := sets[0].KeyIn(region.Name)
+		detail := fmt.Sprintf("node %.8s cannot read encrypted versions: %s", key.ErrorNode, key.Error)
+		if len(sets) > 1 {
+			detail += fmt.Sprintf(" (%d encryption sets in all)", len(sets))
+		}
+		out = append(out, v1.Problem{Severity: v1.SeverityFailed, Check: "encryption", Subject: string(region.Name),
+			Detail: detail, Advice: "Restore the key file or the access to Vault. If the key is lost and another region " +
+				"has the set, install a new key and run: loggia encryption-set rotate NAME"})
+	}
+	return out
+}
+
+func dataDiskProblems(v *state.View, _ time.Time) (out []v1.Problem) {
+	for _, n := range v.Nodes("") {
+		if disk := n.Health.LowDisk; disk.Total > 0 {
+			out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "disk", Subject: n.Address,
+				Detail: fmt.Sprintf("the data directory's disk is nearly full: %d of %d MiB are free", disk.Free>>20, disk.Total>>20),
+				Advice: "Free or add space. A node that cannot write its Raft log stops."})
+		}
+	}
+	return out
+}
+
+// backupProblems judges the age by the newest backup of any node, so that one stopped node raises no alarm.
+func backupProblems(v *state.View, now time.Time) (out []v1.Problem) {
+	const advice = "Check the destination under backups in the node's configuration, and the node's log."
+	var last int64
+	var interval time.Duration
+	for _, n := range v.Nodes("") {
+		b := n.Health.Backups
+		if b.Error != "" {
+			out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "backup", Subject: n.Address,
+				Detail: "the last scheduled backup failed: " + b.Error, Advice: advice})
+		}
+		if last = max(last, b.Last); b.Interval > 0 && (interval == 0 || b.Interval < interval) {
+			interval = b.Interval
+		}
+	}
+	detail := ""
+	switch age := now.Sub(time.Unix(last, 0)); {
+	case last == 0 && len(out) > 0:
+		detail = "no scheduled backup has succeeded"
+	case last > 0 && age > 2*interval+time.Minute:
+		detail = fmt.Sprintf("the newest backup is %v old, but the interval is %v",
+			textinput.FormatDuration(age.Round(time.Second)), textinput.FormatDuration(interval))
+	default:
+		return out
+	}
+	return append(out, v1.Problem{Severity: v1.SeverityFailed, Check: "backup", Subject: "cluster", Detail: detail, Advice: advice})
 }

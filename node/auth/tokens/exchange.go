@@ -98,14 +98,14 @@ func (s *Service) externalUser(ctx context.Context, v View, g sts.Grant) (extern
 	if issuer == nil {
 		return refuse(refused("the issuer is not configured"))
 	}
-	var asked error
+	var fetchErr error
 	payload, err := open(g.SubjectToken, outsideAlgorithms, func(kid string, _ jose.SignatureAlgorithm) []any {
 		var keys []any
-		keys, asked = s.keyCache.keysFor(ctx, issuer, kid)
+		keys, fetchErr = s.keyCache.keysFor(ctx, issuer, kid)
 		return keys
 	})
-	if asked != nil {
-		s.o.Logger.Warn("failed to fetch the OIDC provider's keys", "issuer", issuer.Name, "error", asked)
+	if fetchErr != nil {
+		s.o.Logger.Warn("failed to fetch the OIDC provider's keys", "issuer", issuer.Name, "error", fetchErr)
 		return externalUser{}, sts.ErrUnavailable
 	}
 	if err != nil {

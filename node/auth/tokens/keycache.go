@@ -91,7 +91,7 @@ func (o *keyCache) keysFor(ctx context.Context, i *gallery.Issuer, kid string) (
 	}
 	// A caller that disconnects must not make the issuer look unreachable to the others.
 	keys, err := fetchKeys(context.WithoutCancel(ctx), i, o.proxy)
-	s.answered(keys, err, o.clock.Now())
+	s.store(keys, err, o.clock.Now())
 	if err != nil && len(found) == 0 {
 		return nil, err
 	}
@@ -124,7 +124,7 @@ func (s *keySet) errIfNeverFetched() error {
 
 var errSilent = errors.New("the OIDC provider was recently unreachable; try again shortly")
 
-func (s *keySet) answered(keys []jose.JSONWebKey, err error, now time.Time) {
+func (s *keySet) store(keys []jose.JSONWebKey, err error, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.fetched = now

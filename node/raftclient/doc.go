@@ -1,2 +1,0 @@
-// Package raftclient reaches the Raft leader from any node: proposals, read barriers and forwarded requests.
-package raftclient
