@@ -1,6 +1,8 @@
+// Package authz checks that the caller of a /v1 route has the permission that the route requires.
 package authz
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -142,4 +144,33 @@ func split(key string) (g, i, v string) {
 	g, rest, _ := strings.Cut(key, "/")
 	i, v, _ = strings.Cut(rest, "/")
 	return g, i, v
+}
+
+// noteAttempt tells the activity log what a request is about to do.
+func noteAttempt(rule *Rule, names Names, r *http.Request) {
+	t := rule.At(names, r)
+	operation := cmp.Or(t.Action, rule.Action, "Loggia.Cluster/requests/action")
+	if strings.HasPrefix(r.PathValue("i"), "@") {
+		operation = strings.Replace(operation, images, applications, 1)
+	}
+	resourceType, read := strings.CutSuffix(operation, "/read")
+	if read && strings.Contains(rule.Path, "/disks/{lun}/") {
+		audit.Download(r.Context(), resourceType, t.Scope)
+		return
+	}
+	write := r.Method != http.MethodGet && r.Method != http.MethodHead && !read && !rule.NoChange
+	audit.Attempt(r.Context(), operation, t.Scope, write)
+}
+
+// markShared marks a request that names a shared gallery, or refuses it if the route is not open to consumers.
+func markShared(rule *Rule, r *http.Request) (*http.Request, error) {
+	name, shared := gallery.ParseSharedName(r.PathValue("g"))
+	switch {
+	case !shared:
+		return r, nil
+	case !rule.Shared:
+		return r, &gallery.Error{Kind: gallery.ErrForbidden, Resource: name.String(),
+			Message: "a shared gallery is read-only: you can list, show and pull its images and versions"}
+	}
+	return r.WithContext(resource.WithSharedRoute(r.Context())), nil
 }

@@ -3,6 +3,7 @@ package azure
 import (
 	"errors"
 	"net/http"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
@@ -171,4 +172,8 @@ func (r *request) notFound() *fault.Fault {
 		return fault.New(fault.ResourceNotFound, "The Resource '%s/%s' under resource group '%s' was not found.", kind, name, group)
 	}
 	return fault.New(fault.ResourceNotFound, "The Resource '%s/%s' was not found.", kind, name)
+}
+
+func apiVersion(q url.Values) (schema.Version, error) {
+	return schema.ParseVersion(q.Get("api-version"))
 }

@@ -121,10 +121,10 @@ func (h *handler) listRoles(r *request) (answer, error) {
 	}
 	value := []any{}
 	for _, d := range all {
-		if name, asked := f.equal("roleName"); asked && !strings.EqualFold(name, d.Name) {
+		if name, given := f.equal("roleName"); given && !strings.EqualFold(name, d.Name) {
 			continue
 		}
-		if kind, asked := f.equal("type"); asked && strings.EqualFold(kind, "BuiltInRole") != builtIn[d.ID] {
+		if kind, given := f.equal("type"); given && strings.EqualFold(kind, "BuiltInRole") != builtIn[d.ID] {
 			continue
 		}
 		value = append(value, showRole(subOfScope(r.scope), d, builtIn[d.ID]))

@@ -3,10 +3,12 @@ package azure
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strings"
 
+	"loggia/api/audit"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
@@ -210,4 +212,54 @@ func linkedFault(err error, at string) error {
 		return fault.At(fault.LinkedAuthorization, at, "%s", publicMessage(err))
 	}
 	return err
+}
+
+const sourceReplacedWarning = "The source now has different contents. The version already existed and keeps its original disks. " +
+	"Create a new version to publish the new contents."
+
+// sourceReplaced reports whether a PUT names an existing version whose source has been replaced under the same id.
+// A source that is gone, or that the caller may not read, does not count.
+func (h *handler) sourceReplaced(r *request, a artifact) bool {
+	if r.Method != http.MethodPut {
+		return false
+	}
+	stored, err := h.loadVersion(r, a)
+	now := gallery.ImageVersion{Ref: stored.Ref, Location: stored.Location}
+	probe := *r
+	ctx, _ := audit.WithSources(r.Context()) // nothing is copied, so nothing is logged
+	probe.Request = r.WithContext(ctx)
+	if err != nil || h.sources(&probe, a, kept(stored.Wire), &now) != nil {
+		return false
+	}
+	for _, i := range now.Imports {
+		now.Disks = append(now.Disks, gallery.VersionDisk{LUN: i.LUN, Disk: i.Source})
+	}
+	return slices.ContainsFunc(now.Disks, func(d gallery.VersionDisk) bool {
+		return h.o.Services.Galleries.SourceReplaced(r.Context(), &stored.ImageVersion, d.LUN, d.Disk)
+	})
+}
+
+func wholeGiB(bytes int64) int64 { return (bytes + 1<<30 - 1) >> 30 }
+
+// applyDiskSize reads the diskSizeGB of the disk at a LUN. size is that of its content, which is 0 until it is imported.
+func applyDiskSize(s *gallery.Snapshot, lun int, size int64, disk schema.Tree, at string) error {
+	requested := integer(disk, "diskSizeGB")
+	if requested != 0 && requested < wholeGiB(size) {
+		return fault.At(fault.InvalidParameter, at+".diskSizeGB",
+			"The disk has %d GB and cannot shrink to %d GB. Omit diskSizeGB, or set it to at least %[1]d.", wholeGiB(size), requested)
+	}
+	s.Pending = slices.DeleteFunc(s.Pending, func(p gallery.PendingDisk) bool { return p.LUN == lun })
+	if requested > wholeGiB(size) || s.RepeatsDisk(lun) {
+		s.Pending = append(s.Pending, gallery.PendingDisk{LUN: lun, GiB: requested})
+		slices.SortFunc(s.Pending, func(a, b gallery.PendingDisk) int { return a.LUN - b.LUN })
+	}
+	if len(s.Pending) == 0 {
+		s.Pending = nil // an empty list would count as a use of cluster version 11
+	}
+	return nil
+}
+
+// diskSizeGB returns the size to show for the disk at a LUN: the requested one while the disk grows.
+func diskSizeGB(s *gallery.Snapshot, lun int, size int64) int64 {
+	return max(wholeGiB(size), s.PendingGiB(lun))
 }

@@ -3,8 +3,11 @@ package chunks
 import (
 	"context"
 	"io"
+	"net/http"
+	"strings"
 
 	"loggia/api/v1"
+	"loggia/gallery"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/wire"
@@ -45,4 +48,17 @@ type Disks interface {
 	Frames(ctx context.Context, d Version, asks []Ask, unchecked bool, w *wire.Writer) error
 	// Presign returns presigned URLs for those of the chunks that the caller may read directly from the region's store.
 	Presign(ctx context.Context, d Version, asks []Ask) (v1.Links, error)
+}
+
+// Hints are a client's preferences for the choice of replica. See v1.ZoneHeader.
+type Hints struct {
+	Zone        string
+	AvoidStores []string
+	Trial       bool
+}
+
+// HintsOf reads the hint headers of a request.
+func HintsOf(r *http.Request) Hints {
+	return Hints{Zone: r.Header.Get(v1.ZoneHeader), Trial: r.Header.Get(v1.TrialHeader) == "1",
+		AvoidStores: strings.SplitN(r.Header.Get(v1.AvoidStoresHeader), ",", gallery.MaxReplicas)}
 }

@@ -1,3 +1,4 @@
+// Package client is the Go client of Loggia's HTTP API.
 package client
 
 import (
@@ -16,7 +17,7 @@ import (
 	"time"
 	"unicode"
 
-	v1 "loggia/api/v1"
+	"loggia/api/v1"
 	"loggia/internal/httpclient"
 	"loggia/internal/textinput"
 )

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"io"
+	"net/http"
 	"net/url"
 
 	"loggia/api/v1"
@@ -94,4 +95,45 @@ func (c *Client) Backup(ctx context.Context) (io.ReadCloser, error) {
 		return nil, err
 	}
 	return resp.Body, nil
+}
+
+// ClusterKeys returns the trusted CAs and the state of key rotations.
+func (c *Client) ClusterKeys(ctx context.Context) (v1.ClusterKeys, error) {
+	return fetch[v1.ClusterKeys](ctx, c, "/v1/keys", nil)
+}
+
+// RotateKey runs one step of a CA or gossip key rotation.
+func (c *Client) RotateKey(ctx context.Context, r v1.RotateRequest) (v1.ClusterKeys, error) {
+	var out v1.ClusterKeys
+	err := c.do(ctx, call{method: post, path: "/v1/keys/rotate", in: r, out: &out})
+	return out, err
+}
+
+// ConsoleLink creates a one-time login link for the web console.
+func (c *Client) ConsoleLink(ctx context.Context) (v1.ConsoleLink, error) {
+	var out v1.ConsoleLink
+	err := c.do(ctx, call{method: post, path: "/ui/auth/links", header: map[string]string{"Loggia-Console": "1"}, out: &out})
+	return out, err
+}
+
+// Activity returns a page of the activity log, limited to what the caller may read.
+func (c *Client) Activity(ctx context.Context, q v1.ActivityQuery) (v1.ActivityPage, error) {
+	return fetch[v1.ActivityPage](ctx, c, "/v1/activity", q.Values())
+}
+
+// VerifyActivity has the node check the hash chain of its copy of the activity log.
+func (c *Client) VerifyActivity(ctx context.Context) (v1.ActivityVerified, error) {
+	var out v1.ActivityVerified
+	err := c.do(ctx, call{method: http.MethodPost, path: "/v1/activity/verify", out: &out})
+	return out, err
+}
+
+// ResumeDownloads lets hosts download again after a recovery or restore with --hold-downloads.
+func (c *Client) ResumeDownloads(ctx context.Context) error {
+	return c.do(ctx, call{method: post, path: "/v1/downloads/resume"})
+}
+
+// QueryStatus is Status with filters and paging. Nodes of earlier releases ignore the query and send no Summary.
+func (c *Client) QueryStatus(ctx context.Context, q v1.StatusQuery) (v1.Status, error) {
+	return fetch[v1.Status](ctx, c, "/v1/status", q.Values())
 }

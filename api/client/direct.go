@@ -84,7 +84,7 @@ func (d *Direct) Fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 
 // fetch requests presigned URLs and reads them. It returns only errors of fn or ctx.
 func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []byte, refs []chunk.Ref) error) error {
-	asked := time.Now()
+	requested := time.Now()
 	links, err := d.presign(ctx, want, false)
 	if err != nil {
 		return d.recordResult(ctx, err, maxFailures)
@@ -96,9 +96,9 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 	if err != nil {
 		return d.recordResult(ctx, err, maxFailures)
 	}
-	runsOut := asked.Add(time.Duration(links.Seconds) * time.Second)
+	expires := requested.Add(time.Duration(links.Seconds) * time.Second)
 	for _, r := range links.Ranges {
-		if d.paused() || time.Now().After(runsOut) {
+		if d.paused() || time.Now().After(expires) {
 			return nil
 		}
 		own, err := d.read(ctx, store, r, links.Store != "", fn)

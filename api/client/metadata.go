@@ -147,3 +147,23 @@ func (c *Client) Snapshot(ctx context.Context, group, name string) (v1.Snapshot,
 func (c *Client) PutSnapshot(ctx context.Context, s v1.Snapshot, p Precondition) (v1.Snapshot, error) {
 	return store[v1.Snapshot](ctx, c, snapshotPath(s.ResourceGroup, s.Name), s, p)
 }
+
+// AppActions returns the OS type and custom actions of an application version. app starts with "@".
+func (c *Client) AppActions(ctx context.Context, g, app, v string) (v1.AppActions, error) {
+	return fetch[v1.AppActions](ctx, c, versionPath(g, app, v, "actions"), nil)
+}
+
+// Signatures lists the signatures of a version, oldest first. v is a version number.
+func (c *Client) Signatures(ctx context.Context, g, i, v string) (v1.List[v1.Signature], error) {
+	return fetch[v1.List[v1.Signature]](ctx, c, versionPath(g, i, v, "signatures"), nil)
+}
+
+// AddSignature attaches a Sigstore bundle of the version's statement. Attaching it again changes nothing.
+func (c *Client) AddSignature(ctx context.Context, g, i, v string, s v1.Signature) (v1.Signature, error) {
+	return send[v1.Signature](ctx, c, post, versionPath(g, i, v, "signatures"), s)
+}
+
+// DeleteSignature removes a signature by its id.
+func (c *Client) DeleteSignature(ctx context.Context, g, i, v, id string) error {
+	return c.do(ctx, call{method: remove, path: versionPath(g, i, v, "signatures", id)})
+}

@@ -2,6 +2,9 @@ package client
 
 import (
 	"context"
+	"io"
+	"net/http"
+	"time"
 
 	"loggia/api/v1"
 )
@@ -32,4 +35,53 @@ func (c *Client) PutRetentionIf(ctx context.Context, g, i string, p v1.Retention
 // RemoveRetention removes a definition's retention policy.
 func (c *Client) RemoveRetention(ctx context.Context, g, i string) error {
 	return c.do(ctx, call{method: remove, path: retentionPath(g, i)})
+}
+
+// HoldExpiry stops retention and all other deletions by age. An existing hold keeps its reason.
+func (c *Client) HoldExpiry(ctx context.Context, reason string) error {
+	return c.do(ctx, call{method: post, path: "/v1/expiry/hold", in: v1.HoldExpiryRequest{Reason: reason}})
+}
+
+// ResumeExpiry releases the hold and sets cluster time to the leader's clock, which must agree with now.
+func (c *Client) ResumeExpiry(ctx context.Context, now time.Time) error {
+	return c.do(ctx, call{method: post, path: "/v1/expiry/resume", in: v1.ResumeExpiryRequest{Now: now}})
+}
+
+func deletedVersionsPath(g, i string, rest ...string) string {
+	return escape(append([]string{"v1", "galleries", g, "images", i, "deleted-versions"}, rest...)...)
+}
+
+// DeletedVersions lists the soft-deleted versions of a definition.
+func (c *Client) DeletedVersions(ctx context.Context, g, i string) (v1.List[v1.DeletedVersion], error) {
+	return fetch[v1.List[v1.DeletedVersion]](ctx, c, deletedVersionsPath(g, i), nil)
+}
+
+// RestoreVersion restores a soft-deleted version.
+func (c *Client) RestoreVersion(ctx context.Context, g, i, v string) (v1.Version, error) {
+	var out v1.Version
+	err := c.do(ctx, call{method: http.MethodPost, path: deletedVersionsPath(g, i, v, "restore"), out: &out})
+	return out, err
+}
+
+// PurgeVersion permanently deletes a soft-deleted version.
+func (c *Client) PurgeVersion(ctx context.Context, g, i, v string) error {
+	return c.do(ctx, call{method: http.MethodDelete, path: deletedVersionsPath(g, i, v)})
+}
+
+// MarkUsed tells the cluster that the disk is still being read, for example from a cache. That updates the version's
+// last download, but not its count.
+func (d *Disk) MarkUsed(ctx context.Context) error {
+	noChunks, err := encodeWanted(nil)
+	if err != nil {
+		return err
+	}
+	return d.retry(ctx, func(node int64) error {
+		body, err := d.c.stream(ctx, node, call{method: http.MethodPost, path: d.path + "/frames", body: noChunks})
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		_, err = io.Copy(io.Discard, body)
+		return err
+	})
 }

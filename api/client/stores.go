@@ -1,12 +1,18 @@
 package client
 
 import (
+	"bufio"
 	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
 	"net/http"
 	"net/url"
 	"strconv"
 
 	"loggia/api/v1"
+	"loggia/gallery"
 )
 
 // Stores lists the stores of a region, or of all regions if it is empty.
@@ -35,4 +41,65 @@ func (c *Client) RemoveStore(ctx context.Context, region, name string, r v1.Stor
 	var out v1.StoreRemoved
 	err := c.do(ctx, call{method: remove, path: escape("v1", "stores", region, name), query: q, out: &out})
 	return out, err
+}
+
+// DrainRegion takes the next step of moving all data out of a region. Repeat it until nothing is pending or waiting.
+func (c *Client) DrainRegion(ctx context.Context, name, to string) (v1.RegionDrain, error) {
+	var out v1.RegionDrain
+	err := c.do(ctx, call{method: post, path: escape("v1", "regions", name, "drain"), in: v1.RegionDrainRequest{To: to}, out: &out})
+	return out, err
+}
+
+// Collections returns the state of garbage collection in a region's store. An empty name means all.
+func (c *Client) Collections(ctx context.Context, region, store string) (v1.Collections, error) {
+	q := url.Values{}
+	for name, v := range map[string]string{"region": region, "store": store} {
+		if v != "" {
+			q.Set(name, v)
+		}
+	}
+	return fetch[v1.Collections](ctx, c, "/v1/collections", q)
+}
+
+// Collect starts garbage collection.
+func (c *Client) Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecting, error) {
+	var out v1.Collecting
+	return out, c.do(ctx, call{method: post, path: "/v1/collections", in: r, out: &out})
+}
+
+// SwitchCollection turns garbage collection on or off in all regions.
+func (c *Client) SwitchCollection(ctx context.Context, off bool) error {
+	return c.do(ctx, call{method: post, path: "/v1/collections/switch", in: v1.CollectionSwitch{Off: off}})
+}
+
+// Check scrubs a region's stores and calls fn for each line of the response. If the response breaks off, the scrub ends
+// too.
+func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn func(v1.CheckEvent) error) error {
+	b, err := json.Marshal(r)
+	if err != nil {
+		return err
+	}
+	resp, err := c.openRetrying(ctx, call{method: post, path: escape("v1", "regions", region, "verify"), body: b})
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	s := bufio.NewScanner(resp.Body)
+	s.Buffer(make([]byte, 64<<10), maxEvent)
+	for s.Scan() {
+		var e v1.CheckEvent
+		if err := json.Unmarshal(s.Bytes(), &e); err != nil {
+			return fmt.Errorf("read scrub result: %w", err)
+		}
+		if e.Type == "failed" {
+			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: region, Message: e.Message}
+		}
+		if err := fn(e); err != nil {
+			return err
+		}
+		if e.Type == "done" {
+			return nil
+		}
+	}
+	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: region, Err: errors.Join(s.Err(), ctx.Err(), io.ErrUnexpectedEOF)}
 }

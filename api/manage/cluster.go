@@ -1,8 +1,12 @@
 package manage
 
 import (
+	"context"
+	"io"
 	"net/http"
 
+	"loggia/api/authn"
+	"loggia/api/respond"
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -82,4 +86,79 @@ func (h *Handler) CreateToken(r *http.Request, in v1.TokenRequest) (v1.Token, er
 // RevokeToken serves DELETE /v1/tokens/{id}.
 func (h *Handler) RevokeToken(r *http.Request) error {
 	return h.s.Identity.DeleteToken(r.Context(), r.PathValue("id"))
+}
+
+// KeyService rotates the cluster's CA and gossip key.
+type KeyService interface {
+	Status(ctx context.Context) (v1.ClusterKeys, error)
+	Rotate(ctx context.Context, principal string, r v1.RotateRequest) (v1.ClusterKeys, error)
+}
+
+// GetClusterKeys serves GET /v1/keys.
+func (h *Handler) GetClusterKeys(r *http.Request) (v1.ClusterKeys, error) {
+	return h.o.Keys.Status(r.Context())
+}
+
+// RotateClusterKey serves POST /v1/keys/rotate.
+func (h *Handler) RotateClusterKey(r *http.Request, in v1.RotateRequest) (v1.ClusterKeys, error) {
+	principal, _ := authn.From(r.Context())
+	return h.o.Keys.Rotate(r.Context(), principal.Actor(), in)
+}
+
+// BackupService writes a backup of the cluster's state.
+type BackupService interface {
+	Backup(ctx context.Context, w io.Writer) error
+}
+
+// CreateBackup serves POST /v1/backup.
+func (h *Handler) CreateBackup(w http.ResponseWriter, r *http.Request) {
+	out := &begun{Writer: respond.Stream(w)}
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Cache-Control", "no-store")
+	err := h.o.Backup.Backup(r.Context(), out)
+	switch {
+	case err == nil:
+		who, _ := authn.From(r.Context())
+		h.o.Log.Info("backup downloaded; it contains the cluster's secrets", "principal", who.Actor())
+	case out.begun: // the status is already sent, so only an aborted connection shows that the backup is incomplete
+		h.o.Log.Warn("backup download was interrupted", "error", err)
+		panic(http.ErrAbortHandler)
+	default:
+		respond.Error(h.o.Log, w, r, err)
+	}
+}
+
+type begun struct {
+	io.Writer
+	begun bool
+}
+
+func (b *begun) Write(p []byte) (int, error) {
+	b.begun = true
+	return b.Writer.Write(p)
+}
+
+// ActivityService reads the activity log.
+type ActivityService interface {
+	Activity(context.Context, v1.ActivityQuery) (v1.ActivityPage, error)
+	VerifyActivity(context.Context) (v1.ActivityVerified, error)
+}
+
+// ListActivity serves GET /v1/activity.
+func (h *Handler) ListActivity(r *http.Request) (out v1.ActivityPage, err error) {
+	q, err := v1.ParseActivityQuery(r.URL.Query())
+	if err != nil {
+		return out, err
+	}
+	return h.s.Activity.Activity(r.Context(), q)
+}
+
+// VerifyActivity serves POST /v1/activity/verify.
+func (h *Handler) VerifyActivity(r *http.Request) (v1.ActivityVerified, error) {
+	return h.s.Activity.VerifyActivity(r.Context())
+}
+
+// ResumeDownloads serves POST /v1/downloads/resume.
+func (h *Handler) ResumeDownloads(r *http.Request) error {
+	return h.s.Cluster.ResumeDownloads(r.Context())
 }

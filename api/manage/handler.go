@@ -1,3 +1,4 @@
+// Package manage serves the /v1 routes that manage resources, identities and the cluster.
 package manage
 
 import (

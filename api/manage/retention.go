@@ -67,3 +67,13 @@ func parseRetention(r *http.Request, in v1.RetentionPolicy) (gallery.ImageRef, g
 		MaxAge: period("maxAgeSeconds", in.MaxAgeSeconds), KeepUsed: period("keepUsedSeconds", in.KeepUsedSeconds)}
 	return ref, policy, err
 }
+
+// HoldExpiry serves POST /v1/expiry/hold.
+func (h *Handler) HoldExpiry(r *http.Request, in v1.HoldExpiryRequest) error {
+	return h.s.Cluster.HoldExpiry(r.Context(), in)
+}
+
+// ResumeExpiry serves POST /v1/expiry/resume.
+func (h *Handler) ResumeExpiry(r *http.Request, in v1.ResumeExpiryRequest) error {
+	return h.s.Cluster.ResumeExpiry(r.Context(), in)
+}

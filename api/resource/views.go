@@ -1,6 +1,9 @@
 package resource
 
 import (
+	"fmt"
+	"strings"
+
 	"loggia/api/v1"
 	"loggia/gallery"
 )
@@ -48,4 +51,68 @@ type Source struct {
 	Encrypted bool
 
 	ExportDisabled bool // by the export policy of a snapshot or managed disk
+}
+
+// ChannelRef names a channel.
+type ChannelRef struct {
+	Image gallery.ImageRef
+	Name  gallery.ChannelName
+}
+
+// String writes gallery/image/channel.
+func (r ChannelRef) String() string { return r.Image.String() + "/" + string(r.Name) }
+
+// Warnings describes the aliases that a change leaves without a version.
+func Warnings(lost []gallery.Alias) (warnings []v1.Warning) {
+	for _, alias := range lost {
+		w := v1.Warning{Alias: alias.Selector.String()}
+		for _, region := range alias.Regions {
+			w.Regions = append(w.Regions, string(region))
+		}
+		missing := "a latest version"
+		if alias.Selector.Channel != "" {
+			missing = "a version on channel " + w.Alias
+		}
+		w.Message = fmt.Sprintf("this change leaves %s without %s", strings.Join(w.Regions, ", "), missing)
+		warnings = append(warnings, w)
+	}
+	return warnings
+}
+
+// EncryptionSet is an encryption set with the data keys that it wraps.
+type EncryptionSet struct {
+	gallery.EncryptionSet
+	DataKeys []DataKey
+}
+
+// DataKey is a region's copy of the data key of the set Owner.
+type DataKey struct {
+	gallery.RegionKey
+	Owner gallery.EncryptionSetRef
+}
+
+// Feed is a feed with the progress of its digests.
+type Feed struct {
+	gallery.Feed
+	Secret            string // empty unless the caller requested this feed and may share its gallery
+	Versions, Pending int
+	Failure           string
+}
+
+// Principal is a principal with the name of its external issuer, if it has one.
+type Principal struct {
+	gallery.Principal
+	IssuerName string
+}
+
+// Assignment is a role assignment with the names of what it refers to. A name that is unknown or hidden is empty.
+type Assignment struct {
+	gallery.RoleAssignment
+	PrincipalName, RoleName string
+}
+
+// RegionAccess is a request for a restricted region with the name of its subscription.
+type RegionAccess struct {
+	gallery.RegionAccess
+	SubscriptionName string
 }

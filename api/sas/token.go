@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
@@ -73,4 +74,10 @@ func (s *Signer) Read(token string, now time.Time) (gallery.SnapshotRef, gallery
 		ref.Kind = gallery.SnapshotKind(parts[4])
 	}
 	return ref, gallery.AccessID(parts[3]), nil
+}
+
+// SignDownload returns the signature of a download URL. It uses a derived key, so it is never valid for a SAS URL.
+func (s *Signer) SignDownload(id gallery.AccessID, path string) string {
+	derived := Signer{key: s.sum([]byte("download URLs"))}
+	return base64.RawURLEncoding.EncodeToString(derived.sum(fmt.Appendf(nil, "%q %q", id, path)))
 }

@@ -60,3 +60,9 @@ type Token struct {
 	Created   time.Time `json:"created"`
 	Expires   time.Time `json:"expires,omitzero"`
 }
+
+// ConsoleLink logs one browser in to the web console, with the rights of the token that created it.
+type ConsoleLink struct {
+	URL     string    `json:"url"`
+	Expires time.Time `json:"expires"`
+}

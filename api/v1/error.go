@@ -92,3 +92,18 @@ type remoteError struct {
 
 func (a *remoteError) Error() string { return a.message }
 func (a *remoteError) Unwrap() error { return a.err }
+
+// The values of Problem.Severity.
+const (
+	SeverityFailed  = "failed"
+	SeverityWarning = "warning"
+)
+
+// Problem is a condition of the cluster that needs an operator.
+type Problem struct {
+	Severity string `json:"severity"` // failed or warning
+	Check    string `json:"check"`    // the kind of problem, such as gc, encryption or backup
+	Subject  string `json:"subject"`  // what it concerns: the cluster, a region or a node
+	Detail   string `json:"detail"`
+	Advice   string `json:"advice"` // the next step
+}

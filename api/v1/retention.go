@@ -26,3 +26,22 @@ type RetentionDecision struct {
 	// Blocked is the action, shrink or delete, that has to wait for the cause in Reason to end.
 	Blocked string `json:"blocked,omitempty"`
 }
+
+// HoldExpiryRequest stops retention and all other deletions by age until an operator resumes them.
+type HoldExpiryRequest struct {
+	Reason string `json:"reason"` // shown in the status; at most 256 bytes
+}
+
+// ResumeExpiryRequest releases the hold and sets cluster time to the leader's system clock.
+type ResumeExpiryRequest struct {
+	Now time.Time `json:"now"` // the caller's time; the leader's clock must be within 5 minutes of it
+}
+
+// DeletedVersion is a soft-deleted version, which can be restored until it expires.
+type DeletedVersion struct {
+	Name      string    `json:"name"`
+	ID        string    `json:"id"`
+	Deleted   time.Time `json:"deleted"`
+	DeletedBy string    `json:"deletedBy,omitempty"`
+	Expires   time.Time `json:"expires"`
+}

@@ -27,3 +27,43 @@ type StoreRemoved struct {
 	Replicas   int      `json:"replicas"`             // dropped with it
 	LastCopies []string `json:"lastCopies,omitempty"` // versions and snapshots left without a readable copy
 }
+
+// AffectedResource is a resource that the drain or the loss of a region affects.
+type AffectedResource struct {
+	Kind  string `json:"kind"` // version, soft-deleted version, snapshot, disk or image
+	Name  string `json:"name"`
+	ID    string `json:"id"`
+	State string `json:"state"`
+}
+
+// The states of an AffectedResource.
+const (
+	AffectedNoSource    = "NoSource"    // no region has its data
+	AffectedNoRegion    = "NoRegion"    // its region is gone, but another resource keeps its data
+	AffectedReplicating = "Replicating" // no other region has its data yet
+	AffectedImporting   = "Importing"   // its import or page upload has not succeeded
+)
+
+// RegionDrainRequest asks for the next step of moving all data out of a region.
+type RegionDrainRequest struct {
+	To string `json:"to"` // receives what has no other region
+}
+
+// RegionDrain says what still needs a region. The region is drained when both counts are 0.
+type RegionDrain struct {
+	Pending   int                `json:"pending"` // resources that the next request moves on
+	Waiting   int                `json:"waiting"`
+	Resources []AffectedResource `json:"resources,omitempty"` // the first 100 that are waiting
+	// Aliases lists the versions that this request added to the destination and that concern latest or a channel there.
+	Aliases []DrainedAlias `json:"aliases,omitempty"`
+}
+
+// DrainedAlias says that a drained version is newer than the one that an alias names in the destination.
+type DrainedAlias struct {
+	Version string `json:"version"` // GALLERY/IMAGE/VERSION
+	ID      string `json:"id"`
+	Alias   string `json:"alias"`   // latest, or a channel
+	Current string `json:"current"` // the version number that the alias names in the destination
+	// Kept is true if the version was excluded from latest. Otherwise the alias moves to it when it arrives.
+	Kept bool `json:"kept"`
+}

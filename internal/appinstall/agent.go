@@ -60,7 +60,7 @@ func (a *Agent) withRecord(ctx context.Context, name string, want *Release, fn f
 	return nil
 }
 
-// resume settles a script that an earlier process left unfinished. An install or update script runs again only if it
+// resume deals with a script that an earlier process left unfinished. An install or update script runs again only if it
 // belongs to want: the caller has just resolved that release, and any other may have been revoked.
 func (a *Agent) resume(ctx context.Context, r *Record, want *Release) error {
 	switch last := r.Last; {

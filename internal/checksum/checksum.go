@@ -1,3 +1,4 @@
+// Package checksum parses the checksums that users give for downloads.
 package checksum
 
 import (
@@ -17,4 +18,15 @@ func Parse(s string) (Sum, error) {
 		return Sum{algorithm, digits}, nil
 	}
 	return Sum{}, fmt.Errorf("%.140q: must be sha256: and 64 hex digits, or sha512: and 128 hex digits", s)
+}
+
+// WithAlgorithm adds "sha256:" or "sha512:" to a bare digest of that length, and returns other text unchanged.
+// Parse stays strict, because stored imports must be valid for older nodes.
+func WithAlgorithm(s string) string {
+	for _, prefix := range []string{"sha256:", "sha512:"} {
+		if _, err := Parse(prefix + s); err == nil {
+			return prefix + s
+		}
+	}
+	return s
 }

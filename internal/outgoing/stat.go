@@ -13,8 +13,8 @@ import (
 	"time"
 )
 
-// settleTime is how old a Last-Modified must be to identify a file, which can change twice within one second.
-const settleTime = 2 * time.Second
+// minModifiedAge is how old a Last-Modified must be to identify a file, which can change twice within one second.
+const minModifiedAge = 2 * time.Second
 
 // Info is what a server says about a file.
 type Info struct {
@@ -60,7 +60,7 @@ func validators(resp *http.Response) (out []string) {
 	if err != nil {
 		now = time.Now()
 	}
-	if t, err := http.ParseTime(resp.Header.Get("Last-Modified")); err == nil && t.Unix() > 0 && now.Sub(t) >= settleTime {
+	if t, err := http.ParseTime(resp.Header.Get("Last-Modified")); err == nil && t.Unix() > 0 && now.Sub(t) >= minModifiedAge {
 		add(t.UTC().Format(time.RFC3339))
 	}
 	if etag := resp.Header.Get("ETag"); strings.HasPrefix(etag, `"`) {

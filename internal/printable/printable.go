@@ -68,3 +68,25 @@ func cutMiddle(s string, limit int) string {
 	head, tail := strings.ToValidUTF8(s[:limit/8], ""), strings.ToValidUTF8(s[len(s)-limit/8:], "")
 	return fmt.Sprintf("%s[%d bytes omitted]%s", head, len(s)-len(head)-len(tail), tail)
 }
+
+const maxListed = 5
+
+// List joins names for a message, such as "a, b, c, d, e and 2 more".
+func List[T ~string](names []T) string {
+	var shown []string
+	for _, name := range names[:min(len(names), maxListed)] {
+		shown = append(shown, string(name))
+	}
+	if len(names) > maxListed {
+		return fmt.Sprintf("%s and %d more", strings.Join(shown, ", "), len(names)-maxListed)
+	}
+	return strings.Join(shown, ", ")
+}
+
+// URL replaces the query and fragment of a URL, which often carry a signature or a token.
+func URL(url string) string {
+	if i := strings.IndexAny(url, "?#"); i >= 0 {
+		return url[:i] + "?REDACTED"
+	}
+	return url
+}

@@ -1,3 +1,5 @@
+// Package ranged reads ranges of objects through presigned URLs. It connects only to the given origin and follows no
+// redirects.
 package ranged
 
 import (
@@ -12,6 +14,7 @@ import (
 	"net/netip"
 	"net/url"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -130,3 +133,46 @@ func (c *Client) request(ctx context.Context, path string, off, n int64) (*http.
 // MaxPath limits a presigned URL's path and query, in bytes. It fits an escaped 1,024-byte key, a signature and a
 // session token.
 const MaxPath = 8 << 10
+
+// Clients keeps one Client per origin, so that connections are reused. It is safe for concurrent use.
+type Clients struct {
+	Options     // shared by all clients, except for the origin and CA
+	Max     int // maximum number of origins
+
+	mu sync.Mutex
+	of map[string]*Client
+}
+
+// Of returns the Client for an origin, creating it on first use. It returns ErrOrigin if the origin is not allowed or
+// would exceed Max.
+func (c *Clients) Of(origin, ca string, insecure bool) (*Client, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	key := origin + "\n" + ca
+	if got := c.of[key]; got != nil {
+		return got, nil
+	}
+	if len(c.of) >= c.Max {
+		return nil, fmt.Errorf("%w: more than %d", ErrOrigin, c.Max)
+	}
+	o := c.Options
+	o.Origin, o.CA, o.Insecure = origin, []byte(ca), insecure
+	made, err := New(o)
+	if err != nil {
+		return nil, err
+	}
+	if c.of == nil {
+		c.of = map[string]*Client{}
+	}
+	c.of[key] = made
+	return made, nil
+}
+
+// Close ends idle connections.
+func (c *Clients) Close() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, one := range c.of {
+		one.Close()
+	}
+}

@@ -63,10 +63,10 @@ func (g *graph) compare(t *task) (Change, error) {
 	}
 	// A resource that has failed or is still in progress is written again, which retries it and gives an operation
 	// to wait for. A write with a warning must reach the activity log.
-	settled := cmp.Or(template.GetText(before, "properties", "provisioningState"), "Succeeded") == "Succeeded"
+	idle := cmp.Or(template.GetText(before, "properties", "provisioningState"), "Succeeded") == "Succeeded"
 	if change.Delta = diff("", change.Before, change.After); len(change.Delta) > 0 {
 		change.Type = Modify
-	} else if settled && change.Warning == "" {
+	} else if idle && change.Warning == "" {
 		change.Type = NoChange
 	}
 	return change, nil

@@ -1,5 +1,12 @@
 package schema
 
+import (
+	"regexp"
+	"strings"
+
+	"loggia/api/azure/fault"
+)
+
 // Tree is a JSON object.
 type Tree = map[string]any
 
@@ -111,3 +118,53 @@ func (f *field) clearable() bool {
 
 // echoed marks pure metadata. A field that promises protection must be enforced or rejected instead.
 func (f field) echoed() field { return f.but("metadata: stored and returned") }
+
+// Version is an api-version: a date with an optional preview suffix.
+type Version string
+
+var versionForm = regexp.MustCompile(`^20[0-9]{2}-(0[1-9]|1[0-2])-(0[1-9]|[12][0-9]|3[01])(-(preview|alpha|beta|privatepreview))?$`)
+
+// ParseVersion reads the api-version parameter. It accepts any date, because clients use many.
+func ParseVersion(s string) (Version, error) {
+	if s == "" {
+		return "", fault.New(fault.MissingAPIVersion, "The api-version query parameter (?api-version=) is required for all requests.")
+	}
+	low := strings.ToLower(s)
+	if !versionForm.MatchString(low) {
+		return "", fault.New(fault.InvalidAPIVersion, "The api-version '%.40s' is invalid. The api-version must be of the form YYYY-MM-DD or YYYY-MM-DD-preview.", s)
+	}
+	return Version(low), nil
+}
+
+// Knows reports whether a client of this api-version knows a field that was added in since.
+func (v Version) Knows(since Version) bool { return v >= since }
+
+// Render returns the response for a tree. It is a copy with the members added that some clients crash without.
+func Render(k Kind, v Version, t Tree) Tree {
+	out, _ := clone(t).(Tree)
+	ensureChild(out, "tags") // az cannot set a tag without it
+	p, _ := out["properties"].(Tree)
+	if p == nil {
+		return out
+	}
+	switch k {
+	case Gallery:
+		profile, _ := p["sharingProfile"].(Tree)
+		delete(profile, "groups") // returned only with $expand or $select
+		if p["softDeletePolicy"] == nil {
+			p["softDeletePolicy"] = Tree{"isSoftDeleteEnabled": false}
+		}
+	case ManagedDisk:
+		if p["networkAccessPolicy"] == nil {
+			p["networkAccessPolicy"] = "AllowAll"
+		}
+	case ImageVersion, ApplicationVersion:
+		if p["safetyProfile"] == nil {
+			p["safetyProfile"] = Tree{"allowDeletionOfReplicatedLocations": false}
+		}
+	}
+	if k == ImageVersion {
+		showLegacySource(v, p)
+	}
+	return out
+}

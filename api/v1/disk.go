@@ -1,6 +1,10 @@
 package v1
 
-import "loggia/internal/digest"
+import (
+	"time"
+
+	"loggia/internal/digest"
+)
 
 // Limits of Links.
 const (
@@ -40,4 +44,26 @@ type LinkFrame struct {
 type LinkChunk struct {
 	ID     digest.Digest `json:"id"`
 	Length uint32        `json:"length"`
+}
+
+// Optional headers of requests for a disk's tree, frames and presigned URLs. They only influence which replica is read.
+const (
+	ZoneHeader        = "Loggia-Zone"         // the reader's zone
+	AvoidStoresHeader = "Loggia-Avoid-Stores" // comma-separated Links.Store values whose URLs recently failed
+	TrialHeader       = "Loggia-Trial"        // "1": the URLs are for a reachability test and do not count as load
+)
+
+// UncountedHeader, set to "1", says that a request for a disk's tree does not start a download.
+const UncountedHeader = "Loggia-Uncounted"
+
+// SeedHeader, in a request for frames, says that the client accepts deltas (docs/reference/formats/delta.md). Its value is the root
+// of the client's seed in hexadecimal, or all zeros if that is unknown.
+const SeedHeader = "Loggia-Seed"
+
+// BootHint is the order in which a boot read one disk of a version.
+type BootHint struct {
+	LUN      int       `json:"lun"`               // -1 is the OS disk
+	Root     string    `json:"root"`              // of the disk that was read
+	Order    []byte    `json:"order,omitempty"`   // at most 24 KiB, as loggia nbd --record encodes it
+	Recorded time.Time `json:"recorded,omitzero"` // read-only
 }

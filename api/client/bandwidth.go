@@ -45,15 +45,15 @@ func (c *Client) RemoveDistance(ctx context.Context, a, b string) error {
 
 // Pause pauses a version's replication in the given regions, or in all if there are none. Transferred data is kept.
 func (c *Client) Pause(ctx context.Context, g, i, v string, regions ...string) (v1.Steered, error) {
-	return c.steer(ctx, g, i, v, "pause", regions)
+	return c.pauseOrResume(ctx, g, i, v, "pause", regions)
 }
 
 // Resume resumes a paused replication.
 func (c *Client) Resume(ctx context.Context, g, i, v string, regions ...string) (v1.Steered, error) {
-	return c.steer(ctx, g, i, v, "resume", regions)
+	return c.pauseOrResume(ctx, g, i, v, "resume", regions)
 }
 
-func (c *Client) steer(ctx context.Context, g, i, v, verb string, regions []string) (v1.Steered, error) {
+func (c *Client) pauseOrResume(ctx context.Context, g, i, v, verb string, regions []string) (v1.Steered, error) {
 	var out v1.Steered
 	return out, c.do(ctx, call{method: post, path: escape("v1", "galleries", g, "images", i, "versions", v, verb), in: v1.PauseRequest{Regions: regions}, out: &out})
 }

@@ -1,2 +1,0 @@
-// Package login logs a user in at an external OpenID Connect provider and returns the ID token.
-package login

@@ -1,2 +1,0 @@
-// Package checksum parses the checksums that users give for downloads.
-package checksum
