@@ -5,17 +5,20 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"loggia/api/authn"
 	"loggia/api/azure"
+	"loggia/gallery"
+	"loggia/node/auth/access"
 	"loggia/node/controller/backup"
-	"loggia/node/controller/deployer"
 	"loggia/node/controller/digests"
 	"loggia/node/controller/leader"
 	"loggia/node/controller/mirror"
 	"loggia/node/controller/replication"
+	"loggia/node/service"
 )
 
 func (n *Node) newMirrorFinder() mirror.Finder {
-	return mirror.Finder{Region: n.id.Region, State: n.machine.View, Web: func() mirror.Web { return n.web.Client() }}
+	return mirror.Finder{Region: n.id.Region, State: n.machine, Web: n.web}
 }
 
 func (n *Node) newBackups(p *parts) (*backup.Scheduler, error) {
@@ -23,8 +26,8 @@ func (n *Node) newBackups(p *parts) (*backup.Scheduler, error) {
 		Self:    n.id.Node,
 		Config:  n.config.Backups,
 		TempDir: n.dir.Temp(),
-		State:   n.machine.View,
-		Backup:  p.backup.Backup,
+		State:   n.machine,
+		Source:  p.backup,
 		Log:     n.logger("backups"),
 	})
 }
@@ -33,47 +36,93 @@ func (n *Node) newBackups(p *parts) (*backup.Scheduler, error) {
 func (n *Node) controllers(p *parts) map[string]func(context.Context) error {
 	feedDigests := digests.New(digests.Options{
 		Self:    n.id.Node,
-		Watched: n.machine.Watched,
-		Alive:   p.region.alive,
+		State:   n.machine,
+		Reports: n.proposer,
+		Nodes:   n.roster,
 		Disks:   p.files,
-		Report:  n.proposer.Report,
-		Now:     n.clock.Now,
+		Clock:   n.clock,
 		Log:     n.logger("feeds"),
 	})
-	mirrorChecks, mirrorImports := n.newMirrors(p.mirrors, p.services.Mirrors, p.rights.Access)
+	mirrorChecks := mirror.Checker{
+		Finder:  p.mirrors,
+		Self:    n.id.Node,
+		Reports: n.proposer,
+		Creator: mirrorCreator{p.rights.Access, p.services.Mirrors},
+		Clock:   n.clock,
+	}
 	return map[string]func(context.Context) error{
 		"backups":      n.afterBootstrap(p.backups.Run),
 		"feed digests": n.afterBootstrap(feedDigests.Run),
 		"mirrors":      n.afterBootstrap(mirrorChecks.Run),
-		"upkeep":       func(ctx context.Context) error { return n.lead(ctx, p, mirrorImports) },
+		"upkeep":       func(ctx context.Context) error { return n.lead(ctx, p) },
 	}
 }
 
 // lead runs the leader tasks whenever this node is the leader.
-func (n *Node) lead(ctx context.Context, p *parts, mirrors mirror.Publisher) error {
+func (n *Node) lead(ctx context.Context, p *parts) error {
 	tasks := leader.New(leader.Options{
-		Self:        n.id.Node,
-		Watched:     n.machine.Watched,
-		Log:         n.proposer,
-		Raft:        seats{n.raft},
-		Lease:       replication.Lease,
-		Understands: n.understands,
-		ExpiryHeld:  n.proposer.ExpiryHeld,
-		Retention:   p.services.Galleries.EnforceRetention,
-		Now:         n.clock.Now,
-		Logger:      n.logger("upkeep"),
+		Self:      n.id.Node,
+		State:     n.machine,
+		Writer:    n.proposer,
+		Raft:      seats{n.raft},
+		Members:   members{n},
+		Retention: p.services.Galleries,
+		Lease:     replication.Lease,
+		Clock:     n.clock,
+		Log:       n.logger("upkeep"),
 	})
 	arm := p.arm
 	arm.Log = n.logger("deployments")
-	deployments := deployer.Deployer{Watched: n.machine.Watched, Deploy: azure.NewRegistry(arm).RunDeployment, Log: arm.Log}
+	deployments := leader.Deployer{
+		State:     n.machine,
+		Templates: azure.NewRegistry(arm),
+		Log:       arm.Log,
+	}
+	mirrorImports := mirror.Publisher{
+		State:   n.machine,
+		Reports: n.proposer,
+		Creator: mirrorCreator{p.rights.Access, p.services.Mirrors},
+	}
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })
 		g.Go(func() error { return n.rotator().Run(ctx) })
 		g.Go(func() error { return n.deliverActivity(ctx) })
 		g.Go(func() error { return deployments.Run(ctx) })
-		g.Go(func() error { return mirrors.Run(ctx) })
+		g.Go(func() error { return mirrorImports.Run(ctx) })
 		g.Go(func() error { return n.fleet.Lead(ctx) })
 		return g.Wait()
 	})
+}
+
+// members implements leader.Members.
+type members struct{ n *Node }
+
+func (m members) Understands(ctx context.Context, id gallery.NodeID) (uint32, error) {
+	if id == m.n.id.Node {
+		return m.n.versionLimit(), nil
+	}
+	return m.n.peers.Understands(ctx, id)
+}
+
+// mirrorCreator implements mirror.Creator.
+type mirrorCreator struct {
+	access  *access.Access
+	mirrors *service.Mirrors
+}
+
+func (c mirrorCreator) MayImport(ctx context.Context, m *gallery.Mirror) error {
+	creator, err := c.access.MirrorCreator(m)
+	if err != nil {
+		return err
+	}
+	return c.mirrors.MayImport(authn.With(ctx, creator), m.Image)
+}
+
+func (c mirrorCreator) Import(ctx context.Context, m *gallery.Mirror) error {
+	creator, err := c.access.MirrorCreator(m)
+	if err != nil {
+		return err
+	}
+	return c.mirrors.Import(authn.With(ctx, creator), m)
 }

@@ -52,12 +52,11 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Log:     log,
 	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
-	server, health := fileserver.NewServer(r.log("files")), status.Health(p.board)
+	server, health := fileserver.NewServer(n.logger("files")), status.Health(p.board)
 	catalog := feeds.New(feeds.Options{
 		Region:        n.id.Region,
-		State:         n.machine.View,
-		Settle:        n.reads.Barrier,
-		CaughtUp:      n.reads.CaughtUp,
+		State:         n.machine,
+		Reads:         n.reads,
 		ClusterSecret: n.id.Secret,
 		Access:        who,
 		Disks:         p.files,
@@ -115,7 +114,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 // sasHandler serves SAS URLs: downloads of snapshots, and uploads of page blobs.
 func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
 	log := n.log.With("component", "links")
-	disks := download.SASDisks{Files: p.files, Allowed: p.rights.Allowed, Now: n.clock.Now}
+	disks := download.SASDisks{Files: p.files, Clock: n.clock}
 	uploads := sas.PageBlobs{
 		Signer:  p.signer,
 		Uploads: p.region.pages,

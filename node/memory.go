@@ -11,8 +11,8 @@ import (
 // pack or for another node's read. A read never waits for another pool.
 type memory struct {
 	packs, scratch, reads *buffer.Pool
-	enc                   *codec.Encoder
-	dec                   *codec.Decoder
+	encoder               *codec.Encoder
+	decoder               *codec.Decoder
 }
 
 // The pools' shares of the budget, and the number of codec workers. More workers than cores do not help.
@@ -30,9 +30,9 @@ func newMemory(budget int64) (*memory, error) {
 	packs, reads := int64(float64(budget)*packShare), int64(float64(budget)*readShare)
 	m := &memory{packs: buffer.New(packs), reads: buffer.New(reads), scratch: buffer.New(budget - packs - reads)}
 	var err error
-	if m.enc, err = codec.NewEncoder(codecWorkers, frame.MaxPlain); err != nil {
+	if m.encoder, err = codec.NewEncoder(codecWorkers, frame.MaxPlain); err != nil {
 		return nil, err
 	}
-	m.dec, err = codec.NewDecoder(codecWorkers)
+	m.decoder, err = codec.NewDecoder(codecWorkers)
 	return m, err
 }

@@ -12,6 +12,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/download"
+	"loggia/node/raftclient"
 	"loggia/node/status"
 	"loggia/transfer/chunk"
 	"loggia/transfer/replicate"
@@ -84,6 +85,17 @@ func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk galler
 	return p.reader.DiskFrames(ctx, region, disk, want, links, w)
 }
 
+// Deltas implements peer.Service.
+func (p *peerService) Deltas(
+	ctx context.Context, to gallery.NodeID, disk gallery.DiskID, base peer.Base, want []chunk.ID, w *wire.Writer,
+) error {
+	var region gallery.RegionName
+	if n := p.n.machine.View().Node(to); n != nil {
+		region = n.Region
+	}
+	return p.reader.DiskDeltas(ctx, region, disk, base, want, w)
+}
+
 func (p *peerService) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have {
 	return p.seeds.Have(ctx, disk, m)
 }
@@ -104,3 +116,15 @@ func (p *peerService) Forwarded() http.Handler {
 }
 
 func (p *peerService) InstalledKeys() peer.InstalledKeys { return p.n.credentials.Installed() }
+
+// exportDataKey decides on the current state, so that a node that was just removed gets no key.
+func (r *regional) exportDataKey(request *http.Request, domain gallery.Domain) ([]byte, error) {
+	caller, err := peerOf(request)
+	if err == nil {
+		_, _, err = r.n.reads.Barrier(request.Context(), raftclient.Strong)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r.keys.Export(request.Context(), caller, domain)
+}

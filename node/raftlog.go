@@ -148,11 +148,3 @@ type stateMachine struct{ *machine.Machine }
 func (m stateMachine) Snapshot() (consensus.Snapshot, error) { return m.Machine.Snapshot(), nil }
 
 func (m stateMachine) Restore(r io.Reader) error { return m.Machine.Restore(r) }
-
-// understands asks a member for the newest cluster version that it accepts.
-func (n *Node) understands(ctx context.Context, id gallery.NodeID) (uint32, error) {
-	if id == n.id.Node {
-		return n.versionLimit(), nil
-	}
-	return n.peers.Understands(ctx, id)
-}

@@ -17,7 +17,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/steady"
-	"loggia/node/controller/deployer"
+	"loggia/node/controller/leader"
 	"loggia/testing/harness/bubble"
 )
 
@@ -35,7 +35,7 @@ func (w *workflow) lead(meanwhile ...func()) {
 	for i, f := range meanwhile {
 		time.AfterFunc(time.Duration(i+1)*time.Minute, f)
 	}
-	w.Must(nil, deployer.Deployer{Watched: w.Machine.Watched, Deploy: w.ARM.RunDeployment, Log: slog.Default()}.Run(ctx))
+	w.Must(nil, leader.Deployer{State: w.Machine, Templates: w.ARM, Log: slog.Default()}.Run(ctx))
 }
 
 // deployment builds a request from a template, or the name of its file, and parameter values in the template dialect.

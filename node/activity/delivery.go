@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -43,10 +43,10 @@ type Delivery struct {
 // Run keeps one worker for each setting, so that a slow destination delays no other.
 func (d *Delivery) Run(ctx context.Context) error {
 	return schedule.Workers[uint64, *gallery.DiagnosticSetting]{
-		Watched: d.Log.State.Watched,
-		List:    (*state.View).AllDiagnosticSettings,
-		Key:     func(s *gallery.DiagnosticSetting) uint64 { return s.ETag }, // no two settings share one
-		Work:    d.follow,
+		State: d.Log.State,
+		List:  (*state.View).AllDiagnosticSettings,
+		Key:   func(s *gallery.DiagnosticSetting) uint64 { return s.ETag }, // no two settings share one
+		Work:  d.follow,
 	}.Run(ctx)
 }
 

@@ -97,7 +97,7 @@ var bugs = []bug{
 	{name: "a store without its identity object is treated as new", file: "node/data/stores/identity.go", pkg: "testing/e2e", tests: "TestStoreWithoutIdentityObject",
 		right: "former, err := m.former(ctx, c, s)", wrong: "former, err := gallery.StoreID(\"\"), error(nil)"},
 	{name: "a replica is marked unreachable at once", rule: "D8", file: "node/controller/leader/leader.go", pkg: "node/controller/leader", tests: "Unreachable",
-		right: "now.Sub(r.Wanted) < l.o.Unreachable {", wrong: "now.Sub(r.Wanted) < 0 {"},
+		right: "now.Sub(r.Wanted) < unreachableAfter {", wrong: "now.Sub(r.Wanted) < 0 {"},
 	{name: "a new leader expires claims at once", rule: "D5", file: "node/controller/leader/leader.go", pkg: "node/controller/leader", tests: "Successor",
 		right: "if ok && now.Sub(led) < l.o.Lease {", wrong: "if ok && now.Sub(led) < 0 {"},
 	{name: "a new leader trusts its own clock", rule: "M5", file: "internal/steady/agree.go", pkg: "internal/steady", tests: ".",

@@ -26,7 +26,7 @@ const rotateEvery = 10 * time.Minute
 // Run creates and retires signing keys until ctx ends, which it must when the node loses leadership. It creates the
 // first key as soon as the cluster is bootstrapped and its version supports signing keys.
 func (r *Rotator) Run(ctx context.Context) error {
-	return schedule.Reconciler{Watched: r.State.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
+	return schedule.Reconciler{State: r.State, Step: func(ctx context.Context, v *state.View) time.Duration {
 		wait := rotateEvery
 		if c := v.Cluster(); c != nil && command.Needs(command.Header{}, &command.SigningKeyPut{}) <= c.Version {
 			if err := r.step(ctx, v.SigningKeys()); err != nil && ctx.Err() == nil {

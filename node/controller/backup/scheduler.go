@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/config"
+	"loggia/node/raftclient"
 )
 
 const (
@@ -25,13 +25,18 @@ const (
 	stagger = 5 * time.Second
 )
 
+// Source writes a backup of the cluster state. recovery.BackupSource implements it.
+type Source interface {
+	Backup(context.Context, io.Writer) error
+}
+
 // Options holds the dependencies of a Scheduler.
 type Options struct {
 	Self    gallery.NodeID
 	Config  config.Backups
 	TempDir string
-	State   func() *state.View
-	Backup  func(context.Context, io.Writer) error
+	State   raftclient.State
+	Source  Source
 	Log     *slog.Logger
 }
 
@@ -70,8 +75,8 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	var topology string
 	withdrawn := newWithdrawals()
 	for s.destination != nil && backoff.Sleep(ctx, min(pollInterval, s.o.Config.Interval)) == nil {
-		current := topologyOf(s.o.State())
-		if !withdrawn.poll(s.o.State()) && current == topology && time.Now().Before(next) {
+		current := topologyOf(s.o.State.View())
+		if !withdrawn.poll(s.o.State.View()) && current == topology && time.Now().Before(next) {
 			continue
 		}
 		if backoff.Sleep(ctx, s.delay()) != nil {
@@ -91,7 +96,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 }
 
 func (s *Scheduler) delay() (d time.Duration) {
-	for _, n := range s.o.State().Nodes("") {
+	for _, n := range s.o.State.View().Nodes("") {
 		if n.ID < s.o.Self && n.Health.Backups.Destination == s.Status().Destination {
 			d += stagger
 		}
@@ -119,7 +124,7 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 	if err != nil {
 		return newest, err
 	}
-	v := s.o.State()
+	v := s.o.State.View()
 	next := file{fmt.Sprintf("%.8s", v.Cluster().ID), time.Now().Truncate(time.Second), v.Index(), topologyOf(v)}
 	files := filesOf(next.cluster, names)
 	if len(files) > 0 {
@@ -129,7 +134,7 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 	if fresh || newest.index > next.index { // a node that is behind must not push out newer backups
 		return newest, nil
 	}
-	if err := s.destination.write(ctx, next.name(), func(w io.Writer) error { return s.o.Backup(ctx, w) }); err != nil {
+	if err := s.destination.write(ctx, next.name(), func(w io.Writer) error { return s.o.Source.Backup(ctx, w) }); err != nil {
 		return newest, err
 	}
 	s.o.Log.Info("wrote a backup", "file", next.name())

@@ -16,6 +16,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 )
 
@@ -31,14 +32,14 @@ func TestSchedule(t *testing.T) {
 		var written atomic.Int32
 		var failing atomic.Bool
 		start := func() *Scheduler {
-			b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 2}, State: s.View,
-				Log: slog.New(slog.DiscardHandler), Backup: func(context.Context, io.Writer) error {
+			b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 2}, State: nodetest.State(s.View),
+				Log: slog.New(slog.DiscardHandler), Source: source(func() error {
 					if failing.Load() {
 						return errors.New("broken")
 					}
 					written.Add(1)
 					return nil
-				}})
+				})})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -95,3 +96,8 @@ func FuzzFilesOf(f *testing.F) {
 		}
 	})
 }
+
+// source is a Source that writes nothing.
+type source func() error
+
+func (f source) Backup(context.Context, io.Writer) error { return f() }

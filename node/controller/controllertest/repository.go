@@ -62,8 +62,7 @@ func (r *Repository) Recover() {
 
 // Claims returns the repository claims of node n.
 func (r *Repository) Claims(n int) *schedule.Claims {
-	return &schedule.Claims{Self: Node(n), Lease: Lease, Reports: r,
-		Version: func() uint32 { return r.Machine.View().Cluster().Version }}
+	return &schedule.Claims{Self: Node(n), Lease: Lease, Reports: r, State: r.Machine}
 }
 
 // Row returns the repository's row in the cluster state.

@@ -17,7 +17,9 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/steady"
 	"loggia/node/controller/schedule"
+	"loggia/node/raftclient"
 )
 
 const (
@@ -25,38 +27,38 @@ const (
 	lastRetry    = 10 * time.Minute
 	pollInterval = 5 * time.Second // while work is pending, since gossip does not wake the loop
 	idleInterval = time.Minute
-	turnBytes    = 64 << 20 // hashed for one tenant before the next one's turn
+	sliceBytes   = 64 << 20 // hashed for one tenant before the next one is served
 )
 
 // Options is what a Controller needs.
 type Options struct {
 	Self    gallery.NodeID
-	Watched func() (*state.View, *state.Watch)
-	Alive   func(gallery.NodeID) bool
+	State   raftclient.State
+	Nodes   schedule.Liveness
 	Disks   fileserver.Versions
-	Report  func(context.Context, command.Command) (command.Result, error)
-	Now     func() time.Time
+	Reports raftclient.Reporter
+	Clock   steady.Source
 	Log     *slog.Logger
 }
 
 // Controller runs on every node.
 type Controller struct {
-	o         Options
-	turnBytes int64
-	jobs      map[gallery.TenantID]*job
+	o          Options
+	sliceBytes int64
+	jobs       map[gallery.TenantID]*job
 }
 
 // New returns a Controller.
 func New(o Options) *Controller {
-	return &Controller{o: o, turnBytes: turnBytes, jobs: map[gallery.TenantID]*job{}}
+	return &Controller{o: o, sliceBytes: sliceBytes, jobs: map[gallery.TenantID]*job{}}
 }
 
 // Run works until ctx ends.
 func (c *Controller) Run(ctx context.Context) error {
-	return schedule.Reconciler{Watched: c.o.Watched, Step: c.step, Throttle: true}.Run(ctx)
+	return schedule.Reconciler{State: c.o.State, Step: c.step, Throttle: true}.Run(ctx)
 }
 
-// step gives each tenant that has work one turn.
+// step hashes up to sliceBytes for each tenant that has work.
 func (c *Controller) step(ctx context.Context, v *state.View) time.Duration {
 	for tenant, j := range c.jobs {
 		if !j.needed(v) {
@@ -76,7 +78,7 @@ func (c *Controller) step(ctx context.Context, v *state.View) time.Duration {
 	wait = 0
 	for _, tenant := range slices.Sorted(maps.Keys(c.jobs)) {
 		j := c.jobs[tenant]
-		done, err := j.advance(ctx, c.o.Disks, c.turnBytes)
+		done, err := j.advance(ctx, c.o.Disks, c.sliceBytes)
 		if err == nil && !done {
 			continue
 		}
@@ -134,7 +136,7 @@ func (c *Controller) owner(v *state.View, row *gallery.ImageVersion, failed *gal
 	for _, region := range v.ServingRegions(row) {
 		for _, node := range v.Nodes(region) {
 			switch {
-			case node.ID != c.o.Self && !c.o.Alive(node.ID):
+			case node.ID != c.o.Self && !c.o.Nodes.Alive(node.ID):
 			case region == row.Location:
 				home = append(home, node.ID)
 			default:
@@ -145,12 +147,12 @@ func (c *Controller) owner(v *state.View, row *gallery.ImageVersion, failed *gal
 	if len(home)+len(others) == 0 {
 		return ""
 	}
-	turn := int(crc32.ChecksumIEEE([]byte(row.Disks[0].Disk))>>1) % max(len(home), 1)
+	pick := int(crc32.ChecksumIEEE([]byte(row.Disks[0].Disk))>>1) % max(len(home), 1)
 	if failed != nil {
-		turn += failed.Failures
+		pick += failed.Failures
 	}
 	nodes := append(home, others...)
-	return nodes[turn%len(nodes)]
+	return nodes[pick%len(nodes)]
 }
 
 func (c *Controller) retryIn(failed *gallery.FeedDigests) time.Duration {
@@ -158,7 +160,7 @@ func (c *Controller) retryIn(failed *gallery.FeedDigests) time.Duration {
 		return 0
 	}
 	delay := backoff.Policy{Base: firstRetry, Max: lastRetry}.Ceiling(failed.Failures - 1)
-	if left := failed.Updated.Add(delay).Sub(c.o.Now()); left <= lastRetry { // more means that the clock was set back
+	if left := failed.Updated.Add(delay).Sub(c.o.Clock.Now()); left <= lastRetry { // more means that the clock was set back
 		return left
 	}
 	return 0
@@ -167,7 +169,7 @@ func (c *Controller) retryIn(failed *gallery.FeedDigests) time.Duration {
 // report keeps the result until a leader has applied or rejected it, so that an election does not cost a second pass.
 func (c *Controller) report(ctx context.Context, digests gallery.FeedDigests) error {
 	for ctx.Err() == nil {
-		_, err := c.o.Report(ctx, &command.FeedDigests{Digests: digests})
+		_, err := c.o.Reports.Report(ctx, &command.FeedDigests{Digests: digests})
 		if kind := gallery.KindOf(err); err == nil || kind == gallery.ErrNotFound || kind == gallery.ErrInvalid {
 			return err
 		}

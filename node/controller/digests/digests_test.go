@@ -18,6 +18,9 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/controller/controllertest"
+	"loggia/node/nodetest"
 	"loggia/node/status"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/memservice"
@@ -65,9 +68,9 @@ func (d disks) Source(_ context.Context, row *gallery.ImageVersion, lun int, _ f
 }
 
 func (r *rig) controller(node *gallery.Node) *Controller {
-	c := New(Options{Self: node.ID, Watched: r.Machine.Watched, Alive: func(gallery.NodeID) bool { return true },
-		Disks: disks{r, node.Region}, Report: r.report, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
-	c.turnBytes = 12 // a disk takes 3 turns
+	c := New(Options{Self: node.ID, State: r.Machine, Nodes: controllertest.Liveness(func(gallery.NodeID) bool { return true }),
+		Disks: disks{r, node.Region}, Reports: nodetest.Log(r.report), Clock: steady.System{}, Log: slog.New(slog.DiscardHandler)})
+	c.sliceBytes = 12 // a disk takes 3 steps
 	return c
 }
 
@@ -182,7 +185,7 @@ func TestWorkPassesToAnotherNode(t *testing.T) {
 	row := r.publish(gallery.Version{Major: 1}, "north", 1)
 
 	var dead gallery.NodeID
-	c, v := New(Options{Alive: func(id gallery.NodeID) bool { return id != dead }}), r.Machine.View()
+	c, v := New(Options{Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return id != dead })}), r.Machine.View()
 	owner := c.owner(v, row, nil)
 	afterFailure := c.owner(v, row, &gallery.FeedDigests{Failures: 1})
 	dead = owner

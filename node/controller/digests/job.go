@@ -13,7 +13,7 @@ import (
 	"loggia/internal/feedformat"
 )
 
-// job reads each disk of a version once, over as many turns as that takes.
+// job reads each disk of a version once, over as many steps as that takes.
 type job struct {
 	row     *gallery.ImageVersion
 	digests gallery.FeedDigests

@@ -1,7 +1,6 @@
 package gc
 
 import (
-	"context"
 	"io"
 	"log/slog"
 	"slices"
@@ -12,6 +11,7 @@ import (
 	"loggia/gallery"
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/stores"
+	"loggia/node/nodetest"
 )
 
 const grace = time.Hour
@@ -25,9 +25,9 @@ type harness struct {
 
 func newHarness(t *testing.T) *harness {
 	r := &harness{Repository: controllertest.NewRepository(t)}
-	r.Loop = New(Options{Self: controllertest.Node(1), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r,
-		Settle: func(context.Context) error { return nil }, Claims: r.Claims(1), Repos: r.Repos, Pool: r.Packs, Encoder: r.Encoder,
-		TempDir: t.TempDir(), Period: 6 * time.Hour, Grace: grace, Now: r.Clock, Log: slog.New(slog.DiscardHandler)})
+	r.Loop = New(Options{Self: controllertest.Node(1), Region: "b", State: r.Machine, Reports: r,
+		Reads: nodetest.Barrier(nil), Claims: r.Claims(1), Repos: r.Repos, Pool: r.Packs, Encoder: r.Encoder,
+		TempDir: t.TempDir(), Period: 6 * time.Hour, Grace: grace, Clock: nodetest.Clock(r.Clock), Log: slog.New(slog.DiscardHandler)})
 	return r
 }
 
@@ -37,7 +37,7 @@ func (r *harness) step() {
 	if r.Row().Condemned != nil {
 		r.Now = r.Now.Add(grace)
 	}
-	r.Must(r.turn(r.T.Context(), r.Key, slog.New(slog.NewTextHandler(io.MultiWriter(&r.log, r.T.Output()), nil))))
+	r.Must(r.Loop.step(r.T.Context(), r.Key, slog.New(slog.NewTextHandler(io.MultiWriter(&r.log, r.T.Output()), nil))))
 }
 
 // check reads every disk back through the committed segments.

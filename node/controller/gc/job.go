@@ -18,6 +18,7 @@ import (
 	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
+	"loggia/node/raftclient"
 	"loggia/transfer/collect"
 	"loggia/transfer/index"
 	"loggia/transfer/repository"
@@ -29,12 +30,12 @@ const maxCondemnAttempts = 8
 // job is one step for one repository: a sweep if a deletion list is pending, and otherwise a collection run.
 type job struct {
 	*Loop
-	key   gallery.RepositoryKey
-	log   *slog.Logger
-	repo  *repository.Repository // rate-limited
-	epoch uint64                 // of the lease
-	asked *gallery.CollectionRequest
-	kept  *gallery.Collection // set if the store refused some of the sweep's deletes
+	key     gallery.RepositoryKey
+	log     *slog.Logger
+	repo    *repository.Repository // rate-limited
+	epoch   uint64                 // of the lease
+	request *gallery.CollectionRequest
+	kept    *gallery.Collection // set if the store refused some of the sweep's deletes
 }
 
 func (j *job) run(ctx context.Context) error {
@@ -50,7 +51,7 @@ func (j *job) run(ctx context.Context) error {
 		}
 		return fmt.Errorf("claim: %w", err)
 	}
-	j.epoch, j.asked = got.Claim.Epoch, got.Asked
+	j.epoch, j.request = got.Claim.Epoch, got.Asked
 	if got.Condemned != nil {
 		err = j.sweep(ctx, got.Condemned)
 		return errors.Join(err, j.release(j.kept))
@@ -73,10 +74,10 @@ func (j *job) release(report *gallery.Collection) error {
 
 // collect performs a run. It returns the report to commit with the lease's release, if any.
 func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
-	started := j.o.Now()
+	started := j.o.Clock.Now()
 	report := &gallery.Collection{Began: started}
-	if j.asked != nil {
-		report.Asked = j.asked.Index
+	if j.request != nil {
+		report.Asked = j.request.Index
 	}
 	counted, condemned, err := j.condemnInAnyMode(ctx, report)
 	if len(counted.Damaged) > 0 {
@@ -95,7 +96,7 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 		return report, err
 	}
 	j.log.Info("collected", "condemned", condemned, "objects", report.Objects, "bytes", report.Bytes, "live", report.Live,
-		"garbage", report.GarbageBytes, "compacted", report.Compacted, "more", counted.More, "took", j.o.Now().Sub(started).Round(time.Millisecond))
+		"garbage", report.GarbageBytes, "compacted", report.Compacted, "more", counted.More, "took", j.o.Clock.Now().Sub(started).Round(time.Millisecond))
 	if condemned {
 		return nil, nil
 	}
@@ -113,7 +114,7 @@ const (
 
 // condemnInAnyMode falls back to modes that write less while the store is full.
 func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) (collect.Report, bool, error) {
-	if j.o.State().Repository(j.key).Unsure { // the reindex is failing: see Loop.due
+	if j.o.State.View().Repository(j.key).Unsure { // the reindex is failing: see Loop.due
 		return j.condemn(ctx, report, noWrites)
 	}
 	counted, condemned, err := j.condemn(ctx, report, repacking)
@@ -121,7 +122,7 @@ func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) 
 		j.log.Warn("the store is full: collecting without repacking, using its reserved space")
 		counted, condemned, err = j.condemn(reserve.WithFloorAccess(ctx), report, metadataOnly)
 	}
-	if errors.Is(err, blobstore.ErrFull) && !j.purging() && j.o.Claims.Version() >= feature.InlineDeletionList {
+	if errors.Is(err, blobstore.ErrFull) && !j.purging() && raftclient.ClusterVersion(j.o.State) >= feature.InlineDeletionList {
 		j.log.Warn("the store rejects every write: deleting unreferenced packs first, and updating the index later")
 		counted, condemned, err = j.condemn(ctx, report, noWrites)
 	}
@@ -131,7 +132,7 @@ func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) 
 // reportDamage adds packs to the repository's scrub record, so that a scrub soon verifies and repairs them.
 func (j *job) reportDamage(ctx context.Context, packs []index.Pack) {
 	var next gallery.Check
-	if last := j.o.State().Repository(j.key).Checked; last != nil {
+	if last := j.o.State.View().Repository(j.key).Checked; last != nil {
 		next = *last
 		next.Repaired = 0 // counts only repairs since the previous report
 	}
@@ -143,7 +144,7 @@ func (j *job) reportDamage(ctx context.Context, packs []index.Pack) {
 			next.Found.Damaged++
 		}
 	}
-	if !command.Allowed(command.KindRepositoryChecked, j.o.Claims.Version()) {
+	if !command.Allowed(command.KindRepositoryChecked, raftclient.ClusterVersion(j.o.State)) {
 		return
 	}
 	next.More = true
@@ -168,15 +169,15 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 	if err := j.identity(ctx); err != nil {
 		return counted, false, err
 	}
-	open := j.asked != nil && j.asked.Index > j.lastHandledRequest()
-	dry := open && j.asked.DryRun
+	open := j.request != nil && j.request.Index > j.lastHandledRequest()
+	dry := open && j.request.DryRun
 	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: j.epoch, Pool: j.o.Pool, Encoder: j.o.Encoder})
 	if err != nil {
 		return counted, false, err
 	}
 	defer w.Close()
 	r, err := collect.New(collect.Options{Repository: j.repo, Writer: w, TempDir: j.o.TempDir, Encoder: j.o.Encoder, Compact: m == repacking && !dry,
-		Accept: open && j.asked.Accept, Purge: j.purging(), Reached: j.reached})
+		Accept: open && j.request.Accept, Purge: j.purging(), Reached: j.reached})
 	if err != nil {
 		return counted, false, err
 	}
@@ -195,12 +196,12 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 
 // purging reports whether this run was requested with --purge, which cannot do without repacking.
 func (j *job) purging() bool {
-	return j.asked != nil && j.asked.Index > j.lastHandledRequest() && j.asked.Purge
+	return j.request != nil && j.request.Index > j.lastHandledRequest() && j.request.Purge
 }
 
 // lastHandledRequest returns the index of the newest operator request that an earlier run has handled.
 func (j *job) lastHandledRequest() uint64 {
-	if last := j.o.State().Repository(j.key).Last; last != nil {
+	if last := j.o.State.View().Repository(j.key).Last; last != nil {
 		return last.Asked
 	}
 	return 0
@@ -210,7 +211,7 @@ func (j *job) lastHandledRequest() uint64 {
 func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collection, m mode) (bool, error) {
 	choose := r.Condemn
 	if m == noWrites {
-		indexed := !j.o.State().Repository(j.key).Unsure
+		indexed := !j.o.State.View().Repository(j.key).Unsure
 		choose = func(ctx context.Context) (collect.Condemned, error) {
 			return r.Evict(ctx, gallery.MaxInlineKeys, indexed)
 		}
@@ -223,12 +224,12 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 		told := *report
 		fill(&told, r.Report())
 		told.State, told.Message = gallery.CollectionWaiting, "the grace period is "+j.o.Grace.String()
-		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{Repository: j.key, Epoch: j.o.State().Repository(j.key).Epoch, List: c.List,
+		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{Repository: j.key, Epoch: j.o.State.View().Repository(j.key).Epoch, List: c.List,
 			Claim: j.epoch, Add: stores.Segments(c.Add), Remove: c.Remove, Marked: c.Marked, Began: c.Began, Report: &told, Keys: c.Keys})
 		if !errors.Is(err, gallery.ErrStaleRepository) {
 			return err == nil, err
 		}
-		if err := j.o.Settle(ctx); err != nil {
+		if _, _, err := j.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 			return false, err
 		}
 		if err := r.Renew(ctx, j.state()); err != nil {
@@ -241,7 +242,7 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 var errBusy = errors.New("garbage collection aborted: new replicas kept completing during the mark phase")
 
 func (j *job) identity(ctx context.Context) error {
-	return Identity(ctx, j.o.State(), j.key.Store, j.repo.Store)
+	return Identity(ctx, j.o.State.View(), j.key.Store, j.repo.Store)
 }
 
 // Identity checks that a store belongs to this cluster and generation, and returns collect.ErrForeign if not. A cluster
@@ -260,10 +261,10 @@ func Identity(ctx context.Context, v *state.View, id gallery.StoreID, in blobsto
 }
 
 func (j *job) reached(ctx context.Context) (uint64, error) {
-	if err := j.o.Settle(ctx); err != nil {
+	if _, _, err := j.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 		return 0, err
 	}
-	return j.o.State().Index(), nil
+	return j.o.State.View().Index(), nil
 }
 
 // sweep deletes the keys of the pending list, once the state machine permits it.
@@ -279,7 +280,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	if err := j.identity(ctx); err != nil {
 		return err
 	}
-	live := stores.Refs(j.o.State().Repository(j.key).Segments)
+	live := stores.Refs(j.o.State.View().Repository(j.key).Segments)
 	n, err := collect.Sweep(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live,
 		Keys: strings.Fields(c.Keys)})
 	if errors.Is(err, collect.ErrNoList) {
@@ -312,7 +313,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 
 // keptReport returns the last run's report, updated with the sweep's error.
 func (j *job) keptReport(err error) *gallery.Collection {
-	last := j.o.State().Repository(j.key).Last
+	last := j.o.State.View().Repository(j.key).Last
 	if last == nil {
 		return nil
 	}
@@ -358,7 +359,7 @@ func (j *job) explain(err error) string {
 // state is State, except that a soft-deleted disk from before a recovery need not be readable: it may have been
 // purged since the backup. Whatever is left of it is kept.
 func (j *job) state() collect.State {
-	v := j.o.State()
+	v := j.o.State.View()
 	s := State(v, j.key)
 	optional := map[string]bool{}
 	for _, r := range v.ReplicasOfStore(j.key.Store) {

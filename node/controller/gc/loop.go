@@ -1,3 +1,4 @@
+// Package gc runs garbage collection on the repositories of this node's stores, one at a time.
 package gc
 
 import (
@@ -6,11 +7,12 @@ import (
 	"time"
 
 	"loggia/blobstore/limit"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
+	"loggia/internal/steady"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
+	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
 	"loggia/transfer/frame"
 )
@@ -19,12 +21,10 @@ import (
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
-	Watched func() (*state.View, *state.Watch)
-	State   func() *state.View
-	Reports schedule.Reporter
+	State   raftclient.State
+	Reports raftclient.Reporter
 	Claims  *schedule.Claims // of this node
-	// Settle is a read barrier. It fails if no leader can be reached.
-	Settle  func(context.Context) error
+	Reads   raftclient.ReadBarrier
 	Repos   *stores.RepositoryCache
 	Pool    *buffer.Pool // packs
 	Encoder frame.Compressor
@@ -32,7 +32,7 @@ type Options struct {
 	Period  time.Duration // between runs on a repository
 	Grace   time.Duration // between Condemn and the first delete
 	Rates   limit.Rates
-	Now     func() time.Time
+	Clock   steady.Source
 	Log     *slog.Logger
 }
 
@@ -45,17 +45,25 @@ type Loop struct {
 
 // New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
-	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Now()}}
-	l.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Repos.Has(id) }, Since: feature.GarbageCollection,
+	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
+	l.Loop = schedule.New(schedule.Options{
+		Region: o.Region,
+		State:  o.State,
+		Stores: o.Repos,
+		Since:  feature.GarbageCollection,
 		Due: func(r *gallery.Repository, b schedule.Beginning, c *gallery.Cluster) (time.Time, bool) {
 			return l.due(r, b, c.CollectionOff)
 		},
-		Turn: l.turn, Pause: min(o.Grace/10+time.Second, time.Minute), Now: o.Now, Log: o.Log})
+		Job:   l.step,
+		Pause: min(o.Grace/10+time.Second, time.Minute),
+		Clock: o.Clock,
+		Log:   o.Log,
+	})
 	return l
 }
 
-// turn runs one step for one repository.
-func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
+// step runs the next step of a repository's collection.
+func (l *Loop) step(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
 	j := &job{Loop: l, key: k, log: log}
 	return j.run(ctx)
 }
@@ -67,7 +75,7 @@ const firstRunDivisor = 24
 func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.Time, bool) {
 	// A full store can keep a reindex from ending. An operator may then ask for a run that writes nothing.
 	unblocking := r.Condemned == nil && r.Due() && !r.Asked.Purge && r.Checked != nil && r.Checked.Failed &&
-		l.o.Claims.Version() >= feature.InlineDeletionList
+		raftclient.ClusterVersion(l.o.State) >= feature.InlineDeletionList
 	switch {
 	case r.Claim != nil && r.Claim.Node != l.o.Self, r.Unsure && !r.Condemned.Inline() && !unblocking:
 		return time.Time{}, false

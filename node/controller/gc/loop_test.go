@@ -7,13 +7,14 @@ import (
 
 	"loggia/gallery"
 	"loggia/node/controller/schedule"
+	"loggia/node/nodetest"
 )
 
 func TestDue(t *testing.T) {
 	const period, grace = 6 * time.Hour, 2 * time.Hour
 	began := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	now := began
-	l := New(Options{Self: "me", Period: period, Grace: grace, Now: func() time.Time { return now }, Log: slog.New(slog.DiscardHandler)})
+	l := New(Options{Self: "me", Period: period, Grace: grace, Clock: nodetest.Clock(func() time.Time { return now }), Log: slog.New(slog.DiscardHandler)})
 	asked := func(r gallery.CollectionRequest) *gallery.CollectionRequest { r.Index = 9; return &r }
 	for name, tc := range map[string]struct {
 		row  gallery.Repository
@@ -48,7 +49,7 @@ func TestDryRunsDoNotPostponeCollection(t *testing.T) {
 	const period = 6 * time.Hour
 	first := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 	for now := first; now.Before(first.Add(4 * period)); now = now.Add(time.Hour) {
-		l := New(Options{Self: "me", Period: period, Now: func() time.Time { return first }, Log: slog.New(slog.DiscardHandler)})
+		l := New(Options{Self: "me", Period: period, Clock: nodetest.Clock(func() time.Time { return first }), Log: slog.New(slog.DiscardHandler)})
 		row := gallery.Repository{Last: &gallery.Collection{State: gallery.CollectionDryRun, Ended: now}}
 		if at, ok := l.due(&row, schedule.Beginning{Stored: first, Garbage: first}, false); !ok || at.After(first.Add(period)) {
 			t.Errorf("counted after %v: due after %v, %t; want at most %v", now.Sub(first), at.Sub(first), ok, period)
@@ -70,7 +71,7 @@ func TestDueFirst(t *testing.T) {
 		"nothing known": {schedule.Beginning{}, 2 * time.Minute},
 	} {
 		for now := first; ; now = now.Add(restart) { // the node restarts at this interval
-			l := New(Options{Self: "me", Period: period, Now: func() time.Time { return now }, Log: slog.New(slog.DiscardHandler)})
+			l := New(Options{Self: "me", Period: period, Clock: nodetest.Clock(func() time.Time { return now }), Log: slog.New(slog.DiscardHandler)})
 			at, ok := l.due(&gallery.Repository{}, tc.begun, false)
 			if ok && at.Before(now.Add(restart)) {
 				if at.After(first.Add(tc.want)) {

@@ -69,8 +69,8 @@ func (w *Web) Reload(c config.Imports) error {
 func (w *Web) Close() error { return w.current.Load().Close() }
 
 // Open implements Fetcher.
-func (w *Web) Open(ctx context.Context, i *gallery.Import, dir string, told func(done int64)) (Fetched, error) {
-	return w.current.Load().open(ctx, i, dir, told)
+func (w *Web) Open(ctx context.Context, i *gallery.Import, dir string, progress func(done int64)) (Fetched, error) {
+	return w.current.Load().open(ctx, i, dir, progress)
 }
 
 // Client returns the client for the origins that are allowed at present.
@@ -146,9 +146,9 @@ func (w *sources) Close() error {
 
 // open opens a source. A URL below an account's prefix is fetched with that account's settings. If the import names an
 // account, the account must exist and the URL must be below its prefix.
-func (w *sources) open(ctx context.Context, i *gallery.Import, dir string, told func(done int64)) (Fetched, error) {
+func (w *sources) open(ctx context.Context, i *gallery.Import, dir string, progress func(done int64)) (Fetched, error) {
 	if i.Account == "" {
-		f, err := w.client.Open(ctx, i.URI, w.max, dir, told)
+		f, err := w.client.Open(ctx, i.URI, w.max, dir, progress)
 		if err == nil {
 			if err = checkValidator(f, i.Options); err != nil {
 				err = errors.Join(err, f.Close())
@@ -170,9 +170,9 @@ func (w *sources) open(ctx context.Context, i *gallery.Import, dir string, told 
 		return nil, err
 	}
 	if a.bucket == nil {
-		return fetched(a.client.Open(ctx, i.URI, w.max, dir, told))
+		return fetched(a.client.Open(ctx, i.URI, w.max, dir, progress))
 	}
-	return w.object(ctx, a, key, dir, told)
+	return w.object(ctx, a, key, dir, progress)
 }
 
 // owns reports whether an id names the account in the subscription that owns it. A bare name refers to the default
@@ -224,7 +224,7 @@ type object struct {
 // Identity implements Fetched.
 func (o object) Identity() string { return o.identity }
 
-func (w *sources) object(ctx context.Context, a account, key, dir string, told func(done int64)) (Fetched, error) {
+func (w *sources) object(ctx context.Context, a account, key, dir string, progress func(done int64)) (Fetched, error) {
 	o, err := a.bucket.OpenObject(ctx, key)
 	if err != nil {
 		return nil, err
@@ -232,7 +232,7 @@ func (w *sources) object(ctx context.Context, a account, key, dir string, told f
 	if o.Size() > w.max {
 		return nil, fmt.Errorf("%w: %d bytes, at most %d", outgoing.ErrTooLarge, o.Size(), w.max)
 	}
-	blocks := outgoing.NewBlocks(ctx, o.Size(), dir, told, func(b []byte, off int64) error {
+	blocks := outgoing.NewBlocks(ctx, o.Size(), dir, progress, func(b []byte, off int64) error {
 		_, err := o.ReadAt(b, off)
 		if errors.Is(err, blobstore.ErrNotFound) || errors.Is(err, blobstore.ErrForbidden) || errors.Is(err, blobstore.ErrDamaged) {
 			return outgoing.Final{Err: err}

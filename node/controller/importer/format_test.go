@@ -51,7 +51,7 @@ func TestFormats(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer dec.Close()
-	l := &Loop{o: Options{Zstd: dec, TempDir: dir, MaxSize: func() int64 { return 64 << 20 }}}
+	l := &Loop{o: Options{Zstd: dec, TempDir: dir, Fetch: sizeLimit{max: 64 << 20}}}
 	read := func(url string) (diskformat.Disk, []byte, error) {
 		imp := gallery.Import{URI: url}
 		f, err := fetch.Open(t.Context(), &imp, dir, nil)
@@ -83,7 +83,7 @@ func TestFormats(t *testing.T) {
 			}
 		}
 	}
-	l.o.MaxSize = func() int64 { return 100_000 }
+	l.o.Fetch = sizeLimit{max: 100_000}
 	if _, _, err := read(srv.URL + "/zstd"); !errors.Is(err, diskformat.ErrTooLarge) {
 		t.Errorf("more than max_size: %v", err)
 	} else if reason, final := reasonOf(err); reason != gallery.ReasonSourceInvalid || !final {

@@ -47,7 +47,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 	}
 	img, err := image.LoadSource(ctx, f, image.Options{
 		Name: name, Checksum: o.Checksum, Member: o.Member, AsIs: o.AsIs,
-		MaxFile: l.maxSize(), Zstd: l.o.Zstd, TempDir: l.o.TempDir, Room: max(room, 1),
+		MaxFile: l.o.Fetch.MaxSize(), Zstd: l.o.Zstd, TempDir: l.o.TempDir, Room: max(room, 1),
 		Progress: func(done, _ int64) { j.recordProgress(&j.unpacked, done) },
 	})
 	if err != nil {

@@ -12,7 +12,7 @@ import (
 
 	"loggia/api/authn"
 	"loggia/api/chunks"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/diskformat"
 	"loggia/fsm/command"
@@ -44,7 +44,7 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 	defer file.Close()
 	id := l.uploadOf(string(j.imp.ID) + identity)
 	j.uploads = []gallery.UploadID{id} // a changed source gets new uploads; the old ones expire
-	if row := l.o.State().Upload(id); row != nil && row.State == gallery.UploadCompleted {
+	if row := l.o.State.View().Upload(id); row != nil && row.State == gallery.UploadCompleted {
 		return nil
 	}
 	img, err := l.loadImage(ctx, j, file)
@@ -56,7 +56,7 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 		l.o.Log.Warn("import warning", "for", j.target, "warning", warning)
 	}
 	if j.biosOnly = j.osOf != nil && image.BIOSOnly(img.Disks[0]); j.biosOnly {
-		if d := l.o.State().Image(j.osOf.ImageRef); d != nil && d.HyperVGeneration == gallery.GenerationV2 {
+		if d := l.o.State.View().Image(j.osOf.ImageRef); d != nil && d.HyperVGeneration == gallery.GenerationV2 {
 			l.o.Log.Warn("the disk has an MBR and no EFI partition, but its definition boots with UEFI; "+
 				"use one from loggia image create --generation V1", "for", j.target)
 		}
@@ -77,7 +77,7 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 }
 
 func (l *Loop) publishStaged(ctx context.Context, j *job) error {
-	disk, err := l.o.Staged(j.staged)
+	disk, err := l.o.Pages.Open(j.staged)
 	if err != nil {
 		return err
 	}
@@ -104,7 +104,7 @@ func (j *job) completion() command.Command {
 func (l *Loop) uploadOf(name string) gallery.UploadID {
 	for {
 		id := gallery.UploadID(uuid.NewSHA1(uploads, []byte(name)).String())
-		if row := l.o.State().Upload(id); row == nil || row.State != gallery.UploadAbandoned {
+		if row := l.o.State.View().Upload(id); row == nil || row.State != gallery.UploadAbandoned {
 			return id
 		}
 		name += " again"
@@ -114,7 +114,7 @@ func (l *Loop) uploadOf(name string) gallery.UploadID {
 // open opens the source. identity changes if the source's content does. Stored disks never change.
 func (l *Loop) open(ctx context.Context, j *job) (_ File, identity string, err error) {
 	if j.imp.Source != "" {
-		if d := l.o.State().Disk(j.imp.Source); d != nil && d.Domain.Encrypted() && j.encryptionSet == "" {
+		if d := l.o.State.View().Disk(j.imp.Source); d != nil && d.Domain.Encrypted() && j.encryptionSet == "" {
 			return nil, "", unsupported("an encrypted disk cannot be copied without encryption")
 		}
 		f, err := l.stored(ctx, j.imp.Source)
@@ -132,7 +132,7 @@ var errNoReplica = errors.New("the source has no replica in this region")
 
 // stored opens a disk of another domain. The error is temporary while the disk is being replicated to this region.
 func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
-	v := l.o.State()
+	v := l.o.State.View()
 	if v.Disk(id) == nil {
 		return nil, fmt.Errorf("%w: it was deleted", errNoReplica)
 	}

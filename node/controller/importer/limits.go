@@ -41,11 +41,11 @@ func (j *job) exceedsLimit(err error) bool {
 
 func (l *Loop) mirroredFile(j *job) mirroredFile {
 	o := j.imp.Options
-	return mirroredFile{l.o.State().SubscriptionOfUpload(j.target), j.imp.URI, o.Checksum, o.Validator, o.Member}
+	return mirroredFile{l.o.State.View().SubscriptionOfUpload(j.target), j.imp.URI, o.Checksum, o.Validator, o.Member}
 }
 
 func (l *Loop) currentLimits(sub gallery.SubscriptionID) limits {
-	v, out := l.o.State(), limits{fileSize: l.maxSize(), storageLeft: math.MaxInt64}
+	v, out := l.o.State.View(), limits{fileSize: l.o.Fetch.MaxSize(), storageLeft: math.MaxInt64}
 	out.diskSize, _ = v.QuotaLimit(gallery.QuotaDiskSize, sub, l.o.Region)
 	if limit, _ := v.QuotaLimit(gallery.QuotaStoredBytes, sub, l.o.Region); limit >= 0 {
 		out.storageLeft = limit - v.StoredBytes(sub)[l.o.Region]
@@ -59,7 +59,7 @@ func (l *Loop) withinLimits(j *job, attempt func() error) error {
 		return attempt()
 	}
 	file := l.mirroredFile(j)
-	before, now := l.currentLimits(file.subscription), l.o.Now()
+	before, now := l.currentLimits(file.subscription), time.Now()
 	l.mu.Lock()
 	maps.DeleteFunc(l.overLimit, func(_ mirroredFile, f limitFailure) bool { return now.After(f.until) })
 	last, failed := l.overLimit[file]

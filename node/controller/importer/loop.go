@@ -1,3 +1,5 @@
+// Package importer creates disks from URLs and from the disks of other domains. The nodes of the resource's region
+// fetch the data and store it as an ordinary upload.
 package importer
 
 import (
@@ -17,19 +19,18 @@ import (
 	"loggia/internal/backoff"
 	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
+	"loggia/node/data/pages"
+	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
 )
 
-// Reporter commits this node's reports.
-type Reporter interface {
-	Report(ctx context.Context, c command.Command) (command.Result, error)
-}
-
-// Fetcher opens the URLs of imports.
+// Fetcher opens the URLs of imports. *Web implements it.
 type Fetcher interface {
-	// Open returns a file that is usable until ctx ends. If it must be downloaded first, the copy goes to dir, and told
+	// Open returns a file that is usable until ctx ends. If it must be downloaded first, the copy goes to dir, and progress
 	// receives the number of bytes copied so far.
-	Open(ctx context.Context, i *gallery.Import, dir string, told func(done int64)) (Fetched, error)
+	Open(ctx context.Context, i *gallery.Import, dir string, progress func(done int64)) (Fetched, error)
+	// MaxSize limits the unpacked size of a file, in bytes. 0 allows the largest disk.
+	MaxSize() int64
 }
 
 // File is a file with random access.
@@ -49,21 +50,17 @@ type Fetched interface {
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
-	Watched func() (*state.View, *state.Watch)
-	State   func() *state.View
-	Alive   func(gallery.NodeID) bool // according to gossip; a wrong result only causes duplicate work
+	State   raftclient.State
+	Nodes   schedule.Liveness
 	Uploads chunks.Uploads
-	Reports Reporter
+	Reports raftclient.Reporter
 	Fetch   Fetcher
-	// Staged opens the content of an uploaded or empty managed disk.
-	Staged func(*gallery.Snapshot) (diskformat.Disk, error)
+	Pages   *pages.Store
 	// Disk opens a stored disk of any domain for random access.
 	Disk    func(ctx context.Context, id gallery.DiskID) (File, error)
 	Pool    *buffer.Pool // for publishing
 	Zstd    diskformat.Decompressor
 	TempDir string
-	MaxSize func() int64 // limits the unpacked size of a file, in bytes; nil allows the largest disk
-	Now     func() time.Time
 	Log     *slog.Logger
 }
 
@@ -89,13 +86,6 @@ type Loop struct {
 func New(o Options) *Loop {
 	return &Loop{o: o, running: map[gallery.ImportID]context.CancelFunc{}, slots: make(chan struct{}, maxConcurrentImports),
 		overLimit: map[mirroredFile]limitFailure{}}
-}
-
-func (l *Loop) maxSize() int64 {
-	if l.o.MaxSize == nil {
-		return 0
-	}
-	return l.o.MaxSize()
 }
 
 // job is the import of one disk.
@@ -137,7 +127,7 @@ func (j *job) recordProgress(furthest *int64, done int64) {
 func (l *Loop) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
-	return schedule.Reconciler{Watched: l.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
+	return schedule.Reconciler{State: l.o.State, Step: func(ctx context.Context, v *state.View) time.Duration {
 		l.reconcile(ctx, v, &work)
 		return reconcileInterval
 	}}.Run(ctx)
@@ -191,7 +181,7 @@ func (l *Loop) ended(id gallery.ImportID, stop context.CancelFunc) {
 func (l *Loop) mine(v *state.View, id gallery.ImportID) bool {
 	var nodes []gallery.NodeID
 	for _, n := range v.Nodes(l.o.Region) {
-		if n.ID == l.o.Self || l.o.Alive(n.ID) {
+		if n.ID == l.o.Self || l.o.Nodes.Alive(n.ID) {
 			nodes = append(nodes, n.ID)
 		}
 	}
@@ -291,7 +281,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 		if reason == gallery.ReasonSourceInvalid && j.exceedsLimit(err) {
 			reason = gallery.ReasonLimitExceeded // so that the mirror does not reject the file
 		}
-		if final || j.retryTimeout.Expired(l.o.Now()) {
+		if final || j.retryTimeout.Expired(time.Now()) {
 			log.Warn("import failed permanently", "reason", reason, "error", err)
 			if err := l.report(ctx, j.fail(reason, gallery.ErrorText(err.Error()))); err != nil && ctx.Err() == nil {
 				log.Warn("failed to report the import result; retrying", "error", err)
@@ -307,7 +297,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 
 // wanted reports whether an import is still pending.
 func (l *Loop) wanted(id gallery.ImportID) bool {
-	return slices.ContainsFunc(jobs(l.o.State(), l.o.Region), func(j job) bool { return j.imp.ID == id })
+	return slices.ContainsFunc(jobs(l.o.State.View(), l.o.Region), func(j job) bool { return j.imp.ID == id })
 }
 
 func (l *Loop) report(ctx context.Context, c command.Command) error {

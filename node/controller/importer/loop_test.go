@@ -324,7 +324,7 @@ func TestOneLiveNodeRunsEachImport(t *testing.T) {
 		v := controllertest.NewCluster(t, time.Now, 2, command.CurrentVersion).View()
 		loops := map[gallery.NodeID]*Loop{}
 		for _, n := range []gallery.NodeID{self, other} {
-			loops[n] = New(Options{Self: n, Region: here, Alive: func(id gallery.NodeID) bool { return !dead[id] }})
+			loops[n] = New(Options{Self: n, Region: here, Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return !dead[id] })})
 		}
 		for i := range 100 {
 			id := gallery.ImportID(fmt.Sprint(i))

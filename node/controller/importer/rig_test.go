@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/fsm/command"
 	"loggia/gallery"
@@ -80,9 +80,9 @@ func (r *rig) start() (stop func()) {
 	dec, err := codec.NewDecoder(1)
 	r.Must(err)
 	r.T.Cleanup(dec.Close)
-	return r.Start(New(Options{Self: self, Region: here, State: r.View, Watched: r.Watched, Uploads: r, Reports: r, Fetch: fetcher{r},
+	return r.Start(New(Options{Self: self, Region: here, State: r.Machine, Uploads: r, Reports: r, Fetch: fetcher{r},
 		Disk: func(_ context.Context, id gallery.DiskID) (File, error) { return r.stored(id) },
-		Pool: buffer.New(64 << 20), Zstd: dec, TempDir: r.T.TempDir(), Now: time.Now, Log: slog.New(slog.DiscardHandler)}).Run)
+		Pool: buffer.New(64 << 20), Zstd: dec, TempDir: r.T.TempDir(), Log: slog.New(slog.DiscardHandler)}).Run)
 }
 
 func (r *rig) reports() string {
@@ -198,3 +198,13 @@ func (r *rig) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.Uplo
 	}
 	return r.Get(id)
 }
+
+func (fetcher) MaxSize() int64 { return 0 }
+
+// sizeLimit is a Fetcher for tests that open no URL.
+type sizeLimit struct {
+	Fetcher
+	max int64
+}
+
+func (l sizeLimit) MaxSize() int64 { return l.max }

@@ -12,7 +12,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/backoff"
@@ -50,7 +50,7 @@ func NewStreams(l *Loop) *Streams {
 }
 
 // MaxFileSize is the limit of a file, before and after unpacking, in bytes.
-func (s *Streams) MaxFileSize() int64 { return s.l.maxSize() }
+func (s *Streams) MaxFileSize() int64 { return s.l.o.Fetch.MaxSize() }
 
 // Ingest stores the disks of a file and returns their completed uploads, the OS disk first. template has the target,
 // location and encryption set. size is the length of body, or -1. After an error, no upload is left.
@@ -79,7 +79,7 @@ func (s *Streams) Ingest(ctx context.Context, template v1.UploadRequest, o galle
 	received := &decodeGate{ctx: ctx, body: body, limiter: s.decoding}
 	defer received.release()
 	img, err := image.LoadStream(ctx, received, image.Options{Checksum: o.Checksum, Member: o.Member, AsIs: o.AsIs,
-		MaxFile: s.l.maxSize(), Zstd: s.l.o.Zstd, TempDir: s.l.o.TempDir, Room: room, Progress: s.watchSpace(cancel)})
+		MaxFile: s.l.o.Fetch.MaxSize(), Zstd: s.l.o.Zstd, TempDir: s.l.o.TempDir, Room: room, Progress: s.watchSpace(cancel)})
 	if err != nil {
 		return nil, streamError(cmp.Or(context.Cause(ctx), err))
 	}
@@ -131,7 +131,7 @@ func (s *Streams) store(ctx context.Context, request v1.UploadRequest, disk imag
 		if err == nil {
 			return s.l.o.Uploads.Open(ctx, request) // it is complete, so this only reads it
 		}
-		if !isTransient(err) || j.retryTimeout.Expired(s.l.o.Now()) || backoff.Sleep(ctx, waits.Next()) != nil {
+		if !isTransient(err) || j.retryTimeout.Expired(time.Now()) || backoff.Sleep(ctx, waits.Next()) != nil {
 			return v1.Upload{}, err
 		}
 	}

@@ -11,9 +11,8 @@ import (
 	"strings"
 	"testing"
 	"testing/iotest"
-	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/transfer/buffer"
@@ -28,8 +27,8 @@ func (a abandoning) Abandon(ctx context.Context, id string) error {
 }
 
 func (r *rig) streams() *Streams {
-	return NewStreams(New(Options{Self: self, Region: here, State: r.View, Uploads: abandoning{r}, Pool: buffer.New(64 << 20),
-		MaxSize: func() int64 { return 1 << 20 }, TempDir: r.T.TempDir(), Now: time.Now, Log: slog.New(slog.DiscardHandler)}))
+	return NewStreams(New(Options{Self: self, Region: here, State: r.Machine, Uploads: abandoning{r}, Pool: buffer.New(64 << 20),
+		Fetch: sizeLimit{max: 1 << 20}, TempDir: r.T.TempDir(), Log: slog.New(slog.DiscardHandler)}))
 }
 
 func bootSector(size int) []byte {

@@ -1,5 +1,5 @@
 // Package leader runs the cluster-wide tasks of the leader: it maintains Raft roles, raises the cluster version,
-// deletes resource groups, and expires claims and old rows.
+// deletes resource groups, runs template deployments, and expires claims and old rows.
 package leader
 
 import (
@@ -11,13 +11,27 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
-// Log commits commands. This node must be the leader.
-type Log interface {
-	Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error)
+// Writer commits commands. *raftclient.Proposer implements it.
+type Writer interface {
+	raftclient.Writer
+	// ExpiryHeld reports whether nothing may be deleted by age or policy.
+	ExpiryHeld(context.Context) (bool, error)
+}
+
+// Members reaches the cluster's nodes.
+type Members interface {
+	// Understands returns the newest cluster version that a node accepts.
+	Understands(ctx context.Context, id gallery.NodeID) (uint32, error)
+}
+
+// Retention applies the retention policies once. *service.Galleries implements it.
+type Retention interface {
+	EnforceRetention(context.Context) error
 }
 
 // Raft reads and changes the Raft configuration.
@@ -37,29 +51,22 @@ type Server struct {
 
 // Options is what a Leader needs.
 type Options struct {
-	Self        gallery.NodeID
-	Watched     func() (*state.View, *state.Watch)
-	Log         Log
-	Raft        Raft
-	Lease       time.Duration                                                // of claims; a new leader waits this long before it expires any
-	Unreachable time.Duration                                                // an unclaimed replica counts as failed after this long; default 24 h
-	Understands func(ctx context.Context, id gallery.NodeID) (uint32, error) // newest cluster version of a node's binary
-	Now         func() time.Time
-	Retention   func(context.Context) error         // applies the retention policies once; optional
-	ExpiryHeld  func(context.Context) (bool, error) // true: nothing is deleted by age or policy; optional
-	Logger      *slog.Logger
+	Self      gallery.NodeID
+	State     raftclient.State
+	Writer    Writer
+	Raft      Raft
+	Members   Members
+	Retention Retention
+	Lease     time.Duration // of claims; a new leader waits this long before it expires any
+	Clock     steady.Source
+	Log       *slog.Logger
 }
 
 // Leader runs the leader tasks.
 type Leader struct{ o Options }
 
 // New returns a leader.
-func New(o Options) *Leader {
-	if o.Unreachable == 0 {
-		o.Unreachable = 24 * time.Hour
-	}
-	return &Leader{o}
-}
+func New(o Options) *Leader { return &Leader{o} }
 
 // Lead runs all tasks until ctx ends, which it must when the node loses leadership.
 func (l *Leader) Lead(ctx context.Context) error {
@@ -75,14 +82,12 @@ func (l *Leader) Lead(ctx context.Context) error {
 	g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.purgeDeletedVersions)) })
 	g.Go(func() error { return l.every(ctx, time.Hour, l.unlessHeld(l.expireActivity)) })
 	g.Go(func() error { return l.monitorStores(ctx) })
-	if l.o.Retention != nil {
-		g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.o.Retention)) })
-	}
+	g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.o.Retention.EnforceRetention)) })
 	return g.Wait()
 }
 
 // every calls a task at intervals. A failed task is retried at the next interval.
-func (l *Leader) every(ctx context.Context, d time.Duration, duty func(context.Context) error) error {
+func (l *Leader) every(ctx context.Context, d time.Duration, task func(context.Context) error) error {
 	t := time.NewTicker(d)
 	defer t.Stop()
 	for {
@@ -91,14 +96,14 @@ func (l *Leader) every(ctx context.Context, d time.Duration, duty func(context.C
 		case <-ctx.Done():
 			return nil
 		}
-		if err := duty(ctx); err != nil && ctx.Err() == nil {
-			l.o.Logger.Warn("leader task failed; retrying", "error", err)
+		if err := task(ctx); err != nil && ctx.Err() == nil {
+			l.o.Log.Warn("leader task failed; retrying", "error", err)
 		}
 	}
 }
 
 func (l *Leader) propose(ctx context.Context, c command.Command) error {
-	res, err := l.o.Log.Propose(ctx, command.Header{Principal: "upkeep", Time: l.o.Now()}, c)
+	res, err := l.o.Writer.Propose(ctx, command.Header{Principal: "upkeep", Time: l.o.Clock.Now()}, c)
 	if err != nil {
 		return err
 	}
@@ -108,8 +113,8 @@ func (l *Leader) propose(ctx context.Context, c command.Command) error {
 // claims expires the claims that were not renewed. Deadlines are in cluster time. A new leader first waits for one full
 // lease, so that every holder has had the chance to renew its claims.
 func (l *Leader) claims(ctx context.Context) error {
-	v, _ := l.o.Watched()
-	now := l.o.Now()
+	v := l.o.State.View()
+	now := l.o.Clock.Now()
 	led, ok := ctx.Value(sinceKey{}).(time.Time)
 	if ok && now.Sub(led) < l.o.Lease {
 		return nil
@@ -130,8 +135,8 @@ func Since(ctx context.Context, t time.Time) context.Context {
 }
 
 func (l *Leader) uploads(ctx context.Context) error {
-	v, _ := l.o.Watched()
-	if len(v.UploadsBefore(l.o.Now(), 1)) == 0 {
+	v := l.o.State.View()
+	if len(v.UploadsBefore(l.o.Clock.Now(), 1)) == 0 {
 		return nil
 	}
 	return l.propose(ctx, &command.ExpireUploads{})
@@ -141,18 +146,20 @@ func (l *Leader) uploads(ctx context.Context) error {
 const requestLife = 24 * time.Hour
 
 func (l *Leader) requests(ctx context.Context) error {
-	v, _ := l.o.Watched()
-	if len(v.RequestsBefore(l.o.Now().Add(-requestLife), 1)) == 0 {
+	v := l.o.State.View()
+	if len(v.RequestsBefore(l.o.Clock.Now().Add(-requestLife), 1)) == 0 {
 		return nil
 	}
 	return l.propose(ctx, &command.PruneRequests{})
 }
 
+const unreachableAfter = 24 * time.Hour
+
 // unreachable fails the replicas that no node has claimed for a day, because their region is partitioned or has no
 // nodes. Replication resumes when the region returns.
 func (l *Leader) unreachable(ctx context.Context) error {
-	v, _ := l.o.Watched()
-	now := l.o.Now()
+	v := l.o.State.View()
+	now := l.o.Clock.Now()
 	for _, region := range v.Regions() {
 		rows := v.ReplicasOfRegion(region.Name)
 		busy := map[gallery.StoreID]bool{} // stores with a running replication, behind which others are queued
@@ -160,7 +167,7 @@ func (l *Leader) unreachable(ctx context.Context) error {
 			busy[r.Store] = busy[r.Store] || r.Claim != nil
 		}
 		for _, r := range rows {
-			if r.State != gallery.ReplicaUnknown || busy[r.Store] || r.Paused != nil || r.Wanted.IsZero() || now.Sub(r.Wanted) < l.o.Unreachable {
+			if r.State != gallery.ReplicaUnknown || busy[r.Store] || r.Paused != nil || r.Wanted.IsZero() || now.Sub(r.Wanted) < unreachableAfter {
 				continue
 			}
 			if err := l.propose(ctx, &command.ReplicaFail{Replica: r.Key, Final: true, Reason: gallery.ReasonUnreachable,

@@ -14,10 +14,10 @@ import (
 // reconcileRoles makes the Raft configuration match the nodes' desired roles. Those come from an operator's join token
 // or promotion. A node's health never triggers a change (C5).
 func (l *Leader) reconcileRoles(ctx context.Context) error {
-	return schedule.Reconciler{Watched: l.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
+	return schedule.Reconciler{State: l.o.State, Step: func(ctx context.Context, v *state.View) time.Duration {
 		step, err := l.changeOneServer(ctx, v)
 		if err != nil && ctx.Err() == nil {
-			l.o.Logger.Warn("changing the raft configuration failed; retrying", "error", err)
+			l.o.Log.Warn("changing the raft configuration failed; retrying", "error", err)
 		}
 		wait := time.Minute
 		if step || err != nil {
@@ -47,9 +47,9 @@ func (l *Leader) changeOneServer(ctx context.Context, v *state.View) (bool, erro
 		case s.ID == l.o.Self: // handled below
 		case s.Voter && !l.keepsQuorum(ctx, have, s.ID, ""):
 			kept = true
-			l.o.Logger.Warn("deferring removal of a voter: the remaining reachable voters would not form a quorum", "node", s.ID)
+			l.o.Log.Warn("deferring removal of a voter: the remaining reachable voters would not form a quorum", "node", s.ID)
 		default:
-			l.o.Logger.Info("removing node from the Raft configuration", "node", s.ID)
+			l.o.Log.Info("removing node from the Raft configuration", "node", s.ID)
 			return true, l.o.Raft.Remove(ctx, s.ID)
 		}
 	}
@@ -58,21 +58,21 @@ func (l *Leader) changeOneServer(ctx context.Context, v *state.View) (bool, erro
 		return false, nil
 	}
 	if v.Node(l.o.Self) == nil && !kept && voters > 0 { // the next leader must be a member, so other changes come first
-		l.o.Logger.Info("this node was removed; transferring leadership")
+		l.o.Log.Info("this node was removed; transferring leadership")
 		return true, l.o.Raft.Transfer(ctx) // the next leader removes this node from the configuration
 	}
 	for _, n := range nodes {
 		if _, in := have[n.ID]; !in {
-			l.o.Logger.Info("adding node as a non-voter", "node", n.ID, "region", n.Region)
+			l.o.Log.Info("adding node as a non-voter", "node", n.ID, "region", n.Region)
 			return true, l.o.Raft.AddStandby(ctx, n.ID, n.Address)
 		}
 	}
 	for _, n := range promotionCandidates(nodes, have, voters) {
 		if !l.keepsQuorum(ctx, have, "", n.ID) {
-			l.o.Logger.Warn("deferring promotion to voter: the reachable voters would not form a quorum", "node", n.ID, "region", n.Region)
+			l.o.Log.Warn("deferring promotion to voter: the reachable voters would not form a quorum", "node", n.ID, "region", n.Region)
 			continue
 		}
-		l.o.Logger.Info("promoting node to voter", "node", n.ID, "region", n.Region)
+		l.o.Log.Info("promoting node to voter", "node", n.ID, "region", n.Region)
 		return true, l.o.Raft.AddVoter(ctx, n.ID, n.Address)
 	}
 	return false, nil
@@ -95,7 +95,7 @@ func (l *Leader) keepsQuorum(ctx context.Context, voter map[gallery.NodeID]bool,
 			continue
 		}
 		bounded, cancel := context.WithTimeout(ctx, pingTimeout)
-		if _, err := l.o.Understands(bounded, id); err == nil {
+		if _, err := l.o.Members.Understands(bounded, id); err == nil {
 			answer++
 		}
 		cancel()

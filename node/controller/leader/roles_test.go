@@ -68,12 +68,7 @@ func TestVoterChangesKeepAQuorum(t *testing.T) {
 		for _, id := range tc.voters {
 			votes[gallery.NodeID(id)] = true
 		}
-		l := &Leader{o: Options{Self: "a", Understands: func(_ context.Context, id gallery.NodeID) (uint32, error) {
-			if strings.Contains(tc.dead, string(id)) {
-				return 0, errors.New("no answer")
-			}
-			return 1, nil
-		}}}
+		l := &Leader{o: Options{Self: "a", Members: deadMembers(tc.dead)}}
 		if got := l.keepsQuorum(t.Context(), votes, tc.without, tc.with); got != tc.want {
 			t.Errorf("%+v: %v", tc, got)
 		}
@@ -135,12 +130,7 @@ func TestSteps(t *testing.T) {
 		for _, id := range tc.servers {
 			g.servers = append(g.servers, Server{ID: gallery.NodeID(strings.ToLower(string(id))), Voter: id < 'a'})
 		}
-		l := &Leader{o: Options{Self: "a", Raft: g, Logger: slog.New(slog.DiscardHandler), Understands: func(_ context.Context, id gallery.NodeID) (uint32, error) {
-			if strings.Contains(tc.dead, string(id)) {
-				return 0, errors.New("no answer")
-			}
-			return 1, nil
-		}}}
+		l := &Leader{o: Options{Self: "a", Raft: g, Log: slog.New(slog.DiscardHandler), Members: deadMembers(tc.dead)}}
 		if _, err := l.changeOneServer(t.Context(), s.View()); err != nil {
 			t.Fatal(err)
 		}
@@ -148,4 +138,14 @@ func TestSteps(t *testing.T) {
 			t.Errorf("members %q, servers %q, dead %q: %q, want %q", tc.members, tc.servers, tc.dead, got, tc.want)
 		}
 	}
+}
+
+// deadMembers lists the one-letter ids of the nodes that do not respond.
+type deadMembers string
+
+func (d deadMembers) Understands(_ context.Context, id gallery.NodeID) (uint32, error) {
+	if strings.Contains(string(d), string(id)) {
+		return 0, errors.New("no answer")
+	}
+	return 1, nil
 }

@@ -27,7 +27,7 @@ func (l *Leader) monitorStores(ctx context.Context) error {
 		defer cancel()
 		var probes sync.WaitGroup
 		for i, r := range reports {
-			probes.Go(func() { _, errs[i] = l.o.Understands(bounded, r.Node) })
+			probes.Go(func() { _, errs[i] = l.o.Members.Understands(bounded, r.Node) })
 		}
 		probes.Wait()
 		for i, r := range reports {
@@ -42,7 +42,7 @@ func (l *Leader) monitorStores(ctx context.Context) error {
 				return err
 			}
 			delete(failures, r.Node)
-			l.o.Logger.Warn("node does not respond and no longer counts as serving its stores", "peer", r.Node, "error", errs[i])
+			l.o.Log.Warn("node does not respond and no longer counts as serving its stores", "peer", r.Node, "error", errs[i])
 		}
 		return nil
 	})
@@ -50,7 +50,7 @@ func (l *Leader) monitorStores(ctx context.Context) error {
 
 // withdrawals returns, for each node that may serve a store, the command to propose if it is unreachable.
 func (l *Leader) withdrawals() (reports []*command.StoresServed) {
-	v, _ := l.o.Watched()
+	v := l.o.State.View()
 	if c := v.Cluster(); c == nil || c.Version < feature.StoreOperations {
 		return nil
 	}

@@ -9,8 +9,8 @@ import (
 
 // operations fails the ARM operations that have timed out, and deletes old ones.
 func (l *Leader) operations(ctx context.Context) error {
-	v, _ := l.o.Watched()
-	now := l.o.Now()
+	v := l.o.State.View()
+	now := l.o.Clock.Now()
 	if len(v.OperationsDue(now, 1)) == 0 && len(v.OperationsEnded(now.Add(-gallery.OperationHistory), 1)) == 0 {
 		return nil
 	}
@@ -19,7 +19,7 @@ func (l *Leader) operations(ctx context.Context) error {
 
 // groups continues the deletion of resource groups until they are gone.
 func (l *Leader) groups(ctx context.Context) error {
-	v, _ := l.o.Watched()
+	v := l.o.State.View()
 	for _, g := range v.GroupsDeleting() {
 		if err := l.sweep(ctx, g.Ref); err != nil {
 			return err
@@ -30,7 +30,7 @@ func (l *Leader) groups(ctx context.Context) error {
 
 func (l *Leader) sweep(ctx context.Context, ref gallery.GroupRef) error {
 	for {
-		res, err := l.o.Log.Propose(ctx, command.Header{Principal: "upkeep", Time: l.o.Now()}, &command.GroupSweep{Ref: ref})
+		res, err := l.o.Writer.Propose(ctx, command.Header{Principal: "upkeep", Time: l.o.Clock.Now()}, &command.GroupSweep{Ref: ref})
 		if err != nil {
 			return err
 		}
@@ -46,16 +46,16 @@ func (l *Leader) sweep(ctx context.Context, ref gallery.GroupRef) error {
 // version raises the cluster version to the highest that all members support (M4). It changes nothing while a member is
 // unreachable or runs an older release.
 func (l *Leader) version(ctx context.Context) error {
-	v, _ := l.o.Watched()
+	v := l.o.State.View()
 	c := v.Cluster()
 	if c == nil || c.Version >= command.CurrentVersion {
 		return nil
 	}
 	lowest := uint32(command.CurrentVersion)
 	for _, n := range v.Nodes("") {
-		has, err := l.o.Understands(ctx, n.ID)
+		has, err := l.o.Members.Understands(ctx, n.ID)
 		if err != nil {
-			l.o.Logger.Debug("cluster version not raised", "asked", n.ID, "error", err)
+			l.o.Log.Debug("cluster version not raised", "asked", n.ID, "error", err)
 			return nil
 		}
 		lowest = min(lowest, has)
@@ -63,6 +63,33 @@ func (l *Leader) version(ctx context.Context) error {
 	if lowest <= c.Version {
 		return nil
 	}
-	l.o.Logger.Info("all members support a newer cluster version", "version", lowest)
+	l.o.Log.Info("all members support a newer cluster version", "version", lowest)
 	return l.propose(ctx, &command.ClusterSetVersion{Version: lowest})
+}
+
+// unlessHeld skips a task that deletes data while expiry is held.
+func (l *Leader) unlessHeld(task func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if held, err := l.o.Writer.ExpiryHeld(ctx); held || err != nil {
+			return err
+		}
+		return task(ctx)
+	}
+}
+
+// purgeDeletedVersions ends the retention of soft-deleted versions.
+func (l *Leader) purgeDeletedVersions(ctx context.Context) error {
+	if v := l.o.State.View(); len(v.ExpiredVersions(l.o.Clock.Now())) == 0 {
+		return nil
+	}
+	return l.propose(ctx, &command.ExpireDeletedVersions{})
+}
+
+// expireActivity ends the retention of activity events.
+func (l *Leader) expireActivity(ctx context.Context) error {
+	v := l.o.State.View()
+	if segments, events := v.ExpiredActivity(l.o.Clock.Now()); len(segments)+len(events) == 0 {
+		return nil
+	}
+	return l.propose(ctx, &command.ExpireActivity{})
 }

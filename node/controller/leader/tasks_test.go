@@ -14,6 +14,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/steady"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 )
 
@@ -31,14 +32,18 @@ func newNode(t *testing.T, version uint32) (*oneNode, *Leader) {
 	n := &oneNode{t: t, m: machine.New(), now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), knows: map[gallery.NodeID]uint32{}, sent: map[command.Kind]int{}}
 	n.do(&command.ClusterInit{Cluster: gallery.Cluster{ID: id[gallery.ClusterID](1), Tenant: id[gallery.TenantID](2), Subscription: id[gallery.SubscriptionID](3), Version: version}})
 	n.do(&command.RegionPut{Region: gallery.Region{Name: "a"}})
-	l := New(Options{Watched: n.m.Watched, Log: n, Now: func() time.Time { return n.now }, Logger: slog.New(slog.DiscardHandler),
-		Understands: func(_ context.Context, id gallery.NodeID) (uint32, error) {
-			if v, ok := n.knows[id]; ok {
-				return v, nil
-			}
-			return 0, errors.New("no such route")
-		}})
+	l := New(Options{State: n.m, Writer: n, Members: n, Retention: n, Clock: nodetest.Clock(func() time.Time { return n.now }), Log: slog.New(slog.DiscardHandler)})
 	return n, l
+}
+
+func (n *oneNode) ExpiryHeld(context.Context) (bool, error) { return false, nil }
+func (n *oneNode) EnforceRetention(context.Context) error   { return nil }
+
+func (n *oneNode) Understands(_ context.Context, id gallery.NodeID) (uint32, error) {
+	if v, ok := n.knows[id]; ok {
+		return v, nil
+	}
+	return 0, errors.New("no such route")
 }
 
 func id[T ~string](n int) T { return T(fmt.Sprintf("aaaaaaaa-0000-4000-8000-%012x", n)) }
@@ -128,7 +133,7 @@ func TestSuccessorWaitsALease(t *testing.T) {
 			right := func() time.Time { return first.Add(time.Since(began)) }
 			clock := steady.New(func() time.Time { return right().Add(wrong) }, func() time.Duration { return time.Since(began) }, func() time.Time { return n.m.View().Meta().Time })
 			clock.Agree(t.Context(), []string{"b", "c"}, func(context.Context, string) (time.Time, error) { return right(), nil })
-			l.o.Lease, l.o.Now = lease, clock.Now
+			l.o.Lease, l.o.Clock = lease, clock
 			ctx, cancel := context.WithCancel(Since(t.Context(), clock.Now()))
 			defer cancel()
 			go func() { _ = l.every(ctx, 5*time.Second, l.claims) }()

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/google/uuid"
@@ -18,7 +19,10 @@ import (
 	"loggia/internal/backoff"
 	"loggia/internal/feature"
 	"loggia/internal/outgoing"
+	"loggia/internal/steady"
+	"loggia/node/controller/importer"
 	"loggia/node/controller/schedule"
+	"loggia/node/raftclient"
 )
 
 const (
@@ -28,28 +32,34 @@ const (
 	takeOver = 10 * time.Second
 )
 
+// Creator acts with the current rights of a mirror's creator.
+type Creator interface {
+	// MayImport fails if the creator may no longer add versions.
+	MayImport(context.Context, *gallery.Mirror) error
+	// Import creates the pending version.
+	Import(context.Context, *gallery.Mirror) error
+}
+
 // Finder reads the sources of mirrors from one region.
 type Finder struct {
 	Region gallery.RegionName
-	State  func() *state.View
-	Web    func() Web // for the present configuration
+	State  raftclient.State
+	Web    *importer.Web
 }
 
 // Checker checks the sources of one region's mirrors.
 type Checker struct {
 	Finder
 	Self    gallery.NodeID
-	Watched func() (*state.View, *state.Watch)
-	Reports Reporter
-	// Authorize fails if the mirror's creator may no longer add versions.
-	Authorize func(context.Context, *gallery.Mirror) error
-	Now       func() time.Time
+	Reports raftclient.Reporter
+	Creator Creator
+	Clock   steady.Source
 }
 
 // Run works until ctx ends.
 func (c Checker) Run(ctx context.Context) error {
 	slots := admission.New(admission.Options{Capacity: maxChecks, Headroom: true})
-	return schedule.Workers[revision, *gallery.Mirror]{Watched: c.Watched, Key: revisionOf,
+	return schedule.Workers[revision, *gallery.Mirror]{State: c.State, Key: revisionOf,
 		List: func(v *state.View) []*gallery.Mirror {
 			if v.ExpiryHold() != nil {
 				return nil
@@ -74,8 +84,8 @@ func (c Checker) Run(ctx context.Context) error {
 
 // waitUntilDue staggers the region's nodes. The first report ends the others' wait, and a second one is refused.
 func (c Checker) waitUntilDue(ctx context.Context, m *gallery.Mirror) error {
-	rank := slices.IndexFunc(c.State().Nodes(c.Region), func(n *gallery.Node) bool { return n.ID == c.Self })
-	wait := min(max(m.Status.Due.Sub(c.Now()), 0), m.Interval)
+	rank := slices.IndexFunc(c.State.View().Nodes(c.Region), func(n *gallery.Node) bool { return n.ID == c.Self })
+	wait := min(max(m.Status.Due.Sub(c.Clock.Now()), 0), m.Interval)
 	if m.Status.Requested {
 		wait = 0 // whatever this node's clock says
 	}
@@ -83,7 +93,7 @@ func (c Checker) waitUntilDue(ctx context.Context, m *gallery.Mirror) error {
 }
 
 func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorReport {
-	if err := c.Authorize(ctx, m); err != nil {
+	if err := c.Creator.MayImport(ctx, m); err != nil {
 		return failure(m, err.Error())
 	}
 	offer, err := c.Find(ctx, m)
@@ -91,10 +101,10 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 		return failure(m, err.Error())
 	}
 	report := &command.MirrorReport{Image: m.Image, ETag: m.ETag, Checksum: offer.Checksum, Import: gallery.ImportID(uuid.NewString())}
-	if c.State().Cluster().Version >= feature.MirrorSources {
+	if c.State.View().Cluster().Version >= feature.MirrorSources {
 		report.File = offer.File
 	}
-	if c.State().Cluster().Version >= feature.SignedListTimes {
+	if c.State.View().Cluster().Version >= feature.SignedListTimes {
 		report.Signed = offer.Signed
 	}
 	return report
@@ -112,10 +122,10 @@ func (c Finder) Find(ctx context.Context, m *gallery.Mirror) (Offer, error) {
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	imported := func(checksum string, file gallery.MirrorFile) bool {
-		_, known := state.MirroredVersion(c.State(), m, checksum, file)
+		_, known := state.MirroredVersion(c.State.View(), m, checksum, file)
 		return known
 	}
-	offer, err := findOffer(ctx, c.Web(), m, func(checksum string) bool { return imported(checksum, gallery.MirrorFile{}) })
+	offer, err := findOffer(ctx, c.Web.Client(), m, func(checksum string) bool { return imported(checksum, gallery.MirrorFile{}) })
 	if err == nil && !imported(offer.Checksum, offer.File) {
 		err = cmp.Or(checkNotOlder(m, offer.File.URL), checkNotReplayed(m, offer))
 	}
@@ -123,4 +133,34 @@ func (c Finder) Find(ctx context.Context, m *gallery.Mirror) (Offer, error) {
 		err = fmt.Errorf("in region %s: %w", c.Region, err)
 	}
 	return offer, err
+}
+
+// revision identifies one state of one mirror. Every report changes it, which ends the worker and starts the next.
+type revision struct {
+	image gallery.ImageRef
+	etag  uint64
+}
+
+func revisionOf(m *gallery.Mirror) revision { return revision{m.Image, m.ETag} }
+
+// retry calls step until it returns true or ctx ends.
+func retry(ctx context.Context, step func() (done bool)) {
+	for pause := backoff.New(backoff.Policy{Base: time.Second, Max: 30 * time.Second}, nil); !step() && pause.Wait(ctx) == nil; {
+	}
+}
+
+// send repeats a report until it is committed or outdated.
+func send(ctx context.Context, to raftclient.Reporter, report *command.MirrorReport) {
+	retry(ctx, func() bool {
+		if ctx.Err() != nil {
+			return true
+		}
+		_, err := to.Report(ctx, report)
+		return err == nil || errors.Is(err, gallery.ErrPrecondition)
+	})
+}
+
+func failure(m *gallery.Mirror, reason string) *command.MirrorReport {
+	reason = strings.ToValidUTF8(reason[:min(len(reason), gallery.MaxLastError)], "")
+	return &command.MirrorReport{Image: m.Image, ETag: m.ETag, Error: reason}
 }

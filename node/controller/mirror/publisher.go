@@ -7,14 +7,14 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/schedule"
+	"loggia/node/raftclient"
 )
 
 // Publisher creates the versions that mirrors have reserved, and reports the imports that failed. It runs on the leader.
 type Publisher struct {
-	Watched func() (*state.View, *state.Watch)
-	Reports Reporter
-	// Import creates the pending version with the rights of the mirror's creator.
-	Import func(context.Context, *gallery.Mirror) error
+	State   raftclient.State
+	Reports raftclient.Reporter
+	Creator Creator
 }
 
 // task is a version to create, or with failed set, an import to give up.
@@ -25,7 +25,7 @@ type task struct {
 
 // Run works until ctx ends, which it must when the node loses leadership.
 func (p Publisher) Run(ctx context.Context) error {
-	return schedule.Workers[revision, task]{Watched: p.Watched, List: tasks,
+	return schedule.Workers[revision, task]{State: p.State, List: tasks,
 		Key: func(t task) revision { return revisionOf(t.Mirror) }, Work: p.work}.Run(ctx)
 }
 
@@ -54,7 +54,7 @@ func tasks(v *state.View) (out []task) {
 func (p Publisher) work(ctx context.Context, t task) {
 	if t.failed == "" {
 		retry(ctx, func() bool {
-			switch err := p.Import(ctx, t.Mirror); gallery.KindOf(err) {
+			switch err := p.Creator.Import(ctx, t.Mirror); gallery.KindOf(err) {
 			case gallery.ErrNoLeader, gallery.ErrUnavailable, gallery.ErrUnknownOutcome:
 				return false
 			default:

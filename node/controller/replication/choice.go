@@ -30,7 +30,7 @@ const handoffDelay = 3 * time.Second
 // breaks ties differently, so that they do not all compete for the same replica. It moves next earlier if another replica
 // becomes due before then.
 func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
-	now, rows := l.o.Now(), v.ReplicasOfRegion(l.o.Region)
+	now, rows := l.o.Clock.Now(), v.ReplicasOfRegion(l.o.Region)
 	l.abandon(rows)
 	var out []*gallery.Replica
 	backlog, ranks := status.NewBacklog(v, l.o.Region), map[*gallery.Replica]int{}
@@ -85,7 +85,7 @@ func (l *Loop) sourceless(v *state.View, row *gallery.Replica) (again time.Time)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now := l.o.Now()
+	now := l.o.Clock.Now()
 	if again = l.noSourceUntil[row.Key]; again.After(now) {
 		return again
 	}
@@ -182,10 +182,10 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 	if row.Claim == nil && len(l.jobs) > 0 && l.hasLessBusyNode(v) {
 		since, seen := l.left[row.Key]
 		if !seen {
-			since = l.o.Now()
+			since = l.o.Clock.Now()
 			l.left[row.Key] = since
 		}
-		if again = since.Add(handoffDelay); again.After(l.o.Now()) {
+		if again = since.Add(handoffDelay); again.After(l.o.Clock.Now()) {
 			return again
 		}
 	}
@@ -209,7 +209,7 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 // hasLessBusyNode reports whether another live node of the region has fewer jobs than this one.
 func (l *Loop) hasLessBusyNode(v *state.View) bool {
 	return slices.ContainsFunc(v.Nodes(l.o.Region), func(n *gallery.Node) bool {
-		return n.ID != l.o.Self && l.o.Alive(n.ID) && len(v.ReplicasOfNode(n.ID)) < len(l.jobs)
+		return n.ID != l.o.Self && l.o.Nodes.Alive(n.ID) && len(v.ReplicasOfNode(n.ID)) < len(l.jobs)
 	})
 }
 

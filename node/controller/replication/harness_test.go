@@ -14,8 +14,10 @@ import (
 	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/controller/controllertest"
+	"loggia/node/controller/schedule"
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
+	"loggia/node/data/upload"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -85,12 +87,16 @@ func (r *harness) wantClaims(n int, versions ...int) {
 // start runs the loop of a node of region b.
 func (r *harness) start(n int) {
 	dir := r.T.TempDir()
-	l := New(Options{Self: node(n), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r, Sources: silent{r}, Seeds: download.NewSeeds(), Repos: r.repos,
-		Live: status.NewRegistry(steady.System{}), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir, Holding: func() bool { return false }, Return: func(context.Context, *state.View) error { return nil },
-		ExtraStallTimeout: func() time.Duration { return 24 * time.Hour }, Alive: func(id gallery.NodeID) bool { return !r.dead[id] }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+	l := New(Options{Self: node(n), Region: "b", State: r.Machine, Reports: r, Sources: silent{r}, Seeds: download.NewSeeds(), Repos: r.repos,
+		Live: status.NewRegistry(steady.System{}), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir,
+		Claims: &schedule.Claims{Self: node(n), State: r.Machine, Reports: r}, Uploads: upload.New(upload.Options{}),
+		Limits: r, Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return !r.dead[id] }), Clock: steady.System{}, Log: slog.New(slog.DiscardHandler)})
 	r.loops = append(r.loops, l)
 	r.end = append(r.end, r.Start(l.Run))
 }
+
+// ExtraStallTimeout implements Limits, so that a silent source is not given up.
+func (r *harness) ExtraStallTimeout() time.Duration { return 24 * time.Hour }
 
 // stop shuts the loops down gracefully.
 func (r *harness) stop() {

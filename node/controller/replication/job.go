@@ -76,7 +76,7 @@ func (j *job) progress() (command.ClaimProgress, bool) {
 // run makes one attempt at the replica. The loop schedules any retry.
 func (j *job) run(ctx context.Context) {
 	log := j.l.o.Log.With("disk", j.row.Key.Disk, "slot", j.row.Key.Slot)
-	v := j.l.o.State()
+	v := j.l.o.State.View()
 	disk := v.Disk(j.row.Key.Disk)
 	if disk == nil {
 		return
@@ -101,16 +101,16 @@ func (j *job) run(ctx context.Context) {
 	j.claim, j.repositoryEpoch = granted.Replica.Claim.Epoch, granted.RepositoryEpoch
 	j.mu.Unlock()
 	// A returning node may have chosen this replica from an old state. The claim has brought the state up to date.
-	if status.NewBacklog(j.l.o.State(), j.l.o.Region).Superseded(&granted.Replica) {
+	if status.NewBacklog(j.l.o.State.View(), j.l.o.Region).Superseded(&granted.Replica) {
 		peeked(0)
 		j.release()
 		return
 	}
-	started := j.l.o.Now()
+	started := j.l.o.Clock.Now()
 	err = j.copy(ctx, disk, granted, sources, peeked(peekGrace))
 	switch {
 	case err == nil:
-		log.Info("replica completed", "took", j.l.o.Now().Sub(started).Round(time.Millisecond), "sent", j.last.Sent,
+		log.Info("replica completed", "took", j.l.o.Clock.Now().Sub(started).Round(time.Millisecond), "sent", j.last.Sent,
 			"saved_by_deltas", j.savedByDeltas, "source", j.source)
 	case errors.Is(context.Cause(ctx), errUnwanted):
 		log.Info("replication stopped", "why", errUnwanted)
@@ -167,7 +167,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	if err != nil {
 		return err
 	}
-	v := o.State()
+	v := o.State.View()
 	row := v.Repository(g.Replica.Repository())
 	view, err := o.Repos.Open(ctx, row)
 	if err != nil {
@@ -205,7 +205,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 		}
 	}
 	j.mayUseDeltas = deltaOptions != nil
-	refresh := func() []replicate.Source { return o.Sources.Of(o.State(), disk, j.row.Key) }
+	refresh := func() []replicate.Source { return o.Sources.Of(o.State.View(), disk, j.row.Key) }
 	if now := refresh(); len(now) > 0 {
 		sources = now // the state now includes every earlier lease
 	}
@@ -214,7 +214,7 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 		Sources: sources, Refresh: refresh, Order: swarmOrder(v, g.Replica.Claim),
 		Region: string(o.Region), Share: share, Speeds: o.Speeds,
 		TempDir: o.TempDir, Pool: o.Scratch, Decoder: frame.WithKey(o.Decoder, key), Progress: j.updateProgress,
-		Stall: func() time.Duration { return usualStall + o.ExtraStallTimeout() }})
+		Stall: func() time.Duration { return usualStall + o.Limits.ExtraStallTimeout() }})
 	if err != nil {
 		j.flushIfSuspended(ctx, w)
 		return err
@@ -264,7 +264,7 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 	c.Replica, c.Epoch, c.RepositoryEpoch = j.row.Key, g.Replica.Claim.Epoch, g.RepositoryEpoch
 	c.Root, c.Table, c.Progress = disk.Root, disk.Table, j.last
 	c.CopiedLocally = j.copiedLocally
-	if cluster := j.l.o.State().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
+	if cluster := j.l.o.State.View().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
 		c.CopiedLocally = 0 // older nodes do not know the field
 	}
 	mayHaveCommitted := false // if an earlier attempt was committed, a retry finds no lease
@@ -273,7 +273,7 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 		if err == nil || !transient(err) && !(mayHaveCommitted && errors.Is(err, gallery.ErrStaleClaim)) {
 			return err
 		}
-		if now := j.l.o.State().Replica(j.row.Key); now == nil || now.Whole() {
+		if now := j.l.o.State.View().Replica(j.row.Key); now == nil || now.Whole() {
 			return nil
 		}
 		if !transient(err) {
@@ -348,7 +348,7 @@ func (j *job) release() {
 	defer cancel()
 	told, _ := j.progress()
 	c := &command.ReplicaRelease{Replica: j.row.Key, Epoch: told.Epoch, Progress: told.Progress}
-	if now := j.l.o.State().Cluster(); now == nil || command.Needs(command.Header{}, c) > now.Version {
+	if now := j.l.o.State.View().Cluster(); now == nil || command.Needs(command.Header{}, c) > now.Version {
 		c.Progress = gallery.Progress{} // older nodes do not know the field
 	}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil {
@@ -366,7 +366,7 @@ func (j *job) noSource(ctx context.Context) {
 		return
 	}
 	c := &command.ReplicaFail{Replica: j.row.Key, Final: true, Reason: j.reason(replicate.ErrNoSource),
-		Error: "no reachable region has a complete replica", NextRetry: j.l.o.Now().Add(sourcePollInterval)}
+		Error: "no reachable region has a complete replica", NextRetry: j.l.o.Clock.Now().Add(sourcePollInterval)}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
 		j.l.o.Log.Warn("could not report the replication failure", "error", err)
 		_ = backoff.Sleep(ctx, time.Second)
@@ -375,7 +375,7 @@ func (j *job) noSource(ctx context.Context) {
 
 func (j *job) fail(ctx context.Context, err error) {
 	c := &command.ReplicaFail{Replica: j.row.Key, Epoch: j.epoch(), Reason: j.reason(err), Error: gallery.ErrorText(err.Error()),
-		NextRetry: retry(j.l.o.Now(), j.row.Attempts), Progress: j.last}
+		NextRetry: retry(j.l.o.Clock.Now(), j.row.Attempts), Progress: j.last}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
 		j.l.o.Log.Warn("could not report the replication failure", "error", err)
 		_ = backoff.Sleep(ctx, time.Second)
@@ -403,7 +403,7 @@ var reasons = []struct {
 // the reason is Unreachable.
 func (j *job) reason(err error) gallery.Reason {
 	why := reason(err)
-	if why == gallery.ReasonNoSource && slices.ContainsFunc(j.l.o.State().ReplicasOfDisk(j.row.Key.Disk), (*gallery.Replica).Whole) {
+	if why == gallery.ReasonNoSource && slices.ContainsFunc(j.l.o.State.View().ReplicasOfDisk(j.row.Key.Disk), (*gallery.Replica).Whole) {
 		return gallery.ReasonUnreachable
 	}
 	return why

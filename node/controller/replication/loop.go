@@ -1,3 +1,4 @@
+// Package replication is the controller that creates the replicas that the cluster state assigns to this node's region.
 package replication
 
 import (
@@ -13,10 +14,13 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/steady"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/deltas"
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
+	"loggia/node/data/upload"
+	"loggia/node/raftclient"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
 	"loggia/transfer/codec"
@@ -24,23 +28,22 @@ import (
 	"loggia/transfer/replicate"
 )
 
-// Reporter proposes this node's commands to the Raft log.
-type Reporter interface {
-	Report(ctx context.Context, c command.Command) (command.Result, error)
-}
-
 // Sources finds the sources of a disk, nearest first, excluding the replica but.
 type Sources interface {
 	Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
+}
+
+// Limits says how much bandwidth limits add to a source's stall timeout. *bandwidth.Limiter implements it.
+type Limits interface {
+	ExtraStallTimeout() time.Duration
 }
 
 // Options configures a Loop.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
-	Watched func() (*state.View, *state.Watch)
-	State   func() *state.View
-	Reports Reporter
+	State   raftclient.State
+	Reports raftclient.Reporter
 	Sources Sources
 	Seeds   *download.Seeds
 	Speeds  *replicate.Speeds // of sources
@@ -52,14 +55,13 @@ type Options struct {
 	Decoder *codec.Decoder
 	Encoder frame.Compressor
 	TempDir string
-	// ExtraStallTimeout returns the time to add to a source's stall timeout because of bandwidth limits.
-	ExtraStallTimeout func() time.Duration
-	Alive             func(gallery.NodeID) bool // gossip's hint, used to hand work to other nodes of the region
-	Holding           func() bool               // whether this node has other leases to renew
-	// Return releases this node's other leases that no controller holds. A checkpoint would otherwise renew them.
-	Return func(ctx context.Context, v *state.View) error
-	Now    func() time.Time
-	Log    *slog.Logger
+	Limits  Limits
+	Nodes   schedule.Liveness
+	// A checkpoint also renews the leases that Claims and Uploads hold.
+	Claims  *schedule.Claims
+	Uploads *upload.Uploads
+	Clock   steady.Source
+	Log     *slog.Logger
 }
 
 // Timing and limits of the loop.
@@ -95,14 +97,14 @@ func (l *Loop) Run(ctx context.Context) error {
 	work.Go(func() { l.renewLeases(ctx) })
 	step := func(ctx context.Context, v *state.View) time.Duration {
 		next := l.step(ctx, v, &work)
-		return max(0, next.Sub(l.o.Now())) + 10*time.Millisecond // just after it is due
+		return max(0, next.Sub(l.o.Clock.Now())) + 10*time.Millisecond // just after it is due
 	}
-	return schedule.Reconciler{Watched: l.o.Watched, Step: step, Trigger: l.wake, Throttle: true}.Run(ctx)
+	return schedule.Reconciler{State: l.o.State, Step: step, Trigger: l.wake, Throttle: true}.Run(ctx)
 }
 
 // step starts jobs for the replicas that are due, and returns when to run again.
 func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) time.Time {
-	next := l.o.Now().Add(time.Minute)
+	next := l.o.Clock.Now().Add(time.Minute)
 	due := l.due(v, &next)
 	for _, row := range due {
 		if again := l.start(ctx, v, row, work); !again.IsZero() {
@@ -114,7 +116,7 @@ func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) ti
 	maps.DeleteFunc(l.left, func(k gallery.ReplicaKey, _ time.Time) bool {
 		return !slices.ContainsFunc(due, func(r *gallery.Replica) bool { return r.Key == k })
 	})
-	maps.DeleteFunc(l.noSourceUntil, func(_ gallery.ReplicaKey, again time.Time) bool { return again.Before(l.o.Now()) })
+	maps.DeleteFunc(l.noSourceUntil, func(_ gallery.ReplicaKey, again time.Time) bool { return again.Before(l.o.Clock.Now()) })
 	return next
 }
 
@@ -140,7 +142,7 @@ func (l *Loop) renewLeases(ctx context.Context) {
 		}
 		l.releaseOrphans(ctx)
 		c := &command.ReplicaCheckpoint{Node: l.o.Self, Lease: Lease, Claims: l.progress()}
-		if len(c.Claims) == 0 && !l.o.Holding() {
+		if len(c.Claims) == 0 && l.o.Uploads.Active() == 0 && !l.o.Claims.Active() {
 			continue
 		}
 		res, err := l.o.Reports.Report(ctx, c)
@@ -157,10 +159,10 @@ func (l *Loop) renewLeases(ctx context.Context) {
 // releaseOrphans releases leases without a job: those from before a restart, and those whose release failed. Checkpoints
 // would otherwise renew them forever and lock out other nodes.
 func (l *Loop) releaseOrphans(ctx context.Context) {
-	if err := l.o.Return(ctx, l.o.State()); err != nil {
+	if err := l.o.Claims.Return(ctx, l.o.State.View()); err != nil {
 		l.o.Log.Info("failed to release a claim; retrying", "error", err)
 	}
-	for _, r := range l.o.State().ReplicasOfNode(l.o.Self) {
+	for _, r := range l.o.State.View().ReplicasOfNode(l.o.Self) {
 		if l.busy(r.Key) {
 			continue
 		}

@@ -137,7 +137,7 @@ func TestReleaseReportsProgress(t *testing.T) {
 		r := newHarnessOf(t, 1, version)
 		r.publish(1, "")
 		g := r.Do(&command.ReplicaClaim{Replica: r.Replica(1).Key, Node: node(1), Lease: Lease}).Value.(*command.ReplicaGranted)
-		l := New(Options{Reports: r, State: r.Machine.View, Log: slog.New(slog.DiscardHandler)})
+		l := New(Options{Reports: r, State: r.Machine, Log: slog.New(slog.DiscardHandler)})
 		(&job{l: l, row: r.Replica(1), claim: g.Replica.Claim.Epoch, last: come}).release()
 		if row := r.Replica(1); row.Claim != nil || row.Progress != want {
 			t.Errorf("cluster version %d: claim %v, progress %+v, want %+v", version, row.Claim, row.Progress, want)

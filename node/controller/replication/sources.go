@@ -9,6 +9,7 @@ import (
 	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -25,8 +26,7 @@ type Finder struct {
 	Scratch *buffer.Pool
 	Serve   serve.Options
 	Damage  *stores.DamageQueue
-	// Alive is gossip's hint. Nodes that seem dead are used only as a last resort.
-	Alive func(gallery.NodeID) bool
+	Nodes   schedule.Liveness // nodes that seem dead are used only as a last resort
 }
 
 // Of implements Sources. It prefers this node's other readable repositories, and then the region's other nodes. Otherwise
@@ -96,7 +96,7 @@ func (f *Finder) regionCanSupply(v *state.View, rows []*gallery.Replica, target 
 	healthy := func(r *gallery.Replica) bool {
 		return r.Key != target && r.Key.Region == f.Region && r.Whole() && v.Readable(r) && r.Reason != gallery.ReasonDamaged
 	}
-	livePeer := func(n *gallery.Node) bool { return n.ID != f.Self && f.Alive(n.ID) }
+	livePeer := func(n *gallery.Node) bool { return n.ID != f.Self && f.Nodes.Alive(n.ID) }
 	return slices.ContainsFunc(rows, healthy) && slices.ContainsFunc(v.Nodes(f.Region), livePeer)
 }
 
@@ -130,7 +130,7 @@ func (f *Finder) sorted(remote []*sourceNode) (out []replicate.Source) {
 		if n.region != f.Region {
 			rank++
 		}
-		if !f.Alive(n.id) {
+		if !f.Nodes.Alive(n.id) {
 			rank += 2
 		}
 		return rank
@@ -140,7 +140,7 @@ func (f *Finder) sorted(remote []*sourceNode) (out []replicate.Source) {
 	})
 	for _, n := range remote {
 		// Use a node that seems dead only if there is no other.
-		if len(out) > 0 && !f.Alive(n.id) {
+		if len(out) > 0 && !f.Nodes.Alive(n.id) {
 			break
 		}
 		out = append(out, n)
@@ -163,7 +163,7 @@ func (f *Finder) peerNodes(v *state.View, rows []*gallery.Replica, but map[galle
 				continue
 			}
 			for _, n := range v.Nodes(r.Key.Region) {
-				if (!claimed || r.Claim.Node == n.ID) && !but[n.ID] && f.Alive(n.ID) {
+				if (!claimed || r.Claim.Node == n.ID) && !but[n.ID] && f.Nodes.Alive(n.ID) {
 					done[r.Key.Region] = true
 					m := &peerNode{sourceNode{f: f, id: n.ID, region: n.Region, disk: r.Key.Disk, far: f.far(v, n.Region)}}
 					if claimed {
@@ -234,6 +234,15 @@ func (n *sourceNode) Connections() int { return n.f.Peers.Connections(n.id) }
 // Fetch implements replicate.Source.
 func (n *sourceNode) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []replicate.Arrived) error) ([]chunk.ID, error) {
 	return n.f.Peers.Frames(ctx, n.id, n.disk, n.f.Scratch, want, fn)
+}
+
+// SendsDeltas implements replicate.DeltaSource. Links within a region are too fast for deltas.
+func (n *sourceNode) SendsDeltas() bool { return n.region != n.f.Region }
+
+// FetchDeltas implements replicate.DeltaSource.
+func (n *sourceNode) FetchDeltas(ctx context.Context, base string, want []chunk.ID, spans []int64,
+	fn func([]replicate.Arrived) error) ([]chunk.ID, error) {
+	return n.f.Peers.Deltas(ctx, n.id, n.disk, peer.Base{Disk: gallery.DiskID(base), Spans: spans}, n.f.Scratch, want, fn)
 }
 
 // sourceRepository is another repository of this node.

@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/controller/controllertest"
 	"loggia/node/data/stores"
 	"loggia/transfer/replicate"
 )
@@ -85,7 +86,7 @@ func TestSourceSelection(t *testing.T) {
 				t.Fatal(err)
 			}
 			f := &Finder{Self: "here1", Region: "here", Repos: stores.NewRepositoryCache(stores.CacheOptions{}),
-				Alive: func(id gallery.NodeID) bool { return !strings.Contains(c.dead, string(id)) }}
+				Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return !strings.Contains(c.dead, string(id)) })}
 			var got []string
 			seen := map[gallery.RegionName]bool{} // one node of each region is enough to compare
 			for _, s := range f.Of(s.View(), &gallery.Disk{ID: disk}, gallery.ReplicaKey{Disk: disk, Region: "here"}) {

@@ -14,18 +14,13 @@ import (
 	"loggia/node/raftclient"
 )
 
-// Reporter proposes this node's commands to the Raft log.
-type Reporter interface {
-	Report(ctx context.Context, c command.Command) (command.Result, error)
-}
-
 // Claims acquires and releases this node's leases on repositories. The state machine lets a node replace its own lease,
 // so Claims also provides mutual exclusion between the node's controllers. It is safe for concurrent use.
 type Claims struct {
 	Self    gallery.NodeID
 	Lease   time.Duration // renewed together with the node's other leases
-	Reports Reporter
-	Version func() uint32 // of the cluster
+	Reports raftclient.Reporter
+	State   raftclient.State
 
 	mu   sync.Mutex
 	held map[gallery.RepositoryKey]chan struct{} // closed on release
@@ -45,7 +40,7 @@ func (c *Claims) Take(ctx context.Context, k gallery.RepositoryKey, checking, no
 	if err := c.hold(ctx, k, now); err != nil {
 		return nil, err
 	}
-	cmd := &command.RepositoryClaim{Repository: k, Node: c.Self, Lease: c.Lease, Checking: checking && c.Version() >= feature.Scrubs}
+	cmd := &command.RepositoryClaim{Repository: k, Node: c.Self, Lease: c.Lease, Checking: checking && raftclient.ClusterVersion(c.State) >= feature.Scrubs}
 	row, err := raftclient.As[gallery.Repository](c.Reports.Report(ctx, cmd))
 	if err != nil {
 		c.drop(k)

@@ -14,7 +14,7 @@ func TestReturnReleasesOrphanedLease(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := newLog(t)
 		k := l.abandonUpload(1)
-		c := &Claims{Self: aNode, Lease: time.Minute, Reports: l, Version: func() uint32 { return command.CurrentVersion }}
+		c := &Claims{Self: aNode, Lease: time.Minute, Reports: l, State: l.m}
 		row, err := c.Take(t.Context(), k, false, true)
 		if err != nil {
 			t.Fatal(err)

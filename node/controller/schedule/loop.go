@@ -9,25 +9,32 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 // ErrLater means that a job cannot run yet. It is not a failure.
 var ErrLater = errors.New("not yet")
 
+// Stores says which stores this node can reach. *stores.RepositoryCache implements it.
+type Stores interface {
+	Has(gallery.StoreID) bool
+}
+
 // Options configures a Loop.
 type Options struct {
-	Region  gallery.RegionName
-	Watched func() (*state.View, *state.Watch)
-	Has     func(gallery.StoreID) bool // whether this node can reach a store
-	Since   uint32                     // minimum cluster version for the job
+	Region gallery.RegionName
+	State  raftclient.State
+	Stores Stores
+	Since  uint32 // minimum cluster version for the job
 	// Due returns when this node should next run the job on a repository, if at all. It must be based on the cluster
 	// state and not on uptime, because a node may restart more often than the job is due.
 	Due func(r *gallery.Repository, b Beginning, c *gallery.Cluster) (time.Time, bool)
-	// Turn runs the job on one repository. It is retried after Pause if it returns ErrLater, and with exponential backoff
+	// Job works on one repository. It is retried after Pause if it returns ErrLater, and with exponential backoff
 	// after other errors.
-	Turn  func(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error
+	Job   func(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error
 	Pause time.Duration
-	Now   func() time.Time
+	Clock steady.Source
 	Log   *slog.Logger
 }
 
@@ -53,7 +60,7 @@ func New(o Options) *Loop {
 
 // Run works until ctx ends.
 func (l *Loop) Run(ctx context.Context) error {
-	return Reconciler{Watched: l.o.Watched, Step: l.step, Trigger: l.wake, Throttle: true}.Run(ctx)
+	return Reconciler{State: l.o.State, Step: l.step, Trigger: l.wake, Throttle: true}.Run(ctx)
 }
 
 // Poke makes the loop check for due work, for example after a store has opened.
@@ -61,16 +68,16 @@ func (l *Loop) Poke() { l.wake.Poke() }
 
 func (l *Loop) step(ctx context.Context, v *state.View) time.Duration {
 	k, at := l.next(v)
-	left := at.Sub(l.o.Now())
+	left := at.Sub(l.o.Clock.Now())
 	if left <= 0 {
-		l.turn(ctx, k)
+		l.runJob(ctx, k)
 	}
 	return left
 }
 
-func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey) {
+func (l *Loop) runJob(ctx context.Context, k gallery.RepositoryKey) {
 	log := l.o.Log.With("store", k.Store, "slot", k.Slot, "domain", k.Domain)
-	err := l.o.Turn(ctx, k, log)
+	err := l.o.Job(ctx, k, log)
 	p := l.wait[k]
 	switch {
 	case err == nil:
@@ -79,11 +86,11 @@ func (l *Loop) turn(ctx context.Context, k gallery.RepositoryKey) {
 	case ctx.Err() != nil:
 		return
 	case errors.Is(err, ErrLater):
-		p = retryState{until: l.o.Now().Add(l.o.Pause)}
+		p = retryState{until: l.o.Clock.Now().Add(l.o.Pause)}
 	default:
 		log.Warn("scheduled run failed; retrying", "error", err)
 		p.failures++
-		p.until = l.o.Now().Add(retryBackoff.Ceiling(p.failures))
+		p.until = l.o.Clock.Now().Add(retryBackoff.Ceiling(p.failures))
 	}
 	l.wait[k] = p
 }
@@ -94,13 +101,13 @@ const idle = time.Minute
 // next returns the repository that is due first, and when.
 func (l *Loop) next(v *state.View) (gallery.RepositoryKey, time.Time) {
 	var best gallery.RepositoryKey
-	at := l.o.Now().Add(idle)
+	at := l.o.Clock.Now().Add(idle)
 	cluster := v.Cluster()
 	if cluster == nil || cluster.Version < l.o.Since {
 		return best, at
 	}
 	for _, s := range v.Stores(l.o.Region) {
-		if !l.o.Has(s.ID) {
+		if !l.o.Stores.Has(s.ID) {
 			continue
 		}
 		begun := Beginnings(v, s.ID)

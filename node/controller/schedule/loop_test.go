@@ -11,13 +11,15 @@ import (
 	"loggia/fsm/machine"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 )
 
 // Poke wakes the loop for events outside the cluster state, such as a store opening.
 func TestPokeEndsIdleWait(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		l := New(Options{Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+		l := New(Options{Clock: steady.System{}, Log: slog.New(slog.DiscardHandler)})
 		_, watch := machine.New().Watched()
 		began := time.Now()
 		time.AfterFunc(time.Second, l.Poke)
@@ -43,11 +45,11 @@ func TestPokeBypassesThrottle(t *testing.T) {
 			t.Fatal(err)
 		}
 		var looks atomic.Int64
-		l := New(Options{Region: "r", Watched: func() (*state.View, *state.Watch) { return s.View().Watched() }, Now: time.Now, Has: func(gallery.StoreID) bool {
+		l := New(Options{Region: "r", State: nodetest.State(s.View), Clock: steady.System{}, Stores: stores(func() bool {
 			time.Sleep(10 * time.Millisecond) // a slow scan
 			looks.Add(1)
 			return false
-		}})
+		})})
 		ctx, cancel := context.WithCancel(t.Context())
 		var work sync.WaitGroup
 		work.Go(func() { _ = l.Run(ctx) })
@@ -61,3 +63,8 @@ func TestPokeBypassesThrottle(t *testing.T) {
 		work.Wait()
 	})
 }
+
+// stores gives the same result for every store.
+type stores func() bool
+
+func (f stores) Has(gallery.StoreID) bool { return f() }

@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/steady"
 	"loggia/testing/harness/bubble"
 )
 
@@ -38,7 +39,7 @@ func newLog(t *testing.T) *log {
 	return l
 }
 
-// Report implements Reporter.
+// Report implements raftclient.Reporter.
 func (l *log) Report(_ context.Context, c command.Command) (command.Result, error) {
 	if l.fail != nil {
 		return command.Result{}, l.fail
@@ -84,13 +85,13 @@ func TestRestartsPostponeNothing(t *testing.T) {
 		for took == 0 && time.Since(began) < 4*period {
 			life, end := context.WithTimeout(t.Context(), time.Hour)
 			pace := Pace{Self: aNode, Began: time.Now()}
-			loop := New(Options{Region: "a", Watched: l.m.Watched, Has: func(gallery.StoreID) bool { return true }, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+			loop := New(Options{Region: "a", State: l.m, Stores: stores(func() bool { return true }), Clock: steady.System{}, Log: slog.New(slog.DiscardHandler),
 				Due: func(r *gallery.Repository, b Beginning, _ *gallery.Cluster) (time.Time, bool) {
 					return pace.Due(r.Key, b.Stored, period), true
 				},
-				Turn: func(_ context.Context, got gallery.RepositoryKey, _ *slog.Logger) error {
+				Job: func(_ context.Context, got gallery.RepositoryKey, _ *slog.Logger) error {
 					if got != k {
-						t.Errorf("a turn of %v, want %v", got, k)
+						t.Errorf("a job on %v, want %v", got, k)
 					}
 					took = time.Since(began)
 					end()

@@ -1,16 +1,21 @@
+// Package schedule holds what controllers share. Reconciler is their loop. Loop builds on it to run a periodic job on each
+// repository of a region, with backoff, and Claims keeps a repository to one job at a time.
 package schedule
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"loggia/fsm/state"
+	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/node/raftclient"
 )
 
 // Reconciler is the loop that controllers share: read the state, act on it, wait for a reason to read it again.
 type Reconciler struct {
-	Watched func() (*state.View, *state.Watch)
+	State raftclient.State
 	// Step claims and starts the work that is due in v. It runs again when anything it read through v changes, after a Poke,
 	// or after the duration it returns, which is how it backs off. A duration of 0 or less means at once.
 	Step func(ctx context.Context, v *state.View) time.Duration
@@ -38,7 +43,7 @@ func (t Trigger) Poke() {
 func (r Reconciler) Run(ctx context.Context) error {
 	for ctx.Err() == nil {
 		began := time.Now()
-		v, watch := r.Watched()
+		v, watch := r.State.Watched()
 		timeout := r.Step(ctx, v)
 		if timeout <= 0 {
 			continue
@@ -68,4 +73,44 @@ func (r Reconciler) wait(ctx context.Context, watch *state.Watch, atLeast, timeo
 		cancel()
 		<-done
 	}
+}
+
+// Workers keeps one goroutine for each item that the cluster state lists, so that a slow item delays no other.
+type Workers[K comparable, T any] struct {
+	State raftclient.State
+	List  func(*state.View) []T
+	Key   func(T) K
+	// Work is called once for as long as the item's key is listed. Its context ends when the key no longer is.
+	Work func(context.Context, T)
+}
+
+// Run works until ctx ends and all workers have returned.
+func (w Workers[K, T]) Run(ctx context.Context) error {
+	var workers sync.WaitGroup
+	defer workers.Wait()
+	active := map[K]context.CancelFunc{}
+	return Reconciler{State: w.State, Step: func(ctx context.Context, v *state.View) time.Duration {
+		listed := map[K]bool{}
+		for _, item := range w.List(v) {
+			key := w.Key(item)
+			if listed[key] = true; active[key] == nil {
+				job, cancel := context.WithCancel(ctx)
+				active[key] = cancel
+				workers.Go(func() { w.Work(job, item) })
+			}
+		}
+		for key, cancel := range active {
+			if !listed[key] {
+				cancel()
+				delete(active, key)
+			}
+		}
+		return idle
+	}}.Run(ctx)
+}
+
+// Liveness is gossip's opinion of a node, by which controllers divide work. A wrong one only delays or duplicates work.
+// member.Roster implements it.
+type Liveness interface {
+	Alive(gallery.NodeID) bool
 }

@@ -8,6 +8,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 )
 
@@ -28,7 +29,7 @@ func TestReconcilerWakesOnChangePokeAndTimeout(t *testing.T) {
 			defer cancel()
 			var steps []int64
 			err := Reconciler{Trigger: trigger, Throttle: throttle,
-				Watched: func() (*state.View, *state.Watch) { return s.View().Watched() },
+				State: nodetest.State(s.View),
 				Step: func(_ context.Context, v *state.View) time.Duration {
 					v.Regions()
 					steps = append(steps, time.Since(began).Milliseconds())

@@ -10,6 +10,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 )
 
@@ -19,9 +20,9 @@ func TestWorkersFollowTheListedKeys(t *testing.T) {
 		ctx, stop := context.WithCancel(t.Context())
 		go func() {
 			events <- fmt.Sprint("returned ", Workers[gallery.RegionName, *gallery.Region]{
-				Watched: func() (*state.View, *state.Watch) { return s.View().Watched() },
-				List:    (*state.View).Regions,
-				Key:     func(r *gallery.Region) gallery.RegionName { return r.Name },
+				State: nodetest.State(s.View),
+				List:  (*state.View).Regions,
+				Key:   func(r *gallery.Region) gallery.RegionName { return r.Name },
 				Work: func(ctx context.Context, r *gallery.Region) {
 					events <- "start " + string(r.Name)
 					if r.Name != "quick" {

@@ -34,7 +34,7 @@ type adoption struct {
 // RunAdoption reassigns stranded replicas to the stores of this node that hold their data, until ctx ends.
 func (c *Checker) RunAdoption(ctx context.Context) error {
 	a := &adopter{o: c.o}
-	return schedule.Reconciler{Watched: c.o.Watched, Step: a.step, Throttle: true}.Run(ctx)
+	return schedule.Reconciler{State: c.o.State, Step: a.step, Throttle: true}.Run(ctx)
 }
 
 func (a *adopter) step(ctx context.Context, v *state.View) time.Duration {
@@ -49,9 +49,9 @@ func (a *adopter) step(ctx context.Context, v *state.View) time.Duration {
 		}
 		wait = adoptDelay
 		if due[r.Key] = a.due[r.Key]; due[r.Key].IsZero() {
-			due[r.Key] = a.o.Now().Add(adoptDelay)
+			due[r.Key] = a.o.Clock.Now().Add(adoptDelay)
 		}
-		if !a.o.Now().Before(due[r.Key]) {
+		if !a.o.Clock.Now().Before(due[r.Key]) {
 			a.search(ctx, v, r, lacking)
 		}
 	}

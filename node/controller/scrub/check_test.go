@@ -6,13 +6,15 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/nodetest"
 )
 
 // A tenant's first publish writes to a repository that has no replica yet. Its keys are not foreign.
 func TestOpenUploadPrefixIsKnown(t *testing.T) {
 	const tenant = gallery.TenantID("aaaaaaaa-0000-4000-8000-000000000001")
 	s := state.New()
-	c := New(Options{State: s.View, Now: time.Now})
+	c := New(Options{State: nodetest.State(s.View), Clock: steady.System{}})
 	domain := gallery.DomainOf(tenant)
 	key := string(domain) + "/1/p/0000000000000007/x"
 	if within(c.prefixes("s"), key) {

@@ -1,3 +1,4 @@
+// Package scrub verifies the stores of this node's region, and starts the repair of lost or damaged data.
 package scrub
 
 import (
@@ -13,12 +14,13 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/blobstore/limit"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
+	"loggia/internal/steady"
 	"loggia/node/controller/gc"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
+	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
 	"loggia/transfer/collect"
 	"loggia/transfer/frame"
@@ -28,24 +30,23 @@ import (
 
 // Options configures a Checker.
 type Options struct {
-	Self    gallery.NodeID
-	Region  gallery.RegionName
-	Watched func() (*state.View, *state.Watch)
-	State   func() *state.View
-	Settle  func(context.Context) error // brings the state up to date
-	Reports schedule.Reporter
-	Claims  *schedule.Claims // of this node
-	Repos   *stores.RepositoryCache
-	Pool    *buffer.Pool // packs
-	Encoder frame.Compressor
-	TempDir string
-	Asked   limit.Rates   // for scrubs that an operator requests
-	Own     limit.Rates   // for scheduled scrubs, which slow down further during transfers
-	Period  time.Duration // every pack is read once per Period; 0 disables scheduled scrubs
-	Quick   time.Duration // interval between checks of existence and size; at most Period
-	Repair  bool          // whether scheduled scrubs repair
-	Now     func() time.Time
-	Log     *slog.Logger
+	Self      gallery.NodeID
+	Region    gallery.RegionName
+	State     raftclient.State
+	Reads     raftclient.ReadBarrier
+	Reports   raftclient.Reporter
+	Claims    *schedule.Claims // of this node
+	Repos     *stores.RepositoryCache
+	Pool      *buffer.Pool // packs
+	Encoder   frame.Compressor
+	TempDir   string
+	Requested limit.Rates   // for scrubs that an operator requests
+	Scheduled limit.Rates   // for scheduled scrubs, which slow down further during transfers
+	Period    time.Duration // every pack is read once per Period; 0 disables scheduled scrubs
+	Quick     time.Duration // interval between checks of existence and size; at most Period
+	Repair    bool          // whether scheduled scrubs repair
+	Clock     steady.Source
+	Log       *slog.Logger
 }
 
 // Checker scrubs the region's stores. Run performs the scheduled scrubs, and Check those that an operator requests, one
@@ -60,14 +61,22 @@ type Checker struct {
 
 // New returns a Checker.
 func New(o Options) *Checker {
-	c := &Checker{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Now()}}
+	c := &Checker{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
 	c.weigh.o = o
-	c.o.Own.Weight = c.weigh.weight
-	c.Loop = schedule.New(schedule.Options{Region: o.Region, Watched: o.Watched, Has: func(id gallery.StoreID) bool { return o.Repos.Has(id) }, Since: feature.Scrubs,
+	c.o.Scheduled.Weight = c.weigh.weight
+	c.Loop = schedule.New(schedule.Options{
+		Region: o.Region,
+		State:  o.State,
+		Stores: o.Repos,
+		Since:  feature.Scrubs,
 		Due: func(r *gallery.Repository, b schedule.Beginning, _ *gallery.Cluster) (time.Time, bool) {
 			return c.due(r, b)
 		},
-		Turn: c.scheduledPass, Pause: time.Minute, Now: o.Now, Log: o.Log})
+		Job:   c.scheduledPass,
+		Pause: time.Minute,
+		Clock: o.Clock,
+		Log:   o.Log,
+	})
 	return c
 }
 
@@ -83,11 +92,11 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 		c.busy.Store(false)
 		c.Poke() // a repair may have become due meanwhile
 	}()
-	if err := c.o.Settle(ctx); err != nil {
+	if _, _, err := c.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 		return err
 	}
 	found := 0
-	for _, s := range c.o.State().Stores(c.o.Region) {
+	for _, s := range c.o.State.View().Stores(c.o.Region) {
 		if r.Store != "" && r.Store != s.Name {
 			continue
 		}
@@ -108,8 +117,8 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 // store scrubs every repository of a store, and reports objects outside all repositories.
 func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest, emit func(v1.CheckEvent) error) error {
 	var paced blobstore.Store
-	for _, k := range c.o.State().RepositoryKeys(s.ID) {
-		repo, err := c.repository(k, c.o.Asked)
+	for _, k := range c.o.State.View().RepositoryKeys(s.ID) {
+		repo, err := c.repository(k, c.o.Requested)
 		if err != nil {
 			return err
 		}
@@ -143,7 +152,7 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 
 // identity checks the store's identity object, without which a restarted node would not recognize the store.
 func (c *Checker) identity(ctx context.Context, s *gallery.Store, in blobstore.Store, emit func(v1.CheckEvent) error) error {
-	err := gc.Identity(ctx, c.o.State(), s.ID, in)
+	err := gc.Identity(ctx, c.o.State.View(), s.ID, in)
 	if !errors.Is(err, collect.ErrForeign) {
 		return err
 	}
@@ -156,7 +165,7 @@ func (c *Checker) identity(ctx context.Context, s *gallery.Store, in blobstore.S
 
 // prefixes returns the key prefixes of a store's repositories, including those that open uploads are creating.
 func (c *Checker) prefixes(id gallery.StoreID) (out []string) {
-	v := c.o.State()
+	v := c.o.State.View()
 	keys := v.RepositoryKeys(id)
 	for _, u := range v.Uploads() {
 		if u.Store == id {

@@ -8,10 +8,11 @@ import (
 	"strings"
 	"testing"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/nodetest"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
@@ -176,7 +177,7 @@ func TestCollectionEndsDuringScrub(t *testing.T) {
 	r := sound(t)
 	list := r.condemn()
 	c := r.checker(1)
-	c.o.Settle = func(context.Context) error {
+	c.o.Reads = nodetest.Barrier(func(context.Context) error {
 		if row := r.Row(); row.Condemned != nil && !r.has(list) {
 			claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: node(2), Lease: lease}).Value.(*gallery.Repository).Claim.Epoch
 			r.Do(&command.RepositorySweep{Repository: r.Key, Claim: claim, Epoch: row.Condemned.Epoch})
@@ -185,7 +186,7 @@ func TestCollectionEndsDuringScrub(t *testing.T) {
 			r.drop(list)
 		}
 		return nil
-	}
+	})
 	if found, _, err := r.check(c, v1.CheckRequest{}); err != nil || found["lost"] > 0 || r.Row().Condemned != nil {
 		t.Errorf("found %v, %v", found, err)
 	}

@@ -8,12 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/stores"
+	"loggia/node/nodetest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/collect"
 	"loggia/transfer/index"
@@ -32,9 +33,9 @@ func newHarness(t *testing.T) *harness { return &harness{controllertest.NewRepos
 
 // checker returns the scrub controller of node n, which runs daily and verifies everything within 10 days.
 func (r *harness) checker(n int) *Checker {
-	return New(Options{Self: node(n), Region: "b", Watched: r.Watched, State: r.Machine.View, Reports: r, Claims: r.Claims(n),
-		Settle: func(context.Context) error { return r.Fail }, Repos: r.Repos, Pool: r.Packs, Encoder: r.Encoder, TempDir: r.T.TempDir(),
-		Period: 10 * day, Quick: day, Repair: true, Now: r.Clock, Log: slog.New(slog.DiscardHandler)})
+	return New(Options{Self: node(n), Region: "b", State: r.Machine, Reports: r, Claims: r.Claims(n),
+		Reads: nodetest.Barrier(func(context.Context) error { return r.Fail }), Repos: r.Repos, Pool: r.Packs, Encoder: r.Encoder, TempDir: r.T.TempDir(),
+		Period: 10 * day, Quick: day, Repair: true, Clock: nodetest.Clock(r.Clock), Log: slog.New(slog.DiscardHandler)})
 }
 
 // publish stores a disk in region b. With hasOtherReplica, region a has a completed replica too.

@@ -7,11 +7,12 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/controller/gc"
+	"loggia/node/raftclient"
 	"loggia/transfer/index"
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
@@ -55,7 +56,7 @@ func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit 
 
 // runOnDemand runs a scrub that an operator requested.
 func (j *job) runOnDemand(ctx context.Context, repair bool) (err error) {
-	if j.o.State().Repository(j.key).Unsure {
+	if j.o.State.View().Repository(j.key).Unsure {
 		if err := j.claimed(ctx, j.reindex); err != nil {
 			return err
 		}
@@ -85,7 +86,7 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 	bounded, cancel := context.WithTimeout(ctx, leaseWaitTimeout)
 	defer cancel()
 	for {
-		v, watch := j.o.Watched()
+		v, watch := j.o.State.Watched()
 		claim := v.Repository(j.key).Claim
 		if claim == nil || claim.Node == j.o.Self {
 			row, err := j.o.Claims.Take(bounded, j.key, true, false)
@@ -112,7 +113,7 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 
 // scrub finds problems without repairing them.
 func (j *job) scrub(ctx context.Context) error {
-	v := j.o.State()
+	v := j.o.State.View()
 	return scrub.Run(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key), List: condemned(v.Repository(j.key)), TempDir: j.o.TempDir,
 		Quick: j.quick, Part: j.part, Found: func(f scrub.Finding) error { return j.found(ctx, v, f) }, Progress: j.progress})
 }
@@ -128,7 +129,7 @@ func condemned(r *gallery.Repository) *scrub.List {
 // found records and emits a finding. The scrub works on an old state, so it first rules out changes by garbage
 // collection.
 func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
-	if f.Bad() && moved(v.Repository(j.key), j.o.State().Repository(j.key)) {
+	if f.Bad() && moved(v.Repository(j.key), j.o.State.View().Repository(j.key)) {
 		return &gallery.Error{Kind: gallery.ErrStaleRepository, Op: "verify", Message: "garbage collection changed the repository during the scrub; run the scrub again"}
 	}
 	object, err := j.repo.Keys.Parse(f.Key)
@@ -170,10 +171,10 @@ func moved(from, to *gallery.Repository) bool {
 
 // ended reports whether the garbage collection that was pending in v has finished, which deletes its list.
 func (j *job) ended(ctx context.Context, v *state.View) (bool, error) {
-	if err := j.o.Settle(ctx); err != nil {
+	if _, _, err := j.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 		return false, err
 	}
-	now := j.o.State().Repository(j.key).Condemned
+	now := j.o.State.View().Repository(j.key).Condemned
 	return now == nil || now.Epoch != v.Repository(j.key).Condemned.Epoch, nil
 }
 
@@ -213,7 +214,7 @@ func (j *job) progress(p scrub.Progress) {
 		j.onProgress(p)
 	}
 	j.latest = v1.CheckProgress{Disks: p.Disks, Packs: p.Packs, PacksTotal: p.PacksTotal, Bytes: p.Bytes, BytesTotal: p.BytesTotal}
-	now := j.o.Now()
+	now := j.o.Clock.Now()
 	if now.Sub(j.lastReport) < progressInterval && p.Packs != p.PacksTotal {
 		return
 	}

@@ -47,7 +47,7 @@ func hasOtherReplica(v *state.View, r *gallery.Replica) bool {
 // disk at once, the state machine refuses the second, whose replica then counts as the last one. After a crash in
 // between, the next pass finds the damage again.
 func (j *job) markRepairable(ctx context.Context, v *repository.View) error {
-	state := j.o.State()
+	state := j.o.State.View()
 	why := map[collect.Disk]string{}
 	alone := lastReplicas(state, j.key)
 	for _, d := range gc.State(state, j.key).Whole {
@@ -76,7 +76,7 @@ func (j *job) excludeNeededPacks(ctx context.Context, v *repository.View, lost b
 	if err := j.markRepairable(ctx, around); err != nil {
 		return err
 	}
-	alone := lastReplicas(j.o.State(), j.key)
+	alone := lastReplicas(j.o.State.View(), j.key)
 	for _, reads := range []bool{false, true} { // first keep the packs that stay in any case, to avoid reading their substitutes
 		if reads && len(j.packs) == 0 && !lost {
 			break
@@ -138,7 +138,7 @@ func (j *job) sound(ctx context.Context, p index.Pack) (bool, error) {
 	j.substitutes[p] = f == nil
 	if f != nil {
 		f.Pack = &p
-		err = j.found(ctx, j.o.State(), *f)
+		err = j.found(ctx, j.o.State.View(), *f)
 		j.keep(p)
 	}
 	return f == nil, err

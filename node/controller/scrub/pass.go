@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/controller/schedule"
+	"loggia/node/raftclient"
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
 )
@@ -76,11 +77,11 @@ func (c *Checker) nextRange(last *gallery.Check, now time.Time) (from, to uint64
 // pass scrubs the next part of a repository and repairs what it can. It holds the repository's lease, so nothing is
 // deleted meanwhile and no other node scrubs it.
 func (c *Checker) pass(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) (err error) {
-	if err := c.o.Settle(ctx); err != nil {
+	if _, _, err := c.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 		return err
 	}
-	v := c.o.State()
-	if at, ok := c.due(v.Repository(k), schedule.Beginnings(v, k.Store)[k]); !ok || at.After(c.o.Now()) {
+	v := c.o.State.View()
+	if at, ok := c.due(v.Repository(k), schedule.Beginnings(v, k.Store)[k]); !ok || at.After(c.o.Clock.Now()) {
 		return schedule.ErrLater // another node was faster
 	}
 	got, err := c.o.Claims.Take(ctx, k, true, true)
@@ -90,16 +91,16 @@ func (c *Checker) pass(ctx context.Context, k gallery.RepositoryKey, log *slog.L
 	if err != nil {
 		return err
 	}
-	t := &pass{claim: got.Claim.Epoch, began: c.o.Now(), log: log}
+	t := &pass{claim: got.Claim.Epoch, began: c.o.Clock.Now(), log: log}
 	if got.Checked != nil {
 		t.before = *got.Checked
 	}
 	defer func() { err = errors.Join(err, c.o.Claims.Release(k, t.claim, nil)) }()
-	rates := c.o.Own
-	if row := c.o.State().Repository(k); row.Repair != nil {
+	rates := c.o.Scheduled
+	if row := c.o.State.View().Repository(k); row.Repair != nil {
 		t.reported = row.Repair.Packs
 		if t.urgent = urgent(row); t.urgent {
-			rates = c.o.Asked
+			rates = c.o.Requested
 		}
 	}
 	repo, err := c.repository(k, rates)
@@ -139,8 +140,8 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 		t.to = t.from
 	}
 	t.reached, t.lastReport, t.protectLast, t.onProgress, t.checkYield = t.from, t.began, true, t.handleProgress, t.yieldError
-	if t.o.State().Repository(k).Unsure {
-		fast, err := c.repository(k, c.o.Asked) // pulls may fail until it is done
+	if t.o.State.View().Repository(k).Unsure {
+		fast, err := c.repository(k, c.o.Requested) // pulls may fail until it is done
 		if err == nil {
 			err = newJob(c, k, fast, discardEvent).reindex(ctx, t.claim)
 		}
@@ -211,7 +212,7 @@ func (t *pass) handleProgress(p scrub.Progress) {
 
 // yieldError returns errYield if an operator needs the repository or an urgent repair is waiting.
 func (t *pass) yieldError() error {
-	if t.busy.Load() || t.o.State().Repository(t.key).Due() || t.preempted() {
+	if t.busy.Load() || t.o.State.View().Repository(t.key).Due() || t.preempted() {
 		return errYield
 	}
 	return nil
@@ -220,7 +221,7 @@ func (t *pass) yieldError() error {
 // advance records the position reached, and commits it every cursorInterval.
 func (t *pass) advance(ctx context.Context, at uint64) error {
 	t.reached = at
-	now := t.o.Now()
+	now := t.o.Clock.Now()
 	if t.listedAt.IsZero() {
 		t.listedAt = now
 	}
@@ -259,7 +260,7 @@ func (t *pass) end(ctx context.Context, failed error) error {
 	r := t.report(failed)
 	wrapped := failed == nil && t.reached == scrub.End && r.Cursor == 0
 	t.log.Info("checked", "packs", r.Packs, "read", r.ReadPacks, "bytes", r.ReadBytes, "lost", r.Found.Lost, "damaged", r.Found.Damaged,
-		"unindexed", r.Found.Unindexed, "unknown", r.Found.Unknown, "repaired", r.Repaired, "round", fmt.Sprintf("%.1f%%", 100*float64(t.reached)/scrub.End), "took", t.o.Now().Sub(t.began).Round(time.Millisecond))
+		"unindexed", r.Found.Unindexed, "unknown", r.Found.Unknown, "repaired", r.Repaired, "round", fmt.Sprintf("%.1f%%", 100*float64(t.reached)/scrub.End), "took", t.o.Clock.Now().Sub(t.began).Round(time.Millisecond))
 	switch {
 	case failed != nil:
 		t.log.Error("scrub or repair failed; retrying", "error", failed)
@@ -286,7 +287,7 @@ func (t *pass) capDamaged(damaged []digest.Digest) []digest.Digest {
 		return damaged
 	}
 	var named, others []digest.Digest
-	last := t.o.State().Repository(t.key).Checked
+	last := t.o.State.View().Repository(t.key).Checked
 	for _, id := range damaged {
 		if last != nil && slices.Contains(last.Damaged, id) {
 			named = append(named, id)

@@ -14,6 +14,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/controller/schedule"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/index"
 	"loggia/transfer/scrub"
@@ -129,7 +130,7 @@ func TestCycleReadsEveryPack(t *testing.T) {
 func (r *harness) countPacksToRead() int64 {
 	r.T.Helper()
 	c := r.checker(1)
-	repo, err := c.repository(r.Key, c.o.Asked)
+	repo, err := c.repository(r.Key, c.o.Requested)
 	r.Must(err)
 	j := newJob(c, r.Key, repo, discardEvent)
 	var last scrub.Progress
@@ -487,10 +488,10 @@ func TestInterimReportDoesNotAbortPass(t *testing.T) {
 	c.o.Period = time.Duration(float64(c.o.Quick) * scrub.End / float64(order[0]+order[1]) * 2) // the pass ends halfway between the two packs
 	r.Flip(at[order[0]])
 	r.drop(at[order[1]]) // this loss is found first
-	c.o.Now = func() time.Time {
+	c.o.Clock = nodetest.Clock(func() time.Time {
 		r.Now = r.Now.Add(time.Minute)
 		return r.Now
-	}
+	})
 	lastReport := 0
 	r.Before = func(cmd command.Command) {
 		if x, ok := cmd.(*command.RepositoryChecked); ok && len(x.Turn.Damaged) == 1 {
@@ -561,7 +562,7 @@ func TestLongPassResumes(t *testing.T) {
 	c := r.checker(1)
 	r.mustStep(c) // start a cycle
 	r.Now = r.Now.Add(20 * day)
-	repo, err := c.repository(r.Key, c.o.Own)
+	repo, err := c.repository(r.Key, c.o.Scheduled)
 	r.Must(err)
 	row, err := c.o.Claims.Take(t.Context(), r.Key, true, true)
 	r.Must(err)

@@ -23,7 +23,7 @@ import (
 func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	ctx = reserve.WithFloorAccess(ctx) // it writes only index segments, and garbage collection waits for it
 	j = newJob(j.Checker, j.key, j.repo, j.emit)
-	v := j.o.State()
+	v := j.o.State.View()
 	if err := gc.Identity(ctx, v, j.key.Store, j.repo.Store); err != nil {
 		return err
 	}
@@ -33,7 +33,7 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	}
 	defer func() { err = errors.Join(err, stock.Close()) }()
 	for before := []gallery.Segment(nil); ; { // each command can change only a limited number of segments
-		now := j.o.State().Repository(j.key)
+		now := j.o.State.View().Repository(j.key)
 		if before != nil && slices.Equal(before, now.Segments) || len(now.Segments) == 0 {
 			break
 		}
@@ -65,7 +65,7 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 // flagIncomplete reports the last replicas whose data is gone as damaged. No repair touches them, so they would
 // otherwise look healthy.
 func (j *job) flagIncomplete(ctx context.Context) error {
-	v := j.o.State()
+	v := j.o.State.View()
 	if !command.Allowed(command.KindReplicaDamaged, v.Cluster().Version) {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (j *job) list(ctx context.Context, w *repository.Writer, stock *scrub.Stock
 }
 
 func (j *job) compact(ctx context.Context, c *command.RepositoryCompact) error {
-	c.Repository, c.Epoch = j.key, j.o.State().Repository(j.key).Epoch
+	c.Repository, c.Epoch = j.key, j.o.State.View().Repository(j.key).Epoch
 	_, err := j.o.Reports.Report(ctx, c)
 	return err
 }

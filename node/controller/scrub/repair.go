@@ -10,6 +10,7 @@ import (
 	"loggia/internal/feature"
 	"loggia/node/controller/gc"
 	"loggia/node/data/stores"
+	"loggia/node/raftclient"
 	"loggia/transfer/collect"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -21,7 +22,7 @@ import (
 // repository's lease. It then marks the incomplete replicas, which replication restores from another replica (D9). With
 // this order, the next scrub recovers from a crash in between.
 func (j *job) repair(ctx context.Context, claim uint64) error {
-	if err := gc.Identity(ctx, j.o.State(), j.key.Store, j.repo.Store); err != nil {
+	if err := gc.Identity(ctx, j.o.State.View(), j.key.Store, j.repo.Store); err != nil {
 		return err
 	}
 	if err := j.rewrite(ctx, claim); err != nil {
@@ -32,7 +33,7 @@ func (j *job) repair(ctx context.Context, claim uint64) error {
 
 // rewrite replaces the live segments that list a bad pack or are bad themselves.
 func (j *job) rewrite(ctx context.Context, claim uint64) error {
-	row := j.o.State().Repository(j.key)
+	row := j.o.State.View().Repository(j.key)
 	good, compact := j.split(ctx, row)
 	view, err := j.repo.Open(ctx, good)
 	if err != nil {
@@ -68,7 +69,7 @@ func (j *job) rewrite(ctx context.Context, claim uint64) error {
 
 // record rewrites lost version records from the cluster state and the live segments.
 func (j *job) record(w *repository.Writer, live []repository.SegmentRef) error {
-	v := j.o.State()
+	v := j.o.State.View()
 	for _, r := range v.ReplicasOfStore(j.key.Store) {
 		d := v.Disk(r.Key.Disk)
 		if !j.records[r.Key.String()] || d == nil {
@@ -121,7 +122,7 @@ func (j *job) segmentsToRewrite(v *repository.View) ([]int, error) {
 
 // mark marks the replicas that are no longer complete as lost.
 func (j *job) mark(ctx context.Context) error {
-	v := j.o.State()
+	v := j.o.State.View()
 	view, err := j.o.Repos.Open(ctx, v.Repository(j.key))
 	if err != nil {
 		return err
@@ -158,12 +159,12 @@ func (j *job) markAll(ctx context.Context, why map[collect.Disk]string) error {
 
 // markLost requests the repair of a replica. With protectLast, the state machine refuses if it is the last complete one.
 func (j *job) markLost(ctx context.Context, d collect.Disk, why string) error {
-	for _, r := range j.o.State().ReplicasOfStore(j.key.Store) {
+	for _, r := range j.o.State.View().ReplicasOfStore(j.key.Store) {
 		if r.Key.String() != d.Name {
 			continue
 		}
 		c := &command.ReplicaMarkLost{Replica: r.Key, Reason: gallery.ReasonDamaged, Error: gallery.ErrorText("a scrub found it incomplete: " + why),
-			Spare: j.protectLast && j.o.Claims.Version() >= feature.SpareLastReplica}
+			Spare: j.protectLast && raftclient.ClusterVersion(j.o.State) >= feature.SpareLastReplica}
 		_, err := j.o.Reports.Report(ctx, c)
 		if errors.Is(err, gallery.ErrNotAllowed) {
 			j.o.Log.Warn("cannot repair replica: no other complete replica exists", "replica", d.Name, "why", why)

@@ -33,7 +33,7 @@ func (c *Checker) repairDue(r *gallery.Repository) (time.Time, bool) {
 		return last.Ended.Add(min(c.o.Quick, repairRecheck)), true
 	case !r.Repair.Queued:
 		return last.Ended.Add(repairRecheck), true
-	case c.o.Now().Sub(last.Ended) < repairSpacing:
+	case c.o.Clock.Now().Sub(last.Ended) < repairSpacing:
 		return last.Ended.Add(repairSpacing), true
 	}
 	return time.Time{}, true // ahead of every routine scrub
@@ -42,7 +42,7 @@ func (c *Checker) repairDue(r *gallery.Repository) (time.Time, bool) {
 // scheduledPass is pass, but keeps the scheduler's long pause from delaying a queued repair.
 func (c *Checker) scheduledPass(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
 	err := c.pass(ctx, k, log)
-	if !errors.Is(err, schedule.ErrLater) || !c.o.State().Repository(k).RepairQueued() {
+	if !errors.Is(err, schedule.ErrLater) || !c.o.State.View().Repository(k).RepairQueued() {
 		return err
 	}
 	_ = backoff.Sleep(ctx, repairSpacing)
@@ -65,7 +65,7 @@ func (t *pass) preempted() bool {
 	if t.urgent {
 		return false
 	}
-	v := t.o.State()
+	v := t.o.State.View()
 	for _, s := range v.Stores(t.o.Region) {
 		for _, r := range v.RepositoriesOfStore(s.ID) {
 			if urgent(r) && r.Repair.Index > t.claim && (r.Claim == nil || r.Key == t.key) && t.o.Repos.Has(s.ID) {

@@ -25,7 +25,7 @@ type weigher struct {
 func (w *weigher) weight() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if now := w.o.Now(); w.last == 0 || now.Sub(w.at) >= weighEvery {
+	if now := w.o.Clock.Now(); w.last == 0 || now.Sub(w.at) >= weighEvery {
 		w.at, w.last = now, 1
 		if w.transfers(now) {
 			w.last = busyWeight
@@ -36,7 +36,7 @@ func (w *weigher) weight() int64 {
 
 // transfers reports whether any node of the region is writing to its stores.
 func (w *weigher) transfers(now time.Time) bool {
-	v := w.o.State()
+	v := w.o.State.View()
 	for _, r := range v.ClaimedReplicas() {
 		if r.Key.Region == w.o.Region {
 			return true

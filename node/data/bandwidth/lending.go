@@ -109,7 +109,7 @@ func (s *Limiter) buildRequest(id gallery.NodeID) peer.Shares {
 	if n == nil {
 		return peer.Shares{Active: active}
 	}
-	now := s.o.Now()
+	now := s.o.Clock.Now()
 	for k := range s.rates {
 		if part := s.loans(k, now)[n]; part < n.lent[k].part {
 			n.lent[k] = n.lent[k].lower(part, n.serial+1, now)
@@ -126,7 +126,7 @@ func (s *Limiter) handleRequest(id gallery.NodeID, said peer.Shares) *peer.Parts
 	if n == nil {
 		return nil
 	}
-	now := s.o.Now()
+	now := s.o.Clock.Now()
 	if s.recordMessage(n, said, now); said.Parts == nil {
 		return nil
 	}
@@ -156,18 +156,18 @@ func (s *Limiter) grant(n *neighbor, k pace.Key, now time.Time) {
 }
 
 // handleResponse records a neighbor's demand and the loans that it has granted.
-func (s *Limiter) handleResponse(id gallery.NodeID, said peer.Shares, asked time.Time) {
+func (s *Limiter) handleResponse(id gallery.NodeID, said peer.Shares, sent time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	n := s.neighbors[id]
 	if n == nil {
 		return
 	}
-	now := s.o.Now()
+	now := s.o.Clock.Now()
 	if s.recordMessage(n, said, now); said.Parts == nil || !n.fresh(said.Parts, now) {
 		return
 	}
-	n.held, n.until = map[pace.Key]int{}, asked.Add(borrowerTTL)
+	n.held, n.until = map[pace.Key]int{}, sent.Add(borrowerTTL)
 	for k := range s.rates {
 		n.held[k] = min(max(0, said.Parts.Lent[string(k)]), peer.Millionths)
 	}

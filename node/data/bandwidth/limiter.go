@@ -1,3 +1,4 @@
+// Package bandwidth enforces the configured bandwidth limits on this node's traffic to and from other regions.
 package bandwidth
 
 import (
@@ -9,8 +10,9 @@ import (
 	"time"
 
 	"loggia/api/peer"
-	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 	"loggia/transfer/pace"
 )
 
@@ -21,13 +23,12 @@ type Peers interface {
 
 // Options configures New.
 type Options struct {
-	Self    gallery.NodeID
-	Region  gallery.RegionName
-	Watched func() (*state.View, *state.Watch)
-	State   func() *state.View
-	Peers   Peers
-	Now     func() time.Time // must include a monotonic reading, like time.Now
-	Log     *slog.Logger
+	Self   gallery.NodeID
+	Region gallery.RegionName
+	State  raftclient.State
+	Peers  Peers
+	Clock  steady.Source // must include a monotonic reading, like time.Now
+	Log    *slog.Logger
 }
 
 // Limiter applies the bandwidth limits to this node's transfers. It is safe for concurrent use.
@@ -64,7 +65,7 @@ const reorderWindow = 10 * time.Second
 
 // New returns a Limiter. Call Run to keep its limits up to date.
 func New(o Options) *Limiter {
-	s := &Limiter{o: o, pacer: pace.New(nil), poke: make(chan struct{}, 1), startedAt: o.Now(), counted: o.Now(), serial: int(o.Now().UnixMicro()),
+	s := &Limiter{o: o, pacer: pace.New(nil), poke: make(chan struct{}, 1), startedAt: o.Clock.Now(), counted: o.Clock.Now(), serial: int(o.Clock.Now().UnixMicro()),
 		neighbors: map[gallery.NodeID]*neighbor{}, rates: map[pace.Key]int64{}, uses: map[pace.Key]use{}, sources: map[gallery.NodeID]*source{},
 		sharers: map[gallery.NodeID]sharer{}}
 	s.pacer.OnStart(s.wake)
@@ -81,7 +82,7 @@ func (s *Limiter) wake() {
 
 // remoteRegion returns the region of a node, or "" if it is in this region or unknown. Such traffic is not limited.
 func (s *Limiter) remoteRegion(id gallery.NodeID) gallery.RegionName {
-	if n := s.o.State().Node(id); n != nil && n.Region != s.o.Region {
+	if n := s.o.State.View().Node(id); n != nil && n.Region != s.o.Region {
 		return n.Region
 	}
 	return ""
@@ -112,7 +113,7 @@ func (s *Limiter) Outgoing(ctx context.Context, to gallery.NodeID, r peer.FrameP
 // Free implements peer.Limiter.
 func (s *Limiter) Free(from gallery.NodeID) bool {
 	region := s.remoteRegion(from)
-	return region == "" || !slices.ContainsFunc(s.o.State().Limits(), func(l *gallery.Limit) bool {
+	return region == "" || !slices.ContainsFunc(s.o.State.View().Limits(), func(l *gallery.Limit) bool {
 		k := l.Key
 		return k.FromNode == from || k.ToNode == s.o.Self || k.From == region && (k.To == "" || k.To == s.o.Region) || k.From == "" && k.To == s.o.Region
 	})
@@ -130,7 +131,7 @@ func (s *Limiter) Arriving(ctx context.Context, from gallery.NodeID, r peer.Fram
 // recordReceiver records a receiver's division of its limits, and adds open to its count of requests.
 func (s *Limiter) recordReceiver(to gallery.NodeID, n peer.Sharers, open int) {
 	s.mu.Lock()
-	was, now := s.sharers[to], s.o.Now()
+	was, now := s.sharers[to], s.o.Clock.Now()
 	next := sharer{n, n.Serial, now, 0}
 	next.Sharers.Serial = 0
 	// Ignore stale divisions: one repeated at the end of a request, or one that a newer message has overtaken.

@@ -15,6 +15,8 @@ import (
 	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/pace"
 )
@@ -63,8 +65,8 @@ func newHarnessOf(t *testing.T, regions []gallery.RegionName, running ...int) *h
 func (r *harness) start(n int) (stop func()) {
 	id := node(n)
 	ctx, cancel := context.WithCancel(r.ctx)
-	s := New(Options{Self: id, Region: r.state.View().Node(id).Region, Watched: func() (*state.View, *state.Watch) { return r.state.View().Watched() }, State: r.state.View,
-		Peers: wire{r, id}, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+	s := New(Options{Self: id, Region: r.state.View().Node(id).Region, State: nodetest.State(r.state.View),
+		Peers: wire{r, id}, Clock: steady.System{}, Log: slog.New(slog.DiscardHandler)})
 	r.mu.Lock()
 	r.nodes[id] = s
 	r.mu.Unlock()
@@ -380,7 +382,7 @@ func (m meter) Write(b []byte) (int, error) {
 func TestSources(t *testing.T) {
 	r := &harness{t: t, state: state.New()}
 	now := time.Unix(1e9, 0)
-	s := New(Options{Self: node(1), Region: "a", State: r.state.View, Now: func() time.Time { return now }})
+	s := New(Options{Self: node(1), Region: "a", State: nodetest.State(r.state.View), Clock: nodetest.Clock(func() time.Time { return now })})
 	n, endOne := s.Begin(node(3))
 	_, again := s.Begin(node(3))
 	m, endTwo := s.Begin(node(5))

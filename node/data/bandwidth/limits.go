@@ -34,7 +34,7 @@ func shared(k pace.Key) bool {
 func (s *Limiter) apply() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	v := s.o.State()
+	v := s.o.State.View()
 	limits := map[pace.Key]int64{}
 	s.syncNeighbors(v)
 	maps.DeleteFunc(s.sharers, func(id gallery.NodeID, n sharer) bool { return n.open == 0 && v.Node(id) == nil })
@@ -89,7 +89,7 @@ func (s *Limiter) addReceiverLimits(v *state.View, l *gallery.Limit, limits map[
 // ExtraStallTimeout returns the time to add to a source's stall timeout, because bandwidth limits may delay its frames.
 func (s *Limiter) ExtraStallTimeout() time.Duration {
 	smallest := gallery.Rate(0)
-	for _, l := range s.o.State().Limits() {
+	for _, l := range s.o.State.View().Limits() {
 		if k := l.Key; k.To != "" && k.To != s.o.Region || k.ToNode != "" && k.ToNode != s.o.Self {
 			continue
 		}

@@ -47,7 +47,7 @@ func (s *Limiter) evenShare() int { return peer.Millionths / (1 + len(s.neighbor
 // allowance returns how much of a region's limit this node may use now, in millionths: its even share, minus what it has
 // lent, plus what it has borrowed. The sum over the region's nodes never exceeds peer.Millionths. s.mu is held.
 func (s *Limiter) allowance(k pace.Key) int {
-	now := s.o.Now()
+	now := s.o.Clock.Now()
 	n := s.evenShare()
 	for _, o := range s.neighbors {
 		n -= s.owed(o, k, now)
@@ -82,7 +82,7 @@ const (
 func (s *Limiter) updateDemand() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, used := s.o.Now(), s.pacer.Used()
+	now, used := s.o.Clock.Now(), s.pacer.Used()
 	for k := range s.uses {
 		if !used[k].Active {
 			delete(s.uses, k)
@@ -126,7 +126,7 @@ func (s *Limiter) warmingUp() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, u := range s.uses {
-		if s.o.Now().Sub(u.since) < warmUp {
+		if s.o.Clock.Now().Sub(u.since) < warmUp {
 			return true
 		}
 	}
@@ -149,7 +149,7 @@ func (s *Limiter) Heard(from gallery.NodeID, said peer.Shares) peer.Shares {
 	if said.Sharers != nil {
 		s.recordReceiver(from, said.Sharers.Valid(), 0)
 	}
-	if n := s.o.State().Node(from); n == nil || n.Region != s.o.Region || from == s.o.Self {
+	if n := s.o.State.View().Node(from); n == nil || n.Region != s.o.Region || from == s.o.Self {
 		return peer.Shares{}
 	}
 	s.updateDemand()

@@ -18,7 +18,7 @@ func (s *Limiter) Run(ctx context.Context) error {
 	defer work.Wait()
 	work.Go(func() { s.share(ctx) })
 	for {
-		v, watch := s.o.Watched()
+		v, watch := s.o.State.Watched()
 		_ = v.Limits() // registers the watch
 		s.apply()
 		s.wake()
@@ -42,7 +42,7 @@ func (s *Limiter) share(ctx context.Context) {
 		}
 		s.measure()
 		s.updateDemand()
-		s.exchange(ctx, s.o.State())
+		s.exchange(ctx, s.o.State.View())
 		if t.Reset(tick); s.warmingUp() {
 			t.Reset(measureInterval)
 		}
@@ -72,12 +72,12 @@ func (s *Limiter) exchange(ctx context.Context, v *state.View) {
 
 // exchangeWith sends one request to a neighbor and applies the response.
 func (s *Limiter) exchangeWith(ctx context.Context, id gallery.NodeID) {
-	asked := s.o.Now()
+	sent := s.o.Clock.Now()
 	said, err := s.o.Peers.Shares(ctx, id, s.buildRequest(id))
 	if err != nil {
 		s.o.Log.Debug("a node in the region did not report its bandwidth use", "peer", id, "error", err)
 		return
 	}
-	s.handleResponse(id, said, asked)
+	s.handleResponse(id, said, sent)
 	s.apply()
 }

@@ -84,7 +84,7 @@ func (s *Limiter) division(x *source) peer.Sharers {
 func (s *Limiter) measure() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now := s.o.Now()
+	now := s.o.Clock.Now()
 	dt := now.Sub(s.counted)
 	if dt < measureInterval && dt >= 0 {
 		return

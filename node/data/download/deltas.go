@@ -4,8 +4,11 @@ import (
 	"context"
 	"slices"
 
+	"loggia/api/audit"
 	"loggia/api/chunks"
 	"loggia/api/peer"
+	"loggia/api/resource"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/node/data/deltas"
@@ -23,7 +26,7 @@ func (r *Reader) sendPeerDeltas(ctx context.Context, to gallery.RegionName, disk
 	if base == nil || !r.o.Deltas.Enabled() {
 		return sendFrames(want)
 	}
-	request := deltas.Request{Pair: deltas.Pair{Disk: disk, Base: r.o.State().Disk(base.Disk)}, Want: want, Spans: base.Spans,
+	request := deltas.Request{Pair: deltas.Pair{Disk: disk, Base: r.o.State.View().Disk(base.Disk)}, Want: want, Spans: base.Spans,
 		Holding: from, SendFrames: sendFrames, Admission: admission.Request{Owner: admission.Owner{Tenant: "region " + string(to)}}}
 	if request.Base == nil {
 		return sendFrames(want)
@@ -84,7 +87,7 @@ func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 		disk    *gallery.Disk
 	}
 	var exact, earlier []candidate
-	v, passed := s.reader.o.State(), false
+	v, passed := s.reader.o.State.View(), false
 	for _, sibling := range slices.Backward(v.Versions(s.version.Ref.ImageRef)) {
 		for _, attached := range sibling.Disks {
 			switch disk := v.Disk(attached.Disk); {
@@ -99,7 +102,7 @@ func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 	}
 	candidates := append(exact, earlier...)
 	for _, c := range candidates[:min(len(candidates), maxBaseCandidates)] {
-		if !s.reader.o.MayRead(ctx, v, d.Gallery, d.Image, c.version.String()) {
+		if !s.reader.mayRead(ctx, v, d.Gallery, d.Image, c.version.String()) {
 			continue
 		}
 		if base, err := s.reader.openComplete(ctx, c.disk); err == nil {
@@ -107,4 +110,14 @@ func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 		}
 	}
 	return nil
+}
+
+// mayRead reports whether the caller of a download could also download another version by the same route.
+func (r *Reader) mayRead(ctx context.Context, v *state.View, g, i, number string) bool {
+	ctx = audit.Detached(ctx)
+	if _, err := r.o.Versions.Find(ctx, v, g, i, number, r.o.Region); err != nil {
+		return false
+	}
+	_, shared := gallery.ParseSharedName(g) // Find has checked the sharing
+	return shared && resource.IsSharedRoute(ctx) || r.o.Rights.Read(ctx, g, i, number) == nil
 }

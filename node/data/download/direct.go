@@ -8,7 +8,7 @@ import (
 
 	"loggia/api/authn"
 	"loggia/api/chunks"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/node/data/stores"
 	"loggia/transfer/chunk"
@@ -35,7 +35,7 @@ func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.As
 	if err != nil {
 		return v1.Links{}, damaged(err)
 	}
-	ids, may, err := serve.Wanted(ctx, local, root, asked(asks))
+	ids, may, err := serve.Wanted(ctx, local, root, toServeAsks(asks))
 	if errors.Is(err, serve.ErrNotInDisk) {
 		return v1.Links{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "chunks", Err: err}
 	}
@@ -49,7 +49,7 @@ func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.As
 	var presigned v1.Links
 	err = local.withReplica(ctx, load, func(ctx context.Context, chosen *replica) (err error) {
 		// Clients never get a data key, so they read encrypted disks through the node.
-		if chosen.view == nil || chosen.row.Domain.Encrypted() || !r.o.MayPresign(chosen.row.Store, true) {
+		if chosen.view == nil || chosen.row.Domain.Encrypted() || !r.o.Stores.MayPresign(chosen.row.Store, true) {
 			return nil
 		}
 		if presigned, err = presignRanges(ctx, chosen.view, ids, may); err != nil {

@@ -62,7 +62,7 @@ func (d *Disk) Close() error {
 
 // Disk opens a disk that has a complete replica in this region.
 func (r *Reader) Disk(ctx context.Context, id gallery.DiskID) (*Disk, error) {
-	row := r.o.State().Disk(id)
+	row := r.o.State.View().Disk(id)
 	if row == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
 	}

@@ -36,7 +36,7 @@ func (r *Reader) replicas(disk *gallery.Disk, hints chunks.Hints) (*replicaSet, 
 // candidates lists the replicas by rank. One under repair counts while some region has a complete one.
 func (s *replicaSet) candidates() (out []candidate, err error) {
 	o := &s.reader.o
-	v := o.State()
+	v := o.State.View()
 	rows := v.ReplicasOfDisk(s.disk.ID)
 	repairable := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
 	fault := ""

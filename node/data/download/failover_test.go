@@ -16,10 +16,10 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/manifest"
-	"loggia/transfer/replicate"
 	"loggia/transfer/serve"
 	"loggia/transfer/serve/servetest"
 )
@@ -100,9 +100,9 @@ func newZones(t *testing.T, cacheBytes int64) *zones {
 	if err := tx.Commit(); err != nil {
 		t.Fatal(err)
 	}
-	z.reader = New(Options{Region: "a", State: s.View, Repos: repos, CacheBytes: cacheBytes,
+	z.reader = New(Options{Region: "a", State: nodetest.State(s.View), Repos: repos, CacheBytes: cacheBytes,
 		Serve:     serve.Options{Pool: pool, Decoder: region.Decoder},
-		Fallbacks: func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return nil }})
+		Fallbacks: holders(nil)})
 	return z
 }
 

@@ -49,7 +49,7 @@ func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChu
 		f.wanted[id] = true
 	}
 	ids = slices.Clone(ids)
-	for _, source := range r.o.Fallbacks(r.o.State(), c.disk, c.row.Key) {
+	for _, source := range r.o.Fallbacks.Holders(r.o.State.View(), c.disk, c.row.Key) {
 		for batch := range slices.Chunk(ids, fallbackBatch) {
 			if f.fetch(ctx, source, batch) != nil {
 				break

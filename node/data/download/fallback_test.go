@@ -36,7 +36,7 @@ func TestRandomReadsFallBackToAGoodReplica(t *testing.T) {
 	options := serve.Options{Pool: view.Pool, Decoder: view.Decoder}
 	sources := []replicate.Source{corruptSource{}, replicate.OneByOne(serve.Local{View: view, Options: options})}
 	z := newZones(t, 0)
-	z.reader.o.Fallbacks = func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return sources }
+	z.reader.o.Fallbacks = holders(sources)
 	local := &replicaSet{reader: z.reader, disk: z.disk} // its stores hold other content
 	root, err := manifest.Open(t.Context(), local, published.Root)
 	if err != nil {
@@ -58,3 +58,8 @@ func TestRandomReadsFallBackToAGoodReplica(t *testing.T) {
 		t.Errorf("without a good replica: %v", err)
 	}
 }
+
+// holders are the fallbacks of every disk.
+type holders []replicate.Source
+
+func (h holders) Holders(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return h }

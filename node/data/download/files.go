@@ -63,7 +63,7 @@ func (fs *Files) Source(ctx context.Context, version *gallery.ImageVersion, lun 
 	hints chunks.Hints) (fileserver.Source, error) {
 	var disk *gallery.Disk
 	if at := slices.IndexFunc(version.Disks, func(d gallery.VersionDisk) bool { return d.LUN == lun }); at >= 0 {
-		disk = fs.reader.o.State().Disk(version.Disks[at].Disk)
+		disk = fs.reader.o.State.View().Disk(version.Disks[at].Disk)
 	}
 	if disk == nil {
 		return fileserver.Source{}, &gallery.Error{Kind: gallery.ErrNotFound,
@@ -83,7 +83,7 @@ func (fs *Files) source(local *replicaSet, format diskformat.Output, modified ti
 	if version.Ref.Kind == gallery.ArtifactApplication {
 		source.Type = "Microsoft.Compute/galleries/applications/versions"
 	}
-	if sub := fs.reader.o.State().Subscription(version.Ref.Subscription); sub != nil {
+	if sub := fs.reader.o.State.View().Subscription(version.Ref.Subscription); sub != nil {
 		source.Tenant = sub.Tenant
 	}
 	source.Open = func(ctx context.Context) (fileserver.File, error) {

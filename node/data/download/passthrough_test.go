@@ -16,10 +16,10 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
+	"loggia/node/nodetest"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
-	"loggia/transfer/replicate"
 	"loggia/transfer/serve"
 	"loggia/transfer/serve/servetest"
 )
@@ -97,12 +97,12 @@ func storedAs(t *testing.T, domain gallery.Domain, cacheBytes int64, versions ..
 	}
 	pool := buffer.New(24 << 20)
 	repos := stores.NewRepositoryCache(stores.CacheOptions{Cache: t.TempDir(), Pool: pool, Decoder: d,
-		DataKey: func(ctx context.Context, _ gallery.Domain) (*frame.Key, error) { return d.DataKey(ctx) }})
+		Keys: oneKey{d}})
 	t.Cleanup(func() { _ = repos.Close() })
 	repos.Add("s", compose.Wrap(d, compose.Options{}))
-	d.files = NewFiles(New(Options{Region: "a", State: s.View, Repos: repos, CacheBytes: cacheBytes,
+	d.files = NewFiles(New(Options{Region: "a", State: nodetest.State(s.View), Repos: repos, CacheBytes: cacheBytes,
 		Serve:     serve.Options{Pool: pool, Decoder: d, Encoder: d},
-		Fallbacks: func(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return nil }}))
+		Fallbacks: holders(nil)}))
 	return d
 }
 
@@ -204,4 +204,11 @@ func TestFramesAroundAHolePassThroughAsQCOW2(t *testing.T) {
 	if passed := s.checkFrames(f, s.plain(f, diskformat.OutputQCOW2), 4<<20); passed != len(content)-128<<10 {
 		t.Errorf("%d bytes stayed compressed", passed)
 	}
+}
+
+// oneKey is a keyring that has the disk's key for every domain.
+type oneKey struct{ disk *storedDisk }
+
+func (k oneKey) DataKey(ctx context.Context, _ gallery.Domain) (*frame.Key, error) {
+	return k.disk.DataKey(ctx)
 }

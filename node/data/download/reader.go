@@ -17,6 +17,7 @@ import (
 	"loggia/internal/admission"
 	"loggia/node/data/deltas"
 	"loggia/node/data/stores"
+	"loggia/node/raftclient"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/replicate"
@@ -25,32 +26,41 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Options is what a Reader needs.
-type Options struct {
-	Region gallery.RegionName
-	State  func() *state.View
-	// Settle tries for a limited time to bring the state up to date, and returns its age if that failed.
-	Settle func(ctx context.Context) (age time.Duration, err error)
-	// Newest waits longer for a read barrier, and fails if no leader can be reached.
-	Newest func(ctx context.Context) error
-	Repos  *stores.RepositoryCache
-	Find   func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
-	Serve  serve.Options
-	Seeds  *Seeds // replicas that are still being written
+// Versions resolves a version that the caller may download. *service.Galleries implements it.
+type Versions interface {
+	Find(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
+}
+
+// Rights checks the permissions of the context's caller. access.Rights implements it.
+type Rights interface {
+	Allowed(ctx context.Context, action, scope, named string) error
+	Read(ctx context.Context, g, i, number string) error
 	// All reports whether the caller may read everything in a domain. Other callers get no frame with a chunk that is
 	// not in the requested disk. A frame can hold chunks of related versions, and after compaction those of any
 	// version.
-	All        func(ctx context.Context, d gallery.Domain) bool
-	MayPresign func(id gallery.StoreID, clients bool) bool // whether clients, or else other regions, may get presigned URLs
-	Damage     *stores.DamageQueue
-	// Fallbacks returns the sources for chunks that a replica cannot supply, best first.
-	Fallbacks func(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
-	// CacheBytes is the size of the cache that concurrent clients share. 0 turns it off.
-	CacheBytes int64
+	All(ctx context.Context, d gallery.Domain) bool
+}
 
-	Deltas *deltas.Engine // nil: none are sent
-	// MayRead reports whether the caller may also download the version of that number.
-	MayRead func(ctx context.Context, v *state.View, g, i, number string) bool
+// Fallbacks lists the sources for chunks that a replica cannot supply, best first. *replication.Finder implements it.
+type Fallbacks interface {
+	Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
+}
+
+// Options is what a Reader needs.
+type Options struct {
+	Region     gallery.RegionName
+	State      raftclient.State
+	Reads      raftclient.ReadBarrier
+	Rights     Rights
+	Versions   Versions
+	Stores     *stores.Manager
+	Repos      *stores.RepositoryCache
+	Damage     *stores.DamageQueue
+	Fallbacks  Fallbacks
+	Seeds      *Seeds         // replicas that are still being written
+	Deltas     *deltas.Engine // nil: none are sent
+	Serve      serve.Options
+	CacheBytes int64 // of the cache that concurrent clients share; 0 turns it off
 }
 
 // maxSending limits the responses to other nodes, which regions share. Each reads through some MiB of the pool.
@@ -106,7 +116,7 @@ func (r *Reader) Frames(ctx context.Context, d chunks.Version, asks []chunks.Ask
 	if err != nil {
 		return damaged(err)
 	}
-	ids, may, err := serve.Wanted(ctx, local, root, asked(asks))
+	ids, may, err := serve.Wanted(ctx, local, root, toServeAsks(asks))
 	if errors.Is(err, serve.ErrNotInDisk) {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "chunks", Err: err}
 	}
@@ -115,13 +125,13 @@ func (r *Reader) Frames(ctx context.Context, d chunks.Version, asks []chunks.Ask
 	}
 	o := r.o.Serve
 	o.Unchecked = unchecked
-	if !r.o.All(ctx, local.disk.Domain) {
+	if !r.o.Rights.All(ctx, local.disk.Domain) {
 		o.Whole = serve.OnlyThose(may)
 	}
 	return damaged(local.sendClientDeltas(ctx, d, asks, ids, o, w))
 }
 
-func asked(asks []chunks.Ask) []serve.Ask {
+func toServeAsks(asks []chunks.Ask) []serve.Ask {
 	out := make([]serve.Ask, 0, len(asks))
 	for _, a := range asks {
 		out = append(out, serve.Ask{Span: a.Span, IDs: a.IDs})
@@ -142,7 +152,7 @@ func (r *Reader) DiskDeltas(ctx context.Context, to gallery.RegionName, id galle
 }
 
 func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id gallery.DiskID, base *peer.Base, want []chunk.ID, presign bool, w *wire.Writer) error {
-	disk := r.o.State().Disk(id)
+	disk := r.o.State.View().Disk(id)
 	if disk == nil {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
 	}
@@ -171,7 +181,7 @@ func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id galle
 	if want, err = serve.Beginning(ctx, local.view.View, disk.Root, disk.Table, want, r.o.Serve, w); err != nil || len(want) == 0 {
 		return damaged(err)
 	}
-	if presign && r.o.MayPresign(local.row.Store, false) {
+	if presign && r.o.Stores.MayPresign(local.row.Store, false) {
 		if want, err = sendPresigned(ctx, local.view, want, w); err != nil {
 			return err
 		}
@@ -197,13 +207,15 @@ func (r *Reader) sendSeed(ctx context.Context, seed *Seed, want []chunk.ID, w *w
 // open finds a disk of a version and this node's replicas of it. A stale state may lack the version or be too old for
 // its gallery, so open waits for a read barrier before it refuses for these reasons.
 func (r *Reader) open(ctx context.Context, d chunks.Version) (*replicaSet, error) {
-	age, err := r.o.Settle(ctx)
+	age, _, err := r.o.Reads.Barrier(ctx, raftclient.Default)
 	if err != nil {
 		return nil, err
 	}
 	local, err := r.openAt(ctx, d, age)
-	if age > 0 && (errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrNoLeader)) && r.o.Newest(ctx) == nil {
-		return r.openAt(ctx, d, 0)
+	if age > 0 && (errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrNoLeader)) {
+		if _, _, err := r.o.Reads.Barrier(ctx, raftclient.Strong); err == nil {
+			return r.openAt(ctx, d, 0)
+		}
 	}
 	return local, err
 }
@@ -221,8 +233,8 @@ func (r *Reader) openAt(ctx context.Context, d chunks.Version, age time.Duration
 
 // find resolves a disk of a version that this region holds.
 func (r *Reader) find(ctx context.Context, d chunks.Version, age time.Duration) (*gallery.ImageVersion, *gallery.Disk, error) {
-	v := r.o.State()
-	row, err := r.o.Find(ctx, v, d.Gallery, d.Image, d.Number, r.o.Region)
+	v := r.o.State.View()
+	row, err := r.o.Versions.Find(ctx, v, d.Gallery, d.Image, d.Number, r.o.Region)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -243,7 +255,7 @@ func (r *Reader) find(ctx context.Context, d chunks.Version, age time.Duration) 
 
 // remains opens a local repository that still has parts of a disk, or returns nil.
 func (r *Reader) remains(ctx context.Context, disk *gallery.Disk) *stores.Lease {
-	v := r.o.State()
+	v := r.o.State.View()
 	for _, row := range v.ReplicasOfDisk(disk.ID) {
 		if row.Key.Region != r.o.Region || !row.Remains() || !r.o.Repos.Has(row.Store) {
 			continue
@@ -265,4 +277,21 @@ func damaged(err error) error {
 		return &gallery.Error{Kind: gallery.ErrVerification, Op: "read disk", Err: err}
 	}
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "read disk", Err: err}
+}
+
+// readable returns the replicas of a disk. It fails for an unavailable key, so that readers learn of it before they
+// send response headers.
+func (r *Reader) readable(ctx context.Context, disk *gallery.Disk, hints chunks.Hints) (*replicaSet, error) {
+	set, err := r.replicas(disk, hints)
+	if err == nil {
+		_, err = r.o.Repos.DataKey(ctx, disk.Domain)
+	}
+	return set, err
+}
+
+// forPeers returns the options for sending to another node, which stores encrypted frames unchanged.
+func (r *Reader) forPeers() serve.Options {
+	o := r.o.Serve
+	o.KeepSealed = true
+	return o
 }

@@ -13,6 +13,8 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
+	"loggia/node/nodetest"
+	"loggia/node/raftclient"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -49,7 +51,7 @@ func TestFullNodeReportsBusy(t *testing.T) {
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		r := New(Options{State: s.View, Repos: stores.NewRepositoryCache(stores.CacheOptions{}), Seeds: NewSeeds(),
+		r := New(Options{State: nodetest.State(s.View), Repos: stores.NewRepositoryCache(stores.CacheOptions{}), Seeds: NewSeeds(),
 			Serve: serve.Options{Pool: buffer.New(1 << 20)}})
 		h := slow{let: make(chan struct{})}
 		defer r.o.Seeds.Begin(disk, h, replicate.NewShare(1)).End()
@@ -83,7 +85,6 @@ func TestFullNodeReportsBusy(t *testing.T) {
 
 // A node that was partitioned does not refuse versions that were created meanwhile.
 func TestStaleStateIsRefreshedBeforeRefusing(t *testing.T) {
-	missing := &gallery.Error{Kind: gallery.ErrNotFound}
 	for name, tc := range map[string]struct {
 		age    time.Duration
 		leader bool
@@ -93,22 +94,33 @@ func TestStaleStateIsRefreshedBeforeRefusing(t *testing.T) {
 		"it is old":            {time.Minute, true, gallery.ErrClaimed},
 		"nobody knows better":  {time.Minute, false, gallery.ErrNotFound},
 	} {
-		newest := false
-		r := New(Options{State: state.New().View, Settle: func(context.Context) (time.Duration, error) { return tc.age, nil },
-			Newest: func(context.Context) error {
-				if newest = tc.leader; newest {
-					return nil
-				}
-				return gallery.ErrNoLeader
-			},
-			Find: func(context.Context, *state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
-				if newest {
-					return nil, &gallery.Error{Kind: gallery.ErrClaimed} // a different error
-				}
-				return nil, missing
-			}})
+		node := &laggingNode{age: tc.age, leader: tc.leader}
+		r := New(Options{State: nodetest.State(state.New().View), Reads: node, Versions: node})
 		if err := r.Tree(t.Context(), chunks.Version{}, nil); !errors.Is(err, tc.want) {
 			t.Errorf("%s: got %v, want %v", name, err, tc.want)
 		}
 	}
+}
+
+// laggingNode lacks a version until it has passed a strong read barrier.
+type laggingNode struct {
+	age            time.Duration
+	leader, newest bool
+}
+
+func (n *laggingNode) Barrier(_ context.Context, consistency string) (time.Duration, bool, error) {
+	if consistency != raftclient.Strong {
+		return n.age, n.age > 0, nil
+	}
+	if n.newest = n.leader; n.newest {
+		return 0, false, nil
+	}
+	return 0, false, gallery.ErrNoLeader
+}
+
+func (n *laggingNode) Find(context.Context, *state.View, string, string, string, gallery.RegionName) (*gallery.ImageVersion, error) {
+	if n.newest {
+		return nil, &gallery.Error{Kind: gallery.ErrClaimed} // a different error
+	}
+	return nil, &gallery.Error{Kind: gallery.ErrNotFound}
 }

@@ -33,7 +33,7 @@ func (c *replica) release() {
 
 // openReplica opens a replica. If its index is unreadable, it queues a repair and returns a replica without a view.
 func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *gallery.Replica) (*replica, error) {
-	repo := r.o.State().Repository(row.Repository())
+	repo := r.o.State.View().Repository(row.Repository())
 	if repo == nil {
 		return nil, r.noReplica(disk, "")
 	}

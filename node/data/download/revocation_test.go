@@ -7,6 +7,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 func TestRevocationStopsARunningSASDownload(t *testing.T) {
@@ -35,7 +36,7 @@ func TestRevocationStopsARunningSASDownload(t *testing.T) {
 		if err := tx.Commit(); err != nil {
 			t.Fatal(err)
 		}
-		l := SASDisks{Files: NewFiles(New(Options{State: s.View})), Now: func() time.Time { return c.now }}
+		l := SASDisks{Files: NewFiles(New(Options{State: nodetest.State(s.View)})), Clock: nodetest.Clock(func() time.Time { return c.now })}
 		err := l.checkRevoked(opened, "url")
 		if errors.Is(err, gallery.ErrNotFound) != c.stops {
 			t.Errorf("%s: error %v, want the download stopped: %t", name, err, c.stops)

@@ -2,22 +2,22 @@ package download
 
 import (
 	"context"
-	"time"
 
+	"loggia/api/authn"
 	"loggia/api/chunks"
 	"loggia/api/fileserver"
 	"loggia/api/sas"
 	"loggia/diskformat"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 )
 
 // SASDisks resolves SAS URLs to the disks of snapshots.
 type SASDisks struct {
 	Files *Files
-	Now   func() time.Time
-	// Allowed checks an action of the caller at a scope.
-	Allowed func(ctx context.Context, action, scope, named string) error
+	Clock steady.Source
 }
 
 var _ sas.Disks = SASDisks{}
@@ -25,15 +25,15 @@ var _ sas.Disks = SASDisks{}
 // Resolve implements sas.Disks. The snapshot must still grant the access, so that a URL can be revoked.
 func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access gallery.AccessID, raw bool) (fileserver.Source, error) {
 	r := l.Files.reader
-	if _, err := r.o.Settle(ctx); err != nil {
+	if _, _, err := r.o.Reads.Barrier(ctx, raftclient.Default); err != nil {
 		return fileserver.Source{}, err
 	}
-	v := r.o.State()
+	v := r.o.State.View()
 	s := v.Snapshot(ref)
-	if s == nil || s.Disk == "" || v.Disk(s.Disk) == nil || !s.Granted(access, l.Now()) {
+	if s == nil || s.Disk == "" || v.Disk(s.Disk) == nil || !s.Granted(access, l.Clock.Now()) {
 		return fileserver.Source{}, errNotGranted()
 	}
-	if err := l.Authorize(ctx, s); err != nil {
+	if err := r.AuthorizeSAS(ctx, s); err != nil {
 		return fileserver.Source{}, err
 	}
 	if err := state.CheckDownloads(v); err != nil {
@@ -62,4 +62,40 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 			f.ReadFrames = nil // Azure's clients rely on Content-Length
 			return f, err
 		}}, nil
+}
+
+// AuthorizeSAS enforces a resource's export policy on each download or upload, so that a change also stops existing URLs.
+func (r *Reader) AuthorizeSAS(ctx context.Context, s *gallery.Snapshot) error {
+	policy := gallery.ExportPolicyOf(s.Wire)
+	if err := policy.Check(); err != nil {
+		return &gallery.Error{Kind: gallery.ErrForbidden, Message: err.Error()}
+	}
+	if !policy.NeedsToken() {
+		return nil
+	}
+	if _, ok := authn.From(ctx); !ok {
+		return &gallery.Error{Kind: gallery.ErrUnauthenticated,
+			Message: "dataAccessAuthMode requires a valid access token in the Authorization header"}
+	}
+	action := "/download/action"
+	if s.AwaitsUpload() {
+		action = "/upload/action"
+	}
+	return r.o.Rights.Allowed(ctx, s.Ref.Kind.Type()+action, s.Scope(), "the SAS URL")
+}
+
+func errNotGranted() error {
+	return &gallery.Error{Kind: gallery.ErrNotFound, Op: "open SAS URL", Message: "the URL is invalid, expired or revoked"}
+}
+
+// checkRevoked fails once the access or the exported version is revoked, or the snapshot is deleted. opened is the
+// snapshot as it was when the download started. Expiry alone does not stop a download that has started.
+func (l SASDisks) checkRevoked(opened *gallery.Snapshot, access gallery.AccessID) error {
+	v := l.Files.reader.o.State.View()
+	current, now := v.Snapshot(opened.Ref), l.Clock.Now()
+	// A new grant also drops expired URLs from the list, but only a revocation leaves it empty.
+	if current == nil || len(current.Access) == 0 || opened.Granted(access, now) && !current.Granted(access, now) {
+		return errNotGranted()
+	}
+	return v.ExportWithheld(opened)
 }

@@ -7,6 +7,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/transfer/chunk"
+	"loggia/transfer/frame"
 	"loggia/transfer/index"
 	"loggia/transfer/replicate"
 	"loggia/transfer/serve"
@@ -98,3 +99,6 @@ func (s *Seed) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) e
 	}
 	return s.Holding.LookupAll(ids, found)
 }
+
+// DataKey implements repository.KeySource.
+func (s *Seed) DataKey(ctx context.Context) (*frame.Key, error) { return serve.DataKey(ctx, s.Holding) }

@@ -34,7 +34,7 @@ func (r *Reader) countRead(row *gallery.Replica, bytes, presigned int64) {
 	if bytes+presigned == 0 {
 		return
 	}
-	s, v := r.stats, r.o.State()
+	s, v := r.stats, r.o.State.View()
 	if store := v.Store(row.Store); store != nil {
 		slot := strconv.Itoa(row.Key.Slot)
 		s.bytes.WithLabelValues(store.Name, slot, "node").Add(float64(bytes))

@@ -14,17 +14,22 @@ import (
 	"loggia/api/fileserver"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/raftclient"
 )
 
 const readAction = "Microsoft.Compute/galleries/images/versions/read"
 
+// Reads says how current the state is. *raftclient.Reads implements it.
+type Reads interface {
+	raftclient.ReadBarrier
+	CaughtUp() bool
+}
+
 // Options is what a Catalog needs.
 type Options struct {
-	Region gallery.RegionName
-	State  func() *state.View
-	// Settle brings the state up to date, for a bounded time, and returns its age if that failed.
-	Settle        func(ctx context.Context, consistency string) (age time.Duration, stale bool, err error)
-	CaughtUp      func() bool
+	Region        gallery.RegionName
+	State         raftclient.State
+	Reads         Reads
 	ClusterSecret []byte
 	Access        interface {
 		authn.Verifier
@@ -45,14 +50,14 @@ type credentials struct {
 	principal *authn.Principal
 }
 
-// settle returns the current state, or the last known one and its age if there is no quorum.
-func (c *Catalog) settle(ctx context.Context) (*state.View, time.Duration, error) {
-	if !c.o.CaughtUp() {
+// currentState returns the current state, or the last known one and its age if there is no quorum.
+func (c *Catalog) currentState(ctx context.Context) (*state.View, time.Duration, error) {
+	if !c.o.Reads.CaughtUp() {
 		return nil, 0, &gallery.Error{Kind: gallery.ErrUnavailable,
 			Message: "this node is catching up with the cluster; try again in a moment"}
 	}
-	age, _, err := c.o.Settle(ctx, "")
-	return c.o.State(), age, err
+	age, _, err := c.o.Reads.Barrier(ctx, raftclient.Default)
+	return c.o.State.View(), age, err
 }
 
 func errUnauthenticated() error {
@@ -82,7 +87,7 @@ func (c *Catalog) verify(ctx context.Context, v *state.View, password string) (c
 
 // Authenticate implements feed.Catalog.
 func (c *Catalog) Authenticate(ctx context.Context, password string) error {
-	v, _, err := c.settle(ctx)
+	v, _, err := c.currentState(ctx)
 	if err == nil {
 		_, err = c.verify(ctx, v, password)
 	}
@@ -91,7 +96,7 @@ func (c *Catalog) Authenticate(ctx context.Context, password string) error {
 
 // Open implements feed.Catalog.
 func (c *Catalog) Open(ctx context.Context, address, password string) (feed.Feed, error) {
-	v, age, err := c.settle(ctx)
+	v, age, err := c.currentState(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -162,7 +167,7 @@ func (f *view) Source(v feed.Version, lun int, format fileserver.Format, hints c
 
 // stillAllowed repeats the checks of a request against the current state.
 func (f *view) stillAllowed(listed feed.Version) error {
-	v := f.catalog.o.State()
+	v := f.catalog.o.State.View()
 	row, version := v.Feed(f.row.Address), v.Version(listed.Ref)
 	switch {
 	case row == nil || !row.Created.Equal(f.row.Created):

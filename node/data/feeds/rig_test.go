@@ -43,8 +43,7 @@ type rig struct {
 func newRig(t *testing.T) *rig {
 	r := &rig{Cluster: memservice.New(t), t: t, beforeRead: func() {}}
 	r.image = r.AddImage()
-	r.options = feeds.Options{Region: "north", State: r.Machine.View, CaughtUp: func() bool { return true },
-		Settle:        func(context.Context, string) (time.Duration, bool, error) { return r.age, r.age > 0, nil },
+	r.options = feeds.Options{Region: "north", State: r.Machine, Reads: reads{r},
 		ClusterSecret: make([]byte, pki.SecretSize), Access: r.Rights.Access, Disks: r}
 	r.server = fileserver.NewServer(slog.New(slog.DiscardHandler))
 	return r
@@ -156,4 +155,13 @@ func (r *rig) want(path, password string, status int, text string) {
 	if all := got.Header().Get("Location") + got.Body.String(); got.Code != status || !strings.Contains(all, text) {
 		r.t.Errorf("GET %s: %d %.300q, want %d %q", path, got.Code, all, status, text)
 	}
+}
+
+// reads reports the rig's age.
+type reads struct{ *rig }
+
+func (reads) CaughtUp() bool { return true }
+
+func (r reads) Barrier(context.Context, string) (time.Duration, bool, error) {
+	return r.age, r.age > 0, nil
 }

@@ -17,6 +17,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/memservice"
 )
 
@@ -32,17 +33,17 @@ func keyringWithSet(t *testing.T, conf config.Encryption) (*Keyring, gallery.Dom
 	c.Must(nil, err)
 	v := c.Machine.View()
 	k, err := New(Options{Self: v.Nodes("north")[0].ID, Region: "north", Config: conf, DataDir: t.TempDir(),
-		State: c.Machine.View, Log: slog.New(slog.DiscardHandler),
-		Report: func(ctx context.Context, body command.Command) (command.Result, error) {
+		State: c.Machine, Log: slog.New(slog.DiscardHandler),
+		Reports: nodetest.Log(func(ctx context.Context, body command.Command) (command.Result, error) {
 			result, err := c.Propose(ctx, command.Header{Time: v.Meta().Time}, body)
 			return result, errors.Join(err, result.Failure())
-		}})
+		})})
 	c.Must(nil, err)
 	c.Must(k.DataKey(t.Context(), set.Domain))
 	return k, set.Domain, func() gallery.RegionKey {
-		key, _ := copyIn(k.o.State(), set.Domain, "north")
+		key, _ := copyIn(k.o.State.View(), set.Domain, "north")
 		k.check(t.Context(), key)
-		key, _ = copyIn(k.o.State(), set.Domain, "north")
+		key, _ = copyIn(k.o.State.View(), set.Domain, "north")
 		return key.RegionKey
 	}
 }
@@ -61,8 +62,8 @@ func TestLostKeyFileIsReported(t *testing.T) {
 func TestRemovalNeedsAnotherNodeWithTheKey(t *testing.T) {
 	k, domain, _ := keyringWithSet(t, config.Encryption{})
 	var usable []gallery.Domain
-	k.o.Probe = func(context.Context, gallery.NodeID) ([]gallery.Domain, error) { return usable, nil }
-	v := k.o.State()
+	k.o.Peers = peersWith{usable: &usable}
+	v := k.o.State.View()
 	if err := k.CheckRemoval(t.Context(), v.Node(k.o.Self)); !errors.Is(err, gallery.ErrInUse) {
 		t.Errorf("the only node with the key: %v", err)
 	}
@@ -110,4 +111,14 @@ func TestVaultOutageBehindAProxy(t *testing.T) {
 	if _, err := k.load(t.Context(), domain); !errors.Is(err, gallery.ErrKeyUnavailable) {
 		t.Errorf("a revoked key: %v", err)
 	}
+}
+
+// peersWith are nodes that can use the keys of some domains.
+type peersWith struct {
+	Peers
+	usable *[]gallery.Domain
+}
+
+func (p peersWith) UsableKeys(context.Context, gallery.NodeID) ([]gallery.Domain, error) {
+	return *p.usable, nil
 }

@@ -14,11 +14,11 @@ import (
 
 	"golang.org/x/sync/singleflight"
 
-	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/config"
+	"loggia/node/raftclient"
 	"loggia/transfer/frame"
 )
 
@@ -28,20 +28,23 @@ const (
 	loadTimeout     = 30 * time.Second
 )
 
+// Peers reaches the keyrings of other nodes. *peer.Client implements it.
+type Peers interface {
+	// DataKey calls Export on another node.
+	DataKey(context.Context, gallery.NodeID, gallery.Domain) ([]byte, error)
+	UsableKeys(context.Context, gallery.NodeID) ([]gallery.Domain, error)
+}
+
 // Options holds the dependencies of a Keyring.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
 	Config  config.Encryption
 	DataDir string
-	State   func() *state.View
-	Watched func() (*state.View, *state.Watch)
-	Report  func(context.Context, command.Command) (command.Result, error)
-	// Fetch calls Export on another node.
-	Fetch func(context.Context, gallery.NodeID, gallery.Domain) ([]byte, error)
-	// Probe calls UsableKeys on another node.
-	Probe func(context.Context, gallery.NodeID) ([]gallery.Domain, error)
-	Log   *slog.Logger
+	State   raftclient.State
+	Reports raftclient.Reporter
+	Peers   Peers
+	Log     *slog.Logger
 }
 
 // Keyring is safe for concurrent use.
@@ -95,7 +98,7 @@ func (k *Keyring) DataKey(ctx context.Context, domain gallery.Domain) (*frame.Ke
 
 func (k *Keyring) load(ctx context.Context, domain gallery.Domain) (*frame.Key, error) {
 	for {
-		c, err := copyIn(k.o.State(), domain, k.o.Region)
+		c, err := copyIn(k.o.State.View(), domain, k.o.Region)
 		if err != nil {
 			return nil, err
 		}
@@ -160,7 +163,7 @@ func (k *Keyring) unwrap(ctx context.Context, c keyCopy) ([]byte, error) {
 
 // Export returns a data key for another node, provided that the cluster state asks that node's region to wrap it.
 func (k *Keyring) Export(ctx context.Context, to gallery.NodeID, domain gallery.Domain) ([]byte, error) {
-	v := k.o.State()
+	v := k.o.State.View()
 	own, err := copyIn(v, domain, k.o.Region)
 	if err != nil {
 		return nil, err

@@ -11,6 +11,7 @@ import (
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/memservice"
 	"loggia/transfer/frame"
 )
@@ -37,12 +38,12 @@ func TestDataKeyIsGeneratedOnceAndStaysInItsRegions(t *testing.T) {
 		})
 	c.Must(nil, err)
 	v := c.Machine.View()
-	k, err := New(Options{Self: v.Nodes("north")[0].ID, Region: "north", DataDir: t.TempDir(), State: c.Machine.View,
+	k, err := New(Options{Self: v.Nodes("north")[0].ID, Region: "north", DataDir: t.TempDir(), State: c.Machine,
 		Log: slog.New(slog.DiscardHandler),
-		Report: func(ctx context.Context, body command.Command) (command.Result, error) {
+		Reports: nodetest.Log(func(ctx context.Context, body command.Command) (command.Result, error) {
 			result, err := c.Propose(ctx, command.Header{Time: v.Meta().Time}, body)
 			return result, errors.Join(err, result.Failure())
-		}})
+		})})
 	c.Must(nil, err)
 	c.Must(k.DataKey(ctx, set.Domain))
 

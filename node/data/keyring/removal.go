@@ -15,7 +15,7 @@ const probeTimeout = 5 * time.Second
 
 // UsableKeys returns the domains whose data key this node can unwrap now. It ignores the cache, which outlives a key.
 func (k *Keyring) UsableKeys(ctx context.Context) (domains []gallery.Domain) {
-	v := k.o.State()
+	v := k.o.State.View()
 	for _, set := range v.EncryptionSets("") {
 		c, err := copyIn(v, set.Domain, k.o.Region)
 		if err == nil {
@@ -31,7 +31,7 @@ func (k *Keyring) UsableKeys(ctx context.Context) (domains []gallery.Domain) {
 // CheckRemoval fails with gallery.ErrInUse if a node's key file may be the only way to unwrap a data key. It asks the
 // other nodes, because the cluster state does not say which of them have the file.
 func (k *Keyring) CheckRemoval(ctx context.Context, node *gallery.Node) error {
-	atRisk := slices.DeleteFunc(k.o.State().EncryptionSets(""), func(set *gallery.EncryptionSet) bool {
+	atRisk := slices.DeleteFunc(k.o.State.View().EncryptionSets(""), func(set *gallery.EncryptionSet) bool {
 		key := set.KeyIn(node.Region)
 		return key == nil || !strings.HasPrefix(key.Wrapped.Ciphertext, filePrefix)
 	})
@@ -58,7 +58,7 @@ func (k *Keyring) withoutUsable(ctx context.Context, sets []*gallery.EncryptionS
 	defer cancel()
 	var mu sync.Mutex
 	var probes sync.WaitGroup
-	for _, other := range k.o.State().Nodes("") {
+	for _, other := range k.o.State.View().Nodes("") {
 		if other.ID == except {
 			continue
 		}
@@ -67,7 +67,7 @@ func (k *Keyring) withoutUsable(ctx context.Context, sets []*gallery.EncryptionS
 			if other.ID == k.o.Self {
 				usable = k.UsableKeys(ctx)
 			} else {
-				usable, _ = k.o.Probe(ctx, other.ID) // a node that does not respond confirms nothing
+				usable, _ = k.o.Peers.UsableKeys(ctx, other.ID) // a node that does not respond confirms nothing
 			}
 			mu.Lock()
 			defer mu.Unlock()

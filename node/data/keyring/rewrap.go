@@ -28,7 +28,7 @@ func (k *Keyring) Run(ctx context.Context) error {
 		wrapped  gallery.WrappedKey
 	}
 	due := map[task]time.Time{}
-	return schedule.Reconciler{Watched: k.o.Watched, Step: func(ctx context.Context, v *state.View) time.Duration {
+	return schedule.Reconciler{State: k.o.State, Step: func(ctx context.Context, v *state.View) time.Duration {
 		next, wait := map[task]time.Time{}, k.cacheTTL
 		for _, set := range v.EncryptionSets("") {
 			c, err := copyIn(v, set.Domain, k.o.Region)
@@ -72,8 +72,8 @@ func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
 		}
 	}
 	report := k.reportOn(c)
-	report.Unreadable = unreadable && k.o.State().Cluster().Version >= feature.KeyHealth
-	mayClear := c.ErrorNode == k.o.Self || k.o.State().Node(c.ErrorNode) == nil
+	report.Unreadable = unreadable && k.o.State.View().Cluster().Version >= feature.KeyHealth
+	mayClear := c.ErrorNode == k.o.Self || k.o.State.View().Node(c.ErrorNode) == nil
 	known := c.Error != "" && (report.Unreadable == c.Unreadable || c.Unreadable && !mayClear)
 	switch {
 	case ctx.Err() != nil:
@@ -92,7 +92,7 @@ func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
 	}
 	ctx, cancelReport := context.WithTimeout(ctx, loadTimeout)
 	defer cancelReport()
-	_, err := k.o.Report(ctx, report)
+	_, err := k.o.Reports.Report(ctx, report)
 	return err == nil && failure == nil
 }
 
@@ -144,7 +144,7 @@ func (k *Keyring) refresh(ctx context.Context, c keyCopy) error {
 	}
 	report := k.reportOn(c)
 	report.Wrapped, report.Fingerprint = wrapped, fingerprint(secret)
-	if _, err := k.o.Report(ctx, report); err != nil {
+	if _, err := k.o.Reports.Report(ctx, report); err != nil {
 		return err
 	}
 	k.cache.Delete(c.owner.Domain)
@@ -162,14 +162,14 @@ func (k *Keyring) obtain(ctx context.Context, c keyCopy) ([]byte, error) {
 		return secret, failure
 	}
 	wrappedMeanwhile := func() bool {
-		now, err := copyIn(k.o.State(), c.owner.Domain, k.o.Region)
+		now, err := copyIn(k.o.State.View(), c.owner.Domain, k.o.Region)
 		return err == nil && !now.outdated()
 	}
 	for _, other := range c.owner.Keys {
 		if other.Region == k.o.Region || other.Wrapped.Ciphertext == "" {
 			continue
 		}
-		for _, node := range k.o.State().Nodes(other.Region) {
+		for _, node := range k.o.State.View().Nodes(other.Region) {
 			secret, err := k.fetchFrom(ctx, node.ID, c.owner.Domain, wrappedMeanwhile)
 			switch {
 			case err == nil && fingerprint(secret) == c.owner.Fingerprint:
@@ -191,7 +191,7 @@ func (k *Keyring) fetchFrom(ctx context.Context, node gallery.NodeID, domain gal
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	for {
-		secret, err := k.o.Fetch(ctx, node, domain)
+		secret, err := k.o.Peers.DataKey(ctx, node, domain)
 		if !errors.Is(err, gallery.ErrForbidden) || obsolete() {
 			return secret, err
 		}
@@ -213,7 +213,7 @@ func fetchError(c keyCopy, from gallery.RegionName, err error) error {
 // ensureKeyFile creates the default key file on first use. It does not in a region with several nodes, which must
 // share one file, nor once the region has wrapped a key, because that would hide the loss of the file.
 func (k *Keyring) ensureKeyFile() error {
-	v := k.o.State()
+	v := k.o.State.View()
 	if k.provider.vault != nil || !k.provider.defaultFile || len(v.Nodes(k.o.Region)) > 1 {
 		return nil
 	}

@@ -13,12 +13,7 @@ func TestFetchWaitsForALaggingState(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var domain gallery.Domain
 		refusals := 3
-		k := &Keyring{o: Options{Fetch: func(context.Context, gallery.NodeID, gallery.Domain) ([]byte, error) {
-			if refusals--; refusals >= 0 {
-				return nil, gallery.ErrForbidden
-			}
-			return []byte("key"), nil
-		}}}
+		k := &Keyring{o: Options{Peers: laggingPeer{refusals: &refusals}}}
 		if key, err := k.fetchFrom(t.Context(), "peer", domain, func() bool { return false }); string(key) != "key" {
 			t.Errorf("the peer catches up: got %q, %v", key, err)
 		}
@@ -28,4 +23,17 @@ func TestFetchWaitsForALaggingState(t *testing.T) {
 			t.Errorf("this node catches up: got %v with %d refusals left", err, refusals)
 		}
 	})
+}
+
+// laggingPeer refuses a number of requests before it exports a key.
+type laggingPeer struct {
+	Peers
+	refusals *int
+}
+
+func (p laggingPeer) DataKey(context.Context, gallery.NodeID, gallery.Domain) ([]byte, error) {
+	if *p.refusals--; *p.refusals >= 0 {
+		return nil, gallery.ErrForbidden
+	}
+	return []byte("key"), nil
 }

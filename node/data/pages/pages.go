@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -18,27 +19,31 @@ import (
 
 	"loggia/api/sas"
 	"loggia/diskformat"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/steady"
+	"loggia/node/member"
+	"loggia/node/raftclient"
 )
 
 const sweepInterval = 10 * time.Second
+
+// Policy enforces a disk's network access policy on a request. *download.Reader implements it.
+type Policy interface {
+	AuthorizeSAS(context.Context, *gallery.Snapshot) error
+}
 
 // Store holds the uploads of one node. It is safe for concurrent use.
 type Store struct {
 	Dir    string
 	Self   gallery.NodeID
 	Region gallery.RegionName
-	State  func() *state.View
-	// Settle waits until State includes every committed write.
-	Settle func(context.Context) error
-	// Nodes lists the nodes of a region, live ones first.
-	Nodes func(gallery.RegionName) []gallery.NodeID
-	// Authorize enforces the disk's network access policy on an upload request.
-	Authorize func(context.Context, *gallery.Snapshot) error
-	Now       func() time.Time
-	Log       *slog.Logger
+	State  raftclient.State
+	Reads  raftclient.ReadBarrier
+	Roster member.Roster
+	Policy Policy
+	Clock  steady.Source
+	Log    *slog.Logger
 
 	writes sync.RWMutex // read-locked by each write, so that Open can wait for those that began before a revocation
 }
@@ -46,7 +51,7 @@ type Store struct {
 func (s *Store) path(row *gallery.Snapshot) string { return filepath.Join(s.Dir, row.UniqueID) }
 
 func (s *Store) granted(ref gallery.SnapshotRef, access gallery.AccessID) (*gallery.Snapshot, error) {
-	if row := s.State().Snapshot(ref); row != nil && row.Granted(access, s.Now()) {
+	if row := s.State.View().Snapshot(ref); row != nil && row.Granted(access, s.Clock.Now()) {
 		return row, nil
 	}
 	return nil, gallery.ErrNotFound
@@ -56,7 +61,7 @@ func (s *Store) granted(ref gallery.SnapshotRef, access gallery.AccessID) (*gall
 func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access gallery.AccessID) (sas.Route, error) {
 	row, err := s.granted(ref, access)
 	if err != nil { // the grant may be newer than this node's state
-		if err = s.Settle(ctx); err == nil {
+		if _, _, err = s.Reads.Barrier(ctx, raftclient.Strong); err == nil {
 			row, err = s.granted(ref, access)
 		}
 	}
@@ -65,10 +70,10 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 	case err != nil:
 		return sas.Route{}, err
 	case !row.AwaitsUpload():
-		if row.Location == s.Region || slices.ContainsFunc(s.State().ReplicasOfDisk(row.Disk), here) {
+		if row.Location == s.Region || slices.ContainsFunc(s.State.View().ReplicasOfDisk(row.Disk), here) {
 			return sas.Route{}, nil
 		}
-		return sas.Route{Tenant: row.Tenant, Nodes: s.Nodes(row.Location)}, nil
+		return sas.Route{Tenant: row.Tenant, Nodes: s.Roster.NodesIn(row.Location)}, nil
 	case row.Staging.Node != s.Self:
 		return sas.Route{Tenant: row.Tenant, Nodes: []gallery.NodeID{row.Staging.Node}}, nil
 	}
@@ -79,7 +84,7 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 		if _, err := s.granted(ref, access); err != nil {
 			return err
 		}
-		if locks := s.State().BlockingLocks(row.Scope(), false); len(locks) > 0 {
+		if locks := s.State.View().BlockingLocks(row.Scope(), false); len(locks) > 0 {
 			return &gallery.Error{Kind: gallery.ErrLocked, Message: "a ReadOnly lock protects the disk; remove the lock and try again"}
 		}
 		return file.update(change)
@@ -92,7 +97,7 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 		Clear: func(offset, length int64) error {
 			return whileGranted(func(f *os.File) error { return clearPages(ctx, f, offset, length) })
 		},
-	}}, s.Authorize(ctx, row)
+	}}, s.Policy.AuthorizeSAS(ctx, row)
 }
 
 // Open returns the content of a managed disk that has no source: zeros, or the uploaded VHD.
@@ -134,12 +139,15 @@ func (s *Store) sweep(ctx context.Context) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if len(files) == 0 {
+		return nil
+	}
 	// Only a state that is newer than the listing proves that a file is unused.
-	if len(files) == 0 || s.Settle(ctx) != nil {
+	if _, _, err := s.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 		return nil
 	}
 	used := map[string]bool{}
-	for _, row := range s.State().SnapshotsOfSubscription("") {
+	for _, row := range s.State.View().SnapshotsOfSubscription("") {
 		if row.AwaitsUpload() {
 			used[row.UniqueID] = true
 		}
@@ -150,4 +158,21 @@ func (s *Store) sweep(ctx context.Context) error {
 		}
 	}
 	return err
+}
+
+// emptyDisk is a disk of that many zero bytes.
+type emptyDisk int64
+
+func (d emptyDisk) Size() int64               { return int64(d) }
+func (d emptyDisk) Format() diskformat.Format { return diskformat.Raw }
+func (d emptyDisk) Close() error              { return nil }
+
+func (d emptyDisk) NextData(int64) (start, end int64, err error) { return d.Size(), d.Size(), nil }
+
+func (d emptyDisk) ReadAt(p []byte, off int64) (int, error) {
+	clear(p)
+	if left := max(d.Size()-off, 0); left < int64(len(p)) {
+		return int(left), io.EOF
+	}
+	return len(p), nil
 }

@@ -13,6 +13,8 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/steady"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/memservice"
 	"loggia/testing/harness/seeded"
 )
@@ -20,8 +22,8 @@ import (
 func TestUploadFile(t *testing.T) {
 	const pages = 400
 	c := memservice.New(t)
-	s := &Store{Dir: t.TempDir(), Self: c.Machine.View().Nodes("north")[0].ID, Region: "north", State: c.Machine.View, Now: time.Now,
-		Settle: func(context.Context) error { return nil }, Authorize: func(context.Context, *gallery.Snapshot) error { return nil }}
+	s := &Store{Dir: t.TempDir(), Self: c.Machine.View().Nodes("north")[0].ID, Region: "north", State: c.Machine, Clock: steady.System{},
+		Reads: nodetest.Barrier(nil), Policy: allowAll{}}
 	ref := gallery.SnapshotRef{Name: "d", Kind: gallery.ManagedDisk,
 		GroupRef: gallery.GroupRef{Subscription: memservice.Subscription, Group: gallery.DefaultGroup}}
 	row := gallery.Snapshot{Ref: ref, Tenant: memservice.Tenant, Location: "north", UniqueID: uuid.NewString(),
@@ -31,7 +33,7 @@ func TestUploadFile(t *testing.T) {
 	c.Apply(&command.SnapshotGrant{Ref: ref, Access: access, Life: time.Hour, WriteTo: s.Self})
 	route, err := s.Route(t.Context(), ref, access)
 	c.Must(nil, err)
-	other := &Store{Self: c.Machine.View().Nodes("south")[0].ID, Region: "south", State: s.State, Now: time.Now, Settle: s.Settle}
+	other := &Store{Self: c.Machine.View().Nodes("south")[0].ID, Region: "south", State: s.State, Clock: steady.System{}, Reads: s.Reads}
 	if r, err := other.Route(t.Context(), ref, access); err != nil || r.Upload != nil || len(r.Nodes) != 1 || r.Nodes[0] != s.Self {
 		t.Errorf("another node must forward to the one with the pages: %+v, %v", r, err)
 	}
@@ -74,3 +76,7 @@ func TestUploadFile(t *testing.T) {
 		t.Errorf("the file of a deleted disk remains (%v)", err)
 	}
 }
+
+type allowAll struct{}
+
+func (allowAll) AuthorizeSAS(context.Context, *gallery.Snapshot) error { return nil }

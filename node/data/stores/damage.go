@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/steady"
+	"loggia/node/raftclient"
 	"loggia/transfer/chunk"
 )
 
@@ -22,9 +23,9 @@ const damageRepeatInterval = time.Minute
 // DamageQueue passes corruption that reads find to the cluster, which queues a repair. Reads never wait for it.
 // It is safe for concurrent use.
 type DamageQueue struct {
-	state   func() *state.View
-	reports Reporter
-	now     func() time.Time
+	state   raftclient.State
+	reports raftclient.Reporter
+	clock   steady.Source
 	log     *slog.Logger
 	wake    chan struct{}
 
@@ -33,8 +34,8 @@ type DamageQueue struct {
 }
 
 // NewDamageQueue returns an empty queue; Run sends its reports.
-func NewDamageQueue(state func() *state.View, reports Reporter, now func() time.Time, log *slog.Logger) *DamageQueue {
-	return &DamageQueue{state: state, reports: reports, now: now, log: log, wake: make(chan struct{}, 1),
+func NewDamageQueue(state raftclient.State, reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *DamageQueue {
+	return &DamageQueue{state: state, reports: reports, clock: clock, log: log, wake: make(chan struct{}, 1),
 		pending: map[gallery.ReplicaKey]*command.ReplicaDamaged{}}
 }
 
@@ -107,7 +108,7 @@ func (q *DamageQueue) flush(ctx context.Context) error {
 
 // known reports whether the cluster state already has everything that the report says.
 func (q *DamageQueue) known(report *command.ReplicaDamaged) bool {
-	v := q.state()
+	v := q.state.View()
 	r := v.Replica(report.Replica)
 	if r == nil {
 		return true
@@ -118,7 +119,7 @@ func (q *DamageQueue) known(report *command.ReplicaDamaged) bool {
 	}
 	listed := repo.Repair.Packs
 	if !repo.Repair.Queued {
-		if q.now().Sub(repo.Checked.Ended) > damageRepeatInterval {
+		if q.clock.Now().Sub(repo.Checked.Ended) > damageRepeatInterval {
 			return false
 		}
 		listed = repo.Checked.Damaged

@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/config"
+	"loggia/node/raftclient"
 	"loggia/transfer/repository"
 )
 
@@ -24,7 +25,7 @@ type history struct {
 }
 
 func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
-	h, v := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}, m.o.State()
+	h, v := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}, m.o.State.View()
 	for _, key := range v.RepositoryKeys(s.id) {
 		keys, err := repository.NewKeys(string(key.Domain), key.Slot)
 		if err != nil {
@@ -55,7 +56,7 @@ func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
 // checkAgainstCluster is not, because every start adds entries to the log.
 func (m *Manager) checkAgainstStart(c config.Store, s *store, h history) error {
 	_, servedBefore := m.everServed.Load(s.id)
-	if at := m.o.SoleWriterAt; at > 0 && h.newest > at && !servedBefore && len(m.o.State().Nodes(m.o.Region)) == 1 {
+	if at := m.o.SoleWriterAt; at > 0 && h.newest > at && !servedBefore && len(m.o.State.View().Nodes(m.o.Region)) == 1 {
 		return m.storeIsNewer(c, h, at)
 	}
 	m.everServed.Store(s.id, true)
@@ -64,12 +65,12 @@ func (m *Manager) checkAgainstStart(c config.Store, s *store, h history) error {
 
 // checkAgainstCluster waits for a leader if the local state does not explain the store, since it may just be behind.
 func (m *Manager) checkAgainstCluster(ctx context.Context, c config.Store, h history) error {
-	if h.newest <= m.o.State().Index() && len(h.missing) == 0 {
+	if h.newest <= m.o.State.View().Index() && len(h.missing) == 0 {
 		return nil
 	}
 	for {
-		err := m.o.Settle(ctx)
-		if index := m.o.State().Index(); err == nil && h.newest > index {
+		_, _, err := m.o.Reads.Barrier(ctx, raftclient.Strong)
+		if index := m.o.State.View().Index(); err == nil && h.newest > index {
 			return m.storeIsNewer(c, h, index)
 		}
 		if err == nil {
@@ -88,7 +89,7 @@ func (m *Manager) checkAgainstCluster(ctx context.Context, c config.Store, h his
 // reportMissing keeps writers from deduplicating against live segments that are gone. Their packs may be gone too,
 // while the node's cache still has the segments.
 func (m *Manager) reportMissing(ctx context.Context, c config.Store, h history) error {
-	v := m.o.State()
+	v := m.o.State.View()
 	for key, missing := range h.missing {
 		row := v.Repository(key)
 		if row.Unsure || !slices.ContainsFunc(missing, func(s gallery.Segment) bool { return slices.Contains(row.Segments, s) }) {

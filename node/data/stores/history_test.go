@@ -16,6 +16,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/config"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/repository"
 )
@@ -33,7 +34,7 @@ func TestStoreIsComparedWithTheLog(t *testing.T) {
 		counters, err := metrics.New(prometheus.NewRegistry())
 		must(nil, err)
 		o := Options{Self: self, Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}},
-			State: l.m.View, Settle: func(context.Context) error { return nil }, Reports: l, Metrics: counters, Now: time.Now,
+			State: l.m, Reads: nodetest.Barrier(nil), Reports: l, Metrics: counters,
 			Ready: func(gallery.StoreID, blobstore.Store) {}, Withdraw: func(gallery.StoreID) {}, Log: slog.New(slog.DiscardHandler),
 			Dial: func(config.Store) (blobstore.Store, error) { return s, nil }}
 		run := func(soleWriterAt uint64) (fenced error) {

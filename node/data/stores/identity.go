@@ -5,18 +5,20 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/google/uuid"
 
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/node/raftclient"
 	"loggia/transfer/repository"
 )
 
 // identify returns the id in a store's identity object, and creates that object if it is missing.
 func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Store, cluster *gallery.Cluster) (gallery.StoreID, error) {
-	nameTaken := m.o.State().StoreNamed(m.o.Region, c.Name) != nil
+	nameTaken := m.o.State.View().StoreNamed(m.o.Region, c.Name) != nil
 	have, err := repository.ReadIdentity(ctx, s)
 	if errors.Is(err, repository.ErrNoIdentity) {
 		former, err := m.former(ctx, c, s)
@@ -56,10 +58,10 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 // former returns the id that a store had before it lost its identity object, or "" for a new store. It recognizes the
 // store by its segments, which the cluster state lists and no two stores share.
 func (m *Manager) former(ctx context.Context, c config.Store, s blobstore.Store) (gallery.StoreID, error) {
-	if err := m.o.Settle(ctx); err != nil {
+	if _, _, err := m.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 		return "", fmt.Errorf("check whether the store is new: %w", err)
 	}
-	v := m.o.State()
+	v := m.o.State.View()
 	for _, row := range v.Stores(m.o.Region) {
 		if row.Location != location(c) {
 			continue
@@ -79,4 +81,33 @@ func (m *Manager) former(ctx context.Context, c config.Store, s blobstore.Store)
 		}
 	}
 	return "", nil
+}
+
+const ownerCheckTimeout = 10 * time.Second
+
+// CheckUnowned fails if a configured store belongs to a cluster. It writes nothing. A store that cannot be read only
+// causes a warning: its identity file keeps a new cluster from using it later.
+func (m *Manager) CheckUnowned(ctx context.Context) error {
+	for _, c := range m.o.Stores {
+		owner, err := m.readOwner(ctx, c)
+		switch {
+		case err == nil:
+			return fmt.Errorf("store %s (%s) belongs to cluster %s", c.Name, location(c), owner.Cluster)
+		case errors.Is(err, repository.ErrIdentityFormat):
+			return fmt.Errorf("store %s (%s) belongs to a cluster: %w", c.Name, location(c), err)
+		case !errors.Is(err, repository.ErrNoIdentity):
+			m.o.Log.Warn("could not check whether the store belongs to an existing cluster", "store", c.Name, "error", err)
+		}
+	}
+	return nil
+}
+
+func (m *Manager) readOwner(ctx context.Context, c config.Store) (repository.Identity, error) {
+	s, err := m.dial(c, "")
+	if err != nil {
+		return repository.Identity{}, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, ownerCheckTimeout)
+	defer cancel()
+	return repository.ReadIdentity(ctx, s)
 }

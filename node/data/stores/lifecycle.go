@@ -30,7 +30,7 @@ var (
 func (m *Manager) serve(ctx context.Context, c config.Store) {
 	log := m.o.Log.With("store", c.Name)
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		nameTaken := m.o.State().StoreNamed(m.o.Region, c.Name) != nil
+		nameTaken := m.o.State.View().StoreNamed(m.o.Region, c.Name) != nil
 		s, err := m.open(ctx, c)
 		if err == nil {
 			err = m.operate(ctx, c, s)
@@ -57,7 +57,7 @@ func (m *Manager) serve(ctx context.Context, c config.Store) {
 // awaitRetry waits for the backoff, or until the store that held the name is removed.
 func (m *Manager) awaitRetry(ctx context.Context, name string, nameTaken bool, pause time.Duration) {
 	timeout := time.After(pause)
-	for v := m.o.State(); !nameTaken || v.StoreNamed(m.o.Region, name) != nil; v = m.o.State() {
+	for v := m.o.State.View(); !nameTaken || v.StoreNamed(m.o.Region, name) != nil; v = m.o.State.View() {
 		select {
 		case <-v.Changed():
 		case <-v.Replaced():
@@ -86,7 +86,7 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	if err := m.checkAgainstStart(c, s, written); err != nil {
 		return err
 	}
-	known := m.o.State().Store(s.id) != nil
+	known := m.o.State.View().Store(s.id) != nil
 	if known { // reads must not wait for a leader
 		m.o.Ready(s.id, s.store)
 	}
@@ -137,9 +137,9 @@ func (m *Manager) nameConflict(c config.Store) error {
 func (m *Manager) monitor(ctx context.Context, s *store, registered bool) error {
 	tick := time.NewTicker(identityInterval)
 	defer tick.Stop()
-	generation := m.o.State().Cluster().Generation
+	generation := m.o.State.View().Cluster().Generation
 	for {
-		v := m.o.State()
+		v := m.o.State.View()
 		if registered && v.Store(s.id) == nil {
 			if v.Cluster().Generation != generation {
 				return errors.New("the cluster was recovered to a state without this store")

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"sync"
 	"time"
 
@@ -14,33 +15,28 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/compose"
+	"loggia/blobstore/filesystem"
 	"loggia/blobstore/limit"
 	"loggia/blobstore/metrics"
 	"loggia/blobstore/probe"
 	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
-	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/node/raftclient"
 )
-
-// Reporter commits this node's reports.
-type Reporter interface {
-	Report(ctx context.Context, c command.Command) (command.Result, error)
-}
 
 // Options is what a Manager needs.
 type Options struct {
 	Self     gallery.NodeID
 	Region   gallery.RegionName
 	Stores   []config.Store
-	State    func() *state.View
-	Settle   func(context.Context) error // passes a read barrier; fails if no leader can be reached
-	Reports  Reporter
+	State    raftclient.State
+	Reads    raftclient.ReadBarrier
+	Reports  raftclient.Reporter
 	Ready    func(id gallery.StoreID, s blobstore.Store) // called when a store enters service
 	Withdraw func(id gallery.StoreID)                    // called when it leaves service
 	Metrics  *metrics.Metrics
-	Now      func() time.Time
 	Log      *slog.Logger
 	// Fence stops the node for good. It is called if a store is newer than the cluster state.
 	Fence func(error)
@@ -78,11 +74,7 @@ func New(o Options) *Manager {
 func (m *Manager) Faults() map[string]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	out := make(map[string]string, len(m.faults))
-	for n, why := range m.faults {
-		out[n] = why
-	}
-	return out
+	return maps.Clone(m.faults)
 }
 
 // MayPresign reports whether presigned URLs of a store may be given to clients, or else to other regions. The
@@ -133,7 +125,7 @@ type store struct {
 
 // open opens a store, checks that it belongs to this cluster, and probes it.
 func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
-	cluster := m.o.State().Cluster()
+	cluster := m.o.State.View().Cluster()
 	if cluster == nil {
 		return nil, errors.New("the cluster is not bootstrapped yet")
 	}
@@ -164,7 +156,7 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 	m.mu.Unlock()
 	s := &store{id: id, writes: writes, changed: make(chan struct{}, 1), generation: cluster.Generation, abilities: found}
 	s.store = compose.Wrap(writes, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limit.New(limit.Options{}), Reserve: reserve.Options{
-		Floor: int64(c.Reserve), Now: m.o.Now, Changed: func(reserve.State) { s.poke() }}})
+		Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.poke() }}})
 	s.store.Space.Check(ctx)
 	return s, nil
 }
@@ -182,10 +174,10 @@ func (m *Manager) register(ctx context.Context, c config.Store, s *store) error 
 	if err != nil {
 		return err
 	}
-	st, reason, room := s.health()
+	st, reason, capacity := s.health()
 	row := gallery.Store{ID: s.id, Region: m.o.Region, Name: c.Name, Zone: c.Zone, Class: gallery.StoreClass(c.Class), Kind: gallery.StoreKind(c.Kind),
-		Location: location(c), State: st, Reason: reason, Capacity: room, Abilities: abilities, Checked: m.o.Now()}
-	if tracksServed(m.o.State()) {
+		Location: location(c), State: st, Reason: reason, Capacity: capacity, Abilities: abilities, Checked: time.Now()}
+	if tracksServed(m.o.State.View()) {
 		row.Nodes = []gallery.NodeID{m.o.Self}
 	}
 	_, err = m.o.Reports.Report(ctx, &command.StorePut{Store: row})
@@ -203,7 +195,7 @@ func (m *Manager) watch(ctx context.Context, c config.Store, s *store) {
 	var g errgroup.Group
 	g.Go(func() error { return s.store.Run(ctx) })
 	g.Go(func() error {
-		m.tell(ctx, s)
+		m.reportHealth(ctx, s)
 		return nil
 	})
 	g.Go(func() error {
@@ -221,7 +213,7 @@ func (m *Manager) watch(ctx context.Context, c config.Store, s *store) {
 // another node was recovered and this one has received its state.
 func (m *Manager) renew(ctx context.Context, c config.Store, s *store) {
 	for ctx.Err() == nil {
-		v := m.o.State()
+		v := m.o.State.View()
 		var again <-chan time.Time
 		if now := v.Cluster(); now != nil && now.Generation != s.generation {
 			if _, err := m.identify(ctx, c, s.store, now); err == nil {
@@ -239,58 +231,58 @@ func (m *Manager) renew(ctx context.Context, c config.Store, s *store) {
 	}
 }
 
-// tell reports a store's state when it changes, and once per reportInterval.
-func (m *Manager) tell(ctx context.Context, s *store) {
+// reportHealth reports a store's state when it changes, and once per reportInterval.
+func (m *Manager) reportHealth(ctx context.Context, s *store) {
 	t := time.NewTicker(reportInterval)
 	defer t.Stop()
-	var told command.StoreSetState
-	if row := m.o.State().Store(s.id); row != nil {
-		told.State, told.Reason = row.State, row.Reason
+	var reported command.StoreSetState
+	if row := m.o.State.View().Store(s.id); row != nil {
+		reported.State, reported.Reason = row.State, row.Reason
 	}
 	for {
 		select {
 		case <-t.C:
-			told.State = ""
+			reported.State = ""
 		case <-s.changed:
 		case <-ctx.Done():
 			return
 		}
-		row := m.o.State().Store(s.id)
+		row := m.o.State.View().Store(s.id)
 		if row == nil {
 			continue
 		}
-		st, reason, room := s.health()
-		if told.State == "" && st == gallery.StoreOK && row.State == gallery.StoreFull {
+		st, reason, capacity := s.health()
+		if reported.State == "" && st == gallery.StoreOK && row.State == gallery.StoreFull {
 			_ = s.writes.test(ctx) // another node may have seen a write fail
 			s.writes.requestTest()
-			st, reason, room = s.health()
+			st, reason, capacity = s.health()
 		}
-		if st == told.State && (st != gallery.StoreFull || reason == told.Reason && row.State != gallery.StoreOK) {
+		if st == reported.State && (st != gallery.StoreFull || reason == reported.Reason && row.State != gallery.StoreOK) {
 			continue
 		}
-		report := command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: room}
+		report := command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: capacity}
 		if _, err := m.o.Reports.Report(ctx, &report); err != nil {
 			m.o.Log.Warn("failed to report the store's state", "id", s.id, "state", st, "error", err)
 			t.Reset(reportRetry)
 			continue
 		}
-		told = report
+		reported = report
 		t.Reset(reportInterval)
 	}
 }
 
 // health returns a store's state for the cluster. One that can be read but not written is full.
 func (s *store) health() (gallery.StoreState, string, gallery.Capacity) {
-	st, reason, room := health(s.store.Space.State())
+	st, reason, capacity := health(s.store.Space.State())
 	if failure := s.writes.failed(); failure != nil && (st == gallery.StoreOK || st == gallery.StoreFull) {
-		return gallery.StoreFull, gallery.ErrorText(failure.Error()), room
+		return gallery.StoreFull, gallery.ErrorText(failure.Error()), capacity
 	}
-	return st, reason, room
+	return st, reason, capacity
 }
 
 // health converts the monitored state of a store to its form in the cluster state.
 func health(s reserve.State) (gallery.StoreState, string, gallery.Capacity) {
-	room := gallery.Capacity{Total: max(0, s.Capacity.Total), Free: max(0, s.Capacity.Free)}
+	capacity := gallery.Capacity{Total: max(0, s.Capacity.Total), Free: max(0, s.Capacity.Free)}
 	reason := gallery.ErrorText(s.Err)
 	switch s.Status {
 	case reserve.Full:
@@ -299,11 +291,36 @@ func health(s reserve.State) (gallery.StoreState, string, gallery.Capacity) {
 		} else if reason == "" {
 			reason = "the store rejected a write for lack of space; check its quota"
 		}
-		return gallery.StoreFull, reason, room
+		return gallery.StoreFull, reason, capacity
 	case reserve.Unavailable:
-		return gallery.StoreUnavailable, reason, room
+		return gallery.StoreUnavailable, reason, capacity
 	case reserve.Forbidden:
-		return gallery.StoreForbidden, reason, room
+		return gallery.StoreForbidden, reason, capacity
 	}
-	return gallery.StoreOK, "", room
+	return gallery.StoreOK, "", capacity
+}
+
+// dial opens a configured store without decorators.
+func (m *Manager) dial(c config.Store, sum blobstore.Checksum) (blobstore.Store, error) {
+	if m.o.Dial != nil {
+		return m.o.Dial(c)
+	}
+	if c.Kind == "filesystem" {
+		return filesystem.Open(c.Path, filesystem.Options{})
+	}
+	o := c.S3.Options()
+	o.Checksum = sum
+	s, err := m.s3Clients.open(c.Name, o)
+	if err != nil {
+		return nil, fmt.Errorf("store %s: %w", c.Name, err)
+	}
+	return s, nil
+}
+
+// location describes a store's location for messages, without secrets.
+func location(c config.Store) string {
+	if c.Kind == "filesystem" {
+		return c.Path
+	}
+	return c.S3.Endpoint + "/" + c.S3.Bucket + "/" + c.S3.Prefix
 }

@@ -19,6 +19,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/repository"
 )
@@ -93,8 +94,8 @@ func TestTwoNodesOpenANewStore(t *testing.T) {
 			var nodes sync.WaitGroup
 			for n := range 2 {
 				k := New(Options{Self: "00000001-0000-4000-8000-000000000001", Region: "a",
-					Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}}, State: l.m.View, Settle: func(context.Context) error { return nil }, Reports: l,
-					Ready: func(id gallery.StoreID, _ blobstore.Store) { ids <- id }, Metrics: counters, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+					Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}}, State: l.m, Reads: nodetest.Barrier(nil), Reports: l,
+					Ready: func(id gallery.StoreID, _ blobstore.Store) { ids <- id }, Metrics: counters, Log: slog.New(slog.DiscardHandler),
 					Dial: func(config.Store) (blobstore.Store, error) {
 						return late{s, time.Duration(1+9*n) * 100 * time.Millisecond}, nil
 					}})

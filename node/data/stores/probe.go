@@ -24,7 +24,7 @@ const (
 // previousProbe returns the results with which a store is registered, or nil.
 func (m *Manager) previousProbe(id gallery.StoreID) *probe.Abilities {
 	var previous probe.Abilities
-	if row := m.o.State().Store(id); row == nil || json.Unmarshal(row.Abilities, &previous) != nil {
+	if row := m.o.State.View().Store(id); row == nil || json.Unmarshal(row.Abilities, &previous) != nil {
 		return nil
 	}
 	return &previous
@@ -53,7 +53,7 @@ func (m *Manager) admit(ctx context.Context, c config.Store, g *writeGuard, clus
 
 // probeStore tests a store and logs the warnings.
 func (m *Manager) probeStore(ctx context.Context, name string, id gallery.StoreID, g *writeGuard) (probe.Abilities, error) {
-	found, err := probe.Probe(ctx, g.Store, probe.Options{Now: m.o.Now, Previous: m.previousProbe(id), ReadOnly: g.failed() != nil})
+	found, err := probe.Probe(ctx, g.Store, probe.Options{Now: time.Now, Previous: m.previousProbe(id), ReadOnly: g.failed() != nil})
 	if err != nil {
 		return found, err
 	}

@@ -11,6 +11,7 @@ import (
 	"loggia/blobstore/memory"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/node/nodetest"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 )
@@ -21,8 +22,8 @@ func TestRestartWithFullStore(t *testing.T) {
 		for _, s := range []blobstore.Store{bucket, faults.New(bucket, faults.Rule{Op: faults.Put, Err: blobstore.ErrFull})} {
 			k := New(Options{
 				Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}},
-				State: l.m.View, Settle: func(context.Context) error { return nil }, Reports: l,
-				Ready: func(gallery.StoreID, blobstore.Store) {}, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+				State: l.m, Reads: nodetest.Barrier(nil), Reports: l,
+				Ready: func(gallery.StoreID, blobstore.Store) {}, Log: slog.New(slog.DiscardHandler),
 				Dial: func(config.Store) (blobstore.Store, error) { return s, nil },
 			})
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)

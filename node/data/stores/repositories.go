@@ -17,13 +17,17 @@ import (
 	"loggia/transfer/repository"
 )
 
+// Keyring supplies the keys of encrypted domains. *keyring.Keyring implements it.
+type Keyring interface {
+	DataKey(context.Context, gallery.Domain) (*frame.Key, error)
+}
+
 // CacheOptions is what a RepositoryCache needs.
 type CacheOptions struct {
-	Cache   string             // directory of index segments; can be lost
-	Pool    *buffer.Pool       // for reads
-	Decoder frame.Decompressor //
-	// DataKey returns the key of an encrypted domain.
-	DataKey func(context.Context, gallery.Domain) (*frame.Key, error)
+	Cache   string       // directory of index segments; can be lost
+	Pool    *buffer.Pool // for reads
+	Decoder frame.Decompressor
+	Keys    Keyring
 }
 
 // RepositoryCache holds the stores that are in service and caches their open repositories. It is safe for concurrent use.
@@ -45,7 +49,7 @@ type repo struct {
 	view     *shared
 }
 
-// NewRepositoryCache returns an empty repository cache.
+// NewRepositoryCache returns a cache without stores.
 func NewRepositoryCache(o CacheOptions) *RepositoryCache {
 	return &RepositoryCache{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes), stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}
 }
@@ -197,4 +201,29 @@ func Complete(t repository.Tidy, tell func(add []gallery.Segment, remove []diges
 		err = tell(Segments(t.Own), nil)
 	}
 	return err
+}
+
+// DataKey returns the key of a domain, or nil if the domain is not encrypted.
+func (c *RepositoryCache) DataKey(ctx context.Context, domain gallery.Domain) (*frame.Key, error) {
+	if !domain.Encrypted() {
+		return nil, nil
+	}
+	return c.o.Keys.DataKey(ctx, domain)
+}
+
+func (c *RepositoryCache) keySource(domain gallery.Domain) repository.KeySource {
+	if !domain.Encrypted() {
+		return nil
+	}
+	return domainKey{c, domain}
+}
+
+type domainKey struct {
+	repos  *RepositoryCache
+	domain gallery.Domain
+}
+
+// DataKey implements repository.KeySource.
+func (k domainKey) DataKey(ctx context.Context) (*frame.Key, error) {
+	return k.repos.DataKey(ctx, k.domain)
 }

@@ -39,7 +39,7 @@ func tracksServed(v *state.View) bool {
 func (m *Manager) reportServed(ctx context.Context) {
 	var reported []command.StoreFault
 	for ctx.Err() == nil {
-		v := m.o.State()
+		v := m.o.State.View()
 		report, outdated := m.servedReport(v)
 		if tracksServed(v) && (outdated || !slices.Equal(report.Faults, reported)) {
 			if _, err := m.o.Reports.Report(ctx, report); err != nil {

@@ -16,6 +16,8 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/node/nodetest"
+	"loggia/node/raftclient"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/repository"
@@ -28,13 +30,13 @@ type testNode struct {
 }
 
 // startNode returns once the store is in service.
-func startNode(t *testing.T, l *log, reports Reporter, bucket blobstore.Store) testNode {
+func startNode(t *testing.T, l *log, reports raftclient.Reporter, bucket blobstore.Store) testNode {
 	t.Helper()
 	ready := make(chan blobstore.Store, 1)
 	k := New(Options{
 		Self: "00000001-0000-4000-8000-000000000001", Region: "a", Stores: []config.Store{{Name: "main", Kind: "s3", Class: "standard"}},
-		State: l.m.View, Settle: func(context.Context) error { return nil }, Reports: reports,
-		Ready: func(_ gallery.StoreID, s blobstore.Store) { ready <- s }, Now: time.Now, Log: slog.New(slog.DiscardHandler),
+		State: l.m, Reads: nodetest.Barrier(nil), Reports: reports,
+		Ready: func(_ gallery.StoreID, s blobstore.Store) { ready <- s }, Log: slog.New(slog.DiscardHandler),
 		Dial: func(config.Store) (blobstore.Store, error) { return bucket, nil },
 	})
 	ctx, cancel := context.WithCancel(t.Context())

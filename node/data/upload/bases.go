@@ -35,7 +35,7 @@ func (u *Uploads) bases(ctx context.Context, v *state.View, names []string, targ
 		if err := u.o.Rights.Read(ctx, string(ref.Gallery), string(ref.Image), ref.Version.String()); err != nil {
 			return nil, err
 		}
-		row, err := u.o.Find(ctx, v, string(ref.Gallery), string(ref.Image), ref.Version.String(), u.o.Region)
+		row, err := u.o.Versions.FindMetadata(ctx, v, string(ref.Gallery), string(ref.Image), ref.Version.String(), u.o.Region)
 		if errors.Is(err, gallery.ErrNotFound) {
 			continue
 		}
@@ -185,4 +185,27 @@ func (u *Uploads) roots(v *state.View, bases []*gallery.Disk, in *gallery.Upload
 	return slices.DeleteFunc(slices.Clone(bases), func(d *gallery.Disk) bool {
 		return d.Domain != in.Domain || u.replicaOf(v, d.ID, in.Store) == nil
 	})
+}
+
+// noStoreError explains why none of this node's stores can take an upload.
+func (u *Uploads) noStoreError(v *state.View) error {
+	var causes []string
+	for name, fault := range u.o.Stores.Faults() {
+		causes = append(causes, "store "+name+" is not in service: "+fault)
+	}
+	for _, s := range v.Stores(u.o.Region) {
+		switch {
+		case !u.o.Repos.Has(s.ID):
+		case s.Class != gallery.ClassStandard:
+			causes = append(causes, "store "+s.Name+" has class "+string(s.Class))
+		case s.Draining:
+			causes = append(causes, "store "+s.Name+" is draining")
+		}
+	}
+	if len(causes) == 0 {
+		causes = []string{"none is configured, or it was removed; add one with --store-path or under stores in the server's configuration"}
+	}
+	slices.Sort(causes)
+	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "publish",
+		Message: "this node has no usable standard store: " + strings.Join(causes, "; ")}
 }

@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/data/stores"
+	"loggia/node/nodetest"
 )
 
 const (
@@ -70,7 +71,7 @@ func TestDefaultBases(t *testing.T) {
 	}
 	d := stores.NewRepositoryCache(stores.CacheOptions{})
 	d.Add("s", &filesystem.Store{})
-	u := New(Options{Rights: reader{}, Region: "a", State: s.View, Repos: d})
+	u := New(Options{Rights: reader{}, Region: "a", State: nodetest.State(s.View), Repos: d})
 	for target, want := range map[string][]int{
 		inRG + "/galleries/g/images/i/versions/70.0.0":       {66, 166, 64, 62},
 		inRG + "/galleries/g/applications/i/versions/70.0.0": {99},

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/node/raftclient"
 )
 
 // confirmAfter is the pause in an upload's requests after which this node checks with the leader who holds the upload.
@@ -12,10 +13,10 @@ import (
 // adds that client's data to a superseded session, and a steady stream of batches needs no read barrier.
 const confirmAfter = 400 * time.Millisecond
 
-// settle brings the state up to date if a load balancer may have sent the client's last request to another node.
-func (u *Uploads) settle(ctx context.Context) {
-	if u.o.Settle != nil && len(u.o.State().Nodes(u.o.Region)) > 1 {
-		u.o.Settle(ctx)
+// refreshState brings the state up to date if a load balancer may have sent the client's last request to another node.
+func (u *Uploads) refreshState(ctx context.Context) {
+	if len(u.o.State.View().Nodes(u.o.Region)) > 1 {
+		_, _, _ = u.o.Reads.Barrier(ctx, raftclient.Default) // without a leader, the local state serves
 	}
 }
 
@@ -26,19 +27,19 @@ func (u *Uploads) Confirm(ctx context.Context, id string) {
 	u.mu.Lock()
 	last := u.requested[key]
 	u.mu.Unlock()
-	if u.o.Now().Sub(last) > confirmAfter {
-		u.settle(ctx)
+	if u.o.Clock.Now().Sub(last) > confirmAfter {
+		u.refreshState(ctx)
 	}
-	if u.o.State().Upload(key) != nil {
+	if u.o.State.View().Upload(key) != nil {
 		u.mu.Lock()
-		u.requested[key] = u.o.Now()
+		u.requested[key] = u.o.Clock.Now()
 		u.mu.Unlock()
 	}
 }
 
 // Holder returns the other node of this region that holds an open upload, if there is one.
 func (u *Uploads) Holder(id string) (gallery.NodeID, bool) {
-	row := u.o.State().Upload(gallery.UploadID(id))
+	row := u.o.State.View().Upload(gallery.UploadID(id))
 	if row == nil || row.State != gallery.UploadOpen || row.Region != u.o.Region || row.Claim.Node == u.o.Self {
 		return "", false
 	}
@@ -49,7 +50,7 @@ func (u *Uploads) Holder(id string) (gallery.NodeID, bool) {
 func (u *Uploads) closeSuperseded() {
 	var superseded []*session
 	u.mu.Lock()
-	view := u.o.State()
+	view := u.o.State.View()
 	for id, s := range u.sessions {
 		row := view.Upload(id)
 		if s.users == 0 && row != nil && (row.State != gallery.UploadOpen || row.Claim.Node != u.o.Self) {
@@ -58,7 +59,7 @@ func (u *Uploads) closeSuperseded() {
 		}
 	}
 	for id, last := range u.requested {
-		if u.o.Now().Sub(last) > confirmAfter {
+		if u.o.Clock.Now().Sub(last) > confirmAfter {
 			delete(u.requested, id)
 		}
 	}

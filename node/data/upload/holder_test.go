@@ -9,6 +9,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 // laggingNode is node "self" with a session of upload "u". It learns of a change to the upload at its next barrier.
@@ -36,12 +37,13 @@ func newLaggingNode(t *testing.T, otherRegion gallery.RegionName) *laggingNode {
 		}
 	}
 	apply(uploadAt("self", gallery.UploadOpen))
-	n.Uploads = New(Options{Self: "self", Region: "west", State: s.View, Now: func() time.Time { return n.now },
-		Settle: func(context.Context) {
+	n.Uploads = New(Options{Self: "self", Region: "west", State: nodetest.State(s.View), Clock: nodetest.Clock(func() time.Time { return n.now }),
+		Reads: nodetest.Barrier(func(context.Context) error {
 			if n.barriers++; n.pending != nil {
 				apply(n.pending)
 			}
-		}})
+			return nil
+		})})
 	session, err := n.await(t.Context(), "u", n.now)
 	if err != nil {
 		t.Fatal(err)

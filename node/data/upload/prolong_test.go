@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/node/nodetest"
 )
 
 // reports records the reported commands.
@@ -31,7 +32,7 @@ func TestUploadsInUseDoNotExpire(t *testing.T) {
 		t.Fatal(err)
 	}
 	var told reports
-	u := New(Options{Self: self, State: s.View, Reports: &told, Now: func() time.Time { return now }, Log: slog.New(slog.DiscardHandler)})
+	u := New(Options{Self: self, State: nodetest.State(s.View), Reports: &told, Clock: nodetest.Clock(func() time.Time { return now }), Log: slog.New(slog.DiscardHandler)})
 	if _, err := u.await(t.Context(), used, now); err != nil {
 		t.Fatal(err)
 	}

@@ -38,7 +38,7 @@ func (u *Uploads) reserve(ctx context.Context, s *session, n int) error {
 	r := &s.reservation
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	need, v := r.received+int64(n), u.o.State()
+	need, v := r.received+int64(n), u.o.State.View()
 	if need > r.upload.Reserved {
 		if _, set := v.QuotaLimit(gallery.QuotaStoredBytes, v.SubscriptionOfUpload(r.upload.Target), r.upload.Region); set {
 			row, err := raftclient.As[gallery.Upload](u.o.Reports.Report(ctx, &command.UploadReserve{ID: r.upload.ID,

@@ -11,7 +11,7 @@ import (
 
 	"github.com/google/uuid"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/fsm/command"
 	"loggia/gallery"
@@ -30,13 +30,13 @@ import (
 func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	u.Confirm(ctx, r.ID)
 	id := gallery.UploadID(r.ID)
-	row := u.o.State().Upload(id)
+	row := u.o.State.View().Upload(id)
 	if row == nil {
 		// The request may arrive before this node has applied the upload's creation. Open is idempotent.
 		if _, err := u.Open(ctx, r); err != nil {
 			return v1.Upload{}, err
 		}
-		if row = u.o.State().Upload(id); row == nil {
+		if row = u.o.State.View().Upload(id); row == nil {
 			return u.Get(r.ID)
 		}
 	}
@@ -60,7 +60,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		return v1.Upload{}, err
 	}
 	defer u.leave(s)
-	if row = u.o.State().Upload(id); row == nil || row.State != gallery.UploadOpen { // the upload ended during the wait
+	if row = u.o.State.View().Upload(id); row == nil || row.State != gallery.UploadOpen { // the upload ended during the wait
 		u.drop(id, s)
 		return u.Get(r.ID)
 	}
@@ -111,7 +111,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	if err != nil {
 		return err
 	}
-	v := u.o.State()
+	v := u.o.State.View()
 	up := got.Upload
 	var skip func(string) bool
 	if len(up.Claim.Predecessors) > 0 {
@@ -146,7 +146,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 // outdated reports whether garbage collection has marked objects that the session may rely on. The session must then be
 // reopened, and keeps its data.
 func (u *Uploads) outdated(s *session) bool {
-	return u.o.State().Repository(s.upload.Repository()).Epoch > s.epoch.repository
+	return u.o.State.View().Repository(s.upload.Repository()).Epoch > s.epoch.repository
 }
 
 // grant returns this process's unused claim on the upload, or else takes a new claim that supersedes the current one.
@@ -155,7 +155,7 @@ func (u *Uploads) grant(ctx context.Context, row *gallery.Upload) (command.Uploa
 	g, fresh := u.granted[row.ID]
 	delete(u.granted, row.ID)
 	u.mu.Unlock()
-	if fresh && g.epoch == row.Claim.Epoch && g.repository == u.o.State().Repository(row.Repository()).Epoch {
+	if fresh && g.epoch == row.Claim.Epoch && g.repository == u.o.State.View().Repository(row.Repository()).Epoch {
 		return command.UploadGranted{Upload: *row, RepositoryEpoch: g.repository}, nil
 	}
 	return raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, &command.UploadReopen{ID: row.ID, Node: u.o.Self, Lease: lease}))
@@ -297,7 +297,7 @@ func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, f
 	c := &command.UploadComplete{ID: s.upload.ID, Epoch: s.epoch.epoch, RepositoryEpoch: s.epoch.repository,
 		Disk: gallery.DiskID(uuid.NewSHA1(uuid.NameSpaceOID, []byte(s.upload.ID)).String()), Root: res.Root, Table: res.Table,
 		Data: res.Data, Stored: res.Stored, FlatSHA256: flat, Deduplicated: max(res.Stored-res.New, 0)}
-	if cluster := u.o.State().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
+	if cluster := u.o.State.View().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
 		c.Deduplicated = 0 // some members do not know the field yet
 	}
 	return stores.Complete(res.Index, func(add []gallery.Segment, remove []digest.Digest) error {
@@ -312,7 +312,7 @@ func (u *Uploads) tell(ctx context.Context, s *session, c *command.UploadComplet
 		if err == nil || !errors.Is(err, gallery.ErrNoLeader) && !errors.Is(err, gallery.ErrUnknownOutcome) && !errors.Is(err, gallery.ErrUnavailable) {
 			return err
 		}
-		if row := u.o.State().Upload(s.upload.ID); row == nil || row.State != gallery.UploadOpen {
+		if row := u.o.State.View().Upload(s.upload.ID); row == nil || row.State != gallery.UploadOpen {
 			return nil
 		}
 		if backoff.Sleep(ctx, 500*time.Millisecond) != nil {

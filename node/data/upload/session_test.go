@@ -5,15 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/steady"
 )
 
 // Two concurrent requests to open an upload share a session. If the first fails or the session is closed meanwhile, the
 // second must not open anything in it, because that would never be closed.
 func TestClosedSessionCannotBeOpened(t *testing.T) {
 	const id = "6f6b5c9e-0000-4000-8000-000000000001"
-	u := New(Options{Now: time.Now})
+	u := New(Options{Clock: steady.System{}})
 	first, err := u.await(t.Context(), id, time.Now())
 	if err != nil {
 		t.Fatal(err)

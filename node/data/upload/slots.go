@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"loggia/api/respond"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/admission"
 )
@@ -42,7 +42,7 @@ func (u *Uploads) await(ctx context.Context, id gallery.UploadID, created time.T
 		slot.Release()
 		return other, nil
 	}
-	s.slot, s.used, u.sessions[id] = slot, u.o.Now(), s
+	s.slot, s.used, u.sessions[id] = slot, u.o.Clock.Now(), s
 	return s, nil
 }
 
@@ -74,7 +74,7 @@ func (u *Uploads) leave(s *session) {
 func (u *Uploads) worked(s *session) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	s.used = u.o.Now()
+	s.used = u.o.Clock.Now()
 }
 
 // removeLocked removes a session and frees its slot.

@@ -1,8 +1,10 @@
+// Package upload serves the uploads that this node receives. Each has a session, which holds the upload's claim.
 package upload
 
 import (
 	"context"
 	"log/slog"
+	"strings"
 	"sync"
 	"time"
 
@@ -11,11 +13,12 @@ import (
 	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/azure/armid"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/steady"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
@@ -23,12 +26,7 @@ import (
 	"loggia/transfer/intake"
 )
 
-// Reporter commits this node's reports.
-type Reporter interface {
-	Report(ctx context.Context, c command.Command) (command.Result, error)
-}
-
-// Rights checks the permissions of the context's caller.
+// Rights checks the permissions of the context's caller. access.Rights implements it.
 type Rights interface {
 	// Upload checks that the caller may upload a disk for target. It returns the target's canonical id and the tenant
 	// that will own the disk. Errors refer to the target as named.
@@ -37,30 +35,33 @@ type Rights interface {
 	Read(ctx context.Context, g, i, v string) error
 	// Disk checks that the caller may build a resource from a disk.
 	Disk(ctx context.Context, id gallery.DiskID) error
+	// Allowed checks an action of the caller at a scope.
+	Allowed(ctx context.Context, action, scope, named string) error
+}
+
+// Versions resolves the bases that a client names. *service.Galleries implements it.
+type Versions interface {
+	FindMetadata(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 }
 
 // Options is what Uploads needs.
 type Options struct {
-	Rights  Rights
-	Self    gallery.NodeID
-	Region  gallery.RegionName
-	State   func() *state.View
-	Reports Reporter
-	Repos   *stores.RepositoryCache
-	Find    func(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
-	Pool    *buffer.Pool // packs
-	Scratch *buffer.Pool // frames being checked
-	Decoder frame.Decompressor
-	Encoder frame.Compressor
-	TempDir string
-	Now     func() time.Time
-	Log     *slog.Logger
-	// StoreFaults returns, by name, why configured stores are not in service.
-	StoreFaults func() map[string]string
-	// Allowed checks an action of the caller at a scope.
-	Allowed func(ctx context.Context, action, scope, named string) error
-	// Settle brings the state up to date, if a leader responds in time. Optional.
-	Settle func(ctx context.Context)
+	Rights   Rights
+	Self     gallery.NodeID
+	Region   gallery.RegionName
+	State    raftclient.State
+	Reads    raftclient.ReadBarrier
+	Reports  raftclient.Reporter
+	Repos    *stores.RepositoryCache
+	Stores   *stores.Manager
+	Versions Versions
+	Pool     *buffer.Pool // packs
+	Scratch  *buffer.Pool // frames being checked
+	Decoder  frame.Decompressor
+	Encoder  frame.Compressor
+	TempDir  string
+	Clock    steady.Source
+	Log      *slog.Logger
 }
 
 // Timeouts and limits of uploads. An upload's claim is renewed with the node's other claims.
@@ -149,7 +150,7 @@ func (u *Uploads) sweep(older time.Duration) {
 	u.mu.Lock()
 	var old []*session
 	for id, s := range u.sessions {
-		if older == 0 || s.users == 0 && u.o.Now().Sub(s.used) > older {
+		if older == 0 || s.users == 0 && u.o.Clock.Now().Sub(s.used) > older {
 			old = append(old, s)
 			u.removeLocked(id)
 		}
@@ -164,7 +165,7 @@ func (u *Uploads) sweep(older time.Duration) {
 // objects are deleted only when no older claim is left. An open session is reopened under the new claim at its client's
 // next request.
 func (u *Uploads) renew(ctx context.Context) {
-	v := u.o.State()
+	v := u.o.State.View()
 	for _, row := range v.OpenUploadsOfNode(u.o.Self) {
 		if row.Claim.Epoch > v.Repository(row.Repository()).Epoch {
 			continue
@@ -192,7 +193,7 @@ func (u *Uploads) reopen(ctx context.Context, id gallery.UploadID, s *session) {
 	if s != nil {
 		u.shut(s)
 	}
-	v := u.o.State()
+	v := u.o.State.View()
 	if row := v.Upload(id); row == nil || row.State != gallery.UploadOpen || row.Claim.Epoch > v.Repository(row.Repository()).Epoch {
 		return
 	}
@@ -203,8 +204,8 @@ func (u *Uploads) reopen(ctx context.Context, id gallery.UploadID, s *session) {
 
 // prolong extends the expiry of uploads that are in use, since a large upload can take longer than its lifetime.
 func (u *Uploads) prolong(ctx context.Context) {
-	now := u.o.Now()
-	for _, row := range u.o.State().OpenUploadsOfNode(u.o.Self) {
+	now := u.o.Clock.Now()
+	for _, row := range u.o.State.View().OpenUploadsOfNode(u.o.Self) {
 		u.mu.Lock()
 		s := u.sessions[row.ID]
 		used := s != nil && (s.users > 0 || now.Sub(s.used) < idleTimeout)
@@ -250,8 +251,8 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if kind == "" {
 		kind = gallery.ContentDisk
 	}
-	u.settle(ctx) // the target and the bases may have been written through another node
-	v := u.o.State()
+	u.refreshState(ctx) // the target and the bases may have been written through another node
+	v := u.o.State.View()
 	target := r.Target
 	row := v.Upload(gallery.UploadID(r.ID))
 	if row != nil {
@@ -311,7 +312,7 @@ func actor(ctx context.Context) string {
 
 // Get returns the state of an upload.
 func (u *Uploads) Get(id string) (v1.Upload, error) {
-	row := u.o.State().Upload(gallery.UploadID(id))
+	row := u.o.State.View().Upload(gallery.UploadID(id))
 	if row == nil {
 		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "get upload", Resource: id, Message: "does not exist, or has expired"}
 	}
@@ -322,7 +323,7 @@ func (u *Uploads) describe(row *gallery.Upload) v1.Upload {
 	out := v1.Upload{ID: string(row.ID), Region: string(row.Region), Node: string(row.Claim.Node), State: string(row.State),
 		Size: row.Size, Epoch: row.Claim.Epoch, Expires: row.Expires, Disk: string(row.Disk)}
 	if row.Disk != "" {
-		if d := u.o.State().Disk(row.Disk); d != nil {
+		if d := u.o.State.View().Disk(row.Disk); d != nil {
 			out.Root = d.Root.String()
 		}
 	}
@@ -349,4 +350,37 @@ func (u *Uploads) Abandon(ctx context.Context, id string) error {
 		u.shut(s)
 	}
 	return err
+}
+
+// domainFor returns the domain of an upload: that of the encryption set with the ARM id setID, or the tenant's.
+func (u *Uploads) domainFor(ctx context.Context, v *state.View, tenant gallery.TenantID, target, setID string) (gallery.Domain, error) {
+	if setID == "" {
+		return gallery.DomainOf(tenant), nil
+	}
+	ref, err := gallery.ParseEncryptionSetID("encryptionSet", setID)
+	if err != nil {
+		return "", err
+	}
+	if !strings.HasPrefix(target, ref.Subscription.Scope()+"/") {
+		return "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "encryptionSet",
+			Message: "must be in the subscription of the version"}
+	}
+	if !isDefaultSet(v, target, ref) {
+		if err := u.o.Rights.Allowed(ctx, gallery.EncryptionSetType+"/read", ref.Scope(), setID); err != nil {
+			return "", err
+		}
+	}
+	set := v.EncryptionSet(ref)
+	if set == nil {
+		return "", &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.String(), Message: "no such encryption set"}
+	}
+	return set.Domain, nil
+}
+
+// isDefaultSet reports whether target is a version of an image whose default is set.
+func isDefaultSet(v *state.View, target string, set gallery.EncryptionSetRef) bool {
+	id, _ := armid.ParseID(target) // an invalid one names no image
+	ref, _ := gallery.ParseVersionRef(id.Subscription(), strings.Join(id.Names(), "/"))
+	image := v.Image(ref.ImageRef)
+	return image != nil && strings.EqualFold(image.Scope(), id.Parent().String()) && image.Defaults.UsesSet(set)
 }

@@ -1,2 +1,0 @@
-// Package gc runs garbage collection on the repositories of this node's stores, one at a time.
-package gc
