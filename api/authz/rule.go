@@ -77,7 +77,8 @@ func NewVersion(n Names, r *http.Request) Target {
 
 // Snapshot is the snapshot in the path.
 func Snapshot(n Names, r *http.Request) Target {
-	return Target{Scope: n.Subscription() + "/resourceGroups/" + r.PathValue("group") + "/providers/Microsoft.Compute/snapshots/" + r.PathValue("name")}
+	return Target{Scope: n.Subscription() + "/resourceGroups/" + r.PathValue("group") +
+		"/providers/Microsoft.Compute/snapshots/" + r.PathValue("name")}
 }
 
 // Upload is what the upload in the path was opened for, and supplies the action.

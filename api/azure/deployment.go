@@ -62,12 +62,14 @@ func (h *handler) deploymentRoutesAt(collection string, aliases ...string) []rou
 		{method: post, path: one + "/whatIf", action: "whatIf/action", write: true, large: true, do: h.withPlan(h.whatIf)},
 		{method: post, path: one + "/cancel", action: "cancel/action", write: true, large: true, do: h.withDeployment(h.cancelDeployment)},
 		{method: post, path: one + "/exportTemplate", action: "exportTemplate/action", large: true, do: h.withDeployment(exportTemplate)},
-		{method: get, path: one + "/operationStatuses/{run}", action: "operationstatuses/read", large: true, do: h.withDeployment(deploymentStatus)},
+		{method: get, path: one + "/operationStatuses/{run}", action: "operationstatuses/read",
+			large: true, do: h.withDeployment(deploymentStatus)},
 	}
 	for _, path := range append(aliases, one) {
 		for _, suffix := range []string{"/operations", "/operations/{operation}"} {
 			routes = append(routes, route{method: get, path: path + suffix, action: "operations/read",
-				scope: func(r *request) string { return r.deploymentRef().Scope() }, large: true, do: h.withDeployment(deploymentOperations)})
+				scope: func(r *request) string { return r.deploymentRef().Scope() }, large: true,
+				do: h.withDeployment(deploymentOperations)})
 		}
 	}
 	for i := range routes {
@@ -129,7 +131,8 @@ func (h *handler) cancelDeployment(r *request, d deployment) (answer, error) {
 }
 
 func (h *handler) deleteDeployment(r *request) (answer, error) {
-	if err := h.o.Services.Deployments.DeleteDeployment(r.Context(), r.deploymentRef()); err != nil && !errors.Is(err, gallery.ErrNotFound) {
+	err := h.o.Services.Deployments.DeleteDeployment(r.Context(), r.deploymentRef())
+	if err != nil && !errors.Is(err, gallery.ErrNotFound) {
 		return answer{}, err
 	}
 	return empty(http.StatusNoContent), nil
@@ -267,7 +270,8 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	if p.body, err = template.Parse(data); err != nil {
 		return p, err
 	}
-	tagged, err := schema.Decode(schema.ResourceGroup, r.version, []byte(template.Encode(schema.Tree{"tags": template.Get(p.body, "tags")})))
+	tagged, err := schema.Decode(schema.ResourceGroup, r.version,
+		[]byte(template.Encode(schema.Tree{"tags": template.Get(p.body, "tags")})))
 	if err != nil {
 		return p, err
 	}
@@ -290,7 +294,8 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	p.record = deploymentRecord{Mode: in.Target.Mode, Location: gallery.RegionName(in.Target.Location), Tags: tags(tagged),
 		CorrelationID: p.input.Origin.CorrelationID, Report: deploy.Report{Parameters: p.plan.Parameters}}
 	if p.Report = packJSON(p.record); err == nil && unpackedSize(p.Report) > maxReportSize {
-		err = fault.At(fault.InvalidTemplate, "parameters", "The values of the parameters exceed %d MiB. Make them smaller.", maxReportSize>>20)
+		err = fault.At(fault.InvalidTemplate, "parameters",
+			"The values of the parameters exceed %d MiB. Make them smaller.", maxReportSize>>20)
 	}
 	return p, err
 }

@@ -39,7 +39,8 @@ func (h *handler) encryptionSets() kind {
 			show := func(s gallery.EncryptionSet) shown {
 				return showEncryptionSet(resource.EncryptionSet{EncryptionSet: s})
 			}
-			s, err := h.o.Services.Encryption.UpdateEncryptionSet(r.Context(), r.encryptionSetRef(), w, translate(e, show, applyEncryptionSet))
+			s, err := h.o.Services.Encryption.UpdateEncryptionSet(r.Context(), r.encryptionSetRef(),
+				w, translate(e, show, applyEncryptionSet))
 			return showEncryptionSet(s), err
 		},
 		remove: func(r *request, w resource.Write) error {

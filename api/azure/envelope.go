@@ -50,7 +50,8 @@ func galleryID(g *gallery.Gallery) string {
 }
 
 func idOfGallery(ref gallery.GalleryRef, group string) string {
-	return groupID(gallery.GroupRef{Subscription: ref.Subscription, Group: gallery.GroupName(group)}) + "/providers/" + computeNamespace + "/galleries/" + string(ref.Gallery)
+	return groupID(gallery.GroupRef{Subscription: ref.Subscription, Group: gallery.GroupName(group)}) +
+		"/providers/" + computeNamespace + "/galleries/" + string(ref.Gallery)
 }
 
 func idOfImage(ref gallery.ImageRef, group string) string {

@@ -22,7 +22,6 @@ func (r *request) galleryRef() gallery.GalleryRef {
 	return gallery.GalleryRef{Subscription: r.sub(), Gallery: gallery.GalleryName(r.vars["gallery"])}
 }
 
-// galleries is the kind of galleries.
 func (h *handler) galleries() kind {
 	return kind{typ: galleryAction, path: galleryPath, schema: schema.Gallery, created: http.StatusCreated,
 		parent: h.inGroup, load: h.loadGallery, list: h.listGalleries, serveGet: h.getGallery,

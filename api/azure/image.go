@@ -54,7 +54,8 @@ func (r *request) parentFault(err error, kind, name string) error {
 		return err
 	}
 	if r.Method == http.MethodPut {
-		return fault.New(fault.ParentNotFound, "Can not perform requested operation on nested resource. Parent resource '%s' (%s) not found.", name, kind)
+		return fault.New(fault.ParentNotFound,
+			"Can not perform requested operation on nested resource. Parent resource '%s' (%s) not found.", name, kind)
 	}
 	return r.notFound()
 }
@@ -99,16 +100,19 @@ func applyImage(i *gallery.Image, tree schema.Tree) error {
 		return nil
 	}
 	i.OSType, i.OSState = text(p, "osType"), text(p, "osState")
-	i.Identifier = gallery.Identifier{Publisher: text(p, "identifier.publisher"), Offer: text(p, "identifier.offer"), SKU: text(p, "identifier.sku")}
+	i.Identifier = gallery.Identifier{Publisher: text(p, "identifier.publisher"), Offer: text(p, "identifier.offer"),
+		SKU: text(p, "identifier.sku")}
 	i.HyperVGeneration, i.Architecture = text(p, "hyperVGeneration"), text(p, "architecture")
 	i.AllowUpdate = flag(p, "allowUpdateImage")
 	i.Features = nil
 	for _, f := range objects(p, "features") {
-		i.Features = append(i.Features, gallery.Feature{Name: text(f, "name"), Value: text(f, "value"), StartsAtVersion: text(f, "startsAtVersion")})
+		i.Features = append(i.Features,
+			gallery.Feature{Name: text(f, "name"), Value: text(f, "value"), StartsAtVersion: text(f, "startsAtVersion")})
 	}
 	i.Recommended = gallery.Recommended{VCPUs: boundsOf(p, "recommended.vCPUs"), Memory: boundsOf(p, "recommended.memory")}
 	i.DisallowedTypes = texts(p, "disallowed.diskTypes")
-	i.PurchasePlan = gallery.PurchasePlan{Name: text(p, "purchasePlan.name"), Publisher: text(p, "purchasePlan.publisher"), Product: text(p, "purchasePlan.product")}
+	i.PurchasePlan = gallery.PurchasePlan{Name: text(p, "purchasePlan.name"),
+		Publisher: text(p, "purchasePlan.publisher"), Product: text(p, "purchasePlan.product")}
 	return nil
 }
 
@@ -142,8 +146,9 @@ func setBounds(t schema.Tree, path string, b gallery.Bounds) {
 }
 
 func showImage(i gallery.Image) shown {
-	t := envelope{id: idOfImage(i.Ref, i.ResourceGroup), name: string(i.Ref.Image), kind: "Microsoft.Compute/galleries/" + artifacts(i.Ref.Kind),
-		location: i.Location, tags: i.Tags, created: i.Created, updated: i.Updated, createdBy: i.CreatedBy, updatedBy: i.UpdatedBy}.on(kept(i.Wire))
+	t := envelope{id: idOfImage(i.Ref, i.ResourceGroup), name: string(i.Ref.Image),
+		kind: "Microsoft.Compute/galleries/" + artifacts(i.Ref.Kind), location: i.Location, tags: i.Tags,
+		created: i.Created, updated: i.Updated, createdBy: i.CreatedBy, updatedBy: i.UpdatedBy}.on(kept(i.Wire))
 	p := made(t, "properties")
 	set(p, "description", i.Description)
 	set(p, "eula", i.EULA)

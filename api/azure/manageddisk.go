@@ -64,7 +64,8 @@ func (h *handler) managedDiskSource(r *request, p schema.Tree, s *gallery.Snapsh
 	option := text(creation, "createOption")
 	for _, m := range creationMembers {
 		if m.option != option && requested(creation[m.name]) {
-			return fault.At(fault.InvalidParameter, creationPath+"."+m.name, "%s needs the create option %s, not %s.", m.name, m.option, option)
+			return fault.At(fault.InvalidParameter, creationPath+"."+m.name,
+				"%s needs the create option %s, not %s.", m.name, m.option, option)
 		}
 	}
 	switch option {

@@ -97,7 +97,9 @@ func (h *handler) managedImageSources(r *request, s *gallery.Snapshot, tree sche
 }
 
 func (h *handler) imageDiskSource(r *request, into *gallery.Snapshot, disk schema.Tree, at string) error {
-	given := slices.DeleteFunc([]string{"managedDisk.id", "snapshot.id", "blobUri"}, func(name string) bool { return text(disk, name) == "" })
+	given := slices.DeleteFunc([]string{"managedDisk.id", "snapshot.id", "blobUri"}, func(name string) bool {
+		return text(disk, name) == ""
+	})
 	if len(given) != 1 {
 		return fault.At(fault.InvalidParameter, at, "Specify exactly one of managedDisk, snapshot and blobUri, not %d.", len(given))
 	}

@@ -32,7 +32,8 @@ func (r *request) started(kind gallery.OperationKind, path string, location gall
 	if given := r.Header.Get(v1.RequestIDHeader); given != "" {
 		id = uuid.NewSHA1(operations, []byte(resource.CallerOf(r.Context()).Principal+"/"+given))
 	}
-	return &gallery.OperationStart{ID: gallery.OperationID(id.String()), Subscription: r.sub(), Location: location, Kind: kind, Resource: path}
+	return &gallery.OperationStart{ID: gallery.OperationID(id.String()), Subscription: r.sub(),
+		Location: location, Kind: kind, Resource: path}
 }
 
 // operationURL returns the URL for polling an operation. Clients require it to be absolute.
@@ -40,7 +41,8 @@ func (r *request) operationURL(id gallery.OperationID, location gallery.RegionNa
 	if location == "" {
 		location = "global"
 	}
-	return r.base() + "/subscriptions/" + string(r.sub()) + "/providers/Microsoft.Compute/locations/" + string(location) + "/capsOperations/" + string(id) + "?api-version=" + operationVersion
+	return r.base() + "/subscriptions/" + string(r.sub()) + "/providers/Microsoft.Compute/locations/" +
+		string(location) + "/capsOperations/" + string(id) + "?api-version=" + operationVersion
 }
 
 // accepted adds an operation's URLs to a response. The first poll is due after 1 second, which suits metadata writes.
@@ -80,7 +82,8 @@ func (h *handler) getOperation(r *request) (answer, error) {
 		return answer{}, fault.New(fault.NotFound, "The operation '%s' was not found.", r.vars["operation"])
 	}
 	if !h.o.Access.Is(r.Context(), op.Principal) {
-		if err := h.o.Access.Check(r.Context(), "Microsoft.Compute/locations/capsOperations/read", "/subscriptions/"+string(r.sub())); err != nil {
+		const action = "Microsoft.Compute/locations/capsOperations/read"
+		if err := h.o.Access.Check(r.Context(), action, "/subscriptions/"+string(r.sub())); err != nil {
 			return answer{}, err
 		}
 	}
@@ -91,9 +94,11 @@ func (h *handler) getOperation(r *request) (answer, error) {
 }
 
 func (h *handler) operationBody(r *request, op resource.Operation) operationBody {
-	b := operationBody{ID: r.path, Name: string(op.ID), Status: string(op.Status), Started: stamp(op.Started), Resource: op.Resource, Percent: 100}
+	b := operationBody{ID: r.path, Name: string(op.ID), Status: string(op.Status), Started: stamp(op.Started),
+		Resource: op.Resource, Percent: 100}
 	if op.Status == gallery.OperationInProgress {
-		b.Percent, b.Details, b.Regions = float64(percent(op)), strings.TrimSpace(op.Warning+" "+op.Note), regionRows(op.Regions, nil, h.o.Clock.Now())
+		b.Percent, b.Details = float64(percent(op)), strings.TrimSpace(op.Warning+" "+op.Note)
+		b.Regions = regionRows(op.Regions, nil, h.o.Clock.Now())
 		return b
 	}
 	b.Ended, b.Details = stamp(op.Ended), op.Warning
@@ -107,7 +112,8 @@ func (h *handler) operationBody(r *request, op resource.Operation) operationBody
 func (r *request) monitor(op resource.Operation) (answer, error) {
 	switch op.Status {
 	case gallery.OperationInProgress:
-		return r.accepted(empty(http.StatusAccepted), op.ID, op.Location).with("Location", r.operationURL(op.ID, op.Location)+"&monitor=true").
+		return r.accepted(empty(http.StatusAccepted), op.ID, op.Location).
+			with("Location", r.operationURL(op.ID, op.Location)+"&monitor=true").
 			with("Retry-After", retryAfter(op, r.h.o.Clock.Now())), nil
 	case gallery.OperationFailed:
 		return answer{}, operationFault(op.Operation)

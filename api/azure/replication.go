@@ -20,7 +20,8 @@ func replicationStatus(v resource.Version, notes map[gallery.ReplicaKey]string, 
 func regionRows(regions []gallery.RegionStatus, notes map[gallery.ReplicaKey]string, now time.Time) []map[string]any {
 	out := make([]map[string]any, 0, len(regions))
 	for _, s := range regions {
-		row := map[string]any{"region": string(s.Region), "state": string(s.State), "progress": s.Progress, "details": detailsOf(s, notes, now)}
+		row := map[string]any{"region": string(s.Region), "state": string(s.State), "progress": s.Progress,
+			"details": detailsOf(s, notes, now)}
 		var replicas []any
 		for _, rep := range s.Replicas {
 			replicas = append(replicas, replicaRow(rep, now))
@@ -34,7 +35,8 @@ func regionRows(regions []gallery.RegionStatus, notes map[gallery.ReplicaKey]str
 }
 
 func replicaRow(rep gallery.Replica, now time.Time) map[string]any {
-	row := map[string]any{"slot": rep.Key.Slot, "state": string(rep.State), "bytesTotal": rep.Progress.Total, "bytesDone": rep.Progress.Have + rep.Progress.Sent}
+	row := map[string]any{"slot": rep.Key.Slot, "state": string(rep.State), "bytesTotal": rep.Progress.Total,
+		"bytesDone": rep.Progress.Have + rep.Progress.Sent}
 	if rep.State == gallery.ReplicaCompleted {
 		row["bytesDone"] = rep.Progress.Total
 	}
@@ -75,7 +77,8 @@ func detailsOf(s gallery.RegionStatus, notes map[gallery.ReplicaKey]string, now 
 			}
 			parts = append(parts, text)
 		case rep.State == gallery.ReplicaReplicating:
-			parts = append(parts, fmt.Sprintf("replica %d: %d of %d bytes", rep.Key.Slot, rep.Progress.Have+rep.Progress.Sent, rep.Progress.Total))
+			parts = append(parts,
+				fmt.Sprintf("replica %d: %d of %d bytes", rep.Key.Slot, rep.Progress.Have+rep.Progress.Sent, rep.Progress.Total))
 		default:
 			parts = append(parts, fmt.Sprintf("replica %d is waiting for a node in the region", rep.Key.Slot))
 		}

@@ -135,7 +135,8 @@ func (c condition) check(etag uint64) error {
 	case c.any && etag == 0:
 		return fault.New(fault.PreconditionFailed, "The resource does not exist, and If-Match is *.")
 	case len(c.matches) > 0 && (etag == 0 || !slices.Contains(c.matches, etag)):
-		return fault.New(fault.PreconditionFailed, "The resource was modified and its etag does not match If-Match. Read it again and retry.")
+		return fault.New(fault.PreconditionFailed,
+			"The resource was modified and its etag does not match If-Match. Read it again and retry.")
 	}
 	return nil
 }

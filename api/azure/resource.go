@@ -193,7 +193,8 @@ func (r *request) location(name string) (gallery.RegionName, error) {
 		}
 		list += string(region.Name)
 	}
-	return "", fault.At(fault.LocationNotAvailable, "location", "The provided location '%s' is not available. List of available regions is '%s'.", name, list)
+	return "", fault.At(fault.LocationNotAvailable, "location",
+		"The provided location '%s' is not available. List of available regions is '%s'.", name, list)
 }
 
 // routes returns the standard routes of a kind. One that lies directly in a resource group is listed by subscription too.

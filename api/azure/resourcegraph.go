@@ -78,7 +78,8 @@ func (h *handler) communityRows(r *request, only gallery.RegionName) ([]schema.T
 		if only != "" && only != region.Name {
 			continue
 		}
-		galleries, err := h.o.Services.Sharing.SharedGalleries(r.Context(), gallery.SharedCommunity, resource.SharedQuery{Region: region.Name})
+		galleries, err := h.o.Services.Sharing.SharedGalleries(r.Context(), gallery.SharedCommunity,
+			resource.SharedQuery{Region: region.Name})
 		if err != nil {
 			return nil, err
 		}

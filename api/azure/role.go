@@ -75,7 +75,8 @@ func showRole(sub gallery.SubscriptionID, d gallery.RoleDefinition, builtIn bool
 	if builtIn {
 		kind, scopes = "BuiltInRole", []string{"/"}
 	}
-	p := map[string]any{"roleName": d.Name, "type": kind, "description": d.Description, "assignableScopes": scopes, "permissions": permissionsOf(d.Permissions)}
+	p := map[string]any{"roleName": d.Name, "type": kind, "description": d.Description,
+		"assignableScopes": scopes, "permissions": permissionsOf(d.Permissions)}
 	if !d.Created.IsZero() {
 		p["createdOn"], p["updatedOn"], p["createdBy"], p["updatedBy"] = stamp(d.Created), stamp(d.Updated), d.CreatedBy, d.UpdatedBy
 	}
@@ -177,7 +178,8 @@ func (h *handler) putRole(r *request) (answer, error) {
 	if !gallery.ValidID(id) {
 		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role definition must be a UUID.")
 	}
-	d := gallery.RoleDefinition{ID: gallery.RoleID(id), Tenant: h.tenantOf(r), Name: in.Properties.Name, Description: in.Properties.Description}
+	d := gallery.RoleDefinition{ID: gallery.RoleID(id), Tenant: h.tenantOf(r), Name: in.Properties.Name,
+		Description: in.Properties.Description}
 	for _, s := range in.Properties.Scopes {
 		id, err := armid.ParseID(s)
 		if err != nil {
@@ -190,7 +192,8 @@ func (h *handler) putRole(r *request) (answer, error) {
 		d.AssignableScopes = append(d.AssignableScopes, scope)
 	}
 	for _, p := range in.Properties.Permissions {
-		d.Permissions = append(d.Permissions, gallery.Permission{Actions: p.Actions, NotActions: p.NotActions, DataActions: p.DataActions, NotDataActions: p.NotDataActions})
+		d.Permissions = append(d.Permissions, gallery.Permission{Actions: p.Actions, NotActions: p.NotActions,
+			DataActions: p.DataActions, NotDataActions: p.NotDataActions})
 	}
 	if _, builtIn := rbac.BuiltInByID(string(d.ID)); builtIn {
 		return answer{}, fault.New(fault.OperationNotAllowed, "The built-in role '%s' cannot be changed.", d.ID)
@@ -262,15 +265,18 @@ func (h *handler) deleteRole(r *request) (answer, error) {
 }
 
 func showAssignment(a gallery.RoleAssignment) map[string]any {
-	p := map[string]any{"scope": a.Scope, "principalId": string(a.Principal), "principalType": string(a.PrincipalKind), "roleDefinitionId": roleID(subOfScope(a.Scope), a.Role),
-		"createdOn": stamp(a.Created), "updatedOn": stamp(a.Created), "createdBy": a.CreatedBy, "updatedBy": a.CreatedBy}
+	p := map[string]any{"scope": a.Scope, "principalId": string(a.Principal), "principalType": string(a.PrincipalKind),
+		"roleDefinitionId": roleID(subOfScope(a.Scope), a.Role),
+		"createdOn":        stamp(a.Created), "updatedOn": stamp(a.Created), "createdBy": a.CreatedBy, "updatedBy": a.CreatedBy}
 	if a.Description != "" {
 		p["description"] = a.Description
 	}
 	if a.Condition != "" {
 		p["condition"], p["conditionVersion"] = a.Condition, a.ConditionVersion
 	}
-	return map[string]any{"id": strings.TrimSuffix(a.Scope, "/") + "/providers/Microsoft.Authorization/roleAssignments/" + string(a.ID), "name": string(a.ID),
+	return map[string]any{
+		"id":   strings.TrimSuffix(a.Scope, "/") + "/providers/Microsoft.Authorization/roleAssignments/" + string(a.ID),
+		"name": string(a.ID),
 		"type": "Microsoft.Authorization/roleAssignments", "properties": p}
 }
 
@@ -293,7 +299,8 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 	kept := all[:0:0]
 	for _, a := range all {
 		above, below := rbac.Covers(a.Scope, r.scope), rbac.Covers(r.scope, a.Scope)
-		if tenant != "" && a.Tenant != tenant || !above && (exact || !below) || byPrincipal && !strings.EqualFold(principal, string(a.Principal)) {
+		if tenant != "" && a.Tenant != tenant || !above && (exact || !below) ||
+			byPrincipal && !strings.EqualFold(principal, string(a.Principal)) {
 			continue
 		}
 		kept = append(kept, a)
@@ -367,22 +374,26 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 		return answer{}, err
 	}
 	if !slices.ContainsFunc(all, func(d gallery.RoleDefinition) bool { return d.ID == role }) {
-		return answer{}, fault.At(fault.RoleDefinitionNotFound, "properties.roleDefinitionId", "The specified role definition with id '%s' does not exist.", role)
+		return answer{}, fault.At(fault.RoleDefinitionNotFound, "properties.roleDefinitionId",
+			"The specified role definition with id '%s' does not exist.", role)
 	}
 	if err := rbac.ValidateScope(r.scope); err != nil {
 		return answer{}, err
 	}
 	who, err := h.o.Services.Roles.PrincipalByID(r.Context(), gallery.PrincipalID(strings.ToLower(p.Principal)))
 	if err != nil {
-		return answer{}, fault.At(fault.PrincipalNotFound, "properties.principalId", "The principal '%s' does not exist in this cluster.", p.Principal)
+		return answer{}, fault.At(fault.PrincipalNotFound, "properties.principalId",
+			"The principal '%s' does not exist in this cluster.", p.Principal)
 	}
 	was, missing := h.assignment(r)
 	w, err := r.conditional(was.ETag)
 	if err != nil {
 		return answer{}, err
 	}
-	a, err := h.o.Services.Roles.PutRoleAssignment(r.Context(), gallery.RoleAssignment{ID: gallery.AssignmentID(id), Tenant: h.tenantOf(r), Scope: r.scope, Principal: who.ID,
-		PrincipalKind: who.Kind, Role: role, Description: p.Description, Condition: p.Condition, ConditionVersion: p.ConditionVersion}, w)
+	a, err := h.o.Services.Roles.PutRoleAssignment(r.Context(),
+		gallery.RoleAssignment{ID: gallery.AssignmentID(id), Tenant: h.tenantOf(r), Scope: r.scope, Principal: who.ID,
+			PrincipalKind: who.Kind, Role: role, Description: p.Description, Condition: p.Condition,
+			ConditionVersion: p.ConditionVersion}, w)
 	if err != nil {
 		return answer{}, err
 	}

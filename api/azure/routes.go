@@ -15,8 +15,10 @@ const (
 	authority    = scopeSegment + "/providers/Microsoft.Authorization"
 	tagsPath     = scopeSegment + "/providers/Microsoft.Resources/tags/default"
 
-	galleryAction = "Microsoft.Compute/galleries"
-	groupAction   = "Microsoft.Resources/subscriptions/resourceGroups"
+	galleryAction    = "Microsoft.Compute/galleries"
+	assignmentAction = "Microsoft.Authorization/roleAssignments"
+	roleAction       = "Microsoft.Authorization/roleDefinitions"
+	groupAction      = "Microsoft.Resources/subscriptions/resourceGroups"
 )
 
 // routes returns the table of all ARM routes. Any other path gives 404.
@@ -39,18 +41,19 @@ func (h *handler) routes() []route {
 
 		{method: get, path: encryptionSetPath + "/associatedResources", action: "Microsoft.Compute/diskEncryptionSets/read",
 			do: h.listEncryptionSetUsers},
-		{method: get, path: subPath + compute + "/locations/{location}/usages", action: "Microsoft.Compute/locations/usages/read", do: h.listUsages},
+		{method: get, path: subPath + compute + "/locations/{location}/usages",
+			action: "Microsoft.Compute/locations/usages/read", do: h.listUsages},
 
 		{method: get, path: subPath + compute + "/locations/{location}/capsOperations/{operation}", open: true, do: h.getOperation},
 
-		{method: get, path: authority + "/roleAssignments", action: "Microsoft.Authorization/roleAssignments/read", do: h.listAssignments},
-		{method: get, path: authority + "/roleAssignments/{id}", action: "Microsoft.Authorization/roleAssignments/read", do: h.getAssignment},
-		{method: put, path: authority + "/roleAssignments/{id}", action: "Microsoft.Authorization/roleAssignments/write", write: true, do: h.putAssignment},
-		{method: del, path: authority + "/roleAssignments/{id}", action: "Microsoft.Authorization/roleAssignments/delete", write: true, do: h.deleteAssignment},
-		{method: get, path: authority + "/roleDefinitions", action: "Microsoft.Authorization/roleDefinitions/read", do: h.listRoles},
-		{method: get, path: authority + "/roleDefinitions/{id}", action: "Microsoft.Authorization/roleDefinitions/read", do: h.getRole},
-		{method: put, path: authority + "/roleDefinitions/{id}", action: "Microsoft.Authorization/roleDefinitions/write", write: true, do: h.putRole},
-		{method: del, path: authority + "/roleDefinitions/{id}", action: "Microsoft.Authorization/roleDefinitions/delete", write: true, do: h.deleteRole},
+		{method: get, path: authority + "/roleAssignments", action: assignmentAction + "/read", do: h.listAssignments},
+		{method: get, path: authority + "/roleAssignments/{id}", action: assignmentAction + "/read", do: h.getAssignment},
+		{method: put, path: authority + "/roleAssignments/{id}", action: assignmentAction + "/write", write: true, do: h.putAssignment},
+		{method: del, path: authority + "/roleAssignments/{id}", action: assignmentAction + "/delete", write: true, do: h.deleteAssignment},
+		{method: get, path: authority + "/roleDefinitions", action: roleAction + "/read", do: h.listRoles},
+		{method: get, path: authority + "/roleDefinitions/{id}", action: roleAction + "/read", do: h.getRole},
+		{method: put, path: authority + "/roleDefinitions/{id}", action: roleAction + "/write", write: true, do: h.putRole},
+		{method: del, path: authority + "/roleDefinitions/{id}", action: roleAction + "/delete", write: true, do: h.deleteRole},
 		{method: get, path: authority + "/permissions", open: true, do: h.listPermissions},
 
 		{method: get, path: activityPath, open: true, do: h.listActivity},

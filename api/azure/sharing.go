@@ -27,7 +27,6 @@ const (
 	tenantsGroup       = "AADTenants"
 )
 
-// share serves POST share.
 func (h *handler) share(r *request) (answer, error) {
 	update, err := decodeSharingUpdate(r)
 	if err != nil {

@@ -105,7 +105,8 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 	case "Upload":
 		return fault.At(fault.InvalidParameter, creationPath+".createOption", "Use 'loggia upload' to create a snapshot from a local file.")
 	}
-	return fault.At(fault.InvalidParameter, creationPath+".createOption", "The create option must be Import (with sourceUri), Copy or CopyStart (with sourceResourceId).")
+	return fault.At(fault.InvalidParameter, creationPath+".createOption",
+		"The create option must be Import (with sourceUri), Copy or CopyStart (with sourceResourceId).")
 }
 
 func showSnapshot(s resource.Snapshot) shown {
@@ -204,11 +205,13 @@ func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, erro
 		}
 		grant = h.o.Services.Snapshots.GrantWriteAccess
 	} else if !strings.EqualFold(in.Access, "Read") {
-		return answer{}, fault.At(fault.InvalidParameter, "access", "The access level must be Read, or Write for a managed disk that was created for upload.")
+		return answer{}, fault.At(fault.InvalidParameter, "access",
+			"The access level must be Read, or Write for a managed disk that was created for upload.")
 	}
 	life := time.Duration(in.Duration) * time.Second
 	if in.Duration < int64(minAccess/time.Second) || in.Duration > int64(maxAccess/time.Second) {
-		return answer{}, fault.At(fault.InvalidParameter, "durationInSeconds", "The duration must be %d to %d seconds.", int64(minAccess/time.Second), int64(maxAccess/time.Second))
+		return answer{}, fault.At(fault.InvalidParameter, "durationInSeconds",
+			"The duration must be %d to %d seconds.", int64(minAccess/time.Second), int64(maxAccess/time.Second))
 	}
 	s, err := h.o.Services.Snapshots.Snapshot(r.Context(), r.snapshotRef(of))
 	if err != nil {

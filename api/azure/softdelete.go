@@ -92,7 +92,8 @@ func (a deploymentARM) Purges(ctx context.Context, id string) ([]string, error) 
 	default:
 		return nil, nil
 	}
-	ref.Subscription, ref.Gallery, ref.Image = parsed.Subscription(), gallery.GalleryName(parsed.Names()[0]), gallery.ImageName(parsed.Name())
+	ref.Subscription = parsed.Subscription()
+	ref.Gallery, ref.Image = gallery.GalleryName(parsed.Names()[0]), gallery.ImageName(parsed.Name())
 	ids, err := a.h.o.Services.Galleries.PurgedWith(ctx, ref)
 	if err != nil {
 		return nil, asFault(err)

@@ -64,7 +64,8 @@ func checkDistinctSources(storage schema.Tree) error {
 			continue
 		}
 		if seen[strings.ToLower(id)] {
-			return fault.At(fault.InvalidParameter, storagePath, "'%s' is the source of two disks. Sources must be unique; use a copy of it.", id)
+			return fault.At(fault.InvalidParameter, storagePath,
+				"'%s' is the source of two disks. Sources must be unique; use a copy of it.", id)
 		}
 		seen[strings.ToLower(id)] = true
 	}
@@ -128,7 +129,8 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 		if err := h.account(r, account, at+".storageAccountId"); err != nil {
 			return err
 		}
-		v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{URI: uri, Account: account}})
+		v.Imports = append(v.Imports,
+			gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{URI: uri, Account: account}})
 		return nil
 	case id != "":
 		src, err := h.findSource(r, id, at+".id")
@@ -139,12 +141,14 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 			return err
 		}
 		if len(src.Disks) != 1 {
-			return fault.At(fault.InvalidParameter, at+".id", "The source has %d disks. Set it as storageProfile.source.id, or use a snapshot.", len(src.Disks))
+			return fault.At(fault.InvalidParameter, at+".id",
+				"The source has %d disks. Set it as storageProfile.source.id, or use a snapshot.", len(src.Disks))
 		}
 		// Copies of one resource share a disk, and a version can have each disk once. The import shares the chunks.
 		repeated := slices.ContainsFunc(v.Disks, func(d gallery.VersionDisk) bool { return d.Disk == src.Disks[0].Disk })
 		if src.Foreign || repeated {
-			v.Imports = append(v.Imports, gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{Source: src.Disks[0].Disk, Resource: id}})
+			v.Imports = append(v.Imports,
+				gallery.DiskImport{LUN: lun, HostCaching: caching, Import: gallery.Import{Source: src.Disks[0].Disk, Resource: id}})
 			return nil
 		}
 		v.Disks = append(v.Disks, gallery.VersionDisk{LUN: lun, Disk: src.Disks[0].Disk, HostCaching: caching})

@@ -17,8 +17,9 @@ type directoryService interface {
 }
 
 func showSubscription(s gallery.Subscription) map[string]any {
-	return map[string]any{"id": "/subscriptions/" + string(s.ID), "subscriptionId": string(s.ID), "tenantId": string(s.Tenant), "displayName": s.Name,
-		"state": "Enabled", "authorizationSource": "RoleBased", "subscriptionPolicies": map[string]any{"locationPlacementId": "Public_2014-09-01",
+	return map[string]any{"id": "/subscriptions/" + string(s.ID), "subscriptionId": string(s.ID),
+		"tenantId": string(s.Tenant), "displayName": s.Name, "state": "Enabled", "authorizationSource": "RoleBased",
+		"subscriptionPolicies": map[string]any{"locationPlacementId": "Public_2014-09-01",
 			"quotaId": "Loggia", "spendingLimit": "Off"}, "managedByTenants": []any{}}
 }
 
@@ -33,7 +34,8 @@ func (h *handler) listSubscriptions(r *request) (answer, error) {
 			seen = append(seen, s)
 		}
 	}
-	return paged(r, seen, func(s gallery.Subscription) string { return string(s.ID) }, func(s gallery.Subscription) (any, error) { return showSubscription(s), nil })
+	return paged(r, seen, func(s gallery.Subscription) string { return string(s.ID) },
+		func(s gallery.Subscription) (any, error) { return showSubscription(s), nil })
 }
 
 func (h *handler) getSubscription(r *request) (answer, error) {
@@ -65,7 +67,8 @@ func (h *handler) listTenants(r *request) (answer, error) {
 		}
 	}
 	return paged(r, mine, func(t gallery.Tenant) string { return string(t.ID) }, func(t gallery.Tenant) (any, error) {
-		return map[string]any{"id": "/tenants/" + string(t.ID), "tenantId": string(t.ID), "displayName": t.Name, "tenantCategory": "Home"}, nil
+		return map[string]any{"id": "/tenants/" + string(t.ID), "tenantId": string(t.ID),
+			"displayName": t.Name, "tenantCategory": "Home"}, nil
 	})
 }
 
@@ -77,8 +80,8 @@ func (h *handler) listLocations(r *request) (answer, error) {
 	value := make([]any, 0, len(all))
 	for _, region := range all {
 		display := orDefault(region.Display, string(region.Name))
-		value = append(value, map[string]any{"id": "/subscriptions/" + string(r.sub()) + "/locations/" + string(region.Name), "name": string(region.Name),
-			"type": "Region", "displayName": display, "regionalDisplayName": display,
+		value = append(value, map[string]any{"id": "/subscriptions/" + string(r.sub()) + "/locations/" + string(region.Name),
+			"name": string(region.Name), "type": "Region", "displayName": display, "regionalDisplayName": display,
 			"metadata": map[string]any{"regionType": "Physical", "regionCategory": "Recommended"}})
 	}
 	return ok(map[string]any{"value": value}), nil
@@ -96,8 +99,9 @@ var provided = []struct {
 
 // typeVersions are the advertised api-versions, newest first. Any well-formed api-version is accepted.
 var typeVersions = map[string][]string{
-	"Microsoft.Compute": {"2025-12-03", "2025-03-03", "2024-03-03", "2023-07-03", "2022-08-03", "2022-03-03", "2022-01-03", "2021-10-01", "2021-07-01",
-		"2020-09-30", "2019-12-01", "2019-07-01", "2019-03-01", "2018-06-01"},
+	"Microsoft.Compute": {"2025-12-03", "2025-03-03", "2024-03-03", "2023-07-03", "2022-08-03",
+		"2022-03-03", "2022-01-03", "2021-10-01", "2021-07-01", "2020-09-30", "2019-12-01", "2019-07-01", "2019-03-01",
+		"2018-06-01"},
 	"Microsoft.Authorization": {"2022-04-01", "2022-05-01-preview", "2018-01-01-preview", "2015-07-01"},
 	"Microsoft.Resources":     {"2025-04-01", "2023-07-01", "2022-12-01", "2021-04-01", "2020-06-01"},
 }
@@ -122,9 +126,11 @@ func (h *handler) provider(r *request, i int) (map[string]any, error) {
 	for _, t := range append(names, p.types...) {
 		versions := typeVersions[p.namespace]
 		if t == "snapshots" || t == "diskEncryptionSets" {
-			versions = append([]string{"2025-01-02", "2024-03-02", "2023-10-02", "2023-04-02", "2022-07-02", "2022-03-02", "2021-12-01", "2021-04-01", "2020-12-01"}, versions...)
+			versions = append([]string{"2025-01-02", "2024-03-02", "2023-10-02", "2023-04-02",
+				"2022-07-02", "2022-03-02", "2021-12-01", "2021-04-01", "2020-12-01"}, versions...)
 		}
-		types = append(types, map[string]any{"resourceType": t, "locations": locations, "apiVersions": anys(versions), "defaultApiVersion": versions[0], "capabilities": "SupportsTags, SupportsLocation"})
+		types = append(types, map[string]any{"resourceType": t, "locations": locations, "apiVersions": anys(versions),
+			"defaultApiVersion": versions[0], "capabilities": "SupportsTags, SupportsLocation"})
 	}
 	out := map[string]any{"namespace": p.namespace, "resourceTypes": types}
 	if r.sub() != "" { // at the tenant scope, a provider has no registration

@@ -27,8 +27,8 @@ func showTags(scope string, m map[string]string) map[string]any {
 	if m == nil {
 		m = map[string]string{}
 	}
-	return map[string]any{"id": scope + "/providers/Microsoft.Resources/tags/default", "name": "default", "type": "Microsoft.Resources/tags",
-		"properties": map[string]any{"tags": m}}
+	return map[string]any{"id": scope + "/providers/Microsoft.Resources/tags/default", "name": "default",
+		"type": "Microsoft.Resources/tags", "properties": map[string]any{"tags": m}}
 }
 
 func (h *handler) getTags(r *request) (answer, error) {

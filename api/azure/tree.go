@@ -59,7 +59,6 @@ func flag(t schema.Tree, path string) bool {
 	return b
 }
 
-// flagIf returns an optional boolean.
 func flagIf(t schema.Tree, path string) *bool {
 	if b, ok := member(t, path).(bool); ok {
 		return &b

@@ -19,7 +19,8 @@ import (
 
 type versionService interface {
 	// VersionsAfter lists in numeric order, from the start for nil; the function adds the status to one row.
-	VersionsAfter(context.Context, gallery.ImageRef, *gallery.Version) (iter.Seq[*gallery.ImageVersion], func(*gallery.ImageVersion) resource.Version)
+	VersionsAfter(context.Context, gallery.ImageRef,
+		*gallery.Version) (iter.Seq[*gallery.ImageVersion], func(*gallery.ImageVersion) resource.Version)
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
 	DeleteVersion(context.Context, gallery.VersionRef, resource.Write) error
@@ -196,15 +197,18 @@ func additionalReplicas(target schema.Tree, i int) (counts gallery.ReplicaCounts
 
 func appVersionOf(tree schema.Tree) *gallery.AppVersion {
 	p := members(tree, "properties.publishingProfile")
-	return &gallery.AppVersion{Install: text(p, "manageActions.install"), Remove: text(p, "manageActions.remove"), Update: text(p, "manageActions.update"),
-		PackageFile: text(p, "settings.packageFileName"), ConfigFile: text(p, "settings.configFileName"), AfterReboot: text(p, "settings.scriptBehaviorAfterReboot"),
+	return &gallery.AppVersion{Install: text(p, "manageActions.install"), Remove: text(p, "manageActions.remove"),
+		Update:      text(p, "manageActions.update"),
+		PackageFile: text(p, "settings.packageFileName"), ConfigFile: text(p, "settings.configFileName"),
+		AfterReboot:       text(p, "settings.scriptBehaviorAfterReboot"),
 		EnableHealthCheck: flag(p, "enableHealthCheck")}
 }
 
 // showVersion returns a version in its ARM form, without its replication status.
 func showVersion(v resource.Version) shown {
-	t := envelope{id: idOfVersion(v.Ref, v.ResourceGroup), name: v.Ref.Version.String(), kind: "Microsoft.Compute/galleries/" + artifacts(v.Ref.Kind) + "/versions",
-		location: v.Location, tags: v.Tags, created: v.Created, updated: v.Updated, createdBy: v.CreatedBy, updatedBy: v.UpdatedBy}.on(kept(v.Wire))
+	t := envelope{id: idOfVersion(v.Ref, v.ResourceGroup), name: v.Ref.Version.String(),
+		kind: "Microsoft.Compute/galleries/" + artifacts(v.Ref.Kind) + "/versions", location: v.Location, tags: v.Tags,
+		created: v.Created, updated: v.Updated, createdBy: v.CreatedBy, updatedBy: v.UpdatedBy}.on(kept(v.Wire))
 	p := made(t, "properties")
 	p["provisioningState"] = string(v.Provisioning)
 	showPublishing(made(p, "publishingProfile"), v)
@@ -342,7 +346,8 @@ func (h *handler) getVersion(a artifact) func(*request) (answer, error) {
 			case "replicationstatus":
 				status = true
 			default:
-				return answer{}, fault.At(fault.InvalidParameter, "$expand", "$expand=%s is not supported. Use ReplicationStatus, UefiSettings or ValidationProfile.", e)
+				return answer{}, fault.At(fault.InvalidParameter, "$expand",
+					"$expand=%s is not supported. Use ReplicationStatus, UefiSettings or ValidationProfile.", e)
 			}
 		}
 		out := r.render(a.version, s)

@@ -262,7 +262,8 @@ func (h *Handler) frames(w http.ResponseWriter, r *http.Request) {
 	if header := r.Header.Get(v1.SeedHeader); header != "" {
 		seed, err := digest.Parse(header)
 		if err != nil {
-			respond.Error(h.log, w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: v1.SeedHeader, Message: "must be 64 hexadecimal digits in lower case"})
+			respond.Error(h.log, w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: v1.SeedHeader,
+				Message: "must be 64 hexadecimal digits in lower case"})
 			return
 		}
 		v.Seed = &seed

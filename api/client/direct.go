@@ -117,7 +117,8 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 }
 
 // read reads the frames of a range. own is an error of fn.
-func (d *Direct) read(ctx context.Context, store *ranged.Client, r v1.LinkRange, failover bool, fn func(stored []byte, refs []chunk.Ref) error) (own, err error) {
+func (d *Direct) read(ctx context.Context, store *ranged.Client, r v1.LinkRange, failover bool,
+	fn func(stored []byte, refs []chunk.Ref) error) (own, err error) {
 	body, err := openRange(ctx, store, r, failover)
 	if err != nil {
 		return nil, err

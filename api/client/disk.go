@@ -200,7 +200,8 @@ func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn fun
 }
 
 // fetchAll requests frames with additional headers until all have arrived.
-func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string]string, fn func(stored []byte, refs []chunk.Ref) error) error {
+func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string]string,
+	fn func(stored []byte, refs []chunk.Ref) error) error {
 	left, progress := newPendingChunks(want), time.Now()
 	take := func(stored []byte, refs []chunk.Ref) error {
 		if err := fn(stored, refs); err != nil {
@@ -224,7 +225,8 @@ func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string
 	})
 }
 
-func (d *Disk) fetch(ctx context.Context, node int64, body []byte, header map[string]string, fn func(stored []byte, refs []chunk.Ref) error) error {
+func (d *Disk) fetch(ctx context.Context, node int64, body []byte, header map[string]string,
+	fn func(stored []byte, refs []chunk.Ref) error) error {
 	q := call{method: http.MethodPost, path: d.path + "/frames", body: body, header: d.hints()}
 	maps.Copy(q.header, header)
 	answer, err := d.c.stream(ctx, node, q)
@@ -253,7 +255,9 @@ func (d *Disk) fetch(ctx context.Context, node int64, body []byte, header map[st
 				return err
 			}
 		case wire.KindMissing:
-			return &gallery.Error{Kind: gallery.ErrVerification, Op: "pull", Message: fmt.Sprintf("the region is missing %d chunks of this disk; run loggia scrub --region REGION --repair", len(rec.IDs)), Err: errLacks}
+			return &gallery.Error{Kind: gallery.ErrVerification, Op: "pull",
+				Message: fmt.Sprintf("the region is missing %d chunks of this disk; "+
+					"run loggia scrub --region REGION --repair", len(rec.IDs)), Err: errLacks}
 		default:
 			return fmt.Errorf("unexpected %s record in a frame stream", rec.Kind)
 		}

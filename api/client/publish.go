@@ -25,7 +25,8 @@ const publishTimeout = 10 * time.Minute
 //
 // A later call with the same id, from any process, sends only what is not durable yet. If a node fails, PublishDisk
 // resumes on the next one. It gives up after 10 minutes without progress.
-func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, fresh bool) (v1.UploadRequest, error), src publish.Source, o publish.Options, tell func(string)) (v1.Upload, publish.Result, error) {
+func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, fresh bool) (v1.UploadRequest, error),
+	src publish.Source, o publish.Options, tell func(string)) (v1.Upload, publish.Result, error) {
 	p := &publishing{c: c, ask: ask, progress: backoff.ProgressTimeout{Limit: publishTimeout}}
 	for attempt := 0; ; attempt++ {
 		res, err := p.once(ctx, src, o)
@@ -35,11 +36,13 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 		if p.moved.Swap(false) && unreachable(err) { // the node accepted data, so only the connection failed
 			attempt = 0
 		}
-		if errors.Is(err, gallery.ErrStaleRepository) || nodeFull(err) { // neither a concurrent GC run nor a wait in the queue is a lack of progress
+		// Neither a concurrent GC run nor a wait in the queue is a lack of progress.
+		if errors.Is(err, gallery.ErrStaleRepository) || nodeFull(err) {
 			p.progress.Progressed()
 		}
 		if p.progress.Expired(time.Now()) {
-			return p.upload, res, fmt.Errorf("no node in the region accepted the upload within %v; run the same command again to resume: %w", publishTimeout, err)
+			return p.upload, res, fmt.Errorf("no node in the region accepted the upload within %v; "+
+				"run the same command again to resume: %w", publishTimeout, err)
 		}
 		tell(fmt.Sprintf("upload interrupted, resuming: %v", err))
 		o.Early = 0 // do not read ahead for a node that may not return
@@ -132,7 +135,8 @@ func (p *publishing) open(ctx context.Context) (err error) {
 			return err
 		}
 		if endedWithoutDisk(p.upload) {
-			return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: p.request.ID, Message: "the upload was closed by another client"}
+			return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: p.request.ID,
+				Message: "the upload was closed by another client"}
 		}
 	}
 	if p.upload.State == "Completed" {

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	v1 "loggia/api/v1"
+	"loggia/api/v1"
 	"loggia/internal/httpclient"
 	"loggia/internal/ranged"
 )

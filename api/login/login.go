@@ -81,7 +81,8 @@ func BeginWithProxy(ctx context.Context, i Issuer, proxy func(*http.Request) (*u
 	}
 	s.supportedScopes = d.Scopes
 	s.conf = oauth2.Config{ClientID: i.ClientID, ClientSecret: i.ClientSecret, Scopes: []string{"openid", "profile", "email"},
-		Endpoint: oauth2.Endpoint{AuthURL: d.Authorization, TokenURL: d.Token, DeviceAuthURL: d.Device, AuthStyle: oauth2.AuthStyleInParams}}
+		Endpoint: oauth2.Endpoint{AuthURL: d.Authorization, TokenURL: d.Token, DeviceAuthURL: d.Device,
+			AuthStyle: oauth2.AuthStyleInParams}}
 	return s, nil
 }
 
@@ -95,7 +96,8 @@ func safe(issuer, endpoint string) bool {
 	}
 	i, err1 := url.Parse(issuer)
 	e, err2 := url.Parse(endpoint)
-	return err1 == nil && err2 == nil && e.Host != "" && (e.Scheme == "https" || e.Scheme == "http" && i.Scheme == "http" && e.Host == i.Host)
+	return err1 == nil && err2 == nil && e.Host != "" &&
+		(e.Scheme == "https" || e.Scheme == "http" && i.Scheme == "http" && e.Host == i.Host)
 }
 
 func newClient(i Issuer, proxy func(*http.Request) (*url.URL, error)) (*http.Client, error) {

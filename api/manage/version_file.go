@@ -103,7 +103,8 @@ func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error
 		return in, err
 	}
 	if _, err := h.s.Galleries.Version(ctx, ref); err == nil {
-		return in, &gallery.Error{Kind: gallery.ErrConflict, Resource: ref.String(), Message: "already exists; choose another version number"}
+		return in, &gallery.Error{Kind: gallery.ErrConflict, Resource: ref.String(),
+			Message: "already exists; choose another version number"}
 	}
 	for _, target := range in.TargetRegions {
 		if _, err := h.s.Cluster.Region(ctx, target.Name); err != nil {

@@ -109,7 +109,8 @@ func toVersion(v resource.Version) v1.Version {
 		ExcludeFromLatest:       p.ExcludeFromLatest,
 		AllowDeletionOfReplicas: v.Safety.AllowDeletionOfReplicatedLocations,
 		BlockDeletionBeforeEOL:  v.Safety.BlockDeletionBeforeEndOfLife,
-		Tags:                    v.Tags, State: string(v.Aggregated(v.Regions)), Published: v.Created, Updated: v.Updated, ETag: etag(v.ETag)}
+		Tags:                    v.Tags, State: string(v.Aggregated(v.Regions)), Published: v.Created,
+		Updated: v.Updated, ETag: etag(v.ETag)}
 	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
 	out.Encrypted, out.BIOSOnly = out.EncryptionSet != "", v.BIOSOnly
 	out.DownloadCount, out.LastDownloaded = v.Downloads.Count, v.Downloads.Last

@@ -87,7 +87,8 @@ const (
 )
 
 func (a FrameParams) header() http.Header {
-	h := http.Header{classHeader: {a.Class.String()}, partHeader: {strconv.Itoa(a.Sharers.Part)}, nodesHeader: {strconv.Itoa(a.Sharers.Nodes)},
+	h := http.Header{classHeader: {a.Class.String()}, partHeader: {strconv.Itoa(a.Sharers.Part)},
+		nodesHeader: {strconv.Itoa(a.Sharers.Nodes)},
 		shareHeader: {strconv.Itoa(a.Sharers.Share)}, serialHeader: {strconv.Itoa(a.Sharers.Serial)}}
 	if a.Links {
 		h[linksHeader] = []string{"1"}

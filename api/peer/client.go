@@ -68,7 +68,8 @@ func (c *Client) Close() {
 	c.directReads.stores.Close()
 }
 
-func (c *Client) request(ctx context.Context, method string, node gallery.NodeID, path string, body []byte, header ...http.Header) (*http.Response, error) {
+func (c *Client) request(ctx context.Context, method string, node gallery.NodeID, path string,
+	body []byte, header ...http.Header) (*http.Response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, "http://"+string(node)+path, bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -89,7 +90,8 @@ func (c *Client) request(ctx context.Context, method string, node gallery.NodeID
 	if err == nil && json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
 		return nil, v1.ToGallery(e.Error)
 	}
-	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(node), Message: "unexpected response " + resp.Status}
+	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(node),
+		Message: "unexpected response " + resp.Status}
 }
 
 // maxJSON limits a JSON response, in bytes.

@@ -114,6 +114,7 @@ func (p *directReads) end(n gallery.NodeID, all bool, failed error) {
 	}
 	if w.failures++; !w.proven || w.failures >= maxFailures {
 		*w = storeAccess{until: time.Now().Add(directCooldown)}
-		p.log.Info("cannot read directly from the source region's store; reading through its node", "peer", n, "for", directCooldown, "why", failed)
+		p.log.Info("cannot read directly from the source region's store; reading through its node",
+			"peer", n, "for", directCooldown, "why", failed)
 	}
 }

@@ -24,11 +24,13 @@ type UseFrames func(frames []replicate.Arrived) error
 
 // Frames requests chunks of a disk from a node and calls fn for the frames that arrive. They come from the node, or
 // directly from its store by presigned URLs. An overloaded node gives a *replicate.Busy.
-func (c *Client) Frames(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, pool *buffer.Pool, want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
+func (c *Client) Frames(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, pool *buffer.Pool,
+	want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
 	return c.frames(ctx, node, FrameParams{Disk: disk}, pool, want, fn)
 }
 
-func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FrameParams, pool *buffer.Pool, want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
+func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FrameParams, pool *buffer.Pool,
+	want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
 	room, err := pool.Get(ctx, usualRecord)
 	if err != nil {
 		return nil, err
@@ -105,7 +107,8 @@ func (a *frameRequest) send(ctx context.Context, want []chunk.ID) (missing []chu
 	if err := errors.Join(w.Chunks(want), w.End()); err != nil {
 		return nil, err
 	}
-	resp, err := a.c.request(ctx, http.MethodPost, a.node, "/peer/v1/disks/"+string(a.params.Disk)+"/frames", body.Bytes(), a.params.header())
+	resp, err := a.c.request(ctx, http.MethodPost, a.node, "/peer/v1/disks/"+string(a.params.Disk)+"/frames",
+		body.Bytes(), a.params.header())
 	if err != nil {
 		return nil, err
 	}

@@ -184,7 +184,8 @@ func (u *Upload) serve(w http.ResponseWriter, r *http.Request, body []byte) (err
 	case r.Method == http.MethodPut && comp == "properties":
 		return u.setProperties(r.Header)
 	case r.Method == http.MethodPut && r.Header.Get("X-Ms-Copy-Source") != "":
-		return blobErrorf(http.StatusBadRequest, "UnsupportedHeader", "copying from a URL is not supported; create the disk with Copy or Import")
+		return blobErrorf(http.StatusBadRequest, "UnsupportedHeader",
+			"copying from a URL is not supported; create the disk with Copy or Import")
 	case r.Method == http.MethodPut && comp == "page":
 		err = u.putPage(w, r.Header, body)
 	case r.Method == http.MethodPut && comp == "":
@@ -201,7 +202,8 @@ func (u *Upload) serve(w http.ResponseWriter, r *http.Request, body []byte) (err
 // setProperties accepts the call with which AzCopy ends an upload. A disk has no content headers, so none are stored.
 func (u *Upload) setProperties(h http.Header) error {
 	if size := h.Get("X-Ms-Blob-Content-Length"); size != "" && size != strconv.FormatInt(u.Size, 10) {
-		return blobErrorf(http.StatusBadRequest, "InvalidHeaderValue", "the size %.32q differs from the disk's upload size %d", size, u.Size)
+		return blobErrorf(http.StatusBadRequest, "InvalidHeaderValue",
+			"the size %.32q differs from the disk's upload size %d", size, u.Size)
 	}
 	if h.Get("X-Ms-Sequence-Number-Action") != "" {
 		return blobErrorf(http.StatusBadRequest, "UnsupportedHeader", "sequence numbers are not supported")
@@ -217,7 +219,8 @@ func (u *Upload) putBlob(h http.Header, body []byte) error {
 	case h.Get("If-None-Match") == "*":
 		return blobErrorf(http.StatusConflict, "BlobAlreadyExists", "the blob exists; allow overwriting, or write pages")
 	case size != strconv.FormatInt(u.Size, 10):
-		return blobErrorf(http.StatusBadRequest, "InvalidHeaderValue", "the size %.32q differs from the disk's upload size %d", size, u.Size)
+		return blobErrorf(http.StatusBadRequest, "InvalidHeaderValue",
+			"the size %.32q differs from the disk's upload size %d", size, u.Size)
 	}
 	return u.Clear(0, u.Size)
 }

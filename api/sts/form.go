@@ -78,14 +78,16 @@ func known(name string) bool {
 
 // grant converts a form to a Grant.
 func grant(v url.Values, authorization string) (Grant, error) {
-	g := Grant{Type: v.Get(paramGrant), Client: v.Get(paramClient), Secret: v.Get(paramSecret), Assertion: v.Get(paramAssertion), SubjectToken: v.Get(paramSubject)}
+	g := Grant{Type: v.Get(paramGrant), Client: v.Get(paramClient), Secret: v.Get(paramSecret),
+		Assertion: v.Get(paramAssertion), SubjectToken: v.Get(paramSubject)}
 	if err := g.basic(authorization); err != nil {
 		return g, err
 	}
 	for _, p := range []struct {
 		name, value string
 		limit       int
-	}{{paramClient, g.Client, maxClientID}, {paramSecret, g.Secret, maxSecret}, {paramAssertion, g.Assertion, maxIDToken}, {paramSubject, g.SubjectToken, maxIDToken}} {
+	}{{paramClient, g.Client, maxClientID}, {paramSecret, g.Secret, maxSecret},
+		{paramAssertion, g.Assertion, maxIDToken}, {paramSubject, g.SubjectToken, maxIDToken}} {
 		if len(p.value) > p.limit {
 			return g, Invalid(p.name, "must have at most %d bytes", p.limit)
 		}

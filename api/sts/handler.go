@@ -46,8 +46,8 @@ type handler struct {
 
 // methods lists the allowed methods of each endpoint.
 var methods = map[endpoint][]string{
-	metadataPlace: {http.MethodGet, http.MethodHead}, discoveryPlace: {http.MethodGet, http.MethodHead},
-	keysPlace: {http.MethodGet, http.MethodHead}, tokenPlace: {http.MethodPost},
+	metadataEndpoint: {http.MethodGet, http.MethodHead}, discoveryEndpoint: {http.MethodGet, http.MethodHead},
+	keysEndpoint: {http.MethodGet, http.MethodHead}, tokenEndpoint: {http.MethodPost},
 }
 
 func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -55,22 +55,22 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	if allowed := strings.Join(methods[where], ", "); !strings.Contains(allowed, r.Method) {
 		w.Header().Set("Allow", allowed)
-		h.refuse(w, r, &Error{Code: "invalid_request", Number: 900561, Description: "The endpoint only accepts " + allowed + " requests.", Status: http.StatusMethodNotAllowed})
+		h.refuse(w, r, &Error{Code: "invalid_request", Number: 900561,
+			Description: "The endpoint only accepts " + allowed + " requests.", Status: http.StatusMethodNotAllowed})
 		return
 	}
 	switch where {
-	case metadataPlace:
+	case metadataEndpoint:
 		h.metadata(w, r)
-	case discoveryPlace:
+	case discoveryEndpoint:
 		h.discovery(w, r, prefix)
-	case keysPlace:
+	case keysEndpoint:
 		h.publicKeys(w, r)
-	case tokenPlace:
+	case tokenEndpoint:
 		h.token(w, r, prefix)
 	}
 }
 
-// token serves the token endpoint.
 func (h *handler) token(w http.ResponseWriter, r *http.Request, prefix []string) {
 	form, raw, err := readForm(w, r)
 	var g Grant
@@ -83,8 +83,9 @@ func (h *handler) token(w http.ResponseWriter, r *http.Request, prefix []string)
 	}
 	g.Tenant, g.Audiences = tenantOf(prefix), h.audiences(r, prefix)
 	if wait := h.failures.wait(g.Client, address(r)); wait > 0 {
-		h.refuse(w, r, &Error{Code: "temporarily_unavailable", Number: 50196, Description: "Too many failed attempts; wait before you try again.",
-			Status: http.StatusTooManyRequests, RetryAfter: wait})
+		h.refuse(w, r, &Error{Code: "temporarily_unavailable", Number: 50196,
+			Description: "Too many failed attempts; wait before you try again.",
+			Status:      http.StatusTooManyRequests, RetryAfter: wait})
 		return
 	}
 	err = h.try(w, r, g)

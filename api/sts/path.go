@@ -7,10 +7,10 @@ type endpoint int
 
 const (
 	nowhere endpoint = iota
-	metadataPlace
-	discoveryPlace
-	tokenPlace
-	keysPlace
+	metadataEndpoint
+	discoveryEndpoint
+	tokenEndpoint
+	keysEndpoint
 )
 
 // maxPath limits the length of a path, in bytes.
@@ -24,12 +24,12 @@ func Owns(path string) bool {
 
 // tails maps the ends of paths to endpoints. They follow a prefix, which is a tenant or, for the Azure CLI, "adfs".
 var tails = map[string]endpoint{
-	".well-known/openid-configuration":      discoveryPlace,
-	"v2.0/.well-known/openid-configuration": discoveryPlace,
-	"oauth2/token":                          tokenPlace,
-	"oauth2/v2.0/token":                     tokenPlace,
-	"discovery/keys":                        keysPlace,
-	"discovery/v2.0/keys":                   keysPlace,
+	".well-known/openid-configuration":      discoveryEndpoint,
+	"v2.0/.well-known/openid-configuration": discoveryEndpoint,
+	"oauth2/token":                          tokenEndpoint,
+	"oauth2/v2.0/token":                     tokenEndpoint,
+	"discovery/keys":                        keysEndpoint,
+	"discovery/v2.0/keys":                   keysEndpoint,
 }
 
 // locate returns a path's endpoint, and its prefix as it was written. It ignores letter case and repeated slashes.
@@ -39,7 +39,7 @@ func locate(path string) (endpoint, []string) {
 	}
 	segments := strings.FieldsFunc(path, func(r rune) bool { return r == '/' })
 	if strings.EqualFold(strings.Join(segments, "/"), "metadata/endpoints") {
-		return metadataPlace, nil
+		return metadataEndpoint, nil
 	}
 	for n := 1; n <= 2 && n < len(segments); n++ {
 		p, ok := tails[strings.ToLower(strings.Join(segments[n:], "/"))]

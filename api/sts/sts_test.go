@@ -388,7 +388,7 @@ func FuzzPath(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, path string) {
-		if p, prefix := locate(path); p != nowhere && p != metadataPlace {
+		if p, prefix := locate(path); p != nowhere && p != metadataEndpoint {
 			if len(prefix) == 0 || len(prefix) > 2 {
 				t.Fatalf("%q has the prefix %q", path, prefix)
 			}

@@ -79,7 +79,6 @@ func (t *throttle) left(key [32]byte, limit int) time.Duration {
 	return max(0, f.until.Sub(t.clock.Now()))
 }
 
-// failed counts a failure.
 func (t *throttle) failed(client, source string) {
 	both, alone := keys(client, source)
 	t.mu.Lock()

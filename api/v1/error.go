@@ -81,7 +81,8 @@ func FromError(err error) (int, Error) {
 
 // ToGallery converts an error response back to an error of the same gallery.Kind.
 func ToGallery(e Error) error {
-	return &remoteError{message: e.Message, err: &gallery.Error{Kind: gallery.Kind(e.Code), Resource: e.Resource, Field: e.Target, Message: e.Message}}
+	return &remoteError{message: e.Message,
+		err: &gallery.Error{Kind: gallery.Kind(e.Code), Resource: e.Resource, Field: e.Target, Message: e.Message}}
 }
 
 // remoteError prints only the message, which already names the operation, resource and field.

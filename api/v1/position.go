@@ -48,7 +48,8 @@ func (p *Position) UnmarshalText(text []byte) error {
 	generation, generationErr := strconv.ParseUint(generationText, 10, 64)
 	index, indexErr := strconv.ParseUint(indexText, 10, 64)
 	unprintable := func(r rune) bool { return r <= ' ' || r > '~' }
-	if generationErr != nil || indexErr != nil || cluster == "" || len(cluster) > maxClusterID || strings.ContainsFunc(cluster, unprintable) {
+	if generationErr != nil || indexErr != nil || cluster == "" || len(cluster) > maxClusterID ||
+		strings.ContainsFunc(cluster, unprintable) {
 		return fmt.Errorf("%.100q must be none or the value of a %s header", text, PositionHeader)
 	}
 	*p = Position{cluster, generation, index}

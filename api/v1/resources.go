@@ -14,10 +14,11 @@ type Gallery struct {
 	Location    string            `json:"location"`     // home region
 	Description string            `json:"description,omitempty"`
 	Tags        map[string]string `json:"tags,omitempty"`
-	MaxStale    float64           `json:"maxStaleSeconds,omitempty"` // maximum age of the state that a partitioned region serves; 0: unlimited
-	Created     time.Time         `json:"created,omitzero"`
-	Updated     time.Time         `json:"updated,omitzero"`
-	ETag        string            `json:"etag,omitempty"`
+	// maximum age of the state that a partitioned region serves; 0: unlimited
+	MaxStale float64   `json:"maxStaleSeconds,omitempty"`
+	Created  time.Time `json:"created,omitzero"`
+	Updated  time.Time `json:"updated,omitzero"`
+	ETag     string    `json:"etag,omitempty"`
 
 	SoftDelete     *bool `json:"softDelete,omitempty"`     // keep deleted versions restorable; unchanged if absent
 	SoftDeleteDays *int  `json:"softDeleteDays,omitempty"` // for how long; default 7

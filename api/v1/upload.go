@@ -8,10 +8,11 @@ const TargetUploads = "uploads"
 
 // UploadRequest opens an upload of one disk into the region of the node that receives it.
 type UploadRequest struct {
-	ID   string   `json:"id"`             // UUID chosen by the client, which makes the request idempotent
-	Size int64    `json:"size"`           // guest bytes
-	Kind string   `json:"kind,omitempty"` // disk (a multiple of 512, default) or blob
-	Base []string `json:"base,omitzero"`  // readable versions (g/i/v or g/i/v/lun) whose chunks need not be sent; null lets the node choose, [] means none
+	ID   string `json:"id"`             // UUID chosen by the client, which makes the request idempotent
+	Size int64  `json:"size"`           // guest bytes
+	Kind string `json:"kind,omitempty"` // disk (a multiple of 512, default) or blob
+	// readable versions (g/i/v or g/i/v/lun) whose chunks need not be sent; null lets the node choose, [] means none
+	Base []string `json:"base,omitzero"`
 	// Target is the ARM id of the image version, application version or snapshot that the disk is for. The caller needs
 	// the right to write it. If it is empty, the caller needs the right to write in the default group.
 	Target string `json:"target,omitempty"`

@@ -109,7 +109,8 @@ func (a CustomAction) environment(given map[string]string) ([]string, error) {
 			return nil, fmt.Errorf("%w parameters: %q is required", ErrInvalid, name)
 		}
 		if name == "" || strings.ContainsAny(name, "=\x00") {
-			return nil, fmt.Errorf("%w parameter name %.64q: must not be empty or contain '='; publish the action with another name", ErrInvalid, name)
+			return nil, fmt.Errorf("%w parameter name %.64q: must not be empty or contain '='; "+
+				"publish the action with another name", ErrInvalid, name)
 		}
 		env = append(env, parameterPrefix+name+"="+value)
 		if _, inherited := os.LookupEnv(name); !inherited && !strings.HasPrefix(name, parameterPrefix) && !shellVariable(name) {

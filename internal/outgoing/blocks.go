@@ -110,7 +110,8 @@ func (f *Blocks) outOfOrder() bool {
 func (f *Blocks) copy() {
 	room, err := Room(f.dir)
 	if err == nil && f.size > room {
-		err = fmt.Errorf("%w: the format needs a temporary file of %d bytes, and the limit (half the free space) is %d", ErrNoRoom, f.size, room)
+		err = fmt.Errorf("%w: the format needs a temporary file of %d bytes, and the limit (half the free space) is %d",
+			ErrNoRoom, f.size, room)
 	}
 	if err == nil {
 		f.spool, err = spoolIn(f.dir)

@@ -75,7 +75,8 @@ func (p Policy) rules() (*rules, error) {
 	out := &rules{publicRedirects: p.PublicRedirects}
 	for i, text := range p.Allow {
 		u, err := url.Parse(text)
-		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
+		if err != nil || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" ||
+			strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil {
 			return nil, fmt.Errorf("allow[%d]: %q: must be an origin such as https://images.example.org or https://*.example.org", i, text)
 		}
 		host, below := strings.CutPrefix(strings.ToLower(strings.TrimSuffix(u.Hostname(), ".")), "*.")
@@ -183,7 +184,8 @@ func (r *rules) allowsRedirect(u *url.URL) error {
 // special lists the non-public networks that netip does not classify as such.
 var special = func() []netip.Prefix {
 	var out []netip.Prefix
-	for _, s := range []string{"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24", "192.88.99.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "240.0.0.0/4",
+	for _, s := range []string{"0.0.0.0/8", "100.64.0.0/10", "192.0.0.0/24", "192.0.2.0/24",
+		"192.88.99.0/24", "198.18.0.0/15", "198.51.100.0/24", "203.0.113.0/24", "240.0.0.0/4",
 		"64:ff9b::/96", "64:ff9b:1::/48", "100::/64", "2001::/23", "2001:db8::/32", "2002::/16", "fec0::/10"} {
 		out = append(out, netip.MustParsePrefix(s))
 	}

@@ -39,7 +39,8 @@ var types = table(
 	"softDeletedArtifactTypes", "artifacts", "share",
 	"sharedGalleries", "communityGalleries", "sharedGallerySubscriptions", "tenantLevelSharedGallerySubscriptions", "accept", "reject",
 	"capsOperations", "usages", "vmSizes", "skus", "publishers",
-	"snapshots", "disks", "diskEncryptionSets", "associatedResources", "diskAccesses", "virtualMachines", "virtualMachineScaleSets", "beginGetAccess", "endGetAccess",
+	"snapshots", "disks", "diskEncryptionSets", "associatedResources", "diskAccesses", "virtualMachines",
+	"virtualMachineScaleSets", "beginGetAccess", "endGetAccess",
 	"roleAssignments", "roleDefinitions", "denyAssignments", "permissions", "locks", "providerOperations", "policyAssignments",
 	"deployments", "operations", "operationResults", "operationStatuses", "validate", "cancel", "whatIf", "exportTemplate", "tags", "links",
 	"eventtypes", "eventcategories", "values",
@@ -51,7 +52,8 @@ var sharedTypes = table("Images", "Versions")
 
 var namespaces = table(
 	"Microsoft.Compute", nsAuthorization, nsResources, "Microsoft.Insights", "Microsoft.ResourceGraph", "Microsoft.Features",
-	"Microsoft.Storage", "Microsoft.Network", "Microsoft.KeyVault", "Microsoft.ManagedIdentity", "Microsoft.Management", "Microsoft.Support",
+	"Microsoft.Storage", "Microsoft.Network", "Microsoft.KeyVault", "Microsoft.ManagedIdentity",
+	"Microsoft.Management", "Microsoft.Support",
 	"Loggia.Cluster", "Loggia.Identity",
 )
 

@@ -74,14 +74,15 @@ var statuses = map[Code]int{
 	AuthenticationFailed: http.StatusUnauthorized, InvalidToken: http.StatusUnauthorized, ExpiredToken: http.StatusUnauthorized,
 	AuthorizationFailed: http.StatusForbidden, LinkedAuthorization: http.StatusForbidden,
 	SubscriptionNotFound: http.StatusNotFound, ResourceGroupNotFound: http.StatusNotFound, ResourceNotFound: http.StatusNotFound,
-	ParentNotFound: http.StatusNotFound, ImageNotFound: http.StatusNotFound, NotFound: http.StatusNotFound, AssignmentNotFound: http.StatusNotFound,
-	MethodNotAllowed: http.StatusMethodNotAllowed,
-	Conflict:         http.StatusConflict, OperationNotAllowed: http.StatusConflict, PropertyChangeNotAllowed: http.StatusConflict,
+	ParentNotFound: http.StatusNotFound, ImageNotFound: http.StatusNotFound, NotFound: http.StatusNotFound,
+	AssignmentNotFound: http.StatusNotFound, MethodNotAllowed: http.StatusMethodNotAllowed,
+	Conflict: http.StatusConflict, OperationNotAllowed: http.StatusConflict, PropertyChangeNotAllowed: http.StatusConflict,
 	CannotDelete: http.StatusConflict, ScopeLocked: http.StatusConflict, InvalidLocation: http.StatusConflict,
 	BlockedBeforeEndOfLife: http.StatusConflict, AssignmentExists: http.StatusConflict, GroupBeingDeleted: http.StatusConflict,
 	PreconditionFailed: http.StatusPreconditionFailed,
 	TooManyRequests:    http.StatusTooManyRequests, ServiceUnavailable: http.StatusServiceUnavailable,
-	InternalServerError: http.StatusInternalServerError, ReplicationNotCompleted: http.StatusConflict, ImportFailed: http.StatusConflict, ResourceDeleted: http.StatusConflict, OperationTimedOut: http.StatusConflict,
+	InternalServerError: http.StatusInternalServerError, ReplicationNotCompleted: http.StatusConflict,
+	ImportFailed: http.StatusConflict, ResourceDeleted: http.StatusConflict, OperationTimedOut: http.StatusConflict,
 }
 
 // Codes returns every code, in order.

@@ -100,7 +100,8 @@ func secured(v Version, p Tree) {
 func oneStorage(d *decoder, p Tree, k Kind) {
 	profile, _ := p["publishingProfile"].(Tree)
 	if profile["storageAccountType"] != nil && profile["storageAccountStrategy"] != nil {
-		d.bad(fault.InvalidParameter, string(k)+".properties.publishingProfile.storageAccountStrategy", "Specify either storageAccountType or storageAccountStrategy, not both.")
+		d.bad(fault.InvalidParameter, string(k)+".properties.publishingProfile.storageAccountStrategy",
+			"Specify either storageAccountType or storageAccountStrategy, not both.")
 	}
 }
 
@@ -185,10 +186,13 @@ func (c *comparison) members(fields []field, old, now Tree, at string) {
 			c.elements(f, old[f.name], now[f.name], where)
 		case f.mode == immutable && !equal(f, old[f.name], now[f.name]):
 			if f.name == "location" {
-				c.bad(fault.InvalidLocation, "location", "The resource already exists in location '%v'. A resource with the same name cannot be created in location '%v'.", old[f.name], now[f.name])
+				c.bad(fault.InvalidLocation, "location",
+					"The resource already exists in location '%v'. "+
+						"A resource with the same name cannot be created in location '%v'.", old[f.name], now[f.name])
 				continue
 			}
-			c.bad(fault.PropertyChangeNotAllowed, where, "Changing property '%s' is not allowed.", strings.TrimPrefix(where, at[:strings.IndexByte(at+".", '.')]+"."))
+			c.bad(fault.PropertyChangeNotAllowed, where,
+				"Changing property '%s' is not allowed.", strings.TrimPrefix(where, at[:strings.IndexByte(at+".", '.')]+"."))
 		}
 	}
 }
@@ -198,7 +202,8 @@ func (c *comparison) elements(f *field, old, now any, at string) {
 	was, _ := old.([]any)
 	is, _ := now.([]any)
 	if f.name == "dataDiskImages" && len(was) != len(is) {
-		c.bad(fault.PropertyChangeNotAllowed, at, "Changing property 'storageProfile.dataDiskImages' is not allowed: disks cannot be added or removed.")
+		c.bad(fault.PropertyChangeNotAllowed, at,
+			"Changing property 'storageProfile.dataDiskImages' is not allowed: disks cannot be added or removed.")
 		return
 	}
 	for i, x := range is {
@@ -206,7 +211,8 @@ func (c *comparison) elements(f *field, old, now any, at string) {
 		if before, ok := find(f, was, e).(map[string]any); ok {
 			c.members(f.of, before, e, fmt.Sprintf("%s[%d]", at, i))
 		} else if f.name == "dataDiskImages" {
-			c.bad(fault.PropertyChangeNotAllowed, fmt.Sprintf("%s[%d]", at, i), "Changing property 'storageProfile.dataDiskImages' is not allowed: disks cannot be added or removed.")
+			c.bad(fault.PropertyChangeNotAllowed, fmt.Sprintf("%s[%d]", at, i),
+				"Changing property 'storageProfile.dataDiskImages' is not allowed: disks cannot be added or removed.")
 		}
 	}
 }

@@ -301,7 +301,8 @@ func (d *decoder) texts(f *field, v any, at string) (any, bool) {
 	}
 	for i, x := range in {
 		if s, ok := x.(string); !ok || len(s) > maxTagText {
-			d.bad(fault.InvalidRequestContent, fmt.Sprintf("%s[%d]", at, i), "The element must be a string of at most %d bytes.", maxTagText)
+			d.bad(fault.InvalidRequestContent, fmt.Sprintf("%s[%d]", at, i),
+				"The element must be a string of at most %d bytes.", maxTagText)
 			return nil, false
 		}
 	}

@@ -131,7 +131,8 @@ func ParseVersion(s string) (Version, error) {
 	}
 	low := strings.ToLower(s)
 	if !versionForm.MatchString(low) {
-		return "", fault.New(fault.InvalidAPIVersion, "The api-version '%.40s' is invalid. The api-version must be of the form YYYY-MM-DD or YYYY-MM-DD-preview.", s)
+		return "", fault.New(fault.InvalidAPIVersion,
+			"The api-version '%.40s' is invalid. The api-version must be of the form YYYY-MM-DD or YYYY-MM-DD-preview.", s)
 	}
 	return Version(low), nil
 }

@@ -64,7 +64,8 @@ func managedDiskFields() []field {
 		boolean("optimizedForFrequentAttach"), diskPlan(), diskCapabilities()} {
 		properties = append(properties, f.kept().but(forHypervisor))
 	}
-	return resource([]field{members("sku", txt("name").upTo(64).but(oneReplica), txt("tier").shown()).kept(), txt("managedBy").shown().but(neverReturned),
+	return resource([]field{members("sku", txt("name").upTo(64).but(oneReplica), txt("tier").shown()).kept(),
+		txt("managedBy").shown().but(neverReturned),
 		strs("zones", 3).but("rejected: a disk cannot be pinned to a zone"), opaque("extendedLocation").but(noEdgeZones)}, properties...)
 }
 

@@ -6,7 +6,8 @@ import (
 )
 
 // pageOrder is the order of the kinds on the compatibility page.
-var pageOrder = []Kind{Gallery, Image, ImageVersion, Application, ApplicationVersion, Snapshot, ManagedDisk, ManagedImage, DiskEncryptionSet, ResourceGroup}
+var pageOrder = []Kind{Gallery, Image, ImageVersion, Application, ApplicationVersion, Snapshot,
+	ManagedDisk, ManagedImage, DiskEncryptionSet, ResourceGroup}
 
 var modeWords = map[mode]string{updatable: "updatable", immutable: "immutable", readOnly: "read-only"}
 
@@ -22,7 +23,8 @@ These rules apply to every resource type and api-version:
 // Page generates the field tables of the compatibility page, which say how each field differs from Azure.
 func Page() string {
 	var b strings.Builder
-	b.WriteString("\n## Fields\n\n*Kept* means that a PUT that omits the field preserves its value. A write also preserves fields newer than its api-version.\n")
+	b.WriteString("\n## Fields\n\n*Kept* means that a PUT that omits the field preserves its value. " +
+		"A write also preserves fields newer than its api-version.\n")
 	b.WriteString(conventions)
 	for _, k := range pageOrder {
 		fmt.Fprintf(&b, "\n### %s\n\n| field | since | access | support |\n|---|---|---|---|\n", k)

@@ -75,7 +75,8 @@ func (h *handler) serve(w http.ResponseWriter, r *http.Request) error {
 // open authenticates a request for the repository FEED/IMAGE.
 func (h *handler) open(r *http.Request, name string) (*repository, error) {
 	if !namePattern.MatchString(name) {
-		return nil, newError(http.StatusBadRequest, "NAME_INVALID", "%.200q is not a valid repository name; use FEED/IMAGE in lowercase", name)
+		return nil, newError(http.StatusBadRequest, "NAME_INVALID",
+			"%.200q is not a valid repository name; use FEED/IMAGE in lowercase", name)
 	}
 	unknown := newError(http.StatusNotFound, "NAME_UNKNOWN", "repository %.200q not found; names have the form FEED/IMAGE", name)
 	address, image, _ := strings.Cut(name, "/")
