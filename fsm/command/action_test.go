@@ -1,21 +1,11 @@
 package command
 
 import (
-	"slices"
 	"strings"
 	"testing"
 
 	"loggia/gallery"
 )
-
-// leaderKinds are proposed only by the leader's own tasks, and bypass admission.
-var leaderKinds = []string{
-	"cluster.init", "cluster.setVersion", "cluster.setGeneration", "deployment.stage", "deployment.report",
-	"upkeep.", "operations.expire", "group.sweep",
-}
-
-// sharedKinds are user commands that a node may also send for itself.
-var sharedKinds = []string{"region.put", "node.update"}
 
 type oneGallery struct{ stored *gallery.Gallery }
 
@@ -24,12 +14,13 @@ func (o oneGallery) Gallery(gallery.GalleryRef) *gallery.Gallery { return o.stor
 func TestEveryKindDeclaresItsSender(t *testing.T) {
 	for _, d := range Defs() {
 		c, user := d.body().(UserCommand)
-		leader := slices.ContainsFunc(leaderKinds, func(prefix string) bool { return strings.HasPrefix(d.Name, prefix) })
-		switch report := d.Kind.IsReport(); {
-		case !user && !report && !leader:
-			t.Errorf("%s must have an Action method, be declared with report, or be listed in leaderKinds", d.Name)
-		case leader && (user || report), user && report != slices.Contains(sharedKinds, d.Name):
-			t.Errorf("%s has conflicting senders: user %v, any node %v, leader %v", d.Name, user, report, leader)
+		switch d.sender {
+		case byUser, byLeader, byAnyNode, byUser | byAnyNode:
+		default:
+			t.Errorf("%s has no sender, or conflicting ones: %b", d.Name, d.sender)
+		}
+		if user != (d.sender&byUser != 0) {
+			t.Errorf("%s must have an Action method if, and only if, it is declared byUser", d.Name)
 		}
 		if !user {
 			continue

@@ -5,7 +5,6 @@ import (
 	"loggia/internal/feature"
 )
 
-// The kinds of the activity log.
 const (
 	KindActivityReport     Kind = 300
 	KindExpireActivity     Kind = 301
@@ -14,18 +13,16 @@ const (
 	KindDiagnosticProgress Kind = 304
 )
 
+var activityDefs = []Def{
+	declare[ActivityReport, noValue]("activity.report", feature.ActivityLog, byAnyNode),
+	declare[ExpireActivity, Expired]("upkeep.expireActivity", feature.ActivityLog, byLeader),
+	declare[DiagnosticPut, gallery.DiagnosticSetting]("diagnostic.put", feature.ActivityLog, byUser),
+	declare[DiagnosticDelete, noValue]("diagnostic.delete", feature.ActivityLog, byUser),
+	declare[DiagnosticProgress, noValue]("activity.delivered", feature.ActivityLog, byAnyNode),
+}
+
 // ActivitySince is the cluster version from which events are recorded and a header may have an Origin.
 const ActivitySince = feature.ActivityLog
-
-func activityDefs() []Def {
-	return from(ActivitySince,
-		report[ActivityReport, *ActivityReport, noValue](KindActivityReport, "activity.report"),
-		def[ExpireActivity, *ExpireActivity, Expired](KindExpireActivity, "upkeep.expireActivity"),
-		def[DiagnosticPut, *DiagnosticPut, gallery.DiagnosticSetting](KindDiagnosticPut, "diagnostic.put"),
-		def[DiagnosticDelete, *DiagnosticDelete, noValue](KindDiagnosticDelete, "diagnostic.delete"),
-		report[DiagnosticProgress, *DiagnosticProgress, noValue](KindDiagnosticProgress, "activity.delivered"),
-	)
-}
 
 // ActivityReport appends the events of requests that proposed no command, such as denied requests and downloads.
 type ActivityReport struct {

@@ -5,15 +5,21 @@ import (
 	"slices"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
-func bandwidthDefs() []Def {
-	return from(3,
-		def[LimitPut, *LimitPut, gallery.Limit](KindLimitPut, "limit.put"),
-		def[LimitRemove, *LimitRemove, noValue](KindLimitRemove, "limit.remove"),
-		def[TransferPause, *TransferPause, Steered](KindTransferPause, "transfer.pause"),
-		def[TransferResume, *TransferResume, Steered](KindTransferResume, "transfer.resume"),
-	)
+const (
+	KindLimitPut       Kind = 210
+	KindLimitRemove    Kind = 211
+	KindTransferPause  Kind = 212
+	KindTransferResume Kind = 213
+)
+
+var bandwidthDefs = []Def{
+	declare[LimitPut, gallery.Limit]("limit.put", feature.BandwidthLimits, byUser),
+	declare[LimitRemove, noValue]("limit.remove", feature.BandwidthLimits, byUser),
+	declare[TransferPause, Steered]("transfer.pause", feature.BandwidthLimits, byUser),
+	declare[TransferResume, Steered]("transfer.resume", feature.BandwidthLimits, byUser),
 }
 
 // LimitPut sets a bandwidth limit. It fails with ErrNotFound if it names an unknown region or node, and with ErrLimit
@@ -58,6 +64,20 @@ func (c *LimitRemove) Check() error { return c.Key.Validate() }
 func (c *TransferPause) Check() error { return checkPauseTarget(c.Version, c.Regions) }
 
 func (c *TransferResume) Check() error { return checkPauseTarget(c.Version, c.Regions) }
+
+func (c *TransferPause) Action(r Resolver) Action { return versionTarget(r, c.Version).action("pause") }
+
+func (c *TransferResume) Action(r Resolver) Action {
+	return versionTarget(r, c.Version).action("resume")
+}
+
+func (c *LimitPut) Action(Resolver) Action {
+	return clusterTarget("limits", c.Limit.Key.String()).write()
+}
+
+func (c *LimitRemove) Action(Resolver) Action {
+	return clusterTarget("limits", c.Key.String()).delete()
+}
 
 func checkPauseTarget(v gallery.VersionRef, regions []gallery.RegionName) error {
 	if len(regions) > gallery.MaxTargetRegions {

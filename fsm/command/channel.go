@@ -2,25 +2,30 @@ package command
 
 import (
 	"fmt"
+	"time"
 
 	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/internal/feature"
+	"loggia/internal/signature"
 )
 
-// The kinds of channels and revocation.
 const (
 	KindChannelSet      Kind = 550
 	KindChannelRollback Kind = 551
 	KindChannelDelete   Kind = 552
 	KindVersionRevoke   Kind = 553
+	KindSignatureAdd    Kind = 590
+	KindSignatureDelete Kind = 591
 )
 
-func channelDefs() []Def {
-	return from(11,
-		def[ChannelSet, *ChannelSet, noValue](KindChannelSet, "channel.set"),
-		def[ChannelRollback, *ChannelRollback, noValue](KindChannelRollback, "channel.rollback"),
-		def[ChannelDelete, *ChannelDelete, noValue](KindChannelDelete, "channel.delete"),
-		def[VersionRevoke, *VersionRevoke, noValue](KindVersionRevoke, "version.revoke"),
-	)
+var channelDefs = []Def{
+	declare[ChannelSet, noValue]("channel.set", feature.Channels, byUser),
+	declare[ChannelRollback, noValue]("channel.rollback", feature.Channels, byUser),
+	declare[ChannelDelete, noValue]("channel.delete", feature.Channels, byUser),
+	declare[VersionRevoke, noValue]("version.revoke", feature.Revocations, byUser),
+	declare[SignatureAdd, gallery.Signature]("signature.add", feature.Signatures, byUser),
+	declare[SignatureDelete, noValue]("signature.delete", feature.Signatures, byUser),
 }
 
 // ChannelSet creates or moves a channel. It fails with ErrRevoked for a revoked version, and with ErrQuota above
@@ -80,7 +85,8 @@ func (c *ChannelSet) Check() error {
 	case c.Version == nil && (!c.SetKey || len(c.Regions) > 0):
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "version", Message: "required"}
 	case len(c.Key) > gallery.MaxChannelKey:
-		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "requiredKey", Message: fmt.Sprintf("at most %d bytes", gallery.MaxChannelKey)}
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "requiredKey",
+			Message: fmt.Sprintf("at most %d bytes", gallery.MaxChannelKey)}
 	}
 	return checkChannel(c.Image, c.Name, c.Regions)
 }
@@ -107,3 +113,51 @@ func (c *ChannelRollback) Action(r Resolver) Action { return channelTarget(r, c.
 func (c *ChannelDelete) Action(r Resolver) Action { return channelTarget(r, c.Image, c.Name).delete() }
 
 func (c *VersionRevoke) Action(r Resolver) Action { return versionTarget(r, c.Ref).action("revoke") }
+
+const maxSignedAs = 256
+
+// SignatureAdd attaches a bundle to a version, unless it is attached already. The proposer has compared the bundle's
+// digest with the version's statement. It fails with ErrConflict if the version was replaced since then, and with
+// ErrQuota above gallery.MaxSignatures. Its result is the *gallery.Signature.
+type SignatureAdd struct {
+	Version   gallery.VersionRef `cbor:"1,keyasint"`
+	Published time.Time          `cbor:"2,keyasint,omitzero"` // of the version that the proposer read
+	Disks     []gallery.DiskID   `cbor:"3,keyasint"`          // likewise
+	SignedAs  string             `cbor:"4,keyasint,omitempty"`
+	Bundle    []byte             `cbor:"5,keyasint"`
+}
+
+// SignatureDelete removes a signature. It fails with ErrNotFound, or with ErrConflict if a channel needs it.
+type SignatureDelete struct {
+	Version gallery.VersionRef `cbor:"1,keyasint"`
+	ID      string             `cbor:"2,keyasint"`
+}
+
+func (*SignatureAdd) Kind() Kind    { return KindSignatureAdd }
+func (*SignatureDelete) Kind() Kind { return KindSignatureDelete }
+
+func (c *SignatureAdd) Check() error {
+	if _, err := signature.ParseBundle(c.Bundle); err != nil {
+		return invalid("bundle", "%v", err)
+	}
+	if len(c.SignedAs) > maxSignedAs {
+		return invalid("signedAs", "must have at most %d bytes", maxSignedAs)
+	}
+	return checkVersionRef(c.Version)
+}
+
+func (c *SignatureDelete) Check() error { return checkVersionRef(c.Version) }
+
+// ID returns the id of the signature that the command adds.
+func (c *SignatureAdd) ID() string {
+	bundle, _ := signature.ParseBundle(c.Bundle) // Check reports the error
+	return digest.Of(bundle.Value).String()[:16]
+}
+
+func (c *SignatureAdd) Action(r Resolver) Action {
+	return versionTarget(r, c.Version).child("signatures", c.ID()).write()
+}
+
+func (c *SignatureDelete) Action(r Resolver) Action {
+	return versionTarget(r, c.Version).child("signatures", c.ID).delete()
+}

@@ -1,17 +1,37 @@
 package command
 
-import "loggia/gallery"
+import (
+	"time"
+	"unicode/utf8"
+
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
+
+const (
+	KindClusterInit          Kind = 10
+	KindClusterSetVersion    Kind = 11
+	KindClusterSetGeneration Kind = 12
+	KindClusterSetCollection Kind = 13
+	KindClusterSetKeys       Kind = 240
+	KindExpiryHold           Kind = 420
+	KindExpiryResume         Kind = 421
+	KindDownloadHold         Kind = 620
+)
+
+var clusterDefs = []Def{
+	declare[ClusterInit, gallery.Cluster]("cluster.init", feature.Initial, byLeader),
+	declare[ClusterSetVersion, noValue]("cluster.setVersion", feature.Initial, byLeader),
+	declare[ClusterSetGeneration, noValue]("cluster.setGeneration", feature.Initial, byLeader),
+	declare[ClusterSetCollection, noValue]("cluster.setCollection", feature.GarbageCollection, byUser),
+	declare[ClusterSetKeys, noValue]("cluster.setKeys", feature.KeyRotation, byUser),
+	declare[ExpiryHold, noValue]("expiry.hold", feature.ExpiryHold, byUser),
+	declare[ExpiryResume, noValue]("expiry.resume", feature.ExpiryHold, byUser),
+	declare[DownloadHold, noValue]("cluster.holdDownloads", feature.DownloadHold, byUser),
+}
 
 // FirstReleasedVersion is the cluster version of the oldest release that this binary can share a cluster with.
 const FirstReleasedVersion = 9
-
-func clusterDefs() []Def {
-	return append([]Def{
-		def[ClusterInit, *ClusterInit, gallery.Cluster](KindClusterInit, "cluster.init"),
-		def[ClusterSetVersion, *ClusterSetVersion, noValue](KindClusterSetVersion, "cluster.setVersion"),
-		def[ClusterSetGeneration, *ClusterSetGeneration, noValue](KindClusterSetGeneration, "cluster.setGeneration"),
-	}, from(3, def[ClusterSetCollection, *ClusterSetCollection, noValue](KindClusterSetCollection, "cluster.setCollection"))...)
-}
 
 // ClusterInit bootstraps the cluster. It fails with ErrConflict if that has already happened. Its result is the
 // *gallery.Cluster.
@@ -48,3 +68,74 @@ func (c *ClusterInit) Check() error { return c.Cluster.Validate() }
 func (c *ClusterSetVersion) Check() error { return positive("version", uint64(c.Version)) }
 
 func (c *ClusterSetGeneration) Check() error { return positive("generation", c.Generation) }
+
+func (c *ClusterSetCollection) Action(Resolver) Action {
+	return clusterTarget("collections", "all").action("switch")
+}
+
+// ClusterSetKeys records one step of a key rotation. It fails with ErrConflict unless Keys.Serial is the next one.
+type ClusterSetKeys struct {
+	Keys gallery.ClusterKeys `cbor:"1,keyasint"`
+}
+
+func (*ClusterSetKeys) Kind() Kind { return KindClusterSetKeys }
+
+func (c *ClusterSetKeys) Check() error { return c.Keys.Validate() }
+
+// Action names the command's target and verb.
+func (*ClusterSetKeys) Action(Resolver) Action { return clusterTarget("keys", "all").action("rotate") }
+
+// DownloadHold sets or clears gallery.Cluster.DownloadsHeld.
+type DownloadHold struct {
+	Held bool `cbor:"1,keyasint,omitempty"`
+}
+
+func (*DownloadHold) Kind() Kind { return KindDownloadHold }
+
+func (*DownloadHold) Check() error { return nil }
+
+func (c *DownloadHold) Action(Resolver) Action {
+	if c.Held {
+		return clusterTarget("downloads", "all").action("hold")
+	}
+	return clusterTarget("downloads", "all").action("resume")
+}
+
+// ExpiryHoldSince is the cluster version from which a hold is stored in the cluster row.
+const ExpiryHoldSince = feature.ExpiryHold
+
+// ExpiryHold sets a gallery.ExpiryHold. An existing hold keeps its reason.
+type ExpiryHold struct {
+	Reason gallery.HoldReason `cbor:"1,keyasint"`
+	Detail string             `cbor:"2,keyasint,omitempty"`
+}
+
+// ExpiryResume releases the hold, if there is one, and sets the state's time. It is the only command that can move that
+// time back. Deadlines that were set while the clock was wrong move back with it.
+type ExpiryResume struct {
+	Time time.Time `cbor:"1,keyasint"` // the leader's system time, which an operator has confirmed
+}
+
+func (*ExpiryHold) Kind() Kind   { return KindExpiryHold }
+func (*ExpiryResume) Kind() Kind { return KindExpiryResume }
+
+func (c *ExpiryHold) Check() error {
+	if c.Reason != gallery.HoldClock && c.Reason != gallery.HoldOperator {
+		return invalid("reason", "%.40q must be clock or operator", c.Reason)
+	}
+	if len(c.Detail) > gallery.MaxHoldDetail || !utf8.ValidString(c.Detail) {
+		return invalid("reason", "must be UTF-8 text of at most %d bytes", gallery.MaxHoldDetail)
+	}
+	return nil
+}
+
+func (c *ExpiryResume) Check() error {
+	if c.Time.Unix() <= 0 || c.Time.After(maxTime) {
+		return invalid("time", "%s must be between the years 1970 and 9000", c.Time)
+	}
+	return nil
+}
+
+func (*ExpiryHold) Action(Resolver) Action { return clusterTarget("expiry", "all").action("hold") }
+
+func (*ExpiryResume) Action(Resolver) Action { return clusterTarget("expiry", "all").action("resume") }

@@ -1,14 +1,24 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
-func deploymentDefs() []Def {
-	return from(10,
-		def[DeploymentStage, *DeploymentStage, noValue](KindDeploymentStage, "deployment.stage"),
-		def[DeploymentStart, *DeploymentStart, noValue](KindDeploymentStart, "deployment.start"),
-		def[DeploymentReport, *DeploymentReport, noValue](KindDeploymentReport, "deployment.report"),
-		def[DeploymentCancel, *DeploymentCancel, noValue](KindDeploymentCancel, "deployment.cancel"),
-		def[DeploymentDelete, *DeploymentDelete, noValue](KindDeploymentDelete, "deployment.delete"))
+const (
+	KindDeploymentStage  Kind = 335
+	KindDeploymentStart  Kind = 336
+	KindDeploymentReport Kind = 337
+	KindDeploymentCancel Kind = 338
+	KindDeploymentDelete Kind = 339
+)
+
+var deploymentDefs = []Def{
+	declare[DeploymentStage, noValue]("deployment.stage", feature.Deployments, byLeader),
+	declare[DeploymentStart, noValue]("deployment.start", feature.Deployments, byUser),
+	declare[DeploymentReport, noValue]("deployment.report", feature.Deployments, byLeader),
+	declare[DeploymentCancel, noValue]("deployment.cancel", feature.Deployments, byUser),
+	declare[DeploymentDelete, noValue]("deployment.delete", feature.Deployments, byUser),
 }
 
 func deploymentTarget(ref gallery.DeploymentRef) Target {

@@ -6,11 +6,16 @@ import (
 	"loggia/internal/feature"
 )
 
-func encryptionSetDefs() []Def {
-	return from(10,
-		def[EncryptionSetPut, *EncryptionSetPut, gallery.EncryptionSet](KindEncryptionSetPut, "encryptionSet.put"),
-		def[EncryptionSetDelete, *EncryptionSetDelete, noValue](KindEncryptionSetDelete, "encryptionSet.delete"),
-		report[DataKeyReport, *DataKeyReport, noValue](KindDataKeyReport, "dataKey.report"))
+const (
+	KindEncryptionSetPut    Kind = 280
+	KindEncryptionSetDelete Kind = 281
+	KindDataKeyReport       Kind = 282
+)
+
+var encryptionSetDefs = []Def{
+	declare[EncryptionSetPut, gallery.EncryptionSet]("encryptionSet.put", feature.EncryptionSets, byUser),
+	declare[EncryptionSetDelete, noValue]("encryptionSet.delete", feature.EncryptionSets, byUser),
+	declare[DataKeyReport, noValue]("dataKey.report", feature.EncryptionSets, byAnyNode),
 }
 
 func encryptionSetTarget(ref gallery.EncryptionSetRef) Target {

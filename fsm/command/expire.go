@@ -1,11 +1,19 @@
 package command
 
-func expireDefs() []Def {
-	return []Def{
-		def[ExpireClaims, *ExpireClaims, Expired](KindExpireClaims, "upkeep.expireClaims"),
-		def[ExpireUploads, *ExpireUploads, Expired](KindExpireUploads, "upkeep.expireUploads"),
-		def[PruneRequests, *PruneRequests, Expired](KindPruneRequests, "upkeep.pruneRequests"),
-	}
+import "loggia/internal/feature"
+
+const (
+	KindExpireClaims     Kind = 120
+	KindExpireUploads    Kind = 121
+	KindPruneRequests    Kind = 122
+	KindExpireOperations Kind = 180
+)
+
+var expireDefs = []Def{
+	declare[ExpireClaims, Expired]("upkeep.expireClaims", feature.Initial, byLeader),
+	declare[ExpireUploads, Expired]("upkeep.expireUploads", feature.Initial, byLeader),
+	declare[PruneRequests, Expired]("upkeep.pruneRequests", feature.Initial, byLeader),
+	declare[ExpireOperations, Expired]("operations.expire", feature.Operations, byLeader),
 }
 
 // ExpireClaims ends the leases on replicas and repositories whose deadline has passed in state time. Only the leader
@@ -37,3 +45,11 @@ func (*ExpireClaims) Check() error { return nil }
 func (*ExpireUploads) Check() error { return nil }
 
 func (*PruneRequests) Check() error { return nil }
+
+// ExpireOperations fails the open operations whose deadline has passed, and deletes those that ended more than
+// gallery.OperationHistory ago. Only the leader proposes it. Its result is *Expired.
+type ExpireOperations struct{}
+
+func (*ExpireOperations) Kind() Kind { return KindExpireOperations }
+
+func (*ExpireOperations) Check() error { return nil }

@@ -1,8 +1,10 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
-// The kinds of feeds.
 const (
 	KindFeedCreate  Kind = 610
 	KindFeedRotate  Kind = 611
@@ -10,13 +12,11 @@ const (
 	KindFeedDigests Kind = 613
 )
 
-func feedDefs() []Def {
-	return from(11,
-		def[FeedCreate, *FeedCreate, gallery.Feed](KindFeedCreate, "feed.create"),
-		def[FeedRotate, *FeedRotate, gallery.Feed](KindFeedRotate, "feed.rotate"),
-		def[FeedDelete, *FeedDelete, noValue](KindFeedDelete, "feed.delete"),
-		report[FeedDigests, *FeedDigests, noValue](KindFeedDigests, "feed.digests"),
-	)
+var feedDefs = []Def{
+	declare[FeedCreate, gallery.Feed]("feed.create", feature.Feeds, byUser),
+	declare[FeedRotate, gallery.Feed]("feed.rotate", feature.Feeds, byUser),
+	declare[FeedDelete, noValue]("feed.delete", feature.Feeds, byUser),
+	declare[FeedDigests, noValue]("feed.digests", feature.Feeds, byAnyNode),
 }
 
 // FeedCreate adds a feed. It fails with ErrConflict if the tenant has one of that name, and with ErrQuota above

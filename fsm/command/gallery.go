@@ -1,12 +1,26 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
-func galleryDefs() []Def {
-	return []Def{
-		def[GalleryPut, *GalleryPut, gallery.Gallery](KindGalleryPut, "gallery.put"),
-		def[GalleryDelete, *GalleryDelete, noValue](KindGalleryDelete, "gallery.delete"),
-	}
+const (
+	KindGalleryPut    Kind = 60
+	KindGalleryDelete Kind = 61
+	KindImagePut      Kind = 70
+	KindImageDelete   Kind = 71
+	KindVersionPut    Kind = 80
+	KindVersionDelete Kind = 81
+)
+
+var galleryDefs = []Def{
+	declare[GalleryPut, gallery.Gallery]("gallery.put", feature.Initial, byUser),
+	declare[GalleryDelete, noValue]("gallery.delete", feature.Initial, byUser),
+	declare[ImagePut, gallery.Image]("image.put", feature.Initial, byUser),
+	declare[ImageDelete, noValue]("image.delete", feature.Initial, byUser),
+	declare[VersionPut, gallery.ImageVersion]("version.put", feature.Initial, byUser),
+	declare[VersionDelete, noValue]("version.delete", feature.Initial, byUser),
 }
 
 // GalleryPut creates or replaces a gallery. The proposer must fill in the fields that the client omitted. Apply sets
@@ -29,3 +43,70 @@ func (*GalleryDelete) Kind() Kind { return KindGalleryDelete }
 func (c *GalleryPut) Check() error { return c.Gallery.Validate() }
 
 func (c *GalleryDelete) Check() error { return checkRef(c.Ref) }
+
+func (c *GalleryPut) Action(r Resolver) Action {
+	return galleryTarget(r, c.Gallery.Ref, c.Gallery.ResourceGroup).write()
+}
+
+func (c *GalleryDelete) Action(r Resolver) Action {
+	return galleryTarget(r, c.Ref, gallery.DefaultGroup).delete()
+}
+
+// ImagePut creates or replaces an image definition. The proposer must fill in the fields that the client omitted. Its
+// result is the *gallery.Image.
+type ImagePut struct {
+	Image gallery.Image `cbor:"1,keyasint"`
+	If    Precondition  `cbor:"2,keyasint,omitzero"`
+}
+
+// ImageDelete removes an image definition. It fails with ErrInUse if the definition has versions.
+type ImageDelete struct {
+	Ref gallery.ImageRef `cbor:"1,keyasint"`
+	If  Precondition     `cbor:"2,keyasint,omitzero"`
+}
+
+func (*ImagePut) Kind() Kind    { return KindImagePut }
+func (*ImageDelete) Kind() Kind { return KindImageDelete }
+
+func (c *ImagePut) Check() error {
+	return first(c.Image.Validate(), c.Image.Retention.Validate(), c.Image.ValidateDefaults())
+}
+
+func (c *ImageDelete) Check() error { return checkImageRef(c.Ref) }
+
+func (c *ImagePut) Action(r Resolver) Action { return imageTarget(r, c.Image.Ref).write() }
+
+func (c *ImageDelete) Action(r Resolver) Action { return imageTarget(r, c.Ref).delete() }
+
+// VersionPut creates or replaces an image version and plans its replicas. Its disks come from uploads, and an update
+// that omits them keeps them. Dropping a region with complete replicas fails with ErrNotAllowed, unless
+// allowDeletionOfReplicatedLocations is set in the stored version or in this write. Its result is the
+// *gallery.ImageVersion.
+type VersionPut struct {
+	Version gallery.ImageVersion `cbor:"1,keyasint"`
+	If      Precondition         `cbor:"2,keyasint,omitzero"`
+	// AllowRemoval permits dropping completed replicas in this write only.
+	AllowRemoval bool `cbor:"3,keyasint,omitempty" since:"10"`
+	// Restore brings back the soft-deleted version of this name and applies the write to it.
+	Restore bool `cbor:"9,keyasint,omitempty" since:"10"`
+}
+
+// VersionDelete removes a version, and its disks and their replicas if nothing else uses them. It fails with
+// ErrNotAllowed while blockDeletionBeforeEndOfLife protects the version.
+type VersionDelete struct {
+	Ref gallery.VersionRef `cbor:"1,keyasint"`
+	If  Precondition       `cbor:"2,keyasint,omitzero"`
+	// Purge deletes the version permanently, even if its gallery has soft delete.
+	Purge bool `cbor:"3,keyasint,omitempty" since:"11"`
+}
+
+func (*VersionPut) Kind() Kind    { return KindVersionPut }
+func (*VersionDelete) Kind() Kind { return KindVersionDelete }
+
+func (c *VersionPut) Check() error { return c.Version.Validate() }
+
+func (c *VersionDelete) Check() error { return checkVersionRef(c.Ref) }
+
+func (c *VersionPut) Action(r Resolver) Action { return versionTarget(r, c.Version.Ref).write() }
+
+func (c *VersionDelete) Action(r Resolver) Action { return versionTarget(r, c.Ref).delete() }

@@ -7,7 +7,6 @@ import (
 	"loggia/internal/feature"
 )
 
-// The kinds of hosts.
 const (
 	KindHostPut     Kind = 640
 	KindHostRotate  Kind = 641
@@ -15,13 +14,11 @@ const (
 	KindHostReports Kind = 643
 )
 
-func hostDefs() []Def {
-	return from(feature.Hosts,
-		def[HostPut, *HostPut, gallery.Host](KindHostPut, "host.put"),
-		def[HostRotate, *HostRotate, gallery.Host](KindHostRotate, "host.rotate"),
-		def[HostDelete, *HostDelete, noValue](KindHostDelete, "host.delete"),
-		report[HostReports, *HostReports, noValue](KindHostReports, "host.reports"),
-	)
+var hostDefs = []Def{
+	declare[HostPut, gallery.Host]("host.put", feature.Hosts, byUser),
+	declare[HostRotate, gallery.Host]("host.rotate", feature.Hosts, byUser),
+	declare[HostDelete, noValue]("host.delete", feature.Hosts, byUser),
+	declare[HostReports, noValue]("host.reports", feature.Hosts, byAnyNode),
 }
 
 // HostPut adds or changes a host. It fails with ErrConflict if a host with another id has the name, and with ErrQuota

@@ -5,9 +5,9 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/checksum"
+	"loggia/internal/feature"
 )
 
-// The kinds of mirrors.
 const (
 	KindMirrorPut    Kind = 630
 	KindMirrorDelete Kind = 631
@@ -15,13 +15,11 @@ const (
 	KindMirrorReport Kind = 633
 )
 
-func mirrorDefs() []Def {
-	return from(11,
-		def[MirrorPut, *MirrorPut, gallery.Mirror](KindMirrorPut, "mirror.put"),
-		def[MirrorDelete, *MirrorDelete, noValue](KindMirrorDelete, "mirror.delete"),
-		def[MirrorSync, *MirrorSync, gallery.Mirror](KindMirrorSync, "mirror.sync"),
-		report[MirrorReport, *MirrorReport, noValue](KindMirrorReport, "mirror.report"),
-	)
+var mirrorDefs = []Def{
+	declare[MirrorPut, gallery.Mirror]("mirror.put", feature.Mirrors, byUser),
+	declare[MirrorDelete, noValue]("mirror.delete", feature.Mirrors, byUser),
+	declare[MirrorSync, gallery.Mirror]("mirror.sync", feature.Mirrors, byUser),
+	declare[MirrorReport, noValue]("mirror.report", feature.Mirrors, byAnyNode),
 }
 
 // MirrorPut creates a mirror, or replaces its settings and creator and keeps its status. Either makes a check of the

@@ -3,14 +3,23 @@ package command
 import (
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
-func nodeDefs() []Def {
-	return append([]Def{
-		def[NodeJoin, *NodeJoin, gallery.Node](KindNodeJoin, "node.join"),
-		report[NodeUpdate, *NodeUpdate, gallery.Node](KindNodeUpdate, "node.update"),
-		def[NodeRemove, *NodeRemove, noValue](KindNodeRemove, "node.remove"),
-	}, from(10, report[NodeReport, *NodeReport, noValue](KindNodeReport, "node.report"))...)
+const (
+	KindNodeJoin         Kind = 40
+	KindNodeUpdate       Kind = 41
+	KindNodeRemove       Kind = 42
+	KindNodeReport       Kind = 230
+	KindNodeReportHealth Kind = 441
+)
+
+var nodeDefs = []Def{
+	declare[NodeJoin, gallery.Node]("node.join", feature.Initial, byUser),
+	declare[NodeUpdate, gallery.Node]("node.update", feature.Initial, byUser|byAnyNode),
+	declare[NodeRemove, noValue]("node.remove", feature.Initial, byUser),
+	declare[NodeReport, noValue]("node.report", feature.NodeReports, byAnyNode),
+	declare[NodeReportHealth, noValue]("node.reportHealth", feature.NodeHealth, byAnyNode),
 }
 
 // NodeJoin adds a node, and its region if that is new. It consumes one use of a join token, whose region, Raft role and
@@ -47,3 +56,39 @@ func (c *NodeJoin) Check() error {
 func (c *NodeUpdate) Check() error { return c.Node.Validate() }
 
 func (c *NodeRemove) Check() error { return checkID("id", c.ID) }
+
+func (c *NodeJoin) Action(Resolver) Action { return clusterTarget("members", c.Node.ID).action("join") }
+
+func (c *NodeUpdate) Action(Resolver) Action { return clusterTarget("members", c.Node.ID).write() }
+
+func (c *NodeRemove) Action(Resolver) Action { return clusterTarget("members", c.ID).delete() }
+
+// NodeReport updates a node's addresses and versions. Unlike NodeUpdate, it does not change the Raft role, so it cannot
+// undo a concurrent promotion. Errors: ErrNotFound, ErrInvalid.
+type NodeReport struct {
+	ID                gallery.NodeID `cbor:"1,keyasint"`
+	Address           string         `cbor:"2,keyasint"`
+	GossipAddress     string         `cbor:"3,keyasint,omitempty"`
+	Version           string         `cbor:"4,keyasint,omitempty"`
+	MaxClusterVersion uint32         `cbor:"5,keyasint"`
+}
+
+func (*NodeReport) Kind() Kind { return KindNodeReport }
+
+// Check implements Command. The other fields are validated with the row.
+func (c *NodeReport) Check() error { return checkID("id", c.ID) }
+
+// NodeReportHealth replaces the health of a node. Errors: ErrNotFound.
+type NodeReportHealth struct {
+	ID     gallery.NodeID     `cbor:"1,keyasint"`
+	Health gallery.NodeHealth `cbor:"2,keyasint,omitzero"`
+}
+
+func (*NodeReportHealth) Kind() Kind { return KindNodeReportHealth }
+
+func (c *NodeReportHealth) Check() error {
+	if b := c.Health.Backups; max(len(b.Destination), len(b.Error)) > gallery.MaxLastError {
+		return invalid("health.backups", "at most %d bytes of text", gallery.MaxLastError)
+	}
+	return checkID("id", c.ID)
+}

@@ -5,18 +5,30 @@ import (
 	"loggia/internal/feature"
 )
 
-func principalDefs() []Def {
-	return append(from(2,
-		def[PrincipalPut, *PrincipalPut, gallery.Principal](KindPrincipalPut, "principal.put"),
-		def[PrincipalDelete, *PrincipalDelete, noValue](KindPrincipalDelete, "principal.delete"),
-		def[PrincipalAddSecret, *PrincipalAddSecret, gallery.Principal](KindPrincipalAddSecret, "principal.addSecret"),
-		def[PrincipalRemoveSecret, *PrincipalRemoveSecret, gallery.Principal](KindPrincipalRemoveSecret, "principal.removeSecret"),
-		def[PrincipalSetDisabled, *PrincipalSetDisabled, gallery.Principal](KindPrincipalSetDisabled, "principal.setDisabled"),
-		def[PrincipalSetMember, *PrincipalSetMember, gallery.Principal](KindPrincipalSetMember, "principal.setMember"),
-		def[ACLBootstrap, *ACLBootstrap, gallery.Principal](KindACLBootstrap, "acl.bootstrap"),
-	), from(feature.LoginNames,
-		report[PrincipalLoginName, *PrincipalLoginName, gallery.Principal](KindPrincipalLoginName, "principal.loginName"),
-	)...)
+const (
+	KindPrincipalPut          Kind = 150
+	KindPrincipalDelete       Kind = 151
+	KindPrincipalAddSecret    Kind = 152
+	KindPrincipalRemoveSecret Kind = 153
+	KindPrincipalSetDisabled  Kind = 154
+	KindPrincipalSetMember    Kind = 155
+	KindACLBootstrap          Kind = 156
+	KindFederatedPut          Kind = 595
+	KindFederatedDelete       Kind = 596
+	KindPrincipalLoginName    Kind = 720
+)
+
+var principalDefs = []Def{
+	declare[PrincipalPut, gallery.Principal]("principal.put", feature.Principals, byUser),
+	declare[PrincipalDelete, noValue]("principal.delete", feature.Principals, byUser),
+	declare[PrincipalAddSecret, gallery.Principal]("principal.addSecret", feature.Principals, byUser),
+	declare[PrincipalRemoveSecret, gallery.Principal]("principal.removeSecret", feature.Principals, byUser),
+	declare[PrincipalSetDisabled, gallery.Principal]("principal.setDisabled", feature.Principals, byUser),
+	declare[PrincipalSetMember, gallery.Principal]("principal.setMember", feature.Principals, byUser),
+	declare[ACLBootstrap, gallery.Principal]("acl.bootstrap", feature.Principals, byUser),
+	declare[FederatedPut, gallery.FederatedCredential]("federated.put", feature.Federation, byUser),
+	declare[FederatedDelete, noValue]("federated.delete", feature.Federation, byUser),
+	declare[PrincipalLoginName, gallery.Principal]("principal.loginName", feature.LoginNames, byAnyNode),
 }
 
 // PrincipalPut creates or replaces a principal. It fails with ErrConflict if another principal has the same client id,
@@ -110,4 +122,57 @@ func (c *ACLBootstrap) Check() error {
 		return invalid("kind", "a service principal")
 	}
 	return first(c.Principal.Validate(), checkID("assignment", c.Assignment), checkID("role", c.Role))
+}
+
+func (c *PrincipalPut) Action(Resolver) Action {
+	return identityTarget("principals", c.Principal.ID).write()
+}
+
+func (c *PrincipalDelete) Action(Resolver) Action { return identityTarget("principals", c.ID).delete() }
+
+func (c *PrincipalSetDisabled) Action(Resolver) Action {
+	return identityTarget("principals", c.ID).write()
+}
+
+func (c *PrincipalSetMember) Action(Resolver) Action {
+	return identityTarget("principals", c.ID).action("setMembership")
+}
+
+func (c *PrincipalAddSecret) Action(Resolver) Action {
+	return identityTarget("principals", c.ID).action("addSecret")
+}
+
+func (c *PrincipalRemoveSecret) Action(Resolver) Action {
+	return identityTarget("principals", c.ID).action("removeSecret")
+}
+
+func (c *ACLBootstrap) Action(Resolver) Action {
+	return identityTarget("principals", c.Principal.ID).action("bootstrap")
+}
+
+// FederatedPut creates or replaces a federated credential of a service principal. It fails with ErrQuota above
+// gallery.MaxFederatedCredentials. Its result is the *gallery.FederatedCredential.
+type FederatedPut struct {
+	Credential gallery.FederatedCredential `cbor:"1,keyasint"` // apply sets Created and CreatedBy
+}
+
+// FederatedDelete removes a federated credential. It fails with ErrNotFound.
+type FederatedDelete struct {
+	Principal gallery.PrincipalID `cbor:"1,keyasint"`
+	Name      string              `cbor:"2,keyasint"`
+}
+
+func (*FederatedPut) Kind() Kind    { return KindFederatedPut }
+func (*FederatedDelete) Kind() Kind { return KindFederatedDelete }
+
+func (c *FederatedPut) Check() error { return c.Credential.Validate() }
+
+func (c *FederatedDelete) Check() error { return checkID("principal", c.Principal) }
+
+func (c *FederatedPut) Action(Resolver) Action {
+	return identityTarget("principals", c.Credential.Principal).child("federatedCredentials", c.Credential.Name).write()
+}
+
+func (c *FederatedDelete) Action(Resolver) Action {
+	return identityTarget("principals", c.Principal).child("federatedCredentials", c.Name).delete()
 }

@@ -1,8 +1,10 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
-// The kinds of locks and soft delete.
 const (
 	KindLockPut               Kind = 290
 	KindLockDelete            Kind = 291
@@ -10,13 +12,11 @@ const (
 	KindExpireDeletedVersions Kind = 293
 )
 
-func protectionDefs() []Def {
-	return from(10,
-		def[LockPut, *LockPut, gallery.Lock](KindLockPut, "lock.put"),
-		def[LockDelete, *LockDelete, noValue](KindLockDelete, "lock.delete"),
-		def[VersionPurge, *VersionPurge, noValue](KindVersionPurge, "version.purge"),
-		def[ExpireDeletedVersions, *ExpireDeletedVersions, Expired](KindExpireDeletedVersions, "upkeep.expireDeletedVersions"),
-	)
+var protectionDefs = []Def{
+	declare[LockPut, gallery.Lock]("lock.put", feature.Locks, byUser),
+	declare[LockDelete, noValue]("lock.delete", feature.Locks, byUser),
+	declare[VersionPurge, noValue]("version.purge", feature.SoftDelete, byUser),
+	declare[ExpireDeletedVersions, Expired]("upkeep.expireDeletedVersions", feature.SoftDelete, byLeader),
 }
 
 // LockExempt marks a user command that locks do not block.

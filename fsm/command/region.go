@@ -1,16 +1,29 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
-func regionDefs() []Def {
-	return append([]Def{
-		report[RegionPut, *RegionPut, gallery.Region](KindRegionPut, "region.put"),
-		def[RegionRemove, *RegionRemove, RegionRemoved](KindRegionRemove, "region.remove"),
-	}, from(11, def[RegionDrain, *RegionDrain, RegionDrained](KindRegionDrain, "region.drain"))...)
+const (
+	KindRegionPut       Kind = 20
+	KindRegionRemove    Kind = 21
+	KindDistancePut     Kind = 220
+	KindDistanceRemove  Kind = 221
+	KindRegionRestrict  Kind = 313
+	KindRegionAccessPut Kind = 314
+	KindRegionDrain     Kind = 501
+)
+
+var regionDefs = []Def{
+	declare[RegionPut, gallery.Region]("region.put", feature.Initial, byUser|byAnyNode),
+	declare[RegionRemove, RegionRemoved]("region.remove", feature.Initial, byUser),
+	declare[DistancePut, gallery.Distance]("distance.put", feature.LinkCosts, byUser),
+	declare[DistanceRemove, noValue]("distance.remove", feature.LinkCosts, byUser),
+	declare[RegionRestrict, noValue]("region.restrict", feature.RestrictedRegions, byUser),
+	declare[RegionAccessPut, gallery.RegionAccess]("regionAccess.put", feature.RestrictedRegions, byUser),
+	declare[RegionDrain, RegionDrained]("region.drain", feature.RegionDrain, byUser),
 }
-
-// KindRegionDrain is the kind of RegionDrain.
-const KindRegionDrain Kind = 501
 
 // RegionPut adds a region or changes its display name. Its result is the *gallery.Region.
 type RegionPut struct {
@@ -69,4 +82,72 @@ func (c *RegionDrain) Check() error {
 
 func (c *RegionDrain) Action(Resolver) Action {
 	return clusterTarget("regions", c.Region).action("drain")
+}
+
+func (c *RegionPut) Action(Resolver) Action { return clusterTarget("regions", c.Region.Name).write() }
+
+func (c *RegionRemove) Action(Resolver) Action { return clusterTarget("regions", c.Region).delete() }
+
+// DistancePut sets the link cost between two regions. It fails with ErrNotFound if a region does not exist, and with
+// ErrLimit above gallery.MaxDistances. Its result is the *gallery.Distance.
+type DistancePut struct {
+	Distance gallery.Distance `cbor:"1,keyasint"`
+}
+
+// DistanceRemove removes the link cost between two regions. It fails with ErrNotFound if none is set.
+type DistanceRemove struct {
+	Pair gallery.RegionPair `cbor:"1,keyasint"`
+}
+
+func (*DistancePut) Kind() Kind    { return KindDistancePut }
+func (*DistanceRemove) Kind() Kind { return KindDistanceRemove }
+
+func (c *DistancePut) Check() error { return c.Distance.Validate() }
+
+func (c *DistanceRemove) Check() error { return c.Pair.Validate() }
+
+func (c *DistancePut) Action(Resolver) Action {
+	return clusterTarget("distances", c.Distance.Pair.String()).write()
+}
+
+func (c *DistanceRemove) Action(Resolver) Action {
+	return clusterTarget("distances", c.Pair.String()).delete()
+}
+
+// RegionRestrict sets whether subscriptions need approval for a region.
+type RegionRestrict struct {
+	Region     gallery.RegionName `cbor:"1,keyasint"`
+	Restricted bool               `cbor:"2,keyasint,omitempty"`
+}
+
+// RegionAccessPut records a request (Pending) or a decision. A request does not undo an approval.
+// Its result is the *gallery.RegionAccess.
+type RegionAccessPut struct {
+	Access gallery.RegionAccess `cbor:"1,keyasint"`
+}
+
+func (*RegionRestrict) Kind() Kind { return KindRegionRestrict }
+
+func (*RegionAccessPut) Kind() Kind { return KindRegionAccessPut }
+
+func (c *RegionRestrict) Check() error { return checkRegion("region", c.Region) }
+
+func (c *RegionAccessPut) Check() error { return c.Access.Validate() }
+
+func (c *RegionRestrict) Action(Resolver) Action {
+	if c.Restricted {
+		return clusterTarget("regions", c.Region).action("restrict")
+	}
+	return clusterTarget("regions", c.Region).action("unrestrict")
+}
+
+func (c *RegionAccessPut) Action(Resolver) Action {
+	target := clusterTarget("regions", c.Access.Region).child("access", string(c.Access.Subscription))
+	switch c.Access.State {
+	case gallery.RegionAccessApproved:
+		return target.action("approve")
+	case gallery.RegionAccessDenied:
+		return target.action("deny")
+	}
+	return target.action("request")
 }

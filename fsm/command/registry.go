@@ -14,22 +14,19 @@ type Def struct {
 	Version uint16 // newest version of the body that this binary writes and reads
 	Since   uint32 // cluster version from which it may be proposed (M4); later fields have their own since tags
 
-	report        bool     // see Kind.IsReport
+	sender        sender
 	fieldVersions []uint32 // cluster versions that added fields to the body
 	body          func() Command
 	result        func() any // nil: no value
 }
 
-// defs holds every kind. It never changes after initialization.
-var defs = join(clusterDefs(), clusterKeyDefs(), regionDefs(), storeDefs(), nodeDefs(), tokenDefs(), galleryDefs(), usageDefs(),
-	imageDefs(), versionDefs(), uploadDefs(), replicaDefs(), repositoryDefs(), expireDefs(), downloadURLDefs(), encryptionSetDefs(),
-	deploymentDefs(), adoptionDefs(), nodeHealthDefs(),
-	expiryHoldDefs(), downloadHoldDefs(), channelDefs(), downloadDefs(),
-	feedDefs(), hostDefs(),
-	mirrorDefs(), signatureDefs(), federationDefs(), bootHintDefs(),
-	protectionDefs(), activityDefs(),
-	tenancyDefs(), principalDefs(), roleDefs(), issuerDefs(), operationDefs(), snapshotDefs(), importDisksDefs(), bandwidthDefs(), distanceDefs(),
-	sharingDefs())
+// defs holds every kind. Each family declares its kinds at the top of its own file.
+var defs = join(
+	activityDefs, bandwidthDefs, channelDefs, clusterDefs, deploymentDefs, downloadDefs, encryptionSetDefs,
+	expireDefs, feedDefs, galleryDefs, hostDefs, mirrorDefs, nodeDefs, principalDefs,
+	protectionDefs, regionDefs, replicaDefs, repositoryDefs, roleDefs, sharingDefs, snapshotDefs,
+	storeDefs, tenancyDefs, tokenDefs, uploadDefs, usageDefs,
+)
 
 func join(families ...[]Def) map[Kind]Def {
 	all := make(map[Kind]Def)
@@ -65,7 +62,7 @@ func (k Kind) String() string {
 
 // IsReport reports whether any node may send this kind to the leader on its own behalf. Only the leader proposes the
 // other kinds.
-func (k Kind) IsReport() bool { return defs[k].report }
+func (k Kind) IsReport() bool { return defs[k].sender&byAnyNode != 0 }
 
 // Allowed reports whether every member of a cluster of this version understands kind k. A kind that is not allowed must
 // not be proposed. Needs also considers the fields that a command uses.
@@ -75,57 +72,32 @@ func Allowed(k Kind, clusterVersion uint32) bool {
 }
 
 // CurrentVersion is the cluster version that this binary fully supports. A new cluster starts at it.
-// Each version added the following; package internal/feature names the gates.
-//
-//	1  the kinds 10 to 122
-//	2  tenancy, groups, identity, roles, operations, snapshots, applications and imports
-//	3  limits, pauses and priorities of transfers; repository leases for garbage collection
-//	4  link costs between regions; scrubs
-//	5  repairs that keep the last complete replica
-//	6  staleness limits of galleries; purging garbage collection; progress of paused replicas
-//	7  writers reload the index of a repository in which damage was found
-//	8  removed nodes cannot rejoin; the hash covers only the kind of a stored error
-//	9  stores are reindexed after a recovery
-//	10 the kinds from 230 on, and the fields and apply rules that are gated on 10
-//	11 the kinds from 400 on, and the fields and apply rules that are gated on 11; the hash omits message text
-//	12 the kinds from 600 on, and the fields and apply rules that are gated on 12
-//	13 the kinds from 700 on, and the fields and apply rules that are gated on 13
+// Package internal/feature lists what each version added.
 const CurrentVersion = 13
 
-// def describes a kind with a body of type B and a result of type R; noValue stands for none.
-func def[B any, P interface {
+// sender says on whose behalf a kind is proposed.
+type sender uint8
+
+const (
+	byUser    sender = 1 << iota // the leader proposes it for a user's request; the body is a UserCommand
+	byLeader                     // only the leader's own tasks propose it
+	byAnyNode                    // a report, which followers may send too; apply must tolerate it late or twice
+)
+
+// declare describes the kind with body B and result R. since is the constant in package feature that introduced it.
+// Fields that existed by then belong to version 1 of the body.
+func declare[B, R any, P interface {
 	*B
 	Command
-}, R any](k Kind, name string) Def {
-	d := Def{Kind: k, Name: name, Version: 1, Since: 1, body: func() Command { return P(new(B)) }}
-	d.fieldVersions = sinceVersions(reflect.TypeFor[B]())
-	d.Version += uint16(len(d.fieldVersions))
+}](name string, since uint32, from sender) Def {
+	d := Def{Kind: P(new(B)).Kind(), Name: name, Since: since, sender: from, body: func() Command { return P(new(B)) }}
+	d.fieldVersions = slices.DeleteFunc(sinceVersions(reflect.TypeFor[B]()), func(n uint32) bool { return n <= since })
+	d.Version = uint16(1 + len(d.fieldVersions))
 	if _, none := any(new(R)).(*noValue); !none {
 		d.result = func() any { return new(R) }
 	}
 	return d
 }
 
-// report is def for a kind that any node may send to the leader. Apply must tolerate that it arrives late or twice.
-func report[B any, P interface {
-	*B
-	Command
-}, R any](k Kind, name string) Def {
-	d := def[B, P, R](k, name)
-	d.report = true
-	return d
-}
-
-// from sets the cluster version that introduced some kinds. Fields that existed by then belong to version 1 of their
-// bodies.
-func from(version uint32, defs ...Def) []Def {
-	for i := range defs {
-		d := &defs[i]
-		d.Since = version
-		d.fieldVersions = slices.DeleteFunc(d.fieldVersions, func(n uint32) bool { return n <= version })
-		d.Version = uint16(1 + len(d.fieldVersions))
-	}
-	return defs
-}
-
+// noValue is the result type of kinds that return nothing.
 type noValue struct{}

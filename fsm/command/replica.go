@@ -5,17 +5,29 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
-func replicaDefs() []Def {
-	return []Def{
-		report[ReplicaClaim, *ReplicaClaim, ReplicaGranted](KindReplicaClaim, "replica.claim"),
-		report[ReplicaCheckpoint, *ReplicaCheckpoint, Checkpointed](KindReplicaCheckpoint, "replica.checkpoint"),
-		report[ReplicaComplete, *ReplicaComplete, gallery.Replica](KindReplicaComplete, "replica.complete"),
-		report[ReplicaFail, *ReplicaFail, gallery.Replica](KindReplicaFail, "replica.fail"),
-		report[ReplicaRelease, *ReplicaRelease, noValue](KindReplicaRelease, "replica.release"),
-		report[ReplicaMarkLost, *ReplicaMarkLost, gallery.Replica](KindReplicaMarkLost, "replica.markLost"),
-	}
+const (
+	KindReplicaClaim      Kind = 100
+	KindReplicaCheckpoint Kind = 101
+	KindReplicaComplete   Kind = 102
+	KindReplicaFail       Kind = 103
+	KindReplicaRelease    Kind = 104
+	KindReplicaMarkLost   Kind = 105
+	KindReplicaDamaged    Kind = 252
+	KindReplicaAdopt      Kind = 440
+)
+
+var replicaDefs = []Def{
+	declare[ReplicaClaim, ReplicaGranted]("replica.claim", feature.Initial, byAnyNode),
+	declare[ReplicaCheckpoint, Checkpointed]("replica.checkpoint", feature.Initial, byAnyNode),
+	declare[ReplicaComplete, gallery.Replica]("replica.complete", feature.Initial, byAnyNode),
+	declare[ReplicaFail, gallery.Replica]("replica.fail", feature.Initial, byAnyNode),
+	declare[ReplicaRelease, noValue]("replica.release", feature.Initial, byAnyNode),
+	declare[ReplicaMarkLost, gallery.Replica]("replica.markLost", feature.Initial, byAnyNode),
+	declare[ReplicaDamaged, noValue]("replica.damaged", feature.StoreOperations, byAnyNode),
+	declare[ReplicaAdopt, noValue]("replica.adopt", feature.Adoption, byAnyNode),
 }
 
 // ReplicaClaim requests the lease on an incomplete replica. The lease's epoch is the entry's index. A node can replace
@@ -132,7 +144,8 @@ func (c *ReplicaComplete) Check() error {
 	if c.Root.IsZero() || c.Table.IsZero() {
 		return invalid("root", "root and table are required")
 	}
-	return first(checkReplica(c.Replica), positive("epoch", c.Epoch), checkBytes("stored", c.Stored), checkProgress(c.Progress), checkSegments(c.Add, c.Remove))
+	return first(checkReplica(c.Replica), positive("epoch", c.Epoch), checkBytes("stored", c.Stored),
+		checkProgress(c.Progress), checkSegments(c.Add, c.Remove))
 }
 
 func (c *ReplicaFail) Check() error {
@@ -171,5 +184,41 @@ func checkSource(s string) error {
 }
 
 func checkProgress(p gallery.Progress) error {
-	return first(checkBytes("progress.total", p.Total), checkBytes("progress.have", p.Have), checkBytes("progress.sent", p.Sent), checkBytes("progress.left", p.Left))
+	return first(checkBytes("progress.total", p.Total), checkBytes("progress.have", p.Have),
+		checkBytes("progress.sent", p.Sent), checkBytes("progress.left", p.Left))
+}
+
+// AdoptionSince is the cluster version from which a recovered cluster finds replicas that have moved to another store.
+const AdoptionSince = feature.Adoption
+
+// ReplicaAdopt completes an unreadable replica on a store whose index has all of its chunks.
+// Errors: ErrNotFound, ErrStaleRepository, and ErrConflict if the replica is readable, claimed or not allowed there.
+type ReplicaAdopt struct {
+	Replica         gallery.ReplicaKey `cbor:"1,keyasint"`
+	Store           gallery.StoreID    `cbor:"2,keyasint"`
+	RepositoryEpoch uint64             `cbor:"3,keyasint,omitempty"` // when the index was read
+}
+
+func (*ReplicaAdopt) Kind() Kind { return KindReplicaAdopt }
+
+func (c *ReplicaAdopt) Check() error {
+	return first(checkReplica(c.Replica), checkID("store", c.Store))
+}
+
+// ReplicaDamaged reports that a read found corruption in a replica, and queues a repair of its repository. A complete
+// replica stays complete until a scrub confirms the damage. It fails with ErrNotFound if the replica is no longer on
+// that store.
+type ReplicaDamaged struct {
+	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
+	Store   gallery.StoreID    `cbor:"2,keyasint"`
+	Packs   []digest.Digest    `cbor:"3,keyasint,omitempty"` // empty if the index itself is damaged
+}
+
+func (*ReplicaDamaged) Kind() Kind { return KindReplicaDamaged }
+
+func (c *ReplicaDamaged) Check() error {
+	if len(c.Packs) > gallery.MaxDamaged {
+		return invalid("packs", "at most %d", gallery.MaxDamaged)
+	}
+	return first(checkReplica(c.Replica), checkID("store", c.Store))
 }

@@ -1,7 +1,7 @@
 package command
 
 import (
-	"slices"
+	"cmp"
 	"time"
 
 	"loggia/gallery"
@@ -9,19 +9,28 @@ import (
 	"loggia/internal/feature"
 )
 
-func repositoryDefs() []Def {
-	return slices.Concat([]Def{
-		report[RepositoryCompact, *RepositoryCompact, gallery.Repository](KindRepositoryCompact, "repository.compact"),
-		report[RepositoryCondemn, *RepositoryCondemn, gallery.Repository](KindRepositoryCondemn, "repository.condemn"),
-		report[RepositorySwept, *RepositorySwept, noValue](KindRepositorySwept, "repository.swept"),
-	}, from(3,
-		report[RepositoryClaim, *RepositoryClaim, gallery.Repository](KindRepositoryClaim, "repository.claim"),
-		report[RepositoryRelease, *RepositoryRelease, noValue](KindRepositoryRelease, "repository.release"),
-		report[RepositorySweep, *RepositorySweep, noValue](KindRepositorySweep, "repository.sweep"),
-		def[RepositoryAsk, *RepositoryAsk, RepositoriesAsked](KindRepositoryAsk, "repository.ask"),
-	), from(4,
-		report[RepositoryChecked, *RepositoryChecked, noValue](KindRepositoryChecked, "repository.checked"),
-	))
+const (
+	KindRepositoryCompact Kind = 110
+	KindRepositoryCondemn Kind = 111
+	KindRepositorySwept   Kind = 112
+	KindRepositoryClaim   Kind = 113
+	KindRepositoryRelease Kind = 114
+	KindRepositorySweep   Kind = 115
+	KindRepositoryAsk     Kind = 116
+	KindRepositoryChecked Kind = 117
+	KindRepositoryDoubt   Kind = 422
+)
+
+var repositoryDefs = []Def{
+	declare[RepositoryCompact, gallery.Repository]("repository.compact", feature.Initial, byAnyNode),
+	declare[RepositoryCondemn, gallery.Repository]("repository.condemn", feature.Initial, byAnyNode),
+	declare[RepositorySwept, noValue]("repository.swept", feature.Initial, byAnyNode),
+	declare[RepositoryClaim, gallery.Repository]("repository.claim", feature.GarbageCollection, byAnyNode),
+	declare[RepositoryRelease, noValue]("repository.release", feature.GarbageCollection, byAnyNode),
+	declare[RepositorySweep, noValue]("repository.sweep", feature.GarbageCollection, byAnyNode),
+	declare[RepositoryAsk, RepositoriesAsked]("repository.ask", feature.GarbageCollection, byUser),
+	declare[RepositoryChecked, noValue]("repository.checked", feature.Scrubs, byAnyNode),
+	declare[RepositoryDoubt, noValue]("repository.doubt", feature.ExpiryHold, byAnyNode),
 }
 
 // RepositoryCompact replaces live index segments with merged or rebuilt ones. It fails with ErrStaleRepository if the
@@ -52,9 +61,10 @@ type RepositoryCondemn struct {
 	Add        []gallery.Segment     `cbor:"5,keyasint,omitempty" since:"3"`
 	Remove     []digest.Digest       `cbor:"6,keyasint,omitempty" since:"3"`
 	Marked     uint64                `cbor:"7,keyasint,omitempty" since:"3"` // index of the newest state that was marked
-	Began      uint64                `cbor:"8,keyasint,omitempty" since:"3"` // index of the first marked state; the run covers deletions up to it
-	Report     *gallery.Collection   `cbor:"9,keyasint,omitempty" since:"3"`
-	Keys       []string              `cbor:"10,keyasint,omitempty" since:"11"` // see gallery.Condemnation
+	// Began is the index of the first marked state. The run covers deletions up to it.
+	Began  uint64              `cbor:"8,keyasint,omitempty" since:"3"`
+	Report *gallery.Collection `cbor:"9,keyasint,omitempty" since:"3"`
+	Keys   []string            `cbor:"10,keyasint,omitempty" since:"11"` // see gallery.Condemnation
 }
 
 // InlineListSince is the cluster version from which garbage collection works without writing to the store.
@@ -191,6 +201,10 @@ func (c *RepositorySwept) Check() error {
 	return first(checkRepository(c.Repository), positive("epoch", c.Epoch))
 }
 
+func (c *RepositoryAsk) Action(Resolver) Action {
+	return clusterTarget("collections", cmp.Or(c.Region, "all")).write()
+}
+
 // MaxSegmentChange bounds the segments that one command adds, and that it removes: with its other fields it fits MaxSize.
 const MaxSegmentChange = 256
 
@@ -202,7 +216,8 @@ func checkSegments(add []gallery.Segment, remove []digest.Digest) error {
 		if s.ID.IsZero() {
 			return invalid("segments.id", "required")
 		}
-		if err := first(positive("segments.epoch", s.Epoch), checkBytes("segments.size", s.Size), checkBytes("segments.chunks", s.Chunks)); err != nil {
+		if err := first(positive("segments.epoch", s.Epoch), checkBytes("segments.size", s.Size),
+			checkBytes("segments.chunks", s.Chunks)); err != nil {
 			return err
 		}
 	}
@@ -213,3 +228,13 @@ func checkSegments(add []gallery.Segment, remove []digest.Digest) error {
 	}
 	return nil
 }
+
+// RepositoryDoubt reports that live index segments are missing from a store. Writers stop relying on the repository's
+// index until a scrub has rebuilt it. Error: ErrNotFound.
+type RepositoryDoubt struct {
+	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
+}
+
+func (*RepositoryDoubt) Kind() Kind { return KindRepositoryDoubt }
+
+func (c *RepositoryDoubt) Check() error { return checkID("store", c.Repository.Store) }

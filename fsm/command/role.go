@@ -1,14 +1,22 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
-func roleDefs() []Def {
-	return from(2,
-		def[RolePut, *RolePut, gallery.RoleDefinition](KindRolePut, "roleDefinition.put"),
-		def[RoleDelete, *RoleDelete, noValue](KindRoleDelete, "roleDefinition.delete"),
-		def[AssignmentPut, *AssignmentPut, gallery.RoleAssignment](KindAssignmentPut, "roleAssignment.put"),
-		def[AssignmentDelete, *AssignmentDelete, gallery.RoleAssignment](KindAssignmentDelete, "roleAssignment.delete"),
-	)
+const (
+	KindRolePut          Kind = 160
+	KindRoleDelete       Kind = 161
+	KindAssignmentPut    Kind = 162
+	KindAssignmentDelete Kind = 163
+)
+
+var roleDefs = []Def{
+	declare[RolePut, gallery.RoleDefinition]("roleDefinition.put", feature.Tenancy, byUser),
+	declare[RoleDelete, noValue]("roleDefinition.delete", feature.Tenancy, byUser),
+	declare[AssignmentPut, gallery.RoleAssignment]("roleAssignment.put", feature.Tenancy, byUser),
+	declare[AssignmentDelete, gallery.RoleAssignment]("roleAssignment.delete", feature.Tenancy, byUser),
 }
 
 // RolePut creates or replaces a custom role. The proposer must validate its action patterns with package rbac. It fails
@@ -56,3 +64,13 @@ func (c *AssignmentDelete) Check() error {
 	}
 	return checkID("id", c.ID)
 }
+
+func (c *RolePut) Action(Resolver) Action { return roleTarget(c.Role.ID).write() }
+
+func (c *RoleDelete) Action(Resolver) Action { return roleTarget(c.ID).delete() }
+
+func (c *AssignmentPut) Action(Resolver) Action {
+	return assignmentTarget(c.Assignment.Scope, c.Assignment.ID).write()
+}
+
+func (c *AssignmentDelete) Action(Resolver) Action { return assignmentTarget(c.Scope, c.ID).delete() }

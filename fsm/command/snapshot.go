@@ -4,19 +4,31 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
-func snapshotDefs() []Def {
-	return from(2,
-		def[SnapshotPut, *SnapshotPut, gallery.Snapshot](KindSnapshotPut, "snapshot.put"),
-		def[SnapshotDelete, *SnapshotDelete, noValue](KindSnapshotDelete, "snapshot.delete"),
-		report[SnapshotComplete, *SnapshotComplete, gallery.Snapshot](KindSnapshotComplete, "snapshot.complete"),
-		report[SnapshotFail, *SnapshotFail, gallery.Snapshot](KindSnapshotFail, "snapshot.fail"),
-		def[SnapshotGrant, *SnapshotGrant, gallery.Snapshot](KindSnapshotGrant, "snapshot.grantAccess"),
-		def[SnapshotRevoke, *SnapshotRevoke, gallery.Snapshot](KindSnapshotRevoke, "snapshot.revokeAccess"),
-		report[VersionImported, *VersionImported, gallery.ImageVersion](KindVersionImported, "version.imported"),
-		report[VersionImportFailed, *VersionImportFailed, gallery.ImageVersion](KindVersionImportFailed, "version.importFailed"),
-	)
+const (
+	KindSnapshotPut          Kind = 190
+	KindSnapshotDelete       Kind = 191
+	KindSnapshotComplete     Kind = 192
+	KindSnapshotFail         Kind = 193
+	KindSnapshotGrant        Kind = 194
+	KindSnapshotRevoke       Kind = 195
+	KindVersionImported      Kind = 200
+	KindVersionImportFailed  Kind = 201
+	KindVersionImportedDisks Kind = 275
+)
+
+var snapshotDefs = []Def{
+	declare[SnapshotPut, gallery.Snapshot]("snapshot.put", feature.Snapshots, byUser),
+	declare[SnapshotDelete, noValue]("snapshot.delete", feature.Snapshots, byUser),
+	declare[SnapshotComplete, gallery.Snapshot]("snapshot.complete", feature.Snapshots, byAnyNode),
+	declare[SnapshotFail, gallery.Snapshot]("snapshot.fail", feature.Snapshots, byAnyNode),
+	declare[SnapshotGrant, gallery.Snapshot]("snapshot.grantAccess", feature.Snapshots, byUser),
+	declare[SnapshotRevoke, gallery.Snapshot]("snapshot.revokeAccess", feature.Snapshots, byUser),
+	declare[VersionImported, gallery.ImageVersion]("version.imported", feature.Imports, byAnyNode),
+	declare[VersionImportFailed, gallery.ImageVersion]("version.importFailed", feature.Imports, byAnyNode),
+	declare[VersionImportedDisks, gallery.ImageVersion]("version.importedDisks", feature.MultiDiskImports, byAnyNode),
 }
 
 // SnapshotPut creates or updates a snapshot. A new snapshot names an existing disk of its domain, or an import that a
@@ -126,4 +138,37 @@ func (c *VersionImported) Check() error {
 
 func (c *VersionImportFailed) Check() error {
 	return first(checkVersionRef(c.Ref), checkID("import", c.Import), checkReason(c.Reason, c.Message))
+}
+
+func (c *SnapshotPut) Action(Resolver) Action { return snapshotTarget(c.Snapshot.Ref).write() }
+
+func (c *SnapshotDelete) Action(Resolver) Action { return snapshotTarget(c.Ref).delete() }
+
+func (c *SnapshotGrant) Action(Resolver) Action {
+	return snapshotTarget(c.Ref).action("beginGetAccess")
+}
+
+func (c *SnapshotRevoke) Action(Resolver) Action { return snapshotTarget(c.Ref).action("endGetAccess") }
+
+// VersionImportedDisks is VersionImported for a file with several disks, such as an OVA. The import must
+// be the version's only source. Its result is the *gallery.ImageVersion.
+type VersionImportedDisks struct {
+	Ref     gallery.VersionRef `cbor:"1,keyasint"`
+	Import  gallery.ImportID   `cbor:"2,keyasint"`
+	Uploads []gallery.UploadID `cbor:"3,keyasint"` // the OS disk, then the data disks from LUN 0
+
+	BIOSOnly bool `cbor:"4,keyasint,omitempty" since:"13"` // as in gallery.ImageVersion
+}
+
+func (*VersionImportedDisks) Kind() Kind { return KindVersionImportedDisks }
+
+func (c *VersionImportedDisks) Check() error {
+	if n := len(c.Uploads); n < 2 || n-2 > gallery.MaxLUN {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "uploads", Message: "must be an OS disk and one data disk per LUN"}
+	}
+	err := first(checkVersionRef(c.Ref), checkID("import", c.Import))
+	for _, id := range c.Uploads {
+		err = first(err, checkID("uploads", id))
+	}
+	return err
 }

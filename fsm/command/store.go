@@ -4,14 +4,23 @@ import (
 	"encoding/json"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
-func storeDefs() []Def {
-	return append(storeOperationDefs(),
-		report[StorePut, *StorePut, gallery.Store](KindStorePut, "store.put"),
-		report[StoreSetState, *StoreSetState, noValue](KindStoreSetState, "store.setState"),
-		def[StoreRemove, *StoreRemove, RegionRemoved](KindStoreRemove, "store.remove"),
-	)
+const (
+	KindStorePut      Kind = 30
+	KindStoreSetState Kind = 31
+	KindStoreRemove   Kind = 32
+	KindStoreDrain    Kind = 250
+	KindStoresServed  Kind = 251
+)
+
+var storeDefs = []Def{
+	declare[StorePut, gallery.Store]("store.put", feature.Initial, byAnyNode),
+	declare[StoreSetState, noValue]("store.setState", feature.Initial, byAnyNode),
+	declare[StoreRemove, RegionRemoved]("store.remove", feature.Initial, byUser),
+	declare[StoreDrain, noValue]("store.drain", feature.StoreOperations, byUser),
+	declare[StoresServed, noValue]("store.served", feature.StoreOperations, byAnyNode),
 }
 
 // StorePut adds a store to its region or updates it. The region, zone, class and kind cannot change (ErrImmutable).
@@ -58,3 +67,44 @@ func (c *StoreSetState) Check() error {
 }
 
 func (c *StoreRemove) Check() error { return checkID("id", c.ID) }
+
+func (c *StoreRemove) Action(Resolver) Action { return clusterTarget("stores", c.ID).delete() }
+
+// StoreOperationsSince is the cluster version that added draining, tracking of served stores and read repair.
+const StoreOperationsSince = feature.StoreOperations
+
+// StoreDrain starts or cancels moving all replicas of a store to the region's other stores.
+// It fails with ErrNotAllowed if a replica has nowhere to go.
+type StoreDrain struct {
+	ID     gallery.StoreID `cbor:"1,keyasint"`
+	Cancel bool            `cbor:"2,keyasint,omitempty"`
+}
+
+// StoresServed replaces the set of stores that a node serves. The leader sends it for a node that does not respond.
+type StoresServed struct {
+	Node   gallery.NodeID    `cbor:"1,keyasint"`
+	Stores []gallery.StoreID `cbor:"2,keyasint,omitempty"`
+	Faults []StoreFault      `cbor:"3,keyasint,omitempty"`
+}
+
+// StoreFault is the reason why a node does not serve a store.
+type StoreFault struct {
+	ID     gallery.StoreID `cbor:"1,keyasint"`
+	Reason string          `cbor:"2,keyasint"`
+}
+
+func (*StoreDrain) Kind() Kind   { return KindStoreDrain }
+func (*StoresServed) Kind() Kind { return KindStoresServed }
+
+func (c *StoreDrain) Check() error { return checkID("id", c.ID) }
+
+func (c *StoresServed) Check() error {
+	for _, f := range c.Faults {
+		if len(f.Reason) > gallery.MaxLastError {
+			return invalid("faults.reason", "must be at most %d bytes", gallery.MaxLastError)
+		}
+	}
+	return checkID("node", c.Node)
+}
+
+func (c *StoreDrain) Action(Resolver) Action { return clusterTarget("stores", c.ID).write() }

@@ -1,16 +1,26 @@
 package command
 
-import "loggia/gallery"
+import (
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
 
-func tenancyDefs() []Def {
-	return from(2,
-		def[TenantPut, *TenantPut, gallery.Tenant](KindTenantPut, "tenant.put"),
-		def[SubscriptionPut, *SubscriptionPut, gallery.Subscription](KindSubscriptionPut, "subscription.put"),
-		def[SubscriptionDelete, *SubscriptionDelete, noValue](KindSubscriptionDelete, "subscription.delete"),
-		def[GroupPut, *GroupPut, gallery.ResourceGroup](KindGroupPut, "group.put"),
-		def[GroupDelete, *GroupDelete, GroupDeleted](KindGroupDelete, "group.delete"),
-		def[GroupSweep, *GroupSweep, GroupDeleted](KindGroupSweep, "group.sweep"),
-	)
+const (
+	KindTenantPut          Kind = 130
+	KindSubscriptionPut    Kind = 131
+	KindSubscriptionDelete Kind = 132
+	KindGroupPut           Kind = 140
+	KindGroupDelete        Kind = 141
+	KindGroupSweep         Kind = 142
+)
+
+var tenancyDefs = []Def{
+	declare[TenantPut, gallery.Tenant]("tenant.put", feature.Tenancy, byUser),
+	declare[SubscriptionPut, gallery.Subscription]("subscription.put", feature.Tenancy, byUser),
+	declare[SubscriptionDelete, noValue]("subscription.delete", feature.Tenancy, byUser),
+	declare[GroupPut, gallery.ResourceGroup]("group.put", feature.Tenancy, byUser),
+	declare[GroupDelete, GroupDeleted]("group.delete", feature.Tenancy, byUser),
+	declare[GroupSweep, GroupDeleted]("group.sweep", feature.Tenancy, byLeader),
 }
 
 // TenantPut adds or renames a tenant. Its result is the *gallery.Tenant.
@@ -81,3 +91,15 @@ func (c *GroupPut) Check() error { return c.Group.Validate() }
 func (c *GroupDelete) Check() error { return c.Ref.Validate() }
 
 func (c *GroupSweep) Check() error { return c.Ref.Validate() }
+
+func (c *SubscriptionPut) Action(Resolver) Action {
+	return subscriptionTarget(c.Subscription.ID).write()
+}
+
+func (c *SubscriptionDelete) Action(Resolver) Action { return subscriptionTarget(c.ID).delete() }
+
+func (c *GroupPut) Action(Resolver) Action { return groupTarget(c.Group.Ref).write() }
+
+func (c *GroupDelete) Action(Resolver) Action { return groupTarget(c.Ref).delete() }
+
+func (c *TenantPut) Action(Resolver) Action { return identityTarget("tenants", c.Tenant.ID).write() }

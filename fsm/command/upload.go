@@ -5,20 +5,26 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 )
 
-func uploadDefs() []Def {
-	return append([]Def{
-		report[UploadOpen, *UploadOpen, UploadGranted](KindUploadOpen, "upload.open"),
-		report[UploadReopen, *UploadReopen, UploadGranted](KindUploadReopen, "upload.reopen"),
-		report[UploadRenew, *UploadRenew, gallery.Upload](KindUploadRenew, "upload.renew"),
-		report[UploadAbandon, *UploadAbandon, noValue](KindUploadAbandon, "upload.abandon"),
-		report[UploadComplete, *UploadComplete, gallery.Upload](KindUploadComplete, "upload.complete"),
-	}, from(11, report[UploadReserve, *UploadReserve, gallery.Upload](KindUploadReserve, "upload.reserve"))...)
-}
+const (
+	KindUploadOpen     Kind = 90
+	KindUploadReopen   Kind = 91
+	KindUploadRenew    Kind = 92
+	KindUploadAbandon  Kind = 93
+	KindUploadComplete Kind = 94
+	KindUploadReserve  Kind = 500
+)
 
-// KindUploadReserve is the kind of UploadReserve.
-const KindUploadReserve Kind = 500
+var uploadDefs = []Def{
+	declare[UploadOpen, UploadGranted]("upload.open", feature.Initial, byAnyNode),
+	declare[UploadReopen, UploadGranted]("upload.reopen", feature.Initial, byAnyNode),
+	declare[UploadRenew, gallery.Upload]("upload.renew", feature.Initial, byAnyNode),
+	declare[UploadAbandon, noValue]("upload.abandon", feature.Initial, byAnyNode),
+	declare[UploadComplete, gallery.Upload]("upload.complete", feature.Initial, byAnyNode),
+	declare[UploadReserve, gallery.Upload]("upload.reserve", feature.StoredBytes, byAnyNode),
+}
 
 // MaxLease is the longest lease that one command may request. MaxUploadLife is the longest lifetime of an upload.
 const (
@@ -130,7 +136,8 @@ func (c *UploadOpen) Check() error {
 		}
 	}
 	return first(checkID("id", c.ID), checkDomain(c.Domain), checkRegion("region", c.Region), checkID("store", c.Store),
-		checkID("node", c.Node), checkSize(c.Content, c.Size), checkLease("lease", c.Lease, MaxLease), checkLease("life", c.Life, MaxUploadLife))
+		checkID("node", c.Node), checkSize(c.Content, c.Size), checkLease("lease", c.Lease, MaxLease),
+		checkLease("life", c.Life, MaxUploadLife))
 }
 
 func (c *UploadReopen) Check() error {

@@ -5,13 +5,18 @@ import (
 	"loggia/internal/feature"
 )
 
-func usageDefs() []Def {
-	return from(10,
-		def[QuotaPut, *QuotaPut, gallery.Quota](KindQuotaPut, "quota.put"),
-		def[QuotaRemove, *QuotaRemove, noValue](KindQuotaRemove, "quota.remove"),
-		def[PricesPut, *PricesPut, noValue](KindPricesPut, "prices.put"),
-		def[RetentionApply, *RetentionApply, noValue](KindRetentionApply, "retention.apply"),
-	)
+const (
+	KindQuotaPut       Kind = 350
+	KindQuotaRemove    Kind = 351
+	KindPricesPut      Kind = 352
+	KindRetentionApply Kind = 353
+)
+
+var usageDefs = []Def{
+	declare[QuotaPut, gallery.Quota]("quota.put", feature.QuotaOverrides, byUser),
+	declare[QuotaRemove, noValue]("quota.remove", feature.QuotaOverrides, byUser),
+	declare[PricesPut, noValue]("prices.put", feature.UsageRecords, byUser),
+	declare[RetentionApply, noValue]("retention.apply", feature.Retention, byUser),
 }
 
 // QuotaPut overrides a default limit. Its result is the *gallery.Quota.

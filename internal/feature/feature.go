@@ -1,15 +1,21 @@
 // Package feature is the table of cluster version gates. Each constant is the cluster version from which a behavior is
 // in effect: compare the cluster's version with it before relying on what older members would not understand.
 //
-// A released value never changes, because old Raft logs must replay to the same state. Commands and their fields carry
-// their own versions (command.Needs).
+// A released value never changes, because old Raft logs must replay to the same state. Each command names its constant
+// where it is declared. Fields that were added to a command later carry the number in a since tag (command.Needs).
 package feature
 
-// Cluster versions 2 to 9, all in release 0.1.0.
+// Cluster versions 1 to 9, all in release 0.1.0.
 const (
+	Initial           = 1 // what every cluster has
 	Tenancy           = 2 // tenants, resource groups, roles and quotas
 	Operations        = 2 // a command's header may request an asynchronous operation
+	Principals        = 2 // principals, issuers and signing keys
+	Snapshots         = 2
+	Imports           = 2 // versions with external sources
+	BandwidthLimits   = 3 // limits, pauses and priorities of transfers
 	GarbageCollection = 3 // the collector holds a repository's lease
+	LinkCosts         = 4
 	Scrubs            = 4 // a repository's lease may be flagged as a scrub
 	SpareLastReplica  = 5 // apply refuses to give up the last complete replica
 	RecheckOnDamage   = 7 // writers of a repository revalidate when a scrub finds damage there
@@ -23,10 +29,21 @@ const (
 	ActivityLog       = 10 // events are recorded, and a command's header may have an origin
 	Admission         = 10 // locks, regional quotas and sharing rules are checked before each change
 	AllowRemoval      = 10 // command.VersionPut.AllowRemoval
+	Deployments       = 10
+	DownloadURLs      = 10
+	EncryptionSets    = 10
 	GossipByAddress   = 10 // gossip names include the member's address
+	KeyRotation       = 10 // the cluster's own keys can be rotated
+	Locks             = 10
+	MultiDiskImports  = 10 // one source, such as an OVA, may hold several disks
+	NodeReports       = 10 // a node reports its addresses and versions without its Raft role
 	OperationWarnings = 10 // gallery.OperationStart.Warning
+	QuotaOverrides    = 10
 	ReplicaSets       = 10 // replicas are planned by storage class and placed on stores
 	RequestScopes     = 10 // all nodes honor the subscription and resource group of a /v1 request
+	RestrictedRegions = 10
+	Retention         = 10
+	Sharing           = 10 // shared galleries and their moderation
 	SoftDelete        = 10
 	StoreOperations   = 10 // draining, tracking of served stores and read repair
 	UsageRecords      = 10
@@ -36,14 +53,21 @@ const (
 const (
 	Adoption                = 11 // a recovered cluster finds replicas that have moved to another store
 	BoundedSwarms           = 11 // large swarms have a core
+	Channels                = 11
 	DownloadCounts          = 11
 	ExpiryHold              = 11 // the hold is stored in the cluster row
+	Federation              = 11 // federated credentials
+	Feeds                   = 11
 	GroupDeleter            = 11 // a resource group records who is deleting it
 	ImagePublisher          = 11 // the built-in role
 	InlineDeletionList      = 11 // garbage collection works without writing to the store
 	KeyHealth               = 11 // regions report whether they can unwrap their data keys
+	Mirrors                 = 11
+	NodeHealth              = 11
 	PurgeRight              = 11 // discarding soft-deleted versions needs the right to purge
 	RegionDrain             = 11 // versions may leave their home region
+	Revocations             = 11
+	Signatures              = 11
 	StoredBytes             = 11 // the quota
 	SubscriptionDeployments = 11 // a deployment may lack a resource group
 	UnhashedText            = 11 // the state hash omits the messages in rows

@@ -1,2 +1,0 @@
-// Package command defines the commands of the Raft log: their kinds, bodies, results and encoding.
-package command
