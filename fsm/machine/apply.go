@@ -4,25 +4,57 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"loggia/fsm/command"
+	"loggia/fsm/machine/internal/admission"
+	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/machine/internal/cluster"
+	"loggia/fsm/machine/internal/downloads"
+	"loggia/fsm/machine/internal/encryption"
+	"loggia/fsm/machine/internal/galleries"
+	"loggia/fsm/machine/internal/hosts"
+	"loggia/fsm/machine/internal/identity"
+	"loggia/fsm/machine/internal/releases"
+	"loggia/fsm/machine/internal/replicas"
+	"loggia/fsm/machine/internal/snapshots"
+	"loggia/fsm/machine/internal/tenancy"
+	"loggia/fsm/machine/internal/uploads"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 )
 
-// apply applies one entry. A returned error is fatal. A rejected command has its error in the result, and only its
+// handlers has one handler for every kind in command.Defs. TestEveryKindHasAHandler checks that.
+var handlers = byKind(
+	admission.Handlers, cluster.Handlers, downloads.Handlers, encryption.Handlers, galleries.Handlers, hosts.Handlers,
+	identity.Handlers, releases.Handlers, replicas.Handlers, snapshots.Handlers, tenancy.Handlers, uploads.Handlers,
+	[]apply.Handler{apply.Handle(pruneRequests)},
+)
+
+func byKind(subjects ...[]apply.Handler) map[command.Kind]apply.Handler {
+	all := map[command.Kind]apply.Handler{}
+	for _, h := range slices.Concat(subjects...) {
+		if all[h.Kind()] != nil {
+			panic("two handlers for " + h.Kind().String())
+		}
+		all[h.Kind()] = h
+	}
+	return all
+}
+
+// applyEntry applies one entry. A returned error is fatal. A rejected command has its error in the result, and only its
 // event and its result are stored.
-func apply(st *state.State, archive Archive, index, term uint64, e command.Envelope) (command.Result, error) {
+func applyEntry(st *state.State, archive Archive, index, term uint64, e command.Envelope) (command.Result, error) {
 	tx := st.Begin(index, term, e.Time)
 	if r, seen, err := previousResult(tx, e); seen || err != nil {
 		return r, commit(tx, err)
 	}
 	r := command.Result{Kind: e.Kind, Index: index}
-	at := &entry{Tx: tx, Header: e.Header}
+	at := &apply.Entry{Tx: tx, Header: e.Header}
 	lastEvent := tx.ActivityHead().Sequence
 	if c, ok := e.Body.(command.UserCommand); ok {
-		at.event = at.newEvent(c) // created first, since the command may delete its target
+		at.Event = at.NewEvent(c) // created first, since the command may delete its target
 	}
 	if value, err := run(at, e); err != nil {
 		at.Abort()
@@ -30,9 +62,9 @@ func apply(st *state.State, archive Archive, index, term uint64, e command.Envel
 		r.Err = resultError(e.Kind, err)
 	} else {
 		r.Value = value
-		at.recordOperation()
+		recordOperation(at)
 	}
-	at.recordEvent(r.Err)
+	at.RecordEvent(r.Err)
 	err := sealSegments(at.Tx, archive, lastEvent)
 	if err == nil {
 		err = storeResult(at.Tx, e.RequestID, r)
@@ -49,7 +81,7 @@ func commit(tx *state.Tx, err error) error {
 }
 
 // run validates and admits a command, then calls its handler.
-func run(at *entry, e command.Envelope) (any, error) {
+func run(at *apply.Entry, e command.Envelope) (any, error) {
 	h, ok := handlers[e.Kind]
 	if !ok {
 		return nil, fmt.Errorf("%w: %d has no handler", command.ErrUnknownKind, e.Kind)
@@ -61,23 +93,45 @@ func run(at *entry, e command.Envelope) (any, error) {
 		return nil, err
 	}
 	if c, ok := e.Body.(command.UserCommand); ok {
-		if !at.knows(feature.Admission) {
+		if !at.Knows(feature.Admission) {
 			// Older releases had only quotas, and reported them after most of the handler's checks. The kind of a
 			// stored error is part of the state hash, so their entries must keep that order.
-			at.lateRefusal = checkQuota(at.View, c)
-		} else if err := admit(at.View, c); err != nil {
+			at.LateRefusal = admission.CheckQuota(at.View, c)
+		} else if err := admission.Check(at.View, c); err != nil {
 			return nil, err
 		}
 	}
-	if err := at.beginOperation(); err != nil {
+	if err := at.BeginOperation(); err != nil {
 		return nil, err
 	}
-	checkStoredBytes := guardStoredBytes(at.View, e.Body)
-	value, err := h(at, e.Body)
+	checkStoredBytes := admission.GuardStoredBytes(at.View, e.Body)
+	value, err := h.Apply(at, e.Body)
 	if err != nil {
 		return nil, err
 	}
-	return value, cmp.Or(at.lateRefusal, checkStoredBytes())
+	return value, cmp.Or(at.LateRefusal, checkStoredBytes())
+}
+
+// recordOperation stores the entry's operation. If the state that it waits for is already reached, it ends at once.
+func recordOperation(e *apply.Entry) {
+	o := e.Started
+	if o == nil {
+		return
+	}
+	if o.Group != nil && e.Group(*o.Group) == nil {
+		o.Succeed(e.Now())
+	}
+	state.Put(e.Tx, o)
+	if o.Version != nil {
+		if v := e.Version(*o.Version); v != nil {
+			replicas.UpdateVersionOperations(e.Tx, v)
+		}
+	}
+	if o.Snapshot != nil {
+		if s := e.Snapshot(*o.Snapshot); s != nil && s.Disk != "" {
+			replicas.UpdateDiskOperations(e.Tx, s.Disk)
+		}
+	}
 }
 
 // resultError converts a handler's error to a *gallery.Error that can be encoded and stored.
@@ -92,59 +146,4 @@ func resultError(kind command.Kind, err error) *gallery.Error {
 		out.Op = kind.String()
 	}
 	return &out
-}
-
-// previousResult returns the stored result of the entry's request id, and reports whether there is one.
-func previousResult(tx *state.Tx, e command.Envelope) (command.Result, bool, error) {
-	if e.RequestID == "" {
-		return command.Result{}, false, nil
-	}
-	q := tx.Request(e.RequestID)
-	if q == nil || tx.Now().Sub(q.Time) > RequestLife {
-		return command.Result{}, false, nil
-	}
-	if q.Kind != uint16(e.Kind) {
-		return command.Result{Kind: e.Kind, Index: tx.Index(), Err: &gallery.Error{Kind: gallery.ErrConflict, Op: e.Kind.String(),
-			Message: "the request id was used for another command"}}, true, nil
-	}
-	r, err := command.DecodeResult(q.Result)
-	if err != nil {
-		return command.Result{}, false, fmt.Errorf("remembered result of %s: %w", e.Kind, err)
-	}
-	if q.Words != nil {
-		r.Err = new(gallery.Error)
-		if err := command.Unmarshal(q.Words, r.Err); err != nil {
-			return command.Result{}, false, fmt.Errorf("remembered error of %s: %w", e.Kind, err)
-		}
-	}
-	r.Repeated = true
-	return r, true, nil
-}
-
-// storeResult stores the result under the request id, for deduplication.
-func storeResult(tx *state.Tx, requestID string, r command.Result) error {
-	if requestID == "" {
-		return nil
-	}
-	c := tx.Cluster()
-	if tx.Meta().Requests >= MaxRequests && c != nil && c.Version >= feature.BoundedRequests {
-		return nil // the command was rejected because the table is full; storing that would keep it full
-	}
-	var errorText []byte
-	if r.Err != nil && c != nil && c.Version >= feature.BoundedRequests {
-		var err error
-		if errorText, err = command.Marshal(r.Err); err != nil {
-			return err
-		}
-		r.Err = &gallery.Error{Kind: r.Err.Kind}
-	}
-	b, err := command.EncodeResult(r)
-	if err != nil {
-		return err
-	}
-	if len(b)+len(errorText) > command.MaxResult {
-		return fmt.Errorf("result of %s has %d bytes, at most %d", r.Kind, len(b), command.MaxResult)
-	}
-	state.Put(tx, &state.Request{ID: requestID, Index: tx.Index(), Kind: uint16(r.Kind), Time: tx.Now(), Result: b, Words: errorText})
-	return nil
 }

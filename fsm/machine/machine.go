@@ -1,3 +1,7 @@
+// Package machine applies Raft entries to the state. The same entries produce the same state on every node.
+//
+// Apply depends only on the entry, its index and term, and the state. It uses no clock, random source, file, network or
+// goroutine (M5). See ../DESIGN.md.
 package machine
 
 import (
@@ -10,6 +14,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/fsm/state"
+	"loggia/gallery"
 	"loggia/internal/digest"
 )
 
@@ -111,7 +116,7 @@ func (m *Machine) Apply(index, term uint64, data []byte) any {
 	if err != nil {
 		return m.stop(index, err)
 	}
-	r, err := apply(st, m.archive, index, term, e)
+	r, err := applyEntry(st, m.archive, index, term, e)
 	if err != nil {
 		return m.stop(index, err)
 	}
@@ -162,4 +167,26 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.mu.Unlock()
 	old.Abandon()
 	return nil
+}
+
+// checkSupported refuses a cluster version whose apply rules this binary does not know. Continuing would let its
+// state diverge even if it could decode every entry.
+func checkSupported(version uint32) error {
+	if version <= command.CurrentVersion {
+		return nil
+	}
+	return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf(
+		"the cluster has version %d, and this release of Loggia supports up to %d: install a newer release",
+		version, command.CurrentVersion)}
+}
+
+// versionSetBy returns the cluster version that a command sets, or 0.
+func versionSetBy(c command.Command) uint32 {
+	switch c := c.(type) {
+	case *command.ClusterInit:
+		return c.Cluster.Version
+	case *command.ClusterSetVersion:
+		return c.Version
+	}
+	return 0
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"loggia/fsm/command"
+	"loggia/fsm/machine/internal/apply"
 	"loggia/fsm/state"
 	"loggia/gallery"
 )
@@ -13,10 +14,10 @@ import (
 func TestFailedHandlerIsRolledBack(t *testing.T) {
 	right := handlers[command.KindRegionPut]
 	t.Cleanup(func() { handlers[command.KindRegionPut] = right })
-	handlers[command.KindRegionPut] = func(e *entry, _ command.Command) (any, error) {
+	handlers[command.KindRegionPut] = apply.Handle(func(e *apply.Entry, _ *command.RegionPut) (*gallery.Region, error) {
 		state.Put(e.Tx, &gallery.Region{Name: "half"})
 		return nil, &gallery.Error{Kind: gallery.ErrConflict}
-	}
+	})
 	m := New()
 	b, err := command.Encode(command.Header{Time: time.Unix(1, 0)}, &command.RegionPut{Region: gallery.Region{Name: "half"}})
 	if err != nil {

@@ -15,7 +15,7 @@ type bug struct {
 
 var bugs = []bug{
 	// The replicated state machine.
-	{name: "a repeated request takes effect again", rule: "M2", file: "fsm/machine/apply.go", pkg: "fsm/machine", tests: ".",
+	{name: "a repeated request takes effect again", rule: "M2", file: "fsm/machine/requests.go", pkg: "fsm/machine", tests: ".",
 		right: `if e.RequestID == "" {
 		return command.Result{}, false, nil`, wrong: `if e.RequestID != "!" {
 		return command.Result{}, false, nil`},
@@ -27,17 +27,17 @@ var bugs = []bug{
 		right: "if !bytes.Equal(flat(tx.meta.Sum[:]), flat(h.Sum)) || !tx.meta.Time.Equal(h.Time) {", wrong: "if false {"},
 	{name: "an entry that is applied twice counts twice", rule: "M4", file: "fsm/machine/machine.go", pkg: "fsm/machine", tests: ".",
 		right: "if index <= before.Index() {", wrong: "if index < before.Index() {"},
-	{name: "a report under an expired claim is accepted", rule: "D5", file: "fsm/machine/replica.go", pkg: "fsm/machine", tests: ".",
+	{name: "a report under an expired claim is accepted", rule: "D5", file: "fsm/machine/internal/replicas/replica.go", pkg: "fsm/machine", tests: ".",
 		right: "if r.Claim == nil || r.Claim.Epoch != epoch {", wrong: "if r.Claim == nil {"},
-	{name: "a completion under an old repository epoch is accepted", rule: "D5", file: "fsm/machine/repository.go", pkg: "fsm/machine", tests: ".",
+	{name: "a completion under an old repository epoch is accepted", rule: "D5", file: "fsm/machine/internal/replicas/repository.go", pkg: "fsm/machine", tests: ".",
 		right: "if old.Epoch != epoch {", wrong: "if old.Epoch < epoch {"},
-	{name: "replication progress decreases", rule: "D6", file: "fsm/machine/replica.go", pkg: "fsm/machine", tests: ".",
+	{name: "replication progress decreases", rule: "D6", file: "fsm/machine/internal/replicas/replica.go", pkg: "fsm/machine", tests: ".",
 		right: "Sent: max(old.Sent, p.Sent)", wrong: "Sent: p.Sent"},
-	{name: "the last complete replica is retired", rule: "D11", file: "fsm/machine/plan.go", pkg: "fsm/machine", tests: ".",
+	{name: "the last complete replica is retired", rule: "D11", file: "fsm/machine/internal/replicas/plan.go", pkg: "fsm/machine", tests: ".",
 		right: "case r.State == gallery.ReplicaRetiring && completed:", wrong: "case r.State == gallery.ReplicaRetiring && (completed || anyComplete || true):"},
-	{name: "GC marks data that was completed after its mark phase", rule: "D2", file: "fsm/machine/gc.go", pkg: "fsm/machine", tests: ".",
+	{name: "GC marks data that was completed after its mark phase", rule: "D2", file: "fsm/machine/internal/replicas/gc.go", pkg: "fsm/machine", tests: ".",
 		right: "if old.Changed > c.Marked {", wrong: "if old.Changed > c.Marked+1 {"},
-	{name: "GC deletes marked keys while an older claim is active", rule: "D2", file: "fsm/machine/gc.go", pkg: "fsm/machine", tests: ".",
+	{name: "GC deletes marked keys while an older claim is active", rule: "D2", file: "fsm/machine/internal/replicas/gc.go", pkg: "fsm/machine", tests: ".",
 		right: "if epoch := olderClaim(e.Tx, c.Repository, c.Epoch); epoch != 0 {", wrong: "if epoch := olderClaim(e.Tx, c.Repository, c.Epoch); epoch == 1 {"},
 
 	// Consensus.

@@ -38,8 +38,8 @@ var simulatedBugs = []bug{
 		right: "n.downloads.Open(n.config.Data)", wrong: ""},
 	{name: "staleness counts from the last read", file: "node/raftclient/reads.go", violates: "within its limit on staleness",
 		right: "_ = r.once(ctx)", wrong: ""},
-	{name: "a drain moves the destination's latest", file: "fsm/machine/regiondrain.go", violates: "the drain moved latest",
+	{name: "a drain moves the destination's latest", file: "fsm/machine/internal/galleries/drain.go", violates: "the drain moved latest",
 		right: "&& keepLatest(e.View, &row, c.To) {", wrong: "&& false {"},
-	{name: "a channel accepts an outdated signature", file: "fsm/machine/channelkey.go", violates: "require an outdated signature",
+	{name: "a channel accepts an outdated signature", file: "fsm/machine/internal/releases/signature.go", violates: "require an outdated signature",
 		right: " && coversStatement(view, ref, b.Digest)", wrong: ""},
 }

@@ -1,0 +1,119 @@
+package cluster
+
+import (
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/machine/internal/replicas"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
+
+func nodeJoin(e *apply.Entry, c *command.NodeJoin) (*gallery.Node, error) {
+	row := c.Node
+	if e.Node(row.ID) != nil {
+		return nil, apply.Fail(gallery.ErrConflict, string(row.ID), "a node with this id has joined already")
+	}
+	if len(e.Nodes("")) > 0 || c.Token != "" {
+		if err := useJoinToken(e.Tx, c); err != nil {
+			return nil, err
+		}
+	}
+	if e.Region(row.Region) == nil {
+		state.Put(e.Tx, &gallery.Region{Name: row.Region, Created: e.Now()})
+	}
+	row.Joined = e.Now()
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+// useJoinToken consumes one use of the token. A wrong secret and an unknown token get the same error.
+func useJoinToken(tx *state.Tx, c *command.NodeJoin) error {
+	t := tx.JoinToken(c.Token)
+	if t == nil || t.Hash != c.Hash || t.Uses < 1 || !tx.Now().Before(t.Expires) {
+		return apply.Fail(gallery.ErrUnauthenticated, string(c.Node.ID),
+			"the join token is invalid, already used or expired; create one with loggia members join-token")
+	}
+	n := c.Node
+	if t.Region != n.Region || t.Seat != n.Seat || t.Zone != "" && t.Zone != n.Zone {
+		return apply.Fail(gallery.ErrForbidden, string(n.ID), "the join token is for region %q, zone %q, seat %s", t.Region, t.Zone, t.Seat)
+	}
+	row := *t
+	if row.Uses--; row.Uses == 0 {
+		state.Delete(tx, &row)
+	} else {
+		state.Put(tx, &row)
+	}
+	return nil
+}
+
+func nodeUpdate(e *apply.Entry, c *command.NodeUpdate) (*gallery.Node, error) {
+	old := e.Node(c.Node.ID)
+	if old == nil {
+		return nil, apply.NotFound("node", c.Node.ID)
+	}
+	row := c.Node
+	if row.Region != old.Region || row.Zone != old.Zone {
+		return nil, apply.Fail(gallery.ErrImmutable, string(row.ID), "a node's region and zone cannot be changed")
+	}
+	row.Joined = old.Joined
+	state.Put(e.Tx, &row)
+	return &row, nil
+}
+
+func nodeReport(e *apply.Entry, c *command.NodeReport) (*apply.None, error) {
+	old := e.Node(c.ID)
+	if old == nil {
+		return nil, apply.NotFound("node", c.ID)
+	}
+	row := *old
+	row.Address, row.GossipAddress = c.Address, c.GossipAddress
+	row.Version, row.MaxClusterVersion = c.Version, c.MaxClusterVersion
+	if err := row.Validate(); err != nil {
+		return nil, err
+	}
+	state.Put(e.Tx, &row)
+	return nil, nil
+}
+
+func nodeRemove(e *apply.Entry, c *command.NodeRemove) (*apply.None, error) {
+	row := e.Node(c.ID)
+	if row == nil {
+		return nil, apply.NotFound("node", c.ID)
+	}
+	for _, r := range e.ReplicasOfNode(c.ID) {
+		replicas.EndReplicaClaim(e.Tx, r, "its node was removed")
+	}
+	replicas.DropLimits(e.Tx, func(k gallery.LimitKey) bool { return k.FromNode == c.ID || k.ToNode == c.ID })
+	for _, r := range e.RepositoriesOfNode(c.ID) {
+		replicas.EndRepositoryClaim(e.Tx, r)
+	}
+	if e.Knows(feature.StoreOperations) {
+		replicas.SetServed(e.Tx, row.Region, &command.StoresServed{Node: c.ID})
+	}
+	deleteNode(e.Tx, row)
+	return nil, nil
+}
+
+// deleteNode deletes a node and records its id, so that it cannot join again.
+func deleteNode(tx *state.Tx, n *gallery.Node) {
+	state.Delete(tx, n)
+	if apply.Knows(tx.View, feature.RemovedNodes) {
+		c := *tx.Cluster()
+		c.Removed = append(slices.Clone(c.Removed[max(0, len(c.Removed)+1-gallery.MaxRemoved):]), n.ID)
+		state.Put(tx, &c)
+	}
+}
+
+func nodeReportHealth(e *apply.Entry, c *command.NodeReportHealth) (*apply.None, error) {
+	old := e.Node(c.ID)
+	if old == nil {
+		return nil, apply.NotFound("node", c.ID)
+	}
+	row := *old
+	row.Health = c.Health
+	state.Put(e.Tx, &row)
+	return nil, nil
+}

@@ -1,0 +1,98 @@
+package galleries
+
+import (
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/machine/internal/uploads"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+// importingVersion returns a version and the position of its running import with the given id.
+func importingVersion(view *state.View, ref gallery.VersionRef, id gallery.ImportID) (*gallery.ImageVersion, int, error) {
+	v := view.Version(ref)
+	if v == nil {
+		return nil, 0, apply.NotFound("version", ref)
+	}
+	i := slices.IndexFunc(v.Imports, func(m gallery.DiskImport) bool { return m.ID == id && !m.Failed() })
+	if i < 0 {
+		return nil, 0, uploads.StaleImport(ref.String(), id)
+	}
+	return v, i, nil
+}
+
+func versionImported(e *apply.Entry, c *command.VersionImported) (*gallery.ImageVersion, error) {
+	return versionImportedDisks(e, &command.VersionImportedDisks{Ref: c.Ref, Import: c.Import, Uploads: []gallery.UploadID{c.Upload},
+		BIOSOnly: c.BIOSOnly})
+}
+
+func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gallery.ImageVersion, error) {
+	v, i, err := importingVersion(e.View, c.Ref, c.Import)
+	if err != nil {
+		return nil, err
+	}
+	g := e.Gallery(v.Ref.GalleryRef)
+	if g == nil {
+		return nil, apply.NotFound("gallery", v.Ref.GalleryRef)
+	}
+	if len(c.Uploads) > 1 && !v.ImportsAllDisks() {
+		return nil, apply.Fail(gallery.ErrConflict, c.Ref.String(), "an import with several disks must be the version's only source")
+	}
+	row := *v
+	row.Disks, row.BIOSOnly = slices.Clone(v.Disks), v.BIOSOnly || c.BIOSOnly
+	domain := e.DiskDomain(v, v.Imports[i].LUN, g.Domain())
+	for n, upload := range c.Uploads {
+		d, err := uploads.ImportedDisk(e.View, upload, domain, v.Location, v.Ref.Content())
+		if err != nil {
+			return nil, err
+		}
+		if slices.ContainsFunc(row.Disks, func(x gallery.VersionDisk) bool { return x.Disk == d.ID }) {
+			return nil, apply.Fail(gallery.ErrConflict, c.Ref.String(), "it has disk %s already", d.ID)
+		}
+		disk := gallery.VersionDisk{LUN: n - 1, Disk: d.ID}
+		if n == 0 {
+			disk.LUN, disk.HostCaching = v.Imports[i].LUN, v.Imports[i].HostCaching
+		}
+		if err := fillDisk(e.View, row.Ref, &disk, domain); err != nil {
+			return nil, apply.WithResource(err, c.Ref.String())
+		}
+		row.Disks = append(row.Disks, disk)
+	}
+	row.Imports = slices.Delete(slices.Clone(v.Imports), i, i+1)
+	slices.SortFunc(row.Disks, func(a, b gallery.VersionDisk) int { return a.LUN - b.LUN })
+	if discardKnownBuild(e, v, &row) {
+		return v, nil
+	}
+	putVersion(e.Tx, &row)
+	return &row, nil
+}
+
+func versionImportFailed(e *apply.Entry, c *command.VersionImportFailed) (*gallery.ImageVersion, error) {
+	v, i, err := importingVersion(e.View, c.Ref, c.Import)
+	if err != nil {
+		return nil, err
+	}
+	row := *v
+	row.Imports = slices.Clone(v.Imports)
+	row.Imports[i].Reason, row.Imports[i].Message = c.Reason, c.Message
+	putVersion(e.Tx, &row)
+	return &row, nil
+}
+
+// checkImports checks the imports of a new version and clears their failure fields.
+func checkImports(view *state.View, row *gallery.ImageVersion) error {
+	row.Imports = slices.Clone(row.Imports)
+	for i := range row.Imports {
+		m := &row.Imports[i]
+		m.Import = *uploads.UntriedImport(&m.Import)
+		if err := uploads.CheckImport(view, &m.Import, row.Ref.Content(), row.Ref.DiskField(m.LUN)); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(row.Imports[:i], func(x gallery.DiskImport) bool { return x.ID == m.ID }) {
+			return apply.Invalid("", row.Ref.DiskField(m.LUN), "import %s is named twice", m.ID)
+		}
+	}
+	return nil
+}

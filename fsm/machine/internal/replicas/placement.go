@@ -1,0 +1,159 @@
+package replicas
+
+import (
+	"cmp"
+	"slices"
+
+	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+)
+
+// PlaceReplicas assigns stores to a disk's incomplete replicas and keeps one move for each complete replica on a draining
+// store. It never removes a complete replica.
+func PlaceReplicas(tx *state.Tx, disk gallery.DiskID) {
+	if !apply.Knows(tx.View, feature.StoreOperations) {
+		return
+	}
+	for _, r := range tx.ReplicasOfDisk(disk) {
+		switch {
+		case r.Key.IsMove() && !mustMove(tx.View, tx.Replica(r.Key.Final())):
+			removeReplica(tx, r)
+		case !r.Whole():
+			assignStore(tx, r)
+		case mustMove(tx.View, r) && tx.Replica(r.Key.Move()) == nil:
+			move := &gallery.Replica{Key: r.Key.Move(), Domain: r.Domain, State: gallery.ReplicaUnknown,
+				Wanted: tx.Now(), Priority: gallery.PriorityLow}
+			state.Put(tx, move)
+			assignStore(tx, move)
+		}
+	}
+}
+
+// ReplicaHealthy reports whether other replicas may be dropped in favor of r: it is complete and, from cluster version
+// 10 on, readable and not known to be damaged. A handler that makes a replica healthy must call reconcileDisk.
+func ReplicaHealthy(view *state.View, r *gallery.Replica) bool {
+	return r.Whole() && (!apply.Knows(view, feature.StoreOperations) || r.Reason != gallery.ReasonDamaged && view.Readable(r))
+}
+
+func mustMove(view *state.View, r *gallery.Replica) bool {
+	if r == nil || !r.Whole() {
+		return false
+	}
+	s := view.Store(r.Store)
+	return s != nil && s.Draining
+}
+
+// assignStore gives an incomplete replica a store, or a better one if its own cannot be written.
+func assignStore(tx *state.Tx, r *gallery.Replica) {
+	if r.Claim != nil {
+		return
+	}
+	current := tx.Store(r.Store)
+	usable := current != nil && current.AcceptsReplicas()
+	if usable && current.State == gallery.StoreOK {
+		return
+	}
+	healthy := func(r *gallery.Replica) bool { return ReplicaHealthy(tx.View, r) }
+	if r.Remains() && !slices.ContainsFunc(tx.ReplicasOfDisk(r.Key.Disk), healthy) {
+		return // its remaining data may be the only source
+	}
+	best := bestStore(tx.View, r.Key, (*gallery.Store).AcceptsReplicas)
+	if best == nil && current == nil {
+		awaitStore(tx, r)
+	}
+	if best == nil || usable && best.State != gallery.StoreOK {
+		return
+	}
+	row := gallery.Replica{Key: r.Key, Domain: r.Domain, Store: best.ID, State: gallery.ReplicaUnknown,
+		Wanted: r.Wanted, Priority: r.Priority, Paused: r.Paused}
+	if r.Reason == gallery.ReasonNoSource {
+		row.State, row.Reason = r.State, r.Reason
+	}
+	if current != nil {
+		removeReplica(tx, r)
+	}
+	state.Put(tx, &row)
+}
+
+// awaitStore records why a replica has no store. If a suitable store only lacks a node, as in a partitioned region,
+// the replica has not failed and operations keep waiting for it.
+func awaitStore(tx *state.Tx, r *gallery.Replica) {
+	if r.Reason == gallery.ReasonNoSource || r.Reason == gallery.ReasonUnreachable {
+		return
+	}
+	row := *r
+	row.State, row.Reason, row.LastError = gallery.ReplicaFailed, gallery.ReasonNoStore, "the region has no store for it"
+	if s := bestStore(tx.View, r.Key, func(s *gallery.Store) bool { return !s.Draining }); s != nil {
+		row.State, row.Reason = gallery.ReplicaUnknown, gallery.ReasonStoreUnavailable
+		row.LastError = "no node serves store " + s.Path()
+	}
+	if row.State != r.State || row.Reason != r.Reason || row.LastError != r.LastError {
+		state.Put(tx, &row)
+	}
+}
+
+// bestStore picks one of the eligible stores, or returns nil. It prefers the zone with the fewest replicas of the disk,
+// then the store with the fewest, then a healthy store. Health comes last so that a short outage does not put two
+// replicas on one store.
+func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.Store) bool) *gallery.Store {
+	slot := k.Final().Slot
+	class := gallery.ClassStandard
+	if gallery.ClassOfSlot(slot) == gallery.PremiumLRS {
+		class = gallery.ClassPremium
+	}
+	perZone, perStore, excluded := map[string]int{}, map[gallery.StoreID]int{}, map[string]bool{}
+	for _, r := range view.ReplicasOfDisk(k.Disk) {
+		other := r.Key.Final().Slot
+		if r.Key.Region != k.Region || other == slot || gallery.ClassOfSlot(other) != gallery.ClassOfSlot(slot) {
+			continue
+		}
+		if s := view.Store(r.Store); s != nil {
+			perZone[s.Zone]++
+			perStore[s.ID]++
+			excluded[s.Zone] = excluded[s.Zone] || gallery.NeedDistinctZones(slot, other)
+		}
+	}
+	candidates := slices.DeleteFunc(view.Stores(k.Region), func(s *gallery.Store) bool {
+		return s.Class != class || excluded[s.Zone] || !eligible(s)
+	})
+	if len(candidates) == 0 {
+		return nil
+	}
+	unhealthy := func(s *gallery.Store) int {
+		if s.State == gallery.StoreOK {
+			return 0
+		}
+		return 1
+	}
+	return slices.MinFunc(candidates, func(a, b *gallery.Store) int {
+		return cmp.Or(perZone[a.Zone]-perZone[b.Zone], perStore[a.ID]-perStore[b.ID], unhealthy(a)-unhealthy(b),
+			cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.Name, b.Name))
+	})
+}
+
+// placeRegion revisits placement after a store of the region changed.
+func placeRegion(tx *state.Tx, region gallery.RegionName) {
+	if !apply.Knows(tx.View, feature.StoreOperations) {
+		return
+	}
+	needsWork := func(r *gallery.Replica) bool {
+		return r.State == gallery.ReplicaRetiring || r.Key.Region == region && (!r.Whole() || mustMove(tx.View, r))
+	}
+	var previous gallery.DiskID
+	for _, r := range tx.ReplicasOfRegion(region) {
+		if r.Key.Disk != previous && slices.ContainsFunc(tx.ReplicasOfDisk(r.Key.Disk), needsWork) {
+			reconcileDisk(tx, r.Key.Disk)
+		}
+		previous = r.Key.Disk
+	}
+}
+
+// finishMove deletes the row of a finished move and the original replica. completed takes over the original's key.
+func finishMove(tx *state.Tx, move, completed *gallery.Replica) {
+	old := tx.Replica(move.Key.Final()) // never nil: PlaceReplicas removes a move together with its original
+	state.Delete(tx, move)
+	removeReplica(tx, old)
+	completed.Key, completed.State, completed.Wanted, completed.Priority = old.Key, old.State, old.Wanted, old.Priority
+}

@@ -1,0 +1,98 @@
+package replicas
+
+import (
+	"slices"
+
+	"loggia/fsm/command"
+	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/internal/feature"
+)
+
+// repositoryChecked stores the report of a scrub pass. It also maintains the values that span passes: the scrub cycle,
+// the number of repairs and the time of the last finding.
+func repositoryChecked(e *apply.Entry, c *command.RepositoryChecked) (*apply.None, error) {
+	old, err := claimedRepository(e.View, c.Repository, c.Claim)
+	if err != nil {
+		return nil, err
+	}
+	var before gallery.Check
+	if old.Checked != nil {
+		before = *old.Checked
+	}
+	now := c.Turn
+	now.Claim, now.Began, now.Ended, now.Damaged = c.Claim, c.Turn.Began.UTC(), e.Now(), slices.Clone(c.Turn.Damaged)
+	now.Round, now.Whole, now.Finished, now.LastBad = before.Round, before.Whole, before.Finished, before.LastBad
+	now.Repairs = before.Repairs + c.Turn.Repaired
+	if before.Claim == c.Claim { // not the first report of this pass
+		now.Repaired += before.Repaired
+	}
+	if now.Round.IsZero() {
+		now.Round = now.Began
+	}
+	if c.Wrapped {
+		now.Whole, now.Round = e.Now(), e.Now()
+		now.Finished++
+	}
+	if now.Found.Bad() > 0 {
+		now.LastBad = e.Now()
+	}
+	row := *old
+	row.Checked = &now
+	isNew := func(id digest.Digest) bool { return !slices.Contains(before.Damaged, id) }
+	if e.Knows(feature.RecheckOnDamage) && slices.ContainsFunc(now.Damaged, isNew) {
+		row.Epoch = e.Index() // replications and uploads that rely on the index must reload it (D5)
+	}
+	concludeRepair(e.Tx, &row)
+	state.Put(e.Tx, &row)
+	return nil, nil
+}
+
+func replicaDamaged(e *apply.Entry, c *command.ReplicaDamaged) (*apply.None, error) {
+	r := e.Replica(c.Replica)
+	if r == nil || r.Store != c.Store {
+		return nil, apply.NotFound("replica", c.Replica)
+	}
+	if r.Whole() {
+		row := *r
+		row.Reason = gallery.ReasonDamaged
+		state.Put(e.Tx, &row)
+	}
+	repo := *e.Repository(r.Repository())
+	repair := gallery.Repair{Index: e.Index(), Queued: true}
+	if repo.RepairQueued() { // a repeated report must not invalidate the scrub that is running
+		repair.Index, repair.Packs = repo.Repair.Index, slices.Clone(repo.Repair.Packs)
+	}
+	for _, id := range c.Packs {
+		if len(repair.Packs) < gallery.MaxDamaged && !slices.Contains(repair.Packs, id) {
+			repair.Index, repair.Packs = e.Index(), append(repair.Packs, id)
+		}
+	}
+	repo.Repair = &repair
+	state.Put(e.Tx, &repo)
+	return nil, nil
+}
+
+// concludeRepair updates repo.Repair when a scrub that started after the latest report has finished.
+func concludeRepair(tx *state.Tx, repo *gallery.Repository) {
+	scrub := repo.Checked
+	if repo.Repair == nil || scrub.More || scrub.Failed || scrub.Claim < repo.Repair.Index {
+		return
+	}
+	unindexed := scrub.Found.Unindexed > 0 && scrub.Repaired == 0
+	if len(scrub.Damaged) > 0 || scrub.Message != "" || unindexed {
+		repo.Repair = &gallery.Repair{Index: repo.Repair.Index}
+		return
+	}
+	repo.Repair = nil
+	for _, r := range tx.ReplicasOfStore(repo.Key.Store) {
+		if r.Repository() == repo.Key && r.Whole() && r.Reason == gallery.ReasonDamaged {
+			row := *r
+			row.Reason = ""
+			state.Put(tx, &row)
+			reconcileDisk(tx, r.Key.Disk)
+		}
+	}
+}
