@@ -96,7 +96,8 @@ func storedReportOf(v *View, host *gallery.Host, galleryName string, image galle
 	same := func(h gallery.HeldVersion) bool { return h.Version == held.Version && h.Root == held.Root }
 	for i, report := range status.Images {
 		g, name, _ := gallery.SplitFollow(report.Follow)
-		if strings.EqualFold(g, galleryName) && strings.EqualFold(string(name), string(image)) && slices.ContainsFunc(report.Versions, same) {
+		if strings.EqualFold(g, galleryName) && strings.EqualFold(string(name), string(image)) &&
+			slices.ContainsFunc(report.Versions, same) {
 			return &status.Images[i]
 		}
 	}

@@ -2,6 +2,7 @@ package state
 
 import (
 	"slices"
+	"strings"
 
 	"loggia/gallery"
 )
@@ -186,4 +187,12 @@ func (v *View) SigningKeys() []*gallery.SigningKey {
 	all := list(v, signingKeys, "id", nil)
 	slices.SortStableFunc(all, func(a, b *gallery.SigningKey) int { return a.Created.Compare(b.Created) })
 	return all
+}
+
+var federatedCredentials = &table[gallery.FederatedCredential]{name: "federatedCredential",
+	key: func(c *gallery.FederatedCredential) []byte { return key(string(c.Principal), strings.ToLower(c.Name)) }}
+
+// FederatedCredentials returns the federated credentials of a service principal, ordered by name.
+func (v *View) FederatedCredentials(id gallery.PrincipalID) []*gallery.FederatedCredential {
+	return list(v, federatedCredentials, "id", key(id))
 }

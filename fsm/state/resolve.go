@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"sync"
 
 	"loggia/gallery"
 )
@@ -42,7 +43,8 @@ func (v *View) Withheld(ref gallery.VersionRef, audience Audience) error {
 	case m.Quarantine != nil && audience != Owner:
 		return errNoVersion()
 	case m.Revocation != nil:
-		return &gallery.Error{Kind: gallery.ErrRevoked, Message: fmt.Sprintf("version %s was revoked: %s", ref.Version, m.Revocation.Reason)}
+		return &gallery.Error{Kind: gallery.ErrRevoked,
+			Message: fmt.Sprintf("version %s was revoked: %s", ref.Version, m.Revocation.Reason)}
 	}
 	return nil
 }
@@ -93,7 +95,8 @@ func (v *View) resolveChannel(image gallery.ImageRef, name gallery.ChannelName, 
 		if region != "" && r.Name != region {
 			continue
 		}
-		if row := v.ChannelPosition(c, r.Name, audience).Current; row != nil && (best == nil || best.Ref.Version.Compare(row.Ref.Version) < 0) {
+		row := v.ChannelPosition(c, r.Name, audience).Current
+		if row != nil && (best == nil || best.Ref.Version.Compare(row.Ref.Version) < 0) {
 			best = row
 		}
 	}
@@ -171,8 +174,11 @@ func (v *View) LostAliases(ref gallery.VersionRef, after *gallery.PublishingProf
 	}
 	for _, alias := range v.Aliases(ref.ImageRef, Owner)(row) {
 		alias.Regions = slices.DeleteFunc(alias.Regions, func(region gallery.RegionName) bool {
-			stays := after != nil && slices.ContainsFunc(after.TargetRegions, func(t gallery.TargetRegion) bool { return t.Region == region })
-			return stays && (alias.Selector.Channel != "" || !after.ExcludedFromLatest(region)) || Fallback(v, row, alias.Selector, region) != nil
+			stays := after != nil && slices.ContainsFunc(after.TargetRegions, func(t gallery.TargetRegion) bool {
+				return t.Region == region
+			})
+			return stays && (alias.Selector.Channel != "" || !after.ExcludedFromLatest(region)) ||
+				Fallback(v, row, alias.Selector, region) != nil
 		})
 		if len(alias.Regions) > 0 {
 			lost = append(lost, alias)
@@ -214,4 +220,39 @@ func RevocationUndone(v *View, ref gallery.VersionRef) uint64 {
 		return m.RevocationUndone
 	}
 	return 0
+}
+
+// ServedIn returns a function that lists which of the given regions may have served a version: those that it targets,
+// that hold one of its disks, or that it used to target. The last case matters because a partitioned region does not
+// learn that it is no longer a target.
+func ServedIn(v *View, regions []gallery.RegionName) func(*gallery.ImageVersion) []gallery.RegionName {
+	type stay struct {
+		version gallery.VersionRef
+		created int64
+		region  gallery.RegionName
+	}
+	former := sync.OnceValue(func() map[stay]bool {
+		stays := map[stay]bool{}
+		for next := range v.iterate(usageRecords.name, "id", nil, false) {
+			record := next.(*gallery.UsageRecord)
+			for _, set := range record.Sets {
+				if slices.Contains(regions, set.Region) {
+					stays[stay{record.Version, record.Created.UnixNano(), set.Region}] = true
+				}
+			}
+		}
+		return stays
+	})
+	return func(row *gallery.ImageVersion) (served []gallery.RegionName) {
+		for _, region := range regions {
+			holds := func(d gallery.VersionDisk) bool {
+				return slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), func(r *gallery.Replica) bool { return r.Key.Region == region })
+			}
+			_, targeted := row.Publishing.Target(region)
+			if targeted || slices.ContainsFunc(row.Disks, holds) || former()[stay{row.Ref, row.Created.UnixNano(), region}] {
+				served = append(served, region)
+			}
+		}
+		return served
+	}
 }

@@ -182,7 +182,8 @@ func (r *Retention) rule(row *gallery.ImageVersion, newest []*gallery.ImageVersi
 }
 
 // waitingFor returns a decision to keep row until the versions above it in newest are complete.
-func (r *Retention) waitingFor(blocked gallery.RetentionAction, newest []*gallery.ImageVersion, row *gallery.ImageVersion) RetentionDecision {
+func (r *Retention) waitingFor(blocked gallery.RetentionAction, newest []*gallery.ImageVersion,
+	row *gallery.ImageVersion) RetentionDecision {
 	d := RetentionDecision{Action: gallery.RetentionKeep, Blocked: blocked}
 	for _, newer := range newest {
 		if newer.Ref.Version.Compare(row.Ref.Version) <= 0 {

@@ -44,13 +44,15 @@ var (
 var (
 	tenants       = &table[gallery.Tenant]{name: "tenant", key: func(t *gallery.Tenant) []byte { return key(t.ID) }}
 	subscriptions = &table[gallery.Subscription]{name: "subscription", key: func(s *gallery.Subscription) []byte { return key(s.ID) }}
-	groups        = &table[gallery.ResourceGroup]{name: "resourceGroup", key: func(g *gallery.ResourceGroup) []byte { return groupKey(g.Ref) },
+	groups        = &table[gallery.ResourceGroup]{name: "resourceGroup",
+		key:     func(g *gallery.ResourceGroup) []byte { return groupKey(g.Ref) },
 		indexes: []index[gallery.ResourceGroup]{one("deleting", false, groupDeleting)}}
 	principals = &table[gallery.Principal]{name: "principal", key: func(p *gallery.Principal) []byte { return key(p.ID) },
 		indexes: []index[gallery.Principal]{one("app", true, principalApp), one("external", true, principalExternal),
 			one("userName", true, principalUserName), {"group", false, principalGroups}}}
 	roles = &table[gallery.RoleDefinition]{name: "roleDefinition", key: func(r *gallery.RoleDefinition) []byte { return key(r.ID) },
-		indexes: []index[gallery.RoleDefinition]{one("name", true, func(r *gallery.RoleDefinition) []byte { return nameKey(r.Tenant, r.Name) })}}
+		indexes: []index[gallery.RoleDefinition]{
+			one("name", true, func(r *gallery.RoleDefinition) []byte { return nameKey(r.Tenant, r.Name) })}}
 	assignments = &table[gallery.RoleAssignment]{name: "roleAssignment",
 		key:     func(a *gallery.RoleAssignment) []byte { return assignmentKey(a.Scope, a.ID) },
 		indexes: []index[gallery.RoleAssignment]{one("grant", true, grantKey)}}
@@ -58,7 +60,8 @@ var (
 		indexes: []index[gallery.Issuer]{one("name", true, func(i *gallery.Issuer) []byte { return key(strings.ToLower(i.Name)) })}}
 	signingKeys = &table[gallery.SigningKey]{name: "signingKey", key: func(k *gallery.SigningKey) []byte { return key(k.ID) }}
 	operations  = &table[gallery.Operation]{name: "operation", key: func(o *gallery.Operation) []byte { return key(o.ID) },
-		indexes: []index[gallery.Operation]{one("open", false, operationWaits), one("deadline", false, operationDeadline), one("ended", false, operationEnded)}}
+		indexes: []index[gallery.Operation]{one("open", false, operationWaits),
+			one("deadline", false, operationDeadline), one("ended", false, operationEnded)}}
 	snapshots = &table[gallery.Snapshot]{name: "snapshot", key: func(s *gallery.Snapshot) []byte { return snapshotKey(s.Ref) },
 		indexes: []index[gallery.Snapshot]{{"disk", false, snapshotDisks}, one("importing", false, snapshotImporting)}}
 	limits    = &table[gallery.Limit]{name: "limit", key: func(l *gallery.Limit) []byte { return limitKey(l.Key) }}

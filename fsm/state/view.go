@@ -13,7 +13,7 @@ import (
 // View reads the state as it was at one index. It is safe for concurrent use. The rows that it returns are shared, so
 // copy one before changing it. Getters return nil for a missing row, and lists are in key order.
 //
-// Add only plain getters as methods. Other queries belong in a function or type of their subject, such as Retention.
+// View gets no new methods. A new query belongs to a type of its subject that wraps a view; see ../DESIGN.md.
 type View struct {
 	txn       *memdb.Txn
 	abandoned <-chan struct{}

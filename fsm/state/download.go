@@ -45,3 +45,24 @@ func (v *View) ExpiredDownloadURLs(now time.Time, limit int) []*gallery.Download
 	}
 	return out
 }
+
+var downloads = &table[gallery.Downloads]{name: "downloads",
+	key: func(d *gallery.Downloads) []byte { return versionKey(d.Version) }}
+
+// Downloads returns the recorded use of a version, which is empty if it was never downloaded.
+func (v *View) Downloads(ref gallery.VersionRef) gallery.Downloads {
+	if row := find(v, downloads, versionKey(ref)); row != nil {
+		return *row
+	}
+	return gallery.Downloads{}
+}
+
+// CheckDownloads returns ErrUnavailable while downloads are held. Call it before sending a version's bytes to a client,
+// or resolving "latest" or a channel for one. Resolve does not call it, because apply and status must ignore the hold.
+func CheckDownloads(v *View) error {
+	if c := v.Cluster(); c == nil || !c.DownloadsHeld {
+		return nil
+	}
+	return &gallery.Error{Kind: gallery.ErrUnavailable,
+		Message: "downloads are held after a recovery, until an operator runs loggia operator downloads resume"}
+}
