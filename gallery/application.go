@@ -84,14 +84,16 @@ func orNone(s string) string {
 func (f *faults) blobs(v *ImageVersion) {
 	n := map[int]int{}
 	for i, d := range v.Disks {
-		f.unless(d.LUN == LUNPackage || d.LUN == LUNConfig, blobField(d.LUN), "lun %d for the package, %d for the configuration", LUNPackage, LUNConfig)
+		f.unless(d.LUN == LUNPackage || d.LUN == LUNConfig, blobField(d.LUN),
+			"lun %d for the package, %d for the configuration", LUNPackage, LUNConfig)
 		f.unless(i == 0 || v.Disks[i-1].LUN < d.LUN, blobField(d.LUN), "LUNs must be unique and in ascending order")
 		f.id(blobField(d.LUN), string(d.Disk))
 		n[d.LUN]++
 	}
 	for i := range v.Imports {
 		d := &v.Imports[i]
-		f.unless(d.LUN == LUNPackage || d.LUN == LUNConfig, blobField(d.LUN), "lun %d for the package, %d for the configuration", LUNPackage, LUNConfig)
+		f.unless(d.LUN == LUNPackage || d.LUN == LUNConfig, blobField(d.LUN),
+			"lun %d for the package, %d for the configuration", LUNPackage, LUNConfig)
 		f.importOf(blobField(d.LUN), &d.Import)
 		n[d.LUN]++
 	}

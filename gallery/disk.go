@@ -71,8 +71,10 @@ type Upload struct {
 	Disk      DiskID      `cbor:"10,keyasint,omitempty"` // once Completed
 	Principal string      `cbor:"11,keyasint,omitempty"`
 	Created   time.Time   `cbor:"12,keyasint,omitzero"`
-	Expires   time.Time   `cbor:"13,keyasint,omitzero"`            // after this, the upload and its disk, if unused, may be deleted
-	Target    string      `cbor:"14,keyasint,omitempty" since:"2"` // ARM id of the resource that will use the disk; empty: the default group
+	Expires   time.Time   `cbor:"13,keyasint,omitzero"` // after this, the upload and its disk, if unused, may be deleted
+
+	// Target is the ARM id of the resource that will use the disk. Empty means the default group.
+	Target string `cbor:"14,keyasint,omitempty" since:"2"`
 	// Reserved is the part of the quota StoredBytes that the upload may fill while it is open.
 	Reserved int64 `cbor:"15,keyasint,omitempty" since:"11"`
 }

@@ -162,3 +162,10 @@ func (e *Error) UnmarshalJSON(b []byte) error {
 func invalid(field, rule string, args ...any) *Error {
 	return &Error{Kind: ErrInvalid, Field: field, Message: fmt.Sprintf(rule, args...)}
 }
+
+// TooLarge reports whether err refuses a request for its size: ErrLimit on the field "body". Unlike other limits, a retry
+// cannot succeed.
+func TooLarge(err error) bool {
+	var e *Error
+	return errors.As(err, &e) && e.Kind == ErrLimit && e.Field == "body"
+}

@@ -9,6 +9,9 @@ type Candidate struct {
 // InLatest reports whether `latest` may resolve to v in region r. The region must be a target, have a complete replica
 // of every disk, and not exclude the version. Unlike Azure, it does not require provisioningState Succeeded, so neither
 // a failure in another region nor adding a replica changes `latest`.
+//
+// Deprecated: InLatest ignores revocation and quarantine. Use View.Resolve in package loggia/fsm/state, or request the
+// version "latest" through package loggia/api/client.
 func InLatest(v *ImageVersion, regions []RegionStatus, r RegionName) bool {
 	if v.Publishing.ExcludedFromLatest(r) {
 		return false
@@ -22,6 +25,9 @@ func InLatest(v *ImageVersion, regions []RegionStatus, r RegionName) bool {
 }
 
 // Latest returns the highest version by number that InLatest admits in region r, or nil.
+//
+// Deprecated: Latest ignores revocation and quarantine, so it can return a revoked version. Use View.Resolve in package
+// loggia/fsm/state, or request the version "latest" through package loggia/api/client.
 func Latest(r RegionName, of []Candidate) *ImageVersion {
 	var best *ImageVersion
 	for _, c := range of {

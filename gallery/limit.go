@@ -1,6 +1,8 @@
 package gallery
 
-import "time"
+import (
+	"time"
+)
 
 // LimitKey selects the inter-region traffic that a bandwidth limit applies to. It must have exactly one of these set:
 // both From and To, From alone, To alone, FromNode, or ToNode.
@@ -69,3 +71,30 @@ func (l *Limit) Validate() error {
 
 // MaxLimits is the maximum number of bandwidth limits in a cluster.
 const MaxLimits = 1000
+
+// Priority determines the order in which replications run.
+type Priority string
+
+// The priorities.
+const (
+	PriorityLow    Priority = "low"
+	PriorityNormal Priority = "normal"
+	PriorityHigh   Priority = "high"
+)
+
+// Rank returns a number that is higher for more urgent priorities. An empty priority counts as normal.
+func (p Priority) Rank() int {
+	switch p {
+	case PriorityLow:
+		return 0
+	case PriorityHigh:
+		return 2
+	}
+	return 1
+}
+
+// Pause records when and by whom a replication was paused.
+type Pause struct {
+	Since time.Time `cbor:"1,keyasint"`
+	By    string    `cbor:"2,keyasint,omitempty"`
+}

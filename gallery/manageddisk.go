@@ -2,7 +2,10 @@ package gallery
 
 import (
 	"cmp"
+	"encoding/json"
+	"fmt"
 	"slices"
+	"strings"
 )
 
 // SnapshotKind distinguishes the resource types that are stored as a Snapshot row. Each has its own namespace.
@@ -70,4 +73,81 @@ func (f *faults) managed(s *Snapshot) {
 		f.id(at, string(d.Disk))
 		previous, seen[d.Disk] = d.LUN, true
 	}
+}
+
+// PendingDisk is a disk of a snapshot, managed disk or managed image that must still be replaced: by a larger one that
+// ends in a hole, or by a copy because another LUN has the same disk. The replacement shares the stored chunks.
+type PendingDisk struct {
+	LUN int   `cbor:"1,keyasint"`
+	GiB int64 `cbor:"2,keyasint,omitempty"` // the requested size; 0 keeps the size
+}
+
+// PendingGiB returns the size that the disk at a LUN is to get, or 0.
+func (s *Snapshot) PendingGiB(lun int) int64 {
+	for _, p := range s.Pending {
+		if p.LUN == lun {
+			return p.GiB
+		}
+	}
+	return 0
+}
+
+// RepeatsDisk reports whether a lower LUN has the same disk as this one.
+func (s *Snapshot) RepeatsDisk(lun int) bool {
+	seen := map[DiskID]bool{}
+	for _, d := range s.Disks() {
+		if d.LUN == lun {
+			return seen[d.Disk]
+		}
+		seen[d.Disk] = true
+	}
+	return false
+}
+
+func (s *Snapshot) isPending(lun int) bool {
+	return slices.ContainsFunc(s.Pending, func(p PendingDisk) bool { return p.LUN == lun })
+}
+
+func (f *faults) pendingDisks(s *Snapshot) {
+	const at = "properties.diskSizeGB"
+	for i, p := range s.Pending {
+		exists := p.LUN == LUNOS || slices.ContainsFunc(s.DataDisks, func(d VersionDisk) bool { return d.LUN == p.LUN })
+		f.unless(exists && (i == 0 || s.Pending[i-1].LUN < p.LUN), at, "LUN %d: LUNs must exist and be ascending", p.LUN)
+		f.unless(p.GiB >= 0 && p.GiB <= MaxDiskSize>>30, at, "%d GB is out of range; the limit is %d", p.GiB, MaxDiskSize>>30)
+	}
+}
+
+// ExportPolicy restricts downloads through SAS URLs. Unknown values, which earlier releases stored, are restrictive.
+type ExportPolicy struct {
+	NetworkAccessPolicy string
+	PublicNetworkAccess string
+	DataAccessAuthMode  string
+}
+
+// ExportPolicyOf reads the policy from the Wire field of a resource, where every release has stored it.
+func ExportPolicyOf(wire []byte) ExportPolicy {
+	var body struct{ Properties ExportPolicy }
+	if len(wire) > 0 && json.Unmarshal(wire, &body) != nil {
+		return ExportPolicy{NetworkAccessPolicy: "DenyAll"}
+	}
+	return body.Properties
+}
+
+// Check returns ErrNotAllowed if exports are disabled. There are no private endpoints, so AllowPrivate admits nobody.
+func (p ExportPolicy) Check() error {
+	for _, setting := range []struct{ name, value, open string }{
+		{"networkAccessPolicy", p.NetworkAccessPolicy, "AllowAll"},
+		{"publicNetworkAccess", p.PublicNetworkAccess, "Enabled"},
+	} {
+		if setting.value != "" && !strings.EqualFold(setting.value, setting.open) {
+			return &Error{Kind: ErrNotAllowed, Message: fmt.Sprintf("export is disabled because %s is %q; set it to %s to allow it",
+				setting.name, setting.value, setting.open)}
+		}
+	}
+	return nil
+}
+
+// NeedsToken reports whether a download needs an access token in addition to the SAS URL.
+func (p ExportPolicy) NeedsToken() bool {
+	return p.DataAccessAuthMode != "" && !strings.EqualFold(p.DataAccessAuthMode, "None")
 }

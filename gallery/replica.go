@@ -77,7 +77,7 @@ type Replica struct {
 	NextRetry time.Time     `cbor:"12,keyasint,omitzero"`
 	Started   time.Time     `cbor:"13,keyasint,omitzero"`            // start of the first attempt
 	Finished  time.Time     `cbor:"14,keyasint,omitzero"`            // when it became Completed
-	Table     digest.Digest `cbor:"15,keyasint,omitzero"`            // frame table, once Completed; kept if the replica is lost, since parts may remain
+	Table     digest.Digest `cbor:"15,keyasint,omitzero"`            // frame table; kept if the replica is lost, as parts may remain
 	Stored    int64         `cbor:"16,keyasint,omitempty"`           // bytes that this replica added to its repository
 	Wanted    time.Time     `cbor:"17,keyasint,omitzero"`            // when a version first requested it
 	Priority  Priority      `cbor:"18,keyasint,omitempty" since:"3"` // highest among the versions that need it; empty means normal

@@ -80,3 +80,111 @@ type Tombstone struct {
 	Time       time.Time     `cbor:"5,keyasint,omitzero"`
 	Table      digest.Digest `cbor:"6,keyasint,omitzero" since:"3"` // zero if Root is zero
 }
+
+// CollectionState is the state of a garbage collection run.
+type CollectionState string
+
+// The states of a run.
+const (
+	CollectionWaiting CollectionState = "Waiting" // objects are marked for deletion; the grace period is running
+	CollectionDone    CollectionState = "Done"
+	CollectionDryRun  CollectionState = "DryRun"  // garbage was counted, but not marked
+	CollectionStopped CollectionState = "Stopped" // ended without deleting anything; see Reason
+)
+
+// CollectionReason specifies why a run stopped, so that an operator can act on it.
+type CollectionReason string
+
+// The reasons. Values may only be added.
+const (
+	CollectionUnaccounted CollectionReason = "Unaccounted" // too much garbage is not explained by deletes; needs an operator
+	CollectionUnreadable  CollectionReason = "Unreadable"  // a live manifest cannot be read completely
+	CollectionLost        CollectionReason = "Lost"        // a live pack is missing or has the wrong size
+	CollectionListing     CollectionReason = "Listing"     // the listing failed, or too many objects are missing from it
+	CollectionForeign     CollectionReason = "Foreign"     // the store is newer than the state, or belongs to another cluster
+	CollectionStore       CollectionReason = "Store"       // the store failed
+	CollectionBusy        CollectionReason = "Busy"        // new replicas kept completing during the mark phase
+	CollectionFailed      CollectionReason = "Failed"
+)
+
+// Collection is one garbage collection run on a repository. Byte counts refer to stored objects.
+type Collection struct {
+	Claim   uint64           `cbor:"1,keyasint,omitempty"` // lease epoch
+	State   CollectionState  `cbor:"2,keyasint"`
+	Reason  CollectionReason `cbor:"3,keyasint,omitempty"`
+	Message string           `cbor:"4,keyasint,omitempty"`
+	Began   time.Time        `cbor:"5,keyasint,omitzero"` // by the cluster clock
+	Ended   time.Time        `cbor:"6,keyasint,omitzero"`
+	Asked   uint64           `cbor:"7,keyasint,omitempty"` // index of the newest request that this run fulfills
+
+	Objects        int64 `cbor:"8,keyasint,omitempty"`  // objects listed
+	Bytes          int64 `cbor:"9,keyasint,omitempty"`  // total size of the listed objects
+	Live           int64 `cbor:"10,keyasint,omitempty"` // stored bytes of live chunks
+	GarbageObjects int64 `cbor:"11,keyasint,omitempty"` // marked for deletion
+	GarbageBytes   int64 `cbor:"12,keyasint,omitempty"`
+	Unaccounted    int64 `cbor:"13,keyasint,omitempty"` // garbage packs that no delete explains
+	Compacted      int64 `cbor:"14,keyasint,omitempty"` // bytes of packs whose live part was moved
+	Written        int64 `cbor:"15,keyasint,omitempty"` // bytes of new packs
+}
+
+// Held reports whether the run needs an operator. No further run starts until one is requested.
+func (c *Collection) Held() bool {
+	return c.State == CollectionStopped && (c.Reason == CollectionUnaccounted || c.Reason == CollectionForeign)
+}
+
+// CollectionRequest is an operator's request for a garbage collection run.
+type CollectionRequest struct {
+	Index  uint64    `cbor:"1,keyasint"` // log index of the request
+	Time   time.Time `cbor:"2,keyasint,omitzero"`
+	DryRun bool      `cbor:"3,keyasint,omitempty"`
+	Accept bool      `cbor:"4,keyasint,omitempty"` // also delete garbage that no delete explains
+	By     string    `cbor:"5,keyasint,omitempty"`
+	Purge  bool      `cbor:"6,keyasint,omitempty" since:"6"` // repack every pack that contains any garbage
+}
+
+// Check is the scrub status of a repository. Each scrub pass checks that every object exists with the expected size,
+// then verifies the next range of packs, in ID order. A cycle is complete when the passes have covered all IDs.
+type Check struct {
+	Claim   uint64    `cbor:"1,keyasint,omitempty"` // lease epoch of the latest pass
+	Began   time.Time `cbor:"2,keyasint,omitzero"`  // start of the latest pass, by the cluster clock
+	Ended   time.Time `cbor:"3,keyasint,omitzero"`
+	More    bool      `cbor:"4,keyasint,omitempty"` // the pass yielded to other work; the next is due immediately
+	Failed  bool      `cbor:"5,keyasint,omitempty"` // the pass or a repair failed; see Message
+	Message string    `cbor:"6,keyasint,omitempty"`
+
+	Cursor    uint32    `cbor:"7,keyasint,omitempty"` // packs with an ID prefix below this are done in this cycle
+	Round     time.Time `cbor:"8,keyasint,omitzero"`  // start of the current cycle
+	Whole     time.Time `cbor:"9,keyasint,omitzero"`  // end of the last complete cycle
+	Packs     int64     `cbor:"10,keyasint,omitempty"`
+	ReadPacks int64     `cbor:"11,keyasint,omitempty"` // in the latest pass
+	ReadBytes int64     `cbor:"12,keyasint,omitempty"`
+
+	Found    CheckCounts `cbor:"13,keyasint,omitzero"`  // in the latest pass
+	Repaired int64       `cbor:"14,keyasint,omitempty"` // replicas repaired by the latest pass
+	// Damaged lists up to MaxDamaged corrupt objects that could not be repaired. Every pass rereads them, so they are
+	// reported until they are repaired. Writers treat their content as absent.
+	Damaged  []digest.Digest `cbor:"15,keyasint,omitempty"`
+	LastBad  time.Time       `cbor:"16,keyasint,omitzero"`  // when a pass last found damage
+	Repairs  int64           `cbor:"17,keyasint,omitempty"` // replicas repaired by all passes
+	Finished int64           `cbor:"18,keyasint,omitempty"` // completed cycles
+}
+
+// MaxDamaged limits Check.Damaged.
+const MaxDamaged = 64
+
+// CheckCounts counts the findings of a scrub, by kind.
+type CheckCounts struct {
+	Lost      int64 `cbor:"1,keyasint,omitempty"`
+	Damaged   int64 `cbor:"2,keyasint,omitempty"`
+	Unindexed int64 `cbor:"3,keyasint,omitempty"`
+	Unknown   int64 `cbor:"4,keyasint,omitempty"`
+	Orphaned  int64 `cbor:"5,keyasint,omitempty"`
+}
+
+// Bad returns the number of findings that need a repair or an operator's attention.
+func (c CheckCounts) Bad() int64 { return c.Lost + c.Damaged + c.Unindexed + c.Unknown }
+
+// Add returns the sum of both.
+func (c CheckCounts) Add(d CheckCounts) CheckCounts {
+	return CheckCounts{c.Lost + d.Lost, c.Damaged + d.Damaged, c.Unindexed + d.Unindexed, c.Unknown + d.Unknown, c.Orphaned + d.Orphaned}
+}

@@ -1,7 +1,12 @@
+// Package gallery defines the domain types and their rules: names, versions, regions, replicas and `latest`.
+//
+// It is pure: it uses no clock, store or network. The integer keys in cbor tags are part of the log and snapshot
+// formats. A key must never change its meaning, and new fields must use new keys and be omitted when empty.
 package gallery
 
 import (
 	"fmt"
+	"strings"
 	"time"
 )
 
@@ -35,7 +40,8 @@ func (g *Gallery) Fresh(age time.Duration) error {
 		return nil
 	}
 	return &Error{Kind: ErrNoLeader, Op: "read gallery", Resource: g.Ref.String(), Message: fmt.Sprintf(
-		"this region has had no leader contact for %s, longer than the gallery's staleness limit of %s", age.Round(time.Second), g.MaxStale)}
+		"this region has had no leader contact for %s, longer than the gallery's staleness limit of %s",
+		age.Round(time.Second), g.MaxStale)}
 }
 
 // Group returns the resource group that contains the gallery.
@@ -44,82 +50,28 @@ func (g *Gallery) Group() GroupRef { return GroupRef{g.Ref.Subscription, GroupNa
 // Domain returns the deduplication domain of the gallery's disks.
 func (g *Gallery) Domain() Domain { return DomainOf(g.Tenant) }
 
-// Identifier is an image definition's publisher, offer and SKU. It is unique in a gallery, ignoring case.
-type Identifier struct {
-	Publisher string `cbor:"1,keyasint"`
-	Offer     string `cbor:"2,keyasint"`
-	SKU       string `cbor:"3,keyasint"`
+// Validate checks the rules that do not depend on other rows.
+func (g *Gallery) Validate() error {
+	var f faults
+	f.id("subscription", string(g.Ref.Subscription))
+	f.id("tenant", string(g.Tenant))
+	_, err := ParseGalleryName(string(g.Ref.Gallery))
+	f.unless(err == nil, "name", ruleGallery)
+	f.unless(validGroup(g.ResourceGroup), "resourceGroup", ruleGroup)
+	f.region("location", g.Location)
+	f.text("properties.description", g.Description, MaxText)
+	f.unless(g.MaxStale == 0 || g.MaxStale >= MinMaxStale, "maxStale", "must be 0 (no limit) or at least %s", MinMaxStale)
+	f.softDelete(g.SoftDelete)
+	f.tags(g.Tags)
+	f.wire(g.Wire)
+	return f.err()
 }
 
-// Feature is a named property of an image definition.
-type Feature struct {
-	Name            string `cbor:"1,keyasint"`
-	Value           string `cbor:"2,keyasint"`
-	StartsAtVersion string `cbor:"3,keyasint,omitempty"`
-}
-
-// Bounds is an inclusive range; a nil end is open.
-type Bounds struct {
-	Min *int32 `cbor:"1,keyasint,omitempty"`
-	Max *int32 `cbor:"2,keyasint,omitempty"`
-}
-
-// Recommended describes the machines that an image is meant to run on.
-type Recommended struct {
-	VCPUs  Bounds `cbor:"1,keyasint,omitzero"`
-	Memory Bounds `cbor:"2,keyasint,omitzero"` // GiB
-}
-
-// PurchasePlan names a marketplace plan.
-type PurchasePlan struct {
-	Name      string `cbor:"1,keyasint,omitempty"`
-	Publisher string `cbor:"2,keyasint,omitempty"`
-	Product   string `cbor:"3,keyasint,omitempty"`
-}
-
-// The enumerations of an image definition, in canonical case.
-const (
-	OSLinux          = "Linux"
-	OSWindows        = "Windows"
-	StateGeneralized = "Generalized"
-	StateSpecialized = "Specialized"
-	GenerationV1     = "V1"
-	GenerationV2     = "V2"
-	ArchX64          = "x64"
-	ArchArm64        = "Arm64"
-)
-
-// Image is an image definition or, depending on Ref.Kind, an application definition. An application has no OSState,
-// Identifier, HyperVGeneration, Architecture, features, recommended sizes or plan.
-type Image struct {
-	Ref              ImageRef          `cbor:"1,keyasint"`
-	ResourceGroup    string            `cbor:"2,keyasint"`
-	Location         RegionName        `cbor:"3,keyasint"` // immutable
-	OSType           string            `cbor:"4,keyasint"` // immutable
-	OSState          string            `cbor:"5,keyasint"` // immutable
-	Identifier       Identifier        `cbor:"6,keyasint"` // immutable
-	HyperVGeneration string            `cbor:"7,keyasint"` // immutable
-	Architecture     string            `cbor:"8,keyasint"` // immutable
-	Features         []Feature         `cbor:"9,keyasint,omitempty"`
-	AllowUpdate      bool              `cbor:"10,keyasint,omitempty"` // allowUpdateImage: features may change
-	Recommended      Recommended       `cbor:"11,keyasint,omitzero"`
-	DisallowedTypes  []string          `cbor:"12,keyasint,omitempty"`
-	PurchasePlan     PurchasePlan      `cbor:"13,keyasint,omitzero"` // immutable
-	Description      string            `cbor:"14,keyasint,omitempty"`
-	EULA             string            `cbor:"15,keyasint,omitempty"` // immutable
-	PrivacyURI       string            `cbor:"16,keyasint,omitempty"` // immutable
-	ReleaseNoteURI   string            `cbor:"17,keyasint,omitempty"`
-	EndOfLife        time.Time         `cbor:"18,keyasint,omitzero"` // zero: none
-	Tags             map[string]string `cbor:"19,keyasint,omitempty"`
-	ETag             uint64            `cbor:"20,keyasint"`
-	Created          time.Time         `cbor:"21,keyasint,omitzero"`
-	Updated          time.Time         `cbor:"22,keyasint,omitzero"`
-	CreatedBy        string            `cbor:"23,keyasint,omitempty"`
-	UpdatedBy        string            `cbor:"24,keyasint,omitempty"`
-	Wire             []byte            `cbor:"25,keyasint,omitempty" since:"2"` // opaque JSON, stored for clients
-
-	Retention RetentionPolicy `cbor:"50,keyasint,omitzero" since:"10"`
-
-	Defaults          ImageDefaults `cbor:"51,keyasint,omitzero" since:"11"`
-	RequireEncryption bool          `cbor:"52,keyasint,omitempty" since:"11"` // of new and restored versions
+// CheckUpdate returns ErrImmutable if g changes an immutable field of old.
+func (g *Gallery) CheckUpdate(old *Gallery) error {
+	f := faults{kind: ErrImmutable}
+	f.same(g.Tenant == old.Tenant, "tenant")
+	f.same(strings.EqualFold(g.ResourceGroup, old.ResourceGroup), "resourceGroup")
+	f.same(g.Location == old.Location, "location")
+	return f.err()
 }

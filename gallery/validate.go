@@ -2,6 +2,7 @@ package gallery
 
 import (
 	"encoding/json"
+	"fmt"
 	"strings"
 	"unicode/utf8"
 )
@@ -150,3 +151,70 @@ func (t *JoinToken) Validate() error {
 	f.unless(t.Uses >= 1 && t.Uses <= MaxJoinUses, "uses", "must be 1 to %d", MaxJoinUses)
 	return f.err()
 }
+
+// Limits per subscription and region, as in Azure.
+const (
+	MaxGalleries   = 100
+	MaxDefinitions = 1000
+	MaxVersions    = 10000
+)
+
+// Limits that apply across all regions.
+const (
+	MaxAppVersions     = 300 // of one application definition; Azure's limit
+	MaxVersionReplicas = 100 // per version, over all regions; replaced by MaxReplicas in cluster version 10
+	MaxResourceGroups  = 980 // of one subscription; Azure's limit
+	MaxSnapshots       = 50000
+	MaxAssignments     = 4000 // in one subscription; Azure's limit
+)
+
+// Limits of a tenant or the cluster.
+const (
+	MaxRoles   = 5000
+	MaxIssuers = 32
+)
+
+// faults collects validation failures, so that one error can report all of them.
+type faults struct {
+	kind   Kind
+	fields []string
+	rules  []string
+}
+
+// add records that field (a JSON path) violates a rule.
+func (f *faults) add(field, rule string, args ...any) {
+	f.fields = append(f.fields, field)
+	f.rules = append(f.rules, fmt.Sprintf(rule, args...))
+}
+
+// unless records a violation if ok is false.
+func (f *faults) unless(ok bool, field, rule string, args ...any) {
+	if !ok {
+		f.add(field, rule, args...)
+	}
+}
+
+// err returns nil, or one *Error of f.kind (ErrInvalid by default). Its Field is that of the first violation. Its
+// message is the rule, or a list of "field: rule" if there are several.
+func (f *faults) err() error {
+	if len(f.fields) == 0 {
+		return nil
+	}
+	e := &Error{Kind: ErrInvalid, Field: f.fields[0], Message: f.rules[0]}
+	if f.kind != "" {
+		e.Kind = f.kind
+	}
+	if len(f.fields) > 1 {
+		all := make([]string, len(f.fields))
+		for i := range all {
+			all[i] = f.fields[i] + ": " + f.rules[i]
+		}
+		e.Message = strings.Join(all, "; ")
+	}
+	return e
+}
+
+const ruleImmutable = "cannot be changed after creation"
+
+// same records a violation if an immutable field has changed.
+func (f *faults) same(ok bool, field string) { f.unless(ok, field, ruleImmutable) }
