@@ -3,12 +3,13 @@ package manage
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"time"
 
 	"loggia/api/authz"
 	"loggia/api/resource"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -128,4 +129,78 @@ func patchImage(i *gallery.Image, p v1.ImagePatch) error {
 	assignChoice(&i.Architecture, p.Architecture, architecture)
 	patchProperties(i, p)
 	return patchDefaults(i, p)
+}
+
+func showDefaults(i gallery.Image, out *v1.Image) {
+	for _, r := range i.Defaults.Regions {
+		out.DefaultRegions = append(out.DefaultRegions,
+			v1.TargetRegion{Name: string(r.Region), ReplicaCount: r.ReplicaCount, StorageClass: string(r.StorageClass)})
+	}
+	if set := i.Defaults.EncryptionSet; set != nil {
+		out.DefaultEncryptionSet = new(set.Scope())
+	}
+	if i.RequireEncryption {
+		out.RequireEncryption = new(true)
+	}
+}
+
+func patchDefaults(i *gallery.Image, p v1.ImagePatch) error {
+	assign(&i.RequireEncryption, p.RequireEncryption)
+	if p.DefaultRegions != nil {
+		i.Defaults.Regions = nil
+		for n, t := range *p.DefaultRegions {
+			if t.Priority != "" || t.ExcludeFromLatest != nil {
+				return &gallery.Error{Kind: gallery.ErrInvalid, Field: fmt.Sprintf("defaultRegions[%d]", n),
+					Message: "can have only a name, a replica count and a storage class"}
+			}
+			i.Defaults.Regions = append(i.Defaults.Regions, gallery.DefaultRegion{Region: gallery.NormalizeRegion(t.Name),
+				ReplicaCount: t.ReplicaCount, StorageClass: storageClass(t.StorageClass)})
+		}
+	}
+	switch id := p.DefaultEncryptionSet; {
+	case id == nil:
+	case *id == "":
+		i.Defaults.EncryptionSet = nil
+	default:
+		set, err := gallery.ParseEncryptionSetID("defaultEncryptionSet", *id)
+		i.Defaults.EncryptionSet = &set
+		return err
+	}
+	return nil
+}
+
+// showProperties adds the descriptive properties of a definition that are set.
+func showProperties(i gallery.Image, out *v1.Image) {
+	for _, f := range i.Features {
+		out.Features = append(out.Features, v1.Feature(f))
+	}
+	if len(i.DisallowedTypes) > 0 {
+		out.DisallowedDiskTypes = i.DisallowedTypes
+	}
+	out.AllowUpdateImage = nilIfZero(i.AllowUpdate)
+	out.Recommended = nilIfZero(v1.Recommended{VCPUs: v1.Bounds(i.Recommended.VCPUs), Memory: v1.Bounds(i.Recommended.Memory)})
+	out.PurchasePlan = nilIfZero(v1.PurchasePlan(i.PurchasePlan))
+	out.EULA, out.PrivacyStatementURI, out.ReleaseNoteURI = nilIfZero(i.EULA), nilIfZero(i.PrivacyURI), nilIfZero(i.ReleaseNoteURI)
+}
+
+func patchProperties(i *gallery.Image, p v1.ImagePatch) {
+	if p.Features != nil {
+		i.Features = each(*p.Features, func(f v1.Feature) gallery.Feature { return gallery.Feature(f) })
+	}
+	if r := p.Recommended; r != nil {
+		i.Recommended = gallery.Recommended{VCPUs: gallery.Bounds(r.VCPUs), Memory: gallery.Bounds(r.Memory)}
+	}
+	assign(&i.AllowUpdate, p.AllowUpdateImage)
+	assign(&i.DisallowedTypes, p.DisallowedDiskTypes)
+	assign(&i.PurchasePlan, (*gallery.PurchasePlan)(p.PurchasePlan))
+	assign(&i.EULA, p.EULA)
+	assign(&i.PrivacyURI, p.PrivacyStatementURI)
+	assign(&i.ReleaseNoteURI, p.ReleaseNoteURI)
+}
+
+func nilIfZero[T comparable](value T) *T {
+	if value == *new(T) {
+		return nil
+	}
+	return &value
 }

@@ -24,43 +24,6 @@ type Gallery struct {
 	SoftDeleteDays *int  `json:"softDeleteDays,omitempty"` // for how long; default 7
 }
 
-// Image is an image definition.
-type Image struct {
-	Gallery          string            `json:"gallery"`
-	Name             string            `json:"name"`
-	ID               string            `json:"id,omitempty"` // ARM resource id
-	Location         string            `json:"location"`
-	OSType           string            `json:"osType"`    // Linux, Windows
-	OSState          string            `json:"osState"`   // Generalized, Specialized
-	Publisher        string            `json:"publisher"` // publisher, offer and sku together are unique in a gallery
-	Offer            string            `json:"offer"`
-	SKU              string            `json:"sku"`
-	HyperVGeneration string            `json:"hyperVGeneration"` // V1, V2
-	Architecture     string            `json:"architecture"`     // x64, Arm64
-	Description      string            `json:"description,omitempty"`
-	EndOfLife        *time.Time        `json:"endOfLifeDate,omitempty"`
-	Tags             map[string]string `json:"tags,omitempty"`
-	Created          time.Time         `json:"created,omitzero"`
-	Updated          time.Time         `json:"updated,omitzero"`
-	ETag             string            `json:"etag,omitempty"`
-
-	// A PUT that omits any of these keeps its stored value.
-	DefaultRegions       []TargetRegion `json:"defaultRegions,omitempty"`       // of a new version that names none
-	DefaultEncryptionSet *string        `json:"defaultEncryptionSet,omitempty"` // ARM id; for a new version that names none
-	RequireEncryption    *bool          `json:"requireEncryption,omitempty"`    // refuse new and restored plaintext versions
-
-	// A PUT that omits any of these keeps its stored value too. An empty value removes it. Applications have only the
-	// last three.
-	Features            []Feature     `json:"features,omitzero"`          // immutable unless allowUpdateImage is set
-	AllowUpdateImage    *bool         `json:"allowUpdateImage,omitempty"` // features may change
-	Recommended         *Recommended  `json:"recommended,omitempty"`
-	DisallowedDiskTypes []string      `json:"disallowedDiskTypes,omitzero"`
-	PurchasePlan        *PurchasePlan `json:"purchasePlan,omitempty"`        // immutable
-	EULA                *string       `json:"eula,omitempty"`                // immutable for images
-	PrivacyStatementURI *string       `json:"privacyStatementUri,omitempty"` // immutable for images
-	ReleaseNoteURI      *string       `json:"releaseNoteUri,omitempty"`
-}
-
 // Version is an image version, with its disks and target regions.
 type Version struct {
 	Gallery                 string            `json:"gallery"`
