@@ -17,15 +17,6 @@ import (
 	"testing"
 )
 
-func repositoryFile(t *testing.T, name string) string {
-	t.Helper()
-	content, err := os.ReadFile(filepath.Join("../..", name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(content)
-}
-
 // prometheusCommand finds prometheus or promtool on the PATH or where scripts/setup.sh unpacks them.
 func prometheusCommand(t *testing.T, name string, args ...string) *exec.Cmd {
 	t.Helper()

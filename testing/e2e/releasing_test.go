@@ -17,6 +17,8 @@ import (
 	"loggia/testing/harness/ciissuer"
 )
 
+func init() { haveTools = true }
+
 // TestReleasing runs docs/guide/17-releasing.md from top to bottom. Each block runs with the credentials of the role in its
 // first line, and a host in each region runs the block for hosts.
 func TestReleasing(t *testing.T) {
@@ -97,7 +99,7 @@ func TestReleasing(t *testing.T) {
 			c.fails(t, 5, []string{"does not boot"}, "pull", "prod/debian/1.1.0", "-o", filepath.Join(dir, "revoked"))
 		}},
 	}
-	for _, block := range shellBlocks(repositoryFile(t, "docs/guide/17-releasing.md")) {
+	for _, block := range shellBlocks(repositoryFile(t, releasingPage)) {
 		role, commands, _ := strings.Cut(block, "\n")
 		var output string
 		if u, ok := roles[role]; ok {

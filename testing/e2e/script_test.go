@@ -1,15 +1,23 @@
-//go:build full
-
 package e2e
 
 import (
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"testing"
 )
+
+func repositoryFile(t *testing.T, name string) string {
+	t.Helper()
+	content, err := os.ReadFile(filepath.Join("../..", name))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(content)
+}
 
 // shellBlocks returns the sh blocks of a manual page.
 func shellBlocks(page string) (blocks []string) {

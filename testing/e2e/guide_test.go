@@ -1,0 +1,118 @@
+package e2e
+
+import (
+	"crypto/sha256"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+// releasingPage is the one page of the guide that TestGuide leaves to another test, TestReleasing.
+const releasingPage = "docs/guide/17-releasing.md"
+
+// stopClusters ends the clusters that a script started in the background, however the script ends.
+const stopClusters = "trap 'kill $(jobs -p); wait' EXIT\n"
+
+// haveTools is set in the full tests, which may use curl, jq and openssl.
+var haveTools bool
+
+// TestGuide runs the commands of the guide in one shell, page after page, as a reader would.
+func TestGuide(t *testing.T) {
+	t.Parallel()
+	pages, err := filepath.Glob("../../docs/guide/*.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	script := stopClusters
+	for _, page := range pages {
+		page = strings.TrimPrefix(page, "../../")
+		commands, err := guideCommands(repositoryFile(t, page), haveTools)
+		if err != nil {
+			t.Fatalf("%s: %v", page, err)
+		}
+		if page != releasingPage {
+			script += ": " + page + "\n" + commands // the trace of a failure shows the page
+		}
+	}
+	script, _ = withLocalVendor(t, script)
+	dir := t.TempDir()
+	runScript(t, user{environment(t.TempDir())}, dir, script)
+	same(t, filepath.Join(dir, "images", "debian-stable.raw"), filepath.Join(dir, "disk.raw"))
+}
+
+// TestReadme runs the README's path from a vendor's image to a host, twice in one shell.
+func TestReadme(t *testing.T) {
+	t.Parallel()
+	example, disk := withLocalVendor(t, shellBlocks(repositoryFile(t, "README.md"))[0])
+	example += "cmp images/ubuntu-stable.raw \"$DISK\"\n"
+	dir := t.TempDir()
+	runScript(t, user{environment(t.TempDir(), "TMPDIR="+dir, "DISK="+disk)}, dir, stopClusters+example+example)
+}
+
+// withLocalVendor points a script at a local imitation of Ubuntu's server. It also returns the disk that is served.
+func withLocalVendor(t *testing.T, script string) (local, disk string) {
+	const name = "noble-server-cloudimg-amd64.img"
+	files := t.TempDir()
+	disk = image(t, filepath.Join(files, name), 4, 1)
+	writeIn(t, files, "SHA256SUMS", fmt.Sprintf("%x *%s\n", sha256.Sum256([]byte(loadText(t, disk))), name))
+	vendor := httptest.NewServer(http.StripPrefix("/noble/current", http.FileServer(http.Dir(files))))
+	t.Cleanup(vendor.Close)
+	return strings.ReplaceAll(script, "https://cloud-images.ubuntu.com", vendor.URL), disk
+}
+
+var (
+	// fencedBlock captures the comment on the line before a code block, the block's language and its content.
+	fencedBlock = regexp.MustCompile("(?m)^(?: *<!-- (.*) -->\n)? *```(.*)\n((?s:.*?))^ *```$")
+	otherBlock  = regexp.MustCompile("(?m)^\n(?: {4}|\t).*|^ *(?:```|~~~).*")
+	commandLine = regexp.MustCompile(`(?m)^[ $]*loggia `)
+)
+
+// guideCommands returns the sh blocks of a page, except those that follow <!-- not run: REASON -->. Those that follow
+// <!-- full tests only: REASON --> need tools. Commands in any other kind of block are an error.
+func guideCommands(page string, tools bool) (string, error) {
+	if block := otherBlock.FindString(fencedBlock.ReplaceAllString(page, "")); block != "" {
+		return "", fmt.Errorf("put %q between ```sh and ```", block)
+	}
+	var commands strings.Builder
+	for _, match := range fencedBlock.FindAllStringSubmatch(page, -1) {
+		comment, language, code := match[1], match[2], match[3]
+		mark, reason, _ := strings.Cut(comment, ": ")
+		switch {
+		case comment != "" && (reason == "" || mark != "not run" && mark != "full tests only"):
+			return "", fmt.Errorf(`the comment %q must be "not run: REASON" or "full tests only: REASON"`, comment)
+		case mark == "not run", mark == "full tests only" && !tools:
+		case language == "sh":
+			commands.WriteString(code)
+		case language != "yaml" && language != "text", commandLine.MatchString(code):
+			return "", fmt.Errorf("the block %q must be sh, or else yaml or text without commands", code)
+		}
+	}
+	return commands.String(), nil
+}
+
+func TestGuideLeavesOutOnlyMarkedBlocks(t *testing.T) {
+	const page = "```sh\na\n```\n\n<!-- not run: why -->\n```sh\nb\n```\n\n" +
+		"<!-- full tests only: why -->\n```sh\nc\n```\n\n```yaml\nd:\n\n    e: f\n```\n"
+	for tools, want := range map[bool]string{false: "a\n", true: "a\nc\n"} {
+		if got, err := guideCommands(page, tools); got != want || err != nil {
+			t.Errorf("tools %t: %q, %v; want %q", tools, got, err, want)
+		}
+	}
+	for _, bad := range []string{
+		"Run:\n\n    loggia status\n",
+		"```\nls\n```\n",
+		"```bash\nls\n```\n",
+		"```text\n$ loggia status\n```\n",
+		"```sh\nloggia status\n",
+		"<!-- not run -->\n```sh\nls\n```\n",
+		"<!-- skip: why -->\n```sh\nls\n```\n",
+	} {
+		if _, err := guideCommands(bad, true); err == nil {
+			t.Errorf("%q is accepted", bad)
+		}
+	}
+}
