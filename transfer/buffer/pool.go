@@ -33,14 +33,14 @@ var ErrTooLarge = errors.New("buffer is larger than the pool's budget")
 // use an order that rules out cycles.
 type Pool struct {
 	budget int64
-	shares *admission.Limiter // holds at least the lent bytes
+	shares *admission.Limiter // reserves each buffer's size from the budget
 
 	mu       sync.Mutex
 	lent     int64                // bytes in use; lent + idle <= budget
 	idle     int64                // bytes of the buffers in free
 	free     map[int][]idleBuffer // by size class, oldest first
 	cycle    int64                // calls of dropStale so far
-	watching bool                 // dropStale runs after the next collection
+	watching bool                 // dropStale is scheduled for after the next GC cycle
 }
 
 type idleBuffer struct {
@@ -158,7 +158,7 @@ func (p *Pool) fitting(c int) int {
 	return best
 }
 
-// put adds a buffer to the free list. The caller must hold p.mu.
+// put makes a released buffer available for reuse. The caller must hold p.mu.
 func (p *Pool) put(b []byte) {
 	p.lent -= int64(cap(b))
 	p.idle += int64(cap(b))
@@ -172,7 +172,8 @@ func (p *Pool) watch() {
 		return
 	}
 	p.watching = true
-	// An object with a pointer never shares its allocation, so the next collection frees it.
+	// The runtime can batch small objects without pointers into one allocation. A *byte gets its own, so the next GC
+	// cycle frees it.
 	runtime.AddCleanup(new(*byte), func(pool weak.Pointer[Pool]) {
 		if p := pool.Value(); p != nil {
 			p.mu.Lock()

@@ -123,7 +123,8 @@ func (d *Disk) readChunks(ctx context.Context, refs []chunk.Ref, dst []byte) err
 	return nil
 }
 
-// blameBundle turns errAbsent into ErrCorrupt. After verify has passed, errAbsent can only mean a wrong chunk length.
+// blameBundle turns errAbsent into ErrCorrupt. verify has found every chunk id, so a chunk can be absent now only
+// because the manifest states a wrong length for it.
 func blameBundle(err error) error {
 	if errors.Is(err, errAbsent) {
 		return corrupt("%v", err)
@@ -150,7 +151,7 @@ func extentsOf(root manifest.Root, span int64, leaf *manifest.Leaf) []extent {
 	return extents
 }
 
-// extents returns the chunks of a span.
+// extents returns the chunks of a span with their disk offsets, or none if the span is a hole. The result is cached.
 func (d *Disk) extents(ctx context.Context, span int64) ([]extent, error) {
 	return cached(d.records.scratch, cacheKey{d, span}, func() ([]extent, int, error) {
 		const bytesPerExtent = 48
@@ -170,7 +171,7 @@ func (d *Disk) extents(ctx context.Context, span int64) ([]extent, error) {
 	})
 }
 
-// extentsFrom returns the chunks of the span of offset that end after it.
+// extentsFrom returns the chunks from offset to the end of its span, including the one that contains offset.
 func (d *Disk) extentsFrom(offset int64) ([]extent, error) {
 	all, err := d.extents(d.ctx, offset/d.root.Shape().Span)
 	return all[sort.Search(len(all), func(i int) bool { return all[i].end() > offset }):], err

@@ -21,13 +21,13 @@ const (
 
 // Errors for a rejected bundle.
 var (
-	// ErrFormat means thatthe input is not a bundle.
+	// ErrFormat means that the input is not a bundle.
 	ErrFormat = errors.New("not a Loggia bundle")
 	// ErrVersion means that the bundle's format is newer than this release supports.
 	ErrVersion = errors.New("unknown bundle format version")
-	// ErrTruncated means thatthe input ends before the bundle does.
+	// ErrTruncated means that the input ends before the bundle does.
 	ErrTruncated = errors.New("the bundle is truncated")
-	// ErrCorrupt means thatthe bundle does not match its checksums, or breaks a rule or limit of the format.
+	// ErrCorrupt means that the bundle does not match its checksums, or breaks a rule or limit of the format.
 	ErrCorrupt = errors.New("the bundle is corrupt or was altered")
 )
 

@@ -77,7 +77,7 @@ func (d *Disk) Fetch(ctx context.Context, want []pull.Want, _ bool, fn func(stor
 	return nil
 }
 
-// refsOf adds the lengths to the wanted ids.
+// refsOf looks up the lengths of the wanted chunks in the manifest. It fails for a chunk that is not in the span.
 func (d *Disk) refsOf(ctx context.Context, w pull.Want) ([]chunk.Ref, error) {
 	extents, err := d.extents(ctx, w.Span)
 	if err != nil {

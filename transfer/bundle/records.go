@@ -14,10 +14,10 @@ import (
 	"loggia/transfer/wire"
 )
 
-// streamHeader lets a wire.Reader start at any record.
+// streamHeader is put before a single record, so that a wire.Reader can read it from the middle of a file.
 const streamHeader = "LgWr\x01\x00\x00\x00"
 
-// records is the node and frame records of one disk, indexed by id.
+// records finds the node and frame records of one disk by node id or chunk id.
 type records struct {
 	scratch       *Scratch
 	file          io.ReaderAt // holds the records; nil means the scratch file
@@ -28,7 +28,7 @@ func (s *Scratch) newRecords(file io.ReaderAt) *records {
 	return &records{scratch: s, file: file, nodes: s.newTable(), chunks: s.newTable()}
 }
 
-// newRecordReader accepts records of any valid size.
+// newRecordReader returns a reader that allocates its buffer as needed, so it accepts records of any valid size.
 func newRecordReader(r io.Reader) *wire.Reader {
 	in := wire.NewReader(r, nil)
 	in.Grow = func(n int) ([]byte, error) { return make([]byte, n), nil }
@@ -53,7 +53,7 @@ func (r *records) spool(rec wire.Record) (err error) {
 	return r.index(rec, offset)
 }
 
-// putNode is a manifest.PutFunc.
+// putNode stores a manifest node unless it is already stored. It is a manifest.PutFunc.
 func (r *records) putNode(_ context.Context, id chunk.ID, node []byte) error {
 	if _, ok, err := r.nodes.get(id); ok || err != nil {
 		return err
@@ -81,7 +81,7 @@ func (r *records) read(offset int64) (wire.Record, error) {
 	}
 	rest := io.NewSectionReader(file, offset, math.MaxInt64-offset)
 	rec, err := newRecordReader(io.MultiReader(strings.NewReader(streamHeader), rest)).Next()
-	if err != nil { // it was valid when it was indexed
+	if err != nil { // not ErrCorrupt: the record was valid when it was indexed
 		return rec, fmt.Errorf("read the record at byte %d again: %v", offset, err)
 	}
 	return rec, nil
@@ -105,7 +105,7 @@ var errAbsent = errors.New("missing")
 // decoded is the verified chunks of one frame or delta.
 type decoded map[chunk.ID][]byte
 
-// decodeFunc verifies a frame record.
+// decodeFunc decodes the frame or delta of a record, and verifies its chunks against refs.
 type decodeFunc func(encoded []byte, refs []chunk.Ref) (decoded, error)
 
 // chunk returns a verified chunk, which the caller must not change. The error for an absent one is errAbsent.
@@ -132,7 +132,7 @@ func (r *records) chunk(ref chunk.Ref, decode decodeFunc) ([]byte, error) {
 	return chunks[ref.ID], err
 }
 
-// decodeFrame is a decodeFunc for frames.
+// decodeFrame is the decodeFunc for records that cannot be deltas.
 func (s *Scratch) decodeFrame(stored []byte, refs []chunk.Ref) (decoded, error) {
 	plain, err := frame.Decode(nil, stored, s.decoder)
 	if err != nil {
@@ -163,7 +163,7 @@ func split(plain []byte, refs []chunk.Ref) decoded {
 	return chunks
 }
 
-// totalLength saturates, so that hostile lengths cannot overflow it.
+// totalLength returns the sum of the chunks' lengths, capped at math.MaxInt32 so that untrusted lengths cannot overflow it.
 func totalLength(refs []chunk.Ref) int {
 	var n int64
 	for _, ref := range refs {

@@ -35,7 +35,7 @@ type Scratch struct {
 
 	mu     sync.Mutex
 	cache  *simplelru.LRU[cacheKey, cacheEntry]
-	cached int // bytes
+	cached int // total size of the cache entries, in bytes
 }
 
 // NewScratch creates its files in dir, or in the system's temporary directory if dir is empty.
@@ -83,7 +83,7 @@ func (t table) key(id chunk.ID) chunk.ID {
 	return id
 }
 
-// add records an id's offset unless it already has one, and reports whether it did.
+// add records an id's offset unless the id already has one, and reports whether the id was new.
 func (t table) add(id chunk.ID, offset int64) (bool, error) {
 	return t.ids.AddNew(t.key(id), uint64(offset))
 }

@@ -26,7 +26,7 @@ type Source struct {
 	records *records // its manifest, and the frames fetched from remote
 	offsets table    // offset of each chunk's first use in the disk
 
-	// One of these holds the data.
+	// Exactly one of remote and local is set, and supplies the chunks.
 	remote pull.Source
 	local  io.ReaderAt
 }
@@ -49,7 +49,7 @@ func (s *Scratch) Remote(ctx context.Context, from pull.Source, root chunk.ID) (
 	return src, err
 }
 
-// Local chunks a disk. The caller compares its Root with the one that it needs.
+// Local chunks a local disk to compute its manifest. The caller must check that Root is the one that it expects.
 func (s *Scratch) Local(ctx context.Context, disk publish.Source) (*Source, error) {
 	src := &Source{records: s.newRecords(nil), offsets: s.newTable(), local: disk}
 	result, err := publish.Root(ctx, disk,
@@ -88,7 +88,8 @@ func isManifestFault(err error) bool {
 		errors.Is(err, manifest.ErrVersion)
 }
 
-// nodeStream is a manifest.Getter for one walk, which asks for nodes in the order of the stream and verifies them.
+// nodeStream adapts a stream of nodes to manifest.Getter for one walk, and saves each node in keep. It ignores the
+// requested id, because the walk requests nodes in the order of the stream and verifies each.
 type nodeStream struct {
 	pull.NodeReader
 	keep *records
@@ -144,7 +145,7 @@ func (s *Source) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byte) e
 	return nil
 }
 
-// readOnce is ReadChunks for distinct chunks that are not needed again.
+// readOnce is like ReadChunks, but does not keep the fetched frames in the Scratch. refs must not repeat a chunk.
 func (s *Source) readOnce(ctx context.Context, refs []chunk.Ref, dst []byte) error {
 	if s.local != nil {
 		return s.readLocal(refs, dst)

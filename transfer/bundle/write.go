@@ -27,7 +27,7 @@ const (
 // Input is a disk to write. Data that Base has is left out, and the rest is compressed against it. Base may be nil.
 type Input struct{ Disk, Base *Source }
 
-// Progress reports how far Write has come.
+// Progress is passed to Write's callback after each batch of records.
 type Progress struct {
 	Done, Total int64 // bytes of the disks, without holes
 	Written     int64 // bytes of the bundle
@@ -149,10 +149,10 @@ func (in Input) writeNodes(ctx context.Context, stream *wire.Writer) error {
 	})
 }
 
-// batch is consecutive new chunks of one delta window.
+// batch is a run of new chunks that one encoder fetches and encodes together. It lies within one delta window.
 type batch struct {
-	groups [][]chunk.Ref // one for each record
-	covers int64         // data bytes of the disk, including those that are left out
+	groups [][]chunk.Ref // the chunks of each record
+	covers int64         // what it adds to Progress.Done, including omitted chunks
 	index  *delta.Index  // nil without a base
 
 	encoder *encoder

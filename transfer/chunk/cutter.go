@@ -101,8 +101,8 @@ func (c *Cutter) Span(ctx context.Context, src Source, start, length int64, emit
 	return c.finish()
 }
 
-// plan queries src at pos. If next > pos, the blocks before next are zeros. Otherwise the blocks from pos to stop may
-// hold data. Both results are block-aligned or equal to length.
+// plan uses src's hole hints to decide what to do at pos. If next > pos, the blocks before next are zeros and can be
+// skipped. Otherwise the blocks from pos to stop must be read. Both results are block-aligned or equal to length.
 func (c *Cutter) plan(src Source, start, pos, length int64) (next, stop int64, err error) {
 	from, to, err := src.NextData(start + pos)
 	if err != nil {
@@ -182,7 +182,7 @@ func (c *Cutter) flushHole() error {
 	return c.emit(p, nil)
 }
 
-// cutWhile emits chunks while the current run has at least enough bytes left.
+// cutWhile emits chunks while at least enough bytes are unchunked. With enough = 1, it ends the current run of data.
 func (c *Cutter) cutWhile(enough int) error {
 	for c.hi-c.lo >= enough {
 		if err := c.emitSome(enough); err != nil {
@@ -192,7 +192,7 @@ func (c *Cutter) cutWhile(enough int) error {
 	return nil
 }
 
-// emitSome cuts a few chunks, hashes them together and emits them.
+// emitSome emits up to hashBatch chunks, which it hashes in one call because that is faster.
 func (c *Cutter) emitSome(enough int) error {
 	at := c.lo
 	c.cut = c.cut[:0]

@@ -87,7 +87,7 @@ func scanLanes(b []byte, f, limit uint64) (last uint64, found bool) {
 	return g, false
 }
 
-// scanOne is scan with one fingerprint.
+// scanOne is like scan, but rolls a single fingerprint byte by byte.
 func scanOne(b []byte, fp, limit uint64) (uint64, int) {
 	for i, c := range b {
 		if fp = fp<<1 + gear[c]; fp < limit {

@@ -15,7 +15,6 @@ type Hasher struct {
 // Add queues b for hashing. b must not change until IDs returns.
 func (h *Hasher) Add(b []byte) { h.parts = append(h.parts, b) }
 
-// Reset discards the queued input.
 func (h *Hasher) Reset() {
 	clear(h.parts)
 	h.parts = h.parts[:0]

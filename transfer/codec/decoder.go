@@ -9,7 +9,7 @@ import (
 
 // Decompression errors.
 var (
-	// ErrOutput means that the output exceeds the caller's limit.
+	// ErrOutput means that the decompressed data exceeds the caller's limit.
 	ErrOutput = errors.New("decompressed output exceeds its limit")
 	// ErrCorrupt means that the input is not valid compressed data.
 	ErrCorrupt = errors.New("corrupt compressed data")

@@ -13,7 +13,7 @@ const dictionaryWindow = 2 << 20
 // about 6 MiB and is not safe for concurrent use. The zero value is ready to use.
 type DictionaryEncoder struct{ enc *zstd.Encoder }
 
-// Compress appends one zstd frame without a dictionary id to dst. The dictionary has at least 8 bytes.
+// Compress appends one zstd frame without a dictionary id to dst. The dictionary must have at least 8 bytes.
 func (e *DictionaryEncoder) Compress(dst, src, dictionary []byte) (_ []byte, err error) {
 	raw := zstd.WithEncoderDictRaw(0, dictionary)
 	if e.enc == nil {

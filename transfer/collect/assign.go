@@ -19,17 +19,17 @@ import (
 const (
 	// MaxKeys limits a deletion list. It covers 1 TiB of packs, in one object of 11 MiB.
 	MaxKeys = 1 << 17
-	// maxSegments is how many live segments one Condemn can replace.
+	// maxSegments is how many live segments one Raft command Condemn can replace.
 	maxSegments   = 200
 	maxCandidates = 1 << 16
-	// maxDead leaves room in the list for the superseded segments.
+	// maxDead limits the dead packs of one run, so that the list also has space for the replaced segments.
 	maxDead = MaxKeys - maxSegments
 )
 
 // A value in assignment.packs has these flags in its low bits, and the pack's size above them.
 const (
-	packLive  = 1 << iota // it has a live chunk, or is kept for another reason
-	packSeen              // it was in the listing
+	packLive  = 1 << iota // it has a live chunk, or must be kept for another reason
+	packSeen              // the store's listing includes it
 	packShift = 8
 )
 
@@ -40,7 +40,7 @@ type candidate struct {
 	live   int64 // stored bytes of its live chunks
 }
 
-// dead is a pack to which no live chunk is assigned.
+// dead is a pack to which no live chunk is assigned. It is deleted unless kept is set.
 type dead struct {
 	index.Pack
 	segment int  // index in the view's Refs of the first segment that lists it
@@ -65,12 +65,13 @@ type assignment struct {
 
 func (a *assignment) close() error { return a.packs.Close() }
 
-// bounded reports whether the run has reached a limit, so that dead packs may remain.
+// bounded reports whether the limit on dead packs or on rewritten segments was reached, so that garbage may remain.
 func (a *assignment) bounded() bool {
 	return len(a.dead) >= a.deadLimit || len(a.rewrite) >= maxSegments
 }
 
-// keepTrees keeps the trees of deleted disks, which later runs need to explain the remaining garbage.
+// keepTrees exempts dead node packs from deletion. The next run needs the trees of deleted disks to explain the garbage
+// that this run leaves.
 func (a *assignment) keepTrees() {
 	for _, d := range a.dead {
 		d.kept = d.kept || d.Kind == pack.Nodes
@@ -84,11 +85,12 @@ type assigner struct {
 	protected func(epoch uint64) bool
 	pass      uint64
 	number    uint64
-	found     int64 // required chunks that have a pack
+	found     int64 // required chunks that were assigned so far
 }
 
-// assign gives each live chunk to the first pack that lists it. It visits the writer's packs first, then the view's,
-// newest first. pass must differ between calls.
+// assign gives each live chunk to the first pack that lists it, so that packs with only duplicates become dead. It
+// visits the writer's packs first, then the view's, newest first. pass must differ between calls, because it
+// distinguishes this assignment from earlier ones in marks.live.
 func (m *marks) assign(ctx context.Context, o Options, pass uint64, v *repository.View, protected func(uint64) bool) (*assignment, error) {
 	a := &assigner{m: m, protected: protected, pass: pass, assignment: &assignment{packs: idset.New(o.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
 		purge: o.Purge, deadLimit: o.MostDead}}
@@ -170,7 +172,7 @@ func (a *assigner) condemn(segment int, packID chunk.ID, p index.Pack, c content
 	return true
 }
 
-// shouldCompact reports whether a pack is a candidate for compaction.
+// shouldCompact reports whether less than maxLiveShare of a pack is live or, in a purge, whether any chunk is dead.
 func (a *assigner) shouldCompact(c content, d *pack.Directory) bool {
 	return a.purge && c.dead || float64(c.live) < maxLiveShare*float64(stored(d))
 }
@@ -183,7 +185,7 @@ type content struct {
 	shared    bool  // one of its chunks is assigned to another pack that this run did not write
 }
 
-// claim assigns to the pack each of its live chunks that is still unassigned.
+// assignChunks assigns to the current pack each of its live chunks that no earlier pack has, and summarizes the pack.
 func (a *assigner) claim(d *pack.Directory) (c content, err error) {
 	for i := range d.Frames {
 		f := &d.Frames[i]
@@ -240,8 +242,8 @@ const (
 	maxDeadShare = 0.10 // dead data that is tolerated in live packs, except by a purge
 )
 
-// worst chooses the packs to compact, lowest live share first, until the dead data is within maxDeadShare. A purge
-// chooses all candidates.
+// packsToCompact chooses candidates, lowest live share first, until the remaining dead data is within maxDeadShare. A
+// purge chooses all candidates.
 func (a *assignment) worst() map[chunk.ID]candidate {
 	all := slices.Clone(a.candidates)
 	slices.SortFunc(all, func(x, y candidate) int {

@@ -13,12 +13,12 @@ import (
 	"loggia/transfer/repository"
 )
 
-// verbatim is the live share of a frame's plain bytes at which the frame is copied unchanged, so that frame tables can
-// still verify it by id.
+// verbatim is the fraction of a frame's uncompressed bytes that must be live for compaction to copy the frame
+// unchanged. Such a frame keeps its id, so replication can still verify it against the frame tables.
 const verbatim = 0.80
 
-// compact moves the live chunks of the worst packs into new packs and flushes them. It then reassigns the chunks, which
-// makes the old packs dead.
+// compact copies the live chunks of mostly dead packs into new packs and flushes them. It then reassigns the chunks,
+// which makes the old packs dead.
 func (r *Run) compact(ctx context.Context) error {
 	worst := r.now.worst()
 	if len(worst) == 0 {
@@ -55,7 +55,7 @@ func (r *Run) compact(ctx context.Context) error {
 	return r.assign(ctx)
 }
 
-// compactor gathers live chunks of frames that are mostly dead into new frames.
+// compactor copies live chunks to the run's Writer. It combines the chunks of mostly dead frames into new frames.
 type compactor struct {
 	*Run
 	ctx   context.Context
@@ -95,7 +95,8 @@ func (c *compactor) pack(from candidate, d *pack.Directory) error {
 	})
 }
 
-// owned reports which chunks of a frame are assigned to the pack. A chunk that occurs twice counts once.
+// owned reports for each chunk of a frame whether it is assigned to the pack. It also clears those assignments, so that
+// a chunk that occurs twice is copied once.
 func (c *compactor) owned(from candidate, f *pack.Frame) (owned []bool, some bool, err error) {
 	owned = make([]bool, len(f.Chunks))
 	for i, ref := range f.Chunks {

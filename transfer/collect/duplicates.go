@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// maxDamaged bounds Report.Damaged.
+// maxDamaged limits the length of Report.Damaged.
 const maxDamaged = 64
 
 // The values in duplicates.chunks.
@@ -24,8 +24,8 @@ const (
 	inDamagedPack // a repair will remove that whole pack from the index
 )
 
-// duplicates checks live chunks that dead packs also contain. Two writers that ingest the same data concurrently store it
-// twice. If the copy in the live pack is damaged, the dead pack has the only intact one.
+// duplicates keeps a run from deleting the last intact copy of a chunk. Two writers that ingest the same data
+// concurrently store it twice. If the copy in the live pack is damaged, the dead pack has the only intact one.
 type duplicates struct {
 	*Run
 	ctx    context.Context
@@ -76,7 +76,7 @@ func (t *duplicates) each(fn func(*dead, chunk.ID) error) error {
 	})
 }
 
-// find records a chunk if it is live and assigned to a pack that this run did not write.
+// find adds a chunk to those to verify, if it is live and assigned to a pack that this run did not write.
 func (t *duplicates) find(_ *dead, id chunk.ID) error {
 	v, known, err := t.marks.live.Get(id)
 	if err != nil || !known || v&packMask <= t.now.written {
@@ -129,14 +129,13 @@ func (t *duplicates) pack(p index.Pack, d *pack.Directory) (bad bool, err error)
 	return true, nil
 }
 
-// reportDamaged adds a pack to Report.Damaged.
 func (r *Run) reportDamaged(p index.Pack) {
 	if len(r.report.Damaged) < maxDamaged && !slices.Contains(r.report.Damaged, p) {
 		r.report.Damaged = append(r.report.Damaged, p)
 	}
 }
 
-// owned claims and returns the frame's duplicated chunks that no earlier pack has claimed.
+// owned returns the frame's duplicated chunks that no earlier pack contained, and marks them as read.
 func (t *duplicates) owned(f *pack.Frame) (out []chunk.ID, err error) {
 	for _, ref := range f.Chunks {
 		v, known, err := t.chunks.Get(ref.ID)

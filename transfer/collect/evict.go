@@ -13,11 +13,11 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Evict is Condemn for a store that accepts no write. It returns at most limit keys in Condemned.Keys and changes no
-// segment, so the caller must keep writers from relying on the index until the packs have been taken out of it.
+// Evict replaces Condemn for a store that accepts no writes. It returns at most limit keys in Condemned.Keys and
+// changes no segment. The caller must therefore keep writers from using the index until the packs are removed from it.
 //
-// It chooses data packs without any live chunk, which no reader looks for. Manifests stay, to explain the remaining
-// garbage to the next run. Objects outside the index are included only if indexComplete is set.
+// It chooses data packs without any live chunk, which no reader needs. It keeps node packs, because the next run needs
+// them to explain the remaining garbage. Objects that no segment lists are included only if indexComplete is set.
 func (r *Run) Evict(ctx context.Context, limit int, indexComplete bool) (Condemned, error) {
 	out := Condemned{Marked: r.last.Index}
 	if err := r.account(); err != nil {

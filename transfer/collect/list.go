@@ -25,7 +25,6 @@ func NewList(keys []string) List {
 	return List{slices.Compact(keys)}
 }
 
-// Len is the number of keys.
 func (l List) Len() int { return len(l.keys) }
 
 // Contains reports whether a key, without the prefix, is listed.

@@ -11,16 +11,16 @@ import (
 	"loggia/transfer/repository"
 )
 
-// listing is the state of one listing of the store.
+// listing compares the objects that the store lists with the live segments and packs.
 type listing struct {
 	*Run
-	segments    map[repository.Object]bool // live ones
+	segments    map[repository.Object]bool // the live segments
 	seen        int                        // live packs listed so far
-	newestEpoch uint64                     // among all keys
+	newestEpoch uint64                     // highest epoch of any listed key
 }
 
-// A listing is rejected if it has less than listedShare of the live packs and omits more than fewMissing. Otherwise the
-// omitted packs are looked up one by one.
+// A listing is rejected as unreliable if it contains less than listedShare of the live packs and omits more than
+// fewMissing of them. Otherwise each omitted pack is checked with Stat.
 const (
 	listedShare = 0.99
 	fewMissing  = 16
@@ -98,8 +98,7 @@ func (l *listing) pack(o repository.Object, i blobstore.Info) error {
 	return l.now.packs.Add(packID, v|packSeen)
 }
 
-// addOrphan adds an unreferenced object to the garbage, unless it is protected or the list is full. It reports whether it
-// did.
+// addOrphan adds an unreferenced object to the garbage and returns true, unless its epoch is protected or the list is full.
 func (l *listing) addOrphan(o repository.Object, i blobstore.Info) bool {
 	if l.protected(o.Epoch) {
 		return false

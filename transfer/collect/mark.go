@@ -15,7 +15,7 @@ import (
 // Disk is a manifest root and its frame table. Name is used in messages.
 type Disk struct {
 	Name        string
-	Root, Table digest.Digest // zero Table: unknown
+	Root, Table digest.Digest // Table is zero if it is unknown
 }
 
 // State is a snapshot of the cluster state for one repository.
@@ -24,13 +24,14 @@ type State struct {
 	Segments []repository.SegmentRef
 	Whole    []Disk   // complete replicas: every chunk must exist
 	Wanted   []Disk   // replicas to be created or repaired: existing chunks are kept
-	Deleted  []Disk   // disks of tombstones
+	Deleted  []Disk   // deleted disks whose tombstones still exist; they explain garbage
 	Open     []uint64 // epochs of open leases, and of ended ones whose packs a successor may adopt
 }
 
-// The layout of a value in marks.live. For an assigned chunk it includes the pass and the pack's number in that pass.
+// A value in marks.live holds the wantedOnly flag. Once the chunk is assigned, it also holds the number of the
+// assignment pass, above passShift, and the number of the chunk's pack in that pass.
 const (
-	wantedOnly = 1 << 63 // no complete replica needs it
+	wantedOnly = 1 << 63 // only incomplete replicas reference the chunk
 	passShift  = 40
 	packMask   = 1<<passShift - 1
 )
@@ -43,7 +44,7 @@ type marks struct {
 	deleted    *idset.Set        // chunks and nodes of deleted replicas, except subtrees in seen
 	roots      map[chunk.ID]bool // of complete and incomplete replicas
 	done       map[Disk]bool     // complete replicas that were marked
-	required   int64             // chunks that must have a pack
+	required   int64             // chunks of complete replicas, which must all exist
 }
 
 func newMarks(dir string) *marks {
@@ -98,7 +99,7 @@ func walkReadable(ctx context.Context, v *repository.View, disks []Disk, enter f
 	return nil
 }
 
-// walk visits both trees of a disk.
+// walk calls enter for the nodes of a disk's manifest and frame table, and each for the chunks of the leaves that it enters.
 func walk(ctx context.Context, v *repository.View, d Disk, enter func(chunk.ID) (bool, error), each func(chunk.ID) error, fault func(error) error) error {
 	visit := manifest.Visitor{Enter: enter, Fault: fault, Leaf: func(l *manifest.Leaf) error {
 		for _, e := range l.Entries {
@@ -142,7 +143,7 @@ func (m *marks) want(id chunk.ID) error {
 	return err
 }
 
-// markDeleted records a chunk of a deleted replica.
+// markDeleted records that a deleted replica had the chunk, which explains why its pack is garbage.
 func (m *marks) markDeleted(id chunk.ID) error {
 	_, err := m.deleted.AddNew(id, 0)
 	return err

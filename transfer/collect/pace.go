@@ -8,5 +8,5 @@ import (
 // Rates limits a collector's requests to a store.
 type Rates limit.Rates
 
-// Pace is limit.Pace.
+// Pace returns s with its requests limited to r, as limit.Pace does.
 func Pace(s blobstore.Store, r Rates) blobstore.Store { return limit.Pace(s, limit.Rates(r)) }

@@ -32,13 +32,13 @@ type Options struct {
 
 // Report counts what a run found and did. Bytes are of stored objects.
 type Report struct {
-	Objects, Bytes  int64 // listed
+	Objects, Bytes  int64 // totals of the store's listing
 	Foreign         int64 // listed keys outside Loggia's naming scheme
 	Live            int64 // stored bytes of live chunks
 	Packs           int64 // known packs, live or dead
 	Garbage         int64 // objects to be deleted
 	GarbageBytes    int64
-	Unaccounted     int64 // garbage packs without an explanation
+	Unaccounted     int64 // dead packs that no deletion or duplicate explains
 	Compacted       int64 // bytes of packs whose live part was moved
 	Written         int64 // bytes of new packs
 	More            bool  // a limit was reached, so the next run will find more
@@ -65,16 +65,16 @@ type Run struct {
 	Options
 	marks    *marks
 	report   Report
-	listed   Report            // the report before dead packs were counted
-	verified *idset.Set        // frames that passed the check of duplicates
-	broken   map[chunk.ID]bool // packs that failed that check, by packKey
-	pass     uint64
+	listed   Report            // the report after the listing, from which count starts
+	verified *idset.Set        // frames that duplicates found intact
+	broken   map[chunk.ID]bool // packs that duplicates found damaged, by packKey
+	pass     uint64            // number of the current assignment
 
 	first State // the initial state, whose open leases are protected
 	last  State
 	open  map[uint64]bool
-	view  *repository.View // built from the state in last
-	now   *assignment      // built from the state in last
+	view  *repository.View // the live segments of last
+	now   *assignment      // the chunks of last, assigned to packs
 
 	orphans []repository.Object // listed objects that nothing references
 }
@@ -105,7 +105,8 @@ func (r *Run) Close() error {
 // Report returns the counts so far.
 func (r *Run) Report() Report { return r.report }
 
-// Survey marks a state, compacts, lists the store and accounts for the garbage. Call it once, before the other methods.
+// Survey marks the live chunks of s, compacts if Options.Compact is set, and lists the store. It returns ErrUnaccounted
+// if too much garbage is unexplained. Call it once, before the other methods.
 func (r *Run) Survey(ctx context.Context, s State) error {
 	r.first, r.open = s, make(map[uint64]bool)
 	for _, e := range s.Open {
@@ -181,7 +182,7 @@ func (r *Run) account() error {
 	return nil
 }
 
-// count updates the report's garbage totals.
+// count recomputes the report's totals from the listing and the current assignment.
 func (r *Run) count() {
 	r.report.Garbage, r.report.GarbageBytes, r.report.Packs = r.listed.Garbage, r.listed.GarbageBytes, r.listed.Packs
 	for _, d := range r.now.dead {
@@ -214,7 +215,8 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 		return out, err
 	}
 	dead := r.dead()
-	if len(dead)+len(r.orphans)+len(own) == 0 && len(r.now.rewrite) < maxSegments { // at the limit, merge the segments so that the next run gets further
+	// With maxSegments to rewrite, merge them even without garbage, so that the next run gets further.
+	if len(dead)+len(r.orphans)+len(own) == 0 && len(r.now.rewrite) < maxSegments {
 		return out, nil
 	}
 	var which []int
@@ -258,7 +260,8 @@ func (r *Run) dead() (out []repository.Object) {
 	return out
 }
 
-// keys returns the first MaxKeys keys of the objects. No live segment references the remainder, so the next run finds it.
+// keys returns the relative keys of the first MaxKeys objects. No live segment references the others, so the next run
+// finds them again.
 func (r *Run) keys(objects ...[]repository.Object) (keys []string) {
 	for _, some := range objects {
 		for _, o := range some[:min(len(some), MaxKeys-len(keys))] {

@@ -73,7 +73,7 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 	return int(n.Load()), err
 }
 
-// list returns the keys to delete. Those of Run.Evict are exempt from the guard, because segments may still list them.
+// list returns the keys to delete. It does not call guard for those of Run.Evict, because live segments still list them.
 func (o SweepOptions) list(ctx context.Context) (List, error) {
 	if len(o.Keys) > 0 {
 		return DecodeList(NewList(o.Keys).Encode(), o.Repository.Keys)
@@ -120,7 +120,8 @@ func readList(ctx context.Context, s blobstore.Store, key string) ([]byte, error
 	return io.ReadAll(io.LimitReader(body, int64(maxList)+1))
 }
 
-// guard checks that the list names nothing live. The Condemn guarantees that; this is a second line of defense.
+// guard returns ErrList if the list names a live segment or a pack in one. A committed list never does, so this only
+// protects against bugs.
 func guard(ctx context.Context, o SweepOptions, list List) error {
 	relative := func(key string) string { return strings.TrimPrefix(key, o.Repository.Keys.Prefix()) }
 	for _, s := range o.Segments {

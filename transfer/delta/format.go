@@ -31,9 +31,9 @@ var (
 	ErrCorrupt = errors.New("corrupt delta")
 	// ErrVersion means that the delta's format is newer than this release supports.
 	ErrVersion = errors.New("unknown delta format version")
-	// ErrLimit means thata count or a length exceeds what the format allows.
+	// ErrLimit means that a count or a length exceeds what the format allows.
 	ErrLimit = errors.New("delta limit exceeded")
-	// ErrBase means thata chunk of the base is missing, unreadable or damaged.
+	// ErrBase means that a chunk of the base is missing, unreadable or damaged.
 	ErrBase = errors.New("the base of the delta is missing or damaged")
 )
 
@@ -54,7 +54,7 @@ func appendHeader(dst []byte, plain int, base []chunk.Ref) []byte {
 	return appendRefs(dst, base)
 }
 
-// parse checks everything but the compressed payload.
+// parse returns a delta's uncompressed length, its base chunks and its payload. It validates everything but the payload.
 func parse(encoded []byte) (plain int, base []chunk.Ref, payload []byte, err error) {
 	if len(encoded) < headerSize || !Is(encoded) {
 		return 0, nil, nil, fmt.Errorf("%w: no header", ErrCorrupt)
@@ -111,7 +111,7 @@ func hasEmpty(refs []chunk.Ref) bool {
 	return false
 }
 
-// resize returns n bytes of arbitrary content, in buf if they fit.
+// resize returns n bytes of arbitrary content. It reuses buf if that is large enough.
 func resize(buf []byte, n int) []byte {
 	if n > cap(buf) {
 		return make([]byte, n, n+n/4)
@@ -119,7 +119,7 @@ func resize(buf []byte, n int) []byte {
 	return buf[:n]
 }
 
-// readDictionary returns the dictionary of the base chunks, in buf if it fits.
+// readDictionary returns the zstd dictionary of a delta: the padding, then the base chunks. It reuses buf if it can.
 func readDictionary(ctx context.Context, buf []byte, r Reader, base []chunk.Ref) ([]byte, error) {
 	buf = resize(buf, padding+int(totalLength(base)))
 	clear(buf[:padding])

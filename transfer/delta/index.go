@@ -18,9 +18,10 @@ const (
 	// stepBytes is how much of the base one call of Index.Step reads.
 	stepBytes = 4 << 20
 
-	// A base chunk matches if a delta's chunks have minMatch of its fingerprints: a single one is usually boilerplate.
-	// A run of matches, at most maxGap positions apart, must have minShared in all. Up to maxFill chunks between two
-	// matches are added, because they hold what the sketches missed.
+	// A base chunk matches if the new chunks contain minMatch of its fingerprints, because a single one is usually
+	// boilerplate. Matches that are at most maxGap chunks apart form a run, which is used if it has minShared
+	// fingerprints in total. Gaps of up to maxFill chunks in a run are used too, because they often hold similar data
+	// that the sketches missed.
 	minMatch  = 2
 	minShared = 6
 	maxGap    = 8
@@ -91,8 +92,8 @@ func (x *Index) filterBit(fingerprint uint64) (i uint64, bit byte) {
 	return fingerprint * uint64(len(x.filter)) >> fingerprintBits, 1 << (fingerprint % 8)
 }
 
-// similar returns, in disk order, the base chunks of which plain has a fingerprint. If they exceed the limits of a
-// delta, those that share the most are kept. It also estimates how many of their bytes plain has.
+// similar returns the base chunks that resemble plain, in disk order. If they exceed the limits of a delta, it keeps
+// those with the most fingerprints in common. common estimates how many of their bytes also occur in plain.
 func (x *Index) similar(plain []byte) (_ []chunk.Ref, common int) {
 	shared, found := map[uint64]int{}, map[int]bool{}
 	for fingerprint, n := nextSample(plain); n > 0 && len(x.entries) > 0; fingerprint, n = nextSample(plain) {
@@ -126,8 +127,8 @@ func (x *Index) similar(plain []byte) (_ []chunk.Ref, common int) {
 	return out, common
 }
 
-// selectRuns removes weak matches that have no neighbors. Each would make both sides read and decompress a whole
-// frame of the base to save a few bytes. It fills the short gaps of the other runs.
+// selectRuns applies minMatch, minShared and maxFill to shared, which counts the common fingerprints by base chunk. An
+// isolated weak match would make both sides read and decompress a whole frame of the base to save a few bytes.
 func selectRuns(shared map[uint64]int) {
 	maps.DeleteFunc(shared, func(_ uint64, n int) bool { return n < minMatch })
 	for rest := slices.Sorted(maps.Keys(shared)); len(rest) > 0; {

@@ -6,7 +6,7 @@ import "slices"
 const (
 	sketchSize      = 8
 	windowBytes     = 32
-	sampleLimit     = 1 << (64 - 8) // lower hashes are sampled: one window in 256
+	sampleLimit     = 1 << (64 - 8) // a window is sampled if its hash is lower: 1 in 256
 	fingerprintBits = 40
 )
 
@@ -21,8 +21,9 @@ var gear = func() (table [256]uint64) {
 	return table
 }()
 
-// sketch returns the fingerprints of up to 8 windows of a chunk, in buf: the first sampled one in each eighth. So it
-// reads only a small part of a chunk, and other data has about the same fraction of the sketch as of the content.
+// sketch returns up to 8 fingerprints of a chunk, in buf: that of the first sampled window in each eighth of the chunk.
+// It therefore reads little of the chunk, and data that contains a given fraction of the chunk has about the same
+// fraction of its fingerprints.
 func sketch(buf *[sketchSize]uint64, data []byte) []uint64 {
 	found := buf[:0]
 	// A chunk that is short or mostly zeros needs a second pass, which skips nothing.
@@ -40,8 +41,8 @@ func sketch(buf *[sketchSize]uint64, data []byte) []uint64 {
 	return found
 }
 
-// nextSample returns the fingerprint and the end of the first sampled window, or zeros. Whether a window is sampled
-// depends only on its bytes.
+// nextSample returns the fingerprint and the end offset of the first sampled window in data, or zeros if there is none.
+// Whether a window is sampled depends only on its bytes.
 func nextSample(data []byte) (fingerprint uint64, end int) {
 	var hash uint64
 	for i, b := range data {

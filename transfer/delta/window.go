@@ -28,8 +28,8 @@ type Disk struct {
 // the memory for disks of any size.
 type Window struct{ First, End int64 }
 
-// Windows divides the spans from 0 on into at least one window, in order and without gaps. It reads no leaves.
-// The error is ErrBase if the disks were chunked with different parameters.
+// Windows divides all spans into one or more consecutive windows. It reads no leaves. It returns ErrBase if the disks
+// were chunked with different parameters.
 func Windows(ctx context.Context, base, target Disk) ([]Window, error) {
 	windows := []Window{{0, math.MaxInt64}}
 	var chunks, spans int64

@@ -66,8 +66,8 @@ func Decode(dst, stored []byte, dec Decompressor) ([]byte, error) {
 	return unpack(dst, h, body, dec)
 }
 
-// Open is like Decode for read-only use, and avoids a copy. The result points into room, or into stored if the frame is
-// not compressed.
+// Open is like Decode, but does not copy an uncompressed frame and cannot decrypt. The result points into room, or into
+// stored if the frame is not compressed, and must not be modified.
 func Open(room, stored []byte, dec Decompressor) ([]byte, error) {
 	h, body, err := open(stored)
 	if err != nil {
@@ -105,7 +105,7 @@ func unpack(dst []byte, h Header, body []byte, dec Decompressor) ([]byte, error)
 	if end > cap(dst) {
 		dst = slices.Grow(dst, int(h.Plain)+Slack)
 	}
-	// A Decompressor may refuse more than MaxPlain.
+	// Offer at most MaxPlain bytes of capacity, because a Decompressor may reject more.
 	room := min(end+Slack, start+MaxPlain, cap(dst))
 	plain, err := dec.Decompress(dst[:start:room], body)
 	if err != nil {

@@ -20,7 +20,7 @@ const (
 // Key encrypts and decrypts frames with AES-256-GCM. It is safe for concurrent use.
 type Key struct{ aead cipher.AEAD }
 
-// NewKey returns the key for KeySize random bytes.
+// NewKey returns the Key for a secret of KeySize random bytes.
 func NewKey(secret []byte) (*Key, error) {
 	if len(secret) != KeySize {
 		return nil, fmt.Errorf("data key has %d bytes, want %d", len(secret), KeySize)

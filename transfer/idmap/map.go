@@ -52,7 +52,6 @@ func Make[V any](n int) *Map[V] {
 	return m
 }
 
-// Len returns the number of entries.
 func (m *Map[V]) Len() int { return int(m.used) - len(m.free) }
 
 func (m *Map[V]) at(number uint32) *entry[V] {
@@ -83,7 +82,8 @@ func (m *Map[V]) find(key *chunk.ID, h uint64) (slot int, e *entry[V]) {
 	}
 }
 
-// Find returns a pointer to an id's value, or nil if there is none. The pointer stays valid as long as one from Place.
+// Find returns a pointer to an id's value, or nil if there is none. The pointer is valid until the entry is deleted or
+// the map is cleared.
 func (m *Map[V]) Find(key chunk.ID) *V {
 	if m.slots == nil {
 		return nil
@@ -94,7 +94,6 @@ func (m *Map[V]) Find(key chunk.ID) *V {
 	return nil
 }
 
-// Get returns the value of an id.
 func (m *Map[V]) Get(key chunk.ID) (value V, ok bool) {
 	if v := m.Find(key); v != nil {
 		return *v, true
@@ -102,10 +101,8 @@ func (m *Map[V]) Get(key chunk.ID) (value V, ok bool) {
 	return value, false
 }
 
-// Has reports whether there is an entry for an id.
 func (m *Map[V]) Has(key chunk.ID) bool { return m.Find(key) != nil }
 
-// Set stores the value for an id.
 func (m *Map[V]) Set(key chunk.ID, value V) { *m.Place(key) = value }
 
 // Place returns a pointer to an id's value, and inserts the zero value if there is none. The pointer is valid until the

@@ -13,13 +13,12 @@ import (
 const (
 	// DefaultLimit is the number of entries kept in memory, which take about 16 MiB.
 	DefaultLimit = 1 << 18
-	// fanin is how many runs of one level are merged into one of the next. With DefaultLimit the
-	// 16 million chunks of a 1 TiB disk make at most three levels of at most three runs, and every
-	// entry is written three times.
+	// fanin is how many runs of one level are merged into a run of the next level. With DefaultLimit, the 16 million
+	// chunks of a 1 TiB disk need at most 3 levels of at most 3 runs each, and every entry is written 3 times.
 	fanin = 4
 
-	// Each set may keep reserveStep entries in memory. It reserves more, in steps of that size, from sharedLimit. That
-	// bounds the memory of concurrent transfers, and does not slow down a single one.
+	// Every set may keep reserveStep entries in memory. For more, it reserves steps of that size from sharedLimit,
+	// which all sets of the process share. That bounds the memory of concurrent transfers without slowing a single one.
 	reserveStep = 1 << 15
 	sharedLimit = 2 * DefaultLimit
 )
@@ -41,7 +40,7 @@ type Set struct {
 	runs   []*run // oldest first, with non-increasing levels
 	closed bool
 
-	reserved int // entries of sharedLimit
+	reserved int // entries that this set has reserved from sharedLimit
 }
 
 // New returns an empty set that spills to dir above limit entries, or earlier while other sets of the process are large.

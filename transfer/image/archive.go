@@ -30,7 +30,7 @@ type member struct {
 	open func() (io.ReadCloser, error) // reads a zip member
 
 	capacity float64        // bytes that an OVF descriptor declares for this disk, or 0
-	verified []checksum.Sum // so that repeated manifest lines cost nothing
+	verified []checksum.Sum // checksums that matched; a repeated manifest line is skipped
 }
 
 // head returns the first n bytes, or fewer if the member is shorter.
@@ -46,7 +46,7 @@ func (m *member) head(n int64) ([]byte, error) {
 	return io.ReadAll(io.LimitReader(r, n))
 }
 
-// text returns the whole of a small member.
+// text returns the contents of a member of at most maxTextMember bytes.
 func (m *member) text() ([]byte, error) {
 	if m.size > maxTextMember {
 		return nil, refuse(diskformat.ErrTooLarge, "the file has %d bytes; the limit is %d", m.size, maxTextMember)
@@ -147,7 +147,7 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 		inner := file{name: m.name, member: m.name, wanted: wanted, compressions: f.compressions, archives: f.archives,
 			capacity: m.capacity}
 		if len(chosen) > 1 {
-			inner.archives = maxArchives // each member must be exactly one disk
+			inner.archives = maxArchives // forbid nested archives, so that each member is exactly one disk
 		}
 		inner.sibling = func(name string) (diskformat.Source, error) {
 			extent, err := a.sibling(m, name)
@@ -166,7 +166,7 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 	return nil
 }
 
-// extract gives random access to a member.
+// extract returns a member's contents for random access. It decompresses a zip member into a scratch file once.
 func (l *loader) extract(ctx context.Context, m *member) (diskformat.Source, error) {
 	if err := l.checkUnpackedSize(m.size); err != nil {
 		return nil, err

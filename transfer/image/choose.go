@@ -32,7 +32,8 @@ func identifyArchive(name string) (foreign, bool) {
 	return foreign{}, false
 }
 
-// choose returns the members to read as disks. It also returns wanted if that may be inside a nested archive.
+// choose returns the members to read as disks. If wanted is not in this archive but may be in the nested archive that
+// it chose, it returns wanted as stillWanted.
 func (l *loader) choose(ctx context.Context, a *archive, wanted string) (_ []*member, stillWanted string, _ error) {
 	if m := a.files[cleanName(wanted)]; m != nil && wanted != "" {
 		noteCapacities(a)
@@ -104,7 +105,7 @@ func (a *archive) candidates(ctx context.Context) ([]*member, error) {
 	return slices.DeleteFunc(disks, func(m *member) bool { return extents[m] }), nil
 }
 
-// largerThan returns the members that are larger than all others.
+// largerThan removes from members those that are not larger than every one of others, and returns the rest.
 func largerThan(members, others []*member) []*member {
 	var largest int64
 	for _, m := range others {
@@ -113,7 +114,7 @@ func largerThan(members, others []*member) []*member {
 	return slices.DeleteFunc(members, func(m *member) bool { return m.size <= largest })
 }
 
-// markExtents marks the files that a VMDK descriptor names.
+// markExtents adds the files that the VMDK descriptor m names to extents.
 func (a *archive) markExtents(m *member, extents map[*member]bool) error {
 	text, err := m.text()
 	if err != nil {

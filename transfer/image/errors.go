@@ -11,7 +11,7 @@ import (
 
 const asIsHint = "use --as-is to take the bytes as a raw disk anyway"
 
-// refusal is an error with its own message that matches one of diskformat's errors.
+// refusal is an error with its own message, which errors.Is matches with one of diskformat's errors.
 type refusal struct {
 	kind    error
 	message string

@@ -27,7 +27,7 @@ type loader struct {
 	o           Options
 	image       Image
 	scratchUsed int64
-	budget      int64 // bytes that may still be unpacked; see expansionLimit
+	budget      int64 // bytes that may still be decompressed or hashed; see expansionLimit
 	done, total int64 // for Options.Progress
 }
 
@@ -38,7 +38,8 @@ type file struct {
 	member  string                                       // name in the innermost archive
 	wanted  string                                       // Options.Member, until it is found
 	sibling func(name string) (diskformat.Source, error) // opens a VMDK extent; nil if there can be none
-	scratch *scratch                                     // set if it holds only this file
+	// Set if the file has a scratch file to itself, which can be freed after decompression.
+	scratch *scratch
 
 	capacity               float64 // see member.capacity
 	compressions, archives int     // layers around the file
@@ -164,7 +165,7 @@ func (l *loader) track(ctx context.Context, r io.Reader, size int64) io.Reader {
 	}}
 }
 
-// watchedReader stops when ctx ends and, if count is set, counts the bytes.
+// watchedReader fails once ctx ends. If count is set, it is called with the size of every read.
 type watchedReader struct {
 	ctx   context.Context
 	r     io.Reader
@@ -184,7 +185,7 @@ func (w *watchedReader) Read(p []byte) (int, error) {
 
 func sequential(src diskformat.Source) io.Reader { return io.NewSectionReader(src, 0, src.Size()) }
 
-// readAt returns n bytes at off. The caller limits n.
+// readAt returns the n bytes at off, or ErrTruncated. It allocates n bytes, so the caller must limit an untrusted n.
 func readAt(src diskformat.Source, off, n int64) ([]byte, error) {
 	if off > src.Size()-n {
 		return nil, errTruncated("its content", off+n, src.Size())

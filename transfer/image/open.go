@@ -57,7 +57,7 @@ type Image struct {
 	Warnings []string
 	// Unpacked reports whether the input was compressed or an archive.
 	Unpacked bool
-	// Guards watch the local files that were opened: the input, then any VMDK extents.
+	// Guards detect changes to the local files that were opened: the input first, then any VMDK extents.
 	Guards []*diskformat.Guard
 
 	files []io.Closer

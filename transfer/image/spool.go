@@ -20,8 +20,8 @@ const (
 
 var zeros [holeBlock]byte
 
-// An input may expand to expansionFloor plus expansionRatio times its size. One layer of xz, gzip, lz4
-// or zstd stays below the ratio even for an empty disk (zstd reaches 32,768).
+// To stop archive bombs, an input may expand to at most expansionFloor plus expansionRatio times its size. One layer of
+// xz, gzip, lz4 or zstd stays below the ratio even for an empty disk (zstd reaches 32,768).
 const (
 	expansionFloor = 1 << 30
 	expansionRatio = 40_000
@@ -31,7 +31,7 @@ func expansionLimit(size int64) int64 {
 	return expansionFloor + min(size, math.MaxInt64/2/expansionRatio)*expansionRatio
 }
 
-// spend counts n bytes of work against the expansion limit.
+// spend charges n bytes that are decompressed or hashed to the budget, and fails if it is exhausted.
 func (l *loader) spend(n int64) error {
 	if n > l.budget {
 		return refuse(diskformat.ErrTooLarge, "the file expands to more than %d times its size, like an archive bomb; "+
@@ -128,7 +128,7 @@ func (l *loader) appendTo(s *scratch, b []byte) error {
 	return nil
 }
 
-// nextRun returns the length of the leading blocks of b that are either all holes or all data.
+// nextRun returns the length of the run of holes or of data at the start of b, and which of the two it is.
 func nextRun(b []byte) (n int, hole bool) {
 	hole = isHole(b)
 	for n < len(b) && isHole(b[n:]) == hole {

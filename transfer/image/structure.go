@@ -28,7 +28,7 @@ func hasMagic(b []byte, offset int, magic string) bool {
 	return len(b) >= offset+len(magic) && string(b[offset:offset+len(magic)]) == magic
 }
 
-// byteCount multiplies untrusted numbers without overflow.
+// byteCount returns blocks*blockSize, capped at math.MaxInt64 because both are untrusted.
 func byteCount(blocks, blockSize uint64) int64 {
 	if hi, lo := bits.Mul64(blocks, blockSize); hi == 0 && lo <= math.MaxInt64 {
 		return int64(lo)
@@ -36,7 +36,7 @@ func byteCount(blocks, blockSize uint64) int64 {
 	return math.MaxInt64
 }
 
-// findStructure examines the first headSize bytes of a file.
+// findStructure recognizes a partition table or filesystem in the first headSize bytes of a file.
 func findStructure(head []byte) (structure, bool) {
 	b := make([]byte, headSize) // every fixed offset below is in range
 	copy(b, head)
@@ -55,7 +55,8 @@ func findStructure(head []byte) (structure, bool) {
 	return readFilesystem(b)
 }
 
-// readMBR returns an end of 0 if there is no valid partition.
+// readMBR parses an MBR partition table, and reports whether it has a GPT's protective entry. mbr.end is 0 if there is
+// no other valid partition.
 func readMBR(b []byte) (mbr structure, protective bool) {
 	if !hasMagic(b, 510, "\x55\xaa") {
 		return mbr, false

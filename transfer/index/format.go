@@ -61,7 +61,7 @@ func (h header) chunkAt() int64 { return h.frameAt() + frameSize*int64(h.frames)
 func (h header) lookAt() int64  { return h.chunkAt() + chunkSize*int64(h.chunks) }
 func (h header) size() int64    { return h.lookAt() + lookupSize*int64(h.chunks) }
 
-// encode returns header and fan-out.
+// encode returns the header and the fan-out table, with their checksum.
 func (h header) encode(fanout []uint32) []byte {
 	le := binary.LittleEndian
 	b := append(make([]byte, 0, h.packAt()), magic...)

@@ -26,14 +26,13 @@ type Location struct {
 	inPack uint32 // the pack's number in its segment, if source is a Segment
 }
 
-// In returns the pack that holds the chunk.
 func (l Location) In() Pack { return Pack{Kind: l.Kind, Epoch: l.Epoch, ID: l.Pack, Size: l.PackSize} }
 
 type source interface {
 	frameChunks(frame uint32) ([]chunk.Ref, error)
 }
 
-// Chunks lists everything that the frame holds, in order. The segment must still be open.
+// Chunks returns all chunks of the frame, in order. The segment must still be open, unless l comes from Holding.
 func (l Location) Chunks() ([]chunk.Ref, error) { return l.source.frameChunks(l.frame) }
 
 // Holding returns a copy of l that carries the frame's chunk list, so Chunks works without an open segment. The caller
@@ -51,7 +50,7 @@ func (l Location) Of(id chunk.ID) Location {
 	return l
 }
 
-// known is a source that holds the chunk list of one frame.
+// known is the source of a Location that carries its frame's chunk list, and so needs no segment.
 type known []chunk.Ref
 
 func (k known) frameChunks(uint32) ([]chunk.Ref, error) { return k, nil }

@@ -30,7 +30,6 @@ type memoryFrame struct {
 	at   *pack.Frame
 }
 
-// NewMemory returns an empty index.
 func NewMemory() *Memory { return &Memory{} }
 
 // Add indexes one pack. The caller must not modify dir afterwards.
@@ -48,14 +47,14 @@ func (m *Memory) Add(p Pack, dir *pack.Directory) {
 	m.packs = append(m.packs, Listed{p, dir})
 }
 
-// Chunks returns the number of chunks listed.
+// Chunks returns the number of chunks in all packs, including duplicates.
 func (m *Memory) Chunks() int {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	return m.count
 }
 
-// Lookup finds a chunk; the error is always nil.
+// Lookup implements Index. It never returns an error.
 func (m *Memory) Lookup(id chunk.ID) (Location, bool, error) {
 	m.mu.RLock()
 	defer m.mu.RUnlock()

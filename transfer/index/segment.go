@@ -36,7 +36,7 @@ type scratch struct {
 	record [max(frameSize, packSize)]byte
 	chunks []byte // chunk records of one frame
 	last   lastFrame
-	window []byte // frame or chunk records, for scanFollowing
+	window []byte // frame or chunk records read by scanFollowing
 }
 
 // lastFrame is the frame whose records are in scratch.chunks. It is unset if frame.chunks is 0.
@@ -128,10 +128,9 @@ func Verify(r io.Reader, id digest.Digest) error {
 // Close closes the segment, which must not be used during or after the call.
 func (s *Segment) Close() error { return s.close() }
 
-// Size returns the segment's length in bytes.
 func (s *Segment) Size() int64 { return s.head.size() }
 
-// ReadAt reads the segment's raw bytes.
+// ReadAt reads the encoded segment, for example to verify or upload it.
 func (s *Segment) ReadAt(b []byte, off int64) (int, error) { return s.r.ReadAt(b, off) }
 
 // Counts returns the numbers of packs, frames and chunks in the segment.
@@ -142,7 +141,7 @@ func (s *Segment) Counts() (packs, frames, chunks int) {
 // Lookup finds a chunk. It returns ErrDamaged or a read error if it fails.
 func (s *Segment) Lookup(id chunk.ID) (Location, bool, error) { return s.lookup(id, nil) }
 
-// Without returns an index of the segment that ignores bad packs.
+// Without returns a view of the segment that ignores the packs for which bad returns true.
 func (s *Segment) Without(bad func(Pack) bool) Index { return without{s, bad} }
 
 type without struct {
@@ -150,7 +149,6 @@ type without struct {
 	bad func(Pack) bool
 }
 
-// Lookup implements Index.
 func (w without) Lookup(id chunk.ID) (Location, bool, error) { return w.lookup(id, w.bad) }
 
 // lookup finds a chunk, skipping the packs for which bad returns true. bad may be nil.

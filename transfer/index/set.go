@@ -30,10 +30,9 @@ func (s *Set) Lookup(id chunk.ID) (Location, bool, error) {
 	return Location{}, false, nil
 }
 
-// LookupAll calls found with the index and location of each id that the set contains. It looks the ids up in order, in
-// the newest index first. After a hit, it scans that frame and the following ones for the other ids. Adjacent chunks
-// that are requested in storage order therefore cost one lookup, however many indexes there are. Calling Chunks on a
-// result needs no read.
+// LookupAll calls found for each id that the set contains, with the id's position in ids and its location. It searches
+// the newest index first. After a hit, it scans that frame and the following ones for the other ids, so adjacent chunks
+// that are requested in storage order cost one lookup in total. Calling Chunks on a result needs no read.
 func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) error {
 	if len(s.newest) == 0 {
 		return nil
@@ -62,8 +61,8 @@ func (s *Set) LookupAll(ids []chunk.ID, found func(i int, loc Location) error) e
 
 // batchLookup tracks the ids that a LookupAll call has not found yet.
 type batchLookup struct {
-	lastIndex *idmap.Map[int] // index of each id's last occurrence
-	before    []int           // index of the previous occurrence of the same id, or -1
+	lastIndex *idmap.Map[int] // position of each id's last occurrence
+	before    []int           // position of the previous occurrence of the same id, or -1
 	done      []bool
 }
 

@@ -193,7 +193,7 @@ func (w *Writer) write(f io.Writer) (digest.Digest, error) {
 	return digest.Digest(hash.Sum(nil)), nil
 }
 
-// fanout counts the sorted keys below each bucket.
+// fanout returns, for each bucket, the position of its first key in the lookup table, followed by the number of keys.
 func (w *Writer) fanout() []uint32 {
 	bits := w.head.bits()
 	out := make([]uint32, 1<<bits+1)

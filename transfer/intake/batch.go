@@ -17,8 +17,8 @@ import (
 const MaxBatch = 8 << 20
 
 // Sizes of the buffer in which a batch is read and decompressed. smallBuffer fits a typical 512 KiB frame in both its
-// compressed and plain form, or two uncompressed frames. A batch switches to largeBuffer at the first frame that does
-// not fit. The pool must be able to provide that much in one allocation.
+// compressed and uncompressed form, or two uncompressed frames. A batch switches to largeBuffer at the first frame that
+// does not fit, so the pool's budget must be at least that large.
 const (
 	smallBuffer = wire.MinBuffer + 768<<10
 	largeBuffer = wire.MaxRecord + frame.MaxPlain + frame.Slack
@@ -75,7 +75,7 @@ type intakeBatch struct {
 	r      *wire.Reader
 	buf    *buffer.Buffer
 	free   []byte          // the part of buf after the held frames
-	held   []receivedFrame // not hashed yet
+	held   []receivedFrame // frames in buf that are not verified yet
 	hasher chunk.Hasher
 }
 

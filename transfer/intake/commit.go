@@ -11,7 +11,7 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Result holds the values for the Raft command Complete.
+// Result describes a committed upload, with the values that the Raft command Complete needs.
 type Result struct {
 	Root   digest.Digest // identifies the content
 	Table  digest.Digest // root of the frame table
@@ -90,7 +90,7 @@ func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error)
 	if err != nil {
 		return Result{}, err
 	}
-	// A successor needs the spans in a checkpoint, which may list them only once they are durable.
+	// Checkpoint the finished spans, so that a later session can adopt them if the Raft command is never committed.
 	if err := s.checkpointIfDue(ctx, 1); err != nil {
 		return Result{}, err
 	}

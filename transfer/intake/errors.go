@@ -37,21 +37,17 @@ type UnresolvedError struct {
 	Chunk chunk.ID
 }
 
-// Error names the span and the chunk.
 func (e *UnresolvedError) Error() string {
 	return fmt.Sprintf("%v: chunk %s of span %d", ErrUnresolved, e.Chunk, e.Span)
 }
 
-// Is reports whether target is ErrUnresolved.
 func (e *UnresolvedError) Is(target error) bool { return target == ErrUnresolved }
 
 // RootError holds the declared and the computed root. It matches ErrRoot.
 type RootError struct{ Want, Got digest.Digest }
 
-// Error names both roots.
 func (e *RootError) Error() string {
 	return fmt.Sprintf("%v: the client declared %s, but the uploaded data has %s", ErrRoot, e.Want, e.Got)
 }
 
-// Is reports whether target is ErrRoot.
 func (e *RootError) Is(target error) bool { return target == ErrRoot }

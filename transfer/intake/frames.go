@@ -89,7 +89,7 @@ func (b *intakeBatch) ensureSpace(ctx context.Context, rec *wire.Record, n int) 
 	return nil
 }
 
-// verifyHeld hashes the held frames and all their chunks (D3) and stores them. Afterwards the whole buffer is free.
+// verifyHeld hashes the held frames and all their chunks (D3), and stores the frames. Afterwards the whole buffer is free.
 func (b *intakeBatch) verifyHeld(ctx context.Context) error {
 	if len(b.held) == 0 {
 		return nil
@@ -98,7 +98,7 @@ func (b *intakeBatch) verifyHeld(ctx context.Context) error {
 	b.held = held[:0]
 	for _, f := range held {
 		if b.s.Repository.Encryption != nil {
-			f.stored = f.stored[:frame.HeaderSize] // saves a hash: the id will be that of the encrypted frame
+			f.stored = f.stored[:frame.HeaderSize] // hash only the header: the Writer encrypts the frame, which changes its id
 		}
 		b.hasher.Add(f.stored)
 		for _, ref := range f.refs {
@@ -134,8 +134,9 @@ func (b *intakeBatch) storeFrame(ctx context.Context, f receivedFrame, ids []chu
 	return b.s.frameStored(f.refs, int64(len(f.stored)))
 }
 
-// clashCost is the number of bytes charged for a frame that forces a pack to close early. Real disks rarely cause this,
-// but a malicious client could otherwise create one object per frame.
+// clashCost is charged to the upload's limit for each frame that forces a pack to close early (see
+// pack.Builder.Clashes). Real disks rarely cause this, but a malicious client could otherwise create one object per
+// frame.
 const clashCost = 1 << 20
 
 // chargePlain counts uncompressed bytes against the upload's limit. The limit is twice the disk's size, which allows

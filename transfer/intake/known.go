@@ -79,7 +79,7 @@ func (s *Session) loadBases(ctx context.Context) error {
 	return nil
 }
 
-// nodesInMemory is how many visited base nodes are tracked in memory. It is enough for disks of about 250 GiB.
+// nodesInMemory is how many visited nodes loadBases tracks before it spills to disk: enough for about 250 GiB.
 const nodesInMemory = 4 << 10
 
 func (s *Session) addBaseChunks(refs []chunk.Ref) error {

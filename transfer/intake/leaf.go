@@ -62,7 +62,7 @@ func (s *Session) isDone(span int64, id chunk.ID) bool {
 	return ok && f.leaf.ID == id
 }
 
-// fromBases returns the refs that a base version provides.
+// fromBases returns the ids of the refs that a base version provides.
 func (s *Session) fromBases(refs []chunk.Ref) (map[chunk.ID]bool, error) {
 	old := make(map[chunk.ID]bool)
 	for _, ref := range refs {
@@ -143,7 +143,8 @@ func (s *Session) frameStored(refs []chunk.Ref, stored int64) error {
 	return nil
 }
 
-// resolve marks refs as arrived. It removes and returns the pending leaves that are now complete.
+// resolve counts the stored bytes and marks refs as arrived. It removes and returns the pending leaves that no longer
+// lack a chunk.
 func (s *Session) resolve(refs []chunk.Ref, stored int64) []*pending {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,8 +19,8 @@ import (
 const (
 	// checkpointEvery is the number of stored bytes between checkpoints. After a crash, the client reads the spans
 	// finished since the last checkpoint again. It need not send them again, because packs are uploaded as they fill
-	// and the next session adopts them. A crash loses only the open packs (40 MiB) and three batches in flight (8 MiB
-	// each), which is the promised limit of 64 MiB.
+	// and the next session adopts them. A crash loses only the open packs (40 MiB) and 3 batches in flight (8 MiB
+	// each), so at most 64 MiB are sent twice.
 	checkpointEvery = 256 << 20
 
 	// maxParallel limits concurrent batches. Additional ones wait.

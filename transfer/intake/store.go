@@ -14,8 +14,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// uploadStore is the upload's restricted view of the repository. It exposes only the upload's own data frames, but all
-// tree nodes.
+// uploadStore is the part of the repository that an upload can see: its own data frames, and all tree nodes. Hiding
+// other data keeps a client from learning which chunks exist.
 type uploadStore struct {
 	repo *repository.Repository
 	view *repository.View
@@ -43,7 +43,8 @@ func (k *uploadStore) frame(id chunk.ID) (manifest.Frame, bool, error) {
 		return nil
 	})
 	if err != nil || at.Kind != pack.Data {
-		return manifest.Frame{}, false, cmp.Or(err, k.w.Err()) // a chunk that a store error has lost is not the client's fault
+		// A lookup can miss because the Writer failed, which is not the client's fault.
+		return manifest.Frame{}, false, cmp.Or(err, k.w.Err())
 	}
 	return frameAt(at)
 }
@@ -110,7 +111,7 @@ func (k *uploadStore) flush(ctx context.Context) error {
 	return err
 }
 
-// own calls fn with the chunks of this upload that are durable and in a segment.
+// eachOwnChunk makes this upload's chunks durable, and calls fn for each of them.
 func (k *uploadStore) own(ctx context.Context, fn func(chunk.ID) error) error {
 	refs, err := k.w.Segment(ctx)
 	if err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 const (
-	// MaxBytes is the size up to which every release caches a manifest.
+	// MaxBytes is a manifest size that every release can cache. This release's limit is higher.
 	MaxBytes = 32 << 20
 	// maxManifest is the maximum size of one manifest, enough for about 70 GB of data. Larger images are not cached.
 	maxManifest = 128 << 20
@@ -77,7 +77,7 @@ func (d Folder) trim() error {
 	return nil
 }
 
-// used marks a manifest as recently used. Errors are ignored, because this only affects eviction order.
+// used updates a manifest's modification time, by which trim evicts. Errors are ignored, because they affect only that order.
 func (d Folder) used(s diskformat.Stamp) {
 	now := time.Now()
 	_ = os.Chtimes(d.path(s), now, now)

@@ -98,7 +98,6 @@ func parse(file io.ReaderAt, size int64) (*Manifest, error) {
 	return nil, fmt.Errorf("%w: it is truncated", ErrDamaged)
 }
 
-// Root returns the root of the manifest.
 func (m *Manifest) Root() chunk.ID { return m.root }
 
 // Chunks calls fn with every chunk and its guest offset, in address order. It verifies every node against the root.

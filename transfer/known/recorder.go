@@ -64,7 +64,7 @@ func (r *Recorder) Keep(ctx context.Context, d Folder, s diskformat.Stamp, root 
 	})
 }
 
-// records is a manifest file without its last record: first the bytes in file, and then those in tail.
+// records holds a manifest file that still lacks its last record. The first spilled bytes are in file, and the rest in tail.
 type records struct {
 	file    *os.File // nil while spilled is 0
 	spilled int64

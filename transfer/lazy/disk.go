@@ -39,7 +39,7 @@ type extent struct {
 
 func (e extent) end() int64 { return e.at + int64(e.Length) }
 
-// Disk is safe for concurrent use, except for Close.
+// Disk is a remote disk that is read through the cache. It is safe for concurrent use, except for Close.
 type Disk struct {
 	source  pull.Source
 	root    manifest.Root
@@ -49,10 +49,10 @@ type Disk struct {
 	log     *slog.Logger
 
 	cacheSize     int64
-	cacheFailures atomic.Int64 // of writes
+	cacheFailures atomic.Int64 // failed writes to the cache
 	recording     recording
 
-	// Fetches are shared between readers, so they end with the disk and not with a read.
+	// ctx is the context of all fetches. Several reads can wait for one fetch, so it ends with Close and not with a read.
 	ctx     context.Context
 	cancel  context.CancelFunc
 	fetches sync.WaitGroup
@@ -87,10 +87,10 @@ func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 	return d, nil
 }
 
-// nodeStream returns nodes in the order of a walk. Package manifest verifies each against its id.
+// nodeStream adapts a stream of nodes to manifest.Getter for one walk. It ignores the requested id, because the walk
+// requests nodes in the order of the stream and verifies each.
 type nodeStream struct{ pull.NodeReader }
 
-// Node implements manifest.Getter.
 func (s nodeStream) Node(context.Context, chunk.ID) ([]byte, error) {
 	node, err := s.Next()
 	if errors.Is(err, io.EOF) { // a walk would mistake io.EOF for the end of the tree
@@ -127,7 +127,6 @@ func (d *Disk) Close() {
 	d.decoder.Close()
 }
 
-// Size returns the length of the disk.
 func (d *Disk) Size() int64 { return d.root.Length }
 
 // Fetched returns the compressed bytes received so far, without the manifest.
@@ -193,7 +192,7 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 	return nil
 }
 
-// cached returns nil unless the cache has an intact copy.
+// cached returns a chunk from the cache, or nil if it is absent or corrupt there.
 func (d *Disk) cached(e extent) []byte {
 	data, err := d.cache.Get(e.ID, int(e.Length))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -27,10 +27,10 @@ type pending struct {
 	data []byte
 	err  error
 
-	background bool // no read started the request
+	background bool // requested by read-ahead, Prefetch or Fill
 }
 
-// finish sets the result unless it is already set. The caller holds Disk.mu.
+// finish sets the result and returns true, unless the result is already set. The caller must hold Disk.mu.
 func (p *pending) finish(data []byte, err error) bool {
 	select {
 	case <-p.done:
@@ -54,7 +54,7 @@ func (p *pending) wait(ctx context.Context, e extent) ([]byte, error) {
 	return p.data, p.err
 }
 
-// track returns the entry of a chunk and whether it is new. The caller holds d.mu.
+// track returns a chunk's entry in d.inFlight, and reports whether it had to create it. The caller must hold d.mu.
 func (d *Disk) track(id chunk.ID) (*pending, bool) {
 	p, ok := d.inFlight[id]
 	if !ok {

@@ -17,7 +17,7 @@ import (
 const (
 	fillBatch    = 256 // chunks per request, about 6 MiB
 	fillRequests = 2
-	fillPause    = 250 * time.Millisecond // after a read had to wait for the network
+	fillPause    = 250 * time.Millisecond // Fill pauses for this long after a read misses the cache
 )
 
 // Pin reserves cache space for the whole disk and keeps its chunks from eviction until the result is closed.
@@ -29,8 +29,8 @@ func (d *Disk) Pin(ctx context.Context) (io.Closer, error) {
 	return d.cache.Pin(ctx, chunks)
 }
 
-// Fill verifies the cached chunks and fetches all others, giving way to reads.
-// After Pin and Fill, reads no longer need the source.
+// Fill verifies the cached chunks and fetches all others. It pauses while reads wait for the network. After Pin and
+// Fill, reads no longer need the source.
 func (d *Disk) Fill(ctx context.Context) error {
 	group, batchCtx := errgroup.WithContext(ctx)
 	group.SetLimit(fillRequests)

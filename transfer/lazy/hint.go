@@ -16,7 +16,7 @@ const maxHintData = 2 << 30
 
 var errBadHint = errors.New("the hint is malformed or has an unknown format")
 
-// recording collects the chunks that Read is asked for, whether or not they are cached.
+// recording lists the chunks that Read has accessed, cached or not, in the order of their first read.
 type recording struct {
 	mu    sync.Mutex
 	seen  []bool // by chunk number; nil unless the disk records
@@ -42,8 +42,8 @@ func (r *recording) add(first int, extents []extent) {
 	}
 }
 
-// Hint returns the recording for Prefetch, and the guest bytes that it covers. It omits the last reads if it would
-// exceed limit bytes.
+// Hint encodes the recorded reads for Prefetch, and returns the guest bytes that they cover. If the hint would exceed
+// limit bytes, it omits the last reads.
 func (d *Disk) Hint(limit int) (hint []byte, data int64) {
 	d.recording.mu.Lock()
 	defer d.recording.mu.Unlock()

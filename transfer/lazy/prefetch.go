@@ -13,9 +13,9 @@ const (
 	prefetchRequests = 3  // leaves a background slot for read-ahead
 )
 
-// Prefetch fetches the uncached chunks of a hint in its order, up to 50% of the cache's size so that they do not evict
-// each other. While a read has a request of its own in flight, Prefetch has only one. It stops at the first error,
-// which does not affect reads.
+// Prefetch fetches the uncached chunks of a hint in order. It stops at 50% of the cache's size, so that they do not
+// evict each other. While a read waits for a request of its own, Prefetch has only one request in flight. It stops at
+// the first error, which does not affect reads.
 func (d *Disk) Prefetch(ctx context.Context, hint []byte) error {
 	order, err := decodeHint(hint, len(d.extents))
 	if err != nil {

@@ -2,8 +2,8 @@ package lazy
 
 import "sync"
 
-// The guest does its own read-ahead within files. This one starts only for long sequential runs, such as those of a
-// boot loader or a disk copy.
+// Read-ahead starts after minSequential bytes of sequential reads, such as those of a boot loader or a disk copy. For
+// shorter runs, the guest's own read-ahead is enough.
 const (
 	minSequential = 512 << 10
 	maxReadAhead  = 4 << 20

@@ -67,7 +67,7 @@ func (b *Builder) Finish(ctx context.Context) (Root, error) {
 	return r, b.tree.put(ctx, r.ID(), r.Encode())
 }
 
-// treeBuilder is the part that manifests and tables share.
+// treeBuilder builds the inner nodes above a set of leaves. Manifests and frame tables differ only in magic.
 type treeBuilder struct {
 	shape Shape
 	magic string

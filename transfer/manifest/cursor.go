@@ -92,7 +92,7 @@ func (c *cursor) step(ctx context.Context) (SpanRef, error) {
 	return SpanRef{}, io.EOF
 }
 
-// descend reads an inner node, checks it and puts it on the path.
+// descend reads and validates the inner node ref at level number, and appends it to the path.
 func (c *cursor) descend(ctx context.Context, number int, ref SpanRef) error {
 	children, node, err := readInner(ctx, c.get, c.magic, number, ref, c.shape.Spans())
 	if err != nil {

@@ -76,7 +76,8 @@ func newLookahead(g Getter) lookahead {
 	return lookahead{get: p}
 }
 
-// next prefetches if needed. left holds the child that is read next and its later siblings.
+// next must be called before each child is read, and prefetches once the prefetched children are used up. left holds
+// that child and its later siblings.
 func (a *lookahead) next(ctx context.Context, left []child) {
 	if a.prefetched--; a.get == nil || a.prefetched >= 0 || len(left) < 2 {
 		return
@@ -113,7 +114,7 @@ type Shape struct {
 	Span   int64
 }
 
-// Spans returns the number of spans.
+// Spans returns the number of spans, including holes and a short last one.
 func (s Shape) Spans() int64 { return (s.Length + s.Span - 1) / s.Span }
 
 // SpanLength returns the length of a span in bytes. Only the last one may be short.

@@ -24,7 +24,6 @@ type Leaf struct {
 	Entries []Entry
 }
 
-// AddChunk appends a chunk.
 func (l *Leaf) AddChunk(ref chunk.Ref) {
 	l.Entries = append(l.Entries, Entry{ID: ref.ID, Length: ref.Length})
 }
@@ -40,7 +39,7 @@ func (l *Leaf) AddHole(length uint32) {
 	}
 }
 
-// Sums counts the leaf's data bytes and chunk entries.
+// Sums returns the leaf's data bytes and its number of chunks, including repetitions.
 func (l *Leaf) Sums() Sums {
 	var s Sums
 	for _, e := range l.Entries {

@@ -32,7 +32,7 @@ func (r Root) sums() Sums { return Sums{Bytes: r.Data, Count: r.Chunks} }
 // ID returns the digest of the root node, which identifies the content.
 func (r Root) ID() chunk.ID { return digest.Of(r.Encode()) }
 
-// Encode returns the root node's bytes.
+// Encode returns the root node in its stored form of RootSize bytes.
 func (r Root) Encode() []byte {
 	le := binary.LittleEndian
 	b := appendHeader(make([]byte, 0, RootSize), magicRoot)

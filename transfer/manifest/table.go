@@ -25,8 +25,8 @@ func (f Frame) Plain() int64 {
 	return n
 }
 
-// TableLeaf lists frames that together hold all chunks of one span. Each frame holds the span's first chunk that no
-// earlier frame holds.
+// TableLeaf lists frames that together hold all chunks of one span. They are ordered by first use: each frame holds the
+// first chunk of the span that none of the earlier frames holds.
 type TableLeaf struct {
 	Frames []Frame
 }
@@ -93,13 +93,13 @@ func (t *TableLeaf) encode(n Numbered) (node []byte, parts [][]byte, err error) 
 	return append(node, runs[0].bytes...), parts, nil
 }
 
-// run holds the encoded frames of one node.
+// run is the encoded frames that go into one node: the table leaf or one of its continuations.
 type run struct {
 	frames int
 	bytes  []byte
 }
 
-// splitRuns distributes the frames over nodes. It returns at least one run.
+// splitRuns encodes the frames and splits them into runs of at most maxPartBytes. It returns at least one run.
 func splitRuns(frames []Frame, n Numbered) []run {
 	runs := make([]run, 1)
 	var b []byte

@@ -5,15 +5,15 @@ import (
 	"slices"
 )
 
-// Pair is a manifest and its frame table. The zero Pair stands for no disk.
+// Pair is a disk's manifest and frame table. The zero Pair is an empty disk, against which every span differs.
 type Pair struct {
 	Root  Root
 	Table Table
 }
 
-// TableDiff compares two disks in address order. It calls changed for each span of after whose manifest leaf or table
-// leaf differs from before. It calls equal for each run of spans, possibly including holes, in which both leaves are
-// the same, with the run's table sums. The sums of all calls add up to those of after's table.
+// TableDiff compares the disks before and after in address order. It calls changed for each span of after whose
+// manifest leaf or table leaf differs from before. It calls equal for each subtree that is the same in both disks, with
+// its spans, which may include holes, and its table sums. The sums of all calls add up to those of after's table.
 //
 // Equal subtrees are not read, so the cost is proportional to the difference. Spans that only before has are skipped.
 // An error from changed ends the comparison. TableDiff returns ErrInvalid if the span lengths differ, or if only one of
@@ -32,7 +32,8 @@ func TableDiff(ctx context.Context, g Getter, before, after Pair, changed func(l
 	return d.diff(ctx, level, 0, old, after.top())
 }
 
-// pairAt holds the nodes at one position in both trees of a Pair. Both are nil at a hole.
+// subtrees holds the nodes that cover the same spans in one disk's manifest (leaf) and frame table (table). Both are
+// nil if those spans are holes.
 type pairAt struct{ leaf, table *treeNode }
 
 func (p Pair) top() pairAt {
@@ -50,7 +51,7 @@ type tableDiffer struct {
 	equal         func(first, spans int64, sums Sums)
 }
 
-// diff compares the subtrees of one level at span base.
+// diff compares a, from the disk before, with b, from the disk after. Both are at the given level and start at span base.
 func (d *tableDiffer) diff(ctx context.Context, level int, base int64, a, b pairAt) error {
 	switch {
 	case b.leaf == nil && b.table == nil:
@@ -79,12 +80,13 @@ func (d *tableDiffer) diff(ctx context.Context, level int, base int64, a, b pair
 	return nil
 }
 
-// same reports whether both subtrees of a and b are identical.
+// same reports whether a and b have the same manifest node and the same table node, and so need not be read.
 func (a pairAt) same(b pairAt) bool {
 	return a.leaf != nil && a.table != nil && a.leaf.level == b.leaf.level && a.leaf.id == b.leaf.id && a.table.id == b.table.id
 }
 
-// childPairs holds the children of a pairAt, by slot.
+// childSubtrees holds the children of a manifest node and of the matching table node, by slot, so that diff can descend
+// both trees together.
 type childPairs struct{ leaf, table map[byte]*treeNode }
 
 func (b childPairs) at(slot byte) pairAt { return pairAt{b.leaf[slot], b.table[slot]} }
@@ -111,7 +113,8 @@ func topAt(r Root) *treeNode {
 	return &treeNode{level: r.Shape().Height(), child: child{id: r.Top, sums: r.sums()}}
 }
 
-// readChildren returns the children of h by slot. If h's tree is lower than level, h itself is returned in slot 0.
+// readChildren returns the children of h by slot. The tree of a smaller disk may not reach up to level. Its top node is
+// then returned as the only child, in slot 0.
 func readChildren(ctx context.Context, g Getter, magic string, shape func() Shape, level int, base int64, h *treeNode) (map[byte]*treeNode, error) {
 	if h == nil {
 		return nil, nil

@@ -61,7 +61,7 @@ func (it *TableIterator) Next(ctx context.Context) (span int64, leaf *Leaf, tabl
 	return lref.Span, leaf, table, err
 }
 
-// WalkTable calls fn for every span's leaves in order of address.
+// WalkTable calls fn with the manifest leaf and the table leaf of every span that has data, in address order.
 func WalkTable(ctx context.Context, g Getter, r Root, t Table, fn func(span int64, leaf *Leaf, table *TableLeaf) error) error {
 	it := TableLeaves(g, r, t)
 	for {

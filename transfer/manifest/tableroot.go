@@ -24,7 +24,7 @@ func (t Table) ID() chunk.ID { return digest.Of(t.Encode()) }
 
 func (t Table) sums() Sums { return Sums{Bytes: t.Stored, Count: t.Frames} }
 
-// Encode returns the node's bytes.
+// Encode returns the table's root node in its stored form of TableRootSize bytes.
 func (t Table) Encode() []byte {
 	b := append(appendHeader(make([]byte, 0, TableRootSize), magicTable), 0, 0, 0)
 	b = append(b, t.Root[:]...)

@@ -82,7 +82,7 @@ func (d *decoder) count(size int) int {
 	return int(v)
 }
 
-// sum reads a sum. It must be at least 1, and small enough that adding 256 of them cannot overflow.
+// sum reads a field of Sums. It must be at least 1, and small enough that adding 256 of them cannot overflow.
 func (d *decoder) sum() int64 {
 	v := d.uvarint()
 	if d.err == nil && (v == 0 || v > 1<<54) {

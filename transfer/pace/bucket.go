@@ -5,7 +5,7 @@ import "time"
 // Class is the priority of a flow.
 type Class uint8
 
-// The classes.
+// The priorities, from lowest to highest.
 const (
 	Low Class = iota
 	Normal
@@ -42,7 +42,8 @@ type Key string
 const (
 	// burst is the capacity of a bucket, as a duration at its rate.
 	burst = 100 * time.Millisecond
-	// share is the fraction of a higher class's bytes that is credited to each lower class waiting for the same bucket.
+	// share keeps lower classes from starving. Each one that waits for a bucket is credited with this fraction of the
+	// bytes granted to a higher class, and may spend the credit ahead of that class.
 	share = 1.0 / 20
 	// overhead is the fraction that TLS, TCP and IP add to the payload; see DESIGN.md.
 	overhead = 0.03
@@ -56,12 +57,12 @@ func cost(n int) float64 { return float64(n) * (1 + overhead) }
 //	level <= rate * burst; level >= -cost(maxPiece)
 type bucket struct {
 	key    Key
-	rate   float64 // bytes per second, above zero
-	level  float64 // available bytes; negative in debt
-	at     time.Duration
-	used   time.Duration // time of the last use
-	sum    float64       // total bytes granted
-	credit [classes]float64
+	rate   float64          // bytes per second, above zero
+	level  float64          // available bytes; negative in debt
+	at     time.Duration    // time of the last fill
+	used   time.Duration    // time of the last use
+	sum    float64          // total bytes granted
+	credit [classes]float64 // bytes that each class may send ahead of higher ones; see share
 	// waiting counts the waiting flows by class. The scheduler recounts them on every pass.
 	waiting [classes]int
 }

@@ -23,13 +23,13 @@ type Flow struct {
 	virtual float64 // virtual time for fair queueing, in bytes
 }
 
-// route caches the buckets of a path for one table.
+// route caches the buckets on a flow's path. It is valid until Set replaces the table.
 type route struct {
 	of      *table
 	buckets []*bucket
 }
 
-// waiter is a piece that is waiting for a grant.
+// waiter is a piece, a request for n bytes, that waits for the scheduler. ready is closed when it is granted.
 type waiter struct {
 	n       int
 	ready   chan struct{}
@@ -65,7 +65,7 @@ func (f *Flow) Close() {
 	}
 }
 
-// pathBuckets returns the buckets on the flow's path.
+// pathBuckets returns the distinct buckets on the flow's path. Keys that have no limit in t are left out.
 func (f *Flow) pathBuckets(t *table) []*bucket {
 	if r := f.route.Load(); r != nil && r.of == t {
 		return r.buckets
@@ -80,8 +80,9 @@ func (f *Flow) pathBuckets(t *table) []*bucket {
 	return r.buckets
 }
 
-// The size limits of a piece, in bytes. A piece takes about pieceTime at the smallest limit. That is long enough for
-// other flows to queue up, so that the scheduler has a choice, and short enough for a smooth transfer.
+// Flows request bandwidth in pieces of minPiece to maxPiece bytes. A piece takes about pieceTime at the flow's lowest
+// limit. That is long enough for other flows to queue up, so that the scheduler has a choice, and short enough for a
+// smooth transfer.
 const (
 	minPiece  = 4 << 10
 	maxPiece  = 64 << 10
@@ -166,8 +167,8 @@ func (f *Flow) drop(w *waiter) {
 	}
 }
 
-// due reports whether the flow goes before higher classes, because it has credit in every bucket for which one is
-// waiting.
+// due reports whether the flow may go ahead of higher classes: one of them waits for a bucket on its path, and it has
+// enough credit in every such bucket.
 func (f *Flow) due(t *table) bool {
 	behind := false
 	for _, b := range f.pathBuckets(t) {
@@ -182,7 +183,8 @@ func (f *Flow) due(t *table) bool {
 	return behind
 }
 
-// before reports whether f is served before another ready flow. If both are due, the lower class goes first.
+// before reports whether f is served before o, another ready flow. The higher class goes first, or the lower one if
+// both flows are due. Within a class, the flow that has received fewer bytes goes first.
 func (f *Flow) before(o *Flow, due bool) bool {
 	if f.class != o.class {
 		return (f.class > o.class) != due
@@ -214,9 +216,9 @@ const (
 	slowRate       = 4 << 20 // bytes per second
 )
 
-// Enter acquires one of the flow's stream slots if its limit is small. Call it before opening a stream that holds memory,
-// and call leave afterwards. Each flow has its own slots, because shared slots would be granted in arrival order,
-// ignoring priority and fairness.
+// Enter acquires one of the flow's stream slots if its lowest limit is at most 4 MiB/s. Call it before opening a stream
+// that holds memory, and call leave afterwards. Each flow has its own slots, because shared slots would be granted in
+// arrival order, ignoring priority and fairness.
 func (f *Flow) Enter(ctx context.Context) (leave func(), err error) {
 	if r := f.Rate(); r == 0 || r > slowRate {
 		return func() {}, nil

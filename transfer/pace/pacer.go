@@ -14,11 +14,11 @@ type Pacer struct {
 
 	mu      sync.Mutex
 	waiting []*Flow          // flows with a queued piece
-	flows   map[string]*Flow // open ones
+	flows   map[string]*Flow // open flows, by id
 	virtual [classes]float64 // virtual time of each class, for fair queueing
 	timer   *time.Timer      // fires at the next grant; created on first use
 	started func()           // called when an idle limit is used
-	limits  map[Key]int64    // as they were last set
+	limits  map[Key]int64    // the argument of the last Set
 }
 
 // table is an immutable set of buckets.
@@ -73,7 +73,7 @@ type Use struct {
 	Waits  bool    // a flow under this limit is waiting, for it or for another limit
 }
 
-// Used returns the use of every limit.
+// Used returns the traffic under every limit. A limit for which a flow is waiting counts as active.
 func (p *Pacer) Used() map[Key]Use {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -105,7 +105,7 @@ func (p *Pacer) run() {
 	}
 }
 
-// wake runs the scheduler after d.
+// wake schedules a call of run after d, replacing an earlier one. p.mu is held.
 func (p *Pacer) wake(d time.Duration) {
 	if p.timer == nil {
 		p.timer = time.AfterFunc(d, func() {
@@ -164,5 +164,5 @@ func (p *Pacer) grant(f *Flow, now time.Duration) {
 	close(w.ready)
 }
 
-// catchUp is how far a flow that was idle may go ahead of the others, in bytes.
+// catchUp limits, in bytes, how much a flow that was idle may send before the other flows of its class get their share again.
 const catchUp = 4 * maxPiece

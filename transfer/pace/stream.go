@@ -5,7 +5,7 @@ import (
 	"io"
 )
 
-// Writer writes at the pace of a flow.
+// Writer limits writes to the bandwidth of a flow. It waits before it writes each piece.
 type Writer struct {
 	ctx  context.Context
 	w    io.Writer
@@ -31,7 +31,7 @@ func (w *Writer) Write(b []byte) (n int, err error) {
 	}
 }
 
-// Reader reads at the pace of a flow. Bytes are charged after they are read, which delays the next read.
+// Reader limits reads to the bandwidth of a flow. Bytes are charged after they are read, which delays the next read.
 type Reader struct {
 	ctx  context.Context
 	r    io.Reader

@@ -10,7 +10,7 @@ const (
 	trailerMagic   = "LgPackV\n"
 )
 
-// Append appends the encoded directory to dst.
+// Append appends the directory to dst in the form that Decode parses.
 func (d *Directory) Append(dst []byte) []byte {
 	le := binary.LittleEndian
 	dst = append(dst, directoryMagic...)

@@ -15,10 +15,10 @@ func (a *arena) take(n int) []byte {
 	return b
 }
 
-// cutBuffer returns the size of a cutter's buffer, which allows reads of about 1 MiB.
+// cutBuffer returns the size of a worker's chunking buffer, which allows reads of about 1 MiB.
 func (o Options) cutBuffer() int { return o.Params.BufferSize() + 1<<20 }
 
-// batches returns the number of batches: one per worker, plus those in flight.
+// batches returns how many batch buffers a run needs: one that each worker fills, plus those in flight.
 func (o Options) batches() int { return o.Workers + o.InFlight }
 
 // memoryNeeded returns the memory that a run uses, in bytes.

@@ -64,7 +64,7 @@ type Options struct {
 	Progress func(Progress)
 }
 
-// Progress reports how far a publish has come. The numbers never decrease.
+// Progress counts the work of a publish so far. The numbers never decrease.
 type Progress struct {
 	BytesRead  int64 // guest bytes processed, including holes and finished spans
 	DataBytes  int64 // the part of BytesRead outside holes
@@ -93,7 +93,6 @@ type Result struct {
 	SentWire   int64 // bytes of the batches
 }
 
-// withDefaults fills in the defaults and validates the options.
 func (o Options) withDefaults() (Options, error) {
 	if o.Params == (chunk.Params{}) {
 		o.Params = chunk.DefaultParams()

@@ -5,7 +5,7 @@ import (
 	"sync"
 )
 
-// meter accumulates progress and reports it to the callback.
+// meter sums the progress of all workers and senders, and passes the totals to Options.Progress.
 type meter struct {
 	mu       sync.Mutex
 	now      Progress
@@ -25,7 +25,7 @@ func (m *meter) add(d Progress) {
 	}
 }
 
-// measureAllocation finds how many bytes of each span have to be read.
+// measureAllocation counts the bytes of each span that the source does not report as holes, for Progress.Allocated.
 func (r *run) measureAllocation() error {
 	r.allocated = map[int64]int64{}
 	for at, size := int64(0), r.src.Size(); at < size; {

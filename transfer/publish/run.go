@@ -108,7 +108,7 @@ func (r *run) loadKnown(ctx context.Context) error {
 	return nil
 }
 
-// finished records a span that need not be read.
+// finished adds a span that the node already has to the manifest, so that no worker reads it.
 func (r *run) finished(ref manifest.SpanRef) error {
 	if err := r.builder.AddRef(ref); err != nil {
 		return err
@@ -140,7 +140,7 @@ func (r *run) run(ctx context.Context) (Result, error) {
 	return r.result, nil
 }
 
-// pipeline runs workers and senders until all is sent.
+// pipeline runs the workers and the senders, and returns when all of them have stopped.
 func (r *run) pipeline(ctx context.Context, mem *arena) error {
 	enc, err := codec.NewEncoder(r.opts.Workers, r.opts.Frame)
 	if err != nil {

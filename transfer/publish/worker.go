@@ -19,7 +19,7 @@ type worker struct {
 	packer *packer
 	number int          // index of this worker
 	out    *batch       // batch being filled; may be nil
-	held   []*spanState // unsent spans in order; the last may be incomplete
+	held   []*spanState // spans that are not sent yet, in order; the last may still be being chunked
 	spare  *spanState   // reused for the next span
 }
 
@@ -81,7 +81,7 @@ func (w *worker) wait(ctx context.Context) error {
 	}
 }
 
-// isKnownLoaded is the non-blocking form of wait.
+// isKnownLoaded reports whether wait would return at once.
 func (w *worker) isKnownLoaded() bool {
 	select {
 	case <-w.knownLoaded:
@@ -178,7 +178,8 @@ func (w *worker) sendHeld(ctx context.Context) error {
 	return w.finish(ctx, last)
 }
 
-// catchUp sends all held spans but the last, and packs the deferred chunks of the last.
+// catchUp does the work that was deferred until the known chunks were loaded. It sends all held spans but the last, and
+// packs the deferred chunks of the last.
 func (w *worker) catchUp(ctx context.Context) error {
 	for {
 		p := w.held[0]

@@ -10,7 +10,7 @@ import (
 // minCloneBytes is the shortest range that is cloned. Shorter ones are faster to write, and would fragment the output.
 const minCloneBytes = 32 << 10
 
-// Tests replace these to simulate a file system that clones.
+// These are variables so that tests can simulate a file system that supports cloning.
 var cloneAlignment, cloneRange = hostfs.CloneAlignment, hostfs.Clone
 
 // guestRange is the guest bytes from start up to end.
@@ -87,8 +87,8 @@ func (l *local) parts(start, end int64) iter.Seq2[guestRange, bool] {
 	}
 }
 
-// readCloned fills b from a cloned range of the output, and reports whether it could. Cloned blocks are not in the page
-// cache, and reading around it takes less CPU time.
+// readCloned fills b from a cloned range of the output, and reports whether it could. It uses direct I/O if possible:
+// cloned blocks are not in the page cache, and bypassing the cache takes less CPU time.
 func (l *local) readCloned(b []byte, at int64) bool {
 	align := l.cloneAlign
 	if l.blocks == nil {
@@ -97,7 +97,7 @@ func (l *local) readCloned(b []byte, at int64) bool {
 	off, _, _ := l.out.locate(at, int64(len(b)))
 	head := off % align
 	blocks := l.blocks[:(head+int64(len(b))+align-1)/align*align]
-	if _, err := l.uncached.ReadAt(blocks, off-head); err != nil { // also if the file is nil
+	if _, err := l.uncached.ReadAt(blocks, off-head); err != nil { // also fails if uncached is nil
 		return l.out.read(b, at)
 	}
 	copy(b, blocks[head:])

@@ -20,7 +20,7 @@ type DeltaSource interface {
 // DeltaMode controls when a seeded pull requests deltas.
 type DeltaMode int
 
-// The modes. In every mode, a pull falls back to frames if the seed does not have the base's chunks.
+// In every mode, a pull falls back to frames if the seed does not have the base's chunks.
 const (
 	DeltasNever DeltaMode = iota
 	DeltasAuto            // while the network is slow
@@ -77,7 +77,7 @@ func (f *fetcher) fetchAdaptively(ctx context.Context) error {
 	return nil
 }
 
-// fromDeltas fetches the job as deltas. Chunks that fail verification stay wanted.
+// fromDeltas fetches the job as deltas. Chunks that fail verification remain outstanding, for fetchFrames.
 func (f *fetcher) fromDeltas(ctx context.Context) error {
 	f.waste = 0
 	for _, want := range f.remaining() {
@@ -110,7 +110,7 @@ func (f *fetcher) placeDelta(ctx context.Context, encoded []byte, refs []chunk.R
 	return f.deltas.saved(len(encoded), len(plain)), f.placePlain(plain, refs)
 }
 
-// receiveFrame calls place and records the measurements that the delta policy needs.
+// receiveFrame verifies and writes a frame with place, and gives the delta policy its size and timing.
 func (f *fetcher) receiveFrame(stored []byte, refs []chunk.Ref) error {
 	if f.deltas == nil {
 		return f.place(stored, refs)

@@ -7,8 +7,8 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// fromDirect fetches as much of the job as possible directly from the store. Chunks that fail verification are left for
-// the source. It returns only output errors and ctx's error.
+// fromDirect reads as much of the job as possible directly from the object store. Chunks that are missing or corrupt
+// there remain outstanding, for the Source. It returns only output errors and ctx's error.
 func (f *fetcher) fromDirect(ctx context.Context, want []Want) error {
 	var localErr error
 	_ = f.o.Direct.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { // the source supplies whatever is missing

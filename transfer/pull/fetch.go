@@ -15,12 +15,12 @@ import (
 // errUnexpectedData ends a request whose response contains too much unwanted data.
 var errUnexpectedData = errors.New("the source sent unexpected data")
 
-// fetcher fetches one job at a time and holds the buffer for one decoded frame.
+// fetcher downloads, verifies and writes one job at a time. A pull has Options.InFlight of them.
 type fetcher struct {
 	*puller
 	job   *job
 	left  int    // chunks of the job that have not arrived
-	waste int64  // stored bytes received since the last wanted chunk
+	waste int64  // stored bytes of unwanted frames since the last wanted chunk
 	plain []byte // buffer for decoding frames
 	runs  []run
 
@@ -109,8 +109,8 @@ func (f *fetcher) fromSource(ctx context.Context, requests [][]Want, checked boo
 	return nil
 }
 
-// place decodes a frame, verifies the wanted chunks and writes them to their offsets. After an error, all of them are
-// still wanted.
+// place decodes a frame, verifies its wanted chunks and writes them to their offsets. After an error, they are all
+// still outstanding.
 func (f *fetcher) place(stored []byte, refs []chunk.Ref) error {
 	if !f.useful(refs) {
 		if f.waste += int64(len(stored)); f.waste > f.job.wasteLimit() {

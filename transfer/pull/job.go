@@ -7,9 +7,9 @@ import (
 	"loggia/transfer/idmap"
 )
 
-// jobStored limits the stored bytes of one request, estimated from the compression ratio so far, so that concurrent
-// requests finish at about the same time. Smaller requests would split more frames at their boundaries. jobPlain limits
-// the uncompressed bytes.
+// jobStored limits the stored bytes of one request, as estimated from the compression ratio so far, so that concurrent
+// requests finish at about the same time. A lower limit would fetch more frames twice, at the boundaries between
+// requests. jobPlain limits the uncompressed bytes.
 const (
 	jobStored = 16 << 20
 	jobPlain  = 32 << 20
@@ -61,7 +61,7 @@ func sourceLimit(wire, plain int64) int64 {
 	return int64(min(jobPlain, float64(jobStored)*float64(plain)/float64(wire)))
 }
 
-// add adds a chunk of a span and its offsets. A repeated chunk is requested only once.
+// add adds a chunk of a span, to be written at the given offsets. A repeated chunk is requested only once.
 func (j *job) add(span int64, ref chunk.Ref, places ...int64) {
 	c := j.chunks.Find(ref.ID)
 	if c == nil {
@@ -92,11 +92,11 @@ func (j *job) merge(o *job) {
 	}
 }
 
-// wasteLimit returns how many consecutive unwanted stored bytes are tolerated. A source that retries a broken request
-// may repeat its earlier data several times.
+// wasteLimit returns how many stored bytes of unwanted frames in a row end a request. It is generous, because a source
+// that retries a broken request may repeat its earlier data several times.
 func (j *job) wasteLimit() int64 { return 16*j.plain + 16<<20 }
 
-// gather merges small jobs while all fetchers are busy.
+// mergeJobs passes jobs from in to out. While all fetchers are busy, it merges small jobs to save requests.
 func gather(ctx context.Context, in <-chan *job, out chan<- *job) error {
 	var next *job
 	for in != nil || next != nil {

@@ -10,7 +10,7 @@ import (
 // errInPlace is returned for a block device, which is written in place and therefore only as a raw disk.
 var errInPlace = fmt.Errorf("%w: a block device supports only the raw format", ErrOutput)
 
-// errLayoutAndRepack indicates a programming error in the caller.
+// errLayoutAndRepack is returned if both Options.Layout and Options.Repack are set.
 var errLayoutAndRepack = errors.New("a pull has a layout or repacks, not both")
 
 // layout returns the requested output layout, or nil for a raw disk.

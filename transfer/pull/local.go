@@ -78,7 +78,7 @@ func (l *local) resolveChunk(ref chunk.Ref, at int64, missing func(ref chunk.Ref
 		return err
 	}
 	if ok && int64(off) == at {
-		return nil // this run has already verified and written it
+		return nil // this run has already verified and written it here
 	}
 	b := l.buf[:ref.Length]
 	if l.out.used && l.out.holds(b, ref.ID, at) {
@@ -95,7 +95,7 @@ func (l *local) resolveChunk(ref chunk.Ref, at int64, missing func(ref chunk.Ref
 	return l.queueFromSeed(seedChunk{ref, at, ok}, missing)
 }
 
-// clonable reports whether the pull clones and the seed lists the chunk.
+// clonable reports whether the chunk can probably be cloned from the seed, which saves space compared with a copy.
 func (l *local) clonable(id chunk.ID) bool {
 	if l.cloneAlign == 0 {
 		return false

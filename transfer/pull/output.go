@@ -27,8 +27,8 @@ import (
 // output is the target of a pull: an unfinished file next to the final name, or a block device.
 type output struct {
 	file    *os.File
-	name    string // final name; empty for a device
-	partial string
+	name    string            // final name; empty for a device
+	partial string            // the unfinished file; empty for a device
 	packed  string            // the repacked file that gets the final name; empty before repack
 	layout  diskformat.Layout // nil for a raw disk
 	used    bool              // the file had earlier contents, which may be wrong
@@ -76,7 +76,7 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 	return o, o.openPartial(size, sparse)
 }
 
-// minSparseSaving is the minimum number of bytes that the sparse attribute must save.
+// minSparseSaving is how many bytes of holes an output needs to get the sparse attribute.
 const minSparseSaving = 64 << 20
 
 // wantSparse reports whether an output with that many bytes of holes gets the sparse attribute on Windows. Hyper-V and
@@ -91,7 +91,7 @@ func followLinks(name string) (string, error) {
 	for range 40 { // the limit on Linux
 		to, err := os.Readlink(name)
 		if err != nil {
-			return name, nil // it is no link
+			return name, nil // not a symbolic link
 		}
 		if !filepath.IsAbs(to) {
 			dir, err := filepath.EvalSymlinks(filepath.Dir(name))
@@ -221,7 +221,7 @@ func (o *output) locate(at, n int64) (off, m int64, ok bool) {
 // errNoPlace indicates a bug, because chunks are always added to the layout before they are written.
 var errNoPlace = errors.New("output: the layout has no place for data")
 
-// write writes guest bytes for a guest offset.
+// write writes b at guest offset at, which a layout may map to several ranges of the file.
 func (o *output) write(b []byte, at int64) error {
 	for len(b) > 0 {
 		off, n, ok := o.locate(at, int64(len(b)))

@@ -88,7 +88,6 @@ type streamed struct {
 
 func (p *puller) streamed(r NodeReader) streamed { return streamed{r, p.o.Nodes} }
 
-// Node implements manifest.Getter for a walk.
 func (s streamed) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	b, err := s.Next()
 	switch {

@@ -48,7 +48,7 @@ type Direct interface {
 	Fetch(ctx context.Context, want []Want, fn func(stored []byte, refs []chunk.Ref) error) error
 }
 
-// Progress reports how far a pull has come, in guest bytes unless noted.
+// Progress counts the work of a pull so far, in guest bytes unless noted.
 type Progress struct {
 	Total   int64 // bytes of the disk outside holes
 	Resumed int64 // found intact in the unfinished file of an earlier pull
@@ -134,7 +134,7 @@ type puller struct {
 	root manifest.Root
 	out  *output
 	done *idset.Set // chunk -> guest offset at which this run has written it
-	seed *idset.Set // chunk -> unverified offset in the seed; nil without a usable Options.Known, unless the pull clones
+	seed *idset.Set // chunk -> unverified offset in the seed; set if Options.Known is usable or the pull clones
 	dec  *codec.Decoder
 
 	deltas     *deltas  // nil if deltas are not used
@@ -200,7 +200,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 	return p.out.repack(whole, p.o.Repack)
 }
 
-// fill writes the disk. stream must be positioned after the manifest's root, and cancel aborts it.
+// fill writes the disk's contents to the output. stream must be positioned after the manifest's root, and cancel aborts it.
 func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (err error) {
 	p.done = idset.New(p.o.TempDir, idsInMemory)
 	defer p.done.Close()
@@ -240,7 +240,7 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 	return p.pipeline(ctx, cancel, kept)
 }
 
-// classify wraps errors for an invalid manifest in ErrVerification.
+// classify wraps an error that is caused by an invalid manifest in ErrVerification.
 func classify(err error) error {
 	if errors.Is(err, manifest.ErrDamaged) || errors.Is(err, manifest.ErrInvalid) || errors.Is(err, manifest.ErrLimit) {
 		return fmt.Errorf("%w: %w", ErrVerification, err)

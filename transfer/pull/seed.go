@@ -40,8 +40,8 @@ func (p *puller) loadKnown(ctx context.Context) error {
 }
 
 // copyFromSeed chunks the seed with the disk's parameters, and writes each chunk that the disk needs to its first
-// offset. A chunk is hashed and written from the same buffer, so concurrent changes to the seed are harmless.
-// If the pull clones, it only lists those chunks in p.seed, and the pipeline takes them from there.
+// offset. A chunk is hashed and written from the same buffer, so concurrent changes to the seed are harmless. If the
+// pull clones, it writes nothing and records the chunks' offsets in p.seed, for the pipeline to clone.
 func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 	first := idset.New(p.o.TempDir, idsInMemory)
 	defer first.Close()
@@ -122,7 +122,8 @@ func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset
 	}
 }
 
-// fromSeed writes or lists the chunk at offset off of the seed, unless the disk does not need it or already has it.
+// fromSeed handles the chunk at offset off of the seed, as copyFromSeed describes. first maps each chunk that the disk
+// needs to its first offset.
 func (p *puller) fromSeed(id chunk.ID, off int64, data []byte, first *idset.Set) error {
 	at, ok, err := first.Get(id)
 	if err != nil || !ok {

@@ -2,14 +2,14 @@ package pull
 
 import "loggia/transfer/chunk"
 
-// A seedExtent is cloned as a whole. Its chunks are read and hashed in batches.
+// A seedExtent of up to maxExtentBytes is cloned in one call. Its chunks are then read and hashed in smaller batches.
 const (
 	maxExtentBytes = 8 << 20
 	maxBatchBytes  = 512 << 10
 	maxBatchChunks = 32
 )
 
-// seedExtent is a run of chunks that is contiguous both on the disk and, according to its manifest, in the seed.
+// seedExtent is a run of chunks that are adjacent both on the disk and, according to puller.seed, in the seed.
 type seedExtent struct {
 	chunks  []seedChunk
 	at, off int64 // start offsets on the disk and in the seed
@@ -78,7 +78,8 @@ func (l *local) copyBatch(chunks []seedChunk, missing func(ref chunk.Ref, at int
 	return nil
 }
 
-// readBatch reads a range of the extent, up to the first error: cloned parts from the output, and others from the seed.
+// readBatch reads a range of the extent: cloned parts from the output, and the others from the seed. After a read
+// error, it returns only the bytes before it.
 func (l *local) readBatch(start, end int64) []byte {
 	for part, cloned := range l.parts(start, end) {
 		b, n := l.buf[part.start-start:part.end-start], 0

@@ -33,7 +33,7 @@ func newSpool(dir string, stream streamed) (*spool, error) {
 
 func (s *spool) close() { s.file.Close() }
 
-// Node implements manifest.Getter for a walk.
+// Node implements manifest.Getter. It returns the next node of the walk.
 func (s *spool) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if s.r != nil {
 		return s.readCached()

@@ -16,7 +16,8 @@ import (
 // windowSize is the number of data bytes that Stream fetches with one request.
 const windowSize = 16 << 20
 
-// window is consecutive entries of a disk. Its job places their chunks back to back in data.
+// window is a part of the disk that Stream fetches with one job. data receives its chunks back to back, without the
+// holes, and extents gives their positions on the disk.
 type window struct {
 	job     *job
 	extents []extent

@@ -9,8 +9,8 @@ import (
 // the list, which keeps load off the origin.
 const maxActiveSources = 3
 
-// used returns the active sources: all usable peers and the chosen complete sources. It adds a standby source if all of
-// those lack a piece, since a complete source may have lost data.
+// activeSources returns the sources that may get requests: all usable peers and the chosen complete sources. It adds a
+// standby source if all of those lack a piece, since a complete source may have lost data.
 func (d *dispatcher) used() map[*sourceState]bool {
 	out := map[*sourceState]bool{}
 	var complete []*sourceState
@@ -44,11 +44,12 @@ const muchFaster = 2
 // trialAfter is how long a run without link costs waits before it tries standby sources. Many runs end sooner.
 const trialAfter = 10 * time.Second
 
-// choose divides the usable complete sources into active and standby. The first ones are active; with link costs these
-// are the nearest. A standby source that is known to be much faster replaces the slowest active one.
+// choose divides the usable complete sources into active and standby. The first maxActiveSources are active; with link
+// costs these are the nearest. A standby source that is known to be much faster replaces the slowest active one.
 //
-// The first unmeasured standby source is added on trial, with one request at a time. With link costs the trial starts
-// immediately. Without them it starts after trialAfter, and standby sources are left alone while the run has peers.
+// The first unmeasured standby source is also made active, as a trial with one request at a time. With link costs, the
+// trial starts immediately. Without them, it starts after trialAfter, and no standby source is used while the run has
+// peers.
 func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceState) {
 	if d.r.relayed.Load() {
 		return splitUpstream(complete)
@@ -81,7 +82,7 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 	return chosen, standby
 }
 
-// slowest returns the index and rate of the slowest recently measured source, or -1 if there is none.
+// slowest returns the index and rate of the slowest source that has an observed rate. The index is -1 if none has.
 func (d *dispatcher) slowest(list []*sourceState, now time.Time) (at int, least float64) {
 	at = -1
 	for i, s := range list {
@@ -106,11 +107,10 @@ func (d *dispatcher) observedRate(s *sourceState, now time.Time) (rate float64, 
 	return rate, observedRate
 }
 
-// hasDistance reports whether the source has a configured link cost.
 func (s *sourceState) hasDistance() bool { return s.far.Load() != 0 }
 
-// onTrial reports whether s is an unmeasured complete source that would normally be on standby, or is farther than
-// another active one. Such a source gets one request at a time.
+// onTrial reports whether s is active only to measure it: an unmeasured complete source that would otherwise be on
+// standby, or has a higher link cost than another active one. Such a source gets one request at a time.
 func (d *dispatcher) onTrial(s *sourceState) bool {
 	if rate, _ := s.speed.get(); rate != 0 || s.peer != nil {
 		return false

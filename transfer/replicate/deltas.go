@@ -27,20 +27,22 @@ type DeltaOptions struct {
 	BaseID  string           // names Options.Base to the sources
 	Base    delta.Reader     // reads the chunks of Options.Base in the target
 	Encoder frame.Compressor // compresses the rebuilt chunks for the target
-	// Decoded, if set, is called with each delta that proved correct and the bytes that it saved. It keeps no argument.
+	// Decoded, if set, is called with each verified delta and the bytes that it saved. It must not retain its arguments.
 	Decoded func(refs []chunk.Ref, encoded []byte, saved int)
 	// Failed, if set, is called for each delta that could not be decoded. Its chunks are then requested as frames.
 	Failed func(error)
 }
 
 const (
-	// deltaDecoders is how many deltas a run decodes at once. Decoding waits for the store, and holds up to 4 MiB.
+	// deltaDecoders is how many deltas a run decodes at once. Each decoder reads base chunks from the store, and holds
+	// up to 4 MiB.
 	deltaDecoders = 3
-	// deltaGrace is how long a request for deltas is never overdue: its source may be indexing the base.
+	// deltaGrace is how long a request for deltas may run before it can count as overdue. The source may have to index
+	// the base first.
 	deltaGrace = 30 * time.Second
 )
 
-// rebuiltFrames holds the buffers in which decoded deltas are compressed.
+// rebuiltFrames holds the buffers in which the chunks of a decoded delta are encoded as a frame.
 var rebuiltFrames = sync.Pool{New: func() any { return new([]byte) }}
 
 // deltas is the receiving side of delta compression in one run.
@@ -113,8 +115,8 @@ func (d *deltas) begin(ctx context.Context, f *request) (_ context.Context, fetc
 	}, request.End
 }
 
-// receive passes a delta on as a frame, or adds its chunks to undecoded. A bad delta does not count against its
-// source, because the fault may lie with the target's copy of the base.
+// receive turns a delta into a frame and passes it to fn. If it cannot decode the delta, it adds its chunks to
+// undecoded. That does not count as a failure of the source, because the target's copy of the base may be corrupt.
 func (d *deltas) receive(ctx context.Context, f *request, a Arrived, undecoded map[chunk.ID]bool, fn func([]Arrived) error) (saved int, err error) {
 	buf := rebuiltFrames.Get().(*[]byte)
 	defer rebuiltFrames.Put(buf)

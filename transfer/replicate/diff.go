@@ -8,16 +8,17 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// The number of spans whose leaves are requested together. It starts small, so that downloads begin early.
+// The leaves of several spans are requested together. The batch size doubles from minLeaves to maxLeaves, so that
+// downloads begin early and later batches save round trips.
 const (
 	minLeaves = 1
 	maxLeaves = 64
 )
 
-// idsInMemory is the size at which the set of planned chunks spills to a file.
+// idsInMemory is how many planned chunk ids are kept in memory before the set spills to disk.
 const idsInMemory = 256 << 10
 
-// pair is a span's leaves in both trees.
+// spanLeaves refers to one span's manifest leaf and table leaf.
 type pair struct{ leaf, table manifest.SpanRef }
 
 // diff downloads both trees of the disk into the target and records the missing frames in p. It sends batches of pieces
@@ -60,7 +61,7 @@ func open(ctx context.Context, get manifest.Getter, d Identity) (manifest.Root, 
 	return root, table, err
 }
 
-// differ finds the missing chunks of spans, one batch at a time.
+// differ turns the spans that differ from the base into pieces to download. It reads their leaves in batches.
 type differ struct {
 	r       *run
 	get     *nodes
@@ -82,7 +83,7 @@ func (s *differ) add(ctx context.Context, p pair) error {
 	return s.spans(ctx)
 }
 
-// spans processes the queued spans.
+// spans downloads the leaves of the queued spans, and sends the pieces that have missing chunks to s.found.
 func (s *differ) spans(ctx context.Context) error {
 	batch := s.batch
 	s.batch = s.batch[:0]
@@ -119,7 +120,8 @@ func (s *differ) spans(ctx context.Context) error {
 	}
 }
 
-// span plans the frames of a span that contain missing, unplanned chunks, and appends their pieces.
+// span adds the span's frames that contain missing chunks to the plan, and appends their pieces. Pieces without a
+// missing chunk are announced to peers at once.
 func (s *differ) span(pieces []*piece, span int64, chunks manifest.Numbered, table *manifest.TableLeaf) ([]*piece, error) {
 	if err := s.findMissing(chunks); err != nil {
 		return nil, err
@@ -178,7 +180,8 @@ func (s *differ) findMissing(chunks manifest.Numbered) error {
 	return nil
 }
 
-// base opens Options.Base. It ignores a base with different chunking parameters.
+// base opens the trees of Options.Base. It returns the zero Pair if there is no base, or if the base was chunked with
+// other parameters than like.
 func (r *run) base(ctx context.Context, get manifest.Getter, like manifest.Root) (manifest.Pair, error) {
 	if r.o.Base.Root.IsZero() {
 		return manifest.Pair{}, nil

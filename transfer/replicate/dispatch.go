@@ -26,7 +26,7 @@ type dispatcher struct {
 	planDone      bool     // the manifest diff has sent all pieces
 	requests      map[*request]bool
 	peers         []*peer       // healthy peers
-	usualDuration time.Duration // moving average over requests
+	usualDuration time.Duration // moving average of the duration of successful requests
 	extraBytes    int64         // stored bytes requested from complete sources beyond this region's share
 	hastened      bool          // Target.Hasten was called
 
@@ -137,7 +137,7 @@ func (d *dispatcher) end(cancel context.CancelFunc) {
 	}
 }
 
-// refreshIfDue updates the sources every refreshEvery, and on every tick while the swarm's core is forming.
+// refreshIfDue calls Options.Refresh every refreshEvery, or on every tick while the swarm's core is forming.
 func (d *dispatcher) refreshIfDue() {
 	if now := d.r.sourceSet.now(); d.r.o.Refresh != nil && (now.Sub(d.refreshed) >= refreshEvery || d.topology.forming) {
 		d.refreshed = now
@@ -170,7 +170,7 @@ func (d *dispatcher) updatePeers(ctx context.Context) {
 	d.checkUpstream()
 }
 
-// finish marks pieces as done, announces them, and cancels the requests that have become redundant.
+// finish marks pieces as done, announces them to peers, and cancels the requests that have become redundant.
 func (d *dispatcher) finish(pieces ...*piece) {
 	if len(pieces) == 0 {
 		return
@@ -197,8 +197,8 @@ func (d *dispatcher) finish(pieces ...*piece) {
 	}
 }
 
-// lostRace returns the other request that completed the last of f's pieces. It returns nil if f has unfinished pieces or
-// completed one of just, the pieces that were finished last.
+// lostRace returns the request that made f redundant by completing its last piece, which is among just, the pieces that
+// were just finished. It returns nil if f still has unfinished pieces, or completed one of just itself.
 func (f *request) lostRace(just []*piece) (by *request) {
 	for _, p := range f.pieces {
 		if !p.done {
@@ -243,7 +243,7 @@ func (d *dispatcher) checkStuck() error {
 	return nil
 }
 
-// served reports whether any usable source has the piece.
+// served reports whether any usable source is expected to have the piece.
 func (d *dispatcher) served(p *piece) bool {
 	for _, s := range d.r.sourceSet.list() {
 		if d.r.sourceSet.good(s) && d.serves(s, p) {
@@ -253,7 +253,8 @@ func (d *dispatcher) served(p *piece) bool {
 	return false
 }
 
-// If a peer lacks a piece that it announced, the request is retried after missRetryDelay, up to maxMisses times in total.
+// A peer that lacks a piece that it announced gets another request for it after missRetryDelay, up to maxMisses in
+// total. A complete source gets no second request.
 const (
 	missRetryDelay = 5 * time.Second
 	maxMisses      = 3

@@ -37,8 +37,8 @@ type frameSink interface {
 	keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error
 }
 
-// fetchFrom sends one request and processes a response of at most limit stored bytes. It returns an error of the source
-// as failed, and an error of the target or ctx as err.
+// fetchFrom sends one request to s, and verifies and stores a response of at most limit stored bytes. failed is an
+// error of the source, which another attempt may avoid. err is an error of the target or of ctx.
 func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, limit int64, d delivery) (failed, err error) {
 	watched, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

@@ -9,7 +9,7 @@ import (
 
 // Mark is a cursor in a peer's announcements. The zero value is the beginning.
 type Mark struct {
-	Epoch uint64 // of the peer's lease
+	Epoch uint64 // epoch of the peer's lease
 	Seq   uint64 // number of announcements in that epoch
 }
 
@@ -19,7 +19,7 @@ type SpanPieces struct {
 	Mask uint32
 }
 
-// Have is an announcement of the pieces that a peer has received since the requested Mark. If that Mark was from another
+// Have announces the pieces that a peer has received since the Mark in the request. If that Mark was from another
 // epoch, the announcement starts from the beginning and replaces all earlier ones.
 type Have struct {
 	Mark  // the cursor for the next request
@@ -80,7 +80,7 @@ func DecodeHave(b []byte) (Have, error) {
 	return h, nil
 }
 
-// fold merges the entries of each span and sorts them by span.
+// fold returns one entry per span, with the union of that span's masks, sorted by span.
 func fold(all []SpanPieces) []SpanPieces {
 	all = slices.Clone(all)
 	slices.SortFunc(all, func(a, b SpanPieces) int {

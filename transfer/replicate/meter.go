@@ -29,7 +29,7 @@ type SourceProgress struct {
 	Failed   string // why it is no longer used; empty while it is
 }
 
-// meter tracks and reports progress. It is safe for concurrent use.
+// meter maintains a run's Progress and passes every change to Options.Progress. It is safe for concurrent use.
 type meter struct {
 	notify func(Progress)
 	now    func() time.Time
@@ -40,10 +40,10 @@ type meter struct {
 	at   map[*sourceState]int // guarded by mu; indexes into p.Sources
 }
 
-// begin sets the disk's total size.
 func (m *meter) begin(total int64) { m.change(func(p *Progress) { p.Total = total }) }
 
-// present adds bytes that need no download. It caps the sum, because Sent may have exceeded its estimate.
+// present adds bytes that the target already has to Have. Sent can exceed its estimate, so Have is capped to keep their
+// sum within Total.
 func (m *meter) present(stored int64) {
 	m.change(func(p *Progress) { p.Have = min(p.Have+stored, p.Total-p.Sent) })
 }
@@ -56,7 +56,8 @@ func (m *meter) saved(stored int64) {
 	})
 }
 
-// kept adds a stored frame. It caps the sum, because re-encoded frames may be larger than planned.
+// kept counts a frame from s that the target has stored. Re-encoded frames can be larger than planned, so Sent is
+// capped to keep Have + Sent within Total.
 func (m *meter) kept(s *sourceState, kind pack.Kind, stored int64) {
 	m.change(func(p *Progress) {
 		m.last = m.now()
@@ -68,7 +69,7 @@ func (m *meter) kept(s *sourceState, kind pack.Kind, stored int64) {
 	})
 }
 
-// wasted adds a frame that was discarded.
+// wasted counts a frame from s that was discarded because none of its chunks was needed.
 func (m *meter) wasted(s *sourceState, stored int64) {
 	m.change(func(p *Progress) {
 		p.Wire += stored
@@ -77,7 +78,7 @@ func (m *meter) wasted(s *sourceState, stored int64) {
 	})
 }
 
-// asked counts the start (n = 1) or end (n = -1) of a request.
+// countRequest records the start (n = 1) or the end (n = -1) of a request to s.
 func (m *meter) asked(s *sourceState, n int) {
 	m.change(func(p *Progress) {
 		if n > 0 {
@@ -95,7 +96,6 @@ func (m *meter) retried(s *sourceState, fault string) {
 	})
 }
 
-// total returns the disk's stored size.
 func (m *meter) total() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -109,7 +109,7 @@ func (m *meter) idleTime() time.Duration {
 	return m.now().Sub(m.last)
 }
 
-// end reports completion. It closes the gap that remains if sources sent partial frames, and so less than planned.
+// end makes Have + Sent equal Total. A gap remains if sources sent only the needed parts of frames, and so less than planned.
 func (m *meter) end() { m.change(func(p *Progress) { p.Have = p.Total - p.Sent }) }
 
 // source updates a source's entry in a copy of the list, because the callback may have kept the old list. m.mu is held.

@@ -15,25 +15,24 @@ import (
 	"loggia/transfer/repository"
 )
 
-// nodes reads tree nodes from the target. It downloads missing ones from a source and stores them in the target. It is
-// not safe for concurrent use.
-//
-// A frame also contains neighbors of the requested node, which are cached in ahead.
+// nodes reads tree nodes from the target. It downloads missing ones from a source and stores them in the target. It
+// caches all nodes of the downloaded frames, because neighbors are usually read next. It is not safe for concurrent
+// use.
 type nodes struct {
 	r     *run
 	ahead map[chunk.ID][]byte
-	order []chunk.ID // keys of ahead, oldest first
-	size  int        // bytes in ahead
+	order []chunk.ID // keys of cache, oldest first
+	size  int        // bytes in cache
 
 	upstreamMisses int  // requests that an upstream region did not satisfy
 	upstreamLags   bool // the last wait for upstream regions timed out
 }
 
-// maxAhead limits the node cache in bytes: twice the leaves of maxLeaves spans of the default size. Evicted nodes are
-// read from the target.
+// maxNodeCache limits the node cache in bytes: twice the leaves of maxLeaves spans of the default size. Evicted nodes
+// are read from the target.
 const maxAhead = 16 << 20
 
-// usualNode is the typical size of a node in bytes.
+// usualNode is the typical size of a node in bytes, from which the duration of a request is estimated.
 const usualNode = 90 << 10
 
 func newNodes(r *run) *nodes { return &nodes{r: r, ahead: map[chunk.ID][]byte{}} }
@@ -93,7 +92,7 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 	}
 	lacks := map[*sourceState]bool{}
 	for len(left) > 0 {
-		var rest time.Duration // 0: no source is worth retrying
+		var rest time.Duration // until the next attempt; 0: no source is worth retrying
 		for _, s := range n.r.sourceSet.byResponseTime(int64(len(left)) * usualNode) {
 			if len(left) == 0 || lacks[s] {
 				continue
@@ -120,8 +119,8 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 	return nil
 }
 
-// from requests the missing nodes from s. It returns the delay before a retry, or 0 if s has sent all that it has or is
-// no longer usable.
+// fetchFromSource requests the nodes in left from s, and removes those that arrive. It returns the delay before a
+// retry, or 0 if s has sent all that it has or is no longer usable.
 func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left missingNodes) (time.Duration, error) {
 	var ids []chunk.ID
 	for _, id := range want {
@@ -169,12 +168,10 @@ type nodeSink struct {
 	left missingNodes
 }
 
-// wants implements frameSink.
 func (a nodeSink) wants(refs []chunk.Ref) bool {
 	return slices.ContainsFunc(refs, func(ref chunk.Ref) bool { return a.left[ref.ID] })
 }
 
-// keep implements frameSink.
 func (a nodeSink) keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error {
 	if err := add(0); err != nil {
 		return err

@@ -16,7 +16,7 @@ type ranked struct {
 }
 
 // rank sorts sources stably, best first. Unmeasured sources count as the fastest, so that they are measured soon. With
-// link costs the nearest come first, unless they are much slower than the fastest. Otherwise the fastest come first.
+// link costs, the nearest come first, unless they are much slower than the fastest. Otherwise the fastest come first.
 func rank(list []*sourceState) {
 	order := make([]ranked, len(list))
 	best, hasDistance := 0.0, false

@@ -10,14 +10,15 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Peeked holds the roots and top nodes of a disk's trees, read before replication starts. It saves Run two round trips.
+// Peeked holds the root and top nodes of a disk's manifest and frame table, which Peek downloaded before replication
+// started. Passing it to Run saves two round trips.
 type Peeked struct {
 	disk   Identity
 	frames []peekedFrame
 	nodes  map[chunk.ID][]byte
 }
 
-// peekedFrame is a verified frame.
+// peekedFrame holds the arguments of one Target.Add call, which Run repeats on the real target.
 type peekedFrame struct {
 	stored []byte
 	id     chunk.ID
@@ -25,15 +26,17 @@ type peekedFrame struct {
 	refs   []chunk.Ref
 }
 
-// maxPeeked limits the stored bytes of a Peeked: four node frames.
+// maxPeeked limits the total stored size of the node frames that Peek keeps. They stay in memory, outside the pool,
+// while the caller waits for its lease.
 const maxPeeked = 4 << 20
 
-// Peek reads the top of the disk's trees while the caller waits for its lease. It uses Disk, Sources, Speeds, Pool,
-// Decoder and Stall of o, and reports no progress. The result is valid even with an error, which Run would have met too.
+// Peek downloads the top of the disk's trees, so that the caller can do that while it waits for its lease. Of o, it
+// uses only Disk, Sources, Speeds, Pool, Decoder and Stall. The result can be passed to Run even after an error, since
+// Run downloads whatever it lacks.
 func Peek(ctx context.Context, o Options) (*Peeked, error) {
 	p := &Peeked{disk: o.Disk}
 	if largeSwarm(o.Sources) {
-		return p, nil // most regions will get the trees from each other
+		return p, nil // in a large swarm, most regions get the trees from each other
 	}
 	r, end, err := begin(ctx, p, Options{Disk: o.Disk, Sources: o.Sources, Speeds: o.Speeds, Pool: o.Pool, Decoder: o.Decoder, Stall: o.Stall})
 	if err != nil {
@@ -47,19 +50,19 @@ func Peek(ctx context.Context, o Options) (*Peeked, error) {
 	return p, err
 }
 
-// errPeeked is returned by the Target methods of Peeked for requests that it cannot satisfy.
+// errPeeked ends a Peek that would need a real target, or more than maxPeeked bytes.
 var errPeeked = errors.New("replication has not started")
 
-// Missing implements Target.
+// Missing implements Target. It reports every id as missing, because Peek has no repository to search.
 func (*Peeked) Missing(ids []chunk.ID) ([]chunk.ID, error) { return ids, nil }
 
-// Node implements Target.
+// Node implements Target. It always fails.
 func (*Peeked) Node(context.Context, chunk.ID) ([]byte, error) { return nil, errPeeked }
 
-// Hasten implements Target.
+// Hasten implements Target. It does nothing.
 func (*Peeked) Hasten() {}
 
-// Add implements Target.
+// Add implements Target. It keeps a copy of the frame for Run, up to 4 MiB in total.
 func (p *Peeked) Add(_ context.Context, _ pack.Kind, _ uint64, stored []byte, id chunk.ID, plain uint32, refs []chunk.Ref) error {
 	size := len(stored)
 	for _, f := range p.frames {
@@ -72,7 +75,7 @@ func (p *Peeked) Add(_ context.Context, _ pack.Kind, _ uint64, stored []byte, id
 	return nil
 }
 
-// take caches the peeked nodes and adds their frames to the target, unless it already has them.
+// addPeeked caches the nodes that Peek downloaded, and adds their frames to the target unless it already has them.
 func (n *nodes) take(ctx context.Context, p *Peeked) error {
 	if p == nil || p.disk != n.r.o.Disk {
 		return nil
@@ -95,7 +98,7 @@ func (n *nodes) take(ctx context.Context, p *Peeked) error {
 	return nil
 }
 
-// roots reads both roots, and the nodes below them.
+// roots reads the roots of the manifest and the frame table, and prefetches the top node of each.
 func (n *nodes) roots(ctx context.Context, d Identity) (manifest.Root, manifest.Table, error) {
 	if err := n.prefetch(ctx, []chunk.ID{d.Root, d.Table}); err != nil {
 		return manifest.Root{}, manifest.Table{}, err

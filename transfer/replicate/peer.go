@@ -21,15 +21,15 @@ const (
 // peer is the known state of another region that is replicating the same disk. The dispatcher owns it.
 type peer struct {
 	Member
-	have          map[int64]uint32 // pieces, by span
+	have          map[int64]uint32 // bit mask of its pieces, by span
 	lastAnnounced time.Time        // when it last announced a new piece
 	failedPolls   int              // consecutive
-	own           int              // designated pieces that it has announced, excluding the first announcement
+	own           int              // pieces whose designee it is and that it has announced since from; measures its speed
 	from          time.Time        // time of the first announcement
 
 	stopListening context.CancelFunc // nil while it is not polled
 	answered      bool               // a poll has succeeded since polling began
-	serving       atomic.Bool        // its run has begun; read by the manifest diff
+	serving       atomic.Bool        // its run has begun, so it may have tree nodes; read by the manifest diff
 }
 
 func newPeer(m Member, now time.Time) *peer {
@@ -49,7 +49,7 @@ type pollResult struct {
 	err   error
 }
 
-// updateListener polls a peer for as long as it is among the sources.
+// updateListener starts polling a peer when it joins the sources, and stops when it leaves them.
 func (d *dispatcher) updateListener(ctx context.Context, s *sourceState) {
 	switch m := s.peer; {
 	case s.gone && m.stopListening != nil:
@@ -136,7 +136,7 @@ func (d *dispatcher) owned(m *peer, span int64, mask uint32) (n int) {
 	return n
 }
 
-// leave cancels the requests to an unreachable peer, so that other sources take over its pieces.
+// cancelRequestsTo cancels the requests to an unreachable peer, so that other sources take over its pieces.
 func (d *dispatcher) leave(s *sourceState) {
 	for f := range d.requests {
 		if f.from == s {
@@ -155,8 +155,8 @@ func (d *dispatcher) healthy(m *peer) bool {
 	return m.live() && d.r.sourceSet.now().Sub(m.lastAnnounced) <= d.peerTimeout()
 }
 
-// designee returns the healthy peer that should download a piece from a complete source, or nil if this region should.
-// The peer but is excluded.
+// designee returns the healthy peer that is responsible for downloading a piece from a complete source, or nil if this
+// region is. It ignores the peer except, which may be nil.
 func (d *dispatcher) designee(p Piece, but *peer) *peer {
 	if d.topology.outer() {
 		return nil // upstream regions do not divide the work with their followers
@@ -174,7 +174,8 @@ func (d *dispatcher) designee(p Piece, but *peer) *peer {
 	return who
 }
 
-// late reports whether a peer is so slow with its remaining pieces that this region should take some over.
+// isLate reports whether this region should take over some of the left pieces that a peer still has to download: at its
+// rate so far, it would need more than 2 peer timeouts for them.
 func (d *dispatcher) late(m *peer, left int) bool {
 	took := d.r.sourceSet.now().Sub(m.from)
 	if m.own == 0 {

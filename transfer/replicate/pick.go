@@ -9,7 +9,7 @@ import (
 	"loggia/transfer/frame"
 )
 
-// launch starts as many requests as the limits allow.
+// launch starts as many requests as the limits allow, one per source at a time, best source first.
 func (d *dispatcher) launch(ctx context.Context) error {
 	d.updatePeers(ctx)
 	for {
@@ -33,7 +33,7 @@ func (d *dispatcher) launch(ctx context.Context) error {
 	}
 }
 
-// idle returns the active sources that are not backing off, best first.
+// readySources returns the active sources that are not backing off, best first.
 func (d *dispatcher) idle() (out []*sourceState) {
 	used := d.used()
 	for _, s := range d.r.sourceSet.list() {
@@ -45,7 +45,7 @@ func (d *dispatcher) idle() (out []*sourceState) {
 	return out
 }
 
-// needed reports whether s may have a waiting piece that no active source has.
+// needed reports whether s may have a piece that some source lacked, that no active source has, and that is not in flight.
 func (d *dispatcher) needed(s *sourceState, used map[*sourceState]bool) bool {
 	return slices.ContainsFunc(d.open, func(p *piece) bool {
 		if p.requests > 0 || len(p.misses) == 0 || !d.serves(s, p) {
@@ -60,8 +60,7 @@ func (d *dispatcher) needed(s *sourceState, used map[*sourceState]bool) bool {
 	})
 }
 
-// connections returns how many connections a request to s is read over. Requests are short and use one connection if
-// peers are waiting, several sources are active, or the source is distant, so that connections differ in speed.
+// connections returns over how many connections the next request to s is read.
 func (d *dispatcher) connections(s *sourceState) int64 {
 	if w := d.wide(s); w != nil {
 		return int64(max(1, w.Connections()))
@@ -69,7 +68,9 @@ func (d *dispatcher) connections(s *sourceState) int64 {
 	return 1
 }
 
-// wide returns s as a Wide if it may get requests over several connections, and nil otherwise.
+// wide returns s as a Wide if it should get long requests over several connections, and nil otherwise. Requests stay
+// short and use one connection if peers wait for the pieces, several sources are active, deltas are in use, or the
+// round-trip time is long, because connections then differ in speed.
 func (d *dispatcher) wide(s *sourceState) Wide {
 	if w, ok := s.Source.(Wide); ok && len(d.peers) == 0 && s.speed.near() && len(d.used()) <= 1 && !d.r.deltas.policy.Deltas() {
 		return w
@@ -77,11 +78,12 @@ func (d *dispatcher) wide(s *sourceState) Wide {
 	return nil
 }
 
-// trial is how long other requests wait for the first one to show how many connections a Wide source can use. Until that
-// is known, requests are less efficient.
+// wideProbeTime is how long further requests to a Wide source wait for the first one to show how many connections it
+// can use. Until that is known, requests are less efficient.
 const trial = 100 * time.Millisecond
 
-// streams returns the maximum number of concurrent requests to s. It is 1 during a wide request or a trial.
+// streams returns the maximum number of concurrent requests to s. It is 1 while a request uses several connections,
+// during wideProbeTime, and while s is on trial.
 func (d *dispatcher) streams(s *sourceState) int {
 	w := d.wide(s)
 	unknown := !s.ended && w != nil && w.Connections() == 0
@@ -131,7 +133,8 @@ func (d *dispatcher) pick(s *sourceState) []*piece {
 	return d.join(s, choice)
 }
 
-// waiting returns the candidates for a complete source in a run without peers, in disk order.
+// waiting returns the first pieces, in disk order, that s has and that are not in flight. If there are none, it returns
+// an overdue piece. It serves runs without peers.
 func (d *dispatcher) waiting(s *sourceState) (out []candidate) {
 	var stored int64
 	for _, p := range d.open {
@@ -150,7 +153,7 @@ func (d *dispatcher) waiting(s *sourceState) (out []candidate) {
 	return out
 }
 
-// offered returns the waiting pieces that s has. Their order puts the rarest first.
+// offered returns the pieces that s has and that are not in flight. Their order puts those first that the fewest peers have.
 func (d *dispatcher) offered(s *sourceState) (out []candidate) {
 	for _, p := range d.open {
 		if p.requests == 0 && d.serves(s, p) {
@@ -171,7 +174,8 @@ func (d *dispatcher) holders(p *piece) (n int) {
 	return n
 }
 
-// designated returns the pieces whose designee is this region and that no peer has.
+// designated returns the pieces that this region must download from the complete source s: those whose designee it is,
+// that no peer has, and that are not in flight.
 func (d *dispatcher) designated(s *sourceState) (out []candidate) {
 	for _, p := range d.open {
 		if p.requests == 0 && d.serves(s, p) && d.holders(p) == 0 && d.designee(p.Piece, nil) == nil {
@@ -181,7 +185,9 @@ func (d *dispatcher) designated(s *sourceState) (out []candidate) {
 	return out
 }
 
-// more finds extra work for a source that has no regular pieces left.
+// extraPiece returns at most one piece for a source that has no regular work left. For a complete source it tries, in
+// this order: any waiting piece if the run has stalled, a piece of a late peer, and a spare piece. For every source it
+// then tries an overdue piece.
 func (d *dispatcher) more(s *sourceState) []*piece {
 	if s.peer == nil && !d.r.relayed.Load() {
 		if d.r.idleTime() > d.peerTimeout() {
@@ -205,7 +211,8 @@ func (d *dispatcher) more(s *sourceState) []*piece {
 	return nil
 }
 
-// help returns the piece that a late peer would download last, among those for which this region is next in hash order.
+// pieceOfLatePeer returns a piece to take over from a late peer, or nil. It considers the pieces whose designee would
+// be this region without that peer, and returns the one that the peer would download last.
 func (d *dispatcher) help(s *sourceState) (last *piece) {
 	for _, m := range d.peers {
 		left := 0
@@ -227,11 +234,11 @@ func (d *dispatcher) help(s *sourceState) (last *piece) {
 	return nil
 }
 
-// spareParts limits what all regions together download from idle complete sources beyond their shares: 1/12 of the disk.
+// All regions together may download 1/spareParts of the disk from idle complete sources, beyond their shares.
 const spareParts = 12
 
-// spare returns a waiting piece to download from a complete source instead of a peer. Near the end, peers are busy while
-// complete sources are idle, so this lets the last region finish sooner.
+// sparePiece returns a waiting piece to download from a complete source instead of a peer, or nil. Near the end, peers
+// are busy while complete sources are idle, so this lets the last region finish sooner.
 func (d *dispatcher) spare(s *sourceState) (best *piece) {
 	if !d.planDone {
 		return nil
@@ -249,7 +256,8 @@ func (d *dispatcher) spare(s *sourceState) (best *piece) {
 	return best
 }
 
-// A request is overdue if it has run for minOverdue and another source would need under a third of its remaining time.
+// A request is overdue if another source could deliver the piece overdueFactor times as fast, compared both with the
+// request's age and with its estimated remaining time. A request younger than minOverdue is never overdue.
 const (
 	minOverdue        = 2 * time.Second
 	overdueFactor     = 3
@@ -295,8 +303,8 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 	return nil
 }
 
-// stranded reports whether all requests for a piece went to unmeasured sources that have long sent nothing. Unreachable
-// sources would otherwise pass the piece between them forever, since unmeasured sources are asked first.
+// stranded reports whether all requests for a piece went to unmeasured sources that have sent nothing for
+// unmeasuredTimeout. Unmeasured sources rank first, so unreachable ones would otherwise get the piece forever.
 func (d *dispatcher) stranded(p *piece, now time.Time) bool {
 	for f := range d.requests {
 		if !slices.Contains(f.pieces, p) {
@@ -309,9 +317,9 @@ func (d *dispatcher) stranded(p *piece, now time.Time) bool {
 	return len(d.r.wants.remaining(p)) > 0
 }
 
-// A request lags if it has run for minLag, for lagTrips round trips, and for 3 times the usual time of the received bytes
-// plus one frame. Its connection has then probably lost packets or has a small window. A bandwidth limit does not cause
-// lag, because it slows all requests to a source equally.
+// A request lags if it has run longer than each of minLag, lagTrips round trips, and overdueFactor times the usual time
+// for the received bytes plus one frame. Its connection has then probably lost packets or has a small window. A
+// bandwidth limit does not cause lag, because it slows all requests to a source equally.
 const (
 	minLag   = 300 * time.Millisecond
 	lagTrips = 4
@@ -324,7 +332,7 @@ func (f *request) lags(took time.Duration) bool {
 	return known && took > max(minLag, lagTrips*rtt, overdueFactor*transferTime)
 }
 
-// left estimates the request's remaining time.
+// left estimates the request's remaining time from its rate so far. It returns 1 hour if nothing has arrived.
 func (f *request) left(took time.Duration) time.Duration {
 	var stored int64
 	for _, p := range f.pieces {
@@ -375,7 +383,7 @@ func (d *dispatcher) requestSize(s *sourceState) (stored int64, chunks int) {
 	return min(s.speed.batch(most), max(minRequestSize, left/int64(n))), maxChunks
 }
 
-// join returns the first candidates that fit into one request to s.
+// fillRequest returns the first candidates that fit into one request to s, and always at least one if there is any.
 func (d *dispatcher) join(s *sourceState, choice []candidate) (out []*piece) {
 	var stored int64
 	chunks := 0

@@ -15,27 +15,28 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// job is a frame of the disk's table, and its missing chunks.
+// job is a frame of the disk's frame table, and those of its chunks that the target lacks.
 type job struct {
 	frame manifest.Frame
 	want  []chunk.Ref // in the frame's order
 }
 
-// piece is a Piece with missing chunks. The dispatcher owns it, except for the fields that requests share through wants.
+// piece is the download state of a Piece that has missing chunks. The dispatcher owns it, except for the last group of
+// fields, which requests share through wants.
 type piece struct {
 	Piece
-	kept   []job // nil if the jobs are in the plan file
+	kept   []job // its jobs; nil if they are in the plan file
 	at     int64 // offset in the plan file
 	length int   // encoded size of the jobs
-	jobs   int
+	jobs   int   // number of jobs
 	stored int64 // estimated bytes to download
 	chunks int   // number of missing chunks
 
 	done          bool
-	tried         bool                  // requested before, so some chunks may be present
+	tried         bool                  // requested before, so some chunks may have been stored since
 	requests      int                   // in-flight requests for it, plus 1 while it is held
 	misses        map[*sourceState]miss // sources that lacked some of its chunks
-	unservedSince time.Time             // zero while some source has it
+	unservedSince time.Time             // since when no usable source has it; zero while one does
 
 	// Valid while the piece is in flight. Guarded by wants.mu, except want and known, which are constant during that
 	// time.
@@ -43,18 +44,18 @@ type piece struct {
 	known   trustedFrames
 	missing int
 	claimed int      // missing chunks that have arrived and are being stored
-	held    bool     // it has no request, but some chunks are claimed
-	by      *request // delivered the last chunk
+	held    bool     // its last request has ended, but another request is still storing some of its chunks
+	by      *request // the request that delivered its last chunk
 }
 
-// miss records how often a source lacked a requested piece.
+// miss records how often a source did not deliver a piece that it was expected to have.
 type miss struct {
-	since time.Time // the last time
+	since time.Time // time of the last miss
 	times int
 }
 
-// plan stores the jobs of pieces: up to planMemory in memory, and the rest in an unlinked file. One goroutine adds, and
-// another reads.
+// plan holds the jobs of all open pieces: up to planMemory bytes in memory, and the rest in an unlinked file. The
+// manifest diff adds them while the dispatcher reads them.
 type plan struct {
 	memory atomic.Int64 // bytes of the jobs in memory
 	file   *os.File
@@ -75,7 +76,7 @@ func newPlan(dir string) (*plan, error) {
 
 func (p *plan) close() { p.file.Close() }
 
-// add stores the jobs of a piece.
+// add stores the jobs of a Piece and returns its download state.
 func (p *plan) add(at Piece, jobs []job) (*piece, error) {
 	out := &piece{Piece: at, at: p.at, jobs: len(jobs), misses: map[*sourceState]miss{}}
 	for _, j := range jobs {
@@ -108,7 +109,8 @@ func (p *plan) drop(at *piece) {
 	}
 }
 
-// stored estimates how many bytes a source sends for the job.
+// stored estimates how many bytes a source sends for the job: the whole frame if at least half of it is wanted, and
+// otherwise only the wanted fraction.
 func (j job) stored() int64 {
 	var plain int64
 	for _, c := range j.want {
@@ -120,7 +122,7 @@ func (j job) stored() int64 {
 	return int64(j.frame.Stored)
 }
 
-// size is how many bytes appendJob adds.
+// size returns the length of the job's encoding by appendJob.
 func (j job) size() int {
 	return digest.Size + 12 + len(j.frame.Chunks)*(digest.Size+4) + len(j.want)*2
 }
@@ -143,7 +145,6 @@ func appendJob(b []byte, j job) []byte {
 	return b
 }
 
-// read returns the jobs of a piece.
 func (p *plan) read(at *piece) ([]job, error) {
 	if at.kept != nil {
 		return at.kept, nil

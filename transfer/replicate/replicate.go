@@ -47,8 +47,8 @@ type Options struct {
 	Speeds  *Speeds // measurements shared between runs; may be nil
 	Streams int     // concurrent requests per source; 0: based on the round-trip time
 	TempDir string  // for the plan
-	// Order is this region's position among Ordered peers: unique, and higher than that of every region that
-	// started before it. With 0, the run follows all peers, however many there are.
+	// Order is this region's position among Ordered peers. It must be unique, and higher than that of every region that
+	// started earlier. If it is 0, the run downloads from all peers, however many there are.
 	Order uint64
 	// Pool supplies a 1 MiB decompression buffer for the whole run. It is allocated before the first request, so sources
 	// may use the same pool.
@@ -81,7 +81,7 @@ func Run(ctx context.Context, target Target, o Options) error {
 	return nil
 }
 
-// begin creates a run and allocates its buffer, which end releases.
+// begin creates a run and acquires its decompression buffer. The caller must call end to release it.
 func begin(ctx context.Context, target Target, o Options) (r *run, end func(), err error) {
 	if len(o.Sources) == 0 {
 		return nil, nil, ErrNoSource

@@ -31,7 +31,7 @@ type request struct {
 	pieces      []*piece
 	ids         []chunk.ID
 	spans       []int64 // the span of each id, if the run may use deltas
-	deltas      bool    // the request asks for deltas
+	deltas      bool    // the request accepts deltas
 	known       trustedFrames
 	limit       int64
 	began       time.Time
@@ -40,10 +40,10 @@ type request struct {
 	bytes       atomic.Int64
 	cancel      context.CancelCauseFunc
 
-	counted int64 // the part of bytes that countDelivered has credited
+	counted int64 // the part of bytes that countDelivered has counted
 }
 
-// requestResult is the outcome of a request. failed is an error of the source, and err one of the target or the context.
+// requestResult is the outcome of a request. failed and err are the results of fetchFrom.
 type requestResult struct {
 	*request
 	failed, err error
@@ -142,7 +142,7 @@ func ids(refs []chunk.Ref) []chunk.ID {
 	return ids
 }
 
-// only filters refs in place, keeping those in ids. Both must be in the same order.
+// only removes from refs, in place, the chunks that are not in ids. ids must be a subsequence of refs.
 func only(refs []chunk.Ref, ids []chunk.ID) []chunk.Ref {
 	kept := refs[:0]
 	for _, ref := range refs {
@@ -225,10 +225,8 @@ type dataSink struct {
 	f *request
 }
 
-// wants implements frameSink.
 func (c *dataSink) wants(refs []chunk.Ref) bool { return c.r.wants.any(refs) }
 
-// keep implements frameSink.
 func (c *dataSink) keep(refs []chunk.Ref, stored int, add func(lane uint64) error) error {
 	pieces := c.r.wants.claim(refs)
 	if len(pieces) == 0 { // another request was faster
@@ -245,5 +243,4 @@ func (c *dataSink) keep(refs []chunk.Ref, stored int, add func(lane uint64) erro
 	return nil
 }
 
-// String names a piece in errors.
 func (p *piece) String() string { return fmt.Sprintf("piece %d of span %d", p.Group, p.Span) }

@@ -50,7 +50,7 @@ func (s *Share) addSpans(first, spans int64) {
 	s.changed = make(chan struct{})
 }
 
-// announceDelay is how long Since waits to batch further announcements.
+// announceDelay is how long Since waits after a new announcement, so that one response can carry several.
 const announceDelay = 50 * time.Millisecond
 
 // Since returns the pieces announced after m. If there are none, it blocks until there are, wait has passed, or ctx ends.

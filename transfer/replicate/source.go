@@ -13,7 +13,7 @@ import (
 // Source supplies a disk's chunks: a node in another region, or another repository in this one. It is safe for concurrent
 // use. Everything that it sends is verified.
 type Source interface {
-	// Name returns a human-readable name.
+	// Name names the source in progress reports and errors.
 	Name() string
 	// Fetch requests chunks and calls fn with batches of frames, in any order. The bytes and refs are valid until fn
 	// returns. Calls of fn do not overlap, except for data frames from a Wide source.
@@ -42,12 +42,11 @@ func OneByOne(s Single) Source { return oneByOne{s} }
 
 type oneByOne struct{ Single }
 
-// Fetch implements Source.
 func (o oneByOne) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []Arrived) error) ([]chunk.ID, error) {
 	return o.Single.Fetch(ctx, want, func(stored []byte, refs []chunk.Ref) error { return fn([]Arrived{{Stored: stored, Refs: refs}}) })
 }
 
-// Member is a peer: a Source in another region that is replicating the same disk, and so has part of it.
+// Member is a swarm peer: a Source in another region that is replicating the same disk, and so has only part of it.
 type Member interface {
 	Source
 	// Region returns the peer's name for assigning pieces. All regions must use the same names.
@@ -66,8 +65,8 @@ type Wide interface {
 	Connections() int
 }
 
-// Distant is a Source with a link cost: at least 1, or 0 if none is configured. Only the order of costs matters, and
-// measurements override it.
+// Distant is a Source with a configured link cost. Distance returns at least 1, or 0 if none is configured. Only the
+// order of the costs matters, and a source that proves much faster is preferred regardless.
 type Distant interface{ Distance() uint32 }
 
 // CompareDistance orders link costs from lowest to highest, with 0 (not configured) last.

@@ -23,7 +23,7 @@ const (
 	maxLostRaces  = 3 // consecutive requests that another source finished first
 )
 
-// sourceState is a source and its state in this run.
+// sourceState is a Source with its failures and measurements in this run.
 type sourceState struct {
 	Source
 	key   string
@@ -31,20 +31,20 @@ type sourceState struct {
 	speed *speed
 	far   atomic.Uint32 // link cost at the last refresh; 0: not configured
 
-	upstream atomic.Bool // this region is outside the core of a large swarm, and downloads from it
+	upstream atomic.Bool // this region is outside the core of a large swarm, and s is one of its upstream regions
 
 	// Guarded by sourceSet.mu.
-	failures int       // consecutive; concurrent failures count once
-	lostRace int       // consecutive count
-	dropped  bool      // permanently
-	out      time.Time // excluded until this time
-	gone     bool      // missing from the last refresh; the dispatcher sets it, and so may read it without the lock
+	failures int  // consecutive; concurrent failures count once
+	lostRace int  // consecutive requests that another source finished first
+	dropped  bool // excluded for the rest of the run
+	out      time.Time
+	gone     bool // missing from the last refresh; the dispatcher sets it, and so may read it without the lock
 	err      error
-	rest     time.Time // backing off until this time
+	rest     time.Time // end of the backoff
 
 	// Owned by the dispatcher.
 	inFlight int
-	ended    bool // at least one request has ended
+	ended    bool // at least one request to it has ended
 }
 
 // sourceSet tracks which sources are usable. It is safe for concurrent use.
@@ -74,8 +74,8 @@ func distanceOf(s Source) uint32 {
 	return 0
 }
 
-// refresh replaces the current sources and returns the new ones. A source is identified by its key and by whether it is a
-// peer or complete.
+// refresh updates the set from the current list of sources, and returns the sources that are new. Those that are no
+// longer listed are marked as gone. A source is identified by its key and by whether it is a peer or complete.
 func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -111,7 +111,8 @@ func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 	return added
 }
 
-// find returns the state of a known source that is not in but, or nil. p.mu is held.
+// find returns the existing state of s, or nil. It skips the states in except, which earlier sources with the same key
+// have taken. p.mu is held.
 func (p *sourceSet) find(s Source, partial bool, but map[*sourceState]bool) *sourceState {
 	key := keyOf(s)
 	for _, old := range p.all {
@@ -122,7 +123,7 @@ func (p *sourceSet) find(s Source, partial bool, but map[*sourceState]bool) *sou
 	return nil
 }
 
-// list returns all sources, nearest first.
+// list returns all sources, including unusable ones. The current ones are in the order of the last refresh.
 func (p *sourceSet) list() []*sourceState {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -139,7 +140,8 @@ func (p *sourceSet) complete() (out []*sourceState) {
 	return out
 }
 
-// mark returns the source's failure count. Read it before a request, and pass it to failed.
+// failureCount returns the source's consecutive failures. Read it before a request and pass it to failed, so that
+// concurrent requests that fail together count once.
 func (p *sourceSet) mark(s *sourceState) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -153,8 +155,8 @@ func (p *sourceSet) succeeded(s *sourceState) {
 	s.failures, s.lostRace = 0, 0
 }
 
-// failed records a failed request and returns the backoff delay. mark is the failure count from before the request, and
-// progressed reports whether it delivered any data. A source that sent corrupt data is dropped immediately.
+// failed records a failed request and returns the backoff delay. before is the failure count from before the request,
+// and progressed reports whether it delivered any data. A source that sent corrupt data is dropped immediately.
 func (p *sourceSet) failed(s *sourceState, mark int, progressed bool, err error) (rest time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -190,7 +192,7 @@ func (s *sourceState) recordError(err error) {
 	}
 }
 
-// resetFailures gives a peer a fresh start when it begins a new attempt, unless it has sent corrupt data.
+// resetFailures forgets a peer's failures when it starts a new run, unless it has sent corrupt data.
 func (p *sourceSet) resetFailures(s *sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -199,15 +201,15 @@ func (p *sourceSet) resetFailures(s *sourceState) {
 	}
 }
 
-// trusted reports whether the run should wait for s. A source with maxFailures is retried later, but nothing waits for
-// it.
+// worthWaitingFor reports whether the run should wait for s to recover. A source that has reached maxFailures is tried
+// again after exclusionTime, but the run fails instead of waiting for that.
 func (p *sourceSet) trusted(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return s.failures < maxFailures
 }
 
-// usable reports whether s is not dropped, gone or excluded. p.mu is held.
+// usableLocked is usable with p.mu held.
 func (p *sourceSet) usable(s *sourceState) bool {
 	return !s.dropped && !s.gone && (s.out.IsZero() || !p.now().Before(s.out))
 }
@@ -223,12 +225,12 @@ func (p *sourceSet) overtaken(s *sourceState) {
 	}
 }
 
-// last reports whether s is complete and no other complete source is usable. p.mu is held.
+// isLastComplete reports whether s is a complete source and no other complete source is usable. p.mu is held.
 func (p *sourceSet) last(s *sourceState) bool {
 	return s.peer == nil && !slices.ContainsFunc(p.all, func(o *sourceState) bool { return o != s && o.peer == nil && p.usable(o) })
 }
 
-// good reports whether s is usable, even if it is backing off.
+// usable reports whether s is neither dropped, gone nor excluded. It may be backing off.
 func (p *sourceSet) good(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

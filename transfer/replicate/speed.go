@@ -15,7 +15,6 @@ type Speeds struct {
 // maxSpeeds limits the cached sources. A full cache is cleared.
 const maxSpeeds = 1 << 10
 
-// NewSpeeds returns an empty cache.
 func NewSpeeds() *Speeds { return &Speeds{by: map[string]*speed{}} }
 
 func (s *Speeds) of(key string) *speed {
@@ -38,7 +37,7 @@ type speed struct {
 	rate float64   // stored bytes per second of one connection; 0: not known
 	at   time.Time // when rate was last measured
 
-	least, before time.Duration // minimum time to the first frame in this window and the previous one; 0: unknown
+	least, before time.Duration // minimum time to the first frame in the current rttWindow and in the previous one; 0: unknown
 	windowStart   time.Time
 
 	fault time.Time // time of the last failed request
@@ -48,7 +47,7 @@ type speed struct {
 // saturated link. A real increase in round-trip time shows after two windows.
 const rttWindow = 5 * time.Minute
 
-// first records the time d from a request to its first frame.
+// recordFirstFrame records the time d from a request to its first frame, which approximates the round-trip time.
 func (s *speed) first(d time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,10 +67,10 @@ func (s *speed) minRTT() time.Duration {
 	return s.least
 }
 
-// least is the smallest response, in bytes, that gives a useful rate.
+// minSampleBytes is the smallest response that gives a useful measurement of the rate.
 const least = 256 << 10
 
-// done records how many bytes one connection delivered, and how long that took.
+// recordTransfer updates the moving average of the rate with the bytes that one connection delivered in took.
 func (s *speed) done(bytes int64, took time.Duration, now time.Time) {
 	if bytes < least {
 		return
@@ -99,7 +98,6 @@ func (s *speed) recentRate(now time.Time) float64 {
 	return s.rate
 }
 
-// failed records a failed request.
 func (s *speed) failed(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +155,7 @@ func (s *speed) near() bool {
 	return rtt < 2*rttStep
 }
 
-// batch returns the stored bytes per request, capped at most.
+// batch returns how many stored bytes a request needs to last for its target duration, from minBatch up to most.
 func (s *speed) batch(most int64) int64 {
 	rate, rtt := s.get()
 	return min(most, max(minBatch, int64(rate*max(batchTime, batchTrips*rtt).Seconds())))

@@ -18,11 +18,12 @@ const (
 	coreSize = 8
 	// maxUpstream is how many regions a region outside the core downloads from.
 	maxUpstream = 6
-	// nearUpstream is how many of those are first chosen by link cost, if costs are configured.
+	// nearUpstream is how many of the upstream regions are chosen by lowest link cost, if costs are configured.
 	nearUpstream = 2
 	// coreTimeout is how long a core region waits for the rest of the core to start.
 	coreTimeout = 2 * time.Second
-	// fallbackStagger is added per position in the swarm, so that regions fall back to the origin one at a time.
+	// fallbackStagger lengthens the timeout for upstream regions by this much per position in the swarm, so that
+	// regions fall back to the origin one at a time.
 	fallbackStagger = 5 * time.Second
 )
 
@@ -33,10 +34,10 @@ type topology struct {
 	position int      // number of regions ahead of this one
 	peers    []string // keys of the other core regions, or of the upstream regions
 
-	lastChosen map[string]time.Time
-	delivered  map[string]int64 // bytes since rotated
-	rotated    time.Time
-	supplied   time.Time // when upstream last sent data, or none was needed
+	lastChosen map[string]time.Time // when each source was last upstream, by key
+	delivered  map[string]int64     // bytes from each upstream region since rotated
+	rotated    time.Time            // when the slowest upstream region was last replaced
+	supplied   time.Time            // when an upstream region last sent data, or no data was needed
 }
 
 // outer reports whether this region is outside the core.
@@ -65,7 +66,8 @@ func largeSwarm(sources []Source) bool {
 	return peers >= coreSize
 }
 
-// selectSources returns all complete sources, and the peers that this region follows.
+// selectSources returns the sources that this region uses: all complete sources, and some of the peers. In a large
+// swarm, these are the other core regions or the upstream regions. Otherwise they are all peers.
 func (d *dispatcher) selectSources(all []Source) []Source {
 	t, now := &d.topology, d.r.sourceSet.now()
 	if !t.large {
@@ -156,8 +158,9 @@ func (d *dispatcher) chooseUpstream(ahead []Source, now time.Time) {
 	}
 }
 
-// preferred orders the regions ahead: the nearest, then those 1, 2, 4, ... positions ahead, then the rest. The powers
-// of 2 give every region about the same number of followers, and a short path from the core.
+// preferred orders the regions ahead as candidates for upstream: the nearest, then those 1, 2, 4, ... positions ahead,
+// then the rest. The nearest occur twice. The powers of 2 give every region about the same number of followers, and a
+// short path from the core.
 func (d *dispatcher) preferred(ahead []Source) []Source {
 	var out []Source
 	rest := slices.Clone(ahead)
@@ -180,7 +183,7 @@ func (d *dispatcher) failing(key string) bool {
 	})
 }
 
-// markUpstream tells the sources whether they are upstream, after they were refreshed.
+// markUpstream sets the upstream flag of every source after a refresh.
 func (d *dispatcher) markUpstream() {
 	for _, s := range d.r.sourceSet.list() {
 		s.upstream.Store(d.topology.outer() && !s.gone && slices.Contains(d.topology.peers, s.key))
@@ -188,7 +191,8 @@ func (d *dispatcher) markUpstream() {
 	d.checkUpstream()
 }
 
-// checkUpstream decides whether this region relies on its upstream regions, or falls back to any complete source.
+// checkUpstream sets run.relayed. A region outside the core downloads only from its upstream regions until they have
+// supplied nothing for a timeout. It then falls back to any complete source.
 func (d *dispatcher) checkUpstream() {
 	t, now := &d.topology, d.r.sourceSet.now()
 	if !t.outer() {
@@ -211,7 +215,7 @@ func (d *dispatcher) checkUpstream() {
 	d.r.relayed.Store(now.Sub(t.supplied) < timeout)
 }
 
-// responds reports whether a peer answers polls, or a complete source has ever sent a frame.
+// responds reports whether a peer responds to polls, or a complete source has ever sent a frame.
 func (s *sourceState) responds() bool {
 	if s.peer != nil {
 		return s.peer.answered && s.peer.live()
@@ -241,7 +245,7 @@ func splitUpstream(complete []*sourceState) (upstream, others []*sourceState) {
 	return upstream, others
 }
 
-// lacking returns the pieces that s may have and another source has failed to supply.
+// lacking returns the pieces that s may have and that another source did not deliver.
 func (d *dispatcher) lacking(s *sourceState) []candidate {
 	return slices.DeleteFunc(d.offered(s), func(c candidate) bool { return len(c.misses) == 0 })
 }

@@ -13,9 +13,9 @@ var nodePollBackoff = backoff.Policy{Base: 50 * time.Millisecond, Max: 500 * tim
 
 const nodeTimeout = time.Minute
 
-// fromUpstream requests tree nodes from the upstream regions in turn. Otherwise the origin would send the trees once
-// per region. What has not arrived after nodeTimeout remains in left, and later calls make one attempt without waiting
-// until one succeeds.
+// fromUpstream requests tree nodes from one upstream region after another, so that the origin need not send the trees
+// to every region. It gives up after nodeTimeout without progress, and the missing nodes remain in left. Later calls
+// then make only one attempt each, until one succeeds.
 func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left missingNodes) error {
 	r := n.r
 	deadline := r.sourceSet.now().Add(nodeTimeout)
@@ -44,7 +44,8 @@ func (n *nodes) fromUpstream(ctx context.Context, want []chunk.ID, left missingN
 	return nil
 }
 
-// nextUpstream returns an upstream region that can be asked now, or nil. It is the same one until a request misses.
+// nextUpstream returns an upstream region that can take a request now, or nil. It returns the same one until a request
+// to it leaves nodes missing.
 func (n *nodes) nextUpstream() *sourceState {
 	var ready []*sourceState
 	for _, s := range n.r.sourceSet.list() {

@@ -14,7 +14,8 @@ import (
 // further verification.
 type trustedFrames map[chunk.ID][]chunk.Ref
 
-// accept hashes frames together, then verifies and stores them in order. The frames before a corrupt one are kept.
+// accept hashes the frames of one batch together, then verifies and stores them in order. The frames before a corrupt
+// one stay stored.
 func (r *run) accept(ctx context.Context, s *sourceState, frames []Arrived, d delivery) error {
 	var h chunk.Hasher
 	for _, f := range frames {

@@ -12,14 +12,14 @@ type wants struct {
 	completed chan struct{} // signaled when done or freed is not empty
 
 	mu    sync.Mutex
-	left  idmap.Map[*piece] // chunks of in-flight pieces that have not arrived
+	left  idmap.Map[*piece] // the piece of each chunk that is in flight and not claimed
 	done  []*piece          // complete pieces that take has not returned yet
 	freed []*piece          // formerly held pieces that take has not returned yet
 }
 
 func newWants() *wants { return &wants{completed: make(chan struct{}, 1)} }
 
-// load registers the missing chunks of a piece.
+// load registers the chunks in p.want as outstanding.
 func (w *wants) load(p *piece) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -29,11 +29,11 @@ func (w *wants) load(p *piece) {
 	}
 }
 
-// leave ends one request for a piece. If it was the last, the piece's outstanding chunks are unregistered. lacks reports
-// whether any chunk is still unclaimed.
+// leave records that a request for p has ended. If it was the last one, p's outstanding chunks are unregistered. lacks
+// reports whether there were any, which means that the request did not deliver them.
 //
-// A frame can contain chunks of several pieces, so another request may still be storing chunks of this one. In that case
-// the piece is held until those claims end.
+// A frame can contain chunks of several pieces, so a request for another piece may still be storing chunks of p. In
+// that case held is true, and p is not requested again until those chunks are stored or unclaimed.
 func (w *wants) leave(p *piece, last bool) (lacks, held bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

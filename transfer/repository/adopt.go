@@ -17,7 +17,7 @@ import (
 
 const parallelDirectoryReads = 8
 
-// Adopted counts what Adopt found.
+// Adopted counts the packs that Adopt took over, and the objects that it rejected.
 type Adopted struct {
 	Packs  int
 	Chunks int64

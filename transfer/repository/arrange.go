@@ -2,8 +2,8 @@ package repository
 
 import "sync"
 
-// arranging holds the single spare buffer into which packs are reordered, which takes 1 to 2 ms each. A pack's old
-// buffer becomes the next spare.
+// arranging holds the one spare buffer of the process into which packs are reordered. One is enough, because reordering
+// a pack takes 1 to 2 ms. The pack's old buffer becomes the next spare.
 var arranging struct {
 	sync.Mutex
 	spare []byte

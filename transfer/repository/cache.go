@@ -100,7 +100,7 @@ func (c *NodeCache) put(x cached) {
 	}
 }
 
-// drop is called with c.mu held.
+// drop evicts an entry. The caller must hold c.mu.
 func (c *NodeCache) drop(e *list.Element) {
 	x := c.recent.Remove(e).(*cached)
 	delete(c.held, x.key)
@@ -119,7 +119,7 @@ func (x cached) within(off, n int64) []byte {
 	return x.b[lo : lo+n : lo+n]
 }
 
-// cache returns the node cache for a new View or Writer.
+// cache returns the shared node cache, or a new private one if the repository has none.
 func (r *Repository) cache() *NodeCache {
 	if r.Nodes != nil {
 		return r.Nodes
@@ -145,7 +145,8 @@ func (c *NodeCache) node(ctx context.Context, r *Repository, loc index.Location,
 	return extractChunk(plain, id, loc.PlainOffset, loc.Length)
 }
 
-// read returns a decompressed frame. For a node frame, it also reads and caches the surrounding window of the pack.
+// read returns a decompressed frame. For a node frame, it reads and caches windowSize bytes of the pack, which usually
+// contain the next nodes too.
 func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location) ([]byte, error) {
 	if loc.Kind != pack.Nodes || loc.FrameStored > windowSize {
 		return r.plainFrame(ctx, loc)
@@ -160,7 +161,7 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 	w = w.nextWindow(loc)
 	w.key = r.cacheKey(readWindow, loc.Pack)
 	if err := r.readRange(ctx, loc, w.off, w.b); err != nil {
-		return r.plainFrame(ctx, loc) // the rest of the window may be missing
+		return r.plainFrame(ctx, loc) // a truncated pack may still contain this frame
 	}
 	c.put(w)
 	stored := within(w)
@@ -170,8 +171,9 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 	return r.unpack(ctx, loc, stored)
 }
 
-// nextWindow returns the range to read for a frame outside x. It starts at the frame if x precedes it, which suggests a
-// sequential read. Otherwise it surrounds the frame.
+// nextWindow returns an unfilled window for a frame that is outside x, the pack's previous window. If the frame comes
+// after x, which suggests sequential reading, the window starts at the frame. Otherwise it is aligned to windowSize as
+// far as the frame allows.
 func (x cached) nextWindow(loc index.Location) cached {
 	off := loc.FrameOffset
 	if x.b == nil || off < x.off {

@@ -16,14 +16,15 @@ import (
 // parallelFrameReads is how many frames one ReadChunks reads at once.
 const parallelFrameReads = 4
 
-// storedFrames holds the buffers of those reads. They are not from the repository's Pool, because a node reads base
-// chunks while it receives: two nodes that send to each other would each wait for the other's pool.
+// storedFrames holds the buffers into which ReadChunks reads frames. They are not from the repository's Pool, because a
+// node reads base chunks while it receives deltas. Two nodes that send to each other could otherwise deadlock, each
+// waiting for the other's pool.
 var storedFrames = sync.Pool{New: func() any { return new([]byte) }}
 
-// plainFrames holds the buffers of decompressed frames that no cache has.
+// plainFrames holds unused buffers for decompressed frames. A NodeCache returns them here on eviction.
 var plainFrames = sync.Pool{New: func() any { return new([]byte) }}
 
-// ChunkReader reads scattered chunks of a view, and is safe for concurrent use.
+// ChunkReader reads arbitrary chunks of a view, such as the base chunks of a delta. It is safe for concurrent use.
 type ChunkReader struct {
 	View   *View
 	Frames *NodeCache // keeps decompressed frames; a few MiB save most reads; may be nil
@@ -84,7 +85,7 @@ func (c ChunkReader) withFrame(ctx context.Context, loc index.Location, use func
 	if err != nil {
 		return err
 	}
-	if cap(plain) < int(loc.FramePlain)+frame.Slack { // a size that also fits most other frames
+	if cap(plain) < int(loc.FramePlain)+frame.Slack { // allocate a size that also fits most other frames, for reuse
 		plain = make([]byte, 0, frame.DefaultTarget+frame.DefaultTarget/8)
 	}
 	if plain, err = frame.Decode(plain[:0], *stored, dec); err != nil {

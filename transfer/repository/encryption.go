@@ -36,7 +36,7 @@ func (r *Repository) DecoderFor(ctx context.Context, stored []byte) (frame.Decom
 	return frame.WithKey(r.Decoder, key), err
 }
 
-// sealAndAdd is where uploads, replication and compaction encrypt data on its way into a pack.
+// sealAndAdd encrypts a data frame and adds the result. Uploads, replication and compaction all encrypt only here.
 func (w *Writer) sealAndAdd(ctx context.Context, lane uint64, stored []byte, plain uint32, refs []chunk.Ref) error {
 	key, err := w.DataKey(ctx)
 	if err != nil {

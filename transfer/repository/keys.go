@@ -33,7 +33,6 @@ func NewKeys(domain string, slot int) (Keys, error) {
 // Prefix returns the common prefix of the repository's keys.
 func (k Keys) Prefix() string { return k.prefix }
 
-// Pack returns the key of a pack.
 func (k Keys) Pack(kind pack.Kind, epoch uint64, id digest.Digest) string {
 	return k.Packs(kind, epoch) + id.String()
 }
@@ -41,18 +40,15 @@ func (k Keys) Pack(kind pack.Kind, epoch uint64, id digest.Digest) string {
 // Packs returns the key prefix of one epoch's packs of one kind.
 func (k Keys) Packs(kind pack.Kind, epoch uint64) string { return k.under(byte(kind), epoch) }
 
-// Segment returns the key of an index segment.
 func (k Keys) Segment(epoch uint64, id digest.Digest) string { return k.Segments(epoch) + id.String() }
 
 // Segments returns the key prefix of one epoch's segments.
 func (k Keys) Segments(epoch uint64) string { return k.under('i', epoch) }
 
-// Version returns the key of a version record.
 func (k Keys) Version(epoch uint64, root digest.Digest) string {
 	return k.under('v', epoch) + root.String()
 }
 
-// Checkpoint returns the key of an upload's checkpoint.
 func (k Keys) Checkpoint(epoch, seq uint64) string {
 	return k.Checkpoints(epoch) + fmt.Sprintf("%016x", seq)
 }

@@ -2,9 +2,9 @@ package repository
 
 import "loggia/transfer/pack"
 
-// A Writer fills dataStreams data packs at once and assigns lanes to them in blocks of laneBlock. This keeps frames
-// from two concurrent sources from being interleaved, so reading them back takes fewer requests. More packs would need
-// more memory. Replication uses one lane per piece, so a block is about 8 MiB of adjacent disk data, roughly one
+// A Writer fills dataStreams data packs at once, and assigns lanes to them in alternating blocks of laneBlock lanes.
+// This keeps the frames of two concurrent sources apart, so reading them back takes fewer requests. More packs would
+// need more memory. Replication uses one lane per piece, so a block is about 8 MiB of adjacent disk data, or one
 // request.
 const (
 	laneBlock   = 4

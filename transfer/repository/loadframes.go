@@ -8,8 +8,8 @@ import (
 	"loggia/transfer/index"
 )
 
-// LoadFrames is ReadFrames for a cache: each frame is verified and gets its own memory, which fn may keep.
-// It never waits for the pool. Calls of fn may overlap.
+// LoadFrames is like ReadFrames, but allocates each frame separately and outside the pool, so that fn can keep it in a
+// cache. Every frame is verified. Calls of fn may overlap.
 func (r *Repository) LoadFrames(ctx context.Context, locs []index.Location, fn func(index.Location, []byte)) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(readAhead)

@@ -39,7 +39,7 @@ func (k Keys) Parse(key string) (Object, error) {
 	return o, nil
 }
 
-// Of returns the key of an object.
+// Of returns the key of an object. It reverses Parse.
 func (k Keys) Of(o Object) string {
 	if o.Kind == 'u' {
 		return k.Checkpoint(o.Epoch, o.Seq)

@@ -13,7 +13,7 @@ import (
 const (
 	// maxPrefetchBytes limits the uncompressed size of the nodes in one Prefetch call.
 	maxPrefetchBytes = 2 << 20
-	// maxPrefetchNodes limits their number.
+	// maxPrefetchNodes limits the number of nodes in one Prefetch call.
 	maxPrefetchNodes = 128
 )
 
@@ -32,7 +32,7 @@ func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 		}
 		wanted[loc.FrameID] = append(wanted[loc.FrameID], i)
 	}
-	if len(read) < 2 { // no faster than Node
+	if len(read) < 2 { // one frame is read as fast by Node
 		return len(ids)
 	}
 	err := v.ReadFrames(ctx, read, ReadOptions{}, func(loc index.Location, stored, _ []byte) error {

@@ -32,7 +32,7 @@ func (v *View) Random(ctx context.Context, root chunk.ID) (*Random, error) {
 	return &Random{ctx: ctx, view: v, root: r, frames: NewNodeCache(randomCache)}, nil
 }
 
-// Size returns the length in bytes.
+// Size returns the disk's length in bytes.
 func (r *Random) Size() int64 { return r.root.Length }
 
 // ReadAt implements io.ReaderAt. It returns ErrMissing, ErrDamaged or a store error.

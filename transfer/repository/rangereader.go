@@ -8,7 +8,7 @@ import (
 )
 
 // bufferWaitTimeout is how long an open request may wait for its next buffer, since it occupies a connection and a
-// request slot of the store. After a timeout, the reader uses one request per span.
+// request slot of the store. After a timeout, the reader uses one request per group.
 const bufferWaitTimeout = 100 * time.Millisecond
 
 // rangeReader reads consecutive spans of a pack with one request, each span into its own buffer. A request can thus
@@ -22,7 +22,7 @@ type rangeReader struct {
 	each bool  // one request for each span
 }
 
-// follows reports whether one request can cover both a and b.
+// follows reports whether b starts at most ReadGap bytes after a in the same pack, so that one request can read both.
 func follows(a, b span) bool {
 	gap := b[0].FrameOffset - a.end()
 	return samePack(a[0], b[0]) && gap >= 0 && gap <= ReadGap

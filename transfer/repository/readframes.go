@@ -23,7 +23,7 @@ const (
 	readSpan = 4 << 20
 	// readShare limits one reader to 1/readShare of the pool's free memory.
 	readShare = 4
-	// readAhead is how many buffers are being filled or used at once.
+	// readAhead is how many buffers one reader fills or uses at once.
 	readAhead = 4
 )
 
@@ -79,7 +79,7 @@ type fetched struct {
 	ready chan struct{}
 }
 
-// readSpans reads n spans ahead and uses them in order.
+// readGroups passes the frames of the groups to fn in order, while it reads ahead into n buffers in mem. It releases mem.
 func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Buffer, n, bufferSize int, fn UseFrame) error {
 	defer mem.Release() // after all readers have stopped
 	free := make(chan []byte, n)

@@ -17,7 +17,7 @@ const (
 	maxCheckpoint = 8 << 20 // maximum bytes of a checkpoint
 )
 
-// Version holds the information needed to recover one disk from a repository.
+// Version is a version record: what is needed to recover one disk from the store without the cluster state.
 type Version struct {
 	Root     digest.Digest
 	Table    digest.Digest

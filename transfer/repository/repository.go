@@ -19,7 +19,7 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Errors for a chunk that a repository should contain but cannot return. Both call for a repair.
+// Errors for a chunk that a repository should contain but cannot return. After either, the replica needs a repair.
 var (
 	// ErrMissing means that no live segment lists the chunk, or that its pack does not exist. In the second case the
 	// error also matches blobstore.ErrNotFound.
@@ -88,9 +88,8 @@ func New(o Options) (*Repository, error) {
 	return &Repository{Options: o, local: &local{writers: make(map[string]bool), verified: make(map[digest.Digest]bool)}}, nil
 }
 
-// Over returns the same repository with its requests sent through s, which is another wrapper of the same store, such
-// as a rate-limited one. The result shares the cache directory but not the node cache, so its reads reflect what is
-// actually in the store.
+// Over returns a Repository that sends its requests through s, another wrapper of the same store, such as a
+// rate-limited one. It shares the cache directory with r but not the node cache, so it reads trees from the store.
 func (r *Repository) Over(s blobstore.Store) *Repository {
 	o := r.Options
 	o.Store, o.Nodes = s, nil
@@ -100,7 +99,7 @@ func (r *Repository) Over(s blobstore.Store) *Repository {
 // Requests returns the number of store requests so far. A listing counts as one.
 func (r *Repository) Requests() int64 { return r.requests.Load() }
 
-// SegmentRef identifies an index segment in the same way as the cluster state does.
+// SegmentRef identifies an index segment, with the fields that the cluster state records for it.
 type SegmentRef struct {
 	Epoch  uint64
 	ID     digest.Digest

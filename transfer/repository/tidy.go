@@ -11,13 +11,13 @@ import (
 
 const (
 	tidyAt          = 4   // minimum number of small segments worth merging
-	maxTidySegments = 200 // limit per merge, as a Raft command takes 256 changes; the next Writer merges the rest
+	maxTidySegments = 200 // a Raft command takes at most 256 changes; the next Writer merges the rest
 )
 
 // Tidy is the change to the live segments that commits a Writer's work.
 type Tidy struct {
-	Own    []SegmentRef    // the Writer's segments
-	Add    []SegmentRef    // Own merged with small live segments
+	Own    []SegmentRef    // the Writer's own segments
+	Add    []SegmentRef    // Own, merged with small live segments if that was worthwhile
 	Remove []digest.Digest // live segments that Add replaces; if another writer has already merged one, commit Own instead
 }
 
@@ -57,8 +57,8 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 	return out, err
 }
 
-// pick returns the indexes of the live segments to merge with own. It starts with the smallest and continues while the
-// next is at most twice the total so far.
+// pickToMerge returns the indexes of the live segments to merge with own. It starts with the smallest, and continues
+// while the next is at most twice the total so far.
 func pick(own, live []SegmentRef) []int {
 	var sum int64
 	for _, s := range own {

@@ -16,7 +16,7 @@ type View struct {
 	refs     []SegmentRef     // as passed to Open
 	segments []*index.Segment // in the order of refs
 	set      *index.Set
-	rest     *index.Set // fallback for chunks that are not in set; may be nil
+	rest     *index.Set // searched for chunks that are not in set; set only by Avoiding
 	nodes    *NodeCache
 }
 
@@ -81,7 +81,7 @@ func (v *View) Packs(fn func(segment int, p index.Pack, dir *pack.Directory) err
 	return nil
 }
 
-// Lookup returns the location of a chunk.
+// Lookup returns the location of a chunk in the newest segment that lists it.
 func (v *View) Lookup(id chunk.ID) (index.Location, bool, error) {
 	loc, ok, err := v.set.Lookup(id)
 	if ok || err != nil || v.rest == nil {
@@ -90,7 +90,8 @@ func (v *View) Lookup(id chunk.ID) (index.Location, bool, error) {
 	return v.rest.Lookup(id)
 }
 
-// LookupAll calls found for each id that the view contains.
+// LookupAll calls found for each id that the view contains, with its position in ids. It is faster than Lookup for
+// adjacent chunks.
 func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) error) error {
 	if v.rest == nil {
 		return v.set.LookupAll(ids, found)
@@ -112,7 +113,6 @@ func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) e
 	return v.rest.LookupAll(left, func(i int, loc index.Location) error { return found(at[i], loc) })
 }
 
-// Has reports whether the view contains the chunk.
 func (v *View) Has(id chunk.ID) (bool, error) {
 	_, ok, err := v.Lookup(id)
 	return ok, err

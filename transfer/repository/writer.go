@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// dataBuffer and nodeBuffer are the maximum pack sizes. directoryRoom of that is reserved for the directory, which
-	// is enough for 5,000 chunks. A pack with more chunks is closed earlier.
+	// dataBuffer and nodeBuffer are the maximum sizes of a data pack and a node pack. directoryRoom bytes of each are
+	// reserved for the directory, which is enough for 5,000 chunks. A pack with more chunks is closed earlier.
 	dataBuffer    = 8 << 20
 	nodeBuffer    = 5 << 20 // holds a frame of frame.MaxPlain
 	directoryRoom = 256 << 10
@@ -32,7 +32,7 @@ const (
 	// spillChunks is how many chunks of durable packs are indexed in memory (about 10 MB) before
 	// they move to a local segment file.
 	spillChunks = 1 << 16
-	// idlePack is how long an idle pack may keep its buffer while the pool is low.
+	// idlePack is how long a pack that gets no new frames may keep its buffer while the pool is nearly exhausted.
 	idlePack = 2 * time.Second
 )
 
@@ -63,7 +63,7 @@ type Writer struct {
 	opts    WriterOptions
 	ctx     context.Context // for uploads; canceled by the first error or Close
 	cancel  context.CancelCauseFunc
-	slots   chan struct{} // one for each open pack
+	slots   chan struct{} // semaphore that limits the open packs
 	opening chan struct{} // held while a pack is opened
 	work    sync.WaitGroup
 	cache   *NodeCache
@@ -117,7 +117,7 @@ type ownSegment struct {
 	open *index.Segment
 }
 
-// Stats counts what a Writer did.
+// Stats counts the frames that a Writer has accepted and the objects that it has written.
 type Stats struct {
 	Frames, PlainBytes, StoredBytes int64 // totals of accepted frames
 	Clashes                         int64 // packs closed early because they held the same frame with different chunk boundaries
@@ -213,7 +213,7 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 	return true, nil
 }
 
-// openPack makes sure that a pack of the stream is being filled.
+// openPack opens a pack for the stream unless one is being filled. It may wait for a slot and for memory.
 func (w *Writer) openPack(ctx context.Context, s stream) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -385,7 +385,7 @@ func (w *Writer) sendFilling() {
 	}
 }
 
-// await waits until packs are durable.
+// await waits for the uploads of packs to end, and returns the Writer's error if one failed.
 func (w *Writer) await(ctx context.Context, sent []*openPack) error {
 	for _, p := range sent {
 		select {
@@ -433,8 +433,8 @@ func (w *Writer) Hasten() {
 	}
 }
 
-// releaseIdle uploads idle packs while the pool is low. Goroutines that wait for memory then depend only on uploads
-// finishing.
+// releaseIdle uploads idle packs while the pool is nearly exhausted, until the Writer stops. A goroutine that waits for
+// memory then depends only on uploads, and not on a client that has stopped sending.
 func (w *Writer) releaseIdle() {
 	tick := time.NewTicker(idlePack / 2)
 	defer tick.Stop()
@@ -443,7 +443,7 @@ func (w *Writer) releaseIdle() {
 		case <-w.ctx.Done():
 			return
 		case now := <-tick.C:
-			if w.opts.Pool.Budget()-w.opts.Pool.Lent() >= index.DefaultSegment { // the largest allocation that anyone waits for
+			if w.opts.Pool.Budget()-w.opts.Pool.Lent() >= index.DefaultSegment { // the largest allocation fits, so nobody waits
 				continue
 			}
 			w.mu.Lock()
@@ -457,7 +457,6 @@ func (w *Writer) releaseIdle() {
 	}
 }
 
-// Stats returns the Writer's counters.
 func (w *Writer) Stats() Stats {
 	s := &w.stats
 	return Stats{Frames: s.frames.Load(), PlainBytes: s.plain.Load(), StoredBytes: s.stored.Load(),
@@ -473,7 +472,7 @@ func (w *Writer) Close() error {
 	w.mu.Unlock()
 	w.work.Wait()
 	if err := w.indexing.Acquire(context.Background(), 1); err != nil {
-		return err // cannot happen
+		return err // cannot happen: the context never ends
 	}
 	defer w.indexing.Release(1)
 	w.mu.Lock()

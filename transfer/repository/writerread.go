@@ -11,9 +11,9 @@ import (
 	"loggia/transfer/index"
 )
 
-// LookupAll calls found with the index and location of each id that Has would find, except for nodes that are not in a
-// frame yet. The locations stay usable indefinitely, but a read fails if the data has since been deleted. Only this
-// Writer can read a frame whose pack is not durable yet.
+// LookupAll calls found for each id that Has would find, with its position in ids, except for nodes that are not in a
+// frame yet. The locations carry their chunk lists, so they stay usable after Segment. Only this Writer can read a
+// frame whose pack is not durable yet.
 func (w *Writer) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) error) error {
 	type frame struct{ pack, id digest.Digest } // another pack may split the same frame into different chunks
 	chunks := map[frame][]chunk.Ref{}           // chunk lists of the frames seen so far

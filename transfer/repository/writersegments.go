@@ -48,8 +48,9 @@ func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
 	return refs, nil
 }
 
-// gather merges the local segments. If there are many small uploaded segments, it includes and returns them. They
-// become obsolete once the merged segments are uploaded. The caller must hold w.indexing.
+// mergeLocal merges the local segments. If there are more than mergeAt segments together with the small uploaded ones,
+// it includes those and returns them. They become obsolete once the result is uploaded. The caller must hold
+// w.indexing.
 func (w *Writer) gather() (replaced []ownSegment, err error) {
 	w.mu.Lock()
 	local, small := w.local, w.small()
@@ -100,7 +101,7 @@ func (w *Writer) merge(local []localSegment, small []ownSegment) error {
 		return err
 	}
 	w.mu.Lock()
-	w.local = merged // the same packs
+	w.local = merged // they list every pack that local listed
 	w.mu.Unlock()
 	for _, s := range local {
 		s.open.Close()
@@ -120,7 +121,7 @@ func contains(segments []localSegment, id digest.Digest) bool {
 	return false
 }
 
-// publish uploads the local segments and drops the segments that they replace. The caller must hold w.indexing.
+// uploadLocal uploads the local segments and drops the segments that they replace. The caller must hold w.indexing.
 func (w *Writer) publish(ctx context.Context, replaced []ownSegment) error {
 	w.mu.Lock()
 	local := w.local

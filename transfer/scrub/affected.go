@@ -14,8 +14,8 @@ import (
 var errIncomplete = errors.New("the index lacks a chunk of the disk")
 
 // Relies calls each for every chunk and tree node of a disk, with the pack that the view reads it from. Chunks may
-// repeat. all is false if a chunk is not in the index or part of a tree is unreadable. err is an error of the store or of
-// each.
+// repeat. all is false if a chunk is not in the index or part of a tree is unreadable. err is a store error, or the
+// first error that each returns.
 func Relies(ctx context.Context, v *repository.View, d collect.Disk, each func(chunk.ID, index.Pack) error) (all bool, err error) {
 	all = true
 	lookUp := func(id chunk.ID) (bool, error) {
@@ -52,7 +52,8 @@ func Relies(ctx context.Context, v *repository.View, d collect.Disk, each func(c
 	return all, err
 }
 
-// Whole reports whether the view indexes every chunk of a disk, and if not, why. The error is a store error.
+// Whole reports whether a disk is complete: its trees are readable and the view indexes all its chunks. If it is not,
+// the string gives the reason. The error is a store error.
 func Whole(ctx context.Context, v *repository.View, d collect.Disk) (bool, string, error) {
 	lookUp := func(id chunk.ID) (bool, error) {
 		ok, err := v.Has(id)

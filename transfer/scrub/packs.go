@@ -23,7 +23,7 @@ func packKey(p index.Pack) chunk.ID {
 	return digest.Of(binary.BigEndian.AppendUint64(b, p.Epoch))
 }
 
-// total flags and counts the packs that live segments list.
+// countPacks sets flagListed on the packs that live segments list, and computes the totals of the progress.
 func (c *check) total() error {
 	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		v, _, err := c.needed.Get(packKey(p))
@@ -36,7 +36,7 @@ func (c *check) total() error {
 	})
 }
 
-// listed lists the store. It records the packs and version records that exist, and reports unreferenced objects.
+// listStore records which packs and version records exist in the store, and reports unreferenced objects.
 func (c *check) listed(ctx context.Context) error {
 	segments := map[repository.Object]bool{}
 	for _, s := range c.State.Segments {
@@ -96,7 +96,7 @@ func (c *check) packs(ctx context.Context) error {
 	return nil
 }
 
-// pass checks the packs that chosen selects and that have not been checked yet.
+// pass checks the packs whose ids chosen accepts, except those that an earlier pass has checked.
 func (c *check) pass(ctx context.Context, chosen func(digest.Digest) bool) error {
 	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		if !chosen(p.ID) {
@@ -165,7 +165,7 @@ func (c *check) readAndVerify(ctx context.Context, p index.Pack) (*Finding, erro
 	if f != nil || err != nil {
 		return f, err
 	}
-	// A missing key is not damage, and the frame ids verify every stored byte without it.
+	// If the data key is unavailable, encrypted frames are verified only by their ids, which cover every stored byte.
 	dataKey, keyErr := c.Repository.DataKey(ctx)
 	if err := verifyPack(b, p, frame.WithKey(c.Repository.Decoder, dataKey), keyErr != nil); err != nil {
 		return &Finding{Kind: Damaged, Key: key, Size: p.Size, Detail: err.Error()}, nil
@@ -173,7 +173,7 @@ func (c *check) readAndVerify(ctx context.Context, p index.Pack) (*Finding, erro
 	return nil, nil
 }
 
-// read reads an object of a known length, at most pack.MaxObject.
+// read reads an object of a known size, at most pack.MaxObject. It returns a Finding if the object is missing or too short.
 func (c *check) read(ctx context.Context, key string, size int64) ([]byte, *Finding, error) {
 	body, err := c.Repository.Store.Get(ctx, key, 0, size)
 	if err == nil {
@@ -223,7 +223,6 @@ func verifyPack(b []byte, p index.Pack, dec frame.Decompressor, skipSealed bool)
 	return nil
 }
 
-// verifyFrame verifies the chunks of a frame.
 func verifyFrame(b []byte, f *pack.Frame, dec frame.Decompressor, h *chunk.Hasher) error {
 	plain, err := frame.Decode(nil, b[f.Offset:f.End()], dec)
 	if err != nil {

@@ -7,24 +7,23 @@ import (
 	"loggia/internal/digest"
 )
 
-// End is the position after the last one.
+// End is one more than the highest Position, so the Part from 0 to End covers all objects.
 const End = 1 << 32
 
 // Position returns the first 32 bits of an id. Ids are digests, so a range of positions selects a proportional share of
 // any store.
 func Position(id digest.Digest) uint64 { return uint64(binary.BigEndian.Uint32(id[:4])) }
 
-// Part selects the objects that a scrub reads in full. All others are checked only for existence and size. Advancing the
-// range spreads a long scrub over several passes.
+// Part selects, by Position, the objects that a scrub reads in full. All others are checked only for existence and
+// size. Advancing the range spreads a full scrub cycle over several passes.
 type Part struct {
 	From, To uint64          // positions: From <= To <= End
-	Again    []digest.Digest // known damaged objects: always read in full, and avoided as sources of tree nodes
+	Again    []digest.Digest // objects known to be damaged: always read in full, and not used for tree nodes if possible
 	// Reached is called with increasing positions, starting at From, once all of the part below that position has been
 	// read. An error ends the scrub. Objects outside the part are checked before the first call.
 	Reached func(to uint64) error
 }
 
-// contains reports whether an id is in the part.
 func (p *Part) contains(id digest.Digest) bool {
 	at := Position(id)
 	return p.From <= at && at < p.To
@@ -47,12 +46,11 @@ func (p *Part) steps(packs int64) []uint64 {
 	return out
 }
 
-// reads reports whether an object is to be read in full.
+// reads reports whether this scrub reads an object in full, instead of checking only its existence and size.
 func (c *check) reads(id digest.Digest) bool {
 	return !c.Quick && (c.Part == nil || c.Part.contains(id) || c.knownDamaged(id))
 }
 
-// knownDamaged reports whether an object is in Part.Again.
 func (c *check) knownDamaged(id digest.Digest) bool {
 	return c.Part != nil && slices.Contains(c.Part.Again, id)
 }

@@ -16,7 +16,7 @@ import (
 // content is the root and table of a disk, on which its version record and the cluster state must agree.
 type content struct{ root, table digest.Digest }
 
-// records checks that each complete disk's root has a version record, which a rebuild needs.
+// records checks that each complete disk has a version record, which is needed to recover it without the cluster state.
 func (c *check) records(ctx context.Context) error {
 	looked := map[digest.Digest]bool{}
 	for _, d := range c.State.Whole {
@@ -39,8 +39,8 @@ func (c *check) records(ctx context.Context) error {
 	return nil
 }
 
-// record returns nil if a root has an intact record. Other, damaged records are harmless: a repair writes a new record
-// and leaves the old one.
+// record returns a Finding unless a root has at least one intact version record. Further damaged records are harmless,
+// because a repair writes a new record and leaves the old one.
 func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error) {
 	if len(c.recorded[root]) == 0 {
 		if err := c.statUnlistedRecord(ctx, root); err != nil {
@@ -103,7 +103,8 @@ func (l *List) read(ctx context.Context, r *repository.Repository) (collect.List
 	return collect.ReadList(ctx, r, l.Claim, l.ID)
 }
 
-// condemned loads the pending deletion list, if any. If it is unreadable, its keys are reported as orphaned.
+// loadDeletionList reads the list of a pending garbage collection, if there is one. If the list is missing or corrupt,
+// it reports that, and listStore then reports the list's keys as orphaned.
 func (c *check) condemned(ctx context.Context) error {
 	if c.List == nil {
 		return nil

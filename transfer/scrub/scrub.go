@@ -38,7 +38,7 @@ type Finding struct {
 	Record bool        // the object is the version record of Disk
 }
 
-// Bad reports whether the finding needs a repair or an operator.
+// Bad reports whether the finding needs a repair or an operator. Only orphaned objects do not.
 func (f Finding) Bad() bool { return f.Kind != Orphaned }
 
 // Progress describes a running scrub. The totals come from the segments.
@@ -82,12 +82,12 @@ const (
 	sizeShift   = 8
 )
 
-// check is the state of one Run.
+// scrubber is the state of one Run.
 type check struct {
 	Options
 	view     *repository.View
-	known    *idset.Set // nodes and chunks of live disks that were looked up
-	needed   *idset.Set // packs, by packKey
+	known    *idset.Set // nodes and chunks that were already looked up in the index
+	needed   *idset.Set // flags and size of each pack, by packKey
 	roots    map[digest.Digest]bool
 	named    map[content]bool           // contents of the complete disks
 	recorded map[digest.Digest][]uint64 // epochs of each root's version records, ascending
@@ -169,7 +169,7 @@ func (c *check) segments(ctx context.Context) ([]repository.SegmentRef, error) {
 	return good, nil
 }
 
-// object checks an object with a known SHA-256. It returns a nil Finding if the object is intact.
+// object checks an object whose SHA-256 is id. It returns a nil Finding if the object is intact.
 func (c *check) object(ctx context.Context, key string, size int64, id digest.Digest) (*Finding, error) {
 	info, err := c.Repository.Store.Stat(ctx, key)
 	switch {
@@ -203,7 +203,7 @@ func (c *check) disk(ctx context.Context, d collect.Disk) error {
 		}
 		if !ok {
 			missing, example = missing+1, id
-			return true, nil // for a node, the read that follows reports it too
+			return true, nil // for a node, the read that follows fails and is reported too
 		}
 		return true, c.need(loc.In())
 	}
@@ -264,7 +264,6 @@ func (t trees) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 
 func (c *check) need(p index.Pack) error { return c.flag(p, flagNeeded) }
 
-// flag sets flags of a pack.
 func (c *check) flag(p index.Pack, flags uint64) error {
 	packID := packKey(p)
 	v, _, err := c.needed.Get(packID)

@@ -15,7 +15,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Stock is an inventory of a repository's store, independent of the cluster state. It is not safe for concurrent use.
+// Stock is an inventory of the packs and segments in a repository's store, for reindexing it when the cluster state may
+// be outdated. It is not safe for concurrent use.
 type Stock struct {
 	// Unknown lists the readable segments that are not in the cluster state. They may list packs that no longer exist.
 	Unknown []repository.SegmentRef
@@ -26,7 +27,7 @@ type Stock struct {
 	known      map[digest.Digest]bool // segments in the cluster state, and whether they exist
 }
 
-// A value in Stock.packs is the pack's size, shifted left by stockLength, plus the stockListed flag.
+// A value in Stock.packs is the pack's size, shifted left by stockLength, plus stockListed once Has or New has seen the pack.
 const (
 	stockListed = 1
 	stockLength = 1
@@ -127,7 +128,6 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	return nil
 }
 
-// choose removes the unreadable segments from s.Unknown.
 func (s *Stock) choose(ctx context.Context) error {
 	all := s.Unknown
 	s.Unknown = nil

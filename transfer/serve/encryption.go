@@ -17,7 +17,8 @@ func DataKey(ctx context.Context, v Holding) (*frame.Key, error) {
 	return nil, nil
 }
 
-// sendWhole sends a stored frame, decrypted if necessary. corrupt is set, and nothing is sent, if it is not authentic.
+// sendWhole sends a stored frame, and decrypts it first unless KeepSealed is set. If decryption fails, it sends nothing
+// and returns the error as corrupt.
 func (s *sender) sendWhole(p *frameRequest, stored []byte) (corrupt, writeErr error) {
 	if s.key == nil || s.KeepSealed || p.loc.Kind != pack.Data && !frame.IsSealed(stored) {
 		return nil, s.out.Frame(p.refs, stored)

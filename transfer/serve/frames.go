@@ -79,7 +79,7 @@ func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameW
 	return missing, err
 }
 
-// sender produces the response to one request.
+// sender writes the response to one call of Frames.
 type sender struct {
 	Options
 	view Holding
@@ -88,8 +88,8 @@ type sender struct {
 }
 
 // sendCoalesced reads adjacent frames with few requests and sends them, as stored or reframed. It returns the frames
-// that must be read individually: isolated partial frames, those for which reframing lacked memory, and all that follow
-// a corrupt one.
+// that sendParts must read individually: partly wanted frames without a neighbor, those for which reframing lacked
+// memory, and all from the first corrupt one on.
 func (s *sender) sendCoalesced(ctx context.Context, pieces []*frameRequest) (left []*frameRequest, err error) {
 	var locs []index.Location
 	byFrame := make(map[chunk.ID]*frameRequest, len(pieces))
@@ -102,7 +102,7 @@ func (s *sender) sendCoalesced(ctx context.Context, pieces []*frameRequest) (lef
 	}
 	var writeErr error
 	o := repository.ReadOptions{Room: reframer.scratchSize(), Unchecked: func(loc index.Location) bool {
-		return s.Unchecked || byFrame[loc.FrameID].refs == nil // framer.use checks the chunks
+		return s.Unchecked || byFrame[loc.FrameID].refs == nil // reframing verifies each chunk instead
 	}}
 	err = s.view.ReadFrames(ctx, locs, o, func(loc index.Location, stored, room []byte) error {
 		p := byFrame[loc.FrameID]
@@ -142,7 +142,8 @@ func hasNeighbor(pieces []*frameRequest, i int) bool {
 // 1/roomShare of the pool.
 const roomShare = 4
 
-// inlineReframer reframes chunks while ReadFrames delivers their frames. It flushes after the last frame.
+// inlineReframer builds new frames from the wanted chunks of partly wanted frames, while ReadFrames delivers those.
+// That saves reading each with its own request. It flushes after the last frame.
 type inlineReframer struct {
 	*sender
 	memoryPlan
@@ -151,8 +152,8 @@ type inlineReframer struct {
 	taken  []*frameRequest // frames whose chunks are not all sent yet
 }
 
-// newInlineReframer counts the partial frames that have a neighbor. It counts none if reframing them would exceed the
-// roomShare limit.
+// newInlineReframer returns a reframer that expects the partly wanted frames that have a neighbor. It expects none if
+// it would need more than 1/roomShare of the pool.
 func (s *sender) newInlineReframer(pieces []*frameRequest) *inlineReframer {
 	g := &inlineReframer{sender: s, memoryPlan: s.planMemory(pieces)}
 	g.slots = 0
@@ -175,8 +176,8 @@ func (g *inlineReframer) scratchSize() int {
 	return g.room()
 }
 
-// take collects the wanted chunks of a frame, if it has scratch space. It leaves a corrupt frame unsent. It returns
-// only write errors.
+// take collects the wanted chunks of a frame. It leaves the frame unsent, for sendParts, if it is corrupt or room is
+// too small. It returns only write errors.
 func (g *inlineReframer) take(p *frameRequest, stored, room []byte) error {
 	g.left--
 	if g.framer == nil && len(room) >= g.room() {
@@ -200,7 +201,7 @@ func (g *inlineReframer) take(p *frameRequest, stored, room []byte) error {
 	return nil
 }
 
-// isDamage reports whether an error affects only one frame.
+// isDamage reports whether an error means that a frame is missing or corrupt, and not that the store has failed.
 func isDamage(err error) bool {
 	return errors.Is(err, repository.ErrDamaged) || errors.Is(err, repository.ErrMissing)
 }

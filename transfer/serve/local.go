@@ -25,8 +25,7 @@ func (l Local) Fetch(ctx context.Context, want []chunk.ID, fn func(stored []byte
 
 type frameFunc func(stored []byte, refs []chunk.Ref) error
 
-// Frame implements FrameWriter.
 func (h frameFunc) Frame(refs []chunk.Ref, stored []byte) error { return h(stored, refs) }
 
-// Missing implements FrameWriter. It does nothing, because Frames also returns the ids.
+// Missing does nothing, because Frames also returns the ids.
 func (h frameFunc) Missing([]chunk.ID) error { return nil }

@@ -76,8 +76,8 @@ func (p *frameRequest) holds(refs []chunk.Ref) bool {
 	return len(want) == 0
 }
 
-// selectWhole marks the frames to send as stored. If at least half of a frame is wanted, reframing costs more than it
-// saves.
+// selectWhole marks the frames to send as stored, by setting their refs. It chooses those of which at least half is
+// wanted, since reframing them would cost more than it saves, if the client may read all their chunks.
 func (o Options) selectWhole(pieces []*frameRequest) error {
 	for _, p := range pieces {
 		var wanted uint64

@@ -15,7 +15,7 @@ import (
 const (
 	MaxRanges   = 256       // per response
 	rangeTarget = 8 << 20   // adjacent frames are joined up to this size, which bounds the cost of a broken connection
-	minRange    = 128 << 10 // shorter ranges go through the node, which can read across gaps
+	minRange    = 128 << 10 // shorter ranges are sent by the node, which can read across gaps
 )
 
 // Range is a contiguous run of whole frames in a pack, so reading it reveals no other data.
@@ -26,8 +26,8 @@ type Range struct {
 }
 
 // Ranges returns the ranges that a client can read directly from the store to get the wanted chunks. A frame qualifies
-// if at least half of it is wanted and may allows all its chunks. The result is in storage order and limited to the
-// longest MaxRanges ranges. Use Frames for the remaining chunks.
+// if at least half of it is wanted and may returns true for all its chunks. The result is in storage order, and limited
+// to the MaxRanges longest ranges. Use Frames for the remaining chunks.
 func Ranges(v Holding, want []chunk.ID, may func(chunk.ID) bool) ([]Range, error) {
 	pieces, _, err := locate(v, want)
 	if err != nil {
@@ -71,7 +71,7 @@ func (r *Range) canAppend(loc index.Location) bool {
 		r.Length+int64(loc.FrameStored) <= rangeTarget
 }
 
-// longest keeps the longest MaxRanges, in their order.
+// longest returns the MaxRanges longest ranges, in their original order.
 func longest(ranges []Range) []Range {
 	if len(ranges) <= MaxRanges {
 		return ranges

@@ -120,7 +120,8 @@ func (n memoryPlan) framer(s *sender, mem []byte) *framer {
 	return f
 }
 
-// read reads one frame into each slot. Damage is an error of that frame alone.
+// read reads one frame into each slot, concurrently. It returns each frame's ErrMissing or ErrDamaged in the slice. Any
+// other error ends all reads.
 func (f *framer) read(ctx context.Context, round []*frameRequest) ([]error, error) {
 	errs := make([]error, len(round))
 	g, ctx := errgroup.WithContext(ctx)

@@ -85,9 +85,9 @@ type Ask struct {
 const MaxSpans = 32
 
 // Wanted checks that each requested chunk is in its stated span, because a client may read only chunks of the disk that
-// it is authorized for. It returns the distinct ids in request order. may reports whether a chunk is known to be
-// authorized, which is true for all chunks of the first MaxSpans requested spans. The error is ErrNotInDisk, also for a
-// span that does not exist, or an error from reading the manifest.
+// it is authorized for. It returns the distinct ids in request order. may reports whether a chunk is in one of the
+// first MaxSpans requested spans, and so may be sent along with them. The error is ErrNotInDisk, also for a span that
+// does not exist, or an error from reading the manifest.
 func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root, asks []Ask) (ids []chunk.ID, may func(chunk.ID) bool, err error) {
 	it := manifest.Leaves(g, root)
 	seen := make(map[chunk.ID]struct{})
@@ -118,7 +118,7 @@ func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root, asks []A
 	}, nil
 }
 
-// OnlyThose turns a per-chunk permission check into an Options.Whole function.
+// OnlyThose returns an Options.Whole function that accepts a frame if may returns true for all its chunks.
 func OnlyThose(may func(chunk.ID) bool) func(refs []chunk.Ref) bool {
 	return func(refs []chunk.Ref) bool {
 		return !slices.ContainsFunc(refs, func(r chunk.Ref) bool { return !may(r.ID) })

@@ -63,7 +63,6 @@ const (
 	KindRange Kind = 10 // a presigned URL that is sent instead of the frames it covers
 )
 
-// String returns the kind's name.
 func (k Kind) String() string {
 	names := [...]string{"", "frame", "node", "leaf", "chunks", "missing", "spans", "error", "end", "store", "range"}
 	if k == 0 || int(k) >= len(names) {
@@ -126,7 +125,7 @@ type RangeFrame struct {
 var (
 	// ErrCorrupt means that a stream is malformed or inconsistent.
 	ErrCorrupt = errors.New("corrupt record stream")
-	// ErrTruncated means thatthe stream ends before its end record.
+	// ErrTruncated means that the stream ends before its end record.
 	ErrTruncated = errors.New("truncated record stream")
 	// ErrVersion means that the stream's format is newer than this release supports.
 	ErrVersion = errors.New("unknown record stream version")
@@ -142,7 +141,6 @@ type RemoteError struct {
 	Text string // human-readable
 }
 
-// Error returns the text and the code.
 func (e *RemoteError) Error() string {
 	return fmt.Sprintf("the peer ended the stream: %s (%s)", e.Text, e.Code)
 }

@@ -162,7 +162,8 @@ func (w *Writer) Size() int64 {
 	return HeaderSize + int64(w.records)*recordHeaderSize + int64(w.bytes)
 }
 
-// begin returns the scratch buffer with room left for the headers.
+// begin returns the scratch buffer for a new record. Its first bytes are reserved for the stream header and the record
+// header, which write fills in.
 func (w *Writer) begin() []byte {
 	const room = HeaderSize + recordHeaderSize
 	if cap(w.scratch) < room {

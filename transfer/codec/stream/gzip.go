@@ -51,7 +51,7 @@ func (g *gzipReader) Read(p []byte) (n int, err error) {
 	return n, g.err
 }
 
-// nextMember returns io.EOF at a valid end of the file.
+// nextMember starts the next gzip member. It returns io.EOF if only padding and firmware trailers remain.
 func (g *gzipReader) nextMember() error {
 	magic, err := g.in.Peek(2)
 	if err != nil && err != io.EOF {

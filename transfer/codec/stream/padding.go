@@ -11,12 +11,13 @@ import (
 const (
 	errBzip2Magic = bzip2.StructuralError("bad magic value in continuation file")
 
-	// maxPadding is one tar record. More zeros could be the missing end of a preallocated download, which an lz4
-	// frame without a checksum does not reveal.
+	// maxPadding limits the trailing zeros to one tar record. More zeros could be the unwritten end of a preallocated
+	// download, and lz4 cannot detect that in a frame without a checksum.
 	maxPadding = 10 << 10
 )
 
-// paddedReader accepts zeros where its decoder expects another stream. bsdtar pads what it writes to a pipe that way.
+// paddedReader treats zeros after the last compressed stream as the end of the file. bsdtar pads its output that way
+// when it writes to a pipe.
 type paddedReader struct {
 	decoder   io.Reader
 	in        *paddedInput

@@ -23,7 +23,7 @@ type block struct {
 	start  int64 // file offset of the compressed data
 	packed int64 // compressed size; negative if the header omits it
 	plain  int64 // uncompressed size; negative if the header omits it
-	dict   int
+	dict   int   // dictionary size in bytes
 
 	got int64
 	sum hash.Hash // nil without a check
@@ -109,7 +109,7 @@ type fields struct {
 	bad bool // a number was missing or malformed
 }
 
-// number reads a number of at most 63 bits, seven bits a byte.
+// number reads a varint of at most 63 bits. If it is missing or malformed, number sets f.bad and returns -1.
 func (f *fields) number() int64 {
 	v, n := binary.Uvarint(f.b)
 	if n <= 0 || n > 9 || v>>63 != 0 || n > 1 && f.b[n-1] == 0 {

@@ -8,7 +8,8 @@ import (
 	"io"
 )
 
-// records checks a stream's block sizes against its index in constant memory, by hashing both.
+// records verifies a stream's index against the blocks that were read. It compares hashes of their sizes, so its memory
+// does not grow with the number of blocks.
 type records struct {
 	open bool // a stream has begun
 	n    int64

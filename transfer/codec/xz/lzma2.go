@@ -30,7 +30,7 @@ func (d *lzma2) start(in io.Reader, dict int) {
 	d.needDict, d.needProps = true, true
 }
 
-// read returns some bytes, valid until the next call, and io.EOF after the last chunk.
+// read returns the next decompressed bytes, which are valid until the next call, or io.EOF after the last chunk.
 func (d *lzma2) read() ([]byte, error) {
 	if d.taken == len(d.window) {
 		if err := d.chunk(); err != nil {

@@ -194,7 +194,6 @@ func checkLength(kind byte) int {
 	return -1
 }
 
-// crc64Table uses the polynomial that the format specifies.
 var crc64Table = crc64.MakeTable(crc64.ECMA)
 
 func newSum(kind byte) hash.Hash {

@@ -19,12 +19,10 @@ func Random(t testing.TB) *rand.Rand {
 // Disk is an in-memory disk that reports no holes.
 type Disk []byte
 
-// Size returns the disk's length in bytes.
 func (d Disk) Size() int64 { return int64(len(d)) }
 
 func (d Disk) ReadAt(p []byte, off int64) (int, error) { return bytes.NewReader(d).ReadAt(p, off) }
 
-// NextData reports the rest of the disk as data.
 func (d Disk) NextData(off int64) (start, end int64, err error) { return off, d.Size(), nil }
 
 // NewDisk returns a disk of holes and runs of random data, some of them repeated. Only the first MiB is guaranteed to

@@ -110,7 +110,7 @@ func (g *Region) Writer(v *repository.View, adopt ...uint64) *repository.Writer 
 	return w
 }
 
-// Finish commits what a Writer wrote.
+// Finish ends a Writer and makes its segments live, as the Raft command Complete would.
 func (g *Region) Finish(w *repository.Writer, d intake.Result) {
 	g.t.Helper()
 	refs, err := w.Finish(context.Background(), d.Root, d.Table, d.Size)
@@ -144,10 +144,9 @@ func (g *Region) Publish(src publish.Source, p chunk.Params, bases ...chunk.ID) 
 	return res
 }
 
-// remote is a session as the client sees it.
+// remote connects a publish directly to a session, without HTTP.
 type remote struct{ *intake.Session }
 
-// Send implements publish.Remote.
 func (r remote) Send(ctx context.Context, worker int, batch []byte) error {
 	return r.Batch(ctx, worker, bytes.NewReader(batch))
 }
