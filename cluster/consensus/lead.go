@@ -52,7 +52,7 @@ func (n *Node) runTasks(ctx context.Context, since leadership, tasks func(contex
 	watch.Go(func() { n.cancelOnLoss(ctx, since, cancel) })
 	defer watch.Wait()
 	defer cancel()
-	if _, err := n.settled(ctx); err != nil { // shared with the first requests of the term
+	if _, err := n.awaitBarrier(ctx); err != nil { // shared with the first requests of the term
 		return n.waitToRestart(ctx)
 	}
 	err := tasks(ctx)

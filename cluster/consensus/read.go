@@ -92,7 +92,7 @@ func (n *Node) runRounds(ask Ask) {
 }
 
 func (n *Node) confirm(ctx context.Context, ask Ask) (uint64, error) {
-	term, err := n.settled(ctx)
+	term, err := n.awaitBarrier(ctx)
 	if err != nil {
 		return 0, err
 	}
@@ -113,13 +113,13 @@ func (n *Node) confirm(ctx context.Context, ask Ask) (uint64, error) {
 // Settle waits until this leader has applied all entries of earlier terms and Options.Begin has returned. Until then,
 // its state machine may lack acknowledged writes. It fails with ErrNotLeader.
 func (n *Node) Settle(ctx context.Context) error {
-	_, err := n.settled(ctx)
+	_, err := n.awaitBarrier(ctx)
 	return err
 }
 
-// settled waits for the term's first barrier and returns the term: before that the leader does not
+// awaitBarrier waits for the term's first barrier and returns the term: before that the leader does not
 // know how much of the log is committed.
-func (n *Node) settled(ctx context.Context) (uint64, error) {
+func (n *Node) awaitBarrier(ctx context.Context) (uint64, error) {
 	term := n.raft.CurrentTerm()
 	if !n.leads(term) {
 		return 0, ErrNotLeader

@@ -197,5 +197,5 @@ func (p *Pool) dropStale() {
 func (p *Pool) lend(slot *admission.Slot, c, n int) *Buffer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return &Buffer{pool: p, slot: slot, whole: p.take(c, slot), n: n}
+	return &Buffer{pool: p, slot: slot, memory: p.take(c, slot), n: n}
 }

@@ -128,12 +128,12 @@ func (a *assigner) pack(segment int, p index.Pack, d *pack.Directory) error {
 		return err
 	}
 	a.number++
-	c, err := a.claim(d)
+	c, err := a.assignChunks(d)
 	if err != nil {
 		return err
 	}
 	flags := uint64(p.Size) << packShift
-	if c.live > 0 || segment < 0 || a.protected(p.Epoch) || !a.condemn(segment, packID, p, c) {
+	if c.live > 0 || segment < 0 || a.protected(p.Epoch) || !a.markDead(segment, packID, p, c) {
 		flags |= packLive
 		a.livePacks++
 		a.bytes += p.Size
@@ -161,7 +161,7 @@ func (a *assigner) replace(segment int) bool {
 	return true
 }
 
-func (a *assigner) condemn(segment int, packID chunk.ID, p index.Pack, c content) bool {
+func (a *assigner) markDead(segment int, packID chunk.ID, p index.Pack, c content) bool {
 	if len(a.dead) >= a.deadLimit || !a.replace(segment) {
 		return false
 	}
@@ -186,7 +186,7 @@ type content struct {
 }
 
 // assignChunks assigns to the current pack each of its live chunks that no earlier pack has, and summarizes the pack.
-func (a *assigner) claim(d *pack.Directory) (c content, err error) {
+func (a *assigner) assignChunks(d *pack.Directory) (c content, err error) {
 	for i := range d.Frames {
 		f := &d.Frames[i]
 		var plain int64
@@ -244,7 +244,7 @@ const (
 
 // packsToCompact chooses candidates, lowest live share first, until the remaining dead data is within maxDeadShare. A
 // purge chooses all candidates.
-func (a *assignment) worst() map[chunk.ID]candidate {
+func (a *assignment) packsToCompact() map[chunk.ID]candidate {
 	all := slices.Clone(a.candidates)
 	slices.SortFunc(all, func(x, y candidate) int {
 		return cmp.Or(cmp.Compare(x.live*y.Size, y.live*x.Size), cmp.Compare(x.number, y.number))

@@ -20,17 +20,17 @@ const verbatim = 0.80
 // compact copies the live chunks of mostly dead packs into new packs and flushes them. It then reassigns the chunks,
 // which makes the old packs dead.
 func (r *Run) compact(ctx context.Context) error {
-	worst := r.now.worst()
-	if len(worst) == 0 {
+	remaining := r.assigned.packsToCompact()
+	if len(remaining) == 0 {
 		return nil
 	}
 	c := &compactor{Run: r, ctx: ctx}
 	err := r.view.Packs(func(_ int, p index.Pack, d *pack.Directory) error {
-		from, chosen := worst[packKey(p)]
+		from, chosen := remaining[packKey(p)]
 		if !chosen {
 			return nil
 		}
-		delete(worst, packKey(p)) // another segment may list it, too
+		delete(remaining, packKey(p)) // another segment may list it, too
 		err := c.pack(from, d)
 		if ctx.Err() == nil && errors.Is(err, repository.ErrDamaged) { // keep the pack; chunks that were already moved are stored twice
 			r.reportDamaged(p)

@@ -36,7 +36,7 @@ type duplicates struct {
 // that share a chunk with its pack are kept. Frames that this run has written or already verified are skipped.
 func (r *Run) duplicates(ctx context.Context) (err error) {
 	some := false
-	for _, d := range r.now.dead {
+	for _, d := range r.assigned.dead {
 		some = some || d.shared && !d.kept
 	}
 	if !some {
@@ -61,7 +61,7 @@ func (r *Run) duplicates(ctx context.Context) (err error) {
 // each calls fn for every chunk of the dead packs that duplicate live chunks.
 func (t *duplicates) each(fn func(*dead, chunk.ID) error) error {
 	return t.view.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
-		d := t.now.dead[packKey(p)]
+		d := t.assigned.dead[packKey(p)]
 		if d == nil || d.kept || !d.shared {
 			return nil
 		}
@@ -79,7 +79,7 @@ func (t *duplicates) each(fn func(*dead, chunk.ID) error) error {
 // find adds a chunk to those to verify, if it is live and assigned to a pack that this run did not write.
 func (t *duplicates) find(_ *dead, id chunk.ID) error {
 	v, known, err := t.marks.live.Get(id)
-	if err != nil || !known || v&packMask <= t.now.written {
+	if err != nil || !known || v&packMask <= t.assigned.written {
 		return err
 	}
 	_, err = t.chunks.AddNew(id, unread)
@@ -97,7 +97,7 @@ func (t *duplicates) keepIfLastCopy(d *dead, id chunk.ID) error {
 // assign, each chunk belongs to the first pack that lists it.
 func (t *duplicates) pack(p index.Pack, d *pack.Directory) (bad bool, err error) {
 	packID := packKey(p)
-	if v, _, err := t.now.packs.Get(packID); err != nil || v&packLive == 0 {
+	if v, _, err := t.assigned.packs.Get(packID); err != nil || v&packLive == 0 {
 		return false, err
 	}
 	var locs []index.Location

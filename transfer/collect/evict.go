@@ -24,7 +24,7 @@ func (r *Run) Evict(ctx context.Context, limit int, indexComplete bool) (Condemn
 		return out, err
 	}
 	var objects []repository.Object
-	for _, d := range slices.SortedFunc(maps.Values(r.now.dead), func(a, b *dead) int {
+	for _, d := range slices.SortedFunc(maps.Values(r.assigned.dead), func(a, b *dead) int {
 		return cmp.Or(cmp.Compare(b.Size, a.Size), a.ID.Compare(b.ID))
 	}) {
 		if d.Kind == pack.Data && !d.shared {

@@ -42,9 +42,9 @@ func (r *Run) list(ctx context.Context) error {
 	if l.newestEpoch > reached {
 		return stop(ErrForeign, "the store has keys of epoch %d, but the Raft log is only at %d", l.newestEpoch, reached)
 	}
-	missing := r.now.livePacks - l.seen
-	if missing > fewMissing && float64(l.seen) < listedShare*float64(r.now.livePacks) {
-		return stop(ErrListing, "%d of %d referenced packs are missing", missing, r.now.livePacks)
+	missing := r.assigned.livePacks - l.seen
+	if missing > fewMissing && float64(l.seen) < listedShare*float64(r.assigned.livePacks) {
+		return stop(ErrListing, "%d of %d referenced packs are missing", missing, r.assigned.livePacks)
 	}
 	if missing > 0 {
 		return l.statUnlisted(ctx)
@@ -80,7 +80,7 @@ func (l *listing) object(i blobstore.Info) error {
 // pack checks a listed pack. A pack in no segment is garbage from an ended lease, unless its epoch is protected.
 func (l *listing) pack(o repository.Object, i blobstore.Info) error {
 	packID := packKey(index.Pack{Kind: pack.Kind(o.Kind), Epoch: o.Epoch, ID: o.ID})
-	v, known, err := l.now.packs.Get(packID)
+	v, known, err := l.assigned.packs.Get(packID)
 	switch {
 	case err != nil:
 		return err
@@ -95,7 +95,7 @@ func (l *listing) pack(o repository.Object, i blobstore.Info) error {
 		return stop(ErrLost, "%s has %d bytes, its segment says %d", i.Key, i.Size, v>>packShift)
 	}
 	l.seen++
-	return l.now.packs.Add(packID, v|packSeen)
+	return l.assigned.packs.Add(packID, v|packSeen)
 }
 
 // addOrphan adds an unreferenced object to the garbage and returns true, unless its epoch is protected or the list is full.
@@ -117,7 +117,7 @@ func (l *listing) addOrphan(o repository.Object, i blobstore.Info) bool {
 func (l *listing) statUnlisted(ctx context.Context) error {
 	one := func(p index.Pack, _ *pack.Directory) error {
 		packID := packKey(p)
-		v, _, err := l.now.packs.Get(packID)
+		v, _, err := l.assigned.packs.Get(packID)
 		if err != nil || v&packLive == 0 || v&packSeen != 0 {
 			return err
 		}
@@ -131,7 +131,7 @@ func (l *listing) statUnlisted(ctx context.Context) error {
 		case info.Size != p.Size:
 			return stop(ErrLost, "%s has %d bytes, its segment says %d", key, info.Size, p.Size)
 		}
-		return l.now.packs.Add(packID, v|packSeen)
+		return l.assigned.packs.Add(packID, v|packSeen)
 	}
 	if err := l.Writer.Packs(ctx, one); err != nil {
 		return err

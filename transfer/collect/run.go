@@ -70,11 +70,11 @@ type Run struct {
 	broken   map[chunk.ID]bool // packs that duplicates found damaged, by packKey
 	pass     uint64            // number of the current assignment
 
-	first State // the initial state, whose open leases are protected
-	last  State
-	open  map[uint64]bool
-	view  *repository.View // the live segments of last
-	now   *assignment      // the chunks of last, assigned to packs
+	first    State // the initial state, whose open leases are protected
+	last     State
+	open     map[uint64]bool
+	view     *repository.View // the live segments of last
+	assigned *assignment      // the chunks of last, assigned to packs
 
 	orphans []repository.Object // listed objects that nothing references
 }
@@ -96,8 +96,8 @@ func (r *Run) Close() error {
 	if r.view != nil {
 		errs = append(errs, r.view.Close())
 	}
-	if r.now != nil {
-		errs = append(errs, r.now.close())
+	if r.assigned != nil {
+		errs = append(errs, r.assigned.close())
 	}
 	return errors.Join(errs...)
 }
@@ -157,10 +157,10 @@ func (r *Run) assign(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r.now != nil {
-		err = r.now.close()
+	if r.assigned != nil {
+		err = r.assigned.close()
 	}
-	r.now = now
+	r.assigned = now
 	return err
 }
 
@@ -174,7 +174,7 @@ func (r *Run) protected(epoch uint64) bool {
 const unaccountedShare = 0.05
 
 func (r *Run) account() error {
-	r.report.Unaccounted = int64(r.now.unexplained)
+	r.report.Unaccounted = int64(r.assigned.unexplained)
 	if !r.Accept && float64(r.report.Unaccounted) > unaccountedShare*float64(r.report.Packs) {
 		return stop(ErrUnaccounted, "%d of %d packs are unreferenced, but no deletion, expired claim "+
 			"or compaction explains it; if this is expected, use --accept-unexplained", r.report.Unaccounted, r.report.Packs)
@@ -185,15 +185,15 @@ func (r *Run) account() error {
 // count recomputes the report's totals from the listing and the current assignment.
 func (r *Run) count() {
 	r.report.Garbage, r.report.GarbageBytes, r.report.Packs = r.listed.Garbage, r.listed.GarbageBytes, r.listed.Packs
-	for _, d := range r.now.dead {
+	for _, d := range r.assigned.dead {
 		if !d.kept {
 			r.report.Garbage++
 			r.report.GarbageBytes += d.Size
 		}
 	}
-	r.report.Packs += int64(r.now.livePacks + len(r.now.dead))
-	r.report.Live = r.now.live
-	r.report.More = r.report.More || r.now.bounded() || r.Purge && len(r.now.candidates) > 0
+	r.report.Packs += int64(r.assigned.livePacks + len(r.assigned.dead))
+	r.report.Live = r.assigned.live
+	r.report.More = r.report.More || r.assigned.bounded() || r.Purge && len(r.assigned.candidates) > 0
 }
 
 // Condemn writes the deletion list, and new segments without its packs. It may be called again after Renew.
@@ -205,9 +205,9 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	if err := r.duplicates(ctx); err != nil {
 		return out, fmt.Errorf("verify chunks duplicated in unreferenced packs: %w", err)
 	}
-	if r.now.bounded() {
+	if r.assigned.bounded() {
 		out.Began = 0
-		r.now.keepTrees()
+		r.assigned.keepTrees()
 	}
 	r.count()
 	own, err := r.Writer.Segment(ctx)
@@ -216,11 +216,11 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	}
 	dead := r.dead()
 	// With maxSegments to rewrite, merge them even without garbage, so that the next run gets further.
-	if len(dead)+len(r.orphans)+len(own) == 0 && len(r.now.rewrite) < maxSegments {
+	if len(dead)+len(r.orphans)+len(own) == 0 && len(r.assigned.rewrite) < maxSegments {
 		return out, nil
 	}
 	var which []int
-	for i := range r.now.rewrite {
+	for i := range r.assigned.rewrite {
 		which = append(which, i)
 	}
 	slices.Sort(which)
@@ -246,13 +246,13 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 }
 
 func (r *Run) keeps(p index.Pack) bool {
-	d := r.now.dead[packKey(p)]
+	d := r.assigned.dead[packKey(p)]
 	return d == nil || d.kept
 }
 
 // dead returns the packs to delete. Exactly these are removed from the segments, so all of them must be in the list.
 func (r *Run) dead() (out []repository.Object) {
-	for _, d := range r.now.dead {
+	for _, d := range r.assigned.dead {
 		if !d.kept {
 			out = append(out, repository.Object{Kind: byte(d.Kind), Epoch: d.Epoch, ID: d.ID})
 		}

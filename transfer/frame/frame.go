@@ -32,11 +32,11 @@ func Encode(dst, plain []byte, enc Compressor) (stored []byte, h Header, err err
 	start := len(dst)
 	body := start + h.Size()
 	dst = slices.Grow(dst, Bound(len(plain)))
-	packed := false
+	compressed := false
 	if enc != nil {
-		stored, packed = enc.Compress(dst[:body], plain)
+		stored, compressed = enc.Compress(dst[:body], plain)
 	}
-	if !packed {
+	if !compressed {
 		h.Transforms[0] = Plain
 		stored = append(dst[:body], plain...)
 	}
@@ -63,7 +63,7 @@ func Decode(dst, stored []byte, dec Decompressor) ([]byte, error) {
 	if h.Transforms[0] == Plain {
 		return append(dst, body...), nil
 	}
-	return unpack(dst, h, body, dec)
+	return decompress(dst, h, body, dec)
 }
 
 // Open is like Decode, but does not copy an uncompressed frame and cannot decrypt. The result points into room, or into
@@ -76,7 +76,7 @@ func Open(room, stored []byte, dec Decompressor) ([]byte, error) {
 	if h.Transforms[0] == Plain {
 		return body[:len(body):len(body)], nil
 	}
-	return unpack(room[:0], h, body, dec)
+	return decompress(room[:0], h, body, dec)
 }
 
 // open validates a frame, except for a compressed payload, and returns its header and payload.
@@ -98,8 +98,8 @@ func open(stored []byte) (Header, []byte, error) {
 	return h, body, nil
 }
 
-// unpack appends the decompressed payload to dst.
-func unpack(dst []byte, h Header, body []byte, dec Decompressor) ([]byte, error) {
+// decompress appends the decompressed payload to dst.
+func decompress(dst []byte, h Header, body []byte, dec Decompressor) ([]byte, error) {
 	start := len(dst)
 	end := start + int(h.Plain)
 	if end > cap(dst) {

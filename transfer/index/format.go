@@ -54,12 +54,12 @@ func (h header) bits() int {
 	return b
 }
 
-func (h header) fanout() int64  { return 4 * (1<<h.bits() + 1) }
-func (h header) packAt() int64  { return headerSize + h.fanout() }
-func (h header) frameAt() int64 { return h.packAt() + packSize*int64(h.packs) }
-func (h header) chunkAt() int64 { return h.frameAt() + frameSize*int64(h.frames) }
-func (h header) lookAt() int64  { return h.chunkAt() + chunkSize*int64(h.chunks) }
-func (h header) size() int64    { return h.lookAt() + lookupSize*int64(h.chunks) }
+func (h header) fanout() int64   { return 4 * (1<<h.bits() + 1) }
+func (h header) packAt() int64   { return headerSize + h.fanout() }
+func (h header) frameAt() int64  { return h.packAt() + packSize*int64(h.packs) }
+func (h header) chunkAt() int64  { return h.frameAt() + frameSize*int64(h.frames) }
+func (h header) lookupAt() int64 { return h.chunkAt() + chunkSize*int64(h.chunks) }
+func (h header) size() int64     { return h.lookupAt() + lookupSize*int64(h.chunks) }
 
 // encode returns the header and the fan-out table, with their checksum.
 func (h header) encode(fanout []uint32) []byte {

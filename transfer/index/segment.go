@@ -88,7 +88,7 @@ func Open(r io.ReaderAt, size int64) (*Segment, error) {
 	}
 	if n := lookupSize * int64(h.chunks); n <= maxCachedTable {
 		s.table = make([]byte, n)
-		if err := readAt(r, s.table, h.lookAt()); err != nil {
+		if err := readAt(r, s.table, h.lookupAt()); err != nil {
 			return nil, err
 		}
 	}
@@ -186,7 +186,7 @@ func (s *Segment) entries(r *scratch, at, n uint32) ([]byte, error) {
 		return s.table[at*lookupSize:][:n*lookupSize], nil
 	}
 	b := r.page[:n*lookupSize]
-	return b, readAt(s.r, b, s.head.lookAt()+int64(at)*lookupSize)
+	return b, readAt(s.r, b, s.head.lookupAt()+int64(at)*lookupSize)
 }
 
 func (s *Segment) locate(r *scratch, id chunk.ID, frame uint32) (Location, bool, error) {

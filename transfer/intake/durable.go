@@ -32,7 +32,7 @@ func (s *Session) checkpointIfDue(ctx context.Context, limit int64) error {
 func (s *Session) due(limit int64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.accepted-s.listed >= limit || limit == 1 && len(s.fresh) > 0
+	return s.accepted-s.listed >= limit || limit == 1 && len(s.unlisted) > 0
 }
 
 // checkpoint makes all data accepted before the call durable. It writes the packs, the segment and the list of finished
@@ -49,7 +49,7 @@ func (s *Session) checkpoint(ctx context.Context) error {
 	defer s.mu.Unlock()
 	if err != nil {
 		for _, f := range spans { // retry in the next checkpoint
-			s.fresh[f.leaf.Span] = struct{}{}
+			s.unlisted[f.leaf.Span] = struct{}{}
 		}
 		return fmt.Errorf("create checkpoint: %w", err)
 	}
@@ -61,10 +61,10 @@ func (s *Session) checkpoint(ctx context.Context) error {
 func (s *Session) takeUnlisted() (accepted int64, spans []finished) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for span := range s.fresh {
+	for span := range s.unlisted {
 		spans = append(spans, s.done[span])
 	}
-	clear(s.fresh)
+	clear(s.unlisted)
 	return s.accepted, spans
 }
 

@@ -27,8 +27,8 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrFrame, err)
 	}
-	packed := h.Transforms[0] != frame.Plain
-	if packed {
+	compressed := h.Transforms[0] != frame.Plain
+	if compressed {
 		if err := b.ensureSpace(ctx, &rec, int(h.Plain)+frame.Slack); err != nil {
 			return err
 		}
@@ -39,7 +39,7 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 		return fmt.Errorf("%w: %w", ErrFrame, err)
 	}
 	b.held = append(b.held, receivedFrame{stored: rec.Data, plain: plain, refs: slices.Clone(rec.Refs)})
-	if packed || len(rest) < wire.MinBuffer {
+	if compressed || len(rest) < wire.MinBuffer {
 		return b.verifyHeld(ctx)
 	}
 	b.use(rest)

@@ -26,7 +26,7 @@ func (s *Session) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	if err := s.bases.Each(fn); err != nil {
 		return err
 	}
-	return s.repo.own(ctx, fn)
+	return s.repo.eachOwnChunk(ctx, fn)
 }
 
 // Spans calls fn for each finished span, in no particular order.

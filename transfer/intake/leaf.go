@@ -186,7 +186,7 @@ func (s *Session) finish(ctx context.Context, span int64, leaf *manifest.Leaf, n
 		leaf:  manifest.SpanRef{Span: span, ID: digest.Of(node), Sums: leaf.Sums()},
 		table: manifest.SpanRef{Span: span, ID: digest.Of(tableNode), Sums: table.Sums()},
 	}
-	s.fresh[span] = struct{}{}
+	s.unlisted[span] = struct{}{}
 	return nil
 }
 

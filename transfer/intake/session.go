@@ -93,7 +93,7 @@ type Session struct {
 	closed       bool
 	result       *Result              // set by Commit
 	done         map[int64]finished   // by span
-	fresh        map[int64]struct{}   // spans in done that no checkpoint lists yet
+	unlisted     map[int64]struct{}   // spans in done that no checkpoint lists yet
 	pending      map[int64]*pending   // by span
 	pendingBytes int                  // total size of the leaves in pending
 	waiting      map[chunk.ID][]int64 // pending spans, by missing chunk
@@ -113,7 +113,7 @@ func Open(ctx context.Context, c Config) (*Session, error) {
 	s := &Session{
 		Config: c, shape: manifest.Shape{Length: c.Length, Span: int64(c.Params.Span)},
 		bases: idset.New(c.TempDir, 0), slots: semaphore.NewWeighted(maxParallel), checkpointing: semaphore.NewWeighted(1),
-		done: make(map[int64]finished), fresh: make(map[int64]struct{}),
+		done: make(map[int64]finished), unlisted: make(map[int64]struct{}),
 		pending: make(map[int64]*pending), waiting: make(map[chunk.ID][]int64),
 	}
 	// NewBuilder validates the length and the parameters.

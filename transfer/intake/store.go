@@ -31,20 +31,20 @@ func newUploadStore(ctx context.Context, c Config) (*uploadStore, error) {
 }
 
 // add stores a verified frame in the lane of its batch.
-func (k *uploadStore) add(ctx context.Context, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
-	return k.w.Add(ctx, pack.Data, lane, stored, id, plain, refs)
+func (u *uploadStore) add(ctx context.Context, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
+	return u.w.Add(ctx, pack.Data, lane, stored, id, plain, refs)
 }
 
 // frame returns a frame of this upload that holds the chunk.
-func (k *uploadStore) frame(id chunk.ID) (manifest.Frame, bool, error) {
+func (u *uploadStore) frame(id chunk.ID) (manifest.Frame, bool, error) {
 	var at index.Location
-	err := k.w.LookupAll([]chunk.ID{id}, func(_ int, loc index.Location) error {
+	err := u.w.LookupAll([]chunk.ID{id}, func(_ int, loc index.Location) error {
 		at = loc
 		return nil
 	})
 	if err != nil || at.Kind != pack.Data {
 		// A lookup can miss because the Writer failed, which is not the client's fault.
-		return manifest.Frame{}, false, cmp.Or(err, k.w.Err())
+		return manifest.Frame{}, false, cmp.Or(err, u.w.Err())
 	}
 	return frameAt(at)
 }
@@ -58,19 +58,19 @@ func frameAt(loc index.Location) (manifest.Frame, bool, error) {
 }
 
 // owns reports whether the chunk is in a frame of this upload.
-func (k *uploadStore) owns(id chunk.ID) (bool, error) {
-	_, ok, err := k.frame(id)
+func (u *uploadStore) owns(id chunk.ID) (bool, error) {
+	_, ok, err := u.frame(id)
 	return ok, err
 }
 
 // missingChunks returns the refs that are neither in old nor in a frame of this upload. It needs one lookup per frame.
-func (k *uploadStore) missingChunks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]struct{}, error) {
-	missing, there := make(map[chunk.ID]struct{}), make(map[chunk.ID]struct{})
+func (u *uploadStore) missingChunks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]struct{}, error) {
+	missing, stored := make(map[chunk.ID]struct{}), make(map[chunk.ID]struct{})
 	for _, ref := range refs {
-		if _, ok := there[ref.ID]; ok || old[ref.ID] {
+		if _, ok := stored[ref.ID]; ok || old[ref.ID] {
 			continue
 		}
-		f, own, err := k.frame(ref.ID)
+		f, own, err := u.frame(ref.ID)
 		if err != nil {
 			return nil, err
 		}
@@ -78,7 +78,7 @@ func (k *uploadStore) missingChunks(refs []chunk.Ref, old map[chunk.ID]bool) (ma
 			missing[ref.ID] = struct{}{}
 		}
 		for _, c := range f.Chunks {
-			there[c.ID] = struct{}{}
+			stored[c.ID] = struct{}{}
 		}
 	}
 	return missing, nil
@@ -86,48 +86,48 @@ func (k *uploadStore) missingChunks(refs []chunk.Ref, old map[chunk.ID]bool) (ma
 
 // addNode stores a tree node unless a live version already has it. This reveals nothing to the client, because the
 // session has built or verified the node itself.
-func (k *uploadStore) addNode(ctx context.Context, id chunk.ID, node []byte) error {
-	loc, ok, err := k.view.Lookup(id)
+func (u *uploadStore) addNode(ctx context.Context, id chunk.ID, node []byte) error {
+	loc, ok, err := u.view.Lookup(id)
 	if err != nil || ok && loc.Kind == pack.Nodes {
 		return err
 	}
-	return k.w.PutNode(ctx, id, node)
+	return u.w.PutNode(ctx, id, node)
 }
 
 // node reads a tree node that addNode stored in this or an earlier session.
-func (k *uploadStore) node(ctx context.Context, id chunk.ID) ([]byte, error) {
-	if own, err := k.w.Has(id); err != nil {
+func (u *uploadStore) node(ctx context.Context, id chunk.ID) ([]byte, error) {
+	if own, err := u.w.Has(id); err != nil {
 		return nil, err
 	} else if own {
-		return k.w.Node(ctx, id)
+		return u.w.Node(ctx, id)
 	}
-	return k.view.Node(ctx, id)
+	return u.view.Node(ctx, id)
 }
 
 // flush makes all data accepted before the call durable and lists it in a segment. After an error the Writer rejects
 // further data. Calls must not overlap.
-func (k *uploadStore) flush(ctx context.Context) error {
-	_, err := k.w.Segment(ctx)
+func (u *uploadStore) flush(ctx context.Context) error {
+	_, err := u.w.Segment(ctx)
 	return err
 }
 
 // eachOwnChunk makes this upload's chunks durable, and calls fn for each of them.
-func (k *uploadStore) own(ctx context.Context, fn func(chunk.ID) error) error {
-	refs, err := k.w.Segment(ctx)
+func (u *uploadStore) eachOwnChunk(ctx context.Context, fn func(chunk.ID) error) error {
+	refs, err := u.w.Segment(ctx)
 	if err != nil {
 		return err
 	}
-	v, err := k.repo.Open(ctx, refs) // ensures that the local segment files exist
+	v, err := u.repo.Open(ctx, refs) // ensures that the local segment files exist
 	if err != nil {
 		return err
 	}
 	defer v.Close()
 	for _, ref := range refs {
-		s, err := index.OpenFile(filepath.Join(k.repo.Cache, ref.ID.String()))
+		s, err := index.OpenFile(filepath.Join(u.repo.Cache, ref.ID.String()))
 		if err != nil {
 			return fmt.Errorf("open own segment: %w", err)
 		}
-		err = ownIn(s, fn)
+		err = eachDataChunk(s, fn)
 		s.Close()
 		if err != nil {
 			return err
@@ -136,7 +136,7 @@ func (k *uploadStore) own(ctx context.Context, fn func(chunk.ID) error) error {
 	return nil
 }
 
-func ownIn(s *index.Segment, fn func(chunk.ID) error) error {
+func eachDataChunk(s *index.Segment, fn func(chunk.ID) error) error {
 	return s.Packs(func(p index.Pack, dir *pack.Directory) error {
 		if p.Kind != pack.Data {
 			return nil

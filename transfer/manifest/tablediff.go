@@ -21,7 +21,7 @@ type Pair struct {
 func TableDiff(ctx context.Context, g Getter, before, after Pair, changed func(leaf, table SpanRef) error, equal func(first, spans int64, sums Sums)) error {
 	level := after.Root.Shape().Height()
 	d := tableDiffer{get: g, before: before, after: after, changed: changed, equal: equal}
-	var old pairAt
+	var old subtrees
 	if !before.Root.Top.IsZero() {
 		if before.Root.Params.Span != after.Root.Params.Span {
 			return invalid("spans of %d and %d bytes", before.Root.Params.Span, after.Root.Params.Span)
@@ -34,14 +34,14 @@ func TableDiff(ctx context.Context, g Getter, before, after Pair, changed func(l
 
 // subtrees holds the nodes that cover the same spans in one disk's manifest (leaf) and frame table (table). Both are
 // nil if those spans are holes.
-type pairAt struct{ leaf, table *treeNode }
+type subtrees struct{ leaf, table *treeNode }
 
-func (p Pair) top() pairAt {
+func (p Pair) top() subtrees {
 	leaf := topAt(p.Root)
 	if leaf == nil {
-		return pairAt{}
+		return subtrees{}
 	}
-	return pairAt{leaf, &treeNode{level: leaf.level, child: child{id: p.Table.Top, sums: p.Table.sums()}}}
+	return subtrees{leaf, &treeNode{level: leaf.level, child: child{id: p.Table.Top, sums: p.Table.sums()}}}
 }
 
 type tableDiffer struct {
@@ -52,7 +52,7 @@ type tableDiffer struct {
 }
 
 // diff compares a, from the disk before, with b, from the disk after. Both are at the given level and start at span base.
-func (d *tableDiffer) diff(ctx context.Context, level int, base int64, a, b pairAt) error {
+func (d *tableDiffer) diff(ctx context.Context, level int, base int64, a, b subtrees) error {
 	switch {
 	case b.leaf == nil && b.table == nil:
 		return nil
@@ -81,23 +81,23 @@ func (d *tableDiffer) diff(ctx context.Context, level int, base int64, a, b pair
 }
 
 // same reports whether a and b have the same manifest node and the same table node, and so need not be read.
-func (a pairAt) same(b pairAt) bool {
+func (a subtrees) same(b subtrees) bool {
 	return a.leaf != nil && a.table != nil && a.leaf.level == b.leaf.level && a.leaf.id == b.leaf.id && a.table.id == b.table.id
 }
 
 // childSubtrees holds the children of a manifest node and of the matching table node, by slot, so that diff can descend
 // both trees together.
-type childPairs struct{ leaf, table map[byte]*treeNode }
+type childSubtrees struct{ leaf, table map[byte]*treeNode }
 
-func (b childPairs) at(slot byte) pairAt { return pairAt{b.leaf[slot], b.table[slot]} }
+func (b childSubtrees) at(slot byte) subtrees { return subtrees{b.leaf[slot], b.table[slot]} }
 
-func (d *tableDiffer) children(ctx context.Context, p Pair, level int, base int64, at pairAt) (childPairs, error) {
+func (d *tableDiffer) children(ctx context.Context, p Pair, level int, base int64, at subtrees) (childSubtrees, error) {
 	leaf, err := readChildren(ctx, d.get, magicInner, p.Root.Shape, level, base, at.leaf)
 	if err != nil {
-		return childPairs{}, err
+		return childSubtrees{}, err
 	}
 	table, err := readChildren(ctx, d.get, magicTableInner, p.Root.Shape, level, base, at.table)
-	return childPairs{leaf, table}, err
+	return childSubtrees{leaf, table}, err
 }
 
 // treeNode is a node of one tree and its level. A nil *treeNode is a hole.

@@ -15,15 +15,15 @@ func (a *arena) take(n int) []byte {
 	return b
 }
 
-// cutBuffer returns the size of a worker's chunking buffer, which allows reads of about 1 MiB.
-func (o Options) cutBuffer() int { return o.Params.BufferSize() + 1<<20 }
+// chunkBuffer returns the size of a worker's chunking buffer, which allows reads of about 1 MiB.
+func (o Options) chunkBuffer() int { return o.Params.BufferSize() + 1<<20 }
 
 // batches returns how many batch buffers a run needs: one that each worker fills, plus those in flight.
 func (o Options) batches() int { return o.Workers + o.InFlight }
 
 // memoryNeeded returns the memory that a run uses, in bytes.
 func (o Options) memoryNeeded(send bool) int {
-	n := o.Workers * o.cutBuffer()
+	n := o.Workers * o.chunkBuffer()
 	if send {
 		n += o.Workers*(o.Frame+storedBound(o.Frame)) + o.batches()*o.Batch
 	}

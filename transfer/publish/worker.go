@@ -39,7 +39,7 @@ type deferredChunk struct {
 }
 
 func (r *run) newWorker(number int, enc frame.Compressor, mem *arena) (*worker, error) {
-	cutter, err := chunk.NewCutter(r.opts.Params, mem.take(r.opts.cutBuffer()))
+	cutter, err := chunk.NewCutter(r.opts.Params, mem.take(r.opts.chunkBuffer()))
 	if err != nil {
 		return nil, err
 	}

@@ -62,7 +62,7 @@ func sourceLimit(wire, plain int64) int64 {
 }
 
 // add adds a chunk of a span, to be written at the given offsets. A repeated chunk is requested only once.
-func (j *job) add(span int64, ref chunk.Ref, places ...int64) {
+func (j *job) add(span int64, ref chunk.Ref, offsets ...int64) {
 	c := j.chunks.Find(ref.ID)
 	if c == nil {
 		c = j.chunks.Place(ref.ID)
@@ -74,7 +74,7 @@ func (j *job) add(span int64, ref chunk.Ref, places ...int64) {
 		last.IDs = append(last.IDs, ref.ID)
 		j.plain += int64(ref.Length)
 	}
-	for _, at := range places {
+	for _, at := range offsets {
 		c.place(at)
 	}
 }
@@ -97,7 +97,7 @@ func (j *job) merge(o *job) {
 func (j *job) wasteLimit() int64 { return 16*j.plain + 16<<20 }
 
 // mergeJobs passes jobs from in to out. While all fetchers are busy, it merges small jobs to save requests.
-func gather(ctx context.Context, in <-chan *job, out chan<- *job) error {
+func mergeJobs(ctx context.Context, in <-chan *job, out chan<- *job) error {
 	var next *job
 	for in != nil || next != nil {
 		from, to := in, out

@@ -46,7 +46,7 @@ func (l *local) resolveSpan(ctx context.Context, s span, missing chan<- *job) er
 		}
 		at += int64(e.Length)
 		if next.full() {
-			if err := pass(ctx, next, missing); err != nil {
+			if err := sendJob(ctx, next, missing); err != nil {
 				return err
 			}
 			next = newJob(l.jobLimit())
@@ -55,10 +55,10 @@ func (l *local) resolveSpan(ctx context.Context, s span, missing chan<- *job) er
 	if err := l.copyExtent(miss); err != nil {
 		return err
 	}
-	return pass(ctx, next, missing)
+	return sendJob(ctx, next, missing)
 }
 
-func pass(ctx context.Context, j *job, missing chan<- *job) error {
+func sendJob(ctx context.Context, j *job, missing chan<- *job) error {
 	if len(j.want) == 0 {
 		return nil
 	}

@@ -42,7 +42,7 @@ func (p *puller) pipeline(ctx context.Context, cancel func(), nodes manifest.Get
 	})
 	g.Go(func() error {
 		defer close(jobs)
-		return gather(ctx, missing, jobs)
+		return mergeJobs(ctx, missing, jobs)
 	})
 	for range p.o.InFlight {
 		g.Go(func() error { return p.fetchJobs(ctx, jobs) })

@@ -164,7 +164,7 @@ func (p *puller) report() {
 }
 
 func (p *puller) run(ctx context.Context) (err error) {
-	whole := ctx
+	parent := ctx
 	ctx, cancel := context.WithCancel(ctx) // fill also cancels it
 	defer cancel()                         // aborts the manifest stream
 	stream, err := p.src.Tree(ctx)
@@ -197,7 +197,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 	if p.o.Repack == nil {
 		return nil
 	}
-	return p.out.repack(whole, p.o.Repack)
+	return p.out.repack(parent, p.o.Repack)
 }
 
 // fill writes the disk's contents to the output. stream must be positioned after the manifest's root, and cancel aborts it.

@@ -70,10 +70,10 @@ func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 	if p.deltas != nil {
 		tree, _ = manifest.NewBuilder(p.root.Params, p.o.Seed.Size(), func(context.Context, chunk.ID, []byte) error { return nil })
 	}
-	g, cutting := errgroup.WithContext(ctx)
+	g, chunkCtx := errgroup.WithContext(ctx)
 	var next atomic.Int64
 	for range p.o.Workers {
-		g.Go(func() error { return p.chunkSeed(cutting, &next, first, tree) })
+		g.Go(func() error { return p.chunkSeed(chunkCtx, &next, first, tree) })
 	}
 	if err := g.Wait(); err != nil || tree == nil {
 		return err
@@ -88,7 +88,7 @@ func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 // chunkSeed processes spans of the seed until none are left.
 func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset.Set, tree *manifest.Builder) error {
 	params := p.root.Params
-	cut, err := chunk.NewCutter(params, make([]byte, params.BufferSize()+1<<20))
+	cutter, err := chunk.NewCutter(params, make([]byte, params.BufferSize()+1<<20))
 	if err != nil {
 		return err
 	}
@@ -99,7 +99,7 @@ func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset
 			return nil
 		}
 		var leaf manifest.Leaf
-		err := cut.Span(ctx, p.o.Seed, start, min(span, size-start), func(piece chunk.Piece, data []byte) error {
+		err := cutter.Span(ctx, p.o.Seed, start, min(span, size-start), func(piece chunk.Piece, data []byte) error {
 			if piece.Hole {
 				leaf.AddHole(uint32(piece.Length))
 				return nil

@@ -11,12 +11,12 @@ const maxActiveSources = 3
 
 // activeSources returns the sources that may get requests: all usable peers and the chosen complete sources. It adds a
 // standby source if all of those lack a piece, since a complete source may have lost data.
-func (d *dispatcher) used() map[*sourceState]bool {
+func (d *dispatcher) activeSources() map[*sourceState]bool {
 	out := map[*sourceState]bool{}
 	var complete []*sourceState
 	for _, s := range d.r.sourceSet.list() {
 		switch {
-		case !d.r.sourceSet.good(s):
+		case !d.r.sourceSet.usable(s):
 		case s.peer == nil:
 			complete = append(complete, s)
 		default:
@@ -56,8 +56,8 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 	}
 	n := min(maxActiveSources, len(complete))
 	chosen, standby = complete[:n:n], complete[n:]
-	hasDistance := slices.ContainsFunc(complete, (*sourceState).hasDistance)
-	if len(standby) == 0 || !hasDistance && len(d.peers) > 0 {
+	hasCosts := slices.ContainsFunc(complete, (*sourceState).hasLinkCost)
+	if len(standby) == 0 || !hasCosts && len(d.peers) > 0 {
 		return chosen, standby
 	}
 	now := d.r.sourceSet.now()
@@ -67,7 +67,7 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 		rate, _ := s.speed.get()
 		if rate == 0 {
 			// A trial that has already run for trialAfter counts as a measurement.
-			if _, observedRate := d.observedRate(s, now); trial < 0 && !observedRate && (hasDistance || now.Sub(d.began) >= trialAfter) {
+			if _, observed := d.observedRate(s, now); trial < 0 && !observed && (hasCosts || now.Sub(d.began) >= trialAfter) {
 				trial = i
 			}
 			continue
@@ -86,7 +86,7 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 func (d *dispatcher) slowest(list []*sourceState, now time.Time) (at int, least float64) {
 	at = -1
 	for i, s := range list {
-		if rate, observedRate := d.observedRate(s, now); observedRate && (at < 0 || rate < least) {
+		if rate, observed := d.observedRate(s, now); observed && (at < 0 || rate < least) {
 			at, least = i, rate
 		}
 	}
@@ -95,19 +95,19 @@ func (d *dispatcher) slowest(list []*sourceState, now time.Time) (at int, least 
 
 // observedRate returns a source's recently measured rate, or else the rate of a request that has been open for
 // trialAfter. The first request to a very slow source can take minutes.
-func (d *dispatcher) observedRate(s *sourceState, now time.Time) (rate float64, observedRate bool) {
+func (d *dispatcher) observedRate(s *sourceState, now time.Time) (rate float64, observed bool) {
 	if rate = s.speed.recentRate(now); rate > 0 {
 		return rate, true
 	}
 	for f := range d.requests {
 		if took := now.Sub(f.began); f.from == s && took >= trialAfter {
-			rate, observedRate = max(rate, float64(f.bytes.Load())/took.Seconds()), true
+			rate, observed = max(rate, float64(f.bytes.Load())/took.Seconds()), true
 		}
 	}
-	return rate, observedRate
+	return rate, observed
 }
 
-func (s *sourceState) hasDistance() bool { return s.far.Load() != 0 }
+func (s *sourceState) hasLinkCost() bool { return s.linkCost.Load() != 0 }
 
 // onTrial reports whether s is active only to measure it: an unmeasured complete source that would otherwise be on
 // standby, or has a higher link cost than another active one. Such a source gets one request at a time.
@@ -118,8 +118,8 @@ func (d *dispatcher) onTrial(s *sourceState) bool {
 	if slices.Index(d.r.sourceSet.complete(), s) >= maxActiveSources {
 		return true
 	}
-	for u := range d.used() {
-		if u.peer == nil && CompareDistance(u.far.Load(), s.far.Load()) < 0 {
+	for u := range d.activeSources() {
+		if u.peer == nil && CompareDistance(u.linkCost.Load(), s.linkCost.Load()) < 0 {
 			return true
 		}
 	}

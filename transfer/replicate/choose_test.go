@@ -153,7 +153,7 @@ func TestFarAndFastWins(t *testing.T) {
 // known returns a complete source with a measured rate.
 func known(name string, far uint32, rate float64, at time.Time) *sourceState {
 	p := &sourceState{key: name, speed: &speed{rate: rate, at: at}}
-	p.far.Store(far)
+	p.linkCost.Store(far)
 	return p
 }
 

@@ -19,13 +19,13 @@ const (
 const idsInMemory = 256 << 10
 
 // spanLeaves refers to one span's manifest leaf and table leaf.
-type pair struct{ leaf, table manifest.SpanRef }
+type spanLeaves struct{ leaf, table manifest.SpanRef }
 
 // diff downloads both trees of the disk into the target and records the missing frames in p. It sends batches of pieces
 // to found as it discovers them.
 func (r *run) diff(ctx context.Context, p *plan, found chan<- []*piece) error {
 	get := newNodes(r)
-	if err := get.take(ctx, r.o.Peeked); err != nil {
+	if err := get.addPeeked(ctx, r.o.Peeked); err != nil {
 		return err
 	}
 	root, table, err := get.roots(ctx, r.o.Disk)
@@ -39,9 +39,9 @@ func (r *run) diff(ctx context.Context, p *plan, found chan<- []*piece) error {
 	}
 	planned := idset.New(r.o.TempDir, idsInMemory)
 	defer planned.Close()
-	s := &differ{r: r, get: get, root: root, plan: p, planned: planned, found: found, most: minLeaves}
+	s := &differ{r: r, get: get, root: root, plan: p, planned: planned, found: found, batchSize: minLeaves}
 	err = manifest.TableDiff(ctx, get, old, manifest.Pair{Root: root, Table: table},
-		func(leaf, table manifest.SpanRef) error { return s.add(ctx, pair{leaf, table}) },
+		func(leaf, table manifest.SpanRef) error { return s.add(ctx, spanLeaves{leaf, table}) },
 		func(first, spans int64, same manifest.Sums) {
 			r.present(same.Bytes)
 			r.o.Share.addSpans(first, spans)
@@ -63,23 +63,23 @@ func open(ctx context.Context, get manifest.Getter, d Identity) (manifest.Root, 
 
 // differ turns the spans that differ from the base into pieces to download. It reads their leaves in batches.
 type differ struct {
-	r       *run
-	get     *nodes
-	root    manifest.Root
-	plan    *plan
-	planned *idset.Set
-	found   chan<- []*piece
-	batch   []pair
-	most    int    // current batch size
-	missing []bool // by chunk number in the current span: missing and not yet assigned to a frame
+	r         *run
+	get       *nodes
+	root      manifest.Root
+	plan      *plan
+	planned   *idset.Set
+	found     chan<- []*piece
+	batch     []spanLeaves
+	batchSize int    // current batch size
+	missing   []bool // by chunk number in the current span: missing and not yet assigned to a frame
 }
 
 // add queues a span, and processes the batch when it is full.
-func (s *differ) add(ctx context.Context, p pair) error {
-	if s.batch = append(s.batch, p); len(s.batch) < s.most {
+func (s *differ) add(ctx context.Context, p spanLeaves) error {
+	if s.batch = append(s.batch, p); len(s.batch) < s.batchSize {
 		return nil
 	}
-	s.most = min(2*s.most, maxLeaves)
+	s.batchSize = min(2*s.batchSize, maxLeaves)
 	return s.spans(ctx)
 }
 

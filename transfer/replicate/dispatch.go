@@ -133,7 +133,7 @@ func (d *dispatcher) end(cancel context.CancelFunc) {
 	cancel()
 	d.work.Wait()
 	for f := range d.requests {
-		d.r.asked(f.from, -1)
+		d.r.countRequest(f.from, -1)
 	}
 }
 
@@ -163,7 +163,7 @@ func (d *dispatcher) updatePeers(ctx context.Context) {
 			continue
 		}
 		d.updateListener(ctx, s)
-		if d.r.sourceSet.good(s) && d.healthy(s.peer) {
+		if d.r.sourceSet.usable(s) && d.healthy(s.peer) {
 			d.peers = append(d.peers, s.peer)
 		}
 	}
@@ -219,8 +219,8 @@ func (f *request) lostRace(just []*piece) (by *request) {
 func (d *dispatcher) checkStuck() error {
 	complete, peer := false, false
 	for _, s := range d.r.sourceSet.list() {
-		if d.r.sourceSet.good(s) {
-			complete = complete || s.peer == nil && d.r.sourceSet.trusted(s)
+		if d.r.sourceSet.usable(s) {
+			complete = complete || s.peer == nil && d.r.sourceSet.worthWaitingFor(s)
 			peer = peer || s.peer != nil && s.peer.live()
 		}
 	}
@@ -246,7 +246,7 @@ func (d *dispatcher) checkStuck() error {
 // served reports whether any usable source is expected to have the piece.
 func (d *dispatcher) served(p *piece) bool {
 	for _, s := range d.r.sourceSet.list() {
-		if d.r.sourceSet.good(s) && d.serves(s, p) {
+		if d.r.sourceSet.usable(s) && d.serves(s, p) {
 			return true
 		}
 	}

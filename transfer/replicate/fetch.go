@@ -61,7 +61,7 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 		all := received.Add(stored)
 		if all == stored {
 			now := r.sourceSet.now()
-			s.speed.first(now.Sub(began), now)
+			s.speed.recordFirstFrame(now.Sub(began), now)
 		}
 		if all > limit {
 			return fmt.Errorf("%w: response exceeds %d bytes", ErrCorrupt, limit)

@@ -79,7 +79,7 @@ func (m *meter) wasted(s *sourceState, stored int64) {
 }
 
 // countRequest records the start (n = 1) or the end (n = -1) of a request to s.
-func (m *meter) asked(s *sourceState, n int) {
+func (m *meter) countRequest(s *sourceState, n int) {
 	m.change(func(p *Progress) {
 		if n > 0 {
 			p.Source = s.Name()

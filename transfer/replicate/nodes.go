@@ -20,7 +20,7 @@ import (
 // use.
 type nodes struct {
 	r     *run
-	ahead map[chunk.ID][]byte
+	cache map[chunk.ID][]byte
 	order []chunk.ID // keys of cache, oldest first
 	size  int        // bytes in cache
 
@@ -30,16 +30,16 @@ type nodes struct {
 
 // maxNodeCache limits the node cache in bytes: twice the leaves of maxLeaves spans of the default size. Evicted nodes
 // are read from the target.
-const maxAhead = 16 << 20
+const maxNodeCache = 16 << 20
 
 // usualNode is the typical size of a node in bytes, from which the duration of a request is estimated.
 const usualNode = 90 << 10
 
-func newNodes(r *run) *nodes { return &nodes{r: r, ahead: map[chunk.ID][]byte{}} }
+func newNodes(r *run) *nodes { return &nodes{r: r, cache: map[chunk.ID][]byte{}} }
 
 // Node implements manifest.Getter.
 func (n *nodes) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
-	if b, ok := n.ahead[id]; ok {
+	if b, ok := n.cache[id]; ok {
 		return b, nil
 	}
 	missing, err := n.r.target.Missing([]chunk.ID{id})
@@ -55,7 +55,7 @@ func (n *nodes) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if err := n.fetch(ctx, []chunk.ID{id}); err != nil {
 		return nil, err
 	}
-	if b, ok := n.ahead[id]; ok {
+	if b, ok := n.cache[id]; ok {
 		return b, nil
 	}
 	return n.r.target.Node(ctx, id)
@@ -65,7 +65,7 @@ func (n *nodes) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 func (n *nodes) prefetch(ctx context.Context, ids []chunk.ID) error {
 	var want []chunk.ID
 	for _, id := range ids {
-		if _, ok := n.ahead[id]; !ok {
+		if _, ok := n.cache[id]; !ok {
 			want = append(want, id)
 		}
 	}
@@ -92,27 +92,27 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 	}
 	lacks := map[*sourceState]bool{}
 	for len(left) > 0 {
-		var rest time.Duration // until the next attempt; 0: no source is worth retrying
+		var delay time.Duration // until the next attempt; 0: no source is worth retrying
 		for _, s := range n.r.sourceSet.byResponseTime(int64(len(left)) * usualNode) {
 			if len(left) == 0 || lacks[s] {
 				continue
 			}
-			retried, err := n.from(ctx, s, want, left)
+			retryDelay, err := n.fetchFromSource(ctx, s, want, left)
 			if err != nil {
 				return err
 			}
-			lacks[s] = retried == 0
-			if n.r.sourceSet.trusted(s) {
-				rest = max(rest, retried)
+			lacks[s] = retryDelay == 0
+			if n.r.sourceSet.worthWaitingFor(s) {
+				delay = max(delay, retryDelay)
 			}
 		}
 		if len(left) == 0 {
 			return nil
 		}
-		if rest == 0 {
+		if delay == 0 {
 			return n.r.sourceSet.noSourceError(fmt.Sprintf("%d nodes", len(left)))
 		}
-		if err := backoff.Sleep(ctx, rest); err != nil {
+		if err := backoff.Sleep(ctx, delay); err != nil {
 			return err
 		}
 	}
@@ -121,7 +121,7 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 
 // fetchFromSource requests the nodes in left from s, and removes those that arrive. It returns the delay before a
 // retry, or 0 if s has sent all that it has or is no longer usable.
-func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left missingNodes) (time.Duration, error) {
+func (n *nodes) fetchFromSource(ctx context.Context, s *sourceState, want []chunk.ID, left missingNodes) (time.Duration, error) {
 	var ids []chunk.ID
 	for _, id := range want {
 		if left[id] {
@@ -129,10 +129,10 @@ func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left 
 		}
 	}
 	r := n.r
-	mark := r.sourceSet.mark(s)
+	failures := r.sourceSet.failureCount(s)
 	limit := (2*int64(len(ids)) + 1) * manifest.MaxNode
-	r.asked(s, 1)
-	defer r.asked(s, -1)
+	r.countRequest(s, 1)
+	defer r.countRequest(s, -1)
 	ctx, end := r.sourceSet.contextFor(ctx, s)
 	defer end()
 	d := delivery{kind: pack.Nodes, sink: nodeSink{r, s, left}, each: n.keep}
@@ -150,12 +150,12 @@ func (n *nodes) from(ctx context.Context, s *sourceState, want []chunk.ID, left 
 		r.sourceSet.succeeded(s)
 		return 0, nil
 	}
-	rest := r.sourceSet.failed(s, mark, len(left) < len(ids), failed)
+	delay := r.sourceSet.failed(s, failures, len(left) < len(ids), failed)
 	r.retried(s, r.sourceSet.fault(s))
-	if !r.sourceSet.good(s) {
+	if !r.sourceSet.usable(s) {
 		return 0, nil
 	}
-	return rest, nil
+	return delay, nil
 }
 
 // missingNodes is the set of nodes that have not arrived. It is not safe for concurrent use.
@@ -184,16 +184,16 @@ func (a nodeSink) keep(refs []chunk.Ref, stored int, add func(lane uint64) error
 }
 
 func (n *nodes) keep(ref chunk.Ref, data []byte) {
-	if _, ok := n.ahead[ref.ID]; ok || len(data) > manifest.MaxNode {
+	if _, ok := n.cache[ref.ID]; ok || len(data) > manifest.MaxNode {
 		return
 	}
-	for n.size+len(data) > maxAhead {
+	for n.size+len(data) > maxNodeCache {
 		oldest := n.order[0]
-		n.size -= len(n.ahead[oldest])
-		delete(n.ahead, oldest)
+		n.size -= len(n.cache[oldest])
+		delete(n.cache, oldest)
 		n.order = n.order[1:]
 	}
-	n.ahead[ref.ID] = bytes.Clone(data)
+	n.cache[ref.ID] = bytes.Clone(data)
 	n.order = append(n.order, ref.ID)
 	n.size += len(data)
 }

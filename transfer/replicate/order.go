@@ -11,7 +11,7 @@ import (
 type ranked struct {
 	*sourceState
 	rate  float64 // 0: not measured
-	far   uint32  // link cost; 0: not configured
+	cost  uint32  // link cost; 0: not configured
 	class int     // slower than the fastest by a factor of muchFaster^class; 0 if not measured
 }
 
@@ -19,11 +19,11 @@ type ranked struct {
 // link costs, the nearest come first, unless they are much slower than the fastest. Otherwise the fastest come first.
 func rank(list []*sourceState) {
 	order := make([]ranked, len(list))
-	best, hasDistance := 0.0, false
+	best, hasCosts := 0.0, false
 	for i, s := range list {
 		rate, _ := s.speed.get()
-		order[i] = ranked{sourceState: s, rate: rate, far: s.far.Load()}
-		best, hasDistance = max(best, rate), hasDistance || order[i].far != 0
+		order[i] = ranked{sourceState: s, rate: rate, cost: s.linkCost.Load()}
+		best, hasCosts = max(best, rate), hasCosts || order[i].cost != 0
 	}
 	for i, r := range order {
 		if r.rate > 0 {
@@ -31,8 +31,8 @@ func rank(list []*sourceState) {
 		}
 	}
 	compare := byRate
-	if hasDistance {
-		compare = byDistance
+	if hasCosts {
+		compare = byLinkCost
 	}
 	slices.SortStableFunc(order, compare)
 	for i, r := range order {
@@ -48,8 +48,8 @@ func byRate(a, b ranked) int {
 	return cmp.Compare(b.rate, a.rate)
 }
 
-func byDistance(a, b ranked) int {
-	return cmp.Or(cmp.Compare(a.class, b.class), CompareDistance(a.far, b.far))
+func byLinkCost(a, b ranked) int {
+	return cmp.Or(cmp.Compare(a.class, b.class), CompareDistance(a.cost, b.cost))
 }
 
 // byResponseTime returns the usable complete sources, ordered by the expected time for a response of this size. Times are

@@ -40,11 +40,11 @@ func TestRanksAreOrders(t *testing.T) {
 	for _, rate := range []float64{0, 1, 2, 9} {
 		for _, far := range []uint32{0, 1, 5} {
 			for class := range 3 {
-				all = append(all, ranked{rate: rate, far: far, class: class})
+				all = append(all, ranked{rate: rate, cost: far, class: class})
 			}
 		}
 	}
-	for name, compare := range map[string]func(a, b ranked) int{"rate": byRate, "distance": byDistance} {
+	for name, compare := range map[string]func(a, b ranked) int{"rate": byRate, "distance": byLinkCost} {
 		for _, a := range all {
 			for _, b := range all {
 				if compare(a, b) != -compare(b, a) {
@@ -67,14 +67,14 @@ func TestByResponseTime(t *testing.T) {
 		want  []int // indexes into known
 	}{
 		"nothing is known":              {known: []*speed{{}, {}, {}}, want: []int{0, 1, 2}},
-		"by round trip":                 {known: []*speed{{least: 200 * ms}, {least: 30 * ms}, {least: ms}}, want: []int{2, 1, 0}},
-		"unmeasured keeps its position": {known: []*speed{{least: 200 * ms}, {}, {least: ms}}, want: []int{2, 1, 0}},
-		"the first is not known":        {known: []*speed{{}, {least: 200 * ms}, {least: ms}}, want: []int{0, 2, 1}},
-		"alike":                         {known: []*speed{{least: 6 * ms}, {least: 5 * ms}, {least: ms}}, want: []int{0, 1, 2}},
-		"slow link, few bytes":          {known: []*speed{{least: ms, rate: 1e6}, {least: 30 * ms, rate: 50e6}}, bytes: 9e3, want: []int{0, 1}},
-		"slow link, many bytes":         {known: []*speed{{least: ms, rate: 1e6}, {least: 30 * ms, rate: 50e6}}, bytes: 6e6, want: []int{1, 0}},
-		"the nearest failed":            {known: []*speed{{least: ms, fault: now.Add(-time.Minute)}, {least: 200 * ms}, {}}, want: []int{1, 2, 0}},
-		"it failed long ago":            {known: []*speed{{least: 200 * ms}, {least: ms, fault: now.Add(-time.Hour)}}, want: []int{1, 0}},
+		"by round trip":                 {known: []*speed{{currentMin: 200 * ms}, {currentMin: 30 * ms}, {currentMin: ms}}, want: []int{2, 1, 0}},
+		"unmeasured keeps its position": {known: []*speed{{currentMin: 200 * ms}, {}, {currentMin: ms}}, want: []int{2, 1, 0}},
+		"the first is not known":        {known: []*speed{{}, {currentMin: 200 * ms}, {currentMin: ms}}, want: []int{0, 2, 1}},
+		"alike":                         {known: []*speed{{currentMin: 6 * ms}, {currentMin: 5 * ms}, {currentMin: ms}}, want: []int{0, 1, 2}},
+		"slow link, few bytes":          {known: []*speed{{currentMin: ms, rate: 1e6}, {currentMin: 30 * ms, rate: 50e6}}, bytes: 9e3, want: []int{0, 1}},
+		"slow link, many bytes":         {known: []*speed{{currentMin: ms, rate: 1e6}, {currentMin: 30 * ms, rate: 50e6}}, bytes: 6e6, want: []int{1, 0}},
+		"the nearest failed":            {known: []*speed{{currentMin: ms, failedAt: now.Add(-time.Minute)}, {currentMin: 200 * ms}, {}}, want: []int{1, 2, 0}},
+		"it failed long ago":            {known: []*speed{{currentMin: 200 * ms}, {currentMin: ms, failedAt: now.Add(-time.Hour)}}, want: []int{1, 0}},
 	} {
 		p := &sourceSet{now: func() time.Time { return now }}
 		for i, s := range tc.known {

@@ -46,7 +46,7 @@ func Peek(ctx context.Context, o Options) (*Peeked, error) {
 	r.sourceSet.refresh(o.Sources)
 	get := newNodes(r)
 	_, _, err = get.roots(ctx, o.Disk)
-	p.nodes = get.ahead
+	p.nodes = get.cache
 	return p, err
 }
 
@@ -76,7 +76,7 @@ func (p *Peeked) Add(_ context.Context, _ pack.Kind, _ uint64, stored []byte, id
 }
 
 // addPeeked caches the nodes that Peek downloaded, and adds their frames to the target unless it already has them.
-func (n *nodes) take(ctx context.Context, p *Peeked) error {
+func (n *nodes) addPeeked(ctx context.Context, p *Peeked) error {
 	if p == nil || p.disk != n.r.o.Disk {
 		return nil
 	}

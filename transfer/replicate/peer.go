@@ -28,7 +28,7 @@ type peer struct {
 	from          time.Time        // time of the first announcement
 
 	stopListening context.CancelFunc // nil while it is not polled
-	answered      bool               // a poll has succeeded since polling began
+	responded     bool               // a poll has succeeded since polling began
 	serving       atomic.Bool        // its run has begun, so it may have tree nodes; read by the manifest diff
 }
 
@@ -54,7 +54,7 @@ func (d *dispatcher) updateListener(ctx context.Context, s *sourceState) {
 	switch m := s.peer; {
 	case s.gone && m.stopListening != nil:
 		m.stopListening()
-		m.stopListening, m.answered = nil, false
+		m.stopListening, m.responded = nil, false
 		m.serving.Store(false)
 		m.have = map[int64]uint32{}
 	case !s.gone && m.stopListening == nil:
@@ -68,8 +68,8 @@ func (d *dispatcher) updateListener(ctx context.Context, s *sourceState) {
 func (d *dispatcher) listen(ctx context.Context, s *sourceState) {
 	var mark Mark
 	for ctx.Err() == nil {
-		asked, cancel := context.WithTimeout(ctx, pollTimeout)
-		h, err := s.peer.Have(asked, mark)
+		pollCtx, cancel := context.WithTimeout(ctx, pollTimeout)
+		h, err := s.peer.Have(pollCtx, mark)
 		cancel()
 		fresh := err == nil && h.Epoch != mark.Epoch
 		if err == nil {
@@ -94,11 +94,11 @@ func (d *dispatcher) handlePoll(h pollResult) {
 	}
 	if h.err != nil {
 		if m.failedPolls++; m.failedPolls == maxFailedPolls {
-			d.leave(h.from)
+			d.cancelRequestsTo(h.from)
 		}
 		return
 	}
-	m.failedPolls, m.answered = 0, true
+	m.failedPolls, m.responded = 0, true
 	m.serving.Store(h.have.Epoch != 0)
 	now := d.r.sourceSet.now()
 	if h.fresh {
@@ -137,7 +137,7 @@ func (d *dispatcher) owned(m *peer, span int64, mask uint32) (n int) {
 }
 
 // cancelRequestsTo cancels the requests to an unreachable peer, so that other sources take over its pieces.
-func (d *dispatcher) leave(s *sourceState) {
+func (d *dispatcher) cancelRequestsTo(s *sourceState) {
 	for f := range d.requests {
 		if f.from == s {
 			f.cancel(errGone)
@@ -157,14 +157,14 @@ func (d *dispatcher) healthy(m *peer) bool {
 
 // designee returns the healthy peer that is responsible for downloading a piece from a complete source, or nil if this
 // region is. It ignores the peer except, which may be nil.
-func (d *dispatcher) designee(p Piece, but *peer) *peer {
+func (d *dispatcher) designee(p Piece, except *peer) *peer {
 	if d.topology.outer() {
 		return nil // upstream regions do not divide the work with their followers
 	}
 	var who *peer
 	best := weight(d.r.o.Region, d.r.o.Disk.Root, p)
 	for _, m := range d.peers {
-		if m == but {
+		if m == except {
 			continue
 		}
 		if w := weight(m.Region(), d.r.o.Disk.Root, p); w > best {
@@ -176,7 +176,7 @@ func (d *dispatcher) designee(p Piece, but *peer) *peer {
 
 // isLate reports whether this region should take over some of the left pieces that a peer still has to download: at its
 // rate so far, it would need more than 2 peer timeouts for them.
-func (d *dispatcher) late(m *peer, left int) bool {
+func (d *dispatcher) isLate(m *peer, left int) bool {
 	took := d.r.sourceSet.now().Sub(m.from)
 	if m.own == 0 {
 		return took > d.peerTimeout()

@@ -14,7 +14,7 @@ func (d *dispatcher) launch(ctx context.Context) error {
 	d.updatePeers(ctx)
 	for {
 		started := false
-		for _, s := range d.idle() {
+		for _, s := range d.readySources() {
 			if len(d.requests) >= maxRequests || s.inFlight >= d.streams(s) {
 				continue
 			}
@@ -34,10 +34,10 @@ func (d *dispatcher) launch(ctx context.Context) error {
 }
 
 // readySources returns the active sources that are not backing off, best first.
-func (d *dispatcher) idle() (out []*sourceState) {
-	used := d.used()
+func (d *dispatcher) readySources() (out []*sourceState) {
+	active := d.activeSources()
 	for _, s := range d.r.sourceSet.list() {
-		if d.r.sourceSet.ready(s) && used[s] {
+		if d.r.sourceSet.ready(s) && active[s] {
 			out = append(out, s)
 		}
 	}
@@ -46,12 +46,12 @@ func (d *dispatcher) idle() (out []*sourceState) {
 }
 
 // needed reports whether s may have a piece that some source lacked, that no active source has, and that is not in flight.
-func (d *dispatcher) needed(s *sourceState, used map[*sourceState]bool) bool {
+func (d *dispatcher) needed(s *sourceState, active map[*sourceState]bool) bool {
 	return slices.ContainsFunc(d.open, func(p *piece) bool {
 		if p.requests > 0 || len(p.misses) == 0 || !d.serves(s, p) {
 			return false
 		}
-		for u := range used {
+		for u := range active {
 			if d.serves(u, p) {
 				return false
 			}
@@ -72,7 +72,7 @@ func (d *dispatcher) connections(s *sourceState) int64 {
 // short and use one connection if peers wait for the pieces, several sources are active, deltas are in use, or the
 // round-trip time is long, because connections then differ in speed.
 func (d *dispatcher) wide(s *sourceState) Wide {
-	if w, ok := s.Source.(Wide); ok && len(d.peers) == 0 && s.speed.near() && len(d.used()) <= 1 && !d.r.deltas.policy.Deltas() {
+	if w, ok := s.Source.(Wide); ok && len(d.peers) == 0 && s.speed.near() && len(d.activeSources()) <= 1 && !d.r.deltas.policy.Deltas() {
 		return w
 	}
 	return nil
@@ -80,7 +80,7 @@ func (d *dispatcher) wide(s *sourceState) Wide {
 
 // wideProbeTime is how long further requests to a Wide source wait for the first one to show how many connections it
 // can use. Until that is known, requests are less efficient.
-const trial = 100 * time.Millisecond
+const wideProbeTime = 100 * time.Millisecond
 
 // streams returns the maximum number of concurrent requests to s. It is 1 while a request uses several connections,
 // during wideProbeTime, and while s is on trial.
@@ -88,7 +88,7 @@ func (d *dispatcher) streams(s *sourceState) int {
 	w := d.wide(s)
 	unknown := !s.ended && w != nil && w.Connections() == 0
 	for f := range d.requests {
-		if f.from == s && (f.connections > 1 || unknown && d.r.sourceSet.now().Sub(f.began) < trial) {
+		if f.from == s && (f.connections > 1 || unknown && d.r.sourceSet.now().Sub(f.began) < wideProbeTime) {
 			return 1
 		}
 	}
@@ -102,7 +102,7 @@ func (d *dispatcher) streams(s *sourceState) int {
 			n = max(2, n*2/3) // fewer requests finish each piece sooner, so peers get it sooner
 		}
 	}
-	return max(1, min(n, maxRequests/max(1, len(d.used()))))
+	return max(1, min(n, maxRequests/max(1, len(d.activeSources()))))
 }
 
 // candidate is a piece that can be requested from a source. The lowest order goes first.
@@ -122,15 +122,15 @@ func (d *dispatcher) pick(s *sourceState) []*piece {
 	case d.r.relayed.Load():
 		choice = d.lacking(s)
 	case len(d.peers) == 0:
-		return d.join(s, d.waiting(s))
+		return d.fillRequest(s, d.waiting(s))
 	default:
 		choice = d.designated(s)
 	}
 	if len(choice) == 0 {
-		return d.more(s)
+		return d.extraPiece(s)
 	}
 	slices.SortFunc(choice, func(a, b candidate) int { return cmp.Compare(a.order, b.order) })
-	return d.join(s, choice)
+	return d.fillRequest(s, choice)
 }
 
 // waiting returns the first pieces, in disk order, that s has and that are not in flight. If there are none, it returns
@@ -188,7 +188,7 @@ func (d *dispatcher) designated(s *sourceState) (out []candidate) {
 // extraPiece returns at most one piece for a source that has no regular work left. For a complete source it tries, in
 // this order: any waiting piece if the run has stalled, a piece of a late peer, and a spare piece. For every source it
 // then tries an overdue piece.
-func (d *dispatcher) more(s *sourceState) []*piece {
+func (d *dispatcher) extraPiece(s *sourceState) []*piece {
 	if s.peer == nil && !d.r.relayed.Load() {
 		if d.r.idleTime() > d.peerTimeout() {
 			for _, p := range d.open {
@@ -197,10 +197,10 @@ func (d *dispatcher) more(s *sourceState) []*piece {
 				}
 			}
 		}
-		if p := d.help(s); p != nil {
+		if p := d.pieceOfLatePeer(s); p != nil {
 			return []*piece{p}
 		}
-		if p := d.spare(s); p != nil {
+		if p := d.sparePiece(s); p != nil {
 			d.extraBytes += p.stored
 			return []*piece{p}
 		}
@@ -213,7 +213,7 @@ func (d *dispatcher) more(s *sourceState) []*piece {
 
 // pieceOfLatePeer returns a piece to take over from a late peer, or nil. It considers the pieces whose designee would
 // be this region without that peer, and returns the one that the peer would download last.
-func (d *dispatcher) help(s *sourceState) (last *piece) {
+func (d *dispatcher) pieceOfLatePeer(s *sourceState) (last *piece) {
 	for _, m := range d.peers {
 		left := 0
 		var theirs *piece
@@ -227,7 +227,7 @@ func (d *dispatcher) help(s *sourceState) (last *piece) {
 				theirs, most = p, w
 			}
 		}
-		if theirs != nil && d.late(m, left) {
+		if theirs != nil && d.isLate(m, left) {
 			return theirs
 		}
 	}
@@ -239,7 +239,7 @@ const spareParts = 12
 
 // sparePiece returns a waiting piece to download from a complete source instead of a peer, or nil. Near the end, peers
 // are busy while complete sources are idle, so this lets the last region finish sooner.
-func (d *dispatcher) spare(s *sourceState) (best *piece) {
+func (d *dispatcher) sparePiece(s *sourceState) (best *piece) {
 	if !d.planDone {
 		return nil
 	}
@@ -384,7 +384,7 @@ func (d *dispatcher) requestSize(s *sourceState) (stored int64, chunks int) {
 }
 
 // fillRequest returns the first candidates that fit into one request to s, and always at least one if there is any.
-func (d *dispatcher) join(s *sourceState, choice []candidate) (out []*piece) {
+func (d *dispatcher) fillRequest(s *sourceState, choice []candidate) (out []*piece) {
 	var stored int64
 	chunks := 0
 	requestSize, most := d.requestSize(s)

@@ -25,12 +25,12 @@ type job struct {
 // fields, which requests share through wants.
 type piece struct {
 	Piece
-	kept   []job // its jobs; nil if they are in the plan file
-	at     int64 // offset in the plan file
-	length int   // encoded size of the jobs
-	jobs   int   // number of jobs
-	stored int64 // estimated bytes to download
-	chunks int   // number of missing chunks
+	inMemory []job // its jobs; nil if they are in the plan file
+	at       int64 // offset in the plan file
+	length   int   // encoded size of the jobs
+	jobs     int   // number of jobs
+	stored   int64 // estimated bytes to download
+	chunks   int   // number of missing chunks
 
 	done          bool
 	tried         bool                  // requested before, so some chunks may have been stored since
@@ -86,7 +86,7 @@ func (p *plan) add(at Piece, jobs []job) (*piece, error) {
 	}
 	if p.memory.Load()+int64(out.length) <= planMemory {
 		p.memory.Add(int64(out.length))
-		out.kept = jobs
+		out.inMemory = jobs
 		return out, nil
 	}
 	b := p.buf[:0]
@@ -103,9 +103,9 @@ func (p *plan) add(at Piece, jobs []job) (*piece, error) {
 
 // drop releases the jobs of a finished piece.
 func (p *plan) drop(at *piece) {
-	if at.kept != nil {
+	if at.inMemory != nil {
 		p.memory.Add(-int64(at.length))
-		at.kept = nil
+		at.inMemory = nil
 	}
 }
 
@@ -146,8 +146,8 @@ func appendJob(b []byte, j job) []byte {
 }
 
 func (p *plan) read(at *piece) ([]job, error) {
-	if at.kept != nil {
-		return at.kept, nil
+	if at.inMemory != nil {
+		return at.inMemory, nil
 	}
 	r := bufio.NewReader(io.NewSectionReader(p.file, at.at, int64(at.length)))
 	jobs := make([]job, 0, at.jobs)

@@ -36,7 +36,7 @@ type request struct {
 	limit       int64
 	began       time.Time
 	connections int64 // used to read the response
-	mark        int   // the source's failure count when the request began
+	failures    int   // the source's failure count when the request began
 	bytes       atomic.Int64
 	cancel      context.CancelCauseFunc
 
@@ -52,7 +52,7 @@ type requestResult struct {
 
 // start requests the pieces from s in a new goroutine.
 func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece) error {
-	f := &request{from: s, known: trustedFrames{}, limit: 1 << 20, began: d.r.sourceSet.now(), connections: d.connections(s), mark: d.r.sourceSet.mark(s)}
+	f := &request{from: s, known: trustedFrames{}, limit: 1 << 20, began: d.r.sourceSet.now(), connections: d.connections(s), failures: d.r.sourceSet.failureCount(s)}
 	chunks := 0
 	for _, p := range pieces {
 		chunks += p.chunks
@@ -70,7 +70,7 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 	ctx, fetch, end := d.r.deltas.begin(ctx, f)
 	d.requests[f] = true
 	s.inFlight++
-	d.r.asked(s, 1)
+	d.r.countRequest(s, 1)
 	d.work.Go(func() {
 		defer f.cancel(nil)
 		failed, err := d.r.fetchFrom(ctx, s, f.ids, f.limit, delivery{kind: pack.Data, fetch: fetch, known: f.known, sink: &dataSink{d.r, f}})
@@ -160,7 +160,7 @@ func (d *dispatcher) handleResult(l requestResult) error {
 	s.inFlight--
 	s.ended = true
 	d.countDelivered(l.request)
-	d.r.asked(s, -1)
+	d.r.countRequest(s, -1)
 	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) && !errors.Is(l.err, errSlow) && !errors.Is(l.err, errDuplicate) && !errors.Is(l.err, errGone) {
 		return l.err
 	}
@@ -205,13 +205,13 @@ func (d *dispatcher) recordOutcome(l requestResult) {
 	case errors.Is(l.err, errSlow):
 		sourceSet.overtaken(l.from)
 	case l.failed != nil:
-		sourceSet.failed(l.from, l.mark, bytes > 0, l.failed)
+		sourceSet.failed(l.from, l.failures, bytes > 0, l.failed)
 		d.r.retried(l.from, sourceSet.fault(l.from))
 		return
 	default:
 		sourceSet.succeeded(l.from)
-		l.from.speed.done(bytes/l.connections, l.took, sourceSet.now())
-		if bytes >= least {
+		l.from.speed.recordTransfer(bytes/l.connections, l.took, sourceSet.now())
+		if bytes >= minSampleBytes {
 			d.usualDuration += (l.took - d.usualDuration) / 4
 		}
 		return

@@ -440,8 +440,8 @@ func TestLastCompleteSourceIsNotDroppedAsSlow(t *testing.T) {
 			p.overtaken(s)
 		}
 	}
-	if p.good(all[0]) || !p.good(all[1]) || p.good(all[2]) {
-		t.Errorf("good are %v, %v and %v; want the second alone", p.good(all[0]), p.good(all[1]), p.good(all[2]))
+	if p.usable(all[0]) || !p.usable(all[1]) || p.usable(all[2]) {
+		t.Errorf("good are %v, %v and %v; want the second alone", p.usable(all[0]), p.usable(all[1]), p.usable(all[2]))
 	}
 }
 
@@ -457,13 +457,13 @@ func TestExclusionExpires(t *testing.T) {
 			if s == all[2] {
 				err = ErrCorrupt
 			}
-			p.failed(s, p.mark(s), false, err)
+			p.failed(s, p.failureCount(s), false, err)
 		}
 	}
 	want := func(when string, good ...bool) {
 		t.Helper()
 		for i, s := range all {
-			if p.good(s) != good[i] {
+			if p.usable(s) != good[i] {
 				t.Errorf("%s: %s is good: %v", when, s.Name(), !good[i])
 			}
 		}
@@ -474,7 +474,7 @@ func TestExclusionExpires(t *testing.T) {
 	want("after the peers start a new attempt", false, true, false)
 	now = now.Add(exclusionTime)
 	want("later", true, true, false)
-	p.failed(all[0], p.mark(all[0]), false, errStalled)
+	p.failed(all[0], p.failureCount(all[0]), false, errStalled)
 	want("after one more failure", false, true, false)
 }
 
@@ -498,12 +498,12 @@ func TestHangingSourcesFailTheRun(t *testing.T) {
 	all := p.refresh([]Source{&regionSource{name: "a"}, &regionSource{name: "b"}})
 	for _, s := range all {
 		for range maxFailures {
-			p.failed(s, p.mark(s), false, errStalled)
+			p.failed(s, p.failureCount(s), false, errStalled)
 		}
 		now = now.Add(exclusionTime)
 	}
 	d := &dispatcher{r: &run{sourceSet: p}}
-	if err := d.checkStuck(); !p.good(all[0]) || !errors.Is(err, ErrNoSource) {
-		t.Errorf("the first is good: %v; %v", p.good(all[0]), err)
+	if err := d.checkStuck(); !p.usable(all[0]) || !errors.Is(err, ErrNoSource) {
+		t.Errorf("the first is good: %v; %v", p.usable(all[0]), err)
 	}
 }

@@ -26,21 +26,21 @@ const (
 // sourceState is a Source with its failures and measurements in this run.
 type sourceState struct {
 	Source
-	key   string
-	peer  *peer // nil for a complete source
-	speed *speed
-	far   atomic.Uint32 // link cost at the last refresh; 0: not configured
+	key      string
+	peer     *peer // nil for a complete source
+	speed    *speed
+	linkCost atomic.Uint32 // link cost at the last refresh; 0: not configured
 
 	upstream atomic.Bool // this region is outside the core of a large swarm, and s is one of its upstream regions
 
 	// Guarded by sourceSet.mu.
-	failures int  // consecutive; concurrent failures count once
-	lostRace int  // consecutive requests that another source finished first
-	dropped  bool // excluded for the rest of the run
-	out      time.Time
-	gone     bool // missing from the last refresh; the dispatcher sets it, and so may read it without the lock
-	err      error
-	rest     time.Time // end of the backoff
+	failures      int  // consecutive; concurrent failures count once
+	lostRaces     int  // consecutive requests that another source finished first
+	dropped       bool // excluded for the rest of the run
+	excludedUntil time.Time
+	gone          bool // missing from the last refresh; the dispatcher sets it, and so may read it without the lock
+	err           error
+	retryAt       time.Time // end of the backoff
 
 	// Owned by the dispatcher.
 	inFlight int
@@ -67,7 +67,7 @@ func keyOf(s Source) string {
 	return s.Name()
 }
 
-func distanceOf(s Source) uint32 {
+func linkCostOf(s Source) uint32 {
 	if d, ok := s.(Distant); ok {
 		return d.Distance()
 	}
@@ -79,11 +79,11 @@ func distanceOf(s Source) uint32 {
 func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	there, order := map[*sourceState]bool{}, map[*sourceState]int{}
+	listed, order := map[*sourceState]bool{}, map[*sourceState]int{}
 	p.all = slices.Clone(p.all) // callers of list may still be reading the old slice
 	for i, s := range sources {
 		m, partial := s.(Member)
-		old := p.find(s, partial, there)
+		old := p.find(s, partial, listed)
 		if old == nil && len(p.all) < maxSources {
 			old = &sourceState{Source: s, key: keyOf(s)}
 			old.speed = p.speeds.of(old.key)
@@ -94,13 +94,13 @@ func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 			added = append(added, old)
 		}
 		if old != nil {
-			there[old], order[old] = true, i
+			listed[old], order[old] = true, i
 			old.gone = false
-			old.far.Store(distanceOf(s))
+			old.linkCost.Store(linkCostOf(s))
 		}
 	}
 	for _, s := range p.all {
-		s.gone = !there[s]
+		s.gone = !listed[s]
 	}
 	for s, cancel := range p.diff {
 		if p.removedLocked(s) {
@@ -113,10 +113,10 @@ func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 
 // find returns the existing state of s, or nil. It skips the states in except, which earlier sources with the same key
 // have taken. p.mu is held.
-func (p *sourceSet) find(s Source, partial bool, but map[*sourceState]bool) *sourceState {
+func (p *sourceSet) find(s Source, partial bool, except map[*sourceState]bool) *sourceState {
 	key := keyOf(s)
 	for _, old := range p.all {
-		if old.key == key && (old.peer != nil) == partial && !but[old] {
+		if old.key == key && (old.peer != nil) == partial && !except[old] {
 			return old
 		}
 	}
@@ -133,7 +133,7 @@ func (p *sourceSet) list() []*sourceState {
 // complete returns the usable complete sources.
 func (p *sourceSet) complete() (out []*sourceState) {
 	for _, s := range p.list() {
-		if s.peer == nil && p.good(s) {
+		if s.peer == nil && p.usable(s) {
 			out = append(out, s)
 		}
 	}
@@ -142,7 +142,7 @@ func (p *sourceSet) complete() (out []*sourceState) {
 
 // failureCount returns the source's consecutive failures. Read it before a request and pass it to failed, so that
 // concurrent requests that fail together count once.
-func (p *sourceSet) mark(s *sourceState) int {
+func (p *sourceSet) failureCount(s *sourceState) int {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return s.failures
@@ -152,20 +152,20 @@ func (p *sourceSet) mark(s *sourceState) int {
 func (p *sourceSet) succeeded(s *sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s.failures, s.lostRace = 0, 0
+	s.failures, s.lostRaces = 0, 0
 }
 
 // failed records a failed request and returns the backoff delay. before is the failure count from before the request,
 // and progressed reports whether it delivered any data. A source that sent corrupt data is dropped immediately.
-func (p *sourceSet) failed(s *sourceState, mark int, progressed bool, err error) (rest time.Duration) {
+func (p *sourceSet) failed(s *sourceState, before int, progressed bool, err error) (delay time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var busy *Busy
 	if errors.As(err, &busy) {
 		s.failures = min(s.failures, maxFailures-1) // a busy source is alive
-		rest = min(max(busy.After, backoffBase/4), 10*time.Second)
-		s.rest = p.now().Add(rest)
-		return rest
+		delay = min(max(busy.After, backoffBase/4), 10*time.Second)
+		s.retryAt = p.now().Add(delay)
+		return delay
 	}
 	s.recordError(err)
 	s.speed.failed(p.now())
@@ -174,15 +174,15 @@ func (p *sourceSet) failed(s *sourceState, mark int, progressed bool, err error)
 		s.dropped = true
 	case progressed:
 		s.failures = 1
-	case s.failures == mark:
+	case s.failures == before:
 		s.failures++
 	}
-	rest = backoff.Policy{Base: backoffBase, Max: backoffBase << maxFailures}.Ceiling(s.failures - 1)
-	s.rest = p.now().Add(rest)
+	delay = backoff.Policy{Base: backoffBase, Max: backoffBase << maxFailures}.Ceiling(s.failures - 1)
+	s.retryAt = p.now().Add(delay)
 	if s.failures >= maxFailures {
-		s.out = p.now().Add(exclusionTime)
+		s.excludedUntil = p.now().Add(exclusionTime)
 	}
-	return rest
+	return delay
 }
 
 // recordError stores the source's last error, but never overwrites ErrCorrupt. sourceSet.mu is held.
@@ -197,21 +197,21 @@ func (p *sourceSet) resetFailures(s *sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !errors.Is(s.err, ErrCorrupt) {
-		s.failures, s.lostRace, s.dropped, s.out, s.rest = 0, 0, false, time.Time{}, time.Time{}
+		s.failures, s.lostRaces, s.dropped, s.excludedUntil, s.retryAt = 0, 0, false, time.Time{}, time.Time{}
 	}
 }
 
 // worthWaitingFor reports whether the run should wait for s to recover. A source that has reached maxFailures is tried
 // again after exclusionTime, but the run fails instead of waiting for that.
-func (p *sourceSet) trusted(s *sourceState) bool {
+func (p *sourceSet) worthWaitingFor(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return s.failures < maxFailures
 }
 
 // usableLocked is usable with p.mu held.
-func (p *sourceSet) usable(s *sourceState) bool {
-	return !s.dropped && !s.gone && (s.out.IsZero() || !p.now().Before(s.out))
+func (p *sourceSet) usableLocked(s *sourceState) bool {
+	return !s.dropped && !s.gone && (s.excludedUntil.IsZero() || !p.now().Before(s.excludedUntil))
 }
 
 // overtaken records that another source delivered a request's pieces first. The last complete source is never dropped for
@@ -220,28 +220,28 @@ func (p *sourceSet) overtaken(s *sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	s.recordError(errSlow)
-	if s.lostRace++; s.lostRace >= maxLostRaces && !p.last(s) {
+	if s.lostRaces++; s.lostRaces >= maxLostRaces && !p.isLastComplete(s) {
 		s.dropped = true
 	}
 }
 
 // isLastComplete reports whether s is a complete source and no other complete source is usable. p.mu is held.
-func (p *sourceSet) last(s *sourceState) bool {
-	return s.peer == nil && !slices.ContainsFunc(p.all, func(o *sourceState) bool { return o != s && o.peer == nil && p.usable(o) })
+func (p *sourceSet) isLastComplete(s *sourceState) bool {
+	return s.peer == nil && !slices.ContainsFunc(p.all, func(o *sourceState) bool { return o != s && o.peer == nil && p.usableLocked(o) })
 }
 
 // usable reports whether s is neither dropped, gone nor excluded. It may be backing off.
-func (p *sourceSet) good(s *sourceState) bool {
+func (p *sourceSet) usable(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.usable(s)
+	return p.usableLocked(s)
 }
 
 // ready reports whether s is usable and not backing off.
 func (p *sourceSet) ready(s *sourceState) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.usable(s) && !p.now().Before(s.rest)
+	return p.usableLocked(s) && !p.now().Before(s.retryAt)
 }
 
 // removed reports whether s is gone and no current source has its key. A peer that has become a complete source is the
@@ -282,7 +282,7 @@ func (p *sourceSet) removedLocked(s *sourceState) bool {
 func (p *sourceSet) fault(s *sourceState) string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s.gone || p.usable(s) || s.err == nil {
+	if s.gone || p.usableLocked(s) || s.err == nil {
 		return ""
 	}
 	return s.err.Error()

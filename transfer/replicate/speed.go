@@ -37,10 +37,10 @@ type speed struct {
 	rate float64   // stored bytes per second of one connection; 0: not known
 	at   time.Time // when rate was last measured
 
-	least, before time.Duration // minimum time to the first frame in the current rttWindow and in the previous one; 0: unknown
-	windowStart   time.Time
+	currentMin, previousMin time.Duration // minimum time to the first frame in the current rttWindow and in the previous one; 0: unknown
+	windowStart             time.Time
 
-	fault time.Time // time of the last failed request
+	failedAt time.Time // time of the last failed request
 }
 
 // rttWindow is the period over which the minimum time to the first frame is taken. The minimum ignores queueing on a
@@ -48,31 +48,31 @@ type speed struct {
 const rttWindow = 5 * time.Minute
 
 // recordFirstFrame records the time d from a request to its first frame, which approximates the round-trip time.
-func (s *speed) first(d time.Duration, now time.Time) {
+func (s *speed) recordFirstFrame(d time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if now.Sub(s.windowStart) >= rttWindow {
-		s.before, s.least, s.windowStart = s.least, 0, now
+		s.previousMin, s.currentMin, s.windowStart = s.currentMin, 0, now
 	}
-	if d = max(d, time.Microsecond); s.least == 0 || d < s.least {
-		s.least = d
+	if d = max(d, time.Microsecond); s.currentMin == 0 || d < s.currentMin {
+		s.currentMin = d
 	}
 }
 
 // minRTT returns the recent minimum time to the first frame, or 0 if it is unknown. s.mu is held.
 func (s *speed) minRTT() time.Duration {
-	if s.before != 0 && s.before < s.least {
-		return s.before
+	if s.previousMin != 0 && s.previousMin < s.currentMin {
+		return s.previousMin
 	}
-	return s.least
+	return s.currentMin
 }
 
 // minSampleBytes is the smallest response that gives a useful measurement of the rate.
-const least = 256 << 10
+const minSampleBytes = 256 << 10
 
 // recordTransfer updates the moving average of the rate with the bytes that one connection delivered in took.
-func (s *speed) done(bytes int64, took time.Duration, now time.Time) {
-	if bytes < least {
+func (s *speed) recordTransfer(bytes int64, took time.Duration, now time.Time) {
+	if bytes < minSampleBytes {
 		return
 	}
 	rate := float64(bytes) / max(took, time.Millisecond).Seconds()
@@ -101,13 +101,13 @@ func (s *speed) recentRate(now time.Time) float64 {
 func (s *speed) failed(now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.fault = now
+	s.failedAt = now
 }
 
 func (s *speed) hasRecentFailure(now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return !s.fault.IsZero() && now.Sub(s.fault) < measurementTTL
+	return !s.failedAt.IsZero() && now.Sub(s.failedAt) < measurementTTL
 }
 
 // responseTime estimates the duration of a response of this size. It returns 0 if nothing has been measured.

@@ -10,7 +10,7 @@ func TestConcurrencyGrowsWithRTT(t *testing.T) {
 	for minRTT, want := range map[time.Duration]int{0: 3, 5 * time.Millisecond: 3, 20 * time.Millisecond: 4, 100 * time.Millisecond: 8, time.Second: maxRequests} {
 		s := &speed{}
 		if minRTT > 0 {
-			s.first(minRTT, time.Unix(1e9, 0))
+			s.recordFirstFrame(minRTT, time.Unix(1e9, 0))
 		}
 		if got := s.requests(); got != want {
 			t.Errorf("round-trip time %s: %d requests, want %d", minRTT, got, want)

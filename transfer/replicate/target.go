@@ -8,15 +8,15 @@ import (
 )
 
 // NewTarget returns a Target for a repository's live view and the lease's writer.
-func NewTarget(view *repository.View, w *repository.Writer) Target { return &opened{w, view} }
+func NewTarget(view *repository.View, w *repository.Writer) Target { return &repositoryTarget{w, view} }
 
-type opened struct {
+type repositoryTarget struct {
 	*repository.Writer // Add, Hasten
 	view               *repository.View
 }
 
 // Missing implements Target. It checks the view first, which needs none of the writer's locks.
-func (o *opened) Missing(ids []chunk.ID) ([]chunk.ID, error) {
+func (o *repositoryTarget) Missing(ids []chunk.ID) ([]chunk.ID, error) {
 	ids, err := o.view.Missing(ids)
 	if err != nil {
 		return nil, err
@@ -35,7 +35,7 @@ func (o *opened) Missing(ids []chunk.ID) ([]chunk.ID, error) {
 }
 
 // Node implements Target.
-func (o *opened) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+func (o *repositoryTarget) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	ok, err := o.view.Has(id)
 	if err != nil {
 		return nil, err

@@ -171,7 +171,7 @@ func (d *dispatcher) preferred(ahead []Source) []Source {
 	d.shuffle(rest)
 	out = append(out, rest...)
 	nearest := slices.SortedStableFunc(slices.Values(out), func(a, b Source) int {
-		return CompareDistance(distanceOf(a), distanceOf(b))
+		return CompareDistance(linkCostOf(a), linkCostOf(b))
 	})
 	return slices.Concat(nearest[:min(nearUpstream, len(nearest))], out)
 }
@@ -179,7 +179,7 @@ func (d *dispatcher) preferred(ahead []Source) []Source {
 // failing reports whether the source with that key is excluded or unreachable.
 func (d *dispatcher) failing(key string) bool {
 	return slices.ContainsFunc(d.r.sourceSet.list(), func(s *sourceState) bool {
-		return s.key == key && !s.gone && (!d.r.sourceSet.good(s) || s.peer != nil && !s.peer.live())
+		return s.key == key && !s.gone && (!d.r.sourceSet.usable(s) || s.peer != nil && !s.peer.live())
 	})
 }
 
@@ -200,7 +200,7 @@ func (d *dispatcher) checkUpstream() {
 		return
 	}
 	reachable := slices.ContainsFunc(d.r.sourceSet.list(), func(s *sourceState) bool {
-		return s.upstream.Load() && d.r.sourceSet.good(s) && s.responds()
+		return s.upstream.Load() && d.r.sourceSet.usable(s) && s.responds()
 	})
 	timeout := minPeerTimeout
 	if reachable {
@@ -218,7 +218,7 @@ func (d *dispatcher) checkUpstream() {
 // responds reports whether a peer responds to polls, or a complete source has ever sent a frame.
 func (s *sourceState) responds() bool {
 	if s.peer != nil {
-		return s.peer.answered && s.peer.live()
+		return s.peer.responded && s.peer.live()
 	}
 	_, rtt := s.speed.get()
 	return rtt != 0

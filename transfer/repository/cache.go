@@ -155,7 +155,7 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 	w := c.get(r.cacheKey(readWindow, loc.Pack))
 	for _, x := range []cached{c.get(r.cacheKey(writtenPack, loc.Pack)), w} {
 		if stored := within(x); stored != nil && r.checkFrame(loc, stored) == nil {
-			return r.unpack(ctx, loc, stored)
+			return r.decompress(ctx, loc, stored)
 		}
 	}
 	w = w.nextWindow(loc)
@@ -168,7 +168,7 @@ func (c *NodeCache) read(ctx context.Context, r *Repository, loc index.Location)
 	if err := r.checkFrame(loc, stored); err != nil {
 		return nil, err
 	}
-	return r.unpack(ctx, loc, stored)
+	return r.decompress(ctx, loc, stored)
 }
 
 // nextWindow returns an unfilled window for a frame that is outside x, the pack's previous window. If the frame comes

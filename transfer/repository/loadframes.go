@@ -13,13 +13,13 @@ import (
 func (r *Repository) LoadFrames(ctx context.Context, locs []index.Location, fn func(index.Location, []byte)) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(readAhead)
-	for _, neighbors := range coalesce(locs, readSpan) {
+	for _, neighbors := range coalesce(locs, maxReadBuffer) {
 		g.Go(func() error {
 			request := &rangeReader{r: r, end: neighbors.end()}
 			defer request.stop()
 			for _, loc := range neighbors {
 				stored := make([]byte, loc.FrameStored)
-				if err := request.fill(ctx, fetched{span: span{loc}, buf: stored}); err != nil {
+				if err := request.fill(ctx, fetched{frames: frameGroup{loc}, buf: stored}); err != nil {
 					return err
 				}
 				if err := r.checkFrame(loc, stored); err != nil {

@@ -38,7 +38,7 @@ func (w *Writer) PutNode(ctx context.Context, id chunk.ID, node []byte) error {
 	if digest.Of(node) != id {
 		return fmt.Errorf("%w: node %s", ErrDamaged, id.Short())
 	}
-	if there, err := w.Has(id); there || err != nil {
+	if exists, err := w.Has(id); exists || err != nil {
 		return err
 	}
 	return w.nodes.add(ctx, id, node)

@@ -58,15 +58,15 @@ func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 // locatePrefix returns the longest prefix of ids that exists and fits the prefetch limits, with the locations.
 func (v *View) locatePrefix(ids []chunk.ID) ([]chunk.ID, []index.Location) {
 	ids = ids[:min(len(ids), maxPrefetchNodes)]
-	locs, there := make([]index.Location, len(ids)), make([]bool, len(ids))
+	locs, present := make([]index.Location, len(ids)), make([]bool, len(ids))
 	if err := v.LookupAll(ids, func(i int, loc index.Location) error {
-		locs[i], there[i] = loc, true
+		locs[i], present[i] = loc, true
 		return nil
 	}); err != nil {
 		return nil, nil
 	}
 	bytes, n := 0, 0
-	for n < len(ids) && there[n] && bytes+int(locs[n].Length) <= maxPrefetchBytes {
+	for n < len(ids) && present[n] && bytes+int(locs[n].Length) <= maxPrefetchBytes {
 		bytes += int(locs[n].Length)
 		n++
 	}

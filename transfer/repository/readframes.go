@@ -17,10 +17,10 @@ const (
 	// ReadGap is the largest gap between frames that is read through to save a request. On a local store with 650
 	// requests/s and 900 MB/s, a request costs as much as about 1 MiB. Over a network, it costs about 256 KiB.
 	ReadGap = 256 << 10
-	// readSpan is the maximum size of one read buffer. A request can fill several buffers in sequence. With many
+	// maxReadBuffer is the maximum size of one read buffer. A request can fill several buffers in sequence. With many
 	// concurrent readers, buffers shrink to as little as one frame, because a response to a slow client holds its
 	// buffers for a long time and must not starve the others.
-	readSpan = 4 << 20
+	maxReadBuffer = 4 << 20
 	// readShare limits one reader to 1/readShare of the pool's free memory.
 	readShare = 4
 	// readAhead is how many buffers one reader fills or uses at once.
@@ -38,20 +38,20 @@ const (
 // It returns fn's error, ErrDamaged, ErrMissing or a store error.
 func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o ReadOptions, fn UseFrame) error {
 	share := (r.Pool.Budget() - r.Pool.Lent()) / readShare
-	spans := coalesce(locs, min(readSpan, share))
-	if len(spans) == 0 {
+	groups := coalesce(locs, min(maxReadBuffer, share))
+	if len(groups) == 0 {
 		return nil
 	}
 	bufferSize := 0
-	for _, s := range spans {
+	for _, s := range groups {
 		bufferSize = max(bufferSize, s.length())
 	}
-	n := max(1, min(readAhead, len(spans), int(share)/bufferSize))
+	n := max(1, min(readAhead, len(groups), int(share)/bufferSize))
 	mem, err := r.Pool.Get(ctx, n*bufferSize+o.Room)
 	if err != nil {
 		return fmt.Errorf("allocate memory to read frames: %w", err)
 	}
-	return r.readSpans(ctx, spans, mem, n, bufferSize, func(loc index.Location, stored, room []byte) error {
+	return r.readGroups(ctx, groups, mem, n, bufferSize, func(loc index.Location, stored, room []byte) error {
 		if o.Unchecked == nil || !o.Unchecked(loc) {
 			if err := r.checkFrame(loc, stored); err != nil {
 				return err
@@ -72,15 +72,15 @@ type ReadOptions struct {
 // UseFrame receives a frame that was read. room is scratch space of ReadOptions.Room bytes, or nil.
 type UseFrame func(loc index.Location, stored, room []byte) error
 
-// fetched is a span that is being read. ready is closed once buf is filled.
+// fetched is a group that is being read. ready is closed once buf is filled.
 type fetched struct {
-	span  span
-	buf   []byte
-	ready chan struct{}
+	frames frameGroup
+	buf    []byte
+	ready  chan struct{}
 }
 
 // readGroups passes the frames of the groups to fn in order, while it reads ahead into n buffers in mem. It releases mem.
-func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Buffer, n, bufferSize int, fn UseFrame) error {
+func (r *Repository) readGroups(ctx context.Context, groups []frameGroup, mem *buffer.Buffer, n, bufferSize int, fn UseFrame) error {
 	defer mem.Release() // after all readers have stopped
 	free := make(chan []byte, n)
 	for i := range n {
@@ -90,7 +90,7 @@ func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Bu
 	queue := make(chan fetched, n)
 	g.Go(func() error {
 		defer close(queue)
-		for _, run := range runs(spans) {
+		for _, run := range runs(groups) {
 			one := &rangeReader{r: r, next: make(chan fetched, n), end: run[len(run)-1].end()}
 			g.Go(func() error { return one.read(ctx) })
 			err := assignBuffers(ctx, run, free, one.next, queue)
@@ -108,7 +108,7 @@ func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Bu
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			if err := useSpan(f.span, f.buf, mem.Bytes()[n*bufferSize:], fn); err != nil {
+			if err := useGroup(f.frames, f.buf, mem.Bytes()[n*bufferSize:], fn); err != nil {
 				return err
 			}
 			free <- f.buf
@@ -118,11 +118,11 @@ func (r *Repository) readSpans(ctx context.Context, spans []span, mem *buffer.Bu
 	return g.Wait()
 }
 
-// assignBuffers waits for a free buffer for each span of a run, and sends the span to both the reader and the consumer.
+// assignBuffers waits for a free buffer for each group of a run, and sends the group to both the reader and the consumer.
 // Both channels have capacity for all buffers, so the sends do not block.
-func assignBuffers(ctx context.Context, run []span, free <-chan []byte, read, use chan<- fetched) error {
+func assignBuffers(ctx context.Context, run []frameGroup, free <-chan []byte, read, use chan<- fetched) error {
 	for _, s := range run {
-		f := fetched{span: s, ready: make(chan struct{})}
+		f := fetched{frames: s, ready: make(chan struct{})}
 		select {
 		case f.buf = <-free:
 		case <-ctx.Done():
@@ -134,7 +134,7 @@ func assignBuffers(ctx context.Context, run []span, free <-chan []byte, read, us
 	return nil
 }
 
-func useSpan(s span, buf, room []byte, fn UseFrame) error {
+func useGroup(s frameGroup, buf, room []byte, fn UseFrame) error {
 	for _, loc := range s {
 		at := loc.FrameOffset - s[0].FrameOffset
 		stored := buf[at : at+int64(loc.FrameStored) : at+int64(loc.FrameStored)]
@@ -145,29 +145,29 @@ func useSpan(s span, buf, room []byte, fn UseFrame) error {
 	return nil
 }
 
-// span is a sorted list of frames of one pack that are read into one buffer.
-type span []index.Location
+// frameGroup is a sorted list of frames of one pack that are read into one buffer.
+type frameGroup []index.Location
 
-func (s span) length() int { return int(s.end() - s[0].FrameOffset) }
+func (s frameGroup) length() int { return int(s.end() - s[0].FrameOffset) }
 
-// end returns the pack offset after the span's last frame.
-func (s span) end() int64 {
+// end returns the pack offset after the group's last frame.
+func (s frameGroup) end() int64 {
 	last := s[len(s)-1]
 	return last.FrameOffset + int64(last.FrameStored)
 }
 
-// coalesce sorts locations by pack and offset, drops duplicate frames and groups nearby ones into spans of up to limit
+// coalesce sorts locations by pack and offset, drops duplicate frames and joins nearby ones into groups of up to limit
 // bytes.
-func coalesce(locs []index.Location, limit int64) []span {
+func coalesce(locs []index.Location, limit int64) []frameGroup {
 	locs = slices.Clone(locs)
 	slices.SortFunc(locs, func(a, b index.Location) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Epoch, b.Epoch),
 			bytes.Compare(a.Pack[:], b.Pack[:]), cmp.Compare(a.FrameOffset, b.FrameOffset))
 	})
-	var spans []span
+	var groups []frameGroup
 	for _, loc := range locs {
-		if n := len(spans); n > 0 {
-			s := spans[n-1]
+		if n := len(groups); n > 0 {
+			s := groups[n-1]
 			last := s[len(s)-1]
 			if samePack(last, loc) && last.FrameOffset == loc.FrameOffset {
 				continue
@@ -175,13 +175,13 @@ func coalesce(locs []index.Location, limit int64) []span {
 			end := last.FrameOffset + int64(last.FrameStored)
 			if samePack(last, loc) && loc.FrameOffset >= end && loc.FrameOffset-end <= ReadGap &&
 				loc.FrameOffset+int64(loc.FrameStored)-s[0].FrameOffset <= limit {
-				spans[n-1] = append(s, loc)
+				groups[n-1] = append(s, loc)
 				continue
 			}
 		}
-		spans = append(spans, span{loc})
+		groups = append(groups, frameGroup{loc})
 	}
-	return spans
+	return groups
 }
 
 func samePack(a, b index.Location) bool {

@@ -170,10 +170,10 @@ func (r *Repository) plainFrame(ctx context.Context, loc index.Location) ([]byte
 	if err != nil {
 		return nil, err
 	}
-	return r.unpack(ctx, loc, stored)
+	return r.decompress(ctx, loc, stored)
 }
 
-func (r *Repository) unpack(ctx context.Context, loc index.Location, stored []byte) ([]byte, error) {
+func (r *Repository) decompress(ctx context.Context, loc index.Location, stored []byte) ([]byte, error) {
 	dec, err := r.DecoderFor(ctx, stored)
 	if err != nil {
 		return nil, err

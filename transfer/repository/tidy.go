@@ -25,7 +25,7 @@ type Tidy struct {
 // lookup. Tidy merges the Writer's segments with the live ones that are not much larger, so each byte is merged a
 // logarithmic number of times. Replaced segments stay in the store until garbage collection. Call it after Finish.
 func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, error) {
-	picked := pick(own, live.refs)
+	picked := pickToMerge(own, live.refs)
 	if len(picked)+len(own) < tidyAt {
 		return Tidy{Own: own, Add: own}, nil
 	}
@@ -59,7 +59,7 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 
 // pickToMerge returns the indexes of the live segments to merge with own. It starts with the smallest, and continues
 // while the next is at most twice the total so far.
-func pick(own, live []SegmentRef) []int {
+func pickToMerge(own, live []SegmentRef) []int {
 	var sum int64
 	for _, s := range own {
 		sum += s.Size

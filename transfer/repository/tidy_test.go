@@ -28,7 +28,7 @@ func TestPickSelectsSimilarSizes(t *testing.T) {
 		{"a growing row", refs(10), refs(20, 50, 120, 5000), 3},
 		{"large ones stay for ever", refs(8 << 20), refs(9<<20, 10<<20), 0},
 	} {
-		if got := pick(tc.own, tc.live); len(got) != tc.want {
+		if got := pickToMerge(tc.own, tc.live); len(got) != tc.want {
 			t.Errorf("%s: picked %v of %v, want %d", tc.name, got, tc.live, tc.want)
 		}
 	}
@@ -42,7 +42,7 @@ func TestPickShrinksUnmergedIndex(t *testing.T) {
 	}
 	for round := 0; len(live) > 10; round++ {
 		own := SegmentRef{ID: digest.Of([]byte{byte(round), 9, 9}), Size: 100}
-		picked := pick([]SegmentRef{own}, live)
+		picked := pickToMerge([]SegmentRef{own}, live)
 		if len(picked) > maxTidySegments || round > 10 {
 			t.Fatalf("round %d merges %d of %d", round, len(picked), len(live))
 		}
@@ -64,7 +64,7 @@ func TestPickKeepsSegmentsFew(t *testing.T) {
 	var merged int64
 	for i := range 5000 {
 		own := SegmentRef{ID: digest.Of([]byte{byte(i), byte(i >> 8)}), Size: 100}
-		picked := pick([]SegmentRef{own}, live)
+		picked := pickToMerge([]SegmentRef{own}, live)
 		if len(picked)+1 < tidyAt {
 			live = append(live, own)
 			continue

@@ -16,7 +16,7 @@ type View struct {
 	refs     []SegmentRef     // as passed to Open
 	segments []*index.Segment // in the order of refs
 	set      *index.Set
-	rest     *index.Set // searched for chunks that are not in set; set only by Avoiding
+	fallback *index.Set // searched for chunks that are not in set; set only by Avoiding
 	nodes    *NodeCache
 }
 
@@ -43,14 +43,14 @@ func (v *View) Without(bad func(index.Pack) bool) *View {
 		good[i] = s.Without(bad)
 	}
 	out := *v
-	out.set, out.rest = index.NewSet(good...), nil
+	out.set, out.fallback = index.NewSet(good...), nil
 	return &out
 }
 
 // Avoiding is like Without, but falls back to bad packs for chunks that no other pack has.
 func (v *View) Avoiding(bad func(index.Pack) bool) *View {
 	out := v.Without(bad)
-	out.rest = v.set
+	out.fallback = v.set
 	return out
 }
 
@@ -84,21 +84,21 @@ func (v *View) Packs(fn func(segment int, p index.Pack, dir *pack.Directory) err
 // Lookup returns the location of a chunk in the newest segment that lists it.
 func (v *View) Lookup(id chunk.ID) (index.Location, bool, error) {
 	loc, ok, err := v.set.Lookup(id)
-	if ok || err != nil || v.rest == nil {
+	if ok || err != nil || v.fallback == nil {
 		return loc, ok, err
 	}
-	return v.rest.Lookup(id)
+	return v.fallback.Lookup(id)
 }
 
 // LookupAll calls found for each id that the view contains, with its position in ids. It is faster than Lookup for
 // adjacent chunks.
 func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) error) error {
-	if v.rest == nil {
+	if v.fallback == nil {
 		return v.set.LookupAll(ids, found)
 	}
-	there := make([]bool, len(ids))
+	present := make([]bool, len(ids))
 	if err := v.set.LookupAll(ids, func(i int, loc index.Location) error {
-		there[i] = true
+		present[i] = true
 		return found(i, loc)
 	}); err != nil {
 		return err
@@ -106,11 +106,11 @@ func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) e
 	var left []chunk.ID
 	var at []int
 	for i, id := range ids {
-		if !there[i] {
+		if !present[i] {
 			left, at = append(left, id), append(at, i)
 		}
 	}
-	return v.rest.LookupAll(left, func(i int, loc index.Location) error { return found(at[i], loc) })
+	return v.fallback.LookupAll(left, func(i int, loc index.Location) error { return found(at[i], loc) })
 }
 
 func (v *View) Has(id chunk.ID) (bool, error) {
@@ -120,16 +120,16 @@ func (v *View) Has(id chunk.ID) (bool, error) {
 
 // Missing returns the ids that the view does not contain, in their original order.
 func (v *View) Missing(ids []chunk.ID) ([]chunk.ID, error) {
-	there := make([]bool, len(ids))
+	present := make([]bool, len(ids))
 	if err := v.LookupAll(ids, func(i int, _ index.Location) error {
-		there[i] = true
+		present[i] = true
 		return nil
 	}); err != nil {
 		return nil, err
 	}
 	missing := make([]chunk.ID, 0, len(ids))
 	for i, id := range ids {
-		if !there[i] {
+		if !present[i] {
 			missing = append(missing, id)
 		}
 	}

@@ -225,9 +225,9 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 		return context.Cause(ctx)
 	}
 	w.mu.Lock()
-	there := w.fillingPack(s) != nil
+	filling := w.fillingPack(s) != nil
 	w.mu.Unlock()
-	if there {
+	if filling {
 		return nil
 	}
 	select {

@@ -29,14 +29,14 @@ func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
 	if err := w.spill(sent); err != nil {
 		return nil, err
 	}
-	replaced, err := w.gather()
+	replaced, err := w.mergeLocal()
 	if err != nil {
 		return nil, err
 	}
 	if err := w.await(ctx, sent); err != nil {
 		return nil, err
 	}
-	if err := w.publish(ctx, replaced); err != nil {
+	if err := w.uploadLocal(ctx, replaced); err != nil {
 		return nil, err
 	}
 	w.mu.Lock()
@@ -51,7 +51,7 @@ func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
 // mergeLocal merges the local segments. If there are more than mergeAt segments together with the small uploaded ones,
 // it includes those and returns them. They become obsolete once the result is uploaded. The caller must hold
 // w.indexing.
-func (w *Writer) gather() (replaced []ownSegment, err error) {
+func (w *Writer) mergeLocal() (replaced []ownSegment, err error) {
 	w.mu.Lock()
 	local, small := w.local, w.small()
 	w.mu.Unlock()
@@ -122,7 +122,7 @@ func contains(segments []localSegment, id digest.Digest) bool {
 }
 
 // uploadLocal uploads the local segments and drops the segments that they replace. The caller must hold w.indexing.
-func (w *Writer) publish(ctx context.Context, replaced []ownSegment) error {
+func (w *Writer) uploadLocal(ctx context.Context, replaced []ownSegment) error {
 	w.mu.Lock()
 	local := w.local
 	w.mu.Unlock()
@@ -195,7 +195,7 @@ func (w *Writer) spill(sent []*openPack) error {
 	w.mu.Lock()
 	all := w.recent.All()
 	for _, p := range sent {
-		if _, on := w.open[p]; on && !p.listed {
+		if _, uploading := w.open[p]; uploading && !p.listed {
 			all = append(all, index.Listed{Pack: p.as, Directory: p.dir})
 		}
 	}

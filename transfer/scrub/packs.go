@@ -24,7 +24,7 @@ func packKey(p index.Pack) chunk.ID {
 }
 
 // countPacks sets flagListed on the packs that live segments list, and computes the totals of the progress.
-func (c *check) total() error {
+func (c *scrubber) countPacks() error {
 	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		v, _, err := c.needed.Get(packKey(p))
 		if err != nil || v&flagListed != 0 {
@@ -37,7 +37,7 @@ func (c *check) total() error {
 }
 
 // listStore records which packs and version records exist in the store, and reports unreferenced objects.
-func (c *check) listed(ctx context.Context) error {
+func (c *scrubber) listStore(ctx context.Context) error {
 	segments := map[repository.Object]bool{}
 	for _, s := range c.State.Segments {
 		segments[repository.Object{Kind: 'i', Epoch: s.Epoch, ID: s.ID}] = true
@@ -75,7 +75,7 @@ func (c *check) listed(ctx context.Context) error {
 
 // packs checks every pack in a live segment, because a writer may deduplicate against any indexed pack. Packs without
 // live chunks are checked only for existence and size, unless they are known to be damaged.
-func (c *check) packs(ctx context.Context) error {
+func (c *scrubber) packs(ctx context.Context) error {
 	if c.Part == nil {
 		return c.pass(ctx, func(digest.Digest) bool { return true })
 	}
@@ -97,7 +97,7 @@ func (c *check) packs(ctx context.Context) error {
 }
 
 // pass checks the packs whose ids chosen accepts, except those that an earlier pass has checked.
-func (c *check) pass(ctx context.Context, chosen func(digest.Digest) bool) error {
+func (c *scrubber) pass(ctx context.Context, chosen func(digest.Digest) bool) error {
 	return c.view.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		if !chosen(p.ID) {
 			return nil
@@ -119,7 +119,7 @@ func (c *check) pass(ctx context.Context, chosen func(digest.Digest) bool) error
 	})
 }
 
-func (c *check) pack(ctx context.Context, p index.Pack, v uint64) error {
+func (c *scrubber) pack(ctx context.Context, p index.Pack, v uint64) error {
 	f, err := c.inspect(ctx, p, v)
 	if err != nil || f == nil {
 		return err
@@ -129,7 +129,7 @@ func (c *check) pack(ctx context.Context, p index.Pack, v uint64) error {
 }
 
 // inspect returns a finding for a pack, or nil if it is intact.
-func (c *check) inspect(ctx context.Context, p index.Pack, v uint64) (*Finding, error) {
+func (c *scrubber) inspect(ctx context.Context, p index.Pack, v uint64) (*Finding, error) {
 	key := c.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID)
 	size := int64(v >> sizeShift)
 	if v&flagSeen == 0 { // listings can lag
@@ -155,11 +155,11 @@ func (c *check) inspect(ctx context.Context, p index.Pack, v uint64) (*Finding, 
 
 // Pack reads and verifies one pack. It returns a nil Finding if the pack is intact. The error is a store error.
 func Pack(ctx context.Context, r *repository.Repository, p index.Pack) (*Finding, error) {
-	return (&check{Options: Options{Repository: r}}).readAndVerify(ctx, p)
+	return (&scrubber{Options: Options{Repository: r}}).readAndVerify(ctx, p)
 }
 
 // readAndVerify reads a whole pack and verifies it.
-func (c *check) readAndVerify(ctx context.Context, p index.Pack) (*Finding, error) {
+func (c *scrubber) readAndVerify(ctx context.Context, p index.Pack) (*Finding, error) {
 	key := c.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID)
 	b, f, err := c.read(ctx, key, p.Size)
 	if f != nil || err != nil {
@@ -174,7 +174,7 @@ func (c *check) readAndVerify(ctx context.Context, p index.Pack) (*Finding, erro
 }
 
 // read reads an object of a known size, at most pack.MaxObject. It returns a Finding if the object is missing or too short.
-func (c *check) read(ctx context.Context, key string, size int64) ([]byte, *Finding, error) {
+func (c *scrubber) read(ctx context.Context, key string, size int64) ([]byte, *Finding, error) {
 	body, err := c.Repository.Store.Get(ctx, key, 0, size)
 	if err == nil {
 		defer body.Close()

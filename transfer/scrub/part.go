@@ -47,10 +47,10 @@ func (p *Part) steps(packs int64) []uint64 {
 }
 
 // reads reports whether this scrub reads an object in full, instead of checking only its existence and size.
-func (c *check) reads(id digest.Digest) bool {
+func (c *scrubber) reads(id digest.Digest) bool {
 	return !c.Quick && (c.Part == nil || c.Part.contains(id) || c.knownDamaged(id))
 }
 
-func (c *check) knownDamaged(id digest.Digest) bool {
+func (c *scrubber) knownDamaged(id digest.Digest) bool {
 	return c.Part != nil && slices.Contains(c.Part.Again, id)
 }

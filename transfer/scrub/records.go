@@ -17,13 +17,13 @@ import (
 type content struct{ root, table digest.Digest }
 
 // records checks that each complete disk has a version record, which is needed to recover it without the cluster state.
-func (c *check) records(ctx context.Context) error {
-	looked := map[digest.Digest]bool{}
+func (c *scrubber) records(ctx context.Context) error {
+	checked := map[digest.Digest]bool{}
 	for _, d := range c.State.Whole {
-		if looked[d.Root] {
+		if checked[d.Root] {
 			continue
 		}
-		looked[d.Root] = true
+		checked[d.Root] = true
 		f, err := c.record(ctx, d.Root)
 		if err != nil {
 			return err
@@ -41,7 +41,7 @@ func (c *check) records(ctx context.Context) error {
 
 // record returns a Finding unless a root has at least one intact version record. Further damaged records are harmless,
 // because a repair writes a new record and leaves the old one.
-func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error) {
+func (c *scrubber) record(ctx context.Context, root digest.Digest) (*Finding, error) {
 	if len(c.recorded[root]) == 0 {
 		if err := c.statUnlistedRecord(ctx, root); err != nil {
 			return nil, err
@@ -74,7 +74,7 @@ func (c *check) record(ctx context.Context, root digest.Digest) (*Finding, error
 
 // statUnlistedRecord looks for a record that the listing may have omitted. A replica's record has the same epoch as the
 // pack that contains its root.
-func (c *check) statUnlistedRecord(ctx context.Context, root digest.Digest) error {
+func (c *scrubber) statUnlistedRecord(ctx context.Context, root digest.Digest) error {
 	loc, ok, err := c.view.Lookup(root)
 	if err != nil || !ok {
 		return err
@@ -105,7 +105,7 @@ func (l *List) read(ctx context.Context, r *repository.Repository) (collect.List
 
 // loadDeletionList reads the list of a pending garbage collection, if there is one. If the list is missing or corrupt,
 // it reports that, and listStore then reports the list's keys as orphaned.
-func (c *check) condemned(ctx context.Context) error {
+func (c *scrubber) loadDeletionList(ctx context.Context) error {
 	if c.List == nil {
 		return nil
 	}

@@ -65,7 +65,7 @@ type Options struct {
 // Run scrubs one repository. It reports problems with the content as findings, and returns an error only if it cannot
 // continue.
 func Run(ctx context.Context, o Options) error {
-	c := &check{Options: o, known: idset.New(o.TempDir, 0), needed: idset.New(o.TempDir, 1<<16), roots: map[digest.Digest]bool{}, recorded: map[digest.Digest][]uint64{}, named: map[content]bool{}, open: map[uint64]bool{}}
+	c := &scrubber{Options: o, known: idset.New(o.TempDir, 0), needed: idset.New(o.TempDir, 1<<16), roots: map[digest.Digest]bool{}, recorded: map[digest.Digest][]uint64{}, named: map[content]bool{}, open: map[uint64]bool{}}
 	for _, e := range o.State.Open {
 		c.open[e] = true
 	}
@@ -73,7 +73,7 @@ func Run(ctx context.Context, o Options) error {
 	return errors.Join(err, c.known.Close(), c.needed.Close())
 }
 
-// A value in check.needed has these flags in its low bits, and the listed size above them.
+// A value in scrubber.needed has these flags in its low bits, and the listed size above them.
 const (
 	flagNeeded  = 1 << iota // it contains a live chunk
 	flagListed              // a live segment lists it
@@ -83,7 +83,7 @@ const (
 )
 
 // scrubber is the state of one Run.
-type check struct {
+type scrubber struct {
 	Options
 	view     *repository.View
 	known    *idset.Set // nodes and chunks that were already looked up in the index
@@ -96,7 +96,7 @@ type check struct {
 	progress Progress
 }
 
-func (c *check) run(ctx context.Context) error {
+func (c *scrubber) run(ctx context.Context) error {
 	segments, err := c.segments(ctx)
 	if err != nil {
 		return err
@@ -107,7 +107,7 @@ func (c *check) run(ctx context.Context) error {
 	}
 	defer view.Close()
 	c.view = view.Avoiding(func(p index.Pack) bool { return c.knownDamaged(p.ID) }) // read trees from intact packs if possible
-	if err := c.total(); err != nil {
+	if err := c.countPacks(); err != nil {
 		return err
 	}
 	for _, d := range c.State.Whole {
@@ -121,10 +121,10 @@ func (c *check) run(ctx context.Context) error {
 	for _, d := range c.State.Wanted {
 		c.roots[d.Root] = true
 	}
-	if err := c.condemned(ctx); err != nil {
+	if err := c.loadDeletionList(ctx); err != nil {
 		return err
 	}
-	if err := c.listed(ctx); err != nil {
+	if err := c.listStore(ctx); err != nil {
 		return err
 	}
 	if err := c.records(ctx); err != nil {
@@ -133,7 +133,7 @@ func (c *check) run(ctx context.Context) error {
 	return c.packs(ctx)
 }
 
-func (c *check) reportProgress() {
+func (c *scrubber) reportProgress() {
 	if c.Progress != nil {
 		c.Progress(c.progress)
 	}
@@ -141,7 +141,7 @@ func (c *check) reportProgress() {
 
 // segments returns the live segments that can be opened. It reports a segment that is bad in the store even if a cached
 // copy still works.
-func (c *check) segments(ctx context.Context) ([]repository.SegmentRef, error) {
+func (c *scrubber) segments(ctx context.Context) ([]repository.SegmentRef, error) {
 	var good []repository.SegmentRef
 	for _, ref := range c.State.Segments {
 		key := c.Repository.Keys.Segment(ref.Epoch, ref.ID)
@@ -170,7 +170,7 @@ func (c *check) segments(ctx context.Context) ([]repository.SegmentRef, error) {
 }
 
 // object checks an object whose SHA-256 is id. It returns a nil Finding if the object is intact.
-func (c *check) object(ctx context.Context, key string, size int64, id digest.Digest) (*Finding, error) {
+func (c *scrubber) object(ctx context.Context, key string, size int64, id digest.Digest) (*Finding, error) {
 	info, err := c.Repository.Store.Stat(ctx, key)
 	switch {
 	case errors.Is(err, blobstore.ErrNotFound):
@@ -190,7 +190,7 @@ func (c *check) object(ctx context.Context, key string, size int64, id digest.Di
 }
 
 // disk walks both trees of a live disk and looks up every chunk in the index.
-func (c *check) disk(ctx context.Context, d collect.Disk) error {
+func (c *scrubber) disk(ctx context.Context, d collect.Disk) error {
 	var missing int64
 	var example chunk.ID
 	lookUp := func(id chunk.ID) (bool, error) {
@@ -245,7 +245,7 @@ func (c *check) disk(ctx context.Context, d collect.Disk) error {
 // so that the pack is reported and can be repaired.
 type trees struct {
 	*repository.View
-	c *check
+	c *scrubber
 }
 
 // Node implements manifest.Getter.
@@ -262,9 +262,9 @@ func (t trees) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return nil, err
 }
 
-func (c *check) need(p index.Pack) error { return c.flag(p, flagNeeded) }
+func (c *scrubber) need(p index.Pack) error { return c.flag(p, flagNeeded) }
 
-func (c *check) flag(p index.Pack, flags uint64) error {
+func (c *scrubber) flag(p index.Pack, flags uint64) error {
 	packID := packKey(p)
 	v, _, err := c.needed.Get(packID)
 	if err != nil || v|flags == v {

@@ -21,10 +21,10 @@ type Stock struct {
 	// Unknown lists the readable segments that are not in the cluster state. They may list packs that no longer exist.
 	Unknown []repository.SegmentRef
 
-	repository *repository.Repository
-	condemned  collect.List
-	packs      *idset.Set             // existing packs: their sizes, and whether an index lists them
-	known      map[digest.Digest]bool // segments in the cluster state, and whether they exist
+	repository   *repository.Repository
+	deletionList collect.List
+	packs        *idset.Set             // existing packs: their sizes, and whether an index lists them
+	known        map[digest.Digest]bool // segments in the cluster state, and whether they exist
 }
 
 // A value in Stock.packs is the pack's size, shifted left by stockLength, plus stockListed once Has or New has seen the pack.
@@ -39,7 +39,7 @@ func TakeStock(ctx context.Context, o Options) (*Stock, error) {
 	s := &Stock{repository: o.Repository, packs: idset.New(o.TempDir, 0), known: map[digest.Digest]bool{}}
 	err := s.list(ctx, o)
 	if err == nil {
-		err = s.choose(ctx)
+		err = s.dropUnreadable(ctx)
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -52,7 +52,7 @@ func (s *Stock) Close() error { return s.packs.Close() }
 
 // Has reports whether an indexed pack exists with the expected size and is not marked for deletion.
 func (s *Stock) Has(ctx context.Context, p index.Pack) (bool, error) {
-	if keys := s.repository.Keys; s.condemned.Contains(strings.TrimPrefix(keys.Pack(p.Kind, p.Epoch, p.ID), keys.Prefix())) {
+	if keys := s.repository.Keys; s.deletionList.Contains(strings.TrimPrefix(keys.Pack(p.Kind, p.Epoch, p.ID), keys.Prefix())) {
 		return false, nil
 	}
 	v, ok, err := s.packs.Get(packKey(p))
@@ -99,7 +99,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	}
 	if o.List != nil {
 		var err error
-		s.condemned, err = o.List.read(ctx, o.Repository)
+		s.deletionList, err = o.List.read(ctx, o.Repository)
 		if err != nil && !errors.Is(err, collect.ErrList) { // the keys of an unusable list are never swept
 			return err
 		}
@@ -107,7 +107,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	prefix := o.Repository.Keys.Prefix()
 	err := o.Repository.Store.List(ctx, prefix, "", func(i blobstore.Info) error {
 		at, err := o.Repository.Keys.Parse(i.Key)
-		if err != nil || at.Epoch > o.State.Index || s.condemned.Contains(strings.TrimPrefix(i.Key, prefix)) {
+		if err != nil || at.Epoch > o.State.Index || s.deletionList.Contains(strings.TrimPrefix(i.Key, prefix)) {
 			return nil
 		}
 		switch at.Kind {
@@ -128,7 +128,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	return nil
 }
 
-func (s *Stock) choose(ctx context.Context) error {
+func (s *Stock) dropUnreadable(ctx context.Context) error {
 	all := s.Unknown
 	s.Unknown = nil
 	for _, ref := range all {

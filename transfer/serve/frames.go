@@ -53,11 +53,11 @@ type FrameWriter interface {
 // few MiB from Options.Pool. It never holds both at once, so they can come from the same pool. Errors come from w, the
 // store or ctx.
 func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameWriter) (missing []chunk.ID, err error) {
-	pieces, absent, err := locate(v, want)
+	frames, absent, err := locate(v, want)
 	if err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
-	if err := o.selectWhole(pieces); err != nil {
+	if err := o.selectWhole(frames); err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	s := &sender{Options: o, view: v, out: w}
@@ -65,7 +65,7 @@ func Frames(ctx context.Context, v Holding, want []chunk.ID, o Options, w FrameW
 		return nil, err
 	}
 	s.Decoder = frame.WithKey(o.Decoder, s.key)
-	left, err := s.sendCoalesced(ctx, pieces)
+	left, err := s.sendCoalesced(ctx, frames)
 	if err != nil {
 		return nil, fmt.Errorf("send frames: %w", err)
 	}
@@ -90,12 +90,12 @@ type sender struct {
 // sendCoalesced reads adjacent frames with few requests and sends them, as stored or reframed. It returns the frames
 // that sendParts must read individually: partly wanted frames without a neighbor, those for which reframing lacked
 // memory, and all from the first corrupt one on.
-func (s *sender) sendCoalesced(ctx context.Context, pieces []*frameRequest) (left []*frameRequest, err error) {
+func (s *sender) sendCoalesced(ctx context.Context, frames []*frameRequest) (left []*frameRequest, err error) {
 	var locs []index.Location
-	byFrame := make(map[chunk.ID]*frameRequest, len(pieces))
-	reframer := s.newInlineReframer(pieces)
-	for i, p := range pieces {
-		if p.refs != nil || reframer.left > 0 && hasNeighbor(pieces, i) {
+	byFrame := make(map[chunk.ID]*frameRequest, len(frames))
+	reframer := s.newInlineReframer(frames)
+	for i, p := range frames {
+		if p.refs != nil || reframer.left > 0 && hasNeighbor(frames, i) {
 			locs = append(locs, p.loc)
 			byFrame[p.loc.FrameID] = p
 		}
@@ -121,7 +121,7 @@ func (s *sender) sendCoalesced(ctx context.Context, pieces []*frameRequest) (lef
 	case err != nil && !isDamage(err):
 		return nil, err
 	}
-	for _, p := range pieces {
+	for _, p := range frames {
 		if !p.sent {
 			left = append(left, p)
 		}
@@ -129,13 +129,13 @@ func (s *sender) sendCoalesced(ctx context.Context, pieces []*frameRequest) (lef
 	return left, nil
 }
 
-// hasNeighbor reports whether pieces[i] can be read in one request with the previous or next frame. pieces must be in
+// hasNeighbor reports whether frames[i] can be read in one request with the previous or next frame. frames must be in
 // storage order.
-func hasNeighbor(pieces []*frameRequest, i int) bool {
+func hasNeighbor(frames []*frameRequest, i int) bool {
 	near := func(a, b index.Location) bool {
 		return a.Kind == b.Kind && a.Epoch == b.Epoch && a.Pack == b.Pack && b.FrameOffset-a.FrameOffset-int64(a.FrameStored) <= repository.ReadGap
 	}
-	return i > 0 && near(pieces[i-1].loc, pieces[i].loc) || i+1 < len(pieces) && near(pieces[i].loc, pieces[i+1].loc)
+	return i > 0 && near(frames[i-1].loc, frames[i].loc) || i+1 < len(frames) && near(frames[i].loc, frames[i+1].loc)
 }
 
 // Frames are reframed during a coalesced read only if the longest frame and the reframing space together fit in
@@ -154,14 +154,14 @@ type inlineReframer struct {
 
 // newInlineReframer returns a reframer that expects the partly wanted frames that have a neighbor. It expects none if
 // it would need more than 1/roomShare of the pool.
-func (s *sender) newInlineReframer(pieces []*frameRequest) *inlineReframer {
-	g := &inlineReframer{sender: s, memoryPlan: s.planMemory(pieces)}
+func (s *sender) newInlineReframer(frames []*frameRequest) *inlineReframer {
+	g := &inlineReframer{sender: s, memoryPlan: s.planMemory(frames)}
 	g.slots = 0
 	if int64(g.stored+g.room()) > s.Pool.Budget()/roomShare {
 		return g
 	}
-	for i, p := range pieces {
-		if p.refs == nil && hasNeighbor(pieces, i) {
+	for i, p := range frames {
+		if p.refs == nil && hasNeighbor(frames, i) {
 			g.left++
 		}
 	}

@@ -25,16 +25,16 @@ type wantedChunk struct {
 
 // locate returns the frames of the wanted chunks in storage order, and the ids that v lacks. It uses about 100 bytes
 // per chunk.
-func locate(v Holding, want []chunk.ID) (pieces []*frameRequest, absent []chunk.ID, err error) {
+func locate(v Holding, want []chunk.ID) (frames []*frameRequest, absent []chunk.ID, err error) {
 	byFrame := make(map[chunk.ID]*frameRequest)
-	there := make([]bool, len(want))
+	found := make([]bool, len(want))
 	err = v.LookupAll(want, func(i int, loc index.Location) error {
-		there[i] = true
+		found[i] = true
 		p := byFrame[loc.FrameID]
 		if p == nil {
 			p = &frameRequest{loc: loc}
 			byFrame[loc.FrameID] = p
-			pieces = append(pieces, p)
+			frames = append(frames, p)
 		}
 		p.want = append(p.want, wantedChunk{want[i], loc.PlainOffset, loc.Length})
 		return nil
@@ -44,17 +44,17 @@ func locate(v Holding, want []chunk.ID) (pieces []*frameRequest, absent []chunk.
 	}
 	seen := make(map[chunk.ID]bool)
 	for i, id := range want {
-		if !there[i] && !seen[id] {
+		if !found[i] && !seen[id] {
 			seen[id] = true
 			absent = append(absent, id)
 		}
 	}
-	slices.SortFunc(pieces, compareLocations)
-	for _, p := range pieces {
+	slices.SortFunc(frames, compareLocations)
+	for _, p := range frames {
 		slices.SortFunc(p.want, func(a, b wantedChunk) int { return cmp.Compare(a.offset, b.offset) })
 		p.want = slices.Compact(p.want)
 	}
-	return pieces, absent, nil
+	return frames, absent, nil
 }
 
 func compareLocations(a, b *frameRequest) int {
@@ -78,8 +78,8 @@ func (p *frameRequest) holds(refs []chunk.Ref) bool {
 
 // selectWhole marks the frames to send as stored, by setting their refs. It chooses those of which at least half is
 // wanted, since reframing them would cost more than it saves, if the client may read all their chunks.
-func (o Options) selectWhole(pieces []*frameRequest) error {
-	for _, p := range pieces {
+func (o Options) selectWhole(frames []*frameRequest) error {
+	for _, p := range frames {
 		var wanted uint64
 		for _, c := range p.want {
 			wanted += uint64(c.length)

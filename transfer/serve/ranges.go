@@ -29,18 +29,18 @@ type Range struct {
 // if at least half of it is wanted and may returns true for all its chunks. The result is in storage order, and limited
 // to the MaxRanges longest ranges. Use Frames for the remaining chunks.
 func Ranges(v Holding, want []chunk.ID, may func(chunk.ID) bool) ([]Range, error) {
-	pieces, _, err := locate(v, want)
+	frames, _, err := locate(v, want)
 	if err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	o := Options{Whole: func(refs []chunk.Ref) bool {
 		return !slices.ContainsFunc(refs, func(r chunk.Ref) bool { return !may(r.ID) })
 	}}
-	if err := o.selectWhole(pieces); err != nil {
+	if err := o.selectWhole(frames); err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
 	var ranges []Range
-	for _, p := range pieces {
+	for _, p := range frames {
 		if len(p.refs) == 0 || p.loc.Kind != pack.Data || p.loc.Pack.IsZero() {
 			continue
 		}

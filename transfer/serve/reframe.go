@@ -18,23 +18,23 @@ const parallelReads = 4
 
 // sendParts reads frames individually, a few at a time, and sends their wanted chunks. It returns the wanted chunks of
 // unreadable frames.
-func (s *sender) sendParts(ctx context.Context, pieces []*frameRequest) (lost []chunk.ID, err error) {
-	if len(pieces) == 0 {
+func (s *sender) sendParts(ctx context.Context, frames []*frameRequest) (lost []chunk.ID, err error) {
+	if len(frames) == 0 {
 		return nil, nil
 	}
-	n := s.planMemory(pieces)
+	n := s.planMemory(frames)
 	mem, err := s.Pool.Get(ctx, n.total())
 	if err != nil {
 		return nil, fmt.Errorf("allocate memory to frame chunks: %w", err)
 	}
 	defer mem.Release()
 	f := n.framer(s, mem.Bytes())
-	for round := range slices.Chunk(pieces, n.slots) {
-		errs, err := f.read(ctx, round)
+	for batch := range slices.Chunk(frames, n.slots) {
+		errs, err := f.read(ctx, batch)
 		if err != nil {
 			return nil, err
 		}
-		for i, p := range round {
+		for i, p := range batch {
 			if errs[i] == nil {
 				errs[i] = f.use(p, f.slots[i][:p.loc.FrameStored])
 			}
@@ -68,10 +68,10 @@ type memoryPlan struct {
 	gather int // uncompressed size of a new frame
 }
 
-func (s *sender) planMemory(pieces []*frameRequest) memoryPlan {
-	n := memoryPlan{slots: min(parallelReads, len(pieces))}
+func (s *sender) planMemory(frames []*frameRequest) memoryPlan {
+	n := memoryPlan{slots: min(parallelReads, len(frames))}
 	sum, longest := 0, 0
-	for _, p := range pieces {
+	for _, p := range frames {
 		n.stored = max(n.stored, int(p.loc.FrameStored))
 		if p.refs != nil {
 			continue
@@ -122,10 +122,10 @@ func (n memoryPlan) framer(s *sender, mem []byte) *framer {
 
 // read reads one frame into each slot, concurrently. It returns each frame's ErrMissing or ErrDamaged in the slice. Any
 // other error ends all reads.
-func (f *framer) read(ctx context.Context, round []*frameRequest) ([]error, error) {
-	errs := make([]error, len(round))
+func (f *framer) read(ctx context.Context, batch []*frameRequest) ([]error, error) {
+	errs := make([]error, len(batch))
 	g, ctx := errgroup.WithContext(ctx)
-	for i, p := range round {
+	for i, p := range batch {
 		g.Go(func() error {
 			_, err := f.view.ReadFrame(ctx, p.loc, f.slots[i])
 			if isDamage(err) {

@@ -88,13 +88,13 @@ const MaxSpans = 32
 // it is authorized for. It returns the distinct ids in request order. may reports whether a chunk is in one of the
 // first MaxSpans requested spans, and so may be sent along with them. The error is ErrNotInDisk, also for a span that
 // does not exist, or an error from reading the manifest.
-func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root, asks []Ask) (ids []chunk.ID, may func(chunk.ID) bool, err error) {
+func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root, requests []Ask) (ids []chunk.ID, may func(chunk.ID) bool, err error) {
 	it := manifest.Leaves(g, root)
 	seen := make(map[chunk.ID]struct{})
 	var spans []map[chunk.ID]struct{}
 	var held map[chunk.ID]struct{}
 	last := int64(-1)
-	for _, a := range asks {
+	for _, a := range requests {
 		if a.Span != last || held == nil {
 			if held, err = chunksOf(ctx, it, a.Span); err != nil {
 				return nil, nil, err
