@@ -22,7 +22,7 @@ const maxHeartbeatPause = 300 * time.Millisecond
 // batching makes the leader send entries to non-voters in batches. Each append costs its receiver three syncs, and a
 // version for N regions takes 2N entries. Commits never wait for a non-voter, so they are not delayed.
 type batching struct {
-	servers func() []raft.Server
+	raft raftStatus
 
 	mu     sync.Mutex
 	wakeUp map[raft.ServerID]chan struct{}
@@ -37,7 +37,7 @@ func (b *batching) pause(ctx context.Context, id raft.ServerID, sent *raft.Appen
 		return
 	}
 	nonVoters := 0
-	for _, s := range b.servers() {
+	for _, s := range b.raft.servers() {
 		if s.Suffrage != raft.Voter {
 			nonVoters++
 		} else if s.ID == id {

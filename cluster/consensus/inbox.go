@@ -10,8 +10,7 @@ import (
 // term and role from another goroutine. A deposed leader could then append its pending entries with the new leader's
 // term, keep them in place of that leader's entries, and apply them.
 type inbox struct {
-	// follows reports whether this node is a follower in the term.
-	follows    func(term uint64) bool
+	raft       raftStatus
 	requests   chan raft.RPC // read by the main loop
 	heartbeats chan raft.RPC // acknowledged already
 	open       context.Context
@@ -19,8 +18,8 @@ type inbox struct {
 }
 
 // newInbox forwards the requests from network until it is closed.
-func newInbox(network <-chan raft.RPC, follows func(term uint64) bool) *inbox {
-	in := &inbox{follows: follows, requests: make(chan raft.RPC), heartbeats: make(chan raft.RPC, 1)}
+func newInbox(network <-chan raft.RPC, status raftStatus) *inbox {
+	in := &inbox{raft: status, requests: make(chan raft.RPC), heartbeats: make(chan raft.RPC, 1)}
 	in.open, in.close = context.WithCancel(context.Background())
 	go func() {
 		for {
@@ -48,7 +47,7 @@ func (in *inbox) deliver(rpc raft.RPC) {
 // The main loop still gets a copy, which resets the election timer.
 func (in *inbox) heartbeat(rpc raft.RPC) {
 	request, ok := rpc.Command.(*raft.AppendEntriesRequest)
-	if !ok || !in.follows(request.Term) {
+	if !ok || !in.raft.follows(request.Term) {
 		in.deliver(rpc)
 		return
 	}

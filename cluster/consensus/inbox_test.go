@@ -22,8 +22,8 @@ func TestHeartbeatsReachRaftOnlyThroughItsMainLoop(t *testing.T) {
 	}
 	transport, closer, err := StreamTransport(listener, dial)(Options{NodeID: "a", Address: address,
 		Logger: slog.New(slog.DiscardHandler), notifier: &notifier{followers: map[raft.ServerID]*follower{}},
-		batching: &batching{wakeUp: map[raft.ServerID]chan struct{}{}, servers: func() []raft.Server { return nil }},
-		follows:  func(term uint64) bool { return term == 5 }})
+		batching: &batching{wakeUp: map[raft.ServerID]chan struct{}{}, raft: followerInTerm(5)},
+		status:   followerInTerm(5)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -62,3 +62,8 @@ func TestHeartbeatsReachRaftOnlyThroughItsMainLoop(t *testing.T) {
 		}
 	}
 }
+
+type followerInTerm uint64
+
+func (followerInTerm) servers() []raft.Server     { return nil }
+func (f followerInTerm) follows(term uint64) bool { return term == uint64(f) }

@@ -78,17 +78,9 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	}
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
 	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, timedOut: map[raft.ServerID]transferAttempt{}, changed: make(chan struct{})}
-	n.o.notifier = &notifier{spawn: n.spawn, followers: map[raft.ServerID]*follower{}}
-	n.o.batching = &batching{wakeUp: map[raft.ServerID]chan struct{}{}, servers: func() []raft.Server {
-		if r := st.raft.Load(); r != nil {
-			return r.GetConfiguration().Configuration().Servers
-		}
-		return nil
-	}}
-	n.o.follows = func(term uint64) bool {
-		r := st.raft.Load()
-		return r != nil && r.State() == raft.Follower && r.CurrentTerm() == term
-	}
+	n.o.notifier = &notifier{node: n, followers: map[raft.ServerID]*follower{}}
+	n.o.batching = &batching{raft: st, wakeUp: map[raft.ServerID]chan struct{}{}}
+	n.o.status = st
 	t, closer, err := o.Transport(n.o)
 	if err != nil {
 		return nil, errors.Join(err, st.close())

@@ -12,13 +12,18 @@ import (
 // A notification is an ordinary append without entries, sent over a separate connection. It carries the leader's term
 // like any other append, so it is safe for it to arrive late or out of order.
 type notifier struct {
-	send  func(id raft.ServerID, at raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error
-	spawn func(func()) bool // starts a goroutine; returns false if the node is closing
+	node      *Node
+	transport appender // set by StreamTransport
 
 	mu        sync.Mutex
 	term      uint64 // latest term in which this node saw a commit
 	committed uint64 // highest index known to be committed
 	followers map[raft.ServerID]*follower
+}
+
+// appender is the part of raft.NetworkTransport that sends notifications.
+type appender interface {
+	AppendEntries(raft.ServerID, raft.ServerAddress, *raft.AppendEntriesRequest, *raft.AppendEntriesResponse) error
 }
 
 // follower is the notification state of one follower.
@@ -71,9 +76,9 @@ func (n *notifier) notifyLocked(id raft.ServerID, f *follower) {
 		return
 	}
 	at := f.at
-	f.notifying = n.spawn(func() {
+	f.notifying = n.node.spawn(func() {
 		var resp raft.AppendEntriesResponse
-		err := n.send(id, at, &args, &resp)
+		err := n.transport.AppendEntries(id, at, &args, &resp)
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		f.notifying = false

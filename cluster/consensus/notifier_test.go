@@ -41,15 +41,13 @@ func TestFollowersAreNotifiedOfCommits(t *testing.T) {
 // is committed.
 func TestNotificationStopsAtAcknowledgedEntry(t *testing.T) {
 	var notified []uint64
-	n := &notifier{followers: map[raft.ServerID]*follower{}, spawn: func(f func()) bool { go f(); return true }}
-	n.send = func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	n := &notifier{followers: map[raft.ServerID]*follower{}, node: &Node{}}
+	n.transport = acceptingFollower(func(args *raft.AppendEntriesRequest) {
 		if args.LeaderCommitIndex > args.PrevLogEntry || args.PrevLogTerm != 2 || args.Term != 3 || len(args.Entries) > 0 {
 			t.Errorf("unexpected notification %+v", args)
 		}
 		notified = append(notified, args.LeaderCommitIndex)
-		resp.Success = true
-		return nil
-	}
+	})
 	take := func(upTo, committed uint64) {
 		n.acknowledged("b", "", &raft.AppendEntriesRequest{Term: 3, LeaderCommitIndex: committed, Entries: []*raft.Log{{Index: upTo, Term: 2}}})
 	}
@@ -76,15 +74,13 @@ func TestNotificationStopsAtAcknowledgedEntry(t *testing.T) {
 // them.
 func TestNoNotificationForEarlierTerm(t *testing.T) {
 	var notified []uint64
-	n := &notifier{followers: map[raft.ServerID]*follower{}, spawn: func(f func()) bool { go f(); return true }}
-	n.send = func(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	n := &notifier{followers: map[raft.ServerID]*follower{}, node: &Node{}}
+	n.transport = acceptingFollower(func(args *raft.AppendEntriesRequest) {
 		if args.Term != 4 {
 			t.Errorf("unexpected notification %+v", args)
 		}
 		notified = append(notified, args.LeaderCommitIndex)
-		resp.Success = true
-		return nil
-	}
+	})
 	take := func(term, upTo uint64) {
 		n.acknowledged("b", "", &raft.AppendEntriesRequest{Term: term, LeaderCommitIndex: 9, Entries: []*raft.Log{{Index: upTo, Term: term}}})
 	}
@@ -101,4 +97,13 @@ func TestNoNotificationForEarlierTerm(t *testing.T) {
 	if !slices.Equal(notified, []uint64{12}) {
 		t.Errorf("notified of %v, want 12", notified)
 	}
+}
+
+// acceptingFollower accepts every append, after passing it to the function.
+type acceptingFollower func(*raft.AppendEntriesRequest)
+
+func (f acceptingFollower) AppendEntries(_ raft.ServerID, _ raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	f(args)
+	resp.Success = true
+	return nil
 }

@@ -56,10 +56,10 @@ type Options struct {
 	// applied index.
 	RollbackPossible func() bool
 
-	notifier *notifier // set by Open, for the transport
+	// Open sets these for the transport.
+	notifier *notifier
 	batching *batching
-	// follows reports whether the node is a follower in the term. Open sets it.
-	follows func(term uint64) bool
+	status   raftStatus
 }
 
 // Errors of proposals and reads.

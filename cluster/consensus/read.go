@@ -117,8 +117,8 @@ func (n *Node) Settle(ctx context.Context) error {
 	return err
 }
 
-// awaitBarrier waits for the term's first barrier and returns the term: before that the leader does not
-// know how much of the log is committed.
+// awaitBarrier waits for the term's first barrier and returns the term. Until then, the leader does not know how much of
+// the Raft log is committed.
 func (n *Node) awaitBarrier(ctx context.Context) (uint64, error) {
 	term := n.raft.CurrentTerm()
 	if !n.leads(term) {

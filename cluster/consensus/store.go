@@ -29,6 +29,27 @@ type stores struct {
 	fenceOnce sync.Once
 }
 
+// raftStatus is what the transport needs to know about Raft. The transport is created first, so it cannot hold the
+// *raft.Raft itself. stores implements it.
+type raftStatus interface {
+	// servers returns the latest configuration, or nil until Raft has started.
+	servers() []raft.Server
+	// follows reports whether this node is a follower in the term.
+	follows(term uint64) bool
+}
+
+func (s *stores) servers() []raft.Server {
+	if r := s.raft.Load(); r != nil {
+		return r.GetConfiguration().Configuration().Servers
+	}
+	return nil
+}
+
+func (s *stores) follows(term uint64) bool {
+	r := s.raft.Load()
+	return r != nil && r.State() == raft.Follower && r.CurrentTerm() == term
+}
+
 // StoreLog implements raft.LogStore.
 func (s *stores) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 

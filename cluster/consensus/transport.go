@@ -15,7 +15,6 @@ import (
 
 // join returns the Raft address "id@host:port". It includes the ID because Raft dials by address alone, and the dialer
 // must verify the peer's identity (S7).
-
 func join(id, addr string) raft.ServerAddress { return raft.ServerAddress(id + "@" + addr) }
 
 // hostPort strips the node ID from a Raft address.
@@ -44,9 +43,9 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 			Stream: s, MaxPool: connections, MaxRPCsInFlight: oneInFlight,
 			Timeout: appendTimeout, Logger: logbridge.HC(o.Logger), ServerAddressProvider: find,
 		})
-		o.notifier.send = t.AppendEntries
+		o.notifier.transport = t
 		st := &streamTransport{NetworkTransport: t, stream: s, find: find, acceptTimeout: acceptTimeout(o.RTT), notifier: o.notifier,
-			batching: o.batching, inbox: newInbox(t.Consumer(), o.follows)}
+			batching: o.batching, inbox: newInbox(t.Consumer(), o.status)}
 		return st, st, nil
 	}
 }

@@ -17,7 +17,7 @@ import (
 // that fits in maxCachedTable. Everything else is read on demand. It is safe for concurrent use.
 type Segment struct {
 	r           io.ReaderAt
-	close       func() error
+	file        *os.File // set by OpenFile, for Close
 	head        header
 	fanout      []uint32
 	table       []byte    // nil if read on demand
@@ -74,7 +74,7 @@ func Open(r io.ReaderAt, size int64) (*Segment, error) {
 	if binary.LittleEndian.Uint32(b[20:]) != checksum(b) {
 		return nil, damaged("checksum of header and fan-out")
 	}
-	s := &Segment{r: r, close: func() error { return nil }, head: h, fanout: make([]uint32, h.fanout()/4)}
+	s := &Segment{r: r, head: h, fanout: make([]uint32, h.fanout()/4)}
 	last := uint32(0)
 	for i := range s.fanout {
 		s.fanout[i] = binary.LittleEndian.Uint32(b[headerSize+4*i:])
@@ -105,7 +105,7 @@ func OpenFile(path string) (*Segment, error) {
 	if err == nil {
 		var s *Segment
 		if s, err = Open(f, info.Size()); err == nil {
-			s.close = f.Close
+			s.file = f
 			return s, nil
 		}
 	}
@@ -126,7 +126,12 @@ func Verify(r io.Reader, id digest.Digest) error {
 }
 
 // Close closes the segment, which must not be used during or after the call.
-func (s *Segment) Close() error { return s.close() }
+func (s *Segment) Close() error {
+	if s.file == nil {
+		return nil
+	}
+	return s.file.Close()
+}
 
 func (s *Segment) Size() int64 { return s.head.size() }
 

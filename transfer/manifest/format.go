@@ -156,9 +156,3 @@ func fetch(ctx context.Context, g Getter, id chunk.ID) ([]byte, error) {
 	}
 	return b, nil
 }
-
-func versionError(v byte) error { return fmt.Errorf("%w %d", ErrVersion, v) }
-
-func invalidRange(off, n, length int64) error {
-	return fmt.Errorf("%w: %d bytes from %d of a disk of %d", ErrLimit, n, off, length)
-}

@@ -3,6 +3,7 @@ package manifest
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 )
 
@@ -87,7 +88,7 @@ type Extent struct {
 // reported as several extents. It returns ErrLimit for a range outside the disk.
 func Extents(ctx context.Context, g Getter, r Root, off, n int64, fn func(Extent) error) error {
 	if off < 0 || n < 0 || off > r.Length-n {
-		return invalidRange(off, n, r.Length)
+		return fmt.Errorf("%w: %d bytes from %d of a disk of %d", ErrLimit, n, off, r.Length)
 	}
 	end := off + n
 	it := Leaves(g, r)

@@ -92,11 +92,11 @@ type childSubtrees struct{ leaf, table map[byte]*treeNode }
 func (b childSubtrees) at(slot byte) subtrees { return subtrees{b.leaf[slot], b.table[slot]} }
 
 func (d *tableDiffer) children(ctx context.Context, p Pair, level int, base int64, at subtrees) (childSubtrees, error) {
-	leaf, err := readChildren(ctx, d.get, magicInner, p.Root.Shape, level, base, at.leaf)
+	leaf, err := readChildren(ctx, d.get, magicInner, p.Root.Shape(), level, base, at.leaf)
 	if err != nil {
 		return childSubtrees{}, err
 	}
-	table, err := readChildren(ctx, d.get, magicTableInner, p.Root.Shape, level, base, at.table)
+	table, err := readChildren(ctx, d.get, magicTableInner, p.Root.Shape(), level, base, at.table)
 	return childSubtrees{leaf, table}, err
 }
 
@@ -115,14 +115,14 @@ func topAt(r Root) *treeNode {
 
 // readChildren returns the children of h by slot. The tree of a smaller disk may not reach up to level. Its top node is
 // then returned as the only child, in slot 0.
-func readChildren(ctx context.Context, g Getter, magic string, shape func() Shape, level int, base int64, h *treeNode) (map[byte]*treeNode, error) {
+func readChildren(ctx context.Context, g Getter, magic string, shape Shape, level int, base int64, h *treeNode) (map[byte]*treeNode, error) {
 	if h == nil {
 		return nil, nil
 	}
 	if h.level < level {
 		return map[byte]*treeNode{0: h}, nil
 	}
-	nodes, _, err := readInner(ctx, g, magic, level, SpanRef{Span: base, ID: h.id, Sums: h.sums}, shape().Spans())
+	nodes, _, err := readInner(ctx, g, magic, level, SpanRef{Span: base, ID: h.id, Sums: h.sums}, shape.Spans())
 	if err != nil {
 		return nil, err
 	}

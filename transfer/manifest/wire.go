@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"encoding/binary"
+	"fmt"
 
 	"loggia/internal/digest"
 )
@@ -29,7 +30,7 @@ func (d *decoder) header(magic string) {
 		return
 	}
 	if d.b[4] != Version {
-		d.err, d.b = versionError(d.b[4]), nil
+		d.err, d.b = fmt.Errorf("%w %d", ErrVersion, d.b[4]), nil
 		return
 	}
 	d.b = d.b[headerSize:]

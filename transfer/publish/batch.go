@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"loggia/transfer/chunk"
+	"loggia/transfer/frame"
 	"loggia/transfer/manifest"
 	"loggia/transfer/wire"
 )
@@ -55,6 +56,6 @@ func (o Options) maxRefs() int { return min(wire.MaxRefs, o.Frame/int(o.Params.M
 
 // minBatch returns the smallest batch size that fits any frame and any leaf.
 func (o Options) minBatch() int {
-	record := max(wire.FrameSize(o.maxRefs(), storedBound(o.Frame)), wire.LeafSize(manifest.MaxNode))
+	record := max(wire.FrameSize(o.maxRefs(), frame.Bound(o.Frame)), wire.LeafSize(manifest.MaxNode))
 	return wire.HeaderSize + record + wire.EndSize
 }

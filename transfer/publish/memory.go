@@ -3,6 +3,8 @@ package publish
 import (
 	"context"
 	"fmt"
+
+	"loggia/transfer/frame"
 )
 
 // arena splits one pool allocation into smaller buffers.
@@ -25,7 +27,7 @@ func (o Options) batches() int { return o.Workers + o.InFlight }
 func (o Options) memoryNeeded(send bool) int {
 	n := o.Workers * o.chunkBuffer()
 	if send {
-		n += o.Workers*(o.Frame+storedBound(o.Frame)) + o.batches()*o.Batch
+		n += o.Workers*(o.Frame+frame.Bound(o.Frame)) + o.batches()*o.Batch
 	}
 	if o.SHA256 {
 		n += flatBuffer

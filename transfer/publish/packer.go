@@ -18,12 +18,9 @@ func newPacker(o Options, enc frame.Compressor, mem *arena) *packer {
 		enc:    enc,
 		refs:   make([]chunk.Ref, 0, o.maxRefs()),
 		plain:  mem.take(o.Frame)[:0],
-		stored: mem.take(storedBound(o.Frame))[:0],
+		stored: mem.take(frame.Bound(o.Frame))[:0],
 	}
 }
-
-// storedBound returns the buffer size needed to encode a frame of the given uncompressed length.
-func storedBound(plain int) int { return frame.Bound(plain) }
 
 func (p *packer) empty() bool { return len(p.plain) == 0 }
 

@@ -20,10 +20,6 @@ import (
 //
 // A nil error means that the node has accepted everything. The caller then commits the root.
 func Run(ctx context.Context, remote Remote, src Source, opts Options) (Result, error) {
-	opts, err := opts.withDefaults()
-	if err != nil {
-		return Result{}, err
-	}
 	r, err := newRun(src, opts)
 	if err != nil {
 		return Result{}, err
@@ -35,10 +31,6 @@ func Run(ctx context.Context, remote Remote, src Source, opts Options) (Result, 
 
 // Root computes the same root as Run without sending anything.
 func Root(ctx context.Context, src Source, opts Options) (Result, error) {
-	opts, err := opts.withDefaults()
-	if err != nil {
-		return Result{}, err
-	}
 	r, err := newRun(src, opts)
 	if err != nil {
 		return Result{}, err
@@ -51,7 +43,6 @@ func Root(ctx context.Context, src Source, opts Options) (Result, error) {
 type run struct {
 	opts        Options
 	src         Source
-	check       func() error
 	shape       manifest.Shape
 	remote      Remote        // nil if nothing is sent
 	knownLoaded chan struct{} // closed once known and done hold the node's response
@@ -70,6 +61,10 @@ type run struct {
 }
 
 func newRun(src Source, opts Options) (*run, error) {
+	opts, err := opts.withDefaults()
+	if err != nil {
+		return nil, err
+	}
 	if opts.Nodes == nil {
 		opts.Nodes = func(context.Context, chunk.ID, []byte) error { return nil }
 	}
@@ -78,14 +73,11 @@ func newRun(src Source, opts Options) (*run, error) {
 		return nil, err
 	}
 	r := &run{
-		opts: opts, src: src, check: func() error { return nil }, builder: builder,
+		opts: opts, src: src, builder: builder,
 		shape:       manifest.Shape{Length: src.Size(), Span: int64(opts.Params.Span)},
 		knownLoaded: make(chan struct{}), known: idset.New(opts.TempDir, 0), done: make(map[int64]manifest.SpanRef),
 		meter:  meter{now: Progress{Total: src.Size()}, callback: opts.Progress},
 		result: Result{Size: src.Size()},
-	}
-	if c, ok := src.(interface{ Check() error }); ok {
-		r.check = c.Check
 	}
 	if opts.Progress != nil {
 		if err := r.measureAllocation(); err != nil {
@@ -94,6 +86,14 @@ func newRun(src Source, opts Options) (*run, error) {
 		}
 	}
 	return r, nil
+}
+
+// checkSource returns an error if the source has a Check method and reports that the disk has changed.
+func (r *run) checkSource() error {
+	if c, ok := r.src.(interface{ Check() error }); ok {
+		return c.Check()
+	}
+	return nil
 }
 
 // loadKnown requests the known chunks and the finished spans from the node.
@@ -129,7 +129,7 @@ func (r *run) run(ctx context.Context) (Result, error) {
 	if err := r.pipeline(ctx, mem); err != nil {
 		return Result{}, err
 	}
-	if err := r.check(); err != nil {
+	if err := r.checkSource(); err != nil {
 		return Result{}, err
 	}
 	root, err := r.builder.Finish(ctx)

@@ -120,7 +120,7 @@ func (w *worker) span(ctx context.Context, span int64) error {
 		return fmt.Errorf("span %d: %w", span, err)
 	}
 	w.meter.add(Progress{BytesRead: length - reported, DataBytes: p.leaf.Sums().Bytes, AllocatedRead: remaining})
-	if err := w.check(); err != nil {
+	if err := w.checkSource(); err != nil {
 		return err
 	}
 	if !w.isKnownLoaded() && len(w.held) < w.opts.Early {
@@ -210,7 +210,7 @@ func (w *worker) packDeferred(ctx context.Context, p *spanState) error {
 			if n, err := w.src.ReadAt(b, c.at); n < len(b) {
 				return fmt.Errorf("read %d bytes at %d again: %w", len(b), c.at, err)
 			}
-			return w.check() // the bytes must be unchanged since they were hashed
+			return w.checkSource() // the bytes must be unchanged since they were hashed
 		}); err != nil {
 			return err
 		}

@@ -172,7 +172,7 @@ func TestColdStart(t *testing.T) {
 		"measured, without link costs": {rate: [4]float64{1, 0, 1, 0}, want: [4]int{3, 3, 3, 1}},
 		"the nearest is measured":      {far: [4]uint32{5, 6, 7, 8}, rate: [4]float64{1, 0, 0, 0}, want: [4]int{3, 1, 1, 1}},
 	} {
-		p := &sourceSet{now: func() time.Time { return now }}
+		p := &sourceSet{clock: clockAt{&now}}
 		for i := range c.far {
 			p.all = append(p.all, known(fmt.Sprint(i), c.far[i], c.rate[i], now))
 		}
@@ -219,7 +219,7 @@ func TestChoiceByDistance(t *testing.T) {
 		"an old measurement is ignored":             {[]*sourceState{of("a", 1, 4, 0), of("b", 2, 1, old), of("c", 3, 4, 0), of("d", 4, 9, 0)}, "dbc"},
 		"fewer sources than the maximum":            {[]*sourceState{of("a", 1, 1, 0), of("b", 2, 9, 0)}, "ab"},
 	} {
-		d := &dispatcher{r: &run{sourceSet: &sourceSet{now: func() time.Time { return now }}}, began: now}
+		d := &dispatcher{r: &run{sourceSet: &sourceSet{clock: clockAt{&now}}}, began: now}
 		chosen, standby := d.choose(c.all)
 		got := ""
 		for _, s := range chosen {
@@ -256,7 +256,7 @@ func TestChoiceWithoutDistances(t *testing.T) {
 		"no trial with peers":                       {[]float64{1, 1, 1, 0}, trialAfter, 1, 0, 0, "abc"},
 		"no standby sources":                        {[]float64{1, 1, 9}, trialAfter, 0, 0, 0, "abc"},
 	} {
-		d := &dispatcher{r: &run{sourceSet: &sourceSet{now: func() time.Time { return now }}}, began: now.Add(-c.age), peers: make([]*peer, c.peers), requests: map[*request]bool{}}
+		d := &dispatcher{r: &run{sourceSet: &sourceSet{clock: clockAt{&now}}}, began: now.Add(-c.age), peers: make([]*peer, c.peers), requests: map[*request]bool{}}
 		var all []*sourceState
 		for i, rate := range c.rates {
 			all = append(all, known(string(rune('a'+i)), 0, rate, now))

@@ -1,6 +1,7 @@
 package replicate
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -83,15 +84,7 @@ func DecodeHave(b []byte) (Have, error) {
 // fold returns one entry per span, with the union of that span's masks, sorted by span.
 func fold(all []SpanPieces) []SpanPieces {
 	all = slices.Clone(all)
-	slices.SortFunc(all, func(a, b SpanPieces) int {
-		switch {
-		case a.Span < b.Span:
-			return -1
-		case a.Span > b.Span:
-			return 1
-		}
-		return 0
-	})
+	slices.SortFunc(all, func(a, b SpanPieces) int { return cmp.Compare(a.Span, b.Span) })
 	out := all[:0]
 	for _, s := range all {
 		if n := len(out); n > 0 && out[n-1].Span == s.Span {

@@ -32,7 +32,6 @@ type SourceProgress struct {
 // meter maintains a run's Progress and passes every change to Options.Progress. It is safe for concurrent use.
 type meter struct {
 	notify func(Progress)
-	now    func() time.Time
 
 	mu   sync.Mutex
 	p    Progress             // guarded by mu
@@ -60,7 +59,7 @@ func (m *meter) saved(stored int64) {
 // capped to keep Have + Sent within Total.
 func (m *meter) kept(s *sourceState, kind pack.Kind, stored int64) {
 	m.change(func(p *Progress) {
-		m.last = m.now()
+		m.last = time.Now()
 		m.source(s, func(e *SourceProgress) { e.Bytes += stored })
 		p.Wire += stored
 		if kind == pack.Data {
@@ -106,7 +105,7 @@ func (m *meter) total() int64 {
 func (m *meter) idleTime() time.Duration {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.now().Sub(m.last)
+	return time.Since(m.last)
 }
 
 // end makes Have + Sent equal Total. A gap remains if sources sent only the needed parts of frames, and so less than planned.

@@ -76,7 +76,7 @@ func TestByResponseTime(t *testing.T) {
 		"the nearest failed":            {known: []*speed{{currentMin: ms, failedAt: now.Add(-time.Minute)}, {currentMin: 200 * ms}, {}}, want: []int{1, 2, 0}},
 		"it failed long ago":            {known: []*speed{{currentMin: 200 * ms}, {currentMin: ms, failedAt: now.Add(-time.Hour)}}, want: []int{1, 0}},
 	} {
-		p := &sourceSet{now: func() time.Time { return now }}
+		p := &sourceSet{clock: clockAt{&now}}
 		for i, s := range tc.known {
 			p.all = append(p.all, &sourceState{key: fmt.Sprint(i), speed: s})
 		}

@@ -3,12 +3,13 @@ package replicate
 import (
 	"slices"
 	"testing"
-	"time"
+
+	"loggia/internal/steady"
 )
 
 // The rarest pieces are requested first, because they are the most likely to be lost and other peers need them too.
 func TestRarestFirst(t *testing.T) {
-	p := &sourceSet{speeds: NewSpeeds(), now: time.Now}
+	p := &sourceSet{speeds: NewSpeeds(), clock: steady.System{}}
 	all := p.refresh([]Source{&announcer{Source: &regionSource{name: "a"}}, &announcer{Source: &regionSource{name: "b"}}, &announcer{Source: &regionSource{name: "c"}}})
 	d := &dispatcher{r: &run{sourceSet: p, o: Options{Region: "here"}}}
 	for _, s := range all {

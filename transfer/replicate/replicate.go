@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"loggia/internal/steady"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -115,8 +116,11 @@ type run struct {
 }
 
 func newRun(target Target, o Options) *run {
-	r := &run{target: target, o: o, sourceSet: &sourceSet{speeds: o.Speeds, now: time.Now}, wants: newWants(), decodeBuffer: make(chan []byte, 1),
-		meter: meter{notify: o.Progress, now: time.Now, last: time.Now(), at: map[*sourceState]int{}}}
+	r := &run{
+		target: target, o: o, wants: newWants(), decodeBuffer: make(chan []byte, 1),
+		sourceSet: &sourceSet{speeds: o.Speeds, clock: steady.System{}},
+		meter:     meter{notify: o.Progress, last: time.Now(), at: map[*sourceState]int{}},
+	}
 	r.deltas = newDeltas(o.Deltas, &r.meter)
 	return r
 }

@@ -82,7 +82,7 @@ func TestFirstRequestProbesConnections(t *testing.T) {
 	now := time.Now()
 	s := &sourceState{Source: &wide{n: 0}, speed: &speed{}}
 	f := &request{from: s, connections: 1, began: now}
-	d := &dispatcher{r: &run{sourceSet: &sourceSet{now: func() time.Time { return now }}}, requests: map[*request]bool{}}
+	d := &dispatcher{r: &run{sourceSet: &sourceSet{clock: clockAt{&now}}}, requests: map[*request]bool{}}
 	if n := d.streams(s); n <= 1 {
 		t.Errorf("limit of %d requests before the first, want more than 1", n)
 	}

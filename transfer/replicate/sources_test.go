@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"loggia/internal/digest"
+	"loggia/internal/steady"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -432,7 +433,7 @@ func TestSourceRemovedWhileStoringFrames(t *testing.T) {
 
 // The only complete source is kept even if peers are faster, because they do not have every piece.
 func TestLastCompleteSourceIsNotDroppedAsSlow(t *testing.T) {
-	p := &sourceSet{speeds: NewSpeeds(), now: time.Now}
+	p := &sourceSet{speeds: NewSpeeds(), clock: steady.System{}}
 	first, second := &regionSource{name: "first"}, &regionSource{name: "second"}
 	all := p.refresh([]Source{first, second, &announcer{Source: &regionSource{name: "member"}}})
 	for range 2 * maxLostRaces {
@@ -449,7 +450,7 @@ func TestLastCompleteSourceIsNotDroppedAsSlow(t *testing.T) {
 // sent corrupt data stays dropped.
 func TestExclusionExpires(t *testing.T) {
 	now := time.Unix(1e9, 0)
-	p := &sourceSet{speeds: NewSpeeds(), now: func() time.Time { return now }}
+	p := &sourceSet{speeds: NewSpeeds(), clock: clockAt{&now}}
 	all := p.refresh([]Source{&regionSource{name: "whole"}, &announcer{Source: &regionSource{name: "member"}}, &announcer{Source: &regionSource{name: "liar"}}})
 	for range maxFailures {
 		for _, s := range all {
@@ -494,7 +495,7 @@ func TestHangingSourcesFailTheRun(t *testing.T) {
 	})
 	// The same applies to the dispatcher, even after the exclusions have expired.
 	now := time.Unix(1e9, 0)
-	p := &sourceSet{speeds: NewSpeeds(), now: func() time.Time { return now }}
+	p := &sourceSet{speeds: NewSpeeds(), clock: clockAt{&now}}
 	all := p.refresh([]Source{&regionSource{name: "a"}, &regionSource{name: "b"}})
 	for _, s := range all {
 		for range maxFailures {
@@ -507,3 +508,8 @@ func TestHangingSourcesFailTheRun(t *testing.T) {
 		t.Errorf("the first is good: %v; %v", p.usable(all[0]), err)
 	}
 }
+
+// clockAt is a clock that shows whatever time its variable holds.
+type clockAt struct{ now *time.Time }
+
+func (c clockAt) Now() time.Time { return *c.now }

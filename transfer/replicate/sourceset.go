@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"loggia/internal/backoff"
+	"loggia/internal/steady"
 )
 
 // A failed source is retried with exponential backoff, starting at backoffBase. After maxFailures consecutive failures it
@@ -50,12 +51,14 @@ type sourceState struct {
 // sourceSet tracks which sources are usable. It is safe for concurrent use.
 type sourceSet struct {
 	speeds *Speeds
-	now    func() time.Time
+	clock  steady.Source
 
 	mu   sync.Mutex
 	all  []*sourceState                           // guarded by mu; entries are never removed
 	diff map[*sourceState]context.CancelCauseFunc // guarded by mu; cancels the manifest diff's request to each source
 }
+
+func (p *sourceSet) now() time.Time { return p.clock.Now() }
 
 // maxSources limits the sources over the whole life of a run.
 const maxSources = 1024

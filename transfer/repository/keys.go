@@ -22,11 +22,6 @@ func NewKeys(domain string, slot int) (Keys, error) {
 		strings.HasPrefix(domain, "-") {
 		return Keys{}, fmt.Errorf("%w: domain %q, slot %d", ErrKey, domain, slot)
 	}
-	for _, c := range domain {
-		if !strings.ContainsRune("0123456789abcdef-", c) {
-			return Keys{}, fmt.Errorf("%w: domain %q", ErrKey, domain)
-		}
-	}
 	return Keys{prefix: domain + "/" + strconv.Itoa(slot) + "/"}, nil
 }
 

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 
 	"loggia/internal/digest"
 	"loggia/transfer/index"
@@ -105,20 +106,11 @@ func (w *Writer) merge(local []localSegment, small []ownSegment) error {
 	w.mu.Unlock()
 	for _, s := range local {
 		s.open.Close()
-		if !contains(merged, s.file.ID) {
+		if !slices.ContainsFunc(merged, func(m localSegment) bool { return m.file.ID == s.file.ID }) {
 			os.Remove(s.file.Path)
 		}
 	}
 	return nil
-}
-
-func contains(segments []localSegment, id digest.Digest) bool {
-	for _, s := range segments {
-		if s.file.ID == id {
-			return true
-		}
-	}
-	return false
 }
 
 // uploadLocal uploads the local segments and drops the segments that they replace. The caller must hold w.indexing.
@@ -178,13 +170,7 @@ func (w *Writer) spillInBackground() {
 		return // the Writer has stopped
 	}
 	defer w.indexing.Release(1)
-	w.mu.Lock()
-	enough := w.recent.Chunks() > spillChunks
-	w.mu.Unlock()
-	if !enough {
-		return
-	}
-	if err := w.spill(nil); err != nil {
+	if err := w.spillIfLarge(); err != nil {
 		w.cancel(err)
 	}
 }

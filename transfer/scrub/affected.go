@@ -26,28 +26,15 @@ func Relies(ctx context.Context, v *repository.View, d collect.Disk, each func(c
 		all = all && ok
 		return ok, err
 	}
-	visit := manifest.Visitor{Enter: lookUp, Leaf: func(l *manifest.Leaf) error {
-		for _, e := range l.Entries {
-			if !e.Hole() {
-				if _, err := lookUp(e.ID); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	}, Fault: func(err error) error {
+	fault := func(err error) error {
 		if ctx.Err() == nil && repository.Unreadable(err) {
 			all = false
 			return nil
 		}
 		return err
-	}}
-	root, err := manifest.Reach(ctx, v, d.Root, visit)
-	if err == nil && !d.Table.IsZero() {
-		err = manifest.ReachTable(ctx, v, root, d.Table, visit)
 	}
-	if err != nil {
-		err = visit.Fault(err)
+	if err = walkDisk(ctx, v, d, lookUp, fault); err != nil {
+		err = fault(err)
 	}
 	return all, err
 }
@@ -62,7 +49,21 @@ func Whole(ctx context.Context, v *repository.View, d collect.Disk) (bool, strin
 		}
 		return ok, err
 	}
-	visit := manifest.Visitor{Enter: lookUp, Leaf: func(l *manifest.Leaf) error {
+	err := walkDisk(ctx, v, d, lookUp, nil)
+	switch {
+	case err == nil:
+		return true, "", nil
+	case ctx.Err() == nil && (errors.Is(err, errIncomplete) || repository.Unreadable(err)):
+		return false, err.Error(), nil
+	}
+	return false, "", err
+}
+
+// walkDisk calls lookUp for every chunk and tree node of a disk, and skips the subtree of a node for which it returns
+// false. fault is the walk's manifest.Visitor.Fault.
+func walkDisk(ctx context.Context, g manifest.Getter, d collect.Disk,
+	lookUp func(chunk.ID) (bool, error), fault func(error) error) error {
+	visit := manifest.Visitor{Enter: lookUp, Fault: fault, Leaf: func(l *manifest.Leaf) error {
 		for _, e := range l.Entries {
 			if !e.Hole() {
 				if _, err := lookUp(e.ID); err != nil {
@@ -72,15 +73,9 @@ func Whole(ctx context.Context, v *repository.View, d collect.Disk) (bool, strin
 		}
 		return nil
 	}}
-	root, err := manifest.Reach(ctx, v, d.Root, visit)
-	if err == nil && !d.Table.IsZero() {
-		err = manifest.ReachTable(ctx, v, root, d.Table, visit)
+	root, err := manifest.Reach(ctx, g, d.Root, visit)
+	if err != nil || d.Table.IsZero() {
+		return err
 	}
-	switch {
-	case err == nil:
-		return true, "", nil
-	case ctx.Err() == nil && (errors.Is(err, errIncomplete) || repository.Unreadable(err)):
-		return false, err.Error(), nil
-	}
-	return false, "", err
+	return manifest.ReachTable(ctx, g, root, d.Table, visit)
 }

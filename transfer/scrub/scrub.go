@@ -11,7 +11,6 @@ import (
 	"loggia/transfer/collect"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
-	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
 )
 
@@ -208,16 +207,7 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk) error {
 		return true, c.need(loc.In())
 	}
 	faults := 0
-	visit := manifest.Visitor{Enter: lookUp, Leaf: func(l *manifest.Leaf) error {
-		for _, e := range l.Entries {
-			if !e.Hole() {
-				if _, err := lookUp(e.ID); err != nil {
-					return err
-				}
-			}
-		}
-		return nil
-	}, Fault: func(err error) error {
+	fault := func(err error) error {
 		if ctx.Err() != nil || !repository.Unreadable(err) {
 			return err
 		}
@@ -225,13 +215,9 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk) error {
 			return nil // one finding per disk; each damaged pack gets its own
 		}
 		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: "its manifest is not fully readable: " + err.Error()})
-	}}
-	root, err := manifest.Reach(ctx, trees{c.view, c}, d.Root, visit)
-	if err == nil && !d.Table.IsZero() {
-		err = manifest.ReachTable(ctx, trees{c.view, c}, root, d.Table, visit)
 	}
-	if err != nil {
-		if err = visit.Fault(err); err != nil {
+	if err := walkDisk(ctx, trees{c.view, c}, d, lookUp, fault); err != nil {
+		if err = fault(err); err != nil {
 			return fmt.Errorf("check disk %s: %w", d.Name, err)
 		}
 	}

@@ -33,9 +33,7 @@ func Ranges(v Holding, want []chunk.ID, may func(chunk.ID) bool) ([]Range, error
 	if err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}
-	o := Options{Whole: func(refs []chunk.Ref) bool {
-		return !slices.ContainsFunc(refs, func(r chunk.Ref) bool { return !may(r.ID) })
-	}}
+	o := Options{Whole: OnlyThose(may)}
 	if err := o.selectWhole(frames); err != nil {
 		return nil, fmt.Errorf("look up requested chunks: %w", err)
 	}

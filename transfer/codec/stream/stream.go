@@ -60,15 +60,15 @@ func Detect(head []byte) Kind {
 // firmware trailers after gzip. Errors are codec.ErrCorrupt, codec.ErrMemory, codec.ErrFeature, codec.ErrTruncated or a
 // wrapped error from the underlying reader. It is not safe for concurrent use.
 type Reader struct {
-	r     io.Reader
-	from  *source
-	close func()
+	r    io.Reader
+	from *source
+	zstd *zstd.Decoder // nil for other kinds, which need no Close
 }
 
 // NewReader returns a Reader that decompresses r, which must be at the start of a file of the given kind.
 func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 	src := &source{r: r}
-	out := &Reader{from: src, close: func() {}}
+	out := &Reader{from: src}
 	var err error
 	switch kind {
 	case XZ:
@@ -86,7 +86,7 @@ func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 		in := newPaddedInput(src)
 		dec, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
 		if err == nil {
-			out.r, out.close = paddedReader{dec, in, zstd.ErrMagicMismatch, 4}, dec.Close
+			out.r, out.zstd = paddedReader{dec, in, zstd.ErrMagicMismatch, 4}, dec
 		}
 	default:
 		return nil, fmt.Errorf("unpack: unknown kind %q", kind)
@@ -110,7 +110,9 @@ func (r *Reader) Packed() int64 { return r.from.n }
 
 // Close frees the Reader's memory. It does not close the underlying reader.
 func (r *Reader) Close() error {
-	r.close()
+	if r.zstd != nil {
+		r.zstd.Close()
+	}
 	return nil
 }
 
