@@ -51,7 +51,8 @@ func (h *qcow2Header) decodeCluster(b []byte) (cluster, error) {
 	}
 	if entry&entryCompressed != 0 {
 		if h.extended && bitmap != 0 {
-			return cluster{}, refuse(ErrInconsistent, "entry %#016x: subcluster bitmap %#x of a compressed cluster must be 0", entry, bitmap)
+			return cluster{}, refuse(ErrInconsistent, "entry %#016x: subcluster bitmap %#x of a compressed cluster must be 0",
+				entry, bitmap)
 		}
 		return h.decodePacked(entry)
 	}

@@ -202,7 +202,8 @@ func (h *qcow2Header) readCompression(features uint64, head []byte, o Options) e
 // checkForeign refuses an image that has a backing file or is encrypted.
 func checkForeign(b []byte) error {
 	if off, n := be64(b, 8), be32(b, 16); off != 0 {
-		return refuse(ErrExternal, "backing_file_offset %d, backing_file_size %d: must be 0: flatten the image with qemu-img convert", off, n)
+		return refuse(ErrExternal,
+			"backing_file_offset %d, backing_file_size %d: must be 0: flatten the image with qemu-img convert", off, n)
 	}
 	if m := be32(b, 32); m != 0 {
 		return refuse(ErrEncrypted, "crypt_method %d: must be 0: decrypt the image with qemu-img convert", m)

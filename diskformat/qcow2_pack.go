@@ -59,7 +59,8 @@ type qcow2Packer struct {
 const writeRegion = writeCounts * int64(writeCluster)
 
 func newQCOW2Packer(w io.WriterAt, size int64) (*qcow2Packer, error) {
-	p := &qcow2Packer{w: w, size: size, l1: make([]byte, roundUp(l1Entries(size)*8, writeCluster)), table: make([]byte, writeCluster), counts: make([]byte, writeCluster)}
+	p := &qcow2Packer{w: w, size: size, l1: make([]byte, roundUp(l1Entries(size)*8, writeCluster)),
+		table: make([]byte, writeCluster), counts: make([]byte, writeCluster)}
 	p.next = writeCluster + int64(len(p.l1)) // at most 577 KiB, so within the first region
 	p.regions = []int64{p.next}
 	p.next += writeCluster
@@ -189,7 +190,12 @@ func (p *qcow2Packer) finish() (int64, error) {
 	for _, part := range []struct {
 		b  []byte
 		at int64
-	}{{table, at}, {p.counts, p.regions[len(p.regions)-1]}, {p.l1, writeCluster}, {newQCOW2Header(p.size, at, clusters, compressedZstd), 0}} {
+	}{
+		{table, at},
+		{p.counts, p.regions[len(p.regions)-1]},
+		{p.l1, writeCluster},
+		{newQCOW2Header(p.size, at, clusters, compressedZstd), 0},
+	} {
 		if _, err := p.w.WriteAt(part.b, part.at); err != nil {
 			return 0, err
 		}

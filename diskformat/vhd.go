@@ -25,7 +25,8 @@ func openVHD(src Source, o Options) (Disk, error) {
 	}
 	if f.kind == vhdFixed {
 		if src.Size() != f.size+SectorSize {
-			return nil, inVHD("footer", refuse(ErrInconsistent, "current_size %d: file must have %d bytes, has %d", f.size, f.size+SectorSize, src.Size()))
+			return nil, inVHD("footer", refuse(ErrInconsistent, "current_size %d: file must have %d bytes, has %d",
+				f.size, f.size+SectorSize, src.Size()))
 		}
 		return &raw{src: src, size: f.size, format: VHD}, nil
 	}
@@ -48,7 +49,8 @@ func openDynamicVHD(src Source, f vhdFooter, o Options) (Disk, error) {
 	}
 	fileSize := src.Size()
 	if f.dataOffset < SectorSize || f.dataOffset%SectorSize != 0 {
-		return nil, inVHD("footer", refuse(ErrInconsistent, "data_offset %d: must be a multiple of %d above 0", uint64(f.dataOffset), SectorSize))
+		return nil, inVHD("footer", refuse(ErrInconsistent, "data_offset %d: must be a multiple of %d above 0",
+			uint64(f.dataOffset), SectorSize))
 	}
 	if f.dataOffset > fileSize-SectorSize-vhdHeaderLength {
 		return nil, inVHD("footer", refuse(ErrTruncated, "data_offset %d: header ends beyond the file's %d bytes", f.dataOffset, fileSize))
@@ -62,10 +64,12 @@ func openDynamicVHD(src Source, f vhdFooter, o Options) (Disk, error) {
 		return nil, inVHD("header", err)
 	}
 	if h.tableOffset < SectorSize || h.tableOffset%SectorSize != 0 {
-		return nil, inVHD("header", refuse(ErrInconsistent, "table_offset %d: must be a multiple of %d above 0", uint64(h.tableOffset), SectorSize))
+		return nil, inVHD("header", refuse(ErrInconsistent, "table_offset %d: must be a multiple of %d above 0",
+			uint64(h.tableOffset), SectorSize))
 	}
 	if h.tableOffset > fileSize-SectorSize-h.entries*4 {
-		return nil, inVHD("header", refuse(ErrTruncated, "table_offset %d: %d entries end beyond the file's %d bytes", h.tableOffset, h.entries, fileSize))
+		return nil, inVHD("header", refuse(ErrTruncated, "table_offset %d: %d entries end beyond the file's %d bytes",
+			h.tableOffset, h.entries, fileSize))
 	}
 	d := &vhd{vhdHeader: h, src: src, size: f.size, bitmaps: newCache[int64, []byte](vhdBitmaps)}
 	if d.table, err = readVHDTable(src, h, h.blocks(f.size)); err != nil {
@@ -113,7 +117,8 @@ func (d *vhd) check(headerOffset int64) error {
 		begin := int64(sector) * SectorSize
 		end := begin + d.bitmapSize() + min(d.blockSize, d.size-int64(i)*d.blockSize)
 		if end > d.src.Size()-SectorSize {
-			return d.errBlock(int64(i), refuse(ErrTruncated, "sector %d: block ends at %d, beyond the file's %d bytes and footer", sector, end, d.src.Size()))
+			return d.errBlock(int64(i), refuse(ErrTruncated, "sector %d: block ends at %d, beyond the file's %d bytes and footer",
+				sector, end, d.src.Size()))
 		}
 		if extents = append(extents, extent{begin, end}); int64(len(extents)-3) > most {
 			return d.errBlock(int64(i), refuse(ErrInconsistent, "blocks overlap: the file can hold only %d", most))

@@ -84,7 +84,8 @@ func decodeVHDHeader(b []byte, size int64) (vhdHeader, error) {
 		return h, refuse(ErrInconsistent, "block_size %d: must be a power of two from %d to %d", h.blockSize, vhdMinBlock, vhdMaxBlock)
 	}
 	if need := h.blocks(size); h.entries < need || h.entries > vhdMaxBlocks {
-		return h, refuse(ErrInconsistent, "max_table_entries %d: must be %d to %d for a disk of %d bytes", h.entries, need, vhdMaxBlocks, size)
+		return h, refuse(ErrInconsistent, "max_table_entries %d: must be %d to %d for a disk of %d bytes",
+			h.entries, need, vhdMaxBlocks, size)
 	}
 	return h, checkVHDParent(b)
 }

@@ -90,7 +90,8 @@ func (h vhdxHeader) checkLog(src Source) error {
 		return nil
 	}
 	if h.log.length > vhdxMaxLog {
-		return refuse(ErrUnsupported, "length %d: must be at most %d for an active log: attach the disk once, or convert it with qemu-img", h.log.length, vhdxMaxLog)
+		return refuse(ErrUnsupported, "length %d: must be at most %d for an active log: attach the disk once, or convert it with qemu-img",
+			h.log.length, vhdxMaxLog)
 	}
 	if h.log.offset > src.Size()-h.log.length {
 		return refuse(ErrTruncated, "log offset %d: %d bytes end beyond the file's %d", h.log.offset, h.log.length, src.Size())
@@ -103,7 +104,8 @@ func (h vhdxHeader) checkLog(src Source) error {
 		for in := 0; in < len(buf); in += vhdxLogSector {
 			b := buf[in:]
 			if string(b[:4]) == "loge" && [16]byte(b[32:]) == h.logID && le32(b, 24) != 0 {
-				return refuse(ErrInconsistent, "entry at %d: log must be empty: attach the disk once, or repair it with qemu-img check -r all", h.log.offset+at+int64(in))
+				return refuse(ErrInconsistent, "entry at %d: log must be empty: attach the disk once, or repair it with qemu-img check -r all",
+					h.log.offset+at+int64(in))
 			}
 		}
 	}

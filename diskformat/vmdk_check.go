@@ -99,7 +99,8 @@ func (d *vmdk) checkRedundant(c *claims) error {
 			return err
 		}
 		if !bytes.Equal(one, two) {
-			return refuse(ErrInconsistent, "entry %d: table at %d must be equal to the first one at %d", t, at, int64(d.directory[t])*SectorSize)
+			return refuse(ErrInconsistent, "entry %d: table at %d must be equal to the first one at %d",
+				t, at, int64(d.directory[t])*SectorSize)
 		}
 	}
 	return nil

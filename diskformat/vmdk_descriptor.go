@@ -23,7 +23,8 @@ func (h *vmdkHeader) readDescriptor(src Source) error {
 	case h.descriptor > vmdkMaxDescriptor:
 		return inVMDK("header", refuse(ErrInconsistent, "descriptor_size %d bytes: must be at most %d", h.descriptor, vmdkMaxDescriptor))
 	case h.descriptorAt > src.Size()-h.descriptor:
-		return inVMDK("header", refuse(ErrTruncated, "descriptor_offset %d: %d bytes end beyond the file's %d", h.descriptorAt, h.descriptor, src.Size()))
+		return inVMDK("header", refuse(ErrTruncated, "descriptor_offset %d: %d bytes end beyond the file's %d",
+			h.descriptorAt, h.descriptor, src.Size()))
 	}
 	b := make([]byte, h.descriptor)
 	if err := readFull(src, b, h.descriptorAt); err != nil {
@@ -52,7 +53,8 @@ func checkVMDKText(src Source) error {
 	if err != nil {
 		return inVMDK("descriptor", err)
 	}
-	return inVMDK("descriptor", refuse(ErrExternal, "createType %q: the data is in separate extent files: put them in one archive with this descriptor, or convert the disk with qemu-img", text.fields["createtype"]))
+	return inVMDK("descriptor", refuse(ErrExternal, "createType %q: the data is in separate extent files: "+
+		"put them in one archive with this descriptor, or convert the disk with qemu-img", text.fields["createtype"]))
 }
 
 // vmdkText is a parsed descriptor.

@@ -129,7 +129,8 @@ func (h *vmdkHeader) decodePlaces(b []byte, flags uint32, o Options) error {
 		return err
 	}
 	if n := h.tableCount(); n > vmdkMaxTables {
-		return refuse(ErrTooLarge, "capacity %d: grains of %d bytes need %d tables: must be at most %d", h.size, h.grainSize, n, vmdkMaxTables)
+		return refuse(ErrTooLarge, "capacity %d: grains of %d bytes need %d tables: must be at most %d",
+			h.size, h.grainSize, n, vmdkMaxTables)
 	}
 	return nil
 }
@@ -162,8 +163,10 @@ func (h *vmdkHeader) readFooter(src Source, o Options) (*vmdkHeader, error) {
 	if le64(b, 56) == vmdkAtEnd {
 		return nil, refuse(ErrInconsistent, "gd_offset: must be set in the footer")
 	}
-	if f.size != h.size || f.grainSize != h.grainSize || f.packed != h.packed || f.descriptorAt != h.descriptorAt || f.descriptor != h.descriptor {
-		return nil, refuse(ErrInconsistent, "capacity %d, grain_size %d: must be the header's %d, %d, and so must flags and descriptor", f.size, f.grainSize, h.size, h.grainSize)
+	if f.size != h.size || f.grainSize != h.grainSize || f.packed != h.packed ||
+		f.descriptorAt != h.descriptorAt || f.descriptor != h.descriptor {
+		return nil, refuse(ErrInconsistent, "capacity %d, grain_size %d: must be the header's %d, %d, and so must flags and descriptor",
+			f.size, f.grainSize, h.size, h.grainSize)
 	}
 	f.footer = true
 	return f, nil

@@ -10,7 +10,8 @@ import (
 
 // inconclusive reports whether err means that the request failed for a reason unrelated to the capability under test.
 func inconclusive(ctx context.Context, err error) bool {
-	return ctx.Err() != nil || errors.Is(err, blobstore.ErrThrottled) || errors.Is(err, blobstore.ErrForbidden) || errors.Is(err, blobstore.ErrFull)
+	return ctx.Err() != nil || errors.Is(err, blobstore.ErrThrottled) ||
+		errors.Is(err, blobstore.ErrForbidden) || errors.Is(err, blobstore.ErrFull)
 }
 
 // conditionalPut tests whether conditional puts are enforced. A put to an unused key must succeed, and a put to an

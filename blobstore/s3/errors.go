@@ -55,7 +55,8 @@ func classify(err error) error {
 	)
 	switch {
 	case errors.As(err, &unknown):
-		return fmt.Errorf("%w: %w: signed by an unknown authority (set the CA file with s3.ca_file): %v", blobstore.ErrUnavailable, ErrCertificate, err)
+		return fmt.Errorf("%w: %w: signed by an unknown authority (set the CA file with s3.ca_file): %v",
+			blobstore.ErrUnavailable, ErrCertificate, err)
 	case errors.As(err, &hostname), errors.As(err, &invalid), errors.As(err, &verify):
 		return fmt.Errorf("%w: %w: %v", blobstore.ErrUnavailable, ErrCertificate, err)
 	}
@@ -98,8 +99,9 @@ var codes = map[string]error{
 
 	"SlowDown": blobstore.ErrThrottled, "SlowDownRead": blobstore.ErrThrottled, "SlowDownWrite": blobstore.ErrThrottled,
 	"Throttling": blobstore.ErrThrottled, "ThrottlingException": blobstore.ErrThrottled, "RequestThrottled": blobstore.ErrThrottled,
-	"RequestLimitExceeded": blobstore.ErrThrottled, "TooManyRequests": blobstore.ErrThrottled, "BandwidthLimitExceeded": blobstore.ErrThrottled,
-	"ServiceUnavailable": blobstore.ErrThrottled, "OperationAborted": blobstore.ErrUnavailable,
+	"RequestLimitExceeded": blobstore.ErrThrottled, "TooManyRequests": blobstore.ErrThrottled,
+	"BandwidthLimitExceeded": blobstore.ErrThrottled,
+	"ServiceUnavailable":     blobstore.ErrThrottled, "OperationAborted": blobstore.ErrUnavailable,
 
 	"XMinioStorageFull": blobstore.ErrFull, "XMinioAdminBucketQuotaExceeded": blobstore.ErrFull, "QuotaExceeded": blobstore.ErrFull,
 	"InsufficientStorage": blobstore.ErrFull, "InsufficientCapacity": blobstore.ErrFull, "StorageFull": blobstore.ErrFull,

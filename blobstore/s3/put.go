@@ -67,7 +67,8 @@ func rejected(err error) bool {
 var errKeyExists = errors.New("key already exists")
 
 // put sends one PUT, with the retries of retryFolderRace. sum is called only after the arguments are validated.
-func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobstore.Checksum, sum func() []byte, o minio.PutObjectOptions) error {
+func (s *Store) put(ctx context.Context, op, key string, data []byte,
+	kind blobstore.Checksum, sum func() []byte, o minio.PutObjectOptions) error {
 	if err := blobstore.CheckPut(key, len(data)); err != nil {
 		return fmt.Errorf("s3 %s: %w", op, err)
 	}
@@ -87,7 +88,8 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 		body := &upload{watch: watch, rest: data}
 		defer body.release()
 		defer watch.end()
-		info, err = s.core.PutObject(context.WithValue(wctx, uploadKey{}, body), s.o.Bucket, s.prefix+key, body, int64(len(data)), md5Base64, sha256Hex, o)
+		info, err = s.core.PutObject(context.WithValue(wctx, uploadKey{}, body), s.o.Bucket, s.prefix+key,
+			body, int64(len(data)), md5Base64, sha256Hex, o)
 		return stalled(wctx, err)
 	})
 	switch c := code(err); {
@@ -104,7 +106,8 @@ func (s *Store) put(ctx context.Context, op, key string, data []byte, kind blobs
 	}
 	s.usage.written.Add(int64(len(data)))
 	if want := o.UserMetadata[crc32cHeader]; want != "" && info.ChecksumCRC32C != "" && info.ChecksumCRC32C != want {
-		return wrap(ctx, op, key, fmt.Errorf("%w: the server computed CRC-32C %s, expected %s", blobstore.ErrDamaged, info.ChecksumCRC32C, want))
+		return wrap(ctx, op, key, fmt.Errorf("%w: the server computed CRC-32C %s, expected %s",
+			blobstore.ErrDamaged, info.ChecksumCRC32C, want))
 	}
 	return nil
 }
@@ -162,7 +165,8 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	}
 	var info minio.ObjectInfo
 	err = retryFolderRace(func() (err error) {
-		info, err = s.core.CopyObject(ctx, s.o.Bucket, s.prefix+from, s.o.Bucket, s.prefix+to, nil, minio.CopySrcOptions{}, minio.PutObjectOptions{})
+		info, err = s.core.CopyObject(ctx, s.o.Bucket, s.prefix+from, s.o.Bucket, s.prefix+to, nil,
+			minio.CopySrcOptions{}, minio.PutObjectOptions{})
 		return err
 	})
 	if err != nil {

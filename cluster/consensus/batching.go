@@ -33,7 +33,8 @@ type batching struct {
 func (b *batching) pause(ctx context.Context, id raft.ServerID, sent *raft.AppendEntriesRequest) {
 	entries := len(sent.Entries)
 	heartbeat := entries == 0 && sent.PrevLogEntry == 0 && sent.LeaderCommitIndex == 0 // from a goroutine of its own
-	if entries == 0 && !heartbeat || entries >= maxAppend {                            // only the commit index, or a node that is catching up
+	if entries == 0 && !heartbeat || entries >= maxAppend {
+		// It carried only the commit index, or the node is catching up.
 		return
 	}
 	nonVoters := 0

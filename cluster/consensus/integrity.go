@@ -106,7 +106,8 @@ func (s *stores) checkNothingLost() error {
 		return err
 	}
 	lost := func(what string) error {
-		return fmt.Errorf("this node had applied entry %d of term %d, but log.db has lost %s: %w", applied.Index, applied.Term, what, ErrState)
+		return fmt.Errorf("this node had applied entry %d of term %d, but log.db has lost %s: %w",
+			applied.Index, applied.Term, what, ErrState)
 	}
 	if term, err := s.GetUint64([]byte("CurrentTerm")); err != nil || term < applied.Term {
 		return lost("that term")

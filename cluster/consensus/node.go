@@ -59,7 +59,8 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	}
 	notify := make(chan bool, 16)
 	conf.LocalID, conf.NotifyCh, conf.Logger = raft.ServerID(o.NodeID), notify, logbridge.HC(o.Logger)
-	conf.MaxAppendEntries, conf.SnapshotInterval, conf.SnapshotThreshold, conf.TrailingLogs = maxAppend, snapshotEvery, snapshotThreshold, trailing
+	conf.MaxAppendEntries, conf.TrailingLogs = maxAppend, trailing
+	conf.SnapshotInterval, conf.SnapshotThreshold = snapshotEvery, snapshotThreshold
 	conf.ShutdownOnRemove, conf.NoLegacyTelemetry = false, true
 	st, err := openStores(o)
 	if err != nil {
@@ -77,7 +78,8 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		return nil, errors.Join(err, st.close())
 	}
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
-	n := &Node{o: o, stores: st, resumed: resumed, failing: map[string]bool{}, timedOut: map[raft.ServerID]transferAttempt{}, changed: make(chan struct{})}
+	n := &Node{o: o, stores: st, resumed: resumed,
+		failing: map[string]bool{}, timedOut: map[raft.ServerID]transferAttempt{}, changed: make(chan struct{})}
 	n.o.notifier = &notifier{node: n, followers: map[raft.ServerID]*follower{}}
 	n.o.batching = &batching{raft: st, wakeUp: map[raft.ServerID]chan struct{}{}}
 	n.o.status = st

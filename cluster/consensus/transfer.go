@@ -110,7 +110,8 @@ var ErrNoHeir = ErrNoOtherVoter
 
 // TimeoutNow implements raft.Transport. Raft accepts no writes while it waits for this call, so the call has a shorter
 // timeout than an append.
-func (t *streamTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress, args *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
+func (t *streamTransport) TimeoutNow(id raft.ServerID, target raft.ServerAddress,
+	args *raft.TimeoutNowRequest, _ *raft.TimeoutNowResponse) error {
 	done := make(chan error, 1)
 	go func() { // ends at the transport's deadline, possibly after this function has returned
 		done <- t.NetworkTransport.TimeoutNow(id, target, args, &raft.TimeoutNowResponse{})

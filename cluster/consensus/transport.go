@@ -35,7 +35,8 @@ const (
 // StreamTransport returns a Transport that accepts connections from l and opens them with dial.
 func StreamTransport(l net.Listener, dial Dialer) Transport {
 	return func(o Options) (raft.Transport, io.Closer, error) {
-		s := &stream{Listener: l, dial: dial, self: address(join(o.NodeID, o.Address)), spares: spares{conns: map[raft.ServerAddress][]net.Conn{}},
+		s := &stream{Listener: l, dial: dial, self: address(join(o.NodeID, o.Address)),
+			spares:   spares{conns: map[raft.ServerAddress][]net.Conn{}},
 			accepted: accepted{conns: map[*acceptedConn]bool{}}}
 		s.running, s.abort = context.WithCancel(context.Background())
 		find := provider{o.Addresses}
@@ -73,7 +74,8 @@ func (t *streamTransport) SetHeartbeatHandler(func(raft.RPC)) {
 }
 
 // AppendEntries implements raft.Transport.
-func (t *streamTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress, args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+func (t *streamTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress,
+	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
 	if err == nil && resp.Success {
 		t.notifier.acknowledged(id, target, args)

@@ -51,7 +51,8 @@ func Parse(s string) (Token, error) {
 		return Token{}, fmt.Errorf("%w: does not begin with %q", ErrToken, prefix)
 	}
 	if len(rest) != encoding.EncodedLen(size) {
-		return Token{}, fmt.Errorf("%w: has %d characters, expected %d; copy the whole token", ErrToken, len(s), len(prefix)+encoding.EncodedLen(size))
+		return Token{}, fmt.Errorf("%w: has %d characters, expected %d; copy the whole token",
+			ErrToken, len(s), len(prefix)+encoding.EncodedLen(size))
 	}
 	b, err := encoding.DecodeString(rest)
 	if err != nil || len(b) != size { // the decoder skips line breaks

@@ -175,7 +175,8 @@ func (p *Port) serverConfig() *tls.Config {
 		MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
 			cr := p.o.Credentials()
-			conf := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cr.Cert}, NextProtos: []string{protoH2, protoH1}}
+			conf := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cr.Cert},
+				NextProtos: []string{protoH2, protoH1}}
 			for _, proto := range h.SupportedProtos {
 				if proto == ProtoRaft || proto == ProtoPeer {
 					if p.o.NodeHello != nil {

@@ -92,8 +92,10 @@ type assigner struct {
 // visits the writer's packs first, then the view's, newest first. pass must differ between calls, because it
 // distinguishes this assignment from earlier ones in marks.live.
 func (m *marks) assign(ctx context.Context, o Options, pass uint64, v *repository.View, protected func(uint64) bool) (*assignment, error) {
-	a := &assigner{m: m, protected: protected, pass: pass, assignment: &assignment{packs: idset.New(o.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
-		purge: o.Purge, deadLimit: o.MostDead}}
+	a := &assigner{m: m, protected: protected, pass: pass, assignment: &assignment{
+		packs: idset.New(o.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
+		purge: o.Purge, deadLimit: o.MostDead,
+	}}
 	err := o.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
 	a.written = a.number
 	if err == nil {

@@ -170,7 +170,8 @@ func (t *duplicates) damaged(packID chunk.ID, locs []index.Location) (bool, erro
 			fresh = append(fresh, loc)
 		}
 	}
-	err := t.Repository.ReadFrames(t.ctx, fresh, repository.ReadOptions{}, func(loc index.Location, _, _ []byte) error { return t.verified.Add(frame(loc), 0) })
+	err := t.Repository.ReadFrames(t.ctx, fresh, repository.ReadOptions{},
+		func(loc index.Location, _, _ []byte) error { return t.verified.Add(frame(loc), 0) })
 	if err != nil && t.ctx.Err() == nil && repository.Unreadable(err) {
 		t.broken[packID] = true
 		return true, nil

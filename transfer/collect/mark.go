@@ -81,7 +81,8 @@ func (m *marks) mark(ctx context.Context, v *repository.View, s State) error {
 }
 
 // walkReadable walks the trees of disks, skipping unreadable parts.
-func walkReadable(ctx context.Context, v *repository.View, disks []Disk, enter func(chunk.ID) (bool, error), each func(chunk.ID) error) error {
+func walkReadable(ctx context.Context, v *repository.View, disks []Disk,
+	enter func(chunk.ID) (bool, error), each func(chunk.ID) error) error {
 	fault := func(err error) error {
 		if ctx.Err() == nil && repository.Unreadable(err) {
 			return nil
@@ -100,7 +101,8 @@ func walkReadable(ctx context.Context, v *repository.View, disks []Disk, enter f
 }
 
 // walk calls enter for the nodes of a disk's manifest and frame table, and each for the chunks of the leaves that it enters.
-func walk(ctx context.Context, v *repository.View, d Disk, enter func(chunk.ID) (bool, error), each func(chunk.ID) error, fault func(error) error) error {
+func walk(ctx context.Context, v *repository.View, d Disk,
+	enter func(chunk.ID) (bool, error), each func(chunk.ID) error, fault func(error) error) error {
 	visit := manifest.Visitor{Enter: enter, Fault: fault, Leaf: func(l *manifest.Leaf) error {
 		for _, e := range l.Entries {
 			if !e.Hole() {

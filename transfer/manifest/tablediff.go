@@ -18,7 +18,8 @@ type Pair struct {
 // Equal subtrees are not read, so the cost is proportional to the difference. Spans that only before has are skipped.
 // An error from changed ends the comparison. TableDiff returns ErrInvalid if the span lengths differ, or if only one of
 // after's trees has a leaf for some span.
-func TableDiff(ctx context.Context, g Getter, before, after Pair, changed func(leaf, table SpanRef) error, equal func(first, spans int64, sums Sums)) error {
+func TableDiff(ctx context.Context, g Getter, before, after Pair,
+	changed func(leaf, table SpanRef) error, equal func(first, spans int64, sums Sums)) error {
 	level := after.Root.Shape().Height()
 	d := tableDiffer{get: g, before: before, after: after, changed: changed, equal: equal}
 	var old subtrees
@@ -115,7 +116,8 @@ func topAt(r Root) *treeNode {
 
 // readChildren returns the children of h by slot. The tree of a smaller disk may not reach up to level. Its top node is
 // then returned as the only child, in slot 0.
-func readChildren(ctx context.Context, g Getter, magic string, shape Shape, level int, base int64, h *treeNode) (map[byte]*treeNode, error) {
+func readChildren(ctx context.Context, g Getter, magic string, shape Shape,
+	level int, base int64, h *treeNode) (map[byte]*treeNode, error) {
 	if h == nil {
 		return nil, nil
 	}

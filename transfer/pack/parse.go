@@ -143,7 +143,8 @@ func (d *Directory) decodeFrames(b []byte, refs []chunk.Ref) error {
 
 // ReadDirectory reads the directory of the pack with the given id and size, in at most two calls of get. get must
 // return exactly n bytes at off, and its errors are wrapped. A directory that does not match id gives ErrMismatch.
-func ReadDirectory(ctx context.Context, id digest.Digest, size int64, get func(ctx context.Context, off, n int64) ([]byte, error)) (*Directory, error) {
+func ReadDirectory(ctx context.Context, id digest.Digest, size int64,
+	get func(ctx context.Context, off, n int64) ([]byte, error)) (*Directory, error) {
 	need := min(FirstRead, size)
 	for range 3 {
 		if need <= 0 || need > size {

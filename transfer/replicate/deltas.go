@@ -117,7 +117,8 @@ func (d *deltas) begin(ctx context.Context, f *request) (_ context.Context, fetc
 
 // receive turns a delta into a frame and passes it to fn. If it cannot decode the delta, it adds its chunks to
 // undecoded. That does not count as a failure of the source, because the target's copy of the base may be corrupt.
-func (d *deltas) receive(ctx context.Context, f *request, a Arrived, undecoded map[chunk.ID]bool, fn func([]Arrived) error) (saved int, err error) {
+func (d *deltas) receive(ctx context.Context, f *request, a Arrived, undecoded map[chunk.ID]bool,
+	fn func([]Arrived) error) (saved int, err error) {
 	buf := rebuiltFrames.Get().(*[]byte)
 	defer rebuiltFrames.Put(buf)
 	stored, err := d.rebuild(ctx, (*buf)[:0], a)

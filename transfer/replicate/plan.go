@@ -174,7 +174,8 @@ func readJob(r io.Reader) (job, error) {
 		return job{}, err
 	}
 	for range chunks {
-		j.frame.Chunks = append(j.frame.Chunks, chunk.Ref{ID: chunk.ID(b[:digest.Size]), Length: binary.LittleEndian.Uint32(b[digest.Size:])})
+		ref := chunk.Ref{ID: chunk.ID(b[:digest.Size]), Length: binary.LittleEndian.Uint32(b[digest.Size:])}
+		j.frame.Chunks = append(j.frame.Chunks, ref)
 		b = b[digest.Size+4:]
 	}
 	for range want {

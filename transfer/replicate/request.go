@@ -52,7 +52,8 @@ type requestResult struct {
 
 // start requests the pieces from s in a new goroutine.
 func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece) error {
-	f := &request{from: s, known: trustedFrames{}, limit: 1 << 20, began: d.r.sourceSet.now(), connections: d.connections(s), failures: d.r.sourceSet.failureCount(s)}
+	f := &request{from: s, known: trustedFrames{}, limit: 1 << 20, began: d.r.sourceSet.now(),
+		connections: d.connections(s), failures: d.r.sourceSet.failureCount(s)}
 	chunks := 0
 	for _, p := range pieces {
 		chunks += p.chunks
@@ -73,7 +74,8 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 	d.r.countRequest(s, 1)
 	d.work.Go(func() {
 		defer f.cancel(nil)
-		failed, err := d.r.fetchFrom(ctx, s, f.ids, f.limit, delivery{kind: pack.Data, fetch: fetch, known: f.known, sink: &dataSink{d.r, f}})
+		failed, err := d.r.fetchFrom(ctx, s, f.ids, f.limit,
+			delivery{kind: pack.Data, fetch: fetch, known: f.known, sink: &dataSink{d.r, f}})
 		end()
 		d.ended <- requestResult{f, failed, err, d.r.sourceSet.now().Sub(f.began)}
 	})
@@ -161,7 +163,8 @@ func (d *dispatcher) handleResult(l requestResult) error {
 	s.ended = true
 	d.countDelivered(l.request)
 	d.r.countRequest(s, -1)
-	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) && !errors.Is(l.err, errSlow) && !errors.Is(l.err, errDuplicate) && !errors.Is(l.err, errGone) {
+	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) &&
+		!errors.Is(l.err, errSlow) && !errors.Is(l.err, errDuplicate) && !errors.Is(l.err, errGone) {
 		return l.err
 	}
 	d.collectPieces()

@@ -30,7 +30,8 @@ func (w *Writer) Packs(ctx context.Context, fn func(index.Pack, *pack.Directory)
 // Rewrite merges the Writer's segments with the live segments of v whose indexes in v.Refs are given in which. It omits
 // the packs for which keep returns false. It returns the segments to add to and remove from the cluster state. Call it
 // after Segment.
-func (w *Writer) Rewrite(ctx context.Context, v *View, which []int, keep func(index.Pack) bool) (add []SegmentRef, remove []digest.Digest, err error) {
+func (w *Writer) Rewrite(ctx context.Context, v *View, which []int,
+	keep func(index.Pack) bool) (add []SegmentRef, remove []digest.Digest, err error) {
 	if err := w.indexing.Acquire(ctx, 1); err != nil {
 		return nil, nil, err
 	}

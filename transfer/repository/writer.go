@@ -156,7 +156,8 @@ func (w *Writer) Epoch() uint64 { return w.opts.Epoch }
 // Add may block on memory and uploads, and does not retain stored. The chunks are readable when it returns, and durable
 // after Flush. It returns pack.ErrLimit for an oversized frame and pack.ErrCorrupt for an inconsistent one. Neither
 // stops the Writer. An encrypted repository encrypts a data frame that is not encrypted yet, and ignores id.
-func (w *Writer) Add(ctx context.Context, kind pack.Kind, lane uint64, stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
+func (w *Writer) Add(ctx context.Context, kind pack.Kind, lane uint64,
+	stored []byte, id digest.Digest, plain uint32, refs []chunk.Ref) error {
 	if w.repo.Encryption != nil && kind == pack.Data && !frame.IsSealed(stored) {
 		return w.sealAndAdd(ctx, lane, stored, plain, refs)
 	}
@@ -247,7 +248,8 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 		}
 		return fmt.Errorf("allocate memory for a pack: %w", err)
 	}
-	p := &openPack{stream: s, buf: buf, builder: pack.New(buf.Bytes(), s.kind, size-directoryRoom), last: time.Now(), done: make(chan struct{})}
+	p := &openPack{stream: s, buf: buf, builder: pack.New(buf.Bytes(), s.kind, size-directoryRoom),
+		last: time.Now(), done: make(chan struct{})}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.failed(); err != nil {

@@ -186,7 +186,8 @@ func (c *scrubber) read(ctx context.Context, key string, size int64) ([]byte, *F
 	switch {
 	case errors.Is(err, blobstore.ErrNotFound):
 		return nil, &Finding{Kind: Lost, Key: key, Size: size}, nil
-	case errors.Is(err, blobstore.ErrDamaged), errors.Is(err, blobstore.ErrRange), errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
+	case errors.Is(err, blobstore.ErrDamaged), errors.Is(err, blobstore.ErrRange),
+		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
 		return nil, &Finding{Kind: Damaged, Key: key, Size: size, Detail: err.Error()}, nil
 	}
 	return nil, nil, fmt.Errorf("read %s: %w", key, err)

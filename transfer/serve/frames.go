@@ -133,7 +133,8 @@ func (s *sender) sendCoalesced(ctx context.Context, frames []*frameRequest) (lef
 // storage order.
 func hasNeighbor(frames []*frameRequest, i int) bool {
 	near := func(a, b index.Location) bool {
-		return a.Kind == b.Kind && a.Epoch == b.Epoch && a.Pack == b.Pack && b.FrameOffset-a.FrameOffset-int64(a.FrameStored) <= repository.ReadGap
+		return a.Kind == b.Kind && a.Epoch == b.Epoch && a.Pack == b.Pack &&
+			b.FrameOffset-a.FrameOffset-int64(a.FrameStored) <= repository.ReadGap
 	}
 	return i > 0 && near(frames[i-1].loc, frames[i].loc) || i+1 < len(frames) && near(frames[i].loc, frames[i+1].loc)
 }

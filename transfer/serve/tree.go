@@ -35,7 +35,8 @@ func Tree(ctx context.Context, g manifest.Getter, root chunk.ID, w NodeWriter) e
 //
 // It returns the ids in want that it did not send. That is all of them if want lacks the root or the nodes are
 // unreadable, in which case Frames reports the problem. Errors come from w or ctx.
-func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, want []chunk.ID, o Options, w FrameWriter) (left []chunk.ID, err error) {
+func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, want []chunk.ID,
+	o Options, w FrameWriter) (left []chunk.ID, err error) {
 	if !slices.Contains(want, root) {
 		return want, nil
 	}
@@ -88,7 +89,8 @@ const MaxSpans = 32
 // it is authorized for. It returns the distinct ids in request order. may reports whether a chunk is in one of the
 // first MaxSpans requested spans, and so may be sent along with them. The error is ErrNotInDisk, also for a span that
 // does not exist, or an error from reading the manifest.
-func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root, requests []Ask) (ids []chunk.ID, may func(chunk.ID) bool, err error) {
+func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root,
+	requests []Ask) (ids []chunk.ID, may func(chunk.ID) bool, err error) {
 	it := manifest.Leaves(g, root)
 	seen := make(map[chunk.ID]struct{})
 	var spans []map[chunk.ID]struct{}

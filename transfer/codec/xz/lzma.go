@@ -70,7 +70,8 @@ func (d *lzma) reset() {
 		resetProbs(d.isMatch[i][:])
 		resetProbs(d.isRep0Long[i][:])
 	}
-	for _, p := range [][]prob{d.isRep[:], d.isRepG0[:], d.isRepG1[:], d.isRepG2[:], d.posSpecial[:], d.posAlign[:], d.literal[:literalProbs<<(d.lc+d.lp)]} {
+	for _, p := range [][]prob{d.isRep[:], d.isRepG0[:], d.isRepG1[:], d.isRepG2[:],
+		d.posSpecial[:], d.posAlign[:], d.literal[:literalProbs<<(d.lc+d.lp)]} {
 		resetProbs(p)
 	}
 	for i := range d.posSlot {

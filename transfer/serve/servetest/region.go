@@ -77,7 +77,8 @@ func (g *Region) Node() *Region {
 	n := *g
 	n.Reads = buffer.New(10 << 20)
 	var err error
-	n.Repo, err = repository.New(repository.Options{Store: g.Store, Keys: g.Repo.Keys, Cache: g.t.TempDir(), Pool: n.Reads, Decoder: g.Decoder})
+	n.Repo, err = repository.New(repository.Options{Store: g.Store, Keys: g.Repo.Keys, Cache: g.t.TempDir(),
+		Pool: n.Reads, Decoder: g.Decoder})
 	g.must(err)
 	return &n
 }
