@@ -1,8 +1,13 @@
+// Package blobstore stores immutable objects by key.
+//
+// Store is the interface. The packages filesystem, s3 and memory implement it. The packages retry, limit, metrics and
+// reserve decorate it, and compose combines them. Package storetest is the conformance suite for all of them.
 package blobstore
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"time"
 )
@@ -95,4 +100,68 @@ func Permanent(err error) bool {
 		}
 	}
 	return false
+}
+
+// Kind is the short stable name of a failure, as metrics and status show it.
+type Kind string
+
+// There is one kind for each error of this package, plus KindOK, KindCanceled and KindOther.
+const (
+	KindOK          Kind = "ok"
+	KindNotFound    Kind = "not_found"
+	KindInvalidKey  Kind = "invalid_key"
+	KindRange       Kind = "range"
+	KindTooLarge    Kind = "too_large"
+	KindFull        Kind = "full"
+	KindThrottled   Kind = "throttled"
+	KindForbidden   Kind = "forbidden"
+	KindUnavailable Kind = "unavailable"
+	KindDamaged     Kind = "damaged"
+	KindCanceled    Kind = "canceled" // the caller's context ended
+	KindOther       Kind = "other"
+)
+
+// KindOf classifies err, and returns KindOK for nil. If err wraps several kinds, the most actionable one wins.
+func KindOf(err error) Kind {
+	if err == nil {
+		return KindOK
+	}
+	for _, k := range []struct {
+		err  error
+		kind Kind
+	}{
+		{ErrNotFound, KindNotFound}, {ErrInvalidKey, KindInvalidKey}, {ErrRange, KindRange},
+		{ErrTooLarge, KindTooLarge}, {ErrFull, KindFull}, {ErrForbidden, KindForbidden},
+		{ErrThrottled, KindThrottled}, {ErrDamaged, KindDamaged}, {ErrUnavailable, KindUnavailable},
+		{context.Canceled, KindCanceled}, {context.DeadlineExceeded, KindCanceled},
+	} {
+		if errors.Is(err, k.err) {
+			return k.kind
+		}
+	}
+	return KindOther
+}
+
+// Copy copies an object within s. If the underlying store cannot copy, the error wraps errors.ErrUnsupported, and the
+// caller must use Get and Put.
+//
+// Every decorator implements Copier through this function, so a type assertion proves nothing. Use CanCopy.
+func Copy(ctx context.Context, s Store, from, to string) error {
+	c, ok := s.(Copier)
+	if !ok {
+		return fmt.Errorf("copy %s: %w", to, errors.ErrUnsupported)
+	}
+	return c.Copy(ctx, from, to)
+}
+
+// CanCopy reports whether Copy works on s.
+func CanCopy(s Store) bool {
+	for {
+		u, ok := s.(interface{ Unwrap() Store })
+		if !ok {
+			_, ok := s.(Copier)
+			return ok
+		}
+		s = u.Unwrap()
+	}
 }

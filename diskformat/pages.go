@@ -1,5 +1,7 @@
 package diskformat
 
+import lru "github.com/hashicorp/golang-lru/v2"
+
 // At most tableCache pages of up to tablePage bytes are cached, regardless of the size of the tables.
 const (
 	tablePage  = 64 << 10
@@ -48,4 +50,24 @@ func (v *pageView) at(p *pages, off, n int64) ([]byte, error) {
 		return nil, refuse(ErrTruncated, "entry at %d: file has %d bytes", off, p.src.Size())
 	}
 	return v.page[off-base:][:n], nil
+}
+
+// cache is an LRU cache that is safe for concurrent use. Values are shared and must not be modified.
+type cache[K comparable, V any] struct{ entries *lru.Cache[K, V] }
+
+func newCache[K comparable, V any](limit int) *cache[K, V] {
+	entries, _ := lru.New[K, V](max(limit, 1)) // fails only for a size below 1
+	return &cache[K, V]{entries}
+}
+
+// get returns the value of key, and calls load on a miss. Concurrent misses each load. Errors are not cached.
+func (c *cache[K, V]) get(key K, load func() (V, error)) (V, error) {
+	if v, ok := c.entries.Get(key); ok {
+		return v, nil
+	}
+	v, err := load()
+	if err == nil {
+		c.entries.Add(key, v)
+	}
+	return v, err
 }

@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 
 	"github.com/minio/minio-go/v7"
@@ -177,4 +178,19 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 	}
 	s.usage.written.Add(src.Size)
 	return s.compareSize(ctx, "copy", to, src.Size)
+}
+
+const uploadPartSize = 8 << 20
+
+// Upload writes an object that may exceed blobstore.MaxObject, in parts. Only ctx limits how long that takes.
+func (s *Store) Upload(ctx context.Context, key string, body io.Reader, size int64) error {
+	if err := begin(ctx, "upload", key); err != nil {
+		return err
+	}
+	_, err := s.core.Client.PutObject(ctx, s.o.Bucket, s.prefix+key, body, size,
+		minio.PutObjectOptions{PartSize: uploadPartSize, SendContentMd5: true, DisableContentSha256: true})
+	if err != nil {
+		return wrap(ctx, "upload", key, err)
+	}
+	return nil
 }

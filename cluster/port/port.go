@@ -9,8 +9,11 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"sync"
 	"time"
+
+	"github.com/pires/go-proxyproto"
 
 	"loggia/cluster/pki"
 	"loggia/internal/backoff"
@@ -234,4 +237,26 @@ func (p *Port) Dial(ctx context.Context, proto, addr, node string) (net.Conn, er
 		return nil, fmt.Errorf("dial node %s at %s: %w", node, addr, err)
 	}
 	return t, nil
+}
+
+// ConfigureHTTP configures a server for the listeners Clients and Peers. Their connections have completed the TLS
+// handshake, and the server must speak the negotiated protocol, including HTTP/2.
+func ConfigureHTTP(s *http.Server) {
+	s.Protocols = new(http.Protocols)
+	s.Protocols.SetHTTP1(true)
+	s.Protocols.SetHTTP2(true)
+	s.TLSConfig = &tls.Config{MinVersion: tls.VersionTLS12, NextProtos: []string{protoH2, protoH1}}
+}
+
+// withProxyHeader consumes the PROXY protocol header (version 1 or 2) with which a connection may begin. Only a trusted
+// proxy's header changes the remote address. It is read as part of the TLS handshake, and under the same timeout.
+func (p *Port) withProxyHeader(c net.Conn) net.Conn {
+	if p.o.TrustedProxy == nil {
+		return c
+	}
+	policy := proxyproto.IGNORE
+	if p.o.TrustedProxy(c.RemoteAddr()) {
+		policy = proxyproto.USE
+	}
+	return proxyproto.NewConn(c, proxyproto.WithPolicy(policy), proxyproto.SetReadHeaderTimeout(0))
 }

@@ -1,6 +1,7 @@
 package chunk
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -212,4 +213,18 @@ func (c *Cutter) emitSome(enough int) error {
 		at += p.Length
 	}
 	return nil
+}
+
+// zeros is a read-only block for comparisons. 4 KiB fits in the L1 cache.
+var zeros [4096]byte
+
+// isZero reports whether all of b is zeros. It returns early on most data.
+func isZero(b []byte) bool {
+	for len(b) > len(zeros) {
+		if !bytes.Equal(b[:len(zeros)], zeros[:]) {
+			return false
+		}
+		b = b[len(zeros):]
+	}
+	return bytes.Equal(b, zeros[:len(b)])
 }

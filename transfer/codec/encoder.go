@@ -1,8 +1,12 @@
+// Package codec compresses frames and decompresses them within limits. Other packages use compression libraries only
+// through it and its subpackages.
 package codec
 
 import (
 	"fmt"
+	"io"
 
+	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
 )
 
@@ -57,3 +61,12 @@ func Bound(n int) int { return n + n>>8 + 64 }
 
 // Close frees the workers' memory. The Encoder must not be used during or after the call.
 func (e *Encoder) Close() error { return e.enc.Close() }
+
+// AppendZstd appends one zstd frame of src to dst, even if src does not compress.
+func (e *Encoder) AppendZstd(dst, src []byte) []byte { return e.enc.EncodeAll(src, dst) }
+
+// NewGzipWriter returns a gzip writer that holds no memory between writes. Large writes compress best.
+func NewGzipWriter(w io.Writer) io.WriteCloser {
+	writer, _ := gzip.NewWriterLevel(w, gzip.StatelessCompression) // fails only for an unknown level
+	return writer
+}

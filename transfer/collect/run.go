@@ -1,3 +1,7 @@
+// Package collect deletes the data that no disk in a repository references, and compacts mostly dead packs.
+//
+// A Run produces a deletion list, and new segments without the listed keys. The caller commits both to the Raft log, and
+// calls Sweep once the cluster state permits the deletion. DESIGN.md describes the protocol.
 package collect
 
 import (
@@ -7,6 +11,8 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/blobstore"
+	"loggia/blobstore/limit"
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -278,3 +284,33 @@ func segment(ref repository.SegmentRef) repository.Object {
 func (r *Run) relative(o repository.Object) string {
 	return strings.TrimPrefix(r.Repository.Keys.Of(o), r.Repository.Keys.Prefix())
 }
+
+// Errors that stop a run before it deletes anything. Store errors are returned unchanged.
+var (
+	// ErrUnreadable means that a complete replica's tree is unreadable, or references a chunk that is in no live segment.
+	ErrUnreadable = errors.New("a referenced disk is not fully readable")
+	// ErrLost means that a pack with live chunks is missing or has the wrong size.
+	ErrLost = errors.New("a referenced pack is missing")
+	// ErrListing means that the listing failed or omitted too many live packs.
+	ErrListing = errors.New("the store listing is unreliable")
+	// ErrForeign means that the store has keys with epochs beyond the Raft log, so the cluster state is older than the
+	// store.
+	ErrForeign = errors.New("the store is newer than the cluster state")
+	// ErrUnaccounted means that too much garbage is not explained by a deletion, an ended lease or compaction.
+	ErrUnaccounted = errors.New("too much unexplained garbage")
+	// ErrList means that a deletion list does not match the cluster state, or names a live object.
+	ErrList = errors.New("the deletion list is unusable")
+	// ErrNoList wraps ErrList. The list is missing or does not match its digest. Its keys are in no live segment, so the
+	// next run finds them again.
+	ErrNoList = fmt.Errorf("%w: it is missing or corrupt", ErrList)
+)
+
+func stop(reason error, format string, args ...any) error {
+	return fmt.Errorf("%w: %w", reason, fmt.Errorf(format, args...))
+}
+
+// Rates limits a collector's requests to a store.
+type Rates limit.Rates
+
+// Pace returns s with its requests limited to r, as limit.Pace does.
+func Pace(s blobstore.Store, r Rates) blobstore.Store { return limit.Pace(s, limit.Rates(r)) }

@@ -1,3 +1,5 @@
+// Package replicate copies one disk into a repository. It downloads only the missing data, from any sources that have it.
+// See DESIGN.md.
 package replicate
 
 import (
@@ -13,6 +15,7 @@ import (
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/pack"
+	"loggia/transfer/repository"
 )
 
 // Target is the repository that a run writes to, under one lease. It is safe for concurrent use.
@@ -145,4 +148,43 @@ func (r *run) copy(ctx context.Context, p *plan) error {
 		return nil
 	})
 	return g.Wait()
+}
+
+// NewTarget returns a Target for a repository's live view and the lease's writer.
+func NewTarget(view *repository.View, w *repository.Writer) Target { return &repositoryTarget{w, view} }
+
+type repositoryTarget struct {
+	*repository.Writer // Add, Hasten
+	view               *repository.View
+}
+
+// Missing implements Target. It checks the view first, which needs none of the writer's locks.
+func (o *repositoryTarget) Missing(ids []chunk.ID) ([]chunk.ID, error) {
+	ids, err := o.view.Missing(ids)
+	if err != nil {
+		return nil, err
+	}
+	missing := ids[:0]
+	for _, id := range ids {
+		own, err := o.HasOwn(id)
+		if err != nil {
+			return nil, err
+		}
+		if !own {
+			missing = append(missing, id)
+		}
+	}
+	return missing, nil
+}
+
+// Node implements Target.
+func (o *repositoryTarget) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
+	ok, err := o.view.Has(id)
+	if err != nil {
+		return nil, err
+	}
+	if ok {
+		return o.view.Node(ctx, id)
+	}
+	return o.Writer.Node(ctx, id)
 }

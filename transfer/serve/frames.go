@@ -1,3 +1,4 @@
+// Package serve responds to requests for the chunks and trees of stored disks.
 package serve
 
 import (
@@ -9,6 +10,7 @@ import (
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/index"
+	"loggia/transfer/pack"
 	"loggia/transfer/repository"
 )
 
@@ -206,3 +208,50 @@ func (g *inlineReframer) take(p *frameRequest, stored, room []byte) error {
 func isDamage(err error) bool {
 	return errors.Is(err, repository.ErrDamaged) || errors.Is(err, repository.ErrMissing)
 }
+
+// DataKey returns the key of an encrypted Holding, which must implement repository.KeySource, and nil for any other.
+func DataKey(ctx context.Context, v Holding) (*frame.Key, error) {
+	if source, ok := v.(repository.KeySource); ok {
+		return source.DataKey(ctx)
+	}
+	return nil, nil
+}
+
+// sendWhole sends a stored frame, and decrypts it first unless KeepSealed is set. If decryption fails, it sends nothing
+// and returns the error as corrupt.
+func (s *sender) sendWhole(p *frameRequest, stored []byte) (corrupt, writeErr error) {
+	if s.key == nil || s.KeepSealed || p.loc.Kind != pack.Data && !frame.IsSealed(stored) {
+		return nil, s.out.Frame(p.refs, stored)
+	}
+	err := s.key.Unseal(stored, func(decrypted []byte) error {
+		writeErr = s.out.Frame(p.refs, decrypted)
+		return nil
+	})
+	if err != nil {
+		return fmt.Errorf("%w: frame %s: %w", repository.ErrDamaged, p.loc.FrameID.Short(), err), nil
+	}
+	return nil, writeErr
+}
+
+// Local is a replication source that reads a repository on the same node, without the network.
+type Local struct {
+	View    *repository.View
+	Options Options
+	Label   string // display name
+}
+
+// Name implements replicate.Single.
+func (l Local) Name() string { return l.Label }
+
+// Fetch implements replicate.Single. Calls of fn do not overlap.
+func (l Local) Fetch(ctx context.Context, want []chunk.ID, fn func(stored []byte, refs []chunk.Ref) error) (missing []chunk.ID, err error) {
+	l.Options.KeepSealed = true
+	return Frames(ctx, l.View, want, l.Options, frameFunc(fn))
+}
+
+type frameFunc func(stored []byte, refs []chunk.Ref) error
+
+func (h frameFunc) Frame(refs []chunk.Ref, stored []byte) error { return h(stored, refs) }
+
+// Missing does nothing, because Frames also returns the ids.
+func (h frameFunc) Missing([]chunk.ID) error { return nil }

@@ -1,3 +1,4 @@
+// Package xz decompresses .xz files as a stream, in bounded memory.
 package xz
 
 import (

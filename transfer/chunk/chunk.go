@@ -1,6 +1,16 @@
+// Package chunk splits guest bytes into content-defined chunks and holes.
 package chunk
 
 import "loggia/internal/digest"
+
+// ID is the SHA-256 of a chunk's plain bytes.
+type ID = digest.Digest
+
+// Ref names a chunk and gives its length in bytes.
+type Ref struct {
+	ID     ID
+	Length uint32
+}
 
 // Hash returns the id of a chunk with these plain bytes.
 func Hash(b []byte) ID { return digest.Of(b) }

@@ -1,2 +1,0 @@
-// Package consensus keeps one replicated log and applies it to a machine.
-package consensus

@@ -1,2 +1,0 @@
-// Package chunk splits guest bytes into content-defined chunks and holes.
-package chunk

@@ -1,2 +1,0 @@
-// Package xz decompresses .xz files as a stream, in bounded memory.
-package xz

@@ -1,2 +1,0 @@
-// Package pull downloads a disk into a sparse file and verifies every byte.
-package pull
