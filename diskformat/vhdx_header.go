@@ -104,7 +104,8 @@ func (h vhdxHeader) checkLog(src Source) error {
 		for in := 0; in < len(buf); in += vhdxLogSector {
 			b := buf[in:]
 			if string(b[:4]) == "loge" && [16]byte(b[32:]) == h.logID && le32(b, 24) != 0 {
-				return refuse(ErrInconsistent, "entry at %d: log must be empty: attach the disk once, or repair it with qemu-img check -r all",
+				return refuse(ErrInconsistent,
+					"entry at %d: log must be empty: attach the disk once, or repair it with qemu-img check -r all",
 					h.log.offset+at+int64(in))
 			}
 		}

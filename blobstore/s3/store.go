@@ -116,7 +116,7 @@ func (s *Store) reachable(ctx context.Context) error {
 			return headErr
 		}
 	}
-	// A policy with an s3:prefix condition denies HeadBucket, and versitygw answers it with 404 for unknown
+	// A policy with an s3:prefix condition denies HeadBucket, and versitygw returns 404 for unknown
 	// access keys too. A listing works in the first case and has a precise error in the second.
 	_, err := s.firstKey(ctx, s.prefix)
 	if err == nil && headErr != nil {

@@ -1,4 +1,4 @@
-// Package consensus keeps one replicated log and applies it to a machine.
+// Package consensus runs one node's part of the Raft log, and applies the log to a state machine.
 package consensus
 
 import (
@@ -30,7 +30,7 @@ type Node struct {
 	mu      sync.Mutex
 	closing bool // no new goroutines may start
 	lead    leadership
-	failing map[string]bool // voters that don't answer this leader's heartbeats
+	failing map[string]bool // voters that do not respond to this leader's heartbeats
 	changed chan struct{}   // closed and replaced when the leader changes
 	rounds  rounds
 
