@@ -70,7 +70,7 @@ type differ struct {
 	planned   *idset.Set
 	found     chan<- []*piece
 	batch     []spanLeaves
-	batchSize int    // current batch size
+	batchSize int
 	missing   []bool // by chunk number in the current span: missing and not yet assigned to a frame
 }
 

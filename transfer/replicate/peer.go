@@ -24,7 +24,7 @@ type peer struct {
 	have          map[int64]uint32 // bit mask of its pieces, by span
 	lastAnnounced time.Time        // when it last announced a new piece
 	failedPolls   int              // consecutive
-	own           int              // pieces whose designee it is and that it has announced since from; measures its speed
+	own           int              // its designated pieces announced after the first announcement; gives its rate
 	from          time.Time        // time of the first announcement
 
 	stopListening context.CancelFunc // nil while it is not polled
@@ -174,8 +174,8 @@ func (d *dispatcher) designee(p Piece, except *peer) *peer {
 	return who
 }
 
-// isLate reports whether this region should take over some of the left pieces that a peer still has to download: at its
-// rate so far, it would need more than 2 peer timeouts for them.
+// isLate reports whether a peer, at its rate so far, needs more than 2 peer timeouts for the pieces that it has left.
+// This region then takes some of them over.
 func (d *dispatcher) isLate(m *peer, left int) bool {
 	took := d.r.sourceSet.now().Sub(m.from)
 	if m.own == 0 {

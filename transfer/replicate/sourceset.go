@@ -30,9 +30,9 @@ type sourceState struct {
 	key      string
 	peer     *peer // nil for a complete source
 	speed    *speed
-	linkCost atomic.Uint32 // link cost at the last refresh; 0: not configured
+	linkCost atomic.Uint32 // as of the last refresh; 0: not configured
 
-	upstream atomic.Bool // this region is outside the core of a large swarm, and s is one of its upstream regions
+	upstream atomic.Bool // this region is outside the core of a large swarm, and downloads from this source
 
 	// Guarded by sourceSet.mu.
 	failures      int  // consecutive; concurrent failures count once
