@@ -96,7 +96,8 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 		return report, err
 	}
 	j.log.Info("collected", "condemned", condemned, "objects", report.Objects, "bytes", report.Bytes, "live", report.Live,
-		"garbage", report.GarbageBytes, "compacted", report.Compacted, "more", counted.More, "took", j.o.Clock.Now().Sub(started).Round(time.Millisecond))
+		"garbage", report.GarbageBytes, "compacted", report.Compacted, "more", counted.More,
+		"took", j.o.Clock.Now().Sub(started).Round(time.Millisecond))
 	if condemned {
 		return nil, nil
 	}
@@ -138,7 +139,8 @@ func (j *job) reportDamage(ctx context.Context, packs []index.Pack) {
 	}
 	next.Damaged = slices.Clone(next.Damaged)
 	for _, p := range packs {
-		j.log.Error("a pack is corrupt or missing; keeping unreferenced copies of its data until it is repaired", "key", j.repo.Keys.Pack(p.Kind, p.Epoch, p.ID))
+		j.log.Error("a pack is corrupt or missing; keeping unreferenced copies of its data until it is repaired",
+			"key", j.repo.Keys.Pack(p.Kind, p.Epoch, p.ID))
 		if !slices.Contains(next.Damaged, p.ID) && len(next.Damaged) < gallery.MaxDamaged {
 			next.Damaged = append(next.Damaged, p.ID)
 			next.Found.Damaged++
@@ -176,8 +178,8 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 		return counted, false, err
 	}
 	defer w.Close()
-	r, err := collect.New(collect.Options{Repository: j.repo, Writer: w, TempDir: j.o.TempDir, Encoder: j.o.Encoder, Compact: m == repacking && !dry,
-		Accept: open && j.request.Accept, Purge: j.purging(), Reached: j.reached})
+	r, err := collect.New(collect.Options{Repository: j.repo, Writer: w, TempDir: j.o.TempDir, Encoder: j.o.Encoder,
+		Compact: m == repacking && !dry, Accept: open && j.request.Accept, Purge: j.purging(), Reached: j.reached})
 	if err != nil {
 		return counted, false, err
 	}
@@ -221,11 +223,12 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 		if err != nil || c.List.IsZero() {
 			return false, err
 		}
-		told := *report
-		fill(&told, r.Report())
-		told.State, told.Message = gallery.CollectionWaiting, "the grace period is "+j.o.Grace.String()
-		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{Repository: j.key, Epoch: j.o.State.View().Repository(j.key).Epoch, List: c.List,
-			Claim: j.epoch, Add: stores.Segments(c.Add), Remove: c.Remove, Marked: c.Marked, Began: c.Began, Report: &told, Keys: c.Keys})
+		waiting := *report
+		fill(&waiting, r.Report())
+		waiting.State, waiting.Message = gallery.CollectionWaiting, "the grace period is "+j.o.Grace.String()
+		epoch := j.o.State.View().Repository(j.key).Epoch
+		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{Repository: j.key, Epoch: epoch, List: c.List, Claim: j.epoch,
+			Add: stores.Segments(c.Add), Remove: c.Remove, Marked: c.Marked, Began: c.Began, Report: &waiting, Keys: c.Keys})
 		if !errors.Is(err, gallery.ErrStaleRepository) {
 			return err == nil, err
 		}

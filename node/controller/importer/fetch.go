@@ -79,7 +79,9 @@ func (w *Web) Client() *outgoing.Client { return w.current.Load().client }
 // MaxSize is the present limit of a file, in bytes.
 func (w *Web) MaxSize() int64 { return w.current.Load().max }
 
-func newSources(c config.Imports, home func() gallery.SubscriptionID, dial func(context.Context, string) (net.Conn, error)) (*sources, error) {
+func newSources(
+	c config.Imports, home func() gallery.SubscriptionID, dial func(context.Context, string) (net.Conn, error),
+) (*sources, error) {
 	proxy, err := outgoing.ParseProxy(c.Proxy, c.NoProxy)
 	if err != nil {
 		return nil, fmt.Errorf("imports.%w", err)

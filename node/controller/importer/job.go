@@ -144,7 +144,8 @@ func (l *Loop) stored(ctx context.Context, id gallery.DiskID) (File, error) {
 		regions = append(regions, string(r.Key.Region))
 	}
 	slices.Sort(regions)
-	return nil, fmt.Errorf("%w: it is in %s but not in %s; replicate it there first", errNoReplica, strings.Join(slices.Compact(regions), ", "), l.o.Region)
+	return nil, fmt.Errorf("%w: it is in %s but not in %s; replicate it there first",
+		errNoReplica, strings.Join(slices.Compact(regions), ", "), l.o.Region)
 }
 
 func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk diskformat.Disk) error {
@@ -155,7 +156,8 @@ func (l *Loop) publish(ctx context.Context, j *job, r v1.UploadRequest, disk dis
 	if u, err = l.o.Uploads.Take(ctx, r); err != nil || u.State == string(gallery.UploadCompleted) {
 		return err
 	}
-	res, err := publish.Run(ctx, remote{l.o.Uploads, r.ID, j.retryTimeout}, disk, publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: 2})
+	options := publish.Options{Pool: l.o.Pool, TempDir: l.o.TempDir, Workers: 2}
+	res, err := publish.Run(ctx, remote{l.o.Uploads, r.ID, j.retryTimeout}, disk, options)
 	if errors.Is(err, gallery.ErrQuota) {
 		_ = l.o.Uploads.Abandon(ctx, r.ID) // otherwise it is freed with its target, or expires
 	}
@@ -195,7 +197,8 @@ func (r remote) Send(ctx context.Context, worker int, batch []byte) error {
 // reasonOf returns the reason for a failed import, and whether the failure is permanent.
 func reasonOf(err error) (gallery.Reason, bool) {
 	// An error with a gallery.Kind comes from our own nodes or stores, so its cause must not be blamed on the source.
-	if own := (*gallery.Error)(nil); errors.As(err, &own) && !errors.Is(err, blobstore.ErrFull) && (own.Kind == gallery.ErrUnavailable || own.Kind == gallery.ErrInternal) {
+	if own := (*gallery.Error)(nil); errors.As(err, &own) && !errors.Is(err, blobstore.ErrFull) &&
+		(own.Kind == gallery.ErrUnavailable || own.Kind == gallery.ErrInternal) {
 		return gallery.ReasonStoreUnavailable, false
 	}
 	for _, x := range []struct {
@@ -217,7 +220,8 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		{pgp.ErrSignature, gallery.ReasonSourceInvalid, true},
 		{gallery.ErrKeyUnavailable, gallery.ReasonKeyUnavailable, true},
 		{gallery.ErrLimit, gallery.ReasonSourceInvalid, true}, {gallery.ErrQuota, gallery.ReasonSourceInvalid, true},
-		{gallery.ErrVerification, gallery.ReasonVerification, false}, {outgoing.ErrNoRoom, gallery.ReasonStoreFull, false}, {image.ErrNoRoom, gallery.ReasonStoreFull, false},
+		{gallery.ErrVerification, gallery.ReasonVerification, false},
+		{outgoing.ErrNoRoom, gallery.ReasonStoreFull, false}, {image.ErrNoRoom, gallery.ReasonStoreFull, false},
 		{blobstore.ErrUnavailable, gallery.ReasonUnreachable, false}, {gallery.ErrUnavailable, gallery.ReasonStoreUnavailable, false},
 	} {
 		if errors.Is(err, x.err) {

@@ -222,8 +222,9 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 		if row.Ref.Kind == gallery.ArtifactApplication {
 			segment = "/applications/"
 		}
-		target := "/subscriptions/" + string(row.Ref.Subscription) + "/resourceGroups/" + string(row.ResourceGroup) + "/providers/Microsoft.Compute/galleries/" +
-			string(row.Ref.Gallery) + segment + string(row.Ref.Image) + "/versions/" + row.Ref.Version.String()
+		target := "/subscriptions/" + string(row.Ref.Subscription) + "/resourceGroups/" + string(row.ResourceGroup) +
+			"/providers/Microsoft.Compute/galleries/" + string(row.Ref.Gallery) + segment + string(row.Ref.Image) +
+			"/versions/" + row.Ref.Version.String()
 		for _, i := range row.Imports {
 			if i.Failed() || v.ExpiryHold() != nil && state.ImportedByMirror(v, row) {
 				continue

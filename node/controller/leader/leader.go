@@ -167,7 +167,8 @@ func (l *Leader) unreachable(ctx context.Context) error {
 			busy[r.Store] = busy[r.Store] || r.Claim != nil
 		}
 		for _, r := range rows {
-			if r.State != gallery.ReplicaUnknown || busy[r.Store] || r.Paused != nil || r.Wanted.IsZero() || now.Sub(r.Wanted) < unreachableAfter {
+			if r.State != gallery.ReplicaUnknown || busy[r.Store] || r.Paused != nil ||
+				r.Wanted.IsZero() || now.Sub(r.Wanted) < unreachableAfter {
 				continue
 			}
 			if err := l.propose(ctx, &command.ReplicaFail{Replica: r.Key, Final: true, Reason: gallery.ReasonUnreachable,

@@ -138,7 +138,8 @@ func (j *job) peek(ctx context.Context, disk *gallery.Disk, sources []replicate.
 	ctx, cancel := context.WithCancel(peer.WithClass(ctx, j.class))
 	done := make(chan *replicate.Peeked, 1)
 	go func() {
-		p, err := replicate.Peek(ctx, replicate.Options{Disk: identity(disk), Sources: sources, Speeds: o.Speeds, Pool: o.Scratch, Decoder: o.Decoder})
+		p, err := replicate.Peek(ctx, replicate.Options{Disk: identity(disk), Sources: sources, Speeds: o.Speeds,
+			Pool: o.Scratch, Decoder: o.Decoder})
 		if err != nil && ctx.Err() == nil {
 			o.Log.Debug("failed to compare manifests before claiming the replica", "disk", disk.ID, "error", err)
 		}
@@ -161,7 +162,9 @@ func identity(disk *gallery.Disk) replicate.Identity {
 }
 
 // copy transfers the disk and commits the replica.
-func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGranted, sources []replicate.Source, peeked *replicate.Peeked) error {
+func (j *job) copy(
+	ctx context.Context, disk *gallery.Disk, g command.ReplicaGranted, sources []replicate.Source, peeked *replicate.Peeked,
+) error {
 	o := j.l.o
 	key, err := o.Repos.DataKey(ctx, disk.Domain)
 	if err != nil {
@@ -175,7 +178,8 @@ func (j *job) copy(ctx context.Context, disk *gallery.Disk, g command.ReplicaGra
 	}
 	defer view.Release()
 	// The writer outlives ctx, so that received data can be flushed after a pause.
-	w, err := view.NewWriter(context.WithoutCancel(ctx), repository.WriterOptions{Epoch: g.Replica.Claim.Epoch, View: view.Sound, Pool: o.Pool, Encoder: o.Encoder})
+	w, err := view.NewWriter(context.WithoutCancel(ctx),
+		repository.WriterOptions{Epoch: g.Replica.Claim.Epoch, View: view.Sound, Pool: o.Pool, Encoder: o.Encoder})
 	if err != nil {
 		return err
 	}
@@ -304,7 +308,8 @@ func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) *gallery.Disk {
 					continue
 				}
 				other := v.Replica(gallery.ReplicaKey{Disk: d.Disk, Region: r.Key.Region, Slot: r.Key.Final().Slot})
-				if old := v.Disk(d.Disk); old != nil && old.Domain == disk.Domain && other != nil && other.Whole() && other.Finished.After(v.Cluster().Recovered) && other.Store == r.Store && other.Reason == "" {
+				if old := v.Disk(d.Disk); old != nil && old.Domain == disk.Domain && other != nil && other.Whole() &&
+					other.Finished.After(v.Cluster().Recovered) && other.Store == r.Store && other.Reason == "" {
 					return old
 				}
 			}

@@ -87,7 +87,8 @@ type Loop struct {
 
 // New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
-	return &Loop{o: o, jobs: map[gallery.ReplicaKey]*job{}, left: map[gallery.ReplicaKey]time.Time{}, noSourceUntil: map[gallery.ReplicaKey]time.Time{}, wake: schedule.NewTrigger()}
+	return &Loop{o: o, wake: schedule.NewTrigger(), jobs: map[gallery.ReplicaKey]*job{},
+		left: map[gallery.ReplicaKey]time.Time{}, noSourceUntil: map[gallery.ReplicaKey]time.Time{}}
 }
 
 // Run works until ctx ends. It then releases its leases, so that another node of the region can take over immediately.

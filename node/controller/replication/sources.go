@@ -189,7 +189,8 @@ func (f *Finder) far(v *state.View, region gallery.RegionName) uint32 {
 	if d := v.Distance(gallery.PairOf(f.Region, region)); d != nil {
 		return 1 + d.Distance
 	}
-	if region == f.Region && slices.ContainsFunc(v.Distances(), func(d *gallery.Distance) bool { return d.Pair.A == region || d.Pair.B == region }) {
+	fromHere := func(d *gallery.Distance) bool { return d.Pair.A == region || d.Pair.B == region }
+	if region == f.Region && slices.ContainsFunc(v.Distances(), fromHere) {
 		return 1
 	}
 	return 0

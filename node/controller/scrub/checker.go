@@ -102,7 +102,8 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 		}
 		found++
 		if !c.o.Repos.Has(s.ID) {
-			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: s.Name, Message: "the store is not in service on this node"}
+			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: s.Name,
+				Message: "the store is not in service on this node"}
 		}
 		if err := c.store(ctx, s, r, emit); err != nil {
 			return err
@@ -146,7 +147,9 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 		if ours = c.prefixes(s.ID); within(ours, i.Key) { // a publish may have created a repository in the meantime
 			return nil
 		}
-		return emit(v1.CheckEvent{Type: "finding", Store: s.Name, Finding: &v1.CheckFinding{Kind: string(scrub.Unknown), Key: i.Key, Size: i.Size, Detail: "does not belong to any repository in this store"}})
+		return emit(v1.CheckEvent{Type: "finding", Store: s.Name,
+			Finding: &v1.CheckFinding{Kind: string(scrub.Unknown), Key: i.Key, Size: i.Size,
+				Detail: "does not belong to any repository in this store"}})
 	})
 }
 
@@ -160,7 +163,8 @@ func (c *Checker) identity(ctx context.Context, s *gallery.Store, in blobstore.S
 	if errors.Is(err, repository.ErrNoIdentity) {
 		kind = scrub.Lost
 	}
-	return emit(v1.CheckEvent{Type: "finding", Store: s.Name, Finding: &v1.CheckFinding{Kind: string(kind), Key: repository.IdentityKey, Detail: err.Error()}})
+	return emit(v1.CheckEvent{Type: "finding", Store: s.Name,
+		Finding: &v1.CheckFinding{Kind: string(kind), Key: repository.IdentityKey, Detail: err.Error()}})
 }
 
 // prefixes returns the key prefixes of a store's repositories, including those that open uploads are creating.

@@ -50,8 +50,8 @@ type job struct {
 }
 
 func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit func(v1.CheckEvent) error) *job {
-	return &job{Checker: c, key: k, repo: r, emit: emit, packs: map[index.Pack]bool{}, segments: map[string]bool{}, records: map[string]bool{},
-		kept: map[index.Pack]bool{}, substitutes: map[index.Pack]bool{}}
+	return &job{Checker: c, key: k, repo: r, emit: emit, packs: map[index.Pack]bool{}, segments: map[string]bool{},
+		records: map[string]bool{}, kept: map[index.Pack]bool{}, substitutes: map[index.Pack]bool{}}
 }
 
 // runOnDemand runs a scrub that an operator requested.
@@ -106,7 +106,8 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
-			return nil, &gallery.Error{Kind: gallery.ErrClaimed, Op: "repair", Resource: string(j.key.Store), Message: "node " + string(claim.Node) + " is running a scrub or garbage collection on it; try again later"}
+			return nil, &gallery.Error{Kind: gallery.ErrClaimed, Op: "repair", Resource: string(j.key.Store),
+				Message: "node " + string(claim.Node) + " is running a scrub or garbage collection on it; try again later"}
 		}
 	}
 }
@@ -114,8 +115,9 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 // scrub finds problems without repairing them.
 func (j *job) scrub(ctx context.Context) error {
 	v := j.o.State.View()
-	return scrub.Run(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key), List: condemned(v.Repository(j.key)), TempDir: j.o.TempDir,
-		Quick: j.quick, Part: j.part, Found: func(f scrub.Finding) error { return j.found(ctx, v, f) }, Progress: j.progress})
+	return scrub.Run(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key), List: condemned(v.Repository(j.key)),
+		TempDir: j.o.TempDir, Quick: j.quick, Part: j.part, Progress: j.progress,
+		Found: func(f scrub.Finding) error { return j.found(ctx, v, f) }})
 }
 
 // condemned returns the pending deletion list, or nil.
@@ -130,7 +132,8 @@ func condemned(r *gallery.Repository) *scrub.List {
 // collection.
 func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 	if f.Bad() && moved(v.Repository(j.key), j.o.State.View().Repository(j.key)) {
-		return &gallery.Error{Kind: gallery.ErrStaleRepository, Op: "verify", Message: "garbage collection changed the repository during the scrub; run the scrub again"}
+		return &gallery.Error{Kind: gallery.ErrStaleRepository, Op: "verify",
+			Message: "garbage collection changed the repository during the scrub; run the scrub again"}
 	}
 	object, err := j.repo.Keys.Parse(f.Key)
 	if err == nil && object.Kind == 'g' {
@@ -148,14 +151,16 @@ func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 		if f.Record {
 			j.records[f.Disk] = true
 		}
-		if err == nil && f.Kind == scrub.Damaged && f.Pack == nil && object.Kind != 'g' && len(j.others) < maxRepairs { // every pass reads the deletion list anyway
+		// Kind 'g' is the deletion list, which every pass reads anyway.
+		if err == nil && f.Kind == scrub.Damaged && f.Pack == nil && object.Kind != 'g' && len(j.others) < maxRepairs {
 			j.others = append(j.others, object.ID)
 		}
 		if err == nil && object.Kind == 'i' {
 			j.segments[f.Key] = true
 		}
 	}
-	return j.emit(v1.CheckEvent{Type: "finding", Finding: &v1.CheckFinding{Kind: string(f.Kind), Key: f.Key, Size: f.Size, Disk: f.Disk, Detail: f.Detail}})
+	return j.emit(v1.CheckEvent{Type: "finding",
+		Finding: &v1.CheckFinding{Kind: string(f.Kind), Key: f.Key, Size: f.Size, Disk: f.Disk, Detail: f.Detail}})
 }
 
 // moved reports whether objects may have left a repository between two states. The epoch alone does not show that,

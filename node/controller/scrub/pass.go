@@ -194,7 +194,8 @@ func discardEvent(v1.CheckEvent) error { return nil }
 
 // transient reports whether an error comes from the Raft log or the lease, and not from the store.
 func transient(err error) bool {
-	for _, e := range []error{gallery.ErrNoLeader, gallery.ErrUnknownOutcome, gallery.ErrUnavailable, gallery.ErrStaleClaim, gallery.ErrStaleRepository} {
+	for _, e := range []error{gallery.ErrNoLeader, gallery.ErrUnknownOutcome, gallery.ErrUnavailable,
+		gallery.ErrStaleClaim, gallery.ErrStaleRepository} {
 		if errors.Is(err, e) {
 			return true
 		}
@@ -260,7 +261,8 @@ func (t *pass) end(ctx context.Context, failed error) error {
 	r := t.report(failed)
 	wrapped := failed == nil && t.reached == scrub.End && r.Cursor == 0
 	t.log.Info("checked", "packs", r.Packs, "read", r.ReadPacks, "bytes", r.ReadBytes, "lost", r.Found.Lost, "damaged", r.Found.Damaged,
-		"unindexed", r.Found.Unindexed, "unknown", r.Found.Unknown, "repaired", r.Repaired, "round", fmt.Sprintf("%.1f%%", 100*float64(t.reached)/scrub.End), "took", t.o.Clock.Now().Sub(t.began).Round(time.Millisecond))
+		"unindexed", r.Found.Unindexed, "unknown", r.Found.Unknown, "repaired", r.Repaired,
+		"round", fmt.Sprintf("%.1f%%", 100*float64(t.reached)/scrub.End), "took", t.o.Clock.Now().Sub(t.began).Round(time.Millisecond))
 	switch {
 	case failed != nil:
 		t.log.Error("scrub or repair failed; retrying", "error", failed)

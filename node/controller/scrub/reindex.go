@@ -27,7 +27,8 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	if err := gc.Identity(ctx, v, j.key.Store, j.repo.Store); err != nil {
 		return err
 	}
-	stock, err := scrub.TakeStock(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key), List: condemned(v.Repository(j.key)), TempDir: j.o.TempDir})
+	stock, err := scrub.TakeStock(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key),
+		List: condemned(v.Repository(j.key)), TempDir: j.o.TempDir})
 	if err != nil {
 		return err
 	}
@@ -52,7 +53,8 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	if err := j.compact(ctx, &command.RepositoryCompact{Claim: claim, Sure: true}); err != nil {
 		return err
 	}
-	j.o.Log.Info("rebuilt the index from the store", "store", j.key.Store, "slot", j.key.Slot, "packs gone", len(j.packs), "packs found", found)
+	j.o.Log.Info("rebuilt the index from the store", "store", j.key.Store, "slot", j.key.Slot,
+		"packs gone", len(j.packs), "packs found", found)
 	if j.o.Period == 0 && len(j.packs) > 0 { // otherwise the scrub that follows marks the replicas
 		j.protectLast = true
 		if err := j.mark(ctx); err != nil {
@@ -142,7 +144,9 @@ func (j *job) indexUnknown(ctx context.Context, claim uint64, stock *scrub.Stock
 }
 
 // list writes segments for the intact, unindexed packs of some unknown segments. It also returns the number of packs.
-func (j *job) list(ctx context.Context, w *repository.Writer, stock *scrub.Stock, some []repository.SegmentRef) (_ []repository.SegmentRef, n int, err error) {
+func (j *job) list(
+	ctx context.Context, w *repository.Writer, stock *scrub.Stock, some []repository.SegmentRef,
+) (_ []repository.SegmentRef, n int, err error) {
 	v, err := j.repo.Open(ctx, some)
 	if err != nil {
 		return nil, 0, err

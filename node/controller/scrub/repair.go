@@ -163,7 +163,8 @@ func (j *job) markLost(ctx context.Context, d collect.Disk, why string) error {
 		if r.Key.String() != d.Name {
 			continue
 		}
-		c := &command.ReplicaMarkLost{Replica: r.Key, Reason: gallery.ReasonDamaged, Error: gallery.ErrorText("a scrub found it incomplete: " + why),
+		c := &command.ReplicaMarkLost{Replica: r.Key, Reason: gallery.ReasonDamaged,
+			Error: gallery.ErrorText("a scrub found it incomplete: " + why),
 			Spare: j.protectLast && raftclient.ClusterVersion(j.o.State) >= feature.SpareLastReplica}
 		_, err := j.o.Reports.Report(ctx, c)
 		if errors.Is(err, gallery.ErrNotAllowed) {

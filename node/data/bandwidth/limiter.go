@@ -65,9 +65,10 @@ const reorderWindow = 10 * time.Second
 
 // New returns a Limiter. Call Run to keep its limits up to date.
 func New(o Options) *Limiter {
-	s := &Limiter{o: o, pacer: pace.New(nil), poke: make(chan struct{}, 1), startedAt: o.Clock.Now(), counted: o.Clock.Now(), serial: int(o.Clock.Now().UnixMicro()),
-		neighbors: map[gallery.NodeID]*neighbor{}, rates: map[pace.Key]int64{}, uses: map[pace.Key]use{}, sources: map[gallery.NodeID]*source{},
-		sharers: map[gallery.NodeID]sharer{}}
+	s := &Limiter{o: o, pacer: pace.New(nil), poke: make(chan struct{}, 1),
+		startedAt: o.Clock.Now(), counted: o.Clock.Now(), serial: int(o.Clock.Now().UnixMicro()),
+		neighbors: map[gallery.NodeID]*neighbor{}, rates: map[pace.Key]int64{}, uses: map[pace.Key]use{},
+		sources: map[gallery.NodeID]*source{}, sharers: map[gallery.NodeID]sharer{}}
 	s.pacer.OnStart(s.wake)
 	return s
 }
@@ -115,7 +116,8 @@ func (s *Limiter) Free(from gallery.NodeID) bool {
 	region := s.remoteRegion(from)
 	return region == "" || !slices.ContainsFunc(s.o.State.View().Limits(), func(l *gallery.Limit) bool {
 		k := l.Key
-		return k.FromNode == from || k.ToNode == s.o.Self || k.From == region && (k.To == "" || k.To == s.o.Region) || k.From == "" && k.To == s.o.Region
+		return k.FromNode == from || k.ToNode == s.o.Self ||
+			k.From == region && (k.To == "" || k.To == s.o.Region) || k.From == "" && k.To == s.o.Region
 	})
 }
 

@@ -90,8 +90,9 @@ func New(o Options) *Reader {
 	if o.Serve.Pool != nil {
 		slots = max(slots, o.Serve.Pool.Budget()/batchBytes)
 	}
-	r := &Reader{o: o, sending: admission.New(admission.Options{Capacity: maxSending, Headroom: true}), fallbacks: make(chan struct{}, maxFallbacks),
-		cache: newFrameCache(o.CacheBytes), stats: newReadStats(), decoding: make(chan struct{}, maxDecoding),
+	r := &Reader{o: o, sending: admission.New(admission.Options{Capacity: maxSending, Headroom: true}),
+		fallbacks: make(chan struct{}, maxFallbacks), decoding: make(chan struct{}, maxDecoding),
+		cache: newFrameCache(o.CacheBytes), stats: newReadStats(),
 		batchSlots: admission.New(admission.Options{Capacity: slots, StallTimeout: admission.StallTimeout})}
 	r.balancer = &balancer{probe: r.probeStore, stores: map[gallery.StoreID]*storeLoad{}}
 	return r
@@ -142,16 +143,22 @@ func toServeAsks(asks []chunks.Ask) []serve.Ask {
 // DiskFrames writes frames for a node in the region to. A node may read the whole domain. From an incomplete or damaged
 // replica, DiskFrames sends the chunks that exist. With presign, it sends presigned URLs for what the node can read
 // from the store. If all slots are taken, it writes nothing and returns a *replicate.Busy.
-func (r *Reader) DiskFrames(ctx context.Context, to gallery.RegionName, id gallery.DiskID, want []chunk.ID, presign bool, w *wire.Writer) error {
+func (r *Reader) DiskFrames(
+	ctx context.Context, to gallery.RegionName, id gallery.DiskID, want []chunk.ID, presign bool, w *wire.Writer,
+) error {
 	return r.sendToPeer(ctx, to, id, nil, want, presign, w)
 }
 
 // DiskDeltas is DiskFrames without presigned URLs, but writes deltas against base where it can.
-func (r *Reader) DiskDeltas(ctx context.Context, to gallery.RegionName, id gallery.DiskID, base peer.Base, want []chunk.ID, w *wire.Writer) error {
+func (r *Reader) DiskDeltas(
+	ctx context.Context, to gallery.RegionName, id gallery.DiskID, base peer.Base, want []chunk.ID, w *wire.Writer,
+) error {
 	return r.sendToPeer(ctx, to, id, &base, want, false, w)
 }
 
-func (r *Reader) sendToPeer(ctx context.Context, to gallery.RegionName, id gallery.DiskID, base *peer.Base, want []chunk.ID, presign bool, w *wire.Writer) error {
+func (r *Reader) sendToPeer(
+	ctx context.Context, to gallery.RegionName, id gallery.DiskID, base *peer.Base, want []chunk.ID, presign bool, w *wire.Writer,
+) error {
 	disk := r.o.State.View().Disk(id)
 	if disk == nil {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
@@ -273,7 +280,8 @@ func damaged(err error) error {
 	if err == nil || errors.As(err, &g) || errors.Is(err, context.Canceled) {
 		return err
 	}
-	if errors.Is(err, repository.ErrDamaged) || errors.Is(err, repository.ErrMissing) || errors.Is(err, manifest.ErrDamaged) || errors.Is(err, manifest.ErrInvalid) {
+	if errors.Is(err, repository.ErrDamaged) || errors.Is(err, repository.ErrMissing) ||
+		errors.Is(err, manifest.ErrDamaged) || errors.Is(err, manifest.ErrInvalid) {
 		return &gallery.Error{Kind: gallery.ErrVerification, Op: "read disk", Err: err}
 	}
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "read disk", Err: err}

@@ -28,7 +28,8 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 		if former == "" && nameTaken {
 			return "", m.nameConflict(c) // write nothing: this may be the mount point of a missing file system
 		}
-		want := repository.Identity{Cluster: string(cluster.ID), Generation: cluster.Generation, Region: string(m.o.Region), Store: cmp.Or(string(former), uuid.NewString())}
+		want := repository.Identity{Cluster: string(cluster.ID), Generation: cluster.Generation, Region: string(m.o.Region),
+			Store: cmp.Or(string(former), uuid.NewString())}
 		if err := repository.WriteIdentity(ctx, s, want); err != nil && !errors.Is(err, repository.ErrIdentity) {
 			return "", err
 		}
@@ -49,8 +50,9 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 		}
 	}
 	if have.Cluster != string(cluster.ID) || have.Region != string(m.o.Region) || have.Generation != cluster.Generation {
-		return "", fmt.Errorf("%w: %s says cluster %s generation %d region %s; this is cluster %s generation %d region %s", repository.ErrIdentity,
-			repository.IdentityKey, have.Cluster, have.Generation, have.Region, cluster.ID, cluster.Generation, m.o.Region)
+		return "", fmt.Errorf("%w: %s says cluster %s generation %d region %s; this is cluster %s generation %d region %s",
+			repository.ErrIdentity, repository.IdentityKey, have.Cluster, have.Generation, have.Region,
+			cluster.ID, cluster.Generation, m.o.Region)
 	}
 	return gallery.StoreID(have.Store), nil
 }
@@ -73,7 +75,8 @@ func (m *Manager) former(ctx context.Context, c config.Store, s blobstore.Store)
 			}
 			switch _, err := s.Stat(ctx, keys.Segment(r.Segments[0].Epoch, r.Segments[0].ID)); {
 			case err == nil:
-				m.o.Log.Warn("the store's identity file was missing; rewriting it", "store", c.Name, "id", row.ID, "key", repository.IdentityKey)
+				m.o.Log.Warn("the store's identity file was missing; rewriting it",
+					"store", c.Name, "id", row.ID, "key", repository.IdentityKey)
 				return row.ID, nil
 			case !errors.Is(err, blobstore.ErrNotFound):
 				return "", err

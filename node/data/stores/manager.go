@@ -155,8 +155,8 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 	}
 	m.mu.Unlock()
 	s := &store{id: id, writes: writes, changed: make(chan struct{}, 1), generation: cluster.Generation, abilities: found}
-	s.store = compose.Wrap(writes, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limit.New(limit.Options{}), Reserve: reserve.Options{
-		Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.poke() }}})
+	s.store = compose.Wrap(writes, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limit.New(limit.Options{}),
+		Reserve: reserve.Options{Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.poke() }}})
 	s.store.Space.Check(ctx)
 	return s, nil
 }
@@ -175,8 +175,9 @@ func (m *Manager) register(ctx context.Context, c config.Store, s *store) error 
 		return err
 	}
 	st, reason, capacity := s.health()
-	row := gallery.Store{ID: s.id, Region: m.o.Region, Name: c.Name, Zone: c.Zone, Class: gallery.StoreClass(c.Class), Kind: gallery.StoreKind(c.Kind),
-		Location: location(c), State: st, Reason: reason, Capacity: capacity, Abilities: abilities, Checked: time.Now()}
+	row := gallery.Store{ID: s.id, Region: m.o.Region, Name: c.Name, Zone: c.Zone,
+		Class: gallery.StoreClass(c.Class), Kind: gallery.StoreKind(c.Kind), Location: location(c),
+		State: st, Reason: reason, Capacity: capacity, Abilities: abilities, Checked: time.Now()}
 	if tracksServed(m.o.State.View()) {
 		row.Nodes = []gallery.NodeID{m.o.Self}
 	}

@@ -51,7 +51,8 @@ type repo struct {
 
 // NewRepositoryCache returns a cache without stores.
 func NewRepositoryCache(o CacheOptions) *RepositoryCache {
-	return &RepositoryCache{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes), stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}
+	return &RepositoryCache{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes),
+		stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}
 }
 
 // Add registers a store, replacing any with the same id.
@@ -102,7 +103,8 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 	}
 	s, ok := c.stores[k.Store]
 	if !ok {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open repository", Resource: string(k.Store), Message: "the store is not configured on this node"}
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open repository", Resource: string(k.Store),
+			Message: "the store is not configured on this node"}
 	}
 	keys, err := repository.NewKeys(string(k.Domain), k.Slot)
 	if err != nil {

@@ -100,7 +100,8 @@ func siblings(v *state.View, target string) [][]gallery.DiskID {
 }
 
 func versions(v *state.View, group gallery.GroupRef, names []string, kind gallery.ArtifactKind) [][]gallery.DiskID {
-	rows := v.Versions(gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: group.Subscription, Gallery: gallery.GalleryName(names[0])}, Image: gallery.ImageName(names[1]), Kind: kind})
+	parent := gallery.GalleryRef{Subscription: group.Subscription, Gallery: gallery.GalleryName(names[0])}
+	rows := v.Versions(gallery.ImageRef{GalleryRef: parent, Image: gallery.ImageName(names[1]), Kind: kind})
 	var out [][]gallery.DiskID
 	for _, row := range slices.Backward(rows) {
 		var disks []gallery.DiskID
@@ -153,7 +154,8 @@ func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) 
 			continue
 		}
 		if s.State != gallery.StoreOK {
-			why = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "publish", Resource: s.Name, Message: "the store is " + string(s.State) + ": " + s.Reason}
+			why = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "publish", Resource: s.Name,
+				Message: "the store is " + string(s.State) + ": " + s.Reason}
 			continue
 		}
 		if best == nil || s.Capacity.Free > best.Capacity.Free {

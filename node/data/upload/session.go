@@ -128,8 +128,9 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		view.Release()
 		return err
 	}
-	c := intake.Config{Repository: view.Repository, View: view.Sound, Epoch: up.Claim.Epoch, Predecessors: up.Claim.Predecessors, Skip: skip,
-		Length: up.Size, Pool: u.o.Pool, Scratch: u.o.Scratch, Decoder: u.o.Decoder, Encoder: u.o.Encoder, TempDir: u.o.TempDir}
+	c := intake.Config{Repository: view.Repository, View: view.Sound, Epoch: up.Claim.Epoch, Predecessors: up.Claim.Predecessors,
+		Skip: skip, Length: up.Size,
+		Pool: u.o.Pool, Scratch: u.o.Scratch, Decoder: u.o.Decoder, Encoder: u.o.Encoder, TempDir: u.o.TempDir}
 	for _, d := range u.roots(v, bases, &up) {
 		c.Bases = append(c.Bases, d.Root)
 	}
@@ -309,7 +310,8 @@ func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, f
 func (u *Uploads) tell(ctx context.Context, s *session, c *command.UploadComplete) error {
 	for {
 		_, err := u.o.Reports.Report(ctx, c)
-		if err == nil || !errors.Is(err, gallery.ErrNoLeader) && !errors.Is(err, gallery.ErrUnknownOutcome) && !errors.Is(err, gallery.ErrUnavailable) {
+		if err == nil ||
+			!errors.Is(err, gallery.ErrNoLeader) && !errors.Is(err, gallery.ErrUnknownOutcome) && !errors.Is(err, gallery.ErrUnavailable) {
 			return err
 		}
 		if row := u.o.State.View().Upload(s.upload.ID); row == nil || row.State != gallery.UploadOpen {
@@ -322,7 +324,8 @@ func (u *Uploads) tell(ctx context.Context, s *session, c *command.UploadComplet
 }
 
 // refusals are the errors that the client has caused.
-var refusals = []error{intake.ErrFrame, intake.ErrLeaf, intake.ErrBatch, intake.ErrPending, intake.ErrTooMuch, wire.ErrCorrupt, wire.ErrLimit, wire.ErrVersion}
+var refusals = []error{intake.ErrFrame, intake.ErrLeaf, intake.ErrBatch, intake.ErrPending, intake.ErrTooMuch,
+	wire.ErrCorrupt, wire.ErrLimit, wire.ErrVersion}
 
 // classify returns the kind of an ingest error, and whether the session can continue after it.
 func classify(err error) (gallery.Kind, bool) {

@@ -120,8 +120,8 @@ type session struct {
 
 // New returns an Uploads without sessions. The caller must call Run.
 func New(o Options) *Uploads {
-	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{}, renewing: map[gallery.UploadID]bool{},
-		requested: map[gallery.UploadID]time.Time{}, slots: admission.New(sessionLimits)}
+	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{},
+		renewing: map[gallery.UploadID]bool{}, requested: map[gallery.UploadID]time.Time{}, slots: admission.New(sessionLimits)}
 }
 
 // Run closes idle sessions until ctx ends, and then closes all sessions.
@@ -213,7 +213,8 @@ func (u *Uploads) prolong(ctx context.Context) {
 		if !used || row.Expires.Sub(now) > life-renewAfter {
 			continue
 		}
-		if _, err := u.o.Reports.Report(ctx, &command.UploadRenew{ID: row.ID, Epoch: row.Claim.Epoch, Lease: lease, Life: life}); err != nil {
+		renewal := &command.UploadRenew{ID: row.ID, Epoch: row.Claim.Epoch, Lease: lease, Life: life}
+		if _, err := u.o.Reports.Report(ctx, renewal); err != nil {
 			u.o.Log.Info("failed to extend an upload's expiry; retrying", "upload", row.ID, "error", err)
 		}
 	}
@@ -278,7 +279,8 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		return v1.Upload{}, err
 	}
 	open := &command.UploadOpen{ID: gallery.UploadID(r.ID), Domain: domain, Region: u.o.Region, Store: chooseStore, Node: u.o.Self,
-		Content: kind, Size: r.Size, Lease: lease, Life: life, Principal: actor(ctx), Target: target, Home: gallery.NormalizeRegion(r.Location)}
+		Content: kind, Size: r.Size, Lease: lease, Life: life, Principal: actor(ctx), Target: target,
+		Home: gallery.NormalizeRegion(r.Location)}
 	if cluster := v.Cluster(); cluster == nil || command.Needs(command.Header{}, open) > cluster.Version {
 		open.Home = "" // the rules that need it do not apply yet
 	}
@@ -314,7 +316,8 @@ func actor(ctx context.Context) string {
 func (u *Uploads) Get(id string) (v1.Upload, error) {
 	row := u.o.State.View().Upload(gallery.UploadID(id))
 	if row == nil {
-		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "get upload", Resource: id, Message: "does not exist, or has expired"}
+		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "get upload", Resource: id,
+			Message: "does not exist, or has expired"}
 	}
 	return u.describe(row), nil
 }
