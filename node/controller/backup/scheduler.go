@@ -30,7 +30,6 @@ type Source interface {
 	Backup(context.Context, io.Writer) error
 }
 
-// Options holds the dependencies of a Scheduler.
 type Options struct {
 	Self    gallery.NodeID
 	Config  config.Backups

@@ -30,7 +30,6 @@ const (
 	sliceBytes   = 64 << 20 // hashed for one tenant before the next one is served
 )
 
-// Options is what a Controller needs.
 type Options struct {
 	Self    gallery.NodeID
 	State   raftclient.State
@@ -48,7 +47,6 @@ type Controller struct {
 	jobs       map[gallery.TenantID]*job
 }
 
-// New returns a Controller.
 func New(o Options) *Controller {
 	return &Controller{o: o, sliceBytes: sliceBytes, jobs: map[gallery.TenantID]*job{}}
 }

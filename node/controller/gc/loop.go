@@ -17,7 +17,6 @@ import (
 	"loggia/transfer/frame"
 )
 
-// Options configures a Loop.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -43,7 +42,6 @@ type Loop struct {
 	pace schedule.Pace
 }
 
-// New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
 	l := &Loop{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
 	l.Loop = schedule.New(schedule.Options{

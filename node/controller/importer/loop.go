@@ -26,8 +26,8 @@ import (
 
 // Fetcher opens the URLs of imports. *Web implements it.
 type Fetcher interface {
-	// Open returns a file that is usable until ctx ends. If it must be downloaded first, the copy goes to dir, and progress
-	// receives the number of bytes copied so far.
+	// Open returns a file that is usable until ctx ends. If it must be downloaded first, the copy goes to dir, and
+	// progress receives the number of bytes copied so far.
 	Open(ctx context.Context, i *gallery.Import, dir string, progress func(done int64)) (Fetched, error)
 	// MaxSize limits the unpacked size of a file, in bytes. 0 allows the largest disk.
 	MaxSize() int64
@@ -46,7 +46,6 @@ type Fetched interface {
 	Identity() string
 }
 
-// Options is what a Loop needs.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -82,7 +81,6 @@ type Loop struct {
 	overLimit map[mirroredFile]limitFailure // guarded by mu
 }
 
-// New returns a loop; Run makes it work.
 func New(o Options) *Loop {
 	return &Loop{o: o, running: map[gallery.ImportID]context.CancelFunc{}, slots: make(chan struct{}, maxConcurrentImports),
 		overLimit: map[mirroredFile]limitFailure{}}

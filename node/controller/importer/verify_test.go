@@ -29,7 +29,7 @@ func TestSignatureAndChecksumShareOnePass(t *testing.T) {
 		j := &job{content: gallery.ContentDisk, retryTimeout: &backoff.ProgressTimeout{}}
 		j.imp.Options = gallery.ImportOptions{Checksum: c.checksum, Keyring: key.Public(),
 			Signature: base64.StdEncoding.EncodeToString([]byte(key.Sign(c.signed)))}
-		img, err := New(Options{TempDir: t.TempDir()}).loadImage(t.Context(), j, file{Reader: bytes.NewReader(data)})
+		img, err := New(Options{Fetch: sizeLimit{}, TempDir: t.TempDir()}).loadImage(t.Context(), j, file{Reader: bytes.NewReader(data)})
 		if !errors.Is(err, c.want) || j.unpacked != 0 {
 			t.Errorf("%q: %v, want %v; a second pass read %d bytes", c.checksum, err, c.want, j.unpacked)
 		}

@@ -49,7 +49,6 @@ type Server struct {
 	Voter bool
 }
 
-// Options is what a Leader needs.
 type Options struct {
 	Self      gallery.NodeID
 	State     raftclient.State
@@ -62,10 +61,8 @@ type Options struct {
 	Log       *slog.Logger
 }
 
-// Leader runs the leader tasks.
 type Leader struct{ o Options }
 
-// New returns a leader.
 func New(o Options) *Leader { return &Leader{o} }
 
 // Lead runs all tasks until ctx ends, which it must when the node loses leadership.
@@ -135,8 +132,7 @@ func Since(ctx context.Context, t time.Time) context.Context {
 }
 
 func (l *Leader) uploads(ctx context.Context) error {
-	v := l.o.State.View()
-	if len(v.UploadsBefore(l.o.Clock.Now(), 1)) == 0 {
+	if len(l.o.State.View().UploadsBefore(l.o.Clock.Now(), 1)) == 0 {
 		return nil
 	}
 	return l.propose(ctx, &command.ExpireUploads{})
@@ -146,8 +142,7 @@ func (l *Leader) uploads(ctx context.Context) error {
 const requestLife = 24 * time.Hour
 
 func (l *Leader) requests(ctx context.Context) error {
-	v := l.o.State.View()
-	if len(v.RequestsBefore(l.o.Clock.Now().Add(-requestLife), 1)) == 0 {
+	if len(l.o.State.View().RequestsBefore(l.o.Clock.Now().Add(-requestLife), 1)) == 0 {
 		return nil
 	}
 	return l.propose(ctx, &command.PruneRequests{})

@@ -19,8 +19,7 @@ func (l *Leader) operations(ctx context.Context) error {
 
 // groups continues the deletion of resource groups until they are gone.
 func (l *Leader) groups(ctx context.Context) error {
-	v := l.o.State.View()
-	for _, g := range v.GroupsDeleting() {
+	for _, g := range l.o.State.View().GroupsDeleting() {
 		if err := l.sweep(ctx, g.Ref); err != nil {
 			return err
 		}
@@ -79,7 +78,7 @@ func (l *Leader) unlessHeld(task func(context.Context) error) func(context.Conte
 
 // purgeDeletedVersions ends the retention of soft-deleted versions.
 func (l *Leader) purgeDeletedVersions(ctx context.Context) error {
-	if v := l.o.State.View(); len(v.ExpiredVersions(l.o.Clock.Now())) == 0 {
+	if len(l.o.State.View().ExpiredVersions(l.o.Clock.Now())) == 0 {
 		return nil
 	}
 	return l.propose(ctx, &command.ExpireDeletedVersions{})
@@ -87,8 +86,7 @@ func (l *Leader) purgeDeletedVersions(ctx context.Context) error {
 
 // expireActivity ends the retention of activity events.
 func (l *Leader) expireActivity(ctx context.Context) error {
-	v := l.o.State.View()
-	if segments, events := v.ExpiredActivity(l.o.Clock.Now()); len(segments)+len(events) == 0 {
+	if segments, events := l.o.State.View().ExpiredActivity(l.o.Clock.Now()); len(segments)+len(events) == 0 {
 		return nil
 	}
 	return l.propose(ctx, &command.ExpireActivity{})

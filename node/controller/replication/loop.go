@@ -38,7 +38,6 @@ type Limits interface {
 	ExtraStallTimeout() time.Duration
 }
 
-// Options configures a Loop.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName
@@ -85,7 +84,6 @@ type Loop struct {
 	wake          schedule.Trigger
 }
 
-// New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
 	return &Loop{o: o, wake: schedule.NewTrigger(), jobs: map[gallery.ReplicaKey]*job{},
 		left: map[gallery.ReplicaKey]time.Time{}, noSourceUntil: map[gallery.ReplicaKey]time.Time{}}

@@ -21,7 +21,6 @@ type Stores interface {
 	Has(gallery.StoreID) bool
 }
 
-// Options configures a Loop.
 type Options struct {
 	Region gallery.RegionName
 	State  raftclient.State
@@ -53,7 +52,6 @@ type retryState struct {
 	failures int
 }
 
-// New returns a Loop. Call Run to start it.
 func New(o Options) *Loop {
 	return &Loop{o: o, wake: NewTrigger(), wait: map[gallery.RepositoryKey]retryState{}}
 }

@@ -25,10 +25,9 @@ type Reconciler struct {
 	Throttle bool
 }
 
-// Trigger wakes a Reconciler for events outside the cluster state.
+// Trigger wakes one loop, such as a Reconciler for events outside the cluster state.
 type Trigger chan struct{}
 
-// NewTrigger returns a trigger for one Reconciler.
 func NewTrigger() Trigger { return make(Trigger, 1) }
 
 // Poke requests another step. It never blocks, and a Poke during a step is not lost.

@@ -28,7 +28,6 @@ import (
 	"loggia/transfer/scrub"
 )
 
-// Options configures a Checker.
 type Options struct {
 	Self      gallery.NodeID
 	Region    gallery.RegionName
@@ -59,7 +58,6 @@ type Checker struct {
 	weigh weigher
 }
 
-// New returns a Checker.
 func New(o Options) *Checker {
 	c := &Checker{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
 	c.weigh.o = o

@@ -12,6 +12,7 @@ import (
 	"loggia/api/peer"
 	"loggia/gallery"
 	"loggia/internal/steady"
+	"loggia/node/controller/schedule"
 	"loggia/node/raftclient"
 	"loggia/transfer/pace"
 )
@@ -21,7 +22,6 @@ type Peers interface {
 	Shares(ctx context.Context, node gallery.NodeID, own peer.Shares) (peer.Shares, error)
 }
 
-// Options configures New.
 type Options struct {
 	Self   gallery.NodeID
 	Region gallery.RegionName
@@ -35,7 +35,7 @@ type Options struct {
 type Limiter struct {
 	o     Options
 	pacer *pace.Pacer
-	poke  chan struct{} // requests an immediate exchange
+	wake  schedule.Trigger // requests an immediate exchange
 
 	mu sync.Mutex
 	// neighbors are the other nodes of the region.
@@ -65,20 +65,12 @@ const reorderWindow = 10 * time.Second
 
 // New returns a Limiter. Call Run to keep its limits up to date.
 func New(o Options) *Limiter {
-	s := &Limiter{o: o, pacer: pace.New(nil), poke: make(chan struct{}, 1),
+	s := &Limiter{o: o, pacer: pace.New(nil), wake: schedule.NewTrigger(),
 		startedAt: o.Clock.Now(), counted: o.Clock.Now(), serial: int(o.Clock.Now().UnixMicro()),
 		neighbors: map[gallery.NodeID]*neighbor{}, rates: map[pace.Key]int64{}, uses: map[pace.Key]use{},
 		sources: map[gallery.NodeID]*source{}, sharers: map[gallery.NodeID]sharer{}}
-	s.pacer.OnStart(s.wake)
+	s.pacer.OnStart(s.wake.Poke)
 	return s
-}
-
-// wake triggers an immediate exchange.
-func (s *Limiter) wake() {
-	select {
-	case s.poke <- struct{}{}:
-	default:
-	}
 }
 
 // remoteRegion returns the region of a node, or "" if it is in this region or unknown. Such traffic is not limited.

@@ -21,7 +21,7 @@ func (s *Limiter) Run(ctx context.Context) error {
 		v, watch := s.o.State.Watched()
 		_ = v.Limits() // registers the watch
 		s.apply()
-		s.wake()
+		s.wake.Poke()
 		if err := watch.Wait(ctx); err != nil {
 			return nil
 		}
@@ -36,7 +36,7 @@ func (s *Limiter) share(ctx context.Context) {
 	for {
 		select {
 		case <-t.C:
-		case <-s.poke:
+		case <-s.wake:
 		case <-ctx.Done():
 			return
 		}

@@ -36,7 +36,7 @@ func (s *Limiter) Begin(to gallery.NodeID) (n peer.Sharers, end func()) {
 		x = &source{rate: -1}
 		s.sources[to] = x
 		s.divideAmongSources()
-		s.wake() // the other sources' parts have shrunk
+		s.wake.Poke() // the other sources' parts have shrunk
 	}
 	x.open++
 	return s.inform(x, s.division(x)), func() {

@@ -37,7 +37,6 @@ const (
 	cacheIdleTimeout  = 6 * time.Hour
 )
 
-// Options is what an Engine needs.
 type Options struct {
 	Mode       string // a mode of deltapolicy
 	CacheBytes int64  // of disk space
@@ -165,7 +164,6 @@ func (e *Engine) Receiving(p Pair, target *repository.View, encoder frame.Compre
 		}}
 }
 
-// Collectors returns the Engine's metrics.
 func (e *Engine) Collectors() []prometheus.Collector {
 	load := func(n *atomic.Int64) func() float64 { return func() float64 { return float64(n.Load()) } }
 	return []prometheus.Collector{

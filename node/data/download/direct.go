@@ -9,10 +9,8 @@ import (
 	"loggia/api/authn"
 	"loggia/api/chunks"
 	v1 "loggia/api/v1"
-	"loggia/gallery"
 	"loggia/node/data/stores"
 	"loggia/transfer/chunk"
-	"loggia/transfer/manifest"
 	"loggia/transfer/serve"
 	"loggia/transfer/wire"
 )
@@ -31,16 +29,9 @@ func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.As
 	if caller, _ := authn.From(ctx); caller.Host != "" { // a presigned URL would outlive the host's credential
 		return v1.Links{}, nil
 	}
-	root, err := manifest.Open(ctx, local, local.disk.Root)
+	ids, may, err := local.wanted(ctx, asks)
 	if err != nil {
-		return v1.Links{}, damaged(err)
-	}
-	ids, may, err := serve.Wanted(ctx, local, root, toServeAsks(asks))
-	if errors.Is(err, serve.ErrNotInDisk) {
-		return v1.Links{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "chunks", Err: err}
-	}
-	if err != nil {
-		return v1.Links{}, damaged(err)
+		return v1.Links{}, err
 	}
 	load := demand{chunks: len(ids), direct: true}
 	if d.Hints.Trial {

@@ -26,7 +26,6 @@ type Disk struct {
 // windowBytes is the smallest read from a replica. Smaller ones would decompress each frame many times.
 const windowBytes = 1 << 20
 
-// Size returns the length in bytes.
 func (d *Disk) Size() int64 { return d.root.Length }
 
 func (d *Disk) ReadAt(p []byte, off int64) (int, error) {

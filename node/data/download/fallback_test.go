@@ -53,7 +53,7 @@ func TestRandomReadsFallBackToAGoodReplica(t *testing.T) {
 			t.Fatalf("%d bytes at %d: read %d, %v", len(p), off, n, err)
 		}
 	}
-	sources = sources[:1]
+	z.reader.o.Fallbacks = holders(sources[:1])
 	if _, err := d.ReadAt(make([]byte, d.Size()), 0); !repository.Unreadable(err) {
 		t.Errorf("without a good replica: %v", err)
 	}

@@ -46,7 +46,6 @@ type Fallbacks interface {
 	Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
 }
 
-// Options is what a Reader needs.
 type Options struct {
 	Region     gallery.RegionName
 	State      raftclient.State
@@ -84,7 +83,6 @@ type Reader struct {
 	requests   atomic.Int64 // client requests for frames in progress
 }
 
-// New returns a Reader.
 func New(o Options) *Reader {
 	slots := int64(1)
 	if o.Serve.Pool != nil {
@@ -113,16 +111,9 @@ func (r *Reader) Frames(ctx context.Context, d chunks.Version, asks []chunks.Ask
 	if err != nil {
 		return err
 	}
-	root, err := manifest.Open(ctx, local, local.disk.Root)
+	ids, may, err := local.wanted(ctx, asks)
 	if err != nil {
-		return damaged(err)
-	}
-	ids, may, err := serve.Wanted(ctx, local, root, toServeAsks(asks))
-	if errors.Is(err, serve.ErrNotInDisk) {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "chunks", Err: err}
-	}
-	if err != nil {
-		return damaged(err)
+		return err
 	}
 	o := r.o.Serve
 	o.Unchecked = unchecked
@@ -132,12 +123,22 @@ func (r *Reader) Frames(ctx context.Context, d chunks.Version, asks []chunks.Ask
 	return damaged(local.sendClientDeltas(ctx, d, asks, ids, o, w))
 }
 
-func toServeAsks(asks []chunks.Ask) []serve.Ask {
-	out := make([]serve.Ask, 0, len(asks))
-	for _, a := range asks {
-		out = append(out, serve.Ask{Span: a.Span, IDs: a.IDs})
+// wanted checks a client's request against the disk's manifest. It returns the requested chunks, and a test for the
+// chunks that the client may receive.
+func (s *replicaSet) wanted(ctx context.Context, asks []chunks.Ask) ([]chunk.ID, func(chunk.ID) bool, error) {
+	root, err := manifest.Open(ctx, s, s.disk.Root)
+	if err != nil {
+		return nil, nil, damaged(err)
 	}
-	return out
+	spans := make([]serve.Ask, 0, len(asks))
+	for _, a := range asks {
+		spans = append(spans, serve.Ask{Span: a.Span, IDs: a.IDs})
+	}
+	ids, may, err := serve.Wanted(ctx, s, root, spans)
+	if errors.Is(err, serve.ErrNotInDisk) {
+		return nil, nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "chunks", Err: err}
+	}
+	return ids, may, damaged(err)
 }
 
 // DiskFrames writes frames for a node in the region to. A node may read the whole domain. From an incomplete or damaged

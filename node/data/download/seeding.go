@@ -24,7 +24,6 @@ type Seeds struct {
 	begun chan struct{} // closed and replaced by Begin
 }
 
-// NewSeeds returns an empty registry.
 func NewSeeds() *Seeds { return &Seeds{seeds: map[gallery.DiskID]*Seed{}, begun: make(chan struct{})} }
 
 // Seed is the part of a replica that has been written so far. It is a serve.Holding that finds nothing after End.

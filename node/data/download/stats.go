@@ -63,7 +63,6 @@ func (r *Reader) Reads(disks []gallery.DiskID) (out []peer.ReplicaReads) {
 	return out
 }
 
-// Collectors returns the reader's metrics.
 func (r *Reader) Collectors() []prometheus.Collector {
 	value := func(n *atomic.Int64) func() float64 { return func() float64 { return float64(n.Load()) } }
 	return []prometheus.Collector{r.stats.bytes,

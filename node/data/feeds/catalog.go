@@ -25,7 +25,6 @@ type Reads interface {
 	CaughtUp() bool
 }
 
-// Options is what a Catalog needs.
 type Options struct {
 	Region        gallery.RegionName
 	State         raftclient.State
@@ -41,7 +40,6 @@ type Options struct {
 // Catalog implements feed.Catalog.
 type Catalog struct{ o Options }
 
-// New returns a Catalog.
 func New(o Options) *Catalog { return &Catalog{o} }
 
 // credentials is a verified password: a feed's secret or a token.

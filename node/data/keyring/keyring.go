@@ -35,7 +35,6 @@ type Peers interface {
 	UsableKeys(context.Context, gallery.NodeID) ([]gallery.Domain, error)
 }
 
-// Options holds the dependencies of a Keyring.
 type Options struct {
 	Self    gallery.NodeID
 	Region  gallery.RegionName

@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/steady"
+	"loggia/node/controller/schedule"
 	"loggia/node/raftclient"
 	"loggia/transfer/chunk"
 )
@@ -27,7 +28,7 @@ type DamageQueue struct {
 	reports raftclient.Reporter
 	clock   steady.Source
 	log     *slog.Logger
-	wake    chan struct{}
+	wake    schedule.Trigger
 
 	mu      sync.Mutex
 	pending map[gallery.ReplicaKey]*command.ReplicaDamaged // values are immutable
@@ -35,7 +36,7 @@ type DamageQueue struct {
 
 // NewDamageQueue returns an empty queue; Run sends its reports.
 func NewDamageQueue(state raftclient.State, reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *DamageQueue {
-	return &DamageQueue{state: state, reports: reports, clock: clock, log: log, wake: make(chan struct{}, 1),
+	return &DamageQueue{state: state, reports: reports, clock: clock, log: log, wake: schedule.NewTrigger(),
 		pending: map[gallery.ReplicaKey]*command.ReplicaDamaged{}}
 }
 
@@ -63,10 +64,7 @@ func (q *DamageQueue) Add(r *gallery.Replica, view *Lease, chunks []chunk.ID) {
 	packs = slices.Compact(packs)
 	packs = slices.Clone(packs[:min(len(packs), gallery.MaxDamaged)])
 	q.pending[r.Key] = &command.ReplicaDamaged{Replica: r.Key, Store: r.Store, Packs: packs}
-	select {
-	case q.wake <- struct{}{}:
-	default:
-	}
+	q.wake.Poke()
 }
 
 // Run sends reports until ctx ends. They stay queued while there is no leader or the cluster version is too old.

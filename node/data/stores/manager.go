@@ -23,10 +23,10 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/config"
+	"loggia/node/controller/schedule"
 	"loggia/node/raftclient"
 )
 
-// Options is what a Manager needs.
 type Options struct {
 	Self     gallery.NodeID
 	Region   gallery.RegionName
@@ -56,14 +56,13 @@ type Manager struct {
 	presign map[gallery.StoreID]config.Links // who may get presigned URLs, for stores that passed the probe for them
 	served  map[string]gallery.StoreID       // by store name; empty: not served; absent: the first attempt is running
 
-	servedChanged chan struct{}
+	servedChanged schedule.Trigger
 	everServed    sync.Map // of store ids, since the process started
 }
 
-// New returns a manager; Run does the work.
 func New(o Options) *Manager {
 	m := &Manager{o: o, faults: map[string]string{}, presign: map[gallery.StoreID]config.Links{}}
-	m.served, m.servedChanged = map[string]gallery.StoreID{}, make(chan struct{}, 1)
+	m.served, m.servedChanged = map[string]gallery.StoreID{}, schedule.NewTrigger()
 	for _, s := range o.Stores {
 		m.faults[s.Name] = "it is still being opened"
 	}
@@ -113,13 +112,12 @@ func (m *Manager) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// store is an open store.
 type store struct {
 	id         gallery.StoreID
 	store      *compose.Store
 	writes     *writeGuard
-	changed    chan struct{} // signals that the store's health may have changed; has a buffer of 1
-	generation uint64        // the cluster generation in the store's identity object
+	changed    schedule.Trigger // signals that the store's health may have changed
+	generation uint64           // the cluster generation in the store's identity object
 	abilities  probe.Abilities
 }
 
@@ -154,18 +152,11 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 		m.presign[id] = c.Links
 	}
 	m.mu.Unlock()
-	s := &store{id: id, writes: writes, changed: make(chan struct{}, 1), generation: cluster.Generation, abilities: found}
+	s := &store{id: id, writes: writes, changed: schedule.NewTrigger(), generation: cluster.Generation, abilities: found}
 	s.store = compose.Wrap(writes, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limit.New(limit.Options{}),
-		Reserve: reserve.Options{Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.poke() }}})
+		Reserve: reserve.Options{Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.changed.Poke() }}})
 	s.store.Space.Check(ctx)
 	return s, nil
-}
-
-func (s *store) poke() {
-	select {
-	case s.changed <- struct{}{}:
-	default:
-	}
 }
 
 // register adds a store to the cluster state, or updates it there.
@@ -255,7 +246,7 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 		st, reason, capacity := s.health()
 		if reported.State == "" && st == gallery.StoreOK && row.State == gallery.StoreFull {
 			_ = s.writes.test(ctx) // another node may have seen a write fail
-			s.writes.requestTest()
+			s.writes.testDue.Poke()
 			st, reason, capacity = s.health()
 		}
 		if st == reported.State && (st != gallery.StoreFull || reason == reported.Reason && row.State != gallery.StoreOK) {

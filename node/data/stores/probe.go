@@ -45,7 +45,7 @@ func (m *Manager) admit(ctx context.Context, c config.Store, g *writeGuard, clus
 		if err := g.test(ctx); g.failed() == nil {
 			return id, err
 		}
-		g.requestTest()
+		g.testDue.Poke()
 		return id, nil
 	}
 	return m.identify(ctx, c, g.Store, cluster)
@@ -67,7 +67,7 @@ func (m *Manager) probeStore(ctx context.Context, name string, id gallery.StoreI
 func (m *Manager) watchWrites(ctx context.Context, name string, s *store) {
 	for ctx.Err() == nil {
 		select {
-		case <-s.writes.suspect:
+		case <-s.writes.testDue:
 			m.awaitWrites(ctx, name, s)
 			_ = backoff.Sleep(ctx, minTestPause)
 		case <-ctx.Done():
@@ -87,7 +87,7 @@ func (m *Manager) awaitWrites(ctx context.Context, name string, s *store) {
 		if failure != nil && failure.blocked() {
 			limit = maxBlockedTestPause
 		}
-		s.poke()
+		s.changed.Poke()
 		if backoff.Sleep(ctx, min(max(time.Since(began)/10, minTestPause), limit)) != nil {
 			return
 		}
@@ -96,5 +96,5 @@ func (m *Manager) awaitWrites(ctx context.Context, name string, s *store) {
 		m.o.Log.Info("the store accepts writes again", "store", name)
 		s.store.Space.Check(ctx) // forgets the rejected writes
 	}
-	s.poke()
+	s.changed.Poke()
 }

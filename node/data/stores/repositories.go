@@ -22,7 +22,6 @@ type Keyring interface {
 	DataKey(context.Context, gallery.Domain) (*frame.Key, error)
 }
 
-// CacheOptions is what a RepositoryCache needs.
 type CacheOptions struct {
 	Cache   string       // directory of index segments; can be lost
 	Pool    *buffer.Pool // for reads
@@ -49,7 +48,6 @@ type repo struct {
 	view     *shared
 }
 
-// NewRepositoryCache returns a cache without stores.
 func NewRepositoryCache(o CacheOptions) *RepositoryCache {
 	return &RepositoryCache{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes),
 		stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}

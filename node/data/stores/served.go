@@ -23,10 +23,7 @@ func (m *Manager) setServed(name string, id gallery.StoreID) (duplicate string) 
 		}
 	}
 	m.served[name] = id
-	select {
-	case m.servedChanged <- struct{}{}:
-	default:
-	}
+	m.servedChanged.Poke()
 	return ""
 }
 

@@ -10,6 +10,7 @@ import (
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/node/controller/schedule"
 	"loggia/transfer/repository"
 )
 
@@ -47,8 +48,8 @@ func (f *writeFailure) blocked() bool { return errors.Is(f.cause, errNoResponse)
 // It wraps the bare store, so that its test writes do not queue behind those. It is safe for concurrent use.
 type writeGuard struct {
 	blobstore.Store
-	key     string        // of the test object
-	suspect chan struct{} // signals a write that failed or is slow; has a buffer of 1
+	key     string           // of the test object
+	testDue schedule.Trigger // after a write that failed or is slow
 
 	mu       sync.Mutex
 	failure  *writeFailure
@@ -60,16 +61,15 @@ type writeGuard struct {
 }
 
 func newWriteGuard(s blobstore.Store, self gallery.NodeID) *writeGuard {
-	return &writeGuard{Store: s, key: "probe-" + string(self) + "/write", suspect: make(chan struct{}, 1),
+	return &writeGuard{Store: s, key: "probe-" + string(self) + "/write", testDue: schedule.NewTrigger(),
 		pending: map[context.Context]context.CancelCauseFunc{}}
 }
 
 // on returns a guard with the same findings for another client of the same store. g must no longer be used.
 func (g *writeGuard) on(s blobstore.Store) *writeGuard {
-	return &writeGuard{Store: s, key: g.key, suspect: g.suspect, pending: g.pending, failure: g.failure, identity: g.identity}
+	return &writeGuard{Store: s, key: g.key, testDue: g.testDue, pending: g.pending, failure: g.failure, identity: g.identity}
 }
 
-// Unwrap returns the store below.
 func (g *writeGuard) Unwrap() blobstore.Store { return g.Store }
 
 func (g *writeGuard) Put(ctx context.Context, key string, data []byte) error {
@@ -103,7 +103,7 @@ func (g *writeGuard) write(parent context.Context, size int, call func(context.C
 	g.pending[ctx] = cancel
 	g.mu.Unlock()
 
-	slow := time.AfterFunc(slowWrite, g.requestTest)
+	slow := time.AfterFunc(slowWrite, g.testDue.Poke)
 	err := call(ctx)
 	slow.Stop()
 
@@ -116,7 +116,7 @@ func (g *writeGuard) write(parent context.Context, size int, call func(context.C
 	if errors.Is(err, blobstore.ErrFull) || errors.Is(err, blobstore.ErrForbidden) {
 		g.testSize = max(g.testSize, min(size, maxTestSize))
 	}
-	g.requestTest()
+	g.testDue.Poke()
 	if g.failure != nil {
 		return g.failure
 	}
@@ -124,13 +124,6 @@ func (g *writeGuard) write(parent context.Context, size int, call func(context.C
 		return context.Cause(ctx)
 	}
 	return err
-}
-
-func (g *writeGuard) requestTest() {
-	select {
-	case g.suspect <- struct{}{}:
-	default:
-	}
 }
 
 // failed returns why writes fail, or nil if they are not known to.

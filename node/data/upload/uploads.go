@@ -44,7 +44,6 @@ type Versions interface {
 	FindMetadata(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName) (*gallery.ImageVersion, error)
 }
 
-// Options is what Uploads needs.
 type Options struct {
 	Rights   Rights
 	Self     gallery.NodeID
@@ -312,7 +311,6 @@ func actor(ctx context.Context) string {
 	return p.Actor()
 }
 
-// Get returns the state of an upload.
 func (u *Uploads) Get(id string) (v1.Upload, error) {
 	row := u.o.State.View().Upload(gallery.UploadID(id))
 	if row == nil {
