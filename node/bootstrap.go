@@ -10,8 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/google/uuid"
-
 	"loggia/api/authn"
 	"loggia/cluster/consensus"
 	"loggia/fsm/command"
@@ -169,21 +167,21 @@ func (n *Node) newCluster() (gallery.Cluster, error) {
 	if err != nil {
 		return gallery.Cluster{}, err
 	}
-	return gallery.Cluster{ID: n.id.Cluster, Tenant: gallery.TenantID(newUUID()), Subscription: gallery.SubscriptionID(newUUID()),
+	tenant, subscription := gallery.TenantID(member.NewID()), gallery.SubscriptionID(member.NewID())
+	return gallery.Cluster{ID: n.id.Cluster, Tenant: tenant, Subscription: subscription,
 		CACert: ca, CAKey: sealed, Generation: n.id.Generation, Version: n.versionLimit()}, nil
 }
-
-func newUUID() string { return uuid.NewString() }
 
 // firstToken creates the operator's access token. It writes the token to a file with mode 0600 before it commits the
 // hash, so that a crash cannot leave a cluster that nobody can log in to.
 func (n *Node) firstToken(propose func(command.Command) error) error {
-	id := newUUID()
+	id := member.NewID()
 	text, hash := authn.NewToken(id)
 	if err := atomicfile.Write(n.dir.TokenFile(), []byte(text+"\n"), 0o600); err != nil {
 		return err
 	}
-	err := propose(&command.AccessTokenPut{Token: gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin", Principal: "admin"}})
+	token := gallery.AccessToken{ID: gallery.TokenID(id), Hash: hash, Name: "admin", Principal: "admin"}
+	err := propose(&command.AccessTokenPut{Token: token})
 	if err == nil {
 		n.log.Info("cluster bootstrapped", "cluster", n.id.Cluster, "token", n.dir.TokenFile())
 	}

@@ -142,7 +142,8 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 // serve runs HTTP servers for clients and for peers.
 func (n *Node) serve(clients, peers http.Handler) {
 	run := func(name string, l net.Listener, h http.Handler) {
-		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 5 * time.Minute, MaxHeaderBytes: 64 << 10, ConnContext: port.PeerContext,
+		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 5 * time.Minute,
+			MaxHeaderBytes: 64 << 10, ConnContext: port.PeerContext,
 			ErrorLog: slog.NewLogLogger(n.log.With("component", name).Handler(), slog.LevelDebug)}
 		port.ConfigureHTTP(s)
 		done := make(chan struct{})

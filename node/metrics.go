@@ -11,6 +11,19 @@ import (
 	"loggia/node/status"
 )
 
+func (n *Node) registerMetrics(p *parts) {
+	n.metrics.MustRegister(
+		collectors.NewGoCollector(),
+		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
+		machineHealth{node: n, backups: p.backups},
+		prometheus.CollectorFunc(n.collectCertificateExpiry),
+		directReadBytes(n.peers.DirectBytes),
+		&gauges{node: n, region: n.id.Region, data: p.region},
+		n.fleet,
+	)
+	n.metrics.MustRegister(p.region.reader.Collectors()...)
+}
+
 // gauges exports metrics that are computed from the cluster state at each scrape.
 type gauges struct {
 	node   *Node
@@ -38,8 +51,9 @@ var (
 )
 
 var (
-	descFound       = desc("check_findings", "Problems found by the latest scrub passes, by kind.", "store", "kind")
-	descChecked     = desc("check_last_timestamp_seconds", "End of the last scrub pass on the least recently scrubbed repository (0: never).", "store")
+	descFound   = desc("check_findings", "Problems found by the latest scrub passes, by kind.", "store", "kind")
+	descChecked = desc("check_last_timestamp_seconds",
+		"End of the last scrub pass on the least recently scrubbed repository (0: never).", "store")
 	descRead        = desc("check_round_timestamp_seconds", "End of the last full scrub cycle of the store (0: never).", "store")
 	descRepairs     = desc("check_repairs", "Replicas repaired by scrubs in this region.", "store")
 	descScrubFailed = desc("check_failed", "Repositories whose last scrub pass failed or left damage unrepaired.", "store")
@@ -72,7 +86,8 @@ func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...s
 		emit(descRead, seconds(whole), s.Name)
 		emit(descRepairs, float64(repairs), s.Name)
 		emit(descScrubFailed, float64(failed), s.Name)
-		for kind, n := range map[string]int64{"lost": found.Lost, "damaged": found.Damaged, "unindexed": found.Unindexed, "unknown": found.Unknown, "orphaned": found.Orphaned} {
+		for kind, n := range map[string]int64{"lost": found.Lost, "damaged": found.Damaged, "unindexed": found.Unindexed,
+			"unknown": found.Unknown, "orphaned": found.Orphaned} {
 			emit(descFound, float64(n), s.Name, kind)
 		}
 	}
@@ -118,7 +133,8 @@ func (g *gauges) collections(v *state.View, emit func(*prometheus.Desc, float64,
 // directReadBytes counts the bytes that were read directly from other regions' stores.
 func directReadBytes(bytes func() int64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_frames_linked_bytes_total",
-		Help: "Bytes that this node read directly from other regions' stores with presigned URLs."}, func() float64 { return float64(bytes()) })
+		Help: "Bytes that this node read directly from other regions' stores with presigned URLs."},
+		func() float64 { return float64(bytes()) })
 }
 
 func desc(name, help string, labels ...string) *prometheus.Desc {
@@ -128,7 +144,8 @@ func desc(name, help string, labels ...string) *prometheus.Desc {
 func (g *gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descLeading, descCurrent, descApplied, descReplicas, descStore, descUploads, descBytes, descRate,
 		descStored, descLive, descGarbage, descHeld, descOff, descFound, descChecked, descRead, descRepairs, descScrubFailed,
-		descStoreAvailable, descStoreDraining, descStoreRepairs, descStoreReplicas} {
+		descStoreAvailable, descStoreDraining, descStoreRepairs, descStoreReplicas, descStoreFull, descStoreCapacity, descStoreUsed,
+		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descFeedDigestsFailed, descMirrorsFailing} {
 		ch <- d
 	}
 }
@@ -142,7 +159,8 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	emit(descCurrent, number(g.node.reads.CaughtUp()))
 	emit(descApplied, float64(v.Index()))
 	emit(descUploads, float64(g.data.uploads.Active()))
-	states := map[gallery.ReplicaState]int{gallery.ReplicaUnknown: 0, gallery.ReplicaReplicating: 0, gallery.ReplicaCompleted: 0, gallery.ReplicaFailed: 0, gallery.ReplicaRetiring: 0}
+	states := map[gallery.ReplicaState]int{gallery.ReplicaUnknown: 0, gallery.ReplicaReplicating: 0,
+		gallery.ReplicaCompleted: 0, gallery.ReplicaFailed: 0, gallery.ReplicaRetiring: 0}
 	for _, r := range v.ReplicasOfRegion(g.region) {
 		if reason, _ := v.ReplicaFault(r); reason != "" {
 			states[gallery.ReplicaFailed]++
@@ -159,6 +177,7 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	}
 	g.collections(v, emit)
 	g.checks(v, emit)
+	g.health(v, emit)
 	storeMetrics(v, emit)
 	left, rate := map[string]int64{}, map[string]float64{}
 	all, _ := g.data.live.All()
@@ -179,20 +198,6 @@ func number(b bool) float64 {
 	return 0
 }
 
-func (n *Node) registerMetrics(p *parts) {
-	n.metrics.MustRegister(
-		collectors.NewGoCollector(),
-		collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}),
-		machineHealth{node: n, backups: p.backups},
-		healthMetrics{node: n, version: n.version},
-		prometheus.CollectorFunc(n.collectCertificateExpiry),
-		directReadBytes(n.peers.DirectBytes),
-		&gauges{node: n, region: n.id.Region, data: p.region},
-		n.fleet,
-	)
-	n.metrics.MustRegister(p.region.reader.Collectors()...)
-}
-
 var (
 	descNodeInfo   = desc("node_info", "Always 1. The labels identify this node.", "region", "node_id", "version")
 	descHasLeader  = desc("has_leader", "1 if this node knows a Raft leader, else 0.")
@@ -207,35 +212,17 @@ var (
 		"region", "store")
 )
 
-// healthMetrics exports the gauges that monitoring/alerts.yml needs in addition to those of each component.
-type healthMetrics struct {
-	node    *Node
-	version string
-}
-
-func (healthMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{
-		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descStoreFull, descStoreCapacity, descStoreUsed,
-		descFeedDigestsFailed, descMirrorsFailing,
-	} {
-		out <- d
-	}
-}
-
-func (h healthMetrics) Collect(out chan<- prometheus.Metric) {
-	emit := func(d *prometheus.Desc, value float64, labels ...string) {
-		out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, labels...)
-	}
-	view, region := h.node.machine.View(), h.node.id.Region
-	_, hasLeader := h.node.raft.Leader()
+// health exports the gauges that monitoring/alerts.yml needs in addition to those of each component.
+func (g *gauges) health(view *state.View, emit func(*prometheus.Desc, float64, ...string)) {
+	_, hasLeader := g.node.raft.Leader()
 	emit(descHasLeader, number(hasLeader))
 	emit(descExpiryHeld, number(view.ExpiryHold() != nil))
 	emit(descFeedDigestsFailed, float64(len(view.FailedDigestsInFeeds())))
-	emit(descMirrorsFailing, float64(len(status.MirrorProblems(view, h.node.clock.Now()))))
-	emit(descNodeInfo, 1, string(region), string(h.node.id.Node), h.version)
+	emit(descMirrorsFailing, float64(len(status.MirrorProblems(view, g.node.clock.Now()))))
+	emit(descNodeInfo, 1, string(g.region), string(g.node.id.Node), g.node.version)
 
 	incomplete := map[string]float64{"pending": 0, "failed": 0, "paused": 0}
-	for _, r := range view.ReplicasOfRegion(region) {
+	for _, r := range view.ReplicasOfRegion(g.region) {
 		switch {
 		case r.Whole():
 		case r.Paused != nil:
@@ -247,7 +234,7 @@ func (h healthMetrics) Collect(out chan<- prometheus.Metric) {
 		}
 	}
 	for state, count := range incomplete {
-		emit(descIncomplete, count, string(region), state)
+		emit(descIncomplete, count, string(g.region), state)
 	}
 	for _, s := range view.Stores("") {
 		emit(descStoreFull, number(s.State == gallery.StoreFull), string(s.Region), s.Name)

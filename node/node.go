@@ -161,7 +161,8 @@ func (n *Node) start(ctx context.Context) error {
 // local describes a node with these options, for bootstrap, join and restore.
 func local(o config.Options, version string, log *slog.Logger) member.Local {
 	return member.Local{Dir: member.Dir(o.Data), Hosts: hosts(o), Version: version, Log: log,
-		Node: gallery.Node{Region: gallery.RegionName(o.Region), Zone: o.Zone, Address: o.Advertise, GossipAddress: o.Gossip.Advertise, Version: version}}
+		Node: gallery.Node{Region: gallery.RegionName(o.Region), Zone: o.Zone, Address: o.Advertise,
+			GossipAddress: o.Gossip.Advertise, Version: version}}
 }
 
 // Restore prepares the data directory of the first node of a cluster that is restored from a backup. Call Start
@@ -255,9 +256,17 @@ func (n *Node) openLog(ctx context.Context) error {
 	}
 	n.clock = steady.New(n.world.Now, n.world.Count, func() time.Time { return n.machine.View().Meta().Time })
 	raft, err := consensus.Open(ctx, consensus.Options{
-		NodeID: string(n.id.Node), Address: n.config.Advertise, Dir: n.dir.Raft(), RTT: n.config.Cluster.RTT,
-		Transport: consensus.StreamTransport(n.port.Raft(), dial), Machine: stateMachine{n.machine}, Logger: n.log.With("component", "raft"),
-		OnFatal: n.die, Addresses: n.address, Begin: n.setClock, Began: n.id.Began,
+		NodeID:    string(n.id.Node),
+		Address:   n.config.Advertise,
+		Dir:       n.dir.Raft(),
+		RTT:       n.config.Cluster.RTT,
+		Transport: consensus.StreamTransport(n.port.Raft(), dial),
+		Machine:   stateMachine{n.machine},
+		Logger:    n.log.With("component", "raft"),
+		OnFatal:   n.die,
+		Addresses: n.address,
+		Begin:     n.setClock,
+		Began:     n.id.Began,
 		RollbackPossible: func() bool {
 			cluster := n.machine.View().Cluster()
 			return cluster == nil || cluster.Version <= command.FirstReleasedVersion
@@ -289,13 +298,16 @@ func (n *Node) openLog(ctx context.Context) error {
 // setClock compares this node's clock with those of the other voters. It runs before the node starts to lead, because
 // all deadlines then depend on its clock.
 func (n *Node) setClock(ctx context.Context, voters []string) {
-	v := n.clock.Agree(ctx, voters, func(ctx context.Context, id string) (time.Time, error) { return n.peers.Time(ctx, gallery.NodeID(id)) })
+	v := n.clock.Agree(ctx, voters, func(ctx context.Context, id string) (time.Time, error) {
+		return n.peers.Time(ctx, gallery.NodeID(id))
+	})
 	switch {
 	case v.Right || ctx.Err() != nil:
 	case len(v.Ahead) == 0:
 		n.log.Warn("no other voter reported its time; cluster time continues from the last Raft entry")
 	default:
-		n.log.Warn("clock skew: this machine disagrees with most voters, so its clock is not used for cluster time", "ahead", v.Ahead, "voters", len(voters)+1)
+		n.log.Warn("clock skew: this machine disagrees with most voters, so its clock is not used for cluster time",
+			"ahead", v.Ahead, "voters", len(voters)+1)
 	}
 }
 

@@ -77,7 +77,8 @@ func (p *peerService) Reads(disks []gallery.DiskID) []peer.ReplicaReads { return
 
 func (p *peerService) Live() []peer.Live { return p.live.Live() }
 
-func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error {
+func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID,
+	links bool, w *wire.Writer) error {
 	var region gallery.RegionName // stays empty if the caller is not in this node's state yet
 	if n := p.n.machine.View().Node(to); n != nil {
 		region = n.Region

@@ -22,7 +22,8 @@ import (
 )
 
 // noRestartNeeded matches the keys that a reload applies, and those that matter only before the first start.
-var noRestartNeeded = regexp.MustCompile(`^(log\.level|hosts.*|imports\..*|trusted_proxies.*|tls\..*|cluster\.(bootstrap|token|token_file)|` +
+var noRestartNeeded = regexp.MustCompile(`^(log\.level|hosts.*|imports\..*|trusted_proxies.*|tls\..*|` +
+	`cluster\.(bootstrap|token|token_file)|` +
 	`stores\[\d+]\.s3\.((access|secret)_key(_env)?|session_token_env|credentials_file|profile|` +
 	`web_identity_token_file|role_arn|sts_endpoint|instance_role_endpoint))$`)
 

@@ -66,7 +66,6 @@ type reservation struct {
 	change uint64                // the reservation is in the file once saved has reached this
 }
 
-// NewDownloadCounter returns an empty counter.
 func NewDownloadCounter(state raftclient.State, reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *Counter {
 	lastRead, _ := lru.New[audit.Use, time.Time](maxRangeClients) // fails only for a size below 1
 	return &Counter{state: state, reports: reports, clock: clock, log: log, flushing: make(chan struct{}, 1),

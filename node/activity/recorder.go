@@ -67,7 +67,6 @@ func (t tally) plus(other tally) tally {
 	return t
 }
 
-// NewRecorder returns an empty recorder.
 func NewRecorder(reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *Recorder {
 	return &Recorder{reports: reports, clock: clock, log: log, flushing: make(chan struct{}, 1),
 		repeats: map[gallery.Event]tally{}, merged: map[gallery.Event]tally{}, failuresBy: map[string]int{}}

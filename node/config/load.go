@@ -40,7 +40,10 @@ func Settings() []Setting {
 		{"zone", "failure domain inside the region", text(func(o *Options) *string { return &o.Zone })},
 		{"listen", "host:port for API and cluster traffic (TLS)", text(func(o *Options) *string { return &o.Listen })},
 		{"advertise", "host:port advertised to other nodes", text(func(o *Options) *string { return &o.Advertise })},
-		{"host", "additional names or IPs for the node's certificate, comma separated", func(o *Options, v string) error { o.Hosts = textinput.List(v); return nil }},
+		{"host", "additional names or IPs for the node's certificate, comma separated", func(o *Options, v string) error {
+			o.Hosts = textinput.List(v)
+			return nil
+		}},
 		{"tls-cert-file", "your own certificate chain for API clients, PEM", text(func(o *Options) *string { return &o.TLS.CertFile })},
 		{"tls-key-file", "key of --tls-cert-file, PEM", text(func(o *Options) *string { return &o.TLS.KeyFile })},
 		{"gossip-listen", "host:port for gossip", text(func(o *Options) *string { return &o.Gossip.Listen })},
@@ -49,7 +52,10 @@ func Settings() []Setting {
 			o.Cluster.Bootstrap, err = strconv.ParseBool(v)
 			return err
 		}},
-		{"join", "host:port of nodes to join through, comma separated", func(o *Options, v string) error { o.Cluster.Join = textinput.List(v); return nil }},
+		{"join", "host:port of nodes to join through, comma separated", func(o *Options, v string) error {
+			o.Cluster.Join = textinput.List(v)
+			return nil
+		}},
 		{"token", "the join token", text(func(o *Options) *string { return &o.Cluster.Token })},
 		{"token-file", "file that contains the join token", text(func(o *Options) *string { return &o.Cluster.TokenFile })},
 		{"rtt", "highest round-trip latency between voters", func(o *Options, v string) (err error) {
@@ -79,10 +85,11 @@ func Settings() []Setting {
 			return err
 		}},
 		{"api-url", "public URL of the cluster", text(func(o *Options) *string { return &o.API.URL })},
-		{"trusted-proxies", "IPs or networks of proxies that report the client's address, comma separated", func(o *Options, v string) error {
-			o.TrustedProxies = textinput.List(v)
-			return nil
-		}},
+		{"trusted-proxies", "IPs or networks of proxies that report the client's address, comma separated",
+			func(o *Options, v string) error {
+				o.TrustedProxies = textinput.List(v)
+				return nil
+			}},
 		{"collection-period", "interval between garbage collection runs", func(o *Options, v string) (err error) {
 			o.Collection.Period, err = textinput.ParseDuration(v)
 			return err
@@ -95,11 +102,13 @@ func Settings() []Setting {
 			o.Checks.Period, err = textinput.ParseDuration(v)
 			return err
 		}},
-		{"checks-quick", "interval between scrub passes, which check that every object exists with the right size", func(o *Options, v string) (err error) {
-			o.Checks.Quick, err = textinput.ParseDuration(v)
-			return err
-		}},
-		{"deltas-mode", "delta compression on the wire: auto (on slow links), always or never", text(func(o *Options) *string { return &o.Deltas.Mode })},
+		{"checks-quick", "interval between scrub passes, which check that every object exists with the right size",
+			func(o *Options, v string) (err error) {
+				o.Checks.Quick, err = textinput.ParseDuration(v)
+				return err
+			}},
+		{"deltas-mode", "delta compression on the wire: auto (on slow links), always or never",
+			text(func(o *Options) *string { return &o.Deltas.Mode })},
 		{"log-level", "log level: debug, info, warn or error", text(func(o *Options) *string { return &o.Log.Level })},
 		{"log-format", "log format: text or json", text(func(o *Options) *string { return &o.Log.Format })},
 		{"debug-listen", "pprof listener: unix:/PATH or a loopback IP:PORT", text(func(o *Options) *string { return &o.Debug.Listen })},

@@ -303,7 +303,8 @@ func (o *Options) Validate() error {
 	if o.Log.Format != "text" && o.Log.Format != "json" {
 		bad("log.format", "%q: must be text or json", o.Log.Format)
 	}
-	if u, err := url.Parse(o.API.URL); o.API.URL != "" && (err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil) {
+	if u, err := url.Parse(o.API.URL); o.API.URL != "" &&
+		(err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil) {
 		bad("api.url", "%q: must be an origin such as https://gallery.example.org", o.API.URL)
 	}
 	if _, err := trustedproxy.Parse(o.TrustedProxies); err != nil {

@@ -59,7 +59,8 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 				continue
 			}
 			for _, v := range r.versions(i) {
-				visit(inImage, console.Match{Subscription: sub, Names: []string{name, imageName(i.Ref), v.Ref.Version.String()}, Tags: v.Tags})
+				names := []string{name, imageName(i.Ref), v.Ref.Version.String()}
+				visit(inImage, console.Match{Subscription: sub, Names: names, Tags: v.Tags})
 			}
 		}
 	}

@@ -119,7 +119,8 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 	}
 	n := l.Node
 	n.ID = gallery.NodeID(NewID())
-	body, err := json.Marshal(JoinRequest{Token: t.ID, Secret: t.Secret[:], Node: n, Hosts: l.Hosts, CSR: string(csr), Knows: command.CurrentVersion})
+	body, err := json.Marshal(JoinRequest{Token: t.ID, Secret: t.Secret[:], Node: n, Hosts: l.Hosts,
+		CSR: string(csr), Knows: command.CurrentVersion})
 	if err != nil {
 		return Identity{}, err
 	}
@@ -234,8 +235,9 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 		return JoinResponse{}, err
 	}
 	if v := raftclient.ClusterVersion(d.State); in.Knows < v { // the node would stop at the first entry that it does not understand
-		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join", Message: fmt.Sprintf("the cluster has version %d, but this release of Loggia "+
-			"supports only %d: install the same release as the other nodes", v, in.Knows)}
+		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join",
+			Message: fmt.Sprintf("the cluster has version %d, but this release of Loggia "+
+				"supports only %d: install the same release as the other nodes", v, in.Knows)}
 	}
 	ca, err := keyringOf(d.State.View().Cluster()).authority(d.Identity.Secret)
 	if err != nil {
@@ -246,7 +248,8 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "csr", Err: err}
 	}
 	h := command.Header{RequestID: request, Principal: "join token " + in.Token, Time: time.Now()}
-	res, err := d.Writer.Propose(r.Context(), h, &command.NodeJoin{Node: in.Node, Token: gallery.TokenID(in.Token), Hash: digest.Of(in.Secret)})
+	join := &command.NodeJoin{Node: in.Node, Token: gallery.TokenID(in.Token), Hash: digest.Of(in.Secret)}
+	res, err := d.Writer.Propose(r.Context(), h, join)
 	if err == nil {
 		err = res.Failure()
 	}

@@ -23,7 +23,7 @@ type applied struct {
 	begin func(context.Context) // once, before a new leader's first entry
 }
 
-func (a *applied) Settle(ctx context.Context) error {
+func (a *applied) WaitLeaderReady(ctx context.Context) error {
 	if a.begin != nil {
 		a.begin(ctx)
 		a.begin = nil
@@ -220,14 +220,16 @@ func TestLeaderWithWrongClock(t *testing.T) {
 	}
 }
 
-// unsettled is the Raft log of a new leader that has not compared its clock yet.
-type unsettled struct{ quiet }
+// newLeader is the Raft log of a new leader that has not compared its clock yet.
+type newLeader struct{ quiet }
 
-func (*unsettled) Settle(context.Context) error { return &gallery.Error{Kind: gallery.ErrNoLeader} }
+func (*newLeader) WaitLeaderReady(context.Context) error {
+	return &gallery.Error{Kind: gallery.ErrNoLeader}
+}
 
 // No entry gets a timestamp from a clock that was not compared with those of the other voters.
 func TestNoProposalBeforeTheClockIsCompared(t *testing.T) {
-	log := &unsettled{}
+	log := &newLeader{}
 	p := &Proposer{Self: "self", Log: log, Clock: nodetest.Clock(func() time.Time { return midnight }), State: stateAt(command.CurrentVersion)}
 	c := &command.RegionPut{Region: gallery.Region{Name: "a"}}
 	data, err := command.Encode(command.Header{Time: midnight}, c)

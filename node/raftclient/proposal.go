@@ -26,9 +26,9 @@ type ProposalLog interface {
 	// While returns a context that is also canceled when another node becomes the leader.
 	While(ctx context.Context, leader gallery.NodeID) (context.Context, context.CancelFunc)
 	WaitApplied(ctx context.Context, index uint64) error
-	// Settle waits until this node, as a new leader, has compared its clock with the other voters'. It fails with
+	// WaitLeaderReady waits until this node, as a new leader, has compared its clock with the other voters'. It fails with
 	// gallery.ErrNoLeader.
-	Settle(ctx context.Context) error
+	WaitLeaderReady(ctx context.Context) error
 }
 
 // ProposalForwarder sends a node's reports to the leader.
@@ -86,13 +86,14 @@ func (p *Proposer) checkVersion(h command.Header, c command.Command) *gallery.Er
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: c.Kind().String(),
-		Message: fmt.Sprintf("it needs cluster version %d and the cluster has %d: some member runs an older release, is unreachable, or sets cluster.hold_version", need, have)}
+		Message: fmt.Sprintf("it needs cluster version %d and the cluster has %d: "+
+			"some member runs an older release, is unreachable, or sets cluster.hold_version", need, have)}
 }
 
 // Propose commits a user's command with the leader's time. This node must be the leader. When Propose returns, the
 // command has been applied on this node.
 func (p *Proposer) Propose(ctx context.Context, h command.Header, c command.Command) (command.Result, error) {
-	if err := p.Log.Settle(ctx); err != nil {
+	if err := p.Log.WaitLeaderReady(ctx); err != nil {
 		return command.Result{}, err
 	}
 	if err := p.checkVersion(h, c); err != nil {
@@ -179,7 +180,7 @@ func (p *Proposer) Accept(ctx context.Context, from gallery.NodeID, data []byte)
 	if err := p.checkVersion(e.Header, e.Body); err != nil {
 		return nil, err
 	}
-	if err := p.Log.Settle(ctx); err != nil {
+	if err := p.Log.WaitLeaderReady(ctx); err != nil {
 		return nil, err
 	}
 	res, err := p.appendGuarded(ctx, e.Header, e.Body)

@@ -22,7 +22,7 @@ func (q *quiet) Propose(context.Context, []byte) (command.Result, error) {
 func (q *quiet) Leader() (gallery.NodeID, bool)                     { return "self", true }
 func (q *quiet) WaitLeader(context.Context) (gallery.NodeID, error) { return "self", nil }
 func (q *quiet) WaitApplied(context.Context, uint64) error          { return nil }
-func (q *quiet) Settle(context.Context) error                       { return nil }
+func (q *quiet) WaitLeaderReady(context.Context) error              { return nil }
 func (q *quiet) While(ctx context.Context, _ gallery.NodeID) (context.Context, context.CancelFunc) {
 	return context.WithCancel(ctx)
 }

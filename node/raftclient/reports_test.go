@@ -47,7 +47,7 @@ func proposer(self gallery.NodeID, log ProposalLog) *Proposer {
 
 func TestLeaderAcceptsEveryCommandThatAFollowerBuilds(t *testing.T) {
 	entries, literal, source := goldenEntries(t), regexp.MustCompile(`command\.(\w+)\{`), os.DirFS("..")
-	leader, checked := proposer("self", &unsettled{}), map[string]bool{}
+	leader, checked := proposer("self", &newLeader{}), map[string]bool{}
 	err := fs.WalkDir(source, ".", func(path string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") ||
 			slices.ContainsFunc(leaderOnly, func(prefix string) bool { return strings.HasPrefix(path, prefix) }) {

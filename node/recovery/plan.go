@@ -46,7 +46,8 @@ const (
 func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost []string) (Plan, error) {
 	me, cluster := v.Node(self), v.Cluster()
 	if cluster == nil || me == nil {
-		return Plan{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: string(self), Message: "this node is not a member of its cluster"}
+		return Plan{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: string(self),
+			Message: "this node is not a member of its cluster"}
 	}
 	votes := map[gallery.NodeID]bool{}
 	for _, s := range servers {
@@ -60,7 +61,8 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 		known[string(n.ID)], known[string(n.Region)] = true, true
 		switch gone := slices.Contains(lost, string(n.ID)) || slices.Contains(lost, string(n.Region)); {
 		case gone && n.ID == self:
-			return Plan{}, invalid("cannot mark region %s as lost because this node is in it: pass the ids of the lost nodes to --lost", n.Region)
+			return Plan{}, invalid("cannot mark region %s as lost because this node is in it: "+
+				"pass the ids of the lost nodes to --lost", n.Region)
 		case gone:
 			m.Fate = Removed
 		case n.ID == self:
@@ -78,7 +80,8 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 	}
 	// A sole voter recovers from its own damaged or rolled-back log.
 	if all := voters(servers); 2*left > all && (all > 1 || !votes[self]) {
-		return p, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf("%d of %d voters are not listed in --lost and still form a quorum: start them instead of recovering. Voters: %s",
+		return p, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf(
+			"%d of %d voters are not listed in --lost and still form a quorum: start them instead of recovering. Voters: %s",
 			left, all, strings.Join(p.voters(), ", "))}
 	}
 	return p, nil

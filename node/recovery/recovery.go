@@ -52,7 +52,8 @@ func owned(dir string) error {
 		return err
 	}
 	if owner, me := hostfs.Owner(info), os.Geteuid(); owner != me {
-		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: dir, Message: fmt.Sprintf("it is owned by user %d, but you are user %d: run this command as the owner", owner, me)}
+		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: dir,
+			Message: fmt.Sprintf("it is owned by user %d, but you are user %d: run this command as the owner", owner, me)}
 	}
 	return nil
 }

@@ -60,12 +60,14 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 	v := m.View()
 	c := v.Cluster()
 	if v.Region(l.Node.Region) == nil {
-		return out, &gallery.Error{Kind: gallery.ErrInvalid, Field: "region", Message: fmt.Sprintf("the cluster has no region %q", l.Node.Region)}
+		return out, &gallery.Error{Kind: gallery.ErrInvalid, Field: "region",
+			Message: fmt.Sprintf("the cluster has no region %q", l.Node.Region)}
 	}
 	if err := l.Dir.Make(); err != nil {
 		return out, err
 	}
-	id := member.Identity{Node: gallery.NodeID(member.NewID()), Cluster: c.ID, Region: l.Node.Region, Secret: secrets.Secret, Gossip: secrets.Gossip, Began: true}
+	id := member.Identity{Node: gallery.NodeID(member.NewID()), Cluster: c.ID, Region: l.Node.Region,
+		Secret: secrets.Secret, Gossip: secrets.Gossip, Began: true}
 	out = Restored{Cluster: c.ID, Node: id.Node, Written: v.Meta().Time}
 	for _, n := range v.Nodes("") {
 		out.Removed = append(out.Removed, n.ID)
@@ -102,7 +104,8 @@ func empty(dir string) error {
 		// A start without a join token leaves empty directories, and a mount point has lost+found.
 		inside, unreadable := os.ReadDir(filepath.Join(dir, f.Name()))
 		if f.Name() != "lost+found" && (unreadable != nil || len(inside) > 0) {
-			return &gallery.Error{Kind: gallery.ErrConflict, Resource: dir, Message: f.Name() + " already exists; use an empty data directory"}
+			return &gallery.Error{Kind: gallery.ErrConflict, Resource: dir,
+				Message: f.Name() + " already exists; use an empty data directory"}
 		}
 	}
 	return err
@@ -137,8 +140,10 @@ func keys(l member.Local, id member.Identity, c *gallery.Cluster) error {
 }
 
 // replaceMembers writes a Raft log in which the new node replaces all others, and returns the cluster's generation.
-func replaceMembers(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID, last []command.Command) (uint64, error) {
-	log, err := consensus.RecoverFromState(consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log})
+func replaceMembers(l member.Local, id member.Identity, m *machine.Machine, others []gallery.NodeID,
+	last []command.Command) (uint64, error) {
+	options := consensus.Options{NodeID: string(id.Node), Dir: l.Dir.Raft(), Machine: replica{m}, Logger: l.Log}
+	log, err := consensus.RecoverFromState(options)
 	if err != nil {
 		return 0, err
 	}

@@ -37,7 +37,7 @@ func (rt *Router) ToLeader(next http.Handler) http.Handler { return rt.OnLeader(
 func (rt *Router) OnLeader(refuse respond.Refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if IsForwarded(r) || rt.o.Leader.IsLeader() {
-			if err := rt.o.Leader.Settle(r.Context()); err != nil {
+			if err := rt.o.Leader.WaitLeaderReady(r.Context()); err != nil {
 				refuse(w, r, err)
 				return
 			}
@@ -117,7 +117,7 @@ func (rt *Router) sendToLeader(w http.ResponseWriter, r *http.Request, body []by
 			return t.refusal("the cluster has no leader that this node can reach (a quorum of voters must be running)", err)
 		}
 		if leader == rt.o.Self {
-			if err := rt.o.Leader.Settle(ctx); err != nil {
+			if err := rt.o.Leader.WaitLeaderReady(ctx); err != nil {
 				return t.refusal("leadership is changing; try again", err)
 			}
 			r.Body = io.NopCloser(bytes.NewReader(body))
@@ -176,7 +176,8 @@ func (h *holdUnavailable) Write(p []byte) (int, error) {
 func (h *holdUnavailable) Unwrap() http.ResponseWriter { return h.ResponseWriter }
 
 // try sends a write to one leader. If done is false, the client has no response yet and the write can be retried.
-func (rt *Router) try(ctx context.Context, w http.ResponseWriter, r *http.Request, leader gallery.NodeID, body []byte, t *attempts) (done bool, err error) {
+func (rt *Router) try(ctx context.Context, w http.ResponseWriter, r *http.Request, leader gallery.NodeID,
+	body []byte, t *attempts) (done bool, err error) {
 	// A partitioned leader never responds, so the request is canceled as soon as another one is elected.
 	during, over := rt.o.Leader.While(ctx, leader)
 	defer over()

@@ -22,8 +22,8 @@ import (
 // Leadership is the part of Raft that a Router needs.
 type Leadership interface {
 	IsLeader() bool
-	// Settle waits until this node, as the leader, has applied everything that earlier leaders acknowledged.
-	Settle(ctx context.Context) error
+	// WaitLeaderReady waits until this node, as the leader, has applied everything that earlier leaders acknowledged.
+	WaitLeaderReady(ctx context.Context) error
 	// WaitLeader blocks until a leader is known.
 	WaitLeader(ctx context.Context) (gallery.NodeID, error)
 	// While returns a context that is also canceled when another node becomes the leader.
@@ -61,7 +61,6 @@ type Router struct {
 	uploadSlots *admission.Limiter // of requests that are streamed to the holder of an upload
 }
 
-// New returns a Router.
 func New(o Options) *Router { return &Router{o: o, uploadSlots: admission.New(uploadForwardLimits)} }
 
 // baseHeader carries the origin that the client of a forwarded request used.
@@ -88,7 +87,8 @@ func (rt *Router) current(refuse respond.Refusal) func(next http.Handler) http.H
 func (rt *Router) WhenCurrent(refuse respond.Refusal, next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !rt.o.Reads.CaughtUp() {
-			refuse(w, r, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "this node is catching up with the cluster; try again in a moment"})
+			refuse(w, r, &gallery.Error{Kind: gallery.ErrUnavailable,
+				Message: "this node is catching up with the cluster; try again in a moment"})
 			return
 		}
 		next.ServeHTTP(w, r)

@@ -87,9 +87,9 @@ func absentServices() manage.Services {
 
 type leads struct{ Leadership }
 
-func (leads) IsLeader() bool               { return true }
-func (leads) Settle(context.Context) error { return nil }
-func (leads) Applied() uint64              { return 1 }
+func (leads) IsLeader() bool                        { return true }
+func (leads) WaitLeaderReady(context.Context) error { return nil }
+func (leads) Applied() uint64                       { return 1 }
 
 type board struct{ status.Service }
 type uploads struct {

@@ -86,7 +86,6 @@ func (s *Activity) DiagnosticSettings(_ context.Context, scope string) ([]galler
 	return values(s.o.State.View().DiagnosticSettings(scope)), nil
 }
 
-// DiagnosticSetting returns one diagnostic setting.
 func (s *Activity) DiagnosticSetting(_ context.Context, scope, name string) (gallery.DiagnosticSetting, error) {
 	return found(s.o.State.View().DiagnosticSetting(scope, name), "get diagnostic setting", name)
 }
@@ -112,7 +111,6 @@ func (s *Activity) RepeatSettingDeletion(ctx context.Context) error {
 	return nil
 }
 
-// DeleteDiagnosticSetting deletes a diagnostic setting.
 func (s *Activity) DeleteDiagnosticSetting(ctx context.Context, d gallery.DiagnosticSetting, w resource.Write) error {
 	if err := s.checkExport(ctx, d.Scope); err != nil {
 		return err

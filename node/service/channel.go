@@ -25,7 +25,6 @@ func (s *Galleries) Channels(_ context.Context, ref gallery.ImageRef) (out []v1.
 	return out, nil
 }
 
-// Channel returns one channel.
 func (s *Galleries) Channel(_ context.Context, ref resource.ChannelRef) (v1.Channel, error) {
 	v := s.o.State.View()
 	c, err := found(v.Channel(ref.Image, ref.Name), "get channel", ref.String())
@@ -126,7 +125,8 @@ func (s *Galleries) checkKeyChange(ctx context.Context, ref resource.ChannelRef,
 }
 
 // RollbackChannel moves a channel back to the version that it had before.
-func (s *Galleries) RollbackChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write, r v1.ChannelRollback) (v1.Channel, error) {
+func (s *Galleries) RollbackChannel(ctx context.Context, ref resource.ChannelRef, w resource.Write,
+	r v1.ChannelRollback) (v1.Channel, error) {
 	return s.moveChannel(ctx, ref, w,
 		&command.ChannelRollback{Image: ref.Image, Name: ref.Name, Regions: normalizeRegions(r.Regions), If: precondition(w)})
 }

@@ -112,7 +112,8 @@ func (s *Cluster) ForceRemoveMember(ctx context.Context, name string) error {
 	}
 	v := s.o.State.View()
 	if !slices.ContainsFunc(servers, func(srv Server) bool { return srv.Voter && srv.ID != id && v.Node(srv.ID) != nil }) {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "remove member", Resource: name, Message: "this is the only voter; first promote another node (loggia operator raft promote) or join more nodes"}
+		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "remove member", Resource: name,
+			Message: "this is the only voter; first promote another node (loggia operator raft promote) or join more nodes"}
 	}
 	_, err = s.propose(ctx, &command.NodeRemove{ID: id})
 	return err
@@ -190,7 +191,8 @@ func lifetime(text string, otherwise time.Duration) (time.Duration, error) {
 	}
 	d, err := textinput.ParseDuration(text)
 	if err != nil || d <= 0 {
-		return 0, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl", Message: fmt.Sprintf("%q: must be a positive duration such as 24h", text)}
+		return 0, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl",
+			Message: fmt.Sprintf("%q: must be a positive duration such as 24h", text)}
 	}
 	return d, nil
 }

@@ -192,7 +192,6 @@ func (r *costReport) result() v1.Cost {
 	return out
 }
 
-// Prices returns the price table.
 func (s *Usage) Prices(context.Context) (gallery.PriceTable, error) {
 	return *s.o.State.View().Prices(), nil
 }

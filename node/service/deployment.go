@@ -16,7 +16,6 @@ func (s *Deployments) Deployments(_ context.Context, ref gallery.GroupRef) ([]ga
 	return values(s.o.State.View().DeploymentsOfGroup(ref)), nil
 }
 
-// Deployment returns one deployment.
 func (s *Deployments) Deployment(_ context.Context, ref gallery.DeploymentRef) (gallery.Deployment, error) {
 	return found(s.o.State.View().Deployment(ref), "get deployment", ref.Name)
 }

@@ -22,7 +22,6 @@ func (s *Directory) Subscriptions(context.Context) ([]gallery.Subscription, erro
 	return values(s.o.State.View().Subscriptions("")), nil
 }
 
-// Subscription returns one subscription.
 func (s *Directory) Subscription(_ context.Context, id gallery.SubscriptionID) (gallery.Subscription, error) {
 	return found(s.o.State.View().Subscription(id), "get subscription", string(id))
 }

@@ -34,7 +34,6 @@ func (s *Encryption) EncryptionSets(_ context.Context, sub gallery.SubscriptionI
 	return out, nil
 }
 
-// EncryptionSet returns one encryption set.
 func (s *Encryption) EncryptionSet(_ context.Context, ref gallery.EncryptionSetRef) (resource.EncryptionSet, error) {
 	v := s.o.State.View()
 	row := v.EncryptionSet(ref)
@@ -91,7 +90,8 @@ func (s *Encryption) DeleteEncryptionSet(ctx context.Context, ref gallery.Encryp
 func (s *Encryption) CheckEncryptionSets(ctx context.Context, row *gallery.ImageVersion, before []gallery.DiskEncryption) error {
 	image := cmp.Or(s.o.State.View().Image(row.Ref.ImageRef), &gallery.Image{})
 	for _, d := range row.Encryption {
-		if image.Defaults.UsesSet(d.Set) || slices.ContainsFunc(before, func(old gallery.DiskEncryption) bool { return old.Set.Equal(d.Set) }) {
+		if image.Defaults.UsesSet(d.Set) ||
+			slices.ContainsFunc(before, func(old gallery.DiskEncryption) bool { return old.Set.Equal(d.Set) }) {
 			continue
 		}
 		if d.Set.Subscription != row.Ref.Subscription {

@@ -93,7 +93,6 @@ func (s *Feeds) RotateFeed(ctx context.Context, name string) (resource.Feed, err
 	return s.commitFeed(ctx, &command.FeedRotate{Gallery: row.Gallery, Name: name, SecretID: gallery.AccessID(uuid.NewString())})
 }
 
-// DeleteFeed deletes a feed.
 func (s *Feeds) DeleteFeed(ctx context.Context, name string) error {
 	if s.repeated(ctx, command.KindFeedDelete) {
 		return nil

@@ -17,7 +17,6 @@ func (s *Galleries) Galleries(_ context.Context, sub gallery.SubscriptionID) ([]
 	return values(s.o.State.View().Galleries(sub)), nil
 }
 
-// Gallery returns one gallery.
 func (s *Galleries) Gallery(_ context.Context, ref gallery.GalleryRef) (gallery.Gallery, error) {
 	return found(s.o.State.View().Gallery(ref), "get gallery", ref.String())
 }
@@ -74,7 +73,8 @@ func checkGroup(v *state.View, ref gallery.GalleryRef, w resource.Write) error {
 		return nil
 	}
 	return &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf(
-		"The gallery name '%s' must be unique in the subscription and is already used in resource group '%s'.", g.Ref.Gallery, g.ResourceGroup)}
+		"The gallery name '%s' must be unique in the subscription and is already used in resource group '%s'.",
+		g.Ref.Gallery, g.ResourceGroup)}
 }
 
 // inGroup hides a row from a write that names another resource group than its gallery's.

@@ -21,7 +21,8 @@ import (
 
 func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 	p, _ := authn.From(ctx)
-	out := v1.Identity{ID: string(p.ID), Kind: string(p.Kind), Name: p.Name, ClientID: string(p.AppID), Tenant: string(p.Tenant), Expires: p.Until}
+	out := v1.Identity{ID: string(p.ID), Kind: string(p.Kind), Name: p.Name, ClientID: string(p.AppID),
+		Tenant: string(p.Tenant), Expires: p.Until}
 	if p.Operator() {
 		out.Kind = "Operator"
 	}
@@ -59,9 +60,10 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
-	p, err := put[gallery.Principal](ctx, s.core, &command.ACLBootstrap{Assignment: gallery.AssignmentID(uuid.NewString()), Role: rbac.Owner,
-		Principal: gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: c.Tenant, Kind: gallery.KindServicePrincipal, AppID: gallery.AppID(uuid.NewString()),
-			Name: r.Name, Secrets: []gallery.Secret{row}}})
+	owner := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: c.Tenant, Kind: gallery.KindServicePrincipal,
+		AppID: gallery.AppID(uuid.NewString()), Name: r.Name, Secrets: []gallery.Secret{row}}
+	p, err := put[gallery.Principal](ctx, s.core,
+		&command.ACLBootstrap{Assignment: gallery.AssignmentID(uuid.NewString()), Role: rbac.Owner, Principal: owner})
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
@@ -70,7 +72,8 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 		return v1.Bootstrap{}, err
 	}
 	s.awaitKey(ctx)
-	return v1.Bootstrap{Tenant: string(c.Tenant), Subscription: string(c.Subscription), ID: string(p.ID), ClientID: string(p.AppID), ClientSecret: text}, nil
+	return v1.Bootstrap{Tenant: string(c.Tenant), Subscription: string(c.Subscription),
+		ID: string(p.ID), ClientID: string(p.AppID), ClientSecret: text}, nil
 }
 
 // ReplaceKeys implements manage.Services.Identity. Its commands have no idempotency key, so a repeated request replaces
@@ -88,7 +91,8 @@ func (s *Identity) ReplaceKeys(ctx context.Context) error {
 		return err
 	}
 	for _, row := range old {
-		if _, err := s.propose(ctx, &command.SigningKeyDelete{ID: row.ID, Force: true}); err != nil && !errors.Is(err, gallery.ErrNotFound) {
+		_, err := s.propose(ctx, &command.SigningKeyDelete{ID: row.ID, Force: true})
+		if err != nil && !errors.Is(err, gallery.ErrNotFound) {
 			return err
 		}
 	}

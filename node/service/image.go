@@ -21,7 +21,6 @@ func (s *Galleries) Images(_ context.Context, ref gallery.GalleryRef, kind galle
 	return values(v.Images(ref)), nil
 }
 
-// Image returns one image or application definition.
 func (s *Galleries) Image(_ context.Context, ref gallery.ImageRef) (gallery.Image, error) {
 	return found(s.o.State.View().Image(ref), "get image", ref.String())
 }

@@ -63,18 +63,19 @@ func (s *Cluster) RemoveLimit(ctx context.Context, k gallery.LimitKey) error {
 }
 
 func (s *Galleries) Pause(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
-	return s.steer(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
+	return s.pauseOrResume(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
 		return &command.TransferPause{Version: ref, Regions: r}
 	})
 }
 
 func (s *Galleries) Resume(ctx context.Context, ref gallery.VersionRef, regions []string) (v1.Steered, error) {
-	return s.steer(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
+	return s.pauseOrResume(ctx, ref, regions, func(ref gallery.VersionRef, r []gallery.RegionName) command.Command {
 		return &command.TransferResume{Version: ref, Regions: r}
 	})
 }
 
-func (s *Galleries) steer(ctx context.Context, ref gallery.VersionRef, regions []string, of func(gallery.VersionRef, []gallery.RegionName) command.Command) (v1.Steered, error) {
+func (s *Galleries) pauseOrResume(ctx context.Context, ref gallery.VersionRef, regions []string,
+	of func(gallery.VersionRef, []gallery.RegionName) command.Command) (v1.Steered, error) {
 	var names []gallery.RegionName
 	for _, text := range regions {
 		name, err := gallery.ParseRegionName(text)

@@ -81,7 +81,8 @@ func drainedAliases(before, after *state.View, from, to gallery.RegionName) (out
 				Current: current.Ref.Version.String(), Kept: kept})
 		}
 		image, number, revoked := row.Ref.ImageRef, row.Ref.Version, after.Revocation(row.Ref) != nil
-		if latest := before.Latest(to, image); latest != nil && number.Compare(latest.Ref.Version) > 0 && !old.Publishing.ExcludedFromLatest(from) {
+		if latest := before.Latest(to, image); latest != nil && number.Compare(latest.Ref.Version) > 0 &&
+			!old.Publishing.ExcludedFromLatest(from) {
 			if kept := row.Publishing.ExcludedFromLatest(to); kept || !revoked {
 				add("latest", latest, kept)
 			}

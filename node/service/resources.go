@@ -16,7 +16,6 @@ func (s *Resources) Groups(_ context.Context, sub gallery.SubscriptionID) ([]gal
 	return values(s.o.State.View().Groups(sub)), nil
 }
 
-// Group returns one resource group.
 func (s *Resources) Group(_ context.Context, ref gallery.GroupRef) (gallery.ResourceGroup, error) {
 	return found(s.o.State.View().Group(ref), "get resource group", ref.String())
 }
@@ -57,7 +56,6 @@ func (s *Resources) Locks(_ context.Context, scope string, below bool) ([]galler
 	return values(s.o.State.View().Locks(scope, below)), nil
 }
 
-// ManagementLock returns one lock.
 func (s *Resources) ManagementLock(_ context.Context, scope, name string) (gallery.Lock, error) {
 	return found(s.o.State.View().Lock(scope, name), "get lock", name)
 }
@@ -75,7 +73,6 @@ func (s *Resources) RepeatLockDeletion(ctx context.Context) error {
 	return nil
 }
 
-// DeleteLock deletes a lock.
 func (s *Resources) DeleteLock(ctx context.Context, l gallery.Lock, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.LockDelete{Scope: l.Scope, Name: l.Name, If: precondition(w)})
 	return err

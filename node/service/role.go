@@ -48,7 +48,6 @@ func (s *Roles) PutRoleAssignment(ctx context.Context, a gallery.RoleAssignment,
 	return commit[gallery.RoleAssignment](ctx, s.core, w, &command.AssignmentPut{Assignment: a, If: precondition(w)})
 }
 
-// DeleteRoleAssignment deletes a role assignment.
 func (s *Roles) DeleteRoleAssignment(ctx context.Context, a gallery.RoleAssignment, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.AssignmentDelete{Scope: a.Scope, ID: a.ID, If: precondition(w)})
 	return err
@@ -134,7 +133,8 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 	}
 	id, err := armid.ParseID(text)
 	if err != nil || rbac.ValidateScope(id.String()) != nil {
-		return "", "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "scope", Message: "must be / or the id of a subscription, a resource group or a resource", Err: err}
+		return "", "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "scope",
+			Message: "must be / or the id of a subscription, a resource group or a resource", Err: err}
 	}
 	if id.IsRoot() {
 		return rbac.Root, c.Tenant, nil
@@ -171,10 +171,12 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 		return resource.Assignment{}, err
 	}
 	if !what.AssignableAt(scope) {
-		return resource.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name)}
+		return resource.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope",
+			Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name)}
 	}
 	made, err := put[gallery.RoleAssignment](ctx, s.core, &command.AssignmentPut{If: command.Precondition{Absent: true},
-		Assignment: gallery.RoleAssignment{ID: gallery.AssignmentID(uuid.NewString()), Tenant: tenant, Scope: scope, Principal: p.ID, PrincipalKind: p.Kind, Role: gallery.RoleID(what.ID)}})
+		Assignment: gallery.RoleAssignment{ID: gallery.AssignmentID(uuid.NewString()), Tenant: tenant, Scope: scope,
+			Principal: p.ID, PrincipalKind: p.Kind, Role: gallery.RoleID(what.ID)}})
 	if errors.Is(err, gallery.ErrAssignmentExists) {
 		if old := s.o.State.View().AssignmentOf(p.ID, gallery.RoleID(what.ID), scope); old != nil {
 			return withNames(s.o.State.View(), old), nil
@@ -231,12 +233,13 @@ func (s *Roles) Unassign(ctx context.Context, id string) error {
 		if string(a.ID) != id || !visible(ctx, a.Tenant) {
 			continue
 		}
-		if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", a.Scope, id); errors.Is(err, gallery.ErrForbidden) {
+		err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/delete", a.Scope, id)
+		if errors.Is(err, gallery.ErrForbidden) {
 			continue
 		} else if err != nil {
 			return err
 		}
-		_, err := s.propose(ctx, &command.AssignmentDelete{Scope: a.Scope, ID: a.ID})
+		_, err = s.propose(ctx, &command.AssignmentDelete{Scope: a.Scope, ID: a.ID})
 		return err
 	}
 	return notFound("remove role assignment", id)

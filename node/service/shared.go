@@ -189,7 +189,6 @@ func (s *Sharing) SharedGalleries(ctx context.Context, kind gallery.SharedKind, 
 	return out, checkRegionExists(v, q.Region)
 }
 
-// SharedGallery returns one gallery that is shared with the caller.
 func (s *Sharing) SharedGallery(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedGallery, error) {
 	v := s.o.State.View()
 	g, view, err := s.sharedGallery(ctx, v, ref, q)
@@ -215,7 +214,6 @@ func (s *Sharing) SharedImages(ctx context.Context, ref gallery.SharedRef, q res
 	return out, nil
 }
 
-// SharedImage returns one image definition of a shared gallery.
 func (s *Sharing) SharedImage(ctx context.Context, ref gallery.SharedRef, q resource.SharedQuery) (resource.SharedImage, error) {
 	v := s.o.State.View()
 	image, err := s.sharedImage(ctx, v, ref, q)
@@ -271,7 +269,8 @@ func publicImage(v *state.View, i *gallery.Image) resource.SharedImage {
 func publicVersion(v *state.View, row *gallery.ImageVersion, region gallery.RegionName, aliases []gallery.Alias) resource.SharedVersion {
 	out := resource.SharedVersion{Ref: publicRef(v, row.Ref.ImageRef, row.Ref.Version.String()), Number: row.Ref.Version,
 		Published: row.Created, EndOfLife: row.Publishing.EndOfLife, Regions: v.OfferedRegions(row),
-		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region), Aliases: aliases, RevocationUndone: state.RevocationUndone(v, row.Ref)}
+		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region), Aliases: aliases,
+		RevocationUndone: state.RevocationUndone(v, row.Ref)}
 	for _, d := range row.Disks {
 		disk := resource.SharedDisk{LUN: d.LUN, HostCaching: d.HostCaching, Size: d.SizeBytes}
 		if content := v.Disk(d.Disk); content != nil {

@@ -22,7 +22,6 @@ func snapshot(v *state.View, row *gallery.Snapshot) resource.Snapshot {
 	return out
 }
 
-// Snapshot returns one snapshot.
 func (s *Snapshots) Snapshot(_ context.Context, ref gallery.SnapshotRef) (resource.Snapshot, error) {
 	v := s.o.State.View()
 	row := v.Snapshot(ref)
@@ -67,7 +66,6 @@ func (s *Snapshots) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef,
 	return snapshot(s.o.State.View(), &row), nil
 }
 
-// DeleteSnapshot deletes a snapshot.
 func (s *Snapshots) DeleteSnapshot(ctx context.Context, ref gallery.SnapshotRef, w resource.Write) error {
 	_, err := s.submit(ctx, w, &command.SnapshotDelete{Ref: ref, If: precondition(w)})
 	return err

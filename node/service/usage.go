@@ -40,7 +40,8 @@ func (s *Usage) Usage(_ context.Context, sub gallery.SubscriptionID, region gall
 func optionalRegion(v *state.View, name, field string) (gallery.RegionName, error) {
 	region := gallery.NormalizeRegion(name)
 	if name != "" && v.Region(region) == nil {
-		return "", &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: fmt.Sprintf("%.80q is not a region of this cluster", name)}
+		return "", &gallery.Error{Kind: gallery.ErrInvalid, Field: field,
+			Message: fmt.Sprintf("%.80q is not a region of this cluster", name)}
 	}
 	return region, nil
 }

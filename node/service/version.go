@@ -127,7 +127,6 @@ func (s *Galleries) Versions(_ context.Context, ref gallery.ImageRef) (
 	return v.Versions(ref), statusAdder(v, ref), nil
 }
 
-// Version returns one version.
 func (s *Galleries) Version(_ context.Context, ref gallery.VersionRef) (resource.Version, error) {
 	v := s.o.State.View()
 	row := v.Version(ref)

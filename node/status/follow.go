@@ -39,11 +39,11 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 	for {
 		looked := time.Now()
 		v, watch := b.o.State.Watched()
-		busy, said, err := b.emit(ctx, v, only, sent, fn)
+		busy, emitted, err := b.emit(ctx, v, only, sent, fn)
 		if err != nil {
 			return err
 		}
-		if said {
+		if emitted {
 			last = b.o.Clock.Now()
 		} else if b.o.Clock.Now().Sub(last) > keepAliveInterval {
 			if age, err = b.catchUp(ctx); err != nil {
@@ -87,7 +87,8 @@ func (b *Board) named(ctx context.Context, key string, age float64) (*gallery.Ve
 
 // emit sends the changes since its last call, for one version or, if only is nil, for all. busy reports that a transfer
 // is running. Versions are tracked by reference, because names repeat across subscriptions.
-func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRef, sent map[gallery.VersionRef]v1.VersionStatus, fn func(v1.Event) error) (busy, said bool, err error) {
+func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRef,
+	sent map[gallery.VersionRef]v1.VersionStatus, fn func(v1.Event) error) (busy, emitted bool, err error) {
 	gone := map[gallery.VersionRef]bool{}
 	for ref := range sent {
 		gone[ref] = true
@@ -106,19 +107,19 @@ func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRe
 		if old, ok := sent[row.Ref]; ok && reflect.DeepEqual(old, s) {
 			continue
 		}
-		sent[row.Ref], said = s, true
+		sent[row.Ref], emitted = s, true
 		if err := fn(v1.Event{Type: "version", Key: row.Ref.String(), Version: &s}); err != nil {
-			return busy, said, err
+			return busy, emitted, err
 		}
 	}
 	for ref := range gone {
 		delete(sent, ref)
-		said = true
+		emitted = true
 		if err := fn(v1.Event{Type: "deleted", Key: ref.String()}); err != nil {
-			return busy, said, err
+			return busy, emitted, err
 		}
 	}
-	return busy, said, nil
+	return busy, emitted, nil
 }
 
 // spacing is the least time between two events. It grows with the regions, as do the size and the rate of changes.

@@ -148,8 +148,9 @@ func (t *Transfers) poll(ctx context.Context, id gallery.NodeID) {
 
 // replica describes a replica from the cluster state, updated with the progress of its running transfer.
 func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[gallery.ReplicaKey]detail) v1.Replica {
-	out := v1.Replica{Disk: string(p.Key.Disk), LUN: lun, Slot: p.Key.Slot, State: string(p.State), Total: p.Progress.Total, Have: p.Progress.Have,
-		Sent: p.Progress.Sent, Left: p.Progress.Left, Source: p.Source, Attempts: p.Attempts, Reason: string(p.Reason), LastError: p.LastError,
+	out := v1.Replica{Disk: string(p.Key.Disk), LUN: lun, Slot: p.Key.Slot, State: string(p.State),
+		Total: p.Progress.Total, Have: p.Progress.Have, Sent: p.Progress.Sent, Left: p.Progress.Left,
+		Source: p.Source, Attempts: p.Attempts, Reason: string(p.Reason), LastError: p.LastError,
 		NextRetry: p.NextRetry, Started: p.Started, Finished: p.Finished, SentLocally: p.CopiedLocally}
 	if s := v.Store(p.Store); s != nil {
 		out.Store, out.Zone = s.Name, s.Zone
@@ -197,7 +198,8 @@ func applyProgress(out *v1.Replica, d detail) {
 		out.Source = d.Source
 	}
 	for _, s := range d.Sources {
-		out.Sources = append(out.Sources, v1.ReplicaSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate, InFlight: s.InFlight, Failed: s.Failed})
+		out.Sources = append(out.Sources,
+			v1.ReplicaSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate, InFlight: s.InFlight, Failed: s.Failed})
 	}
 	if d.age > time.Second {
 		out.Age = d.age.Seconds()

@@ -57,7 +57,6 @@ type Options struct {
 // Board implements the service of package api/status. It is safe for concurrent use.
 type Board struct{ o Options }
 
-// New returns a Board.
 func New(o Options) *Board { return &Board{o: o} }
 
 // Ready returns nil if the node can serve requests, and otherwise the reason.

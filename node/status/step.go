@@ -150,7 +150,8 @@ func note(r v1.Replica) string {
 	case r.Step == stepCopying && r.Total > 0:
 		text = fmt.Sprintf("copying: %d of %d bytes", r.Have+r.Sent, r.Total)
 		if r.Rate >= 1 {
-			text += fmt.Sprintf(", %s from %s, %s left", gallery.Rate(r.Rate), r.Source, textinput.FormatDuration(time.Duration(r.ETA)*time.Second))
+			text += fmt.Sprintf(", %s from %s, %s left", gallery.Rate(r.Rate), r.Source,
+				textinput.FormatDuration(time.Duration(r.ETA)*time.Second))
 		}
 	}
 	if r.ETANote != "" {

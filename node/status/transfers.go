@@ -121,7 +121,6 @@ type Registry struct {
 	moved chan struct{} // closed and replaced at each change
 }
 
-// NewRegistry returns an empty registry.
 func NewRegistry(clock steady.Source) *Registry {
 	return &Registry{clock: clock, table: map[Key]*Transfer{}, moved: make(chan struct{})}
 }

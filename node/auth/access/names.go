@@ -94,7 +94,8 @@ func (n Names) Wanted(target string) (authz.Target, gallery.TenantID, error) {
 	v := n.State()
 	c := v.Cluster()
 	if c == nil {
-		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
+		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{Kind: gallery.ErrUnavailable,
+			Message: "the cluster is not bootstrapped yet"}
 	}
 	if target == "" {
 		return authz.Target{Scope: GroupScope(c.Subscription, string(gallery.DefaultGroup)), Action: anyWrite}, c.Tenant, nil
@@ -103,7 +104,8 @@ func (n Names) Wanted(target string) (authz.Target, gallery.TenantID, error) {
 	action := writes[id.Type()]
 	tenant, there := subscriptionTenant(v, id.Subscription())
 	if err != nil || id.Collection() || id.Extension() || action == "" || !there || id.Group() == "" {
-		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{Kind: gallery.ErrInvalid, Op: "open upload", Field: "target",
+		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{Kind: gallery.ErrInvalid,
+			Op: "open upload", Field: "target",
 			Message: fmt.Sprintf("%q: must be the id of an image version, an application version or a snapshot", clipped(target))}
 	}
 	t := authz.Target{Scope: id.String(), Action: action}

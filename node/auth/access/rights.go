@@ -75,7 +75,8 @@ func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 		if ref.Kind == gallery.ArtifactApplication {
 			action, segment = actionReadApplication, "/applications/"
 		}
-		scope := GroupScope(ref.Subscription, string(row.ResourceGroup)) + "/providers/Microsoft.Compute/galleries/" + string(ref.Gallery) + segment + string(ref.Image) + "/versions/" + ref.Version.String()
+		scope := GroupScope(ref.Subscription, string(row.ResourceGroup)) + "/providers/Microsoft.Compute/galleries/" +
+			string(ref.Gallery) + segment + string(ref.Image) + "/versions/" + ref.Version.String()
 		if err := r.Check(ctx, action, scope); !errors.Is(err, gallery.ErrForbidden) {
 			audit.Source(ctx, strings.TrimSuffix(action, "/read"), scope)
 			return err

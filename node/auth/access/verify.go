@@ -53,7 +53,6 @@ type Access struct{ o Options }
 
 var _ authn.Verifier = (*Access)(nil)
 
-// New returns an Access.
 func New(o Options) *Access { return &Access{o} }
 
 func refused(why string) error {
@@ -159,7 +158,8 @@ func (a *Access) principal(v View, id gallery.PrincipalID, vouched []gallery.Pri
 	if row.UserName != "" {
 		name = row.UserName
 	}
-	return authn.Principal{ID: row.ID, Tenant: row.Tenant, Kind: row.Kind, AppID: row.AppID, Name: name, Groups: v.GroupsOf(row, vouched...)}, nil
+	return authn.Principal{ID: row.ID, Tenant: row.Tenant, Kind: row.Kind, AppID: row.AppID, Name: name,
+		Groups: v.GroupsOf(row, vouched...)}, nil
 }
 
 // URLCreator returns the principal whose rights a download URL uses.

@@ -1,6 +1,7 @@
 package tokens
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -183,7 +184,7 @@ func describe(i *gallery.Issuer, payload []byte) (externalUser, error) {
 		return externalUser{}, refused("its claims are malformed")
 	}
 	out := externalUser{issuer: i}
-	out.subject, _ = claim(all, or(i.UserClaim, "sub")).(string)
+	out.subject, _ = claim(all, cmp.Or(i.UserClaim, "sub")).(string)
 	if out.subject == "" || len(out.subject) > maxSubject {
 		return out, refused("the user claim must be a string of 1 to %d bytes", maxSubject)
 	}
@@ -191,7 +192,7 @@ func describe(i *gallery.Issuer, payload []byte) (externalUser, error) {
 		out.unverified = i.UserClaim == "email"
 		delete(all, "email") // it must not become a name by which roles are assigned either
 	}
-	out.name, _ = claim(all, or(i.NameClaim, "name")).(string)
+	out.name, _ = claim(all, cmp.Or(i.NameClaim, "name")).(string)
 	for _, name := range []string{"preferred_username", "upn", "email"} {
 		if s, _ := all[name].(string); s != "" && out.login == "" {
 			out.login = s
@@ -212,13 +213,6 @@ func describe(i *gallery.Issuer, payload []byte) (externalUser, error) {
 func emailUnverified(claims map[string]any) bool {
 	verified, present := claims["email_verified"]
 	return present && verified != true && verified != "true"
-}
-
-func or(s, otherwise string) string {
-	if s == "" {
-		return otherwise
-	}
-	return s
 }
 
 // claim finds a claim by its name, or else by a dotted path such as realm_access.roles.
@@ -295,7 +289,8 @@ func (s *Service) createUser(ctx context.Context, who externalUser, write bool) 
 	case !write:
 		return nil, sts.ErrWrite
 	}
-	p := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: who.issuer.Tenant, Kind: gallery.KindUser, Name: clip(or(who.name, or(who.login, who.subject))),
+	p := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: who.issuer.Tenant, Kind: gallery.KindUser,
+		Name:     clip(cmp.Or(who.name, who.login, who.subject)),
 		UserName: who.login, External: &gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject}}
 	create := func() error {
 		put := &command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}}

@@ -25,7 +25,9 @@ const Skew = 2 * time.Minute
 // The accepted algorithms. Loggia's own tokens use only RS256.
 var (
 	ownAlgorithms     = []jose.SignatureAlgorithm{jose.RS256}
-	outsideAlgorithms = []jose.SignatureAlgorithm{jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.EdDSA}
+	outsideAlgorithms = []jose.SignatureAlgorithm{
+		jose.RS256, jose.RS384, jose.RS512, jose.PS256, jose.PS384, jose.PS512, jose.ES256, jose.ES384, jose.EdDSA,
+	}
 )
 
 // errToken is wrapped by every error about an invalid token.

@@ -185,7 +185,8 @@ func wellKnown(issuer string) string {
 func sameSafety(issuer, named string) bool {
 	i, err1 := url.Parse(issuer)
 	n, err2 := url.Parse(named)
-	return err1 == nil && err2 == nil && n.Host != "" && n.User == nil && (n.Scheme == "https" || n.Scheme == "http" && i.Scheme == "http" && n.Host == i.Host)
+	return err1 == nil && err2 == nil && n.Host != "" && n.User == nil &&
+		(n.Scheme == "https" || n.Scheme == "http" && i.Scheme == "http" && n.Host == i.Host)
 }
 
 // issuerClient returns the HTTP client for a provider. It uses only the configured proxy, follows no redirects, keeps

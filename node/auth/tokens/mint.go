@@ -71,8 +71,10 @@ func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how s
 	if err != nil {
 		return Minted{}, err
 	}
-	b := body{Audience: AudienceOf(c.ID), Issuer: IssuerOf(c.ID), Issued: now.Unix(), NotBefore: now.Unix(), Expires: now.Add(TokenLife).Unix(),
-		AppID: string(p.AppID), AppACR: how, IDType: "app", Object: string(p.ID), Subject: string(p.ID), Tenant: string(p.Tenant), Name: p.Name,
+	b := body{Audience: AudienceOf(c.ID), Issuer: IssuerOf(c.ID),
+		Issued: now.Unix(), NotBefore: now.Unix(), Expires: now.Add(TokenLife).Unix(),
+		AppID: string(p.AppID), AppACR: how, IDType: "app",
+		Object: string(p.ID), Subject: string(p.ID), Tenant: string(p.Tenant), Name: p.Name,
 		UPN: p.UserName, UnmatchedGroup: groups.unmatchedPath, Unique: uuid.NewString(), Version: "1.0"}
 	if p.Kind == gallery.KindUser {
 		b.IDType = "user"
@@ -88,10 +90,12 @@ func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how s
 }
 
 // errNoKey is temporary, because the leader creates a missing key at once.
-var errNoKey = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "issue token", Message: "the cluster has no signing key yet; try again shortly"}
+var errNoKey = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "issue token",
+	Message: "the cluster has no signing key yet; try again shortly"}
 
 func sign(b any, key any, kid string) (string, error) {
-	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: key, KeyID: kid}}, (&jose.SignerOptions{}).WithType("JWT"))
+	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: key, KeyID: kid}},
+		(&jose.SignerOptions{}).WithType("JWT"))
 	if err != nil {
 		return "", fmt.Errorf("sign token: %w", err)
 	}
@@ -137,7 +141,8 @@ func (s *Service) Verify(v View, token string) (Bearer, error) {
 
 		UnmatchedGroup string `json:"unmatched_group"`
 	}
-	if err := json.Unmarshal(payload, &got); err != nil || !gallery.ValidID(got.Object) || c.Subject != got.Object || len(got.Groups) > MaxGroups {
+	if err := json.Unmarshal(payload, &got); err != nil || !gallery.ValidID(got.Object) ||
+		c.Subject != got.Object || len(got.Groups) > MaxGroups {
 		return Bearer{}, unauthenticated("the access token was refused: its claims are malformed")
 	}
 	out := Bearer{Principal: gallery.PrincipalID(got.Object), Tenant: gallery.TenantID(got.Tenant), Expires: c.Expires.time(),

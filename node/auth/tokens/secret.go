@@ -36,7 +36,8 @@ func hasSecret(p *gallery.Principal, text string, now time.Time) bool {
 // force.
 func SecretOf(id, text, name string, expires time.Time) (gallery.Secret, error) {
 	if !clientsecret.Valid(text) {
-		return gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "add secret", Field: "secret", Message: "must be 32 random bytes in base64url without padding"}
+		return gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "add secret", Field: "secret",
+			Message: "must be 32 random bytes in base64url without padding"}
 	}
 	return gallery.Secret{ID: id, Hash: digest.Of([]byte(text)), Hint: text[:hintLength], Name: name, Expires: expires}, nil
 }

@@ -54,7 +54,6 @@ type Service struct {
 
 var _ sts.Service = (*Service)(nil)
 
-// New returns a service.
 func New(o Options) *Service {
 	return &Service{o: o, keys: newKeyring(o.Secret), used: replay{seen: map[string]time.Time{}}, keyCache: newKeyCache(o.Clock, o.Proxy),
 		decoy: sync.OnceValue(newDecoy)}
