@@ -18,7 +18,7 @@ const activityDrainTimeout = time.Second
 
 // openActivity creates the parts of the activity log and registers their metrics.
 func (n *Node) openActivity() {
-	logger := n.log.With("component", "activity")
+	logger := n.logger("activity")
 	n.recorder = activity.NewRecorder(n.proposer, n.clock, logger)
 	n.downloads = activity.NewDownloadCounter(n.machine, n.proposer, n.clock, logger)
 	n.activity = &activity.Log{State: n.machine, Archive: activity.ArchiveIn(n.config.Data), Peers: n.activityPeers(),

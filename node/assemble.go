@@ -24,17 +24,17 @@ import (
 
 // parts are the components that the APIs and the background loops share. Each depends only on those above it.
 type parts struct {
-	rights   access.Rights
-	tokens   *tokens.Service
-	signer   *sas.Signer
-	mirrors  mirror.Finder
-	services service.Services
-	region   *regional
-	files    *download.Files
-	board    *status.Board
-	backup   recovery.BackupSource
-	backups  *backup.Scheduler
-	arm      azure.Options // shared by the API and the deployer, which have one memory budget for templates
+	rights       access.Rights   // authentication and permissions
+	tokens       *tokens.Service // logins
+	signer       *sas.Signer     // SAS and download URLs
+	mirrors      mirror.Finder
+	services     service.Services // the use cases behind every API
+	region       *regional        // stores, uploads, downloads, replication, GC and scrubs
+	files        *download.Files  // disks as files
+	board        *status.Board
+	backupSource recovery.BackupSource
+	arm          azure.Options // shared by the API and the deployer, which have one memory budget for templates
+	backups      *backup.Scheduler
 }
 
 // assemble builds everything that runs on top of Raft, the port and gossip, and starts it.
@@ -138,7 +138,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Peers:     n.peers,
 		Clock:     n.clock,
 	})
-	p.backup = recovery.BackupSource{
+	p.backupSource = recovery.BackupSource{
 		Machine:  n.machine,
 		Activity: n.activity,
 		Reads:    n.reads,

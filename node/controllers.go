@@ -27,7 +27,7 @@ func (n *Node) newBackups(p *parts) (*backup.Scheduler, error) {
 		Config:  n.config.Backups,
 		TempDir: n.dir.Temp(),
 		State:   n.machine,
-		Source:  p.backup,
+		Source:  p.backupSource,
 		Log:     n.logger("backups"),
 	})
 }

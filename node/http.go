@@ -13,6 +13,7 @@ import (
 	"loggia/api/audit"
 	"loggia/api/authn"
 	"loggia/api/chunks"
+	"loggia/api/console"
 	"loggia/api/feed"
 	"loggia/api/feed/files"
 	"loggia/api/feed/oci"
@@ -24,7 +25,10 @@ import (
 	"loggia/api/status"
 	"loggia/cluster/port"
 	"loggia/gallery"
+	"loggia/internal/outgoing"
+	"loggia/internal/steady"
 	"loggia/node/apitable"
+	"loggia/node/consoleview"
 	"loggia/node/controller/importer"
 	"loggia/node/data/download"
 	"loggia/node/data/feeds"
@@ -34,8 +38,8 @@ import (
 
 // clientAPI returns the handler of all APIs that clients use.
 func (n *Node) clientAPI(p *parts) (http.Handler, error) {
-	r, who, log := p.region, p.rights.Access, n.log.With("component", "api")
-	ui, err := n.newConsole(p.services, who, p.board)
+	r, who, log := p.region, p.rights.Access, n.logger("api")
+	ui, err := n.newConsole(p)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +80,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 			Manage: manage.New(manage.Options{
 				Services: p.services.ForV1(),
 				Keys:     rotation,
-				Backup:   p.backup,
+				Backup:   p.backupSource,
 				Scrub:    r.checker,
 				Files:    importer.NewStreams(r.importing),
 				Origin:   rt,
@@ -111,9 +115,34 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 	return audit.Handler(all, n.recordActivity, n.downloads.Add, router.IsForwarded), nil
 }
 
+func (n *Node) newConsole(p *parts) (*console.Console, error) {
+	proxy, err := outgoing.ParseProxy(n.config.Issuers.Proxy, n.config.Issuers.NoProxy)
+	if err != nil {
+		return nil, err
+	}
+	return console.New(console.Options{
+		Node:     n.id.Node,
+		Secret:   n.id.Secret,
+		Verifier: p.rights.Access,
+		Proxy:    proxy,
+		Views: consoleview.Views{
+			State:       n.machine,
+			Reads:       p.services.Reads,
+			Roles:       p.services.Roles,
+			Definitions: p.services.Galleries,
+			Sharing:     p.services.Sharing,
+			Hosts:       p.services.Hosts,
+			Access:      p.rights.Access,
+			Board:       p.board,
+		},
+		Clock: steady.System{},
+		Log:   n.logger("console"),
+	})
+}
+
 // sasHandler serves SAS URLs: downloads of snapshots, and uploads of page blobs.
 func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
-	log := n.log.With("component", "links")
+	log := n.logger("links")
 	disks := download.SASDisks{Files: p.files, Clock: n.clock}
 	uploads := sas.PageBlobs{
 		Signer:  p.signer,
@@ -128,7 +157,7 @@ func (n *Node) sasHandler(p *parts, server *fileserver.Server) http.Handler {
 
 // peerAPI returns the handler of requests from other nodes, including the client requests that they forward.
 func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
-	log := n.log.With("component", "peers")
+	log := n.logger("peers")
 	service := &peerService{n: n, reader: r.reader, seeds: r.seeds, live: r.live, limiter: r.limiter, forwarded: router.Forwarded(clients)}
 	h := peer.Handler(service, peerOf, log)
 	h = peer.DataKeyHandler(r.exportDataKey, h, log)
@@ -144,7 +173,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 	run := func(name string, l net.Listener, h http.Handler) {
 		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 5 * time.Minute,
 			MaxHeaderBytes: 64 << 10, ConnContext: port.PeerContext,
-			ErrorLog: slog.NewLogLogger(n.log.With("component", name).Handler(), slog.LevelDebug)}
+			ErrorLog: slog.NewLogLogger(n.logger(name).Handler(), slog.LevelDebug)}
 		port.ConfigureHTTP(s)
 		done := make(chan struct{})
 		go func() {

@@ -235,7 +235,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 		Expelled:       n.expelled,
 		NodeHello:      n.notePeer,
 		Now:            time.Now,
-		Log:            n.log.With("component", "port"),
+		Log:            n.logger("port"),
 		Network:        n.world.Network,
 	})
 	if err != nil {
@@ -244,7 +244,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 	n.life.onStop("port", func(context.Context) error { return n.port.Close() })
 	n.peers = peer.NewClient(n.dialPeer)
 	n.directory = n.newDirectory()
-	n.peers.Log(n.log.With("component", "sources"))
+	n.peers.Log(n.logger("sources"))
 	n.life.onStop("peer connections", func(context.Context) error { n.peers.Close(); return nil })
 	return nil
 }
@@ -262,7 +262,7 @@ func (n *Node) openLog(ctx context.Context) error {
 		RTT:       n.config.Cluster.RTT,
 		Transport: consensus.StreamTransport(n.port.Raft(), dial),
 		Machine:   stateMachine{n.machine},
-		Logger:    n.log.With("component", "raft"),
+		Logger:    n.logger("raft"),
 		OnFatal:   n.die,
 		Addresses: n.address,
 		Begin:     n.setClock,
@@ -320,7 +320,7 @@ func (n *Node) openGossip(context.Context) error {
 		Advertise: n.config.Gossip.Advertise, Key: keys[0], NameByAddress: n.clusterVersion() >= feature.GossipByAddress,
 		Meta: gossip.Meta{Region: n.config.Region, Zone: n.config.Zone, Address: n.config.Advertise,
 			HoldVersion: uint32(n.config.Cluster.HoldVersion)},
-		Output: logbridge.Writer(n.log.With("component", "gossip")), OnFatal: n.die, Transport: n.world.Gossip})
+		Output: logbridge.Writer(n.logger("gossip")), OnFatal: n.die, Transport: n.world.Gossip})
 	if err != nil {
 		return err
 	}

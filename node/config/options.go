@@ -46,7 +46,8 @@ type Options struct {
 	Backups    Backups    `yaml:"backups"` // scheduled backups of the cluster state
 	Deltas     Deltas     `yaml:"deltas"`  // delta compression on the wire
 
-	TrustedProxies []string `yaml:"trusted_proxies"` // IPs and networks (CIDR) whose X-Forwarded-For, X-Forwarded-Host and PROXY protocol headers count
+	// IPs and networks (CIDR) whose X-Forwarded-For, X-Forwarded-Host and PROXY protocol headers count
+	TrustedProxies []string `yaml:"trusted_proxies"`
 }
 
 // Debug configures the pprof listener, which is off by default.
@@ -56,8 +57,9 @@ type Debug struct {
 
 // Collection configures how often and how fast this node collects the garbage in its region's stores.
 type Collection struct {
-	Period   time.Duration `yaml:"period"`   // interval between garbage collection runs; default 6h
-	Grace    time.Duration `yaml:"grace"`    // delay before marked garbage is deleted; must exceed URL lifetimes, leases and clock skew; default 2h
+	Period time.Duration `yaml:"period"` // interval between garbage collection runs; default 6h
+	// delay before marked garbage is deleted; must exceed URL lifetimes, leases and clock skew; default 2h
+	Grace    time.Duration `yaml:"grace"`
 	Requests int           `yaml:"requests"` // store requests per second; default 200, 0 is unlimited
 	Bytes    Bytes         `yaml:"bytes"`    // bytes read and written per second; default 64 MiB, 0 is unlimited
 }
