@@ -23,7 +23,7 @@ import (
 )
 
 // leaderOnly lists the code in package node that runs only on the leader, or on a stopped node.
-var leaderOnly = []string{"access.go", "bootstrap.go", "auth/tokens/rotate.go", "controller/controllertest/", "controller/leader/",
+var leaderOnly = []string{"bootstrap.go", "auth/tokens/leader.go", "controller/controllertest/", "controller/leader/",
 	"member/joining.go", "member/rotation.go", "raftclient/clockguard.go", "recovery/", "service/"}
 
 // goldenEntries returns one encoded entry of each kind, by the name of its type.

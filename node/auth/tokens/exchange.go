@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"errors"
 	"net/http"
 	"path"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	"unicode/utf8"
 
 	"github.com/go-jose/go-jose/v4"
-	"github.com/google/uuid"
 
 	"loggia/api/sts"
 	"loggia/fsm/command"
@@ -279,37 +277,6 @@ func groupsOf(v View, who externalUser) (out claimedGroups) {
 		}
 	}
 	return out
-}
-
-// createUser creates a principal at a user's first login, if the issuer's configuration allows that.
-func (s *Service) createUser(ctx context.Context, who externalUser, write bool) (*gallery.Principal, error) {
-	switch {
-	case !who.issuer.AutoCreate:
-		return nil, sts.ErrNoUser
-	case !write:
-		return nil, sts.ErrWrite
-	}
-	p := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: who.issuer.Tenant, Kind: gallery.KindUser,
-		Name:     clip(cmp.Or(who.name, who.login, who.subject)),
-		UserName: who.login, External: &gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject}}
-	create := func() error {
-		put := &command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}}
-		return commit(ctx, s.o.Writer, "issuer "+string(who.issuer.ID), put)
-	}
-	if err := create(); errors.Is(err, gallery.ErrConflict) && p.UserName != "" {
-		p.UserName = "" // the name is taken, and becomes the LoginName
-		if err = create(); err != nil && !errors.Is(err, gallery.ErrConflict) {
-			return nil, err
-		}
-	} else if err != nil && !errors.Is(err, gallery.ErrConflict) {
-		return nil, err
-	}
-	made := s.o.State().UserByExternal(*p.External)
-	if made == nil {
-		return nil, sts.ErrUnavailable
-	}
-	s.o.Logger.Info("a user logged in for the first time", "principal", made.ID, "issuer", who.issuer.Name)
-	return made, nil
 }
 
 // maxName limits a display name from an external token, in bytes.

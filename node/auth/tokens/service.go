@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"loggia/api/sts"
-	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/outgoing"
 	"loggia/internal/steady"
@@ -131,13 +130,4 @@ func (s *Service) proves(v View, p *gallery.Principal, g sts.Grant) (bool, strin
 // node.
 func (s *Service) catchUp(ctx context.Context) {
 	_, _, _ = s.o.Reads.Barrier(ctx, raftclient.Default)
-}
-
-// commit proposes a command on the leader in the name of a principal.
-func commit(ctx context.Context, w raftclient.Writer, principal string, c command.Command) error {
-	result, err := w.Propose(ctx, command.Header{Principal: principal, Time: time.Now()}, c)
-	if err != nil {
-		return err
-	}
-	return result.Failure()
 }
