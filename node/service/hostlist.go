@@ -62,7 +62,8 @@ func (s *Hosts) Rollouts(ctx context.Context, in v1.HostQuery) ([]v1.Rollout, er
 	}
 	reads, releases := s.mayAt(ctx, v, sub, readFeedAction), s.mayAt(ctx, v, sub, writeChannelAction)
 	row := v.Subscription(sub)
-	hasNoRole := row == nil || len(s.o.Access.Reach(ctx, row.Tenant, readFeedAction))+len(s.o.Access.Reach(ctx, row.Tenant, writeChannelAction)) == 0
+	hasNoRole := row == nil ||
+		len(s.o.Access.Reach(ctx, row.Tenant, readFeedAction))+len(s.o.Access.Reach(ctx, row.Tenant, writeChannelAction)) == 0
 	if hasNoRole || q.About.Image != "" && !reads(q.About) && !releases(q.About) {
 		if err := s.o.Access.Allowed(ctx, readHostsAction, sub.Scope(), cmp.Or(q.Image, "rollouts")); err != nil {
 			return nil, err
