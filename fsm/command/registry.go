@@ -72,7 +72,7 @@ func Allowed(k Kind, clusterVersion uint32) bool {
 }
 
 // CurrentVersion is the cluster version that this binary fully supports. A new cluster starts at it.
-// Package internal/feature lists what each version added.
+// Package internal/feature names the gates of each version.
 const CurrentVersion = 13
 
 // sender says on whose behalf a kind is proposed.
