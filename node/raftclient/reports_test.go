@@ -59,7 +59,7 @@ func TestLeaderAcceptsEveryCommandThatAFollowerBuilds(t *testing.T) {
 				checked[match[1]] = true
 				// The golden values are not valid, so the log stops the entry once it has been admitted.
 				if _, err := leader.Accept(t.Context(), "follower", entry); !errors.Is(err, gallery.ErrNoLeader) {
-					t.Errorf("node/%s builds %s: %v; declare the kind with report, or list the file in leaderOnly", path, match[1], err)
+					t.Errorf("node/%s builds %s: %v; declare the kind byAnyNode, or list the file in leaderOnly", path, match[1], err)
 				}
 			}
 		}
