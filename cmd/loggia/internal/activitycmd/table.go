@@ -17,15 +17,12 @@ import (
 	"loggia/internal/printable"
 )
 
-const (
-	activityWidth = output.TableWidth
-	shortIDLength = 8
-)
+const shortIDLength = 8
 
 var eventColumns = []string{"TIME", "CALLER", "ADDRESS", "OPERATION", "RESOURCE", "STATUS", "NOTE"}
 
 func wideEventTable(events []gallery.Event) output.Table {
-	t := output.Table{Head: eventColumns}
+	t := output.Table{Head: eventColumns, Wide: true}
 	for _, e := range events {
 		status := strings.TrimSuffix(e.Status+": "+e.Code, ": ")
 		if e.Count > 1 {
@@ -37,7 +34,7 @@ func wideEventTable(events []gallery.Event) output.Table {
 	return t
 }
 
-// eventLayout fits events into activityWidth columns. It fetches each kind of names once, and only if an event needs it,
+// eventLayout shortens events for a table. It fetches each kind of names once, and only if an event needs it,
 // because a refused request is itself an event.
 type eventLayout struct {
 	principals, roles, directory func() lookup.Names
@@ -77,7 +74,7 @@ func (l eventLayout) table(events []gallery.Event) output.Table {
 		t.Add(printable.Time(e.Time), l.withNames(cmp.Or(e.CallerName, e.Caller, "-")), printable.Dash(e.Address), shortOperation(e),
 			l.withNames(eventResource(e.Resource)), e.Status, printable.Dash(strings.Join(notes, "; ")))
 	}
-	return t.Wrapped(activityWidth)
+	return t
 }
 
 // shortOperation keeps the innermost resource type and the verb, such as versions/revoke.

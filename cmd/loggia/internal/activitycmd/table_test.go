@@ -21,7 +21,7 @@ func TestActivityFitsItsWidth(t *testing.T) {
 			t.Fatal(err)
 		}
 		for line := range strings.Lines(out.String()) {
-			if utf8.RuneCountInString(line) > activityWidth+1 {
+			if utf8.RuneCountInString(line) > output.TableWidth+1 {
 				t.Errorf("too wide: %s", line)
 			}
 		}

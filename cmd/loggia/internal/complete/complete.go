@@ -97,6 +97,7 @@ func pathFormOf(cmd *cobra.Command, form string) pathForm {
 	required, _, _ := strings.Cut(inner, "[")
 	p := pathForm{min: strings.Count(required, "/") + 1, max: strings.Count(form, "/") + 1,
 		images: true, apps: cmd.Parent().Name() != "image", onlyChannels: strings.HasSuffix(form, "CHANNEL")}
+	p.alsoSlash = form == "[GALLERY[/IMAGE]]"
 	if strings.Contains(form, "APP") {
 		p.images, p.bareApps = false, true
 	}

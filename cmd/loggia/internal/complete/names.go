@@ -21,6 +21,7 @@ type pathForm struct {
 	images, apps bool // what the second part may be
 	bareApps     bool // applications are written without @
 	onlyChannels bool // the third part
+	alsoSlash    bool // propose a gallery both as it is and with a slash
 }
 
 // Path proposes the next part of a GALLERY/IMAGE/VERSION name with the given number of parts.
@@ -36,7 +37,9 @@ func (p pathForm) words(ctx context.Context, cl *client.Client, typed string) (o
 		if name = strings.Join(append(have, name), "/"); len(have)+1 < p.min {
 			name += "/"
 		}
-		out = append(out, name)
+		if out = append(out, name); p.alsoSlash && len(have) == 0 {
+			out = append(out, name+"/")
+		}
 	}
 	return out
 }

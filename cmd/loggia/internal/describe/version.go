@@ -30,11 +30,7 @@ func VersionName(v v1.Version) string { return v.Gallery + "/" + v.Image + "/" +
 func VersionTable(list ...v1.Version) output.Table {
 	t := output.Table{Head: []string{"VERSION", "STATE", "SIZE", "REGIONS", "LATEST IN", "CHANNELS", "DOWNLOADED", "PUBLISHED"}}
 	for _, v := range list {
-		var bytes int64
-		for _, d := range v.Disks {
-			bytes += d.Size
-		}
-		total := printable.Size(bytes)
+		total := printable.Size(totalSize(v))
 		if v.Encrypted {
 			total += " (encrypted)"
 		}
@@ -45,16 +41,43 @@ func VersionTable(list ...v1.Version) output.Table {
 			latest = "excluded"
 		}
 		published := printable.Time(v.Published)
-		t.Add(VersionName(v), printable.Dash(output.Clip(versionStateText(v), maxStateWidth)), total,
-			Abbreviate(strings.Split(TargetText(v.TargetRegions), ",")), printable.Dash(latest), printable.Dash(ChannelText(v)),
+		t.Add(VersionName(v), stateCell(v), total, regionsCell(v), printable.Dash(latest), printable.Dash(ChannelText(v)),
 			lastDownload(v), published[:min(len(published), len("2006-01-02 15:04"))])
 	}
-	if len(t.Wrapped(output.TableWidth).Rows) > len(t.Rows) { // always for a shared gallery, whose name has an id
+	if !t.Fits() { // always for a shared gallery, whose name has an id
 		for i, v := range list {
 			t.Rows[i][0] = v.Name
 		}
 	}
-	return t.Wrapped(output.TableWidth)
+	return t
+}
+
+// VersionOverview lists versions of several images. It has fewer columns than VersionTable, to leave room for the names.
+func VersionOverview(list ...v1.Version) output.Table {
+	t := output.Table{Head: []string{"VERSION", "STATE", "SIZE", "REGIONS", "CHANNELS", "PUBLISHED"}}
+	for _, v := range list {
+		if len(v.LatestIn) > 0 {
+			v.Channels = append(slices.Clip(v.Channels), v1.VersionChannel{Name: "latest", Regions: v.LatestIn})
+		}
+		date, _, _ := strings.Cut(printable.Time(v.Published), " ")
+		t.Add(VersionName(v), stateCell(v), printable.Size(totalSize(v)), regionsCell(v), printable.Dash(ChannelText(v)), date)
+	}
+	return t
+}
+
+func stateCell(v v1.Version) string {
+	return printable.Dash(output.Clip(versionStateText(v), maxStateWidth))
+}
+
+func regionsCell(v v1.Version) string {
+	return Abbreviate(strings.Split(TargetText(v.TargetRegions), ","))
+}
+
+func totalSize(v v1.Version) (bytes int64) {
+	for _, d := range v.Disks {
+		bytes += d.Size
+	}
+	return bytes
 }
 
 // Abbreviate joins names for a table cell, and counts those that do not fit.

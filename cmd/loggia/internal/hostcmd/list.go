@@ -21,7 +21,6 @@ import (
 
 const (
 	pageSize      = 1000
-	listWidth     = 100
 	maxErrorWidth = 100 // in the list; host show has the whole text
 )
 
@@ -87,7 +86,7 @@ func table(hosts []v1.Host, image string) output.Table {
 				printable.Ago(h.LastContact, now), note(h, i))
 		}
 	}
-	return t.Wrapped(listWidth)
+	return t
 }
 
 func otherVersions(i v1.HostImage) (versions []string) {

@@ -10,6 +10,7 @@ import (
 type Table struct {
 	Head []string
 	Rows [][]string
+	Wide bool // print each row on one line, even beyond TableWidth
 }
 
 func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
@@ -25,7 +26,13 @@ func (t *Table) Detail(label string, values ...string) {
 	}
 }
 
+// PrintTable prints a table, fitted into TableWidth. A table without a heading is a detail view, and is not fitted,
+// because its values include commands to copy.
 func (p *Printer) PrintTable(t Table) error {
+	if len(t.Head) > 0 && !t.Wide && !t.Fits() {
+		_, err := fmt.Fprintln(p.Out, strings.Join(t.fitted(), "\n"))
+		return err
+	}
 	w := tabwriter.NewWriter(p.Out, 0, 4, 2, ' ', 0)
 	if len(t.Head) > 0 {
 		fmt.Fprintln(w, JoinEscaped(t.Head, "\t"))

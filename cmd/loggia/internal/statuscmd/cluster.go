@@ -68,6 +68,9 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 	if s.Next != "" {
 		t.Add("next page", "--after "+s.Next)
 	}
+	if !wide {
+		t = t.WrapValues()
+	}
 	return ui.Print(s, t)
 }
 

@@ -70,6 +70,25 @@ func regionCondition(r v1.RegionStatus) condition {
 	return c
 }
 
+// RegionOutlook reports whether a version is complete in a region. If it is not, obstacle is the error or the pause
+// that holds it back, or empty if its replication is under way.
+func RegionOutlook(s v1.VersionStatus, region string) (complete bool, obstacle string) {
+	if s.Reason != "" {
+		return false, strings.TrimSuffix(s.Reason+": "+s.LastError, ": ")
+	}
+	i := slices.IndexFunc(s.Regions, func(r v1.RegionStatus) bool { return r.Region == region })
+	if i < 0 {
+		return false, ""
+	}
+	switch p, c := decisiveReplica(s.Regions[i]); c {
+	case failing:
+		obstacle = cmp.Or(remarkText(p), "failed")
+	case paused:
+		obstacle = "paused"
+	}
+	return s.Regions[i].State == "Completed", obstacle
+}
+
 // mostUrgent returns up to limit regions that are not complete, those that need attention most first.
 func mostUrgent(regions []v1.RegionStatus, limit int) []v1.RegionStatus {
 	open := slices.DeleteFunc(slices.Clone(regions), func(r v1.RegionStatus) bool { return regionCondition(r) == completed })

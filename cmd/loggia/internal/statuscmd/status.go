@@ -122,7 +122,8 @@ func progressBars(s v1.VersionStatus, age float64) []progress.Bar {
 }
 
 func replicaTable(list ...v1.VersionStatus) output.Table {
-	t := output.Table{Head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT", "SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "READ", "ERROR"}}
+	t := output.Table{Wide: true, Head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT",
+		"SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "READ", "ERROR"}}
 	for _, v := range list {
 		if v.Reason != "" { // it has no replicas yet
 			row := append([]string{v.Gallery + "/" + v.Image + "/" + v.Name, "-", v.State}, slices.Repeat([]string{"-"}, len(t.Head)-4)...)

@@ -12,7 +12,6 @@ import (
 
 // The size limits of `status VERSION` without --wide.
 const (
-	statusWidth     = 100
 	maxRegionRows   = 20
 	regionNameWidth = 24
 )
@@ -69,7 +68,7 @@ func regionProgressTable(regions []v1.RegionStatus) output.Table {
 		t.Add(output.Clip(r.Region, regionNameWidth), r.State, fmt.Sprintf("%d/%d", complete, len(r.Replicas)), fmt.Sprintf("%d%%", done),
 			printable.Size(sent), rate, eta, printable.Dash(activityText(p)))
 	}
-	t.ClipLastColumn(statusWidth)
+	t.ClipLastColumn()
 	return t
 }
 
@@ -90,16 +89,16 @@ func regionRemarks(listed, all []v1.RegionStatus) (notes []string) {
 	return notes
 }
 
-// printWrapped prints text within statusWidth columns, and indents the lines after the first.
+// printWrapped prints text within output.TableWidth columns, and indents the lines after the first.
 func printWrapped(ui *output.Printer, text string) {
 	const indent = "  "
 	for rest := []rune(printable.Line(text)); ; {
-		if len(rest) <= statusWidth {
+		if len(rest) <= output.TableWidth {
 			fmt.Fprintln(ui.Out, string(rest))
 			return
 		}
-		end := statusWidth
-		for i := statusWidth; i > statusWidth/2; i-- {
+		end := output.TableWidth
+		for i := output.TableWidth; i > output.TableWidth/2; i-- {
 			if rest[i] == ' ' {
 				end = i
 				break

@@ -1,6 +1,7 @@
 package versioncmd
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -121,12 +122,21 @@ func versionNumber(cmd *cobra.Command, cl *client.Client, n []string, version st
 }
 
 func channelList(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list GALLERY/IMAGE", Aliases: []string{"ls"}, Short: "Show the version of each channel in each region",
-		Args: cobra.ExactArgs(1), Example: "  loggia channel list prod/debian",
-		RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
-			channels, err := cl.Channels(cmd.Context(), n[0], n[1])
-			return output.PrintAll(env.UI, channelTable, channels.Value, err)
-		})}
+	cmd := &cobra.Command{Use: "list [GALLERY[/IMAGE]]", Short: "Show the version of each channel in each region",
+		Long: "Show the version of each channel in each region.\n" + imagesHelp,
+		Args: cobra.MaximumNArgs(1), Example: "  loggia channel list prod/debian\n  loggia channel list"}
+	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		set, err := parseImageSet(env, args)
+		if err != nil {
+			return err
+		}
+		all, err := listEach(cmd.Context(), env.UI, cl, set, func(ctx context.Context, g, i string) ([]v1.Channel, error) {
+			channels, err := cl.Channels(ctx, g, i)
+			return channels.Value, err
+		})
+		return output.PrintAll(env.UI, channelTable, all, err)
+	})
+	return cmd
 }
 
 func channelTable(channels ...v1.Channel) output.Table {
