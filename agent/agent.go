@@ -30,16 +30,21 @@ import (
 
 // Options configure an agent.
 type Options struct {
-	Client   *client.Client
-	State    string // the directory of the journal and of downloads
-	Region   string // in which names are resolved; default: that of the client's first address
-	Images   []Image
-	Download func(context.Context, Download) error
-	Once     bool         // return after one attempt at each image
-	Retired  DriverOpener // optional
+	Client     *client.Client
+	State      string // the directory of the journal and of downloads
+	Region     string // in which names are resolved; default: that of the client's first address
+	Images     []Image
+	Downloader Downloader
+	Once       bool         // return after one attempt at each image
+	Retired    DriverOpener // optional
 
 	Hostname, Version string       // for the report
 	Log               *slog.Logger // optional
+}
+
+// Downloader writes one verified disk to a file.
+type Downloader interface {
+	Download(context.Context, Download) error
 }
 
 // Image is a followed name and the platform that gets its versions.

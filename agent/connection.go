@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/internal/atomicfile"
 	"loggia/internal/backoff"
 )
@@ -30,9 +30,9 @@ type connection struct {
 	v1.Connection
 	// File is the addresses of the agent's file. When they change, the learned addresses and region no longer apply.
 	File []string `json:"file"`
-	// Settled means that Region is that of the file's first address. Until that responds, it is the cluster's choice.
-	Settled bool     `json:"settled,omitempty"`
-	Retired []string `json:"retired,omitempty"` // fingerprints of the CAs that the cluster has dropped
+	// RegionFixed means that Region is that of the file's first address. Until that responds, it is the cluster's choice.
+	RegionFixed bool     `json:"settled,omitempty"`
+	Retired     []string `json:"retired,omitempty"` // fingerprints of the CAs that the cluster has dropped
 }
 
 func (a *agent) connectionPath() string { return filepath.Join(a.State, "connection.json") }
@@ -45,7 +45,7 @@ func (a *agent) loadConnection() {
 		err = json.Unmarshal(text, &c)
 	}
 	if file := a.Client.Addresses(); !slices.Equal(c.File, file) {
-		c.File, c.Addresses, c.Region, c.Settled = file, nil, "", false
+		c.File, c.Addresses, c.Region, c.RegionFixed = file, nil, "", false
 	}
 	if err == nil {
 		err = a.use(c)
@@ -73,13 +73,13 @@ func (a *agent) use(c connection) error {
 // learn uses and stores what a node has sent. first tells whether that node is at the file's first address.
 func (s *syncer) learn(told v1.Connection, first bool) error {
 	old := s.learned // only this goroutine writes it
-	c := connection{Connection: told, File: s.Client.Addresses(), Settled: old.Settled, Retired: slices.Clone(old.Retired)}
+	c := connection{Connection: told, File: s.Client.Addresses(), RegionFixed: old.RegionFixed, Retired: slices.Clone(old.Retired)}
 	c.NodeRegion = ""
 	switch {
 	case s.Region != "":
-		c.Region, c.Settled = "", false
-	case first && !c.Settled:
-		c.Region, c.Settled = told.NodeRegion, true
+		c.Region, c.RegionFixed = "", false
+	case first && !c.RegionFixed:
+		c.Region, c.RegionFixed = told.NodeRegion, true
 	}
 	for _, ca := range old.CAs {
 		if fingerprint := client.Fingerprint(ca); !slices.Contains(told.CAs, ca) && !slices.Contains(c.Retired, fingerprint) {

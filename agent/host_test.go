@@ -130,7 +130,7 @@ func (h *host) count(prefix string) (n int) {
 	return n
 }
 
-func (h *host) download(ctx context.Context, q Download) error {
+func (h *host) Download(ctx context.Context, q Download) error {
 	partial := filepath.Join(filepath.Dir(q.Path), "."+filepath.Base(q.Path)+".partial")
 	return h.call(ctx, "download "+q.Disk.Root, func() {
 		seed, _ := os.ReadFile(q.Seed.Path)
@@ -150,7 +150,7 @@ func (h *host) run(ctx context.Context, once bool) error {
 	cl, err := client.New(h.access)
 	h.must(err)
 	defer cl.Close()
-	return Run(ctx, Options{Client: cl, State: h.state, Images: h.images, Download: h.download, Once: once, Retired: h})
+	return Run(ctx, Options{Client: cl, State: h.state, Images: h.images, Downloader: h, Once: once, Retired: h})
 }
 
 // OpenDriver implements DriverOpener. A definition is fake, or the path of a directory.

@@ -62,8 +62,8 @@ func (s *server) releasedAgent() agent.Options {
 	check(t, yaml.Unmarshal(s.read(t, "host/agent.yaml"), &file))
 
 	o := agent.Options{State: s.path("host/state"), Once: true, Log: s.log, Version: buildVersion,
-		Client:   s.connect(client.Options{Token: file.Token, CAPEM: file.CA}),
-		Download: func(context.Context, agent.Download) error { return errors.New("the agent downloads a disk again") },
+		Client:     s.connect(client.Options{Token: file.Token, CAPEM: file.CA}),
+		Downloader: noDownloads{},
 		Images: []agent.Image{
 			{Channel: "stable", Name: "os", Keep: 2, Trust: s.signingPolicy(t)},
 			{Channel: "latest", Name: "newest"},
@@ -140,4 +140,10 @@ func (s *server) connect(o client.Options) *client.Client {
 	check(s.t, err)
 	s.t.Cleanup(func() { c.Close() })
 	return c
+}
+
+type noDownloads struct{}
+
+func (noDownloads) Download(context.Context, agent.Download) error {
+	return errors.New("the agent downloads a disk again")
 }

@@ -83,7 +83,7 @@ func (p *agentProcess) start(s *sim) {
 	done := make(chan error, 1)
 	go func() {
 		done <- agent.Run(ctx, agent.Options{Client: cl, State: filepath.Join(p.dir, "state"), Log: slog.New(slog.NewTextHandler(log, nil)),
-			Download: func(ctx context.Context, q agent.Download) error { return p.download(ctx, cl, q) },
+			Downloader: agentDownloader{p, cl},
 			Images: []agent.Image{{Gallery: p.gallery, Image: "os", Channel: "stable", Name: "os", DriverName: "directory", Driver: d,
 				Keep: agentKeeps}}})
 	}()
@@ -139,4 +139,13 @@ func (p *agentProcess) listing() (current string, held []string) {
 func (p *agentProcess) log() string {
 	text, _ := os.ReadFile(filepath.Join(p.dir, "log"))
 	return string(text[max(0, len(text)-agentLogSize):])
+}
+
+type agentDownloader struct {
+	process *agentProcess
+	client  *client.Client
+}
+
+func (d agentDownloader) Download(ctx context.Context, q agent.Download) error {
+	return d.process.download(ctx, d.client, q)
 }

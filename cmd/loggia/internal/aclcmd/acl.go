@@ -2,9 +2,11 @@
 package aclcmd
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -23,7 +25,8 @@ import (
 
 func ACL(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "acl", Short: "Manage principals, groups, roles and OIDC providers"}
-	cmd.AddCommand(bootstrapCommand(env), principalCommand(env), groupCommand(env), roleCommand(env), issuerCommand(env), keysCommand(env), tenantCommand(env), subscriptionCommand(env))
+	cmd.AddCommand(bootstrapCommand(env), principalCommand(env), groupCommand(env), roleCommand(env),
+		issuerCommand(env), keysCommand(env), tenantCommand(env), subscriptionCommand(env))
 	return cmd
 }
 
@@ -96,7 +99,8 @@ func principalTable(list ...v1.Principal) output.Table {
 }
 
 // principalKinds maps the values of --kind to the API's kinds.
-var principalKinds = map[string]string{"service": "ServicePrincipal", "serviceprincipal": "ServicePrincipal", "user": "User", "group": "Group"}
+var principalKinds = map[string]string{"service": "ServicePrincipal", "serviceprincipal": "ServicePrincipal",
+	"user": "User", "group": "Group"}
 
 func principalKind(s string) (string, error) {
 	if k, ok := principalKinds[strings.ToLower(s)]; ok || s == "" {
@@ -106,27 +110,31 @@ func principalKind(s string) (string, error) {
 }
 
 func principalCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "principal", Short: "Manage users, groups and service principals", Long: "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id."}
+	cmd := &cobra.Command{Use: "principal", Short: "Manage users, groups and service principals",
+		Long: "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id."}
 	var kind string
-	list := &cobra.Command{Use: "list", Short: "List principals", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		k, err := principalKind(kind)
-		if err != nil {
-			return err
-		}
-		l, err := cl.Principals(cmd.Context(), k)
-		return output.PrintAll(env.UI, principalTable, l.Value, err)
-	})}
-	list.Flags().StringVar(&kind, "kind", "", "service, user or group")
-	cmd.AddCommand(createPrincipalCommand(env), list, showPrincipalCommand(env),
-		switchCommand(env, "disable", "Disable a principal and reject its tokens", true), switchCommand(env, "enable", "Enable a disabled principal", false),
-		&cobra.Command{Use: "delete PRINCIPAL", Short: "Delete a principal and its role assignments", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			p, _ := cl.Principal(cmd.Context(), args[0]) // only for the warning
-			if err := cl.DeletePrincipal(cmd.Context(), args[0]); err != nil {
+	list := &cobra.Command{Use: "list", Short: "List principals", Args: cobra.NoArgs,
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			k, err := principalKind(kind)
+			if err != nil {
 				return err
 			}
-			warnIfRecreated(cmd.Context(), env.UI, cl, p)
-			return nil
-		})}, secretCommand(env), keyCommand(env), federationCommand(env))
+			l, err := cl.Principals(cmd.Context(), k)
+			return output.PrintAll(env.UI, principalTable, l.Value, err)
+		})}
+	list.Flags().StringVar(&kind, "kind", "", "service, user or group")
+	cmd.AddCommand(createPrincipalCommand(env), list, showPrincipalCommand(env),
+		switchCommand(env, "disable", "Disable a principal and reject its tokens", true),
+		switchCommand(env, "enable", "Enable a disabled principal", false),
+		&cobra.Command{Use: "delete PRINCIPAL", Short: "Delete a principal and its role assignments",
+			Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				p, _ := cl.Principal(cmd.Context(), args[0]) // only for the warning
+				if err := cl.DeletePrincipal(cmd.Context(), args[0]); err != nil {
+					return err
+				}
+				warnIfRecreated(cmd.Context(), env.UI, cl, p)
+				return nil
+			})}, secretCommand(env), keyCommand(env), federationCommand(env))
 	return cmd
 }
 
@@ -154,7 +162,8 @@ come from an external OIDC provider: --subject is the user's subject, or the gro
 			}
 			text := clientsecret.New()
 			if _, err := cl.AddSecret(cmd.Context(), p.ID, v1.SecretRequest{Name: "first", TTL: ttl, Secret: text}); err != nil {
-				return fmt.Errorf("principal %s was created, but adding its secret failed (retry with loggia acl principal secret add): %w", p.ID, err)
+				return fmt.Errorf("principal %s was created, "+
+					"but adding its secret failed (retry with loggia acl principal secret add): %w", p.ID, err)
 			}
 			return printSecret(env.UI, p, text)
 		})}
@@ -182,62 +191,66 @@ func printSecret(ui *output.Printer, p v1.Principal, text string) error {
 }
 
 func showPrincipalCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show PRINCIPAL", Short: "Show a principal, its groups and its secrets", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		p, err := cl.Principal(cmd.Context(), args[0])
-		if err != nil {
-			return err
-		}
-		t := principalTable(p)
-		for _, s := range p.Secrets {
-			t.Add("secret "+s.ID, printable.Dash(s.Name), s.Hint+"...", "", "expires "+printable.Time(s.Expires), "")
-		}
-		for _, k := range p.Keys {
-			t.Add("key "+k, "", "", "", "", "")
-		}
-		if err := addFederationRows(cmd.Context(), cl, p, &t); err != nil {
-			return err
-		}
-		groups := describe.Labels(cmd.Context(), env.UI, cl, lookup.Principals)
-		for _, g := range p.Groups {
-			t.Add("in group "+groups.Label(g), "", "", "", "", "")
-		}
-		return env.UI.Print(p, t)
-	})}
+	return &cobra.Command{Use: "show PRINCIPAL", Short: "Show a principal, its groups and its secrets",
+		Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			p, err := cl.Principal(cmd.Context(), args[0])
+			if err != nil {
+				return err
+			}
+			t := principalTable(p)
+			for _, s := range p.Secrets {
+				t.Add("secret "+s.ID, printable.Dash(s.Name), s.Hint+"...", "", "expires "+printable.Time(s.Expires), "")
+			}
+			for _, k := range p.Keys {
+				t.Add("key "+k, "", "", "", "", "")
+			}
+			if err := addFederationRows(cmd.Context(), cl, p, &t); err != nil {
+				return err
+			}
+			groups := describe.Labels(cmd.Context(), env.UI, cl, lookup.Principals)
+			for _, g := range p.Groups {
+				t.Add("in group "+groups.Label(g), "", "", "", "", "")
+			}
+			return env.UI.Print(p, t)
+		})}
 }
 
 func switchCommand(env *cli.Env, use, short string, off bool) *cobra.Command {
-	return &cobra.Command{Use: use + " PRINCIPAL", Short: short, Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		p, err := cl.PatchPrincipal(cmd.Context(), args[0], v1.PrincipalPatch{Disabled: &off})
-		warnIfStale(env.UI, args[0], p)
-		return output.PrintOne(env.UI, principalTable, p, err)
-	})}
+	return &cobra.Command{Use: use + " PRINCIPAL", Short: short, Args: cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			p, err := cl.PatchPrincipal(cmd.Context(), args[0], v1.PrincipalPatch{Disabled: &off})
+			warnIfStale(env.UI, args[0], p)
+			return output.PrintOne(env.UI, principalTable, p, err)
+		})}
 }
 
 func secretCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "secret", Short: "Manage a service principal's client secrets"}
 	var r v1.SecretRequest
-	add := &cobra.Command{Use: "add PRINCIPAL", Short: "Create a client secret and show it once", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		r.Secret = clientsecret.New()
-		s, err := cl.AddSecret(cmd.Context(), args[0], r)
-		if err != nil {
-			return err
-		}
-		if r.Name != "" {
-			found, err := lookup.Secret(cmd.Context(), cl, args[0], r.Name)
-			warnIfNameTaken(env.UI, "secret", r.Name, s.ID, found, err)
-		}
-		s.Secret = r.Secret
-		return env.UI.Print(s, output.Table{Rows: [][]string{{s.Secret}}})
-	})}
+	add := &cobra.Command{Use: "add PRINCIPAL", Short: "Create a client secret and show it once", Args: cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			r.Secret = clientsecret.New()
+			s, err := cl.AddSecret(cmd.Context(), args[0], r)
+			if err != nil {
+				return err
+			}
+			if r.Name != "" {
+				found, err := lookup.Secret(cmd.Context(), cl, args[0], r.Name)
+				warnIfNameTaken(env.UI, "secret", r.Name, s.ID, found, err)
+			}
+			s.Secret = r.Secret
+			return env.UI.Print(s, output.Table{Rows: [][]string{{s.Secret}}})
+		})}
 	add.Flags().StringVar(&r.Name, "name", "", "label for the secret")
 	add.Flags().StringVar(&r.TTL, "ttl", "", "lifetime of the secret (default: 1 year)")
-	cmd.AddCommand(add, &cobra.Command{Use: "remove PRINCIPAL SECRET", Short: "Remove a client secret, by name or id", Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		id, err := lookup.Secret(cmd.Context(), cl, args[0], args[1])
-		if err != nil {
-			return err
-		}
-		return cl.RemoveSecret(cmd.Context(), args[0], id)
-	})})
+	cmd.AddCommand(add, &cobra.Command{Use: "remove PRINCIPAL SECRET", Short: "Remove a client secret, by name or id",
+		Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			id, err := lookup.Secret(cmd.Context(), cl, args[0], args[1])
+			if err != nil {
+				return err
+			}
+			return cl.RemoveSecret(cmd.Context(), args[0], id)
+		})})
 	return cmd
 }
 
@@ -247,57 +260,91 @@ const maxKeyFile = 16 << 10
 func keyCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "key", Short: "Manage the public keys that verify a service principal's assertions"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "add PRINCIPAL KEY-ID FILE", Short: "Add a public key from a JWK file", Args: cobra.ExactArgs(3), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			b, err := input.ReadFile(args[2], maxKeyFile)
-			if err != nil {
-				return err
-			}
-			if !json.Valid(b) {
-				return clierr.Usagef("%s: must contain a JWK", args[2])
-			}
-			p, err := cl.PutKey(cmd.Context(), args[0], args[1], v1.KeyRequest{JWK: b})
-			return output.PrintOne(env.UI, principalTable, p, err)
-		})},
-		&cobra.Command{Use: "remove PRINCIPAL KEY-ID", Short: "Remove a public key", Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.RemoveKey(cmd.Context(), args[0], args[1])
-		})})
+		&cobra.Command{Use: "add PRINCIPAL KEY-ID FILE", Short: "Add a public key from a JWK file",
+			Args: cobra.ExactArgs(3), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				b, err := input.ReadFile(args[2], maxKeyFile)
+				if err != nil {
+					return err
+				}
+				if !json.Valid(b) {
+					return clierr.Usagef("%s: must contain a JWK", args[2])
+				}
+				p, err := cl.PutKey(cmd.Context(), args[0], args[1], v1.KeyRequest{JWK: b})
+				return output.PrintOne(env.UI, principalTable, p, err)
+			})},
+		&cobra.Command{Use: "remove PRINCIPAL KEY-ID", Short: "Remove a public key", Args: cobra.ExactArgs(2),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				return cl.RemoveKey(cmd.Context(), args[0], args[1])
+			})})
 	return cmd
 }
 
 func groupCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "group", Short: "Manage group membership"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "add GROUP PRINCIPAL", Short: "Add a principal to a group", Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			p, err := cl.Join(cmd.Context(), args[1], args[0])
-			warnIfStale(env.UI, args[1], p)
-			return output.PrintOne(env.UI, principalTable, p, err)
-		})},
-		&cobra.Command{Use: "remove GROUP PRINCIPAL", Short: "Remove a principal from a group", Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			if err := cl.Leave(cmd.Context(), args[1], args[0]); err != nil {
-				return err
-			}
-			member, group := checkName(cmd.Context(), env.UI, cl, args[1]), checkName(cmd.Context(), env.UI, cl, args[0])
-			if group.Issuer != "" && group.Issuer == member.Issuer && !group.IssuerRemoved {
-				env.UI.Warnf("%s stays a member if the group claim of %s says so; remove the member there too", args[1], group.Issuer)
-			}
-			return nil
-		})})
+		&cobra.Command{Use: "add GROUP PRINCIPAL", Short: "Add a principal to a group", Args: cobra.ExactArgs(2),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				p, err := cl.Join(cmd.Context(), args[1], args[0])
+				warnIfStale(env.UI, args[1], p)
+				return output.PrintOne(env.UI, principalTable, p, err)
+			})},
+		&cobra.Command{Use: "remove GROUP PRINCIPAL", Short: "Remove a principal from a group", Args: cobra.ExactArgs(2),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				if err := cl.Leave(cmd.Context(), args[1], args[0]); err != nil {
+					return err
+				}
+				member, group := checkName(cmd.Context(), env.UI, cl, args[1]), checkName(cmd.Context(), env.UI, cl, args[0])
+				if group.Issuer != "" && group.Issuer == member.Issuer && !group.IssuerRemoved {
+					env.UI.Warnf("%s stays a member if the group claim of %s says so; remove the member there too", args[1], group.Issuer)
+				}
+				return nil
+			})})
 	return cmd
 }
 
 func roleCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "role", Short: "Manage roles and their assignments"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List the roles that can be assigned", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			l, err := cl.Roles(cmd.Context())
-			if err != nil {
-				return err
-			}
-			t := output.Table{Head: []string{"ID", "NAME", "BUILT IN", "DESCRIPTION"}}
-			for _, r := range l.Value {
-				t.Add(r.ID, r.Name, output.YesNo(r.BuiltIn), r.Description)
-			}
-			return env.UI.Print(l.Value, t)
-		})}, roleShow(env), roleCreate(env), roleDelete(env), roleAssignments(env), roleAssign(env), roleUnassign(env))
+		&cobra.Command{Use: "list", Short: "List the roles that can be assigned", Args: cobra.NoArgs,
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+				l, err := cl.Roles(cmd.Context())
+				if err != nil {
+					return err
+				}
+				t := output.Table{Head: []string{"ID", "NAME", "BUILT IN", "DESCRIPTION"}}
+				for _, r := range l.Value {
+					t.Add(r.ID, r.Name, output.YesNo(r.BuiltIn), r.Description)
+				}
+				return env.UI.Print(l.Value, t)
+			})}, roleShow(env), roleCreate(env), roleDelete(env), roleAssignments(env), roleAssign(env), roleUnassign(env))
 	return cmd
+}
+
+// checkName looks a principal up for warnIfStale. It returns the zero value if the caller may not read principals.
+func checkName(ctx context.Context, ui *output.Printer, cl *client.Client, name string) v1.Principal {
+	p, _ := cl.Principal(ctx, name)
+	warnIfStale(ui, name, p)
+	return p
+}
+
+// warnIfStale warns if a name has selected a principal that is probably not the one in use under that name.
+func warnIfStale(ui *output.Printer, name string, p v1.Principal) {
+	switch {
+	case p.IssuerRemoved:
+		ui.Warnf("%s belongs to a removed issuer, so this does not affect logins; see loggia acl principal list", name)
+	case p.LoginName != "" && strings.EqualFold(name, p.UserName):
+		ui.Warnf("%s is the user %s, who last logged in as %q", name, p.ID, p.LoginName)
+	}
+}
+
+// warnIfRecreated warns if a deleted user gets a new principal by logging in.
+func warnIfRecreated(ctx context.Context, ui *output.Printer, cl *client.Client, deleted v1.Principal) {
+	if deleted.Kind != "User" || deleted.Issuer == "" {
+		return
+	}
+	issuers, _ := cl.Issuers(ctx)
+	if slices.ContainsFunc(issuers.Value, func(i v1.Issuer) bool { return i.Name == deleted.Issuer && i.AutoCreate }) {
+		ui.Warnf("if the account still exists at %s, its next login creates the user again, with the roles of its groups; "+
+			"to keep somebody out, disable the user instead", deleted.Issuer)
+	}
 }

@@ -79,7 +79,8 @@ func issuerAdd(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "add NAME", Short: "Add a trusted OIDC provider", Args: cobra.ExactArgs(1)}
 	i.register(cmd.Flags())
 	cmd.Flags().StringVar(&i.Tenant, "tenant", "", "tenant name or id (default: your own)")
-	cmd.Flags().StringVar(&i.Adopt, "adopt", "", "id of a removed issuer for the same provider, whose users and groups get their roles back")
+	cmd.Flags().StringVar(&i.Adopt, "adopt", "",
+		"id of a removed issuer for the same provider, whose users and groups get their roles back")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if err := i.readCA(); err != nil {
 			return err

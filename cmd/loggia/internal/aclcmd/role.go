@@ -26,7 +26,8 @@ import (
 	"loggia/internal/printable"
 )
 
-const assignmentScopeHelp = "GALLERY[/IMAGE[/VERSION]], an ARM id, or / for everything (default: the selected subscription or resource group)"
+const assignmentScopeHelp = "GALLERY[/IMAGE[/VERSION]], an ARM id, or / for everything " +
+	"(default: the selected subscription or resource group)"
 
 func roleAssignments(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "assignments", Short: "List role assignments", Args: cobra.NoArgs}
@@ -42,7 +43,8 @@ func roleAssignments(env *cli.Env) *cobra.Command {
 }
 
 // assignmentRequest reads ROLE PRINCIPAL and --scope.
-func assignmentRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client, args []string) (r v1.AssignmentRequest, err error) {
+func assignmentRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client,
+	args []string) (r v1.AssignmentRequest, err error) {
 	r = v1.AssignmentRequest{Role: args[0], Principal: args[1], Scope: cmd.Flag("scope").Value.String()}
 	if r.Scope != "" {
 		r.Scope, err = conn.Scope.IDOfScope(cmd.Context(), cl, r.Scope)
@@ -169,14 +171,16 @@ func roleCreate(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "create NAME", Short: "Create a custom role", Args: cobra.ExactArgs(1),
 		Long: `Create a role in the tenant of the selected subscription. An action may contain *. To see the actions of
 a similar role, run loggia acl role show.`,
-		Example: `  loggia acl role create Cleaner --actions "Microsoft.Compute/galleries/*/read,Microsoft.Compute/galleries/images/versions/delete"`}
+		Example: `  loggia acl role create Cleaner --actions ` +
+			`"Microsoft.Compute/galleries/*/read,Microsoft.Compute/galleries/images/versions/delete"`}
 	var role roleDefinition
 	var permission rolePermission
 	p, f := &role.Properties, cmd.Flags()
 	f.StringSliceVar(&permission.Actions, "actions", nil, "actions that the role allows (required)")
 	f.StringSliceVar(&permission.NotActions, "not-actions", nil, "exceptions to --actions")
 	f.StringVar(&p.Description, "description", "", "free-text description")
-	f.StringSliceVar(&p.AssignableScopes, "scope", nil, "galleries, images or ARM ids at and below which the role can be assigned (default: the selected subscription)")
+	f.StringSliceVar(&p.AssignableScopes, "scope", nil,
+		"galleries, images or ARM ids at and below which the role can be assigned (default: the selected subscription)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if len(permission.Actions) == 0 {
 			return clierr.Usagef("--actions is required; for examples, run loggia acl role show ROLE")
@@ -234,7 +238,8 @@ func roleDelete(env *cli.Env) *cobra.Command {
 				return err
 			}
 			if role.builtIn() {
-				return &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: role.Properties.RoleName, Message: "a built-in role cannot be deleted"}
+				return &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: role.Properties.RoleName,
+					Message: "a built-in role cannot be deleted"}
 			}
 			_, err = cl.ARM(cmd.Context(), client.ARMRequest{Method: http.MethodDelete, Path: role.ID, APIVersion: roleAPIVersion}, nil)
 			return err
@@ -247,7 +252,8 @@ func findRole(ctx context.Context, cl *client.Client, name string) (found roleDe
 	if err != nil {
 		return found, err
 	}
-	all, err := client.ARMList[roleDefinition](ctx, cl, client.ARMRequest{Path: sub.Scope() + roleDefinitionsPath, APIVersion: roleAPIVersion})
+	all, err := client.ARMList[roleDefinition](ctx, cl,
+		client.ARMRequest{Path: sub.Scope() + roleDefinitionsPath, APIVersion: roleAPIVersion})
 	for _, role := range all {
 		named := strings.EqualFold(name, role.Properties.RoleName) || strings.EqualFold(name, role.Name) || strings.EqualFold(name, role.ID)
 		if named && (found.ID == "" || found.builtIn()) {

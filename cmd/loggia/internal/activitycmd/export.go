@@ -94,7 +94,8 @@ func activityExportDelete(env *cli.Env) *cobra.Command {
 		}
 		response, err := cl.ARM(cmd.Context(), request, nil)
 		if response.Status == http.StatusNoContent {
-			return &gallery.Error{Kind: gallery.ErrNotFound, Resource: args[0], Message: "no such export; check --subscription and --cluster"}
+			return &gallery.Error{Kind: gallery.ErrNotFound, Resource: args[0],
+				Message: "no such export; check --subscription and --cluster"}
 		}
 		return err
 	})

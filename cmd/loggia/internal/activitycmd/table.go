@@ -28,7 +28,8 @@ func wideEventTable(events []gallery.Event) output.Table {
 		if e.Count > 1 {
 			status += fmt.Sprintf(" (%d requests)", e.Count)
 		}
-		t.Add(printable.Time(e.Time), cmp.Or(e.CallerName, e.Caller, "-"), printable.Dash(e.Address), strings.TrimPrefix(e.Operation, e.Provider()+"/"),
+		t.Add(printable.Time(e.Time), cmp.Or(e.CallerName, e.Caller, "-"), printable.Dash(e.Address),
+			strings.TrimPrefix(e.Operation, e.Provider()+"/"),
 			arm.ShortResource(e.Resource), status, printable.Dash(e.Note))
 	}
 	return t

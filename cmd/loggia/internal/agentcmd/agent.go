@@ -2,6 +2,7 @@
 package agentcmd
 
 import (
+	"context"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"loggia/agent"
+	"loggia/agent/follow"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/internal/clierr"
@@ -49,4 +52,29 @@ The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 		return run(cmd.Context(), path, o, reload)
 	}
 	return cmd
+}
+
+// run runs the agent, and starts it again with the file's new content at each signal. An invalid file changes nothing.
+func run(ctx context.Context, path string, o agent.Options, reload <-chan os.Signal) error {
+	for {
+		var next agent.Options
+		o.Hostname, _ = os.Hostname()
+		err := follow.Supervise(ctx, func(ctx context.Context) error { return agent.Run(ctx, o) }, reload, func() error {
+			loaded, err := load(path, o.Version, o.Log)
+			if err != nil {
+				o.Log.Error("cannot reload the file; the previous configuration stays", "error", err)
+				return nil
+			}
+			next = loaded
+			return context.Canceled
+		})
+		if o.Client.Close(); next.Client == nil {
+			return err
+		}
+		if ctx.Err() != nil {
+			return nil
+		}
+		o = next
+		o.Log.Info("reloaded the file", "file", path)
+	}
 }

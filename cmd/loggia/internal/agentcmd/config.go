@@ -111,7 +111,7 @@ func load(path, version string, log *slog.Logger) (agent.Options, error) {
 		log.Warn("other users can read the host's token; restrict the file with chmod 600", "file", path)
 	}
 	o.Retired = retiredDrivers{o.State, c.Timeout}
-	o.Download = newDownloader(o.Client, o.State, rate, log).download
+	o.Downloader = newDownloader(o.Client, o.State, rate, log)
 	return o, nil
 }
 

@@ -43,7 +43,7 @@ func newDownloader(cl *client.Client, state string, rate gallery.Rate, log *slog
 	return d
 }
 
-func (d *downloader) download(ctx context.Context, q agent.Download) error {
+func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 	root, err := digest.Parse(q.Disk.Root)
 	if err != nil {
 		return fmt.Errorf("root of the disk: %w", err)

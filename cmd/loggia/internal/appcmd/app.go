@@ -126,7 +126,8 @@ type appOptions struct {
 
 func appPublish(env *cli.Env) *cobra.Command {
 	var o appOptions
-	cmd := &cobra.Command{Use: "publish PACKAGE GALLERY/APP/VERSION", Short: "Publish a package as a version of an application", Args: cobra.ExactArgs(2),
+	cmd := &cobra.Command{Use: "publish PACKAGE GALLERY/APP/VERSION",
+		Short: "Publish a package as a version of an application", Args: cobra.ExactArgs(2),
 		Long: `Publish a package (any file) and an optional default configuration as an application version, and wait
 for replication. A missing gallery or application is created. Run the same command again to resume.`}
 	f := cmd.Flags()
@@ -183,7 +184,8 @@ func publishApp(env *cli.Env, cmd *cobra.Command, cl *client.Client, file string
 func appPull(env *cli.Env) *cobra.Command {
 	var out, region string
 	var config bool
-	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION", Short: "Download and verify an application package; VERSION may be latest or a channel", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION",
+		Short: "Download and verify an application package; VERSION may be latest or a channel", Args: cobra.ExactArgs(1)}
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output")
 	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")
@@ -207,7 +209,8 @@ func appPull(env *cli.Env) *cobra.Command {
 		if config {
 			which = gallery.LUNConfig
 		}
-		return pullcmd.Download(cmd.Context(), env.UI, cl, v, pullcmd.Target{Disk: describe.DiskName(which), Out: out, Format: imagefile.OutputFlags{Format: string(diskformat.OutputRaw)}})
+		return pullcmd.Download(cmd.Context(), env.UI, cl, v, pullcmd.Target{Disk: describe.DiskName(which), Out: out,
+			Format: imagefile.OutputFlags{Format: string(diskformat.OutputRaw)}})
 	})
 	return cmd
 }

@@ -252,7 +252,8 @@ func appStatus(env *cli.Env) *cobra.Command {
 			if r.Installed != nil {
 				installed = r.Installed.Version
 			}
-			t.Add(r.Name, installed, last.Action+" "+last.Release.Version, last.State, printable.Time(last.Started), printable.Dash(last.Error))
+			t.Add(r.Name, installed, last.Action+" "+last.Release.Version, last.State, printable.Time(last.Started),
+				printable.Dash(last.Error))
 		}
 		return env.UI.Print(records, t)
 	}

@@ -107,7 +107,8 @@ func execute(ui *output.Printer, cmd *cobra.Command, plan *apply.Plan) error {
 		if !ui.PrintsTables() && ui.Prompts(cmd) {
 			printPlan(&output.Printer{Out: ui.Err, Err: ui.Err}, plan)
 		}
-		if err := ui.Confirm(cmd, "Some of these changes delete something, remove a protection or cannot be undone. Apply them?"); err != nil {
+		const question = "Some of these changes delete something, remove a protection or cannot be undone. Apply them?"
+		if err := ui.Confirm(cmd, question); err != nil {
 			return err
 		}
 	}

@@ -128,7 +128,8 @@ func bundleTable(d bundling.Description, bytes int64) (t output.Table) {
 	t.Add("Published", printable.Time(d.Published))
 	t.Add("Bundle size", printable.Size(bytes))
 	def := d.Definition
-	t.Add("Definition", printable.Dash(strings.TrimSpace(strings.Join([]string{def.OSType, def.OSState, def.Generation, def.Architecture}, " "))))
+	kind := strings.Join([]string{def.OSType, def.OSState, def.Generation, def.Architecture}, " ")
+	t.Add("Definition", printable.Dash(strings.TrimSpace(kind)))
 	if d.Encrypted {
 		t.Add("Encrypted", "in its cluster; this bundle is plaintext")
 	}

@@ -74,7 +74,8 @@ func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundli
 		b := progress.NewBoard(ui.Err)
 		defer b.Close()
 		written, err = export.Write(ctx, w, func(p bundle.Progress) {
-			b.Set(progress.Bar{Name: "bundle", Done: p.Done, Total: p.Total, Note: printable.Size(p.Written) + " written"}.WithRate(started))
+			b.Set(progress.Bar{Name: "bundle", Done: p.Done, Total: p.Total,
+				Note: printable.Size(p.Written) + " written"}.WithRate(started))
 		})
 		return err
 	}

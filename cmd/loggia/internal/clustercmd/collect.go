@@ -24,7 +24,8 @@ import (
 func collectCommand(env *cli.Env) *cobra.Command {
 	var r v1.CollectRequest
 	var leave bool
-	cmd := &cobra.Command{Use: "collect", Aliases: []string{"gc"}, Short: "Run garbage collection and compaction in a region", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "collect", Aliases: []string{"gc"},
+		Short: "Run garbage collection and compaction in a region", Args: cobra.NoArgs,
 		Long: `Run garbage collection (GC) on a region's stores and wait for it. Unreferenced data is marked for deletion
 and deleted after the grace period (collection.grace). Packs that are mostly in use may keep some
 unreferenced data unless you pass --purge.
@@ -42,50 +43,54 @@ The command fails if a run aborts. "loggia operator gc status" shows the reason.
 		if r.DryRun && r.Purge {
 			return clierr.Usagef("--purge cannot be combined with --dry-run")
 		}
-		asked, err := cl.Collect(cmd.Context(), r)
+		accepted, err := cl.Collect(cmd.Context(), r)
 		if err != nil {
 			return err
 		}
 		if leave {
-			return env.UI.Print(asked, output.Table{Rows: [][]string{{fmt.Sprintf("%d repositories", asked.Repositories)}}})
+			return env.UI.Print(accepted, output.Table{Rows: [][]string{{fmt.Sprintf("%d repositories", accepted.Repositories)}}})
 		}
-		all, err := awaitCollection(cmd.Context(), env.UI, cl, r, asked)
+		all, err := awaitCollection(cmd.Context(), env.UI, cl, r, accepted)
 		err = exit.StoppedWaiting(cmd.Context(), err, "garbage collection continues (see loggia operator gc status)")
 		if len(all.Value) > 0 || err == nil {
 			err = errors.Join(env.UI.Print(all, collectionTable(all)), err)
 		}
 		return err
 	})
-	cmd.AddCommand(collectStatusCommand(env), collectSwitch(env, "on", "Enable garbage collection in all regions (recovery disables it)", false),
+	cmd.AddCommand(collectStatusCommand(env),
+		collectSwitch(env, "on", "Enable garbage collection in all regions (recovery disables it)", false),
 		collectSwitch(env, "off", "Disable garbage collection in all regions", true))
 	return cmd
 }
 
 func collectStatusCommand(env *cli.Env) *cobra.Command {
 	var region, store string
-	cmd := &cobra.Command{Use: "status", Short: "Show the garbage collection status of each repository", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		all, err := cl.Collections(cmd.Context(), region, store)
-		if err != nil {
-			return err
-		}
-		return env.UI.Print(all, collectionTable(all))
-	})}
+	cmd := &cobra.Command{Use: "status", Short: "Show the garbage collection status of each repository",
+		Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			all, err := cl.Collections(cmd.Context(), region, store)
+			if err != nil {
+				return err
+			}
+			return env.UI.Print(all, collectionTable(all))
+		})}
 	cmd.Flags().StringVar(&region, "region", "", "only this region (default: all)")
 	cmd.Flags().StringVar(&store, "store", "", "only this store (default: all)")
 	return cmd
 }
 
 func collectSwitch(env *cli.Env, use, short string, off bool) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		return cl.SwitchCollection(cmd.Context(), off)
-	})}
+	return &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs,
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			return cl.SwitchCollection(cmd.Context(), off)
+		})}
 }
 
 // collectPollInterval is the time between status requests while garbage collection runs.
 const collectPollInterval = 200 * time.Millisecond
 
 // awaitCollection waits until every repository has finished the requested run.
-func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client, r v1.CollectRequest, asked v1.Collecting) (v1.Collections, error) {
+func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client, r v1.CollectRequest,
+	accepted v1.Collecting) (v1.Collections, error) {
 	told, started := "", time.Now()
 	for {
 		all, err := cl.Collections(ctx, r.Region, r.Store)
@@ -93,10 +98,11 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 			return v1.Collections{}, err
 		}
 		if all.Off && !r.DryRun {
-			return all, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "collect", Message: "garbage collection is off; turn it on with: loggia operator gc on"}
+			return all, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "collect",
+				Message: "garbage collection is off; turn it on with: loggia operator gc on"}
 		}
 		open := slices.ContainsFunc(all.Value, func(x v1.Collection) bool {
-			return x.Asked >= asked.Request && (x.Answered < asked.Request || x.State == "Waiting")
+			return x.Asked >= accepted.Request && (x.Answered < accepted.Request || x.State == "Waiting")
 		})
 		if !open {
 			return all, abortedRuns(all)
@@ -131,14 +137,16 @@ func abortedRuns(all v1.Collections) error {
 	var errs []error
 	for _, x := range all.Value {
 		if x.State == string(gallery.CollectionStopped) {
-			errs = append(errs, fmt.Errorf("%s/%s slot %d: aborted, nothing deleted: %s: %s", x.Region, x.Store, x.Slot, x.Reason, x.Message))
+			errs = append(errs, fmt.Errorf("%s/%s slot %d: aborted, nothing deleted: %s: %s", x.Region, x.Store,
+				x.Slot, x.Reason, x.Message))
 		}
 	}
 	return errors.Join(errs...)
 }
 
 func collectionTable(all v1.Collections) output.Table {
-	t := output.Table{Head: []string{"REGION", "STORE", "SLOT", "DOMAIN", "STATE", "LAST", "OBJECTS", "BYTES", "LIVE", "GARBAGE", "COMPACTED", "REASON"}}
+	t := output.Table{Head: []string{"REGION", "STORE", "SLOT", "DOMAIN", "STATE", "LAST", "OBJECTS", "BYTES", "LIVE",
+		"GARBAGE", "COMPACTED", "REASON"}}
 	for _, x := range all.Value {
 		state, why := x.State, "-"
 		if x.Collecting != "" {
@@ -154,7 +162,8 @@ func collectionTable(all v1.Collections) output.Table {
 		if !x.Ended.IsZero() {
 			last = printable.Time(x.Ended)
 		}
-		t.Add(x.Region, x.Store, fmt.Sprint(x.Slot), x.Domain[:min(8, len(x.Domain))], state, last, fmt.Sprint(x.Objects), printable.Size(x.Bytes), printable.Size(x.Live),
+		t.Add(x.Region, x.Store, fmt.Sprint(x.Slot), x.Domain[:min(8, len(x.Domain))], state, last,
+			fmt.Sprint(x.Objects), printable.Size(x.Bytes), printable.Size(x.Live),
 			printable.Size(x.GarbageBytes), printable.Size(x.Compacted), why)
 	}
 	if all.Off {

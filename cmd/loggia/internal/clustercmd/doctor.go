@@ -32,11 +32,12 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 			return err
 		}
 		anonymous.Close()
-		findings, err := doctor.Run(cmd.Context(), doctor.Options{Addresses: connection.NodeURLs(env.Conn.Addresses), CACert: env.Conn.CACert, Timeout: timeout,
-			Connect: func(reachable []string) (*client.Client, error) {
-				env.Conn.Addresses = reachable
-				return env.Conn.Client()
-			}})
+		findings, err := doctor.Run(cmd.Context(),
+			doctor.Options{Addresses: connection.NodeURLs(env.Conn.Addresses), CACert: env.Conn.CACert, Timeout: timeout,
+				Connect: func(reachable []string) (*client.Client, error) {
+					env.Conn.Addresses = reachable
+					return env.Conn.Client()
+				}})
 		if err != nil {
 			return err
 		}

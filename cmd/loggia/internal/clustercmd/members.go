@@ -12,19 +12,21 @@ import (
 )
 
 func Members(env *cli.Env) *cobra.Command {
-	list := &cobra.Command{Use: "list", Short: "List the cluster's nodes", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		l, err := cl.Members(cmd.Context())
-		if err != nil {
-			return err
-		}
-		t := output.Table{Head: []string{"NODE", "REGION", "ZONE", "ADDRESS", "SEAT", "LEADER", "GOSSIP", "VERSION"}}
-		for _, m := range l.Value {
-			t.Add(m.ID, m.Region, printable.Dash(m.Zone), m.Address, m.Seat, output.YesNo(m.Leader), printable.Dash(m.Alive), m.Version)
-		}
-		return env.UI.Print(l.Value, t)
-	})}
+	list := &cobra.Command{Use: "list", Short: "List the cluster's nodes", Args: cobra.NoArgs,
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			l, err := cl.Members(cmd.Context())
+			if err != nil {
+				return err
+			}
+			t := output.Table{Head: []string{"NODE", "REGION", "ZONE", "ADDRESS", "SEAT", "LEADER", "GOSSIP", "VERSION"}}
+			for _, m := range l.Value {
+				t.Add(m.ID, m.Region, printable.Dash(m.Zone), m.Address, m.Seat, output.YesNo(m.Leader), printable.Dash(m.Alive), m.Version)
+			}
+			return env.UI.Print(l.Value, t)
+		})}
 	cmd := &cobra.Command{Use: "members", Short: "List and manage the cluster's nodes", Args: cobra.NoArgs, RunE: list.RunE,
-		Long: "List and manage the cluster's nodes. NODE is an id, its first 8 characters, an address, a host name, or a region with one node."}
+		Long: "List and manage the cluster's nodes. NODE is an id, its first 8 characters, an address, a host name, " +
+			"or a region with one node."}
 	cmd.AddCommand(list, removeMemberCommand(env), joinTokenCommand(env))
 	return cmd
 }
@@ -54,13 +56,14 @@ func removeMemberCommand(env *cli.Env) *cobra.Command {
 
 func joinTokenCommand(env *cli.Env) *cobra.Command {
 	var r v1.JoinTokenRequest
-	cmd := &cobra.Command{Use: "join-token", Short: "Create a single-use token for joining a node", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		tok, err := cl.JoinToken(cmd.Context(), r)
-		if err != nil {
-			return err
-		}
-		return env.UI.Print(tok, output.Table{Rows: [][]string{{tok.Token}}})
-	})}
+	cmd := &cobra.Command{Use: "join-token", Short: "Create a single-use token for joining a node", Args: cobra.NoArgs,
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			tok, err := cl.JoinToken(cmd.Context(), r)
+			if err != nil {
+				return err
+			}
+			return env.UI.Print(tok, output.Table{Rows: [][]string{{tok.Token}}})
+		})}
 	f := cmd.Flags()
 	f.StringVar(&r.Region, "region", "", "region of the node (required)")
 	f.StringVar(&r.Zone, "zone", "", "zone of the node")

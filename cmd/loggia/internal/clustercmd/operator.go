@@ -16,23 +16,26 @@ func Operator(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "operator", Short: "Maintain the cluster: backup, recovery, garbage collection, keys, Raft"}
 	raft := &cobra.Command{Use: "raft", Short: "Inspect and manage Raft"}
 	raft.AddCommand(
-		&cobra.Command{Use: "list-peers", Aliases: []string{"list"}, Short: "List the Raft peers", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			l, err := cl.RaftPeers(cmd.Context())
-			if err != nil {
-				return err
-			}
-			t := output.Table{Head: []string{"NODE", "REGION", "ADDRESS", "VOTER", "LEADER"}}
-			for _, p := range l.Value {
-				t.Add(p.ID, p.Region, p.Address, output.YesNo(p.Voter), output.YesNo(p.Leader))
-			}
-			return env.UI.Print(l.Value, t)
-		})},
-		&cobra.Command{Use: "transfer-leader", Short: "Transfer leadership to another voter", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			return cl.TransferLeadership(cmd.Context())
-		})},
-		&cobra.Command{Use: "promote NODE", Short: "Promote a standby (non-voter) to voter", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			return cl.Promote(cmd.Context(), args[0])
-		})},
+		&cobra.Command{Use: "list-peers", Aliases: []string{"list"}, Short: "List the Raft peers", Args: cobra.NoArgs,
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+				l, err := cl.RaftPeers(cmd.Context())
+				if err != nil {
+					return err
+				}
+				t := output.Table{Head: []string{"NODE", "REGION", "ADDRESS", "VOTER", "LEADER"}}
+				for _, p := range l.Value {
+					t.Add(p.ID, p.Region, p.Address, output.YesNo(p.Voter), output.YesNo(p.Leader))
+				}
+				return env.UI.Print(l.Value, t)
+			})},
+		&cobra.Command{Use: "transfer-leader", Short: "Transfer leadership to another voter", Args: cobra.NoArgs,
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+				return cl.TransferLeadership(cmd.Context())
+			})},
+		&cobra.Command{Use: "promote NODE", Short: "Promote a standby (non-voter) to voter", Args: cobra.ExactArgs(1),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				return cl.Promote(cmd.Context(), args[0])
+			})},
 	)
 	cmd.AddCommand(caCommand(env), gossipKeyCommand(env), expiryCommand(env), downloadsCommand(env))
 	cmd.AddCommand(raft, collectCommand(env), recoverCommand(env.UI), backupCommand(env), restoreCommand(env))

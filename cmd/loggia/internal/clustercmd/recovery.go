@@ -57,7 +57,8 @@ is then complete only if the exit code is 0.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", name, len(m.View().AllVersions()), printable.Time(m.View().Meta().Time))
+			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", name, len(m.View().AllVersions()),
+				printable.Time(m.View().Meta().Time))
 			return nil
 		})}
 }

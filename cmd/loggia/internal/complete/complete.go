@@ -55,8 +55,8 @@ func completeArgument(conn *connection.Settings) cobra.CompletionFunc {
 		if slices.Contains(FileForms, strings.Trim(form, "[].")) {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
-		if ask := ArgumentWords(conn, cmd, form, args); ask != nil {
-			return Propose(conn, ask, typed)
+		if words := ArgumentWords(conn, cmd, form, args); words != nil {
+			return Propose(conn, words, typed)
 		}
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -111,7 +111,7 @@ func pathFormOf(cmd *cobra.Command, form string) pathForm {
 func flagCompletion(conn *connection.Settings, cmd *cobra.Command, flag string) cobra.CompletionFunc {
 	top, _, _ := strings.Cut(input.SubcommandPath(cmd), " ")
 	fixed := FlagChoices(cmd, flag)
-	asked := map[string]source{
+	sources := map[string]source{
 		"regions": listOf(knownRegions), "default-regions": listOf(knownRegions), "region": knownRegions, "location": knownRegions,
 		"base": Path(3), "gallery": Path(1), "scope": pathForm{min: 1, max: 3, images: true, apps: true}.words,
 		"principal": principalNames(""), "caller": principalNames(""), "tenant": tenantNames, "tenant-ids": listOf(tenantNames),
@@ -124,21 +124,21 @@ func flagCompletion(conn *connection.Settings, cmd *cobra.Command, flag string) 
 			fixed = output.Formats[:3]
 		}
 	case "limit", "region":
-		maps.Copy(asked, map[string]source{"from": knownRegions, "to": knownRegions, "from-node": nodeIDs, "to-node": nodeIDs})
+		maps.Copy(sources, map[string]source{"from": knownRegions, "to": knownRegions, "from-node": nodeIDs, "to-node": nodeIDs})
 	case "server", "dev", "init", "config": // their regions are new names
-		asked = nil
+		sources = nil
 	}
 	if fixed != nil {
 		return cobra.FixedCompletions(fixed, cobra.ShellCompDirectiveNoFileComp)
 	}
-	if ask := asked[flag]; ask != nil {
-		return With(conn, ask)
+	if words := sources[flag]; words != nil {
+		return With(conn, words)
 	}
 	return nil
 }
 
 // Propose returns the completions that begin with the typed text, or none if the cluster is unreachable.
-func Propose(conn *connection.Settings, ask source, typed string) ([]string, cobra.ShellCompDirective) {
+func Propose(conn *connection.Settings, words source, typed string) ([]string, cobra.ShellCompDirective) {
 	conn.NoRetry = true
 	cl, err := conn.Client()
 	if err != nil {
@@ -149,7 +149,7 @@ func Propose(conn *connection.Settings, ask source, typed string) ([]string, cob
 	defer cancel()
 	directive := cobra.ShellCompDirectiveNoFileComp
 	var out []string
-	for _, w := range ask(ctx, cl, typed) {
+	for _, w := range words(ctx, cl, typed) {
 		if !strings.HasPrefix(w, typed) || !safeForShell(w) {
 			continue
 		}
@@ -167,8 +167,8 @@ func safeForShell(word string) bool {
 }
 
 // With returns a completion function that offers the words of one source.
-func With(conn *connection.Settings, ask source) cobra.CompletionFunc {
+func With(conn *connection.Settings, words source) cobra.CompletionFunc {
 	return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
-		return Propose(conn, ask, typed)
+		return Propose(conn, words, typed)
 	}
 }

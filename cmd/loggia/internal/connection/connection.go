@@ -88,7 +88,8 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Token: token, CACert: s.CACert, Agent: s.Agent,
 		Fallbacks: found.Fallbacks, Nodes: found.Remote, Region: found.Region,
 		RetryTimeout: retryTimeout, Notifier: s.UI,
-		Zone: cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")), TokenSource: s.renewing(token), Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup})
+		Zone: cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")), TokenSource: s.renewing(token),
+		Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup})
 	if err != nil {
 		return nil, clierr.Usage(err)
 	}

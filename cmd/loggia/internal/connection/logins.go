@@ -54,7 +54,8 @@ func readLogins() (logins, string, error) {
 		return all, path, err
 	}
 	if hostfs.Exposed(st) {
-		return all, path, fmt.Errorf("%s: readable by other users (mode %v); set mode 0600, then log out and in again", path, st.Mode().Perm())
+		return all, path, fmt.Errorf("%s: readable by other users (mode %v); set mode 0600, then log out and in again",
+			path, st.Mode().Perm())
 	}
 	b, err := input.ReadFile(path, 1<<20)
 	if err != nil {
@@ -98,7 +99,8 @@ func savedToken(addresses []string, now time.Time) (string, error) {
 			continue
 		}
 		if !now.Before(l.Expires) {
-			return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "authenticate", Message: "your login expired at " + l.Expires.Format(time.RFC3339) + "; run loggia login"}
+			return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "authenticate",
+				Message: "your login expired at " + l.Expires.Format(time.RFC3339) + "; run loggia login"}
 		}
 		return l.Token, nil
 	}

@@ -38,7 +38,8 @@ type deployOptions struct {
 
 func Deploy(env *cli.Env) *cobra.Command {
 	var o deployOptions
-	cmd := &cobra.Command{Use: "deploy", Short: "Deploy an ARM template to a resource group or subscription", GroupID: cli.GroupResources, Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "deploy", Short: "Deploy an ARM template to a resource group or subscription",
+		GroupID: cli.GroupResources, Args: cobra.NoArgs,
 		Long: `Deploy an ARM template, or the JSON that "bicep build" writes, and wait for the result.
 The deployment runs in the cluster and continues if the command is interrupted.`,
 		Example: `  loggia deploy -f gallery.json -p gallery.parameters.json --what-if
@@ -48,7 +49,8 @@ The deployment runs in the cluster and continues if the command is interrupted.`
 	f.StringVarP(&o.file, "file", "f", "", "template file, or - for standard input (required)")
 	f.StringArrayVarP(&o.parameters, "parameters", "p", nil, "parameter file or NAME=VALUE; repeatable, and later values win")
 	f.StringVar(&o.name, "name", "", "name of the deployment (default: the name of the file)")
-	f.StringVar(&o.mode, "mode", deploy.Incremental, "Incremental, or Complete to delete the group's resources that are not in the template")
+	f.StringVar(&o.mode, "mode", deploy.Incremental,
+		"Incremental, or Complete to delete the group's resources that are not in the template")
 	f.BoolVar(&o.whatIf, "what-if", false, "show the changes without making them")
 	f.BoolVar(&o.noWait, "no-wait", false, "return once the deployment has started")
 	f.StringVar(&o.location, "location", "", "region that deployment().location returns at subscription scope (default: the node's region)")

@@ -79,7 +79,8 @@ func deploymentVerb(env *cli.Env, verb, short string, action deploymentAction) *
 	return cmd
 }
 
-func deploymentRequest(ctx context.Context, conn *connection.Settings, cl *client.Client, s deploymentScope, name string) (client.ARMRequest, error) {
+func deploymentRequest(ctx context.Context, conn *connection.Settings, cl *client.Client, s deploymentScope,
+	name string) (client.ARMRequest, error) {
 	if name == "" || notInDeploymentName.MatchString(name) {
 		return client.ARMRequest{}, clierr.Usagef("deployment name %.100q: use letters, digits and -_.()", name)
 	}
@@ -105,7 +106,8 @@ func deploymentList(env *cli.Env) *cobra.Command {
 		t := output.Table{Head: []string{"DEPLOYMENT", "STATE", "MODE", "UPDATED"}}
 		for _, d := range all {
 			property := func(name string) string { return template.GetText(d, "properties", name) }
-			t.Add(template.GetText(d, "name"), property("provisioningState"), property("mode"), fmt.Sprintf("%.19sZ", property("timestamp")))
+			t.Add(template.GetText(d, "name"), property("provisioningState"), property("mode"),
+				fmt.Sprintf("%.19sZ", property("timestamp")))
 		}
 		return env.UI.Print(all, t)
 	})
@@ -121,7 +123,8 @@ func showDeployment(ctx context.Context, env *cli.Env, cl *client.Client, id str
 	if err != nil {
 		return err
 	}
-	operations, err := client.ARMList[template.Object](ctx, cl, client.ARMRequest{Path: id + "/operations", APIVersion: arm.ResourcesAPIVersion})
+	operations, err := client.ARMList[template.Object](ctx, cl,
+		client.ARMRequest{Path: id + "/operations", APIVersion: arm.ResourcesAPIVersion})
 	if err != nil {
 		return err
 	}

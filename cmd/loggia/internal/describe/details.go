@@ -20,7 +20,8 @@ import (
 )
 
 // Labels fetches the names that a table shows in place of ids. Other formats keep the ids and need no request.
-func Labels(ctx context.Context, ui *output.Printer, cl *client.Client, fetch func(context.Context, *client.Client) lookup.Names) lookup.Names {
+func Labels(ctx context.Context, ui *output.Printer, cl *client.Client,
+	fetch func(context.Context, *client.Client) lookup.Names) lookup.Names {
 	if !ui.PrintsTables() {
 		return nil
 	}
@@ -128,5 +129,6 @@ func StoreStateText(s v1.Store) string {
 
 // OwnerVariables returns the variables with which programs log in as the owner.
 func OwnerVariables(b v1.Bootstrap) [][2]string {
-	return [][2]string{{"LOGGIA_TENANT", b.Tenant}, {"LOGGIA_SUBSCRIPTION", b.Subscription}, {"LOGGIA_CLIENT_ID", b.ClientID}, {"LOGGIA_CLIENT_SECRET", b.ClientSecret}}
+	return [][2]string{{"LOGGIA_TENANT", b.Tenant}, {"LOGGIA_SUBSCRIPTION", b.Subscription},
+		{"LOGGIA_CLIENT_ID", b.ClientID}, {"LOGGIA_CLIENT_SECRET", b.ClientSecret}}
 }

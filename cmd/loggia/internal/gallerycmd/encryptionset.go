@@ -140,7 +140,8 @@ func encryptionSetDelete(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		_, err = cl.ARM(cmd.Context(), client.ARMRequest{Method: http.MethodDelete, Path: set.ID, APIVersion: arm.EncryptionSetAPIVersion}, nil)
+		_, err = cl.ARM(cmd.Context(),
+			client.ARMRequest{Method: http.MethodDelete, Path: set.ID, APIVersion: arm.EncryptionSetAPIVersion}, nil)
 		return err
 	})
 	return cmd

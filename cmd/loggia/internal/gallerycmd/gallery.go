@@ -21,17 +21,19 @@ import (
 func Gallery(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "gallery", Short: "Manage galleries"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List the galleries", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-			l, err := cl.Galleries(cmd.Context())
-			return output.PrintAll(env.UI, galleryTable, l.Value, err)
-		})},
-		&cobra.Command{Use: "show GALLERY", Short: "Show a gallery", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			g, err := cl.Gallery(cmd.Context(), args[0])
-			if err != nil {
-				return err
-			}
-			return describe.ShowGallery(cmd.Context(), env.UI, cl, g)
-		})},
+		&cobra.Command{Use: "list", Short: "List the galleries", Args: cobra.NoArgs,
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+				l, err := cl.Galleries(cmd.Context())
+				return output.PrintAll(env.UI, galleryTable, l.Value, err)
+			})},
+		&cobra.Command{Use: "show GALLERY", Short: "Show a gallery", Args: cobra.ExactArgs(1),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				g, err := cl.Gallery(cmd.Context(), args[0])
+				if err != nil {
+					return err
+				}
+				return describe.ShowGallery(cmd.Context(), env.UI, cl, g)
+			})},
 		galleryCreate(env), galleryUpdate(env), galleryDelete(env),
 	)
 	return cmd
@@ -41,29 +43,31 @@ func galleryCreate(env *cli.Env) *cobra.Command {
 	var g v1.Gallery
 	var onlyNew bool
 	var stale time.Duration
-	cmd := &cobra.Command{Use: "create GALLERY", Short: "Create or change a gallery", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		g.Name, g.MaxStale = args[0], stale.Seconds()
-		var err error
-		if g.Tags, err = input.InitialTags(cmd); err != nil {
-			return err
-		}
-		if g.SoftDelete, g.SoftDeleteDays, err = changedSoftDelete(cmd); err != nil {
-			return err
-		}
-		made, err := cl.PutGallery(cmd.Context(), g, client.Precondition{OnlyNew: true})
-		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
-			return patchGallery(env.UI, cmd, cl, g.Name, UpdateFlags{}, stale)
-		}
-		if err != nil {
-			return err
-		}
-		return env.UI.Print(made, describe.GalleryDetails(made))
-	})}
+	cmd := &cobra.Command{Use: "create GALLERY", Short: "Create or change a gallery", Args: cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			g.Name, g.MaxStale = args[0], stale.Seconds()
+			var err error
+			if g.Tags, err = input.InitialTags(cmd); err != nil {
+				return err
+			}
+			if g.SoftDelete, g.SoftDeleteDays, err = changedSoftDelete(cmd); err != nil {
+				return err
+			}
+			made, err := cl.PutGallery(cmd.Context(), g, client.Precondition{OnlyNew: true})
+			if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
+				return patchGallery(env.UI, cmd, cl, g.Name, UpdateFlags{}, stale)
+			}
+			if err != nil {
+				return err
+			}
+			return env.UI.Print(made, describe.GalleryDetails(made))
+		})}
 	addSoftDeleteFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&g.Location, "location", "", "home region (default: the connected node's region)")
 	f.StringVar(&g.Description, "description", "", "free-text description")
-	f.DurationVar(&stale, "max-stale", 0, "reject reads in a region that has had no leader contact for this long (default: serve stale reads)")
+	f.DurationVar(&stale, "max-stale", 0,
+		"reject reads in a region that has had no leader contact for this long (default: serve stale reads)")
 	input.AddTagFlags(cmd)
 	f.BoolVar(&onlyNew, "only-new", false, "fail if it exists (exit 5)")
 	return cmd
@@ -92,7 +96,8 @@ func galleryUpdate(env *cli.Env) *cobra.Command {
 }
 
 // patchGallery sends the flags that the user gave and prints the gallery.
-func patchGallery(ui *output.Printer, cmd *cobra.Command, cl *client.Client, name string, u UpdateFlags, maxStale time.Duration) (err error) {
+func patchGallery(ui *output.Printer, cmd *cobra.Command, cl *client.Client, name string, u UpdateFlags,
+	maxStale time.Duration) (err error) {
 	p := v1.GalleryPatch{Description: input.ChangedText(cmd, "description"), Location: input.ChangedText(cmd, "location")}
 	edit, err := input.TagEdit(cmd)
 	if err != nil {

@@ -25,17 +25,19 @@ import (
 func Image(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "image", Short: "Manage image definitions"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list GALLERY", Short: "List the image definitions of a gallery", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-			l, err := cl.Images(cmd.Context(), args[0])
-			return output.PrintAll(env.UI, imageTable, l.Value, err)
-		})},
-		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show an image definition", Args: cobra.ExactArgs(1), RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
-			i, err := cl.Image(cmd.Context(), n[0], n[1])
-			if err != nil {
-				return err
-			}
-			return env.UI.Print(i, describe.DefinitionDetails(i))
-		})},
+		&cobra.Command{Use: "list GALLERY", Short: "List the image definitions of a gallery", Args: cobra.ExactArgs(1),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				l, err := cl.Images(cmd.Context(), args[0])
+				return output.PrintAll(env.UI, imageTable, l.Value, err)
+			})},
+		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show an image definition", Args: cobra.ExactArgs(1),
+			RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+				i, err := cl.Image(cmd.Context(), n[0], n[1])
+				if err != nil {
+					return err
+				}
+				return env.UI.Print(i, describe.DefinitionDetails(i))
+			})},
 		imageCreate(env), DefinitionUpdate(env, "image", input.SplitName),
 		DefinitionDelete(env, "delete GALLERY/IMAGE", "Delete an image definition", input.SplitName),
 	)
@@ -45,39 +47,41 @@ func Image(env *cli.Env) *cobra.Command {
 func imageCreate(env *cli.Env) *cobra.Command {
 	var i v1.Image
 	var onlyNew bool
-	cmd := &cobra.Command{Use: "create GALLERY/IMAGE", Short: "Create or change an image definition", Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[0], 2)
-		if err != nil {
-			return err
-		}
-		i.Gallery, i.Name = n[0], n[1]
-		if i.Tags, err = input.InitialTags(cmd); err != nil {
-			return err
-		}
-		publish.Identify(&i)
-		var p v1.ImagePatch
-		if err := changedDefaults(env.Conn, cmd, cl, &p); err != nil {
-			return err
-		}
-		if i.DefaultEncryptionSet, i.RequireEncryption = p.DefaultEncryptionSet, p.RequireEncryption; p.DefaultRegions != nil {
-			i.DefaultRegions = *p.DefaultRegions
-		}
-		made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
-		if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
-			return PatchDefinition(env, cmd, cl, n, UpdateFlags{})
-		}
-		if err != nil {
-			return err
-		}
-		return env.UI.Print(made, describe.DefinitionDetails(made))
-	})}
+	cmd := &cobra.Command{Use: "create GALLERY/IMAGE", Short: "Create or change an image definition",
+		Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			n, err := input.SplitName(args[0], 2)
+			if err != nil {
+				return err
+			}
+			i.Gallery, i.Name = n[0], n[1]
+			if i.Tags, err = input.InitialTags(cmd); err != nil {
+				return err
+			}
+			publish.Identify(&i)
+			var p v1.ImagePatch
+			if err := changedDefaults(env.Conn, cmd, cl, &p); err != nil {
+				return err
+			}
+			if i.DefaultEncryptionSet, i.RequireEncryption = p.DefaultEncryptionSet, p.RequireEncryption; p.DefaultRegions != nil {
+				i.DefaultRegions = *p.DefaultRegions
+			}
+			made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
+			if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
+				return PatchDefinition(env, cmd, cl, n, UpdateFlags{})
+			}
+			if err != nil {
+				return err
+			}
+			return env.UI.Print(made, describe.DefinitionDetails(made))
+		})}
 	f := cmd.Flags()
 	f.StringVar(&i.Location, "location", "", "home region (default: the gallery's)")
 	f.StringVar(&i.OSType, "os-type", "Linux", "Linux or Windows")
 	f.StringVar(&i.OSState, "os-state", "Generalized", "Generalized or Specialized")
 	f.StringVar(&i.Publisher, "publisher", "", "publisher (default: the gallery's name)")
 	f.StringVar(&i.Offer, "offer", "", "offer (default: the first 64 characters of the image name)")
-	f.StringVar(&i.SKU, "sku", "", "SKU (default: the rest of the image name, or \"default\"); publisher, offer and SKU must be unique in a gallery")
+	f.StringVar(&i.SKU, "sku", "",
+		"SKU (default: the rest of the image name, or \"default\"); publisher, offer and SKU must be unique in a gallery")
 	f.StringVar(&i.HyperVGeneration, "generation", "V2", "Hyper-V generation: V1 or V2")
 	f.StringVar(&i.Architecture, "architecture", "x64", "x64 or Arm64")
 	f.StringVar(&i.Description, "description", "", "free-text description")
@@ -90,7 +94,8 @@ func imageCreate(env *cli.Env) *cobra.Command {
 func imageTable(list ...v1.Image) output.Table {
 	t := output.Table{Head: []string{"IMAGE", "OS", "STATE", "GENERATION", "ARCHITECTURE", "PUBLISHER/OFFER/SKU", "UPDATED"}}
 	for _, i := range list {
-		t.Add(i.Gallery+"/"+i.Name, i.OSType, i.OSState, i.HyperVGeneration, i.Architecture, i.Publisher+"/"+i.Offer+"/"+i.SKU, printable.Time(i.Updated))
+		t.Add(i.Gallery+"/"+i.Name, i.OSType, i.OSState, i.HyperVGeneration, i.Architecture,
+			i.Publisher+"/"+i.Offer+"/"+i.SKU, printable.Time(i.Updated))
 	}
 	if slices.ContainsFunc(list, func(i v1.Image) bool { return describe.DefaultsText(i) != "" }) {
 		t.Head = append(t.Head, "DEFAULTS")

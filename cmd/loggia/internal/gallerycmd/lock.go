@@ -37,7 +37,8 @@ func lockList(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		locks, err := client.ARMList[arm.ManagementLock](cmd.Context(), cl, client.ARMRequest{Path: scope + arm.LocksPath, APIVersion: arm.LockAPIVersion})
+		locks, err := client.ARMList[arm.ManagementLock](cmd.Context(), cl,
+			client.ARMRequest{Path: scope + arm.LocksPath, APIVersion: arm.LockAPIVersion})
 		return output.PrintAll(env.UI, lockTable, locks, err)
 	})
 	return cmd
@@ -110,7 +111,8 @@ func lockDelete(env *cli.Env) *cobra.Command {
 func lockTable(locks ...arm.ManagementLock) output.Table {
 	t := output.Table{Head: []string{"LOCK", "LEVEL", "SCOPE", "NOTES"}}
 	for _, l := range locks {
-		t.Add(l.Name, l.Properties.Level, arm.ShortResource(strings.TrimSuffix(l.ID, arm.LocksPath+"/"+l.Name)), printable.Dash(l.Properties.Notes))
+		t.Add(l.Name, l.Properties.Level, arm.ShortResource(strings.TrimSuffix(l.ID, arm.LocksPath+"/"+l.Name)),
+			printable.Dash(l.Properties.Notes))
 	}
 	return t
 }

@@ -74,7 +74,8 @@ func resourceGroupCreate(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-func patchResourceGroup(ctx context.Context, cl *client.Client, id, location string, edit input.TagChange) (out arm.ResourceGroup, err error) {
+func patchResourceGroup(ctx context.Context, cl *client.Client, id, location string,
+	edit input.TagChange) (out arm.ResourceGroup, err error) {
 	request := client.ARMRequest{Path: id, APIVersion: arm.ResourcesAPIVersion}
 	err = edit.Write("", func() (map[string]string, string, error) {
 		var current arm.ResourceGroup

@@ -25,7 +25,8 @@ const (
 )
 
 func list(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list [GALLERY/IMAGE[/VERSION]]", Short: "List hosts, with their versions and state", Args: cobra.MaximumNArgs(1),
+	cmd := &cobra.Command{Use: "list [GALLERY/IMAGE[/VERSION]]", Short: "List hosts, with their versions and state",
+		Args: cobra.MaximumNArgs(1),
 		Long: `List hosts. With a version number, list those that hold it. With a channel or latest, list those that follow it.
 
 A host is new until its agent makes contact, and then ready, updating, failed or offline. An offline host is shown

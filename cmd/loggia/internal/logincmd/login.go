@@ -150,7 +150,8 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 	case 1:
 		return l.Value[0], nil
 	case 0:
-		return v1.LoginIssuer{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "log in", Resource: name, Message: "no matching OIDC provider; an administrator can add one with loggia acl issuer add"}
+		return v1.LoginIssuer{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "log in", Resource: name,
+			Message: "no matching OIDC provider; an administrator can add one with loggia acl issuer add"}
 	}
 	var names []string
 	for _, i := range l.Value {
@@ -169,18 +170,20 @@ func Logout(conn *connection.Settings) *cobra.Command {
 }
 
 func Whoami(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "whoami", Short: "Show the current principal", Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-		me, err := cl.Me(cmd.Context())
-		if err != nil {
-			return err
-		}
-		if me.Warning != "" {
-			env.UI.Warn(me.Warning)
-		}
-		t := output.Table{Head: []string{"KIND", "NAME", "ID", "CLIENT ID", "TENANT", "GROUPS", "EXPIRES"}}
-		t.Add(me.Kind, me.Name, printable.Dash(me.ID), printable.Dash(me.ClientID), printable.Dash(me.Tenant), fmt.Sprint(len(me.Groups)), printable.Time(me.Expires))
-		return env.UI.Print(me, t)
-	})}
+	return &cobra.Command{Use: "whoami", Short: "Show the current principal", Args: cobra.NoArgs,
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			me, err := cl.Me(cmd.Context())
+			if err != nil {
+				return err
+			}
+			if me.Warning != "" {
+				env.UI.Warn(me.Warning)
+			}
+			t := output.Table{Head: []string{"KIND", "NAME", "ID", "CLIENT ID", "TENANT", "GROUPS", "EXPIRES"}}
+			t.Add(me.Kind, me.Name, printable.Dash(me.ID), printable.Dash(me.ClientID), printable.Dash(me.Tenant),
+				fmt.Sprint(len(me.Groups)), printable.Time(me.Expires))
+			return env.UI.Print(me, t)
+		})}
 }
 
 func UI(env *cli.Env) *cobra.Command {

@@ -58,9 +58,11 @@ LOGGIA_RESOURCE_GROUP and the context select the destination.`,
 	f.StringVar(&o.subscription, "subscription", "", "id of the subscription in Azure")
 	f.StringVarP(&o.ResourceGroup, "resource-group", "g", "", "resource group of the gallery in Azure")
 	f.StringVar(&o.Gallery, "gallery", "", "name of the gallery in Azure")
-	f.StringVar(&o.TemporaryGroup, "temporary-resource-group", "", "resource group in Azure for the temporary disks (default: the gallery's)")
+	f.StringVar(&o.TemporaryGroup, "temporary-resource-group", "",
+		"resource group in Azure for the temporary disks (default: the gallery's)")
 	f.StringVar(&o.toSubscription, "to-subscription", "", "subscription here, by name or id (default: LOGGIA_SUBSCRIPTION, or your own)")
-	f.StringVar(&o.toGroup, "to-resource-group", "", `resource group here (default: LOGGIA_RESOURCE_GROUP; a new gallery goes to "default")`)
+	f.StringVar(&o.toGroup, "to-resource-group", "",
+		`resource group here (default: LOGGIA_RESOURCE_GROUP; a new gallery goes to "default")`)
 	f.StringVar(&o.ToGallery, "to-gallery", "", "name of the gallery here (default: the same as in Azure)")
 	f.IntVar(&o.Latest, "latest", 0, "copy only the N highest versions of each definition, and those that are latest in a region")
 	f.StringSliceVar(&o.regions, "region", nil, "map a region as AZURE_REGION=REGION (repeatable)")

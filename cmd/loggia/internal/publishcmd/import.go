@@ -21,7 +21,8 @@ import (
 func Import(env *cli.Env) *cobra.Command {
 	var o Options
 	var account string
-	cmd := &cobra.Command{Use: "import URL GALLERY/IMAGE/VERSION", Short: "Import a disk image from a URL as a version", Args: cobra.ExactArgs(2),
+	cmd := &cobra.Command{Use: "import URL GALLERY/IMAGE/VERSION", Short: "Import a disk image from a URL as a version",
+		Args: cobra.ExactArgs(2),
 		Long: `Download a disk image over HTTP(S) on a node in the version's home region, and wait for replication.
 All formats of publish are supported. The node's imports configuration must allow the URL. For an image in
 an S3 bucket, use the URL of its storage account and --account.
@@ -41,7 +42,8 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 		}
 		u, err := url.Parse(args[0])
 		if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" || u.User != nil {
-			return clierr.Usagef("URL: must be http or https without credentials; for a bucket, use its storage account's URL and --account")
+			return clierr.Usagef("URL: must be http or https without credentials; for a bucket, " +
+				"use its storage account's URL and --account")
 		}
 		sum, err := o.image.Checksum.Of(u.Path)
 		if err != nil {

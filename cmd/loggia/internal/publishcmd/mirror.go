@@ -56,39 +56,40 @@ func mirrorCreate(env *cli.Env) *cobra.Command {
 	var interval time.Duration
 	var noWait, dryRun bool
 	var keyring string
-	cmd := onImage(env, "create", "Create or replace the mirror of an image", func(ctx context.Context, cl *client.Client, g, i string) error {
-		if s.URL == "" {
-			return clierr.Usagef("give --url, and --checksums if the vendor has a checksum list")
-		}
-		check := gallery.Mirror{URL: s.URL, Checksums: s.Checksums, Member: s.Member, Interval: interval, Location: "any"}
-		err := resource.CheckMirror(check) // before an image is created for it
-		if err != nil {
-			return err
-		}
-		if s.RemoveKeyring && keyring != "" {
-			return clierr.Usagef("give either --keyring or --remove-keyring")
-		}
-		if s.Keyring, err = readKeyring(keyring); err != nil {
-			return clierr.Usagef("--keyring: %w", err)
-		}
-		if s.Checksums == "" && s.Keyring == "" {
-			if old, _ := cl.Mirror(ctx, g, i); old.Keyring == "" || s.RemoveKeyring {
-				fmt.Fprintln(env.UI.Err, "warning: without --checksums or --keyring, downloads are not verified")
+	cmd := onImage(env, "create", "Create or replace the mirror of an image",
+		func(ctx context.Context, cl *client.Client, g, i string) error {
+			if s.URL == "" {
+				return clierr.Usagef("give --url, and --checksums if the vendor has a checksum list")
 			}
-		}
-		s.IntervalSeconds = int64(interval / time.Second)
-		if dryRun {
-			return previewMirror(ctx, env.UI, cl, g, i, s)
-		}
-		if err := NewPublisher(env.UI, cl).EnsureImage(ctx, g, i, s.Location); err != nil {
-			return err
-		}
-		m, err := cl.PutMirror(ctx, g, i, s)
-		if err != nil {
-			return err
-		}
-		return awaitMirror(ctx, env.UI, cl, m, noWait)
-	})
+			check := gallery.Mirror{URL: s.URL, Checksums: s.Checksums, Member: s.Member, Interval: interval, Location: "any"}
+			err := resource.CheckMirror(check) // before an image is created for it
+			if err != nil {
+				return err
+			}
+			if s.RemoveKeyring && keyring != "" {
+				return clierr.Usagef("give either --keyring or --remove-keyring")
+			}
+			if s.Keyring, err = readKeyring(keyring); err != nil {
+				return clierr.Usagef("--keyring: %w", err)
+			}
+			if s.Checksums == "" && s.Keyring == "" {
+				if old, _ := cl.Mirror(ctx, g, i); old.Keyring == "" || s.RemoveKeyring {
+					fmt.Fprintln(env.UI.Err, "warning: without --checksums or --keyring, downloads are not verified")
+				}
+			}
+			s.IntervalSeconds = int64(interval / time.Second)
+			if dryRun {
+				return previewMirror(ctx, env.UI, cl, g, i, s)
+			}
+			if err := NewPublisher(env.UI, cl).EnsureImage(ctx, g, i, s.Location); err != nil {
+				return err
+			}
+			m, err := cl.PutMirror(ctx, g, i, s)
+			if err != nil {
+				return err
+			}
+			return awaitMirror(ctx, env.UI, cl, m, noWait)
+		})
 	cmd.Long = `Check a vendor's file at an interval, and import each new build as version YYYYMMDD.0.N, with the image's defaults
 and your current rights. Content that the image has or had, such as a revoked version, is not added again. The nodes'
 imports configuration must allow both URLs. A missing image is created for Linux on x64.

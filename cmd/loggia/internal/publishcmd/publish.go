@@ -115,7 +115,8 @@ func NewPublisher(ui *output.Printer, cl *client.Client) publish.Publisher {
 }
 
 // NewRequest turns the flags into a request for the version n, without sources, and the goal of --wait.
-func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client, n []string, o Options) (r publish.Request, g statuscmd.Goal, err error) {
+func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client, n []string,
+	o Options) (r publish.Request, g statuscmd.Goal, err error) {
 	v := v1.Version{Gallery: n[0], Image: n[1], Name: n[2], Location: o.Location, ExcludeFromLatest: o.Exclude, Priority: o.Priority}
 	if _, err = gallery.ParseVersion(v.Name); err != nil {
 		return r, g, err
@@ -135,7 +136,8 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 		}
 	}
 	bases, err := ResolveBases(cmd.Context(), cl, o.base)
-	return publish.Request{Version: v, NoDefaults: o.noDefaults, Validate: g.Check, Bases: bases, Fresh: o.Fresh, SHA256: o.withSHA256}, g, err
+	return publish.Request{Version: v, NoDefaults: o.noDefaults, Validate: g.Check, Bases: bases, Fresh: o.Fresh,
+		SHA256: o.withSHA256}, g, err
 }
 
 func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, r publish.Request, g statuscmd.Goal) error {

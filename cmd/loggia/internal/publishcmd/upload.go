@@ -53,7 +53,8 @@ Run the same command again to resume an interrupted upload.`}
 	return cmd
 }
 
-func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file string, flags imagefile.InputFlags, fresh bool, s v1.Snapshot) error {
+func uploadSnapshot(ctx context.Context, env *cli.Env, cl *client.Client, file string, flags imagefile.InputFlags,
+	fresh bool, s v1.Snapshot) error {
 	disk, err := imagefile.Open(ctx, env.UI, file, flags, "")
 	if err != nil {
 		return err
@@ -85,7 +86,8 @@ type uploadBar struct {
 }
 
 func (u uploadBar) Progress(p transfer.Progress) {
-	u.board.Set(progress.Bar{Name: u.name, Done: p.AllocatedRead, Total: p.Allocated, Note: printable.Size(p.SentStored) + " sent"}.WithRate(u.started))
+	u.board.Set(progress.Bar{Name: u.name, Done: p.AllocatedRead, Total: p.Allocated,
+		Note: printable.Size(p.SentStored) + " sent"}.WithRate(u.started))
 }
 
 func (u uploadBar) Note(text string) { u.board.Set(progress.Bar{Name: u.name, Note: text}) }

@@ -60,7 +60,8 @@ func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 }
 
 // followVersion keeps the output of a pull at the latest version of an image until ctx ends.
-func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, region string, target Target, flags followFlags) error {
+func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, region string,
+	target Target, flags followFlags) error {
 	as := target.Format
 	format := fmt.Sprintf("%s compress=%t round-up=%t", as.Format, as.Compress, as.RoundUp)
 	if target.verify.Enabled() {
@@ -82,7 +83,8 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 			return exit.Code(err) == exit.Usage || exit.Code(err) == exit.Denied || errors.Is(err, signing.ErrUntrusted)
 		},
 		Warn: func(err error) {
-			fmt.Fprintf(ui.Err, "%swarning: %s; retrying in %s\n", journal.Prefix(ui.Err, slog.LevelWarn), output.ErrorText(err), textinput.FormatDuration(flags.interval))
+			fmt.Fprintf(ui.Err, "%swarning: %s; retrying in %s\n", journal.Prefix(ui.Err, slog.LevelWarn),
+				output.ErrorText(err), textinput.FormatDuration(flags.interval))
 		},
 	}
 	if flags.hook != "" {

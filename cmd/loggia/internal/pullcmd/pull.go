@@ -41,7 +41,8 @@ func Pull(env *cli.Env) *cobra.Command {
 	var follow followFlags
 	var seedFlags imagefile.InputFlags
 	var verify trust.Flags
-	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION", Short: "Download and verify a disk; VERSION may be latest or a channel", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION",
+		Short: "Download and verify a disk; VERSION may be latest or a channel", Args: cobra.ExactArgs(1),
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
 Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
 output itself. On XFS and btrfs, the output shares those blocks with a seed on the same file system.
@@ -54,7 +55,8 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 	f.StringVar(&seed, "seed", "", "older local image to reuse data from; may be the output file")
 	f.StringVar(&links, "links", linksAuto, "read directly from the object store with presigned URLs: auto (if reachable), always or never")
 	f.Lookup("links").NoOptDefVal = linksAlways
-	f.StringVar(&deltas, "deltas", deltapolicy.Auto, "compress new data against similar data in the seed: auto (on slow links), always or never")
+	f.StringVar(&deltas, "deltas", deltapolicy.Auto,
+		"compress new data against similar data in the seed: auto (on slow links), always or never")
 	f.BoolVar(&noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
 	f.BoolVar(&asJSON, "json", false, "also print the summary on standard output, as one line of JSON")
 	f.StringVar(&seedFlags.Member, "member", "", "name of the disk in a --seed archive that holds several")
@@ -112,7 +114,8 @@ func findDisk(v v1.Version, name string) (v1.Disk, error) {
 			return d, nil
 		}
 	}
-	return v1.Disk{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: v.Gallery + "/" + v.Image + "/" + v.Name, Message: "has no disk " + name}
+	return v1.Disk{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
+		Message: "has no disk " + name}
 }
 
 // The values of --links, which says when a pull reads directly from the object store.
@@ -199,9 +202,10 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	b := progress.NewBoard(ui.Err)
 	started := time.Now()
 	nodes := known.NewRecorder()
-	opts := pull.Options{Root: root, Out: q.Out, TempDir: imagefile.TempDirFor(q.Out), NoSync: q.noSync, Deltas: q.deltas, Nodes: nodes.Put, Progress: func(p pull.Progress) {
-		b.Set(progress.Bar{Name: "pull", Done: p.Done(), Total: p.Total, Note: printable.Size(p.Wire) + " fetched"}.WithRate(started))
-	}}
+	opts := pull.Options{Root: root, Out: q.Out, TempDir: imagefile.TempDirFor(q.Out), NoSync: q.noSync,
+		Deltas: q.deltas, Nodes: nodes.Put, Progress: func(p pull.Progress) {
+			b.Set(progress.Bar{Name: "pull", Done: p.Done(), Total: p.Total, Note: printable.Size(p.Wire) + " fetched"}.WithRate(started))
+		}}
 	if older != nil {
 		opts.Seed, opts.SeedDone, opts.Known = older, closeSeed, localimage.KnownChunks(older.CacheKey())
 		if q.Out != imagefile.Stdio && !older.Image.Unpacked { // sharing with a temporary file saves nothing

@@ -144,7 +144,8 @@ func checkRegion(ctx context.Context, ui *output.Printer, cl *client.Client, reg
 		return err
 	}
 	if bad > 0 {
-		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: region, Message: fmt.Sprintf("%d objects are lost, damaged or unknown", bad)}
+		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: region,
+			Message: fmt.Sprintf("%d objects are lost, damaged or unknown", bad)}
 	}
 	return nil
 }
@@ -159,14 +160,16 @@ func checkBar(e v1.CheckEvent, began map[string]time.Time) progress.Bar {
 	if began[key].IsZero() {
 		began[key] = time.Now()
 	}
-	return progress.Bar{Name: name, Done: p.Bytes, Total: p.BytesTotal, Note: fmt.Sprintf("%d disks, %d of %d packs", p.Disks, p.Packs, p.PacksTotal)}.WithRate(began[key])
+	return progress.Bar{Name: name, Done: p.Bytes, Total: p.BytesTotal,
+		Note: fmt.Sprintf("%d disks, %d of %d packs", p.Disks, p.Packs, p.PacksTotal)}.WithRate(began[key])
 }
 
 func checkTable(c scrubResult) output.Table {
 	t := output.Table{Head: []string{"KIND", "STORE", "SLOT", "SIZE", "KEY", "REPLICA", "DETAIL"}}
 	for _, e := range c.Findings {
 		f := e.Finding
-		t.Add(f.Kind, e.Store, fmt.Sprint(e.Slot), printable.Size(f.Size), printable.Dash(f.Key), printable.Dash(f.Disk), printable.Dash(f.Detail))
+		t.Add(f.Kind, e.Store, fmt.Sprint(e.Slot), printable.Size(f.Size), printable.Dash(f.Key),
+			printable.Dash(f.Disk), printable.Dash(f.Detail))
 	}
 	for _, r := range c.Repaired {
 		t.Add("repaired", "", "", "", "", "", r)

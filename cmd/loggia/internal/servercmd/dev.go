@@ -32,11 +32,16 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 	f.IntVar(&o.Port, "port", 7443, "first port; each region uses two (0: pick free ports)")
 	f.StringVar(&o.LogLevel, "log-level", "warn", "log level: debug, info, warn or error")
 	f.DurationVar(&o.GCPeriod, "collection-period", config.Defaults().Collection.Period, "interval between garbage collection runs")
-	f.DurationVar(&o.GCGrace, "collection-grace", config.Defaults().Collection.Grace, "grace period between marking garbage and deleting it")
-	f.DurationVar(&o.ScrubPeriod, "checks-period", config.Defaults().Checks.Period, "period in which the scrub verifies every pack (0: never)")
-	f.DurationVar(&o.ScrubInterval, "checks-quick", config.Defaults().Checks.Quick, "interval between scrub passes, which check that every object exists with the right size")
-	f.StringSliceVar(&o.ImportOrigins, "imports-allow", nil, "origins that images and packages may be imported from, such as http://127.0.0.1:8000")
-	f.StringSliceVar(&o.ImportNetworks, "imports-networks", []string{"127.0.0.0/8", "::1/128"}, "private networks that the origins of --imports-allow may be in")
+	f.DurationVar(&o.GCGrace, "collection-grace", config.Defaults().Collection.Grace,
+		"grace period between marking garbage and deleting it")
+	f.DurationVar(&o.ScrubPeriod, "checks-period", config.Defaults().Checks.Period,
+		"period in which the scrub verifies every pack (0: never)")
+	f.DurationVar(&o.ScrubInterval, "checks-quick", config.Defaults().Checks.Quick,
+		"interval between scrub passes, which check that every object exists with the right size")
+	f.StringSliceVar(&o.ImportOrigins, "imports-allow", nil,
+		"origins that images and packages may be imported from, such as http://127.0.0.1:8000")
+	f.StringSliceVar(&o.ImportNetworks, "imports-networks", []string{"127.0.0.0/8", "::1/128"},
+		"private networks that the origins of --imports-allow may be in")
 	f.StringArrayVar(&o.Accounts, "imports-account", nil, "storage account as NAME=URL, for imports from below that URL (repeatable)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		return dev.Run(cmd.Context(), o, func(cluster dev.Cluster) error {

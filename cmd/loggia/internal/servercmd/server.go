@@ -24,6 +24,7 @@ import (
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/memlimit"
 	"loggia/cmd/loggia/workflow/dev"
+	"loggia/cmd/loggia/workflow/setup"
 	"loggia/internal/clierr"
 	"loggia/node"
 	"loggia/node/config"
@@ -189,7 +190,40 @@ func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
 		debug.SetMemoryLimit(max(limit, want))
 		if is := want > limit; is != more {
 			more = is
-			log.Warn("effective memory limit changed to fit the cluster state and the open connections; see memory.limit", "enough", !more, "MiB", max(limit, want)>>20)
+			log.Warn("effective memory limit changed to fit the cluster state and the open connections; see memory.limit",
+				"enough", !more, "MiB", max(limit, want)>>20)
 		}
 	}
+}
+
+// checkConfig checks the options that were loaded from a file. Root can read every file, so it repeats the check as the
+// user that runs the node.
+func checkConfig(o config.Options, file string) error {
+	if err := node.CheckConfig(o); err != nil {
+		return err
+	}
+	return asOwnerOf(o.Data, func(user string) error {
+		err := node.CheckConfig(o)
+		if file == setup.SystemConfig { // any other may be a draft
+			_, unreadable := os.ReadFile(file)
+			err = errors.Join(unreadable, err)
+		}
+		if err != nil {
+			return fmt.Errorf("%w\nthe node runs as %s, the owner of %s; let that user read the files, such as with chgrp and chmod 640",
+				err, user, o.Data)
+		}
+		return nil
+	})
+}
+
+// checkWritten checks that the service can use the file that loggia init has written.
+func checkWritten(file string) error {
+	if file != setup.SystemConfig {
+		return nil
+	}
+	o, err := config.Load(file, func(string) (string, bool) { return "", false }, nil)
+	if err != nil {
+		return err
+	}
+	return checkConfig(o, file)
 }

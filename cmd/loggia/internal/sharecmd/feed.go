@@ -112,7 +112,8 @@ func printFeed(ui *output.Printer, f v1.Feed, err error) error {
 	return ui.Print(f, output.Table{Rows: [][]string{
 		{"name", f.Name}, {"gallery", f.Gallery}, {"images", feedImages(f)}, {"access", feedAccess(f)},
 		{"gzip", fmt.Sprint(f.Gzip)}, {"versions", feedVersions(f)},
-		{"files", f.FilesURL}, {"registry", f.Registry}, {"simplestreams", printable.Dash(f.SimplestreamsURL)}, {"secret", printable.Dash(f.Secret)},
+		{"files", f.FilesURL}, {"registry", f.Registry}, {"simplestreams", printable.Dash(f.SimplestreamsURL)},
+		{"secret", printable.Dash(f.Secret)},
 	}})
 }
 

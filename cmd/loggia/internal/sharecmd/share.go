@@ -77,8 +77,10 @@ func shareRecipients(env *cli.Env, operation gallery.SharingOperation, short str
 	verb := strings.ToLower(string(operation))
 	cmd := &cobra.Command{Use: verb + " GALLERY", Short: short, Args: cobra.ExactArgs(1),
 		Example: "  loggia share " + verb + ` prod --subscription-ids teamb,"$SUBSCRIPTION_ID"`}
-	subscriptions := cmd.Flags().StringSlice("subscription-ids", nil, "the consumers' subscriptions, by id or, in your tenant, by name (at most 30 per gallery)")
-	tenants := cmd.Flags().StringSlice("tenant-ids", nil, "the consumers' tenants, by id or, if you can list them, by name (at most 5 per gallery)")
+	subscriptions := cmd.Flags().StringSlice("subscription-ids", nil,
+		"the consumers' subscriptions, by id or, in your tenant, by name (at most 30 per gallery)")
+	tenants := cmd.Flags().StringSlice("tenant-ids", nil,
+		"the consumers' tenants, by id or, if you can list them, by name (at most 5 per gallery)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if len(*subscriptions)+len(*tenants) == 0 {
 			return clierr.Usagef("give --subscription-ids or --tenant-ids")

@@ -24,12 +24,14 @@ const statusTableLimit = 50
 
 func addStatusFilters(cmd *cobra.Command, q *v1.StatusQuery) {
 	f := cmd.Flags()
-	f.StringVar(&q.Versions, "versions", "", "versions to list: all, unhealthy or none (default: unhealthy in an unfiltered table, else all)")
+	f.StringVar(&q.Versions, "versions", "",
+		"versions to list: all, unhealthy or none (default: unhealthy in an unfiltered table, else all)")
 	f.StringVar(&q.Gallery, "gallery", "", "only versions in this gallery")
 	f.StringVar(&q.Image, "image", "", "only versions of this definition (@NAME for an application)")
 	f.StringVar(&q.Region, "region", "", "only versions that target this region")
 	f.StringVar(&q.State, "state", "", "only versions in this state: Unknown, InProgress, Completed or Failed")
-	f.IntVar(&q.Limit, "limit", 0, fmt.Sprintf("list at most this many versions (default: %d in an unfiltered table, else all)", statusTableLimit))
+	f.IntVar(&q.Limit, "limit", 0,
+		fmt.Sprintf("list at most this many versions (default: %d in an unfiltered table, else all)", statusTableLimit))
 	f.StringVar(&q.After, "after", "", "continue at the cursor that the previous page printed")
 }
 

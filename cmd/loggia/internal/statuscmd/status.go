@@ -26,7 +26,8 @@ import (
 func Status(env *cli.Env) *cobra.Command {
 	var watch, wide bool
 	var query v1.StatusQuery
-	cmd := &cobra.Command{Use: "status [GALLERY/IMAGE/VERSION]", Short: "Show the cluster, or the replicas of one version", Args: cobra.MaximumNArgs(1)}
+	cmd := &cobra.Command{Use: "status [GALLERY/IMAGE/VERSION]",
+		Short: "Show the cluster, or the replicas of one version", Args: cobra.MaximumNArgs(1)}
 	cmd.Example = `  loggia status
   loggia status --gallery prod --region west --limit 20
   loggia status prod/debian/1.0.0 --wide
@@ -72,7 +73,8 @@ func Status(env *cli.Env) *cobra.Command {
 
 // ageText warns that the node's state, which is age seconds old, may be stale.
 func ageText(age float64) string {
-	return fmt.Sprintf("the connected node has no leader; its state is %s old", textinput.FormatDuration(time.Duration(age*float64(time.Second)).Round(time.Second)))
+	return fmt.Sprintf("the connected node has no leader; its state is %s old",
+		textinput.FormatDuration(time.Duration(age*float64(time.Second)).Round(time.Second)))
 }
 
 // warnIfStale prints ageText if the node has no leader.
@@ -145,7 +147,9 @@ func replicaTable(list ...v1.VersionStatus) output.Table {
 					fault = p.Reason + ": " + p.LastError
 				}
 				t.Add(v.Gallery+"/"+v.Image+"/"+v.Name, r.Region, p.State, describe.DiskName(p.LUN), fmt.Sprint(p.Slot), p.Store,
-					printable.Size(p.Total), printable.Size(p.Have), printable.Size(p.Sent), leftText(p), rate, eta, printable.Dash(sourceText(p)), printable.Dash(stepText(p)), fmt.Sprint(p.Retries), printable.Dash(p.Priority), printable.Size(p.BytesRead), fault)
+					printable.Size(p.Total), printable.Size(p.Have), printable.Size(p.Sent), leftText(p), rate, eta,
+					printable.Dash(sourceText(p)), printable.Dash(stepText(p)), fmt.Sprint(p.Retries),
+					printable.Dash(p.Priority), printable.Size(p.BytesRead), fault)
 			}
 		}
 	}

@@ -89,7 +89,8 @@ func Wait(env *cli.Env) *cobra.Command {
 	var target string
 	var timeout time.Duration
 	var throughFailures bool
-	cmd := &cobra.Command{Use: "wait GALLERY/IMAGE/VERSION", Short: "Wait until a version is replicated, or installed on hosts", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{Use: "wait GALLERY/IMAGE/VERSION",
+		Short: "Wait until a version is replicated, or installed on hosts", Args: cobra.ExactArgs(1),
 		Long: `Wait until a version is replicated, showing progress.
 
 The exit code is 6 if a region has failed and all others are done. Failed regions keep retrying, and
@@ -146,7 +147,8 @@ var errReached = errors.New("reached")
 
 // waitForGoal shows progress until the version meets the goal. Unless throughFailures is set, it fails with clierr.ErrSomeFailed once
 // a region has failed and all others are done.
-func waitForGoal(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, g Goal, throughFailures bool) (v1.VersionStatus, error) {
+func waitForGoal(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, g Goal,
+	throughFailures bool) (v1.VersionStatus, error) {
 	if err := g.Check(v); err != nil {
 		return v1.VersionStatus{}, err
 	}
@@ -173,8 +175,9 @@ func waitForGoal(ctx context.Context, ui *output.Printer, cl *client.Client, v v
 		if done {
 			return errReached
 		}
-		if len(failed) > 0 && !throughFailures && settled(last) {
-			return fmt.Errorf("%w: %s; replication keeps retrying (see loggia status %s)", clierr.ErrSomeFailed, output.Abridge(failed, maxRegionLines), e.Key)
+		if len(failed) > 0 && !throughFailures && allRegionsEnded(last) {
+			return fmt.Errorf("%w: %s; replication keeps retrying (see loggia status %s)", clierr.ErrSomeFailed,
+				output.Abridge(failed, maxRegionLines), e.Key)
 		}
 		return nil
 	})
@@ -198,8 +201,8 @@ func WaitAndPrint(ctx context.Context, ui *output.Printer, cl *client.Client, v 
 	return ui.Print(v, describe.VersionTable(v))
 }
 
-// settled reports whether every region has completed or failed.
-func settled(s v1.VersionStatus) bool {
+// allRegionsEnded reports whether every region has completed or failed.
+func allRegionsEnded(s v1.VersionStatus) bool {
 	for _, r := range s.Regions {
 		if r.State != "Completed" && r.State != "Failed" {
 			return false

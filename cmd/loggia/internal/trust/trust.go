@@ -114,7 +114,8 @@ func CheckUsable(v v1.Version, warnings io.Writer) error {
 			Message: fmt.Sprintf("version %s was revoked: %s", v.Name, r.Reason)}
 	}
 	if v.EndOfLife != nil && v.EndOfLife.Before(time.Now()) {
-		fmt.Fprintf(warnings, "warning: %s/%s/%s reached its end of life on %s\n", v.Gallery, v.Image, v.Name, v.EndOfLife.Format(time.DateOnly))
+		fmt.Fprintf(warnings, "warning: %s/%s/%s reached its end of life on %s\n", v.Gallery, v.Image, v.Name,
+			v.EndOfLife.Format(time.DateOnly))
 	}
 	return nil
 }

@@ -53,7 +53,8 @@ compression. This command also accepts --output csv.`,
 			return err
 		}
 		if len(cost.Unpriced) > 0 {
-			fmt.Fprintf(env.UI.Err, "warning: no price for %s; counted as 0 (see loggia price set)\n", output.JoinEscaped(cost.Unpriced, ", "))
+			fmt.Fprintf(env.UI.Err, "warning: no price for %s; counted as 0 (see loggia price set)\n",
+				output.JoinEscaped(cost.Unpriced, ", "))
 		}
 		if env.UI.Format == "csv" {
 			return writeCostCSV(env.UI.Out, cost)

@@ -52,7 +52,8 @@ func quotaValue(name string, n int64) string {
 func Quota(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "quota", Short: "Change the limits that loggia usage shows", GroupID: cli.GroupCluster}
 	set := &cobra.Command{Use: "set QUOTA LIMIT", Short: "Override a limit", Args: cobra.ExactArgs(2),
-		Example: "  loggia quota set DiskSize 1TiB --all-subscriptions\n  loggia quota set Galleries 20 --subscription dev --region west\n" +
+		Example: "  loggia quota set DiskSize 1TiB --all-subscriptions\n" +
+			"  loggia quota set Galleries 20 --subscription dev --region west\n" +
 			"  loggia quota set StoredBytes 500GiB --subscription dev",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			q, err := selectedQuota(cmd, cl, args[0])

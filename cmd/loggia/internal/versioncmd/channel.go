@@ -155,7 +155,8 @@ func channelTable(channels ...v1.Channel) output.Table {
 			if channel.RequiredKey != "" {
 				notes = append(notes, "requires a signature")
 			}
-			t.Add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, printable.Dash(r.Version), printable.Dash(r.Previous), printable.Dash(strings.Join(notes, "; ")))
+			t.Add(channel.Gallery+"/"+channel.Image+"/"+channel.Name, r.Name, printable.Dash(r.Version),
+				printable.Dash(r.Previous), printable.Dash(strings.Join(notes, "; ")))
 		}
 	}
 	return t
@@ -263,7 +264,8 @@ func rollbackWarnings(before, after v1.Channel) (warnings []string) {
 		regions[o] = append(regions[o], was.Name)
 	}
 	for _, o := range outcomes {
-		warnings = append(warnings, fmt.Sprintf("hosts in %s still get %s: the rollback %s", output.Abridge(regions[o], 5), o.version, o.why))
+		warnings = append(warnings,
+			fmt.Sprintf("hosts in %s still get %s: the rollback %s", output.Abridge(regions[o], 5), o.version, o.why))
 	}
 	return warnings
 }

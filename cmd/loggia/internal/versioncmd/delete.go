@@ -137,7 +137,8 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 		Args: cobra.ExactArgs(1),
 		Example: `  loggia version revoke prod/debian/1.2.0 --reason "does not boot on UEFI hosts"
   loggia version revoke prod/debian/1.2.0 --undo`}
-	reason := cmd.Flags().String("reason", "", fmt.Sprintf("what readers are told; one line of at most %d bytes", gallery.MaxRevocationReason))
+	reason := cmd.Flags().String("reason", "",
+		fmt.Sprintf("what readers are told; one line of at most %d bytes", gallery.MaxRevocationReason))
 	undo := cmd.Flags().Bool("undo", false, "make the version readable again")
 	dryRun := cmd.Flags().Bool("dry-run", false, dryRunRemovalHelp)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -198,8 +199,9 @@ func versionRestore(env *cli.Env) *cobra.Command {
 }
 
 func versionDeleteBootHint(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete-boot-hint GALLERY/IMAGE/VERSION", Short: "Delete what loggia nbd --record saved for a version's disks",
-		Args: cobra.ExactArgs(1), Example: "  loggia version delete-boot-hint prod/debian/1.0.0"}
+	cmd := &cobra.Command{Use: "delete-boot-hint GALLERY/IMAGE/VERSION",
+		Short: "Delete what loggia nbd --record saved for a version's disks",
+		Args:  cobra.ExactArgs(1), Example: "  loggia version delete-boot-hint prod/debian/1.0.0"}
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		return cl.DeleteBootHints(cmd.Context(), n[0], n[1], n[2])
 	})

@@ -16,7 +16,8 @@ import (
 )
 
 func Diff(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "diff GALLERY/IMAGE/VERSION GALLERY/IMAGE/VERSION", Short: "Compare the settings, disks and bytes of two versions",
+	cmd := &cobra.Command{Use: "diff GALLERY/IMAGE/VERSION GALLERY/IMAGE/VERSION",
+		Short: "Compare the settings, disks and bytes of two versions",
 		Long: `Show what changes from the first version to the second. VERSION may be latest or a channel. Bytes are
 counted in chunks from the manifests, so no disk data is downloaded. The connected region must hold both
 versions for that. The exit code is 0 whether or not the versions differ.`,
@@ -62,7 +63,8 @@ func diffTable(r diff.Report) output.Table {
 		case change == "removed":
 			to, change = "-", fmt.Sprintf("removed: %s of data", printable.Size(d.Bytes.Removed))
 		case change == "changed":
-			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", printable.Size(d.Bytes.Added), printable.Size(d.Bytes.Removed), printable.Size(d.Bytes.Shared))
+			change = fmt.Sprintf("changed: %s added, %s removed, %s shared", printable.Size(d.Bytes.Added),
+				printable.Size(d.Bytes.Removed), printable.Size(d.Bytes.Shared))
 		}
 		t.Add("disk "+describe.DiskName(d.LUN), from, to, change)
 	}

@@ -47,7 +47,8 @@ Name an application as GALLERY/@APP.`,
 	keep := f.Int("keep", 0, "keep this many of the newest versions in all their regions, and shrink older ones to their home region")
 	maxVersions := f.Int("max-versions", 0, "delete versions beyond this many")
 	maxAge := f.Duration("max-age", 0, "delete versions published longer ago than this, except those covered by --keep")
-	keepUsed := f.Duration("keep-used", 0, "neither shrink nor delete versions that were downloaded within this time, or are current on a host")
+	keepUsed := f.Duration("keep-used", 0,
+		"neither shrink nor delete versions that were downloaded within this time, or are current on a host")
 	dryRun := f.Bool("dry-run", false, "show what the policy would do, without storing it")
 	output.AddYesFlag(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

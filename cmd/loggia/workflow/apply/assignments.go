@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 )
@@ -83,7 +83,8 @@ func (*assignment) check(_ context.Context, s *session, c *Change) error {
 // administersCluster reports whether the caller can read the root scope, and sees its assignments from this subscription.
 // Only such a caller learns which subscription is the default one.
 func (s *session) administersCluster() bool {
-	return slices.ContainsFunc(s.subscriptions, func(sub v1.Subscription) bool { return sub.Default && sub.Tenant == s.subscription.Tenant })
+	return slices.ContainsFunc(s.subscriptions,
+		func(sub v1.Subscription) bool { return sub.Default && sub.Tenant == s.subscription.Tenant })
 }
 
 func (s *session) assignmentRequest(at address) v1.AssignmentRequest {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/feature"
@@ -266,7 +266,8 @@ func (s *session) checkPropertiesServed(ctx context.Context, collection string, 
 	}
 	all, err := client.ARMList[armImage](ctx, s.Client, galleriesAPI.at(collection))
 	for _, i := range all {
-		if p := i.Properties; len(p.Features)+len(p.Disallowed.DiskTypes) > 0 || p.AllowUpdateImage || p.Recommended != (v1.Recommended{}) ||
+		if p := i.Properties; len(p.Features)+len(p.Disallowed.DiskTypes) > 0 || p.AllowUpdateImage ||
+			p.Recommended != (v1.Recommended{}) ||
 			p.PurchasePlan != (v1.PurchasePlan{}) || p.EULA+p.PrivacyStatementURI+p.ReleaseNoteURI != "" {
 			return refusef(gallery.ErrNotAllowed, "", "definition %s has features or other properties that this server does not "+
 				"report on /v1; upgrade the cluster", i.Name)
@@ -290,13 +291,14 @@ func (*DefinitionSettings) get(ctx context.Context, s *session, at address) (sto
 func (*DefinitionSettings) put(ctx context.Context, s *session, c *Change, old stored) error {
 	i := asImage(c.settings)
 	body := v1.Image{Gallery: c.gallery, Name: c.definition, Location: i.Location, Description: i.Description, Tags: i.Tags,
-		OSType:               cmp.Or(i.OSType, gallery.OSLinux),
-		EULA:                 ifChanged(c, "eula", i.EULA),
-		PrivacyStatementURI:  ifChanged(c, "privacyStatementUri", i.PrivacyStatementURI),
-		ReleaseNoteURI:       ifChanged(c, "releaseNoteUri", i.ReleaseNoteURI),
-		AllowUpdateImage:     ifChanged(c, "allowUpdateImage", i.AllowUpdateImage),
-		PurchasePlan:         ifChanged(c, "purchasePlan", v1.PurchasePlan(i.PurchasePlan)),
-		Recommended:          ifChanged(c, "recommended", v1.Recommended{VCPUs: v1.Bounds(i.Recommended.VCPUs), Memory: v1.Bounds(i.Recommended.Memory)}),
+		OSType:              cmp.Or(i.OSType, gallery.OSLinux),
+		EULA:                ifChanged(c, "eula", i.EULA),
+		PrivacyStatementURI: ifChanged(c, "privacyStatementUri", i.PrivacyStatementURI),
+		ReleaseNoteURI:      ifChanged(c, "releaseNoteUri", i.ReleaseNoteURI),
+		AllowUpdateImage:    ifChanged(c, "allowUpdateImage", i.AllowUpdateImage),
+		PurchasePlan:        ifChanged(c, "purchasePlan", v1.PurchasePlan(i.PurchasePlan)),
+		Recommended: ifChanged(c, "recommended",
+			v1.Recommended{VCPUs: v1.Bounds(i.Recommended.VCPUs), Memory: v1.Bounds(i.Recommended.Memory)}),
 		DisallowedDiskTypes:  valueOf(ifChanged(c, "disallowedDiskTypes", append([]string{}, i.DisallowedDiskTypes...))),
 		RequireEncryption:    ifChanged(c, "requireEncryption", i.RequireEncryption),
 		DefaultEncryptionSet: ifChanged(c, "defaultEncryptionSet", "")}

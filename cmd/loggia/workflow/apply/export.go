@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/printable"
 	"loggia/internal/strictyaml"
@@ -63,7 +63,8 @@ func Export(ctx context.Context, o Options, selection Selection) (Exported, erro
 	whole := len(selection.Galleries) == 0 && selection.ResourceGroup == ""
 	if !whole {
 		if len(f.Galleries) == 0 {
-			return Exported{}, refusef(gallery.ErrNotFound, "", "resource group %.100q has no gallery that you may read", selection.ResourceGroup)
+			return Exported{}, refusef(gallery.ErrNotFound, "",
+				"resource group %.100q has no gallery that you may read", selection.ResourceGroup)
 		}
 		keepReferenced(f)
 	}

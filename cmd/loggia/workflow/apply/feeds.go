@@ -4,7 +4,7 @@ import (
 	"context"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -35,8 +35,10 @@ func (f *Feed) normalize(at address) error {
 }
 
 func (f *Feed) resolve(s *session, at *address) error {
-	if other, taken := s.feeds[at.name]; taken && (other.Subscription != s.subscription.ID || !strings.EqualFold(other.Gallery, at.gallery)) {
-		return refusef(gallery.ErrConflict, "", "the tenant has another feed of this name, on gallery %s; choose another name", other.Gallery)
+	other, taken := s.feeds[at.name]
+	if taken && (other.Subscription != s.subscription.ID || !strings.EqualFold(other.Gallery, at.gallery)) {
+		return refusef(gallery.ErrConflict, "",
+			"the tenant has another feed of this name, on gallery %s; choose another name", other.Gallery)
 	}
 	insert(&s.feeds, at.name, v1.Feed{FeedRequest: v1.FeedRequest{Gallery: at.gallery}, Subscription: s.subscription.ID})
 	for _, image := range f.Images {

@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -14,7 +14,8 @@ const placeholderRegion = "region"
 
 func gallerySettings(g v1.Gallery) *GallerySettings {
 	return &GallerySettings{ResourceGroup: groupInID(g.ID), Location: g.Location, Description: g.Description, Tags: g.Tags,
-		MaxStale: time.Duration(g.MaxStale * float64(time.Second)), SoftDelete: valueOf(g.SoftDelete), SoftDeleteDays: valueOf(g.SoftDeleteDays)}
+		MaxStale: time.Duration(g.MaxStale * float64(time.Second)), SoftDelete: valueOf(g.SoftDelete),
+		SoftDeleteDays: valueOf(g.SoftDeleteDays)}
 }
 
 func galleryRef(name string) gallery.GalleryRef {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -126,7 +126,8 @@ func (*PrincipalSettings) get(ctx context.Context, s *session, at address) (stor
 func (p *PrincipalSettings) put(ctx context.Context, s *session, c *Change, _ stored) (err error) {
 	name := cmp.Or(p.DisplayName, c.principal)
 	if c.Action == Create {
-		request := v1.PrincipalRequest{Kind: cmp.Or(p.Kind, string(gallery.KindServicePrincipal)), Name: name, Issuer: p.Issuer, Subject: p.Subject}
+		request := v1.PrincipalRequest{Kind: cmp.Or(p.Kind, string(gallery.KindServicePrincipal)), Name: name,
+			Issuer: p.Issuer, Subject: p.Subject}
 		if p.Kind == string(gallery.KindUser) {
 			request.UserName = c.principal
 		}

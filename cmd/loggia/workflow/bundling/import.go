@@ -90,7 +90,8 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 			{"generation", have.HyperVGeneration, d.Generation}, {"architecture", have.Architecture, d.Architecture}} {
 			if field[1] != "" && field[2] != "" && !strings.EqualFold(field[1], field[2]) {
 				return have, &gallery.Error{Kind: gallery.ErrConflict, Resource: target.Gallery + "/" + target.Image,
-					Message: fmt.Sprintf("has the %s %s, but the bundle has %.40q; import it into another image", field[0], field[1], field[2])}
+					Message: fmt.Sprintf("has the %s %s, but the bundle has %.40q; import it into another image",
+						field[0], field[1], field[2])}
 			}
 		}
 	case errors.Is(err, gallery.ErrForbidden): // the publish checks the caller's rights

@@ -7,9 +7,12 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"math/rand/v2"
+	"net"
 	"os"
 	"path/filepath"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -279,4 +282,55 @@ func WaitReady(ctx context.Context, n *node.Node) error {
 			return errors.Join(err, e)
 		}
 	}
+}
+
+// logFilter hides Raft's warnings while loggia dev starts or stops. Nodes start and stop one at a time, so elections
+// and failed requests are expected then.
+type logFilter struct {
+	slog.Handler
+	running *atomic.Bool
+	raft    bool
+}
+
+// Enabled hides nothing if the log level is below warn.
+func (f logFilter) Enabled(ctx context.Context, level slog.Level) bool {
+	if f.raft && level == slog.LevelWarn && !f.running.Load() && !f.Handler.Enabled(ctx, slog.LevelInfo) {
+		return false
+	}
+	return f.Handler.Enabled(ctx, level)
+}
+
+func (f logFilter) WithAttrs(attrs []slog.Attr) slog.Handler {
+	f.raft = f.raft || slices.ContainsFunc(attrs, slog.String("component", "raft").Equal)
+	f.Handler = f.Handler.WithAttrs(attrs)
+	return f
+}
+
+// loggia dev picks a port some time before it binds it. These ports are below the usual ephemeral range,
+// so that no outgoing connection takes one in between.
+const firstPort, endPort = 20000, 32768
+
+// freeAddress picks a free loopback port that is even (parity 0) or odd (1), which keeps a node's two ports apart.
+func freeAddress(parity int) (address string, err error) {
+	for range 100 {
+		address = fmt.Sprintf("127.0.0.1:%d", firstPort+2*rand.IntN((endPort-firstPort)/2)+parity)
+		if err = probePort(address); err == nil {
+			return address, nil
+		}
+	}
+	return "", fmt.Errorf("--port 0: found no free port: %w", err)
+}
+
+// probePort fails unless the address is free for both TCP and UDP, as gossip requires.
+func probePort(address string) error {
+	tcp, err := net.Listen("tcp", address)
+	if err != nil {
+		return err
+	}
+	defer tcp.Close()
+	udp, err := net.ListenPacket("udp", address)
+	if err != nil {
+		return err
+	}
+	return udp.Close()
 }

@@ -156,7 +156,8 @@ func (d *doctor) checkClusterTime(_ context.Context, _ *client.Client, status v1
 	offset, shown := time.Until(status.ClusterTime).Round(time.Second), status.ClusterTime.UTC().Format(time.RFC3339)
 	switch {
 	case offset > 5*time.Minute:
-		d.add(Failed, "clock", "cluster time", fmt.Sprintf("%s is %v ahead of this machine: URLs outlive their lifetime", shown, offset), advice)
+		d.add(Failed, "clock", "cluster time",
+			fmt.Sprintf("%s is %v ahead of this machine: URLs outlive their lifetime", shown, offset), advice)
 	case offset < -5*time.Minute:
 		d.add(Warning, "clock", "cluster time", fmt.Sprintf("%s is %v behind this machine", shown, -offset), advice)
 	default:

@@ -40,7 +40,8 @@ func only[T any](noun, name, listCommand string, items []T, identify func(T) (id
 	}
 	switch len(ids) {
 	case 0:
-		return "", &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf("%s %.100q does not exist; see %s", noun, name, listCommand)}
+		return "", &gallery.Error{Kind: gallery.ErrNotFound,
+			Message: fmt.Sprintf("%s %.100q does not exist; see %s", noun, name, listCommand)}
 	case 1:
 		return ids[0], nil
 	}
@@ -125,7 +126,8 @@ func Tenants(ctx context.Context, cl *client.Client) ([]v1.Tenant, error) {
 	if !errors.Is(err, gallery.ErrForbidden) {
 		return all.Value, err
 	}
-	own, err := client.ARMList[struct{ TenantID, DisplayName string }](ctx, cl, client.ARMRequest{Path: "/tenants", APIVersion: armAPIVersion})
+	own, err := client.ARMList[struct{ TenantID, DisplayName string }](ctx, cl,
+		client.ARMRequest{Path: "/tenants", APIVersion: armAPIVersion})
 	out := []v1.Tenant{}
 	for _, t := range own {
 		out = append(out, v1.Tenant{ID: t.TenantID, Name: t.DisplayName})

@@ -148,7 +148,8 @@ func (m Migration) temporaryGroupID() string {
 
 // Check validates the names, which become parts of URLs.
 func (o Options) Check() error {
-	for flag, name := range map[string]string{"resource-group": o.ResourceGroup, "temporary-resource-group": cmp.Or(o.TemporaryGroup, "x")} {
+	groups := map[string]string{"resource-group": o.ResourceGroup, "temporary-resource-group": cmp.Or(o.TemporaryGroup, "x")}
+	for flag, name := range groups {
 		if name == "" || len(name) > 360 || strings.ContainsAny(name, `/\?#%`) || strings.HasSuffix(name, ".") {
 			return clierr.Usagef("--%s: %.100q: must be the name of a resource group in Azure", flag, name)
 		}

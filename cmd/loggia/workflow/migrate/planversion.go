@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 )
 
@@ -118,7 +118,8 @@ func (p *planner) planVersion(ctx context.Context, d *definitionPlan, v *version
 	case exists && existing.Revocation != nil:
 		v.set(Skip, "it is revoked here")
 	case exists && existing.Tags[versionTag] != v.source.identity():
-		v.set(Conflict, "exists, and its tag %s does not name this source; delete it and add --copy-deleted, or use --to-gallery", versionTag)
+		v.set(Conflict, "exists, and its tag %s does not name this source; delete it and add --copy-deleted, or use --to-gallery",
+			versionTag)
 	case exists:
 		return p.compareVersion(ctx, d, v, existing)
 	case stored.softDeleted[key]:

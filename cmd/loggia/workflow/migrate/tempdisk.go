@@ -78,14 +78,16 @@ func (a *Azure) checkUnlocked(ctx context.Context, groupID string) error {
 	}
 	for _, lock := range locks {
 		if scope, _, _ := strings.Cut(strings.ToLower(lock.ID), strings.ToLower(locksPath)); gallery.InScope(groupID, scope) {
-			return &gallery.Error{Kind: gallery.ErrLocked, Message: fmt.Sprintf("temporary disks could not be deleted under the %s lock %s "+
-				"in Azure; name a group without locks with --temporary-resource-group", lock.Properties.Level, lock.ID)}
+			return &gallery.Error{Kind: gallery.ErrLocked,
+				Message: fmt.Sprintf("temporary disks could not be deleted under the %s lock %s "+
+					"in Azure; name a group without locks with --temporary-resource-group", lock.Properties.Level, lock.ID)}
 		}
 	}
 	return nil
 }
 
-var errForeignDisk = errors.New("a disk with this name exists and was not created by a migration; delete it or use --temporary-resource-group")
+var errForeignDisk = errors.New("a disk with this name exists and was not created by a migration; " +
+	"delete it or use --temporary-resource-group")
 
 // createDisk creates a temporary disk from a version.
 func (a *Azure) createDisk(ctx context.Context, t TemporaryDisk, galleryID string, d definition, v sourceVersion) error {

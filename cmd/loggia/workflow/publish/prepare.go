@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"loggia/api/client"
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/lookup"
 	"loggia/gallery"
 )
@@ -121,7 +121,8 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 	if strings.HasPrefix(d.Name, "@") {
 		report(err, fmt.Sprintf("created application %s (%s)", name, made.OSType))
 	} else {
-		report(err, fmt.Sprintf("created image %s (%s, %s, %s, %s)", name, made.OSType, made.OSState, made.HyperVGeneration, made.Architecture))
+		report(err, fmt.Sprintf("created image %s (%s, %s, %s, %s)", name, made.OSType, made.OSState,
+			made.HyperVGeneration, made.Architecture))
 	}
 	if err == nil && similar != "" && p.Warn != nil {
 		p.Warn(fmt.Sprintf("%s did not exist; did you mean %s?", name, similar))

@@ -29,7 +29,8 @@ func uploadFile(s Source, target string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	what := fmt.Sprintf("%s\n%d %d %d %d %d\n%s\n%d", path, stamp.Device, stamp.Inode, stamp.Size, stamp.Modified.UnixNano(), stamp.Changed.UnixNano(),
+	what := fmt.Sprintf("%s\n%d %d %d %d %d\n%s\n%d", path, stamp.Device, stamp.Inode, stamp.Size,
+		stamp.Modified.UnixNano(), stamp.Changed.UnixNano(),
 		target, s.LUN)
 	return uploadFileFor(what + s.Disk.Variant())
 }

@@ -7,8 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/transfer/image"
 )
 
 // These checks fail early for input that the cluster would reject only after the upload. They are not exhaustive.
@@ -27,12 +28,14 @@ func checkTargets(v v1.Version, regions []v1.Region) error {
 			return err
 		}
 		if len(known) > 0 && !slices.Contains(known, string(name)) {
-			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: field, Message: fmt.Sprintf("%q is not a region of this cluster (%s)", t.Name, strings.Join(known, ", "))}
+			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: field,
+				Message: fmt.Sprintf("%q is not a region of this cluster (%s)", t.Name, strings.Join(known, ", "))}
 		}
 		home = home || name == gallery.NormalizeRegion(v.Location)
 	}
 	if !home {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: "targetRegions", Message: fmt.Sprintf("must include the version's home region %q", v.Location)}
+		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: "targetRegions",
+			Message: fmt.Sprintf("must include the version's home region %q", v.Location)}
 	}
 	return nil
 }
@@ -114,4 +117,33 @@ func otherThan(connected, region string) string {
 		return ""
 	}
 	return region
+}
+
+// checkFirmware warns if a local OS disk cannot boot with the firmware that its definition names.
+func (p Publisher) checkFirmware(ctx context.Context, r Request) {
+	for _, s := range r.Sources {
+		if s.LUN == gallery.LUNOS && s.Remote == nil && r.Version.App == nil && image.BIOSOnly(s.Disk) {
+			p.warnIfUEFI(ctx, r.Version.Gallery, r.Version.Image, r.Version.Name)
+		}
+	}
+}
+
+// CheckImportedFirmware warns if the OS disk that a node has imported cannot boot with the firmware that its definition
+// names. The version may be empty.
+func (p Publisher) CheckImportedFirmware(ctx context.Context, g, i, version string) {
+	if version == "" {
+		return
+	}
+	if v, err := p.Client.Version(ctx, g, i, version, ""); err == nil && v.BIOSOnly {
+		p.warnIfUEFI(ctx, g, i, version)
+	}
+}
+
+func (p Publisher) warnIfUEFI(ctx context.Context, g, i, version string) {
+	d, err := p.Client.Image(ctx, g, i)
+	if err != nil || p.Warn == nil || d.HyperVGeneration != gallery.GenerationV2 || d.Architecture == gallery.ArchArm64 {
+		return
+	}
+	p.Warn(fmt.Sprintf("%s has an MBR and no EFI partition, but %s/%s has the generation V2, which boots with UEFI; "+
+		"for BIOS, use a new definition: loggia image create %[2]s/%[3]s-bios --os-type %s --generation V1", version, g, i, d.OSType))
 }
