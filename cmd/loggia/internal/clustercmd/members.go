@@ -18,7 +18,8 @@ func Members(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			t := output.Table{Head: []string{"NODE", "REGION", "ZONE", "ADDRESS", "SEAT", "LEADER", "GOSSIP", "VERSION"}}
+			t := output.Table{Head: []string{"NODE", "REGION", "ZONE", "ADDRESS", "SEAT", "LEADER", "GOSSIP", "VERSION"},
+				Secondary: []string{"ZONE"}}
 			for _, m := range l.Value {
 				t.Add(m.ID, m.Region, printable.Dash(m.Zone), m.Address, m.Seat, output.YesNo(m.Leader), printable.Dash(m.Alive), m.Version)
 			}

@@ -160,8 +160,13 @@ func printCAs(ui *output.Printer, keys v1.ClusterKeys) error {
 
 // printKeys prints a summary, followed by the state of each node.
 func printKeys(ui *output.Printer, keys v1.ClusterKeys, summary output.Table) error {
-	summary.Add()
-	summary.Add("NODE", "REGION", "CERTIFICATE EXPIRES", "KEYS")
+	if ui.PrintsTables() {
+		if err := ui.PrintTable(summary); err != nil {
+			return err
+		}
+		fmt.Fprintln(ui.Out)
+	}
+	nodes := output.Table{Head: []string{"NODE", "REGION", "CERTIFICATE EXPIRES", "KEYS"}}
 	for _, node := range keys.Nodes {
 		state := "current"
 		if node.Error != "" {
@@ -169,7 +174,7 @@ func printKeys(ui *output.Printer, keys v1.ClusterKeys, summary output.Table) er
 		} else if !node.Current {
 			state = "behind"
 		}
-		summary.Add(node.ID, node.Region, printable.Time(node.CertificateExpires), state)
+		nodes.Add(node.ID, node.Region, printable.Time(node.CertificateExpires), state)
 	}
-	return ui.Print(keys, summary)
+	return ui.Print(keys, nodes)
 }

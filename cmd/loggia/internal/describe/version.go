@@ -54,7 +54,8 @@ func VersionTable(list ...v1.Version) output.Table {
 
 // VersionOverview lists versions of several images. It has fewer columns than VersionTable, to leave room for the names.
 func VersionOverview(list ...v1.Version) output.Table {
-	t := output.Table{Head: []string{"VERSION", "STATE", "SIZE", "REGIONS", "CHANNELS", "PUBLISHED"}}
+	t := output.Table{Head: []string{"VERSION", "STATE", "SIZE", "REGIONS", "CHANNELS", "PUBLISHED"},
+		Secondary: []string{"REGIONS"}}
 	for _, v := range list {
 		if len(v.LatestIn) > 0 {
 			v.Channels = append(slices.Clip(v.Channels), v1.VersionChannel{Name: "latest", Regions: v.LatestIn})

@@ -10,7 +10,9 @@ import (
 type Table struct {
 	Head []string
 	Rows [][]string
-	Wide bool // print each row on one line, even beyond TableWidth
+	// Secondary has the headings of the columns that move below their rows first, in this order, if the table is too wide.
+	Secondary []string
+	Wide      bool // print each row on one line, even beyond TableWidth
 }
 
 func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }

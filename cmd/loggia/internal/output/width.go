@@ -67,9 +67,18 @@ func (t Table) Fits() bool {
 }
 
 // layout returns the columns that stay in the table, narrowed to TableWidth, and the indexes of those that move below
-// each row because wrapping is not enough. The widest move first.
+// each row: the secondary ones, and then the widest ones if wrapping is not enough.
 func (t Table) layout() (columns []column, moved []int) {
 	columns = t.columns()
+	move := func(index int) {
+		moved = append(moved, index)
+		columns = slices.DeleteFunc(columns, func(c column) bool { return c.index == index })
+	}
+	for _, heading := range t.Secondary {
+		if over, _ := excess(columns); over > 0 {
+			move(slices.Index(t.Head, heading))
+		}
+	}
 	for len(columns) > 1 {
 		if _, over := excess(columns); over <= 0 {
 			break
@@ -77,8 +86,7 @@ func (t Table) layout() (columns []column, moved []int) {
 		widest := slices.MaxFunc(columns[1:], func(a, b column) int {
 			return cmp.Or(cmp.Compare(a.width, b.width), cmp.Compare(a.index, b.index))
 		})
-		moved = append(moved, widest.index)
-		columns = slices.DeleteFunc(columns, func(c column) bool { return c == widest })
+		move(widest.index)
 	}
 	slices.Sort(moved)
 	for over, _ := excess(columns); over > 0; over-- {
@@ -103,11 +111,7 @@ func (t Table) fitted() (lines []string) {
 	lines = rowLines(t.Head, columns)
 	for _, row := range t.Rows {
 		lines = append(lines, rowLines(row, columns)...)
-		for _, i := range moved {
-			if i < len(row) && row[i] != "" && row[i] != "-" {
-				lines = append(lines, labeledLines(t.Head[i], row[i])...)
-			}
-		}
+		lines = append(lines, t.movedLines(row, moved)...)
 	}
 	return lines
 }
@@ -129,10 +133,20 @@ func rowLines(row []string, columns []column) (lines []string) {
 	return lines
 }
 
-// labeledLines returns a cell that has moved below its row.
-func labeledLines(label, cell string) []string {
+// movedLines returns the cells that have moved below a row, with their headings, and as many on a line as fit.
+func (t Table) movedLines(row []string, moved []int) (lines []string) {
 	const indent = "    "
-	lines := wrap(printable.Line(label+": "+cell), TableWidth-len(indent))
+	for _, i := range moved {
+		if i >= len(row) || row[i] == "" || row[i] == "-" {
+			continue
+		}
+		text := printable.Line(t.Head[i] + ": " + row[i])
+		if last := len(lines) - 1; last >= 0 && length(indent+lines[last]+"  "+text) <= TableWidth {
+			lines[last] += "  " + text
+		} else {
+			lines = append(lines, wrap(text, TableWidth-len(indent))...)
+		}
+	}
 	for i, line := range lines {
 		if room := TableWidth - length(line); room >= 0 && room < len(indent) {
 			lines[i] = indent[:room] + line

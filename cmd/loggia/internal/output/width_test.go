@@ -34,6 +34,9 @@ func TestTableLayouts(t *testing.T) {
 				id + "  " + id + "  ci\n    TENANT: " + id + "\n" + id + "  " + id + "  me\n"},
 		"a word longer than a line stays whole": {
 			Table{Head: []string{"A", "URL"}, Rows: [][]string{{"a", long}}}, "A\na\n    URL:\n    " + long + "\n"},
+		"secondary columns move before any text wraps": {
+			Table{Head: []string{"A", "B", "C", "D", "NOTE"}, Secondary: []string{"C", "B", "D"}, Rows: [][]string{{"a", id, id, "d", text}}},
+			"A  D  NOTE\na  d  " + text + "\n    B: " + id + "  C: " + id + "\n"},
 		"wide":        {Table{Head: []string{"A", "URL"}, Rows: [][]string{{"a", long}}, Wide: true}, "A  URL\na  " + long + "\n"},
 		"detail view": {Table{Rows: [][]string{{"Run:", text + " " + text}}}, "Run:  " + text + " " + text + "\n"},
 		"wrapped values": {Table{Rows: [][]string{{"note", text + " " + text}}}.WrapValues(),

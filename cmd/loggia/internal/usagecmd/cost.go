@@ -76,7 +76,7 @@ func readPeriodFlag(cmd *cobra.Command, name string, into *time.Time) (err error
 
 func costTable(cost v1.Cost, withSubscription bool) output.Table {
 	t := output.Table{Head: []string{strings.ToUpper(cost.By), "STORAGE", "GIB-MONTHS", "EGRESS", "STORAGE COST", "EGRESS COST",
-		strings.TrimSpace("TOTAL " + cost.Currency), "STORED", "SENT"}}
+		strings.TrimSpace("TOTAL " + cost.Currency), "STORED", "SENT"}, Secondary: []string{"SENT", "STORED"}}
 	decimal := func(x float64) string { return strconv.FormatFloat(x, 'f', 2, 64) }
 	for _, r := range append(cost.Rows, cost.Total) {
 		if withSubscription && r.Subscription != "" {

@@ -63,7 +63,7 @@ They do not serve it in these:
 }
 
 func releaseTable(rows ...release) output.Table {
-	t := output.Table{Head: []string{"IMAGE", "CHANNEL", "VERSION", "STATE", "REGIONS", "NOTE"}}
+	t := output.Table{Head: []string{"IMAGE", "CHANNEL", "VERSION", "STATE", "REGIONS", "NOTE"}, Secondary: []string{"NOTE"}}
 	for _, r := range rows {
 		t.Add(r.Gallery+"/"+r.Image, r.Channel, printable.Dash(r.Version), r.State,
 			printable.Dash(strings.Join(r.Regions, ",")), printable.Dash(output.Clip(r.Note, maxNoteWidth)))
