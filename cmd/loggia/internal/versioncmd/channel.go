@@ -140,7 +140,8 @@ func channelList(env *cli.Env) *cobra.Command {
 }
 
 func channelTable(channels ...v1.Channel) output.Table {
-	t := output.Table{Head: []string{"CHANNEL", "REGION", "VERSION", "PREVIOUS", "NOTE"}}
+	t := output.Table{Head: []string{"CHANNEL", "REGION", "VERSION", "PREVIOUS", "NOTE"},
+		Secondary: []string{"NOTE", "PREVIOUS"}}
 	for _, channel := range channels {
 		for _, r := range channel.Regions {
 			var notes []string
