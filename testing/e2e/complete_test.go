@@ -51,7 +51,7 @@ func TestCompletion(t *testing.T) {
 	proposes(c.user, []string{"golden/@agent", "golden/debian"}, "version", "ls", "golden/")
 	proposes(c.user, []string{"golden", "golden/"}, "ls", "")
 	proposes(c.user, []string{"golden/@agent", "golden/debian"}, "ls", "golden/")
-	c.says(t, "ls", 0, "golden/debian  stable   1.0.0    complete", "golden/@agent  latest   -        none")
+	c.says(t, "ls", 0, "golden/debian stable 1.0.0 complete", "golden/@agent latest - none")
 	c.says(t, "channel list", 0, "golden/debian/stable")
 	c.says(t, "version list golden", 0, "golden/debian/1.0.0")
 	proposes(c.user, []string{"golden/debian"}, "image", "show", "golden/")

@@ -58,7 +58,7 @@ func customRoleNames(ctx context.Context, cl *client.Client) lookup.Names {
 }
 
 func (l eventLayout) table(events []gallery.Event) output.Table {
-	t := output.Table{Head: eventColumns, Secondary: []string{"NOTE", "ADDRESS"}}
+	t := output.Table{Head: eventColumns, Secondary: []string{"NOTE", "ADDRESS"}, RedirectedWidth: 160}
 	for _, e := range events {
 		var notes []string
 		if e.Code != "" {

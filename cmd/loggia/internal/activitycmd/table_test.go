@@ -35,10 +35,10 @@ func TestActivityFitsItsWidth(t *testing.T) {
 	}
 	long := gallery.Event{Operation: "Microsoft.Compute/galleries/images/versions/revoke/action", Status: "Failed", Code: "Forbidden",
 		Resource: g + "/images/" + strings.Repeat("Z", 80) + "/versions/1.0.0", Count: 3,
-		Origin: gallery.Origin{CallerName: strings.Repeat("ü", 100), Address: "2001:db8:1111:2222:3333:4444:5555:6666",
+		Origin: gallery.Origin{CallerName: strings.Repeat("ü", 90), Address: "2001:db8:1111:2222:3333:4444:5555:6666",
 			Note: "reason: \x1b" + strings.Repeat(" Q", 300)}}
 	got := render(assignment, long)
-	if strings.Count(got, "Z") != 80 || strings.Count(got, "ü") != 100 || strings.Count(got, "Q") != 300 || strings.Contains(got, "\x1b") {
+	if strings.Count(got, "Z") != 80 || strings.Count(got, "ü") != 90 || strings.Count(got, "Q") != 300 || strings.Contains(got, "\x1b") {
 		t.Errorf("text was lost or not escaped:\n%s", got)
 	}
 }

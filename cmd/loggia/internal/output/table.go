@@ -13,6 +13,8 @@ type Table struct {
 	// Secondary has the headings of the columns that move below their rows first, in this order, if the table is too wide.
 	Secondary []string
 	Wide      bool // print each row on one line, even beyond TableWidth
+	// RedirectedWidth limits the width in a pipe or a file too. It is for commands that offer scripts --wide.
+	RedirectedWidth int
 }
 
 func (t *Table) Add(cells ...string) { t.Rows = append(t.Rows, cells) }
@@ -28,11 +30,11 @@ func (t *Table) Detail(label string, values ...string) {
 	}
 }
 
-// PrintTable prints a table, fitted into TableWidth. A table without a heading is a detail view, and is not fitted,
+// PrintTable prints a table, fitted to the output. A table without a heading is a detail view, and is not fitted,
 // because its values include commands to copy.
 func (p *Printer) PrintTable(t Table) error {
-	if len(t.Head) > 0 && !t.Wide && !t.Fits() {
-		_, err := fmt.Fprintln(p.Out, strings.Join(t.fitted(), "\n"))
+	if _, width := t.widths(); len(t.Head) > 0 && !t.Wide && width > p.widthLimit(t) {
+		_, err := fmt.Fprintln(p.Out, strings.Join(p.fitted(t), "\n"))
 		return err
 	}
 	w := tabwriter.NewWriter(p.Out, 0, 4, 2, ' ', 0)

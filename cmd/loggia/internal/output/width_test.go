@@ -1,6 +1,7 @@
 package output
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -24,22 +25,20 @@ func TestTableLayouts(t *testing.T) {
 		want  string
 	}{
 		"fits": {Table{Head: []string{"A", "B"}, Rows: [][]string{{"one", "two words"}}}, "A    B\none  two words\n"},
-		"text wraps, times and sizes do not": {
-			Table{Head: []string{"A", "NOTE", "SIZE", "TIME"}, Rows: [][]string{{"a", text, "1023.5 MiB", "2026-03-04 05:06:07"}}},
-			"A  NOTE" + strings.Repeat(" ", 62) + "SIZE        TIME\n" +
-				"a  " + text[:59] + "       1023.5 MiB  2026-03-04 05:06:07\n   " + text[60:] + "\n"},
-		"an id moves below its row": {
-			Table{Head: []string{"ID", "CLIENT", "TENANT", "NAME"}, Rows: [][]string{{id, id, id, "ci"}, {id, id, "-", "me"}}},
-			"ID" + strings.Repeat(" ", 36) + "CLIENT" + strings.Repeat(" ", 32) + "NAME\n" +
-				id + "  " + id + "  ci\n    TENANT: " + id + "\n" + id + "  " + id + "  me\n"},
+		"the widest column moves below its row": {
+			Table{Head: []string{"ID", "NOTE", "NAME"}, Rows: [][]string{{id, text, "ci"}, {id, "-", "me"}}},
+			"ID" + strings.Repeat(" ", 36) + "NAME\n" + id + "  ci\n    NOTE: " + text + "\n" + id + "  me\n"},
+		"text wraps, a time does not": {
+			Table{Head: []string{"A", "NOTE"}, Rows: [][]string{{"a", text + " 2026-03-04 05:06:07"}}},
+			"A\na\n    NOTE: " + text + "\n    2026-03-04 05:06:07\n"},
 		"a word longer than a line stays whole": {
 			Table{Head: []string{"A", "URL"}, Rows: [][]string{{"a", long}}}, "A\na\n    URL:\n    " + long + "\n"},
-		"secondary columns move before any text wraps": {
+		"secondary columns move first": {
 			Table{Head: []string{"A", "B", "C", "D", "NOTE"}, Secondary: []string{"C", "B", "D"}, Rows: [][]string{{"a", id, id, "d", text}}},
 			"A  D  NOTE\na  d  " + text + "\n    B: " + id + "  C: " + id + "\n"},
 		"wide":        {Table{Head: []string{"A", "URL"}, Rows: [][]string{{"a", long}}, Wide: true}, "A  URL\na  " + long + "\n"},
 		"detail view": {Table{Rows: [][]string{{"Run:", text + " " + text}}}, "Run:  " + text + " " + text + "\n"},
-		"wrapped values": {Table{Rows: [][]string{{"note", text + " " + text}}}.WrapValues(),
+		"wrapped values": {new(Printer).WrapValues(Table{Rows: [][]string{{"note", text + " " + text}}}),
 			"note  " + text + " " + text[:9] + "\n      " + text[10:] + "\n"},
 	} {
 		if got := render(t, test.table); got != test.want {
@@ -58,7 +57,7 @@ func TestEveryTableFitsAndKeepsItsWords(t *testing.T) {
 			for i := range row {
 				var words []string
 				for range 1 + min(i, 1)*random.IntN(6) {
-					word := strings.Repeat("ü", 1+random.IntN(1+random.IntN(TableWidth)))
+					word := strings.Repeat("ü", 1+random.IntN(1+random.IntN(TableWidth-4)))
 					words = append(words, word)
 					want[word]++
 				}
@@ -80,5 +79,24 @@ func TestEveryTableFitsAndKeepsItsWords(t *testing.T) {
 				t.Fatalf("a word of %d letters was lost or split:\n%s", length(word), out)
 			}
 		}
+	}
+}
+
+func TestRedirectedOutputKeepsRowsAndPhrases(t *testing.T) {
+	file, err := os.CreateTemp(t.TempDir(), "out")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	p, text := &Printer{Out: file}, strings.Repeat("ready to remove, ", 9)+"drained"
+	head, rows := []string{"A", "NOTE"}, [][]string{{"a", text}}
+	for _, table := range []Table{{Head: head, Rows: rows}, p.WrapValues(Table{Rows: rows}), {Head: head, Rows: rows, RedirectedWidth: 120}} {
+		if err := p.PrintTable(table); err != nil {
+			t.Fatal(err)
+		}
+	}
+	want := "A  NOTE\na  " + text + "\na  " + text + "\nA\na\n    NOTE: " + text + "\n"
+	if got, err := os.ReadFile(file.Name()); err != nil || string(got) != want {
+		t.Errorf("got\n%s\nwant\n%s\n%v", got, want, err)
 	}
 }

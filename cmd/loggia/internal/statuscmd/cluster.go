@@ -71,7 +71,7 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 		t.Add("next page", "--after "+s.Next)
 	}
 	if !wide {
-		t = t.WrapValues()
+		t = ui.WrapValues(t)
 	}
 	return ui.Print(s, t)
 }

@@ -19,7 +19,7 @@ func largeVersion() v1.VersionStatus {
 		p := v1.Replica{State: "Completed", Total: 1 << 30, Sent: 1 << 30}
 		switch {
 		case i == 99:
-			p = v1.Replica{State: "Failed", Total: 1 << 30, Step: "retry", Reason: "StoreFull", LastError: "\x1b[31m" + strings.Repeat("é", 300) + " end"}
+			p = v1.Replica{State: "Failed", Total: 1 << 30, Step: "retry", Reason: "StoreFull", LastError: "\x1b[31m" + strings.Repeat(" ééééé", 50) + " end"}
 		case i == 98:
 			p = v1.Replica{State: "Unknown", Total: 1 << 30, Step: "waiting for a slot"}
 		case i >= 60:

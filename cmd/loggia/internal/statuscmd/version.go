@@ -92,19 +92,5 @@ func regionRemarks(listed, all []v1.RegionStatus) (notes []string) {
 // printWrapped prints text within output.TableWidth columns, and indents the lines after the first.
 func printWrapped(ui *output.Printer, text string) {
 	const indent = "  "
-	for rest := []rune(printable.Line(text)); ; {
-		if len(rest) <= output.TableWidth {
-			fmt.Fprintln(ui.Out, string(rest))
-			return
-		}
-		end := output.TableWidth
-		for i := output.TableWidth; i > output.TableWidth/2; i-- {
-			if rest[i] == ' ' {
-				end = i
-				break
-			}
-		}
-		fmt.Fprintln(ui.Out, string(rest[:end]))
-		rest = []rune(indent + strings.TrimLeft(string(rest[end:]), " "))
-	}
+	fmt.Fprintln(ui.Out, strings.Join(ui.Wrap(text, output.TableWidth-len(indent)), "\n"+indent))
 }
