@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -25,6 +26,7 @@ import (
 	"loggia/api/status"
 	"loggia/cluster/port"
 	"loggia/gallery"
+	"loggia/internal/longpoll"
 	"loggia/internal/outgoing"
 	"loggia/internal/steady"
 	"loggia/node/apitable"
@@ -53,6 +55,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Roster:  n.roster,
 		State:   n.machine,
 		Reads:   n.reads,
+		Intake:  n.intake,
 		Log:     log,
 	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
@@ -170,18 +173,19 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 
 // serve runs HTTP servers for clients and for peers.
 func (n *Node) serve(clients, peers http.Handler) {
-	run := func(name string, l net.Listener, h http.Handler) {
-		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: 5 * time.Minute,
+	run := func(name string, h http.Handler, listeners ...net.Listener) {
+		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: longpoll.IdleTimeout,
 			MaxHeaderBytes: 64 << 10, ConnContext: port.PeerContext,
 			ErrorLog: slog.NewLogLogger(n.logger(name).Handler(), slog.LevelDebug)}
 		port.ConfigureHTTP(s)
-		done := make(chan struct{})
-		go func() {
-			defer close(done)
-			if err := s.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
-				n.log.Error("HTTP server stopped", "server", name, "error", err)
-			}
-		}()
+		var serving sync.WaitGroup
+		for _, l := range listeners {
+			serving.Go(func() {
+				if err := s.Serve(l); err != nil && !errors.Is(err, http.ErrServerClosed) && !errors.Is(err, net.ErrClosed) {
+					n.log.Error("HTTP server stopped", "server", name, "error", err)
+				}
+			})
+		}
 		n.life.onStop(name, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
@@ -190,15 +194,15 @@ func (n *Node) serve(clients, peers http.Handler) {
 			if errors.Is(err, context.DeadlineExceeded) {
 				err = s.Close()
 			}
-			<-done
+			serving.Wait()
 			return err
 		})
 	}
-	run("peer server", n.port.Peers(), http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	run("peer server", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", n.world.Now().UTC().Format(http.TimeFormat)) // a new leader compares its clock with this
 		peers.ServeHTTP(w, r)
-	}))
-	run("client server", n.port.Clients(), n.behindProxies(clients))
+	}), n.port.Peers())
+	run("client server", n.behindProxies(clients), n.port.Clients(), n.polls)
 }
 
 // peerOf returns the node that sent a request over a peer connection.

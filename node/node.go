@@ -25,8 +25,10 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/internal/admission"
 	"loggia/internal/feature"
 	"loggia/internal/logbridge"
+	"loggia/internal/longpoll"
 	"loggia/internal/steady"
 	"loggia/internal/trustedproxy"
 	"loggia/node/activity"
@@ -57,6 +59,8 @@ type Node struct {
 
 	credentials *member.Credentials
 	port        *port.Port
+	intake      *admission.Intake
+	polls       *longpoll.Pool
 	machine     *machine.Machine
 
 	// Raft looks up addresses as soon as it is opened, while the node is still starting.
@@ -118,6 +122,7 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 		log:     log,
 		fatal:   make(chan error, 1),
 		metrics: prometheus.NewRegistry(),
+		intake:  admission.NewIntake(runtime.GOMAXPROCS(0)),
 	}
 	n.life.log = log
 	if err := n.start(ctx); err != nil {
@@ -234,6 +239,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 		TrustedProxy:   n.trustsProxy,
 		Expelled:       n.expelled,
 		NodeHello:      n.notePeer,
+		Intake:         n.intake,
 		Now:            time.Now,
 		Log:            n.logger("port"),
 		Network:        n.world.Network,
@@ -242,6 +248,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 		return err
 	}
 	n.life.onStop("port", func(context.Context) error { return n.port.Close() })
+	n.polls = longpoll.NewPool(n.port.Addr(), n.logger("port"))
 	n.peers = peer.NewClient(n.dialPeer)
 	n.directory = n.newDirectory()
 	n.peers.Log(n.logger("sources"))
@@ -364,6 +371,9 @@ func (n *Node) Stop() error {
 // ID returns the node's id, and Addr the address that its port listens on.
 func (n *Node) ID() gallery.NodeID { return n.id.Node }
 func (n *Node) Addr() string       { return n.port.Addr().String() }
+
+// SetMemoryShort tells the node whether its process needs more than memory.limit. It then accepts connections more slowly.
+func (n *Node) SetMemoryShort(short bool) { n.intake.SetMemoryShort(short) }
 
 // Dir returns the node's data directory.
 func (n *Node) Dir() member.Dir { return n.dir }

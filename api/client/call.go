@@ -107,9 +107,11 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 			}
 			continue
 		}
-		if resp, err = checkResponse(k, resp); !worthAnotherAddress(err) {
-			c.prefer(start, start+i)
-			return resp, err
+		if _, err = checkResponse(k, resp); !worthAnotherAddress(err) {
+			if c.prefer(start, start+i); err != nil {
+				return nil, withRetryAfter(resp, err)
+			}
+			return resp, nil
 		}
 		failed.responses = append(failed.responses, err)
 	}

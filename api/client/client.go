@@ -51,6 +51,8 @@ type Options struct {
 	// latest and channels in Region, and serve downloads only if its nodes cannot. Optional.
 	Nodes  []v1.NodeAddress
 	Region string
+	// IdleTimeout is how long an unused connection stays open. Default: 90 seconds.
+	IdleTimeout time.Duration
 }
 
 // Client calls a cluster through any of its nodes. It is safe for concurrent use.
@@ -113,7 +115,7 @@ func New(o Options) (*Client, error) {
 			return nil, fmt.Errorf("CA certificate %s: contains no certificate", o.CACert)
 		}
 	}
-	c.transport.dial = o.Dial
+	c.transport.dial, c.transport.idleTimeout = o.Dial, o.IdleTimeout
 	c.transport.trust(roots)
 	c.http = &http.Client{Transport: &c.transport}
 	return c, nil

@@ -14,6 +14,7 @@ import (
 	"net/url"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"loggia/api/v1"
 )
@@ -126,13 +127,19 @@ func Fingerprint(certificate string) string {
 
 // trustingTransport is a transport whose CAs can be replaced while requests run.
 type trustingTransport struct {
-	dial    func(ctx context.Context, network, addr string) (net.Conn, error) // Options.Dial
-	current atomic.Pointer[http.Transport]
+	dial        func(ctx context.Context, network, addr string) (net.Conn, error) // Options.Dial
+	idleTimeout time.Duration
+	current     atomic.Pointer[http.Transport]
 }
 
-// trust sets the CAs, or the system's if roots is nil. No later request uses an earlier connection or TLS session.
+// trust sets the CAs, or the system's if roots is nil. If they differ from the previous ones, no later request uses an
+// earlier connection or TLS session.
 func (t *trustingTransport) trust(roots *x509.CertPool) {
+	if old := t.current.Load(); old != nil && old.TLSClientConfig.RootCAs.Equal(roots) {
+		return
+	}
 	next := transport(&tls.Config{MinVersion: tls.VersionTLS12, ClientSessionCache: tls.NewLRUClientSessionCache(16), RootCAs: roots})
+	next.IdleConnTimeout = cmp.Or(t.idleTimeout, next.IdleConnTimeout)
 	if t.dial != nil {
 		next.Proxy, next.DialContext, next.DialTLSContext = nil, t.dial, nil
 	}

@@ -142,3 +142,9 @@ func (c *Client) Failover() (next func()) {
 	start := c.current.Load()
 	return func() { c.prefer(start, start+1) }
 }
+
+// RetryAfter returns how long an overloaded node has asked the caller to wait, with jitter. It is 0 for other errors.
+func RetryAfter(err error) time.Duration {
+	overload, _ := errors.AsType[overloadError](err)
+	return overload.wait
+}

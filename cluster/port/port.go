@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
 
@@ -17,6 +18,7 @@ import (
 
 	"loggia/cluster/pki"
 	"loggia/internal/backoff"
+	"loggia/internal/httpclient"
 )
 
 // The protocols (ALPN, RFC 7301). Clients speak h2 or http/1.1.
@@ -55,6 +57,13 @@ type Options struct {
 	NodeHello func(from net.Addr)
 	// TrustedProxy, if set, enables the PROXY protocol. It reports whether a peer's header counts or is ignored.
 	TrustedProxy func(peer net.Addr) bool
+	// Intake, if set, paces the handshakes of HTTP clients. Those of nodes never wait.
+	Intake Intake
+}
+
+// Intake delays a handshake before its key exchange, or refuses it. A deferrable one is for an agent's poll.
+type Intake interface {
+	AdmitHandshake(ctx context.Context, deferrable bool) error
 }
 
 // Network opens connections. The zero value uses the operating system's TCP.
@@ -84,6 +93,7 @@ func (n Network) dial(ctx context.Context, addr string) (net.Conn, error) {
 type Port struct {
 	o       Options
 	ln      net.Listener
+	tls     *tls.Config // holds and rotates the keys of session tickets
 	clients *queue
 	raft    *queue
 	peers   *queue
@@ -100,6 +110,7 @@ func Listen(ctx context.Context, addr string, o Options) (*Port, error) {
 	}
 	ctx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	p := &Port{o: o, ln: ln, stop: cancel}
+	p.tls = p.serverConfig()
 	p.clients, p.raft, p.peers = newQueue(ctx, ln.Addr()), newQueue(ctx, ln.Addr()), newQueue(ctx, ln.Addr())
 	p.work.Go(func() { p.accept(ctx) })
 	return p, nil
@@ -152,7 +163,7 @@ func (p *Port) dispatch(ctx context.Context, c net.Conn) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	batching := newBatchingConn(p.withProxyHeader(c))
-	t := tls.Server(batching, p.serverConfig())
+	t := tls.Server(batching, p.tls)
 	if err := t.HandshakeContext(ctx); err != nil {
 		p.o.Log.Debug("handshake failed", "from", c.RemoteAddr().String(), "error", err)
 		c.Close()
@@ -193,11 +204,18 @@ func (p *Port) serverConfig() *tls.Config {
 					return conf, nil
 				}
 			}
+			if p.o.Intake != nil {
+				deferrable := slices.Contains(h.SupportedProtos, httpclient.ProtoDeferrable)
+				if err := p.o.Intake.AdmitHandshake(h.Context(), deferrable); err != nil {
+					return nil, err
+				}
+			}
 			if p.o.CertificateFor != nil {
 				if cert := p.o.CertificateFor(h); cert != nil {
 					conf.Certificates = []tls.Certificate{*cert}
 				}
 			}
+			p.allowResumption(conf)
 			return conf, nil
 		},
 	}

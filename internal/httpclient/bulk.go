@@ -11,6 +11,17 @@ import (
 	"time"
 )
 
+// ProtoDeferrable is an ALPN name that is offered beside http/1.1 and never selected. It tells a node that the client
+// will try again if the handshake is refused.
+const ProtoDeferrable = "loggia-deferrable"
+
+type deferrableKey struct{}
+
+// Deferrable marks the connections that a Bulk transport opens for the requests of a context.
+func Deferrable(ctx context.Context) context.Context {
+	return context.WithValue(ctx, deferrableKey{}, true)
+}
+
 type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 
 // dialTLS returns an http.Transport.DialTLSContext for HTTP/1.1, whose connections do not copy request bodies and
@@ -27,6 +38,9 @@ func dialTLS(dial dialFunc, conf *tls.Config, timeout time.Duration) dialFunc {
 		}
 		own := conf.Clone()
 		own.NextProtos = []string{"http/1.1"}
+		if ctx.Value(deferrableKey{}) != nil {
+			own.NextProtos = append(own.NextProtos, ProtoDeferrable)
+		}
 		if own.ServerName == "" {
 			own.ServerName = host
 		}

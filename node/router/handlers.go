@@ -32,7 +32,7 @@ type Handlers struct {
 func (rt *Router) Handler(h Handlers) http.Handler {
 	table, current := h.V1.Table(), rt.current(rt.Refuse)
 	h.Mux.Register(table)
-	guarded := authn.Require(h.Verifier, rt.monotonic(rt.Refuse, rt.caller(h.Mux)), rt.Refuse)
+	guarded := authn.Require(h.Verifier, rt.admitHosts(rt.monotonic(rt.Refuse, rt.caller(h.Mux))), rt.Refuse)
 	mux := http.NewServeMux()
 	for _, route := range table {
 		switch route.Auth {

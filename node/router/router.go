@@ -52,6 +52,7 @@ type Options struct {
 	Roster  member.Roster
 	State   raftclient.State
 	Reads   Freshness
+	Intake  *admission.Intake
 	Log     *slog.Logger
 }
 
@@ -59,6 +60,7 @@ type Options struct {
 type Router struct {
 	o           Options
 	uploadSlots *admission.Limiter // of requests that are streamed to the holder of an upload
+	queuedHosts admission.Locks
 }
 
 func New(o Options) *Router { return &Router{o: o, uploadSlots: admission.New(uploadForwardLimits)} }

@@ -30,6 +30,18 @@ func Needed() int64 {
 	return live + live/4 + 2*stacks
 }
 
+// ServerNeeds is Needed for a process with many connections. It counts all that a collection cannot free, including
+// the runtime's own memory. The headroom grows with the work of a collection, to which buffers add nothing.
+func ServerNeeds() int64 {
+	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
+		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
+		{Name: "/memory/classes/heap/unused:bytes"}, {Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/total:bytes"}}
+	metrics.Read(samples)
+	value := func(i int) int64 { return int64(samples[i].Value.Uint64()) }
+	outsideHeap, live, scanned := value(0)-value(1)-value(2)-value(3)-value(4), value(5), value(6)
+	return outsideHeap + live + live/6 + min(scanned, live)/3
+}
+
 // LimitClient sets the limit for client commands, unless GOMEMLIMIT has set one. It raises the limit while a command
 // needs more, such as for the window of a compressed image. It stops when ctx ends or a server sets its own limit.
 func LimitClient(ctx context.Context) { limitClient(ctx, debug.SetMemoryLimit, Needed) }

@@ -25,6 +25,7 @@ import (
 	"loggia/cmd/loggia/internal/memlimit"
 	"loggia/cmd/loggia/workflow/dev"
 	"loggia/cmd/loggia/workflow/setup"
+	"loggia/internal/backoff"
 	"loggia/internal/clierr"
 	"loggia/node"
 	"loggia/node/config"
@@ -89,7 +90,7 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 	defer aside.Wait()
 	watched, end := context.WithCancel(ctx)
 	defer end()
-	aside.Go(func() { adjustMemoryLimit(watched, int64(o.Memory.Limit), log) })
+	aside.Go(func() { adjustMemoryLimit(watched, n, int64(o.Memory.Limit), log) })
 	aside.Go(func() { notifyWhenReady(watched, n, log) })
 	log.Info("node started", "node", n.ID(), "region", o.Region, "address", o.Advertise)
 	for {
@@ -171,27 +172,25 @@ func notifySystemd(state string, log *slog.Logger) {
 	}
 }
 
-// memoryCheckInterval is how often the server measures its live heap.
-const memoryCheckInterval = 10 * time.Second
+// The server measures its memory every memoryCheckInterval, and logs a change at most every memoryLogInterval.
+const (
+	memoryCheckInterval = 500 * time.Millisecond
+	memoryLogInterval   = time.Minute
+)
 
-// adjustMemoryLimit raises the soft memory limit while the live heap is close to it. The cluster state takes about 10 KiB
-// per version, and a waiting agent about 70 KiB, more than half of it in goroutine stacks. Transfer buffers count as live
-// bytes, but alone they do not raise the limit.
-func adjustMemoryLimit(ctx context.Context, limit int64, log *slog.Logger) {
-	t := time.NewTicker(memoryCheckInterval)
-	defer t.Stop()
-	for more := false; ; {
-		select {
-		case <-t.C:
-		case <-ctx.Done():
-			return
-		}
-		want := memlimit.Needed()
-		debug.SetMemoryLimit(max(limit, want))
-		if is := want > limit; is != more {
-			more = is
+// adjustMemoryLimit slows the node's intake while it needs more than the limit. It also raises the runtime's soft limit
+// to that need, because more collections would free nothing.
+func adjustMemoryLimit(ctx context.Context, n *node.Node, limit int64, log *slog.Logger) {
+	var logged time.Time
+	for wasShort := false; backoff.Sleep(ctx, memoryCheckInterval) == nil; {
+		want := max(limit, memlimit.ServerNeeds())
+		short := want > limit
+		debug.SetMemoryLimit(want)
+		n.SetMemoryShort(short)
+		if short != wasShort && time.Since(logged) >= memoryLogInterval {
+			wasShort, logged = short, time.Now()
 			log.Warn("effective memory limit changed to fit the cluster state and the open connections; see memory.limit",
-				"enough", !more, "MiB", max(limit, want)>>20)
+				"enough", !short, "MiB", want>>20)
 		}
 	}
 }

@@ -1,0 +1,106 @@
+package admission
+
+import (
+	"context"
+	"runtime"
+	"sync/atomic"
+	"time"
+)
+
+const (
+	// What one core admits per batchInterval. Each rate takes about a quarter of the core.
+	batchInterval     = 20 * time.Millisecond
+	handshakesPerCore = 4
+	requestsPerCore   = 20
+
+	// maxBacklog is the length at which a queue refuses work that can be repeated later. At congestedBacklog, the node
+	// should stop causing more.
+	maxBacklog       = 512
+	congestedBacklog = 128
+)
+
+// Intake limits the rate at which a node starts TLS handshakes and the requests of hosts, so that thousands at once
+// cannot delay Raft. It is safe for concurrent use.
+type Intake struct {
+	handshakes, pollHandshakes, requests gate
+}
+
+// NewIntake returns the Intake of a node with that many cores.
+func NewIntake(cores int) *Intake {
+	in := &Intake{}
+	in.handshakes.batch = make(chan struct{}, cores*handshakesPerCore)
+	in.pollHandshakes.batch = make(chan struct{}, cores*handshakesPerCore)
+	in.requests.batch = make(chan struct{}, cores*requestsPerCore)
+	return in
+}
+
+// AdmitHandshake waits until a client's handshake may start. Deferrable ones have their own queue, and get ErrBusy if
+// it is full.
+func (in *Intake) AdmitHandshake(ctx context.Context, deferrable bool) error {
+	if deferrable {
+		return in.pollHandshakes.pass(ctx, true)
+	}
+	return in.handshakes.pass(ctx, false)
+}
+
+// AdmitRequest waits until a host's request may start. A deferrable one gets ErrBusy if the queue is full.
+func (in *Intake) AdmitRequest(ctx context.Context, deferrable bool) error {
+	return in.requests.pass(ctx, deferrable)
+}
+
+// SetMemoryShort halves the rates of handshakes, or restores them. Requests keep theirs, since they need more memory
+// in the queue than after it.
+func (in *Intake) SetMemoryShort(short bool) {
+	in.handshakes.halved.Store(short)
+	in.pollHandshakes.halved.Store(short)
+}
+
+// Backlog returns the number of waiting handshakes and requests.
+func (in *Intake) Backlog() int64 {
+	return in.handshakes.waiting.Load() + in.pollHandshakes.waiting.Load() + in.requests.waiting.Load()
+}
+
+// Congested reports whether work arrives faster than it is admitted.
+func (in *Intake) Congested() bool { return in.Backlog() >= congestedBacklog }
+
+// Overflows counts the handshakes and requests that have found their queue full.
+func (in *Intake) Overflows() int64 {
+	return in.handshakes.overflows.Load() + in.pollHandshakes.overflows.Load() + in.requests.overflows.Load()
+}
+
+// gate admits work in batches, in the order of arrival. Unlike a token bucket, it does not make up for time in which
+// the process could not run, so its rate falls when the CPUs are busy.
+type gate struct {
+	batch                        chan struct{} // one element for each admission in the current batch
+	admitted, waiting, overflows atomic.Int64
+	halved                       atomic.Bool
+}
+
+func (g *gate) pass(ctx context.Context, deferrable bool) error {
+	defer g.waiting.Add(-1)
+	if g.waiting.Add(1) > maxBacklog {
+		if g.overflows.Add(1); deferrable {
+			return ErrBusy
+		}
+	}
+	select {
+	case g.batch <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	if g.admitted.Add(1) == 1 {
+		interval := batchInterval
+		if g.halved.Load() {
+			interval *= 2
+		}
+		time.AfterFunc(interval, g.nextBatch)
+	}
+	return nil
+}
+
+func (g *gate) nextBatch() {
+	runtime.Gosched() // the work that is ready to run goes first
+	for range g.admitted.Swap(0) {
+		<-g.batch
+	}
+}

@@ -1,0 +1,37 @@
+package admission
+
+import (
+	"errors"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestStormOfPollsIsPacedAndDelaysNobodyElse(t *testing.T) {
+	for short, interval := range map[bool]time.Duration{false: batchInterval, true: 2 * batchInterval} {
+		synctest.Test(t, func(t *testing.T) {
+			in, began := NewIntake(1), time.Now()
+			in.SetMemoryShort(short)
+			var storm sync.WaitGroup
+			for range handshakesPerCore + maxBacklog {
+				storm.Go(func() {
+					if err := in.AdmitHandshake(t.Context(), true); err != nil {
+						t.Error(err)
+					}
+				})
+				synctest.Wait()
+			}
+			if err := in.AdmitHandshake(t.Context(), true); !errors.Is(err, ErrBusy) || in.Overflows() != 1 || !in.Congested() {
+				t.Errorf("a full queue: %v, %d overflows", err, in.Overflows())
+			}
+			if err := errors.Join(in.AdmitHandshake(t.Context(), false), in.AdmitRequest(t.Context(), true)); err != nil || time.Since(began) > 0 {
+				t.Errorf("other work: %v after %v", err, time.Since(began))
+			}
+			storm.Wait()
+			if took, want := time.Since(began), maxBacklog/handshakesPerCore*interval; took != want || in.Backlog() != 0 {
+				t.Errorf("the queue took %v, want %v; %d are left", took, want, in.Backlog())
+			}
+		})
+	}
+}
