@@ -42,7 +42,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
-.PHONY: help-all bench profiles
+.PHONY: build-race help-all bench profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-keycloak
@@ -91,12 +91,14 @@ clean: ## remove what was built here
 
 ##@ Checks
 
+# The build for macOS only has to compile, so it skips optimization and debug information.
+lint: export GOGC := 300
 lint: $(STATICCHECK) $(ACTIONLINT) ## gofmt, vet and staticcheck, including tagged files; actionlint
 	@bad=$$(gofmt -l .); test -z "$$bad" || { echo "gofmt would change:"; echo "$$bad"; exit 1; }
 	$(GO) vet -tags $(ALL_TAGS) ./...
 	$(STATICCHECK) -tags $(ALL_TAGS) ./...
 	$(ACTIONLINT) .github/workflows/*.yml
-	GOOS=darwin GOARCH=arm64 $(GO) build -o /dev/null ./cmd/loggia
+	GOOS=darwin GOARCH=arm64 $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o /dev/null ./cmd/loggia
 
 lint-web: web/node_modules ## ESLint and tsc on the console
 	cd web && npx --no eslint . && npx --no tsc
@@ -113,6 +115,9 @@ test: ## quick tests: need only Go, no root
 cover: ## statement coverage of the quick tests per shipped package; fails below 75%
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@GO=$(GO) scripts/cover.sh $(CURDIR)/$(BIN)/cover $(QUICK_TESTS)
+
+build-race: ## compile what test-race runs, without running it
+	@packages=$$(GO=$(GO) scripts/concurrent-packages.sh) && CGO_ENABLED=1 $(GO) list -race -export -test $$packages >/dev/null
 
 test-race: ## the quick tests of every shipped package with concurrency, with less data, under the race detector
 	@scripts/setup.sh test

@@ -26,6 +26,24 @@ section() {
   printf '=== %s: %s, %d s\n' "$name" "$result" $((SECONDS - start))
 }
 
+# background FUNCTION runs the sections of a function beside those that follow. Only one can run at a time.
+background() {
+  (
+    summary=()
+    "$1"
+    printf '%s (in the background)\n' "${summary[@]}" >"$logs/.summary"
+    exit "$status"
+  ) >"$logs/.output" 2>&1 &
+  background_pid=$!
+}
+
+# await_background waits for those sections, prints their output and adds their results.
+await_background() {
+  wait "$background_pid" || status=1
+  cat "$logs/.output"
+  mapfile -t -O "${#summary[@]}" summary <"$logs/.summary"
+}
+
 # finish prints the summary and the failed tests, and exits. Its last line adds up the counts of scripts/testreport.
 finish() {
   printf '\n=== summary\n'

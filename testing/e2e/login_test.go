@@ -27,8 +27,7 @@ type provider struct {
 
 var buildProvider = sync.OnceValues(func() (string, error) {
 	out := filepath.Join(filepath.Dir(loggia), "oidcop")
-	cmd := exec.Command("go", "build", "-C", "../harness/oidcop", "-o", out, ".")
-	cmd.Env = append(os.Environ(), "GOFLAGS=-buildvcs=false")
+	cmd := exec.Command("go", "build", "-C", "../harness/oidcop", "-buildvcs=false", "-o", out, ".")
 	if b, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("build the OpenID provider: %w\n%s", err, b)
 	}
