@@ -25,7 +25,6 @@ type Principal struct {
 	UnmatchedGroup string
 }
 
-// Operator reports whether this is the operator.
 func (p Principal) Operator() bool { return p.ID == "" }
 
 // Actor returns the name under which the caller's writes are recorded: its object id, or the operator's token name.

@@ -50,7 +50,6 @@ type Names interface {
 // Root is the whole cluster.
 func Root(Names, *http.Request) Target { return Target{Scope: "/"} }
 
-// Subscription is the request's subscription.
 func Subscription(n Names, _ *http.Request) Target { return Target{Scope: n.Subscription()} }
 
 // Gallery is the gallery in the path.

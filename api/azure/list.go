@@ -18,7 +18,6 @@ import (
 // pageSize is the number of resources in one page of a list.
 const pageSize = 200
 
-// page is one page of a list.
 type page struct {
 	Value    []any  `json:"value"`
 	NextLink string `json:"nextLink,omitempty"`

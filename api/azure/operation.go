@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"strconv"
@@ -38,9 +39,7 @@ func (r *request) started(kind gallery.OperationKind, path string, location gall
 
 // operationURL returns the URL for polling an operation. Clients require it to be absolute.
 func (r *request) operationURL(id gallery.OperationID, location gallery.RegionName) string {
-	if location == "" {
-		location = "global"
-	}
+	location = cmp.Or(location, "global")
 	return r.base() + "/subscriptions/" + string(r.sub()) + "/providers/Microsoft.Compute/locations/" +
 		string(location) + "/capsOperations/" + string(id) + "?api-version=" + operationVersion
 }
@@ -128,10 +127,7 @@ func (r *request) monitor(op resource.Operation) (answer, error) {
 }
 
 func operationFault(op gallery.Operation) *fault.Fault {
-	f := &fault.Fault{Code: fault.Code(op.Code), Message: op.Message}
-	if f.Code == "" {
-		f.Code = fault.Conflict
-	}
+	f := &fault.Fault{Code: cmp.Or(fault.Code(op.Code), fault.Conflict), Message: op.Message}
 	for _, d := range op.Details {
 		f.Details = append(f.Details, &fault.Fault{Code: fault.Code(d.Code), Message: d.Message, Target: d.Target})
 	}

@@ -55,7 +55,6 @@ func translate[T any](e edit, show func(T) shown, apply func(*T, schema.Tree) er
 	}
 }
 
-// newWrite returns the options of a write to the request's resource.
 func (r *request) newWrite(operation gallery.OperationKind, location gallery.RegionName) resource.Write {
 	return resource.Write{Group: r.group().Group, Operation: r.started(operation, r.path, location), DryRun: r.dryRun,
 		MaybeCreateOnly: r.writeRefusal != nil,

@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -120,9 +121,7 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 	id, uri, account := text(disk, "source.id"), text(disk, "source.uri"), text(disk, "source.storageAccountId")
 	switch {
 	case uri != "":
-		if account == "" {
-			account = id // older clients put the account here
-		}
+		account = cmp.Or(account, id) // older clients put the account here
 		if err := checkURI(uri, at+".uri"); err != nil {
 			return err
 		}

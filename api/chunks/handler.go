@@ -22,7 +22,6 @@ import (
 	"loggia/transfer/wire"
 )
 
-// New returns a Handler.
 func New(u Uploads, d Disks, log *slog.Logger) *Handler {
 	h := &Handler{u: u, d: d, log: log}
 	h.admittedFrames, h.admittedPresign = h.admit(h.frames), h.admit(h.presign)
@@ -44,7 +43,6 @@ func (h *Handler) ReadFrames(w http.ResponseWriter, r *http.Request) { h.admitte
 // PresignFrames serves POST .../{v}/disks/{lun}/links.
 func (h *Handler) PresignFrames(w http.ResponseWriter, r *http.Request) { h.admittedPresign(w, r) }
 
-// reply responds with an upload or an error.
 func (h *Handler) reply(w http.ResponseWriter, r *http.Request, u v1.Upload, err error) {
 	if err != nil {
 		respond.Error(h.log, w, r, err)

@@ -32,7 +32,6 @@ const (
 		"base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'"
 )
 
-// Options holds the console's dependencies.
 type Options struct {
 	Node     gallery.NodeID
 	Secret   []byte // the cluster secret, so that a session is valid on every node
@@ -59,7 +58,6 @@ type Console struct {
 	links   *linkStore
 }
 
-// New returns a console.
 func New(o Options) (*Console, error) {
 	cookies, err := newCookieJar(o.Secret, o.Clock)
 	return &Console{o: o, cookies: cookies, links: &linkStore{clock: o.Clock}}, err

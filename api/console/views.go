@@ -45,7 +45,6 @@ type Query struct {
 	Page           int    // from 1; a larger number than there are pages selects the last
 }
 
-// Page is a part of a list.
 type Page[T any] struct {
 	Rows  []T `json:"rows"`
 	Total int `json:"total"`
@@ -55,7 +54,6 @@ type Page[T any] struct {
 	Scope string `json:"scope,omitempty"` // resource id of the gallery or image whose children are listed
 }
 
-// GalleryPage is a page of galleries.
 type GalleryPage struct {
 	Page[Gallery]
 	Groups []string `json:"groups,omitempty"` // resource groups in which the caller may create a gallery

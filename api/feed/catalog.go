@@ -84,7 +84,6 @@ func (v Version) Identity() feedformat.Identity {
 		Created: v.Digests.Created}
 }
 
-// OSDigests returns the digests of the OS disk.
 func (v Version) OSDigests() feedformat.Digests {
 	os := v.Digests.OS()
 	return feedformat.Digests{Size: os.Size, SHA256: os.SHA256, SHA512: os.SHA512, Layer: v.Digests.Layer,

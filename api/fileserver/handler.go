@@ -54,7 +54,6 @@ type Options struct {
 // Handler serves disks as files, and the routes of download URLs.
 type Handler struct{ o Options }
 
-// New returns a Handler.
 func New(o Options) *Handler { return &Handler{o} }
 
 // DownloadDisk serves GET .../{v}/disks/{lun}/content/{file}.

@@ -92,7 +92,6 @@ type Server struct {
 	convoys                       convoys
 }
 
-// NewServer returns a Server.
 func NewServer(log *slog.Logger) *Server {
 	checksums, _ := lru.New[checksumKey, *checksum](maxChecksums)                     // fails only for a size below 1
 	encoder, _ := codec.NewEncoder(min(runtime.GOMAXPROCS(0), maxEncoders), maxFrame) // fails only for sizes out of range

@@ -1,6 +1,7 @@
 package manage
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 
@@ -57,7 +58,6 @@ type IssuerService interface {
 	DeleteIssuer(ctx context.Context, name string) error
 }
 
-// RoleService manages role assignments.
 type RoleService interface {
 	Roles(ctx context.Context) ([]rbac.Role, error)
 	// Assignments lists the role assignments of a principal, or all of them if the name is empty.
@@ -68,28 +68,23 @@ type RoleService interface {
 	UnassignRole(ctx context.Context, a gallery.RoleAssignment) error
 }
 
-// ListLoginIssuers serves GET /v1/login.
 func (h *Handler) ListLoginIssuers(r *http.Request) (v1.List[v1.LoginIssuer], error) {
 	all, err := h.s.Identity.LoginIssuers(r.Context(), r.URL.Query().Get("issuer"))
 	return list(each(all, showLoginIssuer)), err
 }
 
-// GetIdentity serves GET /v1/acl/me.
 func (h *Handler) GetIdentity(r *http.Request) (v1.Identity, error) {
 	return h.s.Identity.Me(r.Context())
 }
 
-// BootstrapOwner serves POST /v1/acl/bootstrap.
 func (h *Handler) BootstrapOwner(r *http.Request, in v1.BootstrapRequest) (v1.Bootstrap, error) {
 	return h.s.Identity.Bootstrap(r.Context(), in)
 }
 
-// ReplaceSigningKeys serves POST /v1/acl/keys/replace.
 func (h *Handler) ReplaceSigningKeys(r *http.Request) error {
 	return h.s.Identity.ReplaceKeys(r.Context())
 }
 
-// ListTenants serves GET /v1/acl/tenants.
 func (h *Handler) ListTenants(r *http.Request) (v1.List[v1.Tenant], error) {
 	id, _, err := h.s.Directory.Defaults(r.Context())
 	if err != nil {
@@ -103,13 +98,11 @@ func (h *Handler) ListTenants(r *http.Request) (v1.List[v1.Tenant], error) {
 	})), err
 }
 
-// CreateTenant serves POST /v1/acl/tenants.
 func (h *Handler) CreateTenant(r *http.Request, in v1.Tenant) (v1.Tenant, error) {
 	row, err := h.s.Directory.CreateTenant(r.Context(), gallery.Tenant{ID: gallery.TenantID(in.ID), Name: in.Name})
 	return showTenant(row), err
 }
 
-// ListSubscriptions serves GET /v1/acl/subscriptions.
 func (h *Handler) ListSubscriptions(r *http.Request) (v1.List[v1.Subscription], error) {
 	_, id, err := h.s.Directory.Defaults(r.Context())
 	if err != nil {
@@ -123,20 +116,17 @@ func (h *Handler) ListSubscriptions(r *http.Request) (v1.List[v1.Subscription], 
 	})), err
 }
 
-// CreateSubscription serves POST /v1/acl/subscriptions.
 func (h *Handler) CreateSubscription(r *http.Request, in v1.Subscription) (v1.Subscription, error) {
 	row, err := h.s.Directory.CreateSubscription(r.Context(), gallery.Subscription{
 		ID: gallery.SubscriptionID(in.ID), Tenant: gallery.TenantID(in.Tenant), Name: in.Name})
 	return showSubscription(row), err
 }
 
-// ListIssuers serves GET /v1/acl/issuers.
 func (h *Handler) ListIssuers(r *http.Request) (v1.List[v1.Issuer], error) {
 	all, err := h.s.Identity.Issuers(r.Context())
 	return list(each(all, showIssuer)), err
 }
 
-// CreateIssuer serves POST /v1/acl/issuers.
 func (h *Handler) CreateIssuer(r *http.Request, in v1.Issuer) (v1.Issuer, error) {
 	row, err := h.s.Identity.CreateIssuer(r.Context(), gallery.Issuer{Tenant: gallery.TenantID(in.Tenant), Name: in.Name,
 		ID:  gallery.IssuerID(in.Adopt),
@@ -145,7 +135,6 @@ func (h *Handler) CreateIssuer(r *http.Request, in v1.Issuer) (v1.Issuer, error)
 	return showIssuer(row), err
 }
 
-// PatchIssuer serves PATCH /v1/acl/issuers/{issuer}.
 func (h *Handler) PatchIssuer(r *http.Request, in v1.IssuerPatch) (v1.Issuer, error) {
 	row, err := h.s.Identity.UpdateIssuer(r.Context(), r.PathValue("issuer"), in.SameSubjects, func(i *gallery.Issuer) {
 		assign(&i.Name, in.Name)
@@ -164,24 +153,20 @@ func (h *Handler) PatchIssuer(r *http.Request, in v1.IssuerPatch) (v1.Issuer, er
 	return showIssuer(row), err
 }
 
-// DeleteIssuer serves DELETE /v1/acl/issuers/{issuer}.
 func (h *Handler) DeleteIssuer(r *http.Request) error {
 	return h.s.Identity.DeleteIssuer(r.Context(), r.PathValue("issuer"))
 }
 
-// ListRoles serves GET /v1/acl/roles.
 func (h *Handler) ListRoles(r *http.Request) (v1.List[v1.Role], error) {
 	all, err := h.s.Roles.Roles(r.Context())
 	return list(each(all, showRole)), err
 }
 
-// ListAssignments serves GET /v1/acl/assignments.
 func (h *Handler) ListAssignments(r *http.Request) (v1.List[v1.Assignment], error) {
 	all, err := h.s.Roles.Assignments(r.Context(), r.URL.Query().Get("principal"))
 	return list(each(all, ShowAssignment)), err
 }
 
-// CreateAssignment serves POST /v1/acl/assignments.
 func (h *Handler) CreateAssignment(r *http.Request, in v1.AssignmentRequest) (v1.Assignment, error) {
 	row, err := h.s.Roles.Assign(r.Context(), gallery.RoleAssignment{
 		Principal: gallery.PrincipalID(in.Principal), Role: gallery.RoleID(in.Role), Scope: in.Scope})
@@ -193,20 +178,17 @@ func (h *Handler) DeleteAssignment(r *http.Request) error {
 	return h.s.Roles.Unassign(r.Context(), r.PathValue("id"))
 }
 
-// UnassignRole serves DELETE /v1/acl/assignments.
 func (h *Handler) UnassignRole(r *http.Request) error {
 	q := r.URL.Query()
 	return h.s.Roles.UnassignRole(r.Context(), gallery.RoleAssignment{
 		Principal: gallery.PrincipalID(q.Get("principal")), Role: gallery.RoleID(q.Get("role")), Scope: q.Get("scope")})
 }
 
-// ListPrincipals serves GET /v1/acl/principals.
 func (h *Handler) ListPrincipals(r *http.Request) (v1.List[v1.Principal], error) {
 	all, err := h.s.Identity.Principals(r.Context(), principalKind(r.URL.Query().Get("kind")))
 	return list(each(all, showPrincipal)), err
 }
 
-// CreatePrincipal serves POST /v1/acl/principals.
 func (h *Handler) CreatePrincipal(r *http.Request, in v1.PrincipalRequest) (v1.Principal, error) {
 	p := gallery.Principal{Tenant: gallery.TenantID(in.Tenant), Kind: principalKind(in.Kind), Name: in.Name, UserName: in.UserName}
 	if in.Issuer != "" || in.Subject != "" {
@@ -216,19 +198,16 @@ func (h *Handler) CreatePrincipal(r *http.Request, in v1.PrincipalRequest) (v1.P
 	return showPrincipal(row), err
 }
 
-// GetPrincipal serves GET /v1/acl/principals/{principal}.
 func (h *Handler) GetPrincipal(r *http.Request) (v1.Principal, error) {
 	row, err := h.s.Identity.Principal(r.Context(), r.PathValue("principal"))
 	return showPrincipal(row), err
 }
 
-// PatchPrincipal serves PATCH /v1/acl/principals/{principal}.
 func (h *Handler) PatchPrincipal(r *http.Request, in v1.PrincipalPatch) (v1.Principal, error) {
 	row, err := h.s.Identity.PatchPrincipal(r.Context(), r.PathValue("principal"), in.Name, in.Disabled)
 	return showPrincipal(row), err
 }
 
-// DeletePrincipal serves DELETE /v1/acl/principals/{principal}.
 func (h *Handler) DeletePrincipal(r *http.Request) error {
 	return h.s.Identity.DeletePrincipal(r.Context(), r.PathValue("principal"))
 }
@@ -297,4 +276,61 @@ func (h *Handler) DeleteFederatedCredential(r *http.Request) error {
 func toFederatedCredential(c gallery.FederatedCredential) v1.FederatedCredential {
 	return v1.FederatedCredential{Name: c.Name, Issuer: c.Issuer, Subject: c.Subject, Audience: c.Audience,
 		CACert: string(c.CACert), JWKS: c.Keys, Created: c.Created, CreatedBy: c.CreatedBy}
+}
+
+func showTenant(t gallery.Tenant) v1.Tenant {
+	return v1.Tenant{ID: string(t.ID), Name: t.Name, Created: t.Created}
+}
+
+func showSubscription(s gallery.Subscription) v1.Subscription {
+	return v1.Subscription{ID: string(s.ID), Tenant: string(s.Tenant), Name: s.Name, Created: s.Created}
+}
+
+// showIssuer omits the client secret.
+func showIssuer(i gallery.Issuer) v1.Issuer {
+	return v1.Issuer{ID: string(i.ID), Name: i.Name, URL: i.URL, ClientID: i.ClientID, CACert: string(i.CACert),
+		UserClaim: i.UserClaim, NameClaim: i.NameClaim, GroupClaim: i.GroupClaim, GroupPrefix: i.GroupPrefix,
+		AutoCreate: i.AutoCreate, Tenant: string(i.Tenant)}
+}
+
+func showLoginIssuer(i gallery.Issuer) v1.LoginIssuer {
+	return v1.LoginIssuer{Name: i.Name, URL: i.URL, ClientID: i.ClientID, CACert: string(i.CACert), ClientSecret: i.ClientSecret}
+}
+
+func showRole(r rbac.Role) v1.Role {
+	_, builtIn := rbac.BuiltInByID(r.ID)
+	return v1.Role{ID: r.ID, Name: r.Name, Description: r.Description, BuiltIn: builtIn}
+}
+
+// ShowAssignment returns the /v1 form of a role assignment.
+func ShowAssignment(a resource.Assignment) v1.Assignment {
+	return v1.Assignment{ID: string(a.ID), Principal: string(a.Principal), Name: a.PrincipalName,
+		Role: cmp.Or(a.RoleName, string(a.Role)), RoleID: string(a.Role), Scope: a.Scope, Created: a.Created}
+}
+
+func showPrincipal(p resource.Principal) v1.Principal {
+	out := v1.Principal{ID: string(p.ID), Tenant: string(p.Tenant), Kind: string(p.Kind), Name: p.Name,
+		ClientID: string(p.AppID), UserName: p.UserName, Disabled: p.Disabled, Created: p.Created, ETag: etag(p.ETag)}
+	if p.External != nil {
+		out.Issuer, out.Subject = cmp.Or(p.IssuerName, string(p.External.Issuer)), p.External.Subject
+		out.LoginName, out.IssuerRemoved = p.LoginName, p.IssuerName == ""
+	}
+	for _, g := range p.Groups {
+		out.Groups = append(out.Groups, string(g))
+	}
+	for _, s := range p.Secrets {
+		out.Secrets = append(out.Secrets, showSecret(s))
+	}
+	for _, k := range p.Keys {
+		out.Keys = append(out.Keys, k.ID)
+	}
+	return out
+}
+
+func showSecret(s gallery.Secret) v1.Secret {
+	return v1.Secret{ID: s.ID, Name: s.Name, Hint: s.Hint, Created: s.Created, Expires: s.Expires}
+}
+
+func showToken(t gallery.AccessToken) v1.Token {
+	return v1.Token{ID: string(t.ID), Name: t.Name, Principal: string(t.Owner), Created: t.Created, Expires: t.Expires}
 }

@@ -18,13 +18,11 @@ type BandwidthService interface {
 	RemoveDistance(context.Context, gallery.RegionPair) error
 }
 
-// ListLimits serves GET /v1/limits.
 func (h *Handler) ListLimits(r *http.Request) (v1.List[v1.Limit], error) {
 	all, err := h.s.Cluster.Limits(r.Context())
 	return list(each(all, ShowLimit)), err
 }
 
-// PutLimit serves PUT /v1/limits.
 func (h *Handler) PutLimit(r *http.Request, in v1.LimitRequest) (v1.Limit, error) {
 	rate, err := gallery.ParseRate(in.Rate)
 	if err != nil {
@@ -34,25 +32,21 @@ func (h *Handler) PutLimit(r *http.Request, in v1.LimitRequest) (v1.Limit, error
 	return ShowLimit(row), err
 }
 
-// DeleteLimit serves DELETE /v1/limits.
 func (h *Handler) DeleteLimit(r *http.Request) error {
 	q := r.URL.Query()
 	return h.s.Cluster.RemoveLimit(r.Context(), limitKey(q.Get("from"), q.Get("to"), q.Get("fromNode"), q.Get("toNode")))
 }
 
-// ListDistances serves GET /v1/distances.
 func (h *Handler) ListDistances(r *http.Request) (v1.List[v1.Distance], error) {
 	all, err := h.s.Cluster.Distances(r.Context())
 	return list(each(all, ShowDistance)), err
 }
 
-// PutDistance serves PUT /v1/distances.
 func (h *Handler) PutDistance(r *http.Request, in v1.DistanceRequest) (v1.Distance, error) {
 	row, err := h.s.Cluster.PutDistance(r.Context(), gallery.Distance{Pair: regionPair(in.A, in.B), Distance: in.Distance})
 	return ShowDistance(row), err
 }
 
-// DeleteDistance serves DELETE /v1/distances.
 func (h *Handler) DeleteDistance(r *http.Request) error {
 	q := r.URL.Query()
 	return h.s.Cluster.RemoveDistance(r.Context(), regionPair(q.Get("a"), q.Get("b")))

@@ -11,18 +11,15 @@ import (
 	"loggia/gallery"
 )
 
-// ListRegions serves GET /v1/regions.
 func (h *Handler) ListRegions(r *http.Request) (v1.List[v1.Region], error) {
 	all, err := h.s.Cluster.Regions(r.Context())
 	return list(all), err
 }
 
-// GetRegion serves GET /v1/regions/{region}.
 func (h *Handler) GetRegion(r *http.Request) (v1.Region, error) {
 	return h.s.Cluster.Region(r.Context(), r.PathValue("region"))
 }
 
-// RemoveRegion serves DELETE /v1/regions/{region}.
 func (h *Handler) RemoveRegion(r *http.Request) (v1.RegionRemoved, error) {
 	return h.s.Cluster.RemoveRegion(r.Context(), r.PathValue("region"), r.URL.Query().Get("lost") == "true")
 }
@@ -32,7 +29,6 @@ func (h *Handler) DrainRegion(r *http.Request, in v1.RegionDrainRequest) (v1.Reg
 	return h.s.Cluster.DrainRegion(r.Context(), r.PathValue("region"), in)
 }
 
-// ListMembers serves GET /v1/members.
 func (h *Handler) ListMembers(r *http.Request) (v1.List[v1.Member], error) {
 	all, err := h.s.Cluster.Members(r.Context())
 	return list(all), err
@@ -46,36 +42,30 @@ func (h *Handler) RemoveMember(r *http.Request) error {
 	return h.s.Cluster.RemoveMember(r.Context(), r.PathValue("id"))
 }
 
-// CreateJoinToken serves POST /v1/join-tokens.
 func (h *Handler) CreateJoinToken(r *http.Request, in v1.JoinTokenRequest) (v1.JoinToken, error) {
 	row, text, err := h.s.Cluster.CreateJoinToken(r.Context(),
 		gallery.JoinToken{Region: gallery.RegionName(in.Region), Zone: in.Zone, Seat: seat(in.Seat)}, in.TTL)
 	return v1.JoinToken{Token: text, Expires: row.Expires}, err
 }
 
-// ListRaftPeers serves GET /v1/raft/peers.
 func (h *Handler) ListRaftPeers(r *http.Request) (v1.List[v1.RaftPeer], error) {
 	all, err := h.s.Cluster.RaftPeers(r.Context())
 	return list(all), err
 }
 
-// TransferLeadership serves POST /v1/raft/transfer.
 func (h *Handler) TransferLeadership(r *http.Request) error {
 	return h.s.Cluster.TransferLeadership(r.Context())
 }
 
-// PromoteMember serves POST /v1/raft/promote.
 func (h *Handler) PromoteMember(r *http.Request, in v1.PromoteRequest) error {
 	return h.s.Cluster.Promote(r.Context(), in.ID)
 }
 
-// ListTokens serves GET /v1/tokens.
 func (h *Handler) ListTokens(r *http.Request) (v1.List[v1.Token], error) {
 	all, err := h.s.Identity.Tokens(r.Context())
 	return list(each(all, showToken)), err
 }
 
-// CreateToken serves POST /v1/tokens.
 func (h *Handler) CreateToken(r *http.Request, in v1.TokenRequest) (v1.Token, error) {
 	row, text, err := h.s.Identity.CreateToken(r.Context(), in.Name, in.Principal, in.TTL)
 	out := showToken(row)
@@ -94,12 +84,10 @@ type KeyService interface {
 	Rotate(ctx context.Context, principal string, r v1.RotateRequest) (v1.ClusterKeys, error)
 }
 
-// GetClusterKeys serves GET /v1/keys.
 func (h *Handler) GetClusterKeys(r *http.Request) (v1.ClusterKeys, error) {
 	return h.o.Keys.Status(r.Context())
 }
 
-// RotateClusterKey serves POST /v1/keys/rotate.
 func (h *Handler) RotateClusterKey(r *http.Request, in v1.RotateRequest) (v1.ClusterKeys, error) {
 	principal, _ := authn.From(r.Context())
 	return h.o.Keys.Rotate(r.Context(), principal.Actor(), in)
@@ -110,7 +98,6 @@ type BackupService interface {
 	Backup(ctx context.Context, w io.Writer) error
 }
 
-// CreateBackup serves POST /v1/backup.
 func (h *Handler) CreateBackup(w http.ResponseWriter, r *http.Request) {
 	out := &begun{Writer: respond.Stream(w)}
 	w.Header().Set("Content-Type", "application/octet-stream")
@@ -144,7 +131,6 @@ type ActivityService interface {
 	VerifyActivity(context.Context) (v1.ActivityVerified, error)
 }
 
-// ListActivity serves GET /v1/activity.
 func (h *Handler) ListActivity(r *http.Request) (out v1.ActivityPage, err error) {
 	q, err := v1.ParseActivityQuery(r.URL.Query())
 	if err != nil {
@@ -153,12 +139,10 @@ func (h *Handler) ListActivity(r *http.Request) (out v1.ActivityPage, err error)
 	return h.s.Activity.Activity(r.Context(), q)
 }
 
-// VerifyActivity serves POST /v1/activity/verify.
 func (h *Handler) VerifyActivity(r *http.Request) (v1.ActivityVerified, error) {
 	return h.s.Activity.VerifyActivity(r.Context())
 }
 
-// ResumeDownloads serves POST /v1/downloads/resume.
 func (h *Handler) ResumeDownloads(r *http.Request) error {
 	return h.s.Cluster.ResumeDownloads(r.Context())
 }

@@ -20,7 +20,6 @@ type FeedService interface {
 	DeleteFeed(ctx context.Context, name string) error
 }
 
-// CreateFeed serves POST /v1/feeds.
 func (h *Handler) CreateFeed(r *http.Request, in v1.FeedRequest) (v1.Feed, error) {
 	row := gallery.Feed{Name: in.Name, Gallery: resource.ScopeOf(r.Context()).Gallery(in.Gallery), Gzip: in.Gzip,
 		Images: each(in.Images, func(name string) gallery.ImageName { return gallery.ImageName(name) })}
@@ -28,13 +27,11 @@ func (h *Handler) CreateFeed(r *http.Request, in v1.FeedRequest) (v1.Feed, error
 	return h.showFeed(r, created), err
 }
 
-// ListFeeds serves GET /v1/feeds.
 func (h *Handler) ListFeeds(r *http.Request) (v1.List[v1.Feed], error) {
 	all, err := h.s.Feeds.Feeds(r.Context())
 	return list(each(all, func(f resource.Feed) v1.Feed { return h.showFeed(r, f) })), err
 }
 
-// GetFeed serves GET /v1/feeds/{feed}.
 func (h *Handler) GetFeed(r *http.Request) (v1.Feed, error) {
 	found, err := h.s.Feeds.Feed(r.Context(), r.PathValue("feed"))
 	return h.showFeed(r, found), err
@@ -46,7 +43,6 @@ func (h *Handler) RotateFeed(r *http.Request) (v1.Feed, error) {
 	return h.showFeed(r, rotated), err
 }
 
-// DeleteFeed serves DELETE /v1/feeds/{feed}.
 func (h *Handler) DeleteFeed(r *http.Request) error {
 	return h.s.Feeds.DeleteFeed(r.Context(), r.PathValue("feed"))
 }

@@ -22,7 +22,6 @@ type GalleryService interface {
 	DeleteGallery(context.Context, gallery.GalleryRef, resource.Write) error
 }
 
-// ListGalleries serves GET /v1/galleries.
 func (h *Handler) ListGalleries(r *http.Request) (v1.List[v1.Gallery], error) {
 	scope := resource.ScopeOf(r.Context())
 	all, err := h.s.Galleries.Galleries(r.Context(), scope.Subscription)

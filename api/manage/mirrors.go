@@ -22,7 +22,6 @@ type MirrorService interface {
 	DeleteMirror(context.Context, gallery.ImageRef) error
 }
 
-// ListMirrors serves GET /v1/mirrors.
 func (h *Handler) ListMirrors(r *http.Request) (v1.List[v1.Mirror], error) {
 	all, err := h.s.Mirrors.Mirrors(r.Context())
 	return list(each(all, toMirror)), err

@@ -33,19 +33,16 @@ func (h *Handler) ReportVersion(r *http.Request, in v1.Violation) error {
 	return h.s.Sharing.ReportVersion(r.Context(), ref, gallery.Violation(in))
 }
 
-// ListReports serves GET /v1/reports.
 func (h *Handler) ListReports(r *http.Request) (v1.List[v1.ReportedVersion], error) {
 	all, err := h.s.Sharing.Reports(r.Context())
 	return list(all), err
 }
 
-// QuarantineVersion serves POST /v1/reports/quarantine.
 func (h *Handler) QuarantineVersion(r *http.Request, in v1.Violation) error {
 	in.Category = violationCategory(in.Category)
 	return h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), (*gallery.Violation)(&in))
 }
 
-// DismissReports serves DELETE /v1/reports.
 func (h *Handler) DismissReports(r *http.Request) error {
 	return h.s.Sharing.DecideReports(r.Context(), r.URL.Query().Get("id"), nil)
 }
@@ -60,25 +57,21 @@ func (h *Handler) UnrestrictRegion(r *http.Request) error {
 	return h.s.Cluster.RestrictRegion(r.Context(), r.PathValue("region"), false)
 }
 
-// ListRegionAccess serves GET /v1/region-access.
 func (h *Handler) ListRegionAccess(r *http.Request) (v1.List[v1.RegionAccess], error) {
 	all, err := h.s.Cluster.RegionAccess(r.Context(), resource.ScopeOf(r.Context()).Subscription)
 	return list(each(all, showRegionAccess)), err
 }
 
-// RequestRegionAccess serves POST /v1/region-access.
 func (h *Handler) RequestRegionAccess(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
 	in.Subscription, in.State = string(resource.ScopeOf(r.Context()).Subscription), string(gallery.RegionAccessPending)
 	return h.DecideRegionRequest(r, in)
 }
 
-// ListRegionRequests serves GET /v1/region-requests.
 func (h *Handler) ListRegionRequests(r *http.Request) (v1.List[v1.RegionAccess], error) {
 	all, err := h.s.Cluster.RegionRequests(r.Context())
 	return list(each(all, showRegionAccess)), err
 }
 
-// DecideRegionRequest serves PUT /v1/region-requests.
 func (h *Handler) DecideRegionRequest(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
 	row, err := h.s.Cluster.PutRegionAccess(r.Context(), gallery.RegionAccess{Region: gallery.RegionName(in.Region),
 		Subscription: gallery.SubscriptionID(in.Subscription), State: regionAccessState(in.State), Reason: in.Reason})

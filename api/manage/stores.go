@@ -16,7 +16,6 @@ type StoreAdmin interface {
 	RemoveStore(ctx context.Context, region, name string, r v1.StoreRemoval) (v1.StoreRemoved, error)
 }
 
-// ListStores serves GET /v1/stores.
 func (h *Handler) ListStores(r *http.Request) (v1.List[v1.StoreStatus], error) {
 	all, err := h.s.Cluster.Stores(r.Context(), r.URL.Query().Get("region"))
 	return list(all), err
@@ -60,17 +59,14 @@ type Collecting interface {
 	ResumeDownloads(ctx context.Context) error
 }
 
-// GetGC serves GET /v1/collections.
 func (h *Handler) GetGC(r *http.Request) (v1.Collections, error) {
 	return h.s.Cluster.Collections(r.Context(), r.URL.Query().Get("region"), r.URL.Query().Get("store"))
 }
 
-// StartGC serves POST /v1/collections.
 func (h *Handler) StartGC(r *http.Request, in v1.CollectRequest) (v1.Collecting, error) {
 	return h.s.Cluster.Collect(r.Context(), in)
 }
 
-// SwitchGC serves POST /v1/collections/switch.
 func (h *Handler) SwitchGC(r *http.Request, in v1.CollectionSwitch) error {
 	return h.s.Cluster.SwitchCollection(r.Context(), in.Off)
 }

@@ -26,38 +26,32 @@ type UsageService interface {
 	Estimate(context.Context, gallery.VersionRef, resource.Change[gallery.ImageVersion], v1.EstimateRequest) (v1.Estimate, error)
 }
 
-// ListUsage serves GET /v1/usage.
 func (h *Handler) ListUsage(r *http.Request) (v1.List[v1.Usage], error) {
 	region := gallery.RegionName(r.URL.Query().Get("region"))
 	all, err := h.s.Usage.Usage(r.Context(), resource.ScopeOf(r.Context()).Subscription, region)
 	return list(all), err
 }
 
-// ListQuotas serves GET /v1/quotas.
 func (h *Handler) ListQuotas(r *http.Request) (v1.List[v1.Quota], error) {
 	all, err := h.s.Usage.Quotas(r.Context())
 	return list(each(all, showQuota)), err
 }
 
-// PutQuota serves PUT /v1/quotas.
 func (h *Handler) PutQuota(r *http.Request, in v1.Quota) (v1.Quota, error) {
 	row, err := h.s.Usage.PutQuota(r.Context(), gallery.Quota{Key: quotaKey(in.Name, in.Subscription, in.Region), Limit: in.Limit})
 	return showQuota(row), err
 }
 
-// DeleteQuota serves DELETE /v1/quotas.
 func (h *Handler) DeleteQuota(r *http.Request) error {
 	q := r.URL.Query()
 	return h.s.Usage.RemoveQuota(r.Context(), quotaKey(q.Get("name"), q.Get("subscriptionId"), q.Get("region")))
 }
 
-// GetPrices serves GET /v1/prices.
 func (h *Handler) GetPrices(r *http.Request) (v1.Prices, error) {
 	row, err := h.s.Usage.Prices(r.Context())
 	return showPrices(row), err
 }
 
-// PutPrices serves PUT /v1/prices.
 func (h *Handler) PutPrices(r *http.Request, in v1.Prices) (v1.Prices, error) {
 	table, err := parsePrices(in)
 	if err == nil {
@@ -66,7 +60,6 @@ func (h *Handler) PutPrices(r *http.Request, in v1.Prices) (v1.Prices, error) {
 	return showPrices(table), err
 }
 
-// GetCost serves GET /v1/cost.
 func (h *Handler) GetCost(r *http.Request) (out v1.Cost, err error) {
 	q := v1.CostQuery{By: strings.ToLower(r.URL.Query().Get("by")), All: r.URL.Query().Get("all") == "true"}
 	if err := cmp.Or(readTimeParam(r, "from", &q.From), readTimeParam(r, "to", &q.To)); err != nil {

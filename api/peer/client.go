@@ -40,7 +40,6 @@ func (c *Client) Log(l *slog.Logger) { c.directReads.log = l }
 // DirectBytes returns the number of frame bytes that were read directly from other regions' stores.
 func (c *Client) DirectBytes() int64 { return c.directReads.bytes.Load() }
 
-// NewClient returns a client that connects with dial.
 func NewClient(dial Dial) *Client {
 	connect := func(ctx context.Context, _, addr string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(addr)
@@ -150,7 +149,6 @@ func (c *Client) Understands(ctx context.Context, node gallery.NodeID) (uint32, 
 	return uint32(min(n.N, 1<<32-1)), err
 }
 
-// ReadIndex asks the leader for its read index.
 func (c *Client) ReadIndex(ctx context.Context, leader gallery.NodeID) (uint64, error) {
 	var n number
 	err := c.json(ctx, http.MethodPost, leader, "/peer/v1/read-index", &n)

@@ -157,7 +157,6 @@ func (a *frameRequest) read(body io.Reader) (missing []chunk.ID, err error) {
 	}
 }
 
-// wanted returns the wanted chunks that the ranges hold.
 func wanted(want []chunk.ID, ranges []wire.Range) []chunk.ID {
 	held := idmap.Make[bool](len(want))
 	for _, x := range ranges {

@@ -171,7 +171,6 @@ func (h *handler) shares(w http.ResponseWriter, r *http.Request) {
 	respond.JSON(w, http.StatusOK, h.s.Shares(nodeOf(r.Context()), in))
 }
 
-// readWant reads a stream of chunk ids.
 func readWant(body io.Reader) ([]chunk.ID, error) {
 	r := wire.NewReader(body, nil)
 	var want []chunk.ID

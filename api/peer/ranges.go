@@ -170,7 +170,6 @@ func fit(frames []wire.RangeFrame, most, room int) (n, size int) {
 	return n, size
 }
 
-// completeFrames returns the frames that b holds completely.
 func completeFrames(frames []wire.RangeFrame, b []byte) []replicate.Arrived {
 	out := make([]replicate.Arrived, 0, len(frames))
 	for _, f := range frames {

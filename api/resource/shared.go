@@ -44,7 +44,6 @@ type SharedVersion struct {
 	RevocationUndone     uint64
 }
 
-// SharedDisk is one disk of a SharedVersion.
 type SharedDisk struct {
 	LUN          int
 	HostCaching  string

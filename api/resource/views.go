@@ -25,13 +25,11 @@ type Version struct {
 	Holders            *v1.Holders          // after a revocation, if any host holds it
 }
 
-// Snapshot is a snapshot with its disk.
 type Snapshot struct {
 	gallery.Snapshot
 	Content gallery.Disk
 }
 
-// Operation is an operation with its progress.
 type Operation struct {
 	gallery.Operation
 	Regions []gallery.RegionStatus // of the version that it waits for
@@ -53,7 +51,6 @@ type Source struct {
 	ExportDisabled bool // by the export policy of a snapshot or managed disk
 }
 
-// ChannelRef names a channel.
 type ChannelRef struct {
 	Image gallery.ImageRef
 	Name  gallery.ChannelName
@@ -115,4 +112,23 @@ type Assignment struct {
 type RegionAccess struct {
 	gallery.RegionAccess
 	SubscriptionName string
+}
+
+// Traits say what an OS disk needs in order to boot. An empty one is unknown.
+type Traits struct{ OSType, OSState, Generation, Architecture string }
+
+// TraitsOf returns what a definition promises of its versions.
+func TraitsOf(i *gallery.Image) Traits {
+	return Traits{i.OSType, i.OSState, i.HyperVGeneration, i.Architecture}
+}
+
+// Contradiction returns the first trait that t and other both know and that differs. Its name is empty if there is none.
+func (t Traits) Contradiction(other Traits) (name, value, otherValue string) {
+	for _, trait := range [][3]string{{"OS type", t.OSType, other.OSType}, {"OS state", t.OSState, other.OSState},
+		{"generation", t.Generation, other.Generation}, {"architecture", t.Architecture, other.Architecture}} {
+		if trait[1] != "" && trait[2] != "" && trait[1] != trait[2] {
+			return trait[0], trait[1], trait[2]
+		}
+	}
+	return "", "", ""
 }

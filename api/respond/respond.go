@@ -24,7 +24,6 @@ type Origin interface {
 // Refusal writes an error in the format of one API, since each API's clients understand only their own.
 type Refusal func(w http.ResponseWriter, r *http.Request, err error)
 
-// JSON responds with v.
 func JSON(w http.ResponseWriter, status int, v any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	if w.Header().Get("Cache-Control") == "" {

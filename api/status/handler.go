@@ -56,7 +56,6 @@ type Handler struct {
 	log *slog.Logger
 }
 
-// New returns a Handler.
 func New(s Service, log *slog.Logger) *Handler { return &Handler{s: s, log: log} }
 
 // GetVersionStatus serves GET .../{v}/status.

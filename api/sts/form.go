@@ -76,7 +76,6 @@ func known(name string) bool {
 	return false
 }
 
-// grant converts a form to a Grant.
 func grant(v url.Values, authorization string) (Grant, error) {
 	g := Grant{Type: v.Get(paramGrant), Client: v.Get(paramClient), Secret: v.Get(paramSecret),
 		Assertion: v.Get(paramAssertion), SubjectToken: v.Get(paramSubject)}

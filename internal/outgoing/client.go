@@ -10,6 +10,8 @@ import (
 	"net"
 	"net/http"
 	"net/url"
+	"slices"
+	"sync"
 	"time"
 
 	"loggia/internal/backoff"
@@ -25,7 +27,6 @@ const (
 	maxHeader     = 64 << 10
 )
 
-// Options configures a Client.
 type Options struct {
 	Policy   Policy
 	CA       *x509.CertPool // nil: the system's
@@ -45,7 +46,6 @@ type Client struct {
 	retryFor time.Duration
 }
 
-// New returns a client.
 func New(o Options) (*Client, error) {
 	r, err := o.Policy.rules()
 	if err != nil {
@@ -57,7 +57,6 @@ func New(o Options) (*Client, error) {
 	return c, nil
 }
 
-// Close ends idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
 // Check checks URLs against the policy, without resolving them. Its error names every missing setting.
@@ -177,4 +176,34 @@ func status(resp *http.Response) error {
 	default:
 		return fmt.Errorf("%w %d", errStatus, code)
 	}
+}
+
+const maxUnstableURLs = 256
+
+// unstableURLs lists the URLs whose ETag or data changed between range requests. Mirrors with different ETags look
+// the same as a file that was replaced, so their ranges must not be combined. The next attempt downloads such
+// a file in a single response, which is right in both cases.
+type unstableURLs struct {
+	mu   sync.Mutex
+	urls []string // oldest first
+}
+
+func (u *unstableURLs) contains(url string) bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return slices.Contains(u.urls, url)
+}
+
+func (u *unstableURLs) add(url string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if !slices.Contains(u.urls, url) {
+		u.urls = append(u.urls[max(0, len(u.urls)+1-maxUnstableURLs):], url)
+	}
+}
+
+func (u *unstableURLs) remove(url string) {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.urls = slices.DeleteFunc(u.urls, func(other string) bool { return other == url })
 }

@@ -20,7 +20,6 @@ import (
 
 var searchBackoff = backoff.Policy{Base: 500 * time.Millisecond, Max: 10 * time.Second}
 
-// Options configures a Directory.
 type Options struct {
 	Self    gallery.NodeID
 	Address string   // the address this node advertises

@@ -103,7 +103,7 @@ func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
 	keys := *c.current.Load()
 	if cluster != nil && keyringOf(cluster).newerThan(keys.keyring) {
 		keys.keyring, keys.previous = keyringOf(cluster), nil
-		if err := c.dir.saveKeyring(keys.keyring); err != nil {
+		if err := c.dir.saveJSON(keyringFile, keys.keyring); err != nil {
 			return err
 		}
 	}

@@ -45,7 +45,6 @@ type Dir string
 // ErrNone is returned for a directory that holds no node yet.
 var ErrNone = errors.New("the data directory is not initialized")
 
-// Load reads the node's identity.
 func (d Dir) Load() (Identity, error) {
 	var id Identity
 	b, err := os.ReadFile(d.path(file))
@@ -65,12 +64,14 @@ func (d Dir) Load() (Identity, error) {
 }
 
 // Save writes the identity durably. Call it after SaveKeys, because a directory with an identity counts as complete.
-func (d Dir) Save(id Identity) error {
-	b, err := json.MarshalIndent(id, "", "  ")
+func (d Dir) Save(id Identity) error { return d.saveJSON(file, id) }
+
+func (d Dir) saveJSON(name string, value any) error {
+	b, err := json.MarshalIndent(value, "", "  ")
 	if err != nil {
 		return err
 	}
-	return atomicfile.Write(d.path(file), b, 0o600)
+	return atomicfile.Write(d.path(name), b, 0o600)
 }
 
 // SaveKeys stores the node's certificate, its key and the trusted CAs, all PEM. The key file also holds the

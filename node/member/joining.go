@@ -38,7 +38,6 @@ type JoinRequest struct {
 	Knows  uint32       `json:"knows"` // command.CurrentVersion of the new node's release
 }
 
-// JoinResponse is the response to a JoinRequest.
 type JoinResponse struct {
 	Cluster    gallery.ClusterID `json:"cluster"`
 	Generation uint64            `json:"generation"`
@@ -98,7 +97,7 @@ func Found(l Local) (Identity, error) {
 		return id, err
 	}
 	cluster := &gallery.Cluster{Generation: id.Generation, CACert: ca.CertPEM(), CAKey: sealed}
-	if err := l.Dir.saveKeyring(keyringOf(cluster)); err != nil {
+	if err := l.Dir.saveJSON(keyringFile, keyringOf(cluster)); err != nil {
 		return id, err
 	}
 	if err := l.Dir.SaveSealed(sealed); err != nil {
@@ -186,7 +185,7 @@ func ask(ctx context.Context, client *http.Client, addr string, body []byte) (Jo
 
 func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error) {
 	id := Identity{Node: n.ID, Cluster: a.Cluster, Generation: a.Generation, Region: n.Region, Secret: a.Secret, Gossip: a.Gossip}
-	if err := l.Dir.saveKeyring(a.Keyring); err != nil {
+	if err := l.Dir.saveJSON(keyringFile, a.Keyring); err != nil {
 		return id, err
 	}
 	if err := l.Dir.SaveKeys([]byte(a.Cert), key, []byte(a.CA)); err != nil {

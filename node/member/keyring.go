@@ -10,7 +10,6 @@ import (
 
 	"loggia/cluster/pki"
 	"loggia/gallery"
-	"loggia/internal/atomicfile"
 )
 
 const keyringFile = "keyring.json"
@@ -75,12 +74,4 @@ func (d Dir) loadKeyring() (Keyring, error) {
 		return k, fmt.Errorf("%s: %w; copy this file from another node of the cluster", d.path(keyringFile), err)
 	}
 	return k, nil
-}
-
-func (d Dir) saveKeyring(k Keyring) error {
-	b, err := json.MarshalIndent(k, "", "  ")
-	if err != nil {
-		return err
-	}
-	return atomicfile.Write(d.path(keyringFile), b, 0o600)
 }

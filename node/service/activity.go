@@ -81,7 +81,6 @@ func (s *core) logsActivity() bool {
 	return c != nil && c.Version >= feature.ActivityLog
 }
 
-// DiagnosticSettings lists the diagnostic settings of a scope.
 func (s *Activity) DiagnosticSettings(_ context.Context, scope string) ([]gallery.DiagnosticSetting, error) {
 	return values(s.o.State.View().DiagnosticSettings(scope)), nil
 }

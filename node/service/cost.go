@@ -196,7 +196,6 @@ func (s *Usage) Prices(context.Context) (gallery.PriceTable, error) {
 	return *s.o.State.View().Prices(), nil
 }
 
-// PutPrices replaces the price table.
 func (s *Usage) PutPrices(ctx context.Context, t gallery.PriceTable) (gallery.PriceTable, error) {
 	var invalid error
 	resolve := func(region *gallery.RegionName) {

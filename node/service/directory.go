@@ -40,7 +40,6 @@ func (s *core) currentSubscription(ctx context.Context, v *state.View) (gallery.
 	return cmp.Or(resource.ScopeOf(ctx).Subscription, c.Subscription), nil
 }
 
-// Defaults returns the cluster's default tenant and subscription.
 func (s *Directory) Defaults(context.Context) (gallery.TenantID, gallery.SubscriptionID, error) {
 	c, err := s.defaults(s.o.State.View())
 	if err != nil {

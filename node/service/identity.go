@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -52,9 +53,7 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
-	if r.Name == "" {
-		r.Name = "owner"
-	}
+	r.Name = cmp.Or(r.Name, "owner")
 	ctx, secrets := s.secretSource(ctx)
 	row, err := s.newSecret(secrets, r.Secret, "bootstrap", "")
 	if err != nil {

@@ -77,7 +77,6 @@ func (s *Cluster) SwitchCollection(ctx context.Context, off bool) error {
 	return err
 }
 
-// eachRepository calls fn for each repository in a region's stores.
 func eachRepository(v *state.View, name gallery.RegionName, fn func(s *gallery.Store, r *gallery.Repository)) {
 	for _, s := range v.Stores(name) {
 		for _, k := range v.RepositoryKeys(s.ID) {

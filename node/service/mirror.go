@@ -50,7 +50,6 @@ func (s *Mirrors) Mirrors(ctx context.Context) (out []resource.Mirror, _ error) 
 	return out, nil
 }
 
-// Mirror returns the mirror of an image.
 func (s *Mirrors) Mirror(ctx context.Context, ref gallery.ImageRef) (resource.Mirror, error) {
 	row, err := found(s.o.State.View().Mirror(ref), "get mirror", ref.String())
 	if err != nil {

@@ -11,7 +11,6 @@ import (
 	"loggia/gallery"
 )
 
-// Groups lists the resource groups of a subscription.
 func (s *Resources) Groups(_ context.Context, sub gallery.SubscriptionID) ([]gallery.ResourceGroup, error) {
 	return values(s.o.State.View().Groups(sub)), nil
 }
@@ -78,7 +77,6 @@ func (s *Resources) DeleteLock(ctx context.Context, l gallery.Lock, w resource.W
 	return err
 }
 
-// Operation returns an operation of the subscription with its progress.
 func (s *Resources) Operation(_ context.Context, sub gallery.SubscriptionID, id gallery.OperationID) (resource.Operation, error) {
 	v := s.o.State.View()
 	row := v.Operation(id)

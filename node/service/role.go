@@ -43,7 +43,6 @@ func (s *Roles) RoleAssignments(context.Context) ([]gallery.RoleAssignment, erro
 	return values(s.o.State.View().AssignmentsUnder(gallery.RootScope)), nil
 }
 
-// PutRoleAssignment creates a role assignment.
 func (s *Roles) PutRoleAssignment(ctx context.Context, a gallery.RoleAssignment, w resource.Write) (gallery.RoleAssignment, error) {
 	return commit[gallery.RoleAssignment](ctx, s.core, w, &command.AssignmentPut{Assignment: a, If: precondition(w)})
 }

@@ -32,7 +32,6 @@ type Change struct {
 	Warning string           `json:"warning,omitempty"`
 }
 
-// PropertyChange is the change of one property.
 type PropertyChange struct {
 	Path   string     `json:"path"`
 	Type   ChangeType `json:"propertyChangeType"`

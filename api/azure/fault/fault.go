@@ -104,7 +104,6 @@ type Fault struct {
 	Details []*Fault `json:"details,omitempty"`
 }
 
-// New returns a fault.
 func New(code Code, message string, args ...any) *Fault {
 	return &Fault{Code: code, Message: fmt.Sprintf(message, args...)}
 }

@@ -2,6 +2,7 @@ package schema
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -162,10 +163,7 @@ func (d *decoder) text(f *field, v any, at string) (any, bool) {
 		d.bad(fault.InvalidRequestContent, at, "The property must be a string.")
 		return nil, false
 	}
-	limit := f.max
-	if limit == 0 {
-		limit = maxText
-	}
+	limit := cmp.Or(f.max, maxText)
 	if len(s) > limit {
 		d.bad(fault.InvalidParameter, at, "The string has %d bytes; the limit is %d.", len(s), limit)
 		return nil, false

@@ -26,7 +26,6 @@ type Resource struct {
 
 const groupType = "Microsoft.Resources/resourceGroups"
 
-// IsDeployment reports whether the resource is a nested deployment.
 func (r *Resource) IsDeployment() bool { return strings.EqualFold(r.Type, gallery.DeploymentType) }
 
 // Deployed reports whether the deployment writes the resource.

@@ -44,7 +44,6 @@ func (k Key) text(write func(io.Writer) error) string {
 	return out.String()
 }
 
-// Public returns the armored public key.
 func (k Key) Public() string {
 	return k.text(func(out io.Writer) error {
 		w, err := armor.Encode(out, openpgp.PublicKeyType, nil)

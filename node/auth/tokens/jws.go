@@ -112,7 +112,6 @@ func header(h jose.Header) error {
 	return nil
 }
 
-// read decodes claims.
 func read(payload []byte) (claims, error) {
 	var c claims
 	if err := json.Unmarshal(payload, &c); err != nil {

@@ -6,6 +6,7 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -62,7 +63,6 @@ func newKeyring(secret []byte) *keyring {
 	return &keyring{secret: secret, public: map[string]*rsa.PublicKey{}, private: map[string]*rsa.PrivateKey{}}
 }
 
-// verifying returns the public key of a row.
 func (k *keyring) verifying(row *gallery.SigningKey) (*rsa.PublicKey, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -81,7 +81,6 @@ func (k *keyring) verifying(row *gallery.SigningKey) (*rsa.PublicKey, error) {
 	return p, nil
 }
 
-// signing returns the private key of a row.
 func (k *keyring) signing(row *gallery.SigningKey) (*rsa.PrivateKey, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -162,10 +161,7 @@ func Rotation(rows []*gallery.SigningKey, now time.Time) (from time.Time, add bo
 
 // hasFutureKey reports whether a key is published but not in use yet.
 func hasFutureKey(rows []*gallery.SigningKey, now time.Time) bool {
-	for _, r := range rows {
-		if r.NotBefore.After(now.Add(Skew)) {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(rows, func(r *gallery.SigningKey) bool {
+		return r.NotBefore.After(now.Add(Skew))
+	})
 }

@@ -59,7 +59,6 @@ type Minted struct {
 	Principal gallery.PrincipalID
 }
 
-// mint signs a token for a principal.
 func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how string) (Minted, error) {
 	c := v.Cluster()
 	now := s.o.Clock.Now()

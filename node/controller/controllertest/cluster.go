@@ -28,15 +28,12 @@ var Image = gallery.ImageRef{GalleryRef: gallery.GalleryRef{Subscription: Subscr
 
 func id[T ~string](family, n int) T { return T(fmt.Sprintf("%08x-0000-4000-8000-%012x", family, n)) }
 
-// Store returns the ID of store n.
 func Store(n int) gallery.StoreID { return id[gallery.StoreID](0x51, n) }
 
 var storeOf = map[gallery.RegionName]gallery.StoreID{"a": Store(1), "b": Store(2)}
 
-// Node returns the ID of node n.
 func Node(n int) gallery.NodeID { return id[gallery.NodeID](0x52, n) }
 
-// Disk returns the ID of disk n.
 func Disk(n int) gallery.DiskID { return id[gallery.DiskID](0x53, n) }
 
 // Version returns version n of Image, which has disk n. It is created in the first region.
@@ -155,7 +152,6 @@ func (c *Cluster) Must(err error) {
 	}
 }
 
-// OpenUpload opens the upload of a disk in a region.
 func (c *Cluster) OpenUpload(region gallery.RegionName, size int64) *command.UploadGranted {
 	c.T.Helper()
 	return c.Do(&command.UploadOpen{ID: id[gallery.UploadID](0x54, int(c.Entries())), Domain: gallery.DomainOf(Tenant),

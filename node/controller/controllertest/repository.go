@@ -35,7 +35,6 @@ type PublishedDisk struct {
 	Content servetest.Disk
 }
 
-// NewRepository returns an empty repository.
 func NewRepository(t *testing.T) *Repository {
 	r := &Repository{Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Disks: map[int]PublishedDisk{},
 		Key:    gallery.RepositoryKey{Store: Store(2), Slot: 1, Domain: gallery.DomainOf(Tenant)},
@@ -60,7 +59,6 @@ func (r *Repository) Recover() {
 	r.writeIdentity(2)
 }
 
-// Claims returns the repository claims of node n.
 func (r *Repository) Claims(n int) *schedule.Claims {
 	return &schedule.Claims{Self: Node(n), Lease: Lease, Reports: r, State: r.Machine}
 }

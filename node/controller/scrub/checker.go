@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -193,4 +194,44 @@ func (c *Checker) repository(k gallery.RepositoryKey, r limit.Rates) (*repositor
 		return nil, err
 	}
 	return bare.Over(limit.Pace(bare.Store, r)), nil
+}
+
+// busyWeight slows scheduled scrubs to 1/8 of their rate while the region is replicating or publishing.
+const busyWeight = 8
+
+// weighEvery is how often the weigher checks for transfers.
+const weighEvery = time.Second
+
+// weigher computes the rate-limit weight of scheduled scrubs. It is safe for concurrent use.
+type weigher struct {
+	o Options
+
+	mu   sync.Mutex
+	at   time.Time
+	last int64
+}
+
+func (w *weigher) weight() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if now := w.o.Clock.Now(); w.last == 0 || now.Sub(w.at) >= weighEvery {
+		w.at, w.last = now, 1
+		if w.transfers(now) {
+			w.last = busyWeight
+		}
+	}
+	return w.last
+}
+
+// transfers reports whether any node of the region is writing to its stores.
+func (w *weigher) transfers(now time.Time) bool {
+	v := w.o.State.View()
+	for _, r := range v.ClaimedReplicas() {
+		if r.Key.Region == w.o.Region {
+			return true
+		}
+	}
+	return slices.ContainsFunc(v.Uploads(), func(u *gallery.Upload) bool {
+		return u.Region == w.o.Region && u.State == gallery.UploadOpen && now.Before(u.Claim.Deadline)
+	})
 }

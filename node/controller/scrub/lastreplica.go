@@ -35,12 +35,9 @@ func lastReplicas(v *state.View, k gallery.RepositoryKey) []collect.Disk {
 
 // hasOtherReplica reports whether a disk has another complete replica that is readable and not known to be damaged.
 func hasOtherReplica(v *state.View, r *gallery.Replica) bool {
-	for _, other := range v.ReplicasOfDisk(r.Key.Disk) {
-		if other.Key != r.Key && other.Whole() && v.Readable(other) && other.Reason != gallery.ReasonDamaged {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(v.ReplicasOfDisk(r.Key.Disk), func(other *gallery.Replica) bool {
+		return other.Key != r.Key && other.Whole() && v.Readable(other) && other.Reason != gallery.ReasonDamaged
+	})
 }
 
 // markRepairable marks the affected replicas as lost before their packs leave the index. If two regions repair the same

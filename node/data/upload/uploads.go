@@ -2,6 +2,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"strings"
@@ -247,10 +248,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if !gallery.ValidID(r.ID) {
 		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: "must be a UUID in lower case"}
 	}
-	kind := gallery.ContentKind(r.Kind)
-	if kind == "" {
-		kind = gallery.ContentDisk
-	}
+	kind := cmp.Or(gallery.ContentKind(r.Kind), gallery.ContentDisk)
 	u.refreshState(ctx) // the target and the bases may have been written through another node
 	v := u.o.State.View()
 	target := r.Target

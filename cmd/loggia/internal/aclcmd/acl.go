@@ -178,7 +178,6 @@ come from an external OIDC provider: --subject is the user's subject, or the gro
 	return cmd
 }
 
-// principalWithSecret is a principal with its new client secret.
 type principalWithSecret struct {
 	v1.Principal
 	ClientSecret string `json:"clientSecret"`

@@ -37,11 +37,7 @@ receiver then needs the base: as a version for import, or as a local image for e
 	f.StringVar(&base, "base", "", "GALLERY/IMAGE/VERSION that the receiver already has")
 	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
 	f.BoolVar(&o.AllowPlaintext, "allow-plaintext", false, "accept an encrypted version, although the bundle is not encrypted")
-	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[0], 3)
-		if err != nil {
-			return err
-		}
+	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) (err error) {
 		if out == "" {
 			return clierr.Usagef("--output must not be empty; name a file, or - for standard output")
 		}

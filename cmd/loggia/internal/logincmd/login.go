@@ -21,7 +21,6 @@ import (
 	"loggia/internal/printable"
 )
 
-// loginOptions holds the flags of loggia login.
 type loginOptions struct {
 	issuer          string
 	redirectURL     string

@@ -22,7 +22,6 @@ import (
 	"loggia/internal/clierr"
 )
 
-// Migrate returns loggia migrate.
 func Migrate(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "migrate", Short: "Copy a gallery from another service", GroupID: cli.GroupImages}
 	cmd.AddCommand(azureCommand(env))

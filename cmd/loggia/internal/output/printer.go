@@ -113,7 +113,6 @@ func dropStyle(n *yaml.Node) {
 	}
 }
 
-// PrintJSONLine prints v as one line of JSON.
 func (p *Printer) PrintJSONLine(v any) error { return p.PrintJSON(json.Marshal(v)) }
 
 // Notef prints a line to standard error, where it does not disturb the output of any format.

@@ -34,11 +34,8 @@ The URL goes to standard output. With --output json you also get the URL of its 
 	f.StringVar(&request.Format, "format", "raw", "raw, qcow2 or vhd (fixed)")
 	f.StringVar(&request.Disk, "disk", "", "os, or the LUN of a data disk (default: os)")
 	f.DurationVar(&ttl, "ttl", gallery.DefaultDownloadTTL, "how long the URL is valid, from 1s to 7d")
-	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		n, err := input.SplitName(args[0], 3)
+	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		switch {
-		case err != nil:
-			return err
 		case ttl < time.Second || ttl > gallery.MaxDownloadTTL:
 			return clierr.Usagef("--ttl %s: must be between 1s and 7d", textinput.FormatDuration(ttl))
 		case !slices.Contains([]string{"raw", "qcow2", "vhd"}, request.Format):

@@ -93,7 +93,6 @@ func Quota(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// allSubscriptions reads --all-subscriptions.
 func allSubscriptions(cmd *cobra.Command) (bool, error) {
 	all, err := cmd.Flags().GetBool("all-subscriptions")
 	if all && cmd.Flags().Changed("subscription") {

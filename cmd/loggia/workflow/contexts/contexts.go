@@ -187,7 +187,6 @@ func SetFallbacks(name string, addresses []string, found Discovery) error {
 	})
 }
 
-// Use makes a context the current one.
 func Use(name string) error {
 	return update(func(file *File) error {
 		_, err := file.Find(name)

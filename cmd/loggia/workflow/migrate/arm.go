@@ -92,7 +92,6 @@ func trustedRoots(file string) (*x509.CertPool, error) {
 	return roots, nil
 }
 
-// Close ends idle connections.
 func (a *Azure) Close() { a.http.CloseIdleConnections() }
 
 // azureError is an error response or a failed operation. It has no gallery.Kind, which would blame the destination.

@@ -30,7 +30,6 @@ type exportedDisk struct {
 	release func()
 }
 
-// Close ends the export.
 func (d exportedDisk) Close() error {
 	defer d.release()
 	return d.Disk.Close()
