@@ -52,10 +52,10 @@ func (t Table) widths() (columns []int, total int) {
 	return columns, total - columnGap
 }
 
-// Fits reports whether the table fits TableWidth with one line for each row.
+// Fits reports whether the table is narrow enough to keep full names. Scripts match those, so the limit is above TableWidth.
 func (t Table) Fits() bool {
 	_, total := t.widths()
-	return total <= TableWidth
+	return total <= 120
 }
 
 // layout returns the widths of the columns, with 0 for those that must move below their rows for the rest to fit limit.
