@@ -47,6 +47,24 @@ type Host struct {
 	Created    time.Time         `cbor:"7,keyasint,omitzero"`
 	// Addresses are the URLs at which the host reaches the cluster. If there are none, it uses those of the nodes.
 	Addresses []string `cbor:"8,keyasint,omitempty" since:"13"`
+
+	// These two have commands of their own, and are not covered by the etag.
+	Pins  []HostPin `cbor:"9,keyasint,omitempty" since:"13"`  // at most one for each image
+	Retry uint64    `cbor:"10,keyasint,omitempty" since:"13"` // the index of the last request to end the agent's backoff
+}
+
+// HostPin holds a host on a version, unless that is revoked. The version exists: deleting it removes the pin.
+type HostPin struct {
+	Version   VersionRef `cbor:"1,keyasint"`
+	Selectors []string   `cbor:"2,keyasint"` // the channels, or latest, that it overrides
+}
+
+// Pin returns the host's pin for an image, or nil.
+func (h *Host) Pin(image ImageRef) *HostPin {
+	if i := slices.IndexFunc(h.Pins, func(p HostPin) bool { return p.Version.ImageRef.Fold() == image.Fold() }); i >= 0 {
+		return &h.Pins[i]
+	}
+	return nil
 }
 
 // HostCredential is the stored part of a host's token.

@@ -23,6 +23,19 @@ type HostStatus struct {
 	Contact time.Time   `cbor:"3,keyasint,omitzero"`
 	Agent   HostAgent   `cbor:"4,keyasint"`
 	Images  []HostImage `cbor:"5,keyasint,omitempty"`
+	Events  []HostEvent `cbor:"6,keyasint,omitempty" since:"13"` // newest first
+}
+
+// MaxHostEvents is the number of events that a host keeps.
+const MaxHostEvents = 12
+
+// HostEvent is a change on a host.
+type HostEvent struct {
+	Time    time.Time `cbor:"1,keyasint"`
+	Kind    string    `cbor:"2,keyasint"` // online, offline, switched, failed, withdrew, pinned, unpinned or retried
+	Follow  string    `cbor:"3,keyasint,omitempty"`
+	Version string    `cbor:"4,keyasint,omitempty"`
+	Error   string    `cbor:"5,keyasint,omitempty"`
 }
 
 // HostAgent describes the agent that sent a host's report.
@@ -41,6 +54,7 @@ type HostAgent struct {
 	Addresses string `cbor:"10,keyasint,omitempty" since:"13"`
 	CAs       string `cbor:"11,keyasint,omitempty" since:"13"`
 	Learns    bool   `cbor:"12,keyasint,omitempty" since:"13"` // it learns them from the cluster, unlike an agent of 0.4.0
+	Retry     uint64 `cbor:"13,keyasint,omitempty" since:"13"` // the last Host.Retry that it has acted on
 }
 
 // HostImage is an agent's report on one name that it follows. All but Source is untrusted.
@@ -57,6 +71,8 @@ type HostImage struct {
 	Retired bool `cbor:"9,keyasint,omitempty" since:"13"`
 	// Source is the gallery that a shared name referred to while the host could read it. The leader sets it.
 	Source GalleryRef `cbor:"10,keyasint,omitzero" since:"13"`
+	// Window is the host's download window, while the download of Target waits for it.
+	Window string `cbor:"11,keyasint,omitempty" since:"13"`
 }
 
 // HeldVersion is a version that is installed on a host.
@@ -93,6 +109,7 @@ func (i *HostImage) Validate() error {
 	f.text("driver", i.Driver, MaxHostText)
 	f.text("current", i.Current, MaxHostText)
 	f.text("target", i.Target, MaxHostText)
+	f.text("window", i.Window, MaxHostText)
 	f.text("error", i.Error, MaxHostError)
 	f.text("lastError", i.LastError, MaxHostError)
 	year := i.ErrorTime.UTC().Year()

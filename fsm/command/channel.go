@@ -29,7 +29,7 @@ var channelDefs = []Def{
 }
 
 // ChannelSet creates or moves a channel. It fails with ErrRevoked for a revoked version, and with ErrQuota above
-// gallery.MaxChannels.
+// gallery.MaxChannels. With a version, it aborts the channel's rollout.
 type ChannelSet struct {
 	Image   gallery.ImageRef     `cbor:"1,keyasint"`
 	Name    gallery.ChannelName  `cbor:"2,keyasint"`
@@ -42,7 +42,8 @@ type ChannelSet struct {
 }
 
 // ChannelRollback moves each of the regions back by one version. Without regions, it removes the most recently set
-// version from the channel. It fails with ErrConflict if that would leave a region without a version.
+// version from the channel. It fails with ErrConflict if that would leave a region without a version. If the channel has
+// an active rollout, it only aborts that.
 type ChannelRollback struct {
 	Image   gallery.ImageRef     `cbor:"1,keyasint"`
 	Name    gallery.ChannelName  `cbor:"2,keyasint"`

@@ -12,6 +12,8 @@ const (
 	KindHostRotate  Kind = 641
 	KindHostDelete  Kind = 642
 	KindHostReports Kind = 643
+	KindHostPin     Kind = 644
+	KindHostRetry   Kind = 645
 )
 
 var hostDefs = []Def{
@@ -19,12 +21,14 @@ var hostDefs = []Def{
 	declare[HostRotate, gallery.Host]("host.rotate", feature.Hosts, byUser),
 	declare[HostDelete, noValue]("host.delete", feature.Hosts, byUser),
 	declare[HostReports, noValue]("host.reports", feature.Hosts, byAnyNode),
+	declare[HostPin, gallery.Host]("host.pin", feature.Rollouts, byUser),
+	declare[HostRetry, gallery.Host]("host.retry", feature.Rollouts, byUser),
 }
 
 // HostPut adds or changes a host. It fails with ErrConflict if a host with another id has the name, and with ErrQuota
 // above gallery.QuotaHosts. Its result is the *gallery.Host.
 type HostPut struct {
-	Host gallery.Host `cbor:"1,keyasint"` // apply sets ETag and Created
+	Host gallery.Host `cbor:"1,keyasint"` // apply sets ETag, Created, Pins and Retry
 	If   Precondition `cbor:"2,keyasint,omitzero"`
 }
 
@@ -39,6 +43,19 @@ type HostRotate struct {
 type HostDelete struct {
 	Ref gallery.HostRef `cbor:"1,keyasint"`
 	If  Precondition    `cbor:"2,keyasint,omitzero"`
+}
+
+// HostPin pins a host to a version of an image in its subscription. It fails with ErrConflict unless the host's channel has
+// served the version. Its result is the *gallery.Host.
+type HostPin struct {
+	Ref     gallery.HostRef  `cbor:"1,keyasint"`
+	Image   gallery.ImageRef `cbor:"2,keyasint"`
+	Version *gallery.Version `cbor:"3,keyasint,omitempty"` // nil removes the pin
+}
+
+// HostRetry asks a host's agent to end its backoff. Its result is the *gallery.Host.
+type HostRetry struct {
+	Ref gallery.HostRef `cbor:"1,keyasint"`
 }
 
 // HostReports stores changes in the status of hosts. Build it with PackHostChanges. It skips changes that are invalid
@@ -70,6 +87,8 @@ func (*HostPut) Kind() Kind     { return KindHostPut }
 func (*HostRotate) Kind() Kind  { return KindHostRotate }
 func (*HostDelete) Kind() Kind  { return KindHostDelete }
 func (*HostReports) Kind() Kind { return KindHostReports }
+func (*HostPin) Kind() Kind     { return KindHostPin }
+func (*HostRetry) Kind() Kind   { return KindHostRetry }
 
 func (c *HostPut) Check() error { return c.Host.Validate() }
 
@@ -81,6 +100,14 @@ func (c *HostRotate) Check() error {
 }
 
 func (c *HostDelete) Check() error { return gallery.CheckHostName(c.Ref.Name) }
+func (c *HostRetry) Check() error  { return gallery.CheckHostName(c.Ref.Name) }
+
+func (c *HostPin) Check() error {
+	if c.Image.Subscription != c.Ref.Subscription || c.Image.Kind != gallery.ArtifactImage {
+		return invalid("image", "must be an image in the host's subscription")
+	}
+	return first(gallery.CheckHostName(c.Ref.Name), checkImageRef(c.Image))
+}
 
 // Check accepts any batch, which MaxSize bounds. Apply checks each report.
 func (c *HostReports) Check() error { return nil }
@@ -104,6 +131,8 @@ func hostTarget(ref gallery.HostRef) Target { return Target{gallery.HostType, re
 func (c *HostPut) Action(Resolver) Action    { return hostTarget(c.Host.Ref).write() }
 func (c *HostRotate) Action(Resolver) Action { return hostTarget(c.Ref).action("rotate") }
 func (c *HostDelete) Action(Resolver) Action { return hostTarget(c.Ref).delete() }
+func (c *HostPin) Action(Resolver) Action    { return hostTarget(c.Ref).write() }
+func (c *HostRetry) Action(Resolver) Action  { return hostTarget(c.Ref).action("retry") }
 
 // IgnoresLocks implements LockExempt: a lock must not keep a leaked credential valid.
 func (*HostRotate) IgnoresLocks() {}

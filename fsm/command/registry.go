@@ -24,7 +24,7 @@ type Def struct {
 var defs = join(
 	activityDefs, bandwidthDefs, channelDefs, clusterDefs, deploymentDefs, downloadDefs, encryptionSetDefs,
 	expireDefs, feedDefs, galleryDefs, hostDefs, mirrorDefs, nodeDefs, principalDefs,
-	protectionDefs, regionDefs, replicaDefs, repositoryDefs, roleDefs, sharingDefs, snapshotDefs,
+	protectionDefs, regionDefs, replicaDefs, repositoryDefs, roleDefs, rolloutDefs, sharingDefs, snapshotDefs,
 	storeDefs, tenancyDefs, tokenDefs, uploadDefs, usageDefs,
 )
 

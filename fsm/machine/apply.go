@@ -112,6 +112,16 @@ func run(at *apply.Entry, e command.Envelope) (any, error) {
 	return value, cmp.Or(at.LateRefusal, checkStoredBytes())
 }
 
+// PlanRollout returns the rollout that a command would start, before its first wave, or the error with which apply would
+// refuse it.
+func PlanRollout(v *state.View, c *command.RolloutStart) (*gallery.Rollout, error) {
+	if err := cmp.Or(c.Check(), admission.Check(v, c)); err != nil {
+		return nil, err
+	}
+	r, _, err := releases.PlanRollout(v, c)
+	return r, err
+}
+
 // recordOperation stores the entry's operation. If the state that it waits for is already reached, it ends at once.
 func recordOperation(e *apply.Entry) {
 	o := e.Started

@@ -78,9 +78,19 @@ func isVersion(row *gallery.ImageVersion, version gallery.Version) bool {
 	return row != nil && row.Ref.Version == version
 }
 
-// channelExemptions returns, for each version that a channel needs, the reason why retention must keep it.
+// channelExemptions returns, for each version that a channel, rollout or pin needs, the reason why retention must keep it.
 func (v *View) channelExemptions(image gallery.ImageRef) map[gallery.Version]string {
 	reasons := map[gallery.Version]string{}
+	for _, host := range PinnedHosts(v, image) {
+		if pin := host.Pin(image); v.Revocation(pin.Version) == nil {
+			reasons[pin.Version.Version] = "pinned on a host"
+		}
+	}
+	for _, r := range Rollouts(v).OfImage(image) {
+		if r.Active() {
+			reasons[r.Version] = "rolling out on channel " + string(r.Channel)
+		}
+	}
 	for _, c := range v.Channels(image) {
 		for _, region := range v.Regions() {
 			for _, audience := range []Audience{Consumer, Owner} {

@@ -33,7 +33,7 @@ type Row interface {
 		gallery.Mirror | gallery.BuildHistory | gallery.RevokedContent | gallery.Signature | gallery.FederatedCredential |
 		gallery.Channel | gallery.Feed | gallery.FeedDigests | gallery.Host | gallery.HostStatus | gallery.BootHint |
 		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL | gallery.Downloads |
-		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet
+		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet | gallery.Rollout | gallery.RolloutMember
 }
 
 // table describes one table: its primary key and its secondary indexes. Tables never change at run time.

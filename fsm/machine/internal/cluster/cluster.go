@@ -6,6 +6,7 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/machine/internal/releases"
 	"loggia/fsm/machine/internal/replicas"
 	"loggia/fsm/machine/internal/tenancy"
 	"loggia/fsm/state"
@@ -85,6 +86,7 @@ func clusterSetGeneration(e *apply.Entry, c *command.ClusterSetGeneration) (*app
 			return apply.Invalid("", "generation", "it is %d and only grows", row.Generation)
 		}
 		row.Generation = c.Generation
+		releases.PauseRollouts(e.Tx)
 		row.CollectionOff = row.CollectionOff || e.Knows(feature.GarbageCollection)
 		if e.Knows(feature.ReindexOnRecovery) {
 			replicas.ReindexAfterRecovery(e.Tx, row)

@@ -18,6 +18,7 @@ import (
 var Handlers = []apply.Handler{
 	apply.Handle(hostPut),
 	apply.Handle(hostRotate),
+	apply.Handle(hostRetry),
 	apply.Handle(hostDelete),
 	apply.Handle(hostReports),
 }
@@ -26,11 +27,11 @@ func hostPut(e *apply.Entry, c *command.HostPut) (*gallery.Host, error) {
 	row := c.Host
 	name, sub := row.Ref.Name, row.Ref.Subscription
 	e.AddNote(fmt.Sprintf("scope %s", row.Scope))
-	row.ETag, row.Created = 0, e.Now()
+	row.ETag, row.Created, row.Pins, row.Retry = 0, e.Now(), nil, 0
 	limit, _ := e.QuotaLimit(gallery.QuotaHosts, sub, "")
 	switch old := e.Host(row.Ref); {
 	case old != nil && old.ID == row.ID:
-		row.ETag, row.Created = old.ETag, old.Created
+		row.ETag, row.Created, row.Pins, row.Retry = old.ETag, old.Created, old.Pins, old.Retry
 		if row.Credential != old.Credential {
 			e.AddNote("credential rotated")
 		}
@@ -82,6 +83,18 @@ func hostRotate(e *apply.Entry, c *command.HostRotate) (*gallery.Host, error) {
 	return &row, nil
 }
 
+func hostRetry(e *apply.Entry, c *command.HostRetry) (*gallery.Host, error) {
+	old, err := existingHost(e.View, c.Ref, command.Precondition{})
+	if err != nil {
+		return nil, err
+	}
+	row := *old
+	row.Retry = e.Index()
+	state.Put(e.Tx, &row)
+	RecordEvent(e.Tx, c.Ref, gallery.HostEvent{Kind: "retried"})
+	return &row, nil
+}
+
 func hostDelete(e *apply.Entry, c *command.HostDelete) (*apply.None, error) {
 	row, err := existingHost(e.View, c.Ref, c.If)
 	if err == nil {
@@ -115,6 +128,7 @@ func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
 	} else if c.Report == nil {
 		return
 	}
+	before := row
 	// A node's clock can be ahead, and a corrected state time can be behind the stored contact.
 	contact := c.Contact.UTC()
 	if contact.After(tx.Now()) {
@@ -133,6 +147,7 @@ func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
 			row.Agent, row.Images = r.Agent, mergeHostImages(row.Images, r)
 		}
 	}
+	addChanges(tx, &row, &before)
 	state.Put(tx, &row)
 }
 

@@ -32,6 +32,7 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 		if err := checkChannelVersion(e.View, &row, *c.Version, regions); err != nil {
 			return nil, apply.WithResource(err, row.String())
 		}
+		abortRollout(e, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByMove)
 		moved := changeStacks(&row, regions, func(stack channelStack) channelStack {
 			return append(channelStack{{Version: *c.Version, Index: e.Index()}}, withoutVersion(stack, *c.Version)...)
 		})
@@ -122,6 +123,10 @@ func channelRollback(e *apply.Entry, c *command.ChannelRollback) (*apply.None, e
 		return nil, apply.WithResource(err, old.String())
 	}
 	row := *old
+	if abortRollout(e, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByRollback) {
+		putChannel(e, &row) // the rollout was the last release, so the channel's own version stays
+		return nil, nil
+	}
 	withdrawn := versionsToWithdraw(e.View, old, regions)
 	if len(withdrawn) == 0 {
 		return nil, apply.Fail(gallery.ErrConflict, old.String(), "it has no version%s; use loggia channel set", inRegions(regions))
@@ -196,9 +201,23 @@ func checkRolledBack(view *state.View, row, old *gallery.Channel) error {
 func channelDelete(e *apply.Entry, c *command.ChannelDelete) (*apply.None, error) {
 	row, err := existingChannel(e.View, c.Image, c.Name, c.If)
 	if err == nil {
-		state.Delete(e.Tx, row)
+		dropChannel(e.Tx, row)
 	}
 	return nil, err
+}
+
+// dropChannel deletes a channel with its rollout and its part in pins.
+func dropChannel(tx *state.Tx, c *gallery.Channel) {
+	if r := state.Rollouts(tx.View).Of(c.Image, c.Name); r != nil {
+		dropMembers(tx, r)
+		state.Delete(tx, r)
+	}
+	for _, host := range state.PinnedHosts(tx.View, c.Image) {
+		pin := *host.Pin(c.Image)
+		pin.Selectors = without(pin.Selectors, string(c.Name))
+		putPin(tx, host, pin)
+	}
+	state.Delete(tx, c)
 }
 
 // changeStacks replaces the stacks of some regions, or of all, and reports whether one changed.
@@ -279,18 +298,31 @@ func inRegions(regions []gallery.RegionName) (text string) {
 	return text
 }
 
-// CheckNotOnChannel refuses to delete a version that a channel serves or is moving to.
+// CheckNotOnChannel refuses to delete a version that a channel serves or is moving to, or that a host is pinned to.
 func CheckNotOnChannel(view *state.View, ref gallery.VersionRef) error {
 	if c := view.ChannelHolding(ref); c != nil {
 		return apply.Fail(gallery.ErrInUse, ref.String(), "it is on channel %s%s; move or delete the channel first",
 			c.Name, inRegions(view.ChannelRegions(c, ref.Version)))
 	}
+	for _, r := range state.Rollouts(view).OfImage(ref.ImageRef) {
+		if r.Active() && r.Version == ref.Version {
+			return apply.Fail(gallery.ErrInUse, ref.String(), "it is rolling out on channel %s; abort the rollout first", r.Channel)
+		}
+	}
+	if len(hostsPinnedTo(view, ref)) > 0 && view.Revocation(ref) == nil {
+		return apply.Fail(gallery.ErrInUse, ref.String(),
+			"a host is pinned to it; unpin the host (see loggia host list --state pinned), or revoke the version first")
+	}
 	return nil
 }
 
-// DropFromChannels removes a deleted version from all stacks. Otherwise a new version with its number would be on the
-// channels without anyone having moved them.
+// DropFromChannels removes a deleted version from all stacks, rollouts and pins. Otherwise a new version with its number
+// would be on the channels without anyone having moved them.
 func DropFromChannels(tx *state.Tx, ref gallery.VersionRef) {
+	dropFromRollouts(tx, ref)
+	for _, host := range hostsPinnedTo(tx.View, ref) {
+		putPin(tx, host, gallery.HostPin{Version: ref})
+	}
 	apply.Rewrite(tx, tx.Channels(ref.ImageRef), func(c *gallery.Channel) bool {
 		return changeStacks(c, nil, func(stack channelStack) channelStack { return withoutVersion(stack, ref.Version) })
 	})
@@ -298,7 +330,7 @@ func DropFromChannels(tx *state.Tx, ref gallery.VersionRef) {
 
 func DropChannels(tx *state.Tx, image gallery.ImageRef) {
 	for _, c := range tx.Channels(image) {
-		state.Delete(tx, c)
+		dropChannel(tx, c)
 	}
 }
 

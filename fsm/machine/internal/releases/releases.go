@@ -1,5 +1,5 @@
-// Package releases applies the commands that decide which version users get: channels, signatures, revocation and
-// moderation.
+// Package releases applies the commands that decide which version users get: channels, rollouts, pins, signatures,
+// revocation and moderation.
 package releases
 
 import "loggia/fsm/machine/internal/apply"
@@ -9,6 +9,13 @@ var Handlers = []apply.Handler{
 	apply.Handle(channelSet),
 	apply.Handle(channelRollback),
 	apply.Handle(channelDelete),
+
+	apply.Handle(rolloutStart),
+	apply.Handle(rolloutStop),
+	apply.Handle(rolloutResume),
+	apply.Handle(rolloutAdvance),
+	apply.Handle(rolloutProgress),
+	apply.Handle(hostPin),
 
 	apply.Handle(versionRevoke),
 	apply.Handle(reportFile),

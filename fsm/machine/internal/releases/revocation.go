@@ -32,6 +32,11 @@ func versionRevoke(e *apply.Entry, c *command.VersionRevoke) (*apply.None, error
 		return nil, nil
 	}
 	e.AddNote("reason: " + c.Reason)
+	for _, r := range state.Rollouts(e.View).OfImage(c.Ref.ImageRef) {
+		if r.Version == c.Ref.Version {
+			abortRollout(e, r, gallery.RolloutByRevocation)
+		}
+	}
 	recordOnChannels(e, version.Ref, gallery.ChannelActionRevoke)
 	SetRevocation(e.Tx, version.Ref, &gallery.Revocation{Reason: c.Reason, By: e.Principal, Time: e.Now()})
 	return nil, nil

@@ -115,7 +115,7 @@ func dropUnsigned(e *apply.Entry, c *gallery.Channel) (dropped bool, err error) 
 		e.AddNote("unsigned version " + number.String() + " is no longer a rollback target of " + string(c.Name))
 		dropped = true
 	}
-	return dropped, nil
+	return dropped, checkAssignmentsSigned(e.View, c)
 }
 
 // dropUnsignedFromChannels runs after a signature was deleted or invalidated.

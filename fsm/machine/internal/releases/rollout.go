@@ -1,0 +1,239 @@
+package releases
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/fsm/machine/internal/apply"
+	"loggia/fsm/state"
+	"loggia/gallery"
+)
+
+func rolloutStart(e *apply.Entry, c *command.RolloutStart) (*apply.None, error) {
+	e.AddNote(fmt.Sprintf("rollout of %s started", c.Version))
+	r, hosts, err := PlanRollout(e.View, c)
+	if err != nil {
+		return nil, err
+	}
+	r.ID, r.Waves, r.Created, r.CreatedBy = e.Index(), []gallery.WaveRecord{{}}, e.Now(), e.Principal
+	fillWave(e, r, hosts)
+	putRollout(e.Tx, r)
+	return nil, nil
+}
+
+// PlanRollout checks a start, and returns its rollout before the first wave.
+func PlanRollout(view *state.View, c *command.RolloutStart) (*gallery.Rollout, []state.RolloutHost, error) {
+	channel, err := existingChannel(view, c.Of.Image, c.Of.Channel, c.Of.If)
+	if err != nil {
+		return nil, nil, err
+	}
+	r := &gallery.Rollout{Image: channel.Image, Channel: channel.Name, Version: c.Version, Plan: c.Plan, State: gallery.RolloutRunning}
+	if last := state.Rollouts(view).Of(r.Image, r.Channel); last.Active() {
+		return nil, nil, apply.Fail(gallery.ErrConflict, r.String(),
+			"the rollout of %s is %s, and a channel has one at a time; let it end, or run loggia rollout abort", last.Version, last.State)
+	} else if last != nil {
+		r.Aborted = without(last.Aborted, r.Version)
+	}
+	hosts, _ := state.Rollouts(view).Hosts(r)
+	return r, hosts, apply.WithResource(checkRolloutVersion(view, channel, r.Version, hosts), r.String())
+}
+
+func checkRolloutVersion(view *state.View, c *gallery.Channel, number gallery.Version, hosts []state.RolloutHost) error {
+	var hostRegions []gallery.RegionName
+	empty, moves := true, false
+	for _, region := range view.Regions() {
+		stack := c.Stack(region.Name)
+		empty, moves = empty && len(stack) == 0, moves || len(stack) == 0 || stack[0].Version != number
+		if slices.ContainsFunc(hosts, func(h state.RolloutHost) bool { return h.Status.Agent.Region == region.Name }) {
+			hostRegions = append(hostRegions, region.Name)
+		}
+	}
+	switch {
+	case empty:
+		return apply.Fail(gallery.ErrConflict, "", "it has no version that an abort could return to; use loggia channel set")
+	case !moves:
+		return apply.Fail(gallery.ErrConflict, "", "it is already at %s; see loggia host list %s", number, c)
+	}
+	return checkChannelVersion(view, c, number, hostRegions)
+}
+
+// fillWave stores the members of the current wave, and reports whether it has any.
+func fillWave(e *apply.Entry, r *gallery.Rollout, hosts []state.RolloutHost) bool {
+	wave := len(r.Waves) - 1
+	added := state.FillWave(r, wave, hosts)
+	if len(added) == 0 {
+		return false
+	}
+	for _, h := range added {
+		state.Put(e.Tx, h.Member)
+	}
+	r.Waves[wave].Started = e.Now()
+	r.Waves[wave].Hosts += len(added)
+	e.AddNote(fmt.Sprintf("wave %d (%s), hosts: %d", wave+1, r.Plan.Waves[wave], len(added)))
+	return true
+}
+
+// rolloutToChange returns a copy of a rollout, which must be in one of the given states.
+func rolloutToChange(view *state.View, t command.RolloutTarget, states ...gallery.RolloutState) (*gallery.Rollout, error) {
+	old := state.Rollouts(view).Of(t.Image, t.Channel)
+	if old == nil {
+		return nil, apply.NotFound("rollout", &gallery.Channel{Image: t.Image, Name: t.Channel})
+	}
+	if err := apply.CheckPrecondition(t.If, old.String(), old.ETag); err != nil {
+		return nil, err
+	}
+	if !slices.Contains(states, old.State) {
+		return nil, apply.Fail(gallery.ErrConflict, old.String(),
+			"the rollout of %s is %s; start another, or move the channel with loggia channel set or rollback", old.Version, old.State)
+	}
+	r := *old
+	r.Waves, r.Failures = slices.Clone(r.Waves), slices.Clone(r.Failures)
+	return &r, nil
+}
+
+func rolloutAdvance(e *apply.Entry, c *command.RolloutAdvance) (*apply.None, error) {
+	r, err := rolloutToChange(e.View, c.Of, gallery.RolloutRunning)
+	if err != nil {
+		return nil, err
+	}
+	e.AddNote(fmt.Sprintf("rollout of %s", r.Version))
+	r.SoakEnd = time.Time{}
+	hosts, _ := state.Rollouts(e.View).Hosts(r)
+	inWave := !slices.ContainsFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil })
+	if inWave {
+		fillWave(e, r, hosts)
+	}
+	for !inWave && len(r.Waves) < len(r.Plan.Waves) {
+		r.Waves = append(r.Waves, gallery.WaveRecord{})
+		inWave = fillWave(e, r, hosts)
+	}
+	if inWave {
+		putRollout(e.Tx, r)
+		return nil, nil
+	}
+	stopRollout(e.Tx, *r, gallery.RolloutCompleted, "")
+	starter := *e // the channel's history names who released the version
+	starter.Principal = r.CreatedBy
+	return channelSet(&starter, &command.ChannelSet{Image: r.Image, Name: r.Channel, Version: &r.Version})
+}
+
+func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, error) {
+	r, err := rolloutToChange(e.View, c.Of, gallery.RolloutRunning)
+	if err != nil {
+		return nil, err
+	}
+	for _, failure := range c.Failed {
+		host := e.Host(gallery.HostRef{Subscription: r.Image.Subscription, Name: failure.Host})
+		if host == nil {
+			continue
+		}
+		if m := state.Rollouts(e.View).Member(r, host.ID); m != nil && !m.Failed {
+			state.Put(e.Tx, &gallery.RolloutMember{Rollout: r.ID, Host: m.Host, Wave: m.Wave, Failed: true})
+			if r.Waves[m.Wave].Failed++; len(r.Failures) < gallery.MaxRolloutFailures {
+				r.Failures = append(r.Failures, failure)
+			}
+		}
+	}
+	if !c.Soaking {
+		r.SoakEnd = time.Time{}
+	} else if r.SoakEnd.IsZero() {
+		r.SoakEnd = e.Now().Add(r.Plan.Soak)
+	}
+	putRollout(e.Tx, r)
+	return nil, nil
+}
+
+func rolloutStop(e *apply.Entry, c *command.RolloutStop) (*apply.None, error) {
+	r, err := rolloutToChange(e.View, c.Of, gallery.RolloutRunning, gallery.RolloutPaused, gallery.RolloutHalted, c.State)
+	if err == nil && (r.State == gallery.RolloutRunning || r.Active() && c.State == gallery.RolloutAborted) {
+		e.AddNote(fmt.Sprintf("rollout of %s %s (%s)", r.Version, c.State, c.Cause))
+		r.Refusal = c.Refusal
+		stopRollout(e.Tx, *r, c.State, c.Cause)
+	}
+	return nil, err
+}
+
+func rolloutResume(e *apply.Entry, c *command.RolloutResume) (*apply.None, error) {
+	r, err := rolloutToChange(e.View, c.Of, gallery.RolloutRunning, gallery.RolloutPaused, gallery.RolloutHalted)
+	if err != nil {
+		return nil, err
+	}
+	e.AddNote(fmt.Sprintf("rollout of %s resumed", r.Version))
+	if r.Cause == gallery.RolloutByFailures {
+		apply.Rewrite(e.Tx, state.Rollouts(e.View).Members(r), func(m *gallery.RolloutMember) (changed bool) {
+			changed, m.Failed, r.Waves[m.Wave].Failed = m.Failed, false, 0
+			return changed
+		})
+		r.Failures = nil
+	}
+	if c.MaxFailed != nil {
+		r.Plan.MaxFailed = *c.MaxFailed
+		e.AddNote(fmt.Sprintf("max failed %d", r.Plan.MaxFailed))
+	}
+	if r.State != gallery.RolloutRunning {
+		r.State, r.Cause, r.Refusal, r.Resumed = gallery.RolloutRunning, "", "", e.Index()
+	}
+	putRollout(e.Tx, r)
+	return nil, nil
+}
+
+// stopRollout stores a rollout in a state other than running. A soak starts again after that, since nobody has counted
+// failures meanwhile.
+func stopRollout(tx *state.Tx, r gallery.Rollout, to gallery.RolloutState, cause gallery.RolloutCause) {
+	r.State, r.Cause, r.SoakEnd = to, cause, time.Time{}
+	if to == gallery.RolloutAborted {
+		r.Aborted = append([]gallery.Version{r.Version}, r.Aborted[:min(len(r.Aborted), gallery.MaxChannelDepth-1)]...)
+	}
+	if !r.Active() {
+		dropMembers(tx, &r)
+	}
+	putRollout(tx, &r)
+}
+
+func putRollout(tx *state.Tx, r *gallery.Rollout) {
+	r.ETag, r.Updated = tx.Index(), tx.Now()
+	state.Put(tx, r)
+}
+
+func dropMembers(tx *state.Tx, r *gallery.Rollout) {
+	for _, m := range state.Rollouts(tx.View).Members(r) {
+		state.Delete(tx, m)
+	}
+}
+
+// abortRollout ends a rollout that another command overrides, and reports whether it was active. r may be nil.
+func abortRollout(e *apply.Entry, r *gallery.Rollout, cause gallery.RolloutCause) bool {
+	if r.Active() {
+		e.AddNote(fmt.Sprintf("rollout of %s on %s aborted", r.Version, r.Channel))
+		stopRollout(e.Tx, *r, gallery.RolloutAborted, cause)
+	}
+	return r.Active()
+}
+
+// dropFromRollouts forgets a deleted version, whose number can be used again.
+func dropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
+	for _, r := range state.Rollouts(tx.View).OfImage(ref.ImageRef) {
+		if r.Active() && r.Version == ref.Version {
+			stopRollout(tx, *r, gallery.RolloutAborted, gallery.RolloutByDeletion)
+		}
+	}
+	apply.Rewrite(tx, state.Rollouts(tx.View).OfImage(ref.ImageRef), func(r *gallery.Rollout) (changed bool) {
+		changed, r.Aborted = slices.Contains(r.Aborted, ref.Version), without(r.Aborted, ref.Version)
+		return changed
+	})
+}
+
+// PauseRollouts runs in a recovery. The recovered state may lack failures, an abort or a revocation.
+func PauseRollouts(tx *state.Tx) {
+	for _, r := range state.Rollouts(tx.View).All() {
+		if r.State == gallery.RolloutRunning {
+			stopRollout(tx, *r, gallery.RolloutPaused, gallery.RolloutByRecovery)
+		}
+	}
+}
+
+func without[T comparable](all []T, one T) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(other T) bool { return other == one })
+}

@@ -1,0 +1,102 @@
+package state
+
+import (
+	"slices"
+	"strings"
+
+	"loggia/gallery"
+)
+
+// HostAssignment is what one host should hold for a name: its pin, else the version of a rollout that has reached it, else
+// what everyone gets. Lookups, polls and the states of hosts all use it. It is comparable, so that hosts with equal
+// assignments can share work.
+type HostAssignment struct {
+	image    gallery.ImageRef
+	selector string
+	audience Audience
+
+	pin, offer      gallery.Version
+	pinned, offered bool
+	// Resumed is that of the offering rollout. It tells a renewed offer from one that a pause has interrupted.
+	Resumed uint64
+}
+
+// Assign returns the assignment of a host, or that of everyone else if host is nil. recent is a report that may be newer
+// than the stored one, or nil.
+func Assign(v *View, host *gallery.Host, f Followed, recent []gallery.HostImage) HostAssignment {
+	a := pinOf(host, f)
+	if host == nil || f.Audience != Owner || f.Selector.Channel == "" {
+		return a
+	}
+	r := Rollouts(v).Of(f.Image, f.Selector.Channel)
+	if !r.Active() || Rollouts(v).Member(r, host.ID) == nil {
+		return a
+	}
+	// A rollout that has stopped leaves the version only to the members that have begun with it.
+	hasBegun := func(i gallery.HostImage) bool {
+		version := r.Version.String()
+		return strings.EqualFold(i.Follow, r.String()) && (i.Current == version || i.Target == version && i.Window == "")
+	}
+	if r.State == gallery.RolloutRunning || slices.ContainsFunc(recent, hasBegun) ||
+		slices.ContainsFunc(v.HostStatus(host.Ref).Images, hasBegun) {
+		a.offer, a.offered, a.Resumed = r.Version, true, r.Resumed
+	}
+	return a
+}
+
+// pinOf is Assign without rollouts.
+func pinOf(host *gallery.Host, f Followed) HostAssignment {
+	a := HostAssignment{image: f.Image, selector: f.Selector.String(), audience: f.Audience}
+	if host != nil && f.Audience == Owner {
+		if pin := host.Pin(f.Image); pin != nil && slices.Contains(pin.Selectors, a.selector) {
+			a.pin, a.pinned = pin.Version.Version, true
+		}
+	}
+	return a
+}
+
+// PinnedTo returns the pinned version, or nil if there is none or it is revoked.
+func (a HostAssignment) PinnedTo(v *View) *gallery.ImageVersion { return a.usable(v, a.pin, a.pinned) }
+
+// Offered returns the version that a rollout offers, or nil. It need not have reached the host's region.
+func (a HostAssignment) Offered(v *View) *gallery.ImageVersion {
+	return a.usable(v, a.offer, a.offered)
+}
+
+func (a HostAssignment) usable(v *View, number gallery.Version, isSet bool) *gallery.ImageVersion {
+	if ref := (gallery.VersionRef{ImageRef: a.image, Version: number}); isSet && v.Withheld(ref, a.audience) == nil {
+		return v.Version(ref)
+	}
+	return nil
+}
+
+// Resolve is View.Resolve for the assignment's host.
+func (a HostAssignment) Resolve(v *View, region gallery.RegionName) (*gallery.ImageVersion, error) {
+	present := func(row *gallery.ImageVersion) bool {
+		return row != nil && slices.ContainsFunc(row.Publishing.TargetRegions, func(t gallery.TargetRegion) bool {
+			return (region == "" || t.Region == region) && v.servable(row, t.Region, a.audience)
+		})
+	}
+	if row := a.PinnedTo(v); present(row) {
+		return row, nil
+	} else if row != nil {
+		return nil, errNotInRegion("this host is pinned to %s, which is not complete in its region", a.pin)
+	}
+	if row := a.Offered(v); present(row) {
+		return row, nil
+	}
+	selector, _ := gallery.ParseSelector(a.selector) // it is the text of a Selector
+	return v.Resolve(a.image, selector, region, a.audience)
+}
+
+// PinnedHosts returns the hosts that have a pin for an image.
+func PinnedHosts(v *View, image gallery.ImageRef) []*gallery.Host {
+	return list(v, hosts, "pinned", imageKey(image))
+}
+
+func pinnedKeys(h *gallery.Host) (keys [][]byte) {
+	for _, pin := range h.Pins {
+		keys = append(keys, imageKey(pin.Version.ImageRef))
+	}
+	return keys
+}
