@@ -84,6 +84,9 @@ func (h *Handler) RevokeVersion(r *http.Request, in v1.Revocation) (v1.Version, 
 	}, func(v resource.Version) v1.Version {
 		out := toVersion(v)
 		out.Hosts = v.Holders
+		for _, channel := range v.AbortedRollouts {
+			out.Warnings = append(out.Warnings, v1.Warning{Regions: []string{}, Message: "this aborted the rollout on " + channel})
+		}
 		return out
 	})
 }

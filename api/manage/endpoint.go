@@ -73,6 +73,8 @@ func ETagOf(body any) string {
 		return body.ETag
 	case v1.Channel:
 		return body.ETag
+	case v1.WaveRollout:
+		return body.ETag
 	case v1.Host:
 		return body.ETag
 	case v1.Snapshot:

@@ -14,6 +14,7 @@ import (
 
 // HostService is what the host routes need. It checks the caller's rights on a host's scope, and on the two lists.
 type HostService interface {
+	RolloutService
 	AddHost(context.Context, v1.HostRequest) (v1.Host, error)
 	Host(ctx context.Context, name string) (v1.Host, error)
 	PatchHost(ctx context.Context, name string, w resource.Write, patch v1.HostPatch) (v1.Host, error)

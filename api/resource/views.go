@@ -23,6 +23,7 @@ type Version struct {
 	RevocationUndone   uint64
 	UnconfirmedRegions []gallery.RegionName // after a revocation: those that may not know of it
 	Holders            *v1.Holders          // after a revocation, if any host holds it
+	AbortedRollouts    []string             // after a revocation, the channels whose rollouts it has ended
 }
 
 type Snapshot struct {

@@ -77,6 +77,8 @@ type ImageReport struct {
 	ErrorTime time.Time `json:"errorTime,omitzero"`
 	// Retired marks a name that was removed from the agent's file. The host no longer follows it, but still holds versions.
 	Retired bool `json:"retired,omitempty"`
+	// Window is the host's download window, such as "01:00-05:00 CET", while the download of Target waits for it.
+	Window string `json:"window,omitempty"`
 }
 
 // HeldVersion is a version that is installed on a host.

@@ -11,6 +11,10 @@ type Channel struct {
 	RequiredKey string          `json:"requiredKey,omitempty"` // PEM public key that must have signed a version
 	Updated     time.Time       `json:"updated,omitzero"`
 	ETag        string          `json:"etag,omitempty"`
+
+	Rollout *ActiveRollout `json:"rollout,omitempty"`
+	// AbortedRollout is the version whose rollout the channel's last move or rollback has aborted.
+	AbortedRollout string `json:"abortedRollout,omitempty"`
 }
 
 // ChannelRegion is where a channel stands in one region.

@@ -32,9 +32,12 @@ type Host struct {
 	Duplicate   bool        `json:"duplicate,omitempty"` // several agents have used its credential recently
 	Images      []HostImage `json:"images,omitempty"`
 
-	// Lists omit these two.
-	Addresses  []string `json:"addresses,omitempty"`  // at which it reaches the cluster, in place of the nodes'
-	TrustedCAs []string `json:"trustedCAs,omitempty"` // the first digits of the SHA-256 of each CA that its agent has stored
+	Pins map[string]string `json:"pins,omitempty"` // versions by GALLERY/IMAGE
+
+	// Lists omit these three.
+	Events     []HostEvent `json:"events,omitempty"`     // the last 12, newest first
+	Addresses  []string    `json:"addresses,omitempty"`  // at which it reaches the cluster, in place of the nodes'
+	TrustedCAs []string    `json:"trustedCAs,omitempty"` // the first digits of the SHA-256 of each CA that its agent has stored
 
 	Token string `json:"token,omitempty"` // only in the response that creates or rotates the credential
 }
@@ -44,10 +47,26 @@ type HostImage struct {
 	ImageReport
 	State string `json:"state"` // failed, updating, ready or retired, also for an offline host
 	// Wanted is the version that was released for the host's region: a channel's newest unrevoked entry, even if it has
-	// not arrived there, or what latest resolves to.
+	// not arrived there, or what latest resolves to. A pin or a rollout replaces it.
 	Wanted   string   `json:"wanted,omitempty"`
 	Obstacle string   `json:"obstacle,omitempty"` // what keeps the host from getting a release, unknown to its agent
 	Revoked  []string `json:"revoked,omitempty"`  // held versions that are revoked, and that the host has not withdrawn
+	Pinned   bool     `json:"pinned,omitempty"`   // Wanted is the host's pin
+	Wave     int      `json:"wave,omitempty"`     // of the channel's active rollout, from 1, once that wave has started
+}
+
+// HostEvent is a change on a host.
+type HostEvent struct {
+	Time    time.Time `json:"time"`
+	Kind    string    `json:"kind"` // online, offline, switched, failed, withdrew, pinned, unpinned or retried
+	Follow  string    `json:"follow,omitempty"`
+	Version string    `json:"version,omitempty"`
+	Error   string    `json:"error,omitempty"` // its first 200 bytes
+}
+
+// HostPinRequest pins a host.
+type HostPinRequest struct {
+	Version string `json:"version"`
 }
 
 // HostRequest creates a host.
@@ -75,7 +94,7 @@ type HostQuery struct {
 	// also selects the new hosts that have it in their scope.
 	Image  string
 	Labels map[string]string // all must match
-	State  string            // a state, "revoked" or "duplicate"
+	State  string            // a state, "revoked", "duplicate" or "pinned"
 	Search string            // part of the name
 	After  string            // HostList.Next of the previous page
 	Limit  int               // default 100, at most 1000
@@ -100,6 +119,7 @@ type HostCounts struct {
 	OfflineReady int `json:"offlineReady"` // offline hosts that had the wanted version at their last report
 	Revoked      int `json:"revoked"`      // hosts that hold a revoked version and have not withdrawn it
 	Duplicate    int `json:"duplicate"`
+	Pinned       int `json:"pinned,omitempty"` // a Rollout leaves them out of Total
 }
 
 // Rollout is the progress of the hosts that follow one channel, or latest.
@@ -111,9 +131,10 @@ type Rollout struct {
 
 	// ByWanted counts the hosts that should have each version of Wanted. New hosts are in none, and neither are those in
 	// whose region the name has no version. Hosts that follow latest count as updating for a higher version that is still
-	// being replicated to their region.
+	// being replicated to their region. During a WaveRollout, all unpinned hosts count for its version.
 	ByWanted map[string]HostCounts `json:"byWanted,omitempty"`
 	Regions  map[string]string     `json:"regions,omitempty"` // the version of Wanted for each region that has hosts
+	Waves    *ActiveRollout        `json:"waves,omitempty"`
 }
 
 // Holders counts the hosts that hold a version or an image, including those of other subscriptions and tenants.
@@ -123,4 +144,5 @@ type Holders struct {
 	Offline int `json:"offline"` // those that are offline
 	// Failed counts the hosts for which the version is released and that fail to get it. They need not hold it.
 	Failed int `json:"failed,omitempty"`
+	Pinned int `json:"pinned,omitempty"` // hosts that are pinned to the version, unless it is revoked
 }

@@ -33,10 +33,37 @@ func (h Handlers) hosts() []Route {
 		{Pattern: "DELETE " + hostPath, ID: "deleteHost", Summary: "Delete a host and its credential",
 			Mode: Write, Action: gallery.HostType + "/delete", At: authz.Subscription,
 			Params: "subscription ifMatch", Handler: noBody(h.Manage.DeleteHost)},
+		{Pattern: "PUT " + hostPath + "/pins/{g}/{i}", ID: "pinHost", Summary: "Hold a host on a version",
+			Mode: Write, Action: gallery.HostType + "/write", At: authz.Subscription,
+			Params: "subscription", Handler: jsonInOut(h.Manage.PinHost)},
+		{Pattern: "DELETE " + hostPath + "/pins/{g}/{i}", ID: "unpinHost", Summary: "Let a host follow its channel again",
+			Mode: Write, Action: gallery.HostType + "/write", At: authz.Subscription,
+			Params: "subscription", Handler: jsonOut(h.Manage.UnpinHost)},
+		{Pattern: "POST " + hostPath + "/retry", ID: "retryHost", Summary: "End the backoff of a failed host",
+			Mode: Write, Action: gallery.HostType + "/write", At: authz.Subscription,
+			Params: "subscription", Handler: jsonOut(h.Manage.RetryHost)},
 		{Pattern: "GET " + imagePath + "/hosts", ID: "countImageHolders", Summary: "Count the hosts that hold a version of an image",
 			Mode: Read, Action: versionsType + "/read", At: authz.Image, Handler: jsonOut(h.Manage.CountImageHolders)},
 		{Pattern: "GET " + versionPath + "/hosts", ID: "countVersionHolders", Summary: "Count the hosts that hold a version",
 			Mode: Read, Action: versionsType + "/read", At: authz.Version, Handler: jsonOut(h.Manage.CountVersionHolders)},
+	}
+}
+
+func (h Handlers) rollouts() []Route {
+	return []Route{
+		{Pattern: "GET /v1/wave-rollouts", ID: "listWaveRollouts", Summary: "List the last rollout of each channel",
+			Mode: Read, Action: gallery.HostType + "/read", At: authz.ByHandler,
+			Params: "subscription", Handler: jsonOut(h.Manage.ListWaveRollouts)},
+		{Pattern: "GET " + channelPath + "/rollout", ID: "getWaveRollout", Summary: "Get the last rollout of a channel",
+			Mode: Read, Action: versionsType + "/read", At: authz.Image, Handler: jsonOut(h.Manage.GetWaveRollout)},
+		{Pattern: "POST " + channelPath + "/rollout", ID: "startRollout", Summary: "Start a rollout in waves",
+			Mode: Write, Action: channelsType + "/write", At: authz.Image, Params: "ifMatch", Handler: jsonInOut(h.Manage.StartRollout)},
+		{Pattern: "POST " + channelPath + "/rollout/pause", ID: "pauseRollout", Summary: "Pause a rollout",
+			Mode: Write, Action: channelsType + "/write", At: authz.Image, Params: "ifMatch", Handler: jsonOut(h.Manage.PauseRollout)},
+		{Pattern: "POST " + channelPath + "/rollout/resume", ID: "resumeRollout", Summary: "Resume a rollout",
+			Mode: Write, Action: channelsType + "/write", At: authz.Image, Params: "ifMatch", Handler: jsonInOut(h.Manage.ResumeRollout)},
+		{Pattern: "POST " + channelPath + "/rollout/abort", ID: "abortRollout", Summary: "Abort a rollout",
+			Mode: Write, Action: channelsType + "/write", At: authz.Image, Params: "ifMatch", Handler: jsonOut(h.Manage.AbortRollout)},
 	}
 }
 

@@ -110,7 +110,7 @@ var Parameters = map[string]Parameter{
 
 	"host.image":    query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a held version, a followed channel or latest"),
 	"host.label":    query("label", text, "KEY=VALUE; repeatable, and all must match"),
-	"host.state":    query("state", oneOf("new", "offline", "failed", "updating", "ready", "revoked", "duplicate"), "Host state"),
+	"host.state":    query("state", oneOf("new", "offline", "failed", "updating", "ready", "revoked", "duplicate", "pinned"), "Host state"),
 	"host.search":   query("search", text, "Part of the host's name"),
 	"rollout.image": query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a channel or latest"),
 

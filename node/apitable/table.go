@@ -86,6 +86,7 @@ func (h Handlers) Table() []Route {
 	add("Versions", h.signatures())
 	add("Versions", h.bootHints())
 	add("Channels", h.channels())
+	add("Channels", h.rollouts())
 	add("Downloads", h.downloads())
 	add("Feeds", h.feeds())
 	add("Mirrors", h.mirrors())

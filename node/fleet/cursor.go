@@ -17,24 +17,24 @@ type topic interface {
 	value(v *state.View) string
 }
 
-// release is the topic of what latest, a channel or a number resolves to in a region.
+// release is the topic of what latest, a channel or a number resolves to for some hosts of a region.
 type release struct {
-	image    gallery.ImageRef
-	selector string
-	region   gallery.RegionName
-	audience state.Audience
+	assignment state.HostAssignment
+	region     gallery.RegionName
 }
 
 func (t release) value(v *state.View) string {
 	if state.CheckDownloads(v) != nil {
 		return "held"
 	}
-	selector, _ := gallery.ParseSelector(t.selector) // it is the text of a Selector
-	row, err := v.Resolve(t.image, selector, t.region, t.audience)
+	row, err := t.assignment.Resolve(v, t.region)
 	if err != nil {
 		return string(gallery.KindOf(err))
 	}
 	text := fmt.Append(nil, row.Ref, state.RevocationUndone(v, row.Ref))
+	if resumed := t.assignment.Resumed; resumed > 0 {
+		text = fmt.Appendf(text, " resumed at %d", resumed)
+	}
 	for _, attached := range row.Disks {
 		if disk := v.Disk(attached.Disk); disk != nil {
 			text = fmt.Appendf(text, " %v=%s", attached.LUN, disk.Root)
@@ -44,6 +44,20 @@ func (t release) value(v *state.View) string {
 		text = fmt.Appendf(text, " %s", signature.ID)
 	}
 	return string(text)
+}
+
+// waves is the topic of whom a channel's rollout has reached. It makes requests compute their assignments again, and is not
+// part of the cursor.
+type waves struct {
+	image   gallery.ImageRef
+	channel gallery.ChannelName
+}
+
+func (t waves) value(v *state.View) string {
+	if r := state.Rollouts(v).Of(t.image, t.channel); r.Active() {
+		return fmt.Sprint(r.ID, r.State, r.Resumed, len(r.Waves), r.Waves[len(r.Waves)-1].Hosts)
+	}
+	return ""
 }
 
 // revocation is the topic of whether a version is revoked. Its value is empty for a version that never was, so that
@@ -67,15 +81,16 @@ func (t revocation) value(v *state.View) string {
 }
 
 // topicsOf returns the topics of a report. Names outside the host's scope have none, so the cursor reveals nothing
-// about them.
-func topicsOf(v *state.View, host *gallery.Host, report *command.HostReport) (all []topic) {
+// about them. It resolves the names through the request's own watch.
+func topicsOf(v, own *state.View, host *gallery.Host, report *command.HostReport) (all []topic) {
 	for _, image := range report.Images {
-		followed, ok := state.HostFollows(v, host, image.Follow)
+		followed, ok := state.HostFollows(own, host, image.Follow)
 		if !ok {
 			continue
 		}
 		if !image.Retired {
-			all = append(all, release{followed.Image, followed.Selector.String(), report.Agent.Region, followed.Audience})
+			all = append(all, release{state.Assign(v, host, followed, report.Images), report.Agent.Region},
+				waves{followed.Image, followed.Selector.Channel})
 		}
 		numbers := []string{image.Current, image.Target}
 		for _, held := range image.Versions {
@@ -141,7 +156,7 @@ func cursorOf(host *gallery.Host, seen []observation, revoked []v1.RevokedVersio
 		fmt.Fprintln(h, scope, scope.Created.UnixNano())
 	}
 	for _, o := range seen {
-		if o.value != "" {
+		if _, internal := o.topic.(waves); o.value != "" && !internal {
 			fmt.Fprintln(h, o.value)
 		}
 	}

@@ -124,7 +124,7 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 	if host == nil || host.Credential.ID != caller.Token {
 		return result, true, errHostGone
 	}
-	topics, learns := topicsOf(own, host, report), request.Report.Connection != nil
+	topics, learns := topicsOf(view, own, host, report), request.Report.Connection != nil
 	if learns {
 		topics = append(topics, access{report.Agent.Region})
 	}

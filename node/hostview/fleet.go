@@ -114,6 +114,10 @@ func (s summary) holdsRevoked() bool {
 	return slices.ContainsFunc(s.images, func(e evaluation) bool { return len(e.revoked) > 0 })
 }
 
+func (s summary) pinned() bool {
+	return slices.ContainsFunc(s.images, func(e evaluation) bool { return e.pinned })
+}
+
 func (s summary) duplicate() bool { return s.status != nil && s.status.Agent.Duplicate }
 
 func (s summary) addTo(c *v1.HostCounts) {
@@ -132,6 +136,14 @@ func (s summary) addTo(c *v1.HostCounts) {
 	default:
 		c.Ready++
 	}
+	s.addMarksTo(c)
+}
+
+// addMarksTo adds to the counts that are not part of the total.
+func (s summary) addMarksTo(c *v1.HostCounts) {
+	if s.pinned() {
+		c.Pinned++
+	}
 	if s.holdsRevoked() {
 		c.Revoked++
 	}
@@ -149,8 +161,17 @@ func Count(v *state.View, sub gallery.SubscriptionID) (counts v1.HostCounts) {
 	return counts
 }
 
-// Describe returns a host with all its reports. Its last contact is the stored one.
-func (f *Fleet) Describe(host *gallery.Host) v1.Host { return f.describe(f.summarize(host, nil)) }
+// Describe returns a host with all its reports and events. Its last contact is the stored one.
+func (f *Fleet) Describe(host *gallery.Host) v1.Host {
+	s := f.summarize(host, nil)
+	out := f.describe(s)
+	if s.status != nil {
+		for _, event := range s.status.Events {
+			out.Events = append(out.Events, v1.HostEvent(event))
+		}
+	}
+	return out
+}
 
 func (f *Fleet) describe(s summary) v1.Host {
 	out := v1.Host{Name: s.host.Ref.Name, Labels: s.host.Labels, Created: s.host.Created,
@@ -159,6 +180,12 @@ func (f *Fleet) describe(s summary) v1.Host {
 		if out.Scope = append(out.Scope, entry.String()); !f.granted(s.host, entry) {
 			out.Lapsed = append(out.Lapsed, entry.String())
 		}
+	}
+	for _, pin := range s.host.Pins {
+		if out.Pins == nil {
+			out.Pins = map[string]string{}
+		}
+		out.Pins[pin.Version.ImageRef.String()] = pin.Version.Version.String()
 	}
 	if s.status == nil {
 		return out
@@ -170,7 +197,12 @@ func (f *Fleet) describe(s summary) v1.Host {
 		r := e.report
 		image := v1.HostImage{State: e.state, Wanted: e.version, Obstacle: e.obstacle, Revoked: e.revoked, ImageReport: v1.ImageReport{
 			Follow: r.Follow, Driver: r.Driver, Current: r.Current, Target: r.Target,
-			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime, Retired: r.Retired}}
+			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime, Retired: r.Retired, Window: r.Window}}
+		if image.Pinned = e.pinned; e.name.rollout != nil && !e.pinned && !r.Retired {
+			if member := state.Rollouts(f.view).Member(e.name.rollout, s.host.ID); member != nil {
+				image.Wave = member.Wave + 1
+			}
+		}
 		for _, held := range r.Versions {
 			image.Versions = append(image.Versions, v1.HeldVersion(held))
 		}

@@ -24,7 +24,7 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 			text := f.canonical(n)
 			if rollouts[text] == nil {
 				rollouts[text] = &v1.Rollout{Follow: text, Versions: map[string]int{}, ByWanted: map[string]v1.HostCounts{},
-					Regions: map[string]string{}}
+					Regions: map[string]string{}, Waves: Active(n.rollout)}
 			}
 			r = rollouts[text]
 		}
@@ -59,7 +59,7 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 		r := rollouts[text]
 		g, image, _ := gallery.SplitFollow(strings.ToLower(text))
 		r.Counts.New = newHosts[g] + newHosts[g+"/"+string(image)]
-		if r.Counts.Total += r.Counts.New; r.Counts.Total > 0 {
+		if r.Counts.Total += r.Counts.New; r.Counts.Total+r.Counts.Pinned > 0 || r.Waves != nil {
 			r.Wanted = slices.SortedFunc(maps.Keys(r.ByWanted), compareVersions)
 			out = append(out, *r)
 		}
@@ -94,8 +94,21 @@ func (f *Fleet) countScopes(host *gallery.Host, counts map[string]int) {
 }
 
 func (f *Fleet) addToRollout(r *v1.Rollout, s summary) {
+	if s.pinned() {
+		s.addMarksTo(&r.Counts)
+		return
+	}
+	wanted := s.images[0].version                    // the same for all drivers
+	if r.Waves != nil && wanted != r.Waves.Version { // its wave is still to come
+		wanted = r.Waves.Version
+		for i, e := range s.images {
+			if len(e.revoked) == 0 { // a failed withdrawal still counts
+				s.images[i].state = v1.HostUpdating
+			}
+		}
+	}
 	s.addTo(&r.Counts)
-	wanted, awaited := s.images[0].version, s // the same for all drivers
+	awaited := s
 	if incoming := s.images[0].incoming; incoming != "" {
 		wanted, awaited.images = incoming, nil // no host can have it yet
 	}

@@ -23,9 +23,11 @@ const (
 const (
 	filterRevoked   = "revoked"
 	filterDuplicate = "duplicate"
+	filterPinned    = "pinned"
 )
 
-var filters = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady, filterRevoked, filterDuplicate}
+var filters = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady,
+	filterRevoked, filterDuplicate, filterPinned}
 
 // Query is a valid v1.HostQuery.
 type Query struct {
@@ -88,6 +90,8 @@ func (q *Query) matchesState(s summary) bool {
 		return s.holdsRevoked()
 	case filterDuplicate:
 		return s.duplicate()
+	case filterPinned:
+		return s.pinned() || q.Image == "" && len(s.host.Pins) > 0
 	}
 	return q.State == "" || q.State == s.state()
 }
@@ -152,7 +156,7 @@ func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.Ho
 func (f *Fleet) describeRestricted(s summary, q *Query) v1.Host {
 	host := *s.host
 	host.Scope = slices.DeleteFunc(slices.Clone(host.Scope), func(entry gallery.HostScope) bool { return !q.overlaps(entry) })
-	s.host = &host
+	s.host, host.Pins = &host, nil
 	out := f.describe(s)
 	out.ETag, out.Hostname, out.Agent, out.Platform = "", "", "", ""
 	return out
@@ -172,6 +176,11 @@ func (f *Fleet) Holders(image gallery.ImageRef, number *gallery.Version) (out v1
 	var version, root string
 	if number != nil {
 		version, root = number.String(), f.root(gallery.VersionRef{ImageRef: image, Version: *number})
+	}
+	for _, host := range state.PinnedHosts(f.view, image) {
+		if pin := host.Pin(image).Version; number != nil && pin.Version == *number && f.view.Revocation(pin) == nil {
+			out.Pinned++
+		}
 	}
 	isCurrent, fails := map[*gallery.HostStatus]bool{}, map[*gallery.HostStatus]bool{}
 	for follower := range state.Followers(f.view, image) {

@@ -54,7 +54,7 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 	switch {
 	case r.Retired:
 	case readable && e.name.exists:
-		e.release = f.release(e.name, status.Agent.Region)
+		e.release = f.release(e.name, host, status.Agent.Region)
 	case !readable && follows(host, e.name, r):
 		e.obstacle = "its scope no longer covers the image; set it with loggia host update, or change the agent's file"
 	}
@@ -71,6 +71,8 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 		e.state = v1.HostFailed
 	case e.signedSince(status.Contact):
 		e.state = v1.HostUpdating
+	case readable && r.Error != "" && (host.Retry > status.Agent.Retry && status.Agent.Learns || overloaded(r.Error)):
+		e.state = v1.HostUpdating // it is about to try again
 	case r.Error != "" && r.Target != "" && r.Target == e.version: // even if it was current before that attempt
 		e.state = v1.HostFailed
 	case e.version != "" && current.Is(e.version, e.root) && !current.Withdrawn && !e.importing:
@@ -82,6 +84,9 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 	}
 	return e
 }
+
+// overloaded reports whether an error is a node's request to come back later. Agents of 0.4.0 report that as their failure.
+func overloaded(text string) bool { return strings.Contains(text, "the node has too many") }
 
 // signedSince reports whether the host refused the release for want of a signature, and one was added after a time.
 // Agents report that refusal only as text.

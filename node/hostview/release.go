@@ -23,13 +23,21 @@ type name struct {
 	imageExists bool // followed is set
 	exists      bool // so does the channel, if it names one
 	followed    state.Followed
-	releases    map[gallery.RegionName]release
+	rollout     *gallery.Rollout // the active one, or nil
+	releases    map[releaseKey]release
 }
 
-// release is what the hosts of one region should hold for a name.
+type releaseKey struct {
+	assignment state.HostAssignment
+	region     gallery.RegionName
+}
+
+// release is what the hosts of one region and assignment should hold for a name.
 type release struct {
-	version, root string    // empty if nothing is released there
-	importing     bool      // its content is not known yet
+	version, root string // empty if nothing is released there
+	importing     bool   // its content is not known yet
+	pinned        bool
+	replicating   bool      // a rollout offers it, but it is not complete in the region
 	signed        time.Time // when the version got its newest signature
 	incoming      string    // the version that latest will resolve to once it is replicated, if that is another
 	obstacle      string    // why these hosts cannot become ready until an operator acts
@@ -40,19 +48,23 @@ func (f *Fleet) name(sub gallery.SubscriptionID, follow string) *name {
 	if n != nil {
 		return n
 	}
-	n = &name{releases: map[gallery.RegionName]release{}}
+	n = &name{releases: map[releaseKey]release{}}
 	n.gallery, n.image, n.selector = gallery.SplitFollow(follow)
 	n.followed, n.imageExists = state.ResolveFollow(f.view, sub, follow)
 	channel := n.followed.Selector.Channel
 	n.exists = n.imageExists && (channel == "" || f.view.Channel(n.followed.Image, channel) != nil)
+	if r := state.Rollouts(f.view).Of(n.followed.Image, channel); r.Active() && n.followed.Audience == state.Owner {
+		n.rollout = r
+	}
 	f.names[nameKey{sub, follow}] = n
 	return n
 }
 
-// release returns what was released for an existing name in a region. For a channel, that is its newest unrevoked
-// entry there, whether or not it has arrived. Otherwise it is what the name resolves to.
-func (f *Fleet) release(n *name, region gallery.RegionName) release {
-	out, known := n.releases[region]
+// release returns what was released for an existing name on a host. That is its pin, the version of its wave or the
+// channel's newest unrevoked entry for its region, whether or not it has arrived. Otherwise it is what the name resolves to.
+func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) release {
+	assignment := state.Assign(f.view, host, n.followed, nil)
+	out, known := n.releases[releaseKey{assignment, region}]
 	if known {
 		return out
 	}
@@ -64,7 +76,12 @@ func (f *Fleet) release(n *name, region gallery.RegionName) release {
 	} else {
 		row, _ = f.view.Resolve(image, selector, region, audience)
 	}
-	if selector == (gallery.Selector{}) {
+	if pin := assignment.PinnedTo(f.view); pin != nil {
+		row, out.pinned = pin, true
+	} else if offered := assignment.Offered(f.view); offered != nil {
+		served, _ := assignment.Resolve(f.view, region)
+		row, out.replicating = offered, served != offered
+	} else if selector == (gallery.Selector{}) {
 		out.incoming = f.incomingLatest(n.followed, region, row)
 	}
 	if row != nil {
@@ -87,7 +104,7 @@ func (f *Fleet) release(n *name, region gallery.RegionName) release {
 	case row.ImportFailed():
 		out.obstacle = fmt.Sprintf("the import of %s failed; import it again, or move the channel", out.version)
 	}
-	n.releases[region] = out
+	n.releases[releaseKey{assignment, region}] = out
 	return out
 }
 

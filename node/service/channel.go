@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/signature"
+	"loggia/node/hostview"
 )
 
 // Channels lists the channels of a definition by name.
@@ -44,6 +45,10 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 	g, i, _ := strings.Cut(c.Image.String(), "/")
 	out := v1.Channel{Gallery: g, Image: i, Name: string(c.Name), Regions: []v1.ChannelRegion{}, RequiredKey: c.RequiredKey,
 		Updated: c.Updated, ETag: strconv.FormatUint(c.ETag, 10)}
+	rollout := state.Rollouts(v).Of(c.Image, c.Name)
+	if out.Rollout = hostview.Active(rollout); rollout != nil && rollout.State == gallery.RolloutAborted && rollout.ETag == c.ETag {
+		out.AbortedRollout = rollout.Version.String()
+	}
 	for _, region := range v.Regions() {
 		p := v.ChannelPosition(c, region.Name, state.Owner)
 		r := v1.ChannelRegion{Name: string(region.Name), Version: versionNumber(p.Current), Previous: versionNumber(p.Previous)}

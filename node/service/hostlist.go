@@ -57,8 +57,20 @@ func (s *Hosts) Rollouts(ctx context.Context, in v1.HostQuery) ([]v1.Rollout, er
 	if err != nil {
 		return nil, err
 	}
+	visible, err := s.visibleImages(ctx, v, sub, q)
+	if err != nil {
+		return nil, err
+	}
+	rollouts, err := hostview.New(v).Rollouts(sub, q)
+	return slices.DeleteFunc(rollouts, func(r v1.Rollout) bool { return !visible(r.Follow) }), err
+}
+
+// visibleImages returns whether the caller may count the hosts that follow a name. It refuses a caller who may count none
+// of those in the query.
+func (s *Hosts) visibleImages(ctx context.Context, v *state.View, sub gallery.SubscriptionID,
+	q hostview.Query) (func(follow string) bool, error) {
 	if s.readsHosts(ctx, v, sub) {
-		return hostview.New(v).Rollouts(sub, q)
+		return func(string) bool { return true }, nil
 	}
 	reads, releases := s.mayAt(ctx, v, sub, readFeedAction), s.mayAt(ctx, v, sub, writeChannelAction)
 	row := v.Subscription(sub)
@@ -69,12 +81,11 @@ func (s *Hosts) Rollouts(ctx context.Context, in v1.HostQuery) ([]v1.Rollout, er
 			return nil, err
 		}
 	}
-	rollouts, err := hostview.New(v).Rollouts(sub, q)
-	return slices.DeleteFunc(rollouts, func(r v1.Rollout) bool {
+	return func(follow string) bool {
 		var image gallery.HostScope
-		image.Gallery, image.Image, _ = gallery.SplitFollow(r.Follow)
-		return !reads(image) && !releases(image)
-	}), err
+		image.Gallery, image.Image, _ = gallery.SplitFollow(follow)
+		return reads(image) || releases(image)
+	}, nil
 }
 
 func (s *Hosts) query(ctx context.Context, v *state.View, in v1.HostQuery) (gallery.SubscriptionID, hostview.Query, error) {

@@ -18,11 +18,17 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 		return resource.Version{}, err
 	}
 	lost := s.o.State.View().LostAliases(ref, nil)
-	if _, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Reason: reason}); err != nil {
+	result, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Reason: reason})
+	if err != nil {
 		return resource.Version{}, err
 	}
 	out, err := s.Version(ctx, ref)
 	out.LostAliases = lost
+	for _, r := range state.Rollouts(s.o.State.View()).OfImage(ref.ImageRef) {
+		if r.ETag == result.Index {
+			out.AbortedRollouts = append(out.AbortedRollouts, string(r.Channel))
+		}
+	}
 	if holders := hostview.New(s.o.State.View()).Holders(ref.ImageRef, &ref.Version); holders.Hosts > 0 {
 		out.Holders = &holders
 	}
@@ -77,7 +83,7 @@ func (s *Sources) checkDiskNotRevoked(ctx context.Context, id gallery.DiskID) (r
 		if s.o.Access.Allowed(ctx, versionTypeOf(row.Ref.ImageRef)+"/read", row.Scope(), "") != nil {
 			continue
 		}
-		if _, revoked = resolve(v, row.Ref.ImageRef, gallery.Selector{Number: &row.Ref.Version}, ""); revoked == nil {
+		if _, revoked = resolve(ctx, v, row.Ref.ImageRef, gallery.Selector{Number: &row.Ref.Version}, ""); revoked == nil {
 			return nil
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"loggia/api/audit"
+	"loggia/api/authn"
 	"loggia/api/resource"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
@@ -28,7 +29,7 @@ func (s *Galleries) FindMetadata(ctx context.Context, v *state.View, g, i, numbe
 	return s.find(ctx, v, g, i, number, region, resolveMetadata)
 }
 
-type resolver func(*state.View, gallery.ImageRef, gallery.Selector, gallery.RegionName) (*gallery.ImageVersion, error)
+type resolver func(context.Context, *state.View, gallery.ImageRef, gallery.Selector, gallery.RegionName) (*gallery.ImageVersion, error)
 
 func (s *Galleries) find(ctx context.Context, v *state.View, g, i, number string, region gallery.RegionName,
 	resolveOwn resolver) (version *gallery.ImageVersion, _ error) {
@@ -53,15 +54,17 @@ func (s *Galleries) find(ctx context.Context, v *state.View, g, i, number string
 	if err != nil {
 		return nil, err
 	}
-	return resolveOwn(v, image, selector, region)
+	return resolveOwn(ctx, v, image, selector, region)
 }
 
-// resolve is state.View.Resolve for the owner, whose errors may name the image.
-func resolve(v *state.View, image gallery.ImageRef, s gallery.Selector, region gallery.RegionName) (*gallery.ImageVersion, error) {
+// resolve is state.View.Resolve for the owner, whose errors may name the image. A host gets its own assignment.
+func resolve(ctx context.Context, v *state.View, image gallery.ImageRef, s gallery.Selector,
+	region gallery.RegionName) (*gallery.ImageVersion, error) {
 	if err := state.CheckDownloads(v); err != nil {
 		return nil, err
 	}
-	row, err := v.Resolve(image, s, region, state.Owner)
+	caller, _ := authn.From(ctx)
+	row, err := state.Assign(v, v.HostByID(caller.Host), state.Followed{Image: image, Selector: s}, nil).Resolve(v, region)
 	switch {
 	case err == nil:
 		return row, nil
@@ -77,14 +80,15 @@ func resolve(v *state.View, image gallery.ImageRef, s gallery.Selector, region g
 	return nil, withResource(err, image.String())
 }
 
-func resolveMetadata(v *state.View, image gallery.ImageRef, s gallery.Selector, region gallery.RegionName) (*gallery.ImageVersion, error) {
+func resolveMetadata(ctx context.Context, v *state.View, image gallery.ImageRef, s gallery.Selector,
+	region gallery.RegionName) (*gallery.ImageVersion, error) {
 	if s.Number != nil {
 		if row := v.Version(gallery.VersionRef{ImageRef: image, Version: *s.Number}); row != nil {
 			return row, nil
 		}
 		return nil, notFound("get version", image.String()+"/"+s.String())
 	}
-	return resolve(v, image, s, region)
+	return resolve(ctx, v, image, s, region)
 }
 
 // withResource names the resource in an error of the state, which names none.
@@ -140,7 +144,7 @@ func (s *Galleries) Version(_ context.Context, ref gallery.VersionRef) (resource
 func (s *Galleries) SelectVersion(ctx context.Context, ref gallery.ImageRef, selector gallery.Selector,
 	region gallery.RegionName) (resource.Version, error) {
 	v := s.o.State.View()
-	row, err := resolveMetadata(v, ref, selector, cmp.Or(region, resource.CallerOf(ctx).NameRegion()))
+	row, err := resolveMetadata(ctx, v, ref, selector, cmp.Or(region, resource.CallerOf(ctx).NameRegion()))
 	if err != nil {
 		return resource.Version{}, err
 	}

@@ -83,7 +83,8 @@ func feedProblems(v *state.View, _ time.Time) []v1.Problem {
 		Advice: "Nodes keep retrying. For the version and the error, run: loggia feed list"}}
 }
 
-// hostProblems names the subscriptions that have failed hosts, or hosts with a revoked version.
+// hostProblems names the subscriptions that have failed hosts, or hosts with a revoked version, and the rollouts that
+// need a decision.
 func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 	for _, sub := range v.Subscriptions("") {
 		counts := hostview.Count(v, sub.ID)
@@ -100,6 +101,14 @@ func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 		}
 		add(counts.Revoked, "with a revoked version that is not withdrawn", "revoked")
 		add(counts.Failed, "failed", v1.HostFailed)
+	}
+	for _, r := range state.Rollouts(v).All() {
+		if r.State == gallery.RolloutHalted || r.Cause == gallery.RolloutByRecovery {
+			out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "rollout", Subject: r.String(),
+				Detail: fmt.Sprintf("the rollout of %s is %s: %s", r.Version, r.State, hostview.StopReason(r)),
+				Advice: "Resume or abort it. For its waves, run: loggia rollout status " + r.String() +
+					subscriptionFlag(v, r.Image.Subscription)})
+		}
 	}
 	return out
 }

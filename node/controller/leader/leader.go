@@ -1,5 +1,5 @@
 // Package leader runs the cluster-wide tasks of the leader: it maintains Raft roles, raises the cluster version,
-// deletes resource groups, runs template deployments, and expires claims and old rows.
+// deletes resource groups, runs template deployments and rollouts, and expires claims and old rows.
 package leader
 
 import (
@@ -78,6 +78,7 @@ func (l *Leader) Lead(ctx context.Context) error {
 	g.Go(func() error { return l.every(ctx, 2*time.Second, l.version) })
 	g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.purgeDeletedVersions)) })
 	g.Go(func() error { return l.every(ctx, time.Hour, l.unlessHeld(l.expireActivity)) })
+	g.Go(func() error { return l.DriveRollouts(ctx) })
 	g.Go(func() error { return l.monitorStores(ctx) })
 	g.Go(func() error { return l.every(ctx, time.Minute, l.unlessHeld(l.o.Retention.EnforceRetention)) })
 	return g.Wait()

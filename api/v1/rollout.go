@@ -1,0 +1,120 @@
+package v1
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"time"
+
+	"loggia/gallery"
+	"loggia/internal/textinput"
+)
+
+// The states of a WaveRollout.
+const (
+	RolloutRunning   = "running"
+	RolloutPaused    = "paused"
+	RolloutHalted    = "halted"    // by failures or a refusal; it needs a resume or an abort
+	RolloutCompleted = "completed" // the channel has moved
+	RolloutAborted   = "aborted"
+	RolloutPlanned   = "planned" // the result of a dry run
+)
+
+// The states of a Wave. The current wave of a rollout that has stopped has the rollout's state.
+const (
+	WavePending = "pending"
+	WaveWaiting = "waiting" // it has no host, or none that is ready
+	WaveRunning = "running"
+	WaveSoaking = "soaking"
+	WaveDone    = "done"
+	WaveSkipped = "skipped" // it added no host, or an abort came first
+)
+
+// WaveRolloutRequest starts a rollout.
+type WaveRolloutRequest struct {
+	Version   string   `json:"version"`
+	Waves     []string `json:"waves"` // each KEY=VALUE or a cumulative percentage; the last is 100%
+	MaxFailed int      `json:"maxFailed,omitempty"`
+	Soak      string   `json:"soak,omitempty"`      // after each wave, such as 30m
+	OnFailure string   `json:"onFailure,omitempty"` // halt (the default) or abort
+	DryRun    bool     `json:"dryRun,omitempty"`
+}
+
+// Plan checks and converts the request's settings.
+func (r WaveRolloutRequest) Plan() (p gallery.RolloutPlan, err error) {
+	p.MaxFailed, p.AbortOnFailure = r.MaxFailed, r.OnFailure == "abort"
+	for _, wave := range r.Waves {
+		p.Waves = append(p.Waves, gallery.Wave(strings.TrimSpace(wave)))
+	}
+	if p.Soak, err = textinput.ParseDuration(cmp.Or(r.Soak, "0s")); err != nil {
+		return p, &gallery.Error{Kind: gallery.ErrInvalid, Field: "soak", Message: err.Error()}
+	}
+	if r.OnFailure != "" && r.OnFailure != "halt" && !p.AbortOnFailure {
+		return p, &gallery.Error{Kind: gallery.ErrInvalid, Field: "onFailure",
+			Message: fmt.Sprintf("%.40q must be halt or abort", r.OnFailure)}
+	}
+	return p, p.Validate()
+}
+
+// RolloutResume resumes a rollout.
+type RolloutResume struct {
+	MaxFailed *int `json:"maxFailed,omitempty"` // replaces the rollout's
+}
+
+// WaveRollout gives a version to the hosts of a channel in waves, and then moves the channel.
+type WaveRollout struct {
+	Channel string `json:"channel"`      // GALLERY/IMAGE/CHANNEL
+	ID      string `json:"id,omitempty"` // differs for each start
+	Version string `json:"version"`
+	State   string `json:"state"`
+	Note    string `json:"note,omitempty"` // why it has stopped, or what it waits for
+
+	MaxFailed int    `json:"maxFailed"`
+	Soak      string `json:"soak,omitempty"`
+	OnFailure string `json:"onFailure"`
+
+	Wave    int       `json:"wave"` // the current one, from 1
+	Waves   []Wave    `json:"waves"`
+	SoakEnd time.Time `json:"soakEnd,omitzero"`
+	// Failed counts the hosts that have failed, even if they have recovered. Failures has the first 20, for callers who may
+	// read hosts or move the channel.
+	Failed   int              `json:"failed"`
+	Failures []RolloutFailure `json:"failures,omitempty"`
+	// Offline and Pinned count the hosts that are in no wave for these reasons, until the rollout ends.
+	Offline int `json:"offline,omitempty"`
+	Pinned  int `json:"pinned,omitempty"`
+	// Aborted lists the last 20 versions whose rollout on this channel was aborted and not started again.
+	Aborted []string `json:"aborted,omitempty"`
+
+	Started   time.Time `json:"started,omitzero"`
+	StartedBy string    `json:"startedBy,omitempty"`
+	Updated   time.Time `json:"updated,omitzero"`
+	ETag      string    `json:"etag,omitempty"`
+}
+
+// Wave is one step of a WaveRollout. The hosts of a pending one are a forecast.
+type Wave struct {
+	Selects string    `json:"selects"` // KEY=VALUE or a percentage
+	State   string    `json:"state"`
+	Started time.Time `json:"started,omitzero"`
+	Hosts   int       `json:"hosts"`
+	// The present states of its hosts. After the rollout's end only Failed is set, and counts as WaveRollout.Failed does.
+	Ready    int `json:"ready"`
+	Updating int `json:"updating"`
+	Failed   int `json:"failed"`
+	// Names has up to 20 hosts, the failed and the updating ones first. It is restricted like WaveRollout.Failures.
+	Names []string `json:"names,omitempty"`
+}
+
+// RolloutFailure is a host's first failure in a rollout.
+type RolloutFailure struct {
+	Host   string `json:"host"`
+	Reason string `json:"reason"`
+}
+
+// ActiveRollout is a WaveRollout that has not ended.
+type ActiveRollout struct {
+	ID      string `json:"id"`
+	Version string `json:"version"`
+	State   string `json:"state"`
+}

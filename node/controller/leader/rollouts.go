@@ -1,0 +1,74 @@
+package leader
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/node/controller/schedule"
+	"loggia/node/hostview"
+)
+
+const (
+	// failuresPerCommand keeps a RolloutProgress below command.MaxSize.
+	failuresPerCommand = 40
+	// reportsGrace is the time in which a new leader hears of the failures that hosts could not report before its term.
+	reportsGrace = time.Minute
+)
+
+// DriveRollouts takes each running rollout through its waves until ctx ends. All progress is in the state, and each step is
+// conditional on the rollout's etag, so the next leader simply continues.
+func (l *Leader) DriveRollouts(ctx context.Context) error {
+	leading := l.o.Clock.Now()
+	return schedule.Reconciler{State: l.o.State, Throttle: true, Step: func(ctx context.Context, v *state.View) time.Duration {
+		next, fleet := time.Minute, hostview.New(v)
+		for _, r := range state.Rollouts(v).All() {
+			if r.State != gallery.RolloutRunning {
+				continue
+			}
+			now := l.o.Clock.Now()
+			soakLeft := max(r.SoakEnd.Sub(now), min(r.Plan.Soak, reportsGrace)-now.Sub(leading))
+			if soakLeft > 0 {
+				next = min(next, soakLeft)
+			}
+			err := l.stepRollout(ctx, r, fleet.Progress(r), soakLeft <= 0)
+			if err != nil && !errors.Is(err, gallery.ErrPrecondition) && ctx.Err() == nil {
+				l.o.Log.Warn("cannot continue a rollout; retrying", "channel", r.String(), "error", err)
+				next = min(next, time.Second)
+			}
+		}
+		return next
+	}}.Run(ctx)
+}
+
+// stepRollout takes the step that is due, if there is one.
+func (l *Leader) stepRollout(ctx context.Context, r *gallery.Rollout, p hostview.Progress, soaked bool) error {
+	target := command.RolloutTarget{Image: r.Image, Channel: r.Channel, If: command.Precondition{ETag: r.ETag}}
+	stop := &command.RolloutStop{Of: target, State: gallery.RolloutHalted, Cause: gallery.RolloutByFailures}
+	wasSoaking := !r.SoakEnd.IsZero()
+	soaking := r.Plan.Soak > 0 && p.Proven() && (p.Updating == 0 || wasSoaking)
+	switch {
+	case r.Failed() > r.Plan.MaxFailed:
+		if r.Plan.AbortOnFailure {
+			stop.State = gallery.RolloutAborted
+		}
+	case len(p.NewFailures) > 0 || soaking != wasSoaking:
+		failed := p.NewFailures[:min(len(p.NewFailures), failuresPerCommand)]
+		return l.propose(ctx, &command.RolloutProgress{Of: target, Failed: failed, Soaking: soaking})
+	case p.CanFill() || p.Proven() && p.Updating == 0 && soaked:
+		result, err := l.o.Writer.Propose(ctx, command.Header{Principal: "upkeep", Time: l.o.Clock.Now()},
+			&command.RolloutAdvance{Of: target})
+		if err != nil || result.Err == nil || result.Err.Kind == gallery.ErrPrecondition {
+			return err
+		}
+		stop.Cause, stop.Refusal = gallery.RolloutByRefusal, fmt.Sprintf("%.500s", result.Err.Message)
+	default:
+		return nil
+	}
+	l.o.Log.Warn("stopping a rollout", "channel", r.String(), "version", r.Version.String(), "state", stop.State, "cause", stop.Cause)
+	return l.propose(ctx, stop)
+}

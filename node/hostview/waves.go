@@ -1,0 +1,204 @@
+package hostview
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/textinput"
+)
+
+// maxWaveNames limits v1.Wave.Names.
+const maxWaveNames = 20
+
+// Progress is where the hosts of an active rollout stand.
+type Progress struct {
+	// NewFailures are the members that have failed and that the rollout has not counted yet.
+	NewFailures []gallery.RolloutFailure
+	// Ready, Updating and Failed count the members of all started waves.
+	Ready, Updating, Failed int
+
+	rollout  *gallery.Rollout
+	hosts    []state.RolloutHost
+	pinned   int
+	waves    []map[string][]string // the names of each started wave's members, by state
+	windowed int                   // updating members that wait for their download window
+	lagging  []string              // regions of updating members in which the version is not complete
+}
+
+// Progress evaluates the members of a rollout. A silent one has failed.
+func (f *Fleet) Progress(r *gallery.Rollout) Progress {
+	p := Progress{rollout: r}
+	for range r.Waves {
+		p.waves = append(p.waves, map[string][]string{})
+	}
+	p.hosts, p.pinned = state.Rollouts(f.view).Hosts(r)
+	name, version := r.String(), r.Version.String()
+	for _, h := range p.hosts {
+		if h.Member == nil {
+			continue
+		}
+		s := f.summarize(h.Host, func(_ *gallery.Host, i *gallery.HostImage) bool {
+			return !i.Retired && strings.EqualFold(i.Follow, name)
+		})
+		hostState, e := s.state(), s.images[0]
+		switch {
+		case hostState == v1.HostFailed || hostState == v1.HostOffline:
+			if hostState, p.Failed = v1.HostFailed, p.Failed+1; !h.Member.Failed {
+				p.NewFailures = append(p.NewFailures, gallery.RolloutFailure{Host: h.Ref.Name, Reason: s.failure()})
+			}
+		case hostState == v1.HostReady && e.version == version: // a stopped rollout holds some members back
+			p.Ready++
+		default:
+			hostState, p.Updating = v1.HostUpdating, p.Updating+1
+			if region := string(h.Status.Agent.Region); e.report.Window != "" {
+				p.windowed++
+			} else if e.replicating && !slices.Contains(p.lagging, region) {
+				p.lagging = append(p.lagging, region)
+			}
+		}
+		p.waves[h.Member.Wave][hostState] = append(p.waves[h.Member.Wave][hostState], h.Ref.Name)
+	}
+	return p
+}
+
+// failure says why a host has failed or is offline.
+func (s summary) failure() string {
+	for _, e := range s.images {
+		if e.state == v1.HostFailed {
+			return cmp.Or(e.obstacle, e.report.Error, "it has not withdrawn a revoked version that it holds under another name")
+		}
+	}
+	return "it went offline"
+}
+
+func (p Progress) empty() bool { return p.Ready+p.Updating+p.Failed == 0 }
+
+// Proven reports whether a member of the current wave is ready. If all have left that wave, an earlier one stands in.
+func (p Progress) Proven() bool {
+	current := p.waves[len(p.waves)-1]
+	return len(current[v1.HostReady]) > 0 || len(current) == 0 && p.Ready > 0
+}
+
+// CanFill reports whether the rollout has no member, and its current wave would now add one.
+func (p Progress) CanFill() bool {
+	return p.empty() && len(state.FillWave(p.rollout, len(p.waves)-1, slices.Clone(p.hosts))) > 0
+}
+
+// current returns the state of a running rollout's wave, and what it waits for.
+func (p Progress) current() (waveState, note string) {
+	r := p.rollout
+	switch {
+	case p.empty():
+		return v1.WaveWaiting, fmt.Sprintf("waiting for a host: no online, unpinned host of the channel matches %s",
+			r.Plan.Waves[len(p.waves)-1])
+	case len(p.lagging) > 0:
+		return v1.WaveRunning, "waiting for the version to be replicated to " + strings.Join(p.lagging, ", ")
+	case p.windowed > 0:
+		return v1.WaveRunning, fmt.Sprintf("waiting for the download window of %d of the hosts", p.windowed)
+	case p.Updating == 0 && !p.Proven():
+		return v1.WaveWaiting, "waiting for a ready host: all hosts of the wave have failed; repair one, or abort the rollout"
+	case p.Updating == 0 && !r.SoakEnd.IsZero():
+		return v1.WaveSoaking, "soaking until " + r.SoakEnd.UTC().Format(time.DateTime+" MST")
+	}
+	return v1.WaveRunning, ""
+}
+
+// StopReason says why a rollout has stopped, or returns "".
+func StopReason(r *gallery.Rollout) string {
+	return map[gallery.RolloutCause]string{
+		gallery.RolloutByRequest:    "stopped on request",
+		gallery.RolloutByFailures:   fmt.Sprintf("%d of its hosts failed, and the limit is %d", r.Failed(), r.Plan.MaxFailed),
+		gallery.RolloutByRefusal:    "its next step was refused: " + r.Refusal,
+		gallery.RolloutByRecovery:   "the cluster was restored or recovered; check the version, then resume or abort",
+		gallery.RolloutByRevocation: "the version was revoked",
+		gallery.RolloutByDeletion:   "the version was deleted",
+		gallery.RolloutByMove:       "the channel was set",
+		gallery.RolloutByRollback:   "the channel was rolled back",
+	}[r.Cause]
+}
+
+// Active returns nil unless a rollout, which may be nil, is active.
+func Active(r *gallery.Rollout) *v1.ActiveRollout {
+	if !r.Active() {
+		return nil
+	}
+	return &v1.ActiveRollout{ID: strconv.FormatUint(r.ID, 10), Version: r.Version.String(), State: string(r.State)}
+}
+
+// DescribeRollout returns a rollout with the names of hosts. One without a started wave is a dry run.
+func (f *Fleet) DescribeRollout(r *gallery.Rollout) v1.WaveRollout {
+	out := v1.WaveRollout{Channel: r.String(), Version: r.Version.String(), State: v1.RolloutPlanned, Note: StopReason(r),
+		MaxFailed: r.Plan.MaxFailed, OnFailure: "halt", Wave: len(r.Waves), SoakEnd: r.SoakEnd, Failed: r.Failed(),
+		Started: r.Created, StartedBy: r.CreatedBy, Updated: r.Updated}
+	if len(r.Waves) > 0 {
+		out.State, out.ID, out.ETag = string(r.State), strconv.FormatUint(r.ID, 10), strconv.FormatUint(r.ETag, 10)
+	}
+	if r.Plan.Soak > 0 {
+		out.Soak = textinput.FormatDuration(r.Plan.Soak)
+	}
+	if r.Plan.AbortOnFailure {
+		out.OnFailure = "abort"
+	}
+	for _, failure := range r.Failures {
+		out.Failures = append(out.Failures, v1.RolloutFailure(failure))
+	}
+	for _, version := range r.Aborted {
+		out.Aborted = append(out.Aborted, version.String())
+	}
+	for i := range r.Plan.Waves {
+		out.Waves = append(out.Waves, recordedWave(r, i))
+	}
+	if r.Active() {
+		f.Progress(r).addTo(&out)
+	}
+	return out
+}
+
+// recordedWave describes a wave by the rollout's row alone.
+func recordedWave(r *gallery.Rollout, i int) v1.Wave {
+	w := v1.Wave{Selects: string(r.Plan.Waves[i]), State: v1.WavePending}
+	if i < len(r.Waves) {
+		w.Started, w.Hosts, w.Failed = r.Waves[i].Started, r.Waves[i].Hosts, r.Waves[i].Failed
+	}
+	switch {
+	case i >= len(r.Waves) && r.Active():
+	case i == len(r.Waves)-1 && r.State != gallery.RolloutCompleted:
+		w.State = string(r.State)
+	case w.Hosts == 0:
+		w.State = v1.WaveSkipped
+	default:
+		w.State = v1.WaveDone
+	}
+	return w
+}
+
+// addTo adds the present states of the members, and a forecast of the pending waves.
+func (p Progress) addTo(out *v1.WaveRollout) {
+	hosts := slices.Clone(p.hosts)
+	for i := range out.Waves {
+		w := &out.Waves[i]
+		if i < len(p.waves) {
+			failed, updating, ready := p.waves[i][v1.HostFailed], p.waves[i][v1.HostUpdating], p.waves[i][v1.HostReady]
+			w.Failed, w.Updating, w.Ready, w.Names = len(failed), len(updating), len(ready), slices.Concat(failed, updating, ready)
+		} else {
+			for _, h := range state.FillWave(p.rollout, i, hosts) {
+				w.Names = append(w.Names, h.Ref.Name)
+			}
+			slices.Sort(w.Names)
+		}
+		w.Hosts, w.Names = len(w.Names), w.Names[:min(len(w.Names), maxWaveNames)]
+	}
+	out.Pinned, out.Offline = p.pinned, len(slices.DeleteFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil }))
+	if out.State == v1.RolloutRunning {
+		out.Waves[len(p.waves)-1].State, out.Note = p.current()
+	} else if first := out.Waves[0]; out.State == v1.RolloutPlanned && first.Hosts == 0 {
+		out.Note = "it would wait for a host: no online, unpinned host of the channel matches " + first.Selects
+	}
+}
