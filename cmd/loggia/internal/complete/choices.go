@@ -19,6 +19,7 @@ var commonChoices = map[string][]string{
 	"deltas":             {"auto", "always", "never"},
 	"for":                {"all", "local"},
 	"format":             {"raw", "qcow2", "vhd", "vhdx", "vmdk", "vdi"},
+	"on-failure":         {"halt", "abort"},
 	"generation":         {gallery.GenerationV1, gallery.GenerationV2},
 	"hyper-v-generation": {gallery.GenerationV1, gallery.GenerationV2},
 	"kind":               {"service", "user", "group"},
@@ -39,7 +40,7 @@ var commonChoices = map[string][]string{
 // The values of --state in version list and host list.
 var (
 	VersionStates = []string{"Unknown", "InProgress", "Completed", "Failed", "Revoked"}
-	HostStates    = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady, "revoked", "duplicate"}
+	HostStates    = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady, "revoked", "duplicate", "pinned"}
 )
 
 // FlagChoices returns the values of an enumerated flag, or nil.

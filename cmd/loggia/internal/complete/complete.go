@@ -75,7 +75,7 @@ func ArgumentWords(conn *connection.Settings, cmd *cobra.Command, form string, b
 	case form == "SOURCE":
 		return Path(3)
 	case form == "VERSION" && len(before) > 0:
-		return versionsOf(before[0])
+		return versionsOf(before[len(before)-1])
 	case form == "SECRET" && len(before) > 0:
 		return secretsOf(before[0])
 	case form == "KEY-ID" && cmd.Name() != "add" && len(before) > 0:
@@ -169,6 +169,16 @@ func safeForShell(word string) bool {
 // With returns a completion function that offers the words of one source.
 func With(conn *connection.Settings, words source) cobra.CompletionFunc {
 	return func(_ *cobra.Command, _ []string, typed string) ([]string, cobra.ShellCompDirective) {
+		return Propose(conn, words, typed)
+	}
+}
+
+// First is With for a command's first argument. The others are completed by their placeholders.
+func First(conn *connection.Settings, words source) cobra.CompletionFunc {
+	return func(cmd *cobra.Command, args []string, typed string) ([]string, cobra.ShellCompDirective) {
+		if len(args) > 0 {
+			return completeArgument(conn)(cmd, args, typed)
+		}
 		return Propose(conn, words, typed)
 	}
 }

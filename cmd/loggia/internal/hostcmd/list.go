@@ -3,6 +3,7 @@ package hostcmd
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 	"time"
@@ -115,14 +116,21 @@ func note(h v1.Host, i v1.HostImage) string {
 		notes = append(notes, output.Clip(describe.HostFailure(i), maxErrorWidth))
 	} else if i.State == v1.HostUpdating && i.Wanted == "" && !i.Retired {
 		notes = append(notes, "nothing is released for it")
+	} else if i.Window != "" {
+		notes = append(notes, i.Target+" waits for the window "+i.Window)
 	} else if i.Wanted != "" && i.Wanted != i.Current {
 		notes = append(notes, "needs "+i.Wanted)
+	}
+	if i.Pinned {
+		notes = append(notes, "pinned")
+	} else if i.Wave > 0 {
+		notes = append(notes, fmt.Sprint("wave ", i.Wave))
 	}
 	return strings.Join(notes, "; ")
 }
 
 func show(env *cli.Env) *cobra.Command {
-	cmd := named(env, "show", "Show a host's versions, state, last contact and last error", "")
+	cmd := named(env, "show", "Show a host's versions, state, last error and recent events", "")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		host, err := cl.Host(cmd.Context(), args[0])
 		if err != nil {
@@ -144,6 +152,7 @@ func details(h v1.Host) (t output.Table) {
 		t.Detail("Warning", strings.Join(h.Lapsed, ", ")+" was deleted or is no longer shared; set the scope again with loggia host update")
 	}
 	t.Detail("Labels", output.OrNone(describe.TagLines(h.Labels))...)
+	t.Detail("Pinned", describe.TagLines(h.Pins)...)
 	contact := printable.Ago(h.LastContact, time.Now())
 	if !h.LastContact.IsZero() {
 		contact = fmt.Sprintf("%s (%s)", printable.Time(h.LastContact), contact)
@@ -160,6 +169,15 @@ func details(h v1.Host) (t output.Table) {
 		if i.Wanted != i.Current {
 			t.Detail("  Wanted", cmp.Or(i.Wanted, "none"))
 		}
+		if i.Wave > 0 {
+			t.Detail("  Rollout", fmt.Sprint("wave ", i.Wave))
+		}
+		if i.Window != "" {
+			t.Detail("  Waits for", "its download window, "+i.Window)
+		}
+		if version := h.Pins[path.Dir(i.Follow)]; version != "" && !i.Pinned && !i.Retired {
+			t.Detail("  Warning", "the pin has no effect, since "+version+" is revoked or was pinned for another channel")
+		}
 		t.Detail("  Obstacle", i.Obstacle)
 		t.Detail("  Also holds", strings.Join(otherVersions(i), ", "))
 		t.Detail("  Revoked", strings.Join(i.Revoked, ", "))
@@ -169,5 +187,11 @@ func details(h v1.Host) (t output.Table) {
 			t.Detail("  Last error", i.LastError, "at "+printable.Time(i.ErrorTime))
 		}
 	}
+	var events []string
+	for _, e := range h.Events {
+		what := strings.TrimSpace(e.Kind + " " + e.Follow + " " + e.Version)
+		events = append(events, printable.Time(e.Time)+"  "+strings.TrimSuffix(what+": "+e.Error, ": "))
+	}
+	t.Detail("Events", events...)
 	return t
 }

@@ -117,7 +117,7 @@ func commands(env *cli.Env) []*cobra.Command {
 		statuscmd.Resume(env),
 		usagecmd.Usage(env), usagecmd.Quota(env), usagecmd.Cost(env), usagecmd.Price(env),
 		versioncmd.Version(env), versioncmd.Channel(env), versioncmd.Sign(env), versioncmd.Signature(env),
-		versioncmd.Retention(env), versioncmd.Diff(env), versioncmd.Releases(env),
+		versioncmd.Retention(env), versioncmd.Diff(env), versioncmd.Releases(env), versioncmd.Rollout(env),
 	}
 }
 

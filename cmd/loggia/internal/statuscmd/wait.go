@@ -99,7 +99,8 @@ The exit code is 6 if a region has failed and all others are done. Failed region
 With --hosts, wait until the hosts that follow a channel have its version and no revoked one. The exit code is 6 if a
 host fails or cannot get the version in its region, if the channel moves again, or if its version is not --version.
 It is 3 if no host matches. Hosts that are offline when the wait begins are left out, unless they have the version or
-return. If the regions have different versions, --percent applies to each version.`,
+return. If the regions have different versions, --percent applies to each version. Pinned hosts are left out.
+If the channel has a rollout, the command first waits for its end, and exits with 6 if it halts or is aborted.`,
 		Example: "  loggia wait prod/debian/stable --hosts --version 1.2.0 --label ring=canary --timeout 1h"}
 	f := cmd.Flags()
 	f.StringVar(&target, "for", "all", "local (the home region), a number of regions, or all")
@@ -113,12 +114,8 @@ return. If the regions have different versions, --percent applies to each versio
 		if err = cmp.Or(err, hosts.check(cmd, n[2]), labelErr); err != nil {
 			return err
 		}
-		ctx := cmd.Context()
-		if timeout > 0 {
-			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeoutCause(ctx, timeout, someFailed("timed out after "+textinput.FormatDuration(timeout)))
-			defer cancel()
-		}
+		ctx, cancel := WithTimeout(cmd.Context(), timeout)
+		defer cancel()
 		if hosts.enabled {
 			if throughFailures {
 				hosts.maxFailed = math.MaxInt
@@ -140,6 +137,14 @@ return. If the regions have different versions, --percent applies to each versio
 		return nil
 	})
 	return cmd
+}
+
+// WithTimeout applies the --timeout of a wait, if it is set.
+func WithTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	if timeout <= 0 {
+		return ctx, func() {}
+	}
+	return context.WithTimeoutCause(ctx, timeout, someFailed("timed out after "+textinput.FormatDuration(timeout)))
 }
 
 // errReached stops the event stream once the goal is met.

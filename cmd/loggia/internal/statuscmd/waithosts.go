@@ -146,6 +146,17 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 	var failures error // what the last polls have shown
 	for heard, failingPolls := time.Now(), 0; ; {
 		rollout, err := pollRollout(ctx, cl, query)
+		if waves := rollout.Waves; waves != nil && tally.leftVersion(rollout) == "" {
+			if g.version != "" && g.version != waves.Version {
+				return someFailed(fmt.Sprintf("%s is rolling out %s, not %s", query.Image, waves.Version, g.version))
+			}
+			if _, err := WaitForRollout(ctx, ui, cl, rollout.Follow, waves.ID); err != nil {
+				return err
+			}
+			tally.add(rollout) // a host that has gone offline during the rollout is not left out
+			heard = time.Now()
+			continue
+		}
 		if err == nil {
 			heard = time.Now()
 			line := fmt.Sprintf("%s is %s; %s", query.Image, strings.Join(rollout.Wanted, ", "), describe.HostCounts(rollout.Counts))
@@ -173,6 +184,9 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 				if leftOut > 0 {
 					ui.Warnf("not waited for: %d of the hosts, which are offline, new or in a region without a release; "+
 						"see loggia host list %s", leftOut, query.Image)
+				}
+				if c := rollout.Counts; c.Pinned > 0 {
+					ui.Warnf("not waited for: %d pinned; see loggia host list %s --state pinned", c.Pinned, query.Image)
 				}
 				return ui.Print(rollout, output.Table{})
 			default:
@@ -214,11 +228,13 @@ func pollRollout(ctx context.Context, cl *client.Client, query v1.HostQuery) (v1
 		if !strings.EqualFold(rollout.Follow, query.Image) {
 			continue
 		}
-		if len(rollout.Wanted) > 0 {
+		if len(rollout.Wanted) > 0 || rollout.Waves != nil {
 			return rollout, nil
 		}
 		if rollout.Counts.New < rollout.Counts.Total { // the regions of new hosts are unknown
 			problem = "it has no version in the hosts' regions"
+		} else if rollout.Counts.Pinned > 0 {
+			problem = "all of its hosts are pinned"
 		}
 	}
 	return v1.Rollout{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: query.Image, Message: problem + "; see loggia host list"}

@@ -57,7 +57,7 @@ func channelSet(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "set GALLERY/IMAGE/CHANNEL [VERSION]", Short: "Create a channel, or move it to a version",
 		Long: `Each region keeps serving the channel's previous version until the new one is complete there.
 VERSION may be latest or another channel, which is resolved once, in the connected node's region.
-Without VERSION, only --require-key is changed.`,
+A move aborts the channel's rollout. Without VERSION, only --require-key is changed.`,
 		Args: cobra.RangeArgs(1, 2),
 		Example: `  loggia channel set prod/debian/stable 1.2.0 --regions east
   loggia channel set prod/debian/stable 1.2.0`}
@@ -85,6 +85,9 @@ Without VERSION, only --require-key is changed.`,
 		}
 		if listErr == nil { // the caller may be allowed only to move channels
 			reportNewChannel(env.UI, channel, existing)
+		}
+		if channel.AbortedRollout != "" {
+			env.UI.Warnf("this aborted the rollout of %s", channel.AbortedRollout)
 		}
 		if request.Version != "" {
 			defer describe.WarnOfFailingHosts(cmd.Context(), env.UI, cl, n[0], n[1], request.Version)
@@ -153,6 +156,9 @@ func channelTable(channels ...v1.Channel) output.Table {
 			} else if r.Pending != "" {
 				notes = append(notes, "waiting for "+r.Pending)
 			}
+			if rollout := channel.Rollout; rollout != nil {
+				notes = append(notes, "the rollout of "+rollout.Version+" is "+rollout.State)
+			}
 			if channel.RequiredKey != "" {
 				notes = append(notes, "requires a signature")
 			}
@@ -192,7 +198,7 @@ func channelRollback(env *cli.Env) *cobra.Command {
 of those regions back by one version. Run the command again to go back further.
 
 If that version is revoked, the channel has already fallen back. The rollback then only takes the revoked version
-off the channel, and warns that hosts keep their version.`,
+off the channel, and warns that hosts keep their version. If the channel has a rollout, the rollback only aborts that.`,
 		Args: cobra.ExactArgs(1), Example: "  loggia channel rollback prod/debian/stable"}
 	var request v1.ChannelRollback
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions")
@@ -236,6 +242,10 @@ func reportNewChannel(ui *output.Printer, channel v1.Channel, existing []string)
 
 // rollbackWarnings names the regions in which a rollback took effect without changing what hosts get.
 func rollbackWarnings(before, after v1.Channel) (warnings []string) {
+	if after.AbortedRollout != "" {
+		return []string{"this only aborted the rollout of " + after.AbortedRollout +
+			", in all regions; its hosts return to the channel's version. Roll back again to leave that version too"}
+	}
 	type outcome struct{ version, why string }
 	var outcomes []outcome
 	regions := map[outcome][]string{}

@@ -150,6 +150,10 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 		case *undo && (cmd.Flags().Changed("reason") || *dryRun):
 			return clierr.Usagef("--undo excludes --reason and --dry-run")
 		case *dryRun:
+			channels, _ := cl.Channels(cmd.Context(), n[0], n[1]) // the caller's rights may end at the version
+			if rolling := rollingOut(channels.Value, n[2]); rolling != "" {
+				env.UI.Warnf("this would abort the rollout on %s", rolling)
+			}
 			return printRemovalImpact(env.UI, cmd, cl, [][]string{n})
 		case *undo:
 			v, err = cl.UndoRevocation(cmd.Context(), n[0], n[1], n[2])

@@ -31,8 +31,27 @@ func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, na
 					Message: "it is on channel " + channel.Name + "; move or delete the channel first"}
 			}
 		}
+		if rolling := rollingOut(channels.Value, n[2]); rolling != "" {
+			return &gallery.Error{Kind: gallery.ErrInUse, Resource: strings.Join(n, "/"),
+				Message: "it is rolling out on channel " + rolling + "; abort the rollout first"}
+		}
+		if holders, _ := cl.VersionHolders(cmd.Context(), n[0], n[1], n[2]); holders.Pinned > 0 { // older nodes have no pins
+			return &gallery.Error{Kind: gallery.ErrInUse, Resource: strings.Join(n, "/"),
+				Message: "a host is pinned to it; unpin the host, or revoke the version first"}
+		}
 	}
 	return printRemovalImpact(ui, cmd, cl, names)
+}
+
+// rollingOut lists the channels that have an active rollout of a version.
+func rollingOut(channels []v1.Channel, version string) string {
+	var names []string
+	for _, c := range channels {
+		if c.Rollout != nil && c.Rollout.Version == version {
+			names = append(names, c.Name)
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 func printRemovalImpact(ui *output.Printer, cmd *cobra.Command, cl *client.Client, names [][]string) error {

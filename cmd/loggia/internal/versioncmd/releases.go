@@ -40,6 +40,7 @@ The regions of a row serve its version in these states:
   partial      some replicas are not complete
   quarantined  it is hidden from the consumers of the gallery
 They do not serve it in these:
+  rollout      only the hosts in the started waves of a rollout get it
   replicating  it is being replicated
   stuck        its replication or import has an error, or is paused
   untargeted   the channel was moved to it, but it does not target these regions
@@ -101,6 +102,10 @@ func fetchReleases(ctx context.Context, cl *client.Client, galleryName, image st
 		r.gallery, r.image = r.versions[0].Gallery, r.versions[0].Image
 	}
 	for _, c := range channels.Value {
+		if c.Rollout != nil {
+			rows = append(rows, release{Gallery: r.gallery, Image: r.image, Channel: c.Name, Version: c.Rollout.Version,
+				State: "rollout", Regions: []string{}, Note: c.Rollout.State})
+		}
 		rows = append(rows, r.rows(ctx, c.Name, r.channelPositions(c))...)
 	}
 	return append(rows, r.rows(ctx, "latest", r.latestPositions())...), ctx.Err()
