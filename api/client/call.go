@@ -19,6 +19,7 @@ import (
 	"loggia/api/azure/fault"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/httpclient"
 )
 
 // maxAnswer limits a JSON response, in bytes.
@@ -98,6 +99,9 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 	var failed failures
 	start := c.current.Load()
 	for i := range tries {
+		if c.isRemote(start+i) && !c.isRemote(start) && errors.Is(errors.Join(failed.network...), httpclient.ErrDeferred) {
+			continue // downloads would follow to the other region, although this one is only busy
+		}
 		resp, sent, err := c.try(ctx, c.base(start+i), k)
 		if err != nil {
 			failed.network = append(failed.network, err)

@@ -9,6 +9,7 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -83,6 +84,7 @@ func (c *Client) ReturnToPreferred(ctx context.Context) {
 		if err != nil {
 			continue
 		}
+		_, _ = io.CopyN(io.Discard, resp.Body, maxAnswer) // keeps the connection open
 		if resp.Body.Close(); resp.StatusCode == http.StatusOK {
 			c.prefer(start, i)
 			return

@@ -59,12 +59,14 @@ func TestAdmissionAndResumption(t *testing.T) {
 		if err == nil {
 			got, _ = io.ReadAll(response.Body)
 			response.Body.Close()
+		} else if errors.Is(err, httpclient.ErrDeferred) {
+			got = []byte("deferred")
 		}
 		if string(got) != want {
 			t.Fatalf("handshake: %s (%v), want %s", got, err, want)
 		}
 	}
-	expect(httpclient.Deferrable(t.Context()), "failed")
+	expect(httpclient.Deferrable(t.Context()), "deferred")
 	expect(t.Context(), "full")
 	expect(t.Context(), "resumed")
 	current.Store(new(newNode(t, ca, "c1", "a")))

@@ -6,11 +6,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"loggia/testing/harness/bubble"
 )
 
 func TestStormOfPollsIsPacedAndDelaysNobodyElse(t *testing.T) {
 	for short, interval := range map[bool]time.Duration{false: batchInterval, true: 2 * batchInterval} {
-		synctest.Test(t, func(t *testing.T) {
+		bubble.Test(t, func(t *testing.T) {
 			in, began := NewIntake(1), time.Now()
 			in.SetMemoryShort(short)
 			var storm sync.WaitGroup

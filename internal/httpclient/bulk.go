@@ -8,12 +8,16 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"time"
 )
 
 // ProtoDeferrable is an ALPN name that is offered beside http/1.1 and never selected. It tells a node that the client
 // will try again if the handshake is refused.
 const ProtoDeferrable = "loggia-deferrable"
+
+// ErrDeferred means that a node has refused a deferrable handshake.
+var ErrDeferred = errors.New("the node is probably busy with other hosts")
 
 type deferrableKey struct{}
 
@@ -38,7 +42,8 @@ func dialTLS(dial dialFunc, conf *tls.Config, timeout time.Duration) dialFunc {
 		}
 		own := conf.Clone()
 		own.NextProtos = []string{"http/1.1"}
-		if ctx.Value(deferrableKey{}) != nil {
+		deferrable := ctx.Value(deferrableKey{}) != nil
+		if deferrable {
 			own.NextProtos = append(own.NextProtos, ProtoDeferrable)
 		}
 		if own.ServerName == "" {
@@ -47,6 +52,9 @@ func dialTLS(dial dialFunc, conf *tls.Config, timeout time.Duration) dialFunc {
 		t := tls.Client(newBufferedConn(c), own)
 		if err := handshake(ctx, t, timeout); err != nil {
 			c.Close()
+			if deferrable && strings.HasSuffix(err.Error(), "remote error: tls: internal error") { // the alert's type is not exported
+				err = fmt.Errorf("%w: %w", ErrDeferred, err)
+			}
 			return nil, err
 		}
 		return &conn{t}, nil

@@ -8,8 +8,9 @@ import (
 	"net"
 	"net/http"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"loggia/testing/harness/bubble"
 )
 
 type client struct {
@@ -22,7 +23,7 @@ type client struct {
 
 // withClient connects to a server that responds with the path: to /plain at once, and to others after a minute.
 func withClient(t *testing.T, test func(client)) {
-	synctest.Test(t, func(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
 		c := client{t, near, bufio.NewReader(near), NewPool(far.LocalAddr(), slog.New(slog.DiscardHandler)), make(chan error, 9)}
 		server := &http.Server{Handler: c}

@@ -14,7 +14,7 @@ import (
 const minRetryAfter = 3
 
 // errBusy has status 429, because agents respond to 503 with a new connection to the next node.
-var errBusy = &gallery.Error{Kind: gallery.ErrLimit, Message: "this node is busy with other hosts; try again later"}
+var errBusy = &gallery.Error{Kind: gallery.ErrLimit, Message: "the node has too many requests of hosts; try again later"}
 
 // admitHosts paces the requests of hosts, except downloads, which have their own queue. It refuses only polls: an agent
 // would report a refused lookup as its own failure. A host has one request in the queue at a time, so it cannot fill it.
