@@ -60,7 +60,10 @@ type Image struct {
 	Keep       int            // versions to keep, including the current one; 0 keeps all
 	Trust      signing.Policy // without keys, no signature is required
 	// Check must accept an installed version before it becomes current. It must return when ctx ends. Optional.
-	Check func(context.Context, driver.Release) error
+	Check  func(context.Context, driver.Release) error
+	Window Window
+	// Matcher makes the entry a pattern, whose Image is "*". Of the rest, only Gallery, Channel and DriverName then apply.
+	Matcher Matcher
 }
 
 // Follow returns GALLERY/IMAGE/CHANNEL.
@@ -76,18 +79,24 @@ func shortHash(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]
 
 type agent struct {
 	Options
-	workers []*worker
 	session string
 	locks   keyedLocks // of objects, and of the memory of each image
 
-	mu       sync.Mutex // guards the rest
-	journal  journal
-	saved    string // the journal as it is on disk
-	reported []v1.ImageReport
-	unlisted []v1.RevokedVersion // held versions that the report has no room for
-	sequence uint64
-	changed  chan struct{}       // closed when the report changes
-	revoked  []v1.RevokedVersion // from the last response to a report
+	matchesNoted chan struct{}
+	started      bool // the first exchange is over
+
+	mu          sync.Mutex // guards the rest
+	workers     []*worker  // only the goroutine of Run replaces it and patterns, and so reads them without the lock
+	patterns    []*pattern
+	unsupported bool   // the last response came from a node that ignores patterns
+	retry       uint64 // the last one requested, which only the syncer writes
+	journal     journal
+	saved       string // the journal as it is on disk
+	reported    []v1.ImageReport
+	unlisted    []v1.RevokedVersion // held versions that the report has no room for
+	sequence    uint64
+	changed     chan struct{}       // closed when the report changes
+	revoked     []v1.RevokedVersion // from the last response to a report
 
 	learned, stored connection // what the client uses, and what is on disk
 }
@@ -105,23 +114,26 @@ func Run(ctx context.Context, o Options) error {
 		return clierr.Usagef("state: %w", err)
 	}
 	defer lock.Close()
-	a := &agent{Options: o, session: rand.Text(), changed: make(chan struct{})}
+	a := &agent{Options: o, session: rand.Text(), changed: make(chan struct{}), matchesNoted: make(chan struct{}, 1)}
 	if err := a.openJournal(); err != nil {
 		return err
 	}
 	a.loadConnection()
 	s := &syncer{agent: a}
 	firstErr := s.connect(ctx)
+	a.assignWorkers()
+	a.started = true
 
 	syncCtx, stopSync := context.WithCancel(ctx)
-	var syncing, working sync.WaitGroup
+	var syncing sync.WaitGroup
 	syncing.Go(func() { s.run(syncCtx, firstErr) })
 	syncing.Go(func() { a.returnToPreferred(syncCtx) })
-	errs := make([]error, len(a.workers))
-	for i, w := range a.workers {
-		working.Go(func() { errs[i] = w.run(ctx) })
+	var errs []error
+	if o.Once {
+		errs = a.runOnce(ctx, firstErr)
+	} else {
+		a.supervise(ctx)
 	}
-	working.Wait()
 	stopSync()
 	syncing.Wait()
 	if !o.Once {

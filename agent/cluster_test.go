@@ -41,6 +41,11 @@ type fakeCluster struct {
 	report   v1.AgentReport
 	errors   []string // of all reports
 	requests int
+	reports  []v1.AgentReport
+
+	matches  map[string][]string
+	retry    uint64
+	noLeader bool
 
 	connection           *v1.Connection
 	polledAt, resolvedIn string // the address of the last report, and the region of the last lookup that named one
@@ -179,6 +184,7 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	if r.Method == http.MethodPost && c.refusal == nil {
 		c.report, c.polledAt = request.Report, r.Host
+		c.reports = append(c.reports, c.report)
 		for _, image := range c.report.Images {
 			if image.Error != "" {
 				c.errors = append(c.errors, image.Error)
@@ -187,7 +193,8 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if request.Cursor == c.position.String() {
 			wait(c.changed, time.Duration(request.WaitSeconds)*time.Second)
 		}
-		out = v1.AgentSyncResult{Host: "h", Connection: c.connection, Cursor: c.position.String(), Revoked: c.revoked()}
+		out = v1.AgentSyncResult{Host: "h", Connection: c.connection, Cursor: c.position.String(), Revoked: c.revoked(),
+			Matches: c.matches, Retry: c.retry, NoLeader: c.noLeader}
 	} else {
 		c.resolvedIn = cmp.Or(r.URL.Query().Get("region"), c.resolvedIn)
 		out, err = c.get(strings.Split(r.URL.Path, "/"))

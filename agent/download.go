@@ -84,6 +84,9 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 			continue
 		}
 		seed := w.seedFor(file)
+		if g.window != "" && seed.Root != file.Root {
+			return fmt.Errorf("version %s %w %s", g.version.Name, errWindowClosed, g.window)
+		}
 		if err := w.requireSpace(g.version.Disks[i:], seed); err != nil {
 			return fmt.Errorf("download version %s: %w", g.version.Name, err)
 		}
@@ -102,6 +105,7 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		w.sweep(wanted)
 	}
 	w.diskWasFull, w.freeTried = false, 0
+	w.agent.update(func() { w.entry.Window = "" })
 	return nil
 }
 

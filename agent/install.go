@@ -211,6 +211,7 @@ func (w *worker) check(ctx context.Context, g goal, h held) error {
 	}
 	if len(h.Files) == len(r.Disks) {
 		w.sweep(nil)
+		w.agent.update(func() { w.entry.Window = "" })
 		for i := range r.Disks {
 			r.Disks[i].Path = h.Files[i]
 		}

@@ -33,6 +33,9 @@ type journal struct {
 	Objects  []*object                `json:"objects"`  // oldest first
 	// FirstState is the state directory in which the journal was created. The names of downloads keep depending on it.
 	FirstState string `json:"firstState,omitempty"`
+
+	Matches map[string][]string `json:"matches,omitempty"` // as in v1.AgentSyncResult, and not validated
+	Retry   uint64              `json:"retry,omitempty"`   // as in v1.AgentReport
 }
 
 // entry is the state of one followed name.
@@ -45,9 +48,15 @@ type entry struct {
 	Downloads  []diskFile     `json:"downloads,omitempty"` // complete ones, oldest first
 
 	Refused bool `json:"refused,omitempty"` // Error is from a pass whose lookup failed
+	Retired bool `json:"retired,omitempty"`
+	// Replacing is set from the revocation of the current version until the wanted one is current.
+	Replacing bool `json:"replacing,omitempty"`
+	// History has the releases that a rollback can return to, and ends with the last current one.
+	History []follow.Release `json:"history,omitempty"`
 
 	// As in v1.ImageReport.
 	Target    string    `json:"target,omitempty"`
+	Window    string    `json:"window,omitempty"`
 	Error     string    `json:"error,omitempty"`
 	LastError string    `json:"lastError,omitempty"`
 	ErrorTime time.Time `json:"errorTime,omitzero"`
@@ -117,27 +126,26 @@ func (a *agent) openJournal() error {
 	for _, o := range a.journal.Objects {
 		o.Roots = strings.Fields(o.Release.Roots) // release 0.4.0 did not store them
 	}
-	for _, image := range a.Images {
-		if a.journal.Entries[image.Key()] == nil {
-			a.journal.Entries[image.Key()] = &entry{Driver: image.DriverName}
+	a.retry = a.journal.Retry
+	a.assignWorkers()
+	a.update(func() {
+		for _, w := range a.workers {
+			if w.retired { // not while the agent runs, since a node that is behind may have omitted the name
+				a.setStagingDir(w.key, "")
+			}
 		}
-		a.journal.Entries[image.Key()].Definition = image.Definition
-		a.workers = append(a.workers, newWorker(a, image))
-	}
-	for key, e := range a.journal.Entries {
-		dir, w := "", a.worker(key)
-		if w != nil {
-			dir = w.stagingDir()
-		}
-		if e.StagingDir != dir && e.StagingDir != "" {
-			removeDownloads(e.StagingDir, a.downloadPrefix(key), func(string) bool { return false })
-			e.Downloads = nil
-		}
-		e.StagingDir = dir
-	}
-	a.addRetiredWorkers()
-	a.update(func() {})
+	})
 	return nil
+}
+
+// setStagingDir deletes an entry's downloads if they are in another directory. The caller holds the lock.
+func (a *agent) setStagingDir(key, dir string) {
+	e := a.journal.Entries[key]
+	if e.StagingDir != dir && e.StagingDir != "" {
+		removeDownloads(e.StagingDir, a.downloadPrefix(key), func(string) bool { return false })
+		e.Downloads = nil
+	}
+	e.StagingDir = dir
 }
 
 // worker returns the worker of an entry, or nil.

@@ -20,6 +20,7 @@ type goal struct {
 	version v1.Version // with an error, the version that was refused, if any
 	release follow.Release
 	err     error
+	window  string // the one that a download has to wait for, as of the start of the pass
 }
 
 // unknown reports whether the cluster gave no usable response, so that nothing can be concluded.
@@ -141,6 +142,7 @@ func (w *worker) remember(memory follow.Memory, offered follow.Release) {
 				o.Revoked = true
 				for key := range o.Uses {
 					if other := a.worker(key); other != nil {
+						other.entry.Replacing = other.entry.Replacing || other.entry.Current == o.ID
 						other.wakeUp()
 					}
 				}

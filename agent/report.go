@@ -14,10 +14,14 @@ import (
 func (a *agent) publishReport() {
 	var images []v1.ImageReport
 	a.unlisted = nil
+	patterns, followed := a.patternReports(), 0
 	for _, w := range a.workers { // the retired ones are last
 		r := w.report()
+		if !w.retired {
+			followed++
+		}
 		offered := slices.ContainsFunc(r.Versions, func(v v1.HeldVersion) bool { return !v.Withdrawn })
-		if !w.retired || len(images) < v1.MaxReportImages && (offered || r.Error != "") {
+		if !w.retired || len(images)+len(patterns) < v1.MaxReportImages && (offered || r.Error != "") {
 			images = append(images, r)
 		} else {
 			r.Versions = nil
@@ -29,8 +33,13 @@ func (a *agent) publishReport() {
 			}
 		}
 	}
-	if !reflect.DeepEqual(images, a.reported) {
-		a.reported = images
+	images = slices.Insert(images, followed, patterns...)
+	retry := a.retry
+	if slices.ContainsFunc(a.workers, func(w *worker) bool { return w.delaysRetry }) {
+		retry = a.journal.Retry
+	}
+	if !reflect.DeepEqual(images, a.reported) || retry != a.journal.Retry {
+		a.reported, a.journal.Retry = images, retry
 		a.sequence++
 		close(a.changed)
 		a.changed = make(chan struct{})
@@ -41,10 +50,23 @@ func (a *agent) publishReport() {
 func (a *agent) report() (v1.AgentReport, <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return v1.AgentReport{Machine: a.journal.Machine, Session: a.session, Sequence: a.sequence, Hostname: a.Hostname,
+	r := v1.AgentReport{Machine: a.journal.Machine, Session: a.session, Sequence: a.sequence, Hostname: a.Hostname,
 		Agent: a.Version, Platform: runtime.GOOS + "/" + runtime.GOARCH, Once: a.Once,
-		Region: cmp.Or(a.Region, a.learned.Region), Connection: a.known(),
-		Images: a.reported[:len(a.Images)], RetiredImages: a.reported[len(a.Images):]}, a.changed
+		Region: cmp.Or(a.Region, a.learned.Region), Connection: a.known(), Retry: a.journal.Retry}
+	for i, image := range a.reported {
+		switch {
+		case image.Retired:
+			r.RetiredImages = append(r.RetiredImages, image)
+		case i < v1.MaxReportImages:
+			r.Images = append(r.Images, image)
+		case r.Overflow == nil:
+			r.Overflow = &image
+		}
+	}
+	for _, p := range a.patterns {
+		r.Patterns = append(r.Patterns, p.Follow())
+	}
+	return r, a.changed
 }
 
 func (a *agent) unlistedVersions() []v1.RevokedVersion {
@@ -72,8 +94,11 @@ func (w *worker) report() v1.ImageReport {
 			r.Current = version.Version
 		}
 	}
-	if r.Target == r.Current && r.Error == "" && len(all) > 0 && all[0].Release.Same(e.Offered) {
+	if r.Target == r.Current && r.Error == "" && e.Window == "" && len(all) > 0 && all[0].Release.Same(e.Offered) {
 		r.Target = "" // only pruning is left
+	}
+	if r.Target != "" {
+		r.Window = e.Window
 	}
 	return r
 }

@@ -32,6 +32,7 @@ func (a *agent) addRetiredWorkers() {
 		}
 		e, parts := a.journal.Entries[key], strings.FieldsFunc(key, func(r rune) bool { return r == '/' || r == ' ' })
 		if len(parts) != 5 || !slices.ContainsFunc(a.journal.Objects, func(o *object) bool { _, used := o.Uses[key]; return used }) {
+			a.setStagingDir(key, "")
 			delete(a.journal.Entries, key)
 			continue
 		}
@@ -51,7 +52,7 @@ func (a *agent) addRetiredWorkers() {
 				image.Follow(), err)}
 		}
 		w := newWorker(a, image)
-		w.retired, e.Target, e.Error = true, "", ""
+		w.retired, e.Retired, e.Target, e.Window, e.Error = true, true, "", "", ""
 		w.log.Info("no longer configured; its versions stay until they are revoked")
 		a.workers = append(a.workers, w)
 	}
@@ -80,7 +81,10 @@ func (w *worker) inspectRetired(ctx context.Context) {
 // inherited returns the objects of retired names that had the same name on the platform, as after a move to another
 // gallery. Local files count only if they are in this name's directory.
 func (w *worker) inherited() (objects []driver.Object) {
-	for _, other := range w.agent.workers {
+	w.agent.mu.Lock()
+	workers := w.agent.workers
+	w.agent.mu.Unlock()
+	for _, other := range workers {
 		if w.retired || !other.retired || other.currentName() != w.currentName() {
 			continue
 		}

@@ -68,10 +68,15 @@ func (w *worker) markCurrent(o *object) {
 			other.Uses[w.key] = u
 		}
 	}
+	history := w.entry.History
+	if i := slices.IndexFunc(history, o.Release.Same); i >= 0 {
+		history = history[:i]
+	}
+	w.entry.History = append(history[max(0, len(history)+1-maxHistory):], o.Release)
 	j.Switches++
 	o.Uses[w.key] = use{Settings: o.Uses[w.key].Settings, Checked: true, Switched: j.Switches}
 	if w.entry.Current = o.ID; w.entry.Target == o.Release.Version {
-		w.entry.Error = "" // that of an earlier attempt would make the host failed until pruning ends
+		w.entry.Error, w.entry.Window = "", "" // an earlier error would make the host failed until pruning ends
 	}
 }
 

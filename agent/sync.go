@@ -128,6 +128,7 @@ func (s *syncer) apply(result v1.AgentSyncResult, first bool) {
 	}
 	s.mu.Lock()
 	s.revoked = result.Revoked
+	workers := s.workers
 	s.mu.Unlock()
 	if s.cursor == "" {
 		s.Log.Info("connected", "host", result.Host)
@@ -135,7 +136,9 @@ func (s *syncer) apply(result v1.AgentSyncResult, first bool) {
 	if result.Duplicate && !s.duplicate {
 		s.Log.Warn("another agent uses this host's credential; give each machine its own with loggia host add", "host", result.Host)
 	}
-	for _, w := range s.workers {
+	s.noteMatches(result)
+	s.noteRetry(result.Retry)
+	for _, w := range workers {
 		if result.Cursor != s.cursor || w.disconnected.Load() {
 			w.wakeUp()
 		}

@@ -40,7 +40,11 @@ type worker struct {
 	followed      follow.Name
 	entry         *entry // guarded by agent.mu
 	log           *slog.Logger
-	retired       bool // the name is no longer in the configuration
+	retired       bool   // the name is no longer in the configuration
+	stop          func() // ends it and waits for that; nil until it runs
+
+	retryNow    atomic.Bool
+	delaysRetry bool // the retry is acknowledged only after its next pass; guarded by agent.mu
 
 	wake         chan struct{}
 	disconnected atomic.Bool // it waits for the cluster, so that any successful report wakes it
@@ -59,6 +63,7 @@ type attempts struct {
 	audited         time.Time // the end of the last pass, if it succeeded
 	failures        int
 	networkFailures int
+	waitLogged      bool
 	retryAt         time.Time
 	updateErr       error // not retried before retryAt
 }
@@ -99,7 +104,7 @@ func (w *worker) delay(err error) time.Duration {
 		return jitter(auditInterval)
 	}
 	if !time.Now().Before(w.retryAt) {
-		w.retryAt = time.Now().Add(jitter(retryPolicy.Ceiling(w.failures)))
+		w.retryAt = time.Now().Add(max(jitter(retryPolicy.Ceiling(w.failures)), client.RetryAfter(err)))
 		w.failures++
 	}
 	return time.Until(w.retryAt)
@@ -107,15 +112,25 @@ func (w *worker) delay(err error) time.Duration {
 
 // reconcile runs passes until one is not overtaken by a change.
 func (w *worker) reconcile(ctx context.Context) error {
-	for {
+	for retried := false; ; {
 		select {
 		case <-w.wake: // the lookup covers it
 		default:
 		}
+		if w.retryNow.Swap(false) {
+			w.attempts, retried = attempts{release: w.release}, true
+		}
 		if w.searchErr = w.search(ctx); w.searchErr != nil {
 			w.audited = time.Time{}
 		}
-		if err := w.pass(ctx, w.lookup(ctx)); !errors.Is(err, errOutdated) || ctx.Err() != nil {
+		err := w.pass(ctx, w.lookup(ctx))
+		if ctx.Err() != nil {
+			return err
+		}
+		if !errors.Is(err, errOutdated) && !w.retryNow.Load() {
+			if retried {
+				w.agent.update(func() { w.delaysRetry = w.delaysRetry && w.retryNow.Load() })
+			}
 			return err
 		}
 	}
@@ -136,6 +151,7 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 	// A failure matters only to the drivers that use the directory, and they report it.
 	_ = os.MkdirAll(w.WorkDir(w.agent.State), 0o700)
 	if g.err == nil {
+		g.window = w.awaitedWindow(g)
 		w.setTarget(g)
 	}
 	var withdrawErr, updateErr, tidyErr, fallbackErr error
@@ -198,8 +214,12 @@ func (w *worker) updateWithBackoff(ctx context.Context, g goal) error {
 	err := w.update(ctx, g)
 	w.updateErr = nil
 	switch {
-	case err == nil || ctx.Err() != nil || errors.Is(err, errOutdated):
+	case err == nil || ctx.Err() != nil || errors.Is(err, errOutdated) || errors.Is(err, errWindowClosed):
 		w.networkFailures = 0
+	case errors.Is(err, gallery.ErrLimit):
+		w.updateErr = err
+	case isOverload(err):
+		w.disconnected.Store(true)
 	case isNetworkError(err):
 		w.networkFailures++
 		w.disconnected.Store(true)
@@ -214,6 +234,14 @@ func isNetworkError(err error) bool {
 		errors.Is(err, gallery.ErrUnauthenticated) || errors.Is(err, client.ErrRejected)
 }
 
+// isOverload reports whether a node has responded with 429 or 503, which both ask the caller to come back later. The errors
+// that the client makes for the network and for proxies have an Op, and those of a response have none.
+func isOverload(err error) bool {
+	e, ok := errors.AsType[*gallery.Error](err)
+	return client.RetryAfter(err) > 0 || ok && !errors.Is(err, client.ErrRejected) && (isOverload(e.Err) ||
+		e.Op == "" && (e.Kind == gallery.ErrLimit || e.Kind == gallery.ErrUnavailable || e.Kind == gallery.ErrNoLeader))
+}
+
 // setTarget reports the version that the worker is about to install. An error about another version no longer applies,
 // and neither does that of an earlier lookup, such as for a missing signature.
 func (w *worker) setTarget(g goal) {
@@ -223,18 +251,25 @@ func (w *worker) setTarget(g goal) {
 	w.agent.update(func() {
 		if w.entry.Target != g.version.Name || w.entry.Refused {
 			w.entry.Target, w.entry.Error, w.entry.Refused = g.version.Name, "", false
+			w.entry.Window = g.window // until it is certain that no download is needed
+		} else if g.window == "" {
+			w.entry.Window = ""
 		}
 	})
 }
 
 // conclude reports the result of a pass. Only what is wrong with this host is its Error, which fails a rollout. An
-// unreachable cluster is not, and neither is a name that has no version.
+// unreachable or overloaded cluster is not, and neither is a name that has no version.
 func (w *worker) conclude(g goal, updateErr, failure error) error {
+	waiting, window := error(nil), ""
+	if errors.Is(updateErr, errWindowClosed) {
+		waiting, window, updateErr = updateErr, g.window, nil
+	}
 	all := errors.Join(failure, g.err, updateErr)
 	if !g.unknown() && !g.missing() {
 		failure = errors.Join(failure, g.err)
 	}
-	if !isNetworkError(updateErr) || w.networkFailures > maxQuietFailures {
+	if !isOverload(updateErr) && (!isNetworkError(updateErr) || w.networkFailures > maxQuietFailures) {
 		failure = errors.Join(failure, updateErr)
 	}
 	if g.unknown() && failure == nil {
@@ -251,12 +286,22 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 		e.Error, e.Refused = errorText(failure), failure != nil && g.err != nil
 		switch {
 		case g.unknown():
-		case g.err == nil && updateErr == nil && w.searchErr == nil: // after a failed search, the platform may offer anything
-			e.Target = ""
-		default:
-			e.Target = g.version.Name
+		case cmp.Or(g.err, updateErr, waiting, w.searchErr) == nil: // after a failed search, the platform may offer anything
+			e.Target, e.Window = "", ""
+			e.Replacing = e.Replacing && !slices.ContainsFunc(w.viewAll(), func(h held) bool { return h.current && !h.Revoked })
+		case waiting != nil || failure != nil || e.Target != g.version.Name:
+			e.Target, e.Window = g.version.Name, window
 		}
 	})
+	if waiting != nil && w.agent.Once {
+		return errors.Join(all, waiting)
+	} else if waiting != nil {
+		if !w.waitLogged {
+			w.log.Info("waiting for the download window", "version", g.version.Name, "window", window)
+		}
+		w.waitLogged = true
+		return all
+	}
 	if g.empty() && failure == nil {
 		w.log.Warn("there is no version to install", "reason", g.err)
 		return nil

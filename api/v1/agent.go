@@ -9,6 +9,7 @@ const (
 	MaxReportError    = 512 // bytes
 	MaxReportText     = 128 // bytes in any other text, except Follow
 	MaxSyncUnlisted   = 500 // in AgentSync.Unlisted
+	MaxSyncMatches    = 96  // for each pattern in AgentSyncResult.Matches
 )
 
 // AgentSync is an agent's only request of its own: a heartbeat, its complete report and a wait for changes.
@@ -26,7 +27,7 @@ type AgentSync struct {
 type AgentSyncResult struct {
 	Host string `json:"host"`
 	// Cursor changes when something may give the agent work: what a followed name resolves to, the signatures of that
-	// version, or the revocation of a held version. It is the same on all nodes of a region.
+	// version, the revocation of a held version, Matches or Retry. It is the same on all nodes of a region.
 	Cursor    string `json:"cursor"`
 	Duplicate bool   `json:"duplicate,omitempty"` // another agent uses the credential too
 	// NoLeader is set if the node knows no leader, so that it may lack a release and cannot pass the report on.
@@ -35,6 +36,11 @@ type AgentSyncResult struct {
 	Connection *Connection `json:"connection,omitempty"`
 	// Revoked lists the report's held versions that are revoked, or were when they were deleted.
 	Revoked []RevokedVersion `json:"revoked,omitempty"`
+	// Matches has the names of the images that each of the report's patterns matches in the host's scope. A list that is cut
+	// short still has those that the report follows. Nodes of release 0.4.0 omit it.
+	Matches map[string][]string `json:"matches,omitempty"`
+	// Retry changes when an operator asks the agent to end its backoff. A restore can lower it.
+	Retry uint64 `json:"retry,omitempty"`
 }
 
 // RevokedVersion is a revoked version, as a report named it.
@@ -62,6 +68,11 @@ type AgentReport struct {
 	// RetiredImages count towards MaxReportImages. They are apart from Images, because nodes of release 0.4.0 would take
 	// them for followed names.
 	RetiredImages []ImageReport `json:"retiredImages,omitempty"`
+	// Patterns are up to MaxReportImages names of the form GALLERY/*/CHANNEL. One that has an error or no match is also in
+	// Images, or in Overflow if Images is full.
+	Patterns []string     `json:"patterns,omitempty"`
+	Overflow *ImageReport `json:"overflow,omitempty"`
+	Retry    uint64       `json:"retry,omitempty"` // the last AgentSyncResult.Retry that the agent has acted on
 }
 
 // ImageReport is the state of one followed name. It holds no progress, so it changes only a few times in an update.

@@ -146,9 +146,12 @@ func revokedIn(v, own *state.View, host *gallery.Host, report *command.HostRepor
 	return revoked
 }
 
-func cursorOf(host *gallery.Host, seen []observation, revoked []v1.RevokedVersion) string {
+func cursorOf(host *gallery.Host, seen []observation, revoked []v1.RevokedVersion, matches map[string][]string) string {
 	h := sha256.New()
 	fmt.Fprintln(h, revoked)
+	if len(matches) > 0 || host.Retry != 0 { // other hosts get the same cursor from nodes of release 0.4.0
+		fmt.Fprintln(h, matches, host.Retry)
+	}
 	for _, address := range host.Addresses {
 		fmt.Fprintln(h, address)
 	}
@@ -156,8 +159,12 @@ func cursorOf(host *gallery.Host, seen []observation, revoked []v1.RevokedVersio
 		fmt.Fprintln(h, scope, scope.Created.UnixNano())
 	}
 	for _, o := range seen {
-		if _, internal := o.topic.(waves); o.value != "" && !internal {
-			fmt.Fprintln(h, o.value)
+		switch o.topic.(type) {
+		case waves, listing:
+		default:
+			if o.value != "" {
+				fmt.Fprintln(h, o.value)
+			}
 		}
 	}
 	return hex.EncodeToString(h.Sum(nil)[:16])

@@ -31,6 +31,16 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 	if len(images) > v1.MaxReportImages {
 		return nil, invalid("report.images", "at most %d, got %d", v1.MaxReportImages, len(images))
 	}
+	if len(in.Patterns) > v1.MaxReportImages {
+		return nil, invalid("report.patterns", "at most %d, got %d", v1.MaxReportImages, len(in.Patterns))
+	}
+	for n := len(in.Images); n < len(images); n++ {
+		images[n].Retired = true
+	}
+	if in.Overflow != nil {
+		images = append(images, v1.ImageReport{Follow: in.Overflow.Follow, Driver: in.Overflow.Driver, Error: in.Overflow.Error,
+			LastError: in.Overflow.LastError})
+	}
 	region, err := gallery.ParseRegionName(cmp.Or(in.Region, string(defaultRegion)))
 	if err != nil {
 		return nil, invalid("report.region", "%.80q is not the name of a region", in.Region)
@@ -38,12 +48,12 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 	short := func(text string) string { return truncate(text, v1.MaxReportText) }
 	out := &command.HostReport{Agent: gallery.HostAgent{Machine: short(in.Machine), Session: short(in.Session),
 		Sequence: in.Sequence, Hostname: short(in.Hostname), Version: short(in.Agent), Platform: short(in.Platform),
-		Region: region, Once: in.Once}}
+		Region: region, Once: in.Once, Retry: in.Retry}}
 	number := func(text string) string { return truncate(text, maxNumberBytes) }
-	for n, i := range images {
+	for _, i := range images {
 		image := gallery.HostImage{Follow: truncate(i.Follow, gallery.MaxHostFollow), Driver: truncate(i.Driver, maxDriverBytes),
 			Current: number(i.Current), Target: number(i.Target), Error: i.Error, LastError: i.LastError,
-			ErrorTime: i.ErrorTime.UTC().Truncate(time.Second), Retired: i.Retired || n >= len(in.Images)}
+			ErrorTime: i.ErrorTime.UTC().Truncate(time.Second), Retired: i.Retired, Window: short(i.Window)}
 		for _, held := range i.Versions {
 			image.Versions = append(image.Versions,
 				gallery.HeldVersion{Version: number(held.Version), Root: truncate(held.Root, maxRootBytes), Withdrawn: held.Withdrawn})
@@ -51,7 +61,17 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 		out.Images = append(out.Images, image)
 	}
 	shortenErrors(out.Images)
+	out.Images = foldOverflow(out.Images, gallery.MaxHostImages)
 	return out, out.Check()
+}
+
+// foldOverflow shows the error of a row beyond the limit as the LastError of the row before it, where it fails no rollout.
+func foldOverflow(images []gallery.HostImage, limit int) []gallery.HostImage {
+	if len(images) <= limit {
+		return images
+	}
+	images[limit-1].LastError = images[limit].LastError
+	return images[:limit]
 }
 
 // shortenErrors gives each error an equal share of maxErrorBytes.
@@ -85,7 +105,7 @@ func sameContent(a, b *command.HostReport) bool {
 	return agent == b.Agent && slices.EqualFunc(a.Images, b.Images, func(x, y gallery.HostImage) bool {
 		return x.Follow == y.Follow && x.Driver == y.Driver && x.Current == y.Current && x.Target == y.Target &&
 			x.Error == y.Error && x.LastError == y.LastError && x.ErrorTime.Equal(y.ErrorTime) &&
-			x.Retired == y.Retired && x.Source == y.Source && slices.Equal(x.Versions, y.Versions)
+			x.Retired == y.Retired && x.Source == y.Source && x.Window == y.Window && slices.Equal(x.Versions, y.Versions)
 	})
 }
 
@@ -94,13 +114,19 @@ func keepsRevocations(v *state.View) bool {
 	return c != nil && c.Version >= feature.HostRevocations
 }
 
-// storable returns a report without its retired names, if some member would take them for followed ones.
+// storable returns a report without what members below cluster version 13 would refuse or misread.
 func storable(v *state.View, report *command.HostReport) *command.HostReport {
-	if keepsRevocations(v) {
+	if c := v.Cluster(); c != nil && c.Version >= max(feature.HostRevocations, feature.Rollouts) {
 		return report
 	}
-	return &command.HostReport{Agent: report.Agent,
-		Images: slices.DeleteFunc(slices.Clone(report.Images), func(i gallery.HostImage) bool { return i.Retired })}
+	old := &command.HostReport{Agent: report.Agent}
+	for _, image := range report.Images {
+		if image.Window = ""; !image.Retired {
+			old.Images = append(old.Images, image)
+		}
+	}
+	old.Agent.Retry, old.Images = 0, foldOverflow(old.Images, v1.MaxReportImages)
+	return old
 }
 
 // withinScope returns the images of a report as they are stored. Each followed name that the host may not read becomes a
@@ -114,7 +140,8 @@ func withinScope(v *state.View, host *gallery.Host, images []gallery.HostImage) 
 		problem := ""
 		if _, err := gallery.ParseSelector(selector); err != nil {
 			problem = "the name must be GALLERY/IMAGE/CHANNEL or GALLERY/IMAGE/latest; correct the agent's configuration"
-		} else if !state.HostReads(v, host, galleryName, name) {
+		} else if !state.HostReads(v, host, galleryName, name) &&
+			(len(image.Held()) > 0 || !patternInScope(v, host, galleryName, name)) {
 			problem = "the image is outside this host's scope; extend the scope, or correct the agent's configuration"
 		} else if !shared {
 			continue
@@ -130,7 +157,7 @@ func withinScope(v *state.View, host *gallery.Host, images []gallery.HostImage) 
 		if problem == "" {
 			continue
 		}
-		image.Versions, image.Target = known, ""
+		image.Versions, image.Target, image.Window = known, "", ""
 		if !slices.ContainsFunc(known, func(held gallery.HeldVersion) bool { return held.Version == image.Current }) {
 			image.Current = ""
 		}

@@ -128,13 +128,14 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 	if learns {
 		topics = append(topics, access{report.Agent.Region})
 	}
-	seen := observe(view, topics)
+	matches, listings := matchesOf(view, own, host, request.Report)
+	seen := observe(view, append(topics, listings...))
 	revoked := revokedIn(view, own, host, report, request.Unlisted)
-	if cursor := cursorOf(host, seen, revoked); cursor != request.Cursor || ctx.Err() != nil {
+	if cursor := cursorOf(host, seen, revoked, matches); cursor != request.Cursor || ctx.Err() != nil {
 		status := view.HostStatus(host.Ref)
 		_, hasLeader := f.o.Raft.Leader()
 		result = v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
-			Duplicate: status != nil && status.Agent.Duplicate}
+			Duplicate: status != nil && status.Agent.Duplicate, Matches: matches, Retry: host.Retry}
 		if learns {
 			result.Connection = f.connection(view, host, report.Agent.Region)
 		}

@@ -295,7 +295,7 @@ func FuzzReport(f *testing.F) {
 		c := &cluster{Cluster: controllertest.NewCluster(t, time.Now, 1, command.CurrentVersion)}
 		host := c.addHost("a").host
 		cursorOf(&host, observe(c.View(), topicsOf(c.View(), c.View(), &host, report)),
-			revokedIn(c.View(), c.View(), &host, report, request.Unlisted))
+			revokedIn(c.View(), c.View(), &host, report, request.Unlisted), nil)
 		for _, batch := range command.PackHostChanges([]command.HostChange{{Host: host.ID, Contact: time.Now(), Report: report}}) {
 			c.Do(batch)
 		}

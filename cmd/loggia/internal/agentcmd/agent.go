@@ -33,10 +33,12 @@ Its file starts with the output of loggia host add, which replaces the connectio
       keep: 2
       directory: {path: /srv/images, format: raw}
 
+golden/*/stable follows every image that has the channel. window: "01:00-05:00" delays downloads until that time.
 The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 		Example: "  loggia agent --config /etc/loggia/agent.yaml\n  loggia agent --config host.yaml --once"}
 	cmd.Flags().StringVar(&path, "config", "", "the agent's configuration file (required)")
-	cmd.Flags().BoolVar(&once, "once", false, "make one attempt at each image, report, and exit; the exit code is not 0 if one failed")
+	cmd.Flags().BoolVar(&once, "once", false,
+		"make one attempt at each image, report, and exit; the exit code is not 0 if one failed or waits")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		log := journal.NewLogger("text", slog.LevelInfo, env.UI.Err)
 		reload := make(chan os.Signal, 1)

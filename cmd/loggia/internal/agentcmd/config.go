@@ -38,6 +38,7 @@ type config struct {
 	State     string        `yaml:"state"`
 	Region    string        `yaml:"region"`
 	Bandwidth string        `yaml:"bandwidth"`
+	Window    *string       `yaml:"window"`
 	Timeout   time.Duration `yaml:"timeout"` // of one platform command or check
 	Images    []imageConfig `yaml:"images"`
 }
@@ -48,6 +49,7 @@ type imageConfig struct {
 	VerifyKey *string           `yaml:"verify_key"`
 	SignedAs  string            `yaml:"signed_as"`
 	Keep      *int              `yaml:"keep"`
+	Window    *string           `yaml:"window"`
 	Check     []string          `yaml:"check"`
 	Env       map[string]string `yaml:"env"`
 
@@ -94,9 +96,13 @@ func load(path, version string, log *slog.Logger) (agent.Options, error) {
 	rate, rateErr := c.rate(pos.At("bandwidth"))
 	var clientErr error
 	o.Client, clientErr = c.client(pos, version)
-	errs := []error{clientErr, rateErr, c.validate(pos)}
+	_, windowErr := parseWindow(pos, c.Window)
+	errs := []error{clientErr, rateErr, windowErr, c.validate(pos)}
 	for i, section := range c.Images[:min(len(c.Images), v1.MaxReportImages)] { // validate refuses more
 		env := driver.Env{BaseDir: base, Runner: driver.Runner{Timeout: c.Timeout, Dir: base}}
+		if section.Window == nil && !hasKey(pos.At("images", i), "window") && windowErr == nil {
+			section.Window = c.Window
+		}
 		image, err := section.open(pos.At("images", i), o.State, env)
 		if err == nil {
 			err = checkConflicts(pos.At("images", i), image, o.Images)
@@ -135,7 +141,8 @@ func (c config) client(pos strictyaml.Position, version string) (*client.Client,
 	case c.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(c.CA)):
 		return nil, pos.At("ca").Errorf("must be the text of a certificate in PEM, as loggia host add prints it")
 	}
-	cl, err := client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + version})
+	cl, err := client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + version,
+		IdleTimeout: 15 * time.Second})
 	if err != nil {
 		return nil, pos.At("addresses").Errorf("%s", strings.TrimPrefix(err.Error(), "address: "))
 	}
@@ -152,6 +159,17 @@ func (c config) rate(pos strictyaml.Position) (gallery.Rate, error) {
 			c.Bandwidth, gallery.MinRate)
 	}
 	return rate, nil
+}
+
+// parseWindow reads the window of the file or the entry at pos.
+func parseWindow(pos strictyaml.Position, text *string) (w agent.Window, err error) {
+	if text == nil && !hasKey(pos, "window") {
+		return w, nil
+	}
+	if w, err = agent.ParseWindow(*cmp.Or(text, new(string))); err != nil {
+		return w, pos.At("window").Errorf("%v", err)
+	}
+	return w, nil
 }
 
 func (c config) validate(pos strictyaml.Position) error {
@@ -180,6 +198,12 @@ var (
 func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env) (image agent.Image, err error) {
 	if image.Gallery, image.Image, image.Channel, err = parseFollow(c.Follow); err != nil {
 		return image, pos.At("follow").Errorf("%.200q: %v", c.Follow, err)
+	}
+	if image.Image == "*" {
+		return pattern{c, pos, state, env}.open()
+	}
+	if image.Window, err = parseWindow(pos, c.Window); err != nil {
+		return image, err
 	}
 	if image.Name = cmp.Or(c.Name, image.Image); !validName.MatchString(image.Name) {
 		return image, pos.At("name").Errorf("%.100q: must be up to 80 letters, digits, dots, dashes and underscores, "+
@@ -251,8 +275,13 @@ func parseFollow(text string) (galleryName, image, channel string, err error) {
 	if _, shared := gallery.ParseSharedName(parts[0]); !shared {
 		_, err = gallery.ParseGalleryName(parts[0])
 	}
-	if _, imageErr := gallery.ParseImageName(parts[1]); err != nil || imageErr != nil {
-		return "", "", "", cmp.Or(err, imageErr)
+	if strings.Contains(strings.Replace(text, "/*/", "", 1), "*") {
+		err = errors.New("* can stand only for the whole name of the image, as in golden/*/stable")
+	} else if err == nil && parts[1] != "*" {
+		_, err = gallery.ParseImageName(parts[1])
+	}
+	if err != nil {
+		return "", "", "", err
 	}
 	selector, err := gallery.ParseSelector(parts[2])
 	if err != nil || selector.Number != nil {
@@ -282,6 +311,13 @@ func (c imageConfig) loadTrust(pos strictyaml.Position, base string, image *agen
 func checkConflicts(pos strictyaml.Position, image agent.Image, earlier []agent.Image) error {
 	for _, other := range earlier {
 		if other.DriverName != image.DriverName || !strings.EqualFold(other.Name, image.Name) {
+			continue
+		}
+		if image.Matcher != nil { // Match checks each of its names
+			if image.Key() == other.Key() {
+				return pos.Errorf("follows %s with the driver %s, like an earlier entry; remove one of them",
+					image.Follow(), image.DriverName)
+			}
 			continue
 		}
 		dir := image.Driver.Staging().Dir

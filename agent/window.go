@@ -1,0 +1,69 @@
+package agent
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+const (
+	// windowInterval is how often the clock is compared with the windows. A timer for the opening would miss a suspension
+	// of the machine and a change of its clock.
+	windowInterval = 30 * time.Second
+	maxHistory     = 16 // of entry.History
+)
+
+var errWindowClosed = errors.New("waits for the download window")
+
+// Window is the time of day at which downloads may start, in the host's time zone. The zero value is always open.
+type Window struct{ start, end int } // minutes after midnight
+
+// ParseWindow reads HH:MM-HH:MM, which may cross midnight, or "always".
+func ParseWindow(text string) (Window, error) {
+	if strings.EqualFold(strings.TrimSpace(text), "always") {
+		return Window{}, nil
+	}
+	from, to, _ := strings.Cut(strings.NewReplacer("–", "-", "24:00", "00:00").Replace(text), "-")
+	start, startErr := time.Parse("15:04", strings.TrimSpace(from))
+	end, endErr := time.Parse("15:04", strings.TrimSpace(to))
+	if startErr != nil || endErr != nil || start.Equal(end) {
+		return Window{}, fmt.Errorf("%.40q: must be two different times of the host's 24-hour clock, such as 01:00-05:00, or always", text)
+	}
+	return Window{minuteOfDay(start), minuteOfDay(end)}, nil
+}
+
+func minuteOfDay(t time.Time) int { return t.Hour()*60 + t.Minute() }
+
+// closedAt returns the window as a report shows it, or "" if it is open at that time.
+func (w Window) closedAt(t time.Time) string {
+	started, ended := minuteOfDay(t) >= w.start, minuteOfDay(t) >= w.end
+	if started && !ended || w.start >= w.end && (started || !ended) {
+		return ""
+	}
+	return fmt.Sprintf("%02d:%02d-%02d:%02d %s", w.start/60, w.start%60, w.end/60, w.end%60, t.Format("MST"))
+}
+
+// awaitedWindow returns the window that a download of the wanted version has to wait for, or "".
+func (w *worker) awaitedWindow(g goal) string {
+	w.agent.mu.Lock()
+	defer w.agent.mu.Unlock()
+	current := w.agent.journal.find(w.DriverName, w.entry.Current)
+	if w.entry.Replacing || slices.ContainsFunc(w.entry.History, g.release.Same) ||
+		current != nil && (current.Release.Same(g.release) || compareVersions(g.version.Name, current.Version) < 0) {
+		return ""
+	}
+	return w.Window.closedAt(time.Now())
+}
+
+// wakeForWindows wakes the workers whose windows have opened.
+func (a *agent) wakeForWindows() {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, w := range a.workers {
+		if w.entry.Window != "" && w.Window.closedAt(time.Now()) == "" {
+			w.wakeUp()
+		}
+	}
+}
