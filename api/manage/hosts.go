@@ -24,6 +24,11 @@ type HostService interface {
 	StrandedHosts(context.Context, v1.StrandedQuery) (v1.StrandedHosts, error)
 	ImageHolders(context.Context, gallery.ImageRef) (v1.Holders, error)
 	VersionHolders(context.Context, gallery.VersionRef) (v1.Holders, error)
+
+	CreateHostJoinToken(context.Context, v1.HostJoinTokenRequest) (v1.HostJoinToken, error)
+	HostJoinTokens(context.Context) ([]v1.HostJoinToken, error)
+	RevokeHostJoinToken(context.Context, gallery.TokenID) error
+	JoinHost(context.Context, v1.HostJoinRequest) (v1.HostJoinResult, error)
 }
 
 func hostName(r *http.Request) (string, error) { return r.PathValue("host"), nil }
@@ -74,6 +79,27 @@ func (h *Handler) CountImageHolders(r *http.Request) (v1.Holders, error) {
 // CountVersionHolders serves GET .../versions/{v}/hosts.
 func (h *Handler) CountVersionHolders(r *http.Request) (v1.Holders, error) {
 	return get(r, versionRef, h.s.Hosts.VersionHolders, unchanged)
+}
+
+// CreateHostJoinToken serves POST /v1/host-join-tokens.
+func (h *Handler) CreateHostJoinToken(r *http.Request, in v1.HostJoinTokenRequest) (v1.HostJoinToken, error) {
+	return h.s.Hosts.CreateHostJoinToken(r.Context(), in)
+}
+
+// ListHostJoinTokens serves GET /v1/host-join-tokens.
+func (h *Handler) ListHostJoinTokens(r *http.Request) (v1.List[v1.HostJoinToken], error) {
+	tokens, err := h.s.Hosts.HostJoinTokens(r.Context())
+	return list(tokens), err
+}
+
+// RevokeHostJoinToken serves DELETE /v1/host-join-tokens/{id}.
+func (h *Handler) RevokeHostJoinToken(r *http.Request) error {
+	return h.s.Hosts.RevokeHostJoinToken(r.Context(), gallery.TokenID(r.PathValue("id")))
+}
+
+// JoinHost serves POST /v1/agent/join.
+func (h *Handler) JoinHost(r *http.Request, in v1.HostJoinRequest) (v1.HostJoinResult, error) {
+	return h.s.Hosts.JoinHost(r.Context(), in)
 }
 
 func unchanged[T any](value T) T { return value }

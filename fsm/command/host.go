@@ -14,6 +14,10 @@ const (
 	KindHostReports Kind = 643
 	KindHostPin     Kind = 644
 	KindHostRetry   Kind = 645
+
+	KindHostJoinTokenPut    Kind = 646
+	KindHostJoinTokenDelete Kind = 647
+	KindHostJoin            Kind = 648
 )
 
 var hostDefs = []Def{
@@ -23,6 +27,9 @@ var hostDefs = []Def{
 	declare[HostReports, noValue]("host.reports", feature.Hosts, byAnyNode),
 	declare[HostPin, gallery.Host]("host.pin", feature.Rollouts, byUser),
 	declare[HostRetry, gallery.Host]("host.retry", feature.Rollouts, byUser),
+	declare[HostJoinTokenPut, gallery.HostJoinToken]("hostJoinToken.put", feature.HostJoins, byUser),
+	declare[HostJoinTokenDelete, noValue]("hostJoinToken.delete", feature.HostJoins, byUser),
+	declare[HostJoin, gallery.Host]("host.join", feature.HostJoins, byUser),
 }
 
 // HostPut adds or changes a host. It fails with ErrConflict if a host with another id has the name, and with ErrQuota
@@ -114,7 +121,7 @@ func (c *HostReports) Check() error { return nil }
 
 // Check checks the limits of a report.
 func (r *HostReport) Check() error {
-	const limit = gallery.MaxHostImages
+	const limit = gallery.MaxHostImages + 1 // and a row for the error of a pattern
 	if min(r.Before, r.After) < 0 || max(r.Before, r.After) > limit || r.Before+len(r.Images)+r.After > limit {
 		return invalid("images", "at most %d", limit)
 	}
@@ -170,3 +177,53 @@ func PackHostChanges(changes []HostChange) (packed []*HostReports) {
 	}
 	return packed
 }
+
+// HostJoinTokenPut adds a join token for hosts, and deletes the expired ones. It fails with ErrQuota above
+// gallery.MaxHostJoinTokens. Its result is the *gallery.HostJoinToken.
+type HostJoinTokenPut struct {
+	Token gallery.HostJoinToken `cbor:"1,keyasint"` // apply sets Used, Created and Generation
+}
+
+// HostJoinTokenDelete revokes a join token. The hosts that have joined with it stay.
+type HostJoinTokenDelete struct {
+	Subscription gallery.SubscriptionID `cbor:"1,keyasint"`
+	ID           gallery.TokenID        `cbor:"2,keyasint"`
+}
+
+// HostJoin adds a host for one use of a join token, whose secret the proposer has checked. It fails like HostPut, and with
+// ErrUnauthenticated if the token is no longer valid. A repeat changes nothing. Its result is the *gallery.Host.
+type HostJoin struct {
+	Token      gallery.TokenID        `cbor:"1,keyasint"`
+	Ref        gallery.HostRef        `cbor:"2,keyasint"`
+	ID         gallery.HostID         `cbor:"3,keyasint"`
+	Credential gallery.HostCredential `cbor:"4,keyasint"`
+}
+
+func (*HostJoinTokenPut) Kind() Kind    { return KindHostJoinTokenPut }
+func (*HostJoinTokenDelete) Kind() Kind { return KindHostJoinTokenDelete }
+func (*HostJoin) Kind() Kind            { return KindHostJoin }
+
+func (c *HostJoinTokenPut) Check() error    { return c.Token.Validate() }
+func (c *HostJoinTokenDelete) Check() error { return checkID("id", c.ID) }
+
+func (c *HostJoin) Check() error {
+	return first(checkID("token", c.Token), gallery.CheckHostName(c.Ref.Name), checkID("id", c.ID), c.Credential.Validate())
+}
+
+func hostJoinTokenTarget(sub gallery.SubscriptionID, id gallery.TokenID) Target {
+	const resourceType = "Loggia.Fleet/joinTokens"
+	return Target{resourceType, sub.Scope() + "/providers/" + resourceType + "/" + string(id)}
+}
+
+func (c *HostJoinTokenPut) Action(Resolver) Action {
+	return hostJoinTokenTarget(c.Token.Subscription, c.Token.ID).write()
+}
+
+func (c *HostJoinTokenDelete) Action(Resolver) Action {
+	return hostJoinTokenTarget(c.Subscription, c.ID).delete()
+}
+
+func (c *HostJoin) Action(Resolver) Action { return hostTarget(c.Ref).write() }
+
+// IgnoresLocks implements LockExempt: a lock must not keep a leaked token valid.
+func (*HostJoinTokenDelete) IgnoresLocks() {}

@@ -32,7 +32,7 @@ type Row interface {
 		gallery.Operation | gallery.Snapshot | gallery.Limit | gallery.Distance | gallery.Quota | gallery.PriceTable | gallery.UsageRecord |
 		gallery.Mirror | gallery.BuildHistory | gallery.RevokedContent | gallery.Signature | gallery.FederatedCredential |
 		gallery.Channel | gallery.Feed | gallery.FeedDigests | gallery.Host | gallery.HostStatus | gallery.BootHint |
-		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL | gallery.Downloads |
+		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL | gallery.Downloads | gallery.HostJoinToken |
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet | gallery.Rollout | gallery.RolloutMember
 }
 

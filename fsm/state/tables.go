@@ -221,7 +221,7 @@ func inOrder() []anyTable {
 		signatures, federatedCredentials,
 		feeds, feedDigests,
 		downloads, channels, mirrors,
-		buildHistories, hosts, hostStatuses, bootHints, revokedContents, rollouts, rolloutMembers}
+		buildHistories, hosts, hostStatuses, bootHints, revokedContents, rollouts, rolloutMembers, hostJoinTokens}
 }
 
 // tableOf returns the table of a row type.

@@ -97,6 +97,7 @@ const (
 	BIOSOnlyImports = 13 // a version records that its imported OS disk has an MBR and no EFI partition
 	HostConnections = 13 // hosts have their own addresses, and report the addresses and CAs that they know
 	HostEvents      = 13 // the status of a host has its recent events
+	HostJoins       = 13 // hosts add themselves with join tokens
 	HostQuota       = 13 // the number of hosts is an adjustable quota
 	HostRevocations = 13 // a revocation outlives its image, for the hosts that still hold the version
 	LoginNames      = 13 // a user's current name at its OIDC provider is recorded

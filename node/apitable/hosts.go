@@ -74,6 +74,17 @@ var openToHosts = []string{"syncAgent", "getIdentity", "getImage", "listVersions
 
 func (h Handlers) agents() []Route {
 	return []Route{
+		{Pattern: "POST /v1/host-join-tokens", ID: "createHostJoinToken", Summary: "Create a join token for hosts",
+			Mode: Write, Action: gallery.HostType + "/write", At: authz.Subscription,
+			Params: "subscription", Handler: jsonInOut(h.Manage.CreateHostJoinToken)},
+		{Pattern: "GET /v1/host-join-tokens", ID: "listHostJoinTokens", Summary: "List the join tokens of hosts",
+			Mode: Read, Action: gallery.HostType + "/read", At: authz.Subscription,
+			Params: "subscription", Handler: jsonOut(h.Manage.ListHostJoinTokens)},
+		{Pattern: "DELETE /v1/host-join-tokens/{id}", ID: "revokeHostJoinToken", Summary: "Revoke a join token of hosts",
+			Mode: Write, Action: gallery.HostType + "/write", At: authz.Subscription,
+			Params: "subscription", Handler: noBody(h.Manage.RevokeHostJoinToken)},
+		{Pattern: "POST /v1/agent/join", ID: "joinHost", Summary: "Add a host with a join token",
+			Mode: Leader, Auth: OwnToken, Handler: jsonInOut(h.Manage.JoinHost)},
 		// The handler refuses every caller that is not a host.
 		{Pattern: "POST /v1/agent/sync", ID: "syncAgent", Summary: "Report for a host, and wait for changes",
 			Mode: Local, Action: gallery.HostType + "/sync/action", At: authz.ByHandler, NoChange: true,

@@ -34,7 +34,7 @@ func TestTable(t *testing.T) {
 			public = append(public, r.Pattern)
 		}
 	}
-	if want := []string{"GET /v1/login", "POST /v1/join"}; !slices.Equal(public, want) {
+	if want := []string{"POST /v1/agent/join", "GET /v1/login", "POST /v1/join"}; !slices.Equal(public, want) {
 		t.Errorf("routes without a permission check: got %q, want %q", public, want)
 	}
 }

@@ -21,6 +21,10 @@ var Handlers = []apply.Handler{
 	apply.Handle(hostRetry),
 	apply.Handle(hostDelete),
 	apply.Handle(hostReports),
+
+	apply.Handle(joinTokenPut),
+	apply.Handle(joinTokenDelete),
+	apply.Handle(hostJoin),
 }
 
 func hostPut(e *apply.Entry, c *command.HostPut) (*gallery.Host, error) {
@@ -58,12 +62,18 @@ func hostPut(e *apply.Entry, c *command.HostPut) (*gallery.Host, error) {
 // if the state's time has stood still since an earlier resource of the same name was created.
 func UnboundTime(tx *state.Tx) time.Time {
 	bound := map[time.Duration]bool{}
-	for host := range tx.Hosts("") {
-		for _, s := range host.Scope {
+	add := func(scope []gallery.HostScope) {
+		for _, s := range scope {
 			if !s.Created.Before(tx.Now()) {
 				bound[s.Created.Sub(tx.Now())] = true
 			}
 		}
+	}
+	for host := range tx.Hosts("") {
+		add(host.Scope)
+	}
+	for _, token := range state.HostJoinTokens(tx.View, "") {
+		add(token.Scope)
 	}
 	var offset time.Duration
 	for bound[offset] {

@@ -1,0 +1,44 @@
+package state
+
+import (
+	"fmt"
+	"time"
+
+	"loggia/gallery"
+)
+
+var hostJoinTokens = &table[gallery.HostJoinToken]{name: "hostJoinToken",
+	key: func(t *gallery.HostJoinToken) []byte { return key(t.ID) }}
+
+// HostJoinToken returns one join token of hosts.
+func HostJoinToken(v *View, id gallery.TokenID) *gallery.HostJoinToken {
+	return find(v, hostJoinTokens, key(id))
+}
+
+// HostJoinTokens returns the join tokens of a subscription's hosts, or all if sub is empty.
+func HostJoinTokens(v *View, sub gallery.SubscriptionID) (tokens []*gallery.HostJoinToken) {
+	for t := range seek(v, hostJoinTokens, nil, nil) {
+		if sub == "" || t.Subscription == sub {
+			tokens = append(tokens, t)
+		}
+	}
+	return tokens
+}
+
+// HostJoinObstacle says why no host can join with a token, or returns "".
+func HostJoinObstacle(v *View, t *gallery.HostJoinToken, now time.Time) string {
+	switch {
+	case !now.Before(t.Expires):
+		return "it expired at " + t.Expires.UTC().Format(time.RFC3339)
+	case t.Used >= t.Uses:
+		return "it is used up"
+	case t.Generation != v.Cluster().Generation:
+		return "the cluster was restored after its creation"
+	}
+	for _, s := range t.Scope {
+		if HostGrant(v, t.Subscription, s) == "" {
+			return fmt.Sprintf("%s was deleted or is no longer shared", s)
+		}
+	}
+	return ""
+}
