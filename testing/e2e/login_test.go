@@ -34,6 +34,39 @@ var buildProvider = sync.OnceValues(func() (string, error) {
 	return out, nil
 })
 
+func newProvider(t *testing.T) *provider {
+	t.Helper()
+	bin, err := buildProvider()
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := &provider{ca: filepath.Join(t.TempDir(), "op.pem")}
+	cmd := exec.Command(bin, "-ca", p.ca)
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		stdin.Close() // makes it exit
+		if err := cmd.Wait(); err != nil {
+			t.Errorf("the OpenID provider: %v", err)
+		}
+	})
+	line, err := bufio.NewReader(stdout).ReadString('\n')
+	if err != nil {
+		t.Fatal(err)
+	}
+	p.url = strings.TrimSpace(line)
+	return p
+}
+
 // browser returns an HTTP client that keeps cookies and trusts the provider.
 func (p *provider) browser(t *testing.T) *http.Client {
 	t.Helper()
