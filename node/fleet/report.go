@@ -61,7 +61,6 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 		out.Images = append(out.Images, image)
 	}
 	shortenErrors(out.Images)
-	out.Images = foldOverflow(out.Images, gallery.MaxHostImages)
 	return out, out.Check()
 }
 

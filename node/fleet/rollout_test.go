@@ -104,7 +104,7 @@ func TestNewReportFieldsNeedClusterVersion13(t *testing.T) {
 		t.Errorf("version 12 stores %+v", old)
 	}
 	now := storable(controllertest.NewCluster(t, time.Now, 1, 13).View(), report)
-	if now.Agent.Retry != 7 || now.Images[0].Window == "" || len(now.Images) != gallery.MaxHostImages {
+	if now.Agent.Retry != 7 || now.Images[0].Window == "" || len(now.Images) != gallery.MaxHostImages+1 {
 		t.Errorf("version 13 stores %+v", now)
 	}
 }
