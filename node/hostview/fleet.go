@@ -114,8 +114,9 @@ func (s summary) holdsRevoked() bool {
 	return slices.ContainsFunc(s.images, func(e evaluation) bool { return len(e.revoked) > 0 })
 }
 
+// pinned reports whether a pin is in effect for one of the images, or awaits the host's first report.
 func (s summary) pinned() bool {
-	return slices.ContainsFunc(s.images, func(e evaluation) bool { return e.pinned })
+	return len(s.images) == 0 && len(s.host.Pins) > 0 || slices.ContainsFunc(s.images, func(e evaluation) bool { return e.pinned })
 }
 
 func (s summary) duplicate() bool { return s.status != nil && s.status.Agent.Duplicate }

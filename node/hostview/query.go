@@ -91,7 +91,7 @@ func (q *Query) matchesState(s summary) bool {
 	case filterDuplicate:
 		return s.duplicate()
 	case filterPinned:
-		return s.pinned() || q.Image == "" && len(s.host.Pins) > 0
+		return s.pinned()
 	}
 	return q.State == "" || q.State == s.state()
 }

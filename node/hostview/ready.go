@@ -71,7 +71,7 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 		e.state = v1.HostFailed
 	case e.signedSince(status.Contact):
 		e.state = v1.HostUpdating
-	case readable && r.Error != "" && (host.Retry > status.Agent.Retry && status.Agent.Learns || overloaded(r.Error)):
+	case readable && r.Error != "" && (host.Retry != status.Agent.Retry && status.Agent.Learns || overloaded(r.Error)):
 		e.state = v1.HostUpdating // it is about to try again
 	case r.Error != "" && r.Target != "" && r.Target == e.version: // even if it was current before that attempt
 		e.state = v1.HostFailed

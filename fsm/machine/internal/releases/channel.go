@@ -33,6 +33,9 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 			return nil, apply.WithResource(err, row.String())
 		}
 		abortRollout(e, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByMove)
+		if len(regions) == 0 {
+			forgetAbort(e.Tx, c.Image, c.Name, *c.Version)
+		}
 		moved := changeStacks(&row, regions, func(stack channelStack) channelStack {
 			return append(channelStack{{Version: *c.Version, Index: e.Index()}}, withoutVersion(stack, *c.Version)...)
 		})
@@ -309,9 +312,9 @@ func CheckNotOnChannel(view *state.View, ref gallery.VersionRef) error {
 			return apply.Fail(gallery.ErrInUse, ref.String(), "it is rolling out on channel %s; abort the rollout first", r.Channel)
 		}
 	}
-	if len(hostsPinnedTo(view, ref)) > 0 && view.Revocation(ref) == nil {
-		return apply.Fail(gallery.ErrInUse, ref.String(),
-			"a host is pinned to it; unpin the host (see loggia host list --state pinned), or revoke the version first")
+	if pinned := hostsPinnedTo(view, ref); len(pinned) > 0 && view.Revocation(ref) == nil {
+		return apply.Fail(gallery.ErrInUse, ref.String(), "it is pinned on %s; run loggia host unpin, or revoke the version first",
+			apply.DescribeList(pinned, "host", func(h *gallery.Host) string { return h.Ref.Name }))
 	}
 	return nil
 }

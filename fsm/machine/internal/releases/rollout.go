@@ -195,6 +195,11 @@ func stopRollout(tx *state.Tx, r gallery.Rollout, to gallery.RolloutState, cause
 func putRollout(tx *state.Tx, r *gallery.Rollout) {
 	r.ETag, r.Updated = tx.Index(), tx.Now()
 	state.Put(tx, r)
+	if r.ID == r.ETag || !r.Active() { // the start and the end change what a move or a rollback of the channel does
+		channel := *tx.Channel(r.Image, r.Channel)
+		channel.ETag = r.ETag
+		state.Put(tx, &channel)
+	}
 }
 
 func dropMembers(tx *state.Tx, r *gallery.Rollout) {
@@ -218,11 +223,17 @@ func dropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
 		if r.Active() && r.Version == ref.Version {
 			stopRollout(tx, *r, gallery.RolloutAborted, gallery.RolloutByDeletion)
 		}
+		forgetAbort(tx, r.Image, r.Channel, ref.Version)
 	}
-	apply.Rewrite(tx, state.Rollouts(tx.View).OfImage(ref.ImageRef), func(r *gallery.Rollout) (changed bool) {
-		changed, r.Aborted = slices.Contains(r.Aborted, ref.Version), without(r.Aborted, ref.Version)
-		return changed
-	})
+}
+
+// forgetAbort lets gallery files declare a version again.
+func forgetAbort(tx *state.Tx, image gallery.ImageRef, channel gallery.ChannelName, number gallery.Version) {
+	if old := state.Rollouts(tx.View).Of(image, channel); old != nil && slices.Contains(old.Aborted, number) {
+		r := *old
+		r.Aborted = without(r.Aborted, number)
+		state.Put(tx, &r)
+	}
 }
 
 // PauseRollouts runs in a recovery. The recovered state may lack failures, an abort or a revocation.
