@@ -30,6 +30,9 @@ func channelSettings(c v1.Channel) *Channel {
 	if staged {
 		out.Version = strings.Join(perRegion, ", ")
 	}
+	if c.Rollout != nil {
+		out.Version += rollingMark + c.Rollout.Version
+	}
 	return out
 }
 
@@ -62,7 +65,7 @@ func (ch *Channel) normalize(at address) (err error) {
 		return invalidf("version", "%.64q: must be a number such as 1.2.0", ch.Version)
 	}
 	_, err = gallery.ParseChannelName(at.name)
-	return err
+	return cmp.Or(err, ch.validateWaves(at))
 }
 
 // release returns the key of a version of a definition.
@@ -70,12 +73,19 @@ func release(in scope, version string) address { return address{scope: in, name:
 
 func (ch *Channel) resolve(s *session, at *address) error {
 	s.released[release(at.scope, ch.Version)] = true
+	if ch.Version == "" && len(ch.Waves) > 0 {
+		s.notef("%s: its waves have no effect until the file declares a version", *at)
+	}
 	return nil
 }
 
 // adopt leaves the channel empty while its definition has no versions, so that the file applies to a new cluster.
 func (ch *Channel) adopt(ctx context.Context, s *session, c *Change) error {
-	if old, _ := c.old.(*Channel); ch.Version == "" || old != nil && old.Version != "" {
+	old, _ := c.old.(*Channel)
+	if ch.Version != "" && old != nil && old.rollingOut() == ch.Version {
+		return ch.adoptRollout(ctx, s, c)
+	}
+	if ch.Version == "" || old != nil && old.Version != "" {
 		return nil
 	}
 	versions, err := s.Client.Versions(ctx, c.gallery, c.definition)
@@ -182,7 +192,7 @@ func (ch *Channel) checkMove(ctx context.Context, s *session, c *Change) error {
 			c.warnDestructive("this undoes the move back from %s to %s", want, number)
 		}
 	}
-	return nil
+	return ch.checkRollout(ctx, s, c)
 }
 
 // warnOfFollowers says who depends on a channel that is to be deleted.
@@ -199,7 +209,7 @@ func (ch *Channel) warnOfFollowers(ctx context.Context, s *session, c *Change) e
 		return nil
 	}
 	for _, r := range rollouts.Value {
-		if n := r.Counts.Total - r.Counts.New; n > 0 {
+		if n := r.Counts.Total + r.Counts.Pinned - r.Counts.New; n > 0 {
 			c.warnf("hosts that follow it: %d; see loggia host list %s", n, c.title())
 		}
 	}
@@ -216,6 +226,9 @@ func (*Channel) get(ctx context.Context, s *session, at address) (stored, error)
 
 // put sends only what changes: a move needs fewer rights than a new key.
 func (ch *Channel) put(ctx context.Context, s *session, c *Change, old stored) error {
+	if ch.rollsOut(c) {
+		return ch.startRollout(ctx, s, c, old.unchanged())
+	}
 	request := v1.ChannelRequest{Version: valueOf(ifChanged(c, "version", ch.Version))}
 	if c.changes("requiredKey") || request.Version == "" {
 		request.RequiredKey = &ch.RequiredKey

@@ -124,6 +124,9 @@ type FieldChange struct {
 func compare(old, want settings) (changes []FieldChange) {
 	from, to := strictyaml.Plain(old).(map[string]any), strictyaml.Plain(want).(map[string]any)
 	for f := range fieldsOf(want) {
+		if f.has("unstored") {
+			continue
+		}
 		if !f.has("name") || !strings.EqualFold(jsonText(lowerKeys(from[f.key])), jsonText(lowerKeys(to[f.key]))) {
 			changes = append(changes, compareValues(f, f.key, from[f.key], to[f.key])...)
 		}

@@ -15,6 +15,7 @@ import "time"
 //	name       refers to something by name, in any case
 //	region     the name of a region
 //	set        a list whose order and duplicates do not matter
+//	unstored   says how to make a change, and is never a change itself
 //	url        its query may be a secret
 //
 // The tag protects marks a field whose return to the default is destructive, and holds the plan's warning.
@@ -243,6 +244,11 @@ type Channel struct {
 	Version string `yaml:"version" apply:"keep"` // in all regions; without it, the channel is not moved
 	// PEM public key that must have signed each version
 	RequiredKey string `yaml:"requiredKey" protects:"the channel will accept unsigned versions"`
+
+	Waves     []string      `yaml:"waves,nullempty" apply:"unstored"` // a new version rolls out in these labels and percentages
+	MaxFailed int           `yaml:"maxFailed" apply:"unstored"`       // hosts that may fail in a rollout
+	Soak      time.Duration `yaml:"soak" apply:"unstored"`            // after each wave
+	OnFailure string        `yaml:"onFailure" apply:"unstored" choices:"halt,abort"`
 }
 
 type Mirror struct {
