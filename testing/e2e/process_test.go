@@ -65,6 +65,11 @@ type daemon struct {
 // start runs the program; it is killed at the test's end if it still runs.
 func start(t *testing.T, log string, args ...string) *daemon {
 	t.Helper()
+	return startProgram(t, loggia, log, args...)
+}
+
+func startProgram(t *testing.T, program, log string, args ...string) *daemon {
+	t.Helper()
 	if err := os.MkdirAll(filepath.Dir(log), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -73,7 +78,7 @@ func start(t *testing.T, log string, args ...string) *daemon {
 		t.Fatal(err)
 	}
 	defer f.Close()
-	d := &daemon{cmd: exec.Command(loggia, args...), log: log, done: make(chan struct{})}
+	d := &daemon{cmd: exec.Command(program, args...), log: log, done: make(chan struct{})}
 	d.cmd.Env = environment(filepath.Dir(log))
 	d.cmd.Stdout, d.cmd.Stderr = f, f
 	d.cmd.SysProcAttr = &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL, Setpgid: true} // kill the child if the test process dies

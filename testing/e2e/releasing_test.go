@@ -81,18 +81,19 @@ func TestReleasing(t *testing.T) {
 			c.awaitText(t, "east-1", "host", "list", "--state", "ready")
 			c.awaitText(t, "west-1", "host", "list", "--state", "ready")
 		}},
-		{"1.1.0 --regions east", func(output string) {
+		{"100% --dry-run", func(output string) {
 			if !strings.Contains(output, "disk os") {
 				t.Errorf("no difference in %s", output)
 			}
-			same(t, filepath.Join(hosts["east"], "images", "debian-stable.raw"), disks["1.1.0"]) // wait has returned
-			hostHas("east", "1.0.0", "1.1.0")
-			if v := read[v1.Version](t, c.at("west"), "version", "show", "prod/debian/stable"); v.Name != "1.0.0" {
-				t.Errorf("west has %s", v.Name)
-			}
-			hostHas("west", "1.0.0")
+			hostHas("east", "1.0.0")
 		}},
-		{"stable 1.1.0\n", func(string) { hostHas("west", "1.0.0", "1.1.0") }},
+		{"--soak", func(string) {
+			for region, home := range hosts {
+				same(t, filepath.Join(home, "images", "debian-stable.raw"), disks["1.1.0"]) // the wait has ended
+				hostHas(region, "1.0.0", "1.1.0")
+			}
+			c.says(t, "channel history prod/debian/stable", 0, "1.1.0")
+		}},
 		{"version revoke", func(string) {
 			hostHas("west", "1.0.0", "1.1.0", "1.0.0")
 			hostHas("east", "1.0.0", "1.1.0", "1.0.0")

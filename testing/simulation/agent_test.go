@@ -37,6 +37,8 @@ type agentProcess struct {
 	dir                    string
 	downloads              atomic.Int32
 	history                diskHistory
+	// admit sees each download before it starts, and can fail it.
+	admit func(version string) error
 
 	file      []string // the addresses in its file, beside which ca.crt is its CA
 	keepFile  bool     // nobody updates the file
@@ -106,6 +108,9 @@ func (p *agentProcess) stop() {
 
 func (p *agentProcess) download(ctx context.Context, cl *client.Client, q agent.Download) error {
 	root, err := digest.Parse(q.Disk.Root)
+	if err == nil && p.admit != nil {
+		err = p.admit(q.Version.Name)
+	}
 	if err != nil {
 		return err
 	}

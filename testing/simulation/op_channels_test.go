@@ -134,17 +134,24 @@ func (s *sim) orAllRegions(regions []string) []string {
 	return regions
 }
 
-func (s *sim) setChannel(v version) {
-	old, _ := s.model[channelID(v)].(channel)
-	next, regions := channel{like: v, releases: map[string][]release{}}, s.someRegions(v.regions)
-	maps.Copy(next.releases, old.releases)
+// moved returns the channel after a move to v, and whether that changes it.
+func (c channel) moved(s *sim, v version, regions []string) (next channel, moves bool) {
+	next = channel{like: v, releases: map[string][]release{}}
+	maps.Copy(next.releases, c.releases)
 	s.serial++
-	moves := false
 	for _, region := range s.orAllRegions(regions) {
-		stack := old.stack(s, region)
+		stack := c.stack(s, region)
 		moves = moves || first(stack) != v.name
 		next.releases[region] = append([]release{{v, s.serial}}, slices.DeleteFunc(stack, func(r release) bool { return r.id == v.id })...)
 	}
+	return next, moves
+}
+
+func (s *sim) setChannel(v version) { s.setChannelIn(v, s.someRegions(v.regions)) }
+
+func (s *sim) setChannelIn(v version, regions []string) {
+	old, _ := s.model[channelID(v)].(channel)
+	next, moves := old.moved(s, v, regions)
 	set := func(ctx context.Context, c *session) error {
 		_, err := c.SetChannel(ctx, v.gallery, v.image, "stable", v1.ChannelRequest{Version: v.name, Regions: regions}, client.Precondition{})
 		return err

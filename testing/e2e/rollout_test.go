@@ -1,0 +1,77 @@
+package e2e
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"loggia/api/v1"
+)
+
+// hostFile adds a host that follows g/i/stable. Its check fails while dir has a file that is named like the version.
+func (u user) hostFile(t *testing.T, dir, name string, flags ...string) string {
+	return writeIn(t, dir, name+"/host.yaml", u.ok(t, append([]string{"host", "add", name, "--scope", "g"}, flags...)...)+`
+state: state
+images:
+  - follow: g/i/stable
+    keep: 2
+    check: [sh, -c, 'test ! -e "../$LOGGIA_VERSION"']
+    directory: {path: images}
+`)
+}
+
+func (u user) awaitReadyHosts(t *testing.T, want int) {
+	t.Helper()
+	eventually(t, fmt.Sprint(want, " ready hosts"), func() error {
+		if got := len(read[[]v1.Host](t, u, "host", "list", "--state", "ready")); got != want {
+			return fmt.Errorf("got %d", got)
+		}
+		return nil
+	})
+}
+
+func TestRolloutCommands(t *testing.T) {
+	t.Parallel()
+	c, dir := startDev(t, "a"), t.TempDir()
+	c.ok(t, "publish", image(t, filepath.Join(dir, "first"), 2, 1), "g/i/1.0.0")
+	c.ok(t, "publish", image(t, filepath.Join(dir, "second"), 2, 2), "g/i/2.0.0")
+	c.ok(t, "channel", "set", "g/i/stable", "1.0.0")
+	for _, name := range []string{"canary", "shop", "kiosk"} {
+		start(t, filepath.Join(dir, name, "log"), "agent", "--config", c.hostFile(t, dir, name, "--label", "ring="+name))
+	}
+	c.awaitReadyHosts(t, 3)
+	const begin, old = "rollout start g/i/stable latest --waves ring=canary,100%", "i-1.0.0.raw i-stable.raw>i-1.0.0.raw"
+	c.says(t, "rollout status g/i/stable", 3, "no rollout")
+	c.says(t, begin+",50%", 2, "cumulative")
+	c.says(t, "host pin kiosk g/i 1.0.0", 0, "pinned g/i 1.0.0")
+	c.says(t, begin+" --dry-run", 0, "planned", "shop", "1 pinned")
+
+	broken := writeIn(t, dir, "2.0.0", "")
+	c.says(t, begin+" --wait", 6, "halted in wave 1", "canary: ")
+	c.says(t, "wait g/i/stable --hosts --max-failed 5", 6, "halted")
+	c.says(t, "rollout list", 0, "halted", "1 of 2")
+	c.says(t, "ls", 0, "rollout")
+	c.says(t, "host list", 0, "wave 1", "pinned")
+	c.says(t, "version delete g/i/2.0.0 --dry-run", 5, "rolling out")
+	c.says(t, "rollout resume g/i/stable", 5, "still fail")
+	c.says(t, "channel rollback g/i/stable", 0, "only aborted the rollout of 2.0.0")
+	awaitFiles(t, filepath.Join(dir, "shop", "images"), old)
+
+	c.says(t, begin+" --wait", 6, "halted")
+	if err := os.Remove(broken); err != nil {
+		t.Fatal(err)
+	}
+	c.says(t, "host retry canary", 0, "retried")
+	c.says(t, "rollout resume g/i/stable", 0)
+	c.says(t, "wait g/i/stable --hosts --version 2.0.0 --timeout 2m", 0, "1 pinned")
+	c.says(t, "rollout status g/i/stable --wait", 0, "completed")
+	same(t, filepath.Join(dir, "shop", "images", "i-stable.raw"), filepath.Join(dir, "second"))
+	awaitFiles(t, filepath.Join(dir, "kiosk", "images"), old)
+	c.says(t, "version delete g/i/1.0.0 --dry-run", 5, "pinned")
+	c.says(t, "host unpin kiosk g/i", 0, "unpinned")
+
+	c.says(t, "rollout start g/i/stable 1.0.0 --waves ring=none,100% --wait --timeout 10ms", 6, "the rollout continues")
+	c.says(t, "rollout pause g/i/stable", 0, "paused")
+	c.says(t, "version revoke g/i/1.0.0 --reason old", 0, "aborted the rollout on stable")
+}

@@ -1,0 +1,256 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+	"loggia/node"
+)
+
+const (
+	wavesHold    property = "no host outside the started waves gets the version before the channel moves"
+	rolloutsStop property = "a rollout stops and ends as documented"
+)
+
+// rolloutSoak outlasts a mishap, so that the operation can act within a wave.
+const rolloutSoak = 90 * time.Second
+
+func init() { register(operation{"roll out in waves", 3, with((*sim).rollOut)}) }
+
+// rollout is a release to hosts of its own, which it deletes afterwards.
+type rollout struct {
+	*sim
+	old, next                     version
+	canary, second, pinned, extra fleetHost // extra is only in the last wave
+
+	mu      sync.Mutex
+	broken  bool                 // the version fails on every host
+	fetched map[string]time.Time // when each host first began to download it
+}
+
+// rollOut starts a rollout, interrupts its first wave in some way, and ends it in some way, with faults in between.
+func (s *sim) rollOut(g galleryState) {
+	r := s.prepareRollout(g)
+	if r == nil {
+		return
+	}
+	r.broken = s.oneIn(4)
+	r.start()
+	if r.broken {
+		r.awaitState(v1.RolloutHalted)
+	} else if r.awaitHost(r.canary, r.next); s.oneIn(3) {
+		r.restore()
+	} else {
+		r.steer("pause", (*client.Client).PauseRollout)
+	}
+	<-time.After(noticeLimit)
+	r.checkWaves()
+	s.checkChannelOf(r.old)
+	s.write(request{by: g.owner.user, what: "delete the version of the rollout", refused: refusals{gallery.ErrInUse, gallery.ErrLocked},
+		do: func(ctx context.Context, c *session) error {
+			return c.DeleteVersion(ctx, g.name, "os", r.next.name, client.Precondition{})
+		}})
+	if s.oneIn(2) {
+		s.startMishap()
+	}
+	if s.oneIn(2) {
+		r.complete()
+	} else {
+		r.abort()
+	}
+	for _, h := range r.hosts() {
+		h.stop()
+		s.write(request{by: g.owner.user, what: "delete " + h.name, repeated: gallery.ErrNotFound,
+			do: func(ctx context.Context, c *session) error { return c.DeleteHost(ctx, h.name, client.Precondition{}) }})
+	}
+	if h, ok := some(s, r.isOwnHost); ok {
+		h.check(s)
+	}
+}
+
+func (r *rollout) hosts() []fleetHost { return []fleetHost{r.canary, r.second, r.pinned, r.extra} }
+
+// isOwnHost selects the gallery's permanent host, which is in the last wave.
+func (r *rollout) isOwnHost(h fleetHost) bool { return h.like.galleryID == r.old.galleryID }
+
+// prepareRollout returns nil if a lock or a quota is in the way.
+func (s *sim) prepareRollout(g galleryState) *rollout {
+	s.awaitCalm()
+	r := &rollout{sim: s, fetched: map[string]time.Time{}}
+	publish := func(v *version) bool {
+		*v = s.newVersion(g, "os", s.regionNames()[0], s.newData())
+		v.regions, v.encrypted = s.regionNames(), g.name == "private" && s.oneIn(2)
+		s.publishVersion(*v)
+		return s.model[v.id] != nil
+	}
+	if !publish(&r.old) || !publish(&r.next) {
+		return nil
+	}
+	if s.setChannelIn(r.old, nil); !s.model[channelID(r.old)].(channel).predictable(s) {
+		return nil
+	}
+	r.canary, r.second, r.pinned, r.extra = r.addHost("canary"), r.addHost("second"), r.addHost("canary"), r.addHost("extra")
+	for _, h := range append(r.hosts(), all(s, r.isOwnHost)...) {
+		h.await(s, agentLimit)
+	}
+	s.must(g.owner.user, "pin "+r.pinned.name, func(ctx context.Context, c *session) error {
+		_, err := c.PinHost(ctx, r.pinned.name, g.name, "os", r.old.name)
+		return err
+	})
+	return r
+}
+
+func (r *rollout) addHost(ring string) fleetHost {
+	h := fleetHost{&agentProcess{gallery: r.old.gallery, region: pick(r.sim, r.regionNames()), dir: r.t.TempDir()}, r.name(ring), r.old}
+	h.admit = func(version string) error {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		if version == r.next.name && r.fetched[h.name].IsZero() {
+			r.fetched[h.name] = time.Now()
+		}
+		if version == r.next.name && r.broken {
+			return errors.New("it does not boot")
+		}
+		return nil
+	}
+	r.must(r.old.owner.user, "add "+h.name, func(ctx context.Context, c *session) error {
+		added, err := c.AddHost(ctx, v1.HostRequest{Name: h.name, Scope: []string{h.gallery}, Labels: map[string]string{"ring": ring}})
+		h.token = added.Token
+		return err
+	})
+	r.t.Cleanup(h.stop)
+	return h
+}
+
+func (r *rollout) start() {
+	owner := r.old.owner
+	start := func(ctx context.Context, c *session) error {
+		_, err := c.StartRollout(ctx, r.old.gallery, "os", "stable", v1.WaveRolloutRequest{Version: r.next.name,
+			Waves: []string{"ring=canary", "ring=nobody", "ring=second", "100%"}, Soak: rolloutSoak.String()}, client.Precondition{})
+		return err
+	}
+	r.write(request{by: r.other(owner).visiting(owner), what: "start the other tenant's rollout", do: start,
+		refused: refusals{gallery.ErrNotFound, gallery.ErrForbidden}})
+	if r.oneIn(2) {
+		r.startMishap()
+	}
+	r.write(request{by: owner.user, what: "roll out " + r.next.String(), repeated: gallery.ErrConflict, do: start})
+}
+
+func (r *rollout) steer(what string,
+	do func(*client.Client, context.Context, string, string, string, client.Precondition) (v1.WaveRollout, error)) {
+	r.must(r.old.owner.user, what+" the rollout", func(ctx context.Context, c *session) error {
+		_, err := do(c.Client, ctx, r.old.gallery, "os", "stable", client.Precondition{})
+		return err
+	})
+}
+
+func (r *rollout) awaitState(states ...string) (got v1.WaveRollout) {
+	r.eventually(rolloutsStop, r.old.owner.user, r.nodeIn(), "read the rollout", func(ctx context.Context, c *session) (err error) {
+		if got, err = c.WaveRollout(ctx, r.old.gallery, "os", "stable"); err == nil && states != nil && !slices.Contains(states, got.State) {
+			err = fmt.Errorf("got %+v, want %s", got, states)
+		}
+		return err
+	})
+	return got
+}
+
+func (r *rollout) awaitHost(h fleetHost, want version) {
+	r.awaitCalm()
+	if err := r.within(agentLimit, func() error { return h.converged(r.sim, want) }); err != nil {
+		r.violate(hostsFollow, "%s in %+v: %v\n%s", h.name, r.awaitState(), err, h.log())
+	}
+}
+
+// restore loses all nodes while the rollout runs.
+func (r *rollout) restore() {
+	r.awaitEvents()
+	r.loseAllNodes(r.takeBackup(), r.model, node.Restore)
+	if got := r.awaitState(); got.State != v1.RolloutPaused && got.State != v1.RolloutHalted {
+		r.violate(rolloutsStop, "after a restore: %+v", got)
+	}
+	r.audit()
+	r.acceptRestore()
+}
+
+// checkWaves compares the hosts' downloads with the waves that have started, and with the order and the soak of the plan.
+func (r *rollout) checkWaves() {
+	r.mu.Lock()
+	fetched := maps.Clone(r.fetched)
+	r.mu.Unlock()
+	got := r.awaitState()
+	for i, h := range []fleetHost{r.second, r.extra} {
+		at, before := fetched[h.name], fetched[r.hosts()[i].name]
+		if !at.IsZero() && (got.Wave < 3+i || before.IsZero() || at.Sub(before) < rolloutSoak) {
+			r.violate(wavesHold, "%s: the downloads began at %v, in %+v", h.name, fetched, got)
+		}
+	}
+	if !fetched[r.pinned.name].IsZero() {
+		r.violate(wavesHold, "the pinned %s downloaded %s", r.pinned.name, r.next)
+	}
+}
+
+// complete repairs the version and resumes. A fault can fail a host, so that the operator has to do that again.
+func (r *rollout) complete() {
+	r.mu.Lock()
+	r.broken = false
+	r.mu.Unlock()
+	for halts := 0; r.awaitState(v1.RolloutPaused, v1.RolloutHalted, v1.RolloutCompleted).State != v1.RolloutCompleted; halts++ {
+		if halts == 3 {
+			r.violate(rolloutsStop, "it halts without a fault: %+v", r.awaitState())
+		}
+		r.eventually(rolloutsStop, r.old.owner.user, r.nodeIn(), "retry and resume", func(ctx context.Context, c *session) error {
+			_, err := c.RetryHost(ctx, r.canary.name)
+			if err == nil {
+				_, err = c.ResumeRollout(ctx, r.old.gallery, "os", "stable", v1.RolloutResume{}, client.Precondition{})
+			}
+			return err
+		})
+		if halts == 0 {
+			<-time.After(rolloutSoak - 2*time.Second) // the fault hits the start of the next wave
+			r.startMishap()
+		}
+	}
+	r.note("    the rollout has completed")
+	r.model[channelID(r.old)], _ = r.model[channelID(r.old)].(channel).moved(r.sim, r.next, nil)
+	r.checkChannelOf(r.next)
+	r.awaitHost(r.extra, r.next)
+	r.awaitHost(r.pinned, r.old)
+	r.checkWaves()
+	if r.oneIn(2) || !r.revoke(r.old) {
+		r.must(r.old.owner.user, "unpin "+r.pinned.name, func(ctx context.Context, c *session) error {
+			_, err := c.UnpinHost(ctx, r.pinned.name, r.old.gallery, "os")
+			return err
+		})
+	}
+	r.awaitHost(r.pinned, r.next)
+}
+
+func (r *rollout) abort() {
+	downloads := r.canary.downloads.Load()
+	switch r.rand.IntN(3) {
+	case 0:
+		r.revoke(r.next)
+	case 1:
+		r.setChannelIn(r.old, nil)
+	default:
+		r.steer("abort", (*client.Client).AbortRollout)
+	}
+	r.awaitState(v1.RolloutAborted)
+	for _, h := range r.hosts() {
+		h.await(r.sim, agentLimit)
+	}
+	if r.checkWaves(); r.canary.downloads.Load() != downloads {
+		r.violate(hostsFollow, "%s downloaded %s, which it had kept\n%s", r.canary.name, r.old, r.canary.log())
+	}
+}
