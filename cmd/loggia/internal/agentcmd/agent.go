@@ -3,6 +3,7 @@ package agentcmd
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"os/signal"
@@ -25,7 +26,7 @@ func Agent(env *cli.Env) *cobra.Command {
 		Long: `Download, verify and install the versions that channels name, switch to them, withdraw revoked ones, and
 report to the cluster. The agent makes only outbound HTTPS requests, and honors HTTPS_PROXY.
 
-Its file starts with the output of loggia host add, which replaces the connection flags. Append the images:
+Its file replaces the connection flags. loggia agent join writes it. Or append to the output of loggia host add:
 
   state: /var/lib/loggia-agent
   images:
@@ -36,7 +37,7 @@ Its file starts with the output of loggia host add, which replaces the connectio
 golden/*/stable follows every image that has the channel. window: "01:00-05:00" delays downloads until that time.
 The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 		Example: "  loggia agent --config /etc/loggia/agent.yaml\n  loggia agent --config host.yaml --once"}
-	cmd.Flags().StringVar(&path, "config", "", "the agent's configuration file (required)")
+	cmd.Flags().StringVar(&path, "config", defaultConfig, "the agent's configuration file")
 	cmd.Flags().BoolVar(&once, "once", false,
 		"make one attempt at each image, report, and exit; the exit code is not 0 if one failed or waits")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -47,12 +48,15 @@ The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 			defer signal.Stop(reload)
 		}
 		o, err := load(path, env.Version, log)
-		if err != nil {
+		if errors.Is(err, os.ErrNotExist) {
+			return clierr.Usagef("%w; create the file with loggia agent join, or pass another --config", err)
+		} else if err != nil {
 			return clierr.Usage(err)
 		}
 		o.Once = once
 		return run(cmd.Context(), path, o, reload)
 	}
+	cmd.AddCommand(join(env))
 	return cmd
 }
 

@@ -27,6 +27,7 @@ import (
 	"loggia/internal/hostfs"
 	"loggia/internal/signature"
 	"loggia/internal/strictyaml"
+	"loggia/internal/textinput"
 )
 
 // config is the agent's file. loggia host add prints its first three keys.
@@ -80,8 +81,17 @@ func driverNames() string {
 
 // load reads and validates the whole file. It changes nothing on the host.
 func load(path, version string, log *slog.Logger) (agent.Options, error) {
+	text, err := textinput.ReadFile(path)
+	if err != nil {
+		return agent.Options{}, err
+	}
+	return parse(path, text, version, log)
+}
+
+// parse is load for a file that need not exist yet.
+func parse(path string, text []byte, version string, log *slog.Logger) (agent.Options, error) {
 	c := config{Timeout: driver.DefaultTimeout}
-	pos, err := strictyaml.DecodeFile(path, &c)
+	pos, err := strictyaml.Decode(path, text, &c)
 	if err != nil {
 		return agent.Options{}, err
 	}

@@ -140,7 +140,7 @@ func makePrivate(ui *output.Printer) {
 	}
 	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && hostfs.Exposed(info) {
 		if info.Size() > 0 || file.Chmod(0o600) != nil {
-			ui.Warn("other users can read the output file, which holds the host's credential; set mode 0600")
+			ui.Warn("other users can read the output file, which holds a credential; set mode 0600")
 		}
 	}
 }

@@ -23,7 +23,7 @@ const scopeHelp = "what the host may read: GALLERY or GALLERY/IMAGE"
 
 func Host(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "host", GroupID: cli.GroupResources, Short: "Manage the hosts that run loggia agent, and see what they hold"}
-	cmd.AddCommand(add(env), list(env), show(env), update(env), pin(env), unpin(env), retry(env), rotate(env), remove(env))
+	cmd.AddCommand(add(env), joinToken(env), list(env), show(env), update(env), pin(env), unpin(env), retry(env), rotate(env), remove(env))
 	return cmd
 }
 

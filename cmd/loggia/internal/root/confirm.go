@@ -41,6 +41,7 @@ var deletions = map[string]deletion{
 	"store remove":           {question: "Remove store {} from the cluster?"},
 	"version purge":          {"Permanently delete the soft-deleted version {}?", "Purged version {}."},
 
+	"host join-token revoke":   {done: "Revoked join token {}."},
 	"version delete-boot-hint": {"Permanently delete the boot hints of {}?", "Deleted the boot hints of {}."},
 }
 
