@@ -151,3 +151,12 @@ func TestJoinTokenRightsAndLimits(t *testing.T) {
 		}
 	})
 }
+
+func TestJoinTokenFollowsACorrectedClock(t *testing.T) {
+	f := newHostsFixture(t)
+	id := gallery.TokenID(f.joinToken(f.operator, 1).ID)
+	f.Apply(&command.ExpiryResume{Time: time.Now().Add(-48 * time.Hour)})
+	if got := state.HostJoinToken(f.Machine.View(), id).Expires; got.After(time.Now()) {
+		t.Errorf("the token still expires at %s", got)
+	}
+}

@@ -46,6 +46,9 @@ func (t Token) Format() (string, error) {
 
 // Parse decodes the result of Format.
 func Parse(s string) (Token, error) {
+	if strings.HasPrefix(s, "loggia-host1.") {
+		return Token{}, fmt.Errorf("%w: is for loggia agent join; a node needs one from loggia members join-token", ErrToken)
+	}
 	rest, ok := strings.CutPrefix(s, prefix)
 	if !ok {
 		return Token{}, fmt.Errorf("%w: does not begin with %q", ErrToken, prefix)

@@ -91,3 +91,9 @@ func TestParseRejectsInvalidTokens(t *testing.T) {
 		}
 	}
 }
+
+func TestParseNamesTheTokenOfAHost(t *testing.T) {
+	if _, err := Parse("loggia-host1.x"); !errors.Is(err, ErrToken) || !strings.Contains(err.Error(), "agent join") {
+		t.Errorf("got %v", err)
+	}
+}
