@@ -169,3 +169,27 @@ groups:
         annotations:
           summary: "Hosts that have not withdrawn a revoked version: {{ $value }}."
           runbook_url: docs/operations/monitoring.md#hosts-hold-a-revoked-version
+
+      - alert: LoggiaRolloutHalted
+        expr: max by (job) (loggia_rollouts_needing_attention{state="halted"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Halted rollouts: {{ $value }}."
+          runbook_url: docs/operations/monitoring.md#a-rollout-is-halted
+
+      - alert: LoggiaRolloutAborted
+        expr: max by (job) (loggia_rollouts_needing_attention{state="aborted"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rollouts that aborted themselves because hosts failed: {{ $value }}."
+          runbook_url: docs/operations/monitoring.md#a-rollout-has-aborted-itself
+
+      - alert: LoggiaRolloutPausedByRestore
+        expr: max by (job) (loggia_rollouts_needing_attention{state="paused"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Rollouts that a restore or recovery has paused: {{ $value }}."
+          runbook_url: docs/operations/monitoring.md#a-restore-has-paused-a-rollout

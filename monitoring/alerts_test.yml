@@ -334,3 +334,54 @@ tests:
               summary: "Hosts that have not withdrawn a revoked version: 1."
               runbook_url: docs/operations/monitoring.md#hosts-hold-a-revoked-version
       - {alertname: LoggiaHostsHoldRevokedVersion, eval_time: 22m, exp_alerts: []}
+
+  - name: LoggiaRolloutHalted
+    interval: 1m
+    input_series: # the leader changes after 5 minutes
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="a", state="halted"}', values: '0 0 2x2 stale'}
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="b", state="halted"}', values: '_x5 2x2 0x4'}
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="b", state="paused"}', values: '_x5 7x7'}
+    alert_rule_test:
+      - {alertname: LoggiaRolloutHalted, eval_time: 2m, exp_alerts: []}
+      - alertname: LoggiaRolloutHalted
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: "Halted rollouts: 2."
+              runbook_url: docs/operations/monitoring.md#a-rollout-is-halted
+      - {alertname: LoggiaRolloutHalted, eval_time: 10m, exp_alerts: []}
+
+  - name: LoggiaRolloutAborted
+    interval: 1m
+    input_series: # the leader changes after 5 minutes
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="a", state="aborted"}', values: '0 0 2x2 stale'}
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="b", state="aborted"}', values: '_x5 2x2 0x4'}
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="b", state="halted"}', values: '_x5 7x7'}
+    alert_rule_test:
+      - {alertname: LoggiaRolloutAborted, eval_time: 2m, exp_alerts: []}
+      - alertname: LoggiaRolloutAborted
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: "Rollouts that aborted themselves because hosts failed: 2."
+              runbook_url: docs/operations/monitoring.md#a-rollout-has-aborted-itself
+      - {alertname: LoggiaRolloutAborted, eval_time: 10m, exp_alerts: []}
+
+  - name: LoggiaRolloutPausedByRestore
+    interval: 1m
+    input_series: # the leader changes after 5 minutes
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="a", state="paused"}', values: '0 0 2x2 stale'}
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="b", state="paused"}', values: '_x5 2x2 0x4'}
+      - {series: 'loggia_rollouts_needing_attention{job="loggia", instance="b", state="aborted"}', values: '_x5 7x7'}
+    alert_rule_test:
+      - {alertname: LoggiaRolloutPausedByRestore, eval_time: 2m, exp_alerts: []}
+      - alertname: LoggiaRolloutPausedByRestore
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia}
+            exp_annotations:
+              summary: "Rollouts that a restore or recovery has paused: 2."
+              runbook_url: docs/operations/monitoring.md#a-restore-has-paused-a-rollout
+      - {alertname: LoggiaRolloutPausedByRestore, eval_time: 10m, exp_alerts: []}

@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	v1 "loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/node/hostview"
 )
 
@@ -19,11 +20,19 @@ var (
 		"Changes in the status of hosts that this node committed as the leader.", nil, nil)
 	descDeferred = prometheus.NewDesc("loggia_host_changes_deferred_total",
 		"Times that this node, as the leader, deferred a change because the host exceeded its rate limit.", nil, nil)
+	descRollouts = prometheus.NewDesc("loggia_rollouts",
+		"Channels by the state of their last rollout. Only the leader exports it.", []string{"state"}, nil)
+	descAttention = prometheus.NewDesc("loggia_rollouts_needing_attention",
+		"Rollouts that are halted, were aborted by failures, or are paused by a restore. Only the leader exports it.",
+		[]string{"state"}, nil)
+	descMembers = prometheus.NewDesc("loggia_rollout_hosts",
+		"Hosts in the started waves of active rollouts, once for each rollout. Only the leader exports it.", []string{"state"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (f *Fleet) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descHosts, descRevoked, descDuplicate, descWaiting, descRequests, descChanges, descDeferred} {
+	for _, d := range []*prometheus.Desc{descHosts, descRevoked, descDuplicate, descWaiting, descRequests, descChanges, descDeferred,
+		descRollouts, descAttention, descMembers} {
 		out <- d
 	}
 }
@@ -43,11 +52,36 @@ func (f *Fleet) Collect(out chan<- prometheus.Metric) {
 	if f.tracker.Load() == nil { // a partitioned node would export outdated counts
 		return
 	}
-	counts := hostview.Count(f.o.State.View(), "")
-	for state, n := range map[string]int{v1.HostNew: counts.New, v1.HostOffline: counts.Offline, v1.HostFailed: counts.Failed,
-		v1.HostUpdating: counts.Updating, v1.HostReady: counts.Ready} {
-		gauge(descHosts, n, state)
+	byState := func(d *prometheus.Desc, counts map[string]int) {
+		for label, n := range counts {
+			gauge(d, n, label)
+		}
 	}
+	view := f.o.State.View()
+	counts := hostview.Count(view, "")
+	byState(descHosts, map[string]int{v1.HostNew: counts.New, v1.HostOffline: counts.Offline, v1.HostFailed: counts.Failed,
+		v1.HostUpdating: counts.Updating, v1.HostReady: counts.Ready})
 	gauge(descRevoked, counts.Revoked)
 	gauge(descDuplicate, counts.Duplicate)
+	rollouts, attention, members := countRollouts(view)
+	byState(descRollouts, rollouts)
+	byState(descAttention, attention)
+	byState(descMembers, members)
+}
+
+// countRollouts counts by state alone, so that the number of series does not grow with the channels.
+func countRollouts(view *state.View) (rollouts, attention, members map[string]int) {
+	rollouts = map[string]int{v1.RolloutRunning: 0, v1.RolloutPaused: 0, v1.RolloutHalted: 0, v1.RolloutCompleted: 0, v1.RolloutAborted: 0}
+	attention = map[string]int{v1.RolloutPaused: 0, v1.RolloutHalted: 0, v1.RolloutAborted: 0}
+	hosts, ready, updating, failed := hostview.New(view), 0, 0, 0
+	for _, r := range state.Rollouts(view).All() {
+		if rollouts[string(r.State)]++; hostview.NeedsAttention(view, r) {
+			attention[string(r.State)]++
+		}
+		if r.Active() {
+			p := hosts.Progress(r)
+			ready, updating, failed = ready+p.Ready, updating+p.Updating, failed+p.Failed
+		}
+	}
+	return rollouts, attention, map[string]int{v1.HostReady: ready, v1.HostUpdating: updating, v1.HostFailed: failed}
 }

@@ -103,10 +103,14 @@ func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 		add(counts.Failed, "failed", v1.HostFailed)
 	}
 	for _, r := range state.Rollouts(v).All() {
-		if r.State == gallery.RolloutHalted || r.Cause == gallery.RolloutByRecovery {
+		if hostview.NeedsAttention(v, r) {
+			advice := "Resume or abort it."
+			if !r.Active() {
+				advice = "Revoke the version, or start another rollout."
+			}
 			out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "rollout", Subject: r.String(),
 				Detail: fmt.Sprintf("the rollout of %s is %s: %s", r.Version, r.State, hostview.StopReason(r)),
-				Advice: "Resume or abort it. For its waves, run: loggia rollout status " + r.String() +
+				Advice: advice + " For its waves, run: loggia rollout status " + r.String() +
 					subscriptionFlag(v, r.Image.Subscription)})
 		}
 	}
