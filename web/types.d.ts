@@ -21,6 +21,7 @@ interface Summary {
 interface ImageRow extends Summary { name: string; osType: string; newest?: VersionRow }
 interface VersionPage extends Page<VersionRow>, Summary {
   retention: RetentionPolicy; retentionBlocked?: string; encrypted: number; signed: number; rollouts?: Rollout[];
+  lastRollouts?: Record<string, RolloutRef>;
 }
 interface VersionRow {
   subscription: string; gallery: string; image: string; name: string; size: number; published: string; error?: string;
@@ -37,28 +38,38 @@ interface Release { name: string; serves?: Served[]; pending?: Served[]; changed
 interface Served { version: string; regions: number }
 interface Progress { state: string; percent: number; rate?: number; eta?: number; atMost?: boolean; step?: string; note?: string; error?: string }
 interface Cell extends Progress { region: string; replicas: number; latest?: boolean }
-interface Match { subscription: string; names: string[]; description?: string; tags?: Record<string, string> }
+interface Match { subscription: string; names: string[]; host?: boolean; description?: string; tags?: Record<string, string> }
 interface Attention {
   healthy: number; problems: Page<VersionRow>; transfers: Page<VersionRow>; withoutLatest: Page<Match & { regions: string[] }>;
-  failingMirrors: Page<Match & { error: string }>; mirrorsWaiting?: string; hosts?: HostProblems[];
+  failingMirrors: Page<Match & { error: string }>; mirrorsWaiting?: string; hosts?: HostProblems[]; allHosts: HostCounts;
+  stoppedRollouts: Page<{ subscription: string; channel: string; version: string; state: string; reason: string }>;
 }
 interface HostProblems { subscription: string; image?: string; counts: HostCounts }
 
 interface Host {
   name: string; scope: string[]; lapsed?: string[]; labels?: Record<string, string>; created?: string; etag: string; state: string;
   lastContact?: string; region?: string; hostname?: string; agent?: string; platform?: string; duplicate?: boolean; images?: HostImage[];
+  pins?: Record<string, string>; events?: HostEvent[]; addresses?: string[]; token?: string;
 }
+interface HostEvent { time: string; kind: string; follow?: string; version?: string; error?: string }
 interface HostImage {
   follow: string; driver: string; state: string; current?: string; wanted?: string; versions?: { version: string; withdrawn?: boolean }[];
-  obstacle?: string; revoked?: string[]; error?: string; lastError?: string; errorTime?: string;
+  obstacle?: string; revoked?: string[]; error?: string; lastError?: string; errorTime?: string; pinned?: boolean; wave?: number; window?: string;
 }
 interface HostList { value: Host[] | null; next?: string; counts: HostCounts }
 interface HostCounts {
   total: number; new: number; offline: number; failed: number; updating: number; ready: number;
-  offlineReady: number; revoked: number; duplicate: number;
+  offlineReady: number; revoked: number; duplicate: number; pinned?: number;
 }
 interface Holders { hosts: number; current?: number; offline?: number; failed?: number }
-interface Rollout { follow: string; counts: HostCounts }
+interface Rollout { follow: string; counts: HostCounts; waves?: RolloutRef }
+interface RolloutRef { id: string; version: string; state: string }
+interface WaveRollout extends RolloutRef {
+  channel: string; note?: string; maxFailed: number; soak?: string; onFailure: string; wave: number; waves: Wave[]; soakEnd?: string;
+  failed: number; failures?: { host: string; reason: string }[]; offline?: number; pinned?: number;
+  started: string; startedBy?: string; updated: string; etag: string;
+}
+interface Wave { selects: string; state: string; started?: string; hosts: number; ready: number; updating: number; failed: number; names?: string[] }
 
 interface Identity { name: string; kind: string; region: string; subscription?: string }
 interface Subscription { subscriptionId: string; displayName: string }
@@ -113,7 +124,9 @@ interface Estimate { regions: RegionEstimate[]; warnings?: Warning[] }
 interface RetentionPolicy { keep: number; maxVersions: number; maxAgeSeconds: number; keepUsedSeconds?: number }
 interface RetentionDecision { version: string; action: string; reason: string; blocked?: string }
 
-interface Channel { gallery: string; image: string; name: string; regions: ChannelRegion[]; requiredKey?: string; updated: string; etag: string }
+interface Channel {
+  gallery: string; image: string; name: string; regions: ChannelRegion[]; requiredKey?: string; updated: string; etag: string; rollout?: RolloutRef;
+}
 interface ChannelRegion { name: string; version?: string; pending?: string; previous?: string; notTargeted?: boolean; revoked?: string }
 interface ChannelMove { action: string; version: string; regions?: string[]; time: string; by?: string }
 interface Feed {

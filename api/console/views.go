@@ -35,6 +35,8 @@ type Views interface {
 	Search(context.Context, Query) (Page[Match], error)
 	Attention(context.Context, Query) (Attention, error)
 	Assignments(context.Context, Query) (Page[v1.Assignment], error)
+	// HostCAs returns the cluster's CAs in PEM, for the file of a new host.
+	HostCAs(context.Context, Query) ([]string, error)
 }
 
 // Query selects a page.
@@ -69,7 +71,8 @@ type VersionPage struct {
 
 	RetentionBlocked string `json:"retentionBlocked,omitempty"` // why the image keeps more than its policy allows
 
-	Rollouts []v1.Rollout `json:"rollouts,omitempty"`
+	Rollouts     []v1.Rollout                             `json:"rollouts,omitempty"`
+	LastRollouts map[gallery.ChannelName]v1.ActiveRollout `json:"lastRollouts,omitempty"` // including those that have ended
 }
 
 // Summary describes the versions of one image that the caller may read.
@@ -122,11 +125,12 @@ type SharedVersion struct {
 	RegionNames []gallery.RegionName `json:"regionNames"` // at most MaxCells
 }
 
-// Match is a result of the search. It names a gallery, an image or a version.
+// Match is a result of the search. It names a gallery, an image, a version or a host.
 // What is shared with the caller has no subscription, and its gallery is shared:NAME or community:NAME.
 type Match struct {
 	Subscription string            `json:"subscription"`
 	Names        []string          `json:"names"`
+	Host         bool              `json:"host,omitempty"`
 	Description  string            `json:"description,omitempty"`
 	Tags         map[string]string `json:"tags,omitempty"` // those that match
 }
@@ -207,7 +211,19 @@ type Attention struct {
 	FailingMirrors Page[FailingMirror] `json:"failingMirrors"`           // always the first page
 	MirrorsWaiting string              `json:"mirrorsWaiting,omitempty"` // why, if the caller can read a mirror
 
-	Hosts []HostProblems `json:"hosts,omitempty"` // at most PageSize
+	Hosts    []HostProblems `json:"hosts,omitempty"` // at most PageSize
+	AllHosts v1.HostCounts  `json:"allHosts"`        // Total, Failed and Revoked of those that the caller may read
+
+	StoppedRollouts Page[StoppedRollout] `json:"stoppedRollouts"` // always the first page
+}
+
+// StoppedRollout is a rollout that has stopped without anyone's request.
+type StoppedRollout struct {
+	Subscription string `json:"subscription"`
+	Channel      string `json:"channel"` // GALLERY/IMAGE/CHANNEL
+	Version      string `json:"version"`
+	State        string `json:"state"`
+	Reason       string `json:"reason"`
 }
 
 // HostProblems counts hosts of which some have failed, hold a revoked version or share a credential.
@@ -239,6 +255,7 @@ func (h *handler) views() http.Handler {
 	mux.Handle("GET /ui/data/search", h.serve(view(h.o.Views.Search)))
 	mux.Handle("GET /ui/data/attention", h.serve(view(h.o.Views.Attention)))
 	mux.Handle("GET /ui/data/assignments", h.serve(view(h.o.Views.Assignments)))
+	mux.Handle("GET /ui/data/host-cas", h.serve(view(h.o.Views.HostCAs)))
 	return mux
 }
 

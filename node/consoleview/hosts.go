@@ -1,15 +1,19 @@
 package consoleview
 
 import (
+	"cmp"
 	"context"
 	"slices"
+	"strconv"
 	"strings"
 
 	"loggia/api/console"
 	"loggia/api/resource"
 	"loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/hostview"
+	"loggia/node/reach"
 )
 
 // rollouts returns the rollouts in a subscription that the caller may see, optionally only those of GALLERY/IMAGE.
@@ -24,34 +28,63 @@ func (s Views) rollouts(ctx context.Context, r *reader, sub gallery.Subscription
 	return all, err
 }
 
-// addRollouts completes a page of releases. A shared image gets the hosts of the selected subscription.
-func (s Views) addRollouts(ctx context.Context, r *reader, selected gallery.SubscriptionID, images []console.ReleasedImage) (err error) {
+// addRollouts adds their hosts to images. A shared image gets those of the selected subscription.
+func (s Views) addRollouts(ctx context.Context, r *reader, selected gallery.SubscriptionID, images []released) (err error) {
 	bySubscription := map[gallery.SubscriptionID][]v1.Rollout{}
-	for _, image := range images {
-		sub := gallery.SubscriptionID(image.Subscription)
-		if sub == "" {
-			sub = selected
-		}
+	for i := range images {
+		image := &images[i]
+		sub := cmp.Or(gallery.SubscriptionID(image.Subscription), selected)
 		rollouts, known := bySubscription[sub]
 		if !known && r.seesRollouts(sub) {
 			if rollouts, err = s.rollouts(ctx, r, sub, ""); err != nil {
 				return err
 			}
-			bySubscription[sub] = rollouts
 		}
-		for i, release := range image.Releases {
-			follow := strings.Join(image.Names, "/") + "/" + release.Name
-			if at := slices.IndexFunc(rollouts, func(r v1.Rollout) bool { return r.Follow == follow }); at >= 0 {
-				image.Releases[i].Rollout = &rollouts[at]
+		bySubscription[sub], image.rollouts = rollouts, map[string]*v1.Rollout{}
+		prefix := strings.Join(image.Names, "/") + "/"
+		for j := range rollouts {
+			rollout := &rollouts[j]
+			if name, ok := strings.CutPrefix(rollout.Follow, prefix); ok {
+				image.rollouts[name] = rollout
+				if rollout.Counts.Failed+rollout.Counts.Revoked > 0 || rollout.Waves != nil && rollout.Waves.State == v1.RolloutHalted {
+					image.failing++
+				}
 			}
 		}
 	}
 	return nil
 }
 
+func (r *reader) lastRollouts(image gallery.ImageRef) map[gallery.ChannelName]v1.ActiveRollout {
+	out := map[gallery.ChannelName]v1.ActiveRollout{}
+	for _, row := range state.Rollouts(r.view).OfImage(image) {
+		out[row.Channel] = v1.ActiveRollout{ID: strconv.FormatUint(row.ID, 10), Version: row.Version.String(), State: string(row.State)}
+	}
+	return out
+}
+
+func (r *reader) stoppedRollouts() (out []console.StoppedRollout) {
+	for _, row := range state.Rollouts(r.view).All() {
+		if hostview.NeedsAttention(r.view, row) && r.readsChannels(r.view.Image(row.Image)) {
+			out = append(out, console.StoppedRollout{Subscription: string(row.Image.Subscription), Channel: row.String(),
+				Version: row.Version.String(), State: string(row.State), Reason: hostview.StopReason(row)})
+		}
+	}
+	return out
+}
+
+// HostCAs implements console.Views.
+func (s Views) HostCAs(ctx context.Context, q console.Query) ([]string, error) {
+	r := s.reader(ctx)
+	if !r.allowed(q.Subscription, gallery.HostType+"/write", q.Subscription.Scope()) {
+		return nil, &gallery.Error{Kind: gallery.ErrForbidden, Message: "adding a host needs " + gallery.HostType + "/write"}
+	}
+	return reach.CAs(r.view), nil
+}
+
 // hostProblems has an entry for each subscription whose hosts need attention. A caller who may not read its hosts gets
 // one for each such rollout instead.
-func (s Views) hostProblems(ctx context.Context, r *reader) (out []console.HostProblems, _ error) {
+func (s Views) hostProblems(ctx context.Context, r *reader) (out []console.HostProblems, all v1.HostCounts, _ error) {
 	add := func(sub gallery.SubscriptionID, follow string, c v1.HostCounts) {
 		if c.Failed+c.Revoked+c.Duplicate > 0 {
 			out = append(out, console.HostProblems{Subscription: string(sub), Image: follow, Counts: c})
@@ -61,18 +94,20 @@ func (s Views) hostProblems(ctx context.Context, r *reader) (out []console.HostP
 		switch sub := row.ID; {
 		case r.view.HostCount(sub) == 0:
 		case r.readsHosts(sub):
-			add(sub, "", hostview.Count(r.view, sub))
+			c := hostview.Count(r.view, sub)
+			all.Total, all.Failed, all.Revoked = all.Total+c.Total, all.Failed+c.Failed, all.Revoked+c.Revoked
+			add(sub, "", c)
 		case r.seesRollouts(sub):
 			rollouts, err := s.rollouts(ctx, r, sub, "")
 			if err != nil {
-				return nil, err
+				return nil, all, err
 			}
 			for _, rollout := range rollouts {
 				add(sub, rollout.Follow, rollout.Counts)
 			}
 		}
 	}
-	return out[:min(len(out), console.PageSize)], nil
+	return out[:min(len(out), console.PageSize)], all, nil
 }
 
 func (r *reader) readsHosts(sub gallery.SubscriptionID) bool {

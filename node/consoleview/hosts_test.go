@@ -85,3 +85,66 @@ func TestOverviewBeforeTheClusterHasHosts(t *testing.T) {
 		t.Errorf("got %+v and %+v", attention, page)
 	}
 }
+
+func TestHostSearchAndStoppedRolloutsForEachRole(t *testing.T) {
+	c, views, image := newViews(t)
+	setStable(c, image, "1.0.3")
+	consumer, _ := newConsumer(c, image)
+	addFailedHost(c, memservice.Subscription, "berlin-1", "g/i", false)
+	addFailedHost(c, memservice.Subscription, "paris-1", "g/i", false)
+	c.Must(c.Hosts.StartRollout(c.Operator, resource.ChannelRef{Image: image.Ref, Name: "stable"}, resource.Write{},
+		v1.WaveRolloutRequest{Version: "1.0.4", Waves: []string{"100%"}}))
+	c.Apply(&command.RolloutStop{Of: command.RolloutTarget{Image: image.Ref, Channel: "stable"},
+		State: gallery.RolloutHalted, Cause: gallery.RolloutByFailures})
+	stranger := c.AddTenant("other")
+
+	for name, test := range map[string]struct {
+		ctx  context.Context
+		want string // hosts found, failed hosts, stopped rollouts, last rollouts, and whether it gets the CAs
+	}{
+		"operator":     {c.Operator, "1 2 1 1 true"},
+		"subscription": {c.As("", "Reader", memservice.Subscription.Scope()), "1 2 1 1 false"},
+		"image":        {c.As("", "Reader", image.Scope()), "0 0 1 1 false"},
+		"consumer":     {consumer, "0 0 0 0 false"},
+		"other tenant": {c.As("other", "Owner", stranger.Scope()), "0 0 0 0 false"},
+	} {
+		q := console.Query{Subscription: memservice.Subscription, Gallery: "g", Image: "i", Search: "berlin -1"}
+		found, err := views.Search(test.ctx, q)
+		c.Must(nil, err)
+		attention, err := views.Attention(test.ctx, q)
+		c.Must(nil, err)
+		versions, _ := views.Versions(test.ctx, q)
+		_, err = views.HostCAs(test.ctx, q)
+		got := fmt.Sprint(found.Total, attention.AllHosts.Failed, attention.StoppedRollouts.Total, len(versions.LastRollouts), err == nil)
+		if got != test.want {
+			t.Errorf("%s: got %s, want %s", name, got, test.want)
+		}
+	}
+}
+
+func TestFailingReleaseIsOnTheFirstPage(t *testing.T) {
+	c, views, image := newViews(t)
+	setStable(c, image, "1.0.3")
+	disk := c.UploadDisk("north")
+	for i := range releasePageSize {
+		newer := image
+		newer.Ref.Image, newer.Identifier.SKU = gallery.ImageName(fmt.Sprint("a", i)), fmt.Sprint("a", i)
+		c.Apply(&command.ImagePut{Image: newer})
+		ref, err := gallery.ParseVersionRef(memservice.Subscription, newer.Ref.String()+"/1.0.0")
+		c.Must(nil, err)
+		c.Must(c.Galleries.UpdateVersion(c.Operator, ref, resource.Write{}, func(v *gallery.ImageVersion) error {
+			v.Disks = []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: disk}}
+			return nil
+		}))
+	}
+	firstOf := func(page int) string {
+		releases, err := views.Releases(c.Operator, console.Query{Page: page})
+		c.Must(nil, err)
+		return releases.Rows[0].Names[1]
+	}
+	before := firstOf(2)
+	addFailedHost(c, memservice.Subscription, "a", "g/i", false)
+	if after := firstOf(1); before != "i" || after != "i" {
+		t.Errorf("page 2 began with %s before the failure, and page 1 with %s after it; want i for both", before, after)
+	}
+}

@@ -113,6 +113,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 		}
 	}
 	if r.readsChannels(image) && ref.Kind != gallery.ArtifactApplication {
+		page.LastRollouts = r.lastRollouts(ref)
 		if page.Rollouts, err = s.rollouts(ctx, r, ref.Subscription, ref.String()); err != nil {
 			return page, err
 		}

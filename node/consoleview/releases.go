@@ -1,6 +1,7 @@
 package consoleview
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -20,19 +21,26 @@ type released struct {
 	console.Match
 	changed  time.Time
 	releases func() []console.Release
+	rollouts map[string]*v1.Rollout // by the name of the release
+	failing  int                    // releases with a halted rollout, or with hosts that fail or hold a revoked version
 }
 
-// Releases lists the images of all subscriptions and those shared with the caller, most recently changed first.
+// Releases lists the images of all subscriptions and those shared with the caller: the failing ones first, and then
+// the most recently changed.
 func (s Views) Releases(ctx context.Context, q console.Query) (console.Page[console.ReleasedImage], error) {
 	r := s.reader(ctx)
 	all := slices.DeleteFunc(append(s.ownReleases(ctx, r), s.sharedReleases(ctx, r)...), func(i released) bool {
 		return !matches(q.Search, nil, displayPath(i.Names))
 	})
-	slices.SortStableFunc(all, func(a, b released) int { return b.changed.Compare(a.changed) })
-	page := pagedBy(releasePageSize, all, q.Page, func(i released) console.ReleasedImage {
-		return console.ReleasedImage{Match: i.Match, Releases: i.releases()}
-	})
-	return page, s.addRollouts(ctx, r, q.Subscription, page.Rows)
+	err := s.addRollouts(ctx, r, q.Subscription, all)
+	slices.SortStableFunc(all, func(a, b released) int { return cmp.Or(b.failing-a.failing, b.changed.Compare(a.changed)) })
+	return pagedBy(releasePageSize, all, q.Page, func(image released) console.ReleasedImage {
+		releases := image.releases()
+		for i := range releases {
+			releases[i].Rollout = image.rollouts[releases[i].Name]
+		}
+		return console.ReleasedImage{Match: image.Match, Releases: releases}
+	}), err
 }
 
 func (s Views) ownReleases(ctx context.Context, r *reader) (out []released) {
@@ -53,7 +61,7 @@ func (s Views) ownReleases(ctx context.Context, r *reader) (out []released) {
 				}
 			}
 			match := console.Match{Subscription: string(g.Ref.Subscription), Names: []string{string(g.Ref.Gallery), imageName(image.Ref)}}
-			out = append(out, released{match, changed, func() []console.Release {
+			out = append(out, released{Match: match, changed: changed, releases: func() []console.Release {
 				channels, _ := s.Definitions.Channels(ctx, image.Ref) // none if the image was just deleted
 				return append(channelReleases(channels), latestRelease(r.view, image.Ref))
 			}})
@@ -74,7 +82,7 @@ func (s Views) sharedReleases(ctx context.Context, r *reader) (out []released) {
 		}
 		if len(releases) > 0 {
 			match := console.Match{Names: []string{image.Ref.Gallery.String(), image.Ref.Image}}
-			out = append(out, released{match, latest.Published, func() []console.Release { return releases }})
+			out = append(out, released{Match: match, changed: latest.Published, releases: func() []console.Release { return releases }})
 		}
 	}
 	return out

@@ -15,7 +15,7 @@ const maxSearchWords = 10
 
 // Search finds galleries, images and versions in all subscriptions, in that order. Each word must occur in the path,
 // description or tags of a result or of its parents. A match hides its children, so "debian" lists no versions.
-// Shared and community images follow the caller's own.
+// Shared and community images follow the caller's own. Hosts come last.
 func (s Views) Search(ctx context.Context, q console.Query) (console.Page[console.Match], error) {
 	r, words := s.reader(ctx), strings.Fields(q.Search)
 	if len(words) > maxSearchWords {
@@ -75,7 +75,27 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 			visit(inImage, console.Match{Names: []string{name, i.Ref.Image, v.Ref.Version}})
 		}
 	}
-	return paged(slices.Concat(found[:]...), q.Page, same), nil
+	return paged(append(slices.Concat(found[:]...), r.searchHosts(words)...), q.Page, same), nil
+}
+
+// searchHosts matches names, labels and the host names that agents report.
+func (r *reader) searchHosts(words []string) (out []console.Match) {
+	for _, sub := range r.view.Subscriptions("") {
+		if !r.readsHosts(sub.ID) {
+			continue
+		}
+		for host := range r.view.Hosts(sub.ID) {
+			m := console.Match{Subscription: string(sub.ID), Names: []string{host.Ref.Name}, Host: true}
+			if status := r.view.HostStatus(host.Ref); status != nil {
+				m.Description = status.Agent.Hostname
+			}
+			if !slices.ContainsFunc(words, func(word string) bool { return !matches(word, host.Labels, host.Ref.Name, m.Description) }) {
+				m.Tags = matchingTags(words, host.Labels)
+				out = append(out, m)
+			}
+		}
+	}
+	return out
 }
 
 func matchingTags(words []string, tags map[string]string) map[string]string {

@@ -21,6 +21,7 @@ const ROUTES = [
   [/^galleries\/([^/]+)\/images\/([^/]+)$/, () => import('./views/image.js')],
   [/^galleries\/([^/]+)\/images\/([^/]+)\/policies$/, () => import('./views/policies.js')],
   [/^galleries\/([^/]+)\/images\/([^/]+)\/versions\/([^/]+)$/, () => import('./views/version.js')],
+  [/^galleries\/([^/]+)\/images\/([^/]+)\/channels\/([^/]+)\/rollout$/, () => import('./views/rollout.js')],
   [/^hosts$/, () => import('./views/hosts.js')],
   [/^hosts\/([^/]+)$/, () => import('./views/host.js')],
   [/^cluster$/, () => import('./views/cluster.js')],

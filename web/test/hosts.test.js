@@ -1,11 +1,15 @@
 // Hosts and rollouts. The test reports for each host with its own credential, as an agent does.
 import assert from 'node:assert/strict';
+import { writeFileSync } from 'node:fs';
 import {
-  check, cluster, createDisk, createUser, dialog, follow, gone, heading, HOSTILE, logIn, open, page, press, row, see, step, story, submit, table,
+  check, cluster, createDisk, createUser, dialog, fill, follow, gone, heading, HOSTILE, logIn, open, page, press, row, see, send, step, story,
+  submit, table, tick,
 } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
 const STABLE = 'prod/debian/stable';
+const EDGE = 'prod/edge/stable';
+const ROLLOUT = '/galleries/prod/images/edge/channels/stable/rollout';
 const SHOPS = 26; // more than a page
 
 const tile = (label) => page.locator('.tiles > div', { has: page.getByRole('term').getByText(label, { exact: true }) }).getByRole('link');
@@ -13,9 +17,12 @@ const shownHosts = () => table('Hosts').locator('tbody th a:not(.tag)').allTextC
 
 const addHost = async (name, labels) => (await cluster.api('POST', '/hosts', { name, scope: ['prod'], labels })).token;
 
+let sequence = 0;
+
 function report(token, versions, more, machine = 'machine') {
   const image = { follow: STABLE, driver: 'libvirt', current: versions[0], versions: versions.map((version) => ({ version })), ...more };
-  return cluster.api('POST', '/agent/sync', { report: { machine, session: machine, sequence: 1, hostname: HOSTILE, images: [image] } }, { token });
+  const agent = { machine, session: machine, sequence: ++sequence, hostname: HOSTILE, connection: { addresses: [] } };
+  return cluster.api('POST', '/agent/sync', { report: { ...agent, images: [image] } }, { token });
 }
 
 async function until(condition) {
@@ -41,6 +48,8 @@ story('hosts', () => cluster.start(), () => {
     await until(({ ready, failed, updating }) => ready === SHOPS && failed && updating);
     await follow('Overview');
     await see('1 failed host');
+    assert.equal(await tile('Failed hosts').textContent(), '1');
+    await see('Full stores');
     await see(`${SHOPS} of ${SHOPS + 3} hosts ready`, row('stable', table('Releases')));
     await check('rollout-overview');
     await follow('1 failed', table('Releases'));
@@ -58,6 +67,7 @@ story('hosts', () => cluster.start(), () => {
     await open('/hosts');
     assert.deepEqual(await Promise.all(['Ready', 'Updating', 'Failed', 'Offline', 'New'].map((label) => tile(label).textContent())),
       [String(SHOPS), '1', '1', '0', '1']);
+    assert.deepEqual((await shownHosts()).slice(0, 4), ['lab-1', 'lab-2', 'berlin-1', 'shop-10']);
     await follow('Next');
     await page.reload();
     await see('shop-35');
@@ -85,6 +95,7 @@ story('hosts', () => cluster.start(), () => {
     await see(`${SHOPS} hosts hold this version`, dialog());
     await submit({ Reason: 'broken' });
     await follow('Overview');
+    assert.equal(await tile('Hosts with a revoked version').textContent(), String(SHOPS));
     await follow(`${SHOPS} hosts with a revoked version`);
     await follow('shop-10');
     await see('This host holds the revoked prod/debian/1.1.0');
@@ -94,14 +105,108 @@ story('hosts', () => cluster.start(), () => {
     await assert.rejects(cluster.api('GET', '/hosts/shop-10'), /404/);
   });
 
-  step('a reader of one gallery sees counts, and a reader of the subscription cannot delete', async () => {
+  step('an agent runs with the file of an added host', async () => {
+    await cluster.sh(`for v in 1.0.0 2.0.0; do loggia publish disk.raw prod/edge/$v --regions west,east; done; loggia channel set ${EDGE} 1.0.0`);
+    await press('Add host');
+    await see('loggia host join-token', dialog());
+    await send({ 'Name': 'vienna-1', 'May read': 'prod/edge', 'Labels': 'site=vienna' });
+    await see('Copy the file now');
+    await check('host-file');
+    const file = await dialog().locator('.copyable code').textContent();
+    writeFileSync(`${cluster.dir}/vienna.yaml`,
+      `${file}state: ${cluster.dir}/state\nimages: [{follow: ${EDGE}, directory: {path: ${cluster.dir}/images}}]\n`, { mode: 0o600 });
+    await cluster.sh('mkdir images; env -i PATH="$PATH" loggia agent --config vienna.yaml --once; find images | grep 1.0.0');
+    await press('Close');
+  });
+
+  step('a promotion in waves halts on a failure, which sorts first', async () => {
+    const tokens = await Promise.all(['zurich-1', 'zurich-2'].map((name) => addHost(name, { ring: 'first' })));
+    await Promise.all(tokens.map((token) => report(token, ['1.0.0'], { follow: EDGE })));
+    await until((counts) => counts.new === 1);
+    await open('/galleries/prod/images/edge');
+    await press('Move');
+    await tick('in waves');
+    await dialog().getByLabel('Waves', { exact: true }).fill('ring=first,100%');
+    await see('zurich-1, zurich-2', row('ring=first', dialog()));
+    await check('promote-waves');
+    assert.equal(await submit({ Soak: '1d' }), `loggia rollout start ${EDGE} 2.0.0 --waves=ring=first,100% --soak=1d`);
+    await see('Running in wave 1 of 2');
+    await Promise.all([{ window: '01:00-05:00 CET' }, { error: HOSTILE }].map((more, i) =>
+      report(tokens[i], ['1.0.0'], { follow: EDGE, target: '2.0.0', ...more })));
+    while ((await cluster.api('GET', ROLLOUT)).state !== 'halted') await page.waitForTimeout(100);
+    await follow('Hosts');
+    await see('wave 1', row('zurich-2', table('Hosts')));
+    assert.equal((await shownHosts())[0], 'zurich-2'); // by name, it is on the second page
+    await follow('Overview');
+    await table('Releases').waitFor();
+    assert.equal(await page.getByText(/rollout of .* is halted/).count(), 1);
+    await follow(`The rollout of 2.0.0 to ${EDGE} is halted`);
+    await see(HOSTILE, table('Failures'));
+    await check('rollout');
+    await press('Resume');
+    await see('cannot resume with this limit', dialog());
+    await submit({ 'Hosts that may fail': '1' });
+    await see('waiting for the download window');
+    await follow('zurich-1');
+    await see('Waits for its download window, 01:00-05:00 CET');
+  });
+
+  step('a host is found, retried, labeled and pinned', async () => {
+    await open('/search?q=ring=first+zurich-2');
+    await follow('zurich-2');
+    await see('In wave 1');
+    await press('Retry');
+    await submit();
+    await see('Retried', table('Recent events'));
+    await press('Edit labels');
+    assert.match(await submit({ Labels: `note=${HOSTILE}` }), /--remove-label=ring$/);
+    await see(`note=${HOSTILE}`);
+    await press('Pin');
+    await submit();
+    await see('1.0.0', table('Pins'));
+    await check('host-pinned');
+    await press('Unpin');
+    await submit();
+    await gone(table('Pins'));
+  });
+
+  step('a rollout is paused, and dialogs say that they would abort it', async () => {
+    await follow(EDGE);
+    await press('Move');
+    await fill({ Version: '1.0.0' });
+    await see('This aborts the rollout of 2.0.0 to stable', dialog());
+    await press('Cancel');
+    await press('Roll back');
+    await see('a rollback only aborts it', dialog());
+    await press('Cancel');
+    await follow('Rollout of 2.0.0 running');
+    await press('Pause');
+    await submit();
+    await see('Paused in wave 1');
+    await follow('2.0.0');
+    await press('Revoke');
+    await see('This aborts the rollout of 2.0.0 to stable', dialog());
+  });
+
+  step('a reader of one gallery sees counts, and a reader of the subscription has no actions', async () => {
     const { id } = await cluster.api('GET', '/galleries/prod');
     await logIn((await createUser('team', id)).token.secret, '/');
     await see(`${SHOPS - 1} hosts with a revoked version on ${STABLE}`);
     await follow('Hosts');
     await see('Your roles do not cover this');
+    await open(ROLLOUT);
+    await see('ring=first', table('Waves'));
+    assert.doesNotMatch(await page.locator('main').textContent(), /zurich|Resume|Abort/);
     await logIn((await createUser('auditor', id.split('/', 3).join('/'))).token.secret, '/hosts/lab-1');
     await table('Images').waitFor();
+    assert.equal(await page.locator('main button').count(), 0);
+  });
+
+  step('a rollout is aborted', async () => {
+    await logIn(cluster.env.LOGGIA_TOKEN, ROLLOUT);
+    await press('Abort');
+    await submit();
+    await see('Aborted in wave 1');
     assert.equal(await page.locator('main button').count(), 0);
   });
 });

@@ -246,7 +246,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await check('defaults');
     await submit();
     await see(/^(west, east|east, west)$/);
-    await page.getByLabel('Search all galleries').fill('debian team=web');
+    await page.getByLabel('Search galleries and hosts').fill('debian team=web');
     await page.keyboard.press('Enter');
     await see('1 result');
     await check('search');
@@ -413,7 +413,7 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await follow('Shared with you');
     await see('stable 1.1.0');
     await check('shared');
-    await page.getByLabel('Search all galleries').fill('debian 1.0');
+    await page.getByLabel('Search galleries and hosts').fill('debian 1.0');
     await page.keyboard.press('Enter');
     await follow('PROD/debian/1.0.0');
     await heading('debian 1.0.0');

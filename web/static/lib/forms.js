@@ -16,6 +16,9 @@ export function textField(label, name, attributes) {
 /** @param {string} label @param {string} name @param {Attributes} [attributes] */
 export const optionalField = (label, name, attributes) => textField(label, name, { required: false, ...attributes });
 
+/** @param {string} [value] */
+export const versionField = (value) => textField('Version', 'version', { value, pattern: '\\d+\\.\\d+\\.\\d+', title: 'Three numbers, such as 1.2.0' });
+
 /** For a period such as 90d. @param {string} label @param {string} name @param {Attributes} [attributes] */
 export function periodField(label, name, attributes) {
   return optionalField(label, name, { pattern: '\\d{1,9}[dhms]', title: 'A number and a unit, such as 90d or 12h', ...attributes });

@@ -25,6 +25,15 @@ export function resourcePath(...names) {
 /** @param {Version | VersionRow} version */
 export const versionPath = (version) => resourcePath(version.gallery, version.image, version.name);
 
+/** @param {string} name */
+export const hostPath = (name) => `/hosts/${encodeURIComponent(name)}`;
+
+/** @param {string} channel GALLERY/IMAGE/CHANNEL */
+export function rolloutPath(channel) {
+  const [gallery, image, name] = channel.split('/');
+  return `${resourcePath(gallery, image)}/channels/${encodeURIComponent(name)}/rollout`;
+}
+
 /** Matches the path of a shared or community gallery, which belongs to the catalog. */
 export const SHARED_GALLERY = 'galleries/((?:shared|community)(?::|%3[Aa])[^/]+)';
 

@@ -117,9 +117,12 @@ export const notice = (tone, title, ...content) => h(`div.notice.${tone}`, {}, h
 
 const MAX_PROBLEMS = 6;
 
+/** Keeps the order otherwise. @template T @param {T[]} items @param {(item: T) => unknown} failed */
+export const failuresFirst = (items, failed) => [...items.filter(failed), ...items.filter((item) => !failed(item))];
+
 /** Folds all but the first few. @param {Child[]} notices absent ones are left out @param {string} whenNone */
 export function problemList(notices, whenNone) {
-  const problems = notices.filter(Boolean);
+  const problems = failuresFirst(notices.filter(Boolean), (problem) => problem instanceof Element && problem.matches('.bad'));
   const folded = problems.splice(MAX_PROBLEMS);
   return h('section.stack', { 'aria-label': 'Problems' }, problems.length ? problems : notice('ok', whenNone),
     folded.length > 0 && h('details', {}, h('summary', {}, count(folded.length, 'more problem')), h('div.stack', {}, folded)));

@@ -3,12 +3,13 @@ import { canRollBack, regionsByVersion } from '../lib/channel-regions.js';
 import { confirmAction, inform } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { nameList } from '../lib/format.js';
-import { fieldRow, fieldset, moreOptions, textArea, textField } from '../lib/forms.js';
+import { checkbox, fieldRow, fieldset, moreOptions, textArea, textField, versionField } from '../lib/forms.js';
 import { namePicker, pickedNames } from '../lib/pickers.js';
 import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { detail, notice, prose, table, time } from '../lib/widgets.js';
 import { failingHostsNotice } from './holders.js';
+import { abort, abortNotice, previewWaves, start, startCommand, waveFields } from './rollout-actions.js';
 
 /** @param {{gallery: string, image: string, name: string}} channel */
 const channelPath = ({ gallery, image, name }) => `${resourcePath(gallery, image)}/channels/${encodeURIComponent(name)}`;
@@ -19,38 +20,52 @@ const channelName = ({ gallery, image, name }) => `${gallery}/${image}/${name}`;
 /** @param {string[]} regions */
 const regionsFlag = (regions) => regions.length > 0 && `--regions=${regions.join(',')}`;
 
-/** Creates or moves a channel. @param {string} gallery @param {string} image @param {string} [version] @param {string} [name] */
+/** Moves a channel, at once or in waves. @param {string} gallery @param {string} image @param {string} [version] @param {string} [name] */
 export async function promote(gallery, image, version, name) {
   /** @type {[Channel[], string[]]} */
   const [channels, regions] = await Promise.all([v1List(`${resourcePath(gallery, image)}/channels`), regionNames()]);
   const find = (/** @type {string} */ wanted) => channels.find((channel) => channel.name === wanted);
+  const named = (/** @type {string} */ channel) => channelName({ gallery, image, name: channel || 'CHANNEL' });
+  const atOnce = fieldset('Regions', 'Select regions to move the channel only there. With none selected, it moves everywhere.',
+    namePicker(regions, []), moreOptions(textArea('From now on, require a signature by this public key (PEM)', 'key', '', { rows: 4 })));
+  const inWaves = waveFields();
+  toggle(inWaves);
   confirmAction({
     title: `Promote a version of ${gallery}/${image}`,
     text: 'Each region keeps its current version until the new one is complete there.',
     verb: 'Promote',
     fields: [
       fieldRow(
-        textField('Version', 'version', { value: version, pattern: '\\d+\\.\\d+\\.\\d+', title: 'Three numbers, such as 1.2.0' }),
+        versionField(version),
         textField('Channel', 'name', { value: name ?? (channels.length === 1 ? channels[0].name : 'stable'), list: 'channel-names',
           maxlength: 63, pattern: '[a-z][a-z0-9\\-]*', title: 'Lowercase letters, digits and dashes' })),
       h('datalist', { id: 'channel-names' }, channels.map((channel) => h('option', { value: channel.name }))),
-      fieldset('Stage the rollout', 'Select regions to move the channel only there. With none selected, it moves everywhere.',
-        namePicker(regions, [])),
-      moreOptions(textArea('From now on, require a signature by this public key (PEM)', 'key', '', { rows: 4 })),
+      channels.length > 0 && !image.startsWith('@') &&
+        checkbox('Roll out to hosts in waves', 'inWaves', false, { oninput: () => [atOnce, inWaves].forEach(toggle) }),
+      atOnce, inWaves,
     ],
-    command: (values) => cli('channel', 'set', channelName({ gallery, image, name: values.name || 'CHANNEL' }), values.version || 'VERSION',
-      regionsFlag(pickedNames(regions, values)), values.key && '--require-key=key.pub'),
-    preview: async (values) => [
-      channels.length > 0 && !find(values.name) && notice('warn', `${values.name} is a new channel`,
-        `Hosts that use ${nameList(channels.map((channel) => channel.name))} keep their version.`),
+    command: (values) => (values.inWaves ? startCommand(named(values.name), values) : cli('channel', 'set', named(values.name),
+      values.version || 'VERSION', regionsFlag(pickedNames(regions, values)), values.key && '--require-key=key.pub')),
+    preview: async (values) => h('div.stack', {},
       await failingHostsNotice({ gallery, image, name: values.version }),
-      movePreview(find(values.name), await v1(resourcePath(gallery, image, values.version)), pickedNames(regions, values)),
-    ],
-    // The conditions keep a concurrent move or rollback from being overwritten.
-    run: (values) => v1(channelPath({ gallery, image, name: values.name }), { method: 'PUT', etag: find(values.name)?.etag, onlyNew: !find(values.name),
-      body: { version: values.version, regions: pickedNames(regions, values), requiredKey: values.key || undefined } }),
+      values.inWaves ? await previewWaves(named(values.name), values) : [
+        abortNotice(find(values.name), `Hosts get ${values.version} without waves, wherever the channel moves.`),
+        channels.length > 0 && !find(values.name) && notice('warn', `${values.name} is a new channel`,
+          `Hosts that use ${nameList(channels.map((channel) => channel.name))} keep their version.`),
+        movePreview(find(values.name), await v1(resourcePath(gallery, image, values.version)), pickedNames(regions, values)),
+      ]),
+    // The conditions keep a concurrent move, rollback or rollout from being overwritten.
+    run: async (values) => {
+      const channel = find(values.name);
+      if (values.inWaves) return start(named(values.name), values, channel?.etag);
+      return v1(channelPath({ gallery, image, name: values.name }), { method: 'PUT', etag: channel?.etag, onlyNew: !channel,
+        body: { version: values.version, regions: pickedNames(regions, values), requiredKey: values.key || undefined } });
+    },
   });
 }
+
+/** Shows or hides a fieldset. Hidden fields are neither validated nor sent. @param {Element} fields */
+const toggle = (fields) => fields.toggleAttribute('disabled', fields.toggleAttribute('hidden'));
 
 /** @param {Channel | undefined} channel @param {Version} version @param {string[]} picked */
 function movePreview(channel, version, picked) {
@@ -81,6 +96,10 @@ function unchangedNotice(before, after) {
 
 /** @param {Channel} channel */
 export function rollBack(channel) {
+  if (channel.rollout) {
+    return abort(channelName(channel), channel.rollout,
+      notice('warn', 'During a rollout, a rollback only aborts it', 'To move the channel back as well, roll back again afterwards.'));
+  }
   const candidates = channel.regions.filter(canRollBack);
   const regions = candidates.map(({ name }) => name);
   const steps = candidates.map(rollbackStep);
@@ -118,6 +137,7 @@ export function deleteChannel(channel) {
   confirmAction({
     title: `Remove the channel ${channelName(channel)}`,
     text: 'Pulls and feeds that name the channel will fail. Its versions remain, but retention may then delete them.',
+    fields: abortNotice(channel, 'Its hosts keep the version that they have.'),
     verb: 'Remove',
     danger: true,
     command: () => cli('channel', 'delete', channelName(channel)),

@@ -3,8 +3,8 @@ import { h } from '../lib/dom.js';
 import { count, nameList } from '../lib/format.js';
 import { imageAction } from '../lib/permissions.js';
 import { href, resourcePath } from '../lib/route.js';
-import { badge, button, card, detail, link, table, time } from '../lib/widgets.js';
-import { rolloutView } from './rollout.js';
+import { badge, button, card, detail, failuresFirst, link, table, time } from '../lib/widgets.js';
+import { isFailing, rolloutLink, rolloutView } from './host-progress.js';
 
 const actions = () => import('./channel-actions.js');
 
@@ -15,17 +15,19 @@ export function channelsCard(image, channels, page, can) {
   const promote = (/** @type {string | undefined} */ channel, /** @type {string | undefined} */ version) => async () =>
     (await actions()).promote(image.gallery, image.name, version, channel);
   const { rollouts = [] } = page;
+  const lastRollouts = new Map(Object.entries(page.lastRollouts ?? {}));
   const rolloutOf = (/** @type {string} */ name) => rollouts.find(({ follow }) => follow.endsWith(`/${name}`));
   const hosts = (/** @type {string} */ name) => (rollouts.length ? [rolloutView(rolloutOf(name))] : []);
   /** @type {Child[][]} */
-  const rows = channels.map((channel) => {
+  const rows = failuresFirst(channels, ({ name }) => isFailing(rolloutOf(name))).map((channel) => {
     const serving = regionsByVersion(channel.regions, 'version');
     return [
       [badge('ok', channel.name), serving.length > 1 && badge('plain', 'staged'), channel.requiredKey && badge('plain', 'signature required')],
-      position(channel), ...hosts(channel.name), time(channel.updated),
+      [position(channel), rolloutLink(`${image.gallery}/${image.name}/${channel.name}`, lastRollouts.get(channel.name))],
+      ...hosts(channel.name), time(channel.updated),
       h('div.actions', {},
         moves && button('Move', promote(channel.name, serving.length > 1 ? serving[0].version : newest)),
-        moves && channel.regions.some(canRollBack) &&
+        moves && (channel.rollout || channel.regions.some(canRollBack)) &&
           button('Roll back', async () => (await actions()).rollBack(channel)),
         button('History', async () => (await actions()).showHistory(channel)),
         can(imageAction(image.name, 'channels/delete')) && button('Remove', async () => (await actions()).deleteChannel(channel), 'danger')),
@@ -34,7 +36,8 @@ export function channelsCard(image, channels, page, can) {
   if (rolloutOf('latest')) {
     const serving = (page.aliases ?? []).filter(({ name }) => name === 'latest').map(({ version, regions }) =>
       h('div.wrap', {}, link(href(resourcePath(image.gallery, image.name, version)), version), detail(`in ${count(regions, 'region')}`)));
-    rows.push([badge('info', 'latest'), serving.length ? serving : badge('warn', 'no version'), ...hosts('latest'), '–', '']);
+    rows.splice(isFailing(rolloutOf('latest')) ? 0 : rows.length, 0,
+      [badge('info', 'latest'), serving.length ? serving : badge('warn', 'no version'), ...hosts('latest'), '–', '']);
   }
   return (rows.length > 0 || moves && page.versions > 0) &&
     card('Channels', moves && button(channels.length ? 'New channel' : 'Promote a version', promote(channels.length ? '' : undefined, newest)),

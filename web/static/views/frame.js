@@ -45,7 +45,7 @@ function searchForm() {
     event.preventDefault();
     navigate(href('/search', formValues(event.target)));
   };
-  const label = 'Search all galleries';
+  const label = 'Search galleries and hosts';
   return h('form.search', { role: 'search', onsubmit }, h('input', { type: 'search', name: 'q', maxlength: 200, 'aria-label': label,
     placeholder: label, value: location.pathname === '/ui/search' ? param('q') : '' }));
 }

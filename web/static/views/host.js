@@ -1,15 +1,12 @@
 import { v1 } from '../lib/api.js';
-import { confirmAction } from '../lib/dialog.js';
 import { h } from '../lib/dom.js';
 import { displayPath } from '../lib/format.js';
 import { permissions } from '../lib/permissions.js';
-import { href, navigate, param, resourcePath } from '../lib/route.js';
-import { cli } from '../lib/session.js';
-import { badge, button, card, detail, empty, facts, heading, link, notice, prose, table, time } from '../lib/widgets.js';
-import { HOSTS, labelLinks, lastContact, stateView } from './hosts.js';
-
-/** @param {string} name */
-const hostPath = (name) => `/hosts/${encodeURIComponent(name)}`;
+import { hostPath, href, param, resourcePath, rolloutPath } from '../lib/route.js';
+import { badge, button, card, detail, empty, facts, failuresFirst, heading, link, notice, prose, table, time } from '../lib/widgets.js';
+import { editLabels, HOSTS, pin, remove, retry, unpin } from './host-actions.js';
+import { stateView } from './host-progress.js';
+import { labelLinks, lastContact } from './hosts.js';
 
 /** @param {string} scope */
 const scopeName = (scope) => displayPath(scope.split('/'));
@@ -18,14 +15,17 @@ const scopeName = (scope) => displayPath(scope.split('/'));
 export default async function hostView(name) {
   /** @type {[Host, Can]} */
   const [host, can] = await Promise.all([v1(hostPath(name)), permissions(`/subscriptions/${param('subscription')}`)]);
-  const images = host.images ?? [];
+  const images = failuresFirst(host.images ?? [], (report) => report.state === 'failed' || report.revoked);
+  const writes = can(`${HOSTS}/write`);
   const revoked = images.flatMap(({ follow, revoked: versions = [] }) =>
     versions.map((version) => displayPath([...follow.split('/').slice(0, 2), version])));
   return {
     title: host.name,
     content: [
       h('nav.breadcrumbs', { 'aria-label': 'Breadcrumbs' }, h('span', {}, link(href('/hosts'), 'Hosts')), h('span', {}, host.name)),
-      heading(host.name, labelLinks(host), can(`${HOSTS}/delete`) && button('Delete', () => remove(host), 'danger')),
+      heading(host.name, labelLinks(host),
+        writes && [host.state === 'failed' && button('Retry', () => retry(host), 'primary'), button('Edit labels', () => editLabels(host))],
+        can(`${HOSTS}/delete`) && button('Delete', () => remove(host), 'danger')),
       revoked.length > 0 && notice('bad', `This host holds the revoked ${[...new Set(revoked)].join(', ')}`,
         host.state === 'offline' ? 'Its agent withdraws revoked versions when it reconnects.' : 'Its agent has not withdrawn it yet.'),
       host.duplicate && notice('warn', 'Several machines use this host’s credential',
@@ -43,44 +43,62 @@ export default async function hostView(name) {
         'May read': host.scope.map(scopeName).join(', '),
         'Added': host.created && time(host.created),
       }),
-      card('Images', '', table('Images', ['Follows', 'State', 'Versions on the host', 'Last error'], images.map(imageRow),
+      card('Images', '', table('Images', ['Follows', 'State', 'Versions on the host', 'Last error', ''],
+        images.map((report) => [...imageRow(report), writes && pinButton(host, report)]),
         host.state === 'new'
           ? empty('Its agent has not made contact yet', 'Start it on the host.', 'loggia agent --config host.yaml')
           : empty('It follows no images', 'List them under images: in its configuration.'))),
+      pinsCard(host, writes), eventsCard(host),
     ],
   };
 }
 
 /** @param {HostImage} report */
-function imageRow({ follow, driver, state, wanted, obstacle, current, versions = [], revoked = [], error, lastError, errorTime }) {
+function imageRow(report) {
+  const { follow, driver, state, wanted, obstacle, current, versions = [], revoked = [], error, lastError, errorTime } = report;
   const [gallery, image = ''] = follow.split('/');
   const held = versions.toSorted((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }));
   return [
-    [prose(link(href(resourcePath(gallery, image)), displayPath(follow.split('/')))), detail(`Driver: ${driver}`)],
+    [prose(link(href(image === '*' ? resourcePath(gallery) : resourcePath(gallery, image)), displayPath(follow.split('/')))), detail(`Driver: ${driver}`)],
     [stateView(state), wanted !== current && detail(wanted ? `Wants ${wanted}` : 'No version to install'),
-      obstacle && prose(obstacle)],
+      report.pinned && h('div', {}, badge('warn', 'pinned')),
+      report.wave && detail(link(href(rolloutPath(follow)), `In wave ${report.wave}`)),
+      report.window && detail(`Waits for its download window, ${report.window}`),
+      obstacle && h('div.prose.failure', {}, obstacle)],
     held.length
       ? held.map(({ version, withdrawn }) => h('div.prose.wrap', {}, link(href(resourcePath(gallery, image, version)), version),
         version === current && badge('ok', 'current'), revoked.includes(version) && badge('bad', 'revoked'),
         withdrawn && badge('plain', 'withdrawn')))
       : detail('None'),
     error || lastError
-      ? [prose(error ?? lastError), detail(error ? 'Failing' : 'Resolved', errorTime && [error ? ' since ' : '. It first failed ', time(errorTime)])]
+      ? [h(error ? 'div.prose.failure' : 'div.prose', {}, error ?? lastError),
+        detail(error ? 'Failing' : 'Resolved', errorTime && [error ? ' since ' : '. It first failed ', time(errorTime)])]
       : detail('None'),
   ];
 }
 
+/** @param {HostImage} report */
+const imageOf = ({ follow }) => follow.split('/', 2).join('/');
+
+/** Shared images and patterns cannot be pinned. @param {Host} host @param {HostImage} report */
+const pinButton = (host, report) => report.state !== 'retired' && !/[:*]/.test(report.follow) &&
+  button('Pin', () => pin(host, imageOf(report), report.current));
+
+/** @param {Host} host @param {boolean} writes */
+function pinsCard(host, writes) {
+  const inEffect = (/** @type {string} */ image) => host.images?.some((r) => r.pinned && imageOf(r).toLowerCase() === image.toLowerCase());
+  return host.pins && card('Pins', '', table('Pins', ['Image', 'Version', ''], Object.entries(host.pins).map(([image, version]) => [
+    prose(image),
+    [link(href(resourcePath(...image.split('/'), version)), version),
+      !inEffect(image) && detail('Not in effect: the version is revoked, or the host follows no channel that has served it.')],
+    writes && button('Unpin', () => unpin(host, image)),
+  ])));
+}
+
 /** @param {Host} host */
-function remove({ name, etag }) {
-  confirmAction({
-    title: `Delete the host ${name}`,
-    text: 'Its credential stops working. The machine keeps its images, but learns of no more releases or revocations.',
-    verb: 'Delete',
-    danger: true,
-    command: () => cli('host', 'delete', name),
-    run: async () => {
-      await v1(hostPath(name), { method: 'DELETE', etag });
-      navigate(href('/hosts'));
-    },
-  });
+function eventsCard({ events }) {
+  return events && card('Recent events', '', table('Recent events', ['Time', 'Event', 'Details'], events.map((event) => [
+    time(event.time), stateView(event.kind),
+    event.follow ? [prose(scopeName(event.follow), ' ', event.version), event.error && detail(event.error)] : '–',
+  ])));
 }

@@ -2,21 +2,18 @@ import { ApiError, v1, v1List } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { ago, count, displayPath, number } from '../lib/format.js';
 import { filterMenu, searchBox } from '../lib/forms.js';
-import { href, param, withParams } from '../lib/route.js';
+import { permissions } from '../lib/permissions.js';
+import { hostPath, href, param, withParams } from '../lib/route.js';
 import { cli } from '../lib/session.js';
-import { badge, card, copyable, detail, empty, heading, link, notAllowed, notice, prose, table, tiles } from '../lib/widgets.js';
+import { badge, button, card, copyable, detail, empty, heading, link, notAllowed, notice, prose, table, tiles } from '../lib/widgets.js';
+import { addHost, HOSTS } from './host-actions.js';
+import { stateView } from './host-progress.js';
 
-export const HOSTS = 'Loggia.Fleet/hosts';
 const PAGE_SIZE = 25;
 const MAX_ROW_IMAGES = 3;
 const MAX_ROW_LABELS = 4;
 const MAX_ROW_ERROR = 120;
-
-/** @type {Record<string, Tone>} */
-const TONES = { ready: 'ok', updating: 'info', failed: 'bad', offline: 'plain', new: 'plain' };
-
-/** @param {string} state */
-export const stateView = (state) => h(`span.state.${TONES[state] ?? 'plain'}`, {}, state[0].toUpperCase() + state.slice(1));
+const STATE_ORDER = /** @type {const} */ (['failed', 'offline', 'updating', 'new', 'ready']);
 
 /** @param {Host} host */
 export const lastContact = ({ lastContact: last }) => (last ? h('time', { datetime: last, title: last }, ago(last)) : 'Never');
@@ -27,8 +24,10 @@ export const labelLinks = ({ labels = {} }) =>
 
 /** @returns {Promise<View>} */
 export default async function hostsView() {
+  const writes = param('subscription') && (await permissions(`/subscriptions/${param('subscription')}`))(`${HOSTS}/write`);
+  const add = writes && button('Add host', addHost, 'primary');
   const view = (/** @type {Child} */ content) =>
-    ({ title: 'Hosts', content: [heading('Hosts', 'Machines whose agent installs the releases of this subscription.'), content] });
+    ({ title: 'Hosts', content: [heading('Hosts', 'Machines whose agent installs the releases of this subscription.', add), content] });
   try {
     if (param('subscription')) return view(await hostList());
   } catch (error) {
@@ -43,22 +42,43 @@ async function hostList() {
   const filters = { search: param('q').trim(), state: param('state'), image: param('image'), label };
   const filtered = Object.values(filters).some((value) => value.length > 0);
   /** @type {[HostList | ApiError, Rollout[]]} */
-  const [result, rollouts] = await Promise.all([
-    v1('/hosts', { params: { ...filters, after: param('after'), limit: PAGE_SIZE } }).catch(refusedFilter), v1List('/rollouts'),
-  ]);
+  const [result, rollouts] = await Promise.all([hostPage(filters).catch(refusedFilter), v1List('/rollouts')]);
   const list = result instanceof ApiError ? undefined : result;
   if (list?.counts.total === 0 && !filtered) return h('div.card', {}, noHosts());
 
   const clear = link(href('/hosts'), 'Clear the filters');
   const none = empty(result instanceof ApiError ? result.message : 'No hosts match', clear);
-  const matching = list && (list.counts[/** @type {keyof HostCounts} */ (filters.state)] ?? list.counts.total);
+  const matching = Math.max(list?.counts[/** @type {keyof HostCounts} */ (filters.state || 'total')] ?? 0, list?.value?.length ?? 0);
   return [
     summary(list?.counts),
-    card(count(matching ?? 0, 'host'), controls(rollouts),
+    card(count(matching, 'host'), controls(rollouts),
       table('Hosts', ['Host', 'State', 'Images', 'Last contact'], (list?.value ?? []).map(hostRow), none),
       (list?.next || param('after')) && h('nav.pager', { 'aria-label': 'Pages' },
         param('after') && link(withParams({ after: '' }), 'First'), list?.next && link(withParams({ after: list.next }), 'Next'))),
   ];
+}
+
+/**
+ * The node sorts by name. To put failed hosts first, this reads one state after the other, and its cursor is STATE/NAME.
+ * @param {Params} filters @returns {Promise<HostList>}
+ */
+async function hostPage(filters) {
+  /** @type {(params: Params) => Promise<HostList>} */
+  const read = (params) => v1('/hosts', { params: { ...filters, limit: PAGE_SIZE, ...params } });
+  if (filters.state) return read({ after: param('after') });
+  const [from, after] = param('after').split('/');
+  const [first, ...later] = STATE_ORDER.slice(Math.max(0, STATE_ORDER.findIndex((state) => state === from)));
+  const page = await read({ state: first, after });
+  const value = page.value ?? [];
+  let next = page.next && `${first}/${page.next}`;
+  for (const state of later.filter((name) => page.counts[name] > 0)) {
+    if (value.length === PAGE_SIZE) next ??= `${state}/`;
+    if (next) break;
+    const more = await read({ state, limit: PAGE_SIZE - value.length });
+    value.push(...(more.value ?? []).filter(({ name }) => !value.some((host) => host.name === name))); // its state may just have changed
+    next = more.next && `${state}/${more.next}`;
+  }
+  return { value, next, counts: page.counts };
 }
 
 /** A filter that is half typed must not replace the page with an error. @param {unknown} error */
@@ -79,7 +99,7 @@ function controls(rollouts) {
   const images = new Set([...rollouts.flatMap(({ follow }) => [follow.replace(/\/[^/]*$/, ''), follow]), param('image')]);
   return [
     filterMenu('State', 'state', [['', 'Any state'], ['ready', 'Ready'], ['updating', 'Updating'], ['failed', 'Failed'], ['offline', 'Offline'],
-      ['new', 'New'], ['revoked', 'Revoked version'], ['duplicate', 'Duplicate credential']]),
+      ['new', 'New'], ['pinned', 'Pinned'], ['revoked', 'Revoked version'], ['duplicate', 'Duplicate credential']]),
     filterMenu('Image', 'image', [['', 'Any image'],
       ...[...images].filter(Boolean).map((name) => /** @type {[string, string]} */ ([name, displayPath(name.split('/'))]))]),
     searchBox('Label=value', 'label'), searchBox('Filter by name'),
@@ -90,12 +110,12 @@ function controls(rollouts) {
 function summary(counts) {
   const { offline, offlineReady = 0, revoked = 0, duplicate = 0 } = counts ?? {};
   const only = (/** @type {string} */ state, /** @type {string} */ text) => link(withParams({ state, after: '' }), text);
-  const total = (/** @type {keyof HostCounts} */ state) => (counts ? only(state, number(counts[state])) : '–');
+  const total = (/** @type {keyof HostCounts} */ state) => (counts ? only(state, number(counts[state] ?? 0)) : '–');
   return [
     tiles(
+      ['Failed', h(counts?.failed ? 'span.failure' : 'span', {}, total('failed')), 'Cannot get or install the release'],
       ['Ready', total('ready'), 'Have the release'],
       ['Updating', total('updating'), 'Do not have it yet'],
-      ['Failed', total('failed'), 'Cannot get or install it'],
       ['Offline', total('offline'), offline ? `${number(offlineReady)} with the release` : 'No recent contact'],
       ['New', total('new'), 'No contact yet']),
     h('div.stack', {},
@@ -112,7 +132,7 @@ function hostRow(host) {
   const images = (host.images ?? []).toSorted((a, b) => urgency(b) - urgency(a));
   const error = images.map((image) => image.obstacle ?? image.error).find(Boolean) ?? '';
   return [
-    [prose(host.etag ? link(href(`/hosts/${encodeURIComponent(host.name)}`), host.name) : host.name),
+    [prose(host.etag ? link(href(hostPath(host.name)), host.name) : host.name),
       labels.length > 0 && h('div.prose', {}, labels.slice(0, MAX_ROW_LABELS), labels.length > MAX_ROW_LABELS &&
         h('span.detail', {}, `+${labels.length - MAX_ROW_LABELS}`))],
     [stateView(host.state), host.duplicate && h('div', {}, badge('warn', 'duplicate credential')),
@@ -124,7 +144,8 @@ function hostRow(host) {
 }
 
 /** @param {HostImage} image */
-function imageLine({ follow, current, wanted, revoked }) {
+function imageLine({ follow, current, wanted, revoked, pinned, wave, window: hours }) {
   return h('div.prose.wrap', {}, h('span.detail', {}, displayPath(follow.split('/'))),
-    h('span', {}, current ?? 'none', wanted && wanted !== current && ` → ${wanted}`), revoked && badge('bad', `revoked ${revoked.join(', ')}`));
+    h('span', {}, current ?? 'none', wanted && wanted !== current && ` → ${wanted}`), revoked && badge('bad', `revoked ${revoked.join(', ')}`),
+    pinned && badge('warn', 'pinned'), wave && badge('info', `wave ${wave}`), hours && badge('plain', `waits for ${hours}`));
 }

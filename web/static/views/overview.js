@@ -2,12 +2,12 @@ import { list } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { bytes, count, displayPath, nameList, number, versionName } from '../lib/format.js';
 import { progressView, refreshSecondsFor, replicationSummary } from '../lib/progress.js';
-import { href, param, resourcePath, versionPath } from '../lib/route.js';
+import { href, param, resourcePath, rolloutPath, versionPath } from '../lib/route.js';
 import { session } from '../lib/session.js';
-import { card, detail, heading, link, notice, pager, problemList, runAdvice, table } from '../lib/widgets.js';
+import { card, detail, heading, link, notice, pager, problemList, runAdvice, table, tiles } from '../lib/widgets.js';
 import clusterView, { clusterProblems, loadCluster } from './cluster.js';
 import { releasesCard } from './releases.js';
-import { hostsAddress } from './rollout.js';
+import { hostsAddress, toneOf } from './host-progress.js';
 
 /** Links from earlier releases search and page the stores and nodes on the overview. */
 const CLUSTER_PARAMS = ['stores', 'storesPage', 'nodes', 'nodesPage'];
@@ -22,19 +22,43 @@ export default async function overview() {
   const [attention, releases, cluster] = await Promise.all([list('attention'), list('releases', { page: param('qPage') }), loadCluster()]);
   const linkedMirrors = attention.failingMirrors.rows.map(({ names }) => names.join('/'));
   const notLinked = (/** @type {Problem} */ { check, subject }) =>
-    !['latest', 'hosts'].includes(check) && !(check === 'mirror' && linkedMirrors.includes(subject));
+    !['latest', 'hosts'].includes(check) && !(check === 'mirror' && linkedMirrors.includes(subject)) &&
+    !(check === 'rollout' && attention.stoppedRollouts.rows.some(({ channel }) => channel === subject));
   return {
     title: 'Overview',
     refreshSeconds: refreshSecondsFor(attention.transfers.rows.flatMap((version) => version.cells)),
     content: [
       heading('Overview', ''),
+      topRow(attention, cluster),
       problemList([
-        ...cluster ? clusterProblems(cluster, notLinked) : [], ...(attention.hosts ?? []).flatMap(hostProblems),
+        ...cluster ? clusterProblems(cluster, notLinked) : [], ...rolloutProblems(attention), ...(attention.hosts ?? []).flatMap(hostProblems),
         ...versionProblems(attention.problems), ...missingLatest(attention.withoutLatest), ...mirrorProblems(attention),
       ], cluster ? 'No problems' : 'No problems in what you can read'),
       releasesCard(releases), transfers(attention),
     ],
   };
+}
+
+/** Leaves out what the user may not count. @param {Attention} attention @param {Status} [cluster] */
+function topRow({ allHosts: { total, failed, revoked }, hosts = [] }, cluster) {
+  const value = (/** @type {number} */ n, /** @type {string} */ address) => (n ? h('a.failure', { href: address }, number(n)) : '0');
+  const firstWith = (/** @type {'failed' | 'revoked'} */ state) =>
+    hostsAddress({ state, subscription: hosts.find(({ image, counts }) => !image && counts[state])?.subscription });
+  const stores = cluster?.regions.flatMap((region) => region.stores);
+  const among = `of ${count(total, 'host')} that you can read`;
+  /** @type {Parameters<typeof tiles>} */
+  const items = total
+    ? [['Failed hosts', value(failed, firstWith('failed')), among], ['Hosts with a revoked version', value(revoked, firstWith('revoked')), among]]
+    : [];
+  if (stores) items.push(['Full stores', value(stores.filter(({ state }) => state === 'full').length, href('/cluster')), `of ${count(stores.length, 'store')}`]);
+  return items.length > 0 && tiles(...items);
+}
+
+/** @param {Attention} attention */
+function rolloutProblems({ stoppedRollouts: { rows, total } }) {
+  const shown = rows.map(({ subscription, channel, version, state, reason }) =>
+    notice(toneOf(state), link(href(rolloutPath(channel), { subscription }), `The rollout of ${version} to ${channel} is ${state}`), `Cause: ${reason}.`));
+  return [...shown, total > rows.length && notice('bad', count(total - rows.length, 'more stopped rollout'), runAdvice('loggia rollout list'))];
 }
 
 /** @param {HostProblems} problems */

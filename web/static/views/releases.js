@@ -4,8 +4,8 @@ import { ago, count, displayPath } from '../lib/format.js';
 import { noMatches, searchBox } from '../lib/forms.js';
 import { href, param, resourcePath } from '../lib/route.js';
 import { cli, session } from '../lib/session.js';
-import { badge, card, detail, empty, link, pager, prose, table } from '../lib/widgets.js';
-import { rolloutView } from './rollout.js';
+import { badge, card, detail, empty, failuresFirst, link, pager, prose, table } from '../lib/widgets.js';
+import { isFailing, rolloutLink, rolloutView } from './host-progress.js';
 
 /** @param {Page<ReleasedImage>} page */
 export function releasesCard(page) {
@@ -25,13 +25,14 @@ function rows({ subscription, names, releases }, hasHosts) {
     ? subscription !== param('subscription') && `In ${session.subscriptions.find((s) => s.subscriptionId === subscription)?.displayName ?? subscription}`
     : 'Shared with you';
   const shown = releases.filter(({ name, rollout }) => name !== 'latest' || rollout || releases.length === 1);
-  return shown.map(({ name, serves = [], pending = [], changed, rollout }) => [
+  return failuresFirst(shown, ({ rollout }) => isFailing(rollout)).map(({ name, serves = [], pending = [], changed, rollout }) => [
     [prose(link(href(resourcePath(...names), params), displayPath(names)), ' ', badge(name === 'latest' ? 'info' : 'ok', name)),
       origin && detail(origin)],
     [serves.toSorted((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true })).map(({ version, regions }) =>
       h('div.wrap', {}, link(href(resourcePath(...names, version), params), version), detail(`in ${count(regions, 'region')}`))),
     !serves.length && badge('warn', 'no version'),
-    pending.map(({ version, regions }) => detail(`Moves to ${version} in ${count(regions, 'region')} after replication`))],
+    pending.map(({ version, regions }) => detail(`Moves to ${version} in ${count(regions, 'region')} after replication`)),
+    rollout && rolloutLink(rollout.follow, rollout.waves, params)],
     ...hasHosts ? [rolloutView(rollout, params)] : [],
     changed ? h('time', { datetime: changed, title: changed }, ago(changed)) : '–',
   ]);

@@ -1,21 +1,85 @@
-// The progress of hosts towards a release, with links to the hosts.
+// The last rollout of a channel, wave by wave.
+import { v1 } from '../lib/api.js';
 import { h } from '../lib/dom.js';
 import { count, number } from '../lib/format.js';
-import { href } from '../lib/route.js';
-import { bar, detail, link } from '../lib/widgets.js';
+import { imageAction, permissions } from '../lib/permissions.js';
+import { hostPath, href, param, resourcePath, rolloutPath } from '../lib/route.js';
+import { bar, breadcrumbs, button, card, detail, facts, heading, link, notice, prose, table, time } from '../lib/widgets.js';
+import { hostsAddress, stateView, toneOf } from './host-progress.js';
+import { HOSTS } from './host-actions.js';
+import { abort, outsideWaves, pause, resume } from './rollout-actions.js';
 
-/** @param {Params} params the filters of the Hosts page */
-export const hostsAddress = (params) => href('/hosts', params);
+const MAX_ROW_NAMES = 6;
 
-/** @param {Rollout | undefined} rollout @param {Params} [params] added to each link */
-export function rolloutView(rollout, params) {
-  if (!rollout?.counts.total) return detail('No hosts');
-  const { follow: image, counts } = rollout;
-  const others = /** @type {const} */ (['failed', 'updating', 'offline', 'new']).filter((state) => counts[state] > 0)
-    .map((state) => link(hostsAddress({ ...params, image, state }), `${number(counts[state])} ${state}`));
-  const tone = counts.failed ? 'bad' : counts.updating ? 'info' : counts.ready ? 'ok' : 'plain';
-  return h('div.progress', {},
-    h(`span.state.${tone}`, {}, link(hostsAddress({ ...params, image }), `${number(counts.ready)} of ${count(counts.total, 'host')} ready`)),
-    bar(tone === 'bad' ? 'info' : tone, `Hosts that are ready on ${image}`, counts.ready / counts.total),
-    others.length > 0 && detail(others.map((other, i) => [i > 0 && ' · ', other])));
+/** @param {string} gallery @param {string} image @param {string} channel @returns {Promise<View>} */
+export default async function rolloutPage(gallery, image, channel) {
+  /** @type {[WaveRollout, Definition, Can]} */
+  const [rollout, { id }, inSubscription] = await Promise.all([
+    v1(rolloutPath(`${gallery}/${image}/${channel}`)), v1(resourcePath(gallery, image)), permissions(`/subscriptions/${param('subscription')}`),
+  ]);
+  const { state, version, failed, maxFailed, failures = [], waves } = rollout;
+  const [moves, readsHosts] = [(await permissions(id))(imageAction(image, 'channels/write')), inSubscription(`${HOSTS}/read`)];
+  const active = state !== 'completed' && state !== 'aborted';
+  const hostLink = (/** @type {string} */ name) => (readsHosts ? link(href(hostPath(name)), name) : name);
+  const title = `Rollout of ${version} to ${channel}`;
+  return {
+    title,
+    refreshSeconds: state === 'running' ? 2 : 5,
+    content: [
+      breadcrumbs(gallery, image, channel),
+      heading(title, '', moves && active && [
+        state === 'running' ? button('Pause', () => pause(rollout)) : button('Resume', () => resume(rollout), 'primary'),
+        button('Abort', () => abort(rollout.channel, rollout), 'danger'),
+      ]),
+      statusNotice(rollout),
+      facts({
+        'Version': link(href(resourcePath(gallery, image, version)), version),
+        'Failed hosts': h(failed ? 'span.failure' : 'span', {}, `${number(failed)}, with ${number(maxFailed)} allowed`),
+        'If more fail': rollout.onFailure === 'abort' ? 'Abort' : 'Halt',
+        'Soak after each wave': rollout.soak ?? 'None',
+        'Started': [time(rollout.started), rollout.startedBy && ` by ${rollout.startedBy}`],
+        'Last change': time(rollout.updated),
+      }),
+      failures.length > 0 && card('Failures', failed > failures.length && detail(`The first ${failures.length} of ${number(failed)}`),
+        table('Failures', ['Host', 'First error'], failures.map(({ host, reason }) => [prose(hostLink(host)), h('div.prose.failure', {}, reason)]))),
+      card('Waves', (moves || readsHosts) && link(hostsAddress({ image: rollout.channel }), 'All hosts of the channel'),
+        table('Waves', ['Wave', 'State', 'Progress', 'Hosts'], waves.map((wave, i) => [
+          prose(`${i + 1}. ${wave.selects}`),
+          [stateView(wave.state), wave.started && detail('Started ', time(wave.started))],
+          waveProgress(wave, active), waveHosts(wave, hostLink),
+        ])), outsideWaves(rollout)),
+    ],
+  };
+}
+
+/** @param {WaveRollout} rollout */
+function statusNotice({ state, note, version, wave, waves, soakEnd }) {
+  const position = `in wave ${wave} of ${waves.length}`;
+  const [title, effect] = {
+    running: [`Running ${position}`, `The channel moves to ${version} after the last wave. Until then, feeds and pulls get its present version.`],
+    paused: [`Paused ${position}`, `No further host gets ${version}.`],
+    halted: [`Halted ${position}`, `No further host gets ${version}. Remove the cause and resume, or abort.`],
+    aborted: [`Aborted ${position}`, 'Its hosts return to the version that the channel serves.'],
+    completed: ['Completed', `The channel was moved to ${version}.`],
+  }[state] ?? [state];
+  const current = waves[wave - 1].state;
+  return notice(current === 'waiting' ? 'warn' : toneOf(state),
+    [title, current === 'soaking' && soakEnd ? [': soaking until ', time(soakEnd)] : note && `: ${note}`], effect);
+}
+
+/** A rollout that has ended keeps only its numbers of hosts and failures. @param {Wave} wave @param {boolean} active */
+function waveProgress({ selects, state, hosts, ready, updating, failed }, active) {
+  const failures = failed > 0 && h('span.failure', {}, `${number(failed)} failed`);
+  if (state === 'pending') return detail(`${count(hosts, 'host')} expected`);
+  if (!active || !hosts) return [count(hosts, 'host'), detail(failures)];
+  return h('div.progress', {}, `${number(ready)} of ${count(hosts, 'host')} ready`,
+    bar(failed ? 'bad' : updating ? 'info' : 'ok', `Hosts that are ready in the wave ${selects}`, ready / hosts),
+    detail(failures, updating > 0 && `${failed ? ' · ' : ''}${number(updating)} updating`));
+}
+
+/** The node lists the failed hosts first. @param {Wave} wave @param {(name: string) => Child} hostLink */
+function waveHosts({ names, hosts, failed }, hostLink) {
+  if (!names) return '–';
+  return prose(names.slice(0, MAX_ROW_NAMES).map((name, i) => h(i < failed ? 'span.tag.failure' : 'span.tag', {}, hostLink(name))),
+    hosts > MAX_ROW_NAMES && h('span.detail', {}, `+${number(hosts - MAX_ROW_NAMES)}`));
 }

@@ -4,12 +4,13 @@ import { h } from '../lib/dom.js';
 import { cliName, diskName, versionName } from '../lib/format.js';
 import { checkbox, selectField, textField } from '../lib/forms.js';
 import { imageAction, versionAction } from '../lib/permissions.js';
-import { versionPath } from '../lib/route.js';
+import { resourcePath, versionPath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { changedTags, tagFlags, tagsField } from '../lib/tags.js';
 import { button, copyable, detail, errorNotice, notice, time, warnings } from '../lib/widgets.js';
 import { holdersNotice } from './holders.js';
 import { changedEndOfLife, endOfLifeField, endOfLifeFlag } from './image-actions.js';
+import { abortNotice } from './rollout-actions.js';
 
 /** @param {Version} version @param {Replica[]} replicas @param {Can} can */
 export function versionActions(version, replicas, can) {
@@ -83,9 +84,18 @@ function editVersion(version) {
 const fallbackNotice = (all) => all.length > 0 &&
   notice('info', all.map(({ alias, version, regions }) => `${alias} falls back to ${version} in ${regions.join(', ')}.`).join(' '));
 
+/** A role on the version alone does not read channels. @param {Version} version */
+async function abortedRollouts({ gallery, image, name }) {
+  /** @type {Channel[] | undefined} */
+  const channels = await v1List(`${resourcePath(gallery, image)}/channels`).catch(() => undefined);
+  return channels?.map((channel) => channel.rollout?.version === name && abortNotice(channel, 'Undoing the revocation does not resume it.')) ??
+    notice('warn', 'This aborts any rollout of the version');
+}
+
 /** @param {Version} version */
 async function revoke(version) {
-  const [fallbacks, lost, held] = await Promise.all([
+  const [aborted, fallbacks, lost, held] = await Promise.all([
+    abortedRollouts(version),
     v1List(`${versionPath(version)}/fallbacks`).then(fallbackNotice),
     v1List(`${versionPath(version)}/impact`).then(warnings),
     holdersNotice(version, 'Each agent withdraws it at its next contact. Running VMs are not stopped.').catch(errorNotice),
@@ -95,7 +105,7 @@ async function revoke(version) {
     text: 'All new downloads are refused, and latest and channels move back. The data is kept, and you can undo this.',
     verb: 'Revoke',
     danger: true,
-    fields: [fallbacks, lost, held, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
+    fields: [aborted, fallbacks, lost, held, textField('Reason (everyone who tries to download it sees this)', 'reason', { maxlength: 1024 })],
     command: ({ reason }) => cli('version', 'revoke', versionName(version), `--reason=${reason || 'TEXT'}`),
     run: async (body) => {
       /** @type {{unconfirmedRegions?: string[]}} */
