@@ -81,7 +81,7 @@ func (b *Builder) Finish() (id digest.Digest, object []byte, dir *Directory, err
 	object = b.dir.Append(b.buf)
 	directory := object[start:]
 	object = appendTrailer(object, directory)
-	return ID(directory), object, &b.dir, nil
+	return ID(directory), object, new(b.dir), nil // a pointer into b would keep the buffer alive
 }
 
 // Arranged reports whether the frames are already sorted by lane.

@@ -86,11 +86,13 @@ func (c ChunkReader) withFrame(ctx context.Context, loc index.Location, use func
 		return err
 	}
 	if cap(plain) < int(loc.FramePlain)+frame.Slack { // allocate a size that also fits most other frames, for reuse
-		plain = make([]byte, 0, frame.DefaultTarget+frame.DefaultTarget/8)
+		plain = make([]byte, 0, max(frame.DefaultTarget+frame.DefaultTarget/8, min(loc.FramePlain, frame.MaxPlain)+frame.Slack))
 	}
-	if plain, err = frame.Decode(plain[:0], *stored, dec); err != nil {
+	decoded, err := frame.Decode(plain[:0], *stored, dec)
+	if err != nil {
 		return fmt.Errorf("%w: frame %s: %w", ErrDamaged, loc.FrameID.Short(), err)
 	}
+	plain = append(plain[:0], decoded...) // in place; restores the capacity, which the cache counts and reuse needs
 	if err = use(plain); c.Frames != nil {
 		c.Frames.put(cached{key: key, b: plain})
 	} else {

@@ -2,6 +2,7 @@ package repository
 
 import (
 	"sync"
+	"weak"
 
 	"loggia/transfer/pack"
 )
@@ -45,10 +46,11 @@ func (w *Writer) fillingPack(s stream) *openPack {
 }
 
 // arranging holds the one spare buffer of the process into which packs are reordered. One is enough, because reordering
-// a pack takes 1 to 2 ms. The pack's old buffer becomes the next spare.
+// a pack takes 1 to 2 ms. The pack's old buffer becomes the next spare. No pool's budget covers it, so the garbage
+// collector may free it between uses.
 var arranging struct {
 	sync.Mutex
-	spare []byte
+	spare weak.Pointer[[]byte]
 }
 
 // arrange sorts the pack's frames by lane before upload. The caller must hold the Writer's mu.
@@ -58,7 +60,12 @@ func (p *openPack) arrange() {
 	}
 	arranging.Lock()
 	defer arranging.Unlock()
-	p.buf.Exchange(&arranging.spare)
+	spare := arranging.spare.Value()
+	if spare == nil {
+		spare = new([]byte)
+		arranging.spare = weak.Make(spare)
+	}
+	p.buf.Exchange(spare)
 	moved := p.builder.Arrange(p.buf.Bytes())
 	for i := range p.frames {
 		p.frames[i].Offset = moved[p.frames[i].ID]
