@@ -13,6 +13,9 @@ import (
 // MaxPlain is the maximum uncompressed size in one call, in bytes.
 const MaxPlain = 4 << 20
 
+// maxWindow is twice the usual frame. Each worker of an Encoder keeps a buffer of its window's size.
+const maxWindow = 1 << 20
+
 // Encoder compresses with zstd at its fastest level, on one core per call. It is safe for concurrent use. Calls wait
 // for one of a fixed number of workers, whose tables are allocated on first use. It retains no input.
 //
@@ -21,13 +24,13 @@ const MaxPlain = 4 << 20
 type Encoder struct{ enc *zstd.Encoder }
 
 // NewEncoder returns an Encoder with the given number of workers, for inputs of up to longest bytes. The match window
-// covers a whole input.
+// covers a whole input of up to 1 MiB.
 func NewEncoder(workers, longest int) (*Encoder, error) {
 	if workers < 1 || longest < 1 || longest > MaxPlain {
 		return nil, fmt.Errorf("encoder of %d workers for %d bytes", workers, longest)
 	}
 	window := zstd.MinWindowSize
-	for window < longest {
+	for window < min(longest, maxWindow) {
 		window <<= 1
 	}
 	enc, err := zstd.NewWriter(nil,

@@ -44,7 +44,7 @@ func NewIndex(ctx context.Context, base, target Disk, w Window) (*Index, error) 
 	if err != nil {
 		return nil, err
 	}
-	return &Index{chunks: chunks, entries: make([]uint64, 0, sketchSize*len(chunks))}, nil
+	return &Index{chunks: slices.Clone(chunks), entries: make([]uint64, 0, sketchSize*len(chunks))}, nil
 }
 
 // Complete reports whether the index is ready for an Encoder.

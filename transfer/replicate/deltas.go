@@ -37,6 +37,9 @@ const (
 	// deltaDecoders is how many deltas a run decodes at once. Each decoder reads base chunks from the store, and holds
 	// up to 4 MiB.
 	deltaDecoders = 3
+	// deltaRequests limits the concurrent requests to a source that sends deltas. More would only hold buffers while
+	// they wait for a decoder.
+	deltaRequests = deltaDecoders + 1
 	// deltaGrace is how long a request for deltas may run before it can count as overdue. The source may have to index
 	// the base first.
 	deltaGrace = 30 * time.Second

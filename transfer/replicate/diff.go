@@ -16,7 +16,7 @@ const (
 )
 
 // idsInMemory is how many planned chunk ids are kept in memory before the set spills to disk.
-const idsInMemory = 256 << 10
+const idsInMemory = 64 << 10
 
 // spanLeaves refers to one span's manifest leaf and table leaf.
 type spanLeaves struct{ leaf, table manifest.SpanRef }
@@ -109,6 +109,7 @@ func (s *differ) spans(ctx context.Context) error {
 			return err
 		}
 	}
+	s.get.forget(ids)
 	if len(pieces) == 0 {
 		return nil
 	}

@@ -197,3 +197,12 @@ func (n *nodes) keep(ref chunk.Ref, data []byte) {
 	n.order = append(n.order, ref.ID)
 	n.size += len(data)
 }
+
+// forget evicts nodes that have been processed.
+func (n *nodes) forget(ids []chunk.ID) {
+	for _, id := range ids {
+		n.size -= len(n.cache[id])
+		delete(n.cache, id)
+	}
+	n.order = slices.DeleteFunc(n.order, func(id chunk.ID) bool { return n.cache[id] == nil })
+}

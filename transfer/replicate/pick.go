@@ -87,7 +87,11 @@ const wideProbeTime = 100 * time.Millisecond
 func (d *dispatcher) streams(s *sourceState) int {
 	w := d.wide(s)
 	unknown := !s.ended && w != nil && w.Connections() == 0
+	limit := maxRequests / max(1, len(d.activeSources()))
 	for f := range d.requests {
+		if f.from == s && f.deltas {
+			limit = min(limit, deltaRequests)
+		}
 		if f.from == s && (f.connections > 1 || unknown && d.r.sourceSet.now().Sub(f.began) < wideProbeTime) {
 			return 1
 		}
@@ -102,7 +106,7 @@ func (d *dispatcher) streams(s *sourceState) int {
 			n = max(2, n*2/3) // fewer requests finish each piece sooner, so peers get it sooner
 		}
 	}
-	return max(1, min(n, maxRequests/max(1, len(d.activeSources()))))
+	return max(1, min(n, limit))
 }
 
 // candidate is a piece that can be requested from a source. The lowest order goes first.

@@ -63,8 +63,8 @@ type plan struct {
 	buf    []byte
 }
 
-// planMemory is in bytes, and is enough for the chunks of about 4 GiB of data.
-const planMemory = 4 << 20
+// planMemory is in bytes, and is enough for the chunks of about 1.3 GB of data.
+const planMemory = 2 << 20
 
 func newPlan(dir string) (*plan, error) {
 	f, err := hostfs.CreateUnlinked(dir, "plan-")

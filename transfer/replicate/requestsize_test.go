@@ -112,3 +112,14 @@ func TestOneWideRequestAtATime(t *testing.T) {
 		t.Errorf("limit of %d requests during a wide one, want 1", n)
 	}
 }
+
+func TestDeltasLimitTheRequestsToASource(t *testing.T) {
+	for deltas, want := range map[bool]int{false: maxRequests, true: deltaRequests} {
+		s := &sourceState{speed: &speed{}}
+		d := &dispatcher{r: &run{sourceSet: &sourceSet{}, o: Options{Streams: maxRequests}},
+			requests: map[*request]bool{{from: s, deltas: deltas}: true}}
+		if got := d.streams(s); got != want {
+			t.Errorf("deltas %t: %d requests, want %d", deltas, got, want)
+		}
+	}
+}

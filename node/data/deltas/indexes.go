@@ -1,6 +1,7 @@
 package deltas
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -28,6 +29,8 @@ var errNoRoom = errors.New("the node is indexing other bases")
 // indexes holds the indexes that are in memory. An index is built by the requests that need it, one step at a time, so
 // the work stops when nobody waits for it and resumes with the next request.
 type indexes struct {
+	copying sync.Mutex // held while an index moves to or from the cache, which takes twice its size
+
 	mu      sync.Mutex
 	held    []*heldIndex                     // least recently used first
 	windows map[digest.Digest][]delta.Window // by pair
@@ -50,16 +53,16 @@ func (x *indexes) setWindows(pair digest.Digest, windows []delta.Window) {
 
 type heldIndex struct {
 	key   digest.Digest
-	index *delta.Index // guarded by the Engine's lock for key until it is complete
+	index *delta.Index // being built; guarded by the Engine's lock for key
 
 	// Guarded by indexes.mu.
-	complete bool
+	complete *delta.Index
 	builders int
 	used     time.Time
 }
 
-// acquire returns the slot of an index, and evicts another index if necessary.
-func (x *indexes) acquire(key digest.Digest) (*heldIndex, error) {
+// acquire returns the slot of an index, and the index if it is complete. It evicts another index if necessary.
+func (x *indexes) acquire(key digest.Digest) (*heldIndex, *delta.Index, error) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	h := &heldIndex{key: key}
@@ -68,10 +71,10 @@ func (x *indexes) acquire(key digest.Digest) (*heldIndex, error) {
 		h = x.held[i]
 	} else if len(x.held) == maxIndexes {
 		i = slices.IndexFunc(x.held, func(h *heldIndex) bool {
-			return h.complete || h.builders == 0 && time.Since(h.used) > abandonedAfter
+			return h.complete != nil || h.builders == 0 && time.Since(h.used) > abandonedAfter
 		})
 		if i < 0 {
-			return nil, errNoRoom
+			return nil, nil, errNoRoom
 		}
 	}
 	if i >= 0 {
@@ -79,33 +82,70 @@ func (x *indexes) acquire(key digest.Digest) (*heldIndex, error) {
 	}
 	h.builders++
 	x.held = append(x.held, h)
-	return h, nil
+	return h, h.complete, nil
 }
 
-func (x *indexes) release(h *heldIndex, complete bool) {
+func (x *indexes) release(h *heldIndex, complete *delta.Index) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	h.builders, h.used, h.complete = h.builders-1, time.Now(), h.complete || complete
+	h.builders, h.used, h.complete = h.builders-1, time.Now(), cmp.Or(h.complete, complete)
 }
 
-// indexFor returns the complete index for a span, or nil if it needed more work than fits before the deadline.
-func (s *sending) indexFor(ctx context.Context, span int64, deadline time.Time) (complete *delta.Index, err error) {
-	if err := s.openManifests(ctx); err != nil {
-		return nil, err
-	}
+// windowOf returns the window of a span and the key of its index. The manifests must be open.
+func (s *sending) windowOf(span int64) (delta.Window, digest.Digest) {
 	window := s.windows[slices.IndexFunc(s.windows, func(w delta.Window) bool { return span < w.End || w == s.windows[len(s.windows)-1] })]
-	key := s.key('i', binary.AppendVarint(nil, window.First))
+	return window, s.key('i', binary.AppendVarint(nil, window.First))
+}
+
+// loadIndex returns the complete index for a span from memory or from the cache, or nil if it is in neither. The caller
+// must hold a worker's slot. Otherwise each waiting response could keep an evicted index in memory.
+func (s *sending) loadIndex(span int64) (complete *delta.Index, err error) {
+	_, key := s.windowOf(span)
 	indexes := &s.engine.use().indexes
-	h, err := indexes.acquire(key)
+	indexes.copying.Lock()
+	defer indexes.copying.Unlock()
+	h, complete, err := indexes.acquire(key)
 	if err != nil {
 		return nil, err
 	}
-	defer func() { indexes.release(h, complete != nil) }()
+	defer func() { indexes.release(h, complete) }()
+	if complete != nil {
+		return complete, nil
+	}
+	b, ok := s.engine.cache.get(key)
+	if !ok {
+		return nil, nil
+	}
+	complete = new(delta.Index)
+	if err := complete.UnmarshalBinary(b); err != nil {
+		return nil, err
+	}
+	return complete, nil
+}
+
+// buildIndex works on the index for a span until the deadline, and reports whether it is ready for loadIndex.
+func (s *sending) buildIndex(ctx context.Context, span int64, deadline time.Time) (ready bool, err error) {
+	if err := s.openManifests(ctx); err != nil {
+		return false, err
+	}
+	window, key := s.windowOf(span)
+	if s.engine.cache.has(key) {
+		return true, nil
+	}
+	indexes := &s.engine.use().indexes
+	h, complete, err := indexes.acquire(key)
+	if err != nil {
+		return false, err
+	}
+	defer func() { indexes.release(h, complete) }()
+	if complete != nil {
+		return true, nil
+	}
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	unlock, err := s.engine.locks.lock(waiting, key)
 	if err != nil {
-		return nil, ctx.Err()
+		return false, ctx.Err()
 	}
 	defer unlock()
 	for h.index == nil || !h.index.Complete() {
@@ -114,37 +154,34 @@ func (s *sending) indexFor(ctx context.Context, span int64, deadline time.Time) 
 			if err == nil {
 				slot.Release()
 			}
-			return nil, ctx.Err()
+			return false, ctx.Err()
 		}
 		err = s.step(ctx, h, window)
 		slot.Release()
 		if err != nil {
-			return nil, err
+			return false, err
 		}
 	}
-	return h.index, nil
+	complete = h.index
+	return true, nil
 }
 
-// step loads an index from the cache, starts it or extends it.
+// step starts an index or extends it.
 func (s *sending) step(ctx context.Context, h *heldIndex, window delta.Window) (err error) {
-	cache := s.engine.cache
 	if h.index != nil {
 		err = h.index.Step(ctx, chunkReader{s.engine, s.BaseView})
-	} else if b, ok := cache.get(h.key); ok {
-		index := new(delta.Index)
-		if err = index.UnmarshalBinary(b); err == nil {
-			h.index = index
-		}
-		return err
 	} else {
 		h.index, err = delta.NewIndex(ctx, s.base, s.disk, window)
 	}
 	if err != nil || !h.index.Complete() {
 		return err
 	}
+	indexes := &s.engine.use().indexes
+	indexes.copying.Lock()
+	defer indexes.copying.Unlock()
 	b, err := h.index.MarshalBinary()
 	if err == nil {
-		cache.putUsing(b[:0], h.key, b)
+		s.engine.cache.putUsing(b[:0], h.key, b)
 	}
 	return err
 }

@@ -207,9 +207,9 @@ func (s *sending) prepare(ctx context.Context, g group) bool {
 	}
 	limited, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
-	index, err := s.indexFor(limited, g.span, s.deadline())
+	ready, err := s.buildIndex(limited, g.span, s.deadline())
 	s.failed(ctx, err)
-	return index != nil
+	return ready
 }
 
 // deadline is when to stop waiting for an index.
@@ -243,7 +243,15 @@ func (s *sending) load(ctx context.Context, key digest.Digest, g group) ([]byte,
 		}
 		return encoded, nil
 	}
-	index, err := s.indexFor(ctx, g.span, s.deadline())
+	if err := s.openManifests(ctx); err != nil {
+		return nil, err
+	}
+	slot, err := e.cpu.Acquire(ctx, s.Admission)
+	if err != nil {
+		return nil, err
+	}
+	defer slot.Release()
+	index, err := s.loadIndex(g.span)
 	if index == nil {
 		return nil, err
 	}
@@ -254,13 +262,9 @@ func (s *sending) load(ctx context.Context, key digest.Digest, g group) ([]byte,
 	return encoded, err
 }
 
-func (s *sending) compute(ctx context.Context, index *delta.Index, g group) ([]byte, error) {
+// compute encodes a group. The caller must hold a worker's slot.
+func (s *sending) compute(ctx context.Context, index *delta.Index, g group) (_ []byte, err error) {
 	e := s.engine
-	slot, err := e.cpu.Acquire(ctx, s.Admission)
-	if err != nil {
-		return nil, err
-	}
-	defer slot.Release()
 	encoders := e.use().encoders
 	enc := <-encoders // there is one for each slot
 	defer func() { encoders <- enc }()
