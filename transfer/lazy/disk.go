@@ -51,6 +51,7 @@ type Disk struct {
 	cacheSize     int64
 	cacheFailures atomic.Int64 // failed writes to the cache
 	recording     recording
+	misses        misses
 
 	// ctx is the context of all fetches. Several reads can wait for one fetch, so it ends with Close and not with a read.
 	ctx     context.Context
@@ -80,7 +81,7 @@ func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
 	if err := d.loadManifest(ctx, o.Root); err != nil {
 		return nil, fmt.Errorf("read the manifest: %w", err)
 	}
-	if d.decoder, err = codec.NewDecoder(backgroundRequests); err != nil {
+	if d.decoder, err = codec.NewDecoder(decoders); err != nil {
 		return nil, err
 	}
 	d.ctx, d.cancel = context.WithCancel(context.WithoutCancel(ctx))
@@ -174,6 +175,10 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 		} else {
 			missing = append(missing, e)
 		}
+	}
+	if len(missing) > 0 {
+		d.misses.add(1)
+		defer d.misses.add(-1)
 	}
 	results := d.request(missing, d.demandSlots)
 	d.prefetch(d.readAhead.next(off, end))

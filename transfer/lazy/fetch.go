@@ -16,8 +16,10 @@ import (
 // blocked reads.
 const (
 	demandRequests     = 8
-	backgroundRequests = 4
+	backgroundRequests = prefetchRequests + 1 // one more for read-ahead
 )
+
+const decoders = 4
 
 var errOmitted = fmt.Errorf("%w: the response lacks a requested chunk", pull.ErrVerification)
 

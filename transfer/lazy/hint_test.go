@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
@@ -69,7 +70,7 @@ func TestPrefetchedBootNeedsNoSource(t *testing.T) {
 }
 
 func TestPrefetchRespectsTheCache(t *testing.T) {
-	s, dir := publish(t, servetest.Solid(servetest.Random(t), 16*mib)), t.TempDir()
+	s, dir := publish(t, servetest.Solid(servetest.Random(t), 32*mib)), t.TempDir()
 	d := s.open(t, dir, 4*mib)
 	must(t, d.Prefetch(t.Context(), hintOfAll(d)))
 	if d.fetches.Wait(); d.Fetched() > 3*mib || !d.cache.Has(d.extents[0].ID) {
@@ -78,7 +79,7 @@ func TestPrefetchRespectsTheCache(t *testing.T) {
 	dir = t.TempDir()
 	d = s.open(t, dir, 64*mib)
 	must(t, os.Mkdir(filepath.Join(dir, "chunk.tmp"), 0o700)) // every write fails
-	if err := d.Prefetch(t.Context(), hintOfAll(d)); err == nil || d.Fetched() > 12*mib {
+	if err := d.Prefetch(t.Context(), hintOfAll(d)); err == nil || d.Fetched() > 28*mib {
 		t.Errorf("fetched %d bytes into an unwritable cache; error: %v", d.Fetched(), err)
 	}
 }
@@ -110,7 +111,7 @@ func (g *gatedSource) Fetch(ctx context.Context, wants []pull.Want, checked bool
 
 func TestPrefetchGivesWayToReadsAndCannotFailThem(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		s := publish(t, servetest.Solid(servetest.Random(t), 12*mib))
+		s := publish(t, servetest.Solid(servetest.Random(t), 20*mib))
 		d := s.open(t, t.TempDir(), 64*mib)
 		g := &gatedSource{Source: s, prefetches: make(chan error), reads: make(chan error)}
 		d.source = g
@@ -120,15 +121,20 @@ func TestPrefetchGivesWayToReadsAndCannotFailThem(t *testing.T) {
 				t.Fatalf("%d prefetch requests, want %d", g.waiting.Load(), n)
 			}
 		}
-		go s.check(t, d, 12*mib-1, 1)
+		go s.check(t, d, 20*mib-1, 1)
 		synctest.Wait()
 		ended := make(chan error)
 		go func() { ended <- d.Prefetch(t.Context(), hintOfAll(d)) }()
 		wantRequests(1)
+		time.Sleep(time.Second)
 		g.reads <- nil
 		synctest.Wait()
 		g.prefetches <- nil
 		wantRequests(prefetchRequests)
+		time.Sleep(time.Minute) // no read waits
+		ahead := d.extents[prefetchBatch].at
+		d.prefetch(ahead, ahead+2*maxReadAhead)
+		wantRequests(prefetchRequests) // read-ahead finds all its chunks in flight
 
 		go s.check(t, d, d.extents[2*prefetchBatch].at, 1) // joins a prefetch request
 		synctest.Wait()
@@ -140,6 +146,9 @@ func TestPrefetchGivesWayToReadsAndCannotFailThem(t *testing.T) {
 			t.Errorf("Prefetch returned %v", err)
 		}
 		synctest.Wait()
+		if reads, waited := d.Misses(); reads != 2 || waited != time.Second {
+			t.Errorf("%d reads waited for %s, want 2 and 1s", reads, waited)
+		}
 	})
 }
 

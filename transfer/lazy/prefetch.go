@@ -7,10 +7,12 @@ import (
 	"slices"
 )
 
-// A read of a chunk that Prefetch has requested waits for that request, so the requests are small and few.
+// A read of a chunk that Prefetch has requested waits for that request, so the requests are small. A boot loader
+// reads tens of MB at once, while the connections are new and their windows small, so there are many. Together they must
+// reach well beyond maxReadAhead, or read-ahead takes the next chunks and fetches them over a single connection.
 const (
 	prefetchBatch    = 64 // chunks per request, about 1.5 MiB
-	prefetchRequests = 3  // leaves a background slot for read-ahead
+	prefetchRequests = 8
 )
 
 // Prefetch fetches the uncached chunks of a hint in order. It stops at 50% of the cache's size, so that they do not

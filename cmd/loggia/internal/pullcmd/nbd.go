@@ -186,7 +186,8 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	})
 	nbd.Serve(ctx, listener, disk, log)
 	filling.Wait()
-	log.Info("stopped", "fetched_bytes", disk.Fetched())
+	missed, waited := disk.Misses()
+	log.Info("stopped", "fetched_bytes", disk.Fetched(), "missed_reads", missed, "waited", waited.Round(time.Millisecond))
 	if o.record {
 		return hint.save(ctx, disk)
 	}
