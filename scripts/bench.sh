@@ -12,7 +12,7 @@ delta       bytes, time and memory of delta compression
 feeds       downloads from a feed, compared with docker-registry
 fleet       1,000 simulated agents on three nodes, and the deltas for 20 real ones
 boot        a Debian boot over NBD, compared with a local file
-memory      peak memory with disks of 1 GiB to 1 TiB, and with 12 GB of data
+memory      peak memory with disks of 1 GiB to 1 TiB, with 12 GB of data, and with 8 replications
 clone       new disk space and time of a seeded pull on XFS
 many        CPU time and memory at 1,000 and 10,000 versions
 regions     CPU time per region at 10, 40 and 100 regions'
@@ -78,7 +78,7 @@ boot)
   ;;
 memory)
   scripts/setup.sh demo
-  [[ "$* " == *'-rows sizes '* ]] || scripts/images.sh - v1 v2
+  [[ $* == *-rows* && $* != *data* ]] || scripts/images.sh - v1 v2
   run "${paths[@]}" "$@"
   ;;
 clone)

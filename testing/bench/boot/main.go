@@ -85,11 +85,11 @@ func run(ctx context.Context) (err error) {
 func (b bench) compare(ctx context.Context, stored int64) error {
 	methods := strings.Split(*selected, ",")
 	if slices.Contains(methods, "hinted") {
-		if err := b.record(ctx); err != nil {
+		if _, err := b.measure(ctx, "record"); err != nil {
 			return fmt.Errorf("record: %w", err)
 		}
 	}
-	seconds, received := map[string][]float64{}, map[string][]float64{}
+	seconds, received, waited := map[string][]float64{}, map[string][]float64{}, map[string][]float64{}
 	order := slices.Clone(methods)
 	for round := range *rounds {
 		for _, name := range order {
@@ -99,6 +99,10 @@ func (b bench) compare(ctx context.Context, stored int64) error {
 			}
 			fmt.Printf("round %d: %-7s %5.1f s %6.1f MiB  %s\n", round+1, name, r.took.Seconds(), float64(r.received)/(1<<20), r.accelerator)
 			seconds[name], received[name] = append(seconds[name], r.took.Seconds()), append(received[name], float64(r.received))
+			if r.waited > 0 {
+				fmt.Printf("         waited  %5.1f s for the socket and for cache misses\n", r.waited.Seconds())
+				waited[name] = append(waited[name], r.waited.Seconds())
+			}
 		}
 		slices.Reverse(order)
 	}
@@ -113,6 +117,8 @@ func (b bench) compare(ctx context.Context, stored int64) error {
 	fmt.Println()
 	failed := errors.Join(
 		verdict("hinted, of the local time", seconds["hinted"], seconds["local"], maxHintedSlowdown),
+		// Emulated boots vary by more than the target allows, so the times alone can hide a miss.
+		verdict("hinted, waiting, of the local time", waited["hinted"], seconds["local"], maxHintedSlowdown-1),
 		verdict("hinted, of the release's bytes", received["hinted"], received["release"], maxHintedBytes),
 		verdict("nbd, of the stored bytes", received["nbd"], []float64{float64(stored)}, maxShare))
 	if *rtt == 0 {
@@ -136,20 +142,6 @@ func verdict(what string, values, reference []float64, limit float64) error {
 }
 
 func median(values []float64) float64 { return measure.SpreadOf(values).Median }
-
-// record saves a boot hint, as a host next to the cluster would.
-func (b bench) record(ctx context.Context) error {
-	if *rtt > 0 {
-		if err := b.Lab.SetRTT(0); err != nil {
-			return err
-		}
-	}
-	_, err := b.measure(ctx, "record")
-	if err == nil && *rtt > 0 {
-		err = b.Lab.SetRTT(*rtt)
-	}
-	return err
-}
 
 func treeSize(dir string) (total int64, err error) {
 	err = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {

@@ -15,10 +15,12 @@ import (
 	"time"
 
 	"loggia/internal/backoff"
+	"loggia/testing/harness/disks"
 )
 
 type result struct {
 	took        time.Duration
+	waited      time.Duration // for the socket and for cache misses; 0 if the method does not report them
 	received    int64
 	accelerator string // emulation hides most of the time spent on the network
 }
@@ -29,6 +31,7 @@ func (b bench) measure(ctx context.Context, method string) (r result, err error)
 		return r, err
 	}
 	defer os.RemoveAll(b.dir)
+	var log strings.Builder
 	stop := notRunning
 	ctx, cancel := context.WithTimeout(ctx, *timeout)
 	defer cancel()
@@ -39,26 +42,50 @@ func (b bench) measure(ctx context.Context, method string) (r result, err error)
 	start, backing, format := time.Now(), *image, "raw"
 	switch method {
 	case "local":
+		err = readIntoCache(*image)
+		start = time.Now()
 	case "pull":
 		backing = filepath.Join(b.dir, "pulled")
 		_, err = b.Run(ctx, io.Discard, hypervisor, "pull", version, "-o", backing)
 	case "nbd", "hinted", "record", "release":
 		socket := filepath.Join(b.dir, "socket")
 		backing = "nbd+unix:///?socket=" + socket
-		stop, err = startServer(ctx, b.nbdCommand(ctx, method, socket), socket)
+		stop, err = startServer(ctx, b.nbdCommand(ctx, method, socket), socket, &log)
 	case "nginx":
 		backing, stop, err = b.startNginx(ctx)
 		start, format = time.Now(), "qcow2" // its setup corresponds to the publish
 	default:
 		err = errors.New("-methods takes " + allMethods)
 	}
+	startup := time.Since(start)
 	if err == nil {
 		r.accelerator, err = b.boot(ctx, backing, format)
 	}
 	r.took = time.Since(start)
 	after, countErr := b.Lab.Counters(hypervisor)
 	r.received = after.Received - before.Received
-	return r, errors.Join(err, countErr, stop())
+	if err := errors.Join(err, countErr, stop()); err != nil {
+		return r, err
+	}
+	if _, rest, ok := strings.Cut(log.String(), " waited="); ok {
+		r.waited, err = time.ParseDuration(strings.Fields(rest)[0])
+		r.waited += startup
+	}
+	return r, err
+}
+
+// readIntoCache reads a file's data. The kernel may have evicted it during other boots, and a slow local boot would
+// flatter the other methods.
+func readIntoCache(name string) error {
+	f, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	return disks.Data(f, func(e disks.Extent) error {
+		_, err := io.Copy(io.Discard, io.NewSectionReader(f, e.Offset, e.Length))
+		return err
+	})
 }
 
 func (b bench) nbdCommand(ctx context.Context, method, socket string) *exec.Cmd {
@@ -77,9 +104,8 @@ func (b bench) nbdCommand(ctx context.Context, method, socket string) *exec.Cmd 
 }
 
 // startServer starts a command and waits for it to create a file. stop is never nil; it ends the command with SIGTERM.
-func startServer(ctx context.Context, cmd *exec.Cmd, file string) (stop func() error, _ error) {
-	var output strings.Builder
-	cmd.Stderr = &output
+func startServer(ctx context.Context, cmd *exec.Cmd, file string, output *strings.Builder) (stop func() error, _ error) {
+	cmd.Stderr = output
 	if err := cmd.Start(); err != nil {
 		return notRunning, err
 	}
@@ -124,7 +150,7 @@ client_body_temp_path tmp; proxy_temp_path tmp; fastcgi_temp_path tmp; uwsgi_tem
 		return "", notRunning, err
 	}
 	nginx := b.Lab.Command(region, filepath.Join(b.dir, "usr/sbin/nginx"), "-p", b.dir, "-c", "nginx.conf", "-e", "stderr")
-	stop, err = startServer(ctx, nginx, filepath.Join(b.dir, "nginx.pid"))
+	stop, err = startServer(ctx, nginx, filepath.Join(b.dir, "nginx.pid"), new(strings.Builder))
 	return "http://" + address + "/disk.qcow2", stop, err
 }
 

@@ -71,6 +71,26 @@ func (b *bench) seededPull(image string) job {
 	}
 }
 
+// gain measures the current binary on the slow link, in the default mode and without deltas.
+func (b *bench) gain(ctx context.Context, dir string) error {
+	for _, image := range []string{"v2", "v2b"} {
+		for _, mode := range []string{"auto", "never"} {
+			err := withSites(ctx, dir, b.loggia, slowMbit, "deltas: {mode: "+mode+"}\n", func(s sites) error {
+				r, err := b.replication(image)(ctx, s)
+				if err == nil {
+					r.Job, r.Program = fmt.Sprintf("replicate %s at %d Mbit/s, deltas %s", image, slowMbit, mode), current
+					b.keep(r)
+				}
+				return err
+			})
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // The limits relative to the release, which has deltas too.
 const (
 	bytesGoal = 1.02

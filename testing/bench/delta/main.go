@@ -27,6 +27,7 @@ var rows = []row{
 	{name: "rebuild", run: (*bench).rebuild},
 	{name: "upgrade", run: (*bench).upgrade},
 	{name: "fast", run: (*bench).fast},
+	{name: "gain", run: (*bench).gain},
 	{name: "loopback", run: (*bench).loopback},
 	{name: "pull", run: (*bench).pullUpgrade},
 	{name: "pull-rebuild", run: (*bench).pullRebuild, optional: true},

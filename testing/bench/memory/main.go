@@ -1,5 +1,5 @@
-// Command memory measures the peak memory of the command and of the nodes over disks of very different sizes, and
-// with ten times the data of the other benchmarks.
+// Command memory measures the peak memory of the command and of the nodes over disks of very different sizes, with ten
+// times the data of the other benchmarks, and with concurrent replications.
 package main
 
 import (
@@ -28,7 +28,9 @@ func main() {
 	flag.StringVar(&b.Images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1.raw and v2.raw")
 	flag.StringVar(&b.Baseline, "baseline", "", "another binary, such as the last release, that also runs the row data")
 	flag.IntVar(&b.Copies, "copies", 10, "copies of the Debian image (1.2 GB of data each) on the disks of the row data")
-	rows := flag.String("rows", "sizes,data", "rows to run: sizes (disks of -sizes), data (disks of -copies) or both")
+	flag.IntVar(&b.Replications, "replications", 8, "replications that the row concurrent requests at once")
+	flag.IntVar(&b.ReplicationMB, "mb", 3000, "data of each of these replications")
+	rows := flag.String("rows", "sizes,data,concurrent", "rows to run: sizes (-sizes), data (-copies), concurrent (-replications)")
 	sizes := flag.String("sizes", "1,4,20,1024", "of the disks, in GiB")
 	manifest := flag.Bool("manifest", false, "compare two manifests of a full disk of 1 TiB in this process, print what that took, and end")
 	clusterlab.Main("memory", func(ctx context.Context) error {
@@ -38,8 +40,11 @@ func main() {
 			return errors.Join(err, json.NewEncoder(os.Stdout).Encode(found))
 		}
 		b.rows = strings.Split(*rows, ",")
-		if slices.ContainsFunc(b.rows, func(row string) bool { return row != "sizes" && row != "data" }) {
-			return fmt.Errorf("-rows %q: must be sizes, data or sizes,data", *rows)
+		if slices.ContainsFunc(b.rows, func(row string) bool { return row != "sizes" && row != "data" && row != "concurrent" }) {
+			return fmt.Errorf("-rows %q: must be a list of sizes, data and concurrent", *rows)
+		}
+		if b.Replications < 1 || b.ReplicationMB < 1 {
+			return fmt.Errorf("-replications %d, -mb %d: must be positive", b.Replications, b.ReplicationMB)
 		}
 		if b.Copies < 1 || b.Copies > 255 {
 			return fmt.Errorf("-copies %d: must be from 1 to 255", b.Copies)
@@ -68,10 +73,14 @@ type bench struct {
 	Seed      uint64  `json:"seed"`
 	Sizes     []int64 `json:"sizesGiB"`
 
-	Machine  measure.Machine `json:"machine"`
-	Results  []result        `json:"results"`
-	Manifest *manifestResult `json:"manifest"`
-	Large    []largeResult   `json:"data"`
+	Replications  int `json:"replications"`
+	ReplicationMB int `json:"replicationMB"`
+
+	Machine    measure.Machine `json:"machine"`
+	Results    []result        `json:"results"`
+	Manifest   *manifestResult `json:"manifest"`
+	Large      []largeResult   `json:"data"`
+	Concurrent *measure.Cost   `json:"concurrent"`
 	measure.Verdicts
 
 	rows []string
@@ -93,6 +102,9 @@ func (b *bench) run(ctx context.Context) (err error) {
 	}
 	if err == nil && slices.Contains(b.rows, "data") {
 		err = b.runData(ctx)
+	}
+	if err == nil && slices.Contains(b.rows, "concurrent") {
+		err = b.runConcurrent(ctx)
 	}
 	return errors.Join(err, b.report()) // partial results are reported too
 }
