@@ -85,6 +85,9 @@ func compare(ctx context.Context, o options) error {
 		verdicts.AtMost(job.name, float64(large[i].cpu)/float64(small[i].cpu), maxCPURatio, "x")
 		peak = max(peak, large[i].peak)
 	}
+	last := len(jobs) - 1
+	fmt.Printf("peak memory after the restart: %d and %d MiB, or %.1f KiB more per version\n", small[last].peak>>20, large[last].peak>>20,
+		float64(large[last].peak-small[last].peak)/1024/float64(o.versions-tenth.versions))
 	verdicts.AtMost("peak memory of a node", float64(peak>>20), maxPeakMiB, "MiB")
 	return errors.Join(table.Print(os.Stdout), verdicts.Print(os.Stdout), verdicts.Err())
 }
