@@ -268,3 +268,9 @@ func TestInvalidHostRequests(t *testing.T) {
 	}
 	f.operator(400, "GET /rollouts?image=g/i/1.0.0", "")
 }
+
+func TestAnEmptyListOfAddressesIsNone(t *testing.T) {
+	f := newHostsFixture(t)
+	f.operator(200, "POST /hosts", `{"name":"h","scope":["g"],"addresses":[]}`)
+	f.operator(200, "PATCH /hosts/h", `{"addresses":[]}`)
+}

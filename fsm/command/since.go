@@ -4,6 +4,7 @@ import (
 	"reflect"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"loggia/gallery"
@@ -59,7 +60,7 @@ func since(f reflect.StructField) uint32 {
 	return uint32(n)
 }
 
-// highestSinceInUse returns the highest since tag among the nonzero fields in v, at any depth.
+// highestSinceInUse returns the highest since tag among the encoded fields in v, at any depth.
 func highestSinceInUse(v reflect.Value) uint32 {
 	var highest uint32
 	switch v.Kind() {
@@ -80,13 +81,21 @@ func highestSinceInUse(v reflect.Value) uint32 {
 		}
 		for i := range v.NumField() {
 			f := v.Field(i)
-			if n := since(v.Type().Field(i)); n > highest && !f.IsZero() {
+			if n := since(v.Type().Field(i)); n > highest && isEncoded(v.Type().Field(i), f) {
 				highest = n
 			}
 			highest = max(highest, highestSinceInUse(f))
 		}
 	}
 	return highest
+}
+
+// isEncoded reports whether an optional field has a value. omitempty also drops an empty slice or map that is not nil.
+func isEncoded(field reflect.StructField, v reflect.Value) bool {
+	if (v.Kind() == reflect.Slice || v.Kind() == reflect.Map) && strings.Contains(field.Tag.Get("cbor"), "omitempty") {
+		return v.Len() > 0
+	}
+	return !v.IsZero()
 }
 
 var sinceTagCache sync.Map // reflect.Type -> bool: whether the type has a field with a since tag, at any depth
