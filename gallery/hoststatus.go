@@ -11,6 +11,7 @@ const (
 	MaxHostImages   = 32
 	MaxHostVersions = 16 // for each image
 	MaxHostFollow   = 400
+	MaxHostPatterns = 2048 // all together
 	MaxHostError    = 512
 	MaxHostText     = 128 // any other text
 )
@@ -55,6 +56,8 @@ type HostAgent struct {
 	CAs       string `cbor:"11,keyasint,omitempty" since:"13"`
 	Learns    bool   `cbor:"12,keyasint,omitempty" since:"13"` // it learns them from the cluster, unlike an agent of 0.4.0
 	Retry     uint64 `cbor:"13,keyasint,omitempty" since:"13"` // the last Host.Retry that it has acted on
+	// Patterns are the names GALLERY/*/CHANNEL that it follows, separated by spaces.
+	Patterns string `cbor:"14,keyasint,omitempty" since:"13"`
 }
 
 // HostImage is an agent's report on one name that it follows. All but Source is untrusted.
@@ -96,6 +99,7 @@ func (a *HostAgent) Validate() error {
 		f.text("agent", text, MaxHostText)
 	}
 	f.text("agent", a.Addresses+a.CAs, maxHostKnown)
+	f.text("patterns", a.Patterns, MaxHostPatterns)
 	return f.err()
 }
 

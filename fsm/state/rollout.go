@@ -40,7 +40,7 @@ func (q RolloutQueries) Member(r *gallery.Rollout, host gallery.HostID) *gallery
 	return find(q.view, rolloutMembers, text(number(nil, r.ID), host))
 }
 
-// Members also returns those whose hosts were deleted or pinned, or no longer follow the channel.
+// Members also returns those whose hosts are pinned or no longer follow the channel.
 func (q RolloutQueries) Members(r *gallery.Rollout) []*gallery.RolloutMember {
 	return list(q.view, rolloutMembers, "id", number(nil, r.ID))
 }

@@ -49,6 +49,7 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 	out := &command.HostReport{Agent: gallery.HostAgent{Machine: short(in.Machine), Session: short(in.Session),
 		Sequence: in.Sequence, Hostname: short(in.Hostname), Version: short(in.Agent), Platform: short(in.Platform),
 		Region: region, Once: in.Once, Retry: in.Retry}}
+	out.Agent.Patterns = truncate(strings.Join(in.Patterns, " "), gallery.MaxHostPatterns)
 	number := func(text string) string { return truncate(text, maxNumberBytes) }
 	for _, i := range images {
 		image := gallery.HostImage{Follow: truncate(i.Follow, gallery.MaxHostFollow), Driver: truncate(i.Driver, maxDriverBytes),
@@ -124,7 +125,7 @@ func storable(v *state.View, report *command.HostReport) *command.HostReport {
 			old.Images = append(old.Images, image)
 		}
 	}
-	old.Agent.Retry, old.Images = 0, foldOverflow(old.Images, v1.MaxReportImages)
+	old.Agent.Retry, old.Agent.Patterns, old.Images = 0, "", foldOverflow(old.Images, v1.MaxReportImages)
 	return old
 }
 

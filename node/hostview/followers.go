@@ -44,6 +44,9 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 			f.countScopes(host, newHosts)
 		}
 		s.images = slices.DeleteFunc(s.images, func(e evaluation) bool { return e.report.Retired })
+		if len(s.images) == 0 && q.selector != nil && f.willFollow(s, f.name(sub, q.Image)) {
+			s.images = []evaluation{f.evaluateName(host, s.status, &gallery.HostImage{Follow: q.Image})}
+		}
 		var counted []*v1.Rollout
 		for _, e := range s.images {
 			if r := rolloutOf(e.report.Follow); r != nil && !slices.Contains(counted, r) {
@@ -65,6 +68,12 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 		}
 	}
 	return out, nil
+}
+
+// willFollow reports whether one of a host's patterns matches a name, on which the host may not have reported yet.
+func (f *Fleet) willFollow(s summary, n *name) bool {
+	return s.status != nil && n.exists && f.reads(s.host, n) && slices.ContainsFunc(strings.Fields(s.status.Agent.Patterns),
+		func(pattern string) bool { return strings.EqualFold(pattern, n.gallery+"/*/"+n.selector) })
 }
 
 // canonical spells an existing name as its resources do.

@@ -48,6 +48,12 @@ func (f *Fleet) Progress(r *gallery.Rollout) Progress {
 			return !i.Retired && strings.EqualFold(i.Follow, name)
 		})
 		hostState, e := s.state(), s.images[0]
+		if hostState == v1.HostFailed && !h.Status.Contact.After(r.Waves[h.Member.Wave].Started) && !slices.ContainsFunc(s.images,
+			func(e evaluation) bool {
+				return e.obstacle != "" || e.report.Target == version || e.report.Current == version
+			}) {
+			hostState = v1.HostUpdating // the error is from before its wave, and it has not tried the version yet
+		}
 		switch {
 		case hostState == v1.HostFailed || hostState == v1.HostOffline:
 			if hostState, p.Failed = v1.HostFailed, p.Failed+1; !h.Member.Failed {

@@ -55,8 +55,9 @@ func (s *Hosts) ResumeRollout(ctx context.Context, ref resource.ChannelRef, w re
 	v, c := s.o.State.View(), &command.RolloutResume{Of: rolloutTarget(ref, w), MaxFailed: in.MaxFailed}
 	if r := state.Rollouts(v).Of(ref.Image, ref.Name); r.Active() && r.State == gallery.RolloutHalted && c.Check() == nil {
 		if failed, limit := hostview.New(v).Progress(r).Failed, *cmp.Or(in.MaxFailed, &r.Plan.MaxFailed); failed > limit {
-			return v1.WaveRollout{}, errorf(gallery.ErrConflict, "%d of the rollout's hosts still fail or are offline, and the limit is %d; "+
-				"repair them and run loggia host retry, pin them, or resume with --max-failed %[1]d", failed, limit)
+			return v1.WaveRollout{}, errorf(gallery.ErrConflict,
+				"%d of the rollout's hosts still fail or are offline, and the limit is %d; "+
+					"repair them and run loggia host retry, pin them, or resume with --max-failed %[1]d", failed, limit)
 		}
 	}
 	return s.changeRollout(ctx, ref, c)

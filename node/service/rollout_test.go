@@ -47,6 +47,9 @@ func withWaveFleet(t *testing.T, hosts int, test func(*testing.T, *waveFleet)) {
 	})
 }
 
+// elapse lets virtual time pass.
+func elapse(d time.Duration) { time.Sleep(d) }
+
 func (f *waveFleet) lead() {
 	ctx, cancel := context.WithCancel(f.t.Context())
 	f.resign = cancel
@@ -105,7 +108,7 @@ func (f *waveFleet) attempt(host int, failure, window string) {
 // expect lets the leader act, and checks the start of "STATE: WAVE-STATE HOSTS, ...; NOTE" and how many hosts get 3.0.0.
 func (f *waveFleet) expect(want string, offered int) v1.WaveRollout {
 	f.t.Helper()
-	time.Sleep(time.Second)
+	elapse(time.Second)
 	r, err := f.Hosts.WaveRollout(f.Operator, f.stable)
 	f.Must(nil, err)
 	var waves []string
@@ -147,16 +150,16 @@ func TestRolloutGoesThroughItsWaves(t *testing.T) {
 		}
 		f.Must(f.start(waves, v1.WaveRolloutRequest{Soak: "10m"}))
 		f.expect("running: running 1, pending 0, pending 3, pending 5;", 1)
-		time.Sleep(time.Hour)
+		elapse(time.Hour)
 		f.install(0)
-		time.Sleep(9 * time.Minute)
+		elapse(9 * time.Minute)
 		f.expect("running: soaking 1", 1)
 		all, _ := f.Hosts.Rollouts(f.Operator, v1.HostQuery{})
 		if want := (v1.HostCounts{Total: 11, Ready: 1, Updating: 8, Offline: 2}); len(all[0].ByWanted) != 1 ||
 			all[0].ByWanted["3.0.0"] != want || all[0].Counts.Ready != 1 || all[0].Counts.Pinned != 1 {
 			t.Errorf("/v1/rollouts: %+v", all)
 		}
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		if r := f.expect("running: done 1, skipped 0, running 3", 4); !slices.Equal(r.Waves[2].Names, planned.Waves[2].Names) {
 			t.Errorf("the wave has %v, and the dry run had %v", r.Waves[2].Names, planned.Waves[2].Names)
 		}
@@ -165,13 +168,14 @@ func TestRolloutGoesThroughItsWaves(t *testing.T) {
 		f.expect("running: done 1, skipped 0, soaking 3, pending 6", 4)
 
 		f.resign()
-		time.Sleep(time.Hour)
+		elapse(time.Hour)
 		f.lead()
-		f.expect("running: done 1, skipped 0, soaking 3", 4) // failures may not have reached the new leader yet
-		time.Sleep(time.Minute)
+		elapse(3 * time.Minute)
+		f.expect("running: done 1, skipped 0, soaking 3", 4) // the new leader cannot know yet that a host is silent
+		elapse(time.Minute)
 		f.expect("running: done 1, skipped 0, done 3, running 6", 10)
 		f.install(f.offered()...)
-		time.Sleep(10 * time.Minute)
+		elapse(10 * time.Minute)
 		r, v := f.expect("completed: done 1, skipped 0, done 3, done 6", 11), f.Machine.View()
 		if move := v.Channel(f.image.Ref, "stable").History[0]; move.By != r.StartedBy || state.Rollouts(v).Members(state.Rollouts(v).All()[0]) != nil {
 			t.Errorf("members are left, or the move is not by %s: %+v", r.StartedBy, move)
@@ -187,12 +191,12 @@ func TestFailuresAccumulateAndHalt(t *testing.T) {
 		f.attempt(1, "read disk: the node has too many readers; retry in 2 seconds", "")
 		f.expect("running: running 2", 2)
 		f.install(0, 1)
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		f.expect("running: done 2, running 2", 4)
 		f.install(2, 3)
 		f.expect("running: done 2, soaking 2", 4)
 		f.commit(offline(reportOf(f.hosts[1], "north", f.holding(3))))
-		time.Sleep(time.Hour)
+		elapse(time.Hour)
 		r := f.expect("halted: done 2, halted 2; 2 of its hosts failed", 4)
 		if got := fmt.Sprint(r.Failures, status.Problems(f.Machine.View(), time.Now())); !strings.Contains(got, "3.0.0 is halted") ||
 			!strings.HasPrefix(got, "[{h0 check failed} {h1 it went offline}]") {
@@ -215,7 +219,7 @@ func TestFailuresAccumulateAndHalt(t *testing.T) {
 			t.Errorf("events: %s", got)
 		}
 		f.Must(f.resume(new(2)))
-		time.Sleep(time.Minute)
+		elapse(time.Minute)
 		f.expect("completed", 4)
 	})
 }
@@ -287,6 +291,7 @@ func TestOtherCommandsAbortARollout(t *testing.T) {
 	withWaveFleet(t, 1, func(t *testing.T, f *waveFleet) {
 		f.Must(f.start("100%", v1.WaveRolloutRequest{}))
 		f.refused(gallery.ErrConflict, "one at a time")(f.start("100%", v1.WaveRolloutRequest{Version: "1.0.0"}))
+		f.refused(gallery.ErrNotFound, "no such version")(f.start("100%", v1.WaveRolloutRequest{Version: "9.0.0", DryRun: true}))
 		f.refused(gallery.ErrInUse, "rolling out")(f.try(&command.VersionDelete{Ref: f.version(3)}))
 		c, err := f.Galleries.RollbackChannel(f.Operator, f.stable, resource.Write{}, v1.ChannelRollback{})
 		if f.expect("aborted: aborted 1; the channel was rolled back", 0); err != nil || c.AbortedRollout != "3.0.0" || f.lookup("", "") != 2 {
@@ -377,9 +382,54 @@ func TestPins(t *testing.T) {
 		f.Must(f.Galleries.RevokeVersion(f.Operator, f.version(1), "bad"))
 		expect(2, false)
 		f.Apply(&command.VersionDelete{Ref: f.version(1)})
-		time.Sleep(time.Second)
+		elapse(time.Second)
 		putInRegions(f.Cluster, f.image, 1, "north")
 		expect(2, false)
 		f.refused(gallery.ErrConflict, "has not served 1.0.0")(f.pin("h0", "1.0.0"))
 	})
+}
+
+func TestRolloutMeetsTroubledHosts(t *testing.T) {
+	withWaveFleet(t, 2, func(t *testing.T, f *waveFleet) {
+		untidy := f.holding(2, 1)
+		untidy.Error = "cannot remove 1.0.0"
+		f.commit(reportOf(f.hosts[0], "north", untidy), reportOf(f.hosts[1], "gone", f.holding(2)))
+		f.refused(gallery.ErrInvalid, "h1 is in the region gone")(f.start("100%", v1.WaveRolloutRequest{}))
+		f.Must(f.pin("h1", "2.0.0"))
+		f.Must(f.start("100%", v1.WaveRolloutRequest{}))
+		f.expect("running: running 1", 1)
+
+		f.Must(nil, f.Hosts.DeleteHost(f.Operator, "h0", resource.Write{}))
+		f.Apply(&command.HostPut{Host: *f.hosts[0]}) // a host that joins with its old secret gets its old id
+		f.expect("running: waiting 0", 0)
+	})
+}
+
+func TestSoftDeleteKeepsAnAbort(t *testing.T) {
+	withWaveFleet(t, 1, func(t *testing.T, f *waveFleet) {
+		f.Must(f.Galleries.UpdateGallery(f.Operator, f.image.Ref.GalleryRef, resource.Write{}, func(g *gallery.Gallery) error {
+			g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
+			return nil
+		}))
+		f.Must(f.start("100%", v1.WaveRolloutRequest{}))
+		f.stop(gallery.RolloutAborted)
+		for i, c := range []command.Command{&command.VersionDelete{Ref: f.version(3)}, &command.VersionPurge{Ref: f.version(3)}} {
+			if f.Apply(c); len(f.expect("aborted", 0).Aborted) != 1-i {
+				t.Errorf("after %s: %+v", c.Kind(), f.expect("aborted", 0))
+			}
+		}
+	})
+}
+
+func TestAHostCountsForWhatItsPatternMatches(t *testing.T) {
+	f := newFleet(t)
+	for name, patterns := range map[string]string{"matches": "x/*/beta G/*/stable", "other": "g/*/beta"} {
+		change := reportOf(f.add(name, nil), "north")
+		change.Report.Agent.Patterns = patterns
+		f.commit(change)
+	}
+	got, err := f.Hosts.Rollouts(f.Operator, v1.HostQuery{Image: "g/i/stable"})
+	if err != nil || len(got) != 1 || got[0].ByWanted["2.0.0"] != (v1.HostCounts{Total: 1, Updating: 1}) {
+		t.Errorf("got %+v, %v", got, err)
+	}
 }

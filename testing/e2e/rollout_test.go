@@ -56,6 +56,8 @@ func TestRolloutCommands(t *testing.T) {
 	c.says(t, "version delete g/i/2.0.0 --dry-run", 5, "rolling out")
 	c.says(t, "rollout resume g/i/stable", 5, "still fail")
 	c.says(t, "channel rollback g/i/stable", 0, "only aborted the rollout of 2.0.0")
+	c.says(t, "wait g/i/stable --hosts", 0, "2.0.0 was aborted")
+	c.says(t, "wait g/i/stable --hosts --version 2.0.0", 6, "not 2.0.0")
 	awaitFiles(t, filepath.Join(dir, "shop", "images"), old)
 
 	c.says(t, begin+" --wait", 6, "halted")

@@ -15,6 +15,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/node"
+	"loggia/transfer/serve/servetest"
 )
 
 const (
@@ -25,7 +26,7 @@ const (
 // rolloutSoak outlasts a mishap, so that the operation can act within a wave.
 const rolloutSoak = 90 * time.Second
 
-func init() { register(operation{"roll out in waves", 3, with((*sim).rollOut)}) }
+func init() { register(operation{"roll out in waves", 2, with((*sim).rollOut)}) }
 
 // rollout is a release to hosts of its own, which it deletes afterwards.
 type rollout struct {
@@ -123,11 +124,24 @@ func (r *rollout) addHost(ring string) fleetHost {
 		}
 		return nil
 	}
-	r.must(r.old.owner.user, "add "+h.name, func(ctx context.Context, c *session) error {
-		added, err := c.AddHost(ctx, v1.HostRequest{Name: h.name, Scope: []string{h.gallery}, Labels: map[string]string{"ring": ring}})
-		h.token = added.Token
+	var token v1.HostJoinToken
+	r.must(r.old.owner.user, "create a join token", func(ctx context.Context, c *session) (err error) {
+		token, err = c.CreateHostJoinToken(ctx,
+			v1.HostJoinTokenRequest{Scope: []string{h.gallery}, Labels: map[string]string{"ring": ring}, Uses: 1})
 		return err
 	})
+	secret, nobody := servetest.Solid(r.rand, 32), &user{name: h.name}
+	join := func(name string) call {
+		return func(ctx context.Context, c *session) error {
+			joined, err := c.JoinHost(ctx, v1.HostJoinRequest{Secret: token.Secret, Name: name, HostSecret: secret})
+			h.token = joined.Token
+			return err
+		}
+	}
+	r.must(nobody, "join", join(h.name))
+	r.write(request{by: nobody, what: "join with a used token", do: join("intruder"),
+		refused: refusals{gallery.ErrUnauthenticated, gallery.ErrForbidden}})
+	r.must(nobody, "join again", join(h.name))
 	r.t.Cleanup(h.stop)
 	return h
 }
@@ -155,7 +169,16 @@ func (r *rollout) steer(what string,
 	})
 }
 
+// reconnect waits for the end of a fault, and corrects the hosts' files if their nodes have moved.
+func (r *rollout) reconnect() {
+	r.awaitCalm()
+	for _, h := range append(r.hosts(), all(r.sim, r.isOwnHost)...) {
+		h.start(r.sim)
+	}
+}
+
 func (r *rollout) awaitState(states ...string) (got v1.WaveRollout) {
+	r.reconnect()
 	r.eventually(rolloutsStop, r.old.owner.user, r.nodeIn(), "read the rollout", func(ctx context.Context, c *session) (err error) {
 		if got, err = c.WaveRollout(ctx, r.old.gallery, "os", "stable"); err == nil && states != nil && !slices.Contains(states, got.State) {
 			err = fmt.Errorf("got %+v, want %s", got, states)
@@ -166,7 +189,7 @@ func (r *rollout) awaitState(states ...string) (got v1.WaveRollout) {
 }
 
 func (r *rollout) awaitHost(h fleetHost, want version) {
-	r.awaitCalm()
+	r.reconnect()
 	if err := r.within(agentLimit, func() error { return h.converged(r.sim, want) }); err != nil {
 		r.violate(hostsFollow, "%s in %+v: %v\n%s", h.name, r.awaitState(), err, h.log())
 	}

@@ -16,8 +16,9 @@ import (
 const (
 	// failuresPerCommand keeps a RolloutProgress below command.MaxSize.
 	failuresPerCommand = 40
-	// reportsGrace is the time in which a new leader hears of the failures that hosts could not report before its term.
-	reportsGrace = time.Minute
+	// reportsGrace is the time in which a new leader learns which hosts have failed or gone silent before its term. It covers
+	// the offline timeout of package fleet, and its next scan.
+	reportsGrace = 3*time.Minute + 30*time.Second
 )
 
 // DriveRollouts takes each running rollout through its waves until ctx ends. All progress is in the state, and each step is

@@ -181,7 +181,9 @@ func details(h v1.Host) (t output.Table) {
 		t.Detail("  Obstacle", i.Obstacle)
 		t.Detail("  Also holds", strings.Join(otherVersions(i), ", "))
 		t.Detail("  Revoked", strings.Join(i.Revoked, ", "))
-		if i.Error != "" {
+		if i.ErrorTime.IsZero() {
+			t.Detail("  Error", cmp.Or(i.Error, i.LastError))
+		} else if i.Error != "" {
 			t.Detail("  Error", i.Error, "since "+printable.Time(i.ErrorTime))
 		} else if i.LastError != "" {
 			t.Detail("  Last error", i.LastError, "at "+printable.Time(i.ErrorTime))

@@ -188,6 +188,9 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 				if c := rollout.Counts; c.Pinned > 0 {
 					ui.Warnf("not waited for: %d pinned; see loggia host list %s --state pinned", c.Pinned, query.Image)
 				}
+				if g.version == "" {
+					warnOfAbort(ctx, ui, cl, rollout.Follow)
+				}
 				return ui.Print(rollout, output.Table{})
 			default:
 				failures, failingPolls = nil, 0

@@ -3,6 +3,7 @@ package statuscmd
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -49,6 +50,17 @@ func WaitForRollout(ctx context.Context, ui *output.Printer, cl *client.Client, 
 		}
 		if err != nil {
 			return r, exit.StoppedWaiting(ctx, err, "the rollout continues (see loggia rollout status "+channel+")")
+		}
+	}
+}
+
+// warnOfAbort keeps hosts that have returned to the old version from looking like a release. It ignores errors, since the
+// name need not be a channel with a rollout.
+func warnOfAbort(ctx context.Context, ui *output.Printer, cl *client.Client, channel string) {
+	galleryName, image, name := gallery.SplitFollow(channel)
+	if r, _ := cl.WaveRollout(ctx, galleryName, string(image), name); r.State == v1.RolloutAborted {
+		if c, _ := cl.Channel(ctx, galleryName, string(image), name); c.ETag == r.ETag && slices.Contains(r.Aborted, r.Version) {
+			ui.Warnf("the rollout of %s was aborted: %s; pass --version to fail unless the hosts have that version", r.Version, r.Note)
 		}
 	}
 }

@@ -126,7 +126,8 @@ func rolloutList(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			t := output.Table{Head: []string{"CHANNEL", "VERSION", "STATE", "WAVE", "FAILED", "STARTED", "NOTE"}, Secondary: []string{"NOTE"}}
+			t := output.Table{Head: []string{"CHANNEL", "VERSION", "STATE", "WAVE", "FAILED", "STARTED", "NOTE"},
+				Secondary: []string{"NOTE"}}
 			for _, r := range rollouts.Value {
 				t.Add(r.Channel, r.Version, r.State, fmt.Sprintf("%d of %d", r.Wave, len(r.Waves)), strconv.Itoa(r.Failed),
 					printable.Ago(r.Started, time.Now()), printable.Dash(r.Note))

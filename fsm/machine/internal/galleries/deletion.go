@@ -56,6 +56,7 @@ func purgeVersion(tx *state.Tx, d *gallery.DeletedVersion) {
 	downloads.DropDownloads(tx, d.Version.Ref)
 	downloads.DropFeedDigests(tx, d.Version.Ref)
 	releases.DropSignatures(tx, d.Version.Ref)
+	releases.DropFromRollouts(tx, d.Version.Ref)
 	downloads.DropBootHints(tx, d.Version.Ref)
 	if tx.Revocation(d.Version.Ref) != nil { // it may have been soft-deleted under an older cluster version
 		releases.PassRevocationToDisks(tx, &d.Version)

@@ -108,6 +108,11 @@ func hostRetry(e *apply.Entry, c *command.HostRetry) (*gallery.Host, error) {
 func hostDelete(e *apply.Entry, c *command.HostDelete) (*apply.None, error) {
 	row, err := existingHost(e.View, c.Ref, c.If)
 	if err == nil {
+		for _, r := range state.Rollouts(e.View).All() { // a host that joins again can get the same id
+			if member := state.Rollouts(e.View).Member(r, row.ID); member != nil {
+				state.Delete(e.Tx, member)
+			}
+		}
 		state.Delete(e.Tx, &gallery.HostStatus{Host: row.Ref})
 		state.Delete(e.Tx, row)
 	}

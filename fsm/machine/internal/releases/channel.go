@@ -322,7 +322,7 @@ func CheckNotOnChannel(view *state.View, ref gallery.VersionRef) error {
 // DropFromChannels removes a deleted version from all stacks, rollouts and pins. Otherwise a new version with its number
 // would be on the channels without anyone having moved them.
 func DropFromChannels(tx *state.Tx, ref gallery.VersionRef) {
-	dropFromRollouts(tx, ref)
+	DropFromRollouts(tx, ref)
 	for _, host := range hostsPinnedTo(tx.View, ref) {
 		putPin(tx, host, gallery.HostPin{Version: ref})
 	}

@@ -48,7 +48,9 @@ func newPin(view *state.View, host *gallery.Host, ref gallery.VersionRef) (pin g
 	var regions []gallery.RegionName
 	var follows []string
 	if status := view.HostStatus(host.Ref); status != nil {
-		regions = append(regions, status.Agent.Region)
+		if view.Region(status.Agent.Region) != nil {
+			regions = append(regions, status.Agent.Region)
+		}
 		for _, report := range status.Images {
 			f, ok := state.HostFollows(view, host, report.Follow)
 			if ok && !report.Retired && f.Audience == state.Owner && f.Image.Fold() == ref.ImageRef.Fold() {

@@ -30,17 +30,27 @@ func PlanRollout(view *state.View, c *command.RolloutStart) (*gallery.Rollout, [
 		return nil, nil, err
 	}
 	r := &gallery.Rollout{Image: channel.Image, Channel: channel.Name, Version: c.Version, Plan: c.Plan, State: gallery.RolloutRunning}
+	hosts, _ := state.Rollouts(view).Hosts(r)
+	// This comes first, so that a dry run tells whether an abort would make way for the version.
+	if err := checkRolloutVersion(view, channel, r.Version, hosts); err != nil {
+		return nil, nil, apply.WithResource(err, r.String())
+	}
 	if last := state.Rollouts(view).Of(r.Image, r.Channel); last.Active() {
 		return nil, nil, apply.Fail(gallery.ErrConflict, r.String(),
 			"the rollout of %s is %s, and a channel has one at a time; let it end, or run loggia rollout abort", last.Version, last.State)
 	} else if last != nil {
 		r.Aborted = without(last.Aborted, r.Version)
 	}
-	hosts, _ := state.Rollouts(view).Hosts(r)
-	return r, hosts, apply.WithResource(checkRolloutVersion(view, channel, r.Version, hosts), r.String())
+	return r, hosts, nil
 }
 
 func checkRolloutVersion(view *state.View, c *gallery.Channel, number gallery.Version, hosts []state.RolloutHost) error {
+	for _, h := range hosts {
+		if region := h.Status.Agent.Region; h.Status.Online && view.Region(region) == nil {
+			return apply.Invalid("", "", "host %s is in the region %s, which the cluster lacks; correct its file, or pin it",
+				h.Ref.Name, region)
+		}
+	}
 	var hostRegions []gallery.RegionName
 	empty, moves := true, false
 	for _, region := range view.Regions() {
@@ -139,7 +149,7 @@ func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, e
 	if !c.Soaking {
 		r.SoakEnd = time.Time{}
 	} else if r.SoakEnd.IsZero() {
-		r.SoakEnd = e.Now().Add(r.Plan.Soak)
+		r.SoakEnd = e.Time.UTC().Add(r.Plan.Soak) // the state's time can be ahead of the leader's
 	}
 	putRollout(e.Tx, r)
 	return nil, nil
@@ -217,13 +227,15 @@ func abortRollout(e *apply.Entry, r *gallery.Rollout, cause gallery.RolloutCause
 	return r.Active()
 }
 
-// dropFromRollouts forgets a deleted version, whose number can be used again.
-func dropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
+// DropFromRollouts runs after a version was deleted or purged. An abort is remembered while the version can be restored.
+func DropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
 	for _, r := range state.Rollouts(tx.View).OfImage(ref.ImageRef) {
 		if r.Active() && r.Version == ref.Version {
 			stopRollout(tx, *r, gallery.RolloutAborted, gallery.RolloutByDeletion)
 		}
-		forgetAbort(tx, r.Image, r.Channel, ref.Version)
+		if tx.DeletedVersion(ref) == nil {
+			forgetAbort(tx, r.Image, r.Channel, ref.Version)
+		}
 	}
 }
 
