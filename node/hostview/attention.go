@@ -16,7 +16,8 @@ func NeedsAttention(v *state.View, r *gallery.Rollout) bool {
 	setSince := func(m gallery.ChannelMove) bool {
 		return m.Action == gallery.ChannelActionSet && m.Time.After(r.Updated)
 	}
+	ref := gallery.VersionRef{ImageRef: r.Image, Version: r.Version}
 	return r.Cause == gallery.RolloutByFailures && slices.Contains(r.Aborted, r.Version) &&
-		v.Revocation(gallery.VersionRef{ImageRef: r.Image, Version: r.Version}) == nil &&
+		v.Version(ref) != nil && v.Revocation(ref) == nil &&
 		!slices.ContainsFunc(v.Channel(r.Image, r.Channel).History, setSince)
 }
