@@ -131,17 +131,17 @@ func (r *rollout) addHost(ring string) fleetHost {
 		return err
 	})
 	secret, nobody := servetest.Solid(r.rand, 32), &user{name: h.name}
-	join := func(name string) call {
+	join := func(name string, secret []byte) call {
 		return func(ctx context.Context, c *session) error {
 			joined, err := c.JoinHost(ctx, v1.HostJoinRequest{Secret: token.Secret, Name: name, HostSecret: secret})
 			h.token = joined.Token
 			return err
 		}
 	}
-	r.must(nobody, "join", join(h.name))
-	r.write(request{by: nobody, what: "join with a used token", do: join("intruder"),
+	r.must(nobody, "join", join(h.name, secret))
+	r.write(request{by: nobody, what: "join with a used token", do: join("another", servetest.Solid(r.rand, 32)),
 		refused: refusals{gallery.ErrUnauthenticated, gallery.ErrForbidden}})
-	r.must(nobody, "join again", join(h.name))
+	r.must(nobody, "join again", join(h.name, secret))
 	r.t.Cleanup(h.stop)
 	return h
 }
