@@ -102,14 +102,10 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 // fetchRevocations sends the report at once, since only the response tells of deleted versions that were revoked. If it
 // fails, the long poll catches up.
 func (a *agent) fetchRevocations(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	report, _ := a.report()
-	if result, err := a.Client.SyncAgent(ctx, v1.AgentSync{Report: report, Unlisted: a.unlistedVersions()}); err == nil {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		a.revoked = append(a.revoked, result.Revoked...)
-	}
+	revoked := a.link.Revoked(ctx)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.revoked = append(a.revoked, revoked...)
 }
 
 // refuseUnknownRevoked fails if the platform has a revoked version that the journal lacks. done is false without an

@@ -22,9 +22,11 @@ import (
 
 	"loggia/agent/driver"
 	"loggia/agent/follow"
+	"loggia/agent/uplink"
 	"loggia/api/client"
 	"loggia/api/signing"
 	v1 "loggia/api/v1"
+	"loggia/internal/admission"
 	"loggia/internal/clierr"
 )
 
@@ -80,7 +82,8 @@ func shortHash(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]
 type agent struct {
 	Options
 	session string
-	locks   keyedLocks // of objects, and of the memory of each image
+	link    *uplink.Uplink
+	locks   admission.Locks // of objects, and of the memory of each image
 
 	matchesNoted chan struct{}
 	started      bool // the first exchange is over
@@ -115,19 +118,18 @@ func Run(ctx context.Context, o Options) error {
 	}
 	defer lock.Close()
 	a := &agent{Options: o, session: rand.Text(), changed: make(chan struct{}), matchesNoted: make(chan struct{}, 1)}
+	a.link = uplink.New(o.Client, &syncer{agent: a}, o.Once)
 	if err := a.openJournal(); err != nil {
 		return err
 	}
 	a.loadConnection()
-	s := &syncer{agent: a}
-	firstErr := s.connect(ctx)
+	firstErr := a.link.Send(ctx)
 	a.assignWorkers()
 	a.started = true
 
 	syncCtx, stopSync := context.WithCancel(ctx)
 	var syncing sync.WaitGroup
-	syncing.Go(func() { s.run(syncCtx, firstErr) })
-	syncing.Go(func() { a.returnToPreferred(syncCtx) })
+	syncing.Go(func() { a.link.Run(syncCtx, firstErr) })
 	var errs []error
 	if o.Once {
 		errs = a.runOnce(ctx, firstErr)
@@ -139,29 +141,8 @@ func Run(ctx context.Context, o Options) error {
 	if !o.Once {
 		return nil
 	}
-	if err := cmp.Or(ctx.Err(), s.exchange(ctx, 0)); err != nil {
+	if err := cmp.Or(ctx.Err(), a.link.Send(ctx)); err != nil {
 		return err // the workers' errors have the same cause, or are in the log
 	}
 	return errors.Join(errs...)
-}
-
-// keyedLocks are mutexes whose waits can be canceled.
-type keyedLocks struct{ held sync.Map } // string -> chan struct{}, closed on release
-
-// with runs fn while it holds the lock of a key.
-func (l *keyedLocks) with(ctx context.Context, key string, fn func() error) error {
-	mine := make(chan struct{})
-	for {
-		other, busy := l.held.LoadOrStore(key, mine)
-		if !busy {
-			defer close(mine)
-			defer l.held.Delete(key)
-			return fn()
-		}
-		select {
-		case <-other.(chan struct{}):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
 }

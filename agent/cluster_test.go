@@ -46,6 +46,8 @@ type fakeCluster struct {
 	matches  map[string][]string
 	retry    uint64
 	noLeader bool
+	offering bool // polls carry offers, unlike those of release 0.4.0
+	lookups  int
 
 	connection           *v1.Connection
 	polledAt, resolvedIn string // the address of the last report, and the region of the last lookup that named one
@@ -194,8 +196,9 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			wait(c.changed, time.Duration(request.WaitSeconds)*time.Second)
 		}
 		out = v1.AgentSyncResult{Host: "h", Connection: c.connection, Cursor: c.position.String(), Revoked: c.revoked(),
-			Matches: c.matches, Retry: c.retry, NoLeader: c.noLeader}
+			Matches: c.matches, Retry: c.retry, NoLeader: c.noLeader, Offers: c.offers(request), Position: c.position}
 	} else {
+		c.lookups++
 		c.resolvedIn = cmp.Or(r.URL.Query().Get("region"), c.resolvedIn)
 		out, err = c.get(strings.Split(r.URL.Path, "/"))
 	}
@@ -206,6 +209,24 @@ func (c *fakeCluster) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	respond.JSON(w, http.StatusOK, out)
+}
+
+// offers is called with the lock held.
+func (c *fakeCluster) offers(request v1.AgentSync) (all []v1.Offer) {
+	if !c.offering || c.held || request.Cursor == c.position.String() {
+		return nil
+	}
+	for _, image := range request.Report.Images {
+		name, offer := strings.Split(image.Follow, "/"), v1.Offer{Follow: image.Follow, Image: v1.Image{OSType: "Linux"}}
+		if v, err := c.get([]string{3: name[0], 5: name[1], 7: name[2]}); err != nil {
+			_, e := v1.FromError(err)
+			offer.Error = &e
+		} else {
+			offer.Version = v.(v1.Version)
+		}
+		all = append(all, offer)
+	}
+	return all
 }
 
 // revoked returns the revoked versions of g/i, including deleted ones. The caller holds the lock.

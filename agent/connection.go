@@ -2,7 +2,6 @@ package agent
 
 import (
 	"cmp"
-	"context"
 	"encoding/json"
 	"errors"
 	"io/fs"
@@ -10,19 +9,13 @@ import (
 	"path/filepath"
 	"reflect"
 	"slices"
-	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/internal/atomicfile"
-	"loggia/internal/backoff"
 )
 
-const (
-	// returnInterval is how often an agent that has failed over tries the addresses that it prefers.
-	returnInterval = time.Minute
-	maxRetiredCAs  = 64
-)
+const maxRetiredCAs = 64
 
 // connection is what the agent has learned about the cluster. It is stored apart from the journal, so that an operator
 // can delete it.
@@ -127,13 +120,4 @@ func (a *agent) known() *v1.KnownConnection {
 		known.CAs = append(known.CAs, client.Fingerprint(ca))
 	}
 	return known
-}
-
-// returnToPreferred keeps a failover from lasting longer than the outage, until ctx ends.
-func (a *agent) returnToPreferred(ctx context.Context) {
-	for backoff.Sleep(ctx, jitter(returnInterval)) == nil {
-		attempt, cancel := context.WithTimeout(ctx, returnInterval)
-		a.Client.ReturnToPreferred(attempt)
-		cancel()
-	}
 }

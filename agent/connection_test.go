@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/agent/uplink"
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/cluster/pki"
@@ -55,7 +56,7 @@ func TestLearnedAddressOutlastsTheFilesAndKeepsTheRegion(t *testing.T) {
 			}
 			h.frozen = ""
 		})
-		h.sleep(4 * returnInterval)
+		h.sleep(4 * uplink.ReturnInterval)
 		h.change(func() {
 			if h.polledAt != firstNode {
 				h.t.Errorf("the agent stays at %s", h.polledAt)

@@ -93,7 +93,7 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		err := w.agent.Downloader.Download(ctx, Download{Gallery: w.Gallery, Image: w.Image.Image, Version: g.version,
 			Disk: g.version.Disks[i], Path: file.Path, Format: w.Driver.Staging().Output(), Seed: seed})
 		if errors.Is(err, gallery.ErrRevoked) || errors.Is(err, gallery.ErrNotFound) {
-			if now := w.lookup(ctx); !now.unknown() && !now.release.Same(g.release) {
+			if now := w.confirm(ctx); !now.unknown() && !now.release.Same(g.release) {
 				return errOutdated
 			}
 		}

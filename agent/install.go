@@ -33,7 +33,7 @@ func (w *worker) withObject(ctx context.Context, id string, fn func(held) error)
 }
 
 func (w *worker) lockObject(ctx context.Context, id string, fn func() error) error {
-	return w.agent.locks.with(ctx, "object "+w.DriverName+" "+id, fn)
+	return w.agent.locks.With(ctx, "object "+w.DriverName+" "+id, fn)
 }
 
 // inspect records the state of an object on the platform. The caller has its lock.
@@ -68,7 +68,7 @@ func (w *worker) update(ctx context.Context, g goal) error {
 		return err
 	}
 	if !h.current { // the steps above may have taken hours
-		if now := w.lookup(ctx); now.unknown() {
+		if now := w.confirm(ctx); now.unknown() {
 			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "confirm version " + g.version.Name, Err: now.err}
 		} else if !now.release.Same(g.release) {
 			return errOutdated
@@ -110,7 +110,7 @@ func (w *worker) completeOrAbsent(ctx context.Context, h held) (bool, error) {
 // install downloads the wanted version and creates its object, or finds that another name has created it.
 func (w *worker) install(ctx context.Context, g goal) (h held, err error) {
 	defer func() { w.releaseSpace(g, err) }()
-	r, err := w.describe(ctx, g.version)
+	r, err := w.describe(ctx, g)
 	if err != nil {
 		return h, err
 	}
@@ -205,7 +205,7 @@ func (w *worker) addUse(o *object) {
 
 // check runs the operator's check on the installed files, or on the download if the platform has no local files.
 func (w *worker) check(ctx context.Context, g goal, h held) error {
-	r, err := w.describe(ctx, g.version)
+	r, err := w.describe(ctx, g)
 	if err != nil {
 		return err
 	}

@@ -20,7 +20,8 @@ type goal struct {
 	version v1.Version // with an error, the version that was refused, if any
 	release follow.Release
 	err     error
-	window  string // the one that a download has to wait for, as of the start of the pass
+	offer   *follow.Offer // that has replaced the lookup's requests, or nil
+	window  string        // the one that a download has to wait for, as of the start of the pass
 }
 
 // unknown reports whether the cluster gave no usable response, so that nothing can be concluded.
@@ -38,26 +39,48 @@ func (g goal) empty() bool {
 	return g.missing() && (errors.Is(g.err, gallery.ErrRevoked) || ok && e.Field == "region")
 }
 
-// lookup resolves the followed name, and marks the held versions that are revoked. All names of an image share its
+// lookup is resolve with the offer of the last poll, if that is recent enough.
+func (w *worker) lookup(ctx context.Context) goal { return w.resolve(ctx, false) }
+
+// confirm is resolve with a state that is not older than the call.
+func (w *worker) confirm(ctx context.Context) goal { return w.resolve(ctx, true) }
+
+// offer returns nil if the name must be looked up.
+func (w *worker) offer(ctx context.Context, name follow.Name, fresh bool) *follow.Offer {
+	if fresh {
+		return w.agent.link.FreshOffer(ctx, name)
+	}
+	var current follow.Release
+	for _, h := range w.objects(func(h held) bool { return h.current && !h.Revoked }) {
+		current = h.Release
+	}
+	return w.agent.link.Offer(ctx, name, current)
+}
+
+// resolve looks up the followed name, and marks the held versions that are revoked. All names of an image share its
 // memory, so that none installs what another has seen revoked (R2).
-func (w *worker) lookup(ctx context.Context) (g goal) {
-	a := w.agent
-	g.err = a.locks.with(ctx, "memory "+w.imageKey, func() (err error) {
+func (w *worker) resolve(ctx context.Context, fresh bool) (g goal) {
+	a, name := w.agent, w.followed
+	ctx = a.link.Deferrable(ctx)
+	g.err = a.locks.With(ctx, "memory "+w.imageKey, func() (err error) {
 		a.mu.Lock()
 		memory := a.journal.Images[w.imageKey]
 		memory.Offered, memory.Revoked = w.entry.Offered, slices.Clone(memory.Revoked)
 		a.mu.Unlock()
 
 		if err = errRetired; !w.retired {
-			name := w.followed
+			a.Client.Require(memory.Position)
 			name.Region = a.region()
-			g.version, err = memory.Lookup(ctx, a.Client, name, a.journalPath(), w.accept)
+			g.offer = w.offer(ctx, name, fresh)
+			name.Offer = g.offer
+			g.version, err = memory.Lookup(ctx, a.Client, name, a.journalPath(),
+				func(ctx context.Context, v v1.Version) error { return w.accept(ctx, v, g.offer) })
 		}
 		if err == nil {
 			g.release = follow.ReleaseOf(g.version)
 		}
 		if !(goal{err: err}).unknown() {
-			if failed := w.recheckHeld(ctx, &memory, g.release); failed != nil {
+			if failed := w.recheckHeld(ctx, &memory, name, g.release); failed != nil {
 				g.release, err = follow.Release{}, failed
 			}
 		}
@@ -71,8 +94,8 @@ func (w *worker) lookup(ctx context.Context) (g goal) {
 	return g
 }
 
-// accept checks the offered version before anything is written (R8).
-func (w *worker) accept(ctx context.Context, v v1.Version) error {
+// accept checks the offered version before anything is written (R8). offer may be nil.
+func (w *worker) accept(ctx context.Context, v v1.Version, offer *follow.Offer) (err error) {
 	if _, err := gallery.ParseVersion(v.Name); err != nil || v.App != nil || len(v.Disks) == 0 {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Message: fmt.Sprintf(
 			"version %.40q is not a VM image; for applications, use loggia app install", v.Name)}
@@ -80,19 +103,24 @@ func (w *worker) accept(ctx context.Context, v v1.Version) error {
 	if len(w.Trust.Keys) == 0 {
 		return nil
 	}
-	_, err := w.Trust.Verify(ctx, w.agent.Client, signing.Name{Gallery: w.Gallery, Image: w.Image.Image, Version: w.Channel}, v, nil)
+	name := signing.Name{Gallery: w.Gallery, Image: w.Image.Image, Version: w.Channel}
+	if offer != nil {
+		_, err = w.Trust.VerifyList(name, v, nil, offer.Signatures)
+	} else {
+		_, err = w.Trust.Verify(ctx, w.agent.Client, name, v, nil)
+	}
 	return err
 }
 
 // recheckHeld adds the revocations of held versions, other than the offered one, to the memory.
-func (w *worker) recheckHeld(ctx context.Context, memory *follow.Memory, offered follow.Release) error {
+func (w *worker) recheckHeld(ctx context.Context, memory *follow.Memory, name follow.Name, offered follow.Release) error {
 	cl := w.agent.Client
 	for _, h := range w.objects(func(h held) bool { return !h.Revoked && !h.Release.Same(offered) }) {
 		if memory.IsRevoked(h.Release) {
 			continue
 		}
 		if err := follow.WithTimeout(ctx, cl, func(ctx context.Context) error {
-			exists, err := memory.Recheck(ctx, cl, w.followed, h.Release)
+			exists, err := memory.Recheck(ctx, cl, name, h.Release)
 			if err == nil && !exists && w.reportedRevoked(h) { // a deleted version cannot be looked up
 				memory.NoteRevoked(h.Release, cl.Position())
 			}
@@ -152,9 +180,11 @@ func (w *worker) remember(memory follow.Memory, offered follow.Release) {
 }
 
 // describe returns a version with the settings of its definition, and without the paths of its disks.
-func (w *worker) describe(ctx context.Context, v v1.Version) (r driver.Release, err error) {
-	var image v1.Image
-	if err := follow.WithTimeout(ctx, w.agent.Client, func(ctx context.Context) (err error) {
+func (w *worker) describe(ctx context.Context, g goal) (r driver.Release, err error) {
+	v, image := g.version, v1.Image{}
+	if g.offer != nil {
+		image = g.offer.Image
+	} else if err := follow.WithTimeout(ctx, w.agent.Client, func(ctx context.Context) (err error) {
 		image, err = w.agent.Client.Image(ctx, w.Gallery, w.Image.Image)
 		return err
 	}); err != nil {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
@@ -96,7 +97,7 @@ func TestPatternKeepsItsNamesAtTheLimitAndAfterARestart(t *testing.T) {
 		h.start()
 		h.wantCalls("match i", 2)
 		h.refuse(nil)
-		h.sleep(syncPolicy.Max)
+		h.sleep(30 * time.Second)
 		h.wantNames(v1.MaxReportImages, 0)
 		if r := h.report.Overflow; r == nil || !strings.Contains(r.Error, `"a": a host follows at most 32`) {
 			h.t.Fatalf("overflow: %+v", r)

@@ -21,7 +21,7 @@ func (w *worker) owned() (owned []driver.Object) {
 // withCurrentName runs a switch while no name of another gallery switches the same name on the platform. A retired name
 // that has no current version leaves that name alone.
 func (w *worker) withCurrentName(ctx context.Context, fn func() error) error {
-	return w.agent.locks.with(ctx, "name "+w.currentName(), func() error {
+	return w.agent.locks.With(ctx, "name "+w.currentName(), func() error {
 		if w.retired && len(w.objects(func(h held) bool { return h.current })) == 0 {
 			return nil
 		}
@@ -122,7 +122,7 @@ func (w *worker) stillSigned(ctx context.Context, h held) (signed bool) {
 	}
 	_ = follow.WithTimeout(ctx, w.agent.Client, func(ctx context.Context) error {
 		v, err := w.agent.Client.Version(ctx, w.Gallery, w.Image.Image, h.Release.Version, "")
-		signed = err == nil && follow.ReleaseOf(v).Same(h.Release) && w.accept(ctx, v) == nil
+		signed = err == nil && follow.ReleaseOf(v).Same(h.Release) && w.accept(ctx, v, nil) == nil
 		return err
 	})
 	return signed

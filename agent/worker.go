@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"slices"
 	"strings"
@@ -14,9 +13,11 @@ import (
 	"time"
 
 	"loggia/agent/follow"
+	"loggia/agent/uplink"
 	"loggia/api/client"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/httpclient"
 	"loggia/internal/printable"
 )
 
@@ -76,6 +77,7 @@ func newWorker(a *agent, image Image) *worker {
 }
 
 func (w *worker) wakeUp() {
+	w.agent.link.SetBusy(w.key, true)
 	select {
 	case w.wake <- struct{}{}:
 	default:
@@ -95,16 +97,13 @@ func (w *worker) run(ctx context.Context) error {
 	return nil
 }
 
-// jitter returns a duration between d and 1.25 d.
-func jitter(d time.Duration) time.Duration { return d + rand.N(d/4+1) }
-
 func (w *worker) delay(err error) time.Duration {
 	if err == nil {
 		w.failures, w.retryAt = 0, time.Time{}
-		return jitter(auditInterval)
+		return uplink.Jitter(auditInterval)
 	}
 	if !time.Now().Before(w.retryAt) {
-		w.retryAt = time.Now().Add(max(jitter(retryPolicy.Ceiling(w.failures)), client.RetryAfter(err)))
+		w.retryAt = time.Now().Add(max(uplink.Jitter(retryPolicy.Ceiling(w.failures)), client.RetryAfter(err)))
 		w.failures++
 	}
 	return time.Until(w.retryAt)
@@ -112,6 +111,7 @@ func (w *worker) delay(err error) time.Duration {
 
 // reconcile runs passes until one is not overtaken by a change.
 func (w *worker) reconcile(ctx context.Context) error {
+	defer func() { w.agent.link.SetBusy(w.key, len(w.wake) > 0 && ctx.Err() == nil) }()
 	for retried := false; ; {
 		select {
 		case <-w.wake: // the lookup covers it
@@ -238,8 +238,9 @@ func isNetworkError(err error) bool {
 // that the client makes for the network and for proxies have an Op, and those of a response have none.
 func isOverload(err error) bool {
 	e, ok := errors.AsType[*gallery.Error](err)
-	return client.RetryAfter(err) > 0 || ok && !errors.Is(err, client.ErrRejected) && (isOverload(e.Err) ||
-		e.Op == "" && (e.Kind == gallery.ErrLimit || e.Kind == gallery.ErrUnavailable || e.Kind == gallery.ErrNoLeader))
+	return client.RetryAfter(err) > 0 || errors.Is(err, httpclient.ErrDeferred) ||
+		ok && !errors.Is(err, client.ErrRejected) && (isOverload(e.Err) ||
+			e.Op == "" && (e.Kind == gallery.ErrLimit || e.Kind == gallery.ErrUnavailable || e.Kind == gallery.ErrNoLeader))
 }
 
 // setTarget reports the version that the worker is about to install. An error about another version no longer applies,

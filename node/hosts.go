@@ -9,7 +9,8 @@ import (
 
 func (n *Node) newFleet() *fleet.Fleet {
 	return fleet.New(fleet.Options{Self: n.id.Node, Region: n.id.Region, State: n.machine, Raft: n.raft,
-		Peers: n.peers, Reporter: n.proposer, Clock: n.clock, Log: n.log.With("component", "hosts")})
+		Reads: n.reads, Intake: n.intake, Connections: n.polls,
+		Peers: n.peers, Reporter: n.proposer, Clock: n.clock, Log: n.logger("hosts")})
 }
 
 func (n *Node) hostContactsForPeer(r *http.Request, request fleet.Request) (fleet.Response, error) {

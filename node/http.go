@@ -103,7 +103,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 			Status:    status.New(p.board, log),
 			Metrics:   promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{}).ServeHTTP,
 			Join:      join.ServeHTTP,
-			SyncAgent: n.fleet.ServeSync,
+			SyncAgent: n.fleet.SyncHandler(mux),
 		},
 		ARM: rt.ARM(p.arm),
 		STS: rt.STS(p.tokens, n.ownOrigin),

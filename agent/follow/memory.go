@@ -27,6 +27,23 @@ type Name struct {
 	Gallery, Image string
 	Version        string // a number, latest or a channel
 	Region         string // in which latest or the channel is resolved; empty: the node's
+	Offer          *Offer // if set, it replaces the requests that it has the results of
+}
+
+// Offer is what one response to an agent's poll says about a name. Its state must be as new as the client's Position.
+type Offer struct {
+	v1.Offer
+	Checked, Revoked []v1.RevokedVersion // the held versions that the poll has listed, and the revoked ones among them
+}
+
+func (n Name) version(ctx context.Context, cl *client.Client) (v1.Version, error) {
+	switch {
+	case n.Offer == nil:
+		return cl.Version(ctx, n.Gallery, n.Image, n.Version, n.Region)
+	case n.Offer.Error != nil:
+		return v1.Version{}, v1.ToGallery(*n.Offer.Error)
+	}
+	return n.Offer.Version, nil
 }
 
 // Release identifies a version together with its content.
@@ -87,7 +104,7 @@ func (m *Memory) Lookup(ctx context.Context, cl *client.Client, name Name, path 
 func (m *Memory) resolve(ctx context.Context, cl *client.Client, name Name, path string) (v1.Version, error) {
 	cl.Require(m.Position)
 	defer func() { m.Position = cl.Position() }()
-	v, err := cl.Version(ctx, name.Gallery, name.Image, name.Version, name.Region)
+	v, err := name.version(ctx, cl)
 	if err != nil && !errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, gallery.ErrRevoked) {
 		return v, err
 	}
@@ -121,8 +138,17 @@ func (m *Memory) resolve(ctx context.Context, cl *client.Client, name Name, path
 }
 
 // Recheck finds out whether a release that the cluster offered earlier has been revoked. See IsRevoked for the result.
-// exists is true if the cluster still shows that release.
+// exists is true if the cluster still shows that release, or if the name's offer leaves no doubt about it.
 func (m *Memory) Recheck(ctx context.Context, cl *client.Client, name Name, r Release) (exists bool, err error) {
+	if o := name.Offer; o != nil {
+		root, _, _ := strings.Cut(r.Roots, " ")
+		if held := (v1.RevokedVersion{Follow: o.Follow, Version: r.Version, Root: root}); slices.Contains(o.Checked, held) {
+			if slices.Contains(o.Revoked, held) {
+				m.NoteRevoked(r, cl.Position())
+			}
+			return true, nil
+		}
+	}
 	v, err := cl.Version(ctx, name.Gallery, name.Image, r.Version, "")
 	switch {
 	case err == nil && v.Revocation != nil:

@@ -21,6 +21,8 @@ type AgentSync struct {
 	WaitSeconds int    `json:"waitSeconds,omitempty"` // a node may wait less, and waits at most 45 s
 	// Unlisted are held versions that exceed the report's limits. The result says which are revoked. They are not stored.
 	Unlisted []RevokedVersion `json:"unlisted,omitempty"`
+	// WantOffers asks for AgentSyncResult.Offers.
+	WantOffers bool `json:"wantOffers,omitempty"`
 }
 
 // AgentSyncResult tells an agent whether to look up its names again.
@@ -41,6 +43,20 @@ type AgentSyncResult struct {
 	Matches map[string][]string `json:"matches,omitempty"`
 	// Retry changes when an operator asks the agent to end its backoff. A restore can lower it.
 	Retry uint64 `json:"retry,omitempty"`
+	// Offers may be set if the cursor differs from the request's, and a leader has confirmed the node's state since the
+	// request arrived. The agent must look up a name that has none. Position is that of the state behind the result.
+	Offers   []Offer  `json:"offers,omitempty"`
+	Position Position `json:"position,omitzero"`
+}
+
+// Offer is what a host's lookups of a followed name would return.
+type Offer struct {
+	Follow     string      `json:"follow"`
+	Region     string      `json:"region"`
+	Version    Version     `json:"version,omitzero"`
+	Image      Image       `json:"image,omitzero"`
+	Signatures []Signature `json:"signatures,omitempty"`
+	Error      *Error      `json:"error,omitempty"` // instead of those three, if the name has no usable version
 }
 
 // RevokedVersion is a revoked version, as a report named it.

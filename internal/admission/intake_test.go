@@ -3,6 +3,7 @@ package admission
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -36,4 +37,24 @@ func TestStormOfPollsIsPacedAndDelaysNobodyElse(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestBatchNeverSharesACallThatHasBegun(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		var b Batcher[time.Time]
+		var callers sync.WaitGroup
+		var calls atomic.Int64
+		for range 100 {
+			arrived := <-time.After(time.Millisecond)
+			callers.Go(func() {
+				began := b.Do(20*time.Millisecond, func() time.Time { calls.Add(1); return (<-time.After(time.Second)).Add(-time.Second) })
+				if began.Before(arrived) {
+					t.Errorf("the call began %v before its caller", arrived.Sub(began))
+				}
+			})
+		}
+		if callers.Wait(); calls.Load() != 6 {
+			t.Errorf("%d calls, want 6", calls.Load())
+		}
+	})
 }

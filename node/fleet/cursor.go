@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"sync"
 
 	v1 "loggia/api/v1"
 	"loggia/fsm/command"
@@ -112,10 +113,34 @@ type observation struct {
 	value string
 }
 
+const maxCachedValues = 4096
+
+// valueCache holds the values of topics in one state.
+type valueCache struct {
+	mu     sync.Mutex
+	index  uint64
+	values map[topic]string
+}
+
+func (c *valueCache) of(v *state.View, t topic) string {
+	index := v.Index()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.values == nil || c.index != index || len(c.values) >= maxCachedValues {
+		c.index, c.values = index, map[topic]string{}
+	}
+	value, ok := c.values[t]
+	if !ok {
+		value = t.value(v)
+		c.values[t] = value
+	}
+	return value
+}
+
 // observe evaluates topics. It omits unknown versions, with which a host could otherwise create any number of groups.
-func observe(v *state.View, topics []topic) (seen []observation) {
+func (c *valueCache) observe(v *state.View, topics []topic) (seen []observation) {
 	for _, t := range topics {
-		if value := t.value(v); value != unknownVersion {
+		if value := c.of(v, t); value != unknownVersion {
 			seen = append(seen, observation{t, value})
 		}
 	}

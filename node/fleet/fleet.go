@@ -11,25 +11,35 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/admission"
+	"loggia/internal/longpoll"
 	"loggia/internal/steady"
 	"loggia/node/raftclient"
 )
 
 // Options is what a Fleet needs.
 type Options struct {
-	Self     gallery.NodeID
-	Region   gallery.RegionName
-	State    raftclient.State
-	Reporter raftclient.Reporter
-	Raft     Raft
-	Peers    Peers
-	Clock    steady.Source // cluster time
-	Log      *slog.Logger
+	Self        gallery.NodeID
+	Region      gallery.RegionName
+	State       raftclient.State
+	Reporter    raftclient.Reporter
+	Raft        Raft
+	Peers       Peers
+	Reads       Reads
+	Intake      *admission.Intake
+	Connections *longpoll.Pool
+	Clock       steady.Source // cluster time
+	Log         *slog.Logger
 }
 
 // Raft tells which node leads.
 type Raft interface {
 	Leader() (gallery.NodeID, bool)
+}
+
+// Reads reports whether a leader has confirmed the local state as current. *raftclient.Reads implements it.
+type Reads interface {
+	Confirm(context.Context) bool
 }
 
 // Peers passes a Request to the leader's Receive, and decodes its Response. *peer.Client implements it.
@@ -43,6 +53,8 @@ type Fleet struct {
 	contacts contactLog
 	polls    polls
 	topics   topics
+	values   valueCache
+	barriers admission.Batcher[*barrier]
 	tracker  atomic.Pointer[tracker] // nil unless this node leads
 
 	requests, changes, deferred atomic.Int64
@@ -53,7 +65,7 @@ func New(o Options) *Fleet {
 	return &Fleet{o: o,
 		contacts: contactLog{start: time.Now(), hosts: map[gallery.HostID][]*entry{}, wake: make(chan struct{}, 1)},
 		polls:    polls{hosts: map[gallery.HostID][]*poll{}},
-		topics:   topics{state: o.State, groups: map[observation]*group{}}}
+		topics:   topics{state: o.State, intake: o.Intake, groups: map[observation]*group{}}}
 }
 
 // Run delivers contacts to the leader. When ctx ends, it also ends the waiting requests and refuses new ones.

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
+	"path"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,7 +21,9 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/admission"
 	"loggia/internal/digest"
+	"loggia/internal/longpoll"
 	"loggia/internal/steady"
 	"loggia/node/controller/controllertest"
 	"loggia/testing/harness/bubble"
@@ -38,10 +41,11 @@ type cluster struct {
 
 type testNode struct {
 	*Fleet
-	cluster     *cluster
-	stop        func()
-	partitioned atomic.Bool
-	views       atomic.Int64 // reads of the state
+	cluster           *cluster
+	stop              func()
+	partitioned       atomic.Bool
+	views             atomic.Int64 // reads of the state
+	confirms, lookups atomic.Int64
 }
 
 func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
@@ -65,6 +69,7 @@ func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
 func (c *cluster) newNode(id gallery.NodeID) *testNode {
 	n := &testNode{cluster: c}
 	n.Fleet = New(Options{Self: id, Region: "a", State: n, Reporter: c, Raft: n, Peers: n, Clock: steady.System{},
+		Reads: n, Intake: admission.NewIntake(1), Connections: longpoll.NewPool(nil, nil),
 		Log: slog.New(slog.DiscardHandler)})
 	n.stop = c.Start(n.Run)
 	return n
@@ -73,6 +78,16 @@ func (c *cluster) newNode(id gallery.NodeID) *testNode {
 func (n *testNode) View() *state.View { n.views.Add(1); return n.cluster.View() }
 
 func (n *testNode) Watched() (*state.View, *state.Watch) { return n.View().Watched() }
+
+func (n *testNode) Confirm(context.Context) bool { n.confirms.Add(1); return !n.partitioned.Load() }
+
+func (n *testNode) ServeSync(w http.ResponseWriter, r *http.Request) { n.SyncHandler(n)(w, r) }
+
+// ServeHTTP responds to a lookup with the name in its path.
+func (n *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	n.lookups.Add(1)
+	n.cluster.Must(json.NewEncoder(w).Encode(map[string]string{"name": path.Base(r.URL.Path)}))
+}
 
 func (n *testNode) Leader() (gallery.NodeID, bool) {
 	if leader := n.cluster.currentLeader(); leader != nil && !n.partitioned.Load() {
@@ -133,10 +148,11 @@ func (c *cluster) entriesDuring(work func()) uint64 {
 
 // agent is one process with a host's credential.
 type agent struct {
-	c      *cluster
-	host   gallery.Host
-	report v1.AgentReport
-	cursor string
+	c          *cluster
+	host       gallery.Host
+	report     v1.AgentReport
+	cursor     string
+	wantOffers bool
 }
 
 func newCredential() gallery.HostCredential {
@@ -191,7 +207,7 @@ func (a *agent) send(node int, body []byte) chan response {
 }
 
 func (a *agent) poll(node, seconds int) chan response {
-	body, err := json.Marshal(v1.AgentSync{Report: a.report, Cursor: a.cursor, WaitSeconds: seconds})
+	body, err := json.Marshal(v1.AgentSync{Report: a.report, Cursor: a.cursor, WaitSeconds: seconds, WantOffers: a.wantOffers})
 	a.c.Must(err)
 	return a.send(node, body)
 }

@@ -14,9 +14,12 @@ var (
 		"Hosts that hold a revoked version and have not withdrawn it. Only the leader exports it.", nil, nil)
 	descDuplicate = prometheus.NewDesc("loggia_hosts_duplicate",
 		"Hosts whose credential several agents use. Only the leader exports it.", nil, nil)
-	descWaiting  = prometheus.NewDesc("loggia_agent_requests_waiting", "Long polls of agents on this node.", nil, nil)
-	descRequests = prometheus.NewDesc("loggia_agent_requests_total", "Valid requests of agents to this node.", nil, nil)
-	descChanges  = prometheus.NewDesc("loggia_host_changes_total",
+	descWaiting   = prometheus.NewDesc("loggia_agent_requests_waiting", "Long polls of agents on this node.", nil, nil)
+	descRequests  = prometheus.NewDesc("loggia_agent_requests_total", "Valid requests of agents to this node.", nil, nil)
+	descBacklog   = prometheus.NewDesc("loggia_intake_waiting", "TLS handshakes and requests of hosts that wait for admission.", nil, nil)
+	descOverflows = prometheus.NewDesc("loggia_intake_overflows_total",
+		"TLS handshakes and requests of hosts that found 512 others waiting. Those for polls were refused.", nil, nil)
+	descChanges = prometheus.NewDesc("loggia_host_changes_total",
 		"Changes in the status of hosts that this node committed as the leader.", nil, nil)
 	descDeferred = prometheus.NewDesc("loggia_host_changes_deferred_total",
 		"Times that this node, as the leader, deferred a change because the host exceeded its rate limit.", nil, nil)
@@ -32,7 +35,7 @@ var (
 // Describe implements prometheus.Collector.
 func (f *Fleet) Describe(out chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descHosts, descRevoked, descDuplicate, descWaiting, descRequests, descChanges, descDeferred,
-		descRollouts, descAttention, descMembers} {
+		descRollouts, descAttention, descMembers, descBacklog, descOverflows} {
 		out <- d
 	}
 }
@@ -46,6 +49,8 @@ func (f *Fleet) Collect(out chan<- prometheus.Metric) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(value))
 	}
 	gauge(descWaiting, f.polls.count())
+	gauge(descBacklog, int(f.o.Intake.Backlog()))
+	counter(descOverflows, f.o.Intake.Overflows())
 	counter(descRequests, f.requests.Load())
 	counter(descChanges, f.changes.Load())
 	counter(descDeferred, f.deferred.Load())

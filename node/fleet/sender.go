@@ -28,6 +28,8 @@ type Request struct {
 	Tracker  uint64
 	Contacts []Contact         `json:",omitempty"`
 	Query    []gallery.HostRef `json:",omitempty"`
+	// Overloaded means that the node may have turned hosts away since its last Request.
+	Overloaded bool `json:",omitempty"`
 }
 
 // Response is the leader's response.
@@ -44,10 +46,11 @@ type sender struct {
 	fleet *Fleet
 
 	// These describe the last response.
-	leader   gallery.NodeID
-	tracker  uint64
-	offset   time.Duration // the tracker's clock minus the contact log's
-	received time.Time
+	leader    gallery.NodeID
+	tracker   uint64
+	offset    time.Duration // the tracker's clock minus the contact log's
+	received  time.Time
+	overflows int64 // of the intake, before its request
 }
 
 func (s *sender) run(ctx context.Context) {
@@ -80,7 +83,7 @@ func (s *sender) deliver(ctx context.Context) error {
 	if !known {
 		return gallery.ErrNoLeader
 	}
-	if leader != s.leader || time.Since(s.received) > clockLifetime {
+	if leader != s.leader || time.Since(s.received) > clockLifetime || s.fleet.o.Intake.Overflows() != s.overflows {
 		if err := s.send(ctx, leader, nil); err != nil {
 			return err
 		}
@@ -113,14 +116,15 @@ func (s *sender) send(ctx context.Context, leader gallery.NodeID, contacts []Con
 	}
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
-	response, err := s.fleet.call(ctx, leader, Request{Tracker: s.tracker, Contacts: contacts})
+	overflows := s.fleet.o.Intake.Overflows()
+	response, err := s.fleet.call(ctx, leader, Request{Tracker: s.tracker, Contacts: contacts, Overloaded: overflows != s.overflows})
 	if err != nil {
 		return err
 	}
 	if response.Tracker != s.tracker {
 		s.fleet.contacts.redeliver()
 	}
-	s.leader, s.tracker, s.received = leader, response.Tracker, time.Now()
+	s.leader, s.tracker, s.received, s.overflows = leader, response.Tracker, time.Now(), overflows
 	s.offset = response.Now - s.fleet.contacts.now()
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"net/http"
+	"net/url"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -36,31 +37,29 @@ var (
 		Message: "the host was deleted or its credential was replaced; add the host again, or rotate its credential"}
 )
 
-// ServeSync serves POST /v1/agent/sync for an authenticated caller.
-func (f *Fleet) ServeSync(w http.ResponseWriter, r *http.Request) {
-	result, err := f.serveSync(w, r)
-	switch {
-	case r.Context().Err() != nil: // the agent has left
-	case err != nil:
-		if errors.Is(err, gallery.ErrUnauthenticated) {
-			w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
+// SyncHandler serves POST /v1/agent/sync for authenticated callers. api serves the lookups behind offers.
+func (f *Fleet) SyncHandler(api http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		p := &poll{fleet: f, api: api}
+		if err := p.receive(w, r); err != nil {
+			respond.Error(f.o.Log, w, r, err)
+			return
 		}
-		respond.Error(f.o.Log, w, r, err)
-	default:
-		respond.JSON(w, http.StatusOK, result)
+		f.o.Connections.Serve(w, r, p.step)
 	}
 }
 
-func (f *Fleet) serveSync(w http.ResponseWriter, r *http.Request) (result v1.AgentSyncResult, err error) {
-	caller, _ := authn.From(r.Context())
-	if caller.Host == "" {
-		return result, errNoHost
-	}
-	request, err := decodeSync(respond.Body(w, r, maxRequestBytes))
-	if err != nil {
-		return result, err
-	}
-	return f.sync(r.Context(), caller, request, r.Host)
+// poll is one request of an agent.
+type poll struct {
+	fleet   *Fleet
+	api     http.Handler
+	caller  authn.Principal
+	request v1.AgentSync
+	report  *command.HostReport
+
+	waiting context.Context // ends when the response is due without a change
+	end     context.CancelFunc
+	barrier *barrier // nil until offers are due
 }
 
 // decodeSync ignores unknown fields, because agents may be newer than the node.
@@ -78,43 +77,73 @@ func decodeSync(body io.Reader) (request v1.AgentSync, err error) {
 	return request, nil
 }
 
-// sync notes the contact, and waits while the request's cursor is current. called is the address that the agent has used.
-func (f *Fleet) sync(ctx context.Context, caller authn.Principal, request v1.AgentSync,
-	called string) (result v1.AgentSyncResult, err error) {
-	view := f.o.State.View()
-	report, err := parseReport(request.Report, f.defaultRegion(view, caller.Host, request.Report.Connection))
-	if err != nil {
-		return result, err
+// receive reads the request and notes the contact.
+func (p *poll) receive(w http.ResponseWriter, r *http.Request) (err error) {
+	if p.caller, _ = authn.From(r.Context()); p.caller.Host == "" {
+		return errNoHost
 	}
-	reach.Record(view, &report.Agent, request.Report.Connection, called)
-	if n := len(request.Unlisted); n > v1.MaxSyncUnlisted {
-		return result, invalid("unlisted", "at most %d, got %d", v1.MaxSyncUnlisted, n)
+	if p.request, err = decodeSync(respond.Body(w, r, maxRequestBytes)); err != nil {
+		return err
+	}
+	f, view, known := p.fleet, p.fleet.o.State.View(), p.request.Report.Connection
+	if p.report, err = parseReport(p.request.Report, f.defaultRegion(view, p.caller.Host, known)); err != nil {
+		return err
+	}
+	reach.Record(view, &p.report.Agent, known, r.Host)
+	if n := len(p.request.Unlisted); n > v1.MaxSyncUnlisted {
+		return invalid("unlisted", "at most %d, got %d", v1.MaxSyncUnlisted, n)
 	}
 	f.requests.Add(1)
-	f.contacts.add(caller.Host, caller.Token, storable(view, report))
-
-	// The jitter spreads out the agents that one release has woken together.
-	wait := time.Duration(min(max(request.WaitSeconds, 0), maxWaitSeconds)) * time.Second
-	ctx, cancel := context.WithTimeout(ctx, wait-rand.N(wait/8+1))
-	defer cancel()
-	if wait > 0 {
-		leave, err := f.polls.enter(caller.Host, report.Agent.Session, cancel)
-		if err != nil {
-			return result, err
-		}
-		defer leave()
-	}
-	for done := false; !done && err == nil; {
-		result, done, err = f.await(ctx, caller, report, request)
-	}
-	return result, err
+	f.contacts.add(p.caller.Host, p.caller.Token, storable(view, p.report))
+	return nil
 }
 
-// await returns the result if it is due. Otherwise it waits until the cursor may have changed or ctx ends.
-func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *command.HostReport,
-	request v1.AgentSync) (result v1.AgentSyncResult, done bool, err error) {
+// step is a longpoll.Step.
+func (p *poll) step(ctx context.Context, w http.ResponseWriter) (wait func()) {
+	var result v1.AgentSyncResult
+	err := ctx.Err() // the agent may have left
+	if p.waiting == nil {
+		err = p.begin(ctx)
+	}
+	if err == nil {
+		if result, wait, err = p.evaluate(); wait != nil {
+			return wait
+		}
+	}
+	p.fleet.polls.leave(p)
+	if err == nil {
+		w.Header().Set(v1.PositionHeader, result.Position.String())
+		respond.JSON(w, http.StatusOK, result)
+	} else if ctx.Err() == nil {
+		if errors.Is(err, gallery.ErrUnauthenticated) {
+			w.Header().Set("WWW-Authenticate", `Bearer error="invalid_token"`)
+		}
+		respond.Error(p.fleet.o.Log, w, syncRoute, err)
+	}
+	return nil
+}
+
+// syncRoute stands in for the request in logs, since a waiting poll does not keep its own.
+var syncRoute = &http.Request{Method: http.MethodPost, URL: &url.URL{Path: "/v1/agent/sync"}}
+
+func (p *poll) begin(ctx context.Context) error {
+	// The jitter spreads out the agents that one release has woken together.
+	wait := time.Duration(min(max(p.request.WaitSeconds, 0), maxWaitSeconds)) * time.Second
+	if p.waiting, p.end = context.WithTimeout(ctx, wait-rand.N(wait/8+1)); wait == 0 {
+		return nil
+	}
+	return p.fleet.polls.enter(p)
+}
+
+// evaluate returns the result if it is due, and otherwise what to wait for: a read barrier, or a change of the cursor.
+func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
+	f, caller, report, request := p.fleet, &p.caller, p.report, &p.request
 	if f.polls.stopped.Load() {
-		return result, true, errStopping
+		return result, nil, errStopping
+	}
+	needsBarrier := request.WantOffers && p.barrier == nil
+	if needsBarrier && request.Cursor == "" {
+		return result, p.awaitBarrier, nil
 	}
 	// The request's own watch covers only its host and the galleries and images that it names. The groups of its topics
 	// watch the rest.
@@ -122,30 +151,39 @@ func (f *Fleet) await(ctx context.Context, caller authn.Principal, report *comma
 	own, watch := view.Watched()
 	host := own.HostByID(caller.Host)
 	if host == nil || host.Credential.ID != caller.Token {
-		return result, true, errHostGone
+		return result, nil, errHostGone
 	}
 	topics, learns := topicsOf(view, own, host, report), request.Report.Connection != nil
 	if learns {
 		topics = append(topics, access{report.Agent.Region})
 	}
 	matches, listings := matchesOf(view, own, host, request.Report)
-	seen := observe(view, append(topics, listings...))
+	seen := f.values.observe(view, append(topics, listings...))
 	revoked := revokedIn(view, own, host, report, request.Unlisted)
-	if cursor := cursorOf(host, seen, revoked, matches); cursor != request.Cursor || ctx.Err() != nil {
-		status := view.HostStatus(host.Ref)
-		_, hasLeader := f.o.Raft.Leader()
-		result = v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
-			Duplicate: status != nil && status.Agent.Duplicate, Matches: matches, Retry: host.Retry}
-		if learns {
-			result.Connection = f.connection(view, host, report.Agent.Region)
-		}
-		return result, true, nil
+	cursor := cursorOf(host, seen, revoked, matches)
+	switch changed := cursor != request.Cursor; {
+	case changed && needsBarrier:
+		return result, p.awaitBarrier, nil
+	case changed:
+		result.Offers = p.offers(view, host)
+	case p.waiting.Err() == nil && p.barrier == nil:
+		ctx, wake := context.WithCancel(p.waiting)
+		unsubscribe := f.topics.subscribe(seen, wake)
+		return result, func() {
+			_ = watch.Wait(ctx) // the next call finds out why it returned
+			unsubscribe()
+			wake()
+		}, nil
 	}
-	ctx, wake := context.WithCancel(ctx)
-	defer wake()
-	defer f.topics.subscribe(seen, wake)()
-	_ = watch.Wait(ctx) // the next call finds out why it returned
-	return result, false, nil
+	status, cluster := view.HostStatus(host.Ref), view.Cluster()
+	_, hasLeader := f.o.Raft.Leader()
+	result = v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
+		Duplicate: status != nil && status.Agent.Duplicate, Matches: matches, Retry: host.Retry, Offers: result.Offers,
+		Position: v1.Position{Cluster: string(cluster.ID), Generation: cluster.Generation, Index: view.Index()}}
+	if learns {
+		result.Connection = f.connection(view, host, report.Agent.Region)
+	}
+	return result, nil, nil
 }
 
 // access is the topic of the addresses and CAs that the hosts of a region are told.
@@ -186,34 +224,32 @@ type polls struct {
 	hosts map[gallery.HostID][]*poll
 }
 
-type poll struct {
-	session string
-	end     func()
-}
-
-// enter admits a request, which end makes respond. It ends an earlier request of the same session, because a proxy may
-// not have passed on that the agent canceled it.
-func (p *polls) enter(host gallery.HostID, session string, end func()) (leave func(), err error) {
+// enter admits a request. It ends an earlier one of the same session, because a proxy may not have passed on that the
+// agent canceled it.
+func (p *polls) enter(entered *poll) error {
+	host, session := entered.caller.Host, entered.report.Agent.Session
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if i := slices.IndexFunc(p.hosts[host], func(other *poll) bool { return other.session == session }); i >= 0 {
+	if i := slices.IndexFunc(p.hosts[host], func(other *poll) bool { return other.report.Agent.Session == session }); i >= 0 {
 		p.hosts[host][i].end()
 		p.hosts[host] = slices.Delete(p.hosts[host], i, i+1)
 	}
 	if len(p.hosts[host]) >= maxPollsPerHost {
-		return nil, &gallery.Error{Kind: gallery.ErrLimit, Message: fmt.Sprintf(
+		return &gallery.Error{Kind: gallery.ErrLimit, Message: fmt.Sprintf(
 			"%d agents are already waiting with this credential; give each machine its own with loggia host add", maxPollsPerHost)}
 	}
-	entered := &poll{session, end}
 	p.hosts[host] = append(p.hosts[host], entered)
-	return func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.hosts[host] = slices.DeleteFunc(p.hosts[host], func(other *poll) bool { return other == entered })
-		if len(p.hosts[host]) == 0 {
-			delete(p.hosts, host)
-		}
-	}, nil
+	return nil
+}
+
+func (p *polls) leave(entered *poll) {
+	host := entered.caller.Host
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.hosts[host] = slices.DeleteFunc(p.hosts[host], func(other *poll) bool { return other == entered })
+	if len(p.hosts[host]) == 0 {
+		delete(p.hosts, host)
+	}
 }
 
 // stop ends all requests. A request that enters later sees stopped before it waits.

@@ -97,7 +97,7 @@ func TestRevocationAndDeletionAtOnceOutdateAnObservation(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		held := c.publish(1)
 		topics := []topic{revocation{held}}
-		seen := observe(c.View(), topics)
+		seen := c.nodes[0].values.observe(c.View(), topics)
 		c.revoke(held)
 		c.Do(&command.VersionDelete{Ref: held})
 		woken := make(chan struct{}, 1)
@@ -105,7 +105,7 @@ func TestRevocationAndDeletionAtOnceOutdateAnObservation(t *testing.T) {
 		if synctest.Wait(); len(woken) == 0 {
 			t.Error("the request was not woken")
 		}
-		if seen := observe(c.View(), topics); seen != nil {
+		if seen := c.nodes[0].values.observe(c.View(), topics); seen != nil {
 			t.Errorf("the deleted version is still observed: %v", seen)
 		}
 	})
@@ -294,7 +294,7 @@ func FuzzReport(f *testing.F) {
 		}
 		c := &cluster{Cluster: controllertest.NewCluster(t, time.Now, 1, command.CurrentVersion)}
 		host := c.addHost("a").host
-		cursorOf(&host, observe(c.View(), topicsOf(c.View(), c.View(), &host, report)),
+		cursorOf(&host, new(valueCache).observe(c.View(), topicsOf(c.View(), c.View(), &host, report)),
 			revokedIn(c.View(), c.View(), &host, report, request.Unlisted), nil)
 		for _, batch := range command.PackHostChanges([]command.HostChange{{Host: host.ID, Contact: time.Now(), Report: report}}) {
 			c.Do(batch)

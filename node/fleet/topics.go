@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"loggia/internal/backoff"
+	"loggia/internal/admission"
 	"loggia/node/raftclient"
 )
 
-// A group is woken one request per wakeInterval, or faster if that would take longer than maxWakeTime. Each woken agent
-// causes a read barrier and TLS handshakes, and hundreds of those at once can delay Raft's heartbeats.
+// A group is woken one request per wakeInterval, or several if that would take longer than maxWakeTime. While the node is
+// congested it is woken more slowly, since each woken agent sends requests, and one of release 0.4.0 also reconnects.
 const (
 	wakeInterval = 20 * time.Millisecond
 	maxWakeTime  = 7 * time.Second
@@ -21,13 +21,15 @@ const (
 // topics groups the waiting requests by what they have observed. One goroutine per group watches the state, so a Raft
 // entry costs work per request only if it changes that request's topic.
 type topics struct {
-	state raftclient.State
+	state  raftclient.State
+	intake *admission.Intake
 
 	mu     sync.Mutex
 	groups map[observation]*group
 }
 
 type group struct {
+	seen    observation
 	waiters map[*func()]struct{}
 	cancel  context.CancelFunc
 }
@@ -40,8 +42,8 @@ func (t *topics) subscribe(seen []observation, wake func()) (unsubscribe func())
 	for i, o := range seen {
 		if t.groups[o] == nil {
 			ctx, cancel := context.WithCancel(context.Background())
-			t.groups[o] = &group{waiters: map[*func()]struct{}{}, cancel: cancel}
-			go t.watch(ctx, o, t.groups[o])
+			t.groups[o] = &group{seen: o, waiters: map[*func()]struct{}{}, cancel: cancel}
+			go t.watch(ctx, t.groups[o])
 		}
 		joined[i] = t.groups[o]
 		joined[i].waiters[&wake] = struct{}{}
@@ -49,20 +51,20 @@ func (t *topics) subscribe(seen []observation, wake func()) (unsubscribe func())
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		for i, g := range joined {
+		for _, g := range joined {
 			if delete(g.waiters, &wake); len(g.waiters) == 0 {
 				g.cancel()
-				t.remove(seen[i], g)
+				t.remove(g)
 			}
 		}
 	}
 }
 
 // watch wakes a group when its topic has another value.
-func (t *topics) watch(ctx context.Context, o observation, g *group) {
+func (t *topics) watch(ctx context.Context, g *group) {
 	for {
 		view, watch := t.state.Watched()
-		if o.topic.value(view) != o.value {
+		if g.seen.topic.value(view) != g.seen.value {
 			break
 		}
 		if watch.Wait(ctx) != nil {
@@ -70,22 +72,32 @@ func (t *topics) watch(ctx context.Context, o observation, g *group) {
 		}
 	}
 	t.mu.Lock()
-	t.remove(o, g)
+	t.remove(g)
 	waiters := slices.Collect(maps.Keys(g.waiters))
 	t.mu.Unlock()
-	began := time.Now()
-	for i, wake := range waiters {
-		due := time.Duration(i) * min(wakeInterval, maxWakeTime/time.Duration(len(waiters)))
-		if i > 0 && backoff.Sleep(ctx, due-time.Since(began)) != nil {
+	tick := time.NewTicker(wakeInterval)
+	defer tick.Stop()
+	for batch := 1 + len(waiters)/int(maxWakeTime/wakeInterval); len(waiters) > 0; {
+		n := min(batch, len(waiters))
+		if t.intake.Congested() {
+			n = 1
+		}
+		for _, wake := range waiters[:n] {
+			(*wake)()
+		}
+		clear(waiters[:n]) // releases the requests
+		waiters = waiters[n:]
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
 			return // all have left
 		}
-		(*wake)()
 	}
 }
 
 // remove closes a group to new requests. The caller holds t.mu.
-func (t *topics) remove(o observation, g *group) {
-	if t.groups[o] == g {
-		delete(t.groups, o)
+func (t *topics) remove(g *group) {
+	if t.groups[g.seen] == g {
+		delete(t.groups, g.seen)
 	}
 }

@@ -31,7 +31,7 @@ type tracker struct {
 	mu      sync.Mutex
 	records map[gallery.HostID]*record
 	touched map[gallery.HostID]bool // since the last batch
-	// listening is the time since which the tracker has received contacts. Silence before it says nothing about a host.
+	// listening is the time since which the tracker has received all contacts. Silence before it says nothing about a host.
 	listening time.Duration
 	scanned   time.Duration
 }
@@ -46,6 +46,9 @@ func (f *Fleet) Receive(request Request) (Response, error) {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if request.Overloaded {
+		t.listening = t.now()
+	}
 	at := t.moment()
 	if request.Tracker == t.id {
 		for _, c := range request.Contacts {

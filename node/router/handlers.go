@@ -75,7 +75,7 @@ func (rt *Router) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 
 // NewMux returns an empty mux for /v1, which authorizes each request and forwards it as its route's mode requires.
 func (rt *Router) NewMux(access authz.Access, names authz.Names, reads resource.Reads) *apitable.Mux {
-	return apitable.NewMux(apitable.Options{Guard: authz.New(access, names, rt.Refuse), Reads: reads, Router: rt})
+	return apitable.NewMux(apitable.Options{Guard: authz.New(access, names, rt.Refuse), Reads: &hostReads{Reads: reads}, Router: rt})
 }
 
 // STS returns the token service, which forwards its writes to the leader. own reports whether an origin is this node's.

@@ -1,13 +1,17 @@
 package router
 
 import (
+	"context"
 	"math/rand/v2"
 	"net/http"
 	"strconv"
 	"strings"
+	"time"
 
 	"loggia/api/authn"
+	"loggia/api/resource"
 	"loggia/gallery"
+	"loggia/internal/admission"
 )
 
 // A refused agent returns after 1 to 3 times this many seconds.
@@ -31,4 +35,30 @@ func (rt *Router) admitHosts(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+// hostBarrierPause is the least time between two read barriers for the lookups of hosts.
+const hostBarrierPause = 20 * time.Millisecond
+
+// hostReads lets the lookups of hosts share read barriers. Each concurrent barrier needs a connection to the leader.
+type hostReads struct {
+	resource.Reads
+	barriers admission.Batcher[barrierResult]
+}
+
+type barrierResult struct {
+	age   time.Duration
+	stale bool
+	err   error
+}
+
+func (h *hostReads) Barrier(ctx context.Context, consistency string) (time.Duration, bool, error) {
+	if p, _ := authn.From(ctx); p.Host == "" || consistency != "" {
+		return h.Reads.Barrier(ctx, consistency)
+	}
+	r := h.barriers.Do(hostBarrierPause, func() (r barrierResult) {
+		r.age, r.stale, r.err = h.Reads.Barrier(context.Background(), consistency) // it limits its own wait
+		return r
+	})
+	return r.age, r.stale, r.err
 }

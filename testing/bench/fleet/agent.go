@@ -3,69 +3,162 @@ package main
 import (
 	"context"
 	"math/rand/v2"
+	"reflect"
+	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/google/uuid"
 
+	"loggia/agent/follow"
+	"loggia/agent/uplink"
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/internal/backoff"
 )
 
-// simulatedAgent sends the requests of a real agent, but downloads and installs nothing.
+// simulatedAgent has the client, the uplink and the lookups of a real agent. It keeps no journal, and waits instead of
+// downloading and installing.
 type simulatedAgent struct {
-	client *client.Client
-	report v1.AgentReport
-	cursor string
-
+	client   *client.Client
+	link     *uplink.Uplink
+	install  time.Duration
+	wake     chan struct{}
 	failures atomic.Int64
-	learned  atomic.Pointer[time.Time] // when it first looked up newVersion
+
+	connection v1.Connection // only Apply uses it
+
+	// Only the worker uses these.
+	memory  follow.Memory
+	current follow.Release
+	held    []follow.Release
+
+	mu      sync.Mutex
+	report  v1.AgentReport
+	changed chan struct{}
+	times   agentTimes
 }
 
-func newSimulatedAgent(name string, c *client.Client) *simulatedAgent {
-	return &simulatedAgent{client: c, report: v1.AgentReport{Machine: uuid.NewString(), Session: uuid.NewString(),
-		Hostname: name + ".example.org", Agent: "0.0.0-bench", Platform: "linux/amd64",
-		Images: []v1.ImageReport{{Follow: follow, Driver: "directory"}}}}
+// agentTimes is when an agent last learned of another version, and switched to one.
+type agentTimes struct{ learned, switched time.Time }
+
+func newSimulatedAgent(name string, c *client.Client, install time.Duration) *simulatedAgent {
+	a := &simulatedAgent{client: c, install: install, wake: make(chan struct{}, 1), changed: make(chan struct{}),
+		report: v1.AgentReport{Machine: uuid.NewString(), Session: uuid.NewString(), Hostname: name + ".example.org",
+			Agent: "0.0.0-bench", Platform: "linux/amd64", Connection: &v1.KnownConnection{Addresses: c.Addresses()},
+			Images: []v1.ImageReport{{Follow: followed, Driver: "directory"}}}}
+	a.link = uplink.New(c, a, false)
+	return a
+}
+
+func (a *simulatedAgent) Report() (v1.AgentSync, <-chan struct{}) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return v1.AgentSync{Report: a.report}, a.changed
+}
+
+func (a *simulatedAgent) Failed(error) { a.failures.Add(1) }
+
+func (a *simulatedAgent) Apply(result v1.AgentSyncResult, changed, _ bool) {
+	if told := result.Connection; told != nil && !reflect.DeepEqual(*told, a.connection) {
+		if err := a.client.Learn(*told, nil); err != nil {
+			a.Failed(err)
+		}
+		a.connection = *told
+		a.update(func(*v1.ImageReport) {
+			a.report.Region = told.Region
+			a.report.Connection = &v1.KnownConnection{Addresses: a.client.Addresses(), CAs: []string{client.Fingerprint(told.CAs[0])}}
+		})
+	}
+	if changed {
+		if a.link.SetBusy(followed, true); len(a.wake) == 0 {
+			a.wake <- struct{}{}
+		}
+	}
+}
+
+// update changes the report under the lock.
+func (a *simulatedAgent) update(change func(*v1.ImageReport)) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.report.Images = slices.Clone(a.report.Images)
+	change(&a.report.Images[0])
+	a.report.Sequence++
+	close(a.changed)
+	a.changed = make(chan struct{})
+}
+
+func (a *simulatedAgent) lastTimes() agentTimes {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.times
 }
 
 func (a *simulatedAgent) run(ctx context.Context, delay time.Duration) {
 	defer a.client.Close()
-	for backoff.Sleep(ctx, delay) == nil {
-		if delay = 0; a.step(ctx) != nil && ctx.Err() == nil {
-			a.failures.Add(1)
-			delay = time.Second + rand.N(4*time.Second)
+	if backoff.Sleep(ctx, delay) != nil {
+		return
+	}
+	var polling sync.WaitGroup
+	defer polling.Wait()
+	polling.Go(func() { a.link.Run(ctx, a.link.Send(ctx)) })
+	for {
+		select {
+		case <-a.wake:
+		case <-ctx.Done():
+			return
 		}
+		for err := a.reconcile(ctx); err != nil && ctx.Err() == nil; err = a.reconcile(ctx) {
+			a.Failed(err)
+			_ = backoff.Sleep(ctx, uplink.Jitter(5*time.Second))
+		}
+		a.link.SetBusy(followed, len(a.wake) > 0)
 	}
 }
 
-// step waits for a change, and then updates the host.
-func (a *simulatedAgent) step(ctx context.Context) error {
-	result, err := a.client.SyncAgent(ctx, v1.AgentSync{Report: a.report, Cursor: a.cursor, WaitSeconds: 45})
-	if err != nil || result.Cursor == a.cursor {
+// reconcile takes the steps of a real worker: it looks up, installs, confirms, switches and prunes.
+func (a *simulatedAgent) reconcile(ctx context.Context) error {
+	wanted, err := a.lookup(ctx, a.link.Offer(ctx, followedName, a.current))
+	if err != nil || wanted.Same(a.current) {
 		return err
 	}
-	version, err := a.client.Version(ctx, galleryName, imageName, channel, "")
-	if err != nil {
-		return err
-	}
-	if now := time.Now(); version.Name == newVersion {
-		a.learned.CompareAndSwap(nil, &now)
-	}
-	if state := &a.report.Images[0]; state.Current != version.Name {
-		state.Target = version.Name
-		a.report.Sequence++
-		// A real agent also holds a request while it installs, and cancels it for the next report.
-		installing, cancel := context.WithTimeout(ctx, 2*time.Second+rand.N(2*time.Second))
-		defer cancel()
-		_, err := a.client.SyncAgent(installing, v1.AgentSync{Report: a.report, Cursor: result.Cursor, WaitSeconds: 45})
-		if err != nil && installing.Err() == nil {
+	a.update(func(r *v1.ImageReport) { r.Target, a.times.learned = wanted.Version, time.Now() })
+	if !slices.ContainsFunc(a.held, wanted.Same) {
+		if err := backoff.Sleep(ctx, a.install+rand.N(a.install+1)); err != nil {
 			return err
 		}
-		state.Current, state.Target = version.Name, ""
-		state.Versions = append([]v1.HeldVersion{{Version: version.Name, Root: version.Disks[0].Root}}, state.Versions...)
-		a.report.Sequence++
+		a.held = append(a.held, wanted)
+		a.update(func(r *v1.ImageReport) { r.Versions = a.heldVersions() })
 	}
-	a.cursor = result.Cursor
+	if now, err := a.lookup(ctx, a.link.FreshOffer(ctx, followedName)); err != nil || !now.Same(wanted) {
+		return err
+	}
+	a.held = slices.DeleteFunc(a.held, func(r follow.Release) bool {
+		return a.memory.IsRevoked(r) || !r.Same(wanted) && !r.Same(a.current)
+	})
+	a.current = wanted
+	a.update(func(r *v1.ImageReport) {
+		r.Current, r.Target, r.Versions, a.times.switched = wanted.Version, "", a.heldVersions(), time.Now()
+	})
 	return nil
+}
+
+func (a *simulatedAgent) heldVersions() (all []v1.HeldVersion) {
+	for _, r := range a.held {
+		all = append(all, v1.HeldVersion{Version: r.Version, Root: r.Roots})
+	}
+	return all
+}
+
+func (a *simulatedAgent) lookup(ctx context.Context, offer *follow.Offer) (follow.Release, error) {
+	ctx, name := a.link.Deferrable(ctx), followedName
+	name.Offer = offer
+	version, err := a.memory.Lookup(ctx, a.client, name, "", func(context.Context, v1.Version) error { return nil })
+	for _, r := range a.held {
+		if err == nil && r.Version != version.Name && !a.memory.IsRevoked(r) {
+			_, err = a.memory.Recheck(ctx, a.client, name, r)
+		}
+	}
+	return follow.ReleaseOf(version), err
 }

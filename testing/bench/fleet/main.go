@@ -11,6 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"loggia/agent/follow"
+	"loggia/agent/uplink"
 	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/testing/bench/measure"
@@ -20,12 +22,18 @@ import (
 const (
 	galleryName, imageName, channel = "golden", "debian", "stable"
 
-	image  = galleryName + "/" + imageName
-	follow = image + "/" + channel
+	image    = galleryName + "/" + imageName
+	followed = image + "/" + channel
 
-	oldVersion, newVersion = "1.0.0", "2.0.0"
+	oldVersion, newVersion, rolloutVersion = "1.0.0", "2.0.0", "3.0.0"
 
 	maxPeakMiB = 256
+	largeFleet = 10_000
+)
+
+var (
+	versions     = []string{oldVersion, newVersion, rolloutVersion}
+	followedName = follow.Name{Gallery: galleryName, Image: imageName, Version: channel}
 )
 
 // nodes are the nodes of the only region, which has the name of the first.
@@ -38,9 +46,10 @@ type bench struct {
 	Real      *realResult      `json:"real,omitempty"`
 	measure.Verdicts
 
-	loggia, images, upgrade string
-	simulated, real, mib    int
-	idle, ramp              time.Duration
+	loggia, images, upgrade, config string
+	simulated, real, mib            int
+	idle, ramp, install, watch      time.Duration
+	killLeader                      bool
 }
 
 func main() {
@@ -49,6 +58,10 @@ func main() {
 	flag.IntVar(&b.simulated, "agents", 1000, "simulated agents; 0 skips that part")
 	flag.DurationVar(&b.ramp, "ramp", 5*time.Second, "period in which the simulated agents start")
 	flag.DurationVar(&b.idle, "idle", 4*time.Minute, "length of the idle phase; the default exceeds the offline timeout")
+	flag.DurationVar(&b.install, "install", 2*time.Second, "a simulated installation takes 1 to 2 times this")
+	flag.DurationVar(&b.watch, "watch", 200*time.Second, "least length of the restart phase; the default exceeds the offline timeout")
+	flag.BoolVar(&b.killLeader, "kill-leader", true, "the restart phase kills the leader, and otherwise a follower")
+	flag.StringVar(&b.config, "config", "", "a further line for each node's file, such as 'memory: {limit: 160MiB}'")
 	flag.IntVar(&b.real, "real", 20, "real agents; 0 skips that part")
 	flag.StringVar(&b.images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1.raw and the upgrade")
 	flag.StringVar(&b.upgrade, "upgrade", "v2b", "image to which the real agents update: v2b (in place) or v2 (rebuilt)")
@@ -56,8 +69,8 @@ func main() {
 	out := flag.String("out", "bin/bench/fleet", "directory of fleet.json")
 	clusterlab.Main("fleet", func(ctx context.Context) (err error) {
 		flag.Parse()
-		if min(b.simulated, b.real, b.mib) < 0 || b.ramp < 0 || b.idle <= 0 {
-			return errors.New("-agents, -real, -mib and -ramp must not be negative, and -idle must be positive")
+		if min(b.simulated, b.real, b.mib) < 0 || min(b.ramp, b.install, b.watch) < 0 || b.idle <= 0 {
+			return errors.New("-agents, -real, -mib, -ramp, -install and -watch must not be negative, and -idle must be positive")
 		}
 		if b.loggia, err = filepath.Abs(b.loggia); err != nil {
 			return err
@@ -85,7 +98,7 @@ func (b *bench) withCluster(ctx context.Context, job func(context.Context, clust
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	lab, err := clusterlab.New(ctx, clusterlab.Options{Loggia: b.loggia, Dir: dir, Regions: nodes,
+	lab, err := clusterlab.New(ctx, clusterlab.Options{Loggia: b.loggia, Dir: dir, Regions: nodes, Config: b.config,
 		Seconds: map[string]string{nodes[1]: nodes[0], nodes[2]: nodes[0]}})
 	if err != nil {
 		return err
@@ -105,13 +118,13 @@ func (c cluster) client(node int, token string) (*client.Client, error) {
 	for i := range nodes {
 		addresses = append(addresses, c.Address(nodes[(node+i)%len(nodes)]))
 	}
-	return client.New(client.Options{Addresses: addresses, Token: token, CACert: c.CACert()})
+	return client.New(client.Options{Addresses: addresses, Token: token, CACert: c.CACert(), IdleTimeout: uplink.IdleTimeout})
 }
 
-// publish publishes both versions, and sets the channel to the old one.
-func (c cluster) publish(ctx context.Context, oldFile, newFile string) error {
-	for _, v := range [][2]string{{oldFile, oldVersion}, {newFile, newVersion}} {
-		if _, err := c.Run(ctx, io.Discard, nodes[0], "publish", v[0], image+"/"+v[1], "--wait", "local"); err != nil {
+// publish publishes a version for each file, and sets the channel to the old one.
+func (c cluster) publish(ctx context.Context, files ...string) error {
+	for i, file := range files {
+		if _, err := c.Run(ctx, io.Discard, nodes[0], "publish", file, image+"/"+versions[i], "--wait", "local"); err != nil {
 			return err
 		}
 	}

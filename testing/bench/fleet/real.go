@@ -146,7 +146,7 @@ func (c cluster) addRealAgent(ctx context.Context, i int) (realAgent, error) {
 	a := realAgent{cluster: c, dir: filepath.Join(c.dir, hostName(i)), node: nodes[i%len(nodes)]}
 	identity, err := c.Run(ctx, io.Discard, a.node, "host", "add", hostName(i), "--scope", galleryName)
 	a.config = fmt.Sprintf("%s\nstate: %q\nimages:\n  - follow: %s\n    directory: {path: %q, format: raw}\n",
-		identity, filepath.Join(a.dir, "state"), follow, filepath.Join(a.dir, "images"))
+		identity, filepath.Join(a.dir, "state"), followed, filepath.Join(a.dir, "images"))
 	return a, errors.Join(err, os.Mkdir(a.dir, 0o700))
 }
 

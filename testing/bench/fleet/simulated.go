@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
-	"slices"
+	"regexp"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -23,81 +25,112 @@ const convergeTimeout = 5 * time.Minute
 
 type simulatedResult struct {
 	Agents int `json:"agents"`
-	// The phases: the agents start and install, then wait, and then the channel moves.
-	Start phase `json:"start"`
-	Idle  phase `json:"idle"`
-	Move  phase `json:"move"`
-	// From the request that moves the channel to an agent's lookup of the new version.
-	LearnedMedian time.Duration `json:"learnedMedian"`
-	LearnedP99    time.Duration `json:"learnedP99"`
-	Stop          time.Duration `json:"stop"` // of one node while its agents wait
+	// The phases, in their order.
+	Start   phase `json:"start"`
+	Idle    phase `json:"idle"`
+	Move    phase `json:"move"`
+	Revoke  phase `json:"revoke"`
+	Rollout phase `json:"rollout"`
+	Restart phase `json:"restart"`
+
+	Moved     delays          `json:"moved"`
+	Revoked   delays          `json:"revoked"`
+	WaveGaps  []time.Duration `json:"waveGaps"`
+	Restarted restart         `json:"restarted"`
+	Stop      time.Duration   `json:"stop"` // of one node while its agents wait
 }
 
+// phase has the cost of the nodes, and apart from it that of the agents.
 type phase struct {
 	measure.Cost
-	Entries   int64 `json:"entries"`  // in the Raft log
-	Failures  int64 `json:"failures"` // of the agents' requests
-	Elections int   `json:"elections"`
+	counters
 }
 
-func (p phase) percentOfCore() float64 { return 100 * p.AllCPU().Seconds() / p.Wall.Seconds() }
+type counters struct {
+	AgentCPU    time.Duration `json:"agentCPU"`
+	Entries     int64         `json:"entries"`     // in the Raft log
+	Failures    int64         `json:"failures"`    // of the agents' requests
+	Connections int64         `json:"connections"` // that the agents have opened
+	Elections   int           `json:"elections"`   // attempts, including those that failed their pre-vote
+	Leaders     int           `json:"leaders"`     // elections that were won
+}
+
+func (p phase) percentOfCore(cpu time.Duration) float64 {
+	return 100 * cpu.Seconds() / p.Wall.Seconds()
+}
 
 // simulation is a cluster with simulated agents.
 type simulation struct {
 	cluster
-	agents []*simulatedAgent
+	agents      []*simulatedAgent
+	connections atomic.Int64
 }
 
 func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
-	oldFile, newFile := filepath.Join(c.dir, "old.raw"), filepath.Join(c.dir, "new.raw")
-	if err := errors.Join(disks.Random(oldFile, 1<<20, 1), disks.Random(newFile, 1<<20, 2)); err != nil {
+	files := make([]string, len(versions))
+	for i, version := range versions {
+		files[i] = filepath.Join(c.dir, version+".raw")
+		if err := disks.Random(files[i], 1<<20, uint64(i+1)); err != nil {
+			return err
+		}
+	}
+	if err := c.publish(ctx, files...); err != nil {
 		return err
 	}
-	if err := c.publish(ctx, oldFile, newFile); err != nil {
-		return err
-	}
-	s := simulation{c, make([]*simulatedAgent, b.simulated)}
-	if err := s.addHosts(ctx); err != nil {
+	s := &simulation{cluster: c, agents: make([]*simulatedAgent, b.simulated)}
+	if err := s.addHosts(ctx, b.install); err != nil {
 		return err
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer func() { cancel(); running.Wait() }()
-	r := &simulatedResult{Agents: b.simulated}
-	r.Start, err = s.measure(ctx, func() error {
+	r := &simulatedResult{Agents: b.simulated, Restarted: restart{Leader: b.killLeader}}
+	probe := s.probe()
+	run := func(name string, p *phase, work func() error) {
+		if err == nil {
+			fmt.Fprintln(os.Stderr, "phase:", name)
+			*p, err = s.measure(ctx, probe, work)
+		}
+	}
+	run("start", &r.Start, func() error {
+		began := time.Now()
+		traced := httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{ConnectDone: func(_, _ string, err error) {
+			if err == nil {
+				s.connections.Add(1)
+			}
+		}})
 		for i, a := range s.agents {
-			running.Go(func() { a.run(ctx, b.ramp*time.Duration(i)/time.Duration(b.simulated)) })
+			running.Go(func() { a.run(traced, b.ramp*time.Duration(i)/time.Duration(b.simulated)) })
 		}
-		return s.awaitReady(ctx)
+		return s.awaitReady(ctx, began)
 	})
-	if err != nil {
+	run("idle", &r.Idle, func() error { return backoff.Sleep(ctx, b.idle) })
+	run("move", &r.Move, func() (err error) {
+		r.Moved, err = s.converge(ctx, func() error { return s.move(ctx, newVersion) })
 		return err
-	}
-	if r.Idle, err = s.measure(ctx, func() error { return backoff.Sleep(ctx, b.idle) }); err != nil {
-		return err
-	}
-	var moved time.Time
-	r.Move, err = s.measure(ctx, func() error {
-		moved = time.Now()
-		if err := s.move(ctx, newVersion); err != nil {
+	})
+	run("revoke", &r.Revoke, func() (err error) {
+		r.Revoked, err = s.converge(ctx, func() error {
+			_, err := s.operator.RevokeVersion(ctx, galleryName, imageName, newVersion, "benchmark")
 			return err
-		}
-		return s.awaitReady(ctx)
+		})
+		return err
+	})
+	run("rollout", &r.Rollout, func() (err error) {
+		r.WaveGaps, err = s.rollOut(ctx)
+		return err
 	})
 	if err != nil {
 		return err
 	}
-	var delays []time.Duration
-	for _, a := range s.agents {
-		learned := a.learned.Load()
-		if learned == nil {
-			return errors.New("the cluster counts a host as ready whose agent has not seen the move")
-		}
-		delays = append(delays, learned.Sub(moved))
+	victim, err := s.findNode(ctx, b.killLeader)
+	delete(probe.Servers, victim)
+	if run("restart", &r.Restart, func() error { return s.restartNode(ctx, victim, b.watch, &r.Restarted) }); err != nil {
+		return err
 	}
-	slices.Sort(delays)
-	r.LearnedMedian, r.LearnedP99 = delays[len(delays)/2], delays[(len(delays)*99+99)/100-1]
+	r.Restart.Servers[victim] = r.Restarted.Node
+	r.Restart.Foreign -= r.Restarted.Node.CPU
 	began := time.Now()
 	if err := s.Node(nodes[2]).Stop(); err != nil {
 		return err
@@ -107,26 +140,44 @@ func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
 }
 
 func (b *bench) reportSimulated(r *simulatedResult) error {
-	b.AtMost("idle: Raft entries", float64(r.Idle.Entries), 0, "")
-	b.AtMost("idle: CPU time of all nodes", r.Idle.percentOfCore(), 10, "% of a core")
-	b.AtMost("99% of the agents learn of a move", r.LearnedP99.Seconds(), 10, "s")
-	b.AtMost("elections", float64(r.Start.Elections+r.Idle.Elections+r.Move.Elections), 0, "")
-	peak := max(peakOf(r.Start.Cost), peakOf(r.Idle.Cost), peakOf(r.Move.Cost))
-	b.AtMost("peak memory of a node with simulated agents", float64(peak)/(1<<20), maxPeakMiB, "MiB")
-
-	t := measure.Table{Head: []string{fmt.Sprint(r.Agents, " agents"), "s", "nodes' % of a core", "peak MiB of a node",
-		"Raft entries", "failed requests", "elections", "others' % of a core"}}
-	for i, p := range []phase{r.Start, r.Idle, r.Move} {
-		t.Row([]string{"start", "idle", "move"}[i], fmt.Sprintf("%.1f", p.Wall.Seconds()), fmt.Sprintf("%.1f", p.percentOfCore()),
-			measure.MiB(peakOf(p.Cost)), p.Entries, p.Failures, p.Elections,
-			fmt.Sprintf("%.0f", 100*p.Foreign.Seconds()/p.Wall.Seconds()))
+	t := measure.Table{Head: []string{fmt.Sprint(r.Agents, " agents"), "s", "nodes' % of a core", "nodes' ms per agent",
+		"peak MiB of a node", "Raft entries", "connections", "failed requests", "elections", "agents' %", "others' %"}}
+	perAgent := func(p phase) float64 { return 1000 * p.AllCPU().Seconds() / float64(r.Agents) }
+	var peak int64
+	var elections int
+	for i, p := range []phase{r.Start, r.Idle, r.Move, r.Revoke, r.Rollout, r.Restart} {
+		percent := func(cpu time.Duration) string { return fmt.Sprintf("%.1f", p.percentOfCore(max(cpu, 0))) }
+		t.Row([]string{"start", "idle", "move", "revoke", "rollout", "restart"}[i], fmt.Sprintf("%.1f", p.Wall.Seconds()),
+			percent(p.AllCPU()), fmt.Sprintf("%.2f", perAgent(p)), measure.MiB(peakOf(p.Cost)), p.Entries, p.Connections,
+			p.Failures, p.Elections, percent(p.AgentCPU), percent(p.Foreign-p.AgentCPU))
+		peak, elections = max(peak, peakOf(p.Cost)), elections+p.Elections
 	}
-	defer fmt.Printf("agents learn of the move in %.2f s (median) and %.2f s (99%%); a node stops in %.2f s\n\n",
-		r.LearnedMedian.Seconds(), r.LearnedP99.Seconds(), r.Stop.Seconds())
+	if r.Restarted.Leader { // both survivors may try, but only one leader may follow
+		elections += r.Restart.Leaders - 1 - r.Restart.Elections
+	}
+	idleLimit := 10.0
+	if r.Agents >= largeFleet { // in a smaller one, the nodes' fixed costs hide those of the agents
+		idleLimit = 15
+		b.AtMost("move: nodes' CPU time per agent", perAgent(r.Move), 2, "ms")
+	}
+	b.AtMost("idle: Raft entries", float64(r.Idle.Entries), 0, "")
+	b.AtMost("idle: CPU time of all nodes", r.Idle.percentOfCore(r.Idle.AllCPU()), idleLimit, "% of a core")
+	b.AtMost("99% of the agents learn of a move", r.Moved.P99.Seconds(), 10, "s")
+	b.AtMost("99% of the agents learn of a revocation", r.Revoked.P99.Seconds(), 10, "s")
+	b.AtMost("move: failed requests", float64(r.Move.Failures), 0, "")
+	for i, gap := range r.WaveGaps {
+		b.AtMost(fmt.Sprintf("rollout: from the end of wave %d to the next", i+1), gap.Seconds(), 10, "s")
+	}
+	b.AtMost("restart: all hosts are back", r.Restarted.Back.Seconds(), 60, "s")
+	b.AtMost(fmt.Sprintf("restart: hosts shown offline or failed within %.0f s", r.Restart.Wall.Seconds()),
+		float64(r.Restarted.Offline), 0, "")
+	b.AtMost("elections, except for a killed leader", float64(elections), 0, "")
+	b.AtMost("peak memory of a node with simulated agents", float64(peak)/(1<<20), maxPeakMiB, "MiB")
+	defer fmt.Printf("half of the agents learn of the move in %.2f s; a node stops in %.2f s\n\n", r.Moved.Median.Seconds(), r.Stop.Seconds())
 	return t.Print(os.Stdout)
 }
 
-func (s simulation) addHosts(ctx context.Context) error {
+func (s *simulation) addHosts(ctx context.Context, install time.Duration) error {
 	var g errgroup.Group
 	g.SetLimit(16)
 	for i := range s.agents {
@@ -137,68 +188,55 @@ func (s simulation) addHosts(ctx context.Context) error {
 				return err
 			}
 			own, err := s.client(i, host.Token)
-			s.agents[i] = newSimulatedAgent(host.Name, own)
+			if err == nil {
+				s.agents[i] = newSimulatedAgent(host.Name, own, install)
+			}
 			return err
 		})
 	}
 	return g.Wait()
 }
 
-func (s simulation) measure(ctx context.Context, work func() error) (p phase, err error) {
-	counters := func() (entries, failures int64, err error) {
-		for _, a := range s.agents {
-			failures += a.failures.Load()
-		}
-		index, err := s.Metric(ctx, nodes[0], "loggia_applied_index")
-		return int64(index), failures, err
-	}
-	entries, failures, err := counters()
+func (s *simulation) measure(ctx context.Context, probe measure.Probe, work func() error) (p phase, err error) {
+	before, err := s.counters(ctx)
 	if err != nil {
 		return p, err
 	}
-	elections, err := s.elections()
-	if err != nil {
+	if p.Cost, err = probe.Around(work); err != nil {
 		return p, err
 	}
-	if p.Cost, err = s.probe().Around(work); err != nil {
-		return p, err
-	}
-	if p.Elections, err = s.elections(); err != nil {
-		return p, err
-	}
-	p.Elections -= elections
-	p.Entries, p.Failures, err = counters()
-	p.Entries, p.Failures = p.Entries-entries, p.Failures-failures
+	after, err := s.counters(ctx)
+	p.counters = counters{after.AgentCPU - before.AgentCPU, after.Entries - before.Entries, after.Failures - before.Failures,
+		after.Connections - before.Connections, after.Elections - before.Elections, after.Leaders - before.Leaders}
 	return p, err
 }
 
-// awaitReady waits until the cluster counts all hosts as ready.
-func (s simulation) awaitReady(ctx context.Context) error {
-	for began := time.Now(); ; {
-		if err := backoff.Sleep(ctx, time.Second); err != nil {
-			return err
-		}
-		list, err := s.operator.Hosts(ctx, v1.HostQuery{Limit: 1})
-		if err != nil || list.Counts.Ready == len(s.agents) {
-			return err
-		}
-		if time.Since(began) > convergeTimeout {
-			return fmt.Errorf("hosts after %s: %+v", convergeTimeout, list.Counts)
-		}
-	}
-}
+var electedTerm = regexp.MustCompile(`leader elected.*term\W+(\d+)`)
 
-// elections counts the attempts since the cluster's start, including those that failed their pre-vote.
-func (s simulation) elections() (n int, err error) {
+// counters returns the totals since the cluster's start.
+func (s *simulation) counters(ctx context.Context) (c counters, err error) {
+	for _, a := range s.agents {
+		c.Failures += a.failures.Load()
+	}
+	terms := map[string]bool{}
 	for _, node := range nodes {
 		log, err := os.ReadFile(s.Log(node))
 		if err != nil {
-			return 0, err
+			return c, err
 		}
-		n += bytes.Count(log, []byte("starting election"))
+		c.Elections += bytes.Count(log, []byte("starting election"))
+		for _, match := range electedTerm.FindAllSubmatch(log, -1) {
+			terms[string(match[1])] = true
+		}
 	}
-	if n == 0 {
-		return 0, errors.New("the logs do not show the first election, so they would not show others")
+	c.Leaders = len(terms)
+	if c.Elections == 0 || c.Leaders == 0 {
+		return c, errors.New("the logs do not show the first election, so they would not show others")
 	}
-	return n, nil
+	if c.AgentCPU, err = measure.CPU(os.Getpid()); err != nil {
+		return c, err
+	}
+	index, err := s.Metric(ctx, nodes[0], "loggia_applied_index")
+	c.Entries, c.Connections = int64(index), s.connections.Load()
+	return c, err
 }
