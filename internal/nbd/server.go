@@ -21,6 +21,8 @@ type Export interface {
 	Size() int64
 	// Read fills p or fails.
 	Read(ctx context.Context, p []byte, off int64) error
+	// ReadCached fills p if that needs no network, and reports whether it did.
+	ReadCached(p []byte, off int64) bool
 	// Extent returns the length, from 1 to limit, of the hole or data that starts at off.
 	Extent(off, limit int64) (length int64, hole bool)
 }
@@ -54,7 +56,7 @@ func Serve(ctx context.Context, l net.Listener, export Export, log *slog.Logger)
 }
 
 type session struct {
-	in     io.Reader
+	in     *bufio.Reader
 	export Export
 	log    *slog.Logger
 

@@ -1,6 +1,7 @@
 package nbd
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"errors"
@@ -23,6 +24,10 @@ func (halfHole) Read(_ context.Context, p []byte, off int64) error {
 	return nil
 }
 
+func (h halfHole) ReadCached(p []byte, off int64) bool {
+	return h.Read(context.Background(), p, off) == nil
+}
+
 func (halfHole) Extent(off, limit int64) (int64, bool) { return min(limit, 4096-off%4096), off >= 4096 }
 
 type recorder struct{ bytes.Buffer }
@@ -32,7 +37,7 @@ func (*recorder) Close() error { return nil }
 // converse returns what the server sends during and after the handshake.
 func converse(ctx context.Context, input []byte) (negotiation, replies []byte) {
 	out := &recorder{}
-	s := &session{in: bytes.NewReader(input), out: out, export: halfHole{}, log: slog.New(slog.DiscardHandler)}
+	s := &session{in: bufio.NewReader(bytes.NewReader(input)), out: out, export: halfHole{}, log: slog.New(slog.DiscardHandler)}
 	err := s.handshake()
 	split := out.Len()
 	if err == nil {
@@ -54,6 +59,14 @@ var (
 	structuredStart = encode(uint32(3), option(optStructuredReply),
 		option(optSetContexts, uint32(0), uint32(1), uint32(15), []byte(allocationContext)), option(optGo, uint32(0), uint16(0)))
 )
+
+// The input ends without a disconnect, which would cancel a read in another goroutine.
+func TestLoneCachedReadIsServedDirectly(t *testing.T) {
+	_, got := converse(t.Context(), encode(simpleStart, command(cmdRead, 0, 4095, 2)))
+	if want := encode(magicSimple, uint32(0), uint64(1), []byte{7, 0}); !bytes.Equal(got, want) {
+		t.Errorf("got %x, want %x", got, want)
+	}
+}
 
 func TestRequests(t *testing.T) {
 	simple := func(errno uint32, data ...byte) []byte { return encode(magicSimple, errno, uint64(1), data) }

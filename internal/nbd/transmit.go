@@ -36,9 +36,10 @@ const (
 
 	stateHoleAndZero uint32 = 3
 
-	maxRead    = 32 << 20 // bytes of one read, and of all pending reads of a connection
-	maxPending = 64       // reads of a connection
-	maxExtents = 1 << 16  // in one reply
+	maxRead    = 32 << 20  // bytes of one read, and of all pending reads of a connection
+	maxDirect  = 128 << 10 // bytes of a read that needs no goroutine of its own
+	maxPending = 64        // reads of a connection
+	maxExtents = 1 << 16   // in one reply
 )
 
 type request struct {
@@ -48,14 +49,15 @@ type request struct {
 	Length         uint32
 }
 
-// transmit serves requests. Reads run concurrently, so a cache miss does not delay a hit.
+// transmit serves requests. Reads run concurrently, so a cache miss does not delay a hit. A lone small hit is
+// served directly: a boot loader makes a thousand of them in a row, and would wait for a thread to wake up each time.
 func (s *session) transmit(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var reads sync.WaitGroup
 	defer reads.Wait()
 	defer s.out.Close()
 	defer cancel()
-	memory := semaphore.NewWeighted(maxRead)
+	memory, direct := semaphore.NewWeighted(maxRead), make([]byte, maxDirect)
 	for {
 		var r request
 		if err := binary.Read(s.in, be, &r); err != nil {
@@ -79,6 +81,8 @@ func (s *session) transmit(ctx context.Context) error {
 			s.send(encode(magicSimple, uint32(0), r.Cookie))
 		case r.Command == cmdBlockStatus:
 			s.blockStatus(r)
+		case r.Length <= maxDirect && s.in.Buffered() == 0 && s.export.ReadCached(direct[:r.Length], int64(r.Offset)):
+			s.sendData(r, direct[:r.Length])
 		default:
 			weight := max(int64(r.Length), maxRead/maxPending)
 			if err := memory.Acquire(ctx, weight); err != nil {
@@ -122,9 +126,15 @@ func (s *session) read(ctx context.Context, r request) {
 	case err != nil:
 		s.log.Error("read failed", "offset", r.Offset, "length", r.Length, "error", err)
 		s.fail(r, errnoIO, fmt.Sprintf("%.500s", err))
-	case s.structured:
-		s.send(encode(magicStructured, flagDone, replyData, r.Cookie, 8+r.Length, r.Offset), data)
 	default:
+		s.sendData(r, data)
+	}
+}
+
+func (s *session) sendData(r request, data []byte) {
+	if s.structured {
+		s.send(encode(magicStructured, flagDone, replyData, r.Cookie, 8+r.Length, r.Offset), data)
+	} else {
 		s.send(encode(magicSimple, uint32(0), r.Cookie), data)
 	}
 }

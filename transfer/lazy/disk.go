@@ -39,6 +39,11 @@ type extent struct {
 
 func (e extent) end() int64 { return e.at + int64(e.Length) }
 
+// copyTo copies the extent's data into p, which holds the guest bytes from off, as far as they overlap.
+func (e extent) copyTo(p []byte, off int64, data []byte) {
+	copy(p[max(0, e.at-off):], data[max(0, off-e.at):])
+}
+
 // Disk is a remote disk that is read through the cache. It is safe for concurrent use, except for Close.
 type Disk struct {
 	source  pull.Source
@@ -52,6 +57,7 @@ type Disk struct {
 	cacheFailures atomic.Int64 // failed writes to the cache
 	recording     recording
 	misses        misses
+	lastRead      atomic.Pointer[chunkcache.Chunk] // a sequential read begins in it
 
 	// ctx is the context of all fetches. Several reads can wait for one fetch, so it ends with Close and not with a read.
 	ctx     context.Context
@@ -163,25 +169,13 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 	if off < 0 || off > d.Size()-int64(len(p)) {
 		return fmt.Errorf("%d bytes at offset %d are outside the %d-byte disk", len(p), off, d.Size())
 	}
-	clear(p)
-	end := off + int64(len(p))
-	place := func(e extent, data []byte) { copy(p[max(0, e.at-off):], data[max(0, off-e.at):]) }
-	extents := d.overlapping(off, end)
-	d.recording.add(d.extentAt(off), extents)
-	var missing []extent
-	for _, e := range extents {
-		if data := d.cached(e); data != nil {
-			place(e, data)
-		} else {
-			missing = append(missing, e)
-		}
-	}
+	missing := d.readCached(p, off)
 	if len(missing) > 0 {
 		d.misses.add(1)
 		defer d.misses.add(-1)
 	}
 	results := d.request(missing, d.demandSlots)
-	d.prefetch(d.readAhead.next(off, end))
+	d.prefetch(d.readAhead.next(off, off+int64(len(p))))
 	for i := range results {
 		d.lastMiss.Store(new(time.Now()))
 		data, err := results[i].wait(ctx, missing[i])
@@ -192,9 +186,36 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 		if err != nil {
 			return err
 		}
-		place(missing[i], data)
+		missing[i].copyTo(p, off, data)
 	}
 	return nil
+}
+
+// ReadCached is Read if the cache has all the bytes. Otherwise it returns false, and the content of p is undefined.
+func (d *Disk) ReadCached(p []byte, off int64) bool {
+	if off < 0 || off > d.Size()-int64(len(p)) || len(d.readCached(p, off)) > 0 {
+		return false
+	}
+	d.prefetch(d.readAhead.next(off, off+int64(len(p))))
+	return true
+}
+
+// readCached records a read and fills p, except for the extents that it returns.
+func (d *Disk) readCached(p []byte, off int64) (missing []extent) {
+	clear(p)
+	extents := d.overlapping(off, off+int64(len(p)))
+	d.recording.add(d.extentAt(off), extents)
+	for _, e := range extents {
+		if last := d.lastRead.Load(); last != nil && last.ID == e.ID && len(last.Data) == int(e.Length) {
+			e.copyTo(p, off, last.Data)
+		} else if data := d.cached(e); data != nil {
+			e.copyTo(p, off, data)
+			d.lastRead.Store(&chunkcache.Chunk{ID: e.ID, Data: data})
+		} else {
+			missing = append(missing, e)
+		}
+	}
+	return missing
 }
 
 // cached returns a chunk from the cache, or nil if it is absent or corrupt there.

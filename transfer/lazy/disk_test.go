@@ -173,6 +173,29 @@ func TestFetchesOnlyWhatIsNeeded(t *testing.T) {
 	}
 }
 
+func TestReadCached(t *testing.T) {
+	dir, s := t.TempDir(), publish(t, servetest.Solid(servetest.Random(t), mib))
+	d, got := s.open(t, dir, 16*mib), make([]byte, 100_000)
+	if d.ReadCached(got, 5) {
+		t.Error("an empty cache served a read")
+	}
+	s.checkAll(t, d)
+	if d.ReadCached(got, -1) || d.ReadCached(got, mib-1) {
+		t.Error("a read outside the disk succeeded")
+	}
+	d.Record()
+	if !d.ReadCached(got, 5) || !bytes.Equal(got, s.content[5:100_005]) {
+		t.Error("a cached read failed or has wrong bytes")
+	}
+	if _, data := d.Hint(hintLimit); data < 100_000 {
+		t.Errorf("the recording covers %d bytes", data)
+	}
+	must(t, os.RemoveAll(dir))
+	if !d.ReadCached(got[:1], 100_004) || got[0] != s.content[100_004] {
+		t.Error("the last chunk is not kept in memory")
+	}
+}
+
 func TestFilledDiskSurvivesEvictionAndAnOutage(t *testing.T) {
 	random, dir := servetest.Random(t), t.TempDir()
 	s, other := publish(t, servetest.Solid(random, 2*mib)), publish(t, servetest.Solid(random, 2*mib))
