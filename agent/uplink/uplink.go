@@ -28,7 +28,6 @@ const (
 	reportDelay    = 100 * time.Millisecond // lets a report include the changes that follow at once
 	minPollPeriod  = time.Second
 	refusedDelay   = time.Minute // between attempts that only an operator can make succeed
-	maxBusyRetries = 10          // of an agent that runs once
 
 	// Canceling a long poll for a new report closes its connection. So for busyPeriod after a change, a busy host sends
 	// a request that does not wait every busyInterval.
@@ -99,17 +98,14 @@ func (u *Uplink) isBusy() bool {
 	return len(u.busy) > 0
 }
 
-// Send reports without waiting for a change. An agent that runs once cannot leave a busy node, or addresses that time
-// out, to a later attempt.
+// Send reports without waiting for a change. An agent that runs once cannot leave addresses that time out to a later
+// attempt.
 func (u *Uplink) Send(ctx context.Context) error {
-	for n := 1; ; n++ {
-		err := u.exchange(ctx, 0)
-		pause := client.RetryAfter(err)
-		again := pause > 0 && n <= maxBusyRetries || errors.Is(err, context.DeadlineExceeded) && n < u.client.Nodes()
-		if !u.once || !again || backoff.Sleep(ctx, pause) != nil {
-			return err
-		}
+	err := u.exchange(ctx, 0)
+	for n := 1; u.once && n < u.client.Nodes() && errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil; n++ {
+		err = u.exchange(ctx, 0)
 	}
+	return err
 }
 
 // Run holds long polls until ctx ends. err is the result of the previous Send.

@@ -99,7 +99,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 	var failed failures
 	start := c.current.Load()
 	for i := range tries {
-		if c.isRemote(start+i) && !c.isRemote(start) && errors.Is(errors.Join(failed.network...), httpclient.ErrDeferred) {
+		if c.isRemote(start+i) && !c.isRemote(start) && c.onlyBusy(errors.Join(failed.network...)) {
 			continue // downloads would follow to the other region, although this one is only busy
 		}
 		resp, sent, err := c.try(ctx, c.base(start+i), k)
@@ -112,6 +112,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 			continue
 		}
 		if _, err = checkResponse(k, resp); !worthAnotherAddress(err) {
+			c.deferredSince.Store(nil)
 			if c.prefer(start, start+i); err != nil {
 				return nil, withRetryAfter(resp, err)
 			}
@@ -120,6 +121,17 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 		failed.responses = append(failed.responses, err)
 	}
 	return nil, failed.err(k)
+}
+
+// onlyBusy reports whether a node has deferred a handshake. After retryTimeout that counts as an outage, since a broken
+// server may send the same alert.
+func (c *Client) onlyBusy(err error) bool {
+	if !errors.Is(err, httpclient.ErrDeferred) {
+		return false
+	}
+	c.deferredSince.CompareAndSwap(nil, new(time.Now()))
+	since := c.deferredSince.Load()
+	return since == nil || time.Since(*since) < retryTimeout
 }
 
 // unreachable reports whether a call may be retried on another node. Either it had no effect, or repeating it is
@@ -149,6 +161,9 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 	}
 	for h, v := range k.header {
 		req.Header.Set(h, v)
+	}
+	if httpclient.IsDeferrable(ctx) {
+		req.Header.Set(httpclient.DeferrableHeader, "1")
 	}
 	required := c.seen.required(k)
 	req.Header.Set(v1.MinPositionHeader, required.String())

@@ -66,6 +66,8 @@ type Client struct {
 	seen    positions
 	retrier retrier
 
+	deferredSince atomic.Pointer[time.Time] // nil after a response
+
 	addresses atomic.Pointer[addressList] // bases, and those of Options.Nodes or Learn
 	region    string
 	ownCAs    []byte // in PEM; nil for the system's

@@ -32,7 +32,7 @@ const (
 // Limits for connections that have not completed the handshake.
 const (
 	handshakeTimeout = 10 * time.Second
-	maxPending       = 1024 // the agents of a stopping node all reconnect at once
+	maxPending       = 2048 // more than the Intake queues, so that the handshakes that it admits can finish
 )
 
 // Credentials are a node's certificate and trusted CAs. They may change while the port is open.
@@ -150,8 +150,10 @@ func (p *Port) accept(ctx context.Context) {
 			}
 			continue
 		}
-		done := waiting.add(c)
+		ctx, abort := context.WithCancel(ctx)
+		done := waiting.add(abortingConn{c, abort})
 		p.work.Go(func() {
+			defer abort()
 			defer done()
 			p.dispatch(ctx, c)
 		})

@@ -69,3 +69,11 @@ func (p *pending) add(c net.Conn) (done func()) {
 		p.conns.Remove(e) // a no-op if it was evicted
 	}
 }
+
+// abortingConn also ends a handshake's wait for admission when it is closed.
+type abortingConn struct {
+	net.Conn
+	abort context.CancelFunc
+}
+
+func (c abortingConn) Close() error { c.abort(); return c.Conn.Close() }

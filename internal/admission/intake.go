@@ -2,6 +2,7 @@ package admission
 
 import (
 	"context"
+	"math"
 	"runtime"
 	"sync/atomic"
 	"time"
@@ -34,18 +35,21 @@ func NewIntake(cores int) *Intake {
 	return in
 }
 
-// AdmitHandshake waits until a client's handshake may start. Deferrable ones have their own queue, and get ErrBusy if
-// it is full.
+// AdmitHandshake waits until a client's handshake may start. It returns ErrBusy if the queue is full. Deferrable ones
+// have a shorter queue of their own.
 func (in *Intake) AdmitHandshake(ctx context.Context, deferrable bool) error {
 	if deferrable {
-		return in.pollHandshakes.pass(ctx, true)
+		return in.pollHandshakes.pass(ctx, maxBacklog)
 	}
-	return in.handshakes.pass(ctx, false)
+	return in.handshakes.pass(ctx, 2*maxBacklog)
 }
 
 // AdmitRequest waits until a host's request may start. A deferrable one gets ErrBusy if the queue is full.
 func (in *Intake) AdmitRequest(ctx context.Context, deferrable bool) error {
-	return in.requests.pass(ctx, deferrable)
+	if deferrable {
+		return in.requests.pass(ctx, maxBacklog)
+	}
+	return in.requests.pass(ctx, math.MaxInt64)
 }
 
 // SetMemoryShort halves the rates of handshakes, or restores them. Requests keep theirs, since they need more memory
@@ -76,10 +80,10 @@ type gate struct {
 	halved                       atomic.Bool
 }
 
-func (g *gate) pass(ctx context.Context, deferrable bool) error {
+func (g *gate) pass(ctx context.Context, maxWaiting int64) error {
 	defer g.waiting.Add(-1)
-	if g.waiting.Add(1) > maxBacklog {
-		if g.overflows.Add(1); deferrable {
+	if n := g.waiting.Add(1); n > maxBacklog {
+		if g.overflows.Add(1); n > maxWaiting {
 			return ErrBusy
 		}
 	}

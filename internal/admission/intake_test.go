@@ -58,3 +58,16 @@ func TestBatchNeverSharesACallThatHasBegun(t *testing.T) {
 		}
 	})
 }
+
+func TestQueueOfOtherHandshakesIsBounded(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		in := NewIntake(1)
+		for range handshakesPerCore + 2*maxBacklog {
+			go in.AdmitHandshake(t.Context(), false)
+			synctest.Wait()
+		}
+		if err := in.AdmitHandshake(t.Context(), false); !errors.Is(err, ErrBusy) || in.Backlog() != 2*maxBacklog {
+			t.Errorf("%v with %d waiting", err, in.Backlog())
+		}
+	})
+}

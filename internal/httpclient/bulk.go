@@ -16,6 +16,9 @@ import (
 // will try again if the handshake is refused.
 const ProtoDeferrable = "loggia-deferrable"
 
+// DeferrableHeader says the same of a request.
+const DeferrableHeader = "Loggia-Deferrable"
+
 // ErrDeferred means that a node has refused a deferrable handshake.
 var ErrDeferred = errors.New("the node is probably busy with other hosts")
 
@@ -25,6 +28,9 @@ type deferrableKey struct{}
 func Deferrable(ctx context.Context) context.Context {
 	return context.WithValue(ctx, deferrableKey{}, true)
 }
+
+// IsDeferrable reports whether ctx comes from Deferrable.
+func IsDeferrable(ctx context.Context) bool { return ctx.Value(deferrableKey{}) != nil }
 
 type dialFunc func(ctx context.Context, network, addr string) (net.Conn, error)
 
@@ -42,7 +48,7 @@ func dialTLS(dial dialFunc, conf *tls.Config, timeout time.Duration) dialFunc {
 		}
 		own := conf.Clone()
 		own.NextProtos = []string{"http/1.1"}
-		deferrable := ctx.Value(deferrableKey{}) != nil
+		deferrable := IsDeferrable(ctx)
 		if deferrable {
 			own.NextProtos = append(own.NextProtos, ProtoDeferrable)
 		}

@@ -52,19 +52,22 @@ func TestNoOfferFromAStaleNodeOrOutsideTheScope(t *testing.T) {
 	})
 }
 
-func TestOverloadMakesNoHostOffline(t *testing.T) {
+func TestOverloadExcusesSilenceForALimitedTime(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		refused, admitted := c.addHost("refused"), c.addHost("admitted")
 		refused.sync(1)
-		for range 5 {
-			for range 600 {
-				go c.nodes[1].o.Intake.AdmitHandshake(t.Context(), true)
+		overload := func(minutes int) {
+			for range minutes {
+				for range 600 {
+					go c.nodes[1].o.Intake.AdmitHandshake(t.Context(), true)
+				}
+				admitted.sync(1)
+				c.elapse(time.Minute)
 			}
-			admitted.sync(1)
-			c.elapse(time.Minute)
 		}
+		overload(14)
 		refused.expect(true, "")
-		c.elapse(offlineTimeout)
+		overload(2)
 		refused.expect(false, "")
 	})
 }

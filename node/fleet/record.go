@@ -88,7 +88,8 @@ func (r *record) change(host *gallery.Host, at moment) *command.HostChange {
 	}
 	timeout := timeoutOf(r.report.Agent)
 	grace := at.now-at.listening <= timeout
-	online := r.contacted && at.now-r.last <= timeout || stored.Online && grace
+	excused := at.overloaded && at.now-max(r.last, at.listening) <= timeout+maxExcused
+	online := r.contacted && at.now-r.last <= timeout || stored.Online && (grace || excused)
 
 	report := &command.HostReport{Agent: r.report.Agent, Images: withinScope(at.view, host, r.report.Images)}
 	report.Agent.Duplicate = r.sessions.interleave(at.now) || r.machines.interleave(at.now) || stored.Agent.Duplicate && grace

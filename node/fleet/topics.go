@@ -12,7 +12,7 @@ import (
 )
 
 // A group is woken one request per wakeInterval, or several if that would take longer than maxWakeTime. While the node is
-// congested it is woken more slowly, since each woken agent sends requests, and one of release 0.4.0 also reconnects.
+// congested it is woken at half the rate, since each woken agent sends requests, and one of release 0.4.0 also reconnects.
 const (
 	wakeInterval = 20 * time.Millisecond
 	maxWakeTime  = 7 * time.Second
@@ -80,7 +80,7 @@ func (t *topics) watch(ctx context.Context, g *group) {
 	for batch := 1 + len(waiters)/int(maxWakeTime/wakeInterval); len(waiters) > 0; {
 		n := min(batch, len(waiters))
 		if t.intake.Congested() {
-			n = 1
+			n = (n + 1) / 2
 		}
 		for _, wake := range waiters[:n] {
 			(*wake)()

@@ -19,6 +19,10 @@ const (
 	scanInterval = 15 * time.Second
 	// stallLimit is the gap between two scans after which the leader, and not the hosts, is taken to have been away.
 	stallLimit = time.Minute
+	// For overloadGrace after a node's overload, hosts may be silent for maxExcused longer. That has a limit because
+	// anybody who reaches the port can cause an overload.
+	overloadGrace = 90 * time.Second
+	maxExcused    = 12 * time.Minute
 )
 
 // tracker is what the leader knows about the hosts in addition to the state. It lasts for one term.
@@ -31,9 +35,10 @@ type tracker struct {
 	mu      sync.Mutex
 	records map[gallery.HostID]*record
 	touched map[gallery.HostID]bool // since the last batch
-	// listening is the time since which the tracker has received all contacts. Silence before it says nothing about a host.
-	listening time.Duration
-	scanned   time.Duration
+	// listening is the time since which the tracker has received contacts. Silence before it says nothing about a host.
+	listening    time.Duration
+	scanned      time.Duration
+	excusedUntil time.Duration // a silent host may have been turned away
 }
 
 func (t *tracker) now() time.Duration { return time.Since(t.start) }
@@ -47,7 +52,7 @@ func (f *Fleet) Receive(request Request) (Response, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if request.Overloaded {
-		t.listening = t.now()
+		t.excusedUntil = t.now() + overloadGrace
 	}
 	at := t.moment()
 	if request.Tracker == t.id {
@@ -74,10 +79,12 @@ type moment struct {
 	view           *state.View
 	now, listening time.Duration
 	clusterTime    time.Time
+	overloaded     bool
 }
 
 func (t *tracker) moment() moment {
-	return moment{view: t.fleet.o.State.View(), now: t.now(), listening: t.listening, clusterTime: t.fleet.o.Clock.Now()}
+	return moment{view: t.fleet.o.State.View(), now: t.now(), listening: t.listening, clusterTime: t.fleet.o.Clock.Now(),
+		overloaded: t.now() < t.excusedUntil}
 }
 
 func (m moment) clusterTimeOf(t time.Duration) time.Time { return m.clusterTime.Add(t - m.now).UTC() }

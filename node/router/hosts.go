@@ -4,14 +4,15 @@ import (
 	"context"
 	"math/rand/v2"
 	"net/http"
+	"path"
 	"strconv"
-	"strings"
 	"time"
 
 	"loggia/api/authn"
 	"loggia/api/resource"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/httpclient"
 )
 
 // A refused agent returns after 1 to 3 times this many seconds.
@@ -20,13 +21,14 @@ const minRetryAfter = 3
 // errBusy has status 429, because agents respond to 503 with a new connection to the next node.
 var errBusy = &gallery.Error{Kind: gallery.ErrLimit, Message: "the node has too many requests of hosts; try again later"}
 
-// admitHosts paces the requests of hosts, except downloads, which have their own queue. It refuses only polls: an agent
-// would report a refused lookup as its own failure. A host has one request in the queue at a time, so it cannot fill it.
+// admitHosts paces the requests of hosts, except downloads, which have their own queue. It refuses only the polls of
+// agents that say they will try again. A host has one request in the queue at a time, so it cannot fill it.
 func (rt *Router) admitHosts(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if p, _ := authn.From(r.Context()); p.Host != "" && !strings.Contains(r.URL.Path, "/disks/") {
+		if p, _ := authn.From(r.Context()); p.Host != "" && !isDownload(r.URL.Path) {
+			deferrable := r.Method == http.MethodPost && r.Header.Get(httpclient.DeferrableHeader) != ""
 			if rt.queuedHosts.With(r.Context(), string(p.Host), func() error {
-				return rt.o.Intake.AdmitRequest(r.Context(), r.Method == http.MethodPost)
+				return rt.o.Intake.AdmitRequest(r.Context(), deferrable)
 			}) != nil {
 				w.Header().Set("Retry-After", strconv.Itoa(minRetryAfter+rand.N(2*minRetryAfter+1)))
 				rt.Refuse(w, r, errBusy)
@@ -35,6 +37,11 @@ func (rt *Router) admitHosts(next http.Handler) http.Handler {
 		}
 		next.ServeHTTP(w, r)
 	})
+}
+
+func isDownload(urlPath string) bool {
+	is, _ := path.Match("/v1/galleries/*/images/*/versions/*/disks/*/*", urlPath) // the pattern is valid
+	return is
 }
 
 // hostBarrierPause is the least time between two read barriers for the lookups of hosts.

@@ -20,10 +20,14 @@ func TestOnlyPollsAreRefusedUnderOverload(t *testing.T) {
 		handler := New(Options{Intake: admission.NewIntake(1)}).admitHosts(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 		send := func(host, method, path string) *httptest.ResponseRecorder {
 			w, ctx := httptest.NewRecorder(), authn.With(t.Context(), authn.Principal{Host: gallery.HostID(host)})
-			handler.ServeHTTP(w, httptest.NewRequestWithContext(ctx, method, path, nil))
+			r := httptest.NewRequestWithContext(ctx, method, path, nil)
+			if host != "old" {
+				r.Header.Set("Loggia-Deferrable", "1")
+			}
+			handler.ServeHTTP(w, r)
 			return w
 		}
-		const poll, version = "/v1/agent/sync", "/v1/galleries/g/images/i/versions/1.0.0"
+		const poll, version = "/v1/agent/sync", "/v1/galleries/disks/images/i/versions/1.0.0"
 		var storm sync.WaitGroup
 		defer storm.Wait()
 		flood := func(hosts int) {
@@ -44,6 +48,11 @@ func TestOnlyPollsAreRefusedUnderOverload(t *testing.T) {
 			send("h", http.MethodPost, version+"/disks/os/frames").Code != http.StatusOK || time.Since(began) > 0 {
 			t.Error("an operator or a download was held up")
 		}
+		storm.Go(func() {
+			if send("old", http.MethodPost, poll).Code != http.StatusOK {
+				t.Error("an agent of 0.4.0 was refused")
+			}
+		})
 		if send("h", http.MethodGet, version).Code != http.StatusOK || time.Since(began) == 0 {
 			t.Error("a lookup must wait and succeed")
 		}
