@@ -29,9 +29,10 @@ const (
 	minPollPeriod  = time.Second
 	refusedDelay   = time.Minute // between attempts that only an operator can make succeed
 
-	// Canceling a long poll for a new report closes its connection. So for busyPeriod after a change, a busy host sends
-	// a request that does not wait every busyInterval.
-	busyPeriod   = 5 * time.Second
+	// Canceling a long poll for a new report closes its connection. So after a change, a busy host first sends busyRequests
+	// that do not wait. They are busyInterval apart, and up to twice maxSlowdown more if responses are slow.
+	busyRequests = 3
+	maxSlowdown  = 4 * time.Second
 	busyInterval = 1500 * time.Millisecond
 )
 
@@ -59,8 +60,8 @@ type Uplink struct {
 	short  chan struct{} // held during a request that does not wait, so that the next one finds the connection free
 	idle   chan struct{} // signals that busy has become empty
 
-	cursor        string
-	cursorChanged time.Time
+	cursor   string
+	busyLeft int // of busyRequests
 
 	mu   sync.Mutex
 	busy map[string]bool
@@ -135,8 +136,11 @@ func (u *Uplink) Run(ctx context.Context, err error) {
 		err = u.exchange(ctx, wait)
 		took := time.Since(began)
 		pause, due = min(wait, minPollPeriod-took), time.Now().Add(busyInterval)
-		if wait == 0 && !u.cursorChanged.Before(began) { // the change was noticed late, so its result is reported early
+		if wait == 0 && u.busyLeft == busyRequests { // the change was noticed late, so its result is reported early
 			due = time.Now().Add(busyInterval / 4)
+		}
+		if wait == 0 {
+			due = due.Add(2 * min(took, maxSlowdown))
 		}
 		switch {
 		case err == nil && wait > 0:
@@ -154,9 +158,10 @@ func needsOperator(err error) bool {
 
 // awaitWorkers delays a long poll that would soon be canceled. It returns true if a request is due meanwhile.
 func (u *Uplink) awaitWorkers(ctx context.Context, due time.Time) bool {
-	for ctx.Err() == nil && due.Sub(u.cursorChanged) <= busyPeriod && u.isBusy() {
+	for ctx.Err() == nil && u.busyLeft > 0 && u.isBusy() {
 		select {
 		case <-time.After(time.Until(due)):
+			u.busyLeft--
 			return true
 		case <-u.idle:
 		case <-ctx.Done():
@@ -189,7 +194,7 @@ func (u *Uplink) exchange(ctx context.Context, wait time.Duration) error {
 	case err == nil:
 		changed := got.Cursor != u.cursor
 		if changed {
-			u.cursor, u.cursorChanged = got.Cursor, time.Now()
+			u.cursor, u.busyLeft = got.Cursor, busyRequests
 		}
 		u.host.Apply(got.AgentSyncResult, changed, address == u.client.Address() && address == u.client.Addresses()[0])
 	case ctx.Err() != nil:
@@ -211,7 +216,7 @@ func (u *Uplink) roundTrip(ctx context.Context, request v1.AgentSync) (response,
 		select {
 		case u.short <- struct{}{}:
 			defer func() { <-u.short }()
-		case <-time.After(busyPeriod): // a silent node must not hold up the workers one after another
+		case <-time.After(requestTimeout): // a silent node must not hold up the workers one after another
 		case <-ctx.Done():
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"slices"
 	"time"
 
@@ -30,7 +31,9 @@ func (s *simulation) converge(ctx context.Context, change func() error) (delays,
 		all = append(all, a.lastTimes().learned.Sub(began))
 	}
 	slices.Sort(all)
-	return delays{all[len(all)/2], all[(len(all)*99+99)/100-1]}, nil
+	learned := delays{all[len(all)/2], all[(len(all)*99+99)/100-1]}
+	fmt.Fprintf(os.Stderr, "  learned: %+v\n", learned)
+	return learned, nil
 }
 
 // rollOut runs a rollout in three waves. It returns the time from the last switch in each wave to the first agent's

@@ -91,6 +91,7 @@ func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
 		if err == nil {
 			fmt.Fprintln(os.Stderr, "phase:", name)
 			*p, err = s.measure(ctx, probe, work)
+			fmt.Fprintf(os.Stderr, "  %v, nodes %v, %+v\n", p.Wall.Round(time.Second), p.Servers, p.counters)
 		}
 	}
 	run("start", &r.Start, func() error {
