@@ -26,7 +26,7 @@ const (
 // barrier is a read barrier that began after all of its requests had joined it. They also share its offers.
 type barrier struct {
 	confirmed bool
-	offers    sync.Map // offerKey -> *v1.Offer, which may be nil
+	offers    sync.Map // offerKey -> func() *v1.Offer, which may return nil
 }
 
 type offerKey struct {
@@ -54,15 +54,14 @@ func (p *poll) offers(v *state.View, host *gallery.Host) (all []v1.Offer) {
 		}
 		t := release{state.Assign(v, host, followed, p.report.Images), p.report.Agent.Region}
 		key := offerKey{host.Ref.Subscription, image.Follow, observation{t, p.fleet.values.of(v, t)}}
-		shared, ok := p.barrier.offers.Load(key)
-		if !ok {
+		shared, _ := p.barrier.offers.LoadOrStore(key, sync.OnceValue(func() *v1.Offer {
 			offer := p.lookUp(v, image.Follow, t)
 			if t.value(p.fleet.o.State.View()) != key.release.value { // the lookups may have read a later state than v
-				offer = nil
+				return nil
 			}
-			shared, _ = p.barrier.offers.LoadOrStore(key, offer)
-		}
-		if offer := shared.(*v1.Offer); offer != nil {
+			return offer
+		}))
+		if offer := shared.(func() *v1.Offer)(); offer != nil {
 			all = append(all, *offer)
 		}
 	}
