@@ -69,7 +69,7 @@ func (s *sim) addHost(g galleryState) {
 	}
 	s.awaitCalm()
 	s.must(owner.user, "add "+h.name, func(ctx context.Context, c *session) error {
-		added, err := c.AddHost(ctx, v1.HostRequest{Name: h.name, Scope: []string{g.name}})
+		added, err := c.AddHost(ctx, v1.HostRequest{Name: h.name, Scope: []string{g.name}, Labels: map[string]string{"name": h.name}})
 		h.token = added.Token
 		return err
 	})

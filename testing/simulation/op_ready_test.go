@@ -71,7 +71,7 @@ func (s *sim) checkReadyHosts() {
 	for _, h := range all[fleetHost](s) {
 		var rollouts v1.List[v1.Rollout]
 		if s.disturbed() || s.try(h.like.owner.user, s.nodeIn(), func(ctx context.Context, c *session) (err error) {
-			rollouts, err = c.Rollouts(ctx, v1.HostQuery{Image: h.gallery + "/os/stable"})
+			rollouts, err = c.Rollouts(ctx, v1.HostQuery{Image: h.gallery + "/os/stable", Labels: map[string]string{"name": h.name}})
 			return err
 		}) != nil || len(rollouts.Value) == 0 || rollouts.Value[0].Counts.Ready+rollouts.Value[0].Counts.OfflineReady == 0 {
 			continue
