@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -14,6 +15,8 @@ type rounds struct {
 	next    *round // not started yet, so new reads may join it
 	running bool
 	first   *termBarrier // of the latest term that needed one, or nil
+
+	requests atomic.Int32 // running requests for a term; needs no lock
 }
 
 // termBarrier is the first barrier of a term. All callers in that term share it.
@@ -212,7 +215,7 @@ func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask 
 			continue
 		}
 		n.spawn(func() { // does not run if the node is closing, but then ctx is canceled
-			t, err := ask(ctx, s.ID)
+			t, err := n.requestTerm(ctx, ask, s.ID)
 			answers <- err == nil && t == term
 		})
 	}
@@ -253,4 +256,19 @@ func (n *Node) lastCommand(i uint64) uint64 {
 	}
 	applied, _ := n.o.Machine.Applied()
 	return min(applied, i)
+}
+
+// maxLateRequests limits the requests for a term that may outlive their rounds, as those to a silent voter do.
+const maxLateRequests = 16
+
+// requestTerm lets a request finish after a quorum has ended its round. Canceling it would close its connection, so that
+// each read barrier would cost the slowest voter a TLS handshake.
+func (n *Node) requestTerm(ctx context.Context, ask Ask, voter string) (uint64, error) {
+	defer n.rounds.requests.Add(-1)
+	if n.rounds.requests.Add(1) <= maxLateRequests {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(n.ctx, roundTimeout)
+		defer cancel()
+	}
+	return ask(ctx, voter)
 }

@@ -222,3 +222,23 @@ func TestReadIndexIsACommand(t *testing.T) {
 		}
 	})
 }
+
+func TestReadIndexLetsTheSlowestVoterRespond(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := newLab(t, 1, 3)
+		l.write("first")
+		m, fast, late := l.leader(), make(chan bool, 1), make(chan error, 1)
+		fast <- true
+		_, err := m.ReadIndex(t.Context(), func(ctx context.Context, voter string) (uint64, error) {
+			select {
+			case <-fast:
+			case <-time.After(time.Second):
+				late <- ctx.Err()
+			}
+			return m.ask(ctx, voter)
+		})
+		if canceled := <-late; err != nil || canceled != nil {
+			t.Errorf("the read returned %v, and the slow request ended with %v", err, canceled)
+		}
+	})
+}
