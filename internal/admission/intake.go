@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// What one core admits per batchInterval. Each rate takes about a quarter of the core.
-	batchInterval     = 20 * time.Millisecond
-	handshakesPerCore = 4
-	requestsPerCore   = 20
+	// What one core admits per batchInterval. Raft's goroutines queue behind a batch, so it is only a few milliseconds of work.
+	batchInterval     = 5 * time.Millisecond
+	handshakesPerCore = 1
+	requestsPerCore   = 3
 
 	// maxBacklog is the length at which a queue refuses work that can be repeated later. At congestedBacklog, the node
 	// should stop causing more.
@@ -23,7 +23,7 @@ const (
 // Intake limits the rate at which a node starts TLS handshakes and the requests of hosts, so that thousands at once
 // cannot delay Raft. It is safe for concurrent use.
 type Intake struct {
-	handshakes, pollHandshakes, requests gate
+	handshakes, pollHandshakes, requests, resumes gate
 }
 
 // NewIntake returns the Intake of a node with that many cores.
@@ -32,6 +32,7 @@ func NewIntake(cores int) *Intake {
 	in.handshakes.batch = make(chan struct{}, cores*handshakesPerCore)
 	in.pollHandshakes.batch = make(chan struct{}, cores*handshakesPerCore)
 	in.requests.batch = make(chan struct{}, cores*requestsPerCore)
+	in.resumes.batch = make(chan struct{}, cores*requestsPerCore)
 	return in
 }
 
@@ -51,6 +52,9 @@ func (in *Intake) AdmitRequest(ctx context.Context, deferrable bool) error {
 	}
 	return in.requests.pass(ctx, math.MaxInt64)
 }
+
+// AdmitResume waits until a request that has waited may continue, or until ctx ends. Thousands can be due at once.
+func (in *Intake) AdmitResume(ctx context.Context) { _ = in.resumes.pass(ctx, math.MaxInt64) }
 
 // SetMemoryShort halves the rates of handshakes, or restores them. Requests keep theirs, since they need more memory
 // in the queue than after it.

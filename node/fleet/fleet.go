@@ -57,6 +57,8 @@ type Fleet struct {
 	barriers admission.Batcher[*barrier]
 	tracker  atomic.Pointer[tracker] // nil unless this node leads
 
+	leaderless atomic.Bool // a wait for an election has timed out
+
 	requests, changes, deferred atomic.Int64
 }
 

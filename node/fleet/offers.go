@@ -19,6 +19,8 @@ import (
 const (
 	// barrierPause is the least time between two read barriers for polls.
 	barrierPause = 100 * time.Millisecond
+	// electionTime is how long polls wait for a new leader.
+	electionTime = 4 * time.Second
 	// maxOfferPart limits the bytes of an offer's version, image and signatures, each. The agent looks up larger ones.
 	maxOfferPart = 32 << 10
 )
@@ -37,8 +39,20 @@ type offerKey struct {
 
 func (p *poll) awaitBarrier() {
 	p.barrier = p.fleet.barriers.Do(barrierPause, func() *barrier {
+		p.fleet.awaitElection()
 		return &barrier{confirmed: p.fleet.o.Reads.Confirm(context.Background())}
 	})
+}
+
+// awaitElection waits for a leader, once in each outage. A response without one sends its agent to another node, and the
+// handshakes of a whole fleet would cause the next election.
+func (f *Fleet) awaitElection() {
+	for deadline := time.Now().Add(electionTime); !f.polls.stopped.Load(); time.Sleep(barrierPause) {
+		if _, known := f.o.Raft.Leader(); known || f.leaderless.Load() || time.Now().After(deadline) {
+			f.leaderless.Store(!known)
+			return
+		}
+	}
 }
 
 // offers returns what a host should hold. v was read after the request's barrier. Whatever is in doubt gets no offer, so

@@ -71,3 +71,21 @@ func TestOverloadExcusesSilenceForALimitedTime(t *testing.T) {
 		refused.expect(false, "")
 	})
 }
+
+func TestPollsOutwaitAnElectionButNotAnOutage(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.publish(1)
+		a := c.addHost("a")
+		a.wantOffers = true
+		a.sync(1)
+		for _, gap := range []time.Duration{electionTime / 2, 2 * electionTime} {
+			c.nodes[1].partitioned.Store(true)
+			request := a.poll(1, 0)
+			c.elapse(gap)
+			c.nodes[1].partitioned.Store(false)
+			if got := <-request; got.NoLeader != (gap > electionTime) {
+				t.Errorf("after %v without a leader: %+v", gap, got)
+			}
+		}
+	})
+}

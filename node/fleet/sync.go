@@ -106,8 +106,9 @@ func (p *poll) step(ctx context.Context, w http.ResponseWriter) (wait func()) {
 		err = p.begin(ctx)
 	}
 	if err == nil {
-		if result, wait, err = p.evaluate(); wait != nil {
-			return wait
+		var event func()
+		if result, event, err = p.evaluate(); event != nil {
+			return func() { event(); p.fleet.o.Intake.AdmitResume(ctx) }
 		}
 	}
 	p.fleet.polls.leave(p)
@@ -177,6 +178,9 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 	}
 	status, cluster := view.HostStatus(host.Ref), view.Cluster()
 	_, hasLeader := f.o.Raft.Leader()
+	if !hasLeader && needsBarrier { // the barrier waits for an election
+		return result, p.awaitBarrier, nil
+	}
 	result = v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
 		Duplicate: status != nil && status.Agent.Duplicate, Matches: matches, Retry: host.Retry, Offers: result.Offers,
 		Position: v1.Position{Cluster: string(cluster.ID), Generation: cluster.Generation, Index: view.Index()}}

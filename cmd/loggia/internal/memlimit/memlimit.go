@@ -39,7 +39,7 @@ func ServerNeeds() int64 {
 	metrics.Read(samples)
 	value := func(i int) int64 { return int64(samples[i].Value.Uint64()) }
 	outsideHeap, live, scanned := value(0)-value(1)-value(2)-value(3)-value(4), value(5), value(6)
-	return outsideHeap + live + live/6 + min(scanned, live)/3
+	return outsideHeap + live + live/6 + min(scanned, live)
 }
 
 // LimitClient sets the limit for client commands, unless GOMEMLIMIT has set one. It raises the limit while a command
