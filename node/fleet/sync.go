@@ -108,7 +108,11 @@ func (p *poll) step(ctx context.Context, w http.ResponseWriter) (wait func()) {
 	if err == nil {
 		var event func()
 		if result, event, err = p.evaluate(); event != nil {
-			return func() { event(); p.fleet.o.Intake.AdmitResume(ctx) }
+			return func() {
+				if event(); !p.fleet.polls.stopped.Load() {
+					p.fleet.o.Intake.AdmitResume(ctx)
+				}
+			}
 		}
 	}
 	p.fleet.polls.leave(p)
