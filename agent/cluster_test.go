@@ -261,3 +261,15 @@ func (c *fakeCluster) get(parts []string) (any, error) {
 	}
 	return v, nil
 }
+
+func (c *fakeCluster) allReports() []v1.AgentReport {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.reports
+}
+
+func (c *fakeCluster) lastReport() v1.AgentReport {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.report
+}

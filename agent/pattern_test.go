@@ -32,7 +32,7 @@ func (c *fakeCluster) match(names ...string) {
 
 func (h *host) wantNames(followed, retired int) {
 	h.t.Helper()
-	if r := h.report; len(r.Images) != followed || len(r.RetiredImages) != retired {
+	if r := h.lastReport(); len(r.Images) != followed || len(r.RetiredImages) != retired {
 		h.t.Fatalf("reported %+v, want %d followed and %d retired names", r, followed, retired)
 	}
 }
@@ -99,7 +99,7 @@ func TestPatternKeepsItsNamesAtTheLimitAndAfterARestart(t *testing.T) {
 		h.refuse(nil)
 		h.sleep(30 * time.Second)
 		h.wantNames(v1.MaxReportImages, 0)
-		if r := h.report.Overflow; r == nil || !strings.Contains(r.Error, `"a": a host follows at most 32`) {
+		if r := h.lastReport().Overflow; r == nil || !strings.Contains(r.Error, `"a": a host follows at most 32`) {
 			h.t.Fatalf("overflow: %+v", r)
 		}
 	})

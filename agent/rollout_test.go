@@ -47,9 +47,9 @@ func TestRetryEndsTheBackoff(t *testing.T) {
 		h.settle()
 		h.wantCalls("check", checks+1)
 		h.wantReport("current=1.0.0 target=2.0.0 held=[1.0.0 2.0.0]", "")
-		for _, r := range h.reports {
-			if h.report.Retry != 7 || r.Retry == 7 && r.Images[0].Error != "" {
-				h.t.Fatalf("reported %+v, and finally %+v", r, h.report)
+		for _, r := range h.allReports() {
+			if h.lastReport().Retry != 7 || r.Retry == 7 && r.Images[0].Error != "" {
+				h.t.Fatalf("reported %+v, and finally %+v", r, h.lastReport())
 			}
 		}
 	})
@@ -63,8 +63,9 @@ func TestRetryOfTheCurrentVersionIsAcknowledgedWithItsResult(t *testing.T) {
 		h.change(func() { h.retry = 7 })
 		h.start()
 		for _, want := range []uint64{0, 7} {
-			if h.wantReport("current=1.0.0 target=1.0.0 held=[1.0.0]", "broken"); h.report.Retry != want {
-				h.t.Errorf("acknowledged %d, want %d", h.report.Retry, want)
+			h.wantReport("current=1.0.0 target=1.0.0 held=[1.0.0]", "broken")
+			if h.lastReport().Retry != want {
+				h.t.Errorf("acknowledged %d, want %d", h.lastReport().Retry, want)
 			}
 			h.settle()
 		}

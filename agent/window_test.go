@@ -47,7 +47,7 @@ func TestWindowDelaysTheStartOfADownload(t *testing.T) {
 		h.sleep(2 * time.Minute)
 		h.wantCalls("download", 0)
 		h.wantReport("current= target=1.0.0 held=[]", "")
-		for _, report := range h.reports {
+		for _, report := range h.allReports() {
 			if r := report.Images[0]; (r.Target == "") != (r.Window == "") || r.LastError != "" {
 				h.t.Fatalf("reported %+v", r)
 			}
