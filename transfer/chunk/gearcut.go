@@ -65,6 +65,10 @@ func scan(b []byte, fp, limit uint64) (uint64, int) {
 }
 
 // scanLanes reports whether any fingerprint in the two lanes of b is below limit. If not, it returns the final one.
+//
+// It shares no state. Instrumenting its read of each byte would slow down every test under the race detector.
+//
+//go:norace
 func scanLanes(b []byte, f, limit uint64) (last uint64, found bool) {
 	x, y := b[:lane:lane], b[lane:2*lane:2*lane]
 	var g uint64
