@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"loggia/testing/harness/bubble"
 )
 
@@ -148,8 +150,13 @@ func TestProposeReportsOutcome(t *testing.T) {
 	})
 }
 
-func TestLeaseMustCoverRoundTrip(t *testing.T) {
+// A shorter lease would depose a busy leader that no follower has missed.
+func TestLeaseLastsAsLongAsFollowersWait(t *testing.T) {
 	for _, d := range []time.Duration{0, time.Millisecond, 100 * time.Millisecond, 300 * time.Millisecond} {
+		var c raft.Config
+		if timings(d, &c); c.LeaderLeaseTimeout != c.HeartbeatTimeout || c.LeaderLeaseTimeout < max(time.Second, 10*d) {
+			t.Errorf("rtt %v: lease %v, heartbeat timeout %v", d, c.LeaderLeaseTimeout, c.HeartbeatTimeout)
+		}
 		_, err := Open(t.Context(), Options{NodeID: "a", RTT: d, Transport: failingTransport, Machine: newLedger(), Logger: discard})
 		if !errors.Is(err, errTest) { // the timings were accepted
 			t.Errorf("rtt %v: %v", d, err)

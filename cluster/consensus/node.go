@@ -55,9 +55,7 @@ const (
 // Open starts the node from its directory. A node without state waits for Bootstrap, or for a leader to add it.
 func Open(_ context.Context, o Options) (*Node, error) {
 	conf := raft.DefaultConfig()
-	if err := timings(o.RTT, conf); err != nil {
-		return nil, err
-	}
+	timings(o.RTT, conf)
 	notify := make(chan bool, 16)
 	conf.LocalID, conf.NotifyCh, conf.Logger = raft.ServerID(o.NodeID), notify, logbridge.HC(o.Logger)
 	conf.MaxAppendEntries, conf.TrailingLogs = maxAppend, trailing

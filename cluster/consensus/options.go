@@ -3,7 +3,6 @@ package consensus
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"net"
@@ -80,17 +79,13 @@ type Dialer func(ctx context.Context, addr, nodeID string) (net.Conn, error)
 // Transport creates the Raft transport from the node's options.
 type Transport func(o Options) (raft.Transport, io.Closer, error)
 
-// timings derives Raft's timeouts from the round-trip time. The heartbeat and election timeouts are max(1 s, 10 RTT),
-// and the leader lease is 40% of that.
-func timings(rtt time.Duration, c *raft.Config) error {
+// timings derives Raft's timeouts from the round-trip time. The heartbeat timeout, the election timeout and the leader
+// lease are max(1 s, 10 RTT). No read relies on the lease, and a shorter one would only depose a busy leader before any
+// follower misses it.
+func timings(rtt time.Duration, c *raft.Config) {
 	beat := max(time.Second, 10*rtt)
-	c.HeartbeatTimeout, c.ElectionTimeout = beat, beat
-	c.LeaderLeaseTimeout = beat * 2 / 5
+	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = beat, beat, beat
 	// The notifier announces commits, so Raft's periodic empty append only serves followers that missed a notification.
 	// It should be rare, because it delays any new entry by a round trip while it is in flight.
 	c.CommitTimeout = beat / 2
-	if least := rtt + beat/5 + 100*time.Millisecond; c.LeaderLeaseTimeout < least {
-		return fmt.Errorf("rtt: %v: the leader's lease of %v would be below %v", rtt, c.LeaderLeaseTimeout, least)
-	}
-	return nil
 }
