@@ -2,6 +2,7 @@ package state
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"loggia/gallery"
@@ -13,7 +14,11 @@ import (
 func text[T ~string](b []byte, s T) []byte { return append(append(b, s...), 0) }
 
 func key[T ~string](parts ...T) []byte {
-	var b []byte
+	size := len(parts)
+	for _, p := range parts {
+		size += len(p)
+	}
+	b := slices.Grow([]byte(nil), size)
 	for _, p := range parts {
 		b = text(b, p)
 	}
@@ -21,7 +26,7 @@ func key[T ~string](parts ...T) []byte {
 }
 
 func galleryKey(r gallery.GalleryRef) []byte {
-	return text(key(string(r.Subscription)), r.Gallery.Fold())
+	return key(string(r.Subscription), string(r.Gallery.Fold()))
 }
 
 // applicationMark is the prefix of an application's name in a key. It lets applications share a table with images

@@ -46,15 +46,6 @@ func (w *Watch) Wait(ctx context.Context) error {
 	return set.WatchCtx(ctx)
 }
 
-func (w *Watch) add(ch, wholeTable <-chan struct{}) {
-	if w == nil {
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.set.AddWithLimit(maxWatched, ch, wholeTable)
-}
-
 // Changed returns a channel that is closed when the next entry is applied. Use Replaced to also detect a restored
 // snapshot.
 func (v *View) Changed() <-chan struct{} {
@@ -130,9 +121,14 @@ func (v *View) watchChannel(table string, ch <-chan struct{}) {
 	if v.watch == nil {
 		return
 	}
-	it, err := v.txn.Get(table, "id")
-	if err != nil {
-		panic(err) // tables are constants
+	v.watch.mu.Lock()
+	defer v.watch.mu.Unlock()
+	if len(v.watch.set) >= maxWatched {
+		it, err := v.txn.Get(table, "id")
+		if err != nil {
+			panic(err) // tables are constants
+		}
+		ch = it.WatchCh()
 	}
-	v.watch.add(ch, it.WatchCh())
+	v.watch.set.Add(ch)
 }
