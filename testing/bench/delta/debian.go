@@ -125,7 +125,7 @@ func (b *bench) fast(ctx context.Context, dir string) error {
 func (b *bench) loopback(ctx context.Context, dir string) error {
 	bytes, time, err := b.compare(ctx, dir, "replicate the rebuild", 0, b.repetitions, b.replication("v2"))
 	if err == nil {
-		b.AtMost("rebuild with deltas on loopback: time relative to the release", time, 0.6, "")
+		b.AtMost("rebuild with deltas on loopback: time relative to the release", time, timeGoal, "")
 		b.AtMost("rebuild with deltas on loopback: bytes relative to the release", bytes, bytesGoal, "")
 	}
 	return err

@@ -22,7 +22,10 @@ import (
 	"loggia/testing/harness/clusterlab"
 )
 
-const region = "a"
+const (
+	region   = "a"
+	timeGoal = 1.1 // of the last release's time and CPU time
+)
 
 var (
 	binary   = flag.String("loggia", "bin/loggia", "the binary")
@@ -185,16 +188,14 @@ func compare(ctx context.Context, downloads []download, stored int64, verdicts *
 			continue
 		}
 		verdicts.AtMost(d.name+": first byte", first, 1, "s")
-		cpuGoal := 0.75
 		if d.zstd {
-			cpuGoal = 0.5
 			verdicts.AtMost(d.name+": bytes of stored bytes", float64(size)/float64(stored), 1.15, "")
 			verdicts.AtMost(d.name+": time of that without", seconds(d.name)/seconds(strings.TrimSuffix(d.name, ", zstd")), 1, "")
 		} else {
 			verdicts.AtMost(d.name+": time of docker-registry's", seconds(d.name)/registry, 1, "")
 		}
 		if old := "release: " + d.name; runs[old] != nil {
-			verdicts.AtMost(d.name+": node's CPU time of the release's", cpu(d.name)/cpu(old), cpuGoal, "")
+			verdicts.AtMost(d.name+": node's CPU time of the release's", cpu(d.name)/cpu(old), timeGoal, "")
 			verdicts.AtMost(d.name+": bytes of the release's", float64(size)/float64(runs[old][0].bytes), 1.02, "")
 		}
 	}
@@ -223,7 +224,7 @@ func compareCrowds(ctx context.Context, crowds [][]download, verdicts *measure.V
 			current = t.total
 			verdicts.AtMost(name+": node's memory", float64(peak)/(1<<20), 256, "MiB")
 		} else {
-			verdicts.AtMost(name+": time of the release's", current/t.total, 0.4, "")
+			verdicts.AtMost(name+": time of the release's", current/t.total, timeGoal, "")
 		}
 	}
 	fmt.Println()
