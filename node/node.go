@@ -248,7 +248,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 		return err
 	}
 	n.life.onStop("port", func(context.Context) error { return n.port.Close() })
-	n.polls = longpoll.NewPool(n.port.Addr(), n.logger("port"))
+	n.polls = longpoll.NewPool(n.port.Addr(), n.intake, n.logger("port"))
 	n.peers = peer.NewClient(n.dialPeer)
 	n.directory = n.newDirectory()
 	n.peers.Log(n.logger("sources"))

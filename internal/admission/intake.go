@@ -13,6 +13,13 @@ const (
 	batchInterval     = 5 * time.Millisecond
 	handshakesPerCore = 1
 	requestsPerCore   = 3
+	returnsPerCore    = 2 // below requestsPerCore, since each becomes a request
+	resumesPerCore    = 8
+
+	// While requests wait to resume, a batch of returns is delayed by up to maxYields intervals.
+	maxYields = 8
+	// maxReturnWait is below the 20 s after which an agent takes a node for dead. The request may be refused instead.
+	maxReturnWait = 15 * time.Second
 
 	// maxBacklog is the length at which a queue refuses work that can be repeated later. At congestedBacklog, the node
 	// should stop causing more.
@@ -23,7 +30,7 @@ const (
 // Intake limits the rate at which a node starts TLS handshakes and the requests of hosts, so that thousands at once
 // cannot delay Raft. It is safe for concurrent use.
 type Intake struct {
-	handshakes, pollHandshakes, requests, resumes gate
+	handshakes, pollHandshakes, requests, returns, resumes gate
 }
 
 // NewIntake returns the Intake of a node with that many cores.
@@ -32,7 +39,9 @@ func NewIntake(cores int) *Intake {
 	in.handshakes.batch = make(chan struct{}, cores*handshakesPerCore)
 	in.pollHandshakes.batch = make(chan struct{}, cores*handshakesPerCore)
 	in.requests.batch = make(chan struct{}, cores*requestsPerCore)
-	in.resumes.batch = make(chan struct{}, cores*requestsPerCore)
+	in.returns.batch = make(chan struct{}, cores*returnsPerCore)
+	in.resumes.batch = make(chan struct{}, cores*resumesPerCore)
+	in.returns.yieldsTo = &in.resumes
 	return in
 }
 
@@ -53,6 +62,14 @@ func (in *Intake) AdmitRequest(ctx context.Context, deferrable bool) error {
 	return in.requests.pass(ctx, math.MaxInt64)
 }
 
+// AdmitReturn waits until the next poll on an open connection may be read. An unread poll needs no more memory than a
+// waiting one, so a whole fleet can queue here. Telling hosts of a change goes ahead of what they report about it.
+func (in *Intake) AdmitReturn(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, maxReturnWait)
+	defer cancel()
+	_ = in.returns.pass(ctx, math.MaxInt64)
+}
+
 // AdmitResume waits until a request that has waited may continue, or until ctx ends. Thousands can be due at once.
 func (in *Intake) AdmitResume(ctx context.Context) { _ = in.resumes.pass(ctx, math.MaxInt64) }
 
@@ -65,11 +82,15 @@ func (in *Intake) SetMemoryShort(short bool) {
 
 // Backlog returns the number of waiting handshakes and requests.
 func (in *Intake) Backlog() int64 {
+	return in.costlyBacklog() + in.returns.waiting.Load()
+}
+
+func (in *Intake) costlyBacklog() int64 {
 	return in.handshakes.waiting.Load() + in.pollHandshakes.waiting.Load() + in.requests.waiting.Load()
 }
 
-// Congested reports whether work arrives faster than it is admitted.
-func (in *Intake) Congested() bool { return in.Backlog() >= congestedBacklog }
+// Congested reports whether work that holds memory while it waits arrives faster than it is admitted.
+func (in *Intake) Congested() bool { return in.costlyBacklog() >= congestedBacklog }
 
 // Overflows counts the handshakes and requests that have found their queue full.
 func (in *Intake) Overflows() int64 {
@@ -82,6 +103,7 @@ type gate struct {
 	batch                        chan struct{} // one element for each admission in the current batch
 	admitted, waiting, overflows atomic.Int64
 	halved                       atomic.Bool
+	yieldsTo                     *gate // may be nil
 }
 
 func (g *gate) pass(ctx context.Context, maxWaiting int64) error {
@@ -108,6 +130,9 @@ func (g *gate) pass(ctx context.Context, maxWaiting int64) error {
 
 func (g *gate) nextBatch() {
 	runtime.Gosched() // the work that is ready to run goes first
+	for n := 0; n < maxYields && g.yieldsTo != nil && g.yieldsTo.waiting.Load() > 0; n++ {
+		time.Sleep(batchInterval)
+	}
 	for range g.admitted.Swap(0) {
 		<-g.batch
 	}

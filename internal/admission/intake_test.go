@@ -39,6 +39,35 @@ func TestStormOfPollsIsPacedAndDelaysNobodyElse(t *testing.T) {
 	}
 }
 
+func TestReturnsQueueWithoutRefusalsAndYieldToResumes(t *testing.T) {
+	for _, test := range []struct {
+		returns, resumes int
+		least, most      time.Duration
+	}{
+		{2000, 0, 999 * batchInterval, 999 * batchInterval},
+		{200, 200 * resumesPerCore, 250 * batchInterval, 299 * batchInterval}, // 99 intervals alone
+		{10_000, 0, maxReturnWait, maxReturnWait},
+	} {
+		bubble.Test(t, func(t *testing.T) {
+			in, began := NewIntake(1), time.Now()
+			var all sync.WaitGroup
+			for range test.resumes {
+				all.Go(func() { in.AdmitResume(t.Context()) })
+			}
+			for range test.returns {
+				all.Go(func() { in.AdmitReturn(t.Context()) })
+			}
+			synctest.Wait()
+			if in.Backlog() != int64(test.returns-returnsPerCore) || in.Congested() || in.Overflows() > 0 {
+				t.Errorf("%+v: backlog %d, %d overflows, congested: %t", test, in.Backlog(), in.Overflows(), in.Congested())
+			}
+			if all.Wait(); time.Since(began) < test.least || time.Since(began) > test.most {
+				t.Errorf("%+v: took %v", test, time.Since(began))
+			}
+		})
+	}
+}
+
 func TestBatchNeverSharesACallThatHasBegun(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		var b Batcher[time.Time]

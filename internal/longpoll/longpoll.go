@@ -5,12 +5,14 @@ package longpoll
 import (
 	"bytes"
 	"context"
-	"io"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
 	"runtime/debug"
 	"slices"
+	"strconv"
+	"sync"
 	"time"
 )
 
@@ -19,13 +21,24 @@ const IdleTimeout = 5 * time.Minute
 
 const writeTimeout = time.Minute
 
+// buffers holds the bodies and messages of responses. A release sends thousands per second.
+var buffers = sync.Pool{New: func() any { return new(bytes.Buffer) }}
+
+func release(b *bytes.Buffer) { b.Reset(); buffers.Put(b) }
+
 // A Step either responds and returns nil, or returns a function that blocks until the Step should run again. ctx is
 // the same for each run, and ends when the client has left or the response is sent.
 type Step func(ctx context.Context, w http.ResponseWriter) (wait func())
 
+// Intake paces the polls on held connections before they are read. *admission.Intake implements it.
+type Intake interface {
+	AdmitReturn(context.Context)
+}
+
 // Pool holds connections. It is also a listener that yields them again, which their server must serve.
 type Pool struct {
 	addr     net.Addr
+	intake   Intake
 	log      *slog.Logger
 	returned chan net.Conn
 	ctx      context.Context
@@ -33,9 +46,9 @@ type Pool struct {
 }
 
 // NewPool returns a Pool for the server at addr.
-func NewPool(addr net.Addr, log *slog.Logger) *Pool {
+func NewPool(addr net.Addr, intake Intake, log *slog.Logger) *Pool {
 	ctx, cancel := context.WithCancel(context.Background())
-	return &Pool{addr: addr, log: log, returned: make(chan net.Conn), ctx: ctx, cancel: cancel}
+	return &Pool{addr: addr, intake: intake, log: log, returned: make(chan net.Conn), ctx: ctx, cancel: cancel}
 }
 
 // Accept returns a connection on which a request has begun.
@@ -72,7 +85,7 @@ func (p *Pool) Serve(w http.ResponseWriter, r *http.Request, step Step) {
 	pipelined, _ := buffered.Peek(buffered.Reader.Buffered())
 	c.unread = slices.Concat(pipelined, c.unread)
 	ctx, cancel := context.WithCancel(p.ctx)
-	go p.awaitRequest(ctx, c, cancel)
+	go p.awaitRequest(ctx, c, r.Method+" "+r.URL.Path, cancel)
 	out := &response{conn: c, header: w.Header(), status: http.StatusOK, last: r.Close || !r.ProtoAtLeast(1, 1)}
 	p.run(ctx, cancel, out, step)
 }
@@ -86,7 +99,10 @@ func (p *Pool) run(ctx context.Context, done func(), out *response, step Step) {
 			done()
 		}
 	}()
+	out.Buffer = buffers.Get().(*bytes.Buffer)
+	defer release(out.Buffer)
 	if wait := step(ctx, out); wait != nil {
+		out.Buffer = nil
 		go func() { wait(); p.run(ctx, done, out, step) }()
 		return
 	}
@@ -97,13 +113,16 @@ func (p *Pool) run(ctx context.Context, done func(), out *response, step Step) {
 }
 
 // awaitRequest returns a connection to the server once ctx has ended and the next request begins. It calls left if
-// the connection ends first.
-func (p *Pool) awaitRequest(ctx context.Context, c *conn, left func()) {
+// the connection ends first. Only a request that begins like the poll is paced, because a download may follow on the
+// connection, or behind a proxy an operator's request.
+func (p *Pool) awaitRequest(ctx context.Context, c *conn, poll string, left func()) {
 	defer context.AfterFunc(p.ctx, func() { c.Close() })()
-	first := make([]byte, 1)
+	first := make([]byte, len(poll))
 	if n, _ := c.Read(first); n > 0 {
-		c.unread = append(first, c.unread...)
-		<-ctx.Done()
+		c.unread = append(first[:n:n], c.unread...)
+		if <-ctx.Done(); string(first) == poll {
+			p.intake.AdmitReturn(p.ctx)
+		}
 		select {
 		case p.returned <- c:
 			return
@@ -131,7 +150,8 @@ func (c *conn) Read(b []byte) (int, error) {
 
 // response is an http.ResponseWriter that buffers the body.
 type response struct {
-	bytes.Buffer
+	*bytes.Buffer // nil while the request waits
+
 	conn   *conn
 	header http.Header
 	status int
@@ -143,12 +163,15 @@ func (r *response) WriteHeader(status int) { r.status = status }
 
 func (r *response) send() error {
 	r.header.Set("Date", time.Now().UTC().Format(http.TimeFormat))
-	message := http.Response{StatusCode: r.status, ProtoMajor: 1, ProtoMinor: 1, Header: r.header, Close: r.last,
-		ContentLength: int64(r.Len()), Body: io.NopCloser(&r.Buffer)}
-	encoded := bytes.NewBuffer(make([]byte, 0, r.Len()+2*bytes.MinRead))
-	if err := message.Write(encoded); err != nil {
-		return err
+	if r.header.Set("Content-Length", strconv.Itoa(r.Len())); r.last {
+		r.header.Set("Connection", "close")
 	}
+	encoded := buffers.Get().(*bytes.Buffer)
+	defer release(encoded)
+	fmt.Fprintf(encoded, "HTTP/1.1 %d %s\r\n", r.status, http.StatusText(r.status))
+	_ = r.header.Write(encoded) // a buffer returns no error
+	encoded.WriteString("\r\n")
+	encoded.Write(r.Bytes())
 	// Setting a deadline fails only on a closed connection, and then the write does too.
 	_ = r.conn.SetReadDeadline(time.Now().Add(IdleTimeout))
 	_ = r.conn.SetWriteDeadline(time.Now().Add(writeTimeout))

@@ -19,13 +19,20 @@ type client struct {
 	in    *bufio.Reader
 	pool  *Pool
 	ended chan error // the context's error after each wait
+	queue *delay
 }
+
+// delay is an Intake.
+type delay struct{ time.Duration }
+
+func (d *delay) AdmitReturn(context.Context) { time.Sleep(d.Duration) }
 
 // withClient connects to a server that responds with the path: to /plain at once, and to others after a minute.
 func withClient(t *testing.T, test func(client)) {
 	bubble.Test(t, func(t *testing.T) {
 		near, far := net.Pipe()
-		c := client{t, near, bufio.NewReader(near), NewPool(far.LocalAddr(), slog.New(slog.DiscardHandler)), make(chan error, 9)}
+		queue := new(delay)
+		c := client{t, near, bufio.NewReader(near), NewPool(far.LocalAddr(), queue, slog.New(slog.DiscardHandler)), make(chan error, 9), queue}
 		server := &http.Server{Handler: c}
 		go server.Serve(c.pool)
 		defer server.Close()
@@ -89,6 +96,21 @@ func TestConnectionServesFurtherRequests(t *testing.T) {
 		}
 		c.exchange(get("/d")+get("/e")+get("/plain")+get("/f"), "/d", "/e", "/plain", "/f")
 		c.expectClosedAfter(IdleTimeout)
+	})
+}
+
+func TestOnlyARepeatedPollIsPaced(t *testing.T) {
+	withClient(t, func(c client) {
+		c.queue.Duration = time.Second
+		for _, step := range []struct {
+			path string
+			want time.Duration
+		}{{"/a", time.Minute}, {"/a", time.Minute + time.Second}, {"/plain", 0}, {"/a", time.Minute}} {
+			began := time.Now()
+			if c.exchange(get(step.path), step.path); time.Since(began) != step.want {
+				t.Fatalf("%s took %v, want %v", step.path, time.Since(began), step.want)
+			}
+		}
 	})
 }
 

@@ -81,22 +81,48 @@ func (t revocation) value(v *state.View) string {
 	return ""
 }
 
+// holding is the topic of whether the content that a host holds is revoked. Nobody waits for it, since revocation covers
+// its changes.
+type holding struct {
+	image gallery.ImageRef
+	held  gallery.HeldVersion
+}
+
+func (t holding) value(v *state.View) string {
+	if state.HeldRevoked(v, t.image, t.held) {
+		return "revoked"
+	}
+	return ""
+}
+
+// resolveNames returns what each image of a report follows, or nil for a name that is outside the host's scope.
+func resolveNames(v *state.View, host *gallery.Host, report *command.HostReport) []*state.Followed {
+	names := make([]*state.Followed, len(report.Images))
+	for i, image := range report.Images {
+		if followed, ok := state.HostFollows(v, host, image.Follow); ok {
+			names[i] = &followed
+		}
+	}
+	return names
+}
+
 // topicsOf returns the topics of a report. Names outside the host's scope have none, so the cursor reveals nothing
-// about them. It resolves the names through the request's own watch.
-func topicsOf(v, own *state.View, host *gallery.Host, report *command.HostReport) (all []topic) {
-	for _, image := range report.Images {
-		followed, ok := state.HostFollows(own, host, image.Follow)
-		if !ok {
+// about them.
+func topicsOf(v *state.View, host *gallery.Host, report *command.HostReport, names []*state.Followed) (all []topic) {
+	for i, image := range report.Images {
+		followed := names[i]
+		if followed == nil {
 			continue
 		}
 		if !image.Retired {
-			all = append(all, release{state.Assign(v, host, followed, report.Images), report.Agent.Region},
+			all = append(all, release{state.Assign(v, host, *followed, report.Images), report.Agent.Region},
 				waves{followed.Image, followed.Selector.Channel})
 		}
 		numbers := []string{image.Current, image.Target}
 		for _, held := range image.Versions {
 			numbers = append(numbers, held.Version)
 		}
+		numbers = slices.DeleteFunc(numbers, func(text string) bool { return text == "" })
 		slices.Sort(numbers)
 		for _, text := range slices.Compact(numbers) {
 			if number, err := gallery.ParseVersion(text); err == nil {
@@ -149,24 +175,20 @@ func (c *valueCache) observe(v *state.View, topics []topic) (seen []observation)
 
 // revokedIn returns the held versions that are revoked. It reads the names without topics through the request's own
 // watch.
-func revokedIn(v, own *state.View, host *gallery.Host, report *command.HostReport,
+func (c *valueCache) revokedIn(v, own *state.View, host *gallery.Host, report *command.HostReport, names []*state.Followed,
 	unlisted []v1.RevokedVersion) (revoked []v1.RevokedVersion) {
-	add := func(v *state.View, follow string, held gallery.HeldVersion) {
-		if state.HostHoldsRevoked(v, host, follow, held) {
-			revoked = append(revoked, v1.RevokedVersion{Follow: follow, Version: held.Version, Root: held.Root})
-		}
-	}
-	for _, image := range report.Images {
-		view := v
-		if _, hasTopics := state.HostFollows(v, host, image.Follow); !hasTopics {
-			view = own
-		}
+	for i, image := range report.Images {
 		for _, held := range image.Versions {
-			add(view, image.Follow, held)
+			if names[i] != nil && c.of(v, holding{names[i].Image, held}) != "" ||
+				names[i] == nil && state.HostHoldsRevoked(own, host, image.Follow, held) {
+				revoked = append(revoked, v1.RevokedVersion{Follow: image.Follow, Version: held.Version, Root: held.Root})
+			}
 		}
 	}
 	for _, held := range unlisted { // without a watch, so they are noticed when the poll ends
-		add(v, held.Follow, gallery.HeldVersion{Version: held.Version, Root: held.Root})
+		if state.HostHoldsRevoked(v, host, held.Follow, gallery.HeldVersion{Version: held.Version, Root: held.Root}) {
+			revoked = append(revoked, held)
+		}
 	}
 	return revoked
 }

@@ -57,24 +57,27 @@ func (f *Fleet) awaitElection() {
 
 // offers returns what a host should hold. v was read after the request's barrier. Whatever is in doubt gets no offer, so
 // that the agent's lookup applies the rules for stale nodes, download holds and scopes.
-func (p *poll) offers(v *state.View, host *gallery.Host) (all []v1.Offer) {
+func (p *poll) offers(v *state.View, host *gallery.Host, names []*state.Followed) (all []v1.Offer) {
 	if p.barrier == nil || !p.barrier.confirmed || state.CheckDownloads(v) != nil {
 		return nil
 	}
-	for _, image := range p.report.Images {
-		followed, ok := state.HostFollows(v, host, image.Follow)
-		if !ok || image.Retired {
+	for i, image := range p.report.Images {
+		if names[i] == nil || image.Retired {
 			continue
 		}
-		t := release{state.Assign(v, host, followed, p.report.Images), p.report.Agent.Region}
+		t := release{state.Assign(v, host, *names[i], p.report.Images), p.report.Agent.Region}
 		key := offerKey{host.Ref.Subscription, image.Follow, observation{t, p.fleet.values.of(v, t)}}
-		shared, _ := p.barrier.offers.LoadOrStore(key, sync.OnceValue(func() *v1.Offer {
-			offer := p.lookUp(v, image.Follow, t)
-			if t.value(p.fleet.o.State.View()) != key.release.value { // the lookups may have read a later state than v
-				return nil
-			}
-			return offer
-		}))
+		shared, found := p.barrier.offers.Load(key)
+		if !found {
+			follow, seen := image.Follow, key.release.value
+			shared, _ = p.barrier.offers.LoadOrStore(key, sync.OnceValue(func() *v1.Offer {
+				offer := p.lookUp(v, follow, t)
+				if t.value(p.fleet.o.State.View()) != seen { // the lookups may have read a later state than v
+					return nil
+				}
+				return offer
+			}))
+		}
 		if offer := shared.(func() *v1.Offer)(); offer != nil {
 			all = append(all, *offer)
 		}

@@ -94,7 +94,8 @@ func TestRetiredAndUnlistedVersions(t *testing.T) {
 			t.Error("the name is stored as followed")
 		}
 		unlisted := []v1.RevokedVersion{{Follow: "g/i/latest", Version: "0.0.1"}, {Follow: "g/i/latest", Version: "0.0.2"}}
-		if got := revokedIn(c.View(), c.View(), &a.host, &command.HostReport{}, unlisted); len(got) != 1 || got[0] != unlisted[0] {
+		got := new(valueCache).revokedIn(c.View(), c.View(), &a.host, &command.HostReport{}, nil, unlisted)
+		if len(got) != 1 || got[0] != unlisted[0] {
 			t.Errorf("revoked: %v", got)
 		}
 	})

@@ -28,6 +28,7 @@ const (
 	// maxWaitSeconds is below the 60 s after which many proxies end a silent request.
 	maxWaitSeconds  = 45
 	maxRequestBytes = 256 << 10
+	pollTick        = time.Second
 )
 
 var (
@@ -132,12 +133,20 @@ func (p *poll) step(ctx context.Context, w http.ResponseWriter) (wait func()) {
 var syncRoute = &http.Request{Method: http.MethodPost, URL: &url.URL{Path: "/v1/agent/sync"}}
 
 func (p *poll) begin(ctx context.Context) error {
-	// The jitter spreads out the agents that one release has woken together.
 	wait := time.Duration(min(max(p.request.WaitSeconds, 0), maxWaitSeconds)) * time.Second
-	if p.waiting, p.end = context.WithTimeout(ctx, wait-rand.N(wait/8+1)); wait == 0 {
+	if p.waiting, p.end = context.WithTimeout(ctx, shorten(wait, p.fleet.contacts.now())); wait == 0 {
 		return nil
 	}
 	return p.fleet.polls.enter(p)
+}
+
+// shorten takes up to an eighth off a wait, which spreads out the agents that one release has woken together. A long
+// wait ends on a multiple of pollTick, because serving polls in batches costs less than waking up for each.
+func shorten(wait, now time.Duration) time.Duration {
+	if wait/8 < pollTick {
+		return wait - rand.N(wait/8+1)
+	}
+	return (now + wait - rand.N(wait/8-pollTick+1)).Truncate(pollTick) - now
 }
 
 // evaluate returns the result if it is due, and otherwise what to wait for: a read barrier, or a change of the cursor.
@@ -158,19 +167,20 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 	if host == nil || host.Credential.ID != caller.Token {
 		return result, nil, errHostGone
 	}
-	topics, learns := topicsOf(view, own, host, report), request.Report.Connection != nil
+	names := resolveNames(own, host, report)
+	topics, learns := topicsOf(view, host, report, names), request.Report.Connection != nil
 	if learns {
 		topics = append(topics, access{report.Agent.Region})
 	}
 	matches, listings := matchesOf(view, own, host, request.Report)
 	seen := f.values.observe(view, append(topics, listings...))
-	revoked := revokedIn(view, own, host, report, request.Unlisted)
+	revoked := f.values.revokedIn(view, own, host, report, names, request.Unlisted)
 	cursor := cursorOf(host, seen, revoked, matches)
 	switch changed := cursor != request.Cursor; {
 	case changed && needsBarrier:
 		return result, p.awaitBarrier, nil
 	case changed:
-		result.Offers = p.offers(view, host)
+		result.Offers = p.offers(view, host, names)
 	case p.waiting.Err() == nil && p.barrier == nil:
 		ctx, wake := context.WithCancel(p.waiting)
 		unsubscribe := f.topics.subscribe(seen, wake)

@@ -294,8 +294,9 @@ func FuzzReport(f *testing.F) {
 		}
 		c := &cluster{Cluster: controllertest.NewCluster(t, time.Now, 1, command.CurrentVersion)}
 		host := c.addHost("a").host
-		cursorOf(&host, new(valueCache).observe(c.View(), topicsOf(c.View(), c.View(), &host, report)),
-			revokedIn(c.View(), c.View(), &host, report, request.Unlisted), nil)
+		values, names := new(valueCache), resolveNames(c.View(), &host, report)
+		cursorOf(&host, values.observe(c.View(), topicsOf(c.View(), &host, report, names)),
+			values.revokedIn(c.View(), c.View(), &host, report, names, request.Unlisted), nil)
 		for _, batch := range command.PackHostChanges([]command.HostChange{{Host: host.ID, Contact: time.Now(), Report: report}}) {
 			c.Do(batch)
 		}
@@ -303,4 +304,15 @@ func FuzzReport(f *testing.F) {
 			t.Errorf("%+v is stored as %+v", report, s)
 		}
 	})
+}
+
+func TestLongWaitsEndTogetherAndNeverLate(t *testing.T) {
+	for _, wait := range []time.Duration{0, time.Second, 8 * time.Second, 45 * time.Second} {
+		for now := time.Duration(0); now < 10*time.Second; now += 37 * time.Millisecond {
+			got := shorten(wait, now)
+			if got > wait || got < wait*7/8 || wait >= 8*pollTick && (now+got)%pollTick != 0 {
+				t.Fatalf("a wait of %v at %v became %v", wait, now, got)
+			}
+		}
+	}
 }

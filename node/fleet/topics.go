@@ -3,7 +3,6 @@ package fleet
 import (
 	"context"
 	"maps"
-	"runtime"
 	"slices"
 	"sync"
 	"time"
@@ -18,11 +17,6 @@ import (
 const (
 	wakeInterval = 20 * time.Millisecond
 	maxWakeTime  = 7 * time.Second
-	// A timer that is later than usualLag shows that the CPUs are busy. The next batch then waits for lagFactor times the
-	// excess, up to maxLagPause.
-	usualLag    = 2 * time.Millisecond
-	lagFactor   = 32
-	maxLagPause = 200 * time.Millisecond
 )
 
 // topics groups the waiting requests by what they have observed. One goroutine per group watches the state, so a Raft
@@ -82,8 +76,8 @@ func (t *topics) watch(ctx context.Context, g *group) {
 	t.remove(g)
 	waiters := slices.Collect(maps.Keys(g.waiters))
 	t.mu.Unlock()
-	for batch := 1 + len(waiters)/int(maxWakeTime/wakeInterval); len(waiters) > 0; {
-		due := time.Now().Add(wakeInterval)
+	for batch, due := 1+len(waiters)/int(maxWakeTime/wakeInterval), time.Now(); len(waiters) > 0; {
+		due = due.Add(wakeInterval)
 		n := min(batch, len(waiters))
 		if t.intake.Congested() {
 			n = (n + 1) / 2
@@ -93,9 +87,7 @@ func (t *topics) watch(ctx context.Context, g *group) {
 		}
 		clear(waiters[:n]) // releases the requests
 		waiters = waiters[n:]
-		_ = backoff.Sleep(ctx, time.Until(due))
-		runtime.Gosched()
-		if backoff.Sleep(ctx, min(lagFactor*(time.Since(due)-usualLag), maxLagPause)) != nil {
+		if backoff.Sleep(ctx, time.Until(due)) != nil {
 			return // all have left
 		}
 	}
