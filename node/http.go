@@ -175,7 +175,7 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 func (n *Node) serve(clients, peers http.Handler) {
 	run := func(name string, h http.Handler, listeners ...net.Listener) {
 		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: longpoll.IdleTimeout,
-			MaxHeaderBytes: 64 << 10, ConnContext: port.PeerContext,
+			MaxHeaderBytes: 64 << 10, ConnContext: connContext,
 			ErrorLog: slog.NewLogLogger(n.logger(name).Handler(), slog.LevelDebug)}
 		port.ConfigureHTTP(s)
 		var serving sync.WaitGroup
@@ -203,6 +203,10 @@ func (n *Node) serve(clients, peers http.Handler) {
 		peers.ServeHTTP(w, r)
 	}), n.port.Peers())
 	run("client server", n.behindProxies(clients), n.port.Clients(), n.polls)
+}
+
+func connContext(ctx context.Context, c net.Conn) context.Context {
+	return longpoll.ConnContext(port.PeerContext(ctx, c), c)
 }
 
 // peerOf returns the node that sent a request over a peer connection.

@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -121,7 +122,9 @@ func (p *Pool) awaitRequest(ctx context.Context, c *conn, poll string, left func
 	if n, _ := c.Read(first); n > 0 {
 		c.unread = append(first[:n:n], c.unread...)
 		if <-ctx.Done(); string(first) == poll {
+			arrived := time.Now()
 			p.intake.AdmitReturn(p.ctx)
+			c.queued.Store(int64(time.Since(arrived)))
 		}
 		select {
 		case p.returned <- c:
@@ -137,6 +140,30 @@ func (p *Pool) awaitRequest(ctx context.Context, c *conn, poll string, left func
 type conn struct {
 	net.Conn
 	unread []byte
+	queued atomic.Int64 // how long the intake held the request that has no response yet
+}
+
+type connKey struct{}
+
+// ConnContext is an http.Server's ConnContext, which Queued needs.
+func ConnContext(ctx context.Context, c net.Conn) context.Context {
+	if held, ok := c.(*conn); ok {
+		return context.WithValue(ctx, connKey{}, held)
+	}
+	return ctx
+}
+
+// Queued returns how long a request waited before it was read. Its client may have left meanwhile.
+func Queued(r *http.Request) time.Duration {
+	if c, ok := r.Context().Value(connKey{}).(*conn); ok {
+		return time.Duration(c.queued.Load())
+	}
+	return 0
+}
+
+func (c *conn) Write(b []byte) (int, error) {
+	c.queued.Store(0)
+	return c.Conn.Write(b)
 }
 
 func (c *conn) Read(b []byte) (int, error) {

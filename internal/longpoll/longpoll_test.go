@@ -23,7 +23,10 @@ type client struct {
 }
 
 // delay is an Intake.
-type delay struct{ time.Duration }
+type delay struct {
+	time.Duration
+	seen time.Duration // by the last request's handler
+}
 
 func (d *delay) AdmitReturn(context.Context) { time.Sleep(d.Duration) }
 
@@ -33,7 +36,7 @@ func withClient(t *testing.T, test func(client)) {
 		near, far := net.Pipe()
 		queue := new(delay)
 		c := client{t, near, bufio.NewReader(near), NewPool(far.LocalAddr(), queue, slog.New(slog.DiscardHandler)), make(chan error, 9), queue}
-		server := &http.Server{Handler: c}
+		server := &http.Server{Handler: c, ConnContext: ConnContext}
 		go server.Serve(c.pool)
 		defer server.Close()
 		c.pool.returned <- far
@@ -42,7 +45,7 @@ func withClient(t *testing.T, test func(client)) {
 }
 
 func (c client) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	if r.URL.Path == "/plain" {
+	if c.queue.seen = Queued(r); r.URL.Path == "/plain" {
 		io.WriteString(w, r.URL.Path)
 		return
 	}
@@ -103,12 +106,12 @@ func TestOnlyARepeatedPollIsPaced(t *testing.T) {
 	withClient(t, func(c client) {
 		c.queue.Duration = time.Second
 		for _, step := range []struct {
-			path string
-			want time.Duration
-		}{{"/a", time.Minute}, {"/a", time.Minute + time.Second}, {"/plain", 0}, {"/a", time.Minute}} {
+			path         string
+			wait, queued time.Duration
+		}{{"/a", time.Minute, 0}, {"/a", time.Minute, time.Second}, {"/plain", 0, 0}, {"/a", time.Minute, 0}} {
 			began := time.Now()
-			if c.exchange(get(step.path), step.path); time.Since(began) != step.want {
-				t.Fatalf("%s took %v, want %v", step.path, time.Since(began), step.want)
+			if c.exchange(get(step.path), step.path); time.Since(began) != step.wait+step.queued || c.queue.seen != step.queued {
+				t.Fatalf("%+v took %v, and was queued for %v", step, time.Since(began), c.queue.seen)
 			}
 		}
 	})

@@ -52,15 +52,16 @@ type entry struct {
 
 func (l *contactLog) now() time.Duration { return time.Since(l.start) }
 
-func (l *contactLog) add(host gallery.HostID, credential gallery.TokenID, report *command.HostReport) {
+// add dates a contact by its arrival. The last request of a stopped agent may be read after the first of its successor.
+func (l *contactLog) add(host gallery.HostID, credential gallery.TokenID, report *command.HostReport, queued time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	now, entries := l.now(), l.hosts[host]
+	arrived, entries := l.now()-queued, l.hosts[host]
 	for _, e := range entries {
 		if e.Report.Agent.Session != report.Agent.Session {
 			continue
 		}
-		e.Credential, e.Last, e.delivered = credential, now, false
+		e.Credential, e.Last, e.delivered = credential, max(e.Last, arrived), false
 		if report.Agent.Sequence >= e.Report.Agent.Sequence {
 			if !sameContent(report, e.Report) {
 				notify(l.wake)
@@ -73,7 +74,7 @@ func (l *contactLog) add(host gallery.HostID, credential gallery.TokenID, report
 		slices.SortStableFunc(entries, func(a, b *entry) int { return cmp.Compare(a.Last, b.Last) })
 		entries = slices.Delete(entries, 0, 1)
 	}
-	l.hosts[host] = append(entries, &entry{Contact: Contact{host, credential, now, now, report}})
+	l.hosts[host] = append(entries, &entry{Contact: Contact{host, credential, arrived, arrived, report}})
 	notify(l.wake)
 }
 

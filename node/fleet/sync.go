@@ -21,6 +21,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/longpoll"
 	"loggia/node/reach"
 )
 
@@ -95,7 +96,7 @@ func (p *poll) receive(w http.ResponseWriter, r *http.Request) (err error) {
 		return invalid("unlisted", "at most %d, got %d", v1.MaxSyncUnlisted, n)
 	}
 	f.requests.Add(1)
-	f.contacts.add(p.caller.Host, p.caller.Token, storable(view, p.report))
+	f.contacts.add(p.caller.Host, p.caller.Token, storable(view, p.report), longpoll.Queued(r))
 	return nil
 }
 

@@ -307,3 +307,21 @@ func TestNameOutsideScopeIsAFailure(t *testing.T) {
 		}
 	})
 }
+
+func TestQueuedRequestOfAStoppedAgentIsOlderThanItsSuccessor(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.publish(1)
+		c.publish(2)
+		stopped := c.addHost("a").install("0.0.1")
+		stopped.sync(1)
+		c.elapse(time.Minute)
+		last, err := parseReport(stopped.report, "a")
+		c.Must(err)
+		c.elapse(time.Second)
+		successor := stopped.restarted("a").install("0.0.2")
+		successor.sync(2)
+		c.elapse(14 * time.Second)
+		c.nodes[1].contacts.add(stopped.host.ID, stopped.host.Credential.ID, last, 15*time.Second)
+		successor.expect(true, "0.0.2")
+	})
+}
