@@ -8,7 +8,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// reference holds the published figures of one job (docs/reference/performance.md).
+// reference holds the figures of one job from which its limits follow. A slower run never raises them.
 type reference struct {
 	job      string
 	ofPipe   float64 // Loggia's time divided by that of zstd -1 piped to mc
@@ -128,13 +128,13 @@ func (b *bench) selected(tool string) bool {
 	return installed || missing
 }
 
-func (b *bench) judgeTime(job, peer string, published float64) {
+func (b *bench) judgeTime(job, peer string, expected float64) {
 	if !b.selected(peer) {
 		return
 	}
 	got := b.ratio(b.of(job, loggia), b.of(job, peer), result.seconds)
-	b.AtMost(job+": time relative to "+peer, got.Median, published*timeTolerance, "")
-	b.Explain(fmt.Sprintf("reference %.2f, repetitions %.2f to %.2f", published, got.Min, got.Max))
+	b.AtMost(job+": time relative to "+peer, got.Median, expected*timeTolerance, "")
+	b.Explain(fmt.Sprintf("reference %.2f, repetitions %.2f to %.2f", expected, got.Min, got.Max))
 }
 
 func (b *bench) judgeBytes() {

@@ -80,7 +80,7 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-func TestReferencesMatchTheManual(t *testing.T) {
+func TestPublishedFiguresMeetTheLimits(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/performance.md")
 	if err != nil {
 		t.Fatal(err)
@@ -89,9 +89,13 @@ func TestReferencesMatchTheManual(t *testing.T) {
 		if !slices.Contains(jobNames(), ref.job) {
 			t.Errorf("reference for unknown job %s", ref.job)
 		}
-		row := fmt.Sprintf("`%s` | %.2f | %.2f | %.0f |", ref.job, ref.ofPipe, ref.ofRestic, ref.wireMB)
-		if !strings.Contains(string(page), row) {
-			t.Errorf("docs/reference/performance.md lacks the row %s", row)
+		var got reference
+		_, row, _ := strings.Cut(string(page), "| `"+ref.job+"` |")
+		if _, err := fmt.Sscanf(row, " %f | %f | %f |", &got.wireMB, &got.ofRestic, &got.ofPipe); err != nil {
+			t.Errorf("the row of %s in docs/reference/performance.md: %v", ref.job, err)
+		}
+		if got.ofPipe > ref.ofPipe*timeTolerance || got.ofRestic > ref.ofRestic*timeTolerance || got.wireMB > ref.wireMB*imageTolerance {
+			t.Errorf("published %+v, reference %+v", got, ref)
 		}
 	}
 }
