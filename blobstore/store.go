@@ -36,8 +36,9 @@ type Store interface {
 	Put(ctx context.Context, key string, data []byte) error
 
 	// Get opens n bytes of the object at offset off. A negative n reads to the end. The reader returns exactly the
-	// requested bytes and then io.EOF. It fails with ErrDamaged if the store sends fewer or more. A range that extends
-	// beyond the object fails with ErrRange, either immediately or on the first Read. The caller must close the reader.
+	// requested bytes and then io.EOF. It fails with ErrDamaged if a complete response has fewer or more, and with
+	// ErrUnavailable if the connection ends early. A range that extends beyond the object fails with ErrRange, either
+	// immediately or on the first Read. The caller must close the reader.
 	//
 	// Errors: ErrNotFound, ErrRange, ErrDamaged and those of Put.
 	Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error)

@@ -30,6 +30,9 @@ type Cluster struct {
 	ExpiryHold *ExpiryHold `cbor:"13,keyasint,omitempty" since:"11"`
 	// DownloadsHeld means that no client gets a version until an operator has repeated the revocations that a recovery lost.
 	DownloadsHeld bool `cbor:"14,keyasint,omitempty" since:"12"`
+	// LeasesSince is the log index of the last recovery, or of the upgrade to cluster version 14. No LeaseHistory covers
+	// the epochs up to it.
+	LeasesSince uint64 `cbor:"15,keyasint,omitempty" since:"14"`
 	// Keys is nil until the first key rotation; see CurrentKeys. CACert and CAKey always hold the active CA.
 	Keys *ClusterKeys `cbor:"20,keyasint,omitempty" since:"10"`
 }

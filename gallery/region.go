@@ -1,6 +1,7 @@
 package gallery
 
 import (
+	"slices"
 	"time"
 
 	"loggia/internal/digest"
@@ -126,6 +127,19 @@ type Repair struct {
 
 // RepairQueued reports whether the repository waits for a scrub because a read found corruption.
 func (r *Repository) RepairQueued() bool { return r.Repair != nil && r.Repair.Queued }
+
+// Suspects returns the ids of the objects that are known or reported to be corrupt or missing. partial means that a list
+// has reached MaxDamaged, so that there may be others.
+func (r *Repository) Suspects() (ids []digest.Digest, partial bool) {
+	var found, reported []digest.Digest
+	if r.Checked != nil {
+		found = r.Checked.Damaged
+	}
+	if r.Repair != nil {
+		reported = r.Repair.Packs
+	}
+	return slices.Concat(found, reported), max(len(found), len(reported)) >= MaxDamaged
+}
 
 // RegionPair is an unordered pair of regions. A is the name that sorts first.
 type RegionPair struct {

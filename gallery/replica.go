@@ -2,6 +2,7 @@ package gallery
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -91,6 +92,17 @@ func (r *Replica) Whole() bool { return r.State == ReplicaCompleted || r.State =
 
 // Remains reports whether the replica was complete once but no longer is, so that parts of it may still be stored.
 func (r *Replica) Remains() bool { return !r.Whole() && r.Store != "" && !r.Table.IsZero() }
+
+// Damaged reports whether the replica was complete once, and is known to have corrupt or missing data.
+func (r *Replica) Damaged() bool { return r.Whole() && r.Reason == ReasonDamaged || r.Remains() }
+
+// Epochs returns the epochs of an incomplete replica's leases, whose packs no segment lists yet.
+func (r *Replica) Epochs() []uint64 {
+	if r.Claim == nil {
+		return r.Tried
+	}
+	return append(slices.Clone(r.Tried), r.Claim.Epoch)
+}
 
 // Repository returns the repository that holds the replica.
 func (r *Replica) Repository() RepositoryKey {

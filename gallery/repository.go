@@ -79,7 +79,29 @@ type Tombstone struct {
 	Root       digest.Digest `cbor:"4,keyasint,omitzero"` // zero if the replica never completed
 	Time       time.Time     `cbor:"5,keyasint,omitzero"`
 	Table      digest.Digest `cbor:"6,keyasint,omitzero" since:"3"` // zero if Root is zero
+	// Kept means that the replica's data stays in the store, as a source for repairs. That ends when a remaining replica
+	// of the disk has been read back in full after Index, or when the disk is deleted (D13).
+	Kept bool `cbor:"7,keyasint,omitempty" since:"14"`
+	// Epochs are the leases of a kept replica that was incomplete. No segment lists their packs.
+	Epochs []uint64 `cbor:"8,keyasint,omitempty" since:"14"`
 }
+
+// LeaseHistory lists the latest leases under which this cluster may have written to a repository. An object with any
+// other epoch above Since comes from another writer, such as a clone of a node.
+type LeaseHistory struct {
+	Repository RepositoryKey  `cbor:"1,keyasint"`
+	Since      uint64         `cbor:"2,keyasint,omitempty"` // the highest epoch that was dropped from Leases
+	Leases     []GrantedLease `cbor:"3,keyasint,omitempty"` // oldest first, at most MaxLeaseHistory
+}
+
+// GrantedLease is an entry of a LeaseHistory.
+type GrantedLease struct {
+	Epoch       uint64 `cbor:"1,keyasint"`
+	Maintenance bool   `cbor:"2,keyasint,omitempty"` // for garbage collection or a scrub, not for an upload or a replica
+}
+
+// MaxLeaseHistory limits LeaseHistory.Leases. With the default schedules, an idle repository fills it in about 2 months.
+const MaxLeaseHistory = 512
 
 // CollectionState is the state of a garbage collection run.
 type CollectionState string
@@ -125,6 +147,9 @@ type Collection struct {
 	Unaccounted    int64 `cbor:"13,keyasint,omitempty"` // garbage packs that no delete explains
 	Compacted      int64 `cbor:"14,keyasint,omitempty"` // bytes of packs whose live part was moved
 	Written        int64 `cbor:"15,keyasint,omitempty"` // bytes of new packs
+
+	// Unerased says what a purge had to leave in the store. It is empty if there is nothing.
+	Unerased string `cbor:"16,keyasint,omitempty" since:"14"`
 }
 
 // Held reports whether the run needs an operator. No further run starts until one is requested.
@@ -161,8 +186,8 @@ type Check struct {
 
 	Found    CheckCounts `cbor:"13,keyasint,omitzero"`  // in the latest pass
 	Repaired int64       `cbor:"14,keyasint,omitempty"` // replicas repaired by the latest pass
-	// Damaged lists up to MaxDamaged corrupt objects that could not be repaired. Every pass rereads them, so they are
-	// reported until they are repaired. Writers treat their content as absent.
+	// Damaged lists up to MaxDamaged corrupt or missing objects that could not be repaired. Every pass rereads them, so
+	// they are reported until they are repaired. Writers treat their content as absent.
 	Damaged  []digest.Digest `cbor:"15,keyasint,omitempty"`
 	LastBad  time.Time       `cbor:"16,keyasint,omitzero"`  // when a pass last found damage
 	Repairs  int64           `cbor:"17,keyasint,omitempty"` // replicas repaired by all passes

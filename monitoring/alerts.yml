@@ -90,6 +90,24 @@ groups:
           summary: "Damaged replicas in {{ $labels.region }}/{{ $labels.store }} have not been repaired."
           runbook_url: docs/operations/stores.md#corruption-and-repair
 
+      - alert: LoggiaVersionDamaged
+        expr: |
+          max by (job, subscription, name) (loggia_version_fault{fault="damaged"} and on (job, instance) loggia_leader == 1)
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.name }} has a damaged replica."
+          runbook_url: docs/operations/stores.md#corruption-and-repair
+
+      - alert: LoggiaVersionUnreadable
+        expr: |
+          max by (job, subscription, name) (loggia_version_fault{fault="unreadable"} and on (job, instance) loggia_leader == 1)
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.name }} has no healthy replica."
+          runbook_url: docs/operations/stores.md#corruption-and-repair
+
       - alert: LoggiaCertificateExpiring
         expr: loggia_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         for: 10m

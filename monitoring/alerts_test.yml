@@ -176,6 +176,32 @@ tests:
               runbook_url: docs/operations/stores.md#corruption-and-repair
       - {alertname: LoggiaReplicaDamaged, eval_time: 71m, exp_alerts: []}
 
+  - name: LoggiaVersionDamaged and LoggiaVersionUnreadable name the version
+    interval: 1m
+    input_series:
+      - {series: 'loggia_leader{job="loggia", instance="a"}', values: '1x40'}
+      - {series: 'loggia_version_fault{job="loggia", instance="a", subscription="s", name="g/i/1.0.0", fault="damaged"}', values: '1x19 stale'}
+      - {series: 'loggia_version_fault{job="loggia", instance="a", subscription="s", name="g/i/2.0.0", fault="unreadable"}', values: '1x19 stale'}
+    alert_rule_test:
+      - {alertname: LoggiaVersionDamaged, eval_time: 14m, exp_alerts: []}
+      - {alertname: LoggiaVersionUnreadable, eval_time: 4m, exp_alerts: []}
+      - alertname: LoggiaVersionDamaged
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, subscription: s, name: g/i/1.0.0}
+            exp_annotations:
+              summary: g/i/1.0.0 has a damaged replica.
+              runbook_url: docs/operations/stores.md#corruption-and-repair
+      - alertname: LoggiaVersionUnreadable
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: critical, job: loggia, subscription: s, name: g/i/2.0.0}
+            exp_annotations:
+              summary: g/i/2.0.0 has no healthy replica.
+              runbook_url: docs/operations/stores.md#corruption-and-repair
+      - {alertname: LoggiaVersionDamaged, eval_time: 22m, exp_alerts: []}
+      - {alertname: LoggiaVersionUnreadable, eval_time: 22m, exp_alerts: []}
+
   - name: LoggiaCertificateExpiring ends with the renewal
     interval: 1m
     input_series:

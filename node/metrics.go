@@ -145,7 +145,7 @@ func (g *gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descLeading, descCurrent, descApplied, descReplicas, descStore, descUploads, descBytes, descRate,
 		descStored, descLive, descGarbage, descHeld, descOff, descFound, descChecked, descRead, descRepairs, descScrubFailed,
 		descStoreAvailable, descStoreDraining, descStoreRepairs, descStoreReplicas, descStoreFull, descStoreCapacity, descStoreUsed,
-		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descFeedDigestsFailed, descMirrorsFailing} {
+		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descFeedDigestsFailed, descMirrorsFailing, descDataFaults} {
 		ch <- d
 	}
 }
@@ -206,9 +206,11 @@ var (
 		"Incomplete replicas of this node's region: pending (queued or copying), failed or paused.", "region", "state")
 	descFeedDigestsFailed = desc("feed_digests_failed", "Versions that feeds do not list because their digests could not be computed.")
 	descMirrorsFailing    = desc("mirrors_failing", "Mirrors whose last check or import failed, or is overdue.")
-	descStoreFull         = desc("store_full", "1 if the store has reached its reserve or its writes fail, else 0.", "region", "store")
-	descStoreCapacity     = desc("store_capacity_bytes", "Size of the store. Absent if it is unknown.", "region", "store")
-	descStoreUsed         = desc("store_used_bytes", "Size of the store minus its free space. Absent if it is unknown.",
+	descDataFaults        = desc("version_fault", "1 for each version or snapshot that is damaged, or has no readable replica.",
+		"subscription", "name", "fault")
+	descStoreFull     = desc("store_full", "1 if the store has reached its reserve or its writes fail, else 0.", "region", "store")
+	descStoreCapacity = desc("store_capacity_bytes", "Size of the store. Absent if it is unknown.", "region", "store")
+	descStoreUsed     = desc("store_used_bytes", "Size of the store minus its free space. Absent if it is unknown.",
 		"region", "store")
 )
 
@@ -219,6 +221,14 @@ func (g *gauges) health(view *state.View, emit func(*prometheus.Desc, float64, .
 	emit(descExpiryHeld, number(view.ExpiryHold() != nil))
 	emit(descFeedDigestsFailed, float64(len(view.FailedDigestsInFeeds())))
 	emit(descMirrorsFailing, float64(len(status.MirrorProblems(view, g.node.clock.Now()))))
+	faults, _ := status.DataFaults(view)
+	for _, f := range faults {
+		fault := "damaged"
+		if f.Unreadable {
+			fault = "unreadable"
+		}
+		emit(descDataFaults, 1, string(f.Subscription), f.Name, fault)
+	}
 	emit(descNodeInfo, 1, string(g.region), string(g.node.id.Node), g.node.version)
 
 	incomplete := map[string]float64{"pending": 0, "failed": 0, "paused": 0}
@@ -249,7 +259,7 @@ func (g *gauges) health(view *state.View, emit func(*prometheus.Desc, float64, .
 var (
 	descStoreAvailable = desc("store_available", "Whether a node serves the store and can read it.", "region", "store")
 	descStoreDraining  = desc("store_draining", "Whether the store is draining.", "region", "store")
-	descStoreRepairs   = desc("store_repairs_queued", "Repositories with a repair queued by a read.", "region", "store")
+	descStoreRepairs   = desc("store_repairs_queued", "Repositories with a queued repair.", "region", "store")
 	descStoreReplicas  = desc("store_replicas", "Replicas on the store: complete, pending, damaged or unavailable.",
 		"region", "store", "state")
 )

@@ -77,24 +77,29 @@ func (p *peerService) Reads(disks []gallery.DiskID) []peer.ReplicaReads { return
 
 func (p *peerService) Live() []peer.Live { return p.live.Live() }
 
+// regionOf returns a caller's region, or "" if the caller is not in this node's state yet.
+func (p *peerService) regionOf(id gallery.NodeID) gallery.RegionName {
+	if n := p.n.machine.View().Node(id); n != nil {
+		return n.Region
+	}
+	return ""
+}
+
 func (p *peerService) Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID,
 	links bool, w *wire.Writer) error {
-	var region gallery.RegionName // stays empty if the caller is not in this node's state yet
-	if n := p.n.machine.View().Node(to); n != nil {
-		region = n.Region
-	}
-	return p.reader.DiskFrames(ctx, region, disk, want, links, w)
+	return p.reader.DiskFrames(ctx, p.regionOf(to), disk, want, links, w)
+}
+
+// RepairFrames implements peer.Service.
+func (p *peerService) RepairFrames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, w *wire.Writer) error {
+	return p.reader.RepairFrames(ctx, p.regionOf(to), disk, want, w)
 }
 
 // Deltas implements peer.Service.
 func (p *peerService) Deltas(
 	ctx context.Context, to gallery.NodeID, disk gallery.DiskID, base peer.Base, want []chunk.ID, w *wire.Writer,
 ) error {
-	var region gallery.RegionName
-	if n := p.n.machine.View().Node(to); n != nil {
-		region = n.Region
-	}
-	return p.reader.DiskDeltas(ctx, region, disk, base, want, w)
+	return p.reader.DiskDeltas(ctx, p.regionOf(to), disk, base, want, w)
 }
 
 func (p *peerService) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have {

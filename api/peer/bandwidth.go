@@ -48,6 +48,7 @@ type FrameParams struct {
 	Sharers Sharers
 	Links   bool  // the receiver accepts presigned URLs
 	Base    *Base // nil: the receiver accepts no deltas
+	Repair  bool  // the chunks may come from any repository of the disk's domain
 }
 
 // Limiter enforces the bandwidth limits on what a Client receives.
@@ -84,6 +85,7 @@ const (
 	shareHeader  = "Loggia-Share"
 	serialHeader = "Loggia-Serial"
 	linksHeader  = "Loggia-Links"
+	repairHeader = "Loggia-Repair"
 )
 
 func (a FrameParams) header() http.Header {
@@ -92,6 +94,9 @@ func (a FrameParams) header() http.Header {
 		shareHeader: {strconv.Itoa(a.Sharers.Share)}, serialHeader: {strconv.Itoa(a.Sharers.Serial)}}
 	if a.Links {
 		h[linksHeader] = []string{"1"}
+	}
+	if a.Repair {
+		h[repairHeader] = []string{"1"}
 	}
 	a.Base.addTo(h)
 	return h
@@ -106,7 +111,7 @@ func readFrameParams(r *http.Request) FrameParams {
 		return n
 	}
 	return FrameParams{Disk: gallery.DiskID(r.PathValue("disk")), Class: pace.ParseClass(r.Header.Get(classHeader)),
-		Links:   r.Header.Get(linksHeader) == "1",
+		Links: r.Header.Get(linksHeader) == "1", Repair: r.Header.Get(repairHeader) == "1",
 		Sharers: Sharers{number(partHeader, Whole), number(nodesHeader, 1), number(shareHeader, 0), number(serialHeader, 0)}.Valid()}
 }
 

@@ -29,6 +29,13 @@ func (c *Client) Frames(ctx context.Context, node gallery.NodeID, disk gallery.D
 	return c.frames(ctx, node, FrameParams{Disk: disk}, pool, want, fn)
 }
 
+// RepairFrames is like Frames, but the node searches everything that it stores in the disk's domain. An older release
+// searches only its replica.
+func (c *Client) RepairFrames(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, pool *buffer.Pool,
+	want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
+	return c.frames(ctx, node, FrameParams{Disk: disk, Repair: true}, pool, want, fn)
+}
+
 func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FrameParams, pool *buffer.Pool,
 	want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
 	room, err := pool.Get(ctx, usualRecord)
@@ -37,7 +44,7 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FramePa
 	}
 	defer room.Release()
 	params.Class, params.Sharers = classOf(ctx), Sharers{Part: Whole, Nodes: 1}
-	params.Links = params.Base == nil && c.unlimited(node) && c.directReads.allowed(node)
+	params.Links = params.Base == nil && !params.Repair && c.unlimited(node) && c.directReads.allowed(node)
 	a := &frameRequest{c: c, node: node, pool: pool, room: room.Bytes(), fn: fn, params: params}
 	if c.Limiter != nil {
 		var end func()

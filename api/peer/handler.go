@@ -128,7 +128,9 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", wire.ContentType)
 	w.Header().Set("Cache-Control", "no-store")
 	out := wire.NewWriter(way)
-	if params.Base != nil {
+	if params.Repair {
+		err = h.s.RepairFrames(r.Context(), nodeOf(r.Context()), params.Disk, want, out)
+	} else if params.Base != nil {
 		err = h.s.Deltas(r.Context(), nodeOf(r.Context()), params.Disk, *params.Base, want, out)
 	} else {
 		// Direct reads would bypass the bandwidth limits, so a limited transfer gets no presigned URLs.

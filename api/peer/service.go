@@ -36,6 +36,8 @@ type Service interface {
 	// written. If all slots are taken, it ends the stream with CodeBusy before the first frame. With links, it may
 	// write presigned URLs instead of frames.
 	Frames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, links bool, w *wire.Writer) error
+	// RepairFrames is Frames without presigned URLs, from any repository of the disk's domain.
+	RepairFrames(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, want []chunk.ID, w *wire.Writer) error
 	// Deltas is Frames without presigned URLs, but writes deltas against base where it can.
 	Deltas(ctx context.Context, to gallery.NodeID, disk gallery.DiskID, base Base, want []chunk.ID, w *wire.Writer) error
 	// Outgoing wraps w in the bandwidth limits for traffic to a node. It may block.

@@ -28,6 +28,9 @@ type Collection struct {
 
 	Asked    uint64 `json:"asked,omitempty"`    // the newest request
 	Answered uint64 `json:"answered,omitempty"` // the newest request that a run has served
+
+	Unerased string   `json:"unerased,omitempty"` // the packs that the last run, a purge, could not erase
+	Kept     []string `json:"kept,omitempty"`     // see RegionCollection.Kept
 }
 
 // Collections is the state of garbage collection.
@@ -67,4 +70,6 @@ type RegionCollection struct {
 	Running []string  `json:"running,omitempty"`
 	// Stopped names the stores whose latest run stopped without deleting, with the reasons.
 	Stopped []string `json:"stopped,omitempty"`
+	// Kept names the versions and snapshots whose removed replicas stay until a remaining replica has been read back.
+	Kept []string `json:"kept,omitempty"`
 }

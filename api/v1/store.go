@@ -5,8 +5,9 @@ type StoreStatus struct {
 	Store
 	Region   string   `json:"region"`
 	Location string   `json:"location"`
-	Nodes    []string `json:"nodes"`    // that serve it
-	Replicas int      `json:"replicas"` // placed on it, complete or not
+	Nodes    []string `json:"nodes"`                  // that serve it
+	Replicas int      `json:"replicas"`               // placed on it, complete or not, including Kept
+	Kept     int      `json:"keptReplicas,omitempty"` // removed or moved, and waiting until a remaining replica has been read back
 	Pending  int      `json:"pendingReplicas"`
 	Damaged  int      `json:"damagedReplicas"`
 	Uploads  int      `json:"openUploads"`

@@ -19,7 +19,7 @@ type Policy struct {
 type Options struct {
 	Throttled   Policy // the store asks to slow down
 	Unavailable Policy // network errors, 5xx responses and unclassified errors
-	Damaged     Policy // truncated bodies and rejected checksums
+	Damaged     Policy // complete responses of the wrong length, and rejected checksums
 
 	Random  backoff.Random // nil means math/rand/v2
 	Observe func(Event)    // called before each wait, from many goroutines; may be nil
@@ -78,6 +78,14 @@ func (b *budget) again(ctx context.Context, op string, err error) error {
 		b.o.Observe(Event{Op: op, Key: b.key, Kind: blobstore.KindOf(err), Err: err, Attempt: b.total, Wait: wait})
 	}
 	return backoff.Sleep(ctx, wait)
+}
+
+// progressed records a failure after which the call continues at once, and forgets the earlier outages.
+func (b *budget) progressed(op string, err error) {
+	delete(b.failed, blobstore.KindUnavailable)
+	if b.total++; b.o.Observe != nil {
+		b.o.Observe(Event{Op: op, Key: b.key, Kind: blobstore.KindOf(err), Err: err, Attempt: b.total})
+	}
 }
 
 func (o *Options) policy(err error) (blobstore.Kind, Policy) {

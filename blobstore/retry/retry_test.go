@@ -179,22 +179,28 @@ func TestBrokenBodiesResume(t *testing.T) {
 	}
 }
 
-func TestBodyRetriesAreLimited(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Get, Short: true, Keep: 1, Err: blobstore.ErrUnavailable})
-		s := New(below, Default())
-		if err := s.Put(t.Context(), "k", make([]byte, 1000)); err != nil {
-			t.Fatal(err)
-		}
-		body, err := s.Get(t.Context(), "k", 0, -1)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got, err := io.ReadAll(body)
-		if !errors.Is(err, blobstore.ErrUnavailable) || below.Calls(faults.Get) != 9 || len(got) != 9 {
-			t.Errorf("got %d bytes in %d calls, %v", len(got), below.Calls(faults.Get), err)
-		}
-	})
+// A connection that is cut again and again is resumed for as long as it delivers data.
+func TestOnlyBodyRetriesWithoutProgressAreLimited(t *testing.T) {
+	for keep, want := range map[int64]struct {
+		bytes, calls int
+		err          error
+	}{0: {0, 9, blobstore.ErrUnavailable}, 7: {1000, 143, nil}} {
+		bubble.Test(t, func(t *testing.T) {
+			below := faults.New(memory.New(nil, 0), faults.Rule{Op: faults.Get, Short: true, Keep: keep, Err: blobstore.ErrUnavailable})
+			s := New(below, Default())
+			if err := s.Put(t.Context(), "k", make([]byte, 1000)); err != nil {
+				t.Fatal(err)
+			}
+			body, err := s.Get(t.Context(), "k", 0, -1)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got, err := io.ReadAll(body)
+			if !errors.Is(err, want.err) || below.Calls(faults.Get) != want.calls || len(got) != want.bytes {
+				t.Errorf("cut after %d bytes: got %d bytes in %d calls, %v", keep, len(got), below.Calls(faults.Get), err)
+			}
+		})
+	}
 }
 
 func TestTooLongIsNotRetried(t *testing.T) {

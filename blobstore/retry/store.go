@@ -88,8 +88,8 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	}
 }
 
-// Get implements blobstore.Store. If reading the body fails, it is reopened at that offset, within the same retry
-// budget.
+// Get implements blobstore.Store. If reading the body fails, it is reopened at that offset. A broken connection that
+// has delivered data is resumed at once. Other failures count against the call's retry budget.
 func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadCloser, error) {
 	r := &reader{s: s, ctx: ctx, key: key, off: off, left: n, budget: s.o.budget("get", key)}
 	if err := r.open(); err != nil {
@@ -105,6 +105,7 @@ type reader struct {
 	key    string
 	off    int64 // of the next byte
 	left   int64 // remaining bytes; negative means up to the end
+	opened int64 // the offset at which body began
 	budget *budget
 	body   io.ReadCloser // nil after it broke and was closed
 	err    error         // returned by every later Read
@@ -114,7 +115,7 @@ func (r *reader) open() error {
 	for {
 		body, err := r.s.next.Get(r.ctx, r.key, r.off, r.left)
 		if err == nil {
-			r.body = body
+			r.body, r.opened = body, r.off
 			return nil
 		}
 		if err := r.budget.again(r.ctx, "get", err); err != nil {
@@ -147,7 +148,9 @@ func (r *reader) recover(err error) error {
 	if err == io.EOF || r.left == 0 {
 		return err
 	}
-	if err := r.budget.again(r.ctx, "read", err); err != nil {
+	if r.off > r.opened && blobstore.KindOf(err) == blobstore.KindUnavailable && r.ctx.Err() == nil {
+		r.budget.progressed("read", err)
+	} else if err := r.budget.again(r.ctx, "read", err); err != nil {
 		return err
 	}
 	_ = r.body.Close() // broken already

@@ -3,10 +3,13 @@ package s3
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"sync"
 	"time"
+
+	"loggia/blobstore"
 )
 
 // upload is the body of one PUT. net/http may keep reading a body after the request was abandoned. The release method
@@ -130,7 +133,8 @@ func (d *download) Read(p []byte) (int, error) {
 		return n, err
 	}
 	if errors.Is(err, io.ErrUnexpectedEOF) && d.ctx.Err() == nil {
-		return n, io.EOF // if this is early, blobstore.Exactly reports ErrDamaged
+		// An incomplete response says nothing about the object. The error must not match io.ErrUnexpectedEOF.
+		return n, fmt.Errorf("get %s: %w: the connection ended before the response was complete", d.key, blobstore.ErrUnavailable)
 	}
 	return n, wrap(d.parent, "get", d.key, stalled(d.ctx, err))
 }

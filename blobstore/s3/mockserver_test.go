@@ -163,13 +163,13 @@ func readAll(s *Store, off, n int64) ([]byte, error) {
 	return b, errors.Join(err, r.Close())
 }
 
-func TestShortBodiesAreDamaged(t *testing.T) {
+func TestOnlyCompleteResponsesAreDamaged(t *testing.T) {
 	cut := mockStore(t, func(w http.ResponseWriter, r *http.Request) {
 		object(w, 1000)
 		_, _ = w.Write(make([]byte, 500)) // the server then cuts the connection
 	})
-	if b, err := readAll(cut, 0, -1); !errors.Is(err, blobstore.ErrDamaged) {
-		t.Errorf("cut: got %d bytes, %v; want ErrDamaged", len(b), err)
+	if b, err := readAll(cut, 0, -1); blobstore.KindOf(err) != blobstore.KindUnavailable || errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Errorf("cut: got %d bytes, %v; want ErrUnavailable", len(b), err)
 	}
 	for name, header := range map[string]string{
 		"shorter": "bytes 100-149/1000", "shifted": "bytes 0-99/1000", "longer": "bytes 100-299/1000", "nonsense": "bytes */*",

@@ -17,6 +17,8 @@ const (
 	KindReplicaMarkLost   Kind = 105
 	KindReplicaDamaged    Kind = 252
 	KindReplicaAdopt      Kind = 440
+	KindReplicaRepaired   Kind = 730
+	KindReplicaReadBack   Kind = 731
 )
 
 var replicaDefs = []Def{
@@ -28,6 +30,8 @@ var replicaDefs = []Def{
 	declare[ReplicaMarkLost, gallery.Replica]("replica.markLost", feature.Initial, byAnyNode),
 	declare[ReplicaDamaged, noValue]("replica.damaged", feature.StoreOperations, byAnyNode),
 	declare[ReplicaAdopt, noValue]("replica.adopt", feature.Adoption, byAnyNode),
+	declare[ReplicaRepaired, noValue]("replica.repaired", feature.DamageByReplica, byAnyNode),
+	declare[ReplicaReadBack, noValue]("replica.readBack", feature.KeptCopies, byAnyNode),
 }
 
 // ReplicaClaim requests the lease on an incomplete replica. The lease's epoch is the entry's index. A node can replace
@@ -205,13 +209,14 @@ func (c *ReplicaAdopt) Check() error {
 	return first(checkReplica(c.Replica), checkID("store", c.Store))
 }
 
-// ReplicaDamaged reports that a read found corruption in a replica, and queues a repair of its repository. A complete
-// replica stays complete until a scrub confirms the damage. It fails with ErrNotFound if the replica is no longer on
-// that store.
+// ReplicaDamaged reports corrupt or missing data in a replica, and queues a repair of its repository. A complete replica
+// stays complete. It fails with ErrNotFound if the replica is no longer on that store.
 type ReplicaDamaged struct {
 	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
 	Store   gallery.StoreID    `cbor:"2,keyasint"`
 	Packs   []digest.Digest    `cbor:"3,keyasint,omitempty"` // empty if the index itself is damaged
+	// Claim is set by the scrub that holds this lease on the repository. No further scrub is then needed to confirm the damage.
+	Claim uint64 `cbor:"4,keyasint,omitempty" since:"14"`
 }
 
 func (*ReplicaDamaged) Kind() Kind { return KindReplicaDamaged }
@@ -221,4 +226,33 @@ func (c *ReplicaDamaged) Check() error {
 		return invalid("packs", "at most %d", gallery.MaxDamaged)
 	}
 	return first(checkReplica(c.Replica), checkID("store", c.Store))
+}
+
+// ReplicaRepaired reports that no known damage affects a replica any more, although its repository may have some. Claim
+// is the lease on that repository. It has no effect if damage was reported since that lease was granted.
+// Errors: ErrNotFound, ErrStaleClaim.
+type ReplicaRepaired struct {
+	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
+	Claim   uint64             `cbor:"2,keyasint"`
+}
+
+func (*ReplicaRepaired) Kind() Kind { return KindReplicaRepaired }
+
+func (c *ReplicaRepaired) Check() error {
+	return first(checkReplica(c.Replica), positive("claim", c.Claim))
+}
+
+// ReplicaReadBack reports that all data of a replica was read from its store and verified. It releases the disk's copies
+// that were kept up to the index Began (D13). Errors: ErrNotFound if the replica is no longer on that store, and
+// ErrConflict if it is not healthy.
+type ReplicaReadBack struct {
+	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
+	Store   gallery.StoreID    `cbor:"2,keyasint"`
+	Began   uint64             `cbor:"3,keyasint"` // a log index that was applied before the first read
+}
+
+func (*ReplicaReadBack) Kind() Kind { return KindReplicaReadBack }
+
+func (c *ReplicaReadBack) Check() error {
+	return first(checkReplica(c.Replica), checkID("store", c.Store), positive("began", c.Began))
 }

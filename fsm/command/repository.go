@@ -173,7 +173,7 @@ func (c *RepositoryAsk) Check() error {
 }
 
 func checkReport(r *gallery.Collection) error {
-	if r != nil && len(r.Message) > gallery.MaxLastError {
+	if r != nil && max(len(r.Message), len(r.Unerased)) > gallery.MaxLastError {
 		return invalid("report.message", "must be at most %d bytes", gallery.MaxLastError)
 	}
 	return nil
@@ -233,8 +233,15 @@ func checkSegments(add []gallery.Segment, remove []digest.Digest) error {
 // index until a scrub has rebuilt it. Error: ErrNotFound.
 type RepositoryDoubt struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
+	// Packs, if set, limits the doubt to these corrupt or missing objects. It queues a repair, as ReplicaDamaged does.
+	Packs []digest.Digest `cbor:"2,keyasint,omitempty" since:"14"`
 }
 
 func (*RepositoryDoubt) Kind() Kind { return KindRepositoryDoubt }
 
-func (c *RepositoryDoubt) Check() error { return checkID("store", c.Repository.Store) }
+func (c *RepositoryDoubt) Check() error {
+	if len(c.Packs) > gallery.MaxDamaged {
+		return invalid("packs", "at most %d", gallery.MaxDamaged)
+	}
+	return checkID("store", c.Repository.Store)
+}

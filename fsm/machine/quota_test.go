@@ -241,6 +241,10 @@ func TestDrainRegion(t *testing.T) {
 	r.replicate(4, key(disk(4), "a", 1), 1)
 	r.do(&command.LockDelete{Scope: sub.Scope(), Name: "l"})
 	r.do(&command.VersionPut{Version: *r.m.View().Version(versionRef(2))}) // without its home region
+	for n, region := range map[int]gallery.RegionName{1: "a", 2: "c", 3: "a", 4: "a"} {
+		r.refuse(gallery.ErrInUse, &command.RegionRemove{Region: "b"})
+		r.do(r.readBack(key(disk(n), region, 1)))
+	}
 	r.do(&command.RegionRemove{Region: "b"})
 	r.do(&command.VersionPut{Version: r.m.View().DeletedVersion(versionRef(3)).Version, Restore: true})
 	for n := 1; n <= 4; n++ {

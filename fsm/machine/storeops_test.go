@@ -48,6 +48,8 @@ func TestDrainKeepsReplicaUntilItsMoveCompletes(t *testing.T) {
 	if v := r.m.View(); len(v.TombstonesOfStore(store(1))) != 1 || len(v.TombstonesOfStore(store(7))) != 0 {
 		t.Error("want one tombstone, on the drained store")
 	}
+	r.refuse(gallery.ErrInUse, &command.StoreRemove{ID: store(1)})
+	r.do(r.readBack(k))
 	r.do(&command.StoreRemove{ID: store(1)})
 }
 

@@ -39,9 +39,9 @@ func (v *View) ReplicaFault(r *gallery.Replica) (gallery.Reason, string) {
 	case r.Reason != gallery.ReasonDamaged:
 		return "", ""
 	case v.Repository(r.Repository()).RepairQueued():
-		return r.Reason, "a read found corrupt or missing data; repair is queued"
+		return r.Reason, "it has corrupt or missing data; repair is queued"
 	}
-	return r.Reason, "corrupt or missing data was not repaired: there is no other good copy, or checks.repair is off"
+	return r.Reason, "corrupt or missing data is not repaired yet: no reachable store has it intact, or checks.repair is off"
 }
 
 // ObservedStatus is VersionStatus for display: a complete replica that cannot be read now counts as Failed.
@@ -65,23 +65,18 @@ func (v *View) LastCopies(id gallery.StoreID) []string {
 	goodElsewhere := func(r *gallery.Replica) bool {
 		return r.Store != id && r.Whole() && r.Reason != gallery.ReasonDamaged && v.Readable(r)
 	}
-	var names []string
+	var disks []gallery.DiskID
 	for _, r := range v.ReplicasOfStore(id) {
-		if !r.Whole() && !r.Remains() || slices.ContainsFunc(v.ReplicasOfDisk(r.Key.Disk), goodElsewhere) {
-			continue
-		}
-		for _, version := range v.VersionsOfDisk(r.Key.Disk) {
-			names = append(names, version.Ref.String())
-		}
-		for _, d := range list(v, deletedVersions, "disk", key(r.Key.Disk)) {
-			names = append(names, "soft-deleted "+d.Version.Ref.String())
-		}
-		for _, snapshot := range v.SnapshotsOfDisk(r.Key.Disk) {
-			names = append(names, snapshot.Ref.Kind.Noun()+" "+snapshot.Ref.String())
+		if r.Whole() || r.Remains() {
+			disks = append(disks, r.Key.Disk)
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	for _, t := range Custody(v).KeptInStore(id) {
+		disks = append(disks, t.Disk)
+	}
+	return Custody(v).Names(slices.DeleteFunc(disks, func(d gallery.DiskID) bool {
+		return slices.ContainsFunc(v.ReplicasOfDisk(d), goodElsewhere)
+	}))
 }
 
 // maxNamedCopies limits the names in one error message.

@@ -33,7 +33,8 @@ type Row interface {
 		gallery.Mirror | gallery.BuildHistory | gallery.RevokedContent | gallery.Signature | gallery.FederatedCredential |
 		gallery.Channel | gallery.Feed | gallery.FeedDigests | gallery.Host | gallery.HostStatus | gallery.BootHint |
 		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL | gallery.Downloads | gallery.HostJoinToken |
-		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet | gallery.Rollout | gallery.RolloutMember
+		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet | gallery.Rollout | gallery.RolloutMember |
+		gallery.LeaseHistory
 }
 
 // table describes one table: its primary key and its secondary indexes. Tables never change at run time.

@@ -35,8 +35,9 @@ var (
 			one("expires", false, func(u *gallery.Upload) []byte { return appendTime(nil, u.Expires) })}}
 	repositories = &table[gallery.Repository]{name: "repository", key: func(r *gallery.Repository) []byte { return repositoryKey(r.Key) },
 		indexes: []index[gallery.Repository]{one("epoch", true, collectorEpoch), one("node", false, collectorNode)}}
-	tombstones = &table[gallery.Tombstone]{name: "tombstone", key: tombstoneKey}
-	requests   = &table[Request]{name: "request", key: func(r *Request) []byte { return key(r.ID) },
+	tombstones = &table[gallery.Tombstone]{name: "tombstone", key: tombstoneKey,
+		indexes: []index[gallery.Tombstone]{one("kept", false, keptDisk)}}
+	requests = &table[Request]{name: "request", key: func(r *Request) []byte { return key(r.ID) },
 		indexes: []index[Request]{one("index", true, func(r *Request) []byte { return number(nil, r.Index) })}}
 )
 
@@ -221,7 +222,7 @@ func inOrder() []anyTable {
 		signatures, federatedCredentials,
 		feeds, feedDigests,
 		downloads, channels, mirrors,
-		buildHistories, hosts, hostStatuses, bootHints, revokedContents, rollouts, rolloutMembers, hostJoinTokens}
+		buildHistories, hosts, hostStatuses, bootHints, revokedContents, rollouts, rolloutMembers, hostJoinTokens, leaseHistories}
 }
 
 // tableOf returns the table of a row type.

@@ -92,7 +92,7 @@ const (
 	RecordedUndo              = 12 // the undo of a revocation records its index
 )
 
-// Cluster version 13.
+// Cluster version 13, release 0.5.0.
 const (
 	BIOSOnlyImports = 13 // a version records that its imported OS disk has an MBR and no EFI partition
 	HostConnections = 13 // hosts have their own addresses, and report the addresses and CAs that they know
@@ -103,4 +103,11 @@ const (
 	LoginNames      = 13 // a user's current name at its OIDC provider is recorded
 	Rollouts        = 13 // rollouts in waves; pins, retries and download windows of hosts
 	SignedListTimes = 13 // a mirror remembers when its last checksum list was signed
+)
+
+// Cluster version 14.
+const (
+	DamageByReplica = 14 // a scrub clears single replicas, and damage can be reported without naming one
+	KeptCopies      = 14 // the data of a removed replica stays until a remaining one has been read back
+	LeaseHistory    = 14 // repositories remember their leases, so that garbage collection recognizes other writers
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -41,7 +41,9 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 	if r.Asked != nil {
 		out.Asked = r.Asked.Index
 	}
+	out.Kept = keptNames(v, func(in gallery.RepositoryKey) bool { return in == k })
 	if l := r.Last; l != nil {
+		out.Unerased = l.Unerased
 		out.State, out.Reason, out.Message, out.Held = string(l.State), string(l.Reason), l.Message, l.Held()
 		out.Began, out.Ended, out.Answered = l.Began, l.Ended, l.Asked
 		out.Objects, out.Bytes, out.Live = l.Objects, l.Bytes, l.Live
@@ -49,6 +51,17 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 		out.Compacted, out.Written = l.Compacted, l.Written
 	}
 	return out
+}
+
+// keptNames returns the names of what the kept copies in some repositories belong to.
+func keptNames(v *state.View, in func(gallery.RepositoryKey) bool) []string {
+	var disks []gallery.DiskID
+	for _, t := range state.Custody(v).Kept() {
+		if in(t.Repository) {
+			disks = append(disks, t.Disk)
+		}
+	}
+	return state.Custody(v).Names(disks)
 }
 
 // Collect implements manage.Services.Cluster: the request is committed, and the region's nodes carry it out.
@@ -92,8 +105,8 @@ func worker(s *gallery.Store, r *gallery.Repository) string {
 
 // regionCollection summarizes the latest garbage collection runs, or returns nil if there are none.
 func regionCollection(v *state.View, name gallery.RegionName) *v1.RegionCollection {
-	var out v1.RegionCollection
-	told := false
+	out := v1.RegionCollection{Kept: keptNames(v, func(k gallery.RepositoryKey) bool { return v.Store(k.Store).Region == name })}
+	told := len(out.Kept) > 0
 	eachRepository(v, name, func(s *gallery.Store, r *gallery.Repository) {
 		if r.Claim != nil && !r.Checking {
 			told = true

@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -111,6 +111,9 @@ func drainStatus(v *state.View, region gallery.RegionName) (out v1.RegionDrain) 
 	retiring := map[gallery.DiskID]bool{}
 	for _, r := range v.ReplicasOfRegion(region) {
 		retiring[r.Key.Disk] = r.State == gallery.ReplicaRetiring || retiring[r.Key.Disk]
+	}
+	for _, t := range state.Custody(v).Kept() {
+		retiring[t.Disk] = v.Store(t.Repository.Store).Region == region || retiring[t.Disk]
 	}
 	stillHere := func(d gallery.VersionDisk) bool { return retiring[d.Disk] }
 	eachVersion(v, func(row *gallery.ImageVersion, r v1.AffectedResource) {

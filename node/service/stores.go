@@ -144,6 +144,13 @@ func storeStatus(v *state.View, s *gallery.Store) v1.StoreStatus {
 			out.DrainError = string(move.Reason) + ": " + move.LastError
 		}
 	}
+	for _, t := range state.Custody(v).KeptInStore(s.ID) {
+		out.Replicas++ // released clients end a drain when none is left
+		out.Kept++
+		if s.Draining && out.DrainError == "" && state.Custody(v).Witness(t.Disk) == nil {
+			out.DrainError = "disk " + string(t.Disk) + " has no healthy replica elsewhere; see loggia doctor"
+		}
+	}
 	for _, u := range v.Uploads() {
 		if u.Store == s.ID && u.State == gallery.UploadOpen {
 			out.Uploads++

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
@@ -20,6 +20,7 @@ var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	expiryProblems,
 	gcProblems,
 	keyProblems,
+	dataProblems,
 	dataDiskProblems,
 	backupProblems,
 	MirrorProblems,

@@ -12,7 +12,6 @@ import (
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
-	"loggia/transfer/repository"
 )
 
 // Limits of one run. Any remaining garbage is left to the next run.
@@ -46,6 +45,7 @@ type dead struct {
 	segment int  // index in the view's Refs of the first segment that lists it
 	kept    bool // not deleted: a segment that is not rewritten lists it, or it may have the only intact copy of a chunk
 	shared  bool // it duplicates a live chunk of a pack that this run did not write
+	garbage bool // it has an unreferenced chunk
 }
 
 // assignment is the result of assigning each live chunk to one pack.
@@ -85,21 +85,34 @@ type assigner struct {
 	protected func(epoch uint64) bool
 	pass      uint64
 	number    uint64
+	inDamaged bool  // the current pack is damaged
 	found     int64 // required chunks that were assigned so far
 }
 
-// assign gives each live chunk to the first pack that lists it, so that packs with only duplicates become dead. It
-// visits the writer's packs first, then the view's, newest first. pass must differ between calls, because it
-// distinguishes this assignment from earlier ones in marks.live.
-func (m *marks) assign(ctx context.Context, o Options, pass uint64, v *repository.View, protected func(uint64) bool) (*assignment, error) {
-	a := &assigner{m: m, protected: protected, pass: pass, assignment: &assignment{
-		packs: idset.New(o.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
-		purge: o.Purge, deadLimit: o.MostDead,
+// assignAll gives each live chunk to the first pack that lists it, so that packs with only duplicates become dead. It
+// visits the writer's packs first, then the view's, newest first, and damaged ones last. r.pass must differ between
+// calls, because it distinguishes this assignment from earlier ones in marks.live.
+func (r *Run) assignAll(ctx context.Context) (*assignment, error) {
+	m := r.marks
+	a := &assigner{m: m, protected: r.protected, pass: r.pass, assignment: &assignment{
+		packs: idset.New(r.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
+		purge: r.Purge, deadLimit: r.MostDead,
 	}}
-	err := o.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
+	err := r.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
 	a.written = a.number
+	skipped := false
+	visit := func(segment int, p index.Pack, d *pack.Directory) error {
+		if r.damaged(p) != a.inDamaged {
+			skipped = true
+			return nil
+		}
+		return a.pack(segment, p, d)
+	}
 	if err == nil {
-		err = v.Packs(a.pack)
+		err = r.view.Packs(visit)
+	}
+	if a.inDamaged = true; err == nil && skipped {
+		err = r.view.Packs(visit)
 	}
 	if err == nil && a.found < m.required {
 		err = stop(ErrUnreadable, "%d referenced chunks are missing from the index", m.required-a.found)
@@ -170,13 +183,13 @@ func (a *assigner) markDead(segment int, packID chunk.ID, p index.Pack, c conten
 	if !c.explained {
 		a.unexplained++
 	}
-	a.dead[packID] = &dead{Pack: p, segment: segment, shared: c.shared}
+	a.dead[packID] = &dead{Pack: p, segment: segment, shared: c.shared, garbage: c.dead}
 	return true
 }
 
-// shouldCompact reports whether less than maxLiveShare of a pack is live or, in a purge, whether any chunk is dead.
+// shouldCompact reports whether less than maxLiveShare of an intact pack is live or, in a purge, whether any chunk is dead.
 func (a *assigner) shouldCompact(c content, d *pack.Directory) bool {
-	return a.purge && c.dead || float64(c.live) < maxLiveShare*float64(stored(d))
+	return a.purge && c.dead || !a.inDamaged && float64(c.live) < maxLiveShare*float64(stored(d))
 }
 
 // content summarizes the chunks of a pack.

@@ -2,7 +2,6 @@ package collect
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"loggia/internal/digest"
@@ -17,14 +16,13 @@ import (
 // unchanged. Such a frame keeps its id, so replication can still verify it against the frame tables.
 const verbatim = 0.80
 
-// compact copies the live chunks of mostly dead packs into new packs and flushes them. It then reassigns the chunks,
-// which makes the old packs dead.
+// compact copies the live chunks of mostly dead packs into new packs.
 func (r *Run) compact(ctx context.Context) error {
 	remaining := r.assigned.packsToCompact()
 	if len(remaining) == 0 {
 		return nil
 	}
-	c := &compactor{Run: r, ctx: ctx}
+	c := r.newCompactor(ctx)
 	err := r.view.Packs(func(_ int, p index.Pack, d *pack.Directory) error {
 		from, chosen := remaining[packKey(p)]
 		if !chosen {
@@ -32,46 +30,64 @@ func (r *Run) compact(ctx context.Context) error {
 		}
 		delete(remaining, packKey(p)) // another segment may list it, too
 		err := c.pack(from, d)
-		if ctx.Err() == nil && errors.Is(err, repository.ErrDamaged) { // keep the pack; chunks that were already moved are stored twice
-			r.reportDamaged(p)
-			return nil
+		if !r.Repository.ObjectFault(ctx, err) || r.Writer.Err() != nil {
+			r.report.Compacted += p.Size
+			return err
 		}
-		r.report.Compacted += p.Size
-		return err
+		r.reportDamaged(p) // it stays; chunks that were already moved are stored twice
+		return c.salvage(p, d)
 	})
-	if err == nil {
-		err = c.seal()
-	}
-	if err == nil {
-		_, err = r.Writer.Segment(ctx)
-	}
 	if err != nil {
-		if ctx.Err() == nil && (errors.Is(err, repository.ErrMissing) || errors.Is(err, repository.ErrDamaged)) {
-			return stop(ErrLost, "%w", err)
-		}
 		return err
 	}
-	r.report.Written = r.Writer.Stats().ObjectBytes
-	return r.assign(ctx)
+	return c.finish()
 }
 
 // compactor copies live chunks to the run's Writer. It combines the chunks of mostly dead frames into new frames.
 type compactor struct {
 	*Run
-	ctx   context.Context
-	kind  pack.Kind
-	plain []byte
-	refs  []chunk.Ref
+	ctx    context.Context
+	framer repository.Framer
+	kind   pack.Kind // of the pack that is being copied
+}
+
+func (r *Run) newCompactor(ctx context.Context) *compactor {
+	return &compactor{Run: r, ctx: ctx, framer: repository.Framer{Writer: r.Writer, Encoder: r.Encoder}}
+}
+
+// finish reads the new packs back. It then reassigns the chunks, which makes the old packs dead.
+func (c *compactor) finish() error {
+	if err := c.framer.Flush(c.ctx); err != nil {
+		return err
+	}
+	if err := c.Writer.ReadBack(c.ctx); err != nil {
+		return err
+	}
+	c.report.Written = c.Writer.Stats().ObjectBytes
+	return c.assign(c.ctx)
+}
+
+// salvage lets a purge erase a damaged or unindexed pack, by copying its intact live chunks that no other pack has.
+func (c *compactor) salvage(p index.Pack, d *pack.Directory) error {
+	if !c.Purge {
+		return nil
+	}
+	others := c.view.Without(c.damaged)
+	wanted := func(id chunk.ID) (bool, error) {
+		if needed, err := c.needed(id); !needed || err != nil {
+			return false, err
+		}
+		has, err := others.Has(id)
+		return !has, err
+	}
+	return c.Repository.Salvage(c.ctx, p, d, wanted, func(id chunk.ID, data []byte) error {
+		return c.framer.Add(c.ctx, p.Kind, id, data)
+	})
 }
 
 // pack copies the live chunks that are assigned to one pack.
 func (c *compactor) pack(from candidate, d *pack.Directory) error {
-	if from.Kind != c.kind {
-		if err := c.seal(); err != nil {
-			return err
-		}
-		c.kind = from.Kind
-	}
+	c.kind = from.Kind
 	live := make(map[digest.Digest][]bool)
 	var locs []index.Location
 	for i := range d.Frames {
@@ -153,27 +169,9 @@ func (c *compactor) reframe(f *pack.Frame, owned []bool, stored []byte) error {
 		if digest.Of(b) != ref.ID {
 			return fmt.Errorf("%w: chunk %s does not match its digest", repository.ErrDamaged, ref.ID.Short())
 		}
-		if len(c.plain) > 0 && len(c.plain)+len(b) > frame.DefaultTarget {
-			if err := c.seal(); err != nil {
-				return err
-			}
+		if err := c.framer.Add(c.ctx, c.kind, ref.ID, b); err != nil {
+			return err
 		}
-		c.plain = append(c.plain, b...)
-		c.refs = append(c.refs, ref)
 	}
 	return nil
-}
-
-// seal encodes the pending chunks as a frame and writes it.
-func (c *compactor) seal() error {
-	if len(c.plain) == 0 {
-		return nil
-	}
-	stored, h, err := frame.Encode(nil, c.plain, c.Encoder)
-	if err != nil {
-		return err
-	}
-	err = c.Writer.Add(c.ctx, c.kind, 0, stored, frame.ID(stored), h.Plain, c.refs)
-	c.plain, c.refs = c.plain[:0], c.refs[:0]
-	return err
 }

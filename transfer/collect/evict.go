@@ -32,7 +32,7 @@ func (r *Run) Evict(ctx context.Context, limit int, indexComplete bool) (Condemn
 		}
 	}
 	if indexComplete {
-		objects = append(objects, r.orphans...)
+		objects = append(objects, r.orphanObjects()...)
 	}
 	r.report.Garbage, r.report.GarbageBytes = 0, 0
 	for _, o := range objects {

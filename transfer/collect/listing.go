@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"loggia/blobstore"
 	"loggia/transfer/index"
@@ -17,6 +18,25 @@ type listing struct {
 	segments    map[repository.Object]bool // the live segments
 	seen        int                        // live packs listed so far
 	newestEpoch uint64                     // highest epoch of any listed key
+}
+
+// orphan is a listed object that nothing references.
+type orphan struct {
+	repository.Object
+	size int64
+}
+
+func (o orphan) isPack() bool { return o.Kind == byte(pack.Data) || o.Kind == byte(pack.Nodes) }
+
+func (o orphan) pack() index.Pack {
+	return index.Pack{Kind: pack.Kind(o.Kind), Epoch: o.Epoch, ID: o.ID, Size: o.size}
+}
+
+func (r *Run) orphanObjects() (out []repository.Object) {
+	for _, o := range r.orphans {
+		out = append(out, o.Object)
+	}
+	return out
 }
 
 // A listing is rejected as unreliable if it contains less than listedShare of the live packs and omits more than
@@ -43,7 +63,7 @@ func (r *Run) list(ctx context.Context) error {
 		return stop(ErrForeign, "the store has keys of epoch %d, but the Raft log is only at %d", l.newestEpoch, reached)
 	}
 	missing := r.assigned.livePacks - l.seen
-	if missing > fewMissing && float64(l.seen) < listedShare*float64(r.assigned.livePacks) {
+	if missing > fewMissing+len(r.last.Damaged) && float64(l.seen) < listedShare*float64(r.assigned.livePacks) {
 		return stop(ErrListing, "%d of %d referenced packs are missing", missing, r.assigned.livePacks)
 	}
 	if missing > 0 {
@@ -91,7 +111,8 @@ func (l *listing) pack(o repository.Object, i blobstore.Info) error {
 		return nil
 	case v&packLive == 0 || v&packSeen != 0:
 		return nil
-	case int64(v>>packShift) != i.Size:
+	case int64(v>>packShift) != i.Size && !slices.Contains(l.last.Damaged, o.ID):
+		l.reportDamaged(orphan{o, int64(v >> packShift)}.pack())
 		return stop(ErrLost, "%s has %d bytes, its segment says %d", i.Key, i.Size, v>>packShift)
 	}
 	l.seen++
@@ -100,6 +121,9 @@ func (l *listing) pack(o repository.Object, i blobstore.Info) error {
 
 // addOrphan adds an unreferenced object to the garbage and returns true, unless its epoch is protected or the list is full.
 func (l *listing) addOrphan(o repository.Object, i blobstore.Info) bool {
+	if l.foreignWriter(o) && len(l.alien) < MaxKeys {
+		l.alien = append(l.alien, orphan{o, i.Size})
+	}
 	if l.protected(o.Epoch) {
 		return false
 	}
@@ -107,10 +131,22 @@ func (l *listing) addOrphan(o repository.Object, i blobstore.Info) bool {
 		l.report.More = true
 		return false
 	}
-	l.orphans = append(l.orphans, o)
+	l.orphans = append(l.orphans, orphan{o, i.Size})
 	l.report.Garbage++
 	l.report.GarbageBytes += i.Size
 	return true
+}
+
+// foreignWriter reports whether an unreferenced object provably comes from a writer with another Raft log. Either this
+// log granted no lease with its epoch, or it granted one that does not write such objects.
+func (l *listing) foreignWriter(o repository.Object) bool {
+	s := l.first
+	if s.Leases == nil || o.Epoch <= s.LeasesSince || o.Epoch > s.Index {
+		return false
+	}
+	maintenance, granted := s.Leases[o.Epoch]
+	return !granted || maintenance &&
+		(o.Kind == 'u' || o.Kind == 'v' && !slices.ContainsFunc(s.Deleted, func(d Disk) bool { return d.Root == o.ID }))
 }
 
 // statUnlisted looks up the live packs that the listing omitted, because listings can lag.
@@ -118,17 +154,19 @@ func (l *listing) statUnlisted(ctx context.Context) error {
 	one := func(p index.Pack, _ *pack.Directory) error {
 		packID := packKey(p)
 		v, _, err := l.assigned.packs.Get(packID)
-		if err != nil || v&packLive == 0 || v&packSeen != 0 {
+		if err != nil || v&packLive == 0 || v&packSeen != 0 || l.damaged(p) {
 			return err
 		}
 		key := l.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID)
 		info, err := l.Repository.Store.Stat(ctx, key)
 		switch {
 		case errors.Is(err, blobstore.ErrNotFound):
+			l.reportDamaged(p)
 			return stop(ErrLost, "%s is missing", key)
 		case err != nil:
 			return err
 		case info.Size != p.Size:
+			l.reportDamaged(p)
 			return stop(ErrLost, "%s has %d bytes, its segment says %d", key, info.Size, p.Size)
 		}
 		return l.assigned.packs.Add(packID, v|packSeen)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
@@ -26,6 +27,15 @@ type State struct {
 	Wanted   []Disk   // replicas to be created or repaired: existing chunks are kept
 	Deleted  []Disk   // deleted disks whose tombstones still exist; they explain garbage
 	Open     []uint64 // epochs of open leases, and of ended ones whose packs a successor may adopt
+
+	// Partial lists the replicas that were complete, and may have lost chunks or are only kept as sources. Their existing
+	// chunks are kept, so their trees must be readable.
+	Partial []Disk
+	Damaged []digest.Digest // packs that are known to be corrupt or missing
+	// Leases has the epochs above LeasesSince that this cluster granted for the repository: true for garbage collection
+	// and scrubs, false for transfers. If it is nil, all epochs count as this cluster's.
+	Leases      map[uint64]bool
+	LeasesSince uint64
 }
 
 // A value in marks.live holds the wantedOnly flag. Once the chunk is assigned, it also holds the number of the
@@ -58,18 +68,22 @@ func (m *marks) close() error {
 
 // mark adds everything that s references. Marks are never removed during a run.
 func (m *marks) mark(ctx context.Context, v *repository.View, s State) error {
-	for _, d := range s.Whole {
+	for i, d := range slices.Concat(s.Whole, s.Partial) {
 		m.roots[d.Root] = true
 		if m.done[d] {
 			continue
 		}
-		if err := walk(ctx, v, d, m.enterComplete, m.require, nil); err != nil {
+		whole, enter, each := i < len(s.Whole), m.enterWanted, m.want
+		if whole {
+			enter, each = m.enterComplete, m.require
+		}
+		if err := walk(ctx, v, d, enter, each, nil); err != nil {
 			if ctx.Err() != nil || !repository.Unreadable(err) {
 				return fmt.Errorf("mark %s: %w", d.Name, err)
 			}
 			return stop(ErrUnreadable, "%s: %w", d.Name, err)
 		}
-		m.done[d] = true
+		m.done[d] = whole
 	}
 	for _, d := range s.Wanted {
 		m.roots[d.Root] = true
@@ -113,11 +127,7 @@ func walk(ctx context.Context, v *repository.View, d Disk,
 		}
 		return nil
 	}}
-	root, err := manifest.Reach(ctx, v, d.Root, visit)
-	if err != nil || d.Table.IsZero() {
-		return err
-	}
-	return manifest.ReachTable(ctx, v, root, d.Table, visit)
+	return manifest.ReachDisk(ctx, v, d.Root, d.Table, visit)
 }
 
 func (m *marks) enterComplete(id chunk.ID) (bool, error) {

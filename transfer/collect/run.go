@@ -14,7 +14,6 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/limit"
 	"loggia/internal/digest"
-	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
@@ -52,6 +51,9 @@ type Report struct {
 	// Damaged lists up to 64 packs with a corrupt or missing frame. They are not compacted, and duplicates of their live
 	// chunks are kept.
 	Damaged []index.Pack
+	// Spared lists up to 64 keys of packs that stay despite their garbage, because they may have the only intact copy of a
+	// live chunk.
+	Spared []string
 }
 
 // Condemned is the result of a run, for the caller to commit to the Raft log.
@@ -71,10 +73,10 @@ type Run struct {
 	Options
 	marks    *marks
 	report   Report
-	listed   Report            // the report after the listing, from which count starts
-	verified *idset.Set        // frames that duplicates found intact
-	broken   map[chunk.ID]bool // packs that duplicates found damaged, by packKey
-	pass     uint64            // number of the current assignment
+	listed   Report              // the report after the listing, from which count starts
+	verified *idset.Set          // frames that were read and are intact
+	broken   map[index.Pack]bool // packs that this run found damaged
+	pass     uint64              // number of the current assignment
 
 	first    State // the initial state, whose open leases are protected
 	last     State
@@ -82,7 +84,8 @@ type Run struct {
 	view     *repository.View // the live segments of last
 	assigned *assignment      // the chunks of last, assigned to packs
 
-	orphans []repository.Object // listed objects that nothing references
+	orphans []orphan // listed objects that nothing references
+	alien   []orphan // those of them that another writer has stored
 }
 
 // New returns a Run, which the caller must close.
@@ -93,7 +96,7 @@ func New(o Options) (*Run, error) {
 	if o.MostDead <= 0 {
 		o.MostDead = maxDead
 	}
-	return &Run{Options: o, marks: newMarks(o.TempDir), verified: idset.New(o.TempDir, 1<<16), broken: map[chunk.ID]bool{}}, nil
+	return &Run{Options: o, marks: newMarks(o.TempDir), verified: idset.New(o.TempDir, 1<<16), broken: map[index.Pack]bool{}}, nil
 }
 
 // Close frees memory and files.
@@ -129,6 +132,11 @@ func (r *Run) Survey(ctx context.Context, s State) error {
 	if err := r.list(ctx); err != nil {
 		return err
 	}
+	if len(r.alien) == 0 || r.Accept {
+		if err := r.spareOrphans(ctx); err != nil {
+			return err
+		}
+	}
 	r.listed = r.report
 	r.count()
 	return r.account()
@@ -149,7 +157,7 @@ func (r *Run) Renew(ctx context.Context, s State) error {
 	}
 	r.view, r.last = view, s
 	if err == nil {
-		err = r.marks.mark(ctx, view, s)
+		err = r.marks.mark(ctx, view.Avoiding(r.damaged), s)
 	}
 	if err == nil {
 		err = r.assign(ctx)
@@ -159,7 +167,7 @@ func (r *Run) Renew(ctx context.Context, s State) error {
 
 func (r *Run) assign(ctx context.Context) error {
 	r.pass++
-	now, err := r.marks.assign(ctx, r.Options, r.pass, r.view, r.protected)
+	now, err := r.assignAll(ctx)
 	if err != nil {
 		return err
 	}
@@ -181,6 +189,15 @@ const unaccountedShare = 0.05
 
 func (r *Run) account() error {
 	r.report.Unaccounted = int64(r.assigned.unexplained)
+	for _, o := range r.alien {
+		if o.isPack() {
+			r.report.Unaccounted++
+		}
+	}
+	if !r.Accept && len(r.alien) > 0 {
+		return stop(ErrUnaccounted, "another writer, such as a clone of a node, has stored %d objects and may need them; "+
+			"find it and stop it first. One of them is %s", len(r.alien), r.relative(r.alien[0].Object))
+	}
 	if !r.Accept && float64(r.report.Unaccounted) > unaccountedShare*float64(r.report.Packs) {
 		return stop(ErrUnaccounted, "%d of %d packs are unreferenced, but no deletion, expired claim "+
 			"or compaction explains it; if this is expected, use --accept-unexplained", r.report.Unaccounted, r.report.Packs)
@@ -208,8 +225,13 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	if err := r.account(); err != nil {
 		return out, err
 	}
-	if err := r.duplicates(ctx); err != nil {
+	if err := r.spareDuplicates(ctx); err != nil {
 		return out, fmt.Errorf("verify chunks duplicated in unreferenced packs: %w", err)
+	}
+	for _, c := range r.assigned.candidates {
+		if r.Purge && r.damaged(c.Pack) {
+			r.reportSpared(c.Pack)
+		}
 	}
 	if r.assigned.bounded() {
 		out.Began = 0
@@ -244,7 +266,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 			}
 		}
 	}
-	keys := r.keys(dead, superseded, r.orphans)
+	keys := r.keys(dead, superseded, r.orphanObjects())
 	if out.List, err = r.Writer.PutCondemned(ctx, NewList(keys).Encode()); err != nil {
 		return out, fmt.Errorf("write deletion list: %w", err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -27,6 +28,8 @@ type SweepOptions struct {
 	List       digest.Digest           // the committed digest
 	Segments   []repository.SegmentRef // the live segments after the Condemn
 	Keys       []string                // the result of Run.Evict, in place of a stored list
+	// Spare, if set, is called for each key before anything is deleted. The keys for which it returns true stay.
+	Spare func(ctx context.Context, key string) (bool, error)
 }
 
 // ErrKept means that the store refused to delete some objects. The others were deleted, and the caller should end the
@@ -42,6 +45,17 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 	list, err := o.list(ctx)
 	if err != nil {
 		return 0, err
+	}
+	if o.Spare != nil {
+		list.keys = slices.DeleteFunc(list.keys, func(key string) (spare bool) {
+			if err == nil {
+				spare, err = o.Spare(ctx, o.Repository.Keys.Prefix()+key)
+			}
+			return spare
+		})
+		if err != nil {
+			return 0, err
+		}
 	}
 	var n, kept atomic.Int64
 	var first atomic.Pointer[error] // the first permanent error

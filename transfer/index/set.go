@@ -2,6 +2,7 @@ package index
 
 import (
 	"errors"
+	"slices"
 
 	"loggia/transfer/chunk"
 	"loggia/transfer/idmap"
@@ -19,6 +20,9 @@ type Set struct {
 
 // NewSet returns a Set that searches the indexes in the given order, which should be newest first.
 func NewSet(newest ...Index) *Set { return &Set{newest: newest} }
+
+// After returns a Set that searches the indexes of newer, and then those of s.
+func (s *Set) After(newer *Set) *Set { return NewSet(slices.Concat(newer.newest, s.newest)...) }
 
 // Lookup finds a chunk in the newest index that has it.
 func (s *Set) Lookup(id chunk.ID) (Location, bool, error) {

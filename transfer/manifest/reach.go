@@ -42,6 +42,15 @@ func Reach(ctx context.Context, g Getter, root chunk.ID, v Visitor) (Root, error
 	return r, w.top(ctx, r.Shape(), SpanRef{ID: r.Top, Sums: r.sums()})
 }
 
+// ReachDisk walks a manifest and then its frame table, unless table is zero.
+func ReachDisk(ctx context.Context, g Getter, root, table chunk.ID, v Visitor) error {
+	r, err := Reach(ctx, g, root, v)
+	if err != nil || table.IsZero() {
+		return err
+	}
+	return ReachTable(ctx, g, r, table, v)
+}
+
 // ReachTable is like Reach for a manifest's frame table, and also calls Enter for the continuations of leaves. It reads
 // no manifest leaves, so it does not validate the table against them.
 func ReachTable(ctx context.Context, g Getter, r Root, table chunk.ID, v Visitor) error {

@@ -87,6 +87,20 @@ func (w *Writer) adoptPacks(ctx context.Context, kind pack.Kind, epoch uint64, s
 	return found, w.spillIfLarge()
 }
 
+// AdoptPack takes over one pack of any epoch, which the caller has verified and which is not marked for deletion.
+func (w *Writer) AdoptPack(p index.Pack, dir *pack.Directory) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := w.failed(); err != nil {
+		return err
+	}
+	w.recent.Add(p, dir)
+	if w.recent.Chunks() > spillChunks {
+		w.work.Go(w.spillInBackground)
+	}
+	return nil
+}
+
 // adoptPack reads one pack's directory. An invalid pack is counted as Bad and is not an error.
 func (w *Writer) adoptPack(ctx context.Context, kind pack.Kind, epoch uint64, info blobstore.Info) (Adopted, error) {
 	id, err := name(info.Key, w.repo.Keys.Packs(kind, epoch))
@@ -101,16 +115,7 @@ func (w *Writer) adoptPack(ctx context.Context, kind pack.Kind, epoch uint64, in
 		return Adopted{}, err
 	}
 	one := Adopted{Packs: 1, Chunks: int64(dir.Chunks()), Stored: dir.DataSize()}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err := w.failed(); err != nil {
-		return Adopted{}, err
-	}
-	w.recent.Add(index.Pack{Kind: kind, Epoch: epoch, ID: id, Size: info.Size}, dir)
-	if w.recent.Chunks() > spillChunks {
-		w.work.Go(w.spillInBackground)
-	}
-	return one, nil
+	return one, w.AdoptPack(index.Pack{Kind: kind, Epoch: epoch, ID: id, Size: info.Size}, dir)
 }
 
 func (w *Writer) spillIfLarge() error {

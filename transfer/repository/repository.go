@@ -154,6 +154,7 @@ func readError(key string, err error) error {
 	switch {
 	case errors.Is(err, blobstore.ErrNotFound):
 		return fmt.Errorf("%w: pack %s: %w", ErrMissing, key, err)
+	case errors.Is(err, blobstore.ErrUnavailable): // a broken connection may wrap io.EOF
 	case errors.Is(err, blobstore.ErrDamaged), errors.Is(err, blobstore.ErrRange),
 		errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		return fmt.Errorf("%w: pack %s: %w", ErrDamaged, key, err)

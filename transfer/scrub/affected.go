@@ -73,9 +73,5 @@ func walkDisk(ctx context.Context, g manifest.Getter, d collect.Disk,
 		}
 		return nil
 	}}
-	root, err := manifest.Reach(ctx, g, d.Root, visit)
-	if err != nil || d.Table.IsZero() {
-		return err
-	}
-	return manifest.ReachTable(ctx, g, root, d.Table, visit)
+	return manifest.ReachDisk(ctx, g, d.Root, d.Table, visit)
 }

@@ -180,17 +180,34 @@ func (c *scrubber) read(ctx context.Context, key string, size int64) ([]byte, *F
 		defer body.Close()
 		b := make([]byte, size)
 		if _, err = io.ReadFull(body, b); err == nil {
+			c.failed = 0
 			return b, nil, nil
 		}
 	}
 	switch {
 	case errors.Is(err, blobstore.ErrNotFound):
 		return nil, &Finding{Kind: Lost, Key: key, Size: size}, nil
+	case errors.Is(err, blobstore.ErrUnavailable): // a broken connection may wrap io.EOF
 	case errors.Is(err, blobstore.ErrDamaged), errors.Is(err, blobstore.ErrRange),
 		errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
 		return nil, &Finding{Kind: Damaged, Key: key, Size: size, Detail: err.Error()}, nil
 	}
-	return nil, nil, fmt.Errorf("read %s: %w", key, err)
+	f, err := c.readFailed(ctx, key, size, err)
+	return nil, f, err
+}
+
+// maxFailedReads is how many objects in a row may fail to be read before the scrub blames the store and ends.
+const maxFailedReads = 4
+
+// readFailed returns a Finding for an object whose reads fail although the store works, and otherwise the error.
+func (c *scrubber) readFailed(ctx context.Context, key string, size int64, err error) (*Finding, error) {
+	if o, _ := c.Repository.Keys.Parse(key); !c.knownDamaged(o.ID) { // the key is Loggia's own
+		c.failed++
+	}
+	if c.failed > maxFailedReads || !c.Repository.ObjectFault(ctx, err) {
+		return nil, fmt.Errorf("read %s: %w", key, err)
+	}
+	return &Finding{Kind: Lost, Key: key, Size: size, Detail: "its reads fail: " + err.Error()}, nil
 }
 
 // verifyPack verifies a pack's directory, its frames and their decompressed chunks.

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"loggia/internal/digest"
+	"loggia/transfer/collect"
 )
 
 // End is one more than the highest Position, so the Part from 0 to End covers all objects.
@@ -19,6 +20,7 @@ func Position(id digest.Digest) uint64 { return uint64(binary.BigEndian.Uint32(i
 type Part struct {
 	From, To uint64          // positions: From <= To <= End
 	Again    []digest.Digest // objects known to be damaged: always read in full, and not used for tree nodes if possible
+	Full     []collect.Disk  // disks whose packs are always read in full
 	// Reached is called with increasing positions, starting at From, once all of the part below that position has been
 	// read. An error ends the scrub. Objects outside the part are checked before the first call.
 	Reached func(to uint64) error

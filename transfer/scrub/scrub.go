@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
@@ -82,7 +83,7 @@ const (
 	flagNeeded  = 1 << iota // it contains a live chunk
 	flagListed              // a live segment lists it
 	flagSeen                // the store's listing includes it
-	flagSuspect             // a node could not be read from it
+	flagSuspect             // it is read even outside the Part, for example because a node could not be read from it
 	sizeShift   = 8
 )
 
@@ -98,6 +99,7 @@ type scrubber struct {
 	list     collect.List
 	open     map[uint64]bool
 	progress Progress
+	failed   int // objects in a row whose reads failed, and that were not known to be damaged
 }
 
 func (c *scrubber) run(ctx context.Context) error {
@@ -114,9 +116,16 @@ func (c *scrubber) run(ctx context.Context) error {
 	if err := c.countPacks(); err != nil {
 		return err
 	}
-	for _, d := range c.State.Whole {
+	if c.Part != nil {
+		for _, d := range c.Part.Full { // first, because each chunk is looked up once
+			if err := c.disk(ctx, d, flagNeeded|flagSuspect); err != nil {
+				return err
+			}
+		}
+	}
+	for _, d := range slices.Concat(c.State.Whole, c.State.Partial) {
 		c.roots[d.Root], c.named[content{d.Root, d.Table}] = true, true
-		if err := c.disk(ctx, d); err != nil {
+		if err := c.disk(ctx, d, flagNeeded); err != nil {
 			return err
 		}
 		c.progress.Disks++
@@ -159,7 +168,7 @@ func (c *scrubber) segments(ctx context.Context) ([]repository.SegmentRef, error
 			}
 		}
 		v, err := c.Repository.Open(ctx, []repository.SegmentRef{ref})
-		if repository.Unreadable(err) {
+		if c.Repository.ObjectFault(ctx, err) {
 			continue // its content will be reported as unindexed
 		}
 		if err != nil {
@@ -180,7 +189,7 @@ func (c *scrubber) object(ctx context.Context, key string, size int64, id digest
 	case errors.Is(err, blobstore.ErrNotFound):
 		return &Finding{Kind: Lost, Key: key, Size: size}, nil
 	case err != nil:
-		return nil, fmt.Errorf("stat %s: %w", key, err)
+		return c.readFailed(ctx, key, size, err)
 	case info.Size != size:
 		return &Finding{Kind: Damaged, Key: key, Size: info.Size, Detail: fmt.Sprintf("%d bytes, want %d", info.Size, size)}, nil
 	case !c.reads(id):
@@ -193,8 +202,8 @@ func (c *scrubber) object(ctx context.Context, key string, size int64, id digest
 	return f, err
 }
 
-// disk walks both trees of a live disk and looks up every chunk in the index.
-func (c *scrubber) disk(ctx context.Context, d collect.Disk) error {
+// disk walks both trees of a live disk and looks up every chunk in the index. It sets flags on the packs that have them.
+func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error {
 	var missing int64
 	var example chunk.ID
 	lookUp := func(id chunk.ID) (bool, error) {
@@ -209,7 +218,7 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk) error {
 			missing, example = missing+1, id
 			return true, nil // for a node, the read that follows fails and is reported too
 		}
-		return true, c.need(loc.In())
+		return true, c.flag(loc.In(), flags)
 	}
 	faults := 0
 	fault := func(err error) error {
@@ -243,8 +252,11 @@ type trees struct {
 // Node implements manifest.Getter.
 func (t trees) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	b, err := t.View.Node(ctx, id)
-	if err == nil || ctx.Err() != nil || !repository.Unreadable(err) {
+	if !t.ObjectFault(ctx, err) {
 		return b, err
+	}
+	if !repository.Unreadable(err) {
+		err = fmt.Errorf("%w: %w", repository.ErrMissing, err)
 	}
 	if loc, ok, lookup := t.Lookup(id); ok && lookup == nil {
 		if err := t.c.flag(loc.In(), flagSuspect); err != nil {
@@ -253,8 +265,6 @@ func (t trees) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	}
 	return nil, err
 }
-
-func (c *scrubber) need(p index.Pack) error { return c.flag(p, flagNeeded) }
 
 func (c *scrubber) flag(p index.Pack, flags uint64) error {
 	packID := packKey(p)

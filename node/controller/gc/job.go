@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +14,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
@@ -80,7 +80,7 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 		report.Asked = j.request.Index
 	}
 	counted, condemned, err := j.condemnInAnyMode(ctx, report)
-	if len(counted.Damaged) > 0 {
+	if len(counted.Damaged) > 0 || errors.Is(err, collect.ErrUnreadable) {
 		j.reportDamage(ctx, counted.Damaged)
 	}
 	switch {
@@ -89,7 +89,7 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	case errors.Is(err, gallery.ErrStaleClaim), errors.Is(err, gallery.ErrNotAllowed), transient(err):
 		return nil, err
 	}
-	fill(report, counted)
+	j.fill(report, counted)
 	if err != nil {
 		report.State, report.Reason = gallery.CollectionStopped, reason(err)
 		report.Message = gallery.ErrorText(j.explain(err))
@@ -130,27 +130,15 @@ func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) 
 	return counted, condemned, err
 }
 
-// reportDamage adds packs to the repository's scrub record, so that a scrub soon verifies and repairs them.
+// reportDamage has a scrub verify the repository soon, above all these packs.
 func (j *job) reportDamage(ctx context.Context, packs []index.Pack) {
-	var next gallery.Check
-	if last := j.o.State.View().Repository(j.key).Checked; last != nil {
-		next = *last
-		next.Repaired = 0 // counts only repairs since the previous report
-	}
-	next.Damaged = slices.Clone(next.Damaged)
+	var ids []digest.Digest
 	for _, p := range packs {
 		j.log.Error("a pack is corrupt or missing; keeping unreferenced copies of its data until it is repaired",
 			"key", j.repo.Keys.Pack(p.Kind, p.Epoch, p.ID))
-		if !slices.Contains(next.Damaged, p.ID) && len(next.Damaged) < gallery.MaxDamaged {
-			next.Damaged = append(next.Damaged, p.ID)
-			next.Found.Damaged++
-		}
+		ids = append(ids, p.ID)
 	}
-	if !command.Allowed(command.KindRepositoryChecked, raftclient.ClusterVersion(j.o.State)) {
-		return
-	}
-	next.More = true
-	if _, err := j.o.Reports.Report(ctx, &command.RepositoryChecked{Repository: j.key, Claim: j.epoch, Turn: next}); err != nil {
+	if err := ReportDamage(ctx, j.o.State, j.o.Reports, j.key, j.epoch, ids); err != nil {
 		j.log.Warn("leaving the damage to the next scrub", "error", err)
 	}
 }
@@ -160,10 +148,31 @@ func transient(err error) bool {
 	return errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, gallery.ErrUnavailable)
 }
 
-func fill(to *gallery.Collection, r collect.Report) {
+func (j *job) fill(to *gallery.Collection, r collect.Report) {
+	if len(r.Spared) > 0 && j.purging() && raftclient.ClusterVersion(j.o.State) >= feature.KeptCopies {
+		to.Unerased = sparedText(r.Spared)
+	}
 	to.Objects, to.Bytes, to.Live = r.Objects, r.Bytes, r.Live
 	to.GarbageObjects, to.GarbageBytes, to.Unaccounted = r.Garbage, r.GarbageBytes, r.Unaccounted
 	to.Compacted, to.Written = r.Compacted, r.Written
+}
+
+// sparedText names packs that stay, as far as a report has room.
+func sparedText(keys []string) string {
+	return gallery.ErrorText("these packs stay until the data that versions need from them is intact elsewhere: " + strings.Join(keys, ", "))
+}
+
+// newRun returns a run under the job's lease, and a function that closes it.
+func (j *job) newRun(ctx context.Context, o collect.Options) (_ *collect.Run, end func() error, err error) {
+	o.Repository, o.TempDir, o.Encoder, o.Reached = j.repo, j.o.TempDir, j.o.Encoder, j.reached
+	if o.Writer, err = j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: j.epoch, Pool: j.o.Pool, Encoder: j.o.Encoder}); err != nil {
+		return nil, nil, err
+	}
+	r, err := collect.New(o)
+	if err != nil {
+		return nil, nil, errors.Join(err, o.Writer.Close())
+	}
+	return r, func() error { return errors.Join(r.Close(), o.Writer.Close()) }, nil
 }
 
 // condemn performs a run, up to committing its deletion list.
@@ -173,17 +182,11 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 	}
 	open := j.request != nil && j.request.Index > j.lastHandledRequest()
 	dry := open && j.request.DryRun
-	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: j.epoch, Pool: j.o.Pool, Encoder: j.o.Encoder})
+	r, end, err := j.newRun(ctx, collect.Options{Compact: m == repacking && !dry, Accept: open && j.request.Accept, Purge: j.purging()})
 	if err != nil {
 		return counted, false, err
 	}
-	defer w.Close()
-	r, err := collect.New(collect.Options{Repository: j.repo, Writer: w, TempDir: j.o.TempDir, Encoder: j.o.Encoder,
-		Compact: m == repacking && !dry, Accept: open && j.request.Accept, Purge: j.purging(), Reached: j.reached})
-	if err != nil {
-		return counted, false, err
-	}
-	defer func() { err = errors.Join(err, r.Close()) }()
+	defer func() { err = errors.Join(err, end()) }()
 	if err := r.Survey(ctx, j.state()); err != nil {
 		return r.Report(), false, err
 	}
@@ -224,7 +227,7 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 			return false, err
 		}
 		waiting := *report
-		fill(&waiting, r.Report())
+		j.fill(&waiting, r.Report())
 		waiting.State, waiting.Message = gallery.CollectionWaiting, "the grace period is "+j.o.Grace.String()
 		epoch := j.o.State.View().Repository(j.key).Epoch
 		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{Repository: j.key, Epoch: epoch, List: c.List, Claim: j.epoch,
@@ -284,14 +287,15 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		return err
 	}
 	live := stores.Refs(j.o.State.View().Repository(j.key).Segments)
-	n, err := collect.Sweep(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live,
+	n, err := j.delete(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live,
 		Keys: strings.Fields(c.Keys)})
 	if errors.Is(err, collect.ErrNoList) {
 		j.log.Warn("leaving marked objects to the next garbage collection", "error", err)
 		err = nil
 	}
 	var kept error
-	if errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would treat a remaining pack as live
+	if errors.Is(err, collect.ErrUnreadable) ||
+		errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would treat a remaining pack as live
 		kept, err = err, nil
 	}
 	if err != nil {
@@ -314,6 +318,33 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	return j.repo.Prune(live)
 }
 
+// delete runs a sweep. In a repository with damage or kept copies it first marks again, and spares the packs that are
+// needed: the damage may be newer than the list, and an older release may have written the list without regard to it.
+// It then returns collect.ErrUnreadable, after deleting the rest, or nothing if it cannot tell what is needed.
+func (j *job) delete(ctx context.Context, o collect.SweepOptions) (n int, err error) {
+	s := j.state()
+	if len(s.Partial)+len(s.Damaged) == 0 {
+		return collect.Sweep(ctx, o)
+	}
+	r, end, err := j.newRun(ctx, collect.Options{})
+	if err != nil {
+		return 0, err
+	}
+	defer func() { err = errors.Join(err, end()) }()
+	if err := r.Renew(ctx, s); err != nil {
+		return 0, err
+	}
+	o.Spare = r.Spares
+	n, err = collect.Sweep(ctx, o)
+	if damaged := r.Report().Damaged; len(damaged) > 0 {
+		j.reportDamage(ctx, damaged)
+	}
+	if spared := r.Report().Spared; err == nil && len(spared) > 0 {
+		err = fmt.Errorf("%w: %s", collect.ErrUnreadable, sparedText(spared))
+	}
+	return n, err
+}
+
 // keptReport returns the last run's report, updated with the sweep's error.
 func (j *job) keptReport(err error) *gallery.Collection {
 	last := j.o.State.View().Repository(j.key).Last
@@ -321,7 +352,10 @@ func (j *job) keptReport(err error) *gallery.Collection {
 		return nil
 	}
 	out := *last
-	out.State, out.Reason, out.Message = gallery.CollectionStopped, gallery.CollectionStore, gallery.ErrorText(err.Error())
+	out.State, out.Reason, out.Message = gallery.CollectionStopped, gallery.CollectionStore, gallery.ErrorText(j.explain(err))
+	if errors.Is(err, collect.ErrUnreadable) {
+		out.Reason = gallery.CollectionUnreadable
+	}
 	return &out
 }
 
@@ -356,61 +390,5 @@ func (j *job) explain(err error) string {
 	if !errors.Is(err, collect.ErrUnreadable) {
 		return err.Error()
 	}
-	return "repair or delete the damaged versions that loggia status lists: " + err.Error()
-}
-
-// state is State, except that a soft-deleted disk from before a recovery need not be readable: it may have been
-// purged since the backup. Whatever is left of it is kept.
-func (j *job) state() collect.State {
-	v := j.o.State.View()
-	s := State(v, j.key)
-	optional := map[string]bool{}
-	for _, r := range v.ReplicasOfStore(j.key.Store) {
-		if d := v.Disk(r.Key.Disk); d != nil && !d.Created.After(v.Cluster().Recovered) {
-			optional[r.Key.String()] = len(v.VersionsOfDisk(d.ID))+len(v.SnapshotsOfDisk(d.ID)) == 0 && v.Referred(d.ID)
-		}
-	}
-	s.Whole = slices.DeleteFunc(s.Whole, func(d collect.Disk) bool {
-		if optional[d.Name] {
-			s.Wanted = append(s.Wanted, d)
-		}
-		return optional[d.Name]
-	})
-	return s
-}
-
-// State returns the collector's input for a repository.
-func State(v *state.View, k gallery.RepositoryKey) collect.State {
-	s := collect.State{Index: v.Index(), Segments: stores.Refs(v.Repository(k).Segments)}
-	for _, r := range v.ReplicasOfStore(k.Store) {
-		d := v.Disk(r.Key.Disk)
-		if r.Repository() != k || d == nil {
-			continue
-		}
-		x := collect.Disk{Name: r.Key.String(), Root: d.Root, Table: d.Table}
-		if r.Whole() {
-			s.Whole = append(s.Whole, x)
-		} else {
-			s.Wanted = append(s.Wanted, x)
-		}
-		s.Open = append(append(s.Open, r.Tried...), epochs(r.Claim)...)
-	}
-	for _, u := range v.Uploads() {
-		if u.State == gallery.UploadOpen && u.Repository() == k {
-			s.Open = append(s.Open, epochs(&u.Claim)...)
-		}
-	}
-	for _, t := range v.Tombstones(k) {
-		if !t.Root.IsZero() {
-			s.Deleted = append(s.Deleted, collect.Disk{Name: string(t.Disk), Root: t.Root, Table: t.Table})
-		}
-	}
-	return s
-}
-
-func epochs(c *gallery.Claim) []uint64 {
-	if c == nil {
-		return nil
-	}
-	return append([]uint64{c.Epoch}, c.Predecessors...)
+	return "it waits for the repair of the damaged versions that loggia doctor lists: " + err.Error()
 }

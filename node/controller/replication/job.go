@@ -231,6 +231,9 @@ func (j *job) copy(
 	if err != nil {
 		return err
 	}
+	if err := view.Confirm(ctx, o.State, o.Reports, listed, disk.Root, disk.Table); err != nil {
+		return err
+	}
 	return stores.Complete(listed, func(add []gallery.Segment, remove []digest.Digest) error {
 		return j.complete(ctx, disk, g, &command.ReplicaComplete{Stored: w.Stats().StoredBytes, Add: add, Remove: remove})
 	})

@@ -70,7 +70,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 		return silent
 	}
 	if len(remote) == 0 {
-		return f.Holders(v, disk, but) // the partial replicas together may have every chunk
+		return f.remains(v, disk, but)
 	}
 	for _, n := range remote {
 		if n.region != origin {
@@ -100,27 +100,70 @@ func (f *Finder) regionCanSupply(v *state.View, rows []*gallery.Replica, target 
 	return slices.ContainsFunc(rows, healthy) && slices.ContainsFunc(v.Nodes(f.Region), livePeer)
 }
 
-// Holders returns every source that has, or once had, a complete replica of the disk, nearest first.
+// Holders returns every source that has, or once had, a complete replica of the disk, nearest first. That includes kept
+// copies.
 func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) (out []replicate.Source) {
-	rows := v.ReplicasOfDisk(disk.ID)
-	var remote []*sourceNode
-	seen := map[gallery.NodeID]bool{f.Self: true}
-	for _, r := range rows {
-		if !r.Whole() && !r.Remains() || r.Key == but {
-			continue
+	rows := slices.DeleteFunc(v.ReplicasOfDisk(disk.ID), func(r *gallery.Replica) bool { return !r.Whole() && !r.Remains() || r.Key == but })
+	for _, t := range state.Custody(v).KeptOfDisk(disk.ID) {
+		if k := t.Repository; !t.Root.IsZero() {
+			rows = append(rows, &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk.ID, Region: v.Store(k.Store).Region, Slot: k.Slot},
+				Domain: k.Domain, Store: k.Store})
 		}
+	}
+	var regions []gallery.RegionName
+	for _, r := range rows {
 		if r.Key.Region == f.Region && f.Repos.Has(r.Store) {
 			out = append(out, f.local(v, r))
-			continue
+		} else {
+			regions = append(regions, r.Key.Region)
 		}
-		for _, n := range v.Nodes(r.Key.Region) {
+	}
+	return append(out, f.sorted(f.nodesOf(v, regions, disk.ID))...)
+}
+
+// Repairers returns the other nodes of all regions that store anything in a disk's domain, nearest first.
+func (f *Finder) Repairers(v *state.View, disk *gallery.Disk) []replicate.Source {
+	var regions []gallery.RegionName
+	for _, r := range v.ReplicasOfDisk(disk.ID) {
+		regions = append(regions, r.Key.Region)
+	}
+	for _, t := range state.Custody(v).KeptOfDisk(disk.ID) {
+		regions = append(regions, v.Store(t.Repository.Store).Region)
+	}
+	for _, s := range v.Stores("") {
+		if slices.ContainsFunc(v.RepositoriesOfStore(s.ID), func(r *gallery.Repository) bool { return r.Key.Domain == disk.Domain }) {
+			regions = append(regions, s.Region)
+		}
+	}
+	nodes := f.nodesOf(v, regions, disk.ID)
+	for _, n := range nodes {
+		n.repair = true
+	}
+	return f.sorted(nodes)
+}
+
+// nodesOf returns each node of some regions once, except this one.
+func (f *Finder) nodesOf(v *state.View, regions []gallery.RegionName, disk gallery.DiskID) (out []*sourceNode) {
+	seen := map[gallery.NodeID]bool{f.Self: true}
+	for _, region := range regions {
+		for _, n := range v.Nodes(region) {
 			if !seen[n.ID] {
 				seen[n.ID] = true
-				remote = append(remote, &sourceNode{f: f, id: n.ID, region: n.Region, disk: r.Key.Disk, far: f.far(v, n.Region)})
+				out = append(out, &sourceNode{f: f, id: n.ID, region: n.Region, disk: disk, far: f.far(v, n.Region)})
 			}
 		}
 	}
-	return append(out, f.sorted(remote)...)
+	return out
+}
+
+// remains returns the sources of a disk that has no complete replica. The partial replicas together may have every chunk.
+// A sole one is its own source once its index has changed, because a repair may have found the chunks that it lacked.
+func (f *Finder) remains(v *state.View, disk *gallery.Disk, target gallery.ReplicaKey) []replicate.Source {
+	out, r := f.Holders(v, disk, target), v.Replica(target)
+	if len(out) == 0 && r != nil && r.Remains() && (len(r.Tried) == 0 || v.Repository(r.Repository()).Changed > slices.Max(r.Tried)) {
+		return []replicate.Source{f.local(v, r)}
+	}
+	return out
 }
 
 // sorted orders nodes by liveness, then with this region's first, then by link cost.
@@ -204,6 +247,7 @@ type sourceNode struct {
 	disk   gallery.DiskID
 	far    uint32
 	order  uint64
+	repair bool // it is asked for chunks from its whole domain
 }
 
 // Order implements replicate.Ordered.
@@ -234,6 +278,9 @@ func (n *sourceNode) Connections() int { return n.f.Peers.Connections(n.id) }
 
 // Fetch implements replicate.Source.
 func (n *sourceNode) Fetch(ctx context.Context, want []chunk.ID, fn func(frames []replicate.Arrived) error) ([]chunk.ID, error) {
+	if n.repair {
+		return n.f.Peers.RepairFrames(ctx, n.id, n.disk, n.f.Scratch, want, fn)
+	}
 	return n.f.Peers.Frames(ctx, n.id, n.disk, n.f.Scratch, want, fn)
 }
 

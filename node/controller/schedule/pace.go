@@ -15,6 +15,7 @@ import (
 type Beginning struct {
 	Stored  time.Time // time of its earliest replica or tombstone; zero if unknown
 	Garbage time.Time // time of its earliest tombstone; zero if there is none
+	Damaged bool      // one of its replicas is damaged
 }
 
 // Beginnings returns the Beginning of each repository in a store.
@@ -26,6 +27,7 @@ func Beginnings(v *state.View, id gallery.StoreID) map[gallery.RepositoryKey]Beg
 		if b.Stored.IsZero() {
 			b.Stored = r.Wanted
 		}
+		b.Damaged = b.Damaged || r.Damaged()
 		out[r.Repository()] = b
 	}
 	for _, t := range v.TombstonesOfStore(id) {

@@ -1,4 +1,4 @@
-// Package scrub verifies the stores of this node's region, and starts the repair of lost or damaged data.
+// Package scrub verifies the stores of this node's region, and repairs lost or damaged data.
 package scrub
 
 import (
@@ -23,11 +23,18 @@ import (
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
+	"loggia/transfer/chunk"
 	"loggia/transfer/collect"
 	"loggia/transfer/frame"
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
 )
+
+// Sources finds chunks outside a repository. *download.Reader implements it.
+type Sources interface {
+	// Gather calls use for each of the chunks that is intact in another reachable repository of the disk's domain.
+	Gather(ctx context.Context, disk *gallery.Disk, but gallery.RepositoryKey, ids []chunk.ID, use func(chunk.ID, []byte) error) error
+}
 
 type Options struct {
 	Self      gallery.NodeID
@@ -37,10 +44,11 @@ type Options struct {
 	Reports   raftclient.Reporter
 	Claims    *schedule.Claims // of this node
 	Repos     *stores.RepositoryCache
+	Sources   Sources
 	Pool      *buffer.Pool // packs
 	Encoder   frame.Compressor
 	TempDir   string
-	Requested limit.Rates   // for scrubs that an operator requests
+	Requested limit.Rates   // for repairs, read-backs and the scrubs that an operator requests
 	Scheduled limit.Rates   // for scheduled scrubs, which slow down further during transfers
 	Period    time.Duration // every pack is read once per Period; 0 disables scheduled scrubs
 	Quick     time.Duration // interval between checks of existence and size; at most Period
@@ -57,10 +65,13 @@ type Checker struct {
 	pace  schedule.Pace
 	busy  atomic.Bool // an operator's scrub is running
 	weigh weigher
+
+	mu      sync.Mutex
+	retries map[gallery.RepositoryKey]int // passes in a row that have left damage
 }
 
 func New(o Options) *Checker {
-	c := &Checker{o: o, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
+	c := &Checker{o: o, retries: map[gallery.RepositoryKey]int{}, pace: schedule.Pace{Self: o.Self, Began: o.Clock.Now()}}
 	c.weigh.o = o
 	c.o.Scheduled.Weight = c.weigh.weight
 	c.Loop = schedule.New(schedule.Options{

@@ -27,44 +27,66 @@ const maxRepairs = 1 << 14
 // job is the scrub of one repository.
 type job struct {
 	*Checker
-	key         gallery.RepositoryKey
-	repo        *repository.Repository
-	emit        func(v1.CheckEvent) error
-	quick       bool
-	part        *scrub.Part          // nil: everything
-	onProgress  func(scrub.Progress) // may be nil
-	protectLast bool                 // the repair keeps packs that a disk's last replica needs
-	checkYield  func() error         // called before such a repair reads a pack; an error stops it
+	key        gallery.RepositoryKey
+	repo       *repository.Repository
+	emit       func(v1.CheckEvent) error
+	quick      bool
+	part       *scrub.Part          // nil: everything
+	onProgress func(scrub.Progress) // may be nil
+	checkYield func() error         // called between the steps of a repair; an error stops it
 
-	counts      gallery.CheckCounts
-	packs       map[index.Pack]bool // lost or damaged packs
-	segments    map[string]bool     // keys of lost or damaged segments
-	records     map[string]bool     // names of replicas without an intact version record
-	others      []digest.Digest     // ids of other damaged objects
-	broken      bool                // something needs repair
-	kept        map[index.Pack]bool // bad packs that stay in the index because of protectLast
-	substitutes map[index.Pack]bool // packs read as possible substitutes, and whether they are intact
-	repaired    int64               // replicas marked for repair
-	lastReport  time.Time
-	latest      v1.CheckProgress
+	counts     gallery.CheckCounts
+	packs      map[index.Pack]scrub.Kind // lost or damaged packs that the index lists
+	segments   map[string]bool           // keys of lost or damaged segments
+	records    map[string]bool           // names of replicas without an intact version record
+	others     []digest.Digest           // ids of other damaged objects
+	broken     bool                      // something needs repair
+	incomplete bool                      // packs may lack some that are known to be bad
+	affected   []holding                 // what needs chunks that no intact pack has
+	repaired   int64                     // replicas
+	lastReport time.Time
+	latest     v1.CheckProgress
 }
 
 func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit func(v1.CheckEvent) error) *job {
-	return &job{Checker: c, key: k, repo: r, emit: emit, packs: map[index.Pack]bool{}, segments: map[string]bool{},
-		records: map[string]bool{}, kept: map[index.Pack]bool{}, substitutes: map[index.Pack]bool{}}
+	return &job{Checker: c, key: k, repo: r, emit: emit, checkYield: func() error { return nil },
+		packs: map[index.Pack]scrub.Kind{}, segments: map[string]bool{}, records: map[string]bool{}}
 }
 
 // runOnDemand runs a scrub that an operator requested.
 func (j *job) runOnDemand(ctx context.Context, repair bool) (err error) {
+	j.countRetry(j.key, false) // the operator may have brought data back
 	if j.o.State.View().Repository(j.key).Unsure {
 		if err := j.claimed(ctx, j.reindex); err != nil {
 			return err
 		}
 	}
-	if err := j.scrub(ctx); err != nil || !j.broken || !repair {
+	suspects, _ := j.o.State.View().Repository(j.key).Suspects()
+	j.part, j.incomplete = &scrub.Part{To: scrub.End, Again: suspects, Reached: func(uint64) error { return nil }}, j.quick
+	if err := j.scrub(ctx); err != nil {
 		return err
 	}
-	return j.claimed(ctx, j.repair)
+	if err := j.markAffected(ctx, 0); err != nil || !repair || !j.broken && len(j.flagged()) == 0 {
+		return err
+	}
+	return j.claimed(ctx, func(ctx context.Context, claim uint64) error {
+		if err := gc.ReportDamage(ctx, j.o.State, j.o.Reports, j.key, claim, j.damaged()); err != nil {
+			return err
+		}
+		if err := j.repair(ctx, claim); err != nil {
+			return err
+		}
+		for _, h := range j.affected {
+			finding := &v1.CheckFinding{Kind: string(scrub.Damaged), Disk: string(h.disk.ID), Detail: "not repaired: " + noSource}
+			if h.replica != nil {
+				finding.Disk = h.replica.Key.String()
+			}
+			if err := j.emit(v1.CheckEvent{Type: "finding", Finding: finding}); err != nil {
+				return err
+			}
+		}
+		return j.clearRepaired(ctx, claim)
+	})
 }
 
 // claimed calls do while holding the repository's lease.
@@ -146,8 +168,9 @@ func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 		j.broken = true
 		j.o.Log.Error("scrub found a problem in stored data", "kind", f.Kind, "key", f.Key, "replica", f.Disk, "detail", f.Detail)
 		if f.Pack != nil && len(j.packs) < maxRepairs {
-			j.packs[*f.Pack] = true
+			j.packs[*f.Pack] = f.Kind
 		}
+		j.incomplete = j.incomplete || len(j.packs) == maxRepairs
 		if f.Record {
 			j.records[f.Disk] = true
 		}
@@ -198,20 +221,17 @@ func count(c *gallery.CheckCounts, k scrub.Kind) {
 	}
 }
 
-// damaged returns the ids of the bad objects. After a repair, these are only the packs that it kept.
-func (j *job) damaged(repaired bool) []digest.Digest {
-	var out []digest.Digest
-	for p := range j.kept {
+// bad reports whether a pack is known to be lost or damaged.
+func (j *job) bad(p index.Pack) bool { return j.packs[p] != "" }
+
+// damaged returns the ids of the bad objects that have not been repaired.
+func (j *job) damaged() []digest.Digest {
+	out := slices.Clone(j.others)
+	for p := range j.packs {
 		out = append(out, p.ID)
 	}
-	if !repaired {
-		out = append(out, j.others...)
-		for p := range j.packs {
-			out = append(out, p.ID)
-		}
-	}
 	slices.SortFunc(out, digest.Digest.Compare)
-	return out
+	return slices.Compact(out)
 }
 
 func (j *job) progress(p scrub.Progress) {

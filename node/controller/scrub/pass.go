@@ -14,6 +14,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/controller/schedule"
 	"loggia/node/raftclient"
+	"loggia/transfer/collect"
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
 )
@@ -46,8 +47,10 @@ func (c *Checker) due(r *gallery.Repository, b schedule.Beginning) (time.Time, b
 		return last.Ended.Add(reindexRetryDelay), true
 	case r.Unsure:
 		return b.Stored, true // at once
-	case r.Repair != nil:
+	case r.Repair != nil, b.Damaged:
 		return c.repairDue(r)
+	case last != nil && last.More && c.o.Period == 0: // garbage collection has found damage
+		return last.Ended, true
 	case c.o.Period == 0:
 		return time.Time{}, false
 	case last == nil:
@@ -97,11 +100,8 @@ func (c *Checker) pass(ctx context.Context, k gallery.RepositoryKey, log *slog.L
 	}
 	defer func() { err = errors.Join(err, c.o.Claims.Release(k, t.claim, nil)) }()
 	rates := c.o.Scheduled
-	if row := c.o.State.View().Repository(k); row.Repair != nil {
-		t.reported = row.Repair.Packs
-		if t.urgent = urgent(row); t.urgent {
-			rates = c.o.Requested
-		}
+	if t.urgent = urgent(c.o.State.View().Repository(k)); t.urgent {
+		rates = c.o.Requested
 	}
 	repo, err := c.repository(k, rates)
 	if err != nil {
@@ -125,12 +125,8 @@ type pass struct {
 	lastReport time.Time // of the cursor
 	cancel     context.CancelCauseFunc
 
-	reported []digest.Digest // packs in which reads found damage
-	urgent   bool            // it reads only packs that are reported or known to be damaged
-
-	more          bool  // it stopped early, to release the lease
-	repairDone    bool  // all bad packs were repaired, except the kept ones
-	repairRefused error // why the repair changed nothing
+	urgent bool // it reads only packs that are reported or known to be damaged
+	more   bool // it stopped early, to release the lease
 }
 
 func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, repo *repository.Repository, last *gallery.Check) error {
@@ -139,7 +135,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	if t.urgent || c.o.Period == 0 {
 		t.to = t.from
 	}
-	t.reached, t.lastReport, t.protectLast, t.onProgress, t.checkYield = t.from, t.began, true, t.handleProgress, t.yieldError
+	t.reached, t.lastReport, t.onProgress, t.checkYield = t.from, t.began, t.handleProgress, t.yieldError
 	if t.o.State.View().Repository(k).Unsure {
 		fast, err := c.repository(k, c.o.Requested) // pulls may fail until it is done
 		if err == nil {
@@ -157,17 +153,22 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	inner, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	t.cancel = cancel
-	t.part = &scrub.Part{From: t.from, To: t.to, Again: slices.Concat(t.before.Damaged, t.reported),
-		Reached: func(at uint64) error { return t.advance(inner, at) }}
+	suspects, partial := t.o.State.View().Repository(k).Suspects()
+	t.part = &scrub.Part{From: t.from, To: t.to, Again: suspects, Reached: func(at uint64) error { return t.advance(inner, at) }}
+	for _, h := range t.flagged() {
+		if partial { // the state does not list all of the damage
+			t.part.Full = append(t.part.Full, collect.Disk{Name: h.replica.Key.String(), Root: h.disk.Root, Table: h.disk.Table})
+		}
+	}
 	err := t.scrub(inner)
 	if cause := context.Cause(inner); cause != nil && ctx.Err() == nil {
 		err = cause
 	}
 	if errors.Is(err, errTimeUp) {
-		t.more, err = true, nil
+		t.more, t.incomplete, err = true, true, nil
 	}
-	if err == nil && t.broken && t.o.Repair {
-		err = t.reportAndRepair(ctx)
+	if err == nil {
+		err = t.markAndRepair(ctx)
 	}
 	if ctx.Err() != nil || errors.Is(err, errYield) || transient(err) {
 		return t.interrupt(err)
@@ -175,19 +176,24 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	return t.end(ctx, err)
 }
 
-// reportAndRepair commits the findings first, so that no new writer relies on a bad pack, and then repairs.
-func (t *pass) reportAndRepair(ctx context.Context) error {
-	known := t.report(nil)
-	known.More = true
-	if err := t.commitReport(ctx, known, false); err != nil {
+// markAndRepair commits the findings first, so that no new writer relies on a bad pack, and then repairs.
+func (t *pass) markAndRepair(ctx context.Context) error {
+	if t.broken {
+		known := t.report(nil)
+		known.More = true
+		if err := t.commitReport(ctx, known, false); err != nil {
+			return err
+		}
+	}
+	if err := t.markAffected(ctx, t.claim); err != nil {
 		return err
 	}
-	err := t.repair(ctx, t.claim)
-	if errors.Is(err, gallery.ErrVerification) {
-		t.repairRefused, err = err, nil
+	if t.o.Repair {
+		if err := t.repair(ctx, t.claim); err != nil {
+			return err
+		}
 	}
-	t.repairDone = err == nil && t.repairRefused == nil
-	return err
+	return t.clearRepaired(ctx, t.claim)
 }
 
 func discardEvent(v1.CheckEvent) error { return nil }
@@ -213,7 +219,10 @@ func (t *pass) handleProgress(p scrub.Progress) {
 
 // yieldError returns errYield if an operator needs the repository or an urgent repair is waiting.
 func (t *pass) yieldError() error {
-	if t.busy.Load() || t.o.State.View().Repository(t.key).Due() || t.preempted() {
+	v := t.o.State.View()
+	row := v.Repository(t.key)
+	collectorWaits := row.Due() && row.Condemned == nil && (!v.Cluster().CollectionOff || row.Asked.DryRun)
+	if t.busy.Load() || collectorWaits || t.preempted() {
 		return errYield
 	}
 	return nil
@@ -259,6 +268,8 @@ func (t *pass) interrupt(why error) error {
 // end logs and commits the result of the pass.
 func (t *pass) end(ctx context.Context, failed error) error {
 	r := t.report(failed)
+	t.countRetry(t.key, r.Message != "" || len(r.Damaged) > 0 || slices.ContainsFunc(holdings(t.o.State.View(), t.key),
+		func(h holding) bool { return h.replica != nil && h.replica.Damaged() }))
 	wrapped := failed == nil && t.reached == scrub.End && r.Cursor == 0
 	t.log.Info("checked", "packs", r.Packs, "read", r.ReadPacks, "bytes", r.ReadBytes, "lost", r.Found.Lost, "damaged", r.Found.Damaged,
 		"unindexed", r.Found.Unindexed, "unknown", r.Found.Unknown, "repaired", r.Repaired,
@@ -300,17 +311,13 @@ func (t *pass) capDamaged(damaged []digest.Digest) []digest.Digest {
 	return append(named, others...)[:gallery.MaxDamaged]
 }
 
-// report returns the current result of the pass. If there is more damage than a report can hold, the cursor stays put so
-// that the rest is found again.
+// report returns the current result of the pass.
 func (t *pass) report(failed error) gallery.Check {
-	damaged := t.damaged(t.repairDone)
+	damaged := t.damaged()
 	unread := t.unread(damaged)
 	damaged = append(damaged, unread...)
 	out := gallery.Check{Began: t.began, More: t.more, Packs: t.read.PacksTotal, ReadPacks: t.read.ReadPacks, ReadBytes: t.read.ReadBytes,
 		Found: t.counts, Repaired: t.repaired, Damaged: t.capDamaged(damaged), Cursor: uint32(t.reached % scrub.End)}
-	if len(damaged) > gallery.MaxDamaged && !t.repairDone && t.o.Repair && t.repairRefused == nil {
-		out.Cursor = t.before.Cursor
-	}
 	out.Found.Damaged += int64(len(unread))
 	switch {
 	case failed != nil:
@@ -318,10 +325,10 @@ func (t *pass) report(failed error) gallery.Check {
 		if out.Found.Bad() < t.before.Found.Bad() {
 			out.Found = t.before.Found // the pass may have failed before it reached the known damage
 		}
-	case t.repairRefused != nil:
-		out.Message = t.repairRefused.Error()
-	case len(t.kept) > 0:
-		out.Message = "a damaged replica has no healthy source: publish the image again, or discard the replica with verify --repair"
+	case len(t.affected) > 0 && t.o.Repair:
+		out.Message = noSource
+	case len(t.affected) > 0:
+		out.Message = "checks.repair is off: run loggia verify --repair --region " + string(t.o.Region)
 	}
 	out.Message = gallery.ErrorText(out.Message)
 	return out

@@ -5,21 +5,21 @@ import (
 	"errors"
 	"slices"
 
+	"loggia/blobstore"
 	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/node/controller/gc"
 	"loggia/node/data/stores"
-	"loggia/transfer/collect"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
 )
 
-// reindex rebuilds the index from the store, for example after the cluster state was restored from a backup. It removes
-// missing packs from the live segments and adds packs that the state does not know. Writers may then rely on the index
-// again, and incomplete replicas are repaired.
+// reindex rebuilds the index from the store, for example after the cluster state was restored from a backup. It adds the
+// packs that the state does not know, and removes the missing ones that no disk needs. Writers may then rely on the index
+// again, and a scrub repairs the replicas that it has marked.
 func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	ctx = reserve.WithFloorAccess(ctx) // it writes only index segments, and garbage collection waits for it
 	j = newJob(j.Checker, j.key, j.repo, j.emit)
@@ -33,62 +33,29 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, stock.Close()) }()
-	for before := []gallery.Segment(nil); ; { // each command can change only a limited number of segments
-		now := j.o.State.View().Repository(j.key)
-		if before != nil && slices.Equal(before, now.Segments) || len(now.Segments) == 0 {
-			break
-		}
-		before = now.Segments
-		if err := j.findMissing(ctx, now, stock); err != nil {
-			return err
-		}
-		if err := j.rewrite(ctx, claim); err != nil {
-			return err
-		}
+	if err := j.findMissing(ctx, v.Repository(j.key), stock); err != nil {
+		return err
+	}
+	missing := len(j.packs)
+	if err := j.rewrite(ctx, claim, nil); err != nil {
+		return err
 	}
 	found, err := j.indexUnknown(ctx, claim, stock)
 	if err != nil {
 		return err
 	}
+	if err := j.replace(ctx, claim, false); err != nil {
+		return err
+	}
+	if j.broken = len(j.packs)+len(j.affected) > 0; j.broken {
+		if err := errors.Join(gc.ReportDamage(ctx, j.o.State, j.o.Reports, j.key, claim, j.damaged()), j.markAffected(ctx, 0)); err != nil {
+			return err
+		}
+	}
 	if err := j.compact(ctx, &command.RepositoryCompact{Claim: claim, Sure: true}); err != nil {
 		return err
 	}
-	j.o.Log.Info("rebuilt the index from the store", "store", j.key.Store, "slot", j.key.Slot,
-		"packs gone", len(j.packs), "packs found", found)
-	if j.o.Period == 0 && len(j.packs) > 0 { // otherwise the scrub that follows marks the replicas
-		j.protectLast = true
-		if err := j.mark(ctx); err != nil {
-			return err
-		}
-	}
-	return j.flagIncomplete(ctx)
-}
-
-// flagIncomplete reports the last replicas whose data is gone as damaged. No repair touches them, so they would
-// otherwise look healthy.
-func (j *job) flagIncomplete(ctx context.Context) error {
-	v := j.o.State.View()
-	if !command.Allowed(command.KindReplicaDamaged, v.Cluster().Version) {
-		return nil
-	}
-	view, err := j.o.Repos.Open(ctx, v.Repository(j.key))
-	if err != nil {
-		return err
-	}
-	defer view.Release()
-	for _, r := range v.ReplicasOfStore(j.key.Store) {
-		if r.Repository() != j.key || !r.Whole() || r.Reason == gallery.ReasonDamaged || hasOtherReplica(v, r) {
-			continue
-		}
-		d := v.Disk(r.Key.Disk)
-		complete, _, err := scrub.Whole(ctx, view.View, collect.Disk{Root: d.Root, Table: d.Table})
-		if err == nil && !complete {
-			_, err = j.o.Reports.Report(ctx, &command.ReplicaDamaged{Replica: r.Key, Store: r.Store})
-		}
-		if err != nil && !errors.Is(err, gallery.ErrNotFound) {
-			return err
-		}
-	}
+	j.o.Log.Info("rebuilt the index from the store", "store", j.key.Store, "slot", j.key.Slot, "packs gone", missing, "packs found", found)
 	return nil
 }
 
@@ -112,10 +79,16 @@ func (j *job) findMissing(ctx context.Context, row *gallery.Repository, stock *s
 	}
 	return v.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		there, err := stock.Has(ctx, p)
-		if err == nil && !there {
-			j.packs[p] = true
+		if err != nil || there {
+			return err
 		}
-		return err
+		j.packs[p] = scrub.Lost
+		if info, err := j.repo.Store.Stat(ctx, j.repo.Keys.Pack(p.Kind, p.Epoch, p.ID)); err == nil && info.Size != p.Size {
+			j.packs[p] = scrub.Damaged // only the index may know what is left of it
+		} else if !errors.Is(err, blobstore.ErrNotFound) {
+			return err
+		}
+		return nil
 	})
 }
 
@@ -125,7 +98,7 @@ const mergeBatch = 64
 // indexUnknown indexes the packs that only unknown segments list, and returns their number. It verifies each first,
 // because the store may still contain damaged packs that a repair has replaced. Progress is kept if it is interrupted.
 func (j *job) indexUnknown(ctx context.Context, claim uint64, stock *scrub.Stock) (found int, err error) {
-	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, Pool: j.o.Pool, Encoder: j.o.Encoder})
+	w, err := j.newWriter(ctx, claim, nil)
 	if err != nil {
 		return 0, err
 	}

@@ -2,181 +2,154 @@ package scrub
 
 import (
 	"context"
-	"errors"
+	"slices"
 
 	v1 "loggia/api/v1"
+	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/gallery"
-	"loggia/internal/feature"
+	"loggia/internal/digest"
 	"loggia/node/controller/gc"
 	"loggia/node/data/stores"
-	"loggia/node/raftclient"
-	"loggia/transfer/collect"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
-	"loggia/transfer/scrub"
 )
 
-// repair removes lost and damaged packs from the live segments, so that no writer relies on them. It needs the
-// repository's lease. It then marks the incomplete replicas, which replication restores from another replica (D9). With
-// this order, the next scrub recovers from a crash in between.
-func (j *job) repair(ctx context.Context, claim uint64) error {
+// noSource says why a repair has left damage.
+const noSource = "some data is intact in no reachable store: bring back a store that has it, or publish the image again"
+
+// repair replaces what a scrub has found, as far as it is intact anywhere (D9). It needs the repository's lease, and
+// changes no replica: readers fall back to other replicas meanwhile. It deletes nothing, and the next repair finds the
+// packs that an interrupted one has written.
+func (j *job) repair(ctx context.Context, claim uint64) (err error) {
+	if !j.broken {
+		return nil
+	}
+	if j.repo, err = j.repository(j.key, j.o.Requested); err != nil {
+		return err
+	}
 	if err := gc.Identity(ctx, j.o.State.View(), j.key.Store, j.repo.Store); err != nil {
 		return err
 	}
-	if err := j.rewrite(ctx, claim); err != nil {
-		return err
-	}
-	return j.mark(ctx)
-}
-
-// rewrite replaces the live segments that list a bad pack or are bad themselves.
-func (j *job) rewrite(ctx context.Context, claim uint64) error {
-	row := j.o.State.View().Repository(j.key)
-	good, compact := j.split(ctx, row)
-	view, err := j.repo.Open(ctx, good)
-	if err != nil {
-		return err
-	}
-	defer view.Close()
-	if j.protectLast {
-		if err := j.excludeNeededPacks(ctx, view, len(compact.Remove) > 0); err != nil {
+	before := j.affected
+	if j.counts.Unindexed > 0 || len(j.segments) > 0 { // this part works in a full store
+		if err := j.repairIndex(reserve.WithFloorAccess(ctx), claim); err != nil {
 			return err
 		}
 	}
-	segmentsToRewrite, err := j.segmentsToRewrite(view)
-	if err != nil || len(segmentsToRewrite)+len(compact.Remove)+len(j.records) == 0 {
+	for known := int64(-1); known < j.counts.Bad() && known < maxRepairs; { // a replacement may turn out to be damaged too
+		known = j.counts.Bad()
+		if err := j.replace(ctx, claim, true); err != nil {
+			return err
+		}
+	}
+	if err := j.rewriteRecords(ctx, claim); err != nil {
 		return err
 	}
-	w, err := j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, Pool: j.o.Pool, Encoder: j.o.Encoder})
-	if err != nil {
-		return err
-	}
-	defer w.Close()
-	if err := j.record(w, good); err != nil || len(segmentsToRewrite)+len(compact.Remove) == 0 {
-		return err
-	}
-	add, remove, err := w.Rewrite(ctx, view, segmentsToRewrite, func(p index.Pack) bool { return !j.packs[p] })
-	if err != nil {
-		return err
-	}
-	compact.Repository, compact.Epoch, compact.Claim = j.key, row.Epoch, claim
-	compact.Add, compact.Remove = stores.Segments(add), append(compact.Remove, remove...)
-	_, err = j.o.Reports.Report(ctx, compact)
-	return err
-}
-
-// record rewrites lost version records from the cluster state and the live segments.
-func (j *job) record(w *repository.Writer, live []repository.SegmentRef) error {
-	v := j.o.State.View()
-	for _, r := range v.ReplicasOfStore(j.key.Store) {
-		d := v.Disk(r.Key.Disk)
-		if !j.records[r.Key.String()] || d == nil {
+	j.others = nil
+	for _, h := range before {
+		if h.replica == nil || j.isAffected(h.replica.Key) {
 			continue
 		}
-		if err := w.PutVersion(repository.Version{Root: d.Root, Table: d.Table, Length: d.Size, Segments: live}); err != nil {
+		j.repaired++
+		j.o.Log.Warn("repaired a replica", "replica", h.replica.Key)
+		if err := j.emit(v1.CheckEvent{Type: "repaired", Message: h.replica.Key.String() + " was repaired"}); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// split returns the live segments that can be opened, and a command that removes the missing or damaged ones.
-func (j *job) split(ctx context.Context, row *gallery.Repository) (good []repository.SegmentRef, c *command.RepositoryCompact) {
-	c = &command.RepositoryCompact{}
+// repairIndex replaces the bad segments. It indexes the packs that disks need again, from their own directories.
+func (j *job) repairIndex(ctx context.Context, claim uint64) error {
+	if err := j.rewrite(ctx, claim, nil); err != nil {
+		return err
+	}
+	return j.replace(ctx, claim, false)
+}
+
+// rewrite removes the unreadable live segments. It replaces those that list a pack in drop, or exist only in the cache.
+func (j *job) rewrite(ctx context.Context, claim uint64, drop map[index.Pack]bool) error {
+	for { // each command can change only a limited number of segments
+		if changed, err := j.rewriteSome(ctx, claim, drop); !changed || err != nil {
+			return err
+		}
+	}
+}
+
+func (j *job) rewriteSome(ctx context.Context, claim uint64, drop map[index.Pack]bool) (changed bool, err error) {
+	const limit = command.MaxSegmentChange / 2
+	good, unreadable := j.split(ctx, j.o.State.View().Repository(j.key))
+	view, err := j.repo.Open(ctx, good)
+	if err != nil {
+		return false, err
+	}
+	defer view.Close()
+	listsDropped := map[int]bool{}
+	if err := view.Packs(func(i int, p index.Pack, _ *pack.Directory) error {
+		listsDropped[i] = listsDropped[i] || drop[p]
+		return nil
+	}); err != nil {
+		return false, err
+	}
+	var which []int
+	for i, ref := range good {
+		if key := j.repo.Keys.Segment(ref.Epoch, ref.ID); (listsDropped[i] || j.segments[key]) && len(which) < limit {
+			which = append(which, i)
+			delete(j.segments, key)
+		}
+	}
+	if len(which)+len(unreadable) == 0 {
+		return false, nil
+	}
+	w, err := j.newWriter(ctx, claim, nil)
+	if err != nil {
+		return false, err
+	}
+	defer w.Close()
+	add, remove, err := w.Rewrite(ctx, view, which, func(p index.Pack) bool { return !drop[p] })
+	if err != nil {
+		return false, err
+	}
+	remove = append(remove, unreadable[:min(len(unreadable), limit)]...)
+	return true, j.compact(ctx, &command.RepositoryCompact{Claim: claim, Add: stores.Segments(add), Remove: remove})
+}
+
+func (j *job) newWriter(ctx context.Context, claim uint64, view *repository.View) (*repository.Writer, error) {
+	return j.repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, View: view, Pool: j.o.Pool, Encoder: j.o.Encoder})
+}
+
+// rewriteRecords rewrites lost version records from the cluster state and the live segments.
+func (j *job) rewriteRecords(ctx context.Context, claim uint64) error {
+	v := j.o.State.View()
+	lost := slices.DeleteFunc(holdings(v, j.key), func(h holding) bool { return h.replica == nil || !j.records[h.replica.Key.String()] })
+	w, err := j.newWriter(ctx, claim, nil)
+	if err != nil {
+		return err
+	}
+	defer w.Close()
+	live := stores.Refs(v.Repository(j.key).Segments)
+	for _, h := range lost {
+		if err := w.PutVersion(repository.Version{Root: h.disk.Root, Table: h.disk.Table, Length: h.disk.Size, Segments: live}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// split returns the live segments that can be opened, and the ids of the missing or damaged ones.
+func (j *job) split(ctx context.Context, row *gallery.Repository) (good []repository.SegmentRef, unreadable []digest.Digest) {
 	for _, ref := range stores.Refs(row.Segments) {
 		v, err := j.repo.Open(ctx, []repository.SegmentRef{ref})
 		if err == nil {
 			err = v.Close()
 		}
-		if errors.Is(err, repository.ErrMissing) || errors.Is(err, repository.ErrDamaged) {
-			if len(c.Remove) < command.MaxSegmentChange/2 {
-				c.Remove = append(c.Remove, ref.ID)
-			}
-			continue
-		}
-		good = append(good, ref) // a store error will recur when they are opened together
-	}
-	return good, c
-}
-
-// segmentsToRewrite returns the indexes of segments that list a bad pack, or are bad in the store but intact in the
-// cache.
-func (j *job) segmentsToRewrite(v *repository.View) ([]int, error) {
-	bad := map[int]bool{}
-	err := v.Packs(func(i int, p index.Pack, _ *pack.Directory) error {
-		if j.packs[p] {
-			bad[i] = true
-		}
-		return nil
-	})
-	var out []int
-	for i, ref := range v.Refs() {
-		if (bad[i] || j.segments[j.repo.Keys.Segment(ref.Epoch, ref.ID)]) && len(out) < command.MaxSegmentChange/2 {
-			out = append(out, i)
+		if j.repo.ObjectFault(ctx, err) {
+			unreadable = append(unreadable, ref.ID)
+		} else {
+			good = append(good, ref) // a store error will recur when they are opened together
 		}
 	}
-	return out, err
-}
-
-// mark marks the replicas that are no longer complete as lost.
-func (j *job) mark(ctx context.Context) error {
-	v := j.o.State.View()
-	view, err := j.o.Repos.Open(ctx, v.Repository(j.key))
-	if err != nil {
-		return err
-	}
-	defer view.Release()
-	sound := view.Without(j.bad)
-	alone := map[string]bool{}
-	for _, d := range lastReplicas(v, j.key) {
-		alone[d.Name] = true
-	}
-	why := map[collect.Disk]string{}
-	for _, d := range gc.State(v, j.key).Whole {
-		ok, reason, err := scrub.Whole(ctx, sound, d)
-		if err != nil {
-			return err
-		}
-		if !ok && !(j.protectLast && alone[d.Name]) {
-			why[d] = reason
-		}
-	}
-	return j.markAll(ctx, why)
-}
-
-// markAll marks replicas in one go, after all were checked. A repair that starts would otherwise deduplicate against an
-// unmarked one.
-func (j *job) markAll(ctx context.Context, why map[collect.Disk]string) error {
-	for d, reason := range why {
-		if err := j.markLost(ctx, d, reason); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// markLost requests the repair of a replica. With protectLast, the state machine refuses if it is the last complete one.
-func (j *job) markLost(ctx context.Context, d collect.Disk, why string) error {
-	for _, r := range j.o.State.View().ReplicasOfStore(j.key.Store) {
-		if r.Key.String() != d.Name {
-			continue
-		}
-		c := &command.ReplicaMarkLost{Replica: r.Key, Reason: gallery.ReasonDamaged,
-			Error: gallery.ErrorText("a scrub found it incomplete: " + why),
-			Spare: j.protectLast && raftclient.ClusterVersion(j.o.State) >= feature.SpareLastReplica}
-		_, err := j.o.Reports.Report(ctx, c)
-		if errors.Is(err, gallery.ErrNotAllowed) {
-			j.o.Log.Warn("cannot repair replica: no other complete replica exists", "replica", d.Name, "why", why)
-			return nil
-		}
-		if err != nil && !errors.Is(err, gallery.ErrConflict) && !errors.Is(err, gallery.ErrNotFound) {
-			return err
-		}
-		j.o.Log.Warn("repairing replica", "replica", d.Name, "why", why)
-		j.repaired++
-		return j.emit(v1.CheckEvent{Type: "repaired", Message: d.Name + " is being repaired from another replica"})
-	}
-	return nil
+	return good, unreadable
 }

@@ -17,26 +17,53 @@ import (
 const (
 	repairSpacing = 2 * time.Second  // between two such scrubs of a repository
 	repairRetry   = 30 * time.Second // after a failure, or after new data arrived that may replace what is damaged
-	repairRecheck = time.Hour        // while damage cannot be repaired
+	repairRecheck = time.Hour        // at most, while damage cannot be repaired
 )
 
-// repairDue returns when a repository with a Repair is scrubbed next.
+// repairDue returns when a repository with damage is scrubbed next.
 func (c *Checker) repairDue(r *gallery.Repository) (time.Time, bool) {
 	last := r.Checked
 	switch {
 	case r.Claim != nil && !r.Checking:
 		return time.Time{}, false // garbage collection holds the lease
 	case last == nil:
-	case r.Repair.Queued && last.Failed, !r.Repair.Queued && (last.More || r.Changed > last.Claim):
-		return last.Ended.Add(repairRetry), true
-	case !r.Repair.Queued && c.o.Period > 0:
-		return last.Ended.Add(min(c.o.Quick, repairRecheck)), true
-	case !r.Repair.Queued:
-		return last.Ended.Add(repairRecheck), true
+	case !r.RepairQueued():
+		return last.Ended.Add(c.retryDelay(r)), true
+	case last.Failed:
+		return last.Ended.Add(min(repairRetry, c.retryDelay(r))), true
 	case c.o.Clock.Now().Sub(last.Ended) < repairSpacing:
 		return last.Ended.Add(repairSpacing), true
 	}
 	return time.Time{}, true // ahead of every routine scrub
+}
+
+// retryDelay returns the pause after a pass that has left damage. It grows with each such pass, because an object or a
+// source that returns does not say so.
+func (c *Checker) retryDelay(r *gallery.Repository) time.Duration {
+	c.mu.Lock()
+	delay := backoff.Policy{Base: repairSpacing, Max: repairRecheck}.Ceiling(c.retries[r.Key])
+	c.mu.Unlock()
+	if c.o.Period > 0 {
+		delay = min(delay, c.o.Quick)
+	}
+	v := c.o.State.View()
+	changed := func(other *gallery.Repository) bool {
+		return other.Key.Domain == r.Key.Domain && other.Changed > r.Checked.Claim
+	}
+	for _, s := range v.Stores("") {
+		if r.Checked.More || slices.ContainsFunc(v.RepositoriesOfStore(s.ID), changed) {
+			return min(delay, repairRetry)
+		}
+	}
+	return delay
+}
+
+func (c *Checker) countRetry(k gallery.RepositoryKey, damageLeft bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.retries[k]++; !damageLeft {
+		delete(c.retries, k)
+	}
 }
 
 // scheduledPass is pass, but keeps the scheduler's long pause from delaying a queued repair.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/blobstore/compose"
+	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
@@ -40,25 +41,36 @@ func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChu
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
-	key, err := r.o.Repos.DataKey(ctx, c.disk.Domain)
+	f, err := r.newFallback(ctx, c.disk, ids, use)
 	if err != nil {
 		return nil, err
 	}
+	return f.fetchAll(ctx, r.o.Fallbacks.Holders(r.o.State.View(), c.disk, c.row.Key), ids, fallbackStall)
+}
+
+func (r *Reader) newFallback(ctx context.Context, disk *gallery.Disk, ids []chunk.ID, use useChunk) (*fallback, error) {
+	key, err := r.o.Repos.DataKey(ctx, disk.Domain)
 	f := &fallback{decoder: frame.WithKey(r.o.Serve.Decoder, key), use: use, wanted: make(map[chunk.ID]bool, len(ids))}
 	for _, id := range ids {
 		f.wanted[id] = true
 	}
-	ids = slices.Clone(ids)
-	for _, source := range r.o.Fallbacks.Holders(r.o.State.View(), c.disk, c.row.Key) {
+	return f, err
+}
+
+// fetchAll requests from each source in turn the chunks that are still wanted, and returns those that none has.
+func (f *fallback) fetchAll(ctx context.Context, sources []replicate.Source, ids []chunk.ID, stall time.Duration) ([]chunk.ID, error) {
+	arrived := func(id chunk.ID) bool { return !f.wanted[id] }
+	ids = slices.DeleteFunc(slices.Clone(ids), arrived)
+	for _, source := range sources {
 		for batch := range slices.Chunk(ids, fallbackBatch) {
-			if f.fetch(ctx, source, batch) != nil {
+			if f.fetch(ctx, source, batch, stall) != nil {
 				break
 			}
 		}
 		if err := errors.Join(f.useErr, ctx.Err()); err != nil {
 			return nil, err
 		}
-		ids = slices.DeleteFunc(ids, func(id chunk.ID) bool { return !f.wanted[id] })
+		ids = slices.DeleteFunc(ids, arrived)
 	}
 	return ids, nil
 }
@@ -74,17 +86,17 @@ type fallback struct {
 	useErr error
 }
 
-func (f *fallback) fetch(ctx context.Context, source replicate.Source, ids []chunk.ID) error {
+func (f *fallback) fetch(ctx context.Context, source replicate.Source, ids []chunk.ID, timeout time.Duration) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	stall := time.AfterFunc(fallbackStall, cancel)
+	stall := time.AfterFunc(timeout, cancel)
 	defer stall.Stop()
 	for {
 		_, err := source.Fetch(ctx, ids, func(frames []replicate.Arrived) error {
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			stall.Stop() // a slow client is not the source's fault
-			defer stall.Reset(fallbackStall)
+			defer stall.Reset(timeout)
 			for _, a := range frames {
 				f.extract(a.Stored, a.Refs)
 			}

@@ -63,3 +63,5 @@ func TestRandomReadsFallBackToAGoodReplica(t *testing.T) {
 type holders []replicate.Source
 
 func (h holders) Holders(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source { return h }
+
+func (h holders) Repairers(*state.View, *gallery.Disk) []replicate.Source { return h }

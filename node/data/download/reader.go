@@ -44,6 +44,8 @@ type Rights interface {
 // Fallbacks lists the sources for chunks that a replica cannot supply, best first. *replication.Finder implements it.
 type Fallbacks interface {
 	Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
+	// Repairers returns the other nodes that store anything in the disk's domain.
+	Repairers(v *state.View, disk *gallery.Disk) []replicate.Source
 }
 
 type Options struct {
@@ -160,30 +162,21 @@ func (r *Reader) DiskDeltas(
 func (r *Reader) sendToPeer(
 	ctx context.Context, to gallery.RegionName, id gallery.DiskID, base *peer.Base, want []chunk.ID, presign bool, w *wire.Writer,
 ) error {
-	disk := r.o.State.View().Disk(id)
-	if disk == nil {
-		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
-	}
-	slot, err := r.sending.TryAcquire(admission.Request{Owner: admission.Owner{Tenant: string(to)}})
+	disk, release, err := r.admitPeer(to, id)
 	if err != nil {
-		return &replicate.Busy{After: busyRetryAfter}
+		return err
 	}
-	defer slot.Release()
+	defer release()
 	local, err := r.openComplete(ctx, disk)
 	if err != nil {
 		if seed := r.o.Seeds.Of(id); seed != nil {
 			sendFrames := func(ids []chunk.ID) error { return r.sendSeed(ctx, seed, ids, w) }
 			return r.sendPeerDeltas(ctx, to, disk, base, nil, seed, want, sendFrames, w)
 		}
-		left := r.remains(ctx, disk)
-		if left == nil {
+		if !hasRemains(r.o.State.View(), id, r.o.Region) {
 			return err
 		}
-		defer left.Release()
-		o := r.forPeers()
-		o.Damaged = nil // the replica is already known to be incomplete
-		_, err = serve.Frames(ctx, left.View, want, o, w)
-		return damaged(err)
+		return r.sendFromDomain(ctx, disk, want, w)
 	}
 	defer local.release()
 	if want, err = serve.Beginning(ctx, local.view.View, disk.Root, disk.Table, want, r.o.Serve, w); err != nil || len(want) == 0 {
@@ -201,6 +194,19 @@ func (r *Reader) sendToPeer(
 		return err
 	}
 	return damaged(r.sendPeerDeltas(ctx, to, disk, base, local, local.view.View, want, sendFrames, w))
+}
+
+// admitPeer finds a disk and acquires a slot for a response to another node.
+func (r *Reader) admitPeer(to gallery.RegionName, id gallery.DiskID) (_ *gallery.Disk, release func(), _ error) {
+	disk := r.o.State.View().Disk(id)
+	if disk == nil {
+		return nil, nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(id)}
+	}
+	slot, err := r.sending.TryAcquire(admission.Request{Owner: admission.Owner{Tenant: string(to)}})
+	if err != nil {
+		return nil, nil, &replicate.Busy{After: busyRetryAfter}
+	}
+	return disk, slot.Release, nil
 }
 
 // sendSeed sends from a replica that is still being written. If that replication ends meanwhile, missing chunks are not
@@ -259,20 +265,6 @@ func (r *Reader) find(ctx context.Context, d chunks.Version, age time.Duration) 
 	}
 	return nil, nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: d.Gallery + "/" + d.Image + "/" + d.Number,
 		Message: fmt.Sprintf("has no disk at LUN %d", d.LUN)}
-}
-
-// remains opens a local repository that still has parts of a disk, or returns nil.
-func (r *Reader) remains(ctx context.Context, disk *gallery.Disk) *stores.Lease {
-	v := r.o.State.View()
-	for _, row := range v.ReplicasOfDisk(disk.ID) {
-		if row.Key.Region != r.o.Region || !row.Remains() || !r.o.Repos.Has(row.Store) {
-			continue
-		}
-		if view, err := r.o.Repos.Open(ctx, v.Repository(row.Repository())); err == nil {
-			return view
-		}
-	}
-	return nil
 }
 
 // damaged converts an error about missing or corrupt stored data to a gallery.Error.

@@ -12,6 +12,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/internal/steady"
 	"loggia/node/controller/schedule"
 	"loggia/node/raftclient"
@@ -31,39 +32,64 @@ type DamageQueue struct {
 	wake    schedule.Trigger
 
 	mu      sync.Mutex
-	pending map[gallery.ReplicaKey]*command.ReplicaDamaged // values are immutable
+	pending map[damaged]*damageReport // values are immutable
 }
+
+// damaged is the subject of a report. replica is zero if the read was not for a replica in that repository.
+type damaged struct {
+	repository gallery.RepositoryKey
+	replica    gallery.ReplicaKey
+}
+
+type damageReport struct{ packs []digest.Digest }
 
 // NewDamageQueue returns an empty queue; Run sends its reports.
 func NewDamageQueue(state raftclient.State, reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *DamageQueue {
 	return &DamageQueue{state: state, reports: reports, clock: clock, log: log, wake: schedule.NewTrigger(),
-		pending: map[gallery.ReplicaKey]*command.ReplicaDamaged{}}
+		pending: map[damaged]*damageReport{}}
 }
 
 // Add reports chunks of a replica that could not be read through view, which is nil if the index is unreadable.
 // A nil queue discards the report.
 func (q *DamageQueue) Add(r *gallery.Replica, view *Lease, chunks []chunk.ID) {
-	if q == nil || view != nil && len(chunks) == 0 {
-		return
+	packs := packsOf(view, chunks)
+	if len(packs) > 0 || r.Whole() && (view == nil || len(chunks) > 0) { // an incomplete replica is known to lack chunks
+		q.add(damaged{r.Repository(), r.Key}, packs)
 	}
-	var packs []digest.Digest
+}
+
+// AddRepository is like Add for chunks that the repository need not have.
+func (q *DamageQueue) AddRepository(row *gallery.Repository, view *Lease, chunks []chunk.ID) {
+	objects := packsOf(view, chunks)
+	if view == nil && len(row.Segments) > 0 {
+		objects = []digest.Digest{row.Segments[0].ID} // the scrub finds out which segment it is
+	}
+	if len(objects) > 0 {
+		q.add(damaged{repository: row.Key}, objects)
+	}
+}
+
+func packsOf(view *Lease, chunks []chunk.ID) (packs []digest.Digest) {
 	for i := 0; view != nil && i < len(chunks); i++ {
 		if loc, ok, err := view.Lookup(chunks[i]); ok && err == nil {
 			packs = append(packs, loc.In().ID)
 		}
 	}
-	if !r.Whole() && len(packs) == 0 {
-		return // a replica under repair is known to lack chunks
+	return packs
+}
+
+func (q *DamageQueue) add(key damaged, packs []digest.Digest) {
+	if q == nil {
+		return
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if earlier := q.pending[r.Key]; earlier != nil {
-		packs = append(packs, earlier.Packs...)
+	if earlier := q.pending[key]; earlier != nil {
+		packs = append(packs, earlier.packs...)
 	}
 	slices.SortFunc(packs, digest.Digest.Compare)
 	packs = slices.Compact(packs)
-	packs = slices.Clone(packs[:min(len(packs), gallery.MaxDamaged)])
-	q.pending[r.Key] = &command.ReplicaDamaged{Replica: r.Key, Store: r.Store, Packs: packs}
+	q.pending[key] = &damageReport{slices.Clone(packs[:min(len(packs), gallery.MaxDamaged)])}
 	q.wake.Poke()
 }
 
@@ -89,11 +115,16 @@ func (q *DamageQueue) flush(ctx context.Context) error {
 	batch := maps.Clone(q.pending)
 	q.mu.Unlock()
 	for key, report := range batch {
-		if !q.known(report) {
-			if _, err := q.reports.Report(ctx, report); err != nil && !errors.Is(err, gallery.ErrNotFound) {
+		if !q.known(key, report.packs) {
+			var c command.Command = &command.ReplicaDamaged{Replica: key.replica, Store: key.repository.Store, Packs: report.packs}
+			if key.replica == (gallery.ReplicaKey{}) {
+				c = &command.RepositoryDoubt{Repository: key.repository, Packs: report.packs}
+			}
+			if _, err := q.reports.Report(ctx, c); err != nil && !errors.Is(err, gallery.ErrNotFound) {
 				return err
 			}
-			q.log.Warn("a read found corrupt or missing data; repair queued", "replica", key, "packs", len(report.Packs))
+			q.log.Warn("a read found corrupt or missing data; repair queued",
+				"store", key.repository.Store, "replica", key.replica, "packs", len(report.packs))
 		}
 		q.mu.Lock()
 		if q.pending[key] == report {
@@ -105,14 +136,13 @@ func (q *DamageQueue) flush(ctx context.Context) error {
 }
 
 // known reports whether the cluster state already has everything that the report says.
-func (q *DamageQueue) known(report *command.ReplicaDamaged) bool {
+func (q *DamageQueue) known(key damaged, packs []digest.Digest) bool {
 	v := q.state.View()
-	r := v.Replica(report.Replica)
-	if r == nil {
+	r, repo := v.Replica(key.replica), v.Repository(key.repository)
+	if r == nil && (key.replica != gallery.ReplicaKey{} || raftclient.ClusterVersion(q.state) < feature.DamageByReplica) {
 		return true
 	}
-	repo := v.Repository(r.Repository())
-	if repo.Repair == nil || r.Whole() && r.Reason != gallery.ReasonDamaged {
+	if repo.Repair == nil || r != nil && r.Whole() && r.Reason != gallery.ReasonDamaged {
 		return false
 	}
 	listed := repo.Repair.Packs
@@ -123,5 +153,5 @@ func (q *DamageQueue) known(report *command.ReplicaDamaged) bool {
 		listed = repo.Checked.Damaged
 	}
 	return len(listed) == gallery.MaxDamaged ||
-		!slices.ContainsFunc(report.Packs, func(id digest.Digest) bool { return !slices.Contains(listed, id) })
+		!slices.ContainsFunc(packs, func(id digest.Digest) bool { return !slices.Contains(listed, id) })
 }

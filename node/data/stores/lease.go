@@ -29,8 +29,8 @@ func (s *shared) close() { _ = s.view.Close() } // the files are read-only
 type Lease struct {
 	// View is for readers. It uses a pack that is known to be damaged only for chunks that no other pack has.
 	*repository.View
-	// Sound is for writers. It hides the chunks that only damaged packs have, so that they are written again. After a
-	// recovery it is empty until the repository is reindexed. Otherwise it equals View.
+	// Sound is for writers. It hides the chunks that only damaged packs have, so that they are written again. It is
+	// empty while the repository needs reindexing, or has more damage than its row can list. Otherwise it equals View.
 	Sound *repository.View
 
 	c *RepositoryCache
@@ -39,11 +39,12 @@ type Lease struct {
 
 // excludeDamage adjusts View and Sound if packs are damaged or the repository needs reindexing.
 func (l *Lease) excludeDamage(row *gallery.Repository) *Lease {
-	if last := row.Checked; last != nil && len(last.Damaged) > 0 {
-		bad := func(p index.Pack) bool { return slices.Contains(last.Damaged, p.ID) }
+	suspects, partial := row.Suspects()
+	if len(suspects) > 0 {
+		bad := func(p index.Pack) bool { return slices.Contains(suspects, p.ID) }
 		l.View, l.Sound = l.View.Avoiding(bad), l.View.Without(bad)
 	}
-	if row.Unsure {
+	if row.Unsure || partial {
 		l.Sound = l.View.Without(func(index.Pack) bool { return true })
 	}
 	return l

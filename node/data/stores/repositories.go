@@ -44,6 +44,7 @@ type RepositoryCache struct {
 // repo is an open repository with the most recently requested view of its index.
 type repo struct {
 	*repository.Repository
+	key      gallery.RepositoryKey
 	openLock chan struct{} // held while a view is being opened; acquired before RepositoryCache.mu
 	view     *shared
 }
@@ -114,7 +115,7 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 	if err != nil {
 		return nil, err
 	}
-	r := &repo{Repository: made, openLock: make(chan struct{}, 1)}
+	r := &repo{Repository: made, key: k, openLock: make(chan struct{}, 1)}
 	c.repos[k] = r
 	return r, nil
 }

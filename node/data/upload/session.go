@@ -266,6 +266,9 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 		if err != nil {
 			return err
 		}
+		if err := s.lease.Confirm(ctx, u.o.State, u.o.Reports, res.Index, res.Root, res.Table); err != nil {
+			return err
+		}
 		done = s
 		if err = u.complete(ctx, s, res, flat); errors.Is(err, gallery.ErrStaleRepository) {
 			stale = s

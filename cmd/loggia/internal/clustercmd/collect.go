@@ -13,6 +13,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/gallery"
@@ -30,7 +31,8 @@ func collectCommand(env *cli.Env) *cobra.Command {
 and deleted after the grace period (collection.grace). Packs that are mostly in use may keep some
 unreferenced data unless you pass --purge.
 
-The command fails if a run aborts. "loggia operator gc status" shows the reason.`}
+The command fails if a run aborts, or if --purge must leave a pack that a damaged version needs.
+"loggia operator gc status" shows the reason.`}
 	f := cmd.Flags()
 	f.StringVar(&r.Region, "region", "", "region to run garbage collection in")
 	f.StringVar(&r.Store, "store", "", "only this store (default: all)")
@@ -132,13 +134,16 @@ func collectNote(all v1.Collections, waited time.Duration) string {
 	return "waiting for the region's nodes to finish marking garbage" + leave
 }
 
-// abortedRuns returns an error for each run that aborted without deleting anything.
+// abortedRuns returns an error for each run that aborted without deleting anything, or could not finish a purge.
 func abortedRuns(all v1.Collections) error {
 	var errs []error
 	for _, x := range all.Value {
 		if x.State == string(gallery.CollectionStopped) {
 			errs = append(errs, fmt.Errorf("%s/%s slot %d: aborted, nothing deleted: %s: %s", x.Region, x.Store,
 				x.Slot, x.Reason, x.Message))
+		} else if x.Unerased != "" {
+			errs = append(errs, fmt.Errorf("%s/%s slot %d: not everything was erased: %s; see loggia doctor", x.Region, x.Store,
+				x.Slot, x.Unerased))
 		}
 	}
 	return errors.Join(errs...)
@@ -154,6 +159,11 @@ func collectionTable(all v1.Collections) output.Table {
 		}
 		if x.Reason != "" {
 			why = x.Reason + ": " + x.Message
+		}
+		if x.Reason == "" && x.Unerased != "" {
+			why = "not erased: " + x.Unerased
+		} else if x.Reason == "" && len(x.Kept) > 0 {
+			why = describe.Kept(x.Kept)
 		}
 		if x.Held {
 			why = "needs operator action: " + why

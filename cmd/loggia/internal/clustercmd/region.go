@@ -156,7 +156,8 @@ func regionDrain(env *cli.Env) *cobra.Command {
 		Args: cobra.ExactArgs(1),
 		Long: `Move the data of all tenants out of a region, and wait until that is done. A version, also a soft-deleted one,
 leaves the region once another of its regions has it. A version that has no other region is first replicated to
-the one named by --to. Snapshots, managed disks and managed images move there.
+the one named by --to. Snapshots, managed disks and managed images move there. The drain ends when a remaining
+replica of each has been read back from its store.
 
 The latest version of the --to region stays as it is: a higher version that arrives is excluded from latest.
 The command names each such version, and each channel that will move.

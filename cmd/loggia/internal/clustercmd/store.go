@@ -40,7 +40,8 @@ func storeListCommand(env *cli.Env) *cobra.Command {
 func storeDrainCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "drain REGION/NAME", Short: "Move a store's replicas to the region's other stores",
 		Long: `Stop placing data on a store and move its replicas to the other stores of the region.
-Each replica stays readable until its new copy is complete. The drain runs on the servers and survives restarts.`,
+Each replica stays readable until its new copy is complete, and its data stays until a remaining replica
+has been read back. The drain runs on the servers and survives restarts.`,
 		Example: "  loggia store drain west/old --wait\n  loggia store drain west/old --cancel", Args: cobra.ExactArgs(1)}
 	wait := cmd.Flags().Bool("wait", false, "wait until the store has no replicas or open uploads")
 	cancel := cmd.Flags().Bool("cancel", false, "stop draining; replicas that have moved do not move back")
@@ -78,6 +79,9 @@ func awaitDrain(ctx context.Context, ui *output.Printer, cl *client.Client, regi
 			return fmt.Errorf("the drain of %s/%s was canceled", region, name)
 		}
 		line := fmt.Sprintf("replicas left: %d, open uploads: %d", s.Replicas, s.Uploads)
+		if s.Kept > 0 {
+			line += fmt.Sprintf(", waiting for a read-back: %d", s.Kept)
+		}
 		if s.DrainError != "" {
 			line += fmt.Sprintf(", blocked by %q", s.DrainError)
 		}
@@ -145,6 +149,9 @@ func storeStatusTable(all ...v1.StoreStatus) output.Table {
 		}
 		if s.Damaged > 0 {
 			notes = append(notes, fmt.Sprintf("damaged replicas: %d", s.Damaged))
+		}
+		if s.Kept > 0 {
+			notes = append(notes, fmt.Sprintf("replicas kept until another has been read back: %d", s.Kept))
 		}
 		if s.Draining && s.Replicas+s.Uploads == 0 {
 			notes = append(notes, "drained, ready to remove")

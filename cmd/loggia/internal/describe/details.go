@@ -132,3 +132,13 @@ func OwnerVariables(b v1.Bootstrap) [][2]string {
 	return [][2]string{{"LOGGIA_TENANT", b.Tenant}, {"LOGGIA_SUBSCRIPTION", b.Subscription},
 		{"LOGGIA_CLIENT_ID", b.ClientID}, {"LOGGIA_CLIENT_SECRET", b.ClientSecret}}
 }
+
+// Kept says which removed replicas still have their data.
+func Kept(names []string) string {
+	const shown = 5
+	text := strings.Join(names[:min(len(names), shown)], ", ")
+	if len(names) > shown {
+		text += fmt.Sprintf(" and %d more", len(names)-shown)
+	}
+	return "keeps " + text + " until a remaining replica has been read back"
+}

@@ -35,11 +35,13 @@ func Verify(env *cli.Env) *cobra.Command {
 
 With --region, scrub the region's stores: read every manifest and pack, and report lost, damaged and
 orphaned objects. The exit code is 9 if an object is lost, damaged or unknown. Garbage collection removes
-orphans. --repair rebuilds the affected replicas from healthy ones.`}
+orphans. The affected replicas are marked as damaged, which queues their repair unless checks.repair is off.
+--repair repairs them before it returns, from any copy of their chunks. It never discards intact data, and
+the exit code still reports what it found.`}
 	cmd.Flags().StringVar(&region, "region", "", "scrub the stores of this region")
 	cmd.Flags().StringVar(&check.Store, "store", "", "with --region: only this store (default: all)")
 	cmd.Flags().BoolVar(&check.Quick, "quick", false, "with --region: check only that objects exist with the right size")
-	cmd.Flags().BoolVar(&check.Repair, "repair", false, "with --region: repair damaged replicas from healthy ones")
+	cmd.Flags().BoolVar(&check.Repair, "repair", false, "with --region: repair damaged replicas from intact copies of their chunks")
 	flags.Add(cmd)
 	cmd.Flags().StringVar(&disk, "disk", "os", "disk to use: os, or the LUN of a data disk")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {

@@ -127,7 +127,8 @@ func healthyRegion(r v1.Region) bool {
 	if c := r.Check; c != nil && (c.Lost+c.Damaged+c.Unindexed+c.Unknown > 0 || c.Failed > 0 || c.Message != "") {
 		return false
 	}
-	return r.Nodes > 0 && len(r.Stores) > 0 && len(problems.Rows) == 0 && (r.Collection == nil || len(r.Collection.Stopped) == 0)
+	return r.Nodes > 0 && len(r.Stores) > 0 && len(problems.Rows) == 0 &&
+		(r.Collection == nil || len(r.Collection.Stopped)+len(r.Collection.Kept) == 0)
 }
 
 func (v statusView) addLimits(t *output.Table, limits []v1.Limit) {
@@ -160,6 +161,9 @@ func collectionText(c *v1.RegionCollection) string {
 	}
 	if c.Waiting > 0 {
 		out = append(out, printable.Size(c.Waiting)+" marked for deletion after the grace period")
+	}
+	if len(c.Kept) > 0 {
+		out = append(out, describe.Kept(c.Kept))
 	}
 	if len(c.Stopped) > 0 {
 		out = append(out, "ABORTED, nothing deleted: "+strings.Join(c.Stopped, "; "))

@@ -75,6 +75,12 @@ func clusterSetVersion(e *apply.Entry, c *command.ClusterSetVersion) (*apply.Non
 		if row.Version < feature.Adoption && c.Version >= feature.Adoption && !row.Recovered.IsZero() {
 			replicas.ReindexUnknownRepositories(e.Tx, e.Stores("")...)
 		}
+		if row.Version < feature.KeptCopies && c.Version >= feature.KeptCopies {
+			replicas.KeepRemovedCopies(e.Tx)
+		}
+		if row.Version < feature.LeaseHistory && c.Version >= feature.LeaseHistory {
+			row.LeasesSince = e.Index()
+		}
 		row.Version = c.Version
 		return nil
 	})
@@ -86,6 +92,9 @@ func clusterSetGeneration(e *apply.Entry, c *command.ClusterSetGeneration) (*app
 			return apply.Invalid("", "generation", "it is %d and only grows", row.Generation)
 		}
 		row.Generation = c.Generation
+		if e.Knows(feature.LeaseHistory) {
+			row.LeasesSince = e.Index()
+		}
 		releases.PauseRollouts(e.Tx)
 		row.CollectionOff = row.CollectionOff || e.Knows(feature.GarbageCollection)
 		if e.Knows(feature.ReindexOnRecovery) {

@@ -118,6 +118,11 @@ func checkNoDataIn(view *state.View, name gallery.RegionName) error {
 			return apply.Fail(gallery.ErrInUse, string(name), "it has the last complete replica of disk %s", r.Key.Disk)
 		}
 	}
+	for _, s := range view.Stores(name) {
+		if err := replicas.CheckNothingKept(view, s); err != nil {
+			return err
+		}
+	}
 	for _, set := range view.EncryptionSets("") {
 		if encryption.OnlyDataKeyIn(view, set, name) {
 			return apply.Fail(gallery.ErrInUse, string(name), "it holds the only data key of encryption set %s; "+

@@ -189,7 +189,7 @@ func setNoSource(tx *state.Tx, r *gallery.Replica) {
 }
 
 // removeReplica deletes a replica's row. If its store may contain data for it, it leaves a tombstone for garbage
-// collection.
+// collection. That data is kept until another replica has been read back (D13).
 func removeReplica(tx *state.Tx, r *gallery.Replica) {
 	held := r.Whole() || !r.Table.IsZero() // it is complete, or once was
 	if r.Store != "" && (held || r.Claim != nil || len(r.Tried) > 0) {
@@ -199,6 +199,9 @@ func removeReplica(tx *state.Tx, r *gallery.Replica) {
 			if apply.Knows(tx.View, feature.GarbageCollection) {
 				t.Table = r.Table
 			}
+		}
+		if apply.Knows(tx.View, feature.KeptCopies) {
+			t.Kept, t.Epochs = true, endedEpochs(r)
 		}
 		state.Put(tx, t)
 	}
@@ -215,6 +218,7 @@ func ReleaseDisk(tx *state.Tx, disk gallery.DiskID) {
 	for _, r := range tx.ReplicasOfDisk(disk) {
 		removeReplica(tx, r)
 	}
+	releaseCopies(tx, disk, tx.Index())
 	if d := tx.Disk(disk); d != nil {
 		state.Delete(tx, d)
 	}

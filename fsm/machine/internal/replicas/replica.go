@@ -42,6 +42,7 @@ func replicaClaim(e *apply.Entry, c *command.ReplicaClaim) (*command.ReplicaGran
 		row.Started = e.Now()
 	}
 	state.Put(e.Tx, &row)
+	RecordLease(e.Tx, row.Repository(), false)
 	if e.Knows(feature.SpareLastReplica) {
 		reconcileDisk(e.Tx, row.Key.Disk) // a replica that is rebuilt from partial data keeps the reason NoSource
 		row = *e.Replica(row.Key)

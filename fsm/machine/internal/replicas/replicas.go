@@ -37,6 +37,8 @@ var Handlers = []apply.Handler{
 
 	apply.Handle(repositoryChecked),
 	apply.Handle(replicaDamaged),
+	apply.Handle(replicaRepaired),
+	apply.Handle(replicaReadBack),
 
 	apply.Handle(storePut),
 	apply.Handle(storeSetState),

@@ -138,7 +138,7 @@ func repositorySwept(e *apply.Entry, c *command.RepositorySwept) (*apply.None, e
 	row.Condemned = nil
 	state.Put(e.Tx, &row)
 	for _, t := range e.Tombstones(c.Repository) {
-		if t.Index <= accounted {
+		if t.Index <= accounted && !t.Kept {
 			state.Delete(e.Tx, t)
 		}
 	}

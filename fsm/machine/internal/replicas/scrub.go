@@ -60,19 +60,50 @@ func replicaDamaged(e *apply.Entry, c *command.ReplicaDamaged) (*apply.None, err
 		row.Reason = gallery.ReasonDamaged
 		state.Put(e.Tx, &row)
 	}
-	repo := *e.Repository(r.Repository())
-	repair := gallery.Repair{Index: e.Index(), Queued: true}
+	switch repo := *e.Repository(r.Repository()); {
+	case repo.Claim == nil || repo.Claim.Epoch != c.Claim:
+		queueRepair(e.Tx, repo.Key, c.Packs)
+	case repo.Repair == nil:
+		repo.Repair = &gallery.Repair{Index: c.Claim, Queued: true, Packs: slices.Clone(c.Packs)}
+		state.Put(e.Tx, &repo)
+	}
+	return nil, nil
+}
+
+func queueRepair(tx *state.Tx, k gallery.RepositoryKey, packs []digest.Digest) {
+	repo := *tx.Repository(k)
+	repair := gallery.Repair{Index: tx.Index(), Queued: true}
 	if repo.RepairQueued() { // a repeated report must not invalidate the scrub that is running
 		repair.Index, repair.Packs = repo.Repair.Index, slices.Clone(repo.Repair.Packs)
 	}
-	for _, id := range c.Packs {
+	for _, id := range packs {
 		if len(repair.Packs) < gallery.MaxDamaged && !slices.Contains(repair.Packs, id) {
-			repair.Index, repair.Packs = e.Index(), append(repair.Packs, id)
+			repair.Index, repair.Packs = tx.Index(), append(repair.Packs, id)
 		}
 	}
 	repo.Repair = &repair
-	state.Put(e.Tx, &repo)
-	return nil, nil
+	state.Put(tx, &repo)
+}
+
+func replicaRepaired(e *apply.Entry, c *command.ReplicaRepaired) (*apply.None, error) {
+	r := e.Replica(c.Replica)
+	if r == nil {
+		return nil, apply.NotFound("replica", c.Replica)
+	}
+	repo, err := claimedRepository(e.View, r.Repository(), c.Claim)
+	if err == nil && (repo.Repair == nil || repo.Repair.Index <= c.Claim) {
+		clearDamage(e.Tx, r)
+	}
+	return nil, err
+}
+
+func clearDamage(tx *state.Tx, r *gallery.Replica) {
+	if r.Whole() && r.Reason == gallery.ReasonDamaged {
+		row := *r
+		row.Reason = ""
+		state.Put(tx, &row)
+		reconcileDisk(tx, r.Key.Disk)
+	}
 }
 
 // concludeRepair updates repo.Repair when a scrub that started after the latest report has finished.
@@ -88,11 +119,8 @@ func concludeRepair(tx *state.Tx, repo *gallery.Repository) {
 	}
 	repo.Repair = nil
 	for _, r := range tx.ReplicasOfStore(repo.Key.Store) {
-		if r.Repository() == repo.Key && r.Whole() && r.Reason == gallery.ReasonDamaged {
-			row := *r
-			row.Reason = ""
-			state.Put(tx, &row)
-			reconcileDisk(tx, r.Key.Disk)
+		if r.Repository() == repo.Key {
+			clearDamage(tx, r)
 		}
 	}
 }

@@ -72,6 +72,9 @@ func storeRemove(e *apply.Entry, c *command.StoreRemove) (*command.RegionRemoved
 			return nil, apply.Fail(gallery.ErrInUse, row.Name, "it holds %s",
 				apply.DescribeList(rows, "replica", func(r *gallery.Replica) string { return r.Key.String() }))
 		}
+		if err := CheckNothingKept(e.View, row); err != nil {
+			return nil, err
+		}
 		for _, u := range e.Uploads() {
 			if u.Store == c.ID && u.State == gallery.UploadOpen {
 				return nil, apply.Fail(gallery.ErrInUse, row.Name, "upload %s is open there", u.ID)

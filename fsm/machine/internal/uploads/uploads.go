@@ -67,6 +67,7 @@ func uploadOpen(e *apply.Entry, c *command.UploadOpen) (*command.UploadGranted, 
 		row.Principal = c.Principal
 	}
 	state.Put(e.Tx, row)
+	replicas.RecordLease(e.Tx, row.Repository(), false)
 	return uploadGrant(e.View, row), nil
 }
 
@@ -92,6 +93,7 @@ func uploadReopen(e *apply.Entry, c *command.UploadReopen) (*command.UploadGrant
 	row.Claim = gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease),
 		Predecessors: replicas.AppendEpoch(u.Claim.Predecessors, u.Claim.Epoch)}
 	state.Put(e.Tx, &row)
+	replicas.RecordLease(e.Tx, row.Repository(), false)
 	return uploadGrant(e.View, &row), nil
 }
 

@@ -1,0 +1,128 @@
+package machine
+
+import (
+	"testing"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/internal/feature"
+)
+
+// readBack returns the report of a read-back that begins now.
+func (r *harness) readBack(k gallery.ReplicaKey) *command.ReplicaReadBack {
+	return &command.ReplicaReadBack{Replica: k, Store: r.m.View().Replica(k).Store, Began: r.m.View().Index()}
+}
+
+func (r *harness) wantKept(n int) {
+	r.t.Helper()
+	if kept := state.Custody(r.m.View()).Kept(); len(kept) != n {
+		r.t.Fatalf("%d copies are kept, want %d", len(kept), n)
+	}
+}
+
+// twoReplicas returns a cluster in which version 1 is complete in regions a and b.
+func twoReplicas(r *harness) (a, b gallery.ReplicaKey) {
+	r.t.Helper()
+	r.do(&command.VersionPut{Version: version(1, r.publish(1, 1), "a", "a", "b")})
+	a, b = key(disk(1), "a", 1), key(disk(1), "b", 1)
+	r.replicate(1, b, 2)
+	return a, b
+}
+
+func (r *harness) leaveRegionB() {
+	r.t.Helper()
+	r.do(&command.VersionPut{Version: version(1, disk(1), "a", "a"), AllowRemoval: true})
+}
+
+// Only a read of a healthy replica that began after the removal releases its data (D13).
+func TestRemovedReplicaIsKeptUntilAReadBack(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	a, b := twoReplicas(r)
+	early := r.readBack(a)
+	r.leaveRegionB()
+	r.wantState(b, "")
+	r.do(early)
+	r.wantKept(1)
+
+	r.do(&command.ReplicaDamaged{Replica: a, Store: store(1)})
+	r.refuse(gallery.ErrConflict, r.readBack(a))
+	if w := state.Custody(r.m.View()).Witness(disk(1)); w != nil {
+		t.Errorf("the damaged replica %s is the witness", w.Key)
+	}
+	r.refuse(gallery.ErrInUse, &command.StoreRemove{ID: store(2), Lost: true, KeepLastCopies: true})
+
+	claim := r.do(&command.RepositoryClaim{Repository: r.m.View().Replica(a).Repository(), Node: node(1), Lease: lease})
+	r.do(&command.ReplicaRepaired{Replica: a, Claim: claim.Value.(*gallery.Repository).Claim.Epoch})
+	r.wantKept(1)
+	r.do(r.readBack(a))
+	r.wantKept(0)
+	if left := r.m.View().TombstonesOfStore(store(2)); len(left) != 1 || left[0].Index != r.m.View().Index() {
+		t.Errorf("garbage collection cannot account for the data: %+v", left)
+	}
+}
+
+func TestKeptCopyEndsWithoutProof(t *testing.T) {
+	for name, c := range map[string]command.Command{
+		"the version is deleted": &command.VersionDelete{Ref: versionRef(1)},
+		"the store is lost":      &command.StoreRemove{ID: store(2), Lost: true, KeepLastCopies: true},
+		"the region is lost":     &command.RegionRemove{Region: "b", Lost: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := newHarness(t)
+			r.bootstrap("a", "b")
+			twoReplicas(r)
+			r.leaveRegionB()
+			r.wantKept(1)
+			r.do(c)
+			r.wantKept(0)
+		})
+	}
+}
+
+// A scrub cannot clear damage that was reported after it began.
+func TestRepairedYieldsToNewerDamage(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a", "b")
+	a, _ := twoReplicas(r)
+	claim := r.do(&command.RepositoryClaim{Repository: r.m.View().Replica(a).Repository(), Node: node(1), Lease: lease})
+	epoch := claim.Value.(*gallery.Repository).Claim.Epoch
+	r.do(&command.ReplicaDamaged{Replica: a, Store: store(1), Packs: []digest.Digest{{1}}})
+	r.do(&command.ReplicaRepaired{Replica: a, Claim: epoch})
+	if !r.m.View().Replica(a).Damaged() {
+		t.Error("the replica is healthy")
+	}
+	r.refuse(gallery.ErrStaleClaim, &command.ReplicaRepaired{Replica: a, Claim: epoch - 1})
+}
+
+func TestUpgradeKeepsUndeletedCopies(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrapAt(feature.KeptCopies-1, "a", "b")
+	a, _ := twoReplicas(r)
+	r.leaveRegionB()
+	r.wantKept(0)
+	if h := state.Custody(r.m.View()).Leases(r.m.View().Replica(a).Repository()); len(h.Leases) > 0 {
+		t.Errorf("an older cluster has a lease history: %+v", h)
+	}
+	r.do(&command.ClusterSetVersion{Version: feature.KeptCopies})
+	r.wantKept(1)
+	if v := r.m.View(); v.Cluster().LeasesSince != v.Index() {
+		t.Errorf("leases are known since %d, want %d", v.Cluster().LeasesSince, v.Index())
+	}
+}
+
+func TestLeaseHistoryIsBounded(t *testing.T) {
+	r := newHarness(t)
+	r.bootstrap("a")
+	k := r.m.View().Replica(key(r.publish(1, 1), "a", 1)).Repository()
+	upload := state.Custody(r.m.View()).Leases(k).Leases[0]
+	for range gallery.MaxLeaseHistory {
+		r.do(&command.RepositoryClaim{Repository: k, Node: node(1), Lease: lease})
+	}
+	h := state.Custody(r.m.View()).Leases(k)
+	if upload.Maintenance || h.Since != upload.Epoch || len(h.Leases) != gallery.MaxLeaseHistory || !h.Leases[0].Maintenance {
+		t.Errorf("after the upload %+v: %d leases since %d", upload, len(h.Leases), h.Since)
+	}
+}

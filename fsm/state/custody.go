@@ -1,0 +1,95 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+
+	"loggia/gallery"
+)
+
+var leaseHistories = &table[gallery.LeaseHistory]{name: "leaseHistory",
+	key: func(h *gallery.LeaseHistory) []byte { return repositoryKey(h.Repository) }}
+
+func keptDisk(t *gallery.Tombstone) []byte {
+	if !t.Kept {
+		return nil
+	}
+	return key(t.Disk)
+}
+
+// CustodyQueries reads what decides whether stored data may be deleted.
+type CustodyQueries struct{ view *View }
+
+// Custody returns the queries about kept copies and the leases of repositories.
+func Custody(v *View) CustodyQueries { return CustodyQueries{v} }
+
+// Kept returns the tombstones of all kept copies, by disk.
+func (q CustodyQueries) Kept() []*gallery.Tombstone { return list(q.view, tombstones, "kept", nil) }
+
+// KeptOfDisk returns the tombstones of a disk's kept copies.
+func (q CustodyQueries) KeptOfDisk(id gallery.DiskID) []*gallery.Tombstone {
+	return list(q.view, tombstones, "kept", key(id))
+}
+
+// KeptInStore returns the tombstones of a store's kept copies.
+func (q CustodyQueries) KeptInStore(id gallery.StoreID) []*gallery.Tombstone {
+	return slices.DeleteFunc(q.Kept(), func(t *gallery.Tombstone) bool { return t.Repository.Store != id })
+}
+
+// Witness returns the replica that is read back to release a disk's kept copies, or nil if none is healthy. It avoids
+// repositories whose last scrub failed, and stores that are draining.
+func (q CustodyQueries) Witness(id gallery.DiskID) *gallery.Replica {
+	healthy := slices.DeleteFunc(q.view.ReplicasOfDisk(id), func(r *gallery.Replica) bool {
+		fault, _ := q.view.ReplicaFault(r)
+		return r.State != gallery.ReplicaCompleted || fault != ""
+	})
+	if len(healthy) == 0 {
+		return nil
+	}
+	rank := func(r *gallery.Replica) int {
+		if last := q.view.Repository(r.Repository()).Checked; last != nil && last.Failed {
+			return 2
+		}
+		if q.view.Store(r.Store).Draining {
+			return 1
+		}
+		return 0
+	}
+	return slices.MinFunc(healthy, func(a, b *gallery.Replica) int { return cmp.Compare(rank(a), rank(b)) })
+}
+
+// Leases returns a repository's lease history, which is empty if it has no row.
+func (q CustodyQueries) Leases(k gallery.RepositoryKey) *gallery.LeaseHistory {
+	return cmp.Or(find(q.view, leaseHistories, repositoryKey(k)), &gallery.LeaseHistory{Repository: k})
+}
+
+// DiskUser is a version, soft-deleted version, snapshot, managed disk or image.
+type DiskUser struct {
+	Name         string // with its kind, unless it is a version
+	Subscription gallery.SubscriptionID
+}
+
+// Users returns what uses a disk.
+func (q CustodyQueries) Users(id gallery.DiskID) (users []DiskUser) {
+	for _, version := range q.view.VersionsOfDisk(id) {
+		users = append(users, DiskUser{version.Ref.String(), version.Ref.Subscription})
+	}
+	for _, d := range list(q.view, deletedVersions, "disk", key(id)) {
+		users = append(users, DiskUser{"soft-deleted " + d.Version.Ref.String(), d.Version.Ref.Subscription})
+	}
+	for _, s := range q.view.SnapshotsOfDisk(id) {
+		users = append(users, DiskUser{s.Ref.Kind.Noun() + " " + s.Ref.String(), s.Ref.Subscription})
+	}
+	return users
+}
+
+// Names returns the sorted names of what uses some disks.
+func (q CustodyQueries) Names(disks []gallery.DiskID) (names []string) {
+	for _, id := range disks {
+		for _, user := range q.Users(id) {
+			names = append(names, user.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}

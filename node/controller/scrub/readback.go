@@ -1,0 +1,117 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/digest"
+	"loggia/node/controller/schedule"
+	"loggia/transfer/index"
+	"loggia/transfer/repository"
+)
+
+// readBackRetry is the pause after a read-back that the store or the Raft log has interrupted.
+const readBackRetry = 5 * time.Second
+
+// readBacks reads replicas in full, so that the kept copies of their disks can be deleted (D13). It needs no lease and
+// writes nothing to the store.
+type readBacks struct {
+	*Checker
+	// intact has the log index that was applied before each pack was read. It spares disks that share packs a second read,
+	// and is emptied when nothing waits.
+	intact map[storedPack]uint64
+}
+
+type storedPack struct {
+	repository gallery.RepositoryKey
+	index.Pack
+}
+
+// RunReadBacks reads back the replicas for which kept copies wait, until ctx ends.
+func (c *Checker) RunReadBacks(ctx context.Context) error {
+	b := &readBacks{Checker: c, intact: map[storedPack]uint64{}}
+	return schedule.Reconciler{State: c.o.State, Step: b.step, Throttle: true}.Run(ctx)
+}
+
+func (b *readBacks) step(ctx context.Context, v *state.View) time.Duration {
+	requested := map[gallery.DiskID]uint64{}
+	for _, t := range state.Custody(v).Kept() {
+		requested[t.Disk] = max(requested[t.Disk], t.Index)
+	}
+	wait := time.Hour
+	for disk, since := range requested {
+		r := state.Custody(v).Witness(disk)
+		if r == nil || r.Key.Region != b.o.Region {
+			continue
+		}
+		if nodes := v.Store(r.Store).Nodes; len(nodes) > 0 && nodes[0] != b.o.Self {
+			continue
+		}
+		wait = readBackRetry
+		if err := b.readBack(ctx, r, v.Disk(disk), since); err != nil && ctx.Err() == nil {
+			b.o.Log.Warn("could not read a replica back, so removed copies of it stay; retrying", "replica", r.Key, "error", err)
+		}
+	}
+	if wait != readBackRetry {
+		clear(b.intact)
+	}
+	return wait
+}
+
+// readBack reports the replica as read or as damaged.
+func (b *readBacks) readBack(ctx context.Context, r *gallery.Replica, disk *gallery.Disk, since uint64) error {
+	repo, err := b.repository(r.Repository(), b.o.Requested)
+	if err != nil {
+		return err
+	}
+	if _, err := repo.DataKey(ctx); err != nil { // intact bytes are useless without it
+		return err
+	}
+	row := b.o.State.View().Repository(r.Repository())
+	var report command.Command = &command.ReplicaReadBack{Replica: r.Key, Store: r.Store, Began: since}
+	if bad, err := b.read(ctx, repo, row, disk, since); err != nil {
+		if !repo.ObjectFault(ctx, err) || moved(row, b.o.State.View().Repository(row.Key)) {
+			return err
+		}
+		b.o.Log.Error("a read-back found a problem in stored data", "replica", r.Key, "error", err)
+		report = &command.ReplicaDamaged{Replica: r.Key, Store: r.Store, Packs: bad}
+	}
+	if _, err = b.o.Reports.Report(ctx, report); errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrConflict) {
+		return nil // the replica has changed, and the next step chooses again
+	}
+	return err
+}
+
+// read verifies the packs of a disk that have not been read since a log index. With an error, it returns the ids of the
+// packs at fault.
+func (b *readBacks) read(ctx context.Context, repo *repository.Repository, row *gallery.Repository, disk *gallery.Disk,
+	since uint64) (bad []digest.Digest, failed error) {
+	view, err := b.o.Repos.Open(ctx, row)
+	if err != nil {
+		return nil, err
+	}
+	packs, err := view.PacksOf(ctx, disk.Root, disk.Table)
+	view.Release()
+	if err != nil {
+		for _, p := range packs {
+			bad = append(bad, p.ID)
+		}
+		return bad, err
+	}
+	for _, p := range packs {
+		key, began := storedPack{row.Key, p}, b.o.State.View().Index()
+		if b.intact[key] >= since {
+			continue
+		}
+		if err := repo.VerifyPack(ctx, p); err == nil {
+			b.intact[key] = began
+		} else if bad, failed = append(bad, p.ID), err; !repository.Unreadable(err) || len(bad) == gallery.MaxDamaged {
+			break
+		}
+	}
+	return bad, failed
+}

@@ -1,0 +1,149 @@
+package collect
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"loggia/blobstore"
+	"loggia/transfer/chunk"
+	"loggia/transfer/index"
+	"loggia/transfer/pack"
+	"loggia/transfer/repository"
+)
+
+// maxDamaged limits the length of Report.Damaged.
+const maxDamaged = 64
+
+func (r *Run) reportDamaged(p index.Pack) {
+	if !r.broken[p] && len(r.report.Damaged) < maxDamaged {
+		r.report.Damaged = append(r.report.Damaged, p)
+	}
+	r.broken[p] = true
+}
+
+// damaged reports whether a pack is known to be corrupt or missing.
+func (r *Run) damaged(p index.Pack) bool { return r.broken[p] || slices.Contains(r.last.Damaged, p.ID) }
+
+// needed reports whether a chunk is live, and is not in the packs that this run has written and read back.
+func (r *Run) needed(id chunk.ID) (bool, error) {
+	if _, live, err := r.marks.live.Get(id); !live || err != nil {
+		return false, err
+	}
+	own, err := r.Writer.HasOwn(id)
+	return !own, err
+}
+
+// replaced reports whether a pack may be deleted: each of its live chunks has been read from a pack that stays (D2).
+func (r *Run) replaced(ctx context.Context, p index.Pack, dir *pack.Directory) (bool, error) {
+	staying := r.view.Without(func(q index.Pack) bool { return q == p || r.damaged(q) || !r.keeps(q) })
+	ok, bad, err := staying.Replaces(ctx, dir, r.needed, r.verified)
+	if bad != nil {
+		r.reportDamaged(*bad)
+	}
+	return ok, err
+}
+
+// spareDuplicates keeps the dead packs that may have the only intact copy of a live chunk. Two writers that ingest the
+// same data concurrently store it twice.
+func (r *Run) spareDuplicates(ctx context.Context) error {
+	return r.view.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
+		d := r.assigned.dead[packKey(p)]
+		if d == nil || d.kept || !d.shared {
+			return nil
+		}
+		ok, err := r.replaced(ctx, p, dir)
+		if d.kept = !ok; d.kept && d.garbage {
+			r.reportSpared(p)
+		}
+		return err
+	})
+}
+
+// spareOrphans removes from the garbage the unindexed packs that may have the only intact copy of a live chunk. A repair
+// finds the chunk there. A purge copies it, so that the pack can go.
+func (r *Run) spareOrphans(ctx context.Context) error {
+	var spared []orphan
+	copier := r.newCompactor(ctx)
+	filter := func(candidates []orphan, salvage bool) (err error) {
+		spared = nil
+		for _, o := range candidates {
+			dir, keep, err := r.spares(ctx, o)
+			if keep && salvage && dir != nil {
+				err = copier.salvage(o.pack(), dir)
+			}
+			if err != nil {
+				return fmt.Errorf("check unindexed packs: %w", err)
+			}
+			if keep {
+				spared = append(spared, o)
+			} else {
+				r.orphans = append(r.orphans, o)
+			}
+		}
+		return nil
+	}
+	listed, salvage := r.orphans, r.Purge && r.Compact
+	r.orphans = nil
+	err := filter(listed, salvage)
+	if err == nil && salvage && len(spared) > 0 {
+		if err = copier.finish(); err == nil {
+			err = filter(spared, false)
+		}
+	}
+	for _, o := range spared {
+		r.report.Garbage--
+		r.report.GarbageBytes -= o.size
+		r.reportSpared(o.pack())
+	}
+	return err
+}
+
+// spares reports whether an object outside the index must stay. It also returns the directory of a pack, if it is readable.
+func (r *Run) spares(ctx context.Context, o orphan) (*pack.Directory, bool, error) {
+	if !o.isPack() {
+		return nil, false, nil
+	}
+	dir, err := r.Repository.ReadDirectory(ctx, o.pack())
+	switch {
+	case errors.Is(err, repository.ErrDamaged): // its content is unknown
+		return nil, len(r.last.Partial)+len(r.last.Damaged)+len(r.broken) > 0, nil
+	case r.Repository.ObjectFault(ctx, err): // it may return
+		return nil, true, nil
+	case err != nil:
+		return nil, false, err
+	}
+	ok, err := r.replaced(ctx, o.pack(), dir)
+	return dir, !ok, err
+}
+
+// Spares reports whether a key of a committed deletion list must stay, because it may have the only intact copy of a
+// chunk that the state of the last Renew needs. It suits SweepOptions.Spare.
+func (r *Run) Spares(ctx context.Context, key string) (bool, error) {
+	object, err := r.Repository.Keys.Parse(key)
+	o := orphan{Object: object}
+	if err != nil || !o.isPack() {
+		return false, err
+	}
+	info, err := r.Repository.Store.Stat(ctx, key)
+	if errors.Is(err, blobstore.ErrNotFound) {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	o.size = info.Size
+	_, keep, err := r.spares(ctx, o)
+	if keep {
+		r.reportSpared(o.pack())
+	}
+	return keep, err
+}
+
+func (r *Run) reportSpared(p index.Pack) {
+	key := r.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID)
+	if len(r.report.Spared) < maxDamaged && !slices.Contains(r.report.Spared, key) {
+		r.report.Spared = append(r.report.Spared, key)
+	}
+}

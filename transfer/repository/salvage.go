@@ -1,0 +1,110 @@
+package repository
+
+import (
+	"context"
+	"errors"
+
+	"loggia/internal/digest"
+	"loggia/transfer/chunk"
+	"loggia/transfer/frame"
+	"loggia/transfer/index"
+	"loggia/transfer/manifest"
+	"loggia/transfer/pack"
+)
+
+// maxFailedFrames is how many frames in a row may fail with store errors before Salvage gives up on a pack. Each has
+// already been retried.
+const maxFailedFrames = 2
+
+// Salvage calls use for each wanted chunk of a damaged pack that is intact, even if its frame is not. data is valid
+// until use returns. The error is that of a callback, of the data key or of the store as a whole.
+func (r *Repository) Salvage(ctx context.Context, p index.Pack, dir *pack.Directory,
+	wanted func(chunk.ID) (bool, error), use func(id chunk.ID, data []byte) error) error {
+	failed := 0
+	for _, f := range dir.Frames {
+		var some bool
+		for i := 0; i < len(f.Chunks) && !some; i++ {
+			var err error
+			if some, err = wanted(f.Chunks[i].ID); err != nil {
+				return err
+			}
+		}
+		if !some {
+			continue
+		}
+		stored := make([]byte, f.Stored)
+		switch err := r.readRange(ctx, frameLocation(p, f), f.Offset, stored); {
+		case err == nil:
+			failed = 0
+			if err := r.salvageFrame(ctx, f, stored, wanted, use); err != nil {
+				return err
+			}
+		case !r.ObjectFault(ctx, err):
+			return err
+		case !errors.Is(err, ErrDamaged):
+			if failed++; failed == maxFailedFrames {
+				return nil
+			}
+		}
+	}
+	return nil
+}
+
+func (r *Repository) salvageFrame(ctx context.Context, f pack.Frame, stored []byte,
+	wanted func(chunk.ID) (bool, error), use func(id chunk.ID, data []byte) error) error {
+	dec, err := r.DecoderFor(ctx, stored)
+	if err != nil {
+		return err
+	}
+	plain, err := frame.Decode(nil, stored, dec)
+	if err != nil || len(plain) != int(f.Plain) {
+		return nil
+	}
+	for _, ref := range f.Chunks {
+		data := plain[:ref.Length]
+		plain = plain[ref.Length:]
+		ok, err := wanted(ref.ID)
+		if ok && digest.Of(data) == ref.ID {
+			err = use(ref.ID, data)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Framer combines verified chunks into new frames, and adds those to a Writer. It is not safe for concurrent use.
+type Framer struct {
+	Writer  *Writer
+	Encoder frame.Compressor
+
+	kind  pack.Kind
+	plain []byte
+	refs  []chunk.Ref
+}
+
+// Add appends a chunk to the current frame. It does not retain data.
+func (f *Framer) Add(ctx context.Context, kind pack.Kind, id chunk.ID, data []byte) error {
+	if kind != f.kind || len(f.plain)+len(data) > frame.DefaultTarget || len(f.refs) == manifest.MaxFrameChunks {
+		if err := f.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	f.kind, f.plain, f.refs = kind, append(f.plain, data...), append(f.refs, chunk.Ref{ID: id, Length: uint32(len(data))})
+	return nil
+}
+
+// Flush ends the current frame, so that the Writer has all chunks.
+func (f *Framer) Flush(ctx context.Context) error {
+	if len(f.plain) == 0 {
+		return nil
+	}
+	stored, h, err := frame.Encode(nil, f.plain, f.Encoder)
+	if err != nil {
+		return err
+	}
+	err = f.Writer.Add(ctx, f.kind, 0, stored, frame.ID(stored), h.Plain, f.refs)
+	f.plain, f.refs = f.plain[:0], f.refs[:0]
+	return err
+}
