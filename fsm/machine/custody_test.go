@@ -1,4 +1,4 @@
-package machine
+package machine_test
 
 import (
 	"testing"
@@ -116,7 +116,8 @@ func TestUpgradeKeepsUndeletedCopies(t *testing.T) {
 func TestLeaseHistoryIsBounded(t *testing.T) {
 	r := newHarness(t)
 	r.bootstrap("a")
-	k := r.m.View().Replica(key(r.publish(1, 1), "a", 1)).Repository()
+	uploaded := key(r.publish(1, 1), "a", 1)
+	k := r.m.View().Replica(uploaded).Repository()
 	upload := state.Custody(r.m.View()).Leases(k).Leases[0]
 	for range gallery.MaxLeaseHistory {
 		r.do(&command.RepositoryClaim{Repository: k, Node: node(1), Lease: lease})

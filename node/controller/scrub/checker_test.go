@@ -108,14 +108,15 @@ func TestFindsEachKind(t *testing.T) {
 					t.Errorf("quick %t: found %v, want %v", quick, found, want)
 				}
 			}
-			if row := r.Row(); row.Checked != nil || !r.Replica(1).Whole() {
+			affects := strings.HasPrefix(name, "a pack") || name == "a tree is damaged" || name == "the log lacks a segment"
+			if row := r.Row(); row.Checked != nil || !r.Replica(1).Whole() || r.Replica(1).Damaged() != affects || row.RepairQueued() != affects {
 				t.Errorf("without --repair a check left %+v, %+v", row.Checked, r.Replica(1))
 			}
 		})
 	}
 }
 
-// A repair removes the bad pack from the index under a lease, releases the lease, and marks the replica for replication.
+// A repair replaces the bad pack under a lease, and the replica is healthy when it returns.
 func TestRepair(t *testing.T) {
 	for name, plant := range map[string]func(r *harness, key string){"lost": (*harness).drop, "damaged": (*harness).Flip} {
 		t.Run(name, func(t *testing.T) {
@@ -135,9 +136,7 @@ func TestRepair(t *testing.T) {
 			if !compacted || repaired != 1 {
 				t.Errorf("the index changed under a held claim: %t; %d copies repaired", compacted, repaired)
 			}
-			if p := r.Replica(1); p.Whole() || p.Reason != gallery.ReasonDamaged {
-				t.Errorf("the copy is %+v", p)
-			}
+			r.wantHealthy(1)
 			if r.Row().Claim != nil || c.o.Claims.Active() || r.listed(key) {
 				t.Errorf("afterwards: claim %v, active %t, listed %t", r.Row().Claim, c.o.Claims.Active(), r.listed(key))
 			}
@@ -210,7 +209,7 @@ func TestRepairWaitsForTheClaim(t *testing.T) {
 				if done++; done < 2 {
 					return nil
 				}
-				if !r.Replica(1).Whole() {
+				if r.fetched > 0 {
 					t.Error("it did not wait")
 				}
 				if !release {
@@ -220,7 +219,7 @@ func TestRepairWaitsForTheClaim(t *testing.T) {
 				}
 				return nil
 			})
-			if release != (err == nil) || release == r.Replica(1).Whole() || !release && !errors.Is(err, context.Canceled) {
+			if release != (err == nil) || release == r.Replica(1).Damaged() || !release && !errors.Is(err, context.Canceled) {
 				t.Errorf("got %v, the copy is %s", err, r.Replica(1).State)
 			}
 		})
@@ -234,7 +233,7 @@ func TestCheckIsCancelled(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	err := c.Check(ctx, "b", v1.CheckRequest{Repair: true}, func(v1.CheckEvent) error { cancel(); return nil })
 	wantKind(t, err, context.Canceled)
-	if !r.Replica(1).Whole() || r.Row().Claim != nil {
+	if r.fetched > 0 || r.Row().Claim != nil {
 		t.Error("it repaired")
 	}
 	gone := errors.New("the reader is gone")

@@ -3,7 +3,9 @@ package scrub
 import (
 	"context"
 	"errors"
+	"io"
 	"log/slog"
+	"maps"
 	"strings"
 	"testing"
 	"time"
@@ -27,14 +29,108 @@ const lease = controllertest.Lease
 
 var node, disk, store = controllertest.Node, controllertest.Disk, controllertest.Store
 
-type harness struct{ *controllertest.Repository }
+type harness struct {
+	*controllertest.Repository
+	elsewhere map[chunk.ID][]byte // the chunks that region a has
+	fetched   int                 // bytes
+}
 
-func newHarness(t *testing.T) *harness { return &harness{controllertest.NewRepository(t)} }
+func newHarness(t *testing.T) *harness {
+	return &harness{Repository: controllertest.NewRepository(t), elsewhere: map[chunk.ID][]byte{}}
+}
+
+// Gather implements Sources.
+func (r *harness) Gather(_ context.Context, _ *gallery.Disk, _ gallery.RepositoryKey, ids []chunk.ID, use func(chunk.ID, []byte) error) error {
+	for _, id := range ids {
+		if data, ok := r.elsewhere[id]; ok {
+			r.fetched += len(data)
+			if err := use(id, data); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// read returns the chunks of a disk that a node without a cache can read.
+func (r *harness) read(ids []chunk.ID) map[chunk.ID][]byte {
+	r.T.Helper()
+	repos := stores.NewRepositoryCache(stores.CacheOptions{Cache: r.T.TempDir(), Pool: r.Reads, Decoder: r.Decoder})
+	repos.Add(r.Key.Store, r.Faults)
+	defer repos.Close()
+	out := map[chunk.ID][]byte{}
+	l, err := repos.Open(r.T.Context(), r.Row())
+	if err != nil {
+		return out
+	}
+	defer l.Release()
+	for _, id := range ids {
+		if data, err := l.Node(r.T.Context(), id); err == nil {
+			out[id] = data
+		}
+	}
+	return out
+}
+
+// wantHealthy checks that a replica is shown as healthy, and that all of its chunks can be read.
+func (r *harness) wantHealthy(n int) {
+	r.T.Helper()
+	if p := r.Replica(n); !p.Whole() || p.Damaged() {
+		r.T.Fatalf("replica %d is %s %s", n, p.State, p.Reason)
+	}
+	ids, read := r.chunks(n), 0
+	for got := r.read(ids); read < len(ids) && got[ids[read]] != nil; {
+		read++
+	}
+	if read < len(ids) {
+		r.T.Fatalf("replica %d: chunk %d of %d is unreadable", n, read, len(ids))
+	}
+}
+
+func (r *harness) wantDamaged(n int) {
+	r.T.Helper()
+	if p := r.Replica(n); !p.Whole() || !p.Damaged() {
+		r.T.Fatalf("replica %d is %s %s, want complete and damaged", n, p.State, p.Reason)
+	}
+}
+
+// hide removes objects from the store, and returns a function that puts them back.
+func (r *harness) hide(keys ...string) (restore func()) {
+	saved := map[string][]byte{}
+	for _, key := range keys {
+		saved[key] = r.get(key)
+		r.drop(key)
+	}
+	return func() {
+		for key, b := range saved {
+			r.put(key, b)
+		}
+	}
+}
+
+func (r *harness) get(key string) []byte {
+	r.T.Helper()
+	body, err := r.Faults.Get(r.T.Context(), key, 0, -1)
+	r.Must(err)
+	defer body.Close()
+	b, err := io.ReadAll(body)
+	r.Must(err)
+	return b
+}
+
+// dropCache makes the node forget its copies of the index segments.
+func (r *harness) dropCache() {
+	repo, err := r.Repos.Repository(r.Key)
+	r.Must(err)
+	r.Must(repo.Prune(nil))
+	r.Repos.Remove(r.Key.Store)
+	r.Repos.Add(r.Key.Store, r.Faults)
+}
 
 // checker returns the scrub controller of node n, which runs daily and verifies everything within 10 days.
 func (r *harness) checker(n int) *Checker {
 	return New(Options{Self: node(n), Region: "b", State: r.Machine, Reports: r, Claims: r.Claims(n),
-		Reads: nodetest.Barrier(func(context.Context) error { return r.Fail }), Repos: r.Repos, Pool: r.Packs, Encoder: r.Encoder, TempDir: r.T.TempDir(),
+		Reads: nodetest.Barrier(func(context.Context) error { return r.Fail }), Repos: r.Repos, Sources: r, Pool: r.Packs, Encoder: r.Encoder, TempDir: r.T.TempDir(),
 		Period: 10 * day, Quick: day, Repair: true, Clock: nodetest.Clock(r.Clock), Log: slog.New(slog.DiscardHandler)})
 }
 
@@ -45,6 +141,7 @@ func (r *harness) publish(n int, d servetest.Disk, hasOtherReplica bool, bases .
 	if hasOtherReplica {
 		r.Do(&command.VersionPut{Version: controllertest.Version(n, "b", "a")})
 		r.copied(n)
+		maps.Copy(r.elsewhere, r.read(r.chunks(n)))
 	}
 }
 

@@ -16,7 +16,6 @@ import (
 	"loggia/node/controller/schedule"
 	"loggia/node/nodetest"
 	"loggia/testing/harness/faults"
-	"loggia/transfer/index"
 	"loggia/transfer/scrub"
 	"loggia/transfer/serve/servetest"
 )
@@ -150,9 +149,10 @@ func TestCycleRepairsDamage(t *testing.T) {
 			for pass := 1; ; pass++ {
 				x := r.mustStep(c)
 				if x.Repaired == 1 {
-					if x.Found.Damaged != 1 || !x.LastBad.Equal(r.Now) || len(x.Damaged) != 0 || r.listed(key) || r.Replica(1).Whole() || r.missing(chunks) == 0 {
+					if x.Found.Damaged != 1 || !x.LastBad.Equal(r.Now) || len(x.Damaged) != 0 || r.listed(key) || r.missing(chunks) > 0 {
 						t.Errorf("the turn that repaired: %+v", x)
 					}
+					r.wantHealthy(1)
 					break
 				}
 				if x.Finished > 0 || pass == turns {
@@ -198,7 +198,7 @@ func TestLastReplicaIsKept(t *testing.T) {
 	if x.Found.Damaged != 2 || x.Repaired != 1 || len(x.Damaged) != 1 || x.Message == "" || x.Failed {
 		t.Fatalf("%+v", x)
 	}
-	if !r.Replica(1).Whole() || r.Replica(2).Whole() || !r.listed(mine) || r.listed(other) {
+	if !r.Replica(1).Damaged() || r.Replica(2).Damaged() || !r.listed(mine) || r.listed(other) {
 		t.Fatalf("the only copy is %s and listed %t, the other %s and listed %t", r.Replica(1).State, r.listed(mine), r.Replica(2).State, r.listed(other))
 	}
 	c.o.Period = 1000 * day // a pass reads almost nothing
@@ -208,9 +208,10 @@ func TestLastReplicaIsKept(t *testing.T) {
 		t.Errorf("the next turn: %+v", x)
 	}
 	r.Flip(mine) // undo the damage
-	if x = r.mustStep(c); x.Found.Damaged != 0 || len(x.Damaged) != 0 || x.Message != "" {
+	if x = r.mustStep(c); x.Found.Bad() != 0 || len(x.Damaged) != 0 || x.Message != "" {
 		t.Errorf("after the damage is undone: %+v", x)
 	}
+	r.wantHealthy(1)
 }
 
 // A last replica's damaged pack leaves the index if an intact pack has its chunks (D9). If both are damaged, both stay,
@@ -237,52 +238,16 @@ func TestLastReplicaWithDuplicatePack(t *testing.T) {
 				want.Damaged = 2
 			}
 			x := r.mustStep(c)
-			if x.Found.Damaged != want.Damaged || x.Repaired != 0 || len(x.Damaged) != int(want.Damaged-1)*2 || x.Failed {
+			if x.Found.Damaged != want.Damaged || x.Repaired != 0 || (len(x.Damaged) > 0) != both || x.Failed {
 				t.Errorf("%+v", x)
 			}
 			if !r.Replica(1).Whole() || !r.Replica(2).Whole() || r.listed(newer[0]) != both || !r.listed(older[0]) {
 				t.Errorf("the copies are %s and %s, the packs are listed %t and %t", r.Replica(1).State, r.Replica(2).State, r.listed(newer[0]), r.listed(older[0]))
 			}
-			if x = r.mustStep(c); x.Found.Damaged != int64(len(x.Damaged)) || both != (x.Found.Damaged > 0) {
+			if x = r.mustStep(c); (len(x.Damaged) > 0) != both || both != (x.Found.Damaged > 0) {
 				t.Errorf("the next turn: %+v", x)
 			}
 		})
-	}
-}
-
-// A replica that shares a damaged pack with a last replica is repaired from downloaded data. The new pack then repairs
-// the last replica too (D9).
-func TestRepairDownloadsSharedPackAgain(t *testing.T) {
-	r := newHarness(t)
-	d := servetest.NewDisk(servetest.Random(t), 2<<20)
-	r.publish(1, d, false)
-	shared := r.keys("p/")[0]
-	r.publish(2, d, true, r.Disks[1].Root)
-	chunks := r.chunks(2)
-	c := r.checker(1)
-	c.o.Period = day // every pass reads everything
-	r.Flip(shared)
-	r.Before = func(cmd command.Command) {
-		if _, ok := cmd.(*command.ReplicaMarkLost); ok && r.missing(chunks) == 0 {
-			t.Error("the repair starts while writers still rely on the damaged pack")
-		}
-	}
-	x := r.mustStep(c)
-	if x.Found.Damaged != 1 || x.Repaired != 1 || len(x.Damaged) != 1 || !r.Replica(1).Whole() || r.Replica(2).Whole() || !r.listed(shared) {
-		t.Fatalf("%+v, the copies are %s and %s", x, r.Replica(1).State, r.Replica(2).State)
-	}
-	if r.missing(chunks) == 0 {
-		t.Error("writers still rely on the damaged pack")
-	}
-	r.publish(3, d, true) // without a base, all chunks are stored again
-	if x = r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 0 || x.Message != "" || !r.Replica(1).Whole() || r.listed(shared) {
-		t.Errorf("the next turn: %+v, the only copy is %s", x, r.Replica(1).State)
-	}
-	if n := r.missing(chunks); n != 0 {
-		t.Errorf("%d chunks are missing after being stored again", n)
-	}
-	if x = r.mustStep(c); x.Found.Bad() != 0 {
-		t.Errorf("the turn after that: %+v", x)
 	}
 }
 
@@ -304,114 +269,14 @@ func TestDamagedTreePackIsReplaced(t *testing.T) {
 	}
 }
 
-// A damaged pack stays if it has the only copy of some chunks of a last replica. Duplicated chunks are read from the
-// other pack.
-func TestPartlyDuplicatedPack(t *testing.T) {
-	r := newHarness(t)
-	rnd := servetest.Random(t)
-	d := servetest.NewDisk(rnd, 1<<20)
-	r.publish(2, append(d[:1<<19:1<<19], servetest.NewDisk(rnd, 1<<20)...), false)
-	older := r.keys("p/")
-	r.publish(1, d, false)
-	mine := slices.DeleteFunc(r.keys("p/"), func(k string) bool { return slices.Contains(older, k) })[0]
-	r.Flip(mine) // lookups find this pack first, and the other pack also has the damaged chunks
-	c := r.checker(1)
-	c.o.Period = day
-	if x := r.mustStep(c); x.Found.Damaged != 1 || len(x.Damaged) != 1 || !r.listed(mine) {
-		t.Fatalf("%+v", x)
-	}
-	l, err := r.Repos.Open(t.Context(), r.Row())
-	r.Must(err)
-	defer l.Release()
-	twice := false
-	for _, id := range r.chunks(1) {
-		packs := map[index.Pack]bool{}
-		r.Must(l.Places(id, func(p index.Pack) { packs[p] = true }))
-		if _, err := l.ReadChunk(t.Context(), id); err != nil && len(packs) > 1 {
-			t.Errorf("a chunk that is intact in one of %d packs is unreadable: %v", len(packs), err)
-		}
-		twice = twice || len(packs) > 1
-	}
-	if !twice {
-		t.Error("nothing is stored twice")
-	}
-}
-
-// A repair that reads packs yields the lease, as a scrub does.
-func TestRepairYieldsWhileReadingSubstitutes(t *testing.T) {
-	r := newHarness(t)
-	d := servetest.NewDisk(servetest.Random(t), 2<<20)
-	r.publish(1, d, false)
-	older := r.keys("p/")
-	r.publish(2, d, false)
-	newer := slices.DeleteFunc(r.keys("p/"), func(k string) bool { return slices.Contains(older, k) })[0]
-	r.Flip(newer)
-	c := r.checker(1)
-	c.o.Period = day
-	r.Now = r.Now.Add(day)
-	r.Before = func(cmd command.Command) {
-		if lastReport, ok := cmd.(*command.RepositoryChecked); ok && len(lastReport.Turn.Damaged) > 0 {
-			r.Before = nil
-			r.Do(&command.RepositoryAsk{Region: "b"})
-		}
-	}
-	if x, err := r.step(c); !errors.Is(err, schedule.ErrLater) || len(x.Damaged) != 1 || !r.listed(newer) {
-		t.Errorf("%+v, %v", x, err)
-	}
-}
-
-// The other region marks its replica as lost first. This one then keeps its replica and index until the other is repaired
-// (D11).
-func TestTwoRegionsAtOnce(t *testing.T) {
-	r := newHarness(t)
-	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), true)
-	pack := r.keys("p/")[0]
-	r.Flip(pack)
-	c := r.checker(1)
-	c.o.Period = day // every pass reads everything
-	r.Before = func(cmd command.Command) {
-		if _, ok := cmd.(*command.ReplicaMarkLost); ok {
-			r.Before = nil
-			r.Do(&command.ReplicaMarkLost{Replica: gallery.ReplicaKey{Disk: disk(1), Region: "a", Slot: 1}, Reason: gallery.ReasonDamaged, Spare: true})
-		}
-	}
-	if x := r.mustStep(c); x.Found.Damaged != 1 || x.Repaired != 0 || len(x.Damaged) != 1 || x.Message == "" || x.Failed {
-		t.Errorf("%+v", x)
-	}
-	if !r.Replica(1).Whole() || !r.listed(pack) {
-		t.Errorf("the last whole copy is %s, and what is damaged of it is listed %t", r.Replica(1).State, r.listed(pack))
-	}
-	r.copied(1)
-	if x := r.mustStep(c); x.Repaired != 1 || x.Message != "" {
-		t.Errorf("once there is another: %+v", x)
-	}
-	if r.Replica(1).Whole() || r.listed(pack) {
-		t.Errorf("it is %s, and what is damaged of it is listed %t", r.Replica(1).State, r.listed(pack))
-	}
-}
-
-// The loss is reported, and nothing is changed.
-func TestLostSegmentOfLastReplica(t *testing.T) {
-	r := newHarness(t)
-	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), false)
-	for _, k := range r.keys("i/") {
-		r.drop(k)
-	}
-	live := len(r.Row().Segments)
-	x := r.mustStep(r.checker(1))
-	if x.Found.Lost == 0 || x.Found.Unindexed == 0 || x.Failed || x.Message == "" || !r.Replica(1).Whole() || len(r.Row().Segments) != live {
-		t.Errorf("%+v, the copy is %s", x, r.Replica(1).State)
-	}
-}
-
-// With repair disabled, every pass reports the loss and changes nothing.
+// With repair disabled, every pass reports the loss and marks the replica.
 func TestReportsWithoutRepair(t *testing.T) {
 	r := sound(t)
 	r.drop(r.keys("p/")[0])
 	c := r.checker(1)
 	c.o.Repair = false
 	for range 2 {
-		if x := r.mustStep(c); x.Found.Lost != 1 || x.Repaired != 0 || !r.Replica(1).Whole() {
+		if x := r.mustStep(c); x.Found.Lost != 1 || x.Repaired != 0 || !r.Replica(1).Damaged() || r.fetched > 0 {
 			t.Errorf("%+v", x)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"log/slog"
 	"testing"
 
-	"loggia/api/v1"
+	v1 "loggia/api/v1"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -158,6 +158,7 @@ func TestReindexAfterMissingSegments(t *testing.T) {
 			t.Errorf("writers deduplicate against %d chunks before the reindex", len(chunks)-n)
 		}
 
+		clear(r.elsewhere)
 		r.Must(r.checker(1).pass(t.Context(), r.Key, slog.New(slog.DiscardHandler)))
 		if n := r.missing(chunks); r.Row().Unsure || (n > 0) != packsGone {
 			t.Errorf("packs gone: %v; needs reindexing: %v; %d chunks are missing", packsGone, r.Row().Unsure, n)
