@@ -49,7 +49,8 @@ type cluster struct {
 // region holds the parts of a region that outlive its nodes.
 type region struct {
 	store  *faults.Store
-	person *simnet.Host // the host of the region's clients
+	second blobstore.Store // nil, unless its nodes are configured with a store named "second"
+	person *simnet.Host    // the host of the region's clients
 }
 
 // machine runs one node.
@@ -76,6 +77,12 @@ const (
 
 // found bootstraps a cluster. Each node is named by its region and a number.
 func found(t *testing.T, seed uint64, names ...string) *cluster {
+	t.Helper()
+	return foundWith(t, seed, func(*machine, *region) {}, names...)
+}
+
+// foundWith is found with a function that adjusts each node and its region before the node starts.
+func foundWith(t *testing.T, seed uint64, adjust func(*machine, *region), names ...string) *cluster {
 	t.Helper()
 	c := &cluster{t: t, net: simnet.New(seed, distance), began: time.Now(), dir: t.TempDir(), regions: map[string]*region{}}
 	t.Cleanup(c.close)
@@ -111,6 +118,7 @@ func found(t *testing.T, seed uint64, names ...string) *cluster {
 		m.conf.Backups = config.Backups{Directory: c.backups(), Interval: 6 * time.Hour, Keep: 4}
 		key := sha256.Sum256([]byte(m.region))
 		c.require(os.WriteFile(m.conf.Encryption.KeyFile, []byte(base64.StdEncoding.EncodeToString(key[:])+"\n"), 0o600))
+		adjust(m, c.regions[m.region])
 		c.nodes = append(c.nodes, m)
 		c.start(m)
 		if i == 0 {
@@ -158,7 +166,13 @@ func (c *cluster) tryStart(m *machine) error {
 	}
 	life := faults.New(c.regions[m.region].store)
 	m.life = life
-	w := node.World{Store: func(config.Store) (blobstore.Store, error) { return life, nil }, Gossip: gossip, Count: func() time.Duration { return time.Since(c.began) }, Network: port.Network{Dial: host.Dial,
+	open := func(s config.Store) (blobstore.Store, error) {
+		if s.Name == "second" {
+			return c.regions[m.region].second, nil
+		}
+		return life, nil
+	}
+	w := node.World{Store: open, Gossip: gossip, Count: func() time.Duration { return time.Since(c.began) }, Network: port.Network{Dial: host.Dial,
 		Listen: func(_ context.Context, addr string) (net.Listener, error) {
 			_, port, err := net.SplitHostPort(addr)
 			if err != nil {

@@ -5,6 +5,9 @@
 // model. Its hosts run `loggia agent` and `loggia pull --follow`. A failure prints the broken property, the seed and the
 // operations. The seed fixes the choices but not the goroutine schedule, so a failure can take a few runs to repeat.
 //
+// TestSilentFaults damages the stores of several regions at once, while replicas are removed, drained and collected. An
+// oracle reads the stores at every deletion.
+//
 // To cover a new feature, add one op_SUBJECT_test.go file (op_locks_test.go is a short one):
 //
 //   - Declare what the cluster acknowledges as a fact, keep it in sim.model, and verify it in its check method.
