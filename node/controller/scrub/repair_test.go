@@ -107,13 +107,13 @@ func TestPackStaysIfItsReplacementIsUnreadable(t *testing.T) {
 func TestUnreadDuplicateReplacesNothing(t *testing.T) {
 	r, d := alone(t)
 	older := r.keys("p/")[0]
-	r.publish(2, append(servetest.Solid(servetest.Random(t), 1<<20)[512:], d...), false)
+	r.publish(2, append(slices.Clone(d), servetest.Solid(servetest.Random(t), 1<<20)...), false)
 	newer := slices.DeleteFunc(r.keys("p/"), func(k string) bool { return k == older })[0]
 	b := r.get(older)
 	b[len(b)-30] ^= 1 // its directory
 	r.put(older, b)
 	b = r.get(newer)
-	b[len(b)*2/3] ^= 1
+	b[strings.Index(string(b), string(d[1000:1032]))] ^= 1 // a chunk that both disks have
 	r.put(newer, b)
 	object, err := r.Repo.Keys.Parse(older)
 	r.Must(err)
