@@ -45,7 +45,7 @@ FUZZSEED  ?=
 .PHONY: build-race help-all bench profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
-.PHONY: test-kubernetes test-systemd test-ceph test-keycloak
+.PHONY: test-kubernetes test-systemd test-ceph test-keycloak test-power
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -221,6 +221,11 @@ faults-ci: build ## each kind of fault once
 faults-sources: build ## kill a source or the target of a replication with two sources
 	@scripts/setup.sh demo
 	@$(GO) run ./testing/system/faults -loggia $(LOGGIA_BIN) -only many-source,many-target $(ARGS)
+
+# In its own mount namespace, even a killed test leaves no mounts or loop devices behind.
+test-power: build ## cut the power of nodes and an agent under load (root; ARGS='-cuts 30')
+	@scripts/setup.sh test
+	$(GO) test -tags full -count=1 -v -timeout 60m -exec 'unshare --mount' ./testing/system/power -loggia $(LOGGIA_BIN) -cuts 9 $(ARGS)
 
 pace: test-bandwidth
 test-bandwidth: build ## check bandwidth limits against the kernel's counters (root; alias: pace)

@@ -36,6 +36,7 @@ test cpio cpio
 test sfdisk fdisk
 test mke2fs e2fsprogs
 test mkfs.xfs xfsprogs
+test xfs_io xfsprogs
 test mkfs.btrfs btrfs-progs
 test mount mount
 test ip iproute2
