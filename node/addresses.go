@@ -3,11 +3,13 @@ package node
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"net/netip"
 	"slices"
 	"time"
 
+	"loggia/api/peer"
 	"loggia/cluster/gossip"
 	"loggia/cluster/port"
 	"loggia/gallery"
@@ -42,6 +44,57 @@ func (c searchedCluster) Healthy(id gallery.NodeID) bool {
 
 func (c searchedCluster) Dial(ctx context.Context, address string) (net.Conn, error) {
 	return c.n.port.Dial(ctx, port.ProtoPeer, address, "")
+}
+
+// restoredAt returns the generation with which the cluster was restored from a backup, or 0 if it was not.
+func (n *Node) restoredAt() uint64 {
+	if len(n.id.Former) == 0 {
+		return 0
+	}
+	return n.id.Generation
+}
+
+// formerMembers implements stores.FormerMembers.
+type formerMembers struct{ n *Node }
+
+func (f formerMembers) WhoSees(ctx context.Context, store gallery.StoreID, nonce string) string {
+	ctx, cancel := context.WithTimeout(ctx, 2*f.n.dialTimeout())
+	defer cancel()
+	answers := make(chan string, len(f.n.id.Former))
+	for _, address := range f.n.id.Former {
+		go func() {
+			member, err := f.ask(ctx, address, store, nonce)
+			if err != nil && !errors.Is(ctx.Err(), context.Canceled) {
+				f.n.logger("stores").Info("a former member did not say whether it uses the store",
+					"address", address, "id", store, "error", err)
+			}
+			answers <- member
+		}()
+	}
+	for range f.n.id.Former {
+		if member := <-answers; member != "" {
+			return member
+		}
+	}
+	return ""
+}
+
+// ask describes the node at address if it sees the probe. That node may have replaced the one in the backup.
+func (f formerMembers) ask(ctx context.Context, address string, store gallery.StoreID, nonce string) (string, error) {
+	conn, id, err := f.n.port.DialAny(ctx, port.ProtoPeer, address)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	if f.n.machine.View().Node(gallery.NodeID(id)) != nil {
+		return "", nil // a member of the restored cluster has the address now
+	}
+	client := peer.NewClient(func(context.Context, gallery.NodeID) (net.Conn, error) { return conn, nil })
+	defer client.Close()
+	if seen, err := client.SeesStoreProbe(ctx, gallery.NodeID(id), store, nonce); err != nil || !seen {
+		return "", err
+	}
+	return fmt.Sprintf("node %s at %s", id, address), nil
 }
 
 // addresses lists where a node may be, the most likely address first.

@@ -168,6 +168,7 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	h = peer.FlushDownloadsHandler(n.flushDownloadsForPeer, h)
 	h = peer.HostContactsHandler(n.hostContactsForPeer, h, log)
 	h = peer.ActivityHandler(n.segmentForPeer, h)
+	h = peer.StoreProbeHandler(r.manager, peerOf, h, log)
 	return n.directory.Handler(peerOf, h)
 }
 

@@ -156,6 +156,8 @@ func (r *regional) buildStores() error {
 		Withdraw:     r.repos.Remove,
 		Fence:        n.raft.raft.Fence,
 		SoleWriterAt: n.soleWriterAt,
+		Former:       formerMembers{n},
+		RestoredAt:   n.restoredAt(),
 		Dial:         n.world.Store,
 		Metrics:      storeMetrics,
 		Log:          n.logger("stores"),

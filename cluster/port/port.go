@@ -223,11 +223,16 @@ func (p *Port) serverConfig() *tls.Config {
 	}
 }
 
+// certified returns the node that the peer's certificate names, if a CA of the cluster has issued it.
+func (p *Port) certified(cr Credentials, usage x509.ExtKeyUsage, s tls.ConnectionState) (pki.Node, error) {
+	authorities := append([]*x509.Certificate{cr.CA}, cr.OtherCAs...)
+	return pki.VerifyAny(s.PeerCertificates, authorities, cr.Cluster, usage, p.o.Now())
+}
+
 // verify returns a check that accepts only the node want, or any node of the cluster if want is empty.
 func (p *Port) verify(cr Credentials, usage x509.ExtKeyUsage, want string) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
-		authorities := append([]*x509.Certificate{cr.CA}, cr.OtherCAs...)
-		n, err := pki.VerifyAny(s.PeerCertificates, authorities, cr.Cluster, usage, p.o.Now())
+		n, err := p.certified(cr, usage, s)
 		if err == nil && want != "" && n.ID != want {
 			err = fmt.Errorf("%w: is node %s, want %s", pki.ErrPeer, n.ID, want)
 		}
@@ -240,17 +245,35 @@ func (p *Port) verify(cr Credentials, usage x509.ExtKeyUsage, want string) func(
 
 // Dial connects to a node with one of the node protocols and verifies its identity (S7). It returns a *tls.Conn.
 func (p *Port) Dial(ctx context.Context, proto, addr, node string) (net.Conn, error) {
+	cr := p.o.Credentials()
+	return p.dial(ctx, proto, addr, node, cr, p.verify(cr, x509.ExtKeyUsageServerAuth, node))
+}
+
+// DialAny connects to whichever node has a certificate of the cluster at addr, and returns its id. Unlike Dial, it
+// accepts a node that was removed, so the caller must not treat it as a member.
+func (p *Port) DialAny(ctx context.Context, proto, addr string) (conn net.Conn, node string, err error) {
+	cr := p.o.Credentials()
+	conn, err = p.dial(ctx, proto, addr, "", cr, func(s tls.ConnectionState) error {
+		n, err := p.certified(cr, x509.ExtKeyUsageServerAuth, s)
+		node = n.ID
+		return err
+	})
+	return conn, node, err
+}
+
+func (p *Port) dial(
+	ctx context.Context, proto, addr, node string, cr Credentials, verify func(tls.ConnectionState) error,
+) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	c, err := p.o.Network.dial(ctx, addr)
 	if err != nil {
 		return nil, fmt.Errorf("dial node %s: %w", node, err)
 	}
-	cr := p.o.Credentials()
 	t := tls.Client(c, &tls.Config{
 		MinVersion: tls.VersionTLS13, NextProtos: []string{proto}, Certificates: []tls.Certificate{cr.Cert},
 		InsecureSkipVerify: true, // VerifyConnection checks the node ID instead of the host name
-		VerifyConnection:   p.verify(cr, x509.ExtKeyUsageServerAuth, node),
+		VerifyConnection:   verify,
 	})
 	if err := t.HandshakeContext(ctx); err != nil {
 		c.Close()

@@ -155,6 +155,27 @@ func TestRemovedNodesAreRefused(t *testing.T) {
 	}
 }
 
+func TestDialAnyAcceptsARemovedNodeButNoStranger(t *testing.T) {
+	ca := newCA(t, "c1")
+	a := newNode(t, ca, "c1", "a")
+	pa, err := Listen(t.Context(), "127.0.0.1:0", Options{Credentials: func() Credentials { return a.cred },
+		Expelled: func(string) bool { return true }, Now: time.Now, Log: slog.New(slog.DiscardHandler)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pa.Close()
+	removed, stranger := open(t, newNode(t, ca, "c1", "b")), open(t, newNode(t, newCA(t, "c1"), "c1", "b"))
+	echo(t, removed.Peers())
+	conn, id, err := pa.DialAny(t.Context(), ProtoPeer, removed.Addr().String())
+	if err != nil || id != "b" {
+		t.Fatalf("node %q: %v", id, err)
+	}
+	conn.Close()
+	if _, _, err := pa.DialAny(t.Context(), ProtoPeer, stranger.Addr().String()); err == nil {
+		t.Error("a certificate of another CA was accepted")
+	}
+}
+
 func TestClientsSpeakHTTP(t *testing.T) {
 	ca := newCA(t, "c1")
 	p := open(t, newNode(t, ca, "c1", "a"))

@@ -46,6 +46,7 @@ type JoinResponse struct {
 	Secret     []byte            `json:"secret"`
 	Gossip     []byte            `json:"gossip"`
 	Keyring    Keyring           `json:"keyring,omitzero"` // absent if the leader runs an older release
+	Former     []string          `json:"former,omitempty"` // see Identity.Former
 }
 
 // Local describes this node when it bootstraps or joins a cluster.
@@ -184,7 +185,8 @@ func ask(ctx context.Context, client *http.Client, addr string, body []byte) (Jo
 }
 
 func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error) {
-	id := Identity{Node: n.ID, Cluster: a.Cluster, Generation: a.Generation, Region: n.Region, Secret: a.Secret, Gossip: a.Gossip}
+	id := Identity{Node: n.ID, Cluster: a.Cluster, Generation: a.Generation, Region: n.Region,
+		Secret: a.Secret, Gossip: a.Gossip, Former: a.Former}
 	if err := l.Dir.saveJSON(keyringFile, a.Keyring); err != nil {
 		return id, err
 	}
@@ -257,7 +259,8 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 	}
 	d.Log.Info("node joined", "node", in.Node.ID, "region", in.Node.Region, "seat", in.Node.Seat)
 	return JoinResponse{Cluster: d.Identity.Cluster, Generation: d.Identity.Generation, Cert: string(cert), CA: string(ca.CertPEM()),
-		Secret: d.Identity.Secret, Gossip: d.Identity.Gossip, Keyring: keyringOf(d.State.View().Cluster())}, nil
+		Secret: d.Identity.Secret, Gossip: d.Identity.Gossip, Keyring: keyringOf(d.State.View().Cluster()),
+		Former: d.Identity.Former}, nil
 }
 
 // admit returns the Raft role that a join token grants. Nothing is proposed or signed unless it succeeds, and apply

@@ -70,7 +70,7 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 		Secret: secrets.Secret, Gossip: secrets.Gossip, Began: true}
 	out = Restored{Cluster: c.ID, Node: id.Node, Written: v.Meta().Time}
 	for _, n := range v.Nodes("") {
-		out.Removed = append(out.Removed, n.ID)
+		out.Removed, id.Former = append(out.Removed, n.ID), append(id.Former, n.Address)
 	}
 	if err := keys(l, id, c); err != nil {
 		return out, err

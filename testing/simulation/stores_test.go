@@ -130,6 +130,7 @@ func TestLostStoreIsReplaced(t *testing.T) {
 
 		c.eachObject(0, c.deleteObject) // under the running node
 		c.awaitReplica(time.Minute, shared, "a", "Failed", "StoreUnavailable")
+		c.awaitStoreFault(5*time.Second, c.nodes[0], "does not hold the data") // known once the node has reopened the store
 		p := &person{c: c, region: "a", r: rand.New(rand.NewPCG(1, 1))}
 		if err := p.publish(t.Context(), cl); err == nil || !strings.Contains(err.Error(), "store remove a/main --lost") {
 			t.Errorf("publish does not give the cause: %v", err)

@@ -45,16 +45,28 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 		// The cluster was recovered since. The new generation locks out nodes whose state is from before the recovery
 		// (C8).
 		have.Generation = cluster.Generation
-		if err := repository.WriteIdentity(ctx, s, have); err != nil {
+		if err := m.takeOver(ctx, c.Name, s, have); err != nil {
 			return "", err
 		}
 	}
 	if have.Cluster != string(cluster.ID) || have.Region != string(m.o.Region) || have.Generation != cluster.Generation {
-		return "", fmt.Errorf("%w: %s says cluster %s generation %d region %s; this is cluster %s generation %d region %s",
-			repository.ErrIdentity, repository.IdentityKey, have.Cluster, have.Generation, have.Region,
-			cluster.ID, cluster.Generation, m.o.Region)
+		return "", m.ownerError(have, cluster)
 	}
 	return gallery.StoreID(have.Store), nil
+}
+
+// ownerError explains an identity that is not this node's, in at most gallery.MaxLastError bytes.
+func (m *Manager) ownerError(have repository.Identity, cluster *gallery.Cluster) error {
+	if have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) {
+		return fmt.Errorf("%w: a restored or recovered copy of this cluster has taken it over (%s says generation %d; this node has %d). "+
+			"After `loggia operator recover` on another member, wait for this node to catch up. Otherwise stop the copy, and "+
+			"follow \"Get a store back\" in docs/operations/recovery.md",
+			repository.ErrIdentity, repository.IdentityKey, have.Generation, cluster.Generation)
+	}
+	return fmt.Errorf("%w: %s says cluster %s generation %d region %s; this is cluster %s generation %d region %s; "+
+		"check the location or mount, and give each cluster and region a store of its own",
+		repository.ErrIdentity, repository.IdentityKey, have.Cluster, have.Generation, have.Region,
+		cluster.ID, cluster.Generation, m.o.Region)
 }
 
 // former returns the id that a store had before it lost its identity object, or "" for a new store. It recognizes the

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"time"
 
+	"loggia/blobstore/retry"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/config"
@@ -17,8 +19,9 @@ const (
 	// The backoff between attempts to bring a store into service.
 	firstPause = time.Second
 	lastPause  = time.Minute
-	// identityInterval is how often an open store is checked for having been emptied or replaced.
-	identityInterval = 30 * time.Second
+	// identityInterval is how often an open store is checked for having been emptied, replaced or taken over.
+	identityInterval = 5 * time.Second
+	identityTimeout  = 30 * time.Second
 )
 
 var (
@@ -30,7 +33,7 @@ var (
 func (m *Manager) serve(ctx context.Context, c config.Store) {
 	log := m.o.Log.With("store", c.Name)
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		nameTaken := m.o.State.View().StoreNamed(m.o.Region, c.Name) != nil
+		nameTaken, generation := m.o.State.View().StoreNamed(m.o.Region, c.Name) != nil, generationOf(m.o.State.View())
 		s, err := m.open(ctx, c)
 		if err == nil {
 			err = m.operate(ctx, c, s)
@@ -38,7 +41,7 @@ func (m *Manager) serve(ctx context.Context, c config.Store) {
 		if errors.Is(err, errRemoved) {
 			log.Warn("store was removed from the cluster; delete it from the configuration, or a restart adds it again")
 			m.setServed(c.Name, "")
-			err = m.monitor(ctx, s, false)
+			err = m.monitor(ctx, c.Name, s, false)
 		}
 		if ctx.Err() != nil {
 			return
@@ -49,15 +52,23 @@ func (m *Manager) serve(ctx context.Context, c config.Store) {
 		pause := backoff.Policy{Base: firstPause, Max: lastPause}.Ceiling(attempt)
 		m.note(c.Name, err)
 		m.setServed(c.Name, "")
+		if errors.Is(err, errInUse) { // a retry would take the store while its owner restarts
+			log.Error("store is not in service", "error", err)
+			return
+		}
 		log.Error("store is not in service", "error", err, "again", pause)
-		m.awaitRetry(ctx, c.Name, nameTaken, pause)
+		m.awaitRetry(ctx, c.Name, nameTaken, generation, pause)
 	}
 }
 
-// awaitRetry waits for the backoff, or until the store that held the name is removed.
-func (m *Manager) awaitRetry(ctx context.Context, name string, nameTaken bool, pause time.Duration) {
+// awaitRetry waits for the backoff, or until a likely cause of the failure is gone: the store that held the name before
+// the attempt is removed, or the node receives the state of a recovery.
+func (m *Manager) awaitRetry(ctx context.Context, name string, nameTaken bool, generation uint64, pause time.Duration) {
 	timeout := time.After(pause)
 	for v := m.o.State.View(); !nameTaken || v.StoreNamed(m.o.Region, name) != nil; v = m.o.State.View() {
+		if generationOf(v) != generation {
+			return
+		}
 		select {
 		case <-v.Changed():
 		case <-v.Replaced():
@@ -69,12 +80,21 @@ func (m *Manager) awaitRetry(ctx context.Context, name string, nameTaken bool, p
 	}
 }
 
+func generationOf(v *state.View) uint64 {
+	if c := v.Cluster(); c != nil {
+		return c.Generation
+	}
+	return 0
+}
+
 // operate registers an open store and serves it. It returns the reason why that ended.
 func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	if other := m.setServed(c.Name, s.id); other != "" {
 		return fmt.Errorf("it has the same %s as store %q; each store needs its own location", repository.IdentityKey, other)
 	}
+	m.inUse.Store(s.id, retry.New(s.writes.Store, retry.Default())) // an answer must not queue behind transfers
 	defer func() {
+		m.inUse.Delete(s.id)
 		if ctx.Err() == nil {
 			m.o.Withdraw(s.id)
 		}
@@ -107,7 +127,7 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	watching, stop := context.WithCancel(ctx)
 	defer stop()
 	watcher.Go(func() { m.watch(watching, c, s) })
-	return m.monitor(ctx, s, true)
+	return m.monitor(ctx, c.Name, s, true)
 }
 
 // registerWithRetry returns once the cluster has accepted or rejected the store.
@@ -132,9 +152,9 @@ func (m *Manager) nameConflict(c config.Store) error {
 		"another name, or run `loggia store remove %[2]s/%[3]s --lost` if the data is gone", location(c), m.o.Region, c.Name)
 }
 
-// monitor returns errReplaced when the location no longer holds the store, and errRemoved when a registered store
-// leaves the cluster state.
-func (m *Manager) monitor(ctx context.Context, s *store, registered bool) error {
+// monitor returns errReplaced when the location no longer holds the store. For a registered store, it also returns
+// errRemoved when the store leaves the cluster state, and the reason when it turns out to have another owner.
+func (m *Manager) monitor(ctx context.Context, name string, s *store, registered bool) error {
 	tick := time.NewTicker(identityInterval)
 	defer tick.Stop()
 	generation := m.o.State.View().Cluster().Generation
@@ -150,9 +170,16 @@ func (m *Manager) monitor(ctx context.Context, s *store, registered bool) error 
 		case <-v.Changed():
 		case <-v.Replaced():
 		case <-tick.C:
-			bounded, cancel := context.WithTimeout(ctx, identityInterval)
+			if err := m.refusal(name); err != nil {
+				return err
+			}
+			bounded, cancel := context.WithTimeout(ctx, identityTimeout)
 			have, err := repository.ReadIdentity(bounded, s.store)
 			cancel()
+			cluster := m.o.State.View().Cluster()
+			if err == nil && registered && (have.Cluster != string(cluster.ID) || have.Generation > cluster.Generation) {
+				return m.ownerError(have, cluster)
+			}
 			if errors.Is(err, repository.ErrNoIdentity) || err == nil && have.Store != string(s.id) {
 				return errReplaced
 			}

@@ -42,6 +42,10 @@ type Options struct {
 	Fence func(error)
 	// SoleWriterAt is the applied index at startup if this node was the only voter and its region's only node, or else 0.
 	SoleWriterAt uint64
+	// RestoredAt is the generation with which the cluster was restored from a backup, or 0. Former is asked before this
+	// node takes over a store of an earlier generation.
+	RestoredAt uint64
+	Former     FormerMembers
 	// Dial opens a configured store. If it is nil, the real store is opened.
 	Dial func(config.Store) (blobstore.Store, error)
 }
@@ -58,6 +62,8 @@ type Manager struct {
 
 	servedChanged schedule.Trigger
 	everServed    sync.Map // of store ids, since the process started
+	inUse         sync.Map // store id to blobstore.Store, for SeesProbe
+	refusals      sync.Map // store name to the error that keeps it out of service until the process ends
 }
 
 func New(o Options) *Manager {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"time"
 
+	"loggia/blobstore"
 	"loggia/blobstore/probe"
 	"loggia/gallery"
 	"loggia/internal/backoff"
@@ -40,7 +41,8 @@ func (m *Manager) admit(ctx context.Context, c config.Store, g *writeGuard, clus
 	ours := have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) && have.Generation <= cluster.Generation
 	if ours && m.previousProbe(id) != nil {
 		if have.Generation < cluster.Generation {
-			have.Generation, g.identity = cluster.Generation, &have
+			have.Generation = cluster.Generation
+			g.takeOver = func(ctx context.Context, s blobstore.Store) error { return m.takeOver(ctx, c.Name, s, have) }
 		}
 		if err := g.test(ctx); g.failed() == nil {
 			return id, err

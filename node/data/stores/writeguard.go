@@ -55,9 +55,9 @@ type writeGuard struct {
 	failure  *writeFailure
 	testSize int
 	pending  map[context.Context]context.CancelCauseFunc // the writes in progress
-	// identity, if set, has a cluster generation that the store lacks. Nothing else changes the store before it is
-	// written (C8).
-	identity *repository.Identity
+	// takeOver, if set, writes a cluster generation that the store lacks. Nothing else changes the store before it has
+	// succeeded (C8).
+	takeOver func(context.Context, blobstore.Store) error
 }
 
 func newWriteGuard(s blobstore.Store, self gallery.NodeID) *writeGuard {
@@ -67,7 +67,7 @@ func newWriteGuard(s blobstore.Store, self gallery.NodeID) *writeGuard {
 
 // on returns a guard with the same findings for another client of the same store. g must no longer be used.
 func (g *writeGuard) on(s blobstore.Store) *writeGuard {
-	return &writeGuard{Store: s, key: g.key, testDue: g.testDue, pending: g.pending, failure: g.failure, identity: g.identity}
+	return &writeGuard{Store: s, key: g.key, testDue: g.testDue, pending: g.pending, failure: g.failure, takeOver: g.takeOver}
 }
 
 func (g *writeGuard) Unwrap() blobstore.Store { return g.Store }
@@ -83,7 +83,7 @@ func (g *writeGuard) Copy(ctx context.Context, from, to string) error {
 // Delete is attempted even while writes fail, because it may be what ends that.
 func (g *writeGuard) Delete(ctx context.Context, key string) error {
 	g.mu.Lock()
-	failure, outdated := g.failure, g.identity != nil
+	failure, outdated := g.failure, g.takeOver != nil
 	g.mu.Unlock()
 	if failure != nil && outdated {
 		return failure
@@ -96,7 +96,7 @@ func (g *writeGuard) write(parent context.Context, size int, call func(context.C
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
 	g.mu.Lock()
-	if failure := g.failure; failure != nil && (failure.blocked() || g.identity != nil) {
+	if failure := g.failure; failure != nil && (failure.blocked() || g.takeOver != nil) {
 		g.mu.Unlock()
 		return failure
 	}
@@ -152,14 +152,22 @@ func (g *writeGuard) test(ctx context.Context) (err error) {
 			return ctx.Err()
 		}
 		g.mu.Lock()
-		size, identity := max(g.testSize, minTestSize), g.identity
+		size, takeOver := max(g.testSize, minTestSize), g.takeOver
 		g.mu.Unlock()
 		err = within(ctx, writeTimeout+time.Duration(size/minTestRate)*time.Second, func(ctx context.Context) error {
-			return g.tryWrite(ctx, size, identity)
+			if takeOver != nil {
+				if err := takeOver(ctx, g.Store); err != nil {
+					return err
+				}
+			}
+			return g.tryWrite(ctx, size)
 		})
+		if errors.Is(err, errInUse) {
+			return err
+		}
 		if err == nil {
 			g.mu.Lock()
-			g.failure, g.testSize, g.identity = nil, 0, nil
+			g.failure, g.testSize, g.takeOver = nil, 0, nil
 			g.mu.Unlock()
 			return nil
 		}
@@ -171,12 +179,7 @@ func (g *writeGuard) tryRead(ctx context.Context) error {
 	return err
 }
 
-func (g *writeGuard) tryWrite(ctx context.Context, size int, identity *repository.Identity) error {
-	if identity != nil {
-		if err := repository.WriteIdentity(ctx, g.Store, *identity); err != nil {
-			return err
-		}
-	}
+func (g *writeGuard) tryWrite(ctx context.Context, size int) error {
 	if err := g.Store.Put(ctx, g.key, make([]byte, size)); err != nil {
 		return err
 	}

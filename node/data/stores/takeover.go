@@ -1,0 +1,83 @@
+package stores
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/google/uuid"
+
+	"loggia/blobstore"
+	"loggia/gallery"
+	"loggia/transfer/repository"
+)
+
+// FormerMembers reaches the members of the cluster from whose backup this one was restored.
+type FormerMembers interface {
+	// WhoSees describes a member for which Manager.SeesProbe is true, or returns "" if none says so within seconds.
+	WhoSees(ctx context.Context, store gallery.StoreID, nonce string) string
+}
+
+var errInUse = errors.New("the original cluster still uses this store")
+
+func probeKey(writer gallery.NodeID, nonce string) string {
+	return "probe-" + string(writer) + "/" + nonce
+}
+
+// takeOver raises the generation in a store's identity object, which locks out the nodes of earlier generations (C8).
+// It returns errInUse if this cluster is a restored copy and the original has the store in service.
+func (m *Manager) takeOver(ctx context.Context, name string, s blobstore.Store, want repository.Identity) error {
+	if err := m.refusal(name); err != nil {
+		return err
+	}
+	have, err := repository.ReadIdentity(ctx, s)
+	if err == nil && have.Generation < m.o.RestoredAt {
+		err = m.checkUnused(ctx, name, s, gallery.StoreID(have.Store))
+	}
+	if err != nil && !errors.Is(err, repository.ErrNoIdentity) {
+		return err
+	}
+	return repository.WriteIdentity(ctx, s, want)
+}
+
+// checkUnused asks the former members whether they see a new object in the store. Ids and locations prove nothing: a
+// copy of a store has the same id and perhaps the same path, and one bucket can have several URLs.
+func (m *Manager) checkUnused(ctx context.Context, name string, s blobstore.Store, id gallery.StoreID) error {
+	nonce := uuid.NewString()
+	key := probeKey(m.o.Self, nonce)
+	if err := s.Put(ctx, key, nil); err != nil {
+		return err
+	}
+	member := m.o.Former.WhoSees(ctx, id, nonce)
+	if member != "" {
+		m.refusals.Store(name, fmt.Errorf("%w, as %s confirms. For a restore drill, configure a copy of the store and restart "+
+			"this node. To replace the original cluster, stop all of its nodes and then restart this one", errInUse, member))
+	}
+	if err := s.Delete(ctx, key); err != nil {
+		m.o.Log.Warn("could not delete a probe object", "store", name, "key", key, "error", err)
+	}
+	if err := m.refusal(name); err != nil {
+		return err
+	}
+	return ctx.Err() // the members may have had no time to answer
+}
+
+// refusal returns errInUse, with details, once a former member has confirmed that it uses the store.
+func (m *Manager) refusal(name string) error {
+	value, _ := m.refusals.Load(name)
+	err, _ := value.(error)
+	return err
+}
+
+// SeesProbe reports whether this node has the store in service and finds there the probe object of another node.
+func (m *Manager) SeesProbe(ctx context.Context, id gallery.StoreID, writer gallery.NodeID, nonce string) (bool, error) {
+	s, ok := m.inUse.Load(id)
+	if !ok || !gallery.ValidID(nonce) {
+		return false, nil
+	}
+	_, err := s.(blobstore.Store).Stat(ctx, probeKey(writer, nonce))
+	if errors.Is(err, blobstore.ErrNotFound) {
+		return false, nil
+	}
+	return err == nil, err
+}
