@@ -6,7 +6,8 @@
 # the CLI's list of versions and the SHA-256 of their images:
 #   log/       a Raft log that starts at bootstrap
 #   snapshot/  a Raft snapshot (written by "operator restore") and the log entries after it
-# A release also gets the resources of features.sh from cluster version 10 on, of releases.sh from 11, and of hosts.sh from 12.
+# A release also gets the resources of features.sh from cluster version 10 on, of releases.sh from 11, of hosts.sh
+# from 12, and of rollouts.sh from 13.
 set -euo pipefail
 loggia=$(realpath "$1") archive=$(realpath "$2") port=${PORT:-24710} pid= vendor= releases=
 vendor_url=http://127.0.0.1:$((port + 2))
@@ -54,6 +55,7 @@ save() {
 	[ -z "$features" ] || save_features "$1"
 	[ -z "$releases" ] || save_releases "$1"
 	[ -z "$hosts" ] || save_hosts "$1"
+	[ -z "$rollouts" ] || save_rollouts "$1"
 	"$loggia" operator backup "$1/backup"
 	kill "$pid"
 	wait "$pid"
@@ -91,6 +93,11 @@ hosts=$("$loggia" status -o json | jq 'select(.clusterVersion >= 12) | true')
 if [ -n "$hosts" ]; then
 	. "$here/hosts.sh"
 	create_hosts
+fi
+rollouts=$("$loggia" status -o json | jq 'select(.clusterVersion >= 13) | true')
+if [ -n "$rollouts" ]; then
+	. "$here/rollouts.sh"
+	create_rollouts
 fi
 "$loggia" operator collect --region west
 save log
