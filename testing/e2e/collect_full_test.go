@@ -127,7 +127,7 @@ func TestScrubRepairsDamage(t *testing.T) {
 		}
 	}
 	eventually(t, "the damaged last replica to be reported", func() error {
-		if x := region("b"); x.Damaged != 1 || !strings.Contains(x.Message, "no healthy source") {
+		if x := region("b"); x.Damaged != 1 || !strings.Contains(x.Message, "intact in no reachable store") {
 			return fmt.Errorf("%+v", x)
 		}
 		return nil

@@ -4,10 +4,8 @@ package e2e
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"strings"
@@ -23,33 +21,6 @@ func (c *cluster) stored(t *testing.T, region string) (files map[string]int64, b
 	return objects(t, filepath.Join(c.dir, "data", region, "store"))
 }
 
-// objects returns the files in a store's directory, by path.
-func objects(t *testing.T, store string) (files map[string]int64, bytes int64) {
-	t.Helper()
-	files = map[string]int64{}
-	err := filepath.WalkDir(filepath.Join(store, "objects"), func(path string, d fs.DirEntry, err error) error {
-		if errors.Is(err, fs.ErrNotExist) || err == nil && d.IsDir() { // it may be deleted during the walk
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		info, err := d.Info()
-		switch {
-		case errors.Is(err, fs.ErrNotExist):
-			return nil
-		case err == nil:
-			files[path] = info.Size()
-			bytes += info.Size()
-		}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	return files, bytes
-}
-
 // packs are the paths of a region's data packs.
 func (c *cluster) packs(t *testing.T, region string) (out []string) {
 	t.Helper()
@@ -60,24 +31,6 @@ func (c *cluster) packs(t *testing.T, region string) (out []string) {
 		}
 	}
 	return out
-}
-
-// check verifies a region and returns the findings. code is the expected exit code.
-func check(t *testing.T, u user, code int, args ...string) (counts map[string]int, all []v1.CheckEvent) {
-	t.Helper()
-	type checked struct {
-		Findings []v1.CheckEvent `json:"findings"`
-		Counts   map[string]int  `json:"counts"`
-	}
-	r := u.run(t, append([]string{"verify", "--output", "json"}, args...)...)
-	if r.code != code {
-		t.Fatalf("verify %v: exit %d, want %d\n%s%s", args, r.code, code, r.out, r.err)
-	}
-	var v checked
-	if err := json.Unmarshal([]byte(r.out), &v); err != nil {
-		t.Fatalf("verify %v: %v\n%s", args, err, r.out)
-	}
-	return v.Counts, v.Findings
 }
 
 // TestCollect deletes versions and runs GC, then detects and repairs damage injected into a region's store.
@@ -150,6 +103,15 @@ func TestCollect(t *testing.T) {
 		c.ok(t, "wait", "g/i/1.0.1", "--through-failures")
 		c.ok(t, "wait", "g/i/1.0.2", "--through-failures")
 		pull(t)
+		// While damage is on record, garbage collection spares the stray object, since it cannot tell what is in it.
+		eventually(t, "a scrub to confirm the repair", func() error {
+			for _, r := range read[v1.Status](t, c.user, "status").Regions {
+				if r.Name == "b" && (r.Check == nil || r.Check.Bad() > 0) {
+					return fmt.Errorf("%+v", r.Check)
+				}
+			}
+			return nil
+		})
 		c.ok(t, "operator", "collect", "--region", "b")
 		if counts, all := check(t, c.user, 0, "--region", "b"); len(counts) > 0 {
 			t.Errorf("after repair and collection: %+v", all)

@@ -193,7 +193,7 @@ func TestEncryptedVersions(t *testing.T) {
 		s.begin("c")
 		s.ready(t, "c")
 		pullEnds(t, s.at("c"), 0, "g/i/2.0.0", two)
-		awaitText(t, s.home("c")+"/log", "repairing replica") // a repair yields to verify, so polling could starve it
+		awaitText(t, s.home("c")+"/log", "repaired a replica") // a repair yields to verify, so polling could starve it
 		eventually(t, "the repair", func() error {
 			if r := s.run(t, "verify", "--region", "c"); r.code != 0 {
 				return fmt.Errorf("%s%s", r.out, r.err)

@@ -109,6 +109,13 @@ func (g *gate) left() int64 {
 	return g.up
 }
 
+// relayed returns the bytes that have passed in both directions, if both budgets began as unlimitedBudget.
+func (g *gate) relayed() int64 {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return 2*unlimitedBudget - g.up - g.down
+}
+
 func (g *gate) spend(budget *int64, n int64) bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()

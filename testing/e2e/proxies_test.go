@@ -30,7 +30,7 @@ import (
 // balancedRegion starts region west with the nodes a, b and c, which share a store and trust a proxy at 127.0.0.1.
 func balancedRegion(t *testing.T) *servers {
 	s := &servers{cluster: cluster{dir: t.TempDir(), vars: map[string]string{}}, t: t, regions: []string{"a", "b", "c"},
-		conf: map[string]string{}, daemons: map[string]*daemon{}}
+		conf: map[string]string{}, daemons: map[string]*daemon{}, program: loggia}
 	for i, node := range s.regions {
 		how := "bootstrap: true"
 		if i > 0 {

@@ -3,7 +3,7 @@
 package e2e
 
 import (
-	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -16,19 +16,20 @@ import (
 // The test damages both replicas of a version, and its status must report that. Each region still has what the other
 // lacks, so both replicas are repaired from the remaining data.
 func TestRepairFromTwoDamagedReplicas(t *testing.T) {
-	c := startDev(t, "a,b", "--checks-period", "0")
+	s := startServersWith(t, []string{"a", "b"}, nil, repairOff) // both replicas are marked before either is repaired
+	packs := func(region string) []string { return slices.Collect(maps.Keys(s.objectsUnder(t, "/1/p/", region))) }
 	dir := t.TempDir()
 	n := seeded.Seed(t)
 	one := image(t, filepath.Join(dir, "one"), 16, n)
 	two := changed(t, one, filepath.Join(dir, "two"), n+1)
 	const version = "g/i/1.0.1"
-	c.ok(t, "publish", one, "g/i/1.0.0", "--regions", "a,b")
-	first := map[string][]string{"a": c.packs(t, "a"), "b": c.packs(t, "b")}
-	c.ok(t, "publish", two, version, "--base", "g/i/1.0.0", "--regions", "a,b")
-	c.ok(t, "version", "delete", "g/i/1.0.0")
+	s.ok(t, "publish", one, "g/i/1.0.0", "--regions", "a,b")
+	first := map[string][]string{"a": packs("a"), "b": packs("b")}
+	s.ok(t, "publish", two, version, "--base", "g/i/1.0.0", "--regions", "a,b")
+	s.ok(t, "version", "delete", "g/i/1.0.0")
 
 	// One region loses the first version's data, and the other loses the second's.
-	for _, p := range c.packs(t, "a") {
+	for _, p := range packs("a") {
 		if !slices.Contains(first["a"], p) {
 			remove(t, p)
 		}
@@ -36,36 +37,26 @@ func TestRepairFromTwoDamagedReplicas(t *testing.T) {
 	for _, p := range first["b"] {
 		remove(t, p)
 	}
-	for _, way := range [][2]string{{"a", "b"}, {"b", "a"}} {
-		c.ok(t, "limit", "set", "64KiB/s", "--from", way[0], "--to", way[1]) // neither replica is repaired before the other is marked as damaged
+	for _, region := range s.regions {
+		check(t, s.user, 9, "--region", region)
 	}
-	c.run(t, "verify", "--region", "b", "--repair")
-	c.ok(t, "pause", version, "--region", "b") // a running repair there still assumes a complete source
-	c.run(t, "verify", "--region", "a", "--repair")
-	why := func(want string) func() error {
-		return func() error {
-			s := read[v1.VersionStatus](t, c.user, "status", version)
-			for _, region := range s.Regions {
-				for _, r := range region.Replicas {
-					if r.State == "Completed" || r.Reason != want {
-						return fmt.Errorf("%+v", r)
-					}
-				}
-			}
-			return nil
+	status := read[v1.VersionStatus](t, s.user, "status", version)
+	for _, region := range s.regions {
+		if r := replicas(status, region); len(r) != 1 || r[0].Reason != "Damaged" {
+			t.Errorf("region %s: %+v", region, r)
 		}
 	}
-	eventually(t, "both replicas to report NoSource", why("NoSource"))
-	for _, way := range [][2]string{{"a", "b"}, {"b", "a"}} {
-		c.ok(t, "limit", "remove", "--from", way[0], "--to", way[1])
+	s.says(t, "doctor", 1, version, "damaged in a, b, and has no healthy replica")
+	for _, region := range s.regions {
+		check(t, s.user, 9, "--region", region, "--repair")
 	}
-	c.ok(t, "resume", version, "--region", "b")
-	c.ok(t, "wait", version, "--through-failures")
+	s.ok(t, "wait", version)
+	s.awaitStores(t, 0, 0)
 	for _, region := range []string{"a", "b"} {
 		out := filepath.Join(dir, "out-"+region)
-		c.at(region).ok(t, "pull", version, "-o", out)
+		s.at(region).ok(t, "pull", version, "-o", out)
 		same(t, out, two)
-		check(t, c.user, 0, "--region", region)
+		check(t, s.user, 0, "--region", region)
 	}
 }
 

@@ -21,6 +21,7 @@ type servers struct {
 	regions []string
 	conf    map[string]string // region -> configuration file
 	daemons map[string]*daemon
+	program string // that begin starts
 }
 
 // port reserves a loopback address.
@@ -43,7 +44,14 @@ func startServers(t *testing.T, regions []string, store map[string]string) *serv
 // startServersWith adds lines to every region's configuration.
 func startServersWith(t *testing.T, regions []string, store map[string]string, more string) *servers {
 	t.Helper()
-	s := &servers{cluster: cluster{dir: t.TempDir(), vars: map[string]string{}}, t: t, regions: regions,
+	return startPreparedServers(t, regions, store, more, func(*servers, string) {})
+}
+
+// startPreparedServers calls prepare for each region, between writing its configuration and starting it.
+func startPreparedServers(t *testing.T, regions []string, store map[string]string, more string,
+	prepare func(s *servers, region string)) *servers {
+	t.Helper()
+	s := &servers{cluster: cluster{dir: t.TempDir(), vars: map[string]string{}}, t: t, regions: regions, program: loggia,
 		conf: map[string]string{}, daemons: map[string]*daemon{}}
 	for n, r := range regions {
 		if err := os.MkdirAll(s.home(r), 0o700); err != nil {
@@ -55,9 +63,10 @@ func startServersWith(t *testing.T, regions []string, store map[string]string, m
 			how = fmt.Sprintf("join: ['%s'], token: %s", strings.TrimPrefix(s.address(regions[0]), "https://"), token)
 		}
 		if store[r] == "" {
-			store = with(store, r, filepath.Join(s.home(r), "store"))
+			store = with(store, r, s.store(r))
 		}
 		s.configure(t, r, how, store[r], more)
+		prepare(s, r)
 		s.begin(r)
 		if n == 0 {
 			s.awaitOperatorToken(t, r)
@@ -78,6 +87,9 @@ func with(m map[string]string, k, v string) map[string]string {
 
 func (s *servers) home(region string) string { return filepath.Join(s.dir, region) }
 
+// store returns the directory of a region's default store.
+func (s *servers) store(region string) string { return filepath.Join(s.home(region), "store") }
+
 func (s *servers) configure(t *testing.T, region, how, store, more string) {
 	t.Helper()
 	listen := port(t)
@@ -96,7 +108,7 @@ func (s *servers) configure(t *testing.T, region, how, store, more string) {
 // begin starts a region's daemon and does not wait.
 func (s *servers) begin(region string) {
 	s.t.Helper()
-	s.daemons[region] = start(s.t, filepath.Join(s.home(region), "log"), "server", "--config", s.conf[region])
+	s.daemons[region] = startProgram(s.t, s.program, filepath.Join(s.home(region), "log"), "server", "--config", s.conf[region])
 }
 
 // awaitOperatorToken waits for the operator token of a new cluster.
@@ -144,7 +156,7 @@ func (s *servers) ready(t *testing.T, region string) {
 	})
 }
 
-// awaitVoters waits until every region is a voter.
+// awaitVoters waits until every region is a voter. Of an even number, one stays a non-voter.
 func (s *servers) awaitVoters(t *testing.T) {
 	t.Helper()
 	eventually(t, "every region to vote", func() error {
@@ -154,7 +166,7 @@ func (s *servers) awaitVoters(t *testing.T) {
 				voters++
 			}
 		}
-		if voters != len(s.regions) {
+		if voters < len(s.regions)-1+len(s.regions)%2 {
 			return fmt.Errorf("%d voters", voters)
 		}
 		return nil
