@@ -292,7 +292,7 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	p.plan, err = deploy.Preview(ctx, deploymentARM{&Registry{h}}, in, h.logDeploymentError(p.Ref))
 	p.Updated, p.Run = p.Started, gallery.OperationID(uuid.NewString())
 	p.record = deploymentRecord{Mode: in.Target.Mode, Location: gallery.RegionName(in.Target.Location), Tags: tags(tagged),
-		CorrelationID: p.input.Origin.CorrelationID, Report: deploy.Report{Parameters: p.plan.Parameters}}
+		CorrelationID: p.input.Origin.CorrelationID, Report: deploy.Report{Parameters: p.plan.Parameters, Warnings: p.plan.Warnings}}
 	if p.Report = packJSON(p.record); err == nil && unpackedSize(p.Report) > maxReportSize {
 		err = fault.At(fault.InvalidTemplate, "parameters",
 			"The values of the parameters exceed %d MiB. Make them smaller.", maxReportSize>>20)
@@ -340,5 +340,7 @@ func (h *handler) whatIf(r *request, p plannedDeployment) (answer, error) {
 			changes[i] = deploy.Change{ID: c.ID, Type: c.Type}
 		}
 	}
-	return ok(schema.Tree{"status": "Succeeded", "properties": schema.Tree{"changes": changes}}), nil
+	properties := schema.Tree{"changes": changes}
+	showWarnings(properties, p.plan.Warnings)
+	return ok(schema.Tree{"status": "Succeeded", "properties": properties}), nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/http"
 	"net/url"
+	"strings"
 
 	"loggia/api/audit"
 	"loggia/api/authn"
@@ -184,6 +185,27 @@ func (a deploymentARM) DryRun(ctx context.Context, id, apiVersion string, body s
 		return nil, "", asFault(err)
 	}
 	return nil, "", nil
+}
+
+// untrackedProperties names the properties of the resources that have no field table, by lower-case type.
+var untrackedProperties = map[string][]string{
+	"microsoft.authorization/locks":           {"level", "notes", "owners"},
+	"microsoft.authorization/roledefinitions": {"roleName", "type", "description", "assignableScopes", "permissions"},
+	"microsoft.authorization/roleassignments": {"roleDefinitionId", "principalId", "principalType", "scope", "description",
+		"condition", "conditionVersion"},
+	"microsoft.insights/diagnosticsettings": {"storageAccountId", "workspaceId", "eventHubName", "eventHubAuthorizationRuleId", "logs"},
+	"microsoft.resources/tags":              {"tags"},
+}
+
+func (a deploymentARM) Unknown(id string, body schema.Tree) []string {
+	parsed, _ := armid.ParseID(id) // checked when the template was loaded
+	if names, ok := untrackedProperties[strings.ToLower(parsed.Type())]; ok {
+		return schema.UnknownProperties(body, names...)
+	}
+	if k := a.h.router.resource(parsed).kind(); k != nil {
+		return schema.Unknown(k.schema, body)
+	}
+	return nil // DryRun refuses the type
 }
 
 func (a deploymentARM) Write(ctx context.Context, method, id, apiVersion string, body schema.Tree) (_ func() (bool, error), err error) {

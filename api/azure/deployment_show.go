@@ -16,6 +16,7 @@ import (
 	"loggia/api/azure/deploy"
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/azure/template"
 	"loggia/gallery"
 )
 
@@ -127,8 +128,21 @@ func (d deployment) show() schema.Tree {
 		}
 	}
 	set(properties, "error", d.record.Error)
+	showWarnings(properties, d.record.Warnings)
 	return envelope{id: d.Ref.Scope(), name: d.Ref.Name, kind: gallery.DeploymentType, location: d.record.Location, tags: d.record.Tags}.
 		on(schema.Tree{"properties": properties})
+}
+
+// showWarnings adds warnings to the properties of a deployment or a what-if result, as ARM's diagnostics.
+func showWarnings(properties schema.Tree, warnings []template.Warning) {
+	var diagnostics []any
+	for _, w := range warnings {
+		diagnostics = append(diagnostics, schema.Tree{"level": "Warning", "code": "TemplateWarning",
+			"target": w.Target, "message": w.Message})
+	}
+	if len(diagnostics) > 0 {
+		properties["diagnostics"] = diagnostics
+	}
 }
 
 // showTo hides the queries of URLs from callers who may not write the deployment, as render does for its resources.

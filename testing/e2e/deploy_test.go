@@ -53,6 +53,16 @@ func TestDeployCommand(t *testing.T) {
 	const subscription = "../../docs/examples/templates/subscription.json"
 	c.fails(t, 2, []string{"add --subscription-scope"}, "deploy", "-f", subscription, "-p", "team=web")
 	c.fails(t, 2, []string{"exclude each other"}, "deployment", "list", "--subscription-scope", "-g", "web")
+	ignored := filepath.Join(t.TempDir(), "ignored.json")
+	if err := os.WriteFile(ignored, []byte(`{"resources": [], "asserts": {}}`), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, command := range []string{"deploy -f " + ignored, "deploy --what-if -f " + ignored, "deployment show ignored"} {
+		out, err := c.command(strings.Fields(command)...).CombinedOutput()
+		if err != nil || strings.Count(string(out), "warning: template: Loggia does not support 'asserts'") != 1 {
+			t.Errorf("%s: want one warning, got %v and\n%s", command, err, out)
+		}
+	}
 	for _, step := range [][2]string{
 		{"deploy --subscription-scope -f " + subscription + " -p team=web", "galleries/web"},
 		{"deployment show subscription --subscription-scope", "resourceGroups/web"},

@@ -33,6 +33,8 @@ type ARM interface {
 	List(ctx context.Context, groupID string) ([]string, error)
 	// DryRun checks a PUT. It returns the resulting resource, or nil if only type and permission could be checked.
 	DryRun(ctx context.Context, id, apiVersion string, body Object) (after Object, warning string, err error)
+	// Unknown returns the paths of the members of a body that a PUT would ignore.
+	Unknown(id string, body Object) []string
 	// Purges returns the ids of the soft-deleted versions that deleting a resource would purge. It fails without the right to that.
 	Purges(ctx context.Context, id string) ([]string, error)
 	// Write sends a PUT or a DELETE. The result reports whether its operation has ended.
@@ -53,10 +55,11 @@ type Request struct {
 
 // Report describes a run.
 type Report struct {
-	Parameters Object       `json:"parameters,omitempty"`
-	Outputs    Object       `json:"outputs,omitempty"`
-	Operations []Operation  `json:"operations,omitempty"` // in the order of their start
-	Error      *fault.Fault `json:"error,omitempty"`
+	Parameters Object             `json:"parameters,omitempty"`
+	Outputs    Object             `json:"outputs,omitempty"`
+	Operations []Operation        `json:"operations,omitempty"` // in the order of their start
+	Warnings   []template.Warning `json:"warnings,omitempty"`
+	Error      *fault.Fault       `json:"error,omitempty"`
 }
 
 // Operation is the work on one resource.

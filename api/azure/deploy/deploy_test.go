@@ -38,6 +38,8 @@ func (a *fakeARM) DryRun(_ context.Context, _, _ string, body Object) (Object, s
 	return body, "", nil
 }
 
+func (a *fakeARM) Unknown(string, Object) []string { return nil }
+
 func (a *fakeARM) Write(_ context.Context, method, id, _ string, body Object) (func() (bool, error), error) {
 	if a.refuse != nil {
 		if err := a.refuse(path.Base(id), body); err != nil {

@@ -44,7 +44,40 @@ func (g *graph) Reference(r *template.Resource) (Object, error) {
 		g.predicted = g.preview
 		return state, nil
 	}
-	return g.read(r.ID, r.APIVersion)
+	state, err := g.read(r.ID, r.APIVersion)
+	if r.NullIfNotFound && isNotFound(err) {
+		return nil, nil
+	}
+	return state, err
+}
+
+// Current implements template.Host. A resource that the caller may not read is an error, and does not count as missing.
+func (g *graph) Current(r *template.Resource) (Object, error) {
+	if planned := g.created[strings.ToLower(r.ID)]; planned != nil {
+		g.predicted = true
+		return planned, nil
+	}
+	state, err := g.arm.Get(g.ctx, r.ID, r.APIVersion)
+	if isNotFound(err) {
+		return nil, nil
+	}
+	return state, err
+}
+
+// Role implements template.Host.
+func (g *graph) Role(name string) (Object, error) {
+	scope := g.target.Scope()
+	if _, planned := g.created[strings.ToLower(scope)]; planned {
+		scope = "/subscriptions/" + g.target.Subscription
+	}
+	list, err := g.read(scope+"/providers/Microsoft.Authorization/roleDefinitions", genericAPIVersion)
+	roles, _ := list["value"].([]any)
+	for _, role := range roles {
+		if role, ok := role.(Object); ok && strings.EqualFold(template.GetText(role, "properties", "roleName"), name) {
+			return role, nil
+		}
+	}
+	return nil, err
 }
 
 // maxReads limits the resources that the expressions of one template read.

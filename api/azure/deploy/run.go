@@ -62,7 +62,8 @@ func (r *run) advance() bool {
 }
 
 func (r *run) report() Report {
-	report := Report{Parameters: r.session.Public(r.root.template.Parameters), Outputs: r.session.Public(r.root.outputs)}
+	report := Report{Parameters: r.session.Public(r.root.template.Parameters), Outputs: r.session.Public(r.root.outputs),
+		Warnings: r.session.Warnings()}
 	for _, operation := range r.operations {
 		report.Operations = append(report.Operations, *operation)
 	}
@@ -74,6 +75,10 @@ func statusOf(err error) int {
 		return f.Code.Status()
 	}
 	return 0
+}
+
+func isNotFound(err error) bool {
+	return statusOf(err) == http.StatusNotFound || errors.Is(err, &fault.Fault{Code: fault.RoleDefinitionNotFound})
 }
 
 func isTemporary(err error) bool { return statusOf(err) == http.StatusServiceUnavailable }

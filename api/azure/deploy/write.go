@@ -17,6 +17,16 @@ func (g *graph) put(t *task) (err error) {
 		if t.body, err = t.Body(); err != nil && !g.undecided(err) {
 			return err
 		}
+		for _, path := range g.arm.Unknown(t.ID, t.body) {
+			t.WarnOfUnknown(path)
+		}
+	}
+	if t.OnlyIfNotExists {
+		if existing, err := g.Current(t.Resource); err != nil {
+			return err
+		} else if existing != nil {
+			return g.leave(t, existing)
+		}
 	}
 	change, err := g.compare(t)
 	if err != nil {
@@ -32,11 +42,38 @@ func (g *graph) put(t *task) (err error) {
 	return err
 }
 
+// leave ends a task without a write, because its resource exists. It waits for one that is still being created, which a
+// run that was interrupted may have started.
+func (g *graph) leave(t *task, existing Object) error {
+	t.operation.Change = NoChange
+	state := template.GetText(existing, "properties", "provisioningState")
+	if state == "Failed" {
+		t.Warn("'%s' has failed, and onlyIfNotExists keeps it as it is. Delete it and deploy again.", t.Name)
+	}
+	if g.preview {
+		shown, err := g.template.Classify(t.ID, existing)
+		t.result = existing
+		g.predict(t, Change{Type: NoChange, Before: shown, After: shown})
+		return err
+	}
+	if state == "Creating" {
+		t.poll = func() (bool, error) {
+			current, err := g.arm.Get(g.ctx, t.ID, t.APIVersion)
+			state := template.GetText(current, "properties", "provisioningState")
+			if state == "Failed" {
+				err = fault.New(fault.DeploymentFailed, "The creation of '%s' has failed. Delete it and deploy again.", t.Name)
+			}
+			return state != "Creating", err
+		}
+	}
+	return nil
+}
+
 // compare finds out what a PUT would change. A task without a body is one that a preview could not evaluate.
 func (g *graph) compare(t *task) (Change, error) {
 	before, err := g.arm.Get(g.ctx, t.ID, t.APIVersion)
 	change := Change{Type: Deploy, Before: before}
-	if statusOf(err) == http.StatusNotFound || errors.Is(err, &fault.Fault{Code: fault.RoleDefinitionNotFound}) {
+	if isNotFound(err) {
 		change.Type = Create
 	} else if isTemporary(err) {
 		return change, err

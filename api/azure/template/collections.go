@@ -1,6 +1,7 @@
 package template
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -16,6 +17,12 @@ func collectionFunctions() map[string]function {
 		"length":       eager(1, 1, selects, func(s scope, a []any) any { return length(s, a[0]) }),
 		"empty":        eager(1, 1, selects, func(s scope, a []any) any { return length(s, a[0]) == 0 }),
 		"tryGet":       eager(2, many, selects, tryGet),
+		"indexFromEnd": eager(2, 2, selects, indexFromEnd),
+		"tryIndexFromEnd": eager(2, many, selects, func(s scope, a []any) any {
+			element, _ := s.elementFromEnd(a[0], a[1])
+			return tryGet(s, append([]any{element}, a[2:]...))
+		}),
+		"distinct":     eager(1, 1, regroups, func(s scope, a []any) any { return union(s, []any{as[[]any](s, a[0])}) }),
 		"concat":       eager(1, many, regroups, concat),
 		"contains":     eager(2, 2, reads, contains),
 		"indexOf":      eager(2, 2, reads, func(s scope, a []any) any { return indexOf(s, a[0], a[1], false) }),
@@ -37,7 +44,12 @@ func collectionFunctions() map[string]function {
 	}
 }
 
-func alphabeticalKeys(o Object) []string { return slices.SortedFunc(maps.Keys(o), compareText) }
+// alphabeticalKeys compares keys in upper case, as Azure does, so an underscore comes after the letters.
+func alphabeticalKeys(o Object) []string {
+	return slices.SortedFunc(maps.Keys(o), func(a, b string) int {
+		return cmp.Or(cmp.Compare(strings.ToUpper(a), strings.ToUpper(b)), cmp.Compare(b, a))
+	})
+}
 
 func wrapInArray(value any) []any {
 	if array, ok := value.([]any); ok {
@@ -54,7 +66,14 @@ func createObject(s scope, a []any) any {
 	for pair := range slices.Chunk(a, 2) {
 		out[as[string](s, s.measured(pair[0]))] = pair[1]
 	}
+	s.warnOfRepeatedKeys(out, len(a)/2)
 	return out
+}
+
+func (s scope) warnOfRepeatedKeys(built Object, entries int) {
+	if len(built) < entries {
+		s.warn("A key is given more than once, and only its last value is used. Make the keys unique.")
+	}
 }
 
 func length(s scope, value any) int64 {
@@ -68,12 +87,38 @@ func length(s scope, value any) int64 {
 	return int64(len(optional[[]any](s, value)))
 }
 
+// tryGet follows keys and indexes, and returns null if one is missing. Bicep writes [^n] as {value: n, fromEnd: true}.
 func tryGet(s scope, a []any) any {
 	value := a[0]
 	for _, key := range a[1:] {
-		value, _ = s.element(value, key)
+		fromEnd := false
+		if step, ok := key.(Object); ok {
+			if len(step) > 2 || Get(step, "value") == nil || len(without(step, "value", "fromend")) > 0 {
+				s.fail("An index that is an object must have a value, and can have fromEnd. It has no other properties.")
+			}
+			key, fromEnd = Get(step, "value"), optional[bool](s, Get(step, "fromEnd"))
+		}
+		if fromEnd {
+			value, _ = s.elementFromEnd(value, key)
+		} else {
+			value, _ = s.element(value, key)
+		}
 	}
 	return value
+}
+
+// elementFromEnd returns an element of an array. The last one has index 1.
+func (s scope) elementFromEnd(container, index any) (any, bool) {
+	array, _ := s.open(container).([]any)
+	return s.element(array, int64(len(array))-as[int64](s, index))
+}
+
+func indexFromEnd(s scope, a []any) any {
+	element, found := s.elementFromEnd(as[[]any](s, a[0]), a[1])
+	if !found {
+		s.fail("The index is %d. Counted from the end, it must be 1 to the array's length, %d.", a[1], length(s, a[0]))
+	}
+	return element
 }
 
 func concat(s scope, a []any) any {

@@ -8,6 +8,8 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+
+	"loggia/api/azure/schema"
 )
 
 // contextFunctions depend on the template, the deployment or other resources.
@@ -64,7 +66,22 @@ func contextFunctions() map[string]function {
 		}),
 		"reference": eager(1, 3, reads, reference),
 		"references": eager(1, 2, reads, func(s scope, a []any) any {
-			return mapSlice(s.named(as[string](s, a[0])), func(r *Resource) any { return s.stateOf(r, a[1:]) })
+			members := slices.DeleteFunc(slices.Clone(s.named(as[string](s, a[0]))), func(r *Resource) bool { return r.Skipped })
+			return mapSlice(members, func(r *Resource) any { return s.stateOf(r, a[1:]) })
+		}),
+		"listOutputsWithSecureValues": eager(2, 2, reads, moduleOutputs),
+		"target": eager(0, 1, reads, func(s scope, a []any) any {
+			if s.resource == nil {
+				s.fail("The function is allowed only in the body of a resource, such as in its properties or tags.")
+			}
+			return s.selectState(s.resource, imported(s.host.Current(s.resource)), a)
+		}),
+		"roleDefinitions": eager(1, 1, reads, func(s scope, a []any) any {
+			role := imported(s.host.Role(as[string](s, a[0])))
+			if role == nil {
+				s.fail(`No role is named '%.200s'. List the roles with "loggia acl role list".`, a[0])
+			}
+			return Object{"id": Get(role, "id"), "roleDefinitionId": Get(role, "name")}
 		}),
 	}
 }
@@ -125,19 +142,21 @@ func scopedID(s scope, a []any, layout string, defaults ...any) string {
 	if len(defaults) > 0 && len(args) == typeAt+2 && strings.EqualFold(args[typeAt], groupType) {
 		return Target{Subscription: defaults[0].(string), Group: args[typeAt+1]}.GroupID()
 	}
-	return fmt.Sprintf(layout, defaults...) + "/providers/" + s.relativeID(args[typeAt], strings.Join(args[typeAt+1:], "/"))
+	return fmt.Sprintf(layout, defaults...) + "/providers/" + s.relativeID(args[typeAt], strings.Join(args[typeAt+1:], "/"), true)
 }
 
-// relativeID interleaves the segments of a type and a name.
-func (s scope) relativeID(resourceType, name string) string {
+// relativeID interleaves the segments of a type and a name. Templates compute ids from parameters that may be empty, and
+// then do not use them. As on Azure, each empty segment shortens such an id by one level.
+func (s scope) relativeID(resourceType, name string, allowEmpty bool) string {
 	types, names := strings.Split(strings.Trim(resourceType, "/"), "/"), strings.Split(name, "/")
-	if len(names) != len(types)-1 || slices.Contains(names, "") {
+	if len(names) != len(types)-1 || !allowEmpty && slices.Contains(names, "") {
 		s.fail("The name '%.200s' must have %d non-empty segments for the type '%.200s'.", name, len(types)-1, resourceType)
 	}
+	names = slices.DeleteFunc(names, func(segment string) bool { return segment == "" })
 	for i, segment := range names {
-		types[i+1] += "/" + segment
+		names[i] = types[i+1] + "/" + segment
 	}
-	return strings.Join(types, "/")
+	return types[0] + "/" + strings.Join(names, "/")
 }
 
 func reference(s scope, a []any) any {
@@ -145,6 +164,27 @@ func reference(s scope, a []any) any {
 	if _, declared := s.index[strings.ToLower(name)]; !declared && len(a) > 1 && strings.HasPrefix(name, "/") {
 		return s.stateOf(&Resource{ID: name, APIVersion: as[string](s, a[1]), Existing: true}, a[2:])
 	}
+	r := *s.oneNamed(name)
+	if len(a) > 1 && a[1] != nil && a[1] != "" {
+		if _, err := schema.ParseVersion(toText(a[1])); err == nil {
+			r.APIVersion = toText(a[1])
+		} else {
+			s.warn("'%.40s' is not an API version and is ignored. Pass 'Full' as the third argument.", toText(a[1]))
+		}
+	}
+	return s.stateOf(&r, a[min(len(a), 2):])
+}
+
+// moduleOutputs returns the values of a nested deployment's outputs by name. The secure ones stay secret.
+func moduleOutputs(s scope, a []any) any {
+	r := s.oneNamed(as[string](s, a[0]))
+	if !r.IsDeployment() || !r.Deployed() {
+		s.fail("'%.200s' is not a nested deployment that this template runs. The secure outputs of others are not stored.", a[0])
+	}
+	return mapMembers(Get(s.stateOf(r, nil), "outputs"), func(output any) any { return Get(output, "value") })
+}
+
+func (s scope) oneNamed(name string) *Resource {
 	matches := s.named(name)
 	if len(matches) > 1 {
 		matches = slices.DeleteFunc(slices.Clone(matches), func(r *Resource) bool { return r.Skipped || r.Existing })
@@ -152,7 +192,7 @@ func reference(s scope, a []any) any {
 	if len(matches) != 1 {
 		s.fail("'%.200s' matches %d resources. Use a resource id.", name, len(matches))
 	}
-	return s.stateOf(matches[0], a[min(len(a), 2):])
+	return matches[0]
 }
 
 // stateOf returns the properties of a resource, or all of it if the optional argument is 'Full'.
@@ -164,7 +204,16 @@ func (s scope) stateOf(r *Resource, full []any) any {
 	if r.Skipped && r.ID == "" {
 		s.fail("The resource %s is not deployed, because its condition is false.", r.Path)
 	}
-	state := s.classified(r.ID, imported(s.host.Reference(r)))
+	return s.selectState(r, imported(s.host.Reference(r)), full)
+}
+
+// readCost is what a read counts toward MaxWork if it finds nothing.
+const readCost = 4 << 10
+
+func (s scope) selectState(r *Resource, state any, full []any) any {
+	if state = s.classified(r.ID, state); state == nil {
+		s.charge(readCost)
+	}
 	if len(full) == 0 {
 		return Get(state, "properties")
 	}

@@ -14,8 +14,9 @@ type scope struct {
 	calling   string // the current function, for errors
 	loops     *binding
 	lambdas   *binding
-	arguments *binding // of a user-defined function
-	taint     *bool    // set once the current expression has opened a secret
+	arguments *binding  // of a user-defined function
+	resource  *Resource // whose body is evaluated, for target()
+	taint     *bool     // set once the current expression has opened a secret
 	// passes are the nested templates with outer scope that enclose the value, the outermost first. Each evaluates the
 	// result of the one before, which is how an escaped expression reaches the nested template's own scope.
 	passes []*Template
@@ -36,6 +37,11 @@ func (b *binding) find(name string) *binding {
 }
 
 func (s scope) fail(format string, args ...any) {
+	throw(fault.At(fault.InvalidTemplate, s.path, "%s", s.message(format, args...)))
+}
+
+// message formats an error or a warning. It hides the arguments if the expression has opened a secret.
+func (s scope) message(format string, args ...any) string {
 	for i, arg := range args {
 		switch arg.(type) {
 		case string, int64:
@@ -44,11 +50,11 @@ func (s scope) fail(format string, args ...any) {
 			}
 		}
 	}
-	f := fault.At(fault.InvalidTemplate, s.path, format, args...)
+	text := fmt.Sprintf(format, args...)
 	if s.calling != "" {
-		f.Message = s.calling + "(): " + f.Message
+		return s.calling + "(): " + text
 	}
-	throw(f)
+	return text
 }
 
 func (s scope) at(name string) scope {
@@ -122,7 +128,7 @@ func (s scope) expandExpression(text string) (value any) {
 		value = s.measured(s.evaluate(s.parse(text)))
 	}
 	for _, nested := range s.passes {
-		value = scope{Template: nested, path: s.path, loops: s.loops}.expand(value)
+		value = scope{Template: nested, path: s.path, loops: s.loops, resource: s.resource}.expand(value)
 	}
 	return value
 }
@@ -220,7 +226,7 @@ func lazy(min, max int, call func(scope, []*expression) any) function {
 func builtinFunctions() map[string]function {
 	functions := map[string]function{}
 	for _, family := range []map[string]function{
-		logicFunctions(), stringFunctions(), collectionFunctions(), lambdaFunctions(), contextFunctions()} {
+		logicFunctions(), stringFunctions(), dateFunctions(), collectionFunctions(), lambdaFunctions(), contextFunctions()} {
 		for name, f := range family {
 			functions[strings.ToLower(name)] = f
 		}

@@ -1,6 +1,7 @@
 package template
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"strings"
@@ -40,7 +41,9 @@ func lambdaFunctions() map[string]function {
 		}),
 		"sort": overArray(2, 2, func(s scope, array []any, a []*expression) any {
 			out := slices.Clone(array)
-			sort.SliceStable(out, func(i, j int) bool { return as[bool](s, s.apply(a[0], out[i], out[j])) })
+			before := func(i, j int) bool { return as[bool](s, s.apply(a[0], out[i], out[j])) }
+			// Ties keep their order, also if the lambda is true for them.
+			sort.SliceStable(out, func(i, j int) bool { return before(i, j) && !before(j, i) })
 			return out
 		}),
 		"toObject": overArray(2, 3, func(s scope, array []any, a []*expression) any {
@@ -52,13 +55,16 @@ func lambdaFunctions() map[string]function {
 				}
 				out[key] = element
 			}
+			s.warnOfRepeatedKeys(out, len(array))
 			return out
 		}),
 		"groupBy": overArray(2, 2, func(s scope, array []any, a []*expression) any {
-			out := Object{}
+			out, spelling := Object{}, map[string]string{} // a group is named as its first element spells it
 			for _, element := range array {
 				key := as[string](s, s.measured(s.apply(a[0], element)))
-				out[key] = append(optional[[]any](s, out[key]), element)
+				folded := strings.ToUpper(key)
+				key = cmp.Or(spelling[folded], key)
+				spelling[folded], out[key] = key, append(optional[[]any](s, out[key]), element)
 			}
 			return out
 		}),

@@ -16,6 +16,8 @@ type Resource struct {
 	ID, Type, Name, APIVersion string
 	Existing                   bool // only read
 	Skipped                    bool // its condition is false; the ID may be empty
+	OnlyIfNotExists            bool // it is not written if it exists
+	NullIfNotFound             bool // a reference to it is null if it does not exist
 	DependsOn                  []*Resource
 	Target                     Target // the resource's group and name
 
@@ -33,12 +35,14 @@ func (r *Resource) Deployed() bool { return !r.Existing && !r.Skipped }
 
 // directives are the properties of a declaration that are not part of the resource's body.
 var directives = []string{"type", "apiversion", "name", "condition", "copy", "dependson", "resources", "scope",
-	"existing", "comments", "metadata", "subscriptionid", "resourcegroup"}
+	"existing", "comments", "metadata", "subscriptionid", "resourcegroup", "@options"}
 
 // Body evaluates the body of the resource's PUT request.
 func (r *Resource) Body() (_ Object, err error) {
 	defer catch(&err)
-	evaluated := r.scope.measured(r.scope.expand(without(r.declaration, directives...)))
+	s := r.scope
+	s.resource = r
+	evaluated := s.measured(s.expand(without(r.declaration, directives...)))
 	if holdsSecret(evaluated) {
 		r.scope.session.secretBodies[strings.ToLower(r.ID)] = evaluated
 		r.scope.rememberBody(evaluated, false)
@@ -73,6 +77,8 @@ func (r *Resource) Nested(host Host) (_ *Template, err error) {
 	if Get(properties, "templateLink") != nil || Get(properties, "parametersLink") != nil {
 		s.fail("Linked templates and parameters are not supported. Put them inline, as Bicep does for modules.")
 	}
+	r.scope.warnOfOthers(without(r.declaration, directives...), "properties", "location", "tags")
+	s.warnOfOthers(properties, "template", "parameters", "mode", "expressionevaluationoptions")
 	if mode := field[string](s, properties, "mode"); mode != "" && !strings.EqualFold(mode, r.Target.Mode) {
 		s.at("mode").fail("A nested deployment must be Incremental.")
 	}
@@ -111,6 +117,8 @@ func (t *Template) loadResources() {
 	if Get(t.document, "resources") == nil {
 		t.expressions.at("resources").fail("A template must have resources. The list may be empty.")
 	}
+	t.root().warnOfOthers(t.document, "$schema", "contentversion", "languageversion", "metadata", "comments", "definitions",
+		"parameters", "variables", "functions", "resources", "outputs")
 	t.addResources(t.expressions, t.document, nil)
 	deployed := map[string]*Resource{}
 	for _, r := range t.Resources {
@@ -191,9 +199,30 @@ func (t *Template) addResource(s scope, declaration Object, parent *Resource) *R
 	if err := t.identify(r, parent); err != nil && !r.Skipped {
 		throw(err)
 	}
+	if !r.Skipped {
+		r.readOptions()
+	}
 	t.Resources = append(t.Resources, r)
 	t.addResources(s, declaration, r)
 	return r
+}
+
+// readOptions reads @options, which holds Bicep's decorators with their arguments.
+func (r *Resource) readOptions() {
+	options := section[Object](r.scope, r.declaration, "@options")
+	for _, name := range sortedKeys(options) {
+		r.scope.charge(elementCost + len(name))
+		arguments, isArray := options[name].([]any)
+		plain := isArray && len(arguments) == 0
+		switch {
+		case plain && strings.EqualFold(name, "onlyIfNotExists") && !r.IsDeployment():
+			r.OnlyIfNotExists = true
+		case plain && strings.EqualFold(name, "nullIfNotFound") && r.Existing:
+			r.NullIfNotFound = true
+		default:
+			r.WarnOfUnknown("@options." + name)
+		}
+	}
 }
 
 // identify computes the id of a resource and adds it to the index.
@@ -233,7 +262,7 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 	case base[0] != '/':
 		base = r.Target.Scope() + "/providers/" + base
 	}
-	relative := s.at("name").relativeID(r.Type, r.Name)
+	relative := s.at("name").relativeID(r.Type, r.Name, false)
 	full := base + "/providers/" + relative
 	if isGroup {
 		full = Target{Subscription: r.Target.Subscription, Group: r.Name}.GroupID()

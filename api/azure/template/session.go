@@ -36,6 +36,7 @@ type Session struct {
 	resources int
 	functions map[string]function
 	parsed    map[string]*expression
+	warnings  []Warning
 
 	secretBodies map[string]any              // the resource bodies that hold secrets, by lower-case id
 	secrets      map[string]bool             // texts to remove from messages; true if equal values are hidden too

@@ -44,8 +44,9 @@ func stringFunctions() map[string]function {
 		"substring":       eager(2, 3, reads, substring),
 		"padLeft":         eager(2, 3, reads, padLeft),
 		"uri":             eager(2, 2, reads, resolveURI),
-		"utcNow":          eager(0, 1, reads, func(s scope, a []any) any { return formatTime(s, s.session.now, a, basicTime) }),
-		"dateTimeAdd":     eager(2, 3, reads, dateTimeAdd),
+		"parseUri":        eager(1, 1, reads, parseURI),
+		"buildUri":        eager(1, 1, reads, buildURI),
+		"like":            eager(2, 2, reads, like),
 	}
 }
 
@@ -81,6 +82,19 @@ func affix(has func(text, part string) bool) function {
 	return eager(2, 2, reads, func(s scope, a []any) any {
 		return has(strings.ToLower(as[string](s, a[0])), strings.ToLower(as[string](s, a[1])))
 	})
+}
+
+// like matches a text against a pattern in which * stands for any characters. It ignores letter case.
+func like(s scope, a []any) any {
+	text, parts := strings.ToUpper(as[string](s, a[0])), strings.Split(strings.ToUpper(as[string](s, a[1])), "*")
+	if len(parts) == 1 {
+		return text == parts[0]
+	}
+	text, matches := strings.CutPrefix(text, parts[0])
+	for i := 1; matches && i < len(parts)-1; i++ {
+		_, text, matches = strings.Cut(text, parts[i])
+	}
+	return matches && strings.HasSuffix(text, parts[len(parts)-1])
 }
 
 func hashed(hash func(string) string) function {

@@ -31,8 +31,12 @@ func (t Target) GroupID() string {
 type Host interface {
 	ResourceGroup() (Object, error)
 	Subscription() (Object, error)
-	// Reference returns the current state of a resource.
+	// Reference returns the state of a resource once it is deployed. It is nil for a missing one with NullIfNotFound.
 	Reference(*Resource) (Object, error)
+	// Current returns the state of a resource before it is deployed, or nil if it does not exist.
+	Current(*Resource) (Object, error)
+	// Role returns the role definition with a display name, or nil if there is none.
+	Role(name string) (Object, error)
 }
 
 // Template is a template that is bound to its parameters and its target.
@@ -164,6 +168,12 @@ func (t *Template) declareParameters(given Object) {
 		parameter := as[Object](s, declared[name])
 		s.declare(t.parameters, name, func() any {
 			value, fallback := Get(given, name, "value"), Get(parameter, "defaultValue")
+			_, isGiven := lookup(given, name)
+			if _, hasDefault := lookup(parameter, "defaultValue"); !isGiven && !hasDefault {
+				if kind := s.resolveType(parameter); s.isAny(kind) && Get(kind, "nullable") != true {
+					s.fail("A value is required.")
+				}
+			}
 			if value == nil {
 				value = s.at("defaultValue").expand(fallback)
 			}

@@ -13,8 +13,10 @@ import (
 
 type fixedHost struct{}
 
-func (fixedHost) ResourceGroup() (Object, error) { return Object{"location": "north"}, nil }
-func (fixedHost) Subscription() (Object, error)  { return Object{"tenantId": "t"}, nil }
+func (fixedHost) ResourceGroup() (Object, error)    { return Object{"location": "north"}, nil }
+func (fixedHost) Subscription() (Object, error)     { return Object{"tenantId": "t"}, nil }
+func (fixedHost) Current(*Resource) (Object, error) { return nil, nil }
+func (fixedHost) Role(string) (Object, error)       { return nil, nil }
 func (fixedHost) Reference(r *Resource) (Object, error) {
 	return Object{"properties": Object{"of": r.ID}}, nil
 }

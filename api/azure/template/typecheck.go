@@ -32,6 +32,11 @@ func (s scope) resolveType(declared Object) Object {
 	return merge(s, []any{s.resolveType(as[Object](s, target)), without(declared, "$ref")}, false)
 }
 
+// isAny reports whether a resolved type allows every value. Bicep writes its type any as a declaration without a type.
+func (s scope) isAny(declared Object) bool {
+	return Get(declared, "type") == nil && Get(s.document, "languageVersion") != nil
+}
+
 // checkType validates a value. It returns the name of the type, and the value with its secure parts concealed.
 // Errors never quote the value.
 func (s scope) checkType(declared Object, value any) (string, any) {
@@ -41,6 +46,10 @@ func (s scope) checkType(declared Object, value any) (string, any) {
 	name := strings.ToLower(GetText(declared, "type"))
 	base, secure := strings.CutPrefix(name, "secure")
 	switch {
+	case s.isAny(declared):
+		if name = typeName(value); typeNames[name] == "" { // null or a fraction
+			name = "object"
+		}
 	case typeNames[name] == "":
 		s.fail("The type must be string, secureString, int, bool, object, secureObject or array.")
 	case value == nil && Get(declared, "nullable") == true:
@@ -185,6 +194,7 @@ func (s *Session) Public(described Object) Object {
 }
 
 // ParameterValue converts command-line text to the type of a parameter: a string is taken as it is, all else as JSON.
+// A parameter of any type takes text that is not JSON as a string.
 func ParameterValue(document Object, name, text string) (_ any, err error) {
 	defer catch(&err)
 	s := (&Template{session: &Session{}, document: document}).root().at("parameters").at(name)
@@ -197,7 +207,9 @@ func ParameterValue(document Object, name, text string) (_ any, err error) {
 		return text, nil
 	}
 	value, err := decodeJSON(text)
-	if err != nil {
+	if err != nil && kind == "" {
+		return text, nil
+	} else if err != nil {
 		s.fail("Expected a JSON value of type %s.", kind)
 	}
 	return value, nil

@@ -168,16 +168,18 @@ func runDeployment(ctx context.Context, env *cli.Env, cl *client.Client, o deplo
 	if o.whatIf {
 		return whatIf(ctx, env, cl, request)
 	}
-	started, err := cl.ARM(ctx, request, nil)
+	var accepted diagnosed
+	started, err := cl.ARM(ctx, request, &accepted)
 	if errors.Is(err, &fault.Fault{Code: fault.ResourceGroupNotFound}) && env.Conn.Scope.ResourceGroup == "" && !o.atSubscription {
 		if err = createGroupForDeployment(ctx, env.Conn, cl); err == nil {
-			started, err = cl.ARM(ctx, request, nil)
+			started, err = cl.ARM(ctx, request, &accepted)
 		}
 	}
 	if err == nil && !o.noWait {
 		err = exit.StoppedWaiting(ctx, cl.WaitARM(ctx, started), "the deployment continues (see loggia deployment list)")
 	}
 	if err != nil {
+		printWarnings(env, accepted.Properties.Diagnostics) // one of them may explain the failure
 		return err
 	}
 	return showDeployment(ctx, env, cl, request.Path)
@@ -199,12 +201,16 @@ func createGroupForDeployment(ctx context.Context, conn *connection.Settings, cl
 
 func whatIf(ctx context.Context, env *cli.Env, cl *client.Client, request client.ARMRequest) error {
 	var result struct {
-		Properties struct{ Changes []deploy.Change }
+		Properties struct {
+			Changes     []deploy.Change
+			Diagnostics []template.Warning
+		}
 	}
 	request.Method, request.Path = http.MethodPost, request.Path+"/whatIf"
 	if _, err := cl.ARM(ctx, request, &result); err != nil {
 		return err
 	}
+	printWarnings(env, result.Properties.Diagnostics)
 	t := output.Table{Head: []string{"CHANGE", "RESOURCE", "DETAILS"}}
 	for _, change := range result.Properties.Changes {
 		t.Add(string(change.Type), idInGroup(env.Conn, change.ID), change.Warning)
@@ -213,6 +219,12 @@ func whatIf(ctx context.Context, env *cli.Env, cl *client.Client, request client
 		}
 	}
 	return env.UI.Print(result.Properties.Changes, t)
+}
+
+func printWarnings(env *cli.Env, warnings []template.Warning) {
+	for _, w := range warnings {
+		env.UI.Warnf("%s: %s", w.Target, w.Message)
+	}
 }
 
 // idInGroup shortens the id of a resource that is in the selected resource group.

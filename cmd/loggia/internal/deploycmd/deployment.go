@@ -114,6 +114,11 @@ func deploymentList(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
+// diagnosed is the part of a deployment that holds its warnings.
+type diagnosed struct {
+	Properties struct{ Diagnostics []template.Warning }
+}
+
 func showDeployment(ctx context.Context, env *cli.Env, cl *client.Client, id string) error {
 	var raw json.RawMessage
 	if _, err := cl.ARM(ctx, client.ARMRequest{Path: id, APIVersion: arm.ResourcesAPIVersion}, &raw); err != nil {
@@ -123,6 +128,11 @@ func showDeployment(ctx context.Context, env *cli.Env, cl *client.Client, id str
 	if err != nil {
 		return err
 	}
+	var warnings diagnosed
+	if err := json.Unmarshal(raw, &warnings); err != nil {
+		return err
+	}
+	printWarnings(env, warnings.Properties.Diagnostics)
 	operations, err := client.ARMList[template.Object](ctx, cl,
 		client.ARMRequest{Path: id + "/operations", APIVersion: arm.ResourcesAPIVersion})
 	if err != nil {
