@@ -53,13 +53,17 @@ func Handler(s *Signer, d Disks, server *fileserver.Server, clock steady.Source,
 }
 
 func sendBlob(server *fileserver.Server, w http.ResponseWriter, r *http.Request, source fileserver.Source) error {
+	comp, err := downloadOperation(r)
+	if err != nil {
+		return err
+	}
 	d, err := server.Open(w, r, source)
 	if err != nil {
 		return err
 	}
 	defer d.Close()
 	describePageBlob(d.Writer, d.Size)
-	if r.URL.Query().Get("comp") == "pagelist" {
+	if comp == "pagelist" {
 		return writePageList(d.Writer, r, d.Size, d.Extents)
 	}
 	r.Header.Set("Range", requestedRange(r.Header))

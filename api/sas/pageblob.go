@@ -171,15 +171,19 @@ func (b PageBlobs) forward(w http.ResponseWriter, r *http.Request, nodes []galle
 	return blobErrorf(http.StatusServiceUnavailable, "ServerBusy", "the node that holds the disk is unreachable; try again later")
 }
 
-func (u *Upload) serve(w http.ResponseWriter, r *http.Request, body []byte) (err error) {
+func (u *Upload) serve(w http.ResponseWriter, r *http.Request, body []byte) error {
+	comp, err := blobOperation(r)
+	if err != nil {
+		return err
+	}
 	etag := `"` + u.ETag + `"`
 	w.Header().Set("ETag", etag)
 	w.Header().Set("Last-Modified", u.Modified.UTC().Format(http.TimeFormat))
 	describePageBlob(w, u.Size)
-	switch match, comp := r.Header.Get("If-Match"), r.URL.Query().Get("comp"); {
+	switch match := r.Header.Get("If-Match"); {
 	case match != "" && match != "*" && match != etag:
 		return blobErrorf(http.StatusPreconditionFailed, "ConditionNotMet", "If-Match does not match the blob's etag")
-	case r.Method == http.MethodHead:
+	case r.Method == http.MethodHead && comp == "":
 		w.Header().Set("Content-Length", strconv.FormatInt(u.Size, 10))
 		return nil
 	case r.Method == http.MethodGet && comp == "pagelist":
