@@ -92,10 +92,12 @@ type Access struct {
 // Limits of a snapshot.
 const (
 	MaxAccess     = 16             // unexpired SAS URLs per snapshot
-	MaxAccessLife = 24 * time.Hour // maximum lifetime of a SAS URL
+	MaxAccessLife = 24 * time.Hour // maximum lifetime of a SAS URL below cluster version 14
 	MaxWire       = 16 << 10       // bytes of a row's Wire
 	MaxSources    = 8 << 10        // bytes of a version's Sources
 	maxSKU        = 64
+
+	MaxLongAccessLife = 60 * 24 * time.Hour // maximum lifetime of a SAS URL, as in Azure
 )
 
 // Snapshot is a named disk in one region. Depending on Ref.Kind, it can also be a managed disk or a managed image.

@@ -168,7 +168,7 @@ func (h *handler) listSnapshots(r *request, of gallery.SnapshotKind, render func
 // Limits on the lifetime of a SAS URL.
 const (
 	minAccess = time.Minute
-	maxAccess = 24 * time.Hour
+	maxAccess = gallery.MaxLongAccessLife
 )
 
 // accessRoutes grant and revoke the SAS URLs of a snapshot or managed disk.

@@ -140,6 +140,9 @@ func Needs(h Header, c Command) uint32 {
 	if namesSubscriptionDeployment(c) {
 		n = max(n, feature.SubscriptionDeployments)
 	}
+	if grant, ok := c.(*SnapshotGrant); ok && grant.Life > gallery.MaxAccessLife { // older nodes refuse it
+		n = max(n, feature.LongSASURLs)
+	}
 	if put, ok := c.(*AssignmentPut); ok && put.Assignment.Role == rbac.ImagePublisher {
 		n = max(n, feature.ImagePublisher)
 	}

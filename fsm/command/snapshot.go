@@ -68,7 +68,7 @@ type SnapshotFail struct {
 type SnapshotGrant struct {
 	Ref    gallery.SnapshotRef `cbor:"1,keyasint"`
 	Access gallery.AccessID    `cbor:"2,keyasint"`
-	Life   time.Duration       `cbor:"3,keyasint"` // at most gallery.MaxAccessLife
+	Life   time.Duration       `cbor:"3,keyasint"` // at most gallery.MaxLongAccessLife
 
 	// WriteTo requests write access. It names the node that keeps the pages, unless an earlier grant chose one.
 	WriteTo gallery.NodeID `cbor:"4,keyasint,omitempty" since:"10"`
@@ -122,7 +122,7 @@ func (c *SnapshotFail) Check() error {
 }
 
 func (c *SnapshotGrant) Check() error {
-	return first(c.Ref.Validate(), checkID("access", c.Access), checkLease("life", c.Life, gallery.MaxAccessLife))
+	return first(c.Ref.Validate(), checkID("access", c.Access), checkLease("life", c.Life, gallery.MaxLongAccessLife))
 }
 
 func (c *SnapshotRevoke) Check() error {
