@@ -20,7 +20,7 @@ const (
 var azureOperations = []struct{ method, path, note string }{
 	{"GET", subPath + "/providers/Microsoft.Compute/galleries", ""},
 	{"GET", groupPath + "/providers/Microsoft.Compute/galleries", ""},
-	{"GET", galleryPath, "`$select=Permissions`, `$expand=SharingProfile/Groups`"},
+	{"GET", galleryPath, "`$select=Permissions`, `$expand=SharingProfile/Groups,SharingStatus`"},
 	{"PUT", galleryPath, ""},
 	{"PATCH", galleryPath, ""},
 	{"DELETE", galleryPath, "synchronous"},
@@ -51,7 +51,7 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", galleryPath + "/softDeletedArtifactTypes/applications/artifacts/{image}/versions", "an extension of Loggia"},
 	{"PUT", galleryPath + "/inVMAccessControlProfiles/{profile}", ""},
 	{"PUT", galleryPath + "/scripts/{name}", ""},
-	{"GET", sharedGalleriesPath, "`sharedTo=tenant`"},
+	{"GET", sharedGalleriesPath, "`sharedTo=tenant`; reads of shared and community galleries use the newest api-version if they name none"},
 	{"GET", sharedGalleriesPath + "/{name}", ""},
 	{"GET", sharedGalleriesPath + "/{name}/images", ""},
 	{"GET", sharedGalleriesPath + "/{name}/images/{image}", ""},

@@ -82,14 +82,20 @@ func (h *handler) getGallery(r *request) (answer, error) {
 		return answer{}, err
 	}
 	q := r.URL.Query()
-	for expand := range strings.SplitSeq(q.Get("$expand"), ",") {
-		if e := strings.TrimSpace(expand); e != "" && !strings.EqualFold(e, "SharingProfile/Groups") {
-			return answer{}, fault.At(fault.InvalidParameter, "$expand", "$expand=%s is not supported. Use SharingProfile/Groups.", e)
-		}
-	}
 	tree := r.render(schema.Gallery, s)
-	if groups := member(s.tree, sharingProfilePath+".groups"); groups != nil && q.Get("$expand") != "" {
-		always(tree, sharingProfilePath+".groups", groups)
+	for expand := range strings.SplitSeq(q.Get("$expand"), ",") {
+		switch e := strings.TrimSpace(expand); strings.ToLower(e) {
+		case "":
+		case "sharingprofile/groups":
+			if groups := member(s.tree, sharingProfilePath+".groups"); groups != nil {
+				always(tree, sharingProfilePath+".groups", groups)
+			}
+		case "sharingstatus":
+			showSharingStatus(tree)
+		default:
+			return answer{}, fault.At(fault.InvalidParameter, "$expand",
+				"$expand=%s is not supported. Use SharingProfile/Groups or SharingStatus.", e)
+		}
 	}
 	if sel := q.Get("$select"); sel != "" {
 		if !strings.EqualFold(sel, "Permissions") {

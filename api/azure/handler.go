@@ -119,7 +119,7 @@ func (h *handler) prepare(req *request) (*route, error) {
 		return nil, fault.New(fault.MethodNotAllowed, "The method %s is not allowed for this path. Use %s.", req.Method, m.methods())
 	}
 	req.match, req.id, req.memory.budget = m, id, h.o.TemplateMemory
-	if req.version, err = apiVersion(req.URL.Query()); err != nil {
+	if req.version, err = apiVersion(req.URL.Query(), route.defaultVersion); err != nil {
 		return nil, err
 	}
 	return route, nil

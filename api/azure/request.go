@@ -1,6 +1,7 @@
 package azure
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 	"net/url"
@@ -175,6 +176,6 @@ func (r *request) notFound() *fault.Fault {
 	return fault.New(fault.ResourceNotFound, "The Resource '%s/%s' was not found.", kind, name)
 }
 
-func apiVersion(q url.Values) (schema.Version, error) {
-	return schema.ParseVersion(q.Get("api-version"))
+func apiVersion(q url.Values, otherwise schema.Version) (schema.Version, error) {
+	return schema.ParseVersion(cmp.Or(q.Get("api-version"), string(otherwise)))
 }

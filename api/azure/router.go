@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"loggia/api/azure/armid"
+	"loggia/api/azure/schema"
 )
 
 // route is an entry of the route table. Each route needs an action, or newRouter panics (S1). The exception is an open
@@ -22,6 +23,8 @@ type route struct {
 	kind   *kind // set on the routes of a tracked resource
 
 	filtered bool // a list that also serves callers who may read only a part of it; do must apply request.reads
+	// defaultVersion serves a request that has no api-version. Without it, such a request is refused.
+	defaultVersion schema.Version
 }
 
 // node is a node of the tree of paths. Fixed segments are matched in lower case, and take precedence over names.

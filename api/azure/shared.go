@@ -19,6 +19,8 @@ const (
 
 	// imageStateSince is the api-version that added imageState and consumptionEndTime.
 	imageStateSince schema.Version = "2026-03-03"
+	// newestSharedVersion serves the .NET SDK 1.17 to 1.19, which sends no api-version when it reads shared galleries.
+	newestSharedVersion = imageStateSince
 
 	communityDisclaimer = "Community images are not verified by the operator of this cluster. " +
 		"Review the publisher and its legal agreement before you use them."
@@ -54,7 +56,7 @@ type consumer struct {
 }
 
 func consumerRoute(kind gallery.SharedKind, path string, serve func(consumer) (answer, error)) route {
-	return route{method: http.MethodGet, path: path, open: true, do: func(r *request) (answer, error) {
+	return route{method: http.MethodGet, path: path, open: true, defaultVersion: newestSharedVersion, do: func(r *request) (answer, error) {
 		region, err := r.location(r.vars["location"])
 		if err != nil {
 			return answer{}, err

@@ -143,6 +143,10 @@ func showSharing(t schema.Tree, s gallery.Sharing) {
 		profile["communityGalleryInfo"] = info
 	}
 	always(t, sharingProfilePath, profile)
+	showSharingStatus(t)
+}
+
+func showSharingStatus(t schema.Tree) {
 	always(t, "properties.sharingStatus.aggregatedState", stateSucceeded) // one log entry changes all regions
 }
 

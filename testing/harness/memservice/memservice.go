@@ -18,6 +18,7 @@ import (
 	"loggia/api/azure"
 	"loggia/api/resource"
 	"loggia/api/respond"
+	"loggia/api/sas"
 	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
@@ -62,8 +63,11 @@ func NewAt(t testing.TB, version uint32) *Cluster {
 	c.Rights = access.Rights{Names: access.Names{State: view},
 		Access: access.New(access.Options{State: view, Reads: Idle{}, Clock: steady.System{}, Log: slog.New(slog.DiscardHandler)})}
 	c.Events = &activity.Log{State: c.Machine, Archive: archive, Peers: Idle{}, Clock: steady.System{}, Logger: slog.New(slog.DiscardHandler)}
+	signer, err := sas.NewSigner(make([]byte, pki.SecretSize))
+	c.Must(nil, err)
 	c.Services = service.New(service.Options{ClusterSecret: make([]byte, pki.SecretSize), State: c.Machine, Log: c, Access: c.Rights,
-		Activity: c.Events, Reads: Idle{}, Keys: Idle{}, Transfers: Idle{}, Fleet: Idle{}, Downloads: Idle{}, Destinations: Idle{}})
+		Activity: c.Events, Reads: Idle{}, Keys: Idle{}, Transfers: Idle{}, Fleet: Idle{}, Downloads: Idle{}, Destinations: Idle{},
+		Signer: signer})
 	c.ARM = azure.NewRegistry(azure.Options{Services: c.ForARM(), Access: c.Rights.Access, Log: slog.Default(), Clock: steady.System{}})
 	c.Apply(&command.ClusterInit{Cluster: gallery.Cluster{
 		ID: newID[gallery.ClusterID](), Tenant: Tenant, Subscription: Subscription, Version: version}})
