@@ -45,7 +45,7 @@ FUZZSEED  ?=
 .PHONY: build-race help-all bench profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
-.PHONY: test-kubernetes test-systemd test-ceph test-keycloak test-power
+.PHONY: test-kubernetes test-systemd test-ceph test-keycloak test-power test-clients-dotnet
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -146,6 +146,11 @@ test-clients-current: ## the current Azure CLI, the Python and Java SDKs and Ans
 	@scripts/setup.sh test
 	@scripts/clients-current.sh $(CACHE)/clients-current
 	@LOGGIA_CURRENT_CLIENTS=$(CACHE)/clients-current $(GO) test -tags full,clients -count=1 -v -timeout 30m -run '^TestCurrentClients$$' ./testing/e2e
+
+test-clients-dotnet: ## the .NET SDK (LOGGIA_DOTNET_BUILD=folder or archive uses an existing build instead of NuGet)
+	@scripts/setup.sh test
+	@scripts/clients-dotnet.sh $(CACHE)/clients-dotnet
+	@LOGGIA_DOTNET_CLIENT=$(CACHE)/clients-dotnet $(GO) test -tags full,clients -count=1 -v -timeout 15m -run '^TestDotnetClient$$' ./testing/e2e
 
 test-feed-clients: ## skopeo, oras, crane, containerd, Incus, curl, urllib3, httpx, the OCI conformance suite and cosign (root)
 	@scripts/setup.sh test
