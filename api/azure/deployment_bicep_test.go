@@ -146,6 +146,18 @@ func TestIgnoredPartsOfATemplateAreNamed(t *testing.T) {
 	})
 }
 
+func TestMalformedOptions(t *testing.T) {
+	deploymentTest(t, func(w *workflow) {
+		for options, want := range map[string][2]string{
+			`{onlyIfNotExists: ["later"]}`: {"NoChange", "takes no arguments"},
+			`"text"`:                       {"Modify", "'@options'"},
+		} {
+			text := `{resources: [` + galleryResource("g", `tags: {a: "b"}, "@options": `+options) + `]}`
+			w.contains(w.do("POST", deploymentID+"/whatIf", w.deployment("Incremental", text, "")).Body, want[:]...)
+		}
+	})
+}
+
 func TestWarningsAreLimitedAndHoldNoSecret(t *testing.T) {
 	deploymentTest(t, func(w *workflow) {
 		body := w.deployment("Incremental", `{parameters: {s: {type: "secureString"}}, resources: [`+

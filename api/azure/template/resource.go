@@ -209,18 +209,25 @@ func (t *Template) addResource(s scope, declaration Object, parent *Resource) *R
 
 // readOptions reads @options, which holds Bicep's decorators with their arguments.
 func (r *Resource) readOptions() {
-	options := section[Object](r.scope, r.declaration, "@options")
+	raw := r.scope.get(r.declaration, "@options")
+	options, isObject := raw.(Object)
+	if raw != nil && !isObject {
+		r.WarnOfUnknown("@options")
+	}
 	for _, name := range sortedKeys(options) {
 		r.scope.charge(elementCost + len(name))
 		arguments, isArray := options[name].([]any)
-		plain := isArray && len(arguments) == 0
 		switch {
-		case plain && strings.EqualFold(name, "onlyIfNotExists") && !r.IsDeployment():
+		case isArray && strings.EqualFold(name, "onlyIfNotExists") && !r.IsDeployment():
 			r.OnlyIfNotExists = true
-		case plain && strings.EqualFold(name, "nullIfNotFound") && r.Existing:
+		case isArray && strings.EqualFold(name, "nullIfNotFound") && r.Existing:
 			r.NullIfNotFound = true
 		default:
 			r.WarnOfUnknown("@options." + name)
+			continue
+		}
+		if len(arguments) > 0 {
+			r.Warn("@options.%s takes no arguments, so they are ignored. Remove them.", name)
 		}
 	}
 }
