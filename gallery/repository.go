@@ -82,8 +82,16 @@ type Tombstone struct {
 	// Kept means that the replica's data stays in the store, as a source for repairs. That ends when a remaining replica
 	// of the disk has been read back in full after Index, or when the disk is deleted (D13).
 	Kept bool `cbor:"7,keyasint,omitempty" since:"14"`
-	// Epochs are the leases of a kept replica that was incomplete. No segment lists their packs.
-	Epochs []uint64 `cbor:"8,keyasint,omitempty" since:"14"`
+	// Leases is set if a kept replica was incomplete; see Epochs. It is a pointer so that Tombstone stays comparable.
+	Leases *[]uint64 `cbor:"8,keyasint,omitempty" since:"14"`
+}
+
+// Epochs returns the leases of a kept replica that was incomplete. No segment lists their packs.
+func (t *Tombstone) Epochs() []uint64 {
+	if t.Leases == nil {
+		return nil
+	}
+	return *t.Leases
 }
 
 // LeaseHistory lists the latest leases under which this cluster may have written to a repository. An object with any

@@ -29,8 +29,8 @@ type Collection struct {
 	Asked    uint64 `json:"asked,omitempty"`    // the newest request
 	Answered uint64 `json:"answered,omitempty"` // the newest request that a run has served
 
-	Unerased string   `json:"unerased,omitempty"` // the packs that the last run, a purge, could not erase
-	Kept     []string `json:"kept,omitempty"`     // see RegionCollection.Kept
+	Unerased string `json:"unerased,omitempty"`     // the packs that the last run, a purge, could not erase
+	Kept     int    `json:"keptReplicas,omitempty"` // removed replicas that stay; RegionCollection.Kept names them
 }
 
 // Collections is the state of garbage collection.

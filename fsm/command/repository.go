@@ -234,13 +234,14 @@ func checkSegments(add []gallery.Segment, remove []digest.Digest) error {
 type RepositoryDoubt struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
 	// Packs, if set, limits the doubt to these corrupt or missing objects. It queues a repair, as ReplicaDamaged does.
-	Packs []digest.Digest `cbor:"2,keyasint,omitempty" since:"14"`
+	// It is a pointer so that the command stays comparable.
+	Packs *[]digest.Digest `cbor:"2,keyasint,omitempty" since:"14"`
 }
 
 func (*RepositoryDoubt) Kind() Kind { return KindRepositoryDoubt }
 
 func (c *RepositoryDoubt) Check() error {
-	if len(c.Packs) > gallery.MaxDamaged {
+	if c.Packs != nil && len(*c.Packs) > gallery.MaxDamaged {
 		return invalid("packs", "at most %d", gallery.MaxDamaged)
 	}
 	return checkID("store", c.Repository.Store)

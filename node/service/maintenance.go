@@ -41,7 +41,11 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 	if r.Asked != nil {
 		out.Asked = r.Asked.Index
 	}
-	out.Kept = keptNames(v, func(in gallery.RepositoryKey) bool { return in == k })
+	for _, t := range v.Tombstones(k) {
+		if t.Kept {
+			out.Kept++
+		}
+	}
 	if l := r.Last; l != nil {
 		out.Unerased = l.Unerased
 		out.State, out.Reason, out.Message, out.Held = string(l.State), string(l.Reason), l.Message, l.Held()
@@ -53,11 +57,11 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 	return out
 }
 
-// keptNames returns the names of what the kept copies in some repositories belong to.
-func keptNames(v *state.View, in func(gallery.RepositoryKey) bool) []string {
+// keptNames returns the names of what the kept copies in a region belong to.
+func keptNames(v *state.View, region gallery.RegionName) []string {
 	var disks []gallery.DiskID
 	for _, t := range state.Custody(v).Kept() {
-		if in(t.Repository) {
+		if v.Store(t.Repository.Store).Region == region {
 			disks = append(disks, t.Disk)
 		}
 	}
@@ -105,7 +109,7 @@ func worker(s *gallery.Store, r *gallery.Repository) string {
 
 // regionCollection summarizes the latest garbage collection runs, or returns nil if there are none.
 func regionCollection(v *state.View, name gallery.RegionName) *v1.RegionCollection {
-	out := v1.RegionCollection{Kept: keptNames(v, func(k gallery.RepositoryKey) bool { return v.Store(k.Store).Region == name })}
+	out := v1.RegionCollection{Kept: keptNames(v, name)}
 	told := len(out.Kept) > 0
 	eachRepository(v, name, func(s *gallery.Store, r *gallery.Repository) {
 		if r.Claim != nil && !r.Checking {

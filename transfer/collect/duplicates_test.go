@@ -8,7 +8,10 @@ import (
 	"testing"
 
 	"loggia/testing/harness/faults"
+	"loggia/transfer/chunk"
 	"loggia/transfer/index"
+	"loggia/transfer/pack"
+	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -54,15 +57,27 @@ func (g *harness) flip(key string) {
 	g.must(g.Store.Put(g.t.Context(), key, b))
 }
 
-// drop removes a pack from the live segments, as a scrub's repair does.
-func (g *harness) drop(key string) {
+// drop removes a pack from the live segments. With salvage, it first saves the intact chunks, as a repair does.
+func (g *harness) drop(key string, salvage bool) {
 	g.t.Helper()
-	v, w := g.View(), g.Writer(nil)
+	ctx, v, w := g.t.Context(), g.View(), g.Writer(nil)
+	stays := func(p index.Pack) bool { return g.Repo.Keys.Pack(p.Kind, p.Epoch, p.ID) != key }
+	framer := repository.Framer{Writer: w, Encoder: g.Encoder}
+	g.must(v.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
+		if stays(p) || !salvage {
+			return nil
+		}
+		return g.Repo.Salvage(ctx, p, dir, func(chunk.ID) (bool, error) { return true, nil },
+			func(id chunk.ID, data []byte) error { return framer.Add(ctx, p.Kind, id, data) })
+	}))
+	g.must(framer.Flush(ctx))
+	_, err := w.Segment(ctx)
+	g.must(err)
 	var all []int
 	for i := range v.Refs() {
 		all = append(all, i)
 	}
-	add, _, err := w.Rewrite(g.t.Context(), v, all, func(p index.Pack) bool { return g.Repo.Keys.Pack(p.Kind, p.Epoch, p.ID) != key })
+	add, _, err := w.Rewrite(ctx, v, all, stays)
 	g.must(err)
 	g.must(w.Close())
 	g.Live = add
@@ -89,7 +104,7 @@ func TestKeepsIntactDuplicate(t *testing.T) {
 			if kept == 0 || len(left) != len(newer)+kept {
 				t.Errorf("%d packs are left, %d of %d older ones and %d newer ones", len(left), kept, len(older), len(newer))
 			}
-			g.drop(bad)
+			g.drop(bad, true)
 			g.check()
 			g.mustCollect()
 			g.check()

@@ -34,6 +34,7 @@ type harness struct {
 	accept  bool
 	purge   bool
 	most    int // Options.MostDead
+	adjust  func(*collect.State)
 
 	condemned struct {
 		collect.Condemned
@@ -74,6 +75,9 @@ func (g *harness) state() collect.State {
 		s.Whole = append(s.Whole, collect.Disk{Name: name, Root: d.Root, Table: d.Table})
 	}
 	slices.SortFunc(s.Whole, func(a, b collect.Disk) int { return a.Root.Compare(b.Root) })
+	if g.adjust != nil {
+		g.adjust(&s)
+	}
 	return s
 }
 

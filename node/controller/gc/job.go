@@ -159,7 +159,8 @@ func (j *job) fill(to *gallery.Collection, r collect.Report) {
 
 // sparedText names packs that stay, as far as a report has room.
 func sparedText(keys []string) string {
-	return gallery.ErrorText("these packs stay until the data that versions need from them is intact elsewhere: " + strings.Join(keys, ", "))
+	const why = "these packs stay until the data that versions need from them is intact elsewhere: "
+	return gallery.ErrorText(why + strings.Join(keys, ", "))
 }
 
 // newRun returns a run under the job's lease, and a function that closes it.

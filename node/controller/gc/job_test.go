@@ -11,6 +11,7 @@ import (
 	"loggia/blobstore/limit"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/collect"
@@ -136,6 +137,34 @@ func TestDamagedDuplicateIsReported(t *testing.T) {
 	r.step() // a second run must not count it again
 	if c := r.Row().Checked; c.Found.Damaged != 1 || len(c.Damaged) != 1 {
 		t.Errorf("after the next run checks stand at %+v", c)
+	}
+}
+
+// A duplicate that is already marked for deletion stays if the live copy is damaged during the grace period.
+func TestSweepSparesWhatLaterDamageNeeds(t *testing.T) {
+	r := newHarness(t)
+	random := servetest.Random(t)
+	d := servetest.Solid(random, 2<<20)
+	r.Publish(1, d)
+	older, _ := r.Objects("p/")
+	r.Publish(2, d)
+	both, _ := r.Objects("p/")
+	r.Publish(3, servetest.Solid(random, 1<<20))
+	r.Remove(3)
+	r.step()
+	list, err := collect.ReadList(t.Context(), r.Repo, r.Row().Condemned.Claim, r.Row().Condemned.List)
+	r.Must(err)
+	if !list.Contains(strings.TrimPrefix(older[0], r.Repo.Keys.Prefix())) {
+		t.Fatal("the duplicate is not marked")
+	}
+	newer := both[1-slices.Index(both, older[0])]
+	r.Flip(newer)
+	object, err := r.Repo.Keys.Parse(newer)
+	r.Must(err)
+	r.Do(&command.ReplicaDamaged{Replica: r.Replica(1).Key, Store: r.Key.Store, Packs: []digest.Digest{object.ID}})
+	r.step()
+	if left, _ := r.Objects("p/"); !slices.Equal(left, both) || !strings.Contains(r.Row().Last.Message, older[0]) {
+		t.Errorf("left %q, want %q; %+v", left, both, r.Row().Last)
 	}
 }
 

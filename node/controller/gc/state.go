@@ -64,7 +64,7 @@ func State(v *state.View, k gallery.RepositoryKey) collect.State {
 		}
 	}
 	for _, t := range v.Tombstones(k) {
-		s.Open = append(s.Open, t.Epochs...)
+		s.Open = append(s.Open, t.Epochs()...)
 		switch x := (collect.Disk{Name: string(t.Disk), Root: t.Root, Table: t.Table}); {
 		case t.Root.IsZero():
 		case t.Kept:

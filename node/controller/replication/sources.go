@@ -103,7 +103,9 @@ func (f *Finder) regionCanSupply(v *state.View, rows []*gallery.Replica, target 
 // Holders returns every source that has, or once had, a complete replica of the disk, nearest first. That includes kept
 // copies.
 func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) (out []replicate.Source) {
-	rows := slices.DeleteFunc(v.ReplicasOfDisk(disk.ID), func(r *gallery.Replica) bool { return !r.Whole() && !r.Remains() || r.Key == but })
+	rows := slices.DeleteFunc(v.ReplicasOfDisk(disk.ID), func(r *gallery.Replica) bool {
+		return !r.Whole() && !r.Remains() || r.Key == but
+	})
 	for _, t := range state.Custody(v).KeptOfDisk(disk.ID) {
 		if k := t.Repository; !t.Root.IsZero() {
 			rows = append(rows, &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk.ID, Region: v.Store(k.Store).Region, Slot: k.Slot},

@@ -1,6 +1,7 @@
 package scrub
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"log/slog"
@@ -214,13 +215,18 @@ func TestLastReplicaIsKept(t *testing.T) {
 	r.wantHealthy(1)
 }
 
-// A last replica's damaged pack leaves the index if an intact pack has its chunks (D9). If both are damaged, both stay,
-// because they may be damaged in different places (D11).
+// A last replica's damaged pack leaves the index if an intact pack has its chunks (D9). If a chunk is damaged in both,
+// both stay (D11).
 func TestLastReplicaWithDuplicatePack(t *testing.T) {
 	for name, both := range map[string]bool{"the other is sound": false, "both are damaged": true} {
 		t.Run(name, func(t *testing.T) {
 			r := newHarness(t)
-			d := servetest.NewDisk(servetest.Random(t), 2<<20)
+			d := servetest.Solid(servetest.Random(t), 2<<20)
+			damage := func(key string) { // the same chunk in any pack
+				b := r.get(key)
+				b[bytes.Index(b, d[1000:1032])] ^= 1
+				r.put(key, b)
+			}
 			r.publish(1, d, false)
 			older := r.keys("p/")
 			r.Live = nil // hide the first publish from the second
@@ -231,10 +237,10 @@ func TestLastReplicaWithDuplicatePack(t *testing.T) {
 			}
 			c := r.checker(1)
 			c.o.Period = day // every pass reads everything
-			r.Flip(newer[0]) // lookups find this one first
+			damage(newer[0]) // lookups find this one first
 			want := gallery.CheckCounts{Damaged: 1}
 			if both {
-				r.Flip(older[0])
+				damage(older[0])
 				want.Damaged = 2
 			}
 			x := r.mustStep(c)

@@ -48,7 +48,8 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 		return err
 	}
 	if j.broken = len(j.packs)+len(j.affected) > 0; j.broken {
-		if err := errors.Join(gc.ReportDamage(ctx, j.o.State, j.o.Reports, j.key, claim, j.damaged()), j.markAffected(ctx, claim)); err != nil {
+		err := gc.ReportDamage(ctx, j.o.State, j.o.Reports, j.key, claim, j.damaged())
+		if err = errors.Join(err, j.markAffected(ctx, claim)); err != nil {
 			return err
 		}
 	}

@@ -131,7 +131,8 @@ func (j *job) rewriteRecords(ctx context.Context, claim uint64) error {
 	defer w.Close()
 	live := stores.Refs(v.Repository(j.key).Segments)
 	for _, h := range lost {
-		if err := w.PutVersion(repository.Version{Root: h.disk.Root, Table: h.disk.Table, Length: h.disk.Size, Segments: live}); err != nil {
+		record := repository.Version{Root: h.disk.Root, Table: h.disk.Table, Length: h.disk.Size, Segments: live}
+		if err := w.PutVersion(record); err != nil {
 			return err
 		}
 	}

@@ -117,7 +117,7 @@ func TestUnreadDuplicateReplacesNothing(t *testing.T) {
 	r.put(newer, b)
 	object, err := r.Repo.Keys.Parse(older)
 	r.Must(err)
-	r.Do(&command.RepositoryDoubt{Repository: r.Key, Packs: []digest.Digest{object.ID}})
+	r.Do(&command.RepositoryDoubt{Repository: r.Key, Packs: &[]digest.Digest{object.ID}})
 	c := r.checker(1)
 	c.o.Period = 0
 	if x := r.mustStep(c); x.Found.Damaged != 2 || x.Message != "" {

@@ -110,7 +110,9 @@ func (r *replacer) walk(ctx context.Context, lack func(*gallery.Disk, chunk.ID, 
 	defer func() { err = errors.Join(err, seen.Close()) }()
 	r.readable = true
 	for _, h := range r.affected {
-		entered, readable, err := walkLacking(ctx, r.w, h.disk, seen, func(id chunk.ID, kind pack.Kind) error { return lack(h.disk, id, kind) })
+		entered, readable, err := walkLacking(ctx, r.w, h.disk, seen, func(id chunk.ID, kind pack.Kind) error {
+			return lack(h.disk, id, kind)
+		})
 		if err = errors.Join(err, addAll(seen, entered)); err != nil {
 			return err
 		}

@@ -108,7 +108,7 @@ func unindexedEpochs(v *state.View, disk gallery.DiskID, k gallery.RepositoryKey
 	}
 	for _, t := range state.Custody(v).KeptOfDisk(disk) {
 		if t.Repository == k {
-			epochs = append(epochs, t.Epochs...)
+			epochs = append(epochs, t.Epochs()...)
 		}
 	}
 	return epochs

@@ -23,16 +23,24 @@ func (l *Lease) Confirm(ctx context.Context, state raftclient.State, reports raf
 	if !repository.Unreadable(err) {
 		return err
 	}
-	doubt := &command.RepositoryDoubt{Repository: l.s.repo.key}
+	var packs []digest.Digest
 	version := raftclient.ClusterVersion(state)
 	if version >= feature.DamageByReplica {
 		for _, p := range lost[:min(len(lost), gallery.MaxDamaged)] {
-			doubt.Packs = append(doubt.Packs, p.ID)
+			packs = append(packs, p.ID)
 		}
 	}
-	if len(lost) > 0 && command.Allowed(doubt.Kind(), version) {
-		_, failed := reports.Report(ctx, doubt)
+	if len(lost) > 0 && command.Allowed(command.KindRepositoryDoubt, version) {
+		_, failed := reports.Report(ctx, doubt(l.s.repo.key, packs))
 		err = errors.Join(err, failed)
 	}
 	return fmt.Errorf("%w: it has lost data that was written to it: %v", blobstore.ErrUnavailable, err)
+}
+
+// doubt returns the report of some corrupt or missing packs. Without any, it doubts the whole index.
+func doubt(k gallery.RepositoryKey, packs []digest.Digest) *command.RepositoryDoubt {
+	if len(packs) == 0 {
+		return &command.RepositoryDoubt{Repository: k}
+	}
+	return &command.RepositoryDoubt{Repository: k, Packs: &packs}
 }

@@ -118,7 +118,7 @@ func (q *DamageQueue) flush(ctx context.Context) error {
 		if !q.known(key, report.packs) {
 			var c command.Command = &command.ReplicaDamaged{Replica: key.replica, Store: key.repository.Store, Packs: report.packs}
 			if key.replica == (gallery.ReplicaKey{}) {
-				c = &command.RepositoryDoubt{Repository: key.repository, Packs: report.packs}
+				c = doubt(key.repository, report.packs)
 			}
 			if _, err := q.reports.Report(ctx, c); err != nil && !errors.Is(err, gallery.ErrNotFound) {
 				return err

@@ -72,7 +72,7 @@ func TestPowerCuts(t *testing.T) {
 				s.awaitInstall()
 				delay = 300 * time.Millisecond
 			}
-			time.Sleep(time.Duration(rng.Float64() * float64(delay)))
+			_ = backoff.Sleep(t.Context(), time.Duration(rng.Float64()*float64(delay))) // a random moment
 			s.cut(machines)
 		})
 		s.restart(machines)
@@ -252,7 +252,9 @@ func (s *system) underLoad(rng *rand.Rand, cut func()) {
 func (s *system) awaitInstall() {
 	pattern := filepath.Join(s.dir, host, "images", "*")
 	before, _ := filepath.Glob(pattern)
-	for deadline := time.Now().Add(waitTimeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+	ctx, cancel := context.WithTimeout(s.t.Context(), waitTimeout)
+	defer cancel()
+	for backoff.Sleep(ctx, 5*time.Millisecond) == nil {
 		now, _ := filepath.Glob(pattern)
 		if slices.ContainsFunc(now, func(name string) bool { return !slices.Contains(before, name) }) {
 			return

@@ -13,7 +13,6 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/gallery"
@@ -162,8 +161,8 @@ func collectionTable(all v1.Collections) output.Table {
 		}
 		if x.Reason == "" && x.Unerased != "" {
 			why = "not erased: " + x.Unerased
-		} else if x.Reason == "" && len(x.Kept) > 0 {
-			why = describe.Kept(x.Kept)
+		} else if x.Reason == "" && x.Kept > 0 {
+			why = fmt.Sprintf("replicas kept until another has been read back: %d", x.Kept)
 		}
 		if x.Held {
 			why = "needs operator action: " + why

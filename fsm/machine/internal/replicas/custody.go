@@ -30,7 +30,7 @@ func releaseCopies(tx *state.Tx, disk gallery.DiskID, upTo uint64) {
 		}
 		state.Delete(tx, t)
 		row := *t
-		row.Kept, row.Epochs = false, nil
+		row.Kept, row.Leases = false, nil
 		if !row.Root.IsZero() { // a collection that is under way still keeps the data, and so must not remove the tombstone
 			row.Index, row.Time = tx.Index(), tx.Now()
 		}

@@ -200,8 +200,9 @@ func removeReplica(tx *state.Tx, r *gallery.Replica) {
 				t.Table = r.Table
 			}
 		}
-		if apply.Knows(tx.View, feature.KeptCopies) {
-			t.Kept, t.Epochs = true, endedEpochs(r)
+		t.Kept = apply.Knows(tx.View, feature.KeptCopies)
+		if epochs := endedEpochs(r); t.Kept && len(epochs) > 0 {
+			t.Leases = &epochs
 		}
 		state.Put(tx, t)
 	}

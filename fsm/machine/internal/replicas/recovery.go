@@ -74,8 +74,8 @@ func repositoryDoubt(e *apply.Entry, c *command.RepositoryDoubt) (*apply.None, e
 	if e.Store(c.Repository.Store) == nil {
 		return nil, apply.NotFound("store", c.Repository.Store)
 	}
-	if len(c.Packs) > 0 {
-		queueRepair(e.Tx, c.Repository, c.Packs)
+	if c.Packs != nil && len(*c.Packs) > 0 {
+		queueRepair(e.Tx, c.Repository, *c.Packs)
 		return nil, nil
 	}
 	row := *e.Repository(c.Repository)
