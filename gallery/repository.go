@@ -84,6 +84,7 @@ type Tombstone struct {
 	Kept bool `cbor:"7,keyasint,omitempty" since:"14"`
 	// Leases is set if a kept replica was incomplete; see Epochs. It is a pointer so that Tombstone stays comparable.
 	Leases *[]uint64 `cbor:"8,keyasint,omitempty" since:"14"`
+	Size   int64     `cbor:"9,keyasint,omitempty" since:"14"` // of the disk; zero if Root is zero
 }
 
 // Epochs returns the leases of a kept replica that was incomplete. No segment lists their packs.

@@ -87,6 +87,7 @@ type assigner struct {
 	number    uint64
 	inDamaged bool  // the current pack is damaged
 	found     int64 // required chunks that were assigned so far
+	allowance int64 // bytes of dead packs that the deleted disks with damaged trees can still explain
 }
 
 // assignAll gives each live chunk to the first pack that lists it, so that packs with only duplicates become dead. It
@@ -98,6 +99,9 @@ func (r *Run) assignAll(ctx context.Context) (*assignment, error) {
 		packs: idset.New(r.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
 		purge: r.Purge, deadLimit: r.MostDead,
 	}}
+	for d := range m.unreadable {
+		a.allowance += 2 * d.Size // its packs may hold other garbage too
+	}
 	err := r.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
 	a.written = a.number
 	skipped := false
@@ -180,7 +184,9 @@ func (a *assigner) markDead(segment int, packID chunk.ID, p index.Pack, c conten
 	if len(a.dead) >= a.deadLimit || !a.replace(segment) {
 		return false
 	}
-	if !c.explained {
+	if !c.explained && a.allowance > 0 {
+		a.allowance -= p.Size
+	} else if !c.explained {
 		a.unexplained++
 	}
 	a.dead[packID] = &dead{Pack: p, segment: segment, shared: c.shared, garbage: c.dead}

@@ -66,7 +66,7 @@ func (g *harness) remove(name string) {
 	g.t.Helper()
 	d := g.disks[name]
 	delete(g.disks, name)
-	g.deleted = append(g.deleted, collect.Disk{Name: name, Root: d.Root, Table: d.Table})
+	g.deleted = append(g.deleted, collect.Disk{Name: name, Root: d.Root, Table: d.Table, Size: d.bytes.Size()})
 }
 
 func (g *harness) state() collect.State {

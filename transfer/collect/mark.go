@@ -17,6 +17,7 @@ import (
 type Disk struct {
 	Name        string
 	Root, Table digest.Digest // Table is zero if it is unknown
+	Size        int64         // of a deleted disk, or 0; it limits the garbage that an unreadable tree explains
 }
 
 // State is a snapshot of the cluster state for one repository.
@@ -54,12 +55,13 @@ type marks struct {
 	deleted    *idset.Set        // chunks and nodes of deleted replicas, except subtrees in seen
 	roots      map[chunk.ID]bool // of complete and incomplete replicas
 	done       map[Disk]bool     // complete replicas that were marked
+	unreadable map[Disk]bool     // deleted replicas whose trees are damaged
 	required   int64             // chunks of complete replicas, which must all exist
 }
 
 func newMarks(dir string) *marks {
 	return &marks{live: idset.New(dir, 0), seen: idset.New(dir, 1<<16), seenWanted: idset.New(dir, 1<<14), deleted: idset.New(dir, 1<<16),
-		roots: make(map[chunk.ID]bool), done: make(map[Disk]bool)}
+		roots: make(map[chunk.ID]bool), done: make(map[Disk]bool), unreadable: make(map[Disk]bool)}
 }
 
 func (m *marks) close() error {
@@ -88,22 +90,23 @@ func (m *marks) mark(ctx context.Context, v *repository.View, s State) error {
 	for _, d := range s.Wanted {
 		m.roots[d.Root] = true
 	}
-	if err := walkReadable(ctx, v, s.Wanted, m.enterWanted, m.want); err != nil {
+	if err := walkReadable(ctx, v, s.Wanted, m.enterWanted, m.want, map[Disk]bool{}); err != nil {
 		return err
 	}
-	return walkReadable(ctx, v, s.Deleted, m.enterDeleted, m.markDeleted)
+	return walkReadable(ctx, v, s.Deleted, m.enterDeleted, m.markDeleted, m.unreadable)
 }
 
-// walkReadable walks the trees of disks, skipping unreadable parts.
+// walkReadable walks the trees of disks. It skips unreadable parts, and adds their disks to unreadable.
 func walkReadable(ctx context.Context, v *repository.View, disks []Disk,
-	enter func(chunk.ID) (bool, error), each func(chunk.ID) error) error {
-	fault := func(err error) error {
-		if ctx.Err() == nil && repository.Unreadable(err) {
-			return nil
-		}
-		return err
-	}
+	enter func(chunk.ID) (bool, error), each func(chunk.ID) error, unreadable map[Disk]bool) error {
 	for _, d := range disks {
+		fault := func(err error) error {
+			if ctx.Err() == nil && repository.Unreadable(err) {
+				unreadable[d] = true
+				return nil
+			}
+			return err
+		}
 		if d.Root.IsZero() {
 			continue
 		}

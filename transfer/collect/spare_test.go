@@ -2,6 +2,7 @@ package collect_test
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"loggia/blobstore"
@@ -142,5 +143,25 @@ func TestPurgeNamesWhatItCannotErase(t *testing.T) {
 	g.purge = true
 	if r := g.mustCollect(); !slices.Equal(r.Spared, mixed) || !slices.Contains(g.packs(), mixed[0]) {
 		t.Errorf("spared %q, left %q, want %q", r.Spared, g.packs(), mixed)
+	}
+}
+
+// A deleted disk whose tree is lost explains garbage of about its own size, but no more.
+func TestDeletedDiskWithoutItsTree(t *testing.T) {
+	for _, forgotten := range []bool{false, true} {
+		g := newHarness(t, servetest.Memory())
+		g.publish("damaged", g.noise(256<<10))
+		keys, _ := g.keys()
+		g.must(g.Store.Delete(t.Context(), keys[slices.IndexFunc(keys, func(k string) bool { return strings.Contains(k, "/m/") })]))
+		own := g.packs()
+		g.publish("other", g.noise(2<<20))
+		g.remove("damaged")
+		if forgotten {
+			delete(g.disks, "other")
+			_, err := g.collect()
+			wantStop(t, err, collect.ErrUnaccounted)
+		} else if g.mustCollect(); slices.Contains(g.packs(), own[0]) {
+			t.Error("its pack is left")
+		}
 	}
 }

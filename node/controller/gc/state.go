@@ -65,7 +65,7 @@ func State(v *state.View, k gallery.RepositoryKey) collect.State {
 	}
 	for _, t := range v.Tombstones(k) {
 		s.Open = append(s.Open, t.Epochs()...)
-		switch x := (collect.Disk{Name: string(t.Disk), Root: t.Root, Table: t.Table}); {
+		switch x := (collect.Disk{Name: string(t.Disk), Root: t.Root, Table: t.Table, Size: t.Size}); {
 		case t.Root.IsZero():
 		case t.Kept:
 			s.Partial = append(s.Partial, x)

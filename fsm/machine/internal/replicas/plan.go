@@ -199,6 +199,9 @@ func removeReplica(tx *state.Tx, r *gallery.Replica) {
 			if apply.Knows(tx.View, feature.GarbageCollection) {
 				t.Table = r.Table
 			}
+			if apply.Knows(tx.View, feature.KeptCopies) {
+				t.Size = d.Size
+			}
 		}
 		t.Kept = apply.Knows(tx.View, feature.KeptCopies)
 		if epochs := endedEpochs(r); t.Kept && len(epochs) > 0 {
