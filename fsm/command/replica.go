@@ -234,6 +234,9 @@ func (c *ReplicaDamaged) Check() error {
 type ReplicaRepaired struct {
 	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
 	Claim   uint64             `cbor:"2,keyasint"`
+	// Twin, if set, is an intact disk with the same content in that repository. The replica lacks only its frame table, so
+	// its disk gets the twin's. The command then has no effect if another replica is healthy, since that has the old table.
+	Twin gallery.DiskID `cbor:"3,keyasint,omitempty"`
 }
 
 func (*ReplicaRepaired) Kind() Kind { return KindReplicaRepaired }

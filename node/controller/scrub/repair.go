@@ -2,6 +2,7 @@ package scrub
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	v1 "loggia/api/v1"
@@ -9,8 +10,10 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/feature"
 	"loggia/node/controller/gc"
 	"loggia/node/data/stores"
+	"loggia/node/raftclient"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
@@ -44,6 +47,9 @@ func (j *job) repair(ctx context.Context, claim uint64) (err error) {
 			return err
 		}
 	}
+	if err := j.takeTables(ctx, claim); err != nil {
+		return err
+	}
 	if err := j.rewriteRecords(ctx, claim); err != nil {
 		return err
 	}
@@ -59,6 +65,32 @@ func (j *job) repair(ctx context.Context, claim uint64) (err error) {
 		}
 	}
 	return nil
+}
+
+// takeTables cures the replicas that lack only their frame table, if the same image was published again. A table depends
+// on what the store had at the time, so a second upload need not repeat it.
+func (j *job) takeTables(ctx context.Context, claim uint64) error {
+	if len(j.affected) == 0 || raftclient.ClusterVersion(j.o.State) < feature.DamageByReplica {
+		return nil
+	}
+	intact, reported := map[digest.Digest]gallery.DiskID{}, false
+	for _, h := range holdings(j.o.State.View(), j.key) {
+		if h.replica != nil && h.replica.Whole() && !j.isAffected(h.replica.Key) {
+			intact[h.disk.Root] = h.disk.ID
+		}
+	}
+	for _, h := range j.affected {
+		if twin := intact[h.disk.Root]; h.replica != nil && twin != "" {
+			_, err := j.o.Reports.Report(ctx, &command.ReplicaRepaired{Replica: h.replica.Key, Claim: claim, Twin: twin})
+			if reported = true; err != nil && !errors.Is(err, gallery.ErrNotFound) {
+				return err
+			}
+		}
+	}
+	if !reported {
+		return nil
+	}
+	return j.replace(ctx, claim, true)
 }
 
 // repairIndex replaces the bad segments. It indexes the packs that disks need again, from their own directories.

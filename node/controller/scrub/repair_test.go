@@ -87,6 +87,35 @@ func TestChunkThatIsIntactNowhere(t *testing.T) {
 	r.wantHealthy(1)
 }
 
+// The second upload of an image can have another frame table than the first. It still cures a disk that has lost its trees,
+// unless another replica has them.
+func TestLostTableIsReplacedByPublishingAgain(t *testing.T) {
+	for _, other := range []bool{false, true} {
+		r, base := alone(t)
+		d, before := slices.Concat(base[100<<10:], servetest.Solid(servetest.Random(t), 1<<20)), r.keys("m/")
+		r.publish(2, d, other, r.Disks[1].Root)
+		clear(r.elsewhere) // region a is unreachable
+		for _, key := range r.keys("m/") {
+			if !slices.Contains(before, key) {
+				r.drop(key)
+			}
+		}
+		r.dropCache()
+		c := r.thorough()
+		r.mustStep(c)
+		r.wantDamaged(2)
+		r.publish(3, d, false)
+		lost := r.Disks[2].Table
+		if r.Disks[3].Table == lost {
+			t.Fatal("the uploads have the same table")
+		}
+		x := r.mustStep(c)
+		if now := r.Machine.View().Disk(disk(2)).Table; (now == lost) != other || r.Replica(2).Damaged() != other || (x.Message != "") != other {
+			t.Errorf("another replica: %t; the table is kept: %t; %+v", other, now == lost, x)
+		}
+	}
+}
+
 // A pack stays in the index until its replacement has been read.
 func TestPackStaysIfItsReplacementIsUnreadable(t *testing.T) {
 	r := sound(t)

@@ -91,10 +91,29 @@ func replicaRepaired(e *apply.Entry, c *command.ReplicaRepaired) (*apply.None, e
 		return nil, apply.NotFound("replica", c.Replica)
 	}
 	repo, err := claimedRepository(e.View, r.Repository(), c.Claim)
-	if err == nil && (repo.Repair == nil || repo.Repair.Index <= c.Claim) {
-		clearDamage(e.Tx, r)
+	if err == nil && (repo.Repair == nil || repo.Repair.Index <= c.Claim) && (c.Twin == "" || takeTable(e.Tx, r.Key.Disk, c.Twin)) {
+		clearDamage(e.Tx, e.Replica(c.Replica))
 	}
 	return nil, err
+}
+
+// takeTable gives a disk whose complete replicas are all damaged the frame table of a disk with the same content.
+func takeTable(tx *state.Tx, id, from gallery.DiskID) bool {
+	disk, twin := *tx.Disk(id), tx.Disk(from)
+	all := tx.ReplicasOfDisk(id)
+	if twin == nil || twin.Root != disk.Root || twin.Domain != disk.Domain ||
+		slices.ContainsFunc(all, func(r *gallery.Replica) bool { return r.Whole() && !r.Damaged() }) {
+		return false
+	}
+	disk.Table = twin.Table
+	state.Put(tx, &disk)
+	for _, r := range all {
+		if row := *r; !row.Table.IsZero() {
+			row.Table = twin.Table
+			state.Put(tx, &row)
+		}
+	}
+	return true
 }
 
 func clearDamage(tx *state.Tx, r *gallery.Replica) {
