@@ -203,8 +203,9 @@ fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FU
 
 ##@ Fault injection
 
-simulate: ## simulate clusters with faults in virtual time, with N (200) new seeds
+simulate: ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 200 and 300)
 	@LOGGIA_SEEDS=$(or $(N),200) $(GO) test -tags full -count=1 -timeout 0 -run '^TestModel$$' ./testing/simulation
+	@LOGGIA_SEEDS=$(or $(N),300) $(GO) test -tags full -count=1 -timeout 0 -run '^TestSilentFaults$$' ./testing/simulation
 	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=10 -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
 
 planted: test-mutation
