@@ -105,8 +105,8 @@ type LeaseHistory struct {
 
 // GrantedLease is an entry of a LeaseHistory.
 type GrantedLease struct {
-	Epoch       uint64 `cbor:"1,keyasint"`
-	Maintenance bool   `cbor:"2,keyasint,omitempty"` // for garbage collection or a scrub, not for an upload or a replica
+	Epoch      uint64 `cbor:"1,keyasint"`
+	Collection bool   `cbor:"2,keyasint,omitempty"` // for garbage collection, which writes no checkpoint or version record
 }
 
 // MaxLeaseHistory limits LeaseHistory.Leases. With the default schedules, an idle repository fills it in about 2 months.

@@ -111,7 +111,8 @@ type ReplicaRelease struct {
 }
 
 // ReplicaMarkLost resets a complete replica to Unknown, because some of its objects are lost or damaged. If it was the
-// last complete one, the disk's replicas get the reason NoSource. Its result is the *gallery.Replica.
+// last complete one, the disk's replicas get the reason NoSource. Its result is the *gallery.Replica. Only releases up to
+// 0.5.0 propose it; a repair now leaves the replica complete.
 type ReplicaMarkLost struct {
 	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
 	Reason  gallery.Reason     `cbor:"2,keyasint"`

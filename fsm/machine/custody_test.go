@@ -123,7 +123,7 @@ func TestLeaseHistoryIsBounded(t *testing.T) {
 		r.do(&command.RepositoryClaim{Repository: k, Node: node(1), Lease: lease})
 	}
 	h := state.Custody(r.m.View()).Leases(k)
-	if upload.Maintenance || h.Since != upload.Epoch || len(h.Leases) != gallery.MaxLeaseHistory || !h.Leases[0].Maintenance {
+	if upload.Collection || h.Since != upload.Epoch || len(h.Leases) != gallery.MaxLeaseHistory || !h.Leases[0].Collection {
 		t.Errorf("after the upload %+v: %d leases since %d", upload, len(h.Leases), h.Since)
 	}
 }

@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -93,6 +94,14 @@ func (s *servers) hasScrubbed(t *testing.T, region string) bool {
 	})
 }
 
+// scrubs returns an error unless a scrub of a region finds nothing bad.
+func (s *servers) scrubs(t *testing.T, region string, args ...string) error {
+	if r := s.run(t, append([]string{"verify", "--region", region}, args...)...); r.code != 0 {
+		return fmt.Errorf("%+v", r)
+	}
+	return nil
+}
+
 // Every pack of three regions is damaged, and each chunk is intact in only one. The regions must heal each other, and
 // transfer little more than the damaged frames.
 func TestThreeDamagedRegionsHeal(t *testing.T) {
@@ -156,8 +165,8 @@ func TestThreeDamagedRegionsHeal(t *testing.T) {
 	if moved > needed*11/10 {
 		t.Errorf("the nodes exchanged %d bytes for %d bytes of damaged frames", moved, needed)
 	}
-	for _, region := range regions {
-		check(t, s.user, 0, "--region", region)
+	for _, region := range regions { // only a scrub reads the directories of packs
+		eventually(t, "a clean scrub of "+region, func() error { return s.scrubs(t, region) })
 	}
 	for _, region := range regions {
 		s.ok(t, "operator", "gc", "--region", region)
@@ -207,6 +216,43 @@ func TestStoreRestoredFromAnOlderCopy(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The manual's steps for a store that is put back from a copy, which also has objects that were deleted since.
+func TestRestoredStoreRunbook(t *testing.T) {
+	t.Parallel()
+	s := startServersWith(t, []string{"a", "b"}, nil, quickGC)
+	dir, seed := t.TempDir(), seeded.Seed(t)
+	disk := func(name string, n uint64) string { return image(t, filepath.Join(dir, name), 4, seed+n) }
+	deleted, shared, single := disk("deleted", 0), disk("shared", 1), disk("single", 2)
+	s.ok(t, "publish", deleted, "g/deleted/1.0.0")
+	backup := filepath.Join(dir, "backup")
+	if err := os.CopyFS(backup, os.DirFS(s.store("a"))); err != nil {
+		t.Fatal(err)
+	}
+	s.ok(t, "version", "delete", "g/deleted/1.0.0")
+	s.ok(t, "operator", "gc", "--region", "a")
+	s.ok(t, "publish", shared, "g/shared/1.0.0", "--regions", "a,b", "--wait", "all")
+	s.ok(t, "publish", single, "g/single/1.0.0")
+
+	s.daemons["a"].stop(t)
+	if err := errors.Join(os.RemoveAll(s.store("a")), os.Rename(backup, s.store("a"))); err != nil {
+		t.Fatal(err)
+	}
+	s.begin("a")
+	s.ready(t, "a")
+	check(t, s.user, 9, "--region", "a", "--repair")
+	if r := s.says(t, "doctor", 1, "g/single/1.0.0"); strings.Contains(r.out, "g/shared") {
+		t.Errorf("doctor names a version that another region has:\n%s", r.out)
+	}
+	s.ok(t, "publish", single, "g/single/1.0.1")
+	eventually(t, "a clean scrub", func() error { return s.scrubs(t, "a", "--repair") })
+	s.pullsAs(t, "g/single/1.0.0", single)
+	s.ok(t, "operator", "gc", "--region", "a")
+	if left := holders(t, s.store("a"), sample(t, deleted, mib)); len(left) > 0 {
+		t.Errorf("the deleted version's data is still in %v", left)
+	}
+	s.says(t, "doctor", 0)
 }
 
 // A read-back needs no free space. If it finds damage in a full store, the removed replica stays until there is space for
@@ -328,7 +374,7 @@ func TestUpgradeSavesUnindexedData(t *testing.T) {
 		upgrade(t, s, 1)
 		healed(t, s, disk)
 	})
-	t.Run("then verify --repair, as the release advises", func(t *testing.T) {
+	t.Run("then verify --repair as the release advises", func(t *testing.T) {
 		s, disk := twoBadFrames(t)
 		for _, region := range s.regions {
 			s.run(t, "verify", "--region", region, "--repair")

@@ -204,8 +204,9 @@ func (s *silentStore) stored(key string) []byte {
 		return nil
 	}
 	defer body.Close()
-	data, _ := io.ReadAll(body) // from memory
-	return data
+	data := bytes.NewBuffer(make([]byte, 0, len(s.packs[key].bytes)+bytes.MinRead))
+	_, _ = data.ReadFrom(body) // from memory
+	return data.Bytes()
 }
 
 // eachCopy reads a pack, and reports for each of its chunks whether its frame and the directory are intact.

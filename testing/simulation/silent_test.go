@@ -35,6 +35,8 @@ const (
 	durable property = "an acknowledged publish has stored its data"
 	freed   property = "garbage is freed"
 
+	explained property = "a fault of a store is not an internal error"
+
 	scrubPeriod = 3 * time.Minute
 )
 
@@ -60,6 +62,8 @@ type rot struct {
 	versions []*entry
 	serial   int
 	damaged  int // objects
+
+	unfinished []string // uploads, which keep their data for a day
 }
 
 func newRot(t *testing.T, seed uint64) *rot {
@@ -114,6 +118,9 @@ func (s *rot) try(region, what string, do func(context.Context, *client.Client) 
 	if what != "" {
 		s.note("%s in %s: %v", what, region, err)
 	}
+	if errors.Is(err, gallery.ErrInternal) {
+		s.t.Errorf("violated: %s: %s: %v", explained, what, err)
+	}
 	return err
 }
 
@@ -138,6 +145,7 @@ func (s *rot) publish(d servetest.Disk, home string, everywhere bool) error {
 		u, res, err := cl.PublishDisk(ctx, func(context.Context, bool) (v1.UploadRequest, error) { return request, nil }, d,
 			publish.Options{Pool: buffer.New(32 << 20), Workers: 2, TempDir: s.dir}, func(string) {})
 		if err != nil {
+			s.unfinished = append(s.unfinished, request.ID)
 			return err
 		}
 		v := v1.Version{Gallery: "g", Image: "i", Name: e.name, Location: home, Disks: []v1.Disk{{LUN: gallery.LUNOS, Disk: u.Disk}}}
@@ -413,6 +421,9 @@ func (s *rot) settle() {
 			store.hidden, store.cutting, store.losing = nil, nil, nil
 		}
 	})
+	for _, id := range s.unfinished {
+		_ = s.try("a", "abandon an upload", func(ctx context.Context, cl *client.Client) error { return cl.AbandonUpload(ctx, id) })
+	}
 	for _, e := range slices.Clone(s.versions) {
 		if s.o.needs[e.name] == nil { // its data may be gone for good
 			s.versions = slices.DeleteFunc(s.versions, func(o *entry) bool { return o == e })
@@ -432,9 +443,13 @@ func (s *rot) settle() {
 		s.t.Fatalf("violated: %s: after garbage collection: %v", heals, err)
 	}
 	for _, e := range s.versions {
-		region := s.holders()[e.name][0][:1]
-		if err := s.try(region, "", func(ctx context.Context, cl *client.Client) error { return s.same(ctx, cl, e) }); err != nil {
-			s.t.Fatalf("violated: %s: %s in %s: %v", identical, e.name, region, err)
+		var err error
+		for region := ""; region == "" || err != nil && region != s.holders()[e.name][0][:1]; { // retention may remove that replica
+			region = s.holders()[e.name][0][:1]
+			err = s.try(region, "", func(ctx context.Context, cl *client.Client) error { return s.same(ctx, cl, e) })
+		}
+		if err != nil {
+			s.t.Fatalf("violated: %s: %s: %v", identical, e.name, err)
 		}
 	}
 	s.note("checked %d deletions of packs with needed chunks", s.o.checked)

@@ -196,3 +196,46 @@ func TestReadRepairsCorruption(t *testing.T) {
 		c.awaitReplica(0, e, "a", "Failed", "Damaged")
 	})
 }
+
+// A publish sends again what a store has acknowledged and lost. It fails if the store loses everything (D1, D12).
+func TestPublishToAStoreThatLosesWrites(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := found(t, 1, "a1", "b1")
+		c.prepare()
+		cl := c.client("a")
+		defer cl.Close()
+		c.publishTo(cl, 1, "a")
+		store, packs := c.regions["a"].store, ""
+		c.eachObject(byte(pack.Data), func(_ blobstore.Store, key string) error {
+			packs = key[:strings.Index(key, "/p/")+3]
+			return nil
+		})
+		store.Add(faults.Rule{Op: faults.Put, Prefix: packs, Lost: true, Count: 2})
+		c.require(c.same(t.Context(), cl, c.publishTo(cl, 2, "a")))
+
+		store.Add(faults.Rule{Op: faults.Put, Prefix: packs, Lost: true})
+		p := &person{c: c, region: "a", r: rand.New(rand.NewPCG(1, 3)), book: &book{}, serial: 3, targets: []string{"a"}}
+		if err := p.publish(t.Context(), cl); !errors.Is(err, gallery.ErrVerification) || !strings.Contains(err.Error(), "keeps losing") {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
+// A publish that finds a corrupt segment has the index rebuilt, and succeeds.
+func TestPublishWithACorruptIndex(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := found(t, 1, "a1", "b1")
+		c.prepare()
+		cl := c.client("a")
+		defer cl.Close()
+		first := c.publishTo(cl, 1, "a")
+		c.eachObject('i', c.corruptObject)
+		m, cache := c.nodes[0], c.nodes[0].Dir().Cache()
+		c.stop(m)
+		c.require(os.RemoveAll(cache))
+		c.start(m)
+		c.ready(m)
+		c.require(c.same(t.Context(), cl, c.publishTo(cl, 2, "a")))
+		c.require(c.same(t.Context(), cl, first))
+	})
+}

@@ -144,9 +144,8 @@ func (l *listing) foreignWriter(o repository.Object) bool {
 	if s.Leases == nil || o.Epoch <= s.LeasesSince || o.Epoch > s.Index {
 		return false
 	}
-	maintenance, granted := s.Leases[o.Epoch]
-	return !granted || maintenance &&
-		(o.Kind == 'u' || o.Kind == 'v' && !slices.ContainsFunc(s.Deleted, func(d Disk) bool { return d.Root == o.ID }))
+	collection, granted := s.Leases[o.Epoch]
+	return !granted || collection && (o.Kind == 'u' || o.Kind == 'v')
 }
 
 // statUnlisted looks up the live packs that the listing omitted, because listings can lag.

@@ -33,8 +33,8 @@ type State struct {
 	// chunks are kept, so their trees must be readable.
 	Partial []Disk
 	Damaged []digest.Digest // packs that are known to be corrupt or missing
-	// Leases has the epochs above LeasesSince that this cluster granted for the repository: true for garbage collection
-	// and scrubs, false for transfers. If it is nil, all epochs count as this cluster's.
+	// Leases has the epochs above LeasesSince that this cluster granted for the repository: true for garbage collection,
+	// false for transfers and scrubs. If it is nil, all epochs count as this cluster's.
 	Leases      map[uint64]bool
 	LeasesSince uint64
 }

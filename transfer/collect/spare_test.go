@@ -71,10 +71,10 @@ func TestUnreadableUnindexedPackStays(t *testing.T) {
 // Objects under a lease that this cluster never granted stop a run, unless they are older than the history of leases.
 func TestObjectsOfAnotherWriter(t *testing.T) {
 	for name, c := range map[string]struct {
-		granted, maintenance, old, accept, stops bool
+		granted, collection, old, accept, stops bool
 	}{
 		"no such lease":           {stops: true},
-		"the lease of a scrub":    {granted: true, maintenance: true, stops: true},
+		"the lease of a GC run":   {granted: true, collection: true, stops: true},
 		"an abandoned upload":     {granted: true},
 		"before the history":      {old: true},
 		"accepted by an operator": {accept: true},
@@ -90,7 +90,7 @@ func TestObjectsOfAnotherWriter(t *testing.T) {
 			g.adjust = func(s *collect.State) {
 				s.LeasesSince, s.Leases = since, map[uint64]bool{}
 				if c.granted {
-					s.Leases[epoch] = c.maintenance
+					s.Leases[epoch] = c.collection
 				}
 				if c.old {
 					s.LeasesSince = epoch

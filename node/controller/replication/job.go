@@ -174,7 +174,7 @@ func (j *job) copy(
 	row := v.Repository(g.Replica.Repository())
 	view, err := o.Repos.Open(ctx, row)
 	if err != nil {
-		return err
+		return stores.ReportIndex(ctx, o.State, o.Reports, row, err)
 	}
 	defer view.Release()
 	// The writer outlives ctx, so that received data can be flushed after a pause.

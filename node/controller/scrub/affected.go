@@ -100,7 +100,7 @@ var errLacks = errors.New("the disk lacks a chunk")
 func (j *job) findAffected(ctx context.Context) (err error) {
 	v := j.o.State.View()
 	good, unreadable := j.split(ctx, v.Repository(j.key))
-	if j.affected = nil; len(unreadable) > 0 {
+	if j.affected, j.unaffected = nil, nil; len(unreadable) > 0 {
 		j.affected = holdings(v, j.key)
 		return nil
 	}
@@ -117,6 +117,8 @@ func (j *job) findAffected(ctx context.Context) (err error) {
 			j.affected = append(j.affected, h)
 		} else if err = errors.Join(err, addAll(intact, entered)); err != nil {
 			return err
+		} else {
+			j.unaffected = append(j.unaffected, h)
 		}
 	}
 	return nil

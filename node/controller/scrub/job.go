@@ -43,6 +43,7 @@ type job struct {
 	broken     bool                      // something needs repair
 	incomplete bool                      // packs may lack some that are known to be bad
 	affected   []holding                 // what needs chunks that no intact pack has
+	unaffected []holding                 // the others, when affected was set
 	repaired   int64                     // replicas
 	lastReport time.Time
 	latest     v1.CheckProgress

@@ -47,7 +47,11 @@ func (j *job) repair(ctx context.Context, claim uint64) (err error) {
 			return err
 		}
 	}
-	if err := j.takeTables(ctx, claim); err != nil {
+	cured, err := j.takeTables(ctx, claim)
+	if err == nil && (cured || len(j.affected) == 0 && len(j.packs) > 0) { // by a publish, so that the bad packs can go
+		err = j.replace(ctx, claim, true)
+	}
+	if err != nil {
 		return err
 	}
 	if err := j.rewriteRecords(ctx, claim); err != nil {
@@ -69,28 +73,25 @@ func (j *job) repair(ctx context.Context, claim uint64) (err error) {
 
 // takeTables cures the replicas that lack only their frame table, if the same image was published again. A table depends
 // on what the store had at the time, so a second upload need not repeat it.
-func (j *job) takeTables(ctx context.Context, claim uint64) error {
-	if len(j.affected) == 0 || raftclient.ClusterVersion(j.o.State) < feature.DamageByReplica {
-		return nil
+func (j *job) takeTables(ctx context.Context, claim uint64) (some bool, _ error) {
+	if raftclient.ClusterVersion(j.o.State) < feature.DamageByReplica {
+		return false, nil
 	}
-	intact, reported := map[digest.Digest]gallery.DiskID{}, false
-	for _, h := range holdings(j.o.State.View(), j.key) {
-		if h.replica != nil && h.replica.Whole() && !j.isAffected(h.replica.Key) {
+	intact := map[digest.Digest]gallery.DiskID{}
+	for _, h := range j.unaffected {
+		if h.replica != nil && h.replica.Whole() {
 			intact[h.disk.Root] = h.disk.ID
 		}
 	}
 	for _, h := range j.affected {
 		if twin := intact[h.disk.Root]; h.replica != nil && twin != "" {
 			_, err := j.o.Reports.Report(ctx, &command.ReplicaRepaired{Replica: h.replica.Key, Claim: claim, Twin: twin})
-			if reported = true; err != nil && !errors.Is(err, gallery.ErrNotFound) {
-				return err
+			if some = true; err != nil && !errors.Is(err, gallery.ErrNotFound) {
+				return false, err
 			}
 		}
 	}
-	if !reported {
-		return nil
-	}
-	return j.replace(ctx, claim, true)
+	return some, nil
 }
 
 // repairIndex replaces the bad segments. It indexes the packs that disks need again, from their own directories.

@@ -66,10 +66,11 @@ func (c *Checker) countRetry(k gallery.RepositoryKey, damageLeft bool) {
 	}
 }
 
-// scheduledPass is pass, but keeps the scheduler's long pause from delaying a queued repair.
+// scheduledPass is pass, but keeps the scheduler's long pause from delaying a repair.
 func (c *Checker) scheduledPass(ctx context.Context, k gallery.RepositoryKey, log *slog.Logger) error {
 	err := c.pass(ctx, k, log)
-	if !errors.Is(err, schedule.ErrLater) || !c.o.State.View().Repository(k).RepairQueued() {
+	v := c.o.State.View()
+	if !errors.Is(err, schedule.ErrLater) || v.Repository(k).Repair == nil && !schedule.Beginnings(v, k.Store)[k].Damaged {
 		return err
 	}
 	_ = backoff.Sleep(ctx, repairSpacing)

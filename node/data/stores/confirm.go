@@ -14,9 +14,12 @@ import (
 	"loggia/transfer/repository"
 )
 
+// ErrLostData wraps blobstore.ErrUnavailable, because the write is worth repeating.
+var ErrLostData = fmt.Errorf("%w: it has lost data that was written to it", blobstore.ErrUnavailable)
+
 // Confirm checks that a store has all objects of a disk that was just written, before its replica is committed (D1). A
 // store may have lost an acknowledged write, or have been restored from an older copy. Confirm then fails with
-// blobstore.ErrUnavailable, and reports the indexed packs that are gone, so that the next attempt writes their chunks.
+// ErrLostData, and reports the indexed packs that are gone, so that the next attempt writes their chunks.
 func (l *Lease) Confirm(ctx context.Context, state raftclient.State, reports raftclient.Reporter,
 	written repository.Tidy, root, table digest.Digest) error {
 	lost, err := l.Sound.Confirm(ctx, written, root, table)
@@ -34,7 +37,20 @@ func (l *Lease) Confirm(ctx context.Context, state raftclient.State, reports raf
 		_, failed := reports.Report(ctx, doubt(l.s.repo.key, packs))
 		err = errors.Join(err, failed)
 	}
-	return fmt.Errorf("%w: it has lost data that was written to it: %v", blobstore.ErrUnavailable, err)
+	return fmt.Errorf("%w: %v", ErrLostData, err)
+}
+
+// ReportIndex takes the error with which a writer failed to open a repository. If a segment is corrupt or missing, it has
+// the index rebuilt and returns ErrLostData. Otherwise it returns err.
+func ReportIndex(ctx context.Context, state raftclient.State, reports raftclient.Reporter, row *gallery.Repository, err error) error {
+	if !repository.Unreadable(err) {
+		return err
+	}
+	if !row.Unsure && command.Allowed(command.KindRepositoryDoubt, raftclient.ClusterVersion(state)) {
+		_, failed := reports.Report(ctx, doubt(row.Key, nil))
+		err = errors.Join(err, failed)
+	}
+	return fmt.Errorf("%w: %v", ErrLostData, err)
 }
 
 // doubt returns the report of some corrupt or missing packs. Without any, it doubts the whole index.

@@ -2,6 +2,7 @@ package upload
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"loggia/gallery"
@@ -63,6 +64,7 @@ func (u *Uploads) closeSuperseded() {
 			delete(u.requested, id)
 		}
 	}
+	maps.DeleteFunc(u.losses, func(id gallery.UploadID, _ int) bool { return view.Upload(id) == nil })
 	u.mu.Unlock()
 	for _, s := range superseded {
 		u.closing.Go(func() { u.shut(s) })

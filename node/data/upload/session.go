@@ -22,6 +22,7 @@ import (
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
 	"loggia/transfer/manifest"
+	"loggia/transfer/repository"
 	"loggia/transfer/wire"
 )
 
@@ -121,7 +122,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	}
 	view, err := u.o.Repos.Open(ctx, v.Repository(up.Repository()))
 	if err != nil {
-		return storeError(err)
+		return storeError(stores.ReportIndex(ctx, u.o.State, u.o.Reports, v.Repository(up.Repository()), err))
 	}
 	bases, err := u.bases(ctx, v, r.Base, up.Target)
 	if err != nil {
@@ -263,11 +264,11 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 			return err
 		}
 		res, err := in.Commit(ctx, root)
-		if err != nil {
-			return err
+		if err == nil {
+			err = s.lease.Confirm(ctx, u.o.State, u.o.Reports, res.Index, res.Root, res.Table)
 		}
-		if err := s.lease.Confirm(ctx, u.o.State, u.o.Reports, res.Index, res.Root, res.Table); err != nil {
-			return err
+		if err != nil {
+			return u.limitLosses(s, err)
 		}
 		done = s
 		if err = u.complete(ctx, s, res, flat); errors.Is(err, gallery.ErrStaleRepository) {
@@ -284,6 +285,25 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 	}
 	u.drop(gallery.UploadID(id), done)
 	return u.ended(id)
+}
+
+// maxLosses is how often a client may send data that the store then lacks, before it gets a final error (D12).
+const maxLosses = 5
+
+var errKeepsLosing = errors.New("the store keeps losing data that it has acknowledged; check it, then run the same command again")
+
+// limitLosses counts a commit that failed because the store lacks data. The client then sends what is missing, unless
+// this has happened too often.
+func (u *Uploads) limitLosses(s *session, err error) error {
+	if !errors.Is(err, stores.ErrLostData) && !repository.Unreadable(err) {
+		return err
+	}
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	if u.losses[s.upload.ID]++; u.losses[s.upload.ID]%maxLosses == 0 {
+		return fmt.Errorf("%w: %w", errKeepsLosing, err)
+	}
+	return err
 }
 
 // ended is Get for a caller that needs the disk. It fails if the upload was abandoned.
@@ -338,13 +358,16 @@ func classify(err error) (gallery.Kind, bool) {
 	switch {
 	case is(intake.ErrRoot, intake.ErrUnresolved):
 		return gallery.ErrVerification, true
+	case is(errKeepsLosing):
+		return gallery.ErrVerification, false
 	case is(refusals...):
 		return gallery.ErrInvalid, true
 	case is(wire.ErrTruncated, context.Canceled):
 		return gallery.ErrUnavailable, true
 	case is(blobstore.ErrFull):
 		return gallery.ErrLimit, false
-	case is(blobstore.ErrUnavailable, blobstore.ErrThrottled, blobstore.ErrForbidden, blobstore.ErrDamaged):
+	case is(blobstore.ErrUnavailable, blobstore.ErrThrottled, blobstore.ErrForbidden, blobstore.ErrDamaged),
+		is(repository.ErrMissing, repository.ErrDamaged):
 		return gallery.ErrUnavailable, false
 	}
 	return gallery.ErrInternal, false

@@ -92,6 +92,7 @@ type Uploads struct {
 	closing  sync.WaitGroup // sessions that are closing in the background
 
 	requested map[gallery.UploadID]time.Time // the last request for an upload; see Confirm
+	losses    map[gallery.UploadID]int       // commits at which the store lacked data; see limitLosses
 }
 
 type grant struct {
@@ -121,7 +122,8 @@ type session struct {
 // New returns an Uploads without sessions. The caller must call Run.
 func New(o Options) *Uploads {
 	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{},
-		renewing: map[gallery.UploadID]bool{}, requested: map[gallery.UploadID]time.Time{}, slots: admission.New(sessionLimits)}
+		renewing: map[gallery.UploadID]bool{}, requested: map[gallery.UploadID]time.Time{}, losses: map[gallery.UploadID]int{},
+		slots: admission.New(sessionLimits)}
 }
 
 // Run closes idle sessions until ctx ends, and then closes all sessions.

@@ -47,6 +47,8 @@ type Rule struct {
 	// For Get and Put: the byte at Flip (from 0, counted in what is read or written) is inverted.
 	Damage bool
 	Flip   int64
+	// For Put: the call succeeds and stores nothing.
+	Lost bool
 	// For List: Err comes after this many objects.
 	After int
 }
@@ -156,7 +158,12 @@ func (s *Store) do(ctx context.Context, op Op, key string, call func(Rule) error
 
 // Put implements blobstore.Store.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
-	return s.do(ctx, Put, key, func(r Rule) error { return s.next.Put(ctx, key, r.damaged(data)) })
+	return s.do(ctx, Put, key, func(r Rule) error {
+		if r.Lost {
+			return nil
+		}
+		return s.next.Put(ctx, key, r.damaged(data))
+	})
 }
 
 // PutIfAbsent implements blobstore.ConditionalPutter, or returns ErrUnsupported if the wrapped store does not. The

@@ -64,7 +64,7 @@ func CheckNothingKept(view *state.View, s *gallery.Store) error {
 }
 
 // RecordLease adds the lease that this entry grants to a repository's history.
-func RecordLease(tx *state.Tx, k gallery.RepositoryKey, maintenance bool) {
+func RecordLease(tx *state.Tx, k gallery.RepositoryKey, collection bool) {
 	if !apply.Knows(tx.View, feature.LeaseHistory) {
 		return
 	}
@@ -72,6 +72,6 @@ func RecordLease(tx *state.Tx, k gallery.RepositoryKey, maintenance bool) {
 	if len(row.Leases) >= gallery.MaxLeaseHistory {
 		row.Since, row.Leases = row.Leases[0].Epoch, row.Leases[1:]
 	}
-	row.Leases = slices.Concat(row.Leases, []gallery.GrantedLease{{Epoch: tx.Index(), Maintenance: maintenance}})
+	row.Leases = slices.Concat(row.Leases, []gallery.GrantedLease{{Epoch: tx.Index(), Collection: collection}})
 	state.Put(tx, &row)
 }

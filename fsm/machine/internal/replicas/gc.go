@@ -24,7 +24,7 @@ func repositoryClaim(e *apply.Entry, c *command.RepositoryClaim) (*gallery.Repos
 	}
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}
 	row.Checking = c.Checking
-	RecordLease(e.Tx, c.Repository, true)
+	RecordLease(e.Tx, c.Repository, !c.Checking)
 	state.Put(e.Tx, &row)
 	return withoutSegments(&row), nil
 }
