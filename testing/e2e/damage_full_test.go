@@ -247,8 +247,9 @@ func TestRestoredStoreRunbook(t *testing.T) {
 	}
 	s.ok(t, "publish", single, "g/single/1.0.1")
 	eventually(t, "a clean scrub", func() error { return s.scrubs(t, "a", "--repair") })
+	s.fails(t, 1, []string{"unexplained"}, "operator", "gc", "--region", "a")
+	s.ok(t, "operator", "gc", "--region", "a", "--accept-unexplained")
 	s.pullsAs(t, "g/single/1.0.0", single)
-	s.ok(t, "operator", "gc", "--region", "a")
 	if left := holders(t, s.store("a"), sample(t, deleted, mib)); len(left) > 0 {
 		t.Errorf("the deleted version's data is still in %v", left)
 	}
