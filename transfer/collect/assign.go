@@ -59,8 +59,9 @@ type assignment struct {
 	deadLimit   int
 	livePacks   int
 	unexplained int
-	bytes       int64 // total size of the live packs
-	live        int64 // stored bytes of live chunks
+	example     index.Pack // of the unexplained packs
+	bytes       int64      // total size of the live packs
+	live        int64      // stored bytes of live chunks
 }
 
 func (a *assignment) close() error { return a.packs.Close() }
@@ -187,7 +188,7 @@ func (a *assigner) markDead(segment int, packID chunk.ID, p index.Pack, c conten
 	if !c.explained && a.allowance > 0 {
 		a.allowance -= p.Size
 	} else if !c.explained {
-		a.unexplained++
+		a.unexplained, a.example = a.unexplained+1, p
 	}
 	a.dead[packID] = &dead{Pack: p, segment: segment, shared: c.shared, garbage: c.dead}
 	return true

@@ -199,8 +199,10 @@ func (r *Run) account() error {
 			"find it and stop it first. One of them is %s", len(r.alien), r.relative(r.alien[0].Object))
 	}
 	if !r.Accept && float64(r.report.Unaccounted) > unaccountedShare*float64(r.report.Packs) {
+		p := r.assigned.example
 		return stop(ErrUnaccounted, "%d of %d packs are unreferenced, but no deletion, expired claim "+
-			"or compaction explains it; if this is expected, use --accept-unexplained", r.report.Unaccounted, r.report.Packs)
+			"or compaction explains it; if this is expected, use --accept-unexplained. One of them is %s",
+			r.report.Unaccounted, r.report.Packs, r.relative(repository.Object{Kind: byte(p.Kind), Epoch: p.Epoch, ID: p.ID}))
 	}
 	return nil
 }
