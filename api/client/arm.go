@@ -38,7 +38,8 @@ func (c *Client) ARM(ctx context.Context, r ARMRequest, out any) (ARMResponse, e
 	query := url.Values{"api-version": {r.APIVersion}}
 	maps.Copy(query, r.Query)
 	var response ARMResponse
-	err := c.do(ctx, call{method: cmp.Or(r.Method, get), path: r.Path, query: query, in: r.Body, out: out,
+	path := (&url.URL{Path: r.Path}).EscapedPath()
+	err := c.do(ctx, call{method: cmp.Or(r.Method, get), path: path, query: query, in: r.Body, out: out,
 		header: r.If.header(), arm: &response})
 	return response, err
 }

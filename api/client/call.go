@@ -27,7 +27,7 @@ const maxAnswer = 64 << 20
 
 // call describes a request and how to read its response.
 type call struct {
-	method, path string
+	method, path string // path is percent-encoded
 	query        url.Values
 	in           any               // JSON body, or nil
 	body         []byte            // raw body, if in is nil
@@ -85,6 +85,9 @@ func brokenResponse(k call, err error) error {
 
 // open returns a 2xx response. The caller closes its body.
 func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
+	if err := k.checkNames(); err != nil {
+		return nil, err
+	}
 	if k.in != nil {
 		b, err := json.Marshal(k.in)
 		if err != nil {
@@ -195,16 +198,6 @@ func checkResponse(k call, resp *http.Response) (*http.Response, error) {
 	return nil, proxyError(k, resp.StatusCode)
 }
 
-// escape joins path segments, each escaped.
-func escape(segments ...string) string {
-	var b strings.Builder
-	for _, s := range segments {
-		b.WriteByte('/')
-		b.WriteString(s)
-	}
-	return b.String()
-}
-
 const (
 	get    = http.MethodGet
 	put    = http.MethodPut
@@ -227,6 +220,9 @@ type timedBody struct {
 
 // stream sends a request to one node and returns the response body, with a stall timeout.
 func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser, error) {
+	if err := k.checkNames(); err != nil {
+		return nil, err
+	}
 	k.content = true
 	ctx, cancel := context.WithCancel(ctx)
 	t := time.AfterFunc(stallTimeout, cancel)

@@ -119,7 +119,7 @@ func New(o Options) (*Client, error) {
 	}
 	c.transport.dial, c.transport.idleTimeout = o.Dial, o.IdleTimeout
 	c.transport.trust(roots)
-	c.http = &http.Client{Transport: &c.transport}
+	c.http = &http.Client{Transport: &c.transport, CheckRedirect: sameResource}
 	return c, nil
 }
 
@@ -152,7 +152,8 @@ func (c *Client) base(n int64) *url.URL {
 // request builds a request for one address.
 func (c *Client) request(ctx context.Context, base *url.URL, method, path string, query url.Values) (*http.Request, error) {
 	u := *base
-	u.Path = path
+	u.RawPath = path
+	u.Path, _ = url.PathUnescape(path) // the client has escaped it
 	u.RawQuery = c.scoped(path, query).Encode()
 	req, err := http.NewRequestWithContext(ctx, method, u.String(), nil)
 	if err != nil {

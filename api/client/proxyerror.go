@@ -40,6 +40,8 @@ func proxyError(k call, status int) error {
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy; check that it can reach a node"}
 	case http.StatusRequestEntityTooLarge:
 		advice = fmt.Sprintf("a proxy refused a request body of %d bytes; remove its limit (nginx: client_max_body_size 0)", len(k.body))
+	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
+		advice = "a redirect must keep HTTPS, the method, the path and the query; " + advice
 	case http.StatusRequestURITooLong, http.StatusRequestHeaderFieldsTooLarge:
 		advice = "raise the proxy's limit on request headers (nginx: large_client_header_buffers)"
 	case http.StatusUnauthorized, http.StatusForbidden, http.StatusProxyAuthRequired:
