@@ -43,6 +43,24 @@ func TestAdministration(t *testing.T) {
 		s.says(t, "export lab -o json", 0, `"team": "web"`)
 		s.says(t, "image list lab", 0, "web")
 	})
+	t.Run("apply to another subscription", func(t *testing.T) {
+		s.says(t, "acl subscription create copies", 0)
+		for _, declared := range []string{"default", "3f2b8c1e-5d4a-4b6f-9c7e-1a2b3c4d5e6f"} {
+			apply := "apply -f " + file(t, "{subscription: "+declared+", galleries: {copied: }}")
+			s.says(t, apply+" --subscription copies --prune", 2, "omit --prune")
+			s.says(t, apply+" --subscription copies", 0, "overrides")
+		}
+		s.says(t, "gallery show copied", 3)
+		apply := "apply -f " + file(t, "{subscription: copies, galleries: {copied: }}")
+		s.says(t, apply+" --subscription copies --prune", 0, "No changes")
+		s.says(t, apply+" --subscription=", 2, "remove one of them")
+	})
+	t.Run("names with slashes", func(t *testing.T) {
+		s.says(t, "gallery delete prod/images/db/versions/1.0.0", 2)
+		s.says(t, "host delete ../galleries/prod", 2)
+		s.says(t, "apply -f "+file(t, "principals: {/staff/ops: {kind: Group}}"), 0)
+		s.says(t, "acl principal delete /staff/ops", 0)
+	})
 	t.Run("deployments", func(t *testing.T) {
 		const deploy = "deploy -g templates -f ../../docs/examples/templates/gallery.json"
 		named := deploy + " -p " + file(t, `{"parameters": {"galleryName": {"value": "golden"}}}`)

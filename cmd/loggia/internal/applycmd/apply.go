@@ -13,6 +13,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/apply"
+	"loggia/gallery"
 	"loggia/internal/clierr"
 )
 
@@ -29,7 +30,7 @@ func Apply(env *cli.Env) *cobra.Command {
 		Long: `Validate a YAML file, print how the cluster differs from it, and write those differences. A repeat changes
 nothing, and an interrupted run can be repeated. loggia export prints such a file.
 
-A setting that the file omits returns to its default, but only with --prune does an omission enable a principal or
+A setting that the file omits returns to its default, but only with --prune does a missing key enable a principal or
 take it out of a group. Nothing is deleted without --prune, which deletes only inside the declared galleries, and
 never a version or a definition that has one. On a terminal, apply asks before it deletes something, sets a retention
 policy that would, removes a protection, or moves a channel back.
@@ -65,18 +66,15 @@ func runApply(env *cli.Env, cmd *cobra.Command, flags applyFlags) error {
 	if err != nil {
 		return err
 	}
-	selected := env.Conn.Scope.Subscription
-	o, err := connect(env.Conn, cmp.Or(declared.Subscription, selected))
+	subscription, err := targetSubscription(env, cmd, declared.Subscription, flags.prune)
+	if err != nil {
+		return err
+	}
+	o, err := connect(env.Conn, subscription)
 	if err != nil {
 		return err
 	}
 	defer o.Client.Close()
-	if declared.Subscription != "" && cmd.Flags().Changed("subscription") {
-		if same, err := sameSubscription(cmd, env.Conn, o, selected); err != nil || !same {
-			return cmp.Or(err, clierr.Usagef("--subscription %.80q: the file names the subscription %.80q; remove one of them",
-				selected, declared.Subscription))
-		}
-	}
 	plan, err := apply.NewPlan(cmd.Context(), o, declared, flags.prune)
 	if err != nil {
 		return err
@@ -100,6 +98,32 @@ func runApply(env *cli.Env, cmd *cobra.Command, flags applyFlags) error {
 		return errors.Join(err, env.UI.Print(plan, output.Table{}))
 	}
 	return err
+}
+
+// targetSubscription chooses between the subscription that the file declares and the selected one. Only the flag
+// overrides the file, and not with an empty value, which may come from an unset shell variable.
+func targetSubscription(env *cli.Env, cmd *cobra.Command, declared string, prune bool) (string, error) {
+	selected := env.Conn.Scope.Subscription
+	if declared == "" || !cmd.Flags().Changed("subscription") {
+		return cmp.Or(declared, selected), nil
+	}
+	id, err := subscriptionID(cmd, env.Conn, selected)
+	if err != nil {
+		return "", err
+	}
+	switch declaredID, err := subscriptionID(cmd, env.Conn, declared); {
+	case declaredID == id:
+	case err != nil && !errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, gallery.ErrForbidden):
+		return "", err
+	case selected == "":
+		return "", clierr.Usagef(`--subscription "": the file names the subscription %.80q; remove one of them`, declared)
+	case prune:
+		return "", clierr.Usagef("--subscription %.80q: the file names the subscription %.80q, and --prune deletes only there; "+
+			"omit --prune, or change the file's subscription", selected, declared)
+	default:
+		env.UI.Warn(fmt.Sprintf("--subscription %.80q overrides the file's subscription %.80q", selected, declared))
+	}
+	return selected, nil
 }
 
 func execute(ui *output.Printer, cmd *cobra.Command, plan *apply.Plan) error {

@@ -10,6 +10,7 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/apply"
+	"loggia/gallery"
 	"loggia/internal/strictyaml"
 )
 
@@ -22,19 +23,13 @@ func connect(conn *connection.Settings, subscription string) (apply.Options, err
 	return apply.Options{Client: cl, InGroup: inGroup, KeyWait: arm.KeyWaitTimeout}, err
 }
 
-// sameSubscription reports whether another name selects the subscription of o.
-func sameSubscription(cmd *cobra.Command, conn *connection.Settings, o apply.Options, other string) (bool, error) {
-	id, err := o.Client.SubscriptionID(cmd.Context())
+func subscriptionID(cmd *cobra.Command, conn *connection.Settings, name string) (gallery.SubscriptionID, error) {
+	cl, err := conn.ClientIn(arm.Scope{Subscription: name})
 	if err != nil {
-		return false, err
-	}
-	cl, err := conn.ClientIn(arm.Scope{Subscription: other})
-	if err != nil {
-		return false, err
+		return "", err
 	}
 	defer cl.Close()
-	me, err := cl.Me(cmd.Context())
-	return me.Subscription == string(id), err
+	return cl.SubscriptionID(cmd.Context())
 }
 
 func Export(env *cli.Env) *cobra.Command {

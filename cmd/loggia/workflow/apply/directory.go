@@ -173,24 +173,30 @@ func (s *session) isCaller(label string) bool {
 // too, except external users that have only logged in.
 func (s *session) exportPrincipals(ctx context.Context, f *File, all bool) error {
 	d, selected := &s.principals, map[string]bool{}
+	assigned := map[string]bool{}
+	for _, r := range flatten(f, strictyaml.Position{}) {
+		if id := d.id(r.principal); r.kind == kindAssignment {
+			if assigned[id] = true; d.byID[id].ID == "" && id == r.principal {
+				s.notef("principal %s is given by its id, which no other cluster has", id)
+			}
+		}
+	}
+	var unlisted []string // the principals whose groups do not concern the file
 	var add func(id string)
 	add = func(id string) {
 		if p, known := d.byID[id]; known && !selected[id] {
 			selected[id] = true
+			if !all && len(p.Groups) > 0 && !d.inAnyGroup(id, assigned) {
+				unlisted = append(unlisted, id)
+				return
+			}
 			for _, group := range p.Groups {
 				add(group)
 			}
 		}
 	}
-	for _, r := range flatten(f, strictyaml.Position{}) {
-		if id := d.id(r.principal); r.kind == kindAssignment {
-			if add(id); !selected[id] && id == r.principal {
-				s.notef("principal %s is given by its id, which no other cluster has", id)
-			}
-		}
-	}
 	for id, p := range d.byID {
-		if all && (!choseOwnName(p) || p.Disabled || len(p.Groups) > 0) {
+		if assigned[id] || all && (!choseOwnName(p) || p.Disabled || len(p.Groups) > 0) {
 			add(id)
 		}
 	}
@@ -204,7 +210,25 @@ func (s *session) exportPrincipals(ctx context.Context, f *File, all bool) error
 		}
 	}
 	s.relabelAssignments(f)
-	return s.readPrincipals(ctx, f, ids)
+	if err := s.readPrincipals(ctx, f, ids); err != nil {
+		return err
+	}
+	for _, id := range unlisted {
+		f.Principals[d.label(id)].Membership = Membership{Keep: true}
+	}
+	return nil
+}
+
+// inAnyGroup reports whether a principal is in one of the groups, directly or through others.
+func (d *directory) inAnyGroup(id string, groups map[string]bool) bool {
+	found := slices.Clone(d.byID[id].Groups)
+	for i := 0; i < len(found); i++ {
+		if groups[found[i]] {
+			return true
+		}
+		found = append(found, without(d.byID[found[i]].Groups, found)...)
+	}
+	return false
 }
 
 // relabelAssignments replaces ids with the labels of the principals that the file declares.

@@ -81,8 +81,10 @@ type PrincipalSettings struct {
 }
 
 type Membership struct {
-	// its direct groups; without --prune, it stays in those that are omitted, unless the list is []
+	// all of its direct groups; without --prune, omitting the key changes nothing
 	Groups []string `yaml:"groups" apply:"name,set"`
+	// in place of groups: they stay as they are, also with --prune
+	Keep bool `yaml:"keepMemberships" apply:"unstored"`
 }
 
 type FederatedCredential struct {

@@ -32,23 +32,35 @@ func TestOmissionKeepsPrincipalDisabled(t *testing.T) {
 	contains(t, c.export(), "!disabled")
 }
 
-func TestOmissionKeepsGroups(t *testing.T) {
+func TestOnlyAnOmittedListKeepsGroups(t *testing.T) {
 	c := newCluster(t)
 	alice := func(keys string) string {
 		return "principals: {a: {kind: Group}, b: {kind: Group}, alice: {kind: User, " + keys + "}}\n"
 	}
-	c.apply(alice("groups: [a]")+prod("assignments: {alice: [Reader]}"), false)
-	exported := c.export("prod")
-	contains(t, describe(c.apply(alice("groups: [b]"), false)), "it stays in a")
-	for _, file := range []string{exported, alice(""), alice("groups: ")} {
-		contains(t, describe(c.plan(file, false)), "b, which the file omits", "!update")
+	c.apply(alice("groups: [a, b]"), false)
+	for _, file := range []string{alice(""), alice("groups: ")} {
+		contains(t, describe(c.plan(file, false)), "a, b, which the file omits", "!update")
+		contains(t, describe(c.plan(file, true)), "it leaves a", "it leaves b")
 	}
-	if p := c.apply(exported, true); !isDestructive(p) {
+	if p := c.apply(alice("groups: [a]"), false); !isDestructive(p) {
 		t.Error(describe(p))
 	}
 	contains(t, c.export(), "groups: [a]")
 	c.apply(alice("groups: []"), false)
 	contains(t, c.export(), "!groups")
+}
+
+func TestGalleryExportListsGroupsOnlyIfOneHasARole(t *testing.T) {
+	c := newCluster(t)
+	c.apply("principals: {top: {kind: Group}, a: {kind: Group, groups: [top]}, b: {kind: Group}, ci: {groups: [a, b]}}", false)
+	c.apply(prod("assignments: {ci: [Reader]}"), false)
+	contains(t, c.export("prod"), "!groups:", "!kind: Group")
+	contains(t, describe(c.plan(c.export("prod"), true)), "!update", "!stays")
+	c.apply(prod("assignments: {top: [Reader]}"), false)
+	contains(t, c.export("prod"), "groups: [a, b]", "groups: [top]")
+	contains(t, describe(c.plan(c.export("prod"), true)), "!update")
+	_, err := Load([]string{"-"}, strings.NewReader("principals: {ci: {groups: [], keepMemberships: true}}"))
+	contains(t, fmt.Sprint(err), "excludes groups")
 }
 
 func TestOmittedProtectionsAreDestructive(t *testing.T) {

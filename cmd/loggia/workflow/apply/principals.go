@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"slices"
 	"strings"
 
 	v1 "loggia/api/v1"
@@ -156,6 +155,9 @@ func (s *session) principalKind(label string) gallery.PrincipalKind {
 }
 
 func (m *Membership) normalize(at address) error {
+	if m.Keep && m.Groups != nil {
+		return invalidf("keepMemberships", "excludes groups; remove one of them")
+	}
 	if len(m.Groups) > gallery.MaxGroups || containsName(m.Groups, at.principal) {
 		return invalidf("groups", "must list at most %d groups, and not the principal itself", gallery.MaxGroups)
 	}
@@ -175,12 +177,13 @@ func (m *Membership) resolve(s *session, _ *address) (err error) {
 	return nil
 }
 
-// adopt keeps the groups that the file omits. They belong to the whole tenant, and the file may be that of one gallery.
+// adopt keeps the groups if the file has no list. They belong to the whole tenant, and the file may be that of one gallery.
 func (m *Membership) adopt(_ context.Context, s *session, c *Change) error {
-	declaresNone := m.Groups != nil && len(m.Groups) == 0
-	if omitted := without(c.old.(*Membership).Groups, m.Groups); len(omitted) > 0 && !s.prune && !declaresNone {
-		m.Groups = sortedSet(slices.Concat(m.Groups, omitted))
-		c.warnf("it stays in %s, which the file omits; --prune takes it out", strings.Join(omitted, ", "))
+	if m.Groups != nil || s.prune && !m.Keep {
+		return nil
+	}
+	if m.Groups = c.old.(*Membership).Groups; len(m.Groups) > 0 && !m.Keep {
+		c.warnf("it stays in %s, which the file omits; groups: [] or --prune takes it out", strings.Join(m.Groups, ", "))
 	}
 	return nil
 }

@@ -124,7 +124,7 @@ func (sc *scheduler) stages(c *Change) []stage {
 		}
 	case *Membership:
 		staying := without(want.Groups, without(want.Groups, c.old.(*Membership).Groups))
-		return []stage{{phaseRestrict, &Membership{staying}}, {phaseGrant, want}}
+		return []stage{{phaseRestrict, &Membership{Groups: staying}}, {phaseGrant, want}}
 	case *FederatedCredential:
 		switch {
 		case c.Action == Create:
