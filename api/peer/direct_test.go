@@ -60,8 +60,11 @@ func newSourceNodeOf(t *testing.T, sizes ...int) *sourceNode {
 	last := len(sizes) - 1
 	s.object = slices.Concat(s.frames[:last]...)
 	srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.store != nil {
-			s.store(w, r)
+		s.mu.Lock()
+		store := s.store
+		s.mu.Unlock()
+		if store != nil {
+			store(w, r)
 			return
 		}
 		s.honest(w, r)
@@ -99,6 +102,13 @@ func newSourceNodeOf(t *testing.T, sizes ...int) *sourceNode {
 		return nil
 	}}))
 	return s
+}
+
+// setStore replaces the store's handler while canceled requests of an earlier fetch may still arrive.
+func (s *sourceNode) setStore(h http.HandlerFunc) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.store = h
 }
 
 func (s *sourceNode) honest(w http.ResponseWriter, r *http.Request) {
@@ -303,21 +313,21 @@ func TestRangesAreReadInParallel(t *testing.T) {
 	if n := s.Connections(member); n != 0 {
 		t.Errorf("%d connections to an untested store, want 0 (unknown)", n)
 	}
-	s.store = s.crowd(1, false)
+	s.setStore(s.crowd(1, false))
 	came, err := s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
 	if n := s.Connections(member); n != parallelRanges {
 		t.Errorf("%d connections to a store that was read, want %d", n, parallelRanges)
 	}
-	s.store = s.crowd(parallelRanges, false)
+	s.setStore(s.crowd(parallelRanges, false))
 	came, err = s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
 	// Without memory for more, one reader is enough.
-	s.store = s.crowd(1, false)
+	s.setStore(s.crowd(1, false))
 	came, err = s.fetchInto(t.Context(), buffer.New(usualRecord), nil)
 	s.want(t, came, err, 1, []int{all}, []bool{true})
 	// One failure cancels the other reads, and the missing frames are requested from the node.
-	s.store = s.crowd(parallelRanges, true)
+	s.setStore(s.crowd(parallelRanges, true))
 	came, err = s.fetch(t.Context(), nil)
 	n, links := s.requests()
 	if len(n) != 2 || n[0] != all || n[1] < s.each || n[1] >= all || links[1] {
@@ -326,7 +336,7 @@ func TestRangesAreReadInParallel(t *testing.T) {
 	s.asked, s.links = nil, nil
 	s.want(t, came, err, 1, nil, nil)
 	// A full local disk cancels them too, without another request.
-	s.store = s.crowd(parallelRanges, false)
+	s.setStore(s.crowd(parallelRanges, false))
 	full := errors.New("the disk is full")
 	_, err = s.fetch(t.Context(), func(n int) error {
 		if n >= 3 {

@@ -30,8 +30,10 @@ func TestReadBackFindsDamage(t *testing.T) {
 				r := sound(t)
 				damage(r, r.keys(kind)[0])
 				r.leaveRegionA(1)
-				if r.readBack() != 1 || r.readBack() != 1 {
-					t.Fatal("the only good copy was released")
+				for attempt := range 2 {
+					if r.readBack() != 1 {
+						t.Fatalf("read-back %d released the only good copy", attempt+1)
+					}
 				}
 				r.wantDamaged(1)
 				r.mustStep(r.checker(1))
