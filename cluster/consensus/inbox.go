@@ -18,13 +18,16 @@ type inbox struct {
 }
 
 // newInbox forwards the requests from network until it is closed.
-func newInbox(network <-chan raft.RPC, status raftStatus) *inbox {
+func newInbox(network <-chan raft.RPC, status raftStatus, progress *progress) *inbox {
 	in := &inbox{raft: status, requests: make(chan raft.RPC), heartbeats: make(chan raft.RPC, 1)}
 	in.open, in.close = context.WithCancel(context.Background())
 	go func() {
 		for {
 			select {
 			case rpc := <-network:
+				if request, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
+					rpc.Reader = &snapshotMeter{Reader: rpc.Reader, progress: progress, at: snapshotMark{index: request.LastLogIndex}}
+				}
 				in.deliver(rpc)
 			case rpc := <-in.heartbeats:
 				in.deliver(rpc)

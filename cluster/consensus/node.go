@@ -81,6 +81,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		failing: map[string]bool{}, timedOut: map[raft.ServerID]transferAttempt{}, changed: make(chan struct{})}
 	n.o.notifier = &notifier{node: n, followers: map[raft.ServerID]*follower{}}
 	n.o.batching = &batching{raft: st, wakeUp: map[raft.ServerID]chan struct{}{}}
+	n.o.progress = &progress{Progress: Progress{Received: time.Now()}, snapshots: map[raft.ServerID]snapshotMark{}}
 	n.o.status = st
 	t, closer, err := o.Transport(n.o)
 	if err != nil {
@@ -96,6 +97,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	}
 	st.raft.Store(n.raft)
 	n.observe()
+	n.work.Go(n.watchProgress)
 	return n, nil
 }
 

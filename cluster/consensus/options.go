@@ -58,6 +58,7 @@ type Options struct {
 	// Open sets these for the transport.
 	notifier *notifier
 	batching *batching
+	progress *progress
 	status   raftStatus
 }
 
@@ -69,8 +70,7 @@ var (
 	ErrClosed         = errors.New("the Raft log is closed")
 )
 
-// MaxCommand is the maximum size of a command, in bytes. Raft limits an append by entry count only, and a full append
-// must cross the slowest link before its deadline (M8).
+// MaxCommand is the maximum size of a command, in bytes. An append must cross the slowest link in time (M8).
 const MaxCommand = 32 << 10
 
 // Dialer connects to a node and verifies that its certificate names nodeID.

@@ -46,7 +46,7 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 		})
 		o.notifier.transport = t
 		st := &streamTransport{NetworkTransport: t, stream: s, find: find, acceptTimeout: acceptTimeout(o.RTT), notifier: o.notifier,
-			batching: o.batching, inbox: newInbox(t.Consumer(), o.status)}
+			batching: o.batching, progress: o.progress, status: o.status, inbox: newInbox(t.Consumer(), o.status, o.progress)}
 		return st, st, nil
 	}
 }
@@ -62,6 +62,8 @@ type streamTransport struct {
 	acceptTimeout time.Duration
 	notifier      *notifier
 	batching      *batching
+	progress      *progress
+	status        raftStatus
 	inbox         *inbox
 }
 
@@ -76,7 +78,7 @@ func (t *streamTransport) SetHeartbeatHandler(func(raft.RPC)) {
 // AppendEntries implements raft.Transport.
 func (t *streamTransport) AppendEntries(id raft.ServerID, target raft.ServerAddress,
 	args *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	err := t.NetworkTransport.AppendEntries(id, target, args, resp)
+	err := t.appendInParts(id, target, args, resp)
 	if err == nil && resp.Success {
 		t.notifier.acknowledged(id, target, args)
 		t.batching.pause(t.stream.running, id, args)

@@ -4,6 +4,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"slices"
 	"syscall"
 	"time"
 )
@@ -15,6 +16,9 @@ const window = 4 << 20
 type pipe struct {
 	net     *Network
 	link    link
+	way     [2]string // sender and receiver
+	stalled bool      // see Shape.Burst
+	sent    time.Time // when the last segment has left, at Shape.Rate
 	segs    []segment // in the order of their arrival
 	bytes   int
 	ended   bool // the writer has closed
@@ -48,7 +52,18 @@ func (p *pipe) healedLocked(cut time.Time) {
 }
 
 func (p *pipe) putLocked(data []byte) {
-	at := time.Now().Add(p.net.nextDelayLocked(p.link))
+	shape := p.net.shapes[p.way]
+	if p.stalled = p.stalled || shape.Burst > 0 && p.bytes+len(data) > shape.Burst; p.stalled && len(data) > 0 {
+		p.bytes += len(data)
+		return
+	}
+	if now := time.Now(); p.sent.Before(now) {
+		p.sent = now
+	}
+	if shape.Rate > 0 {
+		p.sent = p.sent.Add(time.Duration(len(data)) * time.Second / time.Duration(shape.Rate))
+	}
+	at := p.sent.Add(p.net.nextDelayLocked(p.link) + shape.Delay)
 	if k := len(p.segs); k > 0 && p.segs[k-1].at.After(at) {
 		at = p.segs[k-1].at
 	}
@@ -71,7 +86,13 @@ func (p *pipe) writeLocked(b []byte) (int, error) {
 	}
 	n := min(len(b), window-p.bytes)
 	if n > 0 {
-		p.putLocked(append([]byte(nil), b[:n]...))
+		size := n
+		if p.net.shapes[p.way].Rate > 0 {
+			size = 16 << 10 // a slow link delivers a large write bit by bit
+		}
+		for piece := range slices.Chunk(b[:n], size) {
+			p.putLocked(slices.Clone(piece))
+		}
 	}
 	return n, nil
 }
@@ -138,8 +159,12 @@ type conn struct {
 }
 
 func connect(n *Network, l link, from, to address) (*conn, *conn) {
-	there := &pipe{net: n, link: l, changed: make(chan struct{})}
-	back := &pipe{net: n, link: l, changed: make(chan struct{})}
+	a, b := l[0], l[1]
+	if a != string(from) {
+		a, b = b, a
+	}
+	there := &pipe{net: n, link: l, way: [2]string{a, b}, changed: make(chan struct{})}
+	back := &pipe{net: n, link: l, way: [2]string{b, a}, changed: make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.pipes[there], n.pipes[back] = true, true

@@ -14,12 +14,13 @@ import (
 type Network struct {
 	delay time.Duration // one way, on average
 
-	mu    sync.Mutex
-	rand  *rand.Rand
-	hosts map[string]*Host
-	cuts  map[link]time.Time // when each link was cut
-	pipes map[*pipe]bool
-	loss  float64
+	mu     sync.Mutex
+	rand   *rand.Rand
+	hosts  map[string]*Host
+	cuts   map[link]time.Time // when each link was cut
+	pipes  map[*pipe]bool
+	loss   float64
+	shapes map[[2]string]Shape // by sender and receiver
 }
 
 // link is a pair of host names, in sorted order.
@@ -34,7 +35,7 @@ func between(a, b string) link {
 
 // New returns a network whose links have the given round-trip time, with 10% jitter determined by the seed.
 func New(seed uint64, rtt time.Duration) *Network {
-	return &Network{delay: rtt / 2, rand: rand.New(rand.NewPCG(seed, 0)), hosts: map[string]*Host{}, cuts: map[link]time.Time{}, pipes: map[*pipe]bool{}}
+	return &Network{delay: rtt / 2, rand: rand.New(rand.NewPCG(seed, 0)), hosts: map[string]*Host{}, cuts: map[link]time.Time{}, pipes: map[*pipe]bool{}, shapes: map[[2]string]Shape{}}
 }
 
 // Host adds a host.
@@ -51,6 +52,27 @@ func (n *Network) Lose(part float64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.loss = part
+}
+
+// Shape degrades the streams from one host to another. Datagrams are not affected.
+type Shape struct {
+	// Burst makes a stream stall for good once it has more bytes than this in flight, as a wrong MTU does.
+	Burst int
+	Rate  int           // of each stream, in bytes per second
+	Delay time.Duration // in addition to that of the network
+}
+
+// Shape sets the shape of one direction of a link. Streams that have stalled are reset.
+func (n *Network) Shape(from, to string, s Shape) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.shapes[[2]string{from, to}] = s
+	for p := range n.pipes {
+		if p.stalled && p.way == [2]string{from, to} {
+			p.reset = true
+			p.wakeLocked()
+		}
+	}
 }
 
 // Cut cuts the link between two hosts.
