@@ -7,7 +7,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 # All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo.
 export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
 export CGO_ENABLED := 0
-ALL_TAGS := full,clients,devices,realimages,hosts
+ALL_TAGS := full,clients,devices,realimages,hosts,gray
 
 # Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
 # -count=1: the test cache does not notice changes to the binary that testing/e2e builds. make lint runs vet.
@@ -45,7 +45,7 @@ FUZZSEED  ?=
 .PHONY: build-race help-all bench profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
-.PHONY: test-kubernetes test-systemd test-ceph test-keycloak test-power test-clients-dotnet
+.PHONY: test-kubernetes test-systemd test-ceph test-keycloak test-power test-gray test-clients-dotnet
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -206,6 +206,7 @@ fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FU
 simulate: ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 200 and 300)
 	@LOGGIA_SEEDS=$(or $(N),200) $(GO) test -tags full -count=1 -timeout 0 -run '^TestModel$$' ./testing/simulation
 	@LOGGIA_SEEDS=$(or $(N),300) $(GO) test -tags full -count=1 -timeout 0 -run '^TestSilentFaults$$' ./testing/simulation
+	@LOGGIA_SEEDS=10 $(GO) test -tags full -count=1 -timeout 0 -run '^TestNoFalseAlarms$$' ./testing/simulation
 	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=10 -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
 
 planted: test-mutation
@@ -232,6 +233,11 @@ faults-sources: build ## kill a source or the target of a replication with two s
 test-power: build ## cut the power of nodes and an agent under load (root; ARGS='-cuts 30')
 	@scripts/setup.sh test
 	$(GO) test -tags full -count=1 -v -timeout 60m -exec 'unshare --mount' ./testing/system/power -loggia $(LOGGIA_BIN) -cuts 9 $(ARGS)
+
+test-gray: ## stalled links and failing stores, with MinIO and Prometheus: doctor and an alert must name each
+	@scripts/setup.sh test
+	@$(GO) run ./scripts/s3install minio
+	$(GO) test -tags full,gray -count=1 -v -parallel 5 -timeout 20m -run '^TestGrayFailures$$' ./testing/e2e $(ARGS)
 
 pace: test-bandwidth
 test-bandwidth: build ## check bandwidth limits against the kernel's counters (root; alias: pace)

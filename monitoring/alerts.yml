@@ -27,11 +27,48 @@ groups:
           summary: "{{ $labels.instance }} has no Raft leader and cannot accept writes."
           runbook_url: docs/operations/monitoring.md#no-leader
 
+      # These two cover every kind of problem that has no rule of its own, and so also each new kind.
+      - alert: LoggiaFailure
+        expr: max by (job, kind, subject) (loggia_problems{level="failed", kind!~"backup|data|encryption|store"})
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Requests fail on {{ $labels.subject }} ({{ $labels.kind }}). Run loggia doctor."
+          runbook_url: docs/operations/monitoring.md#problems
+
+      - alert: LoggiaProblem
+        expr: |
+          max by (job, kind, subject) (
+            loggia_problems{level="warning", kind!~"data|disk|expiry|feeds|gc-stopped|hosts|latest|mirror|replication|rollout|upload"}
+          )
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.subject }} has a problem ({{ $labels.kind }}). Run loggia doctor."
+          runbook_url: docs/operations/monitoring.md#problems
+
+      - alert: LoggiaGarbageCollectionStopped
+        expr: max by (job, subject) (loggia_problems{kind="gc-stopped"})
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Garbage collection has stopped in {{ $labels.subject }}."
+          runbook_url: docs/operations/monitoring.md#garbage-collection-has-stopped
+
+      - alert: LoggiaUploadAbandoned
+        expr: max by (job, subject) (loggia_problems{kind="upload"})
+        for: 1d
+        labels: {severity: warning}
+        annotations:
+          summary: "Unfinished uploads hold space in {{ $labels.subject }}."
+          runbook_url: docs/operations/monitoring.md#an-upload-was-abandoned
+
       - alert: LoggiaReplicationStuck
         expr: |
           max by (job, region) (loggia_replicas_incomplete{state="pending"}) > 0
           unless on (job, region)
           (loggia_transfer_bytes_per_second > 0) * on (job, instance) group_left (region) loggia_node_info
+          or max by (job, region) (label_replace(loggia_problems{kind="replication"}, "region", "$1", "subject", "(.*)"))
         for: 30m
         labels: {severity: warning}
         annotations:

@@ -59,6 +59,8 @@ func (n *Node) assemble() error {
 		"hash":              n.checkStateHashes,
 		"report":            n.reportSelf,
 		"health":            machineHealth{node: n, backups: p.backups}.report,
+		"problems":          n.monitor.Run,
+		"link tests":        n.progress.testLinks,
 		"version hold":      n.warnOfLateHold,
 		"activity log":      n.activity.Run,
 		"activity recorder": n.recorder.Run,
@@ -78,6 +80,7 @@ func (n *Node) assemble() error {
 func (n *Node) newParts() (_ *parts, err error) {
 	p := &parts{}
 	n.reads = raftclient.NewReads(n.id.Node, n.raft, n.peers, n.machine.View().Meta().Time)
+	n.progress = &raftProgress{n: n}
 	n.roster = member.Roster{State: n.machine, Gossip: n.gossip}
 	p.rights, p.tokens = n.access()
 	if p.signer, err = sas.NewSigner(n.id.Secret); err != nil {
@@ -122,6 +125,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		return nil, err
 	}
 	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
+	n.monitor = n.newMonitor(p)
 	p.board = status.New(status.Options{
 		Self:      n.id.Node,
 		Region:    n.id.Region,
@@ -131,6 +135,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		Metadata:  p.services.Cluster,
 		Versions:  p.services.Galleries,
 		Transfers: transfers,
+		Problems:  n.monitor,
 		Node:      n,
 		Raft:      n.raft,
 		Roster:    n.roster,

@@ -20,6 +20,7 @@ func (n *Node) registerMetrics(p *parts) {
 		directReadBytes(n.peers.DirectBytes),
 		&gauges{node: n, region: n.id.Region, data: p.region},
 		n.fleet,
+		n.monitor,
 	)
 	n.metrics.MustRegister(p.region.reader.Collectors()...)
 }
@@ -35,6 +36,7 @@ var (
 	descLeading  = desc("leader", "1 if this node is the Raft leader, else 0.")
 	descCurrent  = desc("caught_up", "1 once this node has caught up with the cluster after startup.")
 	descApplied  = desc("applied_index", "Raft index of the last applied command.")
+	descStateAge = desc("state_age_seconds", "Time since a leader last confirmed that this node's state is current.")
 	descReplicas = desc("replicas", "Replicas of this node's region by state.", "state")
 	descStore    = desc("store_free_bytes", "Free bytes in each store of this region that reports its capacity.", "store", "state")
 	descUploads  = desc("uploads_open", "Uploads open on this node.")
@@ -145,7 +147,8 @@ func (g *gauges) Describe(ch chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{descLeading, descCurrent, descApplied, descReplicas, descStore, descUploads, descBytes, descRate,
 		descStored, descLive, descGarbage, descHeld, descOff, descFound, descChecked, descRead, descRepairs, descScrubFailed,
 		descStoreAvailable, descStoreDraining, descStoreRepairs, descStoreReplicas, descStoreFull, descStoreCapacity, descStoreUsed,
-		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descFeedDigestsFailed, descMirrorsFailing, descDataFaults} {
+		descNodeInfo, descHasLeader, descExpiryHeld, descIncomplete, descFeedDigestsFailed, descMirrorsFailing, descDataFaults,
+		descStateAge} {
 		ch <- d
 	}
 }
@@ -158,6 +161,7 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	emit(descLeading, number(g.node.raft.IsLeader()))
 	emit(descCurrent, number(g.node.reads.CaughtUp()))
 	emit(descApplied, float64(v.Index()))
+	emit(descStateAge, g.node.reads.Age().Seconds())
 	emit(descUploads, float64(g.data.uploads.Active()))
 	states := map[gallery.ReplicaState]int{gallery.ReplicaUnknown: 0, gallery.ReplicaReplicating: 0,
 		gallery.ReplicaCompleted: 0, gallery.ReplicaFailed: 0, gallery.ReplicaRetiring: 0}

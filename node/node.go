@@ -38,6 +38,7 @@ import (
 	"loggia/node/debug"
 	"loggia/node/discovery"
 	"loggia/node/fleet"
+	"loggia/node/health"
 	"loggia/node/member"
 	"loggia/node/raftclient"
 	"loggia/node/recovery"
@@ -53,6 +54,8 @@ type Node struct {
 	life   lifecycle
 	fatal  chan error
 	halt   halted
+
+	unlimitedLog *slog.Logger // for a component that limits its repeats itself
 
 	reloaded reloadable
 	proxies  atomic.Pointer[trustedproxy.List]
@@ -75,6 +78,8 @@ type Node struct {
 	clock     *steady.Clock // cluster time, which timestamps Raft entries
 	metrics   *prometheus.Registry
 	reads     *raftclient.Reads
+	progress  *raftProgress
+	monitor   *health.Monitor
 	stores    *stores.Manager
 	web       *importer.Web // fetches imports and mirrors
 	version   string        // of the binary
@@ -154,7 +159,8 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.dir.ClearBootstrap(); err != nil {
 		return err
 	}
-	n.log = n.log.With("node", string(n.id.Node)[:8], "region", n.config.Region)
+	n.unlimitedLog = n.log.With("node", string(n.id.Node)[:8], "region", n.config.Region)
+	n.log = logbridge.Limit(n.unlimitedLog)
 	for _, begin := range []func(context.Context) error{n.openDebug, n.openPort, n.openLog, n.renewAtStart, n.openGossip} {
 		if err := begin(ctx); err != nil {
 			return err
@@ -394,6 +400,9 @@ func (n *Node) Ready() error {
 	}
 	if _, ok := n.raft.Leader(); !ok {
 		return errors.New("no leader is known")
+	}
+	if err := n.progress.stalled(); err != nil {
+		return err
 	}
 	if !n.reads.CaughtUp() {
 		return errors.New("this node is catching up with the cluster")

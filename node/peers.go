@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"loggia/api/peer"
+	v1 "loggia/api/v1"
 	"loggia/cluster/consensus"
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -76,6 +77,10 @@ func (p *peerService) HashAt(i uint64) (digest.Digest, bool) { return p.n.machin
 func (p *peerService) Reads(disks []gallery.DiskID) []peer.ReplicaReads { return p.reader.Reads(disks) }
 
 func (p *peerService) Live() []peer.Live { return p.live.Live() }
+
+func (p *peerService) ReceiveProblems(from gallery.NodeID, all []v1.Problem) {
+	p.n.monitor.Receive(from, all)
+}
 
 // regionOf returns a caller's region, or "" if the caller is not in this node's state yet.
 func (p *peerService) regionOf(id gallery.NodeID) gallery.RegionName {

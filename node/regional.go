@@ -104,6 +104,7 @@ func (r *regional) loops() map[string]func(context.Context) error {
 		"stores":          r.manager.Run,
 		"damage reports":  r.damage.Run,
 		"steering":        r.limiter.Run,
+		"idle uploads":    r.uploads.WatchIdle,
 		"page uploads":    r.pages.Run,
 		"collection":      r.collector.Run,
 		"checks":          r.checker.Run,

@@ -84,7 +84,7 @@ interface Region {
   name: string; nodes: number; stores: Store[];
   check?: { lost: number; damaged: number; repaired: number; failed?: number; message?: string };
 }
-interface Problem { severity: 'failed' | 'warning'; check: string; subject: string; detail: string; advice: string }
+interface Problem { severity: 'failed' | 'warning'; check: string; subject: string; detail: string; advice: string; since?: string }
 interface Status { node: string; leader?: string; regions: Region[]; members: Member[]; problems?: Problem[] }
 
 interface Resource { id: string; name: string; location: string; description?: string; tags?: Record<string, string>; etag: string }

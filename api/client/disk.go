@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"loggia/api/v1"
@@ -32,6 +33,8 @@ type Disk struct {
 	buffers sync.Pool // of *[]byte with usualRecord bytes, one for each running request
 
 	failedStores sync.Map // v1.Links.Store -> time.Time of its last failure
+
+	announced atomic.Bool // the user has been told that requests are retried
 }
 
 // Disk returns a disk of a version; lun is -1 for the OS disk.
@@ -100,6 +103,9 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 		}
 		if round > 1 && time.Since(*progress) >= retryTimeout {
 			return silent
+		}
+		if notifier := d.c.retrier.notifier; notifier != nil && time.Since(*progress) >= noticeDelay && !d.announced.Swap(true) {
+			notifier.Notef("retrying for up to %v: %v", retryTimeout, silent)
 		}
 		if backoff.Sleep(ctx, overload.wait) != nil {
 			return ctx.Err()

@@ -10,5 +10,6 @@
 //	GET  /peer/v1/disks/{disk}/have     the pieces of a replica that is still being written
 //	POST /peer/v1/shares                divides bandwidth limits among a region's nodes and their sources
 //	GET  /peer/v1/store-probe           whether the node sees the caller's probe object; also serves non-members
+//	POST /peer/v1/problems              the problems that only the caller knows
 //	ANY  /forward/...                   a client's request, with the client's credentials
 package peer

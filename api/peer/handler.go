@@ -43,6 +43,7 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 	mux.HandleFunc("POST /peer/v1/disks/{disk}/frames", h.frames)
 	mux.HandleFunc("GET /peer/v1/disks/{disk}/have", h.have)
 	mux.HandleFunc("POST /peer/v1/shares", h.shares)
+	mux.HandleFunc("POST "+problemsPath, h.problems)
 	forward := http.StripPrefix("/forward", s.Forwarded())
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, err := node(r)

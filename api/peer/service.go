@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/http"
 
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
@@ -28,6 +29,8 @@ type Service interface {
 	ReadIndex(ctx context.Context) (uint64, error)
 	HashAt(index uint64) (digest.Digest, bool)
 	Live() []Live
+	// ReceiveProblems takes the caller's own problems, which replace those that it sent before.
+	ReceiveProblems(from gallery.NodeID, problems []v1.Problem)
 	Reads(disks []gallery.DiskID) []ReplicaReads
 	// Have returns the pieces, announced after m, of a disk that is being replicated here. It waits a few seconds for
 	// new ones. Any other disk has none.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"time"
 
 	"loggia/gallery"
 	"loggia/internal/printable"
@@ -107,4 +108,6 @@ type Problem struct {
 	Subject  string `json:"subject"`  // what it concerns: the cluster, a region or a node
 	Detail   string `json:"detail"`
 	Advice   string `json:"advice"` // the next step
+
+	Since time.Time `json:"since,omitzero"` // when the node that reports it first saw it; a restart of that node resets it
 }

@@ -12,6 +12,7 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/pires/go-proxyproto"
@@ -100,6 +101,8 @@ type Port struct {
 
 	stop context.CancelFunc
 	work sync.WaitGroup
+
+	acceptFailure atomic.Pointer[acceptFailure]
 }
 
 // Listen opens the port at addr.
@@ -136,6 +139,19 @@ func (p *Port) Close() error {
 	return err
 }
 
+type acceptFailure struct {
+	err error
+	at  time.Time
+}
+
+// AcceptError returns why the port failed to accept a connection within the last 30 seconds, or nil.
+func (p *Port) AcceptError() error {
+	if f := p.acceptFailure.Load(); f != nil && time.Since(f.at) < 30*time.Second {
+		return f.err
+	}
+	return nil
+}
+
 func (p *Port) accept(ctx context.Context) {
 	waiting := &pending{max: maxPending}
 	for {
@@ -144,6 +160,7 @@ func (p *Port) accept(ctx context.Context) {
 			if errors.Is(err, net.ErrClosed) {
 				return
 			}
+			p.acceptFailure.Store(&acceptFailure{err, time.Now()})
 			p.o.Log.Warn("accept failed", "error", err)
 			if backoff.Sleep(ctx, 50*time.Millisecond) != nil { // probably out of file descriptors
 				return

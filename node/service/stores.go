@@ -120,9 +120,27 @@ func storeSummary(s *gallery.Store) v1.Store {
 	return out
 }
 
+// StoreConditions returns the status of all stores without their last copies, which are costly to find.
+func (s *Cluster) StoreConditions(v *state.View) (out []v1.StoreStatus) {
+	for _, row := range v.Stores("") {
+		out = append(out, storeCondition(v, row))
+	}
+	return out
+}
+
 func storeStatus(v *state.View, s *gallery.Store) v1.StoreStatus {
-	out := v1.StoreStatus{Store: storeSummary(s), Region: string(s.Region), Location: s.Location, Nodes: []string{},
-		LastCopies: v.LastCopies(s.ID)}
+	out := storeCondition(v, s)
+	out.LastCopies = v.LastCopies(s.ID)
+	for _, u := range v.Uploads() {
+		if u.Store == s.ID && u.State == gallery.UploadOpen {
+			out.Uploads++
+		}
+	}
+	return out
+}
+
+func storeCondition(v *state.View, s *gallery.Store) v1.StoreStatus {
+	out := v1.StoreStatus{Store: storeSummary(s), Region: string(s.Region), Location: s.Location, Nodes: []string{}}
 	for _, id := range s.Nodes {
 		out.Nodes = append(out.Nodes, string(id))
 	}
@@ -149,11 +167,6 @@ func storeStatus(v *state.View, s *gallery.Store) v1.StoreStatus {
 		out.Kept++
 		if s.Draining && out.DrainError == "" && state.Custody(v).Witness(t.Disk) == nil {
 			out.DrainError = "disk " + string(t.Disk) + " has no healthy replica elsewhere; see loggia doctor"
-		}
-	}
-	for _, u := range v.Uploads() {
-		if u.Store == s.ID && u.State == gallery.UploadOpen {
-			out.Uploads++
 		}
 	}
 	return out

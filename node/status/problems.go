@@ -2,6 +2,7 @@ package status
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -10,15 +11,36 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
+	"loggia/internal/steady"
 	"loggia/internal/textinput"
+	"loggia/node/health"
 	"loggia/node/hostview"
+	"loggia/node/raftclient"
 )
 
-// problemChecks find the problems that "loggia status", "loggia doctor" and the console show.
+// StateProblems is the health.Source of the problems that follow from the cluster state.
+type StateProblems struct {
+	State    raftclient.State
+	Metadata Metadata
+	Clock    steady.Source
+}
+
+// Problems implements health.Source.
+func (s StateProblems) Problems() (out []v1.Problem) {
+	v, now := s.State.View(), s.Clock.Now()
+	for _, store := range s.Metadata.StoreConditions(v) {
+		out = append(out, health.StoreProblems(store)...)
+	}
+	members, _ := s.Metadata.Members(context.Background()) // reads only memory
+	return slices.Concat(out, Problems(v, now), retentionProblems(v, now, members))
+}
+
+// problemChecks need nothing but the state and the time.
 var problemChecks = []func(v *state.View, now time.Time) []v1.Problem{
 	downloadHoldProblems,
 	expiryProblems,
 	gcProblems,
+	maintenanceProblems,
 	keyProblems,
 	dataProblems,
 	dataDiskProblems,
@@ -137,6 +159,31 @@ func gcProblems(v *state.View, _ time.Time) []v1.Problem {
 	return []v1.Problem{{Severity: v1.SeverityWarning, Check: "gc", Subject: "cluster",
 		Detail: "garbage collection is off, so deleted data keeps its space",
 		Advice: "After a recovery, check that no version is missing. Then run: loggia operator gc on"}}
+}
+
+// maintenanceProblems names each store once whose last garbage collection stopped, and once if its last scrub failed.
+func maintenanceProblems(v *state.View, now time.Time) (out []v1.Problem) {
+	for _, s := range v.Stores("") {
+		repos, region := v.RepositoriesOfStore(s.ID), " --region "+string(s.Region)
+		if i := slices.IndexFunc(repos, func(r *gallery.Repository) bool { return gcStopped(v, r, now) }); i >= 0 {
+			out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "gc-stopped", Subject: s.Path(),
+				Detail: fmt.Sprintf("garbage collection has stopped (%s): %s", repos[i].Last.Reason, repos[i].Last.Message),
+				Advice: "Deleted data keeps its space. Remove the cause, then run: loggia operator gc" + region})
+		}
+		if i := slices.IndexFunc(repos, func(r *gallery.Repository) bool { return r.Checked != nil && r.Checked.Message != "" }); i >= 0 {
+			out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "scrub", Subject: s.Path(),
+				Detail: "the last scrub failed or left damage: " + repos[i].Checked.Message,
+				Advice: "Remove the cause, then run: loggia verify" + region + " --repair"})
+		}
+	}
+	return out
+}
+
+// gcStopped excuses a run that gave way to new replicas, until deleted data has waited for a day.
+func gcStopped(v *state.View, r *gallery.Repository, now time.Time) bool {
+	overdue := func(t *gallery.Tombstone) bool { return !t.Kept && now.Sub(t.Time) > 24*time.Hour }
+	return r.Last != nil && r.Last.State == gallery.CollectionStopped &&
+		(r.Last.Reason != gallery.CollectionBusy || slices.ContainsFunc(v.Tombstones(r.Key), overdue))
 }
 
 func keyProblems(v *state.View, _ time.Time) (out []v1.Problem) {

@@ -18,6 +18,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/steady"
+	"loggia/node/health"
 	"loggia/node/member"
 	"loggia/node/raftclient"
 )
@@ -26,6 +27,7 @@ import (
 type Metadata interface {
 	Regions(ctx context.Context) ([]v1.Region, error)
 	Members(ctx context.Context) ([]v1.Member, error)
+	StoreConditions(v *state.View) []v1.StoreStatus
 	Limits(ctx context.Context) ([]gallery.Limit, error)
 }
 
@@ -44,6 +46,7 @@ type Options struct {
 	Metadata  Metadata
 	Versions  Versions
 	Transfers *Transfers
+	Problems  health.Source
 	Node      interface{ Ready() error }
 	Raft      interface{ Leader() (gallery.NodeID, bool) }
 	Roster    member.Roster
@@ -77,8 +80,8 @@ func (b *Board) Status(ctx context.Context, given v1.StatusQuery) (v1.Status, it
 	if err != nil {
 		return v1.Status{}, nil, err
 	}
-	if !q.NoProblems { // those of retention are warnings, which come last
-		out.Problems = append(Problems(v, b.o.Clock.Now()), retentionProblems(v, b.o.Clock.Now(), out.Members)...)
+	if !q.NoProblems {
+		out.Problems = b.o.Problems.Problems()
 	}
 	versions := b.selectVersions(ctx, v, q, &out)
 	return out, versions, nil

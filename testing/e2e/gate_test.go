@@ -18,6 +18,9 @@ type gate struct {
 	shut     chan struct{} // closed when the gate has closed
 	done     chan struct{} // closed at the test's end
 	slow     atomic.Int64  // delay in nanoseconds for each piece of at most 32 KiB
+	rate     atomic.Int64  // if set, the bytes per second of each connection
+	// If set, a connection stalls once it carries more than this toward the node in half a second, as with a wrong MTU.
+	burst atomic.Int64
 
 	mu       sync.Mutex
 	up, down int64 // bytes that may still pass to the node and from it
@@ -74,13 +77,28 @@ func (g *gate) accept(work *sync.WaitGroup) {
 // relay copies until its budget is spent, then blocks.
 func (g *gate) relay(to, from net.Conn, budget *int64) {
 	buf := make([]byte, 32<<10)
-	for {
+	var recent int64
+	for since := time.Now(); ; {
 		n, err := from.Read(buf)
+		if recent += int64(n); time.Since(since) > time.Second/2 {
+			since, recent = time.Now(), int64(n)
+		}
+		for budget == &g.up && g.burst.Load() > 0 && recent > g.burst.Load() {
+			select {
+			case <-time.After(time.Second):
+			case <-g.done:
+				return
+			}
+		}
 		if n > 0 && !g.spend(budget, int64(n)) {
 			<-g.done
 			return
 		}
-		if d := time.Duration(g.slow.Load()); d > 0 {
+		d := time.Duration(g.slow.Load())
+		if rate := g.rate.Load(); rate > 0 {
+			d += time.Duration(n) * time.Second / time.Duration(rate)
+		}
+		if d > 0 {
 			select {
 			case <-time.After(d):
 			case <-g.done:

@@ -123,10 +123,11 @@ func TestMonitoringWithPrometheus(t *testing.T) {
 	board := repositoryFile(t, "monitoring/dashboard.json")
 	selectors := regexp.MustCompile(`loggia_\w+(\{[^}$]*\})?`)
 	for _, selector := range selectors.FindAllString(repositoryFile(t, "monitoring/alerts.yml")+board, -1) {
-		if !strings.HasPrefix(selector, "loggia_backup_") {
+		name, _, _ := strings.Cut(selector, "{")
+		if !strings.HasPrefix(name, "loggia_backup_") && name != "loggia_problems" && name != "loggia_version_fault" {
 			expect(selector)
-		} else if !strings.Contains(repositoryFile(t, "docs/reference/metrics.md"), "`"+selector+"`") {
-			t.Errorf("%s is not a metric", selector) // loggia dev schedules no backups, so it has no such series
+		} else if !strings.Contains(repositoryFile(t, "docs/reference/metrics.md"), "`"+name) {
+			t.Errorf("%s is not a metric", selector) // a healthy cluster without scheduled backups has no such series
 		}
 	}
 	var dashboard struct {
@@ -144,7 +145,7 @@ func TestMonitoringWithPrometheus(t *testing.T) {
 
 	call("POST", version+"/pause", `{}`)
 	expect(`loggia_replicas_incomplete{region="b",state="paused"} == 1`)
-	expect(`absent(ALERTS{alertname!~"Loggia(Store|DataDisk)NearlyFull"})`) // those depend on this machine's disk
+	expect(`absent(ALERTS{alertname!~"Loggia(Store|DataDisk)NearlyFull", kind!="store"})`) // those depend on this machine's disk
 	c.proc.stop(t)
 	expect(`ALERTS{alertname="LoggiaClusterDown"}`)
 }

@@ -11,6 +11,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/testing/harness/faults"
+	"loggia/testing/harness/simnet"
 )
 
 // mishap is a fault of a node or of its region's store, together with its repair.
@@ -37,6 +38,24 @@ var mishaps = []mishap{
 	{"has a store that is slow", func(c *cluster, m *machine, n int) {
 		c.regions[m.region].store.Add(faults.Rule{Delay: time.Duration(n%10) * time.Second})
 	}, mendStore},
+	{"has a store that fails to read packs", func(c *cluster, m *machine, _ int) {
+		c.regions[m.region].store.Add(faults.Rule{Op: faults.Get, Contains: "/p/", Err: blobstore.ErrUnavailable})
+	}, mendStore},
+	{"has links that stall on large messages", func(c *cluster, m *machine, _ int) { c.shapeLinks(m, wrongMTU, wrongMTU) },
+		func(c *cluster, m *machine, _ int) { c.shapeLinks(m, simnet.Shape{}, simnet.Shape{}) }},
+}
+
+// wrongMTU passes heartbeats and TLS handshakes.
+var wrongMTU = simnet.Shape{Burst: 8000}
+
+// shapeLinks degrades the links between a node and the other nodes.
+func (c *cluster) shapeLinks(m *machine, in, out simnet.Shape) {
+	for _, other := range c.nodes {
+		if other != m {
+			c.net.Shape(other.ip, m.ip, in)
+			c.net.Shape(m.ip, other.ip, out)
+		}
+	}
 }
 
 func mendStore(c *cluster, m *machine, _ int) { c.regions[m.region].store.Heal() }

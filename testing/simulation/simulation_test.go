@@ -4,6 +4,7 @@ package simulation
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"strconv"
@@ -11,8 +12,11 @@ import (
 	"testing"
 	"time"
 
+	"loggia/api/client"
+	v1 "loggia/api/v1"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/seeded"
+	"loggia/testing/harness/simnet"
 )
 
 // TestWholeSystem has users publish, delete and pull in three regions during a series of faults. LOGGIA_TROUBLES sets
@@ -45,5 +49,56 @@ func TestWholeSystem(t *testing.T) {
 		c.checkAcknowledged(b)
 		<-time.After(time.Hour) // lets garbage collection run
 		c.checkAcknowledged(b)
+	})
+}
+
+// TestNoFalseAlarms has users work for 12 minutes in a cluster without faults. LOGGIA_SEEDS sets the number of seeds.
+func TestNoFalseAlarms(t *testing.T) {
+	first := seeded.Seed(t)
+	for seed := first; seed < first+uint64(setting(t, "LOGGIA_SEEDS", 1)); seed++ {
+		t.Run(strconv.FormatUint(seed, 10), func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				c, b := found(t, seed, nodes...), &book{}
+				c.prepare()
+				ctx, cancel := context.WithTimeout(t.Context(), 12*time.Minute)
+				defer cancel()
+				var work sync.WaitGroup
+				for i, region := range regions {
+					p := &person{c: c, region: region, r: rand.New(rand.NewPCG(seed, uint64(i))), book: b}
+					work.Go(func() { p.work(ctx) })
+				}
+				work.Wait()
+				if len(b.versions) == 0 {
+					t.Error("nothing was published")
+				}
+				c.checkNoAlarms("")
+			})
+		})
+	}
+}
+
+// The link has a round trip of 200 ms and 2 Mbit/s, and the backlog takes more than a minute.
+func TestGrayCatchingUpIsNoProblem(t *testing.T) {
+	inThreeRegions(t, func(c *cluster, cl *client.Client) {
+		m, slow := c.nodes[1], simnet.Shape{Rate: 250_000, Delay: 80 * time.Millisecond}
+		c.stop(m)
+		for range 1600 {
+			c.require(c.largeWrite(cl))
+		}
+		c.shapeLinks(m, slow, slow)
+		c.start(m)
+		began, local := time.Now(), c.client("b")
+		defer local.Close()
+		c.await(3*time.Minute, "catching up", func() error {
+			status, err := local.QueryStatus(c.t.Context(), v1.StatusQuery{Versions: v1.VersionsNone})
+			if status.Applied < 1600 {
+				return fmt.Errorf("index %d, %v", status.Applied, err)
+			}
+			return nil
+		})
+		if took := time.Since(began); took < 70*time.Second {
+			c.t.Errorf("catching up took only %v", took)
+		}
+		c.checkNoAlarms("kind=store subject=b/main") // its node was stopped
 	})
 }

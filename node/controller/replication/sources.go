@@ -114,7 +114,7 @@ func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaK
 	}
 	var regions []gallery.RegionName
 	for _, r := range rows {
-		if r.Key.Region == f.Region && f.Repos.Has(r.Store) {
+		if r.Key.Region == f.Region && f.Repos.Has(r.Store) && f.Repos.Down(r.Store) == nil {
 			out = append(out, f.local(v, r))
 		} else {
 			regions = append(regions, r.Key.Region)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/node/data/stores"
 )
 
 const (
@@ -39,11 +40,14 @@ type demand struct {
 	chunks int
 	// direct means that the client reads by presigned URL. The node cannot see such reads end, so it evens out their sizes.
 	direct bool
+	// waitForStore means that the client cannot retry, so a store that is down gets its full time if nothing else has the data.
+	waitForStore bool
 }
 
 // balancer assigns reads to replicas by the load and health of their stores.
 type balancer struct {
 	probe func(context.Context, *gallery.Replica) error
+	repos *stores.RepositoryCache
 
 	mu     sync.Mutex
 	stores map[gallery.StoreID]*storeLoad
@@ -136,6 +140,9 @@ func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration
 		return cmp.Or(order, cmp.Compare(sx.recent, sy.recent))
 	})
 	a := &attempt{mu: &b.mu, row: best.row, store: b.stores[best.row.Store], timeout: timeout, cancel: cancel}
+	if !d.waitForStore {
+		a.repos = b.repos
+	}
 	a.store.attempts[a] = true
 	a.store.recent += float64(d.chunks)
 	a.timer, a.checkedAt = time.AfterFunc(stallCheckInterval, a.checkStall), now
@@ -147,6 +154,7 @@ type attempt struct {
 	row     *gallery.Replica
 	timeout time.Duration
 	cancel  context.CancelCauseFunc
+	repos   *stores.RepositoryCache // if set, the read ends when that knows the store to be down
 
 	mu          *sync.Mutex // the balancer's
 	store       *storeLoad
@@ -199,7 +207,7 @@ func (a *attempt) checkStall() {
 		a.store.markDown()
 		limit = a.timeout
 	}
-	if limit > 0 && silence >= limit {
+	if limit > 0 && silence >= limit || silence >= downTimeout && a.repos != nil && a.repos.Down(a.row.Store) != nil {
 		a.cancel(errStalled)
 	}
 }

@@ -87,7 +87,7 @@ func (s *replicaSet) fill(ctx context.Context, b *block) error {
 		return err
 	}
 	defer slot.Release()
-	return s.withReplica(ctx, demand{chunks: len(b.extents)}, func(ctx context.Context, local *replica) error {
+	return s.withReplica(ctx, demand{chunks: len(b.extents), waitForStore: true}, func(ctx context.Context, local *replica) error {
 		if local.view != nil {
 			from := blockReader{cachedView: cachedView{local.view.View, r, local.row}, block: b}
 			if err := from.read(ctx); !repository.Unreadable(err) {

@@ -26,11 +26,13 @@ type replicaSet struct {
 	version *gallery.ImageVersion // through which the disk was found, if any
 }
 
-// replicas fails if this node has no replica of the disk.
+// replicas fails if this node has no replica of the disk, and cannot read around its store either.
 func (r *Reader) replicas(disk *gallery.Disk, hints chunks.Hints) (*replicaSet, error) {
 	s := &replicaSet{reader: r, disk: disk, hints: hints}
-	_, err := s.candidates()
-	return s, err
+	if _, err := s.candidates(); err != nil && s.unserved() == nil {
+		return s, err
+	}
+	return s, nil
 }
 
 // candidates lists the replicas by rank. One under repair counts while some region has a complete one.
@@ -74,9 +76,9 @@ func onSeveralStores(candidates []candidate) bool {
 	return slices.ContainsFunc(candidates, func(c candidate) bool { return c.row.Store != candidates[0].row.Store })
 }
 
-// withReplica calls read with the best replica, and again with one on another store if that store fails or stalls.
+// withLocalReplica calls read with the best replica, and again with one on another store if that store fails or stalls.
 // Once all have stalled it starts over with twice the timeout, because they may only be slow.
-func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(context.Context, *replica) error) error {
+func (s *replicaSet) withLocalReplica(ctx context.Context, d demand, read func(context.Context, *replica) error) error {
 	for timeout := stallTimeout; ; timeout *= 2 {
 		left, err := s.candidates()
 		if err != nil {
@@ -92,7 +94,7 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 			if err == nil || ctx.Err() != nil || repository.Unreadable(err) || errors.As(err, new(writeError)) {
 				return err
 			}
-			stalled = stalled || errors.Is(err, errStalled)
+			stalled = stalled || errors.Is(err, errStalled) && s.reader.o.Repos.Down(store) == nil
 			if left = slices.DeleteFunc(left, func(c candidate) bool { return c.row.Store == store }); len(left) > 0 {
 				s.reader.stats.failovers.Add(1)
 			}

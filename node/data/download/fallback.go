@@ -30,11 +30,13 @@ const (
 type useChunk func(id chunk.ID, data []byte) error
 
 // fetchElsewhere queues the repair of chunks that the replica cannot supply and reads them from other replicas.
-// It returns those that none has. The error is that of use or ctx.
+// It returns those that none has. The error is that of use or ctx, or errNoFallback if they may well be in its store.
 func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChunk) ([]chunk.ID, error) {
 	r := c.reader
 	ctx = compose.WithReadObserver(ctx, nil) // these reads say nothing about this replica's store
-	r.o.Damage.Add(c.row, c.view, ids)
+	if !c.storeDown {
+		r.o.Damage.Add(c.row, c.view, ids)
+	}
 	select {
 	case r.fallbacks <- struct{}{}:
 		defer func() { <-r.fallbacks }()
@@ -45,7 +47,11 @@ func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChu
 	if err != nil {
 		return nil, err
 	}
-	return f.fetchAll(ctx, r.o.Fallbacks.Holders(r.o.State.View(), c.disk, c.row.Key), ids, fallbackStall)
+	ids, err = f.fetchAll(ctx, r.o.Fallbacks.Holders(r.o.State.View(), c.disk, c.row.Key), ids, fallbackStall)
+	if c.storeDown && len(ids) > 0 {
+		return nil, errNoFallback
+	}
+	return ids, err
 }
 
 func (r *Reader) newFallback(ctx context.Context, disk *gallery.Disk, ids []chunk.ID, use useChunk) (*fallback, error) {

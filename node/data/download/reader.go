@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -83,6 +84,8 @@ type Reader struct {
 	nodeReads  singleflight.Group
 	batchSlots *admission.Limiter
 	requests   atomic.Int64 // client requests for frames in progress
+
+	failedFallbacks sync.Map // disk ids; see fallbackPause
 }
 
 func New(o Options) *Reader {
@@ -94,7 +97,7 @@ func New(o Options) *Reader {
 		fallbacks: make(chan struct{}, maxFallbacks), decoding: make(chan struct{}, maxDecoding),
 		cache: newFrameCache(o.CacheBytes), stats: newReadStats(),
 		batchSlots: admission.New(admission.Options{Capacity: slots, StallTimeout: admission.StallTimeout})}
-	r.balancer = &balancer{probe: r.probeStore, stores: map[gallery.StoreID]*storeLoad{}}
+	r.balancer = &balancer{probe: r.probeStore, repos: o.Repos, stores: map[gallery.StoreID]*storeLoad{}}
 	return r
 }
 

@@ -23,6 +23,8 @@ type replica struct {
 	disk   *gallery.Disk
 	row    *gallery.Replica
 	view   *stores.Lease // nil if the index is unreadable
+
+	storeDown bool // it has no view either, but nothing is known to be damaged
 }
 
 func (c *replica) release() {
@@ -51,6 +53,11 @@ func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk) (*replica
 	candidates, err := (&replicaSet{reader: r, disk: disk}).candidates()
 	for _, c := range candidates {
 		if !c.row.Whole() {
+			continue
+		}
+		// The caller should not wait for a failing store, unless it has no other choice.
+		if down := r.o.Repos.Down(c.row.Store); down != nil && r.readableElsewhere(disk) {
+			err = down
 			continue
 		}
 		var local *replica

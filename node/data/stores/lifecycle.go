@@ -106,9 +106,18 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	if err := m.checkAgainstStart(c, s, written); err != nil {
 		return err
 	}
+	var watcher sync.WaitGroup
+	defer watcher.Wait()
+	watching, stop := context.WithCancel(ctx)
+	defer stop()
+	watcher.Go(func() { _ = s.store.Run(watching) }) // ends only with the context
+	watcher.Go(func() { s.reads.watch(watching) })
+	m.readGuards.Store(s.id, s.reads)
+	defer m.readGuards.Delete(s.id)
+	monitored := monitoredStore{s.store, string(m.o.Region) + "/" + c.Name, s.reads}
 	known := m.o.State.View().Store(s.id) != nil
 	if known { // reads must not wait for a leader
-		m.o.Ready(s.id, s.store)
+		m.o.Ready(s.id, monitored)
 	}
 	if err := m.checkAgainstCluster(ctx, c, written); err != nil {
 		return err
@@ -117,15 +126,11 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 		return err
 	}
 	if !known {
-		m.o.Ready(s.id, s.store)
+		m.o.Ready(s.id, monitored)
 	}
 	m.note(c.Name, nil)
 	m.o.Log.Info("store in service", "store", c.Name, "id", s.id, "kind", c.Kind)
 
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
-	watching, stop := context.WithCancel(ctx)
-	defer stop()
 	watcher.Go(func() { m.watch(watching, c, s) })
 	return m.monitor(ctx, c.Name, s, true)
 }

@@ -63,6 +63,7 @@ type Manager struct {
 	servedChanged schedule.Trigger
 	everServed    sync.Map // of store ids, since the process started
 	inUse         sync.Map // store id to blobstore.Store, for SeesProbe
+	readGuards    sync.Map // store id to *readGuard, while it is in service
 	refusals      sync.Map // store name to the error that keeps it out of service until the process ends
 }
 
@@ -121,6 +122,7 @@ func (m *Manager) Run(ctx context.Context) error {
 type store struct {
 	id         gallery.StoreID
 	store      *compose.Store
+	reads      *readGuard
 	writes     *writeGuard
 	changed    schedule.Trigger // signals that the store's health may have changed
 	generation uint64           // the cluster generation in the store's identity object
@@ -159,7 +161,8 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 	}
 	m.mu.Unlock()
 	s := &store{id: id, writes: writes, changed: schedule.NewTrigger(), generation: cluster.Generation, abilities: found}
-	s.store = compose.Wrap(writes, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limit.New(limit.Options{}),
+	s.reads = newReadGuard(writes)
+	s.store = compose.Wrap(s.reads, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limit.New(limit.Options{}),
 		Reserve: reserve.Options{Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.changed.Poke() }}})
 	s.store.Space.Check(ctx)
 	return s, nil
@@ -190,21 +193,12 @@ const (
 
 // watch monitors a store's health and reports changes until ctx ends.
 func (m *Manager) watch(ctx context.Context, c config.Store, s *store) {
-	var g errgroup.Group
-	g.Go(func() error { return s.store.Run(ctx) })
-	g.Go(func() error {
-		m.reportHealth(ctx, s)
-		return nil
-	})
-	g.Go(func() error {
-		m.watchWrites(ctx, c.Name, s)
-		return nil
-	})
-	g.Go(func() error {
-		m.renew(ctx, c, s)
-		return nil
-	})
-	_ = g.Wait() // ends with ctx only
+	var loops sync.WaitGroup
+	loops.Go(func() { m.reportHealth(ctx, s) })
+	loops.Go(func() { m.watchWrites(ctx, c.Name, s) })
+	loops.Go(func() { m.watchSettings(ctx, c, s) })
+	loops.Go(func() { m.renew(ctx, c, s) })
+	loops.Wait()
 }
 
 // renew writes a new cluster generation to the store's identity object. The generation changes while this node runs if

@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"slices"
+	"strings"
 	"time"
 
 	"loggia/blobstore"
@@ -11,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/config"
+	"loggia/node/raftclient"
 	"loggia/transfer/repository"
 )
 
@@ -63,6 +66,55 @@ func (m *Manager) probeStore(ctx context.Context, name string, id gallery.StoreI
 		m.o.Log.Warn("check the store's bucket settings", "store", name, "warning", warning)
 	}
 	return found, nil
+}
+
+// settingsInterval is how often a bucket's settings are read again.
+const settingsInterval = time.Minute
+
+// watchSettings keeps the warnings about a bucket's settings current. It reports a change once it has seen it twice,
+// since a failed request gives a warning too.
+func (m *Manager) watchSettings(ctx context.Context, c config.Store, s *store) {
+	seen := s.abilities.Warnings
+	for pause := settingsInterval; backoff.Sleep(ctx, pause) == nil; {
+		warnings, err := bucketWarnings(ctx, s.writes)
+		if pause = settingsInterval; err != nil {
+			continue
+		}
+		if !slices.Equal(warnings, seen) {
+			seen, pause = warnings, minTestPause
+			continue
+		}
+		if slices.Equal(warnings, s.abilities.Warnings) {
+			continue
+		}
+		// Registering a store that was removed meanwhile would add it again.
+		if _, _, err := m.o.Reads.Barrier(ctx, raftclient.Strong); err == nil && m.o.State.View().Store(s.id) != nil {
+			reported := s.abilities.Warnings
+			if s.abilities.Warnings = warnings; m.register(ctx, c, s) != nil {
+				s.abilities.Warnings = reported
+			}
+		}
+	}
+}
+
+// bucketWarnings also warns of the lifecycle rules for which a store would be refused at the node's start. It fails during
+// an outage.
+func bucketWarnings(ctx context.Context, g *writeGuard) (warnings []string, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, identityTimeout)
+	defer cancel()
+	if advisor, ok := g.Store.(blobstore.Advisor); ok {
+		warnings = advisor.Warnings(ctx)
+	}
+	if expirer, ok := g.Store.(blobstore.Expirer); ok {
+		if rules, _ := expirer.ExpiryRules(ctx); len(rules) > 0 { // the advisor warns if they cannot be read
+			warnings = append(warnings, gallery.ErrorText("remove the lifecycle rules that delete or archive image data: "+
+				strings.Join(rules, ", ")))
+		}
+	}
+	if len(warnings) == 0 {
+		return nil, nil
+	}
+	return warnings, g.tryRead(ctx)
 }
 
 // watchWrites tests a store's writes whenever one fails or is slow, and then until they work again.

@@ -93,6 +93,7 @@ type Uploads struct {
 
 	requested map[gallery.UploadID]time.Time // the last request for an upload; see Confirm
 	losses    map[gallery.UploadID]int       // commits at which the store lacked data; see limitLosses
+	abandoned []idleUpload                   // largest first; see WatchIdle
 }
 
 type grant struct {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"loggia/blobstore"
+	"loggia/internal/backoff"
 )
 
 // Op names a call of blobstore.Store.
@@ -31,10 +32,11 @@ const (
 
 // Rule defines which calls fail, and how. A call must match all conditions, and all of the rule's faults apply.
 type Rule struct {
-	Op     Op
-	Prefix string // matches the key, or the prefix argument of List
-	From   int    // the first matching call that fails, counted from 1; 0 means 1
-	Count  int    // number of failing calls from then on; 0 means all
+	Op       Op
+	Prefix   string // matches the key, or the prefix argument of List
+	Contains string // the key must also contain this
+	From     int    // the first matching call that fails, counted from 1; 0 means 1
+	Count    int    // number of failing calls from then on; 0 means all
 
 	Delay time.Duration // applied first; interrupted by the context
 	// Err is returned instead of the result. With Late, the call takes effect first, as if the response were lost.
@@ -47,6 +49,8 @@ type Rule struct {
 	// For Get and Put: the byte at Flip (from 0, counted in what is read or written) is inverted.
 	Damage bool
 	Flip   int64
+	// For Get: the body arrives at this many bytes per second.
+	Rate int
 	// For Put: the call succeeds and stores nothing.
 	Lost bool
 	// For List: Err comes after this many objects.
@@ -129,7 +133,7 @@ func (s *Store) match(op Op, key string) Rule {
 	defer s.mu.Unlock()
 	s.calls[op]++
 	for _, r := range s.rules {
-		if r.Op != Any && r.Op != op || !strings.HasPrefix(key, r.Prefix) {
+		if r.Op != Any && r.Op != op || !strings.HasPrefix(key, r.Prefix) || !strings.Contains(key, r.Contains) {
 			continue
 		}
 		r.matched++
@@ -199,10 +203,10 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 		return nil, fmt.Errorf("get %s: %w", key, r.Err)
 	}
 	body, err := s.next.Get(ctx, key, off, n)
-	if err != nil || !r.Short && !r.Damage {
+	if err != nil || !r.Short && !r.Damage && r.Rate == 0 {
 		return body, err
 	}
-	return &faultyBody{rule: r, next: body}, nil
+	return &faultyBody{ctx: ctx, rule: r, next: body}, nil
 }
 
 // Stat implements blobstore.Store.
@@ -259,6 +263,7 @@ func (s *Store) Copy(ctx context.Context, from, to string) error {
 
 // faultyBody is a body that ends early or has a wrong byte.
 type faultyBody struct {
+	ctx  context.Context
 	rule Rule
 	next io.ReadCloser
 	at   int64 // bytes read so far
@@ -271,6 +276,12 @@ func (b *faultyBody) Read(p []byte) (int, error) {
 			return 0, b.end()
 		}
 		p = p[:min(int64(len(p)), left)]
+	}
+	if rate := b.rule.Rate; rate > 0 {
+		p = p[:min(len(p), rate/4)]
+		if err := backoff.Sleep(b.ctx, time.Duration(len(p))*time.Second/time.Duration(rate)); err != nil {
+			return 0, err
+		}
 	}
 	n, err := b.next.Read(p)
 	if i := b.rule.Flip - b.at; b.rule.Damage && i >= 0 && i < int64(n) {

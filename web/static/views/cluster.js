@@ -1,7 +1,7 @@
 // The nodes and stores of the cluster, and their problems. They need a role at the scope /.
 import { v1 } from '../lib/api.js';
 import { h } from '../lib/dom.js';
-import { bytes, count, sum } from '../lib/format.js';
+import { ago, bytes, count, sum } from '../lib/format.js';
 import { listCard } from '../lib/paging.js';
 import { permissions } from '../lib/permissions.js';
 import { badge, bar, detail, empty, heading, notAllowed, notice, problemList, runAdvice, tiles } from '../lib/widgets.js';
@@ -50,25 +50,18 @@ export function clusterProblems({ leader, members, regions, voters, quorum, prob
       `Changes need ${quorum} of ${count(voters.length, 'voter')}. Start the stopped nodes or repair the network.`),
     ...members.map((member) => member.gossip !== 'alive' &&
       notice('bad', `Node ${member.address} in ${member.region} is unreachable`, 'Check its process and its network.')),
-    ...regions.flatMap((region) => [...region.stores.map((store) => storeProblem(region, store)), scrubProblem(region)]),
+    ...regions.map(scrubProblem),
     ...problems.map((problem) => shown(problem) &&
-      notice(problem.severity === 'failed' ? 'bad' : 'warn', `${problem.subject}: ${problem.detail}`, problem.advice)),
+      notice(problem.severity === 'failed' ? 'bad' : 'warn', `${problem.subject}: ${problem.detail}`, problem.advice,
+        problem.since && detail(`It began ${ago(problem.since)}.`))),
   ];
 }
 
-/** @param {Region} region @param {Store} store */
-function storeProblem(region, store) {
-  const name = `Store ${region.name}/${store.name}`;
-  if (store.state !== 'ok') return notice('bad', `${name} is ${store.state}`, detail(store.reason), runAdvice('loggia store list'));
-  return freeFraction(store) < LOW_SPACE &&
-    notice('warn', `${name} is nearly full`, `${bytes(store.freeBytes)} is free. Delete old versions or add a store.`);
-}
-
-/** @param {Region} region */
+/** Shows damage that a scrub has dealt with. What is left is in the list of problems. @param {Region} region */
 function scrubProblem({ name, check }) {
-  if (!check || !(check.failed || check.lost || check.damaged)) return undefined;
-  return notice('warn', `The last scrub of ${name} ${check.failed ? 'failed' : 'found missing or corrupt objects'}`,
-    detail(check.message), `It repaired ${count(check.repaired, 'replica')}.`, runAdvice(`loggia region show ${name}`));
+  if (!check || check.failed || !(check.lost || check.damaged)) return undefined;
+  return notice('warn', `The last scrub of ${name} found missing or corrupt objects`,
+    `It repaired ${count(check.repaired, 'replica')}.`, runAdvice(`loggia region show ${name}`));
 }
 
 /** @param {Cluster} cluster */

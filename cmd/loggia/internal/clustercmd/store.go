@@ -15,6 +15,7 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -22,8 +23,25 @@ import (
 
 func Store(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "store", Short: "List, drain and remove stores", Example: "  loggia store list"}
-	cmd.AddCommand(storeListCommand(env), storeDrainCommand(env), storeRemoveCommand(env))
+	cmd.AddCommand(storeListCommand(env), storeDrainCommand(env), storeRemoveCommand(env), abandonUploadCommand(env))
 	return cmd
+}
+
+func abandonUploadCommand(env *cli.Env) *cobra.Command {
+	return &cobra.Command{Use: "abandon-upload ID", Short: "End an unfinished upload, so that its space can be freed",
+		Long: `End an upload that will not be resumed. "loggia status" and "loggia doctor" name the idle uploads, with their
+ids and sizes. The next garbage collection frees the space. An upload that a version or snapshot uses is refused.`,
+		Example: "  loggia store abandon-upload 0c6f3c1e-58a4-4a53-9d0b-6f1f2f1f7a10", Args: cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			if !gallery.ValidID(args[0]) {
+				return clierr.Usagef("upload %q: must be a UUID in lower case; loggia status shows it", args[0])
+			}
+			err := cl.AbandonUpload(cmd.Context(), args[0])
+			if err == nil {
+				env.UI.Notef("the upload has ended; the next garbage collection frees its space")
+			}
+			return err
+		})}
 }
 
 func storeListCommand(env *cli.Env) *cobra.Command {

@@ -12,7 +12,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/printable"
+	"loggia/node/health"
 )
 
 // The values of Finding.Status.
@@ -30,6 +30,8 @@ type Finding struct {
 	Subject string `json:"subject"`
 	Detail  string `json:"detail"`
 	Advice  string `json:"advice,omitempty"`
+
+	Since time.Time `json:"since,omitzero"` // of a problem that a node reports
 }
 
 // doctor collects findings.
@@ -42,7 +44,7 @@ func (d *doctor) add(status, check, subject, detail, advice string) {
 	if status == OK {
 		advice = ""
 	}
-	d.findings = append(d.findings, Finding{status, check, subject, detail, advice})
+	d.findings = append(d.findings, Finding{Status: status, Check: check, Subject: subject, Detail: detail, Advice: advice})
 }
 
 // Options say how to reach the cluster.
@@ -93,7 +95,7 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 	d.checkNodes(ctx, prober, others, Warning) // a client need not reach every node
 	d.checkCluster(ctx, cl, status)
 	for _, p := range status.Problems {
-		d.add(p.Severity, p.Check, p.Subject, p.Detail, p.Advice)
+		d.addProblem(p)
 	}
 	return nil
 }
@@ -186,31 +188,21 @@ func (d *doctor) checkStores(ctx context.Context, cl *client.Client, status v1.S
 }
 
 func (d *doctor) checkStore(s v1.StoreStatus) {
-	const spaceAdvice = "Add space or another store, or delete old versions."
-	name, detail := s.Region+"/"+s.Name, strings.TrimSuffix(s.State+": "+s.Reason, ": ")
-	if s.Total > 0 {
-		detail += fmt.Sprintf(", %s of %s free", printable.Size(s.Free), printable.Size(s.Total))
+	problems, detail := health.StoreProblems(s), health.StoreDetail(s.Store)
+	if len(problems) == 0 || problems[0].Detail != detail {
+		d.add(OK, "store", s.Region+"/"+s.Name, detail, "")
 	}
-	switch {
-	case s.State == "full":
-		d.add(Failed, "store", name, detail, spaceAdvice+" If it denies writes, fix its permissions.")
-	case s.State == "forbidden":
-		d.add(Failed, "store", name, detail, "Fix its credentials or permissions, then reload the region's nodes.")
-	case s.State != "ok":
-		d.add(Failed, "store", name, detail, "Check that a node of the region runs and can reach "+s.Location+".")
-	case s.Free < s.Total/10:
-		d.add(Warning, "store", name, detail, spaceAdvice)
-	default:
-		d.add(OK, "store", name, detail, "")
+	for _, p := range problems {
+		d.addProblem(p)
 	}
-	if s.Damaged > 0 {
-		d.add(Failed, "store", name, fmt.Sprintf("damaged replicas: %d", s.Damaged),
-			"Run: loggia verify --region "+s.Region+" --repair")
+}
+
+// addProblem lists a problem once, even if both the doctor and the node have found it.
+func (d *doctor) addProblem(p v1.Problem) {
+	finding := Finding{Status: p.Severity, Check: p.Check, Subject: p.Subject, Detail: p.Detail, Advice: p.Advice}
+	i := slices.Index(d.findings, finding)
+	if i < 0 {
+		i, d.findings = len(d.findings), append(d.findings, finding)
 	}
-	if s.DrainError != "" {
-		d.add(Warning, "store", name, "the drain is blocked: "+s.DrainError, "Add a store that can take its replicas.")
-	}
-	for _, warning := range s.Warnings {
-		d.add(Warning, "store", name, warning, "Review the bucket's configuration.")
-	}
+	d.findings[i].Since = p.Since
 }

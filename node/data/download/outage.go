@@ -1,0 +1,96 @@
+package download
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"loggia/blobstore"
+	"loggia/gallery"
+)
+
+const (
+	// downTimeout is how long a read waits for a store that is known to be down. It may have returned.
+	downTimeout = 2 * time.Second
+	// fallbackPause is how long other regions are not asked for a disk that they could not supply. Each unreachable one
+	// would delay every error message by fallbackStall.
+	fallbackPause = 10 * time.Second
+)
+
+var errNoFallback = errors.New("no other region could supply the data")
+
+// withReplica calls read with a replica of this node. If their stores are down, it calls read with one that gets
+// everything from other nodes, as a replica with corrupt packs does.
+func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(context.Context, *replica) error) error {
+	candidates, err := s.candidates()
+	if err != nil {
+		if row := s.unserved(); row != nil {
+			if remote := s.withOtherNodes(ctx, row, read); !errors.Is(remote, errNoFallback) {
+				return remote
+			}
+		}
+		return err
+	}
+	repos, row := s.reader.o.Repos, candidates[0].row
+	anyUp := slices.ContainsFunc(candidates, func(c candidate) bool { return repos.Down(c.row.Store) == nil })
+	if anyUp {
+		if err = s.withLocalReplica(ctx, demand{chunks: d.chunks, direct: d.direct}, read); !isOutage(ctx, err) {
+			return err
+		}
+	}
+	if remote := s.withOtherNodes(ctx, row, read); !errors.Is(remote, errNoFallback) {
+		return remote
+	}
+	if !anyUp || d.waitForStore && !onSeveralStores(candidates) && errors.Is(err, errStalled) {
+		if err = s.withLocalReplica(ctx, d, read); !isOutage(ctx, err) {
+			return err
+		}
+	}
+	what := "the store failed"
+	if down, known := errors.AsType[*gallery.Error](repos.Down(row.Store)); known {
+		what = down.Message
+	} else if store := s.reader.o.State.View().Store(row.Store); store != nil {
+		what = "store " + store.Path() + " failed"
+	}
+	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "read disk", Message: what + ", and " + errNoFallback.Error(), Err: err}
+}
+
+func isOutage(ctx context.Context, err error) bool {
+	return ctx.Err() == nil &&
+		(errors.Is(err, errStalled) || errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrForbidden))
+}
+
+func (s *replicaSet) withOtherNodes(ctx context.Context, row *gallery.Replica, read func(context.Context, *replica) error) error {
+	failed := &s.reader.failedFallbacks
+	if _, recently := failed.Load(s.disk.ID); recently {
+		return errNoFallback
+	}
+	err := read(ctx, &replica{reader: s.reader, disk: s.disk, row: row, storeDown: true})
+	if errors.Is(err, errNoFallback) {
+		failed.Store(s.disk.ID, true)
+		time.AfterFunc(fallbackPause, func() { failed.Delete(s.disk.ID) })
+	}
+	return err
+}
+
+// unserved returns this region's replica if no node could open its store, and only other regions can read the disk.
+func (s *replicaSet) unserved() (local *gallery.Replica) {
+	v := s.reader.o.State.View()
+	for _, row := range v.ReplicasOfDisk(s.disk.ID) {
+		if row.Key.Region == s.reader.o.Region && row.Whole() {
+			if local = row; v.Readable(row) || !s.reader.readableElsewhere(s.disk) {
+				return nil
+			}
+		}
+	}
+	return local
+}
+
+// readableElsewhere reports whether another region has a healthy replica.
+func (r *Reader) readableElsewhere(disk *gallery.Disk) bool {
+	v := r.o.State.View()
+	return slices.ContainsFunc(v.ReplicasOfDisk(disk.ID), func(row *gallery.Replica) bool {
+		return row.Key.Region != r.o.Region && row.Whole() && !row.Damaged() && v.Readable(row)
+	})
+}

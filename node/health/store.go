@@ -1,0 +1,46 @@
+package health
+
+import (
+	"fmt"
+	"strings"
+
+	v1 "loggia/api/v1"
+	"loggia/internal/printable"
+)
+
+// StoreDetail describes a store's state and space.
+func StoreDetail(s v1.Store) string {
+	detail := strings.TrimSuffix(s.State+": "+s.Reason, ": ")
+	if s.Total > 0 {
+		detail += fmt.Sprintf(", %s of %s free", printable.Size(s.Free), printable.Size(s.Total))
+	}
+	return detail
+}
+
+// StoreProblems judges a store by its status. The doctor also calls it, because nodes of earlier releases do not.
+func StoreProblems(s v1.StoreStatus) (out []v1.Problem) {
+	const spaceAdvice = "Add space or another store, or delete old versions."
+	add := func(severity, detail, advice string) {
+		out = append(out, v1.Problem{Severity: severity, Check: "store", Subject: s.Region + "/" + s.Name, Detail: detail, Advice: advice})
+	}
+	switch detail := StoreDetail(s.Store); {
+	case s.State == "full":
+		add(v1.SeverityFailed, detail, spaceAdvice+" If it denies writes, fix its permissions.")
+	case s.State == "forbidden":
+		add(v1.SeverityFailed, detail, "Fix its credentials or permissions, then reload the region's nodes.")
+	case s.State != "ok":
+		add(v1.SeverityFailed, detail, "Check that a node of the region runs and can reach "+s.Location+".")
+	case s.Free < s.Total/10:
+		add(v1.SeverityWarning, detail, spaceAdvice)
+	}
+	if s.Damaged > 0 {
+		add(v1.SeverityFailed, fmt.Sprintf("damaged replicas: %d", s.Damaged), "Run: loggia verify --region "+s.Region+" --repair")
+	}
+	if s.DrainError != "" {
+		add(v1.SeverityWarning, "the drain is blocked: "+s.DrainError, "Add a store that can take its replicas.")
+	}
+	for _, warning := range s.Warnings {
+		add(v1.SeverityWarning, warning, "Review the bucket's configuration.")
+	}
+	return out
+}

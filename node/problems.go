@@ -1,0 +1,134 @@
+package node
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"strings"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/backoff"
+	"loggia/node/health"
+	"loggia/node/status"
+)
+
+// newMonitor lists the sources of problems. Those that follow from the cluster state are in package status.
+func (n *Node) newMonitor(p *parts) *health.Monitor {
+	return health.New(health.Options{
+		Self: n.id.Node,
+		Local: []health.Source{
+			n.progress,
+			openFiles{n},
+			p.region.manager,
+			p.region.uploads,
+			&status.StuckReplicas{Region: n.id.Region, State: n.machine, Own: p.region.live},
+		},
+		Cluster: status.StateProblems{State: n.machine, Metadata: p.services.Cluster, Clock: n.clock},
+		Reads:   n.reads,
+		Raft:    n.raft,
+		Roster:  n.roster,
+		Peers:   n.peers,
+		Log:     n.unlimitedLog.With("component", "health"),
+	})
+}
+
+const (
+	// followerTimeout is how long a follower may be behind without receiving anything.
+	followerTimeout = time.Minute
+	// commitWarning is how long a leader may be unable to commit before that is a problem. It yields later.
+	commitWarning   = 20 * time.Second
+	linkTestTimeout = 10 * time.Second
+
+	linkAdvice = "Check the network between the nodes for a wrong MTU, or a firewall or proxy that drops large packets."
+)
+
+// raftProgress judges this node's part in Raft by the entries that move, and not by heartbeats.
+type raftProgress struct {
+	n        *Node
+	badLinks atomic.Value // string: the voters that have failed a link test since this node yielded
+}
+
+// stalled fails if the node hears from a leader, but can neither confirm its state nor advance it.
+func (r *raftProgress) stalled() error {
+	leader, known := r.n.raft.Leader()
+	idle := min(r.n.reads.Age(), time.Since(r.n.raft.raft.Progress().Received))
+	if !known || leader == r.n.id.Node || idle < followerTimeout {
+		return nil
+	}
+	return fmt.Errorf("the node in %s is behind: it has received heartbeats but no entries from the leader for %v",
+		r.n.id.Region, idle.Round(time.Second))
+}
+
+// Leader implements fleet.Raft. A stalled node counts as one without a leader, which agents of all releases leave.
+func (r *raftProgress) Leader() (gallery.NodeID, bool) {
+	leader, known := r.n.raft.Leader()
+	return leader, known && r.stalled() == nil
+}
+
+// Problems implements health.Source.
+func (r *raftProgress) Problems() (out []v1.Problem) {
+	add := func(severity, kind, detail string) {
+		out = append(out, v1.Problem{Severity: severity, Check: kind, Subject: r.n.config.Advertise, Detail: detail, Advice: linkAdvice})
+	}
+	if err := r.stalled(); err != nil {
+		add(v1.SeverityFailed, "follower", err.Error())
+	}
+	if stalled := r.n.raft.raft.Progress().Stalled; stalled >= commitWarning {
+		add(v1.SeverityFailed, "leader", fmt.Sprintf("writes fail: the leader in %s has committed nothing for %v", r.n.id.Region, stalled))
+	}
+	if voters, _ := r.badLinks.Load().(string); voters != "" {
+		add(v1.SeverityWarning, "link", fmt.Sprintf("the node in %s gave up its leadership, and its large messages do not reach %s",
+			r.n.id.Region, voters))
+	}
+	return out
+}
+
+// testLinks tests this node's links to the voters after it has yielded, until they work. A follower sends them nothing
+// large, so the fault would otherwise stay hidden until the node leads again.
+func (r *raftProgress) testLinks(ctx context.Context) error {
+	var cleared time.Time
+	for backoff.Sleep(ctx, healthInterval) == nil {
+		yielded := r.n.raft.raft.Progress().Yielded
+		if !yielded.After(cleared) {
+			continue
+		}
+		var bad []string
+		for _, row := range r.n.machine.View().Nodes("") {
+			if row.Seat != gallery.SeatVoter || row.ID == r.n.id.Node {
+				continue
+			}
+			bounded, cancel := context.WithTimeout(ctx, linkTestTimeout)
+			if r.n.peers.TestLink(bounded, row.ID) != nil {
+				bad = append(bad, row.Address)
+			}
+			cancel()
+		}
+		if r.badLinks.Store(strings.Join(bad, ", ")); len(bad) == 0 {
+			cleared = yielded
+		}
+	}
+	return nil
+}
+
+// openFiles reports a process that has run out of file descriptors.
+type openFiles struct{ n *Node }
+
+// Problems implements health.Source.
+func (o openFiles) Problems() []v1.Problem {
+	f, err := os.Open(os.DevNull)
+	if err == nil {
+		f.Close()
+	}
+	if err = cmp.Or(o.n.port.AcceptError(), err); !errors.Is(err, syscall.EMFILE) && !errors.Is(err, syscall.ENFILE) {
+		return nil
+	}
+	return []v1.Problem{{Severity: v1.SeverityFailed, Check: "files", Subject: o.n.config.Advertise,
+		Detail: fmt.Sprintf("the node in %s has too many open files, so connections and requests fail", o.n.id.Region),
+		Advice: "Raise the limit of its process (LimitNOFILE in its systemd unit), and restart it."}}
+}

@@ -1,0 +1,73 @@
+package status
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	v1 "loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/printable"
+	"loggia/node/raftclient"
+)
+
+// A replica is stuck if requests for it have failed, and it has not grown by stuckBytes for stuckTimeout.
+const (
+	stuckTimeout = 80 * time.Second
+	stuckBytes   = 256 << 10
+)
+
+// StuckReplicas finds the replicas of a region that come no further. A transfer's rate cannot tell, because each retry
+// receives a few bytes. It is not safe for concurrent use.
+type StuckReplicas struct {
+	Region gallery.RegionName
+	State  raftclient.State
+	Own    *Registry
+
+	marks map[gallery.ReplicaKey]progressMark
+}
+
+// progressMark is the furthest that any attempt at a replica has come.
+type progressMark struct {
+	bytes   int64
+	reached time.Time
+	retries int    // of the running attempt, at the last check
+	failure string // the latest since then, if any
+}
+
+// Problems implements health.Source.
+func (s *StuckReplicas) Problems() []v1.Problem {
+	v, running := s.State.View(), map[Key]Detail{}
+	transfers, _ := s.Own.All()
+	for _, d := range transfers {
+		running[d.Key] = d
+	}
+	marks := map[gallery.ReplicaKey]progressMark{}
+	var stuck []gallery.ReplicaKey
+	for _, r := range v.ReplicasOfRegion(s.Region) {
+		if r.Whole() || r.Paused != nil || r.Claim == nil && r.LastError == "" {
+			continue
+		}
+		d := running[Key{string(r.Key.Disk), r.Key.Slot}]
+		mark, known := s.marks[r.Key]
+		if bytes := max(d.Have+d.Sent, r.Progress.Have+r.Progress.Sent); !known || bytes >= mark.bytes+stuckBytes {
+			mark = progressMark{bytes: bytes, reached: time.Now()}
+		} else if r.Claim == nil {
+			mark.failure = r.LastError
+		} else if d.Retries > mark.retries {
+			mark.failure = "requests to " + cmp.Or(d.Source, "the source") + " fail or stall"
+		}
+		mark.retries = d.Retries
+		if marks[r.Key] = mark; mark.failure != "" && time.Since(mark.reached) >= stuckTimeout {
+			stuck = append(stuck, r.Key)
+		}
+	}
+	if s.marks = marks; len(stuck) == 0 {
+		return nil
+	}
+	return []v1.Problem{{Severity: v1.SeverityWarning, Check: "replication", Subject: string(s.Region),
+		Detail: fmt.Sprintf("replicas that make no progress: %d, such as that of %s: %s", len(stuck),
+			printable.List(state.Custody(v).Names([]gallery.DiskID{stuck[0].Disk})), marks[stuck[0]].failure),
+		Advice: "Check the stores, and the network to the source. For each replica, run: loggia status --region " + string(s.Region)}}
+}
