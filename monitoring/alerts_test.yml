@@ -411,3 +411,83 @@ tests:
               summary: "Rollouts that a restore or recovery has paused: 2."
               runbook_url: docs/operations/monitoring.md#a-restore-has-paused-a-rollout
       - {alertname: LoggiaRolloutPausedByRestore, eval_time: 10m, exp_alerts: []}
+
+  - name: LoggiaFailure follows the list of problems
+    interval: 1m
+    input_series:
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="store-reads", subject="west/main", level="failed"}', values: '1x4 stale'}
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="store", subject="other", level="failed"}', values: '1x7'}
+    alert_rule_test:
+      - {alertname: LoggiaFailure, eval_time: 1m, exp_alerts: []}
+      - alertname: LoggiaFailure
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: loggia, severity: critical, kind: store-reads, subject: west/main}
+            exp_annotations:
+              summary: Requests fail on west/main (store-reads). Run loggia doctor.
+              runbook_url: docs/operations/monitoring.md#problems
+      - {alertname: LoggiaFailure, eval_time: 6m, exp_alerts: []}
+
+  - name: LoggiaProblem follows the list of problems
+    interval: 1m
+    input_series:
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="new", subject="west/main", level="warning"}', values: '1x17 stale'}
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="hosts", subject="other", level="warning"}', values: '1x20'}
+    alert_rule_test:
+      - {alertname: LoggiaProblem, eval_time: 14m, exp_alerts: []}
+      - alertname: LoggiaProblem
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {job: loggia, severity: warning, kind: new, subject: west/main}
+            exp_annotations:
+              summary: west/main has a problem (new). Run loggia doctor.
+              runbook_url: docs/operations/monitoring.md#problems
+      - {alertname: LoggiaProblem, eval_time: 19m, exp_alerts: []}
+
+  - name: LoggiaGarbageCollectionStopped follows the list of problems
+    interval: 1m
+    input_series:
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="gc-stopped", subject="west/main", level="warning"}', values: '1x62 stale'}
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="gc", subject="other", level="warning"}', values: '1x65'}
+    alert_rule_test:
+      - {alertname: LoggiaGarbageCollectionStopped, eval_time: 59m, exp_alerts: []}
+      - alertname: LoggiaGarbageCollectionStopped
+        eval_time: 61m
+        exp_alerts:
+          - exp_labels: {job: loggia, severity: warning, subject: west/main}
+            exp_annotations:
+              summary: Garbage collection has stopped in west/main.
+              runbook_url: docs/operations/monitoring.md#garbage-collection-has-stopped
+      - {alertname: LoggiaGarbageCollectionStopped, eval_time: 64m, exp_alerts: []}
+
+  - name: LoggiaUploadAbandoned follows the list of problems
+    interval: 1m
+    input_series:
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="upload", subject="west/main", level="warning"}', values: '1x1442 stale'}
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="gc", subject="other", level="warning"}', values: '1x1445'}
+    alert_rule_test:
+      - {alertname: LoggiaUploadAbandoned, eval_time: 1439m, exp_alerts: []}
+      - alertname: LoggiaUploadAbandoned
+        eval_time: 1441m
+        exp_alerts:
+          - exp_labels: {job: loggia, severity: warning, subject: west/main}
+            exp_annotations:
+              summary: Unfinished uploads hold space in west/main.
+              runbook_url: docs/operations/monitoring.md#an-upload-was-abandoned
+      - {alertname: LoggiaUploadAbandoned, eval_time: 1444m, exp_alerts: []}
+
+  - name: LoggiaReplicationStuck follows the list of problems
+    interval: 1m
+    input_series:
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="replication", subject="west", level="warning"}', values: '1x32 stale'}
+      - {series: 'loggia_problems{job="loggia", instance="a", kind="gc", subject="other", level="warning"}', values: '1x35'}
+    alert_rule_test:
+      - {alertname: LoggiaReplicationStuck, eval_time: 29m, exp_alerts: []}
+      - alertname: LoggiaReplicationStuck
+        eval_time: 31m
+        exp_alerts:
+          - exp_labels: {job: loggia, severity: warning, region: west}
+            exp_annotations:
+              summary: Replicas in west are pending, but no data arrives.
+              runbook_url: docs/operations/monitoring.md#replication-is-stuck
+      - {alertname: LoggiaReplicationStuck, eval_time: 34m, exp_alerts: []}

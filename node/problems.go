@@ -130,5 +130,5 @@ func (o openFiles) Problems() []v1.Problem {
 	}
 	return []v1.Problem{{Severity: v1.SeverityFailed, Check: "files", Subject: o.n.config.Advertise,
 		Detail: fmt.Sprintf("the node in %s has too many open files, so connections and requests fail", o.n.id.Region),
-		Advice: "Raise the limit of its process (LimitNOFILE in its systemd unit), and restart it."}}
+		Advice: "Raise the limit of its process with prlimit, and LimitNOFILE in its systemd unit."}}
 }

@@ -18,7 +18,6 @@ type gate struct {
 	shut     chan struct{} // closed when the gate has closed
 	done     chan struct{} // closed at the test's end
 	slow     atomic.Int64  // delay in nanoseconds for each piece of at most 32 KiB
-	rate     atomic.Int64  // if set, the bytes per second of each connection
 	// If set, a connection stalls once it carries more than this toward the node in half a second, as with a wrong MTU.
 	burst atomic.Int64
 
@@ -94,11 +93,7 @@ func (g *gate) relay(to, from net.Conn, budget *int64) {
 			<-g.done
 			return
 		}
-		d := time.Duration(g.slow.Load())
-		if rate := g.rate.Load(); rate > 0 {
-			d += time.Duration(n) * time.Second / time.Duration(rate)
-		}
-		if d > 0 {
+		if d := time.Duration(g.slow.Load()); d > 0 {
 			select {
 			case <-time.After(d):
 			case <-g.done:

@@ -52,6 +52,12 @@ var bugs = []bug{
 	{name: "a follower's old snapshot is newer than a recovery", rule: "C8", file: "cluster/consensus/recovery.go", pkg: "cluster/consensus", tests: "RecoveryWithoutQuorum",
 		right: "p.Term + leap}", wrong: "p.Term + 1}"},
 
+	// Health.
+	{name: "gray: a leader that cannot commit keeps its lease", file: "cluster/consensus/progress.go", pkg: "cluster/consensus", tests: "Yields",
+		right: "if time.Now().Before(p.sitOutUntil) {", wrong: "if false {"},
+	{name: "gray: one bad object counts as a failing store", file: "node/data/stores/readguard.go", pkg: "node/data/stores", tests: "ReadGuard",
+		right: "err = g.tryRead(ctx, objectOffset{key: other})", wrong: "err = g.tryRead(ctx, suspect)"},
+
 	// Chunks, packs and replication.
 	{name: "frames from a client are not verified", rule: "D3", file: "transfer/intake/frames.go", pkg: "transfer/intake", tests: ".",
 		right: "if got := ids[1+i]; got != ref.ID {", wrong: "if got := ids[1+i]; got.IsZero() {"},
