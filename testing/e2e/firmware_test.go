@@ -39,3 +39,32 @@ func TestBIOSOnlyDiskWarnsInAV2Definition(t *testing.T) {
 		}
 	}
 }
+
+func TestOVADescriptorAndDefinition(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	file := filepath.Join(dir, "vm.ova")
+	const descriptor = `<Envelope><References><File id="f" href="disk.raw"/></References>
+<DiskSection><Disk diskId="d" fileRef="f"/></DiskSection><VirtualSystem><OperatingSystemSection vmw:osType="windows9_64Guest"/>
+<VirtualHardwareSection><vmw:Config vmw:key="firmware" vmw:value="bios"/></VirtualHardwareSection></VirtualSystem></Envelope>`
+	if err := os.WriteFile(file, tarOf(t, "vm.ovf", descriptor, "disk.raw", strings.Repeat("\x00\x81", 1<<19)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	web := httptest.NewServer(http.FileServer(http.Dir(dir)))
+	t.Cleanup(web.Close)
+	s := startServersWith(t, []string{"a"}, nil, fmt.Sprintf("imports: {allow: ['%s'], networks: ['127.0.0.0/8']}\n", web.URL))
+	const warning = "declares Windows, V1 (BIOS)"
+	for verb, source := range map[string]string{"publish": file, "import": web.URL + "/vm.ova"} {
+		command := verb + " " + source + " g/" + verb
+		s.says(t, command+"/1.0.0 --member disk.raw", 0, "Linux, Generalized, V2", warning)
+		s.says(t, command+"/2.0.0 --from-descriptor", 0, warning)
+		r := s.run(t, strings.Fields(command+"-windows/1.0.0 --from-descriptor")...)
+		if r.code != 0 || !strings.Contains(r.err, "Windows, Generalized, V1") || strings.Contains(r.err, "declares") {
+			t.Errorf("%s: %+v", verb, r)
+		}
+	}
+	s.says(t, "publish "+image(t, filepath.Join(dir, "raw"), 1, 1)+" g/raw/1.0.0 --from-descriptor", 2, "must be an OVA")
+	s.says(t, "import "+web.URL+"/raw g/raw/1.0.0 --from-descriptor", 2, "not an uncompressed OVA")
+	s.says(t, "import "+web.URL+"/missing g/raw/1.0.0 --from-descriptor", 2, "404")
+	s.says(t, "image show g/raw", 3)
+}

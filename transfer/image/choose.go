@@ -36,7 +36,7 @@ func identifyArchive(name string) (foreign, bool) {
 // it chose, it returns wanted as stillWanted.
 func (l *loader) choose(ctx context.Context, a *archive, wanted string) (_ []*member, stillWanted string, _ error) {
 	if m := a.files[cleanName(wanted)]; m != nil && wanted != "" {
-		noteCapacities(a)
+		l.noteDescriptor(a)
 		return []*member{m}, "", nil
 	}
 	if descriptors := a.withExtension(".ovf"); len(descriptors) == 1 && wanted == "" {

@@ -59,6 +59,8 @@ type Image struct {
 	Unpacked bool
 	// Guards detect changes to the local files that were opened: the input first, then any VMDK extents.
 	Guards []*diskformat.Guard
+	// Descriptor is the text of an OVA's OVF descriptor, or nil.
+	Descriptor []byte
 
 	files []io.Closer
 }

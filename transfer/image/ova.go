@@ -21,6 +21,7 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 	if err != nil || e.Collection != nil {
 		return nil, err
 	}
+	l.image.Descriptor = text
 	var disks []*member
 	for _, d := range e.Disks {
 		if d.File == "" {
@@ -51,11 +52,13 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 	return disks, nil
 }
 
-// noteCapacities sets the capacity of an OVA's disks when the user picks one with --member. That flag is also the
-// workaround for an invalid descriptor, so errors and warnings are dropped.
-func noteCapacities(a *archive) {
+// noteDescriptor keeps an OVA's descriptor and the capacities of its disks when the user picks one with --member. That flag
+// is also the workaround for an invalid descriptor, so errors and warnings are dropped.
+func (l *loader) noteDescriptor(a *archive) {
 	if descriptors := a.withExtension(".ovf"); len(descriptors) == 1 {
-		_, _ = new(loader).ovfDisks(a, descriptors[0])
+		var quiet loader
+		_, _ = quiet.ovfDisks(a, descriptors[0])
+		l.image.Descriptor = quiet.image.Descriptor
 	}
 }
 

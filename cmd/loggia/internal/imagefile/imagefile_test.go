@@ -59,3 +59,14 @@ func TestTempDirFor(t *testing.T) {
 		}
 	}
 }
+
+func TestAutoWarnsOfAnExtensionThatItDoesNotWrite(t *testing.T) {
+	for name, want := range map[string]bool{"vm.OVA": true, "vm.qcow2.xz": true, "vm.qcow2": false, "vm.raw": false, "vm.img": false,
+		"vm-1.0.0": false, "vm": false, Stdio: false} {
+		var warnings strings.Builder
+		o := OutputFlags{Format: formatAuto}
+		if err := o.Resolve(name, true, &warnings); err != nil || warnings.Len() > 0 != want {
+			t.Errorf("%s: %v, %q", name, err, warnings.String())
+		}
+	}
+}

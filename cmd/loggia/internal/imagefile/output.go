@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -29,6 +30,9 @@ const (
 )
 
 var OutputFormats = []string{"raw", "qcow2", "vhd", "vhd-dynamic", "vhdx", "vmdk", formatAuto}
+
+// rawExtension matches the extensions that promise no other format than raw, including the end of a version number.
+var rawExtension = regexp.MustCompile(`^(img|bin|dd|iso|\d*)$`)
 
 // OutputFlags select the format in which a disk is written.
 type OutputFlags struct {
@@ -62,6 +66,10 @@ func (o *OutputFlags) Resolve(out string, given bool, warnings io.Writer) error 
 		o.Format = extension
 	case o.Format == formatAuto:
 		o.Format, o.implicit = string(diskformat.OutputRaw), true
+		if !rawExtension.MatchString(extension) && !IsDevice(out) {
+			fmt.Fprintf(warnings, "warning: --format auto: Loggia does not write .%s files, so %s will be a raw disk; "+
+				"use .raw, .qcow2, .vhd, .vhdx or .vmdk\n", extension, out)
+		}
 	}
 	switch {
 	case !slices.Contains(OutputFormats, o.Format):

@@ -1,9 +1,13 @@
 package publishcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/url"
+	"path"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -14,6 +18,7 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/statuscmd"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 )
@@ -25,12 +30,14 @@ func Import(env *cli.Env) *cobra.Command {
 		Args: cobra.ExactArgs(2),
 		Long: `Download a disk image over HTTP(S) on a node in the version's home region, and wait for replication.
 All formats of publish are supported. The node's imports configuration must allow the URL. For an image in
-an S3 bucket, use the URL of its storage account and --account.
+an S3 bucket, use the URL of its storage account and --account. With --from-descriptor, or for a URL that
+ends in .ova, this machine also reads the start of the file, to compare its descriptor with the definition.
 
 Interrupting the wait does not stop the import. Run the same command again to keep waiting or to retry.`}
 	o.image.AddForImport(cmd)
 	f := cmd.Flags()
 	f.StringVar(&account, "account", "", "storage account of the URL, as named in imports.accounts")
+	f.BoolVar(&o.fromDescriptor, "from-descriptor", false, fromDescriptorHelp)
 	o.AddFlags(cmd)
 	f.StringVar(&o.Location, "location", "", "home region, which downloads the image (default: the connected node's region)")
 	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
@@ -56,14 +63,44 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
 			Checksum: sum, Member: o.image.Member, AsIs: o.image.AsIs}
 		publisher := NewPublisher(env.UI, cl)
+		if o.fromDescriptor {
+			descriptor, err := fetchDescriptor(cmd.Context(), from)
+			if err != nil {
+				return cmp.Or(cmd.Context().Err(),
+					clierr.Usagef("--from-descriptor: %w; omit the flag, and choose the settings with loggia image create", err))
+			}
+			if err := o.useDescriptor(cmd.Context(), publisher, &request, descriptor); err != nil {
+				return err
+			}
+		}
 		v, err := publisher.Import(cmd.Context(), request, from)
 		if err != nil {
 			return err
 		}
 		defer publisher.CheckImportedFirmware(cmd.Context(), v.Gallery, v.Image, v.Name)
-		return statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, goal)
+		err = statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, goal)
+		// The node reads first, since its policy may refuse the URL, and a URL may work only once.
+		if err == nil && !o.fromDescriptor && !from.AsIs && strings.EqualFold(path.Ext(u.Path), ".ova") {
+			descriptor, err := fetchDescriptor(cmd.Context(), from)
+			if err != nil {
+				env.UI.Warnf("%v; check the OS type and generation with loggia image show %s/%s", err, v.Gallery, v.Image)
+			}
+			publisher.CheckDescriptor(cmd.Context(), request, publish.ParseDescriptor(descriptor))
+		}
+		return err
 	})
 	return cmd
+}
+
+func fetchDescriptor(ctx context.Context, from v1.Import) ([]byte, error) {
+	if from.Account != "" {
+		return nil, errors.New("this machine cannot read the OVA's descriptor: only nodes have the credentials of --account")
+	}
+	descriptor, err := publish.FetchDescriptor(ctx, from.URI)
+	if err != nil {
+		return nil, fmt.Errorf("this machine cannot read the OVA's descriptor: %w", err)
+	}
+	return descriptor, nil
 }
 
 func VersionCopy(env *cli.Env) *cobra.Command {

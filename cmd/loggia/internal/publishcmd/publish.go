@@ -45,7 +45,8 @@ type Options struct {
 	dryRun     bool
 	Priority   string
 
-	noDefaults bool
+	noDefaults     bool
+	fromDescriptor bool
 }
 
 // AddFlags adds the flags that all commands that create an image version have.
@@ -74,6 +75,7 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 	o.AddFlags(cmd)
 	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
 	o.image.Add(cmd)
+	f.BoolVar(&o.fromDescriptor, "from-descriptor", false, fromDescriptorHelp)
 	f.StringSliceVar(&o.base, "base", nil, "versions to deduplicate against, or \"\" for none (default: the image's 3 newest versions)")
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
 	f.StringSliceVar(&o.Tag, "tag", nil, "KEY=VALUE")
@@ -94,6 +96,9 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 			return err
 		}
 		defer closeSources(request.Sources)
+		if err := o.useDescriptor(cmd.Context(), NewPublisher(env.UI, cl), &request, request.Sources[0].Disk.Image.Descriptor); err != nil {
+			return err
+		}
 		if !o.dryRun {
 			return PublishAndWait(cmd.Context(), env.UI, cl, request, goal)
 		}
@@ -104,6 +109,22 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 		return printEstimate(env.UI, estimate)
 	})
 	return cmd
+}
+
+const fromDescriptorHelp = "create a missing image definition with the OS, firmware and architecture that an OVA declares"
+
+// useDescriptor applies --from-descriptor to a request, and warns if the descriptor differs from the definition.
+func (o *Options) useDescriptor(ctx context.Context, p publish.Publisher, r *publish.Request, descriptor []byte) error {
+	machine := publish.ParseDescriptor(descriptor)
+	if o.fromDescriptor {
+		if machine == (publish.Machine{}) {
+			return clierr.Usagef("--from-descriptor: the image must be an OVA that declares its OS or firmware; " +
+				"omit the flag, and choose the settings with loggia image create")
+		}
+		r.Definition = machine.Definition()
+	}
+	p.CheckDescriptor(ctx, *r, machine)
+	return nil
 }
 
 // NewPublisher returns a publisher that shows its progress and warnings on standard error.
