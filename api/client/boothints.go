@@ -3,7 +3,6 @@ package client
 import (
 	"context"
 	"errors"
-	"strings"
 
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -12,7 +11,7 @@ import (
 // BootHints lists the boot hints of a version's disks. A server that predates boot hints has none.
 func (c *Client) BootHints(ctx context.Context, g, i, v string) (v1.List[v1.BootHint], error) {
 	hints, err := fetch[v1.List[v1.BootHint]](ctx, c, versionPath(g, i, v, "boot-hints"), nil)
-	if isUnknownRoute(err) {
+	if errors.Is(err, ErrOldNode) {
 		err = nil
 	}
 	return hints, err
@@ -35,12 +34,8 @@ func (c *Client) DeleteBootHints(ctx context.Context, g, i, v string) error {
 
 func (c *Client) writeBootHint(ctx context.Context, k call) error {
 	err := c.do(ctx, k)
-	if isUnknownRoute(err) {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: "the server's release has no boot hints; upgrade all nodes"}
+	if errors.Is(err, ErrOldNode) { // released callers expect this kind
+		return oldNodeError{&gallery.Error{Kind: gallery.ErrNotAllowed, Message: "no boot hints"}}
 	}
 	return err
-}
-
-func isUnknownRoute(err error) bool {
-	return errors.Is(err, gallery.ErrNotFound) && strings.Contains(err.Error(), "no such route")
 }

@@ -2,6 +2,7 @@ package client
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -36,6 +37,7 @@ type call struct {
 	pin          bool              // use only the current node, without failover
 	content      bool              // reads a disk's manifest or frames
 	arm          *ARMResponse      // set for an ARM call, and filled from its response
+	history      *history          // nil if the call is not repeated
 }
 
 // do sends a call to the current node, and fails over to the others if that is unreachable or unavailable.
@@ -49,7 +51,17 @@ func (c *Client) do(ctx context.Context, k call) error {
 	if k.pin {
 		return c.once(ctx, k)
 	}
-	return c.retrier.run(ctx, k.method+" "+k.path, func() error { return c.once(ctx, k) })
+	return c.retrier.run(ctx, k.method+" "+k.path, func(h *history) error {
+		k.history = h
+		err := c.once(ctx, k)
+		// Nodes recognize a repeat by its key, but ARM first looks for the resource group, which may be what was deleted.
+		if h.lost && k.method == remove && k.arm != nil && errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, ErrOldNode) {
+			*k.arm = ARMResponse{Status: http.StatusNoContent}
+			return nil
+		}
+		h.lost = h.lost || k.method != get && errors.Is(err, gallery.ErrUnknownOutcome)
+		return err
+	})
 }
 
 func (c *Client) once(ctx context.Context, k call) error {
@@ -100,24 +112,37 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 		tries = 1
 	}
 	var failed failures
+	h, isWrite := cmp.Or(k.history, &history{}), k.header[v1.RequestIDHeader] != ""
 	start := c.current.Load()
 	for i := range tries {
 		if c.isRemote(start+i) && !c.isRemote(start) && c.onlyBusy(errors.Join(failed.network...)) {
 			continue // downloads would follow to the other region, although this one is only busy
 		}
-		resp, sent, err := c.try(ctx, c.base(start+i), k)
+		base := c.base(start + i)
+		if err := h.paused(base.Host); worthAnotherAddress(err) {
+			failed.responses = append(failed.responses, err)
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		resp, sent, err := c.try(ctx, base, k)
 		if err != nil {
+			h.note(base.Host, err)
 			failed.network = append(failed.network, err)
-			failed.maybe = failed.maybe || sent && k.header[v1.RequestIDHeader] != ""
+			failed.maybe = failed.maybe || sent && isWrite
+			h.lost = h.lost || failed.maybe
 			if ctx.Err() != nil || !unreachable(err) {
 				break
 			}
 			continue
 		}
-		if _, err = checkResponse(k, resp); !worthAnotherAddress(err) {
+		err = checkResponse(k, resp)
+		h.note(base.Host, err)
+		h.lost = h.lost || isWrite && errors.Is(err, gallery.ErrUnknownOutcome)
+		if !worthAnotherAddress(err) {
 			c.deferredSince.Store(nil)
 			if c.prefer(start, start+i); err != nil {
-				return nil, withRetryAfter(resp, err)
+				return nil, err
 			}
 			return resp, nil
 		}
@@ -177,25 +202,36 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 }
 
 // checkResponse converts a response that is not 2xx to its error.
-func checkResponse(k call, resp *http.Response) (*http.Response, error) {
+func checkResponse(k call, resp *http.Response) error {
 	if resp.StatusCode/100 == 2 {
-		return resp, nil
+		return nil
 	}
 	defer resp.Body.Close()
 	var e v1.ErrorBody
 	b, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 	isJSON := strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
 	if isJSON && err != nil {
-		return nil, brokenResponse(k, err)
+		return brokenResponse(k, err)
 	}
-	if isJSON && json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
-		var arm struct{ Error fault.Fault }
-		if k.arm != nil && json.Unmarshal(b, &arm) == nil {
-			return nil, armError{&arm.Error, resp.StatusCode}
-		}
-		return nil, v1.ToGallery(e.Error)
+	if !isJSON || json.Unmarshal(b, &e) != nil {
+		e = v1.ErrorBody{}
 	}
-	return nil, proxyError(k, resp.StatusCode)
+	old := fromOldNode(resp, e.Error)
+	var arm struct{ Error fault.Fault }
+	switch {
+	case e.Error.Code == "" && old:
+		err = rejection{message: k.method + " " + k.path + ": method not allowed", status: resp.StatusCode}
+	case e.Error.Code == "":
+		err = proxyError(k, resp.StatusCode)
+	case k.arm != nil && json.Unmarshal(b, &arm) == nil:
+		err = armError{&arm.Error, resp.StatusCode}
+	default:
+		err = v1.ToGallery(e.Error)
+	}
+	if old {
+		return oldNodeError{err}
+	}
+	return withRetryAfter(resp, err)
 }
 
 const (
@@ -232,9 +268,9 @@ func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser,
 		cancel()
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Err: err}
 	}
-	if _, err = checkResponse(k, resp); err != nil {
+	if err = checkResponse(k, resp); err != nil {
 		cancel()
-		return nil, withRetryAfter(resp, err)
+		return nil, err
 	}
 	return &timedBody{resp.Body, t, cancel, stallTimeout}, nil // if the timer has just fired, the first Read fails
 }

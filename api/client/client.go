@@ -128,6 +128,7 @@ func transport(conf *tls.Config) *http.Transport {
 	t := httpclient.Bulk(httpclient.Options{Proxy: http.ProxyFromEnvironment, Dial: d.DialContext, TLS: conf,
 		HandshakeTimeout: 10 * time.Second, MaxIdlePerHost: 16})
 	t.ExpectContinueTimeout = time.Second
+	limitProxyLogins(t)
 	return t
 }
 

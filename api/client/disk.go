@@ -88,7 +88,7 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 				if !errors.Is(lacking, gallery.ErrKeyUnavailable) { // an unavailable key is a more useful error than a missing replica
 					lacking = err
 				}
-			case errors.Is(err, ErrRejected):
+			case errors.Is(err, ErrRejected), Misconfigured(err):
 				lacking = cmp.Or(lacking, err)
 			case errors.As(err, &overload): // the node is alive, so wait as long as it takes
 				silent, *progress = err, time.Now()
@@ -107,7 +107,7 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 		if notifier := d.c.retrier.notifier; notifier != nil && time.Since(*progress) >= noticeDelay && !d.announced.Swap(true) {
 			notifier.Notef("retrying for up to %v: %v", retryTimeout, silent)
 		}
-		if backoff.Sleep(ctx, overload.wait) != nil {
+		if backoff.Sleep(ctx, max(overload.wait, RetryAfter(silent))) != nil {
 			return ctx.Err()
 		}
 	}

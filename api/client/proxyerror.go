@@ -1,9 +1,13 @@
 package client
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"sync/atomic"
+	"time"
 
 	"loggia/api/v1"
 	"loggia/gallery"
@@ -57,4 +61,30 @@ func proxyError(k call, status int) error {
 		}
 	}
 	return rejection{message: op + ": " + response + ": " + advice, status: status}
+}
+
+var errProxyLogin = errors.New("the proxy refused the login (407 Proxy Authentication Required); " +
+	"check the user and password in HTTPS_PROXY")
+
+// proxyLoginPause is how long a refused password is not sent again, since each failure may count toward a lockout.
+const proxyLoginPause = 30 * time.Second
+
+// limitProxyLogins makes a transport fail with errProxyLogin, and without a login for each further address and call.
+func limitProxyLogins(t *http.Transport) {
+	var refused atomic.Pointer[time.Time]
+	t.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
+		if resp.StatusCode != http.StatusProxyAuthRequired {
+			return nil
+		}
+		refused.Store(new(time.Now()))
+		return errProxyLogin
+	}
+	proxyFor := t.Proxy
+	t.Proxy = func(r *http.Request) (*url.URL, error) {
+		proxy, err := proxyFor(r)
+		if at := refused.Load(); proxy != nil && at != nil && time.Since(*at) < proxyLoginPause {
+			return nil, errProxyLogin
+		}
+		return proxy, err
+	}
 }

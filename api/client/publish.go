@@ -28,9 +28,14 @@ const publishTimeout = 10 * time.Minute
 func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, fresh bool) (v1.UploadRequest, error),
 	src publish.Source, o publish.Options, tell func(string)) (v1.Upload, publish.Result, error) {
 	p := &publishing{c: c, ask: ask, progress: backoff.ProgressTimeout{Limit: publishTimeout}}
-	for attempt := 0; ; attempt++ {
+	for attempt, refusals := 0, 0; ; attempt++ {
 		res, err := p.once(ctx, src, o)
 		if err == nil || ctx.Err() != nil || p.Remote == nil || !resumable(err) {
+			return p.upload, res, err
+		}
+		if refusals++; !Misconfigured(err) {
+			refusals = 0
+		} else if refusals >= c.Nodes() {
 			return p.upload, res, err
 		}
 		if p.moved.Swap(false) && unreachable(err) { // the node accepted data, so only the connection failed
@@ -46,10 +51,11 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 		}
 		tell(fmt.Sprintf("upload interrupted, resuming: %v", err))
 		o.Early = 0 // do not read ahead for a node that may not return
-		if attempt > 0 {
+		if attempt > 0 || refusals > 0 {
 			c.Next()
 		}
-		if err := backoff.Sleep(ctx, min(time.Duration(attempt+1)*500*time.Millisecond, 5*time.Second)); err != nil {
+		wait := min(time.Duration(attempt+1)*500*time.Millisecond, 5*time.Second)
+		if err := backoff.Sleep(ctx, max(wait, RetryAfter(err))); err != nil {
 			return p.upload, res, err
 		}
 	}

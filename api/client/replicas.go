@@ -4,22 +4,16 @@ import (
 	"context"
 	"errors"
 	"io"
-	"math/rand/v2"
-	"net/http"
 	"net/url"
 	"strings"
 	"time"
 
 	"loggia/api/v1"
-	"loggia/internal/httpclient"
 	"loggia/internal/ranged"
 )
 
-const (
-	// failoverTimeout is how long a store may be silent when another one holds a replica.
-	failoverTimeout = time.Second
-	maxRetryAfter   = time.Minute
-)
+// failoverTimeout is how long a store may be silent when another one holds a replica.
+const failoverTimeout = time.Second
 
 var errStoreStalled = errors.New("the store stopped responding")
 
@@ -60,22 +54,4 @@ func openRange(ctx context.Context, store *ranged.Client, r v1.LinkRange, failov
 		return nil, err
 	}
 	return &timedBody{body, timer, func() { cancel(nil) }, failoverTimeout}, nil
-}
-
-// overloadError is a 429 response with Retry-After.
-type overloadError struct {
-	error
-	wait time.Duration
-}
-
-func (e overloadError) Unwrap() error { return e.error }
-
-// withRetryAfter marks the error of an overloaded node. Jitter keeps rejected clients from returning together.
-func withRetryAfter(resp *http.Response, err error) error {
-	wait, ok := httpclient.RetryAfter(resp.Header.Get("Retry-After"), maxRetryAfter)
-	if resp.StatusCode != http.StatusTooManyRequests || !ok {
-		return err
-	}
-	wait = max(wait, time.Second)
-	return overloadError{err, wait + rand.N(wait/2)}
 }

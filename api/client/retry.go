@@ -35,40 +35,50 @@ type retrier struct {
 }
 
 // run calls attempt until it succeeds, fails permanently or has been retried for long enough. op names the call.
-func (r *retrier) run(ctx context.Context, op string, attempt func() error) error {
+func (r *retrier) run(ctx context.Context, op string, attempt func(*history) error) error {
 	began, announced := time.Now(), r.notifier == nil || r.timeout == 0
-	maybe := false // an earlier attempt may have taken effect, whatever happens to later ones
+	var h history
+	maybe := false // an attempt had an unknown outcome; for ARM, that includes reads during an election
 	var outage time.Time
 	for {
-		err := attempt()
+		err := attempt(&h)
 		unknown := errors.Is(err, gallery.ErrUnknownOutcome)
 		maybe = maybe || unknown
-		var deadline time.Time
+		var deadline time.Time // zero if the call is not repeated
 		switch unavailable := errors.Is(err, gallery.ErrUnavailable); {
+		case maybe && Misconfigured(err):
 		case unknown, errors.Is(err, gallery.ErrNoLeader), maybe && unavailable:
 			deadline = began.Add(max(noLeaderTimeout, r.timeout))
+		case !unavailable && RetryAfter(err) > 0:
+			deadline = began.Add(r.timeout)
 		case !unavailable:
 			r.outage.Store(nil)
-			return err
-		case r.timeout == 0, nodeFull(err), misconfigured(err):
-			return err
+			if err == nil || !h.lost {
+				return err
+			}
+		case r.timeout == 0, nodeFull(err), badAddress(err):
 		default:
 			if outage.IsZero() {
 				outage = r.outageStart()
 			}
 			deadline = outage.Add(r.timeout)
 		}
-		if !announced && time.Since(began) >= noticeDelay && time.Until(deadline) > time.Second && ctx.Err() == nil {
+		wait := h.wait()
+		again := time.Until(deadline) > wait
+		if again && !announced && time.Since(began)+wait >= noticeDelay && time.Until(deadline) > time.Second && ctx.Err() == nil {
 			announced = true
 			r.notifier.Notef("retrying for up to %v: %v", time.Until(deadline).Round(time.Second), err)
 		}
-		if time.Now().Before(deadline) && backoff.Sleep(ctx, retryInterval) == nil {
+		if again && backoff.Sleep(ctx, max(wait, retryInterval)) == nil {
 			continue
 		}
 		switch {
+		case h.lost && !unknown:
+			return &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: op, Err: err,
+				Message: "the outcome is unknown: the first attempt may have happened, so check before you repeat it; the retry got"}
 		case maybe && !unknown:
 			return &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: op, Err: err}
-		case !maybe && errors.Is(ctx.Err(), context.Canceled):
+		case !maybe && !deadline.IsZero() && errors.Is(ctx.Err(), context.Canceled):
 			return ctx.Err()
 		}
 		return err
@@ -85,20 +95,36 @@ func (r *retrier) outageStart() time.Time {
 	return now
 }
 
-// misconfigured reports whether each address failed because its name or certificate is wrong, which no restart explains.
-func misconfigured(err error) bool {
+// Misconfigured reports whether each address failed because its certificate is not trusted, or because a proxy refused
+// the password. A command should then stop, and a daemon should back off.
+func Misconfigured(err error) bool {
+	return eachAddress(err, func(err error) bool {
+		return errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, errProxyLogin)
+	})
+}
+
+// badAddress is Misconfigured, and includes wrong names and protocols, which no restart explains.
+func badAddress(err error) bool {
+	return eachAddress(err, func(err error) bool {
+		dns, isDNS := errors.AsType[*net.DNSError](err)
+		return isDNS && dns.IsNotFound || Misconfigured(err) ||
+			errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, http.ErrSchemeMismatch)
+	})
+}
+
+// eachAddress reports whether all the errors that err joins pass a test.
+func eachAddress(err error, test func(error) bool) bool {
 	var joined interface{ Unwrap() []error }
 	if errors.As(err, &joined) {
-		return !slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return !misconfigured(err) })
+		return !slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return !eachAddress(err, test) })
 	}
-	dns, isDNS := errors.AsType[*net.DNSError](err)
-	return isDNS && dns.IsNotFound || errors.As(err, new(*tls.CertificateVerificationError)) ||
-		errors.As(err, new(tls.RecordHeaderError)) || errors.Is(err, http.ErrSchemeMismatch)
+	return test(err)
 }
 
 // openRetrying is open for a call that is safe to repeat until its response begins.
 func (c *Client) openRetrying(ctx context.Context, k call) (resp *http.Response, err error) {
-	err = c.retrier.run(ctx, k.method+" "+k.path, func() error {
+	err = c.retrier.run(ctx, k.method+" "+k.path, func(h *history) error {
+		k.history = h
 		resp, err = c.open(ctx, k)
 		return err
 	})
@@ -141,10 +167,4 @@ func (f *failures) err(k call) error {
 func (c *Client) Failover() (next func()) {
 	start := c.current.Load()
 	return func() { c.prefer(start, start+1) }
-}
-
-// RetryAfter returns how long an overloaded node has asked the caller to wait, with jitter. It is 0 for other errors.
-func RetryAfter(err error) time.Duration {
-	overload, _ := errors.AsType[overloadError](err)
-	return overload.wait
 }

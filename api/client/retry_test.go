@@ -142,7 +142,7 @@ func TestWrongSettingsAreNotRetried(t *testing.T) {
 				t.Errorf("%T: %v", cause, err)
 			}
 		})
-		if misconfigured(errors.Join(cause, syscall.ECONNREFUSED)) {
+		if badAddress(errors.Join(cause, syscall.ECONNREFUSED)) {
 			t.Errorf("%T at one address ends the wait for another", cause)
 		}
 	}

@@ -34,10 +34,14 @@ func (c *Client) LoginWithFederatedToken(ctx context.Context, clientID, jwt stri
 
 // requestToken tries each node until one is available. The expiry is by the local clock.
 func (c *Client) requestToken(ctx context.Context, form url.Values) (token string, expires time.Time, err error) {
-	err = c.retrier.run(ctx, "log in", func() error {
+	err = c.retrier.run(ctx, "log in", func(h *history) error {
 		start := c.current.Load()
 		for i := range int64(c.Nodes()) {
-			token, expires, err = c.requestTokenFrom(ctx, start+i, form.Encode())
+			host := c.base(start + i).Host
+			if err = h.paused(host); err == nil {
+				token, expires, err = c.requestTokenFrom(ctx, start+i, form.Encode())
+				h.note(host, err)
+			}
 			if !worthAnotherAddress(err) {
 				c.prefer(start, start+i)
 				break
@@ -48,7 +52,7 @@ func (c *Client) requestToken(ctx context.Context, form url.Values) (token strin
 	return token, expires, err
 }
 
-func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) (string, time.Time, error) {
+func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) (_ string, _ time.Time, err error) {
 	req, err := c.request(ctx, c.base(node), post, "/adfs/oauth2/token", nil)
 	if err != nil {
 		return "", time.Time{}, err
@@ -61,6 +65,7 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 		return "", time.Time{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "log in", Err: err}
 	}
 	defer resp.Body.Close()
+	defer func() { err = withRetryAfter(resp, err) }()
 	var out struct {
 		Token       string `json:"access_token"`
 		ExpiresIn   int32  `json:"expires_in"`

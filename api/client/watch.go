@@ -38,7 +38,11 @@ func (c *Client) Watch(ctx context.Context, version string, fn func(v1.Event) er
 		if w.failed != nil || ctx.Err() != nil {
 			return cmp.Or(w.failed, ctx.Err())
 		}
-		if errors.Is(err, gallery.ErrUnauthenticated) || errors.Is(err, gallery.ErrForbidden) || errors.Is(err, gallery.ErrInvalid) {
+		if errors.Is(err, gallery.ErrUnauthenticated) || errors.Is(err, gallery.ErrForbidden) || errors.Is(err, gallery.ErrInvalid) ||
+			Misconfigured(err) {
+			return err
+		}
+		if err := backoff.Sleep(ctx, RetryAfter(err)); err != nil {
 			return err
 		}
 		if err := w.pollForAWhile(ctx); err != nil {
@@ -105,7 +109,7 @@ func (w *watcher) pollForAWhile(ctx context.Context) error {
 		default:
 			w.c.Next()
 		}
-		if err := backoff.Sleep(ctx, interval); err != nil {
+		if err := backoff.Sleep(ctx, max(interval, RetryAfter(err))); err != nil {
 			return err
 		}
 	}
@@ -113,7 +117,7 @@ func (w *watcher) pollForAWhile(ctx context.Context) error {
 
 // transient reports whether a read may succeed later. An error without a kind comes from a broken response.
 func transient(err error) bool {
-	return !errors.Is(err, ErrRejected) && (retryable(err) || gallery.KindOf(err) == gallery.ErrInternal)
+	return !errors.Is(err, ErrRejected) && !Misconfigured(err) && (retryable(err) || gallery.KindOf(err) == gallery.ErrInternal)
 }
 
 // poll emits what has changed since the previous poll.

@@ -35,6 +35,7 @@ func TestAgentJoin(t *testing.T) {
 		"--follow g/i": "GALLERY/IMAGE", "--driver zfs": "one of", "--name Shop": "lower-case", "--address x": "does not apply"} {
 		host.fails(t, 2, []string{want}, join("shop", strings.Fields(flags)...)...)
 	}
+	host.with("LOGGIA_RETRY_TIMEOUT=soon").fails(t, 2, []string{"LOGGIA_RETRY_TIMEOUT"}, join("shop")...)
 	host.fails(t, 1, []string{"not joined"}, join("shop", "--set", "state=../token/state")...)
 	host.ok(t, join("shop", "--set", "keep=2", "--set", "env.SITE=no", "--set", `check=[sh, -c, 'test $SITE = no']`)...)
 	if info, err := os.Stat(config); err != nil || info.Mode().Perm() != 0o600 {

@@ -115,10 +115,10 @@ func newestEvents(ctx context.Context, cl *client.Client, q v1.ActivityQuery) (v
 func followActivity(ctx context.Context, ui *output.Printer, cl *client.Client, q v1.ActivityQuery, page v1.ActivityPage,
 	layout func([]gallery.Event) output.Table) error {
 	q.OldestFirst, q.Cursor, q.Limit = true, page.Head, v1.MaxActivityLimit
-	for failing := false; ; {
+	for failing, wait := false, activityPollInterval; ; {
 		err := streamEvents(ui, page.Value, layout)
 		if err == nil && page.Next == 0 {
-			err = backoff.Sleep(ctx, activityPollInterval)
+			err = backoff.Sleep(ctx, wait)
 		}
 		if err != nil {
 			return err
@@ -129,12 +129,12 @@ func followActivity(ctx context.Context, ui *output.Printer, cl *client.Client, 
 			return ctx.Err()
 		case err == nil:
 			q.Cursor = max(q.Cursor, cmp.Or(page.Next, page.Head))
-		case !errors.Is(err, gallery.ErrUnavailable) && exit.Code(err) != exit.NoLeader:
+		case !errors.Is(err, gallery.ErrUnavailable) && exit.Code(err) != exit.NoLeader, client.Misconfigured(err):
 			return err
 		case !failing:
 			fmt.Fprintln(ui.Err, "retrying:", output.ErrorText(err))
 		}
-		failing = err != nil
+		failing, wait = err != nil, max(activityPollInterval, client.RetryAfter(err))
 	}
 }
 

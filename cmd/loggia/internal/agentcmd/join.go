@@ -12,6 +12,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,11 +40,12 @@ const (
 
 // joiner is one run of loggia agent join.
 type joiner struct {
-	env        *cli.Env
-	log        *slog.Logger
-	name, path string
-	token      hosttoken.Token
-	wanted     config // only what the flags set
+	env          *cli.Env
+	log          *slog.Logger
+	name, path   string
+	token        hosttoken.Token
+	wanted       config // only what the flags set
+	retryTimeout time.Duration
 }
 
 func join(env *cli.Env) *cobra.Command {
@@ -73,6 +75,9 @@ it proves the credential, and fails if the flags disagree with the file.`,
 		}
 		if j.wanted, err = configOfFlags(*follow, *driverName, *settings); err != nil {
 			return clierr.Usage(err)
+		}
+		if j.retryTimeout, err = env.Conn.RetryTimeout(); err != nil {
+			return err
 		}
 		if j.path, err = filepath.Abs(j.path); err != nil {
 			return err
@@ -142,19 +147,24 @@ func pendingSecret(f *os.File) (secret []byte, resumed bool, err error) {
 	return secret, false, cmp.Or(err, f.Sync(), atomicfile.SyncDir(filepath.Dir(f.Name())))
 }
 
+// client returns a client that retries as a command does. That of an agent leaves retries to its caller.
+func (j *joiner) client(c config, token string) (*client.Client, error) {
+	return client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + j.env.Version,
+		RetryTimeout: j.retryTimeout, Notifier: j.env.UI})
+}
+
 // request adds the host and writes its file. The caller holds the lock.
 func (j *joiner) request(ctx context.Context, c config, secret []byte) error {
 	if _, err := os.Lstat(j.path); err == nil {
 		return j.conflict("was just written by another process")
 	}
-	cl, err := client.New(client.Options{Addresses: c.Addresses, CAPEM: c.CA, Agent: "loggia/" + j.env.Version,
-		RetryTimeout: 20 * time.Second, Notifier: j.env.UI})
+	cl, err := j.client(c, "")
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
 	joined, err := cl.JoinHost(ctx, v1.HostJoinRequest{Secret: j.token.Secret, Name: j.name, HostSecret: secret})
-	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](err); ok {
+	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && !errors.Is(err, gallery.ErrUnknownOutcome) {
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf("the server's certificate does not match the token (%v); "+
 			"create a new token after a CA rotation, and with --agent-ca for a load balancer", rejected.Err)}
 	} else if err != nil {
@@ -183,6 +193,9 @@ func (j *joiner) repeat(ctx context.Context) error {
 	o, err := load(j.path, j.env.Version, j.log)
 	if err != nil {
 		return clierr.Usage(err)
+	}
+	if o.Client, err = j.client(have, strings.TrimSpace(have.Token)); err != nil {
+		return err
 	}
 	defer o.Client.Close()
 	me, err := agent.Identify(ctx, o)

@@ -20,7 +20,7 @@ const suggestTimeout = 2 * time.Second
 
 // WithSuggestion adds a similar name to the error about a missing gallery, definition or channel in the arguments.
 func WithSuggestion(cmd *cobra.Command, cl *client.Client, args []string, err error) error {
-	if !errors.Is(err, gallery.ErrNotFound) {
+	if !errors.Is(err, gallery.ErrNotFound) || errors.Is(err, client.ErrOldNode) {
 		return err
 	}
 	forms := input.Placeholders(cmd)

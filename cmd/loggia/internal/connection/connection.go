@@ -44,6 +44,8 @@ type Settings struct {
 	contextApplied      bool
 	saved               *contexts.Context // set if the addresses come from it
 	ignoreTokenVariable bool              // set by --context
+	tokenOfContext      bool
+	clientIDWarning     *sync.Once // shared with the copies of ClientIn
 }
 
 // AddFlags adds the global flags that select the cluster, the credentials and the scope.
@@ -57,7 +59,7 @@ func (s *Settings) AddFlags(root *cobra.Command) {
 	f.StringVar(&s.CACert, "cacert", input.Getenv("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
 	f.StringVar(&s.contextName, "context", input.Getenv("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
 	_ = root.RegisterFlagCompletionFunc("context", CompleteContexts) // fails only for an unknown flag
-	s.globalFlags = f
+	s.globalFlags, s.clientIDWarning = f, new(sync.Once)
 }
 
 // Client returns a client of the cluster that flags and environment name.
@@ -69,6 +71,7 @@ func (s *Settings) Client() (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.warnOfIgnoredClientID(token)
 	return s.ClientWith(token)
 }
 
@@ -77,7 +80,7 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	if err := s.ApplyContext(); err != nil {
 		return nil, err
 	}
-	retryTimeout, err := s.retryTimeout()
+	retryTimeout, err := s.RetryTimeout()
 	if err != nil {
 		return nil, err
 	}
@@ -96,8 +99,8 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	return cl, nil
 }
 
-// retryTimeout returns how long a command waits for a node that restarts.
-func (s *Settings) retryTimeout() (time.Duration, error) {
+// RetryTimeout returns how long a command waits for a node that restarts.
+func (s *Settings) RetryTimeout() (time.Duration, error) {
 	if s.NoRetry {
 		return 0, nil
 	}

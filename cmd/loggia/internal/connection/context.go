@@ -61,6 +61,7 @@ func (s *Settings) ApplyContext() error {
 	s.CACert = cmp.Or(s.CACert, saved.CACert)
 	if s.token == "" && s.tokenFile == "" && tokenVariable == "" {
 		s.token, s.tokenFile = saved.Token, saved.TokenFile
+		s.tokenOfContext = s.token != "" || s.tokenFile != ""
 	}
 	if variablesOfOtherCluster(s.Addresses) {
 		s.dropScopeVariables()

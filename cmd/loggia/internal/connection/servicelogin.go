@@ -2,8 +2,11 @@ package connection
 
 import (
 	"context"
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
 	"regexp"
+	"strings"
 	"time"
 
 	"loggia/api/client"
@@ -92,4 +95,33 @@ func (s *Settings) serviceToken(credentials ServiceCredentials) (string, error) 
 		fmt.Fprintf(s.UI.Err, "warning: cannot renew the access token: %s\n", output.ErrorText(err))
 	}
 	return token, err
+}
+
+// warnOfIgnoredClientID warns if the command's token is a saved one, although LOGGIA_CLIENT_ID names a principal.
+func (s *Settings) warnOfIgnoredClientID(token string) {
+	id := ServiceCredentialsFromEnv().ClientID
+	if id == "" || token == "" || strings.EqualFold(id, clientIDOf(token)) {
+		return
+	}
+	source, advice := "the saved login", "run loggia logout"
+	if s.tokenOfContext {
+		source, advice = "the context's token", "set LOGGIA_ADDRESS and LOGGIA_CACERT in place of the context"
+	} else if saved, _ := savedToken(NodeURLs(s.Addresses), time.Now()); saved != token {
+		return
+	} else if s.ignoreTokenVariable {
+		advice += " and omit --context"
+	}
+	s.clientIDWarning.Do(func() {
+		s.UI.Warnf("LOGGIA_CLIENT_ID %.64q is ignored, because %s takes precedence; to act as that principal, %s", id, source, advice)
+	})
+}
+
+// clientIDOf returns the client id in an access token, without verifying it. It is empty for other tokens.
+func clientIDOf(token string) string {
+	var claims struct{ AppID string }
+	if parts := strings.Split(token, "."); len(parts) == 3 {
+		payload, _ := base64.RawURLEncoding.DecodeString(parts[1])
+		_ = json.Unmarshal(payload, &claims)
+	}
+	return claims.AppID
 }

@@ -37,6 +37,8 @@ var codes = []struct {
 }{
 	{clierr.ErrUsage, Usage},
 	{clierr.ErrSomeFailed, SomeFailed},
+	{gallery.ErrUnknownOutcome, NoLeader}, // these two also match the kind of a response
+	{client.ErrOldNode, Conflict},
 	{gallery.ErrVerification, Verification},
 	{gallery.ErrNotFound, NotFound},
 	{gallery.ErrInvalid, Usage},
@@ -47,7 +49,6 @@ var codes = []struct {
 	{gallery.ErrUnauthenticated, Denied},
 	{gallery.ErrForbidden, Denied},
 	{gallery.ErrNoLeader, NoLeader},
-	{gallery.ErrUnknownOutcome, NoLeader},
 	{gallery.ErrKeyUnavailable, Unreachable},
 	{gallery.ErrUnavailable, Unreachable},
 	{client.ErrRejected, Unreachable},

@@ -106,6 +106,7 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+		group := client.ARMRequest{Path: id, APIVersion: arm.ResourcesAPIVersion}
 		if !*recursive {
 			var page v1.List[struct{ Name string }]
 			if _, err := cl.ARM(ctx, client.ARMRequest{Path: id + "/resources", APIVersion: arm.ResourcesAPIVersion}, &page); err != nil {
@@ -115,6 +116,8 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 				return &gallery.Error{Kind: gallery.ErrInUse, Resource: args[0], Message: fmt.Sprintf(
 					"the resource group contains %q; use --recursive to delete everything in it", page.Value[0].Name)}
 			}
+		} else if _, err := cl.ARM(ctx, group, nil); err != nil && !errors.Is(err, gallery.ErrForbidden) {
+			return err // a repeated deletion cannot tell that the group never existed
 		}
 		if *dryRun {
 			deleted, err := softDeletedIn(ctx, cl, id, id)

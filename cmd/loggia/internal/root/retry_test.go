@@ -7,7 +7,9 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"loggia/api/respond"
 	"loggia/cmd/loggia/internal/exit"
+	"loggia/gallery"
 )
 
 // TestMain keeps the tests that expect an unreachable cluster from waiting for it.
@@ -44,4 +46,48 @@ func TestCommandsWaitForANodeThatRestarts(t *testing.T) {
 		failures.Store(tc.failures)
 		expectRun(t, "whoami --token t --address "+url+" --cacert "+ca, tc.code, tc.want)
 	}
+}
+
+func TestLostResponseDecidesTheExitCode(t *testing.T) {
+	isolateUser(t)
+	var lost atomic.Bool
+	url, ca := serveTLS(t, func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete && !lost.Swap(true) {
+			panic(http.ErrAbortHandler)
+		}
+		respond.Error(nil, w, r, gallery.ErrUnauthenticated)
+	})
+	expectRun(t, "acl issuer remove corp --token t --address "+url+" --cacert "+ca, exit.NoLeader, "may have happened")
+}
+
+func TestWaitsDoNotRepeatAWrongCA(t *testing.T) {
+	isolateUser(t)
+	url, _ := serveTLS(t, http.NotFound)
+	for _, line := range []string{"wait g/i/stable --hosts", "wait g/i/1.0.0"} {
+		expectRun(t, line+" --timeout 20s --token t --address "+url, exit.Unreachable, "certificate")
+	}
+}
+
+func TestOlderNodesNeedAnUpgrade(t *testing.T) {
+	isolateUser(t)
+	onlyReads := http.NewServeMux()
+	onlyReads.HandleFunc("GET /", http.NotFound)
+	update := func(node http.HandlerFunc, code int, want string) {
+		t.Helper()
+		url, ca := serveTLS(t, node)
+		expectRun(t, "acl issuer update corp --group-claim groups --token t --address "+url+" --cacert "+ca, code, want)
+	}
+	for _, node := range []http.HandlerFunc{
+		onlyReads.ServeHTTP,
+		func(w http.ResponseWriter, r *http.Request) {
+			respond.Error(nil, w, r, respond.Decode(w, r, &struct{}{}))
+		},
+		func(w http.ResponseWriter, r *http.Request) {
+			respond.Error(nil, w, r, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "no such route"})
+		},
+	} {
+		update(node, exit.Conflict, "upgrade all nodes")
+	}
+	update(func(w http.ResponseWriter, r *http.Request) { respond.Error(nil, w, r, gallery.ErrNotFound) }, exit.NotFound, "")
+	update(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusMethodNotAllowed) }, exit.Unreachable, "proxy")
 }

@@ -197,7 +197,7 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 			}
 		} else if retryable(err) && time.Since(heard) < maxHostOutage {
 			cl.Next()
-			err = nil
+			err = backoff.Sleep(ctx, client.RetryAfter(err))
 		}
 		if err == nil {
 			err = backoff.Sleep(ctx, hostPollInterval)
@@ -212,7 +212,8 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 }
 
 func retryable(err error) bool {
-	return errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, context.DeadlineExceeded)
+	return errors.Is(err, gallery.ErrUnavailable) && !client.Misconfigured(err) ||
+		errors.Is(err, gallery.ErrNoLeader) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // pollRollout fails if there is no version to wait for or no host, so that a typo cannot pass a pipeline's gate.

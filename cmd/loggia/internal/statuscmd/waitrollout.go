@@ -26,7 +26,7 @@ func WaitForRollout(ctx context.Context, ui *output.Printer, cl *client.Client, 
 		switch {
 		case retryable(err) && time.Since(heard) < maxHostOutage:
 			cl.Next()
-			err = nil
+			err = backoff.Sleep(ctx, client.RetryAfter(err))
 		case err != nil:
 		case r.ID != id:
 			return r, someFailed("another rollout has replaced the awaited one; see loggia channel history " + channel)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"loggia/gallery"
 )
@@ -61,11 +60,8 @@ func (s *session) write(ctx context.Context, c *Change) error {
 }
 
 func explain(err error) error {
-	switch {
-	case errors.Is(err, gallery.ErrPrecondition):
+	if errors.Is(err, gallery.ErrPrecondition) && !errors.Is(err, gallery.ErrUnknownOutcome) {
 		return refusef(gallery.ErrPrecondition, "", "someone changed it after the plan was made; run the command again")
-	case errors.Is(err, gallery.ErrInvalid) && strings.Contains(err.Error(), "unknown field"):
-		return refusef(gallery.ErrNotAllowed, "", "%v; upgrade the cluster, which does not have this setting", err)
 	}
 	return err
 }

@@ -3,6 +3,7 @@ package apply
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -168,6 +169,9 @@ func (s *session) planChange(ctx context.Context, c *Change) error {
 		return nil
 	}
 	err := s.compareAndCheck(ctx, c)
+	if errors.Is(err, client.ErrOldNode) {
+		err = refusef(gallery.ErrNotAllowed, "", "%v", err)
+	}
 	switch gallery.KindOf(err).Parent() {
 	case gallery.ErrInvalid, gallery.ErrNotFound, gallery.ErrConflict, gallery.ErrImmutable, gallery.ErrNotAllowed,
 		gallery.ErrForbidden, gallery.ErrVerification:

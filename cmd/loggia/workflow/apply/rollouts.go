@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
@@ -77,11 +78,12 @@ func (ch *Channel) checkRollout(ctx context.Context, s *session, c *Change) erro
 	request := ch.rolloutRequest()
 	request.DryRun = true
 	planned, err := s.Client.StartRollout(ctx, c.gallery, c.definition, c.name, request, client.Precondition{})
+	if errors.Is(err, client.ErrOldNode) {
+		return refusef(gallery.ErrNotAllowed, "waves", "%v", err)
+	}
 	switch gallery.KindOf(err) { // other refusals are for what the plan itself may change, or for a caller who may only read
-	case gallery.ErrInvalid, gallery.ErrNotAllowed:
+	case gallery.ErrInvalid, gallery.ErrNotAllowed, gallery.ErrNotFound:
 		return refusef(gallery.KindOf(err), "version", "%s", rule(err))
-	case gallery.ErrNotFound:
-		return refusef(gallery.ErrNotAllowed, "waves", "the cluster has no rollouts; upgrade it")
 	}
 	if planned.Note != "" {
 		c.warnf("%s", planned.Note)

@@ -103,7 +103,7 @@ func (s *session) tolerate(k kind, in scope, err error) error {
 	switch {
 	case errors.Is(err, gallery.ErrForbidden):
 		err = refusef(gallery.ErrForbidden, "", "you may not read them")
-	case errors.Is(err, gallery.ErrNotFound) && strings.Contains(err.Error(), "no such route"):
+	case errors.Is(err, client.ErrOldNode):
 		err = refusef(gallery.ErrNotAllowed, "", "the cluster must be upgraded")
 	default:
 		return err
