@@ -77,7 +77,7 @@ func (in *snapshotReader) record() ([]byte, error) {
 	return b, in.full(b)
 }
 
-func (in *snapshotReader) header() (*snapshotHeader, error) {
+func (in *snapshotReader) headerRecord() ([]byte, error) {
 	var head [len(snapshotMagic) + 2]byte
 	if err := in.full(head[:]); err != nil {
 		return nil, err
@@ -85,7 +85,11 @@ func (in *snapshotReader) header() (*snapshotHeader, error) {
 	if v := binary.BigEndian.Uint16(head[len(snapshotMagic):]); string(head[:len(snapshotMagic)]) != snapshotMagic || v != snapshotVersion {
 		return nil, fmt.Errorf("magic %q, version %d", head[:len(snapshotMagic)], v)
 	}
-	b, err := in.record()
+	return in.record()
+}
+
+func (in *snapshotReader) header() (*snapshotHeader, error) {
+	b, err := in.headerRecord()
 	if err != nil {
 		return nil, err
 	}
@@ -105,7 +109,7 @@ func (in *snapshotReader) header() (*snapshotHeader, error) {
 	return &h, nil
 }
 
-// rows reads all tables, then checks the trailing digest and that no bytes follow it.
+// rows reads all tables and the end.
 func (in *snapshotReader) rows(tx *Tx, h *snapshotHeader) error {
 	tables := inOrder()
 	for i, t := range h.Tables {
@@ -120,6 +124,11 @@ func (in *snapshotReader) rows(tx *Tx, h *snapshotHeader) error {
 			}
 		}
 	}
+	return in.end()
+}
+
+// end checks the trailing digest, and that no bytes follow it.
+func (in *snapshotReader) end() error {
 	want := digest.Digest(in.h.Sum(nil))
 	var got digest.Digest
 	if err := in.full(got[:]); err != nil {

@@ -22,7 +22,8 @@ import (
 //	record...                the rows: tables as in the header, rows in the order of their keys
 //	digest                   32 bytes: SHA-256 of everything before
 //
-// where a record is length:u32 and that many bytes of deterministic CBOR.
+// where a record is length:u32 and that many bytes of deterministic CBOR. Released CLIs verify backups of newer clusters
+// with Inspect, so a release may add tables and fields but must keep this layout.
 const (
 	snapshotMagic   = "loggiafs"
 	snapshotVersion = 1
