@@ -10,6 +10,7 @@ import (
 	"loggia/cluster/consensus"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/leader"
 )
@@ -150,3 +151,9 @@ type stateMachine struct{ *machine.Machine }
 func (m stateMachine) Snapshot() (consensus.Snapshot, error) { return m.Machine.Snapshot(), nil }
 
 func (m stateMachine) Restore(r io.Reader) error { return m.Machine.Restore(r) }
+
+// SnapshotIndex lets package consensus check a snapshot's metadata against its content.
+func (stateMachine) SnapshotIndex(r io.Reader) (uint64, error) {
+	summary, err := state.Inspect(r)
+	return summary.Index, err
+}

@@ -14,8 +14,8 @@ import (
 // The record is index:u64 term:u64 crc32c:u32, big-endian, overwritten in place. It is not in the log's
 // database, where each update would cost two syncs and block appends. A nil *appliedFile records nothing.
 //
-// A second record holds the last entry that this release appended. The cluster version 9 release does not know the
-// file, so a log that ends later reveals a rollback, during which the first record was not updated.
+// A second record holds the last entry appended. A later command in the log reveals that the file is outdated: the disk
+// lost writes, an old copy was put back, or release 0.1.0 ran, which does not know the file.
 type appliedFile struct{ file *os.File }
 
 const (
@@ -62,8 +62,8 @@ func (a *appliedFile) store(p Position) error {
 	return a.file.Sync()
 }
 
-// noteAppended is called before an append. It does not sync: a record lost in a power failure only looks like a
-// rollback, which is safe.
+// noteAppended is called before an append. It does not sync: a record lost in a power failure only makes the
+// file look outdated, which is safe.
 func (a *appliedFile) noteAppended(p Position) error {
 	if a == nil {
 		return nil
@@ -71,7 +71,7 @@ func (a *appliedFile) noteAppended(p Position) error {
 	return a.write(appendedOffset, p)
 }
 
-// covers reports whether this release appended the log up to its last entry.
+// covers reports whether the file was kept current until the entry was appended.
 func (a *appliedFile) covers(last Position) (bool, error) {
 	appended, ok, err := a.read(appendedOffset)
 	return ok && last.Index <= appended.Index && last.Term <= appended.Term, err

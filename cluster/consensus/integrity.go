@@ -7,7 +7,6 @@ import (
 	"hash/crc32"
 	"io/fs"
 	"os"
-	"runtime/debug"
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
@@ -43,19 +42,15 @@ func verifyDatabase(path string) error {
 }
 
 // inspect runs check on the file without changing it, and turns panics and memory faults into errors.
-func inspect(path string, loadFreelist bool, check func(*bbolt.Tx) error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("%v", p)
+func inspect(path string, loadFreelist bool, check func(*bbolt.Tx) error) error {
+	return guarded(func() error {
+		db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, PreLoadFreelist: loadFreelist, Timeout: lockTimeout})
+		if err != nil {
+			return err
 		}
-	}()
-	db, err := bbolt.Open(path, 0o600, &bbolt.Options{ReadOnly: true, PreLoadFreelist: loadFreelist, Timeout: lockTimeout})
-	if err != nil {
-		return err
-	}
-	defer db.Close()
-	return db.View(check)
+		defer db.Close()
+		return db.View(check)
+	})
 }
 
 // verifyPages ends with bbolt's own check. That runs in another goroutine, where a fault is fatal, and believes any

@@ -94,6 +94,9 @@ type snapshot struct{ s Snapshot }
 
 // Persist implements raft.FSMSnapshot.
 func (s snapshot) Persist(sink raft.SnapshotSink) error {
+	if file, ok := sink.(*snapshotSink); ok {
+		file.own = true
+	}
 	if err := s.s.Write(sink); err != nil {
 		return errors.Join(err, sink.Cancel())
 	}

@@ -67,12 +67,16 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	}
 	if has, err := raft.HasExistingState(st, st, st.snapshots); o.Began && (err != nil || !has) {
 		return nil, errors.Join(fmt.Errorf("%w: %s is unexpectedly empty", ErrState, o.Dir), err, st.close())
+	} else if !has {
+		if err := st.markCopy(o.Machine); err != nil {
+			return nil, errors.Join(err, st.close())
+		}
 	}
 	if err := errors.Join(st.checkNotFenced(), st.checkNothingLost()); err != nil {
 		return nil, errors.Join(err, st.close())
 	}
 	machine := &durableFSM{fsm: &fsm{m: o.Machine, fatal: o.OnFatal}, stores: st}
-	resumed, err := machine.replay(o.RollbackPossible)
+	resumed, err := machine.replay()
 	if err != nil {
 		return nil, errors.Join(err, st.close())
 	}
@@ -96,6 +100,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), closer.Close(), st.close())
 	}
 	st.raft.Store(n.raft)
+	n.work.Go(n.scrubFiles)
 	n.observe()
 	n.work.Go(n.watchProgress)
 	return n, nil

@@ -11,7 +11,10 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Machine is the state machine that the log is applied to.
+// Machine is the state machine that the log is applied to. It may also have a method
+// SnapshotIndex(io.Reader) (uint64, error), which returns the index of the last command in a snapshot without restoring
+// it. A snapshot's metadata is then checked against its content. That method and Restore must reject damaged
+// content without changing the state.
 type Machine interface {
 	// Apply is called for one command at a time, in log order. If the result has a method Fatal() bool that returns
 	// true, the node stops (see Options.OnFatal).
@@ -50,9 +53,7 @@ type Options struct {
 	// concurrently with the term's first barrier, and its context is canceled if the barrier fails. Settle and the
 	// tasks of Lead wait until it returns.
 	Begin func(ctx context.Context, voters []string)
-	// RollbackPossible reports whether the cluster version 9 release could run with the machine's state. A nil function
-	// counts as true. If it could, Open checks whether that release wrote to the log, since it does not record the
-	// applied index.
+	// RollbackPossible is ignored. Open always checks whether the recorded applied index is outdated.
 	RollbackPossible func() bool
 
 	// Open sets these for the transport.

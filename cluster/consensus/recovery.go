@@ -1,11 +1,16 @@
 package consensus
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"io"
+	"os"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"loggia/internal/atomicfile"
 )
 
 // after returns the position at which a log continues after a recovery. No other log of this cluster reaches it: it is
@@ -37,18 +42,24 @@ type Recovery struct {
 	end     Position // of the log
 	next    Position // of the next command
 	servers raft.Configuration
+
+	lostThrough  uint64 // see Lost
+	lostCommands map[uint64][]byte
 }
 
 // Position identifies a log entry.
 type Position struct{ Index, Term uint64 }
 
 // Recover opens the log in o.Dir and applies all of it to o.Machine, which must be empty. That includes uncommitted
-// entries, since no quorum is left to decide on them. It writes no more than a normal start does. It fails with
-// ErrState if the log is missing or incomplete. Only the options NodeID, Dir, Machine and Logger are used. The caller
-// must call Close.
+// entries, since no quorum is left to decide on them. It stops before a damaged entry; see Lost. It discards nothing
+// before Commit. It fails with ErrState if the log is missing or continues no snapshot. Only the options NodeID, Dir,
+// Machine and Logger are used. The caller must call Close.
 func Recover(o Options) (*Recovery, error) {
 	o.OnFatal = func(error) {} // fatal errors are also returned to the caller
-	st, err := openStores(o)
+	if o.Dir == "" {
+		return nil, fmt.Errorf("%w: there is no directory", ErrState)
+	}
+	st, err := openUnverified(o)
 	if err != nil {
 		return nil, err
 	}
@@ -80,39 +91,73 @@ func RecoverFromState(o Options) (*Recovery, error) {
 	return r, nil
 }
 
-// replay applies the newest snapshot and the whole log.
-func (r *Recovery) replay() error {
-	meta, err := r.fsm.restoreNewest(r.stores.snapshots)
+// restoreSnapshot restores the newest snapshot. If its content is damaged, an older one or the empty state will do,
+// provided that the log spans the difference.
+func (r *Recovery) restoreSnapshot() error {
+	files := r.stores.files
+	names, err := files.names()
 	if err != nil {
 		return err
 	}
-	r.end, r.servers = Position{meta.Index, meta.Term}, meta.Configuration
-	last, err := r.stores.LastIndex()
-	if err != nil {
-		return fmt.Errorf("read last Raft index: %w", err)
-	}
-	for i := r.end.Index + 1; i <= last; i++ {
-		var l raft.Log
-		if err := r.stores.GetLog(i, &l); err != nil {
-			return fmt.Errorf("read entry %d: %w", i, err)
+	first, last := r.stores.log.bounds()
+	var damage error
+	for i, name := range append(names, snapshotName{}) {
+		if first > name.Index+1 || i > 0 && last < names[0].Index {
+			break
 		}
-		switch l.Type {
-		case raft.LogCommand:
+		if r.end = name.Position; name.Index == 0 {
+			return nil
+		}
+		meta, content, err := files.open(name.String())
+		if err == nil {
+			r.servers = meta.Configuration
+			return r.fsm.Restore(content)
+		}
+		damage = cmp.Or(damage, err)
+		// If only the metadata is damaged, the name has the position. The machine must vouch for the content.
+		if _, verifies := r.o.Machine.(snapshotVerifier); verifies {
+			content, err := os.Open(files.path(name.String(), stateFileName))
+			if err == nil && errors.Join(r.o.Machine.Restore(content), content.Close()) == nil {
+				return nil
+			}
+		}
+	}
+	return fmt.Errorf("%w: %w", cmp.Or(damage, fmt.Errorf("%w: no snapshot reaches entry %d", ErrGap, first)), ErrState)
+}
+
+// maxUnreadable ends the search for further entries, in case the index of the last one is itself damaged.
+const maxUnreadable = 1 << 16
+
+// replay applies a snapshot and the log up to its first unreadable entry.
+func (r *Recovery) replay() error {
+	if err := r.restoreSnapshot(); err != nil {
+		return err
+	}
+	applied, _, _ := r.stores.applied.load() // only adds to what is reported as lost
+	_, last := r.stores.log.bounds()
+	r.lostThrough, r.lostCommands = max(last, applied.Index), map[uint64][]byte{}
+	for i, unreadable := r.end.Index+1, 0; i <= last && unreadable < maxUnreadable; i++ {
+		var l raft.Log
+		switch err := r.stores.GetLog(i, &l); {
+		case err != nil:
+			unreadable++
+		case l.Type == raft.LogConfiguration: // also after the damage, since those voters may still run
+			r.servers = raft.DecodeConfiguration(l.Data)
+		case l.Type == raft.LogCommand && unreadable > 0:
+			r.lostCommands[i] = l.Data
+		case l.Type == raft.LogCommand:
 			if err := r.apply(&l); err != nil {
 				return err
 			}
-		case raft.LogConfiguration:
-			r.servers = raft.DecodeConfiguration(l.Data)
 		}
-		r.end = Position{l.Index, l.Term}
+		if unreadable == 0 {
+			r.end = Position{l.Index, l.Term}
+		}
 	}
 	if r.end.Index == 0 {
-		return fmt.Errorf("%w: %s is empty", ErrState, r.o.Dir)
+		return fmt.Errorf("%w: %s is empty, or its first entry is damaged", ErrState, r.o.Dir)
 	}
-	voted, err := r.stores.GetUint64([]byte("CurrentTerm"))
-	if err != nil {
-		return fmt.Errorf("read the term: %w", err)
-	}
+	voted, _ := r.stores.GetUint64([]byte("CurrentTerm")) // the next term is far above a lost one, too
 	r.next = after(Position{r.end.Index, max(r.end.Term, voted)}, time.Now())
 	return nil
 }
@@ -124,13 +169,34 @@ func (r *Recovery) apply(l *raft.Log) error {
 	return nil
 }
 
-// End is the position of the last entry that the node has.
+// Lost returns how many entries the node had after End, and the commands among them that can be read, by index.
+// If there are any, Commit keeps the old log as log.db.before-INDEX.
+func (r *Recovery) Lost() (entries uint64, commands map[uint64][]byte) {
+	return max(r.lostThrough, r.end.Index) - r.end.Index, r.lostCommands
+}
+
+func (r *Recovery) keepDamagedLog() error {
+	if entries, _ := r.Lost(); entries == 0 {
+		return nil
+	}
+	log, err := os.Open(r.stores.log.path)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
+	return atomicfile.WriteFunc(fmt.Sprintf("%s.before-%d", log.Name(), r.next.Index), 0o600, func(w io.Writer) error {
+		_, err := io.Copy(w, log)
+		return err
+	})
+}
+
+// End is the position of the last entry that the recovered state includes.
 func (r *Recovery) End() Position { return r.end }
 
 // Next returns the position of the next command. No other recovery of the cluster uses that position.
 func (r *Recovery) Next() Position { return r.next }
 
-// Servers is the newest configuration that the node has.
+// Servers is the newest configuration that the node has. It is empty if that was in damaged snapshot metadata.
 func (r *Recovery) Servers() []Server { return servers(r.servers) }
 
 // Apply applies a command to the recovered state and returns the machine's result. It returns an error only if the
@@ -147,6 +213,9 @@ func (r *Recovery) Apply(data []byte) (any, error) {
 // Commit starts a new log from the machine's current state, with this node at address as the only voter. Only Close may
 // be called afterwards. It is atomic: after a failure, the node has either its old log or the new one.
 func (r *Recovery) Commit(address string) error {
+	if err := r.keepDamagedLog(); err != nil {
+		return fmt.Errorf("keep a copy of the damaged log: %w", err)
+	}
 	// Store the term first, so that the node never starts an election with the old term and the new log.
 	if err := r.stores.SetUint64([]byte("CurrentTerm"), r.next.Term); err != nil {
 		return err
@@ -174,7 +243,7 @@ func (r *Recovery) Commit(address string) error {
 	if err != nil || first == 0 {
 		return err
 	}
-	return r.stores.DeleteRange(first, r.end.Index)
+	return r.stores.DeleteRange(first, r.lostThrough)
 }
 
 // Close closes the log.

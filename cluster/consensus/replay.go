@@ -23,8 +23,8 @@ type durableFSM struct {
 var _ raft.BatchingFSM = (*durableFSM)(nil)
 
 // replay restores what the node had applied. If complete is false, the state may be older than that.
-func (f *durableFSM) replay(rollbackPossible func() bool) (complete bool, err error) {
-	if complete, err = f.replayRecorded(rollbackPossible); complete || err != nil {
+func (f *durableFSM) replay() (complete bool, err error) {
+	if complete, err = f.replayRecorded(); complete || err != nil {
 		return complete, err
 	}
 	if f.mayHaveApplied, err = f.newestCommand(); err != nil {
@@ -50,7 +50,7 @@ func (f *durableFSM) newestCommand() (Position, error) {
 
 // replayRecorded restores the newest snapshot and applies the log up to the recorded position. If no valid position
 // is recorded, it stops at the snapshot, and complete is false unless the log ends there too.
-func (f *durableFSM) replayRecorded(rollbackPossible func() bool) (complete bool, err error) {
+func (f *durableFSM) replayRecorded() (complete bool, err error) {
 	snapshot, err := f.restoreNewest(f.stores.snapshots)
 	if err != nil {
 		return false, err
@@ -66,7 +66,7 @@ func (f *durableFSM) replayRecorded(rollbackPossible func() bool) (complete bool
 		return true, f.stores.applied.store(Position{snapshot.Index, snapshot.Term})
 	}
 	if applied.Index <= snapshot.Index {
-		return f.survivedRollback(snapshot.Index, rollbackPossible)
+		return f.isCurrent(snapshot.Index)
 	}
 	for index := snapshot.Index + 1; index <= applied.Index; index++ {
 		var entry raft.Log
@@ -79,24 +79,17 @@ func (f *durableFSM) replayRecorded(rollbackPossible func() bool) (complete bool
 	}
 	f.replayed = applied.Index
 	f.stores.resumedAt.Store(applied.Index)
-	return f.survivedRollback(applied.Index, rollbackPossible)
+	return f.isCurrent(applied.Index)
 }
 
-// survivedRollback reports whether the replayed state is still the newest that the node has applied. It may not be
-// if an older release appended entries beyond it.
-func (f *durableFSM) survivedRollback(restored uint64, possible func() bool) (bool, error) {
-	if possible != nil && !possible() {
-		return true, nil
-	}
-	index, err := f.stores.LastIndex()
-	if err != nil || index <= restored {
+// isCurrent reports whether the replayed state is the newest that the node has applied. It may not be if the log has a
+// later command that the applied file does not know.
+func (f *durableFSM) isCurrent(restored uint64) (bool, error) {
+	newest, err := f.newestCommand()
+	if err != nil || newest.Index <= restored {
 		return err == nil, err
 	}
-	var last raft.Log
-	if err := f.stores.GetLog(index, &last); err != nil {
-		return false, fmt.Errorf("read entry %d: %w", index, err)
-	}
-	return f.stores.applied.covers(Position{last.Index, last.Term})
+	return f.stores.applied.covers(newest)
 }
 
 // ApplyBatch implements raft.BatchingFSM. The position is durable before the entries become visible,
@@ -131,6 +124,9 @@ func (f *durableFSM) Snapshot() (raft.FSMSnapshot, error) {
 
 // Restore implements raft.FSM. The leader's snapshot replaces the replayed state.
 func (f *durableFSM) Restore(r io.ReadCloser) error {
+	if err := f.stores.markCopy(f.m); err != nil { // again, since entries were applied while the snapshot was stored
+		return errors.Join(err, r.Close())
+	}
 	f.replayed = 0
 	f.stores.resumedAt.Store(0)
 	return f.fsm.Restore(r)

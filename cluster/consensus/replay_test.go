@@ -138,7 +138,7 @@ func TestInterruptedCatchUpIsNotResumed(t *testing.T) {
 		defer st.close()
 		start := func() (*durableFSM, bool) {
 			f := &durableFSM{fsm: &fsm{m: newLedger()}, stores: st}
-			resumed, err := f.replay(nil)
+			resumed, err := f.replay()
 			if err != nil {
 				t.Fatal(err)
 			}

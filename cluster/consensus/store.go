@@ -3,6 +3,7 @@ package consensus
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -10,8 +11,6 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
-	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
-	"go.etcd.io/bbolt"
 
 	"loggia/internal/logbridge"
 )
@@ -27,6 +26,11 @@ type stores struct {
 	raft      atomic.Pointer[raft.Raft] // nil until it has started
 	resumedAt atomic.Uint64             // last index applied at startup, which Raft does not know
 	fenceOnce sync.Once
+	copied    copyMark
+
+	log    *logFile // below checked; nil in memory, like files
+	files  *snapshotFiles
+	damage atomic.Pointer[error] // the result of the last scrub
 }
 
 // raftStatus is what the transport needs to know about Raft. The transport is created first, so it cannot hold the
@@ -48,6 +52,16 @@ func (s *stores) servers() []raft.Server {
 func (s *stores) follows(term uint64) bool {
 	r := s.raft.Load()
 	return r != nil && r.State() == raft.Follower && r.CurrentTerm() == term
+}
+
+// GetLog implements raft.LogStore. An unreadable entry stops the node only if Raft has yet to apply it. Otherwise Raft
+// retries, and sends a snapshot once a scrub has dropped the entry.
+func (s *stores) GetLog(index uint64, l *raft.Log) error {
+	err := s.checked.GetLog(index, l)
+	if r := s.raft.Load(); r != nil && index > r.AppliedIndex() && (errors.Is(err, ErrDamaged) || errors.Is(err, ErrGap)) {
+		return s.stop(fmt.Errorf("%w: %w", err, ErrState))
+	}
+	return err
 }
 
 // StoreLog implements raft.LogStore.
@@ -72,8 +86,23 @@ const snapshotsKept = 2
 // lockTimeout limits the wait for another process to release the log file.
 const lockTimeout = 5 * time.Second
 
-// openStores opens the stores in o.Dir, or in memory if o.Dir is empty.
+// openStores opens and verifies the stores in o.Dir, or creates them in memory if o.Dir is empty.
 func openStores(o Options) (*stores, error) {
+	s, err := openUnverified(o)
+	if err != nil || o.Dir == "" {
+		return s, err
+	}
+	snapshot, err := s.files.load()
+	if err == nil {
+		err = s.verifyLog(snapshot)
+	}
+	if err != nil {
+		return nil, errors.Join(err, s.close())
+	}
+	return s, nil
+}
+
+func openUnverified(o Options) (*stores, error) {
 	c := &checked{fatal: o.OnFatal, hang: writeTimeout}
 	if o.Dir == "" {
 		m := raft.NewInmemStore()
@@ -83,28 +112,24 @@ func openStores(o Options) (*stores, error) {
 	if err := mkdirPrivate(o.Dir); err != nil {
 		return nil, fmt.Errorf("create the Raft directory: %w", err)
 	}
-	path := filepath.Join(o.Dir, "log.db")
-	if err := verifyDatabase(path); err != nil {
+	log, err := openLogFile(filepath.Join(o.Dir, "log.db"), o.Logger)
+	if err != nil {
 		return nil, err
 	}
-	bolt, err := raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: &bbolt.Options{Timeout: lockTimeout}})
+	c.logs, c.stable = log, log
+	files, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, math.MaxInt, logbridge.HC(o.Logger))
 	if err != nil {
-		return nil, fmt.Errorf("open Raft log (is another process using it?): %w", err)
-	}
-	c.logs, c.stable = bolt, bolt
-	snaps, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, snapshotsKept, logbridge.HC(o.Logger))
-	if err == nil {
-		err = verifyStores(c, snaps)
-	}
-	if err != nil {
-		return nil, errors.Join(err, bolt.Close())
+		return nil, errors.Join(err, log.close())
 	}
 	applied, err := openAppliedFile(filepath.Join(o.Dir, appliedFileName))
 	if err != nil {
-		return nil, errors.Join(err, bolt.Close())
+		return nil, errors.Join(err, log.close())
 	}
-	closeAll := sync.OnceValue(func() error { return errors.Join(applied.close(), bolt.Close()) })
-	return &stores{checked: c, snapshots: snaps, applied: applied, close: closeAll, dir: o.Dir}, nil
+	closeAll := sync.OnceValue(func() error { return errors.Join(applied.close(), log.close()) })
+	s := &stores{checked: c, log: log, applied: applied, close: closeAll, dir: o.Dir}
+	s.files = &snapshotFiles{files: files, stores: s, machine: o.Machine}
+	s.snapshots = s.files
+	return s, nil
 }
 
 // mkdirPrivate creates a directory that only its owner can access. Raft writes world-readable snapshots into it.
@@ -116,61 +141,29 @@ func mkdirPrivate(dir string) error {
 }
 
 // ErrState is returned by Open if the log and snapshots do not form a complete state.
-var ErrState = errors.New("this node's Raft log and snapshots are unusable: remove the node " +
-	"with `loggia members remove`, then join it again with an empty data directory. If it is the only voter, " +
+var ErrState = errors.New("this node's Raft log and snapshots are unusable: keep a copy of the data directory, remove the node " +
+	"with `loggia members remove`, then join it again with an empty one. If it is the only voter, " +
 	"run `loggia operator recover` to continue from what is left, or `loggia operator restore` if that fails")
 
-// verifyStores checks that the log and snapshots are intact and consistent. Raft silently skips a damaged snapshot and
-// panics on a missing or damaged entry. This function returns errors with recovery instructions instead.
-func verifyStores(c *checked, s raft.SnapshotStore) error {
-	snapshot, err := newest(s)
-	if err != nil {
-		return err
-	}
-	first, err := c.logs.FirstIndex()
-	if err != nil {
-		return fmt.Errorf("read first Raft index: %w", err)
-	}
-	last, err := c.logs.LastIndex()
-	if err != nil {
-		return fmt.Errorf("read last Raft index: %w", err)
-	}
+// verifyLog checks that the log is intact and continues the verified snapshot at an index. Raft panics on a missing or
+// damaged entry. This function returns errors with recovery instructions instead.
+func (s *stores) verifyLog(snapshot uint64) error {
+	first, last := s.log.bounds()
+	lost, damage := s.log.scrub()
 	switch {
+	case damage != nil && (lost > snapshot || lost == last): // without the last entry, the log's length is in doubt
+		return fmt.Errorf("%w: %w", damage, ErrState)
 	case last == 0:
 		return nil
 	case last < snapshot:
 		// The process crashed after installing a snapshot from the leader, before it dropped the old log. Drop it, or
 		// the next entry would leave a gap.
-		return c.DeleteRange(first, last)
+		return s.checked.DeleteRange(first, last)
 	case first > snapshot+1:
 		return fmt.Errorf("%w: %w: it begins at %d and the newest snapshot ends at %d", ErrState, ErrGap, first, snapshot)
-	}
-	var l raft.Log
-	for i := first; i <= last; i++ {
-		l = raft.Log{}
-		err := c.logs.GetLog(i, &l)
-		if errors.Is(err, raft.ErrLogNotFound) {
-			err = fmt.Errorf("%w: index %d is missing", ErrGap, i)
-		}
-		if err == nil {
-			err = unwrap(i, &l)
-		}
-		if err != nil {
-			return fmt.Errorf("%w: %w", ErrState, err)
-		}
+	case damage != nil:
+		s.log.logger.Warn("dropping damaged Raft entries that the snapshot covers; check this node's disk", "damage", damage)
+		return s.log.rewrite(lost)
 	}
 	return nil
-}
-
-// newest verifies the checksum of the newest snapshot and returns its index, or 0 if there is none.
-func newest(s raft.SnapshotStore) (uint64, error) {
-	list, err := s.List()
-	if err != nil || len(list) == 0 {
-		return 0, err
-	}
-	_, r, err := s.Open(list[0].ID) // reads it all and compares the checksum
-	if err != nil {
-		return 0, fmt.Errorf("%w: newest snapshot %s: %w", ErrState, list[0].ID, err)
-	}
-	return list[0].Index, r.Close()
 }

@@ -107,7 +107,7 @@ func TestOpenVerifiesLogAndSnapshots(t *testing.T) {
 			}},
 		{name: "a gap behind the snapshot", from: 12, to: 20, at: 10, want: ErrGap},
 		{name: "a log without its snapshot", from: 12, to: 20, want: ErrGap},
-		{name: "a snapshot without its description", from: 11, to: 20, at: 10, want: ErrGap,
+		{name: "a snapshot without its description", from: 11, to: 20, at: 10, want: ErrState,
 			damage: func(t *testing.T, dir string) {
 				files, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*", "meta.json"))
 				if err := os.Remove(files[0]); err != nil {

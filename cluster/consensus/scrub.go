@@ -1,0 +1,70 @@
+package consensus
+
+import (
+	"cmp"
+	"fmt"
+	"time"
+
+	"loggia/internal/backoff"
+)
+
+const (
+	scrubInterval = time.Minute
+	scrubTimeout  = time.Minute
+	scrubPause    = 5 * time.Second // between scrubs that failed reads request
+
+	repairedMessage = "replaced a damaged Raft file from memory; check this node's disk"
+)
+
+// Damage describes a damaged log or snapshot that the running node could not replace, or returns nil. Such a node may
+// not start again.
+func (n *Node) Damage() error {
+	if err := n.stores.damage.Load(); err != nil {
+		return *err
+	}
+	return nil
+}
+
+// scrubFiles reads the log and the snapshots periodically and after a failed read, until the node closes.
+func (n *Node) scrubFiles() {
+	for n.stores.log != nil && backoff.Sleep(n.ctx, scrubPause) == nil {
+		select {
+		case <-time.After(scrubInterval - scrubPause):
+		case <-n.stores.log.suspected:
+		case <-n.ctx.Done():
+			return
+		}
+		if n.stores.failed.Load() == nil {
+			n.stores.damage.Store(new(n.scrub()))
+		}
+	}
+}
+
+// scrub replaces what is damaged. A new snapshot takes the place of the entries that are no longer in memory.
+func (n *Node) scrub() error {
+	// bbolt keeps a lock if it panics over the file's header. Every later read would then block unnoticed.
+	watchdog := time.AfterFunc(scrubTimeout, func() { _ = n.stores.stop(fmt.Errorf("read %s: %w", n.stores.log.path, ErrHung)) })
+	lost, logDamage := n.stores.log.scrub()
+	watchdog.Stop()
+	covered, snapshotDamage := n.stores.files.scrub()
+	damage := cmp.Or(logDamage, snapshotDamage)
+	if damage == nil {
+		return nil
+	}
+	var err error
+	if snapshotDamage != nil || lost > covered {
+		if err = n.raft.Snapshot().Error(); err == nil {
+			covered, err = n.stores.files.scrub()
+		}
+	}
+	if lost > covered {
+		err = cmp.Or(err, fmt.Errorf("entry %d is not applied yet", lost))
+	} else if logDamage != nil {
+		err = cmp.Or(n.stores.log.rewrite(lost), err)
+	}
+	if err != nil {
+		return fmt.Errorf("%w, and the repair failed: %w", damage, err)
+	}
+	n.o.Logger.Warn(repairedMessage, "damage", damage)
+	return nil
+}
