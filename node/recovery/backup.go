@@ -10,7 +10,9 @@ import (
 	"fmt"
 	"io"
 
+	"loggia/cluster/pki"
 	"loggia/fsm/machine"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/activity"
 	"loggia/node/raftclient"
@@ -78,6 +80,44 @@ func readBackup(r io.Reader, m *machine.Machine, keepSegment func([]byte) error)
 	return s, nil
 }
 
+// InspectBackup verifies a backup's checksums and secrets without loading its state, so it also accepts the backup of a
+// newer release. Its errors are those of ReadBackup.
+func InspectBackup(r io.Reader) (state.Summary, error) {
+	secrets, err := readPreamble(r, func([]byte) error { return nil })
+	if err != nil {
+		return state.Summary{}, err
+	}
+	summary, err := state.Inspect(r)
+	if err != nil {
+		return summary, err
+	}
+	return summary, secrets.check(summary.Cluster)
+}
+
+// VerifyBackup is InspectBackup, but loads the state as a restore by this release would.
+func VerifyBackup(r io.Reader) (state.Summary, error) {
+	m := machine.New()
+	secrets, err := ReadBackup(r, m)
+	if err != nil {
+		return state.Summary{}, err
+	}
+	v := m.View()
+	summary := state.Summary{Index: v.Index(), Time: v.Meta().Time, Versions: uint64(len(v.AllVersions())), Cluster: v.Cluster()}
+	return summary, secrets.check(v.Cluster())
+}
+
+// check verifies that a restore can issue a certificate with these secrets.
+func (s Secrets) check(c *gallery.Cluster) error {
+	if c == nil || c.ID != s.Cluster {
+		return fmt.Errorf("%w: the state does not belong to cluster %s", ErrFormat, s.Cluster)
+	}
+	if _, err := pki.Unseal(c.CACert, c.CAKey, s.Secret); errors.Is(err, pki.ErrSeal) {
+		return fmt.Errorf("%w: the secret from the node's node.json does not open the CA key; "+
+			"run `loggia doctor`, and back up another node", ErrFormat)
+	}
+	return nil
+}
+
 // readPreamble reads everything before the state.
 func readPreamble(r io.Reader, keepSegment func([]byte) error) (s Secrets, err error) {
 	head := make([]byte, len(magic)+6)
@@ -130,10 +170,19 @@ type BackupSource struct {
 	Reads    raftclient.ReadBarrier
 }
 
+// Verify returns the error of InspectBackup.
+func (BackupSource) Verify(r io.Reader) error {
+	_, err := InspectBackup(r)
+	return err
+}
+
 // Backup writes a backup of this node's current state. It also works without a leader.
 func (s BackupSource) Backup(ctx context.Context, w io.Writer) error {
 	if _, _, err := s.Reads.Barrier(ctx, raftclient.Default); err != nil {
 		return err
+	}
+	if err := s.Secrets.check(s.Machine.View().Cluster()); err != nil {
+		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "back up", Message: err.Error()}
 	}
 	state := s.Machine.Snapshot()
 	defer state.Release()

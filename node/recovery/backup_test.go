@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/fsm/state"
@@ -105,4 +106,40 @@ func FuzzRead(f *testing.F) {
 			t.Errorf("rewritten: %v", err)
 		}
 	})
+}
+
+func TestInspectAndVerify(t *testing.T) {
+	secret := make([]byte, pki.SecretSize)
+	backup := func(clusterVersion uint32, stored []byte) []byte {
+		ca, err := pki.NewCA(string(cluster), time.Now())
+		if err != nil {
+			t.Fatal(err)
+		}
+		sealed, err := ca.Seal(secret)
+		s := state.New()
+		tx := s.Begin(1, 1, time.Unix(1, 0))
+		state.Put(tx, &gallery.Cluster{ID: cluster, CACert: ca.CertPEM(), CAKey: sealed, Version: clusterVersion})
+		var b bytes.Buffer
+		if err := errors.Join(err, tx.Commit(), writeSecrets(&b, Secrets{Cluster: cluster, Secret: stored}, version), s.View().Write(&b)); err != nil {
+			t.Fatal(err)
+		}
+		return b.Bytes()
+	}
+	expect := func(what string, b []byte, inspects, verifies bool) {
+		t.Helper()
+		_, err := VerifyBackup(bytes.NewReader(b))
+		if inspected := (BackupSource{}).Verify(bytes.NewReader(b)); (inspected == nil) != inspects || (err == nil) != verifies {
+			t.Fatalf("%s: inspect: %v; verify: %v", what, inspected, err)
+		}
+	}
+	intact := backup(command.CurrentVersion, secret)
+	expect("intact", intact, true, true)
+	expect("of a newer cluster", backup(command.CurrentVersion+1, secret), true, false)
+	expect("of a node with a damaged secret", backup(command.CurrentVersion, bytes.Repeat([]byte{1}, pki.SecretSize)), false, false)
+	for i := 0; i < len(intact); i += 7 {
+		changed := bytes.Clone(intact)
+		changed[i] ^= 1
+		expect("a changed byte", changed, false, false)
+		expect("truncated", intact[:i], false, false)
+	}
 }

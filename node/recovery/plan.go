@@ -20,6 +20,18 @@ type Plan struct {
 	Members    []Member  `json:"members"`
 
 	HoldDownloads bool `json:"holdDownloads,omitempty"`
+
+	LostEntries uint64      `json:"lostEntries,omitempty"` // after Index; the first of them is damaged or missing
+	LostWrites  []LostWrite `json:"lostWrites,omitempty"`  // the requests among them that can still be read
+}
+
+// LostWrite is a request that follows a damaged entry. The log does not say whether it succeeded.
+type LostWrite struct {
+	Index     uint64    `json:"index"`
+	Time      time.Time `json:"time"`
+	Caller    string    `json:"caller"`
+	Operation string    `json:"operation"`
+	Resource  string    `json:"resource"`
 }
 
 // Member is a node and what the recovery does with it.
@@ -47,7 +59,7 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 	me, cluster := v.Node(self), v.Cluster()
 	if cluster == nil || me == nil {
 		return Plan{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: string(self),
-			Message: "this node is not a member of its cluster"}
+			Message: "this node is not a member of its cluster in the entries that it can read; recover another node, or restore a backup"}
 	}
 	votes := map[gallery.NodeID]bool{}
 	for _, s := range servers {
@@ -85,6 +97,22 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 			left, all, strings.Join(p.voters(), ", "))}
 	}
 	return p, nil
+}
+
+// withoutLateVoters removes from lost the voters that joined after a damaged entry. Each must be named there: the
+// recovered state does not know them, and they could go on as a second cluster.
+func withoutLateVoters(v *state.View, servers []consensus.Server, lost []string) ([]string, error) {
+	for _, s := range servers {
+		if id := gallery.NodeID(s.ID); !s.Voter || v.Node(id) != nil || slices.Contains(v.Cluster().Removed, id) {
+			continue
+		}
+		if !slices.Contains(lost, s.ID) {
+			return nil, invalid("voter %s joined after this node's last readable entry: recover that node instead, "+
+				"or pass its id to --lost if it will never run again", s.ID)
+		}
+		lost = slices.DeleteFunc(slices.Clone(lost), func(name string) bool { return name == s.ID })
+	}
+	return lost, nil
 }
 
 func invalid(format string, args ...any) error {

@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"maps"
 	"os"
 	"slices"
 
 	"loggia/cluster/consensus"
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
 	"loggia/internal/hostfs"
@@ -63,11 +65,36 @@ func (s *Survivor) Close() error { return s.log.Close() }
 
 // Plan returns what Recover would do. lost names the permanently lost nodes by id or by region. Errors are
 // gallery.ErrInvalid and gallery.ErrNotAllowed.
-func (s *Survivor) Plan(lost []string) (Plan, error) {
-	p, err := plan(s.m.View(), s.id.Node, s.log.Servers(), lost)
+func (s *Survivor) Plan(lost []string) (p Plan, err error) {
+	lostEntries, commands := s.log.Lost()
+	if v := s.m.View(); lostEntries > 0 && v.Node(s.id.Node) != nil {
+		if lost, err = withoutLateVoters(v, s.servers(), lost); err != nil {
+			return p, err
+		}
+	}
+	p, err = plan(s.m.View(), s.id.Node, s.servers(), lost)
 	end := s.log.End()
 	p.Index, p.Term, p.Generation = end.Index, end.Term, s.generation()
+	p.LostEntries = lostEntries
+	for _, index := range slices.Sorted(maps.Keys(commands)) {
+		entry, _ := command.Decode(commands[index]) // one that cannot be decoded is only counted
+		if c, ok := entry.Body.(command.UserCommand); ok {
+			action := c.Action(s.m.View())
+			p.LostWrites = append(p.LostWrites, LostWrite{index, entry.Time, entry.Principal, action.Name(), action.ID})
+		}
+	}
 	return p, err
+}
+
+// servers returns the Raft configuration. If that is damaged, the requested roles stand in for it.
+func (s *Survivor) servers() []consensus.Server {
+	servers := s.log.Servers()
+	if len(servers) == 0 {
+		for _, n := range s.m.View().Nodes("") {
+			servers = append(servers, consensus.Server{ID: string(n.ID), Address: n.Address, Voter: n.Seat == gallery.SeatVoter})
+		}
+	}
+	return servers
 }
 
 // HoldDownloads adds a hold on downloads to a plan. It returns gallery.ErrNotAllowed if the cluster version has none,
@@ -154,3 +181,9 @@ type replica struct{ *machine.Machine }
 func (r replica) Snapshot() (consensus.Snapshot, error) { return r.Machine.Snapshot(), nil }
 
 func (r replica) Restore(from io.Reader) error { return r.Machine.Restore(from) }
+
+// SnapshotIndex lets package consensus check a snapshot's metadata against its content.
+func (replica) SnapshotIndex(r io.Reader) (uint64, error) {
+	summary, err := state.Inspect(r)
+	return summary.Index, err
+}

@@ -179,3 +179,13 @@ func TestNonVoterCanBeRecovered(t *testing.T) {
 		})
 	})
 }
+
+func TestVoterThatJoinedAfterTheDamageMustBeNamed(t *testing.T) {
+	v, servers := founded(t, cluster).View(), []consensus.Server{{ID: string(west), Voter: true}, {ID: string(east)}}
+	if _, err := withoutLateVoters(v, servers, nil); !errors.Is(err, gallery.ErrInvalid) {
+		t.Errorf("without --lost: %v", err)
+	}
+	if lost, err := withoutLateVoters(v, servers, []string{string(west), "north"}); err != nil || len(lost) != 1 {
+		t.Errorf("with --lost: %v, %v", lost, err)
+	}
+}

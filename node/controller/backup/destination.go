@@ -17,6 +17,8 @@ import (
 type destination interface {
 	list(ctx context.Context) ([]string, error)
 	write(ctx context.Context, name string, fill func(io.Writer) error) error
+	stat(ctx context.Context, name string) (blobstore.Info, error)
+	read(ctx context.Context, name string) (io.ReadCloser, error)
 	remove(ctx context.Context, name string) error
 }
 
@@ -42,6 +44,18 @@ func (d directory) list(context.Context) (names []string, err error) {
 
 func (d directory) write(_ context.Context, name string, fill func(io.Writer) error) error {
 	return atomicfile.WriteFunc(filepath.Join(string(d), name), 0o600, fill)
+}
+
+func (d directory) stat(_ context.Context, name string) (blobstore.Info, error) {
+	info, err := os.Stat(filepath.Join(string(d), name))
+	if err != nil {
+		return blobstore.Info{}, err
+	}
+	return blobstore.Info{Key: name, Size: info.Size(), Modified: info.ModTime()}, nil
+}
+
+func (d directory) read(_ context.Context, name string) (io.ReadCloser, error) {
+	return os.Open(filepath.Join(string(d), name))
 }
 
 func (d directory) remove(_ context.Context, name string) error {
@@ -81,6 +95,14 @@ func (b bucket) write(ctx context.Context, name string, fill func(io.Writer) err
 		return err
 	}
 	return b.store.Upload(ctx, name, io.NewSectionReader(spool, 0, size), size)
+}
+
+func (b bucket) stat(ctx context.Context, name string) (blobstore.Info, error) {
+	return b.store.Stat(ctx, name)
+}
+
+func (b bucket) read(ctx context.Context, name string) (io.ReadCloser, error) {
+	return b.store.Get(ctx, name, 0, -1)
 }
 
 func (b bucket) remove(ctx context.Context, name string) error { return b.store.Delete(ctx, name) }

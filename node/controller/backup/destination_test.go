@@ -28,7 +28,10 @@ func TestBucket(t *testing.T) {
 		if names, err := d.list(ctx); err != nil || !slices.Equal(names, []string{name}) {
 			t.Fatalf("listed %v, %v", names, err)
 		}
-		body, err := d.(bucket).store.Get(ctx, name, 0, -1)
+		if info, err := d.stat(ctx, name); err != nil || info.Key != name || info.Size != int64(len(data)) {
+			t.Fatalf("stat: %+v, %v", info, err)
+		}
+		body, err := d.read(ctx, name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,9 +26,10 @@ const (
 	stagger = 5 * time.Second
 )
 
-// Source writes a backup of the cluster state. recovery.BackupSource implements it.
+// Source writes and verifies backups of the cluster state. recovery.BackupSource implements it.
 type Source interface {
 	Backup(context.Context, io.Writer) error
+	Verify(io.Reader) error
 }
 
 type Options struct {
@@ -44,6 +46,12 @@ type Scheduler struct {
 	o           Options
 	destination destination
 
+	// Only Run uses these.
+	verified   verified
+	lookedUp   time.Time
+	damaged    map[string]bool // by name; these files are neither counted nor deleted
+	unreadable bool            // the last backup could not be read back, so writing another would not help
+
 	mu     sync.Mutex
 	status gallery.BackupStatus
 }
@@ -58,7 +66,7 @@ func New(o Options) (*Scheduler, error) {
 		return nil, fmt.Errorf("backups.s3: %w", err)
 	}
 	status := gallery.BackupStatus{Destination: gallery.ErrorText(description), Interval: o.Config.Interval}
-	return &Scheduler{o: o, destination: d, status: status}, nil
+	return &Scheduler{o: o, destination: d, status: status, damaged: map[string]bool{}}, nil
 }
 
 // Status returns the result of the last attempt.
@@ -75,7 +83,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	withdrawn := newWithdrawals()
 	for s.destination != nil && backoff.Sleep(ctx, min(pollInterval, s.o.Config.Interval)) == nil {
 		current := topologyOf(s.o.State.View())
-		if !withdrawn.poll(s.o.State.View()) && current == topology && time.Now().Before(next) {
+		if !withdrawn.poll(s.o.State.View()) && current == topology && time.Now().Before(next) && !s.newestFailed(ctx) {
 			continue
 		}
 		if backoff.Sleep(ctx, s.delay()) != nil {
@@ -125,16 +133,34 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 	}
 	v := s.o.State.View()
 	next := file{fmt.Sprintf("%.8s", v.Cluster().ID), time.Now().Truncate(time.Second), v.Index(), topologyOf(v)}
-	files := filesOf(next.cluster, names)
-	if len(files) > 0 {
-		newest = files[len(files)-1]
+	files := slices.DeleteFunc(filesOf(next.cluster, names), func(f file) bool { return s.damaged[f.name()] })
+	for ; len(files) > 0; files = files[:len(files)-1] {
+		last := files[len(files)-1]
+		if err = s.verify(ctx, last.name()); err == nil || s.unreadable && !errors.Is(err, errDamaged) {
+			newest = last
+			break
+		}
+	}
+	if len(files) == 0 {
+		s.mu.Lock()
+		s.status.Last = 0
+		s.mu.Unlock()
 	}
 	fresh := next.time.Sub(newest.time).Abs() < s.o.Config.Interval && newest.topology == next.topology && newest.index >= minIndex
 	if fresh || newest.index > next.index { // a node that is behind must not push out newer backups
-		return newest, nil
+		s.unreadable = err != nil
+		return newest, readBackError(err)
 	}
 	if err := s.destination.write(ctx, next.name(), func(w io.Writer) error { return s.o.Source.Backup(ctx, w) }); err != nil {
 		return newest, err
+	}
+	err = s.verify(ctx, next.name())
+	delete(s.damaged, next.name())
+	if errors.Is(err, errDamaged) { // each retry would leave another
+		return newest, errors.Join(readBackError(err), s.destination.remove(ctx, next.name()))
+	}
+	if s.unreadable = err != nil; s.unreadable {
+		return next, readBackError(err)
 	}
 	s.o.Log.Info("wrote a backup", "file", next.name())
 	for _, old := range rotationOf(v, s.o.Config.Keep, s.o.Config.Interval).surplus(append(files, next)) {

@@ -100,4 +100,77 @@ func FuzzFilesOf(f *testing.F) {
 // source is a Source that writes nothing.
 type source func() error
 
+// Verify takes any content for damage.
+func (source) Verify(r io.Reader) error {
+	if content, _ := io.ReadAll(r); len(content) > 0 {
+		return errors.New("wrong checksum")
+	}
+	return nil
+}
+
 func (f source) Backup(context.Context, io.Writer) error { return f() }
+
+// faultyDirectory can damage what is written, and refuse reads.
+type faultyDirectory struct {
+	directory
+	damages, writeOnly atomic.Bool
+}
+
+func (d *faultyDirectory) write(_ context.Context, name string, _ func(io.Writer) error) error {
+	var content []byte
+	if d.damages.Load() {
+		content = []byte("damage")
+	}
+	return os.WriteFile(filepath.Join(string(d.directory), name), content, 0o600)
+}
+
+func (d *faultyDirectory) read(ctx context.Context, name string) (io.ReadCloser, error) {
+	if d.writeOnly.Load() {
+		return nil, os.ErrPermission
+	}
+	return d.directory.read(ctx, name)
+}
+
+func TestUnusableBackupIsReplaced(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		must := func(err error) {
+			t.Helper()
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		s, dir := state.New(), t.TempDir()
+		tx := s.Begin(1, 1, time.Now())
+		state.Put(tx, &gallery.Cluster{ID: "0123abcd-0000"})
+		must(tx.Commit())
+		b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 1}, State: nodetest.State(s.View),
+			Log: slog.New(slog.DiscardHandler), Source: source(nil)})
+		must(err)
+		d := &faultyDirectory{directory: directory(dir)}
+		b.destination = d
+		go b.Run(t.Context())
+		after := func(wait time.Duration, what string, wantFiles int, wantError bool) (newest string) {
+			t.Helper()
+			<-time.After(wait)
+			synctest.Wait()
+			files, _ := filepath.Glob(filepath.Join(dir, "*"))
+			if len(files) != wantFiles || (b.Status().Error != "") != wantError {
+				t.Fatalf("%s: files %v, status %+v", what, files, b.Status())
+			}
+			return files[len(files)-1]
+		}
+		must(os.Remove(after(time.Minute, "the start", 1, false)))
+		must(os.WriteFile(after(20*time.Second, "a deletion", 1, false), []byte("damage"), 0o600))
+		good := after(20*time.Second, "damage", 2, false)
+		d.damages.Store(true)
+		if after(2*time.Hour, "damaged writes", 2, true) != good {
+			t.Error("a damaged backup pushed the good one out")
+		}
+		d.damages.Store(false)
+		after(2*time.Minute, "a retry", 2, false)
+		d.writeOnly.Store(true)
+		after(30*time.Minute, "no right to read", 3, true)
+		d.writeOnly.Store(false)
+		after(2*time.Minute, "the right is back", 3, false)
+	})
+}

@@ -38,7 +38,7 @@ func Operator(env *cli.Env) *cobra.Command {
 			})},
 	)
 	cmd.AddCommand(caCommand(env), gossipKeyCommand(env), expiryCommand(env), downloadsCommand(env))
-	cmd.AddCommand(raft, collectCommand(env), recoverCommand(env.UI), backupCommand(env), restoreCommand(env))
+	cmd.AddCommand(raft, collectCommand(env), recoverCommand(env.UI), backupCommand(env), verifyBackupCommand(env.UI), restoreCommand(env))
 	return cmd
 }
 

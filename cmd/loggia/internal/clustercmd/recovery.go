@@ -6,6 +6,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -15,7 +16,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/servercmd"
-	"loggia/fsm/machine"
+	"loggia/fsm/state"
 	"loggia/internal/atomicfile"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -39,14 +40,15 @@ is then complete only if the exit code is 0.`,
 			return input.CheckParentDirectory(args[0])
 		},
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
-			m, name := machine.New(), args[0]
+			var summary state.Summary
+			name := args[0]
 			write := func(w io.Writer) error {
 				from, err := cl.Backup(cmd.Context())
 				if err != nil {
 					return err
 				}
 				defer from.Close()
-				_, err = recovery.ReadBackup(io.TeeReader(from, w), m)
+				summary, err = recovery.InspectBackup(io.TeeReader(from, w))
 				return err
 			}
 			if name == imagefile.Stdio {
@@ -57,10 +59,46 @@ is then complete only if the exit code is 0.`,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", name, len(m.View().AllVersions()),
-				printable.Time(m.View().Meta().Time))
+			fmt.Fprintf(env.UI.Err, "%s: %d versions, last write %s\n", name, summary.Versions, printable.Time(summary.Time))
 			return nil
 		})}
+}
+
+// openBackup opens a file or standard input, and returns its name for messages.
+func openBackup(cmd *cobra.Command, path string) (io.ReadCloser, string, error) {
+	if path != imagefile.Stdio {
+		f, err := os.Open(path)
+		return f, path, err
+	}
+	if output.IsTerminal(cmd.InOrStdin()) {
+		return nil, "", clierr.Usagef("standard input is a terminal; redirect a backup to it, and omit -t from kubectl exec or podman run")
+	}
+	return io.NopCloser(cmd.InOrStdin()), "from standard input", nil
+}
+
+func verifyBackupCommand(ui *output.Printer) *cobra.Command {
+	return &cobra.Command{Use: "verify-backup FILE", Short: "Check that this release can restore a backup", Args: cobra.ExactArgs(1),
+		Long: `Verify a backup's checksums, load its state into memory, and open the CA key with its secret. The command
+writes nothing, needs no cluster and does not read the stores. FILE may be - for standard input.`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			from, name, err := openBackup(cmd, args[0])
+			if err != nil {
+				return err
+			}
+			defer from.Close()
+			s, err := recovery.VerifyBackup(from)
+			if err != nil {
+				return fmt.Errorf("verify %s: %w; check another backup, or make one with `loggia operator backup`", name, err)
+			}
+			t := output.Table{Head: []string{"CLUSTER", "INDEX", "VERSIONS", "LAST WRITE"}}
+			t.Add(string(s.Cluster.ID), fmt.Sprint(s.Index), fmt.Sprint(s.Versions), printable.Time(s.Time))
+			return ui.Print(struct {
+				Cluster  string    `json:"cluster"`
+				Index    uint64    `json:"index"`
+				Versions uint64    `json:"versions"`
+				Written  time.Time `json:"written"`
+			}{string(s.Cluster.ID), s.Index, s.Versions, s.Time}, t)
+		}}
 }
 
 func restoreCommand(env *cli.Env) *cobra.Command {
@@ -77,17 +115,11 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 		if err != nil {
 			return clierr.Usage(err)
 		}
-		from, name := cmd.InOrStdin(), "from standard input"
-		if args[0] != imagefile.Stdio {
-			f, err := os.Open(args[0])
-			if err != nil {
-				return err
-			}
-			defer f.Close()
-			from, name = f, args[0]
-		} else if output.IsTerminal(from) {
-			return clierr.Usagef("standard input is a terminal; redirect a backup to it, and omit -t from kubectl exec or podman run")
+		from, name, err := openBackup(cmd, args[0])
+		if err != nil {
+			return err
 		}
+		defer from.Close()
 		restore := node.Restore
 		if *hold {
 			restore = node.RestoreHeld
@@ -118,7 +150,8 @@ old data directories, or you will have two clusters (split brain).
 
 Stop the node and run this on its machine, as its user. Without --yes, the command only prints its plan and
 the node's last Raft entry. Recover the survivor with the highest term, then the highest index.
-Writes that reached only the lost nodes are lost.`}
+Writes that reached only the lost nodes are lost. If the log is damaged, the recovery continues from the entry
+before the damage, and the plan lists the later writes.`}
 	f := cmd.Flags()
 	f.StringVar(&data, "data", input.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
 	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
@@ -160,6 +193,14 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 		return err
 	}
 	fmt.Fprintf(ui.Err, "last entry: term %d, index %d; last write %s\n", p.Term, p.Index, printable.Time(p.Written))
+	if p.LostEntries > 0 {
+		ui.Warnf("entry %d cannot be read, so this recovery loses entries %[1]d to %d: everything after the last write above. "+
+			"A backup or another node may have them. The recovery keeps a copy of the old log in %s",
+			p.Index+1, p.Index+p.LostEntries, dir.Raft())
+	}
+	for _, w := range p.LostWrites {
+		ui.Notef("lost: entry %d, %s, by %s: %s %s", w.Index, printable.Time(w.Time), w.Caller, w.Operation, w.Resource)
+	}
 	if !done {
 		fmt.Fprintln(ui.Err, "nothing was changed; add --yes to apply this plan")
 		return nil

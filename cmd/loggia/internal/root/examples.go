@@ -54,6 +54,7 @@ loggia members list
 loggia members join-token --region east
 loggia members remove "$NODE_ID"
 loggia operator backup cluster.backup
+loggia operator verify-backup cluster.backup
 loggia operator restore cluster.backup --config /etc/loggia/loggia.yaml
 loggia operator recover --data /var/lib/loggia --lost east,south
 loggia operator gc --region west --dry-run
