@@ -12,6 +12,7 @@ import (
 
 	"loggia/api/authn"
 	"loggia/cluster/consensus"
+	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
@@ -88,7 +89,7 @@ func (n *Node) afterBootstrap(loop func(context.Context) error) func(context.Con
 
 // finishBootstrap writes a new cluster to the Raft log, if this node bootstraps one. Every step is idempotent, so the
 // next start completes the work after a crash. It then records that the node has a Raft log, which keeps the node from
-// ever starting with an empty log under the same id (C2).
+// ever starting with an empty log under the same id (C2), and watches the identity files from then on.
 func (n *Node) finishBootstrap(ctx context.Context) error {
 	wait := func() { _ = backoff.Sleep(ctx, 100*time.Millisecond) } // the loops check ctx
 	for n.id.Bootstrap && ctx.Err() == nil {
@@ -101,11 +102,12 @@ func (n *Node) finishBootstrap(ctx context.Context) error {
 	}
 	return n.afterBootstrap(func(ctx context.Context) error {
 		id := n.id
-		if id.Began && !id.Bootstrap {
+		if err := n.dir.Check(id, n.machine.View().Cluster()); err != nil { // the node may have started without a state
+			n.die(err)
 			return nil
 		}
 		id.Bootstrap, id.Began = false, true
-		for ctx.Err() == nil {
+		for (n.id.Bootstrap || !n.id.Began) && ctx.Err() == nil {
 			err := n.dir.Save(id)
 			if err == nil {
 				break
@@ -113,6 +115,7 @@ func (n *Node) finishBootstrap(ctx context.Context) error {
 			n.log.Warn("failed to save the node identity; retrying", "error", err)
 			wait()
 		}
+		n.files.run(ctx, id)
 		return nil
 	})(ctx)
 }
@@ -165,6 +168,12 @@ func (n *Node) newCluster() (gallery.Cluster, error) {
 	}
 	_, _, ca, err := n.dir.Keys()
 	if err != nil {
+		return gallery.Cluster{}, err
+	}
+	if _, err := pki.Unseal(ca, sealed, n.id.Secret); err != nil {
+		err = fmt.Errorf("ca.sealed, ca.crt or node.json in %s is damaged (%w); the cluster does not exist yet, "+
+			"so bootstrap it in another directory", n.dir, err)
+		n.die(err)
 		return gallery.Cluster{}, err
 	}
 	tenant, subscription := gallery.TenantID(member.NewID()), gallery.SubscriptionID(member.NewID())

@@ -35,7 +35,7 @@ func (n *Node) renewAtStart(context.Context) error {
 		n.log.Warn("invalid host name", "error", err)
 	}
 	cluster := n.machine.View().Cluster()
-	if cluster == nil && n.credentials.Keyring().CA.Active == nil {
+	if cluster == nil {
 		// An older release kept the CA key only in the log. It is safe to take from an entry that is not known
 		// to be committed, because the first node creates the CA before it writes any entry.
 		data, err := n.raft.raft.OldestCommand()
@@ -47,6 +47,9 @@ func (n *Node) renewAtStart(context.Context) error {
 				cluster = &first.Cluster
 			}
 		}
+	}
+	if err := n.dir.Check(n.id, cluster); err != nil {
+		return err
 	}
 	err := n.credentials.Update(cluster, hosts(n.config))
 	if n.credentials.Current().Cert.Leaf == nil {

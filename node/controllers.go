@@ -84,6 +84,9 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 		Creator: mirrorCreator{p.rights.Access, p.services.Mirrors},
 	}
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
+		if err := n.dir.Check(n.id, n.machine.View().Cluster()); err != nil { // these tasks seal keys
+			return err
+		}
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })
 		g.Go(func() error { return n.rotator().Run(ctx) })

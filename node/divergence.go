@@ -3,9 +3,15 @@ package node
 import (
 	"context"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
+	"loggia/api/peer"
+	v1 "loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
@@ -20,27 +26,39 @@ const (
 // checkStateHashes compares this node's state with the voters' and stops the node if it is the odd one out (M3).
 // It checks the current state, and the latest checkpoint, which lagging nodes and older releases can answer for.
 func (n *Node) checkStateHashes(ctx context.Context) error {
-	var confirmedCurrent, confirmedCheckpoint uint64
-	check := func(index uint64, hash digest.Digest, confirmed *uint64) {
-		if index != *confirmed && n.checkStateHash(ctx, index, hash) {
-			*confirmed = index
+	type point struct {
+		index uint64
+		hash  digest.Digest // a snapshot can change it at the same index
+	}
+	var confirmedCurrent, confirmedCheckpoint point
+	check := func(p point, confirmed *point) bool {
+		if p != *confirmed && n.checkStateHash(ctx, p.index, p.hash) {
+			*confirmed = p
 		}
+		return p == *confirmed
 	}
 	wait := func(d time.Duration) bool {
 		_ = backoff.Sleep(ctx, d)
 		return ctx.Err() == nil
 	}
-	for wait(hashCheckInterval) {
-		index, hash := n.machine.Hash()
+	for n.raft.raft.IsCopy() || wait(hashCheckInterval) { // a copy should soon count again
+		view := n.machine.View()
+		index, hash, joined := view.Index(), view.Hash(), view.Node(n.id.Node) != nil
 		if !wait(hashCheckDelay) {
 			break
 		}
-		check(index, hash, &confirmedCurrent)
-		if index != confirmedCurrent {
+		if index == 0 {
+			continue
+		}
+		if !check(point{index, hash}, &confirmedCurrent) {
 			n.checkAtLeadersIndex(ctx, index)
+		} else if joined { // a new node that replays the log may not have reached the disputed entry before
+			if err := n.raft.raft.ConfirmCopy(index); err != nil {
+				n.log.Debug("cannot record that the state is confirmed; retrying", "error", err)
+			}
 		}
 		if index, hash, ok := n.machine.LatestHash(); ok {
-			check(index, hash, &confirmedCheckpoint)
+			check(point{index, hash}, &confirmedCheckpoint)
 		}
 	}
 	return nil
@@ -64,28 +82,26 @@ func (n *Node) checkAtLeadersIndex(ctx context.Context, applied uint64) {
 	}
 }
 
-// checkStateHash reports whether a majority of the voters has the same hash at the index.
+// checkStateHash reports whether the voters confirm the hash at the index.
 func (n *Node) checkStateHash(ctx context.Context, index uint64, own digest.Digest) bool {
 	poll, err := n.pollHashes(ctx, index, own)
-	if err != nil {
+	if now, known := n.machine.HashAt(index); err != nil || known && now != own { // a snapshot has replaced the state
 		return false
 	}
+	n.dispute.update(n.machine.View(), n.config.Advertise, index, own, poll)
 	switch poll.verdict(own) {
 	case hashConfirmed:
 		return true
 	case hashOutvoted:
 		n.raft.raft.Fence(fmt.Errorf("this node's state differs from the other voters' at index %d (%v). Keep a copy of this data "+
 			"directory, remove the node with `loggia members remove`, and join it again with an empty one", index, poll))
-	case hashDisputed:
-		n.log.Error("the state differs between voters, and too few responded to tell which is wrong; start the missing voters",
-			"index", index, "hashes", poll.String())
 	}
 	return false
 }
 
 func (n *Node) pollHashes(ctx context.Context, index uint64, own digest.Digest) (hashPoll, error) {
 	servers, err := n.raft.servers()
-	poll := hashPoll{hashes: map[gallery.NodeID]digest.Digest{}}
+	poll := hashPoll{hashes: map[gallery.NodeID]digest.Digest{}, copies: map[gallery.NodeID]bool{}}
 	poll.leader, _ = n.raft.Leader()
 	ctx, cancel := context.WithTimeout(ctx, hashCheckTimeout)
 	defer cancel()
@@ -97,7 +113,7 @@ func (n *Node) pollHashes(ctx context.Context, index uint64, own digest.Digest) 
 		}
 		poll.voters++
 		calls.Go(func() {
-			id, hash := gallery.NodeID(s.ID), own
+			id, hash := gallery.NodeID(s.ID), peer.StateHash{Hash: own, Copy: n.raft.raft.IsCopy()}
 			if id != n.id.Node {
 				var err error
 				if hash, err = n.peers.HashAt(ctx, id, index); err != nil {
@@ -106,7 +122,7 @@ func (n *Node) pollHashes(ctx context.Context, index uint64, own digest.Digest) 
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			poll.hashes[id] = hash
+			poll.hashes[id], poll.copies[id] = hash.Hash, hash.Copy
 		})
 	}
 	calls.Wait()
@@ -118,6 +134,7 @@ type hashPoll struct {
 	voters int
 	leader gallery.NodeID
 	hashes map[gallery.NodeID]digest.Digest // of the voters that responded
+	copies map[gallery.NodeID]bool          // see consensus.Node.IsCopy
 }
 
 func (p hashPoll) String() string {
@@ -132,27 +149,80 @@ type hashVerdict int
 
 const (
 	hashUnknown   hashVerdict = iota // no difference, and no majority yet
-	hashConfirmed                    // a majority has this hash
-	hashDisputed                     // a difference that the missing responses could decide either way
+	hashConfirmed                    // all voters have this hash, or a majority without the copies
+	hashDisputed                     // a difference that the missing responses and the copies could decide either way
 	hashOutvoted
 )
 
 // verdict never outvotes a hash that has or could get a majority. If no hash has one, the leader's prevails.
+// A copy is no independent witness, so it counts like a voter that did not respond.
 func (p hashPoll) verdict(own digest.Digest) hashVerdict {
-	quorum, missing := p.voters/2+1, p.voters-len(p.hashes)
-	votes, most := map[digest.Digest]int{}, 0
-	for _, hash := range p.hashes {
-		votes[hash]++
-		most = max(most, votes[hash])
+	quorum, missing := p.voters/2+1, p.voters
+	votes, most, agreeing := map[digest.Digest]int{}, 0, 0
+	for id, hash := range p.hashes {
+		if hash == own {
+			agreeing++
+		}
+		if !p.copies[id] {
+			missing--
+			votes[hash]++
+			most = max(most, votes[hash])
+		}
 	}
 	leaders, leaderResponded := p.hashes[p.leader]
 	switch {
-	case votes[own] >= quorum:
+	case votes[own] >= quorum, agreeing == p.voters && p.voters > 0:
 		return hashConfirmed
-	case votes[own] == len(p.hashes):
+	case agreeing == len(p.hashes):
 		return hashUnknown
-	case most >= quorum, leaderResponded && leaders != own && votes[own]+missing < quorum:
+	case most >= quorum, leaderResponded && !p.copies[p.leader] && leaders != own && votes[own]+missing < quorum:
 		return hashOutvoted
 	}
 	return hashDisputed
+}
+
+// dispute is a difference between this node's state and a voter's that no majority decides.
+type dispute struct {
+	mu       sync.Mutex
+	differed map[gallery.NodeID]uint64 // for each such voter, the index at which it last differed
+	problems []v1.Problem
+}
+
+// update keeps a voter in the dispute until it agrees, is outvoted or is removed. Its silence settles nothing.
+func (d *dispute) update(v *state.View, self string, index uint64, own digest.Digest, poll hashPoll) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.differed == nil {
+		d.differed = map[gallery.NodeID]uint64{}
+	}
+	for id, hash := range poll.hashes {
+		if hash != own {
+			d.differed[id] = max(d.differed[id], index)
+		}
+	}
+	confirmed := poll.verdict(own) == hashConfirmed
+	maps.DeleteFunc(d.differed, func(id gallery.NodeID, at uint64) bool {
+		return index >= at && (confirmed || poll.hashes[id] == own) || v.Cluster() == nil || slices.Contains(v.Cluster().Removed, id)
+	})
+	var others []string
+	for _, id := range slices.Sorted(maps.Keys(d.differed)) {
+		name := string(id)
+		if row := v.Node(id); row != nil {
+			name = row.Address
+		}
+		others = append(others, name)
+	}
+	if d.problems = nil; len(others) > 0 {
+		d.problems = []v1.Problem{{Severity: v1.SeverityWarning, Check: "divergence", Subject: self,
+			Detail: "its state differs from that of " + strings.Join(others, ", ") +
+				", and too few independent voters can tell which is right",
+			Advice: "start the missing voters; if they are lost, back up each node and find the right state before you add or remove any"}}
+	}
+}
+
+// Problems returns the dispute, if there is one.
+func (d *dispute) Problems() []v1.Problem {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.problems)
 }

@@ -2,6 +2,8 @@ package node
 
 import (
 	"bytes"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -19,6 +21,7 @@ import (
 
 func TestOnlyAMinorityHashIsOutvoted(t *testing.T) {
 	// One letter per voter, the leader first: its hash, or "-" if it did not respond. This node has hash x.
+	// A capital letter marks a copy.
 	for voters, want := range map[string]hashVerdict{
 		"x": hashConfirmed, "xxx": hashConfirmed, "xxy": hashConfirmed,
 		"yxx": hashConfirmed, "yxx-x": hashConfirmed, // the leader is the odd one out
@@ -26,11 +29,14 @@ func TestOnlyAMinorityHashIsOutvoted(t *testing.T) {
 		"yx-": hashDisputed, "xy-": hashDisputed, "yyxx-": hashDisputed,
 		"yx": hashOutvoted, "xy": hashDisputed, "yxz": hashOutvoted, // no majority is possible
 		"x--": hashUnknown, "-": hashUnknown, "": hashUnknown,
+		"yxY": hashDisputed, "xyX": hashDisputed, "YxY": hashDisputed, "yx-YY": hashDisputed, "Yx": hashDisputed,
+		"yyX": hashOutvoted, "xxY": hashConfirmed, "XXX": hashConfirmed, "xX-": hashUnknown,
 	} {
-		poll := hashPoll{voters: len(voters), leader: "0", hashes: map[gallery.NodeID]digest.Digest{}}
+		poll := hashPoll{voters: len(voters), leader: "0", hashes: map[gallery.NodeID]digest.Digest{}, copies: map[gallery.NodeID]bool{}}
 		for i, letter := range []byte(voters) {
 			if letter != '-' {
-				poll.hashes[gallery.NodeID(rune('0'+i))] = digest.Of([]byte{letter})
+				id := gallery.NodeID(rune('0' + i))
+				poll.hashes[id], poll.copies[id] = digest.Of(bytes.ToLower([]byte{letter})), letter < 'a'
 			}
 		}
 		if got := poll.verdict(digest.Of([]byte("x"))); got != want {
@@ -74,6 +80,43 @@ func TestOnlyTheDivergedNodeStops(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestCopyOfADivergedLeaderOutvotesNobody(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		c := newSimulatedCluster(t)
+		leader, correct, copied := c.nodes[0], c.nodes[1], c.nodes[2]
+		if copied.raft.raft.IsCopy() {
+			t.Fatal("a node that agrees with all voters still counts as a copy")
+		}
+		install := func(to, from *Node) {
+			var snapshot bytes.Buffer
+			c.must(from.machine.Snapshot().Write(&snapshot))
+			c.must(to.machine.Restore(&snapshot))
+		}
+		c.diverge(leader)
+		c.must(os.WriteFile(filepath.Join(copied.dir.Raft(), "copied"), nil, 0o600))
+		install(copied, leader)
+		expect := func(problems int) {
+			t.Helper()
+			<-time.After(3 * hashCheckInterval)
+			c.must(c.client.HoldExpiry(t.Context(), "a later write"))
+			<-time.After(3 * hashCheckInterval)
+			for i, n := range c.nodes {
+				if got := n.dispute.Problems(); n.halt.get() != nil || len(got) != problems {
+					t.Fatalf("node %d: problems %v, fatal error %v", i, got, n.halt.get())
+				}
+			}
+		}
+		expect(1)
+		status, err := c.client.Status(t.Context())
+		if c.must(err); !slices.ContainsFunc(status.Problems, func(p v1.Problem) bool { return p.Check == "divergence" }) {
+			t.Errorf("the status lacks the dispute: %+v", status.Problems)
+		}
+		install(leader, correct)
+		install(copied, correct)
+		expect(0)
+	})
 }
 
 // diverge commits an entry, and gives n the state that a different entry at that index would have produced.

@@ -86,6 +86,8 @@ type Node struct {
 
 	dialedBy     atomic.Pointer[net.Addr] // the first node that connected
 	soleWriterAt uint64                   // see soleWriterIndex
+	files        dataFiles
+	dispute      dispute
 
 	activity  *activity.Log
 	recorder  *activity.Recorder
@@ -129,7 +131,7 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 		metrics: prometheus.NewRegistry(),
 		intake:  admission.NewIntake(runtime.GOMAXPROCS(0)),
 	}
-	n.life.log = log
+	n.life.log, n.files.node = log, n
 	if err := n.start(ctx); err != nil {
 		return nil, errors.Join(err, n.life.stop())
 	}
@@ -280,10 +282,6 @@ func (n *Node) openLog(ctx context.Context) error {
 		Addresses: n.address,
 		Begin:     n.setClock,
 		Began:     n.id.Began,
-		RollbackPossible: func() bool {
-			cluster := n.machine.View().Cluster()
-			return cluster == nil || cluster.Version <= command.FirstReleasedVersion
-		},
 	})
 	if err != nil {
 		return fmt.Errorf("open the Raft log: %w", err)

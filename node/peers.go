@@ -10,7 +10,6 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cluster/consensus"
 	"loggia/gallery"
-	"loggia/internal/digest"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/download"
 	"loggia/node/raftclient"
@@ -72,7 +71,10 @@ func (p *peerService) ReadIndex(ctx context.Context) (uint64, error) {
 	return p.n.raft.ReadIndex(ctx)
 }
 
-func (p *peerService) HashAt(i uint64) (digest.Digest, bool) { return p.n.machine.HashAt(i) }
+func (p *peerService) HashAt(i uint64) (peer.StateHash, bool) {
+	hash, ok := p.n.machine.HashAt(i)
+	return peer.StateHash{Hash: hash, Copy: p.n.raft.raft.IsCopy()}, ok
+}
 
 func (p *peerService) Reads(disks []gallery.DiskID) []peer.ReplicaReads { return p.reader.Reads(disks) }
 

@@ -25,6 +25,8 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 		Local: []health.Source{
 			n.progress,
 			openFiles{n},
+			&n.files,
+			&n.dispute,
 			p.region.manager,
 			p.region.uploads,
 			&status.StuckReplicas{Region: n.id.Region, State: n.machine, Own: p.region.live},

@@ -100,7 +100,8 @@ func checkMembership(o config.Options) error {
 	id, err := member.Dir(o.Data).Load()
 	switch {
 	case err == nil && string(id.Region) != o.Region:
-		return fmt.Errorf("region: %q: this data directory belongs to region %s; use an empty directory to change regions",
+		return fmt.Errorf("region: %q: this data directory belongs to region %s; use an empty directory to change regions, "+
+			"or correct node.json there if the node was never in that region",
 			o.Region, id.Region)
 	case !errors.Is(err, member.ErrNone):
 		return err

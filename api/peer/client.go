@@ -155,13 +155,17 @@ func (c *Client) ReadIndex(ctx context.Context, leader gallery.NodeID) (uint64, 
 	return n.N, err
 }
 
+// StateHash is the hash of a node's state at one index.
+type StateHash struct {
+	Hash digest.Digest `json:"hash"`
+	Copy bool          `json:"copy,omitempty"` // the node took its state from a leader, and no others have confirmed it
+}
+
 // HashAt asks a node for its state's hash at an index.
-func (c *Client) HashAt(ctx context.Context, node gallery.NodeID, index uint64) (digest.Digest, error) {
-	var v struct {
-		Hash digest.Digest `json:"hash"`
-	}
+func (c *Client) HashAt(ctx context.Context, node gallery.NodeID, index uint64) (StateHash, error) {
+	var v StateHash
 	err := c.json(ctx, http.MethodGet, node, "/peer/v1/hash?index="+strconv.FormatUint(index, 10), &v)
-	return v.Hash, err
+	return v, err
 }
 
 // Live asks a node for its transfers.

@@ -109,7 +109,7 @@ func (h *handler) hash(w http.ResponseWriter, r *http.Request) {
 		respond.Error(h.log, w, r, &gallery.Error{Kind: gallery.ErrNotFound, Op: "state hash", Resource: strconv.FormatUint(i, 10)})
 		return
 	}
-	respond.JSON(w, http.StatusOK, map[string]string{"hash": d.String()})
+	respond.JSON(w, http.StatusOK, d)
 }
 
 func (h *handler) frames(w http.ResponseWriter, r *http.Request) {

@@ -65,6 +65,8 @@ type InstalledKeys struct {
 	Generation         uint64    `json:"generation"` // of the cluster; a recovery can reuse a serial
 	Serial             uint64    `json:"serial"`     // of gallery.ClusterKeys
 	CertificateExpires time.Time `json:"certificateExpires"`
+	// FirstGossipKey is a hash of the key in the node's identity, until a rotation replaces that.
+	FirstGossipKey string `json:"firstGossipKey,omitempty"`
 }
 
 // InstalledKeys asks a node which keys it uses.

@@ -7,7 +7,6 @@ import (
 
 	v1 "loggia/api/v1"
 	"loggia/gallery"
-	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/replicate"
 	"loggia/transfer/wire"
@@ -27,7 +26,7 @@ type Service interface {
 	// ReadIndex returns an index that includes every write acknowledged before the call; this
 	// node must lead (else gallery.ErrNoLeader).
 	ReadIndex(ctx context.Context) (uint64, error)
-	HashAt(index uint64) (digest.Digest, bool)
+	HashAt(index uint64) (StateHash, bool)
 	Live() []Live
 	// ReceiveProblems takes the caller's own problems, which replace those that it sent before.
 	ReceiveProblems(from gallery.NodeID, problems []v1.Problem)

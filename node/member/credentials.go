@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"loggia/api/peer"
+	v1 "loggia/api/v1"
 	"loggia/cluster/membership"
 	"loggia/cluster/pki"
 	"loggia/cluster/port"
@@ -31,6 +32,7 @@ type Credentials struct {
 	current  atomic.Pointer[nodeKeys]
 
 	installed atomic.Pointer[Keyring] // the cluster keys that TLS and gossip both use
+	problems  atomic.Pointer[[]v1.Problem]
 }
 
 // nodeKeys is immutable once it is published.
@@ -42,11 +44,11 @@ type nodeKeys struct {
 	previous *tls.Certificate
 }
 
-// OpenCredentials reads the key files. It tolerates a missing or damaged certificate, which Update replaces.
+// OpenCredentials reads the key files. It tolerates a missing or damaged certificate or keyring, which Update replaces.
 func OpenCredentials(dir Dir, id Identity, log *slog.Logger) (*Credentials, error) {
 	keyring, err := dir.loadKeyring()
 	if err != nil {
-		return nil, err
+		log.Warn("the keyring is damaged and will be rebuilt from the cluster state", "error", err)
 	}
 	keys := &nodeKeys{keyring: keyring}
 	keys.cert, keys.key, keys.bundle, err = dir.Keys()
@@ -55,6 +57,7 @@ func OpenCredentials(dir Dir, id Identity, log *slog.Logger) (*Credentials, erro
 	}
 	c := &Credentials{dir: dir, id: id, clock: steady.System{}, log: log}
 	c.current.Store(keys)
+	c.problems.Store(new([]v1.Problem))
 	return c, nil
 }
 
@@ -67,6 +70,9 @@ func (k *nodeKeys) parse(cluster gallery.ClusterID) error {
 	pair, err := tls.X509KeyPair(k.cert, k.key)
 	if err != nil {
 		return err
+	}
+	if !slices.ContainsFunc(roots, func(ca *x509.Certificate) bool { return pair.Leaf.CheckSignatureFrom(ca) == nil }) {
+		return fmt.Errorf("no CA in %s has signed the certificate in %s", caFile, keyFile)
 	}
 	pair.Certificate = append(pair.Certificate, roots[0].Raw) // a joining node knows only the CA's hash
 	k.credentials = port.Credentials{Cert: pair, CA: roots[0], OtherCAs: roots[1:], Cluster: string(cluster)}
@@ -101,7 +107,10 @@ func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
 	c.updating.Lock()
 	defer c.updating.Unlock()
 	keys := *c.current.Load()
-	if cluster != nil && keyringOf(cluster).newerThan(keys.keyring) {
+	if cluster != nil {
+		c.problems.Store(new(c.unusableKeys(cluster.CurrentKeys())))
+	}
+	if cluster != nil && keys.adopts(cluster) {
 		keys.keyring, keys.previous = keyringOf(cluster), nil
 		if err := c.dir.saveJSON(keyringFile, keys.keyring); err != nil {
 			return err
@@ -122,6 +131,37 @@ func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
 	c.current.Store(&keys)
 	return nil
 }
+
+// adopts reports whether the keyring in the state replaces the node's.
+func (k *nodeKeys) adopts(cluster *gallery.Cluster) bool {
+	state := keyringOf(cluster)
+	if ca := k.credentials.CA; k.keyring.CA.Active == nil && ca != nil {
+		// The keyring is lost. A state that is being replayed must not replace the certificate by one of a retired CA.
+		inUse := gallery.KeySet{Active: state.CA.Active, Previous: state.CA.Previous}
+		return slices.ContainsFunc(inUse.All(), func(key *gallery.SealedKey) bool {
+			cert, err := pki.ParseCert(key.Cert)
+			return err == nil && bytes.Equal(cert.RawSubjectPublicKeyInfo, ca.RawSubjectPublicKeyInfo)
+		})
+	}
+	return state.newerThan(k.keyring) || state.corrects(k.keyring)
+}
+
+// unusableKeys describes the committed keys that the cluster secret does not open.
+func (c *Credentials) unusableKeys(keys gallery.ClusterKeys) (problems []v1.Problem) {
+	check := func(set gallery.KeySet, name, command string) {
+		if c.id.usable(set) != set {
+			problems = append(problems, v1.Problem{Severity: v1.SeverityWarning, Check: "cluster keys", Subject: name,
+				Detail: "a committed " + name + " cannot be opened, because a leader with a damaged node.json sealed it",
+				Advice: "upgrade every node, which finds the damaged file, then run `loggia operator " + command + "`"})
+		}
+	}
+	check(keys.CA, "CA key", "ca abort")
+	check(keys.Gossip, "gossip key", "gossip-key rotate")
+	return problems
+}
+
+// Problems returns the committed keys that this node cannot open.
+func (c *Credentials) Problems() []v1.Problem { return slices.Clone(*c.problems.Load()) }
 
 // reissueReason says why the certificate must be replaced, or returns "".
 func (c *Credentials) reissueReason(keys *nodeKeys, hosts []string) string {
@@ -186,14 +226,22 @@ func (c *Credentials) issueChain(sealed *gallery.SealedKey, hosts []string) (*tl
 	return &pair, err
 }
 
-// MarkInstalled records that gossip uses the current keys too.
-func (c *Credentials) MarkInstalled() { c.installed.Store(new(c.Keyring())) }
+// MarkInstalled records that gossip uses the current keys too. A key that cannot be opened is never confirmed, so that
+// no rotation activates it.
+func (c *Credentials) MarkInstalled() {
+	if len(c.Problems()) == 0 {
+		c.installed.Store(new(c.Keyring()))
+	}
+}
 
 // Installed tells a key rotation which keys this node uses.
 func (c *Credentials) Installed() peer.InstalledKeys {
 	keys := peer.InstalledKeys{CertificateExpires: c.Current().Cert.Leaf.NotAfter}
 	if keyring := c.installed.Load(); keyring != nil {
 		keys.Generation, keys.Serial = keyring.Generation, keyring.Serial
+		if keyring.Gossip.Active == nil {
+			keys.FirstGossipKey = digest.Of(c.id.Gossip).Short()
+		}
 	}
 	return keys
 }

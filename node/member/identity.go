@@ -3,7 +3,6 @@ package member
 
 import (
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -49,20 +48,29 @@ type Dir string
 // ErrNone is returned for a directory that holds no node yet.
 var ErrNone = errors.New("the data directory is not initialized")
 
+// Load reads the identity and verifies it as far as that is possible without the cluster state; see Check.
 func (d Dir) Load() (Identity, error) {
 	var id Identity
 	b, err := os.ReadFile(d.path(file))
 	if errors.Is(err, fs.ErrNotExist) {
 		return id, ErrNone
 	}
-	if err == nil {
-		err = json.Unmarshal(b, &id)
-	}
-	if err == nil && (!gallery.ValidID(string(id.Node)) || !gallery.ValidID(string(id.Cluster)) || len(id.Secret) != 32) {
-		err = errors.New("is not complete")
-	}
 	if err != nil {
 		return id, fmt.Errorf("identity %s: %w", d.path(file), err)
+	}
+	hasChecksum, err := decodeChecked(b, &id)
+	switch {
+	case err != nil:
+	case !gallery.ValidID(string(id.Node)) || !gallery.ValidID(string(id.Cluster)) || len(id.Secret) != 32:
+		err = errors.New("node and cluster must be UUIDs, and secret must have 32 bytes")
+	case hasChecksum:
+	case len(id.Gossip) != gossipKeySize:
+		err = fmt.Errorf("gossip must have %d bytes", gossipKeySize)
+	default:
+		err = d.checkCertificate(id)
+	}
+	if err != nil {
+		return id, d.damagedIdentity(err)
 	}
 	return id, nil
 }
@@ -71,11 +79,7 @@ func (d Dir) Load() (Identity, error) {
 func (d Dir) Save(id Identity) error { return d.saveJSON(file, id) }
 
 func (d Dir) saveJSON(name string, value any) error {
-	b, err := json.MarshalIndent(value, "", "  ")
-	if err != nil {
-		return err
-	}
-	return atomicfile.Write(d.path(name), b, 0o600)
+	return atomicfile.Write(d.path(name), encodeChecked(value), 0o600)
 }
 
 // SaveKeys stores the node's certificate, its key and the trusted CAs, all PEM. The key file also holds the

@@ -1,12 +1,13 @@
 package member
 
 import (
+	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
+	"slices"
 
 	"loggia/cluster/pki"
 	"loggia/gallery"
@@ -28,6 +29,16 @@ func (k Keyring) newerThan(other Keyring) bool {
 	return cmp.Or(cmp.Compare(k.Generation, other.Generation), cmp.Compare(k.Serial, other.Serial)) > 0
 }
 
+// corrects reports whether other is a damaged copy of k: either its keys or its position differ, but not both.
+func (k Keyring) corrects(other Keyring) bool {
+	same := func(a, b gallery.KeySet) bool {
+		return (a.Next == nil) == (b.Next == nil) && slices.EqualFunc(a.All(), b.All(), func(a, b *gallery.SealedKey) bool {
+			return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Cert, b.Cert)
+		})
+	}
+	return (same(k.CA, other.CA) && same(k.Gossip, other.Gossip)) != (k.Generation == other.Generation && k.Serial == other.Serial)
+}
+
 // authority unseals the active CA.
 func (k Keyring) authority(secret []byte) (*pki.CA, error) {
 	if k.CA.Active == nil {
@@ -45,8 +56,10 @@ func (k Keyring) bundle() []byte {
 	return bundle
 }
 
-// gossipKeys unseals the gossip keys, the active one first.
+// gossipKeys unseals the gossip keys, the active one first. It leaves out those that were sealed with a damaged secret.
+// All healthy nodes do the same, so they still share a key.
 func (k Keyring) gossipKeys(id Identity) ([][]byte, error) {
+	k.Gossip = id.usable(k.Gossip)
 	if k.Gossip.Active == nil {
 		return [][]byte{id.Gossip}, nil
 	}
@@ -68,10 +81,10 @@ func (d Dir) loadKeyring() (Keyring, error) {
 		return k, nil
 	}
 	if err == nil {
-		err = json.Unmarshal(b, &k)
+		_, err = decodeChecked(b, &k)
 	}
 	if err != nil {
-		return k, fmt.Errorf("%s: %w; copy this file from another node of the cluster", d.path(keyringFile), err)
+		return Keyring{}, fmt.Errorf("%s: %w", d.path(keyringFile), err)
 	}
 	return k, nil
 }

@@ -83,8 +83,13 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 	if view.Cluster() == nil {
 		return v1.ClusterKeys{}, errNoCluster
 	}
-	keys := view.Cluster().CurrentKeys()
-	var err error
+	err := r.Credentials.dir.Check(r.Identity, view.Cluster())
+	if err != nil {
+		return v1.ClusterKeys{}, err
+	}
+	old := view.Cluster().CurrentKeys()
+	keys := old
+	keys.CA, keys.Gossip = r.Identity.usable(old.CA), r.Identity.usable(old.Gossip) // every step drops the others
 	switch request.Key {
 	case v1.RotateCA:
 		keys.CA, err = advance(keys.CA, request.Step, r.prepareCA)
@@ -97,7 +102,7 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 	if err != nil {
 		return v1.ClusterKeys{}, err
 	}
-	if old := view.Cluster().CurrentKeys(); phase(keys.CA) == phase(old.CA) && phase(keys.Gossip) == phase(old.Gossip) {
+	if keys == old {
 		return r.Status(ctx)
 	}
 	if request.Step == v1.RotateActivate || request.Step == v1.RotateRetire {

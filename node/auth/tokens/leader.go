@@ -10,6 +10,7 @@ import (
 	"github.com/google/uuid"
 
 	"loggia/api/sts"
+	"loggia/cluster/pki"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -44,7 +45,16 @@ func (r *Rotator) Run(ctx context.Context) error {
 }
 
 func (r *Rotator) step(ctx context.Context, rows []*gallery.SigningKey) error {
-	from, add, drop := Rotation(rows, time.Now())
+	// A leader of an earlier release may have sealed a key with a damaged secret. This node has verified its own.
+	var usable, unusable []*gallery.SigningKey
+	for _, row := range rows {
+		if _, err := pki.OpenSigningKey(row.ID, row.Private, r.Secret); err == nil {
+			usable = append(usable, row)
+		} else {
+			unusable = append(unusable, row)
+		}
+	}
+	from, add, drop := Rotation(usable, time.Now())
 	if add {
 		k, err := NewSigningKey(r.Secret, from)
 		if err != nil {
@@ -54,6 +64,12 @@ func (r *Rotator) step(ctx context.Context, rows []*gallery.SigningKey) error {
 			return err
 		}
 		r.Log.Info("created a new token signing key", "key", k.ID, "from", from)
+	}
+	for _, row := range unusable {
+		if err := commit(ctx, r.Writer, "keys", &command.SigningKeyDelete{ID: row.ID, Force: true}); err != nil {
+			return err
+		}
+		r.Log.Warn("deleted a signing key that the cluster secret does not open", "key", row.ID)
 	}
 	for _, id := range drop {
 		if err := commit(ctx, r.Writer, "keys", &command.SigningKeyDelete{ID: id}); err != nil {

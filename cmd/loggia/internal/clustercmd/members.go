@@ -2,6 +2,9 @@
 package clustercmd
 
 import (
+	"context"
+	"time"
+
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
@@ -36,6 +39,7 @@ func removeMemberCommand(env *cli.Env) *cobra.Command {
 	var force bool
 	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node permanently; its id cannot be reused", Args: cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			warnOfDispute(cmd.Context(), env.UI, cl, "removing a node can leave only the wrong state")
 			question := "Permanently remove node " + args[0] + "? Its id cannot be used again."
 			if proceed, err := approve(env.UI, cmd, cl, v1.StrandedQuery{Node: args[0]}, question); !proceed {
 				return err
@@ -63,6 +67,7 @@ func joinTokenCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			warnOfDispute(cmd.Context(), env.UI, cl, "a new node copies the leader's state, which may be the wrong one")
 			return env.UI.Print(tok, output.Table{Rows: [][]string{{tok.Token}}})
 		})}
 	f := cmd.Flags()
@@ -71,4 +76,23 @@ func joinTokenCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&r.Seat, "seat", "standby", "Raft role: voter or standby (non-voter)")
 	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token")
 	return cmd
+}
+
+const disputeTimeout = 10 * time.Second
+
+// warnOfDispute warns if the nodes disagree about the cluster state. A caller who cannot read the status gets no warning.
+func warnOfDispute(ctx context.Context, ui *output.Printer, cl *client.Client, risk string) {
+	ctx, cancel := context.WithTimeout(ctx, disputeTimeout)
+	defer cancel()
+	status, _ := cl.Status(ctx)
+	advice := ""
+	for _, p := range status.Problems {
+		if p.Check == "divergence" {
+			ui.Warnf("node %s: %s", p.Subject, p.Detail)
+			advice = p.Advice
+		}
+	}
+	if advice != "" {
+		ui.Warnf("%s: %s", risk, advice)
+	}
 }

@@ -1,0 +1,127 @@
+package member
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"loggia/cluster/pki"
+	"loggia/gallery"
+	"loggia/internal/atomicfile"
+)
+
+// checksumField protects a JSON file. Releases up to 0.5.0 ignore it, and drop it when they write the file.
+const checksumField = "checksum"
+
+// checksumOf ignores the order of the fields and white space, and covers fields that this release does not know.
+func checksumOf(fields map[string]json.RawMessage) json.RawMessage {
+	canonical, _ := json.Marshal(fields) // they were parsed
+	return fmt.Appendf(nil, `"%x"`, sha256.Sum256(canonical))
+}
+
+// encodeChecked encodes an Identity or a Keyring, which cannot fail.
+func encodeChecked(value any) []byte {
+	fields := map[string]json.RawMessage{}
+	text, _ := json.Marshal(value)
+	_ = json.Unmarshal(text, &fields)
+	fields[checksumField] = checksumOf(fields)
+	text, _ = json.MarshalIndent(fields, "", "  ")
+	return text
+}
+
+// decodeChecked also accepts a file without a checksum. That is from an earlier release, so all its fields are known.
+func decodeChecked(text []byte, value any) (hasChecksum bool, err error) {
+	var fields map[string]json.RawMessage
+	if err := json.Unmarshal(text, &fields); err != nil {
+		return false, err
+	}
+	decoder := json.NewDecoder(bytes.NewReader(text))
+	sum, hasChecksum := fields[checksumField]
+	delete(fields, checksumField)
+	if !hasChecksum {
+		decoder.DisallowUnknownFields()
+	} else if !bytes.Equal(sum, checksumOf(fields)) {
+		return true, errors.New("its content does not match its checksum")
+	}
+	return hasChecksum, decoder.Decode(value)
+}
+
+func (d Dir) damagedIdentity(cause error) error {
+	return fmt.Errorf("%s is damaged (%w): put back a copy of this node's file, or correct it from another node's, "+
+		"which has the same cluster, secret and gossip. Otherwise keep a copy of the data directory and replace the node, "+
+		"or restore a backup if it is the only one", d.path(file), cause)
+}
+
+// checkCertificate compares the ids with those in the node's certificate, unless that is unusable itself.
+func (d Dir) checkCertificate(id Identity) error {
+	var keys nodeKeys
+	keys.cert, keys.key, keys.bundle, _ = d.Keys()
+	if keys.parse(id.Cluster) != nil {
+		return nil
+	}
+	named, err := pki.NodeOf(keys.credentials.Cert.Leaf)
+	if err == nil && (named.ID != string(id.Node) || named.Cluster != string(id.Cluster)) {
+		return fmt.Errorf("it must name node %s of cluster %s, as the node's certificate does", named.ID, named.Cluster)
+	}
+	return nil
+}
+
+// Check compares an identity with the cluster in the state, which may be nil. The oldest CA decides on the secret,
+// because a damaged leader of an earlier release may have sealed a newer one.
+func (d Dir) Check(id Identity, c *gallery.Cluster) error {
+	if c == nil {
+		return nil
+	}
+	if c.ID != id.Cluster {
+		return d.damagedIdentity(fmt.Errorf("it names cluster %s, but the state belongs to %s", id.Cluster, c.ID))
+	}
+	if cas := c.CurrentKeys().CA; !id.opens(cmp.Or(cas.Previous, cas.Active)) {
+		return d.damagedIdentity(errors.New("its secret does not open the cluster's CA key"))
+	}
+	return nil
+}
+
+// opens reports whether the secret unseals a CA or gossip key.
+func (id Identity) opens(key *gallery.SealedKey) bool {
+	if len(key.Cert) > 0 {
+		_, err := pki.Unseal(key.Cert, key.Key, id.Secret)
+		return err == nil
+	}
+	_, err := pki.OpenGossipKey(key.Key, id.Secret)
+	return err == nil
+}
+
+// usable returns a set without the keys that the secret does not open. The previous key stands in for the active one.
+func (id Identity) usable(set gallery.KeySet) gallery.KeySet {
+	for _, key := range []**gallery.SealedKey{&set.Active, &set.Next, &set.Previous} {
+		if *key != nil && !id.opens(*key) {
+			*key = nil
+		}
+	}
+	if set.Active == nil {
+		return gallery.KeySet{Active: set.Previous}
+	}
+	return set
+}
+
+// Rewrite writes the identity and key files that differ from what the node has in memory, and returns their paths.
+// It gives id a checksum, so the cluster state must have confirmed id.
+func (c *Credentials) Rewrite(id Identity) (written []string, err error) {
+	c.updating.Lock()
+	defer c.updating.Unlock()
+	keys := c.current.Load()
+	for name, want := range map[string][]byte{file: encodeChecked(id), keyringFile: encodeChecked(keys.keyring),
+		caFile: keys.bundle, keyFile: slices.Concat(keys.key, keys.cert), certFile: keys.cert} {
+		path := c.dir.path(name)
+		if got, _ := os.ReadFile(path); !bytes.Equal(got, want) {
+			written, err = append(written, path), errors.Join(err, atomicfile.Write(path, want, 0o600))
+		}
+	}
+	slices.Sort(written)
+	return written, err
+}
