@@ -1,7 +1,9 @@
 package router
 
 import (
+	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"loggia/api/authn"
@@ -12,6 +14,7 @@ import (
 	"loggia/api/respond"
 	"loggia/api/sas"
 	"loggia/api/sts"
+	"loggia/gallery"
 	"loggia/internal/steady"
 	"loggia/node/apitable"
 )
@@ -49,17 +52,22 @@ func (rt *Router) Handler(h Handlers) http.Handler {
 	}
 	mux.Handle(sas.Path, current(h.SAS))
 	mux.Handle("/", current(guarded))
-	return rt.withConsole(h.Console, dispatch(h.STS, h.ARM, sas.AcceptEscaped(mux)))
+	return rt.withConsole(h.Console, rt.dispatch(h.STS, h.ARM, sas.AcceptEscaped(mux)))
 }
 
 // dispatch picks out the paths of the token service and of ARM before a ServeMux can redirect their double slashes.
-func dispatch(tokens, arm, rest http.Handler) http.Handler {
+func (rt *Router) dispatch(tokens, arm, rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
 		case sts.Owns(r.URL.Path):
 			tokens.ServeHTTP(w, r)
 		case azure.Owns(r.URL.EscapedPath()):
 			arm.ServeHTTP(w, r)
+		case r.Method != http.MethodGet && r.Method != http.MethodHead && strings.HasPrefix(r.URL.Path, "/v1/") &&
+			(strings.Contains(r.URL.EscapedPath()+"/", "/../") || strings.Contains(r.URL.EscapedPath()+"/", "/./")):
+			// Clients of earlier releases put any name into the path, and would follow the redirect to another resource.
+			rt.Refuse(w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: "path",
+				Message: fmt.Sprintf(`%.200q: a write must not have "." or ".." as a segment; check the resource's name`, r.URL.Path)})
 		default:
 			// Events, progress and disks are streamed, and a buffering nginx would hold them back.
 			w.Header().Set("X-Accel-Buffering", "no")
