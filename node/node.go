@@ -399,7 +399,7 @@ func (n *Node) Ready() error {
 	if _, ok := n.raft.Leader(); !ok {
 		return errors.New("no leader is known")
 	}
-	if err := n.progress.stalled(); err != nil {
+	if err := n.progress.Stalled(); err != nil {
 		return err
 	}
 	if !n.reads.CaughtUp() {

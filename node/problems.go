@@ -56,8 +56,8 @@ type raftProgress struct {
 	badLinks atomic.Value // string: the voters that have failed a link test since this node yielded
 }
 
-// stalled fails if the node hears from a leader, but can neither confirm its state nor advance it.
-func (r *raftProgress) stalled() error {
+// Stalled fails if the node hears from a leader, but can neither confirm its state nor advance it.
+func (r *raftProgress) Stalled() error {
 	leader, known := r.n.raft.Leader()
 	idle := min(r.n.reads.Age(), time.Since(r.n.raft.raft.Progress().Received))
 	if !known || leader == r.n.id.Node || idle < followerTimeout {
@@ -70,7 +70,7 @@ func (r *raftProgress) stalled() error {
 // Leader implements fleet.Raft. A stalled node counts as one without a leader, which agents of all releases leave.
 func (r *raftProgress) Leader() (gallery.NodeID, bool) {
 	leader, known := r.n.raft.Leader()
-	return leader, known && r.stalled() == nil
+	return leader, known && r.Stalled() == nil
 }
 
 // Problems implements health.Source.
@@ -78,7 +78,7 @@ func (r *raftProgress) Problems() (out []v1.Problem) {
 	add := func(severity, kind, detail string) {
 		out = append(out, v1.Problem{Severity: severity, Check: kind, Subject: r.n.config.Advertise, Detail: detail, Advice: linkAdvice})
 	}
-	if err := r.stalled(); err != nil {
+	if err := r.Stalled(); err != nil {
 		add(v1.SeverityFailed, "follower", err.Error())
 	}
 	if stalled := r.n.raft.raft.Progress().Stalled; stalled >= commitWarning {

@@ -35,6 +35,8 @@ type Options struct {
 // Raft tells which node leads.
 type Raft interface {
 	Leader() (gallery.NodeID, bool)
+	// Stalled fails while the cluster has a leader whose entries do not reach this node. Leader then returns false.
+	Stalled() error
 }
 
 // Reads reports whether a leader has confirmed the local state as current. *raftclient.Reads implements it.

@@ -89,6 +89,8 @@ func (n *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	n.cluster.Must(json.NewEncoder(w).Encode(map[string]string{"name": path.Base(r.URL.Path)}))
 }
 
+func (*testNode) Stalled() error { return nil }
+
 func (n *testNode) Leader() (gallery.NodeID, bool) {
 	if leader := n.cluster.currentLeader(); leader != nil && !n.partitioned.Load() {
 		return leader.o.Self, true

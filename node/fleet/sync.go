@@ -28,6 +28,7 @@ import (
 const (
 	// maxWaitSeconds is below the 60 s after which many proxies end a silent request.
 	maxWaitSeconds  = 45
+	stalledWait     = 5 * time.Second
 	maxRequestBytes = 256 << 10
 	pollTick        = time.Second
 )
@@ -135,6 +136,9 @@ var syncRoute = &http.Request{Method: http.MethodPost, URL: &url.URL{Path: "/v1/
 
 func (p *poll) begin(ctx context.Context) error {
 	wait := time.Duration(min(max(p.request.WaitSeconds, 0), maxWaitSeconds)) * time.Second
+	if p.fleet.o.Raft.Stalled() != nil { // the agent may know this node under several addresses, and leaves one with each response
+		wait = min(wait, stalledWait)
+	}
 	if p.waiting, p.end = context.WithTimeout(ctx, shorten(wait, p.fleet.contacts.now())); wait == 0 {
 		return nil
 	}

@@ -206,6 +206,7 @@ var grayFailures = map[string]func(*testing.T, *grayLab){
 			t.Errorf("/readyz: %+v", a)
 		}
 		l.must(hasSamples(l.prometheus, "loggia_state_age_seconds > 55"))
+		time.Sleep(20 * time.Second) // the agent may just have begun a poll of 45 s, and has two addresses of the node
 		awaitFiles(t, filepath.Join(dir, "images"), "")
 		t.Log("the agent withdrew the version after", time.Since(began).Round(time.Second))
 		l.gates["b"].burst.Store(0)
