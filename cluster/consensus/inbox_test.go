@@ -23,7 +23,7 @@ func TestHeartbeatsReachRaftOnlyThroughItsMainLoop(t *testing.T) {
 	transport, closer, err := StreamTransport(listener, dial)(Options{NodeID: "a", Address: address,
 		Logger: slog.New(slog.DiscardHandler), notifier: &notifier{followers: map[raft.ServerID]*follower{}},
 		batching: &batching{wakeUp: map[raft.ServerID]chan struct{}{}, raft: followerInTerm(5)},
-		status:   followerInTerm(5)})
+		status:   followerInTerm(5), progress: &progress{}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -53,6 +53,7 @@ type counters struct {
 	Connections int64         `json:"connections"` // that the agents have opened
 	Elections   int           `json:"elections"`   // attempts, including those that failed their pre-vote
 	Leaders     int           `json:"leaders"`     // elections that were won
+	Problems    int           `json:"problems"`    // that the nodes logged, except for the hosts that a revocation has yet to reach
 }
 
 func (p phase) percentOfCore(cpu time.Duration) float64 {
@@ -145,13 +146,13 @@ func (b *bench) reportSimulated(r *simulatedResult) error {
 		"peak MiB of a node", "Raft entries", "connections", "failed requests", "elections", "agents' %", "others' %"}}
 	perAgent := func(p phase) float64 { return 1000 * p.AllCPU().Seconds() / float64(r.Agents) }
 	var peak int64
-	var elections int
+	var elections, problems int
 	for i, p := range []phase{r.Start, r.Idle, r.Move, r.Revoke, r.Rollout, r.Restart} {
 		percent := func(cpu time.Duration) string { return fmt.Sprintf("%.1f", p.percentOfCore(max(cpu, 0))) }
 		t.Row([]string{"start", "idle", "move", "revoke", "rollout", "restart"}[i], fmt.Sprintf("%.1f", p.Wall.Seconds()),
 			percent(p.AllCPU()), fmt.Sprintf("%.2f", perAgent(p)), measure.MiB(peakOf(p.Cost)), p.Entries, p.Connections,
 			p.Failures, p.Elections, percent(p.AgentCPU), percent(p.Foreign-p.AgentCPU))
-		peak, elections = max(peak, peakOf(p.Cost)), elections+p.Elections
+		peak, elections, problems = max(peak, peakOf(p.Cost)), elections+p.Elections, problems+p.Problems
 	}
 	if r.Restarted.Leader { // both survivors may try, but only one leader may follow
 		elections += r.Restart.Leaders - 1 - r.Restart.Elections
@@ -173,6 +174,7 @@ func (b *bench) reportSimulated(r *simulatedResult) error {
 	b.AtMost(fmt.Sprintf("restart: hosts shown offline or failed within %.0f s", r.Restart.Wall.Seconds()),
 		float64(r.Restarted.Offline), 0, "")
 	b.AtMost("elections, except for a killed leader", float64(elections), 0, "")
+	b.AtMost("problems that the nodes logged", float64(problems), 0, "")
 	b.AtMost("peak memory of a node with simulated agents", float64(peak)/(1<<20), maxPeakMiB, "MiB")
 	defer fmt.Printf("half of the agents learn of the move in %.2f s; a node stops in %.2f s\n\n", r.Moved.Median.Seconds(), r.Stop.Seconds())
 	return t.Print(os.Stdout)
@@ -208,7 +210,8 @@ func (s *simulation) measure(ctx context.Context, probe measure.Probe, work func
 	}
 	after, err := s.counters(ctx)
 	p.counters = counters{after.AgentCPU - before.AgentCPU, after.Entries - before.Entries, after.Failures - before.Failures,
-		after.Connections - before.Connections, after.Elections - before.Elections, after.Leaders - before.Leaders}
+		after.Connections - before.Connections, after.Elections - before.Elections, after.Leaders - before.Leaders,
+		after.Problems - before.Problems}
 	return p, err
 }
 
@@ -226,6 +229,7 @@ func (s *simulation) counters(ctx context.Context) (c counters, err error) {
 			return c, err
 		}
 		c.Elections += bytes.Count(log, []byte("starting election"))
+		c.Problems += bytes.Count(log, []byte("problem began")) - bytes.Count(log, []byte("host list --state revoked"))
 		for _, match := range electedTerm.FindAllSubmatch(log, -1) {
 			terms[string(match[1])] = true
 		}
