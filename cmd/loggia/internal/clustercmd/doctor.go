@@ -9,7 +9,6 @@ import (
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/connection"
-	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/internal/clierr"
@@ -52,7 +51,7 @@ func printFindings(ui *output.Printer, findings []doctor.Finding) error {
 	t := output.Table{Head: []string{"STATUS", "CHECK", "SUBJECT", "DETAIL"}}
 	failed, advice := 0, ""
 	for _, f := range findings {
-		t.Add(f.Status, f.Check, f.Subject, f.Detail+describe.Since(f.Since))
+		t.Add(f.Status, f.Check, f.Subject, f.Detail+ui.Since(f.Since))
 		if f.Advice != "" {
 			advice += printable.Line(fmt.Sprintf("- %s (%s): %s", f.Subject, f.Check, f.Advice)) + "\n"
 		}

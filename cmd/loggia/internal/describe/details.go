@@ -142,11 +142,3 @@ func Kept(names []string) string {
 	}
 	return "keeps " + text + " until a remaining replica has been read back"
 }
-
-// Since returns the start of a problem as a suffix for its cause. It is empty if the start is unknown.
-func Since(t time.Time) string {
-	if t.IsZero() {
-		return ""
-	}
-	return " (since " + printable.Time(t) + ")"
-}

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"loggia/internal/printable"
@@ -143,4 +144,12 @@ func Clip(text string, width int) string {
 		return string(runes)
 	}
 	return string(runes[:width-3]) + "..."
+}
+
+// Since returns the start of a problem as a suffix for its cause. Scripts read redirected lines, so those get none.
+func (p *Printer) Since(t time.Time) string {
+	if t.IsZero() || p.redirected() {
+		return ""
+	}
+	return " (since " + printable.Time(t) + ")"
 }

@@ -59,6 +59,11 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 		return fmt.Errorf("node %s runs a release without status filters; upgrade it or omit the flags", s.Node)
 	}
 	warnIfStale(ui, s.StateAge)
+	if ui.PrintsTables() {
+		for i, p := range s.Problems {
+			s.Problems[i].Detail += ui.Since(p.Since)
+		}
+	}
 	t := statusTable(s, statusView{wide: wide, region: flags.Region})
 	if sum := s.Summary; sum != nil {
 		text := fmt.Sprintf("%d healthy, %d unhealthy", sum.Healthy, sum.Unhealthy)

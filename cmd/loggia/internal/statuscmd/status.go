@@ -221,7 +221,7 @@ func statusTable(s v1.Status, view statusView) output.Table {
 	t.Add("applied index", fmt.Sprint(s.Applied))
 	t.Add("members", fmt.Sprint(len(s.Members)))
 	for _, p := range s.Problems {
-		t.Add(p.Severity, p.Subject+": "+p.Detail+describe.Since(p.Since))
+		t.Add(p.Severity, p.Subject+": "+p.Detail)
 		t.Add("", p.Advice)
 	}
 	view.addRegions(&t, s.Regions)

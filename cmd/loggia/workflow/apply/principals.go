@@ -183,7 +183,7 @@ func (m *Membership) adopt(_ context.Context, s *session, c *Change) error {
 		return nil
 	}
 	if m.Groups = c.old.(*Membership).Groups; len(m.Groups) > 0 && !m.Keep {
-		c.warnf("it stays in %s, which the file omits; groups: [] or --prune takes it out", strings.Join(m.Groups, ", "))
+		c.warnf("it stays in %s, which the file omits; --prune takes it out", strings.Join(m.Groups, ", "))
 	}
 	return nil
 }
