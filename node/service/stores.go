@@ -121,11 +121,12 @@ func storeSummary(s *gallery.Store) v1.Store {
 }
 
 // StoreConditions returns the status of all stores without their last copies, which are costly to find.
-func (s *Cluster) StoreConditions(v *state.View) (out []v1.StoreStatus) {
+func (s *Cluster) StoreConditions(context.Context) (out []v1.StoreStatus, err error) {
+	v := s.o.State.View()
 	for _, row := range v.Stores("") {
 		out = append(out, storeCondition(v, row))
 	}
-	return out
+	return out, nil
 }
 
 func storeStatus(v *state.View, s *gallery.Store) v1.StoreStatus {

@@ -28,7 +28,8 @@ type StateProblems struct {
 // Problems implements health.Source.
 func (s StateProblems) Problems() (out []v1.Problem) {
 	v, now := s.State.View(), s.Clock.Now()
-	for _, store := range s.Metadata.StoreConditions(v) {
+	stores, _ := s.Metadata.StoreConditions(context.Background()) // reads only memory
+	for _, store := range stores {
 		out = append(out, health.StoreProblems(store)...)
 	}
 	members, _ := s.Metadata.Members(context.Background()) // reads only memory

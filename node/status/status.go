@@ -27,7 +27,7 @@ import (
 type Metadata interface {
 	Regions(ctx context.Context) ([]v1.Region, error)
 	Members(ctx context.Context) ([]v1.Member, error)
-	StoreConditions(v *state.View) []v1.StoreStatus
+	StoreConditions(ctx context.Context) ([]v1.StoreStatus, error)
 	Limits(ctx context.Context) ([]gallery.Limit, error)
 }
 
