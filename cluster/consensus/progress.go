@@ -46,6 +46,7 @@ type progress struct {
 	mu sync.Mutex
 	Progress
 	sitOutUntil time.Time
+	commit      uint64                         // at the last check; the index in a request may be older
 	snapshots   map[raft.ServerID]snapshotMark // by receiver; "" is this node
 }
 
@@ -80,7 +81,7 @@ func (n *Node) watchProgress() {
 		now, leading := n.Stats(), n.IsLeader()
 		_, _, hasLeader := n.Leader()
 		current := n.o.progress.update(func(p *progress) {
-			if now.Last != before.Last {
+			if p.commit = now.Commit; now.Last != before.Last {
 				p.Received = time.Now()
 			}
 			if p.Stalled += progressInterval; !leading || now.Commit >= now.Last || now.Commit != before.Commit || now.Term != before.Term {
@@ -134,8 +135,12 @@ func (t *streamTransport) appendInParts(id raft.ServerID, target raft.ServerAddr
 		}
 		last := part.Entries[n-1]
 		// The next commit may be waiting for a voter that is catching up. Entries that it had already are no progress.
-		if args.PrevLogEntry <= args.LeaderCommitIndex && resp.LastLog < last.Index && t.isVoter(id) {
-			t.progress.update(func(p *progress) { p.Stalled = 0 })
+		if resp.LastLog < last.Index && t.isVoter(id) {
+			t.progress.update(func(p *progress) {
+				if args.PrevLogEntry <= p.commit {
+					p.Stalled = 0
+				}
+			})
 		}
 		if len(rest) == 0 {
 			return nil
