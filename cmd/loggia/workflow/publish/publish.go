@@ -59,6 +59,7 @@ func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
 	v, request, err := p.prepare(ctx, r)
 	if err == nil {
 		p.checkFirmware(ctx, r)
+		p.checkNotBlank(ctx, r)
 		v, err = p.create(ctx, v, request, r)
 	}
 	if (errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition)) && !hasRemote(r.Sources) {
