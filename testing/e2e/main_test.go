@@ -6,12 +6,15 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"loggia/testing/harness/fakeqemu"
 )
 
 // loggia is the program under test, built once by TestMain.
 var loggia string
 
 func TestMain(m *testing.M) {
+	fakeqemu.Main()
 	code, err := run(m)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

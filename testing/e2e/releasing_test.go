@@ -12,39 +12,107 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"loggia/api/v1"
 	"loggia/testing/harness/ciissuer"
+	"loggia/testing/harness/fakeqemu"
 )
 
 func init() { haveTools = true }
 
-// TestReleasing runs docs/guide/17-releasing.md from top to bottom. Each block runs with the credentials of the role in its
-// first line, and a host in each region runs the block for hosts.
-func TestReleasing(t *testing.T) {
-	t.Parallel()
-	c, dir, ci := startDev(t, "west,east"), t.TempDir(), ciissuer.Start(t, httptest.NewServer)
-	first := image(t, filepath.Join(dir, "debian-1.raw"), 4, 1)
-	disks := map[string]string{"1.0.0": first, "1.1.0": changed(t, first, filepath.Join(dir, "debian-2.raw"), 2)}
-	anonymous := func(region string) user {
-		return user{environment(t.TempDir(), "LOGGIA_ADDRESS="+c.address(region), "LOGGIA_CACERT="+c.vars["LOGGIA_CACERT"])}
-	}
-	job := anonymous("west").with("ACTIONS_ID_TOKEN_REQUEST_URL="+ci.RequestURL(), "ACTIONS_ID_TOKEN_REQUEST_TOKEN="+ciissuer.RequestToken)
-	roles := map[string]user{"# Administrator": c.with("CI_ISSUER="+ci.URL, "CI_SUBJECT="+ciissuer.Subject,
-		"WEST="+c.address("west"), "EAST="+c.address("east")), "# CI job": job}
+// pipeline has the roles of docs/guide/17-releasing.md.
+type pipeline struct {
+	cluster    *cluster
+	admin, job user
+	dir        string            // holds the guide's two disks
+	path       string            // the PATH, which decides what runs as QEMU
+	hosts      map[string]string // directory by region
+}
 
-	hosts := map[string]string{} // directory by region
-	startHosts := func(block string) {
-		for _, region := range []string{"west", "east"} {
-			hosts[region] = t.TempDir()
-			writeIn(t, hosts[region], "pub.pem", loadText(t, filepath.Join(dir, "pub.pem")))
-			writeIn(t, hosts[region], "host.yaml", loadText(t, filepath.Join(dir, region+"-1.yaml")))
-			last := strings.LastIndex(block, "loggia agent")
-			host := user{environment(t.TempDir())}
-			runScript(t, host, hosts[region], block[:last])
-			runInBackground(t, host, hosts[region], block[last:])
+func startPipeline(t *testing.T, dir, path string) pipeline {
+	c, ci := startDev(t, "west,east"), ciissuer.Start(t, httptest.NewServer)
+	return pipeline{cluster: c, dir: dir, path: path, hosts: map[string]string{},
+		admin: c.with("CI_ISSUER="+ci.URL, "CI_SUBJECT="+ciissuer.Subject, "WEST="+c.address("west"), "EAST="+c.address("east")),
+		job: user{environment(t.TempDir(), "PATH="+path, "LOGGIA_ADDRESS="+c.address("west"), "LOGGIA_CACERT="+c.vars["LOGGIA_CACERT"],
+			"ACTIONS_ID_TOKEN_REQUEST_URL="+ci.RequestURL(), "ACTIONS_ID_TOKEN_REQUEST_TOKEN="+ciissuer.RequestToken)}}
+}
+
+// run runs a block with the credentials of the role in its first line. A host in each region runs the block for hosts.
+func (p pipeline) run(t *testing.T, block string) string {
+	t.Helper()
+	role, commands, _ := strings.Cut(block, "\n")
+	if u, ok := map[string]user{"# Administrator": p.admin, "# CI job": p.job}[role]; ok {
+		return runScript(t, u, p.dir, commands)
+	} else if role != "# Host" {
+		t.Fatalf("unknown role %q", role)
+	}
+	for _, region := range []string{"west", "east"} {
+		home, host := t.TempDir(), user{environment(t.TempDir(), "PATH="+p.path)}
+		p.hosts[region] = home
+		writeIn(t, home, "pub.pem", loadText(t, filepath.Join(p.dir, "pub.pem")))
+		writeIn(t, home, "host.yaml", loadText(t, filepath.Join(p.dir, region+"-1.yaml")))
+		last := strings.LastIndex(commands, "loggia agent")
+		runScript(t, host, home, commands[:last])
+		runInBackground(t, host, home, commands[last:])
+		within(t, 5*time.Minute, "the host in "+region+" to be ready", func() error {
+			log := loadText(t, filepath.Join(home, "log"))
+			if !strings.Contains(log, "switched") || !strings.Contains(p.admin.ok(t, "host", "list", "--state", "ready"), region+"-1") {
+				return fmt.Errorf("its output: %s", log)
+			}
+			return nil
+		})
+	}
+	return ""
+}
+
+func TestReleasingABrokenImage(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	image(t, filepath.Join(dir, "debian-1.raw"), 4, 1)
+	writeIn(t, dir, "debian-2.raw", string(make([]byte, 4<<20)))
+	rollOutBrokenImage(t, startPipeline(t, dir, fakeqemu.Install(t)+":"+os.Getenv("PATH")), "the firmware found nothing to boot")
+}
+
+// rollOutBrokenImage follows the guide with a second disk that does not boot. The job must not sign it. If it is signed
+// all the same, its rollout must stop at the canary.
+func rollOutBrokenImage(t *testing.T, p pipeline, failure string) {
+	fails := func(block string, code int) string {
+		return p.run(t, fmt.Sprintf("%s || code=$?; test \"$code\" = %d", strings.TrimSpace(block), code))
+	}
+	for _, block := range shellBlocks(repositoryFile(t, releasingPage)) {
+		switch {
+		case strings.Contains(block, "release.sh debian-2.raw"):
+			t.Log(fails(block, 9))
+			if r := p.admin.run(t, "channel", "set", "prod/debian/stable", "1.1.0"); r.code == 0 || !strings.Contains(r.err, "sign") {
+				t.Fatalf("the channel did not refuse the unsigned version: %+v", r)
+			}
+			runScript(t, p.job, p.dir, "loggia sign prod/debian/1.1.0 --key key.pem")
+		case strings.Contains(block, "--soak"):
+			t.Log(fails(block, 6))
+			p.cluster.says(t, "host show east-1", 0, failure)
+			for _, home := range p.hosts {
+				same(t, filepath.Join(home, "images", "debian-stable.raw"), filepath.Join(p.dir, "debian-1.raw"))
+			}
+			if log := loadText(t, filepath.Join(p.hosts["west"], "log")); strings.Contains(log, "1.1.0") {
+				t.Errorf("the version reached the second wave: %s", log)
+			}
+			return
+		default:
+			p.run(t, block)
 		}
 	}
+	t.Error("the page starts no rollout")
+}
+
+// TestReleasing runs docs/guide/17-releasing.md from top to bottom, with an imitation of QEMU.
+func TestReleasing(t *testing.T) {
+	t.Parallel()
+	p := startPipeline(t, t.TempDir(), fakeqemu.Install(t)+":"+os.Getenv("PATH"))
+	c, dir, job, hosts := p.cluster, p.dir, p.job, p.hosts
+	first := image(t, filepath.Join(dir, "debian-1.raw"), 4, 1)
+	disks := map[string]string{"1.0.0": first, "1.1.0": changed(t, first, filepath.Join(dir, "debian-2.raw"), 2)}
+
 	// hostHas waits until a region's host has gone through exactly these versions.
 	hostHas := func(region string, history ...string) {
 		t.Helper()
@@ -78,8 +146,6 @@ func TestReleasing(t *testing.T) {
 		{"loggia agent", func(string) {
 			hostHas("west", "1.0.0")
 			hostHas("east", "1.0.0")
-			c.awaitText(t, "east-1", "host", "list", "--state", "ready")
-			c.awaitText(t, "west-1", "host", "list", "--state", "ready")
 		}},
 		{"100% --dry-run", func(output string) {
 			if !strings.Contains(output, "disk os") {
@@ -101,15 +167,7 @@ func TestReleasing(t *testing.T) {
 		}},
 	}
 	for _, block := range shellBlocks(repositoryFile(t, releasingPage)) {
-		role, commands, _ := strings.Cut(block, "\n")
-		var output string
-		if u, ok := roles[role]; ok {
-			output = runScript(t, u, dir, commands)
-		} else if role == "# Host" {
-			startHosts(commands)
-		} else {
-			t.Fatalf("unknown role %q", role)
-		}
+		output := p.run(t, block)
 		if len(checks) > 0 && strings.Contains(block, checks[0].after) {
 			checks[0].check(output)
 			checks = checks[1:]

@@ -251,7 +251,7 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 		return image, nil
 	}
 	if len(c.Check) == 0 || c.Check[0] == "" {
-		return image, pos.At("check").Errorf("must list a program and its arguments, such as [/usr/local/bin/boot-test]")
+		return image, pos.At("check").Errorf("must list a program and its arguments, such as [loggia, boot-test]")
 	}
 	if err := env.Runner.Find(c.Check[0]); err != nil {
 		return image, pos.At("check").Errorf("%v", err)

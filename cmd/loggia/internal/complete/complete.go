@@ -52,7 +52,8 @@ func completeArgument(conn *connection.Settings) cobra.CompletionFunc {
 		if len(args) >= len(forms) && !strings.HasSuffix(form, "...") {
 			return nil, cobra.ShellCompDirectiveNoFileComp
 		}
-		if slices.Contains(FileForms, strings.Trim(form, "[].")) {
+		if slices.Contains(FileForms, strings.Trim(form, "[].")) ||
+			strings.HasSuffix(form, "|FILE]") && strings.IndexAny(typed, "./~") == 0 {
 			return nil, cobra.ShellCompDirectiveDefault
 		}
 		if words := ArgumentWords(conn, cmd, form, args); words != nil {

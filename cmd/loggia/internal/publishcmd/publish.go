@@ -92,10 +92,10 @@ Run the same command again to resume an interrupted publish. Interrupting the wa
 		if err != nil {
 			return err
 		}
-		if request.Sources, err = openSources(cmd.Context(), env.UI, args[0], o); err != nil {
+		if request.Sources, err = OpenSources(cmd.Context(), env.UI, args[0], o.image, o.disks); err != nil {
 			return err
 		}
-		defer closeSources(request.Sources)
+		defer CloseSources(request.Sources)
 		if err := o.useDescriptor(cmd.Context(), NewPublisher(env.UI, cl), &request, request.Sources[0].Disk.Image.Descriptor); err != nil {
 			return err
 		}
@@ -179,9 +179,11 @@ func ReportDurable(ui *output.Printer, cl *client.Client, name, home string) {
 	}
 }
 
-func openSources(ctx context.Context, ui *output.Printer, file string, o Options) ([]publish.Source, error) {
+// OpenSources opens the disks of an image and the values of --data-disk. The OS disk comes first.
+func OpenSources(ctx context.Context, ui *output.Printer, file string, flags imagefile.InputFlags,
+	dataDisks []string) ([]publish.Source, error) {
 	var extra []publish.Source
-	for _, item := range o.disks {
+	for _, item := range dataDisks {
 		lun, path, ok := strings.Cut(item, "=")
 		k, err := strconv.Atoi(lun)
 		if !ok || err != nil || k < 0 || k > gallery.MaxLUN {
@@ -189,7 +191,7 @@ func openSources(ctx context.Context, ui *output.Printer, file string, o Options
 		}
 		extra = append(extra, publish.Source{LUN: k, Path: path})
 	}
-	disks, err := imagefile.OpenDisks(ctx, ui, file, o.image)
+	disks, err := imagefile.OpenDisks(ctx, ui, file, flags)
 	if err != nil {
 		return nil, err
 	}
@@ -205,10 +207,10 @@ func openSources(ctx context.Context, ui *output.Printer, file string, o Options
 		if s.LUN < len(disks)-1 {
 			err = clierr.Usagef("--data-disk: LUN %d is taken by a disk of %s; use %d or higher", s.LUN, file, len(disks)-1)
 		} else {
-			s.Disk, err = imagefile.Open(ctx, ui, s.Path, imagefile.InputFlags{Format: o.image.Format, AsIs: o.image.AsIs}, "")
+			s.Disk, err = imagefile.Open(ctx, ui, s.Path, imagefile.InputFlags{Format: flags.Format, AsIs: flags.AsIs}, "")
 		}
 		if err != nil {
-			closeSources(list)
+			CloseSources(list)
 			return nil, err
 		}
 		list = append(list, s)
@@ -218,7 +220,7 @@ func openSources(ctx context.Context, ui *output.Printer, file string, o Options
 	return list, nil
 }
 
-func closeSources(sources []publish.Source) {
+func CloseSources(sources []publish.Source) {
 	for _, s := range sources {
 		s.Disk.Close()
 	}

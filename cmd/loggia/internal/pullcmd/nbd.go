@@ -73,8 +73,8 @@ version's boot hint, which other hosts prefetch.`,
 	f.StringVar(&o.socket, "socket", "", "path of the Unix socket to create (required)")
 	mode := f.String("socket-mode", "0600", "permissions of the socket; anyone who may write to it can read the disk")
 	f.StringVar(&o.disk, "disk", "os", "os, or the LUN of a data disk")
-	f.StringVar(&o.lazy.CacheDir, "cache", "", "cache directory (default: loggia/nbd in $XDG_CACHE_HOME or ~/.cache)")
-	cacheSize := f.String("cache-size", "10GiB", "size limit of the cache, at least 16MiB")
+	var cacheSize string
+	addCacheFlags(cmd, &o.lazy.CacheDir, &cacheSize)
 	f.BoolVar(&o.fill, "fill", false, "fetch the whole disk in the background and keep it cached while this command runs")
 	f.BoolVar(&o.record, "record", false, "save the order of reads as the boot hint on exit; needs the right to write the version")
 	f.BoolVar(&o.noPrefetch, "no-prefetch", false, "ignore the version's boot hint")
@@ -82,7 +82,7 @@ version's boot hint, which other hosts prefetch.`,
 		"how long a fetch waits for a node or a new token before the VM gets an I/O error; 0 for no limit")
 	o.verify.Add(cmd)
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
-		if err := o.resolve(*mode, *cacheSize); err != nil {
+		if err := o.resolve(*mode, cacheSize); err != nil {
 			return clierr.Usage(err)
 		}
 		if err := o.verify.Load(); err != nil {
@@ -96,23 +96,35 @@ version's boot hint, which other hosts prefetch.`,
 
 func (o *nbdOptions) resolve(modeText, sizeText string) error {
 	mode, modeErr := strconv.ParseUint(modeText, 8, 9)
-	limit, sizeErr := config.ParseBytes(sizeText)
-	o.socketMode, o.lazy.CacheSize = fs.FileMode(mode), int64(limit)
+	o.socketMode = fs.FileMode(mode)
 	switch {
 	case o.socket == "" || o.socket[0] == '@' || len(o.socket) > maxSocketPath:
 		return fmt.Errorf("--socket %q: must be a file path of at most %d bytes", o.socket, maxSocketPath)
 	case modeErr != nil:
 		return fmt.Errorf("--socket-mode %q: must be octal permissions such as 0660", modeText)
-	case sizeErr != nil || limit < minCacheSize:
-		return fmt.Errorf("--cache-size %q: must be a size of at least 16MiB, such as 10GiB", sizeText)
 	case o.timeout < 0:
 		return fmt.Errorf("--timeout %s: must not be negative", o.timeout)
-	case o.lazy.CacheDir == "":
+	}
+	return resolveCache(&o.lazy, sizeText)
+}
+
+func addCacheFlags(cmd *cobra.Command, dir, size *string) {
+	cmd.Flags().StringVar(dir, "cache", "", "cache directory (default: loggia/nbd in $XDG_CACHE_HOME or ~/.cache)")
+	cmd.Flags().StringVar(size, "cache-size", "10GiB", "size limit of the cache, at least 16MiB")
+}
+
+func resolveCache(o *lazy.Options, sizeText string) error {
+	limit, err := config.ParseBytes(sizeText)
+	if err != nil || limit < minCacheSize {
+		return fmt.Errorf("--cache-size %q: must be a size of at least 16MiB, such as 10GiB", sizeText)
+	}
+	o.CacheSize = int64(limit)
+	if o.CacheDir == "" {
 		dir, err := userdir.Cache()
 		if err != nil {
 			return fmt.Errorf("--cache is required: %w", err)
 		}
-		o.lazy.CacheDir = filepath.Join(dir, "nbd")
+		o.CacheDir = filepath.Join(dir, "nbd")
 	}
 	return nil
 }

@@ -110,7 +110,7 @@ func commands(env *cli.Env) []*cobra.Command {
 		logincmd.Context(env), logincmd.Login(env), logincmd.Logout(env.Conn), logincmd.Whoami(env), logincmd.UI(env),
 		migratecmd.Migrate(env),
 		publishcmd.Publish(env), publishcmd.Import(env), publishcmd.Mirror(env), publishcmd.Upload(env),
-		pullcmd.Pull(env), pullcmd.Verify(env), pullcmd.NBD(env),
+		pullcmd.Pull(env), pullcmd.Verify(env), pullcmd.NBD(env), pullcmd.BootTest(env),
 		servercmd.Init(env.UI), servercmd.Server(env), servercmd.Config(env.UI), servercmd.Dev(env),
 		sharecmd.Share(env), sharecmd.Community(env), sharecmd.URL(env), sharecmd.Feed(env),
 		statuscmd.Status(env), statuscmd.Advise(env), statuscmd.Wait(env), statuscmd.Limit(env), statuscmd.Pause(env),

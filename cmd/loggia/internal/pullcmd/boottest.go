@@ -1,0 +1,305 @@
+package pullcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/imagefile"
+	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/journal"
+	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/internal/publishcmd"
+	"loggia/cmd/loggia/internal/trust"
+	"loggia/cmd/loggia/workflow/boot"
+	"loggia/cmd/loggia/workflow/publish"
+	"loggia/gallery"
+	"loggia/internal/clierr"
+	"loggia/internal/digest"
+	"loggia/internal/printable"
+	"loggia/internal/textinput"
+	"loggia/node/config"
+	"loggia/transfer/image"
+	"loggia/transfer/lazy"
+)
+
+// bootTest is one run of the command.
+type bootTest struct {
+	ui                        *output.Printer
+	options                   boot.Options
+	machine                   publish.Machine // flags first; a source fills in what is still empty
+	secureBootGiven           bool
+	image                     imagefile.InputFlags
+	dataDisks                 []string
+	expect, memory, serialLog string
+	cacheDir, cacheSize       string
+}
+
+// bootFailure is the verdict that a guest does not boot. No other error of the command has its exit code.
+type bootFailure string
+
+func (f bootFailure) Error() string { return string(f) }
+
+func (bootFailure) Is(target error) bool { return target == gallery.ErrVerification }
+
+func BootTest(env *cli.Env) *cobra.Command {
+	b := bootTest{ui: env.UI}
+	cmd := &cobra.Command{Use: "boot-test [GALLERY/IMAGE/VERSION|FILE]", GroupID: cli.GroupImages, Args: cobra.MaximumNArgs(1),
+		Short: "Boot a version or a disk image in QEMU, and report whether it comes up",
+		Long: `Boot a version or a disk image in QEMU, with KVM if that works and else emulated. The disk is never
+changed, and the guest reaches no network. Of a version, only what the boot reads is fetched. Without an
+argument, as an agent's check, the command tests the version that is being installed.
+
+The test passes when the guest's OS has obtained an address and has finished booting. The signs of that are
+a login prompt on the serial console, a response from SSH or RDP, or the end of cloud-init.
+
+The exit code is 0 for a pass and 9 for a failure. Any other code means that the image could not be tested.`,
+		Example: `  loggia boot-test prod/debian/1.2.0
+  loggia boot-test disk.qcow2 --serial-log serial.txt --screenshot screen.png`}
+	f := cmd.Flags()
+	f.DurationVar(&b.options.Timeout, "timeout", 10*time.Minute, "how long the guest may take to boot")
+	f.StringVar(&b.expect, "expect", "", "regular expression that a line of the serial console must match, in place of the usual signs")
+	f.BoolVar(&b.options.NoNetwork, "no-network", false, "do not require an address from DHCP, for an image with a static address")
+	f.StringVar(&b.serialLog, "serial-log", "", "save the text of the serial console to this file")
+	f.StringVar(&b.options.Screenshot, "screenshot", "", "save the last screen to this PNG file")
+	f.BoolVar(&b.options.Emulate, "emulate", false, "do not try KVM")
+	f.StringVar(&b.memory, "memory", "2GiB", "memory of the guest")
+	f.StringVar(&b.machine.Generation, "generation", "", "V1 for BIOS or V2 for UEFI (default: the definition's, or by the partitions)")
+	f.StringVar(&b.machine.Architecture, "architecture", "", "x64 or Arm64 (default: the definition's, or x64)")
+	f.StringVar(&b.machine.OSType, "os-type", "", "Linux or Windows (default: the definition's, or Linux)")
+	f.BoolVar(&b.options.Machine.SecureBoot, "secure-boot", false, "enforce Secure Boot (default: if the definition requires it)")
+	f.StringSliceVar(&b.dataDisks, "data-disk", nil, "data disk of a FILE, as LUN=FILE (repeatable)")
+	b.image.Add(cmd)
+	addCacheFlags(cmd, &b.cacheDir, &b.cacheSize)
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		err := b.parseFlags(cmd)
+		switch {
+		case err != nil:
+		case len(args) == 0:
+			err = b.testInstalled(cmd.Context())
+		case namesVersion(args[0]):
+			err = env.CallWithName(3, b.testVersion)(cmd, args)
+		default:
+			err = b.testFile(cmd.Context(), "file "+args[0], args[0])
+		}
+		switch {
+		case err == nil || errors.As(err, new(bootFailure)):
+			return err
+		case cmd.Context().Err() != nil:
+			return exit.Interruption("could not test: interrupted")
+		case exit.Code(err) == exit.Verification: // damaged data is no verdict on the guest
+			return fmt.Errorf("could not test: %v", err)
+		}
+		return fmt.Errorf("could not test: %w", err)
+	}
+	return cmd
+}
+
+// namesVersion reports whether an argument has the form of a version's name, and is no existing file.
+func namesVersion(arg string) bool {
+	info, err := os.Stat(arg)
+	return (err != nil || info.IsDir()) && strings.Count(arg, "/") == 2 && arg[0] != '/' && arg[0] != '.'
+}
+
+func (b *bootTest) parseFlags(cmd *cobra.Command) error {
+	memory, err := config.ParseBytes(b.memory)
+	if err != nil || memory < 128<<20 {
+		return clierr.Usagef("--memory %q: must be a size of at least 128MiB, such as 4GiB", b.memory)
+	}
+	b.options.Machine.Memory, b.options.Warn, b.secureBootGiven = int64(memory), b.ui.Warn, cmd.Flags().Changed("secure-boot")
+	if b.options.Timeout <= 0 {
+		return clierr.Usagef("--timeout %s: must be positive, such as 10m", b.options.Timeout)
+	}
+	if cmd.Flags().Changed("expect") {
+		if b.options.Expect, err = regexp.Compile(b.expect); err != nil {
+			return clierr.Usagef("--expect %q: must be a regular expression: %w", b.expect, err)
+		} else if b.options.Expect.MatchString("") {
+			return clierr.Usagef("--expect %q: must not match an empty line; name text that the booted guest prints", b.expect)
+		}
+	}
+	return input.CheckParentDirectory(b.options.Screenshot)
+}
+
+// useDefaults fills in the settings that are still open.
+func (b *bootTest) useDefaults(m publish.Machine, secureBoot bool) {
+	b.machine = publish.Machine{OSType: cmp.Or(b.machine.OSType, m.OSType), Generation: cmp.Or(b.machine.Generation, m.Generation),
+		Architecture: cmp.Or(b.machine.Architecture, m.Architecture)}
+	if secureBoot && !b.secureBootGiven {
+		b.options.Machine.SecureBoot = true
+	}
+}
+
+// testInstalled tests the version that an agent describes in the environment of a check.
+func (b *bootTest) testInstalled(ctx context.Context) error {
+	file, generation := os.Getenv("LOGGIA_FILE"), map[string]string{"false": gallery.GenerationV1, "true": gallery.GenerationV2}
+	if file == "" {
+		return clierr.Usagef("name GALLERY/IMAGE/VERSION or a FILE; only an agent's check, which has LOGGIA_FILE, needs neither")
+	}
+	// The platform will use the file as it is, so a raw disk that looks like an archive must not be unpacked.
+	b.image.Format, b.image.AsIs = cmp.Or(b.image.Format, strings.TrimSuffix(os.Getenv("LOGGIA_FORMAT"), "-dynamic")), true
+	for lun := range strings.FieldsSeq(os.Getenv("LOGGIA_LUNS")) {
+		b.dataDisks = append(b.dataDisks, lun+"="+os.Getenv("LOGGIA_FILE_"+lun))
+	}
+	b.useDefaults(publish.Machine{OSType: os.Getenv("LOGGIA_OS_TYPE"), Architecture: os.Getenv("LOGGIA_ARCHITECTURE"),
+		Generation: generation[os.Getenv("LOGGIA_UEFI")]}, os.Getenv("LOGGIA_SECURE_BOOT") == "true")
+	return b.testFile(ctx, cmp.Or(strings.Trim(os.Getenv("LOGGIA_IMAGE")+"/"+os.Getenv("LOGGIA_VERSION"), "/"), file), file)
+}
+
+func (b *bootTest) testFile(ctx context.Context, name, file string) error {
+	sources, err := publishcmd.OpenSources(ctx, b.ui, file, b.image, b.dataDisks)
+	if err != nil {
+		return err
+	}
+	defer publishcmd.CloseSources(sources)
+	for _, s := range sources {
+		disk, _ := os.Stat(s.Path)
+		for _, path := range []string{b.serialLog, b.options.Screenshot} {
+			if out, err := os.Stat(path); err == nil && os.SameFile(disk, out) {
+				return clierr.Usagef("%q is a disk of this test; choose another file for --serial-log or --screenshot", path)
+			}
+		}
+		b.options.Disks = append(b.options.Disks, boot.LocalDisk{Source: s.Disk})
+	}
+	b.useDefaults(publish.ParseDescriptor(sources[0].Disk.Image.Descriptor), false)
+	if image.BIOSOnly(sources[0].Disk) && b.machine.Architecture != gallery.ArchArm64 && !b.options.Machine.SecureBoot {
+		b.useDefaults(publish.Machine{Generation: gallery.GenerationV1}, false)
+	}
+	result, err := b.boot(ctx, name)
+	for _, s := range sources {
+		err = cmp.Or(err, s.Disk.Check())
+	}
+	if err != nil {
+		return err
+	}
+	return b.report(name, result)
+}
+
+func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string) error {
+	if len(b.dataDisks) > 0 || b.image != (imagefile.InputFlags{}) {
+		return clierr.Usagef("%q is not a file; omit --data-disk, --format, --member, --checksum and --as-is", strings.Join(n, "/"))
+	}
+	cache := lazy.Options{CacheDir: b.cacheDir, Log: journal.NewLogger("text", slog.LevelWarn, b.ui.Err)}
+	if err := resolveCache(&cache, b.cacheSize); err != nil {
+		return clierr.Usage(err)
+	}
+	ctx, cancel := context.WithCancel(cmd.Context())
+	defer cancel()
+	v, err := trust.ResolveForHost(ctx, cl, n, "")
+	if err != nil {
+		return err
+	}
+	if err := trust.CheckUsable(v, b.ui.Err); err != nil {
+		return err
+	}
+	osDisk, err := findDisk(v, "os")
+	if err != nil {
+		return err
+	}
+	definition, err := cl.Image(ctx, n[0], n[1])
+	if err != nil {
+		return err
+	}
+	security := definition.Feature("SecurityType")
+	b.useDefaults(publish.Machine{OSType: definition.OSType, Generation: definition.HyperVGeneration,
+		Architecture: definition.Architecture}, requiresSecureBoot(security, v.Name))
+	var disks []*lazy.Disk
+	for _, d := range slices.SortedFunc(slices.Values(v.Disks), func(a, b v1.Disk) int { return a.LUN - b.LUN }) {
+		if cache.Root, err = digest.Parse(d.Root); err != nil {
+			return fmt.Errorf("root of the disk: %w", err)
+		}
+		disk, err := lazy.Open(ctx, newRetryingSource(cl, v, d, b.options.Timeout, cache.Log), cache)
+		if err != nil {
+			return err
+		}
+		defer disk.Close()
+		disks, b.options.Disks = append(disks, disk), append(b.options.Disks, disk)
+	}
+	var prefetch sync.WaitGroup
+	prefetch.Go(func() {
+		hint := bootHint{client: cl, version: v, disk: osDisk, log: cache.Log}
+		if order := hint.load(ctx); order != nil {
+			hint.prefetch(ctx, disks[0], order)
+		}
+	})
+	name := n[0] + "/" + n[1] + "/" + v.Name
+	result, err := b.boot(ctx, name)
+	cancel()
+	prefetch.Wait()
+	if err != nil {
+		return err
+	}
+	return b.report(name, result)
+}
+
+// requiresSecureBoot follows the rule by which an agent sets LOGGIA_SECURE_BOOT.
+func requiresSecureBoot(security v1.Feature, version string) bool {
+	number, _ := gallery.ParseVersion(version)
+	first, err := gallery.ParseVersion(security.StartsAtVersion)
+	return (err != nil || number.Compare(first) >= 0) &&
+		(strings.EqualFold(security.Value, "TrustedLaunch") || strings.EqualFold(security.Value, "ConfidentialVM"))
+}
+
+func (b *bootTest) boot(ctx context.Context, name string) (result boot.Result, err error) {
+	is := func(flag, value, usual, other string) bool {
+		if value != "" && !strings.EqualFold(value, usual) && !strings.EqualFold(value, other) {
+			err = clierr.Usagef("--%s %q: must be %s or %s", flag, value, usual, other)
+		}
+		return strings.EqualFold(value, other)
+	}
+	m := &b.options.Machine
+	m.UEFI = !is("generation", b.machine.Generation, gallery.GenerationV2, gallery.GenerationV1)
+	m.Arm64 = is("architecture", b.machine.Architecture, gallery.ArchX64, gallery.ArchArm64)
+	m.Windows = is("os-type", b.machine.OSType, "Linux", "Windows")
+	if err != nil {
+		return result, err
+	}
+	if !m.UEFI && (m.Arm64 || m.SecureBoot) {
+		return result, clierr.Usagef("generation V1 has a BIOS, but Arm64 and Secure Boot need UEFI; use --generation V2")
+	}
+	if b.serialLog != "" {
+		log, err := os.Create(b.serialLog)
+		if err != nil {
+			return result, clierr.Usagef("--serial-log: %w", err)
+		}
+		defer log.Close()
+		b.options.SerialLog = log
+	}
+	b.ui.Notef("booting %s (%s) for up to %s", printable.Line(name), m, textinput.FormatDuration(b.options.Timeout))
+	return boot.Test(ctx, b.options)
+}
+
+func (b *bootTest) report(name string, r boot.Result) error {
+	accelerator := "emulated"
+	if r.KVM {
+		accelerator = "KVM"
+	}
+	details := fmt.Sprintf("the boot test after %.0fs (%s, %s): %s", r.Seconds, b.options.Machine, accelerator, r.Summary)
+	if !b.ui.PrintsTables() {
+		if err := b.ui.Print(r, output.Table{}); err != nil {
+			return err
+		}
+	} else if r.Passed {
+		fmt.Fprintln(b.ui.Out, printable.Line(name), "passed", details)
+	}
+	if r.Passed {
+		return nil
+	}
+	for _, line := range r.Serial {
+		fmt.Fprintln(b.ui.Err, "serial:", line)
+	}
+	return bootFailure(printable.Line(name) + " failed " + details)
+}

@@ -1,0 +1,63 @@
+package e2e
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"loggia/testing/harness/fakeqemu"
+)
+
+func TestBootTestCommand(t *testing.T) {
+	t.Parallel()
+	u, dir := startDev(t, "west").with("PATH="+fakeqemu.Install(t)), t.TempDir()
+	file := func(name string, content []byte) string {
+		writeIn(t, dir, name, string(content))
+		return filepath.Join(dir, name)
+	}
+	sound, blank := file("sound.raw", fakeqemu.Disk("arguments", "dhcp", "print a login: ")), file("blank.raw", make([]byte, 1<<20))
+	lastByte, log := file("last.raw", append(make([]byte, 1<<20-1), 1)), filepath.Join(dir, "serial")
+	hole := file("hole.raw", nil)
+	if err := os.Truncate(hole, 1<<30); err != nil {
+		t.Fatal(err)
+	}
+	u.ok(t, "apply", "-f", file("gallery.yaml", []byte(`galleries: {g: {images: {
+  bios: {osType: Windows, generation: V1}, secure: {features: {SecurityType: TrustedLaunch}}}}}`)))
+	for name, disk := range map[string]string{"bios": sound, "secure": sound, "blank": blank, "hole": hole, "last": lastByte} {
+		r := u.run(t, "publish", disk, "g/"+name+"/1.0.0", "--data-disk", "3="+blank)
+		if r.code != 0 || strings.Contains(r.err, "all zeros") != (disk == blank || disk == hole) {
+			t.Errorf("%s: %+v", name, r)
+		}
+	}
+
+	host := u.with("LOGGIA_FILE="+sound, "LOGGIA_FORMAT=raw", "LOGGIA_UEFI=false", "LOGGIA_LUNS=3", "LOGGIA_FILE_3="+blank)
+	for _, c := range []struct {
+		args []string
+		want []string // in the output, or in QEMU's arguments
+	}{
+		{[]string{"g/bios/latest"}, []string{"g/bios/1.0.0 passed", "x64, BIOS", "ide-hd,bus=sata1.0", "e1000e"}},
+		{[]string{"g/secure/1.0.0"}, []string{"Secure Boot", "smm=on"}},
+		{[]string{"g/secure/1.0.0", "--secure-boot=false", "--emulate"}, []string{"x64, UEFI, emulated"}},
+		{[]string{sound, "--architecture", "arm64", "-o", "json"}, []string{`"passed": true`, "virt,"}},
+		{nil, []string{"x64, BIOS", "drive=disk2"}},
+	} {
+		out, arguments := host.ok(t, append([]string{"boot-test", "--serial-log", log}, c.args...)...), loadText(t, log)
+		for _, want := range append(c.want, "restrict=on", "id=disk0,format=raw,snapshot=on") {
+			if !strings.Contains(out+arguments, want) || strings.Contains(arguments, sound) {
+				t.Errorf("%v: want %q and no disk file in %s%s", c.args, want, out, arguments)
+			}
+		}
+	}
+
+	u.fails(t, 9, []string{"serial: No bootable device", "nothing to boot; saw no address"}, "boot-test", "g/blank/1.0.0")
+	u.fails(t, 3, []string{"could not test"}, "boot-test", "g/blank/2.0.0")
+	u.with("PATH="+dir).fails(t, 1, []string{"could not test", "package qemu-system-arm"}, "boot-test", sound, "--architecture", "Arm64")
+	u.fails(t, 2, []string{"LOGGIA_FILE"}, "boot-test")
+	u.fails(t, 2, []string{"is not a file"}, "boot-test", "g/bios/1.0.0", "--as-is")
+	u.fails(t, 2, []string{"need UEFI"}, "boot-test", "g/bios/1.0.0", "--secure-boot")
+	for _, bad := range [][2]string{{"--expect", ""}, {"--expect", "("}, {"--timeout", "0s"}, {"--memory", "1"}, {"--generation", "V3"},
+		{"--serial-log", sound}, {"--screenshot", sound}} {
+		u.fails(t, 2, bad[:], "boot-test", sound, bad[0], bad[1])
+	}
+}
