@@ -7,7 +7,7 @@ VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
 # All targets compile with the same settings, so they share the build cache. Only the race detector needs cgo.
 export GOFLAGS := $(strip $(filter-out -trimpath -buildvcs=%,$(GOFLAGS)) -trimpath -buildvcs=false)
 export CGO_ENABLED := 0
-ALL_TAGS := full,clients,devices,realimages,hosts,gray
+ALL_TAGS := full,clients,devices,realimages,hosts,gray,boot
 
 # Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
 # -count=1: the test cache does not notice changes to the binary that testing/e2e builds. make lint runs vet.
@@ -45,7 +45,7 @@ FUZZSEED  ?=
 .PHONY: build-race help-all bench profiles
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
-.PHONY: test-kubernetes test-systemd test-ceph test-keycloak test-power test-gray test-clients-dotnet
+.PHONY: test-kubernetes test-systemd test-ceph test-keycloak test-power test-gray test-clients-dotnet test-boot
 .DEFAULT_GOAL := help
 
 ##@ Build and try
@@ -155,6 +155,11 @@ test-clients-dotnet: ## the .NET SDK (LOGGIA_DOTNET_BUILD=folder or archive uses
 test-feed-clients: ## skopeo, oras, crane, containerd, Incus, curl, urllib3, httpx, the OCI conformance suite and cosign (root)
 	@scripts/setup.sh test
 	@clients=$$(scripts/feed-clients.sh) && LOGGIA_FEED_CLIENTS=$$clients $(GO) test -tags full,clients -count=1 -v -timeout 10m -run '^(TestFeedClients|TestCosign)' ./testing/e2e
+
+test-boot: ## loggia boot-test on sound and broken Debian images, and a rollout that it stops (root; ARGS='-run QEMURollout')
+	@scripts/setup.sh test demo boot
+	@images=$$(scripts/images.sh - guest) && LOGGIA_IMAGES=$$images \
+		$(GO) test -tags full,boot -count=1 -v -parallel 2 -timeout 80m -run '^TestQEMU' ./testing/e2e $(ARGS)
 
 test-hosts: build ## the agent on real platforms, killed at each step, and a VM that boots (root; ARGS='-run Incus')
 	@scripts/setup.sh demo boot hosts

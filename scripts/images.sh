@@ -8,6 +8,7 @@
 #   v2      the same built from scratch a release later: updates, more packages, other settings
 #   v2b     v1 with some packages upgraded in place, and trimmed
 #   boot    4 GiB, boots with a BIOS to a serial login: a small Debian cloud server
+#   guest   1 GiB, boots with a BIOS or UEFI: a minimal Debian with DHCP, SSH and cloud-init, for boot tests
 #   sparse  20 GiB with 1 GiB of data in 64 places
 #   rand    2 GiB that no compressor shrinks
 #   NAME.qcow2, NAMEc.qcow2 (compressed), NAME.vhd (fixed)    v1, v2 or v2b in these formats
@@ -58,11 +59,11 @@ sources() {
 released() { sources "$suite"; }
 updated() { sources "$suite" "$suite-updates" "$suite-security"; }
 
-# tree SOURCES PACKAGES: installs a Debian system in $work/root.
+# tree SOURCES PACKAGES [MMDEBSTRAP-OPTION...]: installs a Debian system in $work/root.
 tree() {
   "$1" >"$work/sources"
   mmdebstrap --mode=root --variant=important --include="$2" --quiet --dpkgopt='path-exclude=/usr/share/man/*' \
-    "$suite" "$work/root" - <"$work/sources" >&2
+    "${@:3}" "$suite" "$work/root" - <"$work/sources" >&2
   (
     cd "$work/root"
     rm -rf var/lib/apt/lists/*_* var/cache/apt/archives/*.deb var/cache/apt/*.bin
@@ -127,10 +128,33 @@ build_v2b() {
   umount "$root"
 }
 
-# The kernel and initrd are on a FAT partition, so that installing the boot loader needs no mount.
 build_boot() {
-  local root=$work/root fat=$work/fat
   tree released linux-image-cloud-amd64,systemd-sysv,dbus,zstd,openssh-server,python3,curl,ca-certificates,sudo,git,vim,locales
+  bootable_disk
+}
+
+# testing/e2e/boot_qemu_test.go derives sound and broken variants from this image, and writes the boot loaders' entries.
+build_guest() {
+  local root=$work/root mib=1024 etc=$work/etc
+  mkdir -p "$etc"/{initramfs-tools/conf.d,systemd/network,cloud/cloud.cfg.d}
+  printf 'MODULES=list\nRESUME=none\n' >"$etc/initramfs-tools/conf.d/small"
+  printf '%s\n' virtio_pci virtio_blk >"$etc/initramfs-tools/modules"
+  printf '[Match]\nType=ether\n[Network]\nDHCP=ipv4\nLinkLocalAddressing=no\n' >"$etc/systemd/network/dhcp.network"
+  # cloud-init reads a seed, and never looks for a metadata service. An RSA key takes long under emulation.
+  printf 'datasource_list: [NoCloud]\nnetwork: {config: disabled}\nssh_genkeytypes: [ed25519]\n' >"$etc/cloud/cloud.cfg.d/99-test.cfg"
+  tree released linux-image-cloud-amd64,systemd-sysv,systemd-boot-efi,zstd,openssh-server,cloud-init,iproute2 \
+    --variant=minbase --dpkgopt=force-unsafe-io --setup-hook="sync-in '$etc' /etc"
+  chroot "$root" systemctl --quiet enable systemd-networkd
+  : >"$root/etc/resolv.conf"
+  bootable_disk
+  mmd -i "$work/disk@@1M" ::EFI ::EFI/BOOT ::loader ::loader/entries
+  mcopy -i "$work/disk@@1M" "$root/usr/lib/systemd/boot/efi/systemd-bootx64.efi" ::EFI/BOOT/BOOTX64.EFI
+}
+
+# bootable_disk: builds $work/disk from $work/root. The kernel and initrd are on a FAT partition, so that installing the
+# boot loader needs no mount.
+bootable_disk() {
+  local root=$work/root fat=$work/fat
   echo debian >"$root/etc/hostname"
   mformat -C -i "$fat" -t 127 -h 64 -s 32 -H 2048 ::
   mcopy -i "$fat" "$root"/boot/vmlinuz-* ::vmlinuz
@@ -170,12 +194,12 @@ convert() {
   qemu-img convert -f raw "${@:2}" "$(file "$1")" "$work/disk"
 }
 
-needs_root() { case $1 in v1* | v2* | boot) return 0 ;; *) return 1 ;; esac; }
+needs_root() { case $1 in v1* | v2* | boot | guest) return 0 ;; *) return 1 ;; esac; }
 
 build() {
   say "building $1"
   case $1 in
-    v1 | v2 | v2b | boot | rand | sparse) "build_$1" ;;
+    v1 | v2 | v2b | boot | guest | rand | sparse) "build_$1" ;;
     v[12]c.qcow2 | v2bc.qcow2) convert "${1%c.qcow2}" -c -O qcow2 ;;
     v[12].qcow2 | v2b.qcow2) convert "${1%.qcow2}" -O qcow2 ;;
     v[12].vhd | v2b.vhd) convert "${1%.vhd}" -O vpc -o subformat=fixed,force_size=on ;;

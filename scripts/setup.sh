@@ -68,6 +68,8 @@ boot /usr/share/doc/qemu-block-extra qemu-block-extra
 boot syslinux syslinux
 boot /usr/lib/syslinux/mbr/mbr.bin syslinux-common
 boot mcopy mtools
+boot pgrep procps
+boot /usr/share/OVMF ovmf
 hosts libvirtd libvirt-daemon
 hosts virsh libvirt-clients
 hosts virt-install virtinst
