@@ -47,6 +47,7 @@ type fakeCluster struct {
 	retry    uint64
 	noLeader bool
 	offering bool // polls carry offers, unlike those of release 0.4.0
+	halted   bool // offers are held
 	lookups  int
 
 	connection           *v1.Connection
@@ -222,7 +223,7 @@ func (c *fakeCluster) offers(request v1.AgentSync) (all []v1.Offer) {
 			_, e := v1.FromError(err)
 			offer.Error = &e
 		} else {
-			offer.Version = v.(v1.Version)
+			offer.Version, offer.Held = v.(v1.Version), c.halted
 		}
 		all = append(all, offer)
 	}

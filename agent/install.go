@@ -10,11 +10,28 @@ import (
 
 	"loggia/agent/driver"
 	"loggia/gallery"
+	"loggia/internal/hostreport"
 )
 
 // errOtherContent means that a planned ID belongs to a damaged object, or to a version of the same number that was
 // deleted or came from a gallery that is no longer followed.
 var errOtherContent = errors.New("holds other content under this version's number")
+
+// errHeld ends an update before its switch. The installed version stays, for when its rollout resumes.
+var errHeld = errors.New("the version's rollout has stopped")
+
+// checkError is a failure of the operator's check.
+type checkError struct {
+	version string
+	err     error
+}
+
+func (e checkError) Error() string {
+	lines := strings.FieldsFunc(e.err.Error(), func(r rune) bool { return r == '\n' || r == '\r' })
+	return "check of version " + e.version + ": " + strings.Join(lines, hostreport.LineBreak)
+}
+
+func (e checkError) Unwrap() error { return e.err }
 
 // satisfies reports whether an object is the wanted version, as the driver's settings would install it.
 func (w *worker) satisfies(h held, g goal) bool {
@@ -72,6 +89,8 @@ func (w *worker) update(ctx context.Context, g goal) error {
 			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "confirm version " + g.version.Name, Err: now.err}
 		} else if !now.release.Same(g.release) {
 			return errOutdated
+		} else if now.offer != nil && now.offer.Held {
+			return errHeld
 		}
 	}
 	return w.switchTo(ctx, h.ID)
@@ -220,7 +239,7 @@ func (w *worker) check(ctx context.Context, g goal, h held) error {
 		return err
 	}
 	if err := w.Check(ctx, r); err != nil {
-		return fmt.Errorf("check of version %s: %w", g.version.Name, err)
+		return checkError{g.version.Name, err}
 	}
 	return w.withObject(ctx, h.ID, func(h held) error {
 		if state, err := w.inspect(ctx, h.Object); err != nil {
@@ -230,7 +249,7 @@ func (w *worker) check(ctx context.Context, g goal, h held) error {
 		}
 		w.updateObject(h.ID, func(o *object) {
 			u := o.Uses[w.key]
-			u.Checked = true
+			u.Checked, u.Passed = true, true
 			o.Uses[w.key] = u
 		})
 		return nil

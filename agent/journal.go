@@ -55,11 +55,13 @@ type entry struct {
 	History []follow.Release `json:"history,omitempty"`
 
 	// As in v1.ImageReport.
-	Target    string    `json:"target,omitempty"`
-	Window    string    `json:"window,omitempty"`
-	Error     string    `json:"error,omitempty"`
-	LastError string    `json:"lastError,omitempty"`
-	ErrorTime time.Time `json:"errorTime,omitzero"`
+	Target        string    `json:"target,omitempty"`
+	Window        string    `json:"window,omitempty"`
+	Error         string    `json:"error,omitempty"`
+	LastError     string    `json:"lastError,omitempty"`
+	ErrorTime     time.Time `json:"errorTime,omitzero"`
+	ErrorCode     string    `json:"errorCode,omitempty"`
+	TargetContent string    `json:"targetContent,omitempty"`
 }
 
 // object is something that the agent has created on a platform, or was about to. Driver and ID identify it.
@@ -82,6 +84,7 @@ type object struct {
 type use struct {
 	Settings string `json:"settings"`           // under which it planned the object
 	Checked  bool   `json:"checked,omitempty"`  // it passed the check, or has been current
+	Passed   bool   `json:"passed,omitempty"`   // it passed the check
 	Switched uint64 `json:"switched,omitempty"` // journal.Switches when it last became current
 	// RolledBack is set if a lower version has become current since then. Such a version is no fallback.
 	RolledBack bool `json:"rolledBack,omitempty"`

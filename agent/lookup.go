@@ -13,6 +13,7 @@ import (
 	"loggia/api/signing"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/hostreport"
 )
 
 // goal is the result of a lookup: the version that should be current, or why there is none.
@@ -29,6 +30,8 @@ func (g goal) unknown() bool {
 	return g.err != nil && !follow.Withdrawn(g.err) && !errors.Is(g.err, gallery.ErrForbidden) &&
 		!errors.Is(g.err, gallery.ErrVerification) && !errors.Is(g.err, gallery.ErrInvalid)
 }
+
+func (g goal) content() string { return hostreport.Content(follow.ReleaseOf(g.version).Roots) }
 
 // missing reports whether the cluster offers no version.
 func (g goal) missing() bool { return follow.Withdrawn(g.err) && g.version.Name == "" }

@@ -5,9 +5,10 @@ import (
 	"reflect"
 	"runtime"
 	"slices"
-	"strings"
 
 	"loggia/api/v1"
+	"loggia/gallery"
+	"loggia/internal/hostreport"
 )
 
 // publishReport wakes the long poll if the journal's change shows in the report. The caller holds the lock.
@@ -80,7 +81,13 @@ func (a *agent) unlistedVersions() []v1.RevokedVersion {
 func (w *worker) report() v1.ImageReport {
 	e := w.entry
 	r := v1.ImageReport{Follow: w.Follow(), Driver: w.DriverName, Target: e.Target, Error: e.Error, LastError: e.LastError,
-		ErrorTime: e.ErrorTime, Retired: w.retired}
+		ErrorTime: e.ErrorTime, Retired: w.retired, Check: gallery.HostCheckNone}
+	if w.Check != nil {
+		r.Check = gallery.HostCheckConfigured
+	}
+	if r.Error != "" {
+		r.ErrorCode = e.ErrorCode
+	}
 	all := w.viewAll()
 	slices.SortStableFunc(all, func(a, b held) int {
 		return cmp.Or(trueFirst(a.current, b.current), trueFirst(a.Revoked && !a.Withdrawn, b.Revoked && !b.Withdrawn))
@@ -91,23 +98,19 @@ func (w *worker) report() v1.ImageReport {
 			continue
 		}
 		if r.Versions = append(r.Versions, version); h.current && version.Root != "" { // without a root, its content is unknown
-			r.Current = version.Version
+			r.Current, r.CurrentContent = version.Version, hostreport.Content(h.Release.Roots)
+			if h.Passed && w.Check != nil {
+				r.Check = gallery.HostCheckPassed
+			}
 		}
 	}
 	if r.Target == r.Current && r.Error == "" && e.Window == "" && len(all) > 0 && all[0].Release.Same(e.Offered) {
 		r.Target = "" // only pruning is left
 	}
 	if r.Target != "" {
-		r.Window = e.Window
+		r.Window, r.TargetContent = e.Window, e.TargetContent
 	}
 	return r
 }
 
-// truncate cuts the middle out of a long error, since a command's last words usually say most.
-func truncate(text string) string {
-	const gap, half = " ... ", (v1.MaxReportError - len(" ... ")) / 2
-	if len(text) <= v1.MaxReportError {
-		return text
-	}
-	return strings.ToValidUTF8(text[:half]+gap+text[len(text)-half:], "")
-}
+func truncate(text string) string { return hostreport.Shorten(text, v1.MaxReportError) }

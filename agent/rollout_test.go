@@ -86,3 +86,30 @@ func TestOverloadIsNoFailureOfTheHost(t *testing.T) {
 		})
 	}
 }
+
+func TestAHeldOfferIsKeptWithoutASwitch(t *testing.T) {
+	test(t, func(h *host) {
+		h.offering, h.images[0].Check, h.images[0].Keep = true, h.check, 1
+		h.install("1.0.0")
+		h.on("download 2.0.0", func(context.Context) error { h.change(func() { h.halted = true }); return nil })
+		h.release("2.0.0")
+		h.start()
+		h.sleep(time.Hour)
+		h.wantReport("current=1.0.0 target=2.0.0 held=[1.0.0 2.0.0]", "")
+		h.change(func() { h.halted = false })
+		h.settle()
+		h.want("2.0.0*")
+		h.wantCalls("download 2.0.0", 1)
+		h.wantCalls("check 2.0.0", 1)
+	})
+}
+
+func TestReportsCarryEvidence(t *testing.T) {
+	test(t, func(h *host) {
+		h.failCheck()
+		if r := h.lastReport().Images[0]; r.ErrorCode != v1.ReportErrorCheck || r.Check != gallery.HostCheckPassed ||
+			r.CurrentContent == "" || r.TargetContent == "" {
+			t.Errorf("reported %+v", r)
+		}
+	})
+}

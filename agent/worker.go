@@ -15,6 +15,7 @@ import (
 	"loggia/agent/follow"
 	"loggia/agent/uplink"
 	"loggia/api/client"
+	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/httpclient"
@@ -214,7 +215,7 @@ func (w *worker) updateWithBackoff(ctx context.Context, g goal) error {
 	err := w.update(ctx, g)
 	w.updateErr = nil
 	switch {
-	case err == nil || ctx.Err() != nil || errors.Is(err, errOutdated) || errors.Is(err, errWindowClosed):
+	case err == nil || ctx.Err() != nil || errors.Is(err, errOutdated) || errors.Is(err, errWindowClosed) || errors.Is(err, errHeld):
 		w.networkFailures = 0
 	case errors.Is(err, gallery.ErrLimit):
 		w.updateErr = err
@@ -250,7 +251,8 @@ func (w *worker) setTarget(g goal) {
 		return
 	}
 	w.agent.update(func() {
-		if w.entry.Target != g.version.Name || w.entry.Refused {
+		if w.entry.Target != g.version.Name || w.entry.TargetContent != g.content() || w.entry.Refused {
+			w.entry.TargetContent = g.content()
 			w.entry.Target, w.entry.Error, w.entry.Refused = g.version.Name, "", false
 			w.entry.Window = g.window // until it is certain that no download is needed
 		} else if g.window == "" {
@@ -265,6 +267,8 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 	waiting, window := error(nil), ""
 	if errors.Is(updateErr, errWindowClosed) {
 		waiting, window, updateErr = updateErr, g.window, nil
+	} else if errors.Is(updateErr, errHeld) {
+		waiting, updateErr = updateErr, nil
 	}
 	all := errors.Join(failure, g.err, updateErr)
 	if !g.unknown() && !g.missing() {
@@ -284,16 +288,20 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 			}
 			e.LastError = text
 		}
-		e.Error, e.Refused = errorText(failure), failure != nil && g.err != nil
+		e.Error, e.ErrorCode, e.Refused = errorText(failure), errorCode(g, failure), failure != nil && g.err != nil
 		switch {
 		case g.unknown():
 		case cmp.Or(g.err, updateErr, waiting, w.searchErr) == nil: // after a failed search, the platform may offer anything
 			e.Target, e.Window = "", ""
 			e.Replacing = e.Replacing && !slices.ContainsFunc(w.viewAll(), func(h held) bool { return h.current && !h.Revoked })
 		case waiting != nil || failure != nil || e.Target != g.version.Name:
-			e.Target, e.Window = g.version.Name, window
+			e.Target, e.TargetContent, e.Window = g.version.Name, g.content(), window
 		}
 	})
+	if errors.Is(waiting, errHeld) {
+		w.log.Info("not switching until the rollout resumes", "version", g.version.Name)
+		return all
+	}
 	if waiting != nil && w.agent.Once {
 		return errors.Join(all, waiting)
 	} else if waiting != nil {
@@ -311,6 +319,18 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 		w.audited = time.Now()
 	}
 	return all
+}
+
+func errorCode(g goal, failure error) string {
+	switch {
+	case failure == nil:
+		return ""
+	case errors.As(failure, new(checkError)):
+		return v1.ReportErrorCheck
+	case errors.Is(g.err, gallery.ErrVerification):
+		return v1.ReportErrorSignature
+	}
+	return v1.ReportErrorOther
 }
 
 func errorText(err error) string {

@@ -76,7 +76,20 @@ type HostImage struct {
 	Source GalleryRef `cbor:"10,keyasint,omitzero" since:"13"`
 	// Window is the host's download window, while the download of Target waits for it.
 	Window string `cbor:"11,keyasint,omitempty" since:"13"`
+
+	// These are as in v1.ImageReport. Agents up to 0.5.0 leave them empty.
+	ErrorCode      string `cbor:"12,keyasint,omitempty" since:"14"`
+	Check          string `cbor:"13,keyasint,omitempty" since:"14"`
+	CurrentContent string `cbor:"14,keyasint,omitempty" since:"14"`
+	TargetContent  string `cbor:"15,keyasint,omitempty" since:"14"`
 }
+
+// The values of HostImage.Check.
+const (
+	HostCheckNone       = "none"
+	HostCheckConfigured = "configured" // it has not run on the current version
+	HostCheckPassed     = "passed"     // by the current version
+)
 
 // HeldVersion is a version that is installed on a host.
 type HeldVersion struct {
@@ -114,6 +127,7 @@ func (i *HostImage) Validate() error {
 	f.text("current", i.Current, MaxHostText)
 	f.text("target", i.Target, MaxHostText)
 	f.text("window", i.Window, MaxHostText)
+	f.text("codes", i.ErrorCode+i.Check+i.CurrentContent+i.TargetContent, MaxHostText)
 	f.text("error", i.Error, MaxHostError)
 	f.text("lastError", i.LastError, MaxHostError)
 	year := i.ErrorTime.UTC().Year()

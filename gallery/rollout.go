@@ -35,6 +35,8 @@ type RolloutPlan struct {
 	MaxFailed      int           `cbor:"2,keyasint,omitempty"`
 	Soak           time.Duration `cbor:"3,keyasint,omitempty"` // after each wave
 	AbortOnFailure bool          `cbor:"4,keyasint,omitempty"` // instead of halting
+	// Deadline limits Rollout.BusyFor, unless it is 0.
+	Deadline time.Duration `cbor:"5,keyasint,omitempty" since:"14"`
 }
 
 // Validate checks the plan.
@@ -58,6 +60,7 @@ func (p RolloutPlan) Validate() error {
 	f.unless(last.Percent() == 100, "waves", "the last is %q and must be 100%%, since the channel then moves for all hosts", last)
 	f.unless(p.MaxFailed >= 0, "maxFailed", "%d must not be negative", p.MaxFailed)
 	f.unless(p.Soak >= 0 && p.Soak <= MaxSoak, "soak", "%s must be 0 to 30 days", p.Soak)
+	f.unless(p.Deadline >= 0 && p.Deadline <= MaxSoak, "deadline", "%s must be at most 30 days, or 0 for none", p.Deadline)
 	return f.err()
 }
 
@@ -86,7 +89,11 @@ const (
 	RolloutByDeletion   RolloutCause = "deletion" // of its version
 	RolloutByMove       RolloutCause = "move"
 	RolloutByRollback   RolloutCause = "rollback"
+	RolloutByDeadline   RolloutCause = "deadline"
 )
+
+// IsFailure reports whether the cause counts against the version.
+func (c RolloutCause) IsFailure() bool { return c == RolloutByFailures || c == RolloutByDeadline }
 
 // Rollout gives a version to a growing set of a channel's hosts, and then moves the channel. A channel keeps its last one.
 type Rollout struct {
@@ -109,6 +116,26 @@ type Rollout struct {
 	Created   time.Time `cbor:"15,keyasint,omitzero"`
 	CreatedBy string    `cbor:"16,keyasint,omitempty"`
 	Updated   time.Time `cbor:"17,keyasint,omitzero"`
+
+	// Busy is the part of BusyFor before BusySince, which is zero while the wave's clock is stopped.
+	Busy      time.Duration `cbor:"18,keyasint,omitempty" since:"14"`
+	BusySince time.Time     `cbor:"19,keyasint,omitzero" since:"14"`
+	InNoWave  int           `cbor:"20,keyasint,omitempty" since:"14"` // hosts of the channel at the end, with the pinned ones
+}
+
+// BusyFor returns how long the current wave has taken, without soaks, pauses and waits for download windows.
+func (r *Rollout) BusyFor(now time.Time) time.Duration {
+	if r.BusySince.IsZero() {
+		return r.Busy
+	}
+	return r.Busy + max(now.Sub(r.BusySince), 0)
+}
+
+// RolloutOutcome is what a version's rollouts have shown. It outlives them and their channels.
+type RolloutOutcome struct {
+	Version  VersionRef  `cbor:"1,keyasint"`
+	FailedOn ChannelName `cbor:"2,keyasint,omitempty"` // of the last failure, until a rollout on that channel completes
+	Passed   int         `cbor:"3,keyasint,omitempty"` // the most hosts on which it had passed a check when one stopped
 }
 
 // WaveRecord is what has happened in a wave.

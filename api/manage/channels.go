@@ -87,6 +87,9 @@ func (h *Handler) RevokeVersion(r *http.Request, in v1.Revocation) (v1.Version, 
 		for _, channel := range v.AbortedRollouts {
 			out.Warnings = append(out.Warnings, v1.Warning{Regions: []string{}, Message: "this aborted the rollout on " + channel})
 		}
+		for _, text := range v.FallbackWarnings {
+			out.Warnings = append(out.Warnings, v1.Warning{Regions: []string{}, Message: text})
+		}
 		return out
 	})
 }

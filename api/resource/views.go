@@ -24,6 +24,8 @@ type Version struct {
 	UnconfirmedRegions []gallery.RegionName // after a revocation: those that may not know of it
 	Holders            *v1.Holders          // after a revocation, if any host holds it
 	AbortedRollouts    []string             // after a revocation, the channels whose rollouts it has ended
+	FallbackWarnings   []string             // after a revocation
+	FailedRollout      gallery.ChannelName  // on which its rollout has failed
 }
 
 type Snapshot struct {

@@ -57,6 +57,8 @@ type Offer struct {
 	Image      Image       `json:"image,omitzero"`
 	Signatures []Signature `json:"signatures,omitempty"`
 	Error      *Error      `json:"error,omitempty"` // instead of those three, if the name has no usable version
+	// Held means that the version's rollout has stopped. The agent may download and check it, but must not switch to it.
+	Held bool `json:"held,omitempty"`
 }
 
 // RevokedVersion is a revoked version, as a report named it.
@@ -106,7 +108,21 @@ type ImageReport struct {
 	Retired bool `json:"retired,omitempty"`
 	// Window is the host's download window, such as "01:00-05:00 CET", while the download of Target waits for it.
 	Window string `json:"window,omitempty"`
+
+	// Agents up to 0.5.0 omit the rest.
+	ErrorCode string `json:"errorCode,omitempty"` // of Error: check, signature or other
+	Check     string `json:"check,omitempty"`     // none, configured, or passed if Current has passed it
+	// CurrentContent and TargetContent are digests of the roots of all disks of those versions.
+	CurrentContent string `json:"currentContent,omitempty"`
+	TargetContent  string `json:"targetContent,omitempty"`
 }
+
+// The values of ImageReport.ErrorCode.
+const (
+	ReportErrorCheck     = "check"
+	ReportErrorSignature = "signature"
+	ReportErrorOther     = "other"
+)
 
 // HeldVersion is a version that is installed on a host.
 type HeldVersion struct {

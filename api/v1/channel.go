@@ -15,6 +15,8 @@ type Channel struct {
 	Rollout *ActiveRollout `json:"rollout,omitempty"`
 	// AbortedRollout is the version whose rollout the channel's last move or rollback has aborted.
 	AbortedRollout string `json:"abortedRollout,omitempty"`
+	// UndoneRollout is the version of a rollout that was aborted after the channel's last move. A rollback would go further back.
+	UndoneRollout string `json:"undoneRollout,omitempty"`
 }
 
 // ChannelRegion is where a channel stands in one region.
@@ -76,4 +78,5 @@ type Fallback struct {
 	Alias   string   `json:"alias"`
 	Version string   `json:"version"`
 	Regions []string `json:"regions"`
+	Warning string   `json:"warning,omitempty"` // set if the version's rollout is unfinished or has failed
 }

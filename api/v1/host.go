@@ -53,6 +53,7 @@ type HostImage struct {
 	Revoked  []string `json:"revoked,omitempty"`  // held versions that are revoked, and that the host has not withdrawn
 	Pinned   bool     `json:"pinned,omitempty"`   // Wanted is the host's pin
 	Wave     int      `json:"wave,omitempty"`     // of the channel's active rollout, from 1, once that wave has started
+	Halted   bool     `json:"halted,omitempty"`   // Current is the version of a halted rollout
 }
 
 // HostEvent is a change on a host.
@@ -61,7 +62,7 @@ type HostEvent struct {
 	Kind    string    `json:"kind"` // online, offline, switched, failed, withdrew, pinned, unpinned or retried
 	Follow  string    `json:"follow,omitempty"`
 	Version string    `json:"version,omitempty"`
-	Error   string    `json:"error,omitempty"` // its first 200 bytes
+	Error   string    `json:"error,omitempty"` // shortened to 200 bytes
 }
 
 // HostPinRequest pins a host.
@@ -145,4 +146,7 @@ type Holders struct {
 	// Failed counts the hosts for which the version is released and that fail to get it. They need not hold it.
 	Failed int `json:"failed,omitempty"`
 	Pinned int `json:"pinned,omitempty"` // hosts that are pinned to the version, unless it is revoked
+	// Passed counts the owner's hosts on which the version has passed a check: now, or when a rollout of it stopped.
+	Passed  int    `json:"passed,omitempty"`
+	Warning string `json:"warning,omitempty"` // what speaks against releasing the version
 }

@@ -63,6 +63,8 @@ type Version struct {
 	Hosts *Holders `json:"hosts,omitempty"`
 	// RevocationUndone is read-only: the Raft index at which a revocation was last undone.
 	RevocationUndone uint64 `json:"revocationUndone,omitempty"`
+	// FailedRollout is the channel on which the version's rollout has failed. Only its owner is told.
+	FailedRollout string `json:"failedRollout,omitempty"`
 
 	EncryptionSet string `json:"encryptionSet,omitempty"` // ARM id of the set that encrypts the disks; immutable
 	Encrypted     bool   `json:"encrypted,omitempty"`     // read-only: all disks are encrypted

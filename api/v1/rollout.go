@@ -14,7 +14,7 @@ import (
 const (
 	RolloutRunning   = "running"
 	RolloutPaused    = "paused"
-	RolloutHalted    = "halted"    // by failures or a refusal; it needs a resume or an abort
+	RolloutHalted    = "halted"    // by failures, its deadline or a refusal; it needs a resume or an abort
 	RolloutCompleted = "completed" // the channel has moved
 	RolloutAborted   = "aborted"
 	RolloutPlanned   = "planned" // the result of a dry run
@@ -23,7 +23,7 @@ const (
 // The states of a Wave. The current wave of a rollout that has stopped has the rollout's state.
 const (
 	WavePending = "pending"
-	WaveWaiting = "waiting" // it has no host, or none that is ready
+	WaveWaiting = "waiting" // it has no host
 	WaveRunning = "running"
 	WaveSoaking = "soaking"
 	WaveDone    = "done"
@@ -38,6 +38,10 @@ type WaveRolloutRequest struct {
 	Soak      string   `json:"soak,omitempty"`      // after each wave, such as 30m
 	OnFailure string   `json:"onFailure,omitempty"` // halt (the default) or abort
 	DryRun    bool     `json:"dryRun,omitempty"`
+	// Deadline fails the rollout if a wave takes longer, without soaks, pauses and waits for download windows.
+	Deadline string `json:"deadline,omitempty"`
+	// Supersede replaces an active rollout. Unless that has failed, it does not count as aborted.
+	Supersede bool `json:"supersede,omitempty"`
 }
 
 // Plan checks and converts the request's settings.
@@ -48,6 +52,9 @@ func (r WaveRolloutRequest) Plan() (p gallery.RolloutPlan, err error) {
 	}
 	if p.Soak, err = textinput.ParseDuration(cmp.Or(r.Soak, "0s")); err != nil {
 		return p, &gallery.Error{Kind: gallery.ErrInvalid, Field: "soak", Message: err.Error()}
+	}
+	if p.Deadline, err = textinput.ParseDuration(cmp.Or(r.Deadline, "0s")); err != nil {
+		return p, &gallery.Error{Kind: gallery.ErrInvalid, Field: "deadline", Message: err.Error()}
 	}
 	if r.OnFailure != "" && r.OnFailure != "halt" && !p.AbortOnFailure {
 		return p, &gallery.Error{Kind: gallery.ErrInvalid, Field: "onFailure",
@@ -68,21 +75,26 @@ type WaveRollout struct {
 	Version string `json:"version"`
 	State   string `json:"state"`
 	Note    string `json:"note,omitempty"` // why it has stopped, or what it waits for
+	// Warnings about the plan and the version are only in the response to a start or a dry run.
+	Warnings []string `json:"warnings,omitempty"`
 
 	MaxFailed int    `json:"maxFailed"`
 	Soak      string `json:"soak,omitempty"`
 	OnFailure string `json:"onFailure"`
+	Deadline  string `json:"deadline,omitempty"`
 
 	Wave    int       `json:"wave"` // the current one, from 1
 	Waves   []Wave    `json:"waves"`
 	SoakEnd time.Time `json:"soakEnd,omitzero"`
-	// Failed counts the hosts that have failed, even if they have recovered. Failures has the first 20, for callers who may
-	// read hosts or move the channel.
+	// Failed counts the hosts that have failed, even if they have recovered. Failures has the first 20, and until the end
+	// up to 200 with those that still fail. It is for callers who may read hosts or move the channel.
 	Failed   int              `json:"failed"`
 	Failures []RolloutFailure `json:"failures,omitempty"`
 	// Offline and Pinned count the hosts that are in no wave for these reasons, until the rollout ends.
 	Offline int `json:"offline,omitempty"`
 	Pinned  int `json:"pinned,omitempty"`
+	// InNoWave counts the channel's hosts that were in no wave when the rollout ended.
+	InNoWave int `json:"inNoWave,omitempty"`
 	// Aborted lists the last 20 versions whose rollout on this channel was aborted and not started again.
 	Aborted []string `json:"aborted,omitempty"`
 
@@ -102,6 +114,8 @@ type Wave struct {
 	Ready    int `json:"ready"`
 	Updating int `json:"updating"`
 	Failed   int `json:"failed"`
+	// Recovered counts the rest of the wave's part in WaveRollout.Failed: hosts that no longer fail, or have left.
+	Recovered int `json:"recovered,omitempty"`
 	// Names has up to 20 hosts, the failed and the updating ones first. It is restricted like WaveRollout.Failures.
 	Names []string `json:"names,omitempty"`
 }

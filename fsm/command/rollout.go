@@ -38,6 +38,8 @@ type RolloutStart struct {
 	Of      RolloutTarget       `cbor:"1,keyasint"`
 	Version gallery.Version     `cbor:"2,keyasint"`
 	Plan    gallery.RolloutPlan `cbor:"3,keyasint"`
+	// Supersede ends an active rollout instead of failing. That one counts as aborted only if it has failed.
+	Supersede bool `cbor:"4,keyasint,omitempty" since:"14"`
 }
 
 // RolloutStop pauses, halts or aborts a rollout. A repeat changes nothing, and neither does pausing a halted one.
@@ -65,6 +67,7 @@ type RolloutProgress struct {
 	Of      RolloutTarget            `cbor:"1,keyasint"`
 	Failed  []gallery.RolloutFailure `cbor:"2,keyasint,omitempty"`
 	Soaking bool                     `cbor:"3,keyasint,omitempty"`
+	Busy    bool                     `cbor:"4,keyasint,omitempty" since:"14"` // the time counts towards Rollout.BusyFor
 }
 
 func (*RolloutStart) Kind() Kind    { return KindRolloutStart }

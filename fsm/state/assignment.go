@@ -19,10 +19,12 @@ type HostAssignment struct {
 	pinned, offered bool
 	// Resumed is that of the offering rollout. It tells a renewed offer from one that a pause has interrupted.
 	Resumed uint64
+	// Held means that the host may download and check the offered version, but not switch to it.
+	Held bool
 }
 
-// Assign returns the assignment of a host, or that of everyone else if host is nil. recent is a report that may be newer
-// than the stored one, or nil.
+// Assign returns the assignment of a host, or that of everyone else if host is nil. recent is the report of the host's present
+// request, or nil. It replaces the stored one, which a restore may have set back.
 func Assign(v *View, host *gallery.Host, f Followed, recent []gallery.HostImage) HostAssignment {
 	a := pinOf(host, f)
 	if host == nil || f.Audience != Owner || f.Selector.Channel == "" {
@@ -32,16 +34,33 @@ func Assign(v *View, host *gallery.Host, f Followed, recent []gallery.HostImage)
 	if !r.Active() || Rollouts(v).Member(r, host.ID) == nil {
 		return a
 	}
-	// A rollout that has stopped leaves the version only to the members that have begun with it.
-	hasBegun := func(i gallery.HostImage) bool {
-		version := r.Version.String()
-		return strings.EqualFold(i.Follow, r.String()) && (i.Current == version || i.Target == version && i.Window == "")
+	if a.offered = r.State == gallery.RolloutRunning; !a.offered {
+		a.offered, a.Held = stoppedOffer(v, r, host, recent)
 	}
-	if r.State == gallery.RolloutRunning || slices.ContainsFunc(recent, hasBegun) ||
-		slices.ContainsFunc(v.HostStatus(host.Ref).Images, hasBegun) {
-		a.offer, a.offered, a.Resumed = r.Version, true, r.Resumed
+	if a.offered {
+		a.offer, a.Resumed = r.Version, r.Resumed
 	}
 	return a
+}
+
+// stoppedOffer decides whether a member keeps the version of a rollout that has stopped. A pause on request leaves it to
+// those that have begun. Otherwise they must have switched or failed, or be able to hold it without switching.
+func stoppedOffer(v *View, r *gallery.Rollout, host *gallery.Host, recent []gallery.HostImage) (offered, held bool) {
+	images, version := recent, r.Version.String()
+	if recent == nil {
+		images = v.HostStatus(host.Ref).Images
+	}
+	retried := Rollouts(v).Member(r, host.ID).Failed && host.Retry > r.ID // a retry clears the error
+	for _, i := range images {
+		switch begun := i.Target == version && i.Window == ""; {
+		case !strings.EqualFold(i.Follow, r.String()):
+		case i.Current == version, begun && (r.Cause == gallery.RolloutByRequest || i.Error != "" || retried):
+			return true, false
+		case begun && recent != nil && i.Check != "": // only a poll conveys a hold, and agents up to 0.5.0 would ignore it
+			held = i.Current != "" && !HeldRevoked(v, r.Image, i.CurrentVersion())
+		}
+	}
+	return held, held
 }
 
 // pinOf is Assign without rollouts.

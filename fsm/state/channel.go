@@ -98,6 +98,11 @@ func (v *View) channelExemptions(image gallery.ImageRef) map[gallery.Version]str
 				if p.Previous != nil && reasons[p.Previous.Ref.Version] == "" {
 					reasons[p.Previous.Ref.Version] = "rollback target of channel " + string(c.Name)
 				}
+				if p.Previous != nil && audience == Owner && Rollouts(v).Unproven(p.Previous.Ref) {
+					if next := Fallback(v, p.Current, gallery.Selector{Channel: c.Name}, region.Name); reasons[next.Ref.Version] == "" {
+						reasons[next.Ref.Version] = "fallback of channel " + string(c.Name)
+					}
+				}
 				for _, row := range []*gallery.ImageVersion{p.Target, p.Current} {
 					if row != nil {
 						reasons[row.Ref.Version] = "on channel " + string(c.Name)

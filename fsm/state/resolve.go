@@ -190,7 +190,8 @@ func (v *View) LostAliases(ref gallery.VersionRef, after *gallery.PublishingProf
 // Fallback returns what "latest" or a channel would resolve to in a region without row, its present version, or nil.
 func Fallback(v *View, row *gallery.ImageVersion, alias gallery.Selector, region gallery.RegionName) *gallery.ImageVersion {
 	if channel := v.Channel(row.Ref.ImageRef, alias.Channel); channel != nil {
-		return v.ChannelPosition(channel, region, Owner).Previous
+		reordered := &gallery.Channel{Image: channel.Image, Default: Rollouts(v).FallbackOrder(channel.Stack(region), row.Ref)}
+		return v.ChannelPosition(reordered, region, Owner).Previous
 	}
 	return v.latest(row.Ref.ImageRef, region, Owner, row)
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 
 	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/internal/hostreport"
 )
 
 var (
@@ -14,6 +16,8 @@ var (
 		key: func(r *gallery.Rollout) []byte { return text(imageKey(r.Image), r.Channel) }}
 	rolloutMembers = &table[gallery.RolloutMember]{name: "rolloutMember",
 		key: func(m *gallery.RolloutMember) []byte { return text(number(nil, m.Rollout), m.Host) }}
+	rolloutOutcomes = &table[gallery.RolloutOutcome]{name: "rolloutOutcome",
+		key: func(o *gallery.RolloutOutcome) []byte { return versionKey(o.Version) }}
 )
 
 // RolloutQueries reads rollouts and their hosts.
@@ -43,6 +47,64 @@ func (q RolloutQueries) Member(r *gallery.Rollout, host gallery.HostID) *gallery
 // Members also returns those whose hosts are pinned or no longer follow the channel.
 func (q RolloutQueries) Members(r *gallery.Rollout) []*gallery.RolloutMember {
 	return list(q.view, rolloutMembers, "id", number(nil, r.ID))
+}
+
+// Outcome returns what the rollouts of a version have shown, which may be nothing.
+func (q RolloutQueries) Outcome(ref gallery.VersionRef) gallery.RolloutOutcome {
+	if row := find(q.view, rolloutOutcomes, versionKey(ref)); row != nil {
+		return *row
+	}
+	return gallery.RolloutOutcome{Version: ref}
+}
+
+// Content returns what hosts report as the content of a version, or "" if it does not exist.
+func (q RolloutQueries) Content(ref gallery.VersionRef) string {
+	var roots []string
+	if row := q.view.Version(ref); row != nil {
+		for _, d := range row.Disks {
+			if disk := q.view.Disk(d.Disk); disk != nil {
+				roots = append(roots, disk.Root.String())
+			}
+		}
+	}
+	return hostreport.Content(strings.Join(roots, " "))
+}
+
+// Passed counts the owner's hosts on which a version is current and has passed a check. It is at least the recorded count.
+func (q RolloutQueries) Passed(ref gallery.VersionRef) int {
+	version, content, passed := ref.Version.String(), q.Content(ref), map[*gallery.HostStatus]bool{}
+	for f := range Followers(q.view, ref.ImageRef) {
+		if r := f.Report; r.Check == gallery.HostCheckPassed && r.Current == version && r.CurrentContent == content &&
+			f.Status.Host.Subscription == ref.Subscription {
+			passed[f.Status] = true
+		}
+	}
+	return max(len(passed), q.Outcome(ref).Passed)
+}
+
+// Unproven reports whether a rollout of a version has failed, is active or was aborted, on any channel.
+func (q RolloutQueries) Unproven(ref gallery.VersionRef) bool {
+	return q.Outcome(ref).FailedOn != "" || slices.ContainsFunc(q.OfImage(ref.ImageRef), func(r *gallery.Rollout) bool {
+		return r.Active() && r.Version == ref.Version || slices.Contains(r.Aborted, ref.Version)
+	})
+}
+
+// FallbackOrder returns a channel's stack as the revocation of a version leaves it: the unproven versions below that one
+// come last.
+func (q RolloutQueries) FallbackOrder(stack []gallery.ChannelEntry, revoked gallery.VersionRef) []gallery.ChannelEntry {
+	at := slices.IndexFunc(stack, func(e gallery.ChannelEntry) bool { return e.Version == revoked.Version })
+	if c := q.view.Cluster(); at < 0 || c == nil || c.Version < feature.RolloutEvidence {
+		return stack
+	}
+	var first, last []gallery.ChannelEntry
+	for i, e := range stack {
+		if i > at && q.Unproven(gallery.VersionRef{ImageRef: revoked.ImageRef, Version: e.Version}) {
+			last = append(last, e)
+		} else {
+			first = append(first, e)
+		}
+	}
+	return append(first, last...)
 }
 
 // RolloutHost is a host that a rollout concerns.

@@ -34,7 +34,7 @@ type Row interface {
 		gallery.Channel | gallery.Feed | gallery.FeedDigests | gallery.Host | gallery.HostStatus | gallery.BootHint |
 		gallery.Moderation | gallery.RegionAccess | gallery.DownloadURL | gallery.Downloads | gallery.HostJoinToken |
 		gallery.Deployment | gallery.StagedDocument | gallery.EncryptionSet | gallery.Rollout | gallery.RolloutMember |
-		gallery.LeaseHistory
+		gallery.LeaseHistory | gallery.RolloutOutcome
 }
 
 // table describes one table: its primary key and its secondary indexes. Tables never change at run time.

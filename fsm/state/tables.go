@@ -222,7 +222,8 @@ func inOrder() []anyTable {
 		signatures, federatedCredentials,
 		feeds, feedDigests,
 		downloads, channels, mirrors,
-		buildHistories, hosts, hostStatuses, bootHints, revokedContents, rollouts, rolloutMembers, hostJoinTokens, leaseHistories}
+		buildHistories, hosts, hostStatuses, bootHints, revokedContents, rollouts, rolloutMembers, hostJoinTokens, leaseHistories,
+		rolloutOutcomes}
 }
 
 // tableOf returns the table of a row type.

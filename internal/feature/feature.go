@@ -111,4 +111,5 @@ const (
 	KeptCopies      = 14 // the data of a removed replica stays until a remaining one has been read back
 	LeaseHistory    = 14 // repositories remember their leases, so that garbage collection recognizes other writers
 	LongSASURLs     = 14 // a SAS URL may last 60 days instead of 24 hours
+	RolloutEvidence = 14 // reports have codes and checks, waves have deadlines, and a version keeps the outcome of its rollouts
 )

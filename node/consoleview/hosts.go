@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"loggia/api/console"
 	"loggia/api/resource"
@@ -63,12 +64,19 @@ func (r *reader) lastRollouts(image gallery.ImageRef) map[gallery.ChannelName]v1
 	return out
 }
 
-func (r *reader) stoppedRollouts() (out []console.StoppedRollout) {
+func (r *reader) stoppedRollouts(now time.Time) (out []console.StoppedRollout) {
 	for _, row := range state.Rollouts(r.view).All() {
-		if hostview.NeedsAttention(r.view, row) && r.readsChannels(r.view.Image(row.Image)) {
-			out = append(out, console.StoppedRollout{Subscription: string(row.Image.Subscription), Channel: row.String(),
-				Version: row.Version.String(), State: string(row.State), Reason: hostview.StopReason(row)})
+		if !r.readsChannels(r.view.Image(row.Image)) {
+			continue
 		}
+		stopped := console.StoppedRollout{Subscription: string(row.Image.Subscription), Channel: row.String(),
+			Version: row.Version.String(), State: string(row.State), Reason: hostview.StopReason(row)}
+		if why := hostview.Stuck(r.view, row, now); why != "" {
+			stopped.State, stopped.Reason = "stuck", why
+		} else if !hostview.NeedsAttention(r.view, row) {
+			continue
+		}
+		out = append(out, stopped)
 	}
 	return out
 }
@@ -96,6 +104,9 @@ func (s Views) hostProblems(ctx context.Context, r *reader) (out []console.HostP
 		case r.readsHosts(sub):
 			c := hostview.Count(r.view, sub)
 			all.Total, all.Failed, all.Revoked = all.Total+c.Total, all.Failed+c.Failed, all.Revoked+c.Revoked
+			if c.Failed > 0 && c.Failed == len(r.failedInHalts(sub, "")) {
+				c.Failed = 0
+			}
 			add(sub, "", c)
 		case r.seesRollouts(sub):
 			rollouts, err := s.rollouts(ctx, r, sub, "")
@@ -103,11 +114,31 @@ func (s Views) hostProblems(ctx context.Context, r *reader) (out []console.HostP
 				return nil, all, err
 			}
 			for _, rollout := range rollouts {
+				if c := &rollout.Counts; c.Failed > 0 && c.Failed == len(r.failedInHalts(sub, rollout.Follow)) {
+					c.Failed = 0
+				}
 				add(sub, rollout.Follow, rollout.Counts)
 			}
 		}
 	}
 	return out[:min(len(out), console.PageSize)], all, nil
+}
+
+// failedInHalts returns the failed hosts that the overview already accounts for with a halted rollout, optionally of one channel.
+func (r *reader) failedInHalts(sub gallery.SubscriptionID, channel string) map[string]bool {
+	names := map[string]bool{}
+	for _, row := range state.Rollouts(r.view).All() {
+		if row.Image.Subscription != sub || !row.Active() || row.Cause != gallery.RolloutByFailures ||
+			channel != "" && channel != row.String() || !r.readsChannels(r.view.Image(row.Image)) {
+			continue
+		}
+		for _, failure := range hostview.New(r.view).Progress(row).Failures {
+			if r.view.HostStatus(gallery.HostRef{Subscription: sub, Name: failure.Host}).Online {
+				names[failure.Host] = true
+			}
+		}
+	}
+	return names
 }
 
 func (r *reader) readsHosts(sub gallery.SubscriptionID) bool {

@@ -46,7 +46,7 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 	out.WithoutLatest = paged(r.imagesWithoutLatest(), 1, same)
 	failing, wait := r.mirrorProblems(time.Now())
 	out.FailingMirrors, out.MirrorsWaiting = paged(failing, 1, same), wait
-	out.StoppedRollouts = paged(r.stoppedRollouts(), 1, same)
+	out.StoppedRollouts = paged(r.stoppedRollouts(time.Now()), 1, same)
 	out.Hosts, out.AllHosts, err = s.hostProblems(ctx, r)
 	return out, err
 }

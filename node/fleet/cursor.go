@@ -36,6 +36,9 @@ func (t release) value(v *state.View) string {
 	if resumed := t.assignment.Resumed; resumed > 0 {
 		text = fmt.Appendf(text, " resumed at %d", resumed)
 	}
+	if t.assignment.Held {
+		text = append(text, " on hold"...)
+	}
 	for _, attached := range row.Disks {
 		if disk := v.Disk(attached.Disk); disk != nil {
 			text = fmt.Appendf(text, " %v=%s", attached.LUN, disk.Root)

@@ -115,7 +115,7 @@ func (p *poll) lookUp(v *state.View, follow string, t release) *v1.Offer {
 		get(version+"/signatures", "", &signatures) != http.StatusOK {
 		return nil
 	}
-	offer.Signatures = signatures.Value
+	offer.Signatures, offer.Held = signatures.Value, t.assignment.Held && row == t.assignment.Offered(v)
 	return offer
 }
 

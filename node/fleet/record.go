@@ -3,6 +3,7 @@ package fleet
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -91,7 +92,7 @@ func (r *record) change(host *gallery.Host, at moment) *command.HostChange {
 	excused := at.overloaded && at.now-max(r.last, at.listening) <= timeout+maxExcused
 	online := r.contacted && at.now-r.last <= timeout || stored.Online && (grace || excused)
 
-	report := &command.HostReport{Agent: r.report.Agent, Images: withinScope(at.view, host, r.report.Images)}
+	report := &command.HostReport{Agent: r.report.Agent, Images: withinScope(at.view, host, r.withRivalErrors(host, at.now))}
 	report.Agent.Duplicate = r.sessions.interleave(at.now) || r.machines.interleave(at.now) || stored.Agent.Duplicate && grace
 	contact := stored.Contact
 	if last := at.clusterTimeOf(r.last); r.contacted && last.After(contact) {
@@ -106,6 +107,26 @@ func (r *record) change(host *gallery.Host, at moment) *command.HostChange {
 	return &command.HostChange{Host: host.ID, Contact: contact, Offline: !online, Report: report}
 }
 
+// withRivalErrors returns the report's images, with the errors of the other agents that use the host's credential.
+func (r *record) withRivalErrors(host *gallery.Host, now time.Duration) []gallery.HostImage {
+	images := r.report.Images
+	for _, rival := range append(r.sessions.rivals(now), r.machines.rivals(now)...) {
+		if rival.Agent.Session == r.report.Agent.Session || rival.Agent.Learns && rival.Agent.Retry != host.Retry {
+			continue
+		}
+		for _, failed := range rival.Images {
+			at := slices.IndexFunc(images, func(i gallery.HostImage) bool { return strings.EqualFold(i.Follow, failed.Follow) })
+			if failed.Error != "" && !failed.Retired && at >= 0 && images[at].Error == "" {
+				images = slices.Clone(images)
+				i := &images[at]
+				i.Target, i.TargetContent, i.Window = failed.Target, failed.TargetContent, ""
+				i.Error, i.ErrorCode, i.ErrorTime = failed.Error, failed.ErrorCode, failed.ErrorTime
+			}
+		}
+	}
+	return images
+}
+
 // overlapMargin is how long after the first request of its successor an agent's last request may arrive. It also covers
 // the error of the times, which is below deliveryTimeout.
 const overlapMargin = 15 * time.Second
@@ -117,18 +138,19 @@ type span struct {
 	name        string
 	first, last time.Duration
 	timeout     time.Duration
+	report      *command.HostReport // the last one
 }
 
 func (s span) expired(now time.Duration) bool { return now-s.last > s.timeout }
 
 func (s *spans) add(name string, c Contact, now time.Duration) {
-	added := span{name, c.First, c.Last, timeoutOf(c.Report.Agent)}
+	added := span{name, c.First, c.Last, timeoutOf(c.Report.Agent), c.Report}
 	*s = slices.DeleteFunc(*s, func(old span) bool { return old.expired(now) })
 	if i := slices.IndexFunc(*s, func(old span) bool { return old.name == name }); i >= 0 {
 		old := &(*s)[i]
 		old.first = min(old.first, added.first)
 		if added.last >= old.last {
-			old.last, old.timeout = added.last, added.timeout
+			old.last, old.timeout, old.report = added.last, added.timeout, added.report
 		}
 		return
 	}
@@ -139,13 +161,17 @@ func (s *spans) add(name string, c Contact, now time.Duration) {
 
 // interleave reports whether two unexpired spans each continued after the other had begun. That is not so for a
 // restarted agent or a replaced machine.
-func (s spans) interleave(now time.Duration) bool {
+func (s spans) interleave(now time.Duration) bool { return len(s.rivals(now)) > 0 }
+
+// rivals returns the last report of each span that interleaves with another.
+func (s spans) rivals(now time.Duration) (reports []*command.HostReport) {
 	for _, a := range s {
 		for _, b := range s {
 			if a.name != b.name && min(a.last-b.first, b.last-a.first) > overlapMargin && !a.expired(now) && !b.expired(now) {
-				return true
+				reports = append(reports, a.report)
+				break
 			}
 		}
 	}
-	return false
+	return reports
 }

@@ -12,6 +12,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
+	"loggia/internal/hostreport"
 )
 
 // The bytes that are kept of a report's texts. No valid version, root or driver name is longer.
@@ -54,7 +55,9 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 	for _, i := range images {
 		image := gallery.HostImage{Follow: truncate(i.Follow, gallery.MaxHostFollow), Driver: truncate(i.Driver, maxDriverBytes),
 			Current: number(i.Current), Target: number(i.Target), Error: i.Error, LastError: i.LastError,
-			ErrorTime: i.ErrorTime.UTC().Truncate(time.Second), Retired: i.Retired, Window: short(i.Window)}
+			ErrorTime: i.ErrorTime.UTC().Truncate(time.Second), Retired: i.Retired, Window: short(i.Window),
+			ErrorCode: number(i.ErrorCode), Check: number(i.Check),
+			CurrentContent: number(i.CurrentContent), TargetContent: number(i.TargetContent)}
 		for _, held := range i.Versions {
 			image.Versions = append(image.Versions,
 				gallery.HeldVersion{Version: number(held.Version), Root: truncate(held.Root, maxRootBytes), Withdrawn: held.Withdrawn})
@@ -82,7 +85,7 @@ func shortenErrors(images []gallery.HostImage) {
 	}
 	texts = slices.DeleteFunc(texts, func(text *string) bool { return *text == "" })
 	for _, text := range texts {
-		*text = truncate(*text, min(maxErrorBytes/len(texts), v1.MaxReportError))
+		*text = hostreport.Shorten(*text, min(maxErrorBytes/len(texts), v1.MaxReportError))
 	}
 }
 
@@ -105,6 +108,8 @@ func sameContent(a, b *command.HostReport) bool {
 	return agent == b.Agent && slices.EqualFunc(a.Images, b.Images, func(x, y gallery.HostImage) bool {
 		return x.Follow == y.Follow && x.Driver == y.Driver && x.Current == y.Current && x.Target == y.Target &&
 			x.Error == y.Error && x.LastError == y.LastError && x.ErrorTime.Equal(y.ErrorTime) &&
+			x.ErrorCode == y.ErrorCode && x.Check == y.Check &&
+			x.CurrentContent == y.CurrentContent && x.TargetContent == y.TargetContent &&
 			x.Retired == y.Retired && x.Source == y.Source && x.Window == y.Window && slices.Equal(x.Versions, y.Versions)
 	})
 }
@@ -114,8 +119,16 @@ func keepsRevocations(v *state.View) bool {
 	return c != nil && c.Version >= feature.HostRevocations
 }
 
-// storable returns a report without what members below cluster version 13 would refuse or misread.
+// storable returns a report without what the members of an older cluster version would refuse or misread.
 func storable(v *state.View, report *command.HostReport) *command.HostReport {
+	if c := v.Cluster(); c != nil && c.Version >= feature.RolloutEvidence {
+		return report
+	}
+	report = &command.HostReport{Agent: report.Agent, Images: slices.Clone(report.Images)}
+	for n := range report.Images {
+		i := &report.Images[n]
+		i.ErrorCode, i.Check, i.CurrentContent, i.TargetContent = "", "", "", ""
+	}
 	if c := v.Cluster(); c != nil && c.Version >= max(feature.HostRevocations, feature.Rollouts) {
 		return report
 	}
@@ -162,7 +175,7 @@ func withinScope(v *state.View, host *gallery.Host, images []gallery.HostImage) 
 			image.Current = ""
 		}
 		if !image.Retired {
-			image.Error, image.LastError = problem, problem
+			image.Error, image.LastError, image.ErrorCode = problem, problem, ""
 		}
 	}
 	return images

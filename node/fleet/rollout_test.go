@@ -94,7 +94,7 @@ func TestPatternsMatchWithinTheScope(t *testing.T) {
 func TestNewReportFieldsNeedClusterVersion13(t *testing.T) {
 	in := v1.AgentReport{Machine: "m", Session: "s", Retry: 7, Images: make([]v1.ImageReport, v1.MaxReportImages),
 		Overflow: &v1.ImageReport{Error: "too many", LastError: "too many"}}
-	in.Images[0].Window = "01:00-05:00 CET"
+	in.Images[0].Window, in.Images[0].Check = "01:00-05:00 CET", gallery.HostCheckPassed
 	report, err := parseReport(in, "a")
 	if err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func TestNewReportFieldsNeedClusterVersion13(t *testing.T) {
 		t.Errorf("version 12 stores %+v", old)
 	}
 	now := storable(controllertest.NewCluster(t, time.Now, 1, 13).View(), report)
-	if now.Agent.Retry != 7 || now.Images[0].Window == "" || len(now.Images) != gallery.MaxHostImages+1 {
+	if now.Agent.Retry != 7 || now.Images[0].Check != "" || now.Images[0].Window == "" || len(now.Images) != gallery.MaxHostImages+1 {
 		t.Errorf("version 13 stores %+v", now)
 	}
 }

@@ -272,7 +272,7 @@ func TestRequestLimits(t *testing.T) {
 		}
 		c.elapse(time.Second)
 		a.sync(1)
-		if images := a.status().Images; len(images) != v1.MaxReportImages || !strings.HasPrefix(long, images[31].Error) ||
+		if images := a.status().Images; len(images) != v1.MaxReportImages || !strings.Contains(images[31].Error, "ü ... ü") ||
 			images[31].Error == "" || len(images[31].Error) > maxErrorBytes/v1.MaxReportImages {
 			t.Errorf("the largest report: %.200v", images)
 		}

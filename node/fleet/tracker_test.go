@@ -253,6 +253,22 @@ func TestDuplicateAgents(t *testing.T) {
 	}
 }
 
+func TestAFailureOfEitherDuplicateCounts(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		first := c.addHost("a").install("1.0.0")
+		second := first.restarted("another").install("1.0.0")
+		run(2*time.Minute, first, second)
+		for _, failing := range []*agent{first, second} {
+			for _, text := range []string{"no boot", ""} {
+				failing.install("1.0.0").report.Images[0].Error = text
+				if run(2*time.Minute, first, second); first.status().Images[0].Error != text {
+					t.Errorf("got %+v, want the error %q", first.status(), text)
+				}
+			}
+		}
+	})
+}
+
 func TestDuplicateCronMachines(t *testing.T) {
 	withCluster(t, func(t *testing.T, c *cluster) {
 		a := c.addHost("a")

@@ -198,8 +198,10 @@ func (f *Fleet) describe(s summary) v1.Host {
 		r := e.report
 		image := v1.HostImage{State: e.state, Wanted: e.version, Obstacle: e.obstacle, Revoked: e.revoked, ImageReport: v1.ImageReport{
 			Follow: r.Follow, Driver: r.Driver, Current: r.Current, Target: r.Target,
-			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime, Retired: r.Retired, Window: r.Window}}
+			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime, Retired: r.Retired, Window: r.Window,
+			ErrorCode: r.ErrorCode, Check: r.Check, CurrentContent: r.CurrentContent, TargetContent: r.TargetContent}}
 		if image.Pinned = e.pinned; e.name.rollout != nil && !e.pinned && !r.Retired {
+			image.Halted = e.name.rollout.State == gallery.RolloutHalted && r.Current == e.name.rollout.Version.String()
 			if member := state.Rollouts(f.view).Member(e.name.rollout, s.host.ID); member != nil {
 				image.Wave = member.Wave + 1
 			}

@@ -63,7 +63,6 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 			e.revoked = append(e.revoked, held.Version)
 		}
 	}
-	current := r.CurrentVersion()
 	switch {
 	case r.Retired:
 		e.state = v1.HostRetired
@@ -71,11 +70,11 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 		e.state = v1.HostFailed
 	case e.signedSince(status.Contact):
 		e.state = v1.HostUpdating
-	case readable && r.Error != "" && (host.Retry != status.Agent.Retry && status.Agent.Learns || overloaded(r.Error)):
+	case readable && r.Error != "" && (host.Retry != status.Agent.Retry && status.Agent.Learns || overloaded(r)):
 		e.state = v1.HostUpdating // it is about to try again
-	case r.Error != "" && r.Target != "" && r.Target == e.version: // even if it was current before that attempt
-		e.state = v1.HostFailed
-	case e.version != "" && current.Is(e.version, e.root) && !current.Withdrawn && !e.importing:
+	case r.Error != "" && r.Target != "" && r.Target == e.version && e.isContent(r.TargetContent):
+		e.state = v1.HostFailed // even if it was current before that attempt
+	case e.switched():
 		e.state = v1.HostReady
 	case r.Error != "" && (r.Target == "" || !readable):
 		e.state = v1.HostFailed
@@ -85,13 +84,27 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 	return e
 }
 
+// switched reports whether the released version is current on the host.
+func (e evaluation) switched() bool {
+	current := e.report.CurrentVersion()
+	return e.version != "" && current.Is(e.version, e.root) && e.isContent(e.report.CurrentContent) && !current.Withdrawn && !e.importing
+}
+
+// isContent tells the release from a deleted version of the same number. Agents up to 0.5.0 report no content.
+func (r release) isContent(reported string) bool { return reported == "" || reported == r.content }
+
 // overloaded reports whether an error is a node's request to come back later. Agents of 0.4.0 report that as their failure.
-func overloaded(text string) bool { return strings.Contains(text, "the node has too many") }
+func overloaded(r *gallery.HostImage) bool { return uncodedErrorHas(r, "the node has too many") }
+
+// uncodedErrorHas matches the text of an older agent's error, unless it has the output of a check.
+func uncodedErrorHas(r *gallery.HostImage, text string) bool {
+	return r.ErrorCode == "" && strings.Contains(r.Error, text) && !strings.Contains(r.Error, "check of version ")
+}
 
 // signedSince reports whether the host refused the release for want of a signature, and one was added after a time.
-// Agents report that refusal only as text.
 func (e evaluation) signedSince(t time.Time) bool {
-	return e.signed.After(t) && e.report.Target == e.version && strings.Contains(e.report.Error, "no trusted signature")
+	return e.signed.After(t) && e.report.Target == e.version &&
+		(e.report.ErrorCode == v1.ReportErrorSignature || uncodedErrorHas(e.report, "no trusted signature"))
 }
 
 // RefusalStands reports whether a host is counted as updating only because of a new signature, although it has repeated

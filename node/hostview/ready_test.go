@@ -104,7 +104,8 @@ func TestReadyNeedsTheReleaseOfTheRegion(t *testing.T) {
 	s.expect("staged elsewhere", host, v1.HostReady, "")
 	s.move("stable", 2)
 	s.expect("not replicated here", host, v1.HostFailed, "2.0.0 is not replicated to south")
-	if got := hostview.New(s.Machine.View()).Holders(s.image.Ref, &gallery.Version{Major: 2}); got != (v1.Holders{Failed: 1}) {
+	if got := hostview.New(s.Machine.View()).Holders(s.image.Ref, &gallery.Version{Major: 2}); got != (v1.Holders{Failed: 1,
+		Warning: "g/i/2.0.0 fails on 1 of its hosts; see loggia host list g/i --state failed"}) {
 		t.Errorf("holders: %+v", got)
 	}
 	if got := fmt.Sprint(status.Problems(s.Machine.View(), time.Now())); !strings.Contains(got, "1 of 1 failed") {
@@ -150,7 +151,7 @@ func TestAHostThatOffersARevokedVersionIsNotReady(t *testing.T) {
 		s.move("stable", major+1)
 	}
 	fallbacks, err := s.Galleries.Fallbacks(s.Operator, s.ref(2))
-	if got := fmt.Sprint(fallbacks, err); got != "[{latest 1.0.0 [north]} {stable 1.0.0 [north]}] <nil>" {
+	if got := fmt.Sprint(fallbacks, err); got != "[{latest 1.0.0 [north] } {stable 1.0.0 [north] }] <nil>" {
 		t.Errorf("fallbacks: %s", got)
 	}
 	s.Must(s.Galleries.RevokeVersion(s.Operator, s.ref(2), "bad"))

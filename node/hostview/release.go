@@ -35,6 +35,7 @@ type releaseKey struct {
 // release is what the hosts of one region and assignment should hold for a name.
 type release struct {
 	version, root string // empty if nothing is released there
+	content       string // as hosts report it
 	importing     bool   // its content is not known yet
 	pinned        bool
 	replicating   bool      // a rollout offers it, but it is not complete in the region
@@ -86,6 +87,7 @@ func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) 
 	}
 	if row != nil {
 		out.version, out.root, out.importing = row.Ref.Version.String(), state.OSRoot(f.view, row), len(row.Imports) > 0
+		out.content = state.Rollouts(f.view).Content(row.Ref)
 		for _, signature := range f.view.Signatures(row.Ref) {
 			if signature.Created.After(out.signed) {
 				out.signed = signature.Created

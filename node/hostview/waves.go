@@ -14,13 +14,15 @@ import (
 	"loggia/internal/textinput"
 )
 
-// maxWaveNames limits v1.Wave.Names.
-const maxWaveNames = 20
+const (
+	maxWaveNames = 20  // in v1.Wave.Names
+	maxFailures  = 200 // in v1.WaveRollout.Failures
+)
 
 // Progress is where the hosts of an active rollout stand.
 type Progress struct {
-	// NewFailures are the members that have failed and that the rollout has not counted yet.
-	NewFailures []gallery.RolloutFailure
+	// Failures are the members that fail now, and NewFailures those that the rollout has not counted yet.
+	Failures, NewFailures []gallery.RolloutFailure
 	// Ready, Updating and Failed count the members of all started waves.
 	Ready, Updating, Failed int
 
@@ -30,16 +32,21 @@ type Progress struct {
 	waves    []map[string][]string // the names of each started wave's members, by state
 	windowed int                   // updating members that wait for their download window
 	lagging  []string              // regions of updating members in which the version is not complete
+	blocked  []string              // regions of updating members in which a replica has failed
+
+	uncounted                map[int]int // NewFailures by wave
+	switched                 int         // members that run the version and have not failed
+	checking, failedChecking int         // members that have a check
 }
 
 // Progress evaluates the members of a rollout. A silent one has failed.
 func (f *Fleet) Progress(r *gallery.Rollout) Progress {
-	p := Progress{rollout: r}
+	p := Progress{rollout: r, uncounted: map[int]int{}}
 	for range r.Waves {
 		p.waves = append(p.waves, map[string][]string{})
 	}
 	p.hosts, p.pinned = state.Rollouts(f.view).Hosts(r)
-	name, version := r.String(), r.Version.String()
+	name, version, damaged := r.String(), r.Version.String(), failedRegions(f.view, r)
 	for _, h := range p.hosts {
 		if h.Member == nil {
 			continue
@@ -56,22 +63,41 @@ func (f *Fleet) Progress(r *gallery.Rollout) Progress {
 		}
 		switch {
 		case hostState == v1.HostFailed || hostState == v1.HostOffline:
-			if hostState, p.Failed = v1.HostFailed, p.Failed+1; !h.Member.Failed {
-				p.NewFailures = append(p.NewFailures, gallery.RolloutFailure{Host: h.Ref.Name, Reason: s.failure()})
+			failure := gallery.RolloutFailure{Host: h.Ref.Name, Reason: s.failure()}
+			hostState, p.Failed, p.Failures = v1.HostFailed, p.Failed+1, append(p.Failures, failure)
+			if !h.Member.Failed {
+				p.NewFailures = append(p.NewFailures, failure)
+				p.uncounted[h.Member.Wave]++
 			}
 		case hostState == v1.HostReady && e.version == version: // a stopped rollout holds some members back
 			p.Ready++
 		default:
 			hostState, p.Updating = v1.HostUpdating, p.Updating+1
-			if region := string(h.Status.Agent.Region); e.report.Window != "" {
-				p.windowed++
-			} else if e.replicating && !slices.Contains(p.lagging, region) {
-				p.lagging = append(p.lagging, region)
+			p.noteWait(e, string(h.Status.Agent.Region), damaged)
+		}
+		if hostState != v1.HostFailed && e.version == version && e.switched() { // it may be withdrawing another version
+			p.switched++
+		}
+		if hasCheck(h, name) {
+			if p.checking++; hostState == v1.HostFailed {
+				p.failedChecking++
 			}
 		}
 		p.waves[h.Member.Wave][hostState] = append(p.waves[h.Member.Wave][hostState], h.Ref.Name)
 	}
 	return p
+}
+
+// noteWait records what an updating member waits for.
+func (p *Progress) noteWait(e evaluation, region string, damaged []string) {
+	if e.report.Window != "" {
+		p.windowed++
+	} else if e.replicating && !slices.Contains(p.lagging, region) {
+		p.lagging = append(p.lagging, region)
+	}
+	if slices.Contains(damaged, region) && !e.switched() && !slices.Contains(p.blocked, region) {
+		p.blocked = append(p.blocked, region)
+	}
 }
 
 // failure says why a host has failed or is offline.
@@ -86,11 +112,16 @@ func (s summary) failure() string {
 
 func (p Progress) empty() bool { return p.Ready+p.Updating+p.Failed == 0 }
 
-// Proven reports whether a member of the current wave is ready. If all have left that wave, an earlier one stands in.
-func (p Progress) Proven() bool {
-	current := p.waves[len(p.waves)-1]
-	return len(current[v1.HostReady]) > 0 || len(current) == 0 && p.Ready > 0
+// Proven reports whether a member runs the version and has not failed.
+func (p Progress) Proven() bool { return p.switched > 0 }
+
+// Disproven reports whether the failures are too many for any limit: all members fail, or in the first wave all with a check.
+func (p Progress) Disproven() bool {
+	return p.Failed > 0 && p.Ready+p.Updating == 0 || len(p.waves) == 1 && p.checking > 0 && p.failedChecking == p.checking
 }
+
+// AwaitsWindows reports whether only download windows hold up the wave.
+func (p Progress) AwaitsWindows() bool { return p.windowed > 0 && p.windowed == p.Updating }
 
 // CanFill reports whether the rollout has no member, and its current wave would now add one.
 func (p Progress) CanFill() bool {
@@ -104,12 +135,15 @@ func (p Progress) current() (waveState, note string) {
 	case p.empty():
 		return v1.WaveWaiting, fmt.Sprintf("waiting for a host: no online, unpinned host of the channel matches %s",
 			r.Plan.Waves[len(p.waves)-1])
+	case len(p.blocked) > 0:
+		return v1.WaveRunning, "waiting for the repair of the version's failed replica in " + strings.Join(p.blocked, ", ")
 	case len(p.lagging) > 0:
 		return v1.WaveRunning, "waiting for the version to be replicated to " + strings.Join(p.lagging, ", ")
+	case p.windowed > 0 && !p.AwaitsWindows():
+		return v1.WaveRunning, fmt.Sprintf("waiting for the download window of %d of the hosts, and for %d more to update",
+			p.windowed, p.Updating-p.windowed)
 	case p.windowed > 0:
 		return v1.WaveRunning, fmt.Sprintf("waiting for the download window of %d of the hosts", p.windowed)
-	case p.Updating == 0 && !p.Proven():
-		return v1.WaveWaiting, "waiting for a ready host: all hosts of the wave have failed; repair one, or abort the rollout"
 	case p.Updating == 0 && !r.SoakEnd.IsZero():
 		return v1.WaveSoaking, "soaking until " + r.SoakEnd.UTC().Format(time.DateTime+" MST")
 	}
@@ -118,6 +152,9 @@ func (p Progress) current() (waveState, note string) {
 
 // StopReason says why a rollout has stopped, or returns "".
 func StopReason(r *gallery.Rollout) string {
+	if r.Cause == gallery.RolloutByFailures && r.Failed() <= r.Plan.MaxFailed {
+		return fmt.Sprintf("%d of its hosts failed, including all of the first wave that could test the version", r.Failed())
+	}
 	return map[gallery.RolloutCause]string{
 		gallery.RolloutByRequest:    "stopped on request",
 		gallery.RolloutByFailures:   fmt.Sprintf("%d of its hosts failed, and the limit is %d", r.Failed(), r.Plan.MaxFailed),
@@ -127,6 +164,7 @@ func StopReason(r *gallery.Rollout) string {
 		gallery.RolloutByDeletion:   "the version was deleted",
 		gallery.RolloutByMove:       "the channel was set",
 		gallery.RolloutByRollback:   "the channel was rolled back",
+		gallery.RolloutByDeadline:   "a wave took longer than the deadline of " + textinput.FormatDuration(r.Plan.Deadline),
 	}[r.Cause]
 }
 
@@ -142,12 +180,15 @@ func Active(r *gallery.Rollout) *v1.ActiveRollout {
 func (f *Fleet) DescribeRollout(r *gallery.Rollout) v1.WaveRollout {
 	out := v1.WaveRollout{Channel: r.String(), Version: r.Version.String(), State: v1.RolloutPlanned, Note: StopReason(r),
 		MaxFailed: r.Plan.MaxFailed, OnFailure: "halt", Wave: len(r.Waves), SoakEnd: r.SoakEnd, Failed: r.Failed(),
-		Started: r.Created, StartedBy: r.CreatedBy, Updated: r.Updated}
+		Started: r.Created, StartedBy: r.CreatedBy, Updated: r.Updated, InNoWave: r.InNoWave}
 	if len(r.Waves) > 0 {
 		out.State, out.ID, out.ETag = string(r.State), strconv.FormatUint(r.ID, 10), strconv.FormatUint(r.ETag, 10)
 	}
 	if r.Plan.Soak > 0 {
 		out.Soak = textinput.FormatDuration(r.Plan.Soak)
+	}
+	if r.Plan.Deadline > 0 {
+		out.Deadline = textinput.FormatDuration(r.Plan.Deadline)
 	}
 	if r.Plan.AbortOnFailure {
 		out.OnFailure = "abort"
@@ -162,7 +203,12 @@ func (f *Fleet) DescribeRollout(r *gallery.Rollout) v1.WaveRollout {
 		out.Waves = append(out.Waves, recordedWave(r, i))
 	}
 	if r.Active() {
-		f.Progress(r).addTo(&out)
+		p := f.Progress(r)
+		p.addTo(&out)
+		out.Warnings = f.lastingWarnings(r, p.hosts)
+	} else if r.Cause != gallery.RolloutByRevocation && slices.Contains(r.Aborted, r.Version) {
+		hosts, _ := state.Rollouts(f.view).Hosts(r)
+		out.Warnings = f.lastingWarnings(r, hosts)
 	}
 	return out
 }
@@ -187,11 +233,19 @@ func recordedWave(r *gallery.Rollout, i int) v1.Wave {
 
 // addTo adds the present states of the members, and a forecast of the pending waves.
 func (p Progress) addTo(out *v1.WaveRollout) {
+	out.Failed += len(p.NewFailures)
+	for _, failure := range p.Failures {
+		listed := func(f v1.RolloutFailure) bool { return f.Host == failure.Host }
+		if len(out.Failures) < maxFailures && !slices.ContainsFunc(out.Failures, listed) {
+			out.Failures = append(out.Failures, v1.RolloutFailure(failure))
+		}
+	}
 	hosts := slices.Clone(p.hosts)
 	for i := range out.Waves {
 		w := &out.Waves[i]
 		if i < len(p.waves) {
 			failed, updating, ready := p.waves[i][v1.HostFailed], p.waves[i][v1.HostUpdating], p.waves[i][v1.HostReady]
+			w.Recovered = w.Failed + p.uncounted[i] - len(failed)
 			w.Failed, w.Updating, w.Ready, w.Names = len(failed), len(updating), len(ready), slices.Concat(failed, updating, ready)
 		} else {
 			for _, h := range state.FillWave(p.rollout, i, hosts) {

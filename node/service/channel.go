@@ -49,6 +49,8 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 	if out.Rollout = hostview.Active(rollout); rollout != nil && rollout.ETag == c.ETag &&
 		(rollout.Cause == gallery.RolloutByMove || rollout.Cause == gallery.RolloutByRollback) {
 		out.AbortedRollout = rollout.Version.String()
+	} else if hostview.Undone(c, rollout) {
+		out.UndoneRollout = rollout.Version.String()
 	}
 	for _, region := range v.Regions() {
 		p := v.ChannelPosition(c, region.Name, state.Owner)

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"fmt"
 	"slices"
 
 	"loggia/api/resource"
@@ -18,12 +19,18 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 		return resource.Version{}, err
 	}
 	lost := s.o.State.View().LostAliases(ref, nil)
+	fallbacks, _ := s.Fallbacks(ctx, ref) // the command reports a missing version
 	result, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Reason: reason})
 	if err != nil {
 		return resource.Version{}, err
 	}
 	out, err := s.Version(ctx, ref)
 	out.LostAliases = lost
+	for _, f := range fallbacks {
+		if f.Warning != "" {
+			out.FallbackWarnings = append(out.FallbackWarnings, f.Warning)
+		}
+	}
 	for _, r := range state.Rollouts(s.o.State.View()).OfImage(ref.ImageRef) {
 		if r.ETag == result.Index {
 			out.AbortedRollouts = append(out.AbortedRollouts, string(r.Channel))
@@ -62,9 +69,14 @@ func (s *Galleries) Fallbacks(_ context.Context, ref gallery.VersionRef) (out []
 	}
 	for _, alias := range v.Aliases(ref.ImageRef, state.Owner)(row) {
 		for _, region := range alias.Regions {
-			next := v1.Fallback{Alias: alias.Selector.String(), Version: versionNumber(state.Fallback(v, row, alias.Selector, region))}
-			if next.Version == "" {
+			fallback := state.Fallback(v, row, alias.Selector, region)
+			if fallback == nil {
 				continue
+			}
+			next := v1.Fallback{Alias: alias.Selector.String(), Version: versionNumber(fallback)}
+			if state.Rollouts(v).Unproven(fallback.Ref) {
+				next.Warning = fmt.Sprintf("%s falls back to %s, whose rollout is unfinished or has failed; "+
+					"release another version, or revoke that one too", next.Alias, next.Version)
 			}
 			at := slices.IndexFunc(out, func(f v1.Fallback) bool { return f.Alias == next.Alias && f.Version == next.Version })
 			if at < 0 {

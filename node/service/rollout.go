@@ -22,7 +22,7 @@ func rolloutTarget(ref resource.ChannelRef, w resource.Write) command.RolloutTar
 // StartRollout starts a rollout. A dry run is refused for the same reasons, and forecasts the waves.
 func (s *Hosts) StartRollout(ctx context.Context, ref resource.ChannelRef, w resource.Write,
 	in v1.WaveRolloutRequest) (out v1.WaveRollout, err error) {
-	c := &command.RolloutStart{Of: rolloutTarget(ref, w)}
+	c := &command.RolloutStart{Of: rolloutTarget(ref, w), Supersede: in.Supersede}
 	if c.Version, err = gallery.ParseVersion(in.Version); err != nil {
 		return out, err
 	}
@@ -33,14 +33,21 @@ func (s *Hosts) StartRollout(ctx context.Context, ref resource.ChannelRef, w res
 	if v.Cluster().Version < feature.Rollouts {
 		return out, errorf(gallery.ErrNotAllowed, "rollouts need cluster version %d; upgrade all nodes first", feature.Rollouts)
 	}
-	if !in.DryRun {
-		return s.changeRollout(ctx, ref, c)
+	if (c.Plan.Deadline > 0 || c.Supersede) && v.Cluster().Version < feature.RolloutEvidence {
+		return out, errorf(gallery.ErrNotAllowed, "deadline and supersede need cluster version %d; omit them, or upgrade all nodes first",
+			feature.RolloutEvidence)
 	}
+	fleet := hostview.New(v)
 	planned, err := machine.PlanRollout(v, c)
-	if err != nil {
-		return out, err
+	if !in.DryRun { // apply decides, since the request may be a repeat
+		out, err = s.changeRollout(ctx, ref, c)
+	} else if err == nil {
+		out = fleet.DescribeRollout(planned)
 	}
-	return hostview.New(v).DescribeRollout(planned), nil
+	if err == nil && planned != nil {
+		out.Warnings = append(fleet.PlanWarnings(planned), out.Warnings...)
+	}
+	return out, err
 }
 
 // StopRollout pauses or aborts a rollout.
@@ -54,7 +61,12 @@ func (s *Hosts) ResumeRollout(ctx context.Context, ref resource.ChannelRef, w re
 	in v1.RolloutResume) (v1.WaveRollout, error) {
 	v, c := s.o.State.View(), &command.RolloutResume{Of: rolloutTarget(ref, w), MaxFailed: in.MaxFailed}
 	if r := state.Rollouts(v).Of(ref.Image, ref.Name); r.Active() && r.State == gallery.RolloutHalted && c.Check() == nil {
-		if failed, limit := hostview.New(v).Progress(r).Failed, *cmp.Or(in.MaxFailed, &r.Plan.MaxFailed); failed > limit {
+		p := hostview.New(v).Progress(r)
+		if p.Disproven() {
+			return v1.WaveRollout{}, errorf(gallery.ErrConflict, "%d of the rollout's hosts still fail or are offline, and no limit "+
+				"allows that for all that could test the version; repair one and run loggia host retry, or abort the rollout", p.Failed)
+		}
+		if failed, limit := p.Failed, *cmp.Or(in.MaxFailed, &r.Plan.MaxFailed); failed > limit {
 			return v1.WaveRollout{}, errorf(gallery.ErrConflict,
 				"%d of the rollout's hosts still fail or are offline, and the limit is %d; "+
 					"repair them and run loggia host retry, pin them, or resume with --max-failed %[1]d", failed, limit)

@@ -114,6 +114,7 @@ func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersi
 		out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row), Quarantine: v.Quarantine(row.Ref),
 			Revocation: v.Revocation(row.Ref), Aliases: aliases(row), Downloads: v.Downloads(row.Ref)}
 		out.RevocationUndone = state.RevocationUndone(v, row.Ref)
+		out.FailedRollout = state.Rollouts(v).Outcome(row.Ref).FailedOn
 		for _, d := range row.Disks {
 			out.Contents = append(out.Contents, *cmp.Or(v.Disk(d.Disk), &gallery.Disk{ID: d.Disk}))
 		}

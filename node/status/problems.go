@@ -109,7 +109,7 @@ func feedProblems(v *state.View, _ time.Time) []v1.Problem {
 
 // hostProblems names the subscriptions that have failed hosts, or hosts with a revoked version, and the rollouts that
 // need a decision.
-func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
+func hostProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	for _, sub := range v.Subscriptions("") {
 		counts := hostview.Count(v, sub.ID)
 		add := func(n int, what, hostState string) {
@@ -127,6 +127,12 @@ func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 		add(counts.Failed, "failed", v1.HostFailed)
 	}
 	for _, r := range state.Rollouts(v).All() {
+		if why := hostview.Stuck(v, r, now); why != "" {
+			out = append(out, v1.Problem{Severity: v1.SeverityWarning, Check: "rollout-stuck", Subject: r.String(),
+				Detail: fmt.Sprintf("the rollout of %s is stuck: %s", r.Version, why),
+				Advice: "Remove the cause, pin the hosts that hold it up, or abort it. For its waves, run: loggia rollout status " +
+					r.String() + subscriptionFlag(v, r.Image.Subscription)})
+		}
 		if hostview.NeedsAttention(v, r) {
 			advice := "Resume or abort it."
 			if !r.Active() {

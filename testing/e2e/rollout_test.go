@@ -16,7 +16,7 @@ state: state
 images:
   - follow: g/i/stable
     keep: 2
-    check: [sh, -c, 'test ! -e "../$LOGGIA_VERSION"']
+    check: [sh, -c, 'seq 300; echo verdict; test ! -e "../$LOGGIA_VERSION"']
     directory: {path: images}
 `)
 }
@@ -52,10 +52,14 @@ func TestRolloutCommands(t *testing.T) {
 	c.says(t, "wait g/i/stable --hosts --max-failed 5", 6, "halted")
 	c.says(t, "rollout list", 0, "halted", "1 of 2")
 	c.says(t, "ls", 0, "rollout")
-	c.says(t, "host list", 0, "wave 1", "pinned")
+	c.says(t, "host list", 0, "wave 1", "pinned", "check of version 2.0.0: verdict")
+	c.says(t, "activity", 0, "halt")
+	c.says(t, "version show g/i/2.0.0", 0, "failed on stable")
+	c.says(t, "channel rollback g/i/stable --from 1.0.0", 5, "2.0.0 was released after")
 	c.says(t, "version delete g/i/2.0.0 --dry-run", 5, "rolling out")
 	c.says(t, "rollout resume g/i/stable", 5, "still fail")
 	c.says(t, "channel rollback g/i/stable", 0, "only aborted the rollout of 2.0.0")
+	c.says(t, "channel rollback g/i/stable --from 2.0.0", 0, "nothing was changed")
 	c.says(t, "wait g/i/stable --hosts", 0, "2.0.0 was aborted")
 	c.says(t, "wait g/i/stable --hosts --version 2.0.0", 6, "not 2.0.0")
 	awaitFiles(t, filepath.Join(dir, "shop", "images"), old)
@@ -67,7 +71,8 @@ func TestRolloutCommands(t *testing.T) {
 	c.says(t, "host retry canary", 0, "retried")
 	c.says(t, "rollout resume g/i/stable", 0)
 	c.says(t, "wait g/i/stable --hosts --version 2.0.0 --timeout 2m", 0, "1 pinned")
-	c.says(t, "rollout status g/i/stable --wait", 0, "completed")
+	c.says(t, "rollout status g/i/stable --wait", 0, "completed", "1 of the channel's hosts")
+	c.says(t, "version show g/i/2.0.0", 0, "passed on 2 of its hosts")
 	same(t, filepath.Join(dir, "shop", "images", "i-stable.raw"), filepath.Join(dir, "second"))
 	awaitFiles(t, filepath.Join(dir, "kiosk", "images"), old)
 	c.says(t, "version delete g/i/1.0.0 --dry-run", 5, "pinned")
@@ -76,4 +81,24 @@ func TestRolloutCommands(t *testing.T) {
 	c.says(t, "rollout start g/i/stable 1.0.0 --waves ring=none,100% --wait --timeout 10ms", 6, "the rollout continues")
 	c.says(t, "rollout pause g/i/stable", 0, "paused")
 	c.says(t, "version revoke g/i/1.0.0 --reason old", 0, "aborted the rollout on stable")
+}
+
+func TestCommandsAfterAnAbort(t *testing.T) {
+	t.Parallel()
+	c, dir := startDev(t, "a,b"), t.TempDir()
+	for _, version := range []string{"1.0.0", "2.0.0"} {
+		c.ok(t, "publish", image(t, filepath.Join(dir, "disk"), 2, 1), "g/i/"+version, "--regions", "a,b")
+	}
+	c.ok(t, "channel", "set", "g/i/stable", "1.0.0")
+	c.ok(t, "channel", "set", "g/i/stable", "2.0.0", "--regions", "a")
+	start(t, filepath.Join(dir, "shop", "log"), "agent", "--config", c.hostFile(t, dir, "shop"))
+	c.awaitReadyHosts(t, 1)
+	c.says(t, "rollout start g/i/stable 2.0.0 --waves ring=none,100% --deadline 1s --on-failure abort --wait", 6, "deadline of 1s")
+	c.says(t, "wait g/i/stable --hosts --version 2.0.0", 6, "was aborted")
+	c.says(t, "channel rollback g/i/stable", 0, "already aborted")
+	c.says(t, "channel set g/i/stable 2.0.0 --regions a", 0, "failed its rollout")
+	c.says(t, "wait g/i/stable --hosts --version 2.0.0", 0)
+	c.says(t, "channel rollback g/i/stable --from 2.0.0 --regions b", 0, "nothing was changed")
+	c.says(t, "channel rollback g/i/stable --from 2.0.0", 0)
+	c.says(t, "wait g/i/stable --hosts --version 1.0.0", 0)
 }

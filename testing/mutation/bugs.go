@@ -129,7 +129,7 @@ var bugs = []bug{
 	{name: "hosts: the release is what the region has, not what was released", file: "node/hostview/release.go", pkg: "node/hostview", tests: ".",
 		right: "f.visible(row, audience) {", wrong: "f.visible(row, audience) && targets(row, region) {"},
 	{name: "hosts: one without an image is ready", file: "node/hostview/ready.go", pkg: "node/hostview", tests: ".",
-		right: `case e.version != "" && current.Is`, wrong: "case current.Is"},
+		right: `return e.version != "" && current.Is`, wrong: "return current.Is"},
 	{name: "hosts: one that offers a revoked version is ready", file: "node/hostview/ready.go", pkg: "node/hostview", tests: ".",
 		right: "if len(offer.revoked) == 0 {", wrong: "if true {"},
 	{name: "hosts: a refusal outlives the signature that cures it", file: "node/hostview/ready.go", pkg: "node/hostview", tests: ".",

@@ -44,10 +44,17 @@ func HostFailure(i v1.HostImage) string {
 	return cmp.Or(i.Obstacle, i.Error, "it has not withdrawn a revoked version that it holds under another name")
 }
 
-// WarnOfFailingHosts says so if hosts fail on a version. It ignores errors, since the caller may not be allowed to count them.
+// WarnOfFailingHosts says so if hosts or a rollout have failed on a version. It ignores errors, since the caller may not be
+// allowed to count hosts.
 func WarnOfFailingHosts(ctx context.Context, ui *output.Printer, cl *client.Client, galleryName, image, version string) {
-	if holders, _ := cl.VersionHolders(ctx, galleryName, image, version); holders.Failed > 0 {
-		ui.Warnf("%s/%s/%s fails on %d of its hosts; see loggia host list %[1]s/%[2]s --state failed",
-			galleryName, image, version, holders.Failed)
+	holders, _ := cl.VersionHolders(ctx, galleryName, image, version)
+	warnOfHolders(ui, holders, galleryName+"/"+image, version)
+}
+
+func warnOfHolders(ui *output.Printer, holders v1.Holders, image, version string) {
+	if holders.Warning != "" {
+		ui.Warn(holders.Warning)
+	} else if holders.Failed > 0 { // nodes up to 0.5.0 only count
+		ui.Warnf("%s/%s fails on %d of its hosts; see loggia host list %[1]s --state failed", image, version, holders.Failed)
 	}
 }

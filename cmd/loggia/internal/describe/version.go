@@ -127,8 +127,15 @@ func ShowVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n [
 	if !ui.PrintsTables() {
 		return ui.Print(v, output.Table{})
 	}
-	defer WarnOfFailingHosts(ctx, ui, cl, n[0], n[1], v.Name)
+	holders, _ := cl.VersionHolders(ctx, n[0], n[1], v.Name) // the caller may not be allowed to count hosts
+	defer warnOfHolders(ui, holders, n[0]+"/"+n[1], v.Name)
 	t := versionDetails(v)
+	if v.FailedRollout != "" {
+		t.Detail("Rollout", "failed on "+v.FailedRollout)
+	}
+	if holders.Hosts+holders.Passed > 0 {
+		t.Detail("Check", fmt.Sprintf("passed on %d of its hosts", holders.Passed))
+	}
 	t.Detail("Signatures", signatureLines(ctx, cl, n[0], n[1], v.Name)...)
 	if lines := bootHintLines(ctx, cl, n[0], n[1], v.Name); len(lines) > 0 {
 		t.Detail("Boot hints", lines...)

@@ -17,6 +17,7 @@ import (
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/internal/hostreport"
 	"loggia/internal/printable"
 )
 
@@ -113,7 +114,7 @@ func note(h v1.Host, i v1.HostImage) string {
 		notes = append(notes, "several agents use its credential")
 	}
 	if i.State == v1.HostFailed || i.Error != "" {
-		notes = append(notes, output.Clip(describe.HostFailure(i), maxErrorWidth))
+		notes = append(notes, shortFailure(i))
 	} else if i.State == v1.HostUpdating && i.Wanted == "" && !i.Retired {
 		notes = append(notes, "nothing is released for it")
 	} else if i.Window != "" {
@@ -126,7 +127,22 @@ func note(h v1.Host, i v1.HostImage) string {
 	} else if i.Wave > 0 {
 		notes = append(notes, fmt.Sprint("wave ", i.Wave))
 	}
+	if i.Halted {
+		notes = append(notes, "the rollout of "+i.Current+" is halted")
+	}
 	return strings.Join(notes, "; ")
+}
+
+// shortFailure keeps the last line of a check, which is its verdict.
+func shortFailure(i v1.HostImage) string {
+	text := printable.Line(describe.HostFailure(i))
+	if i.ErrorCode != v1.ReportErrorCheck {
+		return hostreport.Shorten(text, maxErrorWidth)
+	}
+	if at := strings.LastIndex(text, hostreport.LineBreak); at >= 0 {
+		return "check of version " + i.Target + ": " + text[at+len(hostreport.LineBreak):]
+	}
+	return text
 }
 
 func show(env *cli.Env) *cobra.Command {
@@ -178,6 +194,7 @@ func details(h v1.Host) (t output.Table) {
 		if version := h.Pins[path.Dir(i.Follow)]; version != "" && !i.Pinned && !i.Retired {
 			t.Detail("  Warning", "the pin has no effect, since "+version+" is revoked or was pinned for another channel")
 		}
+		t.Detail("  Check", i.Check)
 		t.Detail("  Obstacle", i.Obstacle)
 		t.Detail("  Also holds", strings.Join(otherVersions(i), ", "))
 		t.Detail("  Revoked", strings.Join(i.Revoked, ", "))

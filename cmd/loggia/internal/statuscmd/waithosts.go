@@ -22,6 +22,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
+	"loggia/internal/printable"
 )
 
 const (
@@ -29,6 +30,7 @@ const (
 	hostPollTimeout  = 30 * time.Second
 	maxHostOutage    = time.Minute
 	maxListedHosts   = 5
+	maxFailedHosts   = 200
 	// failurePolls is the number of consecutive polls that must show too many failures. The first may precede the agents'
 	// reaction to a change that has cured them.
 	failurePolls = 3
@@ -157,6 +159,9 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 			heard = time.Now()
 			continue
 		}
+		if err == nil && slices.Contains(rollout.Wanted, g.version) {
+			err = checkNotAborted(ctx, cl, rollout.Follow, g.version)
+		}
 		if err == nil {
 			heard = time.Now()
 			line := fmt.Sprintf("%s is %s; %s", query.Image, strings.Join(rollout.Wanted, ", "), describe.HostCounts(rollout.Counts))
@@ -187,6 +192,10 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 				}
 				if c := rollout.Counts; c.Pinned > 0 {
 					ui.Warnf("not waited for: %d pinned; see loggia host list %s --state pinned", c.Pinned, query.Image)
+				}
+				if n := rollout.Counts.Duplicate; n > 0 {
+					ui.Warnf("several machines share the credential of %d of the hosts, and only one of them was waited for; "+
+						"see loggia host list %s --state duplicate", n, query.Image)
 				}
 				if g.version == "" {
 					warnOfAbort(ctx, ui, cl, rollout.Follow)
@@ -247,12 +256,12 @@ func pollRollout(ctx context.Context, cl *client.Client, query v1.HostQuery) (v1
 // hostFailures names the first hosts that have failed, with their errors.
 func hostFailures(ctx context.Context, cl *client.Client, query v1.HostQuery, failed int) error {
 	text := fmt.Sprintf("%d of the hosts failed; see loggia host list %s --state failed", failed, query.Image)
-	query.State, query.Limit = v1.HostFailed, maxListedHosts
+	query.State, query.Limit = v1.HostFailed, maxFailedHosts
 	hosts, _ := cl.Hosts(ctx, query) // the count is enough
 	for _, host := range hosts.Value {
 		for _, image := range host.Images {
 			if image.State == v1.HostFailed {
-				text += "\n" + host.Name + ": " + output.Clip(describe.HostFailure(image), v1.MaxReportError)
+				text += "\n" + host.Name + ": " + printable.Line(describe.HostFailure(image))
 			}
 		}
 	}

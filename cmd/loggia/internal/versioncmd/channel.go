@@ -1,7 +1,9 @@
 package versioncmd
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -198,23 +200,100 @@ func channelRollback(env *cli.Env) *cobra.Command {
 of those regions back by one version. Run the command again to go back further.
 
 If that version is revoked, the channel has already fallen back. The rollback then only takes the revoked version
-off the channel, and warns that hosts keep their version. If the channel has a rollout, the rollback only aborts that.`,
-		Args: cobra.ExactArgs(1), Example: "  loggia channel rollback prod/debian/stable"}
+off the channel, and warns that hosts keep their version. If the channel has a rollout, the rollback only aborts that.
+
+After a rollout was aborted, a rollback also leaves the version before it. It then warns, and asks on a terminal.
+In scripts, pass --from, which is safe to repeat.`,
+		Args: cobra.ExactArgs(1), Example: "  loggia channel rollback prod/debian/stable --from 1.2.0"}
 	var request v1.ChannelRollback
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions")
 	precondition := addChannelETagFlag(cmd)
+	from := cmd.Flags().String("from", "", "change nothing unless the channel serves or rolls out this version")
+	output.AddYesFlag(cmd)
 	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
-		before, _ := cl.Channel(cmd.Context(), n[0], n[1], n[2]) // only for the warnings; the rollback reports errors
-		channel, err := cl.RollbackChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
-		if err != nil {
-			return err
+		if number, err := gallery.ParseVersion(*from); err == nil {
+			*from = number.String()
+		} else if cmd.Flags().Changed("from") {
+			return clierr.Usagef("--from %.80q: must be a number such as 1.2.0", *from)
 		}
-		for _, warning := range rollbackWarnings(before, channel) {
-			env.UI.Warn(warning)
+		err := rollBack(cmd, env.UI, cl, n, *from, request, *precondition)
+		if errors.Is(err, gallery.ErrPrecondition) && precondition.IfMatch == "" { // a rollout may just have ended
+			err = rollBack(cmd, env.UI, cl, n, *from, request, *precondition)
 		}
-		return env.UI.Print(channel, channelTable(channel))
+		return err
 	})
 	return cmd
+}
+
+func rollBack(cmd *cobra.Command, ui *output.Printer, cl *client.Client, n []string, from string, request v1.ChannelRollback,
+	p client.Precondition) error {
+	before, err := cl.Channel(cmd.Context(), n[0], n[1], n[2])
+	switch {
+	case from == "" && before.UndoneRollout != "":
+		ui.Warnf("the rollout of %s is already aborted, so a rollback also takes the version before it off the channel; "+
+			"pass --from VERSION to name the one to leave", before.UndoneRollout)
+		if err := ui.Confirm(cmd, "Roll back further?"); err != nil {
+			return err
+		}
+	case from == "": // the caller may be allowed only to move the channel
+	case err != nil:
+		return err
+	case before.Rollout == nil || before.Rollout.Version != from:
+		regions, err := regionsToLeave(before, from, request.Regions)
+		if err != nil {
+			return err
+		} else if len(regions) == 0 {
+			ui.Warnf("nothing was changed: %s neither serves nor rolls out %s in %s", strings.Join(n, "/"), from,
+				cmp.Or(strings.Join(request.Regions, ", "), "any region"))
+			return ui.Print(before, channelTable(before))
+		} else if len(regions) < len(before.Regions) {
+			request.Regions = regions
+		}
+	}
+	if from != "" || before.Rollout != nil {
+		p.IfMatch = cmp.Or(p.IfMatch, before.ETag)
+	}
+	channel, err := cl.RollbackChannel(cmd.Context(), n[0], n[1], n[2], request, p)
+	if err != nil {
+		return err
+	}
+	warnings := rollbackWarnings(before, channel)
+	if channel.AbortedRollout != "" {
+		aborted, _ := cl.WaveRollout(cmd.Context(), n[0], n[1], n[2]) // only for its warnings
+		warnings = append(warnings, aborted.Warnings...)
+	}
+	for _, warning := range warnings {
+		ui.Warn(warning)
+	}
+	return ui.Print(channel, channelTable(channel))
+}
+
+// regionsToLeave returns the regions that serve a version or are moving to it, among the selected ones if there are any. It
+// fails if a rollback would undo a later release instead.
+func regionsToLeave(c v1.Channel, version string, selected []string) (regions []string, _ error) {
+	var candidates []v1.ChannelRegion
+	for _, name := range selected {
+		i := slices.IndexFunc(c.Regions, func(r v1.ChannelRegion) bool { return r.Name == string(gallery.NormalizeRegion(name)) })
+		if i < 0 {
+			return nil, clierr.Usagef("--regions: no region %.80q in this cluster; see loggia channel list", name)
+		}
+		candidates = append(candidates, c.Regions[i])
+	}
+	for _, r := range c.Regions {
+		if r.Version != version && r.Pending != version || candidates != nil && !slices.Contains(candidates, r) {
+			continue
+		}
+		last := cmp.Or(r.Revoked, r.Pending, r.Version)
+		if c.Rollout != nil {
+			last = c.Rollout.Version
+		}
+		if last != version {
+			return nil, &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf("%s was released after %s in %s, and a rollback "+
+				"undoes only the last release; roll back without --from first, or use loggia channel set", last, version, r.Name)}
+		}
+		regions = append(regions, r.Name)
+	}
+	return regions, nil
 }
 
 func channelDelete(env *cli.Env) *cobra.Command {

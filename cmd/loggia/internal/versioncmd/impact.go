@@ -64,6 +64,9 @@ func printRemovalImpact(ui *output.Printer, cmd *cobra.Command, cl *client.Clien
 		fallbacks, _ := cl.Fallbacks(cmd.Context(), n[0], n[1], n[2]) // older nodes lack the route
 		for _, f := range fallbacks.Value {
 			ui.Notef("%s would fall back to %s in %s", f.Alias, f.Version, strings.Join(f.Regions, ", "))
+			if f.Warning != "" {
+				ui.Warn(f.Warning)
+			}
 		}
 	}
 	output.PrintWarnings(ui.Err, slices.Concat(impact, holderWarnings(cmd.Context(), cl, names)))

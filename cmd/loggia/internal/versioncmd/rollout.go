@@ -47,9 +47,12 @@ func runAndWait(env *cli.Env, cmd *cobra.Command, request func(cl *client.Client
 			return err
 		}
 		if *wait {
+			for _, warning := range r.Warnings {
+				env.UI.Warn(warning)
+			}
 			ctx, cancel := statuscmd.WithTimeout(cmd.Context(), *timeout)
 			defer cancel()
-			if r, err = statuscmd.WaitForRollout(ctx, env.UI, cl, r.Channel, r.ID); err != nil {
+			if r, err = statuscmd.WaitForRollout(ctx, env.UI, cl, r.Channel, r.ID, r.Warnings...); err != nil {
 				return err
 			}
 		}
@@ -61,7 +64,8 @@ func runAndWait(env *cli.Env, cmd *cobra.Command, request func(cl *client.Client
 func rolloutStart(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "start GALLERY/IMAGE/CHANNEL VERSION", Short: "Start a rollout", Args: cobra.ExactArgs(2),
 		Long: `A wave is a label or a cumulative percentage, and takes the hosts that are online when it starts. It is done when each of
-them is ready or failed, at least one is ready, and --soak has passed. One that goes offline counts as failed.
+them is ready or failed, and --soak has passed. One that goes offline counts as failed. If all hosts of the first wave
+fail, or all of them that have a check, the rollout fails whatever --max-failed is.
 VERSION may be latest or another channel, which is resolved once.`,
 		Example: "  loggia rollout start prod/debian/stable 1.2.0 --waves ring=canary,10%,100% --max-failed 2 --soak 30m"}
 	var request v1.WaveRolloutRequest
@@ -69,6 +73,7 @@ VERSION may be latest or another channel, which is resolved once.`,
 	f.StringSliceVar(&request.Waves, "waves", nil, "labels (KEY=VALUE) and percentages, ending with 100%"+input.RequiredSuffix)
 	f.IntVar(&request.MaxFailed, "max-failed", 0, "stop if more hosts than this fail, in all waves together")
 	soak := f.Duration("soak", 0, "how long each wave runs the version before the next step")
+	deadline := f.Duration("deadline", 0, "fail if a wave takes longer, without soaks, pauses and waits for download windows")
 	f.StringVar(&request.OnFailure, "on-failure", "halt", "halt, or abort to return to the old version")
 	f.BoolVar(&request.DryRun, "dry-run", false, "list the waves, and change nothing")
 	precondition := addChannelETagFlag(cmd)
@@ -80,6 +85,9 @@ VERSION may be latest or another channel, which is resolved once.`,
 			return r, err
 		}
 		request.Soak = soak.String()
+		if *deadline != 0 { // older nodes refuse the field
+			request.Deadline = deadline.String()
+		}
 		return cl.StartRollout(cmd.Context(), n[0], n[1], n[2], request, *precondition)
 	})
 }
@@ -140,6 +148,9 @@ func printRollout(ui *output.Printer, r v1.WaveRollout) error {
 	if r.State == v1.RolloutPlanned {
 		fmt.Fprintln(ui.Err, output.DryRunNotice)
 	}
+	for _, warning := range r.Warnings {
+		ui.Warn(warning)
+	}
 	var t output.Table
 	t.Detail("Channel", r.Channel)
 	t.Detail("Version", r.Version)
@@ -148,16 +159,15 @@ func printRollout(ui *output.Printer, r v1.WaveRollout) error {
 		t.Detail("Started", printable.Time(r.Started)+" by "+r.StartedBy)
 	}
 	t.Detail("Soak", r.Soak)
-	failures := []string{fmt.Sprintf("%d; the limit is %d", r.Failed, r.MaxFailed)}
-	for _, failure := range r.Failures {
-		failures = append(failures, failure.Host+": "+failure.Reason)
-	}
-	t.Detail("Failures", failures...)
+	t.Detail("Deadline", r.Deadline)
+	t.Detail("Failures", append([]string{fmt.Sprintf("%d; the limit is %d", r.Failed, r.MaxFailed)}, statuscmd.FailureLines(r)...)...)
 	if r.OnFailure == "abort" {
 		t.Detail("On failure", "go back to the old version")
 	}
 	if r.Offline+r.Pinned > 0 {
 		t.Detail("In no wave", fmt.Sprintf("%d offline, %d pinned", r.Offline, r.Pinned))
+	} else if r.InNoWave > 0 {
+		t.Detail("In no wave", fmt.Sprintf("%d of the channel's hosts", r.InNoWave))
 	}
 	if err := ui.Print(r, t); err != nil || !ui.PrintsTables() {
 		return err
@@ -172,7 +182,7 @@ func waveTable(r v1.WaveRollout) output.Table {
 	for i, w := range r.Waves {
 		ready, updating, failed := "-", "-", "-"
 		if !w.Started.IsZero() {
-			if failed = strconv.Itoa(w.Failed); r.State != v1.RolloutCompleted && r.State != v1.RolloutAborted {
+			if failed = strconv.Itoa(w.Failed + w.Recovered); r.State != v1.RolloutCompleted && r.State != v1.RolloutAborted {
 				ready, updating = strconv.Itoa(w.Ready), strconv.Itoa(w.Updating)
 			}
 		}

@@ -125,6 +125,11 @@ func (ch *Channel) check(ctx context.Context, s *session, c *Change) error {
 		if err := ch.checkSigned(ctx, s, v); err != nil {
 			return err
 		}
+		if v.App == nil && (c.Action == Create || c.changes("version")) {
+			if holders, _ := s.Client.VersionHolders(ctx, c.gallery, c.definition, v.Name); holders.Warning != "" { // older nodes have none
+				c.warnf("%s", holders.Warning)
+			}
+		}
 	}
 	if c.Action == Update && c.changes("version") {
 		return ch.checkMove(ctx, s, c)

@@ -250,6 +250,7 @@ type Channel struct {
 	Waves     []string      `yaml:"waves,nullempty" apply:"unstored"` // a new version rolls out in these labels and percentages
 	MaxFailed int           `yaml:"maxFailed" apply:"unstored"`       // hosts that may fail in a rollout
 	Soak      time.Duration `yaml:"soak" apply:"unstored"`            // after each wave
+	Deadline  time.Duration `yaml:"deadline" apply:"unstored"`        // a wave that takes longer fails the rollout
 	OnFailure string        `yaml:"onFailure" apply:"unstored" choices:"halt,abort"`
 }
 

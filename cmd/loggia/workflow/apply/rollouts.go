@@ -21,13 +21,29 @@ func (ch *Channel) rollingOut() string {
 }
 
 func (ch *Channel) rolloutRequest() v1.WaveRolloutRequest {
-	return v1.WaveRolloutRequest{Version: ch.Version, Waves: ch.Waves, MaxFailed: ch.MaxFailed, Soak: ch.Soak.String(),
+	r := v1.WaveRolloutRequest{Version: ch.Version, Waves: ch.Waves, MaxFailed: ch.MaxFailed, Soak: ch.Soak.String(),
 		OnFailure: ch.OnFailure}
+	if ch.Deadline != 0 { // older nodes refuse the field
+		r.Deadline = ch.Deadline.String()
+	}
+	return r
+}
+
+// supersedes reports whether a new rollout can replace an active one in one step. A new key needs an abort first, since it
+// may not have signed the old version. A dry run tells whether the cluster can, because a tenant may not read its version.
+func (ch *Channel) supersedes(ctx context.Context, s *session, c *Change) bool {
+	if c.old.(*Channel).rollingOut() == "" || c.changes("requiredKey") {
+		return false
+	}
+	request := ch.rolloutRequest()
+	request.DryRun, request.Supersede = true, true
+	_, err := s.Client.StartRollout(ctx, c.gallery, c.definition, c.name, request, client.Precondition{})
+	return !errors.Is(err, client.ErrOldNode) && !errors.Is(err, gallery.ErrNotAllowed) && !errors.Is(err, gallery.ErrInvalid)
 }
 
 func (ch *Channel) validateWaves(at address) (err error) {
 	switch {
-	case ch.Waves == nil && ch.MaxFailed == 0 && ch.Soak == 0 && ch.OnFailure == "":
+	case ch.Waves == nil && ch.MaxFailed == 0 && ch.Soak == 0 && ch.Deadline == 0 && ch.OnFailure == "":
 	case definitionIn(at.scope).kind == kindApplication:
 		err = invalidf("waves", "hosts follow only images; remove the rollout's keys from this application")
 	default:
@@ -76,7 +92,7 @@ func (ch *Channel) checkRollout(ctx context.Context, s *session, c *Change) erro
 	}
 	c.warnf("this starts a rollout in the waves %s; the channel moves when it is done", strings.Join(ch.Waves, ", "))
 	request := ch.rolloutRequest()
-	request.DryRun = true
+	request.DryRun, request.Supersede = true, ch.supersedes(ctx, s, c)
 	planned, err := s.Client.StartRollout(ctx, c.gallery, c.definition, c.name, request, client.Precondition{})
 	if errors.Is(err, client.ErrOldNode) {
 		return refusef(gallery.ErrNotAllowed, "waves", "%v", err)
@@ -88,12 +104,18 @@ func (ch *Channel) checkRollout(ctx context.Context, s *session, c *Change) erro
 	if planned.Note != "" {
 		c.warnf("%s", planned.Note)
 	}
+	for _, warning := range planned.Warnings {
+		if !slices.Contains(c.Warnings, warning) {
+			c.warnf("%s", warning)
+		}
+	}
 	return nil
 }
 
 // startRollout replaces any active rollout. A new key comes first, so that it applies to the version.
 func (ch *Channel) startRollout(ctx context.Context, s *session, c *Change, unchanged client.Precondition) error {
-	if c.old.(*Channel).rollingOut() != "" {
+	request := ch.rolloutRequest()
+	if request.Supersede = ch.supersedes(ctx, s, c); c.old.(*Channel).rollingOut() != "" && !request.Supersede {
 		aborted, err := s.Client.AbortRollout(ctx, c.gallery, c.definition, c.name, client.Precondition{})
 		if err != nil {
 			return err
@@ -107,6 +129,6 @@ func (ch *Channel) startRollout(ctx context.Context, s *session, c *Change, unch
 		}
 		unchanged.IfMatch = set.ETag
 	}
-	_, err := s.Client.StartRollout(ctx, c.gallery, c.definition, c.name, ch.rolloutRequest(), unchanged)
+	_, err := s.Client.StartRollout(ctx, c.gallery, c.definition, c.name, request, unchanged)
 	return err
 }

@@ -49,6 +49,13 @@ func TestDeclaredWaves(t *testing.T) {
 	}
 	c.apply(stableInWaves("1.1.0"), false)
 	expect("1.3.0", "1.1.0", v1.RolloutRunning)
+
+	c.apply(debian("channels: {stable: {version: 1.0.0, waves: [100%], deadline: 2h}}"), false)
+	if r, _ := c.Client.WaveRollout(ctx, "prod", "debian", "stable"); r.Deadline != "2h" {
+		t.Errorf("got %+v", r)
+	}
+	contains(t, describe(c.apply(stableInWaves("1.1.0"), false)), "failed its rollout") // superseded, so it starts again
+	expect("1.3.0", "1.1.0", v1.RolloutRunning)
 }
 
 func TestInvalidWaves(t *testing.T) {

@@ -86,7 +86,8 @@ func TestRoundTrip(t *testing.T) {
 // leftOutRows lists the tables that an export omits, by reason. docs/reference/gallery-file.md tells users the same.
 var leftOutRows = map[string]string{
 	"content and its state": "ImageVersion DeletedVersion Disk Replica Snapshot Signature Upload Repository Tombstone " +
-		"FeedDigests BuildHistory Moderation Downloads HostStatus BootHint RevokedContent Rollout RolloutMember LeaseHistory",
+		"FeedDigests BuildHistory Moderation Downloads HostStatus BootHint RevokedContent Rollout RolloutMember LeaseHistory " +
+		"RolloutOutcome",
 	"credentials": "AccessToken JoinToken SigningKey DownloadURL Host HostJoinToken",
 	"settings of the cluster's operator": "Cluster Region Store Node Tenant Subscription Issuer Limit Distance Quota " +
 		"PriceTable RegionAccess DiagnosticSetting",

@@ -8,6 +8,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/feature"
+	"loggia/internal/hostreport"
 )
 
 // maxEventError is the number of bytes that an event keeps of an error.
@@ -50,6 +51,9 @@ func addChanges(tx *state.Tx, row, old *gallery.HostStatus) {
 			addEvent(tx, row, gallery.HostEvent{Kind: "switched", Follow: now.Follow, Version: now.Current})
 		}
 		if now.Error != "" && (was.Error == "" || was.Target != now.Target || row.Agent.Retry != old.Agent.Retry) {
+			if apply.Knows(tx.View, feature.RolloutEvidence) {
+				now.Error = hostreport.Shorten(now.Error, maxEventError)
+			}
 			addEvent(tx, row, gallery.HostEvent{Kind: "failed", Follow: now.Follow, Version: now.Target,
 				Error: strings.ToValidUTF8(now.Error[:min(len(now.Error), maxEventError)], "")})
 		}

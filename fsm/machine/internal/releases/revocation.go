@@ -57,7 +57,7 @@ func SetRevocation(tx *state.Tx, ref gallery.VersionRef, r *gallery.Revocation) 
 	putModeration(tx, &row)
 }
 
-// recordOnChannels adds to the history of each channel that has the version.
+// recordOnChannels adds to the history of each channel that has the version. For a revocation, it also chooses the fallback.
 func recordOnChannels(e *apply.Entry, ref gallery.VersionRef, action gallery.ChannelAction) {
 	for _, old := range e.Channels(ref.ImageRef) {
 		regions := e.ChannelRegions(old, ref.Version)
@@ -68,6 +68,10 @@ func recordOnChannels(e *apply.Entry, ref gallery.VersionRef, action gallery.Cha
 			regions = nil
 		}
 		row := *old
+		if action == gallery.ChannelActionRevoke && e.Knows(feature.RolloutEvidence) {
+			// The order is stored, so that neither a later rollout nor the deletion of the revoked version moves the channel.
+			changeStacks(&row, nil, func(stack channelStack) channelStack { return state.Rollouts(e.View).FallbackOrder(stack, ref) })
+		}
 		recordChannelMove(e, &row, action, ref.Version, regions)
 		putChannel(e, &row)
 	}

@@ -3,12 +3,14 @@ package releases
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/apply"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 )
 
 func rolloutStart(e *apply.Entry, c *command.RolloutStart) (*apply.None, error) {
@@ -17,6 +19,11 @@ func rolloutStart(e *apply.Entry, c *command.RolloutStart) (*apply.None, error) 
 	if err != nil {
 		return nil, err
 	}
+	if last := state.Rollouts(e.View).Of(r.Image, r.Channel); last.Active() {
+		e.AddNote(fmt.Sprintf("supersedes %s", last.Version))
+		stopRollout(e.Tx, *last, gallery.RolloutAborted, gallery.RolloutByMove)
+	}
+	setBusy(e, r, true)
 	r.ID, r.Waves, r.Created, r.CreatedBy = e.Index(), []gallery.WaveRecord{{}}, e.Now(), e.Principal
 	fillWave(e, r, hosts)
 	putRollout(e.Tx, r)
@@ -35,11 +42,14 @@ func PlanRollout(view *state.View, c *command.RolloutStart) (*gallery.Rollout, [
 	if err := checkRolloutVersion(view, channel, r.Version, hosts); err != nil {
 		return nil, nil, apply.WithResource(err, r.String())
 	}
-	if last := state.Rollouts(view).Of(r.Image, r.Channel); last.Active() {
+	if last := state.Rollouts(view).Of(r.Image, r.Channel); last.Active() && !c.Supersede {
 		return nil, nil, apply.Fail(gallery.ErrConflict, r.String(),
 			"the rollout of %s is %s, and a channel has one at a time; let it end, or run loggia rollout abort", last.Version, last.State)
 	} else if last != nil {
-		r.Aborted = without(last.Aborted, r.Version)
+		if r.Aborted = last.Aborted; last.Active() && last.Cause.IsFailure() {
+			r.Aborted = withAbort(last)
+		}
+		r.Aborted = without(r.Aborted, r.Version)
 	}
 	return r, hosts, nil
 }
@@ -78,11 +88,31 @@ func fillWave(e *apply.Entry, r *gallery.Rollout, hosts []state.RolloutHost) boo
 	}
 	for _, h := range added {
 		state.Put(e.Tx, h.Member)
+		retryEarlierFailure(e, r, h)
 	}
 	r.Waves[wave].Started = e.Now()
 	r.Waves[wave].Hosts += len(added)
 	e.AddNote(fmt.Sprintf("wave %d (%s), hosts: %d", wave+1, r.Plan.Waves[wave], len(added)))
 	return true
+}
+
+// retryEarlierFailure keeps an error from before a member's wave from counting: until its agent has acknowledged the retry,
+// the host is updating. The error of an attempt at the version may still be on its way.
+func retryEarlierFailure(e *apply.Entry, r *gallery.Rollout, h state.RolloutHost) {
+	if e.Knows(feature.RolloutEvidence) && slices.ContainsFunc(h.Status.Images, func(i gallery.HostImage) bool {
+		return (i.Error != "" || i.Target == r.Version.String()) && strings.EqualFold(i.Follow, r.String())
+	}) {
+		host := *h.Host
+		host.Retry = e.Index()
+		state.Put(e.Tx, &host)
+	}
+}
+
+// setBusy starts or stops the clock of the current wave.
+func setBusy(e *apply.Entry, r *gallery.Rollout, busy bool) {
+	if r.Busy, r.BusySince = r.BusyFor(e.Time), (time.Time{}); busy && e.Knows(feature.RolloutEvidence) {
+		r.BusySince = e.Time.UTC()
+	}
 }
 
 // rolloutToChange returns a copy of a rollout, which must be in one of the given states.
@@ -109,7 +139,8 @@ func rolloutAdvance(e *apply.Entry, c *command.RolloutAdvance) (*apply.None, err
 		return nil, err
 	}
 	e.AddNote(fmt.Sprintf("rollout of %s", r.Version))
-	r.SoakEnd = time.Time{}
+	setBusy(e, r, true)
+	r.SoakEnd, r.Busy = time.Time{}, 0
 	hosts, _ := state.Rollouts(e.View).Hosts(r)
 	inWave := !slices.ContainsFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil })
 	if inWave {
@@ -130,7 +161,11 @@ func rolloutAdvance(e *apply.Entry, c *command.RolloutAdvance) (*apply.None, err
 }
 
 func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, error) {
-	r, err := rolloutToChange(e.View, c.Of, gallery.RolloutRunning)
+	states := []gallery.RolloutState{gallery.RolloutRunning}
+	if e.Knows(feature.RolloutEvidence) {
+		states = append(states, gallery.RolloutHalted)
+	}
+	r, err := rolloutToChange(e.View, c.Of, states...)
 	if err != nil {
 		return nil, err
 	}
@@ -146,6 +181,7 @@ func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, e
 			}
 		}
 	}
+	setBusy(e, r, c.Busy)
 	if !c.Soaking {
 		r.SoakEnd = time.Time{}
 	} else if r.SoakEnd.IsZero() {
@@ -160,6 +196,10 @@ func rolloutStop(e *apply.Entry, c *command.RolloutStop) (*apply.None, error) {
 	if err == nil && (r.State == gallery.RolloutRunning || r.Active() && c.State == gallery.RolloutAborted) {
 		e.AddNote(fmt.Sprintf("rollout of %s %s (%s)", r.Version, c.State, c.Cause))
 		r.Refusal = c.Refusal
+		if c.State == gallery.RolloutHalted && e.Event != nil && e.Knows(feature.RolloutEvidence) {
+			e.Event.Operation = strings.TrimSuffix(e.Event.Operation, "write") + "halt/action"
+		}
+		setBusy(e, r, false)
 		stopRollout(e.Tx, *r, c.State, c.Cause)
 	}
 	return nil, err
@@ -183,6 +223,9 @@ func rolloutResume(e *apply.Entry, c *command.RolloutResume) (*apply.None, error
 		e.AddNote(fmt.Sprintf("max failed %d", r.Plan.MaxFailed))
 	}
 	if r.State != gallery.RolloutRunning {
+		if setBusy(e, r, true); r.Cause != gallery.RolloutByRequest {
+			r.Busy = 0
+		}
 		r.State, r.Cause, r.Refusal, r.Resumed = gallery.RolloutRunning, "", "", e.Index()
 	}
 	putRollout(e.Tx, r)
@@ -192,14 +235,38 @@ func rolloutResume(e *apply.Entry, c *command.RolloutResume) (*apply.None, error
 // stopRollout stores a rollout in a state other than running. A soak starts again after that, since nobody has counted
 // failures meanwhile.
 func stopRollout(tx *state.Tx, r gallery.Rollout, to gallery.RolloutState, cause gallery.RolloutCause) {
-	r.State, r.Cause, r.SoakEnd = to, cause, time.Time{}
+	r.State, r.Cause, r.SoakEnd, r.BusySince = to, cause, time.Time{}, time.Time{}
+	if apply.Knows(tx.View, feature.RolloutEvidence) {
+		recordOutcome(tx, &r)
+	}
 	if to == gallery.RolloutAborted {
-		r.Aborted = append([]gallery.Version{r.Version}, r.Aborted[:min(len(r.Aborted), gallery.MaxChannelDepth-1)]...)
+		r.Aborted = withAbort(&r)
 	}
 	if !r.Active() {
 		dropMembers(tx, &r)
 	}
 	putRollout(tx, &r)
+}
+
+// withAbort returns Aborted with the rollout's own version.
+func withAbort(r *gallery.Rollout) []gallery.Version {
+	return append([]gallery.Version{r.Version}, r.Aborted[:min(len(r.Aborted), gallery.MaxChannelDepth-1)]...)
+}
+
+// recordOutcome stores what a rollout that is stopping has shown about its version, and whom it has left out.
+func recordOutcome(tx *state.Tx, r *gallery.Rollout) {
+	rollouts := state.Rollouts(tx.View)
+	outcome := rollouts.Outcome(gallery.VersionRef{ImageRef: r.Image, Version: r.Version})
+	if outcome.Passed = rollouts.Passed(outcome.Version); r.Cause.IsFailure() {
+		outcome.FailedOn = r.Channel
+	} else if r.State == gallery.RolloutCompleted && outcome.FailedOn == r.Channel {
+		outcome.FailedOn = ""
+	}
+	state.Put(tx, &outcome)
+	if !r.Active() {
+		hosts, pinned := rollouts.Hosts(r)
+		r.InNoWave = pinned + len(slices.DeleteFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil }))
+	}
 }
 
 func putRollout(tx *state.Tx, r *gallery.Rollout) {
@@ -227,7 +294,7 @@ func abortRollout(e *apply.Entry, r *gallery.Rollout, cause gallery.RolloutCause
 	return r.Active()
 }
 
-// DropFromRollouts runs after a version was deleted or purged. An abort is remembered while the version can be restored.
+// DropFromRollouts runs after a version was deleted or purged. Its abort and outcome stay while it can be restored.
 func DropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
 	for _, r := range state.Rollouts(tx.View).OfImage(ref.ImageRef) {
 		if r.Active() && r.Version == ref.Version {
@@ -236,6 +303,9 @@ func DropFromRollouts(tx *state.Tx, ref gallery.VersionRef) {
 		if tx.DeletedVersion(ref) == nil {
 			forgetAbort(tx, r.Image, r.Channel, ref.Version)
 		}
+	}
+	if tx.DeletedVersion(ref) == nil {
+		state.Delete(tx, &gallery.RolloutOutcome{Version: ref})
 	}
 }
 
