@@ -55,21 +55,24 @@ interface HostEvent { time: string; kind: string; follow?: string; version?: str
 interface HostImage {
   follow: string; driver: string; state: string; current?: string; wanted?: string; versions?: { version: string; withdrawn?: boolean }[];
   obstacle?: string; revoked?: string[]; error?: string; lastError?: string; errorTime?: string; pinned?: boolean; wave?: number; window?: string;
+  halted?: boolean; errorCode?: string; check?: string;
 }
 interface HostList { value: Host[] | null; next?: string; counts: HostCounts }
 interface HostCounts {
   total: number; new: number; offline: number; failed: number; updating: number; ready: number;
   offlineReady: number; revoked: number; duplicate: number; pinned?: number;
 }
-interface Holders { hosts: number; current?: number; offline?: number; failed?: number }
+interface Holders { hosts: number; current?: number; offline?: number; failed?: number; passed?: number; warning?: string }
 interface Rollout { follow: string; counts: HostCounts; waves?: RolloutRef }
 interface RolloutRef { id: string; version: string; state: string }
 interface WaveRollout extends RolloutRef {
   channel: string; note?: string; maxFailed: number; soak?: string; onFailure: string; wave: number; waves: Wave[]; soakEnd?: string;
   failed: number; failures?: { host: string; reason: string }[]; offline?: number; pinned?: number;
-  started: string; startedBy?: string; updated: string; etag: string;
+  started: string; startedBy?: string; updated: string; etag: string; deadline?: string; warnings?: string[]; inNoWave?: number;
 }
-interface Wave { selects: string; state: string; started?: string; hosts: number; ready: number; updating: number; failed: number; names?: string[] }
+interface Wave {
+  selects: string; state: string; started?: string; hosts: number; ready: number; updating: number; failed: number; recovered?: number; names?: string[];
+}
 
 interface Identity { name: string; kind: string; region: string; subscription?: string }
 interface Subscription { subscriptionId: string; displayName: string }
@@ -126,6 +129,7 @@ interface RetentionDecision { version: string; action: string; reason: string; b
 
 interface Channel {
   gallery: string; image: string; name: string; regions: ChannelRegion[]; requiredKey?: string; updated: string; etag: string; rollout?: RolloutRef;
+  undoneRollout?: string;
 }
 interface ChannelRegion { name: string; version?: string; pending?: string; previous?: string; notTargeted?: boolean; revoked?: string }
 interface ChannelMove { action: string; version: string; regions?: string[]; time: string; by?: string }

@@ -22,6 +22,7 @@ const ROUTES = [
   [/^galleries\/([^/]+)\/images\/([^/]+)\/policies$/, () => import('./views/policies.js')],
   [/^galleries\/([^/]+)\/images\/([^/]+)\/versions\/([^/]+)$/, () => import('./views/version.js')],
   [/^galleries\/([^/]+)\/images\/([^/]+)\/channels\/([^/]+)\/rollout$/, () => import('./views/rollout.js')],
+  [/^rollouts$/, () => import('./views/rollouts.js')],
   [/^hosts$/, () => import('./views/hosts.js')],
   [/^hosts\/([^/]+)$/, () => import('./views/host.js')],
   [/^cluster$/, () => import('./views/cluster.js')],

@@ -128,10 +128,11 @@ story('hosts', () => cluster.start(), () => {
     await tick('in waves');
     await dialog().getByLabel('Waves', { exact: true }).fill('ring=first,100%');
     await see('zurich-1, zurich-2', row('ring=first', dialog()));
+    await see('no host of the first wave reports a check', dialog());
     await check('promote-waves');
     assert.equal(await submit({ Soak: '1d' }), `loggia rollout start ${EDGE} 2.0.0 --waves=ring=first,100% --soak=1d`);
     await see('Running in wave 1 of 2');
-    await Promise.all([{ window: '01:00-05:00 CET' }, { error: HOSTILE }].map((more, i) =>
+    await Promise.all([{ window: '01:00-05:00 CET' }, { error: `booting | ${HOSTILE}`, errorCode: 'check' }].map((more, i) =>
       report(tokens[i], ['1.0.0'], { follow: EDGE, target: '2.0.0', ...more })));
     while ((await cluster.api('GET', ROLLOUT)).state !== 'halted') await page.waitForTimeout(100);
     await follow('Hosts');
@@ -142,6 +143,14 @@ story('hosts', () => cluster.start(), () => {
     assert.equal(await page.getByText(/rollout of .* is halted/).count(), 1);
     await follow(`The rollout of 2.0.0 to ${EDGE} is halted`);
     await see(HOSTILE, table('Failures'));
+    assert.equal(await table('Failures').locator('pre').textContent(), `booting\n${HOSTILE}`);
+    await follow('Activity');
+    await see('Rollout halted');
+    await follow('Rollouts');
+    await see('Halted', table('Rollouts'));
+    await check('rollouts');
+    await follow(EDGE);
+    await table('Failures').waitFor();
     await check('rollout');
     await press('Resume');
     await see('cannot resume with this limit', dialog());

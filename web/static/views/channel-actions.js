@@ -8,7 +8,7 @@ import { namePicker, pickedNames } from '../lib/pickers.js';
 import { resourcePath } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { detail, notice, prose, table, time } from '../lib/widgets.js';
-import { failingHostsNotice } from './holders.js';
+import { hostResults } from './holders.js';
 import { abort, abortNotice, previewWaves, start, startCommand, waveFields } from './rollout-actions.js';
 
 /** @param {{gallery: string, image: string, name: string}} channel */
@@ -47,7 +47,7 @@ export async function promote(gallery, image, version, name) {
     command: (values) => (values.inWaves ? startCommand(named(values.name), values) : cli('channel', 'set', named(values.name),
       values.version || 'VERSION', regionsFlag(pickedNames(regions, values)), values.key && '--require-key=key.pub')),
     preview: async (values) => h('div.stack', {},
-      await failingHostsNotice({ gallery, image, name: values.version }),
+      !values.inWaves && await hostResults({ gallery, image, name: values.version }),
       values.inWaves ? await previewWaves(named(values.name), values) : [
         abortNotice(find(values.name), `Hosts get ${values.version} without waves, wherever the channel moves.`),
         channels.length > 0 && !find(values.name) && notice('warn', `${values.name} is a new channel`,
@@ -108,6 +108,8 @@ export function rollBack(channel) {
     verb: 'Roll back',
     danger: true,
     fields: [
+      channel.undoneRollout && notice('warn', `The rollout of ${channel.undoneRollout} is already aborted`,
+        'A rollback also takes the version before it off the channel.'),
       notice('info', 'One step back means', [...new Set(steps)].map((step) =>
         h('div', {}, `${step} in ${nameList(regions.filter((_, i) => steps[i] === step))}`))),
       fieldset('Regions', 'With none selected, the channel moves back wherever it points to the version that was promoted last.',

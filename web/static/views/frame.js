@@ -10,6 +10,7 @@ import { button, errorNotice, notice } from '../lib/widgets.js';
 const SECTIONS = [
   { path: '', label: 'Overview', icon: 'M4 4h6v8H4zM14 4h6v4h-6zM4 16h6v4H4zM14 12h6v8h-6z' },
   { path: 'galleries', label: 'Galleries', icon: 'M12 3l9 5-9 5-9-5zM3 12l9 5 9-5M3 16l9 5 9-5' },
+  { path: 'rollouts', label: 'Rollouts', icon: 'M3 19h6v-5h6V9h6V4' },
   { path: 'hosts', label: 'Hosts', icon: 'M4 4h16v7H4zM4 13h16v7H4zM7 7.5h2M7 16.5h2' },
   { path: 'catalog', label: 'Catalog', icon: 'M3 12a9 9 0 1018 0 9 9 0 10-18 0h18M12 3c-5 5-5 13 0 18 5-5 5-13 0-18' },
   { path: 'activity', label: 'Activity', icon: 'M3 12h4l3-8 4 16 3-8h4' },
@@ -52,7 +53,8 @@ function searchForm() {
 
 /** @param {Child} content */
 export function frame(content) {
-  const section = location.pathname.match(`^/ui/${SHARED_GALLERY}`) ? 'catalog' : location.pathname.split('/')[2];
+  const parts = location.pathname.split('/');
+  const section = location.pathname.match(`^/ui/${SHARED_GALLERY}`) ? 'catalog' : parts[8] === 'rollout' ? 'rollouts' : parts[2];
   const subscriptions = select({ onchange: (event) => navigate(href(`/${section}`, { subscription: valueOf(event.target) })) },
     session.subscriptions.map((s) => [s.subscriptionId, s.displayName]), param('subscription'));
   const themes = select({ 'aria-label': 'Theme', onchange: (event) => applyTheme(valueOf(event.target)) },

@@ -34,8 +34,12 @@ export async function selectionHoldersNotice({ gallery, name }, versions) {
 }
 
 /** Not everyone who sees a version may count its hosts. @param {{gallery: string, image: string, name: string}} version */
-export async function failingHostsNotice({ gallery, image, name }) {
-  const { failed = 0 } = await holders(gallery, image, name).catch(() => ({ failed: 0 }));
-  return failed > 0 && notice('bad', `${name} fails on ${count(failed, 'host')}`,
-    link(href('/hosts', { image: `${gallery}/${image}`, state: 'failed' }), 'Show the failed hosts'));
+export async function hostResults({ gallery, image, name }) {
+  /** @type {Holders} */
+  const { failed = 0, passed = 0, warning } = await holders(gallery, image, name).catch(() => ({ hosts: 0 }));
+  return [
+    (warning || failed > 0) && notice('bad', failed ? `${name} fails on ${count(failed, 'host')}` : `The rollout of ${name} has failed`,
+      h('div', {}, warning), failed > 0 && link(href('/hosts', { image: `${gallery}/${image}`, state: 'failed' }), 'Show the failed hosts')),
+    passed > 0 && notice('info', `${name} has passed a check on ${count(passed, 'host')}`),
+  ];
 }

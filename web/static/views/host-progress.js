@@ -6,7 +6,7 @@ import { bar, detail, link } from '../lib/widgets.js';
 
 /** The states of hosts, rollouts and waves. @type {Record<string, Tone>} */
 const TONES = {
-  failed: 'bad', halted: 'bad', aborted: 'bad', paused: 'warn', waiting: 'warn',
+  failed: 'bad', halted: 'bad', aborted: 'bad', paused: 'warn', waiting: 'warn', stuck: 'warn',
   updating: 'info', running: 'info', soaking: 'info', ready: 'ok', done: 'ok', completed: 'ok',
 };
 
@@ -15,6 +15,19 @@ export const toneOf = (state) => TONES[state] ?? 'plain';
 
 /** @param {string} state */
 export const stateView = (state) => h(`span.state.${toneOf(state)}`, {}, state[0].toUpperCase() + state.slice(1));
+
+/** @param {string} state of a host, or of one of its images @param {HostImage[]} [images] */
+export const hostStateView = (state, images = []) =>
+  (state === 'ready' && images.some(({ halted }) => halted) ? h('span.state.warn', {}, 'On a halted version') : stateView(state));
+
+/** Agents put a bar between the lines of a check’s output. @param {string} error */
+export const errorLines = (error) => error.split(' | ');
+
+/** The last line is a check’s verdict. @param {string} error */
+export function errorLog(error, failing = true) {
+  const lines = errorLines(error);
+  return h('pre.log', {}, h('code', {}, lines.slice(0, -1).map((line) => `${line}\n`), h(failing ? 'span.failure' : 'span', {}, lines.at(-1))));
+}
 
 /** @param {string} channel GALLERY/IMAGE/CHANNEL @param {RolloutRef} [rollout] @param {Params} [params] */
 export const rolloutLink = (channel, rollout, params) => rollout &&
@@ -35,7 +48,7 @@ export function rolloutView(rollout, params) {
     .map((state) => (state === 'updating' && rollout.waves
       ? link(href(rolloutPath(image), params), `${number(counts.updating)} to go`)
       : h(state === 'failed' ? 'a.failure' : 'a', { href: hostsAddress({ ...params, image, state }) }, `${number(counts[state] ?? 0)} ${state}`)));
-  const tone = counts.failed ? 'bad' : counts.updating ? 'info' : counts.ready ? 'ok' : 'plain';
+  const tone = counts.failed || rollout.waves?.state === 'halted' ? 'bad' : counts.updating ? 'info' : counts.ready ? 'ok' : 'plain';
   return h('div.progress', {},
     h(`span.state.${tone}`, {}, link(hostsAddress({ ...params, image }), `${number(counts.ready)} of ${count(counts.total, 'host')} ready`)),
     bar(tone, `Hosts that are ready on ${image}`, counts.ready / counts.total),

@@ -5,7 +5,7 @@ import { permissions } from '../lib/permissions.js';
 import { hostPath, href, param, resourcePath, rolloutPath } from '../lib/route.js';
 import { badge, button, card, detail, empty, facts, failuresFirst, heading, link, notice, prose, table, time } from '../lib/widgets.js';
 import { editLabels, HOSTS, pin, remove, retry, unpin } from './host-actions.js';
-import { stateView } from './host-progress.js';
+import { errorLog, hostStateView, stateView } from './host-progress.js';
 import { labelLinks, lastContact } from './hosts.js';
 
 /** @param {string} scope */
@@ -29,12 +29,12 @@ export default async function hostView(name) {
       revoked.length > 0 && notice('bad', `This host holds the revoked ${[...new Set(revoked)].join(', ')}`,
         host.state === 'offline' ? 'Its agent withdraws revoked versions when it reconnects.' : 'Its agent has not withdrawn it yet.'),
       host.duplicate && notice('warn', 'Several machines use this host’s credential',
-        'Their reports overwrite each other. Add a host for each machine, and replace this credential.'),
+        'The page shows the report of one, and the failures of all. Add a host for each machine, and replace this credential.'),
       host.lapsed && notice('warn', `This host can no longer read ${host.lapsed.map(scopeName).join(', ')}`,
         'The gallery or image was deleted, or is no longer shared. If it is back, set the host’s scope again.'),
       host.state === 'offline' && notice('plain', 'This host is offline', 'It keeps its images. The page shows its last report.'),
       facts({
-        'State': stateView(host.state),
+        'State': hostStateView(host.state, images),
         'Last contact': lastContact(host),
         'Region': host.region,
         'Host name': host.hostname,
@@ -60,18 +60,19 @@ function imageRow(report) {
   const held = versions.toSorted((a, b) => b.version.localeCompare(a.version, 'en', { numeric: true }));
   return [
     [prose(link(href(image === '*' ? resourcePath(gallery) : resourcePath(gallery, image)), displayPath(follow.split('/')))), detail(`Driver: ${driver}`)],
-    [stateView(state), wanted !== current && detail(wanted ? `Wants ${wanted}` : 'No version to install'),
+    [hostStateView(state, [report]), wanted !== current && detail(wanted ? `Wants ${wanted}` : 'No version to install'),
       report.pinned && h('div', {}, badge('warn', 'pinned')),
       report.wave && detail(link(href(rolloutPath(follow)), `In wave ${report.wave}`)),
       report.window && detail(`Waits for its download window, ${report.window}`),
       obstacle && h('div.prose.failure', {}, obstacle)],
     held.length
       ? held.map(({ version, withdrawn }) => h('div.prose.wrap', {}, link(href(resourcePath(gallery, image, version)), version),
-        version === current && badge('ok', 'current'), revoked.includes(version) && badge('bad', 'revoked'),
+        version === current && badge(report.halted ? 'warn' : 'ok', 'current'),
+        version === current && report.check === 'passed' && badge('plain', 'check passed'), revoked.includes(version) && badge('bad', 'revoked'),
         withdrawn && badge('plain', 'withdrawn')))
       : detail('None'),
     error || lastError
-      ? [h(error ? 'div.prose.failure' : 'div.prose', {}, error ?? lastError),
+      ? [errorLog(error ?? lastError ?? '', Boolean(error)),
         detail(error ? 'Failing' : 'Resolved', errorTime && [error ? ' since ' : '. It first failed ', time(errorTime)])]
       : detail('None'),
   ];

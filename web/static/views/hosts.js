@@ -7,7 +7,7 @@ import { hostPath, href, param, withParams } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, copyable, detail, empty, heading, link, notAllowed, notice, prose, table, tiles } from '../lib/widgets.js';
 import { addHost, HOSTS } from './host-actions.js';
-import { stateView } from './host-progress.js';
+import { errorLines, hostStateView } from './host-progress.js';
 
 const PAGE_SIZE = 25;
 const MAX_ROW_IMAGES = 3;
@@ -130,17 +130,24 @@ function hostRow(host) {
   const urgency = (/** @type {HostImage} */ { follow, state, revoked }) =>
     4 * Number(`${follow}/`.startsWith(`${param('image').replace(/\/[\d.]+$/, '')}/`)) + 2 * Number(state === 'failed') + Number(Boolean(revoked));
   const images = (host.images ?? []).toSorted((a, b) => urgency(b) - urgency(a));
-  const error = images.map((image) => image.obstacle ?? image.error).find(Boolean) ?? '';
+  const error = images.map(shortError).find(Boolean);
   return [
     [prose(host.etag ? link(href(hostPath(host.name)), host.name) : host.name),
       labels.length > 0 && h('div.prose', {}, labels.slice(0, MAX_ROW_LABELS), labels.length > MAX_ROW_LABELS &&
         h('span.detail', {}, `+${labels.length - MAX_ROW_LABELS}`))],
-    [stateView(host.state), host.duplicate && h('div', {}, badge('warn', 'duplicate credential')),
-      error && detail(error.length > MAX_ROW_ERROR ? `${error.slice(0, MAX_ROW_ERROR)}…` : error)],
+    [hostStateView(host.state, images), host.duplicate && h('div', {}, badge('warn', 'duplicate credential')),
+      error && detail(error)],
     [images.slice(0, MAX_ROW_IMAGES).map(imageLine), !images.length && detail('None reported'),
       images.length > MAX_ROW_IMAGES && detail(`and ${images.length - MAX_ROW_IMAGES} more`)],
     [lastContact(host), host.region && detail(`in ${host.region}`)],
   ];
+}
+
+/** Keeps the end, which says most. @param {HostImage} image */
+function shortError({ obstacle, error = '', errorCode }) {
+  if (errorCode === 'check' && !obstacle) return errorLines(error).at(-1);
+  const text = obstacle ?? error;
+  return text.length > MAX_ROW_ERROR ? `${text.slice(0, MAX_ROW_ERROR / 2)} … ${text.slice(-MAX_ROW_ERROR / 2)}` : text;
 }
 
 /** @param {HostImage} image */

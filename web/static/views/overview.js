@@ -23,7 +23,7 @@ export default async function overview() {
   const linkedMirrors = attention.failingMirrors.rows.map(({ names }) => names.join('/'));
   const notLinked = (/** @type {Problem} */ { check, subject }) =>
     !['latest', 'hosts'].includes(check) && !(check === 'mirror' && linkedMirrors.includes(subject)) &&
-    !(check === 'rollout' && attention.stoppedRollouts.rows.some(({ channel }) => channel === subject));
+    !(['rollout', 'rollout-stuck'].includes(check) && attention.stoppedRollouts.rows.some(({ channel }) => channel === subject));
   return {
     title: 'Overview',
     refreshSeconds: refreshSecondsFor(attention.transfers.rows.flatMap((version) => version.cells)),
@@ -40,10 +40,11 @@ export default async function overview() {
 }
 
 /** Leaves out what the user may not count. @param {Attention} attention @param {Status} [cluster] */
-function topRow({ allHosts: { total, failed, revoked }, hosts = [] }, cluster) {
+function topRow({ allHosts: { total, failed, revoked }, hosts = [], stoppedRollouts }, cluster) {
   const value = (/** @type {number} */ n, /** @type {string} */ address) => (n ? h('a.failure', { href: address }, number(n)) : '0');
+  const halted = stoppedRollouts.rows.find(({ state }) => state === 'halted'); // its failed hosts have no entry of their own
   const firstWith = (/** @type {'failed' | 'revoked'} */ state) =>
-    hostsAddress({ state, subscription: hosts.find(({ image, counts }) => !image && counts[state])?.subscription });
+    hostsAddress({ state, subscription: (hosts.find(({ image, counts }) => !image && counts[state]) ?? halted)?.subscription });
   const stores = cluster?.regions.flatMap((region) => region.stores);
   const among = `of ${count(total, 'host')} that you can read`;
   /** @type {Parameters<typeof tiles>} */

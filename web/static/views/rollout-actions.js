@@ -16,16 +16,17 @@ const maxFailedField = (value) => textField('Hosts that may fail', 'maxFailed', 
 export const waveFields = () => fieldset('Rollout', 'A wave is a label or a cumulative percentage. The channel moves after the last, which is 100%.',
   textField('Waves', 'waves', { value: '10%,100%', pattern: '(.*,)?\\s*100%\\s*', title: 'Such as ring=canary,10%,100%' }),
   fieldRow(periodField('Soak after each wave', 'soak', { placeholder: 'None' }), maxFailedField(0),
-    selectField('If more fail', 'onFailure', [['halt', 'Halt'], ['abort', 'Abort']])));
+    selectField('If more fail', 'onFailure', [['halt', 'Halt'], ['abort', 'Abort']])),
+  periodField('Deadline of each wave', 'deadline', { placeholder: 'None' }));
 
 /** @param {string} channel GALLERY/IMAGE/CHANNEL @param {Values} values */
-export const startCommand = (channel, { version, waves, maxFailed, soak, onFailure }) =>
+export const startCommand = (channel, { version, waves, maxFailed, soak, deadline, onFailure }) =>
   cli('rollout', 'start', channel, version || 'VERSION', `--waves=${waves}`, Number(maxFailed) > 0 && `--max-failed=${Number(maxFailed)}`,
-    soak && `--soak=${soak}`, onFailure === 'abort' && '--on-failure=abort');
+    soak && `--soak=${soak}`, deadline && `--deadline=${deadline}`, onFailure === 'abort' && '--on-failure=abort');
 
 /** @param {Values} values */
-const startRequest = ({ version, waves, maxFailed, soak, onFailure }) =>
-  ({ version, waves: waves.split(','), maxFailed: Number(maxFailed), soak, onFailure });
+const startRequest = ({ version, waves, maxFailed, soak, deadline, onFailure }) =>
+  ({ version, waves: waves.split(','), maxFailed: Number(maxFailed), soak, deadline: deadline || undefined, onFailure });
 
 /** @param {string} channel @param {Values} values */
 export async function previewWaves(channel, values) {
@@ -33,6 +34,7 @@ export async function previewWaves(channel, values) {
   const plan = await v1(rolloutPath(channel), { method: 'POST', body: { ...startRequest(values), dryRun: true } });
   return [
     plan.note && notice('warn', 'The first wave is empty', `If you start the rollout, ${plan.note}.`),
+    warningNotices(plan),
     table('Planned waves', ['Wave', 'Adds', 'Hosts'], plan.waves.map(({ selects, hosts, names = [] }, i) =>
       [prose(`${i + 1}. ${selects}`), count(hosts, 'host'), prose(nameList(names.slice(0, 3)), hosts > 3 && ` and ${number(hosts - 3)} more`)])),
     outsideWaves(plan),
@@ -40,8 +42,13 @@ export async function previewWaves(channel, values) {
 }
 
 /** @param {WaveRollout} rollout */
-export const outsideWaves = ({ offline = 0, pinned = 0 }) => offline + pinned > 0 && h('p.hint', {},
-  `In no wave: ${[offline && count(offline, 'offline host'), pinned && count(pinned, 'pinned host')].filter(Boolean).join(' and ')}.`);
+export const warningNotices = ({ warnings = [] }) => warnings.map((text) => notice('warn', 'Warning', text));
+
+/** @param {WaveRollout} rollout */
+export function outsideWaves({ offline, pinned, inNoWave }) {
+  const counts = [offline && count(offline, 'offline host'), pinned && count(pinned, 'pinned host'), inNoWave && count(inNoWave, 'host')];
+  return counts.some(Boolean) && h('p.hint', {}, `In no wave: ${counts.filter(Boolean).join(' and ')}.`);
+}
 
 /** @param {string} channel @param {Values} values @param {string} [etag] of the channel */
 export async function start(channel, values, etag) {
@@ -94,6 +101,7 @@ export function abort(channel, { id, version }, explanation) {
     title: `Abort the rollout of ${version} to ${channel}`,
     text: `The channel does not move. Hosts that have ${version} return to its version, without a download if they kept it.`,
     fields: explanation,
+    preview: () => v1(rolloutPath(channel)).then(warningNotices, () => []), // a failed read must not prevent an abort
     verb: 'Abort',
     danger: true,
     command: () => cli('rollout', 'abort', channel),

@@ -5,9 +5,9 @@ import { count, number } from '../lib/format.js';
 import { imageAction, permissions } from '../lib/permissions.js';
 import { hostPath, href, param, resourcePath, rolloutPath } from '../lib/route.js';
 import { bar, breadcrumbs, button, card, detail, facts, heading, link, notice, prose, table, time } from '../lib/widgets.js';
-import { hostsAddress, stateView, toneOf } from './host-progress.js';
+import { errorLog, hostsAddress, stateView, toneOf } from './host-progress.js';
 import { HOSTS } from './host-actions.js';
-import { abort, outsideWaves, pause, resume } from './rollout-actions.js';
+import { abort, outsideWaves, pause, resume, warningNotices } from './rollout-actions.js';
 
 const MAX_ROW_NAMES = 6;
 
@@ -31,17 +31,18 @@ export default async function rolloutPage(gallery, image, channel) {
         state === 'running' ? button('Pause', () => pause(rollout)) : button('Resume', () => resume(rollout), 'primary'),
         button('Abort', () => abort(rollout.channel, rollout), 'danger'),
       ]),
-      statusNotice(rollout),
+      statusNotice(rollout), warningNotices(rollout),
       facts({
         'Version': link(href(resourcePath(gallery, image, version)), version),
         'Failed hosts': h(failed ? 'span.failure' : 'span', {}, `${number(failed)}, with ${number(maxFailed)} allowed`),
         'If more fail': rollout.onFailure === 'abort' ? 'Abort' : 'Halt',
         'Soak after each wave': rollout.soak ?? 'None',
+        'Deadline of each wave': rollout.deadline,
         'Started': [time(rollout.started), rollout.startedBy && ` by ${rollout.startedBy}`],
         'Last change': time(rollout.updated),
       }),
       failures.length > 0 && card('Failures', failed > failures.length && detail(`The first ${failures.length} of ${number(failed)}`),
-        table('Failures', ['Host', 'First error'], failures.map(({ host, reason }) => [prose(hostLink(host)), h('div.prose.failure', {}, reason)]))),
+        table('Failures', ['Host', 'First error'], failures.map(({ host, reason }) => [prose(hostLink(host)), errorLog(reason)]))),
       card('Waves', (moves || readsHosts) && link(hostsAddress({ image: rollout.channel }), 'All hosts of the channel'),
         table('Waves', ['Wave', 'State', 'Progress', 'Hosts'], waves.map((wave, i) => [
           prose(`${i + 1}. ${wave.selects}`),
@@ -53,13 +54,13 @@ export default async function rolloutPage(gallery, image, channel) {
 }
 
 /** @param {WaveRollout} rollout */
-function statusNotice({ state, note, version, wave, waves, soakEnd }) {
+function statusNotice({ state, note, version, wave, waves, soakEnd, warnings }) {
   const position = `in wave ${wave} of ${waves.length}`;
   const [title, effect] = {
     running: [`Running ${position}`, `The channel moves to ${version} after the last wave. Until then, feeds and pulls get its present version.`],
     paused: [`Paused ${position}`, `No further host gets ${version}.`],
     halted: [`Halted ${position}`, `No further host gets ${version}. Remove the cause and resume, or abort.`],
-    aborted: [`Aborted ${position}`, 'Its hosts return to the version that the channel serves.'],
+    aborted: [`Aborted ${position}`, !warnings && 'Its hosts return to the version that the channel serves.'],
     completed: ['Completed', `The channel was moved to ${version}.`],
   }[state] ?? [state];
   const current = waves[wave - 1].state;
@@ -68,13 +69,14 @@ function statusNotice({ state, note, version, wave, waves, soakEnd }) {
 }
 
 /** A rollout that has ended keeps only its numbers of hosts and failures. @param {Wave} wave @param {boolean} active */
-function waveProgress({ selects, state, hosts, ready, updating, failed }, active) {
-  const failures = failed > 0 && h('span.failure', {}, `${number(failed)} failed`);
+function waveProgress({ selects, state, hosts, ready, updating, failed, recovered = 0 }, active) {
+  const failures = failed + recovered > 0 &&
+    h('span.failure', {}, `${number(failed + recovered)} failed`, recovered > 0 && ` (${number(recovered)} no longer)`);
   if (state === 'pending') return detail(`${count(hosts, 'host')} expected`);
   if (!active || !hosts) return [count(hosts, 'host'), detail(failures)];
   return h('div.progress', {}, `${number(ready)} of ${count(hosts, 'host')} ready`,
     bar(failed ? 'bad' : updating ? 'info' : 'ok', `Hosts that are ready in the wave ${selects}`, ready / hosts),
-    detail(failures, updating > 0 && `${failed ? ' · ' : ''}${number(updating)} updating`));
+    detail(failures, updating > 0 && `${failures ? ' · ' : ''}${number(updating)} updating`));
 }
 
 /** The node lists the failed hosts first. @param {Wave} wave @param {(name: string) => Child} hostLink */

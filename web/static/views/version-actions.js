@@ -80,9 +80,11 @@ function editVersion(version) {
   });
 }
 
-/** @param {{alias: string, version: string, regions: string[]}[]} all */
-const fallbackNotice = (all) => all.length > 0 &&
-  notice('info', all.map(({ alias, version, regions }) => `${alias} falls back to ${version} in ${regions.join(', ')}.`).join(' '));
+/** @param {{alias: string, version: string, regions: string[], warning?: string}[]} all */
+const fallbackNotice = (all) => all.length > 0 && [
+  notice('info', all.map(({ alias, version, regions }) => `${alias} falls back to ${version} in ${regions.join(', ')}.`).join(' ')),
+  all.map(({ warning }) => warning && notice('warn', 'Warning', warning)),
+];
 
 /** A role on the version alone does not read channels. @param {Version} version */
 async function abortedRollouts({ gallery, image, name }) {

@@ -9,7 +9,7 @@ import { cli } from '../lib/session.js';
 import {
   breadcrumbs, button, card, copyable, detail, empty, facts, heading, link, notice, prose, table, tags, tiles, time,
 } from '../lib/widgets.js';
-import { failingHostsNotice } from './holders.js';
+import { hostResults } from './holders.js';
 import { loadLocks, locksCard } from './locks.js';
 import { signaturesCard } from './signatures.js';
 import { createDownloadURL, versionActions } from './version-actions.js';
@@ -26,7 +26,7 @@ export default async function versionView(...names) {
   const [status, can, signatures, appActions] = await Promise.all([
     v1(`${path}/status`), permissions(version.id), v1List(`${path}/signatures`), version.application && v1(`${path}/actions`),
   ]);
-  const [locks, failingHosts] = await Promise.all([loadLocks(version.id, can), !version.application && failingHostsNotice(version)]);
+  const [locks, results] = await Promise.all([loadLocks(version.id, can), !version.application && hostResults(version)]);
   const replicas = status.regions.flatMap(({ region, replicas: all }) => all.map((replica) => ({ ...replica, region })));
   const importing = version.imports?.some((source) => !source.reason);
   return {
@@ -37,7 +37,7 @@ export default async function versionView(...names) {
       heading(`${version.image} ${version.name}`, badges(version, signatures, locks), versionActions(version, replicas, can)),
       version.revocation && notice('bad', 'This version is revoked', version.revocation.reason,
         detail(`By ${version.revocation.by ?? 'an owner'}, `, time(version.revocation.time), '. All downloads are refused; the data is kept.')),
-      failingHosts,
+      results,
       importing && notice('info', `A node in ${version.location} is downloading and decoding the image`, 'You can leave this page.'),
       status.lastError && notice('bad', `The import failed: ${status.lastError}`, 'Fix the source, then delete this version and import it again.'),
       version.quarantine && notice('bad', 'An operator has hidden this version from the community', version.quarantine.details),
