@@ -19,7 +19,7 @@ const released property = "channels serve the version that was released"
 
 func init() {
 	register(
-		operation{"move a channel", 4, with((*sim).setChannel, version.intact)},
+		operation{"move a channel", 4, with((*sim).setChannel, version.intact, func(v version) bool { return !v.unproven })},
 		operation{"release a new version", 6, with((*sim).releaseNewVersion)},
 		operation{"roll a channel back", 4, with((*sim).rollBackChannel)},
 		operation{"delete a channel", 1, with((*sim).deleteChannel)},

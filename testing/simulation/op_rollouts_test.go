@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -21,17 +22,21 @@ import (
 const (
 	wavesHold    property = "no host outside the started waves gets the version before the channel moves"
 	rolloutsStop property = "a rollout stops and ends as documented"
+	rolloutsEnd  property = "every rollout ends, is paused or halted, or is reported"
 )
 
 // rolloutSoak outlasts a mishap, so that the operation can act within a wave.
 const rolloutSoak = 90 * time.Second
 
-func init() { register(operation{"roll out in waves", 2, with((*sim).rollOut)}) }
+func init() {
+	register(operation{"roll out in waves", 2, with((*sim).rollOut)}, operation{"roll out to nobody", 1, with((*sim).stallRollout)})
+}
 
 // rollout is a release to hosts of its own, which it deletes afterwards.
 type rollout struct {
 	*sim
 	old, next                     version
+	fallback                      version   // if set, the channel has had it, next and old, and old will be revoked
 	canary, second, pinned, extra fleetHost // extra is only in the last wave
 
 	mu      sync.Mutex
@@ -41,12 +46,16 @@ type rollout struct {
 
 // rollOut starts a rollout, interrupts its first wave in some way, and ends it in some way, with faults in between.
 func (s *sim) rollOut(g galleryState) {
-	r := s.prepareRollout(g)
+	r := s.prepareRollout(g, s.oneIn(3))
 	if r == nil {
 		return
 	}
 	r.broken = s.oneIn(4)
-	r.start()
+	plan := v1.WaveRolloutRequest{Waves: []string{"ring=canary", "ring=nobody", "ring=second", "100%"}, Soak: rolloutSoak.String()}
+	if r.broken {
+		plan.MaxFailed = s.rand.IntN(3) // no limit tolerates the failure of the only canary
+	}
+	r.start(plan)
 	if r.broken {
 		r.awaitState(v1.RolloutHalted)
 	} else if r.awaitHost(r.canary, r.next); s.oneIn(3) {
@@ -64,14 +73,21 @@ func (s *sim) rollOut(g galleryState) {
 	if s.oneIn(2) {
 		s.startMishap()
 	}
-	if s.oneIn(2) {
+	if r.fallback.name != "" {
+		r.revokeOld()
+	} else if s.oneIn(2) {
 		r.complete()
 	} else {
 		r.abort()
 	}
+	r.deleteHosts()
+}
+
+func (r *rollout) deleteHosts() {
+	s := r.sim
 	for _, h := range r.hosts() {
 		h.stop()
-		s.write(request{by: g.owner.user, what: "delete " + h.name, repeated: gallery.ErrNotFound,
+		s.write(request{by: r.old.owner.user, what: "delete " + h.name, repeated: gallery.ErrNotFound,
 			do: func(ctx context.Context, c *session) error { return c.DeleteHost(ctx, h.name, client.Precondition{}) }})
 	}
 	if h, ok := some(s, r.isOwnHost); ok {
@@ -85,7 +101,7 @@ func (r *rollout) hosts() []fleetHost { return []fleetHost{r.canary, r.second, r
 func (r *rollout) isOwnHost(h fleetHost) bool { return h.like.galleryID == r.old.galleryID }
 
 // prepareRollout returns nil if a lock or a quota is in the way.
-func (s *sim) prepareRollout(g galleryState) *rollout {
+func (s *sim) prepareRollout(g galleryState, withFallback bool) *rollout {
 	s.awaitCalm()
 	r := &rollout{sim: s, fetched: map[string]time.Time{}}
 	publish := func(v *version) bool {
@@ -96,6 +112,13 @@ func (s *sim) prepareRollout(g galleryState) *rollout {
 	}
 	if !publish(&r.old) || !publish(&r.next) {
 		return nil
+	}
+	if withFallback {
+		if !publish(&r.fallback) {
+			return nil
+		}
+		s.setChannelIn(r.fallback, nil)
+		s.setChannelIn(r.next, nil)
 	}
 	if s.setChannelIn(r.old, nil); !s.model[channelID(r.old)].(channel).predictable(s) {
 		return nil
@@ -146,11 +169,12 @@ func (r *rollout) addHost(ring string) fleetHost {
 	return h
 }
 
-func (r *rollout) start() {
+func (r *rollout) start(plan v1.WaveRolloutRequest) {
+	plan.Version = r.next.name
+	r.setUnproven(true)
 	owner := r.old.owner
 	start := func(ctx context.Context, c *session) error {
-		_, err := c.StartRollout(ctx, r.old.gallery, "os", "stable", v1.WaveRolloutRequest{Version: r.next.name,
-			Waves: []string{"ring=canary", "ring=nobody", "ring=second", "100%"}, Soak: rolloutSoak.String()}, client.Precondition{})
+		_, err := c.StartRollout(ctx, r.old.gallery, "os", "stable", plan, client.Precondition{})
 		return err
 	}
 	r.write(request{by: r.other(owner).visiting(owner), what: "start the other tenant's rollout", do: start,
@@ -212,6 +236,7 @@ func (r *rollout) checkWaves() {
 	fetched := maps.Clone(r.fetched)
 	r.mu.Unlock()
 	got := r.awaitState()
+	r.checkReady()
 	for i, h := range []fleetHost{r.second, r.extra} {
 		at, before := fetched[h.name], fetched[r.hosts()[i].name]
 		if !at.IsZero() && (got.Wave < 3+i || before.IsZero() || at.Sub(before) < rolloutSoak) {
@@ -235,7 +260,7 @@ func (r *rollout) complete() {
 		r.eventually(rolloutsStop, r.old.owner.user, r.nodeIn(), "retry and resume", func(ctx context.Context, c *session) error {
 			_, err := c.RetryHost(ctx, r.canary.name)
 			if err == nil {
-				_, err = c.ResumeRollout(ctx, r.old.gallery, "os", "stable", v1.RolloutResume{}, client.Precondition{})
+				_, err = c.ResumeRollout(ctx, r.old.gallery, "os", "stable", v1.RolloutResume{MaxFailed: new(0)}, client.Precondition{})
 			}
 			return err
 		})
@@ -245,6 +270,7 @@ func (r *rollout) complete() {
 		}
 	}
 	r.note("    the rollout has completed")
+	r.setUnproven(false)
 	r.model[channelID(r.old)], _ = r.model[channelID(r.old)].(channel).moved(r.sim, r.next, nil)
 	r.checkChannelOf(r.next)
 	r.awaitHost(r.extra, r.next)
@@ -276,4 +302,75 @@ func (r *rollout) abort() {
 	if r.checkWaves(); r.canary.downloads.Load() != downloads {
 		r.violate(hostsFollow, "%s downloaded %s, which it had kept\n%s", r.canary.name, r.old, r.canary.log())
 	}
+}
+
+func (r *rollout) setUnproven(unproven bool) {
+	r.next = r.model[r.next.id].(version)
+	r.next.unproven = unproven
+	r.model[r.next.id] = r.next
+}
+
+// checkReady compares the hosts that count as ready with what their disks have held (R11).
+func (r *rollout) checkReady() {
+	for _, h := range r.hosts() {
+		var got v1.Host
+		r.must(r.old.owner.user, "read "+h.name, func(ctx context.Context, c *session) (err error) {
+			got, err = c.Host(ctx, h.name)
+			return err
+		})
+		h.history.mu.Lock()
+		states := h.history.states
+		h.history.mu.Unlock()
+		if got.State == v1.HostReady && !slices.ContainsFunc(states, func(d diskState) bool {
+			return d.current == got.Images[0].Wanted && !slices.ContainsFunc(d.held, func(n string) bool { return h.isRevoked(r.sim, n) })
+		}) {
+			r.violate(readyIsTrue, "%+v, but it had %v", got, states)
+		}
+	}
+}
+
+// revokeOld revokes what the channel serves while the rollout is stopped. The channel must skip the rollout's version (R12).
+func (r *rollout) revokeOld() {
+	c := r.model[channelID(r.old)].(channel)
+	c.releases = maps.Clone(c.releases)
+	for region := range c.releases {
+		c.releases[region] = append(slices.DeleteFunc(c.stack(r.sim, region), func(x release) bool { return x.unproven }),
+			slices.DeleteFunc(c.stack(r.sim, region), func(x release) bool { return !x.unproven })...)
+	}
+	r.model[channelID(r.old)] = c
+	r.revoke(r.old)
+	r.checkWaves()
+	r.awaitHost(r.extra, r.fallback)
+	r.steer("abort", (*client.Client).AbortRollout)
+	for _, h := range r.hosts() {
+		r.awaitHost(h, r.fallback)
+	}
+	r.checkWaves()
+}
+
+// stallRollout starts a rollout that cannot progress, which must miss its deadline or become a problem.
+func (s *sim) stallRollout(g galleryState) {
+	r := s.prepareRollout(g, false)
+	if r == nil {
+		return
+	}
+	plan := v1.WaveRolloutRequest{Waves: []string{"ring=nobody", "100%"}, Deadline: "1m", OnFailure: pick(s, []string{"halt", "abort"})}
+	wait, problem := time.Minute, "rollout"
+	if s.oneIn(4) {
+		plan.Deadline, wait, problem = "", time.Hour, "rollout-stuck"
+	}
+	r.start(plan)
+	r.checkWaves()
+	r.deleteHosts()
+	<-time.After(wait)
+	s.eventually(rolloutsEnd, s.operator, s.nodeIn(), "read the problems", func(ctx context.Context, c *session) error {
+		status, err := c.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone})
+		if err == nil && !slices.ContainsFunc(status.Problems, func(p v1.Problem) bool {
+			return p.Check == problem && strings.Contains(p.Detail, "rollout of "+r.next.name+" ")
+		}) {
+			err = fmt.Errorf("got %+v, want %s", status.Problems, problem)
+		}
+		return err
+	})
+	r.steer("abort", (*client.Client).AbortRollout)
 }

@@ -75,6 +75,7 @@ type version struct {
 	location                        string // its first home, against whose quota it counts also after a drain
 	encrypted, deleted              bool
 	deletions                       int
+	unproven                        bool // its rollout has not completed, so a channel falls back to it last
 }
 
 func (v version) String() string {
