@@ -1,5 +1,5 @@
 // Package peer is the protocol between the nodes of a cluster: HTTP/1.1 over mutual TLS on the node's port, with the
-// ALPN name loggia-peer. See docs/reference/formats/wire.md and docs/reference/formats/pieces.md.
+// ALPN name loggia-peer. See docs/reference/formats/wire.md.
 //
 //	POST /peer/v1/propose               commits a node's report and returns the result
 //	GET  /peer/v1/term                  the node's Raft term

@@ -34,7 +34,7 @@ type LinkRange struct {
 	Frames []LinkFrame `json:"frames"`
 }
 
-// LinkFrame is one frame of a range (docs/reference/formats/frame.md).
+// LinkFrame is one frame of a range (docs/reference/formats/chunks.md).
 type LinkFrame struct {
 	Stored uint32      `json:"stored"` // bytes
 	Chunks []LinkChunk `json:"chunks"` // all chunks of the frame, in order
@@ -56,7 +56,7 @@ const (
 // UncountedHeader, set to "1", says that a request for a disk's tree does not start a download.
 const UncountedHeader = "Loggia-Uncounted"
 
-// SeedHeader, in a request for frames, says that the client accepts deltas (docs/reference/formats/delta.md). Its value is the root
+// SeedHeader, in a request for frames, says that the client accepts deltas (docs/reference/formats/wire.md). Its value is the root
 // of the client's seed in hexadecimal, or all zeros if that is unknown.
 const SeedHeader = "Loggia-Seed"
 

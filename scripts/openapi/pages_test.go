@@ -31,7 +31,7 @@ These are the routes of the [HTTP API](http-api.md). [openapi.json](openapi.json
 
 'GALLERY' is '/v1/galleries/{g}', 'IMAGE' is 'GALLERY/images/{i}' and 'VERSION' is 'IMAGE/versions/{v}'.
 An action without a provider is under 'Microsoft.Compute/'. For an application, whose name starts with '@', the actions have
-'applications' in place of 'images'. Some [tasks](permissions.md) need further actions.
+'applications' in place of 'images'. Some [tasks](access.md#permissions-by-task) need further actions.
 `
 
 func routesPage() string {

@@ -363,7 +363,7 @@ func TestWriteFails(t *testing.T) {
 
 // The format's page has the golden bytes: a bundle of the 6-byte disk "loggia".
 func TestGolden(t *testing.T) {
-	_, vector, _ := strings.Cut(string(must(os.ReadFile("../../docs/reference/formats/bundle.md"))), "## Test vector")
+	_, vector, _ := strings.Cut(string(must(os.ReadFile("../../docs/reference/formats/wire.md"))), "## Test vector")
 	var digits string
 	for line := range strings.Lines(vector) {
 		if strings.HasPrefix(line, "    ") {

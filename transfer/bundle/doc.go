@@ -2,5 +2,5 @@
 //
 // Write takes its disks from Sources. A Reader checks a whole bundle and then offers each disk for random access.
 // Both keep their state in a Scratch, so their memory does not grow with the disks. The package treats the bundle's
-// description as opaque bytes. The format is described in docs/reference/formats/bundle.md.
+// description as opaque bytes. The format is described in docs/reference/formats/wire.md.
 package bundle

@@ -56,7 +56,7 @@ func pieces(t testing.TB, p Params, disk []byte, src Source, buffer int) []Piece
 	return all
 }
 
-// simple is a reference implementation that follows docs/reference/formats/chunking.md sentence by sentence.
+// simple is a reference implementation that follows docs/reference/formats/chunks.md sentence by sentence.
 func simple(p Params, disk []byte) []Piece {
 	var all []Piece
 	for ; len(disk) > 0; disk = disk[min(len(disk), int(p.Span)):] {
@@ -228,7 +228,7 @@ func TestCutsResynchronizeAfterInsert(t *testing.T) {
 	}
 }
 
-// The table is derived as docs/reference/formats/chunking.md says.
+// The table is derived as docs/reference/formats/chunks.md says.
 func TestGearTable(t *testing.T) {
 	var all []byte
 	for i, g := range gear {

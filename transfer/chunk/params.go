@@ -6,7 +6,7 @@ import (
 	"math/bits"
 )
 
-// FastCDC1 is the only chunking algorithm: version 1 in docs/reference/formats/chunking.md.
+// FastCDC1 is the only chunking algorithm: version 1 in docs/reference/formats/chunks.md.
 const FastCDC1 = 1
 
 // MaxChunk is the maximum chunk size in bytes for any parameters. It ensures that a chunk always fits in a frame.
@@ -45,7 +45,7 @@ func (p Params) Validate() error {
 func (p Params) BufferSize() int { return int(p.Max) + int(p.HoleBlock) }
 
 // DefaultParams returns the parameters for publishing. Chunks average 24 KiB, which is more than Average because the
-// first Min bytes of each are skipped. docs/reference/formats/chunking.md has the measurements.
+// first Min bytes of each are skipped. docs/reference/formats/chunks.md has the measurements.
 func DefaultParams() Params {
 	return Params{Algorithm: FastCDC1, Min: 6 << 10, Average: 20 << 10, Max: 128 << 10, HoleBlock: 64 << 10, Span: 64 << 20}
 }

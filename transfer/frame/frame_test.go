@@ -32,7 +32,7 @@ func random(n int) []byte {
 	return b
 }
 
-// These are the golden frames of docs/reference/formats/frame.md, which must always stay readable. A compressor's output may
+// These are the golden frames of docs/reference/formats/chunks.md, which must always stay readable. A compressor's output may
 // change, so the zstd payload is a fixed raw block.
 var golden = map[string]struct {
 	hex, plain, id string

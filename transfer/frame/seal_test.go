@@ -9,7 +9,7 @@ import (
 	"loggia/transfer/frame"
 )
 
-// sealedGolden is the example of docs/reference/formats/frame.md, computed with another implementation of AES-GCM.
+// sealedGolden is the example of docs/reference/formats/chunks.md, computed with another implementation of AES-GCM.
 const sealedGolden = "4c674672" + "01010c00" + "010000000600000037000000" + "02" + "000102030405060708090a0b" +
 	"e4a45435699c07a95712dc92664604bbb1036293907b"
 

@@ -1,6 +1,6 @@
 // Package index maps chunks to the frames that hold them. It uses immutable sorted segment files, read with pread.
 //
-// docs/reference/formats/index.md specifies the format.
+// docs/reference/formats/repository.md specifies the format.
 package index
 
 import (
@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/pack"
 )
 
-// Constants of format version 1 (docs/reference/formats/index.md). Sizes are in bytes.
+// Constants of format version 1 (docs/reference/formats/repository.md). Sizes are in bytes.
 const (
 	Version    = 1
 	MaxSegment = 64 << 20 // blobstore.MaxObject

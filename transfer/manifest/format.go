@@ -9,7 +9,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// Constants and limits of format version 1 (docs/reference/formats/manifest.md).
+// Constants and limits of format version 1 (docs/reference/formats/repository.md).
 const (
 	Version = 1
 

@@ -15,7 +15,7 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// goldenPack holds one frame of two chunks, "log" and "gia": docs/reference/formats/pack.md. It was first
+// goldenPack holds one frame of two chunks, "log" and "gia": docs/reference/formats/chunks.md. It was first
 // computed by a program in another language, from the document alone.
 const (
 	goldenFrame = "4c6746720101000000000000060000001b000000006c6f67676961"

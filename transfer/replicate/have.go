@@ -27,7 +27,7 @@ type Have struct {
 	Spans []SpanPieces
 }
 
-// The encoding of an announcement (docs/reference/formats/pieces.md).
+// The encoding of an announcement (docs/reference/formats/wire.md).
 const (
 	haveVersion = 1
 	haveHeader  = 4 + 4 + 8 + 8
@@ -43,7 +43,7 @@ const haveMagic = "LgHv"
 // ErrHave reports a malformed announcement.
 var ErrHave = errors.New("invalid piece announcement")
 
-// Encode returns the announcement in the format of docs/reference/formats/pieces.md.
+// Encode returns the announcement in the format of docs/reference/formats/wire.md.
 func (h Have) Encode() []byte {
 	b := append(make([]byte, 0, haveHeader+len(h.Spans)*haveEntry), haveMagic...)
 	b = append(b, haveVersion, 0, 0, 0)

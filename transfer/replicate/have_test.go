@@ -14,7 +14,7 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// The encoding in docs/reference/formats/pieces.md must never change.
+// The encoding in docs/reference/formats/wire.md must never change.
 func TestGoldenHave(t *testing.T) {
 	h := Have{Mark: Mark{Epoch: 0x0102, Seq: 3}, Spans: []SpanPieces{{0, 1}, {7, 0x80000001}}}
 	want := "4c67487601000000" + "0201000000000000" + "0300000000000000" +

@@ -9,7 +9,7 @@ import (
 )
 
 // All regions must divide a disk into the same pieces. Changing these values needs a new version of
-// docs/reference/formats/pieces.md.
+// docs/reference/formats/wire.md.
 const (
 	pieceStored = 2 << 20 // approximate stored bytes per piece
 	maxGroups   = 32      // pieces per span; the last one takes the remainder

@@ -19,7 +19,7 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Description is the JSON in a bundle's header. docs/reference/formats/bundle.md specifies it. Its types are its own, so that
+// Description is the JSON in a bundle's header. docs/reference/formats/wire.md specifies it. Its types are its own, so that
 // a change to the API does not change the format.
 type Description struct {
 	Name       string      `json:"name"`           // GALLERY/IMAGE/VERSION
