@@ -199,7 +199,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Retention and other expiry wait for an operator.
-          runbook_url: docs/operations/clock.md#expiry-is-held
+          runbook_url: docs/operations/maintenance.md#expiry-is-held
 
       - alert: LoggiaHostsFailing
         expr: max by (job) (loggia_hosts{state="failed"}) > 0

@@ -309,7 +309,7 @@ tests:
           - exp_labels: {severity: warning, job: loggia}
             exp_annotations:
               summary: Retention and other expiry wait for an operator.
-              runbook_url: docs/operations/clock.md#expiry-is-held
+              runbook_url: docs/operations/maintenance.md#expiry-is-held
       - {alertname: LoggiaExpiryHeld, eval_time: 22m, exp_alerts: []}
 
   - name: LoggiaHostsFailing

@@ -152,7 +152,7 @@ func TestProxies(t *testing.T) {
 	t.Parallel()
 	s, issuer := balancedRegion(t), newProvider(t)
 	s.ok(t, "acl", "issuer", "add", "corp", "--url", issuer.url, "--client-id", "loggia-cli", "--issuer-ca", issuer.ca, "--auto-create")
-	manual := proxyConfigurations.FindAllStringSubmatch(repositoryFile(t, "docs/operations/proxies.md"), -1)
+	manual := proxyConfigurations.FindAllStringSubmatch(repositoryFile(t, "docs/operations/scaling.md"), -1)
 	if len(manual) != 3 {
 		t.Fatalf("the manual has %d configurations, want 3", len(manual))
 	}
