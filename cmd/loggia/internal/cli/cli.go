@@ -51,6 +51,7 @@ func (env *Env) CallWithName(parts int, run Action) func(*cobra.Command, []strin
 
 // The groups of `loggia help`. A top-level command sets one as its GroupID, or is listed in package root.
 const (
+	GroupRelease     = "release"
 	GroupImages      = "images"
 	GroupResources   = "resources"
 	GroupReplication = "replication"

@@ -26,7 +26,7 @@ import (
 )
 
 func Mirror(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "mirror", Short: "Import a vendor's image whenever it changes", GroupID: cli.GroupResources}
+	cmd := &cobra.Command{Use: "mirror", Short: "Import a vendor's image whenever it changes", GroupID: cli.GroupRelease}
 	cmd.AddCommand(mirrorCreate(env), mirrorSync(env), mirrorList(env),
 		onImage(env, "show", "Show a mirror and its last check", func(ctx context.Context, cl *client.Client, g, i string) error {
 			m, err := cl.Mirror(ctx, g, i)

@@ -58,7 +58,7 @@ func (bootFailure) Is(target error) bool { return target == gallery.ErrVerificat
 
 func BootTest(env *cli.Env) *cobra.Command {
 	b := bootTest{ui: env.UI}
-	cmd := &cobra.Command{Use: "boot-test [GALLERY/IMAGE/VERSION|FILE]", GroupID: cli.GroupImages, Args: cobra.MaximumNArgs(1),
+	cmd := &cobra.Command{Use: "boot-test [GALLERY/IMAGE/VERSION|FILE]", GroupID: cli.GroupRelease, Args: cobra.MaximumNArgs(1),
 		Short: "Boot a version or a disk image in QEMU, and report whether it comes up",
 		Long: `Boot a version or a disk image in QEMU, with KVM if that works and else emulated. The disk is never
 changed, and the guest reaches no network. Of a version, only what the boot reads is fetched. Without an

@@ -13,11 +13,32 @@ var helpGroups = []struct {
 	id, title string
 	commands  []string
 }{
-	{cli.GroupImages, "Publish and use images:", []string{"publish", "import", "upload", "pull", "verify"}},
+	{cli.GroupRelease, "Publish and release images:", []string{"publish", "import", "upload"}},
+	{cli.GroupImages, "Use images:", []string{"pull", "verify"}},
 	{cli.GroupResources, "Manage resources:", []string{"gallery", "image", "version", "app", "resource-group"}},
 	{cli.GroupReplication, "Monitor and control replication:", []string{"status", "wait", "pause", "resume", "limit"}},
 	{cli.GroupAccess, "Log in and control access:", []string{"login", "logout", "whoami", "token", "acl"}},
 	{cli.GroupCluster, "Run a cluster:", []string{"dev", "server", "config", "members", "region", "store", "operator"}},
+}
+
+// dailyCommands are those that the help of the root command lists.
+var dailyCommands = strings.Fields(`boot-test channel import ls mirror publish rollout sign agent host pull apply gallery image version
+	status wait acl context login ui dev doctor init members server`)
+
+// shortenRootHelp leaves the other commands to "loggia help all". They stay visible to completion and suggestions.
+func shortenRootHelp(root *cobra.Command) {
+	show := root.HelpFunc()
+	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
+		if help, _, _ := root.Find([]string{"help"}); cmd != root || help.Flags().Arg(0) == "all" {
+			show(cmd, args)
+			return
+		}
+		for _, sub := range root.Commands() {
+			sub.Hidden = !slices.Contains(dailyCommands, sub.Name())
+		}
+		show(cmd, args)
+		cmd.Println(`Use "loggia help all" for all commands, including those for stores, backups, sharing and retention.`)
+	})
 }
 
 // addHelp groups the top-level commands and attaches the examples.
@@ -39,6 +60,7 @@ func addHelp(root *cobra.Command) {
   loggia publish disk.qcow2 prod/debian/1.0.0 --regions west,east
   loggia pull prod/debian/latest -o disk.raw`
 	inheritExamples(root)
+	shortenRootHelp(root)
 }
 
 // inheritExamples gives a parent command without an example the first example of each subcommand.

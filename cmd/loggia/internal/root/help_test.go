@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -46,4 +47,27 @@ func TestCommandAliases(t *testing.T) {
 			t.Errorf("%s runs %s (%v), want %s", alias, cmd.CommandPath(), err, want)
 		}
 	}
+}
+
+func TestRootHelpListsTheDailyCommands(t *testing.T) {
+	listed := func(line string) (names []string) {
+		for _, match := range regexp.MustCompile(`(?m)^  ([a-z-]+) +[A-Z]`).FindAllStringSubmatch(expectRun(t, line, 0, ""), -1) {
+			names = append(names, match[1])
+		}
+		return names
+	}
+	for _, line := range []string{"--help", "help"} {
+		if got := listed(line); len(got) != len(dailyCommands)+1 { // and help itself
+			t.Errorf("loggia %s lists %v, want %v", line, got, dailyCommands)
+		}
+		expectRun(t, line, 0, "loggia help all")
+	}
+	all := listed("help all")
+	for _, cmd := range New("dev", io.Discard, io.Discard).Commands() {
+		if slices.Contains(all, cmd.Name()) == cmd.Hidden {
+			t.Errorf("%s is hidden: %t, and loggia help all lists %v", cmd.Name(), cmd.Hidden, all)
+		}
+	}
+	expectRun(t, "help store", 0, "drain")
+	expectRun(t, "__complete reten", 0, "retention")
 }

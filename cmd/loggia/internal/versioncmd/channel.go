@@ -25,7 +25,7 @@ import (
 )
 
 func Channel(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "channel", Short: "Release versions through channels such as stable", GroupID: cli.GroupResources,
+	cmd := &cobra.Command{Use: "channel", Short: "Release versions through channels such as stable", GroupID: cli.GroupRelease,
 		Long: `A channel is a name that you move from version to version. GALLERY/IMAGE/CHANNEL works wherever latest does.
 For an application, write GALLERY/@APP in these commands.`}
 	cmd.AddCommand(channelSet(env), channelList(env), channelHistory(env), channelRollback(env), channelDelete(env))

@@ -31,7 +31,7 @@ type release struct {
 }
 
 func Releases(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "ls [GALLERY[/IMAGE]]", Short: "Show what is released where", GroupID: cli.GroupImages,
+	cmd := &cobra.Command{Use: "ls [GALLERY[/IMAGE]]", Short: "Show what is released where", GroupID: cli.GroupRelease,
 		Long: `Show the version that each channel, and latest, has in each region, and the newer versions that are not served.
 ` + imagesHelp + `
 

@@ -20,7 +20,7 @@ import (
 )
 
 func Rollout(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "rollout", Short: "Release a version to a channel's hosts in waves", GroupID: cli.GroupResources,
+	cmd := &cobra.Command{Use: "rollout", Short: "Release a version to a channel's hosts in waves", GroupID: cli.GroupRelease,
 		Long: `A rollout gives a version to a growing set of the hosts that follow a channel. Everyone else gets the old version until
 the last wave is done; then the channel moves. The cluster drives it, and halts it if too many hosts fail.`}
 	cmd.AddCommand(rolloutStart(env), rolloutStatus(env), rolloutList(env), rolloutResume(env),

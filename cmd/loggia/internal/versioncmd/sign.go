@@ -29,7 +29,7 @@ type signOptions struct {
 
 func Sign(env *cli.Env) *cobra.Command {
 	var o signOptions
-	cmd := &cobra.Command{Use: "sign GALLERY/IMAGE/VERSION", Short: "Sign a version", GroupID: cli.GroupImages,
+	cmd := &cobra.Command{Use: "sign GALLERY/IMAGE/VERSION", Short: "Sign a version", GroupID: cli.GroupRelease,
 		Args: cobra.ExactArgs(1), ValidArgsFunction: completeVersion(env.Conn),
 		Long: `Sign a statement of the version's name and content, and attach it as a Sigstore bundle. One signature
 holds for every region and output format. Hosts check it with --verify-key. Name an application as
