@@ -48,7 +48,7 @@ func TestGuide(t *testing.T) {
 func TestReadme(t *testing.T) {
 	t.Parallel()
 	example, disk := withLocalVendor(t, shellBlocks(repositoryFile(t, "README.md"))[0])
-	example += "cmp images/ubuntu-stable.raw \"$DISK\"\n"
+	example += "cmp images/ubuntu-stable.raw \"$DISK\"\nloggia version list golden/ubuntu --region east --quiet | grep ubuntu\n"
 	dir := t.TempDir()
 	runScript(t, user{environment(t.TempDir(), "TMPDIR="+dir, "DISK="+disk)}, dir, stopClusters+example+example)
 }
