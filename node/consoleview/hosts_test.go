@@ -94,6 +94,11 @@ func TestHostSearchAndStoppedRolloutsForEachRole(t *testing.T) {
 	addFailedHost(c, memservice.Subscription, "paris-1", "g/i", false)
 	c.Must(c.Hosts.StartRollout(c.Operator, resource.ChannelRef{Image: image.Ref, Name: "stable"}, resource.Write{},
 		v1.WaveRolloutRequest{Version: "1.0.4", Waves: []string{"100%"}}))
+	for _, name := range []string{"berlin-1", "paris-1"} {
+		host := c.Machine.View().Host(gallery.HostRef{Subscription: memservice.Subscription, Name: name})
+		c.Apply(&command.HostReports{Changes: []command.HostChange{{Host: host.ID, Contact: time.Now(), Report: &command.HostReport{
+			Agent: gallery.HostAgent{Region: "north"}, Images: []gallery.HostImage{{Follow: "g/i/stable", Target: "1.0.4", Error: "no boot"}}}}}})
+	}
 	c.Apply(&command.RolloutStop{Of: command.RolloutTarget{Image: image.Ref, Channel: "stable"},
 		State: gallery.RolloutHalted, Cause: gallery.RolloutByFailures})
 	stranger := c.AddTenant("other")
@@ -119,6 +124,13 @@ func TestHostSearchAndStoppedRolloutsForEachRole(t *testing.T) {
 		if got != test.want {
 			t.Errorf("%s: got %s, want %s", name, got, test.want)
 		}
+		if len(attention.Hosts) > 0 {
+			t.Errorf("%s: the overview repeats the failures of the halted rollout: %+v", name, attention.Hosts)
+		}
+	}
+	addFailedHost(c, memservice.Subscription, "outside-the-rollout", "g/i", false)
+	if attention, err := views.Attention(c.Operator, console.Query{}); err != nil || len(attention.Hosts) != 1 {
+		t.Errorf("the overview hides another failed host: %+v, %v", attention.Hosts, err)
 	}
 }
 

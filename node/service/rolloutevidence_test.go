@@ -194,6 +194,9 @@ func TestTheOutcomeStaysWithTheVersion(t *testing.T) {
 		c, _ := f.Galleries.Channel(f.Operator, f.stable)
 		fallbacks, _ := f.Galleries.Fallbacks(f.Operator, f.version(2))
 		f.mentions([]any{c, fallbacks}, "UndoneRollout:3.0.0", "Alias:stable Version:1.0.0")
+		view := f.Machine.View()
+		_, reason := view.Retention(f.image.Ref, gallery.RetentionPolicy{MaxVersions: 1}, time.Now()).Decide(view.Version(f.version(1)))
+		f.mentions(reason, "fallback of channel stable")
 
 		f.Must(f.Galleries.RevokeVersion(f.Operator, f.version(2), "bad"))
 		f.Apply(&command.VersionDelete{Ref: f.version(2)})

@@ -2,7 +2,9 @@ package root
 
 import (
 	"encoding/json"
+	"io"
 	"net/http"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -91,5 +93,20 @@ func TestWaitForHosts(t *testing.T) {
 			}
 			expectRun(t, "wait "+follow+" --hosts --token t --address "+url+" --cacert "+ca+" "+test.flags, test.code, test.want)
 		})
+	}
+}
+
+func TestWaitForHostsWarnsOfSharedCredentials(t *testing.T) {
+	isolateUser(t)
+	counts := v1.HostCounts{Total: 1, Ready: 1, Duplicate: 1}
+	url, ca := serveTLS(t, func(w http.ResponseWriter, _ *http.Request) {
+		_ = json.NewEncoder(w).Encode(v1.List[v1.Rollout]{Value: []v1.Rollout{{Follow: "g/i/stable", Wanted: []string{"2.0.0"},
+			Counts: counts, ByWanted: map[string]v1.HostCounts{"2.0.0": counts}}}})
+	})
+	var messages strings.Builder
+	root := New("dev", io.Discard, &messages)
+	root.SetArgs(strings.Fields("wait g/i/stable --hosts --token t --address " + url + " --cacert " + ca))
+	if err := root.ExecuteContext(t.Context()); err != nil || !strings.Contains(messages.String(), "share the credential of 1") {
+		t.Errorf("%v: %s", err, &messages)
 	}
 }
