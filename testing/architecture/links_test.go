@@ -102,6 +102,32 @@ func TestEveryPageIsInAnIndex(t *testing.T) {
 	})
 }
 
+// TestCitedTestsExist keeps a page, such as docs/operations/faults.md, from citing a test that was renamed or deleted.
+func TestCitedTestsExist(t *testing.T) {
+	citation, declaration := regexp.MustCompile("`(Test[A-Z]\\w*)`"), regexp.MustCompile(`\nfunc (Test\w+)\(`)
+	citedBy, declared := map[string]string{}, map[string]bool{}
+	eachTextFile(t, func(_ fs.FS, file, text string) {
+		switch {
+		case path.Ext(file) == ".md":
+			for _, match := range citation.FindAllStringSubmatch(text, -1) {
+				citedBy[match[1]] = file
+			}
+		case strings.HasSuffix(file, "_test.go"):
+			for _, match := range declaration.FindAllStringSubmatch(text, -1) {
+				declared[match[1]] = true
+			}
+		}
+	})
+	for name, page := range citedBy {
+		if !declared[name] {
+			t.Errorf("%s: there is no test %s", page, name)
+		}
+	}
+	if len(citedBy) == 0 {
+		t.Error("found no cited tests")
+	}
+}
+
 func linkResolves(module fs.FS, page string, link *url.URL) bool {
 	if link.Path != "" {
 		page = path.Join(path.Dir(page), link.Path)
