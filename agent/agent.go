@@ -34,7 +34,7 @@ import (
 type Options struct {
 	Client     *client.Client
 	State      string // the directory of the journal and of downloads
-	Region     string // in which names are resolved; default: that of the client's first address
+	Region     string // in which names are resolved; default: the host's, or that of the client's first address
 	Images     []Image
 	Downloader Downloader
 	Once       bool         // return after one attempt at each image
@@ -144,5 +144,8 @@ func Run(ctx context.Context, o Options) error {
 	if err := cmp.Or(ctx.Err(), a.link.Send(ctx)); err != nil {
 		return err // the workers' errors have the same cause, or are in the log
 	}
-	return errors.Join(errs...)
+	if err = errors.Join(errs...); err == nil && !a.link.AwaitStored(ctx) {
+		a.Log.Warn("the cluster has received the report but not stored it yet, so it still shows the host's previous state")
+	}
+	return err
 }

@@ -26,6 +26,13 @@ type connection struct {
 	// RegionFixed means that Region is that of the file's first address. Until that responds, it is the cluster's choice.
 	RegionFixed bool     `json:"settled,omitempty"`
 	Retired     []string `json:"retired,omitempty"` // fingerprints of the CAs that the cluster has dropped
+	// NodesFirst means that the file's first address has been a node's, or has led out of the region chosen for the host.
+	// Otherwise it is taken for a load balancer, which the agent does not bypass while it works.
+	NodesFirst bool `json:"nodesFirst,omitempty"`
+}
+
+func (c connection) lists(address string) bool {
+	return slices.ContainsFunc(c.Addresses, func(node v1.NodeAddress) bool { return node.URL == address })
 }
 
 func (a *agent) connectionPath() string { return filepath.Join(a.State, "connection.json") }
@@ -38,7 +45,7 @@ func (a *agent) loadConnection() {
 		err = json.Unmarshal(text, &c)
 	}
 	if file := a.Client.Addresses(); !slices.Equal(c.File, file) {
-		c.File, c.Addresses, c.Region, c.RegionFixed = file, nil, "", false
+		c.File, c.Addresses, c.Region, c.RegionFixed, c.NodesFirst = file, nil, "", false, false
 	}
 	if err == nil {
 		err = a.use(c)
@@ -53,6 +60,11 @@ func (a *agent) loadConnection() {
 func (a *agent) use(c connection) error {
 	cluster := c.Connection
 	cluster.Region = cmp.Or(a.Region, c.Region)
+	for _, address := range c.File {
+		if !c.NodesFirst && !c.lists(address) {
+			cluster.Addresses = append(slices.Clip(cluster.Addresses), v1.NodeAddress{URL: address, Region: cluster.Region})
+		}
+	}
 	if err := a.Client.Learn(cluster, c.Retired); err != nil {
 		return err
 	}
@@ -67,13 +79,16 @@ func (a *agent) use(c connection) error {
 func (s *syncer) learn(told v1.Connection, first bool) error {
 	old := s.learned // only this goroutine writes it
 	c := connection{Connection: told, File: s.Client.Addresses(), RegionFixed: old.RegionFixed, Retired: slices.Clone(old.Retired)}
-	c.NodeRegion = ""
+	c.NodeRegion, c.ServedFrom = "", ""
 	switch {
 	case s.Region != "":
 		c.Region, c.RegionFixed = "", false
 	case first && !c.RegionFixed:
 		c.Region, c.RegionFixed = told.NodeRegion, true
 	}
+	chosen := s.Region != "" || told.ServedFrom != ""
+	misled := first && chosen && cmp.Or(told.ServedFrom, told.NodeRegion) != cmp.Or(s.Region, c.Region)
+	c.NodesFirst = !c.Own && (old.NodesFirst || misled || c.lists(c.File[0]))
 	for _, ca := range old.CAs {
 		if fingerprint := client.Fingerprint(ca); !slices.Contains(told.CAs, ca) && !slices.Contains(c.Retired, fingerprint) {
 			c.Retired = append(c.Retired[max(0, len(c.Retired)+1-maxRetiredCAs):], fingerprint)

@@ -99,3 +99,45 @@ func TestUnusableConnectionChangesNothing(t *testing.T) {
 		}
 	})
 }
+
+func TestAgentPrefersTheNodesOfItsRegion(t *testing.T) {
+	home := v1.NodeAddress{URL: "https://" + learnedNode, Region: "east"}
+	first := func(region string) []v1.NodeAddress {
+		return []v1.NodeAddress{{URL: "https://" + firstNode, Region: region}}
+	}
+	for name, tc := range map[string]struct {
+		told []v1.Connection // besides home, in successive runs
+		want string
+	}{
+		"a node of another region":        {[]v1.Connection{{Addresses: first("west")}}, learnedNode},
+		"a replaced node":                 {[]v1.Connection{{Addresses: first("east")}, {}}, learnedNode},
+		"a balancer that leads elsewhere": {[]v1.Connection{{ServedFrom: "west"}}, learnedNode},
+		"a balancer of the region":        {[]v1.Connection{{ServedFrom: "east"}}, firstNode},
+		"the host's own addresses":        {[]v1.Connection{{Addresses: first("west"), ServedFrom: "west", Own: true}}, firstNode},
+	} {
+		t.Run(name, func(t *testing.T) {
+			test(t, func(h *host) {
+				h.access.Addresses = h.access.Addresses[:1]
+				h.release("1.0.0")
+				for _, c := range tc.told {
+					c.Addresses, c.CAs, c.Region, c.NodeRegion = append(c.Addresses, home), []string{h.access.CAPEM}, "east", "east"
+					h.change(func() { h.connection = &c })
+					h.once()
+				}
+				expect := func(preferred bool, frozen string) {
+					h.change(func() {
+						if h.frozen = frozen; (h.polledAt == tc.want) != preferred || h.report.Region != "east" {
+							h.t.Errorf("the agent polls %s for %s", h.polledAt, h.report.Region)
+						}
+					})
+				}
+				expect(true, tc.want)
+				h.start()
+				h.sleep(4 * uplink.ReturnInterval)
+				expect(false, "")
+				h.sleep(4 * uplink.ReturnInterval)
+				expect(true, "")
+			})
+		})
+	}
+}

@@ -1,8 +1,11 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"os"
+	"runtime"
 	"slices"
 	"strings"
 	"time"
@@ -18,7 +21,10 @@ const (
 var errWindowClosed = errors.New("waits for the download window")
 
 // Window is the time of day at which downloads may start, in the host's time zone. The zero value is always open.
-type Window struct{ start, end int } // minutes after midnight
+type Window struct {
+	start, end int            // minutes after midnight
+	zone       *time.Location // if package time does not understand TZ
+}
 
 // ParseWindow reads HH:MM-HH:MM, which may cross midnight, or "always".
 func ParseWindow(text string) (Window, error) {
@@ -31,13 +37,34 @@ func ParseWindow(text string) (Window, error) {
 	if startErr != nil || endErr != nil || start.Equal(end) {
 		return Window{}, fmt.Errorf("%.40q: must be two different times of the host's 24-hour clock, such as 01:00-05:00, or always", text)
 	}
-	return Window{minuteOfDay(start), minuteOfDay(end)}, nil
+	zone, err := posixZone(strings.TrimPrefix(os.Getenv("TZ"), ":"))
+	return Window{minuteOfDay(start), minuteOfDay(end), zone}, err
+}
+
+// posixZone reads a TZ such as JST-9, which package time takes for UTC. It returns nil for the name or file of a zone.
+func posixZone(tz string) (*time.Location, error) {
+	_, err := time.LoadLocation(tz)
+	if strings.HasPrefix(tz, "/") {
+		_, err = os.Stat(tz)
+	}
+	if err == nil || runtime.GOOS == "windows" { // which has no TZ
+		return nil, nil
+	}
+	// This is a zone file (RFC 8536) with the rule as its footer. Its only time type, "?", applies if the rule is invalid.
+	file := "TZif" + strings.Repeat("\x00", 35) + "\x01\x00\x00\x00\x02" + strings.Repeat("\x00", 6) + "?\x00\n" + tz + "\n"
+	zone, err := time.LoadLocationFromTZData(tz, []byte(file))
+	if err != nil || time.Now().In(zone).Format("MST") == "?" {
+		return nil, fmt.Errorf("TZ %.80q: must be an installed time zone such as Asia/Tokyo, or a rule such as JST-9; "+
+			"correct it, or install tzdata", tz)
+	}
+	return zone, nil
 }
 
 func minuteOfDay(t time.Time) int { return t.Hour()*60 + t.Minute() }
 
 // closedAt returns the window as a report shows it, or "" if it is open at that time.
 func (w Window) closedAt(t time.Time) string {
+	t = t.In(cmp.Or(w.zone, t.Location()))
 	started, ended := minuteOfDay(t) >= w.start, minuteOfDay(t) >= w.end
 	if started && !ended || w.start >= w.end && (started || !ended) {
 		return ""

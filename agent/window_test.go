@@ -9,7 +9,7 @@ import (
 
 // openIn sets a window of 5 minutes.
 func (h *host) openIn(d time.Duration) {
-	h.images[0].Window = Window{minuteOfDay(time.Now().Add(d)), minuteOfDay(time.Now().Add(d + 5*time.Minute))}
+	h.images[0].Window = Window{start: minuteOfDay(time.Now().Add(d)), end: minuteOfDay(time.Now().Add(d + 5*time.Minute))}
 }
 
 func TestWindowIsReadInLocalTime(t *testing.T) {

@@ -47,6 +47,8 @@ type Host struct {
 	Created    time.Time         `cbor:"7,keyasint,omitzero"`
 	// Addresses are the URLs at which the host reaches the cluster. If there are none, it uses those of the nodes.
 	Addresses []string `cbor:"8,keyasint,omitempty" since:"13"`
+	// Region is the one that the host was added for, if any. Its file can move it; HostAgent.Region is the one in effect.
+	Region RegionName `cbor:"11,keyasint,omitempty" since:"14"`
 
 	// These two have commands of their own, and are not covered by the etag.
 	Pins  []HostPin `cbor:"9,keyasint,omitempty" since:"13"`  // at most one for each image

@@ -13,7 +13,7 @@ const (
 	MaxHostJoinUses   = 100_000
 )
 
-// HostJoinToken lets machines add themselves as hosts, with its scope, labels and addresses.
+// HostJoinToken lets machines add themselves as hosts, with its scope, labels, addresses and region.
 type HostJoinToken struct {
 	ID           TokenID           `cbor:"1,keyasint"`
 	Hash         digest.Digest     `cbor:"2,keyasint"` // SHA-256 of the secret
@@ -21,6 +21,7 @@ type HostJoinToken struct {
 	Scope        []HostScope       `cbor:"4,keyasint"`
 	Labels       map[string]string `cbor:"5,keyasint,omitempty"`
 	Addresses    []string          `cbor:"6,keyasint,omitempty"`
+	Region       RegionName        `cbor:"16,keyasint,omitempty" since:"14"`
 	Uses         int               `cbor:"7,keyasint"`
 	Used         int               `cbor:"8,keyasint,omitempty"`
 	Created      time.Time         `cbor:"9,keyasint,omitzero"`
@@ -38,7 +39,7 @@ type HostJoinToken struct {
 // Host returns the row of a host that joins with the token.
 func (t *HostJoinToken) Host(name string, id HostID, credential HostCredential) *Host {
 	return &Host{Ref: HostRef{t.Subscription, name}, ID: id, Credential: credential,
-		Scope: t.Scope, Labels: t.Labels, Addresses: t.Addresses}
+		Scope: t.Scope, Labels: t.Labels, Addresses: t.Addresses, Region: t.Region}
 }
 
 // Validate checks the rules that do not depend on other rows.

@@ -58,6 +58,8 @@ type HostAgent struct {
 	Retry     uint64 `cbor:"13,keyasint,omitempty" since:"13"` // the last Host.Retry that it has acted on
 	// Patterns are the names GALLERY/*/CHANNEL that it follows, separated by spaces.
 	Patterns string `cbor:"14,keyasint,omitempty" since:"13"`
+	// ServedFrom is the region of the node that it uses, unless that is its own. The leader stores it only if it lasts.
+	ServedFrom RegionName `cbor:"15,keyasint,omitempty" since:"14"`
 }
 
 // HostImage is an agent's report on one name that it follows. All but Source is untrusted.
@@ -108,7 +110,7 @@ func SplitFollow(follow string) (gallery string, image ImageName, selector strin
 // Validate checks the limits.
 func (a *HostAgent) Validate() error {
 	var f faults
-	for _, text := range []string{a.Machine, a.Session, a.Hostname, a.Version, a.Platform, string(a.Region)} {
+	for _, text := range []string{a.Machine, a.Session, a.Hostname, a.Version, a.Platform, string(a.Region), string(a.ServedFrom)} {
 		f.text("agent", text, MaxHostText)
 	}
 	f.text("agent", a.Addresses+a.CAs, maxHostKnown)

@@ -49,8 +49,9 @@ interface HostProblems { subscription: string; image?: string; counts: HostCount
 interface Host {
   name: string; scope: string[]; lapsed?: string[]; labels?: Record<string, string>; created?: string; etag: string; state: string;
   lastContact?: string; region?: string; hostname?: string; agent?: string; platform?: string; duplicate?: boolean; images?: HostImage[];
-  pins?: Record<string, string>; events?: HostEvent[]; addresses?: string[]; token?: string;
+  pins?: Record<string, string>; events?: HostEvent[]; servedFrom?: string;
 }
+interface HostJoinToken { secret: string; scope: string[]; addresses?: string[]; region?: string; nodes?: { url: string }[] }
 interface HostEvent { time: string; kind: string; follow?: string; version?: string; error?: string }
 interface HostImage {
   follow: string; driver: string; state: string; current?: string; wanted?: string; versions?: { version: string; withdrawn?: boolean }[];
@@ -59,7 +60,7 @@ interface HostImage {
 }
 interface HostList { value: Host[] | null; next?: string; counts: HostCounts }
 interface HostCounts {
-  total: number; new: number; offline: number; failed: number; updating: number; ready: number;
+  total: number; new: number; offline: number; failed: number; updating: number; ready: number; away?: number;
   offlineReady: number; revoked: number; duplicate: number; pinned?: number;
 }
 interface Holders { hosts: number; current?: number; offline?: number; failed?: number; passed?: number; warning?: string }

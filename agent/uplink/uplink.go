@@ -26,6 +26,7 @@ const (
 	minPollWait    = 15 * time.Second
 	requestTimeout = 20 * time.Second       // added to the wait
 	reportDelay    = 100 * time.Millisecond // lets a report include the changes that follow at once
+	storeTimeout   = 10 * time.Second
 	minPollPeriod  = time.Second
 	refusedDelay   = time.Minute // between attempts that only an operator can make succeed
 
@@ -107,6 +108,19 @@ func (u *Uplink) Send(ctx context.Context) error {
 		err = u.exchange(ctx, 0)
 	}
 	return err
+}
+
+// AwaitStored repeats the last Send until the cluster state shows the report, and returns whether it does.
+func (u *Uplink) AwaitStored(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	for n := 1; u.lastResponse().Pending; n++ {
+		if u.lastResponse().NoLeader && n > u.client.Nodes() || backoff.Sleep(ctx, time.Duration(n)*reportDelay) != nil {
+			return false
+		}
+		_ = u.exchange(ctx, 0) // the last response stays pending
+	}
+	return true
 }
 
 // Run holds long polls until ctx ends. err is the result of the previous Send.

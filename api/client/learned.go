@@ -54,6 +54,28 @@ func (l *addressList) index(u *url.URL) int {
 	return slices.IndexFunc(l.urls, func(other *url.URL) bool { return other.Host == u.Host })
 }
 
+func (l *addressList) isHome(u *url.URL) bool {
+	remote, listed := l.remote[u.Host]
+	return listed && !remote
+}
+
+// sortByRegion orders a list that is not in use yet, and returns the addresses of the home region.
+func (l *addressList) sortByRegion() (home []*url.URL) {
+	var unlisted, remote []*url.URL
+	for _, u := range l.urls {
+		switch {
+		case l.isHome(u):
+			home = append(home, u)
+		case l.remote[u.Host]:
+			remote = append(remote, u)
+		default:
+			unlisted = append(unlisted, u)
+		}
+	}
+	l.urls = slices.Concat(home, unlisted, remote)
+	return home
+}
+
 func (c *Client) isRemote(n int64) bool { return c.addresses.Load().remote[c.base(n).Host] }
 
 // Addresses returns the URLs of Options.Addresses.
@@ -94,7 +116,8 @@ func (c *Client) ReturnToPreferred(ctx context.Context) {
 
 // Learn makes the client use a cluster's addresses after its own, and trust that cluster's CAs besides its own, in place
 // of those of an earlier call. It stops trusting those of Options.CACert or CAPEM whose Fingerprint is in retired. After
-// an error, nothing has changed.
+// an error, nothing has changed. Unless cluster.Own is set, the nodes of cluster.Region come first and those of other
+// regions last, whichever list has them.
 func (c *Client) Learn(cluster v1.Connection, retired []string) error {
 	list, err := c.extend(cluster.Addresses, cluster.Region)
 	if err != nil {
@@ -116,7 +139,13 @@ func (c *Client) Learn(cluster v1.Connection, retired []string) error {
 	}
 	c.transport.trust(roots)
 	current := c.base(c.current.Load())
-	c.addresses.Store(list)
+	var home []*url.URL
+	if !cluster.Own {
+		home = list.sortByRegion()
+	}
+	if old := c.addresses.Swap(list); len(home) > 0 && old.index(home[0]) != 0 && !list.isHome(current) {
+		current = home[0] // it has not failed over from that node, so it need not wait for ReturnToPreferred
+	}
 	c.current.Store(int64(max(list.index(current), 0)))
 	return nil
 }

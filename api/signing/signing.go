@@ -101,7 +101,8 @@ func (p Policy) explain(all []v1.Signature) string {
 			switch {
 			case s.Key != key.ID():
 			case s.SignedAs != "" && !strings.EqualFold(s.SignedAs, p.SignedAs):
-				why = fmt.Sprintf("it claims to be signed under the name %.200q; pass --signed-as only if you expect that", s.SignedAs)
+				why = fmt.Sprintf("it claims to be signed under the name %.200q; "+
+					"pass --signed-as only if you expect that (in an agent's file, set signed_as)", s.SignedAs)
 			default:
 				return "the signature does not match the version's name and content; do not use it until its publisher signs it again"
 			}

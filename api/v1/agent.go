@@ -34,6 +34,8 @@ type AgentSyncResult struct {
 	Duplicate bool   `json:"duplicate,omitempty"` // another agent uses the credential too
 	// NoLeader is set if the node knows no leader, so that it may lack a release and cannot pass the report on.
 	NoLeader bool `json:"noLeader,omitempty"`
+	// Pending tells an agent that runs once that the cluster state does not show its report yet.
+	Pending bool `json:"pending,omitempty"`
 	// Connection is set if the report has one.
 	Connection *Connection `json:"connection,omitempty"`
 	// Revoked lists the report's held versions that are revoked, or were when they were deleted.

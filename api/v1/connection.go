@@ -15,8 +15,12 @@ type Connection struct {
 	Addresses []NodeAddress `json:"addresses"` // the host's own, or else those of nodes, in the order of preference
 	CAs       []string      `json:"cas"`       // in PEM; two during a rotation
 	// Region is the report's. If that is empty or does not exist, it is the one in which the cluster resolves the host's names.
-	Region     string `json:"region"`
-	NodeRegion string `json:"nodeRegion"` // of the responding node
+	Region string `json:"region"`
+	// NodeRegion is the region that an agent adopts at its file's first address: that of the responding node, or the one that
+	// the host was added for. In the second case, ServedFrom is that of the responding node.
+	NodeRegion string `json:"nodeRegion"`
+	ServedFrom string `json:"servedFrom,omitempty"`
+	Own        bool   `json:"own,omitempty"` // Addresses are the host's own, which are not sorted by region
 }
 
 // KnownConnection is what an agent would use after a restart. A node keeps the first 32 addresses and 2 CAs.

@@ -25,7 +25,8 @@ type Host struct {
 
 	State       string      `json:"state"`
 	LastContact time.Time   `json:"lastContact,omitzero"`
-	Region      string      `json:"region,omitempty"` // in which its names are resolved
+	Region      string      `json:"region,omitempty"`     // in which its names are resolved
+	ServedFrom  string      `json:"servedFrom,omitempty"` // set once it has used only other regions' nodes for 10 minutes
 	Hostname    string      `json:"hostname,omitempty"`
 	Agent       string      `json:"agent,omitempty"`
 	Platform    string      `json:"platform,omitempty"`
@@ -39,7 +40,9 @@ type Host struct {
 	Addresses  []string    `json:"addresses,omitempty"`  // at which it reaches the cluster, in place of the nodes'
 	TrustedCAs []string    `json:"trustedCAs,omitempty"` // the first digits of the SHA-256 of each CA that its agent has stored
 
-	Token string `json:"token,omitempty"` // only in the response that creates or rotates the credential
+	// Only the response that creates or rotates the credential has these two.
+	Token string        `json:"token,omitempty"`
+	Nodes []NodeAddress `json:"nodes,omitempty"` // for the host's file, starting with those of its region
 }
 
 // HostImage is an agent's report on one name, with what the cluster knows about it.
@@ -77,6 +80,9 @@ type HostRequest struct {
 	Labels map[string]string `json:"labels,omitempty"`
 
 	Addresses []string `json:"addresses,omitempty"` // as in Host
+	// Region applies unless the host's file sets one, or starts with a node of another region that is not the first of
+	// Addresses. Default: the region of the node at the first of Addresses, if any.
+	Region string `json:"region,omitempty"`
 }
 
 // HostPatch changes the fields that are present.
@@ -95,7 +101,7 @@ type HostQuery struct {
 	// also selects the new hosts that have it in their scope.
 	Image  string
 	Labels map[string]string // all must match
-	State  string            // a state, "revoked", "duplicate" or "pinned"
+	State  string            // a state, "revoked", "duplicate", "pinned" or "away"
 	Search string            // part of the name
 	After  string            // HostList.Next of the previous page
 	Limit  int               // default 100, at most 1000
@@ -121,6 +127,7 @@ type HostCounts struct {
 	Revoked      int `json:"revoked"`      // hosts that hold a revoked version and have not withdrawn it
 	Duplicate    int `json:"duplicate"`
 	Pinned       int `json:"pinned,omitempty"` // a Rollout leaves them out of Total
+	Away         int `json:"away,omitempty"`   // online hosts that have Host.ServedFrom
 }
 
 // Rollout is the progress of the hosts that follow one channel, or latest.

@@ -7,8 +7,9 @@ type HostJoinTokenRequest struct {
 	Scope     []string          `json:"scope"` // these three are as in Host
 	Labels    map[string]string `json:"labels,omitempty"`
 	Addresses []string          `json:"addresses,omitempty"`
-	Uses      int               `json:"uses"`          // how many hosts may join
-	TTL       string            `json:"ttl,omitempty"` // default 24h, at most 365d
+	Region    string            `json:"region,omitempty"` // as in HostRequest
+	Uses      int               `json:"uses"`             // how many hosts may join
+	TTL       string            `json:"ttl,omitempty"`    // default 24h, at most 365d
 }
 
 // HostJoinToken describes a join token of hosts.
@@ -17,6 +18,7 @@ type HostJoinToken struct {
 	Scope     []string          `json:"scope"`
 	Labels    map[string]string `json:"labels,omitempty"`
 	Addresses []string          `json:"addresses,omitempty"`
+	Region    string            `json:"region,omitempty"`
 	Uses      int               `json:"uses"`
 	Used      int               `json:"used"`
 	Created   time.Time         `json:"created"`
@@ -24,9 +26,10 @@ type HostJoinToken struct {
 	Expires   time.Time         `json:"expires"`
 	Obstacle  string            `json:"obstacle,omitempty"` // why no host can join with it
 
-	// Only the response that creates the token has these two.
-	Secret string   `json:"secret,omitempty"`
-	CAs    []string `json:"cas,omitempty"` // the cluster's, in PEM
+	// Only the response that creates the token has these three.
+	Secret string        `json:"secret,omitempty"`
+	CAs    []string      `json:"cas,omitempty"`   // the cluster's, in PEM
+	Nodes  []NodeAddress `json:"nodes,omitempty"` // as in Host
 }
 
 // HostJoinRequest adds the calling machine as a host. It can be repeated, also after the join token has ended.

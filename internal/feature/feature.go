@@ -108,6 +108,7 @@ const (
 // Cluster version 14.
 const (
 	DamageByReplica = 14 // a scrub clears single replicas, and damage can be reported without naming one
+	HostRegions     = 14 // hosts and their join tokens have a region, and a host that uses another one is marked
 	KeptCopies      = 14 // the data of a removed replica stays until a remaining one has been read back
 	LeaseHistory    = 14 // repositories remember their leases, so that garbage collection recognizes other writers
 	LongSASURLs     = 14 // a SAS URL may last 60 days instead of 24 hours

@@ -108,9 +108,10 @@ var Parameters = map[string]Parameter{
 	"status.after":    query("after", text, "The previous page's next"),
 	"status.problems": query("problems", oneOf("all", "none"), "Problems to list; none makes the request cheaper"),
 
-	"host.image":    query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a held version, a followed channel or latest"),
-	"host.label":    query("label", text, "KEY=VALUE; repeatable, and all must match"),
-	"host.state":    query("state", oneOf("new", "offline", "failed", "updating", "ready", "revoked", "duplicate", "pinned"), "Host state"),
+	"host.image": query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a held version, a followed channel or latest"),
+	"host.label": query("label", text, "KEY=VALUE; repeatable, and all must match"),
+	"host.state": query("state", oneOf("new", "offline", "failed", "updating", "ready", "revoked", "duplicate", "pinned", "away"),
+		"Host state"),
 	"host.search":   query("search", text, "Part of the host's name"),
 	"rollout.image": query("image", text, "GALLERY, GALLERY/IMAGE, or GALLERY/IMAGE with a channel or latest"),
 

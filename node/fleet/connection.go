@@ -7,6 +7,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/feature"
 	"loggia/node/reach"
 )
 
@@ -19,18 +20,30 @@ func (t access) value(v *state.View) string {
 
 // defaultRegion returns the region of a host whose report names none. It does not change when the host fails over.
 func (f *Fleet) defaultRegion(v *state.View, host gallery.HostID, known *v1.KnownConnection) gallery.RegionName {
-	region := reach.HostRegion(v, host)
-	if region == "" && known != nil && len(known.Addresses) > 0 {
-		region = reach.RegionAt(v, known.Addresses[0])
+	var region gallery.RegionName
+	if known != nil && len(known.Addresses) > 0 {
+		region = cmp.Or(reach.AssignedRegion(v, v.HostByID(host), known), reach.RegionAt(v, known.Addresses[0]))
 	}
-	return cmp.Or(region, f.o.Region)
+	return cmp.Or(region, reach.HostRegion(v, host), f.o.Region)
+}
+
+// noteConnection adds to a report how its agent reaches the cluster.
+func (f *Fleet) noteConnection(v *state.View, agent *gallery.HostAgent, known *v1.KnownConnection, called string) {
+	reach.Record(v, agent, known, called)
+	if agent.Region != f.o.Region && v.Cluster().Version >= feature.HostRegions {
+		agent.ServedFrom = f.o.Region
+	}
 }
 
 // connection returns what an agent that has reported a region should know.
-func (f *Fleet) connection(v *state.View, host *gallery.Host, region gallery.RegionName) *v1.Connection {
+func (f *Fleet) connection(v *state.View, host *gallery.Host, region gallery.RegionName, known *v1.KnownConnection) *v1.Connection {
 	if v.Region(region) == nil {
 		region = f.o.Region
 	}
-	return &v1.Connection{Addresses: reach.Addresses(v, host, region), CAs: reach.CAs(v), Region: string(region),
-		NodeRegion: string(f.o.Region)}
+	c := &v1.Connection{Addresses: reach.Addresses(v, host, region), Own: len(host.Addresses) > 0, CAs: reach.CAs(v),
+		Region: string(region), NodeRegion: string(f.o.Region)}
+	if assigned := reach.AssignedRegion(v, host, known); assigned != "" {
+		c.NodeRegion, c.ServedFrom = string(assigned), c.NodeRegion
+	}
+	return c
 }

@@ -4,6 +4,7 @@ import (
 	"encoding/pem"
 	"slices"
 	"testing"
+	"time"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
@@ -102,6 +103,47 @@ func TestAnOldAgentKeepsItsRegionAtAnotherRegionsNode(t *testing.T) {
 		a.install("0.0.1").sync(1)
 		if s := a.status(); s.Agent.Region != "a" || s.Images[0].Current != "0.0.1" {
 			t.Fatalf("%+v", s)
+		}
+	})
+}
+
+func TestOnlyALongStayInAnotherRegionIsStored(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		a := c.addHost("a")
+		a.report.Region, c.nodes[1].o.Region = "a", "b"
+		stay := func(node, minutes int, want gallery.RegionName) {
+			t.Helper()
+			for range minutes {
+				c.elapse(time.Minute)
+				a.sync(node)
+			}
+			if got := a.status().Agent.ServedFrom; got != want {
+				t.Fatalf("served from %q, want %q", got, want)
+			}
+		}
+		stay(0, 1, "")
+		if n := c.entriesDuring(func() { run(time.Hour, a) }); n > 0 {
+			t.Errorf("a load balancer for both regions caused %d entries", n)
+		}
+		stay(1, 9, "")
+		stay(1, 3, "b")
+		c.elect(2)
+		stay(1, 1, "b")
+		stay(0, 1, "")
+	})
+}
+
+func TestAReportIsPendingUntilItIsStored(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		a := c.addHost("a")
+		a.report.Once = true
+		for _, version := range []string{"0.0.1", "0.0.2"} {
+			c.nodes[1].partitioned.Store(true)
+			before := a.install(version).sync(1).Pending
+			c.nodes[1].partitioned.Store(false)
+			if a.expect(true, version); !before || a.sync(1).Pending {
+				t.Fatalf("%s: pending before it was stored: %t", version, before)
+			}
 		}
 	})
 }

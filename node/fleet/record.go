@@ -19,6 +19,10 @@ const (
 	changeInterval = 30 * time.Second
 )
 
+// awayAfter is how long a host uses only other regions' nodes before its status says so. A short failover, or a load
+// balancer that alternates between regions, thus causes no Raft entries.
+const awayAfter = 10 * time.Minute
+
 // record is what the tracker knows about one host.
 type record struct {
 	budget *rate.Limiter
@@ -29,6 +33,9 @@ type record struct {
 	report   *command.HostReport // the one to store
 	reported time.Duration       // the last contact of its session
 
+	servedFrom gallery.RegionName // the one to store
+	awayDue    time.Duration      // when servedFrom is next taken from a report; 0 while the host uses its own region
+
 	credential         gallery.TokenID
 	sessions, machines spans
 }
@@ -38,6 +45,7 @@ func newRecord(status *gallery.HostStatus, at moment) *record {
 	r := &record{budget: rate.NewLimiter(rate.Every(changeInterval), changeBurst)}
 	if status != nil {
 		r.report = &command.HostReport{Agent: status.Agent, Images: status.Images}
+		r.servedFrom = status.Agent.ServedFrom
 		r.reported = min(at.now-at.clusterTime.Sub(status.Contact), 0) // it is of an earlier term, whatever the clocks say
 	}
 	return r
@@ -67,6 +75,14 @@ func (r *record) add(c Contact, now time.Duration) {
 	case r.report == nil || c.Last >= r.reported && !r.competes(agent, now):
 		r.report, r.reported = c.Report, c.Last
 	}
+	switch from := r.report.Agent.ServedFrom; {
+	case from == "":
+		r.servedFrom, r.awayDue = "", 0
+	case r.awayDue == 0:
+		r.awayDue = r.reported + awayAfter
+	case r.reported >= r.awayDue:
+		r.servedFrom, r.awayDue = from, r.reported+awayAfter
+	}
 }
 
 // competes reports whether an agent runs beside the one whose report counts. Its reports are then ignored, or the
@@ -94,6 +110,7 @@ func (r *record) change(host *gallery.Host, at moment) *command.HostChange {
 
 	report := &command.HostReport{Agent: r.report.Agent, Images: withinScope(at.view, host, r.withRivalErrors(host, at.now))}
 	report.Agent.Duplicate = r.sessions.interleave(at.now) || r.machines.interleave(at.now) || stored.Agent.Duplicate && grace
+	report.Agent.ServedFrom = r.servedFrom
 	contact := stored.Contact
 	if last := at.clusterTimeOf(r.last); r.contacted && last.After(contact) {
 		contact = last

@@ -114,6 +114,17 @@ func sameContent(a, b *command.HostReport) bool {
 	})
 }
 
+// isStored reports whether a host's status shows a report, or never will because another agent has the same credential.
+func isStored(v *state.View, host *gallery.Host, report *command.HostReport) bool {
+	status := v.HostStatus(host.Ref)
+	if status == nil || !status.Online {
+		return false
+	}
+	want := *storable(v, report)
+	want.Agent.ServedFrom, want.Images = status.Agent.ServedFrom, withinScope(v, host, want.Images)
+	return status.Agent.Duplicate || sameContent(&want, &command.HostReport{Agent: status.Agent, Images: status.Images})
+}
+
 func keepsRevocations(v *state.View) bool {
 	c := v.Cluster()
 	return c != nil && c.Version >= feature.HostRevocations

@@ -20,7 +20,6 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/longpoll"
-	"loggia/node/reach"
 )
 
 const (
@@ -90,7 +89,7 @@ func (p *poll) receive(w http.ResponseWriter, r *http.Request) (err error) {
 	if p.report, err = parseReport(p.request.Report, f.defaultRegion(view, p.caller.Host, known)); err != nil {
 		return err
 	}
-	reach.Record(view, &p.report.Agent, known, r.Host)
+	f.noteConnection(view, &p.report.Agent, known, r.Host)
 	if n := len(p.request.Unlisted); n > v1.MaxSyncUnlisted {
 		return invalid("unlisted", "at most %d, got %d", v1.MaxSyncUnlisted, n)
 	}
@@ -202,8 +201,9 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 		Duplicate: status != nil && status.Agent.Duplicate, Matches: matches, Retry: host.Retry, Offers: result.Offers,
 		Position: v1.Position{Cluster: string(cluster.ID), Generation: cluster.Generation, Index: view.Index()}}
 	if learns {
-		result.Connection = f.connection(view, host, report.Agent.Region)
+		result.Connection = f.connection(view, host, report.Agent.Region, request.Report.Connection)
 	}
+	result.Pending = report.Agent.Once && !isStored(view, host, report)
 	return result, nil, nil
 }
 

@@ -86,6 +86,9 @@ func (f *Fleet) summarize(host *gallery.Host, include func(*gallery.Host, *galle
 	if s.status != nil {
 		excluded := func(e evaluation) bool { return include != nil && !include(host, e.report) }
 		s.images = slices.DeleteFunc(f.evaluate(host, s.status), excluded)
+		if include != nil { // otherwise the row of the pattern stands for them
+			s.images = append(s.images, f.refusedMatches(s, include)...)
+		}
 	}
 	return s
 }
@@ -121,6 +124,10 @@ func (s summary) pinned() bool {
 
 func (s summary) duplicate() bool { return s.status != nil && s.status.Agent.Duplicate }
 
+func (s summary) away() bool {
+	return s.status != nil && s.status.Online && s.status.Agent.ServedFrom != ""
+}
+
 func (s summary) addTo(c *v1.HostCounts) {
 	c.Total++
 	switch s.state() {
@@ -147,6 +154,9 @@ func (s summary) addMarksTo(c *v1.HostCounts) {
 	}
 	if s.holdsRevoked() {
 		c.Revoked++
+	}
+	if s.away() {
+		c.Away++
 	}
 	if s.duplicate() {
 		c.Duplicate++
@@ -189,7 +199,13 @@ func (f *Fleet) describe(s summary) v1.Host {
 		out.Pins[pin.Version.ImageRef.String()] = pin.Version.Version.String()
 	}
 	if s.status == nil {
+		if f.view.Region(s.host.Region) != nil {
+			out.Region = string(s.host.Region)
+		}
 		return out
+	}
+	if s.away() {
+		out.ServedFrom = string(s.status.Agent.ServedFrom)
 	}
 	agent := s.status.Agent
 	out.LastContact, out.Region, out.Duplicate = s.status.Contact, string(agent.Region), agent.Duplicate

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"loggia/api/v1"
+	"loggia/fsm/state"
 	"loggia/gallery"
 )
 
@@ -76,6 +77,35 @@ func (f *Fleet) willFollow(s summary, n *name) bool {
 		func(pattern string) bool { return strings.EqualFold(pattern, n.gallery+"/*/"+n.selector) })
 }
 
+// refusedMatches returns a failure for each released name that a failed pattern matches and the host does not report.
+func (f *Fleet) refusedMatches(s summary, include func(*gallery.Host, *gallery.HostImage) bool) (refused []evaluation) {
+	for _, pattern := range s.status.Images {
+		if pattern.Error == "" {
+			continue
+		}
+		galleryName, star, selector := gallery.SplitFollow(pattern.Follow)
+		g, _ := state.HostGallery(f.view, s.host.Ref.Subscription, galleryName)
+		if star != "*" || g == nil {
+			continue
+		}
+		for _, image := range f.view.Images(g.Ref) {
+			r := &gallery.HostImage{Follow: galleryName + "/" + string(image.Ref.Image) + "/" + selector, Driver: pattern.Driver}
+			if len(refused) == v1.MaxSyncMatches || !include(s.host, r) || slices.ContainsFunc(s.status.Images,
+				func(i gallery.HostImage) bool {
+					return !i.Retired && i.Driver == r.Driver && strings.EqualFold(i.Follow, r.Follow)
+				}) {
+				continue
+			}
+			if e := f.evaluateName(s.host, s.status, r); e.version != "" {
+				e.state, e.refused = v1.HostFailed, true
+				e.obstacle = "its pattern " + pattern.Follow + " cannot take this image; see loggia host show " + s.host.Ref.Name
+				refused = append(refused, e)
+			}
+		}
+	}
+	return refused
+}
+
 // canonical spells an existing name as its resources do.
 func (f *Fleet) canonical(n *name) string {
 	image := n.followed.Image
@@ -111,7 +141,7 @@ func (f *Fleet) addToRollout(r *v1.Rollout, s summary) {
 	if r.Waves != nil && wanted != r.Waves.Version { // its wave is still to come
 		wanted = r.Waves.Version
 		for i, e := range s.images {
-			if len(e.revoked) == 0 { // a failed withdrawal still counts
+			if len(e.revoked) == 0 && !e.refused { // a failed withdrawal still counts
 				s.images[i].state = v1.HostUpdating
 			}
 		}

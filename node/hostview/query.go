@@ -24,10 +24,11 @@ const (
 	filterRevoked   = "revoked"
 	filterDuplicate = "duplicate"
 	filterPinned    = "pinned"
+	filterAway      = "away"
 )
 
 var filters = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady,
-	filterRevoked, filterDuplicate, filterPinned}
+	filterRevoked, filterDuplicate, filterPinned, filterAway}
 
 // Query is a valid v1.HostQuery.
 type Query struct {
@@ -90,6 +91,8 @@ func (q *Query) matchesState(s summary) bool {
 		return s.holdsRevoked()
 	case filterDuplicate:
 		return s.duplicate()
+	case filterAway:
+		return s.away()
 	case filterPinned:
 		return s.pinned()
 	}

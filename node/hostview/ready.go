@@ -19,6 +19,7 @@ type evaluation struct {
 	name   *name
 	release
 	state   string
+	refused bool     // the host does not follow the name, because its pattern cannot take it
 	revoked []string // the versions of this report that are revoked and not withdrawn
 }
 

@@ -257,3 +257,20 @@ func TestHostQuota(t *testing.T) {
 		t.Errorf("the quota needs cluster version %d", got)
 	}
 }
+
+func TestANameThatAPatternCannotTakeHasFailed(t *testing.T) {
+	s := newSite(t)
+	s.publish(1)
+	s.move("stable", 1)
+	pattern := gallery.HostImage{Follow: "g/*/stable", Error: "the name is taken"}
+	s.report("refuses", "north", pattern)
+	s.report("takes", "north", s.holding("stable", 1), pattern)
+	for _, image := range []string{"g/i", "g/i/stable"} {
+		list, listErr := s.Hosts.Hosts(s.Operator, v1.HostQuery{Image: image})
+		progress, err := s.Hosts.Rollouts(s.Operator, v1.HostQuery{Image: image})
+		want := v1.HostCounts{Total: 2, Failed: 1, Ready: 1}
+		if errors.Join(listErr, err) != nil || list.Counts != want || len(progress) != 1 || progress[0].Counts != want {
+			t.Errorf("%s: listed %+v, %v; progress %+v, %v", image, list.Counts, listErr, progress, err)
+		}
+	}
+}

@@ -78,14 +78,35 @@ func RegionAt(v *state.View, address string) gallery.RegionName {
 	return ""
 }
 
-// HostRegion returns the region that a host has last reported, or "" if there is none or it was removed.
+// HostRegion returns the region that a host has last reported, or else was added for. It returns "" if neither exists.
 func HostRegion(v *state.View, id gallery.HostID) gallery.RegionName {
-	if host := v.HostByID(id); host != nil {
-		if status := v.HostStatus(host.Ref); status != nil && v.Region(status.Agent.Region) != nil {
-			return status.Agent.Region
-		}
+	host := v.HostByID(id)
+	if host == nil {
+		return ""
+	}
+	if status := v.HostStatus(host.Ref); status != nil && v.Region(status.Agent.Region) != nil {
+		return status.Agent.Region
+	} else if v.Region(host.Region) != nil {
+		return host.Region
 	}
 	return ""
+}
+
+// AssignedRegion returns the region that a host was added for. It returns "" if there is none, or if the first address
+// of the host's file shows that someone has moved the host: it has changed, or is a node of another region.
+func AssignedRegion(v *state.View, host *gallery.Host, known *v1.KnownConnection) gallery.RegionName {
+	if host == nil || len(known.Addresses) == 0 || v.Region(host.Region) == nil {
+		return ""
+	}
+	first, status := known.Addresses[0], v.HostStatus(host.Ref)
+	if len(host.Addresses) > 0 && endpoint(host.Addresses[0]) == endpoint(first) {
+		return host.Region
+	}
+	changed := status != nil && status.Agent.Learns && !strings.HasPrefix(status.Agent.Addresses, addressKey(first))
+	if changed || cmp.Or(RegionAt(v, first), host.Region) != host.Region {
+		return ""
+	}
+	return host.Region
 }
 
 // Record stores in a report what its agent knows. An agent of 0.4.0 does not say, but knows the address that it has

@@ -89,7 +89,7 @@ func (r removal) strands(host *gallery.Host, status *gallery.HostStatus) (string
 	for _, address := range host.Addresses {
 		own = append(own, addressKey(address))
 	}
-	agent := gallery.HostAgent{Addresses: strings.Join(own, " ")}
+	agent := gallery.HostAgent{Addresses: strings.Join(own, " "), Region: host.Region}
 	if status != nil {
 		agent = status.Agent
 	}

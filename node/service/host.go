@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/hostview"
+	"loggia/node/reach"
 )
 
 const readImageAction = "Microsoft.Compute/galleries/images/read"
@@ -40,7 +42,7 @@ func (s *Hosts) AddHost(ctx context.Context, in v1.HostRequest) (v1.Host, error)
 	if err := setHostAddresses(v, &row, in.Addresses); err != nil {
 		return v1.Host{}, err
 	}
-	if err := row.Validate(); err != nil {
+	if err := cmp.Or(setHostRegion(v, &row, in.Region), row.Validate()); err != nil {
 		return v1.Host{}, err
 	}
 	if row, err = put[gallery.Host](ctx, s.core, &command.HostPut{Host: row}); err != nil {
@@ -129,6 +131,7 @@ func (s *Hosts) withToken(ctx context.Context, row *gallery.Host, secrets secret
 	}
 	out := s.describe(ctx, row)
 	out.Token = authn.FormatHostToken(row.ID, secret)
+	out.Nodes = reach.Nodes(s.o.State.View(), gallery.RegionName(out.Region))
 	return out, nil
 }
 

@@ -372,6 +372,16 @@ func TestHostsNeedAnUpgradedCluster(t *testing.T) {
 	}
 }
 
+func TestTheRegionOfAHostNeedsAnUpgradedCluster(t *testing.T) {
+	c := memservice.NewAt(t, feature.HostRegions-1)
+	c.AddImage()
+	_, addErr := c.Hosts.AddHost(c.Operator, v1.HostRequest{Name: "h", Scope: []string{"g"}, Region: "north"})
+	_, err := c.Hosts.CreateHostJoinToken(c.Operator, v1.HostJoinTokenRequest{Scope: []string{"g"}, Uses: 1, Region: "north"})
+	if !errors.Is(addErr, gallery.ErrNotAllowed) || !errors.Is(err, gallery.ErrNotAllowed) {
+		t.Errorf("add: %v; token: %v", addErr, err)
+	}
+}
+
 // addMany adds hosts that follow stable, half of them up to date.
 func (f fleet) addMany(n int) {
 	row, reports := *f.add("first", nil), []gallery.HostImage{f.holding(1), f.holding(2, 1)}

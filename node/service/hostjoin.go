@@ -41,11 +41,14 @@ func (s *Hosts) CreateHostJoinToken(ctx context.Context, in v1.HostJoinTokenRequ
 	if err := s.patch(ctx, v, &host, v1.HostPatch{Scope: &in.Scope, Addresses: &in.Addresses}, secretSource{}); err != nil {
 		return out, err
 	}
+	if err := setHostRegion(v, &host, in.Region); err != nil {
+		return out, err
+	}
 	ctx, secrets := s.secretSource(ctx)
 	caller, _ := authn.From(ctx)
 	id := gallery.TokenID(uuid.NewString())
 	t := gallery.HostJoinToken{ID: id, Hash: secrets.hash(id), Subscription: host.Ref.Subscription, Scope: host.Scope,
-		Labels: in.Labels, Addresses: host.Addresses, Uses: in.Uses, Expires: time.Now().Add(life),
+		Labels: in.Labels, Addresses: host.Addresses, Region: host.Region, Uses: in.Uses, Expires: time.Now().Add(life),
 		CreatedBy: caller.Name, Principal: caller.ID, Groups: vouchedGroups(v, caller), Token: caller.Token}
 	if err := t.Validate(); err != nil {
 		return out, err
@@ -55,7 +58,7 @@ func (s *Hosts) CreateHostJoinToken(ctx context.Context, in v1.HostJoinTokenRequ
 	}
 	secret, err := secrets.tokenSecret(t.ID, t.Hash)
 	out = s.describeJoinToken(ctx, v, &t)
-	out.Secret, out.CAs = authn.FormatToken(string(t.ID), secret), reach.CAs(v)
+	out.Secret, out.CAs, out.Nodes = authn.FormatToken(string(t.ID), secret), reach.CAs(v), reach.Nodes(v, t.Region)
 	return out, err
 }
 
@@ -147,7 +150,7 @@ func (s *Hosts) joinObstacle(ctx context.Context, v *state.View, t *gallery.Host
 
 func (s *Hosts) describeJoinToken(ctx context.Context, v *state.View, t *gallery.HostJoinToken) v1.HostJoinToken {
 	out := v1.HostJoinToken{ID: string(t.ID), Labels: t.Labels, Addresses: t.Addresses, Uses: t.Uses, Used: t.Used,
-		Created: t.Created, CreatedBy: t.CreatedBy, Expires: t.Expires, Obstacle: s.joinObstacle(ctx, v, t)}
+		Region: string(t.Region), Created: t.Created, CreatedBy: t.CreatedBy, Expires: t.Expires, Obstacle: s.joinObstacle(ctx, v, t)}
 	for _, entry := range t.Scope {
 		out.Scope = append(out.Scope, entry.String())
 	}

@@ -1,8 +1,10 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"net/url"
+	"slices"
 	"strings"
 
 	"loggia/api/v1"
@@ -53,6 +55,26 @@ func setHostAddresses(v *state.View, row *gallery.Host, addresses []string) erro
 			return errorf(gallery.ErrInvalid, "address %.200q must be an https URL without a path", address)
 		}
 	}
+	if len(addresses) > 0 && !slices.Equal(addresses, row.Addresses) && v.Cluster().Version >= feature.HostRegions {
+		row.Region = cmp.Or(reach.RegionAt(v, addresses[0]), row.Region)
+	}
 	row.Addresses = addresses
+	return nil
+}
+
+// setHostRegion replaces the region that follows from a new host's addresses, unless name is empty.
+func setHostRegion(v *state.View, row *gallery.Host, name string) error {
+	switch region, version := gallery.NormalizeRegion(name), v.Cluster().Version; {
+	case name == "":
+	case version < feature.HostRegions:
+		return errorf(gallery.ErrNotAllowed, "storing a host's region needs cluster version %d, and this cluster has %d; "+
+			"finish the upgrade, or set region in the agent's file", feature.HostRegions, version)
+	case v.Region(region) == nil:
+		return errorf(gallery.ErrNotFound, "region %.80q does not exist; see loggia region list", name)
+	case len(v.Nodes(region)) == 0:
+		return errorf(gallery.ErrConflict, "region %s has no node to download from; join one first, or choose another region", region)
+	default:
+		row.Region = region
+	}
 	return nil
 }

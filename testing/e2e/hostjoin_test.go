@@ -18,7 +18,7 @@ import (
 func TestAgentJoin(t *testing.T) {
 	t.Parallel()
 	c, dir, host := startDev(t, "a,b"), t.TempDir(), user{environment(t.TempDir())}
-	c.ok(t, "publish", image(t, filepath.Join(dir, "disk"), 1, 1), "g/i/1.0.0")
+	c.ok(t, "publish", image(t, filepath.Join(dir, "disk"), 1, 1), "g/i/1.0.0", "--regions", "a,b", "--wait", "all")
 	c.ok(t, "channel", "set", "g/i/stable", "1.0.0")
 	token := func(more ...string) {
 		writeIn(t, dir, "token", "\ufeff"+c.ok(t, append([]string{"host", "join-token", "--scope", "g"}, more...)...)+"\r\n")
@@ -78,9 +78,39 @@ func TestAgentJoin(t *testing.T) {
 	public.fails(t, 8, []string{"--agent-ca"}, join("far")...)
 	token("--agent-address", balancer.URL, "--agent-ca", ca)
 	host.fails(t, 1, []string{"safe to repeat"}, join("far")...)
+	writeIn(t, dir, "clone/host.yaml.pending", loadText(t, filepath.Join(dir, "far", "host.yaml.pending")))
+	writeIn(t, dir, "unnamed/host.yaml.pending", loadText(t, filepath.Join(dir, "far", "host.yaml.pending"))[:32]) // as 0.5.0 wrote it
 	host.ok(t, join("far")...)
 	host.ok(t, join("far")...)
 	token("--agent-address", balancer.URL, "--agent-ca", "system")
 	public.ok(t, join("public")...)
 	public.ok(t, join("public")...)
+	host.fails(t, 8, []string{"--cacert is ignored", "Set ca in the agent's file"},
+		"agent", "--once", "--config", filepath.Join(dir, "public", "host.yaml"), "--cacert", ca)
+	token("--uses", "2", "--region", "a", "--agent-address", balancer.URL, "--agent-ca", ca)
+	host.ok(t, join("unnamed")...)
+	host.ok(t, join("clone")...)
+	host.ok(t, "agent", "--once", "--config", filepath.Join(dir, "clone", "host.yaml"))
+	c.says(t, "host show clone", 0, "State: ready", "Region: a")
+	c.says(t, "host pin clone g/i 1.0.0", 0)
+	c.says(t, "host delete clone", 0, "g/i=1.0.0")
+}
+
+func TestRegionOfAHost(t *testing.T) {
+	t.Parallel()
+	c, dir := startDev(t, "a,b"), t.TempDir()
+	c.ok(t, "publish", image(t, filepath.Join(dir, "disk"), 1, 1), "g/i/1.0.0", "--regions", "a,b")
+	c.ok(t, "channel", "set", "g/i/stable", "1.0.0")
+	c.says(t, "host add h --scope g --region mars", 3, "region list")
+	c.says(t, "host join-token --scope g --region=", 2, "region list")
+	c.hostFile(t, dir, "plain")
+	c.says(t, "host show plain", 0, "Region: a")
+
+	text := loadText(t, c.hostFile(t, dir, "h", "--region", "B"))
+	alias := strings.Replace(c.address("a"), "127.0.0.1", "localhost", 1)
+	for _, step := range []struct{ file, want string }{{text, "b"}, {text + "region: a\n", "a"}, {text, "b"},
+		{strings.Replace(text, c.address("b"), alias, 1), "a"}, {text, "b"}, {strings.Replace(text, c.address("b"), c.address("a"), 1), "a"}} {
+		c.ok(t, "agent", "--once", "--config", writeIn(t, dir, "h/host.yaml", step.file))
+		c.says(t, "host show h", 0, "State: ready", "Region: "+step.want)
+	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"syscall"
@@ -41,7 +42,7 @@ func openTerminal(t *testing.T) (master, slave *os.File) {
 
 // atTerminal runs a command line on a terminal, types the answer at its prompt, and checks the exit code and the screen.
 // An empty answer means that it must not ask.
-func (u user) atTerminal(t *testing.T, line, answer string, code int, texts ...string) {
+func (u user) atTerminal(t *testing.T, line, answer string, code int, texts ...string) string {
 	t.Helper()
 	master, slave := openTerminal(t)
 	cmd := u.command(strings.Fields(line)...)
@@ -73,6 +74,7 @@ func (u user) atTerminal(t *testing.T, line, answer string, code int, texts ...s
 		t.Errorf("loggia %s: asked: %t, exit %d, want %d\n%s", line, asked, cmd.ProcessState.ExitCode(), code, screen)
 	}
 	wantTexts(t, screen, texts...)
+	return screen
 }
 
 func wantTexts(t *testing.T, output string, texts ...string) {
@@ -129,4 +131,31 @@ func TestDeletionAsksOnATerminal(t *testing.T) {
 	}
 	u.atTerminal(t, "gallery delete prod --recursive", "y\n", 0, "Deleted gallery prod with 1 image, 1 version.")
 	u.fails(t, 3, nil, "gallery", "show", "prod")
+}
+
+func TestJoinCommandsCanBePasted(t *testing.T) {
+	t.Parallel()
+	s, dir := startServers(t, []string{"a"}, nil), t.TempDir()
+	paste := func(line, flags, service string) {
+		t.Helper()
+		if r := s.run(t, strings.Fields(line)...); r.err != "" {
+			t.Errorf("without a terminal: %s", r.err)
+		}
+		screen, loggia := strings.TrimSpace(s.atTerminal(t, line, "", 0)), s.command()
+		pasted := strings.Replace(screen[strings.LastIndex(screen, "\n"):], "/srv/", "", 1)
+		sh := exec.Command("sh", "-c",
+			`loggia() { "$0" "$@" `+flags+`; }; systemctl() { echo "started $3."; }; uname() { echo Shop; }`+pasted, loggia.Path)
+		sh.Dir, sh.Env = dir, loggia.Env
+		out, _ := sh.CombinedOutput()
+		wantTexts(t, string(out), "started "+service+".")
+	}
+	s.ok(t, "gallery", "create", "g")
+	paste("host join-token --scope g", "--config host.yaml", "loggia-agent")
+	s.says(t, "host show shop", 0, "Region: a")
+
+	_, gossip, _ := strings.Cut(port(t), ":")
+	paste("members join-token --region b --seat voter --zone it's$HOME", "--dir b --advertise "+port(t)+" --gossip-port "+gossip, "loggia")
+	start(t, filepath.Join(dir, "log"), "server", "--config", filepath.Join(dir, "b", "loggia.yaml"))
+	s.awaitText(t, "it's$HOME", "members")
+	s.says(t, "members", 0, "in b does not vote yet")
 }

@@ -36,6 +36,7 @@ func init() {
 		operation{"check a host", 2, with(func(s *sim, h fleetHost) { h.check(s) })},
 		operation{"release to a host and withdraw it", 3, withHost((*sim).releaseToHost)},
 		operation{"retain the version of an offline host", 1, withHost((*sim).retainForHost)},
+		operation{"cut a host off from its region", 1, withHost((*sim).cutHostOff)},
 		operation{"rotate a host's credential", 1, with((*sim).rotateHost)},
 	)
 }
@@ -69,7 +70,8 @@ func (s *sim) addHost(g galleryState) {
 	}
 	s.awaitCalm()
 	s.must(owner.user, "add "+h.name, func(ctx context.Context, c *session) error {
-		added, err := c.AddHost(ctx, v1.HostRequest{Name: h.name, Scope: []string{g.name}, Labels: map[string]string{"name": h.name}})
+		added, err := c.AddHost(ctx, v1.HostRequest{Name: h.name, Scope: []string{g.name}, Region: region,
+			Labels: map[string]string{"name": h.name}})
 		h.token = added.Token
 		return err
 	})
@@ -143,7 +145,8 @@ func (h fleetHost) await(s *sim, limit time.Duration) {
 		got, err := c.Host(ctx, h.name)
 		current, held := h.listing()
 		if err == nil && (len(got.Images) != 1 || got.Images[0].Current != current || len(got.Images[0].Versions) != len(held) ||
-			len(got.Images[0].Revoked) > 0 || got.Duplicate || got.State == v1.HostOffline || ready != (got.State == v1.HostReady)) {
+			len(got.Images[0].Revoked) > 0 || got.Duplicate || got.Region != h.region ||
+			got.State == v1.HostOffline || ready != (got.State == v1.HostReady)) {
 			err = fmt.Errorf("got %+v, but it holds %v with %q current", got, held, current)
 		}
 		return err
@@ -253,4 +256,39 @@ func (s *sim) rotateHost(h fleetHost) {
 			return err
 		}})
 	h.check(s)
+}
+
+// cutHostOff leaves a host's file only a dead address and a node of another region. The host must find its own region,
+// be shown as away while it cannot reach that, and return.
+func (s *sim) cutHostOff(h fleetHost) {
+	i := slices.IndexFunc(s.nodes, func(m *machine) bool { return m.region != h.region })
+	if i < 0 {
+		return
+	}
+	s.awaitCalm()
+	h.stop()
+	h.start(s)
+	h.keepFile, h.file = true, []string{"https://" + s.nodes[i].ip + ":1", "https://" + s.nodes[i].ip + ":" + apiPort}
+	defer func() { h.keepFile = false }()
+	h.start(s)
+	for _, away := range []bool{true, false} {
+		for _, m := range s.nodes {
+			if m.region == h.region && away {
+				s.net.Cut(agentIP, m.ip)
+			} else {
+				s.net.Heal(agentIP, m.ip)
+			}
+		}
+		if <-time.After(offlineAfter); away {
+			<-time.After(10 * time.Minute)
+		}
+		s.eventually(fleetKnown, h.like.owner.user, s.nodeIn(), "list the hosts that are away", func(ctx context.Context, c *session) error {
+			hosts, err := c.Hosts(ctx, v1.HostQuery{State: "away", Labels: map[string]string{"name": h.name}})
+			if err == nil && (len(hosts.Value) == 1 && hosts.Counts.Away == 1) != away {
+				err = fmt.Errorf("got %+v, want away: %t\n%s", hosts, away, h.log())
+			}
+			return err
+		})
+	}
+	h.await(s, agentLimit)
 }

@@ -1,6 +1,5 @@
 // Hosts and rollouts. The test reports for each host with its own credential, as an agent does.
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
 import {
   check, cluster, createDisk, createUser, dialog, fill, follow, gone, heading, HOSTILE, logIn, open, page, press, row, see, send, step, story,
   submit, table, tick,
@@ -39,6 +38,7 @@ story('hosts', () => cluster.start(), () => {
     await logIn(cluster.env.LOGGIA_TOKEN, '/hosts');
     await see('No hosts yet');
     await cluster.sh((await page.locator('code').first().textContent()).replace('GALLERY', 'prod'));
+    await addHost('berlin-1', { site: 'berlin' });
   });
 
   step('a rollout leads from the overview to the failed host, whose report stays text', async () => {
@@ -105,17 +105,16 @@ story('hosts', () => cluster.start(), () => {
     await assert.rejects(cluster.api('GET', '/hosts/shop-10'), /404/);
   });
 
-  step('an agent runs with the file of an added host', async () => {
+  step('a host joins its region with the pasted command', async () => {
     await cluster.sh(`for v in 1.0.0 2.0.0; do loggia publish disk.raw prod/edge/$v --regions west,east; done; loggia channel set ${EDGE} 1.0.0`);
     await press('Add host');
     await see('loggia host join-token', dialog());
-    await send({ 'Name': 'vienna-1', 'May read': 'prod/edge', 'Labels': 'site=vienna' });
-    await see('Copy the file now');
-    await check('host-file');
-    const file = await dialog().locator('.copyable code').textContent();
-    writeFileSync(`${cluster.dir}/vienna.yaml`,
-      `${file}state: ${cluster.dir}/state\nimages: [{follow: ${EDGE}, directory: {path: ${cluster.dir}/images}}]\n`, { mode: 0o600 });
-    await cluster.sh('mkdir images; env -i PATH="$PATH" loggia agent --config vienna.yaml --once; find images | grep 1.0.0');
+    await send({ 'Name': 'vienna-1', 'Region': 'east', 'May read': 'prod/edge', 'Labels': 'site=vienna' });
+    await see('Copy the command now');
+    await check('host-command');
+    const pasted = (await dialog().locator('.copyable code').textContent()).replace('/srv/images', 'images --config vienna.yaml');
+    await cluster.sh(`systemctl() { env -i PATH="$PATH" loggia agent --config vienna.yaml --once; }; ${pasted}; find images | grep 1.0.0`);
+    assert.equal((await cluster.api('GET', '/hosts/vienna-1')).region, 'east');
     await press('Close');
   });
 

@@ -1,60 +1,14 @@
-import { list, v1 } from '../lib/api.js';
+import { v1 } from '../lib/api.js';
 import { confirmAction } from '../lib/dialog.js';
-import { h } from '../lib/dom.js';
-import { checkbox, fieldRow, moreOptions, optionalField, textField, versionField } from '../lib/forms.js';
+import { versionField } from '../lib/forms.js';
 import { hostPath, href, navigate } from '../lib/route.js';
-import { cli, session } from '../lib/session.js';
+import { cli } from '../lib/session.js';
 import { changedTags, csvLines, tagLines, tagsField } from '../lib/tags.js';
-import { copyable, notice } from '../lib/widgets.js';
 
 export const HOSTS = 'Loggia.Fleet/hosts';
 
 /** @param {string} text */
-const labelFlags = (text) => csvLines(text).map((label) => `--label=${label}`);
-
-/** @param {string} text */
-const words = (text) => text.split(/[\s,]+/).filter(Boolean);
-
-export async function addHost() {
-  /** @type {string[]} */
-  const cas = await list('host-cas'); // first, since nothing may fail once the credential exists
-  confirmAction({
-    title: 'Add a host',
-    text: ['For many hosts, create one token with ', h('code', {}, 'loggia host join-token'), ', and run ', h('code', {}, 'loggia agent join'), ' on each.'],
-    verb: 'Add',
-    fields: [
-      fieldRow(textField('Name', 'name', { placeholder: 'berlin-1' }), textField('May read', 'scope', { placeholder: 'GALLERY, GALLERY/IMAGE' })),
-      tagsField({}, 'Labels'),
-      moreOptions(
-        optionalField('Addresses at which it reaches the cluster, in place of the nodes’', 'addresses', { placeholder: location.origin }),
-        checkbox('The address has a certificate that the host’s system trusts', 'systemCAs')),
-    ],
-    command: ({ name, scope, tags, addresses }) => cli('host', 'add', name || 'NAME', `--scope=${words(scope).join(',') || 'GALLERY'}`,
-      ...labelFlags(tags), addresses && `--agent-address=${words(addresses).join(',')}`),
-    run: async ({ name, scope, tags, addresses, systemCAs }) => {
-      /** @type {Host} */
-      const host = await v1('/hosts', { method: 'POST',
-        body: { name, scope: words(scope), labels: changedTags(tags, {}, 'label'), addresses: addresses ? words(addresses) : undefined } });
-      return h('div.stack', {},
-        notice('warn', 'Copy the file now', 'It holds the host’s credential, and cannot be shown again.'),
-        h('p', {}, 'Save it on the host with mode 0600, append the images, and run ', h('code', {}, 'loggia agent --config FILE'), '.',
-          !addresses && ` The host uses the region ${session.user?.region}, unless you set region in the file.`),
-        copyable(hostFile(host, systemCAs ? [] : cas)));
-    },
-  });
-}
-
-/** The file of loggia host add. @param {Host} host @param {string[]} cas in PEM */
-function hostFile({ name, scope: [first], token, addresses = [location.origin] }, cas) {
-  return [
-    `# The configuration of loggia agent on ${name}. It holds the host's credential.`,
-    `addresses: ${JSON.stringify(addresses)}`,
-    `token: ${JSON.stringify(token)}`,
-    ...cas.length ? ['ca: |', ...cas.map((ca) => ca.trim().replace(/^/gm, '  '))] : [],
-    '', '# Append what this host installs, for example:', '# state: /var/lib/loggia-agent', '# images:',
-    `#   - follow: ${first.includes('/') ? first : `${first}/IMAGE`}/stable`, '#     directory: {path: /srv/images}', '',
-  ].join('\n');
-}
+export const labelFlags = (text) => csvLines(text).map((label) => `--label=${label}`);
 
 /** @param {Host} host */
 export function editLabels({ name, labels = {}, etag }) {
@@ -107,10 +61,12 @@ export function retry({ name }) {
 }
 
 /** @param {Host} host */
-export function remove({ name, etag }) {
+export function remove({ name, etag, pins = {} }) {
+  const pinned = Object.entries(pins).map((entry) => entry.join(' ')).join(', ');
   confirmAction({
     title: `Delete the host ${name}`,
-    text: 'Its credential stops working. The machine keeps its images, but learns of no more releases or revocations.',
+    text: ['Its credential stops working. The machine keeps its images, but learns of no more releases or revocations.',
+      pinned && ` It loses its pins, also if it joins again: ${pinned}.`],
     verb: 'Delete',
     danger: true,
     command: () => cli('host', 'delete', name),

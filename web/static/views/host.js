@@ -30,6 +30,8 @@ export default async function hostView(name) {
         host.state === 'offline' ? 'Its agent withdraws revoked versions when it reconnects.' : 'Its agent has not withdrawn it yet.'),
       host.duplicate && notice('warn', 'Several machines use this host’s credential',
         'The page shows the report of one, and the failures of all. Add a host for each machine, and replace this credential.'),
+      host.servedFrom && notice('warn', `This host downloads from ${host.servedFrom}`,
+        `Check that a node of ${host.region} runs, and that the host reaches it.`),
       host.lapsed && notice('warn', `This host can no longer read ${host.lapsed.map(scopeName).join(', ')}`,
         'The gallery or image was deleted, or is no longer shared. If it is back, set the host’s scope again.'),
       host.state === 'offline' && notice('plain', 'This host is offline', 'It keeps its images. The page shows its last report.'),
@@ -46,7 +48,7 @@ export default async function hostView(name) {
       card('Images', '', table('Images', ['Follows', 'State', 'Versions on the host', 'Last error', ''],
         images.map((report) => [...imageRow(report), writes && pinButton(host, report)]),
         host.state === 'new'
-          ? empty('Its agent has not made contact yet', 'Start it on the host.', 'loggia agent --config host.yaml')
+          ? empty('Its agent has not made contact yet', 'Start it on the host.', 'systemctl enable --now loggia-agent')
           : empty('It follows no images', 'List them under images: in its configuration.'))),
       pinsCard(host, writes), eventsCard(host),
     ],

@@ -6,7 +6,8 @@ import { permissions } from '../lib/permissions.js';
 import { hostPath, href, param, withParams } from '../lib/route.js';
 import { cli } from '../lib/session.js';
 import { badge, button, card, copyable, detail, empty, heading, link, notAllowed, notice, prose, table, tiles } from '../lib/widgets.js';
-import { addHost, HOSTS } from './host-actions.js';
+import { HOSTS } from './host-actions.js';
+import { addHost } from './host-join.js';
 import { errorLines, hostStateView } from './host-progress.js';
 
 const PAGE_SIZE = 25;
@@ -89,9 +90,8 @@ function refusedFilter(error) {
 
 function noHosts() {
   return h('div.empty', {}, h('strong', {}, 'No hosts yet'),
-    h('p', {}, 'Add a host, list the images that it follows in its host.yaml, and start the agent there.'),
-    copyable(`${cli('host', 'add', 'berlin-1', '--scope', 'GALLERY', '--label', 'site=berlin')} >host.yaml`),
-    copyable('loggia agent --config host.yaml'));
+    h('p', {}, 'Press Add host, or create a join token at a terminal. Both give you a command to paste on the host.'),
+    copyable(cli('host', 'join-token', '--scope', 'GALLERY')));
 }
 
 /** @param {Rollout[]} rollouts */
@@ -99,7 +99,7 @@ function controls(rollouts) {
   const images = new Set([...rollouts.flatMap(({ follow }) => [follow.replace(/\/[^/]*$/, ''), follow]), param('image')]);
   return [
     filterMenu('State', 'state', [['', 'Any state'], ['ready', 'Ready'], ['updating', 'Updating'], ['failed', 'Failed'], ['offline', 'Offline'],
-      ['new', 'New'], ['pinned', 'Pinned'], ['revoked', 'Revoked version'], ['duplicate', 'Duplicate credential']]),
+      ['new', 'New'], ['pinned', 'Pinned'], ['revoked', 'Revoked version'], ['duplicate', 'Duplicate credential'], ['away', 'Outside its region']]),
     filterMenu('Image', 'image', [['', 'Any image'],
       ...[...images].filter(Boolean).map((name) => /** @type {[string, string]} */ ([name, displayPath(name.split('/'))]))]),
     searchBox('Label=value', 'label'), searchBox('Filter by name'),
@@ -108,7 +108,7 @@ function controls(rollouts) {
 
 /** The counts follow all filters except the state. @param {HostCounts} [counts] */
 function summary(counts) {
-  const { offline, offlineReady = 0, revoked = 0, duplicate = 0 } = counts ?? {};
+  const { offline, offlineReady = 0, revoked = 0, duplicate = 0, away = 0 } = counts ?? {};
   const only = (/** @type {string} */ state, /** @type {string} */ text) => link(withParams({ state, after: '' }), text);
   const total = (/** @type {keyof HostCounts} */ state) => (counts ? only(state, number(counts[state] ?? 0)) : '–');
   return [
@@ -120,6 +120,7 @@ function summary(counts) {
       ['New', total('new'), 'No contact yet']),
     h('div.stack', {},
       revoked > 0 && notice('bad', only('revoked', `${count(revoked, 'host')} with a revoked version`)),
+      away > 0 && notice('warn', only('away', `${count(away, 'host')} downloading from another region`)),
       duplicate > 0 && notice('warn', only('duplicate', `${count(duplicate, 'credential')} in use on several machines`))),
   ];
 }
@@ -139,7 +140,7 @@ function hostRow(host) {
       error && detail(error)],
     [images.slice(0, MAX_ROW_IMAGES).map(imageLine), !images.length && detail('None reported'),
       images.length > MAX_ROW_IMAGES && detail(`and ${images.length - MAX_ROW_IMAGES} more`)],
-    [lastContact(host), host.region && detail(`in ${host.region}`)],
+    [lastContact(host), host.region && detail(`in ${host.region}`), host.servedFrom && badge('warn', `downloads from ${host.servedFrom}`)],
   ];
 }
 

@@ -18,6 +18,9 @@ import (
 	"loggia/internal/clierr"
 )
 
+// connectionFlags are the global flags that the agent's file and a join token replace.
+var connectionFlags = []string{"address", "cacert", "token", "context", "subscription", "resource-group"}
+
 func Agent(env *cli.Env) *cobra.Command {
 	var path string
 	var once bool
@@ -42,6 +45,11 @@ The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 		"make one attempt at each image, report, and exit; the exit code is not 0 if one failed or waits")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		log := journal.NewLogger("text", slog.LevelInfo, env.UI.Err)
+		for _, flag := range append(connectionFlags, "token-file") {
+			if cmd.Flags().Changed(flag) {
+				log.Warn("--"+flag+" is ignored, since the agent connects as its file says", "file", path)
+			}
+		}
 		reload := make(chan os.Signal, 1)
 		if !once {
 			signal.Notify(reload, syscall.SIGHUP)
@@ -60,27 +68,37 @@ The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 	return cmd
 }
 
-// run runs the agent, and starts it again with the file's new content at each signal. An invalid file changes nothing.
+// run runs the agent, and starts it again with the file's new content at each signal.
+// If the file is invalid or the agent cannot start with it, the previous content stays in effect.
 func run(ctx context.Context, path string, o agent.Options, reload <-chan os.Signal) error {
+	const failed = "cannot reload the file; the previous configuration stays"
+	var previous agent.Options
 	for {
 		var next agent.Options
 		o.Hostname, _ = os.Hostname()
 		err := follow.Supervise(ctx, func(ctx context.Context) error { return agent.Run(ctx, o) }, reload, func() error {
 			loaded, err := load(path, o.Version, o.Log)
 			if err != nil {
-				o.Log.Error("cannot reload the file; the previous configuration stays", "error", err)
+				o.Log.Error(failed, "error", err)
 				return nil
 			}
 			next = loaded
 			return context.Canceled
 		})
-		if o.Client.Close(); next.Client == nil {
+		switch o.Client.Close(); {
+		case next.Client != nil && ctx.Err() != nil:
+			return nil
+		case next.Client != nil:
+			if err == nil { // it had started
+				previous = o
+			}
+			o = next
+			o.Log.Info("reloaded the file", "file", path)
+		case err != nil && previous.Client != nil:
+			o.Log.Error(failed, "error", err)
+			o, previous = previous, agent.Options{}
+		default:
 			return err
 		}
-		if ctx.Err() != nil {
-			return nil
-		}
-		o = next
-		o.Log.Info("reloaded the file", "file", path)
 	}
 }

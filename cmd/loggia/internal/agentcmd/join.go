@@ -1,10 +1,13 @@
 package agentcmd
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/sha256"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -65,7 +68,7 @@ it proves the credential, and fails if the flags disagree with the file.`,
 	f.StringVar(&j.path, "config", defaultConfig, "the file to write; relative paths of --set start at its directory")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		j.log = journal.NewLogger("text", slog.LevelWarn, env.UI.Err)
-		for _, flag := range []string{"address", "cacert", "token", "context", "subscription", "resource-group"} {
+		for _, flag := range connectionFlags {
 			if f.Changed(flag) {
 				return clierr.Usagef("--%s does not apply, since the join token says where to join; see loggia host join-token", flag)
 			}
@@ -123,28 +126,39 @@ func (j *joiner) create(ctx context.Context) error {
 	if err != nil {
 		return clierr.Usagef("--config: %w; run as root, or choose another file", err)
 	}
-	secret, resumed, err := pendingSecret(pending)
+	earlier, err := io.ReadAll(pending)
 	if err == nil {
-		err = j.request(ctx, c, secret)
+		err = j.resume(ctx, c, pending, earlier)
 	}
 	pending.Close()
 	refusals := []gallery.Kind{gallery.ErrUnauthenticated, gallery.ErrConflict, gallery.ErrQuota, gallery.ErrLocked}
-	if err == nil || !resumed && slices.Contains(refusals, gallery.KindOf(err)) {
-		_ = os.Remove(pending.Name()) // harmless if it stays
-		return err
+	if err != nil && !slices.Contains(refusals, gallery.KindOf(err)) {
+		return fmt.Errorf("%w; it is safe to repeat the command", err)
 	}
-	return fmt.Errorf("%w; it is safe to repeat the command", err)
+	if err == nil || len(earlier) == 0 {
+		_ = os.Remove(pending.Name()) // harmless if it stays
+	}
+	return err
 }
 
-// pendingSecret reads the secret of an earlier run, or stores a new one.
-func pendingSecret(f *os.File) (secret []byte, resumed bool, err error) {
-	secret = make([]byte, 32)
-	if _, err = io.ReadFull(f, secret); err == nil && slices.Max(secret) > 0 { // a power failure can leave zeros
-		return secret, true, nil
+// resume joins with the secret that an earlier run has stored for this name, or appends a new one to the pending file.
+// Each secret is followed by the hash of its name, so that the clones of a machine do not share one.
+func (j *joiner) resume(ctx context.Context, c config, pending *os.File, earlier []byte) error {
+	secret, name := make([]byte, 32), sha256.Sum256([]byte(j.name))
+	if at := bytes.Index(earlier, name[:]); at >= len(secret) {
+		return j.request(ctx, c, earlier[at-len(secret):at])
+	}
+	if len(earlier) == len(secret) && slices.Max(earlier) > 0 { // release 0.5.0 stored no name; a power failure can leave zeros
+		if err := j.request(ctx, c, earlier); !errors.Is(err, gallery.ErrConflict) {
+			return err
+		}
 	}
 	_, _ = rand.Read(secret) // never fails
-	_, err = f.WriteAt(secret, 0)
-	return secret, false, cmp.Or(err, f.Sync(), atomicfile.SyncDir(filepath.Dir(f.Name())))
+	_, err := pending.Write(slices.Concat(secret, name[:]))
+	if err = cmp.Or(err, pending.Sync(), atomicfile.SyncDir(filepath.Dir(pending.Name()))); err != nil {
+		return err
+	}
+	return j.request(ctx, c, secret)
 }
 
 // client returns a client that retries as a command does. That of an agent leaves retries to its caller.
@@ -165,8 +179,12 @@ func (j *joiner) request(ctx context.Context, c config, secret []byte) error {
 	defer cl.Close()
 	joined, err := cl.JoinHost(ctx, v1.HostJoinRequest{Secret: j.token.Secret, Name: j.name, HostSecret: secret})
 	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && !errors.Is(err, gallery.ErrUnknownOutcome) {
-		return &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf("the server's certificate does not match the token (%v); "+
-			"create a new token after a CA rotation, and with --agent-ca for a load balancer", rejected.Err)}
+		advice := "create a new token after a CA rotation, and with loggia host join-token --agent-ca for a load balancer"
+		if !errors.As(err, new(x509.UnknownAuthorityError)) {
+			advice = "check this machine's clock, and that the certificate names the token's address"
+		}
+		return &gallery.Error{Kind: gallery.ErrUnavailable,
+			Message: fmt.Sprintf("the server's certificate does not match the token (%v); %s", rejected.Err, advice)}
 	} else if err != nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"syscall"
 	"testing"
@@ -33,7 +34,9 @@ func TestSignalReloadsOnlyAValidFile(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	go func() { done <- run(ctx, path, o, signals) }()
-	for _, step := range []struct{ file, token string }{{"nonsense", "secret"}, {strings.Replace(text, "secret", "new", 1), "new"}} {
+	for _, step := range []struct{ file, token string }{{"nonsense", "secret"},
+		{regexp.MustCompile(`state: .*`).ReplaceAllString(text, "state: host.yaml/state"), "secret"}, {"nonsense", "secret"},
+		{strings.Replace(text, "secret", "new", 1), "new"}} {
 		if err := os.WriteFile(path, []byte(step.file), 0o600); err != nil {
 			t.Fatal(err)
 		}

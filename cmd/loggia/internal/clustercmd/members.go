@@ -3,6 +3,8 @@ package clustercmd
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -11,6 +13,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/gallery"
 	"loggia/internal/printable"
 )
 
@@ -26,13 +29,30 @@ func Members(env *cli.Env) *cobra.Command {
 			for _, m := range l.Value {
 				t.Add(m.ID, m.Region, printable.Dash(m.Zone), m.Address, m.Seat, output.YesNo(m.Leader), printable.Dash(m.Alive), m.Version)
 			}
-			return env.UI.Print(l.Value, t)
+			if err = env.UI.Print(l.Value, t); err == nil && env.UI.PrintsTables() {
+				noteWaitingVoters(cmd.Context(), env.UI, cl, l.Value)
+			}
+			return err
 		})}
 	cmd := &cobra.Command{Use: "members", Short: "List and manage the cluster's nodes", Args: cobra.NoArgs, RunE: list.RunE,
 		Long: "List and manage the cluster's nodes. NODE is an id, its first 8 characters, an address, a host name, " +
 			"or a region with one node."}
 	cmd.AddCommand(list, removeMemberCommand(env), joinTokenCommand(env))
 	return cmd
+}
+
+// noteWaitingVoters names the nodes that have a voter's seat but no vote, if the caller may read the Raft configuration.
+func noteWaitingVoters(ctx context.Context, ui *output.Printer, cl *client.Client, members []v1.Member) {
+	ctx, cancel := context.WithTimeout(ctx, disputeTimeout)
+	defer cancel()
+	peers, err := cl.RaftPeers(ctx)
+	for _, m := range members {
+		votes := func(p v1.RaftPeer) bool { return p.ID == m.ID && p.Voter }
+		if err == nil && m.Seat == "voter" && !slices.ContainsFunc(peers.Value, votes) {
+			ui.Notef("note: node %.8s in %s does not vote yet; a node votes once it has caught up and the number of votes stays odd",
+				m.ID, m.Region)
+		}
+	}
 }
 
 func removeMemberCommand(env *cli.Env) *cobra.Command {
@@ -68,7 +88,11 @@ func joinTokenCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			warnOfDispute(cmd.Context(), env.UI, cl, "a new node copies the leader's state, which may be the wrong one")
-			return env.UI.Print(tok, output.Table{Rows: [][]string{{tok.Token}}})
+			if err = env.UI.Print(tok, output.Table{Rows: [][]string{{tok.Token}}}); err == nil && output.IsTerminal(env.UI.Err) {
+				env.UI.OfferJoin("Paste this as root on the new node. Behind NAT, add --advertise with the address that the others reach.",
+					tok.Token, initArguments(cmd.Context(), cl, r), "loggia")
+			}
+			return err
 		})}
 	f := cmd.Flags()
 	f.StringVar(&r.Region, "region", "", "region of the node (required)")
@@ -76,6 +100,22 @@ func joinTokenCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&r.Seat, "seat", "standby", "Raft role: voter or standby (non-voter)")
 	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token")
 	return cmd
+}
+
+// initArguments names the nodes' own addresses, since a node cannot join through a load balancer that ends TLS.
+func initArguments(ctx context.Context, cl *client.Client, r v1.JoinTokenRequest) string {
+	arguments := "init --region " + output.ShellQuote(string(gallery.NormalizeRegion(r.Region)))
+	if r.Zone != "" {
+		arguments += " --zone " + output.ShellQuote(r.Zone)
+	}
+	me, _ := cl.Me(ctx)
+	if len(me.Nodes) == 0 {
+		me.Nodes = []v1.NodeAddress{{URL: cl.Address()}}
+	}
+	for _, node := range me.Nodes[:min(len(me.Nodes), 3)] {
+		arguments += " --join " + output.ShellQuote(strings.TrimPrefix(node.URL, "https://"))
+	}
+	return arguments
 }
 
 const disputeTimeout = 10 * time.Second

@@ -40,7 +40,8 @@ var commonChoices = map[string][]string{
 // The values of --state in version list and host list.
 var (
 	VersionStates = []string{"Unknown", "InProgress", "Completed", "Failed", "Revoked"}
-	HostStates    = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady, "revoked", "duplicate", "pinned"}
+	HostStates    = []string{v1.HostNew, v1.HostOffline, v1.HostFailed, v1.HostUpdating, v1.HostReady,
+		"revoked", "duplicate", "pinned", "away"}
 )
 
 // FlagChoices returns the values of an enumerated flag, or nil.

@@ -30,7 +30,7 @@ func hostStates(c v1.HostCounts) string {
 	}{
 		{c.Ready, v1.HostReady}, {c.Updating, v1.HostUpdating}, {c.Failed, v1.HostFailed}, {c.Offline, v1.HostOffline},
 		{c.New, v1.HostNew}, {c.Revoked, "with a revoked version"}, {c.Duplicate, "with a shared credential"},
-		{c.Pinned, "pinned"},
+		{c.Pinned, "pinned"}, {c.Away, "downloading from another region"},
 	} {
 		if count.n > 0 {
 			parts = append(parts, fmt.Sprint(count.n, " ", count.what))

@@ -16,7 +16,6 @@ import (
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
-	"loggia/cmd/loggia/workflow/contexts"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/hostfs"
@@ -41,36 +40,32 @@ func addAddressFlag(cmd *cobra.Command, otherwise string) {
 	cmd.Flags().StringSlice("agent-address", nil, "URLs at which the host reaches the cluster, in place of the nodes'"+otherwise)
 }
 
-// printConfig prints the configuration of the host that write returns, which stores the addresses unless they are nil.
+// printConfig prints the configuration of the host that write returns, which stores the placement's own addresses, if any.
 // All that can fail comes before write, because the credential is shown once.
-func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func(addresses []string) (v1.Host, error)) (err error) {
+func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func(placement) (v1.Host, error)) error {
 	var config agentConfig
-	var nodes contexts.Discovery
-	if !cmd.Flags().Changed("agent-address") {
-		nodes, _ = env.Conn.Fallbacks(cmd.Context(), cl) // the given addresses are enough
-	} else if config.Addresses, err = agentAddresses(cmd); err != nil {
+	p, err := newPlacement(cmd, env, cl)
+	if err != nil {
 		return err
-	} else if len(config.Addresses) == 0 {
-		return clierr.Usagef("--agent-address: must name at least one URL")
 	}
 	if env.Conn.CACert != "" {
 		if config.CA, err = input.ParseFile("--cacert", env.Conn.CACert, certificates); err != nil {
 			return err
 		}
 	}
-	host, err := write(config.Addresses)
+	host, err := write(p)
 	// An older cluster, a lock or a limit must not keep the host from getting its credential.
-	if refusal := err; config.Addresses != nil &&
+	if refusal := err; p.own != nil &&
 		slices.Contains([]gallery.Kind{gallery.ErrInvalid, gallery.ErrNotAllowed, gallery.ErrLocked}, gallery.KindOf(err)) {
-		if host, err = write(nil); err == nil {
+		if host, err = write(placement{region: p.region}); err == nil {
 			env.UI.Warnf("the addresses are only in this file, since the cluster cannot store them: %s", output.ErrorText(refusal))
 		}
 	}
 	if err != nil {
 		return err
 	}
-	if config.Addresses == nil {
-		config.Addresses = defaultAddresses(host, connection.NodeURLs(env.Conn.Addresses), nodes)
+	if config.Addresses = host.Addresses; p.own != nil || len(host.Addresses) == 0 {
+		config.Addresses = p.addresses(host.Region, host.Nodes)
 	}
 	config.Token = host.Token
 	makePrivate(env.UI)
@@ -102,23 +97,6 @@ func agentAddresses(cmd *cobra.Command) ([]string, error) {
 		return nil, clierr.Usagef("--agent-address %q: must be https URLs without a path", given)
 	}
 	return urls, nil
-}
-
-// defaultAddresses returns the host's stored addresses, or else the command's and those of the other nodes. The host's
-// region comes first, since the first address decides where an agent resolves names.
-func defaultAddresses(host v1.Host, given []string, nodes contexts.Discovery) []string {
-	if len(host.Addresses) > 0 {
-		return host.Addresses
-	}
-	var home, others []string
-	for _, node := range nodes.Remote {
-		if node.Region == host.Region {
-			home = append(home, node.URL)
-		} else {
-			others = append(others, node.URL)
-		}
-	}
-	return slices.Concat(home, given, nodes.Fallbacks, others)
 }
 
 // certificates returns only the certificates of a PEM file, which may also hold a key.

@@ -14,7 +14,9 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/complete"
+	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/output"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 )
@@ -32,17 +34,20 @@ func add(env *cli.Env) *cobra.Command {
 		Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
 		Long: `Add a host, and print the addresses, the CA and the host's own credential as YAML. Append the images to follow, and
 pass the file to loggia agent. The credential is shown once; it reads the scope and reports for this host.`,
-		Example: "  loggia host add berlin-1 --scope golden --label site=berlin > host.yaml"}
+		Example: "  loggia host add berlin-1 --scope golden --region east --label site=berlin > host.yaml"}
 	scope := cmd.Flags().StringSlice("scope", nil, scopeHelp+input.RequiredSuffix)
 	cmd.Flags().StringSlice("label", nil, "KEY=VALUE, by which host list and wait select hosts")
-	addAddressFlag(cmd, " (default: this command's, and the other nodes)")
+	addPlacementFlags(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		labels, err := input.Labels(cmd, "label")
 		if err != nil {
 			return err
 		}
-		return printConfig(cmd, env, cl, func(addresses []string) (v1.Host, error) {
-			host, err := cl.AddHost(cmd.Context(), v1.HostRequest{Name: args[0], Scope: *scope, Labels: labels, Addresses: addresses})
+		return printConfig(cmd, env, cl, func(p placement) (v1.Host, error) {
+			host, err := create(p, func(region string) (v1.Host, error) {
+				return cl.AddHost(cmd.Context(),
+					v1.HostRequest{Name: args[0], Scope: *scope, Labels: labels, Addresses: p.own, Region: region})
+			})
 			if errors.Is(err, gallery.ErrConflict) {
 				if _, missing := cl.Host(cmd.Context(), args[0]); missing == nil {
 					err = fmt.Errorf("%w; for a new configuration, run loggia host rotate %s", err, args[0])
@@ -58,10 +63,10 @@ func rotate(env *cli.Env) *cobra.Command {
 	cmd := named(env, "rotate", "Replace a host's credential, and print the start of its configuration", "")
 	addAddressFlag(cmd, " (default: those that the host has)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		return printConfig(cmd, env, cl, func(addresses []string) (v1.Host, error) {
+		return printConfig(cmd, env, cl, func(p placement) (v1.Host, error) {
 			change := v1.HostPatch{Rotate: true}
-			if addresses != nil {
-				change.Addresses = &addresses
+			if p.own != nil {
+				change.Addresses = &p.own
 			}
 			return cl.PatchHost(cmd.Context(), args[0], change, client.Precondition{})
 		})
@@ -118,8 +123,20 @@ func update(env *cli.Env) *cobra.Command {
 
 func remove(env *cli.Env) *cobra.Command {
 	cmd := named(env, "delete", "Delete a host and its credential; the machine keeps its images", "")
+	output.AddYesFlag(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
-		return cl.DeleteHost(cmd.Context(), args[0], client.Precondition{})
+		if host, _ := cl.Host(cmd.Context(), args[0]); len(host.Pins) > 0 { // deleting needs no right to read
+			env.UI.Warnf("deleting %s drops its pins: %s; if it joins again, it follows its channels until you run loggia host pin",
+				host.Name, strings.Join(describe.TagLines(host.Pins), ", "))
+		}
+		if err := env.UI.Confirm(cmd, "Permanently delete host "+args[0]+"?"); err != nil {
+			return err
+		}
+		err := cl.DeleteHost(cmd.Context(), args[0], client.Precondition{})
+		if err == nil {
+			env.UI.Report("Deleted host " + args[0] + ".")
+		}
+		return err
 	})
 	return cmd
 }

@@ -10,7 +10,6 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
-	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/describe"
 	"loggia/cmd/loggia/internal/hosttoken"
 	"loggia/cmd/loggia/internal/input"
@@ -23,28 +22,23 @@ func joinToken(env *cli.Env) *cobra.Command {
 	var r v1.HostJoinTokenRequest
 	cmd := &cobra.Command{Use: "join-token --scope GALLERY", Short: "Create a token for loggia agent join", Args: cobra.NoArgs,
 		Long: `Print a token with which machines add themselves as hosts. It has the cluster's addresses and CAs, and is shown
-once. It works only as long as you may add such hosts yourself.`,
-		Example: "  loggia host join-token --scope golden --label ring=shop --uses 200 --ttl 7d > token"}
+once. It works only as long as you may add such hosts yourself. On a terminal, the command to paste on the host follows.`,
+		Example: "  loggia host join-token --scope golden --region east --label ring=shop --uses 200 --ttl 7d > token"}
 	f := cmd.Flags()
 	f.StringSliceVar(&r.Scope, "scope", nil, scopeHelp+input.RequiredSuffix)
 	f.StringSlice("label", nil, "KEY=VALUE, for each host that joins")
 	f.IntVar(&r.Uses, "uses", 1, "how many hosts may join")
 	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token, at most 365d")
 	ca := f.String("agent-ca", "", `file with the CA of a load balancer, or "system" for a public one (default: --cacert)`)
-	addAddressFlag(cmd, " (default: this command's, and the other nodes)")
+	addPlacementFlags(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) (err error) {
 		var token hosttoken.Token
 		if r.Labels, err = input.Labels(cmd, "label"); err != nil {
 			return err
 		}
-		if r.Addresses, err = agentAddresses(cmd); err != nil {
+		p, err := newPlacement(cmd, env, cl)
+		if err != nil {
 			return err
-		}
-		if token.Addresses = r.Addresses; !f.Changed("agent-address") {
-			nodes, _ := env.Conn.Fallbacks(cmd.Context(), cl) // the given addresses are enough
-			token.Addresses = defaultAddresses(v1.Host{}, connection.NodeURLs(env.Conn.Addresses), nodes)
-		} else if len(r.Addresses) == 0 {
-			return clierr.Usagef("--agent-address: must name at least one URL")
 		}
 		if path := cmp.Or(*ca, env.Conn.CACert); path != "" && *ca != "system" {
 			if token.OtherCAs, err = input.ParseFile("--agent-ca", path, certificates); err != nil {
@@ -54,10 +48,14 @@ once. It works only as long as you may add such hosts yourself.`,
 					path, hosttoken.MaxCAs>>10)
 			}
 		}
-		created, err := cl.CreateHostJoinToken(cmd.Context(), r)
+		created, err := create(p, func(region string) (v1.HostJoinToken, error) {
+			r.Addresses, r.Region = p.own, region
+			return cl.CreateHostJoinToken(cmd.Context(), r)
+		})
 		if err != nil {
 			return err
 		}
+		token.Addresses, created.Nodes = p.addresses(created.Region, created.Nodes), nil
 		return printJoinToken(env.UI, token, created)
 	})
 	cmd.AddCommand(&cobra.Command{Use: "list", Short: "List the join tokens of hosts", Args: cobra.NoArgs,
@@ -81,10 +79,27 @@ func printJoinToken(ui *output.Printer, token hosttoken.Token, created v1.HostJo
 	}
 	token.Secret, token.Scope, created.Secret, created.CAs = created.Secret, created.Scope, "", nil
 	makePrivate(ui)
-	return ui.Print(struct {
+	err := ui.Print(struct {
 		v1.HostJoinToken
 		Token string `json:"token"`
 	}{created, token.Format()}, output.Table{Rows: [][]string{{token.Format()}}, Wide: true})
+	if err == nil {
+		ui.OfferJoin("Paste this as root on the host. Adjust the name, the channel and the driver if you need others.",
+			token.Format(), joinArguments(token.Scope), "loggia-agent")
+	}
+	return err
+}
+
+// joinArguments names the host after its machine, and follows the channel stable of the whole scope.
+func joinArguments(scope []string) string {
+	arguments := `agent join --name "$(uname -n | tr A-Z a-z)"`
+	for _, entry := range scope {
+		if !strings.Contains(entry, "/") {
+			entry += "/*"
+		}
+		arguments += " --follow " + output.ShellQuote(entry+"/stable")
+	}
+	return arguments + " --driver directory --set path=/srv/images"
 }
 
 func joinTokenTable(tokens ...v1.HostJoinToken) output.Table {

@@ -32,7 +32,8 @@ func list(env *cli.Env) *cobra.Command {
 		Long: `List hosts. With a version number, list those that hold it. With a channel or latest, list those that follow it.
 
 A host is new until its agent makes contact, and then ready, updating, failed or offline. An offline host is shown
-with its last report. --state revoked selects the hosts that have not yet withdrawn a revoked version.`,
+with its last report. --state revoked selects the hosts that have not yet withdrawn a revoked version, and
+--state away those that have used the nodes of another region for 10 minutes.`,
 		Example: "  loggia host list golden/debian/stable --label site=berlin\n  loggia host list --state failed"}
 	cmd.Flags().StringSlice("label", nil, "only hosts with this KEY=VALUE")
 	state := cmd.Flags().String("state", "", "only this state: "+strings.Join(complete.HostStates, ", "))
@@ -127,6 +128,9 @@ func note(h v1.Host, i v1.HostImage) string {
 	} else if i.Wave > 0 {
 		notes = append(notes, fmt.Sprint("wave ", i.Wave))
 	}
+	if h.ServedFrom != "" {
+		notes = append(notes, "downloads from "+h.ServedFrom+" instead of "+h.Region)
+	}
 	if i.Halted {
 		notes = append(notes, "the rollout of "+i.Current+" is halted")
 	}
@@ -175,6 +179,9 @@ func details(h v1.Host) (t output.Table) {
 	}
 	t.Detail("Last contact", contact)
 	t.Detail("Region", h.Region)
+	if h.ServedFrom != "" {
+		t.Detail("Warning", "it downloads from "+h.ServedFrom+"; check that a node of "+h.Region+" runs, and that the host reaches it")
+	}
 	t.Detail("Machine", h.Hostname)
 	t.Detail("Agent", strings.TrimSpace(h.Agent+" "+h.Platform))
 	t.Detail("Addresses", strings.Join(h.Addresses, ", "))

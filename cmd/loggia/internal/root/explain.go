@@ -42,7 +42,7 @@ func Explain(cmd *cobra.Command, err error) string {
 		return text
 	}
 	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](apiErr.Err); ok {
-		return explainCertificate(text, rejected)
+		return explainCertificate(cmd, text, rejected)
 	}
 	separator := " "
 	if apiErr.Resource == "" {
@@ -78,12 +78,15 @@ func Explain(cmd *cobra.Command, err error) string {
 }
 
 // explainCertificate rewords a rejected certificate of a node, and adds the next step.
-func explainCertificate(text string, err *tls.CertificateVerificationError) string {
+func explainCertificate(cmd *cobra.Command, text string, err *tls.CertificateVerificationError) string {
 	reason := strings.TrimPrefix(err.Err.Error(), "x509: ")
+	_, advice := doctor.ConnectionAdvice(err)
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		reason = "the node's certificate is signed by an unknown authority"
+		if strings.HasPrefix(input.SubcommandPath(cmd), "agent") {
+			advice = "Set ca in the agent's file to the text of the current CA: ca.crt in a node's data directory, or the load balancer's."
+		}
 	}
-	_, advice := doctor.ConnectionAdvice(err)
 	return strings.ReplaceAll(text, printable.Line(err.Error()), printable.Line(reason)) + "\n  " + advice
 }
 

@@ -12,15 +12,15 @@ func TestInit(t *testing.T) {
 	t.Chdir(t.TempDir())
 	const base = "init --dir a#b:c --region west "
 	for flags, want := range map[string]string{
-		"--region West":                   "--region",
-		"--advertise 0.0.0.0":             "--advertise",
-		"--advertise 127.0.0.1:70000":     "65535",
-		"--gossip-port 7443":              "--gossip-port",
-		"--join 127.0.0.2":                "join-token",
-		"--join 127.0.0.2 --token broken": "token",
-		"--join 192.0.2.1 --token x":      "can reach this node",
-		"--token x":                       "--join",
-		"--s3-bucket images":              "--s3-endpoint",
+		"--region West":                                    "--region",
+		"--advertise 0.0.0.0":                              "--advertise",
+		"--advertise 127.0.0.1:70000":                      "65535",
+		"--gossip-port 7443":                               "--gossip-port",
+		"--join 127.0.0.2":                                 "join-token",
+		"--join 127.0.0.2 --token broken":                  "token",
+		"--join 192.0.2.1 --token x --advertise 127.0.0.1": "can reach this node",
+		"--token x":                                        "--join",
+		"--s3-bucket images":                               "--s3-endpoint",
 	} {
 		expectRun(t, base+flags, exit.Usage, want)
 	}

@@ -16,7 +16,8 @@ func Init(ui *output.Printer) *cobra.Command {
 	var o setup.Options
 	cmd := &cobra.Command{Use: "init", Short: "Write the configuration of a first or a joining node", GroupID: cli.GroupCluster,
 		Long: `Write and validate a node's configuration. Without --join, the node creates a new cluster when it starts.
-The default paths are those of the deb and rpm packages; --dir keeps everything in one directory and needs no root.`,
+The default paths are those of the deb and rpm packages; --dir keeps everything in one directory and needs no root.
+With --join and without --advertise, the node advertises the address from which it reaches that node.`,
 		Example: `  loggia init --region west --advertise 192.0.2.10
   loggia init --region east --advertise 192.0.2.20 --join 192.0.2.10 --token-file east.token
   loggia init --region west --dir ./west`, Args: cobra.NoArgs}
@@ -41,6 +42,12 @@ The default paths are those of the deb and rpm packages; --dir keeps everything 
 	f.StringVar(&o.S3.CredentialsFile, "s3-credentials-file", "", "S3 keys, in the AWS shared credentials format")
 	f.BoolVar(&o.Force, "force", false, "replace an existing configuration file")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		if !f.Changed("advertise") {
+			if ip := setup.SourceIP(cmd.Context(), o.Join); ip.IsGlobalUnicast() {
+				o.Advertise = ip.String()
+				ui.Notef("note: the node advertises %s, from which it reaches the cluster; --advertise changes that", ip)
+			}
+		}
 		written, err := setup.Run(cmd.Context(), o)
 		if err != nil {
 			return err

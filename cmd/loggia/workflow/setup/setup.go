@@ -134,6 +134,18 @@ func nodeAddress(flag, value string) (string, error) {
 	return net.JoinHostPort(host, fmt.Sprint(number)), nil
 }
 
+// SourceIP returns this machine's address on the route to the first of the nodes that has one, or nil. It sends them nothing.
+func SourceIP(ctx context.Context, nodes []string) net.IP {
+	for _, node := range nodes {
+		address, _ := nodeAddress("--join", node) // Run reports an invalid one
+		if conn, err := new(net.Dialer).DialContext(ctx, "udp", address); err == nil {
+			conn.Close()
+			return conn.LocalAddr().(*net.UDPAddr).IP
+		}
+	}
+	return nil
+}
+
 // IsLoopback reports whether only this machine can reach a host:port.
 func IsLoopback(address string) bool {
 	host, _, _ := net.SplitHostPort(address)

@@ -1,0 +1,79 @@
+package hostcmd
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/connection"
+	"loggia/gallery"
+	"loggia/internal/clierr"
+)
+
+func addPlacementFlags(cmd *cobra.Command) {
+	cmd.Flags().String("region", "", "the region from which the host downloads (default: that of the node at its first address)")
+	addAddressFlag(cmd, " (default: this command's, and the other nodes)")
+}
+
+// placement decides the region of a host, and the addresses in its file.
+type placement struct {
+	region string   // --region
+	own    []string // --agent-address; if it is set, the rest is not
+
+	known       []string // the command's addresses, and those of the other nodes
+	nodes       []v1.NodeAddress
+	firstRegion string // of the node at the first of known; empty for a load balancer
+}
+
+func newPlacement(cmd *cobra.Command, env *cli.Env, cl *client.Client) (p placement, err error) {
+	f := cmd.Flags()
+	if p.region, _ = f.GetString("region"); f.Changed("region") && strings.TrimSpace(p.region) == "" {
+		return p, clierr.Usagef("--region: must name a region; see loggia region list")
+	}
+	if f.Changed("agent-address") {
+		if p.own, err = agentAddresses(cmd); err == nil && len(p.own) == 0 {
+			err = clierr.Usagef("--agent-address: must name at least one URL")
+		}
+		return p, err
+	}
+	found, _ := env.Conn.Fallbacks(cmd.Context(), cl) // the given addresses are enough
+	p.known, p.firstRegion = slices.Concat(connection.NodeURLs(env.Conn.Addresses), found.Fallbacks), found.Region
+	for _, node := range found.Remote {
+		p.known = append(p.known, node.URL)
+	}
+	me, err := cl.Me(cmd.Context())
+	if i := slices.IndexFunc(me.Nodes, func(n v1.NodeAddress) bool { return n.URL == p.known[0] }); i >= 0 {
+		p.firstRegion = me.Nodes[i].Region // another node may have responded
+	}
+	p.nodes = me.Nodes
+	return p, err
+}
+
+// create calls write with the region to record. Only the default is dropped if the cluster is too old to store it.
+func create[T any](p placement, write func(region string) (T, error)) (T, error) {
+	if p.region == "" && p.firstRegion != "" {
+		if out, err := write(p.firstRegion); !errors.Is(err, client.ErrOldNode) && !errors.Is(err, gallery.ErrNotAllowed) {
+			return out, err
+		}
+	}
+	return write(p.region)
+}
+
+// addresses returns those for the file of a host. They never start with a node of another region, which would move it.
+func (p placement) addresses(region string, nodes []v1.NodeAddress) []string {
+	if p.own != nil {
+		return p.own
+	}
+	var home []string
+	for _, node := range slices.Concat(nodes, p.nodes) {
+		if node.Region == region && p.firstRegion != region && p.firstRegion != "" && !slices.Contains(home, node.URL) {
+			home = append(home, node.URL)
+		}
+	}
+	return append(home, slices.DeleteFunc(slices.Clone(p.known), func(a string) bool { return slices.Contains(home, a) })...)
+}
