@@ -98,9 +98,9 @@ join=${join//east/south}
 on 3 "${join//192.0.2.20/192.0.2.30}" >/dev/null
 eventually 120 healthy
 release 1.0.0
-on 1 "$(manual reference/host-join.md 'loggia host add')"
-manual reference/host-join.md 'state: /var/lib/loggia-agent' >>"$work/share/host.yaml"
-on 4 "$(manual reference/host-join.md 'install -m 600')"
+on 1 "$(manual reference/hosts.md 'loggia host add')"
+manual reference/hosts.md 'state: /var/lib/loggia-agent' >>"$work/share/host.yaml"
+on 4 "$(manual reference/hosts.md 'install -m 600')"
 holds 1.0.0
 
 step "upgrade: the agent restarts by itself, and the nodes one at a time"
