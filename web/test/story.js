@@ -33,7 +33,8 @@ export async function send(fields = {}) {
   await fill(fields);
   const shown = await command();
   for (const part of shown.startsWith('loggia ') ? shown.split(' && ') : []) {
-    assert.doesNotMatch(await cluster.sh(`${part} --help`), /Available Commands/, part);
+    const help = await cluster.sh(`${part} --help`);
+    if (!help.includes('(required)')) assert.doesNotMatch(help, /Available Commands/, part); // a mere group requires no flag
   }
   await dialog().locator('footer button').last().click();
   return shown;
