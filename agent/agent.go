@@ -107,6 +107,9 @@ type agent struct {
 // Run reconciles until ctx ends. With Options.Once, it returns the errors of the only attempt.
 func Run(ctx context.Context, o Options) error {
 	o.Log = cmp.Or(o.Log, slog.New(slog.DiscardHandler))
+	if _, err := posixZone(); err != nil {
+		o.Log.Warn("download windows are in UTC", "error", err)
+	}
 	if err := os.MkdirAll(o.State, 0o700); err != nil {
 		return clierr.Usagef("state: %w", err)
 	}

@@ -37,12 +37,13 @@ func ParseWindow(text string) (Window, error) {
 	if startErr != nil || endErr != nil || start.Equal(end) {
 		return Window{}, fmt.Errorf("%.40q: must be two different times of the host's 24-hour clock, such as 01:00-05:00, or always", text)
 	}
-	zone, err := posixZone(strings.TrimPrefix(os.Getenv("TZ"), ":"))
-	return Window{minuteOfDay(start), minuteOfDay(end), zone}, err
+	zone, _ := posixZone() // Run warns, since an agent that refused to start would not withdraw revoked versions
+	return Window{minuteOfDay(start), minuteOfDay(end), zone}, nil
 }
 
 // posixZone reads a TZ such as JST-9, which package time takes for UTC. It returns nil for the name or file of a zone.
-func posixZone(tz string) (*time.Location, error) {
+func posixZone() (*time.Location, error) {
+	tz := strings.TrimPrefix(os.Getenv("TZ"), ":")
 	_, err := time.LoadLocation(tz)
 	if strings.HasPrefix(tz, "/") {
 		_, err = os.Stat(tz)
