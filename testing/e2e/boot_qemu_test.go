@@ -102,6 +102,11 @@ func TestQEMURollout(t *testing.T) {
 	rollOutBrokenImage(t, startPipeline(t, dir, os.Getenv("PATH")), "the kernel panicked")
 }
 
+func TestQEMUGuide(t *testing.T) {
+	t.Parallel()
+	runGuide(t, os.Getenv("PATH"))
+}
+
 // The guest of a qcow2 file overwrites its data disk, and tries to reach a server on the host.
 func TestQEMUIsolation(t *testing.T) {
 	t.Parallel()

@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
+
+	"loggia/testing/harness/fakeqemu"
 )
 
 // releasingPage is the one page of the guide that TestGuide leaves to another test, TestReleasing.
@@ -23,6 +26,11 @@ var haveTools bool
 // TestGuide runs the commands of the guide in one shell, page after page, as a reader would.
 func TestGuide(t *testing.T) {
 	t.Parallel()
+	runGuide(t, fakeqemu.Install(t)+":"+os.Getenv("PATH"))
+}
+
+// runGuide takes the PATH, which decides what runs as QEMU.
+func runGuide(t *testing.T, path string) {
 	pages, err := filepath.Glob("../../docs/guide/*.md")
 	if err != nil {
 		t.Fatal(err)
@@ -40,8 +48,11 @@ func TestGuide(t *testing.T) {
 	}
 	script, _ = withLocalVendor(t, script)
 	dir := t.TempDir()
-	runScript(t, user{environment(t.TempDir())}, dir, script)
-	same(t, filepath.Join(dir, "images", "debian-stable.raw"), filepath.Join(dir, "disk.raw"))
+	output := runScript(t, user{environment(t.TempDir(), "PATH="+path)}, dir, script)
+	wantTexts(t, output, "the firmware found nothing to boot", "the rollout halted with exit code 6", "failed on stable")
+	for _, host := range []string{".", "berlin-2"} {
+		same(t, filepath.Join(dir, host, "images", "debian-stable.raw"), filepath.Join(dir, "disk.raw"))
+	}
 }
 
 // TestReadme runs the README's path from a vendor's image to a host, twice in one shell.

@@ -33,7 +33,7 @@ type pipeline struct {
 func startPipeline(t *testing.T, dir, path string) pipeline {
 	c, ci := startDev(t, "west,east"), ciissuer.Start(t, httptest.NewServer)
 	return pipeline{cluster: c, dir: dir, path: path, hosts: map[string]string{},
-		admin: c.with("CI_ISSUER="+ci.URL, "CI_SUBJECT="+ciissuer.Subject, "WEST="+c.address("west"), "EAST="+c.address("east")),
+		admin: c.with("CI_ISSUER="+ci.URL, "CI_SUBJECT="+ciissuer.Subject),
 		job: user{environment(t.TempDir(), "PATH="+path, "LOGGIA_ADDRESS="+c.address("west"), "LOGGIA_CACERT="+c.vars["LOGGIA_CACERT"],
 			"ACTIONS_ID_TOKEN_REQUEST_URL="+ci.RequestURL(), "ACTIONS_ID_TOKEN_REQUEST_TOKEN="+ciissuer.RequestToken)}}
 }
