@@ -13,6 +13,10 @@ import (
 const (
 	deploymentPath    = deploymentsPath + "/{deployment}"
 	subDeploymentPath = subDeploymentsPath + "/{deployment}"
+
+	invitationPath       = subPath + compute + "/locations/{location}/sharedGallerySubscriptions/{owner}/sharedGalleries/{name}"
+	tenantInvitationPath = compute + "/locations/{location}/tenantLevelSharedGallerySubscriptions/{owner}/sharedGalleries/{name}"
+	noInvitations        = "share invitations are not supported: a share takes effect at once"
 )
 
 // azureOperations lists the operations of Azure's gallery API and related APIs, with notes on how Loggia differs. The
@@ -57,6 +61,10 @@ var azureOperations = []struct{ method, path, note string }{
 	{"GET", sharedGalleriesPath + "/{name}/images/{image}", ""},
 	{"GET", sharedGalleriesPath + "/{name}/images/{image}/versions", ""},
 	{"GET", sharedGalleriesPath + "/{name}/images/{image}/versions/{version}", "also `latest`; `imageState` (2026-03-03) is always Active"},
+	{"POST", invitationPath + "/accept", noInvitations},
+	{"POST", invitationPath + "/reject", noInvitations},
+	{"POST", tenantInvitationPath + "/accept", noInvitations},
+	{"POST", tenantInvitationPath + "/reject", noInvitations},
 	{"GET", communityGalleriesPath + "/{name}", ""},
 	{"GET", communityGalleriesPath + "/{name}/images", ""},
 	{"GET", communityGalleriesPath + "/{name}/images/{image}", ""},

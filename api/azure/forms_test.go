@@ -1,6 +1,7 @@
 package azure_test
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
@@ -137,4 +138,25 @@ func TestStateOfSharedAndSoftDeletedVersions(t *testing.T) {
 	row := w.doAt("2026-03-03", "GET", deleted, "")["value"].([]any)[0]
 	w.contains(row, `"consumptionEndTime":"`+template.GetText(row, "properties", "softDeletedTime")+`"`)
 	w.lacks(w.do("GET", deleted, ""), "consumptionEndTime")
+}
+
+func TestNewestAPIVersion(t *testing.T) {
+	w := newWorkflow(t, command.CurrentVersion)
+	provider := fmt.Sprintf("%s/providers/Microsoft.Compute", memservice.Subscription.Scope())
+	w.contains(w.do("GET", provider, ""), `"defaultApiVersion":"2026-03-03"`)
+	w.refused(fault.NotFound, "POST", provider+"/locations/north/sharedGallerySubscriptions/s/sharedGalleries/g/accept", "")
+
+	with := func(property string) string {
+		return strings.Replace(fromBase, `"properties":{`, `"properties":{`+property+",", 1)
+	}
+	const metadata = `"internalMetadataList":[{"metadataKey":"a"}]`
+	w.contains(w.doAt("2026-03-03", "PUT", w.versions+"1.0.0", with(`"imageMetadataProfiles":[{`+metadata+`}]`)), metadata)
+
+	call := newCall("PUT", w.versions+"2.0.0", with(`"publishingProfile":{"targetRegions":[{"name":"north","encryption":
+		{"dataDiskImages":[{"lun":0,"securityProfile":{"confidentialVMEncryptionType":"DataDiskEncryptedWithCmk"}}]}}]}`))
+	call.APIVersion = "2026-03-03"
+	_, err := w.ARM.Do(w.Operator, call)
+	if f, ok := errors.AsType[*fault.Fault](err); !ok || !strings.HasSuffix(f.Target, "dataDiskImages[0].securityProfile") {
+		t.Errorf("a confidential data disk: %v", err)
+	}
 }

@@ -99,7 +99,7 @@ var provided = []struct {
 
 // typeVersions are the advertised api-versions, newest first. Any well-formed api-version is accepted.
 var typeVersions = map[string][]string{
-	"Microsoft.Compute": {"2025-12-03", "2025-03-03", "2024-03-03", "2023-07-03", "2022-08-03",
+	"Microsoft.Compute": {"2026-03-03", "2025-12-03", "2025-03-03", "2024-03-03", "2023-07-03", "2022-08-03",
 		"2022-03-03", "2022-01-03", "2021-10-01", "2021-07-01", "2020-09-30", "2019-12-01", "2019-07-01", "2019-03-01",
 		"2018-06-01"},
 	"Microsoft.Authorization": {"2022-04-01", "2022-05-01-preview", "2018-01-01-preview", "2015-07-01"},

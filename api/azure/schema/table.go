@@ -2,7 +2,7 @@ package schema
 
 // The field table. Each field has the first api-version in which it appears. Versions before 2022 come from the
 // published specifications, and later ones from the models of the Go SDK (armcompute v3 to v8: 2022-01-03, 2022-03-03,
-// 2023-07-03, 2024-03-03, 2025-03-03, 2025-12-03).
+// 2023-07-03, 2024-03-03, 2025-03-03, 2025-12-03, 2026-03-03).
 
 var envelope = []field{
 	txt("id").shown(), txt("name").shown(), txt("type").shown(), txt("etag").shown(), opaque("systemData").shown(),
@@ -82,7 +82,8 @@ var kinds = map[Kind][]field{
 		).from("2023-07-03").kept().echoed(),
 		boolean("restore").from("2024-03-03").but("restores a soft-deleted version; not stored"),
 		opaque("validationsProfile").shown().from("2024-03-03").but(neverReturned),
-		opaque("imageMetadataProfiles", "type", "publicMetadataList", "metadataKey", "metadataValue").from("2025-12-03").echoed(),
+		opaque("imageMetadataProfiles", "type", "publicMetadataList", "internalMetadataList", "metadataKey", "metadataValue").
+			from("2025-12-03").echoed(),
 	),
 	Application: resource(nil,
 		oneOf("supportedOSType", "Linux", "Windows").fixed().needed(),
