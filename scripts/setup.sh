@@ -14,6 +14,7 @@ packages() {
 build make make
 build git git
 dist zip zip
+dist jq jq
 dist /usr/share/ca-certificates/mozilla ca-certificates
 test-dist rpm rpm
 test-dist umoci umoci
@@ -23,6 +24,7 @@ test qemu-img qemu-utils
 test /usr/share/doc/qemu-block-extra qemu-block-extra
 test hello hello
 test nbdcopy libnbd-bin
+test fusermount3 fuse3
 test curl curl
 test wget wget
 test jq jq

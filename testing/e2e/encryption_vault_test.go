@@ -21,14 +21,9 @@ path "transit/decrypt/*" { capabilities = ["update"] }`
 
 // startVault runs a Vault server with TLS. It returns the nodes' configuration and a function that writes as root.
 func startVault(t *testing.T) (configuration string, write func(path, body string)) {
-	install := exec.Command("../../scripts/conda.sh", "vault=1.21.4")
-	install.Stderr = os.Stderr
-	bin, err := install.Output()
-	if err != nil {
-		t.Fatalf("install Vault: %v", err)
-	}
+	bin := condaPrograms(t, "vault=1.21.4")
 	dir, address := t.TempDir(), port(t)
-	server := exec.CommandContext(t.Context(), filepath.Join(strings.TrimSpace(string(bin)), "vault"), "server", "-dev", "-dev-tls",
+	server := exec.CommandContext(t.Context(), filepath.Join(bin, "vault"), "server", "-dev", "-dev-tls",
 		"-dev-tls-cert-dir="+dir, "-dev-no-store-token", "-dev-root-token-id=root", "-dev-listen-address="+address, "-log-level=error")
 	server.Env, server.Stderr = []string{"HOME=" + dir}, os.Stderr
 	if err := server.Start(); err != nil {
