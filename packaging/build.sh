@@ -22,7 +22,8 @@ SOURCE_DATE_EPOCH=${SOURCE_DATE_EPOCH:-$(git log -1 --format=%ct)} ||
 export SOURCE_DATE_EPOCH MAINTAINER=${MAINTAINER:-The Loggia authors}
 if [[ -z ${VERSION-} ]]; then
   # An untagged commit sorts after the last release and before the next.
-  last=$(git describe --tags --abbrev=0 --match 'v[0-9]*' --exclude '*-*' 2>/dev/null || echo v0.4.0)
+  last=$(git describe --tags --abbrev=0 --match 'v[0-9]*' --exclude '*-*' 2>/dev/null ||
+    sed -n '/^## [0-9]/{s/^## \([0-9.]*\).*/\1/p;q}' CHANGELOG.md)
   VERSION=$(git describe --tags --exact-match --match 'v[0-9]*' 2>/dev/null) ||
     VERSION=${last%.*}.$((${last##*.} + 1))-$(date -d "@$SOURCE_DATE_EPOCH" +%Y%m%d%H%M%S).g$(git rev-parse --short=12 HEAD)
   git diff --quiet HEAD || VERSION+=-dirty
@@ -30,6 +31,7 @@ fi
 export VERSION=${VERSION#v}
 [[ $VERSION =~ ^[0-9]+\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$ ]] || fail "VERSION: $VERSION must look like 1.2.3 or 1.2.3-rc.1"
 
+syft=$(scripts/conda.sh syft=1.44.0)/syft
 repo=$PWD stage=$(mktemp -d)
 trap 'rm -rf "$stage"' EXIT
 cd "$stage"
@@ -62,6 +64,14 @@ stage_common_files() {
   copy "$repo"/packaging/{linux,helm} .
 }
 
+# sbom BINARY prints a CycloneDX document, without what differs between runs: a random number, the time and the file's path.
+sbom() {
+  env -i HOME="$stage" SYFT_CHECK_FOR_APP_UPDATE=false "$syft" --quiet "file:$1" --source-name loggia --source-version "$VERSION" -o cyclonedx-json |
+    jq 'del(.serialNumber) | .metadata.timestamp = (env.SOURCE_DATE_EPOCH | tonumber | todate)
+      | (.components[] | select(.name == "loggia")).version = env.VERSION
+      | .metadata.component.hashes = (.components[] | select(.type == "file")).hashes | del(.components[] | select(.type == "file"))'
+}
+
 # add_blob TYPE FILE moves a file into the image and prints the fields of its OCI descriptor.
 add_blob() {
   local sum
@@ -73,9 +83,11 @@ add_blob() {
 manifests=
 add_image_platform() { # ARCH
   local platform="\"os\":\"linux\",\"architecture\":\"$1\"" user=65532
-  mkdir -p rootfs/{usr/bin,etc/ssl/certs,tmp,var/lib} volumes/var/lib/{loggia,loggia-store}
+  mkdir -p rootfs/{usr/bin,usr/share/doc/{loggia,ca-certificates},etc/ssl/certs,tmp,var/lib} volumes/var/lib/{loggia,loggia-store}
   chmod 1777 rootfs/tmp
   cp archive/loggia rootfs/usr/bin
+  copy archive/{LICENSE,THIRD_PARTY_NOTICES} rootfs/usr/share/doc/loggia
+  copy /usr/share/doc/ca-certificates/copyright rootfs/usr/share/doc/ca-certificates
   # Mozilla's roots only: /etc/ssl would add the build machine's private CAs.
   awk 1 /usr/share/ca-certificates/mozilla/*.crt >rootfs/etc/ssl/certs/ca-certificates.crt
   echo "loggia:x:$user:$user::/var/lib/loggia:/sbin/nologin" >rootfs/etc/passwd
@@ -111,13 +123,16 @@ JSON
 stage_common_files
 for target in $targets; do
   echo "building $target"
+  (cd "$repo" && GOOS=${target%/*} GOARCH=${target#*/} packaging/notices.sh ./cmd/loggia) >archive/THIRD_PARTY_NOTICES
+  cp archive/THIRD_PARTY_NOTICES doc
   compile "$target"
   name=loggia_${VERSION}_${target/\//_}
   rm -f archive/loggia{,.exe}
   cp "build/$target"/* archive
+  sbom "build/$target"/* >"out/$name.cdx.json"
   find archive doc linux -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
   if [[ $target == windows/* ]]; then
-    (cd archive && zip -qX "../out/$name.zip" loggia.exe LICENSE README.md completions/loggia.ps1)
+    (cd archive && zip -qX "../out/$name.zip" loggia.exe LICENSE THIRD_PARTY_NOTICES README.md completions/loggia.ps1)
   else
     pack -c --transform "s/^archive/$name/" archive | gzip -n >"out/$name.tar.gz"
   fi

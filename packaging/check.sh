@@ -24,6 +24,51 @@ tar -xf "$dist"/*_oci.tar -C image
 umoci unpack --rootless --image "image:$version" bundle
 cmp bundle/rootfs/usr/bin/loggia "$loggia"
 
+# Each artifact has the notices. They and the SBOM cover every module that the binary names.
+notices=deb/usr/share/doc/loggia/THIRD_PARTY_NOTICES
+tar -xOf "$dist"/*.tar.gz --wildcards '*/THIRD_PARTY_NOTICES' | cmp - $notices
+grep -q "^${notices#deb} .* $(sha256sum <$notices | cut -d' ' -f1) " rpm.files
+cmp "bundle/rootfs${notices#deb}" $notices
+jq -r '.metadata.component.hashes[].content, (.components[] | .name + "@" + .version)' "$dist"/*.cdx.json >sbom
+grep -qx "$(sha256sum <"$loggia" | cut -d' ' -f1)" sbom
+modules=$("${GO:-go}" version -m "$loggia" | awk '$1 == "dep" { print $2 "@" $3 }' | grep .)
+for module in $modules; do
+  grep -qxF "$module" sbom
+  grep -qF "$module" $notices
+  grep -qF "======== ${module%@*}/" $notices
+done
+for line in '= Go/LICENSE =' '/minio-go/v7/NOTICE =' '/hashicorp/raft@.* (MPL-2.0)$'; do grep -q "$line" $notices; done
+
+# A dependency that only Windows links is refused without a license, with an unknown one and with one that is not allowed.
+mkdir -p program/dependency
+printf 'module program\ngo 1.26\nrequire example.org/dependency v1.0.0\nreplace example.org/dependency => ./dependency\n' >program/go.mod
+echo 'package main; import _ "example.org/dependency"' >program/main_windows.go
+echo 'module example.org/dependency' >program/dependency/go.mod
+echo 'package dependency' >program/dependency/code.go
+program_notices() (cd program && GOOS=windows "$repo/packaging/notices.sh" .)
+for license in "" "$repo/SECURITY.md" /usr/share/common-licenses/GPL-3; do
+  [[ -z $license ]] || cp "$license" program/dependency/LICENSE
+  if program_notices &>refusal; then
+    echo "notices.sh accepts a dependency with the license '$license'" >&2
+    exit 1
+  fi
+  echo -n "refused as expected: "
+  grep example.org/dependency refusal | tail -n 1
+done
+cp "$repo/LICENSE" program/dependency
+program_notices >accepted
+grep -q '= example.org/dependency/LICENSE =' accepted
+
+# A copy of the source in another directory, with other file times and modes, gives the same bytes.
+epoch=${SOURCE_DATE_EPOCH:-$(git -C "$repo" log -1 --format=%ct)}
+(
+  umask 077
+  mkdir copy
+  tar -c -C "$repo" --exclude=./{.git,bin,web/node_modules} . | tar -x -C copy --touch --no-same-permissions
+  TZ=Asia/Tokyo make -s -C copy dist TARGETS="linux/$("${GO:-go}" env GOHOSTARCH)" VERSION="$version" SOURCE_DATE_EPOCH="$epoch" >/dev/null
+)
+diff "$dist/SHA256SUMS" copy/bin/dist/SHA256SUMS
+
 chart=$dist/loggia-$version.tgz
 values=(--set 'image.repository=localhost/loggia,bootstrap=west,regions.west.zone=1,regions.east.replicas=1')
 "$helm" lint --quiet --strict "$chart" "${values[@]}"
@@ -54,4 +99,4 @@ cp "$repo/packaging/three-regions.sh" regions.sh
 env -i HOME="$work" PATH="${loggia%/*}:$PATH" timeout 180 \
   sh -ec 'trap "kill \$nodes 2>/dev/null" EXIT; . ./regions.sh; trap - EXIT' &>regions.log || { tail -n 30 ./*.log && false; }
 [[ -s pulled.raw ]]
-echo "ok: archive, deb, rpm, image and chart of $version"
+echo "ok: archive, deb, rpm, image, chart, notices and SBOM of $version, the same from two directories"
