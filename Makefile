@@ -1,5 +1,6 @@
 # make help lists the main targets. build and test need only Go; other targets install what they need (CONTRIBUTING.md).
 
+SHELL   := bash
 GO      ?= go
 BIN     := bin
 VERSION ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo dev)
@@ -10,10 +11,13 @@ export CGO_ENABLED := 0
 ALL_TAGS := full,clients,devices,realimages,hosts,gray,boot
 
 # Cluster tests mostly wait, so more packages run at once than there are CPUs, and the longest starts first.
-# -count=1: the test cache does not notice changes to the binary that testing/e2e builds. make lint runs vet.
-CPUS      := $(shell getconf _NPROCESSORS_ONLN)
-GO_TEST   := env -u LOGGIA_IMAGES $(GO) test -count=1 -json -vet=off -timeout 20m
-QUICK_TESTS := $(GO_TEST) -p $$(($(CPUS) + 2)) -parallel $$(($(CPUS) + 2)) ./testing/e2e ./...
+# make lint runs vet. CACHED_TEST passes -count=1 only to the tests that can start other programs.
+CPUS        := $(shell getconf _NPROCESSORS_ONLN)
+TEST_FLAGS  := -json -vet=off -timeout 20m
+GO_TEST     := env -u LOGGIA_IMAGES $(GO) test -count=1 $(TEST_FLAGS)
+CACHED_TEST := env -u LOGGIA_IMAGES GO=$(GO) scripts/test-cached.sh
+QUICK_JOBS  := $$(($(CPUS) + 2))
+QUICK_TESTS := ./testing/e2e ./...
 
 # Tools and images are kept outside the repository.
 CACHE := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/loggia
@@ -37,12 +41,15 @@ ACTIONLINT := $(LOGGIA_TOOLS)/actionlint-$(ACTIONLINT_VERSION)
 NFPM_VERSION := v2.45.2
 NFPM := $(LOGGIA_TOOLS)/nfpm-$(NFPM_VERSION)
 
+GOVULNCHECK_VERSION := v1.11.0
+GOVULNCHECK := $(LOGGIA_TOOLS)/govulncheck-$(GOVULNCHECK_VERSION)
+
 FUZZTIME  ?= 10s
 FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
-.PHONY: build-race help-all bench profiles
+.PHONY: build-race help-all bench profiles vulncheck
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-keycloak test-power test-gray test-clients-dotnet test-boot
@@ -70,7 +77,7 @@ demo-full: build ## the demo with Debian images and network namespaces (root; LO
 	@scripts/images.sh - v1 v2
 	@$(GO) run ./testing/demo -loggia $(LOGGIA_BIN) -namespaces -images $(LOGGIA_IMAGES) -store $(or $(LOGGIA_STORE),filesystem)
 
-dist: $(NFPM) ## archives, deb, rpm, OCI image and Helm chart in bin/dist (TARGETS=linux/amd64 VERSION=1.2.3)
+dist: $(NFPM) ## archives, deb, rpm, OCI image, Helm chart and SBOMs in bin/dist (TARGETS=linux/amd64 VERSION=1.2.3)
 	@scripts/setup.sh dist
 	@GO=$(GO) NFPM=$(NFPM) packaging/build.sh
 
@@ -106,15 +113,18 @@ lint-web: web/node_modules ## ESLint and tsc on the console
 apidiff: $(APIDIFF) ## check the public Go packages for incompatible changes since the last release
 	@scripts/apidiff.sh $(APIDIFF)
 
+vulncheck: $(GOVULNCHECK) ## known vulnerabilities in the code that the binary calls, on each OS (needs the internet)
+	for os in linux darwin windows; do GOOS=$$os $(GOVULNCHECK) $(ARGS) ./cmd/loggia || exit; done
+
 ##@ Tests
 
 test: ## quick tests: need only Go, no root
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@$(QUICK_TESTS) 2>&1 | $(BIN)/testreport
+	@set -o pipefail; $(CACHED_TEST) $(QUICK_JOBS) '$(QUICK_TESTS)' $(TEST_FLAGS) -parallel $(QUICK_JOBS) 2>&1 | $(BIN)/testreport
 
 cover: ## statement coverage of the quick tests per shipped package; fails below 75%
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@GO=$(GO) scripts/cover.sh $(CURDIR)/$(BIN)/cover $(QUICK_TESTS)
+	@GO=$(GO) scripts/cover.sh $(CURDIR)/$(BIN)/cover $(GO_TEST) -p $(QUICK_JOBS) -parallel $(QUICK_JOBS) $(QUICK_TESTS)
 
 build-race: ## compile what test-race runs, without running it
 	@packages=$$(GO=$(GO) scripts/concurrent-packages.sh) && CGO_ENABLED=1 $(GO) list -race -export -test $$packages >/dev/null
@@ -122,8 +132,8 @@ build-race: ## compile what test-race runs, without running it
 test-race: ## the quick tests of every shipped package with concurrency, with less data, under the race detector
 	@scripts/setup.sh test
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@packages=$$(GO=$(GO) scripts/concurrent-packages.sh) && \
-		CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(GO_TEST) -race -short -p $$(($(CPUS) + 1)) $$packages 2>&1 | $(BIN)/testreport
+	@packages=$$(GO=$(GO) scripts/concurrent-packages.sh) && set -o pipefail && \
+		CGO_ENABLED=1 GORACE=atexit_sleep_ms=0 $(CACHED_TEST) $$(($(CPUS) + 1)) "$$packages" $(TEST_FLAGS) -race -short 2>&1 | $(BIN)/testreport
 
 test-s3: ## the store contract, garbage collection and a cluster on one real S3 server
 	@$(GO) run ./scripts/s3install versitygw
@@ -289,3 +299,8 @@ $(ACTIONLINT):
 	@echo "installing actionlint into $(LOGGIA_TOOLS)"
 	@GOBIN=$(LOGGIA_TOOLS) $(GO) install github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION)
 	@mv $(LOGGIA_TOOLS)/actionlint $@
+
+$(GOVULNCHECK):
+	@echo "installing govulncheck into $(LOGGIA_TOOLS)"
+	@GOBIN=$(LOGGIA_TOOLS) $(GO) install golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION)
+	@mv $(LOGGIA_TOOLS)/govulncheck $@

@@ -10,9 +10,32 @@ logs=$(mktemp -d)
 trap 'rm -rf "$logs"' EXIT
 summary=() status=0
 
-# section NAME MINUTES COMMAND...
+# choose ARGUMENT... selects sections from the array "names", or all without arguments. With --list, it prints them and exits.
+choose() {
+  local name
+  if [[ ${1:-} == --list ]]; then
+    printf '%s\n' "${names[@]}"
+    exit
+  fi
+  selection=("${names[@]}")
+  for name; do
+    chosen "$name" || {
+      echo "$0: no section '$name'; choose from: ${names[*]}" >&2
+      exit 2
+    }
+  done
+  (($# == 0)) || selection=("$@")
+}
+
+# chosen NAME... succeeds if one of the sections is selected.
+chosen() { grep -qxFf <(printf '%s\n' "$@") <(printf '%s\n' "${selection[@]}"); }
+
+# check NAME MINUTES COMMAND... runs a section if it is selected.
+check() { if chosen "$1"; then section "$@"; fi; }
+
+# section NAME MINUTES COMMAND... keeps the log of a failure in bin/logs, where later runs leave it.
 section() {
-  local name=$1 limit=$(($2 * 60)) start=$SECONDS result=ok code
+  local name=$1 limit=$(($2 * 60)) start=$SECONDS result=ok code kept
   shift 2
   printf '\n=== %s: %s\n' "$name" "$*"
   timeout --kill-after=30s "$limit" "$@" 2>&1 | tee "$logs/$name"
@@ -22,6 +45,10 @@ section() {
     124 | 137) result="FAILED (timeout after $limit s)" status=1 ;;
     *) result="FAILED ($code)" status=1 ;;
   esac
+  if ((code)); then
+    kept=bin/logs/$name-$(date -u +%Y%m%dT%H%M%SZ).log
+    mkdir -p bin/logs && cp "$logs/$name" "$kept" && result+=", see $kept"
+  fi
   summary+=("$(printf '%-16s %5d s  %s' "$name" $((SECONDS - start)) "$result")")
   printf '=== %s: %s, %d s\n' "$name" "$result" $((SECONDS - start))
 }
@@ -31,7 +58,7 @@ background() {
   (
     summary=()
     "$1"
-    printf '%s (in the background)\n' "${summary[@]}" >"$logs/.summary"
+    for line in "${summary[@]}"; do echo "$line (in the background)"; done >"$logs/.summary"
     exit "$status"
   ) >"$logs/.output" 2>&1 &
   background_pid=$!

@@ -3,6 +3,18 @@ name: Checks
 on:
   workflow_call:
     inputs:
+      name:
+        description: Names the job's cache and uploads.
+        type: string
+        required: true
+      cache:
+        description: Keep tools, modules, compiled packages and test results for the next run.
+        type: boolean
+        default: false
+      artifact:
+        description: A directory to upload if the command succeeds.
+        type: string
+        default: ""
       command:
         type: string
         required: true
@@ -19,7 +31,7 @@ jobs:
       run:
         shell: bash
     steps:
-      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 xz-utils
+      - run: apt-get update && apt-get install -y --no-install-recommends bzip2 xz-utils zstd
       - uses: actions/checkout@v5
         with:
           fetch-depth: 0 # make apidiff compares with the last release's commit
@@ -31,6 +43,34 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: $COMMAND
+      - if: inputs.cache
+        uses: actions/cache@v4
+        with:
+          path: |
+            /go/pkg/mod
+            ~/.cache/go-build
+            ~/.cache/staticcheck
+            ~/.cache/loggia
+          key: ${{ inputs.name }}.${{ hashFiles('go.sum', 'Makefile') }}.${{ github.sha }}
+          restore-keys: ${{ inputs.name }}.${{ hashFiles('go.sum', 'Makefile') }}.
+      - if: inputs.cache
+        name: Derive file times from content, since Go's test cache compares times
+        run: |
+          git ls-files -sz | while read -rd '' _ hash _ file; do touch -hd "@$((16#${hash:0:7}))" "$file"; done
+          git ls-tree -rdz --name-only HEAD | xargs -0 touch -d @0
+      - run: bash -ec "$COMMAND"
         env:
           COMMAND: ${{ inputs.command }}
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: logs-${{ inputs.name }}-${{ github.run_attempt }}
+          path: bin/logs
+          if-no-files-found: ignore
+      - if: inputs.artifact != ''
+        uses: actions/upload-artifact@v4
+        with:
+          name: ${{ inputs.name }}
+          path: ${{ inputs.artifact }}
+          if-no-files-found: error
+          overwrite: true

@@ -22,4 +22,5 @@ jobs:
         section: ${{ fromJSON(needs.sections.outputs.names) }}
     uses: ./.github/workflows/checks.yml
     with:
+      name: ${{ matrix.section }}
       command: .ci/nightly ${{ matrix.section }}

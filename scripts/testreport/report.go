@@ -113,7 +113,11 @@ func (r *report) packageDone(k key, e event) {
 		}
 		r.print("%s", r.output[k])
 	}
-	r.print("%-4s %s %.1fs\n", e.Action, k.pkg, e.Elapsed)
+	took := fmt.Sprintf("%.1fs", e.Elapsed)
+	if strings.Contains(r.output[k].String(), "\t(cached)") {
+		took = "(cached)"
+	}
+	r.print("%-4s %s %s\n", e.Action, k.pkg, took)
 }
 
 // finish prints the totals.
