@@ -171,8 +171,22 @@ done
 on 3 'test -s /etc/loggia/encryption.key; test -d /var/lib/loggia/raft; test -n "$(ls /var/lib/loggia-store)"'
 holds 1.2.0
 
+step "set up $new from nothing, with the commands that join-token shows at a terminal"
+for n in 1 2 3 4; do
+  on $n "! dpkg -s loggia || apt-get purge -y loggia; rm -rf /etc/loggia /var/lib/loggia* /srv/images ~/.config/loggia
+    cd /new; $install" >>"$work/apt.log" 2>&1
+done
+shown() { on 1 "script -qec '$1' /dev/null" | tr -d '\r' | grep '^  echo '; }
+on 1 "$(manual $installation 'loggia init --region west')" >/dev/null
+on 2 "$(shown 'loggia members join-token --region east --seat voter')" >/dev/null
+on 3 "$(shown 'loggia members join-token --region south --seat voter')" >/dev/null
+eventually 120 healthy
+release 1.0.0
+on 4 "$(shown 'loggia host join-token --scope golden --region east')" >/dev/null
+eventually 120 holds 1.0.0
+prints '"region": "east"' on 1 'loggia host list -o json'
+
 step "run the image under podman"
-on 4 "cd /new; $install" >>"$work/apt.log" 2>&1
 on 4 "printf '[containers]\ncgroups = \"disabled\"\ndefault_ulimits = []\n' >/etc/containers/containers.conf; ln -s /new/*_oci.tar ."
 on 4 "timeout 180 bash -ec '$(manual platforms/kubernetes.md 'podman load')'" >>"$work/podman.log" 2>&1
 on 4 'loggia publish 1.0.0.raw g/i/1.0.0 --as-is; podman restart loggia' >>"$work/podman.log" 2>&1
