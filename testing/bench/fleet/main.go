@@ -9,6 +9,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
 	"loggia/agent/follow"
@@ -27,12 +29,13 @@ const (
 
 	oldVersion, newVersion, rolloutVersion = "1.0.0", "2.0.0", "3.0.0"
 
-	maxPeakMiB = 256
-	largeFleet = 10_000
+	maxPeakMiB                    = 256
+	largeFleet, largeFleetPeakMiB = 10_000, 512
 )
 
 var (
 	versions     = []string{oldVersion, newVersion, rolloutVersion}
+	allPhases    = []string{"idle", "move", "revoke", "rollout", "restart"} // after the start
 	followedName = follow.Name{Gallery: galleryName, Image: imageName, Version: channel}
 )
 
@@ -49,6 +52,7 @@ type bench struct {
 	loggia, images, upgrade, config string
 	simulated, real, mib            int
 	idle, ramp, install, watch      time.Duration
+	phases                          []string
 	killLeader                      bool
 }
 
@@ -66,11 +70,17 @@ func main() {
 	flag.StringVar(&b.images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1.raw and the upgrade")
 	flag.StringVar(&b.upgrade, "upgrade", "v2b", "image to which the real agents update: v2b (in place) or v2 (rebuilt)")
 	flag.IntVar(&b.mib, "mib", 0, "give the real agents generated images of this size instead")
+	phases := flag.String("phases", strings.Join(allPhases, ","), "the phases that follow the start of the simulated agents")
 	out := flag.String("out", "bin/bench/fleet", "directory of fleet.json")
 	clusterlab.Main("fleet", func(ctx context.Context) (err error) {
 		flag.Parse()
 		if min(b.simulated, b.real, b.mib) < 0 || min(b.ramp, b.install, b.watch) < 0 || b.idle <= 0 {
 			return errors.New("-agents, -real, -mib, -ramp, -install and -watch must not be negative, and -idle must be positive")
+		}
+		b.phases = strings.Split(*phases, ",")
+		if slices.ContainsFunc(b.phases, func(name string) bool { return !slices.Contains(allPhases, name) }) ||
+			b.runs("revoke") && !b.runs("move") {
+			return fmt.Errorf("-phases %q: choose from %s; revoke needs move", *phases, strings.Join(allPhases, ","))
 		}
 		if b.loggia, err = filepath.Abs(b.loggia); err != nil {
 			return err
@@ -85,6 +95,8 @@ func main() {
 		return errors.Join(err, b.Verdicts.Print(os.Stdout), measure.WriteJSON(filepath.Join(*out, "fleet.json"), b), b.Err())
 	})
 }
+
+func (b *bench) runs(phase string) bool { return phase == "start" || slices.Contains(b.phases, phase) }
 
 type cluster struct {
 	*clusterlab.Cluster

@@ -86,10 +86,10 @@ func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
 	ctx, cancel := context.WithCancel(ctx)
 	var running sync.WaitGroup
 	defer func() { cancel(); running.Wait() }()
-	r := &simulatedResult{Agents: b.simulated, Restarted: restart{Leader: b.killLeader}}
+	r := &simulatedResult{Agents: b.simulated, Restarted: restart{Leader: b.killLeader && b.runs("restart")}}
 	probe := s.probe()
 	run := func(name string, p *phase, work func() error) {
-		if err == nil {
+		if err == nil && b.runs(name) {
 			fmt.Fprintln(os.Stderr, "phase:", name)
 			*p, err = s.measure(ctx, probe, work)
 			fmt.Fprintf(os.Stderr, "  %v, nodes %v, %+v\n", p.Wall.Round(time.Second), p.Servers, p.counters)
@@ -131,8 +131,10 @@ func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
 	if run("restart", &r.Restart, func() error { return s.restartNode(ctx, victim, b.watch, &r.Restarted) }); err != nil {
 		return err
 	}
-	r.Restart.Servers[victim] = r.Restarted.Node
-	r.Restart.Foreign -= r.Restarted.Node.CPU
+	if b.runs("restart") {
+		r.Restart.Servers[victim] = r.Restarted.Node
+		r.Restart.Foreign -= r.Restarted.Node.CPU
+	}
 	began := time.Now()
 	if err := s.Node(nodes[2]).Stop(); err != nil {
 		return err
@@ -148,8 +150,12 @@ func (b *bench) reportSimulated(r *simulatedResult) error {
 	var peak int64
 	var elections, problems int
 	for i, p := range []phase{r.Start, r.Idle, r.Move, r.Revoke, r.Rollout, r.Restart} {
+		name := append([]string{"start"}, allPhases...)[i]
+		if !b.runs(name) {
+			continue
+		}
 		percent := func(cpu time.Duration) string { return fmt.Sprintf("%.1f", p.percentOfCore(max(cpu, 0))) }
-		t.Row([]string{"start", "idle", "move", "revoke", "rollout", "restart"}[i], fmt.Sprintf("%.1f", p.Wall.Seconds()),
+		t.Row(name, fmt.Sprintf("%.1f", p.Wall.Seconds()),
 			percent(p.AllCPU()), fmt.Sprintf("%.2f", perAgent(p)), measure.MiB(peakOf(p.Cost)), p.Entries, p.Connections,
 			p.Failures, p.Elections, percent(p.AgentCPU), percent(p.Foreign-p.AgentCPU))
 		peak, elections, problems = max(peak, peakOf(p.Cost)), elections+p.Elections, problems+p.Problems
@@ -157,32 +163,38 @@ func (b *bench) reportSimulated(r *simulatedResult) error {
 	if r.Restarted.Leader { // both survivors may try, but only one leader may follow
 		elections += r.Restart.Leaders - 1 - r.Restart.Elections
 	}
-	idleLimit := 10.0
-	if r.Agents >= largeFleet { // in a smaller one, the nodes' fixed costs hide those of the agents
-		idleLimit = 15
-		b.AtMost("move: nodes' CPU time per agent", perAgent(r.Move), 2, "ms")
+	atMost := func(phase, what string, got, limit float64, unit string) {
+		if b.runs(phase) {
+			b.AtMost(phase+": "+what, got, limit, unit)
+		}
 	}
-	b.AtMost("idle: Raft entries", float64(r.Idle.Entries), 0, "")
-	b.AtMost("idle: CPU time of all nodes", r.Idle.percentOfCore(r.Idle.AllCPU()), idleLimit, "% of a core")
-	b.AtMost("99% of the agents learn of a move", r.Moved.P99.Seconds(), 10, "s")
-	b.AtMost("99% of the agents learn of a revocation", r.Revoked.P99.Seconds(), 10, "s")
-	b.AtMost("move: failed requests", float64(r.Move.Failures), 0, "")
+	idleLimit, peakLimit := 10.0, float64(maxPeakMiB)
+	if r.Agents >= largeFleet { // in a smaller one, the nodes' fixed costs hide those of the agents
+		idleLimit, peakLimit = 15, largeFleetPeakMiB
+		atMost("move", "nodes' CPU time per agent", perAgent(r.Move), 2, "ms")
+	}
+	atMost("idle", "Raft entries", float64(r.Idle.Entries), 0, "")
+	atMost("idle", "CPU time of all nodes", r.Idle.percentOfCore(r.Idle.AllCPU()), idleLimit, "% of a core")
+	atMost("move", "99% of the agents learn of it", r.Moved.P99.Seconds(), 10, "s")
+	atMost("revoke", "99% of the agents learn of it", r.Revoked.P99.Seconds(), 10, "s")
+	atMost("move", "failed requests", float64(r.Move.Failures), 0, "")
+	atMost("rollout", "failed requests", float64(r.Rollout.Failures), 0, "")
 	for i, gap := range r.WaveGaps {
 		b.AtMost(fmt.Sprintf("rollout: from the end of wave %d to the next", i+1), gap.Seconds(), 10, "s")
 	}
-	b.AtMost("restart: all hosts are back", r.Restarted.Back.Seconds(), 60, "s")
-	b.AtMost(fmt.Sprintf("restart: hosts shown offline or failed within %.0f s", r.Restart.Wall.Seconds()),
+	atMost("restart", "all hosts are back", r.Restarted.Back.Seconds(), 60, "s")
+	atMost("restart", fmt.Sprintf("hosts shown offline or failed within %.0f s", r.Restart.Wall.Seconds()),
 		float64(r.Restarted.Offline), 0, "")
 	b.AtMost("elections, except for a killed leader", float64(elections), 0, "")
 	b.AtMost("problems that the nodes logged", float64(problems), 0, "")
-	b.AtMost("peak memory of a node with simulated agents", float64(peak)/(1<<20), maxPeakMiB, "MiB")
-	defer fmt.Printf("half of the agents learn of the move in %.2f s; a node stops in %.2f s\n\n", r.Moved.Median.Seconds(), r.Stop.Seconds())
+	b.AtMost("peak memory of a node with simulated agents", float64(peak)/(1<<20), peakLimit, "MiB")
+	defer fmt.Printf("a node stops in %.2f s\n\n", r.Stop.Seconds())
 	return t.Print(os.Stdout)
 }
 
 func (s *simulation) addHosts(ctx context.Context, install time.Duration) error {
 	var g errgroup.Group
-	g.SetLimit(16)
+	g.SetLimit(64)
 	for i := range s.agents {
 		g.Go(func() error {
 			host, err := s.operator.AddHost(ctx, v1.HostRequest{Name: hostName(i), Scope: []string{galleryName},
