@@ -27,8 +27,9 @@ type Meta struct {
 
 // State is one instance of the replicated state. It allows many concurrent readers and one writer.
 type State struct {
-	db        *memdb.MemDB
-	abandoned chan struct{}
+	db          *memdb.MemDB
+	abandoned   chan struct{}
+	derivations derivations
 }
 
 // New returns an empty state.
@@ -37,7 +38,7 @@ func New() *State {
 	if err != nil {
 		panic(err) // the schema is a constant; every test builds it
 	}
-	s := &State{db: db, abandoned: make(chan struct{})}
+	s := &State{db: db, abandoned: make(chan struct{}), derivations: derivations{results: map[any]derived{}}}
 	txn := db.Txn(true)
 	if err := txn.Insert(metaTable, &Meta{Time: time.Unix(0, 0).UTC()}); err != nil {
 		panic(err) // as above
@@ -50,7 +51,9 @@ func New() *State {
 func (s *State) Abandon() { close(s.abandoned) }
 
 // View returns an immutable view of the current state.
-func (s *State) View() *View { return &View{txn: s.db.Txn(false), abandoned: s.abandoned} }
+func (s *State) View() *View {
+	return &View{txn: s.db.Txn(false), abandoned: s.abandoned, derivations: &s.derivations}
+}
 
 // Begin starts the transaction for the entry at index. Only one can be open at a time; end it with Commit or Abort.
 func (s *State) Begin(index, term uint64, at time.Time) *Tx {

@@ -18,6 +18,9 @@ type View struct {
 	txn       *memdb.Txn
 	abandoned <-chan struct{}
 	watch     *Watch
+
+	derivations *derivations
+	tables      map[string]<-chan struct{} // within Derive, the revisions of those that were read
 }
 
 // Watch records what a view has read, so that the caller can wait until any of it changes.
@@ -34,7 +37,7 @@ const maxWatched = 256
 func (v *View) Watched() (*View, *Watch) {
 	w := &Watch{set: memdb.NewWatchSet(), abandoned: v.abandoned}
 	w.set.Add(v.abandoned)
-	return &View{txn: v.txn, abandoned: v.abandoned, watch: w}, w
+	return &View{txn: v.txn, abandoned: v.abandoned, watch: w, derivations: v.derivations, tables: v.tables}, w
 }
 
 // Wait blocks until something that the view has read changes or the state is replaced, and then returns nil. It returns
@@ -61,6 +64,7 @@ func (v *View) Replaced() <-chan struct{} { return v.abandoned }
 
 // Meta returns the state's position, time and hash sum. A Watch does not record this read; use Changed instead.
 func (v *View) Meta() *Meta {
+	v.noteTable(metaTable)
 	row, err := v.txn.First(metaTable, "id", []byte{0})
 	if err != nil {
 		panic(err) // the index is a constant
@@ -118,17 +122,28 @@ func (v *View) iterate(table, index string, prefix []byte, reverse bool) func(fu
 
 // watchChannel adds a channel to the view's Watch, or the whole table's channel once the Watch has reached maxWatched.
 func (v *View) watchChannel(table string, ch <-chan struct{}) {
-	if v.watch == nil {
+	if v.noteTable(table); v.watch == nil {
 		return
 	}
 	v.watch.mu.Lock()
 	defer v.watch.mu.Unlock()
 	if len(v.watch.set) >= maxWatched {
-		it, err := v.txn.Get(table, "id")
-		if err != nil {
-			panic(err) // tables are constants
-		}
-		ch = it.WatchCh()
+		ch = v.revision(table)
 	}
 	v.watch.set.Add(ch)
+}
+
+func (v *View) noteTable(table string) {
+	if v.tables != nil && v.tables[table] == nil {
+		v.tables[table] = v.revision(table)
+	}
+}
+
+// revision returns the channel of a whole table. A write to the table closes it, and gives later views another.
+func (v *View) revision(table string) <-chan struct{} {
+	it, err := v.txn.Get(table, "id")
+	if err != nil {
+		panic(err) // tables are constants
+	}
+	return it.WatchCh()
 }

@@ -164,12 +164,15 @@ func (s summary) addMarksTo(c *v1.HostCounts) {
 }
 
 // Count counts the hosts of a subscription, or of all subscriptions if sub is empty.
-func Count(v *state.View, sub gallery.SubscriptionID) (counts v1.HostCounts) {
-	f := New(v)
-	for host := range v.Hosts(sub) {
-		f.summarize(host, nil).addTo(&counts)
-	}
-	return counts
+func Count(v *state.View, sub gallery.SubscriptionID) v1.HostCounts {
+	type key gallery.SubscriptionID
+	return state.Derive(v, key(sub), func(v *state.View) (counts v1.HostCounts) {
+		f := New(v)
+		for host := range v.Hosts(sub) {
+			f.summarize(host, nil).addTo(&counts)
+		}
+		return counts
+	})
 }
 
 // Describe returns a host with all its reports and events. Its last contact is the stored one.

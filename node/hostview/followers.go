@@ -1,6 +1,7 @@
 package hostview
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -16,6 +17,12 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 	if q.byNumber() {
 		return nil, invalid("image", "%q names a version; a rollout is that of a channel or latest", q.Image)
 	}
+	type key string
+	return slices.Clone(state.Derive(f.view, key(fmt.Sprintf("%q %q %q %q", sub, q.Image, q.Search, q.Labels)),
+		func(v *state.View) []v1.Rollout { return New(v).rollouts(sub, q) })), nil
+}
+
+func (f *Fleet) rollouts(sub gallery.SubscriptionID, q Query) []v1.Rollout {
 	rollouts := map[string]*v1.Rollout{}
 	byName := map[*name]*v1.Rollout{}
 	rolloutOf := func(follow string) *v1.Rollout {
@@ -68,7 +75,7 @@ func (f *Fleet) Rollouts(sub gallery.SubscriptionID, q Query) ([]v1.Rollout, err
 			out = append(out, *r)
 		}
 	}
-	return out, nil
+	return out
 }
 
 // willFollow reports whether one of a host's patterns matches a name, on which the host may not have reported yet.

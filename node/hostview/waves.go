@@ -39,8 +39,13 @@ type Progress struct {
 	checking, failedChecking int         // members that have a check
 }
 
-// Progress evaluates the members of a rollout. A silent one has failed.
+// Progress evaluates the members of a rollout. A silent one has failed. All readers share the result until the state changes it.
 func (f *Fleet) Progress(r *gallery.Rollout) Progress {
+	type key struct{ *gallery.Rollout }
+	return state.Derive(f.view, key{r}, func(v *state.View) Progress { return New(v).progress(r) })
+}
+
+func (f *Fleet) progress(r *gallery.Rollout) Progress {
 	p := Progress{rollout: r, uncounted: map[int]int{}}
 	for range r.Waves {
 		p.waves = append(p.waves, map[string][]string{})
@@ -178,6 +183,13 @@ func Active(r *gallery.Rollout) *v1.ActiveRollout {
 
 // DescribeRollout returns a rollout with the names of hosts. One without a started wave is a dry run.
 func (f *Fleet) DescribeRollout(r *gallery.Rollout) v1.WaveRollout {
+	type key struct{ *gallery.Rollout }
+	out := state.Derive(f.view, key{r}, func(v *state.View) v1.WaveRollout { return New(v).describeRollout(r) })
+	out.Waves = slices.Clone(out.Waves) // callers hide the names
+	return out
+}
+
+func (f *Fleet) describeRollout(r *gallery.Rollout) v1.WaveRollout {
 	out := v1.WaveRollout{Channel: r.String(), Version: r.Version.String(), State: v1.RolloutPlanned, Note: StopReason(r),
 		MaxFailed: r.Plan.MaxFailed, OnFailure: "halt", Wave: len(r.Waves), SoakEnd: r.SoakEnd, Failed: r.Failed(),
 		Started: r.Created, StartedBy: r.CreatedBy, Updated: r.Updated, InNoWave: r.InNoWave}
