@@ -103,7 +103,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 			Status:    status.New(p.board, log),
 			Metrics:   promhttp.HandlerFor(n.metrics, promhttp.HandlerOpts{}).ServeHTTP,
 			Join:      join.ServeHTTP,
-			SyncAgent: n.fleet.SyncHandler(mux),
+			SyncAgent: n.fleet.SyncHandler(manage.Offers{Services: p.services.ForV1(), Access: who, Names: p.rights.Names}),
 		},
 		ARM: rt.ARM(p.arm),
 		STS: rt.STS(p.tokens, n.ownOrigin),

@@ -53,19 +53,23 @@ func (h *Handler) GetVersion(r *http.Request) (out v1.Version, err error) {
 		version, err := h.s.Sharing.SharedVersion(r.Context(), ref, q)
 		return toSharedVersion(version), err
 	}
-	region := r.URL.Query().Get("region")
+	version, err := h.s.selectVersion(r.Context(), r.PathValue("g"), r.PathValue("i"), r.PathValue("v"), r.URL.Query().Get("region"))
+	return toVersion(version), err
+}
+
+// selectVersion resolves a version, channel or latest in the context's subscription. region may be empty.
+func (s Services) selectVersion(ctx context.Context, g, i, v, region string) (out resource.Version, err error) {
 	if region != "" {
-		if _, err := h.s.Cluster.Region(r.Context(), region); err != nil {
+		if _, err := s.Cluster.Region(ctx, region); err != nil {
 			return out, err
 		}
 	}
-	return get(r, imageRef, func(ctx context.Context, ref gallery.ImageRef) (resource.Version, error) {
-		selector, err := gallery.ParseSelector(r.PathValue("v"))
-		if err != nil {
-			return resource.Version{}, err
-		}
-		return h.s.Galleries.SelectVersion(ctx, ref, selector, gallery.NormalizeRegion(region))
-	}, toVersion)
+	ref, refErr := gallery.ParseImageRef(resource.ScopeOf(ctx).Subscription, g+"/"+i)
+	selector, err := gallery.ParseSelector(v)
+	if err := cmp.Or(refErr, err); err != nil {
+		return out, err
+	}
+	return s.Galleries.SelectVersion(ctx, ref, selector, gallery.NormalizeRegion(region))
 }
 
 // PutVersion serves PUT .../{i}/versions/{v}.

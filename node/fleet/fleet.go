@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/longpoll"
@@ -49,6 +50,11 @@ type Peers interface {
 	HostContacts(ctx context.Context, leader gallery.NodeID, request, response any) error
 }
 
+// Catalog reads a version with its image and signatures, as the context's principal. manage.Offers implements it.
+type Catalog interface {
+	Offer(ctx context.Context, galleryName, image, selector string, region gallery.RegionName) (v1.Offer, error)
+}
+
 // Fleet is safe for concurrent use.
 type Fleet struct {
 	o        Options
@@ -59,7 +65,7 @@ type Fleet struct {
 	barriers admission.Batcher[*barrier]
 	tracker  atomic.Pointer[tracker] // nil unless this node leads
 
-	leaderless atomic.Bool // a wait for an election has timed out
+	leaderless atomic.Bool // a wait for an election has timed out, and no leader was seen since
 
 	requests, changes, deferred atomic.Int64
 }

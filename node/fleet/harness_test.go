@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
-	"path"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -46,6 +45,7 @@ type testNode struct {
 	partitioned       atomic.Bool
 	views             atomic.Int64 // reads of the state
 	confirms, lookups atomic.Int64
+	image             v1.Image // of offers
 }
 
 func withCluster(t *testing.T, test func(t *testing.T, c *cluster)) {
@@ -83,10 +83,13 @@ func (n *testNode) Confirm(context.Context) bool { n.confirms.Add(1); return !n.
 
 func (n *testNode) ServeSync(w http.ResponseWriter, r *http.Request) { n.SyncHandler(n)(w, r) }
 
-// ServeHTTP responds to a lookup with the name in its path.
-func (n *testNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+// Offer knows each version by its number, and nothing by another name.
+func (n *testNode) Offer(_ context.Context, _, _, selector string, _ gallery.RegionName) (v1.Offer, error) {
 	n.lookups.Add(1)
-	n.cluster.Must(json.NewEncoder(w).Encode(map[string]string{"name": path.Base(r.URL.Path)}))
+	if _, err := gallery.ParseVersion(selector); err != nil {
+		return v1.Offer{}, gallery.ErrNotFound
+	}
+	return v1.Offer{Version: v1.Version{Name: selector}, Image: n.image}, nil
 }
 
 func (*testNode) Stalled() error { return nil }

@@ -1,11 +1,9 @@
 package fleet
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"net/http"
-	"net/url"
 	"sync"
 	"time"
 
@@ -13,7 +11,6 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/node/raftclient"
 )
 
 const (
@@ -55,6 +52,15 @@ func (f *Fleet) awaitElection() {
 	}
 }
 
+// leader is Raft.Leader, and notes the end of an outage. In a quiet fleet, the sender's calls do that.
+func (f *Fleet) leader() (gallery.NodeID, bool) {
+	id, known := f.o.Raft.Leader()
+	if known {
+		f.leaderless.Store(false)
+	}
+	return id, known
+}
+
 // offers returns what a host should hold. v was read after the request's barrier. Whatever is in doubt gets no offer, so
 // that the agent's lookup applies the rules for stale nodes, download holds and scopes.
 func (p *poll) offers(v *state.View, host *gallery.Host, names []*state.Followed) (all []v1.Offer) {
@@ -85,46 +91,27 @@ func (p *poll) offers(v *state.View, host *gallery.Host, names []*state.Followed
 	return all
 }
 
-// lookUp sends the requests that the agent would send, with its permissions. It returns nil if one fails.
+// lookUp returns what the agent's own lookups would find, or nil if the agent must make them.
 func (p *poll) lookUp(v *state.View, follow string, t release) *v1.Offer {
-	ctx := authn.With(context.Background(), p.caller)
 	galleryName, image, selector := gallery.SplitFollow(follow)
-	get := func(path, region string, out any) (status int) {
-		target := &url.URL{Path: "/v1/galleries/" + galleryName + "/images/" + string(image) + path,
-			RawQuery: url.Values{"consistency": {raftclient.Stale}, "region": {region}}.Encode()}
-		w := &recorder{header: http.Header{}, status: http.StatusOK}
-		p.api.ServeHTTP(w, (&http.Request{Method: http.MethodGet, URL: target, Body: http.NoBody}).WithContext(ctx))
-		if w.Len() > maxOfferPart || json.Unmarshal(w.Bytes(), out) != nil {
-			return 0
-		}
-		return w.status
+	row, unresolved := t.assignment.Resolve(v, t.region)
+	if unresolved == nil {
+		selector = row.Ref.Version.String()
 	}
-	offer := &v1.Offer{Follow: follow, Region: string(t.region)}
-	row, err := t.assignment.Resolve(v, t.region)
-	if err != nil {
-		var body v1.ErrorBody
-		if status := get("/versions/"+selector, offer.Region, &body); status != http.StatusNotFound && status != http.StatusGone {
-			return nil
+	offer, err := p.catalog.Offer(authn.With(context.Background(), p.caller), galleryName, string(image), selector, t.region)
+	if unresolved != nil && err != nil {
+		if status, absent := v1.FromError(err); status == http.StatusNotFound || status == http.StatusGone {
+			return &v1.Offer{Follow: follow, Region: string(t.region), Error: &absent}
 		}
-		offer.Error = &body.Error
-		return offer
 	}
-	var signatures v1.List[v1.Signature]
-	version := "/versions/" + row.Ref.Version.String()
-	if get(version, offer.Region, &offer.Version) != http.StatusOK || get("", "", &offer.Image) != http.StatusOK ||
-		get(version+"/signatures", "", &signatures) != http.StatusOK {
+	if unresolved != nil || err != nil || tooLarge(offer.Version) || tooLarge(offer.Image) || tooLarge(offer.Signatures) {
 		return nil
 	}
-	offer.Signatures, offer.Held = signatures.Value, t.assignment.Held && row == t.assignment.Offered(v)
-	return offer
+	offer.Follow, offer.Region, offer.Held = follow, string(t.region), t.assignment.Held && row == t.assignment.Offered(v)
+	return &offer
 }
 
-// recorder is an http.ResponseWriter in memory.
-type recorder struct {
-	bytes.Buffer
-	header http.Header
-	status int
+func tooLarge(part any) bool {
+	encoded, err := json.Marshal(part)
+	return err != nil || len(encoded) > maxOfferPart
 }
-
-func (r *recorder) Header() http.Header    { return r.header }
-func (r *recorder) WriteHeader(status int) { r.status = status }

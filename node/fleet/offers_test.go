@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -28,7 +29,7 @@ func TestOffersShareBarriersAndLookups(t *testing.T) {
 				t.Fatalf("%+v", got)
 			}
 		}
-		if barriers, lookups := n.confirms.Load(), n.lookups.Load(); barriers > 12 || lookups > 3*barriers {
+		if barriers, lookups := n.confirms.Load(), n.lookups.Load(); barriers > 12 || lookups > barriers {
 			t.Errorf("%d barriers and %d lookups", barriers, lookups)
 		}
 	})
@@ -78,7 +79,8 @@ func TestPollsOutwaitAnElectionButNotAnOutage(t *testing.T) {
 		a := c.addHost("a")
 		a.wantOffers = true
 		a.sync(1)
-		for _, gap := range []time.Duration{electionTime / 2, 2 * electionTime} {
+		for _, gap := range []time.Duration{electionTime / 2, 2 * electionTime, electionTime / 2} {
+			c.elapse(2 * deliveryInterval) // the fleet is quiet
 			c.nodes[1].partitioned.Store(true)
 			request := a.poll(1, 0)
 			c.elapse(gap)
@@ -86,6 +88,20 @@ func TestPollsOutwaitAnElectionButNotAnOutage(t *testing.T) {
 			if got := <-request; got.NoLeader != (gap > electionTime) {
 				t.Errorf("after %v without a leader: %+v", gap, got)
 			}
+		}
+	})
+}
+
+func TestOfferNamesAMissingVersionAndOmitsALargeOne(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		a := c.addHost("a")
+		a.wantOffers = true
+		if got := a.sync(1).Offers; len(got) != 1 || got[0].Follow != "g/i/latest" || got[0].Error.Code != string(gallery.ErrNotFound) {
+			t.Errorf("%+v", got)
+		}
+		c.nodes[1].image.Description = strings.Repeat("x", maxOfferPart)
+		if c.publish(1); a.sync(1).Offers != nil {
+			t.Error("a large image was offered")
 		}
 	})
 }

@@ -79,7 +79,7 @@ func (s *sender) run(ctx context.Context) {
 }
 
 func (s *sender) deliver(ctx context.Context) error {
-	leader, known := s.fleet.o.Raft.Leader()
+	leader, known := s.fleet.leader()
 	if !known {
 		return gallery.ErrNoLeader
 	}

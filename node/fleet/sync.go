@@ -37,10 +37,10 @@ var (
 		Message: "the host was deleted or its credential was replaced; add the host again, or rotate its credential"}
 )
 
-// SyncHandler serves POST /v1/agent/sync for authenticated callers. api serves the lookups behind offers.
-func (f *Fleet) SyncHandler(api http.Handler) http.HandlerFunc {
+// SyncHandler serves POST /v1/agent/sync for authenticated callers.
+func (f *Fleet) SyncHandler(catalog Catalog) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
-		p := &poll{fleet: f, api: api}
+		p := &poll{fleet: f, catalog: catalog}
 		if err := p.receive(w, r); err != nil {
 			respond.Error(f.o.Log, w, r, err)
 			return
@@ -52,7 +52,7 @@ func (f *Fleet) SyncHandler(api http.Handler) http.HandlerFunc {
 // poll is one request of an agent.
 type poll struct {
 	fleet   *Fleet
-	api     http.Handler
+	catalog Catalog
 	caller  authn.Principal
 	request v1.AgentSync
 	report  *command.HostReport
@@ -193,7 +193,7 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 		}, nil
 	}
 	status, cluster := view.HostStatus(host.Ref), view.Cluster()
-	_, hasLeader := f.o.Raft.Leader()
+	_, hasLeader := f.leader()
 	if !hasLeader && needsBarrier { // the barrier waits for an election
 		return result, p.awaitBarrier, nil
 	}
