@@ -4,6 +4,7 @@ package config
 import (
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"reflect"
 	"slices"
@@ -124,7 +125,9 @@ func Load(file string, env func(string) (string, bool), flags map[string]string)
 
 // LoadWithWarnings is like Load, and also reports values in the file that may not mean what their author expects.
 func LoadWithWarnings(file string, env func(string) (string, bool), flags map[string]string) (_ Options, warnings []string, err error) {
+	const unset = math.MinInt64
 	o := Defaults()
+	o.Memory.Limit = unset
 	if file != "" {
 		if warnings, err = o.read(file); err != nil {
 			return Options{}, nil, err
@@ -144,6 +147,9 @@ func LoadWithWarnings(file string, env func(string) (string, bool), flags map[st
 		if err := s.set(&o, textinput.Trim(v)); err != nil {
 			return Options{}, warnings, fmt.Errorf("%s: %w", from, err)
 		}
+	}
+	if o.Memory.limitGiven = o.Memory.Limit != unset; !o.Memory.limitGiven {
+		o.Memory.Limit = Defaults().Memory.Limit
 	}
 	o.complete()
 	if err := o.Validate(); err != nil {

@@ -75,7 +75,8 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 	if err != nil {
 		return clierr.Usage(err)
 	}
-	debug.SetMemoryLimit(int64(o.Memory.Limit))
+	memory := memoryBudget(o.Memory)
+	debug.SetMemoryLimit(memory.Base)
 	var level slog.LevelVar
 	level.Set(logLevel(o.Log))
 	log := journal.NewLogger(o.Log.Format, &level, out)
@@ -90,7 +91,7 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 	defer aside.Wait()
 	watched, end := context.WithCancel(ctx)
 	defer end()
-	aside.Go(func() { adjustMemoryLimit(watched, n, int64(o.Memory.Limit), log) })
+	aside.Go(func() { adjustMemoryLimit(watched, n, memory, log) })
 	aside.Go(func() { notifyWhenReady(watched, n, log) })
 	log.Info("node started", "node", n.ID(), "region", o.Region, "address", o.Advertise)
 	for {
@@ -178,13 +179,22 @@ const (
 	memoryLogInterval   = time.Minute
 )
 
+// memoryBudget starts from memory.limit, else from GOMEMLIMIT, else from the default.
+func memoryBudget(m config.Memory) memlimit.Server {
+	if env := os.Getenv("GOMEMLIMIT"); !m.LimitGiven() && env != "" && env != "off" {
+		return memlimit.Server{Base: debug.SetMemoryLimit(-1), Explicit: true}
+	}
+	return memlimit.Server{Base: int64(m.Limit), Explicit: m.LimitGiven(), Cgroup: memlimit.OfCgroup(os.DirFS("/"))}
+}
+
 // adjustMemoryLimit slows the node's intake while it needs more than the limit. It also raises the runtime's soft limit
 // to that need, because more collections would free nothing.
-func adjustMemoryLimit(ctx context.Context, n *node.Node, limit int64, log *slog.Logger) {
+func adjustMemoryLimit(ctx context.Context, n *node.Node, memory memlimit.Server, log *slog.Logger) {
 	var logged time.Time
 	for wasShort := false; backoff.Sleep(ctx, memoryCheckInterval) == nil; {
-		want := max(limit, memlimit.ServerNeeds())
-		short := want > limit
+		needs := memlimit.ServerNeeds()
+		limit, want := memory.Limits(n.HostCount(), needs)
+		short := needs > limit
 		debug.SetMemoryLimit(want)
 		n.SetMemoryShort(short)
 		if short != wasShort && time.Since(logged) >= memoryLogInterval {
