@@ -181,7 +181,7 @@ type S3 struct {
 
 // Memory is the node's budget in bytes.
 type Memory struct {
-	Limit   Bytes `yaml:"limit"`   // soft limit (GOMEMLIMIT), raised if the cluster state needs more; default 208 MiB plus 24 KiB per host
+	Limit   Bytes `yaml:"limit"`   // soft limit (GOMEMLIMIT), raised if the cluster state needs more; default 208 MiB plus 22 KiB per host
 	Buffers Bytes `yaml:"buffers"` // buffer pool shared by all transfers; default 80 MiB
 
 	ReadCache Bytes `yaml:"read_cache"` // image data that concurrent readers share, default 32 MiB; 0 turns the cache off

@@ -10,7 +10,7 @@ import (
 
 // perHost is what each host of the cluster adds to a node's default limit. Hosts fill the heap with small objects, which
 // every collection must scan.
-const perHost = 24 << 10
+const perHost = 22 << 10
 
 // Server is the memory budget of a node, in bytes.
 type Server struct {

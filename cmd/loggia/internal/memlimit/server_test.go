@@ -13,7 +13,7 @@ func TestServerLimits(t *testing.T) {
 		cgroup, needs, limit, effective int64 // MiB
 	}{
 		"transfers alone":         {false, 0, 9000, 150, 208, 208},
-		"many hosts":              {false, 10_000, 9000, 150, 442, 442},
+		"many hosts":              {false, 10_000, 9000, 150, 422, 422},
 		"a large state":           {false, 0, 9000, 600, 208, 600},
 		"within the cgroup":       {false, 10_000, 500, 600, 400, 400},
 		"never below the default": {false, 10_000, 256, 150, 208, 208},
