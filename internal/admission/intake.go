@@ -14,23 +14,20 @@ const (
 	handshakesPerCore = 1
 	requestsPerCore   = 3
 	returnsPerCore    = 2 // below requestsPerCore, since each becomes a request
-	resumesPerCore    = 8
 
-	// While requests wait to resume, a batch of returns is delayed by up to maxYields intervals.
-	maxYields = 8
+	// slowdown is the factor by which SlowReturns lowers their rate.
+	slowdown = 8
 	// maxReturnWait is below the 20 s after which an agent takes a node for dead. The request may be refused instead.
 	maxReturnWait = 15 * time.Second
 
-	// maxBacklog is the length at which a queue refuses work that can be repeated later. At congestedBacklog, the node
-	// should stop causing more.
-	maxBacklog       = 512
-	congestedBacklog = 128
+	// maxBacklog is the length at which a queue refuses work that can be repeated later.
+	maxBacklog = 512
 )
 
 // Intake limits the rate at which a node starts TLS handshakes and the requests of hosts, so that thousands at once
 // cannot delay Raft. It is safe for concurrent use.
 type Intake struct {
-	handshakes, pollHandshakes, requests, returns, resumes gate
+	handshakes, pollHandshakes, requests, returns gate
 }
 
 // NewIntake returns the Intake of a node with that many cores.
@@ -40,8 +37,6 @@ func NewIntake(cores int) *Intake {
 	in.pollHandshakes.batch = make(chan struct{}, cores*handshakesPerCore)
 	in.requests.batch = make(chan struct{}, cores*requestsPerCore)
 	in.returns.batch = make(chan struct{}, cores*returnsPerCore)
-	in.resumes.batch = make(chan struct{}, cores*resumesPerCore)
-	in.returns.yieldsTo = &in.resumes
 	return in
 }
 
@@ -62,16 +57,19 @@ func (in *Intake) AdmitRequest(ctx context.Context, deferrable bool) error {
 	return in.requests.pass(ctx, math.MaxInt64)
 }
 
-// AdmitReturn waits until the next poll on an open connection may be read. An unread poll needs no more memory than a
-// waiting one, so a whole fleet can queue here. Telling hosts of a change goes ahead of what they report about it.
+// AdmitReturn waits until the next poll on an open connection may be read, or a waiting one evaluated again. Such
+// a poll needs no further memory, so a whole fleet can queue here.
 func (in *Intake) AdmitReturn(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, maxReturnWait)
 	defer cancel()
 	_ = in.returns.pass(ctx, math.MaxInt64)
 }
 
-// AdmitResume waits until a request that has waited may continue, or until ctx ends. Thousands can be due at once.
-func (in *Intake) AdmitResume(ctx context.Context) { _ = in.resumes.pass(ctx, math.MaxInt64) }
+// SlowReturns lowers the rate of AdmitReturn until each caller has called restore.
+func (in *Intake) SlowReturns() (restore func()) {
+	in.returns.slowed.Add(1)
+	return func() { in.returns.slowed.Add(-1) }
+}
 
 // SetMemoryShort halves the rates of handshakes, or restores them. Requests keep theirs, since they need more memory
 // in the queue than after it.
@@ -82,15 +80,8 @@ func (in *Intake) SetMemoryShort(short bool) {
 
 // Backlog returns the number of waiting handshakes and requests.
 func (in *Intake) Backlog() int64 {
-	return in.costlyBacklog() + in.returns.waiting.Load()
+	return in.handshakes.waiting.Load() + in.pollHandshakes.waiting.Load() + in.requests.waiting.Load() + in.returns.waiting.Load()
 }
-
-func (in *Intake) costlyBacklog() int64 {
-	return in.handshakes.waiting.Load() + in.pollHandshakes.waiting.Load() + in.requests.waiting.Load()
-}
-
-// Congested reports whether work that holds memory while it waits arrives faster than it is admitted.
-func (in *Intake) Congested() bool { return in.costlyBacklog() >= congestedBacklog }
 
 // Overflows counts the handshakes and requests that have found their queue full.
 func (in *Intake) Overflows() int64 {
@@ -103,7 +94,7 @@ type gate struct {
 	batch                        chan struct{} // one element for each admission in the current batch
 	admitted, waiting, overflows atomic.Int64
 	halved                       atomic.Bool
-	yieldsTo                     *gate // may be nil
+	slowed                       atomic.Int64
 }
 
 func (g *gate) pass(ctx context.Context, maxWaiting int64) error {
@@ -122,6 +113,8 @@ func (g *gate) pass(ctx context.Context, maxWaiting int64) error {
 		interval := batchInterval
 		if g.halved.Load() {
 			interval *= 2
+		} else if g.slowed.Load() > 0 {
+			interval *= slowdown
 		}
 		time.AfterFunc(interval, g.nextBatch)
 	}
@@ -130,9 +123,6 @@ func (g *gate) pass(ctx context.Context, maxWaiting int64) error {
 
 func (g *gate) nextBatch() {
 	runtime.Gosched() // the work that is ready to run goes first
-	for n := 0; n < maxYields && g.yieldsTo != nil && g.yieldsTo.waiting.Load() > 0; n++ {
-		time.Sleep(batchInterval)
-	}
 	for range g.admitted.Swap(0) {
 		<-g.batch
 	}

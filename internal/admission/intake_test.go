@@ -25,7 +25,7 @@ func TestStormOfPollsIsPacedAndDelaysNobodyElse(t *testing.T) {
 				})
 				synctest.Wait()
 			}
-			if err := in.AdmitHandshake(t.Context(), true); !errors.Is(err, ErrBusy) || in.Overflows() != 1 || !in.Congested() {
+			if err := in.AdmitHandshake(t.Context(), true); !errors.Is(err, ErrBusy) || in.Overflows() != 1 {
 				t.Errorf("a full queue: %v, %d overflows", err, in.Overflows())
 			}
 			if err := errors.Join(in.AdmitHandshake(t.Context(), false), in.AdmitRequest(t.Context(), true)); err != nil || time.Since(began) > 0 {
@@ -39,30 +39,20 @@ func TestStormOfPollsIsPacedAndDelaysNobodyElse(t *testing.T) {
 	}
 }
 
-func TestReturnsQueueWithoutRefusalsAndYieldToResumes(t *testing.T) {
-	for _, test := range []struct {
-		returns, resumes int
-		least, most      time.Duration
-	}{
-		{2000, 0, 999 * batchInterval, 999 * batchInterval},
-		{200, 200 * resumesPerCore, 250 * batchInterval, 299 * batchInterval}, // 99 intervals alone
-		{10_000, 0, maxReturnWait, maxReturnWait},
-	} {
+func TestReturnsQueueWithoutRefusals(t *testing.T) {
+	for returns, want := range map[int]time.Duration{2000: 999 * batchInterval, 10_000: maxReturnWait} {
 		bubble.Test(t, func(t *testing.T) {
 			in, began := NewIntake(1), time.Now()
 			var all sync.WaitGroup
-			for range test.resumes {
-				all.Go(func() { in.AdmitResume(t.Context()) })
-			}
-			for range test.returns {
+			for range returns {
 				all.Go(func() { in.AdmitReturn(t.Context()) })
 			}
 			synctest.Wait()
-			if in.Backlog() != int64(test.returns-returnsPerCore) || in.Congested() || in.Overflows() > 0 {
-				t.Errorf("%+v: backlog %d, %d overflows, congested: %t", test, in.Backlog(), in.Overflows(), in.Congested())
+			if in.Backlog() != int64(returns-returnsPerCore) || in.Overflows() > 0 {
+				t.Errorf("%d returns: backlog %d, %d overflows", returns, in.Backlog(), in.Overflows())
 			}
-			if all.Wait(); time.Since(began) < test.least || time.Since(began) > test.most {
-				t.Errorf("%+v: took %v", test, time.Since(began))
+			if all.Wait(); time.Since(began) != want {
+				t.Errorf("%d returns took %v", returns, time.Since(began))
 			}
 		})
 	}

@@ -84,14 +84,16 @@ func (l *contactLog) pending() (contacts []Contact) {
 	defer l.mu.Unlock()
 	now := l.now()
 	for host, entries := range l.hosts {
-		l.hosts[host] = slices.DeleteFunc(entries, func(e *entry) bool {
+		kept := slices.DeleteFunc(entries, func(e *entry) bool {
 			if !e.delivered {
 				contacts = append(contacts, e.Contact)
 			}
-			return e.delivered && now-e.Last > timeoutOf(e.Report.Agent)
+			return e.delivered && now-e.Last > offlineTimeout && now-e.Last > timeoutOf(e.Report.Agent) // spares most reports a read
 		})
-		if len(l.hosts[host]) == 0 {
+		if len(kept) == 0 {
 			delete(l.hosts, host)
+		} else if len(kept) < len(entries) {
+			l.hosts[host] = kept
 		}
 	}
 	return contacts

@@ -2,6 +2,9 @@
 //
 // Any node serves an agent's request from its own state, and notes the contact in memory. A sender delivers the
 // contacts to the leader's tracker, which keeps them in memory and proposes only what has changed (M10).
+//
+// A release is paced on its way out and back. topics wakes the waiting polls over some seconds, and they share a read
+// barrier and its offers. The agents' next polls queue in admission.Intake. The sender and the tracker batch their reports.
 package fleet
 
 import (

@@ -106,13 +106,8 @@ func (p *poll) step(ctx context.Context, w http.ResponseWriter) (wait func()) {
 		err = p.begin(ctx)
 	}
 	if err == nil {
-		var event func()
-		if result, event, err = p.evaluate(); event != nil {
-			return func() {
-				if event(); !p.fleet.polls.stopped.Load() {
-					p.fleet.o.Intake.AdmitResume(ctx)
-				}
-			}
+		if result, wait, err = p.evaluate(); wait != nil {
+			return wait
 		}
 	}
 	p.fleet.polls.leave(p)
@@ -187,7 +182,9 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 		ctx, wake := context.WithCancel(p.waiting)
 		unsubscribe := f.topics.subscribe(seen, wake)
 		return result, func() {
-			_ = watch.Wait(ctx) // the next call finds out why it returned
+			if watch.Wait(ctx) == nil { // a change of a gallery or an image ends the watches of all its hosts at once
+				f.o.Intake.AdmitReturn(ctx)
+			}
 			unsubscribe()
 			wake()
 		}, nil

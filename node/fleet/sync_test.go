@@ -316,3 +316,51 @@ func TestLongWaitsEndTogetherAndNeverLate(t *testing.T) {
 		}
 	}
 }
+
+func TestChangeOfAnImageDoesNotEvaluateAllPollsAtOnce(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		c.publish(1)
+		for i := range 50 {
+			a := c.addHost(fmt.Sprint("h", i))
+			a.sync(1)
+			a.poll(1, 45)
+		}
+		c.elapse(time.Second)
+		image := *c.View().Image(controllertest.Image)
+		image.Description = "changed"
+		c.Do(&command.ImagePut{Image: image})
+		synctest.Wait()
+		n := c.nodes[1]
+		queued := n.o.Intake.Backlog()
+		if c.elapse(time.Second); queued < 40 || n.o.Intake.Backlog() > 0 || n.polls.count() != 50 {
+			t.Errorf("%d were queued, %d still are, and %d wait", queued, n.o.Intake.Backlog(), n.polls.count())
+		}
+	})
+}
+
+func TestTellingManyHostsGoesAheadOfTheirReports(t *testing.T) {
+	withCluster(t, func(t *testing.T, c *cluster) {
+		n := c.nodes[1]
+		admit := func() time.Duration {
+			began := time.Now()
+			for range 20 {
+				n.o.Intake.AdmitReturn(t.Context())
+			}
+			return time.Since(began)
+		}
+		usual := admit()
+		for _, hosts := range []int{100, 1000} {
+			version := revocation{controllertest.Version(hosts, "a").Ref}
+			for range hosts {
+				n.topics.subscribe([]observation{{version, unknownVersion}}, func() {})
+			}
+			c.publish(hosts)
+			c.elapse(time.Second)
+			during := admit()
+			c.elapse(maxWakeTime)
+			if after := admit(); (during > usual) != (hosts == 1000) || after != usual {
+				t.Errorf("%d hosts: %v before, %v during and %v after", hosts, usual, during, after)
+			}
+		}
+	})
+}

@@ -12,8 +12,8 @@ import (
 	"loggia/node/raftclient"
 )
 
-// A group is woken one request per wakeInterval, or several if that would take longer than maxWakeTime. While the node is
-// congested it is woken at half the rate, since each woken agent sends requests, and one of release 0.4.0 also reconnects.
+// A group is woken one request per wakeInterval, or several if that would take longer than maxWakeTime. Each woken agent
+// starts a download, and one of release 0.4.0 also reconnects.
 const (
 	wakeInterval = 20 * time.Millisecond
 	maxWakeTime  = 7 * time.Second
@@ -76,12 +76,13 @@ func (t *topics) watch(ctx context.Context, g *group) {
 	t.remove(g)
 	waiters := slices.Collect(maps.Keys(g.waiters))
 	t.mu.Unlock()
-	for batch, due := 1+len(waiters)/int(maxWakeTime/wakeInterval), time.Now(); len(waiters) > 0; {
+	batch := 1 + len(waiters)/int(maxWakeTime/wakeInterval)
+	if batch > 1 { // the reports of the first hosts would take the CPU time that telling the last ones needs
+		defer t.intake.SlowReturns()()
+	}
+	for due := time.Now(); len(waiters) > 0; {
 		due = due.Add(wakeInterval)
 		n := min(batch, len(waiters))
-		if t.intake.Congested() {
-			n = (n + 1) / 2
-		}
 		for _, wake := range waiters[:n] {
 			(*wake)()
 		}
