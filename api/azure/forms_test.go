@@ -143,7 +143,8 @@ func TestStateOfSharedAndSoftDeletedVersions(t *testing.T) {
 func TestNewestAPIVersion(t *testing.T) {
 	w := newWorkflow(t, command.CurrentVersion)
 	provider := fmt.Sprintf("%s/providers/Microsoft.Compute", memservice.Subscription.Scope())
-	w.contains(w.do("GET", provider, ""), `"defaultApiVersion":"2026-03-03"`)
+	w.contains(w.do("GET", provider, ""), `"apiVersions":["2026-03-03"`)
+	w.contains(w.do("GET", provider, ""), `"defaultApiVersion":"2025-12-03"`)
 	w.refused(fault.NotFound, "POST", provider+"/locations/north/sharedGallerySubscriptions/s/sharedGalleries/g/accept", "")
 
 	with := func(property string) string {

@@ -130,7 +130,7 @@ func (h *handler) provider(r *request, i int) (map[string]any, error) {
 				"2022-07-02", "2022-03-02", "2021-12-01", "2021-04-01", "2020-12-01"}, versions...)
 		}
 		types = append(types, map[string]any{"resourceType": t, "locations": locations, "apiVersions": anys(versions),
-			"defaultApiVersion": versions[0], "capabilities": "SupportsTags, SupportsLocation"})
+			"defaultApiVersion": min(versions[0], maxDefaultAPIVersion), "capabilities": "SupportsTags, SupportsLocation"})
 	}
 	out := map[string]any{"namespace": p.namespace, "resourceTypes": types}
 	if r.sub() != "" { // at the tenant scope, a provider has no registration
@@ -185,3 +185,6 @@ func (h *handler) listUsages(r *request) (answer, error) {
 	}
 	return ok(out), err
 }
+
+// maxDefaultAPIVersion keeps the clients that use a type's default version on the released one.
+const maxDefaultAPIVersion = "2025-12-03"
