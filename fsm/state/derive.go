@@ -42,7 +42,7 @@ func Derive[T any](v *View, key any, compute func(*View) T) T {
 	all.mu.Unlock()
 	if !found || !d.validIn(v) {
 		d.tables = map[string]<-chan struct{}{}
-		d.value = compute(&View{txn: v.txn, abandoned: v.abandoned, derivations: all, tables: d.tables})
+		d.value = compute(&View{txn: v.txn, abandoned: v.abandoned, derivations: all, deriving: &d})
 		all.mu.Lock()
 		maps.DeleteFunc(all.results, func(_ any, old derived) bool { return len(all.results) >= maxDerived || !old.validIn(v) })
 		all.results[key] = d

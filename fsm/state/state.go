@@ -29,7 +29,7 @@ type Meta struct {
 type State struct {
 	db          *memdb.MemDB
 	abandoned   chan struct{}
-	derivations derivations
+	derivations *derivations
 }
 
 // New returns an empty state.
@@ -38,7 +38,7 @@ func New() *State {
 	if err != nil {
 		panic(err) // the schema is a constant; every test builds it
 	}
-	s := &State{db: db, abandoned: make(chan struct{}), derivations: derivations{results: map[any]derived{}}}
+	s := &State{db: db, abandoned: make(chan struct{}), derivations: &derivations{results: map[any]derived{}}}
 	txn := db.Txn(true)
 	if err := txn.Insert(metaTable, &Meta{Time: time.Unix(0, 0).UTC()}); err != nil {
 		panic(err) // as above
@@ -52,7 +52,7 @@ func (s *State) Abandon() { close(s.abandoned) }
 
 // View returns an immutable view of the current state.
 func (s *State) View() *View {
-	return &View{txn: s.db.Txn(false), abandoned: s.abandoned, derivations: &s.derivations}
+	return &View{txn: s.db.Txn(false), abandoned: s.abandoned, derivations: s.derivations}
 }
 
 // Begin starts the transaction for the entry at index. Only one can be open at a time; end it with Commit or Abort.

@@ -20,7 +20,7 @@ type View struct {
 	watch     *Watch
 
 	derivations *derivations
-	tables      map[string]<-chan struct{} // within Derive, the revisions of those that were read
+	deriving    *derived // within Derive, collects the tables that are read
 }
 
 // Watch records what a view has read, so that the caller can wait until any of it changes.
@@ -37,7 +37,7 @@ const maxWatched = 256
 func (v *View) Watched() (*View, *Watch) {
 	w := &Watch{set: memdb.NewWatchSet(), abandoned: v.abandoned}
 	w.set.Add(v.abandoned)
-	return &View{txn: v.txn, abandoned: v.abandoned, watch: w, derivations: v.derivations, tables: v.tables}, w
+	return &View{txn: v.txn, abandoned: v.abandoned, watch: w, derivations: v.derivations, deriving: v.deriving}, w
 }
 
 // Wait blocks until something that the view has read changes or the state is replaced, and then returns nil. It returns
@@ -134,8 +134,8 @@ func (v *View) watchChannel(table string, ch <-chan struct{}) {
 }
 
 func (v *View) noteTable(table string) {
-	if v.tables != nil && v.tables[table] == nil {
-		v.tables[table] = v.revision(table)
+	if v.deriving != nil && v.deriving.tables[table] == nil {
+		v.deriving.tables[table] = v.revision(table)
 	}
 }
 
