@@ -132,8 +132,8 @@ func TestScrubRepairsDamage(t *testing.T) {
 		}
 		return nil
 	})
-	if st := read[v1.VersionStatus](t, c.user, "status", "g/alone/1.0.0"); st.State != "Completed" {
-		t.Errorf("the only copy is %s", st.State)
+	if st := read[v1.VersionStatus](t, c.user, "status", "g/alone/1.0.0"); st.State != "Failed" {
+		t.Errorf("the only copy cannot be read, but is %s", st.State)
 	}
 	if text := c.ok(t, "status"); !strings.Contains(text, "1 damaged") {
 		t.Errorf("status says\n%s", text)
@@ -145,6 +145,7 @@ func TestScrubRepairsDamage(t *testing.T) {
 		}
 		return nil
 	})
+	c.ok(t, "wait", "g/alone/1.0.0", "--through-failures", "--timeout", "1m")
 	c.at("b").ok(t, "pull", "g/alone/1.0.0", "-o", out+"2")
 	same(t, out+"2", alone)
 }
