@@ -47,13 +47,18 @@ func without(all, some []string) []string {
 // flip changes a byte in the middle of an object.
 func (g *harness) flip(key string) {
 	g.t.Helper()
+	g.flipAt(key, func(b []byte) int { return len(b) / 2 })
+}
+
+func (g *harness) flipAt(key string, offset func(object []byte) int) {
+	g.t.Helper()
 	body, err := g.Store.Get(g.t.Context(), key, 0, -1)
 	g.must(err)
 	defer body.Close()
 	b, err := io.ReadAll(body)
 	g.must(err)
 	b = bytes.Clone(b)
-	b[len(b)/2] ^= 1
+	b[offset(b)] ^= 1
 	g.must(g.Store.Put(g.t.Context(), key, b))
 }
 

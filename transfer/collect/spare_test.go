@@ -1,6 +1,7 @@
 package collect_test
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"testing"
@@ -134,12 +135,13 @@ func TestCompactedPacksAreReadBack(t *testing.T) {
 // A purge names a damaged pack from which it cannot copy the live chunks.
 func TestPurgeNamesWhatItCannotErase(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
-	d := servetest.Solid(g.rnd, 4<<20)
+	d := g.noise(4 << 20)
 	g.publish(version(1), d)
 	mixed := g.packs()
 	g.publish(version(2), d[:3<<20], version(1))
 	g.remove(version(1))
-	g.flip(mixed[0])
+	// Frames are compressed in parallel and stored in any order, so only its content finds one that is still needed.
+	g.flipAt(mixed[0], func(b []byte) int { return bytes.Index(b, d[:32]) })
 	g.purge = true
 	if r := g.mustCollect(); !slices.Equal(r.Spared, mixed) || !slices.Contains(g.packs(), mixed[0]) {
 		t.Errorf("spared %q, left %q, want %q", r.Spared, g.packs(), mixed)
