@@ -11,6 +11,7 @@ type bug struct {
 	tests string // a pattern for go test -run
 
 	violates string // for the simulation: the start of the failure that it must report
+	often    string // for the simulation: a pattern for the operations that reach the bug, which then run more often
 }
 
 var bugs = []bug{
@@ -21,9 +22,9 @@ var bugs = []bug{
 		return command.Result{}, false, nil`},
 	{name: "a rejected command leaves rows behind", rule: "M6", file: "fsm/machine/apply.go", pkg: "fsm/machine", tests: ".",
 		right: "at.Abort()\n\t\tat.Tx = st.Begin(index, term, e.Time)\n\t\tr.Err", wrong: "r.Err"},
-	{name: "the state's time goes back", rule: "M5", file: "fsm/state/state.go", pkg: "fsm/...", tests: ".",
+	{name: "the state's time goes back", rule: "M5", file: "fsm/state/state.go", pkg: "fsm/machine", tests: "TimeNeverGoesBack",
 		right: "if at.After(meta.Time) {", wrong: "if !at.IsZero() {"},
-	{name: "a corrupt snapshot is restored", rule: "M7", file: "fsm/state/restore.go", pkg: "fsm/...", tests: ".",
+	{name: "a corrupt snapshot is restored", rule: "M7", file: "fsm/state/restore.go", pkg: "fsm/machine", tests: "Snapshot",
 		right: "if !bytes.Equal(flat(tx.meta.Sum[:]), flat(h.Sum)) || !tx.meta.Time.Equal(h.Time) {", wrong: "if false {"},
 	{name: "an entry that is applied twice counts twice", rule: "M4", file: "fsm/machine/machine.go", pkg: "fsm/machine", tests: ".",
 		right: "if index <= before.Index() {", wrong: "if index < before.Index() {"},
@@ -110,7 +111,8 @@ var bugs = []bug{
 		right: "if off < 0 || off > size || n > size-off {", wrong: "if off < 0 || off > size {"},
 	{name: "a frame decompresses beyond its declared size", rule: "S5", file: "transfer/codec/decoder.go", pkg: "transfer/codec", tests: ".",
 		right: "zstd.WithDecodeAllCapLimit(true)", wrong: "zstd.WithDecodeAllCapLimit(false)"},
-	{name: "imports reach the operator's own networks", rule: "S4", file: "internal/outgoing/policy.go", pkg: "internal/outgoing", tests: ".",
+	// With the guard broken, only a test that opens no connection may run.
+	{name: "imports reach the operator's own networks", rule: "S4", file: "internal/outgoing/policy.go", pkg: "internal/outgoing", tests: "^TestDials$",
 		right: "open := ip.IsGlobalUnicast() && !ip.IsPrivate()", wrong: "open := ip.IsGlobalUnicast()"},
 
 	// What an operator relies on.

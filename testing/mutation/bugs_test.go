@@ -27,3 +27,19 @@ func TestBugsApplyToCurrentCode(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyAFailedTestCatchesABug(t *testing.T) {
+	for _, c := range []struct{ violates, out, want string }{
+		{"", "--- FAIL: TestA (0.1s)", "TestA"},
+		{"", "panic: runtime error", "panic"},
+		{"", "panic: test timed out after 10m0s", ""},
+		{"", "FAIL loggia/a [build failed]", ""},
+		{"nodes agree", "--- FAIL: TestModel (1s)\nviolated: nodes agree: a1", "TestModel"},
+		{"nodes agree", "--- FAIL: TestModel (1s)\nviolated: another promise", ""},
+	} {
+		b := bug{violates: c.violates}
+		if got, err := b.failedTest(c.out); got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%q: got %q, %v, want %q", c.out, got, err, c.want)
+		}
+	}
+}

@@ -36,19 +36,19 @@ func run(ctx context.Context, only string) error {
 		}
 		tried++
 		began := time.Now()
-		caught, err := b.caught(ctx)
+		test, err := b.caughtBy(ctx)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		verdict := "caught"
-		if !caught {
+		if test == "" {
 			verdict = "MISSED"
 			missed++
 		}
 		if err != nil {
 			fmt.Fprintln(os.Stderr, err)
 		}
-		fmt.Printf("%-7s %-4s %5.1f s  %s (%s)\n", verdict, b.rule, time.Since(began).Seconds(), b.name, b.pkg)
+		fmt.Printf("%-7s %-4s %5.1f s  %s (%s)\n", verdict, b.rule, time.Since(began).Seconds(), b.name, strings.TrimSpace(b.pkg+" "+test))
 	}
 	fmt.Printf("%d bugs planted, %d missed\n", tried, missed)
 	if missed > 0 || tried == 0 {
@@ -70,54 +70,64 @@ func (b *bug) mutatedSource(root string) ([]byte, error) {
 	return []byte(strings.Replace(string(source), b.right, b.wrong, 1)), nil
 }
 
-// caught runs the bug's tests with the bug applied, and reports whether they fail. A build failure is an error.
-func (b *bug) caught(ctx context.Context) (bool, error) {
+// caughtBy runs the bug's tests with the bug applied, and returns the first that fails, or "" if all pass.
+func (b *bug) caughtBy(ctx context.Context) (string, error) {
 	dir, err := os.MkdirTemp("", "planted-")
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	defer os.RemoveAll(dir)
 	source, err := b.mutatedSource(".")
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	right, err := filepath.Abs(b.file)
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	wrong, overlay := filepath.Join(dir, "broken.go"), filepath.Join(dir, "overlay.json")
 	if err := os.WriteFile(wrong, source, 0o600); err != nil {
-		return false, err
+		return "", err
 	}
 	text, err := json.Marshal(map[string]map[string]string{"Replace": {right: wrong}})
 	if err != nil {
-		return false, err
+		return "", err
 	}
 	if err := os.WriteFile(overlay, text, 0o600); err != nil {
-		return false, err
+		return "", err
 	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-count=1", "-failfast", "-timeout", "6m", "-run", b.tests, "./"+b.pkg)
+	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-vet=off", "-count=1", "-failfast", "-timeout=10m", "-run", b.tests, "./"+b.pkg)
 	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay) // also for the program that a test builds
 	if b.violates != "" {
-		cmd.Env = append(cmd.Env, "LOGGIA_SEED=1", "LOGGIA_SEEDS=30")
+		cmd.Env = append(cmd.Env, "LOGGIA_SEED=1", "LOGGIA_SEEDS=30", "LOGGIA_STEPS=40", "LOGGIA_OFTEN="+b.often)
 	}
 	out, err := cmd.CombinedOutput()
 	var failed *exec.ExitError
 	switch {
 	case ctx.Err() != nil:
-		return false, ctx.Err()
+		return "", ctx.Err()
 	case err == nil && !ran(string(out)):
-		return false, fmt.Errorf("%s has no test %s", b.pkg, b.tests)
+		return "", fmt.Errorf("%s has no test %s", b.pkg, b.tests)
 	case err == nil:
-		return false, nil
+		return "", nil
 	case !errors.As(err, &failed):
-		return false, err
-	case b.violates != "" && !regexp.MustCompile("violated: .*"+regexp.QuoteMeta(b.violates)).Match(out):
-		return false, fmt.Errorf("the simulation failed, but not with %q:\n%s", b.violates, out)
-	case strings.Contains(string(out), "--- FAIL") || strings.Contains(string(out), "panic: "):
-		return true, nil
+		return "", err
 	}
-	return false, fmt.Errorf("the tests did not run:\n%s", out)
+	return b.failedTest(string(out))
+}
+
+// failedTest reads the output of a failed run. A build failure or a timeout is an error, since it says nothing about the bug.
+func (b *bug) failedTest(out string) (string, error) {
+	test := regexp.MustCompile(`--- FAIL: (\S+)`).FindStringSubmatch(out)
+	switch {
+	case b.violates != "" && !regexp.MustCompile("violated: .*"+regexp.QuoteMeta(b.violates)).MatchString(out):
+		return "", fmt.Errorf("the simulation failed, but not with %q:\n%s", b.violates, out)
+	case test != nil:
+		return test[1], nil
+	case strings.Contains(out, "panic: ") && !strings.Contains(out, "panic: test timed out"):
+		return "panic", nil
+	}
+	return "", fmt.Errorf("no test failed:\n%s", out)
 }
 
 // ran reports whether any package had a test to run.
