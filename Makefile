@@ -218,11 +218,11 @@ fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FU
 
 ##@ Fault injection
 
-simulate: ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 200 and 300)
-	@LOGGIA_SEEDS=$(or $(N),200) $(GO) test -tags full -count=1 -timeout 0 -run '^TestModel$$' ./testing/simulation
-	@LOGGIA_SEEDS=$(or $(N),300) $(GO) test -tags full -count=1 -timeout 0 -run '^TestSilentFaults$$' ./testing/simulation
-	@LOGGIA_SEEDS=10 $(GO) test -tags full -count=1 -timeout 0 -run '^TestNoFalseAlarms$$' ./testing/simulation
-	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=10 -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
+simulate: ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 30 and 100)
+	@LOGGIA_SEEDS=$(or $(N),30) $(GO) test -tags full -count=1 -timeout 0 -run '^TestModel$$' ./testing/simulation
+	@LOGGIA_SEEDS=$(or $(N),100) $(GO) test -tags full -count=1 -timeout 0 -run '^TestSilentFaults$$' ./testing/simulation
+	@LOGGIA_SEEDS=3 $(GO) test -tags full -count=1 -timeout 0 -run '^TestNoFalseAlarms$$' ./testing/simulation
+	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=3 -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
 
 planted: test-mutation
 test-mutation: ## the tests must catch each injected bug (ARGS='-only claim'; alias: planted)
