@@ -9,6 +9,8 @@ flags=(-count=1 -json -vet=off -tags full -timeout 90m -p "$jobs" -parallel "$jo
 if [[ ${RACE:-} != false ]]; then
   export CGO_ENABLED=1 GORACE=atexit_sleep_ms=0
   flags+=(-race)
+  # The detector slows the simulation several times over. make simulate runs more seeds without it.
+  export LOGGIA_SEEDS=${LOGGIA_SEEDS:-1}
 fi
 
 # The longest package starts first. netlab checks link speeds, so it runs alone.
