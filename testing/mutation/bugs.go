@@ -24,7 +24,7 @@ var bugs = []bug{
 		right: "at.Abort()\n\t\tat.Tx = st.Begin(index, term, e.Time)\n\t\tr.Err", wrong: "r.Err"},
 	{name: "the state's time goes back", rule: "M5", file: "fsm/state/state.go", pkg: "fsm/machine", tests: "TimeNeverGoesBack",
 		right: "if at.After(meta.Time) {", wrong: "if !at.IsZero() {"},
-	{name: "a corrupt snapshot is restored", rule: "M7", file: "fsm/state/restore.go", pkg: "fsm/machine", tests: "Snapshot",
+	{name: "a corrupt snapshot is restored", rule: "M7", file: "fsm/state/restore.go", pkg: "fsm/state", tests: ".",
 		right: "if !bytes.Equal(flat(tx.meta.Sum[:]), flat(h.Sum)) || !tx.meta.Time.Equal(h.Time) {", wrong: "if false {"},
 	{name: "an entry that is applied twice counts twice", rule: "M4", file: "fsm/machine/machine.go", pkg: "fsm/machine", tests: ".",
 		right: "if index <= before.Index() {", wrong: "if index < before.Index() {"},
