@@ -51,4 +51,6 @@ images:
 			t.Errorf("%s after the revocation: %v", name, err)
 		}
 	}
+	// The agent's list of its files must exist. Any other hidden file is a leftover.
+	c.must(os.Remove(c.path(".os-stable.json")))
 }
