@@ -212,7 +212,7 @@ test-images: ## read Debian images as qemu-img converts them (root)
 test-devices: ## pull to a real block device (root)
 	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull
 
-fuzz: ## today's subset of the fuzz targets (FUZZTIME each, FUZZTOTAL in all; FUZZSEED: a date)
+fuzz: ## today's subset of the fuzz targets (FUZZTIME each, about FUZZTOTAL in all; FUZZSEED: a date)
 	@scripts/setup.sh test
 	@$(GO) run ./scripts/fuzz -time $(FUZZTIME) -total $(FUZZTOTAL) -seed "$(FUZZSEED)"
 

@@ -3,8 +3,8 @@
 //	fuzz [-time 10s] [-build 10s] [-total 6m] [-seed 20250131]
 //
 // The seed, by default the UTC date, determines the order of the targets. Each day starts after the targets planned for
-// the day before, so that all targets run eventually. A target starts only if its full time is left. If builds take
-// longer than -build, the remaining targets are listed and skipped. The exit code is 1 if a target failed, and the
+// the day before, so that all targets run eventually. The three times determine only the number of targets: if builds take
+// longer than -build, the run takes longer than -total. The exit code is 1 if a target failed or was not fuzzed, and a
 // failing input is in the usual `go test -fuzz` directory.
 package main
 
@@ -24,7 +24,7 @@ import (
 
 func main() {
 	each := flag.Duration("time", 10*time.Second, "time of a target")
-	total := flag.Duration("total", 6*time.Minute, "time of all targets together")
+	total := flag.Duration("total", 6*time.Minute, "planned time of all targets together")
 	build := flag.Duration("build", 10*time.Second, "of total, what building a target takes")
 	seed := flag.String("seed", "", "date (YYYYMMDD) that chooses the targets; default: today, or LOGGIA_SEED")
 	flag.Parse()
@@ -57,12 +57,7 @@ func run(ctx context.Context, each, build, total time.Duration, seed string) err
 	turn := choose(all, int(total/(each+build)), day)
 	fmt.Printf("seed %s: %d of %d targets, %s each\n", seed, len(turn), len(all), each)
 	var errs []error
-	end := time.Now().Add(total)
-	for i, t := range turn {
-		if i > 0 && time.Until(end) < each {
-			fmt.Printf("no time left for %v\n", turn[i:])
-			break
-		}
+	for _, t := range turn {
 		if err := t.run(ctx, each); err != nil {
 			errs = append(errs, fmt.Errorf("%s: %w", t, err))
 		}
@@ -85,15 +80,25 @@ func dayOf(seed string) (int, error) {
 func (t target) run(ctx context.Context, each time.Duration) error {
 	fmt.Printf("%s\n", t)
 	// By default, minimizing an interesting input takes a minute.
-	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-run=^$", "-fuzz=^"+t.name+"$", "-fuzztime="+each.String(), "-fuzzminimizetime=10x", t.pkg)
+	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-vet=off", "-run=^$", "-fuzz=^"+t.name+"$",
+		"-fuzztime="+each.String(), "-fuzzminimizetime=10x", t.pkg)
 	out, err := cmd.CombinedOutput()
-	if err != nil && onlyTimedOut(out) {
-		return nil
+	if err == nil || onlyTimedOut(out) {
+		err = checkFuzzed(out)
 	}
 	if err != nil {
 		fmt.Printf("%s", out)
 	}
 	return err
+}
+
+// checkFuzzed fails if a run tried no new input. go test also passes if the target is skipped, is not in the build, or
+// spends its time on the inputs that it already has.
+func checkFuzzed(out []byte) error {
+	if !bytes.Contains(out, []byte(", execs: ")) { // printed once the known inputs are done
+		return errors.New("no new input was tried; check that the target runs, or raise -time")
+	}
+	return nil
 }
 
 // onlyTimedOut reports whether a target failed only because its time ended. Before Go 1.27, the coordinator sometimes reports
