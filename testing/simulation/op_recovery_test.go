@@ -29,7 +29,7 @@ func init() {
 		operation{"restore a backup from before a revocation", 1, with((*sim).restoreBeforeRevocation)},
 		operation{"roll a data directory back", 1, with((*sim).rollBack, version.copyable)},
 		operation{"lose the first node's data directory", 1, (*sim).loseFirstNode},
-		operation{"start 10 days ahead", 1, (*sim).jumpAhead},
+		operation{"start 10 days ahead", 1, with((*sim).jumpAhead)},
 	)
 }
 
@@ -233,8 +233,15 @@ func (s *sim) runFast(m *machine) {
 }
 
 // jumpAhead restarts a sole node 10 days later, which it cannot tell from a fast clock. Soft-deleted versions must stay.
-func (s *sim) jumpAhead() {
+func (s *sim) jumpAhead(g galleryState) {
 	s.awaitCalm()
+	if !g.softDelete {
+		s.switchSoftDelete(g)
+	}
+	v := s.newVersion(g, "os", s.regionNames()[0], s.newData())
+	if s.publishVersion(v); s.model[v.id] != nil {
+		s.deleteVersion(v)
+	}
 	if len(s.nodes) > 1 {
 		s.runFast(s.nodeIn())
 		return
