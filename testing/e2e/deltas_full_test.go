@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strconv"
 	"testing"
+	"time"
 
 	"loggia/api/v1"
 	"loggia/testing/harness/disks"
@@ -48,12 +49,16 @@ func TestDeltasResumeAfterKill(t *testing.T) {
 	s.ok(t, "publish", two, "g/i/2.0.0", "--regions", "a")
 	s.ok(t, "limit", "set", "64KiB/s", "--to", "b") // the deltas take about 5 s, and the new end a minute
 	s.ok(t, "version", "update", "g/i/2.0.0", "--regions", "a,b")
-	eventually(t, "deltas for three quarters of the disk", func() error {
-		if r := read[v1.VersionStatus](t, s.at("b"), "status", "g/i/2.0.0").Regions; len(r) < 2 || r[1].Replicas[0].SavedByDeltas < size*3/4 {
-			return fmt.Errorf("%+v", r)
-		}
-		return nil
-	})
+	// The timeout limits each step, since the whole takes as long as the CPU needs.
+	for saved := int64(size / 8); saved <= size*3/4; saved += size / 8 {
+		eventually(t, fmt.Sprintf("deltas for %d bytes", saved), func() error {
+			if r := read[v1.VersionStatus](t, s.at("b"), "status", "g/i/2.0.0").Regions; len(r) < 2 || r[1].Replicas[0].SavedByDeltas < saved {
+				return fmt.Errorf("%+v", r)
+			}
+			return nil
+		})
+		t.Logf("%s: deltas have saved %d bytes", time.Now().Format(time.TimeOnly), saved)
+	}
 	s.daemons["b"].kill(t)
 	s.begin("b")
 	s.ready(t, "b")
