@@ -44,7 +44,10 @@ func Start(t testing.TB, serve func(http.Handler) *httptest.Server) *Issuer {
 	if err != nil {
 		t.Fatal(err)
 	}
-	i, mux := &Issuer{key: key}, http.NewServeMux()
+	// The handlers are added last, so that the lock of the mux orders their reads of i after this write.
+	mux := http.NewServeMux()
+	i := &Issuer{Server: serve(mux), key: key}
+	t.Cleanup(i.Close)
 	mux.HandleFunc("GET /.well-known/openid-configuration", func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"issuer":%q,"jwks_uri":%q}`, i.URL, i.URL+"/jwks")
 	})
@@ -59,8 +62,6 @@ func Start(t testing.TB, serve func(http.Handler) *httptest.Server) *Issuer {
 		}
 		fmt.Fprintf(w, `{"value":%q}`, i.Token(time.Now(), map[string]any{"aud": cmp.Or(r.URL.Query().Get("audience"), i.URL)}))
 	})
-	i.Server = serve(mux)
-	t.Cleanup(i.Close)
 	return i
 }
 
