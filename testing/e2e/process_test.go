@@ -15,7 +15,7 @@ import (
 )
 
 // waitTimeout is the timeout for anything that a test waits for.
-const waitTimeout = 60 * time.Second
+const waitTimeout = slowdown * time.Minute
 
 // eventually waits until ok returns nil. On timeout, it fails the test with the last error.
 func eventually(t *testing.T, what string, ok func() error) {
