@@ -243,7 +243,8 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error
 }
 
 // trees reads nodes from the view. If a node is unreadable, it flags the pack to be read in full even outside the Part,
-// so that the pack is reported and can be repaired.
+// so that the pack is reported and can be repaired. It then tries the node's other copies, as the repair will: a pack
+// that only they lead to would otherwise count as garbage, and its damage would never be found.
 type trees struct {
 	*repository.View
 	c *scrubber
@@ -251,19 +252,26 @@ type trees struct {
 
 // Node implements manifest.Getter.
 func (t trees) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
-	b, err := t.View.Node(ctx, id)
-	if !t.ObjectFault(ctx, err) {
-		return b, err
-	}
-	if !repository.Unreadable(err) {
-		err = fmt.Errorf("%w: %w", repository.ErrMissing, err)
-	}
-	if loc, ok, lookup := t.Lookup(id); ok && lookup == nil {
-		if err := t.c.flag(loc.In(), flagSuspect); err != nil {
-			return nil, err
+	b, fault := t.View.Node(ctx, id)
+	var failed []index.Pack
+	for view := t.View; t.ObjectFault(ctx, fault); b, fault = view.Node(ctx, id) {
+		loc, ok, err := view.Lookup(id)
+		if ok && err == nil {
+			if err := t.c.flag(loc.In(), flagNeeded|flagSuspect); err != nil {
+				return nil, err
+			}
+			failed = append(failed, loc.In())
+			view = t.Without(func(p index.Pack) bool { return slices.Contains(failed, p) })
+			ok, err = view.Has(id)
+		}
+		if !ok || err != nil {
+			if !repository.Unreadable(fault) {
+				fault = fmt.Errorf("%w: %w", repository.ErrMissing, fault)
+			}
+			return nil, fault
 		}
 	}
-	return nil, err
+	return b, fault
 }
 
 func (c *scrubber) flag(p index.Pack, flags uint64) error {

@@ -257,7 +257,9 @@ func (t *pass) interrupt(why error) error {
 		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
 		defer cancel()
 		r := t.report(nil)
-		r.More = true
+		if r.More = true; r.Message == noSource { // it has not asked all sources
+			r.Message = "the repair was interrupted, for example by loggia verify, and will start again"
+		}
 		if err := t.commitReport(ctx, r, false); err != nil {
 			return errors.Join(schedule.ErrLater, why, err)
 		}

@@ -1,6 +1,7 @@
 package scrub
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -15,6 +16,9 @@ import (
 	"loggia/testing/harness/faults"
 	"loggia/transfer/collect"
 	"loggia/transfer/frame"
+	"loggia/transfer/index"
+	"loggia/transfer/pack"
+	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -271,4 +275,67 @@ func TestRepairYields(t *testing.T) {
 			t.Errorf("garbage collection off %t: %+v, %v", off, x, err)
 		}
 	}
+}
+
+// Two repairs can write the same pack of tree nodes. A damaged copy of it must not hide damage further down the tree.
+func TestDamageBelowADuplicatedNode(t *testing.T) {
+	for _, damaged := range []int{2, 3} { // either copy
+		r := sound(t)
+		c, root, original := r.thorough(), r.Disks[1].Root, map[index.Pack]bool{}
+		var below []digest.Digest
+		view, err := r.Repos.Open(t.Context(), r.Row())
+		r.Must(err)
+		for _, id := range r.chunks(1) {
+			if loc, _, _ := view.Lookup(id); loc.In().Kind == pack.Nodes && id != root {
+				below, original[loc.In()] = append(below, id), true
+			}
+		}
+		view.Release()
+		for _, ids := range [][]digest.Digest{below, {root}, {root}} {
+			j := newJob(c, r.Key, r.Repo, discardEvent)
+			r.Must(j.claimed(t.Context(), func(ctx context.Context, claim uint64) error {
+				w, err := j.newWriter(ctx, claim, nil)
+				r.Must(err)
+				defer w.Close()
+				framer := repository.Framer{Writer: w, Encoder: r.Encoder}
+				for _, id := range ids {
+					r.Must(framer.Add(ctx, pack.Nodes, id, r.elsewhere[id]))
+				}
+				return errors.Join(framer.Flush(ctx), (&replacer{job: j, w: w}).commit(ctx, claim), j.rewrite(ctx, claim, original))
+			}))
+		}
+		keys := r.keys("m/") // the original, and the three packs above
+		r.drop(keys[0])
+		for _, key := range []string{keys[1], keys[damaged]} {
+			r.put(key, make([]byte, len(r.get(key))))
+		}
+		r.dropCache()
+		if x := r.mustStep(c); x.Message != "" {
+			t.Errorf("%+v", x)
+		}
+		r.wantHealthy(1)
+	}
+}
+
+// A repair that yields has not asked all sources, so it must not say that the data is lost.
+func TestInterruptedRepairClaimsNoLoss(t *testing.T) {
+	r := sound(t)
+	r.Flip(r.keys("p/")[0])
+	c := r.thorough()
+	r.Before = func(cmd command.Command) {
+		if _, ok := cmd.(*command.ReplicaDamaged); ok {
+			r.Before = nil
+			c.busy.Store(true)
+		}
+	}
+	r.Now = r.Now.Add(day)
+	x, err := r.step(c)
+	_, status := r.Machine.View().ReplicaFault(r.Replica(1))
+	if shown := x.Message + "; " + status; !errors.Is(err, errYield) || x.Message == "" || strings.Contains(shown, "no reachable store") {
+		t.Errorf("%v: %s", err, shown)
+	}
+	r.wantDamaged(1)
+	c.busy.Store(false)
+	r.mustStep(c)
+	r.wantHealthy(1)
 }
