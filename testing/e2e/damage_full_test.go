@@ -166,7 +166,10 @@ func TestThreeDamagedRegionsHeal(t *testing.T) {
 		t.Errorf("the nodes exchanged %d bytes for %d bytes of damaged frames", moved, needed)
 	}
 	for _, region := range regions { // only a scrub reads the directories of packs
-		eventually(t, "a clean scrub of "+region, func() error { return s.scrubs(t, region) })
+		eventually(t, "a clean scrub of "+region, func() error {
+			s.awaitRepairs(t, region) // verify would interrupt the repair of what the previous one has found
+			return s.scrubs(t, region)
+		})
 	}
 	for _, region := range regions {
 		s.ok(t, "operator", "gc", "--region", region)
