@@ -103,7 +103,8 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 				Message: "garbage collection is off; turn it on with: loggia operator gc on"}
 		}
 		open := slices.ContainsFunc(all.Value, func(x v1.Collection) bool {
-			return x.Asked >= accepted.Request && (x.Answered < accepted.Request || x.State == "Waiting")
+			ending := x.State == "Done" && x.Collecting != "" // the node may still report deletions that the store refused
+			return x.Asked >= accepted.Request && (x.Answered < accepted.Request || x.State == "Waiting" || ending)
 		})
 		if !open {
 			return all, abortedRuns(all)

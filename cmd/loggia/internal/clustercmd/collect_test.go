@@ -1,11 +1,21 @@
 package clustercmd
 
 import (
+	"encoding/json"
+	"encoding/pem"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/output"
 )
 
 func TestCollectSaysWhatItWaitsFor(t *testing.T) {
@@ -16,5 +26,32 @@ func TestCollectSaysWhatItWaitsFor(t *testing.T) {
 		if !strings.Contains(note, want) || !strings.Contains(note, "--no-wait") {
 			t.Errorf("%s: %q lacks %q or --no-wait", state.State, note, want)
 		}
+	}
+}
+
+// A node reports refused deletions only after the sweep, which already counts as Done.
+func TestCollectWaitsForTheEndOfTheRun(t *testing.T) {
+	var swept atomic.Bool
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		x := v1.Collection{State: "Done", Collecting: "node"}
+		if swept.Swap(true) {
+			x = v1.Collection{State: "Stopped", Message: "access denied"}
+		}
+		w.Header().Set("Content-Type", "application/json")
+		_ = json.NewEncoder(w).Encode(v1.Collections{Value: []v1.Collection{x}})
+	}))
+	defer server.Close()
+	ca := filepath.Join(t.TempDir(), "ca.pem")
+	if err := os.WriteFile(ca, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	cl, err := client.New(client.Options{Addresses: []string{server.URL}, CACert: ca, Token: "t"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer cl.Close()
+	_, err = awaitCollection(t.Context(), &output.Printer{Err: io.Discard}, cl, v1.CollectRequest{}, v1.Collecting{})
+	if err == nil || !strings.Contains(err.Error(), "access denied") {
+		t.Errorf("got %v", err)
 	}
 }
