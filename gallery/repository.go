@@ -120,7 +120,7 @@ const (
 	CollectionWaiting CollectionState = "Waiting" // objects are marked for deletion; the grace period is running
 	CollectionDone    CollectionState = "Done"
 	CollectionDryRun  CollectionState = "DryRun"  // garbage was counted, but not marked
-	CollectionStopped CollectionState = "Stopped" // ended without deleting anything; see Reason
+	CollectionStopped CollectionState = "Stopped" // ended before all garbage was deleted; see Reason
 )
 
 // CollectionReason specifies why a run stopped, so that an operator can act on it.

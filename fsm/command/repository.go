@@ -76,6 +76,7 @@ type RepositorySwept struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
 	Epoch      uint64                `cbor:"2,keyasint"` // the epoch that RepositoryCondemn set
 	Claim      uint64                `cbor:"3,keyasint,omitempty" since:"3"`
+	Report     *gallery.Collection   `cbor:"4,keyasint,omitempty" since:"14"` // set if some keys were not deleted
 }
 
 // RepositoryClaim leases a repository to a node of its region, for garbage collection or a scrub. The lease's epoch is
@@ -198,7 +199,7 @@ func (c *RepositoryCondemn) Check() error {
 }
 
 func (c *RepositorySwept) Check() error {
-	return first(checkRepository(c.Repository), positive("epoch", c.Epoch))
+	return first(checkRepository(c.Repository), positive("epoch", c.Epoch), checkReport(c.Report))
 }
 
 func (c *RepositoryAsk) Action(Resolver) Action {

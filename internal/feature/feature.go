@@ -113,4 +113,5 @@ const (
 	LeaseHistory    = 14 // repositories remember their leases, so that garbage collection recognizes other writers
 	LongSASURLs     = 14 // a SAS URL may last 60 days instead of 24 hours
 	RolloutEvidence = 14 // reports have codes and checks, waves have deadlines, and a version keeps the outcome of its rollouts
+	SweepOutcome    = 14 // the entry that ends a garbage collection says whether objects were left
 )

@@ -35,7 +35,7 @@ type job struct {
 	repo    *repository.Repository // rate-limited
 	epoch   uint64                 // of the lease
 	request *gallery.CollectionRequest
-	kept    *gallery.Collection // set if the store refused some of the sweep's deletes
+	kept    *gallery.Collection // set if the sweep left objects; the release commits it, for older cluster versions
 }
 
 func (j *job) run(ctx context.Context) error {
@@ -290,14 +290,11 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	live := stores.Refs(j.o.State.View().Repository(j.key).Segments)
 	n, err := j.delete(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live,
 		Keys: strings.Fields(c.Keys)})
-	if errors.Is(err, collect.ErrNoList) {
-		j.log.Warn("leaving marked objects to the next garbage collection", "error", err)
-		err = nil
-	}
-	var kept error
-	if errors.Is(err, collect.ErrUnreadable) ||
+	var kept *gallery.Collection
+	if errors.Is(err, collect.ErrNoList) || errors.Is(err, collect.ErrUnreadable) ||
 		errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would treat a remaining pack as live
-		kept, err = err, nil
+		j.log.Error("leaving unreferenced objects to the next garbage collection", "deleted", n, "error", err)
+		kept, err = j.keptReport(err), nil
 	}
 	if err != nil {
 		if ctx.Err() == nil {
@@ -305,13 +302,14 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		}
 		return err
 	}
-	if _, err := j.o.Reports.Report(ctx, &command.RepositorySwept{Repository: j.key, Epoch: c.Epoch, Claim: j.epoch}); err != nil {
+	swept := &command.RepositorySwept{Repository: j.key, Epoch: c.Epoch, Claim: j.epoch}
+	if raftclient.ClusterVersion(j.o.State) >= feature.SweepOutcome {
+		swept.Report = kept
+	}
+	if _, err := j.o.Reports.Report(ctx, swept); err != nil {
 		return err
 	}
-	if kept != nil {
-		j.log.Error("leaving unreferenced objects to the next garbage collection", "deleted", n, "error", kept)
-		j.kept = j.keptReport(kept)
-	}
+	j.kept = kept
 	j.log.Info("garbage collection deleted marked objects", "objects", n)
 	if err := collect.DropList(ctx, j.repo, c.Claim, c.List); err != nil {
 		j.log.Info("leaving the deletion list to the next garbage collection", "error", err)

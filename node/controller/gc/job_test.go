@@ -1,6 +1,7 @@
 package gc
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -83,10 +84,24 @@ func TestALostListEndsTheCollection(t *testing.T) {
 	if _, after := r.Objects(""); r.Row().Condemned != nil || after != before {
 		t.Errorf("condemned %+v, from %d to %d bytes", r.Row().Condemned, before, after)
 	}
+	if last := r.Row().Last; last.State != gallery.CollectionStopped || last.Held() || !strings.Contains(last.Message, "missing") {
+		t.Errorf("a run that deleted nothing reports %+v", last)
+	}
 	r.step()
 	r.step()
 	r.freed(garbage)
 	r.check()
+}
+
+// neverDone fails the test if a commit shows the run as done. A crash could leave that state for good.
+type neverDone struct{ *harness }
+
+func (r neverDone) Report(ctx context.Context, c command.Command) (command.Result, error) {
+	result, err := r.harness.Report(ctx, c)
+	if r.Row().Last.State == gallery.CollectionDone {
+		r.T.Errorf("the run is done after %T", c)
+	}
+	return result, err
 }
 
 // Refused deletes appear in the report, and do not block later collections.
@@ -99,7 +114,9 @@ func TestRefusedDeletesAreReported(t *testing.T) {
 	r.Remove(1)
 	r.step()
 	r.Faults.Add(faults.Rule{Op: faults.Delete, Err: blobstore.ErrForbidden})
+	r.o.Reports = neverDone{r}
 	r.step()
+	r.o.Reports = r
 	if last := r.Row().Last; r.Row().Condemned != nil || last.State != gallery.CollectionStopped || last.Reason != gallery.CollectionStore || last.Held() || last.Message == "" {
 		t.Errorf("condemned %+v, report %+v", r.Row().Condemned, last)
 	}

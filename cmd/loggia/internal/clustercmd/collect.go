@@ -103,7 +103,7 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 				Message: "garbage collection is off; turn it on with: loggia operator gc on"}
 		}
 		open := slices.ContainsFunc(all.Value, func(x v1.Collection) bool {
-			ending := x.State == "Done" && x.Collecting != "" // the node may still report deletions that the store refused
+			ending := x.State == "Done" && x.Collecting != "" // before cluster version 14, refused deletions are reported later
 			return x.Asked >= accepted.Request && (x.Answered < accepted.Request || x.State == "Waiting" || ending)
 		})
 		if !open {
@@ -139,7 +139,7 @@ func abortedRuns(all v1.Collections) error {
 	var errs []error
 	for _, x := range all.Value {
 		if x.State == string(gallery.CollectionStopped) {
-			errs = append(errs, fmt.Errorf("%s/%s slot %d: aborted, nothing deleted: %s: %s", x.Region, x.Store,
+			errs = append(errs, fmt.Errorf("%s/%s slot %d: aborted: %s: %s", x.Region, x.Store,
 				x.Slot, x.Reason, x.Message))
 		} else if x.Unerased != "" {
 			errs = append(errs, fmt.Errorf("%s/%s slot %d: not everything was erased: %s; see loggia doctor", x.Region, x.Store,

@@ -29,13 +29,13 @@ func TestCollectSaysWhatItWaitsFor(t *testing.T) {
 	}
 }
 
-// A node reports refused deletions only after the sweep, which already counts as Done.
+// Before cluster version 14, a node reports refused deletions only after the sweep, which already counts as Done.
 func TestCollectWaitsForTheEndOfTheRun(t *testing.T) {
 	var swept atomic.Bool
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		x := v1.Collection{State: "Done", Collecting: "node"}
 		if swept.Swap(true) {
-			x = v1.Collection{State: "Stopped", Message: "access denied"}
+			x = v1.Collection{State: "Stopped", Reason: "Store", Message: "access denied"}
 		}
 		w.Header().Set("Content-Type", "application/json")
 		_ = json.NewEncoder(w).Encode(v1.Collections{Value: []v1.Collection{x}})
@@ -51,7 +51,7 @@ func TestCollectWaitsForTheEndOfTheRun(t *testing.T) {
 	}
 	defer cl.Close()
 	_, err = awaitCollection(t.Context(), &output.Printer{Err: io.Discard}, cl, v1.CollectRequest{}, v1.Collecting{})
-	if err == nil || !strings.Contains(err.Error(), "access denied") {
+	if err == nil || !strings.Contains(err.Error(), "aborted: Store: access denied") {
 		t.Errorf("got %v", err)
 	}
 }

@@ -171,7 +171,7 @@ func collectionText(c *v1.RegionCollection) string {
 		out = append(out, describe.Kept(c.Kept))
 	}
 	if len(c.Stopped) > 0 {
-		out = append(out, "ABORTED, nothing deleted: "+strings.Join(c.Stopped, "; "))
+		out = append(out, "ABORTED: "+strings.Join(c.Stopped, "; "))
 	}
 	if len(c.Running) > 0 {
 		out = append(out, "running on "+strings.Join(c.Running, ", "))

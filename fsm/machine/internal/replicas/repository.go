@@ -134,6 +134,10 @@ func repositorySwept(e *apply.Entry, c *command.RepositorySwept) (*apply.None, e
 		}
 		accounted = row.Condemned.Began
 		row.Last = finishedGCReport(row.Last, e.Now())
+		if c.Report != nil {
+			row.Last = gcReport(c.Report, c.Claim)
+			row.Last.Ended = e.Now()
+		}
 	}
 	row.Condemned = nil
 	state.Put(e.Tx, &row)
