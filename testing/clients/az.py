@@ -65,8 +65,12 @@ def id_of(tail):
 
 
 def patch(path, body):
-    """Writes what the CLI's own commands do not know, at the newest api-version."""
-    return az(f"rest --method patch --url '{BASE}{path}?api-version={NEWEST}' --body '{json.dumps(body)}'")
+    """Writes what the CLI's own commands do not know, at the newest api-version. It waits for the result, because az rest does not."""
+    az(f"rest --method patch --url '{BASE}{path}?api-version={NEWEST}' --body '{json.dumps(body)}'")
+    deadline = time.monotonic() + 120
+    while rest(path)["properties"].get("provisioningState") == "Updating":
+        assert time.monotonic() < deadline, f"{path} is still updating"
+        time.sleep(0.2)
 
 
 def unchanged(path, line, *paths, must=None):
