@@ -1,6 +1,7 @@
 package e2e
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -43,7 +44,7 @@ func scriptEnv(t *testing.T, u user) []string {
 // runScript runs commands in dir, stops at the first failure, and returns their output.
 func runScript(t *testing.T, u user, dir, script string) string {
 	t.Helper()
-	shell := exec.Command("timeout", "5m", "bash", "-exo", "pipefail", "-c", script) // timeout ends the process group
+	shell := exec.Command("timeout", fmt.Sprintf("%dm", 5*slowdown), "bash", "-exo", "pipefail", "-c", script) // timeout ends the process group
 	shell.Dir, shell.Env = dir, scriptEnv(t, u)
 	out, err := shell.CombinedOutput()
 	if err != nil {
