@@ -4,15 +4,18 @@ package power
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"golang.org/x/sys/unix"
 
+	"loggia/internal/backoff"
 	"loggia/testing/harness/loopfs"
 )
 
@@ -75,9 +78,25 @@ func (d disk) shutDown() error {
 	return nil
 }
 
+// awaitDetach waits until the image has no loop device. Until then, a mount would get the stopped file system again.
+func (d disk) awaitDetach(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
+	defer cancel()
+	for {
+		devices, err := exec.Command("losetup", "--associated", d.Image).Output()
+		if must(t, err); len(devices) == 0 {
+			return
+		}
+		if backoff.Sleep(ctx, 100*time.Millisecond) != nil {
+			t.Fatalf("the file system is still in use, perhaps in another mount namespace: %s", devices)
+		}
+	}
+}
+
 // remount recovers the file system, and asserts that the cut dropped the unsynced canary and kept the synced one.
 func (d disk) remount(t *testing.T) {
 	must(t, d.Unmount())
+	d.awaitDetach(t)
 	must(t, d.Mount())
 	unsynced := filepath.Join(d.Dir, "unsynced")
 	if got, _ := os.ReadFile(unsynced); bytes.Equal(got, canary) {
@@ -96,4 +115,15 @@ func TestShutDownRefusesAnotherFileSystem(t *testing.T) {
 		t.Fatal("shut down the mount of another image")
 	}
 	must(t, os.WriteFile(filepath.Join(a.Dir, "alive"), nil, 0o600))
+}
+
+// Any program on the machine that makes a mount namespace holds the file system for as long as it runs.
+func TestRemountOutlastsAnotherNamespace(t *testing.T) {
+	d := newDisk(t, "ext4", filepath.Join(t.TempDir(), "a"))
+	other := exec.Command("sleep", "2")
+	other.SysProcAttr = &unix.SysProcAttr{Unshareflags: unix.CLONE_NEWNS}
+	must(t, other.Start())
+	defer func() { must(t, other.Wait()) }()
+	must(t, d.shutDown())
+	d.remount(t)
 }
