@@ -39,6 +39,7 @@ const (
 	explained property = "a fault of a store is not an internal error"
 
 	scrubPeriod = 3 * time.Minute
+	quickPeriod = time.Minute
 )
 
 // TestSilentFaults damages several regions at once, while replicas are removed, drained and collected. The oracle checks
@@ -55,6 +56,35 @@ func TestSilentFaults(t *testing.T) {
 	}
 }
 
+// The index of a version's only replica is damaged as the last fault. A scrub must rebuild it before anybody reads.
+func TestUnreadIndexHeals(t *testing.T) {
+	for _, collect := range []bool{false, true} {
+		bubble.Test(t, func(t *testing.T) {
+			s := newRot(t, 1)
+			s.prepare()
+			s.require(s.publish(servetest.Solid(s.r, 256<<10), "a", false))
+			s.require(s.try("a", "keep one replica", func(ctx context.Context, cl *client.Client) error {
+				only := v1.VersionPatch{TargetRegions: &[]v1.TargetRegion{{Name: "a"}}, AllowRemoval: true}
+				_, err := cl.PatchVersion(ctx, "g", "i", s.versions[0].name, only, client.Precondition{})
+				return err
+			}))
+			<-time.After(10 * time.Second)
+			store := s.o.stores[0].Store
+			s.require(store.List(t.Context(), "", "", func(i blobstore.Info) error {
+				if kindOf(i.Key) != "i" {
+					return nil
+				}
+				s.indexDamaged = true
+				return store.Put(t.Context(), i.Key, make([]byte, i.Size))
+			}))
+			if s.restartIn("a"); collect {
+				s.collectAll(false)
+			}
+			s.settle()
+		})
+	}
+}
+
 // rot is one seed of TestSilentFaults. Region c has two stores.
 type rot struct {
 	*cluster
@@ -64,7 +94,8 @@ type rot struct {
 	serial   int
 	damaged  int // objects
 
-	unfinished []string // uploads, which keep their data for a day
+	unfinished   []string // uploads, which keep their data for a day
+	indexDamaged bool
 }
 
 func newRot(t *testing.T, seed uint64) *rot {
@@ -75,7 +106,7 @@ func newRot(t *testing.T, seed uint64) *rot {
 	}
 	s.cluster = foundWith(t, seed, func(m *machine, r *region) {
 		m.conf.Collection.Period, m.conf.Collection.Grace = 2*time.Minute, 10*time.Second
-		m.conf.Checks.Period, m.conf.Checks.Quick = scrubPeriod, time.Minute
+		m.conf.Checks.Period, m.conf.Checks.Quick = scrubPeriod, quickPeriod
 		if m.name == "b2" {
 			return
 		}
@@ -312,6 +343,7 @@ func (s *rot) damage() {
 func (s *rot) damageIndex() {
 	store := oneOf(s, s.o.stores)
 	s.note("FAULT: %s loses segments", store.name)
+	s.indexDamaged = true
 	s.require(store.Store.List(s.t.Context(), "", "", func(i blobstore.Info) error {
 		switch n := s.r.IntN(4); {
 		case kindOf(i.Key) != "i" || n > 1:
@@ -417,6 +449,7 @@ func (s *rot) restartIn(region string) {
 // settle ends the faults. Nobody reads or repairs anything until the stores are whole.
 func (s *rot) settle() {
 	s.note("calm")
+	scrubbed := time.After(quickPeriod * 5 / 4)
 	s.o.locked(func() {
 		for _, store := range s.o.stores {
 			store.hidden, store.cutting, store.losing = nil, nil, nil
@@ -439,6 +472,9 @@ func (s *rot) settle() {
 	s.note("healed %d damaged objects", s.damaged)
 	if err := s.within(20*time.Minute, s.tidy); err != nil {
 		s.t.Fatalf("violated: %s: %v", freed, err)
+	}
+	if s.indexDamaged {
+		<-scrubbed // the oracle knows only packs, so it cannot tell when an index is whole again
 	}
 	if err := s.within(5*time.Minute, s.whole); err != nil {
 		s.t.Fatalf("violated: %s: after garbage collection: %v", heals, err)
