@@ -68,7 +68,7 @@ type RegionCollection struct {
 	Freed   int64     `json:"bytesFreed"`
 	Waiting int64     `json:"bytesCondemned"` // marked for deletion after the grace period
 	Running []string  `json:"running,omitempty"`
-	// Stopped names the stores whose latest run stopped without deleting, with the reasons.
+	// Stopped names the stores whose latest run stopped before it had deleted all garbage, with the reasons.
 	Stopped []string `json:"stopped,omitempty"`
 	// Kept names the versions and snapshots whose removed replicas stay until a remaining replica has been read back.
 	Kept []string `json:"kept,omitempty"`
