@@ -296,10 +296,11 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 			return v1.Upload{}, err
 		}
 	}
-	if got.Upload.State == gallery.UploadOpen && got.Upload.Claim.Node == u.o.Self && len(got.Upload.Claim.Predecessors) == 0 {
+	// An upload that existed before may have written under its first claim, even if this process has no session for it.
+	if up := got.Upload; row == nil && up.State == gallery.UploadOpen && up.Claim.Node == u.o.Self && len(up.Claim.Predecessors) == 0 {
 		u.mu.Lock()
-		if u.sessions[got.Upload.ID] == nil {
-			u.granted[got.Upload.ID] = grant{got.Upload.Claim.Epoch, got.RepositoryEpoch}
+		if u.sessions[up.ID] == nil {
+			u.granted[up.ID] = grant{up.Claim.Epoch, got.RepositoryEpoch}
 		}
 		u.mu.Unlock()
 	}
