@@ -92,14 +92,15 @@ type rot struct {
 	r        *rand.Rand
 	versions []*entry
 	serial   int
-	damaged  int // objects
+	damaged  int           // objects
+	timeout  time.Duration // of each call of try
 
 	unfinished   []string // uploads, which keep their data for a day
 	indexDamaged bool
 }
 
 func newRot(t *testing.T, seed uint64) *rot {
-	s := &rot{o: newOracle(t), r: rand.New(rand.NewPCG(seed, 7))}
+	s := &rot{o: newOracle(t), r: rand.New(rand.NewPCG(seed, 7)), timeout: 30 * time.Second}
 	names := []string{"a1", "b1", "c1"}
 	if seed%4 == 0 {
 		names = nodes
@@ -144,7 +145,7 @@ func (s *rot) try(region, what string, do func(context.Context, *client.Client) 
 	s.t.Helper()
 	cl := s.client(region)
 	defer cl.Close()
-	ctx, cancel := context.WithTimeout(s.t.Context(), 30*time.Second)
+	ctx, cancel := context.WithTimeout(s.t.Context(), s.timeout)
 	defer cancel()
 	err := do(ctx, cl)
 	if what != "" {
@@ -167,10 +168,15 @@ func (s *rot) publishNew() {
 // publish deduplicates against the newest versions. One that inherits damage from them is not protected by the oracle,
 // because deleting those versions needs no proof.
 func (s *rot) publish(d servetest.Disk, home string, everywhere bool) error {
+	return s.publishAs(uuid.NewString(), d, home, everywhere)
+}
+
+// publishAs opens or resumes the upload with the given id.
+func (s *rot) publishAs(id string, d servetest.Disk, home string, everywhere bool) error {
 	s.serial++
 	e := &entry{name: fmt.Sprintf("1.0.%d", s.serial), disk: d, targets: []string{home}}
 	return s.try(home, "publish "+e.name, func(ctx context.Context, cl *client.Client) error {
-		request := v1.UploadRequest{ID: uuid.NewString(), Size: d.Size()}
+		request := v1.UploadRequest{ID: id, Size: d.Size()}
 		for _, base := range s.versions[max(0, len(s.versions)-2):] {
 			request.Base = append(request.Base, "g/i/"+base.name)
 		}

@@ -10,7 +10,6 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"loggia/blobstore"
-	"loggia/internal/digest"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 )
@@ -22,12 +21,13 @@ type Adopted struct {
 	Packs  int
 	Chunks int64
 	Stored int64 // bytes of the frames
-	Bad    int   // objects that are not valid packs for their key; they are left untouched
+	Bad    int   // objects that are unreadable, or not valid packs for their key; they are left untouched
 }
 
 // Adopt takes over the packs of the epochs that this lease supersedes. Their chunks then count as present, and Segment
 // lists them. A pack is adopted if its directory matches the digest in its key and its size matches the directory.
-// Frames are not read: they were verified before packing, and readers verify them again.
+// A node pack is also read in full, because a commit reads the trees, and no scrub sees a pack before that commit. Data
+// frames are not read, since that would delay each resumption by a read of the whole disk.
 //
 // skip, if not nil, reports whether a key is marked for deletion. If the store's listing omits a pack, its chunks are
 // merely sent again.
@@ -101,21 +101,25 @@ func (w *Writer) AdoptPack(p index.Pack, dir *pack.Directory) error {
 	return nil
 }
 
-// adoptPack reads one pack's directory. An invalid pack is counted as Bad and is not an error.
+// adoptPack counts an invalid or unreadable pack as Bad. An error would recur in every later attempt.
 func (w *Writer) adoptPack(ctx context.Context, kind pack.Kind, epoch uint64, info blobstore.Info) (Adopted, error) {
 	id, err := name(info.Key, w.repo.Keys.Packs(kind, epoch))
 	if err != nil {
 		return Adopted{Bad: 1}, nil
 	}
-	dir, err := w.repo.readDirectory(ctx, info.Key, id, info.Size)
+	p := index.Pack{Kind: kind, Epoch: epoch, ID: id, Size: info.Size}
+	dir, err := w.repo.ReadDirectory(ctx, p)
+	if err == nil && kind == pack.Nodes && !w.opts.AdoptUnverified {
+		err = w.repo.verifyListed(ctx, p, dir)
+	}
 	switch {
-	case errors.Is(err, ErrDamaged), errors.Is(err, blobstore.ErrNotFound), err == nil && dir.Kind != kind:
+	case w.repo.ObjectFault(ctx, err), err == nil && dir.Kind != kind:
 		return Adopted{Bad: 1}, nil
 	case err != nil:
 		return Adopted{}, err
 	}
 	one := Adopted{Packs: 1, Chunks: int64(dir.Chunks()), Stored: dir.DataSize()}
-	return one, w.AdoptPack(index.Pack{Kind: kind, Epoch: epoch, ID: id, Size: info.Size}, dir)
+	return one, w.AdoptPack(p, dir)
 }
 
 func (w *Writer) spillIfLarge() error {
@@ -131,11 +135,8 @@ func (w *Writer) spillIfLarge() error {
 // ReadDirectory reads a pack's directory and verifies it against the pack's id. It returns ErrDamaged, ErrMissing or a
 // store error.
 func (r *Repository) ReadDirectory(ctx context.Context, p index.Pack) (*pack.Directory, error) {
-	return r.readDirectory(ctx, r.Keys.Pack(p.Kind, p.Epoch, p.ID), p.ID, p.Size)
-}
-
-func (r *Repository) readDirectory(ctx context.Context, key string, id digest.Digest, size int64) (*pack.Directory, error) {
-	dir, err := pack.ReadDirectory(ctx, id, size, func(ctx context.Context, off, n int64) ([]byte, error) {
+	key := r.Keys.Pack(p.Kind, p.Epoch, p.ID)
+	dir, err := pack.ReadDirectory(ctx, p.ID, p.Size, func(ctx context.Context, off, n int64) ([]byte, error) {
 		r.requests.Add(1)
 		body, err := r.Store.Get(ctx, key, off, n)
 		if err != nil {

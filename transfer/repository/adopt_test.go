@@ -13,6 +13,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/internal/digest"
+	"loggia/testing/harness/faults"
 	"loggia/transfer/frame"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -142,6 +143,53 @@ func TestAdoptSkipsInvalidPacks(t *testing.T) {
 	}
 	if _, err := next.Adopt(t.Context(), []uint64{2}, nil); err == nil {
 		t.Error("a writer adopted its own epoch")
+	}
+}
+
+// A corrupt node pack is not adopted, even if the cache has its intact bytes. A repair can still read its other frames.
+func TestAdoptVerifiesNodePacks(t *testing.T) {
+	g := newRig(t)
+	g.repo.Nodes = NewNodeCache(DefaultNodes)
+	w, frames := g.writer(t, 1, nil), g.frames(t, 2, 5, 1000)
+	for _, m := range frames {
+		m.add(t, w, pack.Nodes)
+	}
+	if err := w.Flush(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+	key := g.store.puts[0]
+	if err := g.store.Store.Put(t.Context(), key, flip(mustRead(t, g, key), len(frames[0].stored)/2)); err != nil {
+		t.Fatal(err)
+	}
+	if found, err := g.writer(t, 2, nil).Adopt(t.Context(), []uint64{1}, nil); err != nil || found != (Adopted{Bad: 1}) {
+		t.Errorf("adopted %+v, %v, want only 1 bad object", found, err)
+	}
+
+	repair, err := g.repo.Over(g.store).NewWriter(t.Context(), WriterOptions{Pool: g.pool, AdoptUnverified: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer repair.Close()
+	if _, err := repair.Adopt(t.Context(), []uint64{1}, nil); err != nil {
+		t.Fatal(err)
+	}
+	assertContains(t, repair, frames[1:])
+}
+
+// A store that fails as a whole says nothing about its objects, so a successor must not give them up.
+func TestAdoptFailsWithTheStore(t *testing.T) {
+	g := newRig(t)
+	w := g.writer(t, 1, nil)
+	g.frames(t, 1, 5, 1000)[0].add(t, w, pack.Data)
+	if err := errors.Join(w.Flush(t.Context()), w.PutCheckpoint(t.Context(), 1, []byte("x"))); err != nil {
+		t.Fatal(err)
+	}
+	g.repo.Store = faults.New(g.store, faults.Rule{Op: faults.Get, Err: blobstore.ErrUnavailable})
+	if found, err := g.writer(t, 2, nil).Adopt(t.Context(), []uint64{1}, nil); !errors.Is(err, blobstore.ErrUnavailable) {
+		t.Errorf("adopted %+v, %v", found, err)
+	}
+	if err := g.repo.Checkpoints(t.Context(), 1, nil); !errors.Is(err, blobstore.ErrUnavailable) {
+		t.Errorf("the checkpoints were read with %v", err)
 	}
 }
 

@@ -131,7 +131,8 @@ func (w *Writer) PutCheckpoint(ctx context.Context, seq uint64, data []byte) err
 	return nil
 }
 
-// Checkpoints calls fn for every checkpoint of an epoch in the order of their numbers.
+// Checkpoints calls fn for every checkpoint of an epoch in the order of their numbers. It skips one that is unreadable
+// while the store works, because a checkpoint only saves work.
 func (r *Repository) Checkpoints(ctx context.Context, epoch uint64, fn func(seq uint64, data []byte) error) error {
 	dir := r.Keys.Checkpoints(epoch)
 	r.requests.Add(1)
@@ -142,9 +143,13 @@ func (r *Repository) Checkpoints(ctx context.Context, epoch uint64, fn func(seq 
 		}
 		r.requests.Add(1)
 		data, err := readAll(ctx, r.Store, info.Key, maxCheckpoint)
-		if err != nil {
+		switch {
+		case err == nil:
+			return fn(seq, data)
+		case errors.Is(err, errTooLong), r.ObjectFault(ctx, readError(info.Key, err)):
+			return nil
+		default:
 			return fmt.Errorf("read checkpoint %s: %w", info.Key, err)
 		}
-		return fn(seq, data)
 	})
 }

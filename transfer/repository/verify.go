@@ -45,6 +45,11 @@ func (r *Repository) VerifyPack(ctx context.Context, p index.Pack) error {
 	if err != nil {
 		return err
 	}
+	return r.verifyListed(ctx, p, dir)
+}
+
+// verifyListed verifies all frames that a pack's directory lists.
+func (r *Repository) verifyListed(ctx context.Context, p index.Pack, dir *pack.Directory) error {
 	locs := make([]index.Location, len(dir.Frames))
 	for i, f := range dir.Frames {
 		locs[i] = frameLocation(p, f)

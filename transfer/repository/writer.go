@@ -52,6 +52,9 @@ type WriterOptions struct {
 	Pool     *buffer.Pool
 	InFlight int              // concurrent uploads; the default is 3
 	Encoder  frame.Compressor // compresses nodes from PutNode; nil stores them uncompressed
+	// AdoptUnverified makes Adopt accept a node pack without reading its frames. It is for a Writer that commits nothing,
+	// and reads the intact frames of damaged packs.
+	AdoptUnverified bool
 }
 
 // Writer fills and uploads packs under one lease. It is safe for concurrent use. A store error is final, and every

@@ -120,7 +120,7 @@ func (r *Reader) withUnindexed(ctx context.Context, k gallery.RepositoryKey, epo
 	if err != nil {
 		return
 	}
-	w, err := repo.NewWriter(ctx, repository.WriterOptions{Pool: r.o.Serve.Pool})
+	w, err := repo.NewWriter(ctx, repository.WriterOptions{Pool: r.o.Serve.Pool, AdoptUnverified: true})
 	if err != nil {
 		return
 	}

@@ -1,0 +1,94 @@
+//go:build full
+
+package simulation
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/uuid"
+
+	"loggia/api/client"
+	"loggia/blobstore"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/faults"
+	"loggia/transfer/serve/servetest"
+)
+
+// A node is killed during a transfer, and the store then spoils an object that the transfer has left. No index lists that
+// object, so no scrub finds it. The transfer must still complete, and keep what is intact.
+func TestTransfersResumePastBadLeftovers(t *testing.T) {
+	type fault func(s *rot, region string, i blobstore.Info)
+	corrupt := func(s *rot, region string, i blobstore.Info) {
+		store := s.o.stores[strings.Index("abc", region)]
+		var data []byte
+		s.o.locked(func() { data = store.stored(i.Key) })
+		data[20]++ // within the first frame
+		s.require(store.Store.Put(s.t.Context(), i.Key, data))
+	}
+	unreadable := func(s *rot, region string, i blobstore.Info) {
+		s.regions[region].store.Add(faults.Rule{Op: faults.Get, Prefix: i.Key, Err: blobstore.ErrUnavailable})
+	}
+	intact := func(s *rot, region string, _ blobstore.Info) { // the data must not be sent again
+		s.regions[region].store.Add(faults.Rule{Op: faults.Put, Contains: "/p/", Delay: time.Hour})
+	}
+	for _, c := range []struct {
+		name, region, kind string // region a publishes, and region b replicates
+		spoil              fault
+	}{
+		{"upload, intact data pack", "a", "p", intact},
+		{"upload, corrupt tree pack", "a", "m", corrupt},
+		{"upload, unreadable tree pack", "a", "m", unreadable},
+		{"upload, unreadable data pack", "a", "p", unreadable},
+		{"upload, unreadable checkpoint", "a", "u", unreadable},
+		{"replication, intact data pack", "b", "p", intact},
+		{"replication, corrupt tree pack", "b", "m", corrupt},
+		{"replication, corrupt data pack", "b", "p", corrupt},
+		{"replication, unreadable tree pack", "b", "m", unreadable},
+		{"replication, unreadable data pack", "b", "p", unreadable},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			bubble.Test(t, func(t *testing.T) {
+				s := newRot(t, 1)
+				s.prepare()
+				store, d, id := s.regions[c.region].store, servetest.Solid(s.r, 256<<10), uuid.NewString()
+				// The version record is the last write. It hangs until the kill, so that there is only one earlier lease.
+				store.Add(faults.Rule{Op: faults.Put, Contains: "/v/", Delay: time.Minute, Err: blobstore.ErrForbidden})
+				interrupted := s.publishAs(id, d, "a", true)
+				if (interrupted != nil) != (c.region == "a") {
+					t.Fatalf("the first publish ended with %v", interrupted)
+				}
+				<-time.After(10 * time.Second)
+
+				m := s.nodes[strings.Index("abc", c.region)]
+				s.kill(m) // it has the packs in memory
+				store.Heal()
+				spoiled := 0
+				s.require(store.Unwrap().List(t.Context(), "", "", func(i blobstore.Info) error {
+					if kindOf(i.Key) == c.kind {
+						c.spoil(s, c.region, i)
+						spoiled++
+					}
+					return nil
+				}))
+				if spoiled == 0 {
+					t.Fatalf("the interrupted transfer has left no object of kind %s", c.kind)
+				}
+				s.start(m)
+				s.ready(m)
+
+				if interrupted != nil {
+					s.unfinished, s.timeout = nil, 5*time.Minute // an unreadable object is retried for up to a minute
+					s.require(s.publishAs(id, d, "a", true))
+				}
+				s.require(s.within(10*time.Minute, s.whole))
+				s.require(s.try(c.region, "pull", func(ctx context.Context, cl *client.Client) error {
+					return s.same(ctx, cl, s.versions[0])
+				}))
+				s.settle()
+			})
+		})
+	}
+}
