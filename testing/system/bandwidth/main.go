@@ -61,8 +61,10 @@ func run(ctx context.Context, loggia string, rtt time.Duration) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	// A link is idle while the sender indexes the base of a delta, so only plain frames can be expected to fill a limit.
+	// TestDeltasKeepToLimitsAndSurviveKills checks that deltas do not exceed one.
 	c, err := clusterlab.New(ctx, clusterlab.Options{Loggia: binary, Dir: dir, Regions: []string{"a", "b", "c", "d", "d2"}, Seconds: map[string]string{"d2": "d"},
-		Networks: true, RTT: rtt})
+		Networks: true, RTT: rtt, Config: "deltas: {mode: never}\n"})
 	if err != nil {
 		return err
 	}
