@@ -26,8 +26,9 @@ type connection struct {
 	// RegionFixed means that Region is that of the file's first address. Until that responds, it is the cluster's choice.
 	RegionFixed bool     `json:"settled,omitempty"`
 	Retired     []string `json:"retired,omitempty"` // fingerprints of the CAs that the cluster has dropped
-	// NodesFirst means that the file's first address has been a node's, or has led out of the region chosen for the host.
-	// Otherwise it is taken for a load balancer, which the agent does not bypass while it works.
+	// NodesFirst makes the agent prefer the nodes of its region to the addresses in its file. It is set once the file's
+	// first address has turned out to be a node, or has led to a node outside the region that was chosen for the host.
+	// Until then the agent treats that address as a load balancer, and does not bypass it while it works.
 	NodesFirst bool `json:"nodesFirst,omitempty"`
 }
 

@@ -17,7 +17,8 @@ import (
 // deleted or came from a gallery that is no longer followed.
 var errOtherContent = errors.New("holds other content under this version's number")
 
-// errHeld ends an update before its switch. The installed version stays, for when its rollout resumes.
+// errHeld ends an update before the agent makes the new version current, because the version's rollout has stopped. The
+// version stays installed, so that it is ready when the rollout resumes.
 var errHeld = errors.New("the version's rollout has stopped")
 
 // checkError is a failure of the operator's check.
@@ -26,10 +27,10 @@ type checkError struct {
 	err     error
 }
 
-// Error has only the check's verdict.
+// Error returns the failure with only the last line of the check's output, which says why the check failed.
 func (e checkError) Error() string { return hostreport.Summary(e.withOutput()) }
 
-// withOutput returns the error as a report has it.
+// withOutput returns the failure together with the check's output, in the form that the agent reports to the cluster.
 func (e checkError) withOutput() string {
 	text := e.err.Error()
 	if failed, ok := errors.AsType[*driver.CommandError](e.err); ok {

@@ -92,7 +92,8 @@ func (w *worker) run(ctx context.Context) error {
 	}
 	err := w.reconcile(ctx)
 	if err != nil && ctx.Err() == nil {
-		if !errors.As(err, new(checkError)) { // its verdict stands once, as the command's error
+		// A failed check is not logged here, because the returned error already shows its result.
+		if !errors.As(err, new(checkError)) {
 			warn(err)
 		}
 		return fmt.Errorf("%s: %w", w.Follow(), err)

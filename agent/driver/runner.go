@@ -41,8 +41,9 @@ func (e *CommandError) Error() string {
 	return strings.TrimSuffix(fmt.Sprintf("%s: %v: %s", e.Command, e.Err, e.Stderr), ": ")
 }
 
-// Transcript returns the error as lines, of which the last says why the command failed. That is its own last line if it
-// exited by itself, and otherwise what ended it.
+// Transcript returns the command, its exit status and its standard error as lines, ordered so that the last line says
+// why the command failed. If the command exited by itself, that is the last line of its standard error. Otherwise it is
+// the status, such as a signal or a timeout.
 func (e *CommandError) Transcript() string {
 	command := strings.Join(strings.Fields(e.Command), " ") // a script may have several lines
 	status := fmt.Sprintf("%s: %v", command, e.Err)

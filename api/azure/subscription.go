@@ -189,5 +189,6 @@ func (h *handler) listUsages(r *request) (answer, error) {
 	return ok(out), err
 }
 
-// maxDefaultAPIVersion keeps the clients that use a type's default version on the released one.
+// maxDefaultAPIVersion is the highest defaultApiVersion that the provider listing shows for a resource type. Some
+// clients use that default, and support for a newer api-version must not change which one they get.
 const maxDefaultAPIVersion = "2025-12-03"

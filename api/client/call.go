@@ -54,7 +54,8 @@ func (c *Client) do(ctx context.Context, k call) error {
 	return c.retrier.run(ctx, k.method+" "+k.path, func(h *history) error {
 		k.history = h
 		err := c.once(ctx, k)
-		// Nodes recognize a repeat by its key, but ARM first looks for the resource group, which may be what was deleted.
+		// An earlier attempt of this DELETE may have succeeded, so "not found" counts as success. Nodes normally recognize a
+		// repeat by its idempotency key, but the ARM API first looks up the resource group, which may be what was deleted.
 		if h.lost && k.method == remove && k.arm != nil && errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, ErrOldNode) {
 			*k.arm = ARMResponse{Status: http.StatusNoContent}
 			return nil

@@ -35,8 +35,9 @@ func (c *Client) RemoveRegion(ctx context.Context, name string, lost bool) (v1.R
 	return out, c.do(ctx, call{method: remove, path: escape("v1", "regions", name), query: q, out: &out})
 }
 
-// ReadBackRegion has the replicas read back that remain when a region is removed. Repeat it until nothing is waiting. It
-// fails with ErrInUse if the region is still needed, and with ErrNotFound before cluster version 15.
+// ReadBackRegion prepares the removal of a region. For each disk that the region holds, it has the cluster read and
+// verify a replica in another region. Repeat the call until the result's Waiting is 0. It fails with ErrInUse if the
+// region is still needed, and with ErrNotFound before cluster version 15.
 func (c *Client) ReadBackRegion(ctx context.Context, name string) (v1.RegionReadBack, error) {
 	var out v1.RegionReadBack
 	return out, c.do(ctx, call{method: post, path: escape("v1", "regions", name, "read-back"), out: &out})

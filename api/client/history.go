@@ -12,7 +12,7 @@ import (
 
 const maxRetryAfter = time.Minute
 
-// history is what the attempts of one call have learned.
+// history is the state that the attempts of one retried call share.
 type history struct {
 	lost   bool                  // a write may have taken effect, whatever later attempts get
 	pauses map[string]pauseError // by URL.Host; zero for an address that has asked for no pause

@@ -116,10 +116,14 @@ func (c *Client) ReturnToPreferred(ctx context.Context) {
 	}
 }
 
-// Learn makes the client use a cluster's addresses after its own, and trust that cluster's CAs besides its own, in place
-// of those of an earlier call. It stops trusting those of Options.CACert or CAPEM whose Fingerprint is in retired. After
-// an error, nothing has changed. Unless cluster.Own is set, the nodes of cluster.Region come first and those of other
-// regions last, whichever list has them.
+// Learn gives the client the addresses and CAs that a cluster has reported, in place of those from an earlier call.
+// After an error, nothing has changed.
+//
+// The client tries these addresses after its configured ones. Unless cluster.Own is set, it then sorts all addresses,
+// so that the nodes of cluster.Region come first and the nodes of other regions last.
+//
+// The client trusts these CAs in addition to its configured ones. It stops trusting a CA from Options.CACert or
+// Options.CAPEM whose Fingerprint is in retired.
 func (c *Client) Learn(cluster v1.Connection, retired []string) error {
 	list, err := c.extend(cluster.Addresses, cluster.Region)
 	if err != nil {
@@ -146,7 +150,8 @@ func (c *Client) Learn(cluster v1.Connection, retired []string) error {
 		home = list.sortByRegion()
 	}
 	if old := c.addresses.Swap(list); len(home) > 0 && old.index(home[0]) != 0 && !list.isHome(current) {
-		current = home[0] // it has not failed over from that node, so it need not wait for ReturnToPreferred
+		// The preferred node is new, so the client has not failed over from it and need not wait for ReturnToPreferred.
+		current = home[0]
 	}
 	c.current.Store(int64(max(list.index(current), 0)))
 	return nil

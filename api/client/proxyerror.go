@@ -69,7 +69,8 @@ var errProxyLogin = errors.New("the proxy refused the login (407 Proxy Authentic
 // proxyLoginPause is how long a refused password is not sent again, since each failure may count toward a lockout.
 const proxyLoginPause = 30 * time.Second
 
-// limitProxyLogins makes a transport fail with errProxyLogin, and without a login for each further address and call.
+// limitProxyLogins makes a transport return errProxyLogin when the proxy refuses its credentials. For the next
+// proxyLoginPause, every request that needs a proxy fails with the same error without contacting the proxy.
 func limitProxyLogins(t *http.Transport) {
 	var refused atomic.Pointer[time.Time]
 	t.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {

@@ -103,7 +103,8 @@ func Misconfigured(err error) bool {
 	})
 }
 
-// badAddress is Misconfigured, and includes wrong names and protocols, which no restart explains.
+// badAddress reports whether every address failed for a reason that a restarting node cannot explain: one of the
+// reasons of Misconfigured, a host name that does not exist, or a server that does not speak TLS.
 func badAddress(err error) bool {
 	return eachAddress(err, func(err error) bool {
 		dns, isDNS := errors.AsType[*net.DNSError](err)

@@ -65,7 +65,8 @@ type InstalledKeys struct {
 	Generation         uint64    `json:"generation"` // of the cluster; a recovery can reuse a serial
 	Serial             uint64    `json:"serial"`     // of gallery.ClusterKeys
 	CertificateExpires time.Time `json:"certificateExpires"`
-	// FirstGossipKey is a hash of the key in the node's identity, until a rotation replaces that.
+	// FirstGossipKey is a hash of the gossip key in the node's identity file. Nodes compare it to detect a damaged
+	// file. It is empty once a key rotation has replaced that key.
 	FirstGossipKey string `json:"firstGossipKey,omitempty"`
 }
 

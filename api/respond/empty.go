@@ -9,8 +9,9 @@ import (
 	"loggia/gallery"
 )
 
-// guardedFields returns the fields of a request body that have the tag `omitted`. Their default grants more than a value
-// would, and the tag says what. A request may omit such a field or send null, but "" probably comes from an unset variable.
+// guardedFields returns the fields of a request body that have the struct tag `omitted`. The tag marks a field whose default
+// grants more than an explicit value would, such as a token that never expires, and describes that default. A request may
+// omit such a field or send null. An empty string is refused, since it probably comes from an unset variable.
 func guardedFields(body any) (fields []reflect.StructField) {
 	t := reflect.TypeOf(body).Elem()
 	if t.Kind() != reflect.Struct {
@@ -46,8 +47,10 @@ func checkGuarded(r *http.Request, body []byte, fields []reflect.StructField) er
 	return nil
 }
 
-// fromGoClient reports whether the CLI or package client may have sent a request. Up to the release in the tag `sentEmpty`,
-// they send "" for a field that their user has omitted. This decides no access: any caller may omit the field.
+// fromGoClient reports whether the CLI or package client may have sent a request. Their older releases send "" for some
+// fields that the user has omitted, so checkGuarded must accept that from them. The struct tag `sentEmpty` marks such a
+// field, and names the last release that does so. Trusting the User-Agent is safe here, because any caller may omit the
+// field.
 func fromGoClient(r *http.Request) bool {
 	return strings.HasPrefix(r.UserAgent(), "loggia/") || strings.HasPrefix(r.UserAgent(), "Go-http-client/")
 }

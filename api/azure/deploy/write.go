@@ -42,8 +42,8 @@ func (g *graph) put(t *task) (err error) {
 	return err
 }
 
-// leave ends a task without a write, because its resource exists. It waits for one that is still being created, which a
-// run that was interrupted may have started.
+// leave ends a task without writing, because its resource exists and is marked onlyIfNotExists. If the resource is
+// still being created, perhaps by an interrupted run of this deployment, the task waits for the creation to end.
 func (g *graph) leave(t *task, existing Object) error {
 	t.operation.Change = NoChange
 	state := template.GetText(existing, "properties", "provisioningState")

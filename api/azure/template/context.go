@@ -145,8 +145,9 @@ func scopedID(s scope, a []any, layout string, defaults ...any) string {
 	return fmt.Sprintf(layout, defaults...) + "/providers/" + s.relativeID(args[typeAt], strings.Join(args[typeAt+1:], "/"), true)
 }
 
-// relativeID interleaves the segments of a type and a name. Templates compute ids from parameters that may be empty, and
-// then do not use them. As on Azure, each empty segment shortens such an id by one level.
+// relativeID interleaves the segments of a resource type and a name, as in NAMESPACE/galleries/G/images/I. With
+// allowEmpty, the name may have empty segments, because templates compute ids from empty parameters and then do not use
+// them. As on Azure, each empty segment shortens the id by one level.
 func (s scope) relativeID(resourceType, name string, allowEmpty bool) string {
 	types, names := strings.Split(strings.Trim(resourceType, "/"), "/"), strings.Split(name, "/")
 	if len(names) != len(types)-1 || !allowEmpty && slices.Contains(names, "") {
