@@ -167,7 +167,8 @@ func (j *joiner) resume(ctx context.Context, c config, pending *os.File, earlier
 	return j.request(ctx, c, secret)
 }
 
-// client returns a client that retries as a command does. That of an agent leaves retries to its caller.
+// client returns an API client that retries failed requests, as other CLI commands do. The client of a running agent
+// would not do here, because it leaves retries to its caller.
 func (j *joiner) client(c config, token string) (*client.Client, error) {
 	return client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + j.env.Version,
 		RetryTimeout: j.retryTimeout, Notifier: j.env.UI})

@@ -41,7 +41,8 @@ func Members(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// noteWaitingVoters names the nodes that have a voter's seat but no vote, if the caller may read the Raft configuration.
+// noteWaitingVoters prints a note for each node that is meant to be a voter, but is not one in the Raft configuration
+// yet. It prints nothing if the caller may not read that configuration.
 func noteWaitingVoters(ctx context.Context, ui *output.Printer, cl *client.Client, members []v1.Member) {
 	ctx, cancel := context.WithTimeout(ctx, disputeTimeout)
 	defer cancel()

@@ -39,8 +39,9 @@ func addAddressFlag(cmd *cobra.Command, otherwise string) {
 	cmd.Flags().StringSlice("agent-address", nil, "URLs at which the host reaches the cluster, in place of the nodes'"+otherwise)
 }
 
-// printConfig prints the configuration of the host that write returns, which stores the placement's own addresses, if any.
-// All that can fail comes before write, because the credential is shown once.
+// printConfig calls write, which creates or rotates a host's credential, and prints the agent's configuration for that
+// host. write must also store the addresses from --agent-address (placement.own), if there are any. Local input is
+// checked before write, because the credential is shown only once.
 func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func(placement) (v1.Host, error)) error {
 	var config agentConfig
 	p, err := newPlacement(cmd, env, cl)

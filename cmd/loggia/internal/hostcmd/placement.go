@@ -48,7 +48,9 @@ func newPlacement(cmd *cobra.Command, env *cli.Env, cl *client.Client) (p placem
 	return p, err
 }
 
-// create calls write with the region to record. Only the default is dropped if the cluster is too old to store it.
+// create calls write with the region to record for a host: that of --region, or by default that of the node at the
+// first address. If the cluster is too old to store a region, create calls write again without the default region. A
+// region from --region is never dropped, so the command then fails.
 func create[T any](p placement, write func(region string) (T, error)) (T, error) {
 	if p.region == "" && p.firstRegion != "" {
 		if out, err := write(p.firstRegion); !errors.Is(err, client.ErrOldNode) && !errors.Is(err, gallery.ErrNotAllowed) {
@@ -58,7 +60,9 @@ func create[T any](p placement, write func(region string) (T, error)) (T, error)
 	return write(p.region)
 }
 
-// addresses returns those for the file of a host. They never start with a node of another region, which would move it.
+// addresses returns the addresses for the configuration file of a host in a region. Those from --agent-address are used
+// as they are. Otherwise, if the first known address is a node of another region, the nodes of the host's region are
+// put before it, because an agent adopts the region of its first address.
 func (p placement) addresses(region string, nodes []v1.NodeAddress) []string {
 	if p.own != nil {
 		return p.own

@@ -14,8 +14,11 @@ type Server struct {
 	Most     int64 // what the process may reach with spare buffers; 0 allows none
 }
 
-// Limits returns the node's limit, and that of the runtime, which also covers what the node needs. The default grows with
-// the hosts up to 80% of the cgroup's limit, which also counts the program's code and the sockets.
+// Limits returns two memory limits. limit is the node's budget, and effective is the limit for the Go runtime, which is
+// raised to needs if the node needs more than its budget.
+//
+// Unless the operator has chosen the budget, it grows with the number of hosts, and neither result grows beyond 80% of
+// the cgroup's limit. The rest is for the program's code and the sockets, which the cgroup also counts.
 func (s Server) Limits(hosts int, needs int64) (limit, effective int64) {
 	if s.Explicit {
 		return s.Base, max(s.Base, needs)
@@ -25,8 +28,8 @@ func (s Server) Limits(hosts int, needs int64) (limit, effective int64) {
 	return limit, min(max(limit, needs), ceiling)
 }
 
-// Spare returns how many bytes of buffers transfers may use beyond the usual ones. Under a limit that the operator has
-// chosen, the hosts come first.
+// Spare returns how many bytes of buffers transfers may use beyond the usual ones. If the operator has chosen the
+// limit, the memory for the hosts is subtracted from it first.
 func (s Server) Spare(hosts int) int64 {
 	if s.Explicit {
 		return memsize.Spare(s.Most - int64(hosts)*perHost)

@@ -142,7 +142,8 @@ func (p *Printer) wrapHanging(text string, width int) []string {
 	return lines
 }
 
-// maxLeadingCell limits the columns before a wrapped one, so that one long name does not narrow that for all rows.
+// maxLeadingCell limits the width of the columns before a wrapped last column, so that one long name does not narrow
+// the last column in all rows.
 const maxLeadingCell = 24
 
 // wrapped returns the lines of a table whose last column wraps in place. A row with a cell that is too long for

@@ -74,8 +74,8 @@ func FailureLines(r v1.WaveRollout) (lines []string) {
 	return lines
 }
 
-// checkNotAborted fails if the rollout of a version was aborted, and the channel has not been set to it since. A region
-// that was staged before would otherwise pass for a release.
+// checkNotAborted fails if the rollout of a version was aborted, and the channel has not been set to that version since.
+// Without this check, a region that already had the version before the rollout could make the release look successful.
 func checkNotAborted(ctx context.Context, cl *client.Client, channel, version string) error {
 	galleryName, image, name := gallery.SplitFollow(channel)
 	if _, shared := gallery.ParseSharedName(galleryName); shared || version == "" || name == "latest" {

@@ -265,8 +265,9 @@ func rollBack(cmd *cobra.Command, ui *output.Printer, cl *client.Client, n []str
 	return ui.Print(channel, channelTable(channel))
 }
 
-// regionsToLeave returns the regions that serve a version or are moving to it, among the selected ones if there are any. It
-// fails if a rollback would undo a later release instead.
+// regionsToLeave returns the regions in which a channel must be rolled back to withdraw a version: those that serve the
+// version or are moving to it. If selected is not empty, only those regions are considered. It fails if one of the
+// regions has a later release, because a rollback would undo that release instead.
 func regionsToLeave(c v1.Channel, version string, selected []string) (regions []string, _ error) {
 	var candidates []v1.ChannelRegion
 	for _, name := range selected {

@@ -29,8 +29,9 @@ func (ch *Channel) rolloutRequest() v1.WaveRolloutRequest {
 	return r
 }
 
-// supersedes reports whether a new rollout can replace an active one in one step. A new key needs an abort first, since it
-// may not have signed the old version. A dry run tells whether the cluster can, because a tenant may not read its version.
+// supersedes reports whether a new rollout can replace the channel's active rollout in one request, without an abort.
+// It cannot if the required signing key changes, since the new key may not have signed the version of the active
+// rollout. A dry run shows whether the cluster supports the request, because a tenant may not read the cluster version.
 func (ch *Channel) supersedes(ctx context.Context, s *session, c *Change) bool {
 	if c.old.(*Channel).rollingOut() == "" || c.changes("requiredKey") {
 		return false

@@ -28,7 +28,8 @@ func (d LocalDisk) ReadCached(p []byte, off int64) bool {
 
 func (LocalDisk) Extent(_, limit int64) (int64, bool) { return limit, false }
 
-// watchedDisk tells a run of slow and failed reads, which are not the guest's fault.
+// watchedDisk counts the pending reads of a disk, and aborts the run of QEMU if a read fails. That keeps a slow or
+// failing disk from being blamed on the guest.
 type watchedDisk struct {
 	nbd.Export
 	vm *vm

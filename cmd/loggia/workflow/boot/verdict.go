@@ -41,7 +41,9 @@ func (e *evidence) usesConsole() bool {
 // onlySSH reports whether SSH is the only sign. An initramfs, or a boot that is stuck, can also run a server.
 func (e *evidence) onlySSH() bool { return e.boot.sign == "" && !e.boot.lastSSH.IsZero() }
 
-// finished reports whether the boot has finished. If final is set, there is no time to wait for a second sign.
+// finished reports whether the guest has finished booting. If the guest writes to its serial console, a response from
+// SSH alone counts only after a wait for a second sign, such as a login prompt. final means that the test's time is up,
+// and skips that wait.
 func (e *evidence) finished(final bool) bool {
 	b := &e.boot
 	if !e.onlySSH() {
@@ -81,7 +83,8 @@ func (e *evidence) decide(final bool) (passed bool, failure string) {
 		return true, ""
 	case e.onlySSH() && b.passphrase != "" && b.waitedForSecondSign(time.Now()):
 		return false, waiting
-	case final && e.onlySSH() && b.waitsFor() != "": // a job, unlike a prompt, can still end, so it gets all the time
+	// Unlike a passphrase prompt, a running job can still end by itself, so it fails the test only when the time is up.
+	case final && e.onlySSH() && b.waitsFor() != "":
 		return false, waiting
 	case final:
 		return false, timedOut

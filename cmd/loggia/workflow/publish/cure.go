@@ -19,7 +19,8 @@ const (
 	cureTimeout       = 2 * time.Minute
 	cureTimeoutPerGiB = time.Minute // of stored data
 	cureInterval      = 250 * time.Millisecond
-	// curePurpose keeps such an upload from being taken for the one that created the disk.
+	// curePurpose gives an upload for a repair its own upload id, so that it does not resume the upload that created
+	// the disk.
 	curePurpose = "\ncure"
 )
 
@@ -56,8 +57,9 @@ func LacksData(ctx context.Context, cl *client.Client, v v1.Version) (bool, erro
 	return slices.ContainsFunc(v.Disks, func(d v1.Disk) bool { return disks[d.LUN].lacksData() }), err
 }
 
-// cure uploads the damaged disks of an existing version again, and waits until a repair has taken what it needs. The
-// sources must be those of v. It changes nothing about the version, and discards the uploads in the end.
+// cure uploads the damaged disks of an existing version again, and waits until the cluster has repaired its replicas
+// from the uploaded data. r.Sources must have the same content as v. cure changes nothing about the version, and
+// discards the uploads after the repair.
 func (p Publisher) cure(ctx context.Context, v v1.Version, r Request) (v1.Version, error) {
 	disks, err := health(ctx, p.Client, v)
 	sources := slices.DeleteFunc(slices.Clone(r.Sources), func(s Source) bool { return !disks[s.LUN].lacksData() })
@@ -101,7 +103,8 @@ func (p Publisher) cure(ctx context.Context, v v1.Version, r Request) (v1.Versio
 	return p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
 }
 
-// explainRefusal returns nil if the cluster has refused a disk because that has healed meanwhile.
+// explainRefusal returns the error to show when the cluster has refused the upload of a disk for a repair. It returns
+// nil if the disk has been repaired in the meantime, so that the upload is not needed.
 func (p Publisher) explainRefusal(ctx context.Context, v v1.Version, s Source) error {
 	disks, err := health(ctx, p.Client, v)
 	if err != nil || disks[s.LUN].healed() {

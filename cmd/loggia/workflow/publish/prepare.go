@@ -120,7 +120,8 @@ func (p Publisher) ensureDefinition(ctx context.Context, d v1.Image, location st
 	return id, err
 }
 
-// completeDefinition is ensureDefinition after a lookup that has returned no id, and with missing not even the definition.
+// completeDefinition returns the ARM id of a definition whose lookup has returned no id. If missing is set, the lookup
+// did not find the definition at all, and completeDefinition first tries to create it. created reports whether it did.
 func (p Publisher) completeDefinition(ctx context.Context, d v1.Image, location string, missing bool) (id string, created bool, err error) {
 	cl := p.Client
 	if missing {

@@ -40,8 +40,8 @@ type upload struct {
 	reads   int    // how many concurrent reads a remote disk needs, if it knows
 }
 
-// resumeRequest returns the request that starts or resumes the upload, without the size. With restart, it gets a new
-// id. unsaved is that of uploadID.
+// resumeRequest returns the request that starts or resumes the upload, without the size. With restart, the upload gets
+// a new id. unsaved is set if the id could not be saved for a later attempt; the request is valid all the same.
 func (u upload) resumeRequest(restart bool) (r v1.UploadRequest, unsaved error) {
 	r = u.request
 	r.ID, unsaved = uploadID(u.source, r.Target+r.EncryptionSet+u.purpose, u.fresh || restart)

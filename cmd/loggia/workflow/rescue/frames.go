@@ -45,7 +45,8 @@ func (s storedFrames) Fetch(ctx context.Context, want []pull.Want, fn func(store
 	return s.chunks.readFrames(ctx, ids, func(_ *repo, stored []byte, refs []chunk.Ref) error { return fn(stored, refs) })
 }
 
-// prefetch caches those of the chunks that are intact where readFrames looks. read finds the others, or the reason why not.
+// prefetch reads chunks in bulk with readFrames, and caches the intact ones. It ignores failures, because a later call
+// of read searches all stores for each remaining chunk and reports the error.
 func (c *chunks) prefetch(ctx context.Context, refs []chunk.Ref) {
 	var ids []chunk.ID
 	for _, ref := range refs {

@@ -254,8 +254,8 @@ func (inv *Inventory) addNewest(ctx context.Context, copies []stored) error {
 	return nil
 }
 
-// add adds an entry, unless a newer one has its name. newest is the subject's newest copy, and fault is set if that
-// differs from e and is unreadable.
+// add adds the entry e, which was read from the object from, unless a newer entry has the same name. newest is the newest
+// copy of that entry in any store. fault is set if that copy is unreadable, so that e is an older one with other content.
 func (inv *Inventory) add(e catalog.Entry, from, newest stored, fault error) {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
@@ -309,13 +309,15 @@ func nameKey(ref gallery.VersionRef) gallery.VersionRef {
 	return ref.Fold()
 }
 
-// droppedBy finds the trace of a deletion that the stores with the entry have missed: another store held the version, and
-// its catalog is newer than theirs, complete, and lacks the version.
+// droppedBy returns a reason to believe that a version was deleted although some stores still have its entry, or "".
+// The evidence is another store that once held the version, and whose catalog is complete, lacks the version, and is
+// newer than the catalogs that list it.
 func (inv *Inventory) droppedBy(v *catalog.Version, newest catalog.Key) string {
 	lastSeen := newest.Position
 	for _, c := range inv.Catalogs {
 		k, has := c.newest[newest.Subject]
-		// A catalog keeps the entries that a recovery has made unknown, so its head vouches only for its own generation.
+		// A recovered cluster leaves the entries of versions that it does not know in the catalog. So a catalog's
+		// position shows that the version still existed only if the entry has the catalog's own generation.
 		if has && k.Generation == c.Generation && c.Compare(lastSeen) > 0 {
 			lastSeen = c.Position
 		}
