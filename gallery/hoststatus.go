@@ -58,7 +58,8 @@ type HostAgent struct {
 	Retry     uint64 `cbor:"13,keyasint,omitempty" since:"13"` // the last Host.Retry that it has acted on
 	// Patterns are the names GALLERY/*/CHANNEL that it follows, separated by spaces.
 	Patterns string `cbor:"14,keyasint,omitempty" since:"13"`
-	// ServedFrom is the region of the node that it uses, unless that is its own. The leader stores it only if it lasts.
+	// ServedFrom is the region of the node that the agent uses, if that is not the host's own region. The leader stores
+	// it only once this has lasted for some time, so a short failover does not show.
 	ServedFrom RegionName `cbor:"15,keyasint,omitempty" since:"14"`
 }
 

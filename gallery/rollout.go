@@ -117,7 +117,8 @@ type Rollout struct {
 	CreatedBy string    `cbor:"16,keyasint,omitempty"`
 	Updated   time.Time `cbor:"17,keyasint,omitzero"`
 
-	// Busy is the part of BusyFor before BusySince, which is zero while the wave's clock is stopped.
+	// Busy and BusySince are the clock of the current wave, which BusyFor reads. Busy is the time counted so far.
+	// BusySince is when the clock was last started, or zero while it is stopped.
 	Busy      time.Duration `cbor:"18,keyasint,omitempty" since:"14"`
 	BusySince time.Time     `cbor:"19,keyasint,omitzero" since:"14"`
 	InNoWave  int           `cbor:"20,keyasint,omitempty" since:"14"` // hosts of the channel at the end, with the pinned ones

@@ -71,7 +71,8 @@ func (a *appliedFile) noteAppended(p Position) error {
 	return a.write(appendedOffset, p)
 }
 
-// covers reports whether the file was kept current until the entry was appended.
+// covers reports whether the file has recorded the append of the given log entry, or of a later one. If it has not, the
+// file may be outdated.
 func (a *appliedFile) covers(last Position) (bool, error) {
 	appended, ok, err := a.read(appendedOffset)
 	return ok && last.Index <= appended.Index && last.Term <= appended.Term, err

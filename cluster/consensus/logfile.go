@@ -99,8 +99,8 @@ func readEntry(db raft.LogStore, index uint64) (*raft.Log, error) {
 	return &entry, nil
 }
 
-// read returns an entry from the file, or else from memory. It also returns what is wrong with the file's copy.
-// Outside the log, both are nil.
+// read returns a log entry. If the copy in the file is unreadable, damage says why, and entry is the copy in memory, or
+// nil if there is none. For an index outside the log, both results are nil.
 func (f *logFile) read(index uint64) (entry *raft.Log, damage error) {
 	f.mu.RLock()
 	defer f.mu.RUnlock()
@@ -211,7 +211,8 @@ func (f *logFile) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(value), nil
 }
 
-// change repeats a transaction in a new file if it meets a damaged page. An I/O error is never retried (C1).
+// change runs a write transaction. If the transaction meets a damaged page, change rewrites the file and runs the
+// transaction once more. An I/O error is never retried (C1).
 func (f *logFile) change(transaction func() error) error {
 	err := guarded(transaction)
 	if errors.Is(err, errPage) && f.rewriteLocked(0) == nil {
@@ -221,7 +222,8 @@ func (f *logFile) change(transaction func() error) error {
 	return err
 }
 
-// scrub reads the file, newest entry first. lost is the newest entry that is not in memory either, or 0.
+// scrub verifies the votes and the entries in the file, newest entry first. lost is the index of the newest damaged
+// entry that has no copy in memory, or 0 if there is none.
 func (f *logFile) scrub() (lost uint64, damage error) {
 	f.writing.Lock()
 	_, damage = os.Stat(f.path)

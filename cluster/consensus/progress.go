@@ -29,7 +29,8 @@ const (
 
 var errYielding = errors.New("this node gives up its leadership, because it cannot commit")
 
-// Progress says whether entries move. Heartbeats do not, because a link can pass them and stall on anything larger.
+// Progress says whether log entries are being replicated. Heartbeats cannot show that, because a faulty network link
+// can deliver them and stall on anything larger.
 type Progress struct {
 	Received time.Time     // when the log last grew or snapshot data arrived, or else when the node started
 	Stalled  time.Duration // how long this leader has come no closer to committing its pending entries
@@ -63,7 +64,8 @@ func (p *progress) update(change func(*progress)) Progress {
 	return p.Progress
 }
 
-// refusal fails while the node sits out an election. It then sends no heartbeats and requests no votes, but it votes.
+// refusal returns errYielding while a leader that has yielded waits for the other voters to elect a successor. During
+// that time the transport sends no heartbeats and requests no votes, but the node still votes for others.
 func (p *progress) refusal() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -73,8 +75,9 @@ func (p *progress) refusal() error {
 	return nil
 }
 
-// watchProgress makes a leader yield that cannot commit. A leadership transfer would need the stalled link, so the node
-// lets its lease lapse instead. It counts intervals and not time, because a paused process has not tried to commit.
+// watchProgress makes a leader that cannot commit give up its leadership. A leadership transfer would need the stalled
+// link, so the node stops sending heartbeats and lets its lease expire. The stall is measured in checks and not by the
+// clock, because a process that was paused has not tried to commit during the pause.
 func (n *Node) watchProgress() {
 	var before Stats
 	for yields := 0; backoff.Sleep(n.ctx, progressInterval) == nil; {
@@ -112,7 +115,8 @@ func (n *Node) watchProgress() {
 	}
 }
 
-// othersHaveQuorum reports whether the voters that respond could elect a leader without this one, whose log is longer.
+// othersHaveQuorum reports whether the other voters that respond form a quorum without this node. They cannot count on
+// its vote, because its log is longer than theirs.
 func (n *Node) othersHaveQuorum() bool {
 	responding, silent, _ := n.transferCandidates() // none after an error
 	return 2*len(responding) > len(responding)+len(silent)+1

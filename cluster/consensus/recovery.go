@@ -158,7 +158,8 @@ func (r *Recovery) replay() error {
 	if r.end.Index == 0 {
 		return fmt.Errorf("%w: %s is empty, or its first entry is damaged", ErrState, r.o.Dir)
 	}
-	voted, _ := r.stores.GetUint64([]byte("CurrentTerm")) // the next term is far above a lost one, too
+	// An unreadable term does no harm: after derives the next term from the clock, far above any earlier term.
+	voted, _ := r.stores.GetUint64([]byte("CurrentTerm"))
 	r.next = after(Position{r.end.Index, max(r.end.Term, voted)}, time.Now())
 	return nil
 }

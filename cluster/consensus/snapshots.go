@@ -137,7 +137,8 @@ func (s *snapshotFiles) open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 
 func metaSum(text []byte) []byte { return fmt.Appendf(nil, "%x\n", sha256.Sum256(text)) }
 
-// parseSnapshotMeta compares the values that a snapshot holds twice. That protects those without a checksum file.
+// parseSnapshotMeta decodes a snapshot's meta.json. Some values are stored twice: the position is also in the directory's
+// name, and the voters are also in Peers. Comparing them detects damage even in a snapshot without a checksum file.
 func parseSnapshotMeta(id string, text []byte) (*raft.SnapshotMeta, error) {
 	var meta struct {
 		raft.SnapshotMeta
@@ -167,8 +168,9 @@ func parseSnapshotMeta(id string, text []byte) (*raft.SnapshotMeta, error) {
 	return &meta.SnapshotMeta, nil
 }
 
-// verify reads a snapshot, and checks that its content has every command that this node has applied up to the index
-// that it claims. A leader of an earlier release may have sent it with a wrong one.
+// verify reads a snapshot, and checks its content against the index in its metadata. The content must not be newer than
+// that index, and must include every command up to that index that this node has applied. A leader of an earlier
+// release may have sent the snapshot with a wrong index.
 func (s *snapshotFiles) verify(id string) (*raft.SnapshotMeta, error) {
 	meta, content, err := s.open(id)
 	if err != nil {

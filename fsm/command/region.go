@@ -61,9 +61,9 @@ func (c *RegionPut) Check() error { return c.Region.Validate() }
 
 func (c *RegionRemove) Check() error { return checkRegion("region", c.Region) }
 
-// RegionReadBack requests a read-back of each disk that has a replica in a region, before the region is removed. It has
-// no effect if they were already requested. It fails like RegionRemove, except that a region without nodes may have kept
-// copies.
+// RegionReadBack prepares the removal of a region. For each disk that has a replica in the region, it requests that a
+// remaining replica is read in full and verified. It has no effect if that was already requested. It fails like
+// RegionRemove, except that a region without nodes may still hold the data of removed replicas (kept copies).
 type RegionReadBack struct {
 	Region gallery.RegionName `cbor:"1,keyasint"`
 }

@@ -235,8 +235,9 @@ func (c *ReplicaDamaged) Check() error {
 type ReplicaRepaired struct {
 	Replica gallery.ReplicaKey `cbor:"1,keyasint"`
 	Claim   uint64             `cbor:"2,keyasint"`
-	// Twin, if set, is an intact disk with the same content in that repository. The replica lacks only its frame table, so
-	// its disk gets the twin's. The command then has no effect if another replica is healthy, since that has the old table.
+	// Twin, if set, is another disk that has the same content and is intact in that repository. It is set when only the
+	// replica's frame table is damaged, and the replica's disk then takes over the frame table of Twin. The command has
+	// no effect in that case if the disk has another healthy replica, because that replica uses the old table.
 	Twin gallery.DiskID `cbor:"3,keyasint,omitempty"`
 }
 

@@ -238,8 +238,8 @@ func checkSegments(add []gallery.Segment, remove []digest.Digest) error {
 // index until a scrub has rebuilt it. Error: ErrNotFound.
 type RepositoryDoubt struct {
 	Repository gallery.RepositoryKey `cbor:"1,keyasint"`
-	// Packs, if set, limits the doubt to these corrupt or missing objects. It queues a repair, as ReplicaDamaged does.
-	// It is a pointer so that the command stays comparable.
+	// Packs, if set, reports only these objects as corrupt or missing, instead of the whole index. The command then
+	// queues a repair, as ReplicaDamaged does. Packs is a pointer so that the command stays comparable.
 	Packs *[]digest.Digest `cbor:"2,keyasint,omitempty" since:"14"`
 }
 

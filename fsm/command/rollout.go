@@ -78,7 +78,8 @@ type RolloutPromote struct {
 	Of   RolloutTarget `cbor:"1,keyasint"`
 	ID   uint64        `cbor:"2,keyasint"` // of the rollout
 	Wave int           `cbor:"3,keyasint"` // from 1
-	// Obstacle says why the wave's hosts do not allow it. Apply does the refusing, since the request may be a repeat.
+	// Obstacle, if set, says why the state of the wave's hosts does not allow the promotion, and makes the command fail. The
+	// proposer does not refuse the request itself, because it may be the retry of a promotion that has succeeded.
 	Obstacle string `cbor:"4,keyasint,omitempty"`
 	All      bool   `cbor:"5,keyasint,omitempty"` // skip to the last wave, which then has no soak
 }

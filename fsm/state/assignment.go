@@ -44,8 +44,11 @@ func Assign(v *View, host *gallery.Host, f Followed, recent []gallery.HostImage)
 	return a
 }
 
-// stoppedOffer decides whether a member keeps the version of a rollout that has stopped. A pause on request leaves it to
-// those that have begun. Otherwise they must have switched or failed, or be able to hold it without switching.
+// stoppedOffer decides whether a host in a stopped rollout is still offered the rollout's version.
+//
+// It is if the version is already current on the host. A host that has begun the update keeps the offer if a user has paused
+// the rollout, or if its update has failed. Any other host that has begun gets the offer as held, if its agent supports that
+// and its current version is not revoked: it may then download and check the version, but not switch to it.
 func stoppedOffer(v *View, r *gallery.Rollout, host *gallery.Host, recent []gallery.HostImage) (offered, held bool) {
 	images, version := recent, r.Version.String()
 	if recent == nil {

@@ -28,7 +28,9 @@ func diskToReadBack(d *gallery.Disk) []byte {
 	return key(d.ID)
 }
 
-// CustodyQueries reads what decides whether stored data may be deleted.
+// CustodyQueries has the queries that decide whether stored data may be deleted. Most concern kept copies. A kept copy
+// is the data of a removed replica, which stays in its store until a remaining replica has been read in full and
+// verified. That read is called a read-back.
 type CustodyQueries struct{ view *View }
 
 // Custody returns the queries about kept copies and the leases of repositories.

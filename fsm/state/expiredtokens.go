@@ -43,7 +43,8 @@ func ExpiredTokens(v *View, now time.Time, limit int) (out TokenRows) {
 	return out
 }
 
-// creatorTokens returns the access tokens with whose rights something still acts.
+// creatorTokens returns the access tokens that have created a mirror, or a download URL or join token that has not
+// expired. Those still act with the rights of the token.
 func creatorTokens(v *View, now time.Time) map[gallery.TokenID]bool {
 	ids := map[gallery.TokenID]bool{}
 	for _, m := range v.Mirrors("") {

@@ -73,7 +73,8 @@ func regionReadBack(e *apply.Entry, c *command.RegionReadBack) (*apply.None, err
 	if old == nil {
 		return nil, apply.NotFound("region", c.Region)
 	}
-	allowKept := len(e.Nodes(c.Region)) == 0 // otherwise they come first, because a repair from them needs the nodes
+	// While the region has nodes, its kept copies block the removal: a repair from those copies needs the nodes.
+	allowKept := len(e.Nodes(c.Region)) == 0
 	if err := checkRegionUnused(e.View, c.Region, allowKept); err != nil || old.Leaving {
 		return nil, err
 	}
@@ -84,8 +85,9 @@ func regionReadBack(e *apply.Entry, c *command.RegionReadBack) (*apply.None, err
 	return nil, nil
 }
 
-// repositoryFound also gives the region the data key, without which it cannot serve the copies. It had that key when it
-// received them.
+// repositoryFound records the copies of disks that a reindex has found in a repository after a recovery. It also gives
+// the store's region the data key of their domain, without which the region cannot serve them. That grants nothing new,
+// because the region had the key when it received the copies.
 func repositoryFound(e *apply.Entry, c *command.RepositoryFound) (*apply.None, error) {
 	added, err := replicas.KeepFoundCopies(e.Tx, c)
 	if added {

@@ -100,8 +100,9 @@ func fillWave(e *apply.Entry, r *gallery.Rollout, hosts []state.RolloutHost) boo
 	return true
 }
 
-// retryEarlierFailure keeps an error from before a member's wave from counting: until its agent has acknowledged the retry,
-// the host is updating. The error of an attempt at the version may still be on its way.
+// retryEarlierFailure asks a host that joins a wave to retry, so that an error from before the wave does not count
+// against the rollout. The host counts as updating until its agent has acknowledged the retry. A host that is already
+// trying to get the version is asked too, because the error of that attempt may not have been reported yet.
 func retryEarlierFailure(e *apply.Entry, r *gallery.Rollout, h state.RolloutHost) {
 	if e.Knows(feature.RolloutEvidence) && slices.ContainsFunc(h.Status.Images, func(i gallery.HostImage) bool {
 		return (i.Error != "" || i.Target == r.Version.String()) && strings.EqualFold(i.Follow, r.String())
@@ -268,12 +269,13 @@ func stopRollout(tx *state.Tx, r gallery.Rollout, to gallery.RolloutState, cause
 	putRollout(tx, &r)
 }
 
-// withAbort returns Aborted with the rollout's own version.
+// withAbort returns the value of r.Aborted after r itself is aborted: r's version, followed by the latest earlier ones.
 func withAbort(r *gallery.Rollout) []gallery.Version {
 	return append([]gallery.Version{r.Version}, r.Aborted[:min(len(r.Aborted), gallery.MaxChannelDepth-1)]...)
 }
 
-// recordOutcome stores what a rollout that is stopping has shown about its version, and whom it has left out.
+// recordOutcome updates the RolloutOutcome of a version when its rollout stops or completes. If the rollout has ended
+// for good, it also sets r.InNoWave to the number of the channel's hosts that were in no wave.
 func recordOutcome(tx *state.Tx, r *gallery.Rollout) {
 	rollouts := state.Rollouts(tx.View)
 	outcome := rollouts.Outcome(gallery.VersionRef{ImageRef: r.Image, Version: r.Version})

@@ -38,7 +38,8 @@ func RequestReadBacks(tx *state.Tx, region gallery.RegionName) {
 	}
 }
 
-// keepCopy makes the data that a repository has of a disk a kept copy, unless the state knows of it already.
+// keepCopy records a repository's data of a disk as a kept copy, which garbage collection leaves in place (see
+// gallery.Tombstone.Kept). It does nothing if the state already has a replica or a kept copy of the disk there.
 func keepCopy(tx *state.Tx, k gallery.RepositoryKey, d *gallery.Disk, table digest.Digest) (added bool) {
 	if state.Custody(tx.View).Holds(k, d.ID) {
 		return false
@@ -48,8 +49,9 @@ func keepCopy(tx *state.Tx, k gallery.RepositoryKey, d *gallery.Disk, table dige
 	return true
 }
 
-// keepForTwin passes the copies of a disk that is being deleted to another disk with the same content. They may be the
-// only intact ones. One twin is enough, because a repair of the others can read from it.
+// keepForTwin passes the kept copies of a disk that is being deleted to a twin, which is another disk with the same
+// content. Those copies may be the only intact data of that content. One twin is enough, because a repair of any other
+// twin can read from it.
 func keepForTwin(tx *state.Tx, deleted *gallery.Disk) {
 	var heir *gallery.Disk
 	for twin := range state.Custody(tx.View).WithContent(deleted.Domain, deleted.Root) {
