@@ -42,7 +42,9 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 		_ = backoff.Sleep(ctx, d)
 		return ctx.Err() == nil
 	}
-	for n.raft.raft.IsCopy() || wait(hashCheckInterval) { // a copy should soon count again
+	// A node whose state was copied from a leader checks without a pause, since its hash does not count until it is
+	// confirmed.
+	for n.raft.raft.IsCopy() || wait(hashCheckInterval) {
 		view := n.machine.View()
 		index := view.Index()
 		hash := view.Hash()
@@ -157,8 +159,9 @@ const (
 	hashOutvoted
 )
 
-// verdict never outvotes a hash that has or could get a majority. If no hash has one, the leader's prevails.
-// A copy is no independent witness, so it counts like a voter that did not respond.
+// verdict judges this node's state hash by the hashes of the voters. A hash is never outvoted while it has a majority,
+// or could get one from the voters that did not respond. If no hash has a majority, the leader's prevails. A voter
+// whose state was copied from a leader is no independent evidence, so it counts like one that did not respond.
 func (p hashPoll) verdict(own digest.Digest) hashVerdict {
 	quorum, missing := p.voters/2+1, p.voters
 	votes := map[digest.Digest]int{}

@@ -90,7 +90,8 @@ func (l *contactLog) pending() (contacts []Contact) {
 			if !e.delivered {
 				contacts = append(contacts, e.Contact)
 			}
-			return e.delivered && now-e.Last > offlineTimeout && now-e.Last > timeoutOf(e.Report.Agent) // spares most reports a read
+			// The comparison with offlineTimeout comes first, so that the report of a recent contact need not be read.
+			return e.delivered && now-e.Last > offlineTimeout && now-e.Last > timeoutOf(e.Report.Agent)
 		})
 		if len(kept) == 0 {
 			delete(l.hosts, host)

@@ -52,7 +52,8 @@ func (f *Fleet) awaitElection() {
 	}
 }
 
-// leader is Raft.Leader, and notes the end of an outage. In a quiet fleet, the sender's calls do that.
+// leader returns the result of Raft.Leader, and clears f.leaderless once there is a leader again. The sender calls it
+// too, so the flag is cleared even if no agent sends a request.
 func (f *Fleet) leader() (gallery.NodeID, bool) {
 	id, known := f.o.Raft.Leader()
 	if known {

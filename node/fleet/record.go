@@ -188,7 +188,8 @@ func (s *spans) add(name string, c Contact, now time.Duration) {
 // restarted agent or a replaced machine.
 func (s spans) interleave(now time.Duration) bool { return len(s.rivals(now)) > 0 }
 
-// rivals returns the last report of each span that interleaves with another.
+// rivals returns the last report of each live span that overlaps another in time. Such an overlap means that several
+// agents use the host's credential at once.
 func (s spans) rivals(now time.Duration) (reports []*command.HostReport) {
 	for _, a := range s {
 		for _, b := range s {

@@ -131,7 +131,9 @@ var syncRoute = &http.Request{Method: http.MethodPost, URL: &url.URL{Path: "/v1/
 
 func (p *poll) begin(ctx context.Context) error {
 	wait := time.Duration(min(max(p.request.WaitSeconds, 0), maxWaitSeconds)) * time.Second
-	if p.fleet.o.Raft.Stalled() != nil { // the agent may know this node under several addresses, and leaves one with each response
+	// A stalled node responds soon, so that the agent moves on to another node. The agent may know this node under
+	// several addresses, and moves past only one of them with each response.
+	if p.fleet.o.Raft.Stalled() != nil {
 		wait = min(wait, stalledWait)
 	}
 	p.waiting, p.end = context.WithTimeout(ctx, shorten(wait, p.fleet.contacts.now()))

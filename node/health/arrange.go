@@ -8,7 +8,8 @@ import (
 	v1 "loggia/api/v1"
 )
 
-// The entries that one kind has under one cause, including the summary. Tenants decide how many problems they have.
+// These limit how many problems of one kind are listed under one cause, including the entry that summarizes the rest.
+// The limit for each subscription keeps one tenant, who can cause any number of problems, from filling the list.
 const (
 	maxPerSubscription = 5
 	maxPerKind         = 50

@@ -16,7 +16,8 @@ const (
 	maxLogged = 10
 )
 
-// history gives the problems of some sources their start, and logs when they begin and end.
+// history tracks the problems of some sources from one check to the next. It sets the time at which each problem began,
+// and logs when problems begin and end.
 type history struct {
 	sources []Source
 	log     *slog.Logger

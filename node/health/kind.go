@@ -71,7 +71,8 @@ func register(k Kind) *Kind {
 // Kinds returns all kinds, each after its causes. The caller must not change them.
 func Kinds() []*Kind { return slices.Clone(registry) }
 
-// kindOf returns the kind of a problem. That of a newer release has no causes, effects or summary.
+// kindOf returns the kind of a problem. For a code that this release does not know, such as one from a newer node, it
+// returns a kind without causes, effects or summary.
 func kindOf(p v1.Problem) *Kind {
 	for _, k := range registry {
 		if k.Code == p.Code {

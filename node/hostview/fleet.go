@@ -86,7 +86,8 @@ func (f *Fleet) summarize(host *gallery.Host, include func(*gallery.Host, *galle
 	if s.status != nil {
 		excluded := func(e evaluation) bool { return include != nil && !include(host, e.report) }
 		s.images = slices.DeleteFunc(f.evaluate(host, s.status), excluded)
-		if include != nil { // otherwise the row of the pattern stands for them
+		// Without a filter, the entry of a failed pattern already represents the names that it matches.
+		if include != nil {
 			s.images = append(s.images, f.refusedMatches(s, include)...)
 		}
 	}

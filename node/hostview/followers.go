@@ -85,7 +85,8 @@ func (f *Fleet) willFollow(s summary, n *name) bool {
 		func(pattern string) bool { return strings.EqualFold(pattern, n.gallery+"/*/"+n.selector) })
 }
 
-// refusedMatches returns a failure for each released name that a failed pattern matches and the host does not report.
+// refusedMatches expands the patterns (GALLERY/*/CHANNEL) for which a host reports an error. It returns a failed evaluation
+// for each image that such a pattern matches, if the image has a released version and the host does not report on it.
 func (f *Fleet) refusedMatches(s summary, include func(*gallery.Host, *gallery.HostImage) bool) (refused []evaluation) {
 	for _, pattern := range s.status.Images {
 		if pattern.Error == "" {

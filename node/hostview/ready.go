@@ -101,7 +101,8 @@ func (e evaluation) awaitedRollout() string {
 	return r.Version.String()
 }
 
-// isContent tells the release from a deleted version of the same number. Agents up to 0.5.0 report no content.
+// isContent reports whether the content digest that a host reports is that of the released version, and not that of a
+// deleted version with the same number. Agents up to 0.5.0 report no digest, which counts as a match.
 func (r release) isContent(reported string) bool { return reported == "" || reported == r.content }
 
 // overloaded reports whether an error is a node's request to come back later. Agents of 0.4.0 report that as their failure.

@@ -125,7 +125,8 @@ func (p Progress) empty() bool { return p.Ready+p.Updating+p.Failed == 0 }
 // Proven reports whether a member runs the version and has not failed.
 func (p Progress) Proven() bool { return p.switched > 0 }
 
-// Disproven reports whether the failures are too many for any limit: all members fail, or in the first wave all with a check.
+// Disproven reports whether the rollout must stop, however many failures its plan allows. That is the case if all its
+// hosts fail. In the first wave, it is also the case if some hosts run a check and all of those fail.
 func (p Progress) Disproven() bool {
 	return p.Failed > 0 && p.Ready+p.Updating == 0 || len(p.waves) == 1 && p.checking > 0 && p.failedChecking == p.checking
 }

@@ -71,8 +71,9 @@ func (d Dir) checkCertificate(id Identity) error {
 	return nil
 }
 
-// Check compares an identity with the cluster in the state, which may be nil. The oldest CA decides on the secret,
-// because a damaged leader of an earlier release may have sealed a newer one.
+// Check verifies that an identity belongs to the cluster c, and that its secret opens the cluster's CA key. It does
+// nothing if c is nil. It tests the oldest CA, because a leader of an earlier release may have sealed a newer one with
+// a damaged secret.
 func (d Dir) Check(id Identity, c *gallery.Cluster) error {
 	if c == nil {
 		return nil

@@ -29,7 +29,8 @@ func (k Keyring) newerThan(other Keyring) bool {
 	return cmp.Or(cmp.Compare(k.Generation, other.Generation), cmp.Compare(k.Serial, other.Serial)) > 0
 }
 
-// corrects reports whether other is a damaged copy of k: either its keys or its position differ, but not both.
+// corrects reports whether other is a damaged copy of k. The keys change only together with Generation or Serial, so a
+// copy is damaged if it differs in the keys or in those numbers, but not in both.
 func (k Keyring) corrects(other Keyring) bool {
 	same := func(a, b gallery.KeySet) bool {
 		return (a.Next == nil) == (b.Next == nil) && slices.EqualFunc(a.All(), b.All(), func(a, b *gallery.SealedKey) bool {

@@ -89,7 +89,8 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 	}
 	old := view.Cluster().CurrentKeys()
 	keys := old
-	keys.CA, keys.Gossip = r.Identity.usable(old.CA), r.Identity.usable(old.Gossip) // every step drops the others
+	// Every step of a rotation drops the keys that the cluster secret does not open.
+	keys.CA, keys.Gossip = r.Identity.usable(old.CA), r.Identity.usable(old.Gossip)
 	switch request.Key {
 	case v1.RotateCA:
 		keys.CA, err = advance(keys.CA, request.Step, r.prepareCA)

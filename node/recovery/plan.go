@@ -99,8 +99,9 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 	return p, nil
 }
 
-// withoutLateVoters removes from lost the voters that joined after a damaged entry. Each must be named there: the
-// recovered state does not know them, and they could go on as a second cluster.
+// withoutLateVoters checks the voters that joined after the last readable log entry. The recovered state does not know
+// them, and they could continue as a second cluster, so the operator must have listed each of them in lost. It returns
+// lost without these voters.
 func withoutLateVoters(v *state.View, servers []consensus.Server, lost []string) ([]string, error) {
 	for _, s := range servers {
 		if id := gallery.NodeID(s.ID); !s.Voter || v.Node(id) != nil || slices.Contains(v.Cluster().Removed, id) {

@@ -36,7 +36,8 @@ func (s StateProblems) Problems() (out []v1.Problem) {
 	return slices.Concat(out, Problems(v, now), retentionProblems(v, now, members))
 }
 
-// storeProblems names an unreachable node only if the region has no other. Another would have served a sound store.
+// storeProblems returns the problems of a store. If the store's region has no live node, each problem names an unreachable
+// node of the region as its likely cause. Otherwise no node is blamed, since a live one would have served a working store.
 func storeProblems(store v1.StoreStatus, members []v1.Member) []v1.Problem {
 	problems := health.StoreProblems(store)
 	couldServe := func(m v1.Member) bool { return m.Region == store.Region && m.Alive == "alive" }
@@ -205,7 +206,8 @@ func maintenanceProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	return out
 }
 
-// gcStopped excuses a run that gave way to new replicas, until deleted data has waited for a day.
+// gcStopped reports whether a repository's last garbage collection stopped early in a way that needs an operator. A run
+// that stopped to make way for new replicas counts only once deleted data has waited for more than a day.
 func gcStopped(v *state.View, r *gallery.Repository, now time.Time) bool {
 	overdue := func(t *gallery.Tombstone) bool { return !t.Kept && now.Sub(t.Time) > 24*time.Hour }
 	return r.Last != nil && r.Last.State == gallery.CollectionStopped &&

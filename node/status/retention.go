@@ -36,8 +36,8 @@ func newRetentionCheck(v *state.View, now time.Time, members []v1.Member) retent
 	return c
 }
 
-// blocked says why a definition keeps more than its policy allows, or returns "", and which regions it waits for. held
-// includes a hold on expiry.
+// blocked says why a definition keeps more versions than its retention policy allows, or returns "". It also returns
+// the regions for which retention waits. If held is set, a hold on expiry counts as a reason too.
 func (c retentionCheck) blocked(image *gallery.Image, held bool) (why string, regions []gallery.RegionName) {
 	if image.Retention == (gallery.RetentionPolicy{}) {
 		return "", nil

@@ -38,7 +38,8 @@ func (s *Scheduler) newestFailed(ctx context.Context) bool {
 	return s.verify(ctx, s.verified.Key) != nil
 }
 
-// verify reads a backup, unless it has recently and the file looks unchanged.
+// verify reads a backup and checks its content. It skips the read if this backup was verified recently, and its size
+// and modification time are unchanged.
 func (s *Scheduler) verify(ctx context.Context, name string) error {
 	last := s.verified
 	s.verified, s.lookedUp = verified{}, time.Now()

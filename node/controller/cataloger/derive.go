@@ -132,7 +132,7 @@ func (d *deriver) salt(domain gallery.Domain) string {
 	return string(set.Fingerprint[:])
 }
 
-// add adds an entry unless an earlier version has.
+// add adds the entry of a subject, unless it was already added for another version that shares the subject.
 func (d *deriver) add(subject catalog.Subject, from source) {
 	if _, added := d.entries[subject]; !added {
 		d.put(subject, from, from.entry(d.view))

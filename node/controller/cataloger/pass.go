@@ -86,10 +86,11 @@ func (p *pass) checkOwner(ctx context.Context) error {
 		Generation: cluster.Generation, Region: string(p.view.Store(p.storeID).Region), Store: string(p.storeID)})
 }
 
-// obsolete returns the entries of what the store no longer holds.
+// obsolete returns the listed entries that describe something that the store no longer holds.
 //
-// A version that was published after the backup of a restored cluster is unknown to it, but its data stays until garbage
-// collection. So do its entry and the other entries of its generation, which loggia rescue needs to import it.
+// A restored cluster does not know the versions that were published after its backup, but their data stays until
+// garbage collection. While the catalog has such a version, all entries from before the restore stay too, because
+// loggia rescue needs them to import the version.
 func (p *pass) obsolete(listed []catalog.Key) (obsolete []catalog.Key) {
 	generation := p.view.Cluster().Generation
 	unwanted := slices.DeleteFunc(slices.Clone(listed), func(k catalog.Key) bool {

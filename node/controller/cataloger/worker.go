@@ -21,7 +21,8 @@ const (
 	minPause  = time.Second
 	maxPause  = 20 * time.Second
 	scanShare = 100
-	// standbyDelay is how long the other nodes of a store leave a change to its first node.
+	// standbyDelay is how long a node waits before it updates a catalog, unless it is the store's first node (see
+	// isFirst). The first node has usually done the work by then.
 	standbyDelay = 15 * time.Second
 	// An idle node reads one entry per auditInterval, and lists the catalog once per listInterval.
 	auditInterval = 20 * time.Second
@@ -166,7 +167,8 @@ func (w *worker) fail(ctx context.Context, err error) time.Duration {
 	w.forgetListing()
 	w.failures++
 	if errors.Is(err, errAhead) {
-		// Usually another node has just applied an entry that this one is about to. Without a leader, it may take long.
+		// Usually another node has just applied a Raft entry that this node is about to apply, and the read barrier
+		// waits for it. Without a leader this node cannot catch up, so the catalog is not reported as behind.
 		if _, _, noLeader := w.o.Reads.Barrier(ctx, raftclient.Strong); noLeader != nil {
 			w.lag.Store(nil)
 		}

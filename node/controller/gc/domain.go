@@ -19,8 +19,9 @@ type Trees interface {
 	FindNode(ctx context.Context, disk *gallery.Disk, id chunk.ID) ([]byte, error)
 }
 
-// foreignDisks returns the disks of a repository's domain that it has no replica of, but that may need its data. They
-// become State.Sought and State.Doubtful.
+// foreignDisks returns the disks that have no replica in the repository k, but belong to its domain and may need chunks
+// from it. sought are those with a damaged replica elsewhere, and doubtful those without any replica that is known to
+// exist. They become collect.State.Sought and collect.State.Doubtful.
 func foreignDisks(v *state.View, k gallery.RepositoryKey) (sought, doubtful []collect.Disk) {
 	confirmed := func(r *gallery.Replica) bool { return r.Whole() && !v.Repository(r.Repository()).Unsure }
 	for _, d := range v.Disks() {
@@ -62,7 +63,8 @@ func (j *job) Node(ctx context.Context, d collect.Disk, id chunk.ID) ([]byte, er
 	return nil, fmt.Errorf("%w: the disk was deleted", repository.ErrMissing)
 }
 
-// unreadableHolder returns a store that has some content but cannot be read, or nil. Its nodes answer as if it were empty.
+// unreadableHolder returns a store that holds a disk with the given root but cannot be read now, or nil. The nodes that
+// serve such a store report its data as missing, so their responses do not prove that the data is lost.
 func unreadableHolder(v *state.View, domain gallery.Domain, root digest.Digest) *gallery.Store {
 	var holders []gallery.StoreID
 	for disk := range state.Custody(v).WithContent(domain, root) {

@@ -36,7 +36,9 @@ type job struct {
 	repo    *repository.Repository // rate-limited
 	epoch   uint64                 // of the lease
 	request *gallery.CollectionRequest
-	kept    *gallery.Collection // set if the sweep left objects; the release commits it, for older cluster versions
+	// kept is the report of a sweep that left objects in the store. It is committed when the lease is released, because
+	// on older cluster versions the command that ends the sweep cannot carry it.
+	kept *gallery.Collection
 }
 
 func (j *job) run(ctx context.Context) error {
@@ -134,7 +136,8 @@ func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) 
 	return counted, condemned, err
 }
 
-// reportDamage queues a repair of the repository, above all of these packs.
+// reportDamage records packs as corrupt or missing, and queues a repair of the repository. packs is empty if the damage
+// is not known to be in particular packs.
 func (j *job) reportDamage(ctx context.Context, packs []index.Pack) {
 	var ids []digest.Digest
 	for _, p := range packs {
@@ -347,10 +350,12 @@ func (j *job) retire(ctx context.Context) error {
 	return fmt.Errorf("%w: %w", collect.ErrKept, err)
 }
 
-// delete runs a sweep. If the repository has kept copies or its domain has damage, it first marks again, and spares the
-// packs that are needed: the damage may be newer than the list, and an older release may have written the list without
-// regard to it. It then returns collect.ErrUnreadable, after deleting the rest, or nothing if it cannot tell what is
-// needed.
+// delete runs a sweep, which deletes the objects on a deletion list, and returns their number.
+//
+// If the repository has kept copies or its domain has damage, the list may name packs that are needed: the damage may
+// be newer than the list, or an older release may have written the list without regard to it. So delete first repeats
+// the mark phase, and deletes nothing if that fails. Otherwise it deletes all but the needed packs, and returns
+// collect.ErrUnreadable if any of them had to stay.
 func (j *job) delete(ctx context.Context, o collect.SweepOptions) (n int, err error) {
 	if err := j.retire(ctx); err != nil {
 		return 0, err

@@ -100,8 +100,12 @@ func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.
 // upgradeWait is how long after its start a node waits for the cluster version that keeps removed replicas.
 const upgradeWait = 10 * time.Minute
 
-// sweepTime returns the end of a deletion list's grace period. A list that an earlier release may have written waits
-// longer if it has a removed replica, because the end of the upgrade keeps that data until a read-back (D13).
+// sweepTime returns when the objects on a repository's deletion list may be deleted, which is normally the end of the
+// grace period.
+//
+// During an upgrade, a list that an earlier release may have written can include the data of a removed replica. Such a
+// list waits until upgradeWait after this node's start. If the upgrade ends by then, the new cluster version keeps that
+// data until a remaining replica has been read and verified (D13).
 func (l *Loop) sweepTime(r *gallery.Repository) time.Time {
 	at, limit := r.Condemned.Time.Add(l.o.Grace), l.pace.Began.Add(upgradeWait)
 	inherited := r.Condemned.Time.Before(l.pace.Began) && raftclient.ClusterVersion(l.o.State) < feature.KeptCopies

@@ -13,9 +13,12 @@ import (
 	"loggia/transfer/collect"
 )
 
-// state is State, except that a damaged replica need not have all its chunks. A soft-deleted disk from before a recovery
-// need not be readable at all: it may have been purged since the backup. Whatever is left of either is kept, and
-// so is what the damaged disks of other repositories need.
+// state returns the collector's input for the job's repository. It differs from the result of State in three ways:
+//
+//   - A damaged replica need not have all its chunks. Those that it has are kept.
+//   - A soft-deleted disk from before a recovery need not be readable at all, since it may have been purged after the
+//     backup. Whatever is left of it is kept.
+//   - Chunks that may be needed to repair the disks of other repositories are kept too; see foreignDisks.
 func (j *job) state() collect.State {
 	v := j.o.State.View()
 	s := State(v, j.key)

@@ -54,7 +54,7 @@ func (l *Leader) DriveRollouts(ctx context.Context) error {
 	}}.Run(ctx)
 }
 
-// waveClock is what the time means for the current wave.
+// waveClock says whether the current wave has finished its soak, and whether it has exceeded its deadline.
 type waveClock struct {
 	stored          bool // the cluster version has Rollout.Busy
 	soaked, overdue bool

@@ -40,7 +40,8 @@ type demand struct {
 	chunks int
 	// direct means that the client reads by presigned URL. The node cannot see such reads end, so it evens out their sizes.
 	direct bool
-	// waitForStore means that the client cannot retry, so a store that is down gets its full time if nothing else has the data.
+	// waitForStore means that the client cannot retry. The read then waits the full timeout for a store that is known
+	// to be down, if no other source has the data.
 	waitForStore bool
 }
 
@@ -155,7 +156,8 @@ type attempt struct {
 	row     *gallery.Replica
 	timeout time.Duration
 	cancel  context.CancelCauseFunc
-	repos   *stores.RepositoryCache // if set, the read ends when that knows the store to be down
+	// repos, if set, ends the read early once the cache knows that the replica's store is down.
+	repos *stores.RepositoryCache
 
 	mu          *sync.Mutex // the balancer's
 	store       *storeLoad

@@ -58,9 +58,11 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 	return err
 }
 
-// share returns how many batches of a request the node reads together. window is the number of requests that its client
-// has announced. A request is wide if the node serves no more than those. It then uses slots and memory of its own, so
-// that it delays no block read.
+// share returns how many batches of a request the node reads together. window is the number of parallel requests that
+// the client has announced.
+//
+// wide is set if that one client can account for all the requests that the node is serving, and spare memory is free. A
+// wide request uses separate slots and memory, so that it delays no block read.
 func (r *Reader) share(window int, store *inflight.Link) (batches int, wide bool) {
 	requests := int(r.requests.Load())
 	switch {

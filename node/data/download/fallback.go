@@ -29,8 +29,9 @@ const (
 // useChunk receives a verified chunk. data is valid until it returns; calls do not overlap.
 type useChunk func(id chunk.ID, data []byte) error
 
-// fetchElsewhere queues the repair of chunks that the replica cannot supply and reads them from other replicas.
-// It returns those that none has. The error is that of use or ctx, or errNoFallback if they may well be in its store.
+// fetchElsewhere reads chunks that this replica cannot supply from other replicas, and returns the chunks that none of
+// them has. It also queues a repair of this replica, unless its store is down. In that case, chunks that are not found
+// may still be intact in the store, so it returns errNoFallback. Any other error comes from use or ctx.
 func (c *replica) fetchElsewhere(ctx context.Context, ids []chunk.ID, use useChunk) ([]chunk.ID, error) {
 	r := c.reader
 	ctx = compose.WithReadObserver(ctx, nil) // these reads say nothing about this replica's store

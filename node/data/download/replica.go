@@ -24,7 +24,8 @@ type replica struct {
 	row    *gallery.Replica
 	view   *stores.Lease // nil if the index is unreadable
 
-	storeDown bool // it has no view either, but nothing is known to be damaged
+	// storeDown means that view is nil because the store is unavailable, and not because anything is known to be damaged.
+	storeDown bool
 }
 
 func (c *replica) release() {

@@ -53,8 +53,8 @@ func ReportIndex(ctx context.Context, state raftclient.State, reports raftclient
 	return fmt.Errorf("%w: %v", ErrLostData, err)
 }
 
-// RequestRepair queues a repair of a repository, for a finding that no replica is marked for. The repair reads the objects
-// with these ids, and checks that all others exist.
+// RequestRepair queues a repair of a repository, for damage that is not attributed to a particular replica. The repair
+// reads the objects with these ids, and checks that all others exist.
 func RequestRepair(ctx context.Context, state raftclient.State, reports raftclient.Reporter, k gallery.RepositoryKey,
 	ids []digest.Digest) error {
 	if raftclient.ClusterVersion(state) < feature.DamageByReplica {
@@ -67,7 +67,8 @@ func RequestRepair(ctx context.Context, state raftclient.State, reports raftclie
 	return err
 }
 
-// doubt returns the report of some corrupt or missing packs. Without any, it doubts the whole index.
+// doubt returns the command that reports packs as corrupt or missing. If packs is empty, the command reports the
+// repository's whole index as unreliable.
 func doubt(k gallery.RepositoryKey, packs []digest.Digest) *command.RepositoryDoubt {
 	if len(packs) == 0 {
 		return &command.RepositoryDoubt{Repository: k}

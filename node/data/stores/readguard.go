@@ -16,7 +16,7 @@ import (
 )
 
 const (
-	// A read is slow if it waits for the store slowRead longer than minReadRate allows.
+	// A read is slow if its wait for the store exceeds, by slowRead, the time that its bytes would take at minReadRate.
 	slowRead    = 3 * time.Second
 	minReadRate = 100 << 10 // bytes per second
 	// A store that delivers busyRate to all readers together is only busy.

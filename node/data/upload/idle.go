@@ -64,8 +64,9 @@ func (u *Uploads) WatchIdle(ctx context.Context) error {
 	return nil
 }
 
-// unfinished returns the uploads that are open or whose disk nothing uses, if this node holds them or their node is gone.
-// A complete disk does not count while it waits for another disk of its version.
+// unfinished returns the uploads that are still open, or whose completed disk nothing uses. It includes those whose
+// lease this node holds, and those of this region whose node has left the cluster. It omits a completed upload while
+// another upload for the same version is open.
 func (u *Uploads) unfinished(v *state.View) []*gallery.Upload {
 	all, open := v.Uploads(), map[string]bool{}
 	for _, row := range all {
