@@ -23,8 +23,8 @@ type conditional struct {
 	retries retry.Options
 }
 
-// PutIfAbsent implements blobstore.ConditionalPutter. After a lost response, the object that makes stored false may be
-// the caller's own.
+// PutIfAbsent implements blobstore.ConditionalPutter, with retries. If an attempt succeeds but its response is lost,
+// the retry finds the caller's own object. So stored can be false although this call has written the object.
 func (c conditional) PutIfAbsent(ctx context.Context, key string, data []byte) (stored bool, err error) {
 	err = c.retries.Do(ctx, "put", key, func() (err error) {
 		stored, err = c.putter.PutIfAbsent(ctx, key, data)

@@ -29,7 +29,8 @@ const (
 	// bestTimeTTL is how long the best latency is remembered, in two halves. It expires because the network path may
 	// change.
 	bestTimeTTL = time.Minute
-	// idleTime is the pause after which the queueing that has shrunk a window no longer counts.
+	// idleTime is how long a window must be unused before it may return to the size that its link justifies, even if
+	// queueing at the store had shrunk it.
 	idleTime = 2 * time.Second
 )
 

@@ -12,7 +12,7 @@ import (
 )
 
 const (
-	// freshRead is how long a successful read of Options.HealthKey saves Capacity its request.
+	// freshRead is how long Capacity relies on a successful read of Options.HealthKey, instead of sending its own request.
 	freshRead = 6 * time.Second
 	// healthAttempts keeps a stray server error from making the store unavailable.
 	healthAttempts = 3

@@ -15,7 +15,7 @@ const (
 	requestsPerCore   = 3
 	returnsPerCore    = 2 // below requestsPerCore, since each becomes a request
 
-	// slowdown is the factor by which SlowReturns lowers their rate.
+	// slowdown is the factor by which SlowReturns lowers the rate of AdmitReturn.
 	slowdown = 8
 	// maxReturnWait is below the 20 s after which an agent takes a node for dead. The request may be refused instead.
 	maxReturnWait = 15 * time.Second

@@ -40,7 +40,7 @@ func CreateUnlinked(dir, prefix string) (*os.File, error) {
 	return f, nil
 }
 
-// TempDirError adds the way out to a failure to create something in the temporary directory.
+// TempDirError adds advice to an error from creating something in the temporary directory.
 func TempDirError(err error) error {
 	return fmt.Errorf("%w; set %s to a writable directory", err, TempDirVariable)
 }

@@ -34,8 +34,8 @@ const (
 	// The latency is the lowest of the last latencySamples samples. A new sample discards those older than latencyTTL.
 	latencySamples = 8
 	latencyTTL     = 10 * time.Second
-	// A sample may include a queue of our own making if more than quietRequests are open, or if several share a slow
-	// link. It can then raise the latency only after queuedTTL.
+	// If more than quietRequests are open, or if several share a slow link, a latency sample may include time that the
+	// request spent queued behind the others. Such a sample can raise the latency only after queuedTTL.
 	quietRequests = 4
 	queuedTTL     = 5 * time.Minute
 	// readTime is how long a busy node may take to read the first data of a response from a near store.
@@ -125,8 +125,9 @@ func (l *Link) RecordLatency(took time.Duration) {
 	l.record(took)
 }
 
-// RecordFirstData records how long a request to a node waited for its first bytes of image data. The time beyond the
-// last RecordLatency counts only as far as the node's own work and the transfer of those bytes cannot explain it.
+// RecordFirstData records how long a request to a node waited for its first bytes of image data. It subtracts an
+// estimate of the node's own work and of the time to transfer those bytes. The subtraction does not go below the last
+// value of RecordLatency.
 func (l *Link) RecordFirstData(took time.Duration, bytes int) {
 	if l == nil {
 		return

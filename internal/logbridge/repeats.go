@@ -17,7 +17,8 @@ const (
 	repeatGap      = 2 * time.Minute  // a message that was absent this long is about a new condition
 	maxRepeatKeys  = 4096
 
-	// A routine warning is information until it has lasted routineTime, and was repeated routineRepeats times.
+	// A warning that a healthy restart also causes is not logged as a warning until it has lasted routineTime, and was
+	// repeated routineRepeats times. Its first occurrence is logged at the info level.
 	routineTime    = time.Minute
 	routineRepeats = 5
 )
@@ -59,7 +60,8 @@ func (r *repeats) log(l *slog.Logger, level slog.Level, msg string, attrs ...any
 	l.Log(context.Background(), level, msg, attrs...)
 }
 
-// note returns the level at which to log a message now. If that is its own, it also counts the lowered ones before it.
+// note records an occurrence of a message whose original level is own, and returns the level at which to log it. When
+// it returns own, lowered is the number of occurrences that were lowered to debug since the message was last logged.
 func (r *repeats) note(key string, own slog.Level, isRoutine bool) (level slog.Level, lowered int) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -37,7 +37,7 @@ func Config() (string, error) {
 	return filepath.Join(home, ".config", "loggia"), err
 }
 
-// ConfigError adds the way out to a failure to write in the directory of Config.
+// ConfigError adds advice to an error from writing in the directory that Config returns.
 func ConfigError(err error) error {
 	variable := "XDG_CONFIG_HOME"
 	switch runtime.GOOS {

@@ -88,7 +88,8 @@ type assigner struct {
 	number    uint64
 	inDamaged bool  // the current pack is damaged
 	found     int64 // required chunks that were assigned so far
-	allowance int64 // bytes of dead packs that the deleted disks with damaged trees can still explain
+	// allowance is how many more bytes of dead packs may be attributed to deleted disks whose trees are unreadable.
+	allowance int64
 }
 
 // assignAll gives each live chunk to the first pack that lists it, so that packs with only duplicates become dead. It

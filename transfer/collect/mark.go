@@ -17,7 +17,9 @@ import (
 type Disk struct {
 	Name        string
 	Root, Table digest.Digest // Table is zero if it is unknown
-	Size        int64         // of a deleted disk, or 0; it limits the garbage that an unreadable tree explains
+	// Size is set only for a deleted disk. If the disk's tree is unreadable, Size limits how much garbage is attributed
+	// to it.
+	Size int64
 }
 
 // State is a snapshot of the cluster state for one repository.

@@ -42,8 +42,9 @@ type failedFrame struct {
 	err     error
 }
 
-// openDecoder prepares the decompression. If there are more cores than requests to a near source, fetchers only receive,
-// and pass their frames to one placer per core. The delta policy times each frame, so a pull with deltas does not.
+// openDecoder prepares the decompression. If there are more cores than requests to a near source, it creates one placer
+// per core, and the fetchers pass their frames to those instead of decoding them. A pull with deltas has no such
+// placers, because the delta policy measures how long the fetcher takes for each frame.
 func (p *puller) openDecoder() (err error) {
 	cores := int(min(int64(runtime.GOMAXPROCS(0)), memsize.OfClient()/4/requestMemory))
 	if cores > nearRequests && p.deltas == nil {

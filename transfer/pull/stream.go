@@ -39,7 +39,8 @@ func Stream(ctx context.Context, src Source, w io.Writer, o Options) (Progress, 
 		return Progress{}, errors.New("pull: a stream takes no seed or output format")
 	}
 	p := &puller{src: src, o: o}
-	p.openWindow(nearWindows, nearWindows+memsize.Spare(memsize.OfClient())/2/windowSize) // each leaves as much garbage
+	// The windows get half of the spare memory, because each leaves its own size in garbage.
+	p.openWindow(nearWindows, nearWindows+memsize.Spare(memsize.OfClient())/2/windowSize)
 	err := p.stream(ctx, w)
 	return p.progress(), classify(err)
 }

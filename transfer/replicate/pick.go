@@ -82,8 +82,8 @@ func (d *dispatcher) wide(s *sourceState) Wide {
 // can use. Until that is known, requests are less efficient.
 const wideProbeTime = 100 * time.Millisecond
 
-// requestLimit returns how many requests the run may have when it starts one to s. With several sources, their
-// connections already add up.
+// requestLimit returns how many requests the run may have in flight in total when it starts one to s. Only a sole source on
+// a long link may exceed maxRequests. With several sources, the throughput of their connections already adds up.
 func (d *dispatcher) requestLimit(s *sourceState) int {
 	if len(d.peers) > 0 || len(d.activeSources()) > 1 {
 		return maxRequests

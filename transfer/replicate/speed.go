@@ -131,8 +131,8 @@ const (
 	wideTime  = 8         // multiplies the target duration for a Wide source
 )
 
-// requests returns the least number of concurrent requests to the source. It does not depend on the throughput,
-// because a link that is slow for its losses carries more with more connections.
+// requests returns the least number of concurrent requests to the source. It depends on the round-trip time and not on
+// the throughput, because a link that is slow due to packet loss carries more with more connections.
 func (s *speed) requests() int {
 	_, rtt := s.get()
 	return min(maxRequests, nearRequests+int(rtt/rttStep))
