@@ -16,7 +16,6 @@ import (
 	"loggia/transfer/chunk"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
-	"loggia/transfer/manifest"
 	"loggia/transfer/pack"
 )
 
@@ -138,53 +137,23 @@ func (v *View) Replaces(ctx context.Context, dir *pack.Directory, needed func(ch
 func (v *View) PacksOf(ctx context.Context, root, table chunk.ID) ([]index.Pack, error) {
 	var packs []index.Pack
 	seen := map[index.Pack]bool{}
-	add := func(ids ...chunk.ID) error {
-		found := 0
-		err := v.LookupAll(ids, func(_ int, loc index.Location) error {
-			found++
-			if len(packs) == 0 || packs[len(packs)-1] != loc.In() && !seen[loc.In()] {
-				packs, seen[loc.In()] = append(packs, loc.In()), true
-			}
+	found := func(_ chunk.ID, loc index.Location) error {
+		p := loc.In()
+		if len(packs) > 0 && packs[len(packs)-1] == p || seen[p] {
 			return nil
-		})
-		if err == nil && found < len(ids) {
-			err = fmt.Errorf("%w: %d chunks are not in the index", ErrMissing, len(ids)-found)
 		}
-		return err
+		packs = append(packs, p)
+		seen[p] = true
+		return nil
 	}
-	var ids []chunk.ID
-	trees := &failedNode{View: v}
-	err := manifest.ReachDisk(ctx, trees, root, table, manifest.Visitor{
-		Enter: func(id chunk.ID) (bool, error) { return true, add(id) },
-		Leaf: func(l *manifest.Leaf) error {
-			ids = ids[:0]
-			for _, e := range l.Entries {
-				if !e.Hole() {
-					ids = append(ids, e.ID)
-				}
-			}
-			return add(ids...)
-		}})
+	gaps, err := Walk{Holder: v, Found: found}.Run(ctx, root, table)
+	if err == nil {
+		err = gaps.First
+	}
 	if err != nil {
-		return trees.in, err
+		return gaps.BadPacks, err
 	}
 	return packs, nil
-}
-
-// failedNode is a manifest.Getter that remembers the pack of a node that it could not read.
-type failedNode struct {
-	*View
-	in []index.Pack
-}
-
-func (g *failedNode) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
-	b, err := g.View.Node(ctx, id)
-	if err != nil {
-		if loc, ok, _ := g.Lookup(id); ok { // the same lookup has just been made
-			g.in = []index.Pack{loc.In()}
-		}
-	}
-	return b, err
 }
 
 // parallelStats is the number of concurrent requests of Confirm to a near store.

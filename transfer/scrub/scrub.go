@@ -14,6 +14,7 @@ import (
 	"loggia/transfer/collect"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
+	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
 )
 
@@ -235,7 +236,19 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error
 		}
 		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: "its manifest is not fully readable: " + err.Error()})
 	}
-	if err := walkDisk(ctx, trees{c.view, c}, d, lookUp, fault); err != nil {
+	leaf := func(l *manifest.Leaf) error {
+		for _, e := range l.Entries {
+			if e.Hole() {
+				continue
+			}
+			if _, err := lookUp(e.ID); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	visit := manifest.Visitor{Enter: lookUp, Leaf: leaf, Fault: fault}
+	if err := manifest.ReachDisk(ctx, trees{c.view, c}, d.Root, d.Table, visit); err != nil {
 		if err = fault(err); err != nil {
 			return fmt.Errorf("check disk %s: %w", d.Name, err)
 		}

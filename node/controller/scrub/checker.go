@@ -1,4 +1,4 @@
-// Package scrub verifies the stores of this node's region, and repairs lost or damaged data.
+// Package scrub verifies the stores of this node's region, and has lost or damaged data repaired.
 package scrub
 
 import (
@@ -22,21 +22,15 @@ import (
 	"loggia/node/controller/gc"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/catalog"
+	"loggia/node/data/repair"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
 	"loggia/transfer/buffer"
-	"loggia/transfer/chunk"
 	"loggia/transfer/collect"
 	"loggia/transfer/frame"
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
 )
-
-// Sources finds chunks outside a repository. *download.Reader implements it.
-type Sources interface {
-	// Gather calls use for each of the chunks that is intact in another reachable repository of the disk's domain.
-	Gather(ctx context.Context, disk *gallery.Disk, but gallery.RepositoryKey, ids []chunk.ID, use func(chunk.ID, []byte) error) error
-}
 
 // Catalogs verifies and repairs a store's catalog in the background. *cataloger.Controller implements it.
 type Catalogs interface {
@@ -51,7 +45,7 @@ type Options struct {
 	Reports   raftclient.Reporter
 	Claims    *schedule.Claims // of this node
 	Repos     *stores.RepositoryCache
-	Sources   Sources
+	Sources   repair.Sources
 	Catalogs  Catalogs     // optional
 	Pool      *buffer.Pool // packs
 	Encoder   frame.Compressor

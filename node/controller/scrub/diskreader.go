@@ -3,7 +3,6 @@ package scrub
 import (
 	"context"
 	"encoding/binary"
-	"fmt"
 	"slices"
 	"sync"
 
@@ -15,7 +14,6 @@ import (
 	"loggia/transfer/chunk"
 	"loggia/transfer/idset"
 	"loggia/transfer/index"
-	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
 )
 
@@ -35,25 +33,24 @@ type diskReader struct {
 	intact *idset.Set // see readBacks
 	since  uint64     // reads that began before this log index do not count
 
-	unread map[digest.Digest]index.Location // the next batch, by partKey
-	bad    []digest.Digest                  // packs at fault
-	damage error                            // what is wrong with the last of them
+	previous index.Location                   // the last one that add was given
+	unread   map[digest.Digest]index.Location // the next batch, by partKey
+	bad      []digest.Digest                  // packs at fault
+	damage   error                            // what is wrong with the last of them
 }
 
 func (r *diskReader) read(ctx context.Context, disk *gallery.Disk) error {
-	var ids []chunk.ID
-	err := manifest.ReachDisk(ctx, r, disk.Root, disk.Table, manifest.Visitor{
-		Enter: func(id chunk.ID) (bool, error) { return true, r.add(ctx, id) },
-		Leaf: func(l *manifest.Leaf) error {
-			ids = ids[:0]
-			for _, e := range l.Entries {
-				if !e.Hole() {
-					ids = append(ids, e.ID)
-				}
-			}
-			return r.add(ctx, ids...)
-		}})
+	// The walk may take tree nodes from a cache, since add has their frames read from the store.
+	walk := repository.Walk{Holder: r.view}
+	walk.Found = func(_ chunk.ID, loc index.Location) error { return r.add(ctx, loc) }
+	gaps, err := walk.Run(ctx, disk.Root, disk.Table)
+	if err == nil {
+		err = gaps.First
+	}
 	if err != nil {
+		for _, p := range gaps.BadPacks {
+			r.blame(p, err)
+		}
 		return err
 	}
 	if err := r.flush(ctx); err != nil {
@@ -62,40 +59,18 @@ func (r *diskReader) read(ctx context.Context, disk *gallery.Disk) error {
 	return r.damage
 }
 
-// Node implements manifest.Getter. The node may come from a cache, since add has its frame read from the store.
-func (r *diskReader) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
-	node, err := r.view.Node(ctx, id)
-	if err != nil {
-		if loc, ok, _ := r.view.Lookup(id); ok { // the same lookup has just been made
-			r.blame(loc.In(), err)
-		}
+// add puts a frame into the batch unless it has been read, and reads the batch if it is full.
+func (r *diskReader) add(ctx context.Context, loc index.Location) error {
+	if loc.In() == r.previous.In() && loc.FrameOffset == r.previous.FrameOffset {
+		return nil
 	}
-	return node, err
-}
-
-// add puts the unread frames of some chunks into the batch, and reads that if it is full.
-func (r *diskReader) add(ctx context.Context, ids ...chunk.ID) error {
-	found := 0
-	var previous index.Location
-	err := r.view.LookupAll(ids, func(_ int, loc index.Location) error {
-		found++
-		if loc.In() == previous.In() && loc.FrameOffset == previous.FrameOffset {
-			return nil
-		}
-		previous = loc
-		key := r.partKey(loc.In(), loc.FrameOffset)
-		done, err := r.wasRead(key)
-		if !done {
-			r.unread[key] = loc
-		}
+	r.previous = loc
+	key := r.partKey(loc.In(), loc.FrameOffset)
+	if done, err := r.wasRead(key); done || err != nil {
 		return err
-	})
-	switch {
-	case err != nil:
-		return err
-	case found < len(ids):
-		return fmt.Errorf("%w: %d chunks are not in the index", repository.ErrMissing, len(ids)-found)
-	case len(r.unread) >= readBatch:
+	}
+	r.unread[key] = loc
+	if len(r.unread) >= readBatch {
 		return r.flush(ctx)
 	}
 	return nil

@@ -12,17 +12,14 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/controller/gc"
+	"loggia/node/data/repair"
 	"loggia/node/raftclient"
-	"loggia/transfer/index"
 	"loggia/transfer/repository"
 	"loggia/transfer/scrub"
 )
 
 // progressInterval is the time between progress events.
 const progressInterval = time.Second
-
-// maxRepairs limits the objects that one scrub repairs. The next scrub finds the rest.
-const maxRepairs = 1 << 14
 
 // job is the scrub of one repository.
 type job struct {
@@ -36,26 +33,21 @@ type job struct {
 	checkYield func() error         // called between the steps of a repair; an error stops it
 
 	counts     gallery.CheckCounts
-	packs      map[index.Pack]scrub.Kind // lost or damaged packs that the index lists
-	segments   map[string]bool           // keys of lost or damaged segments
-	records    map[string]bool           // names of replicas without an intact version record
-	others     []digest.Digest           // ids of other damaged objects
-	broken     bool                      // something needs repair
-	incomplete bool                      // packs may lack some that are known to be bad
-	affected   []holding                 // what needs chunks that no intact pack has
-	unaffected []holding                 // the others, when affected was set
-	repaired   int64                     // replicas
+	damage     *repair.Damage
+	others     []digest.Digest // ids of damaged objects that are not packs
+	broken     bool            // something needs repair
+	incomplete bool            // damage may lack some packs that are known to be bad
+	repaired   int64           // replicas
 	lastReport time.Time
 	latest     v1.CheckProgress
 }
 
 func newJob(c *Checker, k gallery.RepositoryKey, r *repository.Repository, emit func(v1.CheckEvent) error) *job {
-	return &job{Checker: c, key: k, repo: r, emit: emit, checkYield: func() error { return nil },
-		packs: map[index.Pack]scrub.Kind{}, segments: map[string]bool{}, records: map[string]bool{}}
+	return &job{Checker: c, key: k, repo: r, emit: emit, checkYield: func() error { return nil }, damage: repair.NewDamage()}
 }
 
 // runOnDemand runs a scrub that an operator requested.
-func (j *job) runOnDemand(ctx context.Context, repair bool) (err error) {
+func (j *job) runOnDemand(ctx context.Context, withRepair bool) (err error) {
 	j.countRetry(j.key, false) // the operator may have brought data back
 	if j.o.State.View().Repository(j.key).Unsure {
 		if err := j.claimed(ctx, j.reindex); err != nil {
@@ -70,7 +62,7 @@ func (j *job) runOnDemand(ctx context.Context, repair bool) (err error) {
 	if err := j.markAffected(ctx, 0); err != nil {
 		return err
 	}
-	if !repair {
+	if !withRepair {
 		return j.queueRepair(ctx)
 	}
 	if !j.broken && len(j.flagged()) == 0 {
@@ -83,10 +75,10 @@ func (j *job) runOnDemand(ctx context.Context, repair bool) (err error) {
 		if err := j.repair(ctx, claim); err != nil {
 			return err
 		}
-		for _, h := range j.affected {
-			finding := &v1.CheckFinding{Kind: string(scrub.Damaged), Disk: string(h.disk.ID), Detail: "not repaired: " + noSource}
-			if h.replica != nil {
-				finding.Disk = h.replica.Key.String()
+		for _, h := range j.damage.Affected {
+			finding := &v1.CheckFinding{Kind: string(scrub.Damaged), Disk: string(h.Disk.ID), Detail: "not repaired: " + noSource}
+			if h.Replica != nil {
+				finding.Disk = h.Replica.Key.String()
 			}
 			if err := j.emit(v1.CheckEvent{Type: "finding", Finding: finding}); err != nil {
 				return err
@@ -172,25 +164,38 @@ func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 	}
 	count(&j.counts, f.Kind)
 	if f.Bad() && f.Kind != scrub.Unknown {
-		j.broken = true
 		j.o.Log.Error("scrub found a problem in stored data", "kind", f.Kind, "key", f.Key, "replica", f.Disk, "detail", f.Detail)
-		if f.Pack != nil && len(j.packs) < maxRepairs {
-			j.packs[*f.Pack] = f.Kind
-		}
-		j.incomplete = j.incomplete || len(j.packs) == maxRepairs
-		if f.Record {
-			j.records[f.Disk] = true
-		}
-		// Kind 'g' is the deletion list, which every pass reads anyway.
-		if err == nil && f.Kind == scrub.Damaged && f.Pack == nil && object.Kind != 'g' && len(j.others) < maxRepairs {
-			j.others = append(j.others, object.ID)
-		}
-		if err == nil && object.Kind == 'i' {
-			j.segments[f.Key] = true
-		}
+		j.record(f)
 	}
 	return j.emit(v1.CheckEvent{Type: "finding",
 		Finding: &v1.CheckFinding{Kind: string(f.Kind), Key: f.Key, Size: f.Size, Disk: f.Disk, Detail: f.Detail}})
+}
+
+// record adds a finding to the damage that the job must repair.
+func (j *job) record(f scrub.Finding) {
+	j.broken = true
+	if f.Kind == scrub.Unindexed {
+		j.damage.Unindexed = true
+	}
+	if f.Pack != nil && len(j.damage.Packs) < repair.MaxObjects {
+		j.damage.Packs[*f.Pack] = f.Kind
+	}
+	if len(j.damage.Packs) >= repair.MaxObjects {
+		j.incomplete = true
+	}
+	if f.Record {
+		j.damage.Records[f.Disk] = true
+	}
+	object, err := j.repo.Keys.Parse(f.Key)
+	if err != nil || object.Kind == 'g' { // every pass reads the deletion list anyway
+		return
+	}
+	if f.Kind == scrub.Damaged && f.Pack == nil && len(j.others) < repair.MaxObjects {
+		j.others = append(j.others, object.ID)
+	}
+	if object.Kind == 'i' {
+		j.damage.Segments[f.Key] = true
+	}
 }
 
 // moved reports whether objects may have left a repository between two states. The epoch alone does not show that,
@@ -228,13 +233,10 @@ func count(c *gallery.CheckCounts, k scrub.Kind) {
 	}
 }
 
-// bad reports whether a pack is known to be lost or damaged.
-func (j *job) bad(p index.Pack) bool { return j.packs[p] != "" }
-
 // damaged returns the ids of the bad objects that have not been repaired.
 func (j *job) damaged() []digest.Digest {
 	out := slices.Clone(j.others)
-	for p := range j.packs {
+	for p := range j.damage.Packs {
 		out = append(out, p.ID)
 	}
 	slices.SortFunc(out, digest.Digest.Compare)

@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/controller/schedule"
+	"loggia/node/data/repair"
 	"loggia/node/raftclient"
 	"loggia/transfer/collect"
 	"loggia/transfer/repository"
@@ -161,8 +162,8 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	t.part = &scrub.Part{From: t.from, To: t.to, Again: suspects, Reached: func(at uint64) error { return t.advance(inner, at) }}
 	resupplied := t.resupplied()
 	for _, h := range t.flagged() {
-		if partial || resupplied[h.disk.ID] { // the state may not list all of the damage
-			t.part.Full = append(t.part.Full, collect.Disk{Name: h.replica.Key.String(), Root: h.disk.Root, Table: h.disk.Table})
+		if partial || resupplied[h.Disk.ID] { // the state may not list all of the damage
+			t.part.Full = append(t.part.Full, collect.Disk{Name: h.Replica.Key.String(), Root: h.Disk.Root, Table: h.Disk.Table})
 		}
 	}
 	err := t.scrub(inner)
@@ -269,9 +270,7 @@ func (t *pass) interrupt(why error) error {
 		defer cancel()
 		r := t.report(nil)
 		r.More = true
-		if r.Message == noSource { // it has not asked all sources
-			r.Message = "the repair was interrupted, for example by loggia verify, and will start again"
-		}
+		r.Message = t.whyDamageRemains("the repair was interrupted, for example by loggia verify, and will start again")
 		if err := t.commitReport(ctx, r, false); err != nil {
 			return errors.Join(schedule.ErrLater, why, err)
 		}
@@ -282,8 +281,12 @@ func (t *pass) interrupt(why error) error {
 // end logs and commits the result of the pass.
 func (t *pass) end(ctx context.Context, failed error) error {
 	r := t.report(failed)
-	t.countRetry(t.key, r.Message != "" || len(r.Damaged) > 0 || slices.ContainsFunc(holdings(t.o.State.View(), t.key),
-		func(h holding) bool { return h.replica != nil && h.replica.Damaged() }))
+	if failed == nil {
+		r.Message = t.whyDamageRemains(noSource)
+	}
+	markedDamaged := func(h repair.Holding) bool { return h.Replica != nil && h.Replica.Damaged() }
+	replicaDamaged := slices.ContainsFunc(repair.Holdings(t.o.State.View(), t.key), markedDamaged)
+	t.countRetry(t.key, r.Message != "" || len(r.Damaged) > 0 || replicaDamaged)
 	wrapped := failed == nil && t.reached == scrub.End && r.Cursor == 0
 	t.log.Info("checked", "packs", r.Packs, "read", r.ReadPacks, "bytes", r.ReadBytes, "lost", r.Found.Lost, "damaged", r.Found.Damaged,
 		"unindexed", r.Found.Unindexed, "unknown", r.Found.Unknown, "repaired", r.Repaired,
@@ -333,19 +336,26 @@ func (t *pass) report(failed error) gallery.Check {
 	out := gallery.Check{Began: t.began, More: t.more, Packs: t.read.PacksTotal, ReadPacks: t.read.ReadPacks, ReadBytes: t.read.ReadBytes,
 		Found: t.counts, Repaired: t.repaired, Damaged: t.capDamaged(damaged), Cursor: uint32(t.reached % scrub.End)}
 	out.Found.Damaged += int64(len(unread))
-	switch {
-	case failed != nil:
-		out.Failed, out.Message = true, failed.Error()
+	if failed != nil {
+		out.Failed = true
+		out.Message = gallery.ErrorText(failed.Error())
 		if out.Found.Bad() < t.before.Found.Bad() {
 			out.Found = t.before.Found // the pass may have failed before it reached the known damage
 		}
-	case len(t.affected) > 0 && t.o.Repair:
-		out.Message = noSource
-	case len(t.affected) > 0:
-		out.Message = "checks.repair is off: run loggia verify --repair --region " + string(t.o.Region)
 	}
-	out.Message = gallery.ErrorText(out.Message)
 	return out
+}
+
+// whyDamageRemains returns the message of a pass that leaves disks affected, or "" if it leaves none. afterRepair is the
+// reason if the pass has tried to repair them.
+func (t *pass) whyDamageRemains(afterRepair string) string {
+	switch {
+	case len(t.damage.Affected) == 0:
+		return ""
+	case !t.o.Repair:
+		return "checks.repair is off: run loggia verify --repair --region " + string(t.o.Region)
+	}
+	return afterRepair
 }
 
 func (t *pass) commitReport(ctx context.Context, r gallery.Check, wrapped bool) error {

@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/node/data/repair"
 	"loggia/node/data/stores"
 	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
@@ -133,7 +134,7 @@ func TestLostGarbagePackLeavesIndex(t *testing.T) {
 // Abandoned uploads and merges leave many unknown segments. They are merged, because the state limits their number.
 func TestUnknownSegmentsAreMerged(t *testing.T) {
 	r := sound(t)
-	for range 2*mergeBatch + 1 {
+	for range 2*repair.MergeBatch + 1 {
 		r.write(nil)
 	}
 	r.Recover()

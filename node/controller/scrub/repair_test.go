@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/controller/schedule"
+	"loggia/node/data/stores"
 	"loggia/testing/harness/faults"
 	"loggia/transfer/collect"
 	"loggia/transfer/frame"
@@ -277,6 +278,30 @@ func TestRepairYields(t *testing.T) {
 	}
 }
 
+// unlist rewrites the segments that list one of the packs, without those packs.
+func (r *harness) unlist(claim uint64, packs map[index.Pack]bool) {
+	ctx := r.T.Context()
+	view, err := r.Repo.Open(ctx, stores.Refs(r.Row().Segments))
+	r.Must(err)
+	defer view.Close()
+	var which []int
+	r.Must(view.Packs(func(segment int, p index.Pack, _ *pack.Directory) error {
+		if packs[p] && !slices.Contains(which, segment) {
+			which = append(which, segment)
+		}
+		return nil
+	}))
+	if len(which) == 0 {
+		return
+	}
+	w, err := r.Repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, Pool: r.Packs, Encoder: r.Encoder})
+	r.Must(err)
+	defer w.Close()
+	add, remove, err := w.Rewrite(ctx, view, which, func(p index.Pack) bool { return !packs[p] })
+	r.Must(err)
+	r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim, Add: stores.Segments(add), Remove: remove})
+}
+
 // Two repairs can write the same pack of tree nodes. A damaged copy of it must not hide damage further down the tree.
 func TestDamageBelowADuplicatedNode(t *testing.T) {
 	for _, damaged := range []int{2, 3} { // either copy
@@ -294,14 +319,19 @@ func TestDamageBelowADuplicatedNode(t *testing.T) {
 		for _, ids := range [][]digest.Digest{below, {root}, {root}} {
 			j := newJob(c, r.Key, r.Repo, discardEvent)
 			r.Must(j.claimed(t.Context(), func(ctx context.Context, claim uint64) error {
-				w, err := j.newWriter(ctx, claim, nil)
+				w, err := r.Repo.NewWriter(ctx, repository.WriterOptions{Epoch: claim, Pool: r.Packs, Encoder: r.Encoder})
 				r.Must(err)
 				defer w.Close()
 				framer := repository.Framer{Writer: w, Encoder: r.Encoder}
 				for _, id := range ids {
 					r.Must(framer.Add(ctx, pack.Nodes, id, r.elsewhere[id]))
 				}
-				return errors.Join(framer.Flush(ctx), (&replacer{job: j, w: w}).commit(ctx, claim), j.rewrite(ctx, claim, original))
+				r.Must(framer.Flush(ctx))
+				add, err := w.Segment(ctx)
+				r.Must(err)
+				r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim, Add: stores.Segments(add)})
+				r.unlist(claim, original)
+				return nil
 			}))
 		}
 		keys := r.keys("m/") // the original, and the three packs above

@@ -11,6 +11,7 @@ import (
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
 	"loggia/node/controller/schedule"
+	"loggia/node/data/repair"
 	"loggia/node/data/stores"
 )
 
@@ -24,7 +25,7 @@ const (
 // queueRepair covers the findings for which markAffected has queued no repair, such as a lost version record or damage in
 // a kept copy.
 func (j *job) queueRepair(ctx context.Context) error {
-	if !j.broken || slices.ContainsFunc(j.affected, func(h holding) bool { return h.replica != nil }) {
+	if !j.broken || slices.ContainsFunc(j.damage.Affected, func(h repair.Holding) bool { return h.Replica != nil }) {
 		return nil
 	}
 	return stores.RequestRepair(ctx, j.o.State, j.o.Reports, j.key, j.damaged())
@@ -45,8 +46,8 @@ func (j *job) resupplied() map[gallery.DiskID]bool {
 		}
 	}
 	for _, h := range flagged {
-		if slices.ContainsFunc(uploaded[h.disk.Root], func(d *gallery.Disk) bool { return d.Created.After(h.disk.Created) }) {
-			disks[h.disk.ID] = true
+		if slices.ContainsFunc(uploaded[h.Disk.Root], func(d *gallery.Disk) bool { return d.Created.After(h.Disk.Created) }) {
+			disks[h.Disk.ID] = true
 		}
 	}
 	return disks
