@@ -27,10 +27,13 @@ func SpreadOf(values []float64) Spread {
 }
 
 // Over returns the spread of one value taken from each item.
-func Over[T any](things []T, number func(T) float64) Spread {
+func Over[T any](things []T, number func(T) float64) Spread { return SpreadOf(Values(things, number)) }
+
+// Values returns one value of each item.
+func Values[T any](things []T, number func(T) float64) []float64 {
 	values := make([]float64, 0, len(things))
 	for _, t := range things {
 		values = append(values, number(t))
 	}
-	return SpreadOf(values)
+	return values
 }
