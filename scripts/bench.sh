@@ -7,8 +7,8 @@ name=$1
 shift
 
 benchmarks='throughput  publish, replicate and pull compared with zstd and a plain copy (the default)
-peers       the same compared with other tools and the last release (STORE=minio, versitygw or filesystem)
-links       transfers over long and slow links, compared with s5cmd and the last release
+peers       the same compared with other tools (STORE=minio, versitygw or filesystem)
+links       transfers over long and slow links, compared with s5cmd
 delta       bytes, time and memory of delta compression
 feeds       downloads from a feed, compared with docker-registry
 fleet       1,000 simulated agents on three nodes, and the deltas for 20 real ones
@@ -28,8 +28,12 @@ fi
 
 run() { "$GO" run "./testing/bench/$name" -loggia "$LOGGIA" "$@"; }
 
-# compare builds the last release, and passes it to the benchmark as the baseline.
+# compare builds the last release, and passes it to the benchmark as the baseline, unless the flags have their own.
 compare() {
+  if [[ " $* " =~ \ --?baseline[=\ ] ]]; then
+    run "$@"
+    return
+  fi
   local release
   release=$(scripts/release-source.sh)
   "$GO" -C "$release" build -o "$LOGGIA-release" ./cmd/loggia
@@ -43,7 +47,7 @@ case $name in
 throughput)
   scripts/setup.sh demo
   scripts/images.sh - v1 v2 v2b sparse
-  run -images "$LOGGIA_IMAGES" "$@"
+  compare -images "$LOGGIA_IMAGES" "$@"
   "$GO" run ./testing/bench/arm -loggia "$LOGGIA"
   "$GO" test -tags full -run '^$' -bench . -benchmem ./transfer/...
   ;;
@@ -74,7 +78,7 @@ fleet)
     scripts/setup.sh demo
     scripts/images.sh - v1 v2 v2b
   fi
-  run "${paths[@]}" "$@"
+  compare "${paths[@]}" "$@"
   ;;
 boot)
   scripts/setup.sh demo boot
@@ -91,6 +95,6 @@ clone)
   scripts/images.sh - v1 v2 v2b
   compare "${paths[@]}" "$@"
   ;;
-many) run "$@" ;;
-regions) run -out "$BENCH_OUT/$name" "$@" ;;
+many) compare "$@" ;;
+regions) compare -out "$BENCH_OUT/$name" "$@" ;;
 esac

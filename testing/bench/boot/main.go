@@ -23,17 +23,21 @@ const (
 	version            = "bench/debian/1.0.0"
 	allMethods         = "local, hinted (NBD with a recorded boot), nbd (without), release, pull and nginx"
 
-	maxShare    = 0.25 // of the stored bytes
-	maxSlowdown = 1.25 // against a local file, without a round-trip time
+	maxShare       = 0.25 // of the stored bytes
+	maxHintedBytes = 1.2  // against the release
 
-	maxHintedSlowdown = 1.1 // against a local file
-	maxHintedBytes    = 1.2 // against the release
+	// The goals against a local file.
+	slowdownGoal       = 1.25 // without a round-trip time
+	hintedSlowdownGoal = 1.1
 )
+
+// waiting is the time that a hinted boot waits for data. Its floor keeps a few more cache misses from failing the run.
+var waiting = measure.Quantity{Unit: "s", Floor: 2}
 
 var (
 	loggia   = flag.String("loggia", "bin/loggia", "the binary")
 	image    = flag.String("image", "", "raw disk that boots with a BIOS to a serial login (scripts/images.sh - boot)")
-	baseline = flag.String("baseline", "", "binary of the last release, whose loggia nbd is the method release")
+	baseline = flag.String("baseline", "", "binary of the last release, whose loggia nbd is the method release; empty: speed is not judged")
 	mbit     = flag.Int("mbit", 0, "bandwidth between region and hypervisor; 0 for no limit")
 	rtt      = flag.Duration("rtt", 50*time.Millisecond, "round-trip time between region and hypervisor")
 	selected = flag.String("methods", "local,hinted,release", "what to compare: "+allMethods)
@@ -44,7 +48,8 @@ var (
 
 type bench struct {
 	*clusterlab.Cluster
-	dir string
+	dir      string
+	verdicts *measure.Verdicts
 }
 
 func main() {
@@ -53,10 +58,13 @@ func main() {
 }
 
 func run(ctx context.Context) (err error) {
-	if *rounds < 1 || *baseline == "" && strings.Contains(*selected, "release") {
-		return errors.New("-rounds must be positive, and the method release needs -baseline")
+	if *rounds < 1 {
+		return errors.New("-rounds must be positive")
 	}
-	var b bench
+	b := bench{verdicts: &measure.Verdicts{}}
+	if *baseline, err = b.verdicts.UseBaseline(*baseline); err != nil {
+		return err
+	}
 	if *image, err = filepath.Abs(*image); err != nil {
 		return err
 	}
@@ -84,6 +92,12 @@ func run(ctx context.Context) (err error) {
 // compare boots with each method once per round, in reverse order every second round, and prints the medians.
 func (b bench) compare(ctx context.Context, stored int64) error {
 	methods := strings.Split(*selected, ",")
+	if *baseline == "" {
+		methods = slices.DeleteFunc(methods, func(name string) bool { return name == "release" })
+	}
+	if len(methods) == 0 {
+		return errors.New("the method release needs -baseline")
+	}
 	if slices.Contains(methods, "hinted") {
 		if _, err := b.measure(ctx, "record"); err != nil {
 			return fmt.Errorf("record: %w", err)
@@ -117,30 +131,33 @@ func (b bench) compare(ctx context.Context, stored int64) error {
 		fmt.Printf("%-7s %7.1f s %14s %9.1f MiB %9.1f%%\n", name, median(seconds[name]), slowdown, bytes/(1<<20), 100*bytes/float64(stored))
 	}
 	fmt.Println()
-	failed := errors.Join(
-		verdict("hinted, of the local time", seconds["hinted"], seconds["local"], maxHintedSlowdown),
-		// Emulated boots vary by more than the target allows, so the times alone can hide a miss.
-		verdict("hinted, waiting, of the local time", waited["hinted"], seconds["local"], maxHintedSlowdown-1),
-		verdict("hinted, of the release's bytes", received["hinted"], received["release"], maxHintedBytes),
-		verdict("nbd, of the stored bytes", received["nbd"], []float64{float64(stored)}, maxShare))
-	if *rtt == 0 {
-		failed = errors.Join(failed, verdict("nbd, of the local time", seconds["nbd"], seconds["local"], maxSlowdown))
-	}
-	return failed
+	b.judge(seconds, received, waited, stored)
+	return errors.Join(b.verdicts.Print(os.Stdout), b.verdicts.Err())
 }
 
-// verdict compares the ratio of two medians with its target, unless one of the methods did not run.
-func verdict(what string, values, reference []float64, limit float64) error {
-	if values == nil || reference == nil {
-		return nil
+// judge records the verdicts whose methods ran. The maps hold each method's values by round.
+func (b bench) judge(seconds, received, waited map[string][]float64, stored int64) {
+	v := b.verdicts
+	ran := func(one, other string) bool { return seconds[one] != nil && seconds[other] != nil }
+	local := median(seconds["local"])
+	if ran("hinted", "local") {
+		v.Goal("hinted, of the local time", median(seconds["hinted"])/local, hintedSlowdownGoal, "")
+		// Emulated boots vary by more than the goal allows, so the times alone can hide a miss.
+		v.Goal("hinted, waiting, of the local time", median(waited["hinted"])/local, hintedSlowdownGoal-1, "")
 	}
-	ratio := median(values) / median(reference)
-	if ratio > limit {
-		fmt.Printf("MISSED  %s: %.2f, target %.2f\n", what, ratio, limit)
-		return fmt.Errorf("missed the target: %s", what)
+	if ran("nbd", "local") && *rtt == 0 {
+		v.Goal("nbd, of the local time", median(seconds["nbd"])/local, slowdownGoal, "")
 	}
-	fmt.Printf("met     %s: %.2f, target %.2f\n", what, ratio, limit)
-	return nil
+	if received["nbd"] != nil {
+		v.AtMost("nbd, of the stored bytes", median(received["nbd"])/float64(stored), maxShare, "")
+	}
+	if ran("hinted", "release") {
+		v.OfRelease("hinted: time to login", seconds["hinted"], seconds["release"], measure.Repeated, measure.Seconds)
+		v.OfRelease("hinted: waiting", waited["hinted"], waited["release"], measure.Repeated, waiting)
+		v.OfRelease("hinted: bytes", received["hinted"], received["release"], maxHintedBytes, measure.Quantity{Unit: "bytes"})
+	} else if *baseline != "" {
+		v.Skip("speed", "-methods must include both hinted and release")
+	}
 }
 
 func median(values []float64) float64 { return measure.SpreadOf(values).Median }

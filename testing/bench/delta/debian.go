@@ -12,11 +12,17 @@ import (
 // job is measured once with each binary.
 type job func(ctx context.Context, s sites) (result, error)
 
-// compare runs a job with the release and with the current binary in alternating order, and returns the ratios of the
-// medians. If mbit is 0, the link has no limit or latency, and deltas are forced on.
-func (b *bench) compare(ctx context.Context, dir, name string, mbit, repetitions int, run job) (bytes, time float64, err error) {
-	results := map[string][]result{}
+// pairs holds the results of a job by program, in the order of repetitions.
+type pairs map[string][]result
+
+// compare runs a job with the release, if there is one, and with the current binary in alternating order. If mbit is 0,
+// the link has no limit or latency, and deltas are forced on.
+func (b *bench) compare(ctx context.Context, dir, name string, mbit, repetitions int, run job) (pairs, error) {
+	results := pairs{}
 	programs := []struct{ name, binary string }{{current, b.loggia}, {released, b.baseline}}
+	if b.baseline == "" {
+		programs = programs[:1]
+	}
 	link, config := fmt.Sprintf("at %d Mbit/s", mbit), ""
 	if mbit == 0 {
 		link, config = "on loopback", "deltas: {mode: always}\n"
@@ -34,14 +40,21 @@ func (b *bench) compare(ctx context.Context, dir, name string, mbit, repetitions
 				return err
 			})
 			if err != nil {
-				return 0, 0, fmt.Errorf("%s: %w", p.name, err)
+				return nil, fmt.Errorf("%s: %w", p.name, err)
 			}
 		}
 	}
-	ratio := func(number func(result) float64) float64 {
-		return measure.Over(results[current], number).Median / measure.Over(results[released], number).Median
-	}
-	return ratio(func(r result) float64 { return float64(r.Bytes) }), ratio(func(r result) float64 { return r.Cost.Wall.Seconds() }), nil
+	return results, nil
+}
+
+func (b *bench) judgeBytes(name string, p pairs) {
+	mb := func(r result) float64 { return float64(r.Bytes) / 1e6 }
+	b.OfRelease(name, measure.Values(p[current], mb), measure.Values(p[released], mb), measure.SameBytes, measure.Megabytes)
+}
+
+func (b *bench) judgeTime(name string, p pairs) {
+	seconds := func(r result) float64 { return r.Cost.Wall.Seconds() }
+	b.OfRelease(name, measure.Values(p[current], seconds), measure.Values(p[released], seconds), measure.Steady, measure.Seconds)
 }
 
 // replication sends an image to a region that has v1, and then verifies that region's store.
@@ -91,58 +104,52 @@ func (b *bench) gain(ctx context.Context, dir string) error {
 	return nil
 }
 
-// The limits relative to the release, which has deltas too.
-const (
-	bytesGoal = 1.02
-	timeGoal  = 1.1
-)
-
 func (b *bench) rebuild(ctx context.Context, dir string) error {
-	bytes, time, err := b.compare(ctx, dir, "replicate the rebuild", slowMbit, 1, b.replication("v2"))
+	results, err := b.compare(ctx, dir, "replicate the rebuild", slowMbit, 1, b.replication("v2"))
 	if err == nil {
-		b.AtMost("rebuild: bytes relative to the release", bytes, bytesGoal, "")
-		b.AtMost("rebuild: time at 20 Mbit/s relative to the release", time, timeGoal, "")
+		b.judgeBytes("rebuild: bytes", results)
+		b.judgeTime("rebuild: time at 20 Mbit/s", results)
 	}
 	return err
 }
 
 func (b *bench) upgrade(ctx context.Context, dir string) error {
-	bytes, _, err := b.compare(ctx, dir, "replicate the upgrade", slowMbit, 1, b.replication("v2b"))
+	results, err := b.compare(ctx, dir, "replicate the upgrade", slowMbit, 1, b.replication("v2b"))
 	if err == nil {
-		b.AtMost("in-place upgrade: bytes relative to the release", bytes, bytesGoal, "")
+		b.judgeBytes("in-place upgrade: bytes", results)
 	}
 	return err
 }
 
 func (b *bench) fast(ctx context.Context, dir string) error {
-	_, time, err := b.compare(ctx, dir, "replicate the rebuild", fastMbit, b.repetitions, b.replication("v2"))
+	results, err := b.compare(ctx, dir, "replicate the rebuild", fastMbit, b.repetitions, b.replication("v2"))
 	if err == nil {
-		b.AtMost("rebuild: time at 1 Gbit/s relative to the release", time, timeGoal, "")
+		b.judgeTime("rebuild: time at 1 Gbit/s", results)
 	}
 	return err
 }
 
 func (b *bench) loopback(ctx context.Context, dir string) error {
-	bytes, time, err := b.compare(ctx, dir, "replicate the rebuild", 0, b.repetitions, b.replication("v2"))
+	results, err := b.compare(ctx, dir, "replicate the rebuild", 0, b.repetitions, b.replication("v2"))
 	if err == nil {
-		b.AtMost("rebuild with deltas on loopback: time relative to the release", time, timeGoal, "")
-		b.AtMost("rebuild with deltas on loopback: bytes relative to the release", bytes, bytesGoal, "")
+		b.judgeTime("rebuild with deltas on loopback: time", results)
+		b.judgeBytes("rebuild with deltas on loopback: bytes", results)
 	}
 	return err
 }
 
 func (b *bench) pullUpgrade(ctx context.Context, dir string) error {
-	bytes, _, err := b.compare(ctx, dir, "pull the upgrade", slowMbit, 1, b.seededPull("v2b"))
+	results, err := b.compare(ctx, dir, "pull the upgrade", slowMbit, 1, b.seededPull("v2b"))
 	if err == nil {
-		b.AtMost("pull of the in-place upgrade: bytes relative to the release", bytes, bytesGoal, "")
+		b.judgeBytes("pull of the in-place upgrade: bytes", results)
 	}
 	return err
 }
 
 func (b *bench) pullRebuild(ctx context.Context, dir string) error {
-	bytes, _, err := b.compare(ctx, dir, "pull the rebuild", slowMbit, 1, b.seededPull("v2"))
+	results, err := b.compare(ctx, dir, "pull the rebuild", slowMbit, 1, b.seededPull("v2"))
 	if err == nil {
-		b.AtMost("pull of the rebuild: bytes relative to the release", bytes, bytesGoal, "")
+		b.judgeBytes("pull of the rebuild: bytes", results)
 	}
 	return err
 }

@@ -69,7 +69,7 @@ func main() {
 		}
 	}
 	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
-	flag.StringVar(&b.baseline, "baseline", "bin/loggia-release", "the binary of the last release")
+	flag.StringVar(&b.baseline, "baseline", "bin/loggia-release", "the binary of the last release; empty: speed is not judged")
 	flag.StringVar(&b.images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1.raw, v2.raw and v2b.raw")
 	flag.IntVar(&b.repetitions, "repetitions", 3, "runs of each binary in the rows fast and loopback")
 	out := flag.String("out", "bin/bench/delta", "directory of delta.json")
@@ -85,10 +85,13 @@ func main() {
 		if b.repetitions < 1 {
 			return fmt.Errorf("-repetitions %d: must be at least 1", b.repetitions)
 		}
-		for _, path := range []*string{&b.loggia, &b.baseline, &b.images} {
+		for _, path := range []*string{&b.loggia, &b.images} {
 			if *path, err = filepath.Abs(*path); err != nil {
 				return err
 			}
+		}
+		if b.baseline, err = b.UseBaseline(b.baseline); err != nil {
+			return err
 		}
 		b.Machine = measure.ThisMachine()
 		return errors.Join(b.run(ctx, names), b.report(*out))

@@ -55,6 +55,10 @@ func (b *bench) largeDisk(ctx context.Context, dir, name string, data int64, ext
 
 // mixed upgrades one of two regions. Over the slow link, every transfer between the two releases must still be correct.
 func (b *bench) mixed(ctx context.Context, dir string) error {
+	if b.baseline == "" {
+		b.Skip("mixed releases", "the row needs -baseline")
+		return nil
+	}
 	const size = 8 << 20
 	before, after, err := rebuiltPair(dir, size, []disks.Extent{{Length: size}}, 1)
 	if err != nil {

@@ -22,14 +22,11 @@ import (
 	"loggia/testing/harness/clusterlab"
 )
 
-const (
-	region   = "a"
-	timeGoal = 1.1 // of the last release's time and CPU time
-)
+const region = "a"
 
 var (
 	binary   = flag.String("loggia", "bin/loggia", "the binary")
-	baseline = flag.String("baseline", "", "the binary of the last release; empty: no comparison")
+	baseline = flag.String("baseline", "", "the binary of the last release; empty: speed is not judged")
 	image    = flag.String("image", "", "the disk image")
 	clients  = flag.String("clients", "", "the directory that scripts/feed-clients.sh prints")
 	store    = flag.String("s3", "", "minio or versitygw (default: a filesystem store)")
@@ -45,14 +42,19 @@ func run(ctx context.Context) error {
 	if missing || *rounds < 1 || *pulls < 1 {
 		return errors.New("give -image and -clients; -rounds and -pulls must be at least 1")
 	}
+	var verdicts measure.Verdicts
+	release, err := verdicts.UseBaseline(*baseline)
+	if err != nil {
+		return err
+	}
 	dir, err := os.MkdirTemp("", "loggia-bench-")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(dir)
 	binaries := []string{*binary}
-	if *baseline != "" {
-		binaries = append(binaries, *baseline)
+	if release != "" {
+		binaries = append(binaries, release)
 	}
 	builds := make([]build, len(binaries))
 	for i := range builds {
@@ -88,12 +90,9 @@ func run(ctx context.Context) error {
 		prefix := []string{"", "release: "}[i]
 		files := b.downloads(prefix+"file", b.feed.FilesURL+"/debian/debian-1.0.0.qcow2", file)
 		layers := b.downloads(prefix+"layer", b.Address(region)+"/v2/bench/debian/blobs/"+digest, layer)
-		downloads, crowds = append(downloads, files...), append(crowds, layers)
-		if i == 0 {
-			downloads = append(downloads, layers...)
-		}
+		downloads = slices.Concat(downloads, files, layers)
+		crowds = append(crowds, layers)
 	}
-	var verdicts measure.Verdicts
 	if err := compare(ctx, downloads, builds[0].stored, &verdicts); err != nil {
 		return err
 	}
@@ -190,19 +189,26 @@ func compare(ctx context.Context, downloads []download, stored int64, verdicts *
 		if d.server != downloads[1].server {
 			continue
 		}
-		verdicts.AtMost(d.name+": first byte", first, 1, "s")
+		verdicts.Goal(d.name+": first byte", first, 1, "s")
 		if d.zstd {
 			verdicts.AtMost(d.name+": bytes of stored bytes", float64(size)/float64(stored), 1.15, "")
-			verdicts.AtMost(d.name+": time of that without", seconds(d.name)/seconds(strings.TrimSuffix(d.name, ", zstd")), 1, "")
+			verdicts.Goal(d.name+": time of that without", seconds(d.name)/seconds(strings.TrimSuffix(d.name, ", zstd")), 1, "")
 		} else {
-			verdicts.AtMost(d.name+": time of docker-registry's", seconds(d.name)/registry, 1, "")
+			verdicts.Goal(d.name+": time of docker-registry's", seconds(d.name)/registry, 1, "")
 		}
-		if old := "release: " + d.name; runs[old] != nil {
-			verdicts.AtMost(d.name+": node's CPU time of the release's", cpu(d.name)/cpu(old), timeGoal, "")
-			verdicts.AtMost(d.name+": bytes of the release's", float64(size)/float64(runs[old][0].bytes), 1.02, "")
-		}
+		compareWithRelease(d.name, runs[d.name], runs["release: "+d.name], verdicts)
 	}
 	return table.Print(os.Stdout)
+}
+
+func compareWithRelease(name string, runs, old []timing, verdicts *measure.Verdicts) {
+	check := func(what string, factor float64, q measure.Quantity, number func(timing) float64) {
+		verdicts.OfRelease(name+": "+what, measure.Values(runs, number), measure.Values(old, number), factor, q)
+	}
+	check("first byte", measure.Repeated, measure.Seconds, func(t timing) float64 { return t.firstByte })
+	check("time", measure.Repeated, measure.Seconds, func(t timing) float64 { return t.total })
+	check("node's CPU time", measure.Steady, measure.Seconds, func(t timing) float64 { return t.serverCPU })
+	check("bytes", measure.SameBytes, measure.Megabytes, func(t timing) float64 { return float64(t.bytes) / 1e6 })
 }
 
 // compareCrowds runs concurrent downloads once for each build, the current one first.
@@ -227,7 +233,7 @@ func compareCrowds(ctx context.Context, crowds [][]download, verdicts *measure.V
 			current = t.total
 			verdicts.AtMost(name+": node's memory", float64(peak)/(1<<20), 256, "MiB")
 		} else {
-			verdicts.AtMost(name+": time of the release's", current/t.total, timeGoal, "")
+			verdicts.OnceOfRelease(name+": time", current, t.total, measure.Seconds)
 		}
 	}
 	fmt.Println()

@@ -44,21 +44,29 @@ var nodes = []string{"a", "a2", "a3"}
 
 // bench is one run. Its exported fields go into the JSON.
 type bench struct {
-	Machine   measure.Machine  `json:"machine"`
-	Simulated *simulatedResult `json:"simulated,omitempty"`
-	Real      *realResult      `json:"real,omitempty"`
+	Machine measure.Machine `json:"machine"`
+	results
+	Release results `json:"release,omitzero"`
 	measure.Verdicts
 
-	loggia, images, upgrade, config string
-	simulated, real, mib            int
-	idle, ramp, install, watch      time.Duration
-	phases                          []string
-	killLeader                      bool
+	loggia, baseline           string
+	images, upgrade, config    string
+	simulated, real, mib       int
+	idle, ramp, install, watch time.Duration
+	phases                     []string
+	killLeader                 bool
+}
+
+// results are those of one binary. A part that did not run or failed is nil.
+type results struct {
+	Simulated *simulatedResult `json:"simulated,omitempty"`
+	Real      *realResult      `json:"real,omitempty"`
 }
 
 func main() {
 	var b bench
 	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
+	flag.StringVar(&b.baseline, "baseline", "", "the binary of the last release; empty: speed is not judged")
 	flag.IntVar(&b.simulated, "agents", 1000, "simulated agents; 0 skips that part")
 	flag.DurationVar(&b.ramp, "ramp", 5*time.Second, "period in which the simulated agents start")
 	flag.DurationVar(&b.idle, "idle", 4*time.Minute, "length of the idle phase; the default exceeds the offline timeout")
@@ -85,13 +93,17 @@ func main() {
 		if b.loggia, err = filepath.Abs(b.loggia); err != nil {
 			return err
 		}
+		if b.baseline, err = b.UseBaseline(b.baseline); err != nil {
+			return err
+		}
 		b.Machine = measure.ThisMachine()
 		if b.simulated > 0 {
-			err = b.withCluster(ctx, b.runSimulated)
+			err = b.withEachBinary(ctx, b.runSimulated)
 		}
 		if b.real > 0 && err == nil {
-			err = b.withCluster(ctx, b.runReal)
+			err = b.withEachBinary(ctx, b.runReal)
 		}
+		b.judge()
 		return errors.Join(err, b.Verdicts.Print(os.Stdout), measure.WriteJSON(filepath.Join(*out, "fleet.json"), b), b.Err())
 	})
 }
@@ -104,13 +116,29 @@ type cluster struct {
 	operator *client.Client
 }
 
-func (b *bench) withCluster(ctx context.Context, job func(context.Context, cluster) error) (err error) {
+// part measures a cluster, prints a table and stores its result.
+type part func(context.Context, cluster, *results) error
+
+// withEachBinary runs a part on a cluster of this build, and then on one of the release.
+func (b *bench) withEachBinary(ctx context.Context, job part) error {
+	fmt.Println("this build:", b.loggia)
+	if err := b.withCluster(ctx, b.loggia, job, &b.results); err != nil || b.baseline == "" {
+		return err
+	}
+	fmt.Println("the release:", b.baseline)
+	if err := b.withCluster(ctx, b.baseline, job, &b.Release); err != nil {
+		return fmt.Errorf("the release: %w", err)
+	}
+	return nil
+}
+
+func (b *bench) withCluster(ctx context.Context, binary string, job part, into *results) (err error) {
 	dir, err := os.MkdirTemp("", "loggia-fleet-")
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	lab, err := clusterlab.New(ctx, clusterlab.Options{Loggia: b.loggia, Dir: dir, Regions: nodes, Config: b.config,
+	lab, err := clusterlab.New(ctx, clusterlab.Options{Loggia: binary, Dir: dir, Regions: nodes, Config: b.config,
 		Seconds: map[string]string{nodes[1]: nodes[0], nodes[2]: nodes[0]}})
 	if err != nil {
 		return err
@@ -121,7 +149,7 @@ func (b *bench) withCluster(ctx context.Context, job func(context.Context, clust
 		return err
 	}
 	defer c.operator.Close()
-	return job(ctx, c)
+	return job(ctx, c, into)
 }
 
 // client returns a client with connections of its own, which prefers one node.

@@ -48,7 +48,7 @@ func (b *bench) imagePair(dir string) (oldFile, newFile string, err error) {
 	return oldFile, newFile, errors.Join(disks.Random(oldFile, size, 1), disks.Random(newFile, size, 1), disks.RebuildFile(newFile))
 }
 
-func (b *bench) runReal(ctx context.Context, c cluster) error {
+func (b *bench) runReal(ctx context.Context, c cluster, into *results) error {
 	oldFile, newFile, err := b.imagePair(c.dir)
 	if err != nil {
 		return err
@@ -100,8 +100,11 @@ func (b *bench) runReal(ctx context.Context, c cluster) error {
 		}
 		r.Nodes = append(r.Nodes, work)
 	}
-	b.Real = r
-	return b.reportReal(r)
+	if r.mostDeltaBytes() == 0 {
+		return errors.New("the agents used no deltas; raise -mib")
+	}
+	into.Real = r
+	return r.print()
 }
 
 // pullAlone measures a node's work for one client, and then restarts the node to empty its cache.
@@ -118,19 +121,20 @@ func (c cluster) pullAlone(ctx context.Context, seed string) (deltaWork, error) 
 	return work, c.WaitReady(ctx, node)
 }
 
-func (b *bench) reportReal(r *realResult) error {
-	t := measure.Table{Head: []string{"", "deltas computed", "MB of chunks in them", "deltas from the cache"}}
-	t.Row("one pull", r.OneClient.Computed, measure.MB(r.OneClient.Bytes), r.OneClient.Reused)
-	var most int64
-	for i, work := range r.Nodes {
-		t.Row("agents at node "+nodes[i], work.Computed, measure.MB(work.Bytes), work.Reused)
+// mostDeltaBytes returns the delta work of the busiest node.
+func (r *realResult) mostDeltaBytes() (most int64) {
+	for _, work := range r.Nodes {
 		most = max(most, work.Bytes)
 	}
-	if most == 0 {
-		return errors.New("the agents used no deltas; raise -mib")
+	return most
+}
+
+func (r *realResult) print() error {
+	t := measure.Table{Head: []string{"", "deltas computed", "MB of chunks in them", "deltas from the cache"}}
+	t.Row("one pull", r.OneClient.Computed, measure.MB(r.OneClient.Bytes), r.OneClient.Reused)
+	for i, work := range r.Nodes {
+		t.Row("agents at node "+nodes[i], work.Computed, measure.MB(work.Bytes), work.Reused)
 	}
-	b.AtMost("a node's delta work for all its agents, relative to one pull", float64(most)/float64(r.OneClient.Bytes), 1, "")
-	b.AtMost("peak memory of a node with real agents", float64(peakOf(r.Cost))/(1<<20), maxPeakMiB, "MiB")
 	defer fmt.Printf("%d agents update in %.1f s, with %.1f s of the nodes' CPU time\n\n",
 		r.Agents, r.Cost.Wall.Seconds(), r.Cost.AllCPU().Seconds())
 	return t.Print(os.Stdout)

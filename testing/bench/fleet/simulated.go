@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -40,6 +41,22 @@ type simulatedResult struct {
 	Stop      time.Duration   `json:"stop"` // of one node while its agents wait
 }
 
+func (r *simulatedResult) msPerAgent(p phase) float64 {
+	return 1000 * p.AllCPU().Seconds() / float64(r.Agents)
+}
+
+type namedPhase struct {
+	name string
+	phase
+}
+
+// phasesOf lists the phases that were selected.
+func (b *bench) phasesOf(r *simulatedResult) []namedPhase {
+	all := []namedPhase{{"start", r.Start}, {"idle", r.Idle}, {"move", r.Move}, {"revoke", r.Revoke},
+		{"rollout", r.Rollout}, {"restart", r.Restart}}
+	return slices.DeleteFunc(all, func(p namedPhase) bool { return !b.runs(p.name) })
+}
+
 // phase has the cost of the nodes, and apart from it that of the agents.
 type phase struct {
 	measure.Cost
@@ -67,7 +84,7 @@ type simulation struct {
 	connections atomic.Int64
 }
 
-func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
+func (b *bench) runSimulated(ctx context.Context, c cluster, into *results) (err error) {
 	files := make([]string, len(versions))
 	for i, version := range versions {
 		files[i] = filepath.Join(c.dir, version+".raw")
@@ -140,57 +157,20 @@ func (b *bench) runSimulated(ctx context.Context, c cluster) (err error) {
 	if err := s.Node(nodes[2]).Stop(); err != nil {
 		return err
 	}
-	r.Stop, b.Simulated = time.Since(began), r
+	r.Stop = time.Since(began)
+	into.Simulated = r
 	return b.reportSimulated(r)
 }
 
 func (b *bench) reportSimulated(r *simulatedResult) error {
 	t := measure.Table{Head: []string{fmt.Sprint(r.Agents, " agents"), "s", "nodes' % of a core", "nodes' ms per agent",
 		"peak MiB of a node", "Raft entries", "connections", "failed requests", "elections", "agents' %", "others' %"}}
-	perAgent := func(p phase) float64 { return 1000 * p.AllCPU().Seconds() / float64(r.Agents) }
-	var peak int64
-	var elections, problems int
-	for i, p := range []phase{r.Start, r.Idle, r.Move, r.Revoke, r.Rollout, r.Restart} {
-		name := append([]string{"start"}, allPhases...)[i]
-		if !b.runs(name) {
-			continue
-		}
+	for _, p := range b.phasesOf(r) {
 		percent := func(cpu time.Duration) string { return fmt.Sprintf("%.1f", p.percentOfCore(max(cpu, 0))) }
-		t.Row(name, fmt.Sprintf("%.1f", p.Wall.Seconds()),
-			percent(p.AllCPU()), fmt.Sprintf("%.2f", perAgent(p)), measure.MiB(peakOf(p.Cost)), p.Entries, p.Connections,
+		t.Row(p.name, fmt.Sprintf("%.1f", p.Wall.Seconds()),
+			percent(p.AllCPU()), fmt.Sprintf("%.2f", r.msPerAgent(p.phase)), measure.MiB(peakOf(p.Cost)), p.Entries, p.Connections,
 			p.Failures, p.Elections, percent(p.AgentCPU), percent(p.Foreign-p.AgentCPU))
-		peak = max(peak, peakOf(p.Cost))
-		elections = elections + p.Elections
-		problems = problems + p.Problems
 	}
-	if r.Restarted.Leader { // both survivors may try, but only one leader may follow
-		elections += r.Restart.Leaders - 1 - r.Restart.Elections
-	}
-	atMost := func(phase, what string, got, limit float64, unit string) {
-		if b.runs(phase) {
-			b.AtMost(phase+": "+what, got, limit, unit)
-		}
-	}
-	idleLimit, peakLimit := 10.0, float64(maxPeakMiB)
-	if r.Agents >= largeFleet { // in a smaller one, the nodes' fixed costs hide those of the agents
-		idleLimit, peakLimit = 15, largeFleetPeakMiB
-		atMost("move", "nodes' CPU time per agent", perAgent(r.Move), 2, "ms")
-	}
-	atMost("idle", "Raft entries", float64(r.Idle.Entries), 0, "")
-	atMost("idle", "CPU time of all nodes", r.Idle.percentOfCore(r.Idle.AllCPU()), idleLimit, "% of a core")
-	atMost("move", "99% of the agents learn of it", r.Moved.P99.Seconds(), 10, "s")
-	atMost("revoke", "99% of the agents learn of it", r.Revoked.P99.Seconds(), 10, "s")
-	atMost("move", "failed requests", float64(r.Move.Failures), 0, "")
-	atMost("rollout", "failed requests", float64(r.Rollout.Failures), 0, "")
-	for i, gap := range r.WaveGaps {
-		b.AtMost(fmt.Sprintf("rollout: from the end of wave %d to the next", i+1), gap.Seconds(), 10, "s")
-	}
-	atMost("restart", "all hosts are back", r.Restarted.Back.Seconds(), 60, "s")
-	atMost("restart", fmt.Sprintf("hosts shown offline or failed within %.0f s", r.Restart.Wall.Seconds()),
-		float64(r.Restarted.Offline), 0, "")
-	b.AtMost("elections, except for a killed leader", float64(elections), 0, "")
-	b.AtMost("problems that the nodes logged", float64(problems), 0, "")
-	b.AtMost("peak memory of a node with simulated agents", float64(peak)/(1<<20), peakLimit, "MiB")
 	defer fmt.Printf("a node stops in %.2f s\n\n", r.Stop.Seconds())
 	return t.Print(os.Stdout)
 }

@@ -60,7 +60,7 @@ type result struct {
 func main() {
 	var b bench
 	flag.StringVar(&b.loggia, "loggia", "bin/loggia", "the binary")
-	flag.StringVar(&b.baseline, "baseline", "", "the binary of the last release; empty: not compared")
+	flag.StringVar(&b.baseline, "baseline", "", "the binary of the last release; empty: speed is not judged")
 	flag.StringVar(&b.s5cmd, "s5cmd", "s5cmd", "the binary of s5cmd")
 	flag.StringVar(&b.out, "out", "bin/bench/links", "directory for links.json")
 	flag.StringVar(&b.work, "work", "/dev/shm", "directory for the image and the buckets, with room for 5 times the image")
@@ -85,11 +85,14 @@ func (b *bench) run(ctx context.Context, names []string) (err error) {
 		}
 		chosen = append(chosen, links[i])
 	}
+	var verdicts measure.Verdicts
+	if b.baseline, err = verdicts.UseBaseline(b.baseline); err != nil {
+		return err
+	}
 	programs := []string{current}
 	if b.baseline != "" {
 		programs = append(programs, release)
 	}
-	var verdicts measure.Verdicts
 	for _, l := range chosen {
 		if b.mib > 0 {
 			l.mib = b.mib
@@ -106,6 +109,7 @@ func (b *bench) run(ctx context.Context, names []string) (err error) {
 			return err
 		}
 	}
-	found := map[string]any{"machine": measure.ThisMachine(), "results": b.results, "verdicts": verdicts.All}
+	found := map[string]any{"machine": measure.ThisMachine(), "results": b.results, "verdicts": verdicts.All,
+		"notJudged": verdicts.NotJudged}
 	return errors.Join(verdicts.Print(os.Stdout), measure.WriteJSON(filepath.Join(b.out, "links.json"), found), verdicts.Err())
 }

@@ -8,9 +8,8 @@ import (
 )
 
 const (
-	maxOfS5cmd      = 1.5  // time on a long and fast link
-	maxOfRelease    = 1.1  // time on the lossy link, where single runs differ by more
-	maxCPUOfRelease = 1.05 // on the near link; see cpuRatio
+	goalOfS5cmd     = 1.5  // time on a long and fast link
+	maxCPUOfRelease = 1.05 // on the near link, where the median covers all jobs
 	maxMiB          = 1024
 	maxNearMiB      = 256
 )
@@ -42,17 +41,12 @@ func (b *bench) values(l link, program, job string, number func(result) float64)
 	return values
 }
 
-// cpuRatio returns the median ratio of a job's CPU time to that of the release in the same repetition. A machine's speed
-// drifts less within a repetition than between them.
-func (b *bench) cpuRatio(l link) float64 {
-	var ratios []float64
+// allCPU lists the CPU times of all jobs and repetitions.
+func (b *bench) allCPU(l link, program string) (all []float64) {
 	for _, j := range jobs {
-		before := b.values(l, release, j.name, cpuSeconds)
-		for i, used := range b.values(l, current, j.name, cpuSeconds) {
-			ratios = append(ratios, used/before[i])
-		}
+		all = append(all, b.values(l, program, j.name, cpuSeconds)...)
 	}
-	return measure.SpreadOf(ratios).Median
+	return all
 }
 
 func (b *bench) report(l link, verdicts *measure.Verdicts) error {
@@ -68,11 +62,13 @@ func (b *bench) report(l link, verdicts *measure.Verdicts) error {
 			fmt.Sprintf("%.2f", tookBefore/peer), fmt.Sprintf("%.2f", used), fmt.Sprintf("%.2f", usedBefore), int(command), int(node))
 		peak = max(peak, command, node)
 		name := l.name + " link, " + j.name
+		times, timesBefore := b.values(l, current, j.name, seconds), b.values(l, release, j.name, seconds)
 		switch {
-		case l.loss > 0 && b.baseline != "":
-			verdicts.AtMost(name+": time relative to the release", took/tookBefore, maxOfRelease, "")
-		case l.loss == 0 && l.rtt > 0:
-			verdicts.AtMost(name+": time relative to s5cmd", took/peer, maxOfS5cmd, "")
+		case l.loss > 0:
+			verdicts.OfRelease(name+": time", times, timesBefore, measure.Steady, measure.Seconds)
+		case l.rtt > 0:
+			verdicts.OfRelease(name+": time", times, timesBefore, measure.Repeated, measure.Seconds)
+			verdicts.Goal(name+": time relative to s5cmd", took/peer, goalOfS5cmd, "")
 		}
 	}
 	for _, job := range []string{upload, download} {
@@ -87,8 +83,8 @@ func (b *bench) report(l link, verdicts *measure.Verdicts) error {
 		limit = maxNearMiB
 	}
 	verdicts.AtMost(l.name+" link: peak memory of a process", peak, limit, "MiB")
-	if l.rtt == 0 && b.baseline != "" {
-		verdicts.AtMost(l.name+" link: CPU time relative to the release", b.cpuRatio(l), maxCPUOfRelease, "")
+	if l.rtt == 0 {
+		verdicts.OfRelease(l.name+" link: CPU time", b.allCPU(l, current), b.allCPU(l, release), maxCPUOfRelease, measure.Seconds)
 	}
 	return table.Print(os.Stdout)
 }

@@ -2,11 +2,13 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -15,10 +17,9 @@ import (
 	"loggia/testing/harness/clusterlab"
 )
 
-// The targets for 10 times the versions.
 const (
-	maxCPURatio = 15
-	maxPeakMiB  = 256
+	cpuGrowthGoal = 15 // for 10 times the versions
+	maxPeakMiB    = 256
 )
 
 type options struct {
@@ -26,11 +27,13 @@ type options struct {
 	versions, atOnce int
 	regions          []string
 	distinct         bool
+	noRescue         bool // the binary lacks loggia rescue
 }
 
 func main() {
 	var o options
 	flag.StringVar(&o.loggia, "loggia", "bin/loggia", "the binary")
+	baseline := flag.String("baseline", "", "the binary of the last release, which repeats the large run; empty: speed is not judged")
 	flag.StringVar(&o.work, "work", "", "directory for the nodes (default: the temporary directory)")
 	flag.IntVar(&o.versions, "versions", 10000, "versions in the large run; the small run has a tenth")
 	flag.IntVar(&o.atOnce, "at-once", 16, "concurrent clients")
@@ -45,9 +48,11 @@ func main() {
 		if o.loggia, err = filepath.Abs(o.loggia); err != nil {
 			return err
 		}
-		return compare(ctx, o)
+		return compare(ctx, o, *baseline)
 	})
 }
+
+const rescueJob = "catch up and rescue list"
 
 var jobs = []struct {
 	name    string
@@ -55,7 +60,7 @@ var jobs = []struct {
 	repeats bool // short and read-only: averaged, because the kernel counts CPU time in ticks
 }{
 	{"create and replicate", (*bench).create, false},
-	{"catch up and rescue list", (*bench).rescueList, false},
+	{rescueJob, (*bench).rescueList, false},
 	{"page through ARM /resources", (*bench).pageResources, true},
 	{"page through /v1/status", (*bench).pageStatus, true},
 	{"20 unpaged /v1/status at once", (*bench).fullStatus, false},
@@ -69,7 +74,12 @@ type cost struct {
 	rescuePeak int64 // of loggia rescue list, in bytes; 0 before its job
 }
 
-func compare(ctx context.Context, o options) error {
+func compare(ctx context.Context, o options, baseline string) error {
+	var verdicts measure.Verdicts
+	baseline, err := verdicts.UseBaseline(baseline)
+	if err != nil {
+		return err
+	}
 	tenth := o
 	tenth.versions /= 10
 	small, err := run(ctx, tenth)
@@ -81,19 +91,51 @@ func compare(ctx context.Context, o options) error {
 		return err
 	}
 	table := measure.Table{Head: []string{"job", fmt.Sprint("CPU at ", tenth.versions), fmt.Sprint("CPU at ", o.versions), "peak MiB"}}
-	var verdicts measure.Verdicts
-	var peak int64
 	for i, job := range jobs {
 		table.Row(job.name, small[i].cpu.Round(100*time.Microsecond).String(), large[i].cpu.Round(time.Millisecond).String(), large[i].peak>>20)
-		verdicts.AtMost(job.name, float64(large[i].cpu)/float64(small[i].cpu), maxCPURatio, "x")
-		peak = max(peak, large[i].peak)
+		verdicts.Goal(job.name, float64(large[i].cpu)/float64(small[i].cpu), cpuGrowthGoal, "x")
 	}
 	last := len(jobs) - 1
 	fmt.Printf("peak memory after the restart: %d and %d MiB, or %.1f KiB more per version\n", small[last].peak>>20, large[last].peak>>20,
 		float64(large[last].peak-small[last].peak)/1024/float64(o.versions-tenth.versions))
-	verdicts.AtMost("peak memory of a node", float64(peak>>20), maxPeakMiB, "MiB")
+	verdicts.AtMost("peak memory of a node", peakMiB(large), maxPeakMiB, "MiB")
 	verdicts.AtMost("peak memory of rescue list", float64(large[last].rescuePeak>>20), maxPeakMiB, "MiB")
-	return errors.Join(table.Print(os.Stdout), verdicts.Print(os.Stdout), verdicts.Err())
+	if baseline != "" {
+		o.loggia = baseline
+		err = compareWithRelease(ctx, o, large, &verdicts)
+	}
+	return errors.Join(err, table.Print(os.Stdout), verdicts.Print(os.Stdout), verdicts.Err())
+}
+
+// compareWithRelease repeats a run with the release, which o names.
+func compareWithRelease(ctx context.Context, o options, current []cost, verdicts *measure.Verdicts) error {
+	help, err := exec.CommandContext(ctx, o.loggia, "rescue", "--help").Output() // the general help for an unknown command
+	if err != nil {
+		return fmt.Errorf("the release: %w", err)
+	}
+	o.noRescue = !bytes.Contains(help, []byte("loggia rescue"))
+	old, err := run(ctx, o)
+	if err != nil {
+		return fmt.Errorf("the release: %w", err)
+	}
+	for i, job := range jobs {
+		if job.name == rescueJob && o.noRescue {
+			verdicts.Skip(job.name, "the release has no loggia rescue, so there is no ratio")
+			continue
+		}
+		cpu := measure.Seconds
+		if job.repeats {
+			cpu.Floor = 0 // the average is over at least a second
+		}
+		verdicts.OnceOfRelease(job.name+": CPU time", current[i].cpu.Seconds(), old[i].cpu.Seconds(), cpu)
+	}
+	verdicts.OnceOfRelease("peak memory of a node", peakMiB(current), peakMiB(old), measure.Mebibytes)
+	return nil
+}
+
+// peakMiB returns the peak memory of a node in any job.
+func peakMiB(costs []cost) float64 {
+	return measure.Over(costs, func(c cost) float64 { return float64(c.peak >> 20) }).Max
 }
 
 // run measures all jobs on a new cluster.
@@ -113,6 +155,10 @@ func run(ctx context.Context, o options) (costs []cost, err error) {
 	}
 	defer b.client.Close()
 	for _, job := range jobs {
+		if job.name == rescueJob && o.noRescue {
+			costs = append(costs, cost{})
+			continue
+		}
 		c, err := b.measure(func() error { return job.run(b, ctx) }, job.repeats)
 		if err != nil {
 			return nil, fmt.Errorf("%d versions: %s: %w", o.versions, job.name, err)

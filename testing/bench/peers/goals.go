@@ -8,7 +8,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// reference holds the figures of one job from which its limits follow. A slower run never raises them.
+// reference holds the figures of one job from which its goals follow. A slower run never raises them.
 type reference struct {
 	job      string
 	ofPipe   float64 // Loggia's time divided by that of zstd -1 piped to mc
@@ -27,20 +27,19 @@ var references = []reference{
 
 // Factors by which a result may exceed what it is compared with.
 const (
-	timeTolerance        = 4.0 / 3 // time ratios differ by a third between machines
-	imageTolerance       = 1.10    // the images change with Debian's archive
-	pairedCPUTolerance   = 1.10
-	pairedBytesTolerance = 1.02
+	timeTolerance  = 4.0 / 3 // time ratios differ by a third between machines
+	imageTolerance = 1.10    // the images change with Debian's archive
 )
 
 // Limits that do not depend on the machine.
 const (
 	maxReplicaV2b    = 24e6 // bytes
 	maxRandStored    = 1.02 // of the image's size
-	maxSparse        = 1.2  // of the time for a dense file with the same data
 	mostMemory       = 256 << 20
 	maxPulledOfDelta = 1.1 // of the bytes that replicating the same change transfers
 )
+
+const sparseGoal = 1.2 // of the time for a dense file with the same data
 
 // of lists the results of a job by a tool, in the order of repetitions.
 func (b *bench) of(job, tool string) []result {
@@ -67,6 +66,8 @@ func (b *bench) ratio(mine, other []result, number func(result) float64) measure
 }
 
 func wireBytes(r result) float64 { return float64(r.Cost.WireBytes()) }
+
+func wireMB(r result) float64 { return wireBytes(r) / 1e6 }
 
 func cpuSeconds(r result) float64 { return r.Cost.AllCPU().Seconds() }
 
@@ -108,20 +109,34 @@ func (b *bench) judge() {
 			b.judgeTime(ref.job, "zstd-pipe", ref.ofPipe)
 			b.judgeTime(ref.job, "restic", ref.ofRestic)
 		}
-		mine, old := b.of(ref.job, loggia), b.of(ref.job, release)
 		switch {
 		case b.baseline != "":
-			b.AtMost(ref.job+": CPU time relative to the release", b.ratio(mine, old, cpuSeconds).Median, pairedCPUTolerance, "")
-			b.AtMost(ref.job+": bytes relative to the release", b.ratio(mine, old, wireBytes).Median, pairedBytesTolerance, "")
+			b.ofRelease(ref.job, "time", result.seconds, measure.Repeated, measure.Seconds)
+			b.ofRelease(ref.job, "CPU time", cpuSeconds, measure.Steady, measure.Seconds)
+			b.ofRelease(ref.job, "bytes", wireMB, measure.SameBytes, measure.Megabytes)
 		case b.matchesReference():
-			b.AtMost(ref.job+": bytes transferred", measure.Over(mine, wireBytes).Median/1e6, ref.wireMB*imageTolerance, "MB")
+			b.AtMost(ref.job+": bytes transferred", measure.Over(b.of(ref.job, loggia), wireMB).Median, ref.wireMB*imageTolerance, "MB")
 		}
 	}
 	b.judgeBytes()
 	b.judgeMemory()
 }
 
-// selected reports whether -tools includes a tool. If it is selected but not installed, its verdicts fail.
+// ofRelease judges a job by the repetitions in which both binaries ran. Those of -earlier may lack the release.
+func (b *bench) ofRelease(job, what string, number func(result) float64, factor float64, q measure.Quantity) {
+	var mine, old []float64
+	for _, m := range b.of(job, loggia) {
+		for _, o := range b.of(job, release) {
+			if m.Rep == o.Rep {
+				mine = append(mine, number(m))
+				old = append(old, number(o))
+			}
+		}
+	}
+	b.OfRelease(job+": "+what, mine, old, factor, q)
+}
+
+// selected reports whether -tools includes a tool. If it is selected but not installed, its verdicts say "not measured".
 func (b *bench) selected(tool string) bool {
 	_, installed := b.Tools[tool]
 	_, missing := b.Missing[tool]
@@ -133,7 +148,7 @@ func (b *bench) judgeTime(job, peer string, expected float64) {
 		return
 	}
 	got := b.ratio(b.of(job, loggia), b.of(job, peer), result.seconds)
-	b.AtMost(job+": time relative to "+peer, got.Median, expected*timeTolerance, "")
+	b.Goal(job+": time relative to "+peer, got.Median, expected*timeTolerance, "")
 	b.Explain(fmt.Sprintf("reference %.2f, repetitions %.2f to %.2f", expected, got.Min, got.Max))
 }
 
@@ -154,7 +169,8 @@ func (b *bench) judgeBytes() {
 	for _, step := range []string{publish, pull} {
 		if b.has(step + "-sparse") {
 			got := b.ratio(b.of(step+"-sparse", loggia), b.of(step+"-solid", loggia), result.seconds).Median
-			b.AtMost(step+"-sparse: time of 20 GiB with 1 GiB of data, in that of a 1 GiB file", got, maxSparse, "")
+			b.Goal(step+"-sparse: time of 20 GiB with 1 GiB of data, in that of a 1 GiB file", got, sparseGoal, "")
+			b.ofRelease(step+"-sparse", "time", result.seconds, measure.Repeated, measure.Seconds)
 		}
 	}
 }

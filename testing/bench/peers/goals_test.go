@@ -32,6 +32,12 @@ func referenceRun(t *testing.T) *bench {
 	return b
 }
 
+// costOf returns the cost of a tool's first publish.
+func costOf(b *bench, tool string) *measure.Cost {
+	i := slices.IndexFunc(b.Results, func(r result) bool { return r.Tool == tool && r.Job == "publish-v1" })
+	return &b.Results[i].Cost
+}
+
 func TestVerdicts(t *testing.T) {
 	dropRestic := func(b *bench) {
 		delete(b.Tools, "restic")
@@ -40,14 +46,23 @@ func TestVerdicts(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		change func(b *bench, publish *measure.Cost)
-		failed []string
+		failed []string // goals are marked
 	}{
 		"within the tolerances": {change: func(_ *bench, c *measure.Cost) {
-			c.Wall, c.CPU, c.Wire["link"] = 133*time.Second, 109*time.Second, 404e6
+			c.Wall, c.CPU, c.Wire["link"] = 124*time.Second, 109*time.Second, 404e6
 		}},
-		"slower": {func(_ *bench, c *measure.Cost) { c.Wall = 134 * time.Second },
-			[]string{"publish-v1: time relative to zstd-pipe", "publish-v1: time relative to restic"}},
-		"slower on another store": {change: func(b *bench, c *measure.Cost) { b.Store, c.Wall = "filesystem", time.Hour }},
+		"slower": {func(_ *bench, c *measure.Cost) { c.Wall = 126 * time.Second },
+			[]string{"publish-v1: time relative to the release"}},
+		"slower than the peers allow, like the release": {func(b *bench, c *measure.Cost) {
+			c.Wall = 134 * time.Second
+			costOf(b, release).Wall = c.Wall
+		}, []string{"goal publish-v1: time relative to zstd-pipe", "goal publish-v1: time relative to restic"}},
+		"slower on another store": {func(b *bench, c *measure.Cost) { b.Store, c.Wall = "filesystem", time.Hour },
+			[]string{"publish-v1: time relative to the release"}},
+		"the release failed": {func(b *bench, _ *measure.Cost) {
+			b.Results = slices.DeleteFunc(b.Results, func(r result) bool { return r.Tool == release && r.Job == "pull-v1" })
+		}, []string{"pull-v1: time relative to the release", "pull-v1: CPU time relative to the release",
+			"pull-v1: bytes relative to the release"}},
 		"more CPU time": {func(_ *bench, c *measure.Cost) { c.CPU = 111 * time.Second },
 			[]string{"publish-v1: CPU time relative to the release"}},
 		"more bytes": {func(_ *bench, c *measure.Cost) { c.Wire["link"] = 406e6 },
@@ -60,16 +75,18 @@ func TestVerdicts(t *testing.T) {
 		"peer not installed": {func(b *bench, _ *measure.Cost) {
 			dropRestic(b)
 			b.Missing = map[string]string{"restic": "not installed"}
-		}, []string{"publish-v1: time relative to restic"}},
+		}, []string{"goal publish-v1: time relative to restic"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := referenceRun(t)
-			i := slices.IndexFunc(b.Results, func(r result) bool { return r.Tool == loggia && r.Job == "publish-v1" })
-			test.change(b, &b.Results[i].Cost)
+			test.change(b, costOf(b, loggia))
 			b.judge()
 			var failed []string
 			for _, verdict := range b.All {
-				if !verdict.Met {
+				switch {
+				case !verdict.Met && verdict.Advisory:
+					failed = append(failed, "goal "+verdict.Name)
+				case !verdict.Met:
 					failed = append(failed, verdict.Name)
 				}
 			}

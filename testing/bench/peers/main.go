@@ -17,7 +17,7 @@ import (
 func main() {
 	b := bench{}
 	flag.StringVar(&b.Loggia, "loggia", "bin/loggia", "the binary")
-	flag.StringVar(&b.baseline, "baseline", "", "binary of the last release, to compare CPU time and bytes with")
+	flag.StringVar(&b.baseline, "baseline", "", "the binary of the last release; empty: speed is not judged")
 	flag.StringVar(&b.Images, "images", os.Getenv("LOGGIA_IMAGES"), "directory with v1, v2, v2b, rand and sparse .raw")
 	flag.StringVar(&b.Out, "out", "bin/bench/peers", "folder of peers.json")
 	flag.StringVar(&b.Store, "store", "minio", "what regions a and b keep objects in: minio, versitygw or filesystem")
@@ -71,10 +71,8 @@ func (b *bench) run(ctx context.Context, jobs, names string) (err error) {
 	if b.Loggia, err = filepath.Abs(b.Loggia); err != nil {
 		return err
 	}
-	if b.baseline != "" {
-		if b.baseline, err = filepath.Abs(b.baseline); err != nil {
-			return err
-		}
+	if b.baseline, err = b.UseBaseline(b.baseline); err != nil {
+		return err
 	}
 	if b.jobs, err = chooseJobs(jobs); err != nil {
 		return err

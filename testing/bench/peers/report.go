@@ -13,7 +13,7 @@ import (
 	"loggia/testing/bench/measure"
 )
 
-// report prints a table for each job and the verdicts, and fails where a goal was missed or a tool failed.
+// report prints a table for each job and the verdicts, and returns an error if a check or a tool failed.
 func (b *bench) report() error {
 	fmt.Println("\ntools:")
 	for _, name := range slices.Sorted(maps.Keys(b.Tools)) {

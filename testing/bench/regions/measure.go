@@ -32,6 +32,8 @@ type result struct {
 	OriginCopies   float64 `json:"originCopies"` // what it read from its store or its cache
 }
 
+func (r result) allCPU() float64 { return r.CPUPerRegion * float64(r.Regions) }
+
 const version = "bench/disk/1.0.0"
 
 // cluster has its leader in the first region, and the origin in the second.
@@ -40,7 +42,7 @@ type cluster struct {
 	regions []string
 }
 
-func (b *bench) measure(ctx context.Context, size int) (r result, err error) {
+func (b *bench) measure(ctx context.Context, binary string, size int) (r result, err error) {
 	ctx, cancel := context.WithTimeout(ctx, b.timeout)
 	defer cancel()
 	dir, err := os.MkdirTemp(b.work, "loggia-regions-")
@@ -52,7 +54,7 @@ func (b *bench) measure(ctx context.Context, size int) (r result, err error) {
 	for i := range size {
 		c.regions = append(c.regions, fmt.Sprintf("r%03d", i))
 	}
-	c.Cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: b.loggia, Dir: dir, Regions: c.regions, Voters: voters})
+	c.Cluster, err = clusterlab.New(ctx, clusterlab.Options{Loggia: binary, Dir: dir, Regions: c.regions, Voters: voters})
 	if err != nil {
 		return r, err
 	}

@@ -42,6 +42,7 @@ type bench struct {
 	loggia, dir string
 	images      string
 	store       string
+	isRelease   bool // the other tools do not run again beside it
 	c           *clusterlab.Cluster
 	order       []string
 	results     map[string][]result
@@ -58,8 +59,10 @@ func (b *bench) keep(job string, r result) {
 func (b *bench) image(name string) string { return filepath.Join(b.images, name+".raw") }
 
 func (b *bench) repetition() (err error) {
-	if err := b.baselines(); err != nil {
-		return err
+	if !b.isRelease {
+		if err := b.baselines(); err != nil {
+			return err
+		}
 	}
 	o := clusterlab.Options{Loggia: b.loggia, Dir: filepath.Join(b.dir, "cluster"), Regions: []string{home, away, rest}, Networks: true, LogLevel: "warn", S3: b.store}
 	if b.c, err = clusterlab.New(b.ctx, o); err != nil {

@@ -37,6 +37,18 @@ func (b *bench) table() error {
 	return t.Print(os.Stdout)
 }
 
+// compare judges the time and the CPU time of each job that the release ran.
+func (b *bench) compare(old *bench, verdicts *measure.Verdicts) {
+	for _, job := range old.order {
+		check := func(what string, number func(result) float64) {
+			verdicts.OfRelease(job+": "+what, measure.Values(b.results[job], number), measure.Values(old.results[job], number),
+				measure.Repeated, measure.Seconds)
+		}
+		check("time", func(r result) float64 { return r.wall.Seconds() })
+		check("CPU time", func(r result) float64 { return r.cpu.Seconds() })
+	}
+}
+
 // verdicts checks the bytes and the memory against their goals. Neither depends on the machine.
 func (b *bench) verdicts() error {
 	fmt.Println()
