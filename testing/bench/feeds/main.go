@@ -233,7 +233,7 @@ func compareCrowds(ctx context.Context, crowds [][]download, verdicts *measure.V
 			current = t.total
 			verdicts.AtMost(name+": node's memory", float64(peak)/(1<<20), 256, "MiB")
 		} else {
-			verdicts.OnceOfRelease(name+": time", current, t.total, measure.Seconds)
+			verdicts.OfRelease(name+": time", []float64{current}, []float64{t.total}, measure.Steady, measure.Seconds)
 		}
 	}
 	fmt.Println()
