@@ -2,6 +2,7 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -30,6 +31,7 @@ type report struct {
 	output                  map[key]excerpt // of running tests
 	failedIn                map[string]int  // failed tests by package
 	bad                     []string        // names of failures and skips, in order
+	ended                   []event         // the last event of each top-level test
 	passed, failed, skipped int
 }
 
@@ -80,6 +82,9 @@ func (r *report) event(e event) {
 }
 
 func (r *report) testDone(k key, e event) {
+	if !strings.Contains(e.Test, "/") {
+		r.ended = append(r.ended, e)
+	}
 	switch e.Action {
 	case "pass":
 		r.passed++
@@ -118,6 +123,15 @@ func (r *report) packageDone(k key, e event) {
 		took = "(cached)"
 	}
 	r.print("%-4s %s %s\n", e.Action, k.pkg, took)
+}
+
+// times returns a line for each top-level test, the slowest first. A cached test has the time of its last run.
+func (r *report) times() (lines []byte) {
+	slices.SortStableFunc(r.ended, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
+	for _, e := range r.ended {
+		lines = fmt.Appendf(lines, "%7.2f %s %s\n", e.Elapsed, e.Package, e.Test)
+	}
+	return lines
 }
 
 // finish prints the totals.

@@ -71,3 +71,18 @@ func TestACrashKeepsItsCause(t *testing.T) {
 		t.Errorf("the report has %d bytes", out.Len())
 	}
 }
+
+func TestTimesListTheSlowestTestFirst(t *testing.T) {
+	const events = `{"Action":"pass","Package":"p","Test":"TestA","Elapsed":0.5}
+{"Action":"pass","Package":"p","Test":"TestB/x","Elapsed":11}
+{"Action":"fail","Package":"p","Test":"TestB","Elapsed":12}
+{"Action":"fail","Package":"p","Elapsed":13}
+`
+	r := newReport(new(strings.Builder))
+	if err := r.read(bufio.NewReader(strings.NewReader(events))); err != nil {
+		t.Fatal(err)
+	}
+	if got, want := string(r.times()), "  12.00 p TestB\n   0.50 p TestA\n"; got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
