@@ -43,3 +43,15 @@ func TestOnlyAFailedTestCatchesABug(t *testing.T) {
 		}
 	}
 }
+
+func TestUnbiasedRunNamesTheSeed(t *testing.T) {
+	for out, want := range map[string]string{
+		"--- FAIL: TestModel (9s)\n    --- FAIL: TestModel/12 (1s)": "`TestModel`, seed 12",
+		"panic: runtime error":         "A panic",
+		"FAIL loggia/a [build failed]": "",
+	} {
+		if got, err := failedSeed(out); got != want || (err != nil) != (want == "") {
+			t.Errorf("%q: got %q, %v, want %q", out, got, err, want)
+		}
+	}
+}

@@ -13,28 +13,39 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 )
 
 func main() {
 	only := flag.String("only", "", "run only the bugs whose name contains this text")
+	unbiased := flag.Bool("unbiased", false, "report which bugs the simulation finds without a bias, instead of running their tests")
+	seeds := flag.Int("seeds", 30, "with -unbiased: the number of seeds of each simulation")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
-	if err := run(ctx, *only); err != nil {
+	selected := slices.DeleteFunc(bugs, func(b bug) bool { return !strings.Contains(b.name, *only) })
+	var err error
+	switch {
+	case len(selected) == 0:
+		err = fmt.Errorf("-only %q: no bug's name contains this text; see testing/mutation/bugs.go", *only)
+	case *seeds < 1:
+		err = fmt.Errorf("-seeds %d: must be at least 1", *seeds)
+	case *unbiased:
+		err = reportUnbiased(ctx, selected, *seeds)
+	default:
+		err = run(ctx, selected)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "planted:", err)
 		os.Exit(1)
 	}
 }
 
-func run(ctx context.Context, only string) error {
-	missed, tried := 0, 0
-	for _, b := range bugs {
-		if !strings.Contains(b.name, only) {
-			continue
-		}
-		tried++
+func run(ctx context.Context, selected []bug) error {
+	missed := 0
+	for _, b := range selected {
 		began := time.Now()
 		test, err := b.caughtBy(ctx)
 		if ctx.Err() != nil {
@@ -50,8 +61,8 @@ func run(ctx context.Context, only string) error {
 		}
 		fmt.Printf("%-7s %-4s %5.1f s  %s (%s)\n", verdict, b.rule, time.Since(began).Seconds(), b.name, strings.TrimSpace(b.pkg+" "+test))
 	}
-	fmt.Printf("%d bugs planted, %d missed\n", tried, missed)
-	if missed > 0 || tried == 0 {
+	fmt.Printf("%d bugs planted, %d missed\n", len(selected), missed)
+	if missed > 0 {
 		return errors.New("not every planted bug was caught")
 	}
 	return nil
@@ -72,11 +83,48 @@ func (b *bug) mutatedSource(root string) ([]byte, error) {
 
 // caughtBy runs the bug's tests with the bug applied, and returns the first that fails, or "" if all pass.
 func (b *bug) caughtBy(ctx context.Context) (string, error) {
+	var env []string
+	if b.violates != "" {
+		env = []string{"LOGGIA_SEED=1", "LOGGIA_SEEDS=30", "LOGGIA_STEPS=40", "LOGGIA_OFTEN=" + b.often}
+	}
+	out, failed, err := b.goTest(ctx, env, "-timeout=10m", "-run", b.tests, "./"+b.pkg)
+	switch {
+	case err != nil:
+		return "", err
+	case failed:
+		return b.failedTest(out)
+	case !ran(out):
+		return "", fmt.Errorf("%s has no test %s", b.pkg, b.tests)
+	}
+	return "", nil
+}
+
+// goTest runs go test with the bug applied, until the first failure. It returns the output and whether the run failed.
+func (b *bug) goTest(ctx context.Context, env []string, args ...string) (out string, failed bool, _ error) {
 	dir, err := os.MkdirTemp("", "planted-")
 	if err != nil {
-		return "", err
+		return "", false, err
 	}
 	defer os.RemoveAll(dir)
+	overlay, err := b.writeOverlay(dir)
+	if err != nil {
+		return "", false, err
+	}
+	cmd := exec.CommandContext(ctx, "go", append([]string{"test", "-tags=full", "-vet=off", "-count=1", "-failfast"}, args...)...)
+	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay) // also for the program that a test builds
+	cmd.Env = append(cmd.Env, env...)
+	output, err := cmd.CombinedOutput()
+	if ctx.Err() != nil {
+		return "", false, ctx.Err()
+	}
+	if errors.As(err, new(*exec.ExitError)) {
+		return string(output), true, nil
+	}
+	return string(output), false, err
+}
+
+// writeOverlay writes the mutated source into dir, and returns the file to pass to the compiler's -overlay flag.
+func (b *bug) writeOverlay(dir string) (string, error) {
 	source, err := b.mutatedSource(".")
 	if err != nil {
 		return "", err
@@ -93,27 +141,7 @@ func (b *bug) caughtBy(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := os.WriteFile(overlay, text, 0o600); err != nil {
-		return "", err
-	}
-	cmd := exec.CommandContext(ctx, "go", "test", "-tags=full", "-vet=off", "-count=1", "-failfast", "-timeout=10m", "-run", b.tests, "./"+b.pkg)
-	cmd.Env = append(os.Environ(), "GOFLAGS="+os.Getenv("GOFLAGS")+" -overlay="+overlay) // also for the program that a test builds
-	if b.violates != "" {
-		cmd.Env = append(cmd.Env, "LOGGIA_SEED=1", "LOGGIA_SEEDS=30", "LOGGIA_STEPS=40", "LOGGIA_OFTEN="+b.often)
-	}
-	out, err := cmd.CombinedOutput()
-	var failed *exec.ExitError
-	switch {
-	case ctx.Err() != nil:
-		return "", ctx.Err()
-	case err == nil && !ran(string(out)):
-		return "", fmt.Errorf("%s has no test %s", b.pkg, b.tests)
-	case err == nil:
-		return "", nil
-	case !errors.As(err, &failed):
-		return "", err
-	}
-	return b.failedTest(string(out))
+	return overlay, os.WriteFile(overlay, text, 0o600)
 }
 
 // failedTest reads the output of a failed run. A build failure or a timeout is an error, since it says nothing about the bug.

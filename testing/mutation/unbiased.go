@@ -1,0 +1,41 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+)
+
+// reportUnbiased prints a row of the table in docs/development/mutations.md for each bug. It runs the simulation as
+// make simulate does, without favoring the operations that reach the bug. A bug that is not found is no error.
+func reportUnbiased(ctx context.Context, selected []bug, seeds int) error {
+	// The empty values override a bias in the caller's environment.
+	env := []string{"LOGGIA_SEED=1", "LOGGIA_SEEDS=" + strconv.Itoa(seeds), "LOGGIA_STEPS=", "LOGGIA_OFTEN="}
+	for _, b := range selected {
+		out, failed, err := b.goTest(ctx, env, "-timeout=0", "-run", "^Test(Model|SilentFaults)$", "./testing/simulation")
+		if err != nil {
+			return err
+		}
+		verdict := "No"
+		if failed {
+			if verdict, err = failedSeed(out); err != nil {
+				return err
+			}
+		}
+		fmt.Printf("| %s | %s |\n", b.name, verdict)
+	}
+	return nil
+}
+
+// failedSeed reads the output of a failed simulation, and says which test and seed have found the bug.
+func failedSeed(out string) (string, error) {
+	if m := regexp.MustCompile(`--- FAIL: (\w+)/(\d+)`).FindStringSubmatch(out); m != nil {
+		return fmt.Sprintf("`%s`, seed %s", m[1], m[2]), nil
+	}
+	if strings.Contains(out, "panic: ") {
+		return "A panic", nil
+	}
+	return "", fmt.Errorf("no seed failed:\n%s", out)
+}
