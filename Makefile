@@ -52,7 +52,7 @@ FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
-.PHONY: test-mounts build-race help-all bench profiles vulncheck check check-format
+.PHONY: simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
 .PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
@@ -132,9 +132,10 @@ vulncheck: $(GOVULNCHECK) ## known vulnerabilities in the code that the binary c
 
 ##@ Tests
 
-test: ## quick tests: need only Go and Git, no root
+test: ## quick tests: need only Go and Git, no root; each test's time is in bin/test-times.txt
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@set -o pipefail; $(CACHED_TEST) $(QUICK_JOBS) '$(QUICK_TESTS)' $(TEST_FLAGS) -parallel $(QUICK_JOBS) 2>&1 | $(BIN)/testreport
+	@set -o pipefail; $(CACHED_TEST) $(QUICK_JOBS) '$(QUICK_TESTS)' $(TEST_FLAGS) -parallel $(QUICK_JOBS) 2>&1 | \
+		$(BIN)/testreport -times $(BIN)/test-times.txt
 
 cover: ## statement coverage of the quick tests per shipped package; fails below 75%
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
@@ -236,14 +237,25 @@ fuzz: ## today's subset of the fuzz targets (FUZZTIME each, about FUZZTOTAL in a
 
 ##@ Fault injection
 
-simulate: ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 30 and 100)
-	@LOGGIA_SEEDS=$(or $(N),30) $(GO) test -tags full -count=1 -timeout 0 -run '^TestModel$$' ./testing/simulation
-	@LOGGIA_SEEDS=$(or $(N),100) $(GO) test -tags full -count=1 -timeout 0 -run '^TestSilentFaults$$' ./testing/simulation
-	@LOGGIA_SEEDS=3 $(GO) test -tags full -count=1 -timeout 0 -run '^TestNoFalseAlarms$$' ./testing/simulation
-	@LOGGIA_TROUBLES=12 $(GO) test -tags full -count=3 -timeout 0 -run '^TestWholeSystem$$' ./testing/simulation
+SIMULATE := $(GO) test -tags full -vet=off -count=1 -timeout 0 ./testing/simulation
+
+simulate: simulate-model simulate-stores ## simulate clusters with faults in virtual time, with new seeds (N of each kind; default: 200 and 300)
+
+simulate-model:
+	@LOGGIA_SEEDS=$(or $(N),200) $(SIMULATE) -run '^TestModel$$'
+
+simulate-stores:
+	@LOGGIA_SEEDS=$(or $(N),300) $(SIMULATE) -run '^TestSilentFaults$$'
+	@LOGGIA_SEEDS=$(or $(N),10) $(SIMULATE) -run '^TestNoFalseAlarms$$'
+	@LOGGIA_TROUBLES=12 $(SIMULATE) -count=$(or $(N),10) -run '^TestWholeSystem$$'
+
+# The seeds are fixed, so that a failure is most likely due to the change under test.
+test-simulation: ## three seeds each of the reference model and of silent faults in stores
+	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
+	@set -o pipefail; LOGGIA_SEED=2 LOGGIA_SEEDS=3 $(GO_TEST) -tags full -run '^Test(Model|SilentFaults)$$' ./testing/simulation 2>&1 | $(BIN)/testreport
 
 planted: test-mutation
-test-mutation: ## the tests must catch each injected bug (ARGS='-only claim'; alias: planted)
+test-mutation: ## the tests must catch each injected bug (ARGS='-only claim', or -unbiased; alias: planted)
 	@$(GO) run ./testing/mutation $(ARGS)
 
 linearizability: build ## check 20 client histories under kill -9, SIGSTOP and partitions (root)

@@ -12,8 +12,12 @@ jobs:
       names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # --due looks at the last day's commits
       - id: list
-        run: echo "names=$(.ci/nightly --list | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        run: echo "names=$(.ci/nightly "$WHICH" | jq -Rnc '[inputs]')" >>"$GITHUB_OUTPUT"
+        env:
+          WHICH: ${{ github.event_name == 'schedule' && '--due' || '--list' }}
   nightly:
     needs: sections
     strategy:
