@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 )
 
@@ -52,6 +53,21 @@ func Solid(r *rand.Rand, size int) Disk {
 	for run := range slices.Chunk(d, 1<<20) {
 		fill(r, run)
 	}
+	return d
+}
+
+// Scaled returns a [NewDisk] of size full under the build tag full, and otherwise a disk of size quick. A small disk
+// of random shape may have almost no data, so the quick one has a fixed shape: a quarter is a hole, an eighth is a
+// repeat, and the rest is [Solid].
+func Scaled(r *rand.Rand, quick, full int) Disk {
+	if scale.Full {
+		return NewDisk(r, full)
+	}
+	d := Solid(r, quick)
+	eighth := quick / 8
+	hole := 3*eighth + r.IntN(eighth)
+	clear(d[hole : hole+2*eighth])
+	copy(d[6*eighth:], d[2*eighth:3*eighth])
 	return d
 }
 

@@ -4,7 +4,9 @@ package servetest
 import (
 	"bytes"
 	"context"
+	"io"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -83,6 +85,29 @@ func (g *Region) Node() *Region {
 	return &n
 }
 
+// Copy returns an independent region for t, with g's objects in a new in-memory store. g must come from New. Its own
+// test may have ended.
+func (g *Region) Copy(t testing.TB) *Region {
+	t.Helper()
+	c := New(t, Memory())
+	c.Live = slices.Clone(g.Live)
+	c.Damaged = slices.Clone(g.Damaged)
+	c.Epoch = g.Epoch
+	c.must(g.Store.List(t.Context(), g.Repo.Keys.Prefix(), "", func(i blobstore.Info) error {
+		body, err := g.Store.Get(t.Context(), i.Key, 0, -1)
+		if err != nil {
+			return err
+		}
+		defer body.Close()
+		object := make([]byte, i.Size)
+		if _, err := io.ReadFull(body, object); err != nil {
+			return err
+		}
+		return c.Store.Put(t.Context(), i.Key, object)
+	}))
+	return c
+}
+
 func (g *Region) must(err error) {
 	g.t.Helper()
 	if err != nil {
@@ -127,6 +152,9 @@ func Params() chunk.Params {
 	return p
 }
 
+// publisherPools holds unused buffer pools. Clearing new buffers would cost more than publishing a small disk.
+var publisherPools = sync.Pool{New: func() any { return buffer.New(0) }}
+
 // Publish sends a disk to the region and commits it.
 func (g *Region) Publish(src publish.Source, p chunk.Params, bases ...chunk.ID) intake.Result {
 	g.t.Helper()
@@ -136,7 +164,9 @@ func (g *Region) Publish(src publish.Source, p chunk.Params, bases ...chunk.ID) 
 		Bases: bases, Pool: g.Packs, Scratch: g.Scratch, Decoder: g.Decoder, Encoder: g.Encoder, TempDir: g.t.TempDir()})
 	g.must(err)
 	defer s.Close()
-	sent, err := publish.Run(ctx, remote{s}, src, publish.Options{Params: p, Pool: buffer.New(0), TempDir: g.t.TempDir()})
+	pool := publisherPools.Get().(*buffer.Pool)
+	defer publisherPools.Put(pool)
+	sent, err := publish.Run(ctx, remote{s}, src, publish.Options{Params: p, Pool: pool, TempDir: g.t.TempDir()})
 	g.must(err)
 	res, err := s.Commit(ctx, sent.Root)
 	g.must(err)
@@ -160,16 +190,17 @@ func (g *Region) Check(d intake.Result, want Disk) {
 	g.must(err)
 	table, err := manifest.OpenTable(ctx, v, d.Table, root)
 	g.must(err)
+	// This reader verifies each frame. The comparison makes a second hash of each chunk unnecessary.
+	chunks := repository.ChunkReader{View: v, Frames: repository.NewNodeCache(4 << 20)}
 	got := make(Disk, root.Length)
 	g.must(manifest.WalkTable(ctx, v, root, table, func(span int64, leaf *manifest.Leaf, _ *manifest.TableLeaf) error {
 		at := span * int64(root.Params.Span)
 		for _, e := range leaf.Entries {
 			if !e.Hole() {
-				b, err := v.Node(ctx, e.ID) // Node caches the decompressed frame
-				if err != nil {
+				ref := chunk.Ref{ID: e.ID, Length: uint32(e.Length)}
+				if err := chunks.ReadChunks(ctx, []chunk.Ref{ref}, got[at:]); err != nil {
 					return err
 				}
-				copy(got[at:], b)
 			}
 			at += int64(e.Length)
 		}
