@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 )
@@ -56,7 +57,7 @@ func TestNearestSourceIsPreferred(t *testing.T) {
 	var sent [4]int64
 	for range 6 { // one run has so few pieces that their sizes decide the result
 		bubble.Test(t, func(t *testing.T) {
-			w := newFixture(t, 8<<20)
+			w := freshFixture(t, randomDisk(8<<20))
 			p, err := runAndCheck(t, w, nil, completeSources(w, []float64{slow, slow, slow, slow}, 5, 40, 0, 0)...)
 			if err != nil {
 				t.Fatal(err)
@@ -79,13 +80,14 @@ func TestStandbyIsUnusedWithoutLinkCosts(t *testing.T) {
 	for name, c := range map[string]struct {
 		rates []float64
 		peer  bool
+		size  int
 	}{
-		"short run":       {[]float64{fast, fast, fast, fast}, false},
-		"run with a peer": {[]float64{slow, slow, slow, fast}, true},
+		"short run":       {[]float64{fast, fast, fast, fast}, false, scale.Of(24<<20, 48<<20)},
+		"run with a peer": {[]float64{slow, slow, slow, fast}, true, 48 << 20},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				w := newFixture(t, 48<<20)
+				w := freshFixture(t, randomDisk(c.size))
 				all := completeSources(w, c.rates)
 				if c.peer {
 					all = append(all, &announcer{Source: newRegionSource("member", w.from, w.to), have: announceSpanPerSecond})
@@ -119,7 +121,7 @@ func TestFarAndFastWins(t *testing.T) {
 		"from standby":       {[]float64{slow, slow, slow, fast}, []uint32{1, 2, 3, 90}, "s3"},
 		"without link costs": {[]float64{slow / 10, slow / 10, slow / 10, fast}, nil, "s3"}, // its trial starts after 10 s
 	} {
-		if testing.Short() && name != "from standby" {
+		if testing.Short() && name != "from standby" || !scale.Full && name == "one of two" {
 			continue
 		}
 		t.Run(name, func(t *testing.T) {

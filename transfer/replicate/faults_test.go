@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/pack"
@@ -75,12 +76,12 @@ func corruptions(t testing.TB) map[string]func(n int, stored []byte, refs []chun
 }
 
 func TestCorruptSourcesAreDropped(t *testing.T) {
-	w := newFixture(t, 16<<20)
+	w := smallFixture(t, 16<<20)
 	for name, corrupt := range corruptions(t) {
 		t.Run(name, func(t *testing.T) {
 			honest := newRegionSource("honest", w.from, w.to)
 			cases := []struct{ from, together int }{{6, 3}, {6, 1}, {1, 1}}
-			if testing.Short() {
+			if testing.Short() || !scale.Full && name != "flipped byte" {
 				cases = cases[:1]
 			}
 			for _, c := range cases {
@@ -247,7 +248,7 @@ func (r *repairing) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrive
 
 // A wrong chunk list from the source never corrupts the replica.
 func TestWrongChunkListIsNotTrusted(t *testing.T) {
-	w := newFixture(t, 16<<20)
+	w := smallFixture(t, 16<<20)
 	corrupter := altered(newRegionSource("liar", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
 		if err := p(stored, refs[:1]); err != nil && !errors.Is(err, ErrCorrupt) {
 			return err
@@ -296,7 +297,7 @@ func TestFailedSourcesBackOff(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				w := newFixture(t, 12<<20)
+				w := smallFixture(t, 12<<20)
 				var failed atomic.Int64
 				src := failing(newRegionSource("a", w.from, w.to), func(ctx context.Context, n int) error {
 					err := c.do(ctx, n)
@@ -344,10 +345,10 @@ func TestFailingSourceWithIdenticalSpans(t *testing.T) {
 
 // Other sources take over from a source that dies, even if several requests fail at once.
 func TestSourceDiesInTheMiddle(t *testing.T) {
-	for range 2 {
+	for range scale.Of(1, 2) {
 		bubble.Test(t, func(t *testing.T) {
-			w := newFixture(t, 24<<20)
-			at := 1 + w.r.IntN(30)
+			w := smallFixture(t, 24<<20)
+			at := 1 + w.r.IntN(scale.Of(6, 30))
 			dying := altered(newRegionSource("dying", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {
 				if n > at {
 					return errors.New("connection broke")
@@ -363,9 +364,9 @@ func TestSourceDiesInTheMiddle(t *testing.T) {
 }
 
 func TestCancelLeavesNothingBehind(t *testing.T) {
-	for range 3 {
+	for range scale.Of(1, 3) {
 		bubble.Test(t, func(t *testing.T) {
-			w := newFixture(t, 12<<20)
+			w := smallFixture(t, 12<<20)
 			ctx, cancel := context.WithCancel(t.Context())
 			at := 1 + w.r.IntN(10)
 			h := altered(newRegionSource("a", w.from, w.to), func(n int, stored []byte, refs []chunk.Ref, p pass) error {

@@ -13,6 +13,7 @@ import (
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
+	"loggia/transfer/frame"
 	"loggia/transfer/intake"
 	"loggia/transfer/manifest"
 	"loggia/transfer/repository"
@@ -35,7 +36,7 @@ type regionSource struct {
 
 func newRegionSource(name string, from, to *servetest.Region) *regionSource {
 	return &regionSource{name: name, view: from.View(), there: to.Scratch,
-		o: serve.Options{Pool: from.Reads, Decoder: from.Decoder, Encoder: from.Encoder}}
+		o: serve.Options{Pool: from.Reads, Decoder: from.Decoder, Encoder: from.Encoder, Unchecked: true}} // Run verifies
 }
 
 func (h *regionSource) Name() string { return h.name }
@@ -196,7 +197,7 @@ func testDecoder(t testing.TB) *codec.Decoder {
 	return dec
 }
 
-// check verifies that the second disk can be read completely through out.
+// check verifies that the second disk can be read completely through out, which has finished.
 func check(t testing.TB, w *fixture, out *repository.Writer) {
 	t.Helper()
 	ctx := t.Context()
@@ -204,16 +205,31 @@ func check(t testing.TB, w *fixture, out *repository.Writer) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	frames := map[chunk.ID][]byte{} // decompressed
+	// read verifies the frame of a chunk. The comparison makes a second hash of the chunk unnecessary.
+	read := func(id chunk.ID) []byte {
+		loc, ok, err := out.Lookup(id)
+		if err != nil || !ok {
+			t.Fatalf("chunk %s: found %t, %v", id.Short(), ok, err)
+		}
+		if frames[loc.FrameID] == nil {
+			stored, err := w.to.Repo.ReadFrame(ctx, loc, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			frames[loc.FrameID], err = frame.Decode(nil, stored, w.to.Decoder)
+			if err != nil {
+				t.Fatal(err)
+			}
+		}
+		return frames[loc.FrameID][loc.PlainOffset:][:loc.Length]
+	}
 	got := make(servetest.Disk, root.Length)
 	err = manifest.Walk(ctx, out, root, func(span int64, leaf *manifest.Leaf) error {
 		at := span * int64(root.Params.Span)
 		for _, e := range leaf.Entries {
 			if !e.Hole() {
-				b, err := out.Node(ctx, e.ID) // Node decompresses each frame once, not once per chunk
-				if err != nil {
-					return err
-				}
-				copy(got[at:], b)
+				copy(got[at:], read(e.ID))
 			}
 			at += int64(e.Length)
 		}

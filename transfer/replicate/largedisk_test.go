@@ -9,12 +9,13 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/serve/servetest"
 )
 
-// sparseDisk is a 1 TiB disk with one data block in every 16th of its 16,384 spans. Its tree has 1,024 leaves under two
-// levels of inner nodes.
+// sparseDisk is a 1 TiB disk with one data block in 256 of its 16,384 spans, or 1,024 in the full tests. Its tree has
+// two levels of inner nodes.
 type sparseDisk struct {
 	t       testing.TB
 	changed map[int64]bool // spans that differ from the first version
@@ -23,9 +24,11 @@ type sparseDisk struct {
 
 const (
 	vastSize  = 1 << 40
-	vastEvery = 16 * 64 << 20
+	vastSpan  = 64 << 20
 	vastBlock = 64 << 10
 )
+
+var vastEvery = scale.Of[int64](64, 16) * vastSpan
 
 func (v sparseDisk) Size() int64 { return vastSize }
 
@@ -47,7 +50,7 @@ func (v sparseDisk) ReadAt(p []byte, off int64) (int, error) {
 	}
 	var seed [32]byte
 	binary.LittleEndian.PutUint64(seed[:], uint64(at))
-	if v.changed[at/(64<<20)] {
+	if v.changed[at/vastSpan] {
 		seed[31] = 1
 	}
 	block := make([]byte, vastBlock)
@@ -72,11 +75,12 @@ func TestDiskOfATebibyte(t *testing.T) {
 	r := servetest.Random(t)
 	from, to := servetest.New(t, servetest.Folder(t)), servetest.New(t, servetest.Folder(t))
 	var peak atomic.Uint64
-	runtime.GC() // exclude garbage from other tests
+	clear(published)
+	runtime.GC() // exclude the memory of other tests
 	v1 := from.Publish(sparseDisk{t: t, peak: &peak}, chunk.DefaultParams())
 	other := map[int64]bool{}
 	for len(other) < 3 {
-		other[r.Int64N(vastSize/vastEvery)*16] = true
+		other[r.Int64N(vastSize/vastEvery)*vastEvery/vastSpan] = true
 	}
 	v2 := from.Publish(sparseDisk{t: t, peak: &peak, changed: other}, chunk.DefaultParams(), v1.Root)
 	if v2.New > 3*vastBlock+4096 {

@@ -25,7 +25,7 @@ func recordingSource(s Source, asked *[]chunk.ID) *source {
 
 // Run stores the nodes that Peek read and does not request them again.
 func TestRunReusesPeekedNodes(t *testing.T) {
-	w := newFixture(t, 24<<20)
+	w := smallFixture(t, 24<<20)
 	var before []chunk.ID
 	m := &progressChecker{t: t}
 	p, err := Peek(t.Context(), optionsFor(t, w.to, w.v1, m, recordingSource(newRegionSource("a", w.from, w.to), &before)))
@@ -61,7 +61,7 @@ func TestRunReusesPeekedNodes(t *testing.T) {
 
 // If a source sends the top nodes along with the root, Peek needs one request, and those nodes are kept.
 func TestTopNodesArriveWithRoot(t *testing.T) {
-	w := newFixture(t, 24<<20)
+	w := smallFixture(t, 24<<20)
 	h := newRegionSource("a", w.from, w.to)
 	h.disk = Identity{Root: w.v1.Root, Table: w.v1.Table}
 	first, err := manifest.Beginning(t.Context(), h.view, w.v1.Root, w.v1.Table)
@@ -95,7 +95,7 @@ func TestTopNodesArriveWithRoot(t *testing.T) {
 
 // Peek keeps nothing from a corrupt or hanging source, and Run still succeeds afterwards.
 func TestPeekVerifiesFrames(t *testing.T) {
-	w := newFixture(t, 24<<20)
+	w := smallFixture(t, 24<<20)
 	h := newRegionSource("a", w.from, w.to)
 	corruptions := altered(h, func(_ int, stored []byte, refs []chunk.Ref, pass pass) error {
 		bad := slices.Clone(stored)
@@ -128,7 +128,7 @@ func TestPeekVerifiesFrames(t *testing.T) {
 
 // A valid node from a corrupt frame must not count as stored.
 func TestNodesOfCorruptFrameAreRequestedAgain(t *testing.T) {
-	w := newFixture(t, 24<<20)
+	w := smallFixture(t, 24<<20)
 	h := newRegionSource("a", w.from, w.to)
 	root, err := manifest.Open(t.Context(), h.view, w.v1.Root)
 	if err != nil {

@@ -3,7 +3,6 @@ package replicate
 import (
 	"context"
 	"errors"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,6 +11,7 @@ import (
 	"loggia/blobstore"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
 	"loggia/transfer/pack"
@@ -19,27 +19,8 @@ import (
 	"loggia/transfer/serve/servetest"
 )
 
-// fixture has one region with two versions of a disk, and one empty region.
-type fixture struct {
-	r        *rand.Rand
-	from, to *servetest.Region
-	d1, d2   servetest.Disk
-	v1, v2   intake.Result
-}
-
-func newFixture(t testing.TB, size int) *fixture {
-	t.Helper()
-	r := servetest.Random(t)
-	w := &fixture{r: r, from: servetest.New(t, servetest.Memory()), to: servetest.New(t, servetest.Memory())}
-	w.d1 = servetest.NewDisk(r, size)
-	w.v1 = w.from.Publish(w.d1, servetest.Params())
-	w.d2 = servetest.Change(r, w.d1, 10)
-	w.v2 = w.from.Publish(w.d2, servetest.Params(), w.v1.Root)
-	return w
-}
-
 func TestCopiesOnlyWhatIsMissing(t *testing.T) {
-	w := newFixture(t, 48<<20)
+	w := newFixture(t, scale.Of(24<<20, 48<<20))
 	h := newRegionSource("a", w.from, w.to)
 	p, err := copyTo(t, w.to, w.v1, Identity{}, nil, h)
 	if err != nil {
@@ -70,7 +51,7 @@ func TestCopiesOnlyWhatIsMissing(t *testing.T) {
 }
 
 func TestCopyInsideARegion(t *testing.T) {
-	w := newFixture(t, 16<<20)
+	w := smallFixture(t, 16<<20)
 	local := serve.Local{View: w.from.View(), Options: serve.Options{Pool: w.from.Reads, Decoder: w.to.Decoder, Encoder: w.to.Encoder}, Label: "slot"}
 	if _, err := copyTo(t, w.to, w.v2, Identity{}, nil, OneByOne(local)); err != nil {
 		t.Fatal(err)
@@ -108,7 +89,7 @@ func partial(s Source, lacks func(chunk.ID) bool) *source {
 }
 
 func TestPartialSources(t *testing.T) {
-	w := newFixture(t, 48<<20)
+	w := smallFixture(t, 48<<20)
 	h := newRegionSource("a", w.from, w.to)
 	h.o.Whole = func([]chunk.Ref) bool { return false } // send only the requested chunks
 	all := func(chunk.ID) bool { return true }
@@ -126,8 +107,8 @@ func TestPartialSources(t *testing.T) {
 // Two regions that replicate several disks from each other do not deadlock on memory, because sending, receiving and
 // packing use separate pools.
 func TestRunsThatShareLittleMemory(t *testing.T) {
-	w := newFixture(t, 24<<20)
-	back := w.to.Publish(servetest.NewDisk(w.r, 24<<20), servetest.Params())
+	w := smallFixture(t, 24<<20)
+	back := w.to.Publish(servetest.Scaled(w.r, smallSize, 24<<20), servetest.Params())
 	var all sync.WaitGroup
 	run := func(from, to *servetest.Region, d intake.Result) {
 		h := newRegionSource("a", from, to)
@@ -150,7 +131,7 @@ func TestRunsThatShareLittleMemory(t *testing.T) {
 }
 
 func TestTargetErrorsAreNotBlamedOnSources(t *testing.T) {
-	w := newFixture(t, 24<<20)
+	w := smallFixture(t, 24<<20)
 	w.to = servetest.New(t, faults.New(servetest.Memory(), faults.Rule{Op: faults.Put, From: 2, Err: blobstore.ErrFull}))
 	v := w.to.View()
 	out := w.to.Writer(v)
@@ -165,7 +146,7 @@ func TestTargetErrorsAreNotBlamedOnSources(t *testing.T) {
 
 // An interrupted run loses only the data in flight. The next lease downloads the rest.
 func TestResume(t *testing.T) {
-	w := newFixture(t, 64<<20)
+	w := newFixture(t, scale.Of(32<<20, 64<<20))
 	var adopt []uint64
 	total := int64(0)
 	const crashes = 4

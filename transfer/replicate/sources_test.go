@@ -92,7 +92,7 @@ func at(s Source, each time.Duration) *source {
 // A busy source does not count as failed, and is retried after the delay that it asks for.
 func TestBusySourcesAreAskedLater(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newFixture(t, 12<<20)
+		w := smallFixture(t, 12<<20)
 		until := time.Now().Add(time.Minute)
 		busy := failing(newRegionSource("a", w.from, w.to), func(context.Context, int) error {
 			if time.Now().Before(until) {
@@ -217,7 +217,7 @@ func TestMisbehavingPeers(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				w := newFixture(t, 24<<20)
+				w := smallFixture(t, 24<<20)
 				began := time.Now()
 				p, err := runAndCheck(t, w, nil, at(newRegionSource("origin", w.from, w.to), 50*time.Millisecond), corrupt(w))
 				if err != nil {
@@ -236,7 +236,7 @@ func TestMisbehavingPeers(t *testing.T) {
 func TestChunkMissingFromAllSources(t *testing.T) {
 	for _, peers := range []bool{false, true} {
 		bubble.Test(t, func(t *testing.T) {
-			w := newFixture(t, 12<<20)
+			w := smallFixture(t, 12<<20)
 			h := newRegionSource("origin", w.from, w.to)
 			h.o.Whole = func([]chunk.Ref) bool { return false }
 			removedLocked := lastChunk(t, w)
@@ -406,7 +406,7 @@ func (w *waiting) Add(ctx context.Context, kind pack.Kind, lane uint64, stored [
 // Chunks that were being stored when their source was removed are requested from another source.
 func TestSourceRemovedWhileStoringFrames(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newFixture(t, 12<<20)
+		w := smallFixture(t, 12<<20)
 		w.to.Scratch = buffer.New(64 << 20)
 		began := time.Now()
 		first, second := newRegionSource("first", w.from, w.to), newRegionSource("second", w.from, w.to)
@@ -486,7 +486,7 @@ func TestHangingSourcesFailTheRun(t *testing.T) {
 		return ctx.Err()
 	}
 	bubble.Test(t, func(t *testing.T) {
-		w := newFixture(t, 2<<20)
+		w := smallFixture(t, 2<<20)
 		began := time.Now()
 		_, err := runAndCheck(t, w, nil, failing(newRegionSource("a", w.from, w.to), silent), failing(newRegionSource("b", w.from, w.to), silent))
 		if !errors.Is(err, ErrNoSource) || time.Since(began) > time.Hour {

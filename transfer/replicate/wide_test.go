@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/intake"
 	"loggia/transfer/manifest"
@@ -71,7 +72,7 @@ func (w *wide) Fetch(ctx context.Context, want []chunk.ID, fn func([]Arrived) er
 }
 
 func TestWideSourceDeliversConcurrently(t *testing.T) {
-	w := newFixture(t, 48<<20)
+	w := newFixture(t, scale.Of(24<<20, 48<<20))
 	s := newWide(t, w, w.v1, 4)
 	p, err := copyTo(t, w.to, w.v1, Identity{}, nil, s)
 	if err != nil {
@@ -86,7 +87,7 @@ func TestWideSourceDeliversConcurrently(t *testing.T) {
 
 // Corrupt data on one connection drops the whole source.
 func TestCorruptWideSourceIsDropped(t *testing.T) {
-	w := newFixture(t, 48<<20)
+	w := newFixture(t, scale.Of(24<<20, 48<<20))
 	s := newWide(t, w, w.v1, 4)
 	s.alter = func(at int, stored []byte) {
 		if at == 2 {
