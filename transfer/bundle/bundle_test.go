@@ -15,6 +15,7 @@ import (
 	"testing/iotest"
 
 	"loggia/internal/digest"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/publish"
@@ -102,8 +103,8 @@ func reseal(bundle []byte) []byte {
 
 func TestRoundTrip(t *testing.T) {
 	r, ctx, s := servetest.Random(t), t.Context(), newScratch(t)
-	old := servetest.NewDisk(r, 11<<20+512)
-	disks := []servetest.Disk{servetest.Change(r, old, 40), servetest.NewDisk(r, 10<<20), old, make([]byte, 1<<20), []byte("x")}
+	old := servetest.Scaled(r, 3<<20+512, 11<<20+512)
+	disks := []servetest.Disk{servetest.Change(r, old, 40), servetest.Scaled(r, 2<<20, 10<<20), old, make([]byte, 1<<20), []byte("x")}
 	bases := []servetest.Disk{old, nil, old, old, nil}
 	var fromCluster, fromFiles []Input
 	for i, disk := range disks {
@@ -185,7 +186,7 @@ func (d sparse) ReadAt(b []byte, offset int64) (int, error) {
 
 func TestSparseDiskWithSeveralDeltaWindows(t *testing.T) {
 	islands := int64(1030) // a window has 1,024 spans
-	if testing.Short() {
+	if testing.Short() || !scale.Full {
 		islands = 100
 	}
 	data := func(island int64) []byte {

@@ -11,6 +11,7 @@ import (
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/testing/harness/faults"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/collect"
 	"loggia/transfer/pack"
 	"loggia/transfer/serve/servetest"
@@ -27,7 +28,11 @@ func (g *harness) series(n, size int) {
 }
 
 func TestDeletesUnreferencedData(t *testing.T) {
-	for name, store := range map[string]blobstore.Store{"memory": servetest.Memory(), "folder": servetest.Folder(t)} {
+	stores := map[string]blobstore.Store{"folder": servetest.Folder(t)}
+	if scale.Full { // the next test uses a memory store too
+		stores["memory"] = servetest.Memory()
+	}
+	for name, store := range stores {
 		t.Run(name, func(t *testing.T) { deletesUnreferencedData(t, store) })
 	}
 }
@@ -128,8 +133,8 @@ func TestStopsWithoutADelete(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := faults.New(servetest.Memory())
 			g := newHarness(t, f)
-			g.publish("other", servetest.NewDisk(g.rnd, 3<<20))
-			g.series(2, 10<<20)
+			g.publish("other", servetest.NewDisk(g.rnd, 1<<20))
+			g.series(2, 2<<20)
 			tc.plant(g, f)
 			deletes := f.Calls(faults.Delete)
 			_, err := g.collect()
@@ -148,7 +153,7 @@ func TestStopsWithoutADelete(t *testing.T) {
 func TestLaggingListing(t *testing.T) {
 	lag := &lagging{Store: servetest.Memory()}
 	g := newHarness(t, lag)
-	g.series(2, 6<<20)
+	g.series(2, 2<<20)
 	keys, _ := g.keys()
 	lag.hide = keys[slices.IndexFunc(keys, func(k string) bool { return strings.HasPrefix(k, g.Repo.Keys.Prefix()+"p/") })]
 	g.remove(version(1))
@@ -172,7 +177,7 @@ func (l *lagging) List(ctx context.Context, prefix, after string, fn func(blobst
 
 func TestOperatorAccepts(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
-	g.series(2, 10<<20)
+	g.series(2, 2<<20)
 	delete(g.disks, version(1))
 	delete(g.disks, version(2))
 	_, err := g.collect()
@@ -188,7 +193,7 @@ func TestOperatorAccepts(t *testing.T) {
 func TestTwoCollectors(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
 	g.compact = false
-	g.series(3, 8<<20)
+	g.series(3, scale.Of(3<<20, 8<<20))
 	g.remove(version(1))
 	s := g.state()
 	var lists []digest.Digest
@@ -226,7 +231,7 @@ func TestCompletedAfterTheMark(t *testing.T) {
 func completedAfterTheMark(t *testing.T, s blobstore.Store, compact bool) {
 	g := newHarness(t, s)
 	g.compact = compact
-	g.series(3, 8<<20)
+	g.series(3, scale.Of(3<<20, 8<<20))
 	old := g.disks[version(1)]
 	g.remove(version(1))
 	r, w := g.begin()
@@ -248,7 +253,7 @@ func completedAfterTheMark(t *testing.T, s blobstore.Store, compact bool) {
 // The remains of a lost replica are not garbage, because they may be the last copy.
 func TestKeepsIncompleteReplicas(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
-	g.series(1, 8<<20)
+	g.series(1, 2<<20)
 	lost := g.disks[version(1)]
 	keys, _ := g.keys()
 	gone := keys[slices.IndexFunc(keys, func(k string) bool { return strings.HasPrefix(k, g.Repo.Keys.Prefix()+"p/") })]
@@ -267,7 +272,7 @@ func TestKeepsIncompleteReplicas(t *testing.T) {
 
 func TestSweepRefuses(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
-	g.series(2, 6<<20)
+	g.series(2, 2<<20)
 	keys, _ := g.keys()
 	w := g.Writer(nil)
 	defer w.Close()
@@ -290,7 +295,7 @@ func TestGarbageBeyondOneRun(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
 	g.compact, g.most = false, 3
 	g.publish(version(1), servetest.NewDisk(g.rnd, 4<<20))
-	g.publish(version(2), g.noise(96<<20))
+	g.publish(version(2), g.noise(scale.Of(48<<20, 96<<20))) // packs for at least 3 runs
 	g.remove(version(2))
 	before, _ := g.keys()
 	for runs := 1; ; runs++ {
@@ -330,7 +335,7 @@ func (h undeletableStore) Delete(ctx context.Context, key string) error {
 // An object that cannot be deleted does not block the others, and the collection ends.
 func TestUndeletableObjects(t *testing.T) {
 	g := newHarness(t, undeletableStore{servetest.Memory(), "/m/"})
-	g.series(2, 8<<20)
+	g.series(2, 2<<20)
 	g.remove(version(1))
 	g.remove(version(2))
 	count := func(kind string) (n int) {
@@ -448,7 +453,7 @@ func TestLostListDoesNotBlockCollection(t *testing.T) {
 func TestUnavailableListIsRetried(t *testing.T) {
 	f := faults.New(servetest.Memory())
 	g := newHarness(t, f)
-	g.series(2, 4<<20)
+	g.series(2, 2<<20)
 	g.remove(version(1))
 	r, w := g.begin()
 	defer w.Close()

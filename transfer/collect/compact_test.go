@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"loggia/blobstore"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/manifest"
 	"loggia/transfer/replicate"
 	"loggia/transfer/scrub"
@@ -17,9 +18,9 @@ import (
 )
 
 // scattered publishes two versions of which the second changes much, and deletes the first, so that most packs hold little that is live.
-func scattered(t *testing.T, s blobstore.Store) *harness {
+func scattered(t *testing.T, s blobstore.Store, quickSize int) *harness {
 	g := newHarness(t, s)
-	d := servetest.Solid(g.rnd, 24<<20)
+	d := servetest.Solid(g.rnd, scale.Of(quickSize, 24<<20))
 	g.publish(version(1), d)
 	for at := 0; at+3<<20 < len(d); at += 6 << 20 { // half of each pack
 		copy(d[at:at+3<<20], servetest.NewDisk(g.rnd, 3<<20))
@@ -33,7 +34,7 @@ func scattered(t *testing.T, s blobstore.Store) *harness {
 func TestCompactedDiskIsUsable(t *testing.T) { compactedServes(t, servetest.Memory()) }
 
 func compactedServes(t *testing.T, s blobstore.Store) {
-	g := scattered(t, s)
+	g := scattered(t, s, 12<<20)
 	r := g.mustCollect()
 	if r.Compacted == 0 || r.CompactedChunks == 0 {
 		t.Fatalf("nothing was compacted: %+v", r)
@@ -82,7 +83,7 @@ func (g *harness) noise(n int) servetest.Disk {
 // Compacting only some packs of a segment leaves no unreferenced segment behind.
 func TestCompactionLeavesNoOrphanSegment(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
-	d := g.noise(48 << 20)
+	d := g.noise(scale.Of(22<<20, 48<<20)) // at least 3 packs
 	g.publish(version(1), d)
 	d = bytes.Clone(d)
 	for at := 0; at < len(d)/2; at += 4 << 20 { // a step below the pack size gives every pack both live and dead data
@@ -99,7 +100,7 @@ func TestCompactionLeavesNoOrphanSegment(t *testing.T) {
 
 // A publish deduplicates against a compacted base, and gets a complete frame table.
 func TestPublishOnCompactedBase(t *testing.T) {
-	g := scattered(t, servetest.Memory())
+	g := scattered(t, servetest.Memory(), 15<<20) // more than the limit below
 	g.mustCollect()
 	next := servetest.Change(g.rnd, g.disks[version(2)].bytes, 3)
 	_, before := g.keys()
@@ -122,7 +123,7 @@ func TestPublishOnCompactedBase(t *testing.T) {
 
 // Unreadable packs are reported and kept, and do not block the collection.
 func TestLostWhileCompacting(t *testing.T) {
-	g := scattered(t, servetest.Memory())
+	g := scattered(t, servetest.Memory(), 6<<20)
 	keys, _ := g.keys()
 	for _, k := range keys {
 		if k[len(g.Repo.Keys.Prefix())] != 'p' {
@@ -148,17 +149,17 @@ func TestLostWhileCompacting(t *testing.T) {
 // Intact packs are compacted even if others are damaged.
 func TestSomeDamagedPacks(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
-	d := g.noise(64 << 20)
+	d := g.noise(scale.Of(14<<20, 64<<20)) // 2 or 9 packs
 	g.publish(version(1), d)
 	first, _ := g.keys()
-	for at := 0; at < len(d); at += 6 << 20 {
-		copy(d[at:], g.noise(3<<20))
+	for at := 0; at < len(d); at += 1 << 20 {
+		copy(d[at:], g.noise(512<<10))
 	}
 	g.publish(version(2), servetest.Disk(bytes.Clone(d)), version(1))
 	g.remove(version(1))
 	damaged := 0
 	for _, key := range first { // the first version's packs, which are half live
-		if key[len(g.Repo.Keys.Prefix())] != 'p' || damaged == 3 {
+		if key[len(g.Repo.Keys.Prefix())] != 'p' || damaged == scale.Of(1, 3) {
 			continue
 		}
 		damaged++

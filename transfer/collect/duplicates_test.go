@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"loggia/testing/harness/faults"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -19,7 +20,7 @@ import (
 // publishes and deletes another disk. It returns the pack keys of the older and the newer writer.
 func (g *harness) publishTwice(n int) (older, newer []string) {
 	g.t.Helper()
-	g.publish("gone", g.noise(4<<20))
+	g.publish("gone", g.noise(1<<20))
 	g.remove("gone")
 	before := g.packs()
 	d := g.noise(n)
@@ -94,7 +95,7 @@ func TestKeepsIntactDuplicate(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			g := newHarness(t, servetest.Memory())
 			g.compact = compact
-			older, newer := g.publishTwice(20 << 20)
+			older, newer := g.publishTwice(scale.Of(9<<20, 20<<20))
 			if len(older) < 2 || len(newer) < 2 {
 				t.Fatalf("%d and %d packs", len(older), len(newer))
 			}
@@ -122,7 +123,7 @@ func TestDuplicatesAreVerifiedOnce(t *testing.T) {
 	f := faults.New(servetest.Memory())
 	g := newHarness(t, f)
 	g.compact = false
-	older, _ := g.publishTwice(12 << 20)
+	older, _ := g.publishTwice(scale.Of(2<<20, 12<<20))
 	r, w := g.begin()
 	defer w.Close()
 	defer r.Close()

@@ -32,7 +32,7 @@ func (g *harness) ids(d testDisk) map[chunk.ID]bool {
 // do.
 func TestPurge(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
-	d := servetest.NewDisk(g.rnd, 24<<20)
+	d := servetest.Scaled(g.rnd, 10<<20, 24<<20)
 	g.publish(version(1), d)
 	g.publish(version(2), servetest.Change(g.rnd, d, 5), version(1))
 	alone := g.ids(g.disks[version(1)])

@@ -10,6 +10,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
+	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/chunk"
 	"loggia/transfer/publish"
@@ -31,7 +32,7 @@ func (d *failingStore) Put(ctx context.Context, key string, data []byte) error {
 // After a crash between any two writes, a successor can complete the upload.
 func TestCrashBetweenAnyTwoWrites(t *testing.T) {
 	r := seeded.Rand(t)
-	d := denseStart(r, 12<<20)
+	d := scaledDisk(r, 3<<20, 12<<20)
 	for n := int64(0); ; n++ {
 		store := &failingStore{Store: memory.New(time.Now, 0)}
 		store.left.Store(n)
@@ -70,7 +71,9 @@ func attempt(s *Session, d disk) (publish.Result, error) {
 		}
 		return s.checkpointIfDue(ctx, 1)
 	}}
-	res, err := publish.Run(ctx, rem, d, clientOptions())
+	opts := clientOptions()
+	opts.Batch = scale.Of(1100<<10, opts.Batch) // a small disk must still have a third batch
+	res, err := publish.Run(ctx, rem, d, opts)
 	if err != nil {
 		return res, err
 	}

@@ -14,6 +14,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/internal/digest"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
@@ -54,6 +55,16 @@ func randomDisk(r *rand.Rand, size int) disk {
 func denseStart(r *rand.Rand, size int) disk {
 	d := randomDisk(r, size)
 	rand.NewChaCha8([32]byte{byte(r.Uint32())}).Read(d[:100_000])
+	return d
+}
+
+// scaledDisk returns a random disk of size full in the full tests, and otherwise one of size quick that has only data.
+func scaledDisk(r *rand.Rand, quick, full int) disk {
+	if scale.Full {
+		return denseStart(r, full)
+	}
+	d := make(disk, quick)
+	rand.NewChaCha8([32]byte{byte(r.Uint32()), byte(r.Uint32()), byte(r.Uint32())}).Read(d)
 	return d
 }
 

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"testing"
 
 	"loggia/internal/digest"
+	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
@@ -19,7 +21,7 @@ import (
 func TestPublishAndReadBack(t *testing.T) {
 	r := seeded.Rand(t)
 	for range 3 {
-		d := randomDisk(r, 512*(1+r.IntN(50_000)))
+		d := randomDisk(r, 512*(1+r.IntN(scale.Of(15_000, 50_000))))
 		g := newRegion(t)
 		res, sent := g.publish(d)
 		g.check(res, d)
@@ -39,7 +41,10 @@ func TestAllHole(t *testing.T) {
 // Three nearly equal bases cost hardly more requests than one, and Known does not read them again.
 func TestSharedBasesAreReadOnce(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
-	d := randomDisk(r, 40<<20)
+	d := make(disk, 40<<20)
+	for span := range slices.Chunk(d, 1<<20) { // only the number of leaves matters
+		copy(span, denseStart(r, 100_000))
+	}
 	var bases []chunk.ID
 	for range 3 {
 		res, _ := g.publish(d, bases...)
@@ -66,7 +71,7 @@ func TestSharedBasesAreReadOnce(t *testing.T) {
 
 func TestBaseVersionIsNotSentAgain(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
-	v1 := randomDisk(r, 24<<20)
+	v1 := scaledDisk(r, 6<<20, 24<<20)
 	first, _ := g.publish(v1)
 	v2 := changed(r, v1, 5)
 	second, sent := g.publish(v2, first.Root)
@@ -125,7 +130,8 @@ func TestCommitIsIdempotent(t *testing.T) {
 // rest.
 func TestACrashLosesOpenPacksOnly(t *testing.T) {
 	const openPacks = 5 * 8 << 20
-	g, d := newRegion(t), make(disk, 96<<20)
+	crashAt := scale.Of[int64](52<<20, 80<<20)
+	g, d := newRegion(t), make(disk, crashAt+16<<20)
 	rand.NewChaCha8([32]byte{7}).Read(d)
 	s := g.open(d, nil)
 	var most int64
@@ -134,7 +140,7 @@ func TestACrashLosesOpenPacksOnly(t *testing.T) {
 		accepted := s.accepted
 		s.mu.Unlock()
 		most = max(most, accepted-s.Durable())
-		if accepted > 80<<20 {
+		if accepted > crashAt {
 			return errCrash
 		}
 		return nil
@@ -151,7 +157,7 @@ func TestACrashLosesOpenPacksOnly(t *testing.T) {
 	if most > openPacks {
 		t.Errorf("%d bytes were not durable, more than the open packs hold", most)
 	}
-	if found := g.open(d, []uint64{s.Epoch}).Durable(); found < durable || durable < 80<<20-openPacks {
+	if found := g.open(d, []uint64{s.Epoch}).Durable(); found < durable || durable < crashAt-openPacks {
 		t.Errorf("a successor found %d bytes of the %d that were durable", found, durable)
 	}
 }
@@ -176,7 +182,7 @@ func crash(g *region, s *Session, d disk, batches int) (stored int64, root diges
 // A client that reconnects continues the same session and does not resend accepted data.
 func TestClientReconnects(t *testing.T) {
 	r, g := seeded.Rand(t), newRegion(t)
-	d := randomDisk(r, 40<<20)
+	d := scaledDisk(r, 14<<20, 40<<20)
 	_, plain := newRegion(t).publish(d)
 	s := g.open(d, nil)
 	first, _, err := crash(g, s, d, 4)
@@ -270,7 +276,7 @@ func TestSegmentsStayFew(t *testing.T) {
 	last := map[int]disk{}
 	var results []Result
 	for i := range 50 {
-		d := randomDisk(r, 1<<20)
+		d := randomDisk(r, scale.Of(128<<10, 1<<20))
 		res, _ := g.publish(d)
 		results, last[i] = append(results, res), d
 	}

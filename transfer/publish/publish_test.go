@@ -13,6 +13,7 @@ import (
 
 	"loggia/internal/digest"
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -24,7 +25,7 @@ import (
 func TestRunSendsEachChunkOnce(t *testing.T) {
 	r := seeded.Rand(t)
 	for range 4 {
-		disk := sparseDisk(r, 512*(1+r.IntN(60_000)))
+		disk := sparseDisk(r, 512*(1+r.IntN(scale.Of(15_000, 60_000))))
 		c, opts := newCollector(), testOptions()
 		opts.SHA256 = true
 		var last Progress

@@ -68,7 +68,7 @@ func (d *byRanges) read(ctx context.Context, x serve.Range, fn func([]byte, []ch
 // direct returns a rig whose pulls read directly from the store.
 func direct(t *testing.T) (*rig, *node, *byRanges, Options) {
 	t.Helper()
-	g := newRig(t, 20<<20+512)
+	g := scaledRig(t, 10<<20+512, 20<<20+512)
 	n, d, o := g.direct()
 	return g, n, d, o
 }
@@ -97,7 +97,7 @@ func TestDirect(t *testing.T) {
 func TestDirectFallsBack(t *testing.T) {
 	broken := errors.New("the store is gone")
 	nth := 0 // counts the frames of one case
-	published := newRig(t, 20<<20+512)
+	published := scaledRig(t, 10<<20+512, 20<<20+512)
 	part := published.d.New / 2 // stored bytes delivered before direct reads fail permanently
 	for name, c := range map[string]struct {
 		alter func(stored []byte, refs []chunk.Ref, pass func([]byte, []chunk.Ref) error) error

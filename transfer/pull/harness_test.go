@@ -110,10 +110,25 @@ type rig struct {
 
 func newRig(t *testing.T, size int) *rig {
 	t.Helper()
-	r := servetest.Random(t)
-	g := &rig{t: t, g: servetest.New(t, servetest.Memory()), disk: servetest.NewDisk(r, size), out: filepath.Join(t.TempDir(), "disk.raw")}
-	g.d = g.g.Publish(g.disk, servetest.Params())
+	return rigOf(t, servetest.NewDisk(servetest.Random(t), size), servetest.Params())
+}
+
+// scaledRig returns a rig with a disk from [servetest.Scaled].
+func scaledRig(t *testing.T, quick, full int) *rig {
+	t.Helper()
+	return rigOf(t, servetest.Scaled(servetest.Random(t), quick, full), servetest.Params())
+}
+
+func rigOf(t *testing.T, disk servetest.Disk, p chunk.Params) *rig {
+	t.Helper()
+	g := &rig{t: t, g: servetest.New(t, servetest.Memory()), disk: disk, out: filepath.Join(t.TempDir(), "disk.raw")}
+	g.d = g.g.Publish(g.disk, p)
 	return g
+}
+
+// sub returns a rig for a subtest, with the same disk and a new output path.
+func (g *rig) sub(t *testing.T) *rig {
+	return &rig{t: t, g: g.g, d: g.d, disk: g.disk, out: filepath.Join(t.TempDir(), "disk.raw")}
 }
 
 // generations are two versions of a disk in one region.
@@ -126,7 +141,7 @@ type generations struct {
 func newGenerations(t *testing.T) generations {
 	t.Helper()
 	r := servetest.Random(t)
-	g := generations{region: servetest.New(t, servetest.Memory()), old: servetest.NewDisk(r, 40<<20)}
+	g := generations{region: servetest.New(t, servetest.Memory()), old: servetest.Scaled(r, 8<<20, 40<<20)}
 	g.v1 = g.region.Publish(g.old, servetest.Params())
 	g.disk = servetest.Change(r, g.old, 8)
 	g.v2 = g.region.Publish(g.disk, servetest.Params(), g.v1.Root)

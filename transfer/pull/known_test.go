@@ -40,7 +40,7 @@ func TestKnownSeed(t *testing.T) {
 		"as it was": old,
 		"changed":   changing{old, func(b []byte) { b[len(b)/2] ^= 1 }},
 		"broken":    unreadable{old, errors.New("the seed's disk fails")},
-		"shorter":   old[:10<<20+77],
+		"shorter":   old[:len(old)/4+77],
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := both.to(t, v2, both.disk)
@@ -76,7 +76,7 @@ func (f failing) Chunks(ctx context.Context, fn func(chunk.Ref, int64) error) er
 
 // The seed is chunked if its cached manifest is damaged.
 func TestKnownFails(t *testing.T) {
-	g := newRig(t, 16<<20)
+	g := scaledRig(t, 4<<20, 16<<20)
 	m := remembered(t, g)
 	g.out = filepath.Join(t.TempDir(), "again.raw")
 	o := g.options()

@@ -11,16 +11,18 @@ import (
 	"time"
 
 	"loggia/diskformat"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/serve/servetest"
 )
 
-// newLayoutRig returns a rig whose disk has spans of the default size.
-func newLayoutRig(t *testing.T, size int) *rig {
+// newLayoutRig returns a rig whose disk has several spans, each with room for several blocks of any format. In the full
+// tests, they have the default size.
+func newLayoutRig(t *testing.T) *rig {
 	t.Helper()
-	g := &rig{t: t, g: servetest.New(t, servetest.Memory()), disk: servetest.NewDisk(servetest.Random(t), size), out: filepath.Join(t.TempDir(), "disk")}
-	g.d = g.g.Publish(g.disk, chunk.DefaultParams())
-	return g
+	p := chunk.DefaultParams()
+	p.Span = scale.Of(4<<20, p.Span)
+	return rigOf(t, servetest.Scaled(servetest.Random(t), 12<<20+512, 66<<20+512), p)
 }
 
 func (g *rig) layout(o diskformat.Output) Options {
@@ -52,12 +54,13 @@ var outputs = map[diskformat.Output]diskformat.Format{diskformat.OutputQCOW2: di
 // Each output format holds the same disk after a fresh pull, a seeded pull, and a resumed pull whose unfinished file
 // was corrupted.
 func TestLayouts(t *testing.T) {
+	published := newLayoutRig(t)
 	for o, format := range outputs {
 		if testing.Short() && o != diskformat.OutputQCOW2 {
 			continue
 		}
 		t.Run(string(o), func(t *testing.T) {
-			g := newLayoutRig(t, 66<<20+512)
+			g := published.sub(t)
 			n := newNode(g.g, g.d)
 			if _, err := Run(t.Context(), n, g.layout(o)); err != nil {
 				t.Fatal(err)
@@ -98,7 +101,7 @@ func (g *rig) interrupt(n *node, o diskformat.Output) {
 	g.t.Helper()
 	broke := errors.New("killed")
 	n.alter = func(i int, stored []byte, refs []chunk.Ref, pass func([]byte, []chunk.Ref) error) error {
-		if i > 20 {
+		if i > scale.Of(8, 20) {
 			return broke
 		}
 		return pass(stored, refs)

@@ -15,7 +15,7 @@ import (
 )
 
 func TestPullWritesASparseFile(t *testing.T) {
-	g := newRig(t, 40<<20+512)
+	g := scaledRig(t, 8<<20+512, 40<<20+512)
 	if err := os.WriteFile(g.out, []byte("an older disk"), 0o600); err != nil {
 		t.Fatal(err)
 	}

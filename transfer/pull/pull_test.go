@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"loggia/diskformat"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/serve/servetest"
@@ -17,7 +18,7 @@ import (
 
 func TestSeed(t *testing.T) {
 	both := newGenerations(t)
-	for name, seed := range map[string]servetest.Disk{"older": both.old, "same": both.disk, "shorter": both.old[:10<<20+77], "other": make(servetest.Disk, 1<<20)} {
+	for name, seed := range map[string]servetest.Disk{"older": both.old, "same": both.disk, "shorter": both.old[:len(both.old)/4+77], "other": make(servetest.Disk, 1<<20)} {
 		t.Run(name, func(t *testing.T) {
 			g := both.to(t, both.v2, both.disk)
 			o := g.options()
@@ -50,7 +51,7 @@ func (c changing) ReadAt(b []byte, off int64) (int, error) {
 }
 
 func TestSeedThatChangesMeanwhile(t *testing.T) {
-	g := newRig(t, 16<<20)
+	g := scaledRig(t, 4<<20, 16<<20)
 	o := g.options()
 	o.Seed = changing{g.disk, func(b []byte) { b[len(b)/2] ^= 1 }}
 	if _, err := Run(t.Context(), newNode(g.g, g.d), o); err != nil {
@@ -72,11 +73,11 @@ type unreadable struct {
 func (u unreadable) ReadAt([]byte, int64) (int, error) { return 0, u.err }
 
 func TestResume(t *testing.T) {
-	g := newRig(t, 48<<20)
+	g := scaledRig(t, 12<<20, 48<<20)
 	broke := errors.New("killed")
 	n := newNode(g.g, g.d)
 	n.alter = func(i int, stored []byte, refs []chunk.Ref, pass func([]byte, []chunk.Ref) error) error {
-		if i > 20 {
+		if i > scale.Of(8, 20) {
 			return broke
 		}
 		return pass(stored, refs)
@@ -139,9 +140,10 @@ func TestCorruptSourceIsRejected(t *testing.T) {
 			return p(stored, append(append([]chunk.Ref(nil), refs[1:]...), refs[0], refs[0]))
 		},
 	}
-	g := newRig(t, 24<<20)
+	g := scaledRig(t, 6<<20, 24<<20)
 	for name, f := range frames {
 		t.Run(name, func(t *testing.T) {
+			g := g.sub(t) // a resumed pull might not reach the corrupt frames
 			n := newNode(g.g, g.d)
 			n.alter = func(i int, stored []byte, refs []chunk.Ref, p func([]byte, []chunk.Ref) error) error {
 				if i < 5 {
@@ -173,7 +175,7 @@ func TestCorruptSourceIsRejected(t *testing.T) {
 
 // After corrupt data, the pull repeats the request with checked set.
 func TestCorruptDataIsRetriedChecked(t *testing.T) {
-	g := newRig(t, 24<<20)
+	g := scaledRig(t, 6<<20, 24<<20)
 	n := newNode(g.g, g.d)
 	n.unsound = true
 	if _, err := Run(t.Context(), n, g.options()); err != nil {
@@ -304,7 +306,7 @@ func (g *rig) device(b []byte, change func(*Options)) Progress {
 
 // A device is written in place. Matching data is reused, and holes are zeroed.
 func TestOverwritingInPlace(t *testing.T) {
-	g := newRig(t, 16<<20)
+	g := scaledRig(t, 8<<20, 16<<20)
 	b := bytes.Repeat([]byte{0xaa}, len(g.disk)+4096)
 	copy(b, g.disk[:5<<20]) // the start of a test disk is never a hole
 	if p := g.device(b, func(*Options) {}); p.Resumed == 0 {

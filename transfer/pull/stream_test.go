@@ -10,7 +10,7 @@ import (
 )
 
 func TestStream(t *testing.T) {
-	g := newRig(t, 40<<20)
+	g := scaledRig(t, 24<<20, 40<<20) // more data than one window
 	var whole, partial bytes.Buffer
 	p, err := Stream(t.Context(), newNode(g.g, g.d), &whole, g.options())
 	if err := errors.Join(err, os.WriteFile(g.out, whole.Bytes(), 0o600)); err != nil || p.Done() != p.Total {

@@ -108,7 +108,7 @@ func (s *corrupting) Fetch(ctx context.Context, want []Want, checked bool, fn fu
 // With many cores, frames are verified in the background.
 func TestManyCoresVerifyEveryFrame(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8))
-	g := newRig(t, 12<<20)
+	g := scaledRig(t, 6<<20, 12<<20)
 	src := &corrupting{Source: newNode(g.g, g.d), always: true}
 	if _, err := Run(t.Context(), src, g.options()); !errors.Is(err, ErrVerification) {
 		t.Fatalf("a pull of corrupt frames: %v, want a verification error", err)

@@ -17,6 +17,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/frame"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
@@ -35,7 +36,7 @@ var errCrash = errors.New("crash")
 
 // Wherever a writer crashes, its successor resends only what was not durable.
 func TestSuccessorAdopts(t *testing.T) {
-	crashes := []int64{0, 1, 2, 3, 4, 5}
+	crashes := scale.Of([]int64{0, 3}, []int64{0, 1, 2, 3, 4, 5})
 	if testing.Short() {
 		crashes = []int64{3}
 	}
@@ -48,7 +49,7 @@ func TestSuccessorAdopts(t *testing.T) {
 			}
 			return nil
 		}
-		frames := g.frames(t, 400, 6, 50_000)
+		frames := g.frames(t, scale.Of(250, 400), scale.Of(2, 6), scale.Of(110_000, 50_000)) // 20 or 35 MB
 		w := g.writer(t, 1, nil)
 		var err error
 		for i, m := range frames {

@@ -2,6 +2,7 @@ package repository
 
 import (
 	"context"
+	"hash/crc32"
 	"math/rand/v2"
 	"strings"
 	"sync"
@@ -26,17 +27,17 @@ type watched struct {
 	t    testing.TB
 	mu   sync.Mutex
 	puts []string
-	held map[string]digest.Digest // digest of the first content of each key
-	fail func(key string) error   // injects Put failures
+	held map[string]uint32      // checksum of the first content of each key
+	fail func(key string) error // injects Put failures
 }
 
 func (s *watched) Put(ctx context.Context, key string, data []byte) error {
-	id := digest.Of(data)
+	sum := crc32.ChecksumIEEE(data)
 	s.mu.Lock()
 	if first, again := s.held[key]; !again {
-		s.held[key] = id
-	} else if first != id {
-		s.t.Errorf("%s changes its bytes from %s to %s", key, first.Short(), id.Short())
+		s.held[key] = sum
+	} else if first != sum {
+		s.t.Errorf("%s changes its checksum from %x to %x", key, first, sum)
 	}
 	fail := s.fail
 	s.mu.Unlock()
@@ -76,7 +77,7 @@ func newRig(t testing.TB) *rig {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := &rig{store: &watched{Store: memory.New(time.Now, 0), t: t, held: map[string]digest.Digest{}}, pool: buffer.New(0), enc: enc, r: seeded.Rand(t)}
+	g := &rig{store: &watched{Store: memory.New(time.Now, 0), t: t, held: map[string]uint32{}}, pool: buffer.New(0), enc: enc, r: seeded.Rand(t)}
 	g.repo, err = New(Options{Store: g.store, Keys: keys, Cache: t.TempDir(), Pool: g.pool, Decoder: dec})
 	if err != nil {
 		t.Fatal(err)
@@ -130,6 +131,12 @@ func (g *rig) frames(t testing.TB, n, chunks, most int) []testFrame {
 		out = append(out, m)
 	}
 	return out
+}
+
+// twoPacks makes about 12 MB of frames. They have few chunks, because reading a chunk hashes its whole frame.
+func (g *rig) twoPacks(t testing.TB) []testFrame {
+	t.Helper()
+	return g.frames(t, 150, 3, 80_000)
 }
 
 func (m testFrame) add(t testing.TB, w *Writer, kind pack.Kind) {

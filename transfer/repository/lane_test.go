@@ -85,7 +85,7 @@ func TestLane(t *testing.T) {
 func TestHasten(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 7, nil)
-	frames := g.frames(t, 400, 4, 80_000)
+	frames := g.twoPacks(t)
 	var bytes, n int
 	for bytes < minEarlyPack/2 {
 		frames[n].add(t, w, pack.Data)

@@ -17,6 +17,7 @@ import (
 	"loggia/blobstore"
 	"loggia/internal/digest"
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/index"
@@ -27,7 +28,7 @@ import (
 func TestWriterRoundTrip(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 7, nil)
-	frames := g.frames(t, 150, 12, 40_000)
+	frames := g.twoPacks(t)
 	var wg sync.WaitGroup
 	for part := range slices.Chunk(frames, 50) {
 		wg.Go(func() {
@@ -59,7 +60,7 @@ func TestWriterRoundTrip(t *testing.T) {
 		t.Errorf("version record %+v, %v", rec, err)
 	}
 	s := w.Stats()
-	if s.Frames != 150 || s.Packs < 2 || s.Objects != s.Packs+int64(len(refs))+1 {
+	if s.Frames != int64(len(frames)) || s.Packs < 2 || s.Objects != s.Packs+int64(len(refs))+1 {
 		t.Errorf("stats %+v", s)
 	}
 	checkOrder(t, g.store.puts)
@@ -275,7 +276,7 @@ func TestIndexIsBuiltDuringUploads(t *testing.T) {
 			}
 			return nil
 		}
-		frames := g.frames(t, 300, 5, 40_000)
+		frames := g.twoPacks(t)
 		for _, m := range frames {
 			m.add(t, w, pack.Data)
 		}
@@ -313,7 +314,7 @@ func TestNoSegmentOfPacksThatFail(t *testing.T) {
 		}
 		return nil
 	}
-	for _, m := range g.frames(t, 300, 5, 40_000) {
+	for _, m := range g.twoPacks(t) {
 		if err := w.Add(t.Context(), pack.Data, 0, m.stored, m.id, uint32(len(m.plain)), m.refs); err != nil && !errors.Is(err, blobstore.ErrFull) {
 			t.Fatal(err)
 		}
@@ -333,7 +334,7 @@ func TestNoSegmentOfPacksThatFail(t *testing.T) {
 func TestSegmentDuringConcurrentAdds(t *testing.T) {
 	g := newRig(t)
 	w := g.writer(t, 9, nil)
-	frames := g.frames(t, 300, 5, 40_000)
+	frames := g.frames(t, 300, 5, scale.Of(4000, 40_000))
 	adding := make(chan struct{})
 	var work sync.WaitGroup
 	work.Go(func() {

@@ -25,7 +25,7 @@ type harness struct {
 func newHarness(t testing.TB) *harness {
 	g := &harness{Region: servetest.New(t, servetest.Memory()), t: t}
 	r := servetest.Random(t)
-	d := servetest.NewDisk(r, 12<<20)
+	d := servetest.Scaled(r, 2<<20, 12<<20)
 	first := g.Publish(d, servetest.Params())
 	g.disks = append(g.disks, first, g.Publish(servetest.Change(r, d, 10), servetest.Params(), first.Root))
 	return g

@@ -42,7 +42,7 @@ func asksOf(t *testing.T, v *repository.View, d intake.Result) (asks []Ask) {
 func TestRangesHoldOnlyWhatMayBeRead(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
-	d1 := servetest.NewDisk(r, 24<<20)
+	d1 := servetest.Scaled(r, 12<<20, 24<<20)
 	v1 := g.Publish(d1, servetest.Params())
 	v2 := g.Publish(servetest.Change(r, d1, 20), servetest.Params(), v1.Root)
 	v := g.View()
@@ -126,7 +126,7 @@ func checkRange(t *testing.T, g *servetest.Region, x Range, may func(chunk.ID) b
 func TestForeignChunk(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
-	d := g.Publish(servetest.NewDisk(r, 16<<20), servetest.Params())
+	d := g.Publish(servetest.Scaled(r, 6<<20, 16<<20), servetest.Params())
 	v := g.View()
 	ids := chunksIn(t, v, d)
 	foreign := ids[r.IntN(len(ids))]
@@ -171,7 +171,7 @@ func TestWanted(t *testing.T) {
 func TestUnauthorizedChunksAreNotSent(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
-	d1 := servetest.NewDisk(r, 24<<20)
+	d1 := servetest.Scaled(r, 12<<20, 24<<20)
 	v1 := g.Publish(d1, servetest.Params())
 	v2 := g.Publish(servetest.Change(r, d1, 20), servetest.Params(), v1.Root)
 	v := g.View()

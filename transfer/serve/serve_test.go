@@ -110,7 +110,7 @@ func pick(r *rand.Rand, ids []chunk.ID, share float64) (out []chunk.ID) {
 func TestFramesHoldWhatIsWanted(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
-	d1 := servetest.NewDisk(r, 24<<20)
+	d1 := servetest.Scaled(r, 16<<20, 24<<20)
 	v1 := g.Publish(d1, servetest.Params())
 	g.Publish(servetest.Change(r, d1, 20), servetest.Params(), v1.Root)
 	v := g.View()
@@ -234,7 +234,7 @@ func corruptFrame(t *testing.T, g *servetest.Region, v *repository.View, id chun
 func TestDamagedFramesAreMissing(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
-	d := g.Publish(servetest.NewDisk(r, 32<<20), servetest.Params())
+	d := g.Publish(servetest.Scaled(r, 10<<20, 32<<20), servetest.Params())
 	v := g.View()
 	all := chunksIn(t, v, d)
 	corruptFrame(t, g, v, all[0])
@@ -299,7 +299,7 @@ func (a asStored) Missing([]chunk.ID) error { return nil }
 func TestUncheckedFramesAreSentAsStored(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
-	d := g.Publish(servetest.NewDisk(r, 32<<20), servetest.Params())
+	d := g.Publish(servetest.Scaled(r, 4<<20, 32<<20), servetest.Params())
 	v := g.View()
 	all := chunksIn(t, v, d)
 	loc := corruptFrame(t, g, v, all[0])
@@ -352,7 +352,7 @@ func (l *nodeList) Node(b []byte) error {
 func TestTreeAndWanted(t *testing.T) {
 	r := servetest.Random(t)
 	g := servetest.New(t, servetest.Memory())
-	d := g.Publish(servetest.NewDisk(r, 20<<20), servetest.Params())
+	d := g.Publish(servetest.Scaled(r, 6<<20, 20<<20), servetest.Params())
 	v := g.View()
 	var sent nodeList
 	if err := Tree(t.Context(), v, d.Root, &sent); err != nil {

@@ -13,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/node/nodetest"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/index"
 	"loggia/transfer/pack"
 	"loggia/transfer/repository"
@@ -22,7 +23,7 @@ import (
 // sound returns a harness with one disk that has another replica.
 func sound(t *testing.T) *harness {
 	r := newHarness(t)
-	r.publish(1, servetest.NewDisk(servetest.Random(t), 2<<20), true)
+	r.publish(1, servetest.NewDisk(servetest.Random(t), scale.Of(256<<10, 2<<20)), true)
 	return r
 }
 

@@ -97,7 +97,7 @@ func TestCycleReadsEveryPack(t *testing.T) {
 	r := newHarness(t)
 	rnd := servetest.Random(t)
 	for n := range 6 { // each disk gets its own packs
-		r.publish(n, servetest.NewDisk(rnd, 1<<20), true)
+		r.publish(n, servetest.NewDisk(rnd, 128<<10), true)
 	}
 	first := r.Now
 	whole := r.countPacksToRead()

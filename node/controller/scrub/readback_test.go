@@ -13,6 +13,7 @@ import (
 	"loggia/internal/uncached"
 	"loggia/node/controller/controllertest"
 	"loggia/testing/harness/faults"
+	"loggia/testing/harness/scale"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -55,7 +56,7 @@ func TestReadBackFindsDamage(t *testing.T) {
 // A read-back writes nothing, and reads a pack once for all disks that share it.
 func TestReadBackIsShared(t *testing.T) {
 	reads := func(disks int) int {
-		r, d := newHarness(t), servetest.NewDisk(servetest.Random(t), 2<<20)
+		r, d := newHarness(t), servetest.NewDisk(servetest.Random(t), scale.Of(256<<10, 2<<20))
 		r.publish(0, d, true)
 		for n := 1; n < disks; n++ {
 			r.publish(n, d, true, r.Disks[0].Root)

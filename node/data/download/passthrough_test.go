@@ -171,7 +171,7 @@ func text(r *rand.Rand, size int) servetest.Disk {
 
 func TestFramesDecodeToTheFile(t *testing.T) {
 	r := servetest.Random(t)
-	first := servetest.NewDisk(r, 9<<20)
+	first := servetest.Scaled(r, 5<<20, 9<<20)
 	copy(first[3<<20:], first[100<<10:300<<10]) // chunks that occur twice in a block
 	for i, versions := range [][]servetest.Disk{{first}, {first, servetest.Change(r, first, 12)}} {
 		s := storedAs(t, plainDomain, int64(i)<<21, versions...)
@@ -188,8 +188,9 @@ func TestFramesOfAFirstVersionPassThrough(t *testing.T) {
 	s := storedAs(t, plainDomain, 0, text(servetest.Random(t), 4<<20))
 	for _, format := range formats {
 		f := s.open(format)
+		want := s.plain(f, format)
 		for _, blockSize := range []int{4 << 20, 768 << 10, 256 << 10} {
-			if passed := s.checkFrames(f, s.plain(f, format), blockSize); passed != len(s.content) {
+			if passed := s.checkFrames(f, want, blockSize); passed != len(s.content) {
 				t.Errorf("%s in blocks of %d: %d of %d bytes stayed compressed", format, blockSize, passed, len(s.content))
 			}
 		}
