@@ -15,7 +15,6 @@ import (
 	"testing/iotest"
 
 	"loggia/internal/digest"
-	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/publish"
@@ -186,7 +185,7 @@ func (d sparse) ReadAt(b []byte, offset int64) (int, error) {
 
 func TestSparseDiskWithSeveralDeltaWindows(t *testing.T) {
 	islands := int64(1030) // a window has 1,024 spans
-	if testing.Short() || !scale.Full {
+	if testing.Short() {
 		islands = 100
 	}
 	data := func(island int64) []byte {
