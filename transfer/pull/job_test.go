@@ -1,6 +1,13 @@
 package pull
 
-import "testing"
+import (
+	"testing"
+	"testing/synctest"
+
+	"loggia/testing/harness/bubble"
+	"loggia/transfer/chunk"
+	"loggia/transfer/serve/servetest"
+)
 
 func TestSourceLimit(t *testing.T) {
 	for _, c := range []struct{ wire, plain, want int64 }{
@@ -15,4 +22,39 @@ func TestSourceLimit(t *testing.T) {
 			t.Errorf("%d bytes for %d: %d, want %d", c.wire, c.plain, got, c.want)
 		}
 	}
+}
+
+func TestLargeSpanTakesSeveralRequests(t *testing.T) {
+	g := rigOf(t, servetest.Solid(servetest.Random(t), jobPlain+1<<20), chunk.DefaultParams())
+	n := newNode(g.g, g.d)
+	if _, err := Run(t.Context(), n, g.options()); err != nil {
+		t.Fatal(err)
+	}
+	g.check()
+	if got := n.requests.Load(); got < 2 {
+		t.Errorf("%d requests for a span of %d bytes", got, len(g.disk))
+	}
+}
+
+func TestFullJobsAreNotMerged(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		in, out := make(chan *job, 2), make(chan *job)
+		for i := range byte(cap(in)) {
+			j := newJob(1)
+			j.add(0, chunk.Ref{ID: chunk.ID{i}, Length: 1}, int64(i))
+			in <- j
+		}
+		close(in)
+		go func() {
+			if err := mergeJobs(t.Context(), in, out); err != nil {
+				t.Error(err)
+			}
+		}()
+		synctest.Wait() // no fetcher is free
+		for range cap(in) {
+			if j := <-out; j.plain != 1 {
+				t.Fatalf("a job of %d bytes, want 1", j.plain)
+			}
+		}
+	})
 }
