@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"loggia/testing/harness/scale"
+	"loggia/testing/harness/seeded"
 )
 
 // killAt runs the agent and kills it at the n-th point before, in or after a call. It returns that point, or "" if the
@@ -34,7 +37,9 @@ func (h *host) killAt(n int) (point string) {
 }
 
 // TestKillAtEveryStep also changes the cluster while the agent is dead, since a repeated step hides many faults.
+// The quick run kills at every third point, and its seed chooses the first.
 func TestKillAtEveryStep(t *testing.T) {
+	random, stride := seeded.Rand(t), scale.Of(3, 1)
 	release := func(h *host) { h.release("3.0.0") }
 	revoke := func(h *host) { h.revoke("2.0.0", "1.0.0") }
 	for name, tc := range map[string]struct {
@@ -53,7 +58,7 @@ func TestKillAtEveryStep(t *testing.T) {
 			if randomIDs && !strings.HasPrefix(name, "release") { // the others plan nothing
 				continue
 			}
-			for n, point := 1, "first"; point != ""; n++ {
+			for n, point := 1+random.IntN(stride), "first"; point != ""; n += stride {
 				test(t, func(h *host) {
 					h.randomIDs, h.images[0].Keep, h.images[0].Check = randomIDs, 2, h.check
 					h.install("1.0.0", "2.0.0")

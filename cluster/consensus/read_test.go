@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/scale"
 )
 
 // history knows the highest index whose write was acknowledged.
@@ -47,7 +48,7 @@ func (h *history) read(ok bool) {
 // all writes that were acknowledged before it began (M1).
 func TestReadsAreNeverStale(t *testing.T) {
 	var all history
-	for _, seed := range seeds(t, 15) {
+	for _, seed := range seeds(t, scale.Of(5, 15)) {
 		bubble.Test(t, func(t *testing.T) {
 			h := partitionedReads(t, seed)
 			all.writes, all.reads, all.failed = all.writes+h.writes, all.reads+h.reads, all.failed+h.failed

@@ -9,6 +9,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/machine"
 	"loggia/gallery"
+	"loggia/testing/harness/scale"
 )
 
 // Allocations stand in for CPU time, which a loaded machine cannot measure.
@@ -45,7 +46,7 @@ func TestTalliesMatchTheRows(t *testing.T) {
 	r.do(&command.VersionPut{Version: version(100, d, "a", "a")})
 	random := rand.New(rand.NewPCG(1, 2))
 	priorities := []gallery.Priority{"", gallery.PriorityLow, gallery.PriorityNormal, gallery.PriorityHigh}
-	for step := range 200 {
+	for step := range scale.Of(60, 200) {
 		v := version(random.IntN(5), d, "a", []gallery.RegionName{"a", "c", "b"}[:1+random.IntN(3)]...)
 		v.Safety.AllowDeletionOfReplicatedLocations = true
 		v.Publishing.ReplicaCount, v.Publishing.Priority = random.IntN(4), priorities[random.IntN(4)]

@@ -8,13 +8,16 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 )
 
-// repository lists our packages, once per test.
+var listOnce = sync.OnceValues(func() (map[string]pkg, error) { return list(".") })
+
+// repository lists our packages. The tests share the result, and must not change it.
 func repository(t *testing.T) map[string]pkg {
 	t.Helper()
-	all, err := list(".")
+	all, err := listOnce()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -28,6 +28,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/disks"
+	"loggia/testing/harness/scale"
 	"loggia/testing/harness/seeded"
 	"loggia/transfer/buffer"
 	"loggia/transfer/pack"
@@ -235,8 +236,9 @@ func TestDeltasAreChosenByLinkSpeedOrByTheOperator(t *testing.T) {
 func TestDeltasAreComputedOnceForAllTargets(t *testing.T) {
 	always := slices.Repeat([]string{deltapolicy.Always}, 4)
 	withDeltaCluster(t, always, func(c *deltaCluster) {
-		const frames = 16 + 2 // of 512 KiB, and partial ones
-		base := c.publish(c.newDisk(8), "a", "b", "c", "d")
+		mib := scale.Of(2, 8)
+		frames := 2*mib + 2 // of 512 KiB, and partial ones
+		base := c.publish(c.newDisk(mib), "a", "b", "c", "d")
 		e := c.publish(rebuilt(base.disk), "a", "b", "c", "d")
 		for _, region := range e.targets[1:] {
 			c.wantSent("three targets", e, region, 0, 5)
@@ -333,7 +335,9 @@ func TestDeltasKeepToLimitsAndSurviveKills(t *testing.T) {
 		const rate = 100_000
 		last := c.publish(c.newDisk(8), "a", "b")
 		c.limit("b", fmt.Sprint(rate, "B/s"))
-		for _, victim := range []*machine{nil, c.nodes[1], c.nodes[0]} {
+		victims := []*machine{nil, c.nodes[1], c.nodes[0]}
+		oneKill := []*machine{victims[1+c.rand.IntN(2)]}
+		for _, victim := range scale.Of(oneKill, victims) {
 			data := rebuilt(last.disk)
 			for at := 0; at < len(data); at += 32 << 10 { // an eighth is new, so the deltas take 10 s
 				_, err := io.ReadFull(disks.Stream(c.rand.Uint64()), data[at:at+4<<10])
