@@ -1,8 +1,9 @@
 package gallery
 
 import (
-	"regexp"
 	"time"
+
+	"loggia/internal/lazyregexp"
 )
 
 // DeploymentType is the ARM type of a template deployment.
@@ -48,7 +49,7 @@ func (r DeploymentRef) Scope() string {
 // String returns the name.
 func (r DeploymentRef) String() string { return r.Name }
 
-var deploymentName = regexp.MustCompile(`^[-\w.()]{1,64}$`)
+var deploymentName = lazyregexp.New(`^[-\w.()]{1,64}$`)
 
 // Validate checks the form of the reference.
 func (r DeploymentRef) Validate() error {
@@ -57,7 +58,7 @@ func (r DeploymentRef) Validate() error {
 	}
 	var f faults
 	f.id("subscription", string(r.Group.Subscription))
-	f.unless(deploymentName.MatchString(r.Name), "name", "must be 1 to 64 letters, digits or characters of -_.()")
+	f.unless(deploymentName().MatchString(r.Name), "name", "must be 1 to 64 letters, digits or characters of -_.()")
 	return f.err()
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"loggia/internal/digest"
+	"loggia/internal/lazyregexp"
 )
 
 const (
@@ -45,7 +46,7 @@ func (r EncryptionSetRef) Validate() error {
 var (
 	encryptionSetID = regexp.MustCompile(`(?i)^/subscriptions/([^/]+)/resourceGroups/([^/]+)/providers/` +
 		regexp.QuoteMeta(EncryptionSetType) + `/([^/]+)$`)
-	keyURL = regexp.MustCompile(`^https://[\w.:-]{1,255}/keys/([0-9A-Za-z][\w.-]{0,126})(/[\w.-]{0,64})?$`)
+	keyURL = lazyregexp.New(`^https://[\w.:-]{1,255}/keys/([0-9A-Za-z][\w.-]{0,126})(/[\w.-]{0,64})?$`)
 )
 
 // ParseEncryptionSetID parses the ARM id of an encryption set. field names its place in the request.
@@ -62,7 +63,7 @@ func ParseEncryptionSetID(field, id string) (EncryptionSetRef, error) {
 
 // KeyName returns NAME from https://HOST/keys/NAME[/VERSION], or "" if the URL has another form.
 func KeyName(url string) string {
-	if m := keyURL.FindStringSubmatch(url); m != nil {
+	if m := keyURL().FindStringSubmatch(url); m != nil {
 		return m[1]
 	}
 	return ""

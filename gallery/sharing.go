@@ -2,10 +2,11 @@ package gallery
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"loggia/internal/lazyregexp"
 )
 
 // SharingMode is a gallery's sharingProfile.permissions.
@@ -52,9 +53,9 @@ func (c CommunityInfo) Validate() error {
 	var f faults
 	f.unless(len(c.Prefix) >= 5 && madeOf(c.Prefix, 16, ""), communityField+".publicNamePrefix",
 		"%.40q must be 5 to 16 letters and digits", c.Prefix)
-	f.unless(publisherEmail.MatchString(c.PublisherContact) && len(c.PublisherContact) <= 254,
+	f.unless(publisherEmail().MatchString(c.PublisherContact) && len(c.PublisherContact) <= 254,
 		communityField+".publisherContact", "%.80q must be an e-mail address of at most 254 bytes", c.PublisherContact)
-	f.unless(publisherURL.MatchString(c.PublisherURI) && len(c.PublisherURI) <= 2048, communityField+".publisherUri",
+	f.unless(publisherURL().MatchString(c.PublisherURI) && len(c.PublisherURI) <= 2048, communityField+".publisherUri",
 		"%.80q must be an http or https URL of at most 2048 bytes", c.PublisherURI)
 	f.unless(strings.TrimSpace(c.EULA) != "", communityField+".eula", "the legal agreement, as text or URL, is required")
 	f.text(communityField+".eula", c.EULA, MaxText)
@@ -63,9 +64,9 @@ func (c CommunityInfo) Validate() error {
 
 // These run in apply, so they must not change with the Go release as net/mail and net/url may.
 var (
-	publisherEmail = regexp.MustCompile(`^[\pL\pN._%+'=-]+@[\pL\pN][\pL\pN.-]*$`)
+	publisherEmail = lazyregexp.New(`^[\pL\pN._%+'=-]+@[\pL\pN][\pL\pN.-]*$`)
 	// The scheme is optional, as in Azure.
-	publisherURL = regexp.MustCompile(`^(?i:https?://)?[\pL\pN][\pL\pN._-]*(:\d{1,5})?([/?#][^\pC\pZ]*)?$`)
+	publisherURL = lazyregexp.New(`^(?i:https?://)?[\pL\pN][\pL\pN._-]*(:\d{1,5})?([/?#][^\pC\pZ]*)?$`)
 )
 
 // Private reports whether the mode is neither Groups nor Community.

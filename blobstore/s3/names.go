@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"regexp"
 	"strings"
 	"time"
 	"unicode"
@@ -16,14 +15,15 @@ import (
 	"github.com/minio/minio-go/v7/pkg/signer"
 
 	"loggia/blobstore"
+	"loggia/internal/lazyregexp"
 )
 
 // bucketName matches the names of all services: Google allows underscores and 222 characters, Backblaze capitals, and
 // Ceph 255 characters after an optional tenant.
-var bucketName = regexp.MustCompile(`^([\w.-]{0,255}:)?[\w.-]{3,255}$`)
+var bucketName = lazyregexp.New(`^([\w.-]{0,255}:)?[\w.-]{3,255}$`)
 
 func (o Options) checkBucket() error {
-	if !bucketName.MatchString(o.Bucket) || strings.Trim(o.Bucket, ".") == "" {
+	if !bucketName().MatchString(o.Bucket) || strings.Trim(o.Bucket, ".") == "" {
 		return errors.New("must be 3 to 255 letters, digits, '.', '_' and '-', after an optional \"tenant:\"; " +
 			"put a path in prefix")
 	}

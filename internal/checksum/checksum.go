@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"loggia/internal/lazyregexp"
 )
 
 // Sum is an algorithm name and a digest, both in lower case.
@@ -42,8 +44,8 @@ const MaxList = 1 << 20
 var ErrNotListed = errors.New("the checksum list does not name")
 
 var (
-	gnuLine = regexp.MustCompile(`^([0-9a-fA-F]{32,128})(?:[ \t]+\*?(.+))?$`)
-	bsdLine = regexp.MustCompile(`^([\w/-]+) ?\((.+)\) ?= ?([0-9a-fA-F]{32,128})$`)
+	gnuLine = lazyregexp.New(`^([0-9a-fA-F]{32,128})(?:[ \t]+\*?(.+))?$`)
+	bsdLine = lazyregexp.New(`^([\w/-]+) ?\((.+)\) ?= ?([0-9a-fA-F]{32,128})$`)
 	// heading names the algorithm of the GNU lines after it, as in the DIGESTS files of Flatcar and Gentoo.
 	heading  = regexp.MustCompile(`(?i)^#+ *((?:sha|md|blake|whirlpool|rmd|ripemd)[\w/-]*)(?: (?:hash|digest|checksum)(?:e?s)?)?:?$`)
 	unescape = strings.NewReplacer(`\\`, `\`, `\n`, "\n", `\r`, "\r")
@@ -71,11 +73,11 @@ func ParseList(list []byte) (List, error) {
 	for line := range strings.Lines(text) {
 		line, escaped := strings.CutPrefix(strings.TrimPrefix(strings.TrimSpace(line), "- "), `\`)
 		var label, name, digits string
-		if m := gnuLine.FindStringSubmatch(line); m != nil {
+		if m := gnuLine().FindStringSubmatch(line); m != nil {
 			label = section
 			name = m[2]
 			digits = m[1]
-		} else if m := bsdLine.FindStringSubmatch(line); m != nil {
+		} else if m := bsdLine().FindStringSubmatch(line); m != nil {
 			label = m[1]
 			name = m[2]
 			digits = m[3]

@@ -12,10 +12,10 @@ import (
 	"fmt"
 	"hash"
 	"io"
-	"regexp"
 	"sync"
 
 	"loggia/internal/digest"
+	"loggia/internal/lazyregexp"
 )
 
 // blockSize is the size of the reads of a Hasher, which holds two blocks.
@@ -30,10 +30,10 @@ type Identity struct {
 }
 
 // plainName matches text that needs no escaping inside double quotes, in JSON or in YAML.
-var plainName = regexp.MustCompile(`^[\w.-]{1,255}$`)
+var plainName = lazyregexp.New(`^[\w.-]{1,255}$`)
 
 func (id Identity) validate() error {
-	if !plainName.MatchString(id.Image) || !plainName.MatchString(id.Version) || id.Created <= 0 ||
+	if !plainName().MatchString(id.Image) || !plainName().MatchString(id.Version) || id.Created <= 0 ||
 		id.Architecture != "x64" && id.Architecture != "Arm64" {
 		return fmt.Errorf("feed formats cannot describe %+v", id)
 	}

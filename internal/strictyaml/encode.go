@@ -13,6 +13,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"loggia/internal/lazyregexp"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
@@ -145,7 +146,7 @@ func toNode(v reflect.Value) *yaml.Node {
 
 var (
 	// simpleText is written as it is, or as a block if it has several lines. The library adds the quotes that it needs.
-	simpleText = regexp.MustCompile(`^[\pL\pN/@*{-][\pL\pN\n -~]*$`)
+	simpleText = lazyregexp.New(`^[\pL\pN/@*{-][\pL\pN\n -~]*$`)
 	// yaml11Boolean is text that older parsers, such as those of some editors, do not read as text.
 	yaml11Boolean = regexp.MustCompile(`(?i)^(y|n|yes|no|on|off)$`)
 )
@@ -153,7 +154,7 @@ var (
 // textNode escapes unusual text, so that it is safe to print and survives textinput.Normalize.
 func textNode(text string) *yaml.Node {
 	n := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: text}
-	if !simpleText.MatchString(text) || yaml11Boolean.MatchString(text) || strings.HasSuffix(text, "\n\n") {
+	if !simpleText().MatchString(text) || yaml11Boolean.MatchString(text) || strings.HasSuffix(text, "\n\n") {
 		n.Style = yaml.DoubleQuotedStyle
 	}
 	return n

@@ -5,9 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
+
+	"loggia/internal/lazyregexp"
 )
 
 const maxEntries = 1024
@@ -43,7 +44,7 @@ func (l List) Trusts(address string) bool {
 	return ok && slices.ContainsFunc(l, func(network netip.Prefix) bool { return network.Contains(ip) })
 }
 
-var hostAndPort = regexp.MustCompile(`^([\w.-]{1,253}|\[[0-9a-fA-F:.]{2,45}])(:\d{1,5})?$`)
+var hostAndPort = lazyregexp.New(`^([\w.-]{1,253}|\[[0-9a-fA-F:.]{2,45}])(:\d{1,5})?$`)
 
 // Resolve returns r with the client's address and host, if a trusted proxy sent it. Only X-Forwarded-For and
 // X-Forwarded-Host count: a proxy passes on unchecked the headers that it does not set, such as Forwarded.
@@ -64,7 +65,7 @@ func (l List) Resolve(r *http.Request) *http.Request {
 		}
 	}
 	hosts := values(r.Header, "X-Forwarded-Host")
-	if host := strings.TrimSpace(hosts[len(hosts)-1]); hostAndPort.MatchString(host) {
+	if host := strings.TrimSpace(hosts[len(hosts)-1]); hostAndPort().MatchString(host) {
 		r.Host = host
 	}
 	return r

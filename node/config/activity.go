@@ -38,7 +38,7 @@ func (a *Activity) validate(bad func(string, string, ...any)) {
 	names := map[string]bool{}
 	for i, d := range a.Destinations {
 		field := fmt.Sprintf("activity.destinations[%d]", i)
-		if !regionName.MatchString(d.Name) || names[d.Name] {
+		if !regionName().MatchString(d.Name) || names[d.Name] {
 			bad(field+".name", "%q: must be unique, and 1 to 40 of a-z, 0-9 and -, starting with a letter", d.Name)
 		}
 		names[d.Name] = true

@@ -2,9 +2,9 @@ package config
 
 import (
 	"net/url"
-	"regexp"
 	"time"
 
+	"loggia/internal/lazyregexp"
 	"loggia/internal/outgoing"
 )
 
@@ -27,7 +27,7 @@ type Vault struct {
 	Proxy     string `yaml:"proxy"`      // proxy for Vault: http://[user:password@]host:port; default none
 }
 
-var keyPrefix = regexp.MustCompile(`^([\w-]|\{tenant}){0,64}$`)
+var keyPrefix = lazyregexp.New(`^([\w-]|\{tenant}){0,64}$`)
 
 func (e *Encryption) validate(bad func(string, string, ...any)) {
 	if e.CacheTTL != 0 && e.CacheTTL < time.Second {
@@ -47,7 +47,7 @@ func (e *Encryption) validate(bad func(string, string, ...any)) {
 	if _, err := outgoing.ParseProxy(v.Proxy, nil); err != nil {
 		bad("encryption.vault", "%v", err)
 	}
-	if !keyPrefix.MatchString(v.KeyPrefix) {
+	if !keyPrefix().MatchString(v.KeyPrefix) {
 		bad("encryption.vault.key_prefix", "%.80q: must be at most 64 letters, digits, '_', '-' and {tenant}", v.KeyPrefix)
 	}
 }

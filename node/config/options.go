@@ -7,13 +7,13 @@ import (
 	"net/url"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"loggia/fsm/command"
 	"loggia/internal/deltapolicy"
+	"loggia/internal/lazyregexp"
 	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
 	"loggia/internal/trustedproxy"
@@ -254,7 +254,7 @@ func (o *Options) complete() {
 	}
 }
 
-var regionName = regexp.MustCompile(`^[a-z][a-z0-9-]{0,39}$`)
+var regionName = lazyregexp.New(`^[a-z][a-z0-9-]{0,39}$`)
 
 // Validate reports all invalid options at once. Each error names the field and the rule.
 func (o *Options) Validate() error {
@@ -268,7 +268,7 @@ func (o *Options) Validate() error {
 	if o.Data == "" {
 		bad("data", "a directory is required")
 	}
-	if !regionName.MatchString(o.Region) {
+	if !regionName().MatchString(o.Region) {
 		bad("region", "%q: must be 1 to 40 of a-z, 0-9 and -, beginning with a letter", o.Region)
 	}
 	address := func(field, v string) {
@@ -382,7 +382,7 @@ func (i *Imports) validate(bad func(string, string, ...any)) {
 }
 
 func (s *Store) validate(field string, bad func(string, string, ...any)) {
-	if !regionName.MatchString(s.Name) {
+	if !regionName().MatchString(s.Name) {
 		bad(field+".name", "%q: must be 1 to 40 of a-z, 0-9 and -, beginning with a letter", s.Name)
 	}
 	if !slices.Contains([]Links{LinksAll, LinksClients, LinksRegions, LinksNone}, s.Links) {

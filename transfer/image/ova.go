@@ -3,12 +3,12 @@ package image
 import (
 	"context"
 	"net/url"
-	"regexp"
 	"slices"
 	"strings"
 
 	"loggia/diskformat"
 	"loggia/internal/checksum"
+	"loggia/internal/lazyregexp"
 )
 
 // ovfDisks returns the disks of the machine that a descriptor describes, or none if it describes several.
@@ -63,7 +63,7 @@ func (l *loader) noteDescriptor(a *archive) {
 }
 
 // manifestLine matches "SHA256(disk.vmdk)= HEX". OpenSSL 3 writes "SHA2-256".
-var manifestLine = regexp.MustCompile(`(?i)^SHA(?:2?-)?(1|256|512) *\((.+)\) *= *([0-9a-f]{40,128})$`)
+var manifestLine = lazyregexp.New(`(?i)^SHA(?:2?-)?(1|256|512) *\((.+)\) *= *([0-9a-f]{40,128})$`)
 
 // verifyManifests checks every file that the manifest of an OVA lists.
 func (l *loader) verifyManifests(ctx context.Context, a *archive) error {
@@ -88,7 +88,7 @@ func (l *loader) verifyManifest(ctx context.Context, a *archive, manifest *membe
 		if line == "" {
 			continue
 		}
-		match := manifestLine.FindStringSubmatch(line)
+		match := manifestLine().FindStringSubmatch(line)
 		if match == nil {
 			return refuse(diskformat.ErrInconsistent, "line %.80q: must be SHA1, SHA256 or SHA512, then (NAME)= HEX", line)
 		}

@@ -13,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"loggia/agent/driver"
+	"loggia/internal/lazyregexp"
 )
 
 // Config is the glance section of a followed image.
@@ -30,8 +31,8 @@ type Config struct {
 
 var (
 	// Without a colon or comma, a name cannot be read as a filter expression.
-	namePattern     = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,199}$`)
-	propertyPattern = regexp.MustCompile(`^[A-Za-z][\w.:-]{0,254}$`)
+	namePattern     = lazyregexp.New(`^[A-Za-z0-9][\w.-]{0,199}$`)
+	propertyPattern = lazyregexp.New(`^[A-Za-z][\w.:-]{0,254}$`)
 	derivedProperty = regexp.MustCompile(`^(architecture|hw_(architecture|firmware_type|tpm_version)|loggia_.*|` +
 		`needs_secure_boot|os_(glance.*|hash_.*|hidden|secure_boot|type)|owner_specified\..*)$`)
 	// reservedProperties are an image's own fields, and the keyword arguments of the SDK's create_image. The client passes
@@ -65,7 +66,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	}
 	for key, value := range c.Properties {
 		switch {
-		case !propertyPattern.MatchString(key):
+		case !propertyPattern().MatchString(key):
 			return nil, fmt.Errorf("property %q: must be a letter and up to 254 letters, digits, dots, colons, dashes and underscores", key)
 		case key == "min_disk" || key == "min_ram" || key == "tags" || key == "visibility":
 			return nil, fmt.Errorf("property %s: is a setting of its own; move it out of properties", key)
@@ -86,7 +87,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 		return nil, fmt.Errorf("min_disk %d (GiB) and min_ram %d (MiB): must be from 0 to %d", c.MinDisk, c.MinRAM, math.MaxInt32)
 	}
 	name := env.Name + "-" + env.Channel
-	if !namePattern.MatchString(name) {
+	if !namePattern().MatchString(name) {
 		return nil, fmt.Errorf("name %q: must be up to 200 letters, digits, dots, dashes and underscores", name)
 	}
 	return &images{Config: c, runner: env.Runner, name: name, poll: 5 * time.Second}, nil

@@ -10,13 +10,13 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
 	"loggia/agent/driver"
 	"loggia/diskformat"
 	"loggia/internal/feedformat"
+	"loggia/internal/lazyregexp"
 )
 
 // Config is the driver's section of the agent's configuration.
@@ -33,7 +33,7 @@ const (
 	metadataKey    = "metadata" // the text of metadata.yaml, which the fingerprint depends on
 )
 
-var plainName = regexp.MustCompile(`^\w[\w.-]{0,127}$`)
+var plainName = lazyregexp.New(`^\w[\w.-]{0,127}$`)
 
 type incus struct {
 	Config
@@ -45,7 +45,7 @@ type incus struct {
 func New(c Config, env driver.Env) (driver.Driver, error) {
 	c.Remote, c.Project = cmp.Or(c.Remote, "local"), cmp.Or(c.Project, "default")
 	for _, field := range [][2]string{{"remote", c.Remote}, {"project", c.Project}, {"name", env.Name}, {"channel", env.Channel}} {
-		if !plainName.MatchString(field[1]) {
+		if !plainName().MatchString(field[1]) {
 			return nil, fmt.Errorf("%s %q: use at most 128 letters, digits, '_', '.' and '-', and do not start with '.' or '-'",
 				field[0], field[1])
 		}

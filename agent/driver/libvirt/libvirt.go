@@ -17,6 +17,7 @@ import (
 
 	"loggia/agent/driver"
 	"loggia/agent/driver/directory"
+	"loggia/internal/lazyregexp"
 )
 
 // Config is the driver's section of the agent's configuration.
@@ -28,7 +29,7 @@ type Config struct {
 }
 
 var (
-	plainName = regexp.MustCompile(`^\w[\w.-]{0,127}$`)
+	plainName = lazyregexp.New(`^\w[\w.-]{0,127}$`)
 	plainPath = regexp.MustCompile(`^/[\w./+@-]+$`) // needs no quoting in an option of virt-install
 	localURI  = regexp.MustCompile(`^qemu(\+unix)?:///\S+$`)
 )
@@ -44,7 +45,7 @@ type libvirt struct {
 func New(c Config, env driver.Env) (driver.Driver, error) {
 	c.Format, c.URI = cmp.Or(c.Format, "qcow2"), cmp.Or(c.URI, "qemu:///system")
 	for _, field := range [][2]string{{"pool", c.Pool}, {"name", env.Name}, {"channel", env.Channel}} {
-		if !plainName.MatchString(field[1]) {
+		if !plainName().MatchString(field[1]) {
 			return nil, fmt.Errorf("%s %q: use 1 to 128 letters, digits, '_', '.' and '-', and do not start with '.' or '-'",
 				field[0], field[1])
 		}

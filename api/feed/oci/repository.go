@@ -7,7 +7,6 @@ import (
 	"maps"
 	"net/http"
 	"net/url"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,11 +21,12 @@ import (
 	"loggia/gallery"
 	"loggia/internal/digest"
 	"loggia/internal/feedformat"
+	"loggia/internal/lazyregexp"
 )
 
 const digestHeader = "Docker-Content-Digest"
 
-var digestPattern = regexp.MustCompile(`^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$`)
+var digestPattern = lazyregexp.New(`^(sha256:[0-9a-f]{64}|sha512:[0-9a-f]{128})$`)
 
 // repository is one image of a feed.
 type repository struct {
@@ -39,7 +39,7 @@ type repository struct {
 
 // parseDigest returns the zero digest, which matches nothing, for a valid SHA-512 digest.
 func parseDigest(reference string) (digest.Digest, error) {
-	if !digestPattern.MatchString(reference) {
+	if !digestPattern().MatchString(reference) {
 		return digest.Digest{}, newError(http.StatusBadRequest, "DIGEST_INVALID",
 			"%.140q is not a digest; use sha256: and 64 lowercase hexadecimal digits", reference)
 	}

@@ -26,6 +26,7 @@ import (
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/gallery"
 	"loggia/internal/hostfs"
+	"loggia/internal/lazyregexp"
 	"loggia/internal/signature"
 	"loggia/internal/strictyaml"
 	"loggia/internal/textinput"
@@ -201,7 +202,7 @@ func (c config) validate(pos strictyaml.Position) error {
 }
 
 var (
-	validName     = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,79}$`)
+	validName     = lazyregexp.New(`^[A-Za-z0-9][A-Za-z0-9._-]{0,79}$`)
 	validVariable = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
 )
 
@@ -217,7 +218,7 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 		return image, err
 	}
 	image.Name = cmp.Or(c.Name, image.Image)
-	if !validName.MatchString(image.Name) {
+	if !validName().MatchString(image.Name) {
 		return image, pos.At("name").Errorf("%.100q: must be up to 80 letters, digits, dots, dashes and underscores, "+
 			"and start with a letter or digit", image.Name)
 	}

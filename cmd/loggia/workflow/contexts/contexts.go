@@ -9,7 +9,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"syscall"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"loggia/internal/clierr"
 	"loggia/internal/filelock"
 	"loggia/internal/hostfs"
+	"loggia/internal/lazyregexp"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
 	"loggia/internal/userdir"
@@ -147,11 +147,11 @@ func update(change func(*File) error) error {
 	return nil
 }
 
-var validName = regexp.MustCompile(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`)
+var validName = lazyregexp.New(`^[a-zA-Z0-9][a-zA-Z0-9._-]{0,63}$`)
 
 // CheckName rejects a name that a new context cannot have.
 func CheckName(name string) error {
-	if !validName.MatchString(name) {
+	if !validName().MatchString(name) {
 		return clierr.Usagef("context name %.80q: must be 1 to 64 letters, digits, '.', '_' or '-', "+
 			"beginning with a letter or digit", name)
 	}

@@ -3,10 +3,10 @@ package dev
 import (
 	"net/url"
 	"os"
-	"regexp"
 	"strings"
 
 	"loggia/internal/clierr"
+	"loggia/internal/lazyregexp"
 	"loggia/node/config"
 )
 
@@ -44,7 +44,7 @@ func regionStores(o Options, first config.Store) ([]config.Store, error) {
 	return stores, nil
 }
 
-var accountName = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,62}$`)
+var accountName = lazyregexp.New(`^[a-z0-9][a-z0-9-]{0,62}$`)
 
 // parseAccounts reads the values of --imports-account.
 func parseAccounts(values []string) (map[string]config.Account, error) {
@@ -52,7 +52,7 @@ func parseAccounts(values []string) (map[string]config.Account, error) {
 	for _, value := range values {
 		name, prefix, _ := strings.Cut(value, "=")
 		u, err := url.Parse(prefix)
-		if !accountName.MatchString(name) || err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" ||
+		if !accountName().MatchString(name) || err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" ||
 			u.User != nil || u.RawQuery != "" {
 			return nil, clierr.Usagef("--imports-account %.64q: must be NAME=URL, with a name of a-z, 0-9 and -, "+
 				"and an http or https URL without credentials or query", name)
