@@ -26,12 +26,11 @@ type provider struct {
 }
 
 var buildProvider = sync.OnceValues(func() (string, error) {
-	out := filepath.Join(filepath.Dir(loggia), "oidcop")
-	cmd := exec.Command("go", "build", "-C", "../harness/oidcop", "-buildvcs=false", "-o", out, ".")
-	if b, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("build the OpenID provider: %w\n%s", err, b)
+	dir := filepath.Dir(loggia)
+	if err := build("../harness/oidcop", dir); err != nil {
+		return "", fmt.Errorf("build the OpenID provider: %w", err)
 	}
-	return out, nil
+	return filepath.Join(dir, "oidcop"), nil
 })
 
 func newProvider(t *testing.T) *provider {
