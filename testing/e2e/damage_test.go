@@ -49,61 +49,67 @@ func (u user) awaitRepairs(t *testing.T, regions ...string) {
 	u.awaitStores(t, 0, 0)
 }
 
-// A version gives up its good replica while the remaining one is silently damaged. Repairs are off, so that garbage
-// collection runs while the removed replica has the only intact copy.
 func TestRemovedReplicaIsKeptForRepair(t *testing.T) {
 	t.Parallel()
-	for _, c := range []struct {
-		name, regions, removal string
-	}{
-		{"replica count", "a=2", "version update g/i/1.0.0 --regions a=1"},
-		{"retention", "a,b", "retention set g/i --keep 1"},
-	} {
-		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			regions := strings.Split(strings.TrimSuffix(c.regions, "=2"), ",")
-			last := regions[len(regions)-1]
-			s := startServersWith(t, regions, nil, quickGC+repairOff)
-			disk := image(t, filepath.Join(t.TempDir(), "disk"), 2, seeded.Seed(t))
-			data := sample(t, disk, mib)
-			s.ok(t, "publish", disk, "g/i/1.0.0", "--regions", c.regions, "--wait", "all")
-			for _, newer := range []string{"g/i/2.0.0", "g/i/3.0.0"} { // retention spares latest and its fallback
-				s.ok(t, "publish", image(t, disk+".newer", 1, 1), newer, "--regions", c.regions, "--wait", "all")
-			}
-			var good string
-			for _, region := range regions {
-				for path, at := range holders(t, s.store(region), data) {
-					if region == "a" && strings.Contains(path, "/1/p/") {
-						edit(t, path, at, []byte("damage"))
-					} else {
-						good = path
-					}
-				}
-			}
-			isKept := func() bool {
-				s.ok(t, "operator", "gc", "--region", last)
-				_, ok := holders(t, s.store(last), data)[good]
-				return ok
-			}
+	checkRemovedReplicaIsKept(t, "a=2", func(s *servers) { s.says(t, "version update g/i/1.0.0 --regions a=1", 0) })
+}
 
-			s.says(t, c.removal, 0)
-			s.awaitStores(t, 1, 1)
-			if !isKept() {
-				t.Fatal("garbage collection has deleted the only intact copy")
-			}
-			s.says(t, "status", 0, "keeps g/i/1.0.0 until a remaining replica has been read back")
-			s.says(t, "doctor", 1, "g/i/1.0.0", "damaged in a", "the data of its removed replicas is kept")
-			s.pullsAs(t, "g/i/1.0.0", disk)
-
-			check(t, s.user, 9, "--region", "a", "--repair")
-			s.awaitStores(t, 0, 0)
-			if isKept() {
-				t.Error("the removed replica's data outlasts the read-back")
-			}
-			s.pullsAs(t, "g/i/1.0.0", disk)
-			check(t, s.user, 0, "--region", "a")
+// The leader enforces retention once a minute. The test sets the policy before it waits for its turn, so that other
+// tests run in that minute.
+func TestRemovedReplicaIsKeptForRepairUnderRetention(t *testing.T) {
+	checkRemovedReplicaIsKept(t, "a,b", func(s *servers) {
+		s.says(t, "retention set g/i --keep 1", 0)
+		t.Parallel()
+		awaitStreamEvent(t, s.listen(t, "a", "?version=g/i/1.0.0"), "the removal of region b", func(v1.Event) bool {
+			return len(read[v1.Version](t, s.user, "version", "show", "g/i/1.0.0").TargetRegions) == 1
 		})
+	})
+}
+
+// checkRemovedReplicaIsKept lets remove take a version's good replica while the remaining one is silently damaged. Repairs
+// are off, so that garbage collection runs while the removed replica has the only intact copy.
+func checkRemovedReplicaIsKept(t *testing.T, targets string, remove func(*servers)) {
+	regions := strings.Split(strings.TrimSuffix(targets, "=2"), ",")
+	last := regions[len(regions)-1]
+	s := startServersWith(t, regions, nil, quickGC+repairOff)
+	disk := image(t, filepath.Join(t.TempDir(), "disk"), 2, seeded.Seed(t))
+	data := sample(t, disk, mib)
+	s.ok(t, "publish", disk, "g/i/1.0.0", "--regions", targets, "--wait", "all")
+	for _, newer := range []string{"g/i/2.0.0", "g/i/3.0.0"} { // retention spares latest and its fallback
+		s.ok(t, "publish", image(t, disk+".newer", 1, 1), newer, "--regions", targets, "--wait", "all")
 	}
+	var good string
+	for _, region := range regions {
+		for path, at := range holders(t, s.store(region), data) {
+			if region == "a" && strings.Contains(path, "/1/p/") {
+				edit(t, path, at, []byte("damage"))
+			} else {
+				good = path
+			}
+		}
+	}
+	isKept := func() bool {
+		s.ok(t, "operator", "gc", "--region", last)
+		_, ok := holders(t, s.store(last), data)[good]
+		return ok
+	}
+
+	remove(s)
+	s.awaitStores(t, 1, 1)
+	if !isKept() {
+		t.Fatal("garbage collection has deleted the only intact copy")
+	}
+	s.says(t, "status", 0, "keeps g/i/1.0.0 until a remaining replica has been read back")
+	s.says(t, "doctor", 1, "g/i/1.0.0", "damaged in a", "the data of its removed replicas is kept")
+	s.pullsAs(t, "g/i/1.0.0", disk)
+
+	check(t, s.user, 9, "--region", "a", "--repair")
+	s.awaitStores(t, 0, 0)
+	if isKept() {
+		t.Error("the removed replica's data outlasts the read-back")
+	}
+	s.pullsAs(t, "g/i/1.0.0", disk)
+	check(t, s.user, 0, "--region", "a")
 }
 
 // A drain deduplicates against a silently damaged pack in its target. It must not end before that is repaired.
