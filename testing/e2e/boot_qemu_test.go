@@ -129,7 +129,8 @@ func TestQEMURollout(t *testing.T) {
 
 func TestQEMUGuide(t *testing.T) {
 	t.Parallel()
-	runGuide(t, os.Getenv("PATH"))
+	finish := startGuide(t, os.Getenv("PATH"))
+	finish()
 }
 
 // The guest of a qcow2 file overwrites its data disk, and tries to reach a server on the host.

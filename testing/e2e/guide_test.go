@@ -23,14 +23,16 @@ const stopClusters = "trap 'kill $(jobs -p); wait' EXIT\n"
 // haveTools is set in the full tests, which may use curl, jq and openssl.
 var haveTools bool
 
-// TestGuide runs the commands of the guide in one shell, page after page, as a reader would.
+// TestGuide runs the commands of the guide in one shell, page after page, as a reader would. It is the longest test,
+// so its shell starts before the test waits for its turn.
 func TestGuide(t *testing.T) {
+	finish := startGuide(t, fakeqemu.Install(t)+":"+os.Getenv("PATH"))
 	t.Parallel()
-	runGuide(t, fakeqemu.Install(t)+":"+os.Getenv("PATH"))
+	finish()
 }
 
-// runGuide takes the PATH, which decides what runs as QEMU.
-func runGuide(t *testing.T, path string) {
+// startGuide takes the PATH, which decides what runs as QEMU. finish waits for the shell and checks what it did.
+func startGuide(t *testing.T, path string) (finish func()) {
 	pages, err := filepath.Glob("../../docs/guide/*.md")
 	if err != nil {
 		t.Fatal(err)
@@ -48,10 +50,12 @@ func runGuide(t *testing.T, path string) {
 	}
 	script, _ = withLocalVendor(t, script)
 	dir := t.TempDir()
-	output := runScript(t, user{environment(t.TempDir(), "PATH="+path)}, dir, script)
-	wantTexts(t, output, "the firmware found nothing to boot", "the rollout halted with exit code 6", "failed on stable")
-	for _, host := range []string{".", "berlin-2"} {
-		same(t, filepath.Join(dir, host, "images", "debian-stable.raw"), filepath.Join(dir, "disk.raw"))
+	wait := startScript(t, user{environment(t.TempDir(), "PATH="+path)}, dir, script)
+	return func() {
+		wantTexts(t, wait(), "the firmware found nothing to boot", "the rollout halted with exit code 6", "failed on stable")
+		for _, host := range []string{".", "berlin-2"} {
+			same(t, filepath.Join(dir, host, "images", "debian-stable.raw"), filepath.Join(dir, "disk.raw"))
+		}
 	}
 }
 

@@ -17,6 +17,9 @@ import (
 // waitTimeout is the timeout for anything that a test waits for.
 const waitTimeout = slowdown * time.Minute
 
+// fewerCollections lets a short command end before its first garbage collection, which costs a seventh of its CPU time.
+const fewerCollections = "GOGC=200"
+
 // eventually waits until ok returns nil. On timeout, it fails the test with the last error.
 func eventually(t *testing.T, what string, ok func() error) {
 	t.Helper()
@@ -216,7 +219,7 @@ func (u user) run(t *testing.T, args ...string) result {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, loggia, args...)
-	cmd.Env = u.env
+	cmd.Env = u.with(fewerCollections).env
 	var out, errs bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &errs
 	err := cmd.Run()

@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -38,17 +39,30 @@ func scriptEnv(t *testing.T, u user) []string {
 	t.Cleanup(proxy.Close)
 	const direct = "127.0.0.1,localhost"
 	return u.with("PATH="+filepath.Dir(loggia)+":"+u.value("PATH"), "https_proxy="+proxy.URL, "HTTPS_PROXY="+proxy.URL,
-		"http_proxy="+proxy.URL, "HTTP_PROXY="+proxy.URL, "no_proxy="+direct, "NO_PROXY="+direct).env
+		"http_proxy="+proxy.URL, "HTTP_PROXY="+proxy.URL, "no_proxy="+direct, "NO_PROXY="+direct, fewerCollections).env
 }
 
 // runScript runs commands in dir, stops at the first failure, and returns their output.
 func runScript(t *testing.T, u user, dir, script string) string {
 	t.Helper()
+	return startScript(t, u, dir, script)()
+}
+
+// startScript starts what runScript runs. The caller must call wait, which returns the output.
+func startScript(t *testing.T, u user, dir, script string) (wait func() string) {
+	t.Helper()
 	shell := exec.Command("timeout", fmt.Sprintf("%dm", 5*slowdown), "bash", "-exo", "pipefail", "-c", script) // timeout ends the process group
 	shell.Dir, shell.Env = dir, scriptEnv(t, u)
-	out, err := shell.CombinedOutput()
-	if err != nil {
-		t.Fatalf("%v\n%s", err, out)
+	var out strings.Builder
+	shell.Stdout, shell.Stderr = &out, &out
+	if err := shell.Start(); err != nil {
+		t.Fatal(err)
 	}
-	return string(out)
+	return func() string {
+		t.Helper()
+		if err := shell.Wait(); err != nil {
+			t.Fatalf("%v\n%s", err, &out)
+		}
+		return out.String()
+	}
 }
