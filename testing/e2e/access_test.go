@@ -18,6 +18,7 @@ import (
 
 // TestAccess checks which credentials are accepted, and that all others get one clear error.
 func TestAccess(t *testing.T) {
+	// It does not run in parallel, because it must use a token within seconds.
 	c := startDev(t, "a")
 	token := func(v string) user { return c.with("LOGGIA_TOKEN=" + v) }
 	own := c.vars["LOGGIA_TOKEN"]
@@ -48,7 +49,7 @@ func TestAccess(t *testing.T) {
 		short := read[v1.Token](t, c.user, "token", "create", "short", "--ttl", "3s")
 		token(short.Secret).ok(t, "gallery", "list")
 		eventually(t, "the token to expire", func() error {
-			if r := token(short.Secret).run(t, "gallery", "list"); r.code == 0 {
+			if a := c.sendRequest(t, "GET", c.address("a")+"/v1/galleries", short.Secret, nil); a.status == 200 {
 				return errors.New("still good")
 			}
 			return nil
@@ -121,7 +122,7 @@ func private(t *testing.T, c *cluster) {
 func events(t *testing.T, c *cluster) {
 	all := c.listen(t, "a", "")
 	awaitStreamEvent(t, all, "hello", func(e v1.Event) bool { return e.Type == "hello" })
-	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 4, 1), "ev/i/1.0.0")
+	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 1, 1), "ev/i/1.0.0")
 	awaitStreamEvent(t, all, "the version Completed", func(e v1.Event) bool {
 		return e.Type == "version" && e.Key == "ev/i/1.0.0" && e.Version != nil && e.Version.State == "Completed"
 	})
@@ -141,7 +142,7 @@ func events(t *testing.T, c *cluster) {
 
 // watch interrupts `status --watch`, which must exit with 130.
 func watch(t *testing.T, c *cluster) {
-	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 4, 2), "watch/i/1.0.0")
+	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 1, 2), "watch/i/1.0.0")
 	ctx, cancel := context.WithTimeout(t.Context(), waitTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, loggia, "status", "--watch", "watch/i/1.0.0")

@@ -39,6 +39,7 @@ func (a *arm) grant(scope, role, principal string) reply {
 
 // TestAzureRights checks the ARM API's authorization, with roles that were assigned through that API.
 func TestAzureRights(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b")
 	a := newARM(t, c, "a")
 	sub := "/subscriptions/" + c.vars["LOGGIA_SUBSCRIPTION"]
@@ -188,6 +189,7 @@ func TestAzureRights(t *testing.T) {
 
 // TestAzureInput sends invalid requests, which must get clear errors and never a 500.
 func TestAzureInput(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a")
 	a := newARM(t, c, "a")
 	sub := "/subscriptions/" + c.vars["LOGGIA_SUBSCRIPTION"]
@@ -230,6 +232,7 @@ func TestAzureInput(t *testing.T) {
 
 // TestApplications publishes a package with the CLI and from a URL, and pulls both versions in another region.
 func TestApplications(t *testing.T) {
+	t.Parallel()
 	packages := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/agent.tgz" {
 			http.NotFound(w, r)

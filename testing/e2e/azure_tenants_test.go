@@ -12,6 +12,7 @@ import (
 // TestAzureTenants covers two tenants in one cluster: their isolation, a guest, and a version that is copied from the
 // other tenant.
 func TestAzureTenants(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b")
 	a := newARM(t, c, "a")
 	other := read[v1.Tenant](t, c.user, "acl", "tenant", "create", "Other")
@@ -35,7 +36,7 @@ func TestAzureTenants(t *testing.T) {
 		return gal + "/images/i"
 	}
 	img, mine := image1(a, ours), image1(g, theirs)
-	raw := image(t, filepath.Join(t.TempDir(), "disk.raw"), 6, 11)
+	raw := image(t, filepath.Join(t.TempDir(), "disk.raw"), 1, 11)
 	c.ok(t, "upload", raw, "--name", "snap", "--resource-group", "rg")
 	a.wait(a.want(201, "", "PUT", img+"/versions/1.0.0", map[string]any{"location": "a", "properties": map[string]any{"storageProfile": map[string]any{
 		"osDiskImage": map[string]any{"source": map[string]any{"id": ours + "/resourceGroups/rg/providers/Microsoft.Compute/snapshots/snap"}}}}}))

@@ -178,6 +178,7 @@ func (a *arm) succeeds(r reply) {
 
 // TestAzure runs a gallery's life cycle with the HTTP requests that Azure's clients send.
 func TestAzure(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b")
 	a := newARM(t, c, "a")
 	sub := "/subscriptions/" + c.vars["LOGGIA_SUBSCRIPTION"]

@@ -11,7 +11,7 @@ import (
 func TestCompletion(t *testing.T) {
 	t.Parallel()
 	c := startDev(t, "west,east")
-	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 4, 1), "golden/debian/1.0.0")
+	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 1, 1), "golden/debian/1.0.0")
 	proposes := func(u user, want []string, typed ...string) {
 		t.Helper()
 		var got []string

@@ -41,7 +41,7 @@ func pullsDeltas(t *testing.T, u user, want bool, version, seed, file string, fl
 
 func TestDeltasOnTheWire(t *testing.T) {
 	t.Parallel()
-	s := startServersWith(t, []string{"a", "b", "c"}, nil, "deltas: {mode: always}\n")
+	s := startServersWith(t, []string{"a", "b"}, nil, "deltas: {mode: always}\n")
 	one, two := rebuiltImages(t)
 	s.ok(t, "publish", one, "g/i/1.0.0", "--regions", "a,b")
 	s.ok(t, "publish", two, "g/i/2.0.0", "--regions", "a")

@@ -20,6 +20,7 @@ import (
 // Two galleries of one tenant share chunks, and therefore frames. A user who may read only one gallery must never
 // receive a chunk that belongs only to the other. A user who may read both gets the shared frames unchanged (S2).
 func TestFramesDoNotLeakOtherGalleries(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b")
 	dir := t.TempDir()
 	n := seeded.Seed(t)

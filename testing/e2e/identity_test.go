@@ -47,6 +47,7 @@ func (c *cluster) client(t *testing.T, region, id, secret string) granted {
 
 // TestIdentity covers service principal logins, their roles, and revocation on every node.
 func TestIdentity(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b")
 	id, secret := c.vars["LOGGIA_CLIENT_ID"], c.vars["LOGGIA_CLIENT_SECRET"]
 	if id == "" || len(secret) != 43 || c.vars["LOGGIA_TENANT"] == "" || c.vars["LOGGIA_SUBSCRIPTION"] == "" {
@@ -225,6 +226,7 @@ func ownedTokens(t *testing.T, c *cluster, owner user) {
 
 // TestLoginsAreKeptPrivate checks the protection of the credentials file.
 func TestLoginsAreKeptPrivate(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	u := user{environment(dir, "LOGGIA_ADDRESS=https://127.0.0.1:1")}
 	if err := os.MkdirAll(filepath.Join(dir, "loggia"), 0o700); err != nil {
@@ -253,7 +255,7 @@ func TestLoginsAreKeptPrivate(t *testing.T) {
 func TestLoginsWithoutALeader(t *testing.T) {
 	t.Parallel()
 	s := startServers(t, []string{"a", "b", "c"}, nil)
-	disk := image(t, filepath.Join(t.TempDir(), "disk"), 4, seeded.Seed(t))
+	disk := image(t, filepath.Join(t.TempDir(), "disk"), 1, seeded.Seed(t))
 	s.ok(t, "publish", disk, "g/i/1.0.0", "--regions", "a,c")
 	boot := read[v1.Bootstrap](t, s.user, "acl", "bootstrap")
 	if boot.ClientID == "" || boot.ClientSecret == "" || boot.Tenant == "" || boot.Subscription == "" {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"io"
 	"math/rand/v2"
@@ -76,17 +77,44 @@ func convert(t *testing.T, from, format, path string, options ...string) string 
 // same fails the test if two files differ.
 func same(t *testing.T, got, want string) {
 	t.Helper()
-	if a, b := flat(t, got), flat(t, want); a != b {
-		t.Errorf("%s (%s) is not %s (%s)", filepath.Base(got), a, filepath.Base(want), b)
+	gotFile, wantFile := openFile(t, got), openFile(t, want)
+	defer gotFile.Close()
+	defer wantFile.Close()
+	gotBuffer, wantBuffer := make([]byte, 64<<10), make([]byte, 64<<10)
+	for at := int64(0); ; at += int64(len(gotBuffer)) {
+		a, b := readBlock(t, gotFile, gotBuffer), readBlock(t, wantFile, wantBuffer)
+		if !bytes.Equal(a, b) {
+			t.Errorf("%s differs from %s in the block at byte %d", filepath.Base(got), filepath.Base(want), at)
+			return
+		}
+		if len(a) == 0 {
+			return
+		}
 	}
 }
 
-func flat(t *testing.T, path string) string {
+func openFile(t *testing.T, path string) *os.File {
 	t.Helper()
 	f, err := os.Open(path)
 	if err != nil {
 		t.Fatal(err)
 	}
+	return f
+}
+
+// readBlock reads into buffer, and returns less than all of it only at the end of the file.
+func readBlock(t *testing.T, f *os.File, buffer []byte) []byte {
+	t.Helper()
+	n, err := io.ReadFull(f, buffer)
+	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
+		t.Fatal(err)
+	}
+	return buffer[:n]
+}
+
+func flat(t *testing.T, path string) string {
+	t.Helper()
+	f := openFile(t, path)
 	defer f.Close()
 	h := sha256.New()
 	if _, err := io.Copy(h, f); err != nil {

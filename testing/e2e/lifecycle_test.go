@@ -13,12 +13,13 @@ import (
 
 // TestVersionLifeCycle publishes every format, replicates, pulls anywhere and deletes, on one development cluster.
 func TestVersionLifeCycle(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b,c")
 	dir := t.TempDir()
 	s := seeded.Seed(t)
-	one := image(t, filepath.Join(dir, "one.raw"), 24, s)
+	one := image(t, filepath.Join(dir, "one.raw"), 12, s) // its 6 MiB of noise exceed the limit for a change
 	two := changed(t, one, filepath.Join(dir, "two.raw"), s+1)
-	data := image(t, filepath.Join(dir, "data.raw"), 8, s+2)
+	data := image(t, filepath.Join(dir, "data.raw"), 4, s+2)
 
 	t.Run("publish raw with a data disk", func(t *testing.T) {
 		c.ok(t, "publish", one, "g/i/1.0.0", "--regions", "a,b=2,c", "--data-disk", "3="+data, "--sha256")

@@ -36,6 +36,7 @@ var routes = []string{
 
 // TestMalformedRequests sends malformed requests that Loggia's clients never send.
 func TestMalformedRequests(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a")
 	base, token := c.address("a"), c.vars["LOGGIA_TOKEN"]
 	c.ok(t, "publish", image(t, filepath.Join(t.TempDir(), "raw"), 8, 3), "g/i/1.0.0")

@@ -12,6 +12,7 @@ import (
 )
 
 func TestListsAndUntrustedText(t *testing.T) {
+	t.Parallel()
 	const versions = 205 // more than one ARM page
 	c := startDev(t, "a")
 	a, base, token := newARM(t, c, "a"), c.address("a"), c.vars["LOGGIA_TOKEN"]

@@ -32,9 +32,10 @@ func (c *cluster) join(t *testing.T, name string) (program, user) {
 
 // TestRights checks that users with roles on some galleries can do exactly what those roles allow.
 func TestRights(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b")
 	dir := t.TempDir()
-	disk := image(t, filepath.Join(dir, "disk"), 8, 1)
+	disk := image(t, filepath.Join(dir, "disk"), 1, 1)
 	c.ok(t, "publish", disk, "ours/base/1.0.0", "--regions", "a,b")
 	c.ok(t, "publish", disk, "secret/base/1.0.0", "--regions", "a,b")
 	ours := read[v1.Gallery](t, c.user, "gallery", "show", "ours")

@@ -12,10 +12,11 @@ import (
 
 // TestResourceCommands covers scopes, partial updates and repeated publishes through the CLI.
 func TestResourceCommands(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b")
 	dir := t.TempDir()
-	disk := image(t, filepath.Join(dir, "disk.raw"), 4, 1)
-	otherDisk := image(t, filepath.Join(dir, "other.raw"), 4, 2)
+	disk := image(t, filepath.Join(dir, "disk.raw"), 1, 1)
+	otherDisk := image(t, filepath.Join(dir, "other.raw"), 1, 2)
 	publish := []string{"publish", disk, "g/i/1.0.0", "--regions", "a,b"}
 	first := read[v1.Version](t, c.user, append(publish, "--wait", "none")...)
 	login := func(t *testing.T, name string) user {

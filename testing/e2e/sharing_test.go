@@ -21,6 +21,7 @@ func (c *cluster) secondTenant(t *testing.T) (v1.Subscription, program, user) {
 }
 
 func TestSharingCommands(t *testing.T) {
+	t.Parallel()
 	c := startDev(t, "a,b")
 	dir := t.TempDir()
 	secret := image(t, filepath.Join(dir, "secret"), 4, 1)
