@@ -22,7 +22,7 @@ var pinnedIndexes = map[uint32]string{
 }
 
 func TestFeedDigestsOfReleasedVersions(t *testing.T) {
-	eachFixture(t, func(t *testing.T, f fixture) {
+	eachFixture(t, releases, anyStage, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			defer s.start()()

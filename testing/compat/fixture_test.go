@@ -16,23 +16,26 @@ import (
 // fixture is a private copy of one stage of the archive.
 type fixture string
 
-// eachFixture runs test on the fixtures of every release.
-func eachFixture(t *testing.T, test func(*testing.T, fixture)) {
-	for _, release := range []string{"1972e91", "73016d7", "906ea47c", "fd523019", "0d42116c", "d77b50a4"} {
-		t.Run(release, func(t *testing.T) { eachStage(t, release, test) })
+var (
+	releases = []string{"1972e91", "73016d7", "906ea47c", "fd523019", "0d42116c", "d77b50a4"}
+	// hostReleases have an agent and gallery files.
+	hostReleases = []string{"fd523019", "0d42116c", "d77b50a4"}
+
+	// allStages are a data directory with a Raft log only, and one that also has a Raft snapshot.
+	allStages = []string{"log", "snapshot"}
+	// anyStage is for tests whose subject is not how the data directory is read. The full tests set it to allStages.
+	anyStage = []string{"snapshot"}
+)
+
+// eachFixture runs test on the given stages of the given releases.
+func eachFixture(t *testing.T, releases, stages []string, test func(*testing.T, fixture)) {
+	for _, release := range releases {
+		t.Run(release, func(t *testing.T) { eachStage(t, release, stages, test) })
 	}
 }
 
-// eachHostFixture runs test on the fixtures of the releases that have an agent and gallery files.
-func eachHostFixture(t *testing.T, test func(*testing.T, fixture)) {
-	for _, release := range []string{"fd523019", "0d42116c", "d77b50a4"} {
-		t.Run(release, func(t *testing.T) { eachStage(t, release, test) })
-	}
-}
-
-// eachStage runs test on a data directory with a Raft log only, and on one that also has a Raft snapshot.
-func eachStage(t *testing.T, release string, test func(*testing.T, fixture)) {
-	for _, stage := range []string{"log", "snapshot"} {
+func eachStage(t *testing.T, release string, stages []string, test func(*testing.T, fixture)) {
+	for _, stage := range stages {
 		t.Run(stage, func(t *testing.T) {
 			dir := t.TempDir()
 			out, err := exec.Command("tar", "-xzf", "testdata/"+release+".tar.gz", "-C", dir, stage).CombinedOutput()

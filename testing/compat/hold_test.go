@@ -11,7 +11,7 @@ import (
 )
 
 func TestHoldKeepsTheReleasedClusterVersion(t *testing.T) {
-	eachFixture(t, func(t *testing.T, f fixture) {
+	eachFixture(t, releases, anyStage, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			s.options.Cluster.HoldVersion = int(s.released)

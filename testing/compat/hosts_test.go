@@ -22,7 +22,7 @@ import (
 )
 
 func TestReleasedAgentStateIsTakenOver(t *testing.T) {
-	eachHostFixture(t, func(t *testing.T, f fixture) {
+	eachFixture(t, hostReleases, anyStage, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			defer s.start()()
@@ -109,7 +109,7 @@ func (s *server) checkUntouched(want map[string]os.FileInfo) {
 }
 
 func TestReleasedGalleryFilesApplyWithoutChanges(t *testing.T) {
-	eachHostFixture(t, func(t *testing.T, f fixture) {
+	eachFixture(t, hostReleases, anyStage, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			defer s.start()()

@@ -27,7 +27,7 @@ import (
 )
 
 func TestReleasedDataDirectoryServes(t *testing.T) {
-	eachFixture(t, func(t *testing.T, f fixture) {
+	eachFixture(t, releases, allStages, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			defer s.start()()
@@ -37,7 +37,7 @@ func TestReleasedDataDirectoryServes(t *testing.T) {
 }
 
 func TestReleasedBackupRestores(t *testing.T) {
-	eachFixture(t, func(t *testing.T, f fixture) {
+	eachFixture(t, releases, anyStage, func(t *testing.T, f fixture) {
 		bubble.Test(t, func(t *testing.T) {
 			s := newServer(t, f)
 			s.restore()
@@ -65,13 +65,14 @@ type server struct {
 
 // newServer sets the clock to just after the fixture was written, so that its certificates never expire.
 func newServer(t *testing.T, f fixture) *server {
-	<-time.After(time.Until(f.state(t).Meta().Time) + time.Minute)
+	released := f.state(t)
+	<-time.After(time.Until(released.Meta().Time) + time.Minute)
 	options, err := config.Load("", func(string) (string, bool) { return "", false },
 		map[string]string{"data": f.path("data"), "region": "west", "store-path": f.path("store")})
 	check(t, err)
 	options.Stores[0].Reserve = 1 << 20
 	return &server{fixture: f, t: t, host: simnet.New(1, 0).Host("127.0.0.1"), options: options,
-		log: slog.New(slog.NewTextHandler(t.Output(), nil)), released: f.state(t).Cluster().Version}
+		log: slog.New(slog.NewTextHandler(t.Output(), nil)), released: released.Cluster().Version}
 }
 
 // restore makes a new data directory from the backup. The key file is not part of a backup.

@@ -60,7 +60,7 @@ func (f fixture) signingPolicy(t *testing.T) signing.Policy {
 }
 
 func TestReleasedBundlesExtract(t *testing.T) {
-	eachStage(t, "906ea47c", func(t *testing.T, f fixture) {
+	eachStage(t, "906ea47c", anyStage, func(t *testing.T, f fixture) {
 		f.extract(t, "full.bundle", "1.0.0", nil)
 		seed, err := localimage.OpenBlob(f.path("1.0.0"))
 		check(t, err)

@@ -25,7 +25,7 @@ func (m machineUpTo) Apply(index, term uint64, data []byte) any {
 func (m machineUpTo) Snapshot() (consensus.Snapshot, error) { return m.Machine.Snapshot(), nil }
 
 func TestReleasedLogReplaysToTheSameState(t *testing.T) {
-	eachFixture(t, func(t *testing.T, f fixture) {
+	eachFixture(t, releases, allStages, func(t *testing.T, f fixture) {
 		want := f.state(t)
 		m := machineUpTo{machine.New(), want.Index()}
 		log, err := consensus.Recover(consensus.Options{Dir: f.path("data/raft"), Machine: m,
@@ -41,7 +41,7 @@ func TestReleasedLogReplaysToTheSameState(t *testing.T) {
 
 // The released binary refuses a snapshot that names a table or field it does not know, even an empty one.
 func TestReleasedStateIsWrittenByteForByte(t *testing.T) {
-	eachFixture(t, func(t *testing.T, f fixture) {
+	eachFixture(t, releases, allStages, func(t *testing.T, f fixture) {
 		var snapshot bytes.Buffer
 		check(t, f.state(t).Write(&snapshot))
 		if !bytes.HasSuffix(f.read(t, "backup"), snapshot.Bytes()) {

@@ -1,0 +1,5 @@
+//go:build full
+
+package compat
+
+func init() { anyStage = allStages }
