@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/fsm/state"
 	"loggia/node/recovery"
+	"loggia/testing/harness/scale"
 )
 
 // fixture is a private copy of one stage of the archive.
@@ -23,8 +24,8 @@ var (
 
 	// allStages are a data directory with a Raft log only, and one that also has a Raft snapshot.
 	allStages = []string{"log", "snapshot"}
-	// anyStage is for tests whose subject is not how the data directory is read. The full tests set it to allStages.
-	anyStage = []string{"snapshot"}
+	// anyStage is for tests whose subject is not how the data directory is read.
+	anyStage = scale.Of([]string{"snapshot"}, allStages)
 )
 
 // eachFixture runs test on the given stages of the given releases.

@@ -1,5 +1,0 @@
-//go:build full
-
-package compat
-
-func init() { anyStage = allStages }
