@@ -147,6 +147,7 @@ var peerFailures = []string{
 	"peer has newer term", "memberlist: Push/Pull with", "memberlist: Failed fallback TCP ping",
 	"memberlist: failed to receive", "memberlist: Failed to push local state", "memberlist: Failed to read remote state",
 	"memberlist: Failed to send",
+	`memberlist: discarding stream with unacceptable label "":`, // the peer closed the connection before its first byte
 }
 
 // recoverySteps start the warnings with which Raft and memberlist elect a leader, or bring a node up to date.

@@ -87,3 +87,13 @@ func TestHCReportsEnabledLevels(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyGossipConnectionIsNoError(t *testing.T) {
+	for label, isError := range map[string]bool{`""`: false, `"another cluster"`: true} {
+		l, out := recorder(slog.LevelInfo)
+		_, _ = Writer(l).Write([]byte("[ERR] memberlist: discarding stream with unacceptable label " + label + ": from=10.0.0.1:39132\n"))
+		if got := out.String(); got == "" || strings.Contains(got, "level=ERROR") != isError {
+			t.Errorf("label %s: %q", label, got)
+		}
+	}
+}
