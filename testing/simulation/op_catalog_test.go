@@ -91,6 +91,7 @@ func (s *sim) compareCatalogs(region string, o rescue.Options) error {
 		case entry == nil && expected:
 			lacking = fmt.Errorf("%s: %w", v, errNotYet)
 		case entry == nil:
+		case r.Predates(entry) && !expected && v.live() && !v.isRevoked(): // it may record what a restore has undone
 		case (entry.Revocation != nil) != v.isRevoked(), entry.Deleted.IsZero() != v.live(), entry.Encrypted() != v.encrypted:
 			return fmt.Errorf("%s is %s in the catalog, but revoked %v and deleted %v in the model", v, entry.State(), v.isRevoked(), v.deleted)
 		case expected:

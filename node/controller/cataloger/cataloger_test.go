@@ -317,6 +317,32 @@ func TestRecoveryKeepsUnknownVersionsUntilTheirDataGoes(t *testing.T) {
 	})
 }
 
+// Versions 2 and 3 came to this store after the backup, so the restored state has them only in region a.
+func TestEntryFromBeforeARecoveryDoesNotOutliveARevocation(t *testing.T) {
+	scenario(t, func(t *testing.T, h *harness) {
+		h.publish(1)
+		for _, n := range []int{2, 3} {
+			h.Do(ct.Completion(h.OpenUpload("a", 1<<20), ct.Disk(n), digest.Of(fmt.Append(nil, n))))
+			h.Do(&command.VersionPut{Version: ct.Version(n, "a")})
+		}
+		for subject, w := range derive(h.View(), ct.Store(1)).entries {
+			key := catalog.Key{Subject: subject, Position: positionOf(h.View()), Sum: w.sum}
+			object, err := catalog.Encode(key, w.entry(h.View()), nil)
+			h.Must(err)
+			h.Must(h.objects.Put(t.Context(), key.String(), object))
+		}
+		h.Do(&command.ClusterSetGeneration{Generation: 2})
+		h.own(2)
+		h.start(1)
+		<-time.After(maxLag)
+		h.expect("1 2 3")
+
+		h.revoke(2)
+		<-time.After(maxLag)
+		h.expect("1 3")
+	})
+}
+
 func TestOlderStateChangesNothing(t *testing.T) {
 	for name, overtake := range map[string]func(*harness){
 		"another generation owns the store": func(h *harness) { h.own(2) },

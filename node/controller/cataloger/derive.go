@@ -43,6 +43,8 @@ type desired struct {
 	entries map[catalog.Subject]wanted // without the head
 	head    catalog.Subject
 	summary wanted // of the head
+	// withdrawn has the revoked and soft-deleted versions of which the cluster state knows no copy in this store.
+	withdrawn map[catalog.Subject]bool
 }
 
 // desiredKey is the key of a store's desired catalog among the state's derived values.
@@ -51,15 +53,20 @@ type desiredKey gallery.StoreID
 // derive returns the catalog that a store should have, or nil if the state lacks the store.
 func derive(v *state.View, id gallery.StoreID) *desired {
 	return state.Derive(v, desiredKey(id), func(v *state.View) *desired {
-		d := deriver{view: v, cluster: v.Cluster(), store: v.Store(id), entries: map[catalog.Subject]wanted{}}
+		d := deriver{view: v, cluster: v.Cluster(), store: v.Store(id), entries: map[catalog.Subject]wanted{},
+			withdrawn: map[catalog.Subject]bool{}}
 		if d.store == nil {
 			return nil
 		}
 		for _, row := range v.AllVersions() {
 			d.addVersion(row)
+			if v.Revocation(row.Ref) != nil {
+				d.withdraw(row)
+			}
 		}
 		for _, deleted := range v.AllDeletedVersions() {
 			d.addVersion(&deleted.Version)
+			d.withdraw(&deleted.Version)
 		}
 		return d.finish()
 	})
@@ -70,6 +77,8 @@ type deriver struct {
 	cluster *gallery.Cluster
 	store   *gallery.Store
 	entries map[catalog.Subject]wanted
+
+	withdrawn map[catalog.Subject]bool
 }
 
 // addVersion adds a version and what is needed to read it, if the store holds one of its disks.
@@ -80,9 +89,7 @@ func (d *deriver) addVersion(row *gallery.ImageVersion) {
 		return
 	}
 	domain := domainOf(disks)
-	// A version that is published again under its name is another subject, since its old entry must go with its old data.
-	subject := d.subject(catalog.KindVersion, domain, row.Ref.Subscription, row.Ref.Fold().String(), row.Created.UnixNano())
-	d.put(subject, source{version: row}, catalog.Entry{Version: describeVersion(d.view, row, disks)})
+	d.put(d.versionSubject(row, domain), source{version: row}, catalog.Entry{Version: describeVersion(d.view, row, disks)})
 
 	if definition := d.view.Image(row.Ref.ImageRef); definition != nil {
 		subject := d.subject(catalog.KindDefinition, domain, row.Ref.Subscription, definition.Ref.Fold().String(), 0)
@@ -94,6 +101,24 @@ func (d *deriver) addVersion(row *gallery.ImageVersion) {
 	for _, disk := range disks {
 		d.addDataKey(disk.Domain)
 	}
+}
+
+// withdraw records a revoked or soft-deleted version, unless addVersion has given it an entry.
+func (d *deriver) withdraw(row *gallery.ImageVersion) {
+	disks := describeDisks(d.view, row)
+	if len(disks) == 0 {
+		return
+	}
+	subject := d.versionSubject(row, domainOf(disks))
+	if _, described := d.entries[subject]; !described {
+		d.withdrawn[subject] = true
+	}
+}
+
+// versionSubject makes a version that is published again under its name another subject, since its old entry must go
+// with its old data.
+func (d *deriver) versionSubject(row *gallery.ImageVersion, domain gallery.Domain) catalog.Subject {
+	return d.subject(catalog.KindVersion, domain, row.Ref.Subscription, row.Ref.Fold().String(), row.Created.UnixNano())
 }
 
 // addDataKey adds the region's wrapped key of a domain, if it has one.
@@ -152,9 +177,10 @@ func (d *deriver) finish() *desired {
 		sums = append(sums, w.sum)
 	}
 	return &desired{
-		entries: d.entries,
-		head:    catalog.Subject{Cluster: d.cluster.ID, Kind: catalog.KindHead, Domain: gallery.Domain(d.cluster.ID)},
-		summary: wanted{source{head: &catalog.Head{Store: d.store.ID, Region: d.store.Region}}, catalog.HeadSum(sums)},
+		entries:   d.entries,
+		withdrawn: d.withdrawn,
+		head:      catalog.Subject{Cluster: d.cluster.ID, Kind: catalog.KindHead, Domain: gallery.Domain(d.cluster.ID)},
+		summary:   wanted{source{head: &catalog.Head{Store: d.store.ID, Region: d.store.Region}}, catalog.HeadSum(sums)},
 	}
 }
 

@@ -90,17 +90,17 @@ func (p *pass) checkOwner(ctx context.Context) error {
 //
 // A restored cluster does not know the versions that were published after its backup, but their data stays until
 // garbage collection. While the catalog has such a version, all entries from before the restore stay too, because
-// loggia rescue needs them to import the version.
+// loggia rescue needs them to import the version. The exception is a version that came to this store after the backup,
+// and that the cluster has revoked or deleted: its old entry would still offer it.
 func (p *pass) obsolete(listed []catalog.Key) (obsolete []catalog.Key) {
 	generation := p.view.Cluster().Generation
 	unwanted := slices.DeleteFunc(slices.Clone(listed), func(k catalog.Key) bool {
 		_, ok := p.want.entries[k.Subject]
 		return ok || k.Subject == p.want.head
 	})
-	unknownVersions := slices.ContainsFunc(unwanted, func(k catalog.Key) bool {
-		return k.Kind == catalog.KindVersion && k.Generation < generation
-	})
-	return slices.DeleteFunc(unwanted, func(k catalog.Key) bool { return unknownVersions && k.Generation < generation })
+	mayStay := func(k catalog.Key) bool { return k.Generation < generation && !p.want.withdrawn[k.Subject] }
+	unknownVersions := slices.ContainsFunc(unwanted, func(k catalog.Key) bool { return k.Kind == catalog.KindVersion && mayStay(k) })
+	return slices.DeleteFunc(unwanted, func(k catalog.Key) bool { return unknownVersions && mayStay(k) })
 }
 
 // outdated returns the subjects that need a write or a cleanup. Changed entries come before missing ones, since one of

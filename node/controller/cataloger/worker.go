@@ -95,7 +95,10 @@ func (w *worker) reconcile(ctx context.Context, p *pass) (time.Duration, error) 
 		}
 	}
 	relist := w.verifyAll.Load() || first && time.Since(w.listedAt) > listInterval
-	if relist || w.synced != target || w.failures > 0 {
+	// An entry from before a recovery is not part of the revision, so the withdrawal of its version does not change that.
+	listsWithdrawn := first && slices.ContainsFunc(w.objects, func(k catalog.Key) bool { return p.want.withdrawn[k.Subject] })
+	outdated := w.synced != target || listsWithdrawn
+	if relist || outdated || w.failures > 0 {
 		if err := w.sync(ctx, p, target, relist); err != nil {
 			return 0, err
 		}
