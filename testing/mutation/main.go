@@ -21,7 +21,7 @@ import (
 func main() {
 	only := flag.String("only", "", "run only the bugs whose name contains this text")
 	unbiased := flag.Bool("unbiased", false, "report which bugs the simulation finds without a bias, instead of running their tests")
-	seeds := flag.Int("seeds", 30, "with -unbiased: the number of seeds of each simulation")
+	seeds := flag.Int("seeds", 10, "with -unbiased: the number of seeds of each simulation")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
