@@ -96,24 +96,6 @@ type Writer struct {
 	stats struct{ frames, plain, stored, clashes, packs, objects, bytes atomic.Int64 }
 }
 
-// openPack is a pack that is not durable yet. The Writer's mu guards its fields and its buffer. The contents do not
-// change once the upload has started.
-type openPack struct {
-	stream
-	extra   bool // it holds no slot
-	buf     *buffer.Buffer
-	builder *pack.Builder
-	frames  []pack.Frame
-	last    time.Time     // time of the last Add
-	done    chan struct{} // closed when it is durable or has failed
-
-	// These fields are set when the upload starts.
-	as     index.Pack
-	dir    *pack.Directory
-	object []byte // points into buf
-	listed bool   // a local segment lists it already
-}
-
 type frameRef struct {
 	pack  *openPack
 	frame int
@@ -231,106 +213,6 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 	return true, nil
 }
 
-// openPack opens a pack for the stream unless one is being filled. It may wait for a slot and for memory.
-func (w *Writer) openPack(ctx context.Context, s stream) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	defer context.AfterFunc(w.ctx, func() { cancel(context.Cause(w.ctx)) })()
-	select {
-	case w.opening <- struct{}{}:
-		defer func() { <-w.opening }()
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-	w.mu.Lock()
-	filling := w.fillingPack(s) != nil
-	w.mu.Unlock()
-	if filling {
-		return nil
-	}
-	size := dataBuffer
-	if s.kind == pack.Nodes {
-		size = nodeBuffer
-	}
-	buf, extra, err := w.reserve(ctx, size)
-	if err != nil {
-		if cause := context.Cause(ctx); cause != nil {
-			err = cause
-		}
-		return fmt.Errorf("allocate memory for a pack: %w", err)
-	}
-	p := &openPack{stream: s, extra: extra, buf: buf, builder: pack.New(buf.Bytes(), s.kind, size-directoryRoom),
-		last: time.Now(), done: make(chan struct{})}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if err := w.failed(); err != nil {
-		w.release(p)
-		return err
-	}
-	w.filling[s] = p
-	w.open[p] = struct{}{}
-	return nil
-}
-
-// reserve returns the buffer for a new pack, with a slot unless the pack is extra. A pack is extra if the window has
-// room for it beyond the slots. Nothing ever waits for the memory of such a pack.
-func (w *Writer) reserve(ctx context.Context, size int) (buf *buffer.Buffer, extra bool, err error) {
-	for {
-		w.mu.RLock()
-		room := len(w.open) < w.link.Requests(w.near)+dataStreams
-		w.mu.RUnlock()
-		if room && len(w.slots) < cap(w.slots) {
-			w.slots <- struct{}{} // does not block, because only the holder of w.opening takes slots
-			if buf, err = w.allocate(ctx, size); err != nil {
-				<-w.slots
-			}
-			return buf, false, err
-		}
-		if room {
-			buf = w.opts.Pool.TryExtra(size)
-			if buf != nil {
-				return buf, true, nil
-			}
-		}
-		select {
-		case <-w.dropped:
-		case <-ctx.Done():
-			return nil, false, ctx.Err()
-		}
-	}
-}
-
-// release frees what reserve has returned for a pack.
-func (w *Writer) release(p *openPack) {
-	p.buf.Release()
-	if !p.extra {
-		<-w.slots
-	}
-	select {
-	case w.dropped <- struct{}{}:
-	default:
-	}
-}
-
-// allocate returns a buffer for a pack. Before blocking, it uploads all partly filled packs, so that the Writer does
-// not hold memory that others are waiting for.
-func (w *Writer) allocate(ctx context.Context, size int) (*buffer.Buffer, error) {
-	if buf := w.opts.Pool.Try(size); buf != nil {
-		return buf, nil
-	}
-	if w.link.Requests(w.near) > w.opts.InFlight { // other Writers may hold the pool for long
-		if buf := w.opts.Pool.TryExtra(size); buf != nil {
-			return buf, nil
-		}
-	}
-	w.mu.Lock()
-	if w.failed() == nil {
-		w.sendFilling()
-	}
-	w.mu.Unlock()
-	return w.opts.Pool.Get(ctx, size)
-}
-
 // Err returns the error that stopped the Writer, if any. A stopped Writer has lost the chunks that were not durable.
 func (w *Writer) Err() error {
 	w.mu.RLock()
@@ -344,58 +226,6 @@ func (w *Writer) failed() error {
 		return ErrClosed
 	}
 	return context.Cause(w.ctx)
-}
-
-// send removes a non-empty pack from w.filling and starts its upload. The caller must hold w.mu.
-func (w *Writer) send(p *openPack) {
-	delete(w.filling, p.stream)
-	w.separateStreams = w.separateStreams || p.kind == pack.Data
-	p.arrange()
-	id, object, dir, err := p.builder.Finish()
-	if err != nil {
-		w.cancel(fmt.Errorf("write pack: %w", err))
-		w.drop(p)
-		return
-	}
-	p.as = index.Pack{Kind: p.kind, Epoch: w.opts.Epoch, ID: id, Size: int64(len(object))}
-	p.dir = dir
-	p.object = object
-	w.work.Go(func() { w.upload(p) })
-}
-
-// upload makes a pack durable and moves its chunks to the index.
-func (w *Writer) upload(p *openPack) {
-	err := w.put(w.repo.Keys.Pack(p.kind, p.as.Epoch, p.as.ID), p.object)
-	if err == nil {
-		w.repo.cachePack(p.kind, p.as.ID, p.object)
-		w.stats.packs.Add(1)
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	switch {
-	case err != nil:
-		w.cancel(fmt.Errorf("write pack: %w", err))
-	case !p.listed:
-		w.recent.Add(p.as, p.dir)
-	}
-	w.drop(p)
-	if w.recent.Chunks() > spillChunks {
-		w.work.Go(w.spillInBackground)
-	}
-}
-
-// drop releases an open pack's buffer and slot and removes its pending chunks. The caller must hold w.mu.
-func (w *Writer) drop(p *openPack) {
-	for _, f := range p.frames {
-		for _, ref := range f.Chunks {
-			if at, _ := w.pending.Get(ref.ID); at.pack == p {
-				w.pending.Delete(ref.ID)
-			}
-		}
-	}
-	delete(w.open, p)
-	w.release(p)
-	close(p.done)
 }
 
 func (w *Writer) put(key string, object []byte) error {
@@ -431,32 +261,6 @@ func (w *Writer) sendAll(ctx context.Context) ([]*openPack, error) {
 	return slices.Collect(maps.Keys(w.open)), nil
 }
 
-// sendFilling uploads all packs that are being filled and drops the empty ones. The caller must hold w.mu.
-func (w *Writer) sendFilling() {
-	for s, p := range w.filling {
-		if len(p.frames) > 0 {
-			w.send(p)
-		} else {
-			delete(w.filling, s)
-			w.drop(p)
-		}
-	}
-}
-
-// await waits for the uploads of packs to end, and returns the Writer's error if one failed.
-func (w *Writer) await(ctx context.Context, sent []*openPack) error {
-	for _, p := range sent {
-		select {
-		case <-p.done:
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.failed()
-}
-
 // Undurable returns the stored size of the data frames in open packs.
 func (w *Writer) Undurable() int64 {
 	w.mu.RLock()
@@ -487,30 +291,6 @@ func (w *Writer) Hasten() {
 	for _, p := range w.filling {
 		if p.builder.Len() >= minEarlyPack {
 			w.send(p)
-		}
-	}
-}
-
-// releaseIdle uploads idle packs while the pool is nearly exhausted, until the Writer stops. A goroutine that waits for
-// memory then depends only on uploads, and not on a client that has stopped sending.
-func (w *Writer) releaseIdle() {
-	tick := time.NewTicker(idlePack / 2)
-	defer tick.Stop()
-	for {
-		select {
-		case <-w.ctx.Done():
-			return
-		case now := <-tick.C:
-			if w.opts.Pool.Budget()-w.opts.Pool.Lent() >= index.DefaultSegment { // the largest allocation fits, so nobody waits
-				continue
-			}
-			w.mu.Lock()
-			for _, p := range w.filling {
-				if len(p.frames) > 0 && now.Sub(p.last) >= idlePack {
-					w.send(p)
-				}
-			}
-			w.mu.Unlock()
 		}
 	}
 }
