@@ -144,7 +144,7 @@ func TestTargetErrorsAreNotBlamedOnSources(t *testing.T) {
 	}
 }
 
-// An interrupted run loses only the data in flight. The next lease downloads the rest.
+// The next lease adopts the durable packs of an interrupted run, and downloads only the rest.
 func TestResume(t *testing.T) {
 	w := newFixture(t, scale.Of(32<<20, 64<<20))
 	var adopt []uint64
@@ -169,6 +169,9 @@ func TestResume(t *testing.T) {
 		if err := Run(ctx, NewTarget(v, out), o); !errors.Is(err, context.Canceled) {
 			t.Fatal(err)
 		}
+		if err := out.Flush(t.Context()); err != nil { // so that only the frames in flight are lost
+			t.Fatal(err)
+		}
 		adopt = append(adopt, out.Epoch())
 		out.Close()
 		cancel()
@@ -182,7 +185,7 @@ func TestResume(t *testing.T) {
 	total += h.stored.Load()
 	again := total - w.v2.Stored
 	t.Logf("%d bytes sent for %d stored: %d again for each of %d ends", total, w.v2.Stored, again/crashes, crashes)
-	if again > crashes*40<<20 {
+	if again > crashes<<20 {
 		t.Errorf("%d bytes were sent again", again)
 	}
 }

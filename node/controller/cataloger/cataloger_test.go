@@ -318,29 +318,36 @@ func TestRecoveryKeepsUnknownVersionsUntilTheirDataGoes(t *testing.T) {
 }
 
 // Versions 2 and 3 came to this store after the backup, so the restored state has them only in region a.
-func TestEntryFromBeforeARecoveryDoesNotOutliveARevocation(t *testing.T) {
-	scenario(t, func(t *testing.T, h *harness) {
-		h.publish(1)
-		for _, n := range []int{2, 3} {
-			h.Do(ct.Completion(h.OpenUpload("a", 1<<20), ct.Disk(n), digest.Of(fmt.Append(nil, n))))
-			h.Do(&command.VersionPut{Version: ct.Version(n, "a")})
-		}
-		for subject, w := range derive(h.View(), ct.Store(1)).entries {
-			key := catalog.Key{Subject: subject, Position: positionOf(h.View()), Sum: w.sum}
-			object, err := catalog.Encode(key, w.entry(h.View()), nil)
-			h.Must(err)
-			h.Must(h.objects.Put(t.Context(), key.String(), object))
-		}
-		h.Do(&command.ClusterSetGeneration{Generation: 2})
-		h.own(2)
-		h.start(1)
-		<-time.After(maxLag)
-		h.expect("1 2 3")
+func TestEntryFromBeforeARecoveryGoesWhenItsVersionIsWithdrawn(t *testing.T) {
+	for name, withdraw := range map[string]func(*harness, int){"revoked": (*harness).revoke, "soft-deleted": (*harness).remove} {
+		t.Run(name, func(t *testing.T) {
+			scenario(t, func(t *testing.T, h *harness) {
+				g := *h.View().Gallery(ct.Image.GalleryRef)
+				g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
+				h.Do(&command.GalleryPut{Gallery: g})
+				h.publish(1)
+				for _, n := range []int{2, 3} {
+					h.Do(ct.Completion(h.OpenUpload("a", 1<<20), ct.Disk(n), digest.Of(fmt.Append(nil, n))))
+					h.Do(&command.VersionPut{Version: ct.Version(n, "a")})
+				}
+				for subject, w := range derive(h.View(), ct.Store(1)).entries {
+					key := catalog.Key{Subject: subject, Position: positionOf(h.View()), Sum: w.sum}
+					object, err := catalog.Encode(key, w.entry(h.View()), nil)
+					h.Must(err)
+					h.Must(h.objects.Put(t.Context(), key.String(), object))
+				}
+				h.Do(&command.ClusterSetGeneration{Generation: 2})
+				h.own(2)
+				h.start(1)
+				<-time.After(maxLag)
+				h.expect("1 2 3")
 
-		h.revoke(2)
-		<-time.After(maxLag)
-		h.expect("1 3")
-	})
+				withdraw(h, 2)
+				<-time.After(maxLag)
+				h.expect("1 3")
+			})
+		})
+	}
 }
 
 func TestOlderStateChangesNothing(t *testing.T) {
