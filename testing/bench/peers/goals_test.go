@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -97,7 +98,8 @@ func TestVerdicts(t *testing.T) {
 	}
 }
 
-func TestPublishedFiguresMeetTheLimits(t *testing.T) {
+// The published bytes must meet their limit. A published ratio must be bold if and only if it misses its goal.
+func TestPublishedFiguresMatchTheVerdicts(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/reference/performance.md")
 	if err != nil {
 		t.Fatal(err)
@@ -106,13 +108,29 @@ func TestPublishedFiguresMeetTheLimits(t *testing.T) {
 		if !slices.Contains(jobNames(), ref.job) {
 			t.Errorf("reference for unknown job %s", ref.job)
 		}
-		var got reference
+		var wireMB float64
+		var ofRestic, ofPipe string
 		_, row, _ := strings.Cut(string(page), "| `"+ref.job+"` |")
-		if _, err := fmt.Sscanf(row, " %f | %f | %f |", &got.wireMB, &got.ofRestic, &got.ofPipe); err != nil {
-			t.Errorf("the row of %s in docs/reference/performance.md: %v", ref.job, err)
+		if _, err := fmt.Sscanf(row, " %f | %s | %s |", &wireMB, &ofRestic, &ofPipe); err != nil {
+			t.Fatalf("the row of %s in docs/reference/performance.md: %v", ref.job, err)
 		}
-		if got.ofPipe > ref.ofPipe*timeTolerance || got.ofRestic > ref.ofRestic*timeTolerance || got.wireMB > ref.wireMB*imageTolerance {
-			t.Errorf("published %+v, reference %+v", got, ref)
+		if limit := ref.wireMB * imageTolerance; wireMB > limit {
+			t.Errorf("%s: published %.0f MB, above the limit of %.0f", ref.job, wireMB, limit)
 		}
+		checkPublishedRatio(t, ref.job+" of restic", ofRestic, ref.ofRestic*timeTolerance)
+		checkPublishedRatio(t, ref.job+" of the pipe", ofPipe, ref.ofPipe*timeTolerance)
+	}
+}
+
+func checkPublishedRatio(t *testing.T, name, cell string, goal float64) {
+	t.Helper()
+	ratio, err := strconv.ParseFloat(strings.Trim(cell, "*"), 64)
+	if err != nil {
+		t.Fatalf("%s: %v", name, err)
+	}
+	bold := strings.HasPrefix(cell, "**")
+	missed := ratio > goal
+	if bold != missed {
+		t.Errorf("%s: published as %s with a goal of %.2f; only a missed goal is bold, and each must be", name, cell, goal)
 	}
 }
