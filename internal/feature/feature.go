@@ -116,7 +116,7 @@ const (
 	SweepOutcome    = 14 // the entry that ends a garbage collection says whether objects were left
 )
 
-// Cluster version 15.
+// Cluster version 15, release 0.7.0.
 const (
 	StoreCatalogs = 15 // each store keeps a catalog of the versions that it holds
 	CuringUploads = 15 // a version with a damaged disk admits another upload of that disk
