@@ -2,6 +2,7 @@ package collect_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"math/rand/v2"
@@ -149,25 +150,41 @@ func TestLostWhileCompacting(t *testing.T) {
 // Intact packs are compacted even if others are damaged.
 func TestSomeDamagedPacks(t *testing.T) {
 	g := newHarness(t, servetest.Memory())
-	d := g.noise(scale.Of(14<<20, 64<<20)) // 2 or 9 packs
+	d := g.noise(scale.Of(14<<20, 64<<20)) // at least 2 or 8 packs
 	g.publish(version(1), d)
-	first, _ := g.keys()
+	packs := g.packsLargestFirst()
 	for at := 0; at < len(d); at += 1 << 20 {
 		copy(d[at:], g.noise(512<<10))
 	}
 	g.publish(version(2), servetest.Disk(bytes.Clone(d)), version(1))
 	g.remove(version(1))
-	damaged := 0
-	for _, key := range first { // the first version's packs, which are half live
-		if key[len(g.Repo.Keys.Prefix())] != 'p' || damaged == scale.Of(1, 3) {
-			continue
-		}
-		damaged++
-		info, err := g.Store.Stat(t.Context(), key)
-		g.must(err)
-		g.must(g.Store.Put(t.Context(), key, make([]byte, info.Size)))
+
+	// The first version's packs are now half live. A collection leaves a small one alone, because it tolerates some dead
+	// data, and it would then not see that pack's damage. The sizes of the last packs depend on the order of the workers.
+	damaged := packs[:scale.Of(1, 3)]
+	for _, p := range damaged {
+		g.must(g.Store.Put(t.Context(), p.Key, make([]byte, p.Size)))
 	}
-	if r := g.mustCollect(); len(r.Damaged) == 0 || len(r.Damaged) > damaged || r.Compacted == 0 || r.GarbageBytes == 0 {
+
+	r := g.mustCollect()
+	if len(r.Damaged) == 0 || r.Compacted == 0 || r.GarbageBytes == 0 {
 		t.Errorf("%+v", r)
 	}
+	for _, p := range r.Damaged {
+		key := g.Repo.Keys.Pack(p.Kind, p.Epoch, p.ID)
+		if !slices.ContainsFunc(damaged, func(i blobstore.Info) bool { return i.Key == key }) {
+			t.Errorf("the intact pack %s is reported as damaged", key)
+		}
+	}
+}
+
+// packsLargestFirst lists the store's data packs.
+func (g *harness) packsLargestFirst() (packs []blobstore.Info) {
+	g.t.Helper()
+	g.must(g.Store.List(g.t.Context(), g.Repo.Keys.Prefix()+"p/", "", func(i blobstore.Info) error {
+		packs = append(packs, i)
+		return nil
+	}))
+	slices.SortFunc(packs, func(a, b blobstore.Info) int { return cmp.Compare(b.Size, a.Size) })
+	return packs
 }
