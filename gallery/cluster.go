@@ -35,7 +35,22 @@ type Cluster struct {
 	LeasesSince uint64 `cbor:"15,keyasint,omitempty" since:"14"`
 	// Keys is nil until the first key rotation; see CurrentKeys. CACert and CAKey always hold the active CA.
 	Keys *ClusterKeys `cbor:"20,keyasint,omitempty" since:"10"`
+	// Lineage lists the earlier generations whose history this state continues, oldest first and up to MaxLineage. It
+	// lacks the recoveries that happened below cluster version 16.
+	Lineage []Ancestor `cbor:"21,keyasint,omitempty" since:"16"`
+	// Dismissed lists the stores whose catalog entries from before the last recovery an operator has given up.
+	Dismissed []StoreID `cbor:"22,keyasint,omitempty" since:"16"`
 }
+
+// Ancestor is an earlier generation of a cluster. The recovered state has that generation's Raft entries up to Index, and
+// lacks any later ones.
+type Ancestor struct {
+	Generation uint64 `cbor:"1,keyasint"`
+	Index      uint64 `cbor:"2,keyasint"`
+}
+
+// MaxLineage limits Cluster.Lineage.
+const MaxLineage = 64
 
 // MaxRemoved limits Cluster.Removed.
 const MaxRemoved = 1024

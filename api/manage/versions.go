@@ -79,6 +79,7 @@ func (h *Handler) PutVersion(r *http.Request, in v1.Version) (out v1.Version, er
 		return out, err
 	}
 	write.UseDefaults, write.MaybeCreateOnly = !in.IgnoreDefaults, true
+	write.Revoked = in.CreateRevoked
 	v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, write, with(replaceVersion, in))
 	return toVersion(v), err
 }

@@ -48,6 +48,8 @@ type Write struct {
 	UseDefaults bool
 	// MaybeCreateOnly says that the caller may have only the right to add a version. A change then needs a second check.
 	MaybeCreateOnly bool
+	// Revoked is the reason for which a version that must be new starts out revoked.
+	Revoked string
 	// Purge makes the deletion of a version permanent, also under soft delete.
 	Purge bool
 }

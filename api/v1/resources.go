@@ -73,6 +73,8 @@ type Version struct {
 	Encrypted     bool   `json:"encrypted,omitempty"` // read-only: all disks are encrypted
 
 	IgnoreDefaults bool `json:"ignoreDefaults,omitempty"` // write-only: do not complete a new version from its image's defaults
+	// CreateRevoked is write-only: the reason for which a new version starts out revoked. It needs cluster version 16.
+	CreateRevoked string `json:"createRevoked,omitempty" omitted:"for a version that is not revoked"`
 
 	DownloadCount  int64     `json:"downloadCount,omitempty"` // read-only; up to 10 seconds behind
 	LastDownloaded time.Time `json:"lastDownloaded,omitzero"` // read-only

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"fmt"
 	"time"
 	"unicode/utf8"
 
@@ -17,6 +18,7 @@ const (
 	KindExpiryHold           Kind = 420
 	KindExpiryResume         Kind = 421
 	KindDownloadHold         Kind = 620
+	KindEvidenceDismiss      Kind = 760
 )
 
 var clusterDefs = []Def{
@@ -28,6 +30,7 @@ var clusterDefs = []Def{
 	declare[ExpiryHold, noValue]("expiry.hold", feature.ExpiryHold, byUser),
 	declare[ExpiryResume, noValue]("expiry.resume", feature.ExpiryHold, byUser),
 	declare[DownloadHold, noValue]("cluster.holdDownloads", feature.DownloadHold, byUser),
+	declare[EvidenceDismiss, noValue]("cluster.dismissEvidence", feature.EvidenceDismissal, byUser),
 }
 
 // FirstReleasedVersion is the cluster version of the oldest release that this binary can share a cluster with.
@@ -48,6 +51,8 @@ type ClusterSetVersion struct {
 // garbage collection off. From version 9 on, it also marks every repository for reindexing.
 type ClusterSetGeneration struct {
 	Generation uint64 `cbor:"1,keyasint"`
+	// From is the last index of the recovered state. Apply adds it to gallery.Cluster.Lineage.
+	From uint64 `cbor:"2,keyasint,omitempty" since:"16"`
 }
 
 // ClusterSetCollection turns garbage collection on or off in all regions.
@@ -99,6 +104,24 @@ func (c *DownloadHold) Action(Resolver) Action {
 		return clusterTarget("downloads", "all").action("hold")
 	}
 	return clusterTarget("downloads", "all").action("resume")
+}
+
+// EvidenceDismiss adds stores to gallery.Cluster.Dismissed. It ignores those that the cluster does not have.
+type EvidenceDismiss struct {
+	Stores []gallery.StoreID `cbor:"1,keyasint"`
+}
+
+func (*EvidenceDismiss) Kind() Kind { return KindEvidenceDismiss }
+
+func (c *EvidenceDismiss) Check() error {
+	if len(c.Stores) > MaxListed {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "stores", Message: fmt.Sprintf("at most %d", MaxListed)}
+	}
+	return nil
+}
+
+func (*EvidenceDismiss) Action(Resolver) Action {
+	return clusterTarget("takeover", "all").action("dismiss")
 }
 
 // ExpiryHoldSince is the cluster version from which a hold is stored in the cluster row.

@@ -89,6 +89,8 @@ type VersionPut struct {
 	AllowRemoval bool `cbor:"3,keyasint,omitempty" since:"10"`
 	// Restore brings back the soft-deleted version of this name and applies the write to it.
 	Restore bool `cbor:"9,keyasint,omitempty" since:"10"`
+	// Revoked is the reason for which a new version starts out revoked. A write to an existing version ignores it.
+	Revoked string `cbor:"10,keyasint,omitempty" since:"16"`
 }
 
 // VersionDelete removes a version, and its disks and their replicas if nothing else uses them. It fails with
@@ -103,7 +105,12 @@ type VersionDelete struct {
 func (*VersionPut) Kind() Kind    { return KindVersionPut }
 func (*VersionDelete) Kind() Kind { return KindVersionDelete }
 
-func (c *VersionPut) Check() error { return c.Version.Validate() }
+func (c *VersionPut) Check() error {
+	if c.Revoked == "" {
+		return c.Version.Validate()
+	}
+	return first(c.Version.Validate(), gallery.CheckRevocationReason(c.Revoked))
+}
 
 func (c *VersionDelete) Check() error { return checkVersionRef(c.Ref) }
 

@@ -130,3 +130,10 @@ const (
 	TokenExpiry       = 15 // expired access and join tokens are removed
 	RepositoryRemoval = 15 // the empty repositories of a deleted encryption set are removed, and lease histories with their store
 )
+
+// Cluster version 16.
+const (
+	RecoveryLineage   = 16 // a recovery records the last index of the state that it continues from
+	EvidenceDismissal = 16 // an operator can dismiss what stores know of the time after a recovered state
+	CreateRevoked     = 16 // one entry can create a version and revoke it
+)

@@ -147,7 +147,11 @@ func (s *Survivor) renewed(others bool) (steps []command.Command) {
 	if !others && s.m.View().Cluster().Version < command.FirstReleasedVersion {
 		steps = append(steps, &command.ClusterSetVersion{Version: command.FirstReleasedVersion})
 	}
-	return append(steps, &command.ClusterSetGeneration{Generation: s.generation()})
+	renewal := &command.ClusterSetGeneration{Generation: s.generation()}
+	if v := s.m.View(); v.Cluster().Version >= feature.RecoveryLineage {
+		renewal.From = v.Index()
+	}
+	return append(steps, renewal)
 }
 
 // restartLog applies commands to the state, and makes the result the start of the node's Raft log.

@@ -45,6 +45,25 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 	return out, err
 }
 
+// admitRevoked checks a write that creates a version as revoked. It needs the right to revoke the version.
+func (s *Galleries) admitRevoked(ctx context.Context, w resource.Write, row, old *gallery.ImageVersion) error {
+	if w.Revoked == "" {
+		return nil
+	}
+	if old != nil && s.o.State.View().Revocation(old.Ref) == nil {
+		return &gallery.Error{Kind: gallery.ErrConflict, Resource: old.Ref.String(),
+			Message: "it exists, so createRevoked does not apply; revoke it with loggia version revoke"}
+	}
+	if err := gallery.CheckRevocationReason(w.Revoked); err != nil {
+		return err
+	}
+	scoped := *row
+	if image := s.o.State.View().Image(row.Ref.ImageRef); image != nil {
+		scoped.ResourceGroup = image.ResourceGroup
+	}
+	return s.o.Access.Allowed(ctx, versionTypeOf(row.Ref.ImageRef)+"/revoke/action", scoped.Scope(), row.Ref.String())
+}
+
 // UndoRevocation makes a version readable again. "latest" and its channels return to it, unless they have moved on.
 func (s *Galleries) UndoRevocation(ctx context.Context, ref gallery.VersionRef) (resource.Version, error) {
 	if _, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Undo: true}); err != nil {

@@ -203,6 +203,10 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 				}
 			}
 			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval}
+			if err := s.admitRevoked(ctx, w, row, old); err != nil {
+				return nil, err
+			}
+			c.Revoked = w.Revoked
 			c.Restore = w.Restore && v.Version(ref) == nil
 			if old != nil && slices.Equal(row.Disks, old.Disks) && slices.Equal(row.Imports, old.Imports) {
 				// An import can finish without changing the etag. Apply keeps the current value of what is omitted.

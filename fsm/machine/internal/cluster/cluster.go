@@ -2,6 +2,7 @@
 package cluster
 
 import (
+	"slices"
 	"time"
 
 	"loggia/fsm/command"
@@ -31,6 +32,7 @@ var Handlers = []apply.Handler{
 	apply.Handle(clusterSetCollection),
 	apply.Handle(clusterSetKeys),
 	apply.Handle(downloadHold),
+	apply.Handle(evidenceDismiss),
 
 	apply.Handle(nodeJoin),
 	apply.Handle(nodeUpdate),
@@ -55,6 +57,8 @@ func clusterInit(e *apply.Entry, c *command.ClusterInit) (*gallery.Cluster, erro
 	row.CollectionOff = false
 	row.Recovered = time.Time{}
 	row.ExpiryHold = nil
+	row.Lineage = nil
+	row.Dismissed = nil
 	state.Put(e.Tx, &row)
 	if row.Version >= feature.Tenancy {
 		tenancy.CreateTenancyRows(e, &row)
@@ -96,6 +100,11 @@ func clusterSetGeneration(e *apply.Entry, c *command.ClusterSetGeneration) (*app
 		if c.Generation <= row.Generation {
 			return apply.Invalid("", "generation", "it is %d and only grows", row.Generation)
 		}
+		if c.From != 0 {
+			newest := row.Lineage[max(0, len(row.Lineage)+1-gallery.MaxLineage):]
+			row.Lineage = append(slices.Clone(newest), gallery.Ancestor{Generation: row.Generation, Index: c.From})
+		}
+		row.Dismissed = nil
 		row.Generation = c.Generation
 		if e.Knows(feature.LeaseHistory) {
 			row.LeasesSince = e.Index()
@@ -111,6 +120,16 @@ func clusterSetGeneration(e *apply.Entry, c *command.ClusterSetGeneration) (*app
 		if e.Knows(feature.ExpiryHold) {
 			row.ExpiryHold = &gallery.ExpiryHold{Reason: gallery.HoldRecovery, Since: e.Now()}
 		}
+		return nil
+	})
+}
+
+func evidenceDismiss(e *apply.Entry, c *command.EvidenceDismiss) (*apply.None, error) {
+	return nil, changeCluster(e.Tx, func(row *gallery.Cluster) error {
+		stores := slices.Concat(row.Dismissed, c.Stores)
+		stores = slices.DeleteFunc(stores, func(id gallery.StoreID) bool { return e.Store(id) == nil })
+		slices.Sort(stores)
+		row.Dismissed = slices.Compact(stores)
 		return nil
 	})
 }

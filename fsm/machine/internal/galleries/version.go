@@ -78,6 +78,10 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	row.Updated = e.Now()
 	row.UpdatedBy = e.Principal
 	putVersion(e.Tx, &row)
+	if old == nil && c.Revoked != "" {
+		e.AddNote("revoked, reason: " + c.Revoked)
+		releases.SetRevocation(e.Tx, row.Ref, &gallery.Revocation{Reason: c.Revoked, By: e.Principal, Time: e.Now()})
+	}
 	if old != nil {
 		if err := releases.RecheckSignatures(e, row.Ref.ImageRef, old.Wire, row.Wire); err != nil {
 			return nil, err
