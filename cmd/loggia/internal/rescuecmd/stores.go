@@ -169,6 +169,9 @@ func openStores(ctx context.Context, locations []config.Store) (stores []rescue.
 
 func openStore(c config.Store) (blobstore.Store, error) {
 	if c.Kind != "s3" {
+		if err := checkNotServerData(c.Path); err != nil {
+			return nil, err
+		}
 		s, err := filesystem.OpenReadOnly(c.Path)
 		if err != nil {
 			return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Err: fmt.Errorf("%w; check the path and the mount", err)}
