@@ -3,6 +3,7 @@
 package e2e
 
 import (
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -67,6 +68,21 @@ func TestPublishingAgainCuresADamagedVersion(t *testing.T) {
 		s.ok(t, "operator", "gc", "--region", "b")
 		repeated(t, "bundle", "import", bundle, "g/bundled/1.0.0")
 		s.pullsAs(t, "g/bundled/1.0.0", disk)
+	})
+	t.Run("from a copy of the store", func(t *testing.T) {
+		disk, offsite := newDisk(), filepath.Join(dir, "offsite")
+		s.ok(t, "publish", disk, "r/rescued/1.0.0")
+		s.awaitText(t, "r/rescued/1.0.0", "rescue", "list", "--store", s.store("a"))
+		if err := os.CopyFS(offsite, os.DirFS(filepath.Join(s.store("a"), "objects"))); err != nil {
+			t.Fatal(err)
+		}
+		corrupt(t, s.store("a"), sample(t, disk, mib))
+		check(t, s.user, 9, "--region", "a")
+		// The store also has an encrypted version, whose key the command lacks. That makes the import incomplete.
+		if r := s.run(t, "rescue", "import", "r", "--store", offsite); !strings.Contains(r.out, "repaired") {
+			t.Errorf("exit code %d:\n%s%s", r.code, r.out, r.err)
+		}
+		s.pullsAs(t, "r/rescued/1.0.0", disk)
 	})
 	t.Run("through another region, under a lock", func(t *testing.T) {
 		disk := newDisk()

@@ -242,6 +242,23 @@ func TestMigrateFromAzure(t *testing.T) {
 	// What was revoked or deleted here stays so, and nothing is overwritten.
 	front.reset("")
 	prints(u.run(t, migrate()...), "prod/debian exists prod/debian/2.0.0 exists prod/debian/1.10.0 exists")
+
+	// A copy that is damaged does not count as existing. Its disks are exported again.
+	for _, region := range []string{"west", "east"} {
+		files, _ := here.stored(t, region)
+		for path := range files {
+			if strings.Contains(path, "/p/") {
+				edit(t, path, 20, []byte("damage"))
+			}
+		}
+	}
+	check(t, u, 9, "--region", "east")
+	check(t, u, 9, "--region", "west")
+	prints(u.run(t, migrate("--dry-run")...), "prod/debian/1.10.0 repair its copy here is damaged")
+	prints(u.run(t, migrate()...), "prod/debian/1.10.0 repaired")
+	u.pullsAs(t, "prod/debian/1.9.0", small)
+	front.reset("")
+
 	u.ok(t, "version", "delete", "prod/debian/1.9.0")
 	u.ok(t, "gallery", "update", "prod", "--soft-delete")
 	u.ok(t, "version", "delete", "prod/debian/2.0.0")

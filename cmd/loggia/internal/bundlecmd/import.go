@@ -72,16 +72,16 @@ A bundle with a base needs that content in this cluster. Importing a bundle agai
 		} else if options.Base, err = resolveBase(cmd, cl, base, ""); err != nil {
 			return err
 		}
-		v, existed, err := b.Import(ctx, publishcmd.NewPublisher(env.UI, cl), options)
+		v, err := b.Import(ctx, publishcmd.NewPublisher(env.UI, cl), options)
 		if err != nil {
 			return err
 		}
-		if existed {
+		if v.Existed && !v.Cured {
 			fmt.Fprintf(env.UI.Err, "%s already exists with this content\n", strings.Join(n, "/"))
 		} else {
-			publishcmd.ReportDurable(env.UI, cl, strings.Join(n, "/"), v.Location)
+			publishcmd.ReportDurable(env.UI, cl, strings.Join(n, "/"), v)
 		}
-		return statuscmd.WaitAndPrint(ctx, env.UI, cl, v, goal)
+		return statuscmd.WaitAndPrint(ctx, env.UI, cl, v.Version, goal)
 	})
 	return cmd
 }

@@ -137,7 +137,9 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 		describe(ui, plan)
 		return cmp.Or(err, plan.Err())
 	}
-	pending := slices.ContainsFunc(plan.Items, func(i *migrate.Item) bool { return i.Action == migrate.Create })
+	pending := slices.ContainsFunc(plan.Items, func(i *migrate.Item) bool {
+		return i.Action == migrate.Create || i.Action == migrate.Repair
+	})
 	if pending {
 		_ = (&output.Printer{Out: ui.Err}).PrintTable(table(plan)) // like any other note on standard error
 	}

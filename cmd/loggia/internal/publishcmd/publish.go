@@ -166,15 +166,20 @@ func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, 
 	if err != nil {
 		return err
 	}
-	ReportDurable(ui, cl, r.Version.Gallery+"/"+r.Version.Image+"/"+r.Version.Name, v.Location)
-	return statuscmd.WaitAndPrint(ctx, ui, cl, v, g)
+	ReportDurable(ui, cl, r.Version.Gallery+"/"+r.Version.Image+"/"+r.Version.Name, v)
+	return statuscmd.WaitAndPrint(ctx, ui, cl, v.Version, g)
 }
 
-// ReportDurable says where a new version is stored. After a failover, that is not its home region.
-func ReportDurable(ui *output.Printer, cl *client.Client, name, home string) {
-	if cl.AwayFrom() == home && home != "" {
+// ReportDurable says where a version is stored. After a failover or the loss of a region, that is not its home region.
+func ReportDurable(ui *output.Printer, cl *client.Client, name string, v publish.Result) {
+	switch home := v.Location; {
+	case v.Existed && len(v.ReadableIn) == 0:
+		ui.Notef("%s already exists with this content, and is still being replicated", name)
+	case v.Existed && !slices.Contains(v.ReadableIn, home):
+		ui.Notef("%s is durable in %s", name, strings.Join(v.ReadableIn, ", "))
+	case !v.Existed && cl.AwayFrom() == home && home != "":
 		ui.Notef("%s is durable at %s; region %s is unavailable, and gets it on its return", name, cl.Address(), home)
-	} else {
+	default:
 		ui.Notef("%s is durable in %s", name, home)
 	}
 }

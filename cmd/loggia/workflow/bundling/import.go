@@ -31,20 +31,19 @@ type ImportOptions struct {
 }
 
 // Import verifies the whole bundle, and then publishes it and attaches its signatures. p.Warn must be set.
-// If the version exists with the same content, Import only repairs it and adds missing signatures, and existed is true.
-func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOptions) (v v1.Version, existed bool, err error) {
+// If the version exists with the same content, Import only repairs it and adds missing signatures.
+func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOptions) (v publish.Result, err error) {
 	cl, r := p.Client, o.Request
 	target := signing.Name{Gallery: r.Version.Gallery, Image: r.Version.Image, Version: r.Version.Name}
 	if err := b.checkTarget(target, o.DropSignatures); err != nil {
-		return v, false, err
+		return v, err
 	}
 	r.Version.App = b.version(target).App
 	if r.Definition, err = b.definitionFor(ctx, cl, target); err != nil {
-		return v, false, err
+		return v, err
 	}
 	have, err := cl.Version(ctx, target.Gallery, target.Image, target.Version, "")
-	existed = err == nil
-	if existed {
+	if err == nil {
 		err = b.addSourcesOfExisting(ctx, cl, &r, have, o.Base)
 	} else if errors.Is(err, gallery.ErrNotFound) {
 		b.addSettings(&r, p.Warn)
@@ -54,13 +53,13 @@ func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOption
 		v, err = p.Publish(ctx, r)
 	}
 	if err != nil || o.DropSignatures {
-		return v, existed, classify(b.path, err)
+		return v, classify(b.path, err)
 	}
 	if err := b.attachSignatures(ctx, cl, target); err != nil {
-		return v, existed, fmt.Errorf("%s/%s/%s is imported, but lacks signatures; import it again to add them: %w",
+		return v, fmt.Errorf("%s/%s/%s is imported, but lacks signatures; import it again to add them: %w",
 			target.Gallery, target.Image, target.Version, err)
 	}
-	return v, existed, nil
+	return v, nil
 }
 
 func (b *Bundle) checkTarget(target signing.Name, dropSignatures bool) error {
@@ -169,15 +168,15 @@ func (b *Bundle) addSources(ctx context.Context, cl *client.Client, r *publish.R
 	return nil
 }
 
-// addSourcesOfExisting is addSources for a version that exists. Unless that is damaged, Publish compares only the roots,
+// addSourcesOfExisting is addSources for a version that exists. Unless that lacks data, Publish compares only the roots,
 // so no base is needed.
 func (b *Bundle) addSourcesOfExisting(ctx context.Context, cl *client.Client, r *publish.Request, have v1.Version,
 	base *v1.Version) error {
-	damaged, err := publish.LacksData(ctx, cl, have)
+	lacking, err := publish.DisksToCure(ctx, cl, have)
 	if err != nil {
 		return err
 	}
-	if damaged {
+	if len(lacking) > 0 {
 		return b.addSources(ctx, cl, r, base)
 	}
 	for _, d := range b.Disks {

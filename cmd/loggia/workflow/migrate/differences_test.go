@@ -31,8 +31,7 @@ func TestRepeatListsDifferences(t *testing.T) {
 		p := planner{Migration: Migration{Options: Options{Regions: test.mapping}}, Plan: &Plan{}, connected: "west"}
 		v := &versionPlan{Item: p.add("v"), source: version(t, "1.0.0", "Succeeded", test.profile)}
 		existing := v1.Version{TargetRegions: test.here, Tags: map[string]string{versionTag: v.source.identity()}}
-		stored := storedImage{versions: map[string]v1.Version{versionKey("", v.source.number): existing}}
-		err := p.planVersion(t.Context(), &definitionPlan{Item: &Item{}}, v, stored)
+		err := p.compareVersion(t.Context(), &definitionPlan{Item: &Item{}}, v, existing)
 		if got := strings.Join(v.Differences, "; "); err != nil || v.Action != Exists || got != test.want {
 			t.Errorf("%s: %s with %q, %v; want %q", test.profile, v.Action, got, err, test.want)
 		}

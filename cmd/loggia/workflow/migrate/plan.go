@@ -46,11 +46,13 @@ type Migration struct {
 // Action is what a migration does with a resource, or has done.
 type Action string
 
-// The actions. Run turns Create into Created or Failed.
+// The actions. Run turns Create into Created or Failed, and Repair into Repaired or Failed.
 const (
 	Create   Action = "create"
 	Created  Action = "created"
 	Exists   Action = "exists"
+	Repair   Action = "repair" // an earlier copy is damaged or lost, so its disks are exported again
+	Repaired Action = "repaired"
 	Skip     Action = "skip"     // it cannot or should not be copied
 	Conflict Action = "conflict" // it needs a decision by the user
 	Failed   Action = "failed"

@@ -3,6 +3,7 @@ package migrate
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,7 +12,9 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 // versionTag marks a copied version. Its value is the identity of the source, so that a later run recognizes the copy
@@ -24,6 +27,7 @@ type versionPlan struct {
 	latest  bool       // in a region of Azure
 	request v1.Version // without disks
 	uefi    object     // still to be written
+	stored  v1.Version // the copy to repair
 }
 
 // storedImage is what the destination has of a definition.
@@ -122,7 +126,10 @@ func (p *planner) planVersion(ctx context.Context, d *definitionPlan, v *version
 		v.set(Conflict, "exists, and its tag %s does not name this source; delete it and add --copy-deleted, or use --to-gallery",
 			versionTag)
 	case exists:
-		return p.compareVersion(ctx, d, v, existing)
+		if err := p.compareVersion(ctx, d, v, existing); err != nil {
+			return err
+		}
+		return p.planRepair(ctx, v, existing, stored.Image)
 	case stored.softDeleted[key]:
 		v.set(Skip, "it is soft-deleted here; see loggia version restore")
 	case p.deleted[key]:
@@ -149,6 +156,34 @@ func (p *planner) compareVersion(ctx context.Context, d *definitionPlan, v *vers
 	} else {
 		v.Reason = "its UEFI settings will be added"
 	}
+	return err
+}
+
+// planRepair plans another export of the disks that an earlier copy has lost.
+func (p *planner) planRepair(ctx context.Context, v *versionPlan, existing v1.Version, image v1.Image) error {
+	lacking, err := publish.DisksToCure(ctx, p.client, existing)
+	if errors.Is(err, clierr.ErrSomeFailed) {
+		v.set(Failed, "%v", err)
+		v.err = err
+		return nil
+	}
+	if err != nil || len(lacking) == 0 {
+		return err
+	}
+
+	v.stored = existing
+	v.request = existing
+	if len(existing.TargetRegions) == 0 { // its regions were removed
+		p.placeVersion(v, image)
+	}
+	if len(v.request.TargetRegions) == 0 {
+		v.set(Conflict, "its regions here were removed, and no --region maps one of its regions in Azure")
+		return nil
+	}
+
+	v.set(Repair, "its copy here is damaged or lost")
+	err = p.planExport(ctx, v)
+	v.TemporaryDisks = slices.DeleteFunc(v.TemporaryDisks, func(t TemporaryDisk) bool { return !slices.Contains(lacking, t.disk.LUN) })
 	return err
 }
 
@@ -206,6 +241,23 @@ func (p *planner) planCopy(ctx context.Context, d *definitionPlan, v *versionPla
 		v.set(Conflict, "it has a customer-managed key in Azure; add --encryption-set or --allow-plaintext")
 		return nil
 	}
+	err := p.planExport(ctx, v)
+	if err != nil || v.Action == Conflict {
+		return err
+	}
+	for _, t := range v.request.TargetRegions {
+		v.Regions = append(v.Regions, strings.TrimSuffix(fmt.Sprintf("%s=%d=%s", t.Name, max(t.ReplicaCount, 1), t.StorageClass), "="))
+	}
+	for _, name := range droppedTags {
+		p.omit(v.Name, "the tag %q: %s takes one of the %d tags", name, versionTag, gallery.MaxTags)
+	}
+	p.listVersionOmissions(v)
+	v.uefi, err = p.readUEFISettings(ctx, d, v)
+	return err
+}
+
+// planExport plans a temporary disk in Azure for each disk of a version, or marks the version as a Conflict.
+func (p *planner) planExport(ctx context.Context, v *versionPlan) error {
 	status, err := p.Azure.expand(ctx, v.source, "ReplicationStatus")
 	if err != nil {
 		return err
@@ -221,15 +273,7 @@ func (p *planner) planCopy(ctx context.Context, d *definitionPlan, v *versionPla
 			ID:   p.temporaryGroupID() + "/providers/Microsoft.Compute/disks/" + temporaryDiskName(v.source.ID, disk.LUN),
 			disk: disk, encryptionSet: region.encryptionSet(disk.LUN)})
 	}
-	for _, t := range v.request.TargetRegions {
-		v.Regions = append(v.Regions, strings.TrimSuffix(fmt.Sprintf("%s=%d=%s", t.Name, max(t.ReplicaCount, 1), t.StorageClass), "="))
-	}
-	for _, name := range droppedTags {
-		p.omit(v.Name, "the tag %q: %s takes one of the %d tags", name, versionTag, gallery.MaxTags)
-	}
-	p.listVersionOmissions(v)
-	v.uefi, err = p.readUEFISettings(ctx, d, v)
-	return err
+	return nil
 }
 
 // placeVersion sets the location and the target regions. If several regions of Azure map to one, that gets the highest

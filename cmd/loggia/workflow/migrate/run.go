@@ -41,9 +41,13 @@ func (m Migration) removeDisk(ctx context.Context, p *Plan, id string) {
 	}
 }
 
-// finish records the result of a creation. It returns an error only if the migration cannot continue.
+// finish records the result of a creation or a repair. It returns an error only if the migration cannot continue.
 func (m Migration) finish(ctx context.Context, item *Item, err error) error {
 	switch {
+	case err == nil && item.Action == Repair:
+		item.set(Repaired, "")
+		m.Note("repaired %s", item.Name)
+		return nil
 	case err == nil:
 		item.set(Created, "")
 		m.Note("created %s", item.Name)
@@ -100,7 +104,7 @@ func (m Migration) migrateVersion(ctx context.Context, p *Plan, d *definitionPla
 	case v.Action == Create && d.Action == Failed:
 		v.set(Skip, "its definition was not created")
 		return nil
-	case v.Action == Create:
+	case v.Action == Create, v.Action == Repair:
 		if err = m.awaitHigherVersions(ctx, d, v); err == nil {
 			err = m.copyVersion(ctx, p, d, v)
 		}
@@ -125,6 +129,10 @@ func (m Migration) copyVersion(ctx context.Context, p *Plan, d *definitionPlan, 
 		open := func(ctx context.Context) (diskformat.Disk, error) { return m.openDisk(ctx, p, t, d, v) }
 		request.Sources = append(request.Sources, publish.Source{LUN: t.disk.LUN, Path: name, HostCaching: t.disk.HostCaching,
 			Remote: &publish.RemoteDisk{Identity: v.source.identity(), Open: open}})
+	}
+	if v.Action == Repair {
+		_, err := m.Publisher.Cure(ctx, v.stored, request)
+		return err
 	}
 	_, err := m.Publisher.Publish(ctx, request)
 	return err

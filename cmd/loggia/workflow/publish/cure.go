@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"loggia/api/client"
@@ -15,7 +16,7 @@ import (
 )
 
 const (
-	// A publish that has uploaded damaged disks again waits for the repair, which reads them in full.
+	// A cure waits for the repair or the replication that follows its uploads, which reads the disks in full.
 	cureTimeout       = 2 * time.Minute
 	cureTimeoutPerGiB = time.Minute // of stored data
 	cureInterval      = 250 * time.Millisecond
@@ -24,108 +25,175 @@ const (
 	curePurpose = "\ncure"
 )
 
-// diskHealth sums up the replicas of one disk of a version.
-type diskHealth struct {
-	complete, damaged, noSource bool
-	stored                      int64 // bytes
-}
-
-func (h diskHealth) lacksData() bool { return h.damaged || h.noSource && !h.complete }
-
-func (h diskHealth) healed() bool { return h.complete && !h.damaged }
-
-// health returns the state of a version's disks, by LUN.
-func health(ctx context.Context, cl *client.Client, v v1.Version) (map[int]diskHealth, error) {
-	status, err := cl.VersionStatus(ctx, v.Gallery, v.Image, v.Name)
-	disks := map[int]diskHealth{}
-	for _, region := range status.Regions {
-		for _, r := range region.Replicas {
-			h := disks[r.LUN]
-			h.complete = h.complete || r.State == string(gallery.ReplicaCompleted) || r.State == string(gallery.ReplicaRetiring)
-			h.damaged = h.damaged || r.Reason == string(gallery.ReasonDamaged)
-			h.noSource = h.noSource || r.Reason == string(gallery.ReasonNoSource)
-			h.stored = max(h.stored, r.Total)
-			disks[r.LUN] = h
+// Cure makes sure that the existing version v is readable, or fails. Every command calls it before it reports that a
+// version exists.
+//
+// Cure uploads the disks that are damaged or lost from r.Sources, waits until the cluster can read them, and discards
+// the uploads. It opens no other source. If all regions of v were removed, v gets those of r.Version. Nothing else
+// about v changes. Cure relies on what the cluster knows, so it does not find damage that no read or scrub has found.
+func (p Publisher) Cure(ctx context.Context, v v1.Version, r Request) (_ Result, err error) {
+	result := Result{Version: v, Existed: true, Cured: len(v.TargetRegions) == 0}
+	if result.Cured {
+		if v, err = p.addRegions(ctx, v, r.Version.TargetRegions); err != nil {
+			return result, err
 		}
 	}
-	return disks, err
+	disks, err := readHealth(ctx, p.Client, v)
+	if err != nil {
+		return result, err
+	}
+	if err := disks.checkNotBlocked(v); err != nil {
+		return result, err
+	}
+
+	lacking := slices.DeleteFunc(slices.Clone(v.Disks), func(d v1.Disk) bool { return !disks[d.LUN].lacksData() })
+	if len(lacking) > 0 || result.Cured {
+		if disks, err = p.supply(ctx, v, r, lacking, disks); err != nil {
+			return result, err
+		}
+		result.Cured = true
+		result.Version, err = p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
+	}
+	result.ReadableIn = disks.readableIn(v)
+	return result, err
 }
 
-// LacksData reports whether Publish would upload disks of an existing version again.
-func LacksData(ctx context.Context, cl *client.Client, v v1.Version) (bool, error) {
-	disks, err := health(ctx, cl, v)
-	return slices.ContainsFunc(v.Disks, func(d v1.Disk) bool { return disks[d.LUN].lacksData() }), err
+// addRegions gives target regions to a version that has none. That is an ordinary update, which a lock or a quota can refuse.
+func (p Publisher) addRegions(ctx context.Context, v v1.Version, regions []v1.TargetRegion) (v1.Version, error) {
+	current, err := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
+	if err != nil || len(current.TargetRegions) > 0 {
+		return current, err
+	}
+	current, err = p.Client.PatchVersion(ctx, v.Gallery, v.Image, v.Name, v1.VersionPatch{TargetRegions: &regions},
+		client.Precondition{IfMatch: current.ETag})
+	if err != nil {
+		return v, fmt.Errorf("%s exists, but its regions were removed, and it cannot get new ones: %w", nameOf(v), err)
+	}
+
+	var names []string
+	for _, t := range current.TargetRegions {
+		names = append(names, t.Name)
+	}
+	p.warn(fmt.Sprintf("the regions of %s were removed; it now targets %s", nameOf(v), strings.Join(names, ", ")))
+	return current, nil
 }
 
-// cure uploads the damaged disks of an existing version again, and waits until the cluster has repaired its replicas
-// from the uploaded data. r.Sources must have the same content as v. cure changes nothing about the version, and
-// discards the uploads after the repair.
-func (p Publisher) cure(ctx context.Context, v v1.Version, r Request) (v1.Version, error) {
-	disks, err := health(ctx, p.Client, v)
-	sources := slices.DeleteFunc(slices.Clone(r.Sources), func(s Source) bool { return !disks[s.LUN].lacksData() })
-	if err != nil || len(sources) == 0 {
-		return v, err
-	}
-	name := v.Gallery + "/" + v.Image + "/" + v.Name
-	if p.Warn != nil {
-		p.Warn(name + " exists but is damaged; uploading its data again to repair it")
-	}
-	// There is no base, because it may share damage that nobody has found yet.
-	request := v1.UploadRequest{Target: v.ID, EncryptionSet: v.EncryptionSet, Base: []string{}}
-	if v.App != nil {
-		request.Kind = string(gallery.ContentBlob)
+// supply uploads the lacking disks of v, and returns v's health once all of its disks are readable.
+func (p Publisher) supply(ctx context.Context, v v1.Version, r Request, lacking []v1.Disk, before versionHealth) (versionHealth, error) {
+	if len(lacking) > 0 {
+		p.warn(nameOf(v) + " exists but is damaged or lost; uploading its data again to repair it")
 	}
 	var uploads []string
-	timeout := cureTimeout
-	for _, s := range sources {
-		timeout += time.Duration(disks[s.LUN].stored>>30) * cureTimeoutPerGiB
-		done, err := p.send(ctx, upload{name: s.uploadName(), source: s, request: request, fresh: r.Fresh, purpose: curePurpose})
-		if done.ID != "" {
-			uploads = append(uploads, done.ID)
-		}
-		if errors.Is(err, gallery.ErrPrecondition) {
-			err = p.explainRefusal(ctx, v, s)
-		}
+	for _, d := range lacking {
+		id, err := p.uploadAgain(ctx, v, d, r, before[d.LUN].lost())
 		if err != nil {
-			p.discardIfRefused(ctx, err, done.ID)
-			return v, err
+			p.discardIfRefused(ctx, err, id)
+			return nil, err
+		}
+		if id != "" {
+			uploads = append(uploads, id)
 		}
 	}
-	if err := p.awaitRepair(ctx, v, sources, timeout); err != nil {
-		return v, err
+
+	after, err := p.awaitHealed(ctx, v)
+	if err != nil {
+		return nil, err // the uploads stay, because the repair still reads from them
 	}
+
 	for _, id := range uploads {
 		_ = p.Client.AbandonUpload(ctx, id) // otherwise it expires
 	}
-	for _, s := range sources {
-		forgetUpload(s, request.Target+request.EncryptionSet+curePurpose)
+	for _, s := range r.Sources {
+		forgetUpload(s, v.ID+v.EncryptionSet+curePurpose)
 	}
-	return p.Client.Version(ctx, v.Gallery, v.Image, v.Name, "")
+	return after, nil
+}
+
+// uploadAgain uploads one disk of v from its source. It returns the id of the upload, if it has opened one.
+func (p Publisher) uploadAgain(ctx context.Context, v v1.Version, d v1.Disk, r Request, lost bool) (id string, _ error) {
+	i := slices.IndexFunc(r.Sources, func(s Source) bool { return s.LUN == d.LUN })
+	if i < 0 {
+		return "", cannotCure(v, fmt.Sprintf("the source has no disk at LUN %d", d.LUN))
+	}
+	source := r.Sources[i]
+	request := v1.UploadRequest{
+		Target:        v.ID,
+		EncryptionSet: v.EncryptionSet,
+		Size:          d.Size,
+		Base:          []string{}, // a base may share damage that nobody has found yet
+	}
+	if v.App != nil {
+		request.Kind = string(gallery.ContentBlob)
+	}
+
+	done, err := p.send(ctx, upload{name: source.uploadName(), source: source, request: request, fresh: r.Fresh, purpose: curePurpose})
+	if errors.Is(err, gallery.ErrPrecondition) {
+		return "", p.explainRefusal(ctx, v, d)
+	}
+	if err != nil {
+		return done.ID, err
+	}
+
+	// The cluster gives a lost disk its replica at the moment when the upload completes, so a repeat must upload it again.
+	if lost || done.Root != d.Root {
+		forgetUpload(source, v.ID+v.EncryptionSet+curePurpose)
+	}
+	if done.Root != d.Root {
+		_ = p.Client.AbandonUpload(ctx, done.ID) // otherwise it expires
+		return "", cannotCure(v, source.Path+" has other content")
+	}
+	return done.ID, nil
 }
 
 // explainRefusal returns the error to show when the cluster has refused the upload of a disk for a repair. It returns
-// nil if the disk has been repaired in the meantime, so that the upload is not needed.
-func (p Publisher) explainRefusal(ctx context.Context, v v1.Version, s Source) error {
-	disks, err := health(ctx, p.Client, v)
-	if err != nil || disks[s.LUN].healed() {
+// nil if the disk has got its data in the meantime, so that the upload is not needed.
+func (p Publisher) explainRefusal(ctx context.Context, v v1.Version, d v1.Disk) error {
+	disks, err := readHealth(ctx, p.Client, v)
+	if err != nil || !disks[d.LUN].lacksData() {
 		return err
 	}
-	return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
-		Message: "already exists and lacks data, but the cluster cannot repair it from this upload; " +
-			"publish the image under another version number, or delete the version first"}
+	return cannotCure(v, "the cluster cannot repair it from this upload, for example because a node runs an earlier release")
 }
 
-func (p Publisher) awaitRepair(ctx context.Context, v v1.Version, sources []Source, timeout time.Duration) error {
-	for deadline := time.Now().Add(timeout); time.Now().Before(deadline); {
-		disks, err := health(ctx, p.Client, v)
-		if err != nil || !slices.ContainsFunc(sources, func(s Source) bool { return !disks[s.LUN].healed() }) {
-			return err
+func cannotCure(v v1.Version, why string) error {
+	return &gallery.Error{
+		Kind:     gallery.ErrConflict,
+		Op:       "publish",
+		Resource: nameOf(v),
+		Message: "already exists and lacks data, but " + why +
+			"; publish the image under another version number, or delete the version first",
+	}
+}
+
+// awaitHealed waits until each disk of v has a readable replica and no damaged one.
+func (p Publisher) awaitHealed(ctx context.Context, v v1.Version) (versionHealth, error) {
+	for started := time.Now(); ; {
+		disks, err := readHealth(ctx, p.Client, v)
+		if err != nil {
+			return nil, err
+		}
+		healed := true
+		timeout := cureTimeout
+		for _, d := range disks {
+			healed = healed && d.healed()
+			timeout += time.Duration(d.stored>>30) * cureTimeoutPerGiB
+		}
+		if healed {
+			return disks, nil
+		}
+
+		if time.Since(started) > timeout {
+			return nil, fmt.Errorf("%w: the data is uploaded, but %s is not repaired after %v; the repair continues (see loggia status). "+
+				"If it does not end, publish in a damaged region or under another version number", clierr.ErrSomeFailed, nameOf(v), timeout)
 		}
 		if err := backoff.Sleep(ctx, cureInterval); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	return fmt.Errorf("%w: the data is uploaded, but %s/%s/%s is still damaged after %v; the repair continues (see loggia status). "+
-		"If it does not end, publish in a damaged region or under another version number",
-		clierr.ErrSomeFailed, v.Gallery, v.Image, v.Name, timeout)
+}
+
+func (p Publisher) warn(message string) {
+	if p.Warn != nil {
+		p.Warn(message)
+	}
 }

@@ -61,29 +61,40 @@ func (s Source) uploadName() string {
 	return "publish os"
 }
 
+// Result is a version that was created, or that existed and is readable.
+type Result struct {
+	v1.Version
+	Existed bool
+	Cured   bool // it existed, but was damaged or lost
+	// ReadableIn has the regions that can read a version that existed. It is empty while the first is still receiving it.
+	ReadableIn []string
+}
+
 // Publish uploads the sources and creates the version. It does not wait for replication.
 // If the version exists with the same content and settings, Publish returns it, so that a command can be repeated.
-// If that version is damaged, Publish first repairs it from the sources.
-func (p Publisher) Publish(ctx context.Context, r Request) (v1.Version, error) {
+// Publish first makes sure that such a version is readable; see Cure.
+func (p Publisher) Publish(ctx context.Context, r Request) (Result, error) {
 	v, request, err := p.prepare(ctx, r)
+	result := Result{Version: v}
 	if err == nil {
 		p.checkFirmware(ctx, r)
 		p.checkNotBlank(ctx, r)
-		v, err = p.create(ctx, v, request, r)
+		result.Version, err = p.create(ctx, v, request, r)
 	}
 	if (errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition)) && !hasRemote(r.Sources) {
-		v, err = alreadyPublished(ctx, p.Client, r.Version, r.Sources)
+		result.Version, err = alreadyPublished(ctx, p.Client, r.Version, r.Sources)
 		if err == nil {
-			v, err = p.cure(ctx, v, r)
+			r.Version = v // with the default regions
+			result, err = p.Cure(ctx, result.Version, r)
 		}
 	}
 	if err != nil {
-		return v, err
+		return result, err
 	}
 	for _, s := range r.Sources {
 		forgetUpload(s, request.Target+request.EncryptionSet)
 	}
-	return v, nil
+	return result, nil
 }
 
 // create uploads the sources for the prepared version v, and writes it.

@@ -75,7 +75,7 @@ func TestPublisher(t *testing.T) {
 			t.Errorf("published in %q, sent %d bytes, estimated %+v", v.Location, sent, estimate)
 		}
 		sent = 0
-		if again, err := p.Publish(ctx, first); err != nil || again.ID != v.ID || sent != 0 {
+		if again, err := p.Publish(ctx, first); err != nil || again.ID != v.ID || !again.Existed || again.Cured || sent != 0 {
 			t.Errorf("repeated publish: %v after %d bytes", err, sent)
 		}
 		if estimate, err = p.Estimate(ctx, first); err != nil || estimate.Regions[0].Bytes != 0 {

@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -127,10 +128,11 @@ func (p Publisher) sendRemote(ctx context.Context, u upload) (v1.Upload, error) 
 	return p.sendDisk(ctx, u)
 }
 
-// probe opens and abandons an upload of one sector, so that a lock or a quota refuses the version before a disk is opened.
+// probe opens and abandons an upload, so that a lock or a quota refuses the version before a disk is opened. The upload
+// has one sector unless the disk's size is known.
 func (p Publisher) probe(ctx context.Context, request v1.UploadRequest) error {
 	request.ID = uuid.NewString()
-	request.Size = diskformat.SectorSize
+	request.Size = cmp.Or(request.Size, diskformat.SectorSize)
 	request.Base = []string{}
 	if _, err := p.Client.OpenUpload(ctx, request); err != nil {
 		return err

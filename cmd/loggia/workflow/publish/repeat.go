@@ -68,6 +68,10 @@ func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, s
 
 // unmetFlag names a flag of the publish that the existing version does not satisfy, or returns "".
 func unmetFlag(want, have v1.Version) string {
+	if len(have.TargetRegions) == 0 { // its regions were removed, so Cure gives it those of the publish
+		want.TargetRegions = nil
+		want.Location = ""
+	}
 	for _, w := range want.TargetRegions {
 		if !slices.ContainsFunc(have.TargetRegions, func(h v1.TargetRegion) bool {
 			return h.Name == string(gallery.NormalizeRegion(w.Name)) &&

@@ -18,6 +18,12 @@ import (
 	"loggia/node/data/catalog"
 )
 
+// The outcomes of a Step for a version that exists, but is damaged or lost.
+const (
+	Repaired    = "repaired"
+	WouldRepair = "would repair"
+)
+
 func (d *definitionImport) importVersion(ctx context.Context, v *Version) error {
 	if !importable(v) {
 		return d.skipAll(ctx, []*Version{v}, "")
@@ -52,13 +58,38 @@ func (d *definitionImport) ensureVersion(ctx context.Context, v *Version, step *
 		stored, err = d.create(ctx, entry, want)
 		step.Detail = describeVersion(entry, stored)
 	}
+	if err == nil && !d.DryRun {
+		err = d.revoke(ctx, entry, stored, step)
+	}
+	if err == nil && step.Outcome == Exists { // after the revocation, so that a revoked version is never readable
+		stored, err = d.cure(ctx, entry, want, stored, step)
+	}
 	if err != nil || d.DryRun {
 		return stored, err
 	}
-	if err := d.revoke(ctx, entry, stored, step); err != nil {
+	return stored, d.sign(ctx, entry, stored)
+}
+
+// cure makes sure that a version that the cluster has is readable, and supplies its damaged or lost disks from the stores.
+func (d *definitionImport) cure(ctx context.Context, entry *catalog.Version, want, stored v1.Version, step *Step) (v1.Version, error) {
+	if d.DryRun {
+		lacking, err := publish.DisksToCure(ctx, d.cl, stored)
+		if len(lacking) > 0 {
+			step.Outcome = WouldRepair
+		}
 		return stored, err
 	}
-	return stored, d.sign(ctx, entry, stored)
+
+	d.place(entry, &want)
+	request := publish.Request{Version: want}
+	for _, disk := range entry.Disks {
+		request.Sources = append(request.Sources, d.source(ctx, entry, disk))
+	}
+	result, err := d.Publisher.Cure(ctx, stored, request)
+	if result.Cured {
+		step.Outcome = Repaired
+	}
+	return result.Version, err
 }
 
 func checkSameContent(have v1.Version, entry *catalog.Version, want v1.Version) error {
@@ -118,7 +149,8 @@ func (d *definitionImport) create(ctx context.Context, entry *catalog.Version, w
 		request.Sources = append(request.Sources, d.source(ctx, entry, disk))
 	}
 	d.Observer.Starting(d.seen, d.total, entry.Name)
-	return d.Publisher.Publish(ctx, request)
+	result, err := d.Publisher.Publish(ctx, request)
+	return result.Version, err
 }
 
 // place chooses a new version's regions.
