@@ -56,8 +56,8 @@ func (n *Node) refuseIfDialed() error {
 
 func secondClusterError(cause error, toStartOver string) error {
 	return fmt.Errorf("refusing to bootstrap a second cluster: %w. If that cluster still runs, replace cluster.bootstrap with "+
-		"cluster.join and a join token. If all its nodes are lost, run `loggia operator restore`. To start a new cluster, %s",
-		cause, toStartOver)
+		"cluster.join and a join token. If all its nodes are lost, run `loggia operator restore`. To start a new cluster, %s. "+
+		"Without a backup, `loggia rescue` reads the versions from the old stores, so keep those unchanged", cause, toStartOver)
 }
 
 // soleWriterIndex returns the applied index if this node is the only voter and its region's only node, or else 0.

@@ -234,7 +234,8 @@ func (j *joiner) repeat(ctx context.Context) error {
 		return &gallery.Error{Kind: gallery.ErrUnauthenticated, Resource: j.path,
 			Message: "its host was deleted or has a new credential; to join again, move the file away"}
 	case err != nil:
-		return fmt.Errorf("prove the credential in %s: %w", j.path, err)
+		return fmt.Errorf("prove the credential in %s: %w. If the cluster of that file is lost, and the token is of a new cluster, "+
+			"move the file away and join again", j.path, err)
 	case me.Name != "host "+j.name:
 		return j.conflict("belongs to %s", me.Name)
 	case !slices.ContainsFunc(j.token.Addresses, func(a string) bool { return slices.Contains(known, a) }):
