@@ -53,7 +53,7 @@ FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
-.PHONY: docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
+.PHONY: generate docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
 .DEFAULT_GOAL := help
@@ -90,6 +90,9 @@ docs: ## regenerate the generated pages, the alerts' exclusions and the Helm cha
 	schema=$$($(GO) run ./scripts/galleryschema) && printf '%s\n' "$$schema" > docs/reference/gallery-file.schema.json
 	schema=$$($(GO) run ./scripts/helmschema) && printf '%s\n' "$$schema" > packaging/helm/loggia/values.schema.json
 
+generate: ## regenerate the assembly of the SHA-256 kernels
+	assembly=$$($(GO) -C scripts/sha256lanes run .) && printf '%s\n' "$$assembly" > internal/digest/lanes_amd64.s
+
 tools: $(NFPM) gate-tools ## install nfpm, the linters and the S3 servers in advance
 	@$(GO) run ./scripts/s3install
 
@@ -114,11 +117,13 @@ check-format:
 
 # The build for macOS only has to compile, so it skips optimization and debug information.
 lint: export GOGC := 300
-lint: check-format $(STATICCHECK) $(ACTIONLINT) ## gofmt, vet and staticcheck, including tagged files; one step per statement; actionlint
+lint: check-format $(STATICCHECK) $(ACTIONLINT) ## gofmt, vet and staticcheck, including tagged files; one step per statement; actionlint; generated assembly
 	$(GO) vet -tags $(ALL_TAGS) ./...
 	$(STATICCHECK) -tags $(ALL_TAGS) ./...
 	$(GO) test -count=1 -vet=off -run '^TestStatementsDoOneThing$$' ./testing/architecture
 	$(ACTIONLINT) .github/workflows/*.yml
+	$(GO) -C scripts/sha256lanes vet .
+	$(GO) -C scripts/sha256lanes run . | cmp - internal/digest/lanes_amd64.s || { echo "the assembly is stale: run make generate"; exit 1; }
 	GOOS=darwin GOARCH=arm64 $(GO) build -gcflags='all=-N -l -dwarf=false' -ldflags=-w -o /dev/null ./cmd/loggia
 
 lint-web: web/node_modules ## ESLint and tsc on the console

@@ -17,10 +17,6 @@ rm -rf "$LOGGIA_COVERDIR" && mkdir -p "$LOGGIA_COVERDIR" || exit 1
 status=$?
 
 "$go" tool covdata textfmt -i "$LOGGIA_COVERDIR" -o "$out/cover.out" || exit 1
-if ! grep -qsw sha_ni /proc/cpuinfo; then
-  echo "internal/digest/sums.go is not counted: most of it runs only on a CPU with the SHA extensions"
-  sed -i '\|/internal/digest/sums.go:|d' "$out/cover.out"
-fi
 # Each line after the first is a block: file:range, statements, count.
 awk -v minimum=75 'NR > 1 {
   name = $1; sub(/\/[^\/]*$/, "", name); sub(/^loggia\//, "", name)

@@ -1,128 +1,172 @@
 package digest
 
-import "encoding/binary"
+import (
+	"cmp"
+	"encoding/binary"
+	"slices"
+)
 
-// Sums writes the digest of messages[i] to out[i]. On CPUs with the SHA extensions it hashes two messages at once,
-// which takes little longer than one (ADR 32).
-func Sums(out []Digest, messages [][]byte) {
-	if !paired {
+// Sums writes the digest of messages[i] to out[i]. On amd64 it hashes up to 8 messages at once (ADR 32). A call takes at
+// least as long as its longest message, so a batch should hold several times that many bytes.
+func Sums(out []Digest, messages [][]byte) { Kernel().kernel.sums(out, messages) }
+
+func (k *kernel) sums(out []Digest, messages [][]byte) {
+	if !k.gains(len(messages)) {
 		for i, m := range messages {
 			out[i] = Of(m)
 		}
 		return
 	}
-	var one, other lane
-	next := 0
-	// fill advances a lane until it has blocks to hash or no message is left.
-	fill := func(l *lane) {
-		for l.left == 0 && l.proceed(out) && next < len(messages) {
-			l.begin(next, messages[next])
-			next++
-		}
+
+	b := &batch{
+		kernel:   k,
+		messages: messages,
+		out:      out,
+		waiting:  longestFirst(messages),
 	}
-	for {
-		fill(&one)
-		fill(&other)
-		switch {
-		case one.left > 0 && other.left > 0:
-			n := min(one.left, other.left, atOnce)
-			blocks(&one.state, &other.state, one.at(), other.at(), n)
-			one.pass(n)
-			other.pass(n)
-		case one.left > 0:
-			one.alone()
-		case other.left > 0:
-			other.alone()
-		default:
-			return
-		}
+	b.lanes = b.allLanes[:k.lanes]
+	for k.gains(b.fillLanes()) {
+		b.advance()
 	}
+	b.finishOneByOne()
 }
 
-// blockSize is the SHA-256 block size in bytes. atOnce limits the blocks per assembly call, which cannot be preempted,
-// to about 0.1 ms of work.
-const (
-	blockSize = 64
-	atOnce    = 4096
-)
+// longestFirst returns the order in which messages take a lane. The short ones come last, so that the lanes end together.
+func longestFirst(messages [][]byte) []int {
+	order := make([]int, len(messages))
+	for i := range order {
+		order[i] = i
+	}
+	slices.SortFunc(order, func(a, b int) int { return cmp.Compare(len(messages[b]), len(messages[a])) })
+	return order
+}
 
-// state is the eight words of SHA-256 as the instructions take them: F E B A, H G D C.
-type state [8]uint32
+// initialValue is the hash value before the first block (FIPS 180-4, 5.3.3).
+var initialValue = hashValue{0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a, 0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19}
 
-// wordOrder holds the positions of the words A to H in a state.
-var wordOrder = [8]int{3, 2, 7, 6, 1, 0, 5, 4}
+// batch is the state of one call of Sums.
+type batch struct {
+	kernel   *kernel
+	messages [][]byte
+	out      []Digest
+	waiting  []int // the indexes of the messages that have had no lane yet
 
-// initial is the state before the first block (FIPS 180-4, 5.3.3).
-var initial = state{0x9b05688c, 0x510e527f, 0xbb67ae85, 0x6a09e667, 0x5be0cd19, 0x1f83d9ab, 0xa54ff53a, 0x3c6ef372}
+	state    laneState
+	next     [maxLanes]*byte // the next block of each lane
+	lanes    []lane          // the part of allLanes that the kernel has
+	allLanes [maxLanes]lane
+}
 
-// lane is a message that is being hashed. Its full blocks come first, then a tail of one or two blocks with the
-// remaining bytes, the padding and the length.
+// lane is a message that is being hashed. Its whole blocks come first, and then its padded end.
 type lane struct {
-	state  state
-	number int // of the message
-	data   []byte
-	left   int // remaining blocks of data or tail
-	tail   [2 * blockSize]byte
-	ends   int  // number of blocks in tail
-	last   bool // the lane has reached its tail
-	done   int  // offset in data or tail
-	busy   bool
+	message int    // an index of batch.messages
+	blocks  []byte // what remains of the current part; empty if the lane is free
+	padded  bool   // The current part is the padded end.
+	end     [2 * blockSize]byte
 }
 
-// begin starts hashing a message.
-func (l *lane) begin(number int, message []byte) {
-	l.state = initial
-	l.number = number
-	l.busy = true
-	l.last = false
-	l.done = 0
-	l.left = len(message) / blockSize
-	l.data = message
-	rest := copy(l.tail[:], message[l.left*blockSize:])
-	clear(l.tail[rest:])
-	l.tail[rest] = 0x80
-	l.ends = 1
+// pad continues with the bytes after the message's last whole block, the padding and the length (FIPS 180-4, 5.1.1).
+func (l *lane) pad(message []byte) {
+	clear(l.end[:])
+	rest := copy(l.end[:], message[len(message)/blockSize*blockSize:])
+	l.end[rest] = 0x80
+
+	l.padded = true
+	l.blocks = l.end[:blockSize]
 	if rest+1+8 > blockSize {
-		l.ends = 2
+		l.blocks = l.end[:]
 	}
-	binary.BigEndian.PutUint64(l.tail[l.ends*blockSize-8:], uint64(len(message))*8)
+	binary.BigEndian.PutUint64(l.blocks[len(l.blocks)-8:], uint64(len(message))*8)
 }
 
-// proceed advances from the finished data to the tail, or from the finished tail to the result. It reports whether the
-// lane is free.
-func (l *lane) proceed(out []Digest) bool {
-	if !l.busy {
-		return true
+// fillLanes gives the free lanes to waiting messages, and returns the number of busy lanes.
+func (b *batch) fillLanes() (busy int) {
+	for i := range b.lanes {
+		if len(b.lanes[i].blocks) == 0 && len(b.waiting) > 0 {
+			b.begin(i, b.waiting[0])
+			b.waiting = b.waiting[1:]
+		}
+		if len(b.lanes[i].blocks) > 0 {
+			busy++
+		}
 	}
-	if l.ends > 0 {
-		l.last = true
-		l.done = 0
-		l.left = l.ends
-		l.ends = 0
-		return false
-	}
-	for i, place := range wordOrder {
-		binary.BigEndian.PutUint32(out[l.number][4*i:], l.state[place])
-	}
-	l.busy = false
-	return true
+	return busy
 }
 
-// at returns the next block.
-func (l *lane) at() *byte {
-	if l.last {
-		return &l.tail[l.done]
+func (b *batch) begin(i, index int) {
+	b.kernel.setValue(&b.state, i, initialValue)
+	message := b.messages[index]
+	l := &b.lanes[i]
+	l.message = index
+	l.padded = false
+	l.blocks = message[:len(message)/blockSize*blockSize]
+	if len(l.blocks) == 0 {
+		l.pad(message)
 	}
-	return &l.data[l.done]
 }
 
-// pass advances by n blocks.
-func (l *lane) pass(n int) { l.done, l.left = l.done+n*blockSize, l.left-n }
+// advance hashes the same number of blocks in all busy lanes, up to the first end of a part.
+func (b *batch) advance() {
+	size := maxBlocks * blockSize
+	var anyBlock *byte
+	for i := range b.lanes {
+		if blocks := b.lanes[i].blocks; len(blocks) > 0 {
+			size = min(size, len(blocks))
+			anyBlock = &blocks[0]
+		}
+	}
+	for i := range b.lanes {
+		b.next[i] = anyBlock // The kernel cannot skip a free lane, so that lane repeats the input of another.
+		if blocks := b.lanes[i].blocks; len(blocks) > 0 {
+			b.next[i] = &blocks[0]
+		}
+	}
+	b.kernel.blocks(&b.state, &b.next, size/blockSize)
 
-// alone hashes the remaining blocks without a second message, by pairing the lane with itself.
-func (l *lane) alone() {
-	var same state
-	n := min(l.left, atOnce)
-	blocks(&l.state, &same, l.at(), l.at(), n)
-	l.pass(n)
+	for i := range b.lanes {
+		l := &b.lanes[i]
+		if len(l.blocks) == 0 {
+			continue
+		}
+		l.blocks = l.blocks[size:]
+		switch {
+		case len(l.blocks) > 0:
+		case l.padded:
+			b.out[l.message] = b.kernel.value(&b.state, i).digest()
+		default:
+			l.pad(b.messages[l.message])
+		}
+	}
+}
+
+// finishOneByOne hands the messages that are still in a lane to crypto/sha256.
+func (b *batch) finishOneByOne() {
+	for i := range b.lanes {
+		l := &b.lanes[i]
+		if len(l.blocks) == 0 {
+			continue
+		}
+		message := b.messages[l.message]
+		done := len(message) / blockSize * blockSize
+		if !l.padded {
+			done -= len(l.blocks)
+		}
+
+		s := NewStream(nil)
+		s.resume(b.kernel.value(&b.state, i), uint64(done))
+		if l.padded { // The padding may be partly hashed, so the stream must not add its own.
+			s.Write(l.blocks)
+			b.out[l.message] = s.value().digest()
+		} else {
+			s.Write(message[done:])
+			b.out[l.message] = s.Sum()
+		}
+	}
+}
+
+func (v hashValue) digest() (d Digest) {
+	for i, word := range v {
+		binary.BigEndian.PutUint32(d[4*i:], word)
+	}
+	return d
 }

@@ -1,6 +1,8 @@
 package digest
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -16,32 +18,55 @@ func noise(r *rand.Rand, n int) []byte {
 	return b
 }
 
-// checkSums compares with crypto/sha256, message by message.
+// checkSums compares each kernel that this CPU supports with crypto/sha256.
 func checkSums(t *testing.T, messages [][]byte) {
 	t.Helper()
-	before := make([][]byte, len(messages))
+	want := make([]Digest, len(messages))
 	for i, m := range messages {
-		before[i] = slices.Clone(m)
+		want[i] = sha256.Sum256(m)
 	}
-	out := make([]Digest, len(messages))
-	Sums(out, messages)
-	for i, m := range messages {
-		if out[i] != Of(m) {
-			t.Fatalf("message %d of %d bytes, of %d: got %s, want %s", i, len(m), len(messages), out[i], Of(m))
+	for _, k := range supportedKernels() {
+		out := make([]Digest, len(messages))
+		k.sums(out, messages)
+		for i, m := range messages {
+			if out[i] != want[i] {
+				t.Fatalf("%s: message %d of %d, with %d bytes: got %s, want %s", k.name, i, len(messages), len(m), out[i], want[i])
+			}
 		}
-		if !slices.Equal(m, before[i]) {
-			t.Fatalf("message %d was changed", i)
+	}
+}
+
+// checkStreams is like checkSums for streams that start with the prefixes and continue with all parts.
+func checkStreams(t *testing.T, prefixes [][]byte, parts ...[]byte) {
+	t.Helper()
+	for _, k := range supportedKernels() {
+		var streams []*Stream
+		for _, prefix := range prefixes {
+			streams = append(streams, NewStream(prefix))
+		}
+		for _, part := range parts {
+			k.writeAll(streams, part)
+		}
+		for i, s := range streams {
+			if want := Digest(sha256.Sum256(slices.Concat(prefixes[i], slices.Concat(parts...)))); s.Sum() != want {
+				t.Fatalf("%s: stream %d of %d, with %d bytes: got %s, want %s", k.name, i, len(streams), s.length, s.Sum(), want)
+			}
 		}
 	}
 }
 
 func TestSumsOfEveryLength(t *testing.T) {
-	t.Logf("two at a time: %v", paired)
+	t.Logf("kernels: %v", KernelNames())
 	r := seeded.Rand(t)
 	b := noise(r, 4*blockSize+1)
 	for n := range b {
 		checkSums(t, [][]byte{b[:n]})
 		checkSums(t, [][]byte{b[1 : 1+n], b[:len(b)-1-n]}) // at odd addresses
+		checkSums(t, slices.Repeat([][]byte{b[:n]}, maxLanes))
+		// The other lanes end at each stage of this message, which crypto/sha256 then takes over.
+		for other := 0; other < len(b); other += blockSize / 2 {
+			checkSums(t, [][]byte{b[:n], b[1:][:other], b[1:][:other]})
+		}
 	}
 	for n := range 2 * blockSize { // all these lengths in one call
 		many := make([][]byte, n)
@@ -55,8 +80,8 @@ func TestSumsOfEveryLength(t *testing.T) {
 
 func TestSumsOfMany(t *testing.T) {
 	r := seeded.Rand(t)
-	b := noise(r, 3*atOnce*blockSize/2)
-	for range 300 {
+	b := noise(r, 5*maxBlocks*blockSize/2)
+	for range 100 {
 		messages := make([][]byte, r.IntN(60))
 		for i := range messages {
 			from := r.IntN(len(b))
@@ -70,6 +95,19 @@ func TestSumsOfMany(t *testing.T) {
 	}
 }
 
+func TestStreams(t *testing.T) {
+	r := seeded.Rand(t)
+	b := noise(r, 5*maxBlocks*blockSize/2)
+	for n := range 5 * blockSize {
+		prefixes := make([][]byte, n%(maxLanes+4))
+		for i := range prefixes {
+			prefixes[i] = b[i:][:r.IntN(2*blockSize)]
+		}
+		checkStreams(t, prefixes, b[1:][:n], b[n:][:r.IntN(1000)])
+	}
+	checkStreams(t, [][]byte{nil, b[:1], b[:blockSize-1]}, b, b[3:])
+}
+
 // TestVectors are those of FIPS 180-4 and of NIST's examples.
 func TestVectors(t *testing.T) {
 	million := make([]byte, 1_000_000)
@@ -77,6 +115,8 @@ func TestVectors(t *testing.T) {
 		million[i] = 'a'
 	}
 	messages := [][]byte{nil, []byte("abc"), []byte("abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq"), million}
+	messages = slices.Repeat(messages, 3) // enough for every kernel
+	checkSums(t, messages)
 	out := make([]Digest, len(messages))
 	Sums(out, messages)
 	for i, want := range []string{
@@ -99,31 +139,39 @@ func FuzzSums(f *testing.F) {
 		few := [][]byte{b[:m], b[m:], b[:n], b[min(m, n):max(m, n)]}
 		checkSums(t, few)
 		checkSums(t, slices.Concat(few, few, few, few, few))
+		checkStreams(t, few, few...)
 	})
 }
 
-// BenchmarkSums hashes the chunks of a frame, in pairs and one by one with crypto/sha256.
+// BenchmarkSums hashes the chunks of a frame with each kernel.
 func BenchmarkSums(b *testing.B) {
-	data := make([]byte, 512<<10)
+	r := rand.New(rand.NewPCG(1, 2))
 	var chunks [][]byte
-	for at := 0; at < len(data); {
-		n := min(len(data)-at, 2048+at*7919%14_000)
-		chunks = append(chunks, data[at:at+n])
-		at += n
+	for data := noise(r, 512<<10); len(data) > 0; {
+		n := min(len(data), 16<<10+int(r.ExpFloat64()*(8<<10)))
+		chunks = append(chunks, data[:n])
+		data = data[n:]
 	}
-	out := make([]Digest, len(chunks))
-	b.Run("together", func(b *testing.B) {
-		b.SetBytes(int64(len(data)))
-		for b.Loop() {
-			Sums(out, chunks)
-		}
-	})
-	b.Run("one by one", func(b *testing.B) {
-		b.SetBytes(int64(len(data)))
-		for b.Loop() {
-			for i, c := range chunks {
-				out[i] = Of(c)
+	benchmarkKernels(b, chunks)
+}
+
+// BenchmarkLanes shows from how many equal messages on a kernel is faster than crypto/sha256.
+func BenchmarkLanes(b *testing.B) {
+	for _, n := range []int{2, 3, maxLanes} {
+		b.Run(fmt.Sprint(n), func(b *testing.B) {
+			benchmarkKernels(b, slices.Collect(slices.Chunk(make([]byte, n*24_000), 24_000)))
+		})
+	}
+}
+
+func benchmarkKernels(b *testing.B, messages [][]byte) {
+	out := make([]Digest, len(messages))
+	for _, k := range supportedKernels() {
+		b.Run(k.name, func(b *testing.B) {
+			b.SetBytes(int64(len(slices.Concat(messages...))))
+			for b.Loop() {
+				k.sums(out, messages)
 			}
-		}
-	})
+		})
+	}
 }

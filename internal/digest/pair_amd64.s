@@ -30,9 +30,9 @@
 	ROUNDS(k, ma, X1, X2); \
 	ROUNDS(k, mb, X7, X8)
 
-// func blocks(a, b *state, p, q *byte, n int)
+// func blocksPair(a, b *[8]uint32, p, q *byte, n int)
 // Requires: AVX, SHA
-TEXT ·blocks(SB), NOSPLIT, $0-40
+TEXT ·blocksPair(SB), NOSPLIT, $0-40
 	MOVQ a+0(FP), DI
 	MOVQ b+8(FP), SI
 	MOVQ p+16(FP), R8
