@@ -96,6 +96,8 @@ type UploadAbandon struct {
 
 // UploadComplete creates the disk, and its first Completed replica in the store of the upload. It fails with
 // ErrStaleClaim or ErrStaleRepository if an epoch is outdated (D5). Its result is the *gallery.Upload.
+// From cluster version 16 on, it also gives that replica to each disk of the upload's target that has the same content
+// and is complete nowhere.
 type UploadComplete struct {
 	ID              gallery.UploadID  `cbor:"1,keyasint"`
 	Epoch           uint64            `cbor:"2,keyasint"`

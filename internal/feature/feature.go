@@ -136,4 +136,5 @@ const (
 	RecoveryLineage   = 16 // a recovery records the last index of the state that it continues from
 	EvidenceDismissal = 16 // an operator can dismiss what stores know of the time after a recovered state
 	CreateRevoked     = 16 // one entry can create a version and revoke it
+	RevivingUploads   = 16 // an upload gives its replica to a disk of its target that is complete nowhere
 )

@@ -88,10 +88,26 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 	return cmp.Or(view.Image(ref.ImageRef).CheckEncryption(&row), Check(view, &command.VersionPut{Version: row}))
 }
 
-// mayCure reports whether an upload may hold the data that a damaged disk of a version lacks.
+// mayCure reports whether an upload may hold the data that a damaged or lost disk of a version lacks.
 func mayCure(view *state.View, version *gallery.ImageVersion, c *command.UploadOpen) bool {
 	alike := func(d *gallery.Disk) bool { return d.Domain == c.Domain && d.Size == c.Size }
+	if apply.Knows(view, feature.RevivingUploads) && slices.ContainsFunc(state.Custody(view).LostDisks(version), alike) {
+		return true
+	}
 	return apply.Knows(view, feature.CuringUploads) && slices.ContainsFunc(state.Custody(view).DamagedDisks(version), alike)
+}
+
+// ExistingTarget returns the version that an upload's target names, or nil. The uploader's rights were checked for the
+// target, so the version must be in the target's resource group.
+func ExistingTarget(view *state.View, target string) *gallery.ImageVersion {
+	n := parseScope(target)
+	if n.depth != 12 || n.badVersion != nil {
+		return nil
+	}
+	if g := view.Gallery(n.version.GalleryRef); g == nil || !strings.EqualFold(g.ResourceGroup, string(n.group.Group)) {
+		return nil
+	}
+	return view.Version(n.version)
 }
 
 func admitSnapshotUpload(view *state.View, ref gallery.SnapshotRef, home gallery.RegionName, c *command.UploadOpen) error {

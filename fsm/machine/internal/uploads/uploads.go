@@ -192,7 +192,25 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 		State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: c.Stored, Sent: c.Stored}, Started: u.Created, Finished: e.Now(),
 		Table: c.Table, Stored: c.Stored, Wanted: e.Now()})
 	replicas.PlaceReplicas(e.Tx, c.Disk) // the store may have started draining during the upload
+	if e.Knows(feature.RevivingUploads) {
+		reviveTarget(e.Tx, &row)
+	}
 	return &row, nil
+}
+
+// reviveTarget gives the data of a completed upload to the lost disks of its target that have the same content.
+func reviveTarget(tx *state.Tx, u *gallery.Upload) {
+	version := admission.ExistingTarget(tx.View, u.Target)
+	if version == nil {
+		return
+	}
+	uploaded := tx.Disk(u.Disk)
+	replica := tx.Replica(gallery.ReplicaKey{Disk: u.Disk, Region: u.Region, Slot: u.Slot})
+	for _, lost := range state.Custody(tx.View).LostDisks(version) {
+		if lost.Domain == uploaded.Domain && lost.Root == uploaded.Root && lost.Size == uploaded.Size {
+			replicas.ReviveDisk(tx, lost.ID, replica)
+		}
+	}
 }
 
 func expireUploads(e *apply.Entry, _ *command.ExpireUploads) (*command.Expired, error) {
