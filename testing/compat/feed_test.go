@@ -19,6 +19,7 @@ var pinnedIndexes = map[uint32]string{
 	12: "ae8c1113a3799ae1b33925b483f31af9f40a33ccde49087868441eff0c0698bc",
 	13: "816df1f0690aaff1fa0112b4439b8172108ccf8bab5eaf91d963cdcc737e1815",
 	14: "e32e5783a5b075da4c01cba14bfdf1db1145254f4474563993de83c6bac7346b",
+	15: "ad89e7f55bd37a8085ed92043da931a4cf386418759ce9fd33423296b9f6f6c8",
 }
 
 func TestFeedDigestsOfReleasedVersions(t *testing.T) {

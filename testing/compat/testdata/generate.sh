@@ -7,7 +7,7 @@
 #   log/       a Raft log that starts at bootstrap
 #   snapshot/  a Raft snapshot (written by "operator restore") and the log entries after it
 # A release also gets the resources of features.sh from cluster version 10 on, of releases.sh from 11, of hosts.sh
-# from 12, of rollouts.sh from 13, and of copies.sh from 14.
+# from 12, of rollouts.sh from 13, of copies.sh from 14, and of catalogs.sh from 15.
 set -euo pipefail
 loggia=$(realpath "$1") archive=$(realpath "$2") port=${PORT:-24710} pid= vendor= releases= east=
 vendor_url=http://127.0.0.1:$((port + 2))
@@ -56,10 +56,12 @@ save() {
 	[ -z "$releases" ] || save_releases "$1"
 	[ -z "$hosts" ] || save_hosts "$1"
 	[ -z "$rollouts" ] || save_rollouts "$1"
+	[ -z "$catalogs" ] || await_catalog
 	"$loggia" operator backup "$1/backup"
 	kill "$pid"
 	wait "$pid"
 	pid=
+	[ -z "$catalogs" ] || save_catalog "$1"
 	cp -r data store sha256 reader.token revoked.token "$1"
 }
 
@@ -104,6 +106,8 @@ if [ -n "$copies" ]; then
 	. "$here/copies.sh"
 	remove_copies
 fi
+catalogs=$("$loggia" status -o json | jq 'select(.clusterVersion >= 15) | true')
+[ -z "$catalogs" ] || . "$here/catalogs.sh"
 "$loggia" operator collect --region west
 save log
 
