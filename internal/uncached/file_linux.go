@@ -35,21 +35,37 @@ type directFile struct {
 }
 
 // Wrap returns a File that reads f with direct I/O, which leaves the cache as it is for other readers. If the file system
-// refuses that, it asks the kernel to drop the file's cached pages instead. The File reads ahead up to the offset end, is
-// not safe for concurrent use, and closes f.
+// refuses direct I/O, or may only pretend to use it, Wrap asks the kernel to drop the file's cached pages. The File reads
+// ahead up to the offset end, is not safe for concurrent use, and closes f.
 func Wrap(f *os.File, end int64) File {
 	d := &directFile{f: f, end: end, direct: true, buf: blocks.Get().(*[blockSize]byte)}
 	if _, err := unix.FcntlInt(f.Fd(), unix.F_SETFL, unix.O_DIRECT); err != nil {
 		d.evict()
+	} else if d.acceptsUnalignedRead() {
+		d.dropPages()
 	}
 	return d
 }
 
-// evict replaces direct I/O. It drops the whole file, because the kernel keeps a large page that a range covers in part.
-// A file system that refuses these calls offers no other way.
+// acceptsUnalignedRead reports whether the file system may serve direct reads from the page cache, as ext4 does with
+// data=journal. A device cannot transfer a single byte, so a file system that really bypasses the cache refuses that read.
+func (d *directFile) acceptsUnalignedRead() bool {
+	_, err := unix.Pread(int(d.f.Fd()), d.buf[:1], 0)
+	return !errors.Is(err, unix.EINVAL)
+}
+
+// evict gives up direct I/O, and drops the cached pages instead.
 func (d *directFile) evict() {
 	d.direct = false
 	_, _ = unix.FcntlInt(d.f.Fd(), unix.F_SETFL, 0)
+	d.dropPages()
+}
+
+// dropPages drops the whole file from the page cache, because the kernel keeps a large page that a range covers in part.
+// The kernel also keeps a page that has so far reached only the journal, so dropPages first has it written to its place.
+// A file system that refuses these calls offers no other way.
+func (d *directFile) dropPages() {
+	_ = unix.SyncFileRange(int(d.f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
 	_ = unix.Fadvise(int(d.f.Fd()), 0, 0, unix.FADV_DONTNEED)
 }
 
