@@ -27,8 +27,14 @@ func (o Options) checkBucket() error {
 		return errors.New("must be 3 to 255 letters, digits, '.', '_' and '-', after an optional \"tenant:\"; " +
 			"put a path in prefix")
 	}
-	if u, err := url.Parse(o.Endpoint); err == nil && isAmazon(u.Hostname()) && needsAlias(o.Bucket) {
-		return errors.New("on AWS, it must be a host name of at most 63 characters")
+	if u, err := url.Parse(o.Endpoint); err == nil && isAmazon(u.Hostname()) {
+		switch {
+		case strings.HasSuffix(o.Bucket, "--x-s3"), strings.HasSuffix(o.Bucket, "--xa-s3"): // the second is an access point
+			return errors.New("a directory bucket (S3 Express One Zone) does not list its keys in order, which Loggia needs; " +
+				"use a general purpose bucket")
+		case needsAlias(o.Bucket):
+			return errors.New("on AWS, it must be a host name of at most 63 characters")
+		}
 	}
 	fitsHost := !needsAlias(o.Bucket) && !strings.Contains(o.Bucket, ":") && o.Bucket == strings.ToLower(o.Bucket)
 	if o.PathStyle == StyleVirtual && !fitsHost {

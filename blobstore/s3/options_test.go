@@ -64,6 +64,20 @@ func TestValidate(t *testing.T) {
 	}
 }
 
+func TestDirectoryBucketsOfAWSAreRefused(t *testing.T) {
+	for _, bucket := range []string{"images--usw2-az1--x-s3", "point--usw2-az1--xa-s3"} {
+		o := valid()
+		o.Bucket = bucket
+		if err := o.Validate(); err != nil {
+			t.Errorf("%s on another service: %v", bucket, err)
+		}
+		o.Endpoint = "s3.us-west-2.amazonaws.com"
+		if err := o.Validate(); err == nil || !strings.Contains(err.Error(), "directory bucket") {
+			t.Errorf("%s on AWS: %v", bucket, err)
+		}
+	}
+}
+
 func TestOpenReadsItsFiles(t *testing.T) {
 	o := valid()
 	o.CAFile = filepath.Join(t.TempDir(), "ca.pem")
