@@ -7,7 +7,6 @@ import (
 	"go/token"
 	"maps"
 	"os"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -19,6 +18,7 @@ import (
 	"loggia/internal/pgp"
 	"loggia/internal/pgp/pgptest"
 	"loggia/testing/harness/memservice"
+	"loggia/testing/harness/rowfields"
 )
 
 // testJWKS holds the generator of P-256 as a public key.
@@ -114,37 +114,19 @@ func checkCoverage(t *testing.T, c *cluster) {
 	for _, p := range v.Principals(memservice.Tenant) {
 		tables = append(tables, v.FederatedCredentials(p.ID))
 	}
-	hasValue, exported := map[string]bool{}, map[string]bool{}
+	values, exported := rowfields.Values{}, map[string]bool{}
 	for _, rows := range tables {
-		name := reflect.TypeOf(rows).Elem().Elem().Name()
-		exported[name] = true
-		findValues(reflect.ValueOf(rows), name, hasValue)
+		exported[values.Add(rows)] = true
 	}
 	leftOut := strings.Fields(strings.Join(slices.AppendSeq(slices.Collect(maps.Values(leftOutRows)), maps.Values(leftOutFields)), " "))
-	for _, path := range slices.Sorted(maps.Keys(hasValue)) {
-		listed := slices.ContainsFunc(leftOut, func(name string) bool { return strings.HasPrefix(path+".", name+".") })
-		if !hasValue[path] && !listed {
+	for _, path := range slices.Sorted(maps.Keys(values)) {
+		if len(values[path]) == 0 && !rowfields.Listed(path, leftOut) {
 			t.Errorf("%s is lost: add it to File and testdata/everything.yaml, or to leftOutFields", path)
 		}
 	}
 	for _, name := range rowTypes(t) {
 		if !exported[name] && !slices.Contains(leftOut, name) {
 			t.Errorf("the table of %s is lost: add it to File, or to leftOutRows", name)
-		}
-	}
-}
-
-// findValues records for each nested field of package gallery's types whether it has a value somewhere.
-func findValues(v reflect.Value, path string, hasValue map[string]bool) {
-	hasValue[path] = hasValue[path] || !v.IsZero()
-	switch v = reflect.Indirect(v); {
-	case v.Kind() == reflect.Slice:
-		for _, item := range v.Seq2() {
-			findValues(item, path, hasValue)
-		}
-	case v.Kind() == reflect.Struct && v.Type().PkgPath() == "loggia/gallery" && !strings.HasSuffix(v.Type().Name(), "Ref"):
-		for field, value := range v.Fields() {
-			findValues(value, path+"."+field.Name, hasValue)
 		}
 	}
 }

@@ -33,19 +33,6 @@ type Description struct {
 	Signatures []Signature `json:"signatures,omitempty"`
 }
 
-// Definition holds the settings of the image or application.
-type Definition struct {
-	OSType       string            `json:"osType,omitempty"`
-	OSState      string            `json:"osState,omitempty"`
-	Generation   string            `json:"hyperVGeneration,omitempty"`
-	Architecture string            `json:"architecture,omitempty"`
-	Publisher    string            `json:"publisher,omitempty"`
-	Offer        string            `json:"offer,omitempty"`
-	SKU          string            `json:"sku,omitempty"`
-	Description  string            `json:"description,omitempty"`
-	Tags         map[string]string `json:"tags,omitempty"`
-}
-
 // Settings holds the settings of the version that do not depend on its cluster.
 type Settings struct {
 	ExcludeFromLatest bool              `json:"excludeFromLatest,omitempty"`
@@ -209,11 +196,13 @@ func (d Description) CheckOwnName(policy signing.Policy) error {
 
 // describe returns the description of a version without its base and signatures.
 func describe(v v1.Version, image v1.Image) (Description, error) {
-	d := Description{Name: nameOf(v), Published: v.Published, Encrypted: isEncrypted(v),
-		Definition: Definition{OSType: image.OSType, OSState: image.OSState, Generation: image.HyperVGeneration,
-			Architecture: image.Architecture, Publisher: image.Publisher, Offer: image.Offer, SKU: image.SKU,
-			Description: image.Description, Tags: image.Tags},
-		Settings: Settings{ExcludeFromLatest: v.ExcludeFromLatest, EndOfLife: v.EndOfLife, Tags: v.Tags}}
+	d := Description{
+		Name:       nameOf(v),
+		Published:  v.Published,
+		Encrypted:  isEncrypted(v),
+		Definition: describeDefinition(image),
+		Settings:   Settings{ExcludeFromLatest: v.ExcludeFromLatest, EndOfLife: v.EndOfLife, Tags: v.Tags},
+	}
 	if a := v.App; a != nil {
 		d.App = &App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile,
 			ConfigFile: a.ConfigFile, RerunAfterReboot: a.RerunAfterReboot}

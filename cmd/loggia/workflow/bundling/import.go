@@ -39,7 +39,7 @@ func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOption
 		return v, err
 	}
 	r.Version.App = b.version(target).App
-	if r.Definition, err = b.definitionFor(ctx, cl, target); err != nil {
+	if r.Definition, err = b.definitionFor(ctx, cl, target, p.Warn); err != nil {
 		return v, err
 	}
 	have, err := cl.Version(ctx, target.Gallery, target.Image, target.Version, "")
@@ -80,8 +80,8 @@ func (b *Bundle) checkTarget(target signing.Name, dropSignatures bool) error {
 }
 
 // definitionFor returns the definition to create if the target's is missing. It refuses an existing one that would
-// describe the disks wrongly.
-func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target signing.Name) (v1.Image, error) {
+// describe the disks wrongly, and warns if that one lacks features of the bundle.
+func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target signing.Name, warn func(string)) (v1.Image, error) {
 	d := b.Definition
 	have, err := cl.Image(ctx, target.Gallery, target.Image)
 	switch {
@@ -94,6 +94,10 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 						field[0], field[1], field[2])}
 			}
 		}
+		if missing := d.featuresMissingFrom(have); len(missing) > 0 {
+			warn(fmt.Sprintf("%s/%s lacks features that the bundle's image has: %.300q; an import does not change a definition, "+
+				"so import it into a new image if hosts need them", target.Gallery, target.Image, strings.Join(missing, ", ")))
+		}
 	case errors.Is(err, gallery.ErrForbidden): // the publish checks the caller's rights
 	case !errors.Is(err, gallery.ErrNotFound):
 		return have, err
@@ -101,8 +105,7 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 		return have, &gallery.Error{Kind: gallery.ErrNotFound, Resource: target.Gallery + "/" + target.Image,
 			Message: "does not exist, and the bundle lacks its settings; create it first"}
 	}
-	image := v1.Image{OSType: d.OSType, OSState: d.OSState, HyperVGeneration: d.Generation, Architecture: d.Architecture,
-		Description: d.Description, Tags: d.Tags}
+	image := d.image()
 	if b.App != nil && image.OSType == "" {
 		image.OSType = "Linux" // only to pass validation: the application exists
 	}

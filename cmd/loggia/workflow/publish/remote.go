@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"path"
 	"slices"
 
 	"github.com/google/uuid"
@@ -51,8 +52,13 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 			return v, err
 		}
 	}
-	r.Definition = v1.Image{OSType: like.OSType, OSState: like.OSState, HyperVGeneration: like.HyperVGeneration,
-		Architecture: like.Architecture}
+	r.Definition = v1.Image{
+		OSType:           like.OSType,
+		OSState:          like.OSState,
+		HyperVGeneration: like.HyperVGeneration,
+		Architecture:     like.Architecture,
+		Features:         featuresOf(like, path.Base(sourceID)),
+	}
 	v, upload, err := p.prepare(ctx, r)
 	if err != nil {
 		return v, err
@@ -78,6 +84,19 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 		return v, err
 	}
 	return cl.Version(ctx, v.Gallery, v.Image, v.Name, "")
+}
+
+// featuresOf returns the features of an image that apply to one of its versions. Hosts need them to boot a copy of that
+// version, whatever number the copy gets.
+func featuresOf(image v1.Image, version string) (features []v1.Feature) {
+	number, notNumber := gallery.ParseVersion(version) // it may be latest
+	for _, f := range image.Features {
+		first, always := gallery.ParseVersion(f.StartsAtVersion)
+		if always != nil || notNumber != nil || number.Compare(first) >= 0 {
+			features = append(features, v1.Feature{Name: f.Name, Value: f.Value})
+		}
+	}
+	return features
 }
 
 // EnsureImage creates an image and its gallery as a publish would, if they are missing.
