@@ -63,11 +63,12 @@ type Locator interface {
 
 // Attacher is a Driver that knows the devices of the VMs that are created from its objects.
 type Attacher interface {
-	Devices() Devices
+	Devices(context.Context, Release) Devices
 }
 
 // Devices names virtual hardware as loggia boot-test does, or else as the platform does. An empty field is unknown.
 type Devices struct {
+	CPU         string // such as host or x86-64-v2-AES
 	DiskBus     string // such as virtio, sata, or scsi for VirtIO SCSI
 	NetworkCard string // such as virtio or e1000
 }

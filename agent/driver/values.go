@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"context"
 	"fmt"
 	"strconv"
 	"strings"
@@ -59,12 +60,15 @@ func (r Release) Variables() []string {
 }
 
 // DeviceVariables describes the devices of a driver's VMs to a check, as NAME=VALUE. It leaves out unknown ones.
-func DeviceVariables(d Driver) (variables []string) {
+func DeviceVariables(ctx context.Context, d Driver, r Release) (variables []string) {
 	attacher, ok := d.(Attacher)
 	if !ok {
 		return nil
 	}
-	devices := attacher.Devices()
+	devices := attacher.Devices(ctx, r)
+	if devices.CPU != "" {
+		variables = append(variables, "LOGGIA_CPU="+devices.CPU)
+	}
 	if devices.DiskBus != "" {
 		variables = append(variables, "LOGGIA_DISK_BUS="+devices.DiskBus)
 	}

@@ -2,6 +2,7 @@ package glance
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"math"
@@ -94,7 +95,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 }
 
 // Devices returns what Nova gives a KVM server for the images' properties.
-func (g *images) Devices() driver.Devices {
+func (g *images) Devices(context.Context, driver.Release) driver.Devices {
 	bus := cmp.Or(g.Properties["hw_disk_bus"], "virtio")
 	if bus == "scsi" && g.Properties["hw_scsi_model"] != "virtio-scsi" {
 		bus = cmp.Or(g.Properties["hw_scsi_model"], "lsilogic")

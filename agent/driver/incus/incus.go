@@ -56,8 +56,8 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 func (d *incus) Staging() driver.Staging { return driver.Staging{Format: diskformat.QCOW2} }
 
 // Devices returns the defaults of an Incus VM.
-func (d *incus) Devices() driver.Devices {
-	return driver.Devices{DiskBus: "scsi", NetworkCard: "virtio"}
+func (d *incus) Devices(context.Context, driver.Release) driver.Devices {
+	return driver.Devices{CPU: "host", DiskBus: "scsi", NetworkCard: "virtio"}
 }
 
 func (d *incus) Plan(_ context.Context, r driver.Release) (driver.Object, error) {

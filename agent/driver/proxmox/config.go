@@ -2,6 +2,7 @@ package proxmox
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -122,15 +123,30 @@ func (t *templates) options(r driver.Release, major int) map[string]string {
 	return options
 }
 
-// Devices returns the templates' bus, and the model of their first NIC.
-func (t *templates) Devices() driver.Devices {
-	options := t.options(driver.Release{}, 0) // the NICs depend on neither argument
+// Devices returns the templates' CPU model and bus, and the model of their first NIC.
+func (t *templates) Devices(ctx context.Context, r driver.Release) driver.Devices {
+	options := t.options(r, t.major(ctx))
+	devices := driver.Devices{CPU: cpuModel(options["cpu"]), DiskBus: t.Bus}
+	if devices.CPU == "" && r.Architecture != "Arm64" {
+		devices.CPU = "kvm64" // the default of qm
+	}
 	for n := range 10 {
 		if nic := options[fmt.Sprint("net", n)]; nic != "" {
-			return driver.Devices{DiskBus: t.Bus, NetworkCard: nicModel(nic)}
+			devices.NetworkCard = nicModel(nic)
+			break
 		}
 	}
-	return driver.Devices{DiskBus: t.Bus}
+	return devices
+}
+
+// cpuModel finds the model in the options of a CPU, where it is MODEL or cputype=MODEL.
+func cpuModel(cpu string) string {
+	for option := range strings.SplitSeq(cpu, ",") {
+		if model := strings.TrimPrefix(option, "cputype="); !strings.Contains(model, "=") {
+			return model
+		}
+	}
+	return ""
 }
 
 // nicModel finds the model in a NIC's options, where it is MODEL, model=MODEL or MODEL=MAC. It returns the variants of

@@ -9,6 +9,25 @@ import (
 	"loggia/agent/driver"
 )
 
+func TestCheckLearnsTheDriversCPU(t *testing.T) {
+	const check = `    check: [sh, -c, 'echo "cpu=$LOGGIA_CPU"; false']` + "\n"
+	for section, want := range map[string]string{
+		`glance: {}`:               "",
+		`incus: {}`:                "host",
+		`proxmox: {storage: tank}`: "x86-64-v2-AES",
+		`proxmox: {storage: tank, options: {cpu: ""}}`:                              "kvm64",
+		`proxmox: {storage: tank, options: {cpu: "flags=+pcid,cputype=x86-64-v3"}}`: "x86-64-v3",
+	} {
+		o, _, err := loadText(t, []byte(oneImage+"    "+section+"\n"+check))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := o.Images[0].Check(t.Context(), driver.Release{}); err == nil || !strings.HasSuffix(err.Error(), "cpu="+want) {
+			t.Errorf("%s: %v; want %q", section, err, want)
+		}
+	}
+}
+
 func TestCheckLearnsTheDriversDevices(t *testing.T) {
 	const check = `    check: [sh, -c, 'echo "devices $LOGGIA_DISK_BUS,$LOGGIA_NETWORK_CARD"; false']` + "\n"
 	for section, want := range map[string]string{

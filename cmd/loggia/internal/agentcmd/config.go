@@ -264,9 +264,9 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 	}
 	runner := env.Runner.With("LOGGIA_NAME="+image.Name, "LOGGIA_CHANNEL="+image.Channel,
 		"LOGGIA_FORMAT="+string(image.Driver.Staging().Output()))
-	runner = runner.With(driver.DeviceVariables(image.Driver)...)
 	image.Check = func(ctx context.Context, r driver.Release) error {
-		return runner.With(r.Variables()...).RunForStatus(ctx, c.Check[0], c.Check[1:]...)
+		devices := driver.DeviceVariables(ctx, image.Driver, r)
+		return runner.With(r.Variables()...).With(devices...).RunForStatus(ctx, c.Check[0], c.Check[1:]...)
 	}
 	return image, nil
 }

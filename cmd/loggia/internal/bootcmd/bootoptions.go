@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"loggia/cmd/loggia/workflow/boot"
+	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/nbd"
 )
@@ -39,6 +40,9 @@ func (b *bootTest) parseDevices() error {
 	if m.NetworkCard != "" && !slices.Contains(boot.NetworkCards, m.NetworkCard) {
 		return clierr.Usagef("--network-card %q: must be one of %s", b.networkCard, strings.Join(boot.NetworkCards, ", "))
 	}
+	if err := checkCPUFlag(*m); err != nil {
+		return err
+	}
 	if b.mac == "" {
 		return nil
 	}
@@ -51,6 +55,14 @@ func (b *bootTest) parseDevices() error {
 	return nil
 }
 
+// checkCPUFlag is called before any disk is opened, and again once the architecture is known.
+func checkCPUFlag(m boot.Machine) error {
+	if err := boot.CheckCPU(m.CPU, m.Arm64); err != nil && m.CPU != "" {
+		return clierr.Usagef("--cpu %v", err)
+	}
+	return nil
+}
+
 // useDriverDevices takes the devices that no flag has chosen from the environment of an agent's check.
 func (b *bootTest) useDriverDevices() {
 	m := &b.options.Machine
@@ -59,6 +71,13 @@ func (b *bootTest) useDriverDevices() {
 	}
 	if m.NetworkCard == "" {
 		m.NetworkCard = b.driverDevice("LOGGIA_NETWORK_CARD", "--network-card", boot.NetworkCards)
+	}
+	if cpu := os.Getenv("LOGGIA_CPU"); m.CPU == "" && cpu != "" {
+		if err := boot.CheckCPU(cpu, b.machine.Architecture == gallery.ArchArm64); err != nil {
+			b.ui.Warnf("LOGGIA_CPU is %v; the test uses its default, so choose a model with --cpu", err)
+			return
+		}
+		m.CPU = cpu
 	}
 }
 

@@ -75,7 +75,7 @@ boot is waiting. Failed units cause a warning; --require makes SSH or cloud-init
 The exit code is 0 for a pass and 9 for a failure. Any other code means that the image could not be tested.`,
 		Example: `  loggia boot-test prod/debian/1.2.0
   loggia boot-test disk.qcow2 --serial-log serial.txt --screenshot screen.png
-  loggia boot-test disk.qcow2 --disk-bus scsi --require ssh,cloud-init`}
+  loggia boot-test disk.qcow2 --cpu x86-64-v2-AES --disk-bus scsi --require ssh,cloud-init`}
 	f := cmd.Flags()
 	f.DurationVar(&b.options.Timeout, "timeout", 10*time.Minute, "how long the guest may take to boot")
 	f.StringVar(&b.expect, "expect", "", "regular expression that a line of the serial console must match, in place of the usual signs")
@@ -89,6 +89,8 @@ The exit code is 0 for a pass and 9 for a failure. Any other code means that the
 	f.StringVar(&b.machine.Architecture, "architecture", "", "x64 or Arm64 (default: the definition's, or x64)")
 	f.StringVar(&b.machine.OSType, "os-type", "", "Linux or Windows (default: the definition's, or Linux)")
 	f.BoolVar(&b.options.Machine.SecureBoot, "secure-boot", false, "enforce Secure Boot (default: if the definition requires it)")
+	f.StringVar(&b.options.Machine.CPU, "cpu", "",
+		"CPU model: host, x86-64-v1 to x86-64-v4, x86-64-v2-AES or one of QEMU's (default: that of the agent's driver, or host)")
 	f.StringVar(&b.diskBus, "disk-bus", "", "virtio, scsi or sata (default: that of the agent's driver, or virtio, or sata for Windows)")
 	f.StringVar(&b.networkCard, "network-card", "",
 		"virtio, e1000, e1000e, rtl8139 or vmxnet3 (default: that of the agent's driver, or virtio, or e1000e for Windows)")
@@ -281,6 +283,9 @@ func (b *bootTest) boot(ctx context.Context, name string) (result boot.Result, e
 	m.Arm64 = is("architecture", b.machine.Architecture, gallery.ArchX64, gallery.ArchArm64)
 	m.Windows = is("os-type", b.machine.OSType, "Linux", "Windows")
 	if err != nil {
+		return result, err
+	}
+	if err := checkCPUFlag(*m); err != nil {
 		return result, err
 	}
 	if !m.UEFI && (m.Arm64 || m.SecureBoot) {

@@ -38,6 +38,7 @@ type Result struct {
 	FailedUnits []string `json:"failedUnits,omitempty"`
 	Warnings    []string `json:"warnings,omitempty"`
 	KVM         bool     `json:"kvm"`
+	CPU         string   `json:"cpu"`
 	DiskBus     DiskBus  `json:"diskBus"`
 	NetworkCard string   `json:"networkCard"`
 	MAC         string   `json:"mac"`

@@ -28,6 +28,7 @@ type Machine struct {
 	Arm64, UEFI, SecureBoot bool
 	Windows                 bool
 	Memory                  int64
+	CPU                     string           // see CheckCPU; default: all that the host or the emulator has
 	DiskBus                 DiskBus          // default: by the OS
 	NetworkCard             string           // default: by the OS
 	MAC                     net.HardwareAddr // default: random
@@ -44,6 +45,9 @@ func (m Machine) String() string {
 		firmware = "UEFI"
 	}
 	text := architecture + ", " + firmware
+	if m.CPU != "" {
+		text += ", CPU " + m.CPU
+	}
 	if m.DiskBus != "" {
 		text += ", " + string(m.DiskBus) + " disks"
 	}

@@ -8,13 +8,17 @@ import (
 // bootMessage matches the start of a message of the kernel, an init system or cloud-init.
 const bootMessage = `(\[|<\d+>|ci-info|[Cc]loud-init|\* |(Start|Stopp|Mount|Finish|Reach)(ing|ed) )`
 
+// indentedMessage matches the start of a line of systemd that has spaces in place of a status, such as "[  OK  ]".
+const indentedMessage = ` {4,}[A-Z][a-z]+ing `
+
 var (
 	// notAPrompt matches what login itself and init scripts print.
 	notAPrompt = regexp.MustCompile(`Last( \w+)? login:|(^| )(last|[Ss]tarting|[Ss]topping) login:`)
 	// plainPrompt needs no further checks.
-	plainPrompt = regexp.MustCompile(`^(\S+ )?login:($| +(\[|<\d+>|ci-info))|login: \S+ \(automatic login\)`)
+	plainPrompt = regexp.MustCompile(`^(\S+ )?login:($| +(\[|<\d+>|ci-info)|` + indentedMessage + `)|login: \S+ \(automatic login\)`)
 	// sharedPrompt has other text after it, or a boot message before it.
-	sharedPrompt = regexp.MustCompile(`^[\w.()-]+ login: ?\S|^` + bootMessage + `(.*\S)? ?\blogin:($| *` + bootMessage + `)`)
+	sharedPrompt = regexp.MustCompile(`^[\w.()-]+ login: ?\S|^ *` + bootMessage + `(.*\S)? ?\blogin:($| *` + bootMessage + `|` +
+		indentedMessage + `)`)
 	// aboutLogin matches a message that has the shape of a sharedPrompt, but no host name before "login:" or a result
 	// after it.
 	aboutLogin = regexp.MustCompile(`(?i)(^| )(for|to|of|at|on|the|this|your|no|default|remote|root|user|console|serial|` +

@@ -118,11 +118,9 @@ func (q qemu) arguments(m Machine, dir string, disks int, services []service) []
 		add("-sandbox", "on,obsolete=deny,elevateprivileges=deny,spawn=deny")
 	}
 	if q.kvm {
-		args = append(args, "-accel", "kvm", "-cpu", "host", "-smp", "2")
-	} else if m.Arm64 {
-		args = append(args, "-accel", "tcg", "-cpu", "max,pauth-impdef=on") // the standard algorithm is slow to emulate
+		args = append(args, "-accel", "kvm", "-cpu", q.cpuOption(m), "-smp", "2")
 	} else {
-		args = append(args, "-accel", "tcg", "-cpu", "max")
+		args = append(args, "-accel", "tcg", "-cpu", q.cpuOption(m))
 	}
 	if m.Arm64 {
 		args = append(args, "-machine", "virt,gic-version=max", "-device", "ramfb")

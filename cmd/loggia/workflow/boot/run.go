@@ -87,6 +87,7 @@ func (q qemu) run(ctx context.Context, t *test, e *evidence) (Result, error) {
 	result, err := v.awaitVerdict(ctx, deadline)
 	result.KVM, result.Seconds = q.kvm, time.Since(began).Round(100*time.Millisecond).Seconds()
 	result.DiskBus, result.NetworkCard = o.Machine.DiskBus, o.Machine.NetworkCard
+	result.CPU = cmp.Or(o.Machine.CPU, "host")
 	result.MAC = o.Machine.MAC.String()
 	doubt := e.doubt(result, q.kvm)
 	if doubt != nil && q.kvm { // the screenshot is left to the emulated run

@@ -150,10 +150,14 @@ func TestLoginPrompts(t *testing.T) {
 			"[  OK  ] Started app.service.debian login: root (automatic login)\n", "debian login: Starting sshd\n",
 			"debian login: [  9.1] eth0: link up\n", "debian login: cloud-init[7]: running\n", "debian login: eth0: leased\n",
 			"[  OK  ] Reached target Multi-User System.debian login: \n", "[ 9.1] crng init done debian login: [ 9.2] x\n",
+			"debian login:          Starting ssh.service - OpenBSD Secure Shell server...\n",
+			"default login:          Unmounting run-credentials.mount...\n", "debian login: \x1b[K         Mounting \x1b[0;1;39mboot.mount\x1b[0m...\r\n",
+			"         Starting a.service...debian login:          Activating swap /swapfile...\n",
 			"Generating keys... debian login: ", "debian log[  9.1] crng init done\n[  9.2] x\nin: "},
 		false: {"Last login: Mon Jan 1\n", "Last login: ", "Last failed login: Mon\n", "[ 9.1] doneLast login: ", "Starting login: ",
 			"Starting remote login: ", "[  OK  ] Started User Login Management.\n", "iscsi login: failed\n", "Default login: root\n",
-			"[ 9.1] login: pam_unix(login:session): opened\n", "[ 9.1] Waiting for login:\n", "Use this login:\n"},
+			"[ 9.1] login: pam_unix(login:session): opened\n", "[ 9.1] Waiting for login:\n", "Use this login:\n",
+			"Last login:          Starting a.service...\n"},
 	} {
 		for _, text := range consoles {
 			e := &evidence{options: Options{NoNetwork: true}}
