@@ -186,7 +186,7 @@ func readCredentials(path, profile string) (value, fs.FileInfo, error) {
 	}
 	if !st.Mode().IsRegular() || st.Mode().Perm()&0o037 != 0 {
 		return value{}, st, fmt.Errorf("%s has mode %v: it must be a regular file that only its owner can write "+
-			"and only its owner and group can read (chmod 600 or 640)", path, st.Mode())
+			"and only its owner and group can read (chmod 640, with the group of the user that runs Loggia)", path, st.Mode())
 	}
 	b, err := io.ReadAll(io.LimitReader(f, maxCredentials+1))
 	if err != nil {

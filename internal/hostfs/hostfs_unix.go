@@ -44,6 +44,9 @@ func Flush(f *os.File) error {
 // Owner returns the user id of a file's owner.
 func Owner(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Uid) }
 
+// Group returns the id of a file's group.
+func Group(info fs.FileInfo) int { return int(info.Sys().(*syscall.Stat_t).Gid) }
+
 // Exposed reports whether a file's mode gives other users access.
 func Exposed(info fs.FileInfo) bool { return info.Mode().Perm()&0o077 != 0 }
 

@@ -48,6 +48,9 @@ func Flush(*os.File) error { return nil }
 // Owner returns -1, like os.Geteuid.
 func Owner(fs.FileInfo) int { return -1 }
 
+// Group returns -1, like os.Getegid.
+func Group(fs.FileInfo) int { return -1 }
+
 // Exposed returns false: access is controlled by inherited ACLs, not by the mode.
 func Exposed(fs.FileInfo) bool { return false }
 

@@ -52,6 +52,7 @@ The secret is printed only now, as shell assignments or, with -o json, as an obj
 			if err != nil {
 				return err
 			}
+			env.UI.ProtectOutput()
 			if env.UI.PrintsTables() {
 				return writeEnvironment(env.UI.Out, b)
 			}
@@ -186,7 +187,7 @@ type principalWithSecret struct {
 func printSecret(ui *output.Printer, p v1.Principal, text string) error {
 	t := output.Table{Head: []string{"ID", "CLIENT ID", "CLIENT SECRET", "TENANT"}}
 	t.Add(p.ID, p.ClientID, text, p.Tenant)
-	return ui.Print(principalWithSecret{p, text}, t)
+	return ui.PrintSecret(principalWithSecret{p, text}, t)
 }
 
 func showPrincipalCommand(env *cli.Env) *cobra.Command {
@@ -238,7 +239,7 @@ func secretCommand(env *cli.Env) *cobra.Command {
 				warnIfNameTaken(env.UI, "secret", r.Name, s.ID, found, err)
 			}
 			s.Secret = r.Secret
-			return env.UI.Print(s, output.Table{Rows: [][]string{{s.Secret}}})
+			return env.UI.PrintSecret(s, output.Table{Rows: [][]string{{s.Secret}}})
 		})}
 	add.Flags().StringVar(&r.Name, "name", "", "label for the secret")
 	add.Flags().StringVar(&r.TTL, "ttl", "", "lifetime of the secret (default: 1 year)")

@@ -31,7 +31,7 @@ func Token(env *cli.Env) *cobra.Command {
 			}
 			found, err := lookup.Token(cmd.Context(), cl, t.Name)
 			warnIfNameTaken(env.UI, "token", t.Name, t.ID, found, err)
-			return env.UI.Print(t, output.Table{Rows: [][]string{{t.Secret}}})
+			return env.UI.PrintSecret(t, output.Table{Rows: [][]string{{t.Secret}}})
 		})}
 	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you)")
 	create.Flags().StringVar(&r.TTL, "ttl", "", "lifetime, such as 30d (default: does not expire)")

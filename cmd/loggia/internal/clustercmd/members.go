@@ -89,7 +89,7 @@ func joinTokenCommand(env *cli.Env) *cobra.Command {
 				return err
 			}
 			warnOfDispute(cmd.Context(), env.UI, cl, "a new node copies the leader's state, which may be the wrong one")
-			if err = env.UI.Print(tok, output.Table{Rows: [][]string{{tok.Token}}}); err == nil && output.IsTerminal(env.UI.Err) {
+			if err = env.UI.PrintSecret(tok, output.Table{Rows: [][]string{{tok.Token}}}); err == nil && output.IsTerminal(env.UI.Err) {
 				env.UI.OfferJoin("Paste this as root on the new node. Behind NAT, add --advertise with the address that the others reach.",
 					tok.Token, initArguments(cmd.Context(), cl, r), "loggia")
 			}

@@ -3,7 +3,6 @@ package hostcmd
 import (
 	"encoding/pem"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
@@ -17,7 +16,6 @@ import (
 	"loggia/cmd/loggia/internal/output"
 	"loggia/gallery"
 	"loggia/internal/clierr"
-	"loggia/internal/hostfs"
 )
 
 // agentConfig is the part of an agent's configuration that the cluster supplies.
@@ -69,7 +67,7 @@ func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func
 		config.Addresses = p.addresses(host.Region, host.Nodes)
 	}
 	config.Token = host.Token
-	makePrivate(env.UI)
+	env.UI.ProtectOutput()
 	if env.UI.Format == "json" {
 		return env.UI.Print(config, output.Table{})
 	}
@@ -107,17 +105,4 @@ func certificates(text []byte) (string, error) {
 		}
 	}
 	return string(out), nil
-}
-
-// makePrivate restricts the new file that the shell has opened for the output to its owner.
-func makePrivate(ui *output.Printer) {
-	file, ok := ui.Out.(*os.File)
-	if !ok {
-		return
-	}
-	if info, err := file.Stat(); err == nil && info.Mode().IsRegular() && hostfs.Exposed(info) {
-		if info.Size() > 0 || file.Chmod(0o600) != nil {
-			ui.Warn("other users can read the output file, which holds a credential; set mode 0600")
-		}
-	}
 }

@@ -81,8 +81,7 @@ func printJoinToken(ui *output.Printer, token hosttoken.Token, created v1.HostJo
 	token.Scope = created.Scope
 	created.Secret = ""
 	created.CAs = nil
-	makePrivate(ui)
-	err := ui.Print(struct {
+	err := ui.PrintSecret(struct {
 		v1.HostJoinToken
 		Token string `json:"token"`
 	}{created, token.Format()}, output.Table{Rows: [][]string{{token.Format()}}, Wide: true})

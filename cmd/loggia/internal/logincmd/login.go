@@ -196,6 +196,7 @@ It works once, within 10 minutes. Whoever opens it first acts as you.`,
 			if err != nil {
 				return err
 			}
+			env.UI.ProtectOutput()
 			if env.UI.Format != "table" {
 				return env.UI.Print(link, output.Table{})
 			}

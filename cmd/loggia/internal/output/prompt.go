@@ -77,13 +77,3 @@ func (p *Printer) Report(sentence string) {
 		fmt.Fprintln(p.Err, printable.Line(sentence))
 	}
 }
-
-// OfferJoin shows on a terminal the command that passes a join token to loggia with these arguments, which must be quoted,
-// and starts a service. The shell's echo keeps the token out of the process list. A token that a CI job has redirected
-// stays out of its log.
-func (p *Printer) OfferJoin(intro, token, arguments, service string) {
-	if IsTerminal(p.Err) && (IsTerminal(p.Out) || input.Getenv("CI", "") == "") {
-		fmt.Fprintf(p.Err, "\n%s\n\n", intro)
-		p.Notef("  echo %s | loggia %s --token-file /dev/stdin && systemctl enable --now %s", ShellQuote(token), arguments, service)
-	}
-}

@@ -93,6 +93,9 @@ func printEnvironment(ui *output.Printer, cluster dev.Cluster, envFile string) e
 			ui.Warnf("--env-file holds credentials, and %v", err)
 		}
 	}
+	if envFile == "" {
+		ui.ProtectOutput()
+	}
 	fmt.Fprintf(ui.Out, "%d regions are ready: %s\n", len(names), strings.Join(names, ", "))
 	if envFile != "" {
 		fmt.Fprintf(ui.Out, "for clients: . %s\n", envFile)

@@ -107,6 +107,9 @@ func printFeed(ui *output.Printer, f v1.Feed, err error) error {
 	if err != nil {
 		return err
 	}
+	if f.Secret != "" {
+		ui.ProtectOutput()
+	}
 	return ui.Print(f, output.Table{Rows: [][]string{
 		{"name", f.Name}, {"gallery", f.Gallery}, {"images", feedImages(f)}, {"access", feedAccess(f)},
 		{"gzip", fmt.Sprint(f.Gzip)}, {"versions", feedVersions(f)},

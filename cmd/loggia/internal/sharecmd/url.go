@@ -51,7 +51,7 @@ The URL goes to standard output. With --output json you also get the URL of its 
 			fmt.Fprintf(env.UI.Err, "version %s, id %s, expires %s; for the SHA-256, insert .sha256 before the ?\n",
 				u.Version, u.ID, printable.Time(u.Expires))
 		}
-		return env.UI.Print(u, output.Table{Rows: [][]string{{u.URL}}})
+		return env.UI.PrintSecret(u, output.Table{Rows: [][]string{{u.URL}}})
 	})
 	cmd.AddCommand(urlList(env), urlRevoke(env))
 	return cmd

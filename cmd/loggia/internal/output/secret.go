@@ -1,0 +1,61 @@
+package output
+
+import (
+	"fmt"
+	"os"
+
+	"loggia/internal/hostfs"
+)
+
+// PrintSecret is Print for a result that holds a secret.
+func (p *Printer) PrintSecret(v any, t Table) error {
+	p.ProtectOutput()
+	return p.Print(v, t)
+}
+
+// ProtectOutput must be called before a secret is written to Out. If the shell has opened a new file for the output, other
+// users lose their access to it. A file that has content already keeps its mode, and causes a warning.
+//
+// A group that is not the user's own stays able to read the file. Somebody has chosen it, as in /etc/loggia, where the
+// service reads its files through the group.
+func (p *Printer) ProtectOutput() {
+	file, ok := p.Out.(*os.File)
+	if !ok {
+		return
+	}
+	info, err := file.Stat()
+	if err != nil || !info.Mode().IsRegular() || !hostfs.Exposed(info) {
+		return
+	}
+
+	mode := os.FileMode(0o600)
+	if hostfs.Group(info) != os.Getegid() {
+		mode |= info.Mode() & 0o040
+	}
+	if info.Size() == 0 {
+		_ = file.Chmod(mode) // a file system may also ignore it, so the result is read back
+		info, err = file.Stat()
+	}
+
+	switch {
+	case err != nil || info.Mode().Perm()&^mode&0o077 != 0:
+		p.Warnf("other users can read the output file, which holds a secret; set mode %04o", mode)
+	case hostfs.Exposed(info):
+		p.Notef("note: the output file holds a secret, and its group can read it")
+	}
+}
+
+// OfferJoin shows on a terminal the command that passes a join token to loggia with these arguments, which must be quoted,
+// and starts a service. The shell's echo keeps the token out of the process list. A token that was redirected is not shown.
+func (p *Printer) OfferJoin(intro, token, arguments, service string) {
+	if !IsTerminal(p.Err) {
+		return
+	}
+	if IsTerminal(p.Out) {
+		fmt.Fprintf(p.Err, "\n%s\n\n", intro)
+		p.Notef("  echo %s | loggia %s --token-file /dev/stdin && systemctl enable --now %s", ShellQuote(token), arguments, service)
+		return
+	}
+	fmt.Fprintf(p.Err, "\nCopy the token to a file on the other machine. %s\n\n", intro)
+	p.Notef("  loggia %s --token-file FILE && systemctl enable --now %s", arguments, service)
+}
