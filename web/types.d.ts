@@ -21,7 +21,7 @@ interface Summary {
 interface ImageRow extends Summary { name: string; osType: string; newest?: VersionRow }
 interface VersionPage extends Page<VersionRow>, Summary {
   retention: RetentionPolicy; retentionBlocked?: string; encrypted: number; signed: number; rollouts?: Rollout[];
-  lastRollouts?: Record<string, RolloutRef>;
+  lastRollouts?: Record<string, RolloutRef>; mirrorProblem?: string;
 }
 interface VersionRow {
   subscription: string; gallery: string; image: string; name: string; size: number; published: string; error?: string;

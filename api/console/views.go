@@ -70,6 +70,7 @@ type VersionPage struct {
 	Signed    int                `json:"signed"`    // versions
 
 	RetentionBlocked string `json:"retentionBlocked,omitempty"` // why the image keeps more than its policy allows
+	MirrorProblem    string `json:"mirrorProblem,omitempty"`    // why its mirror does not keep it current
 
 	Rollouts     []v1.Rollout                             `json:"rollouts,omitempty"`
 	LastRollouts map[gallery.ChannelName]v1.ActiveRollout `json:"lastRollouts,omitempty"` // including those that have ended

@@ -31,6 +31,11 @@ func TestWhoSeesAFailingMirror(t *testing.T) {
 		if (got.FailingMirrors.Total == 1) != test.problem || strings.Contains(got.MirrorsWaiting, "expiry resume") != test.problem {
 			t.Errorf("%s: %+v, %q", name, got.FailingMirrors, got.MirrorsWaiting)
 		}
+		page, _ := views.Versions(test.ctx, console.Query{Subscription: image.Ref.Subscription,
+			Gallery: string(image.Ref.Gallery), Image: string(image.Ref.Image)})
+		if strings.Contains(page.MirrorProblem, "no list") != test.problem {
+			t.Errorf("%s: the image's page has %q", name, page.MirrorProblem)
+		}
 		all, _ := c.Mirrors.Mirrors(test.ctx)
 		if text := fmt.Sprint(all); (len(all) == 1) != test.problem || strings.Contains(text, "SECRET") != test.query {
 			t.Errorf("%s: %s", name, text)

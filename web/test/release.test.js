@@ -303,6 +303,9 @@ story('release', () => cluster.start('--imports-allow', vendorURL()), () => {
     await check('mirrors');
     await open('/');
     await see('The mirror of prod/upstream is failing');
+    assert.equal(await page.locator('[aria-label=Problems] ~ .tiles').count(), 1, 'the problems come first');
+    await open('/galleries/prod/images/upstream');
+    await see('The mirror of this image is failing');
     await open('/galleries/prod/mirrors');
     await press('Check now');
     await submit();

@@ -48,6 +48,7 @@ export default async function imageView(gallery, name) {
       imageHeader(image, can, 'Versions'),
       page.withoutLatest && notice('warn', `No latest version in ${nameList(page.withoutLatest)}`,
         'Every version there is excluded or revoked, so pulls of latest fail. Include a version, or publish a new one.'),
+      page.mirrorProblem && notice('warn', link(href(`${resourcePath(gallery)}/mirrors`), 'The mirror of this image is failing'), page.mirrorProblem),
       retentionNotice(page.retentionBlocked),
       isPast(image.endOfLifeDate) && notice('warn', 'This image is past its end of life'),
       imageFacts(image, page, locks),

@@ -26,7 +26,6 @@ export default async function overview() {
     refreshSeconds: refreshSecondsFor(attention.transfers.rows.flatMap((version) => [...version.cells, ...version.imports ?? []])),
     content: [
       heading('Overview', ''),
-      topRow(attention, cluster),
       problemList([
         ...cluster
           ? clusterProblems(cluster, (problem) => !hasOwnNotice(attention, problem), attention.outages)
@@ -34,7 +33,7 @@ export default async function overview() {
         ...rolloutProblems(attention), ...(attention.hosts ?? []).flatMap(hostProblems),
         ...versionProblems(attention.problems), ...missingLatest(attention.withoutLatest), ...mirrorProblems(attention),
       ], cluster ? 'No problems' : 'No problems in what you can read'),
-      releasesCard(releases), transfers(attention),
+      countTiles(attention, cluster), releasesCard(releases), transfers(attention),
     ],
   };
 }
@@ -52,7 +51,7 @@ function hasOwnNotice({ stoppedRollouts, withoutLatest, failingMirrors }, { chec
 }
 
 /** Leaves out what the user may not count. @param {Attention} attention @param {Status} [cluster] */
-function topRow({ allHosts: { total, failed, revoked }, hosts = [], stoppedRollouts }, cluster) {
+function countTiles({ allHosts: { total, failed, revoked }, hosts = [], stoppedRollouts }, cluster) {
   const value = (/** @type {number} */ n, /** @type {string} */ address) => (n ? h('a.failure', { href: address }, number(n)) : '0');
   const halted = stoppedRollouts.rows.find(({ state }) => state === 'halted'); // its failed hosts have no entry of their own
   const firstWith = (/** @type {'failed' | 'revoked'} */ state) =>
