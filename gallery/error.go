@@ -102,6 +102,9 @@ func (e *Error) Error() string {
 	return strings.Join(parts, ": ")
 }
 
+// Explains reports whether the error has a message of its own, and does not only name the operation that has failed.
+func (e *Error) Explains() bool { return e.Message != "" || e.Field != "" }
+
 // Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 

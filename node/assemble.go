@@ -28,9 +28,10 @@ type parts struct {
 	tokens       *tokens.Service // logins
 	signer       *sas.Signer     // SAS and download URLs
 	mirrors      mirror.Finder
-	services     service.Services // the use cases behind every API
-	region       *regional        // stores, uploads, downloads, replication, GC and scrubs
-	files        *download.Files  // disks as files
+	observed     *status.ObservedState // the cluster state for display
+	services     service.Services      // the use cases behind every API
+	region       *regional             // stores, uploads, downloads, replication, GC and scrubs
+	files        *download.Files       // disks as files
 	board        *status.Board
 	backupSource recovery.BackupSource
 	arm          azure.Options // shared by the API and the deployer, which have one memory budget for templates
@@ -97,17 +98,23 @@ func (n *Node) newParts() (_ *parts, err error) {
 	}
 	n.life.onStop("imports", func(context.Context) error { return n.web.Close() })
 	p.mirrors = n.newMirrorFinder()
+	p.observed = &status.ObservedState{
+		Self:  n.id.Node,
+		State: n.machine,
+		Raft:  n.raft,
+		Nodes: n.roster,
+	}
 	live := status.NewRegistry(steady.System{})
 	transfers := &status.Transfers{
 		Self:  n.id.Node,
-		State: n.machine,
+		State: p.observed,
 		Own:   live,
 		Peers: n.peers,
 		Nodes: n.roster,
 		Clock: n.clock,
 	}
 	p.services = service.New(service.Options{
-		State:         n.machine,
+		State:         p.observed,
 		Reads:         n.reads,
 		Log:           n.proposer,
 		Cluster:       clusterControl{log: n.raft, gossip: n.gossip},
@@ -125,13 +132,14 @@ func (n *Node) newParts() (_ *parts, err error) {
 	if p.region, err = n.newRegional(p.rights, p.services, keys, live); err != nil {
 		return nil, err
 	}
+	p.observed.Stores = p.region.repos // which need the services
 	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
 	n.monitor = n.newMonitor(p)
 	p.board = status.New(status.Options{
 		Self:      n.id.Node,
 		Region:    n.id.Region,
 		Version:   n.version,
-		State:     n.machine,
+		State:     p.observed,
 		Barrier:   p.services.Reads,
 		Metadata:  p.services.Cluster,
 		Versions:  p.services.Galleries,

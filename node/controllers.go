@@ -49,6 +49,7 @@ func (n *Node) controllers(p *parts) map[string]func(context.Context) error {
 		Reports: n.proposer,
 		Creator: mirrorCreator{p.rights.Access, p.services.Mirrors},
 		Clock:   n.clock,
+		Log:     n.logger("mirrors"),
 	}
 	return map[string]func(context.Context) error{
 		"backups":      n.afterBootstrap(p.backups.Run),

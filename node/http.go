@@ -131,7 +131,7 @@ func (n *Node) newConsole(p *parts) (*console.Console, error) {
 		Verifier: p.rights.Access,
 		Proxy:    proxy,
 		Views: consoleview.Views{
-			State:       n.machine,
+			State:       p.observed,
 			Reads:       p.services.Reads,
 			Roles:       p.services.Roles,
 			Definitions: p.services.Galleries,

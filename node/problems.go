@@ -33,7 +33,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			&status.StuckReplicas{Region: n.id.Region, State: n.machine, Own: p.region.live},
 		},
 		Members: &status.MemberProblems{Self: n.id.Node, Raft: n.raft, Cluster: p.services.Cluster},
-		Cluster: status.StateProblems{State: n.machine, Metadata: p.services.Cluster, Clock: n.clock},
+		Cluster: status.StateProblems{State: p.observed, Metadata: p.services.Cluster, Clock: n.clock},
 		Reads:   n.reads,
 		Raft:    n.raft,
 		Roster:  n.roster,

@@ -10,7 +10,10 @@ import (
 
 	"loggia/api/azure/fault"
 	"loggia/api/azure/schema"
+	"loggia/api/respond"
 	"loggia/gallery"
+	"loggia/internal/failure"
+	"loggia/internal/failure/failuretext"
 )
 
 // answer is the response of a route. A nil body means no content.
@@ -72,12 +75,13 @@ func (h *handler) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	Refuse(h.o.Log, w, r, err)
 }
 
-// Refuse writes an error in ARM's format. The text of an internal error is logged and not sent.
+// Refuse writes an error in ARM's format. It hides and logs what respond.Error does.
 func Refuse(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) {
 	f := toFault(err).Shortened()
-	if f.Code == fault.InternalServerError && r.Context().Err() == nil {
-		log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+	if f.Code != fault.InternalServerError {
+		f.Message = respond.MessageFor(r, f.Message, err)
 	}
+	respond.LogFailure(log, r, f.Code.Status(), err)
 	switch f.Code {
 	case fault.ServiceUnavailable:
 		w.Header().Set("Retry-After", "1")
@@ -136,13 +140,13 @@ func toFault(err error) *fault.Fault {
 	return &fault.Fault{Code: code, Message: publicMessage(err), Target: fieldOf(err)}
 }
 
-// publicMessage returns an error's message without the name of the failed operation.
+// publicMessage returns an error's message without its details and the name of the failed operation.
 func publicMessage(err error) string {
 	var g *gallery.Error
 	if !errors.As(err, &g) {
-		return err.Error()
+		return failure.Cause(err)
 	}
-	text := g.Message
+	text := failuretext.Cause(g.Message)
 	if text == "" {
 		text = string(g.Kind)
 	}

@@ -10,6 +10,7 @@ import (
 	"loggia/api/azure/schema"
 	"loggia/api/resource"
 	"loggia/gallery"
+	"loggia/internal/failure/failuretext"
 )
 
 const encryptionSetPath = groupPath + "/providers/" + gallery.EncryptionSetType + "/{name}"
@@ -67,7 +68,7 @@ func showEncryptionSet(s resource.EncryptionSet) shown {
 	for _, k := range s.DataKeys {
 		key := schema.Tree{"region": string(k.Region), "diskEncryptionSetId": k.Owner.Scope(), "state": "Ready"}
 		if k.Error != "" {
-			key["state"], key["message"] = "Failed", k.Error
+			key["state"], key["message"] = "Failed", failuretext.RecordedCause(k.Error)
 		} else if k.Wrapped.Revision != s.Revision {
 			key["state"] = "Pending"
 		}

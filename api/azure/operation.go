@@ -14,6 +14,7 @@ import (
 	"loggia/api/resource"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/failure/failuretext"
 )
 
 type operationService interface {
@@ -129,7 +130,8 @@ func (r *request) monitor(op resource.Operation) (answer, error) {
 func operationFault(op gallery.Operation) *fault.Fault {
 	f := &fault.Fault{Code: cmp.Or(fault.Code(op.Code), fault.Conflict), Message: op.Message}
 	for _, d := range op.Details {
-		f.Details = append(f.Details, &fault.Fault{Code: fault.Code(d.Code), Message: d.Message, Target: d.Target})
+		message := failuretext.RecordedCause(d.Message)
+		f.Details = append(f.Details, &fault.Fault{Code: fault.Code(d.Code), Message: message, Target: d.Target})
 	}
 	return f
 }

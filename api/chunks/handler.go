@@ -16,6 +16,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/digest"
+	"loggia/internal/failure"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/publish"
@@ -178,7 +179,7 @@ func (h *Handler) stream(w http.ResponseWriter, r *http.Request, fill func(*wire
 	default:
 		kind := gallery.KindOf(err)
 		h.log.Warn("stream interrupted", "path", r.URL.Path, "error", err)
-		_ = out.Error(string(kind), err.Error())
+		_ = out.Error(string(kind), failure.Cause(err))
 	}
 }
 

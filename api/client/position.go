@@ -15,6 +15,8 @@ type positions struct {
 	mu      sync.Mutex
 	newest  v1.Position
 	revoked v1.Position // of the last response that refused a revoked version
+
+	stale staleReads
 }
 
 // required returns the position that a node needs to serve a call.
@@ -35,6 +37,7 @@ func (p *positions) required(k call) v1.Position {
 
 // note records the position of a response to a call that required the given one.
 func (p *positions) note(k call, required v1.Position, resp *http.Response) {
+	p.stale.note(k, resp)
 	var got v1.Position
 	revoked := resp.StatusCode == http.StatusGone
 	if got.UnmarshalText([]byte(resp.Header.Get(v1.PositionHeader))) != nil || k.content && !revoked {

@@ -17,6 +17,7 @@ import (
 	"loggia/api/respond"
 	"loggia/api/sts"
 	"loggia/gallery"
+	"loggia/internal/failure"
 )
 
 const (
@@ -87,7 +88,7 @@ func (h *handler) finishOIDC(w http.ResponseWriter, r *http.Request) (any, error
 	}
 	idToken, err := session.Redeem(r.Context(), pending.Pending, in.Code)
 	if err != nil {
-		return nil, unauthenticated(err.Error())
+		return nil, unauthenticated(failure.Detailed(err))
 	}
 	token, err := h.exchange(r, idToken)
 	if err != nil {

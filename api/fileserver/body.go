@@ -18,6 +18,7 @@ type bodyWriter struct {
 	encoding string
 	file     *io.SectionReader // http.ServeContent seeks to the start of the range
 	readErr  error
+	held     int // the status of a response with a body, until the first bytes have been read
 }
 
 // WriteHeader implements http.ResponseWriter. Compressed bytes differ between replicas, so their ETag is weak.
@@ -27,12 +28,33 @@ func (w *bodyWriter) WriteHeader(status int) {
 		header.Set("Content-Encoding", w.encoding)
 		header.Set("ETag", "W/"+header.Get("ETag"))
 	}
+	if status == http.StatusOK || status == http.StatusPartialContent {
+		w.held = status
+		return
+	}
 	w.ResponseWriter.WriteHeader(status)
 }
 
+// sendHeader sends the status that WriteHeader has held back, if any.
+func (w *bodyWriter) sendHeader() {
+	if w.held != 0 {
+		w.ResponseWriter.WriteHeader(w.held)
+		w.held = 0
+	}
+}
+
+// Write implements http.ResponseWriter.
+func (w *bodyWriter) Write(p []byte) (int, error) {
+	w.sendHeader()
+	return w.ResponseWriter.Write(p)
+}
+
+// Unwrap lets http.ResponseController set deadlines.
+func (w *bodyWriter) Unwrap() http.ResponseWriter { return w.ResponseWriter }
+
 // ReadFrom implements io.ReaderFrom. http.ServeContent ignores its results.
 func (w *bodyWriter) ReadFrom(io.Reader) (int64, error) {
-	out := &smallWrites{next: respond.Stream(w.ResponseWriter)}
+	out := &smallWrites{next: respond.Stream(w)}
 	var err error
 	switch w.encoding {
 	case "zstd":

@@ -19,6 +19,7 @@ import (
 	"loggia/api/respond"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/failure"
 	"loggia/transfer/codec"
 )
 
@@ -171,7 +172,8 @@ func (d *Download) Close() {
 
 func (d *Download) check() error { return cmp.Or(d.request.Context().Err(), d.source.Check()) }
 
-// Send responds with the file or the requested range. If reading fails midway, it aborts the connection.
+// Send responds with the file or the requested range. If the first read fails, it returns the error and has written
+// nothing. If a later one fails, it aborts the connection.
 func (d *Download) Send() error {
 	header, r := d.Writer.Header(), d.request
 	audit.Content(r.Context())
@@ -186,6 +188,13 @@ func (d *Download) Send() error {
 	}
 	out := &bodyWriter{ResponseWriter: d.Writer, download: d, encoding: d.encoding(), file: io.NewSectionReader(d, 0, d.Size)}
 	http.ServeContent(out, r, "", d.Modified, out.file)
+	if out.readErr != nil && out.held != 0 {
+		for _, name := range fileHeaders {
+			header.Del(name)
+		}
+		return asReadFailure(out.readErr)
+	}
+	out.sendHeader()
 	if out.readErr != nil {
 		if r.Context().Err() == nil { // the path is not logged, because it can be a secret
 			d.server.log.Warn("download aborted", "name", d.Name, "disk", d.Disk, "error", out.readErr)
@@ -193,6 +202,18 @@ func (d *Download) Send() error {
 		panic(http.ErrAbortHandler) // the status is already sent, so the client learns from the short body
 	}
 	return nil
+}
+
+// fileHeaders describe the file, and do not belong on an error response.
+var fileHeaders = []string{"Accept-Ranges", "Content-Disposition", "Content-Encoding", "Content-Length", "Content-Range", "ETag",
+	"Last-Modified"}
+
+// asReadFailure returns the error for a file that cannot be read. Unless access has ended, that is an outage.
+func asReadFailure(err error) error {
+	if kind := gallery.KindOf(err); kind != gallery.ErrInternal && kind != gallery.ErrVerification {
+		return err
+	}
+	return &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the disk cannot be read", Err: failure.Brief(err)}
 }
 
 func (s *Server) bufferSize() int64 {

@@ -12,6 +12,7 @@ import (
 
 	"loggia/api/respond"
 	"loggia/gallery"
+	"loggia/internal/failure"
 	"loggia/transfer/chunk"
 	"loggia/transfer/replicate"
 	"loggia/transfer/wire"
@@ -147,7 +148,7 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 	}
 	if err != nil && r.Context().Err() == nil {
 		h.log.Warn("sending frames failed", "disk", r.PathValue("disk"), "peer", nodeOf(r.Context()), "error", err)
-		_ = out.Error(string(gallery.KindOf(err)), err.Error())
+		_ = out.Error(string(gallery.KindOf(err)), failure.Detailed(err))
 	}
 }
 

@@ -9,8 +9,11 @@ import (
 	"log/slog"
 	"net/http"
 
+	"loggia/api/authn"
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/failure"
+	"loggia/internal/printable"
 )
 
 // maxBody limits a JSON request, in bytes.
@@ -34,16 +37,37 @@ func JSON(w http.ResponseWriter, status int, v any) {
 	_ = json.NewEncoder(w).Encode(v) // fails only if the client is gone
 }
 
-// Error responds with the status of err's kind. The text of an internal error is logged and not sent.
+// Error responds with the status of err's kind. The text of an internal error is logged and not sent. Only the operator
+// gets the details of a failure.
 func Error(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) {
 	status, e := v1.FromError(err)
-	if status == http.StatusInternalServerError && r.Context().Err() == nil {
-		log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+	if status != http.StatusInternalServerError {
+		e.Message = MessageFor(r, e.Message, err)
 	}
+	LogFailure(log, r, status, err)
 	if status == http.StatusServiceUnavailable {
 		w.Header().Set("Retry-After", "1")
 	}
 	JSON(w, status, v1.ErrorBody{Error: e})
+}
+
+// MessageFor returns the public message of an error, unless the error has details and the operator has sent the request.
+func MessageFor(r *http.Request, public string, err error) string {
+	if caller, known := authn.From(r.Context()); !known || !caller.Operator() || !failure.HasDetails(err) {
+		return public
+	}
+	return printable.Shorten(failure.Detailed(err))
+}
+
+// LogFailure logs the error of a request if the response omits its text or its details.
+func LogFailure(log *slog.Logger, r *http.Request, status int, err error) {
+	switch {
+	case r.Context().Err() != nil:
+	case status == http.StatusInternalServerError:
+		log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+	case failure.HasDetails(err):
+		log.Warn("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
+	}
 }
 
 // Decode reads the JSON body into v, strictly: an unknown field is an error that names it. So is an empty value

@@ -11,6 +11,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/failure"
 )
 
 func requestedRange(h http.Header) string { return cmp.Or(h.Get("X-Ms-Range"), h.Get("Range")) }
@@ -49,7 +50,10 @@ func writeBlobError(w http.ResponseWriter, err error, log *slog.Logger) {
 	case errors.Is(err, admission.ErrBusy):
 		e = blobErrorf(http.StatusServiceUnavailable, "ServerBusy", "the node is serving too many requests; try again")
 	case errors.Is(err, gallery.ErrLimit), errors.Is(err, gallery.ErrUnavailable), errors.Is(err, gallery.ErrNoLeader):
-		e = blobErrorf(http.StatusServiceUnavailable, "ServerBusy", "%v", err)
+		e = blobErrorf(http.StatusServiceUnavailable, "ServerBusy", "%s", failure.Cause(err))
+		if failure.HasDetails(err) {
+			log.Warn("failed to write uploaded pages", "error", err)
+		}
 	default:
 		log.Error("failed to write uploaded pages", "error", err)
 		e = blobErrorf(http.StatusInternalServerError, "InternalError", "internal error; see the server log")

@@ -14,6 +14,7 @@ import (
 	"loggia/api/authz"
 	"loggia/api/respond"
 	"loggia/api/v1"
+	"loggia/internal/failure/failuretext"
 )
 
 // Service is what the handlers need from the node.
@@ -36,7 +37,7 @@ func Health(s Service) http.Handler {
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) { text(w, http.StatusOK, "ok") })
 	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
 		if err := s.Ready(); err != nil {
-			text(w, http.StatusServiceUnavailable, err.Error())
+			text(w, http.StatusServiceUnavailable, failuretext.RecordedCause(err.Error()))
 			return
 		}
 		text(w, http.StatusOK, "ok")

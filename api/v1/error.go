@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/internal/failure"
 	"loggia/internal/printable"
 )
 
@@ -55,8 +56,8 @@ var statuses = map[gallery.Kind]int{
 	gallery.ErrInternal:         http.StatusInternalServerError,
 }
 
-// FromError returns the HTTP status and the body for err. It omits the text of an internal error, which could reveal
-// something that the caller must not know.
+// FromError returns the HTTP status and the body for err. It omits the text of an internal error, and the location of
+// a store or another service, since the caller may be anybody.
 func FromError(err error) (int, Error) {
 	if large := (*http.MaxBytesError)(nil); errors.As(err, &large) {
 		err = &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: fmt.Sprintf("larger than the limit of %d bytes", large.Limit)}
@@ -66,7 +67,7 @@ func FromError(err error) (int, Error) {
 	if !ok {
 		kind, status = gallery.ErrInternal, http.StatusInternalServerError
 	}
-	e := Error{Code: string(kind), Message: printable.Shorten(err.Error())}
+	e := Error{Code: string(kind), Message: printable.Shorten(failure.Cause(err))}
 	if kind == gallery.ErrInternal {
 		e.Message = "internal error; see the server log for details"
 	}

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"loggia/blobstore"
+	"loggia/internal/failure"
 )
 
 // direction distinguishes reads from writes, because some errnos mean different things for each.
@@ -24,7 +25,7 @@ func wrap(err error, d direction) error {
 	if err == nil || blobstore.KindOf(err) != blobstore.KindOther {
 		return err
 	}
-	return fmt.Errorf("%w: %w", kind(err, d), err)
+	return failure.Wrap(kind(err, d), err)
 }
 
 func kind(err error, d direction) error {

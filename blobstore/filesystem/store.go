@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"loggia/blobstore"
+	"loggia/internal/failure"
 	"loggia/internal/filelock"
 	"loggia/internal/hostfs"
 )
@@ -120,10 +121,10 @@ func (s *Store) Check() error { return s.mounted() }
 func (s *Store) mounted() error {
 	now, err := os.Stat(s.objects)
 	if err != nil {
-		return fmt.Errorf("%w: %w", blobstore.ErrUnavailable, err)
+		return failure.Wrap(blobstore.ErrUnavailable, err)
 	}
 	if !os.SameFile(now, s.root) {
-		return fmt.Errorf("%w: %s", ErrReplaced, s.objects)
+		return failure.New(ErrReplaced, s.objects)
 	}
 	return nil
 }
@@ -149,7 +150,7 @@ func (s *Store) Capacity(ctx context.Context) (blobstore.Capacity, error) {
 		return blobstore.Capacity{}, nil
 	}
 	if err != nil {
-		return blobstore.Capacity{}, fmt.Errorf("capacity: %w: %s: %v", blobstore.ErrUnavailable, s.objects, err)
+		return blobstore.Capacity{}, failure.Wrap(blobstore.ErrUnavailable, fmt.Errorf("capacity of %s: %w", s.objects, err))
 	}
 	c := blobstore.Capacity{Known: true, Total: space.Total, Free: space.Free}
 	if space.OutOfInodes {

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"loggia/blobstore"
+	"loggia/internal/failure"
+	"loggia/internal/printable"
 )
 
 // Status summarizes the state of a store.
@@ -242,7 +244,8 @@ func (s *Store) refuseLocked(n int64) error {
 	case s.refused != nil:
 		return s.refused
 	case s.capacity.Known && n > s.roomLocked():
-		return fmt.Errorf("%w: %d bytes free, %d reserved", blobstore.ErrFull, max(0, s.freeLocked()), s.o.Floor)
+		free, floor := printable.Size(max(0, s.freeLocked())), printable.Size(s.o.Floor)
+		return failure.New(fmt.Errorf("%w: %s free, %s reserved", blobstore.ErrFull, free, floor), "")
 	}
 	return nil
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/minio/minio-go/v7"
 
 	"loggia/blobstore"
+	"loggia/internal/failure"
 )
 
 // ErrNoBucket means that the bucket does not exist. It is combined with blobstore.ErrUnavailable, never with
@@ -55,16 +56,21 @@ func classify(err error) error {
 	)
 	switch {
 	case errors.As(err, &unknown):
-		return fmt.Errorf("%w: %w: signed by an unknown authority (set the CA file with s3.ca_file): %v",
-			blobstore.ErrUnavailable, ErrCertificate, err)
+		return failure.New(fmt.Errorf("%w: %w: signed by an unknown authority (set the CA file with s3.ca_file)",
+			blobstore.ErrUnavailable, ErrCertificate), err.Error())
 	case errors.As(err, &hostname), errors.As(err, &invalid), errors.As(err, &verify):
-		return fmt.Errorf("%w: %w: %v", blobstore.ErrUnavailable, ErrCertificate, err)
+		return failure.New(fmt.Errorf("%w: %w", blobstore.ErrUnavailable, ErrCertificate), err.Error())
 	}
 	var syntax *xml.SyntaxError
 	if errors.As(err, &syntax) {
-		return fmt.Errorf("%w: truncated or malformed response: %v", blobstore.ErrUnavailable, err)
+		return failure.New(fmt.Errorf("%w: truncated or malformed response", blobstore.ErrUnavailable), err.Error())
 	}
-	return fmt.Errorf("%w: %v", blobstore.ErrUnavailable, err)
+	return unavailable(err)
+}
+
+// unavailable returns the error for a request that got no usable response. It does not wrap err; see wrap.
+func unavailable(err error) error {
+	return failure.New(failure.Explain(blobstore.ErrUnavailable, err), err.Error())
 }
 
 // classifyResponse classifies by the S3 error code, or by the HTTP status if the code is unknown.
@@ -74,7 +80,7 @@ func classifyResponse(a minio.ErrorResponse) error {
 		text += ", request " + a.RequestID
 	}
 	if a.Code == "NoSuchBucket" {
-		return fmt.Errorf("%w: %w: %s", blobstore.ErrUnavailable, ErrNoBucket, text)
+		return failure.New(fmt.Errorf("%w: %w", blobstore.ErrUnavailable, ErrNoBucket), text)
 	}
 	kind := codeKind(a.Code)
 	if kind == nil || a.StatusCode == http.StatusForbidden && kind == blobstore.ErrNotFound {
@@ -83,7 +89,7 @@ func classifyResponse(a minio.ErrorResponse) error {
 	if a.Code == "AccessDenied" && strings.Contains(a.Message, "quota is reached") { // Garage has no code for it
 		kind = blobstore.ErrFull
 	}
-	return fmt.Errorf("%w: %s", kind, text)
+	return failure.New(kind, text) // the server's message may name the bucket or an account
 }
 
 // codeKind returns the blobstore error for an S3 error code, or nil if the code is unknown.

@@ -115,7 +115,7 @@ func (s *Store) put(ctx context.Context, w write, kind blobstore.Checksum, sum f
 	case c == "PreconditionFailed" || c == "ConditionalRequestConflict":
 		return fmt.Errorf("s3 %s %s: %w", w.op, w.key, errKeyExists)
 	case c == "NoSuchKey": // makes no sense for a put
-		return wrap(ctx, w.op, w.key, fmt.Errorf("%w: %v", blobstore.ErrUnavailable, err))
+		return wrap(ctx, w.op, w.key, unavailable(err))
 	case err != nil:
 		return s.writeError(ctx, w.op, w.key, err)
 	}

@@ -24,8 +24,9 @@ func (v *View) InFeed(feed *gallery.Feed, row *gallery.ImageVersion) bool {
 }
 
 // ResolveInFeed is Resolve for the readers of a feed that includes the image. It returns only versions that the feed
-// lists in the region. The error is ErrRevoked, ErrUnavailable while digests are pending, or ErrNotFound. ErrNotFound
-// always has the same message, so that hidden versions and their channels look like missing ones.
+// lists in the region. A version stays listed when the region loses its data. The error is ErrRevoked, ErrUnavailable
+// while digests are pending or an alias has only such versions, or ErrNotFound. ErrNotFound always has the same message,
+// so that hidden versions and their channels look like missing ones.
 func ResolveInFeed(v *View, feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector,
 	region gallery.RegionName) (*gallery.ImageVersion, error) {
 	row, err := v.Resolve(image, s, region, audienceOf(feed))
@@ -34,8 +35,12 @@ func ResolveInFeed(v *View, feed *gallery.Feed, image gallery.ImageRef, s galler
 		return nil, err
 	case err != nil:
 		row, _ = v.Resolve(image, s, region, Owner) // an alias may be waiting for its first digests
-	case v.servable(row, region, audienceOf(feed)):
+	case v.FeedDigests(row.Ref).Complete() && v.hadEveryDisk(row, region):
 		return row, nil
+	}
+	if row == nil && v.aliasLostData(feed, image, s, region) {
+		return nil, &gallery.Error{Kind: gallery.ErrUnavailable,
+			Message: fmt.Sprintf("%s has no readable replica in %s; try again later, or use another region", s, region)}
 	}
 	if row != nil && v.InFeed(feed, row) && v.servable(row, region, Owner) {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf(
@@ -43,6 +48,20 @@ func ResolveInFeed(v *View, feed *gallery.Feed, image gallery.ImageRef, s galler
 	}
 	return nil, &gallery.Error{Kind: gallery.ErrNotFound,
 		Message: fmt.Sprintf("%s is not available in %s; use a version number or channel that the feed lists", s, region)}
+}
+
+// aliasLostData reports whether "latest" or a channel would resolve in a feed if the region had not lost a version's data.
+func (v *View) aliasLostData(feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector, region gallery.RegionName) bool {
+	lost := func(row *gallery.ImageVersion) bool {
+		return row != nil && v.InFeed(feed, row) && v.hadEveryDisk(row, region)
+	}
+	if s.Channel != "" {
+		channel := v.Channel(image, s.Channel)
+		return channel != nil && lost(v.ChannelPosition(channel, region, audienceOf(feed)).Target)
+	}
+	return s.Number == nil && slices.ContainsFunc(v.Versions(image), func(row *gallery.ImageVersion) bool {
+		return !row.Publishing.ExcludedFromLatest(region) && lost(row)
+	})
 }
 
 // FeedVersions returns the versions that a feed holds.

@@ -2,6 +2,7 @@ package state
 
 import (
 	"bytes"
+	"cmp"
 	"iter"
 	"slices"
 
@@ -18,7 +19,9 @@ func (v *View) Region(name gallery.RegionName) *gallery.Region { return find(v, 
 func (v *View) Regions() []*gallery.Region { return list(v, regions, "id", nil) }
 
 // Store returns one store.
-func (v *View) Store(id gallery.StoreID) *gallery.Store { return find(v, stores, key(id)) }
+func (v *View) Store(id gallery.StoreID) *gallery.Store {
+	return cmp.Or(v.storeOverrides[id], find(v, stores, key(id)))
+}
 
 // Readable reports whether a replica's store exists and was readable when it was last reported.
 func (v *View) Readable(r *gallery.Replica) bool {
@@ -28,10 +31,26 @@ func (v *View) Readable(r *gallery.Replica) bool {
 
 // Stores returns the stores of a region, or all stores if region is empty.
 func (v *View) Stores(region gallery.RegionName) []*gallery.Store {
+	var rows []*gallery.Store
 	if region == "" {
-		return list(v, stores, "id", nil)
+		rows = list(v, stores, "id", nil)
+	} else {
+		rows = list(v, stores, "region", key(region))
 	}
-	return list(v, stores, "region", key(region))
+	for i, row := range rows {
+		rows[i] = cmp.Or(v.storeOverrides[row.ID], row)
+	}
+	return rows
+}
+
+// WithStores returns a view for display, in which rows replace the stores with the same IDs. Derive ignores them.
+func WithStores(v *View, rows []*gallery.Store) *View {
+	out := *v
+	out.storeOverrides = map[gallery.StoreID]*gallery.Store{}
+	for _, row := range rows {
+		out.storeOverrides[row.ID] = row
+	}
+	return &out
 }
 
 // Node returns one node.

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"loggia/gallery"
+	"loggia/internal/failure/failuretext"
 )
 
 // StoreNamed returns a region's store by name, or nil.
@@ -19,7 +20,7 @@ func (v *View) StoreNamed(region gallery.RegionName, name string) *gallery.Store
 }
 
 // ReplicaFault returns why a complete replica cannot be read now. The reason is empty if the replica is readable or
-// incomplete.
+// incomplete. The message names no location, so tenants may see it.
 func (v *View) ReplicaFault(r *gallery.Replica) (gallery.Reason, string) {
 	if !r.Whole() {
 		return "", ""
@@ -30,10 +31,10 @@ func (v *View) ReplicaFault(r *gallery.Replica) (gallery.Reason, string) {
 		if condition == gallery.StoreForbidden {
 			reason = gallery.ReasonStoreForbidden
 		}
-		return reason, fmt.Sprintf("store %s is %s: %s", s.Path(), condition, why)
+		return reason, fmt.Sprintf("store %s is %s: %s", s.Path(), condition, storeCause(why))
 	}
 	if fault := v.keyFault(r); fault != "" {
-		return gallery.ReasonKeyUnavailable, fault
+		return gallery.ReasonKeyUnavailable, failuretext.RecordedCause(fault)
 	}
 	switch {
 	case r.Reason != gallery.ReasonDamaged:
@@ -44,12 +45,22 @@ func (v *View) ReplicaFault(r *gallery.Replica) (gallery.Reason, string) {
 	return r.Reason, "corrupt or missing data is not repaired yet: no reachable store has it intact, or checks.repair is off"
 }
 
+// storeCause returns the public form of the reason in a store's row, without the words that repeat the store's state.
+func storeCause(reason string) string {
+	cause := failuretext.RecordedCause(reason)
+	if _, rest, found := strings.Cut(cause, "store is unavailable: "); found {
+		return rest
+	}
+	return cause
+}
+
 // ObservedStatus is VersionStatus for display: a complete replica that cannot be read now counts as Failed.
 func (v *View) ObservedStatus(version *gallery.ImageVersion) []gallery.RegionStatus {
 	var rows []gallery.Replica
 	for _, d := range version.Disks {
 		for _, r := range v.ReplicasOfDisk(d.Disk) {
 			row := *r
+			row.LastError = failuretext.RecordedCause(r.LastError)
 			if reason, message := v.ReplicaFault(r); reason != "" {
 				row.State = gallery.ReplicaFailed
 				row.Reason = reason
@@ -113,6 +124,17 @@ func (v *View) pullStatus(version *gallery.ImageVersion) []gallery.RegionStatus 
 		}
 	}
 	return version.Status(rows)
+}
+
+// WasComplete reports whether a replica is complete, or was so before it was damaged or its store was lost.
+func WasComplete(r *gallery.Replica) bool { return r.Whole() || !r.Table.IsZero() }
+
+// hadEveryDisk reports whether a version targets a region, and the region has or had every disk of it.
+func (v *View) hadEveryDisk(row *gallery.ImageVersion, region gallery.RegionName) bool {
+	had := func(r *gallery.Replica) bool { return r.Key.Region == region && WasComplete(r) }
+	lacks := func(d gallery.VersionDisk) bool { return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), had) }
+	_, targeted := row.Publishing.Target(region)
+	return targeted && len(row.Disks) > 0 && len(row.Imports) == 0 && !slices.ContainsFunc(row.Disks, lacks)
 }
 
 // Stranded reports whether a replica may be on a different store than the recovered state records. That is possible if

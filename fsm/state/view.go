@@ -7,6 +7,7 @@ import (
 
 	"github.com/hashicorp/go-memdb"
 
+	"loggia/gallery"
 	"loggia/internal/digest"
 )
 
@@ -21,6 +22,8 @@ type View struct {
 
 	derivations *derivations
 	deriving    *derived // within Derive, collects the tables that are read
+
+	storeOverrides map[gallery.StoreID]*gallery.Store // see WithStores
 }
 
 // Watch records what a view has read, so that the caller can wait until any of it changes.
@@ -37,7 +40,9 @@ const maxWatched = 256
 func (v *View) Watched() (*View, *Watch) {
 	w := &Watch{set: memdb.NewWatchSet(), abandoned: v.abandoned}
 	w.set.Add(v.abandoned)
-	return &View{txn: v.txn, abandoned: v.abandoned, watch: w, derivations: v.derivations, deriving: v.deriving}, w
+	watched := *v
+	watched.watch = w
+	return &watched, w
 }
 
 // Wait blocks until something that the view has read changes or the state is replaced, and then returns nil. It returns

@@ -59,6 +59,9 @@ var (
 	StoreDown = register(Kind{Code: "store-down", Check: "store", Severity: failed,
 		Meaning: "A store is unavailable or denies access", Runbook: monitoring + "a-store-is-down", Alert: "LoggiaStoreDown",
 		Follows: []*Kind{NodeDown}, reach: sameStore})
+	StoreUnopened = register(Kind{Code: "store-unopened", Check: "store-open", Severity: failed,
+		Meaning: "A node cannot open a store in its configuration", Runbook: monitoring + "a-store-is-down",
+		Follows: []*Kind{StoreDown}})
 	StoreFull = register(Kind{Code: "store-full", Check: "store", Severity: failed,
 		Meaning: "A store rejects writes", Runbook: stores + "a-store-is-full", Alert: "LoggiaStoreFull", reach: sameStore})
 	StoreLow = register(Kind{Code: "store-low", Check: "store", Severity: warning,

@@ -15,6 +15,9 @@ type Roster struct {
 // Alive reports whether gossip does not consider a node dead.
 func (r Roster) Alive(id gallery.NodeID) bool { return r.Gossip.State(string(id)) != "dead" }
 
+// Reachable reports whether gossip is in touch with a node. Unlike Alive, it is false for one that it has not heard of.
+func (r Roster) Reachable(id gallery.NodeID) bool { return r.Gossip.State(string(id)) == "alive" }
+
 // NodesIn lists the nodes of a region, or of all regions for "". Those that gossip reports as dead come last.
 func (r Roster) NodesIn(region gallery.RegionName) []gallery.NodeID {
 	var alive, dead []gallery.NodeID

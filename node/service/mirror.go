@@ -14,6 +14,7 @@ import (
 	"loggia/gallery"
 	"loggia/gallery/rbac"
 	"loggia/internal/admission"
+	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/internal/pgp"
 	"loggia/internal/printable"
@@ -139,7 +140,7 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKey
 	defer slot.Release()
 	out, err := s.o.Mirrors.Preview(ctx, &m)
 	if err != nil {
-		return resource.MirrorPreview{}, &gallery.Error{Kind: gallery.ErrConflict, Op: "preview mirror", Message: err.Error()}
+		return resource.MirrorPreview{}, &gallery.Error{Kind: gallery.ErrConflict, Op: "preview mirror", Message: failure.Detailed(err)}
 	}
 	out.Location = m.Location
 	startsAfresh := v.Mirror(m.Image) == nil && len(v.Versions(m.Image)) == 0

@@ -83,6 +83,8 @@ func (l *grayLab) startRelay(t *testing.T, srv s3servers.Server) string {
 		switch fault, pack := l.storeFault.Load(), strings.Contains(r.URL.Path, "/p/"); {
 		case fault == "errors" && pack && r.Method == http.MethodGet:
 			http.Error(w, "<Error><Code>InternalError</Code></Error>", http.StatusInternalServerError)
+		case fault == "denied":
+			http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
 		case fault == "no deletes" && pack && r.Method == http.MethodDelete:
 			http.Error(w, "<Error><Code>AccessDenied</Code></Error>", http.StatusForbidden)
 		default:
@@ -231,6 +233,44 @@ var grayFailures = map[string]func(*testing.T, *grayLab){
 			g.burst.Store(0)
 		}
 		l.await(time.Now(), p, false)
+	},
+	"two of three regions stop": func(t *testing.T, l *grayLab) {
+		l.at("b").ok(t, "publish", image(t, filepath.Join(l.dir, "far"), 1, 3), "g/far/1.0.0", "--regions", "b,c", "--wait", "all")
+		w := newWitness(t, l.servers, "i", "single")
+		l.daemons["b"].kill(t)
+		l.daemons["c"].kill(t)
+		w.awaitAgreement(t, "i", map[string]bool{"a": true, "b": false})
+		w.awaitAgreement(t, "far", map[string]bool{"b": false, "c": false})
+		l.pullsAs(t, "g/i/1.0.0", l.disk)
+		if r := l.says(t, "version list g/far", 0); !strings.Contains(r.err, "may be out of date") {
+			t.Errorf("a list gives no warning: %q", r.err)
+		}
+
+		// The last store fails and returns too, while nobody can record that.
+		l.storeFault.Store("denied")
+		w.awaitAgreement(t, "single", map[string]bool{"a": false})
+		l.storeFault.Store("")
+		w.awaitAgreement(t, "single", map[string]bool{"a": true})
+
+		l.begin("b")
+		l.begin("c")
+		w.awaitAgreement(t, "far", map[string]bool{"b": true, "c": true})
+	},
+	"only store of a version": func(t *testing.T, l *grayLab) {
+		w := newWitness(t, l.servers, "single")
+		l.storeFault.Store("denied")
+		w.awaitAgreement(t, "single", map[string]bool{"a": false})
+		l.await(time.Now(), grayProblem{"data", "g/single/1.0.0", "LoggiaVersionUnreadable"}, true)
+
+		// A node that starts during the outage has no open store to ask.
+		l.daemons["a"].stop(t)
+		l.begin("a")
+		l.at("b").awaitText(t, "no node serves it", "store", "list", "-o", "json")
+		w.awaitAgreement(t, "single", map[string]bool{"a": false})
+
+		l.storeFault.Store("")
+		w.awaitAgreement(t, "single", map[string]bool{"a": true})
+		l.pullsAs(t, "g/single/1.0.0", l.single)
 	},
 	"failing reads": storeOutage("errors", grayProblem{"store-reads", "a/main", "LoggiaFailure"}),
 	"hanging store": storeOutage("hang", grayProblem{"store", "a/main", "LoggiaStoreDown"}),

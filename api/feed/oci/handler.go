@@ -146,8 +146,7 @@ func (h *handler) refuse(w http.ResponseWriter, r *http.Request, err error) {
 		w.Header().Set("WWW-Authenticate", h.challenge(r))
 	case e.status == http.StatusServiceUnavailable:
 		w.Header().Set("Retry-After", "5")
-	case e.status == http.StatusInternalServerError && r.Context().Err() == nil:
-		h.log.Error("request failed", "method", r.Method, "path", r.URL.Path, "error", err)
 	}
+	respond.LogFailure(h.log, r, e.status, err)
 	respond.JSON(w, e.status, map[string][]*registryError{"errors": {e}})
 }

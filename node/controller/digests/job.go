@@ -10,6 +10,7 @@ import (
 	"loggia/api/fileserver"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/failure"
 	"loggia/internal/feedformat"
 )
 
@@ -84,7 +85,7 @@ func (j *job) result(err error) gallery.FeedDigests {
 	if err == nil {
 		return j.digests
 	}
-	text := err.Error()
+	text := failure.Cause(err)
 	failed := gallery.FeedDigests{Version: j.row.Ref, Architecture: j.digests.Architecture, Created: j.digests.Created,
 		Failure: strings.ToValidUTF8(text[:min(len(text), gallery.MaxDigestFailure)], "")}
 	for _, file := range j.digests.Files {

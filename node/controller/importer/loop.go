@@ -17,6 +17,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/internal/outgoing"
 	"loggia/node/controller/schedule"
@@ -288,13 +289,13 @@ func (l *Loop) do(ctx context.Context, j job) {
 		}
 		if final || j.retryTimeout.Expired(time.Now()) {
 			log.Warn("import failed permanently", "reason", reason, "error", err)
-			if err := l.report(ctx, j.fail(reason, gallery.ErrorText(err.Error()))); err != nil && ctx.Err() == nil {
+			if err := l.report(ctx, j.fail(reason, gallery.ErrorText(failure.Cause(err)))); err != nil && ctx.Err() == nil {
 				log.Warn("failed to report the import result; retrying", "error", err)
 			}
 			return
 		}
 		log.Info("import failed; retrying", "error", err)
-		j.live.Retrying(gallery.ErrorText(err.Error()))
+		j.live.Retrying(gallery.ErrorText(failure.Cause(err)))
 		if backoff.Sleep(ctx, waits.Next()) != nil {
 			return
 		}

@@ -16,6 +16,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 	"loggia/internal/outgoing"
 	"loggia/transfer/image"
 )
@@ -222,9 +223,9 @@ func streamError(err error) error {
 		return err
 	case errors.Is(err, image.ErrNoRoom):
 		return &gallery.Error{Kind: gallery.ErrLimit, Op: "upload file", Field: "body",
-			Message: fmt.Sprintf("%v; use loggia publish, which needs no scratch space on the node", err)}
+			Message: fmt.Sprintf("%v; use loggia publish, which needs no scratch space on the node", failure.Detailed(err))}
 	case reason == gallery.ReasonSourceInvalid:
-		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "upload file", Message: err.Error()}
+		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "upload file", Message: failure.Detailed(err)}
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "upload file", Message: "the request body is incomplete"}
 	}

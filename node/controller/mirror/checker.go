@@ -13,6 +13,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -25,6 +26,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/admission"
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/internal/outgoing"
 	"loggia/internal/steady"
@@ -62,6 +64,7 @@ type Checker struct {
 	Reports raftclient.Reporter
 	Creator Creator
 	Clock   steady.Source
+	Log     *slog.Logger
 }
 
 // Run works until ctx ends.
@@ -102,11 +105,14 @@ func (c Checker) waitUntilDue(ctx context.Context, m *gallery.Mirror) error {
 
 func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorReport {
 	if err := c.Creator.MayImport(ctx, m); err != nil {
-		return failure(m, err.Error())
+		return failureReport(m, err.Error())
 	}
 	offer, err := c.Find(ctx, m)
 	if err != nil {
-		return failure(m, err.Error())
+		if failure.HasDetails(err) {
+			c.Log.Warn("failed to check the source of a mirror", "image", m.Image, "error", err)
+		}
+		return failureReport(m, failure.Cause(err))
 	}
 	report := &command.MirrorReport{Image: m.Image, ETag: m.ETag, Checksum: offer.Checksum, Import: gallery.ImportID(uuid.NewString())}
 	if c.State.View().Cluster().Version >= feature.MirrorSources {
@@ -168,7 +174,7 @@ func send(ctx context.Context, to raftclient.Reporter, report *command.MirrorRep
 	})
 }
 
-func failure(m *gallery.Mirror, reason string) *command.MirrorReport {
+func failureReport(m *gallery.Mirror, reason string) *command.MirrorReport {
 	reason = strings.ToValidUTF8(reason[:min(len(reason), gallery.MaxLastError)], "")
 	return &command.MirrorReport{Image: m.Image, ETag: m.ETag, Error: reason}
 }

@@ -66,6 +66,6 @@ func (p Publisher) work(ctx context.Context, t task) {
 		})
 	}
 	if t.failed != "" {
-		send(ctx, p.Reports, failure(t.Mirror, t.failed))
+		send(ctx, p.Reports, failureReport(t.Mirror, t.failed))
 	}
 }

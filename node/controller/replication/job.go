@@ -18,6 +18,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
+	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/node/data/deltas"
 	"loggia/node/data/stores"
@@ -391,7 +392,7 @@ func (j *job) noSource(ctx context.Context) {
 }
 
 func (j *job) fail(ctx context.Context, err error) {
-	c := &command.ReplicaFail{Replica: j.row.Key, Epoch: j.epoch(), Reason: j.reason(err), Error: gallery.ErrorText(err.Error()),
+	c := &command.ReplicaFail{Replica: j.row.Key, Epoch: j.epoch(), Reason: j.reason(err), Error: gallery.ErrorText(failure.Cause(err)),
 		NextRetry: retry(j.l.o.Clock.Now(), j.row.Attempts), Progress: j.last}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
 		j.l.o.Log.Warn("could not report the replication failure", "error", err)

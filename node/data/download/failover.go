@@ -42,16 +42,12 @@ func (s *replicaSet) candidates() (out []candidate, err error) {
 	v := o.State.View()
 	rows := v.ReplicasOfDisk(s.disk.ID)
 	repairable := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
-	fault := ""
 	for _, row := range rows {
 		if row.Key.Region != o.Region || !row.Whole() && !(repairable && row.Remains()) {
 			continue
 		}
 		store := v.Store(row.Store)
 		if store == nil || !o.Repos.Has(row.Store) {
-			if _, text := v.ReplicaFault(row); text != "" {
-				fault = text
-			}
 			continue
 		}
 		c := candidate{row: row, avoided: slices.Contains(s.hints.AvoidStores, string(row.Store)),
@@ -67,7 +63,7 @@ func (s *replicaSet) candidates() (out []candidate, err error) {
 		out = append(out, c)
 	}
 	if len(out) == 0 {
-		return nil, s.reader.noReplica(s.disk, fault)
+		return nil, s.whyUnreadable(v, rows)
 	}
 	slices.SortStableFunc(out, func(a, b candidate) int { return a.rank - b.rank })
 	return out, nil

@@ -37,7 +37,7 @@ func NewFiles(r *Reader) *Files {
 func (fs *Files) Resolve(ctx context.Context, d chunks.Version, format string) (fileserver.Source, error) {
 	local, err := fs.reader.open(ctx, d)
 	if err != nil {
-		return fileserver.Source{}, err
+		return fileserver.Source{}, asOutage(err)
 	}
 	if local.version.Ref.Kind == gallery.ArtifactApplication && diskformat.Output(format) != diskformat.OutputRaw {
 		return fileserver.Source{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
@@ -71,7 +71,7 @@ func (fs *Files) Source(ctx context.Context, version *gallery.ImageVersion, lun 
 	}
 	local, err := fs.reader.readable(ctx, disk, hints)
 	if err != nil {
-		return fileserver.Source{}, err
+		return fileserver.Source{}, asOutage(err)
 	}
 	local.version = version
 	return fs.source(local, diskformat.Output(format), version.Created), nil
@@ -99,9 +99,12 @@ func (fs *Files) source(local *replicaSet, format diskformat.Output, modified ti
 
 // open presents a disk as a file. created goes into the footer of a VHD.
 func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.Output, created time.Time) (fileserver.File, error) {
+	if err := local.checkIntact(); err != nil {
+		return fileserver.File{}, asOutage(err)
+	}
 	root, err := manifest.Open(ctx, local, local.disk.Root)
 	if err != nil {
-		return fileserver.File{}, damaged(err)
+		return fileserver.File{}, asOutage(damaged(err))
 	}
 	d := &Disk{ctx: ctx, replicaSet: local, root: root}
 	f := fileserver.File{Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format), Extents: d.extents,
@@ -117,13 +120,13 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 	case diskformat.OutputVHD:
 		vhd, err := diskformat.NewFixedVHD(d, d.Size(), [16]byte(d.disk.Root[:16]), created)
 		if err != nil {
-			return f, damaged(err)
+			return f, asOutage(damaged(err))
 		}
 		file.format, file.size = vhd, vhd.Size()
 	case diskformat.OutputQCOW2:
 		view, err := fs.layout(d)
 		if err != nil {
-			return f, damaged(err)
+			return f, asOutage(damaged(err))
 		}
 		file.format = view.Reader(d)
 		file.size = view.Size()

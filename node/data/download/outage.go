@@ -1,13 +1,16 @@
 package download
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
 	"time"
 
 	"loggia/blobstore"
+	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/failure"
 )
 
 const (
@@ -53,7 +56,7 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 	} else if store := s.reader.o.State.View().Store(row.Store); store != nil {
 		what = "store " + store.Path() + " failed"
 	}
-	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "read disk", Message: what + ", and " + errNoFallback.Error(), Err: err}
+	return &gallery.Error{Kind: gallery.ErrUnavailable, Message: what + ", and " + errNoFallback.Error(), Err: failure.Brief(err)}
 }
 
 func isOutage(ctx context.Context, err error) bool {
@@ -72,6 +75,53 @@ func (s *replicaSet) withOtherNodes(ctx context.Context, row *gallery.Replica, r
 		time.AfterFunc(fallbackPause, func() { failed.Delete(s.disk.ID) })
 	}
 	return err
+}
+
+// whyUnreadable returns the error for a disk of which this node can open no replica. It is ErrNotFound only if the
+// region has never had the disk, because clients take that answer for final.
+func (s *replicaSet) whyUnreadable(v *state.View, rows []*gallery.Replica) error {
+	region := s.reader.o.Region
+	err := s.reader.noReplica(s.disk)
+	for _, row := range rows {
+		switch {
+		case row.Key.Region != region || !state.WasComplete(row):
+		case row.Whole():
+			_, fault := v.ReplicaFault(row)
+			return &gallery.Error{Kind: gallery.ErrUnavailable,
+				Message: cmp.Or(fault, "the store with the replica in "+string(region)+" is not open on this node")}
+		case slices.ContainsFunc(rows, (*gallery.Replica).Whole):
+			err = &gallery.Error{Kind: gallery.ErrUnavailable,
+				Message: "the replica in " + string(region) + " was lost and is not restored yet; use a region whose state is Completed"}
+		default:
+			err = errNoIntactReplica(region)
+		}
+	}
+	return err
+}
+
+func errNoIntactReplica(region gallery.RegionName) error {
+	return &gallery.Error{Kind: gallery.ErrVerification, Message: "the disk is damaged in " + string(region) +
+		", and no region has an intact replica; publish the same image again to repair it"}
+}
+
+// checkIntact fails if the only copy of a disk is known to be damaged. A file would break off at the damage, long after
+// its response has claimed success. Several damaged copies may complete each other.
+func (s *replicaSet) checkIntact() error {
+	copies := slices.DeleteFunc(s.reader.o.State.View().ReplicasOfDisk(s.disk.ID), func(row *gallery.Replica) bool {
+		return !state.WasComplete(row)
+	})
+	if len(copies) == 1 && copies[0].Damaged() {
+		return errNoIntactReplica(copies[0].Key.Region)
+	}
+	return nil
+}
+
+// asOutage turns damage into ErrUnavailable, for the clients of files. They know no status for it, and a repair ends it.
+func asOutage(err error) error {
+	if gallery.KindOf(err) != gallery.ErrVerification {
+		return err
+	}
+	return &gallery.Error{Kind: gallery.ErrUnavailable, Message: failure.Detailed(err)}
 }
 
 // unserved returns this region's replica if no node could open its store, and only other regions can read the disk.

@@ -38,7 +38,7 @@ func (c *replica) release() {
 func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *gallery.Replica) (*replica, error) {
 	repo := r.o.State.View().Repository(row.Repository())
 	if repo == nil {
-		return nil, r.noReplica(disk, "")
+		return nil, r.noReplica(disk)
 	}
 	view, err := r.o.Repos.Open(ctx, repo)
 	if repository.Unreadable(err) {
@@ -51,7 +51,8 @@ func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *galle
 
 // openComplete opens a complete replica with a readable index, for another node.
 func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk) (*replica, error) {
-	candidates, err := (&replicaSet{reader: r, disk: disk}).candidates()
+	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates() // without any, the other node must not wait for this one
+	var err error
 	for _, c := range candidates {
 		if !c.row.Whole() {
 			continue
@@ -67,13 +68,12 @@ func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk) (*replica
 		}
 		err = cmp.Or(err, errNoIndex)
 	}
-	return nil, cmp.Or(damaged(err), r.noReplica(disk, ""))
+	return nil, cmp.Or(damaged(err), r.noReplica(disk))
 }
 
-func (r *Reader) noReplica(disk *gallery.Disk, fault string) error {
-	why := cmp.Or(fault, "region "+string(r.o.Region)+" has no complete replica")
+func (r *Reader) noReplica(disk *gallery.Disk) error {
 	return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(disk.ID),
-		Message: why + "; use a region whose state is Completed"}
+		Message: "region " + string(r.o.Region) + " has no complete replica; use a region whose state is Completed"}
 }
 
 // Node implements manifest.Getter.

@@ -48,7 +48,7 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 			Message: "this region has no replica; use region " + string(s.Location)}
 	}
 	if err != nil {
-		return fileserver.Source{}, err
+		return fileserver.Source{}, asOutage(err)
 	}
 	format := diskformat.OutputVHD
 	if raw {

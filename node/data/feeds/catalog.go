@@ -14,6 +14,7 @@ import (
 	"loggia/api/fileserver"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/failure"
 	"loggia/node/raftclient"
 )
 
@@ -158,6 +159,9 @@ func (f *view) readable(image *gallery.Image) bool {
 // Source implements feed.Feed.
 func (f *view) Source(v feed.Version, lun int, format fileserver.Format, hints chunks.Hints) (fileserver.Source, error) {
 	source, err := f.catalog.o.Disks.Source(f.ctx, f.state.Version(v.Ref), lun, format, hints)
+	if gallery.KindOf(err) == gallery.ErrKeyUnavailable { // the clients of feeds would not retry its status
+		err = &gallery.Error{Kind: gallery.ErrUnavailable, Message: failure.Detailed(err)}
+	}
 	source.Anonymous = f.row.Anonymous()
 	source.Caller = f.principal
 	source.Note = "feed " + f.row.Name

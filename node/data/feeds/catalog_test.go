@@ -134,7 +134,7 @@ func TestDownloadsStopWhenAccessEnds(t *testing.T) {
 				r.beforeRead = func() {}
 				end(r, version.Ref)
 			}
-			if got := r.get("f/i/i-1.0.0.qcow2", password); got.Code != 200 || got.Body.Len() == diskSize {
+			if got := r.get("f/i/i-1.0.0.qcow2", password); got.Code < 400 || got.Body.Len() == diskSize {
 				t.Errorf("the running download: %d with %d bytes", got.Code, got.Body.Len())
 			}
 			if got := r.get("f/i/i-1.0.0.qcow2", password); got.Code < 400 {

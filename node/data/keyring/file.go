@@ -14,11 +14,14 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/failure"
 	"loggia/internal/textinput"
 	"loggia/transfer/frame"
 )
 
 const filePrefix = "file:"
+
+var errKeyFile = errors.New("the key file cannot be read")
 
 // keyFile is the path of a file with one base64 key per line. The last key wraps; all of them unwrap.
 type keyFile string
@@ -34,11 +37,11 @@ func (f keyFile) createIfMissing() (created bool, err error) {
 func (f keyFile) read() ([][]byte, error) {
 	text, err := textinput.ReadFile(string(f))
 	if err != nil {
-		return nil, fmt.Errorf("%w; install the region's key file on every node of the region", err)
+		return nil, fmt.Errorf("%w; install the region's key file on every node of the region", failure.Wrap(errKeyFile, err))
 	}
 	keys, err := parseKeys(string(text))
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", f, err)
+		return nil, failure.Wrap(errKeyFile, fmt.Errorf("%s: %w", f, err))
 	}
 	return keys, nil
 }
@@ -111,5 +114,6 @@ func (f keyFile) unwrap(domain gallery.Domain, w gallery.WrappedKey) ([]byte, er
 		}
 		return aead.Open(nil, nil, sealed, nil)
 	}
-	return nil, fmt.Errorf("%s does not hold the key %s; restore it from a backup or another node of the region", f, w.KeyVersion())
+	cause := fmt.Errorf("the key file does not hold the key %s; restore it from a backup or another node of the region", w.KeyVersion())
+	return nil, failure.New(cause, string(f))
 }

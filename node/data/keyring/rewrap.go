@@ -10,6 +10,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/internal/hostfs"
 	"loggia/node/controller/schedule"
@@ -210,7 +211,7 @@ func fetchError(c keyCopy, from gallery.RegionName, err error) error {
 		return err
 	}
 	return &gallery.Error{Kind: gallery.ErrUnavailable,
-		Message: fmt.Sprintf("get the data key of encryption set %s from region %s: %v", c.owner.Ref, from, err)}
+		Message: fmt.Sprintf("get the data key of encryption set %s from region %s: %s", c.owner.Ref, from, failure.Detailed(err))}
 }
 
 // ensureKeyFile creates the default key file on first use. It does not in a region with several nodes, which must

@@ -15,6 +15,7 @@ import (
 	vault "github.com/hashicorp/vault/api"
 
 	"loggia/gallery"
+	"loggia/internal/failure"
 	"loggia/internal/httpclient"
 	"loggia/internal/outgoing"
 	"loggia/internal/textinput"
@@ -63,7 +64,7 @@ func newTransit(c config.Vault) (*transit, error) {
 func (t *transit) loadToken() error {
 	token, err := textinput.ReadFile(t.config.TokenFile)
 	if err != nil {
-		return fmt.Errorf("encryption.vault.token_file: %w", err)
+		return failure.Wrap(errors.New("encryption.vault.token_file cannot be read"), err)
 	}
 	t.client.SetToken(strings.TrimSpace(string(token)))
 	return nil
@@ -86,24 +87,25 @@ func (t *transit) call(ctx context.Context, operation string, domain gallery.Dom
 	}
 	if refused, ok := errors.AsType[*vault.ResponseError](err); ok {
 		reason := strings.Join(strings.Fields(strings.Join(refused.Errors, "; ")), " ")
-		err = fmt.Errorf("vault %s: status %d: %.200s", endpoint, refused.StatusCode, reason)
+		err = failure.New(fmt.Errorf("status %d from Vault", refused.StatusCode), fmt.Sprintf("%s: %.200s", endpoint, reason))
 		if retryable(refused.StatusCode) {
 			err = outageError{err}
 		}
 		return "", err
 	}
-	if errors.As(err, new(*tls.CertificateVerificationError)) {
-		return "", fmt.Errorf("vault %s: %w", endpoint, err)
-	}
 	if err != nil {
-		return "", outageError{fmt.Errorf("vault %s: %w", endpoint, err)}
+		err = failure.Wrap(errors.New("the request to Vault failed"), fmt.Errorf("%s: %w", endpoint, err))
+		if !errors.As(err, new(*tls.CertificateVerificationError)) {
+			err = outageError{err}
+		}
+		return "", err
 	}
 	if response == nil {
-		return "", fmt.Errorf("vault %s: no such key; create it in Vault", endpoint)
+		return "", failure.New(fmt.Errorf("no such key %q; create it in Vault", name), endpoint)
 	}
 	value, _ := response.Data[member].(string)
 	if value == "" {
-		return "", fmt.Errorf("vault %s: the response has no %s; check encryption.vault.mount", endpoint, member)
+		return "", failure.New(fmt.Errorf("the response of Vault has no %s; check encryption.vault.mount", member), endpoint)
 	}
 	return value, nil
 }

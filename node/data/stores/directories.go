@@ -9,6 +9,7 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/filesystem"
+	"loggia/internal/failure"
 	"loggia/node/config"
 	"loggia/node/raftclient"
 )
@@ -81,11 +82,11 @@ func (m *Manager) createIfNew(ctx context.Context, c config.Store) error {
 		}
 	}
 	if m.o.State.View().StoreNamed(m.o.Region, c.Name) != nil {
-		return fmt.Errorf("%w: %w", errNotMounted, m.nameConflict(c))
+		return m.nameConflict(errNotMounted, c)
 	}
 	s, err := filesystem.Open(c.Path, filesystem.Options{})
 	if err != nil {
-		return err
+		return failure.Wrap(errors.New("its directory cannot be created"), err)
 	}
 	return s.Close()
 }

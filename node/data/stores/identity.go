@@ -14,6 +14,7 @@ import (
 	"loggia/blobstore/filesystem"
 	"loggia/blobstore/retry"
 	"loggia/gallery"
+	"loggia/internal/failure"
 	"loggia/node/config"
 	"loggia/node/raftclient"
 	"loggia/transfer/repository"
@@ -34,7 +35,7 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 			return "", err
 		}
 		if former == "" && nameTaken {
-			return "", m.nameConflict(c) // write nothing: this may be the mount point of a missing file system
+			return "", m.nameConflict(errOtherStore, c) // write nothing: this may be the mount point of a missing file system
 		}
 		want := repository.Identity{Cluster: string(cluster.ID), Generation: cluster.Generation, Region: string(m.o.Region),
 			Store: cmp.Or(string(former), uuid.NewString())}
@@ -66,15 +67,16 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 // ownerError explains an identity that is not this node's, in at most gallery.MaxLastError bytes.
 func (m *Manager) ownerError(have repository.Identity, cluster *gallery.Cluster) error {
 	if have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) {
-		return fmt.Errorf("%w: a restored or recovered copy of this cluster has taken it over (%s says generation %d; this node has %d). "+
+		cause := fmt.Errorf("%w: a restored or recovered copy of this cluster has taken it over", repository.ErrIdentity)
+		return failure.New(cause, fmt.Sprintf("%s says generation %d; this node has %d. "+
 			"After `loggia operator recover` on another member, wait for this node to catch up. Otherwise stop the copy, and "+
 			"follow \"Get a store back\" in docs/operations/recovery.md",
-			repository.ErrIdentity, repository.IdentityKey, have.Generation, cluster.Generation)
+			repository.IdentityKey, have.Generation, cluster.Generation))
 	}
-	return fmt.Errorf("%w: %s says cluster %s generation %d region %s; this is cluster %s generation %d region %s; "+
-		"check the location or mount, and give each cluster and region a store of its own",
-		repository.ErrIdentity, repository.IdentityKey, have.Cluster, have.Generation, have.Region,
-		cluster.ID, cluster.Generation, m.o.Region)
+	return failure.New(repository.ErrIdentity, fmt.Sprintf("%s says cluster %s generation %d region %s; "+
+		"this is cluster %s generation %d region %s; check the location or mount, and give each cluster and region a store of its own",
+		repository.IdentityKey, have.Cluster, have.Generation, have.Region,
+		cluster.ID, cluster.Generation, m.o.Region))
 }
 
 // former returns the id that a store had before it lost its identity object, or "" for a new store. It recognizes the

@@ -14,6 +14,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 	"loggia/node/config"
 	"loggia/transfer/repository"
 )
@@ -28,8 +29,9 @@ const (
 )
 
 var (
-	errRemoved  = errors.New("the store was removed from the cluster")
-	errReplaced = fmt.Errorf("%s is gone or has changed: the store was emptied or replaced", repository.IdentityKey)
+	errRemoved    = errors.New("the store was removed from the cluster")
+	errOtherStore = errors.New("its location does not hold the store that the cluster knows")
+	errReplaced   = fmt.Errorf("%s is gone or has changed: the store was emptied or replaced", repository.IdentityKey)
 )
 
 // serve keeps one configured store in service until ctx ends.
@@ -153,7 +155,7 @@ func (m *Manager) registerWithRetry(ctx context.Context, c config.Store, s *stor
 			return err
 		}
 		if errors.Is(err, gallery.ErrConflict) {
-			return m.nameConflict(c)
+			return m.nameConflict(errOtherStore, c)
 		}
 		m.note(c.Name, err)
 		if backoff.Sleep(ctx, firstPause) != nil {
@@ -162,9 +164,10 @@ func (m *Manager) registerWithRetry(ctx context.Context, c config.Store, s *stor
 	}
 }
 
-func (m *Manager) nameConflict(c config.Store) error {
-	return fmt.Errorf("%s does not hold the data of store %s/%s; check the location or mount, give a new store "+
-		"another name, or run `loggia store remove %[2]s/%[3]s --lost` if the data is gone", location(c), m.o.Region, c.Name)
+// nameConflict returns the error for a location that lacks the store that the cluster knows by the same name.
+func (m *Manager) nameConflict(cause error, c config.Store) error {
+	return failure.New(cause, fmt.Sprintf("%s does not hold the data of store %s/%s; check the location or mount, give a new store "+
+		"another name, or run `loggia store remove %[2]s/%[3]s --lost` if the data is gone", location(c), m.o.Region, c.Name))
 }
 
 // monitor returns errReplaced when the location no longer holds the store. For a registered store, it also returns

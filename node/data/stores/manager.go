@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"log/slog"
 	"maps"
 	"sync"
@@ -21,6 +20,8 @@ import (
 	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/failure"
+	"loggia/internal/printable"
 	"loggia/node/config"
 	"loggia/node/controller/schedule"
 	"loggia/node/raftclient"
@@ -77,7 +78,7 @@ func New(o Options) *Manager {
 	return m
 }
 
-// Faults returns the stores that are not in service, with the reasons.
+// Faults returns the stores that are not in service, with the reasons in their form for operators.
 func (m *Manager) Faults() map[string]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -103,7 +104,7 @@ func (m *Manager) note(name string, err error) {
 		delete(m.faults, name)
 		return
 	}
-	m.faults[name] = err.Error()
+	m.faults[name] = failure.Detailed(err)
 }
 
 // Run keeps every store in service until ctx ends. A store that cannot be opened is retried forever, without delaying
@@ -269,8 +270,8 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 // health returns a store's state for the cluster. One that can be read but not written is full.
 func (s *store) health() (gallery.StoreState, string, gallery.Capacity) {
 	st, reason, capacity := health(s.store.Space.State())
-	if failure := s.writes.failed(); failure != nil && (st == gallery.StoreOK || st == gallery.StoreFull) {
-		return gallery.StoreFull, gallery.ErrorText(failure.Error()), capacity
+	if err := s.writes.failed(); err != nil && (st == gallery.StoreOK || st == gallery.StoreFull) {
+		return gallery.StoreFull, gallery.ErrorText(err.Error()), capacity
 	}
 	return st, reason, capacity
 }
@@ -282,7 +283,7 @@ func health(s reserve.State) (gallery.StoreState, string, gallery.Capacity) {
 	switch s.Status {
 	case reserve.Full:
 		if reason == "" && s.AtFloor {
-			reason = fmt.Sprintf("writes would use its reserve of %d bytes", s.Floor)
+			reason = "writes would use its reserve of " + printable.Size(s.Floor)
 		} else if reason == "" {
 			reason = "the store rejected a write for lack of space; check its quota"
 		}
@@ -314,7 +315,7 @@ func (m *Manager) dial(c config.Store, known clientOptions) (blobstore.Store, er
 	o.Changed = known.changed
 	s, err := m.s3Clients.open(c.Name, o)
 	if err != nil {
-		return nil, fmt.Errorf("store %s: %w", c.Name, err)
+		return nil, failure.Wrap(errors.New("its configuration cannot be used"), err)
 	}
 	return s, nil
 }

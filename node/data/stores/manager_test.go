@@ -115,7 +115,7 @@ func TestTwoNodesOpenANewStore(t *testing.T) {
 
 func TestReasonOfAFullStore(t *testing.T) {
 	for capacity, want := range map[blobstore.Capacity]string{
-		{Known: true, Free: 10}:   "reserve of 100 bytes",
+		{Known: true, Free: 10}:   "reserve of 100 B",
 		{Known: true, Free: 1000}: "rejected a write",
 		{}:                        "rejected a write",
 	} {

@@ -7,6 +7,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/blobstore/compose"
 	"loggia/blobstore/reserve"
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/printable"
 	nodehealth "loggia/node/health"
@@ -37,13 +38,15 @@ func (c *RepositoryCache) Down(id gallery.StoreID) error {
 	return nil
 }
 
-// Problems implements health.Source. It lists the stores whose reads fail or are slow, although their state is readable.
+// Problems implements health.Source. It lists what the cluster state does not show: the stores that this node cannot
+// open, and those whose reads fail or are slow.
 func (m *Manager) Problems() (out []v1.Problem) {
 	v := m.o.State.View()
 	node := "a node in " + string(m.o.Region)
 	if self := v.Node(m.o.Self); self != nil {
 		node = "node " + printable.Node(self.Address, self.Region)
 	}
+	out = m.unopened(v, node)
 	for _, row := range v.Stores(m.o.Region) {
 		guard, served := m.readGuards.Load(row.ID)
 		if !served || !row.Readable() {
@@ -59,6 +62,29 @@ func (m *Manager) Problems() (out []v1.Problem) {
 			p.Detail = gallery.ErrorText(fmt.Sprintf("%s cannot read image data: %v", node, err))
 			out = append(out, nodehealth.ReadsFail.New(p))
 		}
+	}
+	return out
+}
+
+// unopened returns a problem for each store that this node has failed to open, unless the state says that it is down. The
+// state lacks a store that has never opened, and calls one healthy that another node serves.
+func (m *Manager) unopened(v *state.View, node string) (out []v1.Problem) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, c := range m.o.Stores {
+		id, attempted := m.served[c.Name]
+		failed := attempted && id == "" && m.faults[c.Name] != ""
+		if row := v.StoreNamed(m.o.Region, c.Name); !failed || row != nil && !row.Readable() {
+			continue
+		}
+		path := string(m.o.Region) + "/" + c.Name
+		out = append(out, nodehealth.StoreUnopened.New(v1.Problem{
+			Subject: path,
+			Store:   path,
+			Region:  string(m.o.Region),
+			Detail:  gallery.ErrorText(node + " cannot open it: " + m.faults[c.Name]),
+			Advice:  "Check that the node can reach " + location(c) + ", and the store's settings in the node's configuration.",
+		}, string(m.o.Self)))
 	}
 	return out
 }

@@ -3,12 +3,12 @@ package stores
 import (
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/google/uuid"
 
 	"loggia/blobstore"
 	"loggia/gallery"
+	"loggia/internal/failure"
 	"loggia/transfer/repository"
 )
 
@@ -50,8 +50,8 @@ func (m *Manager) checkUnused(ctx context.Context, name string, s blobstore.Stor
 	}
 	member := m.o.Former.WhoSees(ctx, id, nonce)
 	if member != "" {
-		m.refusals.Store(name, fmt.Errorf("%w, as %s confirms. For a restore drill, configure a copy of the store and restart "+
-			"this node. To replace the original cluster, stop all of its nodes and then restart this one", errInUse, member))
+		m.refusals.Store(name, failure.New(errInUse, member+" confirms it. For a restore drill, configure a copy of the store and "+
+			"restart this node. To replace the original cluster, stop all of its nodes and then restart this one"))
 	}
 	if err := s.Delete(ctx, key); err != nil {
 		m.o.Log.Warn("could not delete a probe object", "store", name, "key", key, "error", err)

@@ -10,6 +10,7 @@ import (
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 	"loggia/node/controller/schedule"
 	"loggia/transfer/repository"
 )
@@ -37,8 +38,11 @@ func (f *writeFailure) Error() string {
 	if f.blocked() {
 		return "reads work, but writes get " + f.cause.Error() + "; check whether the store's pool is full"
 	}
-	return "reads work, but writes fail: " + f.cause.Error()
+	return "reads work, but writes fail: " + failure.Detailed(f.cause)
 }
+
+// Explains implements failure.Explainer.
+func (f *writeFailure) Explains() bool { return true }
 
 func (f *writeFailure) Unwrap() error { return blobstore.ErrFull }
 

@@ -33,6 +33,7 @@ func (env *Env) Call(run Action) func(*cobra.Command, []string) error {
 		if err := run(cmd, cl, args); err != nil {
 			return complete.WithSuggestion(cmd, cl, args, err)
 		}
+		env.UI.WarnIfStale(cl.StateAge())
 		env.Conn.RefreshContext(cmd.Context(), cl)
 		return nil
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"loggia/api/client"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/describe"
@@ -35,12 +34,13 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 		}
 		anonymous.Close()
 		done := progress.Waiting(env.UI.Err, "checking the nodes")
-		findings, err := doctor.Run(cmd.Context(),
-			doctor.Options{Addresses: connection.NodeURLs(env.Conn.Addresses), CACert: env.Conn.CACert, Timeout: timeout,
-				Connect: func(reachable []string) (*client.Client, error) {
-					env.Conn.Addresses = reachable
-					return env.Conn.Client()
-				}})
+		findings, err := doctor.Run(cmd.Context(), doctor.Options{
+			Addresses: connection.NodeURLs(env.Conn.Addresses),
+			Fallbacks: env.Conn.SavedFallbacks(),
+			CACert:    env.Conn.CACert,
+			Timeout:   timeout,
+			Connect:   env.Conn.ClientAt,
+		})
 		done()
 		if err != nil {
 			return err

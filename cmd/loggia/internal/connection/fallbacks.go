@@ -122,3 +122,29 @@ func (s *Settings) RefreshContext(ctx context.Context, cl *client.Client) {
 		_ = contexts.SetFallbacks(s.contextName, s.saved.Addresses, found) // the file may be read-only
 	}
 }
+
+// SavedFallbacks returns the other nodes that the context in use has learned, in the order of preference.
+func (s *Settings) SavedFallbacks() []string {
+	if s.saved == nil {
+		return nil
+	}
+	return s.saved.URLs()
+}
+
+// ClientAt is like Client, but tries other addresses first. It has the login that is saved for the usual ones.
+func (s *Settings) ClientAt(addresses []string) (*client.Client, error) {
+	if err := s.ApplyContext(); err != nil {
+		return nil, err
+	}
+	moved := *s
+	moved.Addresses = addresses
+	token, err := moved.currentToken()
+	if token == "" && err == nil {
+		token, err = s.currentToken()
+	}
+	if err != nil {
+		return nil, err
+	}
+	s.warnOfIgnoredClientID(token)
+	return moved.ClientWith(token)
+}

@@ -20,6 +20,8 @@ import (
 type Printer struct {
 	Out, Err io.Writer
 	Format   string // the value of --output
+
+	warnedOfStaleState bool
 }
 
 // Formats are the values of --output. An empty value means a table.

@@ -38,6 +38,7 @@ func TestContextLearnsTheNodesOfItsRegion(t *testing.T) {
 	down.Store(true)
 	expectRun(t, "whoami --context direct", exit.OK, "second")
 	expectRun(t, "whoami --context before-join", exit.OK, "second")
+	expectRun(t, "doctor --context direct", 1, strings.TrimPrefix(second, "https://"))
 	expectRun(t, "whoami --context balanced", exit.Unreachable, "")
 	expectRun(t, "whoami --context direct --address "+first, exit.Unreachable, "")
 

@@ -20,7 +20,6 @@ import (
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
-	"loggia/internal/textinput"
 )
 
 func Status(env *cli.Env) *cobra.Command {
@@ -76,16 +75,11 @@ func Status(env *cli.Env) *cobra.Command {
 }
 
 // ageText warns that the node's state, which is age seconds old, may be stale.
-func ageText(age float64) string {
-	return fmt.Sprintf("the connected node has no leader; its state is %s old",
-		textinput.FormatDuration(time.Duration(age*float64(time.Second)).Round(time.Second)))
-}
+func ageText(age float64) string { return output.StaleText(time.Duration(age * float64(time.Second))) }
 
-// warnIfStale prints ageText if the node has no leader.
+// warnIfStale takes the StateAge of a response, in seconds.
 func warnIfStale(ui *output.Printer, age float64) {
-	if age > 0 {
-		fmt.Fprintln(ui.Err, ageText(age))
-	}
+	ui.WarnIfStale(time.Duration(age * float64(time.Second)))
 }
 
 // watchStatus prints every change, as one JSON object per line or as one text line per changed region.

@@ -3,6 +3,7 @@ package versioncmd
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 	"strings"
 
@@ -40,6 +41,7 @@ The regions of a row serve its version in these states:
   partial      some replicas are not complete
   quarantined  it is hidden from the consumers of the gallery
 They do not serve it in these:
+  unavailable  no replica there can be read, because of an outage or damage
   rollout      only the hosts in the started waves of a rollout get it
   replicating  it is being replicated
   stuck        its replication or import has an error, or is paused
@@ -197,12 +199,27 @@ func (r imageReleases) state(ctx context.Context, v v1.Version, p position) (sta
 	switch {
 	case v.Name == p.served && complete:
 		return "complete", ""
+	case v.Name == p.served && unreadableIn(r.status(ctx, v), p.region):
+		return "unavailable", obstacle
 	case v.Name == p.served:
 		return "partial", obstacle
 	case obstacle != "":
 		return "stuck", obstacle
 	}
 	return "replicating", ""
+}
+
+// unreadableIn reports whether all of a region's replicas of some disk have failed.
+func unreadableIn(s v1.VersionStatus, region string) bool {
+	usable := map[string]bool{} // by disk
+	for _, r := range s.Regions {
+		for _, replica := range r.Replicas {
+			if r.Region == region {
+				usable[replica.Disk] = usable[replica.Disk] || replica.State != "Failed"
+			}
+		}
+	}
+	return slices.Contains(slices.Collect(maps.Values(usable)), false)
 }
 
 // status returns the state of a version's replicas. If that cannot be read, it gives the error as the reason, so that

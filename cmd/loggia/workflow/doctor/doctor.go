@@ -56,6 +56,7 @@ func (d *doctor) add(status, check, subject, detail, advice string) {
 // Options say how to reach the cluster.
 type Options struct {
 	Addresses []string      // https URLs
+	Fallbacks []string      // further nodes, which are tried if no address responds
 	CACert    string        // file; empty for the system's roots
 	Timeout   time.Duration // of each request
 	// Connect returns an authenticated client of the nodes that responded.
@@ -75,6 +76,11 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 		return err
 	}
 	reachable := d.checkNodes(ctx, prober, o.Addresses, Failed)
+	probed := o.Addresses
+	if len(reachable) == 0 {
+		reachable = d.checkNodes(ctx, prober, o.Fallbacks, Warning)
+		probed = slices.Concat(o.Addresses, o.Fallbacks)
+	}
 	if len(reachable) == 0 {
 		d.add(Skipped, "cluster", "quorum and stores", "no node is reachable", "")
 		return nil
@@ -94,7 +100,7 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 	}
 	var others []string
 	for _, m := range status.Members {
-		if url := "https://" + m.Address; !slices.Contains(o.Addresses, url) {
+		if url := "https://" + m.Address; !slices.Contains(probed, url) {
 			others = append(others, url)
 		}
 	}
@@ -192,7 +198,8 @@ func (d *doctor) checkStores(ctx context.Context, cl *client.Client, status v1.S
 		return err
 	})
 	for _, region := range status.Regions {
-		if len(region.Stores) == 0 {
+		configured := func(p v1.Problem) bool { return p.Code == health.StoreUnopened.Code && p.Region == region.Name }
+		if len(region.Stores) == 0 && !slices.ContainsFunc(status.Problems, configured) {
 			d.add(Warning, "store", region.Name, "the region has no store",
 				"To keep images there, add one under stores in its nodes' configuration.")
 		}
