@@ -58,6 +58,7 @@ stage_common_files() {
     env -i "build/$host/loggia" completion $shell >"archive/completions/loggia.${shell/powershell/ps1}"
   done
   "$repo/packaging/manual.sh" doc
+  "$repo/packaging/site.sh" doc/html
   copy doc/* archive
   copy "$repo/LICENSE" doc/copyright
   copy "$repo"/packaging/{linux,helm} .
@@ -136,7 +137,7 @@ for target in $targets; do
   sbom "build/$target"/* >"out/$name.cdx.json"
   find archive doc linux -exec touch -d "@$SOURCE_DATE_EPOCH" {} +
   if [[ $target == windows/* ]]; then
-    (cd archive && find loggia.exe LICENSE THIRD_PARTY_NOTICES ./*.md docs monitoring completions/loggia.ps1 -type f |
+    (cd archive && find loggia.exe LICENSE THIRD_PARTY_NOTICES ./*.md docs html monitoring completions/loggia.ps1 -type f |
       sort | zip -qX "../out/$name.zip" -@)
   else
     pack -c --transform "s/^archive/$name/" archive | gzip -n >"out/$name.tar.gz"

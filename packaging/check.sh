@@ -25,6 +25,7 @@ tar -xf "$dist"/*.tar.gz -C archive --strip-components 1
 for link in $(grep -oP '\]\(\K[^():#]+(?=[#)])' "$repo/README.md"); do
   ls {archive,deb/usr/share/doc/loggia}/"$link" >/dev/null
 done
+ls {archive,deb/usr/share/doc/loggia}/html/{index.html,searchindex*.js,docs/operations/recovery.html} >/dev/null
 
 mkdir image
 tar -xf "$dist"/*_oci.tar -C image

@@ -38,3 +38,21 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
           PRERELEASE: ${{ contains(github.ref_name, '-') }}
+  # Set the repository's variable PUBLISH_MANUAL to true, and choose GitHub Actions as the source of its Pages.
+  manual:
+    if: vars.PUBLISH_MANUAL == 'true' && !contains(github.ref_name, '-')
+    needs: [publish]
+    runs-on: ubuntu-24.04
+    environment: github-pages
+    permissions:
+      pages: write
+      id-token: write
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          name: dist
+      - run: mkdir site && tar -xf loggia_*_linux_amd64.tar.gz -C site --strip-components 2 --wildcards 'loggia_*/html/*'
+      - uses: actions/upload-pages-artifact@v4
+        with:
+          path: site
+      - uses: actions/deploy-pages@v4
