@@ -80,10 +80,12 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Clock:       n.clock,
 		Log:         n.log,
 	}
+	managed := p.services.ForV1()
+	managed.Takeover = r.catalogs
 	all := rt.Handler(router.Handlers{Mux: mux, Verifier: who.WithHosts(), Console: ui,
 		V1: apitable.Handlers{
 			Manage: manage.New(manage.Options{
-				Services: p.services.ForV1(),
+				Services: managed,
 				Keys:     rotation,
 				Backup:   p.backupSource,
 				Scrub:    r.checker,
@@ -167,6 +169,7 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 	h := peer.Handler(service, peerOf, log)
 	h = peer.DataKeyHandler(r.exportDataKey, h, log)
 	h = peer.UsableKeysHandler(r.keys.UsableKeys, h)
+	h = peer.EvidenceHandler(r.catalogs, h, log)
 	h = peer.FlushDownloadsHandler(n.flushDownloadsForPeer, h)
 	h = peer.HostContactsHandler(n.hostContactsForPeer, h, log)
 	h = peer.ActivityHandler(n.segmentForPeer, h)

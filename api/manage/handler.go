@@ -103,6 +103,7 @@ type Services struct {
 	Roles     RoleService
 	Usage     UsageService
 	Activity  ActivityService
+	Takeover  TakeoverService
 }
 
 // ClusterService is what the routes of regions, members and Raft need.

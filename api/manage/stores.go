@@ -57,6 +57,7 @@ type Collecting interface {
 	HoldExpiry(ctx context.Context, in v1.HoldExpiryRequest) error
 	ResumeExpiry(ctx context.Context, in v1.ResumeExpiryRequest) error
 	ResumeDownloads(ctx context.Context) error
+	DismissLaterChanges(ctx context.Context, in v1.DismissRequest) error
 }
 
 func (h *Handler) GetGC(r *http.Request) (v1.Collections, error) {

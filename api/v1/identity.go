@@ -18,6 +18,9 @@ type Identity struct {
 	Region       string `json:"region"`
 	Subscription string `json:"subscription,omitempty"`
 
+	// ClusterVersion says which features the cluster has. Releases up to 0.7.0 do not send it.
+	ClusterVersion uint32 `json:"clusterVersion,omitempty"`
+
 	RegionNodes []string `json:"regionNodes,omitempty"` // the advertised host:port of each node of the region
 	// Nodes lists up to 16 nodes for failover, starting with those of the caller's region.
 	Nodes []NodeAddress `json:"nodes,omitempty"`

@@ -89,6 +89,16 @@ func (h Handlers) stores() []Route {
 		{Pattern: "POST /v1/downloads/resume", ID: "resumeDownloads", Summary: "Resume downloads after a recovery",
 			Mode: Write, Action: "Loggia.Cluster/downloads/resume/action", At: authz.Root,
 			Handler: noBody(h.Manage.ResumeDownloads)},
+		// The list names the versions of all tenants, as a backup does.
+		{Pattern: "POST /v1/takeover/list", ID: "listLaterChanges", Summary: "List the changes that a recovery has lost",
+			Mode: Local, Action: backupsType + "/action", At: authz.Root,
+			Handler: jsonOut(h.Manage.ListLaterChanges)},
+		{Pattern: "POST /v1/takeover/adopt-key", ID: "adoptLaterKey", Summary: "Adopt a store's wrapped data key",
+			Mode: Leader, Action: "Loggia.Cluster/takeover/adoptKey/action", At: authz.Root,
+			Handler: jsonIn(h.Manage.AdoptLaterKey)},
+		{Pattern: "POST /v1/takeover/dismiss", ID: "dismissLaterChanges", Summary: "Give up the changes that a recovery has lost",
+			Mode: Write, Action: "Loggia.Cluster/takeover/dismiss/action", At: authz.Root,
+			Handler: jsonIn(h.Manage.DismissLaterChanges)},
 	}
 }
 

@@ -109,6 +109,8 @@ var (
 
 // The holds that only an operator ends.
 var (
+	LaterChanges = register(Kind{Code: "later-changes", Check: "takeover", Severity: warning,
+		Meaning: "The stores know of changes that the recovered cluster lacks", Runbook: "operations/recovery.md#after-a-recovery"})
 	DownloadsHeld = register(Kind{Code: "downloads-held", Check: "downloads", Severity: warning,
 		Meaning: "Downloads are held after a recovery", Runbook: "operations/recovery.md#holding-downloads"})
 	ExpiryHeld = register(Kind{Code: "expiry-held", Check: "expiry", Severity: warning,

@@ -27,6 +27,9 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 	if p.Operator() {
 		out.Kind = "Operator"
 	}
+	if cluster := s.o.State.View().Cluster(); cluster != nil {
+		out.ClusterVersion = cluster.Version
+	}
 	out.Region = string(resource.CallerOf(ctx).Region)
 	if out.Region != "" {
 		for _, node := range s.o.State.View().Nodes(gallery.RegionName(out.Region)) {

@@ -8,6 +8,8 @@
 // TestSilentFaults damages the stores of several regions at once, while replicas are removed, drained and collected. An
 // oracle reads the stores at every deletion.
 //
+// TestRestoreOfAnyAge restores a backup from a random moment of a history, and takes the later changes over.
+//
 // To cover a new feature, add one op_SUBJECT_test.go file (op_locks_test.go is a short one):
 //
 //   - Declare what the cluster acknowledges as a fact, keep it in sim.model, and verify it in its check method.

@@ -120,7 +120,7 @@ func (s *sim) importBundle(source version) {
 				return err
 			}
 			defer b.Close()
-			_, _, err = b.Import(ctx, publish.Publisher{Client: c.Client, Warn: func(string) {},
+			_, err = b.Import(ctx, publish.Publisher{Client: c.Client, Warn: func(string) {},
 				Track: func(string, string) publish.Tracker { return noTracker{} }}, o)
 			return err
 		}}

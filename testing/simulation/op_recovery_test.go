@@ -16,6 +16,7 @@ import (
 	"time"
 
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/node"
 	"loggia/node/config"
 	"loggia/node/recovery"
@@ -147,6 +148,13 @@ func (s *sim) loseAllNodes(backup []byte, saved model, restore restoreFunc) {
 
 // acceptRestore ends the runbook.
 func (s *sim) acceptRestore() {
+	s.must(s.operator, "dismiss the later changes", func(ctx context.Context, c *session) error {
+		list, err := c.LaterChanges(ctx)
+		if err != nil {
+			return err
+		}
+		return rescue.Dismiss(ctx, c.Client, list)
+	})
 	if len(s.nodes) > 1 { // a sole node's hold may also cover a jump, after which soft-deleted versions would expire
 		s.must(s.operator, "resume expiry", func(ctx context.Context, c *session) error { return c.ResumeExpiry(ctx, time.Now()) })
 	}

@@ -9,6 +9,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/digest"
 )
 
 // Tenants can withdraw access as often as they like, so these backups have a rate limit.
@@ -17,10 +18,12 @@ const (
 	withdrawalInterval = time.Minute
 )
 
-// withdrawals finds the changes that a restore must not undo, by following the activity log.
+// withdrawals finds the changes that a restore must not undo, by following the activity log. A rotation of a key is
+// one of them: once the old key is retired, no earlier backup can decrypt the encryption set.
 type withdrawals struct {
 	limiter *rate.Limiter
-	seen    uint64 // sequence number of the last event that was examined
+	seen    uint64        // sequence number of the last event that was examined
+	keys    digest.Digest // of the wrapped data keys that were last examined
 	pending bool
 	index   uint64 // a backup from this Raft index on has every withdrawal that poll has reported
 }
@@ -39,6 +42,10 @@ func (w *withdrawals) poll(v *state.View) bool {
 			}
 		}
 		w.seen, w.pending = head, w.pending || w.seen != head // events that were archived unseen could be anything
+	}
+	if keys := wrappedKeys(v); keys != w.keys {
+		w.keys = keys
+		w.pending = true
 	}
 	if !w.pending || !w.limiter.Allow() {
 		return false
@@ -65,4 +72,15 @@ func mayWithdraw(e *gallery.Event) bool {
 		}
 	}
 	return false
+}
+
+// wrappedKeys returns a digest of all wrapped data keys. Nodes rewrap them without an event in the activity log.
+func wrappedKeys(v *state.View) digest.Digest {
+	var all []byte
+	for _, set := range v.EncryptionSets("") {
+		for _, key := range set.Keys {
+			all = append(all, key.Wrapped.Ciphertext...)
+		}
+	}
+	return digest.Of(all)
 }

@@ -1,8 +1,12 @@
 // Package cataloger keeps the catalog of each store in step with the cluster state.
 //
-// The catalog is derived: a node compares the keys in a store with the entries that the state calls for, and acts on
-// nothing that an entry says. There is no lease. Nodes that share a store derive equal entries, and none touches a catalog
-// that is newer than its own state, so a second writer only wastes requests.
+// The catalog is derived: a node compares the keys in a store with the entries that the state calls for. There is no lease.
+// Nodes that share a store derive equal entries, and none touches a catalog that is newer than its own state, so a second
+// writer only wastes requests.
+//
+// After a recovery, the entries of earlier generations may be newer than the recovered state. They are evidence: they stay
+// in the store, raise a problem and stop garbage collection, until an operator has taken their changes over or dismissed
+// them. They never change the cluster state by themselves.
 package cataloger
 
 import (
@@ -34,6 +38,8 @@ type Stores interface {
 // Keyring supplies the keys of encrypted domains. *keyring.Keyring implements it.
 type Keyring interface {
 	DataKey(context.Context, gallery.Domain) (*frame.Key, error)
+	Unwrap(context.Context, gallery.Domain, gallery.WrappedKey) (*frame.Key, error)
+	Adopt(context.Context, gallery.Domain, gallery.WrappedKey) error
 }
 
 // Reads tells how current the node's state is. *raftclient.Reads implements it.
@@ -50,6 +56,7 @@ type Options struct {
 	Nodes  schedule.Liveness
 	Stores Stores
 	Keys   Keyring
+	Peers  Peers
 	Log    *slog.Logger
 }
 
@@ -57,6 +64,7 @@ type Options struct {
 type Controller struct {
 	o       Options
 	workers sync.Map // gallery.StoreID to *worker
+	earlier sync.Map // gallery.StoreID to *evidence
 }
 
 func New(o Options) *Controller { return &Controller{o: o} }
@@ -73,18 +81,24 @@ func (c *Controller) Run(ctx context.Context) error {
 
 func (c *Controller) stores(v *state.View) []*gallery.Store {
 	cluster := v.Cluster()
-	if cluster == nil || cluster.Version < feature.StoreCatalogs {
+	if cluster == nil || cluster.Version < feature.StoreCatalogs && cluster.Recovered.IsZero() {
 		return nil
 	}
 	return v.Stores(c.o.Region)
 }
 
 func (c *Controller) work(ctx context.Context, s *gallery.Store) {
-	w := &worker{o: c.o, id: s.ID, path: s.Path(), trigger: schedule.NewTrigger()}
+	w := &worker{o: c.o, id: s.ID, path: s.Path(), trigger: schedule.NewTrigger(), earlier: c.evidenceOf(s.ID)}
 	w.verifyAll.Store(true)
 	c.workers.Store(s.ID, w)
 	defer c.workers.CompareAndDelete(s.ID, w)
+	defer c.earlier.CompareAndDelete(s.ID, w.earlier)
 	_ = schedule.Reconciler{State: c.o.State, Step: w.step, Trigger: w.trigger}.Run(ctx) // ends only with the context
+}
+
+func (c *Controller) evidenceOf(id gallery.StoreID) *evidence {
+	found, _ := c.earlier.LoadOrStore(id, newEvidence())
+	return found.(*evidence)
 }
 
 // Verify makes this node read a store's whole catalog soon, and write again what is damaged or gone.
@@ -98,7 +112,9 @@ func (c *Controller) Verify(id gallery.StoreID) {
 
 // Problems implements health.Source.
 func (c *Controller) Problems() (out []v1.Problem) {
-	for _, s := range c.stores(c.o.State.View()) {
+	v := c.o.State.View()
+	out = c.laterChangesProblem(v)
+	for _, s := range c.stores(v) {
 		found, ok := c.workers.Load(s.ID)
 		if !ok {
 			continue

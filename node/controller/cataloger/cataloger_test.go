@@ -55,7 +55,7 @@ func (h *harness) own(generation uint64) {
 }
 
 func (h *harness) start(node int) (c *Controller, stop func()) {
-	c = New(Options{Self: ct.Node(node), Region: "b", State: h.Machine, Reads: h, Stores: h,
+	c = New(Options{Self: ct.Node(node), Region: "b", State: h.Machine, Reads: h, Stores: h, Peers: h,
 		Nodes: ct.Liveness(func(gallery.NodeID) bool { return true }), Log: slog.New(slog.DiscardHandler)})
 	stop = h.Start(c.Run)
 	h.T.Cleanup(stop)
@@ -127,7 +127,7 @@ func (h *harness) settle(want string) {
 }
 
 func (h *harness) retire(domain gallery.Domain) error {
-	return Retire(h.T.Context(), h.View(), gallery.RepositoryKey{Store: ct.Store(2), Slot: 1, Domain: domain}, h.store)
+	return New(Options{State: h.Machine}).Retire(h.T.Context(), h.View(), gallery.RepositoryKey{Store: ct.Store(2), Slot: 1, Domain: domain}, h.store)
 }
 
 func TestCatalogFollowsTheState(t *testing.T) {
@@ -293,61 +293,6 @@ func TestEntryGoesInAFullStore(t *testing.T) {
 		h.Must(h.retire(gallery.DomainOf(ct.Tenant)))
 		h.expect("3")
 	})
-}
-
-// A restored state lacks the versions that were published after its backup.
-func TestRecoveryKeepsUnknownVersionsUntilTheirDataGoes(t *testing.T) {
-	scenario(t, func(t *testing.T, h *harness) {
-		_, stop := h.start(1)
-		h.publish(1, 2, 3)
-		h.settle("1 2 3")
-		stop()
-		h.remove(3)
-		h.Do(&command.ClusterSetGeneration{Generation: 2})
-		h.own(2)
-		h.start(1)
-		h.settle("1 2 3")
-
-		h.remove(2)
-		h.settle("1 3")
-		h.Must(h.retire("dddddddd"))
-		h.expect("1 3")
-		h.Must(h.retire(gallery.DomainOf(ct.Tenant)))
-		h.settle("1")
-	})
-}
-
-// Versions 2 and 3 came to this store after the backup, so the restored state has them only in region a.
-func TestEntryFromBeforeARecoveryGoesWhenItsVersionIsWithdrawn(t *testing.T) {
-	for name, withdraw := range map[string]func(*harness, int){"revoked": (*harness).revoke, "soft-deleted": (*harness).remove} {
-		t.Run(name, func(t *testing.T) {
-			scenario(t, func(t *testing.T, h *harness) {
-				g := *h.View().Gallery(ct.Image.GalleryRef)
-				g.SoftDelete = &gallery.SoftDeletePolicy{Enabled: true}
-				h.Do(&command.GalleryPut{Gallery: g})
-				h.publish(1)
-				for _, n := range []int{2, 3} {
-					h.Do(ct.Completion(h.OpenUpload("a", 1<<20), ct.Disk(n), digest.Of(fmt.Append(nil, n))))
-					h.Do(&command.VersionPut{Version: ct.Version(n, "a")})
-				}
-				for subject, w := range derive(h.View(), ct.Store(1)).entries {
-					key := catalog.Key{Subject: subject, Position: positionOf(h.View()), Sum: w.sum}
-					object, err := catalog.Encode(key, w.entry(h.View()), nil)
-					h.Must(err)
-					h.Must(h.objects.Put(t.Context(), key.String(), object))
-				}
-				h.Do(&command.ClusterSetGeneration{Generation: 2})
-				h.own(2)
-				h.start(1)
-				<-time.After(maxLag)
-				h.expect("1 2 3")
-
-				withdraw(h, 2)
-				<-time.After(maxLag)
-				h.expect("1 3")
-			})
-		})
-	}
 }
 
 func TestOlderStateChangesNothing(t *testing.T) {

@@ -10,11 +10,12 @@ import (
 	"loggia/node/data/catalog"
 )
 
-// source names the row that an entry describes. One field is set. Entries are built again when they are written, because
+// source names the row that an entry describes. One row is set. Entries are built again when they are written, because
 // 10,000 of them would take much memory.
 type source struct {
 	gallery    *gallery.Gallery
 	definition *gallery.Image
+	encrypted  []gallery.Domain // of the definition's versions
 	version    *gallery.ImageVersion
 	dataKey    *catalog.DataKey
 	head       *catalog.Head
@@ -25,7 +26,9 @@ func (s source) entry(v *state.View) catalog.Entry {
 	case s.gallery != nil:
 		return catalog.Entry{Gallery: describeGallery(s.gallery)}
 	case s.definition != nil:
-		return catalog.Entry{Definition: describeDefinition(v, s.definition)}
+		definition := describeDefinition(v, s.definition)
+		definition.EncryptedDomains = s.encrypted
+		return catalog.Entry{Definition: definition}
 	case s.version != nil:
 		return catalog.Entry{Version: describeVersion(v, s.version, describeDisks(v, s.version))}
 	}
@@ -43,8 +46,6 @@ type desired struct {
 	entries map[catalog.Subject]wanted // without the head
 	head    catalog.Subject
 	summary wanted // of the head
-	// withdrawn has the revoked and soft-deleted versions of which the cluster state knows no copy in this store.
-	withdrawn map[catalog.Subject]bool
 }
 
 // desiredKey is the key of a store's desired catalog among the state's derived values.
@@ -53,20 +54,30 @@ type desiredKey gallery.StoreID
 // derive returns the catalog that a store should have, or nil if the state lacks the store.
 func derive(v *state.View, id gallery.StoreID) *desired {
 	return state.Derive(v, desiredKey(id), func(v *state.View) *desired {
-		d := deriver{view: v, cluster: v.Cluster(), store: v.Store(id), entries: map[catalog.Subject]wanted{},
-			withdrawn: map[catalog.Subject]bool{}}
+		d := deriver{
+			view:      v,
+			cluster:   v.Cluster(),
+			store:     v.Store(id),
+			entries:   map[catalog.Subject]wanted{},
+			groups:    map[catalog.Subject]*group{},
+			encrypted: map[gallery.ImageRef][]gallery.Domain{},
+		}
 		if d.store == nil {
 			return nil
 		}
 		for _, row := range v.AllVersions() {
+			d.noteEncryption(row)
+		}
+
+		for _, row := range v.AllVersions() {
 			d.addVersion(row)
-			if v.Revocation(row.Ref) != nil {
-				d.withdraw(row)
-			}
 		}
 		for _, deleted := range v.AllDeletedVersions() {
 			d.addVersion(&deleted.Version)
-			d.withdraw(&deleted.Version)
+		}
+		// A set without versions in this store has its key here too, so that it stays usable if an old backup is restored.
+		for _, set := range v.EncryptionSets("") {
+			d.addDataKey(set)
 		}
 		return d.finish()
 	})
@@ -78,10 +89,32 @@ type deriver struct {
 	store   *gallery.Store
 	entries map[catalog.Subject]wanted
 
-	withdrawn map[catalog.Subject]bool
+	groups    map[catalog.Subject]*group // by definition
+	encrypted map[gallery.ImageRef][]gallery.Domain
 }
 
-// addVersion adds a version and what is needed to read it, if the store holds one of its disks.
+// group collects the sums of a definition's entry and of its versions' entries; see catalog.Group.
+type group struct {
+	gallery catalog.Hash
+	sums    []catalog.Hash
+}
+
+// noteEncryption records the domain of an encrypted version for the entries of its definition.
+func (d *deriver) noteEncryption(row *gallery.ImageVersion) {
+	if !row.Encrypted() {
+		return
+	}
+	disks := describeDisks(d.view, row)
+	if len(disks) == 0 {
+		return
+	}
+	image := row.Ref.ImageRef.Fold()
+	if domain := domainOf(disks); domain.Encrypted() && !slices.Contains(d.encrypted[image], domain) {
+		d.encrypted[image] = append(d.encrypted[image], domain)
+	}
+}
+
+// addVersion adds a version with its definition and gallery, if the store holds one of its disks.
 func (d *deriver) addVersion(row *gallery.ImageVersion) {
 	disks := describeDisks(d.view, row)
 	held := func(disk catalog.Disk) bool { return slices.Contains(disk.Stores, d.store.ID) }
@@ -89,30 +122,24 @@ func (d *deriver) addVersion(row *gallery.ImageVersion) {
 		return
 	}
 	domain := domainOf(disks)
-	d.put(d.versionSubject(row, domain), source{version: row}, catalog.Entry{Version: describeVersion(d.view, row, disks)})
+	version := d.versionSubject(row, domain)
+	d.put(version, source{version: row}, catalog.Entry{Version: describeVersion(d.view, row, disks)})
 
-	if definition := d.view.Image(row.Ref.ImageRef); definition != nil {
-		subject := d.subject(catalog.KindDefinition, domain, row.Ref.Subscription, definition.Ref.Fold().String(), 0)
-		d.add(subject, source{definition: definition})
-	}
+	parent := d.subject(catalog.KindGallery, domain, row.Ref.Subscription, row.Ref.GalleryRef.Fold().String(), 0)
 	if g := d.view.Gallery(row.Ref.GalleryRef); g != nil {
-		d.add(d.subject(catalog.KindGallery, domain, row.Ref.Subscription, g.Ref.Fold().String(), 0), source{gallery: g})
+		d.add(parent, source{gallery: g})
 	}
-	for _, disk := range disks {
-		d.addDataKey(disk.Domain)
-	}
-}
 
-// withdraw records a revoked or soft-deleted version, unless addVersion has given it an entry.
-func (d *deriver) withdraw(row *gallery.ImageVersion) {
-	disks := describeDisks(d.view, row)
-	if len(disks) == 0 {
+	definition := d.view.Image(row.Ref.ImageRef)
+	if definition == nil {
 		return
 	}
-	subject := d.versionSubject(row, domainOf(disks))
-	if _, described := d.entries[subject]; !described {
-		d.withdrawn[subject] = true
+	subject := d.subject(catalog.KindDefinition, domain, row.Ref.Subscription, definition.Ref.Fold().String(), 0)
+	if d.groups[subject] == nil {
+		d.add(subject, source{definition: definition, encrypted: d.encrypted[definition.Ref.Fold()]})
+		d.groups[subject] = &group{parent.ID, []catalog.Hash{d.entries[subject].sum}}
 	}
+	d.groups[subject].sums = append(d.groups[subject].sums, d.entries[version].sum)
 }
 
 // versionSubject makes a version that is published again under its name another subject, since its old entry must go
@@ -121,21 +148,14 @@ func (d *deriver) versionSubject(row *gallery.ImageVersion, domain gallery.Domai
 	return d.subject(catalog.KindVersion, domain, row.Ref.Subscription, row.Ref.Fold().String(), row.Created.UnixNano())
 }
 
-// addDataKey adds the region's wrapped key of a domain, if it has one.
-func (d *deriver) addDataKey(domain gallery.Domain) {
-	if !domain.Encrypted() {
-		return
-	}
-	set := d.view.EncryptionSetOfDomain(domain)
-	if set == nil {
-		return
-	}
+// addDataKey adds the region's wrapped key of an encryption set, if it has one.
+func (d *deriver) addDataKey(set *gallery.EncryptionSet) {
 	key := set.KeyIn(d.store.Region)
 	if key == nil || key.Wrapped.Ciphertext == "" {
 		return
 	}
-	dataKey := &catalog.DataKey{KeyName: key.Wrapped.KeyName, Wrapped: key.Wrapped.Ciphertext}
-	d.add(d.subject(catalog.KindDataKey, domain, "", "", 0), source{dataKey: dataKey})
+	dataKey := &catalog.DataKey{KeyName: key.Wrapped.KeyName, Wrapped: key.Wrapped.Ciphertext, Rotated: key.Rotated}
+	d.add(d.subject(catalog.KindDataKey, set.Domain, "", "", 0), source{dataKey: dataKey})
 }
 
 func (d *deriver) subject(kind catalog.Kind, domain gallery.Domain, subscription gallery.SubscriptionID, name string,
@@ -176,11 +196,16 @@ func (d *deriver) finish() *desired {
 	for _, w := range d.entries {
 		sums = append(sums, w.sum)
 	}
+	var groups []catalog.Group
+	for definition, g := range d.groups {
+		groups = append(groups, catalog.NewGroup(definition.ID, g.gallery, g.sums))
+	}
+
+	head := &catalog.Head{Store: d.store.ID, Region: d.store.Region, Groups: catalog.PackGroups(groups)}
 	return &desired{
-		entries:   d.entries,
-		withdrawn: d.withdrawn,
-		head:      catalog.Subject{Cluster: d.cluster.ID, Kind: catalog.KindHead, Domain: gallery.Domain(d.cluster.ID)},
-		summary:   wanted{source{head: &catalog.Head{Store: d.store.ID, Region: d.store.Region}}, catalog.HeadSum(sums)},
+		entries: d.entries,
+		head:    catalog.Subject{Cluster: d.cluster.ID, Kind: catalog.KindHead, Domain: gallery.Domain(d.cluster.ID)},
+		summary: wanted{source{head: head}, catalog.HeadSum(sums)},
 	}
 }
 

@@ -64,12 +64,27 @@ func describeDefinition(v *state.View, row *gallery.Image) *catalog.Definition {
 }
 
 func describeChannel(row *gallery.Channel) catalog.Channel {
-	c := catalog.Channel{Name: string(row.Name), Versions: numbers(row.Default), RequiredKey: row.RequiredKey,
-		Regional: map[gallery.RegionName][]string{}}
+	c := catalog.Channel{
+		Name:        string(row.Name),
+		Versions:    numbers(row.Default),
+		Regional:    map[gallery.RegionName][]string{},
+		RequiredKey: row.RequiredKey,
+		Moved:       lastMove(row),
+	}
 	for _, stack := range row.Regional {
 		c.Regional[stack.Region] = numbers(stack.Entries)
 	}
 	return c
+}
+
+// lastMove returns when a channel was last set or rolled back in any region, or else when it was created.
+func lastMove(row *gallery.Channel) time.Time {
+	for _, move := range row.History {
+		if isMove(move) {
+			return move.Time
+		}
+	}
+	return row.Created
 }
 
 func numbers(stack []gallery.ChannelEntry) []string {
@@ -115,6 +130,7 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 	if r := v.Revocation(row.Ref); r != nil {
 		out.Revocation = &catalog.Revocation{Reason: r.Reason, Time: r.Time}
 	}
+	out.RevocationUndone = state.RevocationUndone(v, row.Ref)
 	if deleted := v.DeletedVersion(row.Ref); deleted != nil && deleted.Version.Created.Equal(row.Created) {
 		out.Deleted = deleted.Deleted
 	}

@@ -1,7 +1,9 @@
 package cataloger
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -11,9 +13,6 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/reserve"
-	"loggia/fsm/state"
-	"loggia/gallery"
-	"loggia/internal/feature"
 	"loggia/internal/uncached"
 	"loggia/node/data/catalog"
 	"loggia/transfer/frame"
@@ -27,14 +26,11 @@ const parallelRequests = 16
 var errAhead = errors.New("it was written from a newer cluster state than this node has")
 
 // pass brings one store's catalog to one cluster state. It can be interrupted anywhere: an outdated entry goes only after
-// its replacement was read back, and the head is written last.
+// its replacement was read back, and the head is written after the entries that it covers.
 type pass struct {
-	view    *state.View
-	storeID gallery.StoreID
-	store   blobstore.Store
-	keys    Keyring
-	want    *desired
-	have    map[catalog.Subject][]catalog.Key
+	reading
+	*verdict
+	have map[catalog.Subject][]catalog.Key // the entries of this generation
 
 	mu      sync.Mutex
 	written []catalog.Key
@@ -42,41 +38,70 @@ type pass struct {
 	skipped error // of the first entry that could not be encoded, which holds up no other
 }
 
-// run returns the keys that the store has afterwards. listed are those that it has now.
-func (p *pass) run(ctx context.Context, listed []catalog.Key) ([]catalog.Key, error) {
+// run returns the keys that the store has afterwards.
+func (p *pass) run(ctx context.Context) ([]catalog.Key, error) {
 	ctx = reserve.WithFloorAccess(ctx) // entries are small, and a full store must still learn of a revocation
 	position := positionOf(p.view)
-	p.have = make(map[catalog.Subject][]catalog.Key, len(listed))
+	p.have = make(map[catalog.Subject][]catalog.Key, len(p.listed))
 	p.deleted = map[catalog.Key]bool{}
-	for _, k := range listed {
+	for _, k := range p.listed {
 		if k.Compare(position) > 0 {
 			return nil, errAhead
 		}
-		p.have[k.Subject] = append(p.have[k.Subject], k)
+		if k.Generation == position.Generation {
+			p.have[k.Subject] = append(p.have[k.Subject], k)
+		}
 	}
-	obsolete := p.obsolete(listed)
+
+	head := p.wantedHead()
+	obsolete, replaced := p.surplus()
 	outdated := p.outdated()
-	empty := len(listed) == 0 && len(outdated) == 0
-	current := len(obsolete) == 0 && len(outdated) == 0 && p.isCurrent(p.want.head, p.want.summary)
-	if empty || current {
-		return listed, nil
+	headCurrent := p.isCurrent(p.want.head, head) && sameHead(p.head, head.head)
+	empty := len(p.listed) == 0 && len(outdated) == 0
+	if empty || len(obsolete)+len(replaced)+len(outdated) == 0 && headCurrent {
+		return p.listed, nil
 	}
 	if err := p.checkOwner(ctx); err != nil {
 		return nil, err
 	}
+
 	// Deletions need no space, so they come first. A store that refuses them must still get its new entries.
-	deleteErr := each(ctx, obsolete, p.delete)
+	deleteErr := p.deleteInOrder(ctx, obsolete)
 	writeErr := each(ctx, outdated, func(ctx context.Context, subject catalog.Subject) error {
 		return p.write(ctx, subject, p.want.entries[subject])
 	})
 	if err := errors.Join(deleteErr, writeErr, p.skipped); err != nil {
 		return nil, err
 	}
-	if err := p.write(ctx, p.want.head, p.want.summary); err != nil {
+	if !headCurrent {
+		if err := p.write(ctx, p.want.head, head); err != nil || p.skipped != nil {
+			return nil, errors.Join(err, p.skipped)
+		}
+	}
+	if err := p.deleteInOrder(ctx, replaced); err != nil {
 		return nil, err
 	}
-	remaining := slices.DeleteFunc(listed, func(k catalog.Key) bool { return p.deleted[k] })
-	return append(remaining, p.written...), p.skipped
+
+	gone := func(k catalog.Key) bool {
+		return p.deleted[k] || k.Kind == catalog.KindHead && slices.Contains(p.written, k)
+	}
+	return append(slices.DeleteFunc(slices.Clone(p.listed), gone), p.written...), nil
+}
+
+// wantedHead adds to the head what the store must remember of a recovery.
+func (p *pass) wantedHead() wanted {
+	w := p.want.summary
+	head := *w.head
+	head.Recovery = p.recovery
+	w.head = &head
+	return w
+}
+
+// sameHead compares the encodings of two heads, because equal times can differ in memory.
+func sameHead(a, b *catalog.Head) bool {
+	first, firstErr := json.Marshal(a)
+	second, secondErr := json.Marshal(b)
+	return firstErr == nil && secondErr == nil && bytes.Equal(first, second)
 }
 
 // checkOwner keeps a node from changing a store that another cluster or generation has taken over (C8).
@@ -86,21 +111,39 @@ func (p *pass) checkOwner(ctx context.Context) error {
 		Generation: cluster.Generation, Region: string(p.view.Store(p.storeID).Region), Store: string(p.storeID)})
 }
 
-// obsolete returns the listed entries that describe something that the store no longer holds.
-//
-// A restored cluster does not know the versions that were published after its backup, but their data stays until
-// garbage collection. While the catalog has such a version, all entries from before the restore stay too, because
-// loggia rescue needs them to import the version. The exception is a version that came to this store after the backup,
-// and that the cluster has revoked or deleted: its old entry would still offer it.
-func (p *pass) obsolete(listed []catalog.Key) (obsolete []catalog.Key) {
+// surplus returns the entries to delete. The obsolete ones describe something that the store no longer holds. The
+// replaced ones are of earlier generations, and go only after this generation's entries and head have been read back.
+func (p *pass) surplus() (obsolete, replaced []catalog.Key) {
 	generation := p.view.Cluster().Generation
-	unwanted := slices.DeleteFunc(slices.Clone(listed), func(k catalog.Key) bool {
-		_, ok := p.want.entries[k.Subject]
-		return ok || k.Subject == p.want.head
-	})
-	mayStay := func(k catalog.Key) bool { return k.Generation < generation && !p.want.withdrawn[k.Subject] }
-	unknownVersions := slices.ContainsFunc(unwanted, func(k catalog.Key) bool { return k.Kind == catalog.KindVersion && mayStay(k) })
-	return slices.DeleteFunc(unwanted, func(k catalog.Key) bool { return unknownVersions && mayStay(k) })
+	// Until a new head lists the dropped versions, only the untouched catalog of the earlier generation shows them.
+	untouchable := p.recovery != nil && len(p.recovery.Dropped) > 0 && p.headKey.Generation < generation
+	for _, k := range p.listed {
+		_, described := p.want.entries[k.Subject]
+		_, kept := p.keep[k]
+		described = described || k.Subject == p.want.head
+		switch {
+		case kept, described && k.Generation == generation:
+		case described, untouchable && len(p.have[k.Subject]) == 0:
+			replaced = append(replaced, k)
+		default:
+			obsolete = append(obsolete, k)
+		}
+	}
+	return obsolete, replaced
+}
+
+// deleteInOrder deletes heads first, so that no reader takes a half-deleted catalog of an earlier generation for one from
+// which versions were dropped. It deletes this generation's entries last; see splitByGeneration.
+func (p *pass) deleteInOrder(ctx context.Context, keys []catalog.Key) error {
+	earlier, current := splitByGeneration(keys, p.view.Cluster().Generation)
+	heads := slices.DeleteFunc(slices.Clone(earlier), func(k catalog.Key) bool { return k.Kind != catalog.KindHead })
+	others := slices.DeleteFunc(earlier, func(k catalog.Key) bool { return k.Kind == catalog.KindHead })
+	for _, some := range [][]catalog.Key{heads, others, current} {
+		if err := each(ctx, some, p.delete); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // outdated returns the subjects that need a write or a cleanup. Changed entries come before missing ones, since one of
@@ -120,14 +163,16 @@ func (p *pass) outdated() []catalog.Subject {
 
 func (p *pass) isCurrent(subject catalog.Subject, w wanted) bool {
 	have := p.have[subject]
-	return len(have) == 1 && have[0].Sum == w.sum && have[0].Generation == p.view.Cluster().Generation
+	return len(have) == 1 && have[0].Sum == w.sum
 }
 
-// write stores an entry, reads it back, and then deletes the earlier ones of its subject.
+// write stores an entry, reads it back, and then deletes this generation's earlier ones of its subject.
 func (p *pass) write(ctx context.Context, subject catalog.Subject, w wanted) error {
 	key := catalog.Key{Subject: subject, Position: positionOf(p.view), Sum: w.sum}
 	earlier := slices.DeleteFunc(slices.Clone(p.have[subject]), func(k catalog.Key) bool { return k == key })
-	if len(earlier) == len(p.have[subject]) { // otherwise an interrupted pass has stored it
+	stored := len(earlier) < len(p.have[subject]) // by an interrupted pass
+	// A head's sum does not cover all of its content, so the stored one may differ.
+	if !stored || subject == p.want.head {
 		object, err := p.encode(ctx, key, w)
 		if err != nil {
 			p.skip(err)
@@ -163,13 +208,14 @@ func (p *pass) readBack(ctx context.Context, key catalog.Key) error {
 func (p *pass) encode(ctx context.Context, key catalog.Key, w wanted) (object []byte, err error) {
 	var dataKey *frame.Key
 	if key.Sealed() {
-		dataKey, err = p.keys.DataKey(ctx, key.Domain)
+		dataKey, err = p.dataKeys.DataKey(ctx, key.Domain)
 		if err != nil {
 			return nil, err
 		}
 	}
 	entry := w.entry(p.view)
 	entry.Time = p.view.Meta().Time
+	entry.Recovered = p.view.Cluster().Recovered
 	object, err = catalog.Encode(key, entry, dataKey)
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", key, err)
@@ -228,28 +274,4 @@ func each[T any](parent context.Context, items []T, do func(context.Context, T) 
 		return err
 	}
 	return parent.Err()
-}
-
-// Retire deletes the entries of the versions that a store no longer holds. Garbage collection calls it before it deletes
-// data of a repository, so that no entry outlives its data (D14). It needs neither space nor a data key.
-func Retire(ctx context.Context, v *state.View, repo gallery.RepositoryKey, s blobstore.Store) error {
-	cluster := v.Cluster()
-	if cluster.Version < feature.StoreCatalogs {
-		return nil
-	}
-	want := derive(v, repo.Store)
-	if want == nil {
-		return nil
-	}
-	listed, err := catalog.List(ctx, s, catalog.KindPrefix(cluster.ID, catalog.KindVersion))
-	if err != nil {
-		return err
-	}
-	position := positionOf(v)
-	obsolete := slices.DeleteFunc(listed, func(k catalog.Key) bool {
-		_, held := want.entries[k.Subject]
-		unknownElsewhere := k.Generation < cluster.Generation && k.Domain != repo.Domain
-		return held || unknownElsewhere || k.Compare(position) > 0
-	})
-	return each(ctx, obsolete, func(ctx context.Context, k catalog.Key) error { return s.Delete(ctx, k.String()) })
 }

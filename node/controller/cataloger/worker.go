@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/catalog"
 	"loggia/node/raftclient"
@@ -27,6 +28,8 @@ const (
 	// An idle node reads one entry per auditInterval, and lists the catalog once per listInterval.
 	auditInterval = 20 * time.Second
 	listInterval  = time.Hour
+	// While a store has entries of earlier generations, other nodes and garbage collection may delete some of them.
+	recoveryListInterval = time.Minute
 )
 
 // worker maintains the catalog of one store. Only its atomic fields are used by other goroutines.
@@ -35,15 +38,20 @@ type worker struct {
 	id      gallery.StoreID
 	path    string // REGION/NAME
 	trigger schedule.Trigger
+	earlier *evidence
 
-	verifyAll atomic.Bool         // every entry is to be read
-	lag       atomic.Pointer[lag] // nil unless the catalog is known to be behind
+	changes   atomic.Pointer[changeSummary] // what the store knows and the recovered cluster does not
+	verifyAll atomic.Bool                   // every entry is to be read
+	lag       atomic.Pointer[lag]           // nil unless the catalog is known to be behind
 
 	synced   revision      // what the catalog was last seen to hold
 	objects  []catalog.Key // the store's keys after the last pass; valid if listedAt is set
 	listedAt time.Time
-	failures int // in a row
-	audited  int // counts the entries that audits have read
+	// recovering is true until the store is known to have nothing left from before a recovery. Until then, a change of
+	// the state can concern the catalog although it leaves the revision as it is.
+	recovering bool
+	failures   int // in a row
+	audited    int // counts the entries that audits have read
 
 	nextStep, nextAudit time.Time
 }
@@ -75,7 +83,7 @@ func (w *worker) step(ctx context.Context, v *state.View) time.Duration {
 		return auditInterval
 	}
 	pause := min(max(minPause, scanShare*time.Since(began)), maxPause)
-	wait, err := w.reconcile(ctx, &pass{view: v, storeID: w.id, store: store, keys: w.o.Keys, want: want})
+	wait, err := w.reconcile(ctx, reading{view: v, storeID: w.id, store: store, keys: w.o.Keys, want: want})
 	if err != nil {
 		wait = w.fail(ctx, err)
 		pause = max(pause, wait)
@@ -85,9 +93,21 @@ func (w *worker) step(ctx context.Context, v *state.View) time.Duration {
 }
 
 // reconcile does what is due, and returns the time until more is.
-func (w *worker) reconcile(ctx context.Context, p *pass) (time.Duration, error) {
-	target := revision{p.view.Cluster().Generation, p.want.summary.sum}
-	first := w.isFirst(p.view)
+func (w *worker) reconcile(ctx context.Context, r reading) (time.Duration, error) {
+	cluster := r.view.Cluster()
+	if w.synced.generation != cluster.Generation {
+		w.recovering = !cluster.Recovered.IsZero()
+	}
+	if w.recovering && time.Since(w.listedAt) > recoveryListInterval {
+		w.forgetListing()
+	}
+	if cluster.Version < feature.StoreCatalogs { // a later release has written the catalog, before an old backup was restored
+		_, err := w.examine(ctx, &r, false)
+		return recoveryListInterval, err
+	}
+
+	target := revision{cluster.Generation, r.want.summary.sum}
+	first := w.isFirst(r.view)
 	if w.synced != target {
 		behind := w.noteLag("its entries are still being written")
 		if wait := standbyDelay - time.Since(behind.since); wait > 0 && !first {
@@ -95,15 +115,19 @@ func (w *worker) reconcile(ctx context.Context, p *pass) (time.Duration, error) 
 		}
 	}
 	relist := w.verifyAll.Load() || first && time.Since(w.listedAt) > listInterval
-	// An entry from before a recovery is not part of the revision, so the withdrawal of its version does not change that.
-	listsWithdrawn := first && slices.ContainsFunc(w.objects, func(k catalog.Key) bool { return p.want.withdrawn[k.Subject] })
-	outdated := w.synced != target || listsWithdrawn
-	if relist || outdated || w.failures > 0 {
-		if err := w.sync(ctx, p, target, relist); err != nil {
-			return 0, err
-		}
+	due := relist || w.synced != target || w.failures > 0
+
+	var err error
+	switch {
+	case due, w.recovering && first:
+		err = w.sync(ctx, r, target, relist)
+	case w.recovering:
+		_, err = w.examine(ctx, &r, false)
 	}
-	if err := w.audit(ctx, p.store, first); err != nil {
+	if err == nil {
+		err = w.audit(ctx, r, first)
+	}
+	if err != nil {
 		return 0, err
 	}
 	w.failures = 0
@@ -117,12 +141,11 @@ func (w *worker) isFirst(v *state.View) bool {
 	})
 }
 
-// sync brings the catalog to the pass's state. It lists the whole catalog only if relist is set, after a failure, or if
+// sync brings the catalog to a cluster state. It lists the whole catalog only if relist is set, after a failure, or if
 // another node has written an outdated head.
-func (w *worker) sync(ctx context.Context, p *pass, target revision, relist bool) error {
-	cluster := p.want.head.Cluster
-	if !relist && w.failures == 0 {
-		heads, err := catalog.List(ctx, p.store, catalog.KindPrefix(cluster, catalog.KindHead))
+func (w *worker) sync(ctx context.Context, r reading, target revision, relist bool) error {
+	if !relist && w.failures == 0 && w.synced != target {
+		heads, err := catalog.List(ctx, r.store, catalog.KindPrefix(r.want.head.Cluster, catalog.KindHead))
 		if err != nil {
 			return err
 		}
@@ -130,19 +153,22 @@ func (w *worker) sync(ctx context.Context, p *pass, target revision, relist bool
 		if !ours {
 			w.forgetListing()
 		}
-		if !ours && len(heads) == 1 && (revision{heads[0].Generation, heads[0].Sum}) == target {
+		current := len(heads) == 1 && (revision{heads[0].Generation, heads[0].Sum}) == target
+		if !ours && current && !w.recovering {
 			w.noteSynced(target)
 			return nil
 		}
 	}
-	if relist || w.listedAt.IsZero() {
-		listed, err := catalog.List(ctx, p.store, catalog.ClusterPrefix(cluster))
-		if err != nil {
-			return err
-		}
-		w.objects, w.listedAt = listed, time.Now()
+
+	found, err := w.examine(ctx, &r, relist)
+	if err != nil {
+		return err
 	}
-	objects, err := p.run(ctx, w.objects)
+	p := &pass{reading: r, verdict: found}
+	objects, err := p.run(ctx)
+	if slices.Contains(p.written, found.headKey) {
+		w.earlier.forgetHead()
+	}
 	if err != nil {
 		w.synced = revision{}
 		return err
@@ -150,6 +176,27 @@ func (w *worker) sync(ctx context.Context, p *pass, target revision, relist bool
 	w.objects = objects
 	w.noteSynced(target)
 	return nil
+}
+
+// examine completes a reading with the store's keys, and judges the entries of earlier generations.
+func (w *worker) examine(ctx context.Context, r *reading, relist bool) (*verdict, error) {
+	if relist || w.listedAt.IsZero() {
+		listed, err := catalog.List(ctx, r.store, catalog.ClusterPrefix(r.want.head.Cluster))
+		if err != nil {
+			return nil, err
+		}
+		w.objects = listed
+		w.listedAt = time.Now()
+	}
+	r.listed = w.objects
+
+	found, err := w.earlier.examine(ctx, *r)
+	if err != nil {
+		return nil, err
+	}
+	w.recovering = len(found.keep)+len(found.findings) > 0
+	w.noteChanges(r.view, found)
+	return found, nil
 }
 
 func (w *worker) forgetListing() { w.objects, w.listedAt = nil, time.Time{} }
@@ -183,14 +230,14 @@ func (w *worker) fail(ctx context.Context, err error) time.Duration {
 	return backoff.Policy{Base: minPause, Max: maxPause}.Ceiling(w.failures - 1)
 }
 
-// audit reads the next entry if that is due. If it is bad, or on request, audit reads all of them. It deletes the damaged
-// ones, and leaves it to the next pass to write them again.
-func (w *worker) audit(ctx context.Context, store blobstore.Store, first bool) error {
+// audit looks for damaged and missing entries. It normally reads one entry per auditInterval. If that entry is bad, or if
+// Verify was called, it reads the whole catalog. It deletes the damaged entries, and the next pass writes them again.
+func (w *worker) audit(ctx context.Context, r reading, first bool) error {
 	if !time.Now().Before(w.nextAudit) {
 		w.nextAudit = time.Now().Add(auditInterval)
-		if first && len(w.objects) > 0 {
+		if own := w.ownObjects(r); first && len(own) > 0 {
 			w.audited++
-			err := verify(ctx, store, w.objects[w.audited%len(w.objects)])
+			err := verify(ctx, r.store, own[w.audited%len(own)])
 			if isBad(err) {
 				w.verifyAll.Store(true)
 			}
@@ -199,7 +246,7 @@ func (w *worker) audit(ctx context.Context, store blobstore.Store, first bool) e
 	if !w.verifyAll.Swap(false) {
 		return nil
 	}
-	bad, err := purge(ctx, store, w.objects)
+	bad, err := purge(ctx, r.store, w.ownObjects(r))
 	if err != nil {
 		w.verifyAll.Store(true)
 	}
@@ -210,6 +257,12 @@ func (w *worker) audit(ctx context.Context, store blobstore.Store, first bool) e
 	w.synced = revision{}
 	w.noteLag(errBadEntries.Error())
 	return errors.Join(errBadEntries, err)
+}
+
+// ownObjects returns the entries that this generation can write again. Even a damaged entry of an earlier one is evidence.
+func (w *worker) ownObjects(r reading) []catalog.Key {
+	_, current := splitByGeneration(w.objects, r.view.Cluster().Generation)
+	return current
 }
 
 var errBadEntries = errors.New("entries are damaged or gone")

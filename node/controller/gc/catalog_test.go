@@ -8,10 +8,13 @@ import (
 	"testing"
 
 	"loggia/blobstore"
+	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/digest"
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/catalog"
 	"loggia/testing/harness/faults"
+	"loggia/transfer/repository"
 	"loggia/transfer/serve/servetest"
 )
 
@@ -51,5 +54,47 @@ func TestEntryGoesBeforeItsData(t *testing.T) {
 				t.Errorf("the entry outlives its data: %v", err)
 			}
 		})
+	}
+}
+
+// The later version has 1 of 25 packs, which the run's own limit on unexplained garbage would let pass.
+func TestLaterVersionIsNoGarbageUntilItIsGivenUp(t *testing.T) {
+	r := newHarness(t)
+	random := servetest.Random(t)
+	for n := range 25 {
+		r.Publish(n, servetest.Solid(random, 64<<10))
+	}
+	r.Remove(24)
+	r.Do(&command.ClusterSetGeneration{Generation: 2, From: r.Entries()})
+	r.Must(repository.WriteIdentity(t.Context(), r.Faults,
+		repository.Identity{Cluster: string(controllertest.ClusterID), Generation: 2, Region: "b", Store: string(r.Key.Store)}))
+	key := catalog.Key{Position: catalog.Position{Generation: 1, Index: r.Entries() + 5},
+		Subject: catalog.Subject{Cluster: controllertest.ClusterID, Kind: catalog.KindVersion, Domain: r.Key.Domain}}
+	object, err := catalog.Encode(key, catalog.Entry{Version: &catalog.Version{
+		Resource: catalog.Resource{Subscription: controllertest.Subscription, Name: "g/i/9.0.0"},
+		Disks:    []catalog.Disk{{LUN: gallery.LUNOS, Size: 512, Root: digest.Of(nil), Domain: r.Key.Domain}},
+	}}, nil)
+	r.Must(errors.Join(err, r.Faults.Put(t.Context(), key.String(), object)))
+	claim := r.Do(&command.RepositoryClaim{Repository: r.Key, Node: controllertest.Node(1), Lease: controllertest.Lease})
+	r.Do(&command.RepositoryCompact{Repository: r.Key, Epoch: r.Row().Epoch, Claim: claim.Value.(*gallery.Repository).Claim.Epoch, Sure: true})
+	r.Do(&command.ClusterSetCollection{})
+
+	for _, request := range []command.RepositoryAsk{{}, {Accept: true, DryRun: true}, {}} {
+		request.Region = "b"
+		r.Do(&request)
+		r.step()
+		stopped := r.Row().Last.Held() && strings.Contains(r.Row().Last.Message, "operator takeover")
+		if r.Row().Condemned != nil || stopped == request.Accept {
+			t.Fatalf("%+v: marked %+v, report %+v", request, r.Row().Condemned, r.Row().Last)
+		}
+	}
+
+	before, _ := r.Objects("p/")
+	r.Do(&command.RepositoryAsk{Region: "b", Accept: true})
+	r.step()
+	r.step()
+	after, _ := r.Objects("p/")
+	if _, err := r.Faults.Stat(t.Context(), key.String()); !errors.Is(err, blobstore.ErrNotFound) || len(after) >= len(before) {
+		t.Errorf("%d of %d packs are left, and the entry gives %v: %+v", len(after), len(before), err, r.Row().Last)
 	}
 }

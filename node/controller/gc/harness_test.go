@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"loggia/gallery"
+	"loggia/node/controller/cataloger"
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/stores"
 	"loggia/node/nodetest"
@@ -48,7 +49,7 @@ func (r *harness) FindNode(ctx context.Context, _ *gallery.Disk, id chunk.ID) ([
 func newHarness(t *testing.T) *harness {
 	r := &harness{Repository: controllertest.NewRepository(t)}
 	r.Loop = New(Options{Self: controllertest.Node(1), Region: "b", State: r.Machine, Reports: r,
-		Reads: nodetest.Barrier(nil), Claims: r.Claims(1), Repos: r.Repos, Trees: r, Pool: r.Packs, Encoder: r.Encoder,
+		Reads: nodetest.Barrier(nil), Claims: r.Claims(1), Repos: r.Repos, Trees: r, Catalogs: cataloger.New(cataloger.Options{}), Pool: r.Packs, Encoder: r.Encoder,
 		TempDir: t.TempDir(), Period: 6 * time.Hour, Grace: grace, Clock: nodetest.Clock(r.Clock), Log: slog.New(slog.DiscardHandler)})
 	return r
 }

@@ -210,6 +210,9 @@ func (j *job) condemn(ctx context.Context, report *gallery.Collection, m mode) (
 	if err := r.Survey(ctx, j.state()); err != nil {
 		return r.Report(), false, err
 	}
+	if err := j.checkCatalog(ctx, open && j.request.Accept, dry); err != nil {
+		return r.Report(), false, err
+	}
 	report.State = gallery.CollectionDone
 	if dry {
 		report.State = gallery.CollectionDryRun
@@ -336,20 +339,6 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	return j.repo.Prune(live)
 }
 
-// retire removes deleted versions from the store's catalog. If the store refuses that, it returns collect.ErrKept, because
-// their data must then stay too (D14).
-func (j *job) retire(ctx context.Context) error {
-	err := cataloger.Retire(ctx, j.o.State.View(), j.key, j.repo.Store)
-	if err == nil {
-		return nil
-	}
-	err = fmt.Errorf("remove deleted versions from the catalog: %w", err)
-	if ctx.Err() != nil || errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrThrottled) {
-		return err
-	}
-	return fmt.Errorf("%w: %w", collect.ErrKept, err)
-}
-
 // delete runs a sweep, which deletes the objects on a deletion list, and returns their number.
 //
 // If the repository has kept copies or its domain has damage, the list may name packs that are needed: the damage may
@@ -409,6 +398,7 @@ var reasons = []struct {
 }{
 	{collect.ErrForeign, gallery.CollectionForeign},
 	{collect.ErrUnaccounted, gallery.CollectionUnaccounted},
+	{cataloger.ErrLaterVersions, gallery.CollectionUnaccounted},
 	{collect.ErrUnreadable, gallery.CollectionUnreadable},
 	{collect.ErrLost, gallery.CollectionLost},
 	{collect.ErrListing, gallery.CollectionListing},

@@ -19,22 +19,23 @@ import (
 )
 
 type Options struct {
-	Self    gallery.NodeID
-	Region  gallery.RegionName
-	State   raftclient.State
-	Reports raftclient.Reporter
-	Claims  *schedule.Claims // of this node
-	Reads   raftclient.ReadBarrier
-	Repos   *stores.RepositoryCache
-	Trees   Trees
-	Pool    *buffer.Pool // packs
-	Encoder frame.Compressor
-	TempDir string
-	Period  time.Duration // between runs on a repository
-	Grace   time.Duration // between Condemn and the first delete
-	Rates   limit.Rates
-	Clock   steady.Source
-	Log     *slog.Logger
+	Self     gallery.NodeID
+	Region   gallery.RegionName
+	State    raftclient.State
+	Reports  raftclient.Reporter
+	Claims   *schedule.Claims // of this node
+	Reads    raftclient.ReadBarrier
+	Repos    *stores.RepositoryCache
+	Trees    Trees
+	Catalogs Catalogs
+	Pool     *buffer.Pool // packs
+	Encoder  frame.Compressor
+	TempDir  string
+	Period   time.Duration // between runs on a repository
+	Grace    time.Duration // between Condemn and the first delete
+	Rates    limit.Rates
+	Clock    steady.Source
+	Log      *slog.Logger
 }
 
 // Loop runs this node's share of the region's garbage collection.

@@ -14,6 +14,8 @@ import (
 // Its types are its own, so that a change to the API or to a row does not change the format or add a secret to it.
 type Entry struct {
 	Time time.Time `json:"time,omitzero"` // of the cluster state from which it was written
+	// Recovered is the time of the state from which the writer's generation was recovered, if it was.
+	Recovered time.Time `json:"recovered,omitzero"`
 
 	Gallery    *Gallery    `json:"gallery,omitempty"`
 	Definition *Definition `json:"definition,omitempty"`
@@ -22,16 +24,11 @@ type Entry struct {
 	Head       *Head       `json:"head,omitempty"`
 }
 
-// Head says whose catalog this is.
-type Head struct {
-	Store  gallery.StoreID    `json:"store"`
-	Region gallery.RegionName `json:"region"`
-}
-
 // DataKey is the data key of an encrypted domain, as the store's region has wrapped it.
 type DataKey struct {
-	KeyName string `json:"keyName"`
-	Wrapped string `json:"wrapped"`
+	KeyName string    `json:"keyName"`
+	Wrapped string    `json:"wrapped"`
+	Rotated time.Time `json:"rotated,omitzero"` // when it replaced an earlier one
 }
 
 // Resource holds what galleries, definitions and versions have in common.
@@ -78,6 +75,9 @@ type Definition struct {
 	RequireEncryption    bool      `json:"requireEncryption,omitempty"`
 	Actions              []Action  `json:"customActions,omitempty"`
 	Channels             []Channel `json:"channels,omitempty"`
+	// EncryptedDomains lists the encrypted domains of the definition's versions. A reader that lacks the key of one cannot
+	// tell which version is the latest.
+	EncryptedDomains []gallery.Domain `json:"encryptedDomains,omitempty"`
 }
 
 // Feature is a named property of an image definition.
@@ -123,6 +123,8 @@ type Channel struct {
 	Versions    []string                        `json:"versions,omitempty"`
 	Regional    map[gallery.RegionName][]string `json:"regions,omitempty"` // replaces Versions in a region
 	RequiredKey string                          `json:"requiredKey,omitempty"`
+	// Moved is when the channel was created, or last set or rolled back.
+	Moved time.Time `json:"moved,omitzero"`
 }
 
 // In returns the channel's version numbers in a region.
@@ -147,6 +149,8 @@ type Version struct {
 	Signatures        []Signature `json:"signatures,omitempty"`
 	Revocation        *Revocation `json:"revocation,omitempty"`
 	Deleted           time.Time   `json:"softDeleted,omitzero"`
+	// RevocationUndone is the Raft index at which a revocation was last undone.
+	RevocationUndone uint64 `json:"revocationUndone,omitempty"`
 }
 
 // Encrypted reports whether any disk is encrypted.
@@ -176,6 +180,11 @@ type Disk struct {
 	HostCaching string            `json:"hostCaching,omitempty"`
 	SHA256      digest.Digest     `json:"sha256,omitzero"`
 	Stores      []gallery.StoreID `json:"stores,omitempty"` // all that hold it, in any region
+}
+
+// SameContent reports whether two versions have the same disks at the same LUNs. Their domains may differ.
+func SameContent(a, b []Disk) bool {
+	return slices.EqualFunc(a, b, func(a, b Disk) bool { return a.LUN == b.LUN && a.Root == b.Root })
 }
 
 // Region is a target region of a version.

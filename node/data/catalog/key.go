@@ -1,7 +1,7 @@
 // Package catalog defines the objects in which a store describes the versions that it holds.
 //
-// docs/reference/formats/catalog.md specifies the format. Nodes write it (node/controller/cataloger), and only
-// loggia rescue acts on what it says.
+// docs/reference/formats/catalog.md specifies the format. Nodes write it (node/controller/cataloger), and
+// loggia rescue reads it. After a recovery, nodes also read it for the changes that their state lacks.
 package catalog
 
 import (

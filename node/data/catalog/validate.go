@@ -34,7 +34,7 @@ func (e Entry) validate(k Key) error {
 	case KindDataKey:
 		return e.DataKey.validate()
 	}
-	return cmp.Or(validateID("store", string(e.Head.Store)), validateRegion(e.Head.Region))
+	return e.Head.validate()
 }
 
 func validateID(what, id string) error {

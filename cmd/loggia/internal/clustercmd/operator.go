@@ -1,6 +1,7 @@
 package clustercmd
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"loggia/api/client"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
+	"loggia/cmd/loggia/internal/rescuecmd"
 	"loggia/internal/printable"
 )
 
@@ -37,7 +39,7 @@ func Operator(env *cli.Env) *cobra.Command {
 				return cl.Promote(cmd.Context(), args[0])
 			})},
 	)
-	cmd.AddCommand(caCommand(env), gossipKeyCommand(env), expiryCommand(env), downloadsCommand(env))
+	cmd.AddCommand(caCommand(env), gossipKeyCommand(env), expiryCommand(env), downloadsCommand(env), rescuecmd.Takeover(env))
 	cmd.AddCommand(raft, collectCommand(env), recoverCommand(env.UI), backupCommand(env), verifyBackupCommand(env.UI), restoreCommand(env))
 	return cmd
 }
@@ -69,9 +71,14 @@ records. A recovery, a restore and an unconfirmed clock jump set it. "loggia sta
 func downloadsCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "downloads", Short: "Resume downloads after a recovery or restore"}
 	cmd.AddCommand(&cobra.Command{Use: "resume", Short: "Release the hold that --hold-downloads set", Args: cobra.NoArgs,
-		Long:    `Let hosts download versions again. First repeat the revocations that the recovered state lacks.`,
+		Long: `Let hosts download versions again. First repeat the revocations that the recovered state lacks, with
+loggia operator takeover. The command warns of each change that remains.`,
 		Example: "  loggia operator downloads resume",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			err := rescuecmd.WarnOfLaterChanges(cmd.Context(), env.UI, cl)
+			if err != nil && !errors.Is(err, client.ErrOldNode) {
+				env.UI.Warnf("could not ask whether the stores know of later revocations: %v", err)
+			}
 			if err := cl.ResumeDownloads(cmd.Context()); err != nil {
 				return err
 			}

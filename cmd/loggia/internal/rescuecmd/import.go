@@ -2,6 +2,7 @@ package rescuecmd
 
 import (
 	"cmp"
+	"errors"
 
 	"github.com/spf13/cobra"
 
@@ -15,6 +16,7 @@ import (
 	"loggia/cmd/loggia/internal/trust"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
+	"loggia/internal/clierr"
 )
 
 // onlyFromBackup ends every import.
@@ -40,6 +42,8 @@ An encrypted version needs the key of its store's region, and an encryption set 
 		"target regions as REGION[=COUNT[=CLASS]] (default: each version's former regions that exist, or else the connected node's)")
 	set := f.String("encryption-set", "", "encryption set (name or resource id) for the encrypted versions (default: the one with "+
 		"the name that their set had)")
+	f.BoolVar(&stores.allowIncomplete, "allow-incomplete", false,
+		"also import the definitions that are in doubt, although a version may be missing, revoked or deleted")
 	stores.add(cmd)
 	verify.Add(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
@@ -65,10 +69,14 @@ An encrypted version needs the key of its store's region, and an encryption set 
 		o.Policy = verify.Policy
 		o.Publisher = publishcmd.NewPublisher(env.UI, cl)
 		o.Publisher.Warn = nil // its warnings are for a new build
-		o.Target = target{env.Conn}
+		o.Target = target{env.Conn, env.Conn.Scope.Subscription}
 		o.ResourceGroup = env.Conn.Scope.ResourceGroup
 		o.Observer = observer{env.UI}
-		return runImport(cmd, env.UI, &stores, o)
+		err = runImport(cmd, env.UI, &stores, o)
+		if !errors.Is(err, clierr.ErrUsage) && !errors.Is(err, gallery.ErrUnavailable) {
+			_ = WarnOfLaterChanges(ctx, env.UI, cl) // only an operator may ask
+		}
+		return err
 	})
 	return cmd
 }
@@ -108,10 +116,13 @@ func runImport(cmd *cobra.Command, ui *output.Printer, stores *storeFlags, o res
 }
 
 // target implements rescue.Target.
-type target struct{ conn *connection.Settings }
+type target struct {
+	conn         *connection.Settings
+	subscription string
+}
 
 func (t target) ClientIn(group string) (*client.Client, error) {
-	return t.conn.ClientIn(arm.Scope{Subscription: t.conn.Scope.Subscription, ResourceGroup: group})
+	return t.conn.ClientIn(arm.Scope{Subscription: t.subscription, ResourceGroup: group})
 }
 
 // observer implements rescue.Observer.

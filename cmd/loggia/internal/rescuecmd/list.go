@@ -37,7 +37,8 @@ type listedVersion struct {
 	Revocation   *catalog.Revocation    `json:"revocation,omitempty"`
 	Deleted      time.Time              `json:"softDeleted,omitzero"`
 	Doubt        string                 `json:"doubt,omitempty"`
-	Unknown      bool                   `json:"beforeRecovery,omitempty"` // the cluster has been recovered to a state without it
+	InDoubt      string                 `json:"definitionInDoubt,omitempty"` // why its definition may lack entries, or have outdated ones
+	Unknown      bool                   `json:"beforeRecovery,omitempty"`    // the cluster has been recovered to a state without it
 }
 
 type listedDisk struct {
@@ -84,6 +85,7 @@ func newListing(inv *rescue.Inventory, subscription string) listing {
 		}
 		listed := listedVersion{Subscription: v.Subscription, Name: v.Name, State: v.State(), Published: v.Created,
 			Aliases: aliases[v], Signed: v.Signed, Encrypted: v.Encrypted(), Revocation: v.Revocation, Deleted: v.Deleted, Doubt: v.Doubt}
+		listed.InDoubt = inv.InDoubt(v)
 		listed.Unknown = inv.Predates(v)
 		for _, d := range v.Disks {
 			listed.Disks = append(listed.Disks, listedDisk{d.LUN, d.Size, d.Root, inv.Elsewhere(d)})
@@ -153,6 +155,9 @@ func (v listedVersion) notes() (notes []string) {
 	}
 	if v.Unknown {
 		notes = append(notes, "from before a recovery")
+	}
+	if v.InDoubt != "" {
+		notes = append(notes, "its definition is in doubt")
 	}
 	if v.Doubt != "" {
 		notes = append(notes, v.Doubt)

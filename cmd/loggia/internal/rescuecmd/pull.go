@@ -56,6 +56,8 @@ named by its root. Each chunk comes from a store that has it intact. If none has
 		"os or the LUN of a data disk; for an application, 0 is the package and 1 the configuration (default: the first)")
 	f.BoolVar(&o.permit.Revoked, "allow-revoked", false, "write the disk even if the version that you name by number was revoked")
 	f.BoolVar(&o.permit.Deleted, "allow-deleted", false, "write the disk even if the version that you name by number was deleted")
+	f.BoolVar(&o.stores.allowIncomplete, "allow-incomplete", false,
+		"resolve latest or a channel even if the definition is in doubt, or has encrypted versions that cannot be read")
 	f.BoolVar(&o.noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
 	o.stores.add(cmd)
 	o.as.Add(cmd)
@@ -137,7 +139,7 @@ func (o *pullOptions) choose(ctx context.Context, ui *output.Printer, r *rescue.
 		return c, err
 	}
 	if len(skipped) > 0 {
-		ui.Warnf("%s named %s, which these stores do not hold", name, printable.List(skipped))
+		ui.Warnf("%s named %s, which the stores of region %s do not hold", name, printable.List(skipped), r.Region())
 	}
 	if selector.Number == nil {
 		ui.Notef("%s is %s", name, version.Name)
@@ -163,6 +165,9 @@ func (o *pullOptions) admit(ctx context.Context, ui *output.Printer, r *rescue.R
 	}
 	if v.IsApp() && !o.as.Is(diskformat.OutputRaw) {
 		return clierr.Usagef("--format %s: %s is an application, whose files are not disks", o.as.Format, v.Name)
+	}
+	if doubt := r.InDoubt(v); doubt != "" {
+		ui.Warnf("%s may have been revoked or deleted, because its definition is in doubt: %s", v.Name, doubt)
 	}
 	if v.Revocation != nil {
 		ui.Warnf("%s was revoked: %s", v.Name, v.Revocation.Reason)

@@ -39,6 +39,8 @@ func (f *storeFlags) open(ctx context.Context, ui *output.Printer, tempDir strin
 	if err != nil {
 		return nil, err
 	}
+	r.AllowIncomplete = f.allowIncomplete
+
 	for _, c := range r.Catalogs {
 		reportCatalog(ui, c)
 	}

@@ -28,9 +28,15 @@ type storeFlags struct {
 	stores, configs, keyFiles []string
 	s3                        config.S3 // for the stores that are named as s3://
 	subscription              string
+	allowIncomplete           bool
 }
 
 func (f *storeFlags) add(cmd *cobra.Command) {
+	f.addLocations(cmd)
+	cmd.Flags().StringVar(&f.subscription, "from-subscription", "", "id of the lost cluster's subscription, if the stores hold several")
+}
+
+func (f *storeFlags) addLocations(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.stores, "store", nil, "directory of a store, or s3://BUCKET/PREFIX; may be repeated")
 	flags.StringArrayVar(&f.configs, "config", nil, "a node's configuration file, for its stores and keys; may be repeated")
@@ -40,7 +46,11 @@ func (f *storeFlags) add(cmd *cobra.Command) {
 	flags.StringVar(&f.s3.CAFile, "s3-ca-file", "", "CA certificates of the S3 server (default: AWS_CA_BUNDLE, or the system's)")
 	flags.StringVar(&f.s3.CredentialsFile, "s3-credentials-file", "",
 		"S3 keys, in the AWS shared credentials format (default: AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY)")
-	flags.StringVar(&f.subscription, "from-subscription", "", "id of the lost cluster's subscription, if the stores hold several")
+}
+
+// given reports whether any flag of addLocations is set.
+func (f *storeFlags) given() bool {
+	return len(f.stores)+len(f.configs)+len(f.keyFiles) > 0 || f.s3 != config.S3{}
 }
 
 func (f *storeFlags) options(ctx context.Context) (o rescue.Options, err error) {

@@ -79,14 +79,19 @@ type importer struct {
 	ImportOptions
 	cl *client.Client
 
-	subscription gallery.SubscriptionID // in the cluster
-	connected    string                 // the region of the node
-	regions      []string
-	sets         []encryptionSet // nil until they are listed
+	subscription   gallery.SubscriptionID // in the cluster
+	connected      string                 // the region of the node
+	clusterVersion uint32                 // 0 for a node of release 0.7.0 or earlier
+	regions        []string
+	sets           []encryptionSet // nil until they are listed
+
+	skipChannels bool              // a takeover moves them itself
+	revokedFirst map[*Version]bool // by revokeExisting
 
 	total, seen int // versions
 	steps       []Step
 	failures    []error
+	failed      map[string]error // by the lower-case name of the step
 }
 
 // Import recreates one subscription's galleries in a cluster. It changes nothing that exists, except that it adds missing
@@ -97,25 +102,41 @@ func (r *Rescue) Import(ctx context.Context, o ImportOptions) ([]Step, error) {
 	if err != nil {
 		return nil, err
 	}
-	im := &importer{Rescue: r, ImportOptions: o, cl: o.Publisher.Client, total: len(versions)}
-	if err := im.learnCluster(ctx); err != nil {
-		return nil, err
+	im := &importer{Rescue: r, ImportOptions: o}
+	if err := im.run(ctx, versions); err != nil {
+		return im.steps, err
 	}
+	return im.steps, im.verdict(versions)
+}
+
+// run imports some versions of one subscription, which are ordered by name.
+func (im *importer) run(ctx context.Context, versions []*Version) error {
+	im.cl = im.Publisher.Client
+	im.total = len(versions)
+	im.revokedFirst = map[*Version]bool{}
+	im.failed = map[string]error{}
+	if err := im.learnCluster(ctx); err != nil {
+		return err
+	}
+	if err := im.revokeExisting(ctx, versions); err != nil {
+		return err
+	}
+
 	sameGallery := func(a, b *Version) bool { return a.ref.GalleryRef.Fold() == b.ref.GalleryRef.Fold() }
 	for _, inGallery := range runs(versions, sameGallery) {
 		if err := im.importGallery(ctx, inGallery); err != nil {
-			return im.steps, err
+			return err
 		}
 	}
-	return im.steps, im.verdict(versions[0].from.key.Domain.Tenant())
+	return nil
 }
 
 // runs splits a sorted list where two neighbors do not belong together.
-func runs(versions []*Version, together func(a, b *Version) bool) (out [][]*Version) {
+func runs[T any](items []T, together func(a, b T) bool) (out [][]T) {
 	start := 0
-	for i := 1; i <= len(versions); i++ {
-		if i == len(versions) || !together(versions[start], versions[i]) {
-			out = append(out, versions[start:i])
+	for i := 1; i <= len(items); i++ {
+		if i == len(items) || !together(items[start], items[i]) {
+			out = append(out, items[start:i])
 			start = i
 		}
 	}
@@ -152,6 +173,7 @@ func (im *importer) learnCluster(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	im.clusterVersion = me.ClusterVersion
 	im.connected = cmp.Or(im.cl.AwayFrom(), me.Region)
 	regions, err := im.cl.Regions(ctx)
 	if errors.Is(err, gallery.ErrForbidden) {
@@ -171,8 +193,9 @@ func (im *importer) learnCluster(ctx context.Context) (err error) {
 	return err
 }
 
-// verdict returns an error unless the cluster now has everything that the stores may hold for the tenant.
-func (im *importer) verdict(tenant gallery.TenantID) error {
+// verdict returns an error unless the cluster now has everything that the stores may hold for the selected galleries.
+func (im *importer) verdict(versions []*Version) error {
+	tenant := versions[0].from.key.Domain.Tenant()
 	if len(im.failures) > 0 {
 		// Damage has the most specific exit code.
 		damage := slices.IndexFunc(im.failures, func(err error) bool { return errors.Is(err, gallery.ErrVerification) })
@@ -181,10 +204,41 @@ func (im *importer) verdict(tenant gallery.TenantID) error {
 	if im.lostIn[tenant] {
 		return damageError("", "the import may be incomplete, because entries are damaged; see loggia rescue list")
 	}
+	if err := im.checkNothingMissing(versions[0].Subscription); err != nil {
+		return err
+	}
 	for _, locked := range im.Locked {
 		if locked.Domain.Tenant() == tenant {
 			return &gallery.Error{Kind: gallery.ErrKeyUnavailable,
 				Message: "the import may be incomplete, because encrypted versions cannot be read: " + locked.Reason}
+		}
+	}
+	return nil
+}
+
+// checkNothingMissing fails if a catalog may lack all versions of a definition in the selected galleries. The import has
+// no step for such a definition.
+func (im *importer) checkNothingMissing(subscription gallery.SubscriptionID) error {
+	if im.AllowIncomplete {
+		return nil
+	}
+	selected := []gallery.GalleryRef{{}}
+	if len(im.Galleries) > 0 {
+		selected = nil
+	}
+	for _, name := range im.Galleries {
+		selected = append(selected, gallery.GalleryRef{Subscription: subscription, Gallery: gallery.GalleryName(name)}.Fold())
+	}
+
+	for image, doubt := range im.doubtful {
+		if image.Subscription == subscription && (len(im.Galleries) == 0 || slices.Contains(selected, image.GalleryRef)) {
+			return fmt.Errorf("the import is incomplete: %w", doubtError(image.String(), doubt, "or add --allow-incomplete"))
+		}
+	}
+	for _, ref := range selected {
+		if c := im.gapIn(ref); c != nil {
+			return damageError("", "the import may be incomplete, because store %s lacks catalog entries; "+
+				"add a complete store with --store, or add --allow-incomplete", c.Store)
 		}
 	}
 	return nil
@@ -197,6 +251,7 @@ func (im *importer) record(ctx context.Context, step Step, err error) error {
 	}
 	if err != nil {
 		step.Outcome, step.Detail = Failed, err.Error()
+		im.failed[strings.ToLower(step.Name)] = err
 		im.failures = append(im.failures, fmt.Errorf("%s %s: %w", step.Kind, step.Name, err))
 	}
 	if step.Outcome == Created && im.DryRun {
@@ -204,12 +259,16 @@ func (im *importer) record(ctx context.Context, step Step, err error) error {
 	}
 	im.steps = append(im.steps, step)
 	im.Observer.Finished(step)
-	for _, fatal := range []error{gallery.ErrUnavailable, gallery.ErrNoLeader, gallery.ErrUnauthenticated, client.ErrRejected} {
-		if errors.Is(err, fatal) {
-			return fmt.Errorf("the import has stopped; repeat the command to resume it: %w", err)
-		}
+	if isFatal(err) {
+		return fmt.Errorf("the import has stopped; repeat the command to resume it: %w", err)
 	}
 	return nil
+}
+
+// isFatal reports whether an error would also fail every later request.
+func isFatal(err error) bool {
+	fatal := []error{gallery.ErrUnavailable, gallery.ErrNoLeader, gallery.ErrUnauthenticated, client.ErrRejected}
+	return slices.ContainsFunc(fatal, func(kind error) bool { return errors.Is(err, kind) })
 }
 
 func (im *importer) importGallery(ctx context.Context, versions []*Version) error {

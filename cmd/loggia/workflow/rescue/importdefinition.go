@@ -35,6 +35,17 @@ func (im *importer) importDefinition(ctx context.Context, versions []*Version) e
 	if !slices.ContainsFunc(versions, importable) {
 		return im.skipAll(ctx, versions, "")
 	}
+	if doubt := im.InDoubt(versions[0]); doubt != "" {
+		name := versions[0].Parent()
+		if !im.AllowIncomplete {
+			failure := doubtError("", doubt, "or add --allow-incomplete")
+			if err := im.record(ctx, Step{Kind: "definition", Name: name}, failure); err != nil {
+				return err
+			}
+			return im.skipAll(ctx, versions, "its definition is in doubt")
+		}
+		im.Observer.Warn(name + " may lack a version, or have one that was revoked or deleted: " + doubt)
+	}
 	d := &definitionImport{importer: im, ref: versions[0].ref.ImageRef, entry: im.definition(versions[0]),
 		results: map[*Version][]v1.TargetRegion{}}
 	outcome, failure := d.ensureDefinition(ctx, versions)
@@ -54,6 +65,9 @@ func (im *importer) importDefinition(ctx context.Context, versions []*Version) e
 		return nil
 	}
 	for _, c := range d.entry.Channels {
+		if d.skipChannels {
+			break
+		}
 		step := Step{Kind: "channel", Name: d.ref.String() + "/" + c.Name}
 		failure := d.importChannel(ctx, c, &step)
 		if err := im.record(ctx, step, failure); err != nil {

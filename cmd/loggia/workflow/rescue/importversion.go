@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strings"
 
-	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/diskformat"
@@ -59,7 +58,7 @@ func (d *definitionImport) ensureVersion(ctx context.Context, v *Version, step *
 		step.Detail = describeVersion(entry, stored)
 	}
 	if err == nil && !d.DryRun {
-		err = d.revoke(ctx, entry, stored, step)
+		err = d.revoke(ctx, v, stored, step)
 	}
 	if err == nil && step.Outcome == Exists { // after the revocation, so that a revoked version is never readable
 		stored, err = d.cure(ctx, entry, want, stored, step)
@@ -93,10 +92,9 @@ func (d *definitionImport) cure(ctx context.Context, entry *catalog.Version, wan
 }
 
 func checkSameContent(have v1.Version, entry *catalog.Version, want v1.Version) error {
-	sameDisk := func(a v1.Disk, b catalog.Disk) bool { return a.LUN == b.LUN && a.Root == b.Root.String() }
 	sameScripts := have.App == nil && want.App == nil || have.App != nil && want.App != nil && *have.App == *want.App
 	switch {
-	case !slices.EqualFunc(have.Disks, entry.Disks, sameDisk) || !sameScripts:
+	case !sameRoots(have, entry.Disks) || !sameScripts:
 		return &gallery.Error{Kind: gallery.ErrConflict, Message: "it exists with other content; get it with loggia rescue pull"}
 	case entry.Encrypted() && have.EncryptionSet == "":
 		return &gallery.Error{Kind: gallery.ErrConflict, Message: "it exists unencrypted; delete it, and repeat the command"}
@@ -137,11 +135,8 @@ func (d *definitionImport) create(ctx context.Context, entry *catalog.Version, w
 	if err != nil || d.DryRun {
 		return want, err
 	}
-	if entry.Revocation != nil { // it must not be latest until it is revoked, however the import ends
-		want.ExcludeFromLatest = true
-		for i := range want.TargetRegions {
-			want.TargetRegions[i].ExcludeFromLatest = nil
-		}
+	if entry.Revocation != nil {
+		d.prepareRevoked(entry.Revocation, &want)
 	}
 	request := publish.Request{Version: want, NoDefaults: true, Definition: d.stored}
 	for _, disk := range entry.Disks {
@@ -196,28 +191,6 @@ type rawDisk struct{ *Disk }
 
 func (rawDisk) Format() diskformat.Format { return diskformat.Raw }
 func (rawDisk) Close() error              { return nil }
-
-// revoke repeats a revocation, unless someone has undone it in this cluster.
-func (d *definitionImport) revoke(ctx context.Context, entry *catalog.Version, stored v1.Version, step *Step) error {
-	if entry.Revocation == nil || stored.Revocation != nil || stored.RevocationUndone != 0 {
-		return nil
-	}
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), uninterruptedTimeout)
-	defer cancel()
-	if _, err := d.cl.RevokeVersion(ctx, stored.Gallery, stored.Image, stored.Name, entry.Revocation.Reason); err != nil {
-		return fmt.Errorf("it is in the cluster, but not revoked; repeat the command, or run loggia version revoke: %w", err)
-	}
-	if step.Outcome == Exists {
-		step.Detail = "its revocation was added"
-		return nil
-	}
-	if entry.ExcludeFromLatest {
-		return nil
-	}
-	_, err := d.cl.PatchVersion(ctx, stored.Gallery, stored.Image, stored.Name, v1.VersionPatch{ExcludeFromLatest: new(false)},
-		client.Precondition{})
-	return err
-}
 
 // sign adds the custom actions that signatures cover, and then the signatures. It writes nothing that the version has, so
 // that a repeat also works under a lock.

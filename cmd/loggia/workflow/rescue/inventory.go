@@ -26,14 +26,25 @@ type Inventory struct {
 	Damaged []error
 	// Locked lists the encrypted domains whose entries cannot be read.
 	Locked []Locked
+	// AllowIncomplete makes Resolve and Import use the entries of a definition that is in doubt as they are.
+	AllowIncomplete bool
 
 	galleries   map[gallery.GalleryRef]named[*catalog.Gallery] // by folded name, as are the next two
 	definitions map[gallery.ImageRef]named[*catalog.Definition]
 	versions    map[gallery.VersionRef]*Version
-	superseded  []*Version // by a newer version of the same name
+	byImage     map[gallery.ImageRef][]*Version // by folded name; ordered by number
+	superseded  []*Version                      // by a newer version of the same name
 	dataKeys    map[gallery.Domain]*frame.Key
 	keyErrors   map[gallery.Domain]error
-	lostIn      map[gallery.TenantID]bool // has a version whose entry is unreadable
+	lostIn      map[gallery.TenantID]bool   // has a version whose entry is unreadable
+	doubtful    map[gallery.ImageRef]string // by folded name; see InDoubt
+	gaps        []gap
+
+	// These hold the entries of all generations while the inventory is read.
+	allVersions    map[gallery.VersionRef][]*Version
+	allDefinitions map[gallery.ImageRef][]named[*catalog.Definition]
+	images         map[catalog.Subject]gallery.ImageRef // the folded definition of each version and definition
+	galleryIDs     map[[4]byte]gallery.GalleryRef       // see catalog.Group
 
 	mu       sync.Mutex  // guards the inventory while it is read
 	changing atomic.Bool // a listed entry was gone
@@ -48,8 +59,9 @@ type Locked struct {
 
 // stored is one catalog's object.
 type stored struct {
-	in  *Catalog
-	key catalog.Key
+	in     *Catalog
+	key    catalog.Key
+	writer catalog.Writer // set once its entry has been read
 }
 
 // named is an entry that has won among those of its name.
@@ -61,12 +73,18 @@ type named[T any] struct {
 
 func readInventory(ctx context.Context, o Options) (*Inventory, error) {
 	inv := &Inventory{
-		galleries:   map[gallery.GalleryRef]named[*catalog.Gallery]{},
-		definitions: map[gallery.ImageRef]named[*catalog.Definition]{},
-		versions:    map[gallery.VersionRef]*Version{},
-		dataKeys:    map[gallery.Domain]*frame.Key{},
-		keyErrors:   map[gallery.Domain]error{},
-		lostIn:      map[gallery.TenantID]bool{},
+		galleries:      map[gallery.GalleryRef]named[*catalog.Gallery]{},
+		definitions:    map[gallery.ImageRef]named[*catalog.Definition]{},
+		versions:       map[gallery.VersionRef]*Version{},
+		dataKeys:       map[gallery.Domain]*frame.Key{},
+		keyErrors:      map[gallery.Domain]error{},
+		lostIn:         map[gallery.TenantID]bool{},
+		byImage:        map[gallery.ImageRef][]*Version{},
+		doubtful:       map[gallery.ImageRef]string{},
+		allVersions:    map[gallery.VersionRef][]*Version{},
+		allDefinitions: map[gallery.ImageRef][]named[*catalog.Definition]{},
+		images:         map[catalog.Subject]gallery.ImageRef{},
+		galleryIDs:     map[[4]byte]gallery.GalleryRef{},
 	}
 	for _, s := range o.Stores {
 		if err := inv.list(ctx, s); err != nil {
@@ -76,7 +94,7 @@ func readInventory(ctx context.Context, o Options) (*Inventory, error) {
 	copies := map[catalog.Subject][]stored{}
 	for _, c := range inv.Catalogs {
 		for _, k := range c.keys {
-			copies[k.Subject] = append(copies[k.Subject], stored{c, k})
+			copies[k.Subject] = append(copies[k.Subject], stored{in: c, key: k})
 		}
 	}
 	var readable [][]stored
@@ -89,10 +107,9 @@ func readInventory(ctx context.Context, o Options) (*Inventory, error) {
 		}
 	}
 	for subject, all := range copies {
-		locked := subject.Domain.Encrypted() && inv.dataKeys[subject.Domain] == nil
 		switch {
 		case subject.Kind == catalog.KindHead, subject.Kind == catalog.KindDataKey:
-		case !locked:
+		case !inv.isLocked(subject.Domain):
 			readable = append(readable, all)
 		case subject.Kind == catalog.KindVersion:
 			lockedVersions[subject.Domain]++
@@ -104,9 +121,34 @@ func readInventory(ctx context.Context, o Options) (*Inventory, error) {
 	for _, domain := range slices.Sorted(maps.Keys(lockedVersions)) {
 		inv.Locked = append(inv.Locked, Locked{domain, lockedVersions[domain], inv.keyError(domain).Error()})
 	}
-	inv.Versions = slices.SortedFunc(maps.Values(inv.versions), compareVersions)
+	inv.choose()
+	inv.findDoubts()
 	slices.SortFunc(inv.Damaged, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })
 	return inv, nil
+}
+
+func (inv *Inventory) isLocked(domain gallery.Domain) bool {
+	return domain.Encrypted() && inv.dataKeys[domain] == nil
+}
+
+// choose decides what each name stands for.
+func (inv *Inventory) choose() {
+	for name, candidates := range inv.allDefinitions {
+		inv.definitions[name] = inv.chooseDefinition(candidates)
+	}
+	for name, candidates := range inv.allVersions {
+		chosen, superseded := inv.chooseVersion(candidates)
+		inv.versions[name] = chosen
+		inv.superseded = append(inv.superseded, superseded...)
+	}
+	inv.allDefinitions = nil
+	inv.allVersions = nil
+
+	inv.Versions = slices.SortedFunc(maps.Values(inv.versions), compareVersions)
+	for _, v := range inv.Versions {
+		image := v.ref.ImageRef.Fold()
+		inv.byImage[image] = append(inv.byImage[image], v)
+	}
 }
 
 func compareVersions(a, b *Version) int {
@@ -146,24 +188,26 @@ func (inv *Inventory) readHead(ctx context.Context, c *Catalog) error {
 	if !found {
 		return c.readIdentity(ctx)
 	}
-	e, err := inv.read(ctx, stored{c, key})
+	e, err := inv.read(ctx, stored{in: c, key: key})
 	if isEntryFault(err) {
 		return c.readIdentity(ctx)
 	}
 	if err != nil {
 		return err
 	}
-	var sums []catalog.Hash
-	for _, k := range c.newest {
-		if k.Kind != catalog.KindHead && k.Generation >= key.Generation {
-			sums = append(sums, k.Sum)
-		}
-	}
 	c.id = e.Head.Store
 	c.Region = e.Head.Region
 	c.Updated = e.Time
 	c.Position = key.Position
-	c.Complete = catalog.HeadSum(sums) == key.Sum
+	c.Complete = catalog.Covers(key, c.newest)
+	c.head = e.Head
+	if recovery := c.recovery(); recovery != nil {
+		c.checkKept()
+		c.dropped = map[catalog.Hash]bool{}
+		for _, id := range recovery.Dropped {
+			c.dropped[id] = true
+		}
+	}
 	return nil
 }
 
@@ -226,59 +270,92 @@ func (inv *Inventory) keyError(domain gallery.Domain) error {
 	return cmp.Or(inv.keyErrors[domain], errors.New("no store has the wrapped data key, so only a backup of the cluster can decrypt it"))
 }
 
-// addNewest adds the newest intact copy of one subject's entry.
+// candidate is an entry that has been read.
+type candidate struct {
+	catalog.Entry
+	from stored
+}
+
+// addNewest adds the newest intact copy of one subject's entry in each generation.
 func (inv *Inventory) addNewest(ctx context.Context, copies []stored) error {
 	slices.SortStableFunc(copies, func(a, b stored) int { return b.key.Compare(a.key.Position) })
+	var found []candidate
 	var fault error
-	for _, s := range copies {
-		e, err := inv.read(ctx, s)
-		if isEntryFault(err) {
-			fault = cmp.Or(fault, fmt.Errorf("store %s: %w", s.in.Store, err))
-			continue
-		}
+	var damagedIn string
+	for _, generation := range runs(copies, func(a, b stored) bool { return a.key.Generation == b.key.Generation }) {
+		c, damage, err := inv.readNewest(ctx, generation)
 		if err != nil {
-			return storeError(s.in.Store, err)
+			return err
 		}
-		if s.key.Sum == copies[0].key.Sum { // an older copy with the same content is as good
-			fault = nil
+		if c != nil {
+			found = append(found, *c)
 		}
-		inv.add(e, s, copies[0], fault)
-		return nil
+		if damage != nil && fault == nil {
+			fault = damage
+			damagedIn = generation[0].in.Store
+		}
 	}
+
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
-	inv.Damaged = append(inv.Damaged, fault)
-	if key := copies[0].key; key.Kind == catalog.KindVersion {
-		inv.lostIn[key.Domain.Tenant()] = true
+	doubt := ""
+	if fault != nil {
+		inv.Damaged = append(inv.Damaged, fault)
+		doubt = "its newest entry, in store " + damagedIn + ", is damaged"
+	}
+	newest := copies[0].key
+	if len(found) == 0 && newest.Kind == catalog.KindVersion {
+		inv.lostIn[newest.Domain.Tenant()] = true
+	}
+	for _, c := range found {
+		inv.add(c, newest, doubt)
 	}
 	return nil
 }
 
-// add adds the entry e, which was read from the object from, unless a newer entry has the same name. newest is the newest
-// copy of that entry in any store. fault is set if that copy is unreadable, so that e is an older one with other content.
-func (inv *Inventory) add(e catalog.Entry, from, newest stored, fault error) {
-	inv.mu.Lock()
-	defer inv.mu.Unlock()
-	if from.in.id == "" && e.Time.After(from.in.Updated) {
-		from.in.Updated = e.Time
+// readNewest reads the first intact one of some copies, which are ordered from newest to oldest. damage is set if the
+// newest copy is unreadable, and no other has the same content.
+func (inv *Inventory) readNewest(ctx context.Context, copies []stored) (_ *candidate, damage, err error) {
+	for _, s := range copies {
+		e, err := inv.read(ctx, s)
+		if isEntryFault(err) {
+			damage = cmp.Or(damage, fmt.Errorf("store %s: %w", s.in.Store, err))
+			continue
+		}
+		if err != nil {
+			return nil, nil, storeError(s.in.Store, err)
+		}
+		if s.key.Sum == copies[0].key.Sum {
+			damage = nil
+		}
+		s.writer = catalog.WriterOf(s.key, e)
+		return &candidate{e, s}, damage, nil
 	}
-	doubt := ""
-	if fault != nil {
-		inv.Damaged = append(inv.Damaged, fault)
-		doubt = "its newest entry, in store " + newest.in.Store + ", is damaged"
+	return nil, damage, nil
+}
+
+// add adds an entry to the candidates for its name. newest is the newest key of its subject in any store. doubt is set
+// if an entry of the subject is damaged, and may have said something else.
+func (inv *Inventory) add(c candidate, newest catalog.Key, doubt string) {
+	if c.from.in.id == "" && c.Time.After(c.from.in.Updated) {
+		c.from.in.Updated = c.Time
 	}
 	switch {
-	case e.Gallery != nil:
-		ref := gallery.GalleryRef{Subscription: e.Gallery.Subscription, Gallery: gallery.GalleryName(e.Gallery.Name)}
-		keepNewer(inv.galleries, ref.Fold(), named[*catalog.Gallery]{e.Gallery, from, doubt})
-	case e.Definition != nil:
-		ref, _ := gallery.ParseImageRef(e.Definition.Subscription, e.Definition.Name) // checked by Decode
-		keepNewer(inv.definitions, ref.Fold(), named[*catalog.Definition]{e.Definition, from, doubt})
+	case c.Gallery != nil:
+		ref := gallery.GalleryRef{Subscription: c.Gallery.Subscription, Gallery: gallery.GalleryName(c.Gallery.Name)}.Fold()
+		keepNewer(inv.galleries, ref, named[*catalog.Gallery]{c.Gallery, c.from, doubt})
+		inv.galleryIDs[[4]byte(newest.ID[:])] = ref
+	case c.Definition != nil:
+		ref, _ := gallery.ParseImageRef(c.Definition.Subscription, c.Definition.Name) // checked by Decode
+		ref = ref.Fold()
+		inv.allDefinitions[ref] = append(inv.allDefinitions[ref], named[*catalog.Definition]{c.Definition, c.from, doubt})
+		inv.images[newest.Subject] = ref
 	default:
-		v := newVersion(e.Version, from)
-		v.Doubt = cmp.Or(doubt, inv.droppedBy(e.Version, newest.key))
-		v.damaged = fault != nil
-		inv.addVersion(v)
+		v := newVersion(c.Version, c.from)
+		v.Doubt = cmp.Or(doubt, inv.droppedBy(v, newest))
+		v.damaged = doubt != ""
+		inv.allVersions[nameKey(v.ref)] = append(inv.allVersions[nameKey(v.ref)], v)
+		inv.images[newest.Subject] = v.ref.ImageRef.Fold()
 	}
 }
 
@@ -289,46 +366,8 @@ func keepNewer[K comparable, T any](all map[K]named[T], name K, n named[T]) {
 	}
 }
 
-func (inv *Inventory) addVersion(v *Version) {
-	name := nameKey(v.ref)
-	other := inv.versions[name]
-	switch {
-	case other == nil:
-		inv.versions[name] = v
-	case v.from.key.Compare(other.from.key.Position) > 0:
-		inv.versions[name] = v
-		inv.superseded = append(inv.superseded, other)
-	default:
-		inv.superseded = append(inv.superseded, v)
-	}
-}
-
 // nameKey ignores case and leading zeros, as a cluster does.
 func nameKey(ref gallery.VersionRef) gallery.VersionRef {
 	ref.Version.Zeros = 0
 	return ref.Fold()
-}
-
-// droppedBy returns a reason to believe that a version was deleted although some stores still have its entry, or "".
-// The evidence is another store that once held the version, and whose catalog is complete, lacks the version, and is
-// newer than the catalogs that list it.
-func (inv *Inventory) droppedBy(v *catalog.Version, newest catalog.Key) string {
-	lastSeen := newest.Position
-	for _, c := range inv.Catalogs {
-		k, has := c.newest[newest.Subject]
-		// A recovered cluster leaves the entries of versions that it does not know in the catalog. So a catalog's
-		// position shows that the version still existed only if the entry has the catalog's own generation.
-		if has && k.Generation == c.Generation && c.Compare(lastSeen) > 0 {
-			lastSeen = c.Position
-		}
-	}
-	for _, c := range inv.Catalogs {
-		_, has := c.newest[newest.Subject]
-		held := slices.ContainsFunc(v.Disks, func(d catalog.Disk) bool { return slices.Contains(d.Stores, c.id) })
-		later := c.Cluster == newest.Cluster && c.Compare(lastSeen) > 0
-		if held && later && c.Complete && !has {
-			return "store " + c.Store + " has a newer catalog, and no longer holds it"
-		}
-	}
-	return ""
 }

@@ -9,12 +9,14 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"loggia/blobstore"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/node/data/catalog"
 	"loggia/transfer/buffer"
 	"loggia/transfer/bundle"
@@ -28,6 +30,8 @@ const (
 	parallelReads = 16
 	// maxListings limits how often the catalogs are read again because a running cluster has changed them meanwhile.
 	maxListings = 3
+	// relistDelay is the time that a running node gets to finish the update of a catalog that looks incomplete.
+	relistDelay = 500 * time.Millisecond
 )
 
 // Store is a store to read, with its retries.
@@ -80,15 +84,27 @@ type Rescue struct {
 
 // Open reads the catalogs. The result must be closed.
 func Open(ctx context.Context, o Options) (*Rescue, error) {
+	var previous *Inventory
 	for attempt := 1; ; attempt++ {
 		inventory, err := readInventory(ctx, o)
 		if err != nil {
 			return nil, err
 		}
-		if !inventory.changing.Load() || attempt == maxListings {
+		mayBeWritten := len(inventory.doubtful)+len(inventory.gaps) > 0 && !inventory.sameObjects(previous)
+		if !inventory.changing.Load() && !mayBeWritten || attempt == maxListings {
 			return &Rescue{Inventory: inventory, o: o, domains: map[gallery.Domain]*chunks{}}, nil
 		}
+		if err := backoff.Sleep(ctx, relistDelay); err != nil {
+			return nil, err
+		}
+		previous = inventory
 	}
+}
+
+// sameObjects reports whether an earlier reading, which may be nil, has listed the same objects.
+func (inv *Inventory) sameObjects(earlier *Inventory) bool {
+	sameKeys := func(a, b *Catalog) bool { return slices.Equal(a.keys, b.keys) }
+	return earlier != nil && slices.EqualFunc(inv.Catalogs, earlier.Catalogs, sameKeys)
 }
 
 // Close removes the temporary files.
@@ -122,6 +138,20 @@ type Catalog struct {
 	id      gallery.StoreID // empty if the head is unreadable
 	keys    []catalog.Key
 	newest  map[catalog.Subject]catalog.Key
+	head    *catalog.Head // nil if it is unreadable
+
+	// These are set if the head has a record of a recovery.
+	dropped    map[catalog.Hash]bool // see catalog.Recovery
+	keptIntact bool                  // it has exactly the entries of earlier generations that the head was written for
+	lacksKept  bool                  // it has fewer of them
+}
+
+// recovery returns the head's record of a recovery, or nil.
+func (c *Catalog) recovery() *catalog.Recovery {
+	if c.head == nil {
+		return nil
+	}
+	return c.head.Recovery
 }
 
 // storeError gives a store's failure the kind that selects its exit code.

@@ -188,7 +188,8 @@ func TestNewestEntryWins(t *testing.T) {
 			onlyWest := func(v *catalog.Version) { v.Disks[0].Stores = v.Disks[0].Stores[:1] }
 			west.write(50, version("1.0.0", revoked), version("2.0.0"), version("3.0.0"), version("0.1.0", onlyWest), stable("3.0.0"))
 			east.at = newer
-			east.write(newer.Index, version("1.0.0"), version("2.0.0", revoked), stable("1.0.0"))
+			undone := func(v *catalog.Version) { v.RevocationUndone = 55 }
+			east.write(newer.Index, version("1.0.0", undone), version("2.0.0", revoked), stable("1.0.0"))
 			for _, r := range []*Rescue{open(t, west, east), open(t, east, west)} {
 				resolves(t, r, "1.0.0", "1.0.0")
 				resolves(t, r, "2.0.0", gallery.ErrRevoked)

@@ -26,11 +26,19 @@ type Version struct {
 	ref     gallery.VersionRef
 	from    stored
 	damaged bool // Doubt is about a damaged entry
+
+	// The revocation and the signatures may come from an entry of another generation.
+	revokedAt  catalog.Key
+	signedIn   stored
+	signatures int
 }
 
 func newVersion(e *catalog.Version, from stored) *Version {
 	v := &Version{Version: *e, Signed: len(e.Signatures) > 0, from: from}
 	v.ref, _ = gallery.ParseVersionRef(e.Subscription, e.Name) // checked by Decode
+	v.revokedAt = from.key
+	v.signedIn = from
+	v.signatures = len(e.Signatures)
 	v.Tags = nil
 	v.Actions = nil
 	v.Signatures = nil
@@ -61,6 +69,11 @@ func (v *Version) State() string {
 
 // IsApp reports whether the version belongs to an application.
 func (v *Version) IsApp() bool { return v.ref.Kind == gallery.ArtifactApplication }
+
+// heldBy reports whether a store has held one of the version's disks.
+func (v *Version) heldBy(store gallery.StoreID) bool {
+	return slices.ContainsFunc(v.Disks, func(d catalog.Disk) bool { return slices.Contains(d.Stores, store) })
+}
 
 // Permit names what a user insists on.
 type Permit struct{ Revoked, Deleted bool }
@@ -107,17 +120,34 @@ func Label(lun int) string {
 // Entry reads a version's whole entry again. It fails if that has changed, so that a store cannot show one content to the
 // check of a signature and another to a pull.
 func (inv *Inventory) Entry(ctx context.Context, v *Version) (*catalog.Version, error) {
-	e, err := inv.read(ctx, v.from)
+	entry, err := inv.reread(ctx, v, v.from)
+	if err != nil {
+		return nil, err
+	}
+	entry.Revocation = v.Revocation
+	if v.signedIn == v.from {
+		return entry, nil
+	}
+	signed, err := inv.reread(ctx, v, v.signedIn)
+	if err != nil {
+		return nil, err
+	}
+	entry.Signatures = signed.Signatures
+	return entry, nil
+}
+
+func (inv *Inventory) reread(ctx context.Context, v *Version, from stored) (*catalog.Version, error) {
+	e, err := inv.read(ctx, from)
 	if isEntryFault(err) {
 		return nil, damageError(v.Name, "its entry can no longer be read; repeat the command: %v", err)
 	}
 	if err != nil {
-		return nil, storeError(v.from.in.Store, err)
+		return nil, storeError(from.in.Store, err)
 	}
 	sameDisk := func(a, b catalog.Disk) bool {
-		return a.LUN == b.LUN && a.Root == b.Root && a.Size == b.Size && a.Domain == b.Domain
+		return a.LUN == b.LUN && a.Root == b.Root && a.Size == b.Size && (a.Domain == b.Domain || from != v.from)
 	}
-	if e.Version.Name != v.Name || !slices.EqualFunc(e.Version.Disks, v.Disks, sameDisk) {
+	if !strings.EqualFold(e.Version.Name, v.Name) || !slices.EqualFunc(e.Version.Disks, v.Disks, sameDisk) {
 		return nil, damageError(v.Name, "its entry has changed while it was read")
 	}
 	return e.Version, nil

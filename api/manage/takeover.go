@@ -1,0 +1,30 @@
+package manage
+
+import (
+	"context"
+	"net/http"
+
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+)
+
+// TakeoverService is what the routes need by which an operator takes over the changes that a recovery has lost.
+type TakeoverService interface {
+	LaterChanges(ctx context.Context) (v1.LaterChanges, error)
+	AdoptKey(ctx context.Context, store gallery.StoreID, domain gallery.Domain) error
+}
+
+// ListLaterChanges serves POST /v1/takeover/list.
+func (h *Handler) ListLaterChanges(r *http.Request) (v1.LaterChanges, error) {
+	return h.s.Takeover.LaterChanges(r.Context())
+}
+
+// AdoptLaterKey serves POST /v1/takeover/adopt-key.
+func (h *Handler) AdoptLaterKey(r *http.Request, in v1.AdoptKeyRequest) error {
+	return h.s.Takeover.AdoptKey(r.Context(), gallery.StoreID(in.Store), gallery.Domain(in.Domain))
+}
+
+// DismissLaterChanges serves POST /v1/takeover/dismiss.
+func (h *Handler) DismissLaterChanges(r *http.Request, in v1.DismissRequest) error {
+	return h.s.Cluster.DismissLaterChanges(r.Context(), in)
+}

@@ -1,0 +1,31 @@
+package resource
+
+import (
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+)
+
+// Evidence is what one store knows of the time after the recovered state. Nodes send it to each other.
+type Evidence struct {
+	// Generation and Index are the position that the store's catalog had reached before the recovery, or zero.
+	Generation uint64    `json:"generation"`
+	Index      uint64    `json:"index"`
+	Findings   []Finding `json:"findings"`
+	More       int       `json:"more,omitempty"` // counts the findings that were left out
+}
+
+// Finding is a change as one store knows it, with what is needed to compare it with the findings of other stores.
+type Finding struct {
+	v1.LaterChange
+	// Generation and Index are the position of the catalog entry.
+	Generation uint64 `json:"generation"`
+	Index      uint64 `json:"index"`
+	// Holders lists the stores that held the version at that position. If the store has dropped the version, it lists
+	// those that hold it according to the cluster state.
+	Holders []gallery.StoreID `json:"holders,omitempty"`
+	// Missing marks a version whose content the cluster does not have under its name.
+	Missing bool `json:"missing,omitempty"`
+	// Agrees marks a finding that is no change, because the store agrees with the cluster. It can make the finding of
+	// another store obsolete: a version has left that store but still existed, or a channel has moved back.
+	Agrees bool `json:"agrees,omitempty"`
+}

@@ -1,0 +1,176 @@
+package rescue
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"loggia/node/data/catalog"
+)
+
+// This file chooses among the entries that have the same name. Within a generation, the newest entry counts. A recovered
+// cluster writes newer entries from an older state, so the entries of earlier generations can still know better.
+
+// chooseVersion returns the version that a name stands for, and the other versions that have had that name.
+func (inv *Inventory) chooseVersion(candidates []*Version) (chosen *Version, superseded []*Version) {
+	slices.SortStableFunc(candidates, func(a, b *Version) int { return b.from.key.Compare(a.from.key.Position) })
+	chosen = candidates[0]
+	for _, other := range candidates[1:] {
+		// The number was used again after the state from which the cluster was recovered.
+		reused := other.Created.After(chosen.Created) && !catalog.SameContent(other.Disks, chosen.Disks)
+		if reused && other.Doubt == "" && inv.laterThan(other.from, chosen.from) != nil {
+			chosen = other
+		}
+	}
+
+	for _, other := range candidates {
+		switch {
+		case other == chosen:
+		case !catalog.SameContent(other.Disks, chosen.Disks) || sameGeneration(other.from.key, chosen.from.key):
+			superseded = append(superseded, other)
+		default:
+			inv.inherit(chosen, other)
+		}
+	}
+	if chosen.Doubt == "" {
+		chosen.Doubt = inv.droppedAfterBackup(chosen, candidates)
+	}
+	return chosen, superseded
+}
+
+func sameGeneration(a, b catalog.Key) bool {
+	return a.Cluster == b.Cluster && a.Generation == b.Generation
+}
+
+// laterThan returns the record of the recovery that began one entry's generation, if an entry of an earlier generation is
+// newer than the recovered state. Otherwise it returns nil.
+func (inv *Inventory) laterThan(earlier, newer stored) *catalog.Recovery {
+	if earlier.key.Cluster != newer.key.Cluster || earlier.key.Generation >= newer.key.Generation {
+		return nil
+	}
+	for _, c := range inv.Catalogs {
+		if c.Cluster != newer.key.Cluster || c.Generation != newer.key.Generation || c.recovery() == nil {
+			continue
+		}
+		// The times can mislead after a second recovery, but a node keeps an entry beside its own only if it is later.
+		if !earlier.writer.Time.Before(c.recovery().Time) || c == earlier.in && c.keptIntact {
+			return c.recovery()
+		}
+	}
+	return nil
+}
+
+// inherit adds to a version what an entry of another generation or cluster knows about the same content.
+func (inv *Inventory) inherit(v, other *Version) {
+	// Raft indexes grow across recoveries. Those of two clusters say nothing about each other.
+	undone := v.RevocationUndone > other.from.key.Index || v.RevocationUndone > 0 && v.from.key.Cluster != other.from.key.Cluster
+	if v.Revocation == nil && other.Revocation != nil && !undone {
+		v.Revocation = other.Revocation
+		v.revokedAt = other.from.key
+	}
+
+	recovery := inv.laterThan(other.from, v.from)
+	if recovery == nil {
+		return
+	}
+	if v.Deleted.IsZero() && other.from.key.Subject == v.from.key.Subject && !recovery.Outdated(other.from.writer, other.Deleted) {
+		v.Deleted = other.Deleted
+	}
+	if other.signatures > v.signatures {
+		v.Signed = true
+		v.signatures = other.signatures
+		v.signedIn = other.from
+	}
+}
+
+// droppedAfterBackup returns a reason to believe that a version was deleted after the state from which its cluster was
+// recovered, or "". A store that had only lost its replica is no reason, and another entry of the version shows that.
+func (inv *Inventory) droppedAfterBackup(v *Version, candidates []*Version) string {
+	for _, c := range inv.Catalogs {
+		recovery := c.recovery()
+		if recovery == nil || recovery.Incomplete || c.Cluster != v.from.key.Cluster || !c.dropped[v.from.key.ID] {
+			continue
+		}
+		moved := slices.ContainsFunc(candidates, func(other *Version) bool {
+			return other.from.key.Subject == v.from.key.Subject && other.from.key.Generation < c.Generation && !other.heldBy(c.id)
+		})
+		if !moved {
+			return "store " + c.Store + " had dropped it before the cluster was recovered"
+		}
+	}
+	return ""
+}
+
+// droppedBy returns a reason to believe that a version was deleted although some stores still have its entry, or "".
+// The evidence is another store that once held the version, and whose catalog is complete, lacks the version, and is
+// newer than the catalogs that list it.
+func (inv *Inventory) droppedBy(v *Version, newest catalog.Key) string {
+	// While a recovered cluster keeps the entry for an operator, only the catalogs from before that recovery can be compared.
+	pending := slices.ContainsFunc(inv.Catalogs, func(c *Catalog) bool {
+		k, has := c.newest[newest.Subject]
+		return has && k.Generation < c.Generation && c.recovery() != nil
+	})
+	positionOf := func(c *Catalog) catalog.Position {
+		if pending && c.recovery() != nil {
+			return c.recovery().Last
+		}
+		return c.Position
+	}
+
+	lastSeen := newest.Position
+	for _, c := range inv.Catalogs {
+		k, has := c.newest[newest.Subject]
+		// A recovered cluster leaves the entries of versions that it does not know in the catalog. So a catalog's
+		// position shows that the version still existed only if the entry has that position's generation.
+		at := positionOf(c)
+		if has && k.Generation == at.Generation && at.Compare(lastSeen) > 0 {
+			lastSeen = at
+		}
+	}
+	for _, c := range inv.Catalogs {
+		_, has := c.newest[newest.Subject]
+		later := c.Cluster == newest.Cluster && positionOf(c).Compare(lastSeen) > 0
+		if v.heldBy(c.id) && later && c.Complete && !has {
+			return "store " + c.Store + " has a newer catalog, and no longer holds it"
+		}
+	}
+	return ""
+}
+
+// chooseDefinition returns the newest entry of a definition, with each channel as it was moved last in any generation.
+func (inv *Inventory) chooseDefinition(candidates []named[*catalog.Definition]) named[*catalog.Definition] {
+	slices.SortStableFunc(candidates, func(a, b named[*catalog.Definition]) int { return b.from.key.Compare(a.from.key.Position) })
+	chosen := candidates[0]
+	merged := *chosen.entry
+	merged.Channels = slices.Clone(merged.Channels)
+	chosen.entry = &merged
+
+	for _, other := range candidates[1:] {
+		recovery := inv.laterThan(other.from, chosen.from)
+		if recovery == nil {
+			continue
+		}
+		merged.EncryptedDomains = slices.Concat(merged.EncryptedDomains, other.entry.EncryptedDomains)
+		merged.Channels = slices.DeleteFunc(merged.Channels, func(c catalog.Channel) bool {
+			return channelIndex(other.entry, c.Name) < 0 && recovery.Witnessed(other.from.writer, c.Moved) // it was deleted later
+		})
+		for _, c := range other.entry.Channels {
+			i := channelIndex(&merged, c.Name)
+			switch {
+			case recovery.Outdated(other.from.writer, movedAt(c, other.from)):
+			case i < 0:
+				merged.Channels = append(merged.Channels, c)
+			case !movedAt(c, other.from).Before(merged.Channels[i].Moved):
+				merged.Channels[i] = c
+			}
+		}
+	}
+	return chosen
+}
+
+func channelIndex(d *catalog.Definition, name string) int {
+	return slices.IndexFunc(d.Channels, func(c catalog.Channel) bool { return c.Name == name })
+}
+
+// movedAt returns when a channel last moved. An entry of release 0.7.0 does not say, so its own time is the upper bound.
+func movedAt(c catalog.Channel, from stored) time.Time { return cmp.Or(c.Moved, from.writer.Time) }

@@ -1,0 +1,92 @@
+package rescue
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/internal/feature"
+	"loggia/node/data/catalog"
+)
+
+// revokeExisting adds the revocations of the versions that the cluster already has. It comes before any upload, which may
+// take hours or be interrupted. A failure is reported by the version's own step, which tries again.
+func (im *importer) revokeExisting(ctx context.Context, versions []*Version) error {
+	for _, v := range versions {
+		if v.Revocation == nil || im.DryRun {
+			continue
+		}
+		galleryName, image, _ := strings.Cut(v.Parent(), "/")
+		stored, err := im.cl.Version(ctx, galleryName, image, v.ref.Version.String(), "")
+		if err == nil && sameRoots(stored, v.Disks) && im.lacksRevocation(v, stored) {
+			_, err = im.cl.RevokeVersion(ctx, galleryName, image, stored.Name, usableReason(v.Revocation.Reason))
+			im.revokedFirst[v] = err == nil
+		}
+		if isFatal(err) || ctx.Err() != nil {
+			return errors.Join(err, ctx.Err())
+		}
+	}
+	return nil
+}
+
+func sameRoots(have v1.Version, disks []catalog.Disk) bool {
+	return slices.EqualFunc(have.Disks, disks, func(a v1.Disk, b catalog.Disk) bool { return a.LUN == b.LUN && a.Root == b.Root.String() })
+}
+
+// lacksRevocation reports whether a version of the cluster must be revoked. It must not if someone has undone that
+// revocation. In the cluster that wrote the entry, an undo from before the entry was about an earlier revocation.
+func (im *importer) lacksRevocation(v *Version, stored v1.Version) bool {
+	if v.Revocation == nil || stored.Revocation != nil {
+		return false
+	}
+	if im.cl.Position().Cluster == string(v.revokedAt.Cluster) {
+		return stored.RevocationUndone <= v.revokedAt.Index
+	}
+	return stored.RevocationUndone == 0
+}
+
+// prepareRevoked makes a new version revoked from its first moment, so that it is never readable, however the import ends.
+// A cluster below version 16 cannot do that. The version is then kept from being latest, and revoke does the rest.
+func (d *definitionImport) prepareRevoked(revocation *catalog.Revocation, want *v1.Version) {
+	if d.clusterVersion >= feature.CreateRevoked {
+		want.CreateRevoked = usableReason(revocation.Reason)
+		return
+	}
+	d.Observer.Warn(fmt.Sprintf("%s/%s is readable by its number until the next request revokes it, because the cluster is below "+
+		"version %d; if the import stops, repeat it", d.ref, want.Name, feature.CreateRevoked))
+	want.ExcludeFromLatest = true
+	for i := range want.TargetRegions {
+		want.TargetRegions[i].ExcludeFromLatest = nil
+	}
+}
+
+// revoke repeats a revocation that the cluster lacks.
+func (d *definitionImport) revoke(ctx context.Context, v *Version, stored v1.Version, step *Step) error {
+	const added = "its revocation was added"
+	if d.revokedFirst[v] {
+		step.Detail = added
+	}
+	if !d.lacksRevocation(v, stored) {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), uninterruptedTimeout)
+	defer cancel()
+	if _, err := d.cl.RevokeVersion(ctx, stored.Gallery, stored.Image, stored.Name, usableReason(v.Revocation.Reason)); err != nil {
+		return fmt.Errorf("it is in the cluster, but not revoked; repeat the command, or run loggia version revoke: %w", err)
+	}
+	if step.Outcome == Exists {
+		step.Detail = added
+		return nil
+	}
+	if v.ExcludeFromLatest {
+		return nil
+	}
+	_, err := d.cl.PatchVersion(ctx, stored.Gallery, stored.Image, stored.Name, v1.VersionPatch{ExcludeFromLatest: new(false)},
+		client.Precondition{})
+	return err
+}

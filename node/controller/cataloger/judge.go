@@ -1,0 +1,213 @@
+package cataloger
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"loggia/api/resource"
+	v1 "loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/printable"
+	"loggia/node/data/catalog"
+)
+
+// verdict is the result of comparing a store's entries from before a recovery with the cluster state.
+type verdict struct {
+	headKey  catalog.Key
+	head     *catalog.Head // nil if the store has no readable one
+	dataKeys *dataKeys
+
+	// The remaining fields are empty unless the cluster has been recovered.
+	recovery *catalog.Recovery // for the next head
+	findings []resource.Finding
+	// keep has the entries of earlier generations that stay in the store. The value is true for one that stands for a
+	// change, which not even garbage collection may remove.
+	keep map[catalog.Key]bool
+	// unknown has, for each domain, the entries of the versions whose data the cluster state would take for garbage.
+	unknown map[gallery.Domain][]catalog.Key
+	// laterKeys has the wrapped keys that the cluster can adopt.
+	laterKeys map[gallery.Domain]*catalog.DataKey
+}
+
+// changes returns the findings that need an operator.
+func (v *verdict) changes() []resource.Finding {
+	return slices.DeleteFunc(slices.Clone(v.findings), func(f resource.Finding) bool { return f.Agrees })
+}
+
+// judge decides which entries of earlier generations are evidence of changes that the cluster state lacks. An entry
+// stops being evidence when the state has caught up with it, or when an operator has decided otherwise since the recovery.
+type judge struct {
+	reading
+	*verdict
+	cluster   *gallery.Cluster
+	dismissed bool
+
+	current    map[catalog.Subject]bool // has an entry of this generation
+	revoked    map[gallery.VersionRef]bool
+	newcomers  map[gallery.VersionRef]resource.Finding // later versions that the state lacks, or has with other content
+	confirmed  map[gallery.VersionRef]bool             // versions of the cluster that were published again later, with the same content
+	unreadable map[gallery.Domain][]record
+}
+
+func newJudge(r reading, out *verdict) *judge {
+	j := &judge{
+		reading:    r,
+		verdict:    out,
+		cluster:    r.view.Cluster(),
+		current:    map[catalog.Subject]bool{},
+		revoked:    map[gallery.VersionRef]bool{},
+		newcomers:  map[gallery.VersionRef]resource.Finding{},
+		confirmed:  map[gallery.VersionRef]bool{},
+		unreadable: map[gallery.Domain][]record{},
+	}
+	j.dismissed = slices.Contains(j.cluster.Dismissed, r.storeID)
+	for _, k := range r.listed {
+		if k.Generation == j.cluster.Generation {
+			j.current[k.Subject] = true
+		}
+	}
+	out.unknown = map[gallery.Domain][]catalog.Key{}
+	out.laterKeys = map[gallery.Domain]*catalog.DataKey{}
+	return j
+}
+
+// decide fills in the verdict. The records are ordered from oldest to newest.
+func (j *judge) decide(ctx context.Context, records []record) {
+	for _, rec := range records {
+		switch {
+		case !rec.later:
+		case rec.fault != nil:
+			j.unreadable[rec.key.Domain] = append(j.unreadable[rec.key.Domain], rec)
+		case rec.version != nil:
+			j.judgeVersion(rec)
+		}
+	}
+	j.judgeDropped()
+	j.judgeUnreadable()
+
+	// Channels come after the versions, whose revocations decide what a channel serves.
+	for _, rec := range records {
+		if rec.definition != nil {
+			j.judgeChannels(rec)
+		}
+	}
+
+	wrappings := map[gallery.Domain][]record{}
+	for _, rec := range slices.Backward(records) {
+		if rec.dataKey != nil {
+			wrappings[rec.key.Domain] = append(wrappings[rec.key.Domain], rec)
+		}
+	}
+	for domain, newestFirst := range wrappings {
+		j.judgeKeys(ctx, domain, newestFirst)
+	}
+
+	j.keepWhatVersionsNeed(records)
+	j.recovery.Kept = catalog.KeptSum(slices.Collect(maps.Keys(j.keep)))
+	j.recovery.KeptCount = len(j.keep)
+}
+
+// report records a finding and keeps its entry, unless the operator has dismissed the store's changes.
+func (j *judge) report(rec record, f resource.Finding) {
+	if j.dismissed {
+		return
+	}
+	f.Generation = rec.key.Generation
+	f.Index = rec.key.Index
+	j.findings = append(j.findings, f)
+	j.keep[rec.key] = j.keep[rec.key] || !f.Agrees
+}
+
+// protect stops garbage collection in the domains of a version that the cluster does not know.
+func (j *judge) protect(rec record, domains ...gallery.Domain) {
+	if j.dismissed {
+		return
+	}
+	slices.Sort(domains)
+	for _, domain := range slices.Compact(domains) {
+		j.unknown[domain] = append(j.unknown[domain], rec.key)
+	}
+}
+
+func finding(kind string, subscription gallery.SubscriptionID, name, format string, args ...any) resource.Finding {
+	return resource.Finding{LaterChange: v1.LaterChange{
+		Kind:         kind,
+		Subscription: string(subscription),
+		Name:         name,
+		Detail:       fmt.Sprintf(format, args...),
+	}}
+}
+
+// nameKey ignores case and leading zeros, as the cluster does when it looks up a version.
+func nameKey(ref gallery.VersionRef) gallery.VersionRef {
+	ref.Version.Zeros = 0
+	return ref.Fold()
+}
+
+// judgeUnreadable treats the entries that cannot be read as changes, since each may be that of a version or a revocation.
+func (j *judge) judgeUnreadable() {
+	for _, domain := range slices.Sorted(maps.Keys(j.unreadable)) {
+		records := j.unreadable[domain]
+		f := finding(v1.LaterUnreadable, "", string(domain), "%s cannot be read: %s",
+			printable.Count(len(records), "catalog object"), gallery.ErrorText(records[0].fault.Error()))
+		f.Conflict = "restore the region's key if it is missing; otherwise compare with loggia rescue list, and dismiss it"
+		j.report(records[0], f)
+
+		for _, rec := range records {
+			if !j.dismissed {
+				j.keep[rec.key] = true
+			}
+			if _, known := j.want.entries[rec.key.Subject]; !known && rec.key.Kind == catalog.KindVersion {
+				j.protect(rec, domain, gallery.DomainOf(domain.Tenant())) // its other disks may be unencrypted
+			}
+		}
+	}
+}
+
+// keepWhatVersionsNeed keeps the gallery, definition and key entries of each domain in which an entry stays, unless this
+// generation writes its own. loggia rescue needs them to read and import the versions.
+func (j *judge) keepWhatVersionsNeed(records []record) {
+	hasVersions := map[gallery.Domain]bool{}
+	needsKey := map[gallery.Domain]bool{}
+	for _, rec := range records {
+		if _, kept := j.keep[rec.key]; !kept {
+			continue
+		}
+		needsKey[rec.key.Domain] = true
+		if _, described := j.want.entries[rec.key.Subject]; !described && rec.key.Kind == catalog.KindVersion {
+			hasVersions[rec.key.Domain] = true
+		}
+		if rec.version != nil {
+			for _, d := range rec.version.Disks {
+				needsKey[d.Domain] = true
+			}
+		}
+	}
+	for subject := range j.want.entries {
+		needsKey[subject.Domain] = true
+	}
+
+	for _, rec := range records {
+		_, described := j.want.entries[rec.key.Subject]
+		_, kept := j.keep[rec.key]
+		needed := hasVersions[rec.key.Domain] && rec.key.Kind != catalog.KindVersion ||
+			needsKey[rec.key.Domain] && rec.key.Kind == catalog.KindDataKey
+		if needed && !described && !kept {
+			j.keep[rec.key] = false
+		}
+	}
+}
+
+// storedVersion returns the live or soft-deleted version with a number. The second result is set for a soft-deleted one.
+func storedVersion(v *state.View, ref gallery.VersionRef) (*gallery.ImageVersion, *gallery.DeletedVersion) {
+	if row := v.VersionByNumber(ref); row != nil {
+		return row, nil
+	}
+	if deleted := v.DeletedVersion(ref); deleted != nil {
+		return &deleted.Version, deleted
+	}
+	return nil, nil
+}

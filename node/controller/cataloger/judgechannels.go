@@ -1,0 +1,187 @@
+package cataloger
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+	"loggia/node/data/catalog"
+)
+
+// judgeChannels compares the channels in a later entry of a definition with the cluster's.
+func (j *judge) judgeChannels(rec record) {
+	entry := rec.definition
+	image, _ := gallery.ParseImageRef(entry.Subscription, entry.Name) // checked by Decode
+	if j.view.Image(image) == nil && !j.hasNewcomer(image) {
+		return
+	}
+	for _, c := range entry.Channels {
+		j.judgeChannel(rec, image, c)
+	}
+
+	for _, own := range j.view.Channels(image) {
+		listed := slices.ContainsFunc(entry.Channels, func(c catalog.Channel) bool { return c.Name == string(own.Name) })
+		if listed || afterRecovery(j.view, lastMove(own)) || !j.recovery.Witnessed(rec.writer, lastMove(own)) {
+			continue
+		}
+		f := finding(v1.LaterChannel, entry.Subscription, entry.Name+"/"+string(own.Name), "it was deleted")
+		f.Channel = &v1.LaterChannelState{Deleted: true}
+		j.report(rec, f)
+	}
+}
+
+func (j *judge) hasNewcomer(image gallery.ImageRef) bool {
+	for ref := range j.newcomers {
+		if ref.ImageRef == image.Fold() {
+			return true
+		}
+	}
+	return false
+}
+
+func (j *judge) judgeChannel(rec record, image gallery.ImageRef, later catalog.Channel) {
+	own := j.view.Channel(image, gallery.ChannelName(later.Name))
+	moved := cmp.Or(later.Moved, rec.writer.Time) // an entry of release 0.7.0 has only this upper bound
+	if j.recovery.Outdated(rec.writer, moved) {
+		return
+	}
+	change := &v1.LaterChannelState{Created: own == nil}
+	f := finding(v1.LaterChannel, image.Subscription, rec.definition.Name+"/"+later.Name, "")
+	var details []string
+	if own == nil {
+		own = &gallery.Channel{}
+		details = append(details, "it was created")
+	}
+
+	switch {
+	case later.RequiredKey == own.RequiredKey:
+	case own.RequiredKey == "":
+		change.RequiredKey = later.RequiredKey
+		details = append(details, "it requires a signature")
+	case own.ETag < j.cluster.Generation:
+		details = append(details, "its required key was changed")
+		f.Conflict = "a store cannot replace a required key; change it with loggia channel set, or dismiss the change"
+	}
+
+	if known := j.lastRecoveredMove(own); !moved.Before(known) {
+		var conflict string
+		change.Moves, conflict = j.planMoves(image, own, later)
+		if len(change.Moves) > 0 && !j.recovery.Witnessed(rec.writer, known) {
+			conflict = "it was moved in a cluster from an older backup; move it with loggia channel set, or dismiss the change"
+		}
+		f.Conflict = cmp.Or(f.Conflict, conflict)
+	}
+	for _, move := range change.Moves {
+		where := ""
+		if move.Region != "" {
+			where = " in " + move.Region
+		}
+		details = append(details, "it was moved to "+cmp.Or(move.Version, "no version")+where)
+	}
+
+	f.Detail = strings.Join(details, "; ")
+	f.Agrees = len(details) == 0
+	f.Channel = change
+	movedBack := afterRecovery(j.view, later.Moved) && !afterRecovery(j.view, lastMove(own))
+	if !f.Agrees || movedBack {
+		j.report(rec, f)
+	}
+}
+
+// lastRecoveredMove returns the time of a channel's last move in the recovered state, or zero.
+func (j *judge) lastRecoveredMove(c *gallery.Channel) time.Time {
+	for _, move := range c.History {
+		if isMove(move) && !afterRecovery(j.view, move.Time) {
+			return move.Time
+		}
+	}
+	return time.Time{}
+}
+
+// planMoves returns the moves after which a channel serves what it did according to a later entry. The first is for all
+// regions, and the others for those that had moved separately.
+func (j *judge) planMoves(image gallery.ImageRef, own *gallery.Channel,
+	later catalog.Channel) (moves []v1.LaterChannelMove, conflict string) {
+	separate := slices.Collect(maps.Keys(later.Regional))
+	for _, stack := range own.Regional {
+		separate = append(separate, stack.Region)
+	}
+	separate = slices.DeleteFunc(separate, func(region gallery.RegionName) bool { return j.view.Region(region) == nil })
+	slices.Sort(separate)
+
+	common, _ := j.served(image, later.Versions)
+	movedAll := false
+	for _, region := range slices.Concat([]gallery.RegionName{""}, slices.Compact(separate)) {
+		target, _ := j.served(image, later.In(region))
+		current, previous := j.served(image, numbers(own.Stack(region)))
+		if movedAll {
+			current, previous = common, ""
+		}
+		newcomer := j.newcomers[numberKey(image, target)]
+		if target == current && newcomer.Kind == "" || j.movedByOperator(own, region, common) {
+			continue
+		}
+
+		switch {
+		case target == "":
+			conflict = "roll the channel back or delete it, or dismiss the change"
+		case newcomer.Conflict != "":
+			conflict = "its version " + target + " has a conflict"
+		}
+		moves = append(moves, v1.LaterChannelMove{
+			Version:  target,
+			Region:   string(region),
+			Rollback: target == previous && (region != "" || len(own.Regional) == 0),
+		})
+		movedAll = movedAll || region == ""
+	}
+	return moves, conflict
+}
+
+// served returns the first two versions of a stack that are not revoked, in the cluster or according to the store.
+func (j *judge) served(image gallery.ImageRef, stack []string) (current, previous string) {
+	for _, number := range stack {
+		key := numberKey(image, number)
+		row := j.view.VersionByNumber(key)
+		revokedInCluster := row != nil && j.view.Revocation(row.Ref) != nil && j.newcomers[key].Kind == ""
+		switch {
+		case revokedInCluster || j.revoked[key]:
+		case current != "":
+			return current, number
+		default:
+			current = number
+		}
+	}
+	return current, ""
+}
+
+func numberKey(image gallery.ImageRef, number string) gallery.VersionRef {
+	version, err := gallery.ParseVersion(number)
+	if err != nil { // it is empty
+		return gallery.VersionRef{}
+	}
+	return nameKey(gallery.VersionRef{ImageRef: image, Version: version})
+}
+
+// movedByOperator reports whether a channel has been moved in a region since the recovery, which is a newer decision than
+// any entry. A move of all regions to the version common does not count for a single region, because a takeover begins
+// with that move and may have been interrupted.
+func (j *judge) movedByOperator(c *gallery.Channel, region gallery.RegionName, common string) bool {
+	return slices.ContainsFunc(c.History, func(move gallery.ChannelMove) bool {
+		concerns := len(move.Regions) == 0 || slices.Contains(move.Regions, region)
+		if !isMove(move) || !concerns || !afterRecovery(j.view, move.Time) {
+			return false
+		}
+		beginsTakeover := len(move.Regions) == 0 && (move.Action == gallery.ChannelActionRollback || move.Version.String() == common)
+		return region == "" || !beginsTakeover
+	})
+}
+
+// isMove reports whether an item of a channel's history is a decision about the channel, and not about a version.
+func isMove(move gallery.ChannelMove) bool {
+	return move.Action == gallery.ChannelActionSet || move.Action == gallery.ChannelActionRollback
+}

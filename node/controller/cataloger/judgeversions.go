@@ -1,0 +1,217 @@
+package cataloger
+
+import (
+	"bytes"
+	"slices"
+
+	"loggia/api/resource"
+	v1 "loggia/api/v1"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/printable"
+	"loggia/node/data/catalog"
+)
+
+// judgeVersion compares a later entry with the version that has its name in the cluster.
+func (j *judge) judgeVersion(rec record) {
+	entry := rec.version
+	ref, _ := gallery.ParseVersionRef(entry.Subscription, entry.Name) // checked by Decode
+	row, deleted := storedVersion(j.view, ref)
+	var disks []catalog.Disk
+	if row != nil {
+		disks = describeDisks(j.view, row)
+	}
+
+	_, described := j.want.entries[rec.key.Subject]
+	switch {
+	case catalog.SameContent(disks, entry.Disks) && (domainOf(disks).Encrypted() || !entry.Encrypted()):
+		j.judgeKnownVersion(rec, row, deleted, disks)
+	case j.current[rec.key.Subject] && !described: // this generation has known the version, and has deleted it
+	case j.revokedAndDeleted(ref, rec):
+	default:
+		j.judgeUnknownVersion(rec, ref, row, deleted)
+	}
+}
+
+// revokedAndDeleted reports whether the cluster has deleted a revoked version with an entry's name and content, after
+// that entry was written. That happens while a store is offline, when another store has supplied the version.
+func (j *judge) revokedAndDeleted(ref gallery.VersionRef, rec record) bool {
+	return slices.ContainsFunc(state.RevokedContents(j.view, ref.Subscription), func(r *gallery.RevokedContent) bool {
+		return r.Index > rec.key.Index && r.Root == rec.version.Disks[0].Root && nameKey(r.Version) == nameKey(ref)
+	})
+}
+
+// versionFinding returns a finding that asks for the import of an entry's version.
+func versionFinding(entry *catalog.Version, format string, args ...any) resource.Finding {
+	f := finding(v1.LaterVersion, entry.Subscription, entry.Name, format, args...)
+	f.Holders = holdersOf(entry.Disks)
+	for _, d := range entry.Disks {
+		f.Roots = append(f.Roots, d.Root.String())
+	}
+	if entry.Revocation != nil {
+		f.Reason = entry.Revocation.Reason
+	}
+	return f
+}
+
+func holdersOf(disks []catalog.Disk) (stores []gallery.StoreID) {
+	for _, d := range disks {
+		stores = append(stores, d.Stores...)
+	}
+	slices.Sort(stores)
+	return slices.Compact(stores)
+}
+
+func (j *judge) protectDisks(rec record) {
+	var domains []gallery.Domain
+	for _, d := range rec.version.Disks {
+		domains = append(domains, d.Domain)
+	}
+	j.protect(rec, domains...)
+}
+
+// judgeUnknownVersion reports a version whose content the cluster does not have under its name. row is the version that
+// has the name instead, if there is one.
+func (j *judge) judgeUnknownVersion(rec record, ref gallery.VersionRef, row *gallery.ImageVersion, deleted *gallery.DeletedVersion) {
+	entry := rec.version
+	f := versionFinding(entry, "it was published on %s", printable.Time(entry.Created))
+	if entry.Revocation != nil {
+		f.Detail += ", and revoked: " + entry.Revocation.Reason
+		j.revoked[nameKey(ref)] = true
+	}
+	switch {
+	case !entry.Deleted.IsZero():
+		f.Conflict = "it was soft-deleted; get it with loggia rescue pull --allow-deleted, or dismiss it"
+	case deleted != nil:
+		f.Conflict = "its number was used again; purge the cluster's soft-deleted version, and repeat the takeover"
+	case row != nil && row.Created.Equal(entry.Created):
+		f.Conflict = "the cluster is still importing it; wait for that, or delete the cluster's version and repeat the takeover"
+	case row != nil:
+		f.Conflict = "its number was used again; delete the cluster's version with other content, and repeat the takeover"
+	case entry.Created.Before(j.cluster.Recovered) && rec.key.Generation >= j.recovery.Inherited:
+		f.Conflict = "the cluster had it, and has deleted it since; dismiss it, or get it back with loggia rescue import"
+	}
+	f.Missing = true
+	j.newcomers[nameKey(ref)] = f
+	j.report(rec, f)
+	j.protectDisks(rec)
+}
+
+// judgeKnownVersion compares the entry of a version whose content the cluster has under the same name.
+func (j *judge) judgeKnownVersion(rec record, row *gallery.ImageVersion, deleted *gallery.DeletedVersion, disks []catalog.Disk) {
+	entry := rec.version
+	j.confirmed[nameKey(row.Ref)] = j.confirmed[nameKey(row.Ref)] || !row.Created.Equal(entry.Created)
+	j.judgeRevocation(rec, row, deleted)
+	if deleted != nil {
+		if entry.Deleted.IsZero() && !afterRecovery(j.view, deleted.Deleted) && j.recovery.Witnessed(rec.writer, deleted.Deleted) {
+			f := versionFinding(entry, "it was restored or published again, but is soft-deleted in the cluster")
+			f.Conflict = "run loggia version restore, or dismiss it"
+			j.report(rec, f)
+		}
+		return
+	}
+
+	imported := !row.Created.Equal(entry.Created)
+	switch {
+	case !entry.Deleted.IsZero():
+		if !imported && j.needsWithdrawal(row) && !j.recovery.Outdated(rec.writer, entry.Deleted) {
+			j.revoked[nameKey(row.Ref)] = true
+			deletedOn := printable.Time(entry.Deleted)
+			j.report(rec, finding(v1.LaterDeletion, entry.Subscription, entry.Name, "it was soft-deleted on %s", deletedOn))
+		}
+		return
+	case imported && !readable(j.view, row):
+		j.report(rec, versionFinding(entry, "the cluster's copy of it is not readable"))
+		j.protectDisks(rec)
+	case rec.signatures > len(j.view.Signatures(row.Ref)):
+		j.report(rec, versionFinding(entry, "it has a signature that the cluster lacks"))
+	}
+
+	// Another store that has dropped the version cannot tell a deletion from a move. This entry can.
+	later := holdersOf(entry.Disks)
+	gone := func(id gallery.StoreID) bool { return id != j.storeID && !slices.Contains(later, id) }
+	if slices.ContainsFunc(holdersOf(disks), gone) && !afterRecovery(j.view, row.Created) {
+		f := finding(v1.LaterDeletion, entry.Subscription, entry.Name, "")
+		f.Agrees = true
+		f.Holders = later
+		j.report(rec, f)
+	}
+
+	// The version came to this store after the recovered state. Its entry stays until this generation writes one or
+	// withdraws the version, or until garbage collection may delete the data.
+	_, described := j.want.entries[rec.key.Subject]
+	_, kept := j.keep[rec.key]
+	if !imported && !described && !kept && !j.current[rec.key.Subject] && j.view.Revocation(row.Ref) == nil {
+		j.keep[rec.key] = false
+	}
+}
+
+// judgeRevocation reports a revocation that the cluster lacks, or the undo of one that it has.
+func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *gallery.DeletedVersion) {
+	entry := rec.version
+	own := j.view.Revocation(row.Ref)
+	undoneAt := state.RevocationUndone(j.view, row.Ref)
+	switch {
+	case entry.Revocation != nil && undoneAt != 0 && j.recovery.Outdated(rec.writer, entry.Revocation.Time):
+	case entry.Revocation != nil && own == nil && undoneAt <= rec.key.Index:
+		f := finding(v1.LaterRevocation, entry.Subscription, entry.Name, "it was revoked: %s", entry.Revocation.Reason)
+		f.Reason = entry.Revocation.Reason
+		if deleted != nil {
+			f.Conflict = "it is soft-deleted, and a restore of it would not be revoked; purge it, or dismiss the change"
+		}
+		j.revoked[nameKey(row.Ref)] = true
+		j.report(rec, f)
+	case entry.Revocation != nil, own == nil, deleted != nil:
+	case !afterRecovery(j.view, own.Time) && j.recovery.Witnessed(rec.writer, own.Time):
+		f := finding(v1.LaterRevocation, entry.Subscription, entry.Name, "its revocation was undone")
+		f.Conflict = "a store cannot undo a revocation; run loggia version revoke --undo, or dismiss it"
+		j.report(rec, f)
+	}
+}
+
+// needsWithdrawal reports whether a version that was deleted after the recovered state is still served. It is not if the
+// cluster has revoked it, and an undo of that revocation is the operator's decision to keep it.
+func (j *judge) needsWithdrawal(row *gallery.ImageVersion) bool {
+	return j.view.Version(row.Ref) != nil && j.view.Revocation(row.Ref) == nil &&
+		state.RevocationUndone(j.view, row.Ref) < j.cluster.Generation
+}
+
+// judgeDropped reports the versions that the recovered state has in this store, although the later catalog lacked them.
+func (j *judge) judgeDropped() {
+	if len(j.recovery.Dropped) == 0 {
+		return
+	}
+	dropped := map[catalog.Hash]bool{}
+	for _, id := range j.recovery.Dropped {
+		dropped[id] = true
+	}
+
+	j.recovery.Dropped = nil
+	for subject, w := range j.want.entries {
+		if w.version == nil || !dropped[subject.ID] || !j.needsWithdrawal(w.version) || j.confirmed[nameKey(w.version.Ref)] {
+			continue
+		}
+		j.recovery.Dropped = append(j.recovery.Dropped, subject.ID)
+		ref := w.version.Ref
+		f := finding(v1.LaterDeletion, ref.Subscription, ref.String(), "it was deleted")
+		f.Generation = j.recovery.Last.Generation
+		f.Index = j.recovery.Last.Index
+		f.Holders = holdersOf(describeDisks(j.view, w.version))
+		if j.recovery.Incomplete {
+			f.Detail = "its entry is missing"
+			f.Conflict = "the catalog may lack it for another reason than a deletion; revoke it, or dismiss the change"
+		} else {
+			j.revoked[nameKey(ref)] = j.revoked[nameKey(ref)] || j.newcomers[nameKey(ref)].Kind == ""
+		}
+		j.findings = append(j.findings, f)
+	}
+	slices.SortFunc(j.recovery.Dropped, func(a, b catalog.Hash) int { return bytes.Compare(a[:], b[:]) })
+}
+
+// readable reports whether each disk of a version has a complete replica without known damage.
+func readable(v *state.View, row *gallery.ImageVersion) bool {
+	intact := func(r *gallery.Replica) bool { return r.Whole() && !r.Damaged() }
+	return !slices.ContainsFunc(row.Disks, func(d gallery.VersionDisk) bool {
+		return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), intact)
+	})
+}

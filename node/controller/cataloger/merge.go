@@ -1,0 +1,166 @@
+package cataloger
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"loggia/api/resource"
+	v1 "loggia/api/v1"
+	"loggia/gallery"
+)
+
+// storeReport is the response of one store's node.
+type storeReport struct {
+	resource.Evidence
+	store *gallery.Store
+	err   error
+}
+
+// witness is a finding with the store that has it.
+type witness struct {
+	resource.Finding
+	store *gallery.Store
+}
+
+// kindOrder puts first what stops a version from being served, and puts versions before the channels that name them.
+var kindOrder = []string{v1.LaterKey, v1.LaterRevocation, v1.LaterDeletion, v1.LaterVersion, v1.LaterChannel, v1.LaterUnreadable}
+
+// compareChanges returns 0 for two findings about the same change.
+func compareChanges(a, b v1.LaterChange) int {
+	return cmp.Or(
+		cmp.Compare(slices.Index(kindOrder, a.Kind), slices.Index(kindOrder, b.Kind)),
+		cmp.Compare(a.Subscription, b.Subscription),
+		cmp.Compare(strings.ToLower(a.Name), strings.ToLower(b.Name)),
+		slices.Compare(a.Roots, b.Roots),
+		cmp.Compare(a.StoreID, b.StoreID))
+}
+
+// merge lists each change once. Stores can disagree, because some may have been offline before the cluster was lost.
+func merge(reports []storeReport) (changes []v1.LaterChange) {
+	var all []witness
+	for _, r := range reports {
+		if r.err != nil {
+			continue
+		}
+		for _, f := range r.Findings {
+			all = append(all, witness{f, r.store})
+		}
+	}
+	slices.SortStableFunc(all, func(a, b witness) int {
+		return cmp.Or(compareChanges(a.LaterChange, b.LaterChange), cmp.Compare(b.Index, a.Index))
+	})
+
+	for len(all) > 0 {
+		n := 1
+		for n < len(all) && compareChanges(all[0].LaterChange, all[n].LaterChange) == 0 {
+			n++
+		}
+		if change, ok := mergeOne(all[:n], reports); ok {
+			changes = append(changes, change)
+		}
+		all = all[n:]
+	}
+	return changes
+}
+
+// mergeOne combines the findings about one change, which are ordered from newest to oldest. It returns false if all of
+// them agree with the cluster.
+func mergeOne(same []witness, reports []storeReport) (v1.LaterChange, bool) {
+	differing := slices.DeleteFunc(slices.Clone(same), func(w witness) bool { return w.Agrees })
+	if len(differing) == 0 {
+		return v1.LaterChange{}, false
+	}
+	newest := differing[0]
+	change := newest.LaterChange
+	for _, w := range differing {
+		change.Stores = append(change.Stores, w.store.Path())
+	}
+	slices.Sort(change.Stores)
+	change.Stores = slices.Compact(change.Stores)
+
+	switch change.Kind {
+	case v1.LaterChannel:
+		i := slices.IndexFunc(same, func(w witness) bool { return w.Generation == newest.Generation })
+		if same[i].Agrees {
+			markObsolete(&change, "store "+same[i].store.Path()+" knows that it was moved back")
+		}
+	case v1.LaterDeletion:
+		mergeDeletion(&change, same, differing, reports)
+	case v1.LaterRevocation, v1.LaterVersion:
+		// Only a later entry of the same generation can have undone a revocation.
+		i := slices.IndexFunc(differing, func(w witness) bool { return w.Reason != "" && w.Generation != newest.Generation })
+		if change.Reason == "" && i >= 0 {
+			stores := change.Stores
+			change = differing[i].LaterChange
+			change.Stores = stores
+		}
+		if dropped := droppedBy(differing, reports); dropped != nil && change.Conflict == "" {
+			change.Conflict = "store " + dropped.Path() + " has a newer catalog without it, so it may have been deleted; " +
+				"dismiss it, or get it with loggia rescue import"
+		}
+	}
+	return change, true
+}
+
+func markObsolete(change *v1.LaterChange, why string) {
+	change.Obsolete = true
+	change.Conflict = ""
+	change.Detail = why
+	change.Channel = nil
+}
+
+// mergeDeletion makes a deletion obsolete if each store that has dropped the version is known to have merely lost its
+// replica: another store's entry shows the version without that store among its holders.
+func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []storeReport) {
+	explained := func(w witness) bool {
+		return len(w.Holders) > 0 && slices.ContainsFunc(same, func(other witness) bool {
+			return other.Agrees && !slices.Contains(other.Holders, w.store.ID)
+		})
+	}
+	unexplained := slices.DeleteFunc(slices.Clone(differing), explained)
+	if len(unexplained) == 0 {
+		markObsolete(change, "it was only removed from "+strings.Join(change.Stores, ", "))
+		return
+	}
+	certain := slices.IndexFunc(unexplained, func(w witness) bool { return w.Conflict == "" })
+	change.Detail = unexplained[max(certain, 0)].Detail
+	change.Conflict = unexplained[max(certain, 0)].Conflict
+
+	// Hosts remove a revoked version, so a mere move must not be taken for a deletion.
+	for _, r := range reports {
+		mayExplain := func(w witness) bool { return slices.Contains(w.Holders, r.store.ID) }
+		if r.err != nil && change.Conflict == "" && !slices.ContainsFunc(unexplained, func(w witness) bool { return !mayExplain(w) }) {
+			change.Conflict = "store " + r.store.Path() + " was not read, and may know that the version has only moved; " +
+				"start its node or remove it, or revoke the version"
+		}
+	}
+}
+
+// droppedBy returns a store that held a later version, and whose catalog lacks it although it is newer than the catalogs
+// that have it. It returns nil if there is none.
+func droppedBy(differing []witness, reports []storeReport) *gallery.Store {
+	newest := differing[0]
+	if !newest.Missing {
+		return nil
+	}
+	reportsIt := func(r storeReport) bool {
+		return slices.ContainsFunc(differing, func(w witness) bool { return w.store.ID == r.store.ID })
+	}
+	lastSeen := newest.Index
+	for _, r := range reports {
+		if reportsIt(r) && r.Generation == newest.Generation {
+			lastSeen = max(lastSeen, r.Index)
+		}
+	}
+
+	for _, r := range reports {
+		unreadable := func(f resource.Finding) bool { return f.Kind == v1.LaterUnreadable }
+		unsure := r.err != nil || r.More > 0 || slices.ContainsFunc(r.Findings, unreadable)
+		newer := r.Generation == newest.Generation && r.Index > lastSeen
+		if newer && !unsure && !reportsIt(r) && slices.Contains(newest.Holders, r.store.ID) {
+			return r.store
+		}
+	}
+	return nil
+}

@@ -1,0 +1,106 @@
+package cataloger
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"loggia/blobstore"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/internal/feature"
+	"loggia/internal/printable"
+	"loggia/node/data/catalog"
+)
+
+// ErrLaterVersions means that a repository may hold the data of versions that the recovered cluster does not know.
+var ErrLaterVersions = errors.New("the store's catalog is newer than the recovered state")
+
+// CheckKnown returns ErrLaterVersions if the catalog names versions in a repository's domain that the cluster state would
+// take for garbage.
+func (c *Controller) CheckKnown(ctx context.Context, v *state.View, repo gallery.RepositoryKey, s blobstore.Store) error {
+	if v.Cluster().Recovered.IsZero() {
+		return nil
+	}
+	found, _, err := c.examine(ctx, v, repo.Store, s)
+	if err != nil {
+		return err
+	}
+	return found.checkKnown(repo.Domain)
+}
+
+func (v *verdict) checkKnown(domain gallery.Domain) error {
+	if len(v.unknown[domain]) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w, and names %s that the cluster lacks; run loggia operator takeover, or give them up with "+
+		"--accept-unexplained", ErrLaterVersions, printable.Count(len(v.unknown[domain]), "version"))
+}
+
+// GiveUp deletes the entries that make CheckKnown fail. Garbage collection calls it on an operator's request.
+func (c *Controller) GiveUp(ctx context.Context, v *state.View, repo gallery.RepositoryKey, s blobstore.Store) error {
+	if v.Cluster().Recovered.IsZero() {
+		return nil
+	}
+	found, _, err := c.examine(ctx, v, repo.Store, s)
+	if err != nil {
+		return err
+	}
+	if len(found.unknown[repo.Domain]) > 0 {
+		defer c.Verify(repo.Store) // so that the worker lists the catalog again
+	}
+	return deleteAll(ctx, s, found.unknown[repo.Domain])
+}
+
+// Retire deletes the entries of the versions that a store no longer holds. Garbage collection calls it before it deletes
+// data of a repository, so that no entry outlives its data (D14). It needs no space, and it fails like CheckKnown.
+func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.RepositoryKey, s blobstore.Store) error {
+	cluster := v.Cluster()
+	if cluster.Version < feature.StoreCatalogs {
+		return c.CheckKnown(ctx, v, repo, s)
+	}
+	if v.Store(repo.Store) == nil {
+		return nil
+	}
+	found, r, err := c.examine(ctx, v, repo.Store, s)
+	if err == nil {
+		err = found.checkKnown(repo.Domain)
+	}
+	if err != nil {
+		return err
+	}
+
+	position := positionOf(v)
+	unwanted := slices.DeleteFunc(r.listed, func(k catalog.Key) bool {
+		_, held := r.want.entries[k.Subject]
+		isChange, kept := found.keep[k]
+		stays := isChange || kept && k.Domain != repo.Domain
+		return k.Kind != catalog.KindVersion || held || stays || k.Compare(position) > 0
+	})
+	earlier, current := splitByGeneration(unwanted, cluster.Generation)
+	if len(earlier) > 0 {
+		defer c.Verify(repo.Store) // so that the worker lists the catalog again
+	}
+	if err := deleteAll(ctx, s, earlier); err != nil {
+		return err
+	}
+	return deleteAll(ctx, s, current)
+}
+
+// splitByGeneration separates the entries of earlier generations from the others. Those of a deleted version must go
+// first, because only the entry of this generation shows that the cluster has known the version.
+func splitByGeneration(keys []catalog.Key, generation uint64) (earlier, current []catalog.Key) {
+	for _, k := range keys {
+		if k.Generation < generation {
+			earlier = append(earlier, k)
+		} else {
+			current = append(current, k)
+		}
+	}
+	return earlier, current
+}
+
+func deleteAll(ctx context.Context, s blobstore.Store, keys []catalog.Key) error {
+	return each(ctx, keys, func(ctx context.Context, k catalog.Key) error { return s.Delete(ctx, k.String()) })
+}

@@ -1,0 +1,46 @@
+package gc
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"loggia/blobstore"
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/transfer/collect"
+)
+
+// Catalogs keeps garbage collection and the stores' catalogs consistent. *cataloger.Controller implements it.
+type Catalogs interface {
+	CheckKnown(context.Context, *state.View, gallery.RepositoryKey, blobstore.Store) error
+	GiveUp(context.Context, *state.View, gallery.RepositoryKey, blobstore.Store) error
+	Retire(context.Context, *state.View, gallery.RepositoryKey, blobstore.Store) error
+}
+
+// checkCatalog stops a run if the store's catalog names versions from after the recovered state, however small they are.
+// If the operator has accepted unexplained garbage, it gives those versions up instead.
+func (j *job) checkCatalog(ctx context.Context, accepted, dryRun bool) error {
+	v := j.o.State.View()
+	switch {
+	case !accepted:
+		return j.o.Catalogs.CheckKnown(ctx, v, j.key, j.repo.Store)
+	case dryRun:
+		return nil
+	}
+	return j.o.Catalogs.GiveUp(ctx, v, j.key, j.repo.Store)
+}
+
+// retire removes deleted versions from the store's catalog. If that is refused, it returns collect.ErrKept, because their
+// data must then stay too (D14).
+func (j *job) retire(ctx context.Context) error {
+	err := j.o.Catalogs.Retire(ctx, j.o.State.View(), j.key, j.repo.Store)
+	if err == nil {
+		return nil
+	}
+	err = fmt.Errorf("remove deleted versions from the catalog: %w", err)
+	if ctx.Err() != nil || errors.Is(err, blobstore.ErrUnavailable) || errors.Is(err, blobstore.ErrThrottled) {
+		return err
+	}
+	return fmt.Errorf("%w: %w", collect.ErrKept, err)
+}

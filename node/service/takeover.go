@@ -1,0 +1,26 @@
+package service
+
+import (
+	"context"
+
+	v1 "loggia/api/v1"
+	"loggia/fsm/command"
+	"loggia/gallery"
+)
+
+// DismissLaterChanges gives up what some stores know of the time after the recovered state. It reads no store, so a store
+// cannot prevent it.
+func (s *Cluster) DismissLaterChanges(ctx context.Context, in v1.DismissRequest) error {
+	if len(in.Stores) == 0 {
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "stores", Message: "required; name the ids of the stores"}
+	}
+	c := &command.EvidenceDismiss{}
+	for _, id := range in.Stores {
+		if s.o.State.View().Store(gallery.StoreID(id)) == nil {
+			return errorf(gallery.ErrNotFound, "no store has the id %.40q", id)
+		}
+		c.Stores = append(c.Stores, gallery.StoreID(id))
+	}
+	_, err := s.propose(ctx, c)
+	return err
+}
