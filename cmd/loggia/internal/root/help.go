@@ -26,18 +26,29 @@ var dailyCommands = strings.Fields(`boot-test channel import ls mirror publish r
 	status wait acl context login ui dev doctor init members server`)
 
 // shortenRootHelp leaves the other commands to "loggia help all". They stay visible to completion and suggestions.
+// It also makes "loggia help" look up a word that is not a command.
 func shortenRootHelp(root *cobra.Command) {
 	show := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {
-		if help, _, _ := root.Find([]string{"help"}); cmd != root || help.Flags().Arg(0) == "all" {
+		help, _, _ := root.Find([]string{"help"})
+		topic := help.Flags().Args()
+		if cmd != root || help.Flags().Arg(0) == "all" {
 			show(cmd, args)
 			return
 		}
+		if help != root && len(topic) > 0 { // no command has that name
+			if !explainTopic(cmd.OutOrStdout(), root, topic) {
+				cmd.Printf("Loggia knows no such topic: %.80q. Use \"loggia help all\" for all commands.\n", strings.Join(topic, " "))
+			}
+			return
+		}
+
 		for _, sub := range root.Commands() {
 			sub.Hidden = !slices.Contains(dailyCommands, sub.Name())
 		}
 		show(cmd, args)
 		cmd.Println(`Use "loggia help all" for all commands, including those for stores, backups, sharing and retention.`)
+		cmd.Println(`Use "loggia help TOPIC" for the commands and the pages of the manual on a topic, such as backups.`)
 	})
 }
 

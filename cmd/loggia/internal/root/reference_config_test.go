@@ -37,6 +37,8 @@ func configReference(t *testing.T) string {
 			describe(key+".NAME", typ.Elem(), comment)
 		case kind == reflect.Slice && typ.Elem().Kind() == reflect.Struct:
 			describe(key+"[]", typ.Elem(), comment)
+		case typ == reflect.TypeFor[config.S3]() && key != "s3":
+			b.WriteString(markdownRow("`"+key+"`", "[S3 keys](#s3-keys)", comment))
 		case kind == reflect.Struct:
 			if comment != "" {
 				b.WriteString(markdownRow("`"+key+"`", "section", comment))
@@ -54,6 +56,8 @@ func configReference(t *testing.T) string {
 		}
 	}
 	describe("", reflect.TypeFor[config.Options](), "")
+	b.WriteString("\n## S3 keys\n\nEach `s3` section above takes these keys.\n\n| Key | Type | Description |\n|---|---|---|\n")
+	describe("s3", reflect.TypeFor[config.S3](), "")
 	b.WriteString("\n## Flags and environment variables\n\n| Flag | Variable | Description |\n|---|---|---|\n")
 	for _, s := range config.Settings() {
 		b.WriteString(markdownRow("`--"+s.Flag+"`", "`"+s.Env()+"`", s.Help))
