@@ -121,6 +121,9 @@ var codes = map[string]error{
 	"BandwidthLimitExceeded": blobstore.ErrThrottled,
 	"ServiceUnavailable":     blobstore.ErrThrottled, "OperationAborted": blobstore.ErrUnavailable,
 
+	// AWS returns this when another request for the key is under way. That request may fail, so the key need not exist.
+	"ConditionalRequestConflict": blobstore.ErrUnavailable,
+
 	"XMinioStorageFull": blobstore.ErrFull, "XMinioAdminBucketQuotaExceeded": blobstore.ErrFull, "QuotaExceeded": blobstore.ErrFull,
 	"InsufficientStorage": blobstore.ErrFull, "InsufficientCapacity": blobstore.ErrFull, "StorageFull": blobstore.ErrFull,
 	"TooManyObjects": blobstore.ErrFull, "ServiceQuotaExceeded": blobstore.ErrFull, "XMinioBackendDown": blobstore.ErrUnavailable,

@@ -99,6 +99,25 @@ func TestEveryMethodMeetsTheProviders(t *testing.T) {
 	}
 }
 
+// A conflict with another request does not mean that the key exists.
+func TestConflictOfAConditionalPutIsRetried(t *testing.T) {
+	conflict := fakes3.Refusal{Status: http.StatusConflict, Code: "ConditionalRequestConflict", Message: "try again"}
+	conflicts := 2
+	s, _ := provider{rules: []fakes3.Rule{func(r fakes3.Request) *fakes3.Refusal {
+		if r.Operation != fakes3.PutObject || conflicts == 0 {
+			return nil
+		}
+		conflicts--
+		return &conflict
+	}}}.start(t)
+	retrying := compose.Direct(s, s.retries).(blobstore.ConditionalPutter)
+	for _, want := range []bool{true, false} {
+		if stored, err := retrying.PutIfAbsent(t.Context(), "key", []byte("data")); stored != want || err != nil {
+			t.Errorf("got %v, %v; want %v", stored, err, want)
+		}
+	}
+}
+
 func TestProviders(t *testing.T) {
 	data := bytes.Repeat([]byte("0123456"), uploadPartSize/7+1)
 	for name, p := range providers() {

@@ -112,7 +112,7 @@ func (s *Store) put(ctx context.Context, w write, kind blobstore.Checksum, sum f
 		return err
 	})
 	switch c := code(err); {
-	case c == "PreconditionFailed" || c == "ConditionalRequestConflict":
+	case c == "PreconditionFailed":
 		return fmt.Errorf("s3 %s %s: %w", w.op, w.key, errKeyExists)
 	case c == "NoSuchKey": // makes no sense for a put
 		return wrap(ctx, w.op, w.key, unavailable(err))
