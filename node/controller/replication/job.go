@@ -107,7 +107,9 @@ func (j *job) run(ctx context.Context) {
 	j.claim, j.repositoryEpoch = granted.Replica.Claim.Epoch, granted.RepositoryEpoch
 	j.mu.Unlock()
 	// A returning node may have chosen this replica from an old state. The claim has brought the state up to date.
-	if status.NewBacklog(j.l.o.State.View(), j.l.o.Region).Superseded(&granted.Replica) {
+	// An upload may also have given the disk another frame table since then.
+	v = j.l.o.State.View()
+	if now := v.Disk(disk.ID); now == nil || now.Table != disk.Table || status.NewBacklog(v, j.l.o.Region).Superseded(&granted.Replica) {
 		peeked(0)
 		j.release()
 		return
