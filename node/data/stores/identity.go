@@ -73,10 +73,14 @@ func (m *Manager) ownerError(have repository.Identity, cluster *gallery.Cluster)
 			"follow \"Get a store back\" in docs/operations/recovery.md",
 			repository.IdentityKey, have.Generation, cluster.Generation))
 	}
+	advice := "check the location or mount, and give each cluster and region a store of its own"
+	if have.Cluster != string(cluster.ID) {
+		advice += "; `loggia rescue` reads the store of a lost cluster"
+	}
 	return failure.New(repository.ErrIdentity, fmt.Sprintf("%s says cluster %s generation %d region %s; "+
-		"this is cluster %s generation %d region %s; check the location or mount, and give each cluster and region a store of its own",
+		"this is cluster %s generation %d region %s; %s",
 		repository.IdentityKey, have.Cluster, have.Generation, have.Region,
-		cluster.ID, cluster.Generation, m.o.Region))
+		cluster.ID, cluster.Generation, m.o.Region, advice))
 }
 
 // former returns the id that a store had before it lost its identity object, or "" for a new store. It recognizes the
