@@ -8,8 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"loggia/agent/localimage"
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/workflow/publish"
+	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/transfer/serve/servetest"
 )
 
 func init() {
@@ -46,4 +50,31 @@ func (s *sim) replaceStore() {
 	}
 	s.reviseContent(func(c content) content { c.lost = c.lost || named(c); return c })
 	s.awaitNodes()
+	if v, ok := some(s, func(v version) bool { return v.live() && named(v.content) }); ok && s.oneIn(2) {
+		s.cure(v)
+	}
 }
+
+// cure supplies the content of a lost version again, through any of its regions. All of them must then serve it.
+func (s *sim) cure(v version) {
+	source := publish.Source{LUN: v.lun(), Path: v.name, Disk: localimage.Disk{Disk: rawDisk{servetest.Disk(v.data)}}}
+	s.write(request{by: v.owner.user, what: "publish the lost " + v.String() + " again", region: pick(s, v.regions),
+		do: func(ctx context.Context, c *session) error {
+			stored, err := c.Version(ctx, v.gallery, v.image, v.name, "")
+			if err != nil {
+				return err
+			}
+			p := publish.Publisher{Client: c.Client, Track: func(string, string) publish.Tracker { return noTracker{} }}
+			_, err = p.Cure(ctx, stored, publish.Request{Sources: []publish.Source{source}})
+			return err
+		}})
+	v.lost = false
+	s.model[v.id] = v
+	v.check(s)
+}
+
+// rawDisk presents a disk in memory as a local image.
+type rawDisk struct{ servetest.Disk }
+
+func (rawDisk) Format() diskformat.Format { return diskformat.Raw }
+func (rawDisk) Close() error              { return nil }
