@@ -75,7 +75,7 @@ await_background() {
 finish() {
   printf '\n=== summary\n'
   printf '%s\n' "${summary[@]}"
-  grep -hE '^(fail|skip) ' "$logs"/* | tail -n 20
+  grep -hE '^(fail|skip|flaky) ' "$logs"/* | tail -n 20
   grep -hxE '[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped' "$logs"/* |
     awk '{ p += $1; f += $3; s += $5 } END { if (NR) printf "%d passed, %d failed, %d skipped\n", p, f, s }'
   exit "$status"

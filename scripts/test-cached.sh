@@ -10,6 +10,9 @@ go=${GO:-go} jobs=$1
 read -rd '' -a packages <<<"$2" || true
 shift 2
 
+# Random tests get fixed seeds, so that a failure is most likely due to the change under test. An empty value gives them new ones.
+export LOGGIA_SUITE_SEED=${LOGGIA_SUITE_SEED-1}
+
 # Only these flags select files. Packages without tests are compiled with the cached ones.
 build_flags=()
 for flag; do
@@ -18,15 +21,10 @@ for flag; do
     -tags) echo "test-cached.sh: write -tags=LIST as one argument" >&2 && exit 2 ;;
   esac
 done
-list() { "$go" list -e "${build_flags[@]}" "$@" "${packages[@]}"; }
-
-# go list prints a package after its imports, and names the test program of P "P.test".
-starters=$(list -deps -test -f '{{if and .Module .Module.Main}}{{.ImportPath}},{{join .Imports ","}}{{end}}' | awk -F, '
-  { for (i = 2; i <= NF; i++) if ($i == "os/exec" || $i in starts) starts[$1] }
-  $1 in starts && sub(/\.test$/, "", $1) { print $1 }')
+starters=$("$(dirname "$0")/process-packages.sh" "${build_flags[@]}" "${packages[@]}")
 
 # -export compiles what both runs share, so that they do not each compile it.
-all=$(list -export)
+all=$("$go" list -e -export "${build_flags[@]}" "${packages[@]}")
 uncached=() cached=()
 for package in $all; do
   if [[ $'\n'$starters$'\n' == *$'\n'$package$'\n'* ]]; then uncached+=("$package"); else cached+=("$package"); fi

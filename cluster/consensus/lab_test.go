@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
@@ -20,6 +19,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"loggia/testing/harness/seeded"
 	"loggia/testing/harness/simnet"
 )
 
@@ -310,8 +310,8 @@ func seeds(t *testing.T, n int) []uint64 {
 		}
 		return []uint64{one}
 	}
-	base := rand.Uint64N(1 << 32)
-	t.Logf("seeds %d to %d", base, base+uint64(n)-1)
+	base := seeded.Seed(t) % (1 << 32)
+	t.Logf("seeds %d to %d; set LOGGIA_SEED to the one that has failed", base, base+uint64(n)-1)
 	out := make([]uint64, n)
 	for i := range out {
 		out[i] = base + uint64(i)

@@ -1,6 +1,8 @@
 // Command testreport reads `go test -json` and shows what matters: a line per package, the output
 // of what failed or was skipped, and as its last line "N passed, N failed, N skipped".
 //
+// If the input has several runs of a test, and it has both passed and failed, a line "flaky ..." says how often.
+//
 // With -times FILE, it writes how long each test took to that file, the slowest first.
 //
 // It exits with 1 if a test failed, was skipped or could not be built, or if no test ran.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -29,14 +30,15 @@ type key struct{ pkg, test string }
 type report struct {
 	w                       io.Writer
 	output                  map[key]excerpt // of running tests
-	failedIn                map[string]int  // failed tests by package
+	failedIn                map[string]int  // failed tests of each running package
 	bad                     []string        // names of failures and skips, in order
 	ended                   []event         // the last event of each top-level test
+	results                 map[key]results // over all runs of each test
 	passed, failed, skipped int
 }
 
 func newReport(w io.Writer) *report {
-	return &report{w: w, output: map[key]excerpt{}, failedIn: map[string]int{}}
+	return &report{w: w, output: map[key]excerpt{}, failedIn: map[string]int{}, results: map[key]results{}}
 }
 
 // good reports whether at least one test ran and all passed.
@@ -85,6 +87,7 @@ func (r *report) testDone(k key, e event) {
 	if !strings.Contains(e.Test, "/") {
 		r.ended = append(r.ended, e)
 	}
+	r.count(k, e.Action == "pass")
 	switch e.Action {
 	case "pass":
 		r.passed++
@@ -102,10 +105,13 @@ func (r *report) testDone(k key, e event) {
 // packageDone prints a package's result. A package that failed without a failed test (a build error, a panic outside a
 // test, or a timeout) counts as one failure.
 func (r *report) packageDone(k key, e event) {
-	switch {
-	case e.Action == "skip":
+	if e.Action == "skip" {
 		return // it has no tests
-	case e.Action == "fail" && r.failedIn[k.pkg] == 0:
+	}
+	crashed := e.Action == "fail" && r.failedIn[k.pkg] == 0
+	delete(r.failedIn, k.pkg)
+	r.count(k, !crashed)
+	if crashed {
 		r.failed++
 		r.bad = append(r.bad, "fail "+k.pkg)
 		for other, output := range r.output { // tests that were still running
@@ -118,6 +124,7 @@ func (r *report) packageDone(k key, e event) {
 		}
 		r.print("%s", r.output[k])
 	}
+	maps.DeleteFunc(r.output, func(other key, _ excerpt) bool { return other.pkg == k.pkg && other.test != "" }) // for a later run
 	took := fmt.Sprintf("%.1fs", e.Elapsed)
 	if strings.Contains(r.output[k].String(), "\t(cached)") {
 		took = "(cached)"
@@ -137,7 +144,7 @@ func (r *report) times() (lines []byte) {
 // finish prints the totals.
 func (r *report) finish() {
 	slices.Sort(r.bad)
-	for _, line := range r.bad {
+	for _, line := range append(slices.Compact(r.bad), r.unstable()...) {
 		r.print("%s\n", line)
 	}
 	if r.passed+r.failed+r.skipped == 0 {
