@@ -129,10 +129,18 @@ func (o *Options) useDescriptor(ctx context.Context, p publish.Publisher, r *pub
 
 // NewPublisher returns a publisher that shows its progress and warnings on standard error.
 func NewPublisher(ui *output.Printer, cl *client.Client) publish.Publisher {
-	created := func(message string) { fmt.Fprintln(ui.Err, printable.Line(message)) }
-	return publish.Publisher{Client: cl, Warn: ui.Warn, Created: created, Track: func(name, path string) publish.Tracker {
-		return uploadBar{board: progress.NewBoard(ui.Err), out: ui.Err, name: name, path: path, started: time.Now()}
-	}}
+	return publish.Publisher{
+		Client:  cl,
+		Warn:    ui.Warn,
+		Created: func(message string) { fmt.Fprintln(ui.Err, printable.Line(message)) },
+		Waiting: func(what string) (done func()) {
+			ui.Notef("%s", what)
+			return progress.Waiting(ui.Err, "waiting")
+		},
+		Track: func(name, path string) publish.Tracker {
+			return uploadBar{board: progress.NewBoard(ui.Err), out: ui.Err, name: name, path: path, started: time.Now()}
+		},
+	}
 }
 
 // NewRequest turns the flags into a request for the version n, without sources, and the goal of --wait.
@@ -172,6 +180,9 @@ func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, 
 
 // ReportDurable says where a version is stored. After a failover or the loss of a region, that is not its home region.
 func ReportDurable(ui *output.Printer, cl *client.Client, name string, v publish.Result) {
+	if v.Cured {
+		ui.Notef("%s is repaired", name)
+	}
 	switch home := v.Location; {
 	case v.Existed && len(v.ReadableIn) == 0:
 		ui.Notef("%s already exists with this content, and is still being replicated", name)

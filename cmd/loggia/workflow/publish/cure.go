@@ -167,6 +167,10 @@ func cannotCure(v v1.Version, why string) error {
 
 // awaitHealed waits until each disk of v has a readable replica and no damaged one.
 func (p Publisher) awaitHealed(ctx context.Context, v v1.Version) (versionHealth, error) {
+	if p.Waiting != nil {
+		done := p.Waiting("waiting for the repair of " + nameOf(v))
+		defer done()
+	}
 	for started := time.Now(); ; {
 		disks, err := readHealth(ctx, p.Client, v)
 		if err != nil {

@@ -24,6 +24,8 @@ type Publisher struct {
 	Warn func(message string)
 	// Created, if set, is told of each gallery and definition that is created because it was missing.
 	Created func(message string)
+	// Waiting, if set, is called when a long wait for the cluster begins. Its result is called when the wait ends.
+	Waiting func(what string) (done func())
 }
 
 // Request describes the version to create. No method changes it.
