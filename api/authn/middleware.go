@@ -71,8 +71,18 @@ func Require(v Verifier, next http.Handler, refuse func(http.ResponseWriter, *ht
 			refuse(w, r, err)
 			return
 		}
-		next.ServeHTTP(w, r.WithContext(With(r.Context(), p)))
+		ctx := context.WithValue(With(r.Context(), p), operatorKey{}, p.Operator())
+		next.ServeHTTP(w, r.WithContext(ctx))
 	})
+}
+
+type operatorKey struct{}
+
+// HasOperatorToken reports whether Require has found the operator's token in the request. A download URL acts as its
+// creator, but anybody may hold it, so it does not count.
+func HasOperatorToken(ctx context.Context) bool {
+	found, _ := ctx.Value(operatorKey{}).(bool)
+	return found
 }
 
 func bearer(header string) string {

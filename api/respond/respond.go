@@ -53,7 +53,7 @@ func Error(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) 
 
 // MessageFor returns the public message of an error, unless the error has details and the operator has sent the request.
 func MessageFor(r *http.Request, public string, err error) string {
-	if caller, known := authn.From(r.Context()); !known || !caller.Operator() || !failure.HasDetails(err) {
+	if !authn.HasOperatorToken(r.Context()) || !failure.HasDetails(err) {
 		return public
 	}
 	return printable.Shorten(failure.Detailed(err))

@@ -249,6 +249,10 @@ func TestOutagesHideLocations(t *testing.T) {
 			t.Errorf("%s: exit %d\n%s%s", r.name(), r.code, r.out, r.err)
 		}
 	}
+	if _, body := m.newWebCaller(t, "b", m.vars["LOGGIA_TOKEN"]).send(t, "GET",
+		m.address("b")+"/v1/galleries/g/images/b/versions/1.0.0/disks/os/content/b.raw", ""); !marks.MatchString(body) {
+		t.Errorf("the operator's own request does not show the location: %.500s", body)
+	}
 	for _, region := range m.regions {
 		upload := fmt.Sprintf(`{"id":"6a1b8f04-0000-4000-8000-00000000000%s","size":512,"target":"%s/images/a/versions/3.0.0"}`, region, id)
 		_, body := m.newWebCaller(t, region, strings.TrimSpace(tokens["owner"])).send(t, "POST", m.address(region)+"/v1/uploads", upload)
