@@ -57,6 +57,7 @@ is then complete only if the exit code is 0.`,
 				return err
 			}
 			if name == imagefile.Stdio {
+				env.UI.ProtectOutput()
 				name, err = "standard output", write(env.UI.Out)
 			} else {
 				err = atomicfile.WriteFunc(name, 0o600, write)
