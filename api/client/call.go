@@ -21,6 +21,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/httpclient"
+	"loggia/transfer/wire"
 )
 
 // maxAnswer limits a JSON response, in bytes.
@@ -38,6 +39,9 @@ type call struct {
 	content      bool              // reads a disk's manifest or frames
 	arm          *ARMResponse      // set for an ARM call, and filled from its response
 	history      *history          // nil if the call is not repeated
+	stream       string            // the media type of a response that is read in parts; empty for JSON
+	held         time.Duration     // how long a node may hold back its response on purpose, as in a long poll
+	slow         int               // set if a node may work for long without sending; see slowCall
 }
 
 // do sends a call to the current node, and fails over to the others if that is unreachable or unavailable.
@@ -74,11 +78,8 @@ func (c *Client) once(ctx context.Context, k call) error {
 	if k.arm != nil {
 		*k.arm = armResponse(resp)
 	}
-	body, err := io.ReadAll(io.LimitReader(resp.Body, maxAnswer))
-	if err != nil {
-		return brokenResponse(k, err)
-	}
-	if k.out == nil || k.arm != nil && resp.ContentLength == 0 {
+	body := resp.Body.(bufferedBody).data
+	if k.out == nil || len(body) == 0 {
 		return nil
 	}
 	if err := json.NewDecoder(bytes.NewReader(body)).Decode(k.out); err != nil {
@@ -96,7 +97,7 @@ func brokenResponse(k call, err error) error {
 	return &gallery.Error{Kind: kind, Op: k.method + " " + k.path, Message: "the response broke off", Err: err}
 }
 
-// open returns a 2xx response. The caller closes its body.
+// open returns a node's 2xx response. The caller closes its body.
 func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 	if err := k.checkNames(); err != nil {
 		return nil, err
@@ -137,7 +138,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 			}
 			continue
 		}
-		err = checkResponse(k, resp)
+		err = c.checkResponse(ctx, base, k, resp)
 		h.note(base.Host, err)
 		h.lost = h.lost || isWrite && errors.Is(err, gallery.ErrUnknownOutcome)
 		if !worthAnotherAddress(err) {
@@ -197,16 +198,16 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 	}
 	required := c.seen.required(k)
 	req.Header.Set(v1.MinPositionHeader, required.String())
-	if resp, err = c.http.Do(req); err == nil {
+	if resp, err = c.send(req, k); err == nil {
 		c.seen.note(k, required, resp)
 	}
 	return resp, wrote.Load(), err
 }
 
-// checkResponse converts a response that is not 2xx to its error.
-func checkResponse(k call, resp *http.Response) error {
+// checkResponse converts a response to its error, unless it is a node's 2xx. After an error, the body is closed.
+func (c *Client) checkResponse(ctx context.Context, base *url.URL, k call, resp *http.Response) error {
 	if resp.StatusCode/100 == 2 {
-		return nil
+		return c.checkSuccess(ctx, base, k, resp)
 	}
 	defer resp.Body.Close()
 	var e v1.ErrorBody
@@ -244,46 +245,18 @@ const (
 	remove = http.MethodDelete
 )
 
-// stallTimeout is how long a node may take to start a streamed response, and for each part of it. A frozen machine
-// keeps its connections open, so only a timeout detects it. The timeout is long because the node's store may be slow.
-const stallTimeout = time.Minute
-
-// timedBody is a response body that fails if no data arrives for a while. Only the time spent in Read counts.
-type timedBody struct {
-	io.ReadCloser
-	timer   *time.Timer
-	end     context.CancelFunc
-	timeout time.Duration
-}
-
-// stream sends a request to one node and returns the response body, with a stall timeout.
+// stream sends a request for a disk's records to one node, and returns the response body.
 func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser, error) {
 	if err := k.checkNames(); err != nil {
 		return nil, err
 	}
-	k.content = true
-	ctx, cancel := context.WithCancel(ctx)
-	t := time.AfterFunc(stallTimeout, cancel)
+	k.content, k.stream = true, wire.ContentType
 	resp, _, err := c.try(ctx, c.base(node), k)
-	t.Stop()
 	if err != nil {
-		cancel()
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Err: err}
 	}
-	if err = checkResponse(k, resp); err != nil {
-		cancel()
+	if err = c.checkResponse(ctx, c.base(node), k, resp); err != nil {
 		return nil, err
 	}
-	return &timedBody{resp.Body, t, cancel, stallTimeout}, nil // if the timer has just fired, the first Read fails
-}
-
-func (m *timedBody) Read(b []byte) (int, error) {
-	m.timer.Reset(m.timeout)
-	defer m.timer.Stop()
-	return m.ReadCloser.Read(b)
-}
-
-func (m *timedBody) Close() error {
-	defer m.end()
-	return m.ReadCloser.Close()
+	return resp.Body, nil
 }

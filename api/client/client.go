@@ -2,6 +2,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -13,6 +14,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 	"unicode"
@@ -54,6 +56,9 @@ type Options struct {
 	Region string
 	// IdleTimeout is how long an unused connection stays open. Default: 90 seconds.
 	IdleTimeout time.Duration
+	// StallTimeout is how long a request may go without sending or receiving data. The call then continues on a new
+	// connection or at the next address. A long poll, or work that a node confirms, gets more time. Default: 1 minute.
+	StallTimeout time.Duration
 }
 
 // Client calls a cluster through any of its nodes. It is safe for concurrent use.
@@ -66,6 +71,9 @@ type Client struct {
 	current atomic.Int64 // index in addresses of the node that responded last
 	seen    positions
 	retrier retrier
+
+	stallTimeout time.Duration
+	unmarked     sync.Map // has the URL.Host of each address whose responses lack v1.PositionHeader
 
 	deferredSince atomic.Pointer[time.Time] // nil after a response
 
@@ -91,6 +99,7 @@ func New(o Options) (*Client, error) {
 	}
 	c := &Client{zone: o.Zone, token: o.TokenSource, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
 	c.retrier.timeout, c.retrier.notifier = o.RetryTimeout, o.Notifier
+	c.stallTimeout = cmp.Or(max(o.StallTimeout, 0), stallTimeout)
 	c.given, c.region = len(o.Addresses), o.Region
 	for _, a := range slices.Concat(o.Addresses, o.Fallbacks) {
 		u, err := parseAddress(a)
@@ -127,7 +136,7 @@ func New(o Options) (*Client, error) {
 
 func transport(conf *tls.Config) *http.Transport {
 	d := &net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}
-	t := httpclient.Bulk(httpclient.Options{Proxy: http.ProxyFromEnvironment, Dial: d.DialContext, TLS: conf,
+	t := httpclient.Bulk(httpclient.Options{Proxy: httpclient.EnvironmentProxy, Dial: httpclient.Dial(d), TLS: conf,
 		HandshakeTimeout: 10 * time.Second, MaxIdlePerHost: inflight.Max})
 	t.ExpectContinueTimeout = time.Second
 	limitProxyLogins(t)

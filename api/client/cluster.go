@@ -98,7 +98,7 @@ func (c *Client) Promote(ctx context.Context, id string) error {
 // Backup opens a backup of the node's current cluster state. It is not verified until it is restored or read. The
 // caller closes it.
 func (c *Client) Backup(ctx context.Context) (io.ReadCloser, error) {
-	resp, err := c.openRetrying(ctx, call{method: post, path: "/v1/backup"})
+	resp, err := c.openRetrying(ctx, call{method: post, path: "/v1/backup", stream: "application/octet-stream", slow: slowCall})
 	if err != nil {
 		return nil, err
 	}
@@ -113,7 +113,7 @@ func (c *Client) ClusterKeys(ctx context.Context) (v1.ClusterKeys, error) {
 // RotateKey runs one step of a CA or gossip key rotation.
 func (c *Client) RotateKey(ctx context.Context, r v1.RotateRequest) (v1.ClusterKeys, error) {
 	var out v1.ClusterKeys
-	err := c.do(ctx, call{method: post, path: "/v1/keys/rotate", in: r, out: &out})
+	err := c.do(ctx, call{method: post, path: "/v1/keys/rotate", in: r, out: &out, slow: slowCall})
 	return out, err
 }
 
@@ -126,13 +126,15 @@ func (c *Client) ConsoleLink(ctx context.Context) (v1.ConsoleLink, error) {
 
 // Activity returns a page of the activity log, limited to what the caller may read.
 func (c *Client) Activity(ctx context.Context, q v1.ActivityQuery) (v1.ActivityPage, error) {
-	return fetch[v1.ActivityPage](ctx, c, "/v1/activity", q.Values())
+	var out v1.ActivityPage
+	err := c.do(ctx, call{method: get, path: "/v1/activity", query: q.Values(), out: &out, slow: slowCall})
+	return out, err
 }
 
 // VerifyActivity has the node check the hash chain of its copy of the activity log.
 func (c *Client) VerifyActivity(ctx context.Context) (v1.ActivityVerified, error) {
 	var out v1.ActivityVerified
-	err := c.do(ctx, call{method: http.MethodPost, path: "/v1/activity/verify", out: &out})
+	err := c.do(ctx, call{method: http.MethodPost, path: "/v1/activity/verify", out: &out, slow: slowCall})
 	return out, err
 }
 

@@ -161,7 +161,7 @@ func TestHostileNode(t *testing.T) {
 		}, errBadPresigned},
 		"for ever": {func(g *region) { g.links.Seconds = 1 << 30 }, errBadPresigned},
 		"no JSON": {func(g *region) {
-			g.answer = func(w http.ResponseWriter) { fmt.Fprint(w, "<html>X-Amz-Signature=secret") }
+			g.answer = func(w http.ResponseWriter) { fmt.Fprint(w, "X-Amz-Signature=secret") }
 		}, errBadPresigned},
 		"an answer without end": {func(g *region) {
 			g.answer = func(w http.ResponseWriter) {

@@ -80,6 +80,7 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 				continue
 			}
 			err := fn(start + i)
+			d.c.dropConnectionsAfter(err)
 			switch {
 			case err == nil:
 				d.c.prefer(start, start+i)

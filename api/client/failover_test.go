@@ -42,7 +42,13 @@ func clientFor(t *testing.T, handlers ...http.HandlerFunc) *Client {
 	return c
 }
 
-func healthyNode(w http.ResponseWriter, _ *http.Request) { respond.JSON(w, http.StatusOK, struct{}{}) }
+func healthyNode(w http.ResponseWriter, r *http.Request) {
+	if r.Method == http.MethodDelete {
+		w.WriteHeader(http.StatusNoContent)
+		return
+	}
+	respond.JSON(w, http.StatusOK, v1.Gallery{Name: "g"})
+}
 
 func failingNode(kind gallery.Kind) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {

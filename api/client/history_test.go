@@ -16,6 +16,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/httpclient"
 	"loggia/testing/harness/bubble"
 )
 
@@ -135,7 +136,7 @@ func losingOnce(t *testing.T, first, retry failure) *Client {
 
 func TestLostResponseOutlivesTheRetry(t *testing.T) {
 	for i, retry := range []failure{responseOf(failingNode(gallery.ErrNotFound)), responseOf(failingNode(gallery.ErrUnauthenticated)),
-		responseOf(failingProxy(403)), askingToWait(60, failingNode(gallery.ErrLimit)), dialError(errProxyLogin)} {
+		responseOf(failingProxy(403)), askingToWait(60, failingNode(gallery.ErrLimit)), dialError(&httpclient.TunnelError{Status: 407})} {
 		for j, first := range []failure{cutResponse(200), responseOf(failingProxy(504)), (&dying{ids: map[string]bool{}}).RoundTrip} {
 			bubble.Test(t, func(t *testing.T) {
 				err := losingOnce(t, first, retry).DeleteGallery(t.Context(), "g", Precondition{})

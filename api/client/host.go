@@ -4,6 +4,7 @@ import (
 	"context"
 	"net/url"
 	"strconv"
+	"time"
 
 	"loggia/api/v1"
 )
@@ -83,7 +84,8 @@ func (c *Client) VersionHolders(ctx context.Context, g, i, v string) (v1.Holders
 // a node without a leader, the client uses its next address.
 func (c *Client) SyncAgent(ctx context.Context, r v1.AgentSync) (v1.AgentSyncResult, error) {
 	var out v1.AgentSyncResult
-	err := c.once(ctx, call{method: post, path: "/v1/agent/sync", in: r, out: &out})
+	held := time.Duration(max(r.WaitSeconds, 0)) * time.Second
+	err := c.once(ctx, call{method: post, path: "/v1/agent/sync", in: r, out: &out, held: held})
 	if out.NoLeader {
 		c.Next()
 	}

@@ -9,7 +9,6 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/url"
@@ -103,13 +102,9 @@ func (c *Client) AwayFrom() string {
 func (c *Client) ReturnToPreferred(ctx context.Context) {
 	start := c.current.Load()
 	for i := range start % int64(c.Nodes()) {
-		resp, _, err := c.try(ctx, c.base(i), call{method: get, path: "/v1/acl/me", query: url.Values{"consistency": {"strong"}}})
-		if err != nil {
-			continue
-		}
-		_, _ = io.CopyN(io.Discard, resp.Body, maxAnswer) // keeps the connection open
-		resp.Body.Close()
-		if resp.StatusCode == http.StatusOK {
+		k := call{method: get, path: "/v1/acl/me", query: url.Values{"consistency": {"strong"}}, out: &v1.Identity{}}
+		resp, _, err := c.try(ctx, c.base(i), k)
+		if err == nil && c.checkResponse(ctx, c.base(i), k, resp) == nil {
 			c.prefer(start, i)
 			return
 		}

@@ -12,8 +12,12 @@ import (
 func TestANameIsOneSegment(t *testing.T) {
 	var got string
 	mux := http.NewServeMux()
-	mux.HandleFunc("/v1/acl/principals/{name}", func(_ http.ResponseWriter, r *http.Request) { got = r.PathValue("name") })
-	mux.HandleFunc("/subscriptions/{name}", func(_ http.ResponseWriter, r *http.Request) { got = r.PathValue("name") })
+	serve := func(w http.ResponseWriter, r *http.Request) {
+		got = r.PathValue("name")
+		healthyNode(w, r)
+	}
+	mux.HandleFunc("/v1/acl/principals/{name}", serve)
+	mux.HandleFunc("/subscriptions/{name}", serve)
 	c, node := restartingNode(t, responseOf(mux.ServeHTTP), time.Hour)
 	ctx := t.Context()
 	refused := []error{c.DeletePrincipal(ctx, "../../galleries/x"), errOf(c.ARM(ctx, ARMRequest{Path: "/subscriptions/a/.."}, nil))}
@@ -51,6 +55,8 @@ func TestRedirectsKeepTheResource(t *testing.T) {
 		c, _ := restartingNode(t, responseOf(func(w http.ResponseWriter, r *http.Request) {
 			if r.URL.Host == "node" {
 				http.Redirect(w, r, tc.to, tc.status)
+			} else {
+				healthyNode(w, r)
 			}
 		}), time.Hour)
 		if err := c.DeleteHost(t.Context(), "h", Precondition{}); !errors.Is(err, tc.want) {

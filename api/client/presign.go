@@ -36,8 +36,15 @@ func (d *Direct) presign(ctx context.Context, want []pull.Want, trial bool) (v1.
 	if trial {
 		header[v1.TrialHeader] = "1"
 	}
-	resp, err := d.disk.c.open(ctx,
-		call{method: http.MethodPost, path: d.disk.path + "/links", body: body, header: header, pin: true, content: true})
+	resp, err := d.disk.c.open(ctx, call{
+		method:  http.MethodPost,
+		path:    d.disk.path + "/links",
+		body:    body,
+		header:  header,
+		pin:     true,
+		content: true,
+		stream:  "application/json",
+	})
 	if err != nil {
 		return v1.Links{}, err
 	}

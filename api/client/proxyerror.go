@@ -11,6 +11,7 @@ import (
 
 	"loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/httpclient"
 )
 
 // ErrRejected matches a permanent error response that is not in the API's format, and so comes from a proxy or from a
@@ -63,28 +64,29 @@ func proxyError(k call, status int) error {
 	return rejection{message: op + ": " + response + ": " + advice, status: status}
 }
 
-var errProxyLogin = errors.New("the proxy refused the login (407 Proxy Authentication Required); " +
-	"check the user and password in HTTPS_PROXY")
-
 // proxyLoginPause is how long a refused password is not sent again, since each failure may count toward a lockout.
 const proxyLoginPause = 30 * time.Second
 
-// limitProxyLogins makes a transport return errProxyLogin when the proxy refuses its credentials. For the next
-// proxyLoginPause, every request that needs a proxy fails with the same error without contacting the proxy.
+// limitProxyLogins makes a transport remember that the proxy has refused its credentials. For the next proxyLoginPause,
+// every request that needs a proxy fails with the same error without contacting the proxy.
 func limitProxyLogins(t *http.Transport) {
-	var refused atomic.Pointer[time.Time]
-	t.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
-		if resp.StatusCode != http.StatusProxyAuthRequired {
-			return nil
+	type refusal struct {
+		err error
+		at  time.Time
+	}
+	var last atomic.Pointer[refusal]
+	t.OnProxyConnectResponse = func(ctx context.Context, proxy *url.URL, req *http.Request, resp *http.Response) error {
+		err := httpclient.CheckTunnel(ctx, proxy, req, resp)
+		if resp.StatusCode == http.StatusProxyAuthRequired {
+			last.Store(&refusal{err, time.Now()})
 		}
-		refused.Store(new(time.Now()))
-		return errProxyLogin
+		return err
 	}
 	proxyFor := t.Proxy
 	t.Proxy = func(r *http.Request) (*url.URL, error) {
 		proxy, err := proxyFor(r)
-		if at := refused.Load(); proxy != nil && at != nil && time.Since(*at) < proxyLoginPause {
-			return nil, errProxyLogin
+		if refused := last.Load(); proxy != nil && refused != nil && time.Since(refused.at) < proxyLoginPause {
+			return nil, refused.err
 		}
 		return proxy, err
 	}

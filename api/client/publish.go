@@ -11,6 +11,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/httpclient"
 	"loggia/transfer/chunk"
 	"loggia/transfer/publish"
 	"loggia/transfer/wire"
@@ -51,6 +52,12 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 				"run the same command again to resume: %w", publishTimeout, err)
 		}
 		tell(fmt.Sprintf("upload interrupted, resuming: %v", err))
+		if limit, found := p.timeLimit(); found {
+			tell(fmt.Sprintf("requests keep ending after %v, which suggests that a proxy has a time limit; "+
+				"sending one batch at a time, and if that fails too, raise the proxy's timeout", limit.Round(time.Second)))
+			o.InFlight = 1
+		}
+		c.Close()   // nodes up to 0.7.0 fail each request on a connection whose previous request timed out
 		o.Early = 0 // do not read ahead for a node that may not return
 		if attempt > 0 || refusals > 0 {
 			c.Next()
@@ -72,6 +79,17 @@ type publishing struct {
 	closed   error // why the last attempt could not open it
 	moved    atomic.Bool
 	progress backoff.ProgressTimeout
+
+	cutAfter     atomic.Int64  // how long the first batch that broke off in this attempt had taken
+	lastCutAfter time.Duration // the same for the previous attempt
+}
+
+// timeLimit reports whether the last 2 attempts both broke off about equally long after a batch began.
+func (p *publishing) timeLimit() (limit time.Duration, found bool) {
+	previous := p.lastCutAfter
+	limit = time.Duration(p.cutAfter.Swap(0))
+	p.lastCutAfter = limit
+	return limit, limit >= 2*time.Second && (limit-previous).Abs() < limit/10
 }
 
 // errCompleted means that an earlier call has completed the upload.
@@ -108,7 +126,11 @@ func (p *publishing) Known(ctx context.Context, fn func(chunk.ID) error) error {
 
 // Send implements publish.Remote.
 func (p *publishing) Send(ctx context.Context, worker int, batch []byte) error {
+	began := time.Now()
 	err := p.Remote.Send(ctx, worker, batch)
+	if resumable(err) && ctx.Err() == nil && RetryAfter(err) == 0 && !errors.Is(err, httpclient.ErrStalled) {
+		p.cutAfter.CompareAndSwap(0, int64(time.Since(began)))
+	}
 	if err == nil {
 		p.progress.Progressed()
 		p.moved.Store(true)

@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"io"
 	"net/url"
 	"strings"
@@ -14,8 +13,6 @@ import (
 
 // failoverTimeout is how long a store may be silent when another one holds a replica.
 const failoverTimeout = time.Second
-
-var errStoreStalled = errors.New("the store stopped responding")
 
 // VersionReads is VersionStatus with the reads of each replica and the number of zones in each region.
 func (c *Client) VersionReads(ctx context.Context, g, i, v string) (v1.VersionStatus, error) {
@@ -45,13 +42,5 @@ func openRange(ctx context.Context, store *ranged.Client, r v1.LinkRange, failov
 	if !failover {
 		return store.Get(ctx, r.Path, r.Offset, r.Length)
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
-	timer := time.AfterFunc(failoverTimeout, func() { cancel(errStoreStalled) })
-	defer timer.Stop()
-	body, err := store.Get(ctx, r.Path, r.Offset, r.Length)
-	if err != nil {
-		cancel(nil)
-		return nil, err
-	}
-	return &timedBody{body, timer, func() { cancel(nil) }, failoverTimeout}, nil
+	return store.GetWithin(ctx, failoverTimeout, r.Path, r.Offset, r.Length)
 }

@@ -12,6 +12,7 @@ import (
 
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/httpclient"
 )
 
 const (
@@ -40,8 +41,13 @@ func (r *retrier) run(ctx context.Context, op string, attempt func(*history) err
 	var h history
 	maybe := false // an attempt had an unknown outcome; for ARM, that includes reads during an election
 	var outage time.Time
+	stalled := false
 	for {
 		err := attempt(&h)
+		if !stalled && errors.Is(err, httpclient.ErrStalled) { // the wait must not use up the time for a new connection
+			stalled = true
+			began = time.Now()
+		}
 		unknown := errors.Is(err, gallery.ErrUnknownOutcome)
 		maybe = maybe || unknown
 		var deadline time.Time // zero if the call is not repeated
@@ -95,11 +101,13 @@ func (r *retrier) outageStart() time.Time {
 	return now
 }
 
-// Misconfigured reports whether each address failed because its certificate is not trusted, or because a proxy refused
-// the password. A command should then stop, and a daemon should back off.
+// Misconfigured reports whether each address failed because its certificate is not trusted, or because a proxy is
+// malformed or refuses the connection. A command should then stop, and a daemon should back off.
 func Misconfigured(err error) bool {
 	return eachAddress(err, func(err error) bool {
-		return errors.As(err, new(*tls.CertificateVerificationError)) || errors.Is(err, errProxyLogin)
+		tunnel, refused := errors.AsType[*httpclient.TunnelError](err)
+		return refused && tunnel.Permanent() || errors.Is(err, httpclient.ErrProxyVariable) ||
+			errors.As(err, new(*tls.CertificateVerificationError))
 	})
 }
 

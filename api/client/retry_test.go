@@ -36,8 +36,9 @@ func responseOf(h http.HandlerFunc) failure {
 
 func cutResponse(status int) failure {
 	return func(*http.Request) (*http.Response, error) {
-		return &http.Response{StatusCode: status, Header: http.Header{"Content-Type": {"application/json"}},
-			Body: io.NopCloser(io.MultiReader(strings.NewReader(`{"`), iotest.ErrReader(syscall.ECONNRESET)))}, nil
+		return &http.Response{StatusCode: status,
+			Header: http.Header{"Content-Type": {"application/json"}, v1.PositionHeader: {"c:1:1"}},
+			Body:   io.NopCloser(io.MultiReader(strings.NewReader(`{"`), iotest.ErrReader(syscall.ECONNRESET)))}, nil
 	}
 }
 
@@ -54,7 +55,8 @@ func (n *restarting) RoundTrip(r *http.Request) (*http.Response, error) {
 	if time.Now().Before(n.back) {
 		return n.failure(r)
 	}
-	return &http.Response{StatusCode: http.StatusOK, Body: io.NopCloser(strings.NewReader(`{"type": "done", "access_token": "t"}`))}, nil
+	return &http.Response{StatusCode: http.StatusOK, Header: http.Header{v1.PositionHeader: {"c:1:1"}},
+		Body: io.NopCloser(strings.NewReader(`{"type": "done", "access_token": "t"}`))}, nil
 }
 
 func (n *restarting) Notef(format string, args ...any) {

@@ -79,7 +79,13 @@ func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn
 	if err != nil {
 		return err
 	}
-	resp, err := c.openRetrying(ctx, call{method: post, path: escape("v1", "regions", region, "verify"), body: b})
+	resp, err := c.openRetrying(ctx, call{
+		method: post,
+		path:   escape("v1", "regions", region, "verify"),
+		body:   b,
+		stream: "application/x-ndjson",
+		slow:   verySlowCall,
+	})
 	if err != nil {
 		return err
 	}
@@ -88,7 +94,9 @@ func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn
 	s.Buffer(make([]byte, 64<<10), maxEvent)
 	for s.Scan() {
 		var e v1.CheckEvent
-		if err := json.Unmarshal(s.Bytes(), &e); err != nil {
+		if err := json.Unmarshal(s.Bytes(), &e); err != nil && s.Err() != nil { // the response broke off within the line
+			break
+		} else if err != nil {
 			return fmt.Errorf("read scrub result: %w", err)
 		}
 		if e.Type == "failed" {

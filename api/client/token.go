@@ -60,7 +60,8 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 	req.Header.Del("Authorization")
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	req.Body, req.ContentLength = io.NopCloser(strings.NewReader(form)), int64(len(form))
-	resp, err := c.http.Do(req)
+	k := call{method: post, path: req.URL.Path, body: []byte(form)}
+	resp, err := c.send(req, k)
 	if err != nil {
 		return "", time.Time{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "log in", Err: err}
 	}
@@ -74,12 +75,14 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 	}
 	body, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 	if err != nil {
-		return "", time.Time{}, brokenResponse(call{method: post, path: req.URL.Path}, err)
+		return "", time.Time{}, brokenResponse(k, err)
 	}
 	err = json.Unmarshal(body, &out)
 	switch {
+	case resp.StatusCode/100 == 2 && out.Token == "":
+		return "", time.Time{}, foreignResponse(k, resp)
 	case resp.StatusCode != http.StatusOK && out.Error == "":
-		return "", time.Time{}, proxyError(call{method: post, path: req.URL.Path, body: []byte(form)}, resp.StatusCode)
+		return "", time.Time{}, proxyError(k, resp.StatusCode)
 	case resp.StatusCode >= http.StatusBadGateway:
 		return "", time.Time{}, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "log in", Message: cmp.Or(out.Description, resp.Status)}
 	case err != nil:

@@ -18,7 +18,7 @@ import (
 // OpenUpload creates an upload of one disk on the current node, or returns the existing one with that id.
 func (c *Client) OpenUpload(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	var out v1.Upload
-	return out, c.do(ctx, call{method: post, path: "/v1/uploads", in: r, out: &out})
+	return out, c.do(ctx, call{method: post, path: "/v1/uploads", in: r, out: &out, slow: slowCall})
 }
 
 // Upload returns the state of an upload.
@@ -29,13 +29,13 @@ func (c *Client) Upload(ctx context.Context, id string) (v1.Upload, error) {
 // ResumeUpload moves an upload to the current node.
 func (c *Client) ResumeUpload(ctx context.Context, r v1.UploadRequest) (v1.Upload, error) {
 	var out v1.Upload
-	return out, c.do(ctx, call{method: post, path: escape("v1", "uploads", r.ID, "open"), in: r, out: &out, pin: true})
+	return out, c.do(ctx, call{method: post, path: escape("v1", "uploads", r.ID, "open"), in: r, out: &out, pin: true, slow: slowCall})
 }
 
 // CommitUpload completes an upload, and the response names its disk. It is idempotent.
 func (c *Client) CommitUpload(ctx context.Context, id string, u v1.UploadCommit) (v1.Upload, error) {
 	var out v1.Upload
-	return out, c.do(ctx, call{method: post, path: escape("v1", "uploads", id, "commit"), in: u, out: &out, pin: true})
+	return out, c.do(ctx, call{method: post, path: escape("v1", "uploads", id, "commit"), in: u, out: &out, pin: true, slow: slowCall})
 }
 
 // AbandonUpload cancels an upload.
@@ -79,11 +79,12 @@ func (r *Remote) Spans(ctx context.Context, fn func(manifest.SpanRef) error) err
 // Send sends one batch of frames and manifest leaves.
 func (r *Remote) Send(ctx context.Context, worker int, batch []byte) error {
 	q := url.Values{"worker": {strconv.Itoa(worker)}}
-	return r.c.do(ctx, call{method: post, path: escape("v1", "uploads", r.id, "batches"), query: q, body: batch, pin: true})
+	path := escape("v1", "uploads", r.id, "batches")
+	return r.c.do(ctx, call{method: post, path: path, query: q, body: batch, pin: true, slow: slowCall})
 }
 
 func (r *Remote) records(ctx context.Context, what string, fn func(wire.Record) error) error {
-	k := call{method: get, path: escape("v1", "uploads", r.id, what), pin: true}
+	k := call{method: get, path: escape("v1", "uploads", r.id, what), stream: wire.ContentType, pin: true, slow: slowCall}
 	resp, err := r.c.open(ctx, k)
 	if err != nil {
 		return err

@@ -188,7 +188,14 @@ func (c *Client) Events(ctx context.Context, version string, fn func(v1.Event) e
 	if version != "" {
 		q.Set("version", version)
 	}
-	resp, err := c.open(ctx, call{method: get, path: "/v1/events", query: q, header: map[string]string{"Accept": "text/event-stream"}})
+	resp, err := c.open(ctx, call{
+		method: get,
+		path:   "/v1/events",
+		query:  q,
+		header: map[string]string{"Accept": "text/event-stream"},
+		stream: "text/event-stream",
+		held:   nextEventTimeout,
+	})
 	if err != nil {
 		return err
 	}

@@ -57,7 +57,7 @@ type document struct {
 
 // Begin fetches the provider's discovery document.
 func Begin(ctx context.Context, i Issuer) (*Session, error) {
-	return BeginWithProxy(ctx, i, http.ProxyFromEnvironment)
+	return BeginWithProxy(ctx, i, httpclient.EnvironmentProxy)
 }
 
 // BeginWithProxy is Begin with a proxy that replaces the environment's. A nil proxy means direct connections.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"os"
 	"time"
 )
 
@@ -37,11 +38,14 @@ func (m *moving) left() time.Duration {
 
 func (m *moving) Read(b []byte) (int, error) {
 	// Setting a deadline fails only without a connection, as in tests. It is cleared right after the read, because the
-	// server keeps reading to detect a closed connection, and a timeout there would cancel the request.
+	// server keeps reading to detect a closed connection, and a timeout there would cancel the request. After a
+	// timeout it stays, so that the server closes the connection: it has canceled the context of all later requests on it.
 	began := time.Now()
 	_ = m.c.SetReadDeadline(began.Add(m.left()))
 	n, err := m.r.Read(b)
-	_ = m.c.SetReadDeadline(time.Time{})
+	if !errors.Is(err, os.ErrDeadlineExceeded) {
+		_ = m.c.SetReadDeadline(time.Time{})
+	}
 	m.came, m.spent = m.came+int64(n), m.spent+time.Since(began)
 	if large := (*http.MaxBytesError)(nil); err != nil && err != io.EOF && !errors.As(err, &large) {
 		err = fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err)

@@ -1,6 +1,7 @@
 package respond
 
 import (
+	"bufio"
 	"errors"
 	"io"
 	"net/http"
@@ -9,6 +10,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/simnet"
 )
 
 // torn is a body whose connection is reset.
@@ -46,4 +50,32 @@ func TestBodiesThatTrickle(t *testing.T) {
 			t.Errorf("after %d bytes in %v: %v, want %v", x.came, x.spent, got, x.want)
 		}
 	}
+}
+
+// net/http cancels the context of a connection whose read has timed out, so a later request on it would fail.
+func TestConnectionEndsAfterABodyTimesOut(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		network := simnet.New(1, time.Millisecond)
+		listener, err := network.Host("node").Listen("80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			io.Copy(io.Discard, Body(w, r, 100))
+		})}
+		go server.Serve(listener)
+		defer server.Close()
+		conn, err := network.Host("client").Dial(t.Context(), "node:80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+
+		io.WriteString(conn, "POST / HTTP/1.1\r\nHost: node\r\nContent-Length: 2\r\n\r\na")
+		time.Sleep(ioTimeout + 3*time.Second)
+		io.WriteString(conn, "b")
+		if resp, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || !resp.Close {
+			t.Errorf("the connection stays open: %+v, %v", resp, err)
+		}
+	})
 }

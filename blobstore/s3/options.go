@@ -81,7 +81,7 @@ func (o Options) withDefaults() Options {
 	set(&o.StallTimeout, 30*time.Second)
 	set(&o.AnswerTimeout, 60*time.Second)
 	if o.Proxy == nil {
-		o.Proxy = http.ProxyFromEnvironment
+		o.Proxy = httpclient.EnvironmentProxy
 	}
 	if o.PathStyle == "" {
 		o.PathStyle = StyleAuto
@@ -180,7 +180,7 @@ func (o Options) transport() (transport *http.Transport, ca []byte, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	dial := (&net.Dialer{Timeout: o.ConnectTimeout, KeepAlive: 15 * time.Second}).DialContext
+	dial := httpclient.Dial(&net.Dialer{Timeout: o.ConnectTimeout, KeepAlive: 15 * time.Second})
 	// Some services close the connection after every response, so TLS sessions are cached.
 	conf := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true,
 		ClientSessionCache: tls.NewLRUClientSessionCache(o.MaxIdleConns)}

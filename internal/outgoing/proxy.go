@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"loggia/internal/httpclient"
 )
 
 // Proxy chooses the proxy for a request, as http.Transport.Proxy does. A nil Proxy means direct connections.
@@ -68,12 +70,12 @@ type proxyTransport struct {
 func newProxyTransport(direct *http.Transport, r *rules, o Options) proxyTransport {
 	proxied := direct.Clone()
 	proxied.Proxy = o.Proxy
-	proxied.DialContext = (&net.Dialer{Timeout: dialTimeout, Resolver: o.Resolver}).DialContext
-	proxied.OnProxyConnectResponse = func(_ context.Context, _ *url.URL, _ *http.Request, resp *http.Response) error {
+	proxied.DialContext = httpclient.Dial(&net.Dialer{Timeout: dialTimeout, Resolver: o.Resolver})
+	proxied.OnProxyConnectResponse = func(ctx context.Context, proxy *url.URL, req *http.Request, resp *http.Response) error {
 		if resp.StatusCode == http.StatusForbidden || resp.StatusCode == http.StatusProxyAuthRequired {
 			return fmt.Errorf("%w: the proxy (imports.proxy) responded with status %d", ErrForbidden, resp.StatusCode)
 		}
-		return nil
+		return httpclient.CheckTunnel(ctx, proxy, req, resp)
 	}
 	return proxyTransport{direct: direct, proxied: proxied, rules: r, resolver: o.Resolver}
 }

@@ -22,7 +22,7 @@ func newTransport(r *rules, o Options) transport {
 	// The check is on the address that is dialed, whatever the name resolved to before.
 	dialer := &net.Dialer{Timeout: dialTimeout, Resolver: o.Resolver,
 		ControlContext: func(_ context.Context, _, address string, _ syscall.RawConn) error { return r.dials(address) }}
-	direct := httpclient.Pooled(httpclient.Options{Dial: dialer.DialContext,
+	direct := httpclient.Pooled(httpclient.Options{Dial: httpclient.Dial(dialer),
 		TLS:              &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
 		HandshakeTimeout: dialTimeout, HeaderTimeout: headerTimeout, MaxHeaderBytes: maxHeader,
 		IdleTimeout: time.Minute, MaxIdlePerHost: 4, NoCompression: true})

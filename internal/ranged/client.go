@@ -74,7 +74,7 @@ func New(o Options) (*Client, error) {
 		}
 	}
 	c := &Client{origin: u, agent: o.Agent, stall: cmp.Or(o.Stall, stall)}
-	c.http = &http.Client{Transport: transport(conf, c.stall, cmp.Or(o.Connect, connect)),
+	c.http = &http.Client{Transport: transport(conf, cmp.Or(o.Connect, connect)),
 		CheckRedirect: httpclient.NoRedirects}
 	return c, nil
 }
@@ -85,10 +85,11 @@ func (c *Client) Origin() string { return c.origin.String() }
 // Close ends idle connections.
 func (c *Client) Close() { c.http.CloseIdleConnections() }
 
-func transport(conf *tls.Config, stall, connect time.Duration) *http.Transport {
+func transport(conf *tls.Config, connect time.Duration) *http.Transport {
 	d := &net.Dialer{Timeout: connect, KeepAlive: 15 * time.Second, Control: allowed}
-	t := httpclient.Bulk(httpclient.Options{Proxy: http.ProxyFromEnvironment, Dial: d.DialContext, TLS: conf,
-		HandshakeTimeout: connect, HeaderTimeout: stall, MaxHeaderBytes: 64 << 10, MaxIdlePerHost: inflight.Max})
+	dial := httpclient.Dial(d)
+	t := httpclient.Bulk(httpclient.Options{Proxy: httpclient.EnvironmentProxy, Dial: dial, TLS: conf,
+		HandshakeTimeout: connect, MaxHeaderBytes: 64 << 10, MaxIdlePerHost: inflight.Max})
 	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		// On Windows, the dialer replaces 0.0.0.0 with a loopback address before it calls Control.
 		if _, err := netip.ParseAddrPort(address); err == nil {
@@ -96,7 +97,7 @@ func transport(conf *tls.Config, stall, connect time.Duration) *http.Transport {
 				return nil, err
 			}
 		}
-		return d.DialContext(ctx, network, address)
+		return dial(ctx, network, address)
 	}
 	return t
 }

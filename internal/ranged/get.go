@@ -10,33 +10,34 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"loggia/internal/httpclient"
 )
 
 // Get opens n bytes at offset off of the object at path, which includes the query. The reader returns exactly n bytes
 // or fails with ErrAnswer. The caller must verify the content and close the reader. Errors: ErrOrigin for an invalid
 // path, ErrRefused, ErrAnswer, and network or context errors.
 func (c *Client) Get(ctx context.Context, path string, off, n int64) (io.ReadCloser, error) {
+	return c.GetWithin(ctx, c.stall, path, off, n)
+}
+
+// GetWithin is Get with another timeout than Options.Stall.
+func (c *Client) GetWithin(ctx context.Context, stall time.Duration, path string, off, n int64) (io.ReadCloser, error) {
 	if off < 0 || n < 1 || off+n < off {
 		return nil, fmt.Errorf("%w: %d bytes at %d", ErrAnswer, n, off)
 	}
-	ctx, cancel := context.WithCancelCause(ctx)
 	req, err := c.request(ctx, path, off, n)
 	if err != nil {
-		cancel(nil)
 		return nil, err
 	}
-	resp, err := c.http.Do(req)
+	resp, err := httpclient.Stall{Timeout: stall}.Do(c.http, req)
 	if err != nil {
-		cancel(nil)
 		return nil, withoutURL(err)
 	}
-	b := &body{r: resp.Body, left: n, stall: c.stall, cancel: cancel}
+	b := &body{r: resp.Body, left: n}
 	if err := checkResponse(resp, off, n); err != nil {
 		return nil, errors.Join(err, b.Close())
 	}
-	b.timer = time.AfterFunc(c.stall, func() { cancel(errStalled) })
-	b.timer.Stop()
-	b.ctx = ctx
 	return b, nil
 }
 
@@ -44,7 +45,7 @@ func (c *Client) Get(ctx context.Context, path string, off, n int64) (io.ReadClo
 func withoutURL(err error) error {
 	var u *url.Error
 	if errors.As(err, &u) {
-		return fmt.Errorf("fetch presigned URL: %w", u.Err)
+		return fmt.Errorf("fetch presigned URL: %w", httpclient.ExplainIssuer(u.Err))
 	}
 	return err
 }
@@ -70,17 +71,10 @@ func checkResponse(resp *http.Response, off, n int64) error {
 	return nil
 }
 
-// errStalled aborts a body that makes no progress.
-var errStalled = errors.New("transfer stalled and timed out")
-
-// body enforces the expected length and the stall timeout. It is not safe for concurrent use.
+// body enforces the expected length. It is not safe for concurrent use.
 type body struct {
-	r      io.ReadCloser
-	left   int64
-	stall  time.Duration
-	timer  *time.Timer // nil until the response header is accepted
-	ctx    context.Context
-	cancel context.CancelCauseFunc
+	r    io.ReadCloser
+	left int64
 }
 
 // Read implements io.Reader. The time that the caller takes between two calls does not count.
@@ -88,30 +82,21 @@ func (b *body) Read(p []byte) (int, error) {
 	if b.left == 0 {
 		return 0, io.EOF
 	}
-	b.timer.Reset(b.stall)
 	n, err := b.r.Read(p[:min(int64(len(p)), b.left)])
-	b.timer.Stop()
 	b.left -= int64(n)
 	switch {
 	case b.left == 0:
 		return n, nil
 	case err == io.EOF || errors.Is(err, io.ErrUnexpectedEOF):
 		return n, fmt.Errorf("%w: %d bytes too few", ErrAnswer, b.left)
-	case err != nil && errors.Is(context.Cause(b.ctx), errStalled):
-		return n, errStalled
 	}
 	return n, err
 }
 
 // Close closes the body. If it was read completely, the connection can be reused.
 func (b *body) Close() error {
-	if b.timer != nil {
-		b.timer.Stop()
-	}
 	if b.left == 0 {
 		_, _ = b.r.Read(make([]byte, 1)) // read the EOF, so that the connection can be reused
 	}
-	err := b.r.Close()
-	b.cancel(nil)
-	return err
+	return b.r.Close()
 }

@@ -13,6 +13,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"loggia/internal/httpclient"
 )
 
 const secret = "X-Amz-Signature=0123456789"
@@ -98,7 +100,7 @@ func TestBadResponses(t *testing.T) {
 			fmt.Fprint(w, "stuck")
 			w.(http.Flusher).Flush()
 			<-r.Context().Done()
-		}, errStalled},
+		}, httpclient.ErrStalled},
 		"endless head": {func(w http.ResponseWriter, _ *http.Request) {
 			for i := range 2000 {
 				w.Header().Set(fmt.Sprintf("X-%d", i), strings.Repeat("x", 100))
@@ -191,7 +193,7 @@ func TestAddresses(t *testing.T) {
 	server := httptest.NewServer(http.NotFoundHandler())
 	defer server.Close()
 	unspecified := strings.Replace(server.Listener.Addr().String(), "127.0.0.1", "0.0.0.0", 1)
-	if _, err := transport(nil, stall, connect).DialContext(t.Context(), "tcp", unspecified); !errors.Is(err, ErrOrigin) {
+	if _, err := transport(nil, stall).DialContext(t.Context(), "tcp", unspecified); !errors.Is(err, ErrOrigin) {
 		t.Errorf("%s: %v, want %v", unspecified, err, ErrOrigin)
 	}
 }

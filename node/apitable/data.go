@@ -61,6 +61,8 @@ func (h Handlers) uploads() []Route {
 			Handler: custom(h.Chunks.CommitUpload, v1.UploadCommit{}, v1.Upload{})},
 		{Pattern: "DELETE " + uploadPath, ID: "abandonUpload", Summary: "Abandon an upload",
 			Mode: Holder, At: authz.Upload, NoChange: true, Handler: custom(h.Chunks.AbandonUpload, nil, nil)},
+		{Pattern: "GET /v1/requests/{id}", ID: "getRequestState", Summary: "Tell whether a request with ?track=ID is running",
+			Mode: Local, At: authz.ByHandler, Handler: custom(h.RequestState, nil, v1.RequestState{})},
 		{Pattern: "GET " + snapshotPath, ID: "getSnapshot", Summary: "Get a snapshot",
 			Mode: Read, Action: snapshotsType + "/read", At: authz.Snapshot,
 			Params: "subscription", Handler: jsonOut(h.Manage.GetSnapshot)},

@@ -68,6 +68,7 @@ type Handlers struct {
 	Status        *status.Handler
 	Metrics, Join http.HandlerFunc
 	SyncAgent     http.HandlerFunc
+	RequestState  http.HandlerFunc // set by the router
 }
 
 // Table returns all routes.

@@ -165,7 +165,7 @@ func ask(ctx context.Context, client *http.Client, addr string, body []byte) (Jo
 		return out, err
 	}
 	req.Header.Set("Content-Type", "application/json")
-	resp, err := client.Do(req)
+	resp, err := httpclient.Stall{Timeout: time.Minute}.Do(client, req)
 	if err != nil {
 		return out, err
 	}

@@ -33,9 +33,10 @@ type Handlers struct {
 
 // Handler combines the APIs into the handler of the client port.
 func (rt *Router) Handler(h Handlers) http.Handler {
+	h.V1.RequestState = rt.getRequestState
 	table, current := h.V1.Table(), rt.current(rt.Refuse)
 	h.Mux.Register(table)
-	guarded := authn.Require(h.Verifier, rt.admitHosts(rt.monotonic(rt.Refuse, rt.caller(h.Mux))), rt.Refuse)
+	guarded := authn.Require(h.Verifier, rt.admitHosts(rt.monotonic(rt.Refuse, rt.caller(rt.track(h.Mux)))), rt.Refuse)
 	mux := http.NewServeMux()
 	for _, route := range table {
 		switch route.Auth {

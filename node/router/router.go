@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"net/http"
+	"sync"
 
 	"loggia/api/authn"
 	"loggia/api/peer"
@@ -61,6 +62,7 @@ type Router struct {
 	o           Options
 	uploadSlots *admission.Limiter // of requests that are streamed to the holder of an upload
 	queuedHosts admission.Locks
+	running     sync.Map // trackKey -> *trackedBody
 }
 
 func New(o Options) *Router { return &Router{o: o, uploadSlots: admission.New(uploadForwardLimits)} }

@@ -155,7 +155,7 @@ func checkEveryRoute(t *testing.T, c *cluster, nobody user) {
 		status, text := c.raw(t, nobody, method, path(exists), body)
 		other, text2 := c.raw(t, nobody, method, path(map[string]string{"lun": "os", "v": "9.9.9"}), body)
 		want := []int{403, 404}
-		if name == "GET /v1/acl/me" {
+		if name == "GET /v1/acl/me" || name == "GET /v1/requests/{id}" {
 			want = []int{200}
 		}
 		if !slices.Contains(want, status) || status != other {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
 	"slices"
 	"sync"
 
@@ -58,10 +59,13 @@ type meteredBody struct {
 	body    io.Reader
 	admit   func(n int) error
 	refusal error
+
+	timedOut bool // the client stopped sending
 }
 
 func (m *meteredBody) Read(p []byte) (int, error) {
 	n, err := m.body.Read(p)
+	m.timedOut = m.timedOut || errors.Is(err, os.ErrDeadlineExceeded)
 	m.refusal = cmp.Or(m.refusal, m.admit(n))
 	if m.refusal != nil {
 		return 0, m.refusal

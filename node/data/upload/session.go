@@ -224,6 +224,9 @@ func (u *Uploads) Batch(ctx context.Context, id string, worker int, body io.Read
 		if err = in.Batch(ctx, worker, metered); err == nil {
 			u.worked(s)
 		}
+		if metered.timedOut {
+			u.o.Log.Warn("a client stopped sending in the middle of a batch; it can resume the upload", "upload", id)
+		}
 		return cmp.Or(metered.refusal, err) // to the intake, a refusal is a truncated batch
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"time"
@@ -41,9 +42,10 @@ func newProbeClient(caFile string, timeout time.Duration) (*http.Client, error) 
 			return nil, clierr.Usagef("--cacert %q: must be a regular file with a certificate", caFile)
 		}
 	}
+	options := httpclient.Options{Proxy: httpclient.EnvironmentProxy, Dial: httpclient.Dial(&net.Dialer{}), TLS: conf}
 	return &http.Client{
 		Timeout:       timeout,
-		Transport:     httpclient.Unpooled(httpclient.Options{Proxy: http.ProxyFromEnvironment, TLS: conf}),
+		Transport:     httpclient.Unpooled(options),
 		CheckRedirect: httpclient.NoRedirects,
 	}, nil
 }

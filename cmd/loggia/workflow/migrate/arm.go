@@ -64,7 +64,7 @@ func Connect(ctx context.Context, subscription, agent string) (*Azure, error) {
 	if a.roots, err = trustedRoots(os.Getenv(caVariable)); err != nil {
 		return nil, clierr.Usagef("%s: %w", caVariable, err)
 	}
-	a.http = newHTTPClient(httpclient.Pooled(httpclient.Options{Proxy: http.ProxyFromEnvironment, IdleTimeout: time.Minute,
+	a.http = newHTTPClient(httpclient.Pooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy, IdleTimeout: time.Minute,
 		TLS: &tls.Config{RootCAs: a.roots, MinVersion: tls.VersionTLS12}}))
 	return a, nil
 }

@@ -123,7 +123,7 @@ func FetchDescriptor(ctx context.Context, url string) ([]byte, error) {
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
-	web := http.Client{Timeout: descriptorTimeout, Transport: httpclient.Unpooled(httpclient.Options{Proxy: http.ProxyFromEnvironment}),
+	web := http.Client{Timeout: descriptorTimeout, Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			next.Header.Del("Referer")
 			if len(via) > 10 || req.URL.Scheme == "https" && next.URL.Scheme != "https" {

@@ -1,0 +1,78 @@
+package client
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"loggia/api/v1"
+	"loggia/internal/httpclient"
+)
+
+// stallTimeout is the default of Options.StallTimeout. It is long because the node's store may be slow.
+const stallTimeout = time.Minute
+
+// The values of call.slow: how many stall timeouts a call waits if the nodes respond but cannot tell whether they are
+// working on it. Releases up to 0.7.0 cannot.
+const (
+	slowCall     = 15
+	verySlowCall = 24 * 60
+)
+
+// send sends the request of a call, and ends it if it makes no progress. Every request to a node passes through here.
+func (c *Client) send(req *http.Request, k call) (*http.Response, error) {
+	stall := httpclient.Stall{Timeout: c.stallTimeout + k.held}
+	if k.slow > 0 {
+		id, query := rand.Text(), req.URL.Query()
+		query.Set(v1.TrackParam, id)
+		req.URL.RawQuery = query.Encode()
+		base := &url.URL{Scheme: req.URL.Scheme, Host: req.URL.Host}
+		stall.Working = func(ctx context.Context, silent time.Duration) bool {
+			working, known := c.working(ctx, base, id)
+			return working || !known && silent < time.Duration(k.slow)*c.stallTimeout
+		}
+	}
+
+	resp, err := stall.Do(c.http, req)
+	if failed, ok := errors.AsType[*url.Error](err); ok {
+		c.dropConnectionsAfter(err)
+		failed.URL, _, _ = strings.Cut(failed.URL, "?")
+		failed.Err = httpclient.ExplainIssuer(failed.Err)
+		if c.transport.dial == nil {
+			failed.Err = httpclient.ExplainProxy(req, failed.Err)
+		}
+	}
+	return resp, err
+}
+
+// dropConnectionsAfter closes the idle connections after a stall. Whatever silenced one, such as a firewall that has
+// lost its state, has probably silenced them too.
+func (c *Client) dropConnectionsAfter(err error) {
+	if errors.Is(err, httpclient.ErrStalled) {
+		c.http.CloseIdleConnections()
+	}
+}
+
+// working asks on a new connection whether a node is receiving or serving the request with an id. known is false if the
+// address responds without an answer.
+func (c *Client) working(ctx context.Context, base *url.URL, id string) (working, known bool) {
+	ctx, cancel := context.WithTimeout(ctx, c.stallTimeout/2)
+	defer cancel()
+	c.http.CloseIdleConnections()
+	resp, _, err := c.try(ctx, base, call{method: get, path: escape("v1", "requests", id), pin: true})
+	if err != nil {
+		return false, true
+	}
+	defer resp.Body.Close()
+	var state v1.RequestState
+	if resp.StatusCode != http.StatusOK || json.NewDecoder(io.LimitReader(resp.Body, 4<<10)).Decode(&state) != nil {
+		return false, false
+	}
+	return state.Running && state.BlockedSeconds < c.stallTimeout.Seconds()/2, true
+}
