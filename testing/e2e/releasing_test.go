@@ -87,7 +87,7 @@ func rollOutBrokenImage(t *testing.T, p pipeline, failure string) {
 			if r := p.admin.run(t, "channel", "set", "prod/debian/stable", "1.1.0"); r.code == 0 || !strings.Contains(r.err, "sign") {
 				t.Fatalf("the channel did not refuse the unsigned version: %+v", r)
 			}
-			runScript(t, p.job, p.dir, "loggia sign prod/debian/1.1.0 --key key.pem")
+			runScript(t, p.admin, p.dir, "loggia sign prod/debian/1.1.0 --key key.pem")
 		case strings.Contains(block, "--soak"):
 			t.Log(fails(block, 6))
 			p.cluster.says(t, "host show east-1", 0, failure)
@@ -140,6 +140,8 @@ func TestReleasing(t *testing.T) {
 				t.Errorf("encrypted %t in %+v", v.Encrypted, v.TargetRegions)
 			}
 			runScript(t, job, dir, "sh release.sh debian-1.raw 1.0.0") // a job can run again
+			job.fails(t, 4, nil, "whoami")                             // the script has left no login for other jobs
+			runScript(t, job, dir, `loggia login --client-id "$(cat ci.id)" --federated-token-file job.jwt`)
 			job.fails(t, 4, nil, "version", "delete", "prod/debian/1.0.0")
 			job.fails(t, 4, nil, "channel", "set", "prod/debian/stable", "1.0.0")
 		}},

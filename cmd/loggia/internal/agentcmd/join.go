@@ -24,6 +24,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/hosttoken"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/journal"
@@ -170,8 +171,12 @@ func (j *joiner) resume(ctx context.Context, c config, pending *os.File, earlier
 // client returns an API client that retries failed requests, as other CLI commands do. The client of a running agent
 // would not do here, because it leaves retries to its caller.
 func (j *joiner) client(c config, token string) (*client.Client, error) {
+	stallTimeout, err := connection.StallTimeout()
+	if err != nil {
+		return nil, err
+	}
 	return client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + j.env.Version,
-		RetryTimeout: j.retryTimeout, Notifier: j.env.UI})
+		RetryTimeout: j.retryTimeout, StallTimeout: stallTimeout, Notifier: j.env.UI})
 }
 
 // request adds the host and writes its file. The caller holds the lock.

@@ -46,6 +46,7 @@ type Settings struct {
 	ignoreTokenVariable bool              // set by --context
 	tokenOfContext      bool
 	clientIDWarning     *sync.Once // shared with the copies of ClientIn
+	identity            *identity  // also shared
 }
 
 // AddFlags adds the global flags that select the cluster, the credentials and the scope.
@@ -60,6 +61,7 @@ func (s *Settings) AddFlags(root *cobra.Command) {
 	f.StringVar(&s.contextName, "context", input.Getenv("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
 	_ = root.RegisterFlagCompletionFunc("context", CompleteContexts) // fails only for an unknown flag
 	s.globalFlags, s.clientIDWarning = f, new(sync.Once)
+	s.identity = &identity{}
 }
 
 // Client returns a client of the cluster that flags and environment name.
@@ -84,13 +86,17 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+	stallTimeout, err := StallTimeout()
+	if err != nil {
+		return nil, err
+	}
 	var found contexts.Discovery
 	if s.saved != nil {
 		found = s.saved.Discovery
 	}
 	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Token: token, CACert: s.CACert, Agent: s.Agent,
 		Fallbacks: found.Fallbacks, Nodes: found.Remote, Region: found.Region,
-		RetryTimeout: retryTimeout, Notifier: s.UI,
+		RetryTimeout: retryTimeout, StallTimeout: stallTimeout, Notifier: s.UI,
 		Zone: cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")), TokenSource: s.renewing(token),
 		Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup})
 	if err != nil {
@@ -108,6 +114,19 @@ func (s *Settings) RetryTimeout() (time.Duration, error) {
 	timeout, err := textinput.ParseDuration(text)
 	if err != nil || timeout < 0 {
 		return 0, clierr.Usagef("LOGGIA_RETRY_TIMEOUT %q: must be a duration such as 2m, or 0 to fail at once", text)
+	}
+	return timeout, nil
+}
+
+// StallTimeout returns how long a request may make no progress, or 0 for the client's default.
+func StallTimeout() (time.Duration, error) {
+	text := input.Getenv("LOGGIA_STALL_TIMEOUT", "")
+	if text == "" {
+		return 0, nil
+	}
+	timeout, err := textinput.ParseDuration(text)
+	if err != nil || timeout <= 0 {
+		return 0, clierr.Usagef("LOGGIA_STALL_TIMEOUT %q: must be a duration above 0, such as 20s", text)
 	}
 	return timeout, nil
 }
@@ -142,11 +161,7 @@ func (s *Settings) currentToken() (string, error) {
 	if token := input.Getenv("LOGGIA_TOKEN", ""); token != "" && !s.ignoreTokenVariable {
 		return token, nil
 	}
-	token, err := savedToken(NodeURLs(s.Addresses), time.Now())
-	if credentials := ServiceCredentialsFromEnv(); token == "" && credentials.given() && !s.ignoreTokenVariable {
-		return s.serviceToken(credentials)
-	}
-	return token, err
+	return s.loginToken()
 }
 
 func parseToken(text []byte) (string, error) {
@@ -157,7 +172,8 @@ func parseToken(text []byte) (string, error) {
 	return token, nil
 }
 
-// renewing lets a long-running command pick up a new token file or login. It keeps the last token that it could read.
+// renewing lets a long-running command pick up a new token file, or a new login of the same principal.
+// It keeps the last token that it could read.
 func (s *Settings) renewing(token string) func() string {
 	if token == "" {
 		return nil

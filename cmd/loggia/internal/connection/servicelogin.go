@@ -2,8 +2,6 @@ package connection
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/json"
 	"fmt"
 	"regexp"
 	"strings"
@@ -100,7 +98,7 @@ func (s *Settings) serviceToken(credentials ServiceCredentials) (string, error) 
 // warnOfIgnoredClientID warns if the command's token is a saved one, although LOGGIA_CLIENT_ID names a principal.
 func (s *Settings) warnOfIgnoredClientID(token string) {
 	id := ServiceCredentialsFromEnv().ClientID
-	if id == "" || token == "" || strings.EqualFold(id, clientIDOf(token)) {
+	if id == "" || token == "" || strings.EqualFold(id, claimsOf(token).AppID) {
 		return
 	}
 	source, advice := "the saved login", "run loggia logout"
@@ -114,14 +112,4 @@ func (s *Settings) warnOfIgnoredClientID(token string) {
 	s.clientIDWarning.Do(func() {
 		s.UI.Warnf("LOGGIA_CLIENT_ID %.64q is ignored, because %s takes precedence; to act as that principal, %s", id, source, advice)
 	})
-}
-
-// clientIDOf returns the client id in an access token, without verifying it. It is empty for other tokens.
-func clientIDOf(token string) string {
-	var claims struct{ AppID string }
-	if parts := strings.Split(token, "."); len(parts) == 3 {
-		payload, _ := base64.RawURLEncoding.DecodeString(parts[1])
-		_ = json.Unmarshal(payload, &claims)
-	}
-	return claims.AppID
 }
