@@ -44,6 +44,9 @@ type Options struct {
 	ScrubPeriod, ScrubInterval    time.Duration
 	ImportOrigins, ImportNetworks []string
 	Accounts                      []string // storage accounts, as NAME=URL
+	ImportProxy                   string   // a URL or NoProxy; empty for the environment's
+
+	importNoProxy []string
 }
 
 // Cluster says how to reach a running development cluster.
@@ -86,6 +89,9 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 		return clierr.Usagef("--imports-allow, --imports-networks: %w", err)
 	}
 	if _, err := parseAccounts(o.Accounts); err != nil {
+		return err
+	}
+	if o.ImportProxy, o.importNoProxy, err = importProxy(o); err != nil {
 		return err
 	}
 	if o.Zones < 1 || o.Zones > 3 {
@@ -211,6 +217,7 @@ func nodeConfig(ctx context.Context, o Options, i int, name string, nodes []*nod
 		return conf, clierr.Usagef("%w", err)
 	}
 	conf.Imports.Allow, conf.Imports.Networks = o.ImportOrigins, o.ImportNetworks
+	conf.Imports.Proxy, conf.Imports.NoProxy = o.ImportProxy, o.importNoProxy
 	if conf.Imports.Accounts, err = parseAccounts(o.Accounts); err != nil {
 		return conf, err
 	}
