@@ -231,7 +231,7 @@ test-images: ## read Debian images as qemu-img converts them (root)
 	$(GO) test -tags realimages -count=1 -run '^TestRealImages$$' ./diskformat
 
 test-devices: ## pull to a real block device (root)
-	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull
+	$(GO) test -tags full,devices -count=1 -v -run '^TestBlockDevice$$' ./transfer/pull ./internal/diskuse
 
 test-mounts: build ## a version's life on sshfs, and pulls to an rclone mount (root)
 	@LOGGIA=$(LOGGIA_BIN) testing/services/mounts.sh

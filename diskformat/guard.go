@@ -38,6 +38,9 @@ func Watch(path string) (*Guard, error) {
 // Stamp returns the stamp that Watch recorded.
 func (g *Guard) Stamp() Stamp { return g.stamp }
 
+// Path returns the name under which the file is watched.
+func (g *Guard) Path() string { return g.path }
+
 // Check returns ErrChanged if the file at path was replaced, or its size or times have changed.
 func (g *Guard) Check() error {
 	now, err := stampAt(g.path)

@@ -8,6 +8,7 @@ import (
 
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/logqueue"
 	"loggia/node/status"
 )
 
@@ -18,6 +19,7 @@ func (n *Node) registerMetrics(p *parts) {
 		machineHealth{node: n, backups: p.backups},
 		prometheus.CollectorFunc(n.collectCertificateExpiry),
 		directReadBytes(n.peers.DirectBytes),
+		droppedLogLines(),
 		&gauges{node: n, region: n.id.Region, data: p.region},
 		n.fleet,
 		n.monitor,
@@ -137,6 +139,12 @@ func directReadBytes(bytes func() int64) prometheus.Collector {
 	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_frames_linked_bytes_total",
 		Help: "Bytes that this node read directly from other regions' stores with presigned URLs."},
 		func() float64 { return float64(bytes()) })
+}
+
+func droppedLogLines() prometheus.Collector {
+	return prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "loggia_log_lines_dropped_total",
+		Help: "Lines of the server log that were dropped because its reader had stalled or ended."},
+		func() float64 { return float64(logqueue.Dropped()) })
 }
 
 func desc(name, help string, labels ...string) *prometheus.Desc {

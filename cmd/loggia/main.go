@@ -2,18 +2,17 @@
 package main
 
 import (
-	"context"
 	"fmt"
 	"log/slog"
 	"os"
-	"os/signal"
 	"runtime/debug"
-	"syscall"
 
 	"loggia/cmd/loggia/internal/exit"
+	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/memlimit"
 	"loggia/cmd/loggia/internal/root"
+	"loggia/internal/logqueue"
 )
 
 const unknownVersion = "dev"
@@ -25,13 +24,15 @@ func main() {
 	if version == unknownVersion {
 		version = buildVersion(debug.ReadBuildInfo())
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// The second signal ends the process at once.
-	context.AfterFunc(ctx, stop)
+	ctx := interrupt.Context()
 	memlimit.LimitClient(ctx)
 	cmd, err := root.New(version, os.Stdout, os.Stderr).ExecuteContextC(ctx)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, journal.Prefix(os.Stderr, slog.LevelError)+"loggia: "+root.Explain(cmd, err))
+	if err = exit.AfterSignal(ctx, err); err != nil {
+		stderr := cmd.ErrOrStderr() // a daemon's is a queue, so that a stalled reader cannot prevent the exit
+		fmt.Fprintln(stderr, journal.Prefix(stderr, slog.LevelError)+"loggia: "+root.Explain(cmd, err))
+		if queue, ok := stderr.(*logqueue.Queue); ok {
+			queue.Flush()
+		}
 	}
 	os.Exit(exit.Code(err))
 }

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"log/slog"
 	"os"
-	"os/signal"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,6 +13,7 @@ import (
 	"loggia/agent"
 	"loggia/agent/follow"
 	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
@@ -48,8 +47,10 @@ The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 		"make one attempt at each image, report, and exit; the exit code is not 0 if one failed or waits")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var board *progress.Board
+		onTerminal := output.IsTerminal(env.UI.Err)
+		defer env.BecomeDaemon(cmd)()
 		logOutput := env.UI.Err
-		if output.IsTerminal(logOutput) {
+		if onTerminal {
 			board = progress.NewTransient(logOutput)
 			defer board.Close()
 			logOutput = board
@@ -63,10 +64,11 @@ The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 				log.Warn("--"+flag+" is ignored, since the agent connects as its file says", "file", path)
 			}
 		}
-		reload := make(chan os.Signal, 1)
+		var reload <-chan os.Signal
 		if !once {
-			signal.Notify(reload, syscall.SIGHUP)
-			defer signal.Stop(reload)
+			requests, stop := interrupt.Reloads()
+			defer stop()
+			reload = requests
 		}
 		o, err := load(path, env.Version, log, board)
 		if errors.Is(err, os.ErrNotExist) {

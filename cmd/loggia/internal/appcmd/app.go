@@ -172,6 +172,7 @@ func publishApp(env *cli.Env, cmd *cobra.Command, cl *client.Client, file string
 		blobs = append(blobs, publish.Source{LUN: gallery.LUNConfig, Path: o.config})
 	}
 	for _, blob := range blobs {
+		imagefile.WarnIfWritten(env.UI, blob.Path)
 		if blob.Disk, err = localimage.OpenBlob(blob.Path); err != nil {
 			return err
 		}
@@ -191,6 +192,8 @@ func appPull(env *cli.Env) *cobra.Command {
 	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")
 	f.StringVar(&region, "region", "", "region in which to resolve latest or a channel (default: the connected node's region)")
 	_ = cmd.MarkFlagRequired("output")
+	as := imagefile.OutputFlags{Format: string(diskformat.OutputRaw)}
+	as.AddForce(cmd)
 	var verify trust.Flags
 	verify.Add(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -209,8 +212,7 @@ func appPull(env *cli.Env) *cobra.Command {
 		if config {
 			which = gallery.LUNConfig
 		}
-		return pullcmd.Download(cmd.Context(), env.UI, cl, v, pullcmd.Target{Disk: describe.DiskName(which), Out: out,
-			Format: imagefile.OutputFlags{Format: string(diskformat.OutputRaw)}})
+		return pullcmd.Download(cmd.Context(), env.UI, cl, v, pullcmd.Target{Disk: describe.DiskName(which), Out: out, Format: as})
 	})
 	return cmd
 }

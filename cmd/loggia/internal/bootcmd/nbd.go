@@ -86,6 +86,7 @@ version's boot hint, which other hosts prefetch.`,
 		if err := o.verify.Load(); err != nil {
 			return err
 		}
+		defer env.BecomeDaemon(cmd)()
 		o.lazy.Log = journal.NewLogger("text", slog.LevelInfo, env.UI.Err)
 		return serveNBD(cmd.Context(), env.UI, cl, n, o)
 	})

@@ -42,6 +42,9 @@ receiver then needs the base: as a version for import, or as a local image for e
 		if out == "" {
 			return clierr.Usagef("--output must not be empty; name a file, or - for standard output")
 		}
+		if err := imagefile.CheckReplaceable(out, false); err != nil {
+			return err
+		}
 		if out == imagefile.Stdio && output.IsTerminal(env.UI.Out) {
 			return clierr.Usagef("--output -: standard output is a terminal; redirect it or name a file")
 		}

@@ -120,8 +120,10 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 			ui.Warn("the bundle holds the whole disk, so --seed is not used")
 		}
 	}
-	o.as.WarnAboutSize(d.Size, ui.Err)
 	return b.Extract(ctx, d, seed, func(disk pull.Source) error {
+		if err := o.as.Prepare(ctx, ui, o.out, disk, d.Root, d.Size); err != nil {
+			return err
+		}
 		bars := progress.NewBoard(ui.Err)
 		opts := pull.Options{Root: d.Root, Out: o.out, TempDir: tempDir, NoSync: o.noSync, Progress: func(p pull.Progress) {
 			bars.Set(progress.Bar{Name: "extract", Done: p.Done(), Total: p.Total, Complete: p.Total == 0}.WithRate(started))
@@ -131,6 +133,7 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 		p, err := pullcmd.Run(ctx, ui, disk, opts)
 		bars.Close()
 		if err == nil {
+			imagefile.WarnAfterWrite(ui, o.out)
 			fmt.Fprintf(ui.Err, "%s: disk %s of %s, %s of data verified in %s\n", o.out, d.Label(), b.Name, printable.Size(p.Total),
 				time.Since(started).Round(10*time.Millisecond))
 		}
@@ -142,8 +145,7 @@ func openSeed(ctx context.Context, ui *output.Printer, b *bundling.Bundle, d bun
 	if b.App != nil {
 		return localimage.OpenBlob(o.seed)
 	}
-	o.seedFlags.AsIs = o.seedFlags.AsIs || imagefile.IsDevice(o.seed)
-	seed, err := imagefile.Open(ctx, ui, o.seed, o.seedFlags, d.Label())
+	seed, err := imagefile.OpenSeed(ctx, ui, o.seed, o.seedFlags, d.Label())
 	if err != nil {
 		return seed, err
 	}

@@ -87,6 +87,23 @@ func Code(err error) int {
 	return Failed
 }
 
+// AfterSignal returns the error with which a command ends if ctx is its context. Whatever fails once a signal has
+// canceled that context, such as a request, has failed because of the interruption. A script keeps its own exit code.
+func AfterSignal(ctx context.Context, err error) error {
+	_, isScript := errors.AsType[*appinstall.ScriptError](err)
+	switch {
+	case err == nil || ctx.Err() == nil || isScript:
+		return err
+	case errors.As(err, new(Interruption)):
+		return Interruption(err.Error())
+	case errors.Is(err, gallery.ErrUnknownOutcome):
+		return Interruption("interrupted; the last request may have taken effect: " + err.Error())
+	case errors.Is(err, context.Canceled) && Code(err) == Interrupted:
+		return err
+	}
+	return Interruption("interrupted: " + err.Error())
+}
+
 // Interruption is the error of a wait that the user ended. It has the exit code of a canceled context.
 type Interruption string
 

@@ -33,6 +33,8 @@ type InputFlags struct {
 	Format, Member string
 	Checksum       checksumValue
 	AsIs           bool
+
+	isSeed bool // every byte that is taken from it is verified, so it may be in use
 }
 
 func (i *InputFlags) Add(cmd *cobra.Command) {
@@ -60,6 +62,13 @@ func Open(ctx context.Context, ui *output.Printer, path string, flags InputFlags
 	return disk, nil
 }
 
+// OpenSeed is Open for an older image whose data a pull reuses.
+func OpenSeed(ctx context.Context, ui *output.Printer, path string, flags InputFlags, which string) (localimage.Disk, error) {
+	flags.isSeed = true
+	flags.AsIs = flags.AsIs || IsDevice(path) // it may hold anything, such as a stale partition table
+	return Open(ctx, ui, path, flags, which)
+}
+
 // OpenDisks opens all disks of a local image, shows the progress and prints the image's warnings.
 func OpenDisks(ctx context.Context, ui *output.Printer, path string, flags InputFlags) ([]localimage.Disk, error) {
 	format := diskformat.Format(flags.Format)
@@ -73,6 +82,10 @@ func OpenDisks(ctx context.Context, ui *output.Printer, path string, flags Input
 	if err != nil {
 		return nil, err
 	}
+	if !flags.isSeed {
+		WarnIfWritten(ui, path)
+	}
+
 	var b *progress.Board // only if there is something to show
 	started := time.Now()
 	disks, err := localimage.Open(ctx, path, image.Options{
@@ -92,6 +105,11 @@ func OpenDisks(ctx context.Context, ui *output.Printer, path string, flags Input
 	}
 	for _, warning := range disks[0].Image.Warnings {
 		fmt.Fprintf(ui.Err, "warning: %s: %s\n", path, warning)
+	}
+	for i, guard := range disks[0].Image.Guards {
+		if isExtent := i > 0; isExtent && !flags.isSeed {
+			WarnIfWritten(ui, guard.Path())
+		}
 	}
 	return disks, nil
 }

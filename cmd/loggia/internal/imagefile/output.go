@@ -40,6 +40,7 @@ type OutputFlags struct {
 	Format   string
 	Compress bool
 	RoundUp  bool
+	Force    bool
 	implicit bool // the format is raw only because nothing named another
 }
 
@@ -49,13 +50,14 @@ func (o *OutputFlags) Add(cmd *cobra.Command) {
 		"raw, qcow2, vhd (fixed, for Azure), vhd-dynamic, vhdx, vmdk (stream-optimized), or auto to follow the file extension")
 	f.BoolVar(&o.Compress, "compress", false, "compress the clusters of a qcow2 (zstd, for QEMU 5.1 and later)")
 	f.BoolVar(&o.RoundUp, "round-up", false, "pad a VHD with zeros to a whole number of MiB, as Azure requires")
+	o.AddForce(cmd)
 }
 
 func (o *OutputFlags) Is(formats ...diskformat.Output) bool {
 	return slices.Contains(formats, diskformat.Output(o.Format))
 }
 
-// Resolve checks the flags and replaces "auto". given says whether --format was on the command line.
+// Resolve checks the flags and the output, and replaces "auto". given says whether --format was on the command line.
 func (o *OutputFlags) Resolve(out string, given bool, warnings io.Writer) error {
 	extension := strings.TrimPrefix(strings.ToLower(filepath.Ext(out)), ".")
 	named := diskformat.Format(extension).Readable()
@@ -84,7 +86,7 @@ func (o *OutputFlags) Resolve(out string, given bool, warnings io.Writer) error 
 	case !given && named && extension != o.Format:
 		fmt.Fprintf(warnings, "warning: %s will be a raw disk despite its name; use --format auto to follow the extension\n", out)
 	}
-	return nil
+	return o.CheckOutput(out)
 }
 
 func IsDevice(path string) bool {

@@ -7,21 +7,33 @@ import (
 	"log/slog"
 	"os"
 	"sync"
+	"time"
+
+	"loggia/internal/logqueue"
 )
 
+// NewLogger returns a logger in the format text or json. If out is a queue, it reports dropped lines in that format.
 func NewLogger(format string, level slog.Leveler, out io.Writer) *slog.Logger {
 	opts := &slog.HandlerOptions{Level: level}
-	return slog.New(withPriorities(out, func(w io.Writer) slog.Handler {
+	handler := withPriorities(out, func(w io.Writer) slog.Handler {
 		if format == "json" {
 			return slog.NewJSONHandler(w, opts)
 		}
 		return slog.NewTextHandler(w, opts)
-	}))
+	})
+	if queue, ok := out.(*logqueue.Queue); ok {
+		queue.ReportWith(func(lines int64) {
+			record := slog.NewRecord(time.Now(), slog.LevelWarn, "dropped log lines, because the log's reader did not take them", 0)
+			record.Add("lines", lines)
+			_ = handler.Handle(context.Background(), record) // at any level; a queue never fails
+		})
+	}
+	return slog.New(handler)
 }
 
 // Prefix returns the sd-daemon(3) prefix that sets a line's priority, or "" if out is not the systemd journal.
 func Prefix(out io.Writer, level slog.Level) string {
-	switch f, ok := out.(*os.File); {
+	switch f, ok := logqueue.Unwrap(out).(*os.File); {
 	case !ok || !isJournal(f):
 		return ""
 	case level >= slog.LevelError:

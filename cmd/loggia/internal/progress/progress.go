@@ -13,6 +13,7 @@ import (
 	"golang.org/x/term"
 
 	"loggia/cmd/loggia/internal/output"
+	"loggia/internal/logqueue"
 	"loggia/internal/printable"
 	"loggia/internal/terminal"
 	"loggia/internal/textinput"
@@ -65,7 +66,7 @@ func NewBoard(out io.Writer) *Board {
 
 func newBoard(out io.Writer) *Board {
 	b := &Board{out: out, width: 100, stop: make(chan struct{}), ended: make(chan struct{})}
-	if f, ok := out.(*os.File); ok && term.IsTerminal(int(f.Fd())) && terminal.EnableEscapes(f) {
+	if f, ok := logqueue.Unwrap(out).(*os.File); ok && term.IsTerminal(int(f.Fd())) && terminal.EnableEscapes(f) {
 		b.tty = true
 		if w, h, err := term.GetSize(int(f.Fd())); err == nil && w > 40 {
 			b.width, b.height = w, h

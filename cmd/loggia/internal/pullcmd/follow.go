@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"log/slog"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +23,7 @@ import (
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/internal/clierr"
+	"loggia/internal/logqueue"
 	"loggia/internal/textinput"
 )
 
@@ -81,7 +84,8 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 			return replaceOutput(ctx, ui, cl, v, target, first)
 		},
 		Fatal: func(err error) bool {
-			return exit.Code(err) == exit.Usage || exit.Code(err) == exit.Denied || errors.Is(err, signing.ErrUntrusted)
+			closedOutput := errors.As(err, new(*fs.PathError)) && errors.Is(err, syscall.EPIPE) // the reader of --json has ended
+			return closedOutput || exit.Code(err) == exit.Usage || exit.Code(err) == exit.Denied || errors.Is(err, signing.ErrUntrusted)
 		},
 		Warn: func(err error) {
 			fmt.Fprintf(ui.Err, "%swarning: %s; retrying in %s\n", journal.Prefix(ui.Err, slog.LevelWarn),
@@ -89,7 +93,7 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 		},
 	}
 	if flags.hook != "" {
-		o.Hook = follow.ShellHook(flags.hook, target.Out, ui.Out, ui.Err)
+		o.Hook = follow.ShellHook(flags.hook, target.Out, ui.Out, logqueue.Unwrap(ui.Err)) // a daemon that it starts may keep the file
 	}
 	return follow.Run(ctx, o)
 }
@@ -99,7 +103,7 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 func replaceOutput(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.Version, q Target, first bool) error {
 	if q.seed == "" || !first {
 		flags := imagefile.InputFlags{AsIs: true}
-		if current, err := imagefile.Open(ctx, ui, q.Out, flags, q.Disk); err == nil {
+		if current, err := imagefile.OpenSeed(ctx, ui, q.Out, flags, q.Disk); err == nil {
 			current.Close()
 			q.seed, q.seedFlags = q.Out, flags
 		}

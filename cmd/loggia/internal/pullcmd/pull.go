@@ -45,7 +45,7 @@ func Pull(env *cli.Env) *cobra.Command {
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
 Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
 output itself. On XFS and btrfs, the output shares those blocks with a seed on the same file system.
-Run the same command again to resume an interrupted pull.
+Run the same command again to resume an interrupted pull. A device that is in use is refused.
 
 Data comes directly from the region's object store if it is reachable over HTTPS, otherwise through the
 node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both need space.`}
@@ -95,6 +95,7 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		target := Target{Disk: disk, Out: out, seed: seed, seedFlags: seedFlags,
 			links: links, deltas: deltaMode, noSync: noSync, asJSON: asJSON, Format: as, verify: verify}
 		if follow.enabled {
+			defer env.BecomeDaemon(cmd)()
 			return followVersion(cmd.Context(), env.UI, cl, n, region, target, follow)
 		}
 		v, err := verify.Resolve(cmd.Context(), cl, n, region, env.UI.Err)
@@ -172,10 +173,7 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	var older *localimage.Disk
 	var closeSeed func()
 	if q.seed != "" {
-		if imagefile.IsDevice(q.seed) { // it may hold anything, such as a stale partition table
-			q.seedFlags.AsIs = true
-		}
-		s, err := imagefile.Open(ctx, ui, q.seed, q.seedFlags, q.Disk)
+		s, err := imagefile.OpenSeed(ctx, ui, q.seed, q.seedFlags, q.Disk)
 		if err != nil {
 			return fmt.Errorf("--seed: %w", err)
 		}
@@ -186,7 +184,10 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 		}
 		older = &s
 	}
-	q.Format.WarnAboutSize(d.Size, ui.Err)
+	src := cl.Disk(v.Gallery, v.Image, v.Name, d.LUN)
+	if err := q.Format.Prepare(ctx, ui, q.Out, src, root, d.Size); err != nil {
+		return err
+	}
 	b := progress.NewBoard(ui.Err)
 	started := time.Now()
 	nodes := known.NewRecorder()
@@ -204,7 +205,6 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 		}
 	}
 	q.Format.Apply(&opts, v, root)
-	src := cl.Disk(v.Gallery, v.Image, v.Name, d.LUN)
 	direct := directReader(q.links, src)
 	if direct != nil {
 		defer direct.Close()
@@ -220,6 +220,7 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	}
 	if q.Out != imagefile.Stdio {
 		localimage.RememberFile(ctx, nodes, q.Out, root)
+		imagefile.WarnAfterWrite(ui, q.Out)
 	}
 	took, wire := time.Since(started), printable.Size(p.Wire)+" on the wire"
 	if p.Deltas > 0 {

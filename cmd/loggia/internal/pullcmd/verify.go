@@ -19,6 +19,7 @@ import (
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/workflow/publish"
+	"loggia/diskformat"
 	"loggia/gallery"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
@@ -32,7 +33,8 @@ func Verify(env *cli.Env) *cobra.Command {
 	var check v1.CheckRequest
 	cmd := &cobra.Command{Use: "verify FILE [GALLERY/IMAGE/VERSION] | --region REGION", Aliases: []string{"scrub"},
 		Short: "Verify a local image against a version, or scrub a region's stores", Args: cobra.MaximumNArgs(2),
-		Long: `With a file, compute its content digest and compare it with the version's.
+		Long: `With a file, compute its content digest and compare it with the version's. Of a device that is
+larger than the version's disk, only the part that a pull writes is compared.
 
 With --region, scrub the region's stores: read every manifest and pack, and report lost, damaged and
 orphaned objects. The exit code is 9 if an object is lost, damaged or unknown. Garbage collection removes
@@ -54,27 +56,26 @@ the exit code still reports what it found.`}
 				return checkRegion(cmd.Context(), env.UI, cl, region, check)
 			})(cmd, args)
 		}
-		d, err := imagefile.Open(cmd.Context(), env.UI, args[0], flags, disk)
-		if err != nil {
-			return err
-		}
-		defer d.Close()
-		res, err := computeRoot(cmd.Context(), env.UI, d)
-		if err != nil {
-			return err
-		}
 		if len(args) == 1 {
-			return env.UI.Print(map[string]any{"root": res.Root.String(), "size": res.Size, "data": res.Data},
-				output.Table{Rows: [][]string{{res.Root.String(), args[0]}}})
+			return printRoot(cmd.Context(), env.UI, args[0], flags, disk)
 		}
-		cl, err := env.Conn.Client()
-		if err != nil {
-			return err
-		}
-		defer cl.Close()
-		return compare(cmd.Context(), env.UI, cl, args, disk, res)
+		return compare(cmd.Context(), env, args, flags, disk)
 	}
 	return cmd
+}
+
+func printRoot(ctx context.Context, ui *output.Printer, file string, flags imagefile.InputFlags, which string) error {
+	local, err := imagefile.Open(ctx, ui, file, flags, which)
+	if err != nil {
+		return err
+	}
+	defer local.Close()
+	res, err := computeRoot(ctx, ui, local)
+	if err != nil {
+		return err
+	}
+	return ui.Print(map[string]any{"root": res.Root.String(), "size": res.Size, "data": res.Data},
+		output.Table{Rows: [][]string{{res.Root.String(), file}}})
 }
 
 func computeRoot(ctx context.Context, ui *output.Printer, disk transfer.Source) (transfer.Result, error) {
@@ -86,24 +87,73 @@ func computeRoot(ctx context.Context, ui *output.Printer, disk transfer.Source) 
 		}})
 }
 
-func compare(ctx context.Context, ui *output.Printer, cl *client.Client, args []string, name string, res transfer.Result) error {
-	n, err := input.SplitName(args[1], 3)
+// compare verifies the file args[0] against a disk of the version args[1].
+func compare(ctx context.Context, env *cli.Env, args []string, flags imagefile.InputFlags, which string) error {
+	ui, isDevice := env.UI, imagefile.IsDevice(args[0])
+	flags.AsIs = flags.AsIs || isDevice // the end of a device may hold anything
+	local, err := imagefile.Open(ctx, ui, args[0], flags, which)
 	if err != nil {
 		return err
 	}
-	v, err := resolveVersion(ctx, cl, n, "", ui.Err)
+	defer local.Close()
+	d, err := findDisk(ctx, env, args[1], which)
 	if err != nil {
 		return err
 	}
-	d, err := describe.FindDisk(v, name)
+
+	var content transfer.Source = local
+	if isDevice && local.Format() == diskformat.Raw && local.Size() > d.Size {
+		ui.Notef("note: %s is larger than the disk, so only its first %s are compared", args[0], printable.Size(d.Size))
+		content = prefix{local, d.Size}
+	}
+	res, err := computeRoot(ctx, ui, content)
 	if err != nil {
 		return err
+	}
+	if res.Size != d.Size {
+		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: args[0],
+			Message: fmt.Sprintf("content digest %s does not match %s (%s): its size is %d bytes, not %d",
+				res.Root, args[1], d.Root, res.Size, d.Size)}
 	}
 	if d.Root != res.Root.String() {
 		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: args[0],
 			Message: fmt.Sprintf("content digest %s does not match %s (%s)", res.Root, args[1], d.Root)}
 	}
 	return ui.Print(map[string]any{"root": d.Root, "equal": true}, output.Table{Rows: [][]string{{"equal", d.Root, args[0]}}})
+}
+
+func findDisk(ctx context.Context, env *cli.Env, version, which string) (v1.Disk, error) {
+	n, err := input.SplitName(version, 3)
+	if err != nil {
+		return v1.Disk{}, err
+	}
+	cl, err := env.Conn.Client()
+	if err != nil {
+		return v1.Disk{}, err
+	}
+	defer cl.Close()
+	v, err := resolveVersion(ctx, cl, n, "", env.UI.Err)
+	if err != nil {
+		return v1.Disk{}, err
+	}
+	return describe.FindDisk(v, which)
+}
+
+// prefix is the first size bytes of a disk.
+type prefix struct {
+	disk transfer.Source
+	size int64
+}
+
+func (p prefix) Size() int64 { return p.size }
+
+func (p prefix) ReadAt(b []byte, off int64) (int, error) {
+	return io.NewSectionReader(p.disk, 0, p.size).ReadAt(b, off)
+}
+
+func (p prefix) NextData(off int64) (start, end int64, err error) {
+	start, end, err = p.disk.NextData(off)
+	return min(start, p.size), min(end, p.size), err
 }
 
 // resolveVersion looks up a version, and says which one latest or a channel stands for.

@@ -10,10 +10,8 @@ import (
 	"log/slog"
 	"net"
 	"os"
-	"os/signal"
 	"runtime/debug"
 	"sync"
-	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -21,6 +19,7 @@ import (
 
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/input"
+	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/memlimit"
 	"loggia/cmd/loggia/workflow/dev"
@@ -40,6 +39,7 @@ from the environment (LOGGIA_SERVER_...), then from the file, then from defaults
 SIGHUP reloads the log level, host names, certificates and store credentials.`}
 	options := NodeFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		defer env.BecomeDaemon(cmd)()
 		return serve(cmd.Context(), env.Version, options, env.UI.Err)
 	}
 	return cmd
@@ -69,9 +69,8 @@ func NodeFlags(cmd *cobra.Command) func() (config.Options, error) {
 func serve(ctx context.Context, version string, load func() (config.Options, error), out io.Writer) error {
 	// Go exits with 2 after a panic, which the systemd unit takes for invalid configuration. This ends it with SIGABRT.
 	debug.SetTraceback("crash")
-	hangup := make(chan os.Signal, 1)
-	signal.Notify(hangup, syscall.SIGHUP) // one that arrives during startup is handled afterwards
-	defer signal.Stop(hangup)
+	hangup, stop := interrupt.Reloads() // one that arrives during startup is handled afterwards
+	defer stop()
 	o, err := load()
 	if err != nil {
 		return clierr.Usage(err)
