@@ -38,7 +38,10 @@ func expectRun(t *testing.T, line string, code int, want string) string {
 }
 
 func serveTLS(t *testing.T, handler http.HandlerFunc) (url, caFile string) {
-	server := httptest.NewTLSServer(handler)
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Loggia-Position", "c:1:1") // marks any JSON as a node's
+		handler(w, r)
+	}))
 	t.Cleanup(server.Close)
 	caFile = filepath.Join(t.TempDir(), "ca.crt")
 	cert := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})

@@ -15,6 +15,7 @@ import (
 func TestMembershipChangesWarnOfADispute(t *testing.T) {
 	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
+		w.Header().Set("Loggia-Position", "c:1:1")
 		_, _ = io.WriteString(w, `{"problems": [{"check": "divergence", "subject": "a:7443", "detail": "its state differs"}]}`)
 	}))
 	defer server.Close()

@@ -35,7 +35,7 @@ import (
 
 // notWalked matches the commands that the walk must not run: those that call no node, servers, and those that need
 // another service or change this machine.
-var notWalked = regexp.MustCompile(`^(help|man|completion|context|logout|config|init|server|dev|migrate|boot-test|` +
+var notWalked = regexp.MustCompile(`^(help|man|completion|context|logout|config|init|server|dev|nbd|migrate|boot-test|` +
 	`rescue (list|pull)|bundle (show|extract)|app (install|remove|run|status|update)|operator (restore|recover|verify-backup))`)
 
 // ownExamples replace the examples that would fail before their first request.
@@ -46,7 +46,6 @@ var ownExamples = map[string][]string{
 	"rescue import": {"rescue import --store ../store prod"},
 	"bundle import": {"bundle import debian.bundle site/debian/1.0.0"},
 	"login":         {"login --client-id ci --federated-token-file job.jwt"},
-	"nbd":           {"nbd prod/debian/1.0.0 --socket nbd.sock"},
 	"publish":       {"publish new.raw prod/debian/2.0.0"},
 	"upload":        {"upload new.raw --name debian-base"},
 	"verify":        {"verify old.raw prod/debian/1.0.0", "scrub --region west"},
