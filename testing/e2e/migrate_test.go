@@ -245,7 +245,7 @@ func TestMigrateFromAzure(t *testing.T) {
 
 	// A copy that is damaged does not count as existing. Its disks are exported again.
 	for _, region := range []string{"west", "east"} {
-		files, _ := here.stored(t, region)
+		files, _ := objects(t, filepath.Join(here.dir, "data", region, "store"))
 		for path := range files {
 			if strings.Contains(path, "/p/") {
 				edit(t, path, 20, []byte("damage"))
