@@ -79,23 +79,64 @@ func (c *Cache) Has(id digest.Digest) bool {
 	return err == nil
 }
 
-// Get returns a verified chunk. A miss is fs.ErrNotExist. A corrupt chunk is removed.
-func (c *Cache) Get(id digest.Digest, length int) ([]byte, error) {
-	f, err := os.Open(c.path(id))
+// Ref names a chunk and gives its length in bytes.
+type Ref struct {
+	ID     digest.Digest
+	Length int
+}
+
+// Get returns the verified bytes of each chunk, or nil for one that is absent, unreadable or corrupt. The error reports
+// the last two, and leaves the other results valid. A corrupt chunk is removed.
+func (c *Cache) Get(refs []Ref) ([][]byte, error) {
+	var failures []error
+	chunks := make([][]byte, len(refs))
+	var found [][]byte
+	for i, ref := range refs {
+		var err error
+		if chunks[i], err = c.read(ref); err == nil {
+			found = append(found, chunks[i])
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			failures = append(failures, err)
+		}
+	}
+
+	sums := make([]digest.Digest, len(found))
+	digest.Sums(sums, found)
+	for i, ref := range refs {
+		if chunks[i] == nil {
+			continue
+		}
+		if sums[0] != ref.ID {
+			chunks[i] = nil
+			failures = append(failures, c.removeCorrupt(ref.ID))
+		}
+		sums = sums[1:]
+	}
+	return chunks, errors.Join(failures...)
+}
+
+// read returns a chunk's unverified bytes, and records its use.
+func (c *Cache) read(ref Ref) ([]byte, error) {
+	f, err := os.Open(c.path(ref.ID))
 	if err != nil {
 		return nil, err
 	}
-	data := make([]byte, length)
+	data := make([]byte, ref.Length)
 	_, err = io.ReadFull(f, data)
 	info, statErr := f.Stat()
 	f.Close()
-	if err != nil || digest.Of(data) != id {
-		return nil, errors.Join(fmt.Errorf("%w: %s", ErrCorrupt, f.Name()), os.Remove(f.Name()))
+	if err != nil {
+		return nil, c.removeCorrupt(ref.ID)
 	}
 	if now := time.Now(); statErr == nil && now.Sub(info.ModTime()) > touchInterval {
 		_ = os.Chtimes(f.Name(), now, now) // affects only the eviction order
 	}
 	return data, nil
+}
+
+// removeCorrupt removes a chunk and returns ErrCorrupt.
+func (c *Cache) removeCorrupt(id digest.Digest) error {
+	return errors.Join(fmt.Errorf("%w: %s", ErrCorrupt, c.path(id)), os.Remove(c.path(id)))
 }
 
 // locked runs fn as the only writer among all processes.

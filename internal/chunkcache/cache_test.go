@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -87,13 +88,37 @@ func holds(t *testing.T, c *chunkcache.Cache, want string) {
 	}
 }
 
+// get reads one chunk, and reports a miss as fs.ErrNotExist.
+func get(c *chunkcache.Cache, want chunkcache.Chunk) ([]byte, error) {
+	got, err := c.Get([]chunkcache.Ref{{ID: want.ID, Length: block}})
+	if got[0] == nil && err == nil {
+		err = fs.ErrNotExist
+	}
+	return got[0], err
+}
+
+func TestMissingAndCorruptChunksDoNotAffectTheirBatch(t *testing.T) {
+	c, dir := filled(t, "acdef")
+	must(t, os.WriteFile(fileOf(dir, 'd'), chunk('x').Data, 0o600))
+	var refs []chunkcache.Ref
+	for _, one := range chunks("abcdef") {
+		refs = append(refs, chunkcache.Ref{ID: one.ID, Length: block})
+	}
+	got, err := c.Get(refs)
+	want := [][]byte{chunk('a').Data, nil, chunk('c').Data, nil, chunk('e').Data, chunk('f').Data}
+	if !slices.EqualFunc(got, want, bytes.Equal) || !errors.Is(err, chunkcache.ErrCorrupt) {
+		t.Errorf("got other chunks than a, c, e and f, or the wrong error: %v", err)
+	}
+	holds(t, c, "acef")
+}
+
 func TestChunksOutliveTheProcess(t *testing.T) {
 	_, dir := filled(t, "a")
 	c := open(t, dir, 10)
-	if got, err := c.Get(chunk('a').ID, block); err != nil || !bytes.Equal(got, chunk('a').Data) {
+	if got, err := get(c, chunk('a')); err != nil || !bytes.Equal(got, chunk('a').Data) {
 		t.Errorf("got %d bytes, %v", len(got), err)
 	}
-	if _, err := c.Get(chunk('b').ID, block); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := get(c, chunk('b')); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("a miss: %v", err)
 	}
 }
@@ -103,12 +128,12 @@ func TestCorruptChunkIsRemoved(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			c, dir := filled(t, "ab")
 			must(t, os.WriteFile(fileOf(dir, 'a'), content, 0o600))
-			if got, err := c.Get(chunk('a').ID, block); got != nil || !errors.Is(err, chunkcache.ErrCorrupt) {
+			if got, err := get(c, chunk('a')); got != nil || !errors.Is(err, chunkcache.ErrCorrupt) {
 				t.Errorf("got %d bytes, %v", len(got), err)
 			}
 			holds(t, c, "b")
 			must(t, c.Put(t.Context(), chunks("a")))
-			_, err := c.Get(chunk('a').ID, block)
+			_, err := get(c, chunk('a'))
 			must(t, err)
 		})
 	}
@@ -116,7 +141,7 @@ func TestCorruptChunkIsRemoved(t *testing.T) {
 
 func TestLeastRecentlyUsedChunksAreEvicted(t *testing.T) {
 	c, _ := filled(t, "abcdefghij")
-	_, err := c.Get(chunk('a').ID, block)
+	_, err := get(c, chunk('a'))
 	must(t, err)
 	must(t, c.Put(t.Context(), chunks("kl")))
 	holds(t, c, "adefghijkl")
@@ -222,7 +247,7 @@ func TestConcurrentWritersShareTheLimit(t *testing.T) {
 		t.Errorf("the cache holds %q, want 10 chunks", held(c))
 	}
 	for _, one := range chunks(held(c)) {
-		_, err := c.Get(one.ID, block)
+		_, err := get(c, one)
 		must(t, err)
 	}
 }

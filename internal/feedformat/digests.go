@@ -7,7 +7,6 @@ package feedformat
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
 	"crypto/sha512"
 	"fmt"
 	"hash"
@@ -68,9 +67,10 @@ type Digests struct {
 // Hasher reads the qcow2 file of a version once, from start to end. It holds no buffers between calls of Advance, so
 // many can take turns.
 type Hasher struct {
-	qcow2                          io.ReaderAt
-	offset, size                   int64
-	file256, file512, layer, incus hash.Hash
+	qcow2                 io.ReaderAt
+	offset, size          int64
+	file256, layer, incus *digest.Stream
+	file512               hash.Hash
 }
 
 // NewHasher returns a Hasher at the start of a file.
@@ -78,10 +78,14 @@ func NewHasher(id Identity, qcow2 io.ReaderAt, size int64) (*Hasher, error) {
 	if err := id.validate(); err != nil {
 		return nil, err
 	}
-	h := &Hasher{qcow2: qcow2, size: size, file256: sha256.New(), file512: sha512.New(), layer: sha256.New(), incus: sha256.New()}
-	h.layer.Write(layerPrefix(size))
-	h.incus.Write(IncusMetadata(id))
-	return h, nil
+	return &Hasher{
+		qcow2:   qcow2,
+		size:    size,
+		file256: digest.NewStream(nil),
+		layer:   digest.NewStream(layerPrefix(size)),
+		incus:   digest.NewStream(IncusMetadata(id)),
+		file512: sha512.New(),
+	}, nil
 }
 
 // Advance hashes up to limit more bytes. It returns the digests at the end of the file, and nil before. Do not call it
@@ -103,9 +107,8 @@ func (h *Hasher) Advance(ctx context.Context, limit int64) (*Digests, error) {
 		h.offset += int64(len(data))
 		hashing.Wait()
 		hashing.Go(func() {
-			for _, sum := range []hash.Hash{h.file256, h.file512, h.layer, h.incus} {
-				sum.Write(data)
-			}
+			digest.WriteAll([]*digest.Stream{h.file256, h.layer, h.incus}, data)
+			h.file512.Write(data)
 		})
 	}
 	hashing.Wait()
@@ -113,8 +116,13 @@ func (h *Hasher) Advance(ctx context.Context, limit int64) (*Digests, error) {
 		return nil, nil
 	}
 	h.layer.Write(tarSuffix(h.size))
-	return &Digests{Size: h.size, SHA256: digest.Digest(h.file256.Sum(nil)), SHA512: [sha512.Size]byte(h.file512.Sum(nil)),
-		Layer: digest.Digest(h.layer.Sum(nil)), Incus: digest.Digest(h.incus.Sum(nil))}, nil
+	return &Digests{
+		Size:   h.size,
+		SHA256: h.file256.Sum(),
+		SHA512: [sha512.Size]byte(h.file512.Sum(nil)),
+		Layer:  h.layer.Sum(),
+		Incus:  h.incus.Sum(),
+	}, nil
 }
 
 // shortRead returns the error to report for a read that ended before the declared size.

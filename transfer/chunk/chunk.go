@@ -15,8 +15,38 @@ type Ref struct {
 // Hash returns the id of a chunk with these plain bytes.
 func Hash(b []byte) ID { return digest.Of(b) }
 
-// Hasher computes the ids of many chunks in half the time of hashing them one by one. It does not copy its input and is
-// not safe for concurrent use.
+// Verified returns the bytes of each chunk of a decompressed frame, which point into plain. They are nil for a chunk that
+// does not match its id or does not fit in plain. If wanted is not nil, they are also nil where it is false, and those
+// chunks are not hashed.
+func Verified(plain []byte, refs []Ref, wanted []bool) [][]byte {
+	var h Hasher
+	chunks := make([][]byte, len(refs))
+	for i, ref := range refs {
+		if int64(ref.Length) > int64(len(plain)) {
+			break
+		}
+		if plain != nil && (wanted == nil || wanted[i]) {
+			chunks[i] = plain[:ref.Length]
+			h.Add(chunks[i])
+		}
+		plain = plain[ref.Length:]
+	}
+
+	ids := h.IDs()
+	for i := range chunks {
+		if chunks[i] == nil {
+			continue
+		}
+		if ids[0] != refs[i].ID {
+			chunks[i] = nil
+		}
+		ids = ids[1:]
+	}
+	return chunks
+}
+
+// Hasher computes the ids of many chunks at once, which is several times as fast as hashing them one by one. It does not
+// copy its input and is not safe for concurrent use.
 type Hasher struct {
 	parts [][]byte
 	ids   []ID

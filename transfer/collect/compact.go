@@ -159,17 +159,15 @@ func (c *compactor) reframe(f *pack.Frame, owned []bool, stored []byte) error {
 	if err != nil || len(plain) != int(f.Plain) {
 		return fmt.Errorf("%w: frame %s: %d of %d bytes: %w", repository.ErrDamaged, f.ID.Short(), len(plain), f.Plain, err)
 	}
-	at := 0
+	chunks := chunk.Verified(plain, f.Chunks, owned)
 	for i, ref := range f.Chunks {
-		b := plain[at : at+int(ref.Length)] // the lengths of a frame's chunks add up to its plain length
-		at += int(ref.Length)
 		if !owned[i] {
 			continue
 		}
-		if digest.Of(b) != ref.ID {
+		if chunks[i] == nil {
 			return fmt.Errorf("%w: chunk %s does not match its digest", repository.ErrDamaged, ref.ID.Short())
 		}
-		if err := c.framer.Add(c.ctx, c.kind, ref.ID, b); err != nil {
+		if err := c.framer.Add(c.ctx, c.kind, ref.ID, chunks[i]); err != nil {
 			return err
 		}
 	}

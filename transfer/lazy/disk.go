@@ -7,8 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"log/slog"
+	"slices"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -205,24 +205,41 @@ func (d *Disk) readCached(p []byte, off int64) (missing []extent) {
 	clear(p)
 	extents := d.overlapping(off, off+int64(len(p)))
 	d.recording.add(d.extentAt(off), extents)
+	last := d.lastRead.Load()
+	var others []extent
 	for _, e := range extents {
-		if last := d.lastRead.Load(); last != nil && last.ID == e.ID && len(last.Data) == int(e.Length) {
+		if last != nil && last.ID == e.ID && len(last.Data) == int(e.Length) {
 			e.copyTo(p, off, last.Data)
-		} else if data := d.cached(e); data != nil {
-			e.copyTo(p, off, data)
-			d.lastRead.Store(&chunkcache.Chunk{ID: e.ID, Data: data})
 		} else {
-			missing = append(missing, e)
+			others = append(others, e)
+		}
+	}
+
+	for batch := range slices.Chunk(others, cacheBatch) {
+		for i, data := range d.cached(batch) {
+			if e := batch[i]; data == nil {
+				missing = append(missing, e)
+			} else {
+				e.copyTo(p, off, data)
+				d.lastRead.Store(&chunkcache.Chunk{ID: e.ID, Data: data})
+			}
 		}
 	}
 	return missing
 }
 
-// cached returns a chunk from the cache, or nil if it is absent or corrupt there.
-func (d *Disk) cached(e extent) []byte {
-	data, err := d.cache.Get(e.ID, int(e.Length))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+// cacheBatch is how many chunks are loaded from the cache and hashed together.
+const cacheBatch = 32
+
+// cached returns the chunks from the cache, with nil for each that is absent or corrupt there.
+func (d *Disk) cached(extents []extent) [][]byte {
+	refs := make([]chunkcache.Ref, len(extents))
+	for i, e := range extents {
+		refs[i] = chunkcache.Ref{ID: e.ID, Length: int(e.Length)}
+	}
+	chunks, err := d.cache.Get(refs)
+	if err != nil {
 		d.readWarning.Do(func() { d.log.Warn("cannot use a cached chunk; fetching it again", "error", err) })
 	}
-	return data
+	return chunks
 }

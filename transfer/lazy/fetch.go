@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"loggia/internal/chunkcache"
-	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/pull"
@@ -137,11 +136,11 @@ func (d *Disk) verify(stored []byte, refs []chunk.Ref) ([]chunkcache.Chunk, erro
 		return nil, fmt.Errorf("%w: %w", pull.ErrVerification, err)
 	}
 	chunks := make([]chunkcache.Chunk, len(refs))
-	for i, ref := range refs {
-		if int64(ref.Length) > int64(len(plain)) || digest.Of(plain[:ref.Length]) != ref.ID {
-			return nil, fmt.Errorf("%w: chunk %s does not match its digest", pull.ErrVerification, ref.ID.Short())
+	for i, data := range chunk.Verified(plain, refs, nil) {
+		if data == nil {
+			return nil, fmt.Errorf("%w: chunk %s does not match its digest", pull.ErrVerification, refs[i].ID.Short())
 		}
-		chunks[i], plain = chunkcache.Chunk{ID: ref.ID, Data: plain[:ref.Length]}, plain[ref.Length:]
+		chunks[i] = chunkcache.Chunk{ID: refs[i].ID, Data: data}
 	}
 	return chunks, nil
 }

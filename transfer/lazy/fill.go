@@ -48,7 +48,14 @@ func (d *Disk) fill(ctx context.Context, batch []extent) error {
 			return err
 		}
 	}
-	missing := slices.DeleteFunc(slices.Clone(batch), func(e extent) bool { return d.cached(e) != nil })
+	var missing []extent
+	for some := range slices.Chunk(batch, cacheBatch) {
+		for i, data := range d.cached(some) {
+			if data == nil {
+				missing = append(missing, some[i])
+			}
+		}
+	}
 	var chunks []chunkcache.Chunk
 	for i, result := range d.request(missing, d.backgroundSlots) {
 		data, err := result.wait(ctx, missing[i])

@@ -6,12 +6,14 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"loggia/blobstore/limit"
 	"loggia/internal/inflight"
 	"loggia/transfer/buffer"
+	"loggia/transfer/chunk"
 	"loggia/transfer/index"
 )
 
@@ -58,14 +60,42 @@ func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o Re
 			return fmt.Errorf("allocate memory to read frames: %w", err)
 		}
 	}
-	return r.readGroups(ctx, plan.groups, mem, plan.buffers, plan.bufferSize, func(loc index.Location, stored, room []byte) error {
-		if o.Unchecked == nil || !o.Unchecked(loc) {
-			if err := r.checkFrame(loc, stored); err != nil {
+	return r.readGroups(ctx, plan, mem, func(group frameGroup, buf, room []byte) error {
+		frames := make([][]byte, len(group))
+		for i, loc := range group {
+			at := loc.FrameOffset - group[0].FrameOffset
+			frames[i] = buf[at : at+int64(loc.FrameStored) : at+int64(loc.FrameStored)]
+		}
+		return r.useVerified(group, frames, o.Unchecked, func(loc index.Location, stored []byte) error { return fn(loc, stored, room) })
+	})
+}
+
+// useVerified hashes frames together, except those that unchecked exempts. It then passes them to fn in order, up to the
+// first corrupt one. unchecked may be nil.
+func (r *Repository) useVerified(locs []index.Location, frames [][]byte, unchecked func(index.Location) bool,
+	fn func(loc index.Location, stored []byte) error) error {
+	var hasher chunk.Hasher
+	checked := make([]bool, len(locs))
+	for i, loc := range locs {
+		checked[i] = unchecked == nil || !unchecked(loc)
+		if checked[i] {
+			hasher.Add(frames[i])
+		}
+	}
+
+	ids := hasher.IDs()
+	for i, loc := range locs {
+		if checked[i] {
+			if err := r.checkFrameID(loc, ids[0]); err != nil {
 				return err
 			}
+			ids = ids[1:]
 		}
-		return fn(loc, stored, room)
-	})
+		if err := fn(loc, frames[i]); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // ReadLink returns the measurements of the store's reads, or nil if there are none.
@@ -110,8 +140,11 @@ type fetched struct {
 	ready  chan struct{}
 }
 
-// readGroups passes the frames of the groups to fn in order, while it reads ahead into n buffers in mem. It releases mem.
-func (r *Repository) readGroups(ctx context.Context, groups []frameGroup, mem *buffer.Buffer, n, bufferSize int, fn UseFrame) error {
+// readGroups passes each group and its bytes to use in order, while it reads ahead into the plan's buffers in mem. room is
+// the rest of mem. It releases mem.
+func (r *Repository) readGroups(ctx context.Context, plan readPlan, mem *buffer.Buffer,
+	use func(group frameGroup, buf, room []byte) error) error {
+	n, bufferSize := plan.buffers, plan.bufferSize
 	defer mem.Release() // after all readers have stopped
 	free := make(chan []byte, n)
 	for i := range n {
@@ -121,7 +154,7 @@ func (r *Repository) readGroups(ctx context.Context, groups []frameGroup, mem *b
 	queue := make(chan fetched, n)
 	g.Go(func() error {
 		defer close(queue)
-		for _, run := range runs(groups) {
+		for _, run := range runs(plan.groups) {
 			one := &rangeReader{r: r, next: make(chan fetched, n), end: run[len(run)-1].end()}
 			g.Go(func() error { return one.read(ctx) })
 			err := assignBuffers(ctx, run, free, one.next, queue)
@@ -139,7 +172,7 @@ func (r *Repository) readGroups(ctx context.Context, groups []frameGroup, mem *b
 			case <-ctx.Done():
 				return ctx.Err()
 			}
-			if err := useGroup(f.frames, f.buf, mem.Bytes()[n*bufferSize:], fn); err != nil {
+			if err := use(f.frames, f.buf, mem.Bytes()[n*bufferSize:]); err != nil {
 				return err
 			}
 			free <- f.buf
@@ -161,17 +194,6 @@ func assignBuffers(ctx context.Context, run []frameGroup, free <-chan []byte, re
 		}
 		read <- f
 		use <- f
-	}
-	return nil
-}
-
-func useGroup(s frameGroup, buf, room []byte, fn UseFrame) error {
-	for _, loc := range s {
-		at := loc.FrameOffset - s[0].FrameOffset
-		stored := buf[at : at+int64(loc.FrameStored) : at+int64(loc.FrameStored)]
-		if err := fn(loc, stored, room); err != nil {
-			return err
-		}
 	}
 	return nil
 }
@@ -225,21 +247,42 @@ func (r *Repository) LoadFrames(ctx context.Context, locs []index.Location, fn f
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(r.ReadLink().Requests(readAhead))
 	for _, neighbors := range coalesce(locs, maxReadBuffer) {
-		g.Go(func() error {
-			request := &rangeReader{r: r, end: neighbors.end()}
-			defer request.stop()
-			for _, loc := range neighbors {
-				stored := make([]byte, loc.FrameStored)
-				if err := request.fill(ctx, fetched{frames: frameGroup{loc}, buf: stored}); err != nil {
-					return err
-				}
-				if err := r.checkFrame(loc, stored); err != nil {
-					return err
-				}
-				fn(loc, stored)
-			}
-			return nil
-		})
+		g.Go(func() error { return r.loadGroup(ctx, neighbors, fn) })
 	}
 	return g.Wait()
+}
+
+// maxLoadBatchTime is how long loadGroup collects frames to hash them together. Other readers may be waiting for one of
+// them, so the frames of a slower store are passed on as they arrive.
+const maxLoadBatchTime = 5 * time.Millisecond
+
+// loadGroup reads a group with one request. After a failed read, it still passes on the frames before it.
+func (r *Repository) loadGroup(ctx context.Context, group frameGroup, fn func(index.Location, []byte)) error {
+	request := &rangeReader{r: r, end: group.end()}
+	defer request.stop()
+	for len(group) > 0 {
+		var frames [][]byte
+		var readErr error
+		for began := time.Now(); len(frames) < len(group); {
+			loc := group[len(frames)]
+			stored := make([]byte, loc.FrameStored)
+			if readErr = request.fill(ctx, fetched{frames: frameGroup{loc}, buf: stored}); readErr != nil {
+				break
+			}
+			frames = append(frames, stored)
+			if time.Since(began) >= maxLoadBatchTime {
+				break
+			}
+		}
+
+		err := r.useVerified(group[:len(frames)], frames, nil, func(loc index.Location, stored []byte) error {
+			fn(loc, stored)
+			return nil
+		})
+		if err := cmp.Or(err, readErr); err != nil {
+			return err
+		}
+		group = group[len(frames):]
+	}
+	return nil
 }

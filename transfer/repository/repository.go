@@ -144,7 +144,12 @@ func (r *Repository) ReadFrame(ctx context.Context, loc index.Location, buf []by
 }
 
 func (r *Repository) checkFrame(loc index.Location, stored []byte) error {
-	if frame.ID(stored) != loc.FrameID {
+	return r.checkFrameID(loc, frame.ID(stored))
+}
+
+// checkFrameID returns ErrDamaged if id, the hash of what was read at loc, is not the id of that frame.
+func (r *Repository) checkFrameID(loc index.Location, id digest.Digest) error {
+	if id != loc.FrameID {
 		key := r.packKey(loc)
 		err := fmt.Errorf("%w: frame %s at %d of pack %s", ErrDamaged, loc.FrameID.Short(), loc.FrameOffset, key)
 		return r.observe(key, loc.FrameOffset, err)

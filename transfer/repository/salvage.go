@@ -3,8 +3,8 @@ package repository
 import (
 	"context"
 	"errors"
+	"slices"
 
-	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/index"
@@ -22,21 +22,21 @@ func (r *Repository) Salvage(ctx context.Context, p index.Pack, dir *pack.Direct
 	wanted func(chunk.ID) (bool, error), use func(id chunk.ID, data []byte) error) error {
 	failed := 0
 	for _, f := range dir.Frames {
-		var some bool
-		for i := 0; i < len(f.Chunks) && !some; i++ {
+		wantedChunks := make([]bool, len(f.Chunks))
+		for i, ref := range f.Chunks {
 			var err error
-			if some, err = wanted(f.Chunks[i].ID); err != nil {
+			if wantedChunks[i], err = wanted(ref.ID); err != nil {
 				return err
 			}
 		}
-		if !some {
+		if !slices.Contains(wantedChunks, true) {
 			continue
 		}
 		stored := make([]byte, f.Stored)
 		switch err := r.readRange(ctx, frameLocation(p, f), f.Offset, stored); {
 		case err == nil:
 			failed = 0
-			if err := r.salvageFrame(ctx, f, stored, wanted, use); err != nil {
+			if err := r.salvageFrame(ctx, f, stored, wantedChunks, wanted, use); err != nil {
 				return err
 			}
 		case !r.ObjectFault(ctx, err):
@@ -51,7 +51,9 @@ func (r *Repository) Salvage(ctx context.Context, p index.Pack, dir *pack.Direct
 	return nil
 }
 
-func (r *Repository) salvageFrame(ctx context.Context, f pack.Frame, stored []byte,
+// salvageFrame verifies the candidates among a frame's chunks. It asks wanted again before each use, because the frame
+// may hold a chunk twice.
+func (r *Repository) salvageFrame(ctx context.Context, f pack.Frame, stored []byte, candidates []bool,
 	wanted func(chunk.ID) (bool, error), use func(id chunk.ID, data []byte) error) error {
 	dec, err := r.DecoderFor(ctx, stored)
 	if err != nil {
@@ -61,12 +63,13 @@ func (r *Repository) salvageFrame(ctx context.Context, f pack.Frame, stored []by
 	if err != nil || len(plain) != int(f.Plain) {
 		return nil
 	}
-	for _, ref := range f.Chunks {
-		data := plain[:ref.Length]
-		plain = plain[ref.Length:]
-		ok, err := wanted(ref.ID)
-		if ok && digest.Of(data) == ref.ID {
-			err = use(ref.ID, data)
+	for i, data := range chunk.Verified(plain, f.Chunks, candidates) {
+		if data == nil {
+			continue
+		}
+		ok, err := wanted(f.Chunks[i].ID)
+		if ok {
+			err = use(f.Chunks[i].ID, data)
 		}
 		if err != nil {
 			return err

@@ -92,7 +92,7 @@ func (r *blockReader) readGroup(ctx context.Context, uses []*frameUse) error {
 		}
 		return r.useFrames(uses, stored)
 	}
-	// The frames are collected, because two are hashed as fast as one and several cores decompress them.
+	// The frames are collected, because several are hashed at once and several cores decompress them.
 	stored := make([][]byte, len(uses))
 	left := len(uses)
 	used := 0

@@ -10,7 +10,6 @@ import (
 	"loggia/blobstore/compose"
 	"loggia/gallery"
 	"loggia/internal/backoff"
-	"loggia/internal/digest"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
 	"loggia/transfer/replicate"
@@ -125,15 +124,15 @@ func (f *fallback) extract(stored []byte, refs []chunk.Ref) {
 		return
 	}
 	f.plain = plain
-	for _, ref := range refs {
-		if f.useErr != nil || int64(ref.Length) > int64(len(plain)) {
-			return
+	wanted := make([]bool, len(refs))
+	for i, ref := range refs {
+		wanted[i] = f.wanted[ref.ID]
+	}
+	for i, data := range chunk.Verified(plain, refs, wanted) {
+		if id := refs[i].ID; data != nil && f.wanted[id] && f.useErr == nil {
+			delete(f.wanted, id)
+			f.useErr = f.use(id, data)
 		}
-		if data := plain[:ref.Length]; f.wanted[ref.ID] && digest.Of(data) == ref.ID {
-			delete(f.wanted, ref.ID)
-			f.useErr = f.use(ref.ID, data)
-		}
-		plain = plain[ref.Length:]
 	}
 }
 

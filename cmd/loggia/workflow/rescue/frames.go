@@ -5,7 +5,6 @@ import (
 	"context"
 	"slices"
 
-	"loggia/internal/digest"
 	"loggia/transfer/bundle"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -59,14 +58,9 @@ func (c *chunks) prefetch(ctx context.Context, refs []chunk.Ref) {
 		if err != nil {
 			return nil
 		}
-		for _, ref := range refs {
-			if int64(ref.Length) > int64(len(plain)) {
-				break
-			}
-			data := plain[:ref.Length]
-			plain = plain[ref.Length:]
-			if digest.Of(data) == ref.ID {
-				c.cache.add(ref.ID, bytes.Clone(data))
+		for i, data := range chunk.Verified(plain, refs, nil) {
+			if data != nil {
+				c.cache.add(refs[i].ID, bytes.Clone(data))
 			}
 		}
 		return nil
