@@ -205,12 +205,11 @@ func TestFramesOfARangeAreBatched(t *testing.T) {
 		room,
 		room+1,
 		3*room, 4,
-		1, 2, 3, 4, 5, 6, 7,
-		8, 9, // small frames reach the batch limit before the buffer is full
+		1, 2, 3,
 		7)
 	came, err := s.fetch(t.Context(), nil)
 	s.want(t, came, err, 1, []int{len(s.frames)}, []bool{true})
-	want := [][]int{{21}, {0}, {1, 2, 3}, {4, 5}, {6}, {7}, {8}, {9}, {10}, {11, 12, 13, 14, 15, 16, 17, 18}, {19, 20}}
+	want := [][]int{{15}, {0}, {1, 2, 3}, {4, 5}, {6}, {7}, {8}, {9}, {10}, {11, 12, 13, 14}}
 	if fmt.Sprint(s.shown) != fmt.Sprint(want) {
 		t.Errorf("frames arrived as %v, want %v", s.shown, want)
 	}

@@ -42,10 +42,10 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FramePa
 	if err != nil {
 		return nil, err
 	}
-	defer room.Release()
 	params.Class, params.Sharers = classOf(ctx), Sharers{Part: Whole, Nodes: 1}
 	params.Links = params.Base == nil && !params.Repair && c.unlimited(node) && c.directReads.allowed(node)
-	a := &frameRequest{c: c, node: node, pool: pool, room: room.Bytes(), fn: fn, params: params}
+	a := &frameRequest{c: c, node: node, pool: pool, room: room, fn: fn, params: params}
+	defer func() { a.room.Release() }()
 	if c.Limiter != nil {
 		var end func()
 		a.params.Sharers, end = c.Limiter.Begin(node)
@@ -95,7 +95,7 @@ type frameRequest struct {
 	node   gallery.NodeID
 	params FrameParams
 	pool   *buffer.Pool
-	room   []byte // a buffer from pool
+	room   *buffer.Buffer // from pool; readRanges may replace it
 	fn     UseFrames
 
 	// The ranges to read directly from the node's store.
@@ -106,7 +106,7 @@ type frameRequest struct {
 // usualRecord is a buffer size that fits the frames of ordinary uploads. A larger frame gets its own allocation.
 const usualRecord = 1 << 20
 
-// send sends the request and reads the response. It delivers frames at once, and collects presigned ranges for later.
+// send sends the request and reads the response. It delivers the frames, and collects presigned ranges for later.
 func (a *frameRequest) send(ctx context.Context, want []chunk.ID) (missing []chunk.ID, err error) {
 	var body bytes.Buffer
 	body.Grow(len(want)*digest.Size + 4<<10)
@@ -139,17 +139,25 @@ const maxRanges = 1 << 12
 
 // read reads a stream and returns the ids that it says are missing.
 func (a *frameRequest) read(body io.Reader) (missing []chunk.ID, err error) {
-	r := wire.NewReader(body, a.room)
-	r.Grow = func(n int) ([]byte, error) { return make([]byte, n), nil }
+	batch := newFrameBatch(body, a.room.Bytes(), a.fn)
 	for {
-		rec, err := r.Next()
+		rec, err := batch.reader.Next()
+		if err != nil { // The frames before the end or a failure are valid.
+			if err := batch.deliver(); err != nil {
+				return missing, err
+			}
+		}
 		switch {
 		case errors.Is(err, io.EOF):
 			return missing, nil
 		case err != nil:
 			return missing, err
 		case rec.Kind == wire.KindFrame:
-			if err := a.fn([]replicate.Arrived{{Stored: rec.Data, Refs: rec.Refs}}); err != nil {
+			batch.add(rec)
+			if a.params.Base == nil && !batch.due() { // The delta policy times each frame and delta, so those come alone.
+				continue
+			}
+			if err := batch.deliver(); err != nil {
 				return missing, err
 			}
 		case rec.Kind == wire.KindMissing:

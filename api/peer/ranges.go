@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"sync"
 	"time"
 
+	"loggia/internal/digest"
 	"loggia/internal/ranged"
 	"loggia/transfer/replicate"
 	"loggia/transfer/wire"
@@ -16,9 +18,12 @@ import (
 const (
 	// parallelRanges is how many ranges of a response are read at once from a store that is known to be reachable.
 	parallelRanges = 4
-	// maxFrameBatch is how many frames of a range are delivered at once. Two frames are hashed in the time of one
-	// (ADR 32), and larger batches leave a frame without a partner less often.
-	maxFrameBatch = 8
+	// maxFrameBatch is how many frames are delivered at once, so that the receiver can hash them together (ADR 32).
+	maxFrameBatch = 32
+
+	// A response of more than longResponse bytes comes only from a nearby source. Up to fewCores, CPU time limits it.
+	longResponse = 16 << 20
+	fewCores     = 4
 )
 
 // errLimited stops direct reads when a bandwidth limit is set, because only the nodes enforce limits.
@@ -54,11 +59,11 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	f.cancel, f.idle = cancel, idle
 	var others sync.WaitGroup
 	if a.c.directReads.known(a.node) {
-		for range min(parallelRanges, len(a.ranges)) - 1 {
+		for range min(a.planReaders(), len(a.ranges)) - 1 {
 			others.Go(func() { f.readInParallel(reading, waiting) })
 		}
 	}
-	f.read(reading, a.room)
+	f.read(reading, a.room.Bytes())
 	others.Wait()
 	if ctx.Err() != nil {
 		return nil, nil, context.Cause(ctx)
@@ -71,9 +76,29 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	return left, f.failed, f.own
 }
 
+// planReaders returns how many ranges to read at once, each into a buffer as large as a.room. The frames of a usual buffer
+// fill only 3 of 8 lanes of SHA-256. So where CPU time is the limit, half as many readers get twice the buffer.
+func (a *frameRequest) planReaders() int {
+	var size int64
+	for _, x := range a.ranges {
+		size += x.Length()
+	}
+	if size <= longResponse || runtime.GOMAXPROCS(0) > fewCores || digest.Kernel().Lanes <= 2 {
+		return parallelRanges
+	}
+
+	larger := a.pool.Try(2 * usualRecord)
+	if larger == nil {
+		return parallelRanges
+	}
+	a.room.Release()
+	a.room = larger
+	return parallelRanges / 2
+}
+
 // readInParallel waits for a buffer and then reads ranges too. The other readers do not wait for it.
 func (f *rangeReader) readInParallel(reading, waiting context.Context) {
-	room, err := f.pool.Get(waiting, usualRecord)
+	room, err := f.pool.Get(waiting, len(f.room.Bytes()))
 	if err != nil {
 		return
 	}

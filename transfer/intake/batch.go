@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"loggia/internal/digest"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -17,10 +18,11 @@ import (
 const MaxBatch = 8 << 20
 
 // Sizes of the buffer in which a batch is read and decompressed. smallBuffer fits a typical 512 KiB frame in both its
-// compressed and uncompressed form, or two uncompressed frames. A batch switches to largeBuffer at the first frame that
-// does not fit, so the pool's budget must be at least that large.
+// compressed and uncompressed form, or two uncompressed frames. wideBuffer holds enough frames to fill 8 lanes of SHA-256.
+// A batch switches to largeBuffer at the first frame that does not fit, so the pool's budget must be at least that large.
 const (
 	smallBuffer = wire.MinBuffer + 768<<10
+	wideBuffer  = 3 << 20
 	largeBuffer = wire.MaxRecord + frame.MaxPlain + frame.Slack
 )
 
@@ -45,7 +47,7 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 		err := b.grow(ctx, n)
 		return b.free, err
 	}
-	if err := b.replaceBuffer(ctx, smallBuffer); err != nil {
+	if err := b.firstBuffer(ctx); err != nil {
 		return err
 	}
 	for {
@@ -55,7 +57,7 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 				return err
 			}
 		}
-		if errors.Is(err, io.EOF) {
+		if err == io.EOF { // The error of Grow may wrap the io.EOF of a store's broken connection.
 			return s.checkpointIfDue(ctx, checkpointEvery)
 		}
 		if errors.Is(err, wire.ErrTruncated) && limited.N == 0 {
@@ -78,8 +80,22 @@ type intakeBatch struct {
 	r      *wire.Reader
 	buf    *buffer.Buffer
 	free   []byte          // the part of buf after the held frames
-	held   []receivedFrame // frames in buf that are not verified yet
+	held   []receivedFrame // frames in buf that are not stored yet
 	hasher chunk.Hasher
+}
+
+// firstBuffer takes a wide buffer if the CPU gains from it, the client sends few batches at once, and half of the pool
+// stays free. Otherwise it waits for a small one.
+func (b *intakeBatch) firstBuffer(ctx context.Context) error {
+	pool := b.s.Scratch
+	if digest.Kernel().Lanes > 2 && !b.extra && pool.Lent()+wideBuffer <= pool.Budget()/2 {
+		b.buf = pool.Try(wideBuffer)
+	}
+	if b.buf == nil {
+		return b.replaceBuffer(ctx, smallBuffer)
+	}
+	b.use(b.buf.Bytes())
+	return nil
 }
 
 // replaceBuffer switches to a buffer of n bytes. It releases the old one first, because waiting for scratch memory

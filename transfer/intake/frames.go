@@ -11,14 +11,26 @@ import (
 	"loggia/transfer/wire"
 )
 
-// receivedFrame is a frame that has not been hashed yet. Its slices point into the batch's buffer.
+// receivedFrame is a frame whose id has not been computed yet. Its slices point into the batch's buffer.
 type receivedFrame struct {
-	stored, plain []byte
-	refs          []chunk.Ref
+	record []byte // the space that its record took
+	stored []byte
+	final  []byte // what seal has made of stored
+	refs   []chunk.Ref
+	length uint32 // uncompressed
+	plain  []byte // nil once the chunks are verified
 }
 
-// frame decodes one frame, or skips it if all its chunks are already stored. An uncompressed frame stays in the buffer
-// while there is space for another, because hashing two frames together takes about as long as hashing one.
+const (
+	// nextFrameSpace is what a typical frame needs to be received and decompressed.
+	nextFrameSpace = frame.DefaultTarget + frame.DefaultTarget/4
+	// maxHeld limits the frames that have been decompressed, but not yet charged to the upload's limit.
+	maxHeld = 32
+)
+
+// frame decodes one frame, or skips it if all its chunks are already stored. The frame stays in the buffer while there
+// is space for another, because several frames are hashed in the time of the longest. Its chunks are verified at once if
+// the next frame or encryption will overwrite them.
 func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	if fresh, err := b.s.anyNew(rec.Refs); err != nil || !fresh {
 		return err
@@ -38,11 +50,59 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrFrame, err)
 	}
-	b.held = append(b.held, receivedFrame{stored: rec.Data, plain: plain, refs: slices.Clone(rec.Refs)})
-	if compressed || len(rest) < wire.MinBuffer {
+	f := receivedFrame{
+		record: b.free[:len(b.free)-len(rest)],
+		stored: rec.Data,
+		refs:   slices.Clone(rec.Refs),
+		length: h.Plain,
+		plain:  plain,
+	}
+	full := len(rest) < nextFrameSpace || len(b.held)+1 == maxHeld
+	overwritten := compressed && !full || b.s.Repository.Encryption != nil
+	if overwritten {
+		f.addChunks(&b.hasher)
+		if err := f.checkChunks(b.hasher.IDs()); err != nil {
+			return err
+		}
+		f.plain = nil
+	}
+	b.held = append(b.held, f)
+	if full {
 		return b.verifyHeld(ctx)
 	}
 	b.use(rest)
+	return nil
+}
+
+// seal encrypts the frame, unless key is nil. The Writer would do that too, but would then hash each result alone. The
+// result replaces the record, whose chunk list is longer than what encryption adds.
+func (f *receivedFrame) seal(key *frame.Key) error {
+	f.final = f.stored
+	if key == nil {
+		return nil
+	}
+	return key.Seal(f.stored, func(sealed []byte) error {
+		f.final = append(f.record[:0:len(f.record)], sealed...)
+		return nil
+	})
+}
+
+// addChunks queues the frame's chunks for hashing.
+func (f receivedFrame) addChunks(h *chunk.Hasher) {
+	rest := f.plain
+	for _, ref := range f.refs {
+		h.Add(rest[:ref.Length])
+		rest = rest[ref.Length:]
+	}
+}
+
+// checkChunks compares the declared ids of the frame's chunks with the computed ones, with which ids starts (D3).
+func (f receivedFrame) checkChunks(ids []chunk.ID) error {
+	for i, ref := range f.refs {
+		if got := ids[i]; got != ref.ID {
+			return fmt.Errorf("%w: chunk %s has the hash %s", ErrFrame, ref.ID.Short(), got.Short())
+		}
+	}
 	return nil
 }
 
@@ -89,46 +149,52 @@ func (b *intakeBatch) ensureSpace(ctx context.Context, rec *wire.Record, n int) 
 	return nil
 }
 
-// verifyHeld hashes the held frames and all their chunks (D3), and stores the frames. Afterwards the whole buffer is free.
+// verifyHeld hashes the held frames and their unverified chunks, and stores the frames. Afterwards the whole buffer is free.
 func (b *intakeBatch) verifyHeld(ctx context.Context) error {
 	if len(b.held) == 0 {
 		return nil
 	}
 	held := b.held
 	b.held = held[:0]
-	for _, f := range held {
-		if b.s.Repository.Encryption != nil {
-			f.stored = f.stored[:frame.HeaderSize] // hash only the header: the Writer encrypts the frame, which changes its id
+	key, err := b.s.Repository.DataKey(ctx)
+	if err != nil {
+		return fmt.Errorf("store frame: %w", err)
+	}
+	for i := range held {
+		f := &held[i]
+		if err := f.seal(key); err != nil {
+			return fmt.Errorf("store frame: %w", err)
 		}
-		b.hasher.Add(f.stored)
-		for _, ref := range f.refs {
-			b.hasher.Add(f.plain[:ref.Length])
-			f.plain = f.plain[ref.Length:]
+		b.hasher.Add(f.final)
+		if f.plain != nil {
+			f.addChunks(&b.hasher)
 		}
 	}
+
 	ids := b.hasher.IDs()
 	for _, f := range held {
-		if err := b.storeFrame(ctx, f, ids[:1+len(f.refs)]); err != nil {
+		frameID := ids[0]
+		ids = ids[1:]
+		if f.plain != nil {
+			if err := f.checkChunks(ids); err != nil {
+				return err
+			}
+			ids = ids[len(f.refs):]
+		}
+		if err := b.storeFrame(ctx, f, frameID); err != nil {
 			return err
 		}
-		ids = ids[1+len(f.refs):]
 	}
 	b.use(b.buf.Bytes())
 	return nil
 }
 
-// storeFrame adds a frame to the repository if its chunks match their declared ids. ids holds the computed hashes:
-// first the frame's, then the chunks'.
-func (b *intakeBatch) storeFrame(ctx context.Context, f receivedFrame, ids []chunk.ID) error {
-	for i, ref := range f.refs {
-		if got := ids[1+i]; got != ref.ID {
-			return fmt.Errorf("%w: chunk %s has the hash %s", ErrFrame, ref.ID.Short(), got.Short())
-		}
-	}
-	if err := b.s.chargePlain(int64(len(f.plain))); err != nil {
+// storeFrame adds a verified frame to the repository.
+func (b *intakeBatch) storeFrame(ctx context.Context, f receivedFrame, id chunk.ID) error {
+	if err := b.s.chargePlain(int64(f.length)); err != nil {
 		return err
 	}
-	if err := b.s.repo.add(ctx, b.lane, f.stored, ids[0], uint32(len(f.plain)), f.refs); err != nil {
+	if err := b.s.repo.add(ctx, b.lane, f.final, id, f.length, f.refs); err != nil {
 		return fmt.Errorf("store frame: %w", err)
 	}
 	return b.s.frameStored(f.refs, int64(len(f.stored)))

@@ -35,7 +35,8 @@ type Reader struct {
 }
 
 // NewReader returns a Reader that reads from r into buf. The size of buf limits the records: MaxRecord fits all of
-// them, and Next rejects a buffer below MinBuffer. If buf is nil, the Reader allocates as needed, up to MinBuffer.
+// them, and Next rejects a buffer below MinBuffer unless Grow is set. If buf is nil, the Reader allocates as needed, up to
+// MinBuffer.
 func NewReader(r io.Reader, buf []byte) *Reader { return &Reader{r: r, buf: buf, own: buf == nil} }
 
 // SetBuffer makes later calls of Next read into buf. The last record's Data stays in the old buffer.
@@ -57,7 +58,7 @@ func (r *Reader) Next() (Record, error) {
 }
 
 func (r *Reader) next() (Record, error) {
-	if !r.own && len(r.buf) < MinBuffer {
+	if !r.own && r.Grow == nil && len(r.buf) < MinBuffer {
 		return Record{}, fmt.Errorf("%w: buffer of %d bytes, want at least %d", ErrLimit, len(r.buf), MinBuffer)
 	}
 	if err := r.begin(); err != nil {
