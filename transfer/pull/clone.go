@@ -43,13 +43,12 @@ func (p *puller) probeCloning() int64 {
 	return align
 }
 
-// cloneExtent clones the whole blocks inside the current extent and lists them in l.cloned. It leaves out the partial
+// cloneExtent clones the whole blocks inside the current extent and returns them in order. It leaves out the partial
 // blocks at the edges, so it never touches a hole or another chunk, and a pull from an intact seed never writes to a
 // shared block. Errors are ignored: what was not cloned is written, which reports a full or failing disk.
 //
 // The cloned bytes are unverified. They must be hashed from the output, since the seed can change at any time.
-func (l *local) cloneExtent() {
-	l.cloned = l.cloned[:0]
+func (l *local) cloneExtent() (cloned clonedRanges) {
 	s, align := &l.seedExtent, l.cloneAlign
 	for done := int64(0); align > 0 && done < s.size; {
 		src, n, inSeed := l.o.SeedFile.Locate(s.off+done, s.size-done)
@@ -61,17 +60,21 @@ func (l *local) cloneExtent() {
 			err := cloneRange(l.out.file, dst+head, l.o.SeedFile.File, src+head, length)
 			l.out.writeMu.Unlock()
 			if start := s.at + done + head; err == nil {
-				l.cloned = append(l.cloned, guestRange{start, start + length})
+				cloned = append(cloned, guestRange{start, start + length})
 			}
 		}
 		done += n
 	}
+	return cloned
 }
 
-// parts splits a range of the current extent into consecutive parts, and says for each whether it was cloned.
-func (l *local) parts(start, end int64) iter.Seq2[guestRange, bool] {
+// clonedRanges lists the parts of an extent that were cloned, in ascending order.
+type clonedRanges []guestRange
+
+// parts splits a range of the extent into consecutive parts, and says for each whether it was cloned.
+func (ranges clonedRanges) parts(start, end int64) iter.Seq2[guestRange, bool] {
 	return func(yield func(guestRange, bool) bool) {
-		for _, c := range l.cloned {
+		for _, c := range ranges {
 			c = guestRange{max(c.start, start), min(c.end, end)}
 			if c.start >= c.end {
 				continue

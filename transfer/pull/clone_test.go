@@ -228,13 +228,13 @@ func testCloning(t *testing.T, v cloneVersions, dir string) {
 }
 
 func TestExtentParts(t *testing.T) {
-	l := &local{cloned: []guestRange{{10, 20}, {20, 30}, {40, 50}}}
+	ranges := clonedRanges{{10, 20}, {20, 30}, {40, 50}}
 	for whole, want := range map[guestRange][]int64{ // the ends of the parts, negative if cloned
 		{0, 60}: {10, -20, -30, 40, -50, 60}, {15, 45}: {-20, -30, 40, -45}, {30, 40}: {40}, {41, 42}: {-42},
 	} {
 		var got []int64
 		next := whole.start
-		for part, cloned := range l.parts(whole.start, whole.end) {
+		for part, cloned := range ranges.parts(whole.start, whole.end) {
 			if part.start != next {
 				t.Errorf("%v: part %v, want it to start at %d", whole, part, next)
 			}

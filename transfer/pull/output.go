@@ -244,11 +244,6 @@ func (o *output) store(b []byte, off int64) error {
 	return nil
 }
 
-// holds reads len(b) bytes at guest offset at into b, and reports whether they are the given chunk.
-func (o *output) holds(b []byte, id chunk.ID, at int64) bool {
-	return o.read(b, at) && chunk.Hash(b) == id
-}
-
 // read fills b from guest offset at, and reports whether it could.
 func (o *output) read(b []byte, at int64) bool {
 	for done := int64(0); done < int64(len(b)); {

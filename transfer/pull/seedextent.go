@@ -1,12 +1,16 @@
 package pull
 
-import "loggia/transfer/chunk"
+import (
+	"slices"
 
-// A seedExtent of up to maxExtentBytes is cloned in one call. Its chunks are then read and hashed in smaller batches.
+	"loggia/transfer/chunk"
+)
+
+// A seedExtent of up to maxExtentBytes is cloned in one call. Local chunks are read and hashed in batches of up to
+// maxBatchBytes, which may span several extents.
 const (
 	maxExtentBytes = 8 << 20
-	maxBatchBytes  = 512 << 10
-	maxBatchChunks = 32
+	maxBatchBytes  = 1 << 20
 )
 
 // seedExtent is a run of chunks that are adjacent both on the disk and, according to puller.seed, in the seed.
@@ -38,79 +42,104 @@ func (s *seedExtent) add(c seedChunk, off int64) {
 	s.size += int64(c.Length)
 }
 
-// copyExtent copies the current extent from the seed to the output and starts a new one. It verifies every chunk, and
-// calls missing for those that do not match.
-func (l *local) copyExtent(missing func(ref chunk.Ref, at int64)) error {
+// seedRead is adjacent chunks of one extent, which have been read but not verified.
+type seedRead struct {
+	chunks []seedChunk // those that could be read completely
+	data   []byte
+	cloned clonedRanges
+}
+
+// readExtent clones and reads the current extent, and starts a new one. Its last chunks stay in l.seedReads.
+func (l *local) readExtent() error {
 	s := &l.seedExtent
 	defer func() { s.chunks, s.size = s.chunks[:0], 0 }()
-	l.cloneExtent()
+	cloned := l.cloneExtent()
 	for rest := s.chunks; len(rest) > 0; {
-		n := 1
-		for n < min(len(rest), maxBatchChunks) && rest[n].end()-rest[0].at <= maxBatchBytes {
+		n := 0
+		for n < len(rest) && rest[n].end()-rest[0].at <= int64(len(l.buf)-l.buffered) {
 			n++
 		}
-		if err := l.copyBatch(rest[:n], missing); err != nil {
-			return err
+		if n == 0 {
+			if err := l.placeSeedReads(); err != nil {
+				return err
+			}
+			continue
 		}
+		l.readChunks(rest[:n], cloned)
 		rest = rest[n:]
 	}
 	return nil
 }
 
-func (l *local) copyBatch(chunks []seedChunk, missing func(ref chunk.Ref, at int64)) error {
-	start := chunks[0].at
-	b := l.readBatch(start, chunks[len(chunks)-1].end()) // unreadable chunks count as missing
-	ids := l.hash(chunks, b)
-	for i := 0; i < len(chunks); {
-		if c := chunks[i]; i >= len(ids) || ids[i] != c.ID {
-			missing(c.Ref, c.at)
-			i++
-			continue
-		}
-		first := i
-		for i < len(ids) && ids[i] == chunks[i].ID {
-			i++
-		}
-		if err := l.place(chunks[first:i], b[chunks[first].at-start:]); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// readBatch reads a range of the extent: cloned parts from the output, and the others from the seed. After a read
-// error, it returns only the bytes before it.
-func (l *local) readBatch(start, end int64) []byte {
-	for part, cloned := range l.parts(start, end) {
-		b, n := l.buf[part.start-start:part.end-start], 0
+// readChunks adds adjacent chunks of the current extent to l.seedReads. It reads cloned parts from the output, and the
+// others from the seed. The chunks from a read error on count as missing.
+func (l *local) readChunks(chunks []seedChunk, cloned clonedRanges) {
+	start, end := chunks[0].at, chunks[len(chunks)-1].end()
+	data := l.buf[l.buffered:][:end-start]
+	for part, cloned := range cloned.parts(start, end) {
+		b, n := data[part.start-start:part.end-start], 0
 		if !cloned {
 			n, _ = l.o.Seed.ReadAt(b, l.seedExtent.off+part.start-l.seedExtent.at)
 		} else if l.readCloned(b, part.start) {
 			n = len(b)
 		}
 		if n < len(b) {
-			return l.buf[:part.start-start+int64(n)]
-		}
-	}
-	return l.buf[:end-start]
-}
-
-// hash returns the ids of the chunks that are completely within b.
-func (l *local) hash(chunks []seedChunk, b []byte) []chunk.ID {
-	for _, c := range chunks {
-		if int(c.Length) > len(b) {
+			end = part.start + int64(n)
 			break
 		}
-		l.hasher.Add(b[:c.Length])
-		b = b[c.Length:]
 	}
-	return l.hasher.IDs()
+
+	complete := 0
+	for _, c := range chunks {
+		if c.end() <= end {
+			complete++
+		} else {
+			l.missing(c)
+		}
+	}
+	l.seedReads = append(l.seedReads, seedRead{slices.Clone(chunks[:complete]), data, cloned})
+	l.buffered += len(data)
 }
 
-// place writes the parts of adjacent, verified chunks that were not cloned. b starts with their bytes.
-func (l *local) place(chunks []seedChunk, b []byte) error {
+// placeSeedReads verifies all chunks in l.seedReads, and places those that match. The others count as missing.
+func (l *local) placeSeedReads() error {
+	reads := l.seedReads
+	l.seedReads = reads[:0]
+	l.buffered = 0
+	for _, r := range reads {
+		for _, c := range r.chunks {
+			l.hasher.Add(r.data[c.at-r.chunks[0].at:][:c.Length])
+		}
+	}
+
+	ids := l.hasher.IDs()
+	for _, r := range reads {
+		first := 0 // of the current run of matching chunks
+		for i, c := range r.chunks {
+			if ids[i] != c.ID {
+				if err := l.place(r, r.chunks[first:i]); err != nil {
+					return err
+				}
+				l.missing(c)
+				first = i + 1
+			}
+		}
+		if err := l.place(r, r.chunks[first:]); err != nil {
+			return err
+		}
+		ids = ids[len(r.chunks):]
+	}
+	return nil
+}
+
+// place writes the parts of adjacent, verified chunks of r that were not cloned.
+func (l *local) place(r seedRead, chunks []seedChunk) error {
+	if len(chunks) == 0 {
+		return nil
+	}
 	start, end := chunks[0].at, chunks[len(chunks)-1].end()
-	for part, cloned := range l.parts(start, end) {
+	b := r.data[start-r.chunks[0].at:]
+	for part, cloned := range r.cloned.parts(start, end) {
 		if cloned {
 			l.shared.Add(part.end - part.start)
 		} else if err := l.out.write(b[part.start-start:part.end-start], part.start); err != nil {
