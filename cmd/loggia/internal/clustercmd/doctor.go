@@ -13,6 +13,7 @@ import (
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/workflow/doctor"
 	"loggia/internal/clierr"
+	"loggia/internal/digest"
 	"loggia/internal/printable"
 )
 
@@ -46,7 +47,7 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 			return err
 		}
 		env.Conn.Rediscover(cmd.Context()) // it is the usual command after nodes have joined
-		return printFindings(env.UI, findings)
+		return printFindings(env.UI, append(findings, doctor.Hashing(digest.Kernel())))
 	}
 	return cmd
 }

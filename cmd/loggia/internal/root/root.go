@@ -69,6 +69,9 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 		if cmd.Name() == cobra.ShellCompRequestCmd { // only completion requests need this
 			complete.Register(conn, root)
 		}
+		if err := selectHashKernel(ui); err != nil {
+			return err
+		}
 		if err := checkEmptyFlags(ui, cmd); err != nil {
 			return err
 		}
