@@ -161,12 +161,23 @@ func (out kernel) expandSchedule() {
 	})
 }
 
+// The working variables, as indexes.
+const (
+	a = iota
+	b
+	c
+	d
+	e
+	f
+	g
+	h
+)
+
 // compress emits step 3. A round moves no variable: the next round uses the same registers under shifted names.
 func (out kernel) compress() {
 	asm.Comment("Step 3: the 64 rounds.")
 	term := temporary[0]
 	out.loop("rounds", 0, func(i int, w, k operand.Mem) {
-		const a, b, c, d, e, f, g, h = 0, 1, 2, 3, 4, 5, 6, 7
 		v := slices.Concat(working[8-i:], working[:8-i])
 
 		// T1 = h + Σ1(e) + Ch(e, f, g) + K[t] + W[t]

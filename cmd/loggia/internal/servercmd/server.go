@@ -26,6 +26,7 @@ import (
 	"loggia/cmd/loggia/workflow/setup"
 	"loggia/internal/backoff"
 	"loggia/internal/clierr"
+	"loggia/internal/digest"
 	"loggia/internal/memsize"
 	"loggia/node"
 	"loggia/node/config"
@@ -93,7 +94,7 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 	defer end()
 	aside.Go(func() { adjustMemoryLimit(watched, n, memory, log) })
 	aside.Go(func() { notifyWhenReady(watched, n, log) })
-	log.Info("node started", "node", n.ID(), "region", o.Region, "address", o.Advertise)
+	log.Info("node started", "node", n.ID(), "region", o.Region, "address", o.Advertise, "sha256", digest.Kernel().Name)
 	for {
 		select {
 		case <-hangup:
