@@ -53,7 +53,7 @@ FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
-.PHONY: generate docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
+.PHONY: generate test-emulated docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
 .DEFAULT_GOAL := help
@@ -224,6 +224,9 @@ test-dist: ## build and check this platform's packages and the Helm chart
 test-windows: build ## the client's tests and a release's life cycle with loggia.exe, under Wine 10 (root)
 	@scripts/setup.sh windows
 	@GO=$(GO) LOGGIA=$(LOGGIA_BIN) scripts/test-windows.sh
+
+test-emulated: build ## the arm64 binary and each SHA-256 kernel beside the last release; the digest tests on older CPUs, in QEMU
+	@GO=$(GO) LOGGIA=$(LOGGIA_BIN) testing/services/emulated.sh
 
 test-images: ## read Debian images as qemu-img converts them (root)
 	@scripts/setup.sh demo

@@ -2,9 +2,9 @@
 # Installs the Debian packages that a task needs and this machine lacks. With nothing to install it
 # needs neither root nor network.
 #
-# "all" does not include "boot", "hosts", "keycloak", "kubernetes", "mounts", "systemd" or "peers", the tools that the benchmarks compare against.
+# "all" does not include "boot", "emulated", "hosts", "keycloak", "kubernetes", "mounts", "systemd" or "peers", the tools that the benchmarks compare against.
 #
-#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|hosts|keycloak|kubernetes|mounts|systemd|all]...     (default: all)
+#   setup.sh [build|dist|test-dist|test|clients|browser|windows|demo|peers|boot|emulated|hosts|keycloak|kubernetes|mounts|systemd|all]...     (default: all)
 set -euo pipefail
 PATH=$PATH:/usr/sbin:/sbin
 
@@ -90,6 +90,8 @@ kubernetes gcc gcc
 kubernetes /usr/include/stdio.h libc6-dev
 kubernetes jq jq
 kubernetes openssl openssl
+emulated qemu-aarch64-static qemu-user-static
+emulated curl curl
 mounts sshfs sshfs
 mounts /usr/lib/openssh/sftp-server openssh-sftp-server
 mounts rclone rclone
@@ -151,7 +153,7 @@ fi
 
 missing=()
 while read -r task shows package; do
-  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != hosts && $task != keycloak && $task != kubernetes && $task != mounts && $task != systemd || $tasks == *" $task "* ]] || continue
+  [[ $tasks == *" all "* && $task != peers && $task != boot && $task != emulated && $task != hosts && $task != keycloak && $task != kubernetes && $task != mounts && $task != systemd || $tasks == *" $task "* ]] || continue
   present "$shows" || [[ " ${missing[*]-} " == *" $package "* ]] || missing+=("$package")
 done < <(packages)
 ((${#missing[@]})) || exit 0
