@@ -51,7 +51,7 @@ FUZZTIME  ?= 10s
 FUZZTOTAL ?= 6m
 FUZZSEED  ?=
 
-.PHONY: help build dist test-dist test cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
+.PHONY: help build dist test-dist test test-repeat cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
 .PHONY: generate test-emulated docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
@@ -141,6 +141,11 @@ test: ## quick tests: need only Go and Git, no root; each test's time is in bin/
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@set -o pipefail; $(CACHED_TEST) $(QUICK_JOBS) '$(QUICK_TESTS)' $(TEST_FLAGS) -parallel $(QUICK_JOBS) 2>&1 | \
 		$(BIN)/testreport -times $(BIN)/test-times.txt
+
+test-repeat: ## the quick tests many times with new seeds, to find flaky ones (ROUNDS=20 PROCESS_ROUNDS=5 QUICK_TESTS=./...)
+	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
+	@set -o pipefail; env -u LOGGIA_IMAGES GO=$(GO) scripts/test-repeat.sh $(QUICK_JOBS) '$(QUICK_TESTS)' $(TEST_FLAGS) -parallel $(QUICK_JOBS) 2>&1 | \
+		$(BIN)/testreport
 
 cover: ## statement coverage of the quick tests per shipped package; fails below 75%
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
