@@ -53,14 +53,14 @@ FUZZSEED  ?=
 
 .PHONY: help build dist test-dist test test-repeat cover test-full test-clients test-clients-current test-terraform test-devices apidiff demo demo-full
 .PHONY: simulate-model simulate-stores test-simulation test-mounts build-race help-all bench profiles vulncheck check check-format
-.PHONY: generate test-emulated docs lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
+.PHONY: generate test-emulated docs manual lint fuzz faults faults-ci faults-sources linearizability pace test-bandwidth simulate planted test-mutation tools clean
 .PHONY: test-race test-s3 test-images gate-tools test-feed-clients test-hosts test-proxies test-windows lint-web test-browser
 .PHONY: test-kubernetes test-systemd test-ceph test-providers test-keycloak test-power test-gray test-soak test-clients-dotnet test-boot
 .DEFAULT_GOAL := help
 
 ##@ Build and try
 
-MAIN_TARGETS := build demo dist docs clean check lint apidiff test test-race test-full cover bench
+MAIN_TARGETS := build demo dist docs manual clean check lint apidiff test test-race test-full cover bench
 
 help: ## the main targets
 	@$(MAKE) --no-print-directory help-all | grep $(MAIN_TARGETS:%=-e '^  make % ')
@@ -83,6 +83,9 @@ demo-full: build ## the demo with Debian images and network namespaces (root; LO
 dist: $(NFPM) ## archives, deb, rpm, OCI image, Helm chart and SBOMs in bin/dist (TARGETS=linux/amd64 VERSION=1.2.3)
 	@scripts/setup.sh dist
 	@GO=$(GO) NFPM=$(NFPM) packaging/build.sh
+
+manual: ## the manual as a static site with search, in bin/manual (needs micromamba, mamba or conda)
+	@packaging/site.sh $(BIN)/manual
 
 docs: ## regenerate the generated pages, the alerts' exclusions and the Helm chart's schema
 	LOGGIA_GOLDEN=new $(GO) test -count=1 -run '^Test(ReferencePages|CompatibilityPage)$$' ./cmd/loggia/internal/root ./api/azure ./scripts/openapi ./node/health
@@ -259,13 +262,14 @@ simulate-model:
 
 simulate-stores:
 	@LOGGIA_SEEDS=$(or $(N),300) $(SIMULATE) -run '^TestSilentFaults$$'
-	@LOGGIA_SEEDS=$(or $(N),10) $(SIMULATE) -run '^TestNoFalseAlarms$$'
+	@LOGGIA_SEEDS=$(or $(N),10) $(SIMULATE) -run '^Test(NoFalseAlarms|RestoreOfAnyAge)$$'
 	@LOGGIA_TROUBLES=12 $(SIMULATE) -count=$(or $(N),10) -run '^TestWholeSystem$$'
 
 # The seeds are fixed, so that a failure is most likely due to the change under test.
-test-simulation: ## three seeds each of the reference model and of silent faults in stores
+test-simulation: ## three seeds each of the reference model and of silent faults in stores, and one of restores
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
 	@set -o pipefail; LOGGIA_SEED=2 LOGGIA_SEEDS=3 $(GO_TEST) -tags full -run '^Test(Model|SilentFaults)$$' ./testing/simulation 2>&1 | $(BIN)/testreport
+	@set -o pipefail; LOGGIA_SEED=2 LOGGIA_SEEDS=1 $(GO_TEST) -tags full -run '^TestRestoreOfAnyAge$$' ./testing/simulation 2>&1 | $(BIN)/testreport
 
 planted: test-mutation
 test-mutation: ## the tests must catch each injected bug (ARGS='-only claim', or -unbiased; alias: planted)

@@ -127,11 +127,17 @@ var bugs = []bug{
 
 	// Catalogs and loggia rescue.
 	{name: "a catalog keeps an entry that a revocation has outdated", file: "node/controller/cataloger/pass.go", pkg: "node/controller/cataloger", tests: "FollowsTheState",
-		right: "len(have) == 1 && have[0].Sum == w.sum &&", wrong: "len(have) == 1 &&"},
-	{name: "a catalog entry outlives its data", rule: "D14", file: "node/controller/cataloger/pass.go", pkg: "node/controller/gc", tests: "EntryGoesBefore",
-		right: "return held || unknownElsewhere ||", wrong: "return true || held || unknownElsewhere ||"},
+		right: "len(have) == 1 && have[0].Sum == w.sum", wrong: "len(have) == 1"},
+	{name: "a catalog entry outlives its data", rule: "D14", file: "node/controller/cataloger/retire.go", pkg: "node/controller/gc", tests: "EntryGoesBefore",
+		right: "|| held || stays ||", wrong: "|| true || held || stays ||"},
 	{name: "a rescue prefers the older entry", file: "cmd/loggia/workflow/rescue/inventory.go", pkg: "cmd/loggia/workflow/rescue", tests: "NewestEntryWins",
 		right: "return b.key.Compare(a.key.Position)", wrong: "return a.key.Compare(b.key.Position)"},
+	{name: "a restore replaces the only usable data key", rule: "D14", file: "node/controller/cataloger/judge.go", pkg: "testing/simulation", tests: "RestoreOfAnyAge",
+		right: "if rec.dataKey != nil {", wrong: "if rec.dataKey != nil && false {"},
+	{name: "garbage collection after a restore deletes a later version", rule: "D14", file: "node/controller/cataloger/retire.go", pkg: "testing/simulation", tests: "RestoreOfAnyAge",
+		right: "if len(v.unknown[domain]) == 0 {", wrong: "if true {"},
+	{name: "a restore forgets a later revocation", rule: "D14", file: "node/controller/cataloger/judgeversions.go", pkg: "testing/simulation", tests: "RestoreOfAnyAge",
+		right: "case entry.Revocation != nil && own == nil &&", wrong: "case false && own == nil &&"},
 
 	// What an operator relies on.
 	{name: "an urgent replication waits for others under a low limit", file: "transfer/pace/flow.go", pkg: "node/data/bandwidth", tests: "SmallLimits",
