@@ -48,7 +48,7 @@ func startGuide(t *testing.T, path string) (finish func()) {
 			script += ": " + page + "\n" + commands // the trace of a failure shows the page
 		}
 	}
-	script, _ = withLocalVendor(t, script)
+	script, vendorDisk := withLocalVendor(t, script)
 	dir := t.TempDir()
 	wait := startScript(t, user{environment(t.TempDir(), "PATH="+path)}, dir, script)
 	return func() {
@@ -56,28 +56,41 @@ func startGuide(t *testing.T, path string) (finish func()) {
 		for _, host := range []string{".", "berlin-2"} {
 			same(t, filepath.Join(dir, host, "images", "debian-stable.raw"), filepath.Join(dir, "disk.raw"))
 		}
+		same(t, filepath.Join(dir, "berlin-3", "images", "ubuntu-vendor.raw"), vendorDisk)
 	}
 }
 
-// TestReadme runs the README's path from a vendor's image to a host, twice in one shell.
+// TestReadme runs the commands of the README's terminals, which must print the lines that it shows, in that order.
 func TestReadme(t *testing.T) {
 	t.Parallel()
-	example, disk := withLocalVendor(t, shellBlocks(repositoryFile(t, "README.md"))[0])
-	example += "cmp images/ubuntu-stable.raw \"$DISK\"\nloggia version list golden/ubuntu --region east --quiet | grep ubuntu\n"
-	dir := t.TempDir()
-	runScript(t, user{environment(t.TempDir(), "TMPDIR="+dir, "DISK="+disk)}, dir, stopClusters+example+example)
-}
-
-// A cluster that does not start ends the example, before a command can reach the cluster of a saved context.
-func TestReadmeEndsWithoutACluster(t *testing.T) {
-	t.Parallel()
-	example := shellBlocks(repositoryFile(t, "README.md"))[0]
-	const broken = "loggia() { echo \"$1\" >>\"$TMPDIR/calls\"; return 127; }\n"
-	dir := t.TempDir()
-	runScript(t, user{environment(t.TempDir(), "TMPDIR="+dir)}, dir, broken+example)
-	if calls := loadText(t, filepath.Join(dir, "calls")); calls != "dev\n" {
-		t.Errorf("the example ran %q, want only dev", calls)
+	script := stopClusters
+	var shown []string
+	for _, block := range regexp.MustCompile("(?ms)^```console\n(.*?)^```").FindAllStringSubmatch(repositoryFile(t, "README.md"), -1) {
+		for line := range strings.Lines(block[1]) {
+			command, isCommand := strings.CutPrefix(strings.TrimSpace(line), "$ ")
+			switch {
+			case strings.HasPrefix(command, "loggia dev "): // the first terminal
+				script += command + " --port 0 >dev.log 2>&1 &\n" +
+					"until grep -q 'for clients' dev.log; do kill -0 $!; sleep 0.1; done; cat dev.log\n"
+			case isCommand:
+				script += command + "\n"
+			case command != "":
+				shown = append(shown, command)
+			}
+		}
 	}
+
+	dir := t.TempDir()
+	duration := regexp.MustCompile(` in [0-9.]+m?s`)
+	printed := runScript(t, user{environment(t.TempDir(), "TMPDIR="+dir)}, dir, script)
+	rest := duration.ReplaceAllString(printed, "")
+	for _, line := range shown {
+		var found bool
+		if _, rest, found = strings.Cut(rest, "\n"+duration.ReplaceAllString(line, "")); !found {
+			t.Fatalf("the README shows %q, but the commands print:\n%s", line, printed)
+		}
+	}
+	same(t, filepath.Join(dir, "pulled.raw"), filepath.Join(dir, "disk.raw"))
 }
 
 // withLocalVendor points a script at a local imitation of Ubuntu's server. It also returns the disk that is served.
