@@ -88,9 +88,7 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 			case ctx.Err() != nil:
 				return err
 			case errors.Is(err, gallery.ErrNotFound), errors.Is(err, errLacks), errors.Is(err, gallery.ErrKeyUnavailable):
-				if !errors.Is(lacking, gallery.ErrKeyUnavailable) { // an unavailable key is a more useful error than a missing replica
-					lacking = err
-				}
+				lacking = moreTelling(lacking, err)
 			case errors.Is(err, ErrRejected), Misconfigured(err):
 				lacking = cmp.Or(lacking, err)
 			case errors.As(err, &overload): // the node is alive, so wait as long as it takes
@@ -114,6 +112,20 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 			return ctx.Err()
 		}
 	}
+}
+
+// moreTelling chooses between the errors of two regions that cannot supply a disk. An unavailable key says more than
+// damage, and damage says more than a region that never had the disk.
+func moreTelling(earlier, later error) error {
+	for _, kind := range []error{gallery.ErrKeyUnavailable, errLacks} {
+		if errors.Is(earlier, kind) {
+			return earlier
+		}
+		if errors.Is(later, kind) {
+			return later
+		}
+	}
+	return later
 }
 
 // retryable reports whether the same request may succeed on another node or later.
