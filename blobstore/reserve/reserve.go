@@ -207,7 +207,7 @@ func (s *Store) stateLocked() State {
 		st.Capacity.Free = max(0, s.freeLocked())
 	}
 	if s.err != nil {
-		st.Err = s.err.Error()
+		st.Err = failure.Detailed(s.err)
 	}
 	return st
 }

@@ -129,10 +129,14 @@ func (v *View) pullStatus(version *gallery.ImageVersion) []gallery.RegionStatus 
 // WasComplete reports whether a replica is complete, or was so before it was damaged or its store was lost.
 func WasComplete(r *gallery.Replica) bool { return r.Whole() || !r.Table.IsZero() }
 
-// hadEveryDisk reports whether a version targets a region, and the region has or had every disk of it.
+// hadEveryDisk reports whether a version targets a region, and the region has or had every disk of it. A disk that
+// no region has counts too, because the removal of a lost store leaves no record of its replicas.
 func (v *View) hadEveryDisk(row *gallery.ImageVersion, region gallery.RegionName) bool {
 	had := func(r *gallery.Replica) bool { return r.Key.Region == region && WasComplete(r) }
-	lacks := func(d gallery.VersionDisk) bool { return !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), had) }
+	lacks := func(d gallery.VersionDisk) bool {
+		rows := v.ReplicasOfDisk(d.Disk)
+		return !slices.ContainsFunc(rows, had) && slices.ContainsFunc(rows, (*gallery.Replica).Whole)
+	}
 	_, targeted := row.Publishing.Target(region)
 	return targeted && len(row.Disks) > 0 && len(row.Imports) == 0 && !slices.ContainsFunc(row.Disks, lacks)
 }

@@ -151,6 +151,12 @@ func TestTheOnlyReplicaIsDamaged(t *testing.T) {
 
 	s.atTerminal(t, "publish "+disk+" g/i/1.0.0", "", 0, "waiting for the repair", "g/i/1.0.0 is repaired")
 	w.awaitAgreement(t, "i", map[string]bool{"a": true})
+
+	// Without any replica, latest names no version, but the feed must still not call the files missing.
+	s.ok(t, "store", "remove", "a/main", "--lost", "--force", "--yes")
+	if err := w.checkDownloads(t, "i", false); err != nil {
+		t.Error(err)
+	}
 }
 
 func TestDoctorNamesAStoreThatNeverOpened(t *testing.T) {

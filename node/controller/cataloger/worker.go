@@ -11,6 +11,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/catalog"
@@ -224,7 +225,7 @@ func (w *worker) fail(ctx context.Context, err error) time.Duration {
 		}
 	}
 	if behind := w.lag.Load(); behind != nil {
-		w.lag.Store(&lag{behind.since, err.Error()})
+		w.lag.Store(&lag{behind.since, failure.Detailed(err)})
 	}
 	w.o.Log.Debug("failed to update the store's catalog; retrying", "store", w.path, "error", err)
 	return backoff.Policy{Base: minPause, Max: maxPause}.Ceiling(w.failures - 1)

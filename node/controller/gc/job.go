@@ -15,6 +15,7 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/node/controller/cataloger"
 	"loggia/node/controller/schedule"
@@ -421,7 +422,7 @@ func reason(err error) gallery.CollectionReason {
 // explain adds the next step to the error of a run that found an unreadable disk.
 func (j *job) explain(err error) string {
 	if !errors.Is(err, collect.ErrUnreadable) {
-		return err.Error()
+		return failure.Detailed(err)
 	}
 	return "it waits for the repair of the damaged versions that loggia doctor lists: " + err.Error()
 }

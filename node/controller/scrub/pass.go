@@ -12,6 +12,7 @@ import (
 	"loggia/fsm/command"
 	"loggia/gallery"
 	"loggia/internal/digest"
+	"loggia/internal/failure"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/repair"
 	"loggia/node/raftclient"
@@ -338,7 +339,7 @@ func (t *pass) report(failed error) gallery.Check {
 	out.Found.Damaged += int64(len(unread))
 	if failed != nil {
 		out.Failed = true
-		out.Message = gallery.ErrorText(failed.Error())
+		out.Message = gallery.ErrorText(failure.Detailed(failed))
 		if out.Found.Bad() < t.before.Found.Bad() {
 			out.Found = t.before.Found // the pass may have failed before it reached the known damage
 		}

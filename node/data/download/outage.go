@@ -21,7 +21,10 @@ const (
 	fallbackPause = 10 * time.Second
 )
 
-var errNoFallback = errors.New("no other region could supply the data")
+var (
+	errNoFallback = errors.New("no other region could supply the data")
+	errLost       = errors.New("no other region has one; publish the same image again")
+)
 
 // withReplica calls read with a replica of this node. If their stores are down, it calls read with one that gets
 // everything from other nodes, as a replica with corrupt packs does.
@@ -78,10 +81,13 @@ func (s *replicaSet) withOtherNodes(ctx context.Context, row *gallery.Replica, r
 }
 
 // whyUnreadable returns the error for a disk of which this node can open no replica. It is ErrNotFound only if the
-// region has never had the disk, because clients take that answer for final.
+// region has no record of having had the disk, because clients take that answer for final.
 func (s *replicaSet) whyUnreadable(v *state.View, rows []*gallery.Replica) error {
 	region := s.reader.o.Region
 	err := s.reader.noReplica(s.disk)
+	if !slices.ContainsFunc(rows, (*gallery.Replica).Whole) {
+		err = &gallery.Error{Kind: gallery.ErrNotFound, Message: "region " + string(region) + " has no complete replica", Err: errLost}
+	}
 	for _, row := range rows {
 		switch {
 		case row.Key.Region != region || !state.WasComplete(row):
@@ -116,9 +122,10 @@ func (s *replicaSet) checkIntact() error {
 	return nil
 }
 
-// asOutage turns damage into ErrUnavailable, for the clients of files. They know no status for it, and a repair ends it.
+// asOutage turns damage and loss into ErrUnavailable, for the clients of files. They know no status for damage,
+// and a repair ends both.
 func asOutage(err error) error {
-	if gallery.KindOf(err) != gallery.ErrVerification {
+	if gallery.KindOf(err) != gallery.ErrVerification && !errors.Is(err, errLost) {
 		return err
 	}
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Message: failure.Detailed(err)}

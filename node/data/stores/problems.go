@@ -9,6 +9,7 @@ import (
 	"loggia/blobstore/reserve"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/failure"
 	"loggia/internal/printable"
 	nodehealth "loggia/node/health"
 )
@@ -59,7 +60,7 @@ func (m *Manager) Problems() (out []v1.Problem) {
 			p.Detail = fmt.Sprintf("the store is slow: %s reads image data at %v", node, err)
 			out = append(out, nodehealth.ReadsSlow.New(p))
 		case err != nil:
-			p.Detail = gallery.ErrorText(fmt.Sprintf("%s cannot read image data: %v", node, err))
+			p.Detail = gallery.ErrorText(fmt.Sprintf("%s cannot read image data: %s", node, failure.Detailed(err)))
 			out = append(out, nodehealth.ReadsFail.New(p))
 		}
 	}
