@@ -145,7 +145,9 @@ func (out kernel) loadBlock(messages operand.Mem, offset reg.Register) {
 func (out kernel) expandSchedule() {
 	asm.Comment("Step 1: W[16] to W[63].")
 	// The last two words stay in registers, because a load would have to wait for their store.
-	recent, w15, sum := temporary[:2], temporary[2], temporary[3]
+	recent := temporary[:2]
+	w15 := temporary[2]
+	sum := temporary[3]
 	asm.VMOVDQU(operand.Mem{Base: out.schedule, Disp: 14 * vectorSize}, recent[0])
 	asm.VMOVDQU(operand.Mem{Base: out.schedule, Disp: 15 * vectorSize}, recent[1])
 

@@ -34,8 +34,8 @@ done
 
 # The disks have compressible and random data, repeated chunks and holes. The second is an update of the first.
 head -c 3M /dev/urandom >random
-{ head -c 8M loggia-release; cat random; head -c 1M /dev/zero; cat random; } >disk1
-{ head -c 100001 /dev/urandom; cat disk1; head -c 4M loggia-arm64; } >disk2
+{ head -c 4K /dev/zero; head -c 8M loggia-release; cat random; head -c 1M /dev/zero; cat random; } >disk1
+{ head -c 100001 /dev/urandom; cat disk1; tail -c 4M loggia-release; } >disk2
 truncate -s 80M disk1 disk2
 
 ready() { curl -fsS -m 10 --noproxy '*' --cacert "$1" "$2/readyz"; }
@@ -59,8 +59,8 @@ cluster() {
 exchange() {
   local n
   for n in 1 2; do
-    "./$1" publish "disk$n" "golden/debian/$n.0.0" --regions west,east
-    "./$2" verify "disk$n" "golden/debian/$n.0.0"
+    "./$1" publish "disk$n" "golden/debian/$n.0.0" --as-is --regions west,east
+    "./$2" verify "disk$n" "golden/debian/$n.0.0" --as-is
   done
   rm -f pulled1 pulled2
   "./$2" pull golden/debian/1.0.0 -o pulled1
