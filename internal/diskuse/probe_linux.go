@@ -140,9 +140,9 @@ func (t target) locks() Uses {
 		case lock.Type == unix.F_WRLCK:
 			return Uses{{By: "locked for writing by another program", Writes: true}}
 		case byQEMU && offset == qemuWrites:
-			return Uses{{By: "locked for writing by QEMU, as the disk of a running VM is", Writes: true}}
+			return Uses{{By: "locked for writing by QEMU (the disk of a running VM)", Writes: true}}
 		case byQEMU:
-			return Uses{{By: "locked for reading by QEMU, as the base image of a running VM is"}}
+			return Uses{{By: "locked for reading by QEMU (the base image of a running VM)"}}
 		}
 	}
 	return nil

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/internal/backoff"
 	"loggia/testing/harness/bubble"
 )
 
@@ -98,7 +99,7 @@ func TestLookupDoesNotCountTowardTheDialTimeout(t *testing.T) {
 	const timeout = time.Millisecond
 	lookups := make(chan time.Duration, 100)
 	resolver := &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, _, _ string) (net.Conn, error) {
-		time.Sleep(2 * timeout)
+		backoff.Sleep(ctx, 2*timeout)
 		deadline, _ := ctx.Deadline()
 		lookups <- time.Until(deadline)
 		return nil, os.ErrInvalid

@@ -47,10 +47,9 @@ The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
 		"make one attempt at each image, report, and exit; the exit code is not 0 if one failed or waits")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		var board *progress.Board
-		onTerminal := output.IsTerminal(env.UI.Err)
 		defer env.BecomeDaemon(cmd)()
 		logOutput := env.UI.Err
-		if onTerminal {
+		if output.IsTerminal(logOutput) {
 			board = progress.NewTransient(logOutput)
 			defer board.Close()
 			logOutput = board

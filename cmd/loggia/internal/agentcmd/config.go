@@ -22,6 +22,7 @@ import (
 	"loggia/agent/driver"
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/cmd/loggia/internal/connection"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/gallery"
@@ -153,8 +154,12 @@ func (c config) client(pos strictyaml.Position, version string) (*client.Client,
 	case c.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(c.CA)):
 		return nil, pos.At("ca").Errorf("must be the text of a certificate in PEM, as loggia host add prints it")
 	}
+	stallTimeout, err := connection.StallTimeout()
+	if err != nil {
+		return nil, err
+	}
 	cl, err := client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + version,
-		IdleTimeout: 15 * time.Second})
+		IdleTimeout: 15 * time.Second, StallTimeout: stallTimeout})
 	if err != nil {
 		return nil, pos.At("addresses").Errorf("%s", strings.TrimPrefix(err.Error(), "address: "))
 	}

@@ -96,7 +96,7 @@ func sameFileSystem(a, b string) bool {
 
 // Prepare checks the output just before a disk of size bytes is written to it, and warns of what will be wrong then.
 func (o *OutputFlags) Prepare(ctx context.Context, ui *output.Printer, out string, disk pull.Source, root digest.Digest, size int64) error {
-	o.WarnAboutSize(size, ui.Err)
+	o.warnAboutSize(size, ui.Err)
 	if err := o.CheckOutput(out); err != nil || out == Stdio {
 		return err
 	}

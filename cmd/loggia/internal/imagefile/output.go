@@ -108,7 +108,7 @@ func (o *OutputFlags) CheckOverwrite(out, seedPath string, seed localimage.Disk)
 	return nil
 }
 
-func (o *OutputFlags) WarnAboutSize(size int64, warnings io.Writer) {
+func (o *OutputFlags) warnAboutSize(size int64, warnings io.Writer) {
 	if o.Is(diskformat.OutputVHD, diskformat.OutputVHDDynamic) && !o.RoundUp && size%azureVHDUnit != 0 {
 		fmt.Fprintf(warnings, "warning: Azure rejects this VHD because %d bytes is not a whole number of MiB; use --round-up\n", size)
 	}

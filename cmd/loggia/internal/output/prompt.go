@@ -12,6 +12,7 @@ import (
 	"golang.org/x/term"
 
 	"loggia/cmd/loggia/internal/input"
+	"loggia/internal/logqueue"
 	"loggia/internal/printable"
 )
 
@@ -22,6 +23,9 @@ func AddYesFlag(cmd *cobra.Command) {
 // IsTerminal reports whether all streams are terminals.
 func IsTerminal(streams ...any) bool {
 	return !slices.ContainsFunc(streams, func(stream any) bool {
+		if queue, ok := stream.(*logqueue.Queue); ok {
+			stream = logqueue.Unwrap(queue)
+		}
 		f, ok := stream.(*os.File)
 		return !ok || !term.IsTerminal(int(f.Fd()))
 	})

@@ -194,6 +194,9 @@ func (o *pullOptions) write(ctx context.Context, ui *output.Printer, r *rescue.R
 	bars := progress.NewBoard(ui.Err)
 	bars.Set(progress.Bar{Name: "rescue", Note: "reading the index"})
 	disk, err := r.OpenDisk(ctx, c.disk)
+	if err == nil {
+		err = o.as.Prepare(ctx, &output.Printer{Err: bars}, o.out, disk, c.disk.Root, disk.Size())
+	}
 	if err != nil {
 		bars.Close()
 		return err
@@ -214,7 +217,7 @@ func (o *pullOptions) write(ctx context.Context, ui *output.Printer, r *rescue.R
 	if err != nil {
 		return rescue.Classify(err)
 	}
-	o.as.WarnAboutSize(disk.Size(), ui.Err)
+	imagefile.WarnAfterWrite(ui, o.out)
 	ui.Notef("%s: %s, %s of data verified in %s", o.out, what, printable.Size(p.Total), time.Since(started).Round(10*time.Millisecond))
 	return nil
 }

@@ -57,6 +57,7 @@ const hangLimit = 30 * time.Minute
 // TestEveryCommandOnABadNetwork walks the command tree, so that it covers every new command. It runs each one's examples
 // through a relay that fails from the first request on, then from the second, and so on.
 func TestEveryCommandOnABadNetwork(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // each run builds a command tree
 	w := newWalk(t)
 	for _, cmd := range visibleCommands(New("dev", io.Discard, io.Discard))[1:] {
 		path := input.SubcommandPath(cmd)
@@ -285,8 +286,8 @@ func (w *walk) disturb(t *testing.T, args []string, requests int) {
 	faults := []fault{htmlPage, silence, cutResponse, interrupted, jsonPage, emptyPage}
 	for pass := range min(requests, 12) {
 		for i, f := range faults[:scale.Of(4, len(faults))] {
-			if isMiddle := pass > 0 && pass < requests-1; isMiddle && scale.Of(i != pass%4, false) {
-				continue // the quick run gives each request between the first and the last only one fault
+			if pass < requests-1 && scale.Of(i != pass%4, false) {
+				continue // the quick run gives each request before the last only one fault
 			}
 			o := w.run(t, args, f, pass)
 			problem := ""

@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/internal/backoff"
 	"loggia/internal/httpclient"
 	"loggia/testing/harness/simnet"
 )
@@ -131,7 +132,7 @@ func (y *relay) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, `{"status": "blocked", "message": "Blocked by policy."}`)
 	case emptyPage:
 	case cutResponse:
-		time.Sleep(5 * time.Second) // keeps the number of retries low
+		backoff.Sleep(r.Context(), 5*time.Second) // keeps the number of retries low
 		w.Header().Set("Content-Length", strconv.Itoa(100))
 		w.Header().Set("Content-Type", "application/octet-stream")
 		io.WriteString(w, `{"value": []}`)

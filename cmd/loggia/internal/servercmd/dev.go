@@ -19,7 +19,7 @@ import (
 )
 
 func Dev(env *cli.Env) *cobra.Command {
-	o := dev.Options{Version: env.Version, Log: env.UI.Err}
+	o := dev.Options{Version: env.Version}
 	var envFile string
 	cmd := &cobra.Command{Use: "dev", Short: "Run a local multi-region cluster for development", Args: cobra.NoArgs,
 		Long: `Run several regions in one process on loopback. Each has a real node with TLS and a filesystem store.
@@ -44,7 +44,10 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 	f.StringSliceVar(&o.ImportNetworks, "imports-networks", []string{"127.0.0.0/8", "::1/128"},
 		"private networks that the origins of --imports-allow may be in")
 	f.StringArrayVar(&o.Accounts, "imports-account", nil, "storage account as NAME=URL, for imports from below that URL (repeatable)")
+	f.StringVar(&o.ImportProxy, "imports-proxy", "", "URL of the proxy for imports, or none (default: HTTPS_PROXY, except for NO_PROXY)")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
+		defer env.BecomeDaemon(cmd)()
+		o.Log = env.UI.Err
 		return dev.Run(cmd.Context(), o, func(cluster dev.Cluster) error {
 			if err := printEnvironment(env.UI, cluster, envFile); err != nil {
 				return err
