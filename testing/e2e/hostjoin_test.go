@@ -77,7 +77,7 @@ func TestAgentJoin(t *testing.T) {
 	token("--agent-address", balancer.URL)
 	public.fails(t, 8, []string{"--agent-ca"}, join("far")...)
 	token("--agent-address", balancer.URL, "--agent-ca", ca)
-	host.fails(t, 1, []string{"safe to repeat"}, join("far")...)
+	host.fails(t, 8, []string{"safe to repeat"}, join("far")...)
 	writeIn(t, dir, "clone/host.yaml.pending", loadText(t, filepath.Join(dir, "far", "host.yaml.pending")))
 	writeIn(t, dir, "unnamed/host.yaml.pending", loadText(t, filepath.Join(dir, "far", "host.yaml.pending"))[:32]) // as 0.5.0 wrote it
 	host.ok(t, join("far")...)
