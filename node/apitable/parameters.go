@@ -82,6 +82,7 @@ var Parameters = map[string]Parameter{
 	"kind":          query("kind", text, "User, Group or ServicePrincipal"),
 	"issuer":        query("issuer", text, "Name of the OIDC provider"),
 	"reads":         query("reads", boolean, "Include the read counts of each replica"),
+	"track":         query(v1.TrackParam, text, "Random id of at most 64 bytes, for getRequestState"),
 	"worker":        query("worker", integer, "Client worker that built the batch, 0 to 65535"),
 	"lost":          query("lost", boolean, "Its data is gone; drop its replicas"),
 	"force":         query("force", boolean, "Accept the loss of last copies or of the only usable key"),

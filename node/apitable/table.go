@@ -3,6 +3,7 @@ package apitable
 
 import (
 	"net/http"
+	"slices"
 
 	"loggia/api/authz"
 	"loggia/api/chunks"
@@ -71,12 +72,19 @@ type Handlers struct {
 	RequestState  http.HandlerFunc // set by the router
 }
 
+// slowRoutes can be silent for minutes, so their documentation offers v1.TrackParam.
+var slowRoutes = []string{"createUpload", "resumeUpload", "listKnownChunks", "listUploadedSpans", "sendBatch", "commitUpload",
+	"scrubRegion", "createBackup", "rotateClusterKey", "listActivity", "verifyActivity"}
+
 // Table returns all routes.
 func (h Handlers) Table() []Route {
 	var all []Route
 	add := func(tag string, routes []Route) {
 		for _, r := range routes {
 			r.Tag = tag
+			if slices.Contains(slowRoutes, r.ID) {
+				r.Params += " track"
+			}
 			all = append(all, r)
 		}
 	}
