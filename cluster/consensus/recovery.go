@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"loggia/internal/atomicfile"
+	"loggia/internal/failure"
 )
 
 // after returns the position at which a log continues after a recovery. No other log of this cluster reaches it: it is
@@ -113,6 +114,9 @@ func (r *Recovery) restoreSnapshot() error {
 		if err == nil {
 			r.servers = meta.Configuration
 			return r.fsm.Restore(content)
+		}
+		if failure.Exhausted(err) {
+			return err
 		}
 		damage = cmp.Or(damage, err)
 		// If only the metadata is damaged, the name has the position. The machine must vouch for the content.

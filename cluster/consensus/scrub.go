@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 )
 
 const (
@@ -51,6 +52,10 @@ func (n *Node) scrub() error {
 	if damage == nil {
 		return nil
 	}
+	if failure.Exhausted(damage) {
+		return n.Damage() // the files were not read, so the last result stands
+	}
+
 	var err error
 	if snapshotDamage != nil || lost > covered {
 		if err = n.raft.Snapshot().Error(); err == nil {

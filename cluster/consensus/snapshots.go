@@ -19,6 +19,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"loggia/internal/atomicfile"
+	"loggia/internal/failure"
 )
 
 // The files of a snapshot. Raft writes the first two. Releases up to 0.5.0 neither write nor read the third.
@@ -84,7 +85,9 @@ func (s *snapshotFiles) load() (uint64, error) {
 		return 0, err
 	}
 	meta, err := s.verify(names[0].String())
-	if err != nil {
+	if failure.Exhausted(err) {
+		return 0, err
+	} else if err != nil {
 		return 0, fmt.Errorf("%w: %w", err, ErrState)
 	}
 	s.newest.Store(meta)
@@ -257,13 +260,17 @@ func (s *snapshotFiles) prune(verified *raft.SnapshotMeta) error {
 	names, err := s.names()
 	kept := 1
 	for _, name := range names {
-		switch id := name.String(); {
-		case id == verified.ID || name.compare(Position{verified.Index, verified.Term}) > 0:
-		case kept < snapshotsKept && s.check(id) == nil:
-			kept++
-		default:
-			err = errors.Join(err, s.remove(id))
+		id := name.String()
+		if id == verified.ID || name.compare(Position{verified.Index, verified.Term}) > 0 {
+			continue
 		}
+		if kept < snapshotsKept {
+			if damage := s.check(id); damage == nil || failure.Exhausted(damage) {
+				kept++
+				continue
+			}
+		}
+		err = errors.Join(err, s.remove(id))
 	}
 	return err
 }

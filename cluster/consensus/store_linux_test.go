@@ -6,6 +6,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/syscalls"
 )
 
@@ -20,4 +21,25 @@ func TestRaftDirectoryNeedsModesAndSyncs(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestScrubWithoutDescriptorsFindsNoDamage(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		l := newLabIn(t, t.TempDir(), 1, 1)
+		m := l.all[0]
+		l.write("covered")
+		noError(t, m.raft.Snapshot().Error())
+		before := m.snapshotFile("")
+		l.write("later")
+
+		result := make(chan error)
+		go func() {
+			syscalls.Refuse(t, unix.EMFILE, unix.SYS_OPENAT)
+			result <- m.scrub()
+		}()
+		noError(t, <-result)
+		if after := m.snapshotFile(""); after != before {
+			t.Errorf("the intact snapshot %s was replaced by %s", before, after)
+		}
+	})
 }

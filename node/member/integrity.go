@@ -13,6 +13,7 @@ import (
 	"loggia/cluster/pki"
 	"loggia/gallery"
 	"loggia/internal/atomicfile"
+	"loggia/internal/failure"
 )
 
 // checksumField protects a JSON file. Releases up to 0.5.0 ignore it, and drop it when they write the file.
@@ -119,7 +120,7 @@ func (c *Credentials) Rewrite(id Identity) (written []string, err error) {
 	for name, want := range map[string][]byte{file: encodeChecked(id), keyringFile: encodeChecked(keys.keyring),
 		caFile: keys.bundle, keyFile: slices.Concat(keys.key, keys.cert), certFile: keys.cert} {
 		path := c.dir.path(name)
-		if got, _ := os.ReadFile(path); !bytes.Equal(got, want) {
+		if got, unread := os.ReadFile(path); !bytes.Equal(got, want) && !failure.Exhausted(unread) {
 			written, err = append(written, path), errors.Join(err, atomicfile.Write(path, want, 0o600))
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"loggia/blobstore"
 	"loggia/blobstore/retry"
 	"loggia/internal/backoff"
+	"loggia/internal/failure"
 )
 
 const (
@@ -115,13 +116,14 @@ func (r *guardedRead) suspect() {
 	}
 }
 
-// blamesStore is false for success, and for a missing or corrupt object, which is a matter for repair.
+// blamesStore is false for success, and for a missing or corrupt object, which is a matter for repair. It is also false
+// if this node has run out of file descriptors or memory.
 func blamesStore(err error) bool {
 	switch blobstore.KindOf(err) {
 	case blobstore.KindOK, blobstore.KindNotFound, blobstore.KindRange, blobstore.KindDamaged, blobstore.KindInvalidKey:
 		return false
 	}
-	return true
+	return !failure.Exhausted(err)
 }
 
 // watch tests the store's reads whenever one fails or is slow, and then until they work again.

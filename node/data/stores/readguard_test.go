@@ -3,6 +3,7 @@ package stores
 import (
 	"errors"
 	"io"
+	"syscall"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ func TestReadGuard(t *testing.T) {
 		"2 Mbit/s":        {faults.Rule{Rate: 250_000, Delay: 200 * time.Millisecond}, nil},
 		"a short outage":  {faults.Rule{Err: blobstore.ErrUnavailable, Count: 4}, nil},
 		"one bad object":  {faults.Rule{Prefix: key, Err: blobstore.ErrUnavailable}, nil},
+		"no descriptors":  {faults.Rule{Err: errors.Join(blobstore.ErrUnavailable, syscall.EMFILE)}, nil},
 		"missing objects": {faults.Rule{Err: blobstore.ErrNotFound}, nil},
 		"cut connections": {faults.Rule{Short: true, Keep: 4000, Err: blobstore.ErrUnavailable}, nil},
 	} {
