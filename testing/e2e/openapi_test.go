@@ -67,7 +67,8 @@ func TestOpenAPI(t *testing.T) {
 		}
 	}
 	for id := range proxy.pending.Range {
-		if id != "bootstrapOwner" { // it succeeds once, and loggia dev has called it
+		// bootstrapOwner succeeds once, and loggia dev has called it. adoptLaterKey succeeds only after a restore.
+		if id != "bootstrapOwner" && id != "adoptLaterKey" {
 			t.Errorf("%s never succeeded; add it to testdata/openapi.txt", id)
 		}
 	}
