@@ -100,7 +100,7 @@ func TestCredentialsFile(t *testing.T) {
 	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "chmod 600") {
+	if _, err := Open(o); err == nil || !strings.Contains(err.Error(), "chmod 640") {
 		t.Errorf("got %v, want a word on the mode", err)
 	}
 	if err := os.Chmod(path, 0o400); err != nil {
