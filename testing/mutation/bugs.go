@@ -135,7 +135,7 @@ var bugs = []bug{
 	{name: "a restore replaces the only usable data key", rule: "D14", file: "node/controller/cataloger/judge.go", pkg: "testing/simulation", tests: "RestoreOfAnyAge",
 		right: "if rec.dataKey != nil {", wrong: "if rec.dataKey != nil && false {"},
 	{name: "garbage collection after a restore deletes a later version", rule: "D14", file: "node/controller/cataloger/retire.go", pkg: "testing/simulation", tests: "RestoreOfAnyAge",
-		right: "if len(v.unknown[domain]) == 0 {", wrong: "if true {"},
+		right: "if len(v.unknown[domain]) == 0 {", wrong: "if true {", violates: "a restore destroys nothing"},
 	{name: "a restore forgets a later revocation", rule: "D14", file: "node/controller/cataloger/judgeversions.go", pkg: "testing/simulation", tests: "RestoreOfAnyAge",
 		right: "case entry.Revocation != nil && own == nil &&", wrong: "case false && own == nil &&"},
 

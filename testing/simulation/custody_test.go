@@ -16,6 +16,7 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/blobstore"
+	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
 	"loggia/node"
 	"loggia/testing/harness/bubble"
@@ -80,6 +81,24 @@ func (s *rot) restore(backup []byte) {
 			return err
 		})
 	}
+}
+
+// dismissLaterChanges lets garbage collection continue in a store that got a version after the backup, if the restored
+// cluster has deleted that version without ever seeing it there. No version is published between a backup and its restore.
+func (s *rot) dismissLaterChanges() {
+	s.must("dismiss later changes", func(ctx context.Context, cl *client.Client) error {
+		list, err := cl.LaterChanges(ctx)
+		if err != nil || len(list.Value) == 0 {
+			return err
+		}
+		for _, change := range list.Value {
+			s.note("    later change: %+v", change)
+			if change.Kind == v1.LaterVersion && change.Conflict == "" && !change.Obsolete {
+				s.t.Errorf("the takeover would import a version that the cluster has deleted: %+v", change)
+			}
+		}
+		return rescue.Dismiss(ctx, cl, list)
+	})
 }
 
 // restoreAfterMoves restores a backup that is older than some moves, removals and collections, which may be unfinished.

@@ -478,6 +478,7 @@ func (s *rot) settle() {
 		s.t.Fatalf("violated: %s: %v", heals, err)
 	}
 	s.note("healed %d damaged objects", s.damaged)
+	s.dismissLaterChanges()
 	if err := s.within(20*time.Minute, s.tidy); err != nil {
 		s.t.Fatalf("violated: %s: %v", freed, err)
 	}

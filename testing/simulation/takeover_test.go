@@ -59,13 +59,15 @@ func restoreAnyAge(t *testing.T, seed uint64) {
 	<-time.After(time.Minute) // the catalogs catch up
 	rescued, released := s.rescueEverything(), s.channelVersions()
 	for range 1 + s.rand.IntN(2) {
-		n := s.rand.IntN(len(backups))
+		n := min(s.rand.IntN(2*len(backups)), len(backups)-1) // After the newest, the least garbage is unexplained.
 		s.note("restoring backup %d of %d", n+1, len(backups))
 		s.loseAllNodes(backups[n], s.model, node.Restore)
 		s.must(s.operator, "turn GC on", func(ctx context.Context, c *session) error { return c.SwitchCollection(ctx, false) })
 		<-time.After(time.Minute)
 		s.collectGarbage()
-		<-time.After(7 * time.Minute) // the grace period ends
+		<-time.After(6 * time.Minute) // the grace period ends
+		s.collectGarbage()
+		<-time.After(time.Minute)
 		s.checkStillRescuable(rescued)
 		backups = append(backups, s.takeBackup())
 	}
