@@ -104,7 +104,7 @@ func (s specScript) run(line string) {
 	if err != nil || strconv.Itoa(response.StatusCode) != parts[0] {
 		s.t.Errorf("%s: %s %.300s (read error: %v)", line, response.Status, body, err)
 	}
-	if bytes.HasPrefix(body, []byte(`{"value":[]`)) {
+	if bytes.HasPrefix(body, []byte(`{"value":[]`)) && parts[2] != "/takeover/list" { // That list has items only after a restore.
 		s.t.Errorf("%s: an empty list does not test the schema of its items", line)
 	}
 	for name := range strings.FieldsSeq(captures) {
