@@ -20,7 +20,7 @@ func (v *View) Regions() []*gallery.Region { return list(v, regions, "id", nil) 
 
 // Store returns one store.
 func (v *View) Store(id gallery.StoreID) *gallery.Store {
-	return cmp.Or(v.storeOverrides[id], find(v, stores, key(id)))
+	return cmp.Or(v.storeOverride(id), find(v, stores, key(id)))
 }
 
 // Readable reports whether a replica's store exists and was readable when it was last reported.
@@ -38,19 +38,29 @@ func (v *View) Stores(region gallery.RegionName) []*gallery.Store {
 		rows = list(v, stores, "region", key(region))
 	}
 	for i, row := range rows {
-		rows[i] = cmp.Or(v.storeOverrides[row.ID], row)
+		rows[i] = cmp.Or(v.storeOverride(row.ID), row)
 	}
 	return rows
 }
 
 // WithStores returns a view for display, in which rows replace the stores with the same IDs. Derive ignores them.
 func WithStores(v *View, rows []*gallery.Store) *View {
-	out := *v
-	out.storeOverrides = map[gallery.StoreID]*gallery.Store{}
+	overrides := map[gallery.StoreID]*gallery.Store{}
 	for _, row := range rows {
-		out.storeOverrides[row.ID] = row
+		overrides[row.ID] = row
 	}
+	out := *v
+	out.storeOverrides = &overrides
 	return &out
+}
+
+// storeOverride returns the row that WithStores has set for a store, or nil. The map is behind a pointer so that View
+// stays comparable.
+func (v *View) storeOverride(id gallery.StoreID) *gallery.Store {
+	if v.storeOverrides == nil {
+		return nil
+	}
+	return (*v.storeOverrides)[id]
 }
 
 // Node returns one node.

@@ -23,7 +23,7 @@ type View struct {
 	derivations *derivations
 	deriving    *derived // within Derive, collects the tables that are read
 
-	storeOverrides map[gallery.StoreID]*gallery.Store // see WithStores
+	storeOverrides *map[gallery.StoreID]*gallery.Store // see WithStores
 }
 
 // Watch records what a view has read, so that the caller can wait until any of it changes.
