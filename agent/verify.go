@@ -9,13 +9,13 @@ import (
 	"loggia/agent/driver"
 	"loggia/agent/localimage"
 	"loggia/diskformat"
-	"loggia/transfer/buffer"
+	"loggia/internal/budget"
 	"loggia/transfer/image"
 	"loggia/transfer/publish"
 )
 
-// verifyMemory is the memory for reading one file, in bytes.
-const verifyMemory = 64 << 20
+// verifyWorkers limits the cores that read one file, so that guests keep most of a large host.
+const verifyWorkers = 16
 
 // examine is inspect for an object that is about to become current. It also reads the object's local files, because a
 // damaged one keeps its size and time, and then returns Partial. The caller has the object's lock.
@@ -72,7 +72,9 @@ func (f diskFile) contentRoot(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer disk.Close()
-	result, err := publish.Root(ctx, disk, publish.Options{Pool: buffer.New(verifyMemory)})
+
+	process := budget.OfProcess()
+	result, err := publish.Root(ctx, disk, publish.Options{Budget: process, Workers: min(verifyWorkers, max(2, process.Cores()))})
 	return result.Root.String(), err
 }
 

@@ -180,9 +180,15 @@ func (n *Node) peerAPI(r *regional, clients http.Handler) http.Handler {
 // serve runs HTTP servers for clients and for peers.
 func (n *Node) serve(clients, peers http.Handler) {
 	run := func(name string, h http.Handler, listeners ...net.Listener) {
-		s := &http.Server{Handler: h, ReadHeaderTimeout: 10 * time.Second, IdleTimeout: longpoll.IdleTimeout,
-			MaxHeaderBytes: 64 << 10, ConnContext: connContext,
-			ErrorLog: slog.NewLogLogger(n.logger(name).Handler(), slog.LevelDebug)}
+		s := &http.Server{
+			Handler:           sparingDescriptors(h, n.logger(name)),
+			ReadHeaderTimeout: 10 * time.Second,
+			IdleTimeout:       longpoll.IdleTimeout,
+			MaxHeaderBytes:    64 << 10,
+			ConnContext:       connContext,
+			ConnState:         n.idleConns.track,
+			ErrorLog:          slog.NewLogLogger(n.logger(name).Handler(), slog.LevelDebug),
+		}
 		port.ConfigureHTTP(s)
 		var serving sync.WaitGroup
 		for _, l := range listeners {
@@ -212,7 +218,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 }
 
 func connContext(ctx context.Context, c net.Conn) context.Context {
-	return longpoll.ConnContext(port.PeerContext(ctx, c), c)
+	return longpoll.ConnContext(port.PeerContext(withCrowding(ctx, c), c), c)
 }
 
 // peerOf returns the node that sent a request over a peer connection.

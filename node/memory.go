@@ -1,8 +1,6 @@
 package node
 
 import (
-	"runtime"
-
 	"loggia/transfer/buffer"
 	"loggia/transfer/codec"
 	"loggia/transfer/frame"
@@ -30,10 +28,10 @@ const (
 	importBuffers = 32 << 20
 )
 
-func newMemory(budget int64, spare *buffer.Spare) (*memory, error) {
+func newMemory(budget int64, cores int, spare *buffer.Spare) (*memory, error) {
 	packs, reads := int64(float64(budget)*packShare), int64(float64(budget)*readShare)
-	m := &memory{packs: spare.NewPool(packs), reads: spare.NewPool(reads), scratch: spare.NewPool(budget - packs - reads)}
-	codecWorkers := max(minCodecWorkers, min(runtime.GOMAXPROCS(0), int(budget/budgetPerCodec)))
+	m := &memory{packs: spare.NewPool(packs), reads: spare.NewClientPool(reads), scratch: spare.NewPool(budget - packs - reads)}
+	codecWorkers := max(minCodecWorkers, min(cores, int(budget/budgetPerCodec)))
 	var err error
 	if m.encoder, err = codec.NewEncoder(codecWorkers, frame.MaxPlain); err != nil {
 		return nil, err

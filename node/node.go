@@ -26,6 +26,7 @@ import (
 	"loggia/fsm/machine"
 	"loggia/gallery"
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 	"loggia/internal/feature"
 	"loggia/internal/logbridge"
 	"loggia/internal/longpoll"
@@ -89,6 +90,7 @@ type Node struct {
 	dialedBy     atomic.Pointer[net.Addr] // the first node that connected
 	soleWriterAt uint64                   // see soleWriterIndex
 	files        dataFiles
+	idleConns    idleConns
 	dispute      dispute
 
 	activity  *activity.Log
@@ -103,7 +105,7 @@ func Start(ctx context.Context, o config.Options, version string, log *slog.Logg
 	if runtime.GOOS == "windows" {
 		return nil, errors.New("nodes do not run on Windows; use Linux for loggia server and loggia dev")
 	}
-	return StartIn(ctx, World{}, o, version, log)
+	return StartIn(ctx, World{budget: budget.OfProcess()}, o, version, log)
 }
 
 // World is a node's environment: network, clocks and stores. The zero value is the real environment.
@@ -113,6 +115,8 @@ type World struct {
 	Count   func() time.Duration // monotonic time, unaffected by changes of the system clock
 	Store   func(config.Store) (blobstore.Store, error)
 	Now     func() time.Time // the system clock, which cluster time follows and peers compare with theirs
+
+	budget *budget.Budget // nil leaves out the machine's load and its limit on open files
 }
 
 // StartIn is Start in another environment, such as a simulated one.
@@ -131,7 +135,7 @@ func StartIn(ctx context.Context, w World, o config.Options, version string, log
 		log:     log,
 		fatal:   make(chan error, 1),
 		metrics: prometheus.NewRegistry(),
-		intake:  admission.NewIntake(runtime.GOMAXPROCS(0)),
+		intake:  admission.NewIntake(w.budget.Cores()),
 		spare:   buffer.NewSpare(0),
 	}
 	n.life.log, n.files.node = log, n
@@ -254,6 +258,8 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 		Expelled:       n.expelled,
 		NodeHello:      n.notePeer,
 		Intake:         n.intake,
+		Descriptors:    n.world.budget.Descriptors(),
+		OnCrowded:      n.idleConns.closeOldest,
 		Now:            time.Now,
 		Log:            n.logger("port"),
 		Network:        n.world.Network,

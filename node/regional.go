@@ -80,7 +80,7 @@ func (n *Node) newRegional(
 	rights access.Rights, services service.Services, keys *keyring.Keyring, live *status.Registry,
 ) (_ *regional, err error) {
 	r := &regional{n: n, keys: keys, live: live, seeds: download.NewSeeds()}
-	if r.memory, err = newMemory(int64(n.config.Memory.Buffers), n.spare); err != nil {
+	if r.memory, err = newMemory(int64(n.config.Memory.Buffers), n.world.budget.Cores(), n.spare); err != nil {
 		return nil, err
 	}
 	if err := r.buildStores(); err != nil {
@@ -164,6 +164,7 @@ func (r *regional) buildStores() error {
 		Former:       formerMembers{n},
 		RestoredAt:   n.restoredAt(),
 		Dial:         n.world.Store,
+		Budget:       n.world.budget,
 		Metrics:      storeMetrics,
 		Log:          n.logger("stores"),
 	})
@@ -341,7 +342,7 @@ func (r *regional) buildReplication() {
 		Nodes:   n.roster,
 		Sources: r.finder,
 		Seeds:   r.seeds,
-		Speeds:  replicate.NewSpeeds(),
+		Speeds:  replicate.NewSpeedsWithin(n.world.budget),
 		Limits:  r.limiter,
 		Repos:   r.repos,
 		Deltas:  r.deltas,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/api/v1"
+	"loggia/internal/inflight"
 	"loggia/internal/ranged"
 	"loggia/transfer/chunk"
 	"loggia/transfer/pull"
@@ -104,6 +105,9 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 		own, err := d.read(ctx, store, r, links.Store != "", fn)
 		if own != nil {
 			return own
+		}
+		if ranged.Overloaded(err) {
+			inflight.SlotOf(ctx).Request.Overloaded()
 		}
 		if err != nil && links.Store != "" { // the node sends the rest, from another store
 			d.disk.failedStores.Store(links.Store, time.Now())

@@ -17,6 +17,7 @@ import (
 	"loggia/api/v1"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/httpclient"
 	"loggia/internal/inflight"
 	"loggia/transfer/chunk"
 	"loggia/transfer/idmap"
@@ -234,6 +235,8 @@ func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string
 		}
 		return nil
 	}
+
+	slot := inflight.SlotOf(ctx)
 	return d.retrySince(ctx, &progress, func(node int64) error {
 		rest := left.rest()
 		if len(rest) == 0 { // only the end of the response was lost
@@ -243,17 +246,27 @@ func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string
 		if err != nil {
 			return err
 		}
-		return d.fetch(ctx, node, body, header, take)
+
+		err = d.fetch(ctx, node, slot, body, header, take)
+		slot.Extra = false // the pull now waits for these chunks
+		if refused(err) || errors.Is(err, httpclient.ErrStalled) {
+			slot.Request.Overloaded()
+		}
+		return err
 	})
 }
 
-func (d *Disk) fetch(ctx context.Context, node int64, body []byte, header map[string]string,
+func (d *Disk) fetch(ctx context.Context, node int64, slot inflight.Slot, body []byte, header map[string]string,
 	fn func(stored []byte, refs []chunk.Ref) error) error {
 	q := call{method: http.MethodPost, path: d.path + "/frames", body: body, header: d.hints()}
 	maps.Copy(q.header, header)
-	if size := inflight.SizeOf(ctx); size > 0 {
-		q.header[v1.WindowHeader] = strconv.Itoa(size)
+	if slot.Window > 0 {
+		q.header[v1.WindowHeader] = strconv.Itoa(slot.Window)
 	}
+	if slot.Extra {
+		q.header[v1.ExtraHeader] = "1"
+	}
+
 	answer, err := d.c.stream(ctx, node, q)
 	if err != nil {
 		return err

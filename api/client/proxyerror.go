@@ -33,16 +33,28 @@ func (r rejection) Unwrap() []error {
 	return []error{ErrRejected}
 }
 
+// busyProxy marks a 429 or 503 from a proxy, which may accept fewer requests at once.
+type busyProxy struct{ error }
+
+func (b busyProxy) Unwrap() error { return b.error }
+
+// refused reports whether a node or a proxy has turned a request away because it has too many.
+func refused(err error) bool {
+	return errors.As(err, new(busyProxy)) || errors.As(err, new(overloadError))
+}
+
 // proxyError classifies an error response that is not in the API's format. The body is not quoted: anyone may have
 // written it.
 func proxyError(k call, status int) error {
 	op, response := k.method+" "+k.path, fmt.Sprintf("unexpected response %d %s", status, http.StatusText(status))
 	advice := "check that the address leads to a Loggia node, and that any proxy passes on all paths and methods"
 	switch status {
-	case http.StatusRequestTimeout, http.StatusMisdirectedRequest, http.StatusTooEarly, http.StatusTooManyRequests:
+	case http.StatusRequestTimeout, http.StatusMisdirectedRequest, http.StatusTooEarly:
 		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy"}
+	case http.StatusTooManyRequests:
+		return busyProxy{&gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy"}}
 	case http.StatusServiceUnavailable:
-		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy; check that it can reach a node"}
+		return busyProxy{&gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy; check that it can reach a node"}}
 	case http.StatusRequestEntityTooLarge:
 		advice = fmt.Sprintf("a proxy refused a request body of %d bytes; remove its limit (nginx: client_max_body_size 0)", len(k.body))
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:

@@ -12,6 +12,7 @@ import (
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/httpclient"
+	"loggia/internal/inflight"
 	"loggia/transfer/chunk"
 	"loggia/transfer/publish"
 	"loggia/transfer/wire"
@@ -29,6 +30,10 @@ const publishTimeout = 10 * time.Minute
 func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, fresh bool) (v1.UploadRequest, error),
 	src publish.Source, o publish.Options, tell func(string)) (v1.Upload, publish.Result, error) {
 	p := &publishing{c: c, ask: ask, progress: backoff.ProgressTimeout{Limit: publishTimeout}}
+	if o.Link == nil {
+		o.Link = o.NewLink()
+	}
+
 	for attempt, refusals := 0, 0; ; attempt++ {
 		res, err := p.once(ctx, src, o)
 		if err == nil || ctx.Err() != nil || p.Remote == nil || !resumable(err) {
@@ -54,8 +59,7 @@ func (c *Client) PublishDisk(ctx context.Context, ask func(ctx context.Context, 
 		tell(fmt.Sprintf("upload interrupted, resuming: %v", err))
 		if limit, found := p.timeLimit(); found {
 			tell(fmt.Sprintf("requests keep ending after %v, which suggests that a proxy has a time limit; "+
-				"sending one batch at a time, and if that fails too, raise the proxy's timeout", limit.Round(time.Second)))
-			o.InFlight = 1
+				"sending fewer and smaller batches, and if that fails too, raise the proxy's timeout", limit.Round(time.Second)))
 		}
 		c.Close()   // nodes up to 0.7.0 fail each request on a connection whose previous request timed out
 		o.Early = 0 // do not read ahead for a node that may not return
@@ -84,12 +88,15 @@ type publishing struct {
 	lastCutAfter time.Duration // the same for the previous attempt
 }
 
+// minTimeLimit is how long a batch must have run for its failure to count as a timeout.
+const minTimeLimit = 2 * time.Second
+
 // timeLimit reports whether the last 2 attempts both broke off about equally long after a batch began.
 func (p *publishing) timeLimit() (limit time.Duration, found bool) {
 	previous := p.lastCutAfter
 	limit = time.Duration(p.cutAfter.Swap(0))
 	p.lastCutAfter = limit
-	return limit, limit >= 2*time.Second && (limit-previous).Abs() < limit/10
+	return limit, limit >= minTimeLimit && (limit-previous).Abs() < limit/10
 }
 
 // errCompleted means that an earlier call has completed the upload.
@@ -124,16 +131,31 @@ func (p *publishing) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	return p.Remote.Known(ctx, fn)
 }
 
-// Send implements publish.Remote.
+// Send implements publish.Remote. It tells the window of refusals and timeouts.
 func (p *publishing) Send(ctx context.Context, worker int, batch []byte) error {
 	began := time.Now()
 	err := p.Remote.Send(ctx, worker, batch)
-	if resumable(err) && ctx.Err() == nil && RetryAfter(err) == 0 && !errors.Is(err, httpclient.ErrStalled) {
-		p.cutAfter.CompareAndSwap(0, int64(time.Since(began)))
-	}
 	if err == nil {
 		p.progress.Progressed()
 		p.moved.Store(true)
+		return nil
+	}
+
+	request := inflight.SlotOf(ctx).Request
+	switch {
+	case ctx.Err() != nil:
+	case refused(err):
+		request.Overloaded()
+		return inflight.Refusal{Err: err, After: RetryAfter(err)}
+	case errors.Is(err, httpclient.ErrStalled):
+		request.TimedOut()
+	case resumable(err):
+		p.cutAfter.CompareAndSwap(0, int64(time.Since(began)))
+		if time.Since(began) >= minTimeLimit {
+			request.TimedOut()
+		} else if errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrUnknownOutcome) {
+			request.Overloaded() // a server that refuses an upload may close the connection before its response is read
+		}
 	}
 	return err
 }
@@ -194,7 +216,7 @@ func endedWithoutDisk(u v1.Upload) bool {
 func resumable(err error) bool {
 	return errors.Is(err, gallery.ErrUnavailable) || errors.Is(err, gallery.ErrElsewhere) || errors.Is(err, gallery.ErrNoLeader) ||
 		errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, wire.ErrTruncated) || errors.Is(err, gallery.ErrStaleClaim) ||
-		errors.Is(err, gallery.ErrStaleRepository)
+		errors.Is(err, gallery.ErrStaleRepository) || refused(err)
 }
 
 // nodeFull reports whether err says that all upload slots of a node are taken.

@@ -10,6 +10,7 @@ import (
 	"strconv"
 
 	"loggia/api/v1"
+	"loggia/internal/inflight"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 	"loggia/transfer/wire"
@@ -80,7 +81,11 @@ func (r *Remote) Spans(ctx context.Context, fn func(manifest.SpanRef) error) err
 func (r *Remote) Send(ctx context.Context, worker int, batch []byte) error {
 	q := url.Values{"worker": {strconv.Itoa(worker)}}
 	path := escape("v1", "uploads", r.id, "batches")
-	return r.c.do(ctx, call{method: post, path: path, query: q, body: batch, pin: true, slow: slowCall})
+	k := call{method: post, path: path, query: q, body: batch, pin: true, slow: slowCall}
+	if inflight.SlotOf(ctx).Extra {
+		k.header = map[string]string{v1.ExtraHeader: "1"}
+	}
+	return r.c.do(ctx, k)
 }
 
 func (r *Remote) records(ctx context.Context, what string, fn func(wire.Record) error) error {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"loggia/api/authn"
+	"loggia/api/v1"
 	"loggia/internal/admission"
 )
 
@@ -30,6 +31,7 @@ func Watch(w http.ResponseWriter, r *http.Request, owner admission.Owner) (http.
 		_ = control.SetReadDeadline(time.Unix(1, 0))
 		_ = control.SetWriteDeadline(time.Unix(1, 0))
 	}}
+	client.Extra = r.Header.Get(v1.ExtraHeader) == "1"
 	r = r.WithContext(admission.WithClient(r.Context(), owner, client))
 	r.Body = &watchedBody{ReadCloser: r.Body, client: client}
 	return &watchedWriter{ResponseWriter: w, client: client}, r

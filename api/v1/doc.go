@@ -16,4 +16,7 @@ const (
 	// WindowHeader, in a request for frames, is the number of such requests that the client keeps in flight on a long
 	// link. The node then does not take them for those of many clients.
 	WindowHeader = "Loggia-Window"
+	// ExtraHeader is "1" in a request for frames, or with a batch, that is beyond the client's usual number. A node that is
+	// short of descriptors refuses it with 429, and it is the first to be evicted if it stalls.
+	ExtraHeader = "Loggia-Extra"
 )

@@ -7,6 +7,9 @@ import (
 	"sync/atomic"
 
 	"golang.org/x/time/rate"
+
+	"loggia/internal/budget"
+	"loggia/internal/inflight"
 )
 
 // Options configures a Limiter.
@@ -14,6 +17,8 @@ type Options struct {
 	Requests int   // maximum concurrent reads, and maximum concurrent writes; 0 means 64
 	Upload   int64 // bytes per second; 0 means unlimited
 	Download int64 // bytes per second; 0 means unlimited
+	// Budget is that of the process. It may lower Requests, and tells the windows whether cores are idle. Optional.
+	Budget *budget.Budget
 }
 
 // Validate rejects negative values.
@@ -27,9 +32,12 @@ func (o Options) Validate() error {
 // defaultRequests allows 512 MiB in flight with packs of 8 MiB, far above any link's bandwidth-delay product.
 const defaultRequests = 64
 
-// Limiter enforces joint limits on the stores that share it. It adapts the number of concurrent requests to the store's
-// latency, between 2 and Options.Requests. Reads and writes have separate windows, so that a caller with an open body can
-// write without deadlock. It is safe for concurrent use.
+// usualWrites is how many packs one upload or replication has open at first.
+const usualWrites = 5
+
+// Limiter enforces joint limits on the stores that share it. It allows Options.Requests at once, and fewer after the
+// store has refused requests or let them time out. Reads and writes have separate windows, so that a caller with an open
+// body can write without deadlock. It is safe for concurrent use.
 type Limiter struct {
 	reads, writes    *window // nil: concurrency is not limited
 	upload, download *bucket
@@ -41,8 +49,14 @@ func New(o Options) *Limiter {
 	if o.Requests == 0 {
 		o.Requests = defaultRequests
 	}
-	l := &Limiter{reads: newWindow(o.Requests), writes: newWindow(o.Requests),
-		upload: newBucket(0, burst, nil), download: newBucket(0, burst, nil), requests: newBucket(0, 1, nil)}
+	most := o.Budget.Connections(o.Requests)
+	l := &Limiter{
+		reads:    &window{most: most, link: o.Budget.NewLink(inflight.Usual)},
+		writes:   &window{most: most, link: o.Budget.NewLink(usualWrites)},
+		upload:   newBucket(0, burst, nil),
+		download: newBucket(0, burst, nil),
+		requests: newBucket(0, 1, nil),
+	}
 	l.SetRates(o.Upload, o.Download)
 	return l
 }

@@ -46,7 +46,7 @@ func (s *Store) Unwrap() blobstore.Store { return s.next }
 func Links(s blobstore.Store) (reads, writes *inflight.Link) {
 	for {
 		if limited, ok := s.(*Store); ok && limited.l.reads != nil {
-			return &limited.l.reads.link, &limited.l.writes.link
+			return limited.l.reads.link, limited.l.writes.link
 		}
 		u, ok := s.(interface{ Unwrap() blobstore.Store })
 		if !ok {
@@ -56,16 +56,24 @@ func Links(s blobstore.Store) (reads, writes *inflight.Link) {
 	}
 }
 
-// recordLatency times a read up to its response headers. Writes take the same path, but have no such point, so they use
-// the latency of reads.
-func (l *Limiter) recordLatency(s *slot, err error) {
+const (
+	// readCost is what each response counts as, in bytes, so that the effect of small reads can be measured too.
+	readCost = 1 << 20
+	// minBulkWrite is the size from which a write says something about the throughput.
+	minBulkWrite = 256 << 10
+)
+
+// observe tells the link how a request has fared up to its response headers. Writes take the same path as reads, but have
+// no such point, so they use the latency of reads.
+func (l *Limiter) observe(s *slot, err error) {
+	s.failed(err)
 	responded := err == nil || errors.Is(err, blobstore.ErrNotFound)
 	if s == nil || s.w != l.reads || !responded {
 		return
 	}
-	took := time.Since(s.began)
-	l.reads.link.RecordLatency(took)
+	l.reads.link.RecordLatency(time.Since(s.began))
 	l.writes.link.RecordLatency(l.reads.link.Latency())
+	s.delivered(readCost)
 }
 
 // withSlot runs call while holding a slot of w.
@@ -76,10 +84,7 @@ func (s *Store) withSlot(ctx context.Context, w *window, op, key string, call fu
 	}
 	defer slot.release()
 	err = call()
-	s.l.recordLatency(slot, err)
-	if err != nil { // the latency of a request without a payload is not representative
-		slot.observe(0, err)
-	}
+	s.l.observe(slot, err)
 	return err
 }
 
@@ -98,7 +103,10 @@ func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	}
 	defer slot.release()
 	err = s.next.Put(ctx, key, data)
-	slot.observe(len(data), err)
+	slot.failed(err)
+	if err == nil && len(data) >= minBulkWrite {
+		slot.delivered(len(data))
+	}
 	return err
 }
 
@@ -108,26 +116,20 @@ func (s *Store) Get(ctx context.Context, key string, off, n int64) (io.ReadClose
 		return nil, fmt.Errorf("get %s: %w", key, err)
 	}
 	body, err := s.next.Get(ctx, key, off, n)
-	s.l.recordLatency(slot, err)
-	slot.observe(0, err) // time only the headers, because the caller sets the speed of the body
+	s.l.observe(slot, err)
 	if err != nil {
 		slot.release()
 		return nil, err
 	}
-	r := &reader{ctx: ctx, l: s.l, key: key, body: body, release: slot.release}
-	if slot != nil {
-		r.request = slot.request
-	}
-	return r, nil
+	return &reader{ctx: ctx, l: s.l, key: key, body: body, slot: slot}, nil
 }
 
 type reader struct {
-	ctx     context.Context
-	l       *Limiter
-	key     string
-	body    io.ReadCloser
-	release func()            // idempotent
-	request *inflight.Request // may be nil
+	ctx  context.Context
+	l    *Limiter
+	key  string
+	body io.ReadCloser
+	slot *slot // may be nil
 }
 
 func (r *reader) Read(p []byte) (int, error) {
@@ -135,19 +137,19 @@ func (r *reader) Read(p []byte) (int, error) {
 		p = p[:min(len(p), r.l.download.lim.Burst())]
 	}
 	n, err := r.body.Read(p)
-	r.request.Add(n)
+	r.slot.delivered(n)
 	if err != nil {
-		r.release()
+		r.slot.release()
 	}
 	if waitErr := r.l.download.wait(r.ctx, n); waitErr != nil {
-		r.release()
+		r.slot.release()
 		return n, fmt.Errorf("get %s: %w", r.key, waitErr)
 	}
 	return n, err
 }
 
 func (r *reader) Close() error {
-	defer r.release()
+	defer r.slot.release()
 	return r.body.Close()
 }
 

@@ -11,6 +11,8 @@ import (
 
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
+	"loggia/internal/budget"
+	"loggia/internal/inflight"
 	"loggia/testing/harness/bubble"
 )
 
@@ -62,28 +64,54 @@ func load(t *testing.T, l *Limiter, s blobstore.Store, workers int, d time.Durat
 	return ok.Load()
 }
 
-func TestWindowGrowsWithLatency(t *testing.T) {
+// Transfers ask the link for their window. It widens for a store that serves more at once, and only for such a store.
+func TestLinkFollowsTheStore(t *testing.T) {
+	for servers, wide := range map[int]bool{2: false, 64: true} {
+		bubble.Test(t, func(t *testing.T) {
+			store := NewStore(newService(0, 50*time.Millisecond, servers, 0), New(Options{}))
+			_, link := Links(store)
+			window := inflight.NewWindow(link, usualWrites, nil)
+			data := make([]byte, 1<<20)
+			var puts sync.WaitGroup
+			for began := time.Now(); time.Since(began) < 8*time.Second && window.Acquire(t.Context()) == nil; {
+				puts.Go(func() {
+					defer window.Release()
+					if err := store.Put(t.Context(), "k", data); err != nil {
+						t.Error(err)
+					}
+				})
+			}
+			puts.Wait()
+			if n := window.Size(); n > usualWrites != wide {
+				t.Errorf("window of %d requests for a store that serves %d at once", n, servers)
+			}
+		})
+	}
+}
+
+// timingOut is a store whose writes fail after a long wait.
+type timingOut struct{ blobstore.Store }
+
+func (timingOut) Put(context.Context, string, []byte) error {
+	time.Sleep(time.Minute)
+	return blobstore.ErrUnavailable
+}
+
+func TestTimeoutsHalveTheWindow(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l := New(Options{})
-		load(t, l, newService(200*time.Millisecond, time.Millisecond, 64, 0), 80, time.Minute)
-		if _, n := l.Windows(); n != defaultRequests {
-			t.Errorf("window of %d requests to a store far away that serves all of them at once, want %d", n, defaultRequests)
+		load(t, l, timingOut{}, 16, time.Second)
+		if _, n := l.Windows(); n != 8 {
+			t.Errorf("window of %d requests after 16 have timed out together, want 8", n)
 		}
 	})
 }
 
-func TestWindowMatchesStoreCapacity(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		l := New(Options{})
-		const servers = 4
-		done := load(t, l, newService(0, 100*time.Millisecond, servers, 0), 80, time.Minute)
-		if _, n := l.Windows(); n < servers || n > servers+manyWaiting+1 {
-			t.Errorf("window of %d requests for a store that serves %d at once", n, servers)
-		}
-		if full := int64(servers * 600); done < full*99/100 {
-			t.Errorf("%d puts, the store could have served %d", done, full)
-		}
-	})
+func TestWindowLeavesDescriptors(t *testing.T) {
+	l := New(Options{Budget: budget.New(budget.Limits{Cores: 64, Descriptors: 128})})
+	if reads, writes := l.Windows(); reads != 16 || writes != 16 {
+		t.Errorf("windows of %d and %d requests with 128 descriptors, want 16", reads, writes)
+	}
 }
 
 func TestThrottlingHalvesTheWindow(t *testing.T) {
@@ -113,33 +141,9 @@ func (c *counting) Put(ctx context.Context, key string, data []byte) error {
 	return c.Store.Put(ctx, key, data)
 }
 
-func TestWindowRecoversAfterLatencyIncrease(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		l := New(Options{})
-		s := newService(10*time.Millisecond, time.Millisecond, 64, 0)
-		load(t, l, s, 80, 10*time.Second)
-		s.distance = 200 * time.Millisecond
-		load(t, l, s, 80, 3*bestTimeTTL)
-		if _, n := l.Windows(); n != defaultRequests {
-			t.Errorf("window of %d requests, want %d: latency must not count as queueing", n, defaultRequests)
-		}
-	})
-}
-
-func TestWindowIgnoresShortWaits(t *testing.T) {
-	bubble.Test(t, func(t *testing.T) {
-		l := New(Options{})
-		load(t, l, newService(10*time.Microsecond, 2*time.Millisecond, 16, 0), 1, time.Second)
-		load(t, l, newService(10*time.Microsecond, 2*time.Millisecond, 16, 0), 80, 10*time.Second)
-		if _, n := l.Windows(); n < 32 {
-			t.Errorf("window of %d requests to a store that answers within milliseconds", n)
-		}
-	})
-}
-
 func TestCanceledWaitLeaksNoSlot(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		w := newWindow(1)
+		w := New(Options{Requests: 1}).reads
 		held, err := w.acquire(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -169,15 +173,9 @@ func TestCanceledWaitLeaksNoSlot(t *testing.T) {
 	})
 }
 
-func (s *service) Stat(context.Context, string) (blobstore.Info, error) {
-	time.Sleep(s.distance)
-	return blobstore.Info{}, blobstore.ErrNotFound
-}
-
-func TestWindowOfADistantStoreOpensAtOnce(t *testing.T) {
+func TestWindowObeysTheOption(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		l, s := New(Options{Requests: 40}), newService(200*time.Millisecond, time.Millisecond, 64, 0)
-		_, _ = NewStore(s, l).Stat(t.Context(), "k") // any read measures the latency
 		if done := load(t, l, s, 80, time.Millisecond); done != 80 || s.most.Load() != 40 {
 			t.Errorf("%d puts with %d at once, want the limit of 40", done, s.most.Load())
 		}

@@ -21,6 +21,7 @@ var batchBuffers = sync.Pool{New: func() any { return new([batchBytes + 2*fullRe
 // It holds back only full records and the one that follows, for at most batchDelay. A later Write returns their error.
 type batchingConn struct {
 	net.Conn
+	crowded bool // see Crowded
 
 	lock      chan struct{} // not a mutex: it is held during writes, and waiting for a mutex stops virtual time
 	enabled   bool

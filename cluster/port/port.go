@@ -13,6 +13,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 
 	"github.com/pires/go-proxyproto"
@@ -60,6 +61,10 @@ type Options struct {
 	TrustedProxy func(peer net.Addr) bool
 	// Intake, if set, paces the handshakes of HTTP clients. Those of nodes never wait.
 	Intake Intake
+	// Descriptors, if set, is the process's limit on open files. The port then leaves the last of them to the node's own
+	// files, and calls OnCrowded for each connection that it accepts close to that point. OnCrowded must not block.
+	Descriptors int
+	OnCrowded   func()
 }
 
 // Intake delays a handshake before its key exchange, or refuses it. A deferrable one is for an agent's poll.
@@ -169,21 +174,41 @@ func (p *Port) accept(ctx context.Context) {
 			}
 			continue
 		}
+
+		zone := zoneOf(c, p.o.Descriptors)
+		if zone != roomy && p.o.OnCrowded != nil {
+			p.o.OnCrowded()
+		}
+		if zone == reserved {
+			p.refuse(c)
+			continue
+		}
+
 		ctx, abort := context.WithCancel(ctx)
 		done := waiting.add(abortingConn{c, abort})
 		p.work.Go(func() {
 			defer abort()
 			defer done()
-			p.dispatch(ctx, c)
+			p.dispatch(ctx, c, zone == crowded)
 		})
 	}
 }
 
+// refuse closes a connection that has taken a reserved descriptor.
+func (p *Port) refuse(c net.Conn) {
+	c.Close()
+	if p.AcceptError() == nil {
+		p.o.Log.Warn("refusing connections to keep descriptors for the node's files; raise LimitNOFILE", "limit", p.o.Descriptors)
+	}
+	p.acceptFailure.Store(&acceptFailure{fmt.Errorf("accept: %w", syscall.EMFILE), time.Now()})
+}
+
 // dispatch performs the handshake and passes the connection to the listener for its protocol.
-func (p *Port) dispatch(ctx context.Context, c net.Conn) {
+func (p *Port) dispatch(ctx context.Context, c net.Conn, crowded bool) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	batching := newBatchingConn(p.withProxyHeader(c))
+	batching.crowded = crowded
 	t := tls.Server(batching, p.tls)
 	if err := t.HandshakeContext(ctx); err != nil {
 		p.o.Log.Debug("handshake failed", "from", c.RemoteAddr().String(), "error", err)

@@ -18,6 +18,7 @@ import (
 var (
 	ErrBusy     = errors.New("no capacity is free")
 	ErrTooLarge = errors.New("the request exceeds the total capacity")
+	ErrBypassed = errors.New("the request was served without a slot")
 )
 
 const (
@@ -27,6 +28,10 @@ const (
 	headroomFactor = 8
 	// evictInterval is how often a waiting request looks for a stalled holder.
 	evictInterval = time.Second
+	// blockedTime is the idle time after which a holder's slot is not expected back soon. A request with a Bypass looks for
+	// such holders every bypassInterval.
+	blockedTime    = time.Second
+	bypassInterval = 250 * time.Millisecond
 )
 
 // Options configures a Limiter. Only Capacity is required.
@@ -50,6 +55,9 @@ type Request struct {
 	Weight int64     // values below 1 mean 1
 	Since  time.Time // orders the requests of one Owner; zero means now
 	Client *Client   // nil if the holder cannot be evicted
+	// Bypass, if set, is called while the request waits and half of the capacity is held for clients that have stopped
+	// responding. If it returns true, Acquire ends with ErrBypassed.
+	Bypass func() bool
 }
 
 // Limiter hands out slots. It is safe for concurrent use.
@@ -90,7 +98,7 @@ func New(o Options) *Limiter {
 	return &Limiter{o: o, free: o.Capacity, accounts: map[accountKey]*account{}, holders: map[*Slot]struct{}{}}
 }
 
-// Acquire waits for a slot, which the caller releases. It fails with ErrBusy, ErrTooLarge or the error of ctx.
+// Acquire waits for a slot, which the caller releases. It fails with ErrBusy, ErrTooLarge, ErrBypassed or the error of ctx.
 func (l *Limiter) Acquire(ctx context.Context, r Request) (*Slot, error) {
 	s, err := l.enqueue(r, true)
 	if err != nil {
@@ -163,10 +171,19 @@ func (l *Limiter) wait(ctx context.Context, s *Slot) error {
 	if l.o.MaxWait > 0 {
 		timeout = time.After(l.o.MaxWait)
 	}
+	interval := evictInterval
+	if s.request.Bypass != nil {
+		interval = bypassInterval
+	}
+
 	var victim *Slot
 	for {
+		if s.request.Bypass != nil && l.blocked() && s.request.Bypass() {
+			return ErrBypassed
+		}
 		if l.o.StallTimeout > 0 {
-			victim, tick = l.evictFor(s, victim), time.After(evictInterval)
+			victim = l.evictFor(s, victim)
+			tick = time.After(interval)
 		}
 		select {
 		case <-s.admitted:
@@ -180,6 +197,19 @@ func (l *Limiter) wait(ctx context.Context, s *Slot) error {
 	}
 }
 
+// blocked reports whether half of the capacity is held for clients that have been idle for blockedTime.
+func (l *Limiter) blocked() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	var weight int64
+	for s := range l.holders {
+		if s.request.Client.idleTime() >= blockedTime {
+			weight += s.request.Weight
+		}
+	}
+	return 2*weight >= l.o.Capacity
+}
+
 // evictFor evicts the holder that has been stalled longest, unless the previous victim has yet to release its slot.
 // A tenant never evicts one that holds less.
 func (l *Limiter) evictFor(waiter, previous *Slot) (victim *Slot) {
@@ -190,7 +220,7 @@ func (l *Limiter) evictFor(waiter, previous *Slot) (victim *Slot) {
 	}
 	var longest time.Duration
 	for s := range l.holders {
-		if idle := s.request.Client.idleTime(); idle > longest && s.tenant.held >= waiter.tenant.held {
+		if idle := s.request.Client.stallTime(); idle > longest && s.tenant.held >= waiter.tenant.held {
 			victim, longest = s, idle
 		}
 	}

@@ -14,6 +14,8 @@ type Client struct {
 	// Evict must make the holder release the client's slots soon. It is called at most once, and only while the client
 	// is idle. It must not block or call a Limiter or the Client.
 	Evict func()
+	// Extra is set for a request that the client can easily do without. It is evicted after 1/8 of the stall timeout.
+	Extra bool
 
 	mu        sync.Mutex
 	idleSince time.Time
@@ -46,6 +48,14 @@ func (c *Client) idleTime() time.Duration {
 		return 0
 	}
 	return time.Since(c.idleSince)
+}
+
+// stallTime is the idle time that counts toward an eviction.
+func (c *Client) stallTime() time.Duration {
+	if c != nil && c.Extra {
+		return 8 * c.idleTime()
+	}
+	return c.idleTime()
 }
 
 func (c *Client) evictIfIdle() bool {

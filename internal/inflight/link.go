@@ -1,12 +1,10 @@
-// Package inflight decides how many requests a transfer keeps in flight.
+// Package inflight decides how many requests a transfer keeps in flight. It is the only package that does.
 //
-// One connection carries at most its TCP window per round trip, so a longer link needs more requests. A slow link gains
-// nothing from them, so the measured throughput must justify each one (docs/development/tuning.md, "Windows").
+// A window starts at a small floor. It widens while further requests raise the throughput and cores are idle, and
+// narrows when they stop doing so or the server refuses them (docs/development/tuning.md, "Windows").
 package inflight
 
 import (
-	"runtime"
-	"slices"
 	"sync"
 	"time"
 )
@@ -14,178 +12,108 @@ import (
 const (
 	// Max is the widest window, in requests.
 	Max = 64
-
-	// nearLatency is the latency below which a link counts as near. A busy machine causes as much by itself.
-	nearLatency = 20 * time.Millisecond
-	// Each latencyStep adds one request per core, and at least minPerStep. A connection with Linux's default window of
-	// 4 MiB carries about 100 MB/s over a round trip of this length, which is about what one core can process.
-	latencyStep = 40 * time.Millisecond
-	minPerStep  = 4
-	// ratePerRequest is the throughput that justifies one request, in bytes per second.
-	ratePerRequest = 1 << 20
-
-	// minSampleBytes is how much a request must have moved before it says anything about the throughput.
-	minSampleBytes = 256 << 10
-	// minRateBytes is the size from which the duration of a request is mostly that of its transfer.
-	minRateBytes = 4 << 20
-	// throughputTTL is how long a throughput or an overload counts.
-	throughputTTL = time.Minute
-
-	// The latency is the lowest of the last latencySamples samples. A new sample discards those older than latencyTTL.
-	latencySamples = 8
-	latencyTTL     = 10 * time.Second
-	// If more than quietRequests are open, or if several share a slow link, a latency sample may include time that the
-	// request spent queued behind the others. Such a sample can raise the latency only after queuedTTL.
-	quietRequests = 4
-	queuedTTL     = 5 * time.Minute
-	// readTime is how long a busy node may take to read the first data of a response from a near store.
-	readTime = 60 * time.Millisecond
+	// Usual is the floor of most windows.
+	Usual = 4
 )
 
-// Link holds the measurements of one direction of a network path. It is safe for concurrent use. The zero value and a
-// nil Link are near.
+// Options configures a Link. The zero value is valid.
+type Options struct {
+	Floor   int // requests that the link starts with; 0 means Usual
+	Ceiling int // 0 means Max
+	CPU     CPU // nil assumes idle cores
+}
+
+// CPU measures the load of the cores that the process may use.
+type CPU interface {
+	// Watch starts a measurement. Its result returns the share of the cores that has been idle since, from 0 to 1.
+	Watch() (idle func() float64)
+}
+
+// Link measures one direction of a network path, and sizes the window of the transfers that use it. It is safe for
+// concurrent use. The zero value has the default Options, and a nil Link always stays at the floor.
 type Link struct {
-	mu        sync.Mutex
-	latencies []latencySample // oldest first
-	bare      time.Duration   // the last argument of RecordLatency
-	sawData   bool            // a sample has come from a request for image data
-	open      int             // requests
-	delivered int64           // bytes of all requests so far
-
-	throughput  float64 // bytes per second of all requests together
-	measured    time.Time
-	requestRate float64 // bytes per second of the last request of at least minRateBytes
-
-	ceiling    float64 // requests; set by an overload, and raised by one per window of successes
-	overloaded time.Time
+	mu       sync.Mutex
+	cpu      CPU
+	open     int // requests
+	round    round
+	control  controller
+	overload overload
+	latency  latency
 }
 
-type latencySample struct {
-	took time.Duration
-	at   time.Time
+// NewLink returns a link that has measured nothing.
+func NewLink(o Options) *Link {
+	return &Link{cpu: o.CPU, control: controller{floor: float64(o.Floor), ceiling: float64(o.Ceiling)}}
 }
 
-// Requests returns how many requests fill the link. near is the number for a near or slow link, and the minimum.
-func (l *Link) Requests(near int) int { return l.requests(near, 0) }
-
-// Allowed is like Requests, but assumes that a link is fast until its throughput has been measured. It is for small
-// requests, and for limits on the requests of others.
-func (l *Link) Allowed(near int) int { return l.requests(near, Max) }
-
-func (l *Link) requests(near, unmeasured int) int {
+// Requests returns the window of a transfer whose own floor is near. It is below near only while the server refuses
+// requests or is very slow.
+func (l *Link) Requests(near int) int {
 	if l == nil {
 		return near
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	latency := l.latency()
-	if latency < nearLatency {
-		return near
-	}
-	perStep := time.Duration(max(minPerStep, runtime.GOMAXPROCS(0)))
-	n := min(Max, near+int(latency*perStep/latencyStep))
-	if time.Since(l.measured) < throughputTTL {
-		n = min(n, int(l.throughput/ratePerRequest))
-	} else {
-		n = min(n, unmeasured)
-	}
-	if time.Since(l.overloaded) < throughputTTL {
-		n = min(n, int(l.ceiling))
-	}
-	return max(near, n)
+	return l.requests(near)
 }
 
-// Latency returns the recent time from a request to its first response bytes without queueing, or 0 if it is unknown.
-func (l *Link) Latency() time.Duration {
+func (l *Link) requests(near int) int {
+	return min(l.control.window(near), l.overload.limit(max(near, Max)))
+}
+
+// Allowed is Requests for small requests that are started all at once. It does not wait for measurements, and allows
+// 4 times as many to a distant server.
+func (l *Link) Allowed(near int) int {
+	if l.Distant() {
+		near = min(Max, 4*near)
+	}
+	return l.Requests(near)
+}
+
+// Admits reports whether a transfer that has own requests in flight may start another. Each transfer has its floor, and
+// they share the rest of the window.
+func (l *Link) Admits(near, own int) bool {
 	if l == nil {
-		return 0
+		return own < near
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return l.latency()
+	size := l.requests(near)
+	return own < size && (own < near || l.open < size)
 }
 
-func (l *Link) latency() (least time.Duration) {
-	for i, s := range l.latencies {
-		if i == 0 || s.took < least {
-			least = s.took
-		}
-	}
-	return least
+// Limit returns how many requests of all transfers the server is expected to accept, up to most.
+func (l *Link) Limit(most int) int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.overload.limit(most)
 }
 
-// RecordLatency records how long a request waited for a response that took the server little work.
-func (l *Link) RecordLatency(took time.Duration) {
+// RequestBytes returns a size for an upload, up to most, that will not run into a proxy's timeout.
+func (l *Link) RequestBytes(most int) int {
 	if l == nil {
-		return
+		return most
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.bare = took
-	l.record(took)
-}
-
-// RecordFirstData records how long a request to a node waited for its first bytes of image data. It subtracts an
-// estimate of the node's own work and of the time to transfer those bytes. The subtraction does not go below the last
-// value of RecordLatency.
-func (l *Link) RecordFirstData(took time.Duration, bytes int) {
-	if l == nil {
-		return
+	most >>= l.overload.timeouts
+	if l.control.rate > 0 {
+		most = int(min(float64(most), l.control.rate*maxWait.Seconds()/2))
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.bare > 0 {
-		explained := readTime
-		if l.requestRate > 0 {
-			explained += time.Duration(float64(bytes) / l.requestRate * float64(time.Second))
-		}
-		took = max(took-explained, min(took, l.bare))
-	}
-	l.recordData(took)
-}
-
-// RecordDirectData is like RecordFirstData for a request to a store, which has little work of its own.
-func (l *Link) RecordDirectData(took time.Duration) {
-	if l == nil {
-		return
-	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.recordData(took)
-}
-
-// recordData lets the first sample of image data replace the earlier ones, because a near node may have a distant store.
-func (l *Link) recordData(took time.Duration) {
-	if !l.sawData {
-		l.sawData = true
-		l.latencies = nil
-	}
-	l.record(took)
-}
-
-func (l *Link) record(took time.Duration) {
-	now := time.Now()
-	slow := now.Sub(l.measured) < throughputTTL && l.throughput < float64(l.open)*ratePerRequest
-	queued := l.open > quietRequests || l.open > 1 && slow
-	if n := len(l.latencies); queued && n > 0 && took > l.latency() && now.Sub(l.latencies[n-1].at) < queuedTTL {
-		return
-	}
-	l.latencies = slices.DeleteFunc(l.latencies, func(s latencySample) bool { return now.Sub(s.at) > latencyTTL })
-	if len(l.latencies) == latencySamples {
-		l.latencies = slices.Delete(l.latencies, 0, 1)
-	}
-	l.latencies = append(l.latencies, latencySample{max(took, time.Microsecond), now})
+	return most
 }
 
 // Request measures one request. Its methods are safe for concurrent use, and those of a nil Request do nothing.
 type Request struct {
-	link   *Link
-	began  time.Time
-	before int64 // Link.delivered when it began
+	link *Link
 
 	// The link's mutex guards these fields.
-	bytes int64
-	ended bool
+	began     time.Time
+	tried     time.Time // when the current attempt began
+	delivered time.Time // when Add was last called
+	bytes     int64
+	failed    bool // it has delivered nothing since its last refusal or timeout
+	ended     bool
 }
 
 // Begin starts to measure a request. The caller must end it.
@@ -195,12 +123,18 @@ func (l *Link) Begin() *Request {
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
+	now := time.Now()
+	if l.open == 0 && l.round.stale(now) {
+		l.round = round{updated: now}
+		l.control.resume(now)
+	}
+	l.round.advance(now, l.open)
 	l.open++
-	return &Request{link: l, began: time.Now(), before: l.delivered}
+	return &Request{link: l, began: now, tried: now, delivered: now}
 }
 
-// Add counts bytes that have arrived. The throughput is what all requests have delivered since this one began. An
-// increase counts at once, so that a window opens within one round trip.
+// Add counts bytes that the request has delivered.
 func (r *Request) Add(bytes int) {
 	if r == nil {
 		return
@@ -208,35 +142,43 @@ func (r *Request) Add(bytes int) {
 	l := r.link
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.delivered += int64(bytes)
+
+	now := time.Now()
 	r.bytes += int64(bytes)
-	if r.bytes < minSampleBytes {
+	r.failed = false
+	l.round.advance(now, l.open)
+	l.round.deliver(bytes, now.Sub(r.delivered), l.cpu)
+	r.delivered = now
+	if !l.round.complete() {
 		return
 	}
-	now := time.Now()
-	took := max(now.Sub(r.began), time.Microsecond)
-	rate := float64(l.delivered-r.before) / took.Seconds()
-	if now.Sub(l.measured) >= throughputTTL {
-		l.throughput = 0
-	}
-	l.throughput = max(rate, l.throughput+(rate-l.throughput)/4)
-	l.measured = now
+
+	m := l.round.result()
+	l.latency.contended = m.idle < busyIdle || l.open > 1 && m.rate < slowRate
+	l.control.update(now, m, l.open, l.latency.least())
+	l.round = round{updated: now}
+	l.round.watch(l.cpu)
 }
 
-// Overloaded records that the server refused the request because it has too many. It halves the window, but only once
-// for requests that were in flight together.
-func (r *Request) Overloaded() {
+// Overloaded records that the server or a proxy has refused the request because it has too many. That halves the window,
+// but only once for requests that were in flight together. The request may be tried again before it ends.
+func (r *Request) Overloaded() { r.fail(false) }
+
+// TimedOut is Overloaded for a request that took too long. It also halves RequestBytes.
+func (r *Request) TimedOut() { r.fail(true) }
+
+func (r *Request) fail(timedOut bool) {
 	if r == nil {
 		return
 	}
 	l := r.link
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
+	l.overload.record(r.tried, l.open, timedOut)
+	r.tried = time.Now()
 	r.bytes = 0
-	if !r.began.Before(l.overloaded) {
-		l.ceiling = max(1, float64(l.open)/2)
-		l.overloaded = time.Now()
-	}
+	r.failed = true
 }
 
 // End ends the request. It is idempotent.
@@ -250,20 +192,14 @@ func (r *Request) End() {
 	if r.ended {
 		return
 	}
+
+	now := time.Now()
 	r.ended = true
+	l.round.advance(now, l.open)
 	l.open--
-	if r.bytes < minSampleBytes {
-		return
-	}
-	if l.ceiling > 0 {
-		l.ceiling += 1 / l.ceiling
-	}
-	took := max(time.Since(r.began), time.Microsecond)
-	if r.bytes >= minRateBytes {
-		l.requestRate = float64(r.bytes) / took.Seconds()
-	}
-	// An upload has no time to its first byte, but the latency cannot exceed its duration.
-	if took < l.latency() {
-		l.latencies[len(l.latencies)-1].took = took
+	l.control.ended(r.began)
+	if !r.failed {
+		l.overload.succeeded()
+		l.latency.finished(r.bytes, now.Sub(r.began))
 	}
 }

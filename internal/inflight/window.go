@@ -5,23 +5,40 @@ import (
 	"sync"
 )
 
-// Window limits the requests of one transfer to what its Link needs. It is safe for concurrent use.
+// Allowance is the part of the process's budget that pays for one transfer's requests.
+type Allowance interface {
+	// Another reserves what one more request needs, beside those that are open. It does not block.
+	Another(open int) bool
+	// Return gives back one reservation.
+	Return()
+}
+
+// Window limits the requests of one transfer to what its Link needs and its Allowance pays for. The first request is
+// always possible. A Window is safe for concurrent use.
 type Window struct {
-	link       *Link
-	near, most int
+	link      *Link
+	floor     int
+	allowance Allowance
 
 	mu   sync.Mutex
 	open int
 	wake chan struct{} // closed when a slot may be free; nil if nobody waits
 }
 
-// NewWindow returns a window of near to most slots. If link is nil, it always has near slots.
-func NewWindow(link *Link, near, most int) *Window {
-	return &Window{link: link, near: near, most: max(near, most)}
+// NewWindow returns a window that starts with floor slots. If link is nil, it keeps that size. allowance may be nil.
+func NewWindow(link *Link, floor int, allowance Allowance) *Window {
+	return &Window{link: link, floor: floor, allowance: allowance}
 }
 
-// Size returns the current number of slots.
-func (w *Window) Size() int { return min(w.most, w.link.Requests(w.near)) }
+// Size returns the number of slots that the link justifies.
+func (w *Window) Size() int { return w.link.Requests(w.floor) }
+
+// Open returns the number of slots in use.
+func (w *Window) Open() int {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.open
+}
 
 // Acquire waits for a slot, which the caller must release.
 func (w *Window) Acquire(ctx context.Context) error {
@@ -42,7 +59,7 @@ func (w *Window) Acquire(ctx context.Context) error {
 func (w *Window) tryAcquire() <-chan struct{} {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.open < w.Size() {
+	if w.open == 0 || w.link.Admits(w.floor, w.open) && (w.allowance == nil || w.allowance.Another(w.open)) {
 		w.open++
 		return nil
 	}
@@ -56,6 +73,9 @@ func (w *Window) tryAcquire() <-chan struct{} {
 func (w *Window) Release() {
 	w.mu.Lock()
 	w.open--
+	if w.open > 0 && w.allowance != nil {
+		w.allowance.Return()
+	}
 	w.mu.Unlock()
 	w.Refresh()
 }
@@ -70,15 +90,22 @@ func (w *Window) Refresh() {
 	}
 }
 
-type sizeKey struct{}
-
-// WithSize returns a context for one request of a window with that many slots.
-func WithSize(ctx context.Context, size int) context.Context {
-	return context.WithValue(ctx, sizeKey{}, size)
+// Slot describes a request to the code that sends it, which may be several interfaces away from the transfer.
+type Slot struct {
+	Request *Request // is told of refusals and timeouts; may be nil
+	Window  int      // requests in flight, if they are more than usual; otherwise 0
+	Extra   bool     // the request is beyond the floor of its window
 }
 
-// SizeOf returns the argument of WithSize, or 0.
-func SizeOf(ctx context.Context) int {
-	size, _ := ctx.Value(sizeKey{}).(int)
-	return size
+type slotKey struct{}
+
+// WithSlot returns a context for one request.
+func WithSlot(ctx context.Context, s Slot) context.Context {
+	return context.WithValue(ctx, slotKey{}, s)
+}
+
+// SlotOf returns the argument of WithSlot, or the zero value.
+func SlotOf(ctx context.Context) Slot {
+	s, _ := ctx.Value(slotKey{}).(Slot)
+	return s
 }

@@ -55,6 +55,12 @@ type Status int
 
 func (s Status) Error() string { return "status " + strconv.Itoa(int(s)) }
 
+// Overloaded reports whether an error of Get is a 429, a 503 or a timeout.
+func Overloaded(err error) bool {
+	status, _ := errors.AsType[Status](err)
+	return status == http.StatusTooManyRequests || status == http.StatusServiceUnavailable || errors.Is(err, httpclient.ErrStalled)
+}
+
 // checkResponse checks that a response has the requested range.
 func checkResponse(resp *http.Response, off, n int64) error {
 	if resp.StatusCode != http.StatusPartialContent {

@@ -67,6 +67,7 @@ var Parameters = map[string]Parameter{
 	"zone":        header(v1.ZoneHeader, text, "The reader's zone"),
 	"avoidStores": header(v1.AvoidStoresHeader, text, "Comma-separated stores that recently failed"),
 	"trial":       header(v1.TrialHeader, oneOf("1"), "The URLs are only for a reachability test"),
+	"extra":       header(v1.ExtraHeader, text, "1 if the request is beyond the client's usual number, and may be refused with 429"),
 	"window":      header(v1.WindowHeader, text, "The number of requests for frames that the client keeps in flight"),
 	"unchecked":   header(v1.UncheckedHeader, oneOf("1"), "The client verifies the chunks itself"),
 

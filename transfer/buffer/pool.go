@@ -12,6 +12,7 @@ import (
 	"weak"
 
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 )
 
 // DefaultBudget is the memory of one process's transfers, in bytes.
@@ -70,7 +71,7 @@ func (p *Pool) Lent() int64 {
 }
 
 // Get returns a buffer of n bytes, which is not cleared. It blocks until the budget allows it, or returns ctx's error.
-// It returns ErrTooLarge without blocking.
+// It returns ErrTooLarge without blocking. While stalled clients hold the budget, it lends spare memory instead.
 func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
 	if n < 0 {
 		return nil, fmt.Errorf("%w: %d bytes", ErrTooLarge, n)
@@ -83,11 +84,23 @@ func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
 		return nil, err
 	}
 	if ctx.Value(extraKey{}) != nil {
-		if b := p.TryExtra(n); b != nil {
+		if b := p.TryExtraFor(ctx, n); b != nil {
 			return b, nil
 		}
 	}
-	slot, err := p.shares.Acquire(ctx, admission.RequestFor(ctx, int64(c)))
+
+	var borrowed *Buffer
+	request := admission.RequestFor(ctx, int64(c))
+	if p.spare != nil {
+		request.Bypass = func() bool {
+			borrowed = p.spare.try(n)
+			return borrowed != nil
+		}
+	}
+	slot, err := p.shares.Acquire(ctx, request)
+	if borrowed != nil {
+		return borrowed, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -95,12 +108,15 @@ func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
 }
 
 // Try is like Get but does not block. It returns nil if the budget is exhausted or other callers are waiting.
-func (p *Pool) Try(n int) *Buffer {
+func (p *Pool) Try(n int) *Buffer { return p.try(context.Background(), n) }
+
+// try is Try in the name of the context's client.
+func (p *Pool) try(ctx context.Context, n int) *Buffer {
 	c := class(n)
 	if n < 0 || int64(c) > p.budget {
 		return nil
 	}
-	slot, err := p.shares.TryAcquire(admission.Request{Weight: int64(c)})
+	slot, err := p.shares.TryAcquire(admission.RequestFor(ctx, int64(c)))
 	if err != nil {
 		return nil
 	}
@@ -212,6 +228,7 @@ type Buffer struct {
 	slot   *admission.Slot
 	memory []byte // nil once released
 	n      int
+	share  *budget.Share // has paid for class(n) bytes; may be nil
 }
 
 // Bytes returns the buffer's memory. Its length and capacity are the requested size. It must not be used after Release.
@@ -243,4 +260,7 @@ func (b *Buffer) Release() {
 	b.memory = nil
 	p.put(memory)
 	b.slot.Release()
+	if b.share != nil {
+		b.share.Shrink(int64(class(b.n)))
+	}
 }

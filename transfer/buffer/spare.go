@@ -5,16 +5,27 @@ import (
 	"math"
 
 	"loggia/internal/admission"
+	"loggia/internal/budget"
 )
 
 // Spare is memory that pools can lend beyond their budgets, to transfers on a long link or many cores. Nobody ever waits
 // for it, so it cannot cause a deadlock, and several pools can share it. It is safe for concurrent use.
-type Spare struct{ pool *Pool }
+type Spare struct {
+	pool  *Pool
+	share *budget.Share // pays for each buffer in use; may be nil
+}
 
 // NewSpare returns a Spare of the given size in bytes, which may be 0. It allocates on demand.
 func NewSpare(budget int64) *Spare {
 	unlimited := admission.New(admission.Options{Capacity: math.MaxInt64})
 	return &Spare{pool: &Pool{budget: budget, free: make(map[int][]idleBuffer), shares: unlimited}}
+}
+
+// SpareOf returns a Spare that lends as much as a transfer can add to its share of the process's budget.
+func SpareOf(share *budget.Share) *Spare {
+	s := NewSpare(math.MaxInt64)
+	s.share = share
+	return s
 }
 
 // SetBudget changes the size. Buffers that are in use stay valid.
@@ -42,6 +53,13 @@ func (s *Spare) NewPool(budget int64) *Pool {
 	return p
 }
 
+// NewClientPool is like NewPool, for buffers that are held during writes to clients. One tenant cannot take all of it.
+func (s *Spare) NewClientPool(budget int64) *Pool {
+	p := s.NewPool(budget)
+	p.shares = admission.New(admission.Options{Capacity: p.budget, Headroom: true, StallTimeout: admission.StallTimeout})
+	return p
+}
+
 func (s *Spare) try(n int) *Buffer {
 	if s == nil || n < 0 {
 		return nil
@@ -56,14 +74,21 @@ func (s *Spare) try(n int) *Buffer {
 	if err != nil {
 		return nil
 	}
-	return &Buffer{pool: p, slot: slot, memory: p.take(c, slot), n: n}
+	if s.share != nil && !s.share.Grow(int64(c)) {
+		slot.Release()
+		return nil
+	}
+	return &Buffer{pool: p, slot: slot, memory: p.take(c, slot), n: n, share: s.share}
 }
 
 // TryExtra returns a buffer for work that is optional, such as one more request in flight, or nil. It does not block.
 // It uses the pool's own budget only while half of that stays free for others, and otherwise the pool's Spare.
-func (p *Pool) TryExtra(n int) *Buffer {
+func (p *Pool) TryExtra(n int) *Buffer { return p.TryExtraFor(context.Background(), n) }
+
+// TryExtraFor is TryExtra in the name of the context's client, which can then be evicted if it stalls.
+func (p *Pool) TryExtraFor(ctx context.Context, n int) *Buffer {
 	if p.Lent()+int64(class(n)) <= p.budget/2 {
-		if b := p.Try(n); b != nil {
+		if b := p.try(ctx, n); b != nil {
 			return b
 		}
 	}

@@ -15,10 +15,11 @@ type batch struct {
 	w      *wire.Writer
 	stored int64 // stored bytes of the frames in it
 	worker int   // the worker that fills it
+	target int   // the size at which it is sent, unless it is empty
 }
 
 func newBatch(mem []byte) *batch {
-	b := &batch{buf: mem[:0:len(mem)], w: wire.NewWriter(nil)}
+	b := &batch{buf: mem[:0:len(mem)], target: len(mem), w: wire.NewWriter(nil)}
 	b.reset()
 	return b
 }
@@ -37,9 +38,9 @@ func (b *batch) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// fits reports whether there is space for a record of the given size and the end marker.
+// fits reports whether a record of the given size and the end marker stay within the target. An empty batch takes any record.
 func (b *batch) fits(record int) bool {
-	return b.w.Size()+int64(record)+wire.EndSize <= int64(cap(b.buf))
+	return b.empty() || b.w.Size()+int64(record)+wire.EndSize <= int64(b.target)
 }
 
 func (b *batch) empty() bool { return len(b.buf) == 0 }

@@ -4,9 +4,10 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"runtime"
 
+	"loggia/internal/budget"
 	"loggia/internal/digest"
+	"loggia/internal/inflight"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -19,8 +20,8 @@ const MaxBatch = 8 << 20
 // Remote is one upload on one node. Run calls Known and then Spans. If Options.Early is set, it reads the disk
 // meanwhile.
 //
-// An error from Remote ends Run, which wraps it and does not retry. The caller can reopen the upload on any node and
-// call Run again, which then sends only what is not durable.
+// An error from Remote ends Run, which wraps it. The caller can reopen the upload on any node and call Run again, which
+// then sends only what is not durable. Only a batch that client.PublishDisk reports as refused is sent again at once.
 type Remote interface {
 	// Known calls fn with the ids of the chunks that need not be sent.
 	Known(ctx context.Context, fn func(chunk.ID) error) error
@@ -45,10 +46,10 @@ type Source interface {
 // Options configures a publish. A zero field selects its default.
 type Options struct {
 	Params   chunk.Params // chunker parameters; default chunk.DefaultParams
-	Pool     *buffer.Pool // provides all buffers; required
+	Pool     *buffer.Pool // provides all buffers; required unless Budget is set
 	Workers  int          // concurrent spans; default one per CPU within 75% of Pool, at least 2
-	InFlight int          // batches in flight; by default at least 3, and more on a long link
-	Batch    int          // bytes per batch, at most MaxBatch; default 4 MiB
+	InFlight int          // batches in flight; by default as many as raise the throughput
+	Batch    int          // bytes per batch, at most MaxBatch; default 4 MiB, and less on a slow link
 	Frame    int          // uncompressed bytes per frame, at most frame.MaxPlain; default 512 KiB
 	TempDir  string       // directory for id sets that outgrow memory; default os.TempDir
 	SHA256   bool         // also compute the flat digest of the whole disk
@@ -62,7 +63,19 @@ type Options struct {
 
 	// Progress, if set, is called periodically and must return quickly. Calls do not overlap.
 	Progress func(Progress)
+
+	// Budget is that of the process. It sets the cores and the widest window. Without a Pool, it also provides the memory,
+	// and may lower Workers. Optional.
+	Budget *budget.Budget
+	// Link carries what earlier attempts have learned about the network. It is ignored if InFlight is set. Optional.
+	Link *inflight.Link
 }
+
+// usualBatches is the number of batches in flight until more prove useful.
+const usualBatches = 3
+
+// NewLink returns a Link for all attempts of one publish.
+func (o Options) NewLink() *inflight.Link { return o.Budget.NewLink(usualBatches) }
 
 // Progress counts the work of a publish so far. The numbers never decrease.
 type Progress struct {
@@ -102,8 +115,7 @@ func (o Options) withDefaults() (Options, error) {
 			*v = def
 		}
 	}
-	adaptive := o.InFlight == 0
-	set(&o.InFlight, 3)
+	set(&o.InFlight, usualBatches)
 	set(&o.Batch, 4<<20)
 	set(&o.Frame, 512<<10)
 	if err := o.Params.Validate(); err != nil {
@@ -113,11 +125,8 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Workers == 0 {
 		o.Workers = o.defaultWorkers()
 	}
-	if adaptive {
-		o.InFlight = o.defaultInFlight()
-	}
 	switch {
-	case o.Pool == nil:
+	case o.Pool == nil && o.Budget == nil:
 		return o, fmt.Errorf("publish without a buffer pool")
 	case o.Workers < 1 || o.InFlight < 1:
 		return o, fmt.Errorf("publish with %d workers and %d batches in flight", o.Workers, o.InFlight)
@@ -130,22 +139,11 @@ func (o Options) withDefaults() (Options, error) {
 }
 
 func (o Options) defaultWorkers() int {
-	o.Workers = max(2, runtime.GOMAXPROCS(0))
+	o.Workers = max(2, o.Budget.Cores())
 	for o.Pool != nil && o.Workers > 2 && int64(o.memoryNeeded(true)) > o.Pool.Budget()/4*3 {
 		o.Workers--
 	}
 	return o.Workers
-}
-
-// defaultInFlight returns the batches in flight to a near node. The node ingests each on one core, which takes about half
-// the time that a worker needs to fill it.
-func (o Options) defaultInFlight() int {
-	least := o.InFlight
-	o.InFlight = max(least, o.Workers/2)
-	for o.Pool != nil && o.InFlight > least && int64(o.memoryNeeded(true)) > o.Pool.Budget() {
-		o.InFlight--
-	}
-	return o.InFlight
 }
 
 // arena splits one pool allocation into smaller buffers.
@@ -174,6 +172,29 @@ func (o Options) memoryNeeded(send bool) int {
 		n += flatBuffer
 	}
 	return n
+}
+
+// usualWorkers is how many workers a run waits for the budget's memory for. It has more only if memory is free.
+const usualWorkers = 5
+
+// join takes the run's memory from the budget, and makes a pool of it. The caller must close the share.
+func (r *run) join(ctx context.Context) (*budget.Share, error) {
+	o, send := &r.opts, r.remote != nil
+	wanted := o.Workers
+	o.Workers = min(wanted, usualWorkers)
+	share, err := o.Budget.Join(ctx, int64(o.memoryNeeded(send)))
+	if err != nil {
+		return nil, err
+	}
+
+	for o.Workers > 2 && int64(o.memoryNeeded(send)) > share.Held() {
+		o.Workers--
+	}
+	oneMore := *o
+	oneMore.Workers++
+	o.Workers += share.Take(wanted-o.Workers, int64(oneMore.memoryNeeded(send)-o.memoryNeeded(send)))
+	o.Pool = buffer.SpareOf(share).NewPool(int64(o.memoryNeeded(send)))
+	return share, nil
 }
 
 // memory acquires the memory that a run cannot do without from the pool.

@@ -3,6 +3,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync"
@@ -68,7 +69,7 @@ type run struct {
 func newRun(src Source, opts Options) (*run, error) {
 	var link *inflight.Link
 	if opts.InFlight == 0 {
-		link = &inflight.Link{}
+		link = cmp.Or(opts.Link, opts.NewLink())
 	}
 	opts, err := opts.withDefaults()
 	if err != nil {
@@ -132,6 +133,14 @@ func (r *run) finished(ref manifest.SpanRef) error {
 }
 
 func (r *run) run(ctx context.Context) (Result, error) {
+	if r.opts.Pool == nil {
+		share, err := r.join(ctx)
+		if err != nil {
+			return Result{}, err
+		}
+		defer share.Close()
+	}
+
 	mem, free, err := r.memory(ctx)
 	if err != nil {
 		return Result{}, err

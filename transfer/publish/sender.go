@@ -2,17 +2,27 @@ package publish
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
+	"loggia/internal/backoff"
 	"loggia/internal/inflight"
 	"loggia/transfer/buffer"
 )
 
-// sender transmits the workers' batches. It starts with the batches for a near node, and adds more while the window is
-// wider and memory is free. It is safe for concurrent use.
+const (
+	// A refused batch is sent again after refusalPause, unless the server asks for a longer one. After maxRefusals, the
+	// attempt fails, so that the caller can try another node.
+	refusalPause = 250 * time.Millisecond
+	maxRefusals  = 8
+)
+
+// sender transmits the workers' batches. It starts with the batches for the narrowest window, and adds more while the
+// window is wider and memory is free. It is safe for concurrent use.
 type sender struct {
 	*run
 	group  *errgroup.Group
@@ -20,12 +30,17 @@ type sender struct {
 	empty  chan *batch // has room for all batches
 
 	extraMu sync.Mutex
-	extra   []*buffer.Buffer // the memory of added batches
+	extra   map[*batch]*buffer.Buffer // the added batches and their memory
 }
 
 func newSender(r *run, group *errgroup.Group, mem *arena) *sender {
-	s := &sender{run: r, group: group, window: inflight.NewWindow(r.link, r.opts.InFlight, inflight.Max),
-		empty: make(chan *batch, r.opts.batches()+inflight.Max)}
+	s := &sender{
+		run:    r,
+		group:  group,
+		window: inflight.NewWindow(r.link, r.opts.InFlight, nil),
+		empty:  make(chan *batch, r.opts.batches()+inflight.Max),
+		extra:  map[*batch]*buffer.Buffer{},
+	}
 	for range r.opts.batches() {
 		s.empty <- newBatch(mem.take(r.opts.Batch))
 	}
@@ -34,24 +49,26 @@ func newSender(r *run, group *errgroup.Group, mem *arena) *sender {
 
 // close releases the added batches. All goroutines of the group must have ended.
 func (s *sender) close() {
-	for _, b := range s.extra {
-		b.Release()
+	for _, mem := range s.extra {
+		mem.Release()
 	}
 }
 
 // emptyBatch returns a batch to fill. If all are in use and none can be added, it waits for one to be sent.
 func (s *sender) emptyBatch(ctx context.Context) (*batch, error) {
+	var b *batch
 	if len(s.empty) == 0 {
-		if b := s.addBatch(); b != nil {
-			return b, nil
+		b = s.addBatch()
+	}
+	if b == nil {
+		select {
+		case b = <-s.empty:
+		case <-ctx.Done():
+			return nil, ctx.Err()
 		}
 	}
-	select {
-	case b := <-s.empty:
-		return b, nil
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
+	b.target = s.link.RequestBytes(s.opts.Batch)
+	return b, nil
 }
 
 func (s *sender) addBatch() *batch {
@@ -64,8 +81,22 @@ func (s *sender) addBatch() *batch {
 	if mem == nil {
 		return nil
 	}
-	s.extra = append(s.extra, mem)
-	return newBatch(mem.Bytes())
+	b := newBatch(mem.Bytes())
+	s.extra[b] = mem
+	return b
+}
+
+// recycle offers a batch that has been sent to the workers, or gives its memory back if the window has narrowed.
+func (s *sender) recycle(b *batch) {
+	s.extraMu.Lock()
+	defer s.extraMu.Unlock()
+	if mem := s.extra[b]; mem != nil && s.opts.InFlight+len(s.extra) > s.window.Size() {
+		delete(s.extra, b)
+		mem.Release()
+		return
+	}
+	b.reset()
+	s.empty <- b
 }
 
 // submit waits for room in the window, and sends the batch in the background.
@@ -74,18 +105,44 @@ func (s *sender) submit(ctx context.Context, b *batch) error {
 		return err
 	}
 	s.group.Go(func() error {
-		request := s.link.Begin()
-		if err := s.remote.Send(ctx, b.worker, b.buf); err != nil {
+		if err := s.deliver(ctx, b); err != nil {
 			return fmt.Errorf("send batch: %w", err) // the slot stays taken, so that no other batch follows
 		}
-		request.Add(len(b.buf))
-		request.End()
 		s.meter.add(Progress{SentStored: b.stored})
 		s.count(func(res *Result) { res.SentWire += int64(len(b.buf)) })
-		b.reset()
-		s.empty <- b
+		s.recycle(b)
 		s.window.Release()
 		return nil
 	})
 	return nil
+}
+
+// deliver sends a batch for which the caller holds a slot. A refused batch gives up the slot, and waits for one in the
+// narrower window while the other batches continue.
+func (s *sender) deliver(ctx context.Context, b *batch) error {
+	for refusals := 0; ; refusals++ {
+		err := s.sendOnce(ctx, b, refusals == 0 && s.window.Open() > s.opts.InFlight)
+		refusal, refused := errors.AsType[inflight.Refusal](err)
+		if !refused || refusals == maxRefusals {
+			return err
+		}
+
+		s.window.Release()
+		if err := backoff.Sleep(ctx, max(refusalPause, refusal.After)); err != nil {
+			return err
+		}
+		if err := s.window.Acquire(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *sender) sendOnce(ctx context.Context, b *batch, extra bool) error {
+	request := s.link.Begin()
+	defer request.End()
+	err := s.remote.Send(inflight.WithSlot(ctx, inflight.Slot{Request: request, Extra: extra}), b.worker, b.buf)
+	if err == nil {
+		request.Add(len(b.buf))
+	}
+	return err
 }

@@ -23,14 +23,13 @@ var errUnexpectedData = errors.New("the source sent unexpected data")
 type fetcher struct {
 	*puller
 	job   *job
-	left  int    // chunks of the job that have not arrived
-	waste int64  // stored bytes of unwanted frames since the last wanted chunk
-	own   placer // for the frames that the fetcher places itself
+	left  int   // chunks of the job that have not arrived
+	waste int64 // stored bytes of unwanted frames since the last wanted chunk
 
 	measured *inflight.Request // nil if the window is fixed
 	began    time.Time         // when the job was requested; zero once data has arrived
 
-	placing  sync.WaitGroup // frames that other goroutines are placing
+	placed   sync.WaitGroup // frames that other goroutines are placing
 	failedMu sync.Mutex
 	failed   []failedFrame // guarded by failedMu
 
@@ -44,7 +43,7 @@ type fetcher struct {
 // fetchJobs starts a fetcher in g for each job. It takes a job only when the window has room, so that small jobs are
 // merged until then.
 func (p *puller) fetchJobs(ctx context.Context, g *errgroup.Group, jobs <-chan *job) error {
-	idle := make(chan *fetcher, max(p.o.InFlight, inflight.Max))
+	var idle sync.Pool // of *fetcher
 	for {
 		if err := p.window.Acquire(ctx); err != nil {
 			return err
@@ -53,18 +52,18 @@ func (p *puller) fetchJobs(ctx context.Context, g *errgroup.Group, jobs <-chan *
 		if !ok {
 			return ctx.Err()
 		}
-		var f *fetcher
-		select {
-		case f = <-idle:
-		default:
+
+		f, ok := idle.Get().(*fetcher)
+		if !ok {
 			f = &fetcher{puller: p}
 		}
+		extra := p.window.Open() > p.o.InFlight
 		g.Go(func() error {
-			if err := f.fetch(ctx, job); err != nil {
+			if err := f.fetch(ctx, job, extra); err != nil {
 				return fmt.Errorf("fetch chunks of span %d: %w", job.want[0].Span, err)
 			}
 			p.report()
-			idle <- f
+			idle.Put(f)
 			p.window.Release()
 			return nil
 		})
@@ -87,13 +86,18 @@ func (f *fetcher) arrived(bytes int, direct bool) {
 	f.window.Refresh()
 }
 
-func (f *fetcher) fetch(ctx context.Context, j *job) error {
+// fetch downloads a job. extra is set if it is beyond the floor of the window.
+func (f *fetcher) fetch(ctx context.Context, j *job, extra bool) error {
 	f.begin(j)
 	f.measured, f.began = f.link.Begin(), time.Now()
 	defer f.measured.End()
-	if f.widened() {
-		ctx = inflight.WithSize(ctx, f.window.Size())
+
+	slot := inflight.Slot{Request: f.measured, Extra: extra}
+	if n := max(f.window.Size(), f.window.Open()); n > inflight.Usual {
+		slot.Window = n
 	}
+	ctx = inflight.WithSlot(ctx, slot)
+
 	if f.deltas != nil {
 		return f.fetchAdaptively(ctx)
 	}

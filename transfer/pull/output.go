@@ -33,8 +33,9 @@ type output struct {
 	mode    fs.FileMode       // final mode; the file has partialMode until then
 	chmod   bool              // the file system has chmod; otherwise files are created with the final mode
 
-	writeMu sync.Mutex // held while writing, except by store with many cores
-	syncer  syncer
+	writeMu  sync.Mutex // held while writing, except by store with many cores
+	parallel bool       // writes take no lock; see store
+	syncer   syncer
 }
 
 // openOutput opens the target of a pull. The unfinished file's name includes the root, so a later pull of the same
@@ -229,7 +230,7 @@ func (o *output) write(b []byte, at int64) error {
 // and make other threads spin, so with few cores a mutex saves CPU time. With more, the kernel decides what runs in
 // parallel, as writes to a block device do.
 func (o *output) store(b []byte, off int64) error {
-	if runtime.GOMAXPROCS(0) <= nearRequests {
+	if !o.parallel {
 		o.writeMu.Lock()
 		defer o.writeMu.Unlock()
 	}

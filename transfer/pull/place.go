@@ -3,9 +3,8 @@ package pull
 import (
 	"errors"
 	"fmt"
-	"runtime"
 
-	"loggia/internal/memsize"
+	"loggia/internal/inflight"
 	"loggia/transfer/chunk"
 	"loggia/transfer/codec"
 	"loggia/transfer/frame"
@@ -13,7 +12,8 @@ import (
 
 // placer decodes, verifies and writes one frame at a time.
 type placer struct {
-	stored []byte // a copy of the frame, if the placer is not the fetcher's own
+	dec    *codec.Decoder
+	stored []byte // a copy of the frame, if it is placed in the background
 	plain  []byte // buffer for decoding frames
 	hasher chunk.Hasher
 
@@ -42,19 +42,35 @@ type failedFrame struct {
 	err     error
 }
 
-// openDecoder prepares the decompression. If there are more cores than requests to a near source, it creates one placer
-// per core, and the fetchers pass their frames to those instead of decoding them. A pull with deltas has no such
-// placers, because the delta policy measures how long the fetcher takes for each frame.
-func (p *puller) openDecoder() (err error) {
-	cores := int(min(int64(runtime.GOMAXPROCS(0)), memsize.OfClient()/4/requestMemory))
-	if cores > nearRequests && p.deltas == nil {
-		p.placers = make(chan *placer, cores)
-		for range cores {
-			p.placers <- &placer{}
-		}
+// fewCores is the most cores that the usual requests keep busy by placing their own frames.
+const fewCores = inflight.Usual
+
+func (p *puller) idlePlacer() *placer {
+	if idle, ok := p.placers.Get().(*placer); ok {
+		return idle
 	}
-	p.dec, err = codec.NewDecoder(max(p.o.InFlight, cores))
-	return err
+	return &placer{}
+}
+
+// takeCore reports whether the budget has a core and the memory to place a frame in the background, and reserves them. A
+// pull with deltas never does that, because the delta policy measures how long the fetcher takes for each frame.
+func (p *puller) takeCore() bool {
+	cores := p.share.Workers()
+	if cores <= fewCores || p.deltas != nil {
+		return false
+	}
+	if p.placing.Add(1) > int64(cores) || !p.share.Grow(placerMemory) {
+		p.placing.Add(-1)
+		return false
+	}
+	return true
+}
+
+// returnCore undoes takeCore, and makes the placer idle.
+func (p *puller) returnCore(used *placer) {
+	p.placers.Put(used)
+	p.share.Shrink(placerMemory)
+	p.placing.Add(-1)
 }
 
 // place decodes a frame, verifies its wanted chunks and writes them to their offsets. After an error, they are all
@@ -68,45 +84,63 @@ func (f *fetcher) place(stored []byte, refs []chunk.Ref) error {
 		return nil
 	}
 	f.waste = 0
-	if f.placers != nil {
-		return f.placeInBackground(stored, refs)
+	if err := f.backgroundFailure(); err != nil {
+		return err
 	}
-	b, err := f.own.decode(stored, f.dec)
+
+	p := f.idlePlacer()
+	if f.takeCore() {
+		return f.placeInBackground(p, stored, refs)
+	}
+	defer f.placers.Put(p)
+	b, err := p.decode(stored)
 	if err != nil {
 		return err
 	}
-	return f.placePlain(b, refs)
+	return f.placeWith(p, b, refs)
 }
 
 // placePlain is like place for the decoded bytes of a frame or delta. It does not work in the background.
 func (f *fetcher) placePlain(b []byte, refs []chunk.Ref) error {
-	err := f.claim(&f.own, refs)
+	p := f.idlePlacer()
+	defer f.placers.Put(p)
+	return f.placeWith(p, b, refs)
+}
+
+func (f *fetcher) placeWith(p *placer, plain []byte, refs []chunk.Ref) error {
+	err := f.claim(p, refs)
 	if err == nil {
-		err = f.write(&f.own, b)
+		err = f.write(p, plain)
 	}
 	if err != nil {
-		f.unclaim(f.own.claimed)
+		f.unclaim(p.claimed)
 	}
 	return err
 }
 
-// placeInBackground passes a frame to an idle placer. If an earlier frame has failed, it returns that error instead.
-func (f *fetcher) placeInBackground(stored []byte, refs []chunk.Ref) error {
+// backgroundFailure returns the error of an earlier frame that has failed in the background.
+func (f *fetcher) backgroundFailure() error {
 	f.failedMu.Lock()
 	failed := len(f.failed) > 0
 	f.failedMu.Unlock()
 	if failed {
 		return f.settle()
 	}
-	p := <-f.placers // busy ones wait only for the output
+	return nil
+}
+
+// placeInBackground places a frame in a new goroutine, on the core that takeCore has reserved.
+func (f *fetcher) placeInBackground(p *placer, stored []byte, refs []chunk.Ref) error {
 	if err := f.claim(p, refs); err != nil {
 		f.unclaim(p.claimed)
-		f.placers <- p
+		f.returnCore(p)
 		return err
 	}
+
 	p.stored = append(p.stored[:0], stored...)
-	f.placing.Go(func() {
-		b, err := p.decode(p.stored, f.dec)
+	f.placed.Go(func() {
+		defer f.returnCore(p)
+		b, err := p.decode(p.stored)
 		if err == nil {
 			err = f.write(p, b)
 		}
@@ -116,14 +150,13 @@ func (f *fetcher) placeInBackground(stored []byte, refs []chunk.Ref) error {
 			f.failedMu.Unlock()
 			p.claimed = nil
 		}
-		f.placers <- p
 	})
 	return nil
 }
 
 // settle waits for the frames in the background. The chunks of those that have failed become outstanding again.
 func (f *fetcher) settle() (err error) {
-	f.placing.Wait()
+	f.placed.Wait()
 	for _, failed := range f.failed {
 		f.unclaim(failed.claimed)
 		err = firstFailure(err, failed.err)
@@ -210,11 +243,14 @@ func mismatch(id chunk.ID) error {
 }
 
 // decode returns the bytes of a frame, which are valid until the next call and may point into stored.
-func (p *placer) decode(stored []byte, dec *codec.Decoder) ([]byte, error) {
-	if p.plain == nil {
+func (p *placer) decode(stored []byte) (_ []byte, err error) {
+	if p.dec == nil {
+		if p.dec, err = codec.NewDecoder(1); err != nil {
+			return nil, err
+		}
 		p.plain = make([]byte, 0, frame.DefaultTarget+frame.Slack)
 	}
-	b, err := frame.Open(p.plain[:0], stored, dec)
+	b, err := frame.Open(p.plain[:0], stored, p.dec)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrVerification, err)
 	}

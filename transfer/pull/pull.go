@@ -6,17 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"loggia/diskformat"
+	"loggia/internal/budget"
 	"loggia/internal/hostfs"
 	"loggia/internal/inflight"
-	"loggia/internal/memsize"
 	"loggia/transfer/chunk"
-	"loggia/transfer/codec"
 	"loggia/transfer/idset"
 	"loggia/transfer/manifest"
 )
@@ -95,11 +93,13 @@ type Options struct {
 	// device is always synced, because the kernel flushes it on close anyway and would not report errors then.
 	NoSync   bool
 	TempDir  string // for data that outgrows memory; empty means the system's directory
-	InFlight int    // concurrent requests; by default at least 4, and more on a long link
-	Workers  int    // goroutines that read and hash local data; default one per CPU, from 4 to 16
+	InFlight int    // concurrent requests; by default as many as raise the throughput
+	Workers  int    // goroutines that read and hash local data; default one per core, from 4 to 16 as memory allows
 	Progress func(Progress)
 	// Nodes, if set, receives every node of the manifest after it has been verified against its parent.
 	Nodes manifest.PutFunc
+	// Budget is shared by the transfers of a process. If it is nil, the pull assumes that it is the only one.
+	Budget *budget.Budget
 }
 
 // KnownChunks lists the chunks of a disk and their guest offsets, as known.Manifest does.
@@ -123,10 +123,14 @@ var ErrOutput = errors.New("unusable output")
 // every byte that it reuses. Memory use does not grow with the disk.
 func Run(ctx context.Context, src Source, o Options) (Progress, error) {
 	p := &puller{src: src, o: o, deltas: newDeltas(src, o)}
-	p.openWindow(nearRequests, memsize.OfClient()/4/requestMemory)
-	if p.o.Workers < 1 {
-		p.o.Workers = min(16, max(4, runtime.GOMAXPROCS(0)))
+	if err := p.join(ctx, inflight.Usual, requestMemory); err != nil {
+		return Progress{}, err
 	}
+	defer p.share.Close()
+	if p.o.Workers < 1 {
+		p.o.Workers = 1 + p.share.Take(min(maxWorkers, max(minWorkers, p.share.Workers()))-1, workerMemory)
+	}
+
 	err := p.run(ctx)
 	return p.progress(), err
 }
@@ -138,11 +142,12 @@ type puller struct {
 	out  *output
 	done *idset.Set // chunk -> guest offset at which this run has written it
 	seed *idset.Set // chunk -> unverified offset in the seed; set if Options.Known is usable or the pull clones
-	dec  *codec.Decoder
 
+	share   *budget.Share
 	link    *inflight.Link // nil if Options.InFlight is set
 	window  *inflight.Window
-	placers chan *placer // the idle ones; nil if each fetcher places its own frames
+	placers sync.Pool    // of *placer; the garbage collector frees those that stay idle
+	placing atomic.Int64 // frames that are being placed in the background
 
 	deltas     *deltas  // nil if deltas are not used
 	cloneAlign int64    // alignment of cloned ranges; 0 if the pull does not clone
@@ -153,18 +158,28 @@ type puller struct {
 	progressMu sync.Mutex // serializes calls of Options.Progress
 }
 
+// The memory that a pull takes from its budget, in bytes.
 const (
-	nearRequests  = 4       // concurrent requests to a near source
-	requestMemory = 2 << 20 // bytes for one request: a frame in both forms, and its connection
+	requestMemory = 2 << 20 // a frame in both forms, and a connection
+	placerMemory  = 2 << 20 // a frame in both forms, and a decoder
+	workerMemory  = 3 << 20 // batches of the output and of the seed
 )
 
-// openWindow sets the range of concurrent requests, unless the options fix their number.
-func (p *puller) openWindow(near int, most int64) {
-	if p.o.InFlight < 1 {
-		p.o.InFlight = near
-		p.link = &inflight.Link{}
+// The default number of workers lies between these. Even with few cores, several are needed to keep a disk busy.
+const minWorkers, maxWorkers = 4, 16
+
+// join waits until the budget has room for one request and one worker, and opens a window that starts at floor requests.
+// The caller must close p.share.
+func (p *puller) join(ctx context.Context, floor int, perRequest int64) (err error) {
+	if p.share, err = p.o.Budget.Join(ctx, perRequest+workerMemory); err != nil {
+		return err
 	}
-	p.window = inflight.NewWindow(p.link, p.o.InFlight, int(min(most, inflight.Max)))
+	if p.o.InFlight < 1 {
+		p.o.InFlight = floor
+		p.link = p.o.Budget.NewLink(floor)
+	}
+	p.window = inflight.NewWindow(p.link, p.o.InFlight, p.share.Requests(perRequest))
+	return nil
 }
 
 // widened reports whether the link needs more requests than a near one.
@@ -216,6 +231,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 	if p.out, err = openOutput(p.o.Out, p.o.Root, p.root.Length, layout, sparse); err != nil {
 		return err
 	}
+	p.out.parallel = p.o.Budget.Cores() > fewCores
 	p.out.syncer.off = p.o.NoSync && p.out.name != ""
 	defer func() { err = errors.Join(err, p.out.close(err == nil)) }()
 	if p.o.Repack != nil && p.out.name == "" {
@@ -237,10 +253,6 @@ func (p *puller) run(ctx context.Context) (err error) {
 func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (err error) {
 	p.done = idset.New(p.o.TempDir, idsInMemory)
 	defer p.done.Close()
-	if err := p.openDecoder(); err != nil {
-		return err
-	}
-	defer p.dec.Close()
 	if err := p.loadKnown(ctx); err != nil {
 		return err
 	}

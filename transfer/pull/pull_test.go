@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"loggia/diskformat"
+	"loggia/internal/inflight"
 	"loggia/testing/harness/scale"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
@@ -290,7 +291,9 @@ func (g *rig) device(b []byte, change func(*Options)) Progress {
 	p := &puller{src: newNode(g.g, g.d), o: g.options(), out: out}
 	p.o.InFlight, p.o.Workers = 2, 2
 	change(&p.o)
-	p.openWindow(nearRequests, 0)
+	if err := p.join(g.t.Context(), inflight.Usual, requestMemory); err != nil {
+		g.t.Fatal(err)
+	}
 	if p.root, err = manifest.Open(g.t.Context(), streamed{tree, nil}, g.d.Root); err != nil {
 		g.t.Fatal(err)
 	}

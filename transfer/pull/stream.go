@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"sync"
 
 	"golang.org/x/sync/errgroup"
 
 	"loggia/internal/inflight"
-	"loggia/internal/memsize"
 	"loggia/transfer/chunk"
 	"loggia/transfer/manifest"
 )
@@ -17,7 +17,7 @@ import (
 // windowSize is the number of data bytes that Stream fetches with one request.
 const windowSize = 16 << 20
 
-// nearWindows is how many windows Stream holds for a near source.
+// nearWindows is how many windows Stream holds until more prove useful.
 const nearWindows = 3
 
 // window is a part of the disk that Stream fetches with one job. data receives its chunks back to back, without the
@@ -30,6 +30,15 @@ type window struct {
 	fetched chan struct{}
 }
 
+// allocate sets data, and reuses the buffer of an earlier window if one fits.
+func (w *window) allocate(buffers *sync.Pool) {
+	if used, ok := buffers.Get().(*[]byte); ok && int64(cap(*used)) >= w.size {
+		w.data = (*used)[:w.size]
+		return
+	}
+	w.data = make([]byte, w.size, w.size+w.size/64) // the next window may end with a longer chunk
+}
+
 type extent struct{ at, length int64 }
 
 // Stream writes the raw disk to w in order, holes as zeros. It verifies every byte before writing it, and
@@ -39,8 +48,11 @@ func Stream(ctx context.Context, src Source, w io.Writer, o Options) (Progress, 
 		return Progress{}, errors.New("pull: a stream takes no seed or output format")
 	}
 	p := &puller{src: src, o: o}
-	// The windows get half of the spare memory, because each leaves its own size in garbage.
-	p.openWindow(nearWindows, nearWindows+memsize.Spare(memsize.OfClient())/2/windowSize)
+	if err := p.join(ctx, nearWindows, windowSize+requestMemory/2); err != nil {
+		return Progress{}, err
+	}
+	defer p.share.Close()
+
 	err := p.stream(ctx, w)
 	return p.progress(), classify(err)
 }
@@ -51,10 +63,8 @@ func (p *puller) stream(ctx context.Context, w io.Writer) error {
 		return err
 	}
 	defer nodes.close()
-	if err := p.openDecoder(); err != nil {
-		return err
-	}
-	defer p.dec.Close()
+
+	var buffers sync.Pool // of *[]byte, from windows that have been written
 	g, ctx := errgroup.WithContext(ctx)
 	ordered := make(chan *window, max(p.o.InFlight, inflight.Max))
 	g.Go(func() error {
@@ -62,8 +72,10 @@ func (p *puller) stream(ctx context.Context, w io.Writer) error {
 			if err := p.window.Acquire(ctx); err != nil {
 				return err
 			}
+			win.allocate(&buffers)
 			ordered <- win // it has room for every slot
-			g.Go(func() error { return p.fetchWindow(ctx, win) })
+			extra := p.window.Open() > p.o.InFlight
+			g.Go(func() error { return p.fetchWindow(ctx, win, extra) })
 			return nil
 		})
 		if err == nil { // after an error, the rest of the disk must not be written as a hole
@@ -71,7 +83,7 @@ func (p *puller) stream(ctx context.Context, w io.Writer) error {
 		}
 		return err
 	})
-	g.Go(func() error { return p.writeWindows(ctx, w, ordered) })
+	g.Go(func() error { return p.writeWindows(ctx, w, ordered, &buffers) })
 	return g.Wait()
 }
 
@@ -130,17 +142,16 @@ func (p *puller) planWindows(ctx context.Context, nodes manifest.Getter, emit fu
 	return emit(win)
 }
 
-func (p *puller) fetchWindow(ctx context.Context, win *window) error {
-	win.data = make([]byte, win.size)
+func (p *puller) fetchWindow(ctx context.Context, win *window, extra bool) error {
 	f := &fetcher{puller: p, memory: win.data}
-	if err := f.fetch(ctx, win.job); err != nil {
+	if err := f.fetch(ctx, win.job, extra); err != nil {
 		return fmt.Errorf("fetch chunks of span %d: %w", win.job.want[0].Span, err)
 	}
 	close(win.fetched)
 	return nil
 }
 
-func (p *puller) writeWindows(ctx context.Context, w io.Writer, ordered <-chan *window) error {
+func (p *puller) writeWindows(ctx context.Context, w io.Writer, ordered <-chan *window, buffers *sync.Pool) error {
 	for written := int64(0); ; p.report() {
 		var win *window
 		select {
@@ -166,6 +177,7 @@ func (p *puller) writeWindows(ctx context.Context, w io.Writer, ordered <-chan *
 			}
 			data, written = data[e.length:], e.at+e.length
 		}
+		buffers.Put(new(win.data))
 		p.window.Release()
 	}
 }

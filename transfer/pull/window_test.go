@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"runtime"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -12,6 +13,8 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"loggia/internal/budget"
+	"loggia/internal/inflight"
 	"loggia/testing/harness/bubble"
 	"loggia/transfer/chunk"
 	"loggia/transfer/frame"
@@ -24,11 +27,16 @@ type distantSource struct {
 	stored      []byte
 	refs        []chunk.Ref
 
-	mu         sync.Mutex
-	open, peak int
+	mu                sync.Mutex
+	open, peak, extra int
 }
 
-func (s *distantSource) Fetch(_ context.Context, _ []Want, _ bool, fn func([]byte, []chunk.Ref) error) error {
+func (s *distantSource) Fetch(ctx context.Context, _ []Want, _ bool, fn func([]byte, []chunk.Ref) error) error {
+	if inflight.SlotOf(ctx).Extra {
+		s.mu.Lock()
+		s.extra++
+		s.mu.Unlock()
+	}
 	s.count(1)
 	defer s.count(-1)
 	time.Sleep(s.first)
@@ -43,9 +51,8 @@ func (s *distantSource) count(by int) {
 	s.peak = max(s.peak, s.open)
 }
 
-func TestRequestsFollowTheLink(t *testing.T) {
+func TestRequestsFollowTheLinkWithinTheBudget(t *testing.T) {
 	const ms = time.Millisecond
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	plain := bytes.Repeat([]byte{1}, 512<<10)
 	ref := chunk.Ref{ID: chunk.Hash(plain), Length: uint32(len(plain))}
 	stored, _, err := frame.Encode(nil, plain, nil)
@@ -53,25 +60,26 @@ func TestRequestsFollowTheLink(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, c := range map[string]struct {
-		first    time.Duration
+		limits   budget.Limits
 		inFlight int
-		most     int64
 		want     int
 	}{
-		"near":           {ms, 0, 64, 4},
-		"far":            {80 * ms, 0, 64, 12},
-		"slow":           {2 * time.Second, 0, 64, 4},
-		"a fixed number": {80 * ms, 2, 64, 2},
-		"little memory":  {80 * ms, 0, 6, 6},
+		"far":             {budget.Limits{Memory: 640 << 20, Cores: 1}, 0, 16},
+		"a fixed number":  {budget.Limits{Memory: 640 << 20, Cores: 1}, 2, 2},
+		"little memory":   {budget.Limits{Memory: 18 << 20, Cores: 1}, 0, 6},
+		"few descriptors": {budget.Limits{Memory: 640 << 20, Cores: 1, Descriptors: 56}, 0, 7},
 	} {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
-				src := &distantSource{first: c.first, rest: ms, stored: stored, refs: []chunk.Ref{ref}}
+				src := &distantSource{first: 200 * ms, rest: ms, stored: stored, refs: []chunk.Ref{ref}}
 				p := newFile(t, int64(len(plain)))
-				p.src, p.o.InFlight = src, c.inFlight
+				p.src = src
+				p.o = Options{InFlight: c.inFlight, Budget: budget.New(c.limits)}
 				p.out.syncer.off = true
-				p.openWindow(nearRequests, c.most)
-				jobs := make(chan *job, 40)
+				if err := p.join(t.Context(), inflight.Usual, requestMemory); err != nil {
+					t.Fatal(err)
+				}
+				jobs := make(chan *job, 80)
 				for range cap(jobs) {
 					j := newJob(1)
 					j.add(0, ref, 0)
@@ -80,11 +88,36 @@ func TestRequestsFollowTheLink(t *testing.T) {
 				close(jobs)
 				g, ctx := errgroup.WithContext(t.Context())
 				g.Go(func() error { return p.fetchJobs(ctx, g, jobs) })
-				if err := g.Wait(); err != nil || src.peak != c.want {
-					t.Errorf("%d requests at once, want %d (%v)", src.peak, c.want, err)
+				if err := g.Wait(); err != nil || src.peak != c.want || src.extra == 0 != (c.inFlight > 0) {
+					t.Errorf("%d requests at once, want %d; %d marked as extra (%v)", src.peak, c.want, src.extra, err)
 				}
 			})
 		})
+	}
+}
+
+// Pulls that exceed the budget together wait for each other, and return all that they have taken.
+func TestPullsShareOneBudget(t *testing.T) {
+	const memory = 12 << 20
+	process := budget.New(budget.Limits{Memory: memory, Cores: 64})
+	g := scaledRig(t, 2<<20, 4<<20)
+	var pulls errgroup.Group
+	for i := range 6 {
+		pulls.Go(func() error {
+			o := g.options()
+			o.Budget = process
+			o.Out += strings.Repeat("+", i)
+			_, err := Run(t.Context(), newNode(g.g, g.d), o)
+			return err
+		})
+	}
+	if err := pulls.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	g.check()
+
+	if all, err := process.Join(t.Context(), memory); err != nil || all.Held() != memory || all.Workers() != 64 {
+		t.Errorf("the budget is not free after the pulls: %v", err)
 	}
 }
 

@@ -84,9 +84,12 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case errors.Is(context.Cause(watched), errStalled):
+		measured.TimedOut()
 		return fmt.Errorf("%w for %s", errStalled, stall), nil
 	case targetErr.Load() != nil:
 		return failed, *targetErr.Load()
+	case errors.As(failed, new(*Busy)):
+		measured.Overloaded()
 	}
 	return failed, nil
 }

@@ -69,7 +69,7 @@ func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
 			continue
 		}
 		if took := s.speed.responseTime(bytes); took > 0 {
-			known, at = append(known, measured{s, took / rttStep}), append(at, len(healthy))
+			known, at = append(known, measured{s, took / (nearRTT / 2)}), append(at, len(healthy))
 		}
 		healthy = append(healthy, s)
 	}

@@ -110,11 +110,12 @@ func (d *dispatcher) streams(s *sourceState) int {
 		return 1
 	}
 	if n == 0 {
-		n = s.speed.requests()
+		n = s.speed.link.Requests(nearRequests)
 		if len(d.peers) > 0 {
-			n = max(2, n*2/3) // fewer requests finish each piece sooner, so peers get it sooner
-		} else {
-			n = max(n, s.speed.link.Requests(nearRequests))
+			n = max(2, min(n, maxRequests)*2/3) // fewer requests finish each piece sooner, so peers get it sooner
+		}
+		if !s.speed.link.Admits(nearRequests, s.inFlight) { // other runs use the rest of the window
+			n = min(n, s.inFlight)
 		}
 	}
 	return max(1, min(n, limit))

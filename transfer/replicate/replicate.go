@@ -49,7 +49,7 @@ type Options struct {
 	Region  string  // this region's name for assigning pieces; needed only with Members
 	Share   *Share  // receives the finished pieces; may be nil
 	Speeds  *Speeds // measurements shared between runs; may be nil
-	Streams int     // concurrent requests per source; 0: based on the round-trip time
+	Streams int     // concurrent requests per source; 0: as many as raise the throughput
 	TempDir string  // for the plan
 	// Order is this region's position among Ordered peers. It must be unique, and higher than that of every region that
 	// started earlier. If it is 0, the run downloads from all peers, however many there are.

@@ -4,6 +4,7 @@ import (
 	"sync"
 	"time"
 
+	"loggia/internal/budget"
 	"loggia/internal/inflight"
 	"loggia/transfer/pack"
 )
@@ -11,6 +12,8 @@ import (
 // Speeds caches measurements of sources by key. It is safe for concurrent use. Sharing one per process lets each run
 // start with the measurements of earlier runs.
 type Speeds struct {
+	budget *budget.Budget // may be nil
+
 	mu sync.Mutex
 	by map[string]*speed
 }
@@ -18,7 +21,10 @@ type Speeds struct {
 // maxSpeeds limits the cached sources. A full cache is cleared.
 const maxSpeeds = 1 << 10
 
-func NewSpeeds() *Speeds { return &Speeds{by: map[string]*speed{}} }
+func NewSpeeds() *Speeds { return NewSpeedsWithin(nil) }
+
+// NewSpeedsWithin is NewSpeeds for runs whose windows stay within the budget of the process.
+func NewSpeedsWithin(b *budget.Budget) *Speeds { return &Speeds{budget: b, by: map[string]*speed{}} }
 
 func (s *Speeds) of(key string) *speed {
 	s.mu.Lock()
@@ -28,7 +34,7 @@ func (s *Speeds) of(key string) *speed {
 		if len(s.by) >= maxSpeeds {
 			clear(s.by)
 		}
-		v = &speed{}
+		v = &speed{link: s.budget.NewLink(nearRequests)}
 		s.by[key] = v
 	}
 	return v
@@ -40,7 +46,7 @@ type speed struct {
 	rate float64   // stored bytes per second of one connection; 0: not known
 	at   time.Time // when rate was last measured
 
-	link inflight.Link // its latency is the time to the first frame, which approximates the round-trip time
+	link *inflight.Link // sizes the window; its latency is the time to the first frame
 
 	failedAt time.Time // time of the last failed request
 }
@@ -118,8 +124,8 @@ const (
 	// 1 MiB of the pool while it receives.
 	maxRequests = 12
 
-	nearRequests = 3                     // concurrent requests to a nearby source
-	rttStep      = 20 * time.Millisecond // each step of round-trip time allows one more request
+	nearRequests = 3                     // concurrent requests to a source until more prove useful
+	nearRTT      = 40 * time.Millisecond // below this round-trip time, requests may be long
 
 	minBatch   = 4 << 20 // stored bytes per request
 	maxBatch   = 8 << 20
@@ -131,18 +137,11 @@ const (
 	wideTime  = 8         // multiplies the target duration for a Wide source
 )
 
-// requests returns the least number of concurrent requests to the source. It depends on the round-trip time and not on
-// the throughput, because a link that is slow due to packet loss carries more with more connections.
-func (s *speed) requests() int {
-	_, rtt := s.get()
-	return min(maxRequests, nearRequests+int(rtt/rttStep))
-}
-
 // near reports whether the round-trip time is short. Connections to a distant source vary in speed, so a long request
 // risks being stuck on a slow one.
 func (s *speed) near() bool {
 	_, rtt := s.get()
-	return rtt < 2*rttStep
+	return rtt < nearRTT
 }
 
 // batch returns how many stored bytes a request needs to last for its target duration, from minBatch up to most.

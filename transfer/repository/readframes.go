@@ -49,9 +49,9 @@ func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o Re
 	}
 	var plan readPlan
 	var mem *buffer.Buffer
-	if n := r.ReadLink().Requests(readAhead); n > readAhead {
-		plan = planRead(locs, maxFarRead, n)
-		mem = r.Pool.TryExtra(plan.bytes() + o.Room)
+	if link := r.ReadLink(); link.Distant() && link.Requests(readAhead) > readAhead {
+		plan = planRead(locs, maxFarRead, link.Requests(readAhead))
+		mem = r.Pool.TryExtraFor(ctx, plan.bytes()+o.Room)
 	}
 	if mem == nil {
 		plan = planRead(locs, (r.Pool.Budget()-r.Pool.Lent())/readShare, readAhead)

@@ -47,20 +47,62 @@ func (s *distant) count(n int) {
 	s.peak = max(s.peak, s.open)
 }
 
-func TestUploadsFollowTheLinkWithinMemory(t *testing.T) {
-	const ms = time.Millisecond
+// sharedLink is a store that takes 1 pack in each perPut, however many are sent at once.
+type sharedLink struct {
+	distant
+}
+
+func (s *sharedLink) Put(context.Context, string, []byte) error {
+	s.count(1)
+	defer s.count(-1)
+	for left := s.perPut; left > 0; {
+		time.Sleep(100 * time.Millisecond)
+		s.mu.Lock()
+		left -= 100 * time.Millisecond / time.Duration(s.open)
+		s.mu.Unlock()
+	}
+	return nil
+}
+
+// A commit waits for the open packs, and must end within a proxy's usual timeout.
+func TestSlowStoreLimitsWhatAFlushWaitsFor(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		g := newRig(t)
+		g.repo = g.repo.Over(limit.NewStore(&sharedLink{distant{perPut: 20 * time.Second}}, limit.New(limit.Options{})))
+		g.pool = buffer.NewSpare(16 * dataBuffer).NewPool(5 * dataBuffer)
+		w := g.writer(t, 1, nil)
+		fillPacks(t, w, 16)
+
+		began := time.Now()
+		if err := w.Flush(t.Context()); err != nil || time.Since(began) > time.Minute {
+			t.Errorf("the flush took %v: %v", time.Since(began), err)
+		}
+	})
+}
+
+func fillPacks(t *testing.T, w *Writer, n uint64) {
 	stored, _, err := frame.Encode(nil, make([]byte, frame.MaxPlain), nil) // two do not fit into a pack
 	if err != nil {
 		t.Fatal(err)
 	}
+	for i := range n {
+		id := digest.Of(binary.BigEndian.AppendUint64(nil, i))
+		refs := []chunk.Ref{{ID: id, Length: frame.MaxPlain}}
+		if err := w.Add(t.Context(), pack.Data, 0, stored, id, frame.MaxPlain, refs); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func TestUploadsFollowTheLinkWithinMemory(t *testing.T) {
+	const ms = time.Millisecond
 	for name, c := range map[string]struct {
 		rtt, perPut time.Duration
 		pool, spare int64 // packs
 		want        int
 	}{
-		"near":                {ms, 100 * ms, 5, 4, 5},
 		"far":                 {200 * ms, 100 * ms, 5, 4, 9},
-		"far and slow":        {200 * ms, 10 * time.Second, 5, 4, 5},
+		"slow":                {ms, 40 * time.Second, 5, 4, 5},
 		"far without a spare": {200 * ms, 100 * ms, 5, 0, 5},
 		"far with two packs":  {200 * ms, 100 * ms, 2, 0, 2},
 	} {
@@ -73,13 +115,7 @@ func TestUploadsFollowTheLinkWithinMemory(t *testing.T) {
 				g.pool = buffer.NewSpare(c.spare * dataBuffer).NewPool(c.pool * dataBuffer)
 				_, _ = ReadIdentity(t.Context(), g.repo.Store) // any read measures the latency
 				w := g.writer(t, 1, nil)
-				for i := range uint64(16) {
-					id := digest.Of(binary.BigEndian.AppendUint64(nil, i))
-					refs := []chunk.Ref{{ID: id, Length: frame.MaxPlain}}
-					if err := w.Add(t.Context(), pack.Data, 0, stored, id, frame.MaxPlain, refs); err != nil {
-						t.Fatal(err)
-					}
-				}
+				fillPacks(t, w, 24)
 				if err := w.Flush(t.Context()); err != nil {
 					t.Fatal(err)
 				}

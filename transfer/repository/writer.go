@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -31,8 +30,8 @@ const (
 	nodeBuffer    = 5 << 20 // holds a frame of frame.MaxPlain
 	directoryRoom = 256 << 10
 
-	// defaultInFlight is the number of concurrent uploads that a Writer waits for memory for. It runs more, for a distant
-	// store or on many cores, only while memory is free.
+	// defaultInFlight is the number of concurrent uploads that a Writer waits for memory for. It runs more only while
+	// they raise the throughput and memory is free.
 	defaultInFlight = 3
 	// spillChunks is how many chunks of durable packs are indexed in memory (about 10 MB) before
 	// they move to a local segment file.
@@ -55,7 +54,7 @@ type WriterOptions struct {
 	// Pool provides the pack buffers. If frames come from ReadFrames or another holder of pool memory, it must be a
 	// different pool than theirs, or the two can deadlock.
 	Pool     *buffer.Pool
-	InFlight int              // concurrent uploads; by default at least 3, and more for a distant store
+	InFlight int              // concurrent uploads; by default as many as raise the throughput
 	Encoder  frame.Compressor // compresses nodes from PutNode; nil stores them uncompressed
 	// AdoptUnverified makes Adopt accept a pack without reading its frames. It is for a Writer that commits nothing,
 	// and reads the intact frames of damaged packs.
@@ -73,7 +72,6 @@ type Writer struct {
 	cancel  context.CancelCauseFunc
 	slots   chan struct{}  // semaphore that limits the open packs, except extra ones
 	link    *inflight.Link // the store's uploads; nil if unknown
-	near    int            // concurrent uploads to a near store
 	dropped chan struct{}  // signals that an open pack is gone
 	opening chan struct{}  // held while a pack is opened
 	work    sync.WaitGroup
@@ -125,14 +123,12 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 		return nil, errors.New("repository writer needs a pool")
 	}
 	var link *inflight.Link
-	near := o.InFlight
 	if o.InFlight <= 0 {
 		o.InFlight = defaultInFlight
-		near = max(defaultInFlight, runtime.GOMAXPROCS(0)/2)
 		_, link = limit.Links(r.Store)
 	}
 	w := &Writer{repo: r, opts: o, slots: make(chan struct{}, o.InFlight+dataStreams), opening: make(chan struct{}, 1),
-		link: link, near: min(near, max(o.InFlight, inflight.Max)), dropped: make(chan struct{}, 1),
+		link: link, dropped: make(chan struct{}, 1),
 		cache: r.cache(), filling: make(map[stream]*openPack), open: make(map[*openPack]struct{}),
 		recent: index.NewMemory(), indexing: semaphore.NewWeighted(1)}
 	var err error

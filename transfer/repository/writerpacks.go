@@ -49,7 +49,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 	if s.kind == pack.Nodes {
 		size = nodeBuffer
 	}
-	buf, extra, err := w.reserve(ctx, size)
+	buf, extra, err := w.reserve(ctx, s.kind, size)
 	if err != nil {
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
@@ -71,11 +71,9 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 
 // reserve returns the buffer for a new pack, with a slot unless the pack is extra. A pack is extra if the window has
 // room for it beyond the slots. Nothing ever waits for the memory of such a pack.
-func (w *Writer) reserve(ctx context.Context, size int) (buf *buffer.Buffer, extra bool, err error) {
+func (w *Writer) reserve(ctx context.Context, kind pack.Kind, size int) (buf *buffer.Buffer, extra bool, err error) {
 	for {
-		w.mu.RLock()
-		room := len(w.open) < w.link.Requests(w.near)+dataStreams
-		w.mu.RUnlock()
+		room := w.hasRoom(kind)
 		if room && len(w.slots) < cap(w.slots) {
 			w.slots <- struct{}{} // does not block, because only the holder of w.opening takes slots
 			if buf, err = w.allocate(ctx, size); err != nil {
@@ -97,6 +95,27 @@ func (w *Writer) reserve(ctx context.Context, size int) (buf *buffer.Buffer, ext
 	}
 }
 
+// hasRoom reports whether the window allows another pack. The open packs are what a commit must wait for, so a slow store
+// gets fewer data packs than there are slots.
+func (w *Writer) hasRoom(kind pack.Kind) bool {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	if len(w.open) >= cap(w.slots) {
+		return w.link.Admits(cap(w.slots), len(w.open))
+	}
+	if kind != pack.Data {
+		return true
+	}
+
+	data := 0
+	for p := range w.open {
+		if p.kind == pack.Data {
+			data++
+		}
+	}
+	return data < max(dataStreams, w.link.Requests(cap(w.slots)))
+}
+
 // release frees what reserve has returned for a pack.
 func (w *Writer) release(p *openPack) {
 	p.buf.Release()
@@ -115,7 +134,7 @@ func (w *Writer) allocate(ctx context.Context, size int) (*buffer.Buffer, error)
 	if buf := w.opts.Pool.Try(size); buf != nil {
 		return buf, nil
 	}
-	if w.link.Requests(w.near) > w.opts.InFlight { // other Writers may hold the pool for long
+	if w.link.Distant() && w.link.Requests(cap(w.slots)) > cap(w.slots) { // other Writers may hold the pool for long
 		if buf := w.opts.Pool.TryExtra(size); buf != nil {
 			return buf, nil
 		}

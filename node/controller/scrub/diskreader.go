@@ -83,7 +83,7 @@ func (r *diskReader) flush(ctx context.Context) error {
 		byPack[loc.In()] = append(byPack[loc.In()], loc)
 	}
 	clear(r.unread)
-	window := inflight.NewWindow(r.repo.ReadLink(), 1, inflight.Max)
+	window := inflight.NewWindow(r.repo.ReadLink(), 1, nil)
 	reading, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var mu sync.Mutex // guards the findings

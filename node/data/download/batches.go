@@ -2,6 +2,7 @@ package download
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 
@@ -19,7 +20,7 @@ const (
 	batchBytes = 1 << 20
 	// uncontendedRequests is the number of parallel requests of one pull from a near store. Up to it, requests are not
 	// split.
-	uncontendedRequests = 4
+	uncontendedRequests = inflight.Usual
 	// streamingBatches is the size above which an uncontended request for a disk that is larger than the cache
 	// bypasses it. That saves a hash and a copy of every byte.
 	streamingBatches = 4
@@ -47,12 +48,8 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 	for err == nil && len(batches) > 0 {
 		n, wide := r.share(s.hints.Window, store)
 		n = min(n, len(batches))
-		reading, slots := ctx, r.batchSlots
-		if wide {
-			reading, slots = buffer.WithExtra(ctx), r.wideSlots
-		}
 		cached := r.cache.limit > 0 && (n <= streamingBatches || s.disk.Stored <= r.cache.limit)
-		err = s.sendBatch(reading, slots, slices.Concat(batches[:n]...), cached, o, w)
+		err = s.sendBatch(ctx, wide, slices.Concat(batches[:n]...), cached, o, w)
 		batches = batches[n:]
 	}
 	return err
@@ -62,7 +59,7 @@ func (s *replicaSet) sendFrames(ctx context.Context, want []chunk.ID, o serve.Op
 // the client has announced.
 //
 // wide is set if that one client can account for all the requests that the node is serving, and spare memory is free. A
-// wide request uses separate slots and memory, so that it delays no block read.
+// wide request takes no slot and uses that memory, so that it delays no block read.
 func (r *Reader) share(window int, store *inflight.Link) (batches int, wide bool) {
 	requests := int(r.requests.Load())
 	switch {
@@ -70,7 +67,7 @@ func (r *Reader) share(window int, store *inflight.Link) (batches int, wide bool
 		return math.MaxInt, false
 	case requests <= min(window, inflight.Max) && r.o.Serve.Pool.HasSpare(wideMemory):
 		return math.MaxInt, true
-	case store.Requests(uncontendedRequests) > uncontendedRequests: // each read of a distant store costs a round trip
+	case store.Distant(): // each read costs a round trip
 		return streamingBatches, false
 	}
 	return 1, false
@@ -103,14 +100,23 @@ func (c *replica) split(want []chunk.ID) ([][]chunk.ID, error) {
 	return batches, err
 }
 
-// sendBatch waits for a slot, and only then picks a replica, so that the choice reflects current load.
-func (s *replicaSet) sendBatch(ctx context.Context, slots *admission.Limiter, want []chunk.ID, cached bool,
+// sendBatch waits for a slot, and only then picks a replica, so that the choice reflects current load. It does not wait
+// for slots whose holders are blocked by their clients. The pool then still limits its memory.
+func (s *replicaSet) sendBatch(ctx context.Context, wide bool, want []chunk.ID, cached bool,
 	o serve.Options, w serve.FrameWriter) error {
-	slot, err := slots.Acquire(ctx, admission.RequestFor(ctx, 1))
-	if err != nil {
-		return err
+	if wide {
+		ctx = buffer.WithExtra(ctx)
+	} else {
+		request := admission.RequestFor(ctx, 1)
+		request.Bypass = func() bool { return true }
+		slot, err := s.reader.batchSlots.Acquire(ctx, request)
+		if err == nil {
+			defer slot.Release()
+		} else if !errors.Is(err, admission.ErrBypassed) {
+			return err
+		}
 	}
-	defer slot.Release()
+
 	out := &recordingWriter{next: w}
 	return s.withReplica(ctx, demand{chunks: len(want)}, func(ctx context.Context, local *replica) error {
 		return local.sendFrames(ctx, out.unsent(want), cached, o, out)

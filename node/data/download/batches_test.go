@@ -12,9 +12,6 @@ import (
 
 func TestWideWindowYieldsToOtherClients(t *testing.T) {
 	far := &inflight.Link{}
-	measured := far.Begin()
-	measured.Add(1 << 30)
-	measured.End()
 	far.RecordLatency(200 * time.Millisecond)
 	const all, plenty = math.MaxInt, 256 << 20
 	for name, c := range map[string]struct {

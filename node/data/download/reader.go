@@ -16,7 +16,6 @@ import (
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/admission"
-	"loggia/internal/inflight"
 	"loggia/node/data/deltas"
 	"loggia/node/data/stores"
 	"loggia/node/raftclient"
@@ -84,8 +83,7 @@ type Reader struct {
 	stats      *readStats
 	nodeReads  singleflight.Group
 	batchSlots *admission.Limiter
-	wideSlots  *admission.Limiter // in place of batchSlots for wide requests; see share
-	requests   atomic.Int64       // client requests for frames in progress
+	requests   atomic.Int64 // client requests for frames in progress
 
 	failedFallbacks sync.Map // disk ids; see fallbackPause
 
@@ -100,7 +98,6 @@ func New(o Options) *Reader {
 	r := &Reader{o: o, sending: admission.New(admission.Options{Capacity: maxSending, Headroom: true}),
 		fallbacks: make(chan struct{}, maxFallbacks), decoding: make(chan struct{}, maxDecoding),
 		cache: newFrameCache(o.CacheBytes), stats: newReadStats(),
-		wideSlots:  admission.New(admission.Options{Capacity: inflight.Max, StallTimeout: admission.StallTimeout}),
 		batchSlots: admission.New(admission.Options{Capacity: slots, StallTimeout: admission.StallTimeout})}
 	r.balancer = &balancer{probe: r.probeStore, repos: o.Repos, stores: map[gallery.StoreID]*storeLoad{}}
 	return r

@@ -20,6 +20,7 @@ import (
 	"loggia/blobstore/reserve"
 	"loggia/fsm/command"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/failure"
 	"loggia/internal/printable"
 	"loggia/node/config"
@@ -39,6 +40,7 @@ type Options struct {
 	Withdraw func(id gallery.StoreID)                    // called when it leaves service
 	Metrics  *metrics.Metrics
 	Log      *slog.Logger
+	Budget   *budget.Budget // may be nil
 	// Fence stops the node for good. It is called if a store is newer than the cluster state.
 	Fence func(error)
 	// SoleWriterAt is the applied index at startup if this node was the only voter and its region's only node, or else 0.
@@ -166,7 +168,8 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 	m.mu.Unlock()
 	s := &store{id: id, writes: writes, changed: schedule.NewTrigger(), generation: cluster.Generation, abilities: found}
 	s.reads = newReadGuard(writes)
-	s.store = compose.Wrap(s.reads, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limit.New(limit.Options{}),
+	limiter := limit.New(limit.Options{Budget: m.o.Budget})
+	s.store = compose.Wrap(s.reads, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limiter,
 		Reserve: reserve.Options{Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.changed.Poke() }}})
 	s.store.Space.Check(ctx)
 	return s, nil

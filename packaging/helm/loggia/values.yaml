@@ -37,6 +37,7 @@ service:
   publishNotReadyAddresses: false
 
 clusterDomain: cluster.local
+# Transfers keep a node within the memory request. On a long link or many cores, 1Gi makes them faster.
 resources:
   requests: {cpu: 250m, memory: 384Mi}
 # Default: pods prefer different machines.

@@ -25,6 +25,7 @@ const (
 
 	upload   = "upload"
 	download = "download"
+	piped    = "cat piped to pipe"
 	single   = "download on one connection"
 )
 
@@ -61,11 +62,7 @@ func (r round) run(ctx context.Context) error {
 }
 
 func (r round) withCluster(ctx context.Context, o clusterlab.Options, jobs func(context.Context, *clusterlab.Cluster) error) (err error) {
-	binary := r.loggia
-	if r.program == release {
-		binary = r.baseline
-	}
-	if o.Loggia, err = filepath.Abs(binary); err != nil {
+	if o.Loggia, err = filepath.Abs(r.binaries[r.program]); err != nil {
 		return err
 	}
 	o.Dir, o.S3 = filepath.Join(r.dir, "cluster"), string(s3servers.CondaMinIO)
@@ -89,7 +86,45 @@ func (r round) farNode(ctx context.Context, c *clusterlab.Cluster) error {
 		return err
 	}
 	update := c.CLI(ctx, "west", "version", "update", version, "--regions", "west,east", "--wait", "all")
-	return r.time(ctx, probe, r.program, replicate, update)
+	if err := r.time(ctx, probe, r.program, replicate, update); err != nil || r.program != current {
+		return err
+	}
+	return r.pipe(ctx, c)
+}
+
+// pipe copies the image from the bucket in west to that in east, on east's machine, as a replication does.
+func (r round) pipe(ctx context.Context, c *clusterlab.Cluster) error {
+	if out, err := r.s5cmdAt(ctx, c, "west", "west", "cp", r.image, object(c, "west")).CombinedOutput(); err != nil {
+		return fmt.Errorf("s5cmd cp: %w: %s", err, out)
+	}
+	from := r.s5cmdAt(ctx, c, "east", "west", "cat", "--concurrency", "16", "--part-size", "16", object(c, "west"))
+	to := r.s5cmdAt(ctx, c, "east", "east", "pipe", "--concurrency", "16", "--part-size", "16", object(c, "east"))
+	from.Stderr = os.Stderr
+	data, err := from.StdoutPipe()
+	if err != nil {
+		return err
+	}
+	to.Stdin = data
+
+	if err := from.Start(); err != nil {
+		return err
+	}
+	err = r.time(ctx, measure.Probe{}, s5cmd, piped, to)
+	data.Close() // ends the reader if the writer has failed
+	return errors.Join(err, from.Wait())
+}
+
+func object(c *clusterlab.Cluster, region string) string {
+	return "s3://" + c.S3(region).Bucket + "/s5cmd"
+}
+
+// s5cmdAt returns a command that runs on one machine, and talks to the bucket of a region.
+func (r round) s5cmdAt(ctx context.Context, c *clusterlab.Cluster, machine, region string, args ...string) *exec.Cmd {
+	bucket := c.S3(region)
+	cmd := c.Lab.CommandContext(ctx, machine, r.s5cmd, append([]string{"--endpoint-url", bucket.Endpoint}, args...)...)
+	cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "AWS_ACCESS_KEY_ID=" + bucket.AccessKey, "AWS_SECRET_ACCESS_KEY=" + bucket.SecretKey,
+		"AWS_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true", "AWS_CA_BUNDLE=" + bucket.CAFile}
+	return cmd
 }
 
 func (r round) farBucket(ctx context.Context, c *clusterlab.Cluster) error {
@@ -106,14 +141,10 @@ func (r round) farBucket(ctx context.Context, c *clusterlab.Cluster) error {
 	if err := pull(pullThroughNode, "never"); err != nil || r.program != current {
 		return err
 	}
-	bucket := c.S3("south")
-	object := "s3://" + bucket.Bucket + "/s5cmd"
+
+	object := object(c, "south")
 	cp := func(from, to, connections, partMiB string) *exec.Cmd {
-		cmd := c.Lab.CommandContext(ctx, "south", r.s5cmd, "--endpoint-url", bucket.Endpoint,
-			"cp", "--concurrency", connections, "--part-size", partMiB, from, to)
-		cmd.Env = []string{"PATH=" + os.Getenv("PATH"), "AWS_ACCESS_KEY_ID=" + bucket.AccessKey, "AWS_SECRET_ACCESS_KEY=" + bucket.SecretKey,
-			"AWS_REGION=us-east-1", "AWS_EC2_METADATA_DISABLED=true", "AWS_CA_BUNDLE=" + bucket.CAFile}
-		return cmd
+		return r.s5cmdAt(ctx, c, "south", "south", "cp", "--concurrency", connections, "--part-size", partMiB, from, to)
 	}
 	if err := r.time(ctx, measure.Probe{}, s5cmd, upload, cp(r.image, object, "16", "16")); err != nil {
 		return err

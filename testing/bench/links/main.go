@@ -46,7 +46,9 @@ type bench struct {
 	reps                               int
 	mib                                int64
 
-	results []result
+	others   []string          // further binaries, which are their own names as programs
+	binaries map[string]string // by program
+	results  []result
 }
 
 // result is one run of a job.
@@ -66,6 +68,10 @@ func main() {
 	flag.StringVar(&b.work, "work", "/dev/shm", "directory for the image and the buckets, with room for 5 times the image")
 	flag.IntVar(&b.reps, "reps", 3, "repetitions")
 	flag.Int64Var(&b.mib, "mib", 0, "size of the image, which does not compress; 0: the link's default")
+	flag.Func("also", "a further binary, whose times are shown but not judged; repeatable", func(path string) error {
+		b.others = append(b.others, path)
+		return nil
+	})
 	names := flag.String("links", "long,cloud,lossy,near", "the links to measure")
 	clusterlab.Main("links", func(ctx context.Context) error {
 		flag.Parse()
@@ -93,6 +99,12 @@ func (b *bench) run(ctx context.Context, names []string) (err error) {
 	if b.baseline != "" {
 		programs = append(programs, release)
 	}
+	b.binaries = map[string]string{current: b.loggia, release: b.baseline}
+	for _, path := range b.others {
+		programs = append(programs, path)
+		b.binaries[path] = path
+	}
+
 	for _, l := range chosen {
 		if b.mib > 0 {
 			l.mib = b.mib

@@ -3,20 +3,21 @@ package main
 import (
 	"fmt"
 	"os"
+	"path/filepath"
 
 	"loggia/testing/bench/measure"
 )
 
 const (
-	goalOfS5cmd     = 1.5  // time on a long and fast link
+	goalOfS5cmd     = 1.4  // time on a long and fast link
 	maxCPUOfRelease = 1.05 // on the near link, where the median covers all jobs
 	maxMiB          = 1024
 	maxNearMiB      = 256
 )
 
-// jobs lists each job with that of s5cmd in the same direction.
+// jobs lists each job with that of s5cmd which moves the same data.
 var jobs = []struct{ name, peer string }{
-	{publishToNode, upload}, {pullFromNode, download}, {replicate, download},
+	{publishToNode, upload}, {pullFromNode, download}, {replicate, piped},
 	{publishToBucket, upload}, {pullFromBucket, download}, {pullThroughNode, download},
 }
 
@@ -52,14 +53,23 @@ func (b *bench) allCPU(l link, program string) (all []float64) {
 func (b *bench) report(l link, verdicts *measure.Verdicts) error {
 	fmt.Printf("\n%s link: %d MiB, round trip %s; medians of %d\n", l.name, l.mib, l.rtt, b.reps)
 	table := measure.Table{Head: []string{"job", "s", "of s5cmd", "release: s", "of s5cmd", "CPU-s", "release", "command MiB", "node MiB"}}
+	for _, other := range b.others {
+		table.Head = append(table.Head, filepath.Base(other)+": s")
+	}
+
 	var peak float64
 	for _, j := range jobs {
 		peer := b.spread(l, s5cmd, j.peer, seconds).Median
 		took, tookBefore := b.spread(l, current, j.name, seconds).Median, b.spread(l, release, j.name, seconds).Median
 		used, usedBefore := b.spread(l, current, j.name, cpuSeconds).Median, b.spread(l, release, j.name, cpuSeconds).Median
 		command, node := b.spread(l, current, j.name, commandMiB).Max, b.spread(l, current, j.name, nodeMiB).Max
-		table.Row(j.name, fmt.Sprintf("%.1f", took), fmt.Sprintf("%.2f", took/peer), fmt.Sprintf("%.1f", tookBefore),
-			fmt.Sprintf("%.2f", tookBefore/peer), fmt.Sprintf("%.2f", used), fmt.Sprintf("%.2f", usedBefore), int(command), int(node))
+		row := []any{j.name, fmt.Sprintf("%.1f", took), fmt.Sprintf("%.2f", took/peer), fmt.Sprintf("%.1f", tookBefore),
+			fmt.Sprintf("%.2f", tookBefore/peer), fmt.Sprintf("%.2f", used), fmt.Sprintf("%.2f", usedBefore), int(command), int(node)}
+		for _, other := range b.others {
+			row = append(row, fmt.Sprintf("%.1f", b.spread(l, other, j.name, seconds).Median))
+		}
+		table.Row(row...)
+
 		peak = max(peak, command, node)
 		name := l.name + " link, " + j.name
 		times, timesBefore := b.values(l, current, j.name, seconds), b.values(l, release, j.name, seconds)
@@ -71,7 +81,7 @@ func (b *bench) report(l link, verdicts *measure.Verdicts) error {
 			verdicts.Goal(name+": time relative to s5cmd", took/peer, goalOfS5cmd, "")
 		}
 	}
-	for _, job := range []string{upload, download} {
+	for _, job := range []string{upload, download, piped} {
 		table.Row("s5cmd: "+job, fmt.Sprintf("%.1f", b.spread(l, s5cmd, job, seconds).Median))
 	}
 	if l.tcpBuffer > 0 {

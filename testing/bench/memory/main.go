@@ -30,7 +30,7 @@ func main() {
 	flag.IntVar(&b.Copies, "copies", 10, "copies of the Debian image (1.2 GB of data each) on the disks of the row data")
 	flag.IntVar(&b.Replications, "replications", 8, "replications that the row concurrent requests at once")
 	flag.IntVar(&b.ReplicationMB, "mb", 3000, "data of each of these replications")
-	rows := flag.String("rows", "sizes,data,concurrent", "rows to run: sizes (-sizes), data (-copies), concurrent (-replications)")
+	rows := flag.String("rows", "sizes,cores,data,concurrent", "rows to run: sizes (-sizes), cores, data (-copies), concurrent (-replications)")
 	sizes := flag.String("sizes", "1,4,20,1024", "of the disks, in GiB")
 	manifest := flag.Bool("manifest", false, "compare two manifests of a full disk of 1 TiB in this process, print what that took, and end")
 	clusterlab.Main("memory", func(ctx context.Context) error {
@@ -40,8 +40,9 @@ func main() {
 			return errors.Join(err, json.NewEncoder(os.Stdout).Encode(found))
 		}
 		b.rows = strings.Split(*rows, ",")
-		if slices.ContainsFunc(b.rows, func(row string) bool { return row != "sizes" && row != "data" && row != "concurrent" }) {
-			return fmt.Errorf("-rows %q: must be a list of sizes, data and concurrent", *rows)
+		unknown := func(row string) bool { return !slices.Contains([]string{"sizes", "cores", "data", "concurrent"}, row) }
+		if slices.ContainsFunc(b.rows, unknown) {
+			return fmt.Errorf("-rows %q: must be a list of sizes, cores, data and concurrent", *rows)
 		}
 		if b.Replications < 1 || b.ReplicationMB < 1 {
 			return fmt.Errorf("-replications %d, -mb %d: must be positive", b.Replications, b.ReplicationMB)
@@ -76,11 +77,12 @@ type bench struct {
 	Replications  int `json:"replications"`
 	ReplicationMB int `json:"replicationMB"`
 
-	Machine    measure.Machine `json:"machine"`
-	Results    []result        `json:"results"`
-	Manifest   *manifestResult `json:"manifest"`
-	Large      []largeResult   `json:"data"`
-	Concurrent *measure.Cost   `json:"concurrent"`
+	Machine    measure.Machine     `json:"machine"`
+	Results    []result            `json:"results"`
+	Manifest   *manifestResult     `json:"manifest"`
+	Cores      map[string][]result `json:"cores"` // by limit
+	Large      []largeResult       `json:"data"`
+	Concurrent *measure.Cost       `json:"concurrent"`
 	measure.Verdicts
 
 	rows []string
@@ -99,6 +101,9 @@ func (b *bench) run(ctx context.Context) (err error) {
 	b.Machine = measure.ThisMachine()
 	if slices.Contains(b.rows, "sizes") {
 		err = b.runSizes(ctx)
+	}
+	if err == nil && slices.Contains(b.rows, "cores") {
+		err = b.runCores(ctx)
 	}
 	if err == nil && slices.Contains(b.rows, "data") {
 		err = b.runData(ctx)

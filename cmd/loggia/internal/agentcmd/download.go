@@ -18,6 +18,7 @@ import (
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/digest"
 	"loggia/internal/printable"
 	"loggia/transfer/chunk"
@@ -53,6 +54,7 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 	}
 	nodes := known.NewRecorder()
 	o := pull.Options{Root: root, Out: q.Path, TempDir: filepath.Dir(q.Path), Deltas: pull.DeltasAuto, Nodes: nodes.Put}
+	o.Budget = budget.OfProcess()
 	format := imagefile.OutputFlags{Format: string(q.Format)}
 	format.Apply(&o, q.Version, root)
 	log := d.log.With("image", q.Gallery+"/"+q.Image, "version", q.Version.Name, "disk", describe.DiskName(q.Disk.LUN))

@@ -26,6 +26,7 @@ import (
 	"loggia/cmd/loggia/internal/trust"
 	"loggia/gallery"
 	"loggia/internal/appinstall"
+	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/digest"
 	"loggia/internal/printable"
@@ -301,6 +302,7 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 		o := pull.Options{Root: root, Out: path, TempDir: filepath.Dir(path), Progress: func(p pull.Progress) {
 			board.Set(progress.Bar{Name: f.Name, Done: p.Done(), Total: p.Total}.WithRate(started))
 		}}
+		o.Budget = budget.OfProcess()
 		_, err = pull.Run(ctx, cl.Disk(v.Gallery, v.Image, v.Name, which), o)
 		if errors.Is(err, pull.ErrVerification) {
 			return &gallery.Error{Kind: gallery.ErrVerification, Err: err}

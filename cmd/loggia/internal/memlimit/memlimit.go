@@ -4,9 +4,12 @@ package memlimit
 import (
 	"context"
 	"math"
+	"os"
 	"runtime/debug"
 	"runtime/metrics"
 	"time"
+
+	"loggia/internal/budget"
 )
 
 const (
@@ -46,14 +49,16 @@ func ServerNeeds() int64 {
 
 // LimitClient sets the limit for client commands, unless GOMEMLIMIT has set one. It raises the limit while a command
 // needs more, such as for the window of a compressed image. It stops when ctx ends or a server sets its own limit.
-func LimitClient(ctx context.Context) { limitClient(ctx, debug.SetMemoryLimit, Needed) }
+func LimitClient(ctx context.Context) {
+	limitClient(ctx, WithinCgroup(clientLimit, budget.OfCgroup(os.DirFS("/"))), debug.SetMemoryLimit, Needed)
+}
 
 // limitClient takes debug.SetMemoryLimit as set, which only returns the current limit for a negative argument.
-func limitClient(ctx context.Context, set func(int64) int64, needed func() int64) {
+func limitClient(ctx context.Context, usual int64, set func(int64) int64, needed func() int64) {
 	if set(-1) != math.MaxInt64 {
 		return
 	}
-	limit := int64(clientLimit)
+	limit := usual
 	set(limit)
 	go func() {
 		for tick := time.Tick(clientInterval); ; {
@@ -65,7 +70,7 @@ func limitClient(ctx context.Context, set func(int64) int64, needed func() int64
 			if set(-1) != limit {
 				return
 			}
-			want := max(clientLimit, needed())
+			want := max(usual, needed())
 			if want <= maxAtCeiling {
 				want = min(want, clientCeiling)
 			}

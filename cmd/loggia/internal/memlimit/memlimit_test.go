@@ -16,7 +16,7 @@ type fakeRuntime struct{ limit, needed atomic.Int64 }
 func start(t *testing.T, limit int64) *fakeRuntime {
 	r := new(fakeRuntime)
 	r.limit.Store(limit)
-	limitClient(t.Context(), func(n int64) int64 {
+	limitClient(t.Context(), clientLimit, func(n int64) int64 {
 		if n < 0 {
 			return r.limit.Load()
 		}

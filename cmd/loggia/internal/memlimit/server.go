@@ -1,6 +1,6 @@
 package memlimit
 
-import "loggia/internal/memsize"
+import "loggia/internal/budget"
 
 // perHost is what each host of the cluster adds to a node's default limit. Hosts fill the heap with small objects, which
 // every collection must scan.
@@ -32,15 +32,19 @@ func (s Server) Limits(hosts int, needs int64) (limit, effective int64) {
 // limit, the memory for the hosts is subtracted from it first.
 func (s Server) Spare(hosts int) int64 {
 	if s.Explicit {
-		return memsize.Spare(s.Most - int64(hosts)*perHost)
+		return budget.Spare(s.Most - int64(hosts)*perHost)
 	}
-	return memsize.Spare(s.Most)
+	return budget.Spare(s.Most)
 }
 
-// WithSpare returns the budget of a node that holds spare buffers.
-func (s Server) WithSpare() Server {
+// WithSpare returns the budget of a node that holds that many bytes of spare buffers. They raise it by as much again, for
+// garbage, up to Most.
+func (s Server) WithSpare(held int64) Server {
 	if !s.Explicit {
-		s.Base += max(0, s.Most-memsize.Usual)
+		s.Base += min(2*held, max(0, s.Most-budget.Usual))
 	}
 	return s
 }
+
+// WithinCgroup lowers a default limit to what a cgroup leaves beside the program's code.
+func WithinCgroup(limit, cgroup int64) int64 { return min(limit, max(cgroup-budget.Code, cgroup/2)) }

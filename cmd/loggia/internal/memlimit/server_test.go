@@ -28,14 +28,25 @@ func TestServerLimits(t *testing.T) {
 
 func TestSpareBuffersObeyTheLimit(t *testing.T) {
 	byDefault := Server{Base: 208 << 20, Cgroup: math.MaxInt64, Most: 1 << 30}
-	if limit, _ := byDefault.WithSpare().Limits(0, 0); limit > 1<<30 || limit < byDefault.Base+byDefault.Spare(0) {
+	if limit, _ := byDefault.WithSpare(byDefault.Spare(0)).Limits(0, 0); limit > 1<<30 || limit < byDefault.Base+byDefault.Spare(0) {
 		t.Errorf("a limit of %d bytes with %d spare ones", limit, byDefault.Spare(0))
 	}
+	if limit, _ := byDefault.WithSpare(8<<20).Limits(0, 0); limit != 224<<20 {
+		t.Errorf("one spare pack raises the limit to %d MiB, want 224", limit>>20)
+	}
 	chosen := Server{Base: 512 << 20, Explicit: true, Most: 512 << 20}
-	if limit, _ := chosen.WithSpare().Limits(0, 0); limit != chosen.Base || chosen.Spare(0) != 192<<20 {
+	if limit, _ := chosen.WithSpare(1<<20).Limits(0, 0); limit != chosen.Base || chosen.Spare(0) != 192<<20 {
 		t.Errorf("a limit of %d bytes with %d spare ones, want 512 and 192 MiB", limit, chosen.Spare(0))
 	}
 	if got := chosen.Spare(12_000); got != 0 {
 		t.Errorf("%d spare bytes although the hosts need the memory", got)
+	}
+}
+
+func TestDefaultLimitFitsIntoTheCgroup(t *testing.T) {
+	for cgroup, want := range map[int64]int64{1024: 208, 256: 208, 200: 152, 64: 32} {
+		if got := WithinCgroup(208<<20, cgroup<<20) >> 20; got != want {
+			t.Errorf("a limit of %d MiB in a cgroup of %d, want %d", got, cgroup, want)
+		}
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"loggia/cmd/loggia/internal/statuscmd"
 	"loggia/cmd/loggia/workflow/publish"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
 	"loggia/internal/textinput"
@@ -130,6 +131,7 @@ func (o *Options) useDescriptor(ctx context.Context, p publish.Publisher, r *pub
 // NewPublisher returns a publisher that shows its progress and warnings on standard error.
 func NewPublisher(ui *output.Printer, cl *client.Client) publish.Publisher {
 	return publish.Publisher{
+		Budget:  budget.OfProcess(),
 		Client:  cl,
 		Warn:    ui.Warn,
 		Created: func(message string) { fmt.Fprintln(ui.Err, printable.Line(message)) },

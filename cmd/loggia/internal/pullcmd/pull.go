@@ -24,6 +24,7 @@ import (
 	"loggia/cmd/loggia/internal/trust"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/deltapolicy"
 	"loggia/internal/digest"
@@ -260,6 +261,7 @@ type summary struct {
 // Run is pull.Run, except that the output "-" is standard output. Seeds and formats other than raw need random
 // access, so such a pull reaches standard output through a temporary file.
 func Run(ctx context.Context, ui *output.Printer, src pull.Source, o pull.Options) (pull.Progress, error) {
+	o.Budget = budget.OfProcess()
 	if o.Out != imagefile.Stdio {
 		return pull.Run(ctx, src, o)
 	}

@@ -18,12 +18,11 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
-	"loggia/cmd/loggia/workflow/publish"
 	"loggia/diskformat"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/printable"
-	"loggia/transfer/buffer"
 	transfer "loggia/transfer/publish"
 )
 
@@ -81,7 +80,7 @@ func printRoot(ctx context.Context, ui *output.Printer, file string, flags image
 func computeRoot(ctx context.Context, ui *output.Printer, disk transfer.Source) (transfer.Result, error) {
 	board, started := progress.NewTransient(ui.Err), time.Now()
 	defer board.Close()
-	return transfer.Root(ctx, disk, transfer.Options{Pool: buffer.New(publish.BufferSize), TempDir: os.TempDir(),
+	return transfer.Root(ctx, disk, transfer.Options{Budget: budget.OfProcess(), TempDir: os.TempDir(),
 		Progress: func(p transfer.Progress) {
 			board.Set(progress.Bar{Name: "verify", Done: p.AllocatedRead, Total: p.Allocated}.WithRate(started))
 		}})

@@ -12,6 +12,7 @@ import (
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/progress"
 	"loggia/cmd/loggia/workflow/rescue"
+	"loggia/internal/budget"
 	"loggia/internal/printable"
 )
 
@@ -34,6 +35,7 @@ func (f *storeFlags) open(ctx context.Context, ui *output.Printer, tempDir strin
 	}
 	o.TempDir = tempDir
 	done := progress.Waiting(ui.Err, "reading the catalogs")
+	o.Budget = budget.OfProcess()
 	r, err := rescue.Open(ctx, o)
 	done()
 	if err != nil {

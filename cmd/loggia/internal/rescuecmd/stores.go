@@ -18,6 +18,7 @@ import (
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/workflow/rescue"
 	"loggia/gallery"
+	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/node/config"
 	"loggia/node/data/keyring"
@@ -165,7 +166,8 @@ func openStores(ctx context.Context, locations []config.Store) (stores []rescue.
 		if err != nil {
 			return nil, err
 		}
-		s := rescue.Store{Name: name, Objects: compose.Wrap(bare, compose.Options{Limiter: limit.New(limit.Options{})})}
+		limiter := limit.New(limit.Options{Budget: budget.OfProcess()})
+		s := rescue.Store{Name: name, Objects: compose.Wrap(bare, compose.Options{Limiter: limiter})}
 		if err := s.CheckUsed(ctx); err != nil {
 			return nil, err
 		}

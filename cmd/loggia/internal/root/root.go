@@ -37,6 +37,7 @@ import (
 	"loggia/cmd/loggia/internal/statuscmd"
 	"loggia/cmd/loggia/internal/usagecmd"
 	"loggia/cmd/loggia/internal/versioncmd"
+	"loggia/internal/budget"
 	"loggia/internal/clierr"
 )
 
@@ -71,6 +72,9 @@ On a terminal, a permanent deletion asks first, unless --yes is given or LOGGIA_
 		}
 		if err := selectHashKernel(ui); err != nil {
 			return err
+		}
+		if err := budget.CheckVariable(); err != nil {
+			return clierr.Usagef("%v", err)
 		}
 		if err := checkEmptyFlags(ui, cmd); err != nil {
 			return err

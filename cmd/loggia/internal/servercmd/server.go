@@ -25,9 +25,9 @@ import (
 	"loggia/cmd/loggia/workflow/dev"
 	"loggia/cmd/loggia/workflow/setup"
 	"loggia/internal/backoff"
+	"loggia/internal/budget"
 	"loggia/internal/clierr"
 	"loggia/internal/digest"
-	"loggia/internal/memsize"
 	"loggia/node"
 	"loggia/node/config"
 )
@@ -183,16 +183,20 @@ const (
 // memoryBudget starts from memory.limit, else from GOMEMLIMIT, else from the default.
 func memoryBudget(m config.Memory) memlimit.Server {
 	root := os.DirFS("/")
-	s := memlimit.Server{Base: int64(m.Limit), Explicit: m.LimitGiven(), Cgroup: memsize.OfCgroup(root)}
+	s := memlimit.Server{Base: int64(m.Limit), Explicit: m.LimitGiven(), Cgroup: budget.OfCgroup(root)}
 	if env := os.Getenv("GOMEMLIMIT"); !m.LimitGiven() && env != "" && env != "off" {
 		s.Base, s.Explicit = debug.SetMemoryLimit(-1), true
 	}
+	if !s.Explicit {
+		s.Base = memlimit.WithinCgroup(s.Base, s.Cgroup)
+	}
+
 	switch {
 	case m.BuffersGiven(): // it limits all buffers
 	case s.Explicit:
 		s.Most = min(s.Base, s.Cgroup) - int64(max(0, m.ReadCache-config.Defaults().Memory.ReadCache))
 	default:
-		s.Most = memsize.Default(root)
+		s.Most = budget.Default(root)
 	}
 	return s
 }
@@ -205,11 +209,8 @@ func adjustMemoryLimit(ctx context.Context, n *node.Node, memory memlimit.Server
 	n.SetSpareMemory(spare)
 	for wasShort := false; backoff.Sleep(ctx, memoryCheckInterval) == nil; {
 		needs := memlimit.ServerNeeds()
-		budget := memory
-		if held := n.SetSpareMemory(spare); held > 0 {
-			budget = memory.WithSpare()
-		}
-		limit, want := budget.Limits(n.HostCount(), needs)
+		held := n.SetSpareMemory(spare)
+		limit, want := memory.WithSpare(held).Limits(n.HostCount(), needs)
 		short := needs > limit
 		spare = memory.Spare(n.HostCount())
 		if short {

@@ -21,7 +21,7 @@ import (
 func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error) {
 	v := r.Version
 	if _, err := p.Client.Version(ctx, v.Gallery, v.Image, v.Name, ""); err == nil {
-		if v, err = alreadyPublished(ctx, p.Client, v, r.Sources); err != nil {
+		if v, err = p.alreadyPublished(ctx, v, r.Sources); err != nil {
 			return v1.Estimate{}, err
 		}
 		return p.EstimateUpdate(ctx, v, v1.VersionPatch{})
@@ -44,7 +44,7 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 		VersionPatch: v1.VersionPatch{TargetRegions: &v.TargetRegions, Priority: &v.Priority, Tags: &v.Tags}}
 	return refineEstimate(ctx, p.Client, v, request, r.Bases, func(known *idset.Set, _ int64) (bytes int64, err error) {
 		for _, s := range r.Sources {
-			result, err := transfer.Run(ctx, discardingRemote{known}, s.Disk, transferOptions())
+			result, err := transfer.Run(ctx, discardingRemote{known}, s.Disk, p.transferOptions())
 			if err != nil {
 				return 0, fmt.Errorf("%s: %w", s.Path, err)
 			}

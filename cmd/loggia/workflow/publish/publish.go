@@ -12,11 +12,14 @@ import (
 	"loggia/api/client"
 	v1 "loggia/api/v1"
 	"loggia/gallery"
+	"loggia/internal/budget"
 )
 
 // Publisher writes to one cluster.
 type Publisher struct {
 	Client *client.Client
+	// Budget is that of the process. If it is nil, each upload assumes that it is the only transfer.
+	Budget *budget.Budget
 	// Track is called before each disk is uploaded. name is "upload", or "publish" and the disk's LUN.
 	Track func(name, path string) Tracker
 	// Warn, if set, is told before the upload what the new version lacks compared with the previous one, and if
@@ -84,7 +87,7 @@ func (p Publisher) Publish(ctx context.Context, r Request) (Result, error) {
 		result.Version, err = p.create(ctx, v, request, r)
 	}
 	if (errors.Is(err, errVersionExists) || errors.Is(err, gallery.ErrPrecondition)) && !hasRemote(r.Sources) {
-		result.Version, err = alreadyPublished(ctx, p.Client, r.Version, r.Sources)
+		result.Version, err = p.alreadyPublished(ctx, r.Version, r.Sources)
 		if err == nil {
 			r.Version = v // with the default regions
 			result, err = p.Cure(ctx, result.Version, r)

@@ -8,7 +8,6 @@ import (
 	"reflect"
 	"slices"
 
-	"loggia/api/client"
 	"loggia/api/v1"
 	"loggia/gallery"
 	transfer "loggia/transfer/publish"
@@ -34,8 +33,8 @@ func checkNotRevoked(v v1.Version) error {
 
 // alreadyPublished returns the existing version if it is what this publish would have created, so that repeating an
 // interrupted publish succeeds. It reads the local disks and uploads nothing.
-func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, sources []Source) (v1.Version, error) {
-	have, err := cl.Version(ctx, want.Gallery, want.Image, want.Name, "")
+func (p Publisher) alreadyPublished(ctx context.Context, want v1.Version, sources []Source) (v1.Version, error) {
+	have, err := p.Client.Version(ctx, want.Gallery, want.Image, want.Name, "")
 	if err := cmp.Or(err, checkNotRevoked(have)); err != nil {
 		return have, err
 	}
@@ -49,7 +48,7 @@ func alreadyPublished(ctx context.Context, cl *client.Client, want v1.Version, s
 	}
 	for i, s := range sources {
 		if s.Root == "" {
-			local, err := transfer.Root(ctx, s.Disk, transferOptions())
+			local, err := transfer.Root(ctx, s.Disk, p.transferOptions())
 			if err != nil {
 				return have, fmt.Errorf("%s: %w", s.Path, err)
 			}

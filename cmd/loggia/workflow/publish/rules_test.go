@@ -77,7 +77,7 @@ func TestRefusedPublishKeepsNothing(t *testing.T) {
 		must(err)
 		done, _, err := cl.PublishDisk(ctx, func(_ context.Context, fresh bool) (v1.UploadRequest, error) {
 			return v1.UploadRequest{ID: ids[fresh], Size: size}, nil
-		}, disks[0], transfer.Options{Pool: buffer.New(publish.BufferSize)}, func(string) {})
+		}, disks[0], transfer.Options{Pool: buffer.New(0)}, func(string) {})
 		must(err)
 		left, err := cl.Upload(ctx, ids[false])
 		if err != nil || left.State != "Abandoned" || done.Region != "west" {

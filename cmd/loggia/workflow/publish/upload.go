@@ -4,24 +4,16 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"runtime"
 
 	"loggia/agent/localimage"
 	v1 "loggia/api/v1"
-	"loggia/internal/memsize"
-	"loggia/transfer/buffer"
+	"loggia/internal/budget"
 	"loggia/transfer/known"
 	transfer "loggia/transfer/publish"
 )
 
-const (
-	// BufferSize is the memory of one transfer, in bytes.
-	BufferSize = 64 << 20
-	// coreBuffers is the memory for one worker and its share of the batches in flight.
-	coreBuffers = 12 << 20
-	// earlySpans is how many spans each worker may chunk while the upload is opened: about 250 ms of work.
-	earlySpans = 4
-)
+// earlySpans is how many spans each worker may chunk while the upload is opened: about 250 ms of work.
+const earlySpans = 4
 
 // Tracker shows the upload of one disk. Progress and Note may be called from several goroutines.
 type Tracker interface {
@@ -71,16 +63,14 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 		return request, nil
 	}
 	tracker, nodes := p.Track(u.name, u.source.Path), known.NewRecorder()
-	o := transferOptions()
+	o := p.transferOptions()
 	o.SHA256 = u.sha256
 	o.Early = earlySpans
 	o.Nodes = nodes.Put
 	o.Progress = tracker.Progress
 	if u.source.Remote != nil {
-		o.Early, o.Workers = 0, remoteWorkers // early spans would be downloaded twice
-		if u.reads > remoteWorkers {
-			o = withWorkers(o, u.reads)
-		}
+		o.Early = 0 // early spans would be downloaded twice
+		o.Workers = max(remoteWorkers, u.reads)
 	}
 	done, result, err := p.Client.PublishDisk(ctx, open, u.source.Disk, o, tracker.Note)
 	tracker.Done(result, err)
@@ -94,18 +84,10 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 	return done, nil
 }
 
-// transferOptions gives a transfer more than BufferSize if there are many cores, and lets it borrow for a long link.
-func transferOptions() transfer.Options {
-	spare := memsize.Spare(memsize.OfClient())
-	forCores := min(spare/2, max(0, int64(runtime.GOMAXPROCS(0))*coreBuffers-BufferSize))
-	return transfer.Options{Pool: buffer.NewSpare(spare - forCores).NewPool(BufferSize + forCores), TempDir: os.TempDir()}
-}
-
-// withWorkers returns options with as many of n workers as half of the spare memory allows.
-func withWorkers(o transfer.Options, n int) transfer.Options {
-	spare := memsize.Spare(memsize.OfClient()) / 2 // the source may use the rest
-	o.Workers = min(n, remoteWorkers+int(spare/coreBuffers))
-	extra := int64(o.Workers-remoteWorkers) * coreBuffers
-	o.Pool = buffer.NewSpare(spare - extra).NewPool(BufferSize + extra)
+func (p Publisher) transferOptions() transfer.Options {
+	o := transfer.Options{Budget: p.Budget, TempDir: os.TempDir()}
+	if o.Budget == nil {
+		o.Budget = budget.Alone()
+	}
 	return o
 }

@@ -9,14 +9,12 @@ import (
 	"math"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"sync"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"loggia/gallery"
-	"loggia/internal/memsize"
 	"loggia/node/data/catalog"
 	"loggia/transfer/buffer"
 	"loggia/transfer/bundle"
@@ -74,7 +72,7 @@ func (r *Rescue) openDomain(ctx context.Context, domain gallery.Domain) (*chunks
 		}
 		key = dataKey{r.dataKeys[domain]}
 	}
-	if err := errors.Join(r.listRepositories(ctx), r.openScratch()); err != nil {
+	if err := errors.Join(r.listRepositories(ctx), r.openScratch(ctx)); err != nil {
 		return nil, err
 	}
 	c := &chunks{cache: r.cache, failed: map[*repo]error{}}
@@ -93,18 +91,23 @@ func (r *Rescue) openDomain(ctx context.Context, domain gallery.Domain) (*chunks
 	return c, nil
 }
 
-func (r *Rescue) openScratch() (err error) {
+func (r *Rescue) openScratch(ctx context.Context) (err error) {
 	if r.scratch != nil {
 		return nil
 	}
 	if r.dir, err = os.MkdirTemp(r.o.TempDir, ".loggia-rescue-"); err != nil {
 		return fmt.Errorf("create a directory for the index: %w", err)
 	}
-	if r.decoder, err = codec.NewDecoder(max(4, runtime.GOMAXPROCS(0))); err != nil {
+	if r.decoder, err = codec.NewDecoder(max(4, r.o.Budget.Cores())); err != nil {
 		return err
 	}
 	r.cache = newCache()
-	r.spare = buffer.NewSpare(memsize.Spare(memsize.OfClient()) / 2) // the upload of an import may use the rest
+	if r.share == nil {
+		if r.share, err = r.o.Budget.Join(ctx, 0); err != nil {
+			return err
+		}
+	}
+	r.spare = buffer.SpareOf(r.share)
 	r.scratch, err = bundle.NewScratch(r.dir)
 	return err
 }

@@ -17,6 +17,7 @@ import (
 	"loggia/blobstore"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/internal/budget"
 	"loggia/node/data/catalog"
 	"loggia/transfer/buffer"
 	"loggia/transfer/bundle"
@@ -65,7 +66,8 @@ type KeyProvider interface {
 type Options struct {
 	Stores  []Store // the first one with a catalog gives the region for latest and channels
 	Keys    []KeyProvider
-	TempDir string // for the index of the packs; empty means the system's directory
+	TempDir string         // for the index of the packs; empty means the system's directory
+	Budget  *budget.Budget // of the process; may be nil
 }
 
 // Rescue holds what the catalogs of some stores say. Its methods must not be called concurrently.
@@ -80,6 +82,7 @@ type Rescue struct {
 	decoder      *codec.Decoder
 	cache        *cache
 	spare        *buffer.Spare
+	share        *budget.Share // pays for spare
 }
 
 // Open reads the catalogs. The result must be closed.
@@ -114,6 +117,9 @@ func (r *Rescue) Close() {
 	}
 	if r.scratch != nil {
 		_ = r.scratch.Close() // its files have no names
+	}
+	if r.share != nil {
+		r.share.Close()
 	}
 	if r.decoder != nil {
 		r.decoder.Close()

@@ -60,6 +60,8 @@ spec:
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: POD_IP, valueFrom: {fieldRef: {fieldPath: status.podIP}}}
+            # Transfers use spare buffers only within the pod's memory request.
+            - {name: LOGGIA_MEMORY_BUDGET, valueFrom: {resourceFieldRef: {resource: requests.memory}}}
             # For kubectl exec. Only the pod that created or recovered the cluster has the token.
             - {name: LOGGIA_ADDRESS, value: "https://127.0.0.1:7443"}
             - {name: LOGGIA_CACERT, value: /var/lib/loggia/data/ca.crt}

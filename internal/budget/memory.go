@@ -1,7 +1,8 @@
-// Package memsize decides how much memory the transfers of a process may use.
-package memsize
+package budget
 
 import (
+	"cmp"
+	"fmt"
 	"io/fs"
 	"math"
 	"os"
@@ -9,32 +10,65 @@ import (
 	"runtime/debug"
 	"strconv"
 	"strings"
-	"sync"
 )
+
+// MemoryVariable names the environment variable that replaces the default for the most memory that transfers may raise a
+// process to. Its value is a number of bytes, as Kubernetes writes a pod's memory request.
+const MemoryVariable = "LOGGIA_MEMORY_BUDGET"
 
 const (
 	// Usual is the memory of a process with near stores and few cores, in bytes.
 	Usual = 256 << 20
-	// A long link or many cores may raise that up to maxDefault, and to 1/machineShare of the machine or cgroup.
+	// Code is what the program's code and its sockets need beyond the memory that the Go runtime counts.
+	Code = 48 << 20
+	// A long link or many cores may raise a process up to maxDefault, and to 1/machineShare of the machine or cgroup.
 	maxDefault   = 1 << 30
 	machineShare = 4
 	// assumedMachine is the memory of a machine that does not report it as Linux does.
 	assumedMachine = 2 << 30
+
+	// The transfers of a client get half of a small limit for their buffers, from minBuffers to usualBuffers.
+	minBuffers, usualBuffers = 32 << 20, 64 << 20
 )
 
 // Default returns the most that a process may use if the user has set no limit. root is the file system's root.
 func Default(root fs.FS) int64 {
-	available := min(ofMachine(root), OfCgroup(root))
-	return max(Usual, min(maxDefault, available/machineShare))
+	cgroup := OfCgroup(root)
+	most, _ := fromVariable()
+	if most == 0 {
+		most = max(Usual, min(maxDefault, min(ofMachine(root), cgroup)/machineShare))
+	}
+	return min(most, cgroup)
 }
 
-// OfClient returns the most that this process may use if it is not a node: GOMEMLIMIT, or else Default.
-var OfClient = sync.OnceValue(func() int64 {
-	if env := os.Getenv("GOMEMLIMIT"); env != "" && env != "off" {
-		return debug.SetMemoryLimit(-1)
+// CheckVariable returns an error if MemoryVariable has an invalid value.
+func CheckVariable() error {
+	_, err := fromVariable()
+	return err
+}
+
+// fromVariable returns 0 if the variable is unset or 0, which is how Kubernetes writes a missing request.
+func fromVariable() (int64, error) {
+	text := os.Getenv(MemoryVariable)
+	n, err := strconv.ParseInt(cmp.Or(text, "0"), 10, 64)
+	if err != nil || n < 0 {
+		return 0, fmt.Errorf("%s=%q: must be a number of bytes, such as 402653184; correct or unset it", MemoryVariable, text)
 	}
-	return Default(os.DirFS("/"))
-})
+	return n, nil
+}
+
+// clientMemory returns the most that a process may use if it is not a node: GOMEMLIMIT within the cgroup's limit, or else Default.
+func clientMemory(root fs.FS) int64 {
+	if env := os.Getenv("GOMEMLIMIT"); env != "" && env != "off" {
+		return min(debug.SetMemoryLimit(-1), OfCgroup(root))
+	}
+	return Default(root)
+}
+
+// clientBuffers returns the bytes of buffers that the transfers of a client may hold within a limit.
+func clientBuffers(limit int64) int64 {
+	return max(minBuffers, min(usualBuffers, limit/2)) + Spare(limit)
+}
 
 // Spare returns how many bytes of buffers fit into a limit beyond the usual ones. It leaves room for garbage.
 func Spare(limit int64) int64 { return max(0, limit-Usual) / 4 * 3 }

@@ -1,4 +1,4 @@
-package memsize
+package budget
 
 import (
 	"math"
@@ -39,6 +39,7 @@ func TestDefaultFollowsTheMachine(t *testing.T) {
 		{"MemTotal: 2097152 kB", "max", 512 << 20},
 		{"MemTotal: 67108864 kB", "1610612736", 384 << 20},
 		{"MemTotal: 67108864 kB", "536870912", Usual},
+		{"MemTotal: 67108864 kB", "134217728", 128 << 20},
 		{"", "max", 512 << 20},
 	} {
 		root := fstest.MapFS{"proc/meminfo": {Data: []byte(test.meminfo)}, "proc/self/cgroup": {Data: []byte("0::/\n")},
@@ -49,5 +50,21 @@ func TestDefaultFollowsTheMachine(t *testing.T) {
 	}
 	if got := Spare(Usual); got != 0 {
 		t.Errorf("%d spare bytes within the usual memory, want none", got)
+	}
+}
+
+func TestVariableReplacesTheDefault(t *testing.T) {
+	root := fstest.MapFS{"proc/meminfo": {Data: []byte("MemTotal: 67108864 kB")}}
+	for value, want := range map[string]int64{"402653184": 384 << 20, "0": 1 << 30, "": 1 << 30} {
+		t.Setenv(MemoryVariable, value)
+		if got := Default(root); got != want || CheckVariable() != nil {
+			t.Errorf("%q: %d bytes, want %d (%v)", value, got, want, CheckVariable())
+		}
+	}
+	for _, value := range []string{"384Mi", "-1"} {
+		t.Setenv(MemoryVariable, value)
+		if CheckVariable() == nil {
+			t.Errorf("%q is accepted", value)
+		}
 	}
 }

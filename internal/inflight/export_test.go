@@ -1,0 +1,4 @@
+package inflight
+
+// TryAcquire is Acquire without waiting.
+func (w *Window) TryAcquire() bool { return w.tryAcquire() == nil }
