@@ -64,8 +64,13 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 	if _, known := w.object(f.ID); known && !f.Current { // this name has left it to another
 		return nil
 	}
-	o := &object{Object: f.Object, Driver: w.DriverName, Uses: map[string]use{}, Complete: true,
-		Release: follow.Release{Version: driver.Number(f.Version), Roots: strings.Join(f.Roots, " ")}}
+	o := &object{
+		Object:   f.Object,
+		Driver:   w.DriverName,
+		Uses:     map[string]use{},
+		Complete: true,
+		Release:  follow.Release{Version: driver.Number(f.Version), Roots: strings.Join(f.Roots, " ")},
+	}
 	o.Image, o.Disks = w.imageKey, make([]diskFile, max(len(f.Roots), 1))
 	settings := w.Settings
 	for i, root := range f.Roots {

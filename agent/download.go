@@ -90,8 +90,15 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		if err := w.requireSpace(g.version.Disks[i:], seed); err != nil {
 			return fmt.Errorf("download version %s: %w", g.version.Name, err)
 		}
-		err := w.agent.Downloader.Download(ctx, Download{Gallery: w.Gallery, Image: w.Image.Image, Version: g.version,
-			Disk: g.version.Disks[i], Path: file.Path, Format: w.Driver.Staging().Output(), Seed: seed})
+		err := w.agent.Downloader.Download(ctx, Download{
+			Gallery: w.Gallery,
+			Image:   w.Image.Image,
+			Version: g.version,
+			Disk:    g.version.Disks[i],
+			Path:    file.Path,
+			Format:  w.Driver.Staging().Output(),
+			Seed:    seed,
+		})
 		if errors.Is(err, gallery.ErrRevoked) || errors.Is(err, gallery.ErrNotFound) {
 			if now := w.confirm(ctx); !now.unknown() && !now.release.Same(g.release) {
 				return errOutdated

@@ -100,8 +100,11 @@ func (w *worker) resolve(ctx context.Context, fresh bool) (g goal) {
 // accept checks the offered version before anything is written (R8). offer may be nil.
 func (w *worker) accept(ctx context.Context, v v1.Version, offer *follow.Offer) (err error) {
 	if _, err := gallery.ParseVersion(v.Name); err != nil || v.App != nil || len(v.Disks) == 0 {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Message: fmt.Sprintf(
-			"version %.40q is not a VM image; for applications, use loggia app install", v.Name)}
+		return &gallery.Error{
+			Kind: gallery.ErrInvalid,
+			Message: fmt.Sprintf(
+				"version %.40q is not a VM image; for applications, use loggia app install", v.Name),
+		}
 	}
 	if len(w.Trust.Keys) == 0 {
 		return nil
@@ -194,8 +197,17 @@ func (w *worker) describe(ctx context.Context, g goal) (r driver.Release, err er
 		return r, err
 	}
 	trusted := image.RequiresSecureBoot(v.Name)
-	r = driver.Release{Gallery: w.Gallery, Image: w.Image.Image, Version: v.Name, Published: v.Published, OSType: image.OSType,
-		Architecture: image.Architecture, UEFI: strings.EqualFold(image.HyperVGeneration, "V2"), SecureBoot: trusted, TPM: trusted}
+	r = driver.Release{
+		Gallery:      w.Gallery,
+		Image:        w.Image.Image,
+		Version:      v.Name,
+		Published:    v.Published,
+		OSType:       image.OSType,
+		Architecture: image.Architecture,
+		UEFI:         strings.EqualFold(image.HyperVGeneration, "V2"),
+		SecureBoot:   trusted,
+		TPM:          trusted,
+	}
 	for _, d := range v.Disks {
 		r.Disks = append(r.Disks, driver.Disk{LUN: d.LUN, Size: d.Size})
 	}

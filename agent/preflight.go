@@ -35,8 +35,15 @@ func CheckPlatform(ctx context.Context, state string, image Image) error {
 	}
 	disk.Close()
 	defer os.Remove(disk.Name())
-	object, err := image.Driver.Plan(ctx, driver.Release{Gallery: image.Gallery, Image: "sample", Version: "0.0.0", Published: time.Now(),
-		OSType: "Linux", Architecture: "x64", Disks: []driver.Disk{{LUN: -1, Path: disk.Name()}}})
+	object, err := image.Driver.Plan(ctx, driver.Release{
+		Gallery:      image.Gallery,
+		Image:        "sample",
+		Version:      "0.0.0",
+		Published:    time.Now(),
+		OSType:       "Linux",
+		Architecture: "x64",
+		Disks:        []driver.Disk{{LUN: -1, Path: disk.Name()}},
+	})
 	if err != nil {
 		return err
 	}

@@ -51,9 +51,18 @@ func (a *agent) publishReport() {
 func (a *agent) report() (v1.AgentReport, <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	r := v1.AgentReport{Machine: a.journal.Machine, Session: a.session, Sequence: a.sequence, Hostname: a.Hostname,
-		Agent: a.Version, Platform: runtime.GOOS + "/" + runtime.GOARCH, Once: a.Once,
-		Region: cmp.Or(a.Region, a.learned.Region), Connection: a.known(), Retry: a.journal.Retry}
+	r := v1.AgentReport{
+		Machine:    a.journal.Machine,
+		Session:    a.session,
+		Sequence:   a.sequence,
+		Hostname:   a.Hostname,
+		Agent:      a.Version,
+		Platform:   runtime.GOOS + "/" + runtime.GOARCH,
+		Once:       a.Once,
+		Region:     cmp.Or(a.Region, a.learned.Region),
+		Connection: a.known(),
+		Retry:      a.journal.Retry,
+	}
 	for i, image := range a.reported {
 		switch {
 		case image.Retired:
@@ -80,8 +89,16 @@ func (a *agent) unlistedVersions() []v1.RevokedVersion {
 // The caller holds the lock.
 func (w *worker) report() v1.ImageReport {
 	e := w.entry
-	r := v1.ImageReport{Follow: w.Follow(), Driver: w.DriverName, Target: e.Target, Error: e.Error, LastError: e.LastError,
-		ErrorTime: e.ErrorTime, Retired: w.retired, Check: gallery.HostCheckNone}
+	r := v1.ImageReport{
+		Follow:    w.Follow(),
+		Driver:    w.DriverName,
+		Target:    e.Target,
+		Error:     e.Error,
+		LastError: e.LastError,
+		ErrorTime: e.ErrorTime,
+		Retired:   w.retired,
+		Check:     gallery.HostCheckNone,
+	}
 	if w.Check != nil {
 		r.Check = gallery.HostCheckConfigured
 	}

@@ -36,8 +36,14 @@ func (a *agent) addRetiredWorkers() {
 			delete(a.journal.Entries, key)
 			continue
 		}
-		image := Image{Gallery: parts[0], Image: parts[1], Channel: parts[2], DriverName: parts[3], Name: parts[4],
-			Definition: e.Definition}
+		image := Image{
+			Gallery:    parts[0],
+			Image:      parts[1],
+			Channel:    parts[2],
+			DriverName: parts[3],
+			Name:       parts[4],
+			Definition: e.Definition,
+		}
 		for _, other := range a.Images { // release 0.4.0 stored no definitions
 			if image.Definition == "" && other.DriverName == image.DriverName && other.Name == image.Name {
 				image.Definition = other.Definition

@@ -71,10 +71,17 @@ type attempts struct {
 }
 
 func newWorker(a *agent, image Image) *worker {
-	return &worker{Image: image, agent: a, key: image.Key(), imageKey: strings.ToLower(image.Gallery + "/" + image.Image),
+	return &worker{
+		Image:    image,
+		agent:    a,
+		key:      image.Key(),
+		imageKey: strings.ToLower(image.Gallery + "/" + image.Image),
 		followed: follow.Name{Gallery: image.Gallery, Image: image.Image, Version: image.Channel},
-		entry:    a.journal.Entries[image.Key()], wake: make(chan struct{}, 1), inUse: map[string]bool{},
-		log: a.Log.With("follow", image.Follow(), "driver", image.DriverName)}
+		entry:    a.journal.Entries[image.Key()],
+		wake:     make(chan struct{}, 1),
+		inUse:    map[string]bool{},
+		log:      a.Log.With("follow", image.Follow(), "driver", image.DriverName),
+	}
 }
 
 func (w *worker) wakeUp() {

@@ -59,8 +59,13 @@ type qcow2Packer struct {
 const writeRegion = writeCounts * int64(writeCluster)
 
 func newQCOW2Packer(w io.WriterAt, size int64) (*qcow2Packer, error) {
-	p := &qcow2Packer{w: w, size: size, l1: make([]byte, roundUp(l1Entries(size)*8, writeCluster)),
-		table: make([]byte, writeCluster), counts: make([]byte, writeCluster)}
+	p := &qcow2Packer{
+		w:      w,
+		size:   size,
+		l1:     make([]byte, roundUp(l1Entries(size)*8, writeCluster)),
+		table:  make([]byte, writeCluster),
+		counts: make([]byte, writeCluster),
+	}
 	p.next = writeCluster + int64(len(p.l1)) // at most 577 KiB, so within the first region
 	p.regions = []int64{p.next}
 	p.next += writeCluster

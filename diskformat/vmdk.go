@@ -35,8 +35,12 @@ func openVMDK(src Source, o Options) (Disk, error) {
 
 // newVMDK reads and checks the tables of a sparse extent.
 func newVMDK(src Source, h *vmdkHeader) (_ Disk, err error) {
-	d := &vmdk{vmdkHeader: h, src: src, tables: newPages(src, tablePage),
-		grains: newCache[int64, []byte](int(max(vmdkGrains/h.grainSize, 2)))}
+	d := &vmdk{
+		vmdkHeader: h,
+		src:        src,
+		tables:     newPages(src, tablePage),
+		grains:     newCache[int64, []byte](int(max(vmdkGrains/h.grainSize, 2))),
+	}
 	if d.directory, err = h.readDirectory(src, h.directoryAt); err != nil {
 		return nil, inVMDK("grain directory", err)
 	}

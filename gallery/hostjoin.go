@@ -38,8 +38,15 @@ type HostJoinToken struct {
 
 // Host returns the row of a host that joins with the token.
 func (t *HostJoinToken) Host(name string, id HostID, credential HostCredential) *Host {
-	return &Host{Ref: HostRef{t.Subscription, name}, ID: id, Credential: credential,
-		Scope: t.Scope, Labels: t.Labels, Addresses: t.Addresses, Region: t.Region}
+	return &Host{
+		Ref:        HostRef{t.Subscription, name},
+		ID:         id,
+		Credential: credential,
+		Scope:      t.Scope,
+		Labels:     t.Labels,
+		Addresses:  t.Addresses,
+		Region:     t.Region,
+	}
 }
 
 // Validate checks the rules that do not depend on other rows.

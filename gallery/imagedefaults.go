@@ -81,6 +81,10 @@ func (i *Image) CheckEncryption(v *ImageVersion) error {
 	if _, encrypted := v.EncryptionSet(v.Location, LUNOS); encrypted {
 		return nil
 	}
-	return &Error{Kind: ErrNotAllowed, Resource: v.Ref.String(), Message: "the image requires encryption and this version has " +
-		"an unencrypted disk; publish with an encryption set (--encryption-set, or diskEncryptionSetId in ARM)"}
+	return &Error{
+		Kind:     ErrNotAllowed,
+		Resource: v.Ref.String(),
+		Message: "the image requires encryption and this version has " +
+			"an unencrypted disk; publish with an encryption set (--encryption-set, or diskEncryptionSetId in ARM)",
+	}
 }

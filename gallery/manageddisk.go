@@ -140,8 +140,11 @@ func (p ExportPolicy) Check() error {
 		{"publicNetworkAccess", p.PublicNetworkAccess, "Enabled"},
 	} {
 		if setting.value != "" && !strings.EqualFold(setting.value, setting.open) {
-			return &Error{Kind: ErrNotAllowed, Message: fmt.Sprintf("export is disabled because %s is %q; set it to %s to allow it",
-				setting.name, setting.value, setting.open)}
+			return &Error{
+				Kind: ErrNotAllowed,
+				Message: fmt.Sprintf("export is disabled because %s is %q; set it to %s to allow it",
+					setting.name, setting.value, setting.open),
+			}
 		}
 	}
 	return nil

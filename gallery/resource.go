@@ -39,9 +39,14 @@ func (g *Gallery) Fresh(age time.Duration) error {
 	if g == nil || g.MaxStale == 0 || age <= g.MaxStale {
 		return nil
 	}
-	return &Error{Kind: ErrNoLeader, Op: "read gallery", Resource: g.Ref.String(), Message: fmt.Sprintf(
-		"this region has had no leader contact for %s, longer than the gallery's staleness limit of %s",
-		age.Round(time.Second), g.MaxStale)}
+	return &Error{
+		Kind:     ErrNoLeader,
+		Op:       "read gallery",
+		Resource: g.Ref.String(),
+		Message: fmt.Sprintf(
+			"this region has had no leader contact for %s, longer than the gallery's staleness limit of %s",
+			age.Round(time.Second), g.MaxStale),
+	}
 }
 
 // Group returns the resource group that contains the gallery.

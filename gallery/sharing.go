@@ -76,8 +76,11 @@ func (s Sharing) Private() bool { return s.Mode == "" || s.Mode == SharingPrivat
 // guid completes the public name if the gallery needs one.
 func (s Sharing) WithMode(mode SharingMode, info CommunityInfo, guid string) (Sharing, error) {
 	if !s.Private() && mode != s.Mode {
-		return s, &Error{Kind: ErrImmutable, Field: "properties.sharingProfile.permissions",
-			Message: fmt.Sprintf("cannot change from %s to %s; reset the gallery's sharing first", s.Mode, mode)}
+		return s, &Error{
+			Kind:    ErrImmutable,
+			Field:   "properties.sharingProfile.permissions",
+			Message: fmt.Sprintf("cannot change from %s to %s; reset the gallery's sharing first", s.Mode, mode),
+		}
 	}
 	s.Mode = mode
 	if mode != SharingCommunity {
@@ -92,8 +95,11 @@ func (s Sharing) WithMode(mode SharingMode, info CommunityInfo, guid string) (Sh
 	if s.PublicName == "" {
 		s.PublicName = info.Prefix + "-" + guid
 	} else if info.Prefix != s.Community.Prefix {
-		return s, &Error{Kind: ErrImmutable, Field: communityField + ".publicNamePrefix",
-			Message: fmt.Sprintf("the prefix is %q; reset the gallery's sharing to change it", s.Community.Prefix)}
+		return s, &Error{
+			Kind:    ErrImmutable,
+			Field:   communityField + ".publicNamePrefix",
+			Message: fmt.Sprintf("the prefix is %q; reset the gallery's sharing to change it", s.Community.Prefix),
+		}
 	}
 	s.Community = info
 	return s, nil
@@ -158,8 +164,12 @@ func (s Sharing) Apply(u SharingUpdate, guid string) (Sharing, error) {
 	case u.Operation == ShareReset:
 		return Sharing{Mode: SharingPrivate}, nil
 	case !s.Private() && (s.Mode == SharingCommunity) != (u.Operation == ShareEnableCommunity):
-		return s, &Error{Kind: ErrNotAllowed, Field: "operationType", Message: fmt.Sprintf(
-			"%s does not apply to a gallery with the permissions %s; reset its sharing first", u.Operation, s.Mode)}
+		return s, &Error{
+			Kind:  ErrNotAllowed,
+			Field: "operationType",
+			Message: fmt.Sprintf(
+				"%s does not apply to a gallery with the permissions %s; reset its sharing first", u.Operation, s.Mode),
+		}
 	case u.Operation == ShareAdd:
 		s.Mode = SharingGroups
 		s.Subscriptions = withIDs(s.Subscriptions, u.Subscriptions)
@@ -171,8 +181,11 @@ func (s Sharing) Apply(u SharingUpdate, guid string) (Sharing, error) {
 	}
 	if u.Community == (CommunityInfo{}) {
 		if s.Private() {
-			return s, &Error{Kind: ErrNotAllowed, Field: "operationType",
-				Message: "the gallery is private; first set its permissions to Community, with the publisher information"}
+			return s, &Error{
+				Kind:    ErrNotAllowed,
+				Field:   "operationType",
+				Message: "the gallery is private; first set its permissions to Community, with the publisher information",
+			}
 		}
 		u.Community = s.Community
 	}

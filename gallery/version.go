@@ -93,6 +93,9 @@ func (v *Version) UnmarshalText(b []byte) error {
 
 // SecondSpelling is the error for a new version whose number exists under another name.
 func SecondSpelling(ref VersionRef, existing Version) error {
-	return &Error{Kind: ErrConflict, Resource: ref.String(),
-		Message: "version " + existing.String() + " has the same number; use that spelling or another number"}
+	return &Error{
+		Kind:     ErrConflict,
+		Resource: ref.String(),
+		Message:  "version " + existing.String() + " has the same number; use that spelling or another number",
+	}
 }

@@ -21,8 +21,13 @@ func (n *Node) openActivity() {
 	logger := n.logger("activity")
 	n.recorder = activity.NewRecorder(n.proposer, n.clock, logger)
 	n.downloads = activity.NewDownloadCounter(n.machine, n.proposer, n.clock, logger)
-	n.activity = &activity.Log{State: n.machine, Archive: activity.ArchiveIn(n.config.Data), Peers: n.activityPeers(),
-		Clock: n.clock, Logger: logger}
+	n.activity = &activity.Log{
+		State:   n.machine,
+		Archive: activity.ArchiveIn(n.config.Data),
+		Peers:   n.activityPeers(),
+		Clock:   n.clock,
+		Logger:  logger,
+	}
 	n.recorder.Open(n.config.Data)
 	n.downloads.Open(n.config.Data)
 	n.life.onStop("activity", func(context.Context) error { // runs after the servers and loops have ended

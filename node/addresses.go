@@ -137,8 +137,12 @@ func (n *Node) address(id string) (string, bool) {
 func (n *Node) dialPeer(ctx context.Context, id gallery.NodeID) (net.Conn, error) {
 	address, ok := n.address(string(id))
 	if !ok {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(id),
-			Message: "its address is unknown"}
+		return nil, &gallery.Error{
+			Kind:     gallery.ErrUnavailable,
+			Op:       "call node",
+			Resource: string(id),
+			Message:  "its address is unknown",
+		}
 	}
 	return n.dial(ctx, port.ProtoPeer, address, string(id))
 }

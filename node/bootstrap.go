@@ -149,8 +149,15 @@ func (n *Node) bootstrapOnce(ctx context.Context) error {
 	}
 	v := n.machine.View()
 	if v.Node(n.id.Node) == nil {
-		self := gallery.Node{ID: n.id.Node, Region: n.id.Region, Zone: n.config.Zone, Address: n.config.Advertise,
-			GossipAddress: n.config.Gossip.Advertise, Seat: gallery.SeatVoter, Version: n.version}
+		self := gallery.Node{
+			ID:            n.id.Node,
+			Region:        n.id.Region,
+			Zone:          n.config.Zone,
+			Address:       n.config.Advertise,
+			GossipAddress: n.config.Gossip.Advertise,
+			Seat:          gallery.SeatVoter,
+			Version:       n.version,
+		}
 		if err := propose(&command.NodeJoin{Node: self}); err != nil {
 			return err
 		}
@@ -177,8 +184,15 @@ func (n *Node) newCluster() (gallery.Cluster, error) {
 		return gallery.Cluster{}, err
 	}
 	tenant, subscription := gallery.TenantID(member.NewID()), gallery.SubscriptionID(member.NewID())
-	return gallery.Cluster{ID: n.id.Cluster, Tenant: tenant, Subscription: subscription,
-		CACert: ca, CAKey: sealed, Generation: n.id.Generation, Version: n.versionLimit()}, nil
+	return gallery.Cluster{
+		ID:           n.id.Cluster,
+		Tenant:       tenant,
+		Subscription: subscription,
+		CACert:       ca,
+		CAKey:        sealed,
+		Generation:   n.id.Generation,
+		Version:      n.versionLimit(),
+	}, nil
 }
 
 // firstToken creates the operator's access token. It writes the token to a file with mode 0600 before it commits the
@@ -207,9 +221,12 @@ func withPendingBootstrap(o config.Options) config.Options {
 // version to one that has this hold, and returns gallery.ErrInvalid if the options forbid that.
 func RestoreHeld(o config.Options, version string, from io.Reader, log *slog.Logger) (recovery.Restored, error) {
 	if limit := o.Cluster.HoldVersion; limit != 0 && limit < feature.DownloadHold {
-		return recovery.Restored{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "cluster.hold_version",
+		return recovery.Restored{}, &gallery.Error{
+			Kind:  gallery.ErrInvalid,
+			Field: "cluster.hold_version",
 			Message: fmt.Sprintf("%d: holding downloads needs cluster version %d; remove the setting, or keep hosts out with a firewall",
-				limit, feature.DownloadHold)}
+				limit, feature.DownloadHold),
+		}
 	}
 	return recovery.RestoreHeld(local(o, version, log), from)
 }

@@ -93,7 +93,10 @@ func sparingDescriptors(next http.Handler, log *slog.Logger) http.Handler {
 			return
 		}
 		w.Header().Set("Retry-After", "1")
-		respond.Error(log, w, r, &gallery.Error{Kind: gallery.ErrLimit, Op: "accept request",
-			Message: "the node is close to its limit on open files; send fewer requests at once"})
+		respond.Error(log, w, r, &gallery.Error{
+			Kind:    gallery.ErrLimit,
+			Op:      "accept request",
+			Message: "the node is close to its limit on open files; send fewer requests at once",
+		})
 	})
 }

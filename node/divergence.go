@@ -222,10 +222,13 @@ func (d *dispute) update(v *state.View, self string, index uint64, own digest.Di
 	}
 	d.problems = nil
 	if len(others) > 0 {
-		d.problems = []v1.Problem{health.Divergence.New(v1.Problem{Subject: self, Node: self,
+		d.problems = []v1.Problem{health.Divergence.New(v1.Problem{
+			Subject: self,
+			Node:    self,
 			Detail: "its state differs from that of " + strings.Join(others, ", ") +
 				", and too few independent voters can tell which is right",
-			Advice: "start the missing voters; if they are lost, back up each node and find the right state before you add or remove any"})}
+			Advice: "start the missing voters; if they are lost, back up each node and find the right state before you add or remove any",
+		})}
 	}
 }
 

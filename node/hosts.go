@@ -8,9 +8,19 @@ import (
 )
 
 func (n *Node) newFleet() *fleet.Fleet {
-	return fleet.New(fleet.Options{Self: n.id.Node, Region: n.id.Region, State: n.machine, Raft: n.progress,
-		Reads: n.reads, Intake: n.intake, Connections: n.polls,
-		Peers: n.peers, Reporter: n.proposer, Clock: n.clock, Log: n.logger("hosts")})
+	return fleet.New(fleet.Options{
+		Self:        n.id.Node,
+		Region:      n.id.Region,
+		State:       n.machine,
+		Raft:        n.progress,
+		Reads:       n.reads,
+		Intake:      n.intake,
+		Connections: n.polls,
+		Peers:       n.peers,
+		Reporter:    n.proposer,
+		Clock:       n.clock,
+		Log:         n.logger("hosts"),
+	})
 }
 
 // HostCount counts the hosts of all subscriptions.

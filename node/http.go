@@ -82,7 +82,10 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 	}
 	managed := p.services.ForV1()
 	managed.Takeover = r.catalogs
-	all := rt.Handler(router.Handlers{Mux: mux, Verifier: who.WithHosts(), Console: ui,
+	all := rt.Handler(router.Handlers{
+		Mux:      mux,
+		Verifier: who.WithHosts(),
+		Console:  ui,
 		V1: apitable.Handlers{
 			Manage: manage.New(manage.Options{
 				Services: managed,
@@ -118,7 +121,8 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 			feed.FilesPath:         files.Handler(catalog, server, log),
 			feed.RegistryPath:      oci.Handler(catalog, server, rt, log),
 			feed.SimplestreamsPath: simplestreams.Handler(catalog, server, log),
-		}})
+		},
+	})
 	return audit.Handler(all, n.recordActivity, n.downloads.Add, router.IsForwarded), nil
 }
 

@@ -183,9 +183,19 @@ func (n *Node) start(ctx context.Context) error {
 
 // local describes a node with these options, for bootstrap, join and restore.
 func local(o config.Options, version string, log *slog.Logger) member.Local {
-	return member.Local{Dir: member.Dir(o.Data), Hosts: hosts(o), Version: version, Log: log,
-		Node: gallery.Node{Region: gallery.RegionName(o.Region), Zone: o.Zone, Address: o.Advertise,
-			GossipAddress: o.Gossip.Advertise, Version: version}}
+	return member.Local{
+		Dir:     member.Dir(o.Data),
+		Hosts:   hosts(o),
+		Version: version,
+		Log:     log,
+		Node: gallery.Node{
+			Region:        gallery.RegionName(o.Region),
+			Zone:          o.Zone,
+			Address:       o.Advertise,
+			GossipAddress: o.Gossip.Advertise,
+			Version:       version,
+		},
+	}
 }
 
 // Restore prepares the data directory of the first node of a cluster that is restored from a backup. Call Start
@@ -339,11 +349,23 @@ func (n *Node) openGossip(context.Context) error {
 	if err != nil {
 		return err
 	}
-	g, err := gossip.Start(gossip.Options{Node: string(n.id.Node), Cluster: string(n.id.Cluster), Bind: n.config.Gossip.Listen,
-		Advertise: n.config.Gossip.Advertise, Key: keys[0], NameByAddress: n.clusterVersion() >= feature.GossipByAddress,
-		Meta: gossip.Meta{Region: n.config.Region, Zone: n.config.Zone, Address: n.config.Advertise,
-			HoldVersion: uint32(n.config.Cluster.HoldVersion)},
-		Output: logbridge.Writer(n.logger("gossip")), OnFatal: n.die, Transport: n.world.Gossip})
+	g, err := gossip.Start(gossip.Options{
+		Node:          string(n.id.Node),
+		Cluster:       string(n.id.Cluster),
+		Bind:          n.config.Gossip.Listen,
+		Advertise:     n.config.Gossip.Advertise,
+		Key:           keys[0],
+		NameByAddress: n.clusterVersion() >= feature.GossipByAddress,
+		Meta: gossip.Meta{
+			Region:      n.config.Region,
+			Zone:        n.config.Zone,
+			Address:     n.config.Advertise,
+			HoldVersion: uint32(n.config.Cluster.HoldVersion),
+		},
+		Output:    logbridge.Writer(n.logger("gossip")),
+		OnFatal:   n.die,
+		Transport: n.world.Gossip,
+	})
 	if err != nil {
 		return err
 	}

@@ -30,11 +30,18 @@ func (r *raftlog) Propose(ctx context.Context, data []byte) (command.Result, err
 	case errors.Is(err, consensus.ErrNotLeader):
 		return command.Result{}, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node is not the leader", Err: err}
 	case errors.Is(err, consensus.ErrUnknownOutcome):
-		return command.Result{}, &gallery.Error{Kind: gallery.ErrUnknownOutcome,
-			Message: "leadership was lost; the write may or may not take effect", Err: err}
+		return command.Result{}, &gallery.Error{
+			Kind:    gallery.ErrUnknownOutcome,
+			Message: "leadership was lost; the write may or may not take effect",
+			Err:     err,
+		}
 	case errors.Is(err, consensus.ErrTooLarge):
-		return command.Result{}, &gallery.Error{Kind: gallery.ErrLimit, Field: "body",
-			Message: "the command is too large for the Raft log", Err: err}
+		return command.Result{}, &gallery.Error{
+			Kind:    gallery.ErrLimit,
+			Field:   "body",
+			Message: "the command is too large for the Raft log",
+			Err:     err,
+		}
 	case err != nil:
 		return command.Result{}, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the Raft log rejected the write", Err: err}
 	}

@@ -103,8 +103,11 @@ func (r Runner) run(ctx context.Context, stdin io.Reader, stdout io.Writer, prog
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) {
 		return nil
 	}
-	return &CommandError{Command: commandName(program, args), Stderr: strings.TrimSpace(string(*stderr)),
-		Err: cmp.Or(context.Cause(ctx), err)}
+	return &CommandError{
+		Command: commandName(program, args),
+		Stderr:  strings.TrimSpace(string(*stderr)),
+		Err:     cmp.Or(context.Cause(ctx), err),
+	}
 }
 
 func commandName(program string, args []string) string {

@@ -127,9 +127,13 @@ func (m *Memory) resolve(ctx context.Context, cl *client.Client, name Name, path
 			return v, fmt.Errorf("version %s was revoked, and an undo is not confirmed: %w", v.Name, err)
 		}
 		if full := name.Gallery + "/" + name.Image + "/" + v.Name; !undone {
-			return v, &gallery.Error{Kind: gallery.ErrRevoked, Resource: full, Message: fmt.Sprintf(
-				"this host saw the version revoked, and the cluster offers it again without an undo, as after a restore; "+
-					"revoke it again, or allow it with loggia version revoke %s --undo (the host's record is in %s)", full, path)}
+			return v, &gallery.Error{
+				Kind:     gallery.ErrRevoked,
+				Resource: full,
+				Message: fmt.Sprintf(
+					"this host saw the version revoked, and the cluster offers it again without an undo, as after a restore; "+
+						"revoke it again, or allow it with loggia version revoke %s --undo (the host's record is in %s)", full, path),
+			}
 		}
 		m.Revoked = slices.Delete(m.Revoked, i, i+1)
 	}

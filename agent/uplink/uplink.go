@@ -71,8 +71,14 @@ type Uplink struct {
 
 // New returns an Uplink. once is set for an agent that exits after one run.
 func New(cl *client.Client, host Host, once bool) *Uplink {
-	return &Uplink{client: cl, host: host, once: once, short: make(chan struct{}, 1), idle: make(chan struct{}, 1),
-		busy: map[string]bool{}}
+	return &Uplink{
+		client: cl,
+		host:   host,
+		once:   once,
+		short:  make(chan struct{}, 1),
+		idle:   make(chan struct{}, 1),
+		busy:   map[string]bool{},
+	}
 }
 
 // Deferrable marks requests that the agent repeats by itself, so that a busy node may refuse their connections.

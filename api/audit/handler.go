@@ -31,31 +31,40 @@ func Handler(next http.Handler, record func(gallery.Event), count func(Use), for
 		if id := r.Header.Get(correlationHeader); id == "" || len(id) > maxCorrelationID {
 			r.Header.Set(correlationHeader, uuid.NewString())
 		}
-		origin := gallery.Origin{Address: r.Header.Get(addressHeader), Method: r.Method,
-			CorrelationID: r.Header.Get(correlationHeader)}
+		origin := gallery.Origin{
+			Address:       r.Header.Get(addressHeader),
+			Method:        r.Method,
+			CorrelationID: r.Header.Get(correlationHeader),
+		}
 		w.Header().Set(correlationHeader, origin.CorrelationID)
 
 		// Until a handler names the target, the path is not logged: it can be a signed URL.
-		t := &trail{attempt: gallery.Event{Operation: "Loggia.Identity/authenticate/action",
-			Resource: "/providers/Loggia.Identity", Origin: origin}}
-		ctx, sources := WithSources(context.WithValue(WithOrigin(r.Context(), origin), trailKey{}, t))
-		out := &statusWriter{ResponseWriter: w, onStatus: func(status int) {
-			// A write can commit although its client has left or its outcome is unknown.
-			refused := status >= http.StatusBadRequest && status < http.StatusInternalServerError && ctx.Err() == nil
-			if !refused && record != nil {
-				sources.Record(record)
-			}
-			if status == http.StatusPreconditionFailed && r.Header.Get("If-None-Match") == "*" {
-				return // a create-if-absent, which every publish sends for its gallery and definition
-			}
-			event := t.outcome(status, w.Header().Get("x-ms-error-code"))
-			if event.Category != "" && record != nil {
-				record(event)
-			}
-			if use, ok := t.useOf(event, status, w.Header()); ok && count != nil {
-				count(use)
-			}
+		t := &trail{attempt: gallery.Event{
+			Operation: "Loggia.Identity/authenticate/action",
+			Resource:  "/providers/Loggia.Identity",
+			Origin:    origin,
 		}}
+		ctx, sources := WithSources(context.WithValue(WithOrigin(r.Context(), origin), trailKey{}, t))
+		out := &statusWriter{
+			ResponseWriter: w,
+			onStatus: func(status int) {
+				// A write can commit although its client has left or its outcome is unknown.
+				refused := status >= http.StatusBadRequest && status < http.StatusInternalServerError && ctx.Err() == nil
+				if !refused && record != nil {
+					sources.Record(record)
+				}
+				if status == http.StatusPreconditionFailed && r.Header.Get("If-None-Match") == "*" {
+					return // a create-if-absent, which every publish sends for its gallery and definition
+				}
+				event := t.outcome(status, w.Header().Get("x-ms-error-code"))
+				if event.Category != "" && record != nil {
+					record(event)
+				}
+				if use, ok := t.useOf(event, status, w.Header()); ok && count != nil {
+					count(use)
+				}
+			},
+		}
 		next.ServeHTTP(out, r.WithContext(ctx))
 	})
 }

@@ -46,8 +46,11 @@ func (g *Guard) Protect(of Rule, h http.Handler) http.Handler {
 		names, r, err := g.scoped(rule, r)
 		noteAttempt(rule, names, r)
 		if p, _ := authn.From(r.Context()); p.Host != "" && !rule.Hosts {
-			err = &gallery.Error{Kind: gallery.ErrForbidden, Resource: r.URL.Path,
-				Message: "the credential of a host can only pull the images in its scope; log in with another credential"}
+			err = &gallery.Error{
+				Kind:     gallery.ErrForbidden,
+				Resource: r.URL.Path,
+				Message:  "the credential of a host can only pull the images in its scope; log in with another credential",
+			}
 		}
 		if err == nil {
 			r, err = markShared(rule, r)
@@ -129,12 +132,19 @@ func Check(ctx context.Context, a Access, t Target, named string) error {
 	audit.Denied(ctx, t.Action, t.Scope)
 	p, _ := authn.From(ctx)
 	if p.Host != "" {
-		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: named,
-			Message: "it is outside the scope of " + p.Name + "; correct the name, or run loggia host update --scope"}
+		return &gallery.Error{
+			Kind:     gallery.ErrForbidden,
+			Resource: named,
+			Message:  "it is outside the scope of " + p.Name + "; correct the name, or run loggia host update --scope",
+		}
 	}
-	return &gallery.Error{Kind: gallery.ErrForbidden, Resource: named, Message: fmt.Sprintf(
-		"the client %q with object id %q is not authorized to "+
-			"perform %s at this scope; ask an owner to assign a role that allows it", p.Client(), p.ID, t.Action)}
+	return &gallery.Error{
+		Kind:     gallery.ErrForbidden,
+		Resource: named,
+		Message: fmt.Sprintf(
+			"the client %q with object id %q is not authorized to "+
+				"perform %s at this scope; ask an owner to assign a role that allows it", p.Client(), p.ID, t.Action),
+	}
 }
 
 // split reads gallery/image/version; what is missing is empty.
@@ -167,8 +177,11 @@ func markShared(rule *Rule, r *http.Request) (*http.Request, error) {
 	case !shared:
 		return r, nil
 	case !rule.Shared:
-		return r, &gallery.Error{Kind: gallery.ErrForbidden, Resource: name.String(),
-			Message: "a shared gallery is read-only: you can list, show and pull its images and versions"}
+		return r, &gallery.Error{
+			Kind:     gallery.ErrForbidden,
+			Resource: name.String(),
+			Message:  "a shared gallery is read-only: you can list, show and pull its images and versions",
+		}
 	}
 	return r.WithContext(resource.WithSharedRoute(r.Context())), nil
 }

@@ -64,14 +64,24 @@ func (h *handler) deploymentRoutesAt(collection string, aliases ...string) []rou
 		{method: post, path: one + "/whatIf", action: "whatIf/action", write: true, large: true, do: h.withPlan(h.whatIf)},
 		{method: post, path: one + "/cancel", action: "cancel/action", write: true, large: true, do: h.withDeployment(h.cancelDeployment)},
 		{method: post, path: one + "/exportTemplate", action: "exportTemplate/action", large: true, do: h.withDeployment(exportTemplate)},
-		{method: get, path: one + "/operationStatuses/{run}", action: "operationstatuses/read",
-			large: true, do: h.withDeployment(deploymentStatus)},
+		{
+			method: get,
+			path:   one + "/operationStatuses/{run}",
+			action: "operationstatuses/read",
+			large:  true,
+			do:     h.withDeployment(deploymentStatus),
+		},
 	}
 	for _, path := range append(aliases, one) {
 		for _, suffix := range []string{"/operations", "/operations/{operation}"} {
-			routes = append(routes, route{method: get, path: path + suffix, action: "operations/read",
-				scope: func(r *request) string { return r.deploymentRef().Scope() }, large: true,
-				do: h.withDeployment(deploymentOperations)})
+			routes = append(routes, route{
+				method: get,
+				path:   path + suffix,
+				action: "operations/read",
+				scope:  func(r *request) string { return r.deploymentRef().Scope() },
+				large:  true,
+				do:     h.withDeployment(deploymentOperations),
+			})
 		}
 	}
 	for i := range routes {
@@ -279,8 +289,13 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	if err != nil {
 		return p, err
 	}
-	p.input = deploymentInput{Body: template.Encode(p.body), Seed: rand.Text(), Origin: audit.OriginOf(ctx),
-		Region: resource.CallerOf(ctx).Region, Endpoint: r.base()}
+	p.input = deploymentInput{
+		Body:     template.Encode(p.body),
+		Seed:     rand.Text(),
+		Origin:   audit.OriginOf(ctx),
+		Region:   resource.CallerOf(ctx).Region,
+		Endpoint: r.base(),
+	}
 	p.input.Principal, _ = authn.From(ctx)
 	p.input.Principal.Until = time.Time{} // replication can outlast the token
 	in, err := p.input.request(p.Deployment)
@@ -295,8 +310,13 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	in.Reserve = reserve
 	p.plan, err = deploy.Preview(ctx, deploymentARM{&Registry{h}}, in, h.logDeploymentError(p.Ref))
 	p.Updated, p.Run = p.Started, gallery.OperationID(uuid.NewString())
-	p.record = deploymentRecord{Mode: in.Target.Mode, Location: gallery.RegionName(in.Target.Location), Tags: tags(tagged),
-		CorrelationID: p.input.Origin.CorrelationID, Report: deploy.Report{Parameters: p.plan.Parameters, Warnings: p.plan.Warnings}}
+	p.record = deploymentRecord{
+		Mode:          in.Target.Mode,
+		Location:      gallery.RegionName(in.Target.Location),
+		Tags:          tags(tagged),
+		CorrelationID: p.input.Origin.CorrelationID,
+		Report:        deploy.Report{Parameters: p.plan.Parameters, Warnings: p.plan.Warnings},
+	}
 	p.Report = packJSON(p.record)
 	if err == nil && unpackedSize(p.Report) > maxReportSize {
 		err = fault.At(fault.InvalidTemplate, "parameters",

@@ -39,8 +39,12 @@ func (in deploymentInput) request(d gallery.Deployment) (deploy.Request, error) 
 	if d.Ref.AtSubscription() {
 		r.Target.Location = string(gallery.NormalizeRegion(template.GetText(body, "location")))
 	}
-	r.Caller = template.Caller{ObjectID: string(in.Principal.ID), TenantID: string(in.Principal.Tenant), Name: in.Principal.Name,
-		Endpoint: in.Endpoint}
+	r.Caller = template.Caller{
+		ObjectID: string(in.Principal.ID),
+		TenantID: string(in.Principal.Tenant),
+		Name:     in.Principal.Name,
+		Endpoint: in.Endpoint,
+	}
 	r.Seed, r.Time = in.Seed, d.Started
 	return r, err
 }

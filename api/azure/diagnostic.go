@@ -40,13 +40,19 @@ type diagnosticLog struct {
 var categoriesWithoutEvents = []string{"servicehealth", "alert", "recommendation", "policy", "autoscale", "resourcehealth"}
 
 func (h *handler) diagnosticRoutes() []route {
-	return extensionKind[diagnosticService, gallery.DiagnosticSetting]{typ: gallery.DiagnosticSettingType, created: http.StatusOK,
+	return extensionKind[diagnosticService, gallery.DiagnosticSetting]{
+		typ:     gallery.DiagnosticSettingType,
+		created: http.StatusOK,
 		service: h.o.Services.Activity,
-		load:    diagnosticService.DiagnosticSetting, save: diagnosticService.PutDiagnosticSetting,
-		remove: diagnosticService.DeleteDiagnosticSetting,
-		repeat: diagnosticService.RepeatSettingDeletion,
-		decode: decodeDiagnosticSetting, show: showDiagnosticSetting, list: h.listDiagnosticSettings,
-		etag: func(d gallery.DiagnosticSetting) uint64 { return d.ETag }}.routes()
+		load:    diagnosticService.DiagnosticSetting,
+		save:    diagnosticService.PutDiagnosticSetting,
+		remove:  diagnosticService.DeleteDiagnosticSetting,
+		repeat:  diagnosticService.RepeatSettingDeletion,
+		decode:  decodeDiagnosticSetting,
+		show:    showDiagnosticSetting,
+		list:    h.listDiagnosticSettings,
+		etag:    func(d gallery.DiagnosticSetting) uint64 { return d.ETag },
+	}.routes()
 }
 
 func decodeDiagnosticSetting(r *request) (d gallery.DiagnosticSetting, err error) {

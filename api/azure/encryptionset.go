@@ -30,8 +30,13 @@ func (r *request) encryptionSetRef() gallery.EncryptionSetRef {
 }
 
 func (h *handler) encryptionSets() kind {
-	return kind{typ: gallery.EncryptionSetType, path: encryptionSetPath, schema: schema.DiskEncryptionSet,
-		created: http.StatusOK, parent: h.inGroup, list: h.listEncryptionSets,
+	return kind{
+		typ:     gallery.EncryptionSetType,
+		path:    encryptionSetPath,
+		schema:  schema.DiskEncryptionSet,
+		created: http.StatusOK,
+		parent:  h.inGroup,
+		list:    h.listEncryptionSets,
 		load: func(r *request) (shown, error) {
 			s, err := h.o.Services.Encryption.EncryptionSet(r.Context(), r.encryptionSetRef())
 			return showEncryptionSet(s), err
@@ -46,7 +51,8 @@ func (h *handler) encryptionSets() kind {
 		},
 		remove: func(r *request, w resource.Write) error {
 			return h.o.Services.Encryption.DeleteEncryptionSet(r.Context(), r.encryptionSetRef(), w)
-		}}
+		},
+	}
 }
 
 func applyEncryptionSet(s *gallery.EncryptionSet, tree schema.Tree) error {

@@ -23,12 +23,20 @@ func (r *request) galleryRef() gallery.GalleryRef {
 }
 
 func (h *handler) galleries() kind {
-	return kind{typ: galleryAction, path: galleryPath, schema: schema.Gallery, created: http.StatusCreated,
-		parent: h.inGroup, load: h.loadGallery, list: h.listGalleries, serveGet: h.getGallery,
-		update: h.updateGallery,
+	return kind{
+		typ:      galleryAction,
+		path:     galleryPath,
+		schema:   schema.Gallery,
+		created:  http.StatusCreated,
+		parent:   h.inGroup,
+		load:     h.loadGallery,
+		list:     h.listGalleries,
+		serveGet: h.getGallery,
+		update:   h.updateGallery,
 		remove: func(r *request, w resource.Write) error {
 			return h.o.Services.Galleries.DeleteGallery(r.Context(), r.galleryRef(), w)
-		}}
+		},
+	}
 }
 
 func (h *handler) loadGallery(r *request) (shown, error) {
@@ -62,8 +70,17 @@ func invalidName(err error) error {
 }
 
 func showGallery(g gallery.Gallery) shown {
-	t := envelope{id: galleryID(&g), name: string(g.Ref.Gallery), kind: "Microsoft.Compute/galleries", location: g.Location, tags: g.Tags,
-		created: g.Created, updated: g.Updated, createdBy: g.CreatedBy, updatedBy: g.UpdatedBy}.on(kept(g.Wire))
+	t := envelope{
+		id:        galleryID(&g),
+		name:      string(g.Ref.Gallery),
+		kind:      "Microsoft.Compute/galleries",
+		location:  g.Location,
+		tags:      g.Tags,
+		created:   g.Created,
+		updated:   g.Updated,
+		createdBy: g.CreatedBy,
+		updatedBy: g.UpdatedBy,
+	}.on(kept(g.Wire))
 	set(t, "properties.description", g.Description)
 	always(t, "properties.identifier", map[string]any{"uniqueName": g.UniqueName()})
 	showSharing(t, g.Sharing)

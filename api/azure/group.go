@@ -57,8 +57,13 @@ func showGroup(g gallery.ResourceGroup) shown {
 	if g.Deleting {
 		state = "Deleting"
 	}
-	t := envelope{id: groupID(g.Ref), name: string(g.Ref.Group),
-		kind: "Microsoft.Resources/resourceGroups", location: g.Location, tags: g.Tags}.on(schema.Tree{})
+	t := envelope{
+		id:       groupID(g.Ref),
+		name:     string(g.Ref.Group),
+		kind:     "Microsoft.Resources/resourceGroups",
+		location: g.Location,
+		tags:     g.Tags,
+	}.on(schema.Tree{})
 	set(t, "managedBy", g.ManagedBy)
 	always(t, "properties.provisioningState", state)
 	return shown{tree: t, etag: g.ETag, location: g.Location, operation: g.Operation}

@@ -42,8 +42,13 @@ func parseExportOptions(list string) (o exportOptions, err error) {
 }
 
 func (h *handler) groupExportRoute() route {
-	return route{method: http.MethodPost, path: groupPath + "/exportTemplate", action: groupAction + "/resources/read",
-		large: true, do: h.exportGroup}
+	return route{
+		method: http.MethodPost,
+		path:   groupPath + "/exportTemplate",
+		action: groupAction + "/resources/read",
+		large:  true,
+		do:     h.exportGroup,
+	}
 }
 
 // exportGroup returns a template of the resources in a group that the caller may read.
@@ -90,8 +95,11 @@ func (h *handler) exportGroup(r *request) (answer, error) {
 		return answer{}, tooLarge
 	}
 	if len(e.warnings) > 0 {
-		out["error"] = &fault.Fault{Code: "ExportTemplateCompletedWithErrors", Details: e.warnings,
-			Message: "The template lacks some resources or values. See the details."}
+		out["error"] = &fault.Fault{
+			Code:    "ExportTemplateCompletedWithErrors",
+			Details: e.warnings,
+			Message: "The template lacks some resources or values. See the details.",
+		}
 	}
 	return ok(out), nil
 }
@@ -110,13 +118,17 @@ func (h *handler) selectForExport(r *request, wanted []string) ([]string, error)
 	}
 	delete(missing, "*")
 	var ids []string
-	l := resourceLister{h: h, r: r, keep: func(g generic) bool {
-		if key := strings.ToLower(g.id); r.sameGroup(g.group) == nil && (all || missing[key]) {
-			ids = append(ids, g.id)
-			delete(missing, key)
-		}
-		return false // so that the page never fills
-	}}
+	l := resourceLister{
+		h: h,
+		r: r,
+		keep: func(g generic) bool {
+			if key := strings.ToLower(g.id); r.sameGroup(g.group) == nil && (all || missing[key]) {
+				ids = append(ids, g.id)
+				delete(missing, key)
+			}
+			return false // so that the page never fills
+		},
+	}
 	if err := l.walk(); err != nil {
 		return nil, err
 	}

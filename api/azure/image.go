@@ -62,8 +62,13 @@ func (r *request) parentFault(err error, kind, name string) error {
 
 // images is the kind of image definitions, or of applications.
 func (h *handler) images(a artifact) kind {
-	return kind{typ: computeNamespace + "/" + a.typ, path: a.path(), schema: a.definition, created: http.StatusCreated,
-		parent: h.inGallery, list: h.listImages(a),
+	return kind{
+		typ:     computeNamespace + "/" + a.typ,
+		path:    a.path(),
+		schema:  a.definition,
+		created: http.StatusCreated,
+		parent:  h.inGallery,
+		list:    h.listImages(a),
 		load: func(r *request) (shown, error) {
 			i, err := h.o.Services.Galleries.Image(r.Context(), r.imageRef(a))
 			if err == nil {
@@ -80,7 +85,8 @@ func (h *handler) images(a artifact) kind {
 		},
 		remove: func(r *request, w resource.Write) error {
 			return h.o.Services.Galleries.DeleteImage(r.Context(), r.imageRef(a), w)
-		}}
+		},
+	}
 }
 
 func applyImage(i *gallery.Image, tree schema.Tree) error {
@@ -104,8 +110,11 @@ func applyImage(i *gallery.Image, tree schema.Tree) error {
 		return nil
 	}
 	i.OSType, i.OSState = text(p, "osType"), text(p, "osState")
-	i.Identifier = gallery.Identifier{Publisher: text(p, "identifier.publisher"), Offer: text(p, "identifier.offer"),
-		SKU: text(p, "identifier.sku")}
+	i.Identifier = gallery.Identifier{
+		Publisher: text(p, "identifier.publisher"),
+		Offer:     text(p, "identifier.offer"),
+		SKU:       text(p, "identifier.sku"),
+	}
 	i.HyperVGeneration, i.Architecture = text(p, "hyperVGeneration"), text(p, "architecture")
 	i.AllowUpdate = flag(p, "allowUpdateImage")
 	i.Features = nil
@@ -115,8 +124,11 @@ func applyImage(i *gallery.Image, tree schema.Tree) error {
 	}
 	i.Recommended = gallery.Recommended{VCPUs: boundsOf(p, "recommended.vCPUs"), Memory: boundsOf(p, "recommended.memory")}
 	i.DisallowedTypes = texts(p, "disallowed.diskTypes")
-	i.PurchasePlan = gallery.PurchasePlan{Name: text(p, "purchasePlan.name"),
-		Publisher: text(p, "purchasePlan.publisher"), Product: text(p, "purchasePlan.product")}
+	i.PurchasePlan = gallery.PurchasePlan{
+		Name:      text(p, "purchasePlan.name"),
+		Publisher: text(p, "purchasePlan.publisher"),
+		Product:   text(p, "purchasePlan.product"),
+	}
 	return nil
 }
 
@@ -150,9 +162,17 @@ func setBounds(t schema.Tree, path string, b gallery.Bounds) {
 }
 
 func showImage(i gallery.Image) shown {
-	t := envelope{id: idOfImage(i.Ref, i.ResourceGroup), name: string(i.Ref.Image),
-		kind: "Microsoft.Compute/galleries/" + artifacts(i.Ref.Kind), location: i.Location, tags: i.Tags,
-		created: i.Created, updated: i.Updated, createdBy: i.CreatedBy, updatedBy: i.UpdatedBy}.on(kept(i.Wire))
+	t := envelope{
+		id:        idOfImage(i.Ref, i.ResourceGroup),
+		name:      string(i.Ref.Image),
+		kind:      "Microsoft.Compute/galleries/" + artifacts(i.Ref.Kind),
+		location:  i.Location,
+		tags:      i.Tags,
+		created:   i.Created,
+		updated:   i.Updated,
+		createdBy: i.CreatedBy,
+		updatedBy: i.UpdatedBy,
+	}.on(kept(i.Wire))
 	p := made(t, "properties")
 	set(p, "description", i.Description)
 	set(p, "eula", i.EULA)

@@ -111,8 +111,11 @@ func snapshotCursor(s resource.Snapshot) string {
 
 func parseSnapshotCursor(sub gallery.SubscriptionID, of gallery.SnapshotKind, cursor string) gallery.SnapshotRef {
 	group, name, _ := strings.Cut(strings.Replace(cursor, "/", " ", 1), " ") // nodes of the first release use a slash
-	return gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.GroupName(group)},
-		Name: gallery.SnapshotName(name), Kind: of}
+	return gallery.SnapshotRef{
+		GroupRef: gallery.GroupRef{Subscription: sub, Group: gallery.GroupName(group)},
+		Name:     gallery.SnapshotName(name),
+		Kind:     of,
+	}
 }
 
 // allowPartialList takes the result of a route's permission check. It lets a caller whose role is below the scope of a

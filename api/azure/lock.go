@@ -30,11 +30,19 @@ type lockOwner struct {
 }
 
 func (h *handler) lockRoutes() []route {
-	return extensionKind[lockService, gallery.Lock]{typ: gallery.LockType, created: http.StatusCreated,
+	return extensionKind[lockService, gallery.Lock]{
+		typ:     gallery.LockType,
+		created: http.StatusCreated,
 		service: h.o.Services.Resources,
-		load:    lockService.ManagementLock, save: lockService.PutLock, remove: lockService.DeleteLock,
-		repeat: lockService.RepeatLockDeletion,
-		decode: decodeLock, show: showLock, list: h.listLocks, etag: func(l gallery.Lock) uint64 { return l.ETag }}.routes()
+		load:    lockService.ManagementLock,
+		save:    lockService.PutLock,
+		remove:  lockService.DeleteLock,
+		repeat:  lockService.RepeatLockDeletion,
+		decode:  decodeLock,
+		show:    showLock,
+		list:    h.listLocks,
+		etag:    func(l gallery.Lock) uint64 { return l.ETag },
+	}.routes()
 }
 
 func decodeLock(r *request) (gallery.Lock, error) {

@@ -34,8 +34,13 @@ func (r *request) started(kind gallery.OperationKind, path string, location gall
 	if given := r.Header.Get(v1.RequestIDHeader); given != "" {
 		id = uuid.NewSHA1(operations, []byte(resource.CallerOf(r.Context()).Principal+"/"+given))
 	}
-	return &gallery.OperationStart{ID: gallery.OperationID(id.String()), Subscription: r.sub(),
-		Location: location, Kind: kind, Resource: path}
+	return &gallery.OperationStart{
+		ID:           gallery.OperationID(id.String()),
+		Subscription: r.sub(),
+		Location:     location,
+		Kind:         kind,
+		Resource:     path,
+	}
 }
 
 // operationURL returns the URL for polling an operation. Clients require it to be absolute.
@@ -94,8 +99,14 @@ func (h *handler) getOperation(r *request) (answer, error) {
 }
 
 func (h *handler) operationBody(r *request, op resource.Operation) operationBody {
-	b := operationBody{ID: r.path, Name: string(op.ID), Status: string(op.Status), Started: stamp(op.Started),
-		Resource: op.Resource, Percent: 100}
+	b := operationBody{
+		ID:       r.path,
+		Name:     string(op.ID),
+		Status:   string(op.Status),
+		Started:  stamp(op.Started),
+		Resource: op.Resource,
+		Percent:  100,
+	}
 	if op.Status == gallery.OperationInProgress {
 		b.Percent, b.Details = float64(percent(op)), strings.TrimSpace(op.Warning+" "+op.Note)
 		b.Regions = regionRows(op.Regions, nil, h.o.Clock.Now())

@@ -128,16 +128,26 @@ func (g *Registry) request(ctx context.Context, c Call) (*request, error) {
 	}
 	query := url.Values{"api-version": {c.APIVersion}}
 	maps.Copy(query, c.Query)
-	r := &http.Request{Method: c.Method, URL: &url.URL{Path: c.ID, RawQuery: query.Encode()}, Header: http.Header{},
-		Body: io.NopCloser(bytes.NewReader(body))}
+	r := &http.Request{
+		Method: c.Method,
+		URL:    &url.URL{Path: c.ID, RawQuery: query.Encode()},
+		Header: http.Header{},
+		Body:   io.NopCloser(bytes.NewReader(body)),
+	}
 	caller := resource.CallerOf(ctx)
 	caller.Principal, caller.RequestID = principal.Actor(), "" // the key of an enclosing request is not this write's
 	if c.RequestID != "" {
 		caller.RequestID = caller.Principal + "/" + c.RequestID
 		r.Header.Set(v1.RequestIDHeader, c.RequestID)
 	}
-	return &request{Request: r.WithContext(resource.WithCaller(ctx, caller)), w: noResponse{}, h: g.h,
-		dryRun: c.DryRun, onLeader: c.OnLeader, wholeList: c.WholeList}, nil
+	return &request{
+		Request:   r.WithContext(resource.WithCaller(ctx, caller)),
+		w:         noResponse{},
+		h:         g.h,
+		dryRun:    c.DryRun,
+		onLeader:  c.OnLeader,
+		wholeList: c.WholeList,
+	}, nil
 }
 
 // asFault converts an error to ARM's form. An internal error keeps its text, for the log.

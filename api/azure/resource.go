@@ -56,9 +56,13 @@ func translate[T any](e edit, show func(T) shown, apply func(*T, schema.Tree) er
 }
 
 func (r *request) newWrite(operation gallery.OperationKind, location gallery.RegionName) resource.Write {
-	return resource.Write{Group: r.group().Group, Operation: r.started(operation, r.path, location), DryRun: r.dryRun,
+	return resource.Write{
+		Group:           r.group().Group,
+		Operation:       r.started(operation, r.path, location),
+		DryRun:          r.dryRun,
 		MaybeCreateOnly: r.writeRefusal != nil,
-		DisksFromSource: true} // ARM bodies cannot hold disk ids
+		DisksFromSource: true,
+	} // ARM bodies cannot hold disk ids
 }
 
 // maxBody limits a request body, in bytes.
@@ -216,8 +220,13 @@ func (k kind) routes() []route {
 		{method: http.MethodDelete, path: k.path, action: k.typ + "/delete", write: true, kind: &k, do: k.serveDelete},
 	}
 	if provider := "/providers/" + k.typ; collection == groupPath+provider {
-		routes = append(routes, route{method: http.MethodGet, path: subPath + provider, action: k.typ + "/read",
-			filtered: true, do: k.list})
+		routes = append(routes, route{
+			method:   http.MethodGet,
+			path:     subPath + provider,
+			action:   k.typ + "/read",
+			filtered: true,
+			do:       k.list,
+		})
 	}
 	return routes
 }

@@ -152,10 +152,15 @@ func (h *handler) listResources(r *request) (answer, error) {
 	if err != nil || after != "" && !strings.Contains(after, " ") {
 		return answer{}, badSkipToken()
 	}
-	l := resourceLister{h: h, r: r, after: after, keep: func(g generic) bool {
-		return (!inGroup || strings.EqualFold(g.group, group)) && r.reads(g.id) &&
-			f.matches(resourceFacts{name: g.name, kind: g.kind, location: string(g.location), group: g.group, tags: g.tags})
-	}}
+	l := resourceLister{
+		h:     h,
+		r:     r,
+		after: after,
+		keep: func(g generic) bool {
+			return (!inGroup || strings.EqualFold(g.group, group)) && r.reads(g.id) &&
+				f.matches(resourceFacts{name: g.name, kind: g.kind, location: string(g.location), group: g.group, tags: g.tags})
+		},
+	}
 	if err := l.walk(); err != nil {
 		return answer{}, err
 	}

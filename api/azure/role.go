@@ -181,8 +181,12 @@ func (h *handler) putRole(r *request) (answer, error) {
 	if !gallery.ValidID(id) {
 		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role definition must be a UUID.")
 	}
-	d := gallery.RoleDefinition{ID: gallery.RoleID(id), Tenant: h.tenantOf(r), Name: in.Properties.Name,
-		Description: in.Properties.Description}
+	d := gallery.RoleDefinition{
+		ID:          gallery.RoleID(id),
+		Tenant:      h.tenantOf(r),
+		Name:        in.Properties.Name,
+		Description: in.Properties.Description,
+	}
 	for _, s := range in.Properties.Scopes {
 		id, err := armid.ParseID(s)
 		if err != nil {
@@ -195,8 +199,12 @@ func (h *handler) putRole(r *request) (answer, error) {
 		d.AssignableScopes = append(d.AssignableScopes, scope)
 	}
 	for _, p := range in.Properties.Permissions {
-		d.Permissions = append(d.Permissions, gallery.Permission{Actions: p.Actions, NotActions: p.NotActions,
-			DataActions: p.DataActions, NotDataActions: p.NotDataActions})
+		d.Permissions = append(d.Permissions, gallery.Permission{
+			Actions:        p.Actions,
+			NotActions:     p.NotActions,
+			DataActions:    p.DataActions,
+			NotDataActions: p.NotDataActions,
+		})
 	}
 	if _, builtIn := rbac.BuiltInByID(string(d.ID)); builtIn {
 		return answer{}, fault.New(fault.OperationNotAllowed, "The built-in role '%s' cannot be changed.", d.ID)
@@ -394,9 +402,17 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 		return answer{}, err
 	}
 	a, err := h.o.Services.Roles.PutRoleAssignment(r.Context(),
-		gallery.RoleAssignment{ID: gallery.AssignmentID(id), Tenant: h.tenantOf(r), Scope: r.scope, Principal: who.ID,
-			PrincipalKind: who.Kind, Role: role, Description: p.Description, Condition: p.Condition,
-			ConditionVersion: p.ConditionVersion}, w)
+		gallery.RoleAssignment{
+			ID:               gallery.AssignmentID(id),
+			Tenant:           h.tenantOf(r),
+			Scope:            r.scope,
+			Principal:        who.ID,
+			PrincipalKind:    who.Kind,
+			Role:             role,
+			Description:      p.Description,
+			Condition:        p.Condition,
+			ConditionVersion: p.ConditionVersion,
+		}, w)
 	if err != nil {
 		return answer{}, err
 	}

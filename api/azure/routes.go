@@ -43,10 +43,18 @@ func (h *handler) routes() []route {
 
 		{method: http.MethodHead, path: groupPath, action: groupAction + "/read", do: h.headGroup},
 
-		{method: get, path: encryptionSetPath + "/associatedResources", action: "Microsoft.Compute/diskEncryptionSets/read",
-			do: h.listEncryptionSetUsers},
-		{method: get, path: subPath + compute + "/locations/{location}/usages",
-			action: "Microsoft.Compute/locations/usages/read", do: h.listUsages},
+		{
+			method: get,
+			path:   encryptionSetPath + "/associatedResources",
+			action: "Microsoft.Compute/diskEncryptionSets/read",
+			do:     h.listEncryptionSetUsers,
+		},
+		{
+			method: get,
+			path:   subPath + compute + "/locations/{location}/usages",
+			action: "Microsoft.Compute/locations/usages/read",
+			do:     h.listUsages,
+		},
 
 		{method: get, path: subPath + compute + "/locations/{location}/capsOperations/{operation}", open: true, do: h.getOperation},
 

@@ -56,27 +56,37 @@ type consumer struct {
 }
 
 func consumerRoute(kind gallery.SharedKind, path string, serve func(consumer) (answer, error)) route {
-	return route{method: http.MethodGet, path: path, open: true, defaultVersion: newestSharedVersion, do: func(r *request) (answer, error) {
-		region, err := r.location(r.vars["location"])
-		if err != nil {
-			return answer{}, err
-		}
-		to := r.URL.Query().Get("sharedTo")
-		if to != "" && !strings.EqualFold(to, "tenant") {
-			return answer{}, fault.At(fault.InvalidParameter, "sharedTo", "The value '%.40s' must be 'tenant' or omitted.", to)
-		}
-		name := gallery.SharedName{Kind: kind, Name: r.vars["name"]}
-		c := consumer{request: r, toTenant: to != "", query: resource.SharedQuery{Region: region, Subscription: r.sub()},
-			ref: gallery.SharedRef{Gallery: name, Image: r.vars["image"], Version: r.vars["version"]}}
-		a, err := serve(c)
-		switch {
-		case !errors.Is(err, gallery.ErrNotFound):
-			return a, err
-		case fieldOf(err) == "region":
-			return answer{}, fault.New(fault.ImageNotFound, "%s", publicMessage(err))
-		}
-		return answer{}, cmp.Or(c.missingRole(), err)
-	}}
+	return route{
+		method:         http.MethodGet,
+		path:           path,
+		open:           true,
+		defaultVersion: newestSharedVersion,
+		do: func(r *request) (answer, error) {
+			region, err := r.location(r.vars["location"])
+			if err != nil {
+				return answer{}, err
+			}
+			to := r.URL.Query().Get("sharedTo")
+			if to != "" && !strings.EqualFold(to, "tenant") {
+				return answer{}, fault.At(fault.InvalidParameter, "sharedTo", "The value '%.40s' must be 'tenant' or omitted.", to)
+			}
+			name := gallery.SharedName{Kind: kind, Name: r.vars["name"]}
+			c := consumer{
+				request:  r,
+				toTenant: to != "",
+				query:    resource.SharedQuery{Region: region, Subscription: r.sub()},
+				ref:      gallery.SharedRef{Gallery: name, Image: r.vars["image"], Version: r.vars["version"]},
+			}
+			a, err := serve(c)
+			switch {
+			case !errors.Is(err, gallery.ErrNotFound):
+				return a, err
+			case fieldOf(err) == "region":
+				return answer{}, fault.New(fault.ImageNotFound, "%s", publicMessage(err))
+			}
+			return answer{}, cmp.Or(c.missingRole(), err)
+		},
+	}
 }
 
 // missingRole explains an empty result to a caller who may not read what is shared with the subscription.

@@ -105,8 +105,12 @@ func showRecipients(subscriptions []gallery.SubscriptionID, tenants []gallery.Te
 func sharingProfileOf(t schema.Tree) (gallery.SharingMode, gallery.CommunityInfo) {
 	info := members(t, sharingProfilePath+".communityGalleryInfo")
 	return orDefault(gallery.SharingMode(text(t, sharingProfilePath+".permissions")), gallery.SharingPrivate),
-		gallery.CommunityInfo{PublisherURI: text(info, "publisherUri"), PublisherContact: text(info, "publisherContact"),
-			EULA: text(info, "eula"), Prefix: text(info, "publicNamePrefix")}
+		gallery.CommunityInfo{
+			PublisherURI:     text(info, "publisherUri"),
+			PublisherContact: text(info, "publisherContact"),
+			EULA:             text(info, "eula"),
+			Prefix:           text(info, "publicNamePrefix"),
+		}
 }
 
 // applySharing moves the sharing profile from the tree to the row. A profile that an earlier release stored without

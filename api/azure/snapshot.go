@@ -38,8 +38,12 @@ func (h *handler) snapshotKind(of gallery.SnapshotKind, fields schema.Kind, show
 	showRow := func(s gallery.Snapshot) shown {
 		return show(resource.Snapshot{Snapshot: s, Content: gallery.Disk{Size: s.Size}})
 	}
-	return kind{typ: of.Type(), path: groupPath + "/providers/" + of.Type() + "/{name}", schema: fields, created: http.StatusOK,
-		parent: h.inGroup,
+	return kind{
+		typ:     of.Type(),
+		path:    groupPath + "/providers/" + of.Type() + "/{name}",
+		schema:  fields,
+		created: http.StatusOK,
+		parent:  h.inGroup,
 		list: func(r *request) (answer, error) {
 			return h.listSnapshots(r, of, func(s resource.Snapshot) (any, error) { return r.render(fields, show(s)), nil })
 		},
@@ -57,7 +61,8 @@ func (h *handler) snapshotKind(of gallery.SnapshotKind, fields schema.Kind, show
 		},
 		remove: func(r *request, w resource.Write) error {
 			return h.o.Services.Snapshots.DeleteSnapshot(r.Context(), r.snapshotRef(of), w)
-		}}
+		},
+	}
 }
 
 func (h *handler) applySnapshot(r *request, s *gallery.Snapshot, tree schema.Tree) error {
@@ -181,10 +186,20 @@ const (
 // accessRoutes grant and revoke the SAS URLs of a snapshot or managed disk.
 func (h *handler) accessRoutes(of gallery.SnapshotKind, path string) []route {
 	return []route{
-		{method: http.MethodPost, path: path + "/beginGetAccess", action: of.Type() + "/beginGetAccess/action", write: true,
-			do: func(r *request) (answer, error) { return h.beginAccess(r, of) }},
-		{method: http.MethodPost, path: path + "/endGetAccess", action: of.Type() + "/endGetAccess/action", write: true,
-			do: func(r *request) (answer, error) { return h.endAccess(r, of) }},
+		{
+			method: http.MethodPost,
+			path:   path + "/beginGetAccess",
+			action: of.Type() + "/beginGetAccess/action",
+			write:  true,
+			do:     func(r *request) (answer, error) { return h.beginAccess(r, of) },
+		},
+		{
+			method: http.MethodPost,
+			path:   path + "/endGetAccess",
+			action: of.Type() + "/endGetAccess/action",
+			write:  true,
+			do:     func(r *request) (answer, error) { return h.endAccess(r, of) },
+		},
 	}
 }
 

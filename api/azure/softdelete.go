@@ -23,8 +23,11 @@ const softDeletePolicyPath = "properties.softDeletePolicy"
 // version 10, only where the body alone is not enough: a version 9 cluster then refuses just to turn soft delete on.
 func applySoftDelete(g *gallery.Gallery, tree schema.Tree) {
 	p := members(tree, softDeletePolicyPath)
-	policy := gallery.SoftDeletePolicy{Enabled: flag(p, "isSoftDeleteEnabled"),
-		Days: int(integer(p, "retentionPeriodInDays")), GraceDays: int(integer(p, "gracePeriodInDays"))}
+	policy := gallery.SoftDeletePolicy{
+		Enabled:   flag(p, "isSoftDeleteEnabled"),
+		Days:      int(integer(p, "retentionPeriodInDays")),
+		GraceDays: int(integer(p, "gracePeriodInDays")),
+	}
 	if g.SoftDelete != nil || policy.Enabled && policy != g.SoftDeletePolicy() {
 		g.SoftDelete = &policy
 	}
@@ -103,9 +106,12 @@ func (a deploymentARM) Purges(ctx context.Context, id string) ([]string, error) 
 
 func (h *handler) softDeletedRoute(a artifact) route {
 	segment := artifacts(a.kind)
-	return route{method: http.MethodGet, path: galleryPath + "/softDeletedArtifactTypes/" + segment + "/artifacts/{image}/versions",
-		action: computeNamespace + "/" + a.typ + "/versions/read", filtered: true,
-		scope: func(r *request) string { return idOfImage(r.imageRef(a), r.vars["group"]) },
+	return route{
+		method:   http.MethodGet,
+		path:     galleryPath + "/softDeletedArtifactTypes/" + segment + "/artifacts/{image}/versions",
+		action:   computeNamespace + "/" + a.typ + "/versions/read",
+		filtered: true,
+		scope:    func(r *request) string { return idOfImage(r.imageRef(a), r.vars["group"]) },
 		do: func(r *request) (answer, error) {
 			if err := h.inImage(a)(r); err != nil {
 				return answer{}, err
@@ -118,8 +124,13 @@ func (h *handler) softDeletedRoute(a artifact) route {
 			cursor := func(d gallery.DeletedVersion) string { return versionCursor(&d.Version) }
 			return paged(r, all, cursor, func(d gallery.DeletedVersion) (any, error) {
 				name := d.Version.Ref.Version.String()
-				t := envelope{id: r.path + "/" + name, name: name, kind: r.id.Type(), location: d.Version.Location,
-					tags: d.Version.Tags}.on(schema.Tree{"properties": map[string]any{
+				t := envelope{
+					id:       r.path + "/" + name,
+					name:     name,
+					kind:     r.id.Type(),
+					location: d.Version.Location,
+					tags:     d.Version.Tags,
+				}.on(schema.Tree{"properties": map[string]any{
 					"resourceArmId":           d.Version.Scope(),
 					"softDeletedArtifactType": strings.ToUpper(segment[:1]) + segment[1:],
 					"softDeletedTime":         stamp(d.Deleted),
@@ -130,5 +141,6 @@ func (h *handler) softDeletedRoute(a artifact) route {
 				}
 				return t, nil
 			})
-		}}
+		},
+	}
 }

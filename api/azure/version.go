@@ -46,8 +46,14 @@ func (h *handler) inImage(a artifact) func(*request) error {
 
 // versions is the kind of image versions, or of application versions.
 func (h *handler) versions(a artifact) kind {
-	return kind{typ: computeNamespace + "/" + a.typ + "/versions", path: a.path() + "/versions/{version}", schema: a.version,
-		created: http.StatusCreated, parent: h.inImage(a), list: h.listVersions(a), serveGet: h.getVersion(a),
+	return kind{
+		typ:      computeNamespace + "/" + a.typ + "/versions",
+		path:     a.path() + "/versions/{version}",
+		schema:   a.version,
+		created:  http.StatusCreated,
+		parent:   h.inImage(a),
+		list:     h.listVersions(a),
+		serveGet: h.getVersion(a),
 		load: func(r *request) (shown, error) {
 			v, err := h.loadVersion(r, a)
 			if err != nil {
@@ -66,7 +72,8 @@ func (h *handler) versions(a artifact) kind {
 			}
 			return h.o.Services.Galleries.DeleteVersion(r.Context(), ref, w)
 		},
-		undeletes: func(r *request, in schema.Tree) bool { return h.undeletes(r, a, in) }}
+		undeletes: func(r *request, in schema.Tree) bool { return h.undeletes(r, a, in) },
+	}
 }
 
 // allowPublisher takes the result of a route's permission check. It lets a caller who may only add image versions
@@ -199,18 +206,30 @@ func additionalReplicas(target schema.Tree, i int) (counts gallery.ReplicaCounts
 
 func appVersionOf(tree schema.Tree) *gallery.AppVersion {
 	p := members(tree, "properties.publishingProfile")
-	return &gallery.AppVersion{Install: text(p, "manageActions.install"), Remove: text(p, "manageActions.remove"),
-		Update:      text(p, "manageActions.update"),
-		PackageFile: text(p, "settings.packageFileName"), ConfigFile: text(p, "settings.configFileName"),
+	return &gallery.AppVersion{
+		Install:           text(p, "manageActions.install"),
+		Remove:            text(p, "manageActions.remove"),
+		Update:            text(p, "manageActions.update"),
+		PackageFile:       text(p, "settings.packageFileName"),
+		ConfigFile:        text(p, "settings.configFileName"),
 		AfterReboot:       text(p, "settings.scriptBehaviorAfterReboot"),
-		EnableHealthCheck: flag(p, "enableHealthCheck")}
+		EnableHealthCheck: flag(p, "enableHealthCheck"),
+	}
 }
 
 // showVersion returns a version in its ARM form, without its replication status.
 func showVersion(v resource.Version) shown {
-	t := envelope{id: idOfVersion(v.Ref, v.ResourceGroup), name: v.Ref.Version.String(),
-		kind: "Microsoft.Compute/galleries/" + artifacts(v.Ref.Kind) + "/versions", location: v.Location, tags: v.Tags,
-		created: v.Created, updated: v.Updated, createdBy: v.CreatedBy, updatedBy: v.UpdatedBy}.on(kept(v.Wire))
+	t := envelope{
+		id:        idOfVersion(v.Ref, v.ResourceGroup),
+		name:      v.Ref.Version.String(),
+		kind:      "Microsoft.Compute/galleries/" + artifacts(v.Ref.Kind) + "/versions",
+		location:  v.Location,
+		tags:      v.Tags,
+		created:   v.Created,
+		updated:   v.Updated,
+		createdBy: v.CreatedBy,
+		updatedBy: v.UpdatedBy,
+	}.on(kept(v.Wire))
 	p := made(t, "properties")
 	p["provisioningState"] = string(v.Provisioning)
 	showPublishing(made(p, "publishingProfile"), v)

@@ -262,8 +262,11 @@ func (h *Handler) frames(w http.ResponseWriter, r *http.Request) {
 	if header := r.Header.Get(v1.SeedHeader); header != "" {
 		seed, err := digest.Parse(header)
 		if err != nil {
-			respond.Error(h.log, w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: v1.SeedHeader,
-				Message: "must be 64 hexadecimal digits in lower case"})
+			respond.Error(h.log, w, r, &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Field:   v1.SeedHeader,
+				Message: "must be 64 hexadecimal digits in lower case",
+			})
 			return
 		}
 		v.Seed = &seed
@@ -303,8 +306,13 @@ func readAsks(body io.Reader) ([]Ask, error) {
 
 // readLimits apply to each route that reads image data. A queued request costs only its connection: its body is not
 // read yet. Clients time out after 1 minute of silence.
-var readLimits = admission.Options{Capacity: 192, Headroom: true, MaxQueued: 1024, MaxWait: 30 * time.Second,
-	StallTimeout: admission.StallTimeout}
+var readLimits = admission.Options{
+	Capacity:     192,
+	Headroom:     true,
+	MaxQueued:    1024,
+	MaxWait:      30 * time.Second,
+	StallTimeout: admission.StallTimeout,
+}
 
 // admit wraps a handler in its own admission queue.
 func (h *Handler) admit(next http.HandlerFunc) http.HandlerFunc {
@@ -315,8 +323,11 @@ func (h *Handler) admit(next http.HandlerFunc) http.HandlerFunc {
 		if err != nil {
 			w.Header().Set("Retry-After", "2")
 			w.Header().Set("Connection", "close") // idle connections cost memory too
-			respond.Error(h.log, w, r, &gallery.Error{Kind: gallery.ErrLimit, Op: "read disk",
-				Message: "the node has too many readers; retry in 2 seconds"})
+			respond.Error(h.log, w, r, &gallery.Error{
+				Kind:    gallery.ErrLimit,
+				Op:      "read disk",
+				Message: "the node has too many readers; retry in 2 seconds",
+			})
 			return
 		}
 		defer slot.Release()

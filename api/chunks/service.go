@@ -62,6 +62,10 @@ type Hints struct {
 // HintsOf reads the hint headers of a request.
 func HintsOf(r *http.Request) Hints {
 	window, _ := strconv.Atoi(r.Header.Get(v1.WindowHeader)) // a malformed hint is no hint
-	return Hints{Zone: r.Header.Get(v1.ZoneHeader), Trial: r.Header.Get(v1.TrialHeader) == "1", Window: window,
-		AvoidStores: strings.SplitN(r.Header.Get(v1.AvoidStoresHeader), ",", gallery.MaxReplicas)}
+	return Hints{
+		Zone:        r.Header.Get(v1.ZoneHeader),
+		Trial:       r.Header.Get(v1.TrialHeader) == "1",
+		Window:      window,
+		AvoidStores: strings.SplitN(r.Header.Get(v1.AvoidStoresHeader), ",", gallery.MaxReplicas),
+	}
 }

@@ -39,8 +39,15 @@ func (c *Client) ARM(ctx context.Context, r ARMRequest, out any) (ARMResponse, e
 	maps.Copy(query, r.Query)
 	var response ARMResponse
 	path := (&url.URL{Path: r.Path}).EscapedPath()
-	err := c.do(ctx, call{method: cmp.Or(r.Method, get), path: path, query: query, in: r.Body, out: out,
-		header: r.If.header(), arm: &response})
+	err := c.do(ctx, call{
+		method: cmp.Or(r.Method, get),
+		path:   path,
+		query:  query,
+		in:     r.Body,
+		out:    out,
+		header: r.If.header(),
+		arm:    &response,
+	})
 	return response, err
 }
 
@@ -101,8 +108,11 @@ func (c *Client) WaitARM(ctx context.Context, started ARMResponse) error {
 func (c *Client) SubscriptionID(ctx context.Context) (gallery.SubscriptionID, error) {
 	me, err := c.Me(ctx)
 	if err == nil && me.Subscription == "" {
-		err = &gallery.Error{Kind: gallery.ErrForbidden, Resource: c.subscription,
-			Message: "you have no role in this subscription; select another one with --subscription"}
+		err = &gallery.Error{
+			Kind:     gallery.ErrForbidden,
+			Resource: c.subscription,
+			Message:  "you have no role in this subscription; select another one with --subscription",
+		}
 	}
 	return gallery.SubscriptionID(me.Subscription), err
 }
@@ -117,8 +127,11 @@ func followLink(link string) (ARMRequest, error) {
 }
 
 func armResponse(resp *http.Response) ARMResponse {
-	return ARMResponse{Status: resp.StatusCode, ETag: strings.Trim(resp.Header.Get("ETag"), `"`),
-		Operation: resp.Header.Get("Azure-AsyncOperation")}
+	return ARMResponse{
+		Status:    resp.StatusCode,
+		ETag:      strings.Trim(resp.Header.Get("ETag"), `"`),
+		Operation: resp.Header.Get("Azure-AsyncOperation"),
+	}
 }
 
 // armError is an ARM fault that also matches the gallery.Kind of its HTTP status.

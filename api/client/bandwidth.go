@@ -55,6 +55,10 @@ func (c *Client) Resume(ctx context.Context, g, i, v string, regions ...string) 
 
 func (c *Client) pauseOrResume(ctx context.Context, g, i, v, verb string, regions []string) (v1.Steered, error) {
 	var out v1.Steered
-	return out, c.do(ctx, call{method: post, path: escape("v1", "galleries", g, "images", i, "versions", v, verb),
-		in: v1.PauseRequest{Regions: regions}, out: &out})
+	return out, c.do(ctx, call{
+		method: post,
+		path:   escape("v1", "galleries", g, "images", i, "versions", v, verb),
+		in:     v1.PauseRequest{Regions: regions},
+		out:    &out,
+	})
 }

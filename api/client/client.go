@@ -136,8 +136,13 @@ func New(o Options) (*Client, error) {
 
 func transport(conf *tls.Config) *http.Transport {
 	d := &net.Dialer{Timeout: 10 * time.Second, KeepAlive: 15 * time.Second}
-	t := httpclient.Bulk(httpclient.Options{Proxy: httpclient.EnvironmentProxy, Dial: httpclient.Dial(d), TLS: conf,
-		HandshakeTimeout: 10 * time.Second, MaxIdlePerHost: inflight.Max})
+	t := httpclient.Bulk(httpclient.Options{
+		Proxy:            httpclient.EnvironmentProxy,
+		Dial:             httpclient.Dial(d),
+		TLS:              conf,
+		HandshakeTimeout: 10 * time.Second,
+		MaxIdlePerHost:   inflight.Max,
+	})
 	t.ExpectContinueTimeout = time.Second
 	limitProxyLogins(t)
 	return t

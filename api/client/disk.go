@@ -293,9 +293,13 @@ func (d *Disk) fetch(ctx context.Context, node int64, slot inflight.Slot, body [
 				return err
 			}
 		case wire.KindMissing:
-			return &gallery.Error{Kind: gallery.ErrVerification, Op: "pull",
+			return &gallery.Error{
+				Kind: gallery.ErrVerification,
+				Op:   "pull",
 				Message: fmt.Sprintf("the region is missing %d chunks of this disk; "+
-					"run loggia scrub --region REGION --repair", len(rec.IDs)), Err: errLacks}
+					"run loggia scrub --region REGION --repair", len(rec.IDs)),
+				Err: errLacks,
+			}
 		default:
 			return fmt.Errorf("unexpected %s record in a frame stream", rec.Kind)
 		}

@@ -160,7 +160,10 @@ func foreignResponse(k call, resp *http.Response) error {
 	if k.header[v1.RequestIDHeader] != "" {
 		outcome = ", so the change is not confirmed"
 	}
-	return rejection{status: resp.StatusCode, message: fmt.Sprintf("%s %s: the response (status %d, %s) is not from a Loggia node%s; "+
-		"a proxy, firewall or captive portal may have answered in its place, or the address leads to another server",
-		k.method, k.path, resp.StatusCode, content, outcome)}
+	return rejection{
+		status: resp.StatusCode,
+		message: fmt.Sprintf("%s %s: the response (status %d, %s) is not from a Loggia node%s; "+
+			"a proxy, firewall or captive portal may have answered in its place, or the address leads to another server",
+			k.method, k.path, resp.StatusCode, content, outcome),
+	}
 }

@@ -187,8 +187,12 @@ func (p *publishing) open(ctx context.Context) (err error) {
 			return err
 		}
 		if endedWithoutDisk(p.upload) {
-			return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: p.request.ID,
-				Message: "the upload was closed by another client"}
+			return &gallery.Error{
+				Kind:     gallery.ErrConflict,
+				Op:       "publish",
+				Resource: p.request.ID,
+				Message:  "the upload was closed by another client",
+			}
 		}
 	}
 	if p.upload.State == "Completed" {

@@ -80,8 +80,12 @@ func (r *retrier) run(ctx context.Context, op string, attempt func(*history) err
 		}
 		switch {
 		case h.lost && !unknown:
-			return &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: op, Err: err,
-				Message: "the outcome is unknown: the first attempt may have happened, so check before you repeat it; the retry got"}
+			return &gallery.Error{
+				Kind:    gallery.ErrUnknownOutcome,
+				Op:      op,
+				Err:     err,
+				Message: "the outcome is unknown: the first attempt may have happened, so check before you repeat it; the retry got",
+			}
 		case maybe && !unknown:
 			return &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: op, Err: err}
 		case !maybe && !deadline.IsZero() && errors.Is(ctx.Err(), context.Canceled):

@@ -109,6 +109,10 @@ func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn
 			return nil
 		}
 	}
-	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: region,
-		Err: errors.Join(s.Err(), ctx.Err(), io.ErrUnexpectedEOF)}
+	return &gallery.Error{
+		Kind:     gallery.ErrUnavailable,
+		Op:       "verify",
+		Resource: region,
+		Err:      errors.Join(s.Err(), ctx.Err(), io.ErrUnexpectedEOF),
+	}
 }

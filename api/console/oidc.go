@@ -35,8 +35,12 @@ func (h *handler) discover(ctx context.Context, name string) (*login.Session, er
 	if issuer == nil {
 		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf("there is no OIDC provider named %.64q", name)}
 	}
-	session, err := login.BeginWithProxy(ctx, login.Issuer{URL: issuer.URL, ClientID: issuer.ClientID,
-		ClientSecret: issuer.ClientSecret, CACert: issuer.CACert}, h.o.Proxy)
+	session, err := login.BeginWithProxy(ctx, login.Issuer{
+		URL:          issuer.URL,
+		ClientID:     issuer.ClientID,
+		ClientSecret: issuer.ClientSecret,
+		CACert:       issuer.CACert,
+	}, h.o.Proxy)
 	if err != nil {
 		h.o.Log.Warn("OIDC discovery failed", "issuer", issuer.Name, "error", err)
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable,

@@ -110,8 +110,14 @@ func (j *cookieJar) clear(w http.ResponseWriter, name string) { j.write(w, name,
 // write spreads text over the first parts and deletes the others.
 func (j *cookieJar) write(w http.ResponseWriter, name, text string, lifetime time.Duration) {
 	for part := range maxCookieParts {
-		cookie := &http.Cookie{Name: j.partName(name, part), Path: "/", MaxAge: -1,
-			Secure: true, HttpOnly: true, SameSite: http.SameSiteStrictMode}
+		cookie := &http.Cookie{
+			Name:     j.partName(name, part),
+			Path:     "/",
+			MaxAge:   -1,
+			Secure:   true,
+			HttpOnly: true,
+			SameSite: http.SameSiteStrictMode,
+		}
 		if size := min(len(text), cookiePartSize); size > 0 {
 			cookie.Value = text[:size]
 			cookie.MaxAge = int(lifetime.Seconds())

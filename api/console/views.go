@@ -288,8 +288,13 @@ func (h *handler) views() http.Handler {
 func view[T any](load func(context.Context, Query) (T, error)) endpoint {
 	return func(_ http.ResponseWriter, r *http.Request) (_ any, err error) {
 		values := r.URL.Query()
-		q := Query{Subscription: gallery.SubscriptionID(values.Get(v1.SubscriptionParam)), Gallery: values.Get("gallery"),
-			Image: values.Get("image"), Search: strings.ToLower(strings.TrimSpace(values.Get("q"))), Page: 1}
+		q := Query{
+			Subscription: gallery.SubscriptionID(values.Get(v1.SubscriptionParam)),
+			Gallery:      values.Get("gallery"),
+			Image:        values.Get("image"),
+			Search:       strings.ToLower(strings.TrimSpace(values.Get("q"))),
+			Page:         1,
+		}
 		if len(q.Search) > maxSearch {
 			return nil, &gallery.Error{Kind: gallery.ErrInvalid, Field: "q", Message: fmt.Sprintf("must be at most %d bytes", maxSearch)}
 		}

@@ -80,14 +80,23 @@ func (v Version) Number() string { return v.Ref.Version.String() }
 
 // Identity returns the properties that the version's OCI and Incus documents are made from.
 func (v Version) Identity() feedformat.Identity {
-	return feedformat.Identity{Image: string(v.Ref.Image), Version: v.Number(), Architecture: v.Digests.Architecture,
-		Created: v.Digests.Created}
+	return feedformat.Identity{
+		Image:        string(v.Ref.Image),
+		Version:      v.Number(),
+		Architecture: v.Digests.Architecture,
+		Created:      v.Digests.Created,
+	}
 }
 
 func (v Version) OSDigests() feedformat.Digests {
 	os := v.Digests.OS()
-	return feedformat.Digests{Size: os.Size, SHA256: os.SHA256, SHA512: os.SHA512, Layer: v.Digests.Layer,
-		Incus: v.Digests.Fingerprint}
+	return feedformat.Digests{
+		Size:   os.Size,
+		SHA256: os.SHA256,
+		SHA512: os.SHA512,
+		Layer:  v.Digests.Layer,
+		Incus:  v.Digests.Fingerprint,
+	}
 }
 
 // Password returns the Basic password or the bearer token of a request. The user name is ignored.

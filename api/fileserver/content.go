@@ -21,8 +21,11 @@ func ParseDisk(name string) (int, error) {
 	}
 	lun, err := strconv.Atoi(name)
 	if err != nil || lun < 0 || lun > gallery.MaxLUN {
-		return 0, &gallery.Error{Kind: gallery.ErrInvalid, Field: "disk",
-			Message: fmt.Sprintf("%.40q must be os or a LUN from 0 to %d", name, gallery.MaxLUN)}
+		return 0, &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "disk",
+			Message: fmt.Sprintf("%.40q must be os or a LUN from 0 to %d", name, gallery.MaxLUN),
+		}
 	}
 	return lun, nil
 }
@@ -31,8 +34,12 @@ func (h *Handler) content(w http.ResponseWriter, r *http.Request) error {
 	ctx := r.Context()
 	parts := fileName.FindStringSubmatch(r.PathValue("file"))
 	if parts == nil || len(parts[0]) > 255 {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: fmt.Sprintf(
-			"%.80q must be a name such as disk.raw, disk.qcow2 or disk.vhd, optionally followed by .sha256", r.PathValue("file"))}
+		return &gallery.Error{
+			Kind:  gallery.ErrInvalid,
+			Field: "file",
+			Message: fmt.Sprintf(
+				"%.80q must be a name such as disk.raw, disk.qcow2 or disk.vhd, optionally followed by .sha256", r.PathValue("file")),
+		}
 	}
 	name := parts[1]
 	format := parts[2]
@@ -41,8 +48,13 @@ func (h *Handler) content(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	disk := chunks.Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: lun,
-		Hints: chunks.HintsOf(r)}
+	disk := chunks.Version{
+		Gallery: r.PathValue("g"),
+		Image:   r.PathValue("i"),
+		Number:  r.PathValue("v"),
+		LUN:     lun,
+		Hints:   chunks.HintsOf(r),
+	}
 	source, err := h.o.Disks.Resolve(ctx, disk, format)
 	if err != nil {
 		return err

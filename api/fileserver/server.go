@@ -34,8 +34,13 @@ const (
 const maxEncoders = 8
 
 // DownloadLimits are the limits of one node's file downloads.
-var DownloadLimits = admission.Options{Capacity: 256, Headroom: true, MaxQueued: 1024, MaxWait: 30 * time.Second,
-	StallTimeout: admission.StallTimeout}
+var DownloadLimits = admission.Options{
+	Capacity:     256,
+	Headroom:     true,
+	MaxQueued:    1024,
+	MaxWait:      30 * time.Second,
+	StallTimeout: admission.StallTimeout,
+}
 
 // anonymousShare is the part of the download slots that requests without credentials can hold together, in percent.
 const anonymousShare = 75
@@ -98,9 +103,15 @@ func NewServer(log *slog.Logger) *Server {
 	encoder, _ := codec.NewEncoder(min(runtime.GOMAXPROCS(0), maxEncoders), maxFrame) // fails only for sizes out of range
 	anonymous := DownloadLimits
 	anonymous.Capacity = max(1, anonymous.Capacity*anonymousShare/100)
-	return &Server{log: log, checksums: checksums, encoder: encoder, downloads: admission.New(DownloadLimits),
-		anonymous: admission.New(anonymous), hashing: admission.New(admission.Options{Capacity: maxHashing}),
-		convoys: convoys{offsets: map[convoyKey]map[*bodyWriter]int64{}}}
+	return &Server{
+		log:       log,
+		checksums: checksums,
+		encoder:   encoder,
+		downloads: admission.New(DownloadLimits),
+		anonymous: admission.New(anonymous),
+		hashing:   admission.New(admission.Options{Capacity: maxHashing}),
+		convoys:   convoys{offsets: map[convoyKey]map[*bodyWriter]int64{}},
+	}
 }
 
 // Download is an admitted request for a file. The handler may rename the File or replace it by a view of it.

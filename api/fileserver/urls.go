@@ -16,8 +16,14 @@ import (
 )
 
 func describe(u gallery.DownloadURL) v1.DownloadURL {
-	return v1.DownloadURL{ID: string(u.ID), Version: u.Version.Version.String(), File: path.Base(u.Path),
-		CreatedBy: u.CreatedBy, Created: u.Created, Expires: u.Expires}
+	return v1.DownloadURL{
+		ID:        string(u.ID),
+		Version:   u.Version.Version.String(),
+		File:      path.Base(u.Path),
+		CreatedBy: u.CreatedBy,
+		Created:   u.Created,
+		Expires:   u.Expires,
+	}
 }
 
 func (h *Handler) create(w http.ResponseWriter, r *http.Request) error {

@@ -80,9 +80,17 @@ func BeginWithProxy(ctx context.Context, i Issuer, proxy func(*http.Request) (*u
 		}
 	}
 	s.supportedScopes = d.Scopes
-	s.conf = oauth2.Config{ClientID: i.ClientID, ClientSecret: i.ClientSecret, Scopes: []string{"openid", "profile", "email"},
-		Endpoint: oauth2.Endpoint{AuthURL: d.Authorization, TokenURL: d.Token, DeviceAuthURL: d.Device,
-			AuthStyle: oauth2.AuthStyleInParams}}
+	s.conf = oauth2.Config{
+		ClientID:     i.ClientID,
+		ClientSecret: i.ClientSecret,
+		Scopes:       []string{"openid", "profile", "email"},
+		Endpoint: oauth2.Endpoint{
+			AuthURL:       d.Authorization,
+			TokenURL:      d.Token,
+			DeviceAuthURL: d.Device,
+			AuthStyle:     oauth2.AuthStyleInParams,
+		},
+	}
 	return s, nil
 }
 

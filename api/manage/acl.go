@@ -119,7 +119,10 @@ func (h *Handler) ListSubscriptions(r *http.Request) (v1.List[v1.Subscription], 
 
 func (h *Handler) CreateSubscription(r *http.Request, in v1.Subscription) (v1.Subscription, error) {
 	row, err := h.s.Directory.CreateSubscription(r.Context(), gallery.Subscription{
-		ID: gallery.SubscriptionID(in.ID), Tenant: gallery.TenantID(in.Tenant), Name: in.Name})
+		ID:     gallery.SubscriptionID(in.ID),
+		Tenant: gallery.TenantID(in.Tenant),
+		Name:   in.Name,
+	})
 	return showSubscription(row), err
 }
 
@@ -129,10 +132,20 @@ func (h *Handler) ListIssuers(r *http.Request) (v1.List[v1.Issuer], error) {
 }
 
 func (h *Handler) CreateIssuer(r *http.Request, in v1.Issuer) (v1.Issuer, error) {
-	row, err := h.s.Identity.CreateIssuer(r.Context(), gallery.Issuer{Tenant: gallery.TenantID(in.Tenant), Name: in.Name,
-		ID:  gallery.IssuerID(in.Adopt),
-		URL: in.URL, ClientID: in.ClientID, ClientSecret: in.ClientSecret, CACert: []byte(in.CACert), UserClaim: in.UserClaim,
-		NameClaim: in.NameClaim, GroupClaim: in.GroupClaim, GroupPrefix: in.GroupPrefix, AutoCreate: in.AutoCreate})
+	row, err := h.s.Identity.CreateIssuer(r.Context(), gallery.Issuer{
+		Tenant:       gallery.TenantID(in.Tenant),
+		Name:         in.Name,
+		ID:           gallery.IssuerID(in.Adopt),
+		URL:          in.URL,
+		ClientID:     in.ClientID,
+		ClientSecret: in.ClientSecret,
+		CACert:       []byte(in.CACert),
+		UserClaim:    in.UserClaim,
+		NameClaim:    in.NameClaim,
+		GroupClaim:   in.GroupClaim,
+		GroupPrefix:  in.GroupPrefix,
+		AutoCreate:   in.AutoCreate,
+	})
 	return showIssuer(row), err
 }
 
@@ -172,12 +185,18 @@ func (h *Handler) CreateAssignment(r *http.Request, in v1.AssignmentRequest) (v1
 	query := r.URL.Query()
 	for _, name := range []string{v1.SubscriptionParam, v1.ResourceGroupParam} { // without a scope, these select it
 		if in.Scope == "" && query.Has(name) && strings.TrimSpace(query.Get(name)) == "" {
-			return v1.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: name,
-				Message: "is empty; give it a value, or omit the parameter to assign the role on the whole subscription"}
+			return v1.Assignment{}, &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Field:   name,
+				Message: "is empty; give it a value, or omit the parameter to assign the role on the whole subscription",
+			}
 		}
 	}
 	row, err := h.s.Roles.Assign(r.Context(), gallery.RoleAssignment{
-		Principal: gallery.PrincipalID(in.Principal), Role: gallery.RoleID(in.Role), Scope: in.Scope})
+		Principal: gallery.PrincipalID(in.Principal),
+		Role:      gallery.RoleID(in.Role),
+		Scope:     in.Scope,
+	})
 	return ShowAssignment(row), err
 }
 
@@ -189,7 +208,10 @@ func (h *Handler) DeleteAssignment(r *http.Request) error {
 func (h *Handler) UnassignRole(r *http.Request) error {
 	q := r.URL.Query()
 	return h.s.Roles.UnassignRole(r.Context(), gallery.RoleAssignment{
-		Principal: gallery.PrincipalID(q.Get("principal")), Role: gallery.RoleID(q.Get("role")), Scope: q.Get("scope")})
+		Principal: gallery.PrincipalID(q.Get("principal")),
+		Role:      gallery.RoleID(q.Get("role")),
+		Scope:     q.Get("scope"),
+	})
 }
 
 func (h *Handler) ListPrincipals(r *http.Request) (v1.List[v1.Principal], error) {
@@ -271,8 +293,13 @@ func (h *Handler) ListFederatedCredentials(r *http.Request) (v1.List[v1.Federate
 // PutFederatedCredential serves PUT .../{principal}/federated-credentials/{name}.
 func (h *Handler) PutFederatedCredential(r *http.Request, in v1.FederatedCredential) (v1.FederatedCredential, error) {
 	row, err := h.s.Identity.PutFederatedCredential(r.Context(), r.PathValue("principal"), gallery.FederatedCredential{
-		Name: r.PathValue("name"), Issuer: in.Issuer, Subject: in.Subject, Audience: in.Audience,
-		CACert: []byte(in.CACert), Keys: in.JWKS})
+		Name:     r.PathValue("name"),
+		Issuer:   in.Issuer,
+		Subject:  in.Subject,
+		Audience: in.Audience,
+		CACert:   []byte(in.CACert),
+		Keys:     in.JWKS,
+	})
 	return toFederatedCredential(row), err
 }
 
@@ -282,8 +309,16 @@ func (h *Handler) DeleteFederatedCredential(r *http.Request) error {
 }
 
 func toFederatedCredential(c gallery.FederatedCredential) v1.FederatedCredential {
-	return v1.FederatedCredential{Name: c.Name, Issuer: c.Issuer, Subject: c.Subject, Audience: c.Audience,
-		CACert: string(c.CACert), JWKS: c.Keys, Created: c.Created, CreatedBy: c.CreatedBy}
+	return v1.FederatedCredential{
+		Name:      c.Name,
+		Issuer:    c.Issuer,
+		Subject:   c.Subject,
+		Audience:  c.Audience,
+		CACert:    string(c.CACert),
+		JWKS:      c.Keys,
+		Created:   c.Created,
+		CreatedBy: c.CreatedBy,
+	}
 }
 
 func showTenant(t gallery.Tenant) v1.Tenant {
@@ -296,9 +331,19 @@ func showSubscription(s gallery.Subscription) v1.Subscription {
 
 // showIssuer omits the client secret.
 func showIssuer(i gallery.Issuer) v1.Issuer {
-	return v1.Issuer{ID: string(i.ID), Name: i.Name, URL: i.URL, ClientID: i.ClientID, CACert: string(i.CACert),
-		UserClaim: i.UserClaim, NameClaim: i.NameClaim, GroupClaim: i.GroupClaim, GroupPrefix: i.GroupPrefix,
-		AutoCreate: i.AutoCreate, Tenant: string(i.Tenant)}
+	return v1.Issuer{
+		ID:          string(i.ID),
+		Name:        i.Name,
+		URL:         i.URL,
+		ClientID:    i.ClientID,
+		CACert:      string(i.CACert),
+		UserClaim:   i.UserClaim,
+		NameClaim:   i.NameClaim,
+		GroupClaim:  i.GroupClaim,
+		GroupPrefix: i.GroupPrefix,
+		AutoCreate:  i.AutoCreate,
+		Tenant:      string(i.Tenant),
+	}
 }
 
 func showLoginIssuer(i gallery.Issuer) v1.LoginIssuer {
@@ -312,13 +357,29 @@ func showRole(r rbac.Role) v1.Role {
 
 // ShowAssignment returns the /v1 form of a role assignment.
 func ShowAssignment(a resource.Assignment) v1.Assignment {
-	return v1.Assignment{ID: string(a.ID), Principal: string(a.Principal), Name: a.PrincipalName,
-		Role: cmp.Or(a.RoleName, string(a.Role)), RoleID: string(a.Role), Scope: a.Scope, Created: a.Created}
+	return v1.Assignment{
+		ID:        string(a.ID),
+		Principal: string(a.Principal),
+		Name:      a.PrincipalName,
+		Role:      cmp.Or(a.RoleName, string(a.Role)),
+		RoleID:    string(a.Role),
+		Scope:     a.Scope,
+		Created:   a.Created,
+	}
 }
 
 func showPrincipal(p resource.Principal) v1.Principal {
-	out := v1.Principal{ID: string(p.ID), Tenant: string(p.Tenant), Kind: string(p.Kind), Name: p.Name,
-		ClientID: string(p.AppID), UserName: p.UserName, Disabled: p.Disabled, Created: p.Created, ETag: etag(p.ETag)}
+	out := v1.Principal{
+		ID:       string(p.ID),
+		Tenant:   string(p.Tenant),
+		Kind:     string(p.Kind),
+		Name:     p.Name,
+		ClientID: string(p.AppID),
+		UserName: p.UserName,
+		Disabled: p.Disabled,
+		Created:  p.Created,
+		ETag:     etag(p.ETag),
+	}
 	if p.External != nil {
 		out.Issuer, out.Subject = cmp.Or(p.IssuerName, string(p.External.Issuer)), p.External.Subject
 		out.LoginName, out.IssuerRemoved = p.LoginName, p.IssuerName == ""

@@ -71,8 +71,12 @@ func (h *Handler) ResumeVersion(r *http.Request, in v1.PauseRequest) (out v1.Ste
 }
 
 func limitKey(from, to, fromNode, toNode string) gallery.LimitKey {
-	return gallery.LimitKey{From: gallery.RegionName(from), To: gallery.RegionName(to),
-		FromNode: gallery.NodeID(fromNode), ToNode: gallery.NodeID(toNode)}
+	return gallery.LimitKey{
+		From:     gallery.RegionName(from),
+		To:       gallery.RegionName(to),
+		FromNode: gallery.NodeID(fromNode),
+		ToNode:   gallery.NodeID(toNode),
+	}
 }
 
 func regionPair(a, b string) gallery.RegionPair {
@@ -81,8 +85,16 @@ func regionPair(a, b string) gallery.RegionPair {
 
 // ShowLimit returns the /v1 form of a bandwidth limit.
 func ShowLimit(l gallery.Limit) v1.Limit {
-	return v1.Limit{From: string(l.Key.From), To: string(l.Key.To), FromNode: string(l.Key.FromNode), ToNode: string(l.Key.ToNode),
-		BytesPerSecond: int64(l.Rate), Rate: l.Rate.String(), Updated: l.Updated, By: l.By}
+	return v1.Limit{
+		From:           string(l.Key.From),
+		To:             string(l.Key.To),
+		FromNode:       string(l.Key.FromNode),
+		ToNode:         string(l.Key.ToNode),
+		BytesPerSecond: int64(l.Rate),
+		Rate:           l.Rate.String(),
+		Updated:        l.Updated,
+		By:             l.By,
+	}
 }
 
 // ShowDistance returns the /v1 form of a link cost.

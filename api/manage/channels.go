@@ -48,8 +48,13 @@ func (h *Handler) GetChannel(r *http.Request) (v1.Channel, error) {
 func (h *Handler) GetChannelHistory(r *http.Request) (v1.List[v1.ChannelMove], error) {
 	return get(r, channelRef, h.s.Galleries.ChannelHistory, func(moves []gallery.ChannelMove) v1.List[v1.ChannelMove] {
 		return list(each(moves, func(m gallery.ChannelMove) v1.ChannelMove {
-			return v1.ChannelMove{Action: string(m.Action), Version: m.Version.String(),
-				Regions: regionStrings(m.Regions), Time: m.Time, By: m.By}
+			return v1.ChannelMove{
+				Action:  string(m.Action),
+				Version: m.Version.String(),
+				Regions: regionStrings(m.Regions),
+				Time:    m.Time,
+				By:      m.By,
+			}
 		}))
 	})
 }

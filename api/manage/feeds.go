@@ -21,8 +21,12 @@ type FeedService interface {
 }
 
 func (h *Handler) CreateFeed(r *http.Request, in v1.FeedRequest) (v1.Feed, error) {
-	row := gallery.Feed{Name: in.Name, Gallery: resource.ScopeOf(r.Context()).Gallery(in.Gallery), Gzip: in.Gzip,
-		Images: each(in.Images, func(name string) gallery.ImageName { return gallery.ImageName(name) })}
+	row := gallery.Feed{
+		Name:    in.Name,
+		Gallery: resource.ScopeOf(r.Context()).Gallery(in.Gallery),
+		Gzip:    in.Gzip,
+		Images:  each(in.Images, func(name string) gallery.ImageName { return gallery.ImageName(name) }),
+	}
 	created, err := h.s.Feeds.CreateFeed(r.Context(), row, in.Anonymous)
 	return h.showFeed(r, created), err
 }
@@ -50,12 +54,24 @@ func (h *Handler) DeleteFeed(r *http.Request) error {
 func (h *Handler) showFeed(r *http.Request, f resource.Feed) v1.Feed {
 	base := h.o.Origin.Base(r)
 	out := v1.Feed{
-		FeedRequest: v1.FeedRequest{Name: f.Name, Gallery: f.Gallery.String(), Anonymous: f.Anonymous(), Gzip: f.Gzip,
-			Images: each(f.Images, func(name gallery.ImageName) string { return string(name) })},
-		Subscription: string(f.Gallery.Subscription),
-		FilesURL:     base + feed.FilesPath + f.Address, Registry: strings.TrimPrefix(base, "https://") + "/" + f.Address,
-		Secret: f.Secret, Versions: f.Versions, PendingVersions: f.Pending, Failure: f.Failure,
-		Created: f.Created, CreatedBy: f.CreatedBy, Rotated: f.Rotated}
+		FeedRequest: v1.FeedRequest{
+			Name:      f.Name,
+			Gallery:   f.Gallery.String(),
+			Anonymous: f.Anonymous(),
+			Gzip:      f.Gzip,
+			Images:    each(f.Images, func(name gallery.ImageName) string { return string(name) }),
+		},
+		Subscription:    string(f.Gallery.Subscription),
+		FilesURL:        base + feed.FilesPath + f.Address,
+		Registry:        strings.TrimPrefix(base, "https://") + "/" + f.Address,
+		Secret:          f.Secret,
+		Versions:        f.Versions,
+		PendingVersions: f.Pending,
+		Failure:         f.Failure,
+		Created:         f.Created,
+		CreatedBy:       f.CreatedBy,
+		Rotated:         f.Rotated,
+	}
 	if f.Anonymous() || f.Secret != "" {
 		out.SimplestreamsURL = strings.TrimSuffix(base+feed.SimplestreamsPath+f.Address+"/"+f.Secret, "/")
 	}

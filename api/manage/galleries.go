@@ -58,9 +58,17 @@ func galleryRef(r *http.Request) (gallery.GalleryRef, error) {
 }
 
 func toGallery(g gallery.Gallery) v1.Gallery {
-	return withSoftDelete(g.SoftDeletePolicy(), v1.Gallery{Name: string(g.Ref.Gallery), ID: g.Scope(),
-		Location: string(g.Location), Description: g.Description, Tags: g.Tags, MaxStale: g.MaxStale.Seconds(),
-		Created: g.Created, Updated: g.Updated, ETag: etag(g.ETag)})
+	return withSoftDelete(g.SoftDeletePolicy(), v1.Gallery{
+		Name:        string(g.Ref.Gallery),
+		ID:          g.Scope(),
+		Location:    string(g.Location),
+		Description: g.Description,
+		Tags:        g.Tags,
+		MaxStale:    g.MaxStale.Seconds(),
+		Created:     g.Created,
+		Updated:     g.Updated,
+		ETag:        etag(g.ETag),
+	})
 }
 
 func replaceGallery(g *gallery.Gallery, in v1.Gallery) error {

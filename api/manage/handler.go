@@ -42,8 +42,11 @@ func condition(r *http.Request) (resource.Condition, error) {
 		n, err := strconv.ParseUint(strings.Trim(v, `"`), 10, 64)
 		if err != nil || n == 0 {
 			// An etag that this cluster cannot have issued matches nothing.
-			return c, &gallery.Error{Kind: gallery.ErrPrecondition, Field: "If-Match",
-				Message: fmt.Sprintf("%s does not match the resource's etag; read it again and retry", v)}
+			return c, &gallery.Error{
+				Kind:    gallery.ErrPrecondition,
+				Field:   "If-Match",
+				Message: fmt.Sprintf("%s does not match the resource's etag; read it again and retry", v),
+			}
 		}
 		c.ETag = n
 	}

@@ -106,8 +106,13 @@ func unchanged[T any](value T) T { return value }
 
 func hostQuery(r *http.Request) (v1.HostQuery, error) {
 	values := r.URL.Query()
-	q := v1.HostQuery{Image: values.Get("image"), State: values.Get("state"), Search: values.Get("search"),
-		After: values.Get("after"), Labels: map[string]string{}}
+	q := v1.HostQuery{
+		Image:  values.Get("image"),
+		State:  values.Get("state"),
+		Search: values.Get("search"),
+		After:  values.Get("after"),
+		Labels: map[string]string{},
+	}
 	invalid := func(field, value, rule string) error {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: fmt.Sprintf("%.200q %s", value, rule)}
 	}

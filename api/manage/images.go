@@ -78,10 +78,24 @@ func imageRef(r *http.Request) (gallery.ImageRef, error) {
 }
 
 func toImage(i gallery.Image) v1.Image {
-	out := v1.Image{Gallery: string(i.Ref.Gallery), Name: artifactName(i.Ref), ID: i.Scope(), Location: string(i.Location),
-		OSType: i.OSType, OSState: i.OSState, Publisher: i.Identifier.Publisher, Offer: i.Identifier.Offer, SKU: i.Identifier.SKU,
-		HyperVGeneration: i.HyperVGeneration, Architecture: i.Architecture, Description: i.Description,
-		Tags: i.Tags, Created: i.Created, Updated: i.Updated, ETag: etag(i.ETag)}
+	out := v1.Image{
+		Gallery:          string(i.Ref.Gallery),
+		Name:             artifactName(i.Ref),
+		ID:               i.Scope(),
+		Location:         string(i.Location),
+		OSType:           i.OSType,
+		OSState:          i.OSState,
+		Publisher:        i.Identifier.Publisher,
+		Offer:            i.Identifier.Offer,
+		SKU:              i.Identifier.SKU,
+		HyperVGeneration: i.HyperVGeneration,
+		Architecture:     i.Architecture,
+		Description:      i.Description,
+		Tags:             i.Tags,
+		Created:          i.Created,
+		Updated:          i.Updated,
+		ETag:             etag(i.ETag),
+	}
 	if !i.EndOfLife.IsZero() {
 		out.EndOfLife = &i.EndOfLife
 	}
@@ -99,10 +113,19 @@ func replaceImage(i *gallery.Image, in v1.Image) error {
 	i.HyperVGeneration = cmp.Or(generation(in.HyperVGeneration), i.HyperVGeneration)
 	i.Architecture = cmp.Or(architecture(in.Architecture), i.Architecture)
 	i.EndOfLife = time.Time{}
-	patch := v1.ImagePatch{Description: &in.Description, EndOfLife: in.EndOfLife, Tags: &in.Tags,
-		DefaultEncryptionSet: in.DefaultEncryptionSet, RequireEncryption: in.RequireEncryption,
-		AllowUpdateImage: in.AllowUpdateImage, Recommended: in.Recommended, PurchasePlan: in.PurchasePlan,
-		EULA: in.EULA, PrivacyStatementURI: in.PrivacyStatementURI, ReleaseNoteURI: in.ReleaseNoteURI}
+	patch := v1.ImagePatch{
+		Description:          &in.Description,
+		EndOfLife:            in.EndOfLife,
+		Tags:                 &in.Tags,
+		DefaultEncryptionSet: in.DefaultEncryptionSet,
+		RequireEncryption:    in.RequireEncryption,
+		AllowUpdateImage:     in.AllowUpdateImage,
+		Recommended:          in.Recommended,
+		PurchasePlan:         in.PurchasePlan,
+		EULA:                 in.EULA,
+		PrivacyStatementURI:  in.PrivacyStatementURI,
+		ReleaseNoteURI:       in.ReleaseNoteURI,
+	}
 	if in.Features != nil {
 		patch.Features = &in.Features
 	}
@@ -150,11 +173,17 @@ func patchDefaults(i *gallery.Image, p v1.ImagePatch) error {
 		i.Defaults.Regions = nil
 		for n, t := range *p.DefaultRegions {
 			if t.Priority != "" || t.ExcludeFromLatest != nil {
-				return &gallery.Error{Kind: gallery.ErrInvalid, Field: fmt.Sprintf("defaultRegions[%d]", n),
-					Message: "can have only a name, a replica count and a storage class"}
+				return &gallery.Error{
+					Kind:    gallery.ErrInvalid,
+					Field:   fmt.Sprintf("defaultRegions[%d]", n),
+					Message: "can have only a name, a replica count and a storage class",
+				}
 			}
-			i.Defaults.Regions = append(i.Defaults.Regions, gallery.DefaultRegion{Region: gallery.NormalizeRegion(t.Name),
-				ReplicaCount: t.ReplicaCount, StorageClass: storageClass(t.StorageClass)})
+			i.Defaults.Regions = append(i.Defaults.Regions, gallery.DefaultRegion{
+				Region:       gallery.NormalizeRegion(t.Name),
+				ReplicaCount: t.ReplicaCount,
+				StorageClass: storageClass(t.StorageClass),
+			})
 		}
 	}
 	switch id := p.DefaultEncryptionSet; {

@@ -48,13 +48,28 @@ func (h *Handler) PreviewMirror(r *http.Request, in v1.MirrorSettings) (v1.Mirro
 
 func fromMirrorSettings(ref gallery.ImageRef, in v1.MirrorSettings) gallery.Mirror {
 	interval := time.Duration(max(-1, min(in.IntervalSeconds, math.MaxInt32))) * time.Second // clamped against overflow
-	return gallery.Mirror{Image: ref, URL: in.URL, Checksums: in.Checksums, Member: in.Member, Keyring: in.Keyring,
-		Interval: cmp.Or(interval, gallery.DefaultMirrorInterval), Location: gallery.NormalizeRegion(in.Location)}
+	return gallery.Mirror{
+		Image:     ref,
+		URL:       in.URL,
+		Checksums: in.Checksums,
+		Member:    in.Member,
+		Keyring:   in.Keyring,
+		Interval:  cmp.Or(interval, gallery.DefaultMirrorInterval),
+		Location:  gallery.NormalizeRegion(in.Location),
+	}
 }
 
 func toMirrorPreview(p resource.MirrorPreview) v1.MirrorPreview {
-	out := v1.MirrorPreview{URL: p.File.URL, Checksums: p.List, Checksum: p.Checksum, Size: p.File.Size, SignedBy: p.Signer,
-		FileSigned: p.File.Signature != "", Location: string(p.Location), CheckedIn: string(p.CheckedIn)}
+	out := v1.MirrorPreview{
+		URL:        p.File.URL,
+		Checksums:  p.List,
+		Checksum:   p.Checksum,
+		Size:       p.File.Size,
+		SignedBy:   p.Signer,
+		FileSigned: p.File.Signature != "",
+		Location:   string(p.Location),
+		CheckedIn:  string(p.CheckedIn),
+	}
 	if p.Known != nil {
 		out.Version = p.Known.String()
 	}
@@ -77,11 +92,27 @@ func (h *Handler) DeleteMirror(r *http.Request) error {
 
 func toMirror(m resource.Mirror) v1.Mirror {
 	s := m.Status
-	out := v1.Mirror{Gallery: string(m.Image.Gallery), Image: string(m.Image.Image), CreatedBy: m.CreatedBy,
-		MirrorSettings: v1.MirrorSettings{URL: m.URL, Checksums: m.Checksums, Member: m.Member, Keyring: m.Keyring,
-			IntervalSeconds: int64(m.Interval / time.Second), Location: string(m.Location)},
-		State: v1.MirrorCurrent, Error: m.Problem, Failures: s.Failures, Checked: s.Checked, NextCheck: s.Due,
-		File: m.File, Waiting: m.Waiting, OfferedRevoked: m.OffersRevoked}
+	out := v1.Mirror{
+		Gallery:   string(m.Image.Gallery),
+		Image:     string(m.Image.Image),
+		CreatedBy: m.CreatedBy,
+		MirrorSettings: v1.MirrorSettings{
+			URL:             m.URL,
+			Checksums:       m.Checksums,
+			Member:          m.Member,
+			Keyring:         m.Keyring,
+			IntervalSeconds: int64(m.Interval / time.Second),
+			Location:        string(m.Location),
+		},
+		State:          v1.MirrorCurrent,
+		Error:          m.Problem,
+		Failures:       s.Failures,
+		Checked:        s.Checked,
+		NextCheck:      s.Due,
+		File:           m.File,
+		Waiting:        m.Waiting,
+		OfferedRevoked: m.OffersRevoked,
+	}
 	if s.Offered != nil {
 		out.Offered = s.Offered.String()
 	}

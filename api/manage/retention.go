@@ -63,8 +63,12 @@ func parseRetention(r *http.Request, in v1.RetentionPolicy) (gallery.ImageRef, g
 		}
 		return time.Duration(seconds) * time.Second
 	}
-	policy := gallery.RetentionPolicy{Keep: in.Keep, MaxVersions: in.MaxVersions,
-		MaxAge: period("maxAgeSeconds", in.MaxAgeSeconds), KeepUsed: period("keepUsedSeconds", in.KeepUsedSeconds)}
+	policy := gallery.RetentionPolicy{
+		Keep:        in.Keep,
+		MaxVersions: in.MaxVersions,
+		MaxAge:      period("maxAgeSeconds", in.MaxAgeSeconds),
+		KeepUsed:    period("keepUsedSeconds", in.KeepUsedSeconds),
+	}
 	return ref, policy, err
 }
 

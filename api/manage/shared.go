@@ -43,8 +43,13 @@ func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], er
 			} else if err != nil {
 				return out, err
 			}
-			all = append(all, v1.CatalogImage{Image: toSharedImage(image), Latest: toSharedVersion(latest),
-				PublisherURI: g.Community.PublisherURI, PublisherContact: g.Community.PublisherContact, EULA: g.Community.EULA})
+			all = append(all, v1.CatalogImage{
+				Image:            toSharedImage(image),
+				Latest:           toSharedVersion(latest),
+				PublisherURI:     g.Community.PublisherURI,
+				PublisherContact: g.Community.PublisherContact,
+				EULA:             g.Community.EULA,
+			})
 		}
 	}
 	return list(all), nil
@@ -52,22 +57,42 @@ func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], er
 
 func toSharedImage(i resource.SharedImage) v1.Image {
 	d := i.Definition
-	out := v1.Image{Gallery: i.Ref.Gallery.String(), Name: i.Ref.Image, ID: i.Ref.ID(), OSType: d.OSType, OSState: d.OSState,
-		Publisher: d.Identifier.Publisher, Offer: d.Identifier.Offer, SKU: d.Identifier.SKU,
-		HyperVGeneration: d.HyperVGeneration, Architecture: d.Architecture, EndOfLife: timeOrNil(d.EndOfLife)}
+	out := v1.Image{
+		Gallery:          i.Ref.Gallery.String(),
+		Name:             i.Ref.Image,
+		ID:               i.Ref.ID(),
+		OSType:           d.OSType,
+		OSState:          d.OSState,
+		Publisher:        d.Identifier.Publisher,
+		Offer:            d.Identifier.Offer,
+		SKU:              d.Identifier.SKU,
+		HyperVGeneration: d.HyperVGeneration,
+		Architecture:     d.Architecture,
+		EndOfLife:        timeOrNil(d.EndOfLife),
+	}
 	showProperties(d, &out)
 	return out
 }
 
 func toSharedVersion(v resource.SharedVersion) v1.Version {
 	latestIn, channels := toAliases(v.Aliases)
-	return v1.Version{Gallery: v.Ref.Gallery.String(), Image: v.Ref.Image, Name: v.Ref.Version, ID: v.Ref.ID(),
-		State: string(gallery.AggregatedCompleted), Published: v.Published, EndOfLife: timeOrNil(v.EndOfLife),
-		ExcludeFromLatest: v.ExcludeFromLatest, LatestIn: latestIn, Channels: channels, RevocationUndone: v.RevocationUndone,
-		TargetRegions: each(v.Regions, func(r gallery.RegionName) v1.TargetRegion { return v1.TargetRegion{Name: string(r)} }),
+	return v1.Version{
+		Gallery:           v.Ref.Gallery.String(),
+		Image:             v.Ref.Image,
+		Name:              v.Ref.Version,
+		ID:                v.Ref.ID(),
+		State:             string(gallery.AggregatedCompleted),
+		Published:         v.Published,
+		EndOfLife:         timeOrNil(v.EndOfLife),
+		ExcludeFromLatest: v.ExcludeFromLatest,
+		LatestIn:          latestIn,
+		Channels:          channels,
+		RevocationUndone:  v.RevocationUndone,
+		TargetRegions:     each(v.Regions, func(r gallery.RegionName) v1.TargetRegion { return v1.TargetRegion{Name: string(r)} }),
 		Disks: each(v.Disks, func(d resource.SharedDisk) v1.Disk {
 			return v1.Disk{LUN: d.LUN, Size: d.Size, Data: d.Data, Root: d.Root, SHA256: d.SHA256}
-		})}
+		}),
+	}
 }
 
 func timeOrNil(t time.Time) *time.Time {

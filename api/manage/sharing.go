@@ -73,12 +73,22 @@ func (h *Handler) ListRegionRequests(r *http.Request) (v1.List[v1.RegionAccess],
 }
 
 func (h *Handler) DecideRegionRequest(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
-	row, err := h.s.Cluster.PutRegionAccess(r.Context(), gallery.RegionAccess{Region: gallery.RegionName(in.Region),
-		Subscription: gallery.SubscriptionID(in.Subscription), State: regionAccessState(in.State), Reason: in.Reason})
+	row, err := h.s.Cluster.PutRegionAccess(r.Context(), gallery.RegionAccess{
+		Region:       gallery.RegionName(in.Region),
+		Subscription: gallery.SubscriptionID(in.Subscription),
+		State:        regionAccessState(in.State),
+		Reason:       in.Reason,
+	})
 	return showRegionAccess(row), err
 }
 
 func showRegionAccess(a resource.RegionAccess) v1.RegionAccess {
-	return v1.RegionAccess{Region: string(a.Region), Subscription: string(a.Subscription), SubscriptionName: a.SubscriptionName,
-		State: string(a.State), Reason: a.Reason, Updated: a.Updated}
+	return v1.RegionAccess{
+		Region:           string(a.Region),
+		Subscription:     string(a.Subscription),
+		SubscriptionName: a.SubscriptionName,
+		State:            string(a.State),
+		Reason:           a.Reason,
+		Updated:          a.Updated,
+	}
 }

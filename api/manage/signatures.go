@@ -47,8 +47,11 @@ func (h *Handler) AddSignature(r *http.Request, in v1.Signature) (out v1.Signatu
 		return out, err
 	}
 	if len(version.Imports) > 0 {
-		return out, &gallery.Error{Kind: gallery.ErrConflict, Resource: ref.String(),
-			Message: "its disks have not been imported; run loggia wait, then sign it"}
+		return out, &gallery.Error{
+			Kind:     gallery.ErrConflict,
+			Resource: ref.String(),
+			Message:  "its disks have not been imported; run loggia wait, then sign it",
+		}
 	}
 	var actions v1.AppActions
 	if version.App != nil {
@@ -63,9 +66,13 @@ func (h *Handler) AddSignature(r *http.Request, in v1.Signature) (out v1.Signatu
 		return out, &gallery.Error{Kind: gallery.ErrInvalid, Field: "signedAs", Message: err.Error()}
 	}
 	if sha256.Sum256(statement) != bundle.Digest {
-		return out, &gallery.Error{Kind: gallery.ErrVerification, Resource: ref.String(), Field: "bundle",
+		return out, &gallery.Error{
+			Kind:     gallery.ErrVerification,
+			Resource: ref.String(),
+			Field:    "bundle",
 			Message: fmt.Sprintf("it signs something other than the statement of %s/%s; "+
-				"sign the exact output of loggia sign --print-statement", name, ref.Version)}
+				"sign the exact output of loggia sign --print-statement", name, ref.Version),
+		}
 	}
 	if name == own {
 		name = ""

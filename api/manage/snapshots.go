@@ -39,10 +39,21 @@ func toSnapshot(s resource.Snapshot) v1.Snapshot {
 	if s.Import != nil {
 		reason = string(s.Import.Reason)
 	}
-	return v1.Snapshot{ResourceGroup: string(s.Ref.Group), Name: string(s.Ref.Name), ID: s.Scope(),
-		Location: string(s.Location), OSType: s.OSType,
-		Generation: s.HyperVGeneration, Disk: string(s.Disk), Size: s.Size, State: string(s.State),
-		Reason: reason, Tags: s.Tags, Created: s.Created, ETag: etag(s.ETag)}
+	return v1.Snapshot{
+		ResourceGroup: string(s.Ref.Group),
+		Name:          string(s.Ref.Name),
+		ID:            s.Scope(),
+		Location:      string(s.Location),
+		OSType:        s.OSType,
+		Generation:    s.HyperVGeneration,
+		Disk:          string(s.Disk),
+		Size:          s.Size,
+		State:         string(s.State),
+		Reason:        reason,
+		Tags:          s.Tags,
+		Created:       s.Created,
+		ETag:          etag(s.ETag),
+	}
 }
 
 func replaceSnapshot(s *gallery.Snapshot, in v1.Snapshot) error {

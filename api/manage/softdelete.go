@@ -35,8 +35,11 @@ func (h *Handler) RestoreVersion(r *http.Request) (out v1.Version, err error) {
 	}
 	v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, resource.Write{Restore: true}, func(v *gallery.ImageVersion) error {
 		if v.ETag == 0 {
-			return &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.String(),
-				Message: "no such soft-deleted version; it may have expired or been purged"}
+			return &gallery.Error{
+				Kind:     gallery.ErrNotFound,
+				Resource: ref.String(),
+				Message:  "no such soft-deleted version; it may have expired or been purged",
+			}
 		}
 		return nil
 	})
@@ -53,8 +56,13 @@ func (h *Handler) PurgeVersion(r *http.Request) error {
 }
 
 func toDeletedVersion(d gallery.DeletedVersion) v1.DeletedVersion {
-	return v1.DeletedVersion{Name: d.Version.Ref.Version.String(), ID: d.Version.Scope(), Deleted: d.Deleted,
-		DeletedBy: d.DeletedBy, Expires: d.Expires}
+	return v1.DeletedVersion{
+		Name:      d.Version.Ref.Version.String(),
+		ID:        d.Version.Scope(),
+		Deleted:   d.Deleted,
+		DeletedBy: d.DeletedBy,
+		Expires:   d.Expires,
+	}
 }
 
 // patchSoftDelete keeps absent values, also in a PUT, so that older clients cannot turn the protection off.

@@ -88,8 +88,11 @@ func readTimeParam(r *http.Request, name string, into *time.Time) error {
 }
 
 func quotaKey(name, subscription, region string) gallery.QuotaKey {
-	return gallery.QuotaKey{Name: gallery.QuotaName(name), Subscription: gallery.SubscriptionID(subscription),
-		Region: gallery.RegionName(region)}
+	return gallery.QuotaKey{
+		Name:         gallery.QuotaName(name),
+		Subscription: gallery.SubscriptionID(subscription),
+		Region:       gallery.RegionName(region),
+	}
 }
 
 func showQuota(q gallery.Quota) v1.Quota {

@@ -56,12 +56,19 @@ func replaceSources(v *gallery.ImageVersion, in v1.Version) error {
 	var imports []gallery.DiskImport
 	for n, i := range in.Imports {
 		if strings.Contains(i.Account, "/") {
-			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "put version",
-				Field: fmt.Sprintf("imports[%d].storageAccount", n), Message: "must be a name"}
+			return &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Op:      "put version",
+				Field:   fmt.Sprintf("imports[%d].storageAccount", n),
+				Message: "must be a name",
+			}
 		}
 		if i.URI != "" { // responses omit the URI, so an entry without one is an echo
-			source := gallery.Import{URI: i.URI, Account: i.Account,
-				Options: gallery.ImportOptions{Checksum: checksum.WithAlgorithm(i.Checksum), Member: i.Member, AsIs: i.AsIs}}
+			source := gallery.Import{
+				URI:     i.URI,
+				Account: i.Account,
+				Options: gallery.ImportOptions{Checksum: checksum.WithAlgorithm(i.Checksum), Member: i.Member, AsIs: i.AsIs},
+			}
 			imports = append(imports, gallery.DiskImport{LUN: i.LUN, Import: source})
 		}
 	}

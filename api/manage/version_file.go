@@ -73,8 +73,12 @@ func (h *Handler) receiveFile(w http.ResponseWriter, r *http.Request) (v1.Versio
 		limit = math.MaxInt64
 	}
 	if r.ContentLength > limit {
-		return version, nil, &gallery.Error{Kind: gallery.ErrLimit, Field: "body", Message: fmt.Sprintf(
-			"the file has %d bytes, and imports.max_size allows %d; use loggia publish", r.ContentLength, limit)}
+		return version, nil, &gallery.Error{
+			Kind:  gallery.ErrLimit,
+			Field: "body",
+			Message: fmt.Sprintf(
+				"the file has %d bytes, and imports.max_size allows %d; use loggia publish", r.ContentLength, limit),
+		}
 	}
 	if version, err = h.planVersion(r, version); err != nil {
 		return version, nil, err
@@ -98,16 +102,22 @@ func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error
 		return in, err
 	}
 	if ref.Kind == gallery.ArtifactApplication {
-		return in, &gallery.Error{Kind: gallery.ErrInvalid, Resource: ref.String(),
-			Message: "this route takes disk images; use loggia app publish for an application"}
+		return in, &gallery.Error{
+			Kind:     gallery.ErrInvalid,
+			Resource: ref.String(),
+			Message:  "this route takes disk images; use loggia app publish for an application",
+		}
 	}
 	image, err := h.s.Galleries.Image(ctx, ref.ImageRef)
 	if err != nil {
 		return in, err
 	}
 	if _, err := h.s.Galleries.Version(ctx, ref); err == nil {
-		return in, &gallery.Error{Kind: gallery.ErrConflict, Resource: ref.String(),
-			Message: "already exists; choose another version number"}
+		return in, &gallery.Error{
+			Kind:     gallery.ErrConflict,
+			Resource: ref.String(),
+			Message:  "already exists; choose another version number",
+		}
 	}
 	for _, target := range in.TargetRegions {
 		if _, err := h.s.Cluster.Region(ctx, target.Name); err != nil {
@@ -161,8 +171,11 @@ func parseFileQuery(query url.Values) (v v1.Version, o gallery.ImportOptions, er
 		case "asIs":
 			o.AsIs, err = parseBool(value)
 		default:
-			return v, o, &gallery.Error{Kind: gallery.ErrInvalid, Message: fmt.Sprintf("unknown parameter %.64q; use regions, "+
-				"location, encryptionSet, excludeFromLatest, endOfLifeDate, tag, checksum, member or asIs", name)}
+			return v, o, &gallery.Error{
+				Kind: gallery.ErrInvalid,
+				Message: fmt.Sprintf("unknown parameter %.64q; use regions, "+
+					"location, encryptionSet, excludeFromLatest, endOfLifeDate, tag, checksum, member or asIs", name),
+			}
 		}
 		if err != nil {
 			return v, o, &gallery.Error{Kind: gallery.ErrInvalid, Field: name, Message: err.Error()}

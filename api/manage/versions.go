@@ -109,13 +109,24 @@ func versionRef(r *http.Request) (ref gallery.VersionRef, err error) {
 
 func toVersion(v resource.Version) v1.Version {
 	p := v.Publishing
-	out := v1.Version{Gallery: string(v.Ref.Gallery), Image: artifactName(v.Ref.ImageRef), Name: v.Ref.Version.String(), ID: v.Scope(),
-		Location: string(v.Location), ReplicaCount: p.ReplicaCount, StorageClass: string(p.StorageClass), Priority: string(p.Priority),
+	out := v1.Version{
+		Gallery:                 string(v.Ref.Gallery),
+		Image:                   artifactName(v.Ref.ImageRef),
+		Name:                    v.Ref.Version.String(),
+		ID:                      v.Scope(),
+		Location:                string(v.Location),
+		ReplicaCount:            p.ReplicaCount,
+		StorageClass:            string(p.StorageClass),
+		Priority:                string(p.Priority),
 		ExcludeFromLatest:       p.ExcludeFromLatest,
 		AllowDeletionOfReplicas: v.Safety.AllowDeletionOfReplicatedLocations,
 		BlockDeletionBeforeEOL:  v.Safety.BlockDeletionBeforeEndOfLife,
-		Tags:                    v.Tags, State: string(v.Aggregated(v.Regions)), Published: v.Created,
-		Updated: v.Updated, ETag: etag(v.ETag)}
+		Tags:                    v.Tags,
+		State:                   string(v.Aggregated(v.Regions)),
+		Published:               v.Created,
+		Updated:                 v.Updated,
+		ETag:                    etag(v.ETag),
+	}
 	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
 	out.Encrypted, out.BIOSOnly = out.EncryptionSet != "", v.BIOSOnly
 	out.DownloadCount, out.LastDownloaded = v.Downloads.Count, v.Downloads.Last
@@ -131,8 +142,14 @@ func toVersion(v resource.Version) v1.Version {
 	out.Outage = resource.Outage(&v.ImageVersion, v.Regions, v.Revocation != nil)
 	out.LatestIn, out.Channels = toAliases(v.Aliases)
 	if a := v.App; a != nil {
-		out.App = &v1.App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile,
-			RerunAfterReboot: a.AfterReboot == gallery.AfterRebootRerun}
+		out.App = &v1.App{
+			Install:          a.Install,
+			Remove:           a.Remove,
+			Update:           a.Update,
+			PackageFile:      a.PackageFile,
+			ConfigFile:       a.ConfigFile,
+			RerunAfterReboot: a.AfterReboot == gallery.AfterRebootRerun,
+		}
 	}
 	for n, d := range v.Disks {
 		disk := v1.Disk{LUN: d.LUN, Disk: string(d.Disk), Size: d.SizeBytes}
@@ -151,8 +168,13 @@ func toVersion(v resource.Version) v1.Version {
 		out.Imports = append(out.Imports, v1.Import{LUN: i.LUN, Reason: string(i.Reason), Message: i.Message})
 	}
 	for _, t := range p.TargetRegions {
-		out.TargetRegions = append(out.TargetRegions, v1.TargetRegion{Name: string(t.Region), ReplicaCount: t.ReplicaCount,
-			StorageClass: string(t.StorageClass), ExcludeFromLatest: t.ExcludeFromLatest, Priority: string(t.Priority)})
+		out.TargetRegions = append(out.TargetRegions, v1.TargetRegion{
+			Name:              string(t.Region),
+			ReplicaCount:      t.ReplicaCount,
+			StorageClass:      string(t.StorageClass),
+			ExcludeFromLatest: t.ExcludeFromLatest,
+			Priority:          string(t.Priority),
+		})
 	}
 	return out
 }

@@ -89,9 +89,13 @@ const (
 )
 
 func (a FrameParams) header() http.Header {
-	h := http.Header{classHeader: {a.Class.String()}, partHeader: {strconv.Itoa(a.Sharers.Part)},
-		nodesHeader: {strconv.Itoa(a.Sharers.Nodes)},
-		shareHeader: {strconv.Itoa(a.Sharers.Share)}, serialHeader: {strconv.Itoa(a.Sharers.Serial)}}
+	h := http.Header{
+		classHeader:  {a.Class.String()},
+		partHeader:   {strconv.Itoa(a.Sharers.Part)},
+		nodesHeader:  {strconv.Itoa(a.Sharers.Nodes)},
+		shareHeader:  {strconv.Itoa(a.Sharers.Share)},
+		serialHeader: {strconv.Itoa(a.Sharers.Serial)},
+	}
 	if a.Links {
 		h[linksHeader] = []string{"1"}
 	}
@@ -110,9 +114,13 @@ func readFrameParams(r *http.Request) FrameParams {
 		}
 		return n
 	}
-	return FrameParams{Disk: gallery.DiskID(r.PathValue("disk")), Class: pace.ParseClass(r.Header.Get(classHeader)),
-		Links: r.Header.Get(linksHeader) == "1", Repair: r.Header.Get(repairHeader) == "1",
-		Sharers: Sharers{number(partHeader, Whole), number(nodesHeader, 1), number(shareHeader, 0), number(serialHeader, 0)}.Valid()}
+	return FrameParams{
+		Disk:    gallery.DiskID(r.PathValue("disk")),
+		Class:   pace.ParseClass(r.Header.Get(classHeader)),
+		Links:   r.Header.Get(linksHeader) == "1",
+		Repair:  r.Header.Get(repairHeader) == "1",
+		Sharers: Sharers{number(partHeader, Whole), number(nodesHeader, 1), number(shareHeader, 0), number(serialHeader, 0)}.Valid(),
+	}
 }
 
 // Shares is a node's message about bandwidth limits. It tells the other nodes of its region which limits it uses, and

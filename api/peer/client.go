@@ -90,8 +90,12 @@ func (c *Client) request(ctx context.Context, method string, node gallery.NodeID
 	if err == nil && json.Unmarshal(b, &e) == nil && e.Error.Code != "" {
 		return nil, v1.ToGallery(e.Error)
 	}
-	return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "call node", Resource: string(node),
-		Message: "unexpected response " + resp.Status}
+	return nil, &gallery.Error{
+		Kind:     gallery.ErrUnavailable,
+		Op:       "call node",
+		Resource: string(node),
+		Message:  "unexpected response " + resp.Status,
+	}
 }
 
 // maxJSON limits a JSON response, in bytes.

@@ -40,8 +40,11 @@ type storeAccess struct {
 }
 
 func newDirectReads() *directReads {
-	return &directReads{stores: &ranged.Clients{Options: ranged.Options{Agent: "loggia", Connect: connect}, Max: maxOrigins},
-		log: slog.New(slog.DiscardHandler), of: map[gallery.NodeID]*storeAccess{}}
+	return &directReads{
+		stores: &ranged.Clients{Options: ranged.Options{Agent: "loggia", Connect: connect}, Max: maxOrigins},
+		log:    slog.New(slog.DiscardHandler),
+		of:     map[gallery.NodeID]*storeAccess{},
+	}
 }
 
 // allowed reports whether a request should ask a node for presigned URLs.

@@ -49,8 +49,12 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, err := node(r)
 		if err == nil && !s.Member(id) {
-			err = &gallery.Error{Kind: gallery.ErrForbidden, Op: "call peer", Resource: string(id),
-				Message: "is not a member of this cluster"}
+			err = &gallery.Error{
+				Kind:     gallery.ErrForbidden,
+				Op:       "call peer",
+				Resource: string(id),
+				Message:  "is not a member of this cluster",
+			}
 		}
 		if err != nil {
 			respond.Error(log, w, r, err)

@@ -39,8 +39,11 @@ func checkGuarded(r *http.Request, body []byte, fields []reflect.StructField) er
 		for key, value := range values {
 			text, isText := value.(string)
 			if isText && strings.TrimSpace(text) == "" && strings.EqualFold(key, name) { // encoding/json ignores case too
-				return &gallery.Error{Kind: gallery.ErrInvalid, Field: name,
-					Message: "is empty; give it a value, or omit the field " + field.Tag.Get("omitted")}
+				return &gallery.Error{
+					Kind:    gallery.ErrInvalid,
+					Field:   name,
+					Message: "is empty; give it a value, or omit the field " + field.Tag.Get("omitted"),
+				}
 			}
 		}
 	}

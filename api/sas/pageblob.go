@@ -35,8 +35,13 @@ const (
 
 // spoolLimits bound the request bodies in temporary files. The wait is short because the body is still unread; clients
 // retry.
-var spoolLimits = admission.Options{Capacity: 128, Headroom: true, MaxQueued: 128, MaxWait: time.Second,
-	StallTimeout: admission.StallTimeout}
+var spoolLimits = admission.Options{
+	Capacity:     128,
+	Headroom:     true,
+	MaxQueued:    128,
+	MaxWait:      time.Second,
+	StallTimeout: admission.StallTimeout,
+}
 
 // Route says who serves a SAS URL of a managed disk. If it is empty, this node serves a download.
 type Route struct {

@@ -69,8 +69,11 @@ func (s *Signer) Read(token string, now time.Time) (gallery.SnapshotRef, gallery
 	if len(parts) < 4 || !now.Before(expires) {
 		return ref, "", errInvalidURL
 	}
-	ref = gallery.SnapshotRef{GroupRef: gallery.GroupRef{Subscription: gallery.SubscriptionID(parts[0]),
-		Group: gallery.GroupName(parts[1])}, Name: gallery.SnapshotName(parts[2])}
+	ref = gallery.SnapshotRef{
+		GroupRef: gallery.GroupRef{Subscription: gallery.SubscriptionID(parts[0]),
+			Group: gallery.GroupName(parts[1])},
+		Name: gallery.SnapshotName(parts[2]),
+	}
 	if len(parts) > 4 {
 		ref.Kind = gallery.SnapshotKind(parts[4])
 	}

@@ -86,8 +86,11 @@ func (p Policy) VerifyList(n Name, v v1.Version, actions []v1.CustomAction, all 
 }
 
 func untrusted(n Name, v v1.Version, why string) (signature.PublicKey, error) {
-	return signature.PublicKey{}, &gallery.Error{Kind: gallery.ErrVerification,
-		Resource: n.Gallery + "/" + n.Image + "/" + v.Name, Err: fmt.Errorf("%w: %s", ErrUntrusted, why)}
+	return signature.PublicKey{}, &gallery.Error{
+		Kind:     gallery.ErrVerification,
+		Resource: n.Gallery + "/" + n.Image + "/" + v.Name,
+		Err:      fmt.Errorf("%w: %s", ErrUntrusted, why),
+	}
 }
 
 // explain says why no signature passed. It relies on unauthenticated hints.

@@ -32,8 +32,14 @@ func (h *Handler) GetStatus(w http.ResponseWriter, r *http.Request) {
 }
 
 func parseQuery(values url.Values) (v1.StatusQuery, error) {
-	q := v1.StatusQuery{Versions: strings.ToLower(values.Get("versions")), Gallery: values.Get("gallery"), Image: values.Get("image"),
-		Region: values.Get("region"), State: values.Get("state"), After: values.Get("after")}
+	q := v1.StatusQuery{
+		Versions: strings.ToLower(values.Get("versions")),
+		Gallery:  values.Get("gallery"),
+		Image:    values.Get("image"),
+		Region:   values.Get("region"),
+		State:    values.Get("state"),
+		After:    values.Get("after"),
+	}
 	switch text := values.Get("problems"); strings.ToLower(text) {
 	case "", "all":
 	case "none":
@@ -44,8 +50,11 @@ func parseQuery(values url.Values) (v1.StatusQuery, error) {
 	if text := values.Get("limit"); text != "" {
 		var err error
 		if q.Limit, err = strconv.Atoi(text); err != nil || q.Limit < 0 {
-			return q, &gallery.Error{Kind: gallery.ErrInvalid, Field: "limit",
-				Message: fmt.Sprintf("%q must be a positive number, or 0 for no limit", text)}
+			return q, &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Field:   "limit",
+				Message: fmt.Sprintf("%q must be a positive number, or 0 for no limit", text),
+			}
 		}
 	}
 	return q, nil

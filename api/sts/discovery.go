@@ -38,14 +38,19 @@ func (h *handler) discovery(w http.ResponseWriter, r *http.Request, prefix []str
 		v2 = "/v2.0"
 	}
 	respond.JSON(w, http.StatusOK, configuration{
-		Issuer: root + v2, AccessIssuer: n.Issuer,
-		Authorization: root + "/oauth2" + v2 + "/authorize", Token: root + "/oauth2" + v2 + "/token",
-		Keys:      root + "/discovery" + v2 + "/keys",
-		Auth:      []string{"client_secret_post", "client_secret_basic", "private_key_jwt"},
-		AuthAlgs:  []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"},
-		Grants:    []string{GrantClient, GrantExchange},
-		Responses: []string{"token"}, Subjects: []string{"public"}, Algs: []string{"RS256"}, Scopes: []string{n.Audience + "/.default"},
-		Claims: []string{"aud", "iss", "iat", "nbf", "exp", "appid", "idtyp", "oid", "sub", "tid", "name", "upn", "groups", "ver"},
+		Issuer:        root + v2,
+		AccessIssuer:  n.Issuer,
+		Authorization: root + "/oauth2" + v2 + "/authorize",
+		Token:         root + "/oauth2" + v2 + "/token",
+		Keys:          root + "/discovery" + v2 + "/keys",
+		Auth:          []string{"client_secret_post", "client_secret_basic", "private_key_jwt"},
+		AuthAlgs:      []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "EdDSA"},
+		Grants:        []string{GrantClient, GrantExchange},
+		Responses:     []string{"token"},
+		Subjects:      []string{"public"},
+		Algs:          []string{"RS256"},
+		Scopes:        []string{n.Audience + "/.default"},
+		Claims:        []string{"aud", "iss", "iat", "nbf", "exp", "appid", "idtyp", "oid", "sub", "tid", "name", "upn", "groups", "ver"},
 	})
 }
 

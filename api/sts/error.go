@@ -30,22 +30,47 @@ func (e *Error) Error() string { return e.Code + ": " + e.Description }
 
 // The errors. An unknown client, a disabled one and a wrong secret all give the same error.
 var (
-	ErrClient = &Error{Code: "invalid_client", Number: 7000215, Status: http.StatusUnauthorized,
-		Description: "The client is unknown, or its secret or assertion is invalid or expired."}
-	ErrUnavailable = &Error{Code: "temporarily_unavailable", Number: 90033, Status: http.StatusServiceUnavailable, RetryAfter: time.Second,
-		Description: "The token cannot be issued at the moment; try again."}
-	ErrGrantType = &Error{Code: "unsupported_grant_type", Number: 70003, Status: http.StatusBadRequest,
-		Description: "The grant_type must be client_credentials or urn:ietf:params:oauth:grant-type:token-exchange."}
-	ErrSubjectToken = &Error{Code: "invalid_grant", Number: 50027, Status: http.StatusBadRequest,
-		Description: "The subject_token is not a valid ID token from a trusted issuer."}
-	ErrNoUser = &Error{Code: "invalid_grant", Number: 50034, Status: http.StatusBadRequest,
-		Description: "The user does not exist or is disabled."}
+	ErrClient = &Error{
+		Code:        "invalid_client",
+		Number:      7000215,
+		Status:      http.StatusUnauthorized,
+		Description: "The client is unknown, or its secret or assertion is invalid or expired.",
+	}
+	ErrUnavailable = &Error{
+		Code:        "temporarily_unavailable",
+		Number:      90033,
+		Status:      http.StatusServiceUnavailable,
+		RetryAfter:  time.Second,
+		Description: "The token cannot be issued at the moment; try again.",
+	}
+	ErrGrantType = &Error{
+		Code:        "unsupported_grant_type",
+		Number:      70003,
+		Status:      http.StatusBadRequest,
+		Description: "The grant_type must be client_credentials or urn:ietf:params:oauth:grant-type:token-exchange.",
+	}
+	ErrSubjectToken = &Error{
+		Code:        "invalid_grant",
+		Number:      50027,
+		Status:      http.StatusBadRequest,
+		Description: "The subject_token is not a valid ID token from a trusted issuer.",
+	}
+	ErrNoUser = &Error{
+		Code:        "invalid_grant",
+		Number:      50034,
+		Status:      http.StatusBadRequest,
+		Description: "The user does not exist or is disabled.",
+	}
 )
 
 // Invalid returns the error for a malformed request. It names the parameter and the rule.
 func Invalid(parameter, rule string, args ...any) *Error {
-	return &Error{Code: "invalid_request", Number: 900144, Status: http.StatusBadRequest,
-		Description: fmt.Sprintf("The request parameter '%s' %s.", parameter, fmt.Sprintf(rule, args...))}
+	return &Error{
+		Code:        "invalid_request",
+		Number:      900144,
+		Status:      http.StatusBadRequest,
+		Description: fmt.Sprintf("The request parameter '%s' %s.", parameter, fmt.Sprintf(rule, args...)),
+	}
 }
 
 // refusal is the body of an error.
@@ -86,11 +111,21 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 	if e.Status == http.StatusUnauthorized && r.Header.Get("Authorization") != "" {
 		w.Header().Set("WWW-Authenticate", `Basic realm="loggia"`)
 	}
-	writeUncached(w, e.Status, refusal{Error: e.Code, Codes: []int{e.Number}, Timestamp: stamp, TraceID: trace, CorrelationID: correlation,
+	writeUncached(w, e.Status, refusal{
+		Error:         e.Code,
+		Codes:         []int{e.Number},
+		Timestamp:     stamp,
+		TraceID:       trace,
+		CorrelationID: correlation,
 		Description: fmt.Sprintf("AADSTS%d: %s Trace ID: %s Correlation ID: %s Timestamp: %s", e.Number,
-			printable.Shorten(e.Description), trace, correlation, stamp)})
+			printable.Shorten(e.Description), trace, correlation, stamp),
+	})
 }
 
 // ErrUnverifiedEmail refuses a login that identifies the user by an unverified email address.
-var ErrUnverifiedEmail = &Error{Code: "invalid_grant", Number: 50027, Status: http.StatusBadRequest,
-	Description: "The issuer has not verified your email address (email_verified). Verify it there and log in again."}
+var ErrUnverifiedEmail = &Error{
+	Code:        "invalid_grant",
+	Number:      50027,
+	Status:      http.StatusBadRequest,
+	Description: "The issuer has not verified your email address (email_verified). Verify it there and log in again.",
+}

@@ -77,8 +77,13 @@ func known(name string) bool {
 }
 
 func grant(v url.Values, authorization string) (Grant, error) {
-	g := Grant{Type: v.Get(paramGrant), Client: v.Get(paramClient), Secret: v.Get(paramSecret),
-		Assertion: v.Get(paramAssertion), SubjectToken: v.Get(paramSubject)}
+	g := Grant{
+		Type:         v.Get(paramGrant),
+		Client:       v.Get(paramClient),
+		Secret:       v.Get(paramSecret),
+		Assertion:    v.Get(paramAssertion),
+		SubjectToken: v.Get(paramSubject),
+	}
 	if err := g.basic(authorization); err != nil {
 		return g, err
 	}

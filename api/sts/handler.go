@@ -57,8 +57,12 @@ func (h *handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	if allowed := strings.Join(methods[where], ", "); !strings.Contains(allowed, r.Method) {
 		w.Header().Set("Allow", allowed)
-		h.refuse(w, r, &Error{Code: "invalid_request", Number: 900561,
-			Description: "The endpoint only accepts " + allowed + " requests.", Status: http.StatusMethodNotAllowed})
+		h.refuse(w, r, &Error{
+			Code:        "invalid_request",
+			Number:      900561,
+			Description: "The endpoint only accepts " + allowed + " requests.",
+			Status:      http.StatusMethodNotAllowed,
+		})
 		return
 	}
 	switch where {
@@ -85,9 +89,13 @@ func (h *handler) token(w http.ResponseWriter, r *http.Request, prefix []string)
 	}
 	g.Tenant, g.Audiences = tenantOf(prefix), h.audiences(r, prefix)
 	if wait := h.failures.wait(g.Client, address(r)); wait > 0 {
-		h.refuse(w, r, &Error{Code: "temporarily_unavailable", Number: 50196,
+		h.refuse(w, r, &Error{
+			Code:        "temporarily_unavailable",
+			Number:      50196,
 			Description: "Too many failed attempts; wait before you try again.",
-			Status:      http.StatusTooManyRequests, RetryAfter: wait})
+			Status:      http.StatusTooManyRequests,
+			RetryAfter:  wait,
+		})
 		return
 	}
 	err = h.try(w, r, g)

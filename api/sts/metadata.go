@@ -61,8 +61,12 @@ type cloudEndpoint struct {
 }
 
 func flat(base string, n Names) flatMetadata {
-	return flatMetadata{Gallery: base + "/", Graph: base + "/", Portal: base + "/",
-		Authentication: authentication{Login: base + "/adfs", Audiences: []string{n.Audience}}}
+	return flatMetadata{
+		Gallery:        base + "/",
+		Graph:          base + "/",
+		Portal:         base + "/",
+		Authentication: authentication{Login: base + "/adfs", Audiences: []string{n.Audience}},
+	}
 }
 
 // cloud is the newer format. Clients require the members of services that Loggia lacks, so these are empty and not
@@ -86,13 +90,24 @@ type cloud struct {
 
 func oneCloud(base string, n Names) cloud {
 	host := strings.TrimPrefix(strings.TrimPrefix(base, "https://"), "http://")
-	return cloud{Portal: base + "/", Name: "Loggia", Manager: base + "/", Gallery: base + "/",
-		Graph: base + "/", GraphAudience: base + "/", MicrosoftGraph: base + "/",
-		Authentication: authentication{Login: base + "/adfs", Audiences: []string{n.Audience, base + "/"},
-			Tenant: "common", Provider: "AAD"},
+	return cloud{
+		Portal:         base + "/",
+		Name:           "Loggia",
+		Manager:        base + "/",
+		Gallery:        base + "/",
+		Graph:          base + "/",
+		GraphAudience:  base + "/",
+		MicrosoftGraph: base + "/",
+		Authentication: authentication{
+			Login:     base + "/adfs",
+			Audiences: []string{n.Audience, base + "/"},
+			Tenant:    "common",
+			Provider:  "AAD",
+		},
 		Suffixes: map[string]string{"storage": host, "keyVaultDns": "vault." + host,
 			"storageSyncEndpointSuffix": "", "sqlServerHostname": "", "acrLoginServer": "",
 			"azureDataLakeStoreFileSystem": "", "azureDataLakeAnalyticsCatalogAndJob": "", "mhsmDns": "",
 			"mysqlServerEndpoint": "", "postgresqlServerEndpoint": "", "mariadbServerEndpoint": "",
-			"synapseAnalytics": "", "attestationEndpoint": ""}}
+			"synapseAnalytics": "", "attestationEndpoint": ""},
+	}
 }

@@ -57,8 +57,11 @@ func (r WaveRolloutRequest) Plan() (p gallery.RolloutPlan, err error) {
 		return p, &gallery.Error{Kind: gallery.ErrInvalid, Field: "deadline", Message: err.Error()}
 	}
 	if r.OnFailure != "" && r.OnFailure != "halt" && !p.AbortOnFailure {
-		return p, &gallery.Error{Kind: gallery.ErrInvalid, Field: "onFailure",
-			Message: fmt.Sprintf("%.40q must be halt or abort", r.OnFailure)}
+		return p, &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "onFailure",
+			Message: fmt.Sprintf("%.40q must be halt or abort", r.OnFailure),
+		}
 	}
 	return p, p.Validate()
 }

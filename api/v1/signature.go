@@ -33,8 +33,14 @@ func (v Version) Statement(image string, actions []CustomAction) ([]byte, error)
 		s.Disks = append(s.Disks, signature.Disk{LUN: d.LUN, Size: d.Size, Root: d.Root})
 	}
 	if a := v.App; a != nil {
-		s.App = &signature.App{Install: a.Install, Update: a.Update, Remove: a.Remove, PackageFile: a.PackageFile,
-			ConfigFile: a.ConfigFile, Rerun: a.RerunAfterReboot}
+		s.App = &signature.App{
+			Install:     a.Install,
+			Update:      a.Update,
+			Remove:      a.Remove,
+			PackageFile: a.PackageFile,
+			ConfigFile:  a.ConfigFile,
+			Rerun:       a.RerunAfterReboot,
+		}
 		for _, custom := range actions {
 			action := signature.Action{Name: custom.Name, Script: custom.Script}
 			for _, p := range custom.Parameters {

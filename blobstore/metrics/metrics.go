@@ -67,8 +67,11 @@ type windows struct {
 }
 
 func newWindows() *windows {
-	return &windows{of: make(map[string]func() (int, int)), desc: prometheus.NewDesc("loggia_store_window_requests",
-		"Current adaptive limit on concurrent requests to an object store.", []string{"store", "kind"}, nil)}
+	return &windows{
+		of: make(map[string]func() (int, int)),
+		desc: prometheus.NewDesc("loggia_store_window_requests",
+			"Current adaptive limit on concurrent requests to an object store.", []string{"store", "kind"}, nil),
+	}
 }
 
 // Window exports the concurrency limits that the function returns. A later call for the same store replaces the function.

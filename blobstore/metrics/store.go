@@ -21,8 +21,13 @@ type Store struct {
 
 // NewStore decorates next. name is the value of the label "store".
 func NewStore(next blobstore.Store, m *Metrics, name string) *Store {
-	return &Store{next: next, m: m, name: name,
-		sent: m.bytes.WithLabelValues(name, "sent"), received: m.bytes.WithLabelValues(name, "received")}
+	return &Store{
+		next:     next,
+		m:        m,
+		name:     name,
+		sent:     m.bytes.WithLabelValues(name, "sent"),
+		received: m.bytes.WithLabelValues(name, "received"),
+	}
 }
 
 // Unwrap returns the store below.

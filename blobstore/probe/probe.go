@@ -107,10 +107,20 @@ func newProber(s blobstore.Store, o Options) *prober {
 	if o.Retry != nil {
 		retries = *o.Retry
 	}
-	trials := retry.Options{Throttled: retries.Throttled, Unavailable: retries.Brief().Unavailable,
-		Random: retries.Random, Observe: retries.Observe}
-	return &prober{s: compose.Direct(s, retries), bare: s, retries: retries, trials: trials,
-		now: o.Now, prefix: "probe-" + o.ID + "/"}
+	trials := retry.Options{
+		Throttled:   retries.Throttled,
+		Unavailable: retries.Brief().Unavailable,
+		Random:      retries.Random,
+		Observe:     retries.Observe,
+	}
+	return &prober{
+		s:       compose.Direct(s, retries),
+		bare:    s,
+		retries: retries,
+		trials:  trials,
+		now:     o.Now,
+		prefix:  "probe-" + o.ID + "/",
+	}
 }
 
 // key returns a key for a test object, and registers it for deletion.

@@ -201,8 +201,14 @@ func (s *Store) roomLocked() int64 { return s.freeLocked() - s.o.Floor }
 func (s *Store) freeLocked() int64 { return s.capacity.Free - s.written - s.pending }
 
 func (s *Store) stateLocked() State {
-	st := State{Status: s.status, Capacity: s.capacity, Floor: s.o.Floor, Reserved: s.reserved, Checked: s.checked,
-		AtFloor: s.atFloorLocked()}
+	st := State{
+		Status:   s.status,
+		Capacity: s.capacity,
+		Floor:    s.o.Floor,
+		Reserved: s.reserved,
+		Checked:  s.checked,
+		AtFloor:  s.atFloorLocked(),
+	}
 	if st.Capacity.Known {
 		st.Capacity.Free = max(0, s.freeLocked())
 	}

@@ -116,8 +116,12 @@ func (c Credentials) open(transport http.RoundTripper) (credentials.Provider, er
 type value struct{ accessKey, secretKey, token string }
 
 func (v value) signingKeys() credentials.Value {
-	return credentials.Value{AccessKeyID: v.accessKey, SecretAccessKey: v.secretKey, SessionToken: v.token,
-		SignerType: credentials.SignatureV4}
+	return credentials.Value{
+		AccessKeyID:     v.accessKey,
+		SecretAccessKey: v.secretKey,
+		SessionToken:    v.token,
+		SignerType:      credentials.SignatureV4,
+	}
 }
 
 // fileProvider is a credentials.Provider that stats the file before every request. If the file is invalid, for example

@@ -182,11 +182,21 @@ func (o Options) transport() (transport *http.Transport, ca []byte, err error) {
 	}
 	dial := httpclient.Dial(&net.Dialer{Timeout: o.ConnectTimeout, KeepAlive: 15 * time.Second})
 	// Some services close the connection after every response, so TLS sessions are cached.
-	conf := &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12, DynamicRecordSizingDisabled: true,
-		ClientSessionCache: tls.NewLRUClientSessionCache(o.MaxIdleConns)}
-	transport = httpclient.Bulk(httpclient.Options{Proxy: o.Proxy, Dial: dial, TLS: conf,
-		HandshakeTimeout: o.ConnectTimeout, HeaderTimeout: o.AnswerTimeout,
-		MaxIdle: o.MaxIdleConns, MaxIdlePerHost: o.MaxIdleConns})
+	conf := &tls.Config{
+		RootCAs:                     roots,
+		MinVersion:                  tls.VersionTLS12,
+		DynamicRecordSizingDisabled: true,
+		ClientSessionCache:          tls.NewLRUClientSessionCache(o.MaxIdleConns),
+	}
+	transport = httpclient.Bulk(httpclient.Options{
+		Proxy:            o.Proxy,
+		Dial:             dial,
+		TLS:              conf,
+		HandshakeTimeout: o.ConnectTimeout,
+		HeaderTimeout:    o.AnswerTimeout,
+		MaxIdle:          o.MaxIdleConns,
+		MaxIdlePerHost:   o.MaxIdleConns,
+	})
 	transport.ExpectContinueTimeout = time.Second
 	return transport, ca, nil
 }

@@ -58,9 +58,16 @@ func (c Credentials) webIdentity(transport http.RoundTripper) (credentials.Provi
 	if _, err := read(); err != nil {
 		return nil, err
 	}
-	return &roleProvider{name: c.String(), now: time.Now, source: &credentials.STSWebIdentity{
-		Client: roleClient(c.STSEndpoint, transport), STSEndpoint: c.STSEndpoint, RoleARN: c.RoleARN, GetWebIDTokenExpiry: read,
-	}}, nil
+	return &roleProvider{
+		name: c.String(),
+		now:  time.Now,
+		source: &credentials.STSWebIdentity{
+			Client:              roleClient(c.STSEndpoint, transport),
+			STSEndpoint:         c.STSEndpoint,
+			RoleARN:             c.RoleARN,
+			GetWebIDTokenExpiry: read,
+		},
+	}, nil
 }
 
 // instanceRole gets keys from the EC2 metadata service or a container agent, never through a proxy.
@@ -74,9 +81,14 @@ func (c Credentials) instanceRole() (credentials.Provider, error) {
 	if path := os.Getenv("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"); path != "" {
 		endpoint = origin + path
 	}
-	return &roleProvider{name: c.String(), now: time.Now, source: &credentials.IAM{
-		Client: roleClient(origin, httpclient.Unpooled(httpclient.Options{})), Endpoint: endpoint,
-	}}, nil
+	return &roleProvider{
+		name: c.String(),
+		now:  time.Now,
+		source: &credentials.IAM{
+			Client:   roleClient(origin, httpclient.Unpooled(httpclient.Options{})),
+			Endpoint: endpoint,
+		},
+	}, nil
 }
 
 func roleClient(origin string, next http.RoundTripper) *http.Client {

@@ -83,8 +83,14 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		return nil, errors.Join(err, st.close())
 	}
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
-	n := &Node{o: o, stores: st, resumed: resumed,
-		failing: map[string]bool{}, timedOut: map[raft.ServerID]transferAttempt{}, changed: make(chan struct{})}
+	n := &Node{
+		o:        o,
+		stores:   st,
+		resumed:  resumed,
+		failing:  map[string]bool{},
+		timedOut: map[raft.ServerID]transferAttempt{},
+		changed:  make(chan struct{}),
+	}
 	n.o.notifier = &notifier{node: n, followers: map[raft.ServerID]*follower{}}
 	n.o.batching = &batching{raft: st, wakeUp: map[raft.ServerID]chan struct{}{}}
 	n.o.progress = &progress{Progress: Progress{Received: time.Now()}, snapshots: map[raft.ServerID]snapshotMark{}}
@@ -205,7 +211,10 @@ func (n *Node) HasState() (bool, error) {
 // Bootstrap makes this node the only voter of a new cluster. Call it once, on the first node only.
 func (n *Node) Bootstrap() error {
 	err := n.raft.BootstrapCluster(raft.Configuration{Servers: []raft.Server{{
-		Suffrage: raft.Voter, ID: raft.ServerID(n.o.NodeID), Address: join(n.o.NodeID, n.o.Address)}}}).Error()
+		Suffrage: raft.Voter,
+		ID:       raft.ServerID(n.o.NodeID),
+		Address:  join(n.o.NodeID, n.o.Address),
+	}}}).Error()
 	if err != nil {
 		return fmt.Errorf("bootstrap: %w", err)
 	}

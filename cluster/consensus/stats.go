@@ -27,8 +27,13 @@ type Stats struct {
 
 // Stats returns the node's current Raft status.
 func (n *Node) Stats() Stats {
-	s := Stats{State: n.raft.State().String(), Term: n.CurrentTerm(),
-		Applied: n.AppliedIndex(), Commit: n.CommitIndex(), Last: n.raft.LastIndex()}
+	s := Stats{
+		State:   n.raft.State().String(),
+		Term:    n.CurrentTerm(),
+		Applied: n.AppliedIndex(),
+		Commit:  n.CommitIndex(),
+		Last:    n.raft.LastIndex(),
+	}
 	if !n.IsLeader() {
 		s.LastContact = n.raft.LastContact()
 	}

@@ -35,18 +35,35 @@ const (
 // StreamTransport returns a Transport that accepts connections from l and opens them with dial.
 func StreamTransport(l net.Listener, dial Dialer) Transport {
 	return func(o Options) (raft.Transport, io.Closer, error) {
-		s := &stream{Listener: l, dial: dial, self: address(join(o.NodeID, o.Address)),
+		s := &stream{
+			Listener: l,
+			dial:     dial,
+			self:     address(join(o.NodeID, o.Address)),
 			spares:   spares{conns: map[raft.ServerAddress][]net.Conn{}},
-			accepted: accepted{conns: map[*acceptedConn]bool{}}}
+			accepted: accepted{conns: map[*acceptedConn]bool{}},
+		}
 		s.running, s.abort = context.WithCancel(context.Background())
 		find := provider{o.Addresses}
 		t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-			Stream: s, MaxPool: connections, MaxRPCsInFlight: oneInFlight,
-			Timeout: appendTimeout, Logger: logbridge.HC(o.Logger), ServerAddressProvider: find,
+			Stream:                s,
+			MaxPool:               connections,
+			MaxRPCsInFlight:       oneInFlight,
+			Timeout:               appendTimeout,
+			Logger:                logbridge.HC(o.Logger),
+			ServerAddressProvider: find,
 		})
 		o.notifier.transport = t
-		st := &streamTransport{NetworkTransport: t, stream: s, find: find, acceptTimeout: acceptTimeout(o.RTT), notifier: o.notifier,
-			batching: o.batching, progress: o.progress, status: o.status, inbox: newInbox(t.Consumer(), o.status, o.progress)}
+		st := &streamTransport{
+			NetworkTransport: t,
+			stream:           s,
+			find:             find,
+			acceptTimeout:    acceptTimeout(o.RTT),
+			notifier:         o.notifier,
+			batching:         o.batching,
+			progress:         o.progress,
+			status:           o.status,
+			inbox:            newInbox(t.Consumer(), o.status, o.progress),
+		}
 		return st, st, nil
 	}
 }

@@ -101,8 +101,13 @@ func Start(o Options) (*Gossip, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip.advertise: %w", err)
 	}
-	g := &Gossip{meta: meta, seen: map[string][]namedMember{}, fatal: o.OnFatal, created: make(chan struct{}),
-		self: instance{Node: o.Node, Name: o.Node, Address: advertise.String(), Started: time.Now()}}
+	g := &Gossip{
+		meta:    meta,
+		seen:    map[string][]namedMember{},
+		fatal:   o.OnFatal,
+		created: make(chan struct{}),
+		self:    instance{Node: o.Node, Name: o.Node, Address: advertise.String(), Started: time.Now()},
+	}
 	defer close(g.created)
 	if o.NameByAddress {
 		g.self.Name += "@" + g.self.Address

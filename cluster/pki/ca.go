@@ -42,9 +42,15 @@ func NewCA(cluster string, now time.Time) (*CA, error) {
 	number := serial()
 	subject := pkix.Name{CommonName: "Loggia cluster " + cluster, SerialNumber: number.Text(16)}
 	t := &x509.Certificate{
-		SerialNumber: number, Subject: subject, URIs: []*url.URL{clusterURI(cluster)},
-		NotBefore: now.Add(-skew), NotAfter: now.Add(CALife), IsCA: true, BasicConstraintsValid: true, MaxPathLenZero: true,
-		KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
+		SerialNumber:          number,
+		Subject:               subject,
+		URIs:                  []*url.URL{clusterURI(cluster)},
+		NotBefore:             now.Add(-skew),
+		NotAfter:              now.Add(CALife),
+		IsCA:                  true,
+		BasicConstraintsValid: true,
+		MaxPathLenZero:        true,
+		KeyUsage:              x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, t, t, key.Public(), key)
 	if err != nil {
@@ -97,9 +103,14 @@ func (c *CA) Issue(csrPEM []byte, n Node, hosts []string, now time.Time) ([]byte
 		return nil, fmt.Errorf("certificate request: %w", err)
 	}
 	t := &x509.Certificate{
-		SerialNumber: serial(), Subject: pkix.Name{CommonName: "Loggia node " + n.ID}, URIs: []*url.URL{nodeURI(n)},
-		NotBefore: now.Add(-skew), NotAfter: now.Add(NodeLife), BasicConstraintsValid: true,
-		KeyUsage: x509.KeyUsageDigitalSignature, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
+		SerialNumber:          serial(),
+		Subject:               pkix.Name{CommonName: "Loggia node " + n.ID},
+		URIs:                  []*url.URL{nodeURI(n)},
+		NotBefore:             now.Add(-skew),
+		NotAfter:              now.Add(NodeLife),
+		BasicConstraintsValid: true,
+		KeyUsage:              x509.KeyUsageDigitalSignature,
+		ExtKeyUsage:           []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	t.DNSNames, t.IPAddresses = alternativeNames(n, hosts)
 	der, err := x509.CreateCertificate(rand.Reader, t, c.cert, csr.PublicKey, c.key)

@@ -235,8 +235,11 @@ func (p *Port) serverConfig() *tls.Config {
 		MinVersion: tls.VersionTLS12,
 		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
 			cr := p.o.Credentials()
-			conf := &tls.Config{MinVersion: tls.VersionTLS12, Certificates: []tls.Certificate{cr.Cert},
-				NextProtos: []string{protoH2, protoH1}}
+			conf := &tls.Config{
+				MinVersion:   tls.VersionTLS12,
+				Certificates: []tls.Certificate{cr.Cert},
+				NextProtos:   []string{protoH2, protoH1},
+			}
 			for _, proto := range h.SupportedProtos {
 				if proto == ProtoRaft || proto == ProtoPeer {
 					if p.o.NodeHello != nil {
@@ -315,7 +318,9 @@ func (p *Port) dial(
 		return nil, fmt.Errorf("dial node %s: %w", node, err)
 	}
 	t := tls.Client(c, &tls.Config{
-		MinVersion: tls.VersionTLS13, NextProtos: []string{proto}, Certificates: []tls.Certificate{cr.Cert},
+		MinVersion:         tls.VersionTLS13,
+		NextProtos:         []string{proto},
+		Certificates:       []tls.Certificate{cr.Cert},
 		InsecureSkipVerify: true, // VerifyConnection checks the node ID instead of the host name
 		VerifyConnection:   verify,
 	})

@@ -86,8 +86,11 @@ func (c *ChannelSet) Check() error {
 	case c.Version == nil && (!c.SetKey || len(c.Regions) > 0):
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "version", Message: "required"}
 	case len(c.Key) > gallery.MaxChannelKey:
-		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "requiredKey",
-			Message: fmt.Sprintf("at most %d bytes", gallery.MaxChannelKey)}
+		return &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "requiredKey",
+			Message: fmt.Sprintf("at most %d bytes", gallery.MaxChannelKey),
+		}
 	}
 	return checkChannel(c.Image, c.Name, c.Regions)
 }

@@ -107,8 +107,12 @@ func Encode(h Header, body Command) ([]byte, error) {
 		return nil, fmt.Errorf("encode %s: %w", d.Name, err)
 	}
 	if len(out) > MaxSize {
-		return nil, &gallery.Error{Kind: gallery.ErrLimit, Op: d.Name, Field: "body",
-			Message: fmt.Sprintf("the command has %d bytes, at most %d are allowed", len(out), MaxSize)}
+		return nil, &gallery.Error{
+			Kind:    gallery.ErrLimit,
+			Op:      d.Name,
+			Field:   "body",
+			Message: fmt.Sprintf("the command has %d bytes, at most %d are allowed", len(out), MaxSize),
+		}
 	}
 	if _, err := Decode(out); err != nil {
 		return nil, &gallery.Error{Kind: gallery.ErrInvalid, Op: d.Name, Message: "the command cannot be encoded", Err: err}

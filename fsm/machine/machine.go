@@ -177,9 +177,12 @@ func checkSupported(version uint32) error {
 	if version <= command.CurrentVersion {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf(
-		"the cluster has version %d, and this release of Loggia supports up to %d: install a newer release",
-		version, command.CurrentVersion)}
+	return &gallery.Error{
+		Kind: gallery.ErrNotAllowed,
+		Message: fmt.Sprintf(
+			"the cluster has version %d, and this release of Loggia supports up to %d: install a newer release",
+			version, command.CurrentVersion),
+	}
 }
 
 // versionSetBy returns the cluster version that a command sets, or 0.

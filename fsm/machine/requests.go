@@ -20,8 +20,15 @@ func previousResult(tx *state.Tx, e command.Envelope) (command.Result, bool, err
 		return command.Result{}, false, nil
 	}
 	if q.Kind != uint16(e.Kind) {
-		return command.Result{Kind: e.Kind, Index: tx.Index(), Err: &gallery.Error{Kind: gallery.ErrConflict, Op: e.Kind.String(),
-			Message: "the request id was used for another command"}}, true, nil
+		return command.Result{
+			Kind:  e.Kind,
+			Index: tx.Index(),
+			Err: &gallery.Error{
+				Kind:    gallery.ErrConflict,
+				Op:      e.Kind.String(),
+				Message: "the request id was used for another command",
+			},
+		}, true, nil
 	}
 	r, err := command.DecodeResult(q.Result)
 	if err != nil {

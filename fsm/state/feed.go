@@ -3,10 +3,13 @@ package state
 import "loggia/gallery"
 
 var (
-	feeds = &table[gallery.Feed]{name: "feed", key: func(f *gallery.Feed) []byte { return key(f.Address) },
+	feeds = &table[gallery.Feed]{
+		name: "feed",
+		key:  func(f *gallery.Feed) []byte { return key(f.Address) },
 		indexes: []index[gallery.Feed]{
 			one("gallery", false, func(f *gallery.Feed) []byte { return galleryKey(f.Gallery) }),
-			one("secret", true, feedSecret)}}
+			one("secret", true, feedSecret)},
+	}
 	feedDigests = &table[gallery.FeedDigests]{name: "feedDigests",
 		key:     func(d *gallery.FeedDigests) []byte { return versionKey(d.Version) },
 		indexes: []index[gallery.FeedDigests]{one("failed", false, failedDigests)}}

@@ -43,8 +43,11 @@ func ResolveInFeed(v *View, feed *gallery.Feed, image gallery.ImageRef, s galler
 			Message: fmt.Sprintf("%s has no readable replica in %s; try again later, or use another region", s, region)}
 	}
 	if row != nil && v.InFeed(feed, row) && v.servable(row, region, Owner) {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf(
-			"the digests of version %s are not computed yet; try again shortly, or see loggia feed show", row.Ref.Version)}
+		return nil, &gallery.Error{
+			Kind: gallery.ErrUnavailable,
+			Message: fmt.Sprintf(
+				"the digests of version %s are not computed yet; try again shortly, or see loggia feed show", row.Ref.Version),
+		}
 	}
 	return nil, &gallery.Error{Kind: gallery.ErrNotFound,
 		Message: fmt.Sprintf("%s is not available in %s; use a version number or channel that the feed lists", s, region)}

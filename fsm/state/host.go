@@ -8,9 +8,12 @@ import (
 )
 
 var (
-	hosts = &table[gallery.Host]{name: "host", key: func(h *gallery.Host) []byte { return hostKey(h.Ref) },
+	hosts = &table[gallery.Host]{
+		name: "host",
+		key:  func(h *gallery.Host) []byte { return hostKey(h.Ref) },
 		indexes: []index[gallery.Host]{one("hostID", true, func(h *gallery.Host) []byte { return key(h.ID) }),
-			{"pinned", false, pinnedKeys}}}
+			{"pinned", false, pinnedKeys}},
+	}
 	hostStatuses = &table[gallery.HostStatus]{name: "hostStatus",
 		key:     func(s *gallery.HostStatus) []byte { return hostKey(s.Host) },
 		indexes: []index[gallery.HostStatus]{{"follows", false, followedKeys}}}

@@ -105,8 +105,12 @@ func (v *View) CheckNoLastCopies(s *gallery.Store) error {
 	if more := len(names) - maxNamedCopies; more > 0 {
 		text += fmt.Sprintf(" and %d more (`loggia store list -o json` names all)", more)
 	}
-	return &gallery.Error{Kind: gallery.ErrInUse, Resource: s.Path(), Message: "no other store has a readable copy of " +
-		text + "; restore the store, delete these, or add --force to accept the data loss"}
+	return &gallery.Error{
+		Kind:     gallery.ErrInUse,
+		Resource: s.Path(),
+		Message: "no other store has a readable copy of " +
+			text + "; restore the store, delete these, or add --force to accept the data loss",
+	}
 }
 
 // pullStatus is VersionStatus in which a replica under repair counts as complete, because reads of it fall back to

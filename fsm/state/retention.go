@@ -62,11 +62,16 @@ type RetentionDecision struct {
 
 // Retention prepares the evaluation of a policy.
 func (v *View) Retention(ref gallery.ImageRef, policy gallery.RetentionPolicy, now time.Time) *Retention {
-	return &Retention{view: v, image: ref, policy: policy, now: now,
+	return &Retention{
+		view:             v,
+		image:            ref,
+		policy:           policy,
+		now:              now,
 		protectsReleases: v.Cluster() != nil && v.Cluster().Version >= feature.RetentionProtectsReleases,
 		incomplete:       map[*gallery.ImageVersion][]gallery.RegionName{},
 		latest:           map[gallery.RegionName]regionLatest{},
-		channels:         v.channelExemptions(ref)}
+		channels:         v.channelExemptions(ref),
+	}
 }
 
 // rankingOf builds a class's ranking on first use, because a class with few members takes a scan of all versions.

@@ -61,9 +61,12 @@ func one[T Row](name string, unique bool, f func(*T) []byte) index[T] {
 }
 
 func (t *table[T]) schema() *memdb.TableSchema {
-	s := &memdb.TableSchema{Name: t.name, Indexes: map[string]*memdb.IndexSchema{
-		"id": {Name: "id", Unique: true, Indexer: keyIndexer[T]{t.key}},
-	}}
+	s := &memdb.TableSchema{
+		Name: t.name,
+		Indexes: map[string]*memdb.IndexSchema{
+			"id": {Name: "id", Unique: true, Indexer: keyIndexer[T]{t.key}},
+		},
+	}
 	for _, x := range t.indexes {
 		s.Indexes[x.name] = &memdb.IndexSchema{Name: x.name, Unique: x.unique, AllowMissing: true, Indexer: valuesIndexer[T]{x.values}}
 	}

@@ -12,34 +12,70 @@ import (
 var (
 	clusters = &table[gallery.Cluster]{name: "cluster", key: func(*gallery.Cluster) []byte { return []byte{0} }}
 	regions  = &table[gallery.Region]{name: "region", key: func(r *gallery.Region) []byte { return key(r.Name) }}
-	stores   = &table[gallery.Store]{name: "store", key: func(s *gallery.Store) []byte { return key(s.ID) },
-		indexes: []index[gallery.Store]{one("region", false, func(s *gallery.Store) []byte { return key(s.Region) })}}
-	nodes = &table[gallery.Node]{name: "node", key: func(n *gallery.Node) []byte { return key(n.ID) },
-		indexes: []index[gallery.Node]{one("region", false, func(n *gallery.Node) []byte { return key(n.Region) })}}
-	accessTokens = &table[gallery.AccessToken]{name: "accessToken", key: func(t *gallery.AccessToken) []byte { return key(t.ID) },
-		indexes: []index[gallery.AccessToken]{one("hash", false, func(t *gallery.AccessToken) []byte { return t.Hash[:] })}}
+	stores   = &table[gallery.Store]{
+		name:    "store",
+		key:     func(s *gallery.Store) []byte { return key(s.ID) },
+		indexes: []index[gallery.Store]{one("region", false, func(s *gallery.Store) []byte { return key(s.Region) })},
+	}
+	nodes = &table[gallery.Node]{
+		name:    "node",
+		key:     func(n *gallery.Node) []byte { return key(n.ID) },
+		indexes: []index[gallery.Node]{one("region", false, func(n *gallery.Node) []byte { return key(n.Region) })},
+	}
+	accessTokens = &table[gallery.AccessToken]{
+		name:    "accessToken",
+		key:     func(t *gallery.AccessToken) []byte { return key(t.ID) },
+		indexes: []index[gallery.AccessToken]{one("hash", false, func(t *gallery.AccessToken) []byte { return t.Hash[:] })},
+	}
 	joinTokens = &table[gallery.JoinToken]{name: "joinToken", key: func(t *gallery.JoinToken) []byte { return key(t.ID) }}
-	galleries  = &table[gallery.Gallery]{name: "gallery", key: func(g *gallery.Gallery) []byte { return galleryKey(g.Ref) },
-		indexes: []index[gallery.Gallery]{one("shared", true, gallerySharedName)}}
-	images = &table[gallery.Image]{name: "image", key: func(i *gallery.Image) []byte { return imageKey(i.Ref) },
-		indexes: []index[gallery.Image]{one("identifier", true, identifierKey)}}
-	versions = &table[gallery.ImageVersion]{name: "version", key: func(v *gallery.ImageVersion) []byte { return versionKey(v.Ref) },
-		indexes: []index[gallery.ImageVersion]{{"disk", false, versionDisks}, one("importing", false, versionImporting)}}
-	disks = &table[gallery.Disk]{name: "disk", key: func(d *gallery.Disk) []byte { return key(d.ID) },
-		indexes: []index[gallery.Disk]{one("content", false, diskContent), one("readBack", false, diskToReadBack)}}
-	replicas = &table[gallery.Replica]{name: "replica", key: func(r *gallery.Replica) []byte { return replicaKey(r.Key) },
+	galleries  = &table[gallery.Gallery]{
+		name:    "gallery",
+		key:     func(g *gallery.Gallery) []byte { return galleryKey(g.Ref) },
+		indexes: []index[gallery.Gallery]{one("shared", true, gallerySharedName)},
+	}
+	images = &table[gallery.Image]{
+		name:    "image",
+		key:     func(i *gallery.Image) []byte { return imageKey(i.Ref) },
+		indexes: []index[gallery.Image]{one("identifier", true, identifierKey)},
+	}
+	versions = &table[gallery.ImageVersion]{
+		name:    "version",
+		key:     func(v *gallery.ImageVersion) []byte { return versionKey(v.Ref) },
+		indexes: []index[gallery.ImageVersion]{{"disk", false, versionDisks}, one("importing", false, versionImporting)},
+	}
+	disks = &table[gallery.Disk]{
+		name:    "disk",
+		key:     func(d *gallery.Disk) []byte { return key(d.ID) },
+		indexes: []index[gallery.Disk]{one("content", false, diskContent), one("readBack", false, diskToReadBack)},
+	}
+	replicas = &table[gallery.Replica]{
+		name: "replica",
+		key:  func(r *gallery.Replica) []byte { return replicaKey(r.Key) },
 		indexes: []index[gallery.Replica]{
 			one("region", false, func(r *gallery.Replica) []byte { return key(r.Key.Region) }),
-			one("epoch", true, replicaEpoch), one("node", false, replicaNode)}}
-	uploads = &table[gallery.Upload]{name: "upload", key: func(u *gallery.Upload) []byte { return key(u.ID) },
+			one("epoch", true, replicaEpoch), one("node", false, replicaNode)},
+	}
+	uploads = &table[gallery.Upload]{
+		name: "upload",
+		key:  func(u *gallery.Upload) []byte { return key(u.ID) },
 		indexes: []index[gallery.Upload]{one("node", false, uploadNode), one("disk", false, uploadDisk),
-			one("expires", false, func(u *gallery.Upload) []byte { return appendTime(nil, u.Expires) })}}
-	repositories = &table[gallery.Repository]{name: "repository", key: func(r *gallery.Repository) []byte { return repositoryKey(r.Key) },
-		indexes: []index[gallery.Repository]{one("epoch", true, collectorEpoch), one("node", false, collectorNode)}}
-	tombstones = &table[gallery.Tombstone]{name: "tombstone", key: tombstoneKey,
-		indexes: []index[gallery.Tombstone]{one("kept", false, keptDisk)}}
-	requests = &table[Request]{name: "request", key: func(r *Request) []byte { return key(r.ID) },
-		indexes: []index[Request]{one("index", true, func(r *Request) []byte { return number(nil, r.Index) })}}
+			one("expires", false, func(u *gallery.Upload) []byte { return appendTime(nil, u.Expires) })},
+	}
+	repositories = &table[gallery.Repository]{
+		name:    "repository",
+		key:     func(r *gallery.Repository) []byte { return repositoryKey(r.Key) },
+		indexes: []index[gallery.Repository]{one("epoch", true, collectorEpoch), one("node", false, collectorNode)},
+	}
+	tombstones = &table[gallery.Tombstone]{
+		name:    "tombstone",
+		key:     tombstoneKey,
+		indexes: []index[gallery.Tombstone]{one("kept", false, keptDisk)},
+	}
+	requests = &table[Request]{
+		name:    "request",
+		key:     func(r *Request) []byte { return key(r.ID) },
+		indexes: []index[Request]{one("index", true, func(r *Request) []byte { return number(nil, r.Index) })},
+	}
 )
 
 // The tables for identity, access control, operations, snapshots and transfer settings.
@@ -49,23 +85,38 @@ var (
 	groups        = &table[gallery.ResourceGroup]{name: "resourceGroup",
 		key:     func(g *gallery.ResourceGroup) []byte { return groupKey(g.Ref) },
 		indexes: []index[gallery.ResourceGroup]{one("deleting", false, groupDeleting)}}
-	principals = &table[gallery.Principal]{name: "principal", key: func(p *gallery.Principal) []byte { return key(p.ID) },
+	principals = &table[gallery.Principal]{
+		name: "principal",
+		key:  func(p *gallery.Principal) []byte { return key(p.ID) },
 		indexes: []index[gallery.Principal]{one("app", true, principalApp), one("external", true, principalExternal),
-			one("userName", true, principalUserName), {"group", false, principalGroups}}}
-	roles = &table[gallery.RoleDefinition]{name: "roleDefinition", key: func(r *gallery.RoleDefinition) []byte { return key(r.ID) },
+			one("userName", true, principalUserName), {"group", false, principalGroups}},
+	}
+	roles = &table[gallery.RoleDefinition]{
+		name: "roleDefinition",
+		key:  func(r *gallery.RoleDefinition) []byte { return key(r.ID) },
 		indexes: []index[gallery.RoleDefinition]{
-			one("name", true, func(r *gallery.RoleDefinition) []byte { return nameKey(r.Tenant, r.Name) })}}
+			one("name", true, func(r *gallery.RoleDefinition) []byte { return nameKey(r.Tenant, r.Name) })},
+	}
 	assignments = &table[gallery.RoleAssignment]{name: "roleAssignment",
 		key:     func(a *gallery.RoleAssignment) []byte { return assignmentKey(a.Scope, a.ID) },
 		indexes: []index[gallery.RoleAssignment]{one("grant", true, grantKey)}}
-	issuers = &table[gallery.Issuer]{name: "issuer", key: func(i *gallery.Issuer) []byte { return key(i.ID) },
-		indexes: []index[gallery.Issuer]{one("name", true, func(i *gallery.Issuer) []byte { return key(strings.ToLower(i.Name)) })}}
+	issuers = &table[gallery.Issuer]{
+		name:    "issuer",
+		key:     func(i *gallery.Issuer) []byte { return key(i.ID) },
+		indexes: []index[gallery.Issuer]{one("name", true, func(i *gallery.Issuer) []byte { return key(strings.ToLower(i.Name)) })},
+	}
 	signingKeys = &table[gallery.SigningKey]{name: "signingKey", key: func(k *gallery.SigningKey) []byte { return key(k.ID) }}
-	operations  = &table[gallery.Operation]{name: "operation", key: func(o *gallery.Operation) []byte { return key(o.ID) },
+	operations  = &table[gallery.Operation]{
+		name: "operation",
+		key:  func(o *gallery.Operation) []byte { return key(o.ID) },
 		indexes: []index[gallery.Operation]{one("open", false, operationWaits),
-			one("deadline", false, operationDeadline), one("ended", false, operationEnded)}}
-	snapshots = &table[gallery.Snapshot]{name: "snapshot", key: func(s *gallery.Snapshot) []byte { return snapshotKey(s.Ref) },
-		indexes: []index[gallery.Snapshot]{{"disk", false, snapshotDisks}, one("importing", false, snapshotImporting)}}
+			one("deadline", false, operationDeadline), one("ended", false, operationEnded)},
+	}
+	snapshots = &table[gallery.Snapshot]{
+		name:    "snapshot",
+		key:     func(s *gallery.Snapshot) []byte { return snapshotKey(s.Ref) },
+		indexes: []index[gallery.Snapshot]{{"disk", false, snapshotDisks}, one("importing", false, snapshotImporting)},
+	}
 	limits    = &table[gallery.Limit]{name: "limit", key: func(l *gallery.Limit) []byte { return limitKey(l.Key) }}
 	distances = &table[gallery.Distance]{name: "distance", key: func(d *gallery.Distance) []byte { return pairKey(d.Pair) }}
 )
@@ -240,9 +291,12 @@ func tableOf[T Row]() *table[T] {
 const metaTable = "meta"
 
 func schema() *memdb.DBSchema {
-	s := &memdb.DBSchema{Tables: map[string]*memdb.TableSchema{metaTable: {Name: metaTable, Indexes: map[string]*memdb.IndexSchema{
-		"id": {Name: "id", Unique: true, Indexer: metaIndexer{}},
-	}}, tallyTable: tallySchema()}}
+	s := &memdb.DBSchema{Tables: map[string]*memdb.TableSchema{metaTable: {
+		Name: metaTable,
+		Indexes: map[string]*memdb.IndexSchema{
+			"id": {Name: "id", Unique: true, Indexer: metaIndexer{}},
+		},
+	}, tallyTable: tallySchema()}}
 	for _, t := range inOrder() {
 		s.Tables[t.tableName()] = t.schema()
 	}

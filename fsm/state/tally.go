@@ -41,9 +41,12 @@ type tallyIndexer struct{ exact }
 func (tallyIndexer) FromObject(obj any) (bool, []byte, error) { return true, obj.(*tally).key, nil }
 
 func tallySchema() *memdb.TableSchema {
-	return &memdb.TableSchema{Name: tallyTable, Indexes: map[string]*memdb.IndexSchema{
-		"id": {Name: "id", Unique: true, Indexer: tallyIndexer{}},
-	}}
+	return &memdb.TableSchema{
+		Name: tallyTable,
+		Indexes: map[string]*memdb.IndexSchema{
+			"id": {Name: "id", Unique: true, Indexer: tallyIndexer{}},
+		},
+	}
 }
 
 // tallyRow adds a row to the tallies (delta 1) or removes it (delta -1).
@@ -81,8 +84,12 @@ func (tx *Tx) addToTally(key []byte, delta int, targets ...gallery.TargetRegion)
 	counts := slices.Clone(tx.tally(key))
 	for _, t := range targets {
 		// Keep only the fields that decide placement, and normalize the default priority.
-		t = gallery.TargetRegion{Region: t.Region, ReplicaCount: t.ReplicaCount, StorageClass: t.StorageClass,
-			Priority: cmp.Or(t.Priority, gallery.PriorityNormal)}
+		t = gallery.TargetRegion{
+			Region:       t.Region,
+			ReplicaCount: t.ReplicaCount,
+			StorageClass: t.StorageClass,
+			Priority:     cmp.Or(t.Priority, gallery.PriorityNormal),
+		}
 		if i := slices.IndexFunc(counts, func(c targetCount) bool { return c.target == t }); i >= 0 {
 			counts[i].rows += delta
 		} else {

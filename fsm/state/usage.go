@@ -11,9 +11,12 @@ var (
 	prices = &table[gallery.PriceTable]{name: "prices", key: func(*gallery.PriceTable) []byte { return []byte{0} }}
 
 	// Usage records are ordered by age.
-	usageRecords = &table[gallery.UsageRecord]{name: "usageRecord", key: func(r *gallery.UsageRecord) []byte {
-		return number(append(number(nil, r.Index), versionKey(r.Version)...), uint64(r.Part))
-	}}
+	usageRecords = &table[gallery.UsageRecord]{
+		name: "usageRecord",
+		key: func(r *gallery.UsageRecord) []byte {
+			return number(append(number(nil, r.Index), versionKey(r.Version)...), uint64(r.Part))
+		},
+	}
 )
 
 // Prices returns the price table, which may be empty.
@@ -52,8 +55,13 @@ func (v *View) Usage(sub gallery.SubscriptionID, until time.Time) []*gallery.Usa
 
 // UsageOf describes the current replicas of a version.
 func (v *View) UsageOf(row *gallery.ImageVersion, until time.Time) *gallery.UsageRecord {
-	record := &gallery.UsageRecord{Version: row.Ref, Created: row.Created, Until: until,
-		Home: row.Location, Sets: row.Publishing.BilledSets()}
+	record := &gallery.UsageRecord{
+		Version: row.Ref,
+		Created: row.Created,
+		Until:   until,
+		Home:    row.Location,
+		Sets:    row.Publishing.BilledSets(),
+	}
 	for _, d := range row.Disks {
 		disk := v.Disk(d.Disk)
 		if disk == nil {

@@ -19,12 +19,14 @@ const (
 // that Loggia lacks, so that they match Azure's documentation.
 var builtIns = []Role{
 	{
-		ID: Owner, Name: "Owner",
+		ID:          Owner,
+		Name:        "Owner",
 		Description: "Full access, including assigning roles.",
 		Permissions: []Permission{{Actions: []string{"*"}}},
 	},
 	{
-		ID: Contributor, Name: "Contributor",
+		ID:          Contributor,
+		Name:        "Contributor",
 		Description: "Full access, except assigning roles and sharing galleries.",
 		Permissions: []Permission{{
 			Actions: []string{"*"},
@@ -50,22 +52,26 @@ var builtIns = []Role{
 		}},
 	},
 	{
-		ID: Reader, Name: "Reader",
+		ID:          Reader,
+		Name:        "Reader",
 		Description: "Read-only access to all resources.",
 		Permissions: []Permission{{Actions: []string{"*/read"}}},
 	},
 	{
-		ID: UserAccessAdministrator, Name: "User Access Administrator",
+		ID:          UserAccessAdministrator,
+		Name:        "User Access Administrator",
 		Description: "Reads all resources and manages access to them.",
 		Permissions: []Permission{{Actions: []string{"*/read", "Microsoft.Authorization/*", "Microsoft.Support/*"}}},
 	},
 	{
-		ID: GallerySharingAdmin, Name: "Compute Gallery Sharing Admin",
+		ID:          GallerySharingAdmin,
+		Name:        "Compute Gallery Sharing Admin",
 		Description: "Shares galleries with subscriptions, tenants or the public. Grants no read access.",
 		Permissions: []Permission{{Actions: []string{"Microsoft.Compute/galleries/share/action"}}},
 	},
 	{
-		ID: GalleryPublisher, Name: "Compute Gallery Artifacts Publisher",
+		ID:          GalleryPublisher,
+		Name:        "Compute Gallery Artifacts Publisher",
 		Description: "Creates and updates galleries and their contents. Cannot share them.",
 		Permissions: []Permission{{
 			Actions: []string{
@@ -85,7 +91,8 @@ var builtIns = []Role{
 		}},
 	},
 	{
-		ID: GalleryImageReader, Name: "Compute Gallery Image Reader",
+		ID:          GalleryImageReader,
+		Name:        "Compute Gallery Image Reader",
 		Description: "Reads image definitions and their versions.",
 		Permissions: []Permission{{Actions: []string{
 			"Microsoft.Compute/galleries/images/read",
@@ -141,7 +148,8 @@ const (
 const ActionCreateVersion = "Microsoft.Compute/galleries/images/versions/create/action"
 
 var imagePublisher = Role{
-	ID: ImagePublisher, Name: "Image Publisher",
+	ID:          ImagePublisher,
+	Name:        "Image Publisher",
 	Description: "Adds and signs versions of existing images. Cannot change, delete or purge them.",
 	Permissions: []Permission{{Actions: []string{
 		ActionCreateVersion,

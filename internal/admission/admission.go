@@ -145,8 +145,13 @@ func (l *Limiter) enqueue(r Request, mayWait bool) (*Slot, error) {
 	if user := l.accounts[userKey]; user != nil && l.o.MaxQueued > 0 && user.queued >= l.o.MaxQueued {
 		return nil, ErrBusy
 	}
-	s := &Slot{l: l, request: r, admitted: make(chan struct{}), user: l.openAccount(userKey),
-		tenant: l.openAccount(accountKey{Owner{Tenant: r.Owner.Tenant}, true})}
+	s := &Slot{
+		l:        l,
+		request:  r,
+		admitted: make(chan struct{}),
+		user:     l.openAccount(userKey),
+		tenant:   l.openAccount(accountKey{Owner{Tenant: r.Owner.Tenant}, true}),
+	}
 	s.user.queued++
 	l.queue = append(l.queue, s)
 	l.dispatch()

@@ -185,8 +185,13 @@ func (a *Agent) Run(ctx context.Context, name, action string, parameters map[str
 		if err != nil {
 			return err
 		}
-		s := script{action: action, command: custom.Script, env: env, dir: a.workDir(name, r.Installed),
-			log: filepath.Join(a.dir(name), "custom.log")}
+		s := script{
+			action:  action,
+			command: custom.Script,
+			env:     env,
+			dir:     a.workDir(name, r.Installed),
+			log:     filepath.Join(a.dir(name), "custom.log"),
+		}
 		if err := s.run(ctx, a.Timeout, a.ShutdownWait); err != nil {
 			return err
 		}
@@ -208,8 +213,12 @@ func (a *Agent) attempt(ctx context.Context, r *Record, next Attempt) error {
 	}
 	release := next.Release
 	commands := map[string]string{actionInstall: release.Install, actionUpdate: release.Update, actionRemove: release.Remove}
-	s := script{action: next.Action, command: commands[next.Action], dir: a.workDir(r.Name, release),
-		log: filepath.Join(a.dir(r.Name), next.Action+".log")}
+	s := script{
+		action:  next.Action,
+		command: commands[next.Action],
+		dir:     a.workDir(r.Name, release),
+		log:     filepath.Join(a.dir(r.Name), next.Action+".log"),
+	}
 	fmt.Fprintf(a.Progress, "%s: running the %s script of version %s\n", r.Name, next.Action, release.Version)
 	err := s.run(ctx, a.Timeout, a.ShutdownWait)
 	if errors.Is(err, errTerminated) {

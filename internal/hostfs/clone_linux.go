@@ -24,7 +24,11 @@ func Clone(dst *os.File, dstOff int64, src *os.File, srcOff, n int64) error {
 	defer runtime.KeepAlive(dst)
 	defer runtime.KeepAlive(src)
 	return unix.IoctlFileCloneRange(int(dst.Fd()), &unix.FileCloneRange{
-		Src_fd: int64(src.Fd()), Src_offset: uint64(srcOff), Src_length: uint64(n), Dest_offset: uint64(dstOff)})
+		Src_fd:      int64(src.Fd()),
+		Src_offset:  uint64(srcOff),
+		Src_length:  uint64(n),
+		Dest_offset: uint64(dstOff),
+	})
 }
 
 // ReopenDirect opens f again for reads that bypass the page cache. Their offsets, lengths and buffers must be aligned.

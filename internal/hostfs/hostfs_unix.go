@@ -23,8 +23,11 @@ func SpaceOf(dir string) (Space, error) {
 	if st.Blocks == 0 { // the default answer of a FUSE mount
 		return Space{}, errors.ErrUnsupported
 	}
-	return Space{Total: int64(st.Blocks) * unit(&st), Free: int64(st.Bavail) * unit(&st),
-		OutOfInodes: st.Files > 0 && st.Ffree == 0}, nil
+	return Space{
+		Total:       int64(st.Blocks) * unit(&st),
+		Free:        int64(st.Bavail) * unit(&st),
+		OutOfInodes: st.Files > 0 && st.Ffree == 0,
+	}, nil
 }
 
 // OpenFile is os.OpenFile for a file that is renamed or removed while it is open.

@@ -28,10 +28,17 @@ type Options struct {
 // Pooled returns a transport that reuses connections.
 func Pooled(o Options) *http.Transport {
 	return &http.Transport{
-		Proxy: o.Proxy, DialContext: o.Dial, TLSClientConfig: o.TLS, OnProxyConnectResponse: CheckTunnel,
-		TLSHandshakeTimeout: o.HandshakeTimeout, ResponseHeaderTimeout: o.HeaderTimeout,
-		IdleConnTimeout: o.IdleTimeout, MaxIdleConns: o.MaxIdle, MaxIdleConnsPerHost: o.MaxIdlePerHost,
-		MaxResponseHeaderBytes: o.MaxHeaderBytes, DisableCompression: o.NoCompression,
+		Proxy:                  o.Proxy,
+		DialContext:            o.Dial,
+		TLSClientConfig:        o.TLS,
+		OnProxyConnectResponse: CheckTunnel,
+		TLSHandshakeTimeout:    o.HandshakeTimeout,
+		ResponseHeaderTimeout:  o.HeaderTimeout,
+		IdleConnTimeout:        o.IdleTimeout,
+		MaxIdleConns:           o.MaxIdle,
+		MaxIdleConnsPerHost:    o.MaxIdlePerHost,
+		MaxResponseHeaderBytes: o.MaxHeaderBytes,
+		DisableCompression:     o.NoCompression,
 	}
 }
 

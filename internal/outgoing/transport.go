@@ -20,12 +20,21 @@ type transport interface {
 // newTransport returns a transport that connects only to the addresses that r permits.
 func newTransport(r *rules, o Options) transport {
 	// The check is on the address that is dialed, whatever the name resolved to before.
-	dialer := &net.Dialer{Timeout: dialTimeout, Resolver: o.Resolver,
-		ControlContext: func(_ context.Context, _, address string, _ syscall.RawConn) error { return r.dials(address) }}
-	direct := httpclient.Pooled(httpclient.Options{Dial: httpclient.Dial(dialer),
+	dialer := &net.Dialer{
+		Timeout:        dialTimeout,
+		Resolver:       o.Resolver,
+		ControlContext: func(_ context.Context, _, address string, _ syscall.RawConn) error { return r.dials(address) },
+	}
+	direct := httpclient.Pooled(httpclient.Options{
+		Dial:             httpclient.Dial(dialer),
 		TLS:              &tls.Config{RootCAs: o.CA, MinVersion: tls.VersionTLS12},
-		HandshakeTimeout: dialTimeout, HeaderTimeout: headerTimeout, MaxHeaderBytes: maxHeader,
-		IdleTimeout: time.Minute, MaxIdlePerHost: 4, NoCompression: true})
+		HandshakeTimeout: dialTimeout,
+		HeaderTimeout:    headerTimeout,
+		MaxHeaderBytes:   maxHeader,
+		IdleTimeout:      time.Minute,
+		MaxIdlePerHost:   4,
+		NoCompression:    true,
+	})
 	if o.Dial != nil {
 		direct.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
 			if host, port, err := net.SplitHostPort(address); err == nil && o.Resolver != nil {

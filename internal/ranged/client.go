@@ -88,8 +88,14 @@ func (c *Client) Close() { c.http.CloseIdleConnections() }
 func transport(conf *tls.Config, connect time.Duration) *http.Transport {
 	d := &net.Dialer{Timeout: connect, KeepAlive: 15 * time.Second, Control: allowed}
 	dial := httpclient.Dial(d)
-	t := httpclient.Bulk(httpclient.Options{Proxy: httpclient.EnvironmentProxy, Dial: dial, TLS: conf,
-		HandshakeTimeout: connect, MaxHeaderBytes: 64 << 10, MaxIdlePerHost: inflight.Max})
+	t := httpclient.Bulk(httpclient.Options{
+		Proxy:            httpclient.EnvironmentProxy,
+		Dial:             dial,
+		TLS:              conf,
+		HandshakeTimeout: connect,
+		MaxHeaderBytes:   64 << 10,
+		MaxIdlePerHost:   inflight.Max,
+	})
 	t.DialContext = func(ctx context.Context, network, address string) (net.Conn, error) {
 		// On Windows, the dialer replaces 0.0.0.0 with a loopback address before it calls Control.
 		if _, err := netip.ParseAddrPort(address); err == nil {

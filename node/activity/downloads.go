@@ -68,9 +68,17 @@ type reservation struct {
 
 func NewDownloadCounter(state raftclient.State, reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *Counter {
 	lastRead, _ := lru.New[audit.Use, time.Time](maxRangeClients) // fails only for a size below 1
-	return &Counter{state: state, reports: reports, clock: clock, log: log, flushing: make(chan struct{}, 1),
-		due: make(chan struct{}, 1), pending: map[gallery.VersionRef]command.DownloadEntry{},
-		reserved: map[gallery.VersionRef]reservation{}, lastRead: lastRead}
+	return &Counter{
+		state:    state,
+		reports:  reports,
+		clock:    clock,
+		log:      log,
+		flushing: make(chan struct{}, 1),
+		due:      make(chan struct{}, 1),
+		pending:  map[gallery.VersionRef]command.DownloadEntry{},
+		reserved: map[gallery.VersionRef]reservation{},
+		lastRead: lastRead,
+	}
 }
 
 // Open keeps the unreported uses in a data directory, and takes over those of the previous run.

@@ -77,9 +77,12 @@ func (l *Log) load(ctx context.Context, s *gallery.ActivitySegment) (data []byte
 			return data, events, l.Archive.write(s, data)
 		}
 	}
-	return nil, nil, &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf(
-		"events %d to %d of the activity log (%s to %s) are missing or corrupt, and no reachable node has a good copy",
-		s.First, s.Last, s.Oldest.Format(time.RFC3339), s.Newest.Format(time.RFC3339))}
+	return nil, nil, &gallery.Error{
+		Kind: gallery.ErrUnavailable,
+		Message: fmt.Sprintf(
+			"events %d to %d of the activity log (%s to %s) are missing or corrupt, and no reachable node has a good copy",
+			s.First, s.Last, s.Oldest.Format(time.RFC3339), s.Newest.Format(time.RFC3339)),
+	}
 }
 
 // Verify checks the hash chain from the oldest retained event to the head in the cluster state (S8).

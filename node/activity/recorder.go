@@ -69,8 +69,15 @@ func (t tally) plus(other tally) tally {
 }
 
 func NewRecorder(reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *Recorder {
-	return &Recorder{reports: reports, clock: clock, log: log, flushing: make(chan struct{}, 1),
-		repeats: map[gallery.Event]tally{}, merged: map[gallery.Event]tally{}, failuresBy: map[string]int{}}
+	return &Recorder{
+		reports:    reports,
+		clock:      clock,
+		log:        log,
+		flushing:   make(chan struct{}, 1),
+		repeats:    map[gallery.Event]tally{},
+		merged:     map[gallery.Event]tally{},
+		failuresBy: map[string]int{},
+	}
 }
 
 // Open keeps the events that cannot be reported in a data directory, and queues those of the previous run.
@@ -191,8 +198,13 @@ func (r *Recorder) endWindow() {
 		}
 	}
 	if r.dropped > 0 && len(r.queue) < maxQueued {
-		r.enqueue(gallery.Event{Category: gallery.CategorySecurity, Operation: "Loggia.Cluster/activity/drop/action",
-			Resource: "/providers/Loggia.Cluster/activity", Status: gallery.EventFailed, Code: "TooManyRequests"},
+		r.enqueue(gallery.Event{
+			Category:  gallery.CategorySecurity,
+			Operation: "Loggia.Cluster/activity/drop/action",
+			Resource:  "/providers/Loggia.Cluster/activity",
+			Status:    gallery.EventFailed,
+			Code:      "TooManyRequests",
+		},
 			tally{r.dropped, r.clock.Now()})
 		r.dropped = 0
 	}

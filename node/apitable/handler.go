@@ -52,17 +52,20 @@ func noBody(serve func(*http.Request) error) Handler {
 
 // jsonOut responds with 200 and the result.
 func jsonOut[Out any](serve func(*http.Request) (Out, error)) Handler {
-	return Handler{Response: *new(Out), serve: func(w http.ResponseWriter, r *http.Request) error {
-		out, err := serve(r)
-		if err != nil {
-			return err
-		}
-		if etag := manage.ETagOf(out); etag != "" {
-			w.Header().Set("ETag", `"`+etag+`"`)
-		}
-		respond.JSON(w, http.StatusOK, out)
-		return nil
-	}}
+	return Handler{
+		Response: *new(Out),
+		serve: func(w http.ResponseWriter, r *http.Request) error {
+			out, err := serve(r)
+			if err != nil {
+				return err
+			}
+			if etag := manage.ETagOf(out); etag != "" {
+				w.Header().Set("ETag", `"`+etag+`"`)
+			}
+			respond.JSON(w, http.StatusOK, out)
+			return nil
+		},
+	}
 }
 
 // jsonIn decodes the request body and responds with 204.

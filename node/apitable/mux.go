@@ -56,8 +56,15 @@ func (m *Mux) Handler(route Route) http.Handler {
 		if route.Public() {
 			return h
 		}
-		return m.o.Guard.Protect(authz.Rule{Path: path, Action: route.Action, At: route.At, Shared: route.Shared,
-			NoChange: route.NoChange, Filtered: route.Filtered, Hosts: slices.Contains(openToHosts, route.ID)}, h)
+		return m.o.Guard.Protect(authz.Rule{
+			Path:     path,
+			Action:   route.Action,
+			At:       route.At,
+			Shared:   route.Shared,
+			NoChange: route.NoChange,
+			Filtered: route.Filtered,
+			Hosts:    slices.Contains(openToHosts, route.ID),
+		}, h)
 	}
 	serve := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var err error

@@ -69,8 +69,13 @@ func (r *reader) stoppedRollouts(now time.Time) (out []console.StoppedRollout) {
 		if !r.readsChannels(r.view.Image(row.Image)) {
 			continue
 		}
-		stopped := console.StoppedRollout{Subscription: string(row.Image.Subscription), Channel: row.String(),
-			Version: row.Version.String(), State: string(row.State), Reason: hostview.StopReason(row)}
+		stopped := console.StoppedRollout{
+			Subscription: string(row.Image.Subscription),
+			Channel:      row.String(),
+			Version:      row.Version.String(),
+			State:        string(row.State),
+			Reason:       hostview.StopReason(row),
+		}
 		if why := hostview.Stuck(r.view, row, now); why != "" {
 			stopped.State, stopped.Reason = "stuck", why
 		} else if !hostview.NeedsAttention(r.view, row) {

@@ -154,8 +154,12 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 
 func retentionOf(image *gallery.Image) v1.RetentionPolicy {
 	p := image.Retention
-	return v1.RetentionPolicy{Keep: p.Keep, MaxVersions: p.MaxVersions, MaxAgeSeconds: int64(p.MaxAge.Seconds()),
-		KeepUsedSeconds: int64(p.KeepUsed.Seconds())}
+	return v1.RetentionPolicy{
+		Keep:            p.Keep,
+		MaxVersions:     p.MaxVersions,
+		MaxAgeSeconds:   int64(p.MaxAge.Seconds()),
+		KeepUsedSeconds: int64(p.KeepUsed.Seconds()),
+	}
 }
 
 // Assignments lists the role assignments that concern a gallery.

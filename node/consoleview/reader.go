@@ -28,16 +28,20 @@ func (s Views) reader(ctx context.Context) *reader {
 	}
 	view, reaches := s.State.View(), map[key]rbac.Reach{}
 	caller, _ := authn.From(ctx)
-	return &reader{view: view, caller: caller, allowed: func(sub gallery.SubscriptionID, action, scope string) bool {
-		reach, cached := reaches[key{sub, action}]
-		if !cached {
-			if row := view.Subscription(sub); row != nil {
-				reach = s.Access.Reach(ctx, row.Tenant, action)
+	return &reader{
+		view:   view,
+		caller: caller,
+		allowed: func(sub gallery.SubscriptionID, action, scope string) bool {
+			reach, cached := reaches[key{sub, action}]
+			if !cached {
+				if row := view.Subscription(sub); row != nil {
+					reach = s.Access.Reach(ctx, row.Tenant, action)
+				}
+				reaches[key{sub, action}] = reach
 			}
-			reaches[key{sub, action}] = reach
-		}
-		return reach.Covers(scope)
-	}}
+			return reach.Covers(scope)
+		},
+	}
 }
 
 func definitionType(ref gallery.ImageRef) string {
@@ -97,8 +101,12 @@ func (r *reader) aliases(i *gallery.Image, versions []*gallery.ImageVersion) (ou
 	of := r.view.Aliases(i.Ref, state.Owner)
 	for _, v := range versions {
 		for _, alias := range of(v) {
-			out = append(out, console.Alias{Name: alias.Selector.String(), Version: v.Ref.Version.String(), Regions: len(alias.Regions),
-				FailedRollout: string(state.Rollouts(r.view).Outcome(v.Ref).FailedOn)})
+			out = append(out, console.Alias{
+				Name:          alias.Selector.String(),
+				Version:       v.Ref.Version.String(),
+				Regions:       len(alias.Regions),
+				FailedRollout: string(state.Rollouts(r.view).Outcome(v.Ref).FailedOn),
+			})
 		}
 	}
 	sortKey := func(a console.Alias) string {

@@ -61,16 +61,20 @@ func (s Views) ownReleases(ctx context.Context, r *reader) (out []released) {
 				}
 			}
 			match := console.Match{Subscription: string(g.Ref.Subscription), Names: []string{string(g.Ref.Gallery), imageName(image.Ref)}}
-			out = append(out, released{Match: match, changed: changed, releases: func() []console.Release {
-				channels, _ := s.Definitions.Channels(ctx, image.Ref) // none if the image was just deleted
-				releases := append(channelReleases(channels), latestRelease(r.view, image.Ref))
-				for _, release := range releases {
-					for i, served := range release.Serves {
-						release.Serves[i].FailedRollout = failedRollout(r.view, image.Ref, served.Version)
+			out = append(out, released{
+				Match:   match,
+				changed: changed,
+				releases: func() []console.Release {
+					channels, _ := s.Definitions.Channels(ctx, image.Ref) // none if the image was just deleted
+					releases := append(channelReleases(channels), latestRelease(r.view, image.Ref))
+					for _, release := range releases {
+						for i, served := range release.Serves {
+							release.Serves[i].FailedRollout = failedRollout(r.view, image.Ref, served.Version)
+						}
 					}
-				}
-				return releases
-			}})
+					return releases
+				},
+			})
 		}
 	}
 	return out
@@ -83,8 +87,11 @@ func (s Views) sharedReleases(ctx context.Context, r *reader) (out []released) {
 		channels, _ := s.Sharing.SharedChannels(ctx, image.Ref, resource.SharedQuery{})
 		releases := channelReleases(channels)
 		if err == nil {
-			releases = append(releases, console.Release{Name: latestName, Changed: latest.Published,
-				Serves: []console.Served{{Version: latest.Ref.Version, Regions: len(latest.Regions)}}})
+			releases = append(releases, console.Release{
+				Name:    latestName,
+				Changed: latest.Published,
+				Serves:  []console.Served{{Version: latest.Ref.Version, Regions: len(latest.Regions)}},
+			})
 		}
 		if len(releases) > 0 {
 			match := console.Match{Names: []string{image.Ref.Gallery.String(), image.Ref.Image}}
@@ -147,8 +154,13 @@ func (r *reader) mirrorProblems(now time.Time) (failing []console.FailingMirror,
 		}
 		waiting = state.MirrorWait(r.view)
 		if problem := state.MirrorProblem(r.view, m, now); problem != "" {
-			failing = append(failing, console.FailingMirror{Error: problem, Match: console.Match{
-				Subscription: string(m.Image.Subscription), Names: []string{string(m.Image.Gallery), string(m.Image.Image)}}})
+			failing = append(failing, console.FailingMirror{
+				Error: problem,
+				Match: console.Match{
+					Subscription: string(m.Image.Subscription),
+					Names:        []string{string(m.Image.Gallery), string(m.Image.Image)},
+				},
+			})
 		}
 	}
 	return failing, waiting

@@ -95,11 +95,23 @@ func fullyReplicated(v *state.View, row *gallery.ImageVersion) bool {
 
 // summarize drops the single replicas, so that the size of a page does not depend on replica counts.
 func summarize(v *state.View, row *gallery.ImageVersion, status v1.VersionStatus) console.Version {
-	out := console.Version{Subscription: string(row.Ref.Subscription), Gallery: status.Gallery, Image: imageName(row.Ref.ImageRef),
-		Name: status.Name, Size: status.Size, Published: row.Created, Excluded: row.Publishing.ExcludeFromLatest,
-		Error: cmp.Or(status.LastError, status.Reason), Cells: []console.Cell{}, Regions: len(status.Regions),
-		Importing: row.Importing(), Revoked: v.Revocation(row.Ref) != nil, Encrypted: row.Encrypted(),
-		Signed: len(v.Signatures(row.Ref)) > 0, EndOfLife: row.Publishing.EndOfLife}
+	out := console.Version{
+		Subscription: string(row.Ref.Subscription),
+		Gallery:      status.Gallery,
+		Image:        imageName(row.Ref.ImageRef),
+		Name:         status.Name,
+		Size:         status.Size,
+		Published:    row.Created,
+		Excluded:     row.Publishing.ExcludeFromLatest,
+		Error:        cmp.Or(status.LastError, status.Reason),
+		Cells:        []console.Cell{},
+		Regions:      len(status.Regions),
+		Importing:    row.Importing(),
+		Revoked:      v.Revocation(row.Ref) != nil,
+		Encrypted:    row.Encrypted(),
+		Signed:       len(v.Signatures(row.Ref)) > 0,
+		EndOfLife:    row.Publishing.EndOfLife,
+	}
 	out.FailedRollout = string(state.Rollouts(v).Outcome(row.Ref).FailedOn)
 	out.Imports = status.Imports
 	use := v.Downloads(row.Ref)

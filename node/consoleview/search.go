@@ -53,8 +53,12 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 			continue
 		}
 		for _, i := range images {
-			inImage := visit(inGallery, console.Match{Subscription: sub, Names: []string{name, imageName(i.Ref)},
-				Description: i.Description, Tags: i.Tags}, i.Identifier.Publisher, i.Identifier.Offer, i.Identifier.SKU)
+			inImage := visit(inGallery, console.Match{
+				Subscription: sub,
+				Names:        []string{name, imageName(i.Ref)},
+				Description:  i.Description,
+				Tags:         i.Tags,
+			}, i.Identifier.Publisher, i.Identifier.Offer, i.Identifier.SKU)
 			if len(inImage) == 0 {
 				continue
 			}

@@ -29,8 +29,14 @@ func (s Views) SharedVersions(ctx context.Context, q console.Query) (page consol
 }
 
 func sharedVersionRow(v resource.SharedVersion) console.SharedVersion {
-	row := console.SharedVersion{Name: v.Ref.Version, Published: v.Published, EndOfLife: v.EndOfLife, Excluded: v.ExcludeFromLatest,
-		Regions: len(v.Regions), RegionNames: v.Regions[:min(len(v.Regions), console.MaxCells)]}
+	row := console.SharedVersion{
+		Name:        v.Ref.Version,
+		Published:   v.Published,
+		EndOfLife:   v.EndOfLife,
+		Excluded:    v.ExcludeFromLatest,
+		Regions:     len(v.Regions),
+		RegionNames: v.Regions[:min(len(v.Regions), console.MaxCells)],
+	}
 	for _, disk := range v.Disks {
 		row.Size += disk.Size
 	}

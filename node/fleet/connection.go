@@ -40,8 +40,13 @@ func (f *Fleet) connection(v *state.View, host *gallery.Host, region gallery.Reg
 	if v.Region(region) == nil {
 		region = f.o.Region
 	}
-	c := &v1.Connection{Addresses: reach.Addresses(v, host, region), Own: len(host.Addresses) > 0, CAs: reach.CAs(v),
-		Region: string(region), NodeRegion: string(f.o.Region)}
+	c := &v1.Connection{
+		Addresses:  reach.Addresses(v, host, region),
+		Own:        len(host.Addresses) > 0,
+		CAs:        reach.CAs(v),
+		Region:     string(region),
+		NodeRegion: string(f.o.Region),
+	}
 	if assigned := reach.AssignedRegion(v, host, known); assigned != "" {
 		c.NodeRegion, c.ServedFrom = string(assigned), c.NodeRegion
 	}

@@ -39,25 +39,47 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 		images[n].Retired = true
 	}
 	if in.Overflow != nil {
-		images = append(images, v1.ImageReport{Follow: in.Overflow.Follow, Driver: in.Overflow.Driver, Error: in.Overflow.Error,
-			LastError: in.Overflow.LastError})
+		images = append(images, v1.ImageReport{
+			Follow:    in.Overflow.Follow,
+			Driver:    in.Overflow.Driver,
+			Error:     in.Overflow.Error,
+			LastError: in.Overflow.LastError,
+		})
 	}
 	region, err := gallery.ParseRegionName(cmp.Or(in.Region, string(defaultRegion)))
 	if err != nil {
 		return nil, invalid("report.region", "%.80q is not the name of a region", in.Region)
 	}
 	short := func(text string) string { return truncate(text, v1.MaxReportText) }
-	out := &command.HostReport{Agent: gallery.HostAgent{Machine: short(in.Machine), Session: short(in.Session),
-		Sequence: in.Sequence, Hostname: short(in.Hostname), Version: short(in.Agent), Platform: short(in.Platform),
-		Region: region, Once: in.Once, Retry: in.Retry}}
+	out := &command.HostReport{Agent: gallery.HostAgent{
+		Machine:  short(in.Machine),
+		Session:  short(in.Session),
+		Sequence: in.Sequence,
+		Hostname: short(in.Hostname),
+		Version:  short(in.Agent),
+		Platform: short(in.Platform),
+		Region:   region,
+		Once:     in.Once,
+		Retry:    in.Retry,
+	}}
 	out.Agent.Patterns = truncate(strings.Join(in.Patterns, " "), gallery.MaxHostPatterns)
 	number := func(text string) string { return truncate(text, maxNumberBytes) }
 	for _, i := range images {
-		image := gallery.HostImage{Follow: truncate(i.Follow, gallery.MaxHostFollow), Driver: truncate(i.Driver, maxDriverBytes),
-			Current: number(i.Current), Target: number(i.Target), Error: i.Error, LastError: i.LastError,
-			ErrorTime: i.ErrorTime.UTC().Truncate(time.Second), Retired: i.Retired, Window: short(i.Window),
-			ErrorCode: number(i.ErrorCode), Check: number(i.Check),
-			CurrentContent: number(i.CurrentContent), TargetContent: number(i.TargetContent)}
+		image := gallery.HostImage{
+			Follow:         truncate(i.Follow, gallery.MaxHostFollow),
+			Driver:         truncate(i.Driver, maxDriverBytes),
+			Current:        number(i.Current),
+			Target:         number(i.Target),
+			Error:          i.Error,
+			LastError:      i.LastError,
+			ErrorTime:      i.ErrorTime.UTC().Truncate(time.Second),
+			Retired:        i.Retired,
+			Window:         short(i.Window),
+			ErrorCode:      number(i.ErrorCode),
+			Check:          number(i.Check),
+			CurrentContent: number(i.CurrentContent),
+			TargetContent:  number(i.TargetContent),
+		}
 		for _, held := range i.Versions {
 			image.Versions = append(image.Versions,
 				gallery.HeldVersion{Version: number(held.Version), Root: truncate(held.Root, maxRootBytes), Withdrawn: held.Withdrawn})

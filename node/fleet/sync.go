@@ -203,9 +203,17 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 	if !hasLeader && needsBarrier { // the barrier waits for an election
 		return result, p.awaitBarrier, nil
 	}
-	result = v1.AgentSyncResult{Host: host.Ref.Name, Cursor: cursor, Revoked: revoked, NoLeader: !hasLeader,
-		Duplicate: status != nil && status.Agent.Duplicate, Matches: matches, Retry: host.Retry, Offers: result.Offers,
-		Position: v1.Position{Cluster: string(cluster.ID), Generation: cluster.Generation, Index: view.Index()}}
+	result = v1.AgentSyncResult{
+		Host:      host.Ref.Name,
+		Cursor:    cursor,
+		Revoked:   revoked,
+		NoLeader:  !hasLeader,
+		Duplicate: status != nil && status.Agent.Duplicate,
+		Matches:   matches,
+		Retry:     host.Retry,
+		Offers:    result.Offers,
+		Position:  v1.Position{Cluster: string(cluster.ID), Generation: cluster.Generation, Index: view.Index()},
+	}
 	if learns {
 		result.Connection = f.connection(view, host, report.Agent.Region, request.Report.Connection)
 	}
@@ -237,8 +245,11 @@ func (p *polls) enter(entered *poll) error {
 		p.hosts[host] = slices.Delete(p.hosts[host], i, i+1)
 	}
 	if len(p.hosts[host]) >= maxPollsPerHost {
-		return &gallery.Error{Kind: gallery.ErrLimit, Message: fmt.Sprintf(
-			"%d agents are already waiting with this credential; give each machine its own with loggia host add", maxPollsPerHost)}
+		return &gallery.Error{
+			Kind: gallery.ErrLimit,
+			Message: fmt.Sprintf(
+				"%d agents are already waiting with this credential; give each machine its own with loggia host add", maxPollsPerHost),
+		}
 	}
 	p.hosts[host] = append(p.hosts[host], entered)
 	return nil

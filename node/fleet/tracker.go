@@ -83,8 +83,13 @@ type moment struct {
 }
 
 func (t *tracker) moment() moment {
-	return moment{view: t.fleet.o.State.View(), now: t.now(), listening: t.listening, clusterTime: t.fleet.o.Clock.Now(),
-		overloaded: t.now() < t.excusedUntil}
+	return moment{
+		view:        t.fleet.o.State.View(),
+		now:         t.now(),
+		listening:   t.listening,
+		clusterTime: t.fleet.o.Clock.Now(),
+		overloaded:  t.now() < t.excusedUntil,
+	}
 }
 
 func (m moment) clusterTimeOf(t time.Duration) time.Time { return m.clusterTime.Add(t - m.now).UTC() }
@@ -100,8 +105,15 @@ func (t *tracker) recordOf(host *gallery.Host, at moment) *record {
 
 // Lead tracks the hosts and proposes their changes until ctx ends. This node must be the leader.
 func (f *Fleet) Lead(ctx context.Context) error {
-	t := &tracker{fleet: f, id: rand.Uint64() | 1, start: time.Now(), wake: make(chan struct{}, 1),
-		records: map[gallery.HostID]*record{}, touched: map[gallery.HostID]bool{}, scanned: -scanInterval}
+	t := &tracker{
+		fleet:   f,
+		id:      rand.Uint64() | 1,
+		start:   time.Now(),
+		wake:    make(chan struct{}, 1),
+		records: map[gallery.HostID]*record{},
+		touched: map[gallery.HostID]bool{},
+		scanned: -scanInterval,
+	}
 	f.tracker.Store(t)
 	defer f.tracker.CompareAndSwap(t, nil)
 	notify(f.contacts.wake)

@@ -83,8 +83,15 @@ func summaryOf(rest []v1.Problem, subscription string) v1.Problem {
 	if subscription != "" {
 		subject = "subscription " + subscription
 	}
-	summary := kind.New(v1.Problem{Subject: subject, Subscription: subscription, CausedBy: cause, Count: count, Since: since,
-		Detail: fmt.Sprintf("%d more %s", count, kind.plural), Advice: "Resolve the listed ones to see the others."},
+	summary := kind.New(v1.Problem{
+		Subject:      subject,
+		Subscription: subscription,
+		CausedBy:     cause,
+		Count:        count,
+		Since:        since,
+		Detail:       fmt.Sprintf("%d more %s", count, kind.plural),
+		Advice:       "Resolve the listed ones to see the others.",
+	},
 		"summary", cause)
 	summary.Remedy = ""
 	return summary

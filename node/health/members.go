@@ -14,15 +14,22 @@ func NodeProblem(m v1.Member) v1.Problem {
 	if m.Seat == "voter" {
 		role = "voter"
 	}
-	return NodeDown.New(v1.Problem{Subject: m.Address, Node: m.Address, Region: m.Region,
-		Detail: fmt.Sprintf("the %s in %s is unreachable", role, m.Region),
-		Advice: "Start it, and open its gossip port for TCP and UDP. If it is gone for good: loggia members remove " + m.ID}, m.ID)
+	return NodeDown.New(v1.Problem{
+		Subject: m.Address,
+		Node:    m.Address,
+		Region:  m.Region,
+		Detail:  fmt.Sprintf("the %s in %s is unreachable", role, m.Region),
+		Advice:  "Start it, and open its gossip port for TCP and UDP. If it is gone for good: loggia members remove " + m.ID,
+	}, m.ID)
 }
 
 // LeaderProblem describes the lack of a leader.
 func LeaderProblem() v1.Problem {
-	return NoLeader.New(v1.Problem{Subject: "cluster", Detail: "no leader: writes fail, and reads may be stale",
-		Advice: `Start or reconnect a majority of the voters. If they are lost for good, see "loggia operator recover --help".`})
+	return NoLeader.New(v1.Problem{
+		Subject: "cluster",
+		Detail:  "no leader: writes fail, and reads may be stale",
+		Advice:  `Start or reconnect a majority of the voters. If they are lost for good, see "loggia operator recover --help".`,
+	})
 }
 
 // Quorum counts the voters of the Raft configuration.
@@ -52,6 +59,9 @@ func (q Quorum) String() string {
 
 // Problem describes a quorum that is at risk.
 func (q Quorum) Problem() v1.Problem {
-	return QuorumAtRisk.New(v1.Problem{Subject: "cluster", Detail: q.String(),
-		Advice: "Bring the missing voters back before you restart any other."})
+	return QuorumAtRisk.New(v1.Problem{
+		Subject: "cluster",
+		Detail:  q.String(),
+		Advice:  "Bring the missing voters back before you restart any other.",
+	})
 }

@@ -72,10 +72,13 @@ type report struct {
 
 // New returns a Monitor. The caller must call Run.
 func New(o Options) *Monitor {
-	return &Monitor{o: o, reports: map[gallery.NodeID]report{},
+	return &Monitor{
+		o:       o,
+		reports: map[gallery.NodeID]report{},
 		local:   history{sources: o.Local, log: o.Log},
 		members: history{sources: []Source{o.Members}, log: o.Log},
-		cluster: history{sources: []Source{o.Cluster}, log: o.Log}}
+		cluster: history{sources: []Source{o.Cluster}, log: o.Log},
+	}
 }
 
 // Run checks the sources and tells the other nodes of this node's problems, until ctx ends.

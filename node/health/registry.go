@@ -20,132 +20,380 @@ const (
 
 // The problems of nodes and of Raft.
 var (
-	NoLeader = register(Kind{Code: "no-leader", Check: "quorum", Severity: failed,
-		Meaning: "The responding node knows no leader", Runbook: monitoring + "no-leader", Alert: "LoggiaNoLeader",
-		Remedy: "Start or reconnect a majority of the voters.", first: true, logDelay: restartTime})
-	NodeDown = register(Kind{Code: "node-down", Check: "gossip", Severity: warning,
-		Meaning: "A node is unreachable", Runbook: monitoring + "a-node-is-down", Alert: "LoggiaNodeDown",
-		Remedy: "Check its process, and its network for TCP and UDP.", reach: sameNode, first: true, logDelay: restartTime})
-	QuorumAtRisk = register(Kind{Code: "quorum-at-risk", Check: "quorum", Severity: warning,
-		Meaning: "A voter is unreachable, and the loss of another would stop writes", Runbook: monitoring + "the-quorum-is-at-risk",
-		Follows: []*Kind{NodeDown}, first: true, logDelay: restartTime})
-	LeaderStalled = register(Kind{Code: "leader-stalled", Check: "leader", Severity: failed,
-		Meaning: "The leader cannot commit", Runbook: monitoring + "a-link-between-nodes-stalls"})
-	FollowerStalled = register(Kind{Code: "follower-stalled", Check: "follower", Severity: failed,
-		Meaning: "A node receives heartbeats, but no Raft entries", Runbook: monitoring + "a-link-between-nodes-stalls",
-		Follows: []*Kind{LeaderStalled}})
-	LinkStalled = register(Kind{Code: "link-stalled", Check: "link", Severity: warning,
-		Meaning: "Large messages of a former leader do not arrive", Runbook: monitoring + "a-link-between-nodes-stalls"})
-	Divergence = register(Kind{Code: "divergence", Check: "divergence", Severity: warning,
-		Meaning: "Nodes disagree about the state", Runbook: nodes + "nodes-disagree-about-the-state"})
-	OpenFiles = register(Kind{Code: "open-files", Check: "files", Severity: failed,
-		Meaning: "A node has too many open files", Runbook: monitoring + "a-node-has-too-many-open-files"})
-	DataDiskLow = register(Kind{Code: "data-disk-low", Check: "disk", Severity: warning,
-		Meaning: "A data disk is nearly full", Runbook: monitoring + "a-data-disk-is-nearly-full",
-		Alert: "LoggiaDataDiskNearlyFull"})
-	FileDamaged = register(Kind{Code: "file-damaged", Check: "data directory", Severity: warning,
-		Meaning: "A node cannot replace a damaged file", Runbook: nodes + "a-file-cannot-be-replaced"})
-	ClusterKey = register(Kind{Code: "cluster-key", Check: "cluster keys", Severity: warning,
-		Meaning: "A CA key or gossip key is damaged", Runbook: nodes + "a-key-cannot-be-opened"})
-	BackupFailed = register(Kind{Code: "backup-failed", Check: "backup", Severity: warning,
-		Meaning: "A node's last scheduled backup failed", Runbook: "operations/recovery.md#scheduled-backups", reach: sameNode})
-	BackupOverdue = register(Kind{Code: "backup-overdue", Check: "backup", Severity: failed,
-		Meaning: "The newest scheduled backup is too old", Runbook: "operations/recovery.md#scheduled-backups",
-		Alert: "LoggiaBackupOverdue", Follows: []*Kind{NodeDown, BackupFailed}})
+	NoLeader = register(Kind{
+		Code:     "no-leader",
+		Check:    "quorum",
+		Severity: failed,
+		Meaning:  "The responding node knows no leader",
+		Runbook:  monitoring + "no-leader",
+		Alert:    "LoggiaNoLeader",
+		Remedy:   "Start or reconnect a majority of the voters.",
+		first:    true,
+		logDelay: restartTime,
+	})
+	NodeDown = register(Kind{
+		Code:     "node-down",
+		Check:    "gossip",
+		Severity: warning,
+		Meaning:  "A node is unreachable",
+		Runbook:  monitoring + "a-node-is-down",
+		Alert:    "LoggiaNodeDown",
+		Remedy:   "Check its process, and its network for TCP and UDP.",
+		reach:    sameNode,
+		first:    true,
+		logDelay: restartTime,
+	})
+	QuorumAtRisk = register(Kind{
+		Code:     "quorum-at-risk",
+		Check:    "quorum",
+		Severity: warning,
+		Meaning:  "A voter is unreachable, and the loss of another would stop writes",
+		Runbook:  monitoring + "the-quorum-is-at-risk",
+		Follows:  []*Kind{NodeDown},
+		first:    true,
+		logDelay: restartTime,
+	})
+	LeaderStalled = register(Kind{
+		Code:     "leader-stalled",
+		Check:    "leader",
+		Severity: failed,
+		Meaning:  "The leader cannot commit",
+		Runbook:  monitoring + "a-link-between-nodes-stalls",
+	})
+	FollowerStalled = register(Kind{
+		Code:     "follower-stalled",
+		Check:    "follower",
+		Severity: failed,
+		Meaning:  "A node receives heartbeats, but no Raft entries",
+		Runbook:  monitoring + "a-link-between-nodes-stalls",
+		Follows:  []*Kind{LeaderStalled},
+	})
+	LinkStalled = register(Kind{
+		Code:     "link-stalled",
+		Check:    "link",
+		Severity: warning,
+		Meaning:  "Large messages of a former leader do not arrive",
+		Runbook:  monitoring + "a-link-between-nodes-stalls",
+	})
+	Divergence = register(Kind{
+		Code:     "divergence",
+		Check:    "divergence",
+		Severity: warning,
+		Meaning:  "Nodes disagree about the state",
+		Runbook:  nodes + "nodes-disagree-about-the-state",
+	})
+	OpenFiles = register(Kind{
+		Code:     "open-files",
+		Check:    "files",
+		Severity: failed,
+		Meaning:  "A node has too many open files",
+		Runbook:  monitoring + "a-node-has-too-many-open-files",
+	})
+	DataDiskLow = register(Kind{
+		Code:     "data-disk-low",
+		Check:    "disk",
+		Severity: warning,
+		Meaning:  "A data disk is nearly full",
+		Runbook:  monitoring + "a-data-disk-is-nearly-full",
+		Alert:    "LoggiaDataDiskNearlyFull",
+	})
+	FileDamaged = register(Kind{
+		Code:     "file-damaged",
+		Check:    "data directory",
+		Severity: warning,
+		Meaning:  "A node cannot replace a damaged file",
+		Runbook:  nodes + "a-file-cannot-be-replaced",
+	})
+	ClusterKey = register(Kind{
+		Code:     "cluster-key",
+		Check:    "cluster keys",
+		Severity: warning,
+		Meaning:  "A CA key or gossip key is damaged",
+		Runbook:  nodes + "a-key-cannot-be-opened",
+	})
+	BackupFailed = register(Kind{
+		Code:     "backup-failed",
+		Check:    "backup",
+		Severity: warning,
+		Meaning:  "A node's last scheduled backup failed",
+		Runbook:  "operations/recovery.md#scheduled-backups",
+		reach:    sameNode,
+	})
+	BackupOverdue = register(Kind{
+		Code:     "backup-overdue",
+		Check:    "backup",
+		Severity: failed,
+		Meaning:  "The newest scheduled backup is too old",
+		Runbook:  "operations/recovery.md#scheduled-backups",
+		Alert:    "LoggiaBackupOverdue",
+		Follows:  []*Kind{NodeDown, BackupFailed},
+	})
 )
 
 // The problems of stores and of the data in them.
 var (
-	StoreDown = register(Kind{Code: "store-down", Check: "store", Severity: failed,
-		Meaning: "A store is unavailable or denies access", Runbook: monitoring + "a-store-is-down", Alert: "LoggiaStoreDown",
-		Follows: []*Kind{NodeDown}, reach: sameStore})
-	StoreUnopened = register(Kind{Code: "store-unopened", Check: "store-open", Severity: failed,
-		Meaning: "A node cannot open a store in its configuration", Runbook: monitoring + "a-store-is-down",
-		Follows: []*Kind{StoreDown}})
-	StoreFull = register(Kind{Code: "store-full", Check: "store", Severity: failed,
-		Meaning: "A store rejects writes", Runbook: stores + "a-store-is-full", Alert: "LoggiaStoreFull", reach: sameStore})
-	StoreLow = register(Kind{Code: "store-low", Check: "store", Severity: warning,
-		Meaning: "Less than 10% of a store is free", Runbook: stores + "a-store-is-full"})
-	StoreDamaged = register(Kind{Code: "store-damaged", Check: "store", Severity: failed,
-		Meaning: "A store has damaged replicas", Runbook: stores + "corruption-and-repair", Alert: "LoggiaReplicaDamaged",
-		Remedy: "They heal from intact copies in other stores, unless checks.repair is off.", reach: sameStore})
-	BucketSetting = register(Kind{Code: "bucket-setting", Check: "store", Severity: warning,
-		Meaning: "A bucket has a harmful setting", Runbook: stores + "the-probe"})
-	ReadsFail = register(Kind{Code: "reads-fail", Check: "store-reads", Severity: failed,
-		Meaning: "Reads of image data fail", Runbook: monitoring + "reads-of-a-store-fail-or-are-slow", reach: sameStore})
-	ReadsSlow = register(Kind{Code: "reads-slow", Check: "store-reads", Severity: warning,
-		Meaning: "Reads of image data are slow", Runbook: monitoring + "reads-of-a-store-fail-or-are-slow"})
-	KeyUnavailable = register(Kind{Code: "key-unavailable", Check: "encryption", Severity: failed,
-		Meaning: "A region cannot unwrap a data key", Runbook: "operations/encryption.md#when-a-key-is-unavailable",
-		Alert: "LoggiaEncryptionKeyUnavailable", reach: sameRegion})
-	DrainBlocked = register(Kind{Code: "drain-blocked", Check: "store", Severity: warning,
-		Meaning: "A store cannot drain", Runbook: stores + "drain-a-store"})
-	CatalogBehind = register(Kind{Code: "catalog-behind", Check: "catalog", Severity: warning,
-		Meaning: "A store's catalog is behind the cluster state", Runbook: "reference/rescue.md#when-a-catalog-is-behind",
-		Follows: []*Kind{StoreDown, StoreFull}})
-	GCStopped = register(Kind{Code: "gc-stopped", Check: "gc-stopped", Severity: warning,
-		Meaning: "Garbage collection has stopped", Runbook: monitoring + "garbage-collection-has-stopped",
-		Alert: "LoggiaGarbageCollectionStopped", Follows: []*Kind{StoreDown, ReadsFail},
-		Remedy: "Deleted data keeps its space. Remove the cause before the next run."})
-	ScrubFailed = register(Kind{Code: "scrub-failed", Check: "scrub", Severity: warning,
-		Meaning: "A scrub failed or left damage", Runbook: "operations/maintenance.md#scrubs",
-		Follows: []*Kind{StoreDown, ReadsFail, StoreDamaged}, Remedy: "Remove the cause before the next scrub."})
-	ReplicationStuck = register(Kind{Code: "replication-stuck", Check: "replication", Severity: warning,
-		Meaning: "Replicas make no progress", Runbook: monitoring + "replication-is-stuck", Alert: "LoggiaReplicationStuck",
-		Follows: []*Kind{StoreDown, StoreFull}, Remedy: "Check the stores, and the network to the source."})
-	DataUnreadable = register(Kind{Code: "data-unreadable", Check: "data", Severity: failed,
-		Meaning: "A version or snapshot has no readable replica", Runbook: stores + "corruption-and-repair",
-		Alert: "LoggiaVersionUnreadable", Follows: []*Kind{StoreDown, KeyUnavailable, StoreDamaged},
-		Remedy: "Bring back a store or key that it needs. If no store has its data intact, publish the image again.",
-		plural: "versions and snapshots have no readable replica"})
-	DataDamaged = register(Kind{Code: "data-damaged", Check: "data", Severity: warning,
-		Meaning: "A version or snapshot has a damaged replica", Runbook: stores + "corruption-and-repair",
-		Alert: "LoggiaVersionDamaged", Follows: []*Kind{StoreDamaged}, Remedy: "It heals from intact copies of its data.",
-		plural: "versions and snapshots are damaged"})
-	UploadIdle = register(Kind{Code: "upload-idle", Check: "upload", Severity: warning,
-		Meaning: "An unfinished upload holds space", Runbook: monitoring + "an-upload-was-abandoned",
-		Alert: "LoggiaUploadAbandoned", plural: "uploads are idle"})
+	StoreDown = register(Kind{
+		Code:     "store-down",
+		Check:    "store",
+		Severity: failed,
+		Meaning:  "A store is unavailable or denies access",
+		Runbook:  monitoring + "a-store-is-down",
+		Alert:    "LoggiaStoreDown",
+		Follows:  []*Kind{NodeDown},
+		reach:    sameStore,
+	})
+	StoreUnopened = register(Kind{
+		Code:     "store-unopened",
+		Check:    "store-open",
+		Severity: failed,
+		Meaning:  "A node cannot open a store in its configuration",
+		Runbook:  monitoring + "a-store-is-down",
+		Follows:  []*Kind{StoreDown},
+	})
+	StoreFull = register(Kind{
+		Code:     "store-full",
+		Check:    "store",
+		Severity: failed,
+		Meaning:  "A store rejects writes",
+		Runbook:  stores + "a-store-is-full",
+		Alert:    "LoggiaStoreFull",
+		reach:    sameStore,
+	})
+	StoreLow = register(Kind{
+		Code:     "store-low",
+		Check:    "store",
+		Severity: warning,
+		Meaning:  "Less than 10% of a store is free",
+		Runbook:  stores + "a-store-is-full",
+	})
+	StoreDamaged = register(Kind{
+		Code:     "store-damaged",
+		Check:    "store",
+		Severity: failed,
+		Meaning:  "A store has damaged replicas",
+		Runbook:  stores + "corruption-and-repair",
+		Alert:    "LoggiaReplicaDamaged",
+		Remedy:   "They heal from intact copies in other stores, unless checks.repair is off.",
+		reach:    sameStore,
+	})
+	BucketSetting = register(Kind{
+		Code:     "bucket-setting",
+		Check:    "store",
+		Severity: warning,
+		Meaning:  "A bucket has a harmful setting",
+		Runbook:  stores + "the-probe",
+	})
+	ReadsFail = register(Kind{
+		Code:     "reads-fail",
+		Check:    "store-reads",
+		Severity: failed,
+		Meaning:  "Reads of image data fail",
+		Runbook:  monitoring + "reads-of-a-store-fail-or-are-slow",
+		reach:    sameStore,
+	})
+	ReadsSlow = register(Kind{
+		Code:     "reads-slow",
+		Check:    "store-reads",
+		Severity: warning,
+		Meaning:  "Reads of image data are slow",
+		Runbook:  monitoring + "reads-of-a-store-fail-or-are-slow",
+	})
+	KeyUnavailable = register(Kind{
+		Code:     "key-unavailable",
+		Check:    "encryption",
+		Severity: failed,
+		Meaning:  "A region cannot unwrap a data key",
+		Runbook:  "operations/encryption.md#when-a-key-is-unavailable",
+		Alert:    "LoggiaEncryptionKeyUnavailable",
+		reach:    sameRegion,
+	})
+	DrainBlocked = register(Kind{
+		Code:     "drain-blocked",
+		Check:    "store",
+		Severity: warning,
+		Meaning:  "A store cannot drain",
+		Runbook:  stores + "drain-a-store",
+	})
+	CatalogBehind = register(Kind{
+		Code:     "catalog-behind",
+		Check:    "catalog",
+		Severity: warning,
+		Meaning:  "A store's catalog is behind the cluster state",
+		Runbook:  "reference/rescue.md#when-a-catalog-is-behind",
+		Follows:  []*Kind{StoreDown, StoreFull},
+	})
+	GCStopped = register(Kind{
+		Code:     "gc-stopped",
+		Check:    "gc-stopped",
+		Severity: warning,
+		Meaning:  "Garbage collection has stopped",
+		Runbook:  monitoring + "garbage-collection-has-stopped",
+		Alert:    "LoggiaGarbageCollectionStopped",
+		Follows:  []*Kind{StoreDown, ReadsFail},
+		Remedy:   "Deleted data keeps its space. Remove the cause before the next run.",
+	})
+	ScrubFailed = register(Kind{
+		Code:     "scrub-failed",
+		Check:    "scrub",
+		Severity: warning,
+		Meaning:  "A scrub failed or left damage",
+		Runbook:  "operations/maintenance.md#scrubs",
+		Follows:  []*Kind{StoreDown, ReadsFail, StoreDamaged},
+		Remedy:   "Remove the cause before the next scrub.",
+	})
+	ReplicationStuck = register(Kind{
+		Code:     "replication-stuck",
+		Check:    "replication",
+		Severity: warning,
+		Meaning:  "Replicas make no progress",
+		Runbook:  monitoring + "replication-is-stuck",
+		Alert:    "LoggiaReplicationStuck",
+		Follows:  []*Kind{StoreDown, StoreFull},
+		Remedy:   "Check the stores, and the network to the source.",
+	})
+	DataUnreadable = register(Kind{
+		Code:     "data-unreadable",
+		Check:    "data",
+		Severity: failed,
+		Meaning:  "A version or snapshot has no readable replica",
+		Runbook:  stores + "corruption-and-repair",
+		Alert:    "LoggiaVersionUnreadable",
+		Follows:  []*Kind{StoreDown, KeyUnavailable, StoreDamaged},
+		Remedy:   "Bring back a store or key that it needs. If no store has its data intact, publish the image again.",
+		plural:   "versions and snapshots have no readable replica",
+	})
+	DataDamaged = register(Kind{
+		Code:     "data-damaged",
+		Check:    "data",
+		Severity: warning,
+		Meaning:  "A version or snapshot has a damaged replica",
+		Runbook:  stores + "corruption-and-repair",
+		Alert:    "LoggiaVersionDamaged",
+		Follows:  []*Kind{StoreDamaged},
+		Remedy:   "It heals from intact copies of its data.",
+		plural:   "versions and snapshots are damaged",
+	})
+	UploadIdle = register(Kind{
+		Code:     "upload-idle",
+		Check:    "upload",
+		Severity: warning,
+		Meaning:  "An unfinished upload holds space",
+		Runbook:  monitoring + "an-upload-was-abandoned",
+		Alert:    "LoggiaUploadAbandoned",
+		plural:   "uploads are idle",
+	})
 )
 
 // The holds that only an operator ends.
 var (
-	LaterChanges = register(Kind{Code: "later-changes", Check: "takeover", Severity: warning,
-		Meaning: "The stores know of changes that the recovered cluster lacks", Runbook: "operations/recovery.md#after-a-recovery"})
-	DownloadsHeld = register(Kind{Code: "downloads-held", Check: "downloads", Severity: warning,
-		Meaning: "Downloads are held after a recovery", Runbook: "operations/recovery.md#holding-downloads"})
-	ExpiryHeld = register(Kind{Code: "expiry-held", Check: "expiry", Severity: warning,
-		Meaning: "Expiry is held", Runbook: "operations/maintenance.md#expiry-is-held", Alert: "LoggiaExpiryHeld"})
-	GCOff = register(Kind{Code: "gc-off", Check: "gc", Severity: warning,
-		Meaning: "Garbage collection is off", Runbook: "operations/recovery.md#after-a-recovery"})
+	LaterChanges = register(Kind{
+		Code:     "later-changes",
+		Check:    "takeover",
+		Severity: warning,
+		Meaning:  "The stores know of changes that the recovered cluster lacks",
+		Runbook:  "operations/recovery.md#after-a-recovery",
+	})
+	DownloadsHeld = register(Kind{
+		Code:     "downloads-held",
+		Check:    "downloads",
+		Severity: warning,
+		Meaning:  "Downloads are held after a recovery",
+		Runbook:  "operations/recovery.md#holding-downloads",
+	})
+	ExpiryHeld = register(Kind{
+		Code:     "expiry-held",
+		Check:    "expiry",
+		Severity: warning,
+		Meaning:  "Expiry is held",
+		Runbook:  "operations/maintenance.md#expiry-is-held",
+		Alert:    "LoggiaExpiryHeld",
+	})
+	GCOff = register(Kind{
+		Code:     "gc-off",
+		Check:    "gc",
+		Severity: warning,
+		Meaning:  "Garbage collection is off",
+		Runbook:  "operations/recovery.md#after-a-recovery",
+	})
 )
 
 // The problems of releases.
 var (
-	HostsRevoked = register(Kind{Code: "hosts-revoked", Check: "hosts", Severity: warning,
-		Meaning: "Hosts hold a revoked version", Runbook: monitoring + "hosts-hold-a-revoked-version",
-		Alert: "LoggiaHostsHoldRevokedVersion", Remedy: "Restore their agents, or remove the version there.",
-		plural: "subscriptions have hosts with a revoked version"})
-	HostsFailed = register(Kind{Code: "hosts-failed", Check: "hosts", Severity: warning,
-		Meaning: "Hosts cannot get or install their release", Runbook: monitoring + "hosts-are-failing",
-		Alert: "LoggiaHostsFailing", Remedy: "Correct the cause on each host, or roll the channel back.",
-		plural: "subscriptions have failed hosts"})
-	RolloutStopped = register(Kind{Code: "rollout-stopped", Check: "rollout", Severity: warning,
-		Meaning: "A rollout is halted, has aborted itself or was paused by a restore", Runbook: monitoring + "a-rollout-is-halted",
-		Alert: "LoggiaRolloutHalted", Remedy: "Resume or abort it.", plural: "rollouts have stopped"})
-	RolloutStuck = register(Kind{Code: "rollout-stuck", Check: "rollout-stuck", Severity: warning,
-		Meaning: "A running rollout cannot progress", Runbook: "reference/rollouts.md#stuck-rollouts",
-		Remedy: "Remove the cause, pin the hosts that hold it up, or abort it.", plural: "rollouts are stuck"})
-	MirrorFailing = register(Kind{Code: "mirror-failing", Check: "mirror", Severity: warning,
-		Meaning: "A mirror does not keep its image current", Runbook: "operations/troubleshooting.md#a-mirror-is-failing",
-		Alert: "LoggiaMirrorFailing", Remedy: "Remove the cause, then check the mirror again.", plural: "mirrors are not current"})
-	FeedDigests = register(Kind{Code: "feed-digests", Check: "feeds", Severity: warning,
-		Meaning: "Feeds omit versions whose digests cannot be computed", Alert: "LoggiaFeedDigestsFailing",
-		Runbook: "operations/troubleshooting.md#feed-digests-cannot-be-computed"})
-	RetentionBlocked = register(Kind{Code: "retention-blocked", Check: "retention", Severity: warning,
-		Meaning: "A retention policy is blocked", Runbook: "reference/retention.md#when-a-policy-is-blocked",
-		Follows: []*Kind{NodeDown}, plural: "definitions have a blocked retention policy",
-		Remedy: "Bring the region back and let it catch up, or remove its lost nodes and take it off the versions."})
-	NoLatest = register(Kind{Code: "no-latest", Check: "latest", Severity: warning,
-		Meaning: "A definition has no latest version in a region", Runbook: "reference/channels.md#warnings", Alert: NoAlert,
-		Remedy: "Publish a version, or include one again.", plural: "definitions have no latest version in some region"})
+	HostsRevoked = register(Kind{
+		Code:     "hosts-revoked",
+		Check:    "hosts",
+		Severity: warning,
+		Meaning:  "Hosts hold a revoked version",
+		Runbook:  monitoring + "hosts-hold-a-revoked-version",
+		Alert:    "LoggiaHostsHoldRevokedVersion",
+		Remedy:   "Restore their agents, or remove the version there.",
+		plural:   "subscriptions have hosts with a revoked version",
+	})
+	HostsFailed = register(Kind{
+		Code:     "hosts-failed",
+		Check:    "hosts",
+		Severity: warning,
+		Meaning:  "Hosts cannot get or install their release",
+		Runbook:  monitoring + "hosts-are-failing",
+		Alert:    "LoggiaHostsFailing",
+		Remedy:   "Correct the cause on each host, or roll the channel back.",
+		plural:   "subscriptions have failed hosts",
+	})
+	RolloutStopped = register(Kind{
+		Code:     "rollout-stopped",
+		Check:    "rollout",
+		Severity: warning,
+		Meaning:  "A rollout is halted, has aborted itself or was paused by a restore",
+		Runbook:  monitoring + "a-rollout-is-halted",
+		Alert:    "LoggiaRolloutHalted",
+		Remedy:   "Resume or abort it.",
+		plural:   "rollouts have stopped",
+	})
+	RolloutStuck = register(Kind{
+		Code:     "rollout-stuck",
+		Check:    "rollout-stuck",
+		Severity: warning,
+		Meaning:  "A running rollout cannot progress",
+		Runbook:  "reference/rollouts.md#stuck-rollouts",
+		Remedy:   "Remove the cause, pin the hosts that hold it up, or abort it.",
+		plural:   "rollouts are stuck",
+	})
+	MirrorFailing = register(Kind{
+		Code:     "mirror-failing",
+		Check:    "mirror",
+		Severity: warning,
+		Meaning:  "A mirror does not keep its image current",
+		Runbook:  "operations/troubleshooting.md#a-mirror-is-failing",
+		Alert:    "LoggiaMirrorFailing",
+		Remedy:   "Remove the cause, then check the mirror again.",
+		plural:   "mirrors are not current",
+	})
+	FeedDigests = register(Kind{
+		Code:     "feed-digests",
+		Check:    "feeds",
+		Severity: warning,
+		Meaning:  "Feeds omit versions whose digests cannot be computed",
+		Alert:    "LoggiaFeedDigestsFailing",
+		Runbook:  "operations/troubleshooting.md#feed-digests-cannot-be-computed",
+	})
+	RetentionBlocked = register(Kind{
+		Code:     "retention-blocked",
+		Check:    "retention",
+		Severity: warning,
+		Meaning:  "A retention policy is blocked",
+		Runbook:  "reference/retention.md#when-a-policy-is-blocked",
+		Follows:  []*Kind{NodeDown},
+		plural:   "definitions have a blocked retention policy",
+		Remedy:   "Bring the region back and let it catch up, or remove its lost nodes and take it off the versions.",
+	})
+	NoLatest = register(Kind{
+		Code:     "no-latest",
+		Check:    "latest",
+		Severity: warning,
+		Meaning:  "A definition has no latest version in a region",
+		Runbook:  "reference/channels.md#warnings",
+		Alert:    NoAlert,
+		Remedy:   "Publish a version, or include one again.",
+		plural:   "definitions have no latest version in some region",
+	})
 )

@@ -193,8 +193,13 @@ func (f *Fleet) Describe(host *gallery.Host) v1.Host {
 }
 
 func (f *Fleet) describe(s summary) v1.Host {
-	out := v1.Host{Name: s.host.Ref.Name, Labels: s.host.Labels, Created: s.host.Created,
-		ETag: strconv.FormatUint(s.host.ETag, 10), State: s.state()}
+	out := v1.Host{
+		Name:    s.host.Ref.Name,
+		Labels:  s.host.Labels,
+		Created: s.host.Created,
+		ETag:    strconv.FormatUint(s.host.ETag, 10),
+		State:   s.state(),
+	}
 	for _, entry := range s.host.Scope {
 		out.Scope = append(out.Scope, entry.String())
 		if !f.granted(s.host, entry) {
@@ -225,10 +230,27 @@ func (f *Fleet) describe(s summary) v1.Host {
 	out.Platform = agent.Platform
 	for _, e := range s.images {
 		r := e.report
-		image := v1.HostImage{State: e.state, Wanted: e.version, Obstacle: e.obstacle, Revoked: e.revoked, ImageReport: v1.ImageReport{
-			Follow: r.Follow, Driver: r.Driver, Current: r.Current, Target: r.Target,
-			Error: r.Error, LastError: r.LastError, ErrorTime: r.ErrorTime, Retired: r.Retired, Window: r.Window,
-			ErrorCode: r.ErrorCode, Check: r.Check, CurrentContent: r.CurrentContent, TargetContent: r.TargetContent}}
+		image := v1.HostImage{
+			State:    e.state,
+			Wanted:   e.version,
+			Obstacle: e.obstacle,
+			Revoked:  e.revoked,
+			ImageReport: v1.ImageReport{
+				Follow:         r.Follow,
+				Driver:         r.Driver,
+				Current:        r.Current,
+				Target:         r.Target,
+				Error:          r.Error,
+				LastError:      r.LastError,
+				ErrorTime:      r.ErrorTime,
+				Retired:        r.Retired,
+				Window:         r.Window,
+				ErrorCode:      r.ErrorCode,
+				Check:          r.Check,
+				CurrentContent: r.CurrentContent,
+				TargetContent:  r.TargetContent,
+			},
+		}
 		image.Pinned = e.pinned
 		if e.name.rollout != nil && !e.pinned && !r.Retired {
 			image.AwaitsRollout = e.awaitedRollout()

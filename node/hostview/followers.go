@@ -31,8 +31,13 @@ func (f *Fleet) rollouts(sub gallery.SubscriptionID, q Query) []v1.Rollout {
 		if !known && n.imageExists && n.followed.Selector.Number == nil && (n.exists || q.selector != nil) {
 			text := f.canonical(n)
 			if rollouts[text] == nil {
-				rollouts[text] = &v1.Rollout{Follow: text, Versions: map[string]int{}, ByWanted: map[string]v1.HostCounts{},
-					Regions: map[string]string{}, Waves: Active(n.rollout)}
+				rollouts[text] = &v1.Rollout{
+					Follow:   text,
+					Versions: map[string]int{},
+					ByWanted: map[string]v1.HostCounts{},
+					Regions:  map[string]string{},
+					Waves:    Active(n.rollout),
+				}
 			}
 			r = rollouts[text]
 		}

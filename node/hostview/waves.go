@@ -196,9 +196,20 @@ func (f *Fleet) DescribeRollout(r *gallery.Rollout) v1.WaveRollout {
 }
 
 func (f *Fleet) describeRollout(r *gallery.Rollout) v1.WaveRollout {
-	out := v1.WaveRollout{Channel: r.String(), Version: r.Version.String(), State: v1.RolloutPlanned, Note: StopReason(r),
-		MaxFailed: r.Plan.MaxFailed, OnFailure: "halt", Wave: len(r.Waves), SoakEnd: r.SoakEnd, Failed: r.Failed(),
-		Started: r.Created, StartedBy: r.CreatedBy, Updated: r.Updated}
+	out := v1.WaveRollout{
+		Channel:   r.String(),
+		Version:   r.Version.String(),
+		State:     v1.RolloutPlanned,
+		Note:      StopReason(r),
+		MaxFailed: r.Plan.MaxFailed,
+		OnFailure: "halt",
+		Wave:      len(r.Waves),
+		SoakEnd:   r.SoakEnd,
+		Failed:    r.Failed(),
+		Started:   r.Created,
+		StartedBy: r.CreatedBy,
+		Updated:   r.Updated,
+	}
 	if len(r.Waves) == len(r.Plan.Waves) { // after an earlier abort, the count includes the hosts of the later waves
 		out.InNoWave = r.InNoWave
 	}

@@ -172,7 +172,11 @@ func (d Dir) CheckUser(uid int) error {
 	if uid != 0 || err != nil || hostfs.Owner(info) == 0 {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrForbidden, Resource: string(d), Message: fmt.Sprintf(
-		"the data directory belongs to user %d, who could not read files written by root; run the node as that user "+
-			"(with the packages: systemctl start loggia), or give the directory to root with chown -R", hostfs.Owner(info))}
+	return &gallery.Error{
+		Kind:     gallery.ErrForbidden,
+		Resource: string(d),
+		Message: fmt.Sprintf(
+			"the data directory belongs to user %d, who could not read files written by root; run the node as that user "+
+				"(with the packages: systemctl start loggia), or give the directory to root with chown -R", hostfs.Owner(info)),
+	}
 }

@@ -76,8 +76,15 @@ func random(n int) []byte {
 
 // Found creates the identity of a new cluster's first node. The cluster exists once ClusterInit is committed.
 func Found(l Local) (Identity, error) {
-	id := Identity{Node: gallery.NodeID(NewID()), Cluster: gallery.ClusterID(NewID()), Generation: 1,
-		Region: l.Node.Region, Secret: random(pki.SecretSize), Gossip: random(gossipKeySize), Bootstrap: true}
+	id := Identity{
+		Node:       gallery.NodeID(NewID()),
+		Cluster:    gallery.ClusterID(NewID()),
+		Generation: 1,
+		Region:     l.Node.Region,
+		Secret:     random(pki.SecretSize),
+		Gossip:     random(gossipKeySize),
+		Bootstrap:  true,
+	}
 	ca, err := pki.NewCA(string(id.Cluster), time.Now())
 	if err != nil {
 		return id, err
@@ -119,8 +126,14 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 	}
 	n := l.Node
 	n.ID = gallery.NodeID(NewID())
-	body, err := json.Marshal(JoinRequest{Token: t.ID, Secret: t.Secret[:], Node: n, Hosts: l.Hosts,
-		CSR: string(csr), Knows: command.CurrentVersion})
+	body, err := json.Marshal(JoinRequest{
+		Token:  t.ID,
+		Secret: t.Secret[:],
+		Node:   n,
+		Hosts:  l.Hosts,
+		CSR:    string(csr),
+		Knows:  command.CurrentVersion,
+	})
 	if err != nil {
 		return Identity{}, err
 	}
@@ -185,8 +198,15 @@ func ask(ctx context.Context, client *http.Client, addr string, body []byte) (Jo
 }
 
 func (l Local) keep(n gallery.Node, a JoinResponse, key []byte) (Identity, error) {
-	id := Identity{Node: n.ID, Cluster: a.Cluster, Generation: a.Generation, Region: n.Region,
-		Secret: a.Secret, Gossip: a.Gossip, Former: a.Former}
+	id := Identity{
+		Node:       n.ID,
+		Cluster:    a.Cluster,
+		Generation: a.Generation,
+		Region:     n.Region,
+		Secret:     a.Secret,
+		Gossip:     a.Gossip,
+		Former:     a.Former,
+	}
 	if err := l.Dir.saveJSON(keyringFile, a.Keyring); err != nil {
 		return id, err
 	}
@@ -236,9 +256,12 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 		return JoinResponse{}, err
 	}
 	if v := raftclient.ClusterVersion(d.State); in.Knows < v { // the node would stop at the first entry that it does not understand
-		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "join",
+		return JoinResponse{}, &gallery.Error{
+			Kind: gallery.ErrNotAllowed,
+			Op:   "join",
 			Message: fmt.Sprintf("the cluster has version %d, but this release of Loggia "+
-				"supports only %d: install the same release as the other nodes", v, in.Knows)}
+				"supports only %d: install the same release as the other nodes", v, in.Knows),
+		}
 	}
 	ca, err := keyringOf(d.State.View().Cluster()).authority(d.Identity.Secret)
 	if err != nil {
@@ -258,9 +281,16 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 		return JoinResponse{}, err
 	}
 	d.Log.Info("node joined", "node", in.Node.ID, "region", in.Node.Region, "seat", in.Node.Seat)
-	return JoinResponse{Cluster: d.Identity.Cluster, Generation: d.Identity.Generation, Cert: string(cert), CA: string(ca.CertPEM()),
-		Secret: d.Identity.Secret, Gossip: d.Identity.Gossip, Keyring: keyringOf(d.State.View().Cluster()),
-		Former: d.Identity.Former}, nil
+	return JoinResponse{
+		Cluster:    d.Identity.Cluster,
+		Generation: d.Identity.Generation,
+		Cert:       string(cert),
+		CA:         string(ca.CertPEM()),
+		Secret:     d.Identity.Secret,
+		Gossip:     d.Identity.Gossip,
+		Keyring:    keyringOf(d.State.View().Cluster()),
+		Former:     d.Identity.Former,
+	}, nil
 }
 
 // admit returns the Raft role that a join token grants. Nothing is proposed or signed unless it succeeds, and apply
@@ -273,6 +303,9 @@ func (d *JoinHandler) admit(id gallery.TokenID, secret digest.Digest, request st
 	if v.Request(request) != nil { // the node has joined, and retries because the response was lost
 		return gallery.SeatStandby, nil
 	}
-	return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "join",
-		Message: "the join token is invalid, already used or expired; create one with loggia members join-token"}
+	return "", &gallery.Error{
+		Kind:    gallery.ErrUnauthenticated,
+		Op:      "join",
+		Message: "the join token is invalid, already used or expired; create one with loggia members join-token",
+	}
 }

@@ -61,8 +61,12 @@ func (r *Rotation) Status(ctx context.Context) (v1.ClusterKeys, error) {
 		case keys.CA.Previous:
 			role = "previous"
 		}
-		status.CAs = append(status.CAs, v1.CA{Role: role, Fingerprint: fmt.Sprintf("%x", sha256.Sum256(cert.Raw)),
-			Expires: cert.NotAfter, PEM: string(ca.Cert)})
+		status.CAs = append(status.CAs, v1.CA{
+			Role:        role,
+			Fingerprint: fmt.Sprintf("%x", sha256.Sum256(cert.Raw)),
+			Expires:     cert.NotAfter,
+			PEM:         string(ca.Cert),
+		})
 	}
 	return status, nil
 }
@@ -97,8 +101,11 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 	case v1.RotateGossip:
 		keys.Gossip, err = advance(keys.Gossip, request.Step, r.prepareGossipKey)
 	default:
-		err = &gallery.Error{Kind: gallery.ErrInvalid, Field: "key",
-			Message: fmt.Sprintf("%.64q: must be ca or gossip", request.Key)}
+		err = &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "key",
+			Message: fmt.Sprintf("%.64q: must be ca or gossip", request.Key),
+		}
 	}
 	if err != nil {
 		return v1.ClusterKeys{}, err
@@ -154,8 +161,11 @@ func advance(set gallery.KeySet, step string, prepare func(gallery.KeySet) (gall
 		}
 		set.Next = nil
 	default:
-		return set, &gallery.Error{Kind: gallery.ErrInvalid, Field: "step",
-			Message: fmt.Sprintf("%.64q: must be prepare, activate, retire or abort", step)}
+		return set, &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "step",
+			Message: fmt.Sprintf("%.64q: must be prepare, activate, retire or abort", step),
+		}
 	}
 	return set, nil
 }
@@ -226,9 +236,12 @@ func requireCurrent(nodes []v1.NodeKeys) error {
 	if len(behind) == 0 {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrConflict, Message: "these nodes have not confirmed the last rotation step " +
-		"and could be locked out: " + strings.Join(behind, ", ") +
-		`; start them or remove them with "loggia members remove ID", then retry`}
+	return &gallery.Error{
+		Kind: gallery.ErrConflict,
+		Message: "these nodes have not confirmed the last rotation step " +
+			"and could be locked out: " + strings.Join(behind, ", ") +
+			`; start them or remove them with "loggia members remove ID", then retry`,
+	}
 }
 
 func (r *Rotation) installed(ctx context.Context, id gallery.NodeID) (peer.InstalledKeys, error) {

@@ -113,8 +113,11 @@ func (p *Proposer) appendGuarded(ctx context.Context, h command.Header, c comman
 func (p *Proposer) resumeExpiry(ctx context.Context, h command.Header, c command.Command) (command.Result, error) {
 	g := p.Guard
 	if g.clock.Disputed() {
-		return command.Result{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "resume expiry",
-			Message: "the leader's clock disagrees with most voters; fix it, or run loggia operator raft transfer-leader"}
+		return command.Result{}, &gallery.Error{
+			Kind:    gallery.ErrNotAllowed,
+			Op:      "resume expiry",
+			Message: "the leader's clock disagrees with most voters; fix it, or run loggia operator raft transfer-leader",
+		}
 	}
 	if err := g.proposals.Acquire(ctx, exclusive); err != nil {
 		return command.Result{}, err

@@ -90,9 +90,12 @@ func (p *Proposer) checkVersion(h command.Header, c command.Command) *gallery.Er
 	if need <= have {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: c.Kind().String(),
+	return &gallery.Error{
+		Kind: gallery.ErrUnavailable,
+		Op:   c.Kind().String(),
 		Message: fmt.Sprintf("it needs cluster version %d and the cluster has %d: "+
-			"some member runs an older release, is unreachable, or sets cluster.hold_version", need, have)}
+			"some member runs an older release, is unreachable, or sets cluster.hold_version", need, have),
+	}
 }
 
 // Propose commits a user's command with the leader's time. This node must be the leader. When Propose returns, the
@@ -247,8 +250,13 @@ func (m *connTrace) noResponse(op string, leader gallery.NodeID, err error) erro
 	if !m.connected.Load() { // an election is about to begin, and clients wait for those
 		return &gallery.Error{Kind: gallery.ErrNoLeader, Op: op, Message: "the leader cannot be reached", Err: err}
 	}
-	return &gallery.Error{Kind: gallery.ErrUnknownOutcome, Op: op, Resource: string(leader),
-		Message: "the leader did not respond; the write may or may not have taken effect", Err: err}
+	return &gallery.Error{
+		Kind:     gallery.ErrUnknownOutcome,
+		Op:       op,
+		Resource: string(leader),
+		Message:  "the leader did not respond; the write may or may not have taken effect",
+		Err:      err,
+	}
 }
 
 // fromLeader reports whether err is the leader's own refusal. Such an error has no operation and no local cause.

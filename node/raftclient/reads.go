@@ -70,8 +70,12 @@ func (r *Reads) Barrier(ctx context.Context, consistency string) (age time.Durat
 		ctx, cancel := context.WithTimeout(ctx, strongReadTimeout)
 		defer cancel()
 		if err := r.retry(ctx); err != nil {
-			return 0, false, &gallery.Error{Kind: gallery.ErrNoLeader, Op: "strong read",
-				Message: "timed out waiting for a leader; check that a quorum of voters is running", Err: err}
+			return 0, false, &gallery.Error{
+				Kind:    gallery.ErrNoLeader,
+				Op:      "strong read",
+				Message: "timed out waiting for a leader; check that a quorum of voters is running",
+				Err:     err,
+			}
 		}
 		return 0, false, nil
 	case "", Default:

@@ -58,8 +58,11 @@ const (
 func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost []string) (Plan, error) {
 	me, cluster := v.Node(self), v.Cluster()
 	if cluster == nil || me == nil {
-		return Plan{}, &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: string(self),
-			Message: "this node is not a member of its cluster in the entries that it can read; recover another node, or restore a backup"}
+		return Plan{}, &gallery.Error{
+			Kind:     gallery.ErrNotAllowed,
+			Resource: string(self),
+			Message:  "this node is not a member of its cluster in the entries that it can read; recover another node, or restore a backup",
+		}
 	}
 	votes := map[gallery.NodeID]bool{}
 	for _, s := range servers {
@@ -92,9 +95,12 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 	}
 	// A sole voter recovers from its own damaged or rolled-back log.
 	if all := voters(servers); 2*left > all && (all > 1 || !votes[self]) {
-		return p, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf(
-			"%d of %d voters are not listed in --lost and still form a quorum: start them instead of recovering. Voters: %s",
-			left, all, strings.Join(p.voters(), ", "))}
+		return p, &gallery.Error{
+			Kind: gallery.ErrNotAllowed,
+			Message: fmt.Sprintf(
+				"%d of %d voters are not listed in --lost and still form a quorum: start them instead of recovering. Voters: %s",
+				left, all, strings.Join(p.voters(), ", ")),
+		}
 	}
 	return p, nil
 }

@@ -54,8 +54,11 @@ func owned(dir string) error {
 		return err
 	}
 	if owner, me := hostfs.Owner(info), os.Geteuid(); owner != me {
-		return &gallery.Error{Kind: gallery.ErrForbidden, Resource: dir,
-			Message: fmt.Sprintf("it is owned by user %d, but you are user %d: run this command as the owner", owner, me)}
+		return &gallery.Error{
+			Kind:     gallery.ErrForbidden,
+			Resource: dir,
+			Message:  fmt.Sprintf("it is owned by user %d, but you are user %d: run this command as the owner", owner, me),
+		}
 	}
 	return nil
 }
@@ -103,9 +106,12 @@ func (s *Survivor) servers() []consensus.Server {
 // since the other survivors may not understand it.
 func (s *Survivor) HoldDownloads(p *Plan) error {
 	if version := s.m.View().Cluster().Version; version < feature.DownloadHold {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf(
-			"holding downloads needs cluster version %d, and this cluster has %d; keep hosts out with a firewall instead",
-			feature.DownloadHold, version)}
+		return &gallery.Error{
+			Kind: gallery.ErrNotAllowed,
+			Message: fmt.Sprintf(
+				"holding downloads needs cluster version %d, and this cluster has %d; keep hosts out with a firewall instead",
+				feature.DownloadHold, version),
+		}
 	}
 	p.HoldDownloads = true
 	return nil

@@ -60,14 +60,23 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 	v := m.View()
 	c := v.Cluster()
 	if v.Region(l.Node.Region) == nil {
-		return out, &gallery.Error{Kind: gallery.ErrInvalid, Field: "region",
-			Message: fmt.Sprintf("the cluster has no region %q", l.Node.Region)}
+		return out, &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "region",
+			Message: fmt.Sprintf("the cluster has no region %q", l.Node.Region),
+		}
 	}
 	if err := l.Dir.Make(); err != nil {
 		return out, err
 	}
-	id := member.Identity{Node: gallery.NodeID(member.NewID()), Cluster: c.ID, Region: l.Node.Region,
-		Secret: secrets.Secret, Gossip: secrets.Gossip, Began: true}
+	id := member.Identity{
+		Node:    gallery.NodeID(member.NewID()),
+		Cluster: c.ID,
+		Region:  l.Node.Region,
+		Secret:  secrets.Secret,
+		Gossip:  secrets.Gossip,
+		Began:   true,
+	}
 	out = Restored{Cluster: c.ID, Node: id.Node, Written: v.Meta().Time}
 	for _, n := range v.Nodes("") {
 		out.Removed, id.Former = append(out.Removed, n.ID), append(id.Former, n.Address)
@@ -104,8 +113,11 @@ func empty(dir string) error {
 		// A start without a join token leaves empty directories, and a mount point has lost+found.
 		inside, unreadable := os.ReadDir(filepath.Join(dir, f.Name()))
 		if f.Name() != "lost+found" && (unreadable != nil || len(inside) > 0) {
-			return &gallery.Error{Kind: gallery.ErrConflict, Resource: dir,
-				Message: f.Name() + " already exists; use an empty data directory"}
+			return &gallery.Error{
+				Kind:     gallery.ErrConflict,
+				Resource: dir,
+				Message:  f.Name() + " already exists; use an empty data directory",
+			}
 		}
 	}
 	return err

@@ -67,8 +67,11 @@ func (rt *Router) dispatch(tokens, arm, rest http.Handler) http.Handler {
 		case r.Method != http.MethodGet && r.Method != http.MethodHead && strings.HasPrefix(r.URL.Path, "/v1/") &&
 			(strings.Contains(r.URL.EscapedPath()+"/", "/../") || strings.Contains(r.URL.EscapedPath()+"/", "/./")):
 			// Clients of earlier releases put any name into the path, and would follow the redirect to another resource.
-			rt.Refuse(w, r, &gallery.Error{Kind: gallery.ErrInvalid, Field: "path",
-				Message: fmt.Sprintf(`%.200q: a write must not have "." or ".." as a segment; check the resource's name`, r.URL.Path)})
+			rt.Refuse(w, r, &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Field:   "path",
+				Message: fmt.Sprintf(`%.200q: a write must not have "." or ".." as a segment; check the resource's name`, r.URL.Path),
+			})
 		default:
 			// Events, progress and disks are streamed, and a buffering nginx would hold them back.
 			w.Header().Set("X-Accel-Buffering", "no")
@@ -90,8 +93,13 @@ func (rt *Router) NewMux(access authz.Access, names authz.Names, reads resource.
 // STS returns the token service, which forwards its writes to the leader. own reports whether an origin is this node's.
 func (rt *Router) STS(service sts.Service, own func(origin string) bool) http.Handler {
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { sts.Refuse(rt.o.Log, time.Now(), w, r, err) }
-	return rt.WhenCurrent(refuse, sts.Handler(sts.Options{Service: service, Router: rt, Own: own,
-		Clock: steady.System{}, Log: rt.o.Log}))
+	return rt.WhenCurrent(refuse, sts.Handler(sts.Options{
+		Service: service,
+		Router:  rt,
+		Own:     own,
+		Clock:   steady.System{},
+		Log:     rt.o.Log,
+	}))
 }
 
 // ARM returns the Resource Manager API. It sets the options that concern routing.

@@ -26,9 +26,12 @@ func (rt *Router) monotonic(refuse respond.Refusal, next http.Handler) http.Hand
 			return
 		}
 		if !rt.position().Includes(seen) && !rt.o.Reads.Confirm(r.Context()) && !rt.position().Includes(seen) {
-			refuse(w, r, &gallery.Error{Kind: gallery.ErrNoLeader, Message: "this node in " + string(rt.o.Region) +
-				" cannot reach a leader, and its state is older than one that this client has seen, so it may lack a " +
-				"revocation; wait until it reconnects, or use another node"})
+			refuse(w, r, &gallery.Error{
+				Kind: gallery.ErrNoLeader,
+				Message: "this node in " + string(rt.o.Region) +
+					" cannot reach a leader, and its state is older than one that this client has seen, so it may lack a " +
+					"revocation; wait until it reconnects, or use another node",
+			})
 			return
 		}
 		next.ServeHTTP(&positioned{ResponseWriter: w, router: rt}, r)

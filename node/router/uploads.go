@@ -26,8 +26,13 @@ type Uploads interface {
 }
 
 // uploadForwardLimits bound the upload requests that a node forwards. Each costs a connection and its buffers.
-var uploadForwardLimits = admission.Options{Capacity: 64, Headroom: true, MaxQueued: 256, MaxWait: 20 * time.Second,
-	StallTimeout: admission.StallTimeout}
+var uploadForwardLimits = admission.Options{
+	Capacity:     64,
+	Headroom:     true,
+	MaxQueued:    256,
+	MaxWait:      20 * time.Second,
+	StallTimeout: admission.StallTimeout,
+}
 
 // A commit can take minutes, so a forwarded request has no timeout. The holder must respond to pings instead.
 const (
@@ -67,8 +72,11 @@ func (rt *Router) streamTo(w http.ResponseWriter, r *http.Request, node gallery.
 	w, r = respond.Watch(w, r, respond.OwnerOf(r.Context()))
 	slot, err := rt.uploadSlots.Acquire(r.Context(), admission.RequestFor(r.Context(), 1))
 	if err != nil {
-		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload",
-			Message: "this node is forwarding too many uploads; try again later"}
+		return &gallery.Error{
+			Kind:    gallery.ErrUnavailable,
+			Op:      "upload",
+			Message: "this node is forwarding too many uploads; try again later",
+		}
 	}
 	defer slot.Release()
 	ctx, cancel := context.WithCancel(r.Context())
@@ -84,8 +92,12 @@ func (rt *Router) streamTo(w http.ResponseWriter, r *http.Request, node gallery.
 			return readErr
 		}
 		rt.o.Log.Debug("failed to forward an upload request", "to", node, "error", err)
-		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "upload", Resource: r.PathValue("id"),
-			Message: "the node that holds the upload did not respond; resume the upload"}
+		return &gallery.Error{
+			Kind:     gallery.ErrUnavailable,
+			Op:       "upload",
+			Resource: r.PathValue("id"),
+			Message:  "the node that holds the upload did not respond; resume the upload",
+		}
 	}
 	defer resp.Body.Close()
 	maps.Copy(w.Header(), resp.Header)

@@ -43,8 +43,15 @@ func (s *Galleries) ChannelHistory(_ context.Context, ref resource.ChannelRef) (
 
 func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 	g, i, _ := strings.Cut(c.Image.String(), "/")
-	out := v1.Channel{Gallery: g, Image: i, Name: string(c.Name), Regions: []v1.ChannelRegion{}, RequiredKey: c.RequiredKey,
-		Updated: c.Updated, ETag: strconv.FormatUint(c.ETag, 10)}
+	out := v1.Channel{
+		Gallery:     g,
+		Image:       i,
+		Name:        string(c.Name),
+		Regions:     []v1.ChannelRegion{},
+		RequiredKey: c.RequiredKey,
+		Updated:     c.Updated,
+		ETag:        strconv.FormatUint(c.ETag, 10),
+	}
 	rollout := state.Rollouts(v).Of(c.Image, c.Name)
 	out.Rollout = hostview.Active(rollout)
 	endedByLastChange := rollout != nil && rollout.ETag == c.ETag

@@ -59,9 +59,16 @@ func (s *Cluster) Region(_ context.Context, name string) (v1.Region, error) {
 }
 
 func region(v *state.View, r *gallery.Region) v1.Region {
-	out := v1.Region{Name: string(r.Name), Restricted: r.Restricted,
-		Nodes: len(v.Nodes(r.Name)), Stores: []v1.Store{}, Limits: limitsOf(v, r.Name), Distances: distancesOf(v, r.Name),
-		Collection: regionCollection(v, r.Name), Check: regionCheck(v, r.Name)}
+	out := v1.Region{
+		Name:       string(r.Name),
+		Restricted: r.Restricted,
+		Nodes:      len(v.Nodes(r.Name)),
+		Stores:     []v1.Store{},
+		Limits:     limitsOf(v, r.Name),
+		Distances:  distancesOf(v, r.Name),
+		Collection: regionCollection(v, r.Name),
+		Check:      regionCheck(v, r.Name),
+	}
 	for _, s := range v.Stores(r.Name) {
 		out.Stores = append(out.Stores, storeSummary(s))
 	}
@@ -72,8 +79,17 @@ func (s *Cluster) Members(context.Context) ([]v1.Member, error) {
 	leader, _ := s.o.Cluster.Leader()
 	out := []v1.Member{}
 	for _, n := range s.o.State.View().Nodes("") {
-		out = append(out, v1.Member{ID: string(n.ID), Region: string(n.Region), Zone: n.Zone, Address: n.Address, Seat: string(n.Seat),
-			Leader: n.ID == leader, Alive: s.o.Cluster.Alive(n.ID), Version: n.Version, Joined: n.Joined})
+		out = append(out, v1.Member{
+			ID:      string(n.ID),
+			Region:  string(n.Region),
+			Zone:    n.Zone,
+			Address: n.Address,
+			Seat:    string(n.Seat),
+			Leader:  n.ID == leader,
+			Alive:   s.o.Cluster.Alive(n.ID),
+			Version: n.Version,
+			Joined:  n.Joined,
+		})
 	}
 	slices.SortFunc(out, func(a, b v1.Member) int { return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.ID, b.ID)) })
 	return out, nil
@@ -112,8 +128,12 @@ func (s *Cluster) ForceRemoveMember(ctx context.Context, name string) error {
 	}
 	v := s.o.State.View()
 	if !slices.ContainsFunc(servers, func(srv Server) bool { return srv.Voter && srv.ID != id && v.Node(srv.ID) != nil }) {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "remove member", Resource: name,
-			Message: "this is the only voter; first promote another node (loggia operator raft promote) or join more nodes"}
+		return &gallery.Error{
+			Kind:     gallery.ErrNotAllowed,
+			Op:       "remove member",
+			Resource: name,
+			Message:  "this is the only voter; first promote another node (loggia operator raft promote) or join more nodes",
+		}
 	}
 	_, err = s.propose(ctx, &command.NodeRemove{ID: id})
 	return err
@@ -195,8 +215,11 @@ func lifetime(text string, otherwise time.Duration) (time.Duration, error) {
 	}
 	d, err := textinput.ParseDuration(text)
 	if err != nil || d <= 0 {
-		return 0, &gallery.Error{Kind: gallery.ErrInvalid, Field: "ttl",
-			Message: fmt.Sprintf("%q: must be a positive duration such as 24h", text)}
+		return 0, &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "ttl",
+			Message: fmt.Sprintf("%q: must be a positive duration such as 24h", text),
+		}
 	}
 	return d, nil
 }

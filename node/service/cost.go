@@ -33,8 +33,15 @@ func (s *Usage) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQ
 	if q.All {
 		sub = ""
 	}
-	r := costReport{CostQuery: q, view: v, prices: v.Prices(), rows: map[costKey]*v1.CostRow{}, unpriced: map[string]bool{},
-		previous: map[gallery.VersionRef]*gallery.UsageRecord{}, counted: map[countedWrite]bool{}}
+	r := costReport{
+		CostQuery: q,
+		view:      v,
+		prices:    v.Prices(),
+		rows:      map[costKey]*v1.CostRow{},
+		unpriced:  map[string]bool{},
+		previous:  map[gallery.VersionRef]*gallery.UsageRecord{},
+		counted:   map[countedWrite]bool{},
+	}
 	records := v.Usage(sub, q.To)
 	if q.All && !isOperator(ctx) { // a role at the root covers only its own tenant
 		readable := map[gallery.SubscriptionID]bool{}
@@ -174,8 +181,15 @@ func (r *costReport) addWrites(record *gallery.UsageRecord) {
 }
 
 func (r *costReport) result() v1.Cost {
-	out := v1.Cost{From: r.From, To: r.To, By: r.By, Currency: r.prices.Currency, Rows: []v1.CostRow{},
-		Total: v1.CostRow{Name: "total"}, Unpriced: slices.Sorted(maps.Keys(r.unpriced))}
+	out := v1.Cost{
+		From:     r.From,
+		To:       r.To,
+		By:       r.By,
+		Currency: r.prices.Currency,
+		Rows:     []v1.CostRow{},
+		Total:    v1.CostRow{Name: "total"},
+		Unpriced: slices.Sorted(maps.Keys(r.unpriced)),
+	}
 	for _, key := range slices.SortedFunc(maps.Keys(r.rows), func(a, b costKey) int {
 		return cmp.Or(cmp.Compare(a.subscription, b.subscription), cmp.Compare(a.name, b.name), a.version.Compare(b.version))
 	}) {

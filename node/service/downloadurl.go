@@ -37,9 +37,16 @@ func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 			"region %s has no complete replica of %s/%s/%s; wait for replication or use a node of another region", region, g, i, number)
 	}
 	caller, _ := authn.From(ctx)
-	u := gallery.DownloadURL{ID: gallery.AccessID(uuid.NewString()), Version: row.Ref, Disk: disk,
+	u := gallery.DownloadURL{
+		ID:           gallery.AccessID(uuid.NewString()),
+		Version:      row.Ref,
+		Disk:         disk,
 		Path:         fmt.Sprintf("/v1/galleries/%s/images/%s/versions/%s/%s", g, i, row.Ref.Version, file),
-		Subscription: resource.ScopeOf(ctx).Subscription, Principal: caller.ID, Groups: vouchedGroups(v, caller), Token: caller.Token}
+		Subscription: resource.ScopeOf(ctx).Subscription,
+		Principal:    caller.ID,
+		Groups:       vouchedGroups(v, caller),
+		Token:        caller.Token,
+	}
 	ttl := time.Duration(max(-1, min(r.TTLSeconds, math.MaxInt32))) * time.Second // clamped against overflow
 	ttl = cmp.Or(ttl, gallery.DefaultDownloadTTL)
 	return put[gallery.DownloadURL](ctx, s.core, &command.DownloadURLCreate{URL: u, TTL: ttl})
@@ -62,8 +69,11 @@ func downloadFile(row *gallery.ImageVersion, r v1.DownloadURLRequest) (gallery.D
 		disk = cmp.Or(r.Disk, fmt.Sprint(gallery.LUNPackage))
 	}
 	if format != "raw" && (row.App != nil || format != "qcow2" && format != "vhd") {
-		return "", "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "format",
-			Message: fmt.Sprintf("%.40q must be raw, or for an image also qcow2 or vhd", format)}
+		return "", "", &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "format",
+			Message: fmt.Sprintf("%.40q must be raw, or for an image also qcow2 or vhd", format),
+		}
 	}
 	lun, err := fileserver.ParseDisk(disk)
 	if err != nil {

@@ -161,8 +161,11 @@ func copyIntoDomains(v *state.View, row *gallery.ImageVersion) error {
 			ready = append(ready, d)
 			continue
 		}
-		row.Imports = append(row.Imports, gallery.DiskImport{LUN: d.LUN, HostCaching: d.HostCaching,
-			Import: gallery.Import{ID: gallery.ImportID(uuid.NewString()), Source: d.Disk}})
+		row.Imports = append(row.Imports, gallery.DiskImport{
+			LUN:         d.LUN,
+			HostCaching: d.HostCaching,
+			Import:      gallery.Import{ID: gallery.ImportID(uuid.NewString()), Source: d.Disk},
+		})
 	}
 	if len(ready) < len(row.Disks) {
 		row.Disks = ready

@@ -72,9 +72,12 @@ func checkGroup(v *state.View, ref gallery.GalleryRef, w resource.Write) error {
 	if g == nil || w.Group == "" || strings.EqualFold(g.ResourceGroup, string(w.Group)) {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf(
-		"The gallery name '%s' must be unique in the subscription and is already used in resource group '%s'.",
-		g.Ref.Gallery, g.ResourceGroup)}
+	return &gallery.Error{
+		Kind: gallery.ErrConflict,
+		Message: fmt.Sprintf(
+			"The gallery name '%s' must be unique in the subscription and is already used in resource group '%s'.",
+			g.Ref.Gallery, g.ResourceGroup),
+	}
 }
 
 // inGroup hides a row from a write that names another resource group than its gallery's.

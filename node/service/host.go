@@ -59,9 +59,11 @@ func (s *Hosts) PatchHost(ctx context.Context, name string, w resource.Write, pa
 	}
 	ctx, secrets := s.secretSource(ctx)
 	w.MustExist = true
-	t := target[gallery.Host]{subscription: ref.Subscription, name: "host " + name,
-		load: func(v *state.View) *gallery.Host { return v.Host(ref) },
-		meta: func(row *gallery.Host) (uint64, gallery.RegionName) { return row.ETag, "" },
+	t := target[gallery.Host]{
+		subscription: ref.Subscription,
+		name:         "host " + name,
+		load:         func(v *state.View) *gallery.Host { return v.Host(ref) },
+		meta:         func(row *gallery.Host) (uint64, gallery.RegionName) { return row.ETag, "" },
 		command: func(v *state.View, row, _ *gallery.Host, unchanged command.Precondition) (command.Command, error) {
 			if err := s.patch(ctx, v, row, patch, secrets); err != nil {
 				return nil, err
@@ -70,7 +72,8 @@ func (s *Hosts) PatchHost(ctx context.Context, name string, w resource.Write, pa
 				return &command.HostRotate{Ref: ref, Credential: row.Credential, If: unchanged}, nil
 			}
 			return &command.HostPut{Host: *row, If: unchanged}, row.Validate()
-		}}
+		},
+	}
 	row, err := update(ctx, s.core, t, w, func(*gallery.Host) error { return nil })
 	switch {
 	case err != nil:

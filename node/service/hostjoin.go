@@ -47,9 +47,21 @@ func (s *Hosts) CreateHostJoinToken(ctx context.Context, in v1.HostJoinTokenRequ
 	ctx, secrets := s.secretSource(ctx)
 	caller, _ := authn.From(ctx)
 	id := gallery.TokenID(uuid.NewString())
-	t := gallery.HostJoinToken{ID: id, Hash: secrets.hash(id), Subscription: host.Ref.Subscription, Scope: host.Scope,
-		Labels: in.Labels, Addresses: host.Addresses, Region: host.Region, Uses: in.Uses, Expires: time.Now().Add(life),
-		CreatedBy: caller.Name, Principal: caller.ID, Groups: vouchedGroups(v, caller), Token: caller.Token}
+	t := gallery.HostJoinToken{
+		ID:           id,
+		Hash:         secrets.hash(id),
+		Subscription: host.Ref.Subscription,
+		Scope:        host.Scope,
+		Labels:       in.Labels,
+		Addresses:    host.Addresses,
+		Region:       host.Region,
+		Uses:         in.Uses,
+		Expires:      time.Now().Add(life),
+		CreatedBy:    caller.Name,
+		Principal:    caller.ID,
+		Groups:       vouchedGroups(v, caller),
+		Token:        caller.Token,
+	}
 	if err := t.Validate(); err != nil {
 		return out, err
 	}
@@ -113,8 +125,12 @@ func (s *Hosts) JoinHost(ctx context.Context, in v1.HostJoinRequest) (none v1.Ho
 	}
 	ctx = authn.With(resource.WithCaller(ctx, resource.Caller{Principal: string(id)}),
 		authn.Principal{ID: gallery.PrincipalID(id), Host: id, Name: "host " + in.Name})
-	if _, err = s.propose(ctx, &command.HostJoin{Token: t.ID, Ref: gallery.HostRef{Subscription: t.Subscription, Name: in.Name},
-		ID: id, Credential: gallery.HostCredential{ID: gallery.TokenID(uuid.NewString()), Hash: hash}}); err != nil {
+	if _, err = s.propose(ctx, &command.HostJoin{
+		Token:      t.ID,
+		Ref:        gallery.HostRef{Subscription: t.Subscription, Name: in.Name},
+		ID:         id,
+		Credential: gallery.HostCredential{ID: gallery.TokenID(uuid.NewString()), Hash: hash},
+	}); err != nil {
 		return none, err
 	}
 	return result, nil
@@ -152,8 +168,18 @@ func (s *Hosts) joinObstacle(ctx context.Context, v *state.View, t *gallery.Host
 }
 
 func (s *Hosts) describeJoinToken(ctx context.Context, v *state.View, t *gallery.HostJoinToken) v1.HostJoinToken {
-	out := v1.HostJoinToken{ID: string(t.ID), Labels: t.Labels, Addresses: t.Addresses, Uses: t.Uses, Used: t.Used,
-		Region: string(t.Region), Created: t.Created, CreatedBy: t.CreatedBy, Expires: t.Expires, Obstacle: s.joinObstacle(ctx, v, t)}
+	out := v1.HostJoinToken{
+		ID:        string(t.ID),
+		Labels:    t.Labels,
+		Addresses: t.Addresses,
+		Uses:      t.Uses,
+		Used:      t.Used,
+		Region:    string(t.Region),
+		Created:   t.Created,
+		CreatedBy: t.CreatedBy,
+		Expires:   t.Expires,
+		Obstacle:  s.joinObstacle(ctx, v, t),
+	}
 	for _, entry := range t.Scope {
 		out.Scope = append(out.Scope, entry.String())
 	}

@@ -22,8 +22,14 @@ import (
 
 func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 	p, _ := authn.From(ctx)
-	out := v1.Identity{ID: string(p.ID), Kind: string(p.Kind), Name: p.Name, ClientID: string(p.AppID),
-		Tenant: string(p.Tenant), Expires: p.Until}
+	out := v1.Identity{
+		ID:       string(p.ID),
+		Kind:     string(p.Kind),
+		Name:     p.Name,
+		ClientID: string(p.AppID),
+		Tenant:   string(p.Tenant),
+		Expires:  p.Until,
+	}
 	if p.Operator() {
 		out.Kind = "Operator"
 	}
@@ -62,8 +68,14 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
-	owner := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: c.Tenant, Kind: gallery.KindServicePrincipal,
-		AppID: gallery.AppID(uuid.NewString()), Name: r.Name, Secrets: []gallery.Secret{row}}
+	owner := gallery.Principal{
+		ID:      gallery.PrincipalID(uuid.NewString()),
+		Tenant:  c.Tenant,
+		Kind:    gallery.KindServicePrincipal,
+		AppID:   gallery.AppID(uuid.NewString()),
+		Name:    r.Name,
+		Secrets: []gallery.Secret{row},
+	}
 	p, err := put[gallery.Principal](ctx, s.core,
 		&command.ACLBootstrap{Assignment: gallery.AssignmentID(uuid.NewString()), Role: rbac.Owner, Principal: owner})
 	if err != nil {
@@ -74,8 +86,13 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 		return v1.Bootstrap{}, err
 	}
 	s.awaitKey(ctx)
-	return v1.Bootstrap{Tenant: string(c.Tenant), Subscription: string(c.Subscription),
-		ID: string(p.ID), ClientID: string(p.AppID), ClientSecret: text}, nil
+	return v1.Bootstrap{
+		Tenant:       string(c.Tenant),
+		Subscription: string(c.Subscription),
+		ID:           string(p.ID),
+		ClientID:     string(p.AppID),
+		ClientSecret: text,
+	}, nil
 }
 
 // ReplaceKeys implements manage.Services.Identity. Its commands have no idempotency key, so a repeated request replaces

@@ -57,8 +57,12 @@ func (s *Identity) checkAdoption(ctx context.Context, row *gallery.Issuer) error
 	}
 	v := s.o.State.View()
 	if users, groups := countPrincipals(v, row); users+groups == 0 || v.Issuer(row.ID) != nil {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "adopt", Message: "must be the id of a removed issuer " +
-			"that has users or groups in this tenant; see the column ISSUER of loggia acl principal list"}
+		return &gallery.Error{
+			Kind:  gallery.ErrInvalid,
+			Field: "adopt",
+			Message: "must be the id of a removed issuer " +
+				"that has users or groups in this tenant; see the column ISSUER of loggia acl principal list",
+		}
 	}
 	return nil
 }
@@ -83,13 +87,21 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 	switch users, groups := countPrincipals(s.o.State.View(), old); {
 	case sameSubjects:
 	case row.URL != old.URL && users+groups > 0:
-		return gallery.Issuer{}, &gallery.Error{Kind: gallery.ErrConflict, Field: "url", Message: "the users and groups of " +
-			old.Name + " would keep their roles at the new URL; confirm with --same-subjects if it is the same provider, " +
-			"or else add another issuer"}
+		return gallery.Issuer{}, &gallery.Error{
+			Kind:  gallery.ErrConflict,
+			Field: "url",
+			Message: "the users and groups of " +
+				old.Name + " would keep their roles at the new URL; confirm with --same-subjects if it is the same provider, " +
+				"or else add another issuer",
+		}
 	case cmp.Or(row.UserClaim, "sub") != cmp.Or(old.UserClaim, "sub") && users > 0:
-		return gallery.Issuer{}, &gallery.Error{Kind: gallery.ErrConflict, Field: "userClaim", Message: "the users of " +
-			old.Name + " are identified by the old claim; confirm with --same-subjects if both claims have the same values, " +
-			"or else delete these users first"}
+		return gallery.Issuer{}, &gallery.Error{
+			Kind:  gallery.ErrConflict,
+			Field: "userClaim",
+			Message: "the users of " +
+				old.Name + " are identified by the old claim; confirm with --same-subjects if both claims have the same values, " +
+				"or else delete these users first",
+		}
 	}
 	return put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{ETag: old.ETag}})
 }

@@ -111,8 +111,11 @@ func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror, remove
 	}
 	if c := v.Cluster(); c != nil && c.Version < feature.MirrorSources &&
 		(m.Keyring != "" || m.Checksums == "" || resource.HasWildcard(m.URL) || resource.HasWildcard(m.Checksums)) {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf("wildcards, keyrings and mirrors without "+
-			"a checksum list need cluster version %d, and this cluster has %d; upgrade all nodes", feature.MirrorSources, c.Version)}
+		return &gallery.Error{
+			Kind: gallery.ErrNotAllowed,
+			Message: fmt.Sprintf("wildcards, keyrings and mirrors without "+
+				"a checksum list need cluster version %d, and this cluster has %d; upgrade all nodes", feature.MirrorSources, c.Version),
+		}
 	}
 	return nil
 }
@@ -134,8 +137,11 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKey
 	}
 	slot, err := s.previews.Acquire(ctx, admission.RequestFor(ctx, 1))
 	if err != nil {
-		return resource.MirrorPreview{}, &gallery.Error{Kind: gallery.ErrLimit, Op: "preview mirror",
-			Message: "this node is running too many previews; try again later"}
+		return resource.MirrorPreview{}, &gallery.Error{
+			Kind:    gallery.ErrLimit,
+			Op:      "preview mirror",
+			Message: "this node is running too many previews; try again later",
+		}
 	}
 	defer slot.Release()
 	out, err := s.o.Mirrors.Preview(ctx, &m)
@@ -185,8 +191,14 @@ func (s *Mirrors) Import(ctx context.Context, m *gallery.Mirror) error {
 			if pending.Checksum != "" {
 				row.Tags = map[string]string{"mirror-checksum": pending.Checksum}
 			}
-			row.Imports = []gallery.DiskImport{{LUN: gallery.LUNOS, Import: gallery.Import{ID: pending.ID,
-				URI: cmp.Or(pending.File.URL, m.URL), Options: s.importOptions(m)}}}
+			row.Imports = []gallery.DiskImport{{
+				LUN: gallery.LUNOS,
+				Import: gallery.Import{
+					ID:      pending.ID,
+					URI:     cmp.Or(pending.File.URL, m.URL),
+					Options: s.importOptions(m),
+				},
+			}}
 			return nil
 		})
 	return err
@@ -194,8 +206,11 @@ func (s *Mirrors) Import(ctx context.Context, m *gallery.Mirror) error {
 
 func (s *Mirrors) importOptions(m *gallery.Mirror) gallery.ImportOptions {
 	pending := m.Status.Pending
-	o := gallery.ImportOptions{Checksum: pending.Checksum, Member: m.Member,
-		Mirrored: s.o.State.View().Cluster().Version >= feature.MirrorBuilds}
+	o := gallery.ImportOptions{
+		Checksum: pending.Checksum,
+		Member:   m.Member,
+		Mirrored: s.o.State.View().Cluster().Version >= feature.MirrorBuilds,
+	}
 	if pending.Checksum == "" {
 		o.Validator = pending.File.Validator
 	}

@@ -69,8 +69,11 @@ func (s *Identity) CreatePrincipal(ctx context.Context, p gallery.Principal) (re
 	}
 	if x := p.External; x != nil {
 		if x.Issuer == "" || x.Subject == "" {
-			return resource.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "subject",
-				Message: "issuer and subject must be set together"}
+			return resource.Principal{}, &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Field:   "subject",
+				Message: "issuer and subject must be set together",
+			}
 		}
 		i, err := s.issuer(ctx, string(x.Issuer))
 		if err != nil {
@@ -97,8 +100,11 @@ func (s *Identity) PatchPrincipal(ctx context.Context, name string, newName *str
 	case err != nil:
 		return resource.Principal{}, err
 	case newName != nil && disabled != nil:
-		return resource.Principal{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "name",
-			Message: "change name and disabled in separate requests"}
+		return resource.Principal{}, &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "name",
+			Message: "change name and disabled in separate requests",
+		}
 	case disabled != nil:
 		return s.putPrincipal(ctx, &command.PrincipalSetDisabled{ID: p.ID, Disabled: *disabled})
 	case newName != nil:

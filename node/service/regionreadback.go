@@ -21,8 +21,11 @@ func (s *Cluster) ReadBackRegion(ctx context.Context, name string) (out v1.Regio
 	}
 	v := s.o.State.View()
 	if v.Cluster().Version < feature.RegionReadBacks {
-		return out, &gallery.Error{Kind: gallery.ErrNotFound, Resource: name,
-			Message: fmt.Sprintf("a read-back needs cluster version %d; upgrade all nodes", feature.RegionReadBacks)}
+		return out, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: name,
+			Message:  fmt.Sprintf("a read-back needs cluster version %d; upgrade all nodes", feature.RegionReadBacks),
+		}
 	}
 	if len(v.Nodes(region)) == 0 {
 		if err := checkRemainingIntact(v, region); err != nil {
@@ -41,8 +44,12 @@ func (s *Cluster) ReadBackRegion(ctx context.Context, name string) (out v1.Regio
 	waiting := slices.DeleteFunc(disksIn(v, region), func(id gallery.DiskID) bool { return requested[id] == 0 })
 	for _, id := range waiting {
 		if custody.Witness(id) == nil {
-			return out, &gallery.Error{Kind: gallery.ErrInUse, Resource: name, Message: "no other region has a readable replica of " +
-				printable.List(custody.Names([]gallery.DiskID{id})) + "; `loggia status` shows why"}
+			return out, &gallery.Error{
+				Kind:     gallery.ErrInUse,
+				Resource: name,
+				Message: "no other region has a readable replica of " +
+					printable.List(custody.Names([]gallery.DiskID{id})) + "; `loggia status` shows why",
+			}
 		}
 	}
 	names := custody.Names(waiting)
@@ -72,7 +79,11 @@ func checkRemainingIntact(v *state.View, region gallery.RegionName) error {
 	if len(damaged) == 0 {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrInUse, Resource: string(region), Message: fmt.Sprintf(
-		"the remaining replicas of %s are damaged; join a node to region %s with its old stores, so that they heal from there",
-		printable.List(state.Custody(v).Names(damaged)), region)}
+	return &gallery.Error{
+		Kind:     gallery.ErrInUse,
+		Resource: string(region),
+		Message: fmt.Sprintf(
+			"the remaining replicas of %s are damaged; join a node to region %s with its old stores, so that they heal from there",
+			printable.List(state.Custody(v).Names(damaged)), region),
+	}
 }

@@ -78,8 +78,13 @@ func drainedAliases(before, after *state.View, from, to gallery.RegionName) (out
 			continue
 		}
 		add := func(alias string, current *gallery.ImageVersion, kept bool) {
-			out = append(out, v1.DrainedAlias{Version: row.Ref.String(), ID: row.Scope(), Alias: alias,
-				Current: current.Ref.Version.String(), Kept: kept})
+			out = append(out, v1.DrainedAlias{
+				Version: row.Ref.String(),
+				ID:      row.Scope(),
+				Alias:   alias,
+				Current: current.Ref.Version.String(),
+				Kept:    kept,
+			})
 		}
 		image := row.Ref.ImageRef
 		number := row.Ref.Version

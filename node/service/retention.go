@@ -34,15 +34,27 @@ func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, propose
 	if err != nil {
 		return v1.Retention{}, err
 	}
-	out := v1.Retention{Versions: []v1.RetentionDecision{}, Policy: v1.RetentionPolicy{Keep: policy.Keep, MaxVersions: policy.MaxVersions,
-		MaxAgeSeconds: int64(policy.MaxAge / time.Second), KeepUsedSeconds: int64(policy.KeepUsed / time.Second)}}
+	out := v1.Retention{
+		Versions: []v1.RetentionDecision{},
+		Policy: v1.RetentionPolicy{
+			Keep:            policy.Keep,
+			MaxVersions:     policy.MaxVersions,
+			MaxAgeSeconds:   int64(policy.MaxAge / time.Second),
+			KeepUsedSeconds: int64(policy.KeepUsed / time.Second),
+		},
+	}
 	held := s.o.State.View().ExpiryHold() != nil
 	for _, d := range slices.Backward(s.decideRetention(ctx, ref, policy, &downloadCollector{s: s})) {
 		if held && d.changes() {
 			d.Blocked, d.Reason = d.Action, "blocked: "+d.Reason+", but expiry is held"
 		}
-		out.Versions = append(out.Versions, v1.RetentionDecision{Version: d.version.Ref.Version.String(),
-			Published: d.version.Created, Action: string(d.Action), Reason: d.Reason, Blocked: string(d.Blocked)})
+		out.Versions = append(out.Versions, v1.RetentionDecision{
+			Version:   d.version.Ref.Version.String(),
+			Published: d.version.Created,
+			Action:    string(d.Action),
+			Reason:    d.Reason,
+			Blocked:   string(d.Blocked),
+		})
 	}
 	return out, nil
 }

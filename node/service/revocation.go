@@ -51,8 +51,11 @@ func (s *Galleries) admitRevoked(ctx context.Context, w resource.Write, row, old
 		return nil
 	}
 	if old != nil && s.o.State.View().Revocation(old.Ref) == nil {
-		return &gallery.Error{Kind: gallery.ErrConflict, Resource: old.Ref.String(),
-			Message: "it exists, so createRevoked does not apply; revoke it with loggia version revoke"}
+		return &gallery.Error{
+			Kind:     gallery.ErrConflict,
+			Resource: old.Ref.String(),
+			Message:  "it exists, so createRevoked does not apply; revoke it with loggia version revoke",
+		}
 	}
 	if err := gallery.CheckRevocationReason(w.Revoked); err != nil {
 		return err

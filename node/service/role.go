@@ -133,8 +133,12 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 	id, err := armid.ParseID(text)
 	onlySlashes := len(text) > 1 && strings.Trim(text, "/") == "" // $GALLERY/$IMAGE/$VERSION with unset variables
 	if err != nil || onlySlashes || rbac.ValidateScope(id.String()) != nil {
-		return "", "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "scope",
-			Message: "must be / or the id of a subscription, a resource group or a resource", Err: err}
+		return "", "", &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "scope",
+			Message: "must be / or the id of a subscription, a resource group or a resource",
+			Err:     err,
+		}
 	}
 	if id.IsRoot() {
 		return rbac.Root, c.Tenant, nil
@@ -162,21 +166,36 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 	}
 	byID := strings.EqualFold(name, string(p.ID)) || strings.EqualFold(name, string(p.AppID))
 	if scope == rbac.Root && p.Tenant != tenant && !byID {
-		return resource.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope", Message: fmt.Sprintf(
-			"this scope is the default tenant and the cluster, but %.100q belongs to another tenant; "+
-				"assign the role on one of that tenant's subscriptions, or confirm with the object id %s", r.Principal, p.ID)}
+		return resource.Assignment{}, &gallery.Error{
+			Kind:  gallery.ErrInvalid,
+			Op:    "assign role",
+			Field: "scope",
+			Message: fmt.Sprintf(
+				"this scope is the default tenant and the cluster, but %.100q belongs to another tenant; "+
+					"assign the role on one of that tenant's subscriptions, or confirm with the object id %s", r.Principal, p.ID),
+		}
 	}
 	what, err := role(v, tenant, string(r.Role))
 	if err != nil {
 		return resource.Assignment{}, err
 	}
 	if !what.AssignableAt(scope) {
-		return resource.Assignment{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "assign role", Field: "scope",
-			Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name)}
+		return resource.Assignment{}, &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Op:      "assign role",
+			Field:   "scope",
+			Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name),
+		}
 	}
 	made, err := put[gallery.RoleAssignment](ctx, s.core, &command.AssignmentPut{If: command.Precondition{Absent: true},
-		Assignment: gallery.RoleAssignment{ID: gallery.AssignmentID(uuid.NewString()), Tenant: tenant, Scope: scope,
-			Principal: p.ID, PrincipalKind: p.Kind, Role: gallery.RoleID(what.ID)}})
+		Assignment: gallery.RoleAssignment{
+			ID:            gallery.AssignmentID(uuid.NewString()),
+			Tenant:        tenant,
+			Scope:         scope,
+			Principal:     p.ID,
+			PrincipalKind: p.Kind,
+			Role:          gallery.RoleID(what.ID),
+		}})
 	if errors.Is(err, gallery.ErrAssignmentExists) {
 		if old := s.o.State.View().AssignmentOf(p.ID, gallery.RoleID(what.ID), scope); old != nil {
 			return withNames(s.o.State.View(), old), nil

@@ -60,8 +60,11 @@ func (s *Sharing) sharedGallery(ctx context.Context, v *state.View, ref gallery.
 		return nil, resource.SharedGallery{}, notShared(ref)
 	}
 	if g.Fresh(s.o.Reads.Age()) != nil {
-		return nil, view, &gallery.Error{Kind: gallery.ErrNoLeader, Resource: ref.ID(),
-			Message: "this region has been without a leader for longer than the publisher allows; try another region"}
+		return nil, view, &gallery.Error{
+			Kind:     gallery.ErrNoLeader,
+			Resource: ref.ID(),
+			Message:  "this region has been without a leader for longer than the publisher allows; try another region",
+		}
 	}
 	return g, view, checkRegionExists(v, q.Region)
 }
@@ -123,8 +126,12 @@ func (s *Sharing) lookUpShared(ctx context.Context, v *state.View, ref gallery.S
 	case err != nil || !offeredIn(v, row, ""):
 		return nil, notShared(ref)
 	case !offeredIn(v, row, q.Region):
-		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.ID(), Field: "region",
-			Message: fmt.Sprintf("the version is not available in %s; use one of %v", q.Region, v.OfferedRegions(row))}
+		return nil, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: ref.ID(),
+			Field:    "region",
+			Message:  fmt.Sprintf("the version is not available in %s; use one of %v", q.Region, v.OfferedRegions(row)),
+		}
 	}
 	return row, nil
 }
@@ -261,18 +268,36 @@ func publicRef(v *state.View, image gallery.ImageRef, version string) gallery.Sh
 }
 
 func publicImage(v *state.View, i *gallery.Image) resource.SharedImage {
-	return resource.SharedImage{Ref: publicRef(v, i.Ref, ""), Definition: gallery.Image{
-		OSType: i.OSType, OSState: i.OSState, Identifier: i.Identifier, HyperVGeneration: i.HyperVGeneration,
-		Architecture: i.Architecture, Features: i.Features, Recommended: i.Recommended, DisallowedTypes: i.DisallowedTypes,
-		PurchasePlan: i.PurchasePlan, EULA: i.EULA, PrivacyURI: i.PrivacyURI, EndOfLife: i.EndOfLife,
-	}}
+	return resource.SharedImage{
+		Ref: publicRef(v, i.Ref, ""),
+		Definition: gallery.Image{
+			OSType:           i.OSType,
+			OSState:          i.OSState,
+			Identifier:       i.Identifier,
+			HyperVGeneration: i.HyperVGeneration,
+			Architecture:     i.Architecture,
+			Features:         i.Features,
+			Recommended:      i.Recommended,
+			DisallowedTypes:  i.DisallowedTypes,
+			PurchasePlan:     i.PurchasePlan,
+			EULA:             i.EULA,
+			PrivacyURI:       i.PrivacyURI,
+			EndOfLife:        i.EndOfLife,
+		},
+	}
 }
 
 func publicVersion(v *state.View, row *gallery.ImageVersion, region gallery.RegionName, aliases []gallery.Alias) resource.SharedVersion {
-	out := resource.SharedVersion{Ref: publicRef(v, row.Ref.ImageRef, row.Ref.Version.String()), Number: row.Ref.Version,
-		Published: row.Created, EndOfLife: row.Publishing.EndOfLife, Regions: v.OfferedRegions(row),
-		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region), Aliases: aliases,
-		RevocationUndone: state.RevocationUndone(v, row.Ref)}
+	out := resource.SharedVersion{
+		Ref:               publicRef(v, row.Ref.ImageRef, row.Ref.Version.String()),
+		Number:            row.Ref.Version,
+		Published:         row.Created,
+		EndOfLife:         row.Publishing.EndOfLife,
+		Regions:           v.OfferedRegions(row),
+		ExcludeFromLatest: row.Publishing.ExcludedFromLatest(region),
+		Aliases:           aliases,
+		RevocationUndone:  state.RevocationUndone(v, row.Ref),
+	}
 	for _, d := range row.Disks {
 		disk := resource.SharedDisk{LUN: d.LUN, HostCaching: d.HostCaching, Size: d.SizeBytes}
 		if content := v.Disk(d.Disk); content != nil {

@@ -116,8 +116,12 @@ func versionSource(v *state.View, id armid.ID) *resource.Source {
 		return nil
 	}
 	image := v.Image(ref.ImageRef)
-	return &resource.Source{Disks: slices.Clone(row.Disks), OSType: image.OSType, Generation: image.HyperVGeneration,
-		Known: resource.TraitsOf(image)}
+	return &resource.Source{
+		Disks:      slices.Clone(row.Disks),
+		OSType:     image.OSType,
+		Generation: image.HyperVGeneration,
+		Known:      resource.TraitsOf(image),
+	}
 }
 
 func snapshotSource(kind gallery.SnapshotKind) func(*state.View, armid.ID) *resource.Source {
@@ -233,8 +237,12 @@ func knownTraits(row *gallery.Snapshot) resource.Traits {
 	}
 	_ = json.Unmarshal(row.Wire, &wire) // what is missing or unreadable is unknown
 	p := wire.Properties
-	known := resource.Traits{OSType: cmp.Or(p.OSType, p.StorageProfile.OSDisk.OSType), OSState: p.StorageProfile.OSDisk.OSState,
-		Generation: p.HyperVGeneration, Architecture: row.Architecture}
+	known := resource.Traits{
+		OSType:       cmp.Or(p.OSType, p.StorageProfile.OSDisk.OSType),
+		OSState:      p.StorageProfile.OSDisk.OSState,
+		Generation:   p.HyperVGeneration,
+		Architecture: row.Architecture,
+	}
 	for _, architecture := range []string{gallery.ArchX64, gallery.ArchArm64} { // the schema stores any text here
 		if strings.EqualFold(p.SupportedCapabilities.Architecture, architecture) {
 			known.Architecture = architecture

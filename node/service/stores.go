@@ -78,8 +78,11 @@ func (s *Cluster) RemoveStore(ctx context.Context, region, name string, r v1.Sto
 	if err != nil {
 		return v1.StoreRemoved{}, err
 	}
-	removed, err := put[command.RegionRemoved](ctx, s.core, &command.StoreRemove{ID: row.ID, Lost: r.Lost,
-		KeepLastCopies: r.Lost && !r.Force && v.Cluster().Version >= feature.StoreOperations})
+	removed, err := put[command.RegionRemoved](ctx, s.core, &command.StoreRemove{
+		ID:             row.ID,
+		Lost:           r.Lost,
+		KeepLastCopies: r.Lost && !r.Force && v.Cluster().Version >= feature.StoreOperations,
+	})
 	return v1.StoreRemoved{Replicas: removed.Replicas, LastCopies: v.LastCopies(row.ID)}, err
 }
 
@@ -90,9 +93,13 @@ func checkStoreRemoval(v *state.View, row *gallery.Store, r v1.StoreRemoval) err
 	case r.Lost && !r.Force:
 		return v.CheckNoLastCopies(row)
 	case !r.Lost && replicas > 0:
-		return &gallery.Error{Kind: gallery.ErrInUse, Resource: row.Path(), Message: fmt.Sprintf(
-			"it holds replicas (%d); run `loggia store drain %s --wait` first, or add --lost if its data is gone",
-			replicas, row.Path())}
+		return &gallery.Error{
+			Kind:     gallery.ErrInUse,
+			Resource: row.Path(),
+			Message: fmt.Sprintf(
+				"it holds replicas (%d); run `loggia store drain %s --wait` first, or add --lost if its data is gone",
+				replicas, row.Path()),
+		}
 	}
 	return nil
 }
@@ -105,15 +112,28 @@ func findStore(v *state.View, region, name string) (*gallery.Store, error) {
 	if row := v.StoreNamed(r, name); row != nil {
 		return row, nil
 	}
-	return nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: region + "/" + name,
-		Message: "no such store; see `loggia store list`"}
+	return nil, &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Resource: region + "/" + name,
+		Message:  "no such store; see `loggia store list`",
+	}
 }
 
 func storeSummary(s *gallery.Store) v1.Store {
 	condition, reason := s.Condition()
-	out := v1.Store{ID: string(s.ID), Name: s.Name, Zone: s.Zone, Class: string(s.Class), Kind: string(s.Kind),
-		State: string(condition), Reason: reason, Draining: s.Draining, Total: s.Capacity.Total, Free: s.Capacity.Free,
-		Checked: s.Checked}
+	out := v1.Store{
+		ID:       string(s.ID),
+		Name:     s.Name,
+		Zone:     s.Zone,
+		Class:    string(s.Class),
+		Kind:     string(s.Kind),
+		State:    string(condition),
+		Reason:   reason,
+		Draining: s.Draining,
+		Total:    s.Capacity.Total,
+		Free:     s.Capacity.Free,
+		Checked:  s.Checked,
+	}
 	if len(s.Abilities) > 0 {
 		out.Abilities = json.RawMessage(s.Abilities)
 	}

@@ -42,8 +42,11 @@ func New(o Options) Services {
 	s.Galleries = &Galleries{core: c, directory: s.Directory, encryption: s.Encryption, sharing: s.Sharing, sources: s.Sources}
 	s.Snapshots = &Snapshots{core: c, directory: s.Directory, sources: s.Sources}
 	s.Downloads = &Downloads{core: c, Reads: s.Reads, galleries: s.Galleries}
-	s.Mirrors = &Mirrors{core: c, galleries: s.Galleries,
-		previews: admission.New(admission.Options{Capacity: 4, Headroom: true, MaxWait: 20 * time.Second})}
+	s.Mirrors = &Mirrors{
+		core:      c,
+		galleries: s.Galleries,
+		previews:  admission.New(admission.Options{Capacity: 4, Headroom: true, MaxWait: 20 * time.Second}),
+	}
 	s.Feeds = &Feeds{core: c}
 	s.Hosts = &Hosts{core: c, sharing: s.Sharing}
 	s.Resources = &Resources{core: c}

@@ -24,8 +24,13 @@ func (s *Usage) Usage(_ context.Context, sub gallery.SubscriptionID, region gall
 			continue
 		}
 		for _, t := range gallery.QuotaTypes() {
-			u := v1.Usage{Region: string(r.Name), Name: string(t.Name), Description: t.Display, Unit: "Count",
-				Current: v.QuotaUsed(t.Name, sub, r.Name)}
+			u := v1.Usage{
+				Region:      string(r.Name),
+				Name:        string(t.Name),
+				Description: t.Display,
+				Unit:        "Count",
+				Current:     v.QuotaUsed(t.Name, sub, r.Name),
+			}
 			u.Limit, _ = v.QuotaLimit(t.Name, sub, r.Name)
 			if t.Name.InBytes() {
 				u.Unit = "Bytes"
@@ -40,8 +45,11 @@ func (s *Usage) Usage(_ context.Context, sub gallery.SubscriptionID, region gall
 func optionalRegion(v *state.View, name, field string) (gallery.RegionName, error) {
 	region := gallery.NormalizeRegion(name)
 	if name != "" && v.Region(region) == nil {
-		return "", &gallery.Error{Kind: gallery.ErrInvalid, Field: field,
-			Message: fmt.Sprintf("%.80q is not a region of this cluster", name)}
+		return "", &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   field,
+			Message: fmt.Sprintf("%.80q is not a region of this cluster", name),
+		}
 	}
 	return region, nil
 }
@@ -71,6 +79,9 @@ func (s *Usage) RemoveQuota(ctx context.Context, key gallery.QuotaKey) error {
 // quotaKey normalizes the spelling of a key.
 func quotaKey(in gallery.QuotaKey) (gallery.QuotaKey, error) {
 	t, err := gallery.FindQuotaType(string(in.Name))
-	return gallery.QuotaKey{Name: t.Name, Subscription: gallery.SubscriptionID(strings.ToLower(string(in.Subscription))),
-		Region: gallery.NormalizeRegion(string(in.Region))}, err
+	return gallery.QuotaKey{
+		Name:         t.Name,
+		Subscription: gallery.SubscriptionID(strings.ToLower(string(in.Subscription))),
+		Region:       gallery.NormalizeRegion(string(in.Region)),
+	}, err
 }

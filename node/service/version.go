@@ -111,8 +111,14 @@ func withStatus(v *state.View, row *gallery.ImageVersion) resource.Version {
 func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersion) resource.Version {
 	aliases := v.Aliases(image, state.Owner)
 	return func(row *gallery.ImageVersion) resource.Version {
-		out := resource.Version{ImageVersion: *row, Regions: v.ObservedStatus(row), Quarantine: v.Quarantine(row.Ref),
-			Revocation: v.Revocation(row.Ref), Aliases: aliases(row), Downloads: v.Downloads(row.Ref)}
+		out := resource.Version{
+			ImageVersion: *row,
+			Regions:      v.ObservedStatus(row),
+			Quarantine:   v.Quarantine(row.Ref),
+			Revocation:   v.Revocation(row.Ref),
+			Aliases:      aliases(row),
+			Downloads:    v.Downloads(row.Ref),
+		}
 		out.RevocationUndone = state.RevocationUndone(v, row.Ref)
 		out.FailedRollout = state.Rollouts(v).Outcome(row.Ref).FailedOn
 		for _, d := range row.Disks {

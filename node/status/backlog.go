@@ -21,8 +21,13 @@ type Backlog struct {
 
 // NewBacklog returns the backlog of a region.
 func NewBacklog(v *state.View, region gallery.RegionName) *Backlog {
-	return &Backlog{view: v, region: region, seen: map[gallery.ImageRef]bool{}, targets: map[gallery.DiskID]bool{},
-		steps: map[gallery.DiskID][]*gallery.ImageVersion{}}
+	return &Backlog{
+		view:    v,
+		region:  region,
+		seen:    map[gallery.ImageRef]bool{},
+		targets: map[gallery.DiskID]bool{},
+		steps:   map[gallery.DiskID][]*gallery.ImageVersion{},
+	}
 }
 
 // Rank is higher for a replica that starts earlier: by priority, and within a priority first what an alias is moving to.

@@ -82,9 +82,13 @@ func diskFault(v *state.View, disk gallery.DiskID) DataFault {
 
 func dataProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 	for _, f := range allDataFaults(v) {
-		p := v1.Problem{Subject: f.Name, Subscription: string(f.Subscription), Region: string(f.withoutKey),
-			Detail: "it has no readable replica",
-			Advice: "Bring back a store or key that it needs; loggia status shows what is missing."}
+		p := v1.Problem{
+			Subject:      f.Name,
+			Subscription: string(f.Subscription),
+			Region:       string(f.withoutKey),
+			Detail:       "it has no readable replica",
+			Advice:       "Bring back a store or key that it needs; loggia status shows what is missing.",
+		}
 		if subscriptionFlag(v, f.Subscription) != "" {
 			p.Subject += " of " + string(f.Subscription)
 		}

@@ -45,7 +45,11 @@ func subscriptionFlag(v *state.View, sub gallery.SubscriptionID) string {
 
 func latestProblem(v *state.View, image gallery.ImageRef, regions []string) v1.Problem {
 	scope := subscriptionFlag(v, image.Subscription)
-	return health.NoLatest.New(v1.Problem{Subject: image.String(), Subscription: string(image.Subscription), Resource: image.String(),
-		Detail: "no latest version in " + strings.Join(regions, ", ") + ": every version there is excluded or revoked",
-		Advice: fmt.Sprintf("Publish a version, or include one again. To list them, run: loggia version list %s%s", image, scope)})
+	return health.NoLatest.New(v1.Problem{
+		Subject:      image.String(),
+		Subscription: string(image.Subscription),
+		Resource:     image.String(),
+		Detail:       "no latest version in " + strings.Join(regions, ", ") + ": every version there is excluded or revoked",
+		Advice:       fmt.Sprintf("Publish a version, or include one again. To list them, run: loggia version list %s%s", image, scope),
+	})
 }

@@ -153,11 +153,25 @@ func (t *Transfers) poll(ctx context.Context, id gallery.NodeID) {
 
 // replica describes a replica from the cluster state, updated with the progress of its running transfer.
 func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[gallery.ReplicaKey]detail) v1.Replica {
-	out := v1.Replica{Disk: string(p.Key.Disk), LUN: lun, Slot: p.Key.Slot, State: string(p.State),
-		Total: p.Progress.Total, Have: p.Progress.Have, Sent: p.Progress.Sent, Left: p.Progress.Left,
-		Source: p.Source, Attempts: p.Attempts, Reason: string(p.Reason), LastError: p.LastError,
-		NextRetry: p.NextRetry, Started: p.Started, Finished: p.Finished, SentLocally: p.CopiedLocally,
-		Unavailable: resource.Unavailable(p)}
+	out := v1.Replica{
+		Disk:        string(p.Key.Disk),
+		LUN:         lun,
+		Slot:        p.Key.Slot,
+		State:       string(p.State),
+		Total:       p.Progress.Total,
+		Have:        p.Progress.Have,
+		Sent:        p.Progress.Sent,
+		Left:        p.Progress.Left,
+		Source:      p.Source,
+		Attempts:    p.Attempts,
+		Reason:      string(p.Reason),
+		LastError:   p.LastError,
+		NextRetry:   p.NextRetry,
+		Started:     p.Started,
+		Finished:    p.Finished,
+		SentLocally: p.CopiedLocally,
+		Unavailable: resource.Unavailable(p),
+	}
 	if s := v.Store(p.Store); s != nil {
 		out.Store, out.Zone = s.Name, s.Zone
 	}

@@ -105,8 +105,11 @@ func expiryProblems(v *state.View, _ time.Time) []v1.Problem {
 	default:
 		cause, first = fmt.Sprintf("an operator held it: %q", hold.Detail), "Check that the reason no longer applies"
 	}
-	return []v1.Problem{health.ExpiryHeld.New(v1.Problem{Subject: "cluster",
-		Detail: "retention and other expiry are held because " + cause, Advice: first + ", then run: " + release})}
+	return []v1.Problem{health.ExpiryHeld.New(v1.Problem{
+		Subject: "cluster",
+		Detail:  "retention and other expiry are held because " + cause,
+		Advice:  first + ", then run: " + release,
+	})}
 }
 
 // feedProblems reports versions that feeds cannot list. It names none, because they belong to tenants.
@@ -130,9 +133,12 @@ func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 				subject += " of " + string(sub.ID)
 			}
 			if n > 0 {
-				out = append(out, kind.New(v1.Problem{Subject: subject, Subscription: string(sub.ID),
-					Detail: fmt.Sprintf("%d of %d %s", n, counts.Total, what),
-					Advice: "To list them, run: loggia host list --state " + hostState + scope}))
+				out = append(out, kind.New(v1.Problem{
+					Subject:      subject,
+					Subscription: string(sub.ID),
+					Detail:       fmt.Sprintf("%d of %d %s", n, counts.Total, what),
+					Advice:       "To list them, run: loggia host list --state " + hostState + scope,
+				}))
 			}
 		}
 		add(health.HostsRevoked, counts.Revoked, "with a revoked version that is not withdrawn", "revoked")
@@ -146,9 +152,13 @@ func rolloutProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	for _, r := range state.Rollouts(v).All() {
 		add := func(kind *health.Kind, condition, why, remedy string) {
 			name, sub := r.String(), r.Image.Subscription
-			p := kind.New(v1.Problem{Subject: name, Subscription: string(sub), Resource: name,
-				Detail: fmt.Sprintf("the rollout of %s is %s: %s", r.Version, condition, why),
-				Advice: remedy + " For its waves, run: loggia rollout status " + name + subscriptionFlag(v, sub)})
+			p := kind.New(v1.Problem{
+				Subject:      name,
+				Subscription: string(sub),
+				Resource:     name,
+				Detail:       fmt.Sprintf("the rollout of %s is %s: %s", r.Version, condition, why),
+				Advice:       remedy + " For its waves, run: loggia rollout status " + name + subscriptionFlag(v, sub),
+			})
 			p.Remedy = remedy
 			out = append(out, p)
 		}
@@ -171,9 +181,13 @@ func MirrorProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	for _, m := range v.Mirrors("") {
 		if problem := state.MirrorProblem(v, m, now); problem != "" {
 			name := string(m.Image.Gallery) + "/" + string(m.Image.Image)
-			out = append(out, health.MirrorFailing.New(v1.Problem{Subject: name, Detail: problem,
-				Subscription: string(m.Image.Subscription), Resource: m.Image.String(),
-				Advice: "Remove the cause, then run loggia mirror sync " + name + " --subscription " + string(m.Image.Subscription) + "."}))
+			out = append(out, health.MirrorFailing.New(v1.Problem{
+				Subject:      name,
+				Detail:       problem,
+				Subscription: string(m.Image.Subscription),
+				Resource:     m.Image.String(),
+				Advice:       "Remove the cause, then run loggia mirror sync " + name + " --subscription " + string(m.Image.Subscription) + ".",
+			}))
 		}
 	}
 	return out
@@ -193,14 +207,20 @@ func maintenanceProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	for _, s := range v.Stores("") {
 		repos, region := v.RepositoriesOfStore(s.ID), " --region "+string(s.Region)
 		if i := slices.IndexFunc(repos, func(r *gallery.Repository) bool { return gcStopped(v, r, now) }); i >= 0 {
-			out = append(out, health.GCStopped.New(v1.Problem{Subject: s.Path(), Store: s.Path(),
-				Detail: fmt.Sprintf("garbage collection has stopped (%s): %s", repos[i].Last.Reason, repos[i].Last.Message),
-				Advice: "Deleted data keeps its space. Remove the cause, then run: loggia operator gc" + region}))
+			out = append(out, health.GCStopped.New(v1.Problem{
+				Subject: s.Path(),
+				Store:   s.Path(),
+				Detail:  fmt.Sprintf("garbage collection has stopped (%s): %s", repos[i].Last.Reason, repos[i].Last.Message),
+				Advice:  "Deleted data keeps its space. Remove the cause, then run: loggia operator gc" + region,
+			}))
 		}
 		if i := slices.IndexFunc(repos, func(r *gallery.Repository) bool { return r.Checked != nil && r.Checked.Message != "" }); i >= 0 {
-			out = append(out, health.ScrubFailed.New(v1.Problem{Subject: s.Path(), Store: s.Path(),
-				Detail: "the last scrub failed or left damage: " + repos[i].Checked.Message,
-				Advice: "Remove the cause, then run: loggia verify" + region + " --repair"}))
+			out = append(out, health.ScrubFailed.New(v1.Problem{
+				Subject: s.Path(),
+				Store:   s.Path(),
+				Detail:  "the last scrub failed or left damage: " + repos[i].Checked.Message,
+				Advice:  "Remove the cause, then run: loggia verify" + region + " --repair",
+			}))
 		}
 	}
 	return out
@@ -229,9 +249,13 @@ func keyProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 		if len(sets) > 1 {
 			detail += fmt.Sprintf(" (%d encryption sets in all)", len(sets))
 		}
-		out = append(out, health.KeyUnavailable.New(v1.Problem{Subject: string(region.Name), Region: string(region.Name),
-			Detail: detail, Advice: "Restore the key file or the access to Vault. If the key is lost and another region " +
-				"has the set, install a new key and run: loggia encryption-set rotate NAME"}))
+		out = append(out, health.KeyUnavailable.New(v1.Problem{
+			Subject: string(region.Name),
+			Region:  string(region.Name),
+			Detail:  detail,
+			Advice: "Restore the key file or the access to Vault. If the key is lost and another region " +
+				"has the set, install a new key and run: loggia encryption-set rotate NAME",
+		}))
 	}
 	return out
 }
@@ -239,9 +263,13 @@ func keyProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 func dataDiskProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 	for _, n := range v.Nodes("") {
 		if disk := n.Health.LowDisk; disk.Total > 0 {
-			out = append(out, health.DataDiskLow.New(v1.Problem{Subject: n.Address, Node: n.Address, Region: string(n.Region),
-				Detail: fmt.Sprintf("the data directory's disk is nearly full: %d of %d MiB are free", disk.Free>>20, disk.Total>>20),
-				Advice: "Free or add space. A node that cannot write its Raft log stops."}))
+			out = append(out, health.DataDiskLow.New(v1.Problem{
+				Subject: n.Address,
+				Node:    n.Address,
+				Region:  string(n.Region),
+				Detail:  fmt.Sprintf("the data directory's disk is nearly full: %d of %d MiB are free", disk.Free>>20, disk.Total>>20),
+				Advice:  "Free or add space. A node that cannot write its Raft log stops.",
+			}))
 		}
 	}
 	return out
@@ -262,8 +290,13 @@ func backupProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	for _, n := range v.Nodes("") {
 		b := n.Health.Backups
 		if b.Error != "" {
-			out = append(out, health.BackupFailed.New(v1.Problem{Subject: n.Address, Node: n.Address, Region: string(n.Region),
-				Detail: "the last scheduled backup failed: " + b.Error, Advice: advice}))
+			out = append(out, health.BackupFailed.New(v1.Problem{
+				Subject: n.Address,
+				Node:    n.Address,
+				Region:  string(n.Region),
+				Detail:  "the last scheduled backup failed: " + b.Error,
+				Advice:  advice,
+			}))
 		}
 		if b.Error != "" || len(out) == 0 && b.Last > last {
 			expected = n.Address

@@ -89,8 +89,14 @@ func retentionProblems(v *state.View, now time.Time, members []v1.Member) (out [
 			}
 			name, sub := image.Ref.String(), image.Ref.Subscription
 			advice := health.RetentionBlocked.Remedy + " To list the versions, run: loggia retention show " + name
-			out = append(out, health.RetentionBlocked.New(v1.Problem{Subject: name, Subscription: string(sub), Resource: name,
-				Node: unreachableIn(members, regions...), Detail: detail, Advice: advice + subscriptionFlag(v, sub)}))
+			out = append(out, health.RetentionBlocked.New(v1.Problem{
+				Subject:      name,
+				Subscription: string(sub),
+				Resource:     name,
+				Node:         unreachableIn(members, regions...),
+				Detail:       detail,
+				Advice:       advice + subscriptionFlag(v, sub),
+			}))
 		}
 	}
 	return out

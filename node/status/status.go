@@ -153,8 +153,11 @@ func (b *Board) catchUp(ctx context.Context) (age float64, err error) {
 func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, age float64) (*gallery.ImageVersion, error) {
 	row, err := b.o.Versions.FindMetadata(ctx, v, g, i, number, cmp.Or(resource.CallerOf(ctx).Home, b.o.Region))
 	if age > 0 && errors.Is(err, gallery.ErrNotFound) {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Resource: g + "/" + i + "/" + number,
-			Message: fmt.Sprintf("not found on this node, which has no leader; its state is %.0f s old", age)}
+		return nil, &gallery.Error{
+			Kind:     gallery.ErrUnavailable,
+			Resource: g + "/" + i + "/" + number,
+			Message:  fmt.Sprintf("not found on this node, which has no leader; its state is %.0f s old", age),
+		}
 	}
 	return row, err
 }
@@ -162,8 +165,14 @@ func (b *Board) find(ctx context.Context, v *state.View, g, i, number string, ag
 // version describes a version with the live detail of its transfers.
 func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[gallery.ReplicaKey]detail) v1.VersionStatus {
 	regions := v.ObservedStatus(row)
-	out := v1.VersionStatus{Gallery: string(row.Ref.Gallery), Image: string(row.Ref.Image), Name: row.Ref.Version.String(),
-		State: string(row.Aggregated(regions)), Regions: []v1.RegionStatus{}, Revocation: (*v1.Revocation)(v.Revocation(row.Ref))}
+	out := v1.VersionStatus{
+		Gallery:    string(row.Ref.Gallery),
+		Image:      string(row.Ref.Image),
+		Name:       row.Ref.Version.String(),
+		State:      string(row.Aggregated(regions)),
+		Regions:    []v1.RegionStatus{},
+		Revocation: (*v1.Revocation)(v.Revocation(row.Ref)),
+	}
 	if q := v.Quarantine(row.Ref); q != nil {
 		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
 	}

@@ -69,10 +69,13 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 	if len(stuck) == 0 {
 		return nil
 	}
-	p := v1.Problem{Subject: string(s.Region), Region: string(s.Region),
+	p := v1.Problem{
+		Subject: string(s.Region),
+		Region:  string(s.Region),
 		Detail: fmt.Sprintf("replicas that make no progress: %d, such as that of %s: %s", len(stuck),
 			printable.List(state.Custody(v).Names([]gallery.DiskID{stuck[0].Disk})), marks[stuck[0]].failure),
-		Advice: "Check the stores, and the network to the source. For each replica, run: loggia status --region " + string(s.Region)}
+		Advice: "Check the stores, and the network to the source. For each replica, run: loggia status --region " + string(s.Region),
+	}
 	if store := v.Store(v.Replica(stuck[0]).Store); store != nil {
 		p.Store = store.Path()
 	}

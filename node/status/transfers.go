@@ -270,12 +270,29 @@ func (r *Registry) Live() []peer.Live {
 	all, _ := r.All()
 	out := make([]peer.Live, 0, len(all))
 	for _, d := range all {
-		l := peer.Live{Disk: gallery.DiskID(d.Disk), Slot: d.Slot, Source: d.Source, Total: d.Total, Have: d.Have,
-			Sent: d.Sent, Rate: d.Rate, Started: d.Started.Unix(), Still: max(0, d.At.Sub(d.Moved).Seconds()),
-			Retries: d.Retries, Wasted: d.Wasted, Deltas: d.Deltas, Saved: d.Saved}
+		l := peer.Live{
+			Disk:    gallery.DiskID(d.Disk),
+			Slot:    d.Slot,
+			Source:  d.Source,
+			Total:   d.Total,
+			Have:    d.Have,
+			Sent:    d.Sent,
+			Rate:    d.Rate,
+			Started: d.Started.Unix(),
+			Still:   max(0, d.At.Sub(d.Moved).Seconds()),
+			Retries: d.Retries,
+			Wasted:  d.Wasted,
+			Deltas:  d.Deltas,
+			Saved:   d.Saved,
+		}
 		for _, s := range d.Sources {
-			l.Sources = append(l.Sources, peer.LiveSource{Name: s.Name, Bytes: s.Bytes, Rate: s.Rate,
-				InFlight: s.InFlight, Failed: s.Failed})
+			l.Sources = append(l.Sources, peer.LiveSource{
+				Name:     s.Name,
+				Bytes:    s.Bytes,
+				Rate:     s.Rate,
+				InFlight: s.InFlight,
+				Failed:   s.Failed,
+			})
 		}
 		if eta, ok := d.ETA(); ok {
 			l.ETA = eta.Seconds()

@@ -56,8 +56,11 @@ func New(budget int64) *Pool {
 		budget = DefaultBudget
 	}
 	budget = max(budget, minClass)
-	return &Pool{budget: budget, free: make(map[int][]idleBuffer),
-		shares: admission.New(admission.Options{Capacity: budget, StallTimeout: admission.StallTimeout})}
+	return &Pool{
+		budget: budget,
+		free:   make(map[int][]idleBuffer),
+		shares: admission.New(admission.Options{Capacity: budget, StallTimeout: admission.StallTimeout}),
+	}
 }
 
 // Budget returns the limit on the pool's total bytes, in use or idle.

@@ -97,10 +97,18 @@ type assigner struct {
 // calls, because it distinguishes this assignment from earlier ones in marks.live.
 func (r *Run) assignAll(ctx context.Context) (*assignment, error) {
 	m := r.marks
-	a := &assigner{m: m, protected: r.protected, pass: r.pass, assignment: &assignment{
-		packs: idset.New(r.TempDir, 1<<16), dead: map[digest.Digest]*dead{}, rewrite: map[int]bool{},
-		purge: r.Purge, deadLimit: r.MostDead,
-	}}
+	a := &assigner{
+		m:         m,
+		protected: r.protected,
+		pass:      r.pass,
+		assignment: &assignment{
+			packs:     idset.New(r.TempDir, 1<<16),
+			dead:      map[digest.Digest]*dead{},
+			rewrite:   map[int]bool{},
+			purge:     r.Purge,
+			deadLimit: r.MostDead,
+		},
+	}
 	for d := range m.unreadable {
 		a.allowance += 2 * d.Size // its packs may hold other garbage too
 	}

@@ -98,8 +98,16 @@ func (c *compactor) pack(from candidate, d *pack.Directory) error {
 		}
 		if some {
 			live[f.ID] = owned
-			locs = append(locs, index.Location{Kind: from.Kind, Epoch: from.Epoch, Pack: from.ID, PackSize: from.Size,
-				FrameID: f.ID, FrameOffset: f.Offset, FrameStored: f.Stored, FramePlain: f.Plain})
+			locs = append(locs, index.Location{
+				Kind:        from.Kind,
+				Epoch:       from.Epoch,
+				Pack:        from.ID,
+				PackSize:    from.Size,
+				FrameID:     f.ID,
+				FrameOffset: f.Offset,
+				FrameStored: f.Stored,
+				FramePlain:  f.Plain,
+			})
 		}
 	}
 	frames := make(map[digest.Digest]*pack.Frame, len(d.Frames))

@@ -70,8 +70,15 @@ type marks struct {
 }
 
 func newMarks(dir string) *marks {
-	return &marks{live: idset.New(dir, 0), seen: idset.New(dir, 1<<16), seenWanted: idset.New(dir, 1<<14), deleted: idset.New(dir, 1<<16),
-		roots: make(map[chunk.ID]bool), done: make(map[Disk]bool), unreadable: make(map[Disk]bool)}
+	return &marks{
+		live:       idset.New(dir, 0),
+		seen:       idset.New(dir, 1<<16),
+		seenWanted: idset.New(dir, 1<<14),
+		deleted:    idset.New(dir, 1<<16),
+		roots:      make(map[chunk.ID]bool),
+		done:       make(map[Disk]bool),
+		unreadable: make(map[Disk]bool),
+	}
 }
 
 func (m *marks) close() error {
@@ -157,16 +164,20 @@ func walkReadable(ctx context.Context, nodes func(Disk) manifest.Getter, disks [
 // walk calls enter for the nodes of a disk's manifest and frame table, and each for the chunks of the leaves that it enters.
 func walk(ctx context.Context, nodes manifest.Getter, d Disk,
 	enter func(chunk.ID) (bool, error), each func(chunk.ID) error, fault func(error) error) error {
-	visit := manifest.Visitor{Enter: enter, Fault: fault, Leaf: func(l *manifest.Leaf) error {
-		for _, e := range l.Entries {
-			if !e.Hole() {
-				if err := each(e.ID); err != nil {
-					return err
+	visit := manifest.Visitor{
+		Enter: enter,
+		Fault: fault,
+		Leaf: func(l *manifest.Leaf) error {
+			for _, e := range l.Entries {
+				if !e.Hole() {
+					if err := each(e.ID); err != nil {
+						return err
+					}
 				}
 			}
-		}
-		return nil
-	}}
+			return nil
+		},
+	}
 	return manifest.ReachDisk(ctx, nodes, d.Root, d.Table, visit)
 }
 

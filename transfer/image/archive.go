@@ -146,8 +146,14 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 		return err
 	}
 	for _, m := range chosen {
-		inner := file{name: m.name, member: m.name, wanted: wanted, compressions: f.compressions, archives: f.archives,
-			capacity: m.capacity}
+		inner := file{
+			name:         m.name,
+			member:       m.name,
+			wanted:       wanted,
+			compressions: f.compressions,
+			archives:     f.archives,
+			capacity:     m.capacity,
+		}
 		if len(chosen) > 1 {
 			inner.archives = maxArchives // forbid nested archives, so that each member is exactly one disk
 		}

@@ -159,12 +159,16 @@ func (l *loader) verify(ctx context.Context, src diskformat.Source, want checksu
 // track wraps r to report the progress of reading size bytes. A size of 0 means unknown.
 func (l *loader) track(ctx context.Context, r io.Reader, size int64) io.Reader {
 	l.total = l.done + size
-	return &watchedReader{ctx: ctx, r: r, count: func(n int) {
-		l.done += int64(n)
-		if l.o.Progress != nil {
-			l.o.Progress(l.done, l.total)
-		}
-	}}
+	return &watchedReader{
+		ctx: ctx,
+		r:   r,
+		count: func(n int) {
+			l.done += int64(n)
+			if l.o.Progress != nil {
+				l.o.Progress(l.done, l.total)
+			}
+		},
+	}
 }
 
 // watchedReader fails once ctx ends. If count is set, it is called with the size of every read.

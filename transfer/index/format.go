@@ -160,8 +160,15 @@ func (f frameRecord) append(b []byte) []byte {
 
 func decodeFrame(b []byte) frameRecord {
 	le := binary.LittleEndian
-	return frameRecord{id: digest.Digest(b[:32]), pack: le.Uint32(b[32:]), offset: le.Uint32(b[36:]),
-		stored: le.Uint32(b[40:]), plain: le.Uint32(b[44:]), first: le.Uint32(b[48:]), chunks: le.Uint32(b[52:])}
+	return frameRecord{
+		id:     digest.Digest(b[:32]),
+		pack:   le.Uint32(b[32:]),
+		offset: le.Uint32(b[36:]),
+		stored: le.Uint32(b[40:]),
+		plain:  le.Uint32(b[44:]),
+		first:  le.Uint32(b[48:]),
+		chunks: le.Uint32(b[52:]),
+	}
 }
 
 // check validates a frame record against the limits of packs and the segment's counts.

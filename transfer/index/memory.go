@@ -65,9 +65,20 @@ func (m *Memory) Lookup(id chunk.ID) (Location, bool, error) {
 	f := m.frames[n]
 	p := m.packs[f.pack]
 	offset, length, _ := find(id, f.at.Chunks)
-	return Location{Kind: p.Kind, Epoch: p.Epoch, Pack: p.ID, PackSize: p.Size,
-		FrameID: f.at.ID, FrameOffset: f.at.Offset, FrameStored: f.at.Stored, FramePlain: f.at.Plain,
-		PlainOffset: offset, Length: length, source: m, frame: n}, true, nil
+	return Location{
+		Kind:        p.Kind,
+		Epoch:       p.Epoch,
+		Pack:        p.ID,
+		PackSize:    p.Size,
+		FrameID:     f.at.ID,
+		FrameOffset: f.at.Offset,
+		FrameStored: f.at.Stored,
+		FramePlain:  f.at.Plain,
+		PlainOffset: offset,
+		Length:      length,
+		source:      m,
+		frame:       n,
+	}, true, nil
 }
 
 func (m *Memory) frameChunks(n uint32) ([]chunk.Ref, error) {

@@ -223,9 +223,21 @@ func (s *Segment) findInLastFrame(r *scratch, id chunk.ID) (Location, bool, erro
 	if int64(f.offset)+int64(f.stored) > p.Size || uint64(offset)+uint64(length) > uint64(f.plain) {
 		return Location{}, false, damaged("frame %s reaches beyond its pack, or a chunk beyond it", f.id.Short())
 	}
-	return Location{Kind: p.Kind, Epoch: p.Epoch, Pack: p.ID, PackSize: p.Size,
-		FrameID: f.id, FrameOffset: int64(f.offset), FrameStored: f.stored, FramePlain: f.plain,
-		PlainOffset: offset, Length: length, source: s, frame: r.last.number, inPack: f.pack}, true, nil
+	return Location{
+		Kind:        p.Kind,
+		Epoch:       p.Epoch,
+		Pack:        p.ID,
+		PackSize:    p.Size,
+		FrameID:     f.id,
+		FrameOffset: int64(f.offset),
+		FrameStored: f.stored,
+		FramePlain:  f.plain,
+		PlainOffset: offset,
+		Length:      length,
+		source:      s,
+		frame:       r.last.number,
+		inPack:      f.pack,
+	}, true, nil
 }
 
 // Limits for one read of scanFollowing. A single frame may exceed maxWindowChunks.

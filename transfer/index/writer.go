@@ -93,8 +93,15 @@ func (w *Writer) Add(p Pack, dir *pack.Directory) error {
 }
 
 func (w *Writer) addFrame(f *pack.Frame) error {
-	rec := frameRecord{id: f.ID, pack: w.head.packs, offset: uint32(f.Offset), stored: f.Stored, plain: f.Plain,
-		first: w.head.chunks, chunks: uint32(len(f.Chunks))}
+	rec := frameRecord{
+		id:     f.ID,
+		pack:   w.head.packs,
+		offset: uint32(f.Offset),
+		stored: f.Stored,
+		plain:  f.Plain,
+		first:  w.head.chunks,
+		chunks: uint32(len(f.Chunks)),
+	}
 	w.record = rec.append(w.record[:0])
 	if err := w.frames.write(w.record); err != nil {
 		return err

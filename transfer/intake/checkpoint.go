@@ -81,8 +81,14 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 	p := body[20:]
 	c := &checkpoint{
 		length: int64(le.Uint64(b[8:])),
-		params: chunk.Params{Algorithm: le.Uint32(p), Min: le.Uint32(p[4:]), Average: le.Uint32(p[8:]),
-			Max: le.Uint32(p[12:]), HoleBlock: le.Uint32(p[16:]), Span: le.Uint64(p[20:])},
+		params: chunk.Params{
+			Algorithm: le.Uint32(p),
+			Min:       le.Uint32(p[4:]),
+			Average:   le.Uint32(p[8:]),
+			Max:       le.Uint32(p[12:]),
+			HoleBlock: le.Uint32(p[16:]),
+			Span:      le.Uint64(p[20:]),
+		},
 		spans: make([]finished, n),
 	}
 	for i := range c.spans {

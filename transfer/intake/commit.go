@@ -103,8 +103,13 @@ func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error)
 		return Result{}, err
 	}
 	return Result{
-		Root: root.ID(), Table: table.ID(), Size: root.Length, Data: root.Data, Stored: table.Stored,
-		New: s.Durable(), Index: listed,
+		Root:   root.ID(),
+		Table:  table.ID(),
+		Size:   root.Length,
+		Data:   root.Data,
+		Stored: table.Stored,
+		New:    s.Durable(),
+		Index:  listed,
 	}, nil
 }
 

@@ -116,10 +116,15 @@ func Open(ctx context.Context, c Config) (*Session, error) {
 		return nil, err
 	}
 	s := &Session{
-		Config: c, shape: manifest.Shape{Length: c.Length, Span: int64(c.Params.Span)},
-		bases: idset.New(c.TempDir, 0), slots: semaphore.NewWeighted(maxParallel), checkpointing: semaphore.NewWeighted(1),
-		done: make(map[int64]finished), unlisted: make(map[int64]struct{}),
-		pending: make(map[int64]*pending), waiting: make(map[chunk.ID][]int64),
+		Config:        c,
+		shape:         manifest.Shape{Length: c.Length, Span: int64(c.Params.Span)},
+		bases:         idset.New(c.TempDir, 0),
+		slots:         semaphore.NewWeighted(maxParallel),
+		checkpointing: semaphore.NewWeighted(1),
+		done:          make(map[int64]finished),
+		unlisted:      make(map[int64]struct{}),
+		pending:       make(map[int64]*pending),
+		waiting:       make(map[chunk.ID][]int64),
 	}
 	// NewBuilder validates the length and the parameters.
 	if _, err := manifest.NewBuilder(c.Params, c.Length, nil); err != nil {

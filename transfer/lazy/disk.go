@@ -76,8 +76,14 @@ type Disk struct {
 
 // Open downloads and verifies the manifest. It takes 48 bytes of memory per chunk.
 func Open(ctx context.Context, source pull.Source, o Options) (*Disk, error) {
-	d := &Disk{source: source, log: o.Log, cacheSize: o.CacheSize, inFlight: map[chunk.ID]*pending{},
-		demandSlots: make(chan struct{}, demandRequests), backgroundSlots: make(chan struct{}, backgroundRequests)}
+	d := &Disk{
+		source:          source,
+		log:             o.Log,
+		cacheSize:       o.CacheSize,
+		inFlight:        map[chunk.ID]*pending{},
+		demandSlots:     make(chan struct{}, demandRequests),
+		backgroundSlots: make(chan struct{}, backgroundRequests),
+	}
 	d.readWarning.Interval, d.writeWarning.Interval = time.Minute, time.Minute
 	d.lastMiss.Store(&time.Time{})
 	var err error

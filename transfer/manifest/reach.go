@@ -29,16 +29,22 @@ func Reach(ctx context.Context, g Getter, root chunk.ID, v Visitor) (Root, error
 	if err != nil || !in {
 		return r, err
 	}
-	w := reach{Visitor: v, get: g, magic: magicInner, spans: r.Shape().Spans(), leaf: func(ref SpanRef) error {
-		l, err := ReadLeaf(ctx, g, r, ref)
-		if err != nil {
-			return v.fault(err)
-		}
-		if v.Leaf == nil {
-			return nil
-		}
-		return v.Leaf(l)
-	}}
+	w := reach{
+		Visitor: v,
+		get:     g,
+		magic:   magicInner,
+		spans:   r.Shape().Spans(),
+		leaf: func(ref SpanRef) error {
+			l, err := ReadLeaf(ctx, g, r, ref)
+			if err != nil {
+				return v.fault(err)
+			}
+			if v.Leaf == nil {
+				return nil
+			}
+			return v.Leaf(l)
+		},
+	}
 	return r, w.top(ctx, r.Shape(), SpanRef{ID: r.Top, Sums: r.sums()})
 }
 
@@ -61,22 +67,28 @@ func ReachTable(ctx context.Context, g Getter, r Root, table chunk.ID, v Visitor
 	if err != nil {
 		return err
 	}
-	w := reach{Visitor: v, get: g, magic: magicTableInner, spans: r.Shape().Spans(), leaf: func(ref SpanRef) error {
-		node, err := fetch(ctx, g, ref.ID)
-		if err != nil {
-			return v.fault(err)
-		}
-		parts, err := continuations(node)
-		if err != nil {
-			return v.fault(err)
-		}
-		for _, id := range parts {
-			if _, err := v.Enter(id); err != nil {
-				return err
+	w := reach{
+		Visitor: v,
+		get:     g,
+		magic:   magicTableInner,
+		spans:   r.Shape().Spans(),
+		leaf: func(ref SpanRef) error {
+			node, err := fetch(ctx, g, ref.ID)
+			if err != nil {
+				return v.fault(err)
 			}
-		}
-		return nil
-	}}
+			parts, err := continuations(node)
+			if err != nil {
+				return v.fault(err)
+			}
+			for _, id := range parts {
+				if _, err := v.Enter(id); err != nil {
+					return err
+				}
+			}
+			return nil
+		},
+	}
 	return w.top(ctx, r.Shape(), SpanRef{ID: t.Top, Sums: t.sums()})
 }
 

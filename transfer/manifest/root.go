@@ -63,9 +63,18 @@ func DecodeRoot(b []byte) (Root, error) {
 		return Root{}, fmt.Errorf("%w: disk of %d bytes", ErrLimit, length)
 	}
 	r := Root{
-		Params: chunk.Params{Algorithm: le.Uint32(p), Min: le.Uint32(p[4:]), Average: le.Uint32(p[8:]),
-			Max: le.Uint32(p[12:]), HoleBlock: le.Uint32(p[16:]), Span: le.Uint64(n)},
-		Length: int64(length), Data: int64(le.Uint64(n[16:])), Chunks: int64(le.Uint64(n[24:])), Top: top,
+		Params: chunk.Params{
+			Algorithm: le.Uint32(p),
+			Min:       le.Uint32(p[4:]),
+			Average:   le.Uint32(p[8:]),
+			Max:       le.Uint32(p[12:]),
+			HoleBlock: le.Uint32(p[16:]),
+			Span:      le.Uint64(n),
+		},
+		Length: int64(length),
+		Data:   int64(le.Uint64(n[16:])),
+		Chunks: int64(le.Uint64(n[24:])),
+		Top:    top,
 	}
 	if le.Uint16(zero) != 0 || le.Uint32(p[20:]) != 0 {
 		return Root{}, invalid("reserved bytes of the root are not zero")

@@ -19,7 +19,9 @@ type TableIterator struct {
 // TableLeaves starts a TableIterator at the first span that has leaves.
 func TableLeaves(g Getter, r Root, t Table) *TableIterator {
 	s := r.Shape()
-	return &TableIterator{get: g, root: r,
+	return &TableIterator{
+		get:   g,
+		root:  r,
 		leaf:  cursor{get: g, magic: magicInner, shape: s, top: r.Top, sums: r.sums()},
 		table: cursor{get: g, magic: magicTableInner, shape: s, top: t.Top, sums: t.sums()},
 	}

@@ -48,8 +48,14 @@ func (p *Pacer) Flow(name string, class Class, path ...Key) *Flow {
 	defer p.mu.Unlock()
 	f := p.flows[id.String()]
 	if f == nil {
-		f = &Flow{p: p, id: id.String(), class: min(class, High), path: slices.Clone(path), slots: make(chan struct{}, maxSlowStreams),
-			virtual: p.virtual[min(class, High)]}
+		f = &Flow{
+			p:       p,
+			id:      id.String(),
+			class:   min(class, High),
+			path:    slices.Clone(path),
+			slots:   make(chan struct{}, maxSlowStreams),
+			virtual: p.virtual[min(class, High)],
+		}
 		p.flows[f.id] = f
 	}
 	f.users++

@@ -83,11 +83,16 @@ func newRun(src Source, opts Options) (*run, error) {
 		return nil, err
 	}
 	r := &run{
-		opts: opts, src: src, builder: builder, link: link,
+		opts:        opts,
+		src:         src,
+		builder:     builder,
+		link:        link,
 		shape:       manifest.Shape{Length: src.Size(), Span: int64(opts.Params.Span)},
-		knownLoaded: make(chan struct{}), known: idset.New(opts.TempDir, 0), done: make(map[int64]manifest.SpanRef),
-		meter:  meter{now: Progress{Total: src.Size()}, callback: opts.Progress},
-		result: Result{Size: src.Size()},
+		knownLoaded: make(chan struct{}),
+		known:       idset.New(opts.TempDir, 0),
+		done:        make(map[int64]manifest.SpanRef),
+		meter:       meter{now: Progress{Total: src.Size()}, callback: opts.Progress},
+		result:      Result{Size: src.Size()},
 	}
 	if opts.Progress != nil {
 		if err := r.measureAllocation(); err != nil {

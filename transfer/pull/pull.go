@@ -194,8 +194,14 @@ func (p *puller) tree(ctx context.Context) (NodeReader, error) {
 }
 
 func (p *puller) progress() Progress {
-	out := Progress{Total: p.root.Data, Resumed: p.resumed.Load(), Seeded: p.seeded.Load(),
-		Fetched: p.fetched.Load(), Wire: p.wire.Load(), Direct: p.direct.Load()}
+	out := Progress{
+		Total:   p.root.Data,
+		Resumed: p.resumed.Load(),
+		Seeded:  p.seeded.Load(),
+		Fetched: p.fetched.Load(),
+		Wire:    p.wire.Load(),
+		Direct:  p.direct.Load(),
+	}
 	out.Shared = min(p.shared.Load(), out.Seeded)
 	if p.deltas != nil {
 		out.Deltas = p.deltas.wire.Load()

@@ -43,9 +43,16 @@ type dispatcher struct {
 }
 
 func newDispatcher(r *run, p *plan) *dispatcher {
-	return &dispatcher{r: r, plan: p, requests: map[*request]bool{}, began: r.sourceSet.now(), refreshed: r.sourceSet.now(),
+	return &dispatcher{
+		r:         r,
+		plan:      p,
+		requests:  map[*request]bool{},
+		began:     r.sourceSet.now(),
+		refreshed: r.sourceSet.now(),
 		// The buffer lets all requests report their results while the dispatcher shuts down.
-		ended: make(chan requestResult, 2*inflight.Max), pollResults: make(chan pollResult)}
+		ended:       make(chan requestResult, 2*inflight.Max),
+		pollResults: make(chan pollResult),
+	}
 }
 
 // run downloads the pieces from found until the channel is closed and all have arrived. It waits for its goroutines

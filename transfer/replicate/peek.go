@@ -38,8 +38,14 @@ func Peek(ctx context.Context, o Options) (*Peeked, error) {
 	if largeSwarm(o.Sources) {
 		return p, nil // in a large swarm, most regions get the trees from each other
 	}
-	r, end, err := begin(ctx, p, Options{Disk: o.Disk, Sources: o.Sources, Speeds: o.Speeds,
-		Pool: o.Pool, Decoder: o.Decoder, Stall: o.Stall})
+	r, end, err := begin(ctx, p, Options{
+		Disk:    o.Disk,
+		Sources: o.Sources,
+		Speeds:  o.Speeds,
+		Pool:    o.Pool,
+		Decoder: o.Decoder,
+		Stall:   o.Stall,
+	})
 	if err != nil {
 		return p, err
 	}

@@ -120,9 +120,12 @@ type run struct {
 
 func newRun(target Target, o Options) *run {
 	r := &run{
-		target: target, o: o, wants: newWants(), decodeBuffer: make(chan []byte, 1),
-		sourceSet: &sourceSet{speeds: o.Speeds, clock: steady.System{}},
-		meter:     meter{notify: o.Progress, last: time.Now(), at: map[*sourceState]int{}},
+		target:       target,
+		o:            o,
+		wants:        newWants(),
+		decodeBuffer: make(chan []byte, 1),
+		sourceSet:    &sourceSet{speeds: o.Speeds, clock: steady.System{}},
+		meter:        meter{notify: o.Progress, last: time.Now(), at: map[*sourceState]int{}},
 	}
 	r.deltas = newDeltas(o.Deltas, &r.meter)
 	return r

@@ -52,8 +52,14 @@ type requestResult struct {
 
 // start requests the pieces from s in a new goroutine.
 func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece) error {
-	f := &request{from: s, known: trustedFrames{}, limit: 1 << 20, began: d.r.sourceSet.now(),
-		connections: d.connections(s), failures: d.r.sourceSet.failureCount(s)}
+	f := &request{
+		from:        s,
+		known:       trustedFrames{},
+		limit:       1 << 20,
+		began:       d.r.sourceSet.now(),
+		connections: d.connections(s),
+		failures:    d.r.sourceSet.failureCount(s),
+	}
 	chunks := 0
 	for _, p := range pieces {
 		chunks += p.chunks

@@ -46,8 +46,16 @@ func (r *Repository) ObjectDenied(ctx context.Context, err error) bool {
 }
 
 func frameLocation(p index.Pack, f pack.Frame) index.Location {
-	return index.Location{Kind: p.Kind, Epoch: p.Epoch, Pack: p.ID, PackSize: p.Size,
-		FrameID: f.ID, FrameOffset: f.Offset, FrameStored: f.Stored, FramePlain: f.Plain}
+	return index.Location{
+		Kind:        p.Kind,
+		Epoch:       p.Epoch,
+		Pack:        p.ID,
+		PackSize:    p.Size,
+		FrameID:     f.ID,
+		FrameOffset: f.Offset,
+		FrameStored: f.Stored,
+		FramePlain:  f.Plain,
+	}
 }
 
 // VerifyPack reads a pack from the store, never from a cache, and verifies every byte against the pack's id. It returns

@@ -127,10 +127,19 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 		o.InFlight = defaultInFlight
 		_, link = limit.Links(r.Store)
 	}
-	w := &Writer{repo: r, opts: o, slots: make(chan struct{}, o.InFlight+dataStreams), opening: make(chan struct{}, 1),
-		link: link, dropped: make(chan struct{}, 1),
-		cache: r.cache(), filling: make(map[stream]*openPack), open: make(map[*openPack]struct{}),
-		recent: index.NewMemory(), indexing: semaphore.NewWeighted(1)}
+	w := &Writer{
+		repo:     r,
+		opts:     o,
+		slots:    make(chan struct{}, o.InFlight+dataStreams),
+		opening:  make(chan struct{}, 1),
+		link:     link,
+		dropped:  make(chan struct{}, 1),
+		cache:    r.cache(),
+		filling:  make(map[stream]*openPack),
+		open:     make(map[*openPack]struct{}),
+		recent:   index.NewMemory(),
+		indexing: semaphore.NewWeighted(1),
+	}
 	var err error
 	if w.dir, err = r.writerDir(); err != nil {
 		return nil, err
@@ -293,8 +302,15 @@ func (w *Writer) Hasten() {
 
 func (w *Writer) Stats() Stats {
 	s := &w.stats
-	return Stats{Frames: s.frames.Load(), PlainBytes: s.plain.Load(), StoredBytes: s.stored.Load(),
-		Clashes: s.clashes.Load(), Packs: s.packs.Load(), Objects: s.objects.Load(), ObjectBytes: s.bytes.Load()}
+	return Stats{
+		Frames:      s.frames.Load(),
+		PlainBytes:  s.plain.Load(),
+		StoredBytes: s.stored.Load(),
+		Clashes:     s.clashes.Load(),
+		Packs:       s.packs.Load(),
+		Objects:     s.objects.Load(),
+		ObjectBytes: s.bytes.Load(),
+	}
 }
 
 // Close aborts uploads, waits for them to stop and frees memory and temporary files. Data that was not flushed is lost.

@@ -56,8 +56,14 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 		}
 		return fmt.Errorf("allocate memory for a pack: %w", err)
 	}
-	p := &openPack{stream: s, extra: extra, buf: buf, builder: pack.New(buf.Bytes(), s.kind, size-directoryRoom),
-		last: time.Now(), done: make(chan struct{})}
+	p := &openPack{
+		stream:  s,
+		extra:   extra,
+		buf:     buf,
+		builder: pack.New(buf.Bytes(), s.kind, size-directoryRoom),
+		last:    time.Now(),
+		done:    make(chan struct{}),
+	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.failed(); err != nil {

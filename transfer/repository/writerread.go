@@ -47,8 +47,14 @@ func (w *Writer) lookupOwn(ids []chunk.ID, each func(i int, loc index.Location) 
 	for i, id := range ids {
 		if p, ok := w.pending.Get(id); ok {
 			f := &p.pack.frames[p.frame]
-			loc := index.Location{Kind: p.pack.kind, Epoch: w.opts.Epoch, FrameID: f.ID, FrameOffset: f.Offset,
-				FrameStored: f.Stored, FramePlain: f.Plain}.Holding(f.Chunks).Of(id)
+			loc := index.Location{
+				Kind:        p.pack.kind,
+				Epoch:       w.opts.Epoch,
+				FrameID:     f.ID,
+				FrameOffset: f.Offset,
+				FrameStored: f.Stored,
+				FramePlain:  f.Plain,
+			}.Holding(f.Chunks).Of(id)
 			if err := each(i, loc); err != nil {
 				return nil, nil, err
 			}

@@ -114,8 +114,11 @@ func (c *scrubber) loadDeletionList(ctx context.Context) error {
 		c.list = list
 		return nil
 	}
-	f := Finding{Kind: Damaged, Key: c.Repository.Keys.Condemned(c.List.Claim, c.List.ID),
-		Detail: "needed by a pending garbage collection: " + err.Error()}
+	f := Finding{
+		Kind:   Damaged,
+		Key:    c.Repository.Keys.Condemned(c.List.Claim, c.List.ID),
+		Detail: "needed by a pending garbage collection: " + err.Error(),
+	}
 	switch {
 	case errors.Is(err, blobstore.ErrNotFound):
 		f.Kind = Lost

@@ -69,9 +69,13 @@ type Options struct {
 // continue.
 func Run(ctx context.Context, o Options) error {
 	c := &scrubber{
-		Options: o, known: idset.New(o.TempDir, 0), needed: idset.New(o.TempDir, 1<<16),
-		roots: map[digest.Digest]bool{}, recorded: map[digest.Digest][]uint64{},
-		named: map[content]bool{}, open: map[uint64]bool{},
+		Options:  o,
+		known:    idset.New(o.TempDir, 0),
+		needed:   idset.New(o.TempDir, 1<<16),
+		roots:    map[digest.Digest]bool{},
+		recorded: map[digest.Digest][]uint64{},
+		named:    map[content]bool{},
+		open:     map[uint64]bool{},
 	}
 	for _, e := range o.State.Open {
 		c.open[e] = true
@@ -254,8 +258,11 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error
 		}
 	}
 	if missing > 0 {
-		return c.Found(Finding{Kind: Unindexed, Disk: d.Name,
-			Detail: fmt.Sprintf("%d chunks are missing from the index, such as %s", missing, example)})
+		return c.Found(Finding{
+			Kind:   Unindexed,
+			Disk:   d.Name,
+			Detail: fmt.Sprintf("%d chunks are missing from the index, such as %s", missing, example),
+		})
 	}
 	return nil
 }

@@ -104,9 +104,12 @@ func (s *sender) sendCoalesced(ctx context.Context, frames []*frameRequest) (lef
 		}
 	}
 	var writeErr error
-	o := repository.ReadOptions{Room: reframer.scratchSize(), Unchecked: func(loc index.Location) bool {
-		return s.Unchecked || byFrame[loc.FrameID].refs == nil // reframing verifies each chunk instead
-	}}
+	o := repository.ReadOptions{
+		Room: reframer.scratchSize(),
+		Unchecked: func(loc index.Location) bool {
+			return s.Unchecked || byFrame[loc.FrameID].refs == nil // reframing verifies each chunk instead
+		},
+	}
 	err = s.view.ReadFrames(ctx, locs, o, func(loc index.Location, stored, room []byte) error {
 		p := byFrame[loc.FrameID]
 		if p.refs == nil {

@@ -40,9 +40,16 @@ func (d *incus) Find(ctx context.Context, known []driver.Object) (found []driver
 				map[string]any{"properties": map[string]string{markerProperty: marker(known[i])}}))
 		case i >= 0:
 		case marked && image.Properties["loggia.alias"] == d.alias:
-			found = append(found, driver.Found{Current: image.Fingerprint == current, Object: driver.Object{
-				Version: image.Properties["version"], ID: id, Image: fields[1], Roots: fields[2:],
-				Data: map[string]string{remoteKey: d.Remote, projectKey: d.Project, fingerprintKey: image.Fingerprint}}})
+			found = append(found, driver.Found{
+				Current: image.Fingerprint == current,
+				Object: driver.Object{
+					Version: image.Properties["version"],
+					ID:      id,
+					Image:   fields[1],
+					Roots:   fields[2:],
+					Data:    map[string]string{remoteKey: d.Remote, projectKey: d.Project, fingerprintKey: image.Fingerprint},
+				},
+			})
 		case image.Fingerprint == current:
 			errs = errors.Join(errs, d.errForeignAlias(current))
 		}

@@ -73,8 +73,11 @@ func (d *incus) Plan(_ context.Context, r driver.Release) (driver.Object, error)
 	if err != nil {
 		return driver.Object{}, err
 	}
-	return driver.Object{Version: r.Version, ID: d.id(sum),
-		Data: map[string]string{remoteKey: d.Remote, projectKey: d.Project, fingerprintKey: sum, metadataKey: string(text)}}, nil
+	return driver.Object{
+		Version: r.Version,
+		ID:      d.id(sum),
+		Data:    map[string]string{remoteKey: d.Remote, projectKey: d.Project, fingerprintKey: sum, metadataKey: string(text)},
+	}, nil
 }
 
 func (d *incus) id(fingerprint string) string { return d.Remote + ":" + d.Project + "/" + fingerprint }

@@ -36,8 +36,15 @@ type run struct {
 func newRun(ctx context.Context, arm ARM, request Request, internal func(string)) *run {
 	session := template.NewSession(request.Seed, request.Time)
 	session.Reserve, session.Caller = request.Reserve, request.Caller
-	return &run{ctx: ctx, arm: arm, request: request, internal: internal, kept: map[string]bool{}, created: map[string]Object{},
-		session: session}
+	return &run{
+		ctx:      ctx,
+		arm:      arm,
+		request:  request,
+		internal: internal,
+		kept:     map[string]bool{},
+		created:  map[string]Object{},
+		session:  session,
+	}
 }
 
 func (r *run) load() (err error) {
@@ -62,8 +69,11 @@ func (r *run) advance() bool {
 }
 
 func (r *run) report() Report {
-	report := Report{Parameters: r.session.Public(r.root.template.Parameters), Outputs: r.session.Public(r.root.outputs),
-		Warnings: r.session.Warnings()}
+	report := Report{
+		Parameters: r.session.Public(r.root.template.Parameters),
+		Outputs:    r.session.Public(r.root.outputs),
+		Warnings:   r.session.Warnings(),
+	}
 	for _, operation := range r.operations {
 		report.Operations = append(report.Operations, *operation)
 	}

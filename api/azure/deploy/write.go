@@ -180,8 +180,11 @@ func (g *graph) remove(t *task) (err error) {
 	if g.preview {
 		purged, err := g.arm.Purges(g.ctx, t.ID)
 		for _, id := range purged {
-			g.predict(&task{Resource: &template.Resource{ID: id}}, Change{Type: Delete, Before: Object{"id": id},
-				Warning: "The soft-deleted version is purged with its definition. The deployment fails instead if soft delete stays on."})
+			g.predict(&task{Resource: &template.Resource{ID: id}}, Change{
+				Type:    Delete,
+				Before:  Object{"id": id},
+				Warning: "The soft-deleted version is purged with its definition. The deployment fails instead if soft delete stays on.",
+			})
 		}
 		g.predict(t, Change{Type: Delete, Before: Object{"id": t.ID}})
 		return err

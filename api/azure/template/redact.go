@@ -96,8 +96,12 @@ func (s *Session) Redact(value any) any {
 // RedactFault returns a copy of a fault that quotes no secret.
 func (s *Session) RedactFault(f *fault.Fault) *fault.Fault {
 	f = f.Shortened()
-	return &fault.Fault{Code: f.Code, Message: s.RedactText(f.Message), Target: s.RedactText(f.Target),
-		Details: mapSlice(f.Details, s.RedactFault)}
+	return &fault.Fault{
+		Code:    f.Code,
+		Message: s.RedactText(f.Message),
+		Target:  s.RedactText(f.Target),
+		Details: mapSlice(f.Details, s.RedactFault),
+	}
 }
 
 // RedactText removes secrets, and recognizable parts of them, from a message.

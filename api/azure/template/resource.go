@@ -93,8 +93,14 @@ func (r *Resource) Nested(host Host) (_ *Template, err error) {
 			s.at("template").fail("The template is computed from a secure value. Pass that value as a parameter instead.")
 		}
 	}
-	t := &Template{session: s.session, document: as[Object](s.at("template"), document), target: r.Target, host: host,
-		basePath: s.at("template").path, nesting: r.owner.nesting + 1}
+	t := &Template{
+		session:  s.session,
+		document: as[Object](s.at("template"), document),
+		target:   r.Target,
+		host:     host,
+		basePath: s.at("template").path,
+		nesting:  r.owner.nesting + 1,
+	}
 	evaluation := strings.ToLower(GetText(field[Object](s, properties, "expressionEvaluationOptions"), "scope"))
 	if t.target.Group == "" {
 		t.target.Location = field[string](r.scope, r.declaration, "location")
@@ -195,8 +201,14 @@ func (t *Template) addResource(s scope, declaration Object, parent *Resource) *R
 	if t.session.resources > maxResources {
 		s.fail("The deployment has more than %d resources.", maxResources)
 	}
-	r := &Resource{Path: s.path, declaration: declaration, scope: s, owner: t,
-		Skipped: !s.condition(declaration), Existing: field[bool](s, declaration, "existing")}
+	r := &Resource{
+		Path:        s.path,
+		declaration: declaration,
+		scope:       s,
+		owner:       t,
+		Skipped:     !s.condition(declaration),
+		Existing:    field[bool](s, declaration, "existing"),
+	}
 	// A skipped resource often has no valid name.
 	if err := t.identify(r, parent); err != nil && !r.Skipped {
 		throw(err)
@@ -254,8 +266,12 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 	if namespace, _, _ := strings.Cut(r.Type, "/"); parent != nil && !strings.Contains(namespace, ".") {
 		r.Type, r.Name = parent.Type+"/"+r.Type, parent.Name+"/"+r.Name
 	}
-	r.Target = Target{Subscription: cmp.Or(text("subscriptionId", false), t.target.Subscription),
-		Group: cmp.Or(text("resourceGroup", false), t.target.Group), Name: r.Name, Mode: "Incremental"}
+	r.Target = Target{
+		Subscription: cmp.Or(text("subscriptionId", false), t.target.Subscription),
+		Group:        cmp.Or(text("resourceGroup", false), t.target.Group),
+		Name:         r.Name,
+		Mode:         "Incremental",
+	}
 	base := text("scope", false)
 	isGroup := strings.EqualFold(r.Type, groupType)
 	if r.IsDeployment() && Get(r.declaration, "subscriptionId") != nil && Get(r.declaration, "resourceGroup") == nil {

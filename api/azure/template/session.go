@@ -46,8 +46,15 @@ type Session struct {
 
 // NewSession returns a session. The arguments determine newGuid() and utcNow(), so a resumed run gets the same values.
 func NewSession(seed string, now time.Time) *Session {
-	return &Session{seed: seed, now: now.UTC(), functions: builtinFunctions(), parsed: map[string]*expression{},
-		secretBodies: map[string]any{}, secrets: map[string]bool{}, secretParts: map[[secretWindow]byte]bool{}}
+	return &Session{
+		seed:         seed,
+		now:          now.UTC(),
+		functions:    builtinFunctions(),
+		parsed:       map[string]*expression{},
+		secretBodies: map[string]any{},
+		secrets:      map[string]bool{},
+		secretParts:  map[[secretWindow]byte]bool{},
+	}
 }
 
 // parsedSizeFactor is what a byte of JSON or of an expression counts toward MaxWork before it is parsed.

@@ -43,8 +43,14 @@ func parseFile(image, path string) (file, error) {
 	if parts == nil {
 		return file{}, notFound("no file %.200q; use %s-VERSION.qcow2 or .raw, SHA256SUMS or SHA512SUMS", path, image)
 	}
-	f := file{image: name[:len(image)], lun: gallery.LUNOS, selector: parts[2], extension: parts[3], checksum: parts[4],
-		undated: undated}
+	f := file{
+		image:     name[:len(image)],
+		lun:       gallery.LUNOS,
+		selector:  parts[2],
+		extension: parts[3],
+		checksum:  parts[4],
+		undated:   undated,
+	}
 	if parts[1] != "" {
 		f.lun, _ = strconv.Atoi(parts[1]) // matched as digits
 	}

@@ -101,13 +101,23 @@ func newProduct(image feed.Image, v feed.Version, aliases []string) product {
 	archive, disk := feedformat.IncusMetadata(v.Identity()), v.Digests.OS()
 	items := map[string]item{diskFile: {Type: "disk-kvm.img", Path: directory + diskFile, Size: disk.Size, SHA256: disk.SHA256}}
 	for _, fileType := range []string{"incus.tar.xz", "lxd.tar.xz"} { // each client ignores the other's type
-		items[fileType] = item{Type: fileType, Path: directory + metadataFile, Size: int64(len(archive)),
-			SHA256: digest.Of(archive), Fingerprint: v.Digests.Fingerprint}
+		items[fileType] = item{
+			Type:        fileType,
+			Path:        directory + metadataFile,
+			Size:        int64(len(archive)),
+			SHA256:      digest.Of(archive),
+			Fingerprint: v.Digests.Fingerprint,
+		}
 	}
-	p := product{Aliases: strings.Join(aliases, ","), Architecture: v.Identity().OCIArchitecture(), OS: guestOS(image),
-		Version: v.Number(), ReleaseTitle: v.Number(),
+	p := product{
+		Aliases:      strings.Join(aliases, ","),
+		Architecture: v.Identity().OCIArchitecture(),
+		OS:           guestOS(image),
+		Version:      v.Number(),
+		ReleaseTitle: v.Number(),
 		// Clients skip an entry whose key does not start with a date.
-		Versions: map[string]productVersion{v.Created.UTC().Format("20060102_1504"): {Items: items}}}
+		Versions: map[string]productVersion{v.Created.UTC().Format("20060102_1504"): {Items: items}},
+	}
 	if !v.EndOfLife.IsZero() {
 		p.EndOfLife = v.EndOfLife.UTC().Format(time.DateOnly)
 	}

@@ -55,8 +55,16 @@ func post(ctx context.Context, hook *config.Webhook, cluster gallery.ClusterID, 
 	defer r.transport.CloseIdleConnections()
 	var all []cloudEvent
 	for _, e := range events {
-		all = append(all, cloudEvent{SpecVersion: "1.0", ID: e.Hash.String(), Source: "urn:uuid:" + string(cluster),
-			Type: "loggia.activity." + e.Category, Subject: e.Resource, Time: e.Time, ContentType: "application/json", Data: e})
+		all = append(all, cloudEvent{
+			SpecVersion: "1.0",
+			ID:          e.Hash.String(),
+			Source:      "urn:uuid:" + string(cluster),
+			Type:        "loggia.activity." + e.Category,
+			Subject:     e.Resource,
+			Time:        e.Time,
+			ContentType: "application/json",
+			Data:        e,
+		})
 	}
 	size := len(all)
 	if r.structured {
@@ -88,8 +96,11 @@ func newReceiver(hook *config.Webhook) (*receiver, error) {
 	if err != nil {
 		return nil, fmt.Errorf("webhook.%w", err)
 	}
-	r := &receiver{url: hook.URL, structured: hook.Mode == "structured",
-		transport: httpclient.Pooled(httpclient.Options{Proxy: proxy, TLS: &tls.Config{MinVersion: tls.VersionTLS12}})}
+	r := &receiver{
+		url:        hook.URL,
+		structured: hook.Mode == "structured",
+		transport:  httpclient.Pooled(httpclient.Options{Proxy: proxy, TLS: &tls.Config{MinVersion: tls.VersionTLS12}}),
+	}
 	if hook.TokenFile != "" {
 		token, err := textinput.ReadFile(hook.TokenFile)
 		if err != nil {

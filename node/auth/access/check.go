@@ -54,10 +54,14 @@ func (a *Access) still(v View, p authn.Principal) error {
 
 // Forbidden returns a refusal in Azure's wording. where names the scope.
 func Forbidden(p authn.Principal, action, where string) error {
-	return &gallery.Error{Kind: gallery.ErrForbidden, Op: action, Message: fmt.Sprintf(
-		"The client '%s' with object id '%s' does not have authorization to perform action '%s' %s. "+
-			"If access was recently granted, please refresh your credentials.",
-		p.Client(), p.ID, action, where)}
+	return &gallery.Error{
+		Kind: gallery.ErrForbidden,
+		Op:   action,
+		Message: fmt.Sprintf(
+			"The client '%s' with object id '%s' does not have authorization to perform action '%s' %s. "+
+				"If access was recently granted, please refresh your credentials.",
+			p.Client(), p.ID, action, where),
+	}
 }
 
 // Sees reports whether the subscription exists and the caller belongs to its tenant or has any right in it. Other

@@ -28,8 +28,14 @@ func host(v View, id gallery.HostID, hash digest.Digest) (authn.Principal, error
 		return authn.Principal{}, errUnknownHost
 	}
 	tenant, _ := subscriptionTenant(v, row.Ref.Subscription)
-	return authn.Principal{ID: gallery.PrincipalID(row.ID), Tenant: tenant, Kind: "Host", Name: "host " + row.Ref.Name,
-		Token: row.Credential.ID, Host: row.ID}, nil
+	return authn.Principal{
+		ID:     gallery.PrincipalID(row.ID),
+		Tenant: tenant,
+		Kind:   "Host",
+		Name:   "host " + row.Ref.Name,
+		Token:  row.Credential.ID,
+		Host:   row.ID,
+	}, nil
 }
 
 // stillHost fails if the host was deleted or its credential was replaced.

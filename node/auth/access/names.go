@@ -104,9 +104,12 @@ func (n Names) Wanted(target string) (authz.Target, gallery.TenantID, error) {
 	action := writes[id.Type()]
 	tenant, there := subscriptionTenant(v, id.Subscription())
 	if err != nil || id.Collection() || id.Extension() || action == "" || !there || id.Group() == "" {
-		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{Kind: gallery.ErrInvalid,
-			Op: "open upload", Field: "target",
-			Message: fmt.Sprintf("%q: must be the id of an image version, an application version or a snapshot", clipped(target))}
+		return authz.Target{Scope: rbac.Root, Action: anyWrite}, "", &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Op:      "open upload",
+			Field:   "target",
+			Message: fmt.Sprintf("%q: must be the id of an image version, an application version or a snapshot", clipped(target)),
+		}
 	}
 	t := authz.Target{Scope: id.String(), Action: action}
 	if action == anyWrite { // an image version

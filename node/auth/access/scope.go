@@ -38,9 +38,12 @@ func (n Names) In(ctx context.Context, subscription, group string) (authz.Names,
 	}
 	otherGroup := group != "" && scope.Group.Fold() != gallery.DefaultGroup
 	if c.Version < feature.RequestScopes && (scope.Subscription != c.Subscription || otherGroup) {
-		return n, n.scope, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: fmt.Sprintf(
-			"selecting a subscription or resource group needs cluster version %d, and the cluster is at %d; finish the upgrade first",
-			feature.RequestScopes, c.Version)}
+		return n, n.scope, &gallery.Error{
+			Kind: gallery.ErrNotAllowed,
+			Message: fmt.Sprintf(
+				"selecting a subscription or resource group needs cluster version %d, and the cluster is at %d; finish the upgrade first",
+				feature.RequestScopes, c.Version),
+		}
 	}
 	n.scope = scope
 	return n, scope, nil
@@ -55,9 +58,13 @@ func (n Names) CheckGroup(g string) error {
 	if row == nil || strings.EqualFold(row.ResourceGroup, string(n.scope.Group)) {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrNotFound, Resource: g, Message: fmt.Sprintf(
-		"the gallery is in resource group %q, not in %q; gallery names are unique in a subscription",
-		row.ResourceGroup, n.scope.Group)}
+	return &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Resource: g,
+		Message: fmt.Sprintf(
+			"the gallery is in resource group %q, not in %q; gallery names are unique in a subscription",
+			row.ResourceGroup, n.scope.Group),
+	}
 }
 
 // ownSubscription picks the default for a principal among its tenant's subscriptions in which it has a role:
@@ -118,12 +125,18 @@ func findSubscription(v View, p authn.Principal, name string) (gallery.Subscript
 	}
 	switch len(own) {
 	case 0:
-		return "", &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf(
-			"subscription %q does not exist or you have no access to it; check --subscription and LOGGIA_SUBSCRIPTION",
-			clipped(name))}
+		return "", &gallery.Error{
+			Kind: gallery.ErrNotFound,
+			Message: fmt.Sprintf(
+				"subscription %q does not exist or you have no access to it; check --subscription and LOGGIA_SUBSCRIPTION",
+				clipped(name)),
+		}
 	case 1:
 		return gallery.SubscriptionID(own[0]), nil
 	}
-	return "", &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf(
-		"%d subscriptions are named %q; use one of their ids: %s", len(own), name, strings.Join(own, ", "))}
+	return "", &gallery.Error{
+		Kind: gallery.ErrConflict,
+		Message: fmt.Sprintf(
+			"%d subscriptions are named %q; use one of their ids: %s", len(own), name, strings.Join(own, ", ")),
+	}
 }

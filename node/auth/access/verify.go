@@ -158,8 +158,14 @@ func (a *Access) principal(v View, id gallery.PrincipalID, vouched []gallery.Pri
 	if row.UserName != "" {
 		name = row.UserName
 	}
-	return authn.Principal{ID: row.ID, Tenant: row.Tenant, Kind: row.Kind, AppID: row.AppID, Name: name,
-		Groups: v.GroupsOf(row, vouched...)}, nil
+	return authn.Principal{
+		ID:     row.ID,
+		Tenant: row.Tenant,
+		Kind:   row.Kind,
+		AppID:  row.AppID,
+		Name:   name,
+		Groups: v.GroupsOf(row, vouched...),
+	}, nil
 }
 
 // URLCreator returns the principal whose rights a download URL uses.

@@ -50,8 +50,12 @@ func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 	}
 	groups := groupsOf(v, who)
 	if len(groups.ids) > MaxGroups {
-		return Minted{}, &sts.Error{Code: "invalid_grant", Number: 50034, Status: http.StatusBadRequest,
-			Description: "The user is in more groups than a token can carry; assign roles to fewer groups of the issuer."}
+		return Minted{}, &sts.Error{
+			Code:        "invalid_grant",
+			Number:      50034,
+			Status:      http.StatusBadRequest,
+			Description: "The user is in more groups than a token can carry; assign roles to fewer groups of the issuer.",
+		}
 	}
 	if groups.unmatchedPath != "" {
 		s.o.Logger.Warn("a group path matches no group's subject; check the issuer's group prefix",
@@ -328,8 +332,12 @@ func hasSecret(p *gallery.Principal, text string, now time.Time) bool {
 // force.
 func SecretOf(id, text, name string, expires time.Time) (gallery.Secret, error) {
 	if !clientsecret.Valid(text) {
-		return gallery.Secret{}, &gallery.Error{Kind: gallery.ErrInvalid, Op: "add secret", Field: "secret",
-			Message: "must be 32 random bytes in base64url without padding"}
+		return gallery.Secret{}, &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Op:      "add secret",
+			Field:   "secret",
+			Message: "must be 32 random bytes in base64url without padding",
+		}
 	}
 	return gallery.Secret{ID: id, Hash: digest.Of([]byte(text)), Hint: text[:hintLength], Name: name, Expires: expires}, nil
 }

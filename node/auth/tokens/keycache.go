@@ -200,8 +200,12 @@ func issuerClient(i *gallery.Issuer, proxy outgoing.Proxy) (*http.Client, error)
 		}
 	}
 	return &http.Client{Timeout: fetchTimeout,
-		Transport: httpclient.Unpooled(httpclient.Options{Proxy: proxy, TLS: conf, MaxHeaderBytes: 32 << 10,
-			Dial: (&net.Dialer{Timeout: fetchTimeout}).DialContext}),
+		Transport: httpclient.Unpooled(httpclient.Options{
+			Proxy:          proxy,
+			TLS:            conf,
+			MaxHeaderBytes: 32 << 10,
+			Dial:           (&net.Dialer{Timeout: fetchTimeout}).DialContext,
+		}),
 		CheckRedirect: func(*http.Request, []*http.Request) error { return errRedirect },
 	}, nil
 }

@@ -32,16 +32,19 @@ const rotateEvery = 10 * time.Minute
 // Run creates and retires signing keys until ctx ends, which it must when the node loses leadership. It creates the
 // first key as soon as the cluster is bootstrapped and its version supports signing keys.
 func (r *Rotator) Run(ctx context.Context) error {
-	return schedule.Reconciler{State: r.State, Step: func(ctx context.Context, v *state.View) time.Duration {
-		wait := rotateEvery
-		if c := v.Cluster(); c != nil && command.Needs(command.Header{}, &command.SigningKeyPut{}) <= c.Version {
-			if err := r.step(ctx, v.SigningKeys()); err != nil && ctx.Err() == nil {
-				r.Log.Warn("signing key rotation failed; retrying", "error", err)
-				wait = time.Second
+	return schedule.Reconciler{
+		State: r.State,
+		Step: func(ctx context.Context, v *state.View) time.Duration {
+			wait := rotateEvery
+			if c := v.Cluster(); c != nil && command.Needs(command.Header{}, &command.SigningKeyPut{}) <= c.Version {
+				if err := r.step(ctx, v.SigningKeys()); err != nil && ctx.Err() == nil {
+					r.Log.Warn("signing key rotation failed; retrying", "error", err)
+					wait = time.Second
+				}
 			}
-		}
-		return wait
-	}}.Run(ctx)
+			return wait
+		},
+	}.Run(ctx)
 }
 
 func (r *Rotator) step(ctx context.Context, rows []*gallery.SigningKey) error {
@@ -88,9 +91,14 @@ func (s *Service) createUser(ctx context.Context, who externalUser, write bool) 
 	case !write:
 		return nil, sts.ErrWrite
 	}
-	p := gallery.Principal{ID: gallery.PrincipalID(uuid.NewString()), Tenant: who.issuer.Tenant, Kind: gallery.KindUser,
+	p := gallery.Principal{
+		ID:       gallery.PrincipalID(uuid.NewString()),
+		Tenant:   who.issuer.Tenant,
+		Kind:     gallery.KindUser,
 		Name:     clip(cmp.Or(who.name, who.login, who.subject)),
-		UserName: who.login, External: &gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject}}
+		UserName: who.login,
+		External: &gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject},
+	}
 	create := func() error {
 		put := &command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}}
 		return commit(ctx, s.o.Writer, "issuer "+string(who.issuer.ID), put)

@@ -70,11 +70,24 @@ func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how s
 	if err != nil {
 		return Minted{}, err
 	}
-	b := body{Audience: AudienceOf(c.ID), Issuer: IssuerOf(c.ID),
-		Issued: now.Unix(), NotBefore: now.Unix(), Expires: now.Add(TokenLife).Unix(),
-		AppID: string(p.AppID), AppACR: how, IDType: "app",
-		Object: string(p.ID), Subject: string(p.ID), Tenant: string(p.Tenant), Name: p.Name,
-		UPN: p.UserName, UnmatchedGroup: groups.unmatchedPath, Unique: uuid.NewString(), Version: "1.0"}
+	b := body{
+		Audience:       AudienceOf(c.ID),
+		Issuer:         IssuerOf(c.ID),
+		Issued:         now.Unix(),
+		NotBefore:      now.Unix(),
+		Expires:        now.Add(TokenLife).Unix(),
+		AppID:          string(p.AppID),
+		AppACR:         how,
+		IDType:         "app",
+		Object:         string(p.ID),
+		Subject:        string(p.ID),
+		Tenant:         string(p.Tenant),
+		Name:           p.Name,
+		UPN:            p.UserName,
+		UnmatchedGroup: groups.unmatchedPath,
+		Unique:         uuid.NewString(),
+		Version:        "1.0",
+	}
 	if p.Kind == gallery.KindUser {
 		b.IDType = "user"
 	}
@@ -89,8 +102,11 @@ func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how s
 }
 
 // errNoKey is temporary, because the leader creates a missing key at once.
-var errNoKey = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "issue token",
-	Message: "the cluster has no signing key yet; try again shortly"}
+var errNoKey = &gallery.Error{
+	Kind:    gallery.ErrUnavailable,
+	Op:      "issue token",
+	Message: "the cluster has no signing key yet; try again shortly",
+}
 
 func sign(b any, key any, kid string) (string, error) {
 	signer, err := jose.NewSigner(jose.SigningKey{Algorithm: jose.RS256, Key: jose.JSONWebKey{Key: key, KeyID: kid}},
@@ -144,8 +160,12 @@ func (s *Service) Verify(v View, token string) (Bearer, error) {
 		c.Subject != got.Object || len(got.Groups) > MaxGroups {
 		return Bearer{}, unauthenticated("the access token was refused: its claims are malformed")
 	}
-	out := Bearer{Principal: gallery.PrincipalID(got.Object), Tenant: gallery.TenantID(got.Tenant), Expires: c.Expires.time(),
-		UnmatchedGroup: got.UnmatchedGroup}
+	out := Bearer{
+		Principal:      gallery.PrincipalID(got.Object),
+		Tenant:         gallery.TenantID(got.Tenant),
+		Expires:        c.Expires.time(),
+		UnmatchedGroup: got.UnmatchedGroup,
+	}
 	for _, g := range got.Groups {
 		out.Groups = append(out.Groups, gallery.PrincipalID(g))
 	}

@@ -54,8 +54,13 @@ type Service struct {
 var _ sts.Service = (*Service)(nil)
 
 func New(o Options) *Service {
-	return &Service{o: o, keys: newKeyring(o.Secret), used: replay{seen: map[string]time.Time{}}, keyCache: newKeyCache(o.Clock, o.Proxy),
-		decoy: sync.OnceValue(newDecoy)}
+	return &Service{
+		o:        o,
+		keys:     newKeyring(o.Secret),
+		used:     replay{seen: map[string]time.Time{}},
+		keyCache: newKeyCache(o.Clock, o.Proxy),
+		decoy:    sync.OnceValue(newDecoy),
+	}
 }
 
 // Names implements sts.Service.

@@ -125,9 +125,12 @@ func (c *Controller) Problems() (out []v1.Problem) {
 		}
 		detail := fmt.Sprintf("the store's catalog is behind the cluster state, so loggia rescue may miss versions "+
 			"and revocations: %s", behind.cause)
-		out = append(out, health.CatalogBehind.New(v1.Problem{Subject: s.Path(), Store: s.Path(),
-			Detail: gallery.ErrorText(detail),
-			Advice: "Let the node list, read, write and delete the objects under catalog/, and check the store's free space."}))
+		out = append(out, health.CatalogBehind.New(v1.Problem{
+			Subject: s.Path(),
+			Store:   s.Path(),
+			Detail:  gallery.ErrorText(detail),
+			Advice:  "Let the node list, read, write and delete the objects under catalog/, and check the store's free space.",
+		}))
 	}
 	return out
 }

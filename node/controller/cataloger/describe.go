@@ -15,8 +15,13 @@ import (
 
 func describeGallery(row *gallery.Gallery) *catalog.Gallery {
 	g := &catalog.Gallery{ResourceGroup: row.ResourceGroup, Description: row.Description, MaxStale: row.MaxStale.Seconds()}
-	g.Resource = catalog.Resource{Subscription: row.Ref.Subscription, Name: row.Ref.String(), Location: string(row.Location),
-		Tags: row.Tags, Created: row.Created}
+	g.Resource = catalog.Resource{
+		Subscription: row.Ref.Subscription,
+		Name:         row.Ref.String(),
+		Location:     string(row.Location),
+		Tags:         row.Tags,
+		Created:      row.Created,
+	}
 	policy := row.SoftDeletePolicy()
 	if policy.Enabled {
 		policy.GraceDays = 0
@@ -46,8 +51,13 @@ func describeDefinition(v *state.View, row *gallery.Image) *catalog.Definition {
 		ReleaseNoteURI:      row.ReleaseNoteURI,
 		RequireEncryption:   row.RequireEncryption,
 	}
-	d.Resource = catalog.Resource{Subscription: row.Ref.Subscription, Name: row.Ref.String(), Location: string(row.Location),
-		Tags: row.Tags, Created: row.Created}
+	d.Resource = catalog.Resource{
+		Subscription: row.Ref.Subscription,
+		Name:         row.Ref.String(),
+		Location:     string(row.Location),
+		Tags:         row.Tags,
+		Created:      row.Created,
+	}
 	for _, f := range row.Features {
 		d.Features = append(d.Features, catalog.Feature(f))
 	}
@@ -109,10 +119,19 @@ func customActions(wire []byte) []catalog.Action {
 
 // describeVersion describes a live or soft-deleted version.
 func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.Disk) *catalog.Version {
-	out := &catalog.Version{Disks: disks, ExcludeFromLatest: row.Publishing.ExcludeFromLatest,
-		EndOfLife: row.Publishing.EndOfLife, BlockDeletion: row.Safety.BlockDeletionBeforeEndOfLife}
-	out.Resource = catalog.Resource{Subscription: row.Ref.Subscription, Name: row.Ref.String(), Location: string(row.Location),
-		Tags: row.Tags, Created: row.Created}
+	out := &catalog.Version{
+		Disks:             disks,
+		ExcludeFromLatest: row.Publishing.ExcludeFromLatest,
+		EndOfLife:         row.Publishing.EndOfLife,
+		BlockDeletion:     row.Safety.BlockDeletionBeforeEndOfLife,
+	}
+	out.Resource = catalog.Resource{
+		Subscription: row.Ref.Subscription,
+		Name:         row.Ref.String(),
+		Location:     string(row.Location),
+		Tags:         row.Tags,
+		Created:      row.Created,
+	}
 	for _, t := range row.Publishing.TargetRegions {
 		out.Regions = append(out.Regions, catalog.Region{Name: t.Region, ExcludeFromLatest: t.ExcludeFromLatest})
 	}
@@ -120,8 +139,14 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 		out.EncryptionSet = set.Ref.Name
 	}
 	if a := row.App; a != nil {
-		out.App = &catalog.App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile,
-			ConfigFile: a.ConfigFile, RerunAfterReboot: a.AfterReboot == gallery.AfterRebootRerun}
+		out.App = &catalog.App{
+			Install:          a.Install,
+			Remove:           a.Remove,
+			Update:           a.Update,
+			PackageFile:      a.PackageFile,
+			ConfigFile:       a.ConfigFile,
+			RerunAfterReboot: a.AfterReboot == gallery.AfterRebootRerun,
+		}
 		out.Actions = customActions(row.Wire)
 	}
 	for _, s := range v.Signatures(row.Ref) {
@@ -147,8 +172,15 @@ func describeDisks(v *state.View, row *gallery.ImageVersion) (disks []catalog.Di
 		if disk == nil {
 			return nil
 		}
-		disks = append(disks, catalog.Disk{LUN: d.LUN, Size: disk.Size, Root: disk.Root, Domain: disk.Domain,
-			HostCaching: d.HostCaching, SHA256: disk.FlatSHA256, Stores: holders(v, d.Disk)})
+		disks = append(disks, catalog.Disk{
+			LUN:         d.LUN,
+			Size:        disk.Size,
+			Root:        disk.Root,
+			Domain:      disk.Domain,
+			HostCaching: d.HostCaching,
+			SHA256:      disk.FlatSHA256,
+			Stores:      holders(v, d.Disk),
+		})
 	}
 	return disks
 }

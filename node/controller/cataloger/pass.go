@@ -107,8 +107,12 @@ func sameHead(a, b *catalog.Head) bool {
 // checkOwner keeps a node from changing a store that another cluster or generation has taken over (C8).
 func (p *pass) checkOwner(ctx context.Context) error {
 	cluster := p.view.Cluster()
-	return repository.CheckIdentity(ctx, p.store, repository.Identity{Cluster: string(cluster.ID),
-		Generation: cluster.Generation, Region: string(p.view.Store(p.storeID).Region), Store: string(p.storeID)})
+	return repository.CheckIdentity(ctx, p.store, repository.Identity{
+		Cluster:    string(cluster.ID),
+		Generation: cluster.Generation,
+		Region:     string(p.view.Store(p.storeID).Region),
+		Store:      string(p.storeID),
+	})
 }
 
 // surplus returns the entries to delete. The obsolete ones describe something that the store no longer holds. The

@@ -180,6 +180,9 @@ func (c *Controller) AdoptKeyHere(ctx context.Context, id gallery.StoreID, domai
 	if own := found.dataKeys.regionKey(domain); own != nil && afterRecovery(found.dataKeys.reading.view, own.Rotated) {
 		return nil // a repeated request, or one for another store of the region
 	}
-	return &gallery.Error{Kind: gallery.ErrNotFound, Field: "domain",
-		Message: fmt.Sprintf("the store has no later data key for %.80q that its region can unwrap", domain)}
+	return &gallery.Error{
+		Kind:    gallery.ErrNotFound,
+		Field:   "domain",
+		Message: fmt.Sprintf("the store has no later data key for %.80q that its region can unwrap", domain),
+	}
 }

@@ -38,8 +38,11 @@ func Disk(n int) gallery.DiskID { return id[gallery.DiskID](0x53, n) }
 
 // Version returns version n of Image, which has disk n. It is created in the first region.
 func Version(n int, regions ...gallery.RegionName) gallery.ImageVersion {
-	v := gallery.ImageVersion{Ref: gallery.VersionRef{ImageRef: Image, Version: gallery.Version{Patch: uint32(n)}},
-		ResourceGroup: gallery.DefaultGroup, Disks: []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: Disk(n)}}}
+	v := gallery.ImageVersion{
+		Ref:           gallery.VersionRef{ImageRef: Image, Version: gallery.Version{Patch: uint32(n)}},
+		ResourceGroup: gallery.DefaultGroup,
+		Disks:         []gallery.VersionDisk{{LUN: gallery.LUNOS, Disk: Disk(n)}},
+	}
 	for _, region := range regions {
 		v.Location = regions[0]
 		v.Publishing.TargetRegions = append(v.Publishing.TargetRegions, gallery.TargetRegion{Region: region})
@@ -65,27 +68,57 @@ type Cluster struct {
 func NewCluster(t *testing.T, clock func() time.Time, nodes int, version uint32) *Cluster {
 	c := &Cluster{Machine: machine.New(), T: t, Clock: clock}
 	c.Do(&command.ClusterInit{Cluster: gallery.Cluster{
-		ID: ClusterID, Tenant: Tenant, Subscription: Subscription, Generation: 1, Version: version}})
+		ID:           ClusterID,
+		Tenant:       Tenant,
+		Subscription: Subscription,
+		Generation:   1,
+		Version:      version,
+	}})
 	join := func(n int, region gallery.RegionName, token gallery.TokenID) {
-		c.Do(&command.NodeJoin{Token: token, Hash: digest.Of([]byte(token)),
-			Node: gallery.Node{ID: Node(n), Region: region, Address: "127.0.0.1:1", Seat: gallery.SeatVoter}})
+		c.Do(&command.NodeJoin{
+			Token: token,
+			Hash:  digest.Of([]byte(token)),
+			Node:  gallery.Node{ID: Node(n), Region: region, Address: "127.0.0.1:1", Seat: gallery.SeatVoter},
+		})
 	}
 	join(100, "a", "")
 	for n := 1; n <= nodes; n++ {
 		token := id[gallery.TokenID](0x55, n)
-		c.Do(&command.JoinTokenPut{Token: gallery.JoinToken{ID: token, Hash: digest.Of([]byte(token)), Region: "b",
-			Seat: gallery.SeatVoter, Expires: clock().Add(time.Hour), Uses: 1}})
+		c.Do(&command.JoinTokenPut{Token: gallery.JoinToken{
+			ID:      token,
+			Hash:    digest.Of([]byte(token)),
+			Region:  "b",
+			Seat:    gallery.SeatVoter,
+			Expires: clock().Add(time.Hour),
+			Uses:    1,
+		}})
 		join(n, "b", token)
 	}
 	for _, region := range []gallery.RegionName{"a", "b"} {
 		c.Do(&command.StorePut{Store: gallery.Store{
-			ID: storeOf[region], Region: region, Name: "main", Class: gallery.ClassStandard, Kind: gallery.KindFilesystem}})
+			ID:     storeOf[region],
+			Region: region,
+			Name:   "main",
+			Class:  gallery.ClassStandard,
+			Kind:   gallery.KindFilesystem,
+		}})
 	}
 	c.Do(&command.GalleryPut{Gallery: gallery.Gallery{
-		Ref: Image.GalleryRef, Tenant: Tenant, ResourceGroup: gallery.DefaultGroup, Location: "a"}})
-	c.Do(&command.ImagePut{Image: gallery.Image{Ref: Image, ResourceGroup: gallery.DefaultGroup, Location: "a",
-		OSType: gallery.OSLinux, OSState: gallery.StateGeneralized, HyperVGeneration: gallery.GenerationV2,
-		Architecture: gallery.ArchX64, Identifier: gallery.Identifier{Publisher: "p", Offer: "o", SKU: "s"}}})
+		Ref:           Image.GalleryRef,
+		Tenant:        Tenant,
+		ResourceGroup: gallery.DefaultGroup,
+		Location:      "a",
+	}})
+	c.Do(&command.ImagePut{Image: gallery.Image{
+		Ref:              Image,
+		ResourceGroup:    gallery.DefaultGroup,
+		Location:         "a",
+		OSType:           gallery.OSLinux,
+		OSState:          gallery.StateGeneralized,
+		HyperVGeneration: gallery.GenerationV2,
+		Architecture:     gallery.ArchX64,
+		Identifier:       gallery.Identifier{Publisher: "p", Offer: "o", SKU: "s"},
+	}})
 	return c
 }
 
@@ -154,9 +187,17 @@ func (c *Cluster) Must(err error) {
 
 func (c *Cluster) OpenUpload(region gallery.RegionName, size int64) *command.UploadGranted {
 	c.T.Helper()
-	return c.Do(&command.UploadOpen{ID: id[gallery.UploadID](0x54, int(c.Entries())), Domain: gallery.DomainOf(Tenant),
-		Region: region, Store: storeOf[region], Node: c.View().Nodes(region)[0].ID, Content: gallery.ContentDisk, Size: size,
-		Lease: Lease, Life: time.Hour}).Value.(*command.UploadGranted)
+	return c.Do(&command.UploadOpen{
+		ID:      id[gallery.UploadID](0x54, int(c.Entries())),
+		Domain:  gallery.DomainOf(Tenant),
+		Region:  region,
+		Store:   storeOf[region],
+		Node:    c.View().Nodes(region)[0].ID,
+		Content: gallery.ContentDisk,
+		Size:    size,
+		Lease:   Lease,
+		Life:    time.Hour,
+	}).Value.(*command.UploadGranted)
 }
 
 // AddDisk records disk n as uploaded to region a. No store has its content.
@@ -169,8 +210,17 @@ func (c *Cluster) AddDisk(n int) {
 // Completion returns the command that completes an upload without stored content.
 func Completion(g *command.UploadGranted, disk gallery.DiskID, root digest.Digest) *command.UploadComplete {
 	epoch := g.Upload.Claim.Epoch
-	return &command.UploadComplete{ID: g.Upload.ID, Epoch: epoch, RepositoryEpoch: g.RepositoryEpoch, Disk: disk, Root: root,
-		Table: root, Data: 1, Stored: 1, Add: []gallery.Segment{{Epoch: epoch, ID: root, Size: 1, Chunks: 1}}}
+	return &command.UploadComplete{
+		ID:              g.Upload.ID,
+		Epoch:           epoch,
+		RepositoryEpoch: g.RepositoryEpoch,
+		Disk:            disk,
+		Root:            root,
+		Table:           root,
+		Data:            1,
+		Stored:          1,
+		Add:             []gallery.Segment{{Epoch: epoch, ID: root, Size: 1, Chunks: 1}},
+	}
 }
 
 // Replica returns the replica of disk n in region b.

@@ -36,9 +36,12 @@ type PublishedDisk struct {
 }
 
 func NewRepository(t *testing.T) *Repository {
-	r := &Repository{Now: time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC), Disks: map[int]PublishedDisk{},
+	r := &Repository{
+		Now:    time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC),
+		Disks:  map[int]PublishedDisk{},
 		Key:    gallery.RepositoryKey{Store: Store(2), Slot: 1, Domain: gallery.DomainOf(Tenant)},
-		Faults: faults.New(memory.New(time.Now, 0))}
+		Faults: faults.New(memory.New(time.Now, 0)),
+	}
 	r.Cluster = NewCluster(t, func() time.Time { return r.Now }, 2, command.CurrentVersion)
 	r.Region = servetest.In(t, r.Faults, string(r.Key.Domain), r.Key.Slot)
 	r.Repos = stores.NewRepositoryCache(stores.CacheOptions{Cache: t.TempDir(), Pool: r.Reads, Decoder: r.Decoder})

@@ -24,8 +24,15 @@ type job struct {
 }
 
 func newJob(v *state.View, row *gallery.ImageVersion) *job {
-	j := &job{row: row, close: func() {}, digests: gallery.FeedDigests{Version: row.Ref, Created: row.Created.Unix(),
-		Architecture: cmp.Or(v.Image(row.Ref.ImageRef).Architecture, gallery.ArchX64)}}
+	j := &job{
+		row:   row,
+		close: func() {},
+		digests: gallery.FeedDigests{
+			Version:      row.Ref,
+			Created:      row.Created.Unix(),
+			Architecture: cmp.Or(v.Image(row.Ref.ImageRef).Architecture, gallery.ArchX64),
+		},
+	}
 	for _, disk := range row.Disks {
 		j.digests.Files = append(j.digests.Files, gallery.FileDigests{LUN: disk.LUN, Disk: disk.Disk})
 	}
@@ -74,8 +81,12 @@ func (j *job) open(ctx context.Context, disks fileserver.Versions) error {
 	if err != nil {
 		return err
 	}
-	identity := feedformat.Identity{Image: string(j.row.Ref.Image), Version: j.row.Ref.Version.String(),
-		Architecture: j.digests.Architecture, Created: j.digests.Created}
+	identity := feedformat.Identity{
+		Image:        string(j.row.Ref.Image),
+		Version:      j.row.Ref.Version.String(),
+		Architecture: j.digests.Architecture,
+		Created:      j.digests.Created,
+	}
 	j.hasher, err = feedformat.NewHasher(identity, file, file.Size)
 	return err
 }
@@ -86,8 +97,12 @@ func (j *job) result(err error) gallery.FeedDigests {
 		return j.digests
 	}
 	text := failure.Cause(err)
-	failed := gallery.FeedDigests{Version: j.row.Ref, Architecture: j.digests.Architecture, Created: j.digests.Created,
-		Failure: strings.ToValidUTF8(text[:min(len(text), gallery.MaxDigestFailure)], "")}
+	failed := gallery.FeedDigests{
+		Version:      j.row.Ref,
+		Architecture: j.digests.Architecture,
+		Created:      j.digests.Created,
+		Failure:      strings.ToValidUTF8(text[:min(len(text), gallery.MaxDigestFailure)], ""),
+	}
 	for _, file := range j.digests.Files {
 		failed.Files = append(failed.Files, gallery.FileDigests{LUN: file.LUN, Disk: file.Disk})
 	}

@@ -254,8 +254,18 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 		j.fill(&waiting, r.Report())
 		waiting.State, waiting.Message = gallery.CollectionWaiting, "the grace period is "+j.o.Grace.String()
 		epoch := j.o.State.View().Repository(j.key).Epoch
-		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{Repository: j.key, Epoch: epoch, List: c.List, Claim: j.epoch,
-			Add: stores.Segments(c.Add), Remove: c.Remove, Marked: c.Marked, Began: c.Began, Report: &waiting, Keys: c.Keys})
+		_, err = j.o.Reports.Report(ctx, &command.RepositoryCondemn{
+			Repository: j.key,
+			Epoch:      epoch,
+			List:       c.List,
+			Claim:      j.epoch,
+			Add:        stores.Segments(c.Add),
+			Remove:     c.Remove,
+			Marked:     c.Marked,
+			Began:      c.Began,
+			Report:     &waiting,
+			Keys:       c.Keys,
+		})
 		if !errors.Is(err, gallery.ErrStaleRepository) {
 			return err == nil, err
 		}
@@ -311,8 +321,13 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		return err
 	}
 	live := stores.Refs(j.o.State.View().Repository(j.key).Segments)
-	n, err := j.delete(ctx, collect.SweepOptions{Repository: j.repo, Claim: c.Claim, List: c.List, Segments: live,
-		Keys: strings.Fields(c.Keys)})
+	n, err := j.delete(ctx, collect.SweepOptions{
+		Repository: j.repo,
+		Claim:      c.Claim,
+		List:       c.List,
+		Segments:   live,
+		Keys:       strings.Fields(c.Keys),
+	})
 	var kept *gallery.Collection
 	if errors.Is(err, collect.ErrNoList) || errors.Is(err, collect.ErrUnreadable) ||
 		errors.Is(err, collect.ErrKept) && !c.Inline() { // a reindex would treat a remaining pack as live

@@ -52,8 +52,14 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		name = path.Base(u.Path)
 	}
 	img, err := image.LoadSource(ctx, f, image.Options{
-		Name: name, Checksum: o.Checksum, Member: o.Member, AsIs: o.AsIs,
-		MaxFile: l.o.Fetch.MaxSize(), Zstd: l.o.Zstd, TempDir: l.o.TempDir, Room: max(room, 1),
+		Name:     name,
+		Checksum: o.Checksum,
+		Member:   o.Member,
+		AsIs:     o.AsIs,
+		MaxFile:  l.o.Fetch.MaxSize(),
+		Zstd:     l.o.Zstd,
+		TempDir:  l.o.TempDir,
+		Room:     max(room, 1),
 		Progress: func(done, total int64) {
 			j.recordProgress(&j.unpacked, done)
 			passes.report(done, total)

@@ -69,8 +69,13 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 			id = l.uploadOf(fmt.Sprintf("%s%s disk %d", j.imp.ID, identity, n))
 		}
 		j.uploads = append(j.uploads, id)
-		request := v1.UploadRequest{ID: string(id), Size: disk.Size(), Kind: string(j.content), Target: j.target,
-			EncryptionSet: j.encryptionSet}
+		request := v1.UploadRequest{
+			ID:            string(id),
+			Size:          disk.Size(),
+			Kind:          string(j.content),
+			Target:        j.target,
+			EncryptionSet: j.encryptionSet,
+		}
 		if err := l.publish(ctx, j, request, disk); err != nil {
 			return err
 		}

@@ -86,8 +86,12 @@ type Loop struct {
 }
 
 func New(o Options) *Loop {
-	return &Loop{o: o, running: map[gallery.ImportID]context.CancelFunc{}, slots: make(chan struct{}, maxConcurrentImports),
-		overLimit: map[mirroredFile]limitFailure{}}
+	return &Loop{
+		o:         o,
+		running:   map[gallery.ImportID]context.CancelFunc{},
+		slots:     make(chan struct{}, maxConcurrentImports),
+		overLimit: map[mirroredFile]limitFailure{},
+	}
 }
 
 // job is the import of one disk.
@@ -130,10 +134,13 @@ func (j *job) recordProgress(furthest *int64, done int64) {
 func (l *Loop) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
-	return schedule.Reconciler{State: l.o.State, Step: func(ctx context.Context, v *state.View) time.Duration {
-		l.reconcile(ctx, v, &work)
-		return reconcileInterval
-	}}.Run(ctx)
+	return schedule.Reconciler{
+		State: l.o.State,
+		Step: func(ctx context.Context, v *state.View) time.Duration {
+			l.reconcile(ctx, v, &work)
+			return reconcileInterval
+		},
+	}.Run(ctx)
 }
 
 // reconcile starts the jobs of pending imports and cancels those that are no longer needed.
@@ -213,14 +220,20 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 				continue // replication can take longer than an import waits
 			}
 		}
-		out = append(out, job{imp: *s.Import, content: gallery.ContentDisk, target: s.Scope(), staged: staged,
-			sizeGiB: s.PendingGiB(lun), grow: replaces,
+		out = append(out, job{
+			imp:     *s.Import,
+			content: gallery.ContentDisk,
+			target:  s.Scope(),
+			staged:  staged,
+			sizeGiB: s.PendingGiB(lun),
+			grow:    replaces,
 			complete: func(u gallery.UploadID) command.Command {
 				return &command.SnapshotComplete{Ref: s.Ref, Import: s.Import.ID, Upload: u}
 			},
 			fail: func(r gallery.Reason, m string) command.Command {
 				return &command.SnapshotFail{Ref: s.Ref, Import: s.Import.ID, Reason: r, Message: m}
-			}})
+			},
+		})
 	}
 	for _, row := range v.VersionsImporting(region) {
 		segment := "/images/"
@@ -244,14 +257,20 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 			if c := v.Cluster(); c != nil && c.Version >= feature.BIOSOnlyImports && i.LUN == gallery.LUNOS {
 				osOf = &row.Ref
 			}
-			out = append(out, job{imp: i.Import, target: target, content: row.Ref.Content(), completeDisks: completeDisks, osOf: osOf,
+			out = append(out, job{
+				imp:           i.Import,
+				target:        target,
+				content:       row.Ref.Content(),
+				completeDisks: completeDisks,
+				osOf:          osOf,
 				encryptionSet: row.EncryptionSetID(i.LUN),
 				complete: func(u gallery.UploadID) command.Command {
 					return &command.VersionImported{Ref: row.Ref, Import: i.ID, Upload: u}
 				},
 				fail: func(r gallery.Reason, m string) command.Command {
 					return &command.VersionImportFailed{Ref: row.Ref, Import: i.ID, Reason: r, Message: m}
-				}})
+				},
+			})
 		}
 	}
 	return out

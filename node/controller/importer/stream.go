@@ -59,8 +59,11 @@ func (s *Streams) Ingest(ctx context.Context, template v1.UploadRequest, o galle
 	body io.Reader, size int64) ([]v1.Upload, error) {
 	slot, err := s.receiving.Acquire(ctx, admission.RequestFor(ctx, 1))
 	if err != nil {
-		return nil, &gallery.Error{Kind: gallery.ErrLimit, Op: "upload file",
-			Message: "this node is receiving too many files; try again later or use another node"}
+		return nil, &gallery.Error{
+			Kind:    gallery.ErrLimit,
+			Op:      "upload file",
+			Message: "this node is receiving too many files; try again later or use another node",
+		}
 	}
 	defer slot.Release()
 	if err := s.probe(ctx, template); err != nil {
@@ -79,8 +82,16 @@ func (s *Streams) Ingest(ctx context.Context, template v1.UploadRequest, o galle
 	defer cancel(nil)
 	received := &decodeGate{ctx: ctx, body: body, limiter: s.decoding}
 	defer received.release()
-	img, err := image.LoadStream(ctx, received, image.Options{Checksum: o.Checksum, Member: o.Member, AsIs: o.AsIs,
-		MaxFile: s.l.o.Fetch.MaxSize(), Zstd: s.l.o.Zstd, TempDir: s.l.o.TempDir, Room: room, Progress: s.watchSpace(cancel)})
+	img, err := image.LoadStream(ctx, received, image.Options{
+		Checksum: o.Checksum,
+		Member:   o.Member,
+		AsIs:     o.AsIs,
+		MaxFile:  s.l.o.Fetch.MaxSize(),
+		Zstd:     s.l.o.Zstd,
+		TempDir:  s.l.o.TempDir,
+		Room:     room,
+		Progress: s.watchSpace(cancel),
+	})
 	if err != nil {
 		return nil, streamError(cmp.Or(context.Cause(ctx), err))
 	}
@@ -222,8 +233,12 @@ func streamError(err error) error {
 	case errors.As(err, &own), errors.As(err, &tooLarge):
 		return err
 	case errors.Is(err, image.ErrNoRoom):
-		return &gallery.Error{Kind: gallery.ErrLimit, Op: "upload file", Field: "body",
-			Message: fmt.Sprintf("%v; use loggia publish, which needs no scratch space on the node", failure.Detailed(err))}
+		return &gallery.Error{
+			Kind:    gallery.ErrLimit,
+			Op:      "upload file",
+			Field:   "body",
+			Message: fmt.Sprintf("%v; use loggia publish, which needs no scratch space on the node", failure.Detailed(err)),
+		}
 	case reason == gallery.ReasonSourceInvalid:
 		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "upload file", Message: failure.Detailed(err)}
 	case errors.Is(err, io.ErrUnexpectedEOF):

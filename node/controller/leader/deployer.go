@@ -26,8 +26,12 @@ type Deployer struct {
 
 // Run works until ctx ends, which it must when the node loses leadership. The next leader repeats unfinished runs.
 func (d Deployer) Run(ctx context.Context) error {
-	return schedule.Workers[gallery.OperationID, *gallery.Deployment]{State: d.State, List: (*state.View).RunningDeployments,
-		Key: func(row *gallery.Deployment) gallery.OperationID { return row.Run }, Work: d.deploy}.Run(ctx)
+	return schedule.Workers[gallery.OperationID, *gallery.Deployment]{
+		State: d.State,
+		List:  (*state.View).RunningDeployments,
+		Key:   func(row *gallery.Deployment) gallery.OperationID { return row.Run },
+		Work:  d.deploy,
+	}.Run(ctx)
 }
 
 func (d Deployer) deploy(ctx context.Context, row *gallery.Deployment) {

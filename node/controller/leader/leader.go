@@ -168,8 +168,12 @@ func (l *Leader) unreachable(ctx context.Context) error {
 				r.Wanted.IsZero() || now.Sub(r.Wanted) < unreachableAfter {
 				continue
 			}
-			if err := l.propose(ctx, &command.ReplicaFail{Replica: r.Key, Final: true, Reason: gallery.ReasonUnreachable,
-				Error: "no node in the region has started this replication"}); err != nil {
+			if err := l.propose(ctx, &command.ReplicaFail{
+				Replica: r.Key,
+				Final:   true,
+				Reason:  gallery.ReasonUnreachable,
+				Error:   "no node in the region has started this replication",
+			}); err != nil {
 				return err
 			}
 		}

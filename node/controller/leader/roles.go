@@ -14,17 +14,20 @@ import (
 // reconcileRoles makes the Raft configuration match the nodes' desired roles. Those come from an operator's join token
 // or promotion. A node's health never triggers a change (C5).
 func (l *Leader) reconcileRoles(ctx context.Context) error {
-	return schedule.Reconciler{State: l.o.State, Step: func(ctx context.Context, v *state.View) time.Duration {
-		step, err := l.changeOneServer(ctx, v)
-		if err != nil && ctx.Err() == nil {
-			l.o.Log.Warn("changing the raft configuration failed; retrying", "error", err)
-		}
-		wait := time.Minute
-		if step || err != nil {
-			wait = time.Second
-		}
-		return wait
-	}}.Run(ctx)
+	return schedule.Reconciler{
+		State: l.o.State,
+		Step: func(ctx context.Context, v *state.View) time.Duration {
+			step, err := l.changeOneServer(ctx, v)
+			if err != nil && ctx.Err() == nil {
+				l.o.Log.Warn("changing the raft configuration failed; retrying", "error", err)
+			}
+			wait := time.Minute
+			if step || err != nil {
+				wait = time.Second
+			}
+			return wait
+		},
+	}.Run(ctx)
 }
 
 // changeOneServer makes at most one change to the Raft configuration, and reports whether it did.

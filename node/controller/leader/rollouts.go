@@ -26,32 +26,36 @@ const (
 // conditional on the rollout's etag, so the next leader simply continues.
 func (l *Leader) DriveRollouts(ctx context.Context) error {
 	leading := l.o.Clock.Now()
-	return schedule.Reconciler{State: l.o.State, Throttle: true, Step: func(ctx context.Context, v *state.View) time.Duration {
-		next, fleet := time.Minute, hostview.New(v)
-		for _, r := range state.Rollouts(v).All() {
-			evidence := v.Cluster().Version >= feature.RolloutEvidence
-			counting := evidence && r.State == gallery.RolloutHalted && r.Cause == gallery.RolloutByFailures
-			if r.State != gallery.RolloutRunning && !counting {
-				continue
+	return schedule.Reconciler{
+		State:    l.o.State,
+		Throttle: true,
+		Step: func(ctx context.Context, v *state.View) time.Duration {
+			next, fleet := time.Minute, hostview.New(v)
+			for _, r := range state.Rollouts(v).All() {
+				evidence := v.Cluster().Version >= feature.RolloutEvidence
+				counting := evidence && r.State == gallery.RolloutHalted && r.Cause == gallery.RolloutByFailures
+				if r.State != gallery.RolloutRunning && !counting {
+					continue
+				}
+				now := l.o.Clock.Now()
+				soakLeft := max(r.SoakEnd.Sub(now), min(r.Plan.Soak, reportsGrace)-now.Sub(leading))
+				if soakLeft > 0 {
+					next = min(next, soakLeft)
+				}
+				timeLeft := max(r.Plan.Deadline-r.BusyFor(now), min(r.Plan.Deadline, reportsGrace)-now.Sub(leading))
+				if timeLeft > 0 && !r.BusySince.IsZero() {
+					next = min(next, timeLeft)
+				}
+				clock := waveClock{stored: evidence, soaked: soakLeft <= 0, overdue: r.Plan.Deadline > 0 && timeLeft <= 0}
+				err := l.stepRollout(ctx, r, fleet.Progress(r), clock)
+				if err != nil && !errors.Is(err, gallery.ErrPrecondition) && ctx.Err() == nil {
+					l.o.Log.Warn("cannot continue a rollout; retrying", "channel", r.String(), "error", err)
+					next = min(next, time.Second)
+				}
 			}
-			now := l.o.Clock.Now()
-			soakLeft := max(r.SoakEnd.Sub(now), min(r.Plan.Soak, reportsGrace)-now.Sub(leading))
-			if soakLeft > 0 {
-				next = min(next, soakLeft)
-			}
-			timeLeft := max(r.Plan.Deadline-r.BusyFor(now), min(r.Plan.Deadline, reportsGrace)-now.Sub(leading))
-			if timeLeft > 0 && !r.BusySince.IsZero() {
-				next = min(next, timeLeft)
-			}
-			clock := waveClock{stored: evidence, soaked: soakLeft <= 0, overdue: r.Plan.Deadline > 0 && timeLeft <= 0}
-			err := l.stepRollout(ctx, r, fleet.Progress(r), clock)
-			if err != nil && !errors.Is(err, gallery.ErrPrecondition) && ctx.Err() == nil {
-				l.o.Log.Warn("cannot continue a rollout; retrying", "channel", r.String(), "error", err)
-				next = min(next, time.Second)
-			}
-		}
-		return next
-	}}.Run(ctx)
+			return next
+		},
+	}.Run(ctx)
 }
 
 // waveClock says whether the current wave has finished its soak, and whether it has exceeded its deadline.

@@ -70,7 +70,9 @@ type Checker struct {
 // Run works until ctx ends.
 func (c Checker) Run(ctx context.Context) error {
 	slots := admission.New(admission.Options{Capacity: maxChecks, Headroom: true})
-	return schedule.Workers[revision, *gallery.Mirror]{State: c.State, Key: revisionOf,
+	return schedule.Workers[revision, *gallery.Mirror]{
+		State: c.State,
+		Key:   revisionOf,
 		List: func(v *state.View) []*gallery.Mirror {
 			if v.ExpiryHold() != nil {
 				return nil
@@ -90,7 +92,8 @@ func (c Checker) Run(ctx context.Context) error {
 			report := c.check(ctx, m)
 			slot.Release()
 			send(ctx, c.Reports, report)
-		}}.Run(ctx)
+		},
+	}.Run(ctx)
 }
 
 // waitUntilDue staggers the region's nodes. The first report ends the others' wait, and a second one is refused.
@@ -127,8 +130,13 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 // Preview is Find for the API.
 func (c Finder) Preview(ctx context.Context, m *gallery.Mirror) (resource.MirrorPreview, error) {
 	offer, err := c.Find(ctx, m)
-	return resource.MirrorPreview{CheckedIn: c.Region, File: offer.File, List: offer.List,
-		Checksum: offer.Checksum, Signer: offer.Signer}, err
+	return resource.MirrorPreview{
+		CheckedIn: c.Region,
+		File:      offer.File,
+		List:      offer.List,
+		Checksum:  offer.Checksum,
+		Signer:    offer.Signer,
+	}, err
 }
 
 // Find returns the file that a mirror would import. It downloads no image and changes nothing.

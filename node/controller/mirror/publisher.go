@@ -25,8 +25,12 @@ type task struct {
 
 // Run works until ctx ends, which it must when the node loses leadership.
 func (p Publisher) Run(ctx context.Context) error {
-	return schedule.Workers[revision, task]{State: p.State, List: tasks,
-		Key: func(t task) revision { return revisionOf(t.Mirror) }, Work: p.work}.Run(ctx)
+	return schedule.Workers[revision, task]{
+		State: p.State,
+		List:  tasks,
+		Key:   func(t task) revision { return revisionOf(t.Mirror) },
+		Work:  p.work,
+	}.Run(ctx)
 }
 
 func tasks(v *state.View) (out []task) {

@@ -90,7 +90,10 @@ func (j *job) run(ctx context.Context) {
 	}
 	peeked := j.peek(ctx, disk, sources)
 	granted, err := raftclient.As[command.ReplicaGranted](j.l.o.Reports.Report(ctx, &command.ReplicaClaim{
-		Replica: j.row.Key, Node: j.l.o.Self, Lease: Lease}))
+		Replica: j.row.Key,
+		Node:    j.l.o.Self,
+		Lease:   Lease,
+	}))
 	if err != nil {
 		peeked(0)
 		if !errors.Is(err, gallery.ErrClaimed) && ctx.Err() == nil {
@@ -146,8 +149,13 @@ func (j *job) peek(ctx context.Context, disk *gallery.Disk, sources []replicate.
 	ctx, cancel := context.WithCancel(peer.WithClass(ctx, j.class))
 	done := make(chan *replicate.Peeked, 1)
 	go func() {
-		p, err := replicate.Peek(ctx, replicate.Options{Disk: identity(disk), Sources: sources, Speeds: o.Speeds,
-			Pool: o.Scratch, Decoder: o.Decoder})
+		p, err := replicate.Peek(ctx, replicate.Options{
+			Disk:    identity(disk),
+			Sources: sources,
+			Speeds:  o.Speeds,
+			Pool:    o.Scratch,
+			Decoder: o.Decoder,
+		})
 		if err != nil && ctx.Err() == nil {
 			o.Log.Debug("failed to compare manifests before claiming the replica", "disk", disk.ID, "error", err)
 		}
@@ -222,11 +230,22 @@ func (j *job) copy(
 		sources = now // the state now includes every earlier lease
 	}
 	err = replicate.Run(peer.WithClass(ctx, j.class), replicate.NewTarget(view.Sound, w), replicate.Options{
-		Disk: identity(disk), Peeked: peeked, Base: like, Deltas: deltaOptions,
-		Sources: sources, Refresh: refresh, Order: swarmOrder(v, g.Replica.Claim),
-		Region: string(o.Region), Share: share, Speeds: o.Speeds,
-		TempDir: o.TempDir, Pool: o.Scratch, Decoder: frame.WithKey(o.Decoder, key), Progress: j.updateProgress,
-		Stall: func() time.Duration { return usualStall + o.Limits.ExtraStallTimeout() }})
+		Disk:     identity(disk),
+		Peeked:   peeked,
+		Base:     like,
+		Deltas:   deltaOptions,
+		Sources:  sources,
+		Refresh:  refresh,
+		Order:    swarmOrder(v, g.Replica.Claim),
+		Region:   string(o.Region),
+		Share:    share,
+		Speeds:   o.Speeds,
+		TempDir:  o.TempDir,
+		Pool:     o.Scratch,
+		Decoder:  frame.WithKey(o.Decoder, key),
+		Progress: j.updateProgress,
+		Stall:    func() time.Duration { return usualStall + o.Limits.ExtraStallTimeout() },
+	})
 	if err != nil {
 		j.flushIfSuspended(ctx, w)
 		return err
@@ -385,8 +404,13 @@ func (j *job) noSource(ctx context.Context) {
 		j.fail(ctx, replicate.ErrNoSource)
 		return
 	}
-	c := &command.ReplicaFail{Replica: j.row.Key, Final: true, Reason: j.reason(replicate.ErrNoSource),
-		Error: "no reachable region has a complete replica", NextRetry: j.l.o.Clock.Now().Add(sourcePollInterval)}
+	c := &command.ReplicaFail{
+		Replica:   j.row.Key,
+		Final:     true,
+		Reason:    j.reason(replicate.ErrNoSource),
+		Error:     "no reachable region has a complete replica",
+		NextRetry: j.l.o.Clock.Now().Add(sourcePollInterval),
+	}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
 		j.l.o.Log.Warn("could not report the replication failure", "error", err)
 		_ = backoff.Sleep(ctx, time.Second)
@@ -394,8 +418,14 @@ func (j *job) noSource(ctx context.Context) {
 }
 
 func (j *job) fail(ctx context.Context, err error) {
-	c := &command.ReplicaFail{Replica: j.row.Key, Epoch: j.epoch(), Reason: j.reason(err), Error: gallery.ErrorText(failure.Cause(err)),
-		NextRetry: retry(j.l.o.Clock.Now(), j.row.Attempts), Progress: j.last}
+	c := &command.ReplicaFail{
+		Replica:   j.row.Key,
+		Epoch:     j.epoch(),
+		Reason:    j.reason(err),
+		Error:     gallery.ErrorText(failure.Cause(err)),
+		NextRetry: retry(j.l.o.Clock.Now(), j.row.Attempts),
+		Progress:  j.last,
+	}
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
 		j.l.o.Log.Warn("could not report the replication failure", "error", err)
 		_ = backoff.Sleep(ctx, time.Second)

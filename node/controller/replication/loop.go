@@ -85,8 +85,13 @@ type Loop struct {
 }
 
 func New(o Options) *Loop {
-	return &Loop{o: o, wake: schedule.NewTrigger(), jobs: map[gallery.ReplicaKey]*job{},
-		left: map[gallery.ReplicaKey]time.Time{}, noSourceUntil: map[gallery.ReplicaKey]time.Time{}}
+	return &Loop{
+		o:             o,
+		wake:          schedule.NewTrigger(),
+		jobs:          map[gallery.ReplicaKey]*job{},
+		left:          map[gallery.ReplicaKey]time.Time{},
+		noSourceUntil: map[gallery.ReplicaKey]time.Time{},
+	}
 }
 
 // Run works until ctx ends. It then releases its leases, so that another node of the region can take over immediately.

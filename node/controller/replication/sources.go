@@ -108,8 +108,11 @@ func (f *Finder) Holders(v *state.View, disk *gallery.Disk, but gallery.ReplicaK
 	})
 	for _, t := range state.Custody(v).KeptOfDisk(disk.ID) {
 		if k := t.Repository; !t.Root.IsZero() {
-			rows = append(rows, &gallery.Replica{Key: gallery.ReplicaKey{Disk: disk.ID, Region: v.Store(k.Store).Region, Slot: k.Slot},
-				Domain: k.Domain, Store: k.Store})
+			rows = append(rows, &gallery.Replica{
+				Key:    gallery.ReplicaKey{Disk: disk.ID, Region: v.Store(k.Store).Region, Slot: k.Slot},
+				Domain: k.Domain,
+				Store:  k.Store,
+			})
 		}
 	}
 	var regions []gallery.RegionName

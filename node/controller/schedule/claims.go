@@ -40,8 +40,12 @@ func (c *Claims) Take(ctx context.Context, k gallery.RepositoryKey, checking, no
 	if err := c.hold(ctx, k, now); err != nil {
 		return nil, err
 	}
-	cmd := &command.RepositoryClaim{Repository: k, Node: c.Self, Lease: c.Lease,
-		Checking: checking && raftclient.ClusterVersion(c.State) >= feature.Scrubs}
+	cmd := &command.RepositoryClaim{
+		Repository: k,
+		Node:       c.Self,
+		Lease:      c.Lease,
+		Checking:   checking && raftclient.ClusterVersion(c.State) >= feature.Scrubs,
+	}
 	row, err := raftclient.As[gallery.Repository](c.Reports.Report(ctx, cmd))
 	if err != nil {
 		c.drop(k)
@@ -105,8 +109,12 @@ func (c *Claims) hold(ctx context.Context, k gallery.RepositoryKey, now bool) er
 			return nil
 		}
 		c.mu.Unlock()
-		taken := &gallery.Error{Kind: gallery.ErrClaimed, Op: "claim the repository", Resource: string(k.Store),
-			Message: "this node is already working on it"}
+		taken := &gallery.Error{
+			Kind:     gallery.ErrClaimed,
+			Op:       "claim the repository",
+			Resource: string(k.Store),
+			Message:  "this node is already working on it",
+		}
 		if now {
 			return taken
 		}

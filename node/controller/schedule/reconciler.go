@@ -88,25 +88,28 @@ func (w Workers[K, T]) Run(ctx context.Context) error {
 	var workers sync.WaitGroup
 	defer workers.Wait()
 	active := map[K]context.CancelFunc{}
-	return Reconciler{State: w.State, Step: func(ctx context.Context, v *state.View) time.Duration {
-		listed := map[K]bool{}
-		for _, item := range w.List(v) {
-			key := w.Key(item)
-			listed[key] = true
-			if active[key] == nil {
-				job, cancel := context.WithCancel(ctx)
-				active[key] = cancel
-				workers.Go(func() { w.Work(job, item) })
+	return Reconciler{
+		State: w.State,
+		Step: func(ctx context.Context, v *state.View) time.Duration {
+			listed := map[K]bool{}
+			for _, item := range w.List(v) {
+				key := w.Key(item)
+				listed[key] = true
+				if active[key] == nil {
+					job, cancel := context.WithCancel(ctx)
+					active[key] = cancel
+					workers.Go(func() { w.Work(job, item) })
+				}
 			}
-		}
-		for key, cancel := range active {
-			if !listed[key] {
-				cancel()
-				delete(active, key)
+			for key, cancel := range active {
+				if !listed[key] {
+					cancel()
+					delete(active, key)
+				}
 			}
-		}
-		return idle
-	}}.Run(ctx)
+			return idle
+		},
+	}.Run(ctx)
 }
 
 // Liveness is gossip's opinion of a node, by which controllers divide work. A wrong one only delays or duplicates work.

@@ -169,9 +169,16 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 		if within(ours, i.Key) { // a publish may have created a repository in the meantime
 			return nil
 		}
-		return emit(v1.CheckEvent{Type: "finding", Store: s.Name,
-			Finding: &v1.CheckFinding{Kind: string(scrub.Unknown), Key: i.Key, Size: i.Size,
-				Detail: "does not belong to any repository in this store"}})
+		return emit(v1.CheckEvent{
+			Type:  "finding",
+			Store: s.Name,
+			Finding: &v1.CheckFinding{
+				Kind:   string(scrub.Unknown),
+				Key:    i.Key,
+				Size:   i.Size,
+				Detail: "does not belong to any repository in this store",
+			},
+		})
 	})
 }
 
@@ -185,8 +192,11 @@ func (c *Checker) identity(ctx context.Context, s *gallery.Store, in blobstore.S
 	if errors.Is(err, repository.ErrNoIdentity) {
 		kind = scrub.Lost
 	}
-	return emit(v1.CheckEvent{Type: "finding", Store: s.Name,
-		Finding: &v1.CheckFinding{Kind: string(kind), Key: repository.IdentityKey, Detail: err.Error()}})
+	return emit(v1.CheckEvent{
+		Type:    "finding",
+		Store:   s.Name,
+		Finding: &v1.CheckFinding{Kind: string(kind), Key: repository.IdentityKey, Detail: err.Error()},
+	})
 }
 
 // prefixes returns the key prefixes of a store's repositories, including those that open uploads are creating.

@@ -127,8 +127,12 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 			if ctx.Err() != nil {
 				return nil, ctx.Err()
 			}
-			return nil, &gallery.Error{Kind: gallery.ErrClaimed, Op: "repair", Resource: string(j.key.Store),
-				Message: "node " + string(claim.Node) + " is running a scrub or garbage collection on it; try again later"}
+			return nil, &gallery.Error{
+				Kind:     gallery.ErrClaimed,
+				Op:       "repair",
+				Resource: string(j.key.Store),
+				Message:  "node " + string(claim.Node) + " is running a scrub or garbage collection on it; try again later",
+			}
 		}
 	}
 }
@@ -136,9 +140,16 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 // scrub finds problems without repairing them.
 func (j *job) scrub(ctx context.Context) error {
 	v := j.o.State.View()
-	return scrub.Run(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key), List: condemned(v.Repository(j.key)),
-		TempDir: j.o.TempDir, Quick: j.quick, Part: j.part, Progress: j.progress,
-		Found: func(f scrub.Finding) error { return j.found(ctx, v, f) }})
+	return scrub.Run(ctx, scrub.Options{
+		Repository: j.repo,
+		State:      gc.State(v, j.key),
+		List:       condemned(v.Repository(j.key)),
+		TempDir:    j.o.TempDir,
+		Quick:      j.quick,
+		Part:       j.part,
+		Progress:   j.progress,
+		Found:      func(f scrub.Finding) error { return j.found(ctx, v, f) },
+	})
 }
 
 // condemned returns the pending deletion list, or nil.
@@ -153,8 +164,11 @@ func condemned(r *gallery.Repository) *scrub.List {
 // collection.
 func (j *job) found(ctx context.Context, v *state.View, f scrub.Finding) error {
 	if f.Bad() && moved(v.Repository(j.key), j.o.State.View().Repository(j.key)) {
-		return &gallery.Error{Kind: gallery.ErrStaleRepository, Op: "verify",
-			Message: "garbage collection changed the repository during the scrub; run the scrub again"}
+		return &gallery.Error{
+			Kind:    gallery.ErrStaleRepository,
+			Op:      "verify",
+			Message: "garbage collection changed the repository during the scrub; run the scrub again",
+		}
 	}
 	object, err := j.repo.Keys.Parse(f.Key)
 	if err == nil && object.Kind == 'g' {

@@ -334,8 +334,17 @@ func (t *pass) report(failed error) gallery.Check {
 	damaged := t.damaged()
 	unread := t.unread(damaged)
 	damaged = append(damaged, unread...)
-	out := gallery.Check{Began: t.began, More: t.more, Packs: t.read.PacksTotal, ReadPacks: t.read.ReadPacks, ReadBytes: t.read.ReadBytes,
-		Found: t.counts, Repaired: t.repaired, Damaged: t.capDamaged(damaged), Cursor: uint32(t.reached % scrub.End)}
+	out := gallery.Check{
+		Began:     t.began,
+		More:      t.more,
+		Packs:     t.read.PacksTotal,
+		ReadPacks: t.read.ReadPacks,
+		ReadBytes: t.read.ReadBytes,
+		Found:     t.counts,
+		Repaired:  t.repaired,
+		Damaged:   t.capDamaged(damaged),
+		Cursor:    uint32(t.reached % scrub.End),
+	}
 	out.Found.Damaged += int64(len(unread))
 	if failed != nil {
 		out.Failed = true

@@ -99,8 +99,15 @@ func (b *readBacks) read(ctx context.Context, repo *repository.Repository, row *
 	if b.intact == nil {
 		b.intact = idset.New(b.o.TempDir, 1<<16)
 	}
-	r := &diskReader{state: b.o.State, key: row.Key, repo: repo, view: view.View, intact: b.intact, since: since,
-		unread: map[digest.Digest]index.Location{}}
+	r := &diskReader{
+		state:  b.o.State,
+		key:    row.Key,
+		repo:   repo,
+		view:   view.View,
+		intact: b.intact,
+		since:  since,
+		unread: map[digest.Digest]index.Location{},
+	}
 	err = r.read(ctx, disk)
 	return r.bad, err
 }

@@ -17,10 +17,20 @@ const noSource = "some data is intact in no reachable store: bring back a store 
 // repairer returns the Repairer of the job's damage. claim is the repository's lease, or 0 if the job does not hold it.
 func (j *job) repairer(claim uint64) *repair.Repairer {
 	found := func(ctx context.Context, f scrub.Finding) error { return j.found(ctx, j.o.State.View(), f) }
-	return repair.New(repair.Options{Key: j.key, Repository: j.repo, Claim: claim,
-		State: j.o.State, Reports: j.o.Reports, Repos: j.o.Repos, Sources: j.o.Sources,
-		Pool: j.o.Pool, Encoder: j.o.Encoder, TempDir: j.o.TempDir,
-		Yield: j.checkYield, Found: found}, j.damage)
+	return repair.New(repair.Options{
+		Key:        j.key,
+		Repository: j.repo,
+		Claim:      claim,
+		State:      j.o.State,
+		Reports:    j.o.Reports,
+		Repos:      j.o.Repos,
+		Sources:    j.o.Sources,
+		Pool:       j.o.Pool,
+		Encoder:    j.o.Encoder,
+		TempDir:    j.o.TempDir,
+		Yield:      j.checkYield,
+		Found:      found,
+	}, j.damage)
 }
 
 // repair repairs what the scrub has found, and announces the replicas that are whole again. It needs the repository's
@@ -65,8 +75,12 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	if err := j.keepUnknownCopies(ctx, claim); err != nil {
 		return err
 	}
-	stock, err := scrub.TakeStock(ctx, scrub.Options{Repository: j.repo, State: gc.State(v, j.key),
-		List: condemned(v.Repository(j.key)), TempDir: j.o.TempDir})
+	stock, err := scrub.TakeStock(ctx, scrub.Options{
+		Repository: j.repo,
+		State:      gc.State(v, j.key),
+		List:       condemned(v.Repository(j.key)),
+		TempDir:    j.o.TempDir,
+	})
 	if err != nil {
 		return err
 	}

@@ -65,10 +65,19 @@ const reorderWindow = 10 * time.Second
 
 // New returns a Limiter. Call Run to keep its limits up to date.
 func New(o Options) *Limiter {
-	s := &Limiter{o: o, pacer: pace.New(nil), wake: schedule.NewTrigger(),
-		startedAt: o.Clock.Now(), counted: o.Clock.Now(), serial: int(o.Clock.Now().UnixMicro()),
-		neighbors: map[gallery.NodeID]*neighbor{}, rates: map[pace.Key]int64{}, uses: map[pace.Key]use{},
-		sources: map[gallery.NodeID]*source{}, sharers: map[gallery.NodeID]sharer{}}
+	s := &Limiter{
+		o:         o,
+		pacer:     pace.New(nil),
+		wake:      schedule.NewTrigger(),
+		startedAt: o.Clock.Now(),
+		counted:   o.Clock.Now(),
+		serial:    int(o.Clock.Now().UnixMicro()),
+		neighbors: map[gallery.NodeID]*neighbor{},
+		rates:     map[pace.Key]int64{},
+		uses:      map[pace.Key]use{},
+		sources:   map[gallery.NodeID]*source{},
+		sharers:   map[gallery.NodeID]sharer{},
+	}
 	s.pacer.OnStart(s.wake.Poke)
 	return s
 }
@@ -96,11 +105,15 @@ func (s *Limiter) Outgoing(ctx context.Context, to gallery.NodeID, r peer.FrameP
 		s.recordReceiver(to, r.Sharers, -1)
 		return peer.Way{}, err
 	}
-	return peer.Way{Writer: pace.NewWriter(ctx, w, f), Free: !f.Limited(), Done: func() {
-		leave()
-		f.Close()
-		s.recordReceiver(to, r.Sharers, -1)
-	}}, nil
+	return peer.Way{
+		Writer: pace.NewWriter(ctx, w, f),
+		Free:   !f.Limited(),
+		Done: func() {
+			leave()
+			f.Close()
+			s.recordReceiver(to, r.Sharers, -1)
+		},
+	}, nil
 }
 
 // Free implements peer.Limiter.

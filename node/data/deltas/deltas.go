@@ -149,8 +149,11 @@ func (e *Engine) Receiving(p Pair, target *repository.View, encoder frame.Compre
 		return nil
 	}
 	var logged sync.Once
-	return &replicate.DeltaOptions{Always: e.o.Mode == deltapolicy.Always,
-		BaseID: string(p.Base.ID), Base: chunkReader{e, target}, Encoder: encoder,
+	return &replicate.DeltaOptions{
+		Always:  e.o.Mode == deltapolicy.Always,
+		BaseID:  string(p.Base.ID),
+		Base:    chunkReader{e, target},
+		Encoder: encoder,
 		Decoded: func(refs []chunk.Ref, encoded []byte, saved int) {
 			e.use()
 			e.savedReceiving.Add(int64(max(saved, 0)))
@@ -161,7 +164,8 @@ func (e *Engine) Receiving(p Pair, target *repository.View, encoder frame.Compre
 			logged.Do(func() {
 				e.o.Log.Warn("could not decode a delta; requesting frames instead", "disk", p.Disk.ID, "base", p.Base.ID, "error", err)
 			})
-		}}
+		},
+	}
 }
 
 func (e *Engine) Collectors() []prometheus.Collector {

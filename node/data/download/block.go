@@ -105,14 +105,18 @@ func (c *replica) fillDamaged(ctx context.Context, b *block) error {
 	b.length, b.frames = int64(len(b.p)), nil
 	var ids []chunk.ID
 	extents, o := map[chunk.ID][]manifest.Extent{}, c.reader.o.Serve
-	w := &fallback{decoder: o.Decoder, wanted: map[chunk.ID]bool{}, use: func(id chunk.ID, data []byte) error {
-		for _, x := range extents[id] {
-			if err := b.copyChunk(x, data); err != nil {
-				return err
+	w := &fallback{
+		decoder: o.Decoder,
+		wanted:  map[chunk.ID]bool{},
+		use: func(id chunk.ID, data []byte) error {
+			for _, x := range extents[id] {
+				if err := b.copyChunk(x, data); err != nil {
+					return err
+				}
 			}
-		}
-		return nil
-	}}
+			return nil
+		},
+	}
 	for _, x := range b.extents {
 		if id := x.Entry.ID; x.Offset < b.length {
 			if !w.wanted[id] {

@@ -26,8 +26,14 @@ func (r *Reader) sendPeerDeltas(ctx context.Context, to gallery.RegionName, disk
 	if base == nil || !r.o.Deltas.Enabled() {
 		return sendFrames(want)
 	}
-	request := deltas.Request{Pair: deltas.Pair{Disk: disk, Base: r.o.State.View().Disk(base.Disk)}, Want: want, Spans: base.Spans,
-		Holding: from, SendFrames: sendFrames, Admission: admission.Request{Owner: admission.Owner{Tenant: "region " + string(to)}}}
+	request := deltas.Request{
+		Pair:       deltas.Pair{Disk: disk, Base: r.o.State.View().Disk(base.Disk)},
+		Want:       want,
+		Spans:      base.Spans,
+		Holding:    from,
+		SendFrames: sendFrames,
+		Admission:  admission.Request{Owner: admission.Owner{Tenant: "region " + string(to)}},
+	}
 	if request.Base == nil {
 		return sendFrames(want)
 	}
@@ -71,9 +77,18 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, ask
 			}
 		}
 	}
-	sent, err := r.o.Deltas.Send(ctx, deltas.Request{Pair: deltas.Pair{Disk: s.disk, Base: base.disk}, Want: want, Spans: spans,
-		Seed: *d.Seed, Holding: local.view.View, View: local.view.View, BaseView: base.view.View,
-		Admission: admission.RequestFor(ctx, 1), Buffers: r.batchSlots, SendFrames: sendFrames}, w)
+	sent, err := r.o.Deltas.Send(ctx, deltas.Request{
+		Pair:       deltas.Pair{Disk: s.disk, Base: base.disk},
+		Want:       want,
+		Spans:      spans,
+		Seed:       *d.Seed,
+		Holding:    local.view.View,
+		View:       local.view.View,
+		BaseView:   base.view.View,
+		Admission:  admission.RequestFor(ctx, 1),
+		Buffers:    r.batchSlots,
+		SendFrames: sendFrames,
+	}, w)
 	r.countRead(local.row, sent, 0)
 	return err
 }

@@ -50,8 +50,11 @@ func (s *replicaSet) candidates() (out []candidate, err error) {
 		if store == nil || !o.Repos.Has(row.Store) {
 			continue
 		}
-		c := candidate{row: row, avoided: slices.Contains(s.hints.AvoidStores, string(row.Store)),
-			otherZone: s.hints.Zone != "" && s.hints.Zone != store.Zone}
+		c := candidate{
+			row:       row,
+			avoided:   slices.Contains(s.hints.AvoidStores, string(row.Store)),
+			otherZone: s.hints.Zone != "" && s.hints.Zone != store.Zone,
+		}
 		switch {
 		case !store.Readable():
 			c.rank = 3

@@ -107,8 +107,12 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 		return fileserver.File{}, asOutage(damaged(err))
 	}
 	d := &Disk{ctx: ctx, replicaSet: local, root: root}
-	f := fileserver.File{Disk: d.disk.ID, ETag: d.disk.Root.String() + "." + string(format), Extents: d.extents,
-		ShareDistance: fs.reader.cache.limit / shareDistances}
+	f := fileserver.File{
+		Disk:          d.disk.ID,
+		ETag:          d.disk.Root.String() + "." + string(format),
+		Extents:       d.extents,
+		ShareDistance: fs.reader.cache.limit / shareDistances,
+	}
 	file := &fileReader{disk: d, size: d.Size(), format: d, identity: fmt.Sprint(f.ETag, " ", created.Unix())}
 	file.locate = func(off int64) (int64, int64) {
 		if off < d.Size() {

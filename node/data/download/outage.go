@@ -106,8 +106,11 @@ func (s *replicaSet) whyUnreadable(v *state.View, rows []*gallery.Replica) error
 }
 
 func errNoIntactReplica(region gallery.RegionName) error {
-	return &gallery.Error{Kind: gallery.ErrVerification, Message: "the disk is damaged in " + string(region) +
-		", and no region has an intact replica; publish the same image again to repair it"}
+	return &gallery.Error{
+		Kind: gallery.ErrVerification,
+		Message: "the disk is damaged in " + string(region) +
+			", and no region has an intact replica; publish the same image again to repair it",
+	}
 }
 
 // checkIntact fails if the only copy of a disk is known to be damaged. A file would break off at the damage, long after

@@ -95,10 +95,15 @@ func New(o Options) *Reader {
 	if o.Serve.Pool != nil {
 		slots = max(slots, o.Serve.Pool.Budget()/batchBytes)
 	}
-	r := &Reader{o: o, sending: admission.New(admission.Options{Capacity: maxSending, Headroom: true}),
-		fallbacks: make(chan struct{}, maxFallbacks), decoding: make(chan struct{}, maxDecoding),
-		cache: newFrameCache(o.CacheBytes), stats: newReadStats(),
-		batchSlots: admission.New(admission.Options{Capacity: slots, StallTimeout: admission.StallTimeout})}
+	r := &Reader{
+		o:          o,
+		sending:    admission.New(admission.Options{Capacity: maxSending, Headroom: true}),
+		fallbacks:  make(chan struct{}, maxFallbacks),
+		decoding:   make(chan struct{}, maxDecoding),
+		cache:      newFrameCache(o.CacheBytes),
+		stats:      newReadStats(),
+		batchSlots: admission.New(admission.Options{Capacity: slots, StallTimeout: admission.StallTimeout}),
+	}
 	r.balancer = &balancer{probe: r.probeStore, repos: o.Repos, stores: map[gallery.StoreID]*storeLoad{}}
 	return r
 }
@@ -268,8 +273,12 @@ func (r *Reader) find(ctx context.Context, d chunks.Version, age time.Duration) 
 			return row, disk, nil
 		}
 	}
-	return nil, nil, &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: d.Gallery + "/" + d.Image + "/" + d.Number,
-		Message: fmt.Sprintf("has no disk at LUN %d", d.LUN)}
+	return nil, nil, &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Op:       "read disk",
+		Resource: d.Gallery + "/" + d.Image + "/" + d.Number,
+		Message:  fmt.Sprintf("has no disk at LUN %d", d.LUN),
+	}
 }
 
 // damaged converts an error about missing or corrupt stored data to a gallery.Error.

@@ -72,8 +72,12 @@ func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk) (*replica
 }
 
 func (r *Reader) noReplica(disk *gallery.Disk) error {
-	return &gallery.Error{Kind: gallery.ErrNotFound, Op: "read disk", Resource: string(disk.ID),
-		Message: "region " + string(r.o.Region) + " has no complete replica; use a region whose state is Completed"}
+	return &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Op:       "read disk",
+		Resource: string(disk.ID),
+		Message:  "region " + string(r.o.Region) + " has no complete replica; use a region whose state is Completed",
+	}
 }
 
 // Node implements manifest.Getter.

@@ -44,8 +44,12 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 	}
 	local, err := r.readable(ctx, v.Disk(s.Disk), chunks.Hints{})
 	if gallery.KindOf(err) == gallery.ErrNotFound {
-		err = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open SAS URL", Resource: string(s.Ref.Name),
-			Message: "this region has no replica; use region " + string(s.Location)}
+		err = &gallery.Error{
+			Kind:     gallery.ErrUnavailable,
+			Op:       "open SAS URL",
+			Resource: string(s.Ref.Name),
+			Message:  "this region has no replica; use region " + string(s.Location),
+		}
 	}
 	if err != nil {
 		return fileserver.Source{}, asOutage(err)
@@ -54,14 +58,18 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 	if raw {
 		format = diskformat.OutputRaw
 	}
-	return fileserver.Source{Type: ref.Kind.Type(), ID: ref.Scope(), Tenant: s.Tenant,
-		Check: func() error { return l.checkRevoked(s, access) },
+	return fileserver.Source{
+		Type:   ref.Kind.Type(),
+		ID:     ref.Scope(),
+		Tenant: s.Tenant,
+		Check:  func() error { return l.checkRevoked(s, access) },
 		Open: func(ctx context.Context) (fileserver.File, error) {
 			f, err := l.Files.open(ctx, local, format, s.Created)
 			f.Name, f.Modified = string(s.Ref.Name)+"."+string(format), s.Created
 			f.ReadFrames = nil // Azure's clients rely on Content-Length
 			return f, err
-		}}, nil
+		},
+	}, nil
 }
 
 // AuthorizeSAS enforces a resource's export policy on each download or upload, so that a change also stops existing URLs.

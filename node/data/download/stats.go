@@ -43,8 +43,12 @@ func (r *Reader) countRead(row *gallery.Replica, bytes, presigned int64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	old := s.replicas[row.Key]
-	s.replicas[row.Key] = peer.ReplicaReads{Disk: row.Key.Disk, Slot: row.Key.Slot, Reads: old.Reads + 1,
-		Bytes: old.Bytes + bytes + presigned}
+	s.replicas[row.Key] = peer.ReplicaReads{
+		Disk:  row.Key.Disk,
+		Slot:  row.Key.Slot,
+		Reads: old.Reads + 1,
+		Bytes: old.Bytes + bytes + presigned,
+	}
 	if len(s.replicas) > s.pruneAt {
 		maps.DeleteFunc(s.replicas, func(k gallery.ReplicaKey, _ peer.ReplicaReads) bool { return v.Replica(k) == nil })
 		s.pruneAt = 2 * len(s.replicas)

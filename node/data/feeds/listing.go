@@ -104,6 +104,10 @@ func (f *view) resolve(image gallery.ImageRef, selector gallery.Selector) (feed.
 	if err != nil {
 		return feed.Version{}, err
 	}
-	return feed.Version{Ref: row.Ref, Created: row.Created, EndOfLife: row.Publishing.EndOfLife,
-		Digests: f.state.FeedDigests(row.Ref)}, nil
+	return feed.Version{
+		Ref:       row.Ref,
+		Created:   row.Created,
+		EndOfLife: row.Publishing.EndOfLife,
+		Digests:   f.state.FeedDigests(row.Ref),
+	}, nil
 }

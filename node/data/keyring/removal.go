@@ -46,10 +46,15 @@ func (k *Keyring) CheckRemoval(ctx context.Context, node *gallery.Node) error {
 	if len(atRisk) > 1 {
 		name += fmt.Sprintf(" and %d more", len(atRisk)-1)
 	}
-	return &gallery.Error{Kind: gallery.ErrInUse, Op: "remove member", Resource: string(node.ID), Message: fmt.Sprintf(
-		"no other running node can use the key of encryption set %s; first install this node's key file (encryption.key "+
-			"in its data directory, or encryption.key_file) on another node of region %s, or save the file and add --force",
-		name, node.Region)}
+	return &gallery.Error{
+		Kind:     gallery.ErrInUse,
+		Op:       "remove member",
+		Resource: string(node.ID),
+		Message: fmt.Sprintf(
+			"no other running node can use the key of encryption set %s; first install this node's key file (encryption.key "+
+				"in its data directory, or encryption.key_file) on another node of region %s, or save the file and add --force",
+			name, node.Region),
+	}
 }
 
 // withoutUsable drops the sets whose data key some node other than except can unwrap.

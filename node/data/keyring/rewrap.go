@@ -30,28 +30,31 @@ func (k *Keyring) Run(ctx context.Context) error {
 		wrapped  gallery.WrappedKey
 	}
 	due := map[task]time.Time{}
-	return schedule.Reconciler{State: k.o.State, Step: func(ctx context.Context, v *state.View) time.Duration {
-		next, wait := map[task]time.Time{}, k.cacheTTL
-		for _, set := range v.EncryptionSets("") {
-			c, err := copyIn(v, set.Domain, k.o.Region)
-			if err != nil {
-				continue // not for this region
-			}
-			t := task{set.Domain, c.wrapper.Revision, c.Wrapped}
-			next[t] = due[t]
-			if !time.Now().Before(due[t]) {
-				interval := k.cacheTTL / 2 // the other half bridges an outage of the provider
-				if !k.check(ctx, c) {
-					interval = min(interval, retryInterval)
+	return schedule.Reconciler{
+		State: k.o.State,
+		Step: func(ctx context.Context, v *state.View) time.Duration {
+			next, wait := map[task]time.Time{}, k.cacheTTL
+			for _, set := range v.EncryptionSets("") {
+				c, err := copyIn(v, set.Domain, k.o.Region)
+				if err != nil {
+					continue // not for this region
 				}
-				next[t] = time.Now().Add(interval)
+				t := task{set.Domain, c.wrapper.Revision, c.Wrapped}
+				next[t] = due[t]
+				if !time.Now().Before(due[t]) {
+					interval := k.cacheTTL / 2 // the other half bridges an outage of the provider
+					if !k.check(ctx, c) {
+						interval = min(interval, retryInterval)
+					}
+					next[t] = time.Now().Add(interval)
+				}
+				wait = min(wait, time.Until(next[t]))
 			}
-			wait = min(wait, time.Until(next[t]))
-		}
-		due = next
-		k.evictExpired()
-		return wait
-	}}.Run(ctx)
+			due = next
+			k.evictExpired()
+			return wait
+		},
+	}.Run(ctx)
 }
 
 func (k *Keyring) evictExpired() {

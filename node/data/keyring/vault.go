@@ -45,11 +45,15 @@ func newTransit(c config.Vault) (*transit, error) {
 		return nil, fmt.Errorf("encryption.vault: %w", err)
 	}
 	// Not vault.DefaultConfig: it lets the environment change the address or turn off TLS verification.
-	options := &vault.Config{Address: c.Address, MaxRetries: 1, HttpClient: &http.Client{
-		Transport: httpclient.Unpooled(httpclient.Options{Proxy: proxy, TLS: tlsConfig}),
-		// The Vault client follows a standby's redirect itself.
-		CheckRedirect: httpclient.NoRedirects,
-	}}
+	options := &vault.Config{
+		Address:    c.Address,
+		MaxRetries: 1,
+		HttpClient: &http.Client{
+			Transport: httpclient.Unpooled(httpclient.Options{Proxy: proxy, TLS: tlsConfig}),
+			// The Vault client follows a standby's redirect itself.
+			CheckRedirect: httpclient.NoRedirects,
+		},
+	}
 	client, err := vault.NewClient(options)
 	if err != nil {
 		return nil, fmt.Errorf("encryption.vault: %w", err)

@@ -87,8 +87,11 @@ func writePages(f *os.File, offset int64, pages []byte) error {
 		return err
 	}
 	if space.Free < reservedSpace {
-		return &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the node has less than 1 GiB free for uploaded pages; " +
-			"ask an operator to free space, or use loggia upload"}
+		return &gallery.Error{
+			Kind: gallery.ErrUnavailable,
+			Message: "the node has less than 1 GiB free for uploaded pages; " +
+				"ask an operator to free space, or use loggia upload",
+		}
 	}
 	_, err = f.WriteAt(pages, offset)
 	return err

@@ -89,15 +89,21 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 		}
 		return file.update(change)
 	}
-	return sas.Route{Tenant: row.Tenant, Upload: &sas.Upload{Size: file.size, ETag: row.UniqueID, Modified: row.Created,
-		Extents: file.extents,
-		Write: func(offset int64, pages []byte) error {
-			return whileGranted(func(f *os.File) error { return writePages(f, offset, pages) })
+	return sas.Route{
+		Tenant: row.Tenant,
+		Upload: &sas.Upload{
+			Size:     file.size,
+			ETag:     row.UniqueID,
+			Modified: row.Created,
+			Extents:  file.extents,
+			Write: func(offset int64, pages []byte) error {
+				return whileGranted(func(f *os.File) error { return writePages(f, offset, pages) })
+			},
+			Clear: func(offset, length int64) error {
+				return whileGranted(func(f *os.File) error { return clearPages(ctx, f, offset, length) })
+			},
 		},
-		Clear: func(offset, length int64) error {
-			return whileGranted(func(f *os.File) error { return clearPages(ctx, f, offset, length) })
-		},
-	}}, s.Policy.AuthorizeSAS(ctx, row)
+	}, s.Policy.AuthorizeSAS(ctx, row)
 }
 
 // Open returns the content of a managed disk that has no source: zeros, or the uploaded VHD.

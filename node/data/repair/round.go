@@ -266,8 +266,13 @@ func (r *Repairer) addDamaged(ctx context.Context, packs []index.Pack) (added in
 		if r.damage.bad(p) {
 			continue
 		}
-		finding := scrub.Finding{Kind: scrub.Damaged, Pack: &p, Size: p.Size,
-			Key: r.o.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID), Detail: "it cannot replace another damaged pack"}
+		finding := scrub.Finding{
+			Kind:   scrub.Damaged,
+			Pack:   &p,
+			Size:   p.Size,
+			Key:    r.o.Repository.Keys.Pack(p.Kind, p.Epoch, p.ID),
+			Detail: "it cannot replace another damaged pack",
+		}
 		if err := r.o.Found(ctx, finding); err != nil {
 			return added, err
 		}

@@ -48,8 +48,16 @@ type damageReport struct{ packs []digest.Digest }
 
 // NewDamageQueue returns an empty queue; Run sends its reports.
 func NewDamageQueue(state raftclient.State, reports raftclient.Reporter, clock steady.Source, log *slog.Logger) *DamageQueue {
-	return &DamageQueue{state: state, reports: reports, clock: clock, log: log, wake: schedule.NewTrigger(),
-		failedReads: make(chan failedRead, 1), pending: map[damaged]*damageReport{}, findings: map[finding]time.Time{}}
+	return &DamageQueue{
+		state:       state,
+		reports:     reports,
+		clock:       clock,
+		log:         log,
+		wake:        schedule.NewTrigger(),
+		failedReads: make(chan failedRead, 1),
+		pending:     map[damaged]*damageReport{},
+		findings:    map[finding]time.Time{},
+	}
 }
 
 // Add reports chunks of a replica that could not be read through view, which is nil if the index is unreadable.

@@ -37,8 +37,12 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 		if former == "" && nameTaken {
 			return "", m.nameConflict(errOtherStore, c) // write nothing: this may be the mount point of a missing file system
 		}
-		want := repository.Identity{Cluster: string(cluster.ID), Generation: cluster.Generation, Region: string(m.o.Region),
-			Store: cmp.Or(string(former), uuid.NewString())}
+		want := repository.Identity{
+			Cluster:    string(cluster.ID),
+			Generation: cluster.Generation,
+			Region:     string(m.o.Region),
+			Store:      cmp.Or(string(former), uuid.NewString()),
+		}
 		if err := repository.WriteIdentity(ctx, s, want); err != nil && !errors.Is(err, repository.ErrIdentity) {
 			return "", err
 		}

@@ -169,8 +169,12 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 	s := &store{id: id, writes: writes, changed: schedule.NewTrigger(), generation: cluster.Generation, abilities: found}
 	s.reads = newReadGuard(writes)
 	limiter := limit.New(limit.Options{Budget: m.o.Budget})
-	s.store = compose.Wrap(s.reads, compose.Options{Name: c.Name, Metrics: m.o.Metrics, Limiter: limiter,
-		Reserve: reserve.Options{Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.changed.Poke() }}})
+	s.store = compose.Wrap(s.reads, compose.Options{
+		Name:    c.Name,
+		Metrics: m.o.Metrics,
+		Limiter: limiter,
+		Reserve: reserve.Options{Floor: int64(c.Reserve), Now: time.Now, Changed: func(reserve.State) { s.changed.Poke() }},
+	})
 	s.store.Space.Check(ctx)
 	return s, nil
 }
@@ -182,9 +186,20 @@ func (m *Manager) register(ctx context.Context, c config.Store, s *store) error 
 		return err
 	}
 	st, reason, capacity := s.health()
-	row := gallery.Store{ID: s.id, Region: m.o.Region, Name: c.Name, Zone: c.Zone,
-		Class: gallery.StoreClass(c.Class), Kind: gallery.StoreKind(c.Kind), Location: location(c),
-		State: st, Reason: reason, Capacity: capacity, Abilities: abilities, Checked: time.Now()}
+	row := gallery.Store{
+		ID:        s.id,
+		Region:    m.o.Region,
+		Name:      c.Name,
+		Zone:      c.Zone,
+		Class:     gallery.StoreClass(c.Class),
+		Kind:      gallery.StoreKind(c.Kind),
+		Location:  location(c),
+		State:     st,
+		Reason:    reason,
+		Capacity:  capacity,
+		Abilities: abilities,
+		Checked:   time.Now(),
+	}
 	if tracksServed(m.o.State.View()) {
 		row.Nodes = []gallery.NodeID{m.o.Self}
 	}

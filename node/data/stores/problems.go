@@ -53,8 +53,11 @@ func (m *Manager) Problems() (out []v1.Problem) {
 		if !served || !row.Readable() {
 			continue
 		}
-		p := v1.Problem{Subject: row.Path(), Store: row.Path(),
-			Advice: "Check the disks and the log of the server at " + row.Location + ", and the network to it."}
+		p := v1.Problem{
+			Subject: row.Path(),
+			Store:   row.Path(),
+			Advice:  "Check the disks and the log of the server at " + row.Location + ", and the network to it.",
+		}
 		switch err := guard.(*readGuard).failed(); {
 		case errors.Is(err, errSlowReads):
 			p.Detail = fmt.Sprintf("the store is slow: %s reads image data at %v", node, err)

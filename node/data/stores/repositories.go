@@ -52,8 +52,12 @@ type repo struct {
 }
 
 func NewRepositoryCache(o CacheOptions) *RepositoryCache {
-	return &RepositoryCache{o: o, nodes: repository.NewNodeCache(repository.DefaultNodes),
-		stores: map[gallery.StoreID]blobstore.Store{}, repos: map[gallery.RepositoryKey]*repo{}}
+	return &RepositoryCache{
+		o:      o,
+		nodes:  repository.NewNodeCache(repository.DefaultNodes),
+		stores: map[gallery.StoreID]blobstore.Store{},
+		repos:  map[gallery.RepositoryKey]*repo{},
+	}
 }
 
 // Add registers a store, replacing any with the same id.
@@ -129,16 +133,27 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 	}
 	s, ok := c.stores[k.Store]
 	if !ok {
-		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: "open repository", Resource: string(k.Store),
-			Message: "the store is not configured on this node"}
+		return nil, &gallery.Error{
+			Kind:     gallery.ErrUnavailable,
+			Op:       "open repository",
+			Resource: string(k.Store),
+			Message:  "the store is not configured on this node",
+		}
 	}
 	keys, err := repository.NewKeys(string(k.Domain), k.Slot)
 	if err != nil {
 		return nil, err
 	}
-	made, err := repository.New(repository.Options{Store: s, Keys: keys, Pool: c.o.Pool, Decoder: c.o.Decoder, Nodes: c.nodes,
-		Encryption: c.keySource(k.Domain), Observer: readObserver{c, k},
-		Cache: filepath.Join(c.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot))})
+	made, err := repository.New(repository.Options{
+		Store:      s,
+		Keys:       keys,
+		Pool:       c.o.Pool,
+		Decoder:    c.o.Decoder,
+		Nodes:      c.nodes,
+		Encryption: c.keySource(k.Domain),
+		Observer:   readObserver{c, k},
+		Cache:      filepath.Join(c.o.Cache, string(k.Store), string(k.Domain), strconv.Itoa(k.Slot)),
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -65,8 +65,12 @@ type writeGuard struct {
 }
 
 func newWriteGuard(s blobstore.Store, self gallery.NodeID) *writeGuard {
-	return &writeGuard{Store: s, key: "probe-" + string(self) + "/write", testDue: schedule.NewTrigger(),
-		pending: map[context.Context]context.CancelCauseFunc{}}
+	return &writeGuard{
+		Store:   s,
+		key:     "probe-" + string(self) + "/write",
+		testDue: schedule.NewTrigger(),
+		pending: map[context.Context]context.CancelCauseFunc{},
+	}
 }
 
 // on returns a guard with the same findings for another client of the same store. g must no longer be used.

@@ -154,8 +154,12 @@ func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) 
 			continue
 		}
 		if s.State != gallery.StoreOK {
-			why = &gallery.Error{Kind: gallery.ErrUnavailable, Op: "publish", Resource: s.Name,
-				Message: "the store is " + string(s.State) + ": " + s.Reason}
+			why = &gallery.Error{
+				Kind:     gallery.ErrUnavailable,
+				Op:       "publish",
+				Resource: s.Name,
+				Message:  "the store is " + string(s.State) + ": " + s.Reason,
+			}
 			continue
 		}
 		if best == nil || s.Capacity.Free > best.Capacity.Free {
@@ -208,6 +212,9 @@ func (u *Uploads) noStoreError(v *state.View) error {
 		causes = []string{"none is configured, or it was removed; add one with --store-path or under stores in the server's configuration"}
 	}
 	slices.Sort(causes)
-	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "publish",
-		Message: "this node has no usable standard store: " + strings.Join(causes, "; ")}
+	return &gallery.Error{
+		Kind:    gallery.ErrUnavailable,
+		Op:      "publish",
+		Message: "this node has no usable standard store: " + strings.Join(causes, "; "),
+	}
 }

@@ -120,15 +120,21 @@ func (u *Uploads) Problems() (out []v1.Problem) {
 		}
 		if len(out) == maxAbandoned {
 			rest := len(abandoned) - i
-			return append(out, health.UploadIdle.New(v1.Problem{Subject: string(u.o.Region), Count: rest,
-				Detail: "a node has " + printable.Count(rest, "smaller idle upload"),
-				Advice: "End the listed ones to see the others."}, string(u.o.Self)))
+			return append(out, health.UploadIdle.New(v1.Problem{
+				Subject: string(u.o.Region),
+				Count:   rest,
+				Detail:  "a node has " + printable.Count(rest, "smaller idle upload"),
+				Advice:  "End the listed ones to see the others.",
+			}, string(u.o.Self)))
 		}
-		out = append(out, health.UploadIdle.New(v1.Problem{Subject: store.Path(), Store: store.Path(),
+		out = append(out, health.UploadIdle.New(v1.Problem{
+			Subject:      store.Path(),
+			Store:        store.Path(),
 			Subscription: targetSubscription(v, x.Upload),
 			Detail: fmt.Sprintf("an idle upload holds %s until %s: %s began it for %s", printable.Size(x.bytes),
 				x.Expires.UTC().Format(time.DateOnly), cmp.Or(x.Principal, "an import"), cmp.Or(x.Target, "the default group")),
-			Advice: "Repeat its command to resume it. If nobody will, end it with: loggia store abandon-upload " + string(x.ID)},
+			Advice: "Repeat its command to resume it. If nobody will, end it with: loggia store abandon-upload " + string(x.ID),
+		},
 			string(x.ID)))
 	}
 	return out

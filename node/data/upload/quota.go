@@ -42,8 +42,12 @@ func (u *Uploads) reserve(ctx context.Context, s *session, n int) error {
 	need, v := r.received+int64(n), u.o.State.View()
 	if need > r.upload.Reserved {
 		if _, set := v.QuotaLimit(gallery.QuotaStoredBytes, v.SubscriptionOfUpload(r.upload.Target), r.upload.Region); set {
-			row, err := raftclient.As[gallery.Upload](u.o.Reports.Report(ctx, &command.UploadReserve{ID: r.upload.ID,
-				Epoch: r.upload.Claim.Epoch, Need: need, Want: need + min(max(need, minReserveStep), maxReserveStep)}))
+			row, err := raftclient.As[gallery.Upload](u.o.Reports.Report(ctx, &command.UploadReserve{
+				ID:    r.upload.ID,
+				Epoch: r.upload.Claim.Epoch,
+				Need:  need,
+				Want:  need + min(max(need, minReserveStep), maxReserveStep),
+			}))
 			if err != nil {
 				return err
 			}

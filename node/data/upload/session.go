@@ -80,8 +80,12 @@ func (u *Uploads) checkRegion(row *gallery.Upload) error {
 	if row.Region == u.o.Region {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrElsewhere, Op: "upload", Resource: string(row.ID),
-		Message: fmt.Sprintf("belongs to region %s; this node is in %s", row.Region, u.o.Region)}
+	return &gallery.Error{
+		Kind:     gallery.ErrElsewhere,
+		Op:       "upload",
+		Resource: string(row.ID),
+		Message:  fmt.Sprintf("belongs to region %s; this node is in %s", row.Region, u.o.Region),
+	}
 }
 
 func (u *Uploads) drop(id gallery.UploadID, s *session) {
@@ -135,9 +139,19 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		view.Release()
 		return err
 	}
-	c := intake.Config{Repository: view.Repository, View: view.Sound, Epoch: up.Claim.Epoch, Predecessors: up.Claim.Predecessors,
-		Skip: skip, Length: up.Size,
-		Pool: u.o.Pool, Scratch: u.o.Scratch, Decoder: u.o.Decoder, Encoder: u.o.Encoder, TempDir: u.o.TempDir}
+	c := intake.Config{
+		Repository:   view.Repository,
+		View:         view.Sound,
+		Epoch:        up.Claim.Epoch,
+		Predecessors: up.Claim.Predecessors,
+		Skip:         skip,
+		Length:       up.Size,
+		Pool:         u.o.Pool,
+		Scratch:      u.o.Scratch,
+		Decoder:      u.o.Decoder,
+		Encoder:      u.o.Encoder,
+		TempDir:      u.o.TempDir,
+	}
 	for _, d := range u.roots(v, bases, &up) {
 		c.Bases = append(c.Bases, d.Root)
 	}
@@ -332,9 +346,18 @@ func (u *Uploads) ended(id string) (v1.Upload, error) {
 // complete commits a finished upload. Without a leader it keeps retrying until the upload expires, since the data is
 // already durable.
 func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, flat digest.Digest) error {
-	c := &command.UploadComplete{ID: s.upload.ID, Epoch: s.epoch.epoch, RepositoryEpoch: s.epoch.repository,
-		Disk: gallery.DiskID(uuid.NewSHA1(uuid.NameSpaceOID, []byte(s.upload.ID)).String()), Root: res.Root, Table: res.Table,
-		Data: res.Data, Stored: res.Stored, FlatSHA256: flat, Deduplicated: max(res.Stored-res.New, 0)}
+	c := &command.UploadComplete{
+		ID:              s.upload.ID,
+		Epoch:           s.epoch.epoch,
+		RepositoryEpoch: s.epoch.repository,
+		Disk:            gallery.DiskID(uuid.NewSHA1(uuid.NameSpaceOID, []byte(s.upload.ID)).String()),
+		Root:            res.Root,
+		Table:           res.Table,
+		Data:            res.Data,
+		Stored:          res.Stored,
+		FlatSHA256:      flat,
+		Deduplicated:    max(res.Stored-res.New, 0),
+	}
 	if cluster := u.o.State.View().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
 		c.Deduplicated = 0 // some members do not know the field yet
 	}

@@ -15,8 +15,12 @@ import (
 
 // sessionLimits apply to the open uploads of one node. After MaxWait the client tries another node. An evicted upload
 // resumes from its durable data.
-var sessionLimits = admission.Options{Capacity: MaxSessions, Headroom: true, MaxWait: 20 * time.Second,
-	StallTimeout: time.Minute}
+var sessionLimits = admission.Options{
+	Capacity:     MaxSessions,
+	Headroom:     true,
+	MaxWait:      20 * time.Second,
+	StallTimeout: time.Minute,
+}
 
 var errFull = fmt.Errorf("this node is at its limit of %d open uploads, which tenants share; try again later", MaxSessions)
 

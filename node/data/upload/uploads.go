@@ -122,9 +122,15 @@ type session struct {
 
 // New returns an Uploads without sessions. The caller must call Run.
 func New(o Options) *Uploads {
-	return &Uploads{o: o, sessions: map[gallery.UploadID]*session{}, granted: map[gallery.UploadID]grant{},
-		renewing: map[gallery.UploadID]bool{}, requested: map[gallery.UploadID]time.Time{}, losses: map[gallery.UploadID]int{},
-		slots: admission.New(sessionLimits)}
+	return &Uploads{
+		o:         o,
+		sessions:  map[gallery.UploadID]*session{},
+		granted:   map[gallery.UploadID]grant{},
+		renewing:  map[gallery.UploadID]bool{},
+		requested: map[gallery.UploadID]time.Time{},
+		losses:    map[gallery.UploadID]int{},
+		slots:     admission.New(sessionLimits),
+	}
 }
 
 // Run closes idle sessions until ctx ends, and then closes all sessions.
@@ -278,9 +284,20 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
-	open := &command.UploadOpen{ID: gallery.UploadID(r.ID), Domain: domain, Region: u.o.Region, Store: chooseStore, Node: u.o.Self,
-		Content: kind, Size: r.Size, Lease: lease, Life: life, Principal: actor(ctx), Target: target,
-		Home: gallery.NormalizeRegion(r.Location)}
+	open := &command.UploadOpen{
+		ID:        gallery.UploadID(r.ID),
+		Domain:    domain,
+		Region:    u.o.Region,
+		Store:     chooseStore,
+		Node:      u.o.Self,
+		Content:   kind,
+		Size:      r.Size,
+		Lease:     lease,
+		Life:      life,
+		Principal: actor(ctx),
+		Target:    target,
+		Home:      gallery.NormalizeRegion(r.Location),
+	}
 	if cluster := v.Cluster(); cluster == nil || command.Needs(command.Header{}, open) > cluster.Version {
 		open.Home = "" // the rules that need it do not apply yet
 	}
@@ -316,15 +333,27 @@ func actor(ctx context.Context) string {
 func (u *Uploads) Get(id string) (v1.Upload, error) {
 	row := u.o.State.View().Upload(gallery.UploadID(id))
 	if row == nil {
-		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "get upload", Resource: id,
-			Message: "does not exist, or has expired"}
+		return v1.Upload{}, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Op:       "get upload",
+			Resource: id,
+			Message:  "does not exist, or has expired",
+		}
 	}
 	return u.describe(row), nil
 }
 
 func (u *Uploads) describe(row *gallery.Upload) v1.Upload {
-	out := v1.Upload{ID: string(row.ID), Region: string(row.Region), Node: string(row.Claim.Node), State: string(row.State),
-		Size: row.Size, Epoch: row.Claim.Epoch, Expires: row.Expires, Disk: string(row.Disk)}
+	out := v1.Upload{
+		ID:      string(row.ID),
+		Region:  string(row.Region),
+		Node:    string(row.Claim.Node),
+		State:   string(row.State),
+		Size:    row.Size,
+		Epoch:   row.Claim.Epoch,
+		Expires: row.Expires,
+		Disk:    string(row.Disk),
+	}
 	if row.Disk != "" {
 		if d := u.o.State.View().Disk(row.Disk); d != nil {
 			out.Root = d.Root.String()
@@ -365,8 +394,11 @@ func (u *Uploads) domainFor(ctx context.Context, v *state.View, tenant gallery.T
 		return "", err
 	}
 	if !strings.HasPrefix(target, ref.Subscription.Scope()+"/") {
-		return "", &gallery.Error{Kind: gallery.ErrInvalid, Field: "encryptionSet",
-			Message: "must be in the subscription of the version"}
+		return "", &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Field:   "encryptionSet",
+			Message: "must be in the subscription of the version",
+		}
 	}
 	if !isDefaultSet(v, target, ref) {
 		if err := u.o.Rights.Allowed(ctx, gallery.EncryptionSetType+"/read", ref.Scope(), setID); err != nil {

@@ -79,8 +79,13 @@ func (g *Region) Node() *Region {
 	n := *g
 	n.Reads = buffer.New(10 << 20)
 	var err error
-	n.Repo, err = repository.New(repository.Options{Store: g.Store, Keys: g.Repo.Keys, Cache: g.t.TempDir(),
-		Pool: n.Reads, Decoder: g.Decoder})
+	n.Repo, err = repository.New(repository.Options{
+		Store:   g.Store,
+		Keys:    g.Repo.Keys,
+		Cache:   g.t.TempDir(),
+		Pool:    n.Reads,
+		Decoder: g.Decoder,
+	})
 	g.must(err)
 	return &n
 }
@@ -160,8 +165,19 @@ func (g *Region) Publish(src publish.Source, p chunk.Params, bases ...chunk.ID) 
 	g.t.Helper()
 	ctx := context.Background()
 	g.Epoch++
-	s, err := intake.Open(ctx, intake.Config{Repository: g.Repo, View: g.View(), Epoch: g.Epoch, Length: src.Size(), Params: p,
-		Bases: bases, Pool: g.Packs, Scratch: g.Scratch, Decoder: g.Decoder, Encoder: g.Encoder, TempDir: g.t.TempDir()})
+	s, err := intake.Open(ctx, intake.Config{
+		Repository: g.Repo,
+		View:       g.View(),
+		Epoch:      g.Epoch,
+		Length:     src.Size(),
+		Params:     p,
+		Bases:      bases,
+		Pool:       g.Packs,
+		Scratch:    g.Scratch,
+		Decoder:    g.Decoder,
+		Encoder:    g.Encoder,
+		TempDir:    g.t.TempDir(),
+	})
 	g.must(err)
 	defer s.Close()
 	pool := publisherPools.Get().(*buffer.Pool)

@@ -32,16 +32,23 @@ func ACL(env *cli.Env) *cobra.Command {
 
 func keysCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "keys", Short: "Manage the keys that sign access tokens"}
-	cmd.AddCommand(&cobra.Command{Use: "replace", Short: "Replace all signing keys, for example after a compromise", Args: cobra.NoArgs,
+	cmd.AddCommand(&cobra.Command{
+		Use:   "replace",
+		Short: "Replace all signing keys, for example after a compromise",
+		Args:  cobra.NoArgs,
 		Long: `Create a new signing key and delete all others. All tokens signed with the old keys become invalid, so
 users must log in again. Keys also rotate automatically every 30 days.`,
-		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error { return cl.ReplaceKeys(cmd.Context()) })})
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error { return cl.ReplaceKeys(cmd.Context()) }),
+	})
 	return cmd
 }
 
 func bootstrapCommand(env *cli.Env) *cobra.Command {
 	r := v1.BootstrapRequest{}
-	cmd := &cobra.Command{Use: "bootstrap", Short: "Create the first service principal with the Owner role", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "bootstrap",
+		Short: "Create the first service principal with the Owner role",
+		Args:  cobra.NoArgs,
 		Long: `Create the cluster's first service principal and make it Owner at the root scope. This works only once.
 The secret is printed only now, as shell assignments or, with -o json, as an object.
 
@@ -57,7 +64,8 @@ The secret is printed only now, as shell assignments or, with -o json, as an obj
 				return writeEnvironment(env.UI.Out, b)
 			}
 			return env.UI.Print(b, output.Table{})
-		})}
+		}),
+	}
 	cmd.Flags().StringVar(&r.Name, "name", "owner", "display name")
 	return cmd
 }
@@ -111,10 +119,16 @@ func principalKind(s string) (string, error) {
 }
 
 func principalCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "principal", Short: "Manage users, groups and service principals",
-		Long: "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id."}
+	cmd := &cobra.Command{
+		Use:   "principal",
+		Short: "Manage users, groups and service principals",
+		Long:  "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id.",
+	}
 	var kind string
-	list := &cobra.Command{Use: "list", Short: "List principals", Args: cobra.NoArgs,
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "List principals",
+		Args:  cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			k, err := principalKind(kind)
 			if err != nil {
@@ -122,20 +136,25 @@ func principalCommand(env *cli.Env) *cobra.Command {
 			}
 			l, err := cl.Principals(cmd.Context(), k)
 			return output.PrintAll(env.UI, principalTable, l.Value, err)
-		})}
+		}),
+	}
 	list.Flags().StringVar(&kind, "kind", "", "service, user or group")
 	cmd.AddCommand(createPrincipalCommand(env), list, showPrincipalCommand(env),
 		switchCommand(env, "disable", "Disable a principal and reject its tokens", true),
 		switchCommand(env, "enable", "Enable a disabled principal", false),
-		&cobra.Command{Use: "delete PRINCIPAL", Short: "Delete a principal and its role assignments",
-			Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{
+			Use:   "delete PRINCIPAL",
+			Short: "Delete a principal and its role assignments",
+			Args:  cobra.ExactArgs(1),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				p, _ := cl.Principal(cmd.Context(), args[0]) // only for the warning
 				if err := cl.DeletePrincipal(cmd.Context(), args[0]); err != nil {
 					return err
 				}
 				warnIfRecreated(cmd.Context(), env.UI, cl, p)
 				return nil
-			})}, secretCommand(env), keyCommand(env), federationCommand(env))
+			}),
+		}, secretCommand(env), keyCommand(env), federationCommand(env))
 	return cmd
 }
 
@@ -143,7 +162,10 @@ func createPrincipalCommand(env *cli.Env) *cobra.Command {
 	var r v1.PrincipalRequest
 	var kind, ttl string
 	var secret bool
-	cmd := &cobra.Command{Use: "create NAME", Short: "Create a service principal, a user or a group", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a service principal, a user or a group",
+		Args:  cobra.ExactArgs(1),
 		Long: `Create a principal. A service principal gets a client secret, which is shown only once. Users and groups
 come from an external OIDC provider: --subject is the user's subject, or the group's value in the group claim.`,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -167,7 +189,8 @@ come from an external OIDC provider: --subject is the user's subject, or the gro
 					"but adding its secret failed (retry with loggia acl principal secret add): %w", p.ID, err)
 			}
 			return printSecret(env.UI, p, text)
-		})}
+		}),
+	}
 	f := cmd.Flags()
 	f.StringVar(&kind, "kind", "service", "service, user or group")
 	f.StringVar(&r.UserName, "user-name", "", "login name of a user, such as an email address")
@@ -191,8 +214,11 @@ func printSecret(ui *output.Printer, p v1.Principal, text string) error {
 }
 
 func showPrincipalCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show PRINCIPAL", Short: "Show a principal, its groups and its secrets",
-		Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	return &cobra.Command{
+		Use:   "show PRINCIPAL",
+		Short: "Show a principal, its groups and its secrets",
+		Args:  cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			p, err := cl.Principal(cmd.Context(), args[0])
 			if err != nil {
 				return err
@@ -212,22 +238,30 @@ func showPrincipalCommand(env *cli.Env) *cobra.Command {
 				t.Add("in group "+groups.Label(g), "", "", "", "", "")
 			}
 			return env.UI.Print(p, t)
-		})}
+		}),
+	}
 }
 
 func switchCommand(env *cli.Env, use, short string, off bool) *cobra.Command {
-	return &cobra.Command{Use: use + " PRINCIPAL", Short: short, Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:   use + " PRINCIPAL",
+		Short: short,
+		Args:  cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			p, err := cl.PatchPrincipal(cmd.Context(), args[0], v1.PrincipalPatch{Disabled: &off})
 			warnIfStale(env.UI, args[0], p)
 			return output.PrintOne(env.UI, principalTable, p, err)
-		})}
+		}),
+	}
 }
 
 func secretCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "secret", Short: "Manage a service principal's client secrets"}
 	var r v1.SecretRequest
-	add := &cobra.Command{Use: "add PRINCIPAL", Short: "Create a client secret and show it once", Args: cobra.ExactArgs(1),
+	add := &cobra.Command{
+		Use:   "add PRINCIPAL",
+		Short: "Create a client secret and show it once",
+		Args:  cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			r.Secret = clientsecret.New()
 			s, err := cl.AddSecret(cmd.Context(), args[0], r)
@@ -240,17 +274,22 @@ func secretCommand(env *cli.Env) *cobra.Command {
 			}
 			s.Secret = r.Secret
 			return env.UI.PrintSecret(s, output.Table{Rows: [][]string{{s.Secret}}})
-		})}
+		}),
+	}
 	add.Flags().StringVar(&r.Name, "name", "", "label for the secret")
 	add.Flags().StringVar(&r.TTL, "ttl", "", "lifetime of the secret (default: 1 year)")
-	cmd.AddCommand(add, &cobra.Command{Use: "remove PRINCIPAL SECRET", Short: "Remove a client secret, by name or id",
-		Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	cmd.AddCommand(add, &cobra.Command{
+		Use:   "remove PRINCIPAL SECRET",
+		Short: "Remove a client secret, by name or id",
+		Args:  cobra.ExactArgs(2),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			id, err := lookup.Secret(cmd.Context(), cl, args[0], args[1])
 			if err != nil {
 				return err
 			}
 			return cl.RemoveSecret(cmd.Context(), args[0], id)
-		})})
+		}),
+	})
 	return cmd
 }
 
@@ -260,8 +299,11 @@ const maxKeyFile = 16 << 10
 func keyCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "key", Short: "Manage the public keys that verify a service principal's assertions"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "add PRINCIPAL KEY-ID FILE", Short: "Add a public key from a JWK file",
-			Args: cobra.ExactArgs(3), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		&cobra.Command{
+			Use:   "add PRINCIPAL KEY-ID FILE",
+			Short: "Add a public key from a JWK file",
+			Args:  cobra.ExactArgs(3),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				b, err := input.ReadFile(args[2], maxKeyFile)
 				if err != nil {
 					return err
@@ -271,24 +313,36 @@ func keyCommand(env *cli.Env) *cobra.Command {
 				}
 				p, err := cl.PutKey(cmd.Context(), args[0], args[1], v1.KeyRequest{JWK: b})
 				return output.PrintOne(env.UI, principalTable, p, err)
-			})},
-		&cobra.Command{Use: "remove PRINCIPAL KEY-ID", Short: "Remove a public key", Args: cobra.ExactArgs(2),
+			}),
+		},
+		&cobra.Command{
+			Use:   "remove PRINCIPAL KEY-ID",
+			Short: "Remove a public key",
+			Args:  cobra.ExactArgs(2),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				return cl.RemoveKey(cmd.Context(), args[0], args[1])
-			})})
+			}),
+		})
 	return cmd
 }
 
 func groupCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "group", Short: "Manage group membership"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "add GROUP PRINCIPAL", Short: "Add a principal to a group", Args: cobra.ExactArgs(2),
+		&cobra.Command{
+			Use:   "add GROUP PRINCIPAL",
+			Short: "Add a principal to a group",
+			Args:  cobra.ExactArgs(2),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				p, err := cl.Join(cmd.Context(), args[1], args[0])
 				warnIfStale(env.UI, args[1], p)
 				return output.PrintOne(env.UI, principalTable, p, err)
-			})},
-		&cobra.Command{Use: "remove GROUP PRINCIPAL", Short: "Remove a principal from a group", Args: cobra.ExactArgs(2),
+			}),
+		},
+		&cobra.Command{
+			Use:   "remove GROUP PRINCIPAL",
+			Short: "Remove a principal from a group",
+			Args:  cobra.ExactArgs(2),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				if err := cl.Leave(cmd.Context(), args[1], args[0]); err != nil {
 					return err
@@ -298,14 +352,18 @@ func groupCommand(env *cli.Env) *cobra.Command {
 					env.UI.Warnf("%s stays a member if the group claim of %s says so; remove the member there too", args[1], group.Issuer)
 				}
 				return nil
-			})})
+			}),
+		})
 	return cmd
 }
 
 func roleCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "role", Short: "Manage roles and their assignments"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List the roles that can be assigned", Args: cobra.NoArgs,
+		&cobra.Command{
+			Use:   "list",
+			Short: "List the roles that can be assigned",
+			Args:  cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				l, err := cl.Roles(cmd.Context())
 				if err != nil {
@@ -316,7 +374,8 @@ func roleCommand(env *cli.Env) *cobra.Command {
 					t.Add(r.ID, r.Name, output.YesNo(r.BuiltIn), r.Description)
 				}
 				return env.UI.Print(l.Value, t)
-			})}, roleShow(env), roleCreate(env), roleDelete(env), roleAssignments(env), roleAssign(env), roleUnassign(env))
+			}),
+		}, roleShow(env), roleCreate(env), roleDelete(env), roleAssignments(env), roleAssign(env), roleUnassign(env))
 	return cmd
 }
 

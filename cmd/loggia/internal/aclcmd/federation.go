@@ -21,16 +21,26 @@ import (
 
 func federationCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "federation", Short: "Let a service principal log in with a CI system's token"}
-	list := &cobra.Command{Use: "list PRINCIPAL", Aliases: []string{"ls"}, Short: "List federated credentials",
-		Args: cobra.ExactArgs(1), Example: "  loggia acl principal federation list ci"}
+	list := &cobra.Command{
+		Use:     "list PRINCIPAL",
+		Aliases: []string{"ls"},
+		Short:   "List federated credentials",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia acl principal federation list ci",
+	}
 	list.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		l, err := cl.FederatedCredentials(cmd.Context(), args[0])
 		return output.PrintAll(env.UI, federationTable, l.Value, err)
 	})
-	remove := &cobra.Command{Use: "remove PRINCIPAL NAME", Aliases: []string{"delete"}, Short: "Remove a federated credential",
+	remove := &cobra.Command{
+		Use:     "remove PRINCIPAL NAME",
+		Aliases: []string{"delete"},
+		Short:   "Remove a federated credential",
 		Long: "Remove a federated credential. Access tokens that it obtained stay valid for up to 1 hour, unless you\n" +
 			"disable the principal.",
-		Args: cobra.ExactArgs(2), Example: "  loggia acl principal federation remove ci main-branch"}
+		Args:    cobra.ExactArgs(2),
+		Example: "  loggia acl principal federation remove ci main-branch",
+	}
 	remove.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return cl.DeleteFederatedCredential(cmd.Context(), args[0], args[1])
 	})
@@ -44,10 +54,14 @@ func federationCommand(env *cli.Env) *cobra.Command {
 func addFederationCommand(env *cli.Env) *cobra.Command {
 	var r v1.FederatedCredential
 	var ca, jwks string
-	cmd := &cobra.Command{Use: "add PRINCIPAL NAME", Short: "Trust tokens with an issuer, subject and audience", Args: cobra.ExactArgs(2),
+	cmd := &cobra.Command{
+		Use:   "add PRINCIPAL NAME",
+		Short: "Trust tokens with an issuer, subject and audience",
+		Args:  cobra.ExactArgs(2),
 		Long: `Let a service principal log in with a token from GitHub Actions, GitLab, Kubernetes or another OIDC
 provider. Issuer, subject and audience must equal the token's claims. A credential of the same name is replaced.`,
-		Example: `  loggia acl principal federation add ci main-branch --issuer https://gitlab.example.org --subject "$SUBJECT"`}
+		Example: `  loggia acl principal federation add ci main-branch --issuer https://gitlab.example.org --subject "$SUBJECT"`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&r.Issuer, "issuer", "", "the token's iss claim, a URL (required)")
 	f.StringVar(&r.Subject, "subject", "", "the token's sub claim (required)")

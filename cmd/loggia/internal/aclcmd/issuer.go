@@ -116,9 +116,13 @@ func removedIssuers(ctx context.Context, cl *client.Client, tenant string) (ids 
 func issuerUpdate(env *cli.Env) *cobra.Command {
 	var i issuerFlags
 	var sameSubjects bool
-	cmd := &cobra.Command{Use: "update NAME", Short: "Change the settings of an OIDC provider", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "update NAME",
+		Short: "Change the settings of an OIDC provider",
+		Args:  cobra.ExactArgs(1),
 		Long: `Change the settings that you give. ` + input.EmptyRestoresDefault + ` Users and groups keep their roles,
-so a new --url or --user-claim needs --same-subjects. For another provider, add another issuer.`}
+so a new --url or --user-claim needs --same-subjects. For another provider, add another issuer.`,
+	}
 	f := cmd.Flags()
 	i.register(f)
 	f.StringVar(&i.Name, "name", "", "new name; gallery files that use the old one must change too")
@@ -127,11 +131,18 @@ so a new --url or --user-claim needs --same-subjects. For another provider, add 
 		if err := i.readCA(); err != nil {
 			return err
 		}
-		patch := v1.IssuerPatch{Name: ifSet(f, "name", &i.Name), URL: ifSet(f, "url", &i.URL),
-			ClientID: ifSet(f, "client-id", &i.ClientID), ClientSecret: ifSet(f, "client-secret", &i.ClientSecret),
-			UserClaim: ifSet(f, "user-claim", &i.UserClaim), NameClaim: ifSet(f, "name-claim", &i.NameClaim),
-			GroupClaim: ifSet(f, "group-claim", &i.GroupClaim), GroupPrefix: ifSet(f, "group-prefix", &i.GroupPrefix),
-			CACert: ifSet(f, "issuer-ca", &i.CACert), AutoCreate: ifSet(f, "auto-create", &i.AutoCreate)}
+		patch := v1.IssuerPatch{
+			Name:         ifSet(f, "name", &i.Name),
+			URL:          ifSet(f, "url", &i.URL),
+			ClientID:     ifSet(f, "client-id", &i.ClientID),
+			ClientSecret: ifSet(f, "client-secret", &i.ClientSecret),
+			UserClaim:    ifSet(f, "user-claim", &i.UserClaim),
+			NameClaim:    ifSet(f, "name-claim", &i.NameClaim),
+			GroupClaim:   ifSet(f, "group-claim", &i.GroupClaim),
+			GroupPrefix:  ifSet(f, "group-prefix", &i.GroupPrefix),
+			CACert:       ifSet(f, "issuer-ca", &i.CACert),
+			AutoCreate:   ifSet(f, "auto-create", &i.AutoCreate),
+		}
 		if patch == (v1.IssuerPatch{}) {
 			return clierr.Usagef("nothing to change; give a setting, such as --group-claim")
 		}
@@ -153,9 +164,13 @@ func ifSet[T any](f *pflag.FlagSet, flag string, value *T) *T {
 }
 
 func issuerRemove(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "remove NAME", Short: "Remove an OIDC provider", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "remove NAME",
+		Short: "Remove an OIDC provider",
+		Args:  cobra.ExactArgs(1),
 		Long: `Stop accepting logins from a provider. Its users and groups stay, with their roles and their current tokens.
-A new issuer gets them only with "issuer add --adopt". To change a setting, use "issuer update".`}
+A new issuer gets them only with "issuer add --adopt". To change a setting, use "issuer update".`,
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		issuers, _ := cl.Issuers(cmd.Context()) // only for the note
 		if err := cl.DeleteIssuer(cmd.Context(), args[0]); err != nil {

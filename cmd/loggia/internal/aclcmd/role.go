@@ -157,7 +157,10 @@ type rolePermission struct {
 func (r roleDefinition) builtIn() bool { return r.Properties.Type == "BuiltInRole" }
 
 func roleShow(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show ROLE", Short: "Show the actions of a role", Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:     "show ROLE",
+		Short:   "Show the actions of a role",
+		Args:    cobra.ExactArgs(1),
 		Example: `  loggia acl role show "Image Publisher"`,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			role, err := findRole(cmd.Context(), cl, args[0])
@@ -165,15 +168,20 @@ func roleShow(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return env.UI.Print(role, roleTable(role))
-		})}
+		}),
+	}
 }
 
 func roleCreate(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "create NAME", Short: "Create a custom role", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a custom role",
+		Args:  cobra.ExactArgs(1),
 		Long: `Create a role in the tenant of the selected subscription. An action may contain *. To see the actions of
 a similar role, run loggia acl role show.`,
 		Example: `  loggia acl role create Cleaner --actions ` +
-			`"Microsoft.Compute/galleries/*/read,Microsoft.Compute/galleries/images/versions/delete"`}
+			`"Microsoft.Compute/galleries/*/read,Microsoft.Compute/galleries/images/versions/delete"`,
+	}
 	var role roleDefinition
 	var permission rolePermission
 	p, f := &role.Properties, cmd.Flags()
@@ -232,20 +240,28 @@ func cleanActions(flag string, actions []string) error {
 }
 
 func roleDelete(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "delete ROLE", Aliases: []string{"remove"}, Short: "Delete a custom role that has no assignments",
-		Args: cobra.ExactArgs(1), Example: "  loggia acl role delete Cleaner",
+	return &cobra.Command{
+		Use:     "delete ROLE",
+		Aliases: []string{"remove"},
+		Short:   "Delete a custom role that has no assignments",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia acl role delete Cleaner",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			role, err := findRole(cmd.Context(), cl, args[0])
 			if err != nil {
 				return err
 			}
 			if role.builtIn() {
-				return &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: role.Properties.RoleName,
-					Message: "a built-in role cannot be deleted"}
+				return &gallery.Error{
+					Kind:     gallery.ErrNotAllowed,
+					Resource: role.Properties.RoleName,
+					Message:  "a built-in role cannot be deleted",
+				}
 			}
 			_, err = cl.ARM(cmd.Context(), client.ARMRequest{Method: http.MethodDelete, Path: role.ID, APIVersion: roleAPIVersion}, nil)
 			return err
-		})}
+		}),
+	}
 }
 
 // findRole looks a role up by its name or id. A custom role wins over a built-in one of its name, as in an assignment.

@@ -19,7 +19,10 @@ func tenantCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "tenant", Short: "Manage tenants (isolated organizations)"}
 	heads := []string{"ID", "NAME", "DEFAULT"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List the tenants", Args: cobra.NoArgs,
+		&cobra.Command{
+			Use:   "list",
+			Short: "List the tenants",
+			Args:  cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				l, err := cl.Tenants(cmd.Context())
 				if err != nil {
@@ -30,8 +33,12 @@ func tenantCommand(env *cli.Env) *cobra.Command {
 					t.Add(x.ID, x.Name, yesOrEmpty(x.Default))
 				}
 				return env.UI.Print(l.Value, t)
-			})},
-		&cobra.Command{Use: "create NAME", Short: "Create a tenant", Args: cobra.ExactArgs(1),
+			}),
+		},
+		&cobra.Command{
+			Use:   "create NAME",
+			Short: "Create a tenant",
+			Args:  cobra.ExactArgs(1),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				x, err := cl.CreateTenant(cmd.Context(), v1.Tenant{Name: args[0]})
 				if err != nil {
@@ -40,14 +47,18 @@ func tenantCommand(env *cli.Env) *cobra.Command {
 				found, err := lookup.Tenant(cmd.Context(), cl, x.Name)
 				warnIfNameTaken(env.UI, "tenant", x.Name, x.ID, found, err)
 				return env.UI.Print(x, output.Table{Head: heads, Rows: [][]string{{x.ID, x.Name, yesOrEmpty(x.Default)}}})
-			})})
+			}),
+		})
 	return cmd
 }
 
 func subscriptionCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "subscription", Short: "Manage subscriptions, which contain a tenant's resource groups"}
 	s := v1.Subscription{}
-	create := &cobra.Command{Use: "create NAME", Short: "Create a subscription", Args: cobra.ExactArgs(1),
+	create := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create a subscription",
+		Args:  cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			s.Name = args[0]
 			x, err := cl.CreateSubscription(cmd.Context(), s)
@@ -56,16 +67,21 @@ func subscriptionCommand(env *cli.Env) *cobra.Command {
 			}
 			warnIfSubscriptionNameTaken(cmd.Context(), env.UI, cl, x)
 			return env.UI.Print(x, subscriptionTable(cmd.Context(), env.UI, cl, x))
-		})}
+		}),
+	}
 	create.Flags().StringVar(&s.Tenant, "tenant", "", "its tenant, by name or id (default: the default one)")
-	cmd.AddCommand(create, &cobra.Command{Use: "list", Short: "List the subscriptions", Args: cobra.NoArgs,
+	cmd.AddCommand(create, &cobra.Command{
+		Use:   "list",
+		Short: "List the subscriptions",
+		Args:  cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			all, err := lookup.Subscriptions(cmd.Context(), cl)
 			if err != nil {
 				return err
 			}
 			return env.UI.Print(all, subscriptionTable(cmd.Context(), env.UI, cl, all...))
-		})})
+		}),
+	})
 	return cmd
 }
 

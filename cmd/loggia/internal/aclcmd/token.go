@@ -19,8 +19,11 @@ import (
 func Token(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "token", Short: "Manage access tokens"}
 	var r v1.TokenRequest
-	create := &cobra.Command{Use: "create NAME", Short: "Create an access token and show its secret once",
-		Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	create := &cobra.Command{
+		Use:   "create NAME",
+		Short: "Create an access token and show its secret once",
+		Args:  cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			r.Name = args[0]
 			t, err := cl.CreateToken(cmd.Context(), r)
 			if err != nil {
@@ -32,11 +35,15 @@ func Token(env *cli.Env) *cobra.Command {
 			found, err := lookup.Token(cmd.Context(), cl, t.Name)
 			warnIfNameTaken(env.UI, "token", t.Name, t.ID, found, err)
 			return env.UI.PrintSecret(t, output.Table{Rows: [][]string{{t.Secret}}})
-		})}
+		}),
+	}
 	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you)")
 	create.Flags().StringVar(&r.TTL, "ttl", "", "lifetime, such as 30d (default: does not expire)")
 	cmd.AddCommand(create,
-		&cobra.Command{Use: "list", Short: "List the access tokens", Args: cobra.NoArgs,
+		&cobra.Command{
+			Use:   "list",
+			Short: "List the access tokens",
+			Args:  cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				l, err := cl.Tokens(cmd.Context())
 				if err != nil {
@@ -49,8 +56,12 @@ func Token(env *cli.Env) *cobra.Command {
 						printable.Time(k.Expires))
 				}
 				return env.UI.Print(l.Value, t)
-			})},
-		&cobra.Command{Use: "delete TOKEN", Short: "Revoke an access token, by name or id", Args: cobra.ExactArgs(1),
+			}),
+		},
+		&cobra.Command{
+			Use:   "delete TOKEN",
+			Short: "Revoke an access token, by name or id",
+			Args:  cobra.ExactArgs(1),
 			Long: `A name selects the token that has not expired, if there is one. The cluster removes expired tokens after
 30 days, unless a mirror, a download URL or a join token that they have created is still in use.`,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -59,7 +70,8 @@ func Token(env *cli.Env) *cobra.Command {
 					return err
 				}
 				return cl.DeleteToken(cmd.Context(), id)
-			})},
+			}),
+		},
 	)
 	return cmd
 }

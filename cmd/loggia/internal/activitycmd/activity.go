@@ -32,11 +32,16 @@ const (
 )
 
 func Activity(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "activity " + arm.TargetUsage, Short: "Show who changed or downloaded what", GroupID: cli.GroupAccess,
+	cmd := &cobra.Command{
+		Use:     "activity " + arm.TargetUsage,
+		Short:   "Show who changed or downloaded what",
+		GroupID: cli.GroupAccess,
 		Long: `Show the newest events of the activity log that you may read, oldest first.
 The log has the writes, denied requests and downloads of the last 90 days.`,
-		Args: cobra.MaximumNArgs(1), Example: `  loggia activity prod/debian --since 7d
-  loggia activity --category Security --follow`}
+		Args: cobra.MaximumNArgs(1),
+		Example: `  loggia activity prod/debian --since 7d
+  loggia activity --category Security --follow`,
+	}
 	var q v1.ActivityQuery
 	f := cmd.Flags()
 	arm.AddScopeFlag(f)
@@ -155,8 +160,12 @@ func streamEvents(ui *output.Printer, events []gallery.Event, layout func([]gall
 }
 
 func activityVerify(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "verify", Short: "Check the hash chain of a node's activity log (exit 9 if it is broken)",
-		Args: cobra.NoArgs, Example: "  loggia activity verify"}
+	cmd := &cobra.Command{
+		Use:     "verify",
+		Short:   "Check the hash chain of a node's activity log (exit 9 if it is broken)",
+		Args:    cobra.NoArgs,
+		Example: "  loggia activity verify",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		done := progress.Waiting(env.UI.Err, "verifying the activity log")
 		v, err := cl.VerifyActivity(cmd.Context())

@@ -33,16 +33,23 @@ type diagnosticSetting struct {
 }
 
 func activityExportCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "export", Short: "Deliver events to a file, S3 or a webhook (diagnostic settings)",
-		Example: "  loggia activity export create audit --destination siem"}
+	cmd := &cobra.Command{
+		Use:     "export",
+		Short:   "Deliver events to a file, S3 or a webhook (diagnostic settings)",
+		Example: "  loggia activity export create audit --destination siem",
+	}
 	cmd.PersistentFlags().Bool("cluster", false, "exports of the whole cluster instead of the subscription's")
 	cmd.AddCommand(activityExportList(env), activityExportCreate(env), activityExportDelete(env))
 	return cmd
 }
 
 func activityExportList(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the exports and their state", Args: cobra.NoArgs,
-		Example: "  loggia activity export list --cluster"}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the exports and their state",
+		Args:    cobra.NoArgs,
+		Example: "  loggia activity export list --cluster",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		request, err := arm.DiagnosticRequest(cmd, cl, http.MethodGet, nil)
 		if err != nil {
@@ -55,8 +62,12 @@ func activityExportList(env *cli.Env) *cobra.Command {
 }
 
 func activityExportCreate(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "create NAME", Short: "Create or replace an export of new events", Args: cobra.ExactArgs(1),
-		Example: "  loggia activity export create audit --destination siem --category Administrative,Security"}
+	cmd := &cobra.Command{
+		Use:     "create NAME",
+		Short:   "Create or replace an export of new events",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia activity export create audit --destination siem --category Administrative,Security",
+	}
 	destination := cmd.Flags().String("destination", "", "name of an entry of activity.destinations in the server configuration (required)")
 	categories := cmd.Flags().StringSlice("category", gallery.EventCategories(), "categories to deliver")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -85,8 +96,12 @@ func activityExportCreate(env *cli.Env) *cobra.Command {
 }
 
 func activityExportDelete(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete NAME", Short: "Stop and delete an export", Args: cobra.ExactArgs(1),
-		Example: "  loggia activity export delete audit"}
+	cmd := &cobra.Command{
+		Use:     "delete NAME",
+		Short:   "Stop and delete an export",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia activity export delete audit",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		request, err := arm.DiagnosticRequest(cmd, cl, http.MethodDelete, args)
 		if err != nil {
@@ -94,8 +109,11 @@ func activityExportDelete(env *cli.Env) *cobra.Command {
 		}
 		response, err := cl.ARM(cmd.Context(), request, nil)
 		if response.Status == http.StatusNoContent {
-			return &gallery.Error{Kind: gallery.ErrNotFound, Resource: args[0],
-				Message: "no such export; check --subscription and --cluster"}
+			return &gallery.Error{
+				Kind:     gallery.ErrNotFound,
+				Resource: args[0],
+				Message:  "no such export; check --subscription and --cluster",
+			}
 		}
 		return err
 	})

@@ -26,7 +26,10 @@ var connectionFlags = []string{"address", "cacert", "token", "context", "subscri
 func Agent(env *cli.Env) *cobra.Command {
 	var path string
 	var once bool
-	cmd := &cobra.Command{Use: "agent", Short: "Keep this host's images at the versions of their channels", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:     "agent",
+		Short:   "Keep this host's images at the versions of their channels",
+		Args:    cobra.NoArgs,
 		GroupID: cli.GroupImages,
 		Long: `Download, verify and install the versions that channels name, switch to them, withdraw revoked ones, and
 report to the cluster. The agent makes only outbound HTTPS requests, and honors HTTPS_PROXY.
@@ -41,7 +44,8 @@ Its file replaces the connection flags. loggia agent join writes it. Or append t
 
 golden/*/stable follows every image that has the channel. window: "01:00-05:00" delays downloads until that time.
 The drivers are ` + driverNames() + `. SIGHUP reloads the file.`,
-		Example: "  loggia agent --config /etc/loggia/agent.yaml\n  loggia agent --config host.yaml --once"}
+		Example: "  loggia agent --config /etc/loggia/agent.yaml\n  loggia agent --config host.yaml --once",
+	}
 	cmd.Flags().StringVar(&path, "config", defaultConfig, "the agent's configuration file")
 	cmd.Flags().BoolVar(&once, "once", false,
 		"make one attempt at each image, report, and exit; the exit code is not 0 if one failed or waits")

@@ -158,8 +158,14 @@ func (c config) client(pos strictyaml.Position, version string) (*client.Client,
 	if err != nil {
 		return nil, err
 	}
-	cl, err := client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + version,
-		IdleTimeout: 15 * time.Second, StallTimeout: stallTimeout})
+	cl, err := client.New(client.Options{
+		Addresses:    c.Addresses,
+		Token:        token,
+		CAPEM:        c.CA,
+		Agent:        "loggia/" + version,
+		IdleTimeout:  15 * time.Second,
+		StallTimeout: stallTimeout,
+	})
 	if err != nil {
 		return nil, pos.At("addresses").Errorf("%s", strings.TrimPrefix(err.Error(), "address: "))
 	}

@@ -39,8 +39,13 @@ type downloader struct {
 }
 
 func newDownloader(cl *client.Client, state string, rate gallery.Rate, log *slog.Logger, board *progress.Board) *downloader {
-	d := &downloader{client: cl, manifests: known.Folder(filepath.Join(state, "manifests")), pacer: pace.New(nil),
-		log: log, board: board}
+	d := &downloader{
+		client:    cl,
+		manifests: known.Folder(filepath.Join(state, "manifests")),
+		pacer:     pace.New(nil),
+		log:       log,
+		board:     board,
+	}
 	if rate > 0 {
 		d.pacer.Set(map[pace.Key]int64{bandwidthKey: int64(rate)})
 	}

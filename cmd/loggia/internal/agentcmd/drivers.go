@@ -62,8 +62,13 @@ func (r retiredDrivers) OpenDriver(image agent.Image) (driver.Driver, error) {
 	}
 	for _, s := range d.Drivers.all() {
 		if s.name == image.DriverName && s.open != nil {
-			return s.open(driver.Env{Name: image.Name, Channel: image.Channel, WorkDir: image.WorkDir(r.state), BaseDir: d.BaseDir,
-				Runner: driver.Runner{Timeout: r.timeout, Dir: d.BaseDir, Env: d.Env}})
+			return s.open(driver.Env{
+				Name:    image.Name,
+				Channel: image.Channel,
+				WorkDir: image.WorkDir(r.state),
+				BaseDir: d.BaseDir,
+				Runner:  driver.Runner{Timeout: r.timeout, Dir: d.BaseDir, Env: d.Env},
+			})
 		}
 	}
 	return nil, errors.New("the journal lacks its settings")

@@ -55,12 +55,16 @@ type joiner struct {
 
 func join(env *cli.Env) *cobra.Command {
 	j := joiner{env: env}
-	cmd := &cobra.Command{Use: "join", Short: "Add this machine as a host, and write its agent's file", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "join",
+		Short: "Add this machine as a host, and write its agent's file",
+		Args:  cobra.NoArgs,
 		Long: `Check the platform, add this machine with a token of loggia host join-token, and write the agent's file with
 the host's own credential. The token replaces the connection flags. If the file exists, the command changes nothing:
 it proves the credential, and fails if the flags disagree with the file.`,
 		Example: "  loggia agent join --token-file token --name berlin-1 --follow 'golden/*/stable' \\\n" +
-			"    --driver directory --set path=/srv/images"}
+			"    --driver directory --set path=/srv/images",
+	}
 	f := cmd.Flags()
 	tokenFile := f.String("token-file", "", "file with the join token"+input.RequiredSuffix)
 	f.StringVar(&j.name, "name", "", "name of the host"+input.RequiredSuffix)
@@ -175,8 +179,15 @@ func (j *joiner) client(c config, token string) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return client.New(client.Options{Addresses: c.Addresses, Token: token, CAPEM: c.CA, Agent: "loggia/" + j.env.Version,
-		RetryTimeout: j.retryTimeout, StallTimeout: stallTimeout, Notifier: j.env.UI})
+	return client.New(client.Options{
+		Addresses:    c.Addresses,
+		Token:        token,
+		CAPEM:        c.CA,
+		Agent:        "loggia/" + j.env.Version,
+		RetryTimeout: j.retryTimeout,
+		StallTimeout: stallTimeout,
+		Notifier:     j.env.UI,
+	})
 }
 
 // request adds the host and writes its file. The caller holds the lock.
@@ -236,8 +247,11 @@ func (j *joiner) repeat(ctx context.Context) error {
 	}
 	switch {
 	case errors.Is(err, gallery.ErrUnauthenticated):
-		return &gallery.Error{Kind: gallery.ErrUnauthenticated, Resource: j.path,
-			Message: "its host was deleted or has a new credential; to join again, move the file away"}
+		return &gallery.Error{
+			Kind:     gallery.ErrUnauthenticated,
+			Resource: j.path,
+			Message:  "its host was deleted or has a new credential; to join again, move the file away",
+		}
 	case err != nil:
 		return fmt.Errorf("prove the credential in %s: %w. If the cluster of that file is lost, and the token is of a new cluster, "+
 			"move the file away and join again", j.path, err)

@@ -36,9 +36,12 @@ func appName(arg string, n int) ([]string, error) {
 }
 
 func App(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "app", Short: "Manage VM applications",
+	cmd := &cobra.Command{
+		Use:   "app",
+		Short: "Manage VM applications",
 		Long: `A VM application is a package with an optional default configuration. It is published, replicated and
-verified like an image. In status, wait and version commands, refer to it as GALLERY/@APP/VERSION.`}
+verified like an image. In status, wait and version commands, refer to it as GALLERY/@APP/VERSION.`,
+	}
 	cmd.AddCommand(appList(env), appShow(env), appCreate(env), appUpdate(env), appPublish(env), appPull(env),
 		appInstall(env), appRemove(env), appRun(env), appStatus(env),
 		gallerycmd.DefinitionDelete(env, "delete GALLERY/APP", "Delete an application from its gallery", appName))
@@ -46,7 +49,10 @@ verified like an image. In status, wait and version commands, refer to it as GAL
 }
 
 func appList(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list GALLERY", Short: "List the applications of a gallery", Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:     "list GALLERY",
+		Short:   "List the applications of a gallery",
+		Args:    cobra.ExactArgs(1),
 		Example: "  loggia app list prod",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			apps, err := cl.Applications(cmd.Context(), args[0])
@@ -58,12 +64,16 @@ func appList(env *cli.Env) *cobra.Command {
 				t.Add(a.Gallery+"/"+a.Name, a.OSType, printable.Dash(a.Description), printable.Time(a.Updated))
 			}
 			return env.UI.Print(apps.Value, t)
-		})}
+		}),
+	}
 }
 
 func appShow(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show GALLERY/APP[/VERSION]", Short: "Show an application, or a version with its scripts",
-		Args: cobra.ExactArgs(1), Example: "  loggia app show prod/agent\n  loggia app show prod/agent/latest",
+	return &cobra.Command{
+		Use:     "show GALLERY/APP[/VERSION]",
+		Short:   "Show an application, or a version with its scripts",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia app show prod/agent\n  loggia app show prod/agent/latest",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			n, err := appName(args[0], min(max(strings.Count(args[0], "/")+1, 2), 3))
 			if err != nil {
@@ -84,7 +94,8 @@ func appShow(env *cli.Env) *cobra.Command {
 			}
 			t.Detail("Versions", strings.Join(numbers, ", "))
 			return env.UI.Print(a, t)
-		})}
+		}),
+	}
 }
 
 func appCreate(env *cli.Env) *cobra.Command {
@@ -126,10 +137,13 @@ type appOptions struct {
 
 func appPublish(env *cli.Env) *cobra.Command {
 	var o appOptions
-	cmd := &cobra.Command{Use: "publish PACKAGE GALLERY/APP/VERSION",
-		Short: "Publish a package as a version of an application", Args: cobra.ExactArgs(2),
+	cmd := &cobra.Command{
+		Use:   "publish PACKAGE GALLERY/APP/VERSION",
+		Short: "Publish a package as a version of an application",
+		Args:  cobra.ExactArgs(2),
 		Long: `Publish a package (any file) and an optional default configuration as an application version, and wait
-for replication. A missing gallery or application is created. Run the same command again to resume.`}
+for replication. A missing gallery or application is created. Run the same command again to resume.`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&o.config, "config", "", "file with the default configuration")
 	f.StringVar(&o.app.Install, "install", "", "command that installs the application")
@@ -185,8 +199,11 @@ func publishApp(env *cli.Env, cmd *cobra.Command, cl *client.Client, file string
 func appPull(env *cli.Env) *cobra.Command {
 	var out, region string
 	var config bool
-	cmd := &cobra.Command{Use: "pull GALLERY/APP/VERSION",
-		Short: "Download and verify an application package; VERSION may be latest or a channel", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{
+		Use:   "pull GALLERY/APP/VERSION",
+		Short: "Download and verify an application package; VERSION may be latest or a channel",
+		Args:  cobra.ExactArgs(1),
+	}
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output")
 	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")

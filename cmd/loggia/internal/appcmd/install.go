@@ -143,13 +143,16 @@ func deployApps(env *cli.Env, cmd *cobra.Command, o *agentFlags, args []string, 
 }
 
 func appInstall(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "install GALLERY/APP/VERSION...", Short: "Install applications on this machine",
-		Args: cobra.MinimumNArgs(1),
+	cmd := &cobra.Command{
+		Use:   "install GALLERY/APP/VERSION...",
+		Short: "Install applications on this machine",
+		Args:  cobra.MinimumNArgs(1),
 		Long: `Download and verify each application, then run its install script, in the order given. VERSION may be
 latest or a channel. Nothing runs if the version is already installed; another installed version is updated.
 
 If a script fails, the command prints its output and exits with its exit code (124 for a timeout).`,
-		Example: "  loggia app install prod/runtime/2.1.0 prod/agent/latest"}
+		Example: "  loggia app install prod/runtime/2.1.0 prod/agent/latest",
+	}
 	o := addAgentFlags(cmd)
 	o.verify.Add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -195,8 +198,12 @@ Without a VERSION: change the given settings of the definition in the gallery.`
 }
 
 func appRemove(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "remove GALLERY/APP...", Short: "Remove applications from this machine",
-		Args: cobra.MinimumNArgs(1), Example: "  loggia app remove prod/agent"}
+	cmd := &cobra.Command{
+		Use:     "remove GALLERY/APP...",
+		Short:   "Remove applications from this machine",
+		Args:    cobra.MinimumNArgs(1),
+		Example: "  loggia app remove prod/agent",
+	}
 	o := addAgentFlags(cmd)
 	force := cmd.Flags().Bool("force", false, "forget the application even if its remove script fails")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -208,8 +215,12 @@ func appRemove(env *cli.Env) *cobra.Command {
 }
 
 func appRun(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "run GALLERY/APP ACTION", Short: "Run a custom action of an installed application",
-		Args: cobra.ExactArgs(2), Example: "  loggia app run prod/agent rotate-logs --param KEEP=7"}
+	cmd := &cobra.Command{
+		Use:     "run GALLERY/APP ACTION",
+		Short:   "Run a custom action of an installed application",
+		Args:    cobra.ExactArgs(2),
+		Example: "  loggia app run prod/agent rotate-logs --param KEEP=7",
+	}
 	o := addAgentFlags(cmd)
 	pairs := cmd.Flags().StringArray("param", nil, "NAME=VALUE, passed to the script as an environment variable; repeatable")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
@@ -229,8 +240,12 @@ func appRun(env *cli.Env) *cobra.Command {
 }
 
 func appStatus(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "status [GALLERY/APP]", Short: "Show the applications on this machine",
-		Args: cobra.MaximumNArgs(1), Example: "  loggia app status"}
+	cmd := &cobra.Command{
+		Use:     "status [GALLERY/APP]",
+		Short:   "Show the applications on this machine",
+		Args:    cobra.MaximumNArgs(1),
+		Example: "  loggia app status",
+	}
 	var agent appinstall.Agent
 	addStateDirFlag(cmd, &agent.Dir)
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
@@ -274,8 +289,11 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 	}
 	name := v.Gallery + "/" + v.Image + "/" + v.Name
 	if v.App == nil || len(v.Disks) == 0 || len(v.Imports) > 0 {
-		return nil, nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: name,
-			Message: "its files have not been imported; see loggia status"}
+		return nil, nil, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: name,
+			Message:  "its files have not been imported; see loggia status",
+		}
 	}
 	actions, err := cl.AppActions(ctx, v.Gallery, v.Image, v.Name)
 	if err != nil {
@@ -299,9 +317,14 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 		}
 		board, started := progress.NewTransient(ui.Err), time.Now()
 		defer board.Close()
-		o := pull.Options{Root: root, Out: path, TempDir: filepath.Dir(path), Progress: func(p pull.Progress) {
-			board.Set(progress.Bar{Name: f.Name, Done: p.Done(), Total: p.Total}.WithRate(started))
-		}}
+		o := pull.Options{
+			Root:    root,
+			Out:     path,
+			TempDir: filepath.Dir(path),
+			Progress: func(p pull.Progress) {
+				board.Set(progress.Bar{Name: f.Name, Done: p.Done(), Total: p.Total}.WithRate(started))
+			},
+		}
 		o.Budget = budget.OfProcess()
 		_, err = pull.Run(ctx, cl.Disk(v.Gallery, v.Image, v.Name, which), o)
 		if errors.Is(err, pull.ErrVerification) {
@@ -312,8 +335,14 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 }
 
 func newRelease(v v1.Version, actions []v1.CustomAction) *appinstall.Release {
-	r := &appinstall.Release{Version: v.Name, Install: v.App.Install, Update: v.App.Update, Remove: v.App.Remove,
-		Rerun: v.App.RerunAfterReboot, CustomActions: map[string]appinstall.CustomAction{}}
+	r := &appinstall.Release{
+		Version:       v.Name,
+		Install:       v.App.Install,
+		Update:        v.App.Update,
+		Remove:        v.App.Remove,
+		Rerun:         v.App.RerunAfterReboot,
+		CustomActions: map[string]appinstall.CustomAction{},
+	}
 	packageName, configName := appinstall.FileNames(strings.TrimPrefix(v.Image, "@"), v.App.PackageFile, v.App.ConfigFile)
 	for _, d := range v.Disks {
 		if d.LUN == gallery.LUNConfig {

@@ -26,8 +26,11 @@ type applyFlags struct {
 var errDrift = errors.New("the cluster differs from the declared settings")
 
 func Apply(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "apply -f FILE", GroupID: cli.GroupResources, Args: cobra.NoArgs,
-		Short: "Make the cluster match the galleries that a file declares",
+	cmd := &cobra.Command{
+		Use:     "apply -f FILE",
+		GroupID: cli.GroupResources,
+		Args:    cobra.NoArgs,
+		Short:   "Make the cluster match the galleries that a file declares",
 		Long: `Validate a YAML file, print how the cluster differs from it, and write those differences. A repeat changes
 nothing, and an interrupted run can be repeated. loggia export prints such a file.
 
@@ -38,7 +41,8 @@ policy that would, removes a protection, or moves a channel back.
 
 With --dry-run --exit-code, the exit code is 0 if the cluster matches, 1 if it differs, and higher after a failure.`,
 		Example: `  loggia apply -f gallery.yaml
-  loggia apply -f galleries/ --prune --dry-run --exit-code`}
+  loggia apply -f galleries/ --prune --dry-run --exit-code`,
+	}
 	var flags applyFlags
 	f := cmd.Flags()
 	f.StringArrayVarP(&flags.files, "file", "f", nil, "YAML file, directory or - for standard input; may be repeated"+input.RequiredSuffix)

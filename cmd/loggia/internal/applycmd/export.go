@@ -33,15 +33,18 @@ func subscriptionID(cmd *cobra.Command, conn *connection.Settings, name string) 
 }
 
 func Export(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "export [GALLERY...]", GroupID: cli.GroupResources,
-		Short: "Print the settings of galleries as a file for loggia apply",
+	cmd := &cobra.Command{
+		Use:     "export [GALLERY...]",
+		GroupID: cli.GroupResources,
+		Short:   "Print the settings of galleries as a file for loggia apply",
 		Long: `Print the settings of a subscription as YAML: galleries, definitions, channels, mirrors, feeds, sharing, locks,
 encryption sets, principals, roles and assignments. With galleries or --resource-group, print only those galleries
 and what they refer to.
 
 The output is sorted, and omits defaults, secrets, versions and the positions of channels. Comments at its top say
 what else was left out, such as the kinds that you may not read.`,
-		Example: "  loggia export > gallery.yaml\n  loggia export prod > prod.yaml"}
+		Example: "  loggia export > gallery.yaml\n  loggia export prod > prod.yaml",
+	}
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		scope := env.Conn.Scope
 		o, err := connect(env.Conn, scope.Subscription)

@@ -121,8 +121,11 @@ func (s *Scope) GetEncryptionSet(ctx context.Context, cl *client.Client, name st
 	}
 	_, err = cl.ARM(ctx, client.ARMRequest{Path: ref.Scope(), APIVersion: EncryptionSetAPIVersion}, &set)
 	if errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, client.ErrOldNode) {
-		err = &gallery.Error{Kind: gallery.ErrNotFound, Resource: ref.String(),
-			Message: "no such encryption set; see loggia encryption-set list"}
+		err = &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: ref.String(),
+			Message:  "no such encryption set; see loggia encryption-set list",
+		}
 	}
 	return set, err
 }

@@ -61,8 +61,11 @@ func (bootFailure) Is(target error) bool { return target == gallery.ErrVerificat
 
 func BootTest(env *cli.Env) *cobra.Command {
 	b := bootTest{ui: env.UI}
-	cmd := &cobra.Command{Use: "boot-test [GALLERY/IMAGE/VERSION|FILE]", GroupID: cli.GroupRelease, Args: cobra.MaximumNArgs(1),
-		Short: "Boot a version or a disk image in QEMU, and report whether it comes up",
+	cmd := &cobra.Command{
+		Use:     "boot-test [GALLERY/IMAGE/VERSION|FILE]",
+		GroupID: cli.GroupRelease,
+		Args:    cobra.MaximumNArgs(1),
+		Short:   "Boot a version or a disk image in QEMU, and report whether it comes up",
 		Long: `Boot a version or a disk image in QEMU, with KVM if that works and else emulated. The disk is never
 changed, and the guest reaches no network. Of a version, only what the boot reads is fetched. Without an
 argument, as an agent's check, the command tests the version that is being installed.
@@ -75,7 +78,8 @@ boot is waiting. Failed units cause a warning; --require makes SSH or cloud-init
 The exit code is 0 for a pass and 9 for a failure. Any other code means that the image could not be tested.`,
 		Example: `  loggia boot-test prod/debian/1.2.0
   loggia boot-test disk.qcow2 --serial-log serial.txt --screenshot screen.png
-  loggia boot-test disk.qcow2 --cpu x86-64-v2-AES --disk-bus scsi --require ssh,cloud-init`}
+  loggia boot-test disk.qcow2 --cpu x86-64-v2-AES --disk-bus scsi --require ssh,cloud-init`,
+	}
 	f := cmd.Flags()
 	f.DurationVar(&b.options.Timeout, "timeout", 10*time.Minute, "how long the guest may take to boot")
 	f.StringVar(&b.expect, "expect", "", "regular expression that a line of the serial console must match, in place of the usual signs")
@@ -157,8 +161,11 @@ func (b *bootTest) parseFlags(cmd *cobra.Command) error {
 
 // useDefaults fills in the settings that are still open.
 func (b *bootTest) useDefaults(m publish.Machine, secureBoot bool) {
-	b.machine = publish.Machine{OSType: cmp.Or(b.machine.OSType, m.OSType), Generation: cmp.Or(b.machine.Generation, m.Generation),
-		Architecture: cmp.Or(b.machine.Architecture, m.Architecture)}
+	b.machine = publish.Machine{
+		OSType:       cmp.Or(b.machine.OSType, m.OSType),
+		Generation:   cmp.Or(b.machine.Generation, m.Generation),
+		Architecture: cmp.Or(b.machine.Architecture, m.Architecture),
+	}
 	if secureBoot && !b.secureBootGiven {
 		b.options.Machine.SecureBoot = true
 	}
@@ -175,8 +182,11 @@ func (b *bootTest) testInstalled(ctx context.Context) error {
 	for lun := range strings.FieldsSeq(os.Getenv("LOGGIA_LUNS")) {
 		b.dataDisks = append(b.dataDisks, lun+"="+os.Getenv("LOGGIA_FILE_"+lun))
 	}
-	b.useDefaults(publish.Machine{OSType: os.Getenv("LOGGIA_OS_TYPE"), Architecture: os.Getenv("LOGGIA_ARCHITECTURE"),
-		Generation: generation[os.Getenv("LOGGIA_UEFI")]}, os.Getenv("LOGGIA_SECURE_BOOT") == "true")
+	b.useDefaults(publish.Machine{
+		OSType:       os.Getenv("LOGGIA_OS_TYPE"),
+		Architecture: os.Getenv("LOGGIA_ARCHITECTURE"),
+		Generation:   generation[os.Getenv("LOGGIA_UEFI")],
+	}, os.Getenv("LOGGIA_SECURE_BOOT") == "true")
 	b.useDriverDevices()
 	return b.testFile(ctx, cmp.Or(strings.Trim(os.Getenv("LOGGIA_IMAGE")+"/"+os.Getenv("LOGGIA_VERSION"), "/"), file), file)
 }
@@ -235,8 +245,11 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 	if err != nil {
 		return err
 	}
-	b.useDefaults(publish.Machine{OSType: definition.OSType, Generation: definition.HyperVGeneration,
-		Architecture: definition.Architecture}, definition.RequiresSecureBoot(v.Name))
+	b.useDefaults(publish.Machine{
+		OSType:       definition.OSType,
+		Generation:   definition.HyperVGeneration,
+		Architecture: definition.Architecture,
+	}, definition.RequiresSecureBoot(v.Name))
 	removeCache, err := chooseCacheDir(&cache, b.ui.Warn)
 	if err != nil {
 		return err

@@ -56,8 +56,11 @@ type nbdOptions struct {
 
 func NBD(env *cli.Env) *cobra.Command {
 	var o nbdOptions
-	cmd := &cobra.Command{Use: "nbd GALLERY/IMAGE/VERSION", GroupID: cli.GroupImages, Args: cobra.ExactArgs(1),
-		Short: "Serve a disk over NBD, so that a VM boots without a full download",
+	cmd := &cobra.Command{
+		Use:     "nbd GALLERY/IMAGE/VERSION",
+		GroupID: cli.GroupImages,
+		Args:    cobra.ExactArgs(1),
+		Short:   "Serve a disk over NBD, so that a VM boots without a full download",
 		Long: `Serve one disk read-only on a Unix socket until interrupted. Chunks are fetched when they are read,
 verified, and kept in a cache that all versions share. The socket appears when the disk is ready.
 
@@ -66,7 +69,8 @@ Use the version number when you start the command again for an existing VM.
 
 With --record, boot a VM and then interrupt the command. It saves the order of the reads as the
 version's boot hint, which other hosts prefetch.`,
-		Example: `  loggia nbd prod/debian/1.0.0 --socket /run/debian.sock --fill`}
+		Example: `  loggia nbd prod/debian/1.0.0 --socket /run/debian.sock --fill`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&o.socket, "socket", "", "path of the Unix socket to create (required)")
 	mode := f.String("socket-mode", "0600", "permissions of the socket; anyone who may write to it can read the disk")
@@ -236,8 +240,15 @@ type retryingSource struct {
 }
 
 func newRetryingSource(cl *client.Client, v v1.Version, d v1.Disk, timeout time.Duration, log *slog.Logger) pull.Source {
-	return &retryingSource{Source: cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), client: cl, version: v, disk: d,
-		timeout: timeout, log: log, warning: rate.Sometimes{Interval: 30 * time.Second}}
+	return &retryingSource{
+		Source:  cl.Disk(v.Gallery, v.Image, v.Name, d.LUN),
+		client:  cl,
+		version: v,
+		disk:    d,
+		timeout: timeout,
+		log:     log,
+		warning: rate.Sometimes{Interval: 30 * time.Second},
+	}
 }
 
 // Fetch implements pull.Source.

@@ -30,9 +30,13 @@ import (
 )
 
 func Bundle(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "bundle", Short: "Carry versions to other clusters and air-gapped hosts as files", GroupID: cli.GroupImages,
+	cmd := &cobra.Command{
+		Use:     "bundle",
+		Short:   "Carry versions to other clusters and air-gapped hosts as files",
+		GroupID: cli.GroupImages,
 		Long: `A bundle is one file with a version's disks, settings and signatures. With a base, it holds only the
-differences from a version that the receiver has. Use - as the file name to stream it.`}
+differences from a version that the receiver has. Use - as the file name to stream it.`,
+	}
 	cmd.AddCommand(createCommand(env), importCommand(env), extractCommand(env.UI), showCommand(env.UI))
 	return cmd
 }
@@ -102,7 +106,10 @@ func verifyBundle(ui *output.Printer, b *bundling.Bundle, verify trust.Flags, n 
 }
 
 func showCommand(ui *output.Printer) *cobra.Command {
-	return &cobra.Command{Use: "show FILE", Short: "Verify a bundle's checksum and show what it holds", Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:   "show FILE",
+		Short: "Verify a bundle's checksum and show what it holds",
+		Args:  cobra.ExactArgs(1),
 		Long: `Read a whole bundle, verify its checksum, and show its version, base, disks and signatures. It needs no
 cluster and does not verify the signatures. Use - to read standard input.`,
 		Example: "  loggia bundle show debian.bundle",
@@ -120,7 +127,8 @@ cluster and does not verify the signatures. Use - to read standard input.`,
 				bundling.Description
 				Size int64 `json:"bundleSize"`
 			}{b.Description, bytes}, bundleTable(b.Description, bytes))
-		}}
+		},
+	}
 }
 
 func bundleTable(d bundling.Description, bytes int64) (t output.Table) {

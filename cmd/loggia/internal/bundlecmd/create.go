@@ -25,14 +25,17 @@ import (
 func createCommand(env *cli.Env) *cobra.Command {
 	var out, base, region string
 	o := bundling.CreateOptions{Warn: env.UI.Warn}
-	cmd := &cobra.Command{Use: "create GALLERY/IMAGE/VERSION", Short: "Write a version to a bundle; VERSION may be latest or a channel",
-		Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "create GALLERY/IMAGE/VERSION",
+		Short: "Write a version to a bundle; VERSION may be latest or a channel",
+		Args:  cobra.ExactArgs(1),
 		Long: `Write a version's disks, settings and signatures to a bundle. Name an application as GALLERY/@APP/VERSION.
 
 With --base, the bundle leaves out the data of that version and compresses the rest against it. The
 receiver then needs the base: as a version for import, or as a local image for extract.`,
 		Example: `  loggia bundle create golden/debian/1.0.0 -o debian.bundle
-  loggia bundle create golden/debian/1.1.0 --base golden/debian/1.0.0 -o update.bundle`}
+  loggia bundle create golden/debian/1.1.0 --base golden/debian/1.0.0 -o update.bundle`,
+	}
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output"+input.RequiredSuffix)
 	f.StringVar(&base, "base", "", "GALLERY/IMAGE/VERSION that the receiver already has")
@@ -74,8 +77,13 @@ func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundli
 		b := progress.NewBoard(ui.Err)
 		defer b.Close()
 		written, err = export.Write(ctx, w, func(p bundle.Progress) {
-			b.Set(progress.Bar{Name: "bundle", Done: p.Done, Total: p.Total, Complete: p.Total == 0,
-				Note: printable.Size(p.Written) + " written"}.WithRate(started))
+			b.Set(progress.Bar{
+				Name:     "bundle",
+				Done:     p.Done,
+				Total:    p.Total,
+				Complete: p.Total == 0,
+				Note:     printable.Size(p.Written) + " written",
+			}.WithRate(started))
 		})
 		return err
 	}

@@ -37,11 +37,15 @@ type extractOptions struct {
 
 func extractCommand(ui *output.Printer) *cobra.Command {
 	var o extractOptions
-	cmd := &cobra.Command{Use: "extract FILE", Short: "Write a disk of a bundle to a file, without a cluster", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "extract FILE",
+		Short: "Write a disk of a bundle to a file, without a cluster",
+		Args:  cobra.ExactArgs(1),
 		Long: `Verify a bundle and write one of its disks to a sparse file, a block device or standard output. Use - to
 read standard input. A bundle with a base needs --seed: an unmodified copy of the base's disk, in any format.`,
 		Example: `  loggia bundle extract debian.bundle -o disk.raw --verify-key pub.pem
-  loggia bundle extract update.bundle -o new.qcow2 --format qcow2 --seed old.qcow2`}
+  loggia bundle extract update.bundle -o new.qcow2 --format qcow2 --seed old.qcow2`,
+	}
 	f := cmd.Flags()
 	f.StringVarP(&o.out, "output", "o", "", "file or block device to write, or - for standard output"+input.RequiredSuffix)
 	f.StringVar(&o.seed, "seed", "", "local image of the bundle's base; may be the output file")
@@ -125,9 +129,15 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 			return err
 		}
 		bars := progress.NewBoard(ui.Err)
-		opts := pull.Options{Root: d.Root, Out: o.out, TempDir: tempDir, NoSync: o.noSync, Progress: func(p pull.Progress) {
-			bars.Set(progress.Bar{Name: "extract", Done: p.Done(), Total: p.Total, Complete: p.Total == 0}.WithRate(started))
-		}}
+		opts := pull.Options{
+			Root:    d.Root,
+			Out:     o.out,
+			TempDir: tempDir,
+			NoSync:  o.noSync,
+			Progress: func(p pull.Progress) {
+				bars.Set(progress.Bar{Name: "extract", Done: p.Done(), Total: p.Total, Complete: p.Total == 0}.WithRate(started))
+			},
+		}
 		opts.SeedDone = closeSeed
 		o.as.Apply(&opts, v1.Version{Published: b.Published}, d.Root)
 		p, err := pullcmd.Run(ctx, ui, disk, opts)

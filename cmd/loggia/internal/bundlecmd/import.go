@@ -22,15 +22,18 @@ func importCommand(env *cli.Env) *cobra.Command {
 	var verify trust.Flags
 	var base string
 	var dropSignatures bool
-	cmd := &cobra.Command{Use: "import FILE [GALLERY/IMAGE/VERSION]", Short: "Publish the version in a bundle",
-		Args: cobra.RangeArgs(1, 2),
+	cmd := &cobra.Command{
+		Use:   "import FILE [GALLERY/IMAGE/VERSION]",
+		Short: "Publish the version in a bundle",
+		Args:  cobra.RangeArgs(1, 2),
 		Long: `Verify a bundle, publish its version with its settings and signatures, and wait for replication. The
 default name is the one in the bundle. Use - to read standard input. A missing gallery or definition is
 created. The image's defaults, locks and quotas apply as they do to loggia publish.
 
 A bundle with a base needs that content in this cluster. Importing a bundle again changes nothing.`,
 		Example: `  loggia bundle import debian.bundle --verify-key pub.pem
-  loggia bundle import debian.bundle site/debian/1.0.0 --regions west,east`}
+  loggia bundle import debian.bundle site/debian/1.0.0 --regions west,east`,
+	}
 	f := cmd.Flags()
 	o.AddFlags(cmd)
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")

@@ -28,14 +28,18 @@ import (
 func collectCommand(env *cli.Env) *cobra.Command {
 	var r v1.CollectRequest
 	var leave bool
-	cmd := &cobra.Command{Use: "collect", Aliases: []string{"gc"},
-		Short: "Run garbage collection and compaction in a region", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:     "collect",
+		Aliases: []string{"gc"},
+		Short:   "Run garbage collection and compaction in a region",
+		Args:    cobra.NoArgs,
 		Long: `Run garbage collection (GC) on a region's stores and wait for it. Unreferenced data is marked for deletion
 and deleted after the grace period (collection.grace). Packs that are mostly in use may keep some
 unreferenced data unless you pass --purge.
 
 The command fails if a run aborts, or if --purge must leave a pack that a damaged version needs.
-"loggia operator gc status" shows the reason.`}
+"loggia operator gc status" shows the reason.`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&r.Region, "region", "", "region to run garbage collection in")
 	f.StringVar(&r.Store, "store", "", "only this store (default: all)")
@@ -70,27 +74,35 @@ The command fails if a run aborts, or if --purge must leave a pack that a damage
 
 func collectStatusCommand(env *cli.Env) *cobra.Command {
 	var region, store string
-	cmd := &cobra.Command{Use: "status", Short: "Show the garbage collection status of each repository",
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Show the garbage collection status of each repository",
 		Long: `A repository holds the data of one domain in one slot of a store. DOMAIN is the start of the tenant's id,
 or of the id of an encryption set's domain. The repositories of a deleted set leave the list when a run
 finds them empty.`,
-		Args: cobra.NoArgs, RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+		Args: cobra.NoArgs,
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			all, err := cl.Collections(cmd.Context(), region, store)
 			if err != nil {
 				return err
 			}
 			return env.UI.Print(all, collectionTable(all))
-		})}
+		}),
+	}
 	cmd.Flags().StringVar(&region, "region", "", "only this region (default: all)")
 	cmd.Flags().StringVar(&store, "store", "", "only this store (default: all)")
 	return cmd
 }
 
 func collectSwitch(env *cli.Env, use, short string, off bool) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Args: cobra.NoArgs,
+	return &cobra.Command{
+		Use:   use,
+		Short: short,
+		Args:  cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			return cl.SwitchCollection(cmd.Context(), off)
-		})}
+		}),
+	}
 }
 
 // collectPollInterval is the time between status requests while garbage collection runs.
@@ -109,8 +121,11 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 			return v1.Collections{}, err
 		}
 		if all.Off && !r.DryRun {
-			return all, &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "collect",
-				Message: "garbage collection is off; turn it on with: loggia operator gc on"}
+			return all, &gallery.Error{
+				Kind:    gallery.ErrNotAllowed,
+				Op:      "collect",
+				Message: "garbage collection is off; turn it on with: loggia operator gc on",
+			}
 		}
 		open := slices.DeleteFunc(slices.Clone(all.Value), func(x v1.Collection) bool {
 			ending := x.State == "Done" && x.Collecting != "" // before cluster version 14, refused deletions are reported later

@@ -19,10 +19,15 @@ import (
 
 func Doctor(env *cli.Env) *cobra.Command {
 	var timeout time.Duration
-	cmd := &cobra.Command{Use: "doctor", Short: "Check connectivity, certificates, clocks, quorum and stores",
+	cmd := &cobra.Command{
+		Use:   "doctor",
+		Short: "Check connectivity, certificates, clocks, quorum and stores",
 		Long: `Check every node from this machine, and say what to do about each problem. Nothing is changed.
 The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.`,
-		Example: "  loggia doctor\n  loggia doctor --context prod -o json", GroupID: cli.GroupCluster, Args: cobra.NoArgs}
+		Example: "  loggia doctor\n  loggia doctor --context prod -o json",
+		GroupID: cli.GroupCluster,
+		Args:    cobra.NoArgs,
+	}
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Second, "time limit of each request")
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if timeout <= 0 {

@@ -18,7 +18,10 @@ import (
 )
 
 func Members(env *cli.Env) *cobra.Command {
-	list := &cobra.Command{Use: "list", Short: "List the cluster's nodes", Args: cobra.NoArgs,
+	list := &cobra.Command{
+		Use:   "list",
+		Short: "List the cluster's nodes",
+		Args:  cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			l, err := cl.Members(cmd.Context())
 			if err != nil {
@@ -33,10 +36,16 @@ func Members(env *cli.Env) *cobra.Command {
 				noteWaitingVoters(cmd.Context(), env.UI, cl, l.Value)
 			}
 			return err
-		})}
-	cmd := &cobra.Command{Use: "members", Short: "List and manage the cluster's nodes", Args: cobra.NoArgs, RunE: list.RunE,
+		}),
+	}
+	cmd := &cobra.Command{
+		Use:   "members",
+		Short: "List and manage the cluster's nodes",
+		Args:  cobra.NoArgs,
+		RunE:  list.RunE,
 		Long: "List and manage the cluster's nodes. NODE is an id, its first 8 characters, an address, a host name, " +
-			"or a region with one node."}
+			"or a region with one node.",
+	}
 	cmd.AddCommand(list, removeMemberCommand(env), joinTokenCommand(env))
 	return cmd
 }
@@ -58,7 +67,10 @@ func noteWaitingVoters(ctx context.Context, ui *output.Printer, cl *client.Clien
 
 func removeMemberCommand(env *cli.Env) *cobra.Command {
 	var force bool
-	cmd := &cobra.Command{Use: "remove NODE", Short: "Remove a node permanently; its id cannot be reused", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "remove NODE",
+		Short: "Remove a node permanently; its id cannot be reused",
+		Args:  cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			warnOfDispute(cmd.Context(), env.UI, cl, "removing a node can leave only the wrong state")
 			question := "Permanently remove node " + args[0] + "? Its id cannot be used again."
@@ -74,7 +86,8 @@ func removeMemberCommand(env *cli.Env) *cobra.Command {
 			}
 			env.UI.Report("Removed node " + args[0] + ".")
 			return nil
-		})}
+		}),
+	}
 	addStrandingFlags(cmd)
 	cmd.Flags().BoolVar(&force, "force", false, "remove it even if no other node can use its encryption key")
 	return cmd
@@ -82,7 +95,10 @@ func removeMemberCommand(env *cli.Env) *cobra.Command {
 
 func joinTokenCommand(env *cli.Env) *cobra.Command {
 	var r v1.JoinTokenRequest
-	cmd := &cobra.Command{Use: "join-token", Short: "Create a single-use token for joining a node", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "join-token",
+		Short: "Create a single-use token for joining a node",
+		Args:  cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			tok, err := cl.JoinToken(cmd.Context(), r)
 			if err != nil {
@@ -94,7 +110,8 @@ func joinTokenCommand(env *cli.Env) *cobra.Command {
 					tok.Token, initArguments(cmd.Context(), cl, r), "loggia")
 			}
 			return err
-		})}
+		}),
+	}
 	f := cmd.Flags()
 	f.StringVar(&r.Region, "region", "", "region of the node (required)")
 	f.StringVar(&r.Zone, "zone", "", "zone of the node")

@@ -18,7 +18,11 @@ func Operator(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "operator", Short: "Maintain the cluster: backup, recovery, garbage collection, keys, Raft"}
 	raft := &cobra.Command{Use: "raft", Short: "Inspect and manage Raft"}
 	raft.AddCommand(
-		&cobra.Command{Use: "list-peers", Aliases: []string{"list"}, Short: "List the Raft peers", Args: cobra.NoArgs,
+		&cobra.Command{
+			Use:     "list-peers",
+			Aliases: []string{"list"},
+			Short:   "List the Raft peers",
+			Args:    cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				l, err := cl.RaftPeers(cmd.Context())
 				if err != nil {
@@ -29,15 +33,24 @@ func Operator(env *cli.Env) *cobra.Command {
 					t.Add(p.ID, p.Region, p.Address, output.YesNo(p.Voter), output.YesNo(p.Leader))
 				}
 				return env.UI.Print(l.Value, t)
-			})},
-		&cobra.Command{Use: "transfer-leader", Short: "Transfer leadership to another voter", Args: cobra.NoArgs,
+			}),
+		},
+		&cobra.Command{
+			Use:   "transfer-leader",
+			Short: "Transfer leadership to another voter",
+			Args:  cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				return cl.TransferLeadership(cmd.Context())
-			})},
-		&cobra.Command{Use: "promote NODE", Short: "Promote a standby (non-voter) to voter", Args: cobra.ExactArgs(1),
+			}),
+		},
+		&cobra.Command{
+			Use:   "promote NODE",
+			Short: "Promote a standby (non-voter) to voter",
+			Args:  cobra.ExactArgs(1),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				return cl.Promote(cmd.Context(), args[0])
-			})},
+			}),
+		},
 	)
 	cmd.AddCommand(caCommand(env), gossipKeyCommand(env), expiryCommand(env), downloadsCommand(env), rescuecmd.Takeover(env))
 	cmd.AddCommand(raft, collectCommand(env), recoverCommand(env.UI), backupCommand(env), verifyBackupCommand(env.UI), restoreCommand(env))
@@ -45,16 +58,26 @@ func Operator(env *cli.Env) *cobra.Command {
 }
 
 func expiryCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "expiry", Short: "Hold or resume retention and other deletions by age",
+	cmd := &cobra.Command{
+		Use:   "expiry",
+		Short: "Hold or resume retention and other deletions by age",
 		Long: `A hold stops retention policies and the expiry of soft-deleted versions, uploads, activity events and usage
-records. A recovery, a restore and an unconfirmed clock jump set it. "loggia status" shows it.`}
+records. A recovery, a restore and an unconfirmed clock jump set it. "loggia status" shows it.`,
+	}
 	cmd.AddCommand(
-		&cobra.Command{Use: "hold REASON", Short: "Hold expiry until it is resumed", Args: cobra.ExactArgs(1),
+		&cobra.Command{
+			Use:     "hold REASON",
+			Short:   "Hold expiry until it is resumed",
+			Args:    cobra.ExactArgs(1),
 			Example: `  loggia operator expiry hold "audit in progress"`,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				return cl.HoldExpiry(cmd.Context(), args[0])
-			})},
-		&cobra.Command{Use: "resume", Short: "Release the hold and set cluster time to the leader's clock", Args: cobra.NoArgs,
+			}),
+		},
+		&cobra.Command{
+			Use:   "resume",
+			Short: "Release the hold and set cluster time to the leader's clock",
+			Args:  cobra.NoArgs,
 			Long: `Everything that is due is deleted within a minute. The command is refused if the leader's clock is more than
 5 minutes from this machine's. If cluster time was ahead, the deadlines of URLs, tokens and leases move back with it.`,
 			Example: "  loggia operator expiry resume",
@@ -64,13 +87,17 @@ records. A recovery, a restore and an unconfirmed clock jump set it. "loggia sta
 				}
 				fmt.Fprintln(env.UI.Err, "expiry resumed; cluster time is", printable.Time(time.Now()))
 				return nil
-			})})
+			}),
+		})
 	return cmd
 }
 
 func downloadsCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "downloads", Short: "Resume downloads after a recovery or restore"}
-	cmd.AddCommand(&cobra.Command{Use: "resume", Short: "Release the hold that --hold-downloads set", Args: cobra.NoArgs,
+	cmd.AddCommand(&cobra.Command{
+		Use:   "resume",
+		Short: "Release the hold that --hold-downloads set",
+		Args:  cobra.NoArgs,
 		Long: `Let hosts download versions again. First repeat the revocations that the recovered state lacks, with
 loggia operator takeover. The command warns of each change that remains.`,
 		Example: "  loggia operator downloads resume",
@@ -84,6 +111,7 @@ loggia operator takeover. The command warns of each change that remains.`,
 			}
 			fmt.Fprintln(env.UI.Err, "downloads resumed")
 			return nil
-		})})
+		}),
+	})
 	return cmd
 }

@@ -28,7 +28,10 @@ import (
 )
 
 func backupCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "backup FILE", Short: "Back up the cluster state to a file", Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:   "backup FILE",
+		Short: "Back up the cluster state to a file",
+		Args:  cobra.ExactArgs(1),
 		Long: `Back up the cluster state: galleries, images, versions, replica locations, roles and tokens. Image data
 stays in the stores. If all nodes are lost, "loggia operator restore" rebuilds the cluster from both.
 
@@ -71,7 +74,8 @@ is then complete only if the exit code is 0.`,
 			fmt.Fprintf(env.UI.Err, "%s: %s, last write %s\n", name, printable.Count(summary.Versions, "version"),
 				printable.Time(summary.Time))
 			return nil
-		})}
+		}),
+	}
 }
 
 // openBackup opens a file or standard input, and returns its name for messages.
@@ -100,7 +104,10 @@ func fileSize(r io.Reader) int64 {
 }
 
 func verifyBackupCommand(ui *output.Printer) *cobra.Command {
-	return &cobra.Command{Use: "verify-backup FILE", Short: "Check that this release can restore a backup", Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:   "verify-backup FILE",
+		Short: "Check that this release can restore a backup",
+		Args:  cobra.ExactArgs(1),
 		Long: `Verify a backup's checksums, load its state into memory, and open the CA key with its secret. The command
 writes nothing, needs no cluster and does not read the stores. FILE may be - for standard input.`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -123,17 +130,22 @@ writes nothing, needs no cluster and does not read the stores. FILE may be - for
 				Versions uint64    `json:"versions"`
 				Written  time.Time `json:"written"`
 			}{string(s.Cluster.ID), s.Index, s.Versions, s.Time}, t)
-		}}
+		},
+	}
 }
 
 func restoreCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "restore FILE", Short: "Restore a cluster from a backup after losing all nodes", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "restore FILE",
+		Short: "Restore a cluster from a backup after losing all nodes",
+		Args:  cobra.ExactArgs(1),
 		Long: `Create a single-node cluster from a backup. This command takes the options of "loggia server". The data
 directory must be empty and the region must exist in the backup. Then start the node and join others to it.
 FILE may be - for standard input.
 
 Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
-"loggia operator recover".`}
+"loggia operator recover".`,
+	}
 	options, hold := servercmd.NodeFlags(cmd), addHoldDownloadsFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := options()
@@ -170,7 +182,10 @@ func recoverCommand(ui *output.Printer) *cobra.Command {
 	var data string
 	var lost []string
 	var sure bool
-	cmd := &cobra.Command{Use: "recover", Short: "Recover the cluster from one node after a permanent loss of quorum", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "recover",
+		Short: "Recover the cluster from one node after a permanent loss of quorum",
+		Args:  cobra.NoArgs,
 		Long: `A cluster without a quorum cannot accept writes. This command restarts it from one surviving node's state.
 Other survivors follow that node once it runs. Lost nodes are removed: never start them again with their
 old data directories, or you will have two clusters (split brain).
@@ -178,7 +193,8 @@ old data directories, or you will have two clusters (split brain).
 Stop the node and run this on its machine, as its user. Without --yes, the command only prints its plan and
 the node's last Raft entry. Recover the survivor with the highest term, then the highest index.
 Writes that reached only the lost nodes are lost. If the log is damaged, the recovery continues from the entry
-before the damage, and the plan lists the later writes.`}
+before the damage, and the plan lists the later writes.`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&data, "data", input.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
 	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")

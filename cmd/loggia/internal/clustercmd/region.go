@@ -27,12 +27,15 @@ func Region(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "region", Short: "Manage regions"}
 	cmd.AddCommand(regionAccessCommands(env)...)
 	var lost bool
-	del := &cobra.Command{Use: "remove REGION", Short: "Remove a region that no version targets or depends on",
+	del := &cobra.Command{
+		Use:   "remove REGION",
+		Short: "Remove a region that no version targets or depends on",
 		Long: `Remove a region that no version targets or depends on. If it still has replicas, the command first waits until
 a remaining replica of each has been read back from its store. If that data is damaged, the region stays.
 
 Run the same command again to continue after an interruption.`,
-		Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+		Args: cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			question := "Permanently delete region " + args[0] + "?"
 			if proceed, err := approve(env.UI, cmd, cl, v1.StrandedQuery{Region: args[0]}, question); !proceed {
 				return err
@@ -57,24 +60,33 @@ Run the same command again to continue after an interruption.`,
 				}
 			}
 			return env.UI.Print(r, t)
-		})}
+		}),
+	}
 	addStrandingFlags(del)
 	del.Flags().BoolVar(&lost, "lost", false,
 		"remove a permanently lost region, and list the versions, snapshots and disks that had their only replica there")
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List the regions", Args: cobra.NoArgs,
+		&cobra.Command{
+			Use:   "list",
+			Short: "List the regions",
+			Args:  cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				l, err := cl.Regions(cmd.Context())
 				return output.PrintAll(env.UI, regionTable, l.Value, err)
-			})},
-		&cobra.Command{Use: "show REGION", Short: "Show a region and its stores", Args: cobra.ExactArgs(1),
+			}),
+		},
+		&cobra.Command{
+			Use:   "show REGION",
+			Short: "Show a region and its stores",
+			Args:  cobra.ExactArgs(1),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				r, err := cl.Region(cmd.Context(), args[0])
 				if err != nil {
 					return err
 				}
 				return printRegion(env.UI, r)
-			})},
+			}),
+		},
 		del, regionDrain(env), distanceCommand(env),
 	)
 	return cmd
@@ -155,13 +167,19 @@ func regionTable(list ...v1.Region) output.Table {
 }
 
 func distanceCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "distance", Short: "Manage link costs between regions",
+	cmd := &cobra.Command{
+		Use:   "distance",
+		Short: "Manage link costs between regions",
 		Long: `Set the link cost (distance) between regions in any consistent unit, such as latency, hops or price.
 Replication prefers low-cost sources until it measures that others are faster. A pair without a
-configured cost ranks last.`}
+configured cost ranks last.`,
+	}
 	cmd.AddCommand(
-		&cobra.Command{Use: "set REGION REGION N", Short: "Set the link cost between two regions, in both directions",
-			Args: cobra.ExactArgs(3), Example: "  loggia region distance set west east 40",
+		&cobra.Command{
+			Use:     "set REGION REGION N",
+			Short:   "Set the link cost between two regions, in both directions",
+			Args:    cobra.ExactArgs(3),
+			Example: "  loggia region distance set west east 40",
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				n, err := strconv.ParseUint(args[2], 10, 32)
 				if err != nil {
@@ -169,16 +187,25 @@ configured cost ranks last.`}
 				}
 				d, err := cl.PutDistance(cmd.Context(), v1.DistanceRequest{A: args[0], B: args[1], Distance: uint32(n)})
 				return output.PrintOne(env.UI, distanceTable, d, err)
-			})},
-		&cobra.Command{Use: "remove REGION REGION", Short: "Remove the link cost between two regions",
-			Args: cobra.ExactArgs(2), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+			}),
+		},
+		&cobra.Command{
+			Use:   "remove REGION REGION",
+			Short: "Remove the link cost between two regions",
+			Args:  cobra.ExactArgs(2),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				return cl.RemoveDistance(cmd.Context(), args[0], args[1])
-			})},
-		&cobra.Command{Use: "list", Short: "List link costs", Args: cobra.NoArgs,
+			}),
+		},
+		&cobra.Command{
+			Use:   "list",
+			Short: "List link costs",
+			Args:  cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				l, err := cl.Distances(cmd.Context())
 				return output.PrintAll(env.UI, distanceTable, l.Value, err)
-			})})
+			}),
+		})
 	return cmd
 }
 
@@ -191,8 +218,10 @@ func distanceTable(list ...v1.Distance) output.Table {
 }
 
 func regionDrain(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "drain REGION --to REGION", Short: "Move all data out of a region before removing it",
-		Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "drain REGION --to REGION",
+		Short: "Move all data out of a region before removing it",
+		Args:  cobra.ExactArgs(1),
 		Long: `Move the data of all tenants out of a region, and wait until that is done. A version, also a soft-deleted one,
 leaves the region once another of its regions has it. A version that has no other region is first replicated to
 the one named by --to. Snapshots, managed disks and managed images move there. The drain ends when a remaining
@@ -202,7 +231,8 @@ The latest version of the --to region stays as it is: a higher version that arri
 The command names each such version, and each channel that will move.
 
 Run the same command again to continue an interrupted drain.`,
-		Example: "  loggia region drain south --to west"}
+		Example: "  loggia region drain south --to west",
+	}
 	to := cmd.Flags().String("to", "", "region for the data that has no other")
 	_ = cmd.MarkFlagRequired("to")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -229,9 +259,13 @@ Run the same command again to continue an interrupted drain.`,
 			}
 			first := d.Resources[0]
 			if !slices.ContainsFunc(d.Resources, func(r v1.AffectedResource) bool { return r.State == v1.AffectedReplicating }) {
-				return &gallery.Error{Kind: gallery.ErrInUse, Resource: args[0], Message: fmt.Sprintf(
-					"unfinished imports or page uploads remain (%d), such as %s; let them finish or delete them, then drain again",
-					d.Waiting, first.ID)}
+				return &gallery.Error{
+					Kind:     gallery.ErrInUse,
+					Resource: args[0],
+					Message: fmt.Sprintf(
+						"unfinished imports or page uploads remain (%d), such as %s; let them finish or delete them, then drain again",
+						d.Waiting, first.ID),
+				}
 			}
 			countdown.Update(d.Waiting, fmt.Sprintf("waiting for %s %s and %d more", first.Kind, first.Name, d.Waiting-1))
 			if err := backoff.Sleep(cmd.Context(), time.Second); err != nil {

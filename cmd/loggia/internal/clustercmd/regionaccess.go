@@ -22,15 +22,24 @@ func regionAccessCommands(env *cli.Env) []*cobra.Command {
 }
 
 func regionRestrict(env *cli.Env, verb, short string, restricted bool) *cobra.Command {
-	return &cobra.Command{Use: verb + " REGION", Short: short, Args: cobra.ExactArgs(1), Example: "  loggia region " + verb + " east",
+	return &cobra.Command{
+		Use:     verb + " REGION",
+		Short:   short,
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia region " + verb + " east",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.RestrictRegion(cmd.Context(), args[0], restricted)
-		})}
+		}),
+	}
 }
 
 func regionAccessList(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the restricted regions and your subscription's access to them",
-		Args: cobra.NoArgs, Example: "  loggia region access list"}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the restricted regions and your subscription's access to them",
+		Args:    cobra.NoArgs,
+		Example: "  loggia region access list",
+	}
 	all := cmd.Flags().Bool("all", false, "list the requests of all subscriptions (operators)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		load := cl.RegionAccess
@@ -44,8 +53,12 @@ func regionAccessList(env *cli.Env) *cobra.Command {
 }
 
 func regionAccessRequest(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "request REGION", Short: "Request a restricted region for your subscription",
-		Args: cobra.ExactArgs(1), Example: `  loggia region access request east --reason "Disaster recovery"`}
+	cmd := &cobra.Command{
+		Use:     "request REGION",
+		Short:   "Request a restricted region for your subscription",
+		Args:    cobra.ExactArgs(1),
+		Example: `  loggia region access request east --reason "Disaster recovery"`,
+	}
 	reason := cmd.Flags().String("reason", "", "explanation for the operator, at most 1024 bytes")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		access, err := cl.RequestRegionAccess(cmd.Context(), args[0], *reason)
@@ -55,8 +68,12 @@ func regionAccessRequest(env *cli.Env) *cobra.Command {
 }
 
 func regionAccessDecide(env *cli.Env, verb, short string, state gallery.RegionAccessState) *cobra.Command {
-	cmd := &cobra.Command{Use: verb + " REGION SUBSCRIPTION", Short: short, Args: cobra.ExactArgs(2),
-		Example: "  loggia region access " + verb + " east staging"}
+	cmd := &cobra.Command{
+		Use:     verb + " REGION SUBSCRIPTION",
+		Short:   short,
+		Args:    cobra.ExactArgs(2),
+		Example: "  loggia region access " + verb + " east staging",
+	}
 	reason := cmd.Flags().String("reason", "", "explanation for the subscription, at most 1024 bytes")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		access, err := cl.DecideRegionAccess(cmd.Context(),

@@ -18,13 +18,16 @@ import (
 )
 
 func caCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "ca", Short: "Inspect and rotate the cluster's certificate authority",
+	cmd := &cobra.Command{
+		Use:   "ca",
+		Short: "Inspect and rotate the cluster's certificate authority",
 		Long: `Rotate the CA without downtime: prepare a new one, install the exported bundle on every client,
 activate the new CA, then retire the old one. Host agents learn the new CA by themselves.`,
 		Example: `  loggia operator ca prepare
   loggia operator ca export > bundle.crt    # install it on every client
   loggia operator ca activate --cacert bundle.crt
-  loggia operator ca retire --cacert bundle.crt`}
+  loggia operator ca retire --cacert bundle.crt`,
+	}
 	cmd.AddCommand(
 		keyStatusCommand(env, "status", "Show the trusted CAs and each node's certificate",
 			"  loggia operator ca status", func(keys v1.ClusterKeys) error { return printCAs(env.UI, keys) }),
@@ -39,19 +42,28 @@ activate the new CA, then retire the old one. Host agents learn the new CA by th
 }
 
 func keyStatusCommand(env *cli.Env, use, short, example string, show func(v1.ClusterKeys) error) *cobra.Command {
-	return &cobra.Command{Use: use, Short: short, Example: example, Args: cobra.NoArgs,
+	return &cobra.Command{
+		Use:     use,
+		Short:   short,
+		Example: example,
+		Args:    cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			keys, err := cl.ClusterKeys(cmd.Context())
 			if err != nil {
 				return err
 			}
 			return show(keys)
-		})}
+		}),
+	}
 }
 
 func caStepCommand(env *cli.Env, step, short string) *cobra.Command {
 	strands := step == v1.RotateActivate || step == v1.RotateRetire
-	cmd := &cobra.Command{Use: step, Short: short, Example: "  loggia operator ca " + step, Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:     step,
+		Short:   short,
+		Example: "  loggia operator ca " + step,
+		Args:    cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			if dryRun, _ := cmd.Flags().GetBool("dry-run"); step == v1.RotateActivate && !dryRun {
 				keys, err := cl.ClusterKeys(cmd.Context())
@@ -72,7 +84,8 @@ func caStepCommand(env *cli.Env, step, short string) *cobra.Command {
 				return err
 			}
 			return printCAs(env.UI, keys)
-		})}
+		}),
+	}
 	if strands {
 		addStrandingFlags(cmd)
 	}
@@ -127,8 +140,13 @@ func gossipKeyCommand(env *cli.Env) *cobra.Command {
 	}
 	cmd.AddCommand(
 		keyStatusCommand(env, "status", "Show whether a rotation is in progress", "  loggia operator gossip-key status", show),
-		&cobra.Command{Use: "rotate", Short: "Replace the gossip key on all nodes, or resume an interrupted rotation",
-			Example: example, Args: cobra.NoArgs, RunE: env.Call(rotate)},
+		&cobra.Command{
+			Use:     "rotate",
+			Short:   "Replace the gossip key on all nodes, or resume an interrupted rotation",
+			Example: example,
+			Args:    cobra.NoArgs,
+			RunE:    env.Call(rotate),
+		},
 	)
 	return cmd
 }

@@ -29,10 +29,13 @@ func Store(env *cli.Env) *cobra.Command {
 }
 
 func abandonUploadCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "abandon-upload ID", Short: "End an unfinished upload, so that its space can be freed",
+	return &cobra.Command{
+		Use:   "abandon-upload ID",
+		Short: "End an unfinished upload, so that its space can be freed",
 		Long: `End an upload that will not be resumed. "loggia status" and "loggia doctor" name the idle uploads, with their
 ids and sizes. The next garbage collection frees the space. An upload that a version or snapshot uses is refused.`,
-		Example: "  loggia store abandon-upload 0c6f3c1e-58a4-4a53-9d0b-6f1f2f1f7a10", Args: cobra.ExactArgs(1),
+		Example: "  loggia store abandon-upload 0c6f3c1e-58a4-4a53-9d0b-6f1f2f1f7a10",
+		Args:    cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			if !gallery.ValidID(args[0]) {
 				return clierr.Usagef("upload %q: must be a UUID in lower case; loggia status shows it", args[0])
@@ -42,12 +45,17 @@ ids and sizes. The next garbage collection frees the space. An upload that a ver
 				env.UI.Notef("the upload has ended; the next garbage collection frees its space")
 			}
 			return err
-		})}
+		}),
+	}
 }
 
 func storeListCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List stores with their state and replicas", Args: cobra.NoArgs,
-		Example: "  loggia store list\n  loggia store list --region west -o json"}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List stores with their state and replicas",
+		Args:    cobra.NoArgs,
+		Example: "  loggia store list\n  loggia store list --region west -o json",
+	}
 	region := cmd.Flags().String("region", "", "list only this region's stores")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		all, err := cl.Stores(cmd.Context(), *region)
@@ -57,11 +65,15 @@ func storeListCommand(env *cli.Env) *cobra.Command {
 }
 
 func storeDrainCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "drain REGION/NAME", Short: "Move a store's replicas to the region's other stores",
+	cmd := &cobra.Command{
+		Use:   "drain REGION/NAME",
+		Short: "Move a store's replicas to the region's other stores",
 		Long: `Stop placing data on a store and move its replicas to the other stores of the region.
 Each replica stays readable until its new copy is complete, and its data stays until a remaining replica
 has been read back. The drain runs on the servers and survives restarts.`,
-		Example: "  loggia store drain west/old --wait\n  loggia store drain west/old --cancel", Args: cobra.ExactArgs(1)}
+		Example: "  loggia store drain west/old --wait\n  loggia store drain west/old --cancel",
+		Args:    cobra.ExactArgs(1),
+	}
 	wait := cmd.Flags().Bool("wait", false, "wait until the store has no replicas or open uploads")
 	cancel := cmd.Flags().Bool("cancel", false, "stop draining; replicas that have moved do not move back")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -114,11 +126,15 @@ func awaitDrain(ctx context.Context, ui *output.Printer, cl *client.Client, regi
 
 func storeRemoveCommand(env *cli.Env) *cobra.Command {
 	var removal v1.StoreRemoval
-	cmd := &cobra.Command{Use: "remove REGION/NAME", Short: "Remove a drained or lost store from the cluster",
+	cmd := &cobra.Command{
+		Use:   "remove REGION/NAME",
+		Short: "Remove a drained or lost store from the cluster",
 		Long: `Remove a store that holds no replicas. With --lost, drop its replicas and replicate them again to the
 region's other stores. No objects are deleted. A node that still has the store in its configuration adds it
 again, empty, when it restarts.`,
-		Example: "  loggia store remove west/old\n  loggia store remove west/main --lost", Args: cobra.ExactArgs(1)}
+		Example: "  loggia store remove west/old\n  loggia store remove west/main --lost",
+		Args:    cobra.ExactArgs(1),
+	}
 	cmd.Flags().BoolVar(&removal.Lost, "lost", false, "the store's data is gone: replicate it again from other copies")
 	cmd.Flags().BoolVar(&removal.Force, "force", false, "with --lost: proceed even if versions lose their last copy")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

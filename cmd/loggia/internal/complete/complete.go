@@ -97,8 +97,13 @@ func ArgumentWords(conn *connection.Settings, cmd *cobra.Command, form string, b
 func pathFormOf(cmd *cobra.Command, form string) pathForm {
 	inner := strings.TrimPrefix(form, "[")
 	required, _, _ := strings.Cut(inner, "[")
-	p := pathForm{min: strings.Count(required, "/") + 1, max: strings.Count(form, "/") + 1,
-		images: true, apps: cmd.Parent().Name() != "image", onlyChannels: strings.HasSuffix(form, "CHANNEL")}
+	p := pathForm{
+		min:          strings.Count(required, "/") + 1,
+		max:          strings.Count(form, "/") + 1,
+		images:       true,
+		apps:         cmd.Parent().Name() != "image",
+		onlyChannels: strings.HasSuffix(form, "CHANNEL"),
+	}
 	p.alsoSlash = form == "[GALLERY[/IMAGE]]"
 	if strings.Contains(form, "APP") {
 		p.images, p.bareApps = false, true

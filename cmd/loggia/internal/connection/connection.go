@@ -94,11 +94,22 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	if s.saved != nil {
 		found = s.saved.Discovery
 	}
-	cl, err := client.New(client.Options{Addresses: NodeURLs(s.Addresses), Token: token, CACert: s.CACert, Agent: s.Agent,
-		Fallbacks: found.Fallbacks, Nodes: found.Remote, Region: found.Region,
-		RetryTimeout: retryTimeout, StallTimeout: stallTimeout, Notifier: s.UI,
-		Zone: cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")), TokenSource: s.renewing(token),
-		Subscription: s.Scope.Subscription, ResourceGroup: s.Scope.ResourceGroup})
+	cl, err := client.New(client.Options{
+		Addresses:     NodeURLs(s.Addresses),
+		Token:         token,
+		CACert:        s.CACert,
+		Agent:         s.Agent,
+		Fallbacks:     found.Fallbacks,
+		Nodes:         found.Remote,
+		Region:        found.Region,
+		RetryTimeout:  retryTimeout,
+		StallTimeout:  stallTimeout,
+		Notifier:      s.UI,
+		Zone:          cmp.Or(s.Zone, input.Getenv("LOGGIA_ZONE", "")),
+		TokenSource:   s.renewing(token),
+		Subscription:  s.Scope.Subscription,
+		ResourceGroup: s.Scope.ResourceGroup,
+	})
 	if err != nil {
 		return nil, clierr.Usage(err)
 	}

@@ -108,8 +108,11 @@ func savedToken(addresses []string, now time.Time) (string, error) {
 			continue
 		}
 		if !now.Before(l.Expires) {
-			return "", &gallery.Error{Kind: gallery.ErrUnauthenticated, Op: "authenticate",
-				Message: "your login expired at " + l.Expires.Format(time.RFC3339) + "; run loggia login"}
+			return "", &gallery.Error{
+				Kind:    gallery.ErrUnauthenticated,
+				Op:      "authenticate",
+				Message: "your login expired at " + l.Expires.Format(time.RFC3339) + "; run loggia login",
+			}
 		}
 		return l.Token, nil
 	}

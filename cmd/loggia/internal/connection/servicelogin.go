@@ -28,8 +28,12 @@ type ServiceCredentials struct {
 }
 
 func ServiceCredentialsFromEnv() ServiceCredentials {
-	return ServiceCredentials{ClientID: input.Getenv("LOGGIA_CLIENT_ID", ""), secret: input.Getenv("LOGGIA_CLIENT_SECRET", ""),
-		TokenFile: input.Getenv("LOGGIA_FEDERATED_TOKEN_FILE", ""), TokenSetting: "LOGGIA_FEDERATED_TOKEN_FILE"}
+	return ServiceCredentials{
+		ClientID:     input.Getenv("LOGGIA_CLIENT_ID", ""),
+		secret:       input.Getenv("LOGGIA_CLIENT_SECRET", ""),
+		TokenFile:    input.Getenv("LOGGIA_FEDERATED_TOKEN_FILE", ""),
+		TokenSetting: "LOGGIA_FEDERATED_TOKEN_FILE",
+	}
 }
 
 func (s ServiceCredentials) given() bool { return s.secret != "" || s.TokenFile != "" }

@@ -39,13 +39,17 @@ type deployOptions struct {
 
 func Deploy(env *cli.Env) *cobra.Command {
 	var o deployOptions
-	cmd := &cobra.Command{Use: "deploy", Short: "Deploy an ARM template to a resource group or subscription",
-		GroupID: cli.GroupResources, Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:     "deploy",
+		Short:   "Deploy an ARM template to a resource group or subscription",
+		GroupID: cli.GroupResources,
+		Args:    cobra.NoArgs,
 		Long: `Deploy an ARM template, or the JSON that "bicep build" writes, and wait for the result.
 The deployment runs in the cluster and continues if the command is interrupted.`,
 		Example: `  loggia deploy -f gallery.json -p gallery.parameters.json --what-if
   loggia deploy -g images -f gallery.json -p galleryName=golden
-  loggia deploy --subscription-scope -f subscription.json -p team=web`}
+  loggia deploy --subscription-scope -f subscription.json -p team=web`,
+	}
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "file", "f", "", "template file, or - for standard input (required)")
 	f.StringArrayVarP(&o.parameters, "parameters", "p", nil, "parameter file or NAME=VALUE; repeatable, and later values win")
@@ -196,8 +200,12 @@ func createGroupForDeployment(ctx context.Context, conn *connection.Settings, cl
 	}
 	id, err := conn.Scope.GroupID(ctx, cl)
 	if err == nil {
-		_, err = cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: arm.ResourcesAPIVersion,
-			Body: arm.ResourceGroup{Location: cmp.Or(cl.AwayFrom(), me.Region)}}, nil)
+		_, err = cl.ARM(ctx, client.ARMRequest{
+			Method:     http.MethodPut,
+			Path:       id,
+			APIVersion: arm.ResourcesAPIVersion,
+			Body:       arm.ResourceGroup{Location: cmp.Or(cl.AwayFrom(), me.Region)},
+		}, nil)
 	}
 	return err
 }

@@ -22,8 +22,12 @@ import (
 )
 
 func Deployment(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "deployment", Short: "Inspect, cancel and delete template deployments", GroupID: cli.GroupResources,
-		Example: "  loggia deployment list -g images"}
+	cmd := &cobra.Command{
+		Use:     "deployment",
+		Short:   "Inspect, cancel and delete template deployments",
+		GroupID: cli.GroupResources,
+		Example: "  loggia deployment list -g images",
+	}
 	send := func(method, suffix string) deploymentAction {
 		return func(ctx context.Context, cl *client.Client, id string) error {
 			_, err := cl.ARM(ctx, client.ARMRequest{Method: method, Path: id + suffix, APIVersion: arm.ResourcesAPIVersion}, nil)
@@ -66,7 +70,10 @@ type deploymentAction func(ctx context.Context, cl *client.Client, id string) er
 
 func deploymentVerb(env *cli.Env, verb, short string, action deploymentAction) *cobra.Command {
 	var scope deploymentScope
-	cmd := &cobra.Command{Use: verb + " NAME", Short: short, Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:     verb + " NAME",
+		Short:   short,
+		Args:    cobra.ExactArgs(1),
 		Example: "  loggia deployment " + verb + " gallery -g images",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			request, err := deploymentRequest(cmd.Context(), env.Conn, cl, scope, args[0])
@@ -74,7 +81,8 @@ func deploymentVerb(env *cli.Env, verb, short string, action deploymentAction) *
 				return err
 			}
 			return action(cmd.Context(), cl, request.Path)
-		})}
+		}),
+	}
 	scope.addFlag(cmd)
 	return cmd
 }
@@ -89,8 +97,12 @@ func deploymentRequest(ctx context.Context, conn *connection.Settings, cl *clien
 }
 
 func deploymentList(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the deployments of a resource group or subscription", Args: cobra.NoArgs,
-		Example: "  loggia deployment list -g images"}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the deployments of a resource group or subscription",
+		Args:    cobra.NoArgs,
+		Example: "  loggia deployment list -g images",
+	}
 	var scope deploymentScope
 	scope.addFlag(cmd)
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {

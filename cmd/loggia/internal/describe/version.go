@@ -298,6 +298,9 @@ func FindDisk(v v1.Version, name string) (v1.Disk, error) {
 			return d, nil
 		}
 	}
-	return v1.Disk{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
-		Message: "has no disk " + name}
+	return v1.Disk{}, &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
+		Message:  "has no disk " + name,
+	}
 }

@@ -71,8 +71,11 @@ func deleteTree(ui *output.Printer, cmd *cobra.Command, cl *client.Client, plan 
 			return err
 		}
 		if !o.recursive && !plan.Empty() {
-			return &gallery.Error{Kind: gallery.ErrInUse, Resource: plan.Name(),
-				Message: "it has " + planContents(plan) + recursiveHint}
+			return &gallery.Error{
+				Kind:     gallery.ErrInUse,
+				Resource: plan.Name(),
+				Message:  "it has " + planContents(plan) + recursiveHint,
+			}
 		}
 		if err := plan.Check(time.Now()); err != nil {
 			return err
@@ -207,8 +210,12 @@ func softDeletedIn(ctx context.Context, cl *client.Client, group, scope string) 
 			return nil, err
 		}
 		for _, d := range versions {
-			all = append(all, v1.DeletedVersion{Name: d.Name, ID: d.Properties.ResourceArmID,
-				Deleted: d.Properties.SoftDeletedTime, Expires: d.Properties.HardDeletionTargetTime})
+			all = append(all, v1.DeletedVersion{
+				Name:    d.Name,
+				ID:      d.Properties.ResourceArmID,
+				Deleted: d.Properties.SoftDeletedTime,
+				Expires: d.Properties.HardDeletionTargetTime,
+			})
 		}
 	}
 	return all, nil

@@ -23,16 +23,24 @@ import (
 )
 
 func EncryptionSet(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "encryption-set", Short: "Manage the keys of encrypted versions", GroupID: cli.GroupResources,
-		Example: "  loggia encryption-set create prod\n  loggia publish disk.qcow2 base/debian/1.0.0 --encryption-set prod"}
+	cmd := &cobra.Command{
+		Use:     "encryption-set",
+		Short:   "Manage the keys of encrypted versions",
+		GroupID: cli.GroupResources,
+		Example: "  loggia encryption-set create prod\n  loggia publish disk.qcow2 base/debian/1.0.0 --encryption-set prod",
+	}
 	cmd.AddCommand(encryptionSetCreate(env), encryptionSetList(env), encryptionSetShow(env), encryptionSetRotate(env),
 		encryptionSetDelete(env))
 	return cmd
 }
 
 func encryptionSetCreate(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "create NAME", Short: "Create an encryption set", Args: cobra.ExactArgs(1),
-		Example: "  loggia encryption-set create prod --key images"}
+	cmd := &cobra.Command{
+		Use:     "create NAME",
+		Short:   "Create an encryption set",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia encryption-set create prod --key images",
+	}
 	var set arm.EncryptionSet
 	f := cmd.Flags()
 	key := f.String("key", "", "name of the key in each region's key provider (default: NAME)")
@@ -58,16 +66,29 @@ func encryptionSetCreate(env *cli.Env) *cobra.Command {
 		set.Location = cmp.Or(set.Location, cl.AwayFrom(), me.Region)
 		onlyNew := client.Precondition{OnlyNew: true}
 		if ref.IsDefault() { // created on first use, as by publish
-			if err := publish.IgnoreConflict(cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: ref.GroupRef.Scope(),
-				APIVersion: arm.ResourcesAPIVersion, Body: arm.ResourceGroup{Location: set.Location}, If: onlyNew}, nil)); err != nil {
+			if err := publish.IgnoreConflict(cl.ARM(ctx, client.ARMRequest{
+				Method:     http.MethodPut,
+				Path:       ref.GroupRef.Scope(),
+				APIVersion: arm.ResourcesAPIVersion,
+				Body:       arm.ResourceGroup{Location: set.Location},
+				If:         onlyNew,
+			}, nil)); err != nil {
 				return err
 			}
 		}
-		_, err = cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: ref.Scope(), APIVersion: arm.EncryptionSetAPIVersion,
-			Body: set, If: onlyNew}, nil)
+		_, err = cl.ARM(ctx, client.ARMRequest{
+			Method:     http.MethodPut,
+			Path:       ref.Scope(),
+			APIVersion: arm.EncryptionSetAPIVersion,
+			Body:       set,
+			If:         onlyNew,
+		}, nil)
 		if errors.Is(err, gallery.ErrPrecondition) {
-			return &gallery.Error{Kind: gallery.ErrConflict, Resource: ref.String(),
-				Message: "the encryption set already exists; change its key with loggia encryption-set rotate"}
+			return &gallery.Error{
+				Kind:     gallery.ErrConflict,
+				Resource: ref.String(),
+				Message:  "the encryption set already exists; change its key with loggia encryption-set rotate",
+			}
 		}
 		if err != nil {
 			return err
@@ -95,8 +116,12 @@ func encryptionSetList(env *cli.Env) *cobra.Command {
 }
 
 func encryptionSetShow(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "show NAME", Short: "Show the state of an encryption set's key in each region",
-		Args: cobra.ExactArgs(1), Example: "  loggia encryption-set show prod"}
+	cmd := &cobra.Command{
+		Use:     "show NAME",
+		Short:   "Show the state of an encryption set's key in each region",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia encryption-set show prod",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		set, err := env.Conn.Scope.GetEncryptionSet(cmd.Context(), cl, args[0])
 		return output.PrintOne(env.UI, encryptionSetTable, set, err)
@@ -105,11 +130,15 @@ func encryptionSetShow(env *cli.Env) *cobra.Command {
 }
 
 func encryptionSetRotate(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "rotate NAME", Short: "Rewrap the data keys with the newest key version", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "rotate NAME",
+		Short: "Rewrap the data keys with the newest key version",
+		Args:  cobra.ExactArgs(1),
 		Long: `Rewrap the set's data keys with the newest key version of each region's provider. No pack is rewritten.
 
 Add the new version first: append a line to the region's key file, or rotate the key in Vault.`,
-		Example: "  vault write -f transit/keys/prod/rotate\n  loggia encryption-set rotate prod"}
+		Example: "  vault write -f transit/keys/prod/rotate\n  loggia encryption-set rotate prod",
+	}
 	key := cmd.Flags().String("key", "", "switch to the key with this name")
 	auto := cmd.Flags().Bool("auto-rotate", false, "turn automatic rewrapping on or off (default: unchanged)")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -134,8 +163,12 @@ Add the new version first: append a line to the region's key file, or rotate the
 }
 
 func encryptionSetDelete(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete NAME", Short: "Delete an unused encryption set and its data key", Args: cobra.ExactArgs(1),
-		Example: "  loggia encryption-set delete prod"}
+	cmd := &cobra.Command{
+		Use:     "delete NAME",
+		Short:   "Delete an unused encryption set and its data key",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia encryption-set delete prod",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		set, err := env.Conn.Scope.GetEncryptionSet(cmd.Context(), cl, args[0])
 		if err != nil {
@@ -162,8 +195,11 @@ func waitForKeys(ctx context.Context, env *cli.Env, cl *client.Client, id string
 		for _, k := range set.Properties.DataKeys {
 			pending = pending || k.State == "Pending"
 			if k.State != "Ready" {
-				failure = &gallery.Error{Kind: gallery.ErrKeyUnavailable, Message: "the set is saved and the regions keep trying, but " +
-					cmp.Or(k.Message, "region "+k.Region+" has not responded")}
+				failure = &gallery.Error{
+					Kind: gallery.ErrKeyUnavailable,
+					Message: "the set is saved and the regions keep trying, but " +
+						cmp.Or(k.Message, "region "+k.Region+" has not responded"),
+				}
 			}
 		}
 		if !pending || time.Now().After(deadline) {

@@ -21,19 +21,27 @@ import (
 func Gallery(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "gallery", Short: "Manage galleries"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list", Short: "List the galleries", Args: cobra.NoArgs,
+		&cobra.Command{
+			Use:   "list",
+			Short: "List the galleries",
+			Args:  cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				l, err := cl.Galleries(cmd.Context())
 				return output.PrintAll(env.UI, galleryTable, l.Value, err)
-			})},
-		&cobra.Command{Use: "show GALLERY", Short: "Show a gallery", Args: cobra.ExactArgs(1),
+			}),
+		},
+		&cobra.Command{
+			Use:   "show GALLERY",
+			Short: "Show a gallery",
+			Args:  cobra.ExactArgs(1),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				g, err := cl.Gallery(cmd.Context(), args[0])
 				if err != nil {
 					return err
 				}
 				return describe.ShowGallery(cmd.Context(), env.UI, cl, g)
-			})},
+			}),
+		},
 		galleryCreate(env), galleryUpdate(env), galleryDelete(env),
 	)
 	return cmd
@@ -43,7 +51,10 @@ func galleryCreate(env *cli.Env) *cobra.Command {
 	var g v1.Gallery
 	var onlyNew bool
 	var stale time.Duration
-	cmd := &cobra.Command{Use: "create GALLERY", Short: "Create or change a gallery", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "create GALLERY",
+		Short: "Create or change a gallery",
+		Args:  cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			g.Name, g.MaxStale = args[0], stale.Seconds()
 			var err error
@@ -61,7 +72,8 @@ func galleryCreate(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return env.UI.Print(made, describe.GalleryDetails(made))
-		})}
+		}),
+	}
 	addSoftDeleteFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&g.Location, "location", "", "home region (default: the connected node's region)")
@@ -82,8 +94,12 @@ func galleryTable(list ...v1.Gallery) output.Table {
 }
 
 func galleryUpdate(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "update GALLERY", Short: "Change the given settings of a gallery", Args: cobra.ExactArgs(1),
-		Example: "  loggia gallery update prod --max-stale 10m"}
+	cmd := &cobra.Command{
+		Use:     "update GALLERY",
+		Short:   "Change the given settings of a gallery",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia gallery update prod --max-stale 10m",
+	}
 	var u UpdateFlags
 	u.add(cmd)
 	addSoftDeleteFlags(cmd)

@@ -25,19 +25,27 @@ import (
 func Image(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "image", Short: "Manage image definitions"}
 	cmd.AddCommand(
-		&cobra.Command{Use: "list GALLERY", Short: "List the image definitions of a gallery", Args: cobra.ExactArgs(1),
+		&cobra.Command{
+			Use:   "list GALLERY",
+			Short: "List the image definitions of a gallery",
+			Args:  cobra.ExactArgs(1),
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 				l, err := cl.Images(cmd.Context(), args[0])
 				return output.PrintAll(env.UI, imageTable, l.Value, err)
-			})},
-		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show an image definition", Args: cobra.ExactArgs(1),
+			}),
+		},
+		&cobra.Command{
+			Use:   "show GALLERY/IMAGE",
+			Short: "Show an image definition",
+			Args:  cobra.ExactArgs(1),
 			RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 				i, err := cl.Image(cmd.Context(), n[0], n[1])
 				if err != nil {
 					return err
 				}
 				return env.UI.Print(i, describe.DefinitionDetails(i))
-			})},
+			}),
+		},
 		imageCreate(env), DefinitionUpdate(env, "image", input.SplitName),
 		DefinitionDelete(env, "delete GALLERY/IMAGE", "Delete an image definition", input.SplitName),
 	)
@@ -47,8 +55,11 @@ func Image(env *cli.Env) *cobra.Command {
 func imageCreate(env *cli.Env) *cobra.Command {
 	var i v1.Image
 	var onlyNew bool
-	cmd := &cobra.Command{Use: "create GALLERY/IMAGE", Short: "Create or change an image definition",
-		Args: cobra.ExactArgs(1), RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+	cmd := &cobra.Command{
+		Use:   "create GALLERY/IMAGE",
+		Short: "Create or change an image definition",
+		Args:  cobra.ExactArgs(1),
+		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			n, err := input.SplitName(args[0], 2)
 			if err != nil {
 				return err
@@ -74,7 +85,8 @@ func imageCreate(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return env.UI.Print(made, describe.DefinitionDetails(made))
-		})}
+		}),
+	}
 	f := cmd.Flags()
 	f.StringVar(&i.Location, "location", "", "home region (default: the gallery's)")
 	f.StringVar(&i.OSType, "os-type", "Linux", "Linux or Windows")
@@ -176,8 +188,12 @@ func (u *UpdateFlags) add(cmd *cobra.Command) {
 
 // DefinitionUpdate returns the update command of the parent command "image" or "app".
 func DefinitionUpdate(env *cli.Env, parent string, parse func(arg string, parts int) ([]string, error)) *cobra.Command {
-	cmd := &cobra.Command{Use: "update GALLERY/" + strings.ToUpper(parent), Short: "Change the given settings of a definition",
-		Args: cobra.ExactArgs(1), Example: "  loggia " + parent + ` update prod/web --description "Web server"`}
+	cmd := &cobra.Command{
+		Use:     "update GALLERY/" + strings.ToUpper(parent),
+		Short:   "Change the given settings of a definition",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia " + parent + ` update prod/web --description "Web server"`,
+	}
 	var u UpdateFlags
 	u.add(cmd)
 	cmd.Flags().String("end-of-life", "", "a date, an RFC 3339 time, or none")

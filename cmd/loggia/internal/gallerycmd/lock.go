@@ -19,19 +19,27 @@ import (
 )
 
 func Lock(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "lock", Short: "Protect resources from deletion or change", GroupID: cli.GroupAccess,
+	cmd := &cobra.Command{
+		Use:     "lock",
+		Short:   "Protect resources from deletion or change",
+		GroupID: cli.GroupAccess,
 		Long: `Protect resources from deletion or change. A lock applies to everything below its scope, and to all users.
 
 Without a gallery, the scope is the resource group given by --resource-group, or else the subscription.`,
-		Example: "  loggia lock create keep prod/debian"}
+		Example: "  loggia lock create keep prod/debian",
+	}
 	arm.AddScopeFlag(cmd.PersistentFlags())
 	cmd.AddCommand(lockList(env), lockCreate(env), lockDelete(env))
 	return cmd
 }
 
 func lockList(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list " + arm.TargetUsage, Short: "List the locks above, at and below a scope",
-		Args: cobra.MaximumNArgs(1), Example: "  loggia lock list prod"}
+	cmd := &cobra.Command{
+		Use:     "list " + arm.TargetUsage,
+		Short:   "List the locks above, at and below a scope",
+		Args:    cobra.MaximumNArgs(1),
+		Example: "  loggia lock list prod",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		scope, err := env.Conn.Scope.TargetID(cmd, cl, args)
 		if err != nil {
@@ -54,9 +62,13 @@ func lockRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Clien
 }
 
 func lockCreate(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "create NAME " + arm.TargetUsage, Short: "Create a lock, or change the given settings of one",
-		Args: cobra.RangeArgs(1, 2), Example: `  loggia lock create keep prod/debian/1.0.0 --notes "used by the build farm"
-  loggia lock create freeze --resource-group images --level ReadOnly`}
+	cmd := &cobra.Command{
+		Use:   "create NAME " + arm.TargetUsage,
+		Short: "Create a lock, or change the given settings of one",
+		Args:  cobra.RangeArgs(1, 2),
+		Example: `  loggia lock create keep prod/debian/1.0.0 --notes "used by the build farm"
+  loggia lock create freeze --resource-group images --level ReadOnly`,
+	}
 	level := cmd.Flags().String("level", string(gallery.LockCanNotDelete), "CanNotDelete, or ReadOnly to also forbid changes")
 	notes := cmd.Flags().String("notes", "", "reason for the lock, up to 512 bytes")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
@@ -92,8 +104,12 @@ func lockCreate(env *cli.Env) *cobra.Command {
 }
 
 func lockDelete(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete NAME " + arm.TargetUsage, Short: "Delete a lock", Args: cobra.RangeArgs(1, 2),
-		Example: "  loggia lock delete keep prod/debian/1.0.0"}
+	cmd := &cobra.Command{
+		Use:     "delete NAME " + arm.TargetUsage,
+		Short:   "Delete a lock",
+		Args:    cobra.RangeArgs(1, 2),
+		Example: "  loggia lock delete keep prod/debian/1.0.0",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		request, err := lockRequest(env.Conn, cmd, cl, args)
 		if err != nil {
@@ -102,8 +118,11 @@ func lockDelete(env *cli.Env) *cobra.Command {
 		request.Method = http.MethodDelete
 		response, err := cl.ARM(cmd.Context(), request, nil)
 		if response.Status == http.StatusNoContent {
-			return &gallery.Error{Kind: gallery.ErrNotFound, Resource: args[0],
-				Message: `no such lock at this scope; "loggia lock list" shows the scope of each lock`}
+			return &gallery.Error{
+				Kind:     gallery.ErrNotFound,
+				Resource: args[0],
+				Message:  `no such lock at this scope; "loggia lock list" shows the scope of each lock`,
+			}
 		}
 		return err
 	})

@@ -28,8 +28,12 @@ func ResourceGroup(env *cli.Env) *cobra.Command {
 }
 
 func resourceGroupList(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list", Short: "List the resource groups of a subscription", Args: cobra.NoArgs,
-		Example: "  loggia resource-group list --subscription staging"}
+	cmd := &cobra.Command{
+		Use:     "list",
+		Short:   "List the resource groups of a subscription",
+		Args:    cobra.NoArgs,
+		Example: "  loggia resource-group list --subscription staging",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		sub, err := cl.SubscriptionID(cmd.Context())
 		if err != nil {
@@ -43,8 +47,12 @@ func resourceGroupList(env *cli.Env) *cobra.Command {
 }
 
 func resourceGroupCreate(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "create GROUP", Short: "Create a resource group, or change the given settings of one",
-		Args: cobra.ExactArgs(1), Example: "  loggia resource-group create images --tag team=platform"}
+	cmd := &cobra.Command{
+		Use:     "create GROUP",
+		Short:   "Create a resource group, or change the given settings of one",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia resource-group create images --tag team=platform",
+	}
 	var group arm.ResourceGroup
 	cmd.Flags().StringVar(&group.Location, "location", "", "region (default: the region of the node)")
 	input.AddTagFlags(cmd)
@@ -63,9 +71,13 @@ func resourceGroupCreate(env *cli.Env) *cobra.Command {
 			return err
 		}
 		var made arm.ResourceGroup
-		request := client.ARMRequest{Method: http.MethodPut, Path: id, APIVersion: arm.ResourcesAPIVersion,
-			Body: arm.ResourceGroup{Location: cmp.Or(group.Location, cl.AwayFrom(), me.Region), Tags: edit.Apply(nil)},
-			If:   client.Precondition{OnlyNew: true}}
+		request := client.ARMRequest{
+			Method:     http.MethodPut,
+			Path:       id,
+			APIVersion: arm.ResourcesAPIVersion,
+			Body:       arm.ResourceGroup{Location: cmp.Or(group.Location, cl.AwayFrom(), me.Region), Tags: edit.Apply(nil)},
+			If:         client.Precondition{OnlyNew: true},
+		}
 		if _, err = cl.ARM(ctx, request, &made); errors.Is(err, gallery.ErrPrecondition) {
 			made, err = patchResourceGroup(ctx, cl, id, group.Location, edit)
 		}
@@ -95,8 +107,12 @@ func patchResourceGroup(ctx context.Context, cl *client.Client, id, location str
 }
 
 func resourceGroupDelete(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete GROUP", Short: "Delete a resource group", Args: cobra.ExactArgs(1),
-		Example: "  loggia resource-group delete scratch --recursive"}
+	cmd := &cobra.Command{
+		Use:     "delete GROUP",
+		Short:   "Delete a resource group",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia resource-group delete scratch --recursive",
+	}
 	recursive := cmd.Flags().Bool("recursive", false, "also delete all galleries, versions and snapshots in it")
 	dryRun := cmd.Flags().Bool("dry-run", false, purgePreviewHelp)
 	output.AddYesFlag(cmd)
@@ -113,8 +129,12 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 				return err
 			}
 			if len(page.Value) > 0 {
-				return &gallery.Error{Kind: gallery.ErrInUse, Resource: args[0], Message: fmt.Sprintf(
-					"the resource group contains %q; use --recursive to delete everything in it", page.Value[0].Name)}
+				return &gallery.Error{
+					Kind:     gallery.ErrInUse,
+					Resource: args[0],
+					Message: fmt.Sprintf(
+						"the resource group contains %q; use --recursive to delete everything in it", page.Value[0].Name),
+				}
 			}
 		} else if _, err := cl.ARM(ctx, group, nil); err != nil && !errors.Is(err, gallery.ErrForbidden) {
 			return err // a repeated deletion cannot tell that the group never existed

@@ -30,11 +30,15 @@ func Host(env *cli.Env) *cobra.Command {
 }
 
 func add(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "add NAME --scope GALLERY", Short: "Add a host, and print the start of its agent's configuration",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: cobra.NoFileCompletions,
+	cmd := &cobra.Command{
+		Use:               "add NAME --scope GALLERY",
+		Short:             "Add a host, and print the start of its agent's configuration",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: cobra.NoFileCompletions,
 		Long: `Add a host, and print the addresses, the CA and the host's own credential as YAML. Append the images to follow, and
 pass the file to loggia agent. The credential is shown once; it reads the scope and reports for this host.`,
-		Example: "  loggia host add berlin-1 --scope golden --region east --label site=berlin > host.yaml"}
+		Example: "  loggia host add berlin-1 --scope golden --region east --label site=berlin > host.yaml",
+	}
 	scope := cmd.Flags().StringSlice("scope", nil, scopeHelp+input.RequiredSuffix)
 	cmd.Flags().StringSlice("label", nil, "KEY=VALUE, by which host list and wait select hosts")
 	addPlacementFlags(cmd)
@@ -150,6 +154,11 @@ func named(env *cli.Env, verb, short, exampleTail string) *cobra.Command {
 		}
 		return names
 	}
-	return &cobra.Command{Use: verb + " NAME", Short: short, Args: cobra.ExactArgs(1),
-		Example: "  loggia host " + verb + " berlin-1" + exampleTail, ValidArgsFunction: complete.First(env.Conn, names)}
+	return &cobra.Command{
+		Use:               verb + " NAME",
+		Short:             short,
+		Args:              cobra.ExactArgs(1),
+		Example:           "  loggia host " + verb + " berlin-1" + exampleTail,
+		ValidArgsFunction: complete.First(env.Conn, names),
+	}
 }

@@ -20,10 +20,14 @@ import (
 
 func joinToken(env *cli.Env) *cobra.Command {
 	var r v1.HostJoinTokenRequest
-	cmd := &cobra.Command{Use: "join-token --scope GALLERY", Short: "Create a token for loggia agent join", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "join-token --scope GALLERY",
+		Short: "Create a token for loggia agent join",
+		Args:  cobra.NoArgs,
 		Long: `Print a token with which machines add themselves as hosts. It has the cluster's addresses and CAs, and is shown
 once. It works only as long as you may add such hosts yourself. On a terminal, the command to paste on the host follows.`,
-		Example: "  loggia host join-token --scope golden --region east --label ring=shop --uses 200 --ttl 7d > token"}
+		Example: "  loggia host join-token --scope golden --region east --label ring=shop --uses 200 --ttl 7d > token",
+	}
 	f := cmd.Flags()
 	f.StringSliceVar(&r.Scope, "scope", nil, scopeHelp+input.RequiredSuffix)
 	f.StringSlice("label", nil, "KEY=VALUE, for each host that joins")
@@ -58,16 +62,25 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 		token.Addresses, created.Nodes = p.addresses(created.Region, created.Nodes), nil
 		return printJoinToken(env.UI, token, created)
 	})
-	cmd.AddCommand(&cobra.Command{Use: "list", Short: "List the join tokens of hosts", Args: cobra.NoArgs,
+	cmd.AddCommand(&cobra.Command{
+		Use:     "list",
+		Short:   "List the join tokens of hosts",
+		Args:    cobra.NoArgs,
 		Example: "  loggia host join-token list",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			tokens, err := cl.HostJoinTokens(cmd.Context())
 			return output.PrintAll(env.UI, joinTokenTable, tokens, err)
-		})}, &cobra.Command{Use: "revoke ID", Short: "Revoke a join token; the hosts that have joined stay", Args: cobra.ExactArgs(1),
-		Example: "  loggia host join-token revoke 5f0c6a52-8f0e-4b7c-9d3a-2e6b1c7d4a90", ValidArgsFunction: cobra.NoFileCompletions,
+		}),
+	}, &cobra.Command{
+		Use:               "revoke ID",
+		Short:             "Revoke a join token; the hosts that have joined stay",
+		Args:              cobra.ExactArgs(1),
+		Example:           "  loggia host join-token revoke 5f0c6a52-8f0e-4b7c-9d3a-2e6b1c7d4a90",
+		ValidArgsFunction: cobra.NoFileCompletions,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.RevokeHostJoinToken(cmd.Context(), args[0])
-		})})
+		}),
+	})
 	return cmd
 }
 

@@ -28,15 +28,18 @@ const (
 )
 
 func list(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list [GALLERY/IMAGE[/VERSION]]", Short: "List hosts, with their versions and state",
-		Args: cobra.MaximumNArgs(1),
+	cmd := &cobra.Command{
+		Use:   "list [GALLERY/IMAGE[/VERSION]]",
+		Short: "List hosts, with their versions and state",
+		Args:  cobra.MaximumNArgs(1),
 		Long: `List hosts. With a version number, list those that hold it. With a channel or latest, list those that follow it.
 
 A host is new until its agent makes contact, and then ready, updating, failed or offline. An offline host is shown
 with its last report. A ready host has the version that is released to it, which is the old one until a rollout
 reaches it. --state revoked selects the hosts that have not yet withdrawn a revoked version, and --state away those
 that have used the nodes of another region for 10 minutes.`,
-		Example: "  loggia host list golden/debian/stable --label site=berlin\n  loggia host list --state failed"}
+		Example: "  loggia host list golden/debian/stable --label site=berlin\n  loggia host list --state failed",
+	}
 	cmd.Flags().StringSlice("label", nil, "only hosts with this KEY=VALUE")
 	state := cmd.Flags().String("state", "", "only this state: "+strings.Join(complete.HostStates, ", "))
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {

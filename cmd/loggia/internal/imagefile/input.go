@@ -89,7 +89,10 @@ func OpenDisks(ctx context.Context, ui *output.Printer, path string, flags Input
 	var b *progress.Board // only if there is something to show
 	started := time.Now()
 	disks, err := localimage.Open(ctx, path, image.Options{
-		Format: format, AsIs: flags.AsIs, Member: flags.Member, Checksum: sum,
+		Format:   format,
+		AsIs:     flags.AsIs,
+		Member:   flags.Member,
+		Checksum: sum,
 		Progress: func(done, total int64) {
 			if b == nil {
 				b = progress.NewBoard(ui.Err)

@@ -19,30 +19,52 @@ import (
 )
 
 func Context(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "context", Short: "Save and switch between clusters", GroupID: cli.GroupAccess,
+	cmd := &cobra.Command{
+		Use:     "context",
+		Short:   "Save and switch between clusters",
+		GroupID: cli.GroupAccess,
 		Long: `A context saves a cluster's addresses, CA certificate and token under a name.
 
 Commands use the current context unless --address or LOGGIA_ADDRESS is set. --context selects one for a single
 command, and overrides LOGGIA_ADDRESS, LOGGIA_CACERT, LOGGIA_TOKEN, LOGGIA_TOKEN_FILE and LOGGIA_CLIENT_ID.
-If LOGGIA_ADDRESS names other nodes, it also overrides LOGGIA_SUBSCRIPTION and LOGGIA_RESOURCE_GROUP.`}
-	use := &cobra.Command{Use: "use NAME", Short: "Make a context the current one", Example: "  loggia context use prod",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: connection.CompleteContexts}
+If LOGGIA_ADDRESS names other nodes, it also overrides LOGGIA_SUBSCRIPTION and LOGGIA_RESOURCE_GROUP.`,
+	}
+	use := &cobra.Command{
+		Use:               "use NAME",
+		Short:             "Make a context the current one",
+		Example:           "  loggia context use prod",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: connection.CompleteContexts,
+	}
 	use.RunE = func(_ *cobra.Command, args []string) error {
 		return listAfter(env.UI, contexts.Use(args[0]))
 	}
-	remove := &cobra.Command{Use: "remove NAME", Short: "Delete a context; its token stays valid",
-		Example: "  loggia context remove staging", Args: cobra.ExactArgs(1), ValidArgsFunction: connection.CompleteContexts}
+	remove := &cobra.Command{
+		Use:               "remove NAME",
+		Short:             "Delete a context; its token stays valid",
+		Example:           "  loggia context remove staging",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: connection.CompleteContexts,
+	}
 	remove.RunE = func(_ *cobra.Command, args []string) error {
 		return listAfter(env.UI, contexts.Remove(args[0]))
 	}
-	list := &cobra.Command{Use: "list", Short: "List the contexts, without their tokens", Example: "  loggia context list",
-		Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error { return listContexts(env.UI) }}
+	list := &cobra.Command{
+		Use:     "list",
+		Short:   "List the contexts, without their tokens",
+		Example: "  loggia context list",
+		Args:    cobra.NoArgs,
+		RunE:    func(*cobra.Command, []string) error { return listContexts(env.UI) },
+	}
 	cmd.AddCommand(contextAddCommand(env), use, list, remove)
 	return cmd
 }
 
 func contextAddCommand(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "add NAME", Short: "Save connection settings as a context", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "add NAME",
+		Short: "Save connection settings as a context",
+		Args:  cobra.ExactArgs(1),
 		Long: `Save --address, --cacert, --token or --token-file, --subscription and --resource-group, or their variables.
 Files are saved by path and read at each use. Omit the token to use "loggia login". The first context becomes current.
 
@@ -51,7 +73,8 @@ when that node is down. Those of other regions come last, and resolve latest and
 
 If --address and LOGGIA_ADDRESS name different nodes, the variables may describe another cluster. The subscription and
 resource group are then taken only from flags, and so is the token unless the context uses LOGGIA_CACERT.`,
-		Example: "  loggia context add prod --address west1.example.org:7443 --cacert ca.crt --token-file admin.token"}
+		Example: "  loggia context add prod --address west1.example.org:7443 --cacert ca.crt --token-file admin.token",
+	}
 	force := cmd.Flags().Bool("force", false, "replace a context of the same name")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		name := args[0]

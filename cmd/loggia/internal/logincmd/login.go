@@ -31,14 +31,18 @@ type loginOptions struct {
 
 func Login(env *cli.Env) *cobra.Command {
 	var o loginOptions
-	cmd := &cobra.Command{Use: "login", Short: "Log in with your organization's OIDC provider", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "login",
+		Short: "Log in with your organization's OIDC provider",
+		Args:  cobra.NoArgs,
 		Long: `Log in with an OpenID Connect provider that the cluster trusts, using a device code or --browser.
 The token is saved in a private file (mode 0600) until it expires or you log out.
 LOGGIA_TOKEN, --token and a context's token take precedence over it.
 
 A CI job logs in as a service principal with --federated-token-file; that login lasts 1 hour. Commands that
 have no token log in by themselves if LOGGIA_CLIENT_ID is set together with LOGGIA_FEDERATED_TOKEN_FILE or
-LOGGIA_CLIENT_SECRET, and renew that login while they run.`}
+LOGGIA_CLIENT_SECRET, and renew that login while they run.`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&o.issuer, "issuer", "", "name of the OIDC provider, if there are several")
 	o.service = connection.ServiceCredentialsFromEnv()
@@ -98,8 +102,12 @@ func loginUser(env *cli.Env, cmd *cobra.Command, cl *client.Client, o loginOptio
 	if err != nil {
 		return err
 	}
-	s, err := login.Begin(ctx, login.Issuer{URL: where.URL, ClientID: where.ClientID, ClientSecret: where.ClientSecret,
-		CACert: []byte(where.CACert)})
+	s, err := login.Begin(ctx, login.Issuer{
+		URL:          where.URL,
+		ClientID:     where.ClientID,
+		ClientSecret: where.ClientSecret,
+		CACert:       []byte(where.CACert),
+	})
 	if err != nil {
 		return err
 	}
@@ -149,8 +157,12 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 	case 1:
 		return l.Value[0], nil
 	case 0:
-		return v1.LoginIssuer{}, &gallery.Error{Kind: gallery.ErrNotFound, Op: "log in", Resource: name,
-			Message: "no matching OIDC provider; an administrator can add one with loggia acl issuer add"}
+		return v1.LoginIssuer{}, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Op:       "log in",
+			Resource: name,
+			Message:  "no matching OIDC provider; an administrator can add one with loggia acl issuer add",
+		}
 	}
 	var names []string
 	for _, i := range l.Value {
@@ -160,16 +172,24 @@ func chooseIssuer(cmd *cobra.Command, cl *client.Client, name string) (v1.LoginI
 }
 
 func Logout(conn *connection.Settings) *cobra.Command {
-	return &cobra.Command{Use: "logout", Short: "Delete the saved login", Args: cobra.NoArgs, RunE: func(*cobra.Command, []string) error {
-		if err := conn.ApplyContext(); err != nil && !errors.Is(err, connection.ErrNoAddress) {
-			return err
-		}
-		return connection.SaveLogin(connection.NodeURLs(conn.Addresses), "", time.Time{})
-	}}
+	return &cobra.Command{
+		Use:   "logout",
+		Short: "Delete the saved login",
+		Args:  cobra.NoArgs,
+		RunE: func(*cobra.Command, []string) error {
+			if err := conn.ApplyContext(); err != nil && !errors.Is(err, connection.ErrNoAddress) {
+				return err
+			}
+			return connection.SaveLogin(connection.NodeURLs(conn.Addresses), "", time.Time{})
+		},
+	}
 }
 
 func Whoami(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "whoami", Short: "Show the current principal", Args: cobra.NoArgs,
+	return &cobra.Command{
+		Use:   "whoami",
+		Short: "Show the current principal",
+		Args:  cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			me, err := cl.Me(cmd.Context())
 			if err != nil {
@@ -182,12 +202,16 @@ func Whoami(env *cli.Env) *cobra.Command {
 			t.Add(me.Kind, me.Name, printable.Dash(me.ID), printable.Dash(me.ClientID), printable.Dash(me.Tenant),
 				fmt.Sprint(len(me.Groups)), printable.Time(me.Expires))
 			return env.UI.Print(me, t)
-		})}
+		}),
+	}
 }
 
 func UI(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "ui", GroupID: cli.GroupAccess, Args: cobra.NoArgs,
-		Short: "Print a one-time login link for the web console",
+	return &cobra.Command{
+		Use:     "ui",
+		GroupID: cli.GroupAccess,
+		Args:    cobra.NoArgs,
+		Short:   "Print a one-time login link for the web console",
 		Long: `Print a link that logs a browser in to the web console with your own rights.
 It works once, within 10 minutes. Whoever opens it first acts as you.`,
 		Example: "  loggia ui",
@@ -202,5 +226,6 @@ It works once, within 10 minutes. Whoever opens it first acts as you.`,
 			}
 			_, err = fmt.Fprintln(env.UI.Out, link.URL)
 			return err
-		})}
+		}),
+	}
 }

@@ -38,7 +38,10 @@ type azureFlags struct {
 
 func azureCommand(env *cli.Env) *cobra.Command {
 	var o azureFlags
-	cmd := &cobra.Command{Use: "azure", Short: "Copy a gallery from Azure", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "azure",
+		Short: "Copy a gallery from Azure",
+		Args:  cobra.NoArgs,
 		Long: `Copy the image definitions and versions of an Azure Compute Gallery, with the login of az.
 
 For each disk, it creates a temporary managed disk in Azure, downloads its data and deletes it. Azure charges
@@ -51,7 +54,8 @@ Here, --subscription and --resource-group name the source in Azure. The --to fla
 LOGGIA_RESOURCE_GROUP and the context select the destination.`,
 		Example: `  loggia migrate azure --subscription "$AZURE_SUBSCRIPTION" --resource-group images --gallery prod --dry-run
   loggia migrate azure --subscription "$AZURE_SUBSCRIPTION" -g images --gallery prod --latest 3 --region westeurope=west`,
-		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd, env) }}
+		RunE: func(cmd *cobra.Command, _ []string) error { return o.run(cmd, env) },
+	}
 	f := cmd.Flags()
 	// These two hide the global flags, so that no variable or context can select the source.
 	f.StringVar(&o.subscription, "subscription", "", "id of the subscription in Azure")
@@ -157,16 +161,22 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 func checkDestination(ctx context.Context, cl *client.Client, scope *arm.Scope) error {
 	group, err := scope.GroupID(ctx, cl)
 	if errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrForbidden) {
-		return &gallery.Error{Kind: gallery.KindOf(err), Message: fmt.Sprintf("you have no access to the destination's subscription %q; "+
-			"check --to-subscription and LOGGIA_SUBSCRIPTION", scope.Subscription)}
+		return &gallery.Error{
+			Kind: gallery.KindOf(err),
+			Message: fmt.Sprintf("you have no access to the destination's subscription %q; "+
+				"check --to-subscription and LOGGIA_SUBSCRIPTION", scope.Subscription),
+		}
 	}
 	if err != nil {
 		return err
 	}
 	_, err = cl.ARM(ctx, client.ARMRequest{Path: group, APIVersion: arm.ResourcesAPIVersion}, nil)
 	if errors.Is(err, gallery.ErrNotFound) && scope.ResourceGroup != "" {
-		return &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf("the destination has no resource group %q; "+
-			"create it, or check --to-resource-group and LOGGIA_RESOURCE_GROUP", scope.ResourceGroup)}
+		return &gallery.Error{
+			Kind: gallery.ErrNotFound,
+			Message: fmt.Sprintf("the destination has no resource group %q; "+
+				"create it, or check --to-resource-group and LOGGIA_RESOURCE_GROUP", scope.ResourceGroup),
+		}
 	}
 	return nil // a role on the gallery alone is enough
 }

@@ -26,14 +26,17 @@ import (
 func Import(env *cli.Env) *cobra.Command {
 	var o Options
 	var account string
-	cmd := &cobra.Command{Use: "import URL GALLERY/IMAGE/VERSION", Short: "Import a disk image from a URL as a version",
-		Args: cobra.ExactArgs(2),
+	cmd := &cobra.Command{
+		Use:   "import URL GALLERY/IMAGE/VERSION",
+		Short: "Import a disk image from a URL as a version",
+		Args:  cobra.ExactArgs(2),
 		Long: `Download a disk image over HTTP(S) on a node in the version's home region, and wait for replication.
 All formats of publish are supported. The node's imports configuration must allow the URL. For an image in
 an S3 bucket, use the URL of its storage account and --account. With --from-descriptor, or for a URL that
 ends in .ova, this machine also reads the start of the file, to compare its descriptor with the definition.
 
-Interrupting the wait does not stop the import. Run the same command again to keep waiting or to retry.`}
+Interrupting the wait does not stop the import. Run the same command again to keep waiting or to retry.`,
+	}
 	o.image.AddForImport(cmd)
 	f := cmd.Flags()
 	f.StringVar(&account, "account", "", "storage account of the URL, as named in imports.accounts")
@@ -60,8 +63,14 @@ Interrupting the wait does not stop the import. Run the same command again to ke
 		if err != nil {
 			return err
 		}
-		from := v1.Import{LUN: gallery.LUNOS, URI: args[0], Account: account,
-			Checksum: sum, Member: o.image.Member, AsIs: o.image.AsIs}
+		from := v1.Import{
+			LUN:      gallery.LUNOS,
+			URI:      args[0],
+			Account:  account,
+			Checksum: sum,
+			Member:   o.image.Member,
+			AsIs:     o.image.AsIs,
+		}
 		publisher := NewPublisher(env.UI, cl)
 		if o.fromDescriptor {
 			descriptor, err := fetchDescriptor(cmd.Context(), from)
@@ -104,11 +113,15 @@ func fetchDescriptor(ctx context.Context, from v1.Import) ([]byte, error) {
 }
 
 func VersionCopy(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "copy SOURCE GALLERY/IMAGE/VERSION", Short: "Create a version from a shared, community or own version",
+	cmd := &cobra.Command{
+		Use:   "copy SOURCE GALLERY/IMAGE/VERSION",
+		Short: "Create a version from a shared, community or own version",
 		Long: `Create a version with all disks of another one, without downloading them. SOURCE is a version name, an ARM id,
 or a /SharedGalleries or /CommunityGalleries id; its version may be latest. A shared source must be available in
 the new version's home region. The copy remains when the source is unshared or deleted.`,
-		Args: cobra.ExactArgs(2), Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`}
+		Args:    cobra.ExactArgs(2),
+		Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`,
+	}
 	var o Options
 	f := cmd.Flags()
 	o.AddFlags(cmd)

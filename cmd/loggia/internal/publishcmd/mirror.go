@@ -46,11 +46,16 @@ func Mirror(env *cli.Env) *cobra.Command {
 
 func onImage(env *cli.Env, verb, short string, run func(ctx context.Context, cl *client.Client, g, i string) error,
 	aliases ...string) *cobra.Command {
-	return &cobra.Command{Use: verb + " GALLERY/IMAGE", Aliases: aliases, Short: short, Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:     verb + " GALLERY/IMAGE",
+		Aliases: aliases,
+		Short:   short,
+		Args:    cobra.ExactArgs(1),
 		Example: "  loggia mirror " + verb + " golden/debian",
 		RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 			return run(cmd.Context(), cl, n[0], n[1])
-		})}
+		}),
+	}
 }
 
 func mirrorCreate(env *cli.Env) *cobra.Command {
@@ -236,7 +241,12 @@ func mirrorBars(ctx context.Context, cl *client.Client, m v1.Mirror, started tim
 }
 
 func mirrorList(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List mirrors", Args: cobra.NoArgs, Example: "  loggia mirror list",
+	return &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List mirrors",
+		Args:    cobra.NoArgs,
+		Example: "  loggia mirror list",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			all, err := cl.Mirrors(cmd.Context())
 			if err != nil {
@@ -247,7 +257,8 @@ func mirrorList(env *cli.Env) *cobra.Command {
 				t.Add(m.Gallery+"/"+m.Image, m.State, m.Version, printable.Time(m.Checked), printable.URL(m.URL))
 			}
 			return env.UI.Print(all, t)
-		})}
+		}),
+	}
 }
 
 func showMirror(ui *output.Printer, m v1.Mirror) error {

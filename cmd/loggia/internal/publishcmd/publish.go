@@ -63,7 +63,10 @@ func (o *Options) AddFlags(cmd *cobra.Command) {
 
 func Publish(env *cli.Env) *cobra.Command {
 	var o Options
-	cmd := &cobra.Command{Use: "publish FILE GALLERY/IMAGE/VERSION", Short: "Publish a disk image as a version", Args: cobra.ExactArgs(2),
+	cmd := &cobra.Command{
+		Use:   "publish FILE GALLERY/IMAGE/VERSION",
+		Short: "Publish a disk image as a version",
+		Args:  cobra.ExactArgs(2),
 		Long: `Publish a disk image as a version and wait until it is replicated. Only data that the base versions lack
 is sent. A missing gallery or image definition is created (Linux, Generalized, V2, x64); create it first
 for other settings. The image's defaults (loggia image update) apply where flags are absent.
@@ -71,7 +74,8 @@ for other settings. The image's defaults (loggia image update) apply where flags
 ` + imagefile.FormatsHelp + ` Use - to read standard input.
 An OVA with several disks becomes an OS disk and data disks.
 
-Run the same command again to resume an interrupted publish. Interrupting the wait does not stop replication.`}
+Run the same command again to resume an interrupted publish. Interrupting the wait does not stop replication.`,
+	}
 	f := cmd.Flags()
 	o.AddFlags(cmd)
 	f.StringSliceVar(&o.disks, "data-disk", nil, "data disk as LUN=FILE (repeatable)")
@@ -167,8 +171,14 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 		}
 	}
 	bases, err := ResolveBases(cmd.Context(), cl, o.base)
-	return publish.Request{Version: v, NoDefaults: o.noDefaults, Validate: g.Check, Bases: bases, Fresh: o.Fresh,
-		SHA256: o.withSHA256}, g, err
+	return publish.Request{
+		Version:    v,
+		NoDefaults: o.noDefaults,
+		Validate:   g.Check,
+		Bases:      bases,
+		Fresh:      o.Fresh,
+		SHA256:     o.withSHA256,
+	}, g, err
 }
 
 func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, r publish.Request, g statuscmd.Goal) error {

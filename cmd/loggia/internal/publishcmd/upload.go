@@ -27,13 +27,17 @@ func Upload(env *cli.Env) *cobra.Command {
 	var flags imagefile.InputFlags
 	var tag []string
 	var fresh bool
-	cmd := &cobra.Command{Use: "upload FILE --name NAME", Short: "Upload a disk image as a snapshot", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "upload FILE --name NAME",
+		Short: "Upload a disk image as a snapshot",
+		Args:  cobra.ExactArgs(1),
 		Long: `Upload a disk image as a snapshot in a resource group. Azure clients can create versions from it, for
 example with az sig image-version create --os-snapshot NAME.
 
 ` + imagefile.FormatsHelp + ` Use - to read standard input.
 
-Run the same command again to resume an interrupted upload.`}
+Run the same command again to resume an interrupted upload.`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&s.Name, "name", "", "name of the snapshot")
 	f.StringVar(&s.Location, "location", "", "region (default: the connected node's region)")
@@ -86,8 +90,13 @@ type uploadBar struct {
 }
 
 func (u uploadBar) Progress(p transfer.Progress) {
-	u.board.Set(progress.Bar{Name: u.name, Done: p.AllocatedRead, Total: p.Allocated, Complete: p.Allocated == 0,
-		Note: printable.Size(p.SentStored) + " sent"}.WithRate(u.started))
+	u.board.Set(progress.Bar{
+		Name:     u.name,
+		Done:     p.AllocatedRead,
+		Total:    p.Allocated,
+		Complete: p.Allocated == 0,
+		Note:     printable.Size(p.SentStored) + " sent",
+	}.WithRate(u.started))
 }
 
 func (u uploadBar) Note(text string) { u.board.Set(progress.Bar{Name: u.name, Note: text}) }

@@ -72,8 +72,13 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 		format += " signed" // a file from a run without keys is pulled again
 	}
 	o := follow.Options{
-		Client: cl, Name: follow.Name{Gallery: n[0], Image: n[1], Version: n[2], Region: region},
-		File: target.Out, Format: format, Interval: flags.interval, HookTimeout: flags.hookTimeout, Log: ui.Err,
+		Client:      cl,
+		Name:        follow.Name{Gallery: n[0], Image: n[1], Version: n[2], Region: region},
+		File:        target.Out,
+		Format:      format,
+		Interval:    flags.interval,
+		HookTimeout: flags.hookTimeout,
+		Log:         ui.Err,
 		Select: func(ctx context.Context, v v1.Version) (v1.Disk, error) {
 			if err := target.verify.VerifyVersion(ctx, cl, n, v, io.Discard); err != nil {
 				return v1.Disk{}, err

@@ -41,15 +41,18 @@ func Pull(env *cli.Env) *cobra.Command {
 	var follow followFlags
 	var seedFlags imagefile.InputFlags
 	var verify trust.Flags
-	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION",
-		Short: "Download and verify a disk; VERSION may be latest or a channel", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "pull GALLERY/IMAGE/VERSION",
+		Short: "Download and verify a disk; VERSION may be latest or a channel",
+		Args:  cobra.ExactArgs(1),
 		Long: `Write a disk of a version to a sparse file, a block device or standard output, and verify every byte.
 Data that --seed (an older image in any format) already holds is not downloaded. The seed may be the
 output itself. On XFS and btrfs, the output shares those blocks with a seed on the same file system.
 Run the same command again to resume an interrupted pull. A device that is in use is refused.
 
 Data comes directly from the region's object store if it is reachable over HTTPS, otherwise through the
-node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both need space.`}
+node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both need space.`,
+	}
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file or block device to write, or - for standard output (required)")
 	f.StringVar(&seed, "seed", "", "older local image to reuse data from; may be the output file")
@@ -93,8 +96,18 @@ node. A VMDK or compressed qcow2 is converted from a temporary raw file, so both
 		if err := verify.Load(); err != nil {
 			return err
 		}
-		target := Target{Disk: disk, Out: out, seed: seed, seedFlags: seedFlags,
-			links: links, deltas: deltaMode, noSync: noSync, asJSON: asJSON, Format: as, verify: verify}
+		target := Target{
+			Disk:      disk,
+			Out:       out,
+			seed:      seed,
+			seedFlags: seedFlags,
+			links:     links,
+			deltas:    deltaMode,
+			noSync:    noSync,
+			asJSON:    asJSON,
+			Format:    as,
+			verify:    verify,
+		}
 		if follow.enabled {
 			defer env.BecomeDaemon(cmd)()
 			return followVersion(cmd.Context(), env.UI, cl, n, region, target, follow)
@@ -192,11 +205,23 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	b := progress.NewBoard(ui.Err)
 	started := time.Now()
 	nodes := known.NewRecorder()
-	opts := pull.Options{Root: root, Out: q.Out, TempDir: imagefile.TempDirFor(q.Out), NoSync: q.noSync,
-		Deltas: q.deltas, Nodes: nodes.Put, Progress: func(p pull.Progress) {
-			b.Set(progress.Bar{Name: "pull", Done: p.Done(), Total: p.Total, Complete: p.Total == 0,
-				Note: printable.Size(p.Wire) + " fetched"}.WithRate(started))
-		}}
+	opts := pull.Options{
+		Root:    root,
+		Out:     q.Out,
+		TempDir: imagefile.TempDirFor(q.Out),
+		NoSync:  q.noSync,
+		Deltas:  q.deltas,
+		Nodes:   nodes.Put,
+		Progress: func(p pull.Progress) {
+			b.Set(progress.Bar{
+				Name:     "pull",
+				Done:     p.Done(),
+				Total:    p.Total,
+				Complete: p.Total == 0,
+				Note:     printable.Size(p.Wire) + " fetched",
+			}.WithRate(started))
+		},
+	}
 	if older != nil {
 		opts.Seed = older
 		opts.SeedDone = closeSeed
@@ -242,8 +267,16 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	if !q.asJSON {
 		return nil
 	}
-	return ui.PrintJSONLine(summary{Output: q.Out, Version: v.Name, Data: p.Total, Fetched: p.Fetched,
-		Wire: p.Wire, Reused: p.Seeded, Shared: p.Shared, Resumed: p.Resumed})
+	return ui.PrintJSONLine(summary{
+		Output:  q.Out,
+		Version: v.Name,
+		Data:    p.Total,
+		Fetched: p.Fetched,
+		Wire:    p.Wire,
+		Reused:  p.Seeded,
+		Shared:  p.Shared,
+		Resumed: p.Resumed,
+	})
 }
 
 // summary is the output of pull --json. The numbers are bytes, as in pull.Progress.

@@ -30,8 +30,11 @@ func Verify(env *cli.Env) *cobra.Command {
 	var flags imagefile.InputFlags
 	var disk, region string
 	var check v1.CheckRequest
-	cmd := &cobra.Command{Use: "verify FILE [GALLERY/IMAGE/VERSION] | --region REGION", Aliases: []string{"scrub"},
-		Short: "Verify a local image against a version, or scrub a region's stores", Args: cobra.MaximumNArgs(2),
+	cmd := &cobra.Command{
+		Use:     "verify FILE [GALLERY/IMAGE/VERSION] | --region REGION",
+		Aliases: []string{"scrub"},
+		Short:   "Verify a local image against a version, or scrub a region's stores",
+		Args:    cobra.MaximumNArgs(2),
 		Long: `With a file, compute its content digest and compare it with the version's. Of a device that is
 larger than the version's disk, only the part that a pull writes is compared.
 
@@ -39,7 +42,8 @@ With --region, scrub the region's stores: read every manifest and pack, and repo
 orphaned objects. The exit code is 9 if an object is lost, damaged or unknown. Garbage collection removes
 orphans. The affected replicas are marked as damaged, which queues their repair unless checks.repair is off.
 --repair repairs them before it returns, from any copy of their chunks. It never discards intact data, and
-the exit code still reports what it found.`}
+the exit code still reports what it found.`,
+	}
 	cmd.Flags().StringVar(&region, "region", "", "scrub the stores of this region")
 	cmd.Flags().StringVar(&check.Store, "store", "", "with --region: only this store (default: all)")
 	cmd.Flags().BoolVar(&check.Quick, "quick", false, "with --region: check only that objects exist with the right size")
@@ -80,10 +84,13 @@ func printRoot(ctx context.Context, ui *output.Printer, file string, flags image
 func computeRoot(ctx context.Context, ui *output.Printer, disk transfer.Source) (transfer.Result, error) {
 	board, started := progress.NewTransient(ui.Err), time.Now()
 	defer board.Close()
-	return transfer.Root(ctx, disk, transfer.Options{Budget: budget.OfProcess(), TempDir: os.TempDir(),
+	return transfer.Root(ctx, disk, transfer.Options{
+		Budget:  budget.OfProcess(),
+		TempDir: os.TempDir(),
 		Progress: func(p transfer.Progress) {
 			board.Set(progress.Bar{Name: "verify", Done: p.AllocatedRead, Total: p.Allocated}.WithRate(started))
-		}})
+		},
+	})
 }
 
 // compare verifies the file args[0] against a disk of the version args[1].
@@ -110,13 +117,21 @@ func compare(ctx context.Context, env *cli.Env, args []string, flags imagefile.I
 		return err
 	}
 	if res.Size != d.Size {
-		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: args[0],
+		return &gallery.Error{
+			Kind:     gallery.ErrVerification,
+			Op:       "verify",
+			Resource: args[0],
 			Message: fmt.Sprintf("content digest %s does not match %s (%s): its size is %d bytes, not %d",
-				res.Root, args[1], d.Root, res.Size, d.Size)}
+				res.Root, args[1], d.Root, res.Size, d.Size),
+		}
 	}
 	if d.Root != res.Root.String() {
-		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: args[0],
-			Message: fmt.Sprintf("content digest %s does not match %s (%s)", res.Root, args[1], d.Root)}
+		return &gallery.Error{
+			Kind:     gallery.ErrVerification,
+			Op:       "verify",
+			Resource: args[0],
+			Message:  fmt.Sprintf("content digest %s does not match %s (%s)", res.Root, args[1], d.Root),
+		}
 	}
 	return ui.Print(map[string]any{"root": d.Root, "equal": true}, output.Table{Rows: [][]string{{"equal", d.Root, args[0]}}})
 }
@@ -205,8 +220,12 @@ func checkRegion(ctx context.Context, ui *output.Printer, cl *client.Client, reg
 		return err
 	}
 	if bad > 0 {
-		return &gallery.Error{Kind: gallery.ErrVerification, Op: "verify", Resource: region,
-			Message: "found " + printable.Count(bad, "lost, damaged or unknown object")}
+		return &gallery.Error{
+			Kind:     gallery.ErrVerification,
+			Op:       "verify",
+			Resource: region,
+			Message:  "found " + printable.Count(bad, "lost, damaged or unknown object"),
+		}
 	}
 	return nil
 }
@@ -221,8 +240,12 @@ func checkBar(e v1.CheckEvent, began map[string]time.Time) progress.Bar {
 	if began[key].IsZero() {
 		began[key] = time.Now()
 	}
-	return progress.Bar{Name: name, Done: p.Bytes, Total: p.BytesTotal,
-		Note: fmt.Sprintf("%d disks, %d of %d packs", p.Disks, p.Packs, p.PacksTotal)}.WithRate(began[key])
+	return progress.Bar{
+		Name:  name,
+		Done:  p.Bytes,
+		Total: p.BytesTotal,
+		Note:  fmt.Sprintf("%d disks, %d of %d packs", p.Disks, p.Packs, p.PacksTotal),
+	}.WithRate(began[key])
 }
 
 func checkTable(c scrubResult) output.Table {

@@ -27,15 +27,18 @@ func importCommand(env *cli.Env) *cobra.Command {
 	var stores storeFlags
 	var verify trust.Flags
 	var o rescue.ImportOptions
-	cmd := &cobra.Command{Use: "import [GALLERY...]", Short: "Recreate the galleries of a lost cluster from its stores",
-		Args: cobra.ArbitraryArgs,
+	cmd := &cobra.Command{
+		Use:   "import [GALLERY...]",
+		Short: "Recreate the galleries of a lost cluster from its stores",
+		Args:  cobra.ArbitraryArgs,
 		Long: `Copy one subscription's galleries, definitions, versions, signatures, channels and revocations from the
 stores into the current cluster. The command overwrites nothing, and resumes when you repeat it. It shares
 nothing, and starts no retention, mirror or rollout.
 
 An encrypted version needs the key of its store's region, and an encryption set in this cluster.`,
 		Example: `  loggia rescue import --store /srv/old-store --dry-run
-  loggia rescue import --store /srv/old-store --key-file west.key golden`}
+  loggia rescue import --store /srv/old-store --key-file west.key golden`,
+	}
 	f := cmd.Flags()
 	f.BoolVar(&o.DryRun, "dry-run", false, "show what would be created, without reading image data")
 	regions := f.StringSlice("regions", nil,

@@ -50,12 +50,16 @@ type listedDisk struct {
 
 func listCommand(ui *output.Printer) *cobra.Command {
 	var stores storeFlags
-	cmd := &cobra.Command{Use: "list", Short: "List the versions that stores hold, without a cluster", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "list",
+		Short: "List the versions that stores hold, without a cluster",
+		Args:  cobra.NoArgs,
 		Long: `List the versions in the catalogs of the stores, and the disks that have no entry there. Among several
 stores, the newest entry of each version counts. No image data is read. The exit code is 9 if an entry is damaged.`,
 		Example: `  loggia rescue list --store /srv/loggia
   loggia rescue list --store s3://images/west --s3-endpoint https://s3.example.org --key-file west.key
-  loggia rescue list --config /etc/loggia/loggia.yaml`}
+  loggia rescue list --config /etc/loggia/loggia.yaml`,
+	}
 	stores.add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		r, err := stores.open(cmd.Context(), ui, "")
@@ -83,8 +87,18 @@ func newListing(inv *rescue.Inventory, subscription string) listing {
 		if subscription != "" && !strings.EqualFold(subscription, string(v.Subscription)) {
 			continue
 		}
-		listed := listedVersion{Subscription: v.Subscription, Name: v.Name, State: v.State(), Published: v.Created,
-			Aliases: aliases[v], Signed: v.Signed, Encrypted: v.Encrypted(), Revocation: v.Revocation, Deleted: v.Deleted, Doubt: v.Doubt}
+		listed := listedVersion{
+			Subscription: v.Subscription,
+			Name:         v.Name,
+			State:        v.State(),
+			Published:    v.Created,
+			Aliases:      aliases[v],
+			Signed:       v.Signed,
+			Encrypted:    v.Encrypted(),
+			Revocation:   v.Revocation,
+			Deleted:      v.Deleted,
+			Doubt:        v.Doubt,
+		}
 		listed.InDoubt = inv.InDoubt(v)
 		listed.Unknown = inv.Predates(v)
 		for _, d := range v.Disks {

@@ -43,13 +43,16 @@ type choice struct {
 
 func pullCommand(ui *output.Printer) *cobra.Command {
 	var o pullOptions
-	cmd := &cobra.Command{Use: "pull GALLERY/IMAGE/VERSION|ROOT", Short: "Write a disk from stores to a file, without a cluster",
-		Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "pull GALLERY/IMAGE/VERSION|ROOT",
+		Short: "Write a disk from stores to a file, without a cluster",
+		Args:  cobra.ExactArgs(1),
 		Long: `Read a disk from the stores, verify it, and write it to a sparse file, a block device or standard output.
 VERSION may be latest or a channel, as the first store's region resolved them. A disk without an entry is
 named by its root. Each chunk comes from a store that has it intact. If none has, the exit code is 9.`,
 		Example: `  loggia rescue pull golden/debian/stable --store /srv/west --store /srv/east -o disk.raw
-  loggia rescue pull golden/debian/1.2.0 --config loggia.yaml -o disk.qcow2 --format qcow2 --verify-key pub.pem`}
+  loggia rescue pull golden/debian/1.2.0 --config loggia.yaml -o disk.qcow2 --format qcow2 --verify-key pub.pem`,
+	}
 	f := cmd.Flags()
 	f.StringVarP(&o.out, "output", "o", "", "file or block device to write, or - for standard output"+input.RequiredSuffix)
 	f.StringVar(&o.disk, "disk", "",
@@ -153,8 +156,11 @@ func (o *pullOptions) choose(ctx context.Context, ui *output.Printer, r *rescue.
 func (o *pullOptions) admit(ctx context.Context, ui *output.Printer, r *rescue.Rescue, c choice) error {
 	v := c.version
 	if v == nil && o.verify.Enabled() {
-		return &gallery.Error{Kind: gallery.ErrVerification, Resource: c.disk.Root.Short(),
-			Message: "no trusted signature: the disk has no entry in a catalog"}
+		return &gallery.Error{
+			Kind:     gallery.ErrVerification,
+			Resource: c.disk.Root.Short(),
+			Message:  "no trusted signature: the disk has no entry in a catalog",
+		}
 	}
 	if v == nil {
 		ui.Warn("the disk has no entry in a catalog, so it may have been deleted or revoked")

@@ -20,9 +20,13 @@ import (
 const maxDamageShown = 5
 
 func Rescue(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "rescue", Short: "Get versions back from stores whose cluster is lost", GroupID: cli.GroupCluster,
+	cmd := &cobra.Command{
+		Use:     "rescue",
+		Short:   "Get versions back from stores whose cluster is lost",
+		GroupID: cli.GroupCluster,
 		Long: `Each store has a catalog of the versions that it holds. These commands read it, and change nothing in the
-stores. If you have a backup of the cluster, loggia operator restore gets back more.`}
+stores. If you have a backup of the cluster, loggia operator restore gets back more.`,
+	}
 	cmd.AddCommand(listCommand(env.UI), pullCommand(env.UI), importCommand(env))
 	return cmd
 }

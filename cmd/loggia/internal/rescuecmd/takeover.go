@@ -162,8 +162,11 @@ func (o *takeoverOptions) applyChanges(ctx context.Context, env *cli.Env, cl *cl
 	case failure != nil:
 		return failure
 	case len(names) > 0:
-		return &gallery.Error{Kind: gallery.ErrNotFound, Message: fmt.Sprintf("the stores know of no later change to %s; "+
-			"loggia operator takeover lists the changes", printable.List(names))}
+		return &gallery.Error{
+			Kind: gallery.ErrNotFound,
+			Message: fmt.Sprintf("the stores know of no later change to %s; "+
+				"loggia operator takeover lists the changes", printable.List(names)),
+		}
 	case ui.PrintsTables():
 		ui.Notef("The stores know of no change that the cluster lacks.")
 		return nil

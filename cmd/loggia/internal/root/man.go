@@ -11,14 +11,19 @@ import (
 )
 
 func manCommand() *cobra.Command {
-	return &cobra.Command{Use: "man DIR", Short: "Write a man page for each command", Hidden: true,
-		Example: "  loggia man ~/.local/share/man/man1", Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:     "man DIR",
+		Short:   "Write a man page for each command",
+		Hidden:  true,
+		Example: "  loggia man ~/.local/share/man/man1",
+		Args:    cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return err
 			}
 			return writeManPages(cmd.Root(), args[0])
-		}}
+		},
+	}
 }
 
 func manName(cmd *cobra.Command) string { return strings.ReplaceAll(cmd.CommandPath(), " ", "-") }

@@ -21,9 +21,13 @@ import (
 func Dev(env *cli.Env) *cobra.Command {
 	o := dev.Options{Version: env.Version}
 	var envFile string
-	cmd := &cobra.Command{Use: "dev", Short: "Run a local multi-region cluster for development", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "dev",
+		Short: "Run a local multi-region cluster for development",
+		Args:  cobra.NoArgs,
 		Long: `Run several regions in one process on loopback. Each has a real node with TLS and a filesystem store.
-State is kept in --data and reused on the next run. Without --data, it is deleted on exit.`}
+State is kept in --data and reused on the next run. Without --data, it is deleted on exit.`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&o.Regions, "regions", "3", "number of regions, or their names: west,east")
 	f.IntVar(&o.Zones, "zones", 1, "zones in each region, 1 to 3, with one store each; Standard_ZRS needs 3")

@@ -16,13 +16,18 @@ import (
 
 func Init(ui *output.Printer) *cobra.Command {
 	var o setup.Options
-	cmd := &cobra.Command{Use: "init", Short: "Write the configuration of a first or a joining node", GroupID: cli.GroupCluster,
+	cmd := &cobra.Command{
+		Use:     "init",
+		Short:   "Write the configuration of a first or a joining node",
+		GroupID: cli.GroupCluster,
 		Long: `Write and validate a node's configuration. Without --join, the node creates a new cluster when it starts.
 The default paths are those of the deb and rpm packages; --dir keeps everything in one directory and needs no root.
 With --join and without --advertise, the node advertises the address from which it reaches that node.`,
 		Example: `  loggia init --region west --advertise 192.0.2.10
   loggia init --region east --advertise 192.0.2.20 --join 192.0.2.10 --token-file east.token
-  loggia init --region west --dir ./west`, Args: cobra.NoArgs}
+  loggia init --region west --dir ./west`,
+		Args: cobra.NoArgs,
+	}
 	f := cmd.Flags()
 	f.StringVar(&o.Region, "region", "", "the node's region (required)")
 	f.StringVar(&o.Zone, "zone", "", "failure domain inside the region")
@@ -92,11 +97,15 @@ func nextSteps(o setup.Options) (t output.Table) {
 
 func Config(ui *output.Printer) *cobra.Command {
 	const example = "  loggia config validate /etc/loggia/loggia.yaml"
-	validate := &cobra.Command{Use: "validate [FILE]", Short: "Check a node's configuration without starting it",
+	validate := &cobra.Command{
+		Use:   "validate [FILE]",
+		Short: "Check a node's configuration without starting it",
 		Long: `Check the settings that "loggia server" would use, and the certificate, credential and token files that
 they name. Run it as root or the server's user, with the server's variables and flags. It writes nothing and
 connects to nothing. The exit code is 0 for a valid configuration and 2 otherwise.`,
-		Example: example, Args: cobra.MaximumNArgs(1)}
+		Example: example,
+		Args:    cobra.MaximumNArgs(1),
+	}
 	load := NodeFlags(validate)
 	validate.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {

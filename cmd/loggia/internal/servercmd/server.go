@@ -33,11 +33,15 @@ import (
 )
 
 func Server(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "server", Short: "Run a region node", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "server",
+		Short: "Run a region node",
+		Args:  cobra.NoArgs,
 		Long: `Run the daemon of one region node until it is told to stop (SIGTERM). Options come from flags, then
 from the environment (LOGGIA_SERVER_...), then from the file, then from defaults.
 
-SIGHUP reloads the log level, host names, certificates and store credentials.`}
+SIGHUP reloads the log level, host names, certificates and store credentials.`,
+	}
 	options := NodeFlags(cmd)
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		defer env.BecomeDaemon(cmd)()

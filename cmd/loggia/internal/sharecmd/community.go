@@ -20,8 +20,12 @@ import (
 
 func Community(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "community", Short: "Browse, report and moderate community images", GroupID: cli.GroupImages}
-	dismiss := &cobra.Command{Use: "dismiss ID", Short: "Delete the reports about a version and lift its quarantine (operators)",
-		Args: cobra.ExactArgs(1), Example: `  loggia community dismiss "$VERSION_ID"`}
+	dismiss := &cobra.Command{
+		Use:     "dismiss ID",
+		Short:   "Delete the reports about a version and lift its quarantine (operators)",
+		Args:    cobra.ExactArgs(1),
+		Example: `  loggia community dismiss "$VERSION_ID"`,
+	}
 	dismiss.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ref, err := communityVersion(args[0])
 		if err != nil {
@@ -60,8 +64,12 @@ func catalogCommand(env *cli.Env, kind gallery.SharedKind, parent, short string)
 
 func violationCommand(env *cli.Env, verb, short string,
 	send func(*client.Client, context.Context, gallery.SharedRef, v1.Violation) error) *cobra.Command {
-	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cobra.ExactArgs(1),
-		Example: "  loggia community " + verb + ` "$VERSION_ID" --category ImageFlaggedUnsafe --details "Contains malware"`}
+	cmd := &cobra.Command{
+		Use:     verb + " ID",
+		Short:   short,
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia community " + verb + ` "$VERSION_ID" --category ImageFlaggedUnsafe --details "Contains malware"`,
+	}
 	var v gallery.Violation
 	cmd.Flags().StringVar(&v.Category, "category", "Other", "ImageFlaggedUnsafe, CopyrightValidation, IpTheft or Other")
 	cmd.Flags().StringVar(&v.Details, "details", "", "description of the problem, at most 1024 bytes (required)")
@@ -79,8 +87,12 @@ func violationCommand(env *cli.Env, verb, short string,
 }
 
 func communityReports(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "reports", Short: "List reported and quarantined versions (operators)", Args: cobra.NoArgs,
-		Example: "  loggia community reports"}
+	cmd := &cobra.Command{
+		Use:     "reports",
+		Short:   "List reported and quarantined versions (operators)",
+		Args:    cobra.NoArgs,
+		Example: "  loggia community reports",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		versions, err := cl.Reports(cmd.Context())
 		if err != nil {

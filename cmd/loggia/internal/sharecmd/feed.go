@@ -17,24 +17,32 @@ import (
 )
 
 func Feed(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "feed", GroupID: cli.GroupImages, Short: "Serve a gallery as files, an OCI registry and simplestreams",
+	cmd := &cobra.Command{
+		Use:     "feed",
+		GroupID: cli.GroupImages,
+		Short:   "Serve a gallery as files, an OCI registry and simplestreams",
 		Long: `A feed is a read-only view of one gallery for Proxmox, Harvester, OpenStack, KubeVirt, Incus and other platforms.
 Every node serves it from its own region, at addresses that do not expire.`,
-		Example: "  loggia feed create golden --gallery golden"}
+		Example: "  loggia feed create golden --gallery golden",
+	}
 	cmd.AddCommand(feedCreate(env), feedList(env), feedShow(env), feedRotate(env), feedDelete(env))
 	return cmd
 }
 
 func feedCreate(env *cli.Env) *cobra.Command {
 	var request v1.FeedRequest
-	cmd := &cobra.Command{Use: "create NAME --gallery GALLERY", Short: "Create a feed", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "create NAME --gallery GALLERY",
+		Short: "Create a feed",
+		Args:  cobra.ExactArgs(1),
 		Long: `Create a feed and print its addresses and its secret. You need the right to share the gallery.
 For a private feed you must also be able to read its images, because its secret reads them all, decrypted.
 
 NAME has lower-case letters and digits, joined by '-' or '_'. A version is listed once its digests are computed.`,
 		Example: `  loggia feed create golden --gallery golden
   loggia feed create public --gallery golden --image debian --anonymous`,
-		ValidArgsFunction: cobra.NoFileCompletions}
+		ValidArgsFunction: cobra.NoFileCompletions,
+	}
 	f := cmd.Flags()
 	f.StringVar(&request.Gallery, "gallery", "", "the gallery to serve (required)")
 	f.StringSliceVar(&request.Images, "image", nil, "serve only these images (default: all, including future ones)")
@@ -53,7 +61,11 @@ NAME has lower-case letters and digits, joined by '-' or '_'. A version is liste
 }
 
 func feedList(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Aliases: []string{"ls"}, Short: "List your tenant's feeds", Args: cobra.NoArgs,
+	return &cobra.Command{
+		Use:     "list",
+		Aliases: []string{"ls"},
+		Short:   "List your tenant's feeds",
+		Args:    cobra.NoArgs,
 		Example: "  loggia feed list",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			feeds, err := cl.Feeds(cmd.Context())
@@ -65,34 +77,50 @@ func feedList(env *cli.Env) *cobra.Command {
 				t.Add(f.Name, f.Gallery, feedImages(f), feedAccess(f), feedVersions(f))
 			}
 			return env.UI.Print(feeds.Value, t)
-		})}
+		}),
+	}
 }
 
 func feedShow(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "show NAME", Short: "Show a feed's addresses, and its secret if you may share and read its images",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: complete.With(env.Conn, feedNames),
-		Example: "  loggia feed show golden -o json",
+	return &cobra.Command{
+		Use:               "show NAME",
+		Short:             "Show a feed's addresses, and its secret if you may share and read its images",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: complete.With(env.Conn, feedNames),
+		Example:           "  loggia feed show golden -o json",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			feed, err := cl.Feed(cmd.Context(), args[0])
 			return printFeed(env.UI, feed, err)
-		})}
+		}),
+	}
 }
 
 func feedRotate(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "rotate NAME", Short: "Replace a feed's secret, and stop the downloads that use the old one",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: complete.With(env.Conn, feedNames), Example: "  loggia feed rotate golden",
+	return &cobra.Command{
+		Use:               "rotate NAME",
+		Short:             "Replace a feed's secret, and stop the downloads that use the old one",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: complete.With(env.Conn, feedNames),
+		Example:           "  loggia feed rotate golden",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			feed, err := cl.RotateFeed(cmd.Context(), args[0])
 			return printFeed(env.UI, feed, err)
-		})}
+		}),
+	}
 }
 
 func feedDelete(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "delete NAME", Aliases: []string{"remove"}, Short: "Delete a feed and stop its downloads",
-		Args: cobra.ExactArgs(1), ValidArgsFunction: complete.With(env.Conn, feedNames), Example: "  loggia feed delete golden",
+	return &cobra.Command{
+		Use:               "delete NAME",
+		Aliases:           []string{"remove"},
+		Short:             "Delete a feed and stop its downloads",
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: complete.With(env.Conn, feedNames),
+		Example:           "  loggia feed delete golden",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			return cl.DeleteFeed(cmd.Context(), args[0])
-		})}
+		}),
+	}
 }
 
 func feedNames(ctx context.Context, cl *client.Client, _ string) (names []string) {

@@ -52,8 +52,12 @@ type sharingProfile struct {
 
 func Share(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "share", Short: "Share galleries with subscriptions, tenants or everyone", GroupID: cli.GroupAccess}
-	show := &cobra.Command{Use: "show GALLERY", Short: "Show who a gallery is shared with", Args: cobra.ExactArgs(1),
-		Example: "  loggia share show prod"}
+	show := &cobra.Command{
+		Use:     "show GALLERY",
+		Short:   "Show who a gallery is shared with",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia share show prod",
+	}
 	show.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		g, err := cl.Gallery(cmd.Context(), args[0])
 		if err != nil {
@@ -61,8 +65,12 @@ func Share(env *cli.Env) *cobra.Command {
 		}
 		return showSharing(cmd.Context(), env.UI, cl, g.ID)
 	})
-	reset := &cobra.Command{Use: "reset GALLERY", Short: "Stop sharing a gallery; role assignments and feeds are kept",
-		Args: cobra.ExactArgs(1), Example: "  loggia share reset prod"}
+	reset := &cobra.Command{
+		Use:     "reset GALLERY",
+		Short:   "Stop sharing a gallery; role assignments and feeds are kept",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia share reset prod",
+	}
 	reset.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return updateSharing(cmd.Context(), env, cl, args[0], sharingUpdate{Operation: gallery.ShareReset})
 	})
@@ -75,8 +83,12 @@ func Share(env *cli.Env) *cobra.Command {
 
 func shareRecipients(env *cli.Env, operation gallery.SharingOperation, short string) *cobra.Command {
 	verb := strings.ToLower(string(operation))
-	cmd := &cobra.Command{Use: verb + " GALLERY", Short: short, Args: cobra.ExactArgs(1),
-		Example: "  loggia share " + verb + ` prod --subscription-ids teamb,"$SUBSCRIPTION_ID"`}
+	cmd := &cobra.Command{
+		Use:     verb + " GALLERY",
+		Short:   short,
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia share " + verb + ` prod --subscription-ids teamb,"$SUBSCRIPTION_ID"`,
+	}
 	subscriptions := cmd.Flags().StringSlice("subscription-ids", nil,
 		"the consumers' subscriptions, by id or, in your tenant, by name (at most 30 per gallery)")
 	tenants := cmd.Flags().StringSlice("tenant-ids", nil,
@@ -113,9 +125,13 @@ func resolveRecipients(ctx context.Context, conn *connection.Settings, cl *clien
 }
 
 func shareCommunity(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "community GALLERY", Short: "Share a gallery with every authenticated principal",
-		Args: cobra.ExactArgs(1), Example: "  loggia share community prod --prefix contoso --publisher-email images@example.org" +
-			" --publisher-url https://example.org --eula https://example.org/terms"}
+	cmd := &cobra.Command{
+		Use:   "community GALLERY",
+		Short: "Share a gallery with every authenticated principal",
+		Args:  cobra.ExactArgs(1),
+		Example: "  loggia share community prod --prefix contoso --publisher-email images@example.org" +
+			" --publisher-url https://example.org --eula https://example.org/terms",
+	}
 	var info gallery.CommunityInfo
 	f := cmd.Flags()
 	f.StringVar(&info.Prefix, "prefix", "", "start of the public name: 5 to 16 letters and digits (required)")

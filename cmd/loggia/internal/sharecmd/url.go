@@ -23,13 +23,17 @@ import (
 func URL(env *cli.Env) *cobra.Command {
 	var request v1.DownloadURLRequest
 	var ttl time.Duration
-	cmd := &cobra.Command{Use: "url GALLERY/IMAGE/VERSION", GroupID: cli.GroupImages, Args: cobra.ExactArgs(1),
-		Short: "Print an expiring download URL that needs no token",
+	cmd := &cobra.Command{
+		Use:     "url GALLERY/IMAGE/VERSION",
+		GroupID: cli.GroupImages,
+		Args:    cobra.ExactArgs(1),
+		Short:   "Print an expiring download URL that needs no token",
 		Long: `Print an HTTPS URL from which anyone can download one disk until the URL expires or is revoked.
 If VERSION is latest or a channel, the URL stays on the version that it names now.
 
 The URL goes to standard output. With --output json you also get the URL of its SHA-256.`,
-		Example: `  loggia url prod/debian/latest --format qcow2 --ttl 4h`}
+		Example: `  loggia url prod/debian/latest --format qcow2 --ttl 4h`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&request.Format, "format", "raw", "raw, qcow2 or vhd (fixed)")
 	f.StringVar(&request.Disk, "disk", "", "os, or the LUN of a data disk (default: os)")
@@ -58,7 +62,9 @@ The URL goes to standard output. With --output json you also get the URL of its 
 }
 
 func urlList(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list GALLERY/IMAGE/VERSION", Args: cobra.ExactArgs(1),
+	return &cobra.Command{
+		Use:     "list GALLERY/IMAGE/VERSION",
+		Args:    cobra.ExactArgs(1),
 		Short:   "List your unexpired URLs of a version, or everyone's if you may write it",
 		Example: `  loggia url list prod/debian/1.0.0`,
 		RunE: env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
@@ -71,17 +77,21 @@ func urlList(env *cli.Env) *cobra.Command {
 				t.Add(u.ID, u.File, u.CreatedBy, printable.Time(u.Expires))
 			}
 			return env.UI.Print(urls.Value, t)
-		})}
+		}),
+	}
 }
 
 var urlVersion = regexp.MustCompile(`/versions/([^/]+)/disks/[^/]+/content/[^/]+$`)
 
 func urlRevoke(env *cli.Env) *cobra.Command {
 	var all bool
-	cmd := &cobra.Command{Use: "revoke GALLERY/IMAGE/VERSION [ID|URL]", Args: cobra.RangeArgs(1, 2),
+	cmd := &cobra.Command{
+		Use:   "revoke GALLERY/IMAGE/VERSION [ID|URL]",
+		Args:  cobra.RangeArgs(1, 2),
 		Short: "Revoke download URLs and stop their running downloads",
 		Example: `  loggia url revoke prod/debian/1.0.0 "$URL"
-  loggia url revoke prod/debian/1.0.0 --all`}
+  loggia url revoke prod/debian/1.0.0 --all`,
+	}
 	cmd.Flags().BoolVar(&all, "all", false, "revoke every URL that loggia url list shows")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := input.SplitName(args[0], 3)

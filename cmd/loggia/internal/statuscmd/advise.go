@@ -36,13 +36,17 @@ type regionAdvice struct {
 func Advise(env *cli.Env) *cobra.Command {
 	var vms, scaleSets int
 	var region string
-	cmd := &cobra.Command{Use: "advise GALLERY/IMAGE/VERSION", GroupID: cli.GroupReplication, Args: cobra.ExactArgs(1),
-		Short: "Check whether a version has enough replicas for a deployment",
+	cmd := &cobra.Command{
+		Use:     "advise GALLERY/IMAGE/VERSION",
+		GroupID: cli.GroupReplication,
+		Args:    cobra.ExactArgs(1),
+		Short:   "Check whether a version has enough replicas for a deployment",
 		Long: `Compare the replicas in each target region with the guidance: one replica for every 20 VMs that are
 created at the same time, one for each scale set, at least 3 for production, and Standard_ZRS where
 the region has 3 zones. The command changes nothing.`,
 		Example: `  loggia advise prod/debian/latest --vms 200
-  loggia advise prod/debian/1.0.0 --vms 60 --scale-sets 2 --region west`}
+  loggia advise prod/debian/1.0.0 --vms 60 --scale-sets 2 --region west`,
+	}
 	cmd.Flags().IntVar(&vms, "vms", 0, "VMs created at the same time in a region, outside scale sets")
 	cmd.Flags().IntVar(&scaleSets, "scale-sets", 0, "scale sets created at the same time in a region")
 	cmd.Flags().StringVar(&region, "region", "", "check only this region (default: all target regions)")

@@ -12,8 +12,15 @@ import (
 // ImportBars returns a bar for each disk of a version that is being imported.
 func ImportBars(s v1.VersionStatus) (bars []progress.Bar) {
 	for _, i := range s.Imports {
-		b := progress.Bar{Name: i.Region, Done: i.Done, Total: i.Total, Rate: i.Rate,
-			ETA: time.Duration(i.ETA * float64(time.Second)), Note: "import: " + i.Step, KeepNote: true}
+		b := progress.Bar{
+			Name:     i.Region,
+			Done:     i.Done,
+			Total:    i.Total,
+			Rate:     i.Rate,
+			ETA:      time.Duration(i.ETA * float64(time.Second)),
+			Note:     "import: " + i.Step,
+			KeepNote: true,
+		}
 		if i.LUN != gallery.LUNOS {
 			b.Name += " disk " + describe.DiskName(i.LUN)
 		}

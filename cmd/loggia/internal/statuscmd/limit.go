@@ -16,19 +16,26 @@ import (
 )
 
 func Limit(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "limit", Short: "Manage bandwidth limits between regions",
+	cmd := &cobra.Command{
+		Use:   "limit",
+		Short: "Manage bandwidth limits between regions",
 		Long: `Limit replication bandwidth for a pair of regions (--from a --to b), for outbound traffic (--from a,
 --from-node ID) or for inbound traffic (--to b, --to-node ID). Publish and pull are not limited.
 Changes apply within a second, also to running transfers.
 
 A rate is a number and a unit: kbit/s, Mbit/s, Gbit/s, kB/s, MB/s, GB/s, KiB/s, MiB/s or GiB/s. It includes
-protocol overhead. A rate of 0 is invalid: use "loggia pause" to stop replication, or remove the limit.`}
+protocol overhead. A rate of 0 is invalid: use "loggia pause" to stop replication, or remove the limit.`,
+	}
 	cmd.AddCommand(limitSet(env), limitRemove(env),
-		&cobra.Command{Use: "list", Short: "List bandwidth limits", Args: cobra.NoArgs,
+		&cobra.Command{
+			Use:   "list",
+			Short: "List bandwidth limits",
+			Args:  cobra.NoArgs,
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				l, err := cl.Limits(cmd.Context())
 				return output.PrintAll(env.UI, describe.LimitTable, l.Value, err)
-			})})
+			}),
+		})
 	return cmd
 }
 
@@ -42,23 +49,31 @@ func limitFlags(f *pflag.FlagSet, r *v1.LimitRequest) {
 
 func limitSet(env *cli.Env) *cobra.Command {
 	var r v1.LimitRequest
-	cmd := &cobra.Command{Use: "set RATE", Short: "Set or change a bandwidth limit", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:     "set RATE",
+		Short:   "Set or change a bandwidth limit",
+		Args:    cobra.ExactArgs(1),
 		Example: "  loggia limit set 100Mbit/s --from west --to east",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			r.Rate = args[0]
 			l, err := cl.PutLimit(cmd.Context(), r)
 			return output.PrintOne(env.UI, describe.LimitTable, l, err)
-		})}
+		}),
+	}
 	limitFlags(cmd.Flags(), &r)
 	return cmd
 }
 
 func limitRemove(env *cli.Env) *cobra.Command {
 	var r v1.LimitRequest
-	cmd := &cobra.Command{Use: "remove", Short: "Remove a bandwidth limit", Args: cobra.NoArgs,
+	cmd := &cobra.Command{
+		Use:   "remove",
+		Short: "Remove a bandwidth limit",
+		Args:  cobra.NoArgs,
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			return cl.RemoveLimit(cmd.Context(), r)
-		})}
+		}),
+	}
 	limitFlags(cmd.Flags(), &r)
 	return cmd
 }
@@ -76,7 +91,10 @@ func Resume(env *cli.Env) *cobra.Command {
 
 func pauseOrResume(env *cli.Env, verb, short string, do pauseFunc) *cobra.Command {
 	var regions []string
-	cmd := &cobra.Command{Use: verb + " GALLERY/IMAGE/VERSION", Short: short, Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   verb + " GALLERY/IMAGE/VERSION",
+		Short: short,
+		Args:  cobra.ExactArgs(1),
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			n, err := input.SplitName(args[0], 3)
 			if err != nil {
@@ -87,7 +105,8 @@ func pauseOrResume(env *cli.Env, verb, short string, do pauseFunc) *cobra.Comman
 				return err
 			}
 			return env.UI.Print(s, output.Table{Rows: [][]string{{args[0], verb + ": " + printable.Count(s.Replicas, "replica")}}})
-		})}
+		}),
+	}
 	cmd.Flags().StringSliceVar(&regions, "region", nil, "only these regions (default: all targets)")
 	return cmd
 }

@@ -25,8 +25,11 @@ import (
 func Status(env *cli.Env) *cobra.Command {
 	var watch, wide bool
 	var query v1.StatusQuery
-	cmd := &cobra.Command{Use: "status [GALLERY/IMAGE/VERSION]",
-		Short: "Show the cluster, or the replicas of one version", Args: cobra.MaximumNArgs(1)}
+	cmd := &cobra.Command{
+		Use:   "status [GALLERY/IMAGE/VERSION]",
+		Short: "Show the cluster, or the replicas of one version",
+		Args:  cobra.MaximumNArgs(1),
+	}
 	cmd.Example = `  loggia status
   loggia status --gallery prod --region west --limit 20
   loggia status prod/debian/1.0.0 --wide
@@ -122,8 +125,11 @@ func progressBars(s v1.VersionStatus, age float64) []progress.Bar {
 }
 
 func replicaTable(list ...v1.VersionStatus) output.Table {
-	t := output.Table{Wide: true, Head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT",
-		"SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "READ", "ERROR"}}
+	t := output.Table{
+		Wide: true,
+		Head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT",
+			"SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "READ", "ERROR"},
+	}
 	for _, v := range list {
 		if v.Reason != "" { // it has no replicas yet
 			row := append([]string{v.Gallery + "/" + v.Image + "/" + v.Name, "-", v.State}, slices.Repeat([]string{"-"}, len(t.Head)-4)...)

@@ -89,8 +89,10 @@ func Wait(env *cli.Env) *cobra.Command {
 	var target string
 	var timeout time.Duration
 	var throughFailures bool
-	cmd := &cobra.Command{Use: "wait GALLERY/IMAGE/VERSION",
-		Short: "Wait until a version is replicated, or installed on hosts", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "wait GALLERY/IMAGE/VERSION",
+		Short: "Wait until a version is replicated, or installed on hosts",
+		Args:  cobra.ExactArgs(1),
 		Long: `Wait until a version is replicated, showing progress.
 
 The exit code is 6 if a region has failed and all others are done. Failed regions keep retrying, and
@@ -101,7 +103,8 @@ host fails or cannot get the version in its region, if the channel moves again, 
 It is 3 if no host matches. Hosts that are offline when the wait begins are left out, unless they have the version or
 return. If the regions have different versions, --percent applies to each version. Pinned hosts are left out.
 If the channel has a rollout, the command first waits for its end, and exits with 6 if it halts or is aborted.`,
-		Example: "  loggia wait prod/debian/stable --hosts --version 1.2.0 --label ring=canary --timeout 1h"}
+		Example: "  loggia wait prod/debian/stable --hosts --version 1.2.0 --label ring=canary --timeout 1h",
+	}
 	f := cmd.Flags()
 	f.StringVar(&target, "for", "all", "local (the home region), a number of regions, or all")
 	f.DurationVar(&timeout, "timeout", 0, "give up after this long (exit 6)")

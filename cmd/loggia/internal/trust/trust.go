@@ -116,8 +116,11 @@ func ResolveForHost(ctx context.Context, cl *client.Client, n []string, region s
 // revoked version, but data in a local cache never passes through the node.
 func CheckUsable(v v1.Version, warnings io.Writer) error {
 	if r := v.Revocation; r != nil {
-		return &gallery.Error{Kind: gallery.ErrRevoked, Resource: v.Gallery + "/" + v.Image,
-			Message: fmt.Sprintf("version %s was revoked: %s", v.Name, r.Reason)}
+		return &gallery.Error{
+			Kind:     gallery.ErrRevoked,
+			Resource: v.Gallery + "/" + v.Image,
+			Message:  fmt.Sprintf("version %s was revoked: %s", v.Name, r.Reason),
+		}
 	}
 	if v.EndOfLife != nil && v.EndOfLife.Before(time.Now()) {
 		fmt.Fprintf(warnings, "warning: %s/%s/%s reached its end of life on %s\n", v.Gallery, v.Image, v.Name,

@@ -26,13 +26,18 @@ import (
 )
 
 func Cost(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "cost", Short: "Show storage and egress costs for a period", Args: cobra.NoArgs,
-		GroupID: cli.GroupResources, Annotations: map[string]string{output.CSVAnnotation: "true"},
+	cmd := &cobra.Command{
+		Use:         "cost",
+		Short:       "Show storage and egress costs for a period",
+		Args:        cobra.NoArgs,
+		GroupID:     cli.GroupResources,
+		Annotations: map[string]string{output.CSVAnnotation: "true"},
 		Long: `Show what image and application versions cost at the prices of loggia price. Storage is the occupied
 size times the replicas. Egress is the occupied size, once for each region besides the home region.
 STORED and SENT are the bytes really written and transferred in the period, after deduplication and
 compression. This command also accepts --output csv.`,
-		Example: "  loggia cost --by version\n  loggia cost --by subscription --all-subscriptions --from 2026-11-01 --to 2026-12-01 -o csv"}
+		Example: "  loggia cost --by version\n  loggia cost --by subscription --all-subscriptions --from 2026-11-01 --to 2026-12-01 -o csv",
+	}
 	var q v1.CostQuery
 	f := cmd.Flags()
 	f.StringVar(&q.By, "by", "gallery", "group by subscription, gallery, version or region")
@@ -75,8 +80,11 @@ func readPeriodFlag(cmd *cobra.Command, name string, into *time.Time) (err error
 }
 
 func costTable(cost v1.Cost, withSubscription bool) output.Table {
-	t := output.Table{Head: []string{strings.ToUpper(cost.By), "STORAGE", "GIB-MONTHS", "EGRESS", "STORAGE COST", "EGRESS COST",
-		strings.TrimSpace("TOTAL " + cost.Currency), "STORED", "SENT"}, Secondary: []string{"SENT", "STORED"}}
+	t := output.Table{
+		Head: []string{strings.ToUpper(cost.By), "STORAGE", "GIB-MONTHS", "EGRESS", "STORAGE COST", "EGRESS COST",
+			strings.TrimSpace("TOTAL " + cost.Currency), "STORED", "SENT"},
+		Secondary: []string{"SENT", "STORED"},
+	}
 	decimal := func(x float64) string { return strconv.FormatFloat(x, 'f', 2, 64) }
 	for _, r := range append(cost.Rows, cost.Total) {
 		if withSubscription && r.Subscription != "" {
@@ -115,7 +123,10 @@ func spreadsheetText(text string) string {
 func Price(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "price", Short: "Manage the prices that loggia cost uses", GroupID: cli.GroupCluster}
 	cmd.AddCommand(
-		&cobra.Command{Use: "set FILE", Short: "Replace the price table", Args: cobra.ExactArgs(1),
+		&cobra.Command{
+			Use:   "set FILE",
+			Short: "Replace the price table",
+			Args:  cobra.ExactArgs(1),
 			Long: `Replace the price table with a YAML or JSON file. Storage is per GiB and month, egress per GiB.
 An omitted region matches any.
 
@@ -137,12 +148,18 @@ An omitted region matches any.
 				}
 				stored, err := cl.PutPrices(cmd.Context(), prices)
 				return printPrices(env.UI, stored, err)
-			})},
-		&cobra.Command{Use: "list", Short: "Show the price table", Args: cobra.NoArgs, Example: "  loggia price list -o yaml",
+			}),
+		},
+		&cobra.Command{
+			Use:     "list",
+			Short:   "Show the price table",
+			Args:    cobra.NoArgs,
+			Example: "  loggia price list -o yaml",
 			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 				stored, err := cl.Prices(cmd.Context())
 				return printPrices(env.UI, stored, err)
-			})})
+			}),
+		})
 	return cmd
 }
 

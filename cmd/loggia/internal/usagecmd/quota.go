@@ -22,8 +22,13 @@ import (
 )
 
 func Usage(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "usage", Short: "Show a subscription's resource counts and limits", Args: cobra.NoArgs,
-		GroupID: cli.GroupResources, Example: "  loggia usage --region west"}
+	cmd := &cobra.Command{
+		Use:     "usage",
+		Short:   "Show a subscription's resource counts and limits",
+		Args:    cobra.NoArgs,
+		GroupID: cli.GroupResources,
+		Example: "  loggia usage --region west",
+	}
 	region := cmd.Flags().String("region", "", "show only this region")
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		usages, err := cl.Usage(cmd.Context(), *region)
@@ -51,7 +56,10 @@ func quotaValue(name string, n int64) string {
 
 func Quota(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "quota", Short: "Change the limits that loggia usage shows", GroupID: cli.GroupCluster}
-	set := &cobra.Command{Use: "set QUOTA LIMIT", Short: "Override a limit", Args: cobra.ExactArgs(2),
+	set := &cobra.Command{
+		Use:   "set QUOTA LIMIT",
+		Short: "Override a limit",
+		Args:  cobra.ExactArgs(2),
 		Example: "  loggia quota set DiskSize 1TiB --all-subscriptions\n" +
 			"  loggia quota set Galleries 20 --subscription dev --region west\n" +
 			"  loggia quota set StoredBytes 500GiB --subscription dev",
@@ -67,8 +75,12 @@ func Quota(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return env.UI.Print(q, quotaTable(cmd.Context(), env.UI, cl, q))
-		})}
-	remove := &cobra.Command{Use: "remove QUOTA", Short: "Remove an override", Args: cobra.ExactArgs(1),
+		}),
+	}
+	remove := &cobra.Command{
+		Use:     "remove QUOTA",
+		Short:   "Remove an override",
+		Args:    cobra.ExactArgs(1),
 		Example: "  loggia quota remove DiskSize --all-subscriptions",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 			q, err := selectedQuota(cmd, cl, args[0])
@@ -76,12 +88,16 @@ func Quota(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return cl.RemoveQuota(cmd.Context(), q)
-		})}
+		}),
+	}
 	for _, sub := range []*cobra.Command{set, remove} {
 		sub.Flags().String("region", "", "apply only in this region (default: in each region)")
 		sub.Flags().Bool("all-subscriptions", false, "apply to each subscription instead of the selected one")
 	}
-	cmd.AddCommand(set, remove, &cobra.Command{Use: "list", Short: "List the overrides", Args: cobra.NoArgs,
+	cmd.AddCommand(set, remove, &cobra.Command{
+		Use:     "list",
+		Short:   "List the overrides",
+		Args:    cobra.NoArgs,
 		Example: "  loggia quota list",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			quotas, err := cl.Quotas(cmd.Context())
@@ -89,7 +105,8 @@ func Quota(env *cli.Env) *cobra.Command {
 				return err
 			}
 			return env.UI.Print(quotas.Value, quotaTable(cmd.Context(), env.UI, cl, quotas.Value...))
-		})})
+		}),
+	})
 	return cmd
 }
 

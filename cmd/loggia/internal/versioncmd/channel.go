@@ -25,9 +25,13 @@ import (
 )
 
 func Channel(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "channel", Short: "Release versions through channels such as stable", GroupID: cli.GroupRelease,
+	cmd := &cobra.Command{
+		Use:     "channel",
+		Short:   "Release versions through channels such as stable",
+		GroupID: cli.GroupRelease,
 		Long: `A channel is a name that you move from version to version. GALLERY/IMAGE/CHANNEL works wherever latest does.
-For an application, write GALLERY/@APP in these commands.`}
+For an application, write GALLERY/@APP in these commands.`,
+	}
 	cmd.AddCommand(channelSet(env), channelList(env), channelHistory(env), channelRollback(env), channelDelete(env))
 	return cmd
 }
@@ -53,13 +57,16 @@ func addChannelETagFlag(cmd *cobra.Command) *client.Precondition {
 }
 
 func channelSet(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "set GALLERY/IMAGE/CHANNEL [VERSION]", Short: "Create a channel, or move it to a version",
+	cmd := &cobra.Command{
+		Use:   "set GALLERY/IMAGE/CHANNEL [VERSION]",
+		Short: "Create a channel, or move it to a version",
 		Long: `Each region keeps serving the channel's previous version until the new one is complete there.
 VERSION may be latest or another channel, which is resolved once, in the connected node's region.
 A move aborts the channel's rollout. Without VERSION, only --require-key is changed.`,
 		Args: cobra.RangeArgs(1, 2),
 		Example: `  loggia channel set prod/debian/stable 1.2.0 --regions east
-  loggia channel set prod/debian/stable 1.2.0`}
+  loggia channel set prod/debian/stable 1.2.0`,
+	}
 	var request v1.ChannelRequest
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions (default: all)")
 	keyFile := cmd.Flags().String("require-key", "", "PEM file with the public key that must have signed each version, or none")
@@ -124,9 +131,13 @@ func versionNumber(cmd *cobra.Command, cl *client.Client, n []string, version st
 }
 
 func channelList(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list [GALLERY[/IMAGE]]", Short: "Show the version of each channel in each region",
-		Long: "Show the version of each channel in each region.\n" + imagesHelp,
-		Args: cobra.MaximumNArgs(1), Example: "  loggia channel list prod/debian\n  loggia channel list"}
+	cmd := &cobra.Command{
+		Use:     "list [GALLERY[/IMAGE]]",
+		Short:   "Show the version of each channel in each region",
+		Long:    "Show the version of each channel in each region.\n" + imagesHelp,
+		Args:    cobra.MaximumNArgs(1),
+		Example: "  loggia channel list prod/debian\n  loggia channel list",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		set, err := parseImageSet(env, args)
 		if err != nil {
@@ -169,8 +180,11 @@ func channelTable(channels ...v1.Channel) output.Table {
 }
 
 func channelHistory(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "history GALLERY/IMAGE/CHANNEL", Short: "List the recent moves of a channel, newest first",
-		Args: cobra.ExactArgs(1), Example: "  loggia channel history prod/debian/stable",
+	return &cobra.Command{
+		Use:     "history GALLERY/IMAGE/CHANNEL",
+		Short:   "List the recent moves of a channel, newest first",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia channel history prod/debian/stable",
 		RunE: onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 			moves, err := cl.ChannelHistory(cmd.Context(), n[0], n[1], n[2])
 			if err != nil {
@@ -188,11 +202,14 @@ func channelHistory(env *cli.Env) *cobra.Command {
 				t.Add(printable.Time(m.Time), action, m.Version, regions, printable.Dash(m.By))
 			}
 			return env.UI.Print(moves.Value, t)
-		})}
+		}),
+	}
 }
 
 func channelRollback(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "rollback GALLERY/IMAGE/CHANNEL", Short: "Move a channel back to its previous version",
+	cmd := &cobra.Command{
+		Use:   "rollback GALLERY/IMAGE/CHANNEL",
+		Short: "Move a channel back to its previous version",
 		Long: `Take the version that was set last off the channel, in every region that it has reached. With --regions, move each
 of those regions back by one version. Run the command again to go back further.
 
@@ -201,7 +218,9 @@ off the channel, and warns that hosts keep their version. If the channel has a r
 
 After a rollout was aborted, a rollback also leaves the version before it. It then warns, and asks on a terminal.
 In scripts, pass --from, which is safe to repeat.`,
-		Args: cobra.ExactArgs(1), Example: "  loggia channel rollback prod/debian/stable --from 1.2.0"}
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia channel rollback prod/debian/stable --from 1.2.0",
+	}
 	var request v1.ChannelRollback
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions")
 	precondition := addChannelETagFlag(cmd)
@@ -286,8 +305,11 @@ func regionsToLeave(c v1.Channel, version string, selected []string) (regions []
 			last = c.Rollout.Version
 		}
 		if last != version {
-			return nil, &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf("%s was released after %s in %s, and a rollback "+
-				"undoes only the last release; roll back without --from first, or use loggia channel set", last, version, r.Name)}
+			return nil, &gallery.Error{
+				Kind: gallery.ErrConflict,
+				Message: fmt.Sprintf("%s was released after %s in %s, and a rollback "+
+					"undoes only the last release; roll back without --from first, or use loggia channel set", last, version, r.Name),
+			}
 		}
 		regions = append(regions, r.Name)
 	}
@@ -295,8 +317,13 @@ func regionsToLeave(c v1.Channel, version string, selected []string) (regions []
 }
 
 func channelDelete(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/CHANNEL", Aliases: []string{"remove"}, Short: "Delete a channel; its versions remain",
-		Args: cobra.ExactArgs(1), Example: "  loggia channel delete prod/debian/beta"}
+	cmd := &cobra.Command{
+		Use:     "delete GALLERY/IMAGE/CHANNEL",
+		Aliases: []string{"remove"},
+		Short:   "Delete a channel; its versions remain",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia channel delete prod/debian/beta",
+	}
 	precondition := addChannelETagFlag(cmd)
 	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		return cl.DeleteChannel(cmd.Context(), n[0], n[1], n[2], *precondition)

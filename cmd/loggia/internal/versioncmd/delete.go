@@ -24,10 +24,14 @@ import (
 )
 
 func versionDelete(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION...", Short: "Delete versions from all regions", Args: cobra.MinimumNArgs(1),
+	cmd := &cobra.Command{
+		Use:   "delete GALLERY/IMAGE/VERSION...",
+		Short: "Delete versions from all regions",
+		Args:  cobra.MinimumNArgs(1),
 		Long: `Delete versions from all regions. A bare number belongs to the image before it. If one version cannot be deleted,
 the others still are, and the command fails.`,
-		Example: "  loggia version delete prod/debian/1.0.1 1.0.2 1.0.3"}
+		Example: "  loggia version delete prod/debian/1.0.1 1.0.2 1.0.3",
+	}
 	dryRun := cmd.Flags().Bool("dry-run", false, dryRunRemovalHelp)
 	ifMatch := cmd.Flags().String("if-match", "", "fail with exit code 5 unless the version has this etag")
 	output.AddYesFlag(cmd)
@@ -129,7 +133,9 @@ func isRestorable(ctx context.Context, cl *client.Client, n []string) (bool, err
 }
 
 func versionRevoke(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "revoke GALLERY/IMAGE/VERSION", Short: "Refuse all reads of a version, and move latest and channels back",
+	cmd := &cobra.Command{
+		Use:   "revoke GALLERY/IMAGE/VERSION",
+		Short: "Refuse all reads of a version, and move latest and channels back",
 		Long: `Readers get the reason as an error, also those of a shared gallery. The replicas are kept, so --undo takes effect
 at once. Hosts that run loggia agent withdraw the version. Other copies that were made earlier are not affected.
 For an application, write GALLERY/@APP/VERSION.
@@ -137,7 +143,8 @@ For an application, write GALLERY/@APP/VERSION.
 The command waits up to 5 seconds for every node to confirm, and names the regions that have not.`,
 		Args: cobra.ExactArgs(1),
 		Example: `  loggia version revoke prod/debian/1.2.0 --reason "does not boot on UEFI hosts"
-  loggia version revoke prod/debian/1.2.0 --undo`}
+  loggia version revoke prod/debian/1.2.0 --undo`,
+	}
 	reason := cmd.Flags().String("reason", "",
 		fmt.Sprintf("what readers are told; one line of at most %d bytes", gallery.MaxRevocationReason))
 	undo := cmd.Flags().Bool("undo", false, "make the version readable again")
@@ -177,8 +184,12 @@ The command waits up to 5 seconds for every node to confirm, and names the regio
 }
 
 func versionListDeleted(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "list-deleted GALLERY/IMAGE", Short: "List the soft-deleted versions of an image",
-		Args: cobra.ExactArgs(1), Example: "  loggia version list-deleted prod/debian"}
+	cmd := &cobra.Command{
+		Use:     "list-deleted GALLERY/IMAGE",
+		Short:   "List the soft-deleted versions of an image",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia version list-deleted prod/debian",
+	}
 	cmd.RunE = env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		deleted, err := cl.DeletedVersions(cmd.Context(), n[0], n[1])
 		if err != nil {
@@ -194,8 +205,12 @@ func versionListDeleted(env *cli.Env) *cobra.Command {
 }
 
 func versionRestore(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "restore GALLERY/IMAGE/VERSION", Short: "Restore a soft-deleted version",
-		Args: cobra.ExactArgs(1), Example: "  loggia version restore prod/debian/1.0.0"}
+	cmd := &cobra.Command{
+		Use:     "restore GALLERY/IMAGE/VERSION",
+		Short:   "Restore a soft-deleted version",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia version restore prod/debian/1.0.0",
+	}
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		v, err := cl.RestoreVersion(cmd.Context(), n[0], n[1], n[2])
 		return output.PrintOne(env.UI, describe.VersionTable, v, err)
@@ -204,9 +219,12 @@ func versionRestore(env *cli.Env) *cobra.Command {
 }
 
 func versionDeleteBootHint(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "delete-boot-hint GALLERY/IMAGE/VERSION",
-		Short: "Delete what loggia nbd --record saved for a version's disks",
-		Args:  cobra.ExactArgs(1), Example: "  loggia version delete-boot-hint prod/debian/1.0.0"}
+	cmd := &cobra.Command{
+		Use:     "delete-boot-hint GALLERY/IMAGE/VERSION",
+		Short:   "Delete what loggia nbd --record saved for a version's disks",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia version delete-boot-hint prod/debian/1.0.0",
+	}
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		return cl.DeleteBootHints(cmd.Context(), n[0], n[1], n[2])
 	})
@@ -214,8 +232,12 @@ func versionDeleteBootHint(env *cli.Env) *cobra.Command {
 }
 
 func versionPurge(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "purge GALLERY/IMAGE/VERSION", Short: "Permanently delete a soft-deleted version",
-		Args: cobra.ExactArgs(1), Example: "  loggia version purge prod/debian/1.0.0"}
+	cmd := &cobra.Command{
+		Use:     "purge GALLERY/IMAGE/VERSION",
+		Short:   "Permanently delete a soft-deleted version",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia version purge prod/debian/1.0.0",
+	}
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		return cl.PurgeVersion(cmd.Context(), n[0], n[1], n[2])
 	})

@@ -17,12 +17,16 @@ import (
 )
 
 func Diff(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "diff GALLERY/IMAGE/VERSION GALLERY/IMAGE/VERSION",
+	cmd := &cobra.Command{
+		Use:   "diff GALLERY/IMAGE/VERSION GALLERY/IMAGE/VERSION",
 		Short: "Compare the settings, disks and bytes of two versions",
 		Long: `Show what changes from the first version to the second. VERSION may be latest or a channel. Bytes are
 counted in chunks from the manifests, so no disk data is downloaded. The connected region must hold both
 versions for that. The exit code is 0 whether or not the versions differ.`,
-		Args: cobra.ExactArgs(2), GroupID: cli.GroupImages, Example: "  loggia diff prod/debian/1.0.0 prod/debian/latest"}
+		Args:    cobra.ExactArgs(2),
+		GroupID: cli.GroupImages,
+		Example: "  loggia diff prod/debian/1.0.0 prod/debian/latest",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		var versions [2]v1.Version
 		for i, arg := range args {

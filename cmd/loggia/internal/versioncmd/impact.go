@@ -27,17 +27,26 @@ func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, na
 		}
 		for _, channel := range channels.Value {
 			if slices.ContainsFunc(channel.Regions, func(r v1.ChannelRegion) bool { return r.Version == n[2] || r.Pending == n[2] }) {
-				return &gallery.Error{Kind: gallery.ErrInUse, Resource: strings.Join(n, "/"),
-					Message: "it is on channel " + channel.Name + "; move or delete the channel first"}
+				return &gallery.Error{
+					Kind:     gallery.ErrInUse,
+					Resource: strings.Join(n, "/"),
+					Message:  "it is on channel " + channel.Name + "; move or delete the channel first",
+				}
 			}
 		}
 		if rolling := rollingOut(channels.Value, n[2]); rolling != "" {
-			return &gallery.Error{Kind: gallery.ErrInUse, Resource: strings.Join(n, "/"),
-				Message: "it is rolling out on channel " + rolling + "; abort the rollout first"}
+			return &gallery.Error{
+				Kind:     gallery.ErrInUse,
+				Resource: strings.Join(n, "/"),
+				Message:  "it is rolling out on channel " + rolling + "; abort the rollout first",
+			}
 		}
 		if holders, _ := cl.VersionHolders(cmd.Context(), n[0], n[1], n[2]); holders.Pinned > 0 { // older nodes have no pins
-			return &gallery.Error{Kind: gallery.ErrInUse, Resource: strings.Join(n, "/"),
-				Message: "a host is pinned to it; unpin the host, or revoke the version first"}
+			return &gallery.Error{
+				Kind:     gallery.ErrInUse,
+				Resource: strings.Join(n, "/"),
+				Message:  "a host is pinned to it; unpin the host, or revoke the version first",
+			}
 		}
 	}
 	return printRemovalImpact(ui, cmd, cl, names)
@@ -110,8 +119,12 @@ func removalImpact(ctx context.Context, cl *client.Client, names [][]string) ([]
 			return warnings, err
 		}
 		if regions := leftWithoutLatest(versions.Value, removed[image]); len(regions) > 0 {
-			warnings = append(warnings, v1.Warning{Alias: "latest", Regions: regions, Message: fmt.Sprintf(
-				"without these versions, %s/%s has no latest in %s", n[0], n[1], strings.Join(regions, ", "))})
+			warnings = append(warnings, v1.Warning{
+				Alias:   "latest",
+				Regions: regions,
+				Message: fmt.Sprintf(
+					"without these versions, %s/%s has no latest in %s", n[0], n[1], strings.Join(regions, ", ")),
+			})
 		}
 	}
 	return warnings, nil

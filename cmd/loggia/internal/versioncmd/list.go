@@ -29,11 +29,15 @@ type versionFilter struct {
 
 func versionList(env *cli.Env) *cobra.Command {
 	var filter versionFilter
-	cmd := &cobra.Command{Use: "list [GALLERY[/IMAGE]]", Short: "List the versions of an image, of a gallery or of all galleries",
-		Long: "List versions.\n" + imagesHelp, Args: cobra.MaximumNArgs(1),
+	cmd := &cobra.Command{
+		Use:   "list [GALLERY[/IMAGE]]",
+		Short: "List the versions of an image, of a gallery or of all galleries",
+		Long:  "List versions.\n" + imagesHelp,
+		Args:  cobra.MaximumNArgs(1),
 		Example: "  loggia version list prod/debian --tag tested=yes --last 5\n" +
 			"  loggia version list prod --last 1\n" +
-			"  loggia version delete $(loggia version list prod/debian --state failed --quiet)"}
+			"  loggia version delete $(loggia version list prod/debian --state failed --quiet)",
+	}
 	f := cmd.Flags()
 	f.StringVar(&filter.state, "state", "", "only this state: "+strings.Join(complete.VersionStates, ", "))
 	f.StringVar(&filter.region, "region", "", "only versions that target this region")

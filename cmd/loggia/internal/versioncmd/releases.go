@@ -32,7 +32,10 @@ type release struct {
 }
 
 func Releases(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "ls [GALLERY[/IMAGE]]", Short: "Show what is released where", GroupID: cli.GroupRelease,
+	cmd := &cobra.Command{
+		Use:     "ls [GALLERY[/IMAGE]]",
+		Short:   "Show what is released where",
+		GroupID: cli.GroupRelease,
 		Long: `Show the version that each channel, and latest, has in each region, and the newer versions that are not served.
 ` + imagesHelp + `
 
@@ -48,7 +51,9 @@ They do not serve it in these:
   untargeted   the channel was moved to it, but it does not target these regions
   revoked      it is revoked
   none         there is no version to serve`,
-		Args: cobra.MaximumNArgs(1), Example: "  loggia ls\n  loggia ls prod/debian -o json"}
+		Args:    cobra.MaximumNArgs(1),
+		Example: "  loggia ls\n  loggia ls prod/debian -o json",
+	}
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		set, err := parseImageSet(env, args)
 		if err != nil {
@@ -105,8 +110,15 @@ func fetchReleases(ctx context.Context, cl *client.Client, galleryName, image st
 	}
 	for _, c := range channels.Value {
 		if c.Rollout != nil {
-			rows = append(rows, release{Gallery: r.gallery, Image: r.image, Channel: c.Name, Version: c.Rollout.Version,
-				State: "rollout", Regions: []string{}, Note: c.Rollout.State})
+			rows = append(rows, release{
+				Gallery: r.gallery,
+				Image:   r.image,
+				Channel: c.Name,
+				Version: c.Rollout.Version,
+				State:   "rollout",
+				Regions: []string{},
+				Note:    c.Rollout.State,
+			})
 		}
 		rows = append(rows, r.rows(ctx, c.Name, r.channelPositions(c))...)
 	}

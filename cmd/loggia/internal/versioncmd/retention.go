@@ -21,28 +21,40 @@ import (
 func Retention(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "retention", Short: "Shrink and delete old versions automatically", GroupID: cli.GroupResources}
 	cmd.AddCommand(retentionSet(env),
-		&cobra.Command{Use: "show GALLERY/IMAGE", Short: "Show the policy and what it does with each version", Args: cobra.ExactArgs(1),
+		&cobra.Command{
+			Use:     "show GALLERY/IMAGE",
+			Short:   "Show the policy and what it does with each version",
+			Args:    cobra.ExactArgs(1),
 			Example: "  loggia retention show prod/debian",
 			RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 				retention, err := cl.Retention(cmd.Context(), n[0], n[1])
 				return printRetention(env.UI, retention, err)
-			})},
-		&cobra.Command{Use: "remove GALLERY/IMAGE", Short: "Remove the policy", Args: cobra.ExactArgs(1),
+			}),
+		},
+		&cobra.Command{
+			Use:     "remove GALLERY/IMAGE",
+			Short:   "Remove the policy",
+			Args:    cobra.ExactArgs(1),
 			Example: "  loggia retention remove prod/debian",
 			RunE: env.CallWithName(2, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 				return cl.RemoveRetention(cmd.Context(), n[0], n[1])
-			})})
+			}),
+		})
 	return cmd
 }
 
 func retentionSet(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "set GALLERY/IMAGE", Short: "Change or preview the policy of a definition", Args: cobra.ExactArgs(1),
+	cmd := &cobra.Command{
+		Use:   "set GALLERY/IMAGE",
+		Short: "Change or preview the policy of a definition",
+		Args:  cobra.ExactArgs(1),
 		Long: `Change the given rules of a definition's retention policy; 0 turns a rule off. The policy takes effect
 within a minute, so preview it with --dry-run. It never touches a region's latest version, a locked one,
 or one that is protected until its end of life. Except with --max-versions 1, it also spares the version that
 a revocation of latest would fall back to. Versions that are excluded from latest are counted separately.
 Name an application as GALLERY/@APP.`,
-		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run"}
+		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run",
+	}
 	f := cmd.Flags()
 	keep := f.Int("keep", 0, "keep this many of the newest versions in all their regions, and shrink older ones to their home region")
 	maxVersions := f.Int("max-versions", 0, "delete versions beyond this many")

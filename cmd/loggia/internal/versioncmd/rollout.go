@@ -20,9 +20,13 @@ import (
 )
 
 func Rollout(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "rollout", Short: "Release a version to a channel's hosts in waves", GroupID: cli.GroupRelease,
+	cmd := &cobra.Command{
+		Use:     "rollout",
+		Short:   "Release a version to a channel's hosts in waves",
+		GroupID: cli.GroupRelease,
 		Long: `A rollout gives a version to a growing set of the hosts that follow a channel. Everyone else gets the old version until
-the last wave is done; then the channel moves. The cluster drives it, and halts it if too many hosts fail.`}
+the last wave is done; then the channel moves. The cluster drives it, and halts it if too many hosts fail.`,
+	}
 	cmd.AddCommand(rolloutStart(env), rolloutStatus(env), rolloutList(env), rolloutResume(env), rolloutPromote(env),
 		rolloutStop(env, "pause", "Keep the version from the hosts that have not begun to install it", (*client.Client).PauseRollout),
 		rolloutStop(env, "abort", "End a rollout, and return its hosts to the channel's version", (*client.Client).AbortRollout))
@@ -30,8 +34,12 @@ the last wave is done; then the channel moves. The cluster drives it, and halts 
 }
 
 func rolloutVerb(verb, short string) *cobra.Command {
-	return &cobra.Command{Use: verb + " GALLERY/IMAGE/CHANNEL", Short: short, Args: cobra.ExactArgs(1),
-		Example: "  loggia rollout " + verb + " prod/debian/stable"}
+	return &cobra.Command{
+		Use:     verb + " GALLERY/IMAGE/CHANNEL",
+		Short:   short,
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia rollout " + verb + " prod/debian/stable",
+	}
 }
 
 // runAndWait makes a command print the rollout that request returns, and adds --wait.
@@ -62,12 +70,16 @@ func runAndWait(env *cli.Env, cmd *cobra.Command, request func(cl *client.Client
 }
 
 func rolloutStart(env *cli.Env) *cobra.Command {
-	cmd := &cobra.Command{Use: "start GALLERY/IMAGE/CHANNEL VERSION", Short: "Start a rollout", Args: cobra.ExactArgs(2),
+	cmd := &cobra.Command{
+		Use:   "start GALLERY/IMAGE/CHANNEL VERSION",
+		Short: "Start a rollout",
+		Args:  cobra.ExactArgs(2),
 		Long: `A wave is a label or a cumulative percentage, and takes the hosts that are online when it starts. It is done when each of
 them is ready or failed, and --soak has passed. One that goes offline counts as failed. If all hosts of the first wave
 fail, or all of them that have a check, the rollout fails whatever --max-failed is.
 VERSION may be latest or another channel, which is resolved once.`,
-		Example: "  loggia rollout start prod/debian/stable 1.2.0 --waves ring=canary,10%,100% --max-failed 2 --soak 30m"}
+		Example: "  loggia rollout start prod/debian/stable 1.2.0 --waves ring=canary,10%,100% --max-failed 2 --soak 30m",
+	}
 	var request v1.WaveRolloutRequest
 	f := cmd.Flags()
 	f.StringSliceVar(&request.Waves, "waves", nil, "labels (KEY=VALUE) and percentages, ending with 100%"+input.RequiredSuffix)
@@ -142,7 +154,10 @@ func rolloutStop(env *cli.Env, verb, short string,
 }
 
 func rolloutList(env *cli.Env) *cobra.Command {
-	return &cobra.Command{Use: "list", Short: "List the last rollout of each channel, the halted ones first", Args: cobra.NoArgs,
+	return &cobra.Command{
+		Use:     "list",
+		Short:   "List the last rollout of each channel, the halted ones first",
+		Args:    cobra.NoArgs,
 		Example: "  loggia rollout list",
 		RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 			rollouts, err := cl.WaveRollouts(cmd.Context())
@@ -156,7 +171,8 @@ func rolloutList(env *cli.Env) *cobra.Command {
 					printable.Ago(r.Started, time.Now()), printable.Dash(r.Note))
 			}
 			return env.UI.Print(rollouts.Value, t)
-		})}
+		}),
+	}
 }
 
 func printRollout(ui *output.Printer, r v1.WaveRollout) error {

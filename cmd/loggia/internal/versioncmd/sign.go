@@ -29,8 +29,12 @@ type signOptions struct {
 
 func Sign(env *cli.Env) *cobra.Command {
 	var o signOptions
-	cmd := &cobra.Command{Use: "sign GALLERY/IMAGE/VERSION", Short: "Sign a version", GroupID: cli.GroupRelease,
-		Args: cobra.ExactArgs(1), ValidArgsFunction: completeVersion(env.Conn),
+	cmd := &cobra.Command{
+		Use:               "sign GALLERY/IMAGE/VERSION",
+		Short:             "Sign a version",
+		GroupID:           cli.GroupRelease,
+		Args:              cobra.ExactArgs(1),
+		ValidArgsFunction: completeVersion(env.Conn),
 		Long: `Sign a statement of the version's name and content, and attach it as a Sigstore bundle. One signature
 holds for every region and output format. Hosts check it with --verify-key. Name an application as
 GALLERY/@APP/VERSION; its statement also covers the scripts.
@@ -39,7 +43,8 @@ For an encrypted key or one in a KMS, sign the output of --print-statement with 
 attach the result with --bundle.`,
 		Example: `  loggia sign prod/debian/1.0.0 --key key.pem
   loggia sign prod/debian/1.0.0 --print-statement > statement.txt
-  loggia sign prod/debian/1.0.0 --bundle statement.sigstore.json`}
+  loggia sign prod/debian/1.0.0 --bundle statement.sigstore.json`,
+	}
 	f := cmd.Flags()
 	f.StringVar(&o.key, "key", "", "unencrypted ECDSA P-256 private key in PEM; it is not sent to the cluster")
 	f.StringVar(&o.bundle, "bundle", "", "attach this Sigstore bundle of the statement")
@@ -138,14 +143,23 @@ func signatureTable(list ...v1.Signature) output.Table {
 
 func Signature(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "signature", Short: "List, verify, export and delete signatures", GroupID: cli.GroupResources}
-	list := &cobra.Command{Use: "list GALLERY/IMAGE/VERSION", Aliases: []string{"ls"}, Short: "List a version's signatures",
-		Args: cobra.ExactArgs(1), Example: "  loggia signature list prod/debian/1.0.0"}
+	list := &cobra.Command{
+		Use:     "list GALLERY/IMAGE/VERSION",
+		Aliases: []string{"ls"},
+		Short:   "List a version's signatures",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia signature list prod/debian/1.0.0",
+	}
 	list.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		all, err := listSignatures(cmd.Context(), cl, args[0])
 		return output.PrintAll(env.UI, signatureTable, all, err)
 	})
-	export := &cobra.Command{Use: "export GALLERY/IMAGE/VERSION [ID]", Short: "Write a signature's Sigstore bundle to standard output",
-		Args: cobra.RangeArgs(1, 2), Example: "  loggia signature export prod/debian/1.0.0 > statement.sigstore.json"}
+	export := &cobra.Command{
+		Use:     "export GALLERY/IMAGE/VERSION [ID]",
+		Short:   "Write a signature's Sigstore bundle to standard output",
+		Args:    cobra.RangeArgs(1, 2),
+		Example: "  loggia signature export prod/debian/1.0.0 > statement.sigstore.json",
+	}
 	export.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		all, err := listSignatures(cmd.Context(), cl, args[0])
 		if err != nil {
@@ -161,8 +175,13 @@ func Signature(env *cli.Env) *cobra.Command {
 		}
 		return &gallery.Error{Kind: gallery.ErrNotFound, Resource: strings.Join(args, " "), Message: "no such signature"}
 	})
-	remove := &cobra.Command{Use: "delete GALLERY/IMAGE/VERSION ID", Aliases: []string{"remove"}, Short: "Delete a signature",
-		Args: cobra.ExactArgs(2), Example: "  loggia signature delete prod/debian/1.0.0 3f2b8c1e5d4a4b6f"}
+	remove := &cobra.Command{
+		Use:     "delete GALLERY/IMAGE/VERSION ID",
+		Aliases: []string{"remove"},
+		Short:   "Delete a signature",
+		Args:    cobra.ExactArgs(2),
+		Example: "  loggia signature delete prod/debian/1.0.0 3f2b8c1e5d4a4b6f",
+	}
 	remove.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := numberedVersion(args[0])
 		if err != nil {
@@ -179,8 +198,12 @@ func Signature(env *cli.Env) *cobra.Command {
 
 func verifyCommand(env *cli.Env) *cobra.Command {
 	var verify trust.Flags
-	cmd := &cobra.Command{Use: "verify GALLERY/IMAGE/VERSION", Short: "Verify a version's signature without downloading it",
-		Args: cobra.ExactArgs(1), Example: "  loggia signature verify prod/debian/latest --verify-key pub.pem"}
+	cmd := &cobra.Command{
+		Use:     "verify GALLERY/IMAGE/VERSION",
+		Short:   "Verify a version's signature without downloading it",
+		Args:    cobra.ExactArgs(1),
+		Example: "  loggia signature verify prod/debian/latest --verify-key pub.pem",
+	}
 	verify.Add(cmd)
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		if !verify.Enabled() {

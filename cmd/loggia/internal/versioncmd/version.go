@@ -29,10 +29,14 @@ func Version(env *cli.Env) *cobra.Command {
 
 func versionShow(env *cli.Env) *cobra.Command {
 	var region string
-	cmd := &cobra.Command{Use: "show GALLERY/IMAGE/VERSION", Short: "Show a version; VERSION may be latest or a channel",
-		Args: cobra.ExactArgs(1), RunE: env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
+	cmd := &cobra.Command{
+		Use:   "show GALLERY/IMAGE/VERSION",
+		Short: "Show a version; VERSION may be latest or a channel",
+		Args:  cobra.ExactArgs(1),
+		RunE: env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 			return describe.ShowVersion(cmd.Context(), env.UI, cl, n, region)
-		})}
+		}),
+	}
 	cmd.Flags().StringVar(&region, "region", "", "region in which to resolve latest or a channel")
 	return cmd
 }
@@ -41,8 +45,11 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 	var regions []string
 	var exclude, allow, block bool
 	var ifMatch, priority, wait string
-	cmd := &cobra.Command{Use: "update GALLERY/IMAGE/VERSION",
-		Short: "Change target regions, replica counts, flags, end of life, tags", Args: cobra.ExactArgs(1)}
+	cmd := &cobra.Command{
+		Use:   "update GALLERY/IMAGE/VERSION",
+		Short: "Change target regions, replica counts, flags, end of life, tags",
+		Args:  cobra.ExactArgs(1),
+	}
 	f := cmd.Flags()
 	f.StringSliceVar(&regions, "regions", nil, "replace the target regions: REGION[=COUNT[=CLASS]],...; an omitted count or class is kept")
 	f.BoolVar(&exclude, "exclude-from-latest", false, "skip this version when resolving latest")

@@ -88,8 +88,11 @@ func (s *session) administersCluster() bool {
 }
 
 func (s *session) assignmentRequest(at address) v1.AssignmentRequest {
-	return v1.AssignmentRequest{Principal: cmp.Or(s.principals.id(at.principal), at.principal), Role: at.name,
-		Scope: s.id(at.scope)}
+	return v1.AssignmentRequest{
+		Principal: cmp.Or(s.principals.id(at.principal), at.principal),
+		Role:      at.name,
+		Scope:     s.id(at.scope),
+	}
 }
 
 // grant identifies an assignment by its principal's id.

@@ -22,13 +22,27 @@ import (
 func imageSettings(i v1.Image) *ImageSettings {
 	recommended := valueOf(i.Recommended)
 	out := &ImageSettings{
-		DefinitionSettings: DefinitionSettings{Location: i.Location, Description: i.Description, OSType: i.OSType, Tags: i.Tags,
-			EULA: valueOf(i.EULA), PrivacyStatementURI: valueOf(i.PrivacyStatementURI), ReleaseNoteURI: valueOf(i.ReleaseNoteURI)},
-		OSState: i.OSState, Generation: i.HyperVGeneration, Architecture: i.Architecture,
-		Publisher: i.Publisher, Offer: i.Offer, SKU: i.SKU, AllowUpdateImage: valueOf(i.AllowUpdateImage),
+		DefinitionSettings: DefinitionSettings{
+			Location:            i.Location,
+			Description:         i.Description,
+			OSType:              i.OSType,
+			Tags:                i.Tags,
+			EULA:                valueOf(i.EULA),
+			PrivacyStatementURI: valueOf(i.PrivacyStatementURI),
+			ReleaseNoteURI:      valueOf(i.ReleaseNoteURI),
+		},
+		OSState:             i.OSState,
+		Generation:          i.HyperVGeneration,
+		Architecture:        i.Architecture,
+		Publisher:           i.Publisher,
+		Offer:               i.Offer,
+		SKU:                 i.SKU,
+		AllowUpdateImage:    valueOf(i.AllowUpdateImage),
 		Recommended:         Recommended{Bounds(recommended.VCPUs), Bounds(recommended.Memory)},
-		DisallowedDiskTypes: i.DisallowedDiskTypes, PurchasePlan: PurchasePlan(valueOf(i.PurchasePlan)),
-		RequireEncryption: valueOf(i.RequireEncryption)}
+		DisallowedDiskTypes: i.DisallowedDiskTypes,
+		PurchasePlan:        PurchasePlan(valueOf(i.PurchasePlan)),
+		RequireEncryption:   valueOf(i.RequireEncryption),
+	}
 	if i.EndOfLife != nil {
 		out.EndOfLife = i.EndOfLife.Format(time.RFC3339)
 	}
@@ -70,8 +84,17 @@ func (d *DefinitionSettings) toRow(at address) (gallery.Image, error) {
 	if at.kind == kindApplication {
 		ref.Kind, ref.Image = gallery.ArtifactApplication, ref.Image[1:]
 	}
-	return gallery.Image{Ref: ref, ResourceGroup: gallery.DefaultGroup, Location: placeholderRegion, OSType: gallery.OSLinux,
-		Description: d.Description, EULA: d.EULA, PrivacyURI: d.PrivacyStatementURI, ReleaseNoteURI: d.ReleaseNoteURI, Tags: d.Tags}, err
+	return gallery.Image{
+		Ref:            ref,
+		ResourceGroup:  gallery.DefaultGroup,
+		Location:       placeholderRegion,
+		OSType:         gallery.OSLinux,
+		Description:    d.Description,
+		EULA:           d.EULA,
+		PrivacyURI:     d.PrivacyStatementURI,
+		ReleaseNoteURI: d.ReleaseNoteURI,
+		Tags:           d.Tags,
+	}, err
 }
 
 func (d *DefinitionSettings) normalize(at address) error {
@@ -115,8 +138,11 @@ func (i *ImageSettings) normalize(at address) error {
 		row.Features = append(row.Features, gallery.Feature(f))
 	}
 	for _, r := range regions {
-		row.Defaults.Regions = append(row.Defaults.Regions, gallery.DefaultRegion{Region: gallery.RegionName(r.Name),
-			ReplicaCount: r.ReplicaCount, StorageClass: gallery.StorageClass(r.StorageClass)})
+		row.Defaults.Regions = append(row.Defaults.Regions, gallery.DefaultRegion{
+			Region:       gallery.RegionName(r.Name),
+			ReplicaCount: r.ReplicaCount,
+			StorageClass: gallery.StorageClass(r.StorageClass),
+		})
 	}
 	if _, invalid := gallery.ParseImageName(at.definition); invalid != nil { // the default offer would be reported too
 		return invalidf("name", "%s", rule(invalid))
@@ -297,7 +323,12 @@ func (*DefinitionSettings) get(ctx context.Context, s *session, at address) (sto
 // put serves images too. It omits the unchanged fields that a PUT keeps, so that it works with older servers.
 func (*DefinitionSettings) put(ctx context.Context, s *session, c *Change, old stored) error {
 	i := asImage(c.settings)
-	body := v1.Image{Gallery: c.gallery, Name: c.definition, Location: i.Location, Description: i.Description, Tags: i.Tags,
+	body := v1.Image{
+		Gallery:             c.gallery,
+		Name:                c.definition,
+		Location:            i.Location,
+		Description:         i.Description,
+		Tags:                i.Tags,
 		OSType:              cmp.Or(i.OSType, gallery.OSLinux),
 		EULA:                ifChanged(c, "eula", i.EULA),
 		PrivacyStatementURI: ifChanged(c, "privacyStatementUri", i.PrivacyStatementURI),
@@ -308,7 +339,8 @@ func (*DefinitionSettings) put(ctx context.Context, s *session, c *Change, old s
 			v1.Recommended{VCPUs: v1.Bounds(i.Recommended.VCPUs), Memory: v1.Bounds(i.Recommended.Memory)}),
 		DisallowedDiskTypes:  valueOf(ifChanged(c, "disallowedDiskTypes", append([]string{}, i.DisallowedDiskTypes...))),
 		RequireEncryption:    ifChanged(c, "requireEncryption", i.RequireEncryption),
-		DefaultEncryptionSet: ifChanged(c, "defaultEncryptionSet", "")}
+		DefaultEncryptionSet: ifChanged(c, "defaultEncryptionSet", ""),
+	}
 	if c.changes("features") || c.changes("featuresStartAt") {
 		body.Features = i.features()
 	}

@@ -33,8 +33,12 @@ type armSet struct {
 type dataKey struct{ Region, State, Message string }
 
 func (set armSet) settings() settings {
-	return &SetSettings{Location: set.Location, Key: gallery.KeyName(set.Properties.ActiveKey.URL),
-		AutoRotate: set.Properties.AutoRotate, Tags: set.Tags}
+	return &SetSettings{
+		Location:   set.Location,
+		Key:        gallery.KeyName(set.Properties.ActiveKey.URL),
+		AutoRotate: set.Properties.AutoRotate,
+		Tags:       set.Tags,
+	}
 }
 
 // splitSetName splits GROUP/NAME. The group of a NAME is empty.
@@ -65,8 +69,12 @@ func (set *SetSettings) normalize(at address) error {
 	group, name := splitSetName(at.set)
 	omit(&set.Key, name)
 	key := cmp.Or(set.Key, name)
-	row := gallery.EncryptionSet{Domain: gallery.EncryptedDomain(placeholderID, placeholderID), Location: placeholderRegion,
-		KeyURL: keyOrigin + "/keys/" + key, Tags: set.Tags}
+	row := gallery.EncryptionSet{
+		Domain:   gallery.EncryptedDomain(placeholderID, placeholderID),
+		Location: placeholderRegion,
+		KeyURL:   keyOrigin + "/keys/" + key,
+		Tags:     set.Tags,
+	}
 	row.Ref.Subscription = placeholderID
 	row.Ref.Group = gallery.GroupName(cmp.Or(group, gallery.DefaultGroup))
 	row.Ref.Name = name

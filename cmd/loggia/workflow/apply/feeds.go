@@ -87,8 +87,13 @@ func (f *Feed) put(ctx context.Context, s *session, c *Change, old stored) error
 			return err
 		}
 	}
-	made, err := s.Client.CreateFeed(ctx, v1.FeedRequest{Name: c.name, Gallery: c.gallery, Images: f.Images,
-		Anonymous: f.Anonymous, Gzip: f.Gzip})
+	made, err := s.Client.CreateFeed(ctx, v1.FeedRequest{
+		Name:      c.name,
+		Gallery:   c.gallery,
+		Images:    f.Images,
+		Anonymous: f.Anonymous,
+		Gzip:      f.Gzip,
+	})
 	if made.Secret != "" {
 		insert(&c.Outputs, "secret", "not shown; run loggia feed show "+c.name)
 	}

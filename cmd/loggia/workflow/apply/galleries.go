@@ -13,9 +13,15 @@ import (
 const placeholderRegion = "region"
 
 func gallerySettings(g v1.Gallery) *GallerySettings {
-	return &GallerySettings{ResourceGroup: groupInID(g.ID), Location: g.Location, Description: g.Description, Tags: g.Tags,
-		MaxStale: time.Duration(g.MaxStale * float64(time.Second)), SoftDelete: valueOf(g.SoftDelete),
-		SoftDeleteDays: valueOf(g.SoftDeleteDays)}
+	return &GallerySettings{
+		ResourceGroup:  groupInID(g.ID),
+		Location:       g.Location,
+		Description:    g.Description,
+		Tags:           g.Tags,
+		MaxStale:       time.Duration(g.MaxStale * float64(time.Second)),
+		SoftDelete:     valueOf(g.SoftDelete),
+		SoftDeleteDays: valueOf(g.SoftDeleteDays),
+	}
 }
 
 func galleryRef(name string) gallery.GalleryRef {
@@ -26,9 +32,16 @@ func (g *GallerySettings) normalize(at address) error {
 	omitName(&g.ResourceGroup, gallery.DefaultGroup)
 	omit(&g.SoftDeleteDays, gallery.DefaultSoftDeleteDays)
 	g.MaxStale = g.MaxStale.Round(time.Millisecond)
-	row := gallery.Gallery{Ref: galleryRef(at.gallery), Tenant: placeholderID, ResourceGroup: cmp.Or(g.ResourceGroup, gallery.DefaultGroup),
-		Location: placeholderRegion, Description: g.Description, Tags: g.Tags, MaxStale: g.MaxStale,
-		SoftDelete: &gallery.SoftDeletePolicy{Days: g.SoftDeleteDays}}
+	row := gallery.Gallery{
+		Ref:           galleryRef(at.gallery),
+		Tenant:        placeholderID,
+		ResourceGroup: cmp.Or(g.ResourceGroup, gallery.DefaultGroup),
+		Location:      placeholderRegion,
+		Description:   g.Description,
+		Tags:          g.Tags,
+		MaxStale:      g.MaxStale,
+		SoftDelete:    &gallery.SoftDeletePolicy{Days: g.SoftDeleteDays},
+	}
 	return row.Validate()
 }
 

@@ -14,8 +14,14 @@ import (
 )
 
 func mirrorSettings(m v1.Mirror) *Mirror {
-	return &Mirror{URL: m.URL, Checksums: m.Checksums, Member: m.Member, Location: m.Location, Keyring: m.Keyring,
-		Interval: time.Duration(m.IntervalSeconds) * time.Second}
+	return &Mirror{
+		URL:       m.URL,
+		Checksums: m.Checksums,
+		Member:    m.Member,
+		Location:  m.Location,
+		Keyring:   m.Keyring,
+		Interval:  time.Duration(m.IntervalSeconds) * time.Second,
+	}
 }
 
 func (s *session) readMirrors(ctx context.Context, f *File) error {
@@ -43,8 +49,14 @@ func (m *Mirror) normalize(address) error {
 			return invalidf("keyring", "%v", err)
 		}
 	}
-	return apiresource.CheckMirror(gallery.Mirror{URL: m.URL, Checksums: m.Checksums, Member: m.Member, Keyring: m.Keyring,
-		Interval: interval, Location: placeholderRegion})
+	return apiresource.CheckMirror(gallery.Mirror{
+		URL:       m.URL,
+		Checksums: m.Checksums,
+		Member:    m.Member,
+		Keyring:   m.Keyring,
+		Interval:  interval,
+		Location:  placeholderRegion,
+	})
 }
 
 // adopt fills in the queries that an export has redacted. A stored query is never sent to another URL.
@@ -88,9 +100,15 @@ func (*Mirror) get(ctx context.Context, s *session, at address) (stored, error) 
 }
 
 func (m *Mirror) put(ctx context.Context, s *session, c *Change, _ stored) error {
-	_, err := s.Client.PutMirror(ctx, c.gallery, c.definition, v1.MirrorSettings{URL: m.URL, Checksums: m.Checksums,
-		Member: m.Member, IntervalSeconds: int64(m.Interval / time.Second), Location: m.Location, Keyring: m.Keyring,
-		RemoveKeyring: m.Keyring == "" && c.changes("keyring")})
+	_, err := s.Client.PutMirror(ctx, c.gallery, c.definition, v1.MirrorSettings{
+		URL:             m.URL,
+		Checksums:       m.Checksums,
+		Member:          m.Member,
+		IntervalSeconds: int64(m.Interval / time.Second),
+		Location:        m.Location,
+		Keyring:         m.Keyring,
+		RemoveKeyring:   m.Keyring == "" && c.changes("keyring"),
+	})
 	return err
 }
 

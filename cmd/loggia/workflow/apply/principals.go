@@ -59,8 +59,13 @@ func (p *PrincipalSettings) normalize(at address) error {
 	case p.DisplayName != "" && (!isUser || p.Issuer != ""):
 		return invalidf("displayName", "allowed only for a user without an issuer")
 	}
-	row := gallery.Principal{ID: placeholderID, Tenant: placeholderID, Kind: gallery.KindUser, Name: cmp.Or(p.DisplayName, at.principal),
-		UserName: at.principal}
+	row := gallery.Principal{
+		ID:       placeholderID,
+		Tenant:   placeholderID,
+		Kind:     gallery.KindUser,
+		Name:     cmp.Or(p.DisplayName, at.principal),
+		UserName: at.principal,
+	}
 	if at.principal == "" {
 		row.Name = ""
 	}
@@ -125,8 +130,12 @@ func (*PrincipalSettings) get(ctx context.Context, s *session, at address) (stor
 func (p *PrincipalSettings) put(ctx context.Context, s *session, c *Change, _ stored) (err error) {
 	name := cmp.Or(p.DisplayName, c.principal)
 	if c.Action == Create {
-		request := v1.PrincipalRequest{Kind: cmp.Or(p.Kind, string(gallery.KindServicePrincipal)), Name: name,
-			Issuer: p.Issuer, Subject: p.Subject}
+		request := v1.PrincipalRequest{
+			Kind:    cmp.Or(p.Kind, string(gallery.KindServicePrincipal)),
+			Name:    name,
+			Issuer:  p.Issuer,
+			Subject: p.Subject,
+		}
 		if p.Kind == string(gallery.KindUser) {
 			request.UserName = c.principal
 		}
@@ -238,8 +247,15 @@ func (f *FederatedCredential) normalize(at address) error {
 	if keys := any(nil); json.Unmarshal([]byte(f.JWKS), &keys) == nil {
 		f.JWKS = jsonText(keys)
 	}
-	row := gallery.FederatedCredential{Principal: placeholderID, Name: at.name, Issuer: f.Issuer, Subject: f.Subject,
-		Audience: cmp.Or(f.Audience, gallery.DefaultFederatedAudience), CACert: []byte(f.CACert), Keys: []byte(f.JWKS)}
+	row := gallery.FederatedCredential{
+		Principal: placeholderID,
+		Name:      at.name,
+		Issuer:    f.Issuer,
+		Subject:   f.Subject,
+		Audience:  cmp.Or(f.Audience, gallery.DefaultFederatedAudience),
+		CACert:    []byte(f.CACert),
+		Keys:      []byte(f.JWKS),
+	}
 	switch {
 	case strings.Contains(f.Subject, "*"):
 		return invalidf("subject", "%.80q must equal the token's claim, without wildcards", f.Subject)
@@ -280,7 +296,13 @@ func (*FederatedCredential) get(ctx context.Context, s *session, at address) (st
 }
 
 func (f *FederatedCredential) put(ctx context.Context, s *session, c *Change, _ stored) error {
-	_, err := s.Client.PutFederatedCredential(ctx, s.principals.id(c.principal), v1.FederatedCredential{Name: c.name,
-		Issuer: f.Issuer, Subject: f.Subject, Audience: f.Audience, CACert: f.CACert, JWKS: json.RawMessage(f.JWKS)})
+	_, err := s.Client.PutFederatedCredential(ctx, s.principals.id(c.principal), v1.FederatedCredential{
+		Name:     c.name,
+		Issuer:   f.Issuer,
+		Subject:  f.Subject,
+		Audience: f.Audience,
+		CACert:   f.CACert,
+		JWKS:     json.RawMessage(f.JWKS),
+	})
 	return err
 }

@@ -44,8 +44,11 @@ func (s *session) checkGroup(key, name string) error {
 }
 
 func (g *GroupSettings) normalize(at address) error {
-	row := gallery.ResourceGroup{Ref: gallery.GroupRef{Subscription: placeholderID, Group: gallery.GroupName(at.group)},
-		Location: placeholderRegion, Tags: g.Tags}
+	row := gallery.ResourceGroup{
+		Ref:      gallery.GroupRef{Subscription: placeholderID, Group: gallery.GroupName(at.group)},
+		Location: placeholderRegion,
+		Tags:     g.Tags,
+	}
 	return row.Validate()
 }
 

@@ -11,13 +11,21 @@ import (
 )
 
 func retentionSettings(p v1.RetentionPolicy) *Retention {
-	return &Retention{Keep: p.Keep, MaxVersions: p.MaxVersions, MaxAge: time.Duration(p.MaxAgeSeconds) * time.Second,
-		KeepUsed: time.Duration(p.KeepUsedSeconds) * time.Second}
+	return &Retention{
+		Keep:        p.Keep,
+		MaxVersions: p.MaxVersions,
+		MaxAge:      time.Duration(p.MaxAgeSeconds) * time.Second,
+		KeepUsed:    time.Duration(p.KeepUsedSeconds) * time.Second,
+	}
 }
 
 func (r *Retention) policy() v1.RetentionPolicy {
-	return v1.RetentionPolicy{Keep: r.Keep, MaxVersions: r.MaxVersions, MaxAgeSeconds: int64(r.MaxAge / time.Second),
-		KeepUsedSeconds: int64(r.KeepUsed / time.Second)}
+	return v1.RetentionPolicy{
+		Keep:            r.Keep,
+		MaxVersions:     r.MaxVersions,
+		MaxAgeSeconds:   int64(r.MaxAge / time.Second),
+		KeepUsedSeconds: int64(r.KeepUsed / time.Second),
+	}
 }
 
 func (r *Retention) normalize(address) error {

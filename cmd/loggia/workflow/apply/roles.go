@@ -140,8 +140,12 @@ func (r *Role) normalize(at address) error {
 	for i := range r.MorePermissions {
 		_ = normalizeByTags(&r.MorePermissions[i]) // only sorts
 	}
-	row := rbac.Role{ID: placeholderID, Name: at.name, Description: r.Description,
-		AssignableScopes: []string{"/subscriptions/" + placeholderID}}
+	row := rbac.Role{
+		ID:               placeholderID,
+		Name:             at.name,
+		Description:      r.Description,
+		AssignableScopes: []string{"/subscriptions/" + placeholderID},
+	}
 	for _, p := range r.permissions() {
 		row.Permissions = append(row.Permissions, rbac.Permission(p))
 	}

@@ -21,8 +21,13 @@ func (ch *Channel) rollingOut() string {
 }
 
 func (ch *Channel) rolloutRequest() v1.WaveRolloutRequest {
-	r := v1.WaveRolloutRequest{Version: ch.Version, Waves: ch.Waves, MaxFailed: ch.MaxFailed, Soak: ch.Soak.String(),
-		OnFailure: ch.OnFailure}
+	r := v1.WaveRolloutRequest{
+		Version:   ch.Version,
+		Waves:     ch.Waves,
+		MaxFailed: ch.MaxFailed,
+		Soak:      ch.Soak.String(),
+		OnFailure: ch.OnFailure,
+	}
 	if ch.Deadline != 0 { // older nodes refuse the field
 		r.Deadline = ch.Deadline.String()
 	}

@@ -86,8 +86,13 @@ type scheduler struct {
 
 // schedule returns the steps of the changes in their order. It refuses the changes that a lock blocks.
 func (s *session) schedule(changes []*Change) (steps []step) {
-	sc := scheduler{session: s, locks: s.planLocks(changes), releasedBy: map[address][]*Change{},
-		grantsByName: map[address]bool{}, suspended: map[address]bool{}}
+	sc := scheduler{
+		session:      s,
+		locks:        s.planLocks(changes),
+		releasedBy:   map[address][]*Change{},
+		grantsByName: map[address]bool{},
+		suspended:    map[address]bool{},
+	}
 	for _, c := range changes {
 		sc.changesRoles = sc.changesRoles || c.kind == kindRole && c.Action == Update
 		if c.kind == kindAssignment && c.Action == Create && !s.principals.listed && s.principals.id(c.principal) == "" {

@@ -72,8 +72,11 @@ func Prepare(ctx context.Context, cl *client.Client, o CreateOptions) (_ *Export
 func checkExportable(ctx context.Context, cl *client.Client, o CreateOptions) error {
 	for _, v := range []*v1.Version{&o.Version, o.Base} {
 		if v != nil && (len(v.Imports) > 0 || len(v.Disks) == 0) {
-			return &gallery.Error{Kind: gallery.ErrConflict, Resource: nameOf(*v),
-				Message: "its disks have not been imported; see loggia status"}
+			return &gallery.Error{
+				Kind:     gallery.ErrConflict,
+				Resource: nameOf(*v),
+				Message:  "its disks have not been imported; see loggia status",
+			}
 		}
 	}
 	v := o.Version
@@ -81,13 +84,19 @@ func checkExportable(ctx context.Context, cl *client.Client, o CreateOptions) er
 		return clierr.Usagef("--base: %s is the version itself; name a version that the receiver already has", nameOf(v))
 	}
 	if isEncrypted(v) && !o.AllowPlaintext {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: nameOf(v),
-			Message: "it is encrypted, but a bundle is plaintext; add --allow-plaintext and protect the bundle yourself"}
+		return &gallery.Error{
+			Kind:     gallery.ErrNotAllowed,
+			Resource: nameOf(v),
+			Message:  "it is encrypted, but a bundle is plaintext; add --allow-plaintext and protect the bundle yourself",
+		}
 	}
 	actions, err := signing.Actions(ctx, cl, v)
 	if err == nil && len(actions) > 0 {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: nameOf(v),
-			Message: "it has custom actions, which a bundle cannot carry; use loggia app pull, and create it with a template"}
+		return &gallery.Error{
+			Kind:     gallery.ErrNotAllowed,
+			Resource: nameOf(v),
+			Message:  "it has custom actions, which a bundle cannot carry; use loggia app pull, and create it with a template",
+		}
 	}
 	return err
 }

@@ -158,8 +158,14 @@ func (d Description) checkSignature(s Signature) error {
 func (d Description) version(n signing.Name) v1.Version {
 	v := v1.Version{Gallery: n.Gallery, Image: n.Image, Name: n.Version, Published: d.Published}
 	if a := d.App; a != nil {
-		v.App = &v1.App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile,
-			ConfigFile: a.ConfigFile, RerunAfterReboot: a.RerunAfterReboot}
+		v.App = &v1.App{
+			Install:          a.Install,
+			Remove:           a.Remove,
+			Update:           a.Update,
+			PackageFile:      a.PackageFile,
+			ConfigFile:       a.ConfigFile,
+			RerunAfterReboot: a.RerunAfterReboot,
+		}
 	}
 	for _, disk := range d.Disks {
 		v.Disks = append(v.Disks, v1.Disk{LUN: disk.LUN, Size: disk.Size, Root: disk.Root.String()})
@@ -190,8 +196,11 @@ func (d Description) CheckOwnName(policy signing.Policy) error {
 	if policy.SignedAs == "" || strings.EqualFold(policy.SignedAs, d.Source().SignedImage()) {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrVerification, Message: fmt.Sprintf("the bundle calls itself %s, which a signature "+
-		"of %s does not cover; give the destination GALLERY/IMAGE/VERSION as an argument", d.Name, policy.SignedAs)}
+	return &gallery.Error{
+		Kind: gallery.ErrVerification,
+		Message: fmt.Sprintf("the bundle calls itself %s, which a signature "+
+			"of %s does not cover; give the destination GALLERY/IMAGE/VERSION as an argument", d.Name, policy.SignedAs),
+	}
 }
 
 // describe returns the description of a version without its base and signatures.
@@ -204,8 +213,14 @@ func describe(v v1.Version, image v1.Image) (Description, error) {
 		Settings:   Settings{ExcludeFromLatest: v.ExcludeFromLatest, EndOfLife: v.EndOfLife, Tags: v.Tags},
 	}
 	if a := v.App; a != nil {
-		d.App = &App{Install: a.Install, Remove: a.Remove, Update: a.Update, PackageFile: a.PackageFile,
-			ConfigFile: a.ConfigFile, RerunAfterReboot: a.RerunAfterReboot}
+		d.App = &App{
+			Install:          a.Install,
+			Remove:           a.Remove,
+			Update:           a.Update,
+			PackageFile:      a.PackageFile,
+			ConfigFile:       a.ConfigFile,
+			RerunAfterReboot: a.RerunAfterReboot,
+		}
 	}
 	for _, disk := range v.Disks {
 		root, err := digest.Parse(disk.Root)

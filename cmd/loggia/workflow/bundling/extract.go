@@ -21,8 +21,11 @@ func (b *Bundle) Find(label string) (Disk, error) {
 		}
 		labels = append(labels, d.Label())
 	}
-	return Disk{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: b.path,
-		Message: fmt.Sprintf("has no disk %.40q, only %s", label, strings.Join(labels, ", "))}
+	return Disk{}, &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Resource: b.path,
+		Message:  fmt.Sprintf("has no disk %.40q, only %s", label, strings.Join(labels, ", ")),
+	}
 }
 
 // Extract verifies a disk that Find returned, and only then calls write with it. seed must start with the disk's base,
@@ -65,8 +68,11 @@ func (b *Bundle) localBase(ctx context.Context, d Disk, seed publish.Source) (*b
 }
 
 func (b *Bundle) missingBase(d Disk, why string) error {
-	return &gallery.Error{Kind: gallery.ErrNotFound, Resource: b.path,
-		Message: fmt.Sprintf("needs its base %s (disk %s, root %s): %s", b.Base, d.Label(), d.Base.Root.Short(), why)}
+	return &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Resource: b.path,
+		Message:  fmt.Sprintf("needs its base %s (disk %s, root %s): %s", b.Base, d.Label(), d.Base.Root.Short(), why),
+	}
 }
 
 // prefix is the start of a disk. A block device or a rounded VHD is longer than the disk that was written to it.

@@ -89,9 +89,12 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 		for _, field := range [][3]string{{"OS type", have.OSType, d.OSType}, {"OS state", have.OSState, d.OSState},
 			{"generation", have.HyperVGeneration, d.Generation}, {"architecture", have.Architecture, d.Architecture}} {
 			if field[1] != "" && field[2] != "" && !strings.EqualFold(field[1], field[2]) {
-				return have, &gallery.Error{Kind: gallery.ErrConflict, Resource: target.Gallery + "/" + target.Image,
+				return have, &gallery.Error{
+					Kind:     gallery.ErrConflict,
+					Resource: target.Gallery + "/" + target.Image,
 					Message: fmt.Sprintf("has the %s %s, but the bundle has %.40q; import it into another image",
-						field[0], field[1], field[2])}
+						field[0], field[1], field[2]),
+				}
 			}
 		}
 		if missing := d.featuresMissingFrom(have); len(missing) > 0 {
@@ -102,8 +105,11 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 	case !errors.Is(err, gallery.ErrNotFound):
 		return have, err
 	case d.OSType == "":
-		return have, &gallery.Error{Kind: gallery.ErrNotFound, Resource: target.Gallery + "/" + target.Image,
-			Message: "does not exist, and the bundle lacks its settings; create it first"}
+		return have, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: target.Gallery + "/" + target.Image,
+			Message:  "does not exist, and the bundle lacks its settings; create it first",
+		}
 	}
 	image := d.image()
 	if b.App != nil && image.OSType == "" {

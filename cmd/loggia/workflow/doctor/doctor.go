@@ -162,10 +162,14 @@ var publicCIIssuers = []string{
 
 // OpenIssuer returns a warning if an issuer makes a user of any stranger's CI job.
 func OpenIssuer(i v1.Issuer) (Finding, bool) {
-	return Finding{Status: Warning, Check: "issuer", Subject: i.Name,
-			Detail: fmt.Sprintf("--auto-create makes a user of any stranger's CI job at %s", i.URL),
+	return Finding{
+			Status:  Warning,
+			Check:   "issuer",
+			Subject: i.Name,
+			Detail:  fmt.Sprintf("--auto-create makes a user of any stranger's CI job at %s", i.URL),
 			Advice: fmt.Sprintf(`Run "loggia acl issuer remove %s", and give CI access with "loggia acl principal federation add".`,
-				i.Name)},
+				i.Name),
+		},
 		i.AutoCreate && slices.Contains(publicCIIssuers, strings.ToLower(strings.TrimRight(i.URL, "/")))
 }
 
@@ -217,8 +221,18 @@ func (d *doctor) checkStore(s v1.StoreStatus) {
 }
 
 func findingOf(p v1.Problem) Finding {
-	return Finding{Status: p.Severity, Check: p.Check, Subject: p.Subject, Detail: p.Detail, Advice: p.Advice,
-		Since: p.Since, ID: p.ID, Code: p.Code, CausedBy: p.CausedBy, Runbook: p.Runbook}
+	return Finding{
+		Status:   p.Severity,
+		Check:    p.Check,
+		Subject:  p.Subject,
+		Detail:   p.Detail,
+		Advice:   p.Advice,
+		Since:    p.Since,
+		ID:       p.ID,
+		Code:     p.Code,
+		CausedBy: p.CausedBy,
+		Runbook:  p.Runbook,
+	}
 }
 
 func (d *doctor) addProblem(p v1.Problem) { d.findings = append(d.findings, findingOf(p)) }

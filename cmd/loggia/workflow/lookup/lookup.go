@@ -48,8 +48,11 @@ func only[T any](noun, name, listCommand string, items []T, identify func(T) (id
 		return ids[0], nil
 	}
 	const shownIDs = 5
-	return "", &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf("%d %ss have the name %q; use an id, such as one of %s",
-		len(ids), noun, name, strings.Join(ids[:min(len(ids), shownIDs)], ", "))}
+	return "", &gallery.Error{
+		Kind: gallery.ErrConflict,
+		Message: fmt.Sprintf("%d %ss have the name %q; use an id, such as one of %s",
+			len(ids), noun, name, strings.Join(ids[:min(len(ids), shownIDs)], ", ")),
+	}
 }
 
 // credential is a token or a client secret.

@@ -64,8 +64,11 @@ func Connect(ctx context.Context, subscription, agent string) (*Azure, error) {
 	if a.roots, err = trustedRoots(os.Getenv(caVariable)); err != nil {
 		return nil, clierr.Usagef("%s: %w", caVariable, err)
 	}
-	a.http = newHTTPClient(httpclient.Pooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy, IdleTimeout: time.Minute,
-		TLS: &tls.Config{RootCAs: a.roots, MinVersion: tls.VersionTLS12}}))
+	a.http = newHTTPClient(httpclient.Pooled(httpclient.Options{
+		Proxy:       httpclient.EnvironmentProxy,
+		IdleTimeout: time.Minute,
+		TLS:         &tls.Config{RootCAs: a.roots, MinVersion: tls.VersionTLS12},
+	}))
 	return a, nil
 }
 

@@ -101,8 +101,12 @@ func (b *exportedBlob) renew(refused *outgoing.File) (*outgoing.File, error) {
 	if err != nil || sas.Scheme != "https" {
 		return nil, errors.New("unexpected response from Azure: no https SAS URL")
 	}
-	web, err := outgoing.New(outgoing.Options{CA: b.azure.roots, Proxy: httpclient.EnvironmentProxy, RetryFor: retryTimeout,
-		Policy: outgoing.Policy{Allow: []string{"https://" + sas.Host}, Networks: exportNetworks}})
+	web, err := outgoing.New(outgoing.Options{
+		CA:       b.azure.roots,
+		Proxy:    httpclient.EnvironmentProxy,
+		RetryFor: retryTimeout,
+		Policy:   outgoing.Policy{Allow: []string{"https://" + sas.Host}, Networks: exportNetworks},
+	})
 	if err != nil {
 		return nil, err
 	}

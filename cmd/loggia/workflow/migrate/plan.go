@@ -166,8 +166,12 @@ func (o Options) Check() error {
 
 // Plan compares the gallery in Azure with the destination.
 func (m Migration) Plan(ctx context.Context) (*Plan, error) {
-	p := &planner{Migration: m, client: m.Publisher.Client, azureRegions: map[string]bool{},
-		Plan: &Plan{Source: m.groupID(m.ResourceGroup) + "/providers/Microsoft.Compute/galleries/" + m.Gallery}}
+	p := &planner{
+		Migration:    m,
+		client:       m.Publisher.Client,
+		azureRegions: map[string]bool{},
+		Plan:         &Plan{Source: m.groupID(m.ResourceGroup) + "/providers/Microsoft.Compute/galleries/" + m.Gallery},
+	}
 	for _, step := range []func(context.Context) error{
 		p.readRegions, p.planGallery, p.planDefinitions, p.listDeletedDefinitions, p.planDisks,
 	} {
@@ -240,8 +244,12 @@ func (p *planner) planGallery(ctx context.Context) error {
 	}
 	p.azureRegions[regionName(source.Location)] = true
 	p.gallery = p.add(cmp.Or(p.ToGallery, source.Name))
-	p.newGallery = v1.Gallery{Name: p.gallery.Name, Location: append(slices.Clone(p.mapped(source.Location)), p.connected)[0],
-		Description: source.Properties.Description, Tags: source.Tags}
+	p.newGallery = v1.Gallery{
+		Name:        p.gallery.Name,
+		Location:    append(slices.Clone(p.mapped(source.Location)), p.connected)[0],
+		Description: source.Properties.Description,
+		Tags:        source.Tags,
+	}
 	if source.Properties.SoftDeletePolicy.IsSoftDeleteEnabled {
 		p.newGallery.SoftDelete = new(true)
 	}

@@ -205,9 +205,13 @@ func (p *planner) readUEFISettings(ctx context.Context, d *definitionPlan, v *ve
 // settings returns what a copy keeps apart from disks and regions, and the tags that had to make room for versionTag.
 func (v sourceVersion) settings() (out v1.Version, droppedTags []string) {
 	safety := v.Properties.SafetyProfile
-	out = v1.Version{Name: v.Name, EndOfLife: v.Properties.PublishingProfile.EndOfLifeDate, Tags: map[string]string{},
+	out = v1.Version{
+		Name:                    v.Name,
+		EndOfLife:               v.Properties.PublishingProfile.EndOfLifeDate,
+		Tags:                    map[string]string{},
 		ExcludeFromLatest:       v.Properties.PublishingProfile.ExcludeFromLatest,
-		AllowDeletionOfReplicas: safety.AllowDeletionOfReplicatedLocations}
+		AllowDeletionOfReplicas: safety.AllowDeletionOfReplicatedLocations,
+	}
 	out.BlockDeletionBeforeEOL = safety.BlockDeletionBeforeEndOfLife && out.EndOfLife != nil
 	out.Tags[versionTag] = v.identity()
 	for _, name := range slices.Sorted(maps.Keys(v.Tags)) {
@@ -269,9 +273,13 @@ func (p *planner) planExport(ctx context.Context, v *versionPlan) error {
 	}
 	v.source.Properties.StorageProfile = status.StorageProfile // a list entry need not be complete
 	for _, disk := range v.source.disks() {
-		v.TemporaryDisks = append(v.TemporaryDisks, TemporaryDisk{Location: regionName(region.Name), SizeGiB: disk.SizeInGB,
-			ID:   p.temporaryGroupID() + "/providers/Microsoft.Compute/disks/" + temporaryDiskName(v.source.ID, disk.LUN),
-			disk: disk, encryptionSet: region.encryptionSet(disk.LUN)})
+		v.TemporaryDisks = append(v.TemporaryDisks, TemporaryDisk{
+			Location:      regionName(region.Name),
+			SizeGiB:       disk.SizeInGB,
+			ID:            p.temporaryGroupID() + "/providers/Microsoft.Compute/disks/" + temporaryDiskName(v.source.ID, disk.LUN),
+			disk:          disk,
+			encryptionSet: region.encryptionSet(disk.LUN),
+		})
 	}
 	return nil
 }

@@ -77,9 +77,13 @@ func (m Migration) copyAll(ctx context.Context, p *Plan) error {
 		if d.Action != Create {
 			continue
 		}
-		_, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: p.galleryID + "/images/" + d.source.Name,
-			APIVersion: galleryAPI, If: onlyNew,
-			Body: object{"location": p.newGallery.Location, "tags": d.source.Tags, "properties": d.properties}}, nil)
+		_, err := cl.ARM(ctx, client.ARMRequest{
+			Method:     http.MethodPut,
+			Path:       p.galleryID + "/images/" + d.source.Name,
+			APIVersion: galleryAPI,
+			If:         onlyNew,
+			Body:       object{"location": p.newGallery.Location, "tags": d.source.Tags, "properties": d.properties},
+		}, nil)
 		if err := m.finish(ctx, d.Item, err); err != nil {
 			return err
 		}
@@ -112,9 +116,12 @@ func (m Migration) migrateVersion(ctx context.Context, p *Plan, d *definitionPla
 		return nil
 	}
 	if err == nil && v.uefi != nil { // only ARM has these settings
-		_, err = m.Publisher.Client.ARM(ctx, client.ARMRequest{Method: http.MethodPatch, APIVersion: galleryAPI,
-			Path: p.galleryID + "/images/" + d.source.Name + "/versions/" + v.source.Name,
-			Body: object{"properties": object{"securityProfile": object{"uefiSettings": v.uefi}}}}, nil)
+		_, err = m.Publisher.Client.ARM(ctx, client.ARMRequest{
+			Method:     http.MethodPatch,
+			APIVersion: galleryAPI,
+			Path:       p.galleryID + "/images/" + d.source.Name + "/versions/" + v.source.Name,
+			Body:       object{"properties": object{"securityProfile": object{"uefiSettings": v.uefi}}},
+		}, nil)
 	}
 	return m.finish(ctx, v.Item, err)
 }
@@ -127,8 +134,12 @@ func (m Migration) copyVersion(ctx context.Context, p *Plan, d *definitionPlan, 
 			name = fmt.Sprintf("%s LUN %d", name, t.disk.LUN)
 		}
 		open := func(ctx context.Context) (diskformat.Disk, error) { return m.openDisk(ctx, p, t, d, v) }
-		request.Sources = append(request.Sources, publish.Source{LUN: t.disk.LUN, Path: name, HostCaching: t.disk.HostCaching,
-			Remote: &publish.RemoteDisk{Identity: v.source.identity(), Open: open}})
+		request.Sources = append(request.Sources, publish.Source{
+			LUN:         t.disk.LUN,
+			Path:        name,
+			HostCaching: t.disk.HostCaching,
+			Remote:      &publish.RemoteDisk{Identity: v.source.identity(), Open: open},
+		})
 	}
 	if v.Action == Repair {
 		_, err := m.Publisher.Cure(ctx, v.stored, request)

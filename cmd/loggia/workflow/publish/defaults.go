@@ -34,8 +34,11 @@ func (r Request) withDefaults(image v1.Image, connected string) v1.Version {
 	if len(v.TargetRegions) == 0 && len(image.DefaultRegions) > 0 {
 		var defaults gallery.ImageDefaults
 		for _, t := range image.DefaultRegions {
-			defaults.Regions = append(defaults.Regions, gallery.DefaultRegion{Region: gallery.RegionName(t.Name),
-				ReplicaCount: t.ReplicaCount, StorageClass: gallery.StorageClass(t.StorageClass)})
+			defaults.Regions = append(defaults.Regions, gallery.DefaultRegion{
+				Region:       gallery.RegionName(t.Name),
+				ReplicaCount: t.ReplicaCount,
+				StorageClass: gallery.StorageClass(t.StorageClass),
+			})
 		}
 		row := gallery.ImageVersion{Location: gallery.RegionName(v.Location)}
 		defaults.Fill(&row, gallery.RegionName(connected))
@@ -56,8 +59,12 @@ func (r Request) withDefaults(image v1.Image, connected string) v1.Version {
 // compared with the previous version.
 func (p Publisher) review(ctx context.Context, r Request, v v1.Version, image v1.Image) error {
 	if image.RequireEncryption != nil && *image.RequireEncryption && v.EncryptionSet == "" {
-		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "publish", Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
-			Message: "the image requires encryption, so nothing was sent; add --encryption-set"}
+		return &gallery.Error{
+			Kind:     gallery.ErrNotAllowed,
+			Op:       "publish",
+			Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
+			Message:  "the image requires encryption, so nothing was sent; add --encryption-set",
+		}
 	}
 	if p.Warn == nil || image.Name == "" || v.App != nil {
 		return nil

@@ -83,8 +83,12 @@ func ParseDescriptor(text []byte) (m Machine) {
 
 // Definition returns the settings of a new definition, with the defaults for what is not declared.
 func (m Machine) Definition() v1.Image {
-	return v1.Image{OSType: cmp.Or(m.OSType, "Linux"), OSState: "Generalized",
-		HyperVGeneration: cmp.Or(m.Generation, gallery.GenerationV2), Architecture: cmp.Or(m.Architecture, "x64")}
+	return v1.Image{
+		OSType:           cmp.Or(m.OSType, "Linux"),
+		OSState:          "Generalized",
+		HyperVGeneration: cmp.Or(m.Generation, gallery.GenerationV2),
+		Architecture:     cmp.Or(m.Architecture, "x64"),
+	}
 }
 
 // CheckDescriptor warns if a machine differs from the request's definition, as it is stored or would be created.
@@ -123,14 +127,17 @@ func FetchDescriptor(ctx context.Context, url string) ([]byte, error) {
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
-	web := http.Client{Timeout: descriptorTimeout, Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
+	web := http.Client{
+		Timeout:   descriptorTimeout,
+		Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
 		CheckRedirect: func(next *http.Request, via []*http.Request) error {
 			next.Header.Del("Referer")
 			if len(via) > 10 || req.URL.Scheme == "https" && next.URL.Scheme != "https" {
 				return http.ErrUseLastResponse
 			}
 			return nil
-		}}
+		},
+	}
 	resp, err := web.Do(req)
 	if err != nil {
 		return nil, errors.Unwrap(err)

@@ -40,8 +40,11 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	if err := p.review(ctx, r, v, image); err != nil {
 		return v1.Estimate{}, err
 	}
-	request := v1.EstimateRequest{Location: v.Location, EncryptionSet: v.EncryptionSet,
-		VersionPatch: v1.VersionPatch{TargetRegions: &v.TargetRegions, Priority: &v.Priority, Tags: &v.Tags}}
+	request := v1.EstimateRequest{
+		Location:      v.Location,
+		EncryptionSet: v.EncryptionSet,
+		VersionPatch:  v1.VersionPatch{TargetRegions: &v.TargetRegions, Priority: &v.Priority, Tags: &v.Tags},
+	}
 	return refineEstimate(ctx, p.Client, v, request, r.Bases, func(known *idset.Set, _ int64) (bytes int64, err error) {
 		for _, s := range r.Sources {
 			result, err := transfer.Run(ctx, discardingRemote{known}, s.Disk, p.transferOptions())

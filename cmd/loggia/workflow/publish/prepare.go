@@ -39,8 +39,12 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 			return v, request, err
 		}
 	}
-	request = v1.UploadRequest{Base: r.Bases, Target: definitionID + "/versions/" + v.Name, EncryptionSet: v.EncryptionSet,
-		Location: otherThan(connected, v.Location)}
+	request = v1.UploadRequest{
+		Base:          r.Bases,
+		Target:        definitionID + "/versions/" + v.Name,
+		EncryptionSet: v.EncryptionSet,
+		Location:      otherThan(connected, v.Location),
+	}
 	if created { // it has no versions
 		return v, request, p.review(ctx, r, v, image)
 	}
@@ -104,8 +108,11 @@ func (p Publisher) regions(ctx context.Context, op string) (connected string, al
 		return me.Region, nil, err
 	}
 	if err == nil && s.Leader == "" {
-		err = &gallery.Error{Kind: gallery.ErrNoLeader, Op: op,
-			Message: "the cluster has no leader, so nothing was sent; check that a quorum of voters is running"}
+		err = &gallery.Error{
+			Kind:    gallery.ErrNoLeader,
+			Op:      op,
+			Message: "the cluster has no leader, so nothing was sent; check that a quorum of voters is running",
+		}
 	}
 	return s.Region, s.Regions, err
 }

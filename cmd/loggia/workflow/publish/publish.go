@@ -119,8 +119,12 @@ func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRe
 			return v, err
 		}
 		if s.Root != "" && done.Root != s.Root {
-			return v, &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Resource: s.Path,
-				Message: fmt.Sprintf("its content has the digest %s instead of %s, so no version was created", done.Root, s.Root)}
+			return v, &gallery.Error{
+				Kind:     gallery.ErrInvalid,
+				Op:       "publish",
+				Resource: s.Path,
+				Message:  fmt.Sprintf("its content has the digest %s instead of %s, so no version was created", done.Root, s.Root),
+			}
 		}
 		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk, HostCaching: s.HostCaching})
 	}

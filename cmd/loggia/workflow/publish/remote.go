@@ -79,8 +79,13 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 		"publishingProfile": object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest},
 		"storageProfile":    object{"source": object{"id": sourceID}},
 	}}
-	if _, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: upload.Target, APIVersion: copyAPIVersion, Body: body,
-		If: client.Precondition{OnlyNew: true}}, nil); err != nil {
+	if _, err := cl.ARM(ctx, client.ARMRequest{
+		Method:     http.MethodPut,
+		Path:       upload.Target,
+		APIVersion: copyAPIVersion,
+		Body:       body,
+		If:         client.Precondition{OnlyNew: true},
+	}, nil); err != nil {
 		return v, err
 	}
 	return cl.Version(ctx, v.Gallery, v.Image, v.Name, "")

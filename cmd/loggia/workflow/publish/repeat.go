@@ -17,8 +17,13 @@ import (
 var errVersionExists = errors.New("the disks of a version cannot change; use a new version number")
 
 func versionExists(v v1.Version, message string) error {
-	return &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
-		Message: message, Err: errVersionExists}
+	return &gallery.Error{
+		Kind:     gallery.ErrConflict,
+		Op:       "publish",
+		Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
+		Message:  message,
+		Err:      errVersionExists,
+	}
 }
 
 // checkNotRevoked fails for a revoked version, so that a repeated publish does not report it as available.
@@ -26,9 +31,13 @@ func checkNotRevoked(v v1.Version) error {
 	if v.Revocation == nil {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrRevoked, Op: "publish", Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
+	return &gallery.Error{
+		Kind:     gallery.ErrRevoked,
+		Op:       "publish",
+		Resource: v.Gallery + "/" + v.Image + "/" + v.Name,
 		Message: fmt.Sprintf("already exists and was revoked: %s; publish a fixed build under a new number, "+
-			"or run loggia version revoke --undo", v.Revocation.Reason)}
+			"or run loggia version revoke --undo", v.Revocation.Reason),
+	}
 }
 
 // alreadyPublished returns the existing version if it is what this publish would have created, so that repeating an
@@ -59,8 +68,12 @@ func (p Publisher) alreadyPublished(ctx context.Context, want v1.Version, source
 		}
 	}
 	if flag := unmetFlag(want, have); flag != "" {
-		return have, &gallery.Error{Kind: gallery.ErrConflict, Op: "publish", Resource: want.Gallery + "/" + want.Image + "/" + want.Name,
-			Message: "already exists with the same content, but " + flag + " differs; see loggia version update"}
+		return have, &gallery.Error{
+			Kind:     gallery.ErrConflict,
+			Op:       "publish",
+			Resource: want.Gallery + "/" + want.Image + "/" + want.Name,
+			Message:  "already exists with the same content, but " + flag + " differs; see loggia version update",
+		}
 	}
 	return have, nil
 }

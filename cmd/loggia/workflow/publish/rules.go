@@ -30,14 +30,22 @@ func checkTargets(v v1.Version, regions []v1.Region) error {
 			return err
 		}
 		if len(known) > 0 && !slices.Contains(known, string(name)) {
-			return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: field,
-				Message: fmt.Sprintf("%q is not a region of this cluster (%s)", t.Name, strings.Join(known, ", "))}
+			return &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Op:      "publish",
+				Field:   field,
+				Message: fmt.Sprintf("%q is not a region of this cluster (%s)", t.Name, strings.Join(known, ", ")),
+			}
 		}
 		home = home || name == gallery.NormalizeRegion(v.Location)
 	}
 	if !home {
-		return &gallery.Error{Kind: gallery.ErrInvalid, Op: "publish", Field: "targetRegions",
-			Message: fmt.Sprintf("must include the version's home region %q", v.Location)}
+		return &gallery.Error{
+			Kind:    gallery.ErrInvalid,
+			Op:      "publish",
+			Field:   "targetRegions",
+			Message: fmt.Sprintf("must include the version's home region %q", v.Location),
+		}
 	}
 	return nil
 }
@@ -60,22 +68,35 @@ func checkVersion(v v1.Version, sources []Source) (err error) {
 	row.Publishing.Priority = gallery.Priority(v.Priority)
 	for _, t := range v.TargetRegions {
 		row.Publishing.TargetRegions = append(row.Publishing.TargetRegions, gallery.TargetRegion{
-			Region: gallery.NormalizeRegion(t.Name), ReplicaCount: t.ReplicaCount, StorageClass: gallery.StorageClass(t.StorageClass)})
+			Region:       gallery.NormalizeRegion(t.Name),
+			ReplicaCount: t.ReplicaCount,
+			StorageClass: gallery.StorageClass(t.StorageClass),
+		})
 	}
 	for i, s := range sources {
 		row.Disks = append(row.Disks, gallery.VersionDisk{LUN: s.LUN, Disk: gallery.DiskID(placeholderID(i))})
 	}
 	if a := v.App; a != nil {
-		row.App = &gallery.AppVersion{Install: a.Install, Remove: a.Remove, Update: a.Update,
-			PackageFile: a.PackageFile, ConfigFile: a.ConfigFile}
+		row.App = &gallery.AppVersion{
+			Install:     a.Install,
+			Remove:      a.Remove,
+			Update:      a.Update,
+			PackageFile: a.PackageFile,
+			ConfigFile:  a.ConfigFile,
+		}
 	}
 	return row.Validate()
 }
 
 // checkDefinition is checkVersion for a definition.
 func checkDefinition(d v1.Image) (err error) {
-	row := gallery.Image{OSType: d.OSType, OSState: d.OSState, HyperVGeneration: d.HyperVGeneration, Architecture: d.Architecture,
-		Identifier: gallery.Identifier{Publisher: d.Publisher, Offer: d.Offer, SKU: d.SKU}}
+	row := gallery.Image{
+		OSType:           d.OSType,
+		OSState:          d.OSState,
+		HyperVGeneration: d.HyperVGeneration,
+		Architecture:     d.Architecture,
+		Identifier:       gallery.Identifier{Publisher: d.Publisher, Offer: d.Offer, SKU: d.SKU},
+	}
 	row.ResourceGroup, row.Location = gallery.DefaultGroup, "anywhere" // it gets the location of its gallery
 	if row.Ref, err = gallery.ParseImageRef(gallery.SubscriptionID(placeholderID(0)), d.Gallery+"/"+d.Name); err != nil {
 		return err

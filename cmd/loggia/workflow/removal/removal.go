@@ -90,15 +90,23 @@ func Read(ctx context.Context, cl *client.Client, galleryName, image string) (Pl
 // Check refuses a plan that the cluster would stop halfway.
 func (p Plan) Check(now time.Time) error {
 	if live, softDeleted := p.Count(); p.softDelete && live+softDeleted > 0 {
-		return &gallery.Error{Kind: gallery.ErrInUse, Resource: p.Name(), Message: fmt.Sprintf(
-			"soft delete protects %d of its versions; delete and purge them, or first run loggia gallery update %s --soft-delete=false",
-			live+softDeleted, p.Gallery)}
+		return &gallery.Error{
+			Kind:     gallery.ErrInUse,
+			Resource: p.Name(),
+			Message: fmt.Sprintf(
+				"soft delete protects %d of its versions; delete and purge them, or first run loggia gallery update %s --soft-delete=false",
+				live+softDeleted, p.Gallery),
+		}
 	}
 	for _, d := range p.Definitions {
 		for _, v := range d.Versions {
 			if v.BlockDeletionBeforeEOL && v.EndOfLife != nil && now.Before(*v.EndOfLife) {
-				return &gallery.Error{Kind: gallery.ErrNotAllowed, Resource: p.Gallery + "/" + d.Name + "/" + v.Name, Message: fmt.Sprintf(
-					"it cannot be deleted before its end of life on %s, so nothing was deleted", v.EndOfLife.UTC().Format(time.RFC3339))}
+				return &gallery.Error{
+					Kind:     gallery.ErrNotAllowed,
+					Resource: p.Gallery + "/" + d.Name + "/" + v.Name,
+					Message: fmt.Sprintf(
+						"it cannot be deleted before its end of life on %s, so nothing was deleted", v.EndOfLife.UTC().Format(time.RFC3339)),
+				}
 			}
 		}
 	}

@@ -80,8 +80,12 @@ func (r *Rescue) openDomain(ctx context.Context, domain gallery.Domain) (*chunks
 		if in.domain != domain {
 			continue
 		}
-		err := in.open(ctx, repository.Options{Cache: filepath.Join(r.dir, strconv.Itoa(i)), Pool: r.spare.NewPool(readMemory),
-			Decoder: r.decoder, Encryption: key})
+		err := in.open(ctx, repository.Options{
+			Cache:      filepath.Join(r.dir, strconv.Itoa(i)),
+			Pool:       r.spare.NewPool(readMemory),
+			Decoder:    r.decoder,
+			Encryption: key,
+		})
 		if err != nil {
 			return nil, err
 		}
@@ -235,8 +239,13 @@ func (c *chunks) readFrame(ctx context.Context, in *repo, loc index.Location, wa
 	if loc.FrameStored > maxStoredFrame || plain != int64(loc.FramePlain) {
 		return nil, nil
 	}
-	one := &pack.Directory{Frames: []pack.Frame{{ID: loc.FrameID, Offset: loc.FrameOffset, Stored: loc.FrameStored,
-		Plain: loc.FramePlain, Chunks: refs}}}
+	one := &pack.Directory{Frames: []pack.Frame{{
+		ID:     loc.FrameID,
+		Offset: loc.FrameOffset,
+		Stored: loc.FrameStored,
+		Plain:  loc.FramePlain,
+		Chunks: refs,
+	}}}
 	all := func(chunk.ID) (bool, error) { return true, nil }
 	err = in.reader.Salvage(ctx, loc.In(), one, all, func(id chunk.ID, intact []byte) error {
 		intact = bytes.Clone(intact)

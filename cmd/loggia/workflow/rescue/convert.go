@@ -22,9 +22,20 @@ func apiGallery(e *catalog.Gallery, location string) v1.Gallery {
 // apiImage leaves out the location and the rules of encryption.
 func apiImage(e *catalog.Definition) v1.Image {
 	galleryName, name, _ := strings.Cut(e.Name, "/")
-	image := v1.Image{Gallery: galleryName, Name: name, OSType: e.OSType, OSState: e.OSState, Publisher: e.Publisher,
-		Offer: e.Offer, SKU: e.SKU, HyperVGeneration: e.Generation, Architecture: e.Architecture, Description: e.Description,
-		Tags: e.Tags, DisallowedDiskTypes: e.DisallowedDiskTypes}
+	image := v1.Image{
+		Gallery:             galleryName,
+		Name:                name,
+		OSType:              e.OSType,
+		OSState:             e.OSState,
+		Publisher:           e.Publisher,
+		Offer:               e.Offer,
+		SKU:                 e.SKU,
+		HyperVGeneration:    e.Generation,
+		Architecture:        e.Architecture,
+		Description:         e.Description,
+		Tags:                e.Tags,
+		DisallowedDiskTypes: e.DisallowedDiskTypes,
+	}
 	image.EndOfLife = optionalTime(e.EndOfLife)
 	image.AllowUpdateImage = optional(e.AllowUpdate)
 	image.Recommended = optional(v1.Recommended{VCPUs: v1.Bounds(e.VCPUs), Memory: v1.Bounds(e.Memory)})
@@ -41,8 +52,16 @@ func apiImage(e *catalog.Definition) v1.Image {
 // apiVersion leaves out the disks, the regions and the encryption set.
 func apiVersion(v *Version, e *catalog.Version) v1.Version {
 	galleryName, image, _ := strings.Cut(v.Parent(), "/")
-	return v1.Version{Gallery: galleryName, Image: image, Name: v.ref.Version.String(), App: (*v1.App)(e.App), Tags: e.Tags,
-		ExcludeFromLatest: e.ExcludeFromLatest, EndOfLife: optionalTime(e.EndOfLife), BlockDeletionBeforeEOL: e.BlockDeletion}
+	return v1.Version{
+		Gallery:                galleryName,
+		Image:                  image,
+		Name:                   v.ref.Version.String(),
+		App:                    (*v1.App)(e.App),
+		Tags:                   e.Tags,
+		ExcludeFromLatest:      e.ExcludeFromLatest,
+		EndOfLife:              optionalTime(e.EndOfLife),
+		BlockDeletionBeforeEOL: e.BlockDeletion,
+	}
 }
 
 func apiActions(actions []catalog.Action) (out []v1.CustomAction) {

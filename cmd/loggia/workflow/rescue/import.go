@@ -186,8 +186,11 @@ func (im *importer) learnCluster(ctx context.Context) (err error) {
 	}
 	for _, t := range im.Regions {
 		if err == nil && !slices.Contains(im.regions, string(gallery.NormalizeRegion(t.Name))) {
-			return &gallery.Error{Kind: gallery.ErrInvalid, Field: "--regions",
-				Message: fmt.Sprintf("%.80q is not a region with a store (%s)", t.Name, strings.Join(im.regions, ", "))}
+			return &gallery.Error{
+				Kind:    gallery.ErrInvalid,
+				Field:   "--regions",
+				Message: fmt.Sprintf("%.80q is not a region with a store (%s)", t.Name, strings.Join(im.regions, ", ")),
+			}
 		}
 	}
 	return err
@@ -329,8 +332,13 @@ func (im *importer) ensureGallery(ctx context.Context, ref gallery.GalleryRef) (
 	}
 	location := im.locationLike(entry.Location)
 	group := gallery.GroupRef{Subscription: im.subscription, Group: gallery.GroupName(cmp.Or(im.ResourceGroup, entry.ResourceGroup))}
-	err = publish.IgnoreConflict(im.cl.ARM(ctx, client.ARMRequest{Method: http.MethodPut, Path: group.Scope(), APIVersion: groupsAPI,
-		Body: map[string]string{"location": location}, If: onlyNew}, nil))
+	err = publish.IgnoreConflict(im.cl.ARM(ctx, client.ARMRequest{
+		Method:     http.MethodPut,
+		Path:       group.Scope(),
+		APIVersion: groupsAPI,
+		Body:       map[string]string{"location": location},
+		If:         onlyNew,
+	}, nil))
 	if err != nil {
 		return Failed, err
 	}

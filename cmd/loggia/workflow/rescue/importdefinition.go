@@ -46,8 +46,12 @@ func (im *importer) importDefinition(ctx context.Context, versions []*Version) e
 		}
 		im.Observer.Warn(name + " may lack a version, or have one that was revoked or deleted: " + doubt)
 	}
-	d := &definitionImport{importer: im, ref: versions[0].ref.ImageRef, entry: im.definition(versions[0]),
-		results: map[*Version][]v1.TargetRegion{}}
+	d := &definitionImport{
+		importer: im,
+		ref:      versions[0].ref.ImageRef,
+		entry:    im.definition(versions[0]),
+		results:  map[*Version][]v1.TargetRegion{},
+	}
 	outcome, failure := d.ensureDefinition(ctx, versions)
 	if err := im.record(ctx, Step{Kind: "definition", Name: d.ref.String(), Outcome: outcome}, failure); err != nil {
 		return err
@@ -127,8 +131,12 @@ type customActions struct {
 
 // patch sets properties that only ARM has.
 func (im *importer) patch(ctx context.Context, id string, properties any) error {
-	_, err := im.cl.ARM(ctx, client.ARMRequest{Method: http.MethodPatch, Path: id, APIVersion: galleriesAPI,
-		Body: map[string]any{"properties": properties}}, nil)
+	_, err := im.cl.ARM(ctx, client.ARMRequest{
+		Method:     http.MethodPatch,
+		Path:       id,
+		APIVersion: galleriesAPI,
+		Body:       map[string]any{"properties": properties},
+	}, nil)
 	return err
 }
 

@@ -182,8 +182,13 @@ func (d *definitionImport) source(ctx context.Context, entry *catalog.Version, d
 		opened, err := d.OpenDisk(ctx, disk)
 		return rawDisk{opened}, err
 	}
-	return publish.Source{LUN: disk.LUN, Path: entry.Name + " disk " + Label(disk.LUN), Root: disk.Root.String(),
-		HostCaching: disk.HostCaching, Remote: &publish.RemoteDisk{Identity: "rescue " + disk.Root.String(), Open: open}}
+	return publish.Source{
+		LUN:         disk.LUN,
+		Path:        entry.Name + " disk " + Label(disk.LUN),
+		Root:        disk.Root.String(),
+		HostCaching: disk.HostCaching,
+		Remote:      &publish.RemoteDisk{Identity: "rescue " + disk.Root.String(), Open: open},
+	}
 }
 
 // rawDisk presents a disk of the stores as a local image.

@@ -76,8 +76,14 @@ func (r *Rescue) records(ctx context.Context) (map[content]*Orphan, error) {
 		err := in.list(ctx, 'v', func(object repository.Object, info blobstore.Info) error {
 			id := content{in.domain, object.ID}
 			if other := found[id]; other == nil || info.Modified.Before(other.Written) {
-				found[id] = &Orphan{Root: object.ID, Written: info.Modified.UTC(), Domain: in.domain,
-					Encrypted: in.domain.Encrypted(), in: in, epoch: object.Epoch}
+				found[id] = &Orphan{
+					Root:      object.ID,
+					Written:   info.Modified.UTC(),
+					Domain:    in.domain,
+					Encrypted: in.domain.Encrypted(),
+					in:        in,
+					epoch:     object.Epoch,
+				}
 			}
 			if len(found) > catalog.MaxObjects {
 				return fmt.Errorf("it has more than %d disks", catalog.MaxObjects)
@@ -126,8 +132,11 @@ func (r *Rescue) FindRoot(ctx context.Context, prefix string) (disk catalog.Disk
 	}
 	switch len(roots) {
 	case 0:
-		return disk, nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: prefix,
-			Message: "the stores hold no disk with this root; see loggia rescue list"}
+		return disk, nil, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: prefix,
+			Message:  "the stores hold no disk with this root; see loggia rescue list",
+		}
 	case 1:
 		return disk, owner, nil
 	}

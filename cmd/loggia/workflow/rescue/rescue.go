@@ -54,8 +54,11 @@ func (s Store) CheckUsed(ctx context.Context) error {
 	if err != nil || len(found) > 0 {
 		return storeError(s.Name, err)
 	}
-	return &gallery.Error{Kind: gallery.ErrNotFound, Resource: s.Name,
-		Message: "it has neither " + repository.IdentityKey + " nor image data; check the path, the prefix and the mount"}
+	return &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Resource: s.Name,
+		Message:  "it has neither " + repository.IdentityKey + " nor image data; check the path, the prefix and the mount",
+	}
 }
 
 // KeyProvider is the key file or Vault of one region. keyring.Offline implements it.

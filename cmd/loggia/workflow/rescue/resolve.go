@@ -62,8 +62,12 @@ func (inv *Inventory) resolveLatest(image gallery.ImageRef, name string) (*Versi
 		return nil, nil, err
 	}
 	if locked := inv.lockedVersionsOf(image); locked != nil && !inv.AllowIncomplete {
-		return nil, nil, &gallery.Error{Kind: gallery.ErrKeyUnavailable, Resource: name, Message: "the latest version may be " +
-			"an encrypted one: " + locked.Reason + "; or name a version number, or add --allow-incomplete"}
+		return nil, nil, &gallery.Error{
+			Kind:     gallery.ErrKeyUnavailable,
+			Resource: name,
+			Message: "the latest version may be " +
+				"an encrypted one: " + locked.Reason + "; or name a version number, or add --allow-incomplete",
+		}
 	}
 
 	inRegion := inv.regionFilter(image)
@@ -126,8 +130,11 @@ func (inv *Inventory) resolveChannel(image gallery.ImageRef, channel gallery.Cha
 	}
 	i := slices.IndexFunc(definition.entry.Channels, func(c catalog.Channel) bool { return c.Name == string(channel) })
 	if i < 0 {
-		return nil, nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: name,
-			Message: "the image has no such channel; see loggia rescue list"}
+		return nil, nil, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: name,
+			Message:  "the image has no such channel; see loggia rescue list",
+		}
 	}
 
 	inRegion := inv.regionFilter(image)
@@ -144,8 +151,11 @@ func (inv *Inventory) resolveChannel(image gallery.ImageRef, channel gallery.Cha
 		case v.damaged:
 			return nil, nil, v.Check(Permit{})
 		case refusal == nil && v.Revocation != nil:
-			refusal = &gallery.Error{Kind: gallery.ErrRevoked, Resource: name,
-				Message: fmt.Sprintf("version %s was revoked, and the stores hold no earlier one: %s", number, v.Revocation.Reason)}
+			refusal = &gallery.Error{
+				Kind:     gallery.ErrRevoked,
+				Resource: name,
+				Message:  fmt.Sprintf("version %s was revoked, and the stores hold no earlier one: %s", number, v.Revocation.Reason),
+			}
 		}
 	}
 	if refusal != nil {
@@ -169,8 +179,11 @@ func (inv *Inventory) mayHide(tenant gallery.TenantID) bool {
 func (inv *Inventory) notFound(name, message string) error {
 	switch {
 	case len(inv.Locked) > 0:
-		return &gallery.Error{Kind: gallery.ErrKeyUnavailable, Resource: name,
-			Message: message + ", unless it is encrypted: " + inv.Locked[0].Reason}
+		return &gallery.Error{
+			Kind:     gallery.ErrKeyUnavailable,
+			Resource: name,
+			Message:  message + ", unless it is encrypted: " + inv.Locked[0].Reason,
+		}
 	case len(inv.lostIn) > 0:
 		return damageError(name, "%s, unless its entry is damaged; see loggia rescue list", message)
 	case len(inv.gaps)+len(inv.doubtful) > 0:

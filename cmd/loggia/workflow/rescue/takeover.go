@@ -318,11 +318,17 @@ func (t *Takeover) finish(ctx context.Context, list v1.LaterChanges) error {
 	case remaining > 0 && damaged >= 0:
 		return fmt.Errorf("the takeover is incomplete: %s: %w", t.steps[damaged].Name, t.steps[damaged].err)
 	case remaining > 0:
-		return &gallery.Error{Kind: gallery.ErrConflict, Message: fmt.Sprintf("the takeover is incomplete, with %s left; "+
-			"remove the causes and repeat it, or give them up with --dismiss", printable.Count(remaining, "change"))}
+		return &gallery.Error{
+			Kind: gallery.ErrConflict,
+			Message: fmt.Sprintf("the takeover is incomplete, with %s left; "+
+				"remove the causes and repeat it, or give them up with --dismiss", printable.Count(remaining, "change")),
+		}
 	case len(list.Unread) > 0:
-		return &gallery.Error{Kind: gallery.ErrUnavailable, Message: fmt.Sprintf("the takeover may be incomplete, because store %s "+
-			"was not read: %s; start its node and repeat it, or remove a lost store", list.Unread[0].Store, list.Unread[0].Reason)}
+		return &gallery.Error{
+			Kind: gallery.ErrUnavailable,
+			Message: fmt.Sprintf("the takeover may be incomplete, because store %s "+
+				"was not read: %s; start its node and repeat it, or remove a lost store", list.Unread[0].Store, list.Unread[0].Reason),
+		}
 	}
 
 	// One store cannot see that its change is obsolete, and would go on reporting it.

@@ -82,16 +82,25 @@ type Permit struct{ Revoked, Deleted bool }
 func (v *Version) Check(p Permit) error {
 	switch {
 	case v.Revocation != nil && !p.Revoked:
-		return &gallery.Error{Kind: gallery.ErrRevoked, Resource: v.Name,
-			Message: fmt.Sprintf("it was revoked: %s; to get it anyway, add --allow-revoked", v.Revocation.Reason)}
+		return &gallery.Error{
+			Kind:     gallery.ErrRevoked,
+			Resource: v.Name,
+			Message:  fmt.Sprintf("it was revoked: %s; to get it anyway, add --allow-revoked", v.Revocation.Reason),
+		}
 	case v.damaged && !p.Revoked:
 		return damageError(v.Name, "it may have been revoked: %s; to get it anyway, add --allow-revoked", v.Doubt)
 	case !v.Deleted.IsZero() && !p.Deleted:
-		return &gallery.Error{Kind: gallery.ErrNotFound, Resource: v.Name,
-			Message: fmt.Sprintf("it was soft-deleted on %s; to get it anyway, add --allow-deleted", printable.Time(v.Deleted))}
+		return &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: v.Name,
+			Message:  fmt.Sprintf("it was soft-deleted on %s; to get it anyway, add --allow-deleted", printable.Time(v.Deleted)),
+		}
 	case v.Doubt != "" && !v.damaged && !p.Deleted:
-		return &gallery.Error{Kind: gallery.ErrNotFound, Resource: v.Name,
-			Message: fmt.Sprintf("it may have been deleted: %s; to get it anyway, add --allow-deleted", v.Doubt)}
+		return &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: v.Name,
+			Message:  fmt.Sprintf("it may have been deleted: %s; to get it anyway, add --allow-deleted", v.Doubt),
+		}
 	}
 	return nil
 }
@@ -105,8 +114,11 @@ func (v *Version) Disk(label string) (catalog.Disk, error) {
 		}
 		labels = append(labels, Label(d.LUN))
 	}
-	return catalog.Disk{}, &gallery.Error{Kind: gallery.ErrNotFound, Resource: v.Name,
-		Message: fmt.Sprintf("has no disk %.40q, only %s", label, strings.Join(labels, ", "))}
+	return catalog.Disk{}, &gallery.Error{
+		Kind:     gallery.ErrNotFound,
+		Resource: v.Name,
+		Message:  fmt.Sprintf("has no disk %.40q, only %s", label, strings.Join(labels, ", ")),
+	}
 }
 
 // Label returns "os" or the LUN.

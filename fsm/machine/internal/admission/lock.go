@@ -32,8 +32,12 @@ func lockPut(e *apply.Entry, c *command.LockPut) (*gallery.Lock, error) {
 	row := c.Lock
 	row.Scope = lockableScope(e.View, row.Scope)
 	if !strings.EqualFold(row.Scope, c.Lock.Scope) || row.Scope == "" {
-		return nil, &gallery.Error{Kind: gallery.ErrNotFound, Resource: c.Lock.Scope, Field: "scope",
-			Message: "a lock needs an existing subscription, resource group, gallery, definition, version or snapshot"}
+		return nil, &gallery.Error{
+			Kind:     gallery.ErrNotFound,
+			Resource: c.Lock.Scope,
+			Field:    "scope",
+			Message:  "a lock needs an existing subscription, resource group, gallery, definition, version or snapshot",
+		}
 	}
 	row.ETag = 0
 	row.Created = e.Now()

@@ -17,8 +17,14 @@ func (e *Entry) NewEvent(c command.UserCommand) *gallery.Event {
 		return nil
 	}
 	action := c.Action(e.Tx)
-	event := &gallery.Event{Time: e.Now(), Category: gallery.CategoryAdministrative, Operation: action.Name(),
-		Resource: action.ID, Status: gallery.EventSucceeded, Caller: e.Principal}
+	event := &gallery.Event{
+		Time:      e.Now(),
+		Category:  gallery.CategoryAdministrative,
+		Operation: action.Name(),
+		Resource:  action.ID,
+		Status:    gallery.EventSucceeded,
+		Caller:    e.Principal,
+	}
 	if e.Origin != nil {
 		event.Origin = *e.Origin
 	}

@@ -28,8 +28,12 @@ func EnsureGroup(e *Entry, ref gallery.GroupRef, at gallery.RegionName, resource
 }
 
 func NoGroup(ref gallery.GroupRef, resource string) error {
-	return &gallery.Error{Kind: gallery.ErrNoGroup, Resource: resource, Field: "resourceGroup",
-		Message: "no resource group " + ref.String()}
+	return &gallery.Error{
+		Kind:     gallery.ErrNoGroup,
+		Resource: resource,
+		Field:    "resourceGroup",
+		Message:  "no resource group " + ref.String(),
+	}
 }
 
 // CheckGroupNotDeleting rejects a write into a resource group that is being deleted.
@@ -60,6 +64,13 @@ func SubscriptionOf(scope string) (gallery.SubscriptionID, bool) {
 }
 
 func CreateGroup(e *Entry, ref gallery.GroupRef, at gallery.RegionName) {
-	state.Put(e.Tx, &gallery.ResourceGroup{Ref: ref, Location: at, ETag: e.Index(), Created: e.Now(), Updated: e.Now(),
-		CreatedBy: e.Principal, UpdatedBy: e.Principal})
+	state.Put(e.Tx, &gallery.ResourceGroup{
+		Ref:       ref,
+		Location:  at,
+		ETag:      e.Index(),
+		Created:   e.Now(),
+		Updated:   e.Now(),
+		CreatedBy: e.Principal,
+		UpdatedBy: e.Principal,
+	})
 }

@@ -20,9 +20,19 @@ func (e *Entry) BeginOperation() error {
 	if e.View.Operation(s.ID) != nil {
 		return Fail(gallery.ErrConflict, string(s.ID), "an operation with this id exists already")
 	}
-	e.Started = &gallery.Operation{ID: s.ID, Subscription: s.Subscription, Tenant: s.Tenant, Location: s.Location,
-		Kind: s.Kind, Resource: s.Resource, Status: gallery.OperationSucceeded,
-		Started: e.Now(), Ended: e.Now(), Principal: e.Principal, Warning: s.Warning}
+	e.Started = &gallery.Operation{
+		ID:           s.ID,
+		Subscription: s.Subscription,
+		Tenant:       s.Tenant,
+		Location:     s.Location,
+		Kind:         s.Kind,
+		Resource:     s.Resource,
+		Status:       gallery.OperationSucceeded,
+		Started:      e.Now(),
+		Ended:        e.Now(),
+		Principal:    e.Principal,
+		Warning:      s.Warning,
+	}
 	return nil
 }
 

@@ -34,8 +34,11 @@ func AssignKeys(tx *state.Tx, row, old *gallery.ImageVersion) error {
 		home, encrypted := row.EncryptionSet(row.Location, lun)
 		for _, t := range row.Publishing.TargetRegions {
 			if encryptionChanged(row, old, t.Region, lun) || encryptionChanged(row, old, row.Location, lun) {
-				return &gallery.Error{Kind: gallery.ErrImmutable, Field: encryptionField,
-					Message: "cannot be changed after creation; create a new version"}
+				return &gallery.Error{
+					Kind:    gallery.ErrImmutable,
+					Field:   encryptionField,
+					Message: "cannot be changed after creation; create a new version",
+				}
 			}
 			set, ok := row.EncryptionSet(t.Region, lun)
 			if ok != encrypted {

@@ -27,8 +27,12 @@ func softDeletePolicy(view *state.View, ref gallery.GalleryRef) gallery.SoftDele
 // imported.
 func retainDeleted(e *apply.Entry, row *gallery.ImageVersion) {
 	if policy := softDeletePolicy(e.View, row.Ref.GalleryRef); policy.Enabled && len(row.Imports) == 0 {
-		state.Put(e.Tx, &gallery.DeletedVersion{Version: *row, Deleted: e.Now(), DeletedBy: e.Principal,
-			Expires: e.Now().Add(policy.Retention())})
+		state.Put(e.Tx, &gallery.DeletedVersion{
+			Version:   *row,
+			Deleted:   e.Now(),
+			DeletedBy: e.Principal,
+			Expires:   e.Now().Add(policy.Retention()),
+		})
 	}
 }
 
@@ -209,8 +213,12 @@ func checkVersionDeletable(tx *state.Tx, row *gallery.ImageVersion) error {
 		kind = gallery.ErrBlockedBeforeEOL
 	}
 	if end := row.Publishing.EndOfLife; row.Safety.BlockDeletionBeforeEndOfLife && tx.Now().Before(end) {
-		return &gallery.Error{Kind: kind, Resource: row.Ref.String(), Field: "properties.safetyProfile.blockDeletionBeforeEndOfLife",
-			Message: "it cannot be deleted before its end of life on " + end.Format("2006-01-02T15:04:05Z")}
+		return &gallery.Error{
+			Kind:     kind,
+			Resource: row.Ref.String(),
+			Field:    "properties.safetyProfile.blockDeletionBeforeEndOfLife",
+			Message:  "it cannot be deleted before its end of life on " + end.Format("2006-01-02T15:04:05Z"),
+		}
 	}
 	return nil
 }

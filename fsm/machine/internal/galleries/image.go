@@ -83,8 +83,12 @@ func checkNewImage(e *apply.Entry, row *gallery.Image) error {
 // checkIdentifierUnused checks that no other image definition of the gallery has the identifier.
 func checkIdentifierUnused(view *state.View, row *gallery.Image) error {
 	if twin := view.ImageByIdentifier(row.Ref.GalleryRef, row.Identifier); twin != nil {
-		return &gallery.Error{Kind: gallery.ErrConflict, Resource: row.Ref.String(), Field: "properties.identifier",
-			Message: "publisher, offer and sku must be unique in a gallery and are already used by " + twin.Ref.String()}
+		return &gallery.Error{
+			Kind:     gallery.ErrConflict,
+			Resource: row.Ref.String(),
+			Field:    "properties.identifier",
+			Message:  "publisher, offer and sku must be unique in a gallery and are already used by " + twin.Ref.String(),
+		}
 	}
 	return nil
 }

@@ -24,8 +24,12 @@ func importingVersion(view *state.View, ref gallery.VersionRef, id gallery.Impor
 }
 
 func versionImported(e *apply.Entry, c *command.VersionImported) (*gallery.ImageVersion, error) {
-	return versionImportedDisks(e, &command.VersionImportedDisks{Ref: c.Ref, Import: c.Import, Uploads: []gallery.UploadID{c.Upload},
-		BIOSOnly: c.BIOSOnly})
+	return versionImportedDisks(e, &command.VersionImportedDisks{
+		Ref:      c.Ref,
+		Import:   c.Import,
+		Uploads:  []gallery.UploadID{c.Upload},
+		BIOSOnly: c.BIOSOnly,
+	})
 }
 
 func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gallery.ImageVersion, error) {

@@ -121,8 +121,13 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 		failMirror(e.Tx, row, rejected.Error)
 		return nil, nil
 	default:
-		pending := &gallery.MirrorImport{ID: c.Import, Version: datedVersion(e.Tx, old), Checksum: c.Checksum, File: c.File,
-			Signed: c.Signed.UTC()}
+		pending := &gallery.MirrorImport{
+			ID:       c.Import,
+			Version:  datedVersion(e.Tx, old),
+			Checksum: c.Checksum,
+			File:     c.File,
+			Signed:   c.Signed.UTC(),
+		}
 		if e.Knows(feature.MirrorBuilds) {
 			pending.Source = old.SourceKey(c.Checksum, c.File)
 		}
@@ -162,8 +167,12 @@ func failMirrorImport(e *apply.Entry, row gallery.Mirror, reason string) {
 		return
 	}
 	if pending := row.Status.Pending; e.Knows(feature.MirrorBuilds) && version.Imports[0].Reason == gallery.ReasonSourceInvalid {
-		row.Status.Rejected = &gallery.MirrorRejection{Checksum: pending.Checksum, File: pending.File, Error: reason,
-			Until: e.Now().Add(max(rejectionTime, rejectionIntervals*row.Interval))}
+		row.Status.Rejected = &gallery.MirrorRejection{
+			Checksum: pending.Checksum,
+			File:     pending.File,
+			Error:    reason,
+			Until:    e.Now().Add(max(rejectionTime, rejectionIntervals*row.Interval)),
+		}
 	}
 	rememberRemoved(e.Tx, version) // must run before the mirror forgets the pending file
 	failMirror(e.Tx, row, reason)

@@ -240,8 +240,11 @@ func checkReplicaTotal(view *state.View, row, old *gallery.ImageVersion) error {
 		n <= gallery.MaxVersionReplicas || old != nil && n <= totalReplicas(old) {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrQuota, Field: apply.TargetsField,
-		Message: fmt.Sprintf("a version can have at most %d replicas across all regions, got %d", gallery.MaxVersionReplicas, n)}
+	return &gallery.Error{
+		Kind:    gallery.ErrQuota,
+		Field:   apply.TargetsField,
+		Message: fmt.Sprintf("a version can have at most %d replicas across all regions, got %d", gallery.MaxVersionReplicas, n),
+	}
 }
 
 func totalReplicas(v *gallery.ImageVersion) int {
@@ -278,9 +281,12 @@ func checkDroppedReplicas(view *state.View, row, old *gallery.ImageVersion) erro
 	if len(dropped) == 0 {
 		return nil
 	}
-	return &gallery.Error{Kind: gallery.ErrNotAllowed, Field: apply.TargetsField,
+	return &gallery.Error{
+		Kind:  gallery.ErrNotAllowed,
+		Field: apply.TargetsField,
 		Message: "finished replicas would be deleted in " + strings.Join(slices.Compact(dropped), ", ") +
-			"; set safetyProfile.allowDeletionOfReplicatedLocations to allow it"}
+			"; set safetyProfile.allowDeletionOfReplicatedLocations to allow it",
+	}
 }
 
 // hasCompletedBeyond reports whether v has a Completed replica in target t, other than in the first keep slots.

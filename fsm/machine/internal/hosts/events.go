@@ -57,8 +57,12 @@ func addChanges(tx *state.Tx, row, old *gallery.HostStatus) {
 			if apply.Knows(tx.View, feature.RolloutEvidence) {
 				now.Error = hostreport.Shorten(now.Error, maxEventError)
 			}
-			addEvent(tx, row, gallery.HostEvent{Kind: "failed", Follow: now.Follow, Version: now.Target,
-				Error: strings.ToValidUTF8(now.Error[:min(len(now.Error), maxEventError)], "")})
+			addEvent(tx, row, gallery.HostEvent{
+				Kind:    "failed",
+				Follow:  now.Follow,
+				Version: now.Target,
+				Error:   strings.ToValidUTF8(now.Error[:min(len(now.Error), maxEventError)], ""),
+			})
 		}
 	}
 	if old.Online && !row.Online {

@@ -191,8 +191,11 @@ func KeepRevocations(tx *state.Tx, image gallery.ImageRef, builds ...gallery.Bui
 	added := false
 	for _, b := range builds {
 		if b.Revoked && !b.Root.IsZero() {
-			state.Put(tx, &gallery.RevokedContent{Version: gallery.VersionRef{ImageRef: image, Version: b.Version}, Root: b.Root,
-				Index: tx.Index()})
+			state.Put(tx, &gallery.RevokedContent{
+				Version: gallery.VersionRef{ImageRef: image, Version: b.Version},
+				Root:    b.Root,
+				Index:   tx.Index(),
+			})
 			added = true
 		}
 	}

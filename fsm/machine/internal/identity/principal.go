@@ -224,9 +224,20 @@ func aclBootstrap(e *apply.Entry, c *command.ACLBootstrap) (*gallery.Principal, 
 	}
 	initPrincipal(e.Tx, &row)
 	putPrincipal(e.Tx, &row)
-	state.Put(e.Tx, &gallery.RoleAssignment{ID: c.Assignment, Tenant: row.Tenant, Scope: gallery.RootScope,
-		Principal: row.ID, PrincipalKind: row.Kind, Role: c.Role, Description: "first owner",
-		ETag: e.Index(), Created: e.Now(), CreatedBy: e.Principal, Updated: e.Now(), UpdatedBy: e.Principal})
+	state.Put(e.Tx, &gallery.RoleAssignment{
+		ID:            c.Assignment,
+		Tenant:        row.Tenant,
+		Scope:         gallery.RootScope,
+		Principal:     row.ID,
+		PrincipalKind: row.Kind,
+		Role:          c.Role,
+		Description:   "first owner",
+		ETag:          e.Index(),
+		Created:       e.Now(),
+		CreatedBy:     e.Principal,
+		Updated:       e.Now(),
+		UpdatedBy:     e.Principal,
+	})
 	bootstrapped := *cluster
 	bootstrapped.Bootstrapped = e.Now()
 	state.Put(e.Tx, &bootstrapped)

@@ -142,8 +142,11 @@ func reportFile(e *apply.Entry, c *command.ReportFile) (*apply.None, error) {
 
 func reportDecide(e *apply.Entry, c *command.ReportDecide) (*apply.None, error) {
 	if c.Quarantine == nil {
-		putModeration(e.Tx, &gallery.Moderation{Version: c.Version, Revocation: e.Revocation(c.Version),
-			RevocationUndone: state.RevocationUndone(e.View, c.Version)})
+		putModeration(e.Tx, &gallery.Moderation{
+			Version:          c.Version,
+			Revocation:       e.Revocation(c.Version),
+			RevocationUndone: state.RevocationUndone(e.View, c.Version),
+		})
 		return nil, nil
 	}
 	row, reason := moderationOf(e.View, c.Version, c.PublicID), *c.Quarantine

@@ -35,8 +35,15 @@ func signatureAdd(e *apply.Entry, c *command.SignatureAdd) (*gallery.Signature, 
 	if err != nil {
 		return nil, apply.Invalid(name, "bundle", "%v", err)
 	}
-	row := &gallery.Signature{Version: version.Ref, ID: id, SignedAs: c.SignedAs, Key: bundle.KeyHint, Bundle: c.Bundle,
-		Created: e.Now(), CreatedBy: e.Principal}
+	row := &gallery.Signature{
+		Version:   version.Ref,
+		ID:        id,
+		SignedAs:  c.SignedAs,
+		Key:       bundle.KeyHint,
+		Bundle:    c.Bundle,
+		Created:   e.Now(),
+		CreatedBy: e.Principal,
+	}
 	state.Put(e.Tx, row)
 	return row, nil
 }
@@ -143,9 +150,18 @@ func coversStatement(view *state.View, ref gallery.VersionRef, digest [sha256.Si
 		return true
 	}
 	a := version.App
-	s := signature.Statement{Name: version.Ref.String(), App: &signature.App{Install: a.Install, Update: a.Update,
-		Remove: a.Remove, PackageFile: a.PackageFile, ConfigFile: a.ConfigFile, Rerun: a.AfterReboot == gallery.AfterRebootRerun,
-		Actions: append(customActions(view.Image(ref.ImageRef).Wire), customActions(version.Wire)...)}}
+	s := signature.Statement{
+		Name: version.Ref.String(),
+		App: &signature.App{
+			Install:     a.Install,
+			Update:      a.Update,
+			Remove:      a.Remove,
+			PackageFile: a.PackageFile,
+			ConfigFile:  a.ConfigFile,
+			Rerun:       a.AfterReboot == gallery.AfterRebootRerun,
+			Actions:     append(customActions(view.Image(ref.ImageRef).Wire), customActions(version.Wire)...),
+		},
+	}
 	for _, d := range version.Disks {
 		if disk := view.Disk(d.Disk); disk != nil {
 			s.Disks = append(s.Disks, signature.Disk{LUN: d.LUN, Size: d.SizeBytes, Root: disk.Root.String()})

@@ -44,8 +44,16 @@ func keepCopy(tx *state.Tx, k gallery.RepositoryKey, d *gallery.Disk, table dige
 	if state.Custody(tx.View).Holds(k, d.ID) {
 		return false
 	}
-	state.Put(tx, &gallery.Tombstone{Repository: k, Index: tx.Index(), Disk: d.ID, Time: tx.Now(),
-		Root: d.Root, Table: table, Size: d.Size, Kept: true})
+	state.Put(tx, &gallery.Tombstone{
+		Repository: k,
+		Index:      tx.Index(),
+		Disk:       d.ID,
+		Time:       tx.Now(),
+		Root:       d.Root,
+		Table:      table,
+		Size:       d.Size,
+		Kept:       true,
+	})
 	return true
 }
 

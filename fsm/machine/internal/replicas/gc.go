@@ -165,8 +165,14 @@ func repositoryAsk(e *apply.Entry, c *command.RepositoryAsk) (*command.Repositor
 		}
 		for _, k := range e.RepositoryKeys(s.ID) {
 			row := *e.Repository(k)
-			row.Asked = &gallery.CollectionRequest{Index: e.Index(), Time: e.Now(), DryRun: c.DryRun, Accept: c.Accept,
-				Purge: c.Purge, By: e.Principal}
+			row.Asked = &gallery.CollectionRequest{
+				Index:  e.Index(),
+				Time:   e.Now(),
+				DryRun: c.DryRun,
+				Accept: c.Accept,
+				Purge:  c.Purge,
+				By:     e.Principal,
+			}
 			state.Put(e.Tx, &row)
 			out.Count++
 		}

@@ -23,8 +23,13 @@ func PlaceReplicas(tx *state.Tx, disk gallery.DiskID) {
 		case !r.Whole():
 			assignStore(tx, r)
 		case mustMove(tx.View, r) && tx.Replica(r.Key.Move()) == nil:
-			move := &gallery.Replica{Key: r.Key.Move(), Domain: r.Domain, State: gallery.ReplicaUnknown,
-				Wanted: tx.Now(), Priority: gallery.PriorityLow}
+			move := &gallery.Replica{
+				Key:      r.Key.Move(),
+				Domain:   r.Domain,
+				State:    gallery.ReplicaUnknown,
+				Wanted:   tx.Now(),
+				Priority: gallery.PriorityLow,
+			}
 			state.Put(tx, move)
 			assignStore(tx, move)
 		}
@@ -66,8 +71,15 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	if best == nil || usable && best.State != gallery.StoreOK {
 		return
 	}
-	row := gallery.Replica{Key: r.Key, Domain: r.Domain, Store: best.ID, State: gallery.ReplicaUnknown,
-		Wanted: r.Wanted, Priority: r.Priority, Paused: r.Paused}
+	row := gallery.Replica{
+		Key:      r.Key,
+		Domain:   r.Domain,
+		Store:    best.ID,
+		State:    gallery.ReplicaUnknown,
+		Wanted:   r.Wanted,
+		Priority: r.Priority,
+		Paused:   r.Paused,
+	}
 	if r.Reason == gallery.ReasonNoSource {
 		row.State, row.Reason = r.State, r.Reason
 	}

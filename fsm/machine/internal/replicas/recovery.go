@@ -51,8 +51,17 @@ func replicaAdopt(e *apply.Entry, c *command.ReplicaAdopt) (*apply.None, error) 
 		return nil, apply.Fail(gallery.ErrConflict, name, "store %s is not in service, or has the wrong class or zone", c.Store)
 	}
 	disk := e.Disk(old.Key.Disk)
-	row := gallery.Replica{Key: old.Key, Domain: old.Domain, Store: c.Store, State: gallery.ReplicaCompleted,
-		Wanted: old.Wanted, Priority: old.Priority, Finished: e.Now(), Table: disk.Table, Stored: disk.Stored}
+	row := gallery.Replica{
+		Key:      old.Key,
+		Domain:   old.Domain,
+		Store:    c.Store,
+		State:    gallery.ReplicaCompleted,
+		Wanted:   old.Wanted,
+		Priority: old.Priority,
+		Finished: e.Now(),
+		Table:    disk.Table,
+		Stored:   disk.Stored,
+	}
 	if old.State == gallery.ReplicaRetiring {
 		row.State = old.State
 	}

@@ -202,8 +202,16 @@ func replicaMarkLost(e *apply.Entry, c *command.ReplicaMarkLost) (*gallery.Repli
 	if last && (c.Spare || e.Knows(feature.SpareLastReplica) && r.State == gallery.ReplicaRetiring) {
 		return nil, apply.Fail(gallery.ErrNotAllowed, c.Replica.String(), "the disk has no other complete replica")
 	}
-	row := gallery.Replica{Key: r.Key, Domain: r.Domain, Store: r.Store, State: gallery.ReplicaUnknown,
-		Reason: c.Reason, LastError: c.Error, Wanted: r.Wanted, Priority: r.Priority}
+	row := gallery.Replica{
+		Key:       r.Key,
+		Domain:    r.Domain,
+		Store:     r.Store,
+		State:     gallery.ReplicaUnknown,
+		Reason:    c.Reason,
+		LastError: c.Error,
+		Wanted:    r.Wanted,
+		Priority:  r.Priority,
+	}
 	if e.Knows(feature.SpareLastReplica) {
 		row.Table = r.Table // a replica that was once complete keeps its frame table
 	}

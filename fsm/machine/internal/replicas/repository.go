@@ -82,8 +82,18 @@ func repositoryCompact(e *apply.Entry, c *command.RepositoryCompact) (*gallery.R
 
 // withoutSegments returns a copy of a repository for use in a result. It omits the segments, which may be many.
 func withoutSegments(r *gallery.Repository) *gallery.Repository {
-	return &gallery.Repository{Key: r.Key, Epoch: r.Epoch, Condemned: r.Condemned, Changed: r.Changed, Claim: r.Claim,
-		Last: r.Last, Asked: r.Asked, Checked: r.Checked, Checking: r.Checking, Unsure: r.Unsure}
+	return &gallery.Repository{
+		Key:       r.Key,
+		Epoch:     r.Epoch,
+		Condemned: r.Condemned,
+		Changed:   r.Changed,
+		Claim:     r.Claim,
+		Last:      r.Last,
+		Asked:     r.Asked,
+		Checked:   r.Checked,
+		Checking:  r.Checking,
+		Unsure:    r.Unsure,
+	}
 }
 
 func repositoryCondemn(e *apply.Entry, c *command.RepositoryCondemn) (*gallery.Repository, error) {
@@ -109,8 +119,14 @@ func repositoryCondemn(e *apply.Entry, c *command.RepositoryCondemn) (*gallery.R
 	}
 	row := *e.Repository(c.Repository)
 	row.Epoch = e.Index()
-	row.Condemned = &gallery.Condemnation{Epoch: e.Index(), List: c.List, Time: e.Now(), Claim: c.Claim, Began: c.Began,
-		Keys: strings.Join(c.Keys, " ")}
+	row.Condemned = &gallery.Condemnation{
+		Epoch: e.Index(),
+		List:  c.List,
+		Time:  e.Now(),
+		Claim: c.Claim,
+		Began: c.Began,
+		Keys:  strings.Join(c.Keys, " "),
+	}
 	row.Unsure = row.Unsure || row.Condemned.Inline()
 	if c.Report != nil {
 		row.Last = gcReport(c.Report, c.Claim)

@@ -69,8 +69,13 @@ func deploymentStart(e *apply.Entry, c *command.DeploymentStart) (_ *apply.None,
 		return nil, apply.Fail(gallery.ErrLimit, c.Ref.Name,
 			"the subscription has %d running deployments; wait for one to end", len(running))
 	}
-	row := &gallery.Deployment{Ref: ref, Run: c.Run,
-		State: gallery.DeploymentRunning, Started: e.Now(), Updated: e.Now()}
+	row := &gallery.Deployment{
+		Ref:     ref,
+		Run:     c.Run,
+		State:   gallery.DeploymentRunning,
+		Started: e.Now(),
+		Updated: e.Now(),
+	}
 	if row.Template, err = takeDocument(e.Tx, c.Template); err != nil {
 		return nil, err
 	}

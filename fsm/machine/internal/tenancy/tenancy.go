@@ -59,8 +59,12 @@ func subscriptionPut(e *apply.Entry, c *command.SubscriptionPut) (*gallery.Subsc
 		return nil, err
 	}
 	if old != nil && old.Tenant != row.Tenant {
-		return nil, &gallery.Error{Kind: gallery.ErrImmutable, Resource: name, Field: "tenant",
-			Message: "a subscription cannot move to another tenant"}
+		return nil, &gallery.Error{
+			Kind:     gallery.ErrImmutable,
+			Resource: name,
+			Field:    "tenant",
+			Message:  "a subscription cannot move to another tenant",
+		}
 	}
 	if e.Tenant(row.Tenant) == nil {
 		return nil, apply.Invalid(name, "tenant", "no tenant %s", row.Tenant)
@@ -115,8 +119,13 @@ func subscriptionDelete(e *apply.Entry, c *command.SubscriptionDelete) (*apply.N
 // resource groups that existing galleries name.
 func CreateTenancyRows(e *apply.Entry, c *gallery.Cluster) {
 	state.Put(e.Tx, &gallery.Tenant{ID: c.Tenant, Name: state.DefaultName, Created: c.Created, ETag: e.Index()})
-	state.Put(e.Tx, &gallery.Subscription{ID: c.Subscription, Tenant: c.Tenant, Name: state.DefaultName,
-		Created: c.Created, ETag: e.Index()})
+	state.Put(e.Tx, &gallery.Subscription{
+		ID:      c.Subscription,
+		Tenant:  c.Tenant,
+		Name:    state.DefaultName,
+		Created: c.Created,
+		ETag:    e.Index(),
+	})
 	for _, g := range e.Galleries("") {
 		if e.Group(g.Group()) == nil {
 			apply.CreateGroup(e, g.Group(), g.Location)

@@ -60,9 +60,21 @@ func uploadOpen(e *apply.Entry, c *command.UploadOpen) (*command.UploadGranted, 
 	if err := encryption.AssignUploadKey(e.Tx, c.Domain, c.Region); err != nil {
 		return nil, err
 	}
-	row := &gallery.Upload{ID: c.ID, Domain: c.Domain, Region: c.Region, Store: c.Store, Slot: gallery.FirstSlot(s.Class),
-		Kind: c.Content, Size: c.Size, State: gallery.UploadOpen, Principal: e.Principal, Created: e.Now(), Expires: e.Now().Add(c.Life),
-		Target: c.Target, Claim: gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)}}
+	row := &gallery.Upload{
+		ID:        c.ID,
+		Domain:    c.Domain,
+		Region:    c.Region,
+		Store:     c.Store,
+		Slot:      gallery.FirstSlot(s.Class),
+		Kind:      c.Content,
+		Size:      c.Size,
+		State:     gallery.UploadOpen,
+		Principal: e.Principal,
+		Created:   e.Now(),
+		Expires:   e.Now().Add(c.Life),
+		Target:    c.Target,
+		Claim:     gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease)},
+	}
 	if c.Principal != "" {
 		row.Principal = c.Principal
 	}
@@ -90,8 +102,12 @@ func uploadReopen(e *apply.Entry, c *command.UploadReopen) (*command.UploadGrant
 		return nil, err
 	}
 	row := *u
-	row.Claim = gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease),
-		Predecessors: replicas.AppendEpoch(u.Claim.Predecessors, u.Claim.Epoch)}
+	row.Claim = gallery.Claim{
+		Epoch:        e.Index(),
+		Node:         c.Node,
+		Deadline:     e.Now().Add(c.Lease),
+		Predecessors: replicas.AppendEpoch(u.Claim.Predecessors, u.Claim.Epoch),
+	}
 	state.Put(e.Tx, &row)
 	replicas.RecordLease(e.Tx, row.Repository(), false)
 	return uploadGrant(e.View, &row), nil
@@ -185,12 +201,32 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 	row := *u
 	row.State, row.Disk = gallery.UploadCompleted, c.Disk
 	state.Put(e.Tx, &row)
-	state.Put(e.Tx, &gallery.Disk{ID: c.Disk, Domain: u.Domain, Root: c.Root, Table: c.Table, Size: u.Size, Data: c.Data, Stored: c.Stored,
-		Kind: u.Kind, FlatSHA256: c.FlatSHA256, Origin: u.Region, Deduplicated: c.Deduplicated, Created: e.Now()})
-	state.Put(e.Tx, &gallery.Replica{Key: gallery.ReplicaKey{Disk: c.Disk, Region: u.Region, Slot: u.Slot},
-		Domain: u.Domain, Store: u.Store,
-		State: gallery.ReplicaCompleted, Progress: gallery.Progress{Total: c.Stored, Sent: c.Stored}, Started: u.Created, Finished: e.Now(),
-		Table: c.Table, Stored: c.Stored, Wanted: e.Now()})
+	state.Put(e.Tx, &gallery.Disk{
+		ID:           c.Disk,
+		Domain:       u.Domain,
+		Root:         c.Root,
+		Table:        c.Table,
+		Size:         u.Size,
+		Data:         c.Data,
+		Stored:       c.Stored,
+		Kind:         u.Kind,
+		FlatSHA256:   c.FlatSHA256,
+		Origin:       u.Region,
+		Deduplicated: c.Deduplicated,
+		Created:      e.Now(),
+	})
+	state.Put(e.Tx, &gallery.Replica{
+		Key:      gallery.ReplicaKey{Disk: c.Disk, Region: u.Region, Slot: u.Slot},
+		Domain:   u.Domain,
+		Store:    u.Store,
+		State:    gallery.ReplicaCompleted,
+		Progress: gallery.Progress{Total: c.Stored, Sent: c.Stored},
+		Started:  u.Created,
+		Finished: e.Now(),
+		Table:    c.Table,
+		Stored:   c.Stored,
+		Wanted:   e.Now(),
+	})
 	replicas.PlaceReplicas(e.Tx, c.Disk) // the store may have started draining during the upload
 	if e.Knows(feature.RevivingUploads) {
 		reviveTarget(e.Tx, &row)
