@@ -71,7 +71,8 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 		Complete: true,
 		Release:  follow.Release{Version: driver.Number(f.Version), Roots: strings.Join(f.Roots, " ")},
 	}
-	o.Image, o.Disks = w.imageKey, make([]diskFile, max(len(f.Roots), 1))
+	o.Image = w.imageKey
+	o.Disks = make([]diskFile, max(len(f.Roots), 1))
 	settings := w.Settings
 	for i, root := range f.Roots {
 		o.Disks[i] = diskFile{LUN: i - 1, Root: root} // the LUN of a data disk only helps to choose a seed
@@ -98,7 +99,8 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 			w.markCurrent(o)
 		}
 		if damaged {
-			o.Damaged, o.Complete = true, false
+			o.Damaged = true
+			o.Complete = false
 		}
 	})
 	w.log.Info("adopted", "version", o.Release.Version, "object", f.ID)

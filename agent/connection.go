@@ -84,12 +84,15 @@ func (a *agent) use(c connection) error {
 func (s *syncer) learn(told v1.Connection, first bool) error {
 	old := s.learned // only this goroutine writes it
 	c := connection{Connection: told, File: s.Client.Addresses(), RegionFixed: old.RegionFixed, Retired: slices.Clone(old.Retired)}
-	c.NodeRegion, c.ServedFrom = "", ""
+	c.NodeRegion = ""
+	c.ServedFrom = ""
 	switch {
 	case s.Region != "":
-		c.Region, c.RegionFixed = "", false
+		c.Region = ""
+		c.RegionFixed = false
 	case first && !c.RegionFixed:
-		c.Region, c.RegionFixed = told.NodeRegion, true
+		c.Region = told.NodeRegion
+		c.RegionFixed = true
 	}
 	chosen := s.Region != "" || told.ServedFrom != ""
 	misled := first && chosen && cmp.Or(told.ServedFrom, told.NodeRegion) != cmp.Or(s.Region, c.Region)

@@ -111,7 +111,8 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		w.agent.update(func() { w.entry.Downloads = append(slices.DeleteFunc(w.entry.Downloads, file.samePath), file) })
 		w.sweep(wanted)
 	}
-	w.diskWasFull, w.freeTried = false, 0
+	w.diskWasFull = false
+	w.freeTried = 0
 	w.agent.update(func() { w.entry.Window = "" })
 	return nil
 }

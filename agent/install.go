@@ -73,7 +73,8 @@ func (w *worker) inspect(ctx context.Context, o driver.Object) (driver.State, er
 			state = driver.Partial
 		}
 		since := cmp.Or(o.AbsentSince, time.Now())
-		o.Complete, o.AbsentSince = state == driver.Installed, time.Time{}
+		o.Complete = state == driver.Installed
+		o.AbsentSince = time.Time{}
 		if state == driver.Absent {
 			o.AbsentSince = since
 		}
@@ -267,7 +268,8 @@ func (w *worker) check(ctx context.Context, g goal, h held) error {
 		}
 		w.updateObject(h.ID, func(o *object) {
 			u := o.Uses[w.key]
-			u.Checked, u.Passed = true, true
+			u.Checked = true
+			u.Passed = true
 			o.Uses[w.key] = u
 		})
 		return nil

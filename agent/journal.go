@@ -271,7 +271,8 @@ func (w *worker) updateObject(id string, change func(*object)) {
 func (w *worker) forget(id string) {
 	j := &w.agent.journal
 	w.updateObject(id, func(o *object) {
-		o.Complete, o.AbsentSince = false, cmp.Or(o.AbsentSince, time.Now())
+		o.Complete = false
+		o.AbsentSince = cmp.Or(o.AbsentSince, time.Now())
 		if h := w.view(o); !h.current && !h.currentElsewhere {
 			j.Objects = slices.DeleteFunc(j.Objects, func(other *object) bool { return other == o })
 		}

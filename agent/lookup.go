@@ -63,12 +63,14 @@ func (w *worker) offer(ctx context.Context, name follow.Name, fresh bool) *follo
 // resolve looks up the followed name, and marks the held versions that are revoked. All names of an image share its
 // memory, so that none installs what another has seen revoked (R2).
 func (w *worker) resolve(ctx context.Context, fresh bool) (g goal) {
-	a, name := w.agent, w.followed
+	a := w.agent
+	name := w.followed
 	ctx = a.link.Deferrable(ctx)
 	g.err = a.locks.With(ctx, "memory "+w.imageKey, func() (err error) {
 		a.mu.Lock()
 		memory := a.journal.Images[w.imageKey]
-		memory.Offered, memory.Revoked = w.entry.Offered, slices.Clone(memory.Revoked)
+		memory.Offered = w.entry.Offered
+		memory.Revoked = slices.Clone(memory.Revoked)
 		a.mu.Unlock()
 
 		if err = errRetired; !w.retired {
@@ -84,7 +86,8 @@ func (w *worker) resolve(ctx context.Context, fresh bool) (g goal) {
 		}
 		if !(goal{err: err}).unknown() {
 			if failed := w.recheckHeld(ctx, &memory, name, g.release); failed != nil {
-				g.release, err = follow.Release{}, failed
+				g.release = follow.Release{}
+				err = failed
 			}
 		}
 		if (goal{err: err}).unknown() {
@@ -187,7 +190,8 @@ func (w *worker) remember(memory follow.Memory, offered follow.Release) {
 
 // describe returns a version with the settings of its definition, and without the paths of its disks.
 func (w *worker) describe(ctx context.Context, g goal) (r driver.Release, err error) {
-	v, image := g.version, v1.Image{}
+	v := g.version
+	image := v1.Image{}
 	if g.offer != nil {
 		image = g.offer.Image
 	} else if err := follow.WithTimeout(ctx, w.agent.Client, func(ctx context.Context) (err error) {

@@ -33,7 +33,8 @@ type pattern struct {
 
 // follows reports whether the journal has a name of the pattern as followed. The caller holds the lock.
 func (a *agent) follows(p Image, name string) bool {
-	p.Image, p.Name = name, name
+	p.Image = name
+	p.Name = name
 	e := a.journal.Entries[p.Key()]
 	return e != nil && !e.Retired
 }
@@ -112,7 +113,8 @@ func (a *agent) expand() (images []Image, patterns []*pattern) {
 		if more, err := a.addMatch(images, m.Image, m.name); err != nil {
 			m.err = cmp.Or(m.err, fmt.Errorf("cannot follow the image %.100q: %w", m.name, err))
 		} else {
-			images, m.matched = more, true
+			images = more
+			m.matched = true
 		}
 	}
 	return images, patterns
@@ -123,7 +125,8 @@ func (a *agent) addMatch(images []Image, p Image, name string) ([]Image, error) 
 	if _, err := gallery.ParseImageName(name); err != nil {
 		return nil, err
 	}
-	p.Image, p.Name = name, name
+	p.Image = name
+	p.Name = name
 	same := func(i Image) bool { return i.DriverName == p.DriverName && strings.EqualFold(i.Follow(), p.Follow()) }
 	if slices.ContainsFunc(images, same) {
 		return images, nil

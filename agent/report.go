@@ -15,7 +15,8 @@ import (
 func (a *agent) publishReport() {
 	var images []v1.ImageReport
 	a.unlisted = nil
-	patterns, followed := a.patternReports(), 0
+	patterns := a.patternReports()
+	followed := 0
 	for _, w := range a.workers { // the retired ones are last
 		r := w.report()
 		if !w.retired {
@@ -40,7 +41,8 @@ func (a *agent) publishReport() {
 		retry = a.journal.Retry
 	}
 	if !reflect.DeepEqual(images, a.reported) || retry != a.journal.Retry {
-		a.reported, a.journal.Retry = images, retry
+		a.reported = images
+		a.journal.Retry = retry
 		a.sequence++
 		close(a.changed)
 		a.changed = make(chan struct{})
@@ -126,7 +128,8 @@ func (w *worker) report() v1.ImageReport {
 		r.Target = "" // only pruning is left
 	}
 	if r.Target != "" {
-		r.Window, r.TargetContent = e.Window, e.TargetContent
+		r.Window = e.Window
+		r.TargetContent = e.TargetContent
 	}
 	return r
 }

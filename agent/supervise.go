@@ -26,7 +26,8 @@ func (a *agent) assignWorkers() {
 		}
 	}
 	a.update(func() {
-		a.workers, a.patterns = kept, patterns
+		a.workers = kept
+		a.patterns = patterns
 		for _, image := range images {
 			if a.worker(image.Key()) == nil {
 				e := cmp.Or(a.journal.Entries[image.Key()], &entry{Driver: image.DriverName})

@@ -34,7 +34,10 @@ func (w *worker) examine(ctx context.Context, h held) (driver.State, error) {
 			return state, fmt.Errorf("verify %s: %w", file.Path, err)
 		} else if err != nil {
 			w.log.Warn("a kept file is damaged", "version", h.Release.Version, "file", file.Path, "error", err)
-			w.updateObject(h.ID, func(o *object) { o.Damaged, o.Complete = true, false })
+			w.updateObject(h.ID, func(o *object) {
+				o.Damaged = true
+				o.Complete = false
+			})
 			return driver.Partial, nil
 		}
 	}

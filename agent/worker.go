@@ -110,7 +110,8 @@ func (w *worker) run(ctx context.Context) error {
 
 func (w *worker) delay(err error) time.Duration {
 	if err == nil {
-		w.failures, w.retryAt = 0, time.Time{}
+		w.failures = 0
+		w.retryAt = time.Time{}
 		return uplink.Jitter(auditInterval)
 	}
 	if !time.Now().Before(w.retryAt) {
@@ -129,7 +130,8 @@ func (w *worker) reconcile(ctx context.Context) error {
 		default:
 		}
 		if w.retryNow.Swap(false) {
-			w.attempts, retried = attempts{release: w.release}, true
+			w.attempts = attempts{release: w.release}
+			retried = true
 		}
 		w.searchErr = w.search(ctx)
 		if w.searchErr != nil {
@@ -278,13 +280,15 @@ func (w *worker) setTarget(g goal) {
 // conclude reports the result of a pass. Only what is wrong with this host is its Error, which fails a rollout. An
 // unreachable or overloaded cluster is not, and neither is a name that has no version.
 func (w *worker) conclude(g goal, updateErr, failure error) error {
-	waiting, window := error(nil), ""
+	waiting := error(nil)
+	window := ""
 	if errors.Is(updateErr, errWindowClosed) {
 		waiting = updateErr
 		window = g.window
 		updateErr = nil
 	} else if errors.Is(updateErr, errHeld) {
-		waiting, updateErr = updateErr, nil
+		waiting = updateErr
+		updateErr = nil
 	}
 	all := errors.Join(failure, g.err, updateErr)
 	if !g.unknown() && !g.missing() {
@@ -310,7 +314,8 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 		switch {
 		case g.unknown():
 		case cmp.Or(g.err, updateErr, waiting, w.searchErr) == nil: // after a failed search, the platform may offer anything
-			e.Target, e.Window = "", ""
+			e.Target = ""
+			e.Window = ""
 			e.Replacing = e.Replacing && !slices.ContainsFunc(w.viewAll(), func(h held) bool { return h.current && !h.Revoked })
 		case waiting != nil || failure != nil || e.Target != g.version.Name:
 			e.Target = g.version.Name

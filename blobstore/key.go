@@ -32,7 +32,8 @@ func PossiblePrefix(prefix string) bool {
 	if len(prefix) > MaxKey {
 		return false
 	}
-	folders, last := "", prefix
+	folders := ""
+	last := prefix
 	if i := strings.LastIndexByte(prefix, '/'); i >= 0 {
 		folders, last = prefix[:i], prefix[i+1:]
 		if CheckKey(folders) != nil {

@@ -21,11 +21,14 @@ func MapFile(d Disk) *FileMap {
 	case *raw:
 		src = d.src
 	case *qcow2:
-		src, m.newMapper = d.src, func() mapper { return &qcow2Cursor{q: d} }
+		src = d.src
+		m.newMapper = func() mapper { return &qcow2Cursor{q: d} }
 	case *vhd:
-		src, m.newMapper = d.src, func() mapper { return d }
+		src = d.src
+		m.newMapper = func() mapper { return d }
 	case *vhdx:
-		src, m.newMapper = d.src, func() mapper { return &vhdxCursor{d: d} }
+		src = d.src
+		m.newMapper = func() mapper { return &vhdxCursor{d: d} }
 	}
 	f, ok := src.(*file)
 	if !ok {

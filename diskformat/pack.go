@@ -21,7 +21,8 @@ type storeFunc func(index int64, stored []byte, compressed bool) error
 func packClusters(ctx context.Context, disk Disk, workers int, compress compressFunc, store storeFunc) error {
 	workers = max(workers, 1)
 	g, ctx := errgroup.WithContext(ctx)
-	work, ordered := make(chan *packedBatch), make(chan *packedBatch, 2*workers)
+	work := make(chan *packedBatch)
+	ordered := make(chan *packedBatch, 2*workers)
 	g.Go(func() error {
 		defer close(work)
 		defer close(ordered)
@@ -86,7 +87,8 @@ func (b *packedBatch) pack(disk Disk, compress compressFunc) error {
 		if plain := plain[:writeCluster]; !bytes.Equal(plain, zero) {
 			cluster, packed = compress(plain)
 		}
-		b.clusters, b.packed = append(b.clusters, cluster), append(b.packed, packed)
+		b.clusters = append(b.clusters, cluster)
+		b.packed = append(b.packed, packed)
 		plain = plain[writeCluster:]
 	}
 	return nil

@@ -44,7 +44,8 @@ func (v *pageView) at(p *pages, off, n int64) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		v.base, v.page = base, page
+		v.base = base
+		v.page = page
 	}
 	if off-base+n > int64(len(v.page)) {
 		return nil, refuse(ErrTruncated, "entry at %d: file has %d bytes", off, p.src.Size())

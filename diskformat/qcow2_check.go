@@ -85,7 +85,8 @@ func (c *qcow2Claims) checkL2(cur *qcow2Cursor, table, first int64) error {
 // checkCluster checks that a cluster is used only once, and that its guest-visible part (visible bytes) is within the
 // file.
 func (c *qcow2Claims) checkCluster(cl cluster, visible int64) error {
-	size, clusterSize := c.q.src.Size(), c.q.clusterSize()
+	size := c.q.src.Size()
+	clusterSize := c.q.clusterSize()
 	switch cl.kind {
 	case packed:
 		return c.checkPacked(cl)

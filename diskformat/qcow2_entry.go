@@ -45,7 +45,8 @@ func (h *qcow2Header) entrySize() int64 {
 
 // decodeCluster decodes an L2 entry of entrySize bytes.
 func (h *qcow2Header) decodeCluster(b []byte) (cluster, error) {
-	entry, bitmap := be64(b, 0), uint64(allSubclusters)
+	entry := be64(b, 0)
+	bitmap := uint64(allSubclusters)
 	if h.extended {
 		bitmap = be64(b, 8)
 	}
@@ -99,7 +100,8 @@ func (h *qcow2Header) decodePlain(entry, bitmap uint64) (cluster, error) {
 		}
 	}
 	if zero || host == 0 || c.data == 0 {
-		c.kind, c.data = zeros, 0
+		c.kind = zeros
+		c.data = 0
 	}
 	return c, nil
 }

@@ -18,7 +18,8 @@ const featureEntry = 48
 func qcow2Extensions(first []byte, off int) (map[int]string, error) {
 	names := make(map[int]string)
 	for len(first)-off >= 8 {
-		kind, length := be32(first, off), int64(be32(first, off+4))
+		kind := be32(first, off)
+		length := int64(be32(first, off+4))
 		off += 8
 		if kind == extensionEnd {
 			return names, nil

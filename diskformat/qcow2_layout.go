@@ -54,7 +54,8 @@ func (l *qcow2Layout) Add(at, n int64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for i := at >> writeBits; i <= (at+n-1)>>writeBits; i++ {
-		g, bit := l.groups[i/writeL2], i%writeL2
+		g := l.groups[i/writeL2]
+		bit := i % writeL2
 		switch {
 		case g != nil && g.used[bit/64]&(1<<(bit%64)) != 0:
 			continue

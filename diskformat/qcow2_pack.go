@@ -164,7 +164,8 @@ func (p *qcow2Packer) startTable(group int64) error {
 		return err
 	}
 	clear(p.table)
-	p.tableAt, p.group = at, group
+	p.tableAt = at
+	p.group = group
 	binary.BigEndian.PutUint64(p.l1[8*group:], entryCopied|uint64(at))
 	return nil
 }

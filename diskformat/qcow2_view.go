@@ -67,7 +67,8 @@ func (r qcow2ViewReader) ReadAt(p []byte, off int64) (int, error) {
 
 // Locate maps an offset within the file to a run of n guest bytes. For metadata and padding, guest is -1.
 func (v *QCOW2View) Locate(off int64) (guest, n int64) {
-	l, within := v.layout, off%writeCluster
+	l := v.layout
+	within := off % writeCluster
 	if _, ok := v.metadata[off-within]; ok {
 		return -1, writeCluster - within
 	}
@@ -121,7 +122,8 @@ func (v *QCOW2View) readMetadata(p []byte, off int64) {
 		clear(p)
 		return
 	}
-	table, at := make([]byte, writeCluster), group.at
+	table := make([]byte, writeCluster)
+	at := group.at
 	for bit := range writeL2 {
 		if group.used[bit/64]&(1<<(bit%64)) != 0 {
 			at += writeCluster

@@ -120,7 +120,8 @@ type vdiCursor struct {
 }
 
 func (c *vdiCursor) run(off int64) (run, error) {
-	block, in := off/c.d.blockSize, off%c.d.blockSize
+	block := off / c.d.blockSize
+	in := off % c.d.blockSize
 	b, err := c.view.at(c.d.table, c.d.mapAt+4*block, 4)
 	if err != nil {
 		return run{}, err

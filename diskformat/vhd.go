@@ -149,7 +149,8 @@ func (d *vhd) NextData(off int64) (start, end int64, err error) {
 
 // run implements mapper. A sector whose bitmap bit is 0 reads as zeros, regardless of the stored bytes.
 func (d *vhd) run(off int64) (run, error) {
-	block, in := off/d.blockSize, off%d.blockSize
+	block := off / d.blockSize
+	in := off % d.blockSize
 	if d.table[block] == vhdUnused {
 		return run{kind: zeros, n: d.blockSize - in}, nil
 	}

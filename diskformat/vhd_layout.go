@@ -59,7 +59,8 @@ func (l *vhdLayout) Add(at, n int64) error {
 		case i < l.last:
 			return errDescends(at)
 		default:
-			l.last, l.table[i] = i, uint32((l.next-SectorSize)/SectorSize)
+			l.last = i
+			l.table[i] = uint32((l.next - SectorSize) / SectorSize)
 			l.next += vhdWriteBlock + vhdAlign
 		}
 	}
@@ -69,7 +70,8 @@ func (l *vhdLayout) Add(at, n int64) error {
 func (l *vhdLayout) Place(at int64) (off, n int64, ok bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	i, in := at/vhdWriteBlock, at%vhdWriteBlock
+	i := at / vhdWriteBlock
+	in := at % vhdWriteBlock
 	n = min(vhdWriteBlock-in, l.size-at)
 	if l.table[i] == vhdUnused {
 		return 0, n, false

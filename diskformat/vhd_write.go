@@ -68,7 +68,8 @@ func vhdGeometry(total int64) (cylinders uint16, heads, sectors byte) {
 		sectors = 255
 		rest = total / 255
 	default:
-		sectors, rest = 17, total/17
+		sectors = 17
+		rest = total / 17
 		h := max((rest+1023)/1024, 4)
 		if rest >= h*1024 || h > 16 {
 			sectors = 31

@@ -142,7 +142,8 @@ func vhdxPlace(entry uint64) (int64, error) {
 
 // run implements mapper.
 func (c *vhdxCursor) run(off int64) (run, error) {
-	block, in := off/c.d.blockSize, off%c.d.blockSize
+	block := off / c.d.blockSize
+	in := off % c.d.blockSize
 	place, err := c.block(block)
 	if err != nil {
 		return run{}, c.d.errBlock(block, err)

@@ -58,7 +58,8 @@ func (l *vhdxLayout) Add(at, n int64) error {
 		case i < l.last:
 			return errDescends(at)
 		default:
-			l.last, l.blocks[i] = i, uint32(l.next/vhdxMiB)
+			l.last = i
+			l.blocks[i] = uint32(l.next / vhdxMiB)
 			l.next += l.blockSize
 		}
 	}
@@ -68,7 +69,8 @@ func (l *vhdxLayout) Add(at, n int64) error {
 func (l *vhdxLayout) Place(at int64) (off, n int64, ok bool) {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	i, in := at/l.blockSize, at%l.blockSize
+	i := at / l.blockSize
+	in := at % l.blockSize
 	n = min(l.blockSize-in, l.size-at)
 	if l.blocks[i] == 0 {
 		return 0, n, false
@@ -102,7 +104,8 @@ func (l *vhdxLayout) Finish(w io.WriterAt) (int64, error) {
 }
 
 func (l *vhdxLayout) header(sequence uint64) []byte {
-	le, b := binary.LittleEndian, make([]byte, vhdxHeaderLength)
+	le := binary.LittleEndian
+	b := make([]byte, vhdxHeaderLength)
 	copy(b, vhdxHeaderMagic)
 	le.PutUint64(b[8:], sequence)
 	copy(b[16:], l.id[:])         // FileWriteGuid
@@ -115,7 +118,8 @@ func (l *vhdxLayout) header(sequence uint64) []byte {
 }
 
 func (l *vhdxLayout) regionTable() []byte {
-	le, b := binary.LittleEndian, make([]byte, vhdxRegionLength)
+	le := binary.LittleEndian
+	b := make([]byte, vhdxRegionLength)
 	put := func(entry []byte, id vhdxGUID, offset, length int64) {
 		copy(entry, id[:])
 		le.PutUint64(entry[16:], uint64(offset))
@@ -132,7 +136,8 @@ func (l *vhdxLayout) regionTable() []byte {
 
 func (l *vhdxLayout) metadata() []byte {
 	const virtualDisk, required = 2, 4
-	le, b := binary.LittleEndian, make([]byte, vhdxMetadataLength)
+	le := binary.LittleEndian
+	b := make([]byte, vhdxMetadataLength)
 	items := []struct {
 		id    vhdxGUID
 		flags uint32

@@ -60,8 +60,10 @@ func readVHDXMetadata(src Source, region vhdxRegion, o Options) (vhdxParameters,
 
 // readVHDXItem reads the item of a table's entry, if it is one of those in vhdxLengths.
 func readVHDXItem(src Source, region vhdxRegion, e []byte, items map[vhdxGUID][]byte) error {
-	id, flags := vhdxGUID(e), le32(e, 24)
-	user, required := flags&1 != 0, flags&4 != 0
+	id := vhdxGUID(e)
+	flags := le32(e, 24)
+	user := flags&1 != 0
+	required := flags&4 != 0
 	offset, length := int64(le32(e, 16)), int64(le32(e, 20))
 	name := hex.EncodeToString(id[:])
 	want, known := vhdxLengths[id]

@@ -78,7 +78,8 @@ func decodeVHDXRegions(b []byte) (vhdxRegions, error) {
 	}
 	for i := range int(count) {
 		e := b[16+i*32:]
-		id, required := vhdxGUID(e), le32(e, 28)&1 != 0
+		id := vhdxGUID(e)
+		required := le32(e, 28)&1 != 0
 		r := vhdxRegion{offset: int64(le64(e, 16)), length: int64(le32(e, 24))}
 		if err := r.check("region " + hex.EncodeToString(id[:])); err != nil {
 			return out, err

@@ -90,7 +90,8 @@ func (c *vmdkCursor) entry(table, i int64) (int64, error) {
 
 // run implements mapper.
 func (c *vmdkCursor) run(off int64) (run, error) {
-	i, in := off/c.d.grainSize, off%c.d.grainSize
+	i := off / c.d.grainSize
+	in := off % c.d.grainSize
 	left := c.d.grainSize - in
 	if c.d.directory[i/vmdkTableEntries] == 0 { // no grain table, so all its grains are zeros
 		covered := c.d.grainSize * vmdkTableEntries

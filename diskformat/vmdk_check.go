@@ -57,7 +57,8 @@ func (d *vmdk) checkTable(cur *vmdkCursor, c *claims, t, at int64) error {
 	if err := c.claim(at, vmdkTableLength, vmdkTableLength); err != nil {
 		return inVMDK(fmt.Sprintf("grain directory, entry %d", t), err)
 	}
-	first, grains := t*vmdkTableEntries, (d.size+d.grainSize-1)/d.grainSize
+	first := t * vmdkTableEntries
+	grains := (d.size + d.grainSize - 1) / d.grainSize
 	for i := first; i < min(first+vmdkTableEntries, grains); i++ {
 		place, err := cur.entry(at, i-first)
 		switch {
@@ -80,7 +81,8 @@ func (d *vmdk) checkRedundant(c *claims) error {
 	if err != nil {
 		return err
 	}
-	one, two := make([]byte, vmdkTableLength), make([]byte, vmdkTableLength)
+	one := make([]byte, vmdkTableLength)
+	two := make([]byte, vmdkTableLength)
 	for t, sector := range second {
 		if (sector == 0) != (d.directory[t] == 0) {
 			return refuse(ErrInconsistent, "entry %d, sector %d: must have a table where the first directory has one", t, sector)

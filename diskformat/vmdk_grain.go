@@ -31,7 +31,8 @@ func (d *vmdk) inflateGrain(dst []byte, i, place int64) error {
 	if sector := le64(marker[:], 0); sector != uint64(i*d.grainSize/SectorSize) {
 		return refuse(ErrInconsistent, "marker: sector %d of the disk: must be %d", sector, i*d.grainSize/SectorSize)
 	}
-	n, limit := int64(le32(marker[:], 8)), vmdkPackedLimit(d.grainSize)
+	n := int64(le32(marker[:], 8))
+	limit := vmdkPackedLimit(d.grainSize)
 	if n == 0 || n > limit {
 		return refuse(ErrInconsistent, "marker: %d compressed bytes: must be 1 to %d", n, limit)
 	}

@@ -71,7 +71,8 @@ func readVMDKHeader(src Source, o Options) (*vmdkHeader, error) {
 
 // decodeVMDKHeader decodes and checks a header or footer of SectorSize bytes.
 func decodeVMDKHeader(b []byte, o Options) (*vmdkHeader, error) {
-	version, flags := le32(b, 4), le32(b, 8)
+	version := le32(b, 4)
+	flags := le32(b, 8)
 	h := &vmdkHeader{zeroGrains: flags&vmdkZeroGrains != 0, packed: flags&vmdkPacked != 0}
 	switch {
 	case version < 1 || version > 3:

@@ -74,7 +74,8 @@ func PackVMDK(ctx context.Context, w io.Writer, disk Disk, workers int) error {
 
 // vmdkContentID derives a CID from the guest bytes. The descriptor precedes the data, so this takes a pass of its own.
 func vmdkContentID(ctx context.Context, disk Disk, workers int) (uint32, error) {
-	le, sum := binary.LittleEndian, crc32.NewIEEE()
+	le := binary.LittleEndian
+	sum := crc32.NewIEEE()
 	sum.Write(le.AppendUint64(nil, uint64(disk.Size())))
 	checksum := func(grain []byte) ([]byte, bool) { return le.AppendUint32(nil, crc32.ChecksumIEEE(grain)), true }
 	err := packClusters(ctx, disk, workers, checksum, func(grain int64, checksum []byte, _ bool) error {
@@ -108,7 +109,8 @@ func newVMDKWriter(w io.Writer, size int64, contentID uint32) *vmdkWriter {
 }
 
 func (v *vmdkWriter) header(directorySector uint64) []byte {
-	le, b := binary.LittleEndian, make([]byte, SectorSize)
+	le := binary.LittleEndian
+	b := make([]byte, SectorSize)
 	copy(b, vmdkMagic)
 	le.PutUint32(b[4:], 3) // version
 	le.PutUint32(b[8:], vmdkNewlines|vmdkPacked|vmdkMarkers)
@@ -126,7 +128,8 @@ func (v *vmdkWriter) header(directorySector uint64) []byte {
 
 // write appends b, padded to a whole sector, and returns the sector where it starts.
 func (v *vmdkWriter) write(b []byte) uint32 {
-	start, padded := v.sector, roundUp(int64(len(b)), SectorSize)
+	start := v.sector
+	padded := roundUp(int64(len(b)), SectorSize)
 	v.sector += padded / SectorSize
 	if v.sector > math.MaxUint32 && v.err == nil {
 		v.err = refuse(ErrTooLarge, "a VMDK file must be at most 2 TiB")

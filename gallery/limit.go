@@ -41,7 +41,8 @@ func (k LimitKey) Validate() error {
 			return invalid(x.field, "%q: must be the id of a node", x.node)
 		}
 	}
-	regions, nodes := k.From != "" || k.To != "", k.FromNode != "" || k.ToNode != ""
+	regions := k.From != "" || k.To != ""
+	nodes := k.FromNode != "" || k.ToNode != ""
 	switch {
 	case !regions && !nodes:
 		return invalid("from", "specify the region or node to limit")

@@ -66,12 +66,14 @@ func (f *faults) managed(s *Snapshot) {
 	}
 	const at = "properties.storageProfile.dataDisks"
 	f.unless(len(s.DataDisks) == 0 || s.Ref.Kind == ManagedImage, at, "only a managed image has data disks")
-	previous, seen := LUNOS, map[DiskID]bool{s.Disk: true}
+	previous := LUNOS
+	seen := map[DiskID]bool{s.Disk: true}
 	for _, d := range s.DataDisks {
 		f.unless(d.LUN > previous && d.LUN <= MaxLUN, at, "LUN %d: LUNs must be distinct, ascending and 0 to %d", d.LUN, MaxLUN)
 		f.unless(!seen[d.Disk] || s.isPending(d.LUN), at, "LUN %d has the same source as another disk; upload it separately", d.LUN)
 		f.id(at, string(d.Disk))
-		previous, seen[d.Disk] = d.LUN, true
+		previous = d.LUN
+		seen[d.Disk] = true
 	}
 }
 

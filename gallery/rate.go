@@ -40,7 +40,8 @@ func ParseRate(s string) (Rate, error) {
 			break
 		}
 		// Multiply the integer and fractional parts separately to avoid overflow.
-		whole, rest := millionths/1e6, millionths%1e6
+		whole := millionths / 1e6
+		rest := millionths % 1e6
 		if whole > int64(MaxRate)*u.den/u.num {
 			return 0, rateBounds()
 		}
@@ -93,17 +94,20 @@ func (r Rate) String() string {
 			return fmt.Sprintf("%d %s", int64(r)/u.unit, u.text)
 		}
 	}
-	unit, text := int64(1), "B/s"
+	unit := int64(1)
+	text := "B/s"
 	for _, u := range []struct {
 		unit int64
 		text string
 	}{{1e9, "GB/s"}, {1e6, "MB/s"}, {1e3, "kB/s"}} {
 		if int64(r) >= u.unit {
-			unit, text = u.unit, u.text
+			unit = u.unit
+			text = u.text
 			break
 		}
 	}
-	whole, rest := int64(r)/unit, int64(r)%unit
+	whole := int64(r) / unit
+	rest := int64(r) % unit
 	if rest == 0 {
 		return fmt.Sprintf("%d %s", whole, text)
 	}

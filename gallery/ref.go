@@ -56,7 +56,8 @@ func ParseImageRef(sub SubscriptionID, s string) (ImageRef, error) {
 	if !ok {
 		return ImageRef{}, invalid("image", "gallery/image, got %q", s)
 	}
-	kind, parse := ArtifactImage, ParseImageName
+	kind := ArtifactImage
+	parse := ParseImageName
 	if name, application := strings.CutPrefix(i, applicationMark); application {
 		i = name
 		kind = ArtifactApplication

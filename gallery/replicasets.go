@@ -32,7 +32,8 @@ func (t TargetRegion) ReplicaSets() []TargetRegion {
 		if class == sets[0].StorageClass {
 			sets[0].ReplicaCount += n
 		} else if n > 0 {
-			t.StorageClass, t.ReplicaCount = class, n
+			t.StorageClass = class
+			t.ReplicaCount = n
 			sets = append(sets, t)
 		}
 	}

@@ -49,12 +49,14 @@ func FirstSlot(c StoreClass) int {
 
 // SlotNumbers returns the slot numbers, ascending, of count replicas of a class.
 func SlotNumbers(c StorageClass, count int) []int {
-	first, n := 1, count
+	first := 1
+	n := count
 	switch c {
 	case PremiumLRS:
 		first = premiumSlots + 1
 	case StandardZRS:
-		first, n = zonalSlots+1, ZonesPerReplica*count
+		first = zonalSlots + 1
+		n = ZonesPerReplica * count
 	}
 	out := make([]int, 0, max(n, 0))
 	for i := range n {

@@ -104,7 +104,8 @@ func (s *RegionStatus) sum(want int) {
 	}
 	switch {
 	case want > 0 && done >= want:
-		s.State, s.Progress = ReplicaCompleted, 100
+		s.State = ReplicaCompleted
+		s.Progress = 100
 		return
 	case failed > 0 && done+failed >= want:
 		s.State = ReplicaFailed

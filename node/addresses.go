@@ -110,7 +110,8 @@ func (n *Node) addresses(id string) (candidates []string) {
 		add(row.Address)
 	}
 	n.starting.RLock()
-	members, log := n.gossip, n.raft
+	members := n.gossip
+	log := n.raft
 	n.starting.RUnlock()
 	if members != nil {
 		add(members.Member(id).Meta.Address)

@@ -106,7 +106,8 @@ func (n *Node) finishBootstrap(ctx context.Context) error {
 			n.die(err)
 			return nil
 		}
-		id.Bootstrap, id.Began = false, true
+		id.Bootstrap = false
+		id.Began = true
 		for (n.id.Bootstrap || !n.id.Began) && ctx.Err() == nil {
 			err := n.dir.Save(id)
 			if err == nil {
@@ -183,7 +184,8 @@ func (n *Node) newCluster() (gallery.Cluster, error) {
 		n.die(err)
 		return gallery.Cluster{}, err
 	}
-	tenant, subscription := gallery.TenantID(member.NewID()), gallery.SubscriptionID(member.NewID())
+	tenant := gallery.TenantID(member.NewID())
+	subscription := gallery.SubscriptionID(member.NewID())
 	return gallery.Cluster{
 		ID:           n.id.Cluster,
 		Tenant:       tenant,

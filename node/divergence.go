@@ -118,7 +118,8 @@ func (n *Node) pollHashes(ctx context.Context, index uint64, own digest.Digest) 
 		}
 		poll.voters++
 		calls.Go(func() {
-			id, hash := gallery.NodeID(s.ID), peer.StateHash{Hash: own, Copy: n.raft.raft.IsCopy()}
+			id := gallery.NodeID(s.ID)
+			hash := peer.StateHash{Hash: own, Copy: n.raft.raft.IsCopy()}
 			if id != n.id.Node {
 				var err error
 				if hash, err = n.peers.HashAt(ctx, id, index); err != nil {
@@ -127,7 +128,8 @@ func (n *Node) pollHashes(ctx context.Context, index uint64, own digest.Digest) 
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			poll.hashes[id], poll.copies[id] = hash.Hash, hash.Copy
+			poll.hashes[id] = hash.Hash
+			poll.copies[id] = hash.Copy
 		})
 	}
 	calls.Wait()
@@ -163,7 +165,8 @@ const (
 // or could get one from the voters that did not respond. If no hash has a majority, the leader's prevails. A voter
 // whose state was copied from a leader is no independent evidence, so it counts like one that did not respond.
 func (p hashPoll) verdict(own digest.Digest) hashVerdict {
-	quorum, missing := p.voters/2+1, p.voters
+	quorum := p.voters/2 + 1
+	missing := p.voters
 	votes := map[digest.Digest]int{}
 	most := 0
 	agreeing := 0

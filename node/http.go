@@ -61,7 +61,8 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Log:     log,
 	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
-	server, health := fileserver.NewServer(n.logger("files")), status.Health(p.board)
+	server := fileserver.NewServer(n.logger("files"))
+	health := status.Health(p.board)
 	catalog := feeds.New(feeds.Options{
 		Region:        n.id.Region,
 		State:         n.machine,

@@ -29,7 +29,8 @@ const (
 )
 
 func newMemory(budget int64, cores int, spare *buffer.Spare) (*memory, error) {
-	packs, reads := int64(float64(budget)*packShare), int64(float64(budget)*readShare)
+	packs := int64(float64(budget) * packShare)
+	reads := int64(float64(budget) * readShare)
 	m := &memory{packs: spare.NewPool(packs), reads: spare.NewClientPool(reads), scratch: spare.NewPool(budget - packs - reads)}
 	codecWorkers := max(minCodecWorkers, min(cores, int(budget/budgetPerCodec)))
 	var err error

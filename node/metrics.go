@@ -68,7 +68,8 @@ func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...s
 	for _, s := range v.Stores(g.region) {
 		var found gallery.CheckCounts
 		var repairs int64
-		last, whole := time.Time{}, time.Time{}
+		last := time.Time{}
+		whole := time.Time{}
 		failed := 0
 		for i, k := range v.RepositoryKeys(s.ID) {
 			var c gallery.Check
@@ -81,7 +82,8 @@ func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...s
 			if i == 0 || c.Whole.Before(whole) {
 				whole = c.Whole
 			}
-			found, repairs = found.Add(c.Found), repairs+c.Repairs
+			found = found.Add(c.Found)
+			repairs = repairs + c.Repairs
 			if c.Message != "" {
 				failed++
 			}
@@ -117,7 +119,8 @@ func (g *gauges) collections(v *state.View, emit func(*prometheus.Desc, float64,
 			if r.Last == nil {
 				continue
 			}
-			stored, live = stored+r.Last.Bytes, live+r.Last.Live
+			stored = stored + r.Last.Bytes
+			live = live + r.Last.Live
 			if r.Condemned != nil {
 				garbage += r.Last.GarbageBytes
 			}
@@ -191,7 +194,8 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	g.checks(v, emit)
 	g.health(v, emit)
 	storeMetrics(v, emit)
-	left, rate := map[string]int64{}, map[string]float64{}
+	left := map[string]int64{}
+	rate := map[string]float64{}
 	all, _ := g.data.live.All()
 	for _, d := range all {
 		left[d.Source] += d.Left()

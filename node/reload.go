@@ -37,7 +37,8 @@ func (n *Node) Reload(o config.Options) (needRestart []string, err error) {
 	n.reloaded.mu.Lock()
 	defer n.reloaded.mu.Unlock()
 	applied := n.config
-	applied.Hosts, applied.TLS = o.Hosts, o.TLS
+	applied.Hosts = o.Hosts
+	applied.TLS = o.TLS
 	n.reloaded.options.Store(&applied)
 	err = errors.Join(n.installKeys(n.machine.View().Cluster(), hosts(applied)), n.loadAPICertificate(o.TLS),
 		n.setTrustedProxies(o.TrustedProxies), n.stores.ReloadCredentials(o.Stores), n.web.Reload(o.Imports))

@@ -35,7 +35,8 @@ func (n *Node) reportSelf(ctx context.Context) error {
 
 // pendingReport returns the command that brings this node's row up to date, or nil.
 func (n *Node) pendingReport(view *state.View) command.Command {
-	cluster, stored := view.Cluster(), view.Node(n.id.Node)
+	cluster := view.Cluster()
+	stored := view.Node(n.id.Node)
 	if cluster == nil || stored == nil {
 		return nil
 	}

@@ -38,7 +38,8 @@ func ShellHook(script, file string, stdout, stderr io.Writer) func(context.Conte
 
 // runHook runs the hook until it ends or has to be ended.
 func (f *follower) runHook(ctx context.Context, v v1.Version) error {
-	timer, warned := time.NewTimer(cmp.Or(f.HookTimeout, HookGrace)), false
+	timer := time.NewTimer(cmp.Or(f.HookTimeout, HookGrace))
+	warned := false
 	defer timer.Stop()
 	return Supervise(ctx, func(ctx context.Context) error { return f.Hook(ctx, v) }, timer.C, func() error {
 		if f.HookTimeout > 0 {

@@ -103,7 +103,8 @@ func Open(ctx context.Context, path string, o image.Options) ([]Disk, error) {
 	for i, d := range img.Disks {
 		disks[i] = Disk{Disk: d.Disk, Image: img, Member: d.Member, asIs: o.AsIs}
 		if len(img.Guards) > 0 {
-			disks[i].guard, disks[i].extents = img.Guards[0], img.Guards[1:]
+			disks[i].guard = img.Guards[0]
+			disks[i].extents = img.Guards[1:]
 		}
 	}
 	return disks, nil

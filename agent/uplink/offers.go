@@ -30,7 +30,8 @@ func (u *Uplink) remember(request v1.AgentSync, result v1.AgentSyncResult) respo
 	defer u.mu.Unlock()
 	r := response{result, request, time.Now(), time.Now()}
 	if result.Cursor == request.Cursor && result.Cursor == u.last.Cursor && !result.NoLeader {
-		r.Offers, r.confirmed = u.last.Offers, u.last.confirmed
+		r.Offers = u.last.Offers
+		r.confirmed = u.last.confirmed
 	}
 	u.last = r
 	return r

@@ -137,7 +137,8 @@ func (u *Uplink) Run(ctx context.Context, err error) {
 	var returning sync.WaitGroup
 	defer returning.Wait()
 	returning.Go(func() { u.returnToPreferred(ctx) })
-	retry, longWait := backoff.New(retryPolicy, nil), pollWait
+	retry := backoff.New(retryPolicy, nil)
+	longWait := pollWait
 	for pause, due := time.Duration(0), time.Now().Add(busyInterval); ctx.Err() == nil; {
 		wait := Jitter(longWait)
 		switch {
@@ -200,7 +201,8 @@ func (u *Uplink) exchange(ctx context.Context, wait time.Duration) error {
 		u.cursor = ""
 	}
 	request, outdated := u.host.Report()
-	request.Cursor, request.WaitSeconds = u.cursor, int(wait/time.Second)
+	request.Cursor = u.cursor
+	request.WaitSeconds = int(wait / time.Second)
 	poll, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if wait > 0 {
@@ -218,7 +220,8 @@ func (u *Uplink) exchange(ctx context.Context, wait time.Duration) error {
 	case err == nil:
 		changed := got.Cursor != u.cursor
 		if changed {
-			u.cursor, u.busyLeft = got.Cursor, busyRequests
+			u.cursor = got.Cursor
+			u.busyLeft = busyRequests
 		}
 		u.host.Apply(got.AgentSyncResult, changed, address == u.client.Address() && address == u.client.Addresses()[0])
 	case ctx.Err() != nil:

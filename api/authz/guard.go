@@ -200,7 +200,8 @@ func (g *Guard) admit(rule *Rule, names Names, r *http.Request) (*http.Request, 
 	if !rule.Filtered || resource.IsSharedRoute(r.Context()) {
 		return r, allowed()
 	}
-	ctx, t := r.Context(), rule.target(names, r)
+	ctx := r.Context()
+	t := rule.target(names, r)
 	if err := g.access.Check(ctx, t.Action, t.Scope); !errors.Is(err, gallery.ErrForbidden) {
 		return r, err
 	}

@@ -67,7 +67,8 @@ func parseActivityFilter(text string, sub gallery.SubscriptionID) (v1.ActivityQu
 		at := s.rest
 		valid := len(text) <= maxFilter && (first || strings.EqualFold(s.word(), "and"))
 		comparison := strings.ToLower(s.word() + " " + s.word())
-		value, closed := "", true
+		value := ""
+		closed := true
 		if strings.HasPrefix(s.rest, "'") {
 			value, closed = s.quoted()
 		} else {
@@ -126,7 +127,8 @@ func showEvent(e gallery.Event, sub gallery.Subscription) map[string]any {
 	localized := func(value string) map[string]string {
 		return map[string]string{"value": value, "localizedValue": value}
 	}
-	eventID, level := uuid.UUID(e.Hash[:16]).String(), "Informational"
+	eventID := uuid.UUID(e.Hash[:16]).String()
+	level := "Informational"
 	if e.Status == gallery.EventFailed {
 		level = "Error"
 	}

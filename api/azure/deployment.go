@@ -173,7 +173,8 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 	}
 	rows = slices.DeleteFunc(rows, func(d gallery.Deployment) bool { return strings.ToLower(d.Ref.Name) <= after })
 	// Reports can be large, so a page is also limited by size.
-	out, memory := page{Value: []any{}}, 0
+	out := page{Value: []any{}}
+	memory := 0
 	for i, row := range rows {
 		if i == pageSize || memory+reportMemory(row) > maxReportSize*decodedSizeFactor {
 			rows, out.NextLink = rows[:i], r.nextLink(strings.ToLower(rows[i-1].Ref.Name))
@@ -350,7 +351,8 @@ func (h *handler) putDeployment(r *request, p plannedDeployment) (answer, error)
 }
 
 func (h *handler) validateDeployment(r *request, p plannedDeployment) (answer, error) {
-	p.State, p.record.Operations = gallery.DeploymentSucceeded, p.plan.Operations
+	p.State = gallery.DeploymentSucceeded
+	p.record.Operations = p.plan.Operations
 	out := p.show()
 	properties := members(out, "properties")
 	properties["validatedResources"] = properties["outputResources"]

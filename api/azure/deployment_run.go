@@ -45,7 +45,8 @@ func (in deploymentInput) request(d gallery.Deployment) (deploy.Request, error) 
 		Name:     in.Principal.Name,
 		Endpoint: in.Endpoint,
 	}
-	r.Seed, r.Time = in.Seed, d.Started
+	r.Seed = in.Seed
+	r.Time = d.Started
 	return r, err
 }
 

@@ -110,7 +110,8 @@ func (d deployment) show() schema.Tree {
 		kind := text(entry, "resourceType")
 		if op.State == gallery.DeploymentSucceeded && op.Change != deploy.Delete && kind != gallery.DeploymentType {
 			namespace, name, _ := strings.Cut(kind, "/")
-			resources, types[namespace] = append(resources, schema.Tree{"id": op.ID}), append(types[namespace], name)
+			resources = append(resources, schema.Tree{"id": op.ID})
+			types[namespace] = append(types[namespace], name)
 		}
 	}
 	providers := []any{}

@@ -70,7 +70,8 @@ func applyEncryptionSet(s *gallery.EncryptionSet, tree schema.Tree) error {
 func showEncryptionSet(s resource.EncryptionSet) shown {
 	t := envelope{id: s.Ref.Scope(), name: s.Ref.Name, kind: gallery.EncryptionSetType, location: s.Location, tags: s.Tags}.
 		on(kept(s.Wire))
-	keys, rotated := []any{}, time.Time{}
+	keys := []any{}
+	rotated := time.Time{}
 	for _, k := range s.DataKeys {
 		key := schema.Tree{"region": string(k.Region), "diskEncryptionSetId": k.Owner.Scope(), "state": "Ready"}
 		if k.Error != "" {

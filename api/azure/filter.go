@@ -197,7 +197,8 @@ func (x resourceFacts) fact(name string) (string, bool) {
 }
 
 func (t term) matches(fact string) bool {
-	fact, value := strings.ToLower(fact), strings.ToLower(t.value)
+	fact = strings.ToLower(fact)
+	value := strings.ToLower(t.value)
 	switch t.method {
 	case "startswith":
 		return strings.HasPrefix(fact, value)

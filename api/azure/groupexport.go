@@ -112,7 +112,8 @@ func (h *handler) selectForExport(r *request, wanted []string) ([]string, error)
 	if len(wanted) == 0 {
 		return nil, fault.At(fault.InvalidParameter, "resources", "List the ids of the resources to export, or '*' for all.")
 	}
-	all, missing := slices.Contains(wanted, "*"), map[string]bool{}
+	all := slices.Contains(wanted, "*")
+	missing := map[string]bool{}
 	for _, id := range wanted {
 		missing[strings.ToLower(id)] = true
 	}
@@ -346,7 +347,8 @@ func (c *bodyConverter) convertText(path, text string) string {
 	}
 	id := c.resource.id
 	_, property := cut(path)
-	name, declaration := shortType(id)+"_"+strings.Join(id.Names(), "_")+"_"+property, schema.Tree{"type": "secureString"}
+	name := shortType(id) + "_" + strings.Join(id.Names(), "_") + "_" + property
+	declaration := schema.Tree{"type": "secureString"}
 	name = c.declare(name, declaration)
 	c.warn(id.String(), "%s may hold a credential. Pass its value as the parameter %s.", path, name)
 	if isSource { // an existing resource keeps its source

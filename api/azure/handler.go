@@ -131,7 +131,8 @@ func (h *handler) prepare(req *request) (*route, error) {
 func (h *handler) authorized(w http.ResponseWriter, r *http.Request, req *request, route *route) {
 	var serve http.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		req := *req
-		req.Request, req.w = r, w
+		req.Request = r
+		req.w = w
 		h.serve(&req, route)
 	})
 	if route.write {

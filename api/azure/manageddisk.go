@@ -108,7 +108,8 @@ func (h *handler) diskFromImage(r *request, creation schema.Tree, s *gallery.Sna
 		return fault.At(fault.InvalidParameter, creationPath+".galleryImageReference",
 			"FromImage needs exactly one of id, sharedGalleryImageId and communityGalleryImageId, not %d.", len(given))
 	}
-	id, lun := text(creation, given[0]), gallery.LUNOS
+	id := text(creation, given[0])
+	lun := gallery.LUNOS
 	if parsed, err := armid.ParseID(id); err == nil && !parsed.Collection() && parsed.Type() == galleryAction+"/images" {
 		id = parsed.Child("versions", "latest").String()
 	}
@@ -135,7 +136,8 @@ func (h *handler) copyDisk(r *request, s *gallery.Snapshot, id string, lun int, 
 		s.Disk = src.Disks[i].Disk
 	}
 	if lun == gallery.LUNOS {
-		s.OSType, s.HyperVGeneration = cmp.Or(s.OSType, src.OSType), cmp.Or(s.HyperVGeneration, src.Generation)
+		s.OSType = cmp.Or(s.OSType, src.OSType)
+		s.HyperVGeneration = cmp.Or(s.HyperVGeneration, src.Generation)
 		s.Architecture = src.Known.Architecture
 	}
 	return nil

@@ -103,7 +103,8 @@ func (h *handler) imageDiskSource(r *request, into *gallery.Snapshot, disk schem
 	if len(given) != 1 {
 		return fault.At(fault.InvalidParameter, at, "Specify exactly one of managedDisk, snapshot and blobUri, not %d.", len(given))
 	}
-	source, at := text(disk, given[0]), at+"."+given[0]
+	source := text(disk, given[0])
+	at = at + "." + given[0]
 	if given[0] == "blobUri" {
 		into.Import = &gallery.Import{URI: source}
 		return checkURI(source, at)

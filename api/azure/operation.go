@@ -108,11 +108,13 @@ func (h *handler) operationBody(r *request, op resource.Operation) operationBody
 		Percent:  100,
 	}
 	if op.Status == gallery.OperationInProgress {
-		b.Percent, b.Details = float64(percent(op)), strings.TrimSpace(op.Warning+" "+op.Note)
+		b.Percent = float64(percent(op))
+		b.Details = strings.TrimSpace(op.Warning + " " + op.Note)
 		b.Regions = regionRows(op.Regions, nil, h.o.Clock.Now())
 		return b
 	}
-	b.Ended, b.Details = stamp(op.Ended), op.Warning
+	b.Ended = stamp(op.Ended)
+	b.Details = op.Warning
 	if op.Status == gallery.OperationFailed {
 		b.Error = operationFault(op.Operation)
 	}

@@ -91,7 +91,8 @@ func readCondition(h http.Header) (condition, error) {
 	switch v := strings.TrimSpace(strings.Join(h.Values("If-None-Match"), ",")); v {
 	case "":
 	case "*":
-		c.given, c.absent = true, true
+		c.given = true
+		c.absent = true
 	default:
 		return c, fault.At(fault.InvalidParameter, "If-None-Match", "Only * is supported in If-None-Match.")
 	}
@@ -169,7 +170,8 @@ func (r *request) explain(err error) error {
 
 // notFound returns Azure's error for a missing resource.
 func (r *request) notFound() *fault.Fault {
-	kind, name := r.id.Type(), strings.Join(r.id.Names(), "/")
+	kind := r.id.Type()
+	name := strings.Join(r.id.Names(), "/")
 	if group, ok := r.vars["group"]; ok {
 		return fault.New(fault.ResourceNotFound, "The Resource '%s/%s' under resource group '%s' was not found.", kind, name, group)
 	}

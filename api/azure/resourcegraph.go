@@ -84,7 +84,8 @@ func (h *handler) communityRows(r *request, only gallery.RegionName) ([]schema.T
 			return nil, err
 		}
 		for _, g := range galleries {
-			id, location := gallery.SharedRef{Gallery: g.Name}.ID(), string(region.Name)
+			id := gallery.SharedRef{Gallery: g.Name}.ID()
+			location := string(region.Name)
 			rows = append(rows, schema.Tree{
 				"id": compute + "/locations/" + location + id, "name": g.Name.Name, "type": communityGraphType, "location": location,
 				"properties": schema.Tree{

@@ -91,7 +91,8 @@ func (l *resourceLister) definitions(parent string, g gallery.Gallery, a artifac
 		if !l.reaches(key) {
 			continue
 		}
-		name, kind := string(g.Ref.Gallery)+"/"+string(i.Ref.Image), "Microsoft.Compute/"+a.typ
+		name := string(g.Ref.Gallery) + "/" + string(i.Ref.Image)
+		kind := "Microsoft.Compute/" + a.typ
 		l.add(key, generic{idOfImage(i.Ref, g.ResourceGroup), name, kind, g.ResourceGroup, i.Location, i.Tags})
 		after, err := parseVersionCursor(l.cursorIn(key))
 		if err != nil {

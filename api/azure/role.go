@@ -73,7 +73,8 @@ func showRole(sub gallery.SubscriptionID, d gallery.RoleDefinition, builtIn bool
 	kind := "CustomRole"
 	scopes := d.AssignableScopes
 	if builtIn {
-		kind, scopes = "BuiltInRole", []string{"/"}
+		kind = "BuiltInRole"
+		scopes = []string{"/"}
 	}
 	p := map[string]any{"roleName": d.Name, "type": kind, "description": d.Description,
 		"assignableScopes": scopes, "permissions": permissionsOf(d.Permissions)}
@@ -108,7 +109,8 @@ func (h *handler) roles(r *request) ([]gallery.RoleDefinition, map[gallery.RoleI
 	var all []gallery.RoleDefinition
 	for _, role := range rbac.BuiltIns() {
 		d := fromRole(role)
-		all, builtIn[d.ID] = append(all, d), true
+		all = append(all, d)
+		builtIn[d.ID] = true
 	}
 	custom, err := h.o.Services.Roles.RoleDefinitions(r.Context(), subOfScope(r.scope))
 	return append(all, custom...), builtIn, err
@@ -305,11 +307,13 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 	_, exact := f.has("atscope")
 	principal, byPrincipal := f.equal("principalId")
 	if id, assigned := f.has("assignedto"); assigned {
-		principal, byPrincipal = id, true
+		principal = id
+		byPrincipal = true
 	}
 	kept := all[:0:0]
 	for _, a := range all {
-		above, below := rbac.Covers(a.Scope, r.scope), rbac.Covers(r.scope, a.Scope)
+		above := rbac.Covers(a.Scope, r.scope)
+		below := rbac.Covers(r.scope, a.Scope)
 		if tenant != "" && a.Tenant != tenant || !above && (exact || !below) ||
 			byPrincipal && !strings.EqualFold(principal, string(a.Principal)) {
 			continue
@@ -375,7 +379,8 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 	if err := decodeBody(r, &in); err != nil {
 		return answer{}, err
 	}
-	id, p := strings.ToLower(r.vars["id"]), in.Properties
+	id := strings.ToLower(r.vars["id"])
+	p := in.Properties
 	if !gallery.ValidID(id) {
 		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role assignment must be a UUID.")
 	}

@@ -53,9 +53,11 @@ func newRouter(table []route) *router {
 		if (at.action == "") == !at.open || at.do == nil {
 			panic(fmt.Sprintf("route %s %s needs a handler, and an action unless it is open", at.method, at.path))
 		}
-		root, path := r.absolute, at.path
+		root := r.absolute
+		path := at.path
 		if rest, ok := strings.CutPrefix(path, scopeSegment); ok {
-			root, path = r.extensions, rest
+			root = r.extensions
+			path = rest
 		}
 		root.add(at, path)
 	}
@@ -79,7 +81,8 @@ func (n *node) child(segment string) *node {
 	if name, ok := strings.CutPrefix(segment, "{"); ok {
 		name = strings.TrimSuffix(name, "}")
 		if n.named == nil {
-			n.named, n.name = &node{}, name
+			n.named = &node{}
+			n.name = name
 		}
 		if n.name != name {
 			panic("two names for one segment: " + n.name + " and " + name)

@@ -152,7 +152,8 @@ func (c consumer) envelope(ref gallery.SharedRef, typeSuffix string, properties 
 		"identifier": schema.Tree{"uniqueId": ref.ID()}, "properties": properties}
 	properties["artifactTags"] = schema.Tree{} // resource tags are private
 	if ref.Gallery.Kind == gallery.SharedCommunity {
-		t["type"], properties["disclaimer"] = "Microsoft.Compute/locations/communityGallery"+typeSuffix, communityDisclaimer
+		t["type"] = "Microsoft.Compute/locations/communityGallery" + typeSuffix
+		properties["disclaimer"] = communityDisclaimer
 	}
 	return t
 }

@@ -111,7 +111,8 @@ func (h *handler) snapshotSource(r *request, p schema.Tree, s *gallery.Snapshot)
 	case "Copy", "CopyStart":
 		at := creationPath + ".sourceResourceId"
 		if id == "" && uri != "" { // as Terraform's source_uri sends it
-			id, at = uri, creationPath+".sourceUri"
+			id = uri
+			at = creationPath + ".sourceUri"
 		}
 		return h.copyDisk(r, s, id, gallery.LUNOS, at)
 	case "Upload":

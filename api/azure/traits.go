@@ -40,7 +40,8 @@ func keepStated(s *gallery.Snapshot, tree schema.Tree) []byte {
 	if s.ETag == 0 {
 		return wire
 	}
-	stored, updated := members(kept(s.Wire), "properties"), kept(wire)
+	stored := members(kept(s.Wire), "properties")
+	updated := kept(wire)
 	for name, value := range map[string]string{"osType": s.OSType, "hyperVGeneration": s.HyperVGeneration} {
 		if p := members(updated, "properties"); stored[name] == nil && text(p, name) == value {
 			delete(p, name)

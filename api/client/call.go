@@ -114,7 +114,8 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 		tries = 1
 	}
 	var failed failures
-	h, isWrite := cmp.Or(k.history, &history{}), k.header[v1.RequestIDHeader] != ""
+	h := cmp.Or(k.history, &history{})
+	isWrite := k.header[v1.RequestIDHeader] != ""
 	start := c.current.Load()
 	for i := range tries {
 		if c.isRemote(start+i) && !c.isRemote(start) && c.onlyBusy(errors.Join(failed.network...)) {
@@ -250,7 +251,8 @@ func (c *Client) stream(ctx context.Context, node int64, k call) (io.ReadCloser,
 	if err := k.checkNames(); err != nil {
 		return nil, err
 	}
-	k.content, k.stream = true, wire.ContentType
+	k.content = true
+	k.stream = wire.ContentType
 	resp, _, err := c.try(ctx, c.base(node), k)
 	if err != nil {
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Op: k.method + " " + k.path, Err: err}

@@ -98,9 +98,11 @@ func New(o Options) (*Client, error) {
 		o.TokenSource = func() string { return o.Token }
 	}
 	c := &Client{zone: o.Zone, token: o.TokenSource, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
-	c.retrier.timeout, c.retrier.notifier = o.RetryTimeout, o.Notifier
+	c.retrier.timeout = o.RetryTimeout
+	c.retrier.notifier = o.Notifier
 	c.stallTimeout = cmp.Or(max(o.StallTimeout, 0), stallTimeout)
-	c.given, c.region = len(o.Addresses), o.Region
+	c.given = len(o.Addresses)
+	c.region = o.Region
 	for _, a := range slices.Concat(o.Addresses, o.Fallbacks) {
 		u, err := parseAddress(a)
 		if err != nil {
@@ -128,7 +130,8 @@ func New(o Options) (*Client, error) {
 			return nil, fmt.Errorf("CA certificate %s: contains no certificate", o.CACert)
 		}
 	}
-	c.transport.dial, c.transport.idleTimeout = o.Dial, o.IdleTimeout
+	c.transport.dial = o.Dial
+	c.transport.idleTimeout = o.IdleTimeout
 	c.transport.trust(roots)
 	c.http = &http.Client{Transport: &c.transport, CheckRedirect: sameResource}
 	return c, nil

@@ -93,7 +93,8 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 			case errors.Is(err, ErrRejected), Misconfigured(err):
 				lacking = cmp.Or(lacking, err)
 			case errors.As(err, &overload): // the node is alive, so wait as long as it takes
-				silent, *progress = err, time.Now()
+				silent = err
+				*progress = time.Now()
 			case retryable(err):
 				silent = err
 			default:
@@ -225,7 +226,8 @@ func (d *Disk) Fetch(ctx context.Context, want []pull.Want, checked bool, fn fun
 // fetchAll requests frames with additional headers until all have arrived.
 func (d *Disk) fetchAll(ctx context.Context, want []pull.Want, header map[string]string,
 	fn func(stored []byte, refs []chunk.Ref) error) error {
-	left, progress := newPendingChunks(want), time.Now()
+	left := newPendingChunks(want)
+	progress := time.Now()
 	take := func(stored []byte, refs []chunk.Ref) error {
 		if err := fn(stored, refs); err != nil {
 			return err

@@ -46,7 +46,8 @@ func (p *positions) note(k call, required v1.Position, resp *http.Response) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !got.Includes(required) && p.newest == required { // a leader has confirmed this node, so the history was replaced
-		p.newest, p.revoked = got, v1.Position{}
+		p.newest = got
+		p.revoked = v1.Position{}
 	}
 	if got.Includes(p.newest) {
 		p.newest = got

@@ -46,7 +46,8 @@ func refused(err error) bool {
 // proxyError classifies an error response that is not in the API's format. The body is not quoted: anyone may have
 // written it.
 func proxyError(k call, status int) error {
-	op, response := k.method+" "+k.path, fmt.Sprintf("unexpected response %d %s", status, http.StatusText(status))
+	op := k.method + " " + k.path
+	response := fmt.Sprintf("unexpected response %d %s", status, http.StatusText(status))
 	advice := "check that the address leads to a Loggia node, and that any proxy passes on all paths and methods"
 	switch status {
 	case http.StatusRequestTimeout, http.StatusMisdirectedRequest, http.StatusTooEarly:

@@ -37,7 +37,8 @@ type retrier struct {
 
 // run calls attempt until it succeeds, fails permanently or has been retried for long enough. op names the call.
 func (r *retrier) run(ctx context.Context, op string, attempt func(*history) error) error {
-	began, announced := time.Now(), r.notifier == nil || r.timeout == 0
+	began := time.Now()
+	announced := r.notifier == nil || r.timeout == 0
 	var h history
 	maybe := false // an attempt had an unknown outcome; for ARM, that includes reads during an election
 	var outage time.Time

@@ -29,7 +29,8 @@ const (
 func (c *Client) send(req *http.Request, k call) (*http.Response, error) {
 	stall := httpclient.Stall{Timeout: c.stallTimeout + k.held}
 	if k.slow > 0 {
-		id, query := rand.Text(), req.URL.Query()
+		id := rand.Text()
+		query := req.URL.Query()
 		query.Set(v1.TrackParam, id)
 		req.URL.RawQuery = query.Encode()
 		base := &url.URL{Scheme: req.URL.Scheme, Host: req.URL.Host}

@@ -59,7 +59,8 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 	}
 	req.Header.Del("Authorization")
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	req.Body, req.ContentLength = io.NopCloser(strings.NewReader(form)), int64(len(form))
+	req.Body = io.NopCloser(strings.NewReader(form))
+	req.ContentLength = int64(len(form))
 	k := call{method: post, path: req.URL.Path, body: []byte(form)}
 	resp, err := c.send(req, k)
 	if err != nil {

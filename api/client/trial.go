@@ -71,7 +71,8 @@ func (t *trial) run(d *Direct, want []pull.Want) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.asking = nil
-	t.over, t.good = found || err != nil, found
+	t.over = found || err != nil
+	t.good = found
 }
 
 // open tests the store by opening the shortest range of the wanted chunks. found is false if there is none.

@@ -96,7 +96,8 @@ func (w *watcher) pollForAWhile(ctx context.Context) error {
 	if w.version == "" {
 		interval = pollAllInterval
 	}
-	w.polled, w.heard = nil, time.Now()
+	w.polled = nil
+	w.heard = time.Now()
 	for began := time.Now(); ; {
 		err := w.poll(ctx)
 		switch {
@@ -132,14 +133,16 @@ func (w *watcher) poll(ctx context.Context) error {
 	if w.polled == nil || w.stale != (status.StateAge > 0) {
 		events = append(events, v1.Event{Type: "hello", StateAge: status.StateAge})
 	}
-	polled, present := map[string]bool{}, map[string]bool{}
+	polled := map[string]bool{}
+	present := map[string]bool{}
 	for _, v := range status.Versions {
 		encoded, err := json.Marshal(v)
 		if err != nil {
 			return err
 		}
 		key := v.Gallery + "/" + v.Image + "/" + v.Name
-		polled[string(encoded)], present[key] = true, true
+		polled[string(encoded)] = true
+		present[key] = true
 		if !w.polled[string(encoded)] {
 			events = append(events, v1.Event{Type: "version", Key: key, Version: &v})
 		}

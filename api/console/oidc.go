@@ -109,7 +109,8 @@ func (h *handler) exchange(r *http.Request, idToken string) (string, error) {
 	r.URL = &url.URL{Path: "/adfs/oauth2/token"}
 	r.Header.Del("Authorization")
 	r.Header.Set("Content-Type", "application/x-www-form-urlencoded")
-	r.Body, r.ContentLength = io.NopCloser(strings.NewReader(form)), int64(len(form))
+	r.Body = io.NopCloser(strings.NewReader(form))
+	r.ContentLength = int64(len(form))
 	response := &bufferedResponse{header: http.Header{}}
 	h.api.ServeHTTP(response, r)
 

@@ -103,7 +103,8 @@ func (w *bodyWriter) sendBlocks(length int64, read FrameReader, send func(*block
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	defer s.convoys.leave(w)
-	current, next := new(block), new(block)
+	current := new(block)
+	next := new(block)
 	for ahead := false; off < end && err == nil; {
 		began := time.Now()
 		reading.Wait()
@@ -140,7 +141,8 @@ func (w *smallWrites) Write(p []byte) (done int, err error) {
 	for done < len(p) && err == nil {
 		var n int
 		n, err = w.next.Write(p[done:min(len(p), done+minBuffer)])
-		done, w.sent = done+n, w.sent+int64(n)
+		done = done + n
+		w.sent = w.sent + int64(n)
 	}
 	return done, err
 }

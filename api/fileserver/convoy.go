@@ -34,7 +34,8 @@ type convoys struct {
 func (c *convoys) advance(w *bodyWriter, offset int64) (leads bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	key, distance := w.convoyKey(), w.download.ShareDistance
+	key := w.convoyKey()
+	distance := w.download.ShareDistance
 	members := c.offsets[key]
 	if members == nil {
 		members = map[*bodyWriter]int64{}
@@ -44,7 +45,8 @@ func (c *convoys) advance(w *bodyWriter, offset int64) (leads bool) {
 	near := 0
 	for _, other := range members {
 		if ahead := offset - other; max(ahead, -ahead) < convoyReach*distance {
-			near, leads = near+1, leads || ahead > distance
+			near = near + 1
+			leads = leads || ahead > distance
 		}
 	}
 	return leads && near > runtime.GOMAXPROCS(0)

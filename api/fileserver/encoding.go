@@ -77,7 +77,8 @@ func (w *bodyWriter) sendZstd(out io.Writer) error {
 	compress := func(plain []byte) (err error) {
 		for len(plain) > 0 && err == nil {
 			n := min(len(plain), maxFrame)
-			scratch, plain = d.server.encoder.AppendZstd(scratch[:0], plain[:n]), plain[n:]
+			scratch = d.server.encoder.AppendZstd(scratch[:0], plain[:n])
+			plain = plain[n:]
 			_, err = out.Write(scratch)
 		}
 		return err

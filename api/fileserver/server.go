@@ -134,7 +134,8 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 	if source.Caller != nil {
 		ctx = authn.With(ctx, *source.Caller)
 	}
-	owner, limiters := respond.OwnerOf(ctx), []*admission.Limiter{s.downloads}
+	owner := respond.OwnerOf(ctx)
+	limiters := []*admission.Limiter{s.downloads}
 	if source.Anonymous { // anyone can send these, so they must not use up the tenant's share of anything
 		owner = admission.Owner{Tenant: "anonymous " + string(source.Tenant), User: source.ID}
 		limiters = []*admission.Limiter{s.anonymous, s.downloads}
@@ -170,7 +171,8 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 	audit.Download(ctx, source.Type, source.ID)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "private, no-cache")
-	d.File, opened = file, true
+	d.File = file
+	opened = true
 	return d, nil
 }
 
@@ -186,7 +188,8 @@ func (d *Download) check() error { return cmp.Or(d.request.Context().Err(), d.so
 // Send responds with the file or the requested range. If the first read fails, it returns the error and has written
 // nothing. If a later one fails, it aborts the connection.
 func (d *Download) Send() error {
-	header, r := d.Writer.Header(), d.request
+	header := d.Writer.Header()
+	r := d.request
 	audit.Content(r.Context())
 	header.Set("Content-Type", "application/octet-stream")
 	header.Set("Content-Disposition", `attachment; filename="`+d.Name+`"`)
@@ -228,7 +231,8 @@ func asReadFailure(err error) error {
 }
 
 func (s *Server) bufferSize() int64 {
-	size, downloads := int64(maxBuffer), s.downloads.Held()
+	size := int64(maxBuffer)
+	downloads := s.downloads.Held()
 	for size > minBuffer && size*downloads > bufferBudget {
 		size /= 2
 	}

@@ -38,7 +38,8 @@ func (h *Handler) create(w http.ResponseWriter, r *http.Request) error {
 	out := describe(u)
 	file := h.o.Origin.Base(r) + (&url.URL{Path: u.Path}).EscapedPath()
 	query := "?" + v1.SignatureParam + "=" + string(u.ID) + "." + h.o.Signer.SignDownload(u.ID, u.Path)
-	out.URL, out.SHA256URL = file+query, file+checksumSuffix+query
+	out.URL = file + query
+	out.SHA256URL = file + checksumSuffix + query
 	w.Header().Set("Cache-Control", "no-store")
 	respond.JSON(w, http.StatusOK, out)
 	return nil

@@ -381,8 +381,10 @@ func showPrincipal(p resource.Principal) v1.Principal {
 		ETag:     etag(p.ETag),
 	}
 	if p.External != nil {
-		out.Issuer, out.Subject = cmp.Or(p.IssuerName, string(p.External.Issuer)), p.External.Subject
-		out.LoginName, out.IssuerRemoved = p.LoginName, p.IssuerName == ""
+		out.Issuer = cmp.Or(p.IssuerName, string(p.External.Issuer))
+		out.Subject = p.External.Subject
+		out.LoginName = p.LoginName
+		out.IssuerRemoved = p.IssuerName == ""
 	}
 	for _, g := range p.Groups {
 		out.Groups = append(out.Groups, string(g))

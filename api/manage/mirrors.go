@@ -117,7 +117,8 @@ func toMirror(m resource.Mirror) v1.Mirror {
 		out.Offered = s.Offered.String()
 	}
 	if s.Last != nil {
-		out.Version, out.Checksum = s.Last.Version.String(), s.Last.Checksum
+		out.Version = s.Last.Version.String()
+		out.Checksum = s.Last.Checksum
 	}
 	switch {
 	case m.Waiting != "":

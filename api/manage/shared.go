@@ -20,7 +20,8 @@ func sharedRequest(r *http.Request) (gallery.SharedRef, resource.SharedQuery, bo
 
 // ListCatalog lists each image that is shared with the caller and has a latest version.
 func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], err error) {
-	ctx, kind := r.Context(), gallery.SharedKind(r.PathValue("kind"))
+	ctx := r.Context()
+	kind := gallery.SharedKind(r.PathValue("kind"))
 	if kind != gallery.SharedDirect && kind != gallery.SharedCommunity {
 		return out, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "the catalogs are shared and community"}
 	}

@@ -63,7 +63,8 @@ func (h *Handler) ListRegionAccess(r *http.Request) (v1.List[v1.RegionAccess], e
 }
 
 func (h *Handler) RequestRegionAccess(r *http.Request, in v1.RegionAccess) (v1.RegionAccess, error) {
-	in.Subscription, in.State = string(resource.ScopeOf(r.Context()).Subscription), string(gallery.RegionAccessPending)
+	in.Subscription = string(resource.ScopeOf(r.Context()).Subscription)
+	in.State = string(gallery.RegionAccessPending)
 	return h.DecideRegionRequest(r, in)
 }
 

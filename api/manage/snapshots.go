@@ -60,6 +60,7 @@ func replaceSnapshot(s *gallery.Snapshot, in v1.Snapshot) error {
 	s.Location = cmp.Or(gallery.RegionName(in.Location), s.Location)
 	s.HyperVGeneration = cmp.Or(generation(in.Generation), s.HyperVGeneration)
 	s.Disk = cmp.Or(gallery.DiskID(in.Disk), s.Disk)
-	s.OSType, s.Tags = osType(in.OSType), in.Tags
+	s.OSType = osType(in.OSType)
+	s.Tags = in.Tags
 	return nil
 }

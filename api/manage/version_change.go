@@ -28,7 +28,8 @@ func replaceVersion(v *gallery.ImageVersion, in v1.Version) error {
 	p.Priority = cmp.Or(priority(in.Priority), p.Priority)
 	mergeTargets(p, in.TargetRegions)
 	for i, t := range in.TargetRegions {
-		p.TargetRegions[i].ReplicaCount, p.TargetRegions[i].ExcludeFromLatest = t.ReplicaCount, t.ExcludeFromLatest
+		p.TargetRegions[i].ReplicaCount = t.ReplicaCount
+		p.TargetRegions[i].ExcludeFromLatest = t.ExcludeFromLatest
 	}
 
 	if a := in.App; a != nil {
@@ -36,7 +37,8 @@ func replaceVersion(v *gallery.ImageVersion, in v1.Version) error {
 		v.App.Install = a.Install
 		v.App.Remove = a.Remove
 		v.App.Update = a.Update
-		v.App.PackageFile, v.App.ConfigFile = a.PackageFile, a.ConfigFile
+		v.App.PackageFile = a.PackageFile
+		v.App.ConfigFile = a.ConfigFile
 		if a.RerunAfterReboot {
 			v.App.AfterReboot = gallery.AfterRebootRerun
 		}

@@ -46,7 +46,8 @@ func (h *Handler) PublishFile(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	put := r.Clone(r.Context())
-	put.URL.Path, put.URL.RawPath = strings.TrimSuffix(r.URL.Path, "/file"), ""
+	put.URL.Path = strings.TrimSuffix(r.URL.Path, "/file")
+	put.URL.RawPath = ""
 	put.Body = io.NopCloser(bytes.NewReader(body))
 	put.ContentLength = int64(len(body))
 	put.TransferEncoding = nil

@@ -78,7 +78,8 @@ func (h *Handler) PutVersion(r *http.Request, in v1.Version) (out v1.Version, er
 	if err != nil {
 		return out, err
 	}
-	write.UseDefaults, write.MaybeCreateOnly = !in.IgnoreDefaults, true
+	write.UseDefaults = !in.IgnoreDefaults
+	write.MaybeCreateOnly = true
 	write.Revoked = in.CreateRevoked
 	v, err := h.s.Galleries.UpdateVersion(r.Context(), ref, write, with(replaceVersion, in))
 	return toVersion(v), err
@@ -128,8 +129,10 @@ func toVersion(v resource.Version) v1.Version {
 		ETag:                    etag(v.ETag),
 	}
 	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
-	out.Encrypted, out.BIOSOnly = out.EncryptionSet != "", v.BIOSOnly
-	out.DownloadCount, out.LastDownloaded = v.Downloads.Count, v.Downloads.Last
+	out.Encrypted = out.EncryptionSet != ""
+	out.BIOSOnly = v.BIOSOnly
+	out.DownloadCount = v.Downloads.Count
+	out.LastDownloaded = v.Downloads.Last
 	if !p.EndOfLife.IsZero() {
 		out.EndOfLife = &p.EndOfLife
 	}

@@ -44,7 +44,8 @@ func (b *Base) addTo(h http.Header) {
 		if n < 0 || len(runs) == maxSpanRuns-1 {
 			n = len(rest)
 		}
-		runs, rest = append(runs, fmt.Sprintf("%d:%d", rest[0], n)), rest[n:]
+		runs = append(runs, fmt.Sprintf("%d:%d", rest[0], n))
+		rest = rest[n:]
 	}
 	h.Set(baseHeader, string(b.Disk))
 	h.Set(spansHeader, strings.Join(runs, ","))

@@ -42,7 +42,8 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FramePa
 	if err != nil {
 		return nil, err
 	}
-	params.Class, params.Sharers = classOf(ctx), Sharers{Part: Whole, Nodes: 1}
+	params.Class = classOf(ctx)
+	params.Sharers = Sharers{Part: Whole, Nodes: 1}
 	params.Links = params.Base == nil && !params.Repair && c.unlimited(node) && c.directReads.allowed(node)
 	a := &frameRequest{c: c, node: node, pool: pool, room: room, fn: fn, params: params}
 	defer func() { a.room.Release() }()

@@ -56,7 +56,8 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	defer cancel(nil)
 	waiting, idle := context.WithCancel(reading)
 	defer idle()
-	f.cancel, f.idle = cancel, idle
+	f.cancel = cancel
+	f.idle = idle
 	var others sync.WaitGroup
 	if a.c.directReads.known(a.node) {
 		for range min(a.planReaders(), len(a.ranges)) - 1 {
@@ -137,7 +138,8 @@ func (f *rangeReader) stop(own, failed error) {
 	if f.ended {
 		return
 	}
-	f.ended, f.own = true, own
+	f.ended = true
+	f.own = own
 	if !errors.Is(failed, errLimited) {
 		f.failed = failed
 	}
@@ -187,7 +189,8 @@ func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte,
 // fit returns the number and total size of the leading frames that fit in room bytes. The number is at least 1 and at
 // most most.
 func fit(frames []wire.RangeFrame, most, room int) (n, size int) {
-	n, size = 1, int(frames[0].Stored)
+	n = 1
+	size = int(frames[0].Stored)
 	for n < min(most, len(frames)) && size+int(frames[n].Stored) <= room {
 		size += int(frames[n].Stored)
 		n++

@@ -24,7 +24,8 @@ func Outage(row *gallery.ImageVersion, regions []gallery.RegionStatus, revoked b
 		affected := false
 		for _, r := range region.Replicas {
 			if Unavailable(r) {
-				affected, out.Cause = true, cmp.Or(out.Cause, r.LastError)
+				affected = true
+				out.Cause = cmp.Or(out.Cause, r.LastError)
 			}
 		}
 		if affected {

@@ -72,9 +72,11 @@ func (b *watchedBody) Read(p []byte) (int, error) {
 	if !b.client.MarkActive() {
 		return n, errEvicted
 	}
-	b.received, b.waited = b.received+n, time.Since(since)
+	b.received = b.received + n
+	b.waited = time.Since(since)
 	if b.received >= progressBytes {
-		b.received, b.waited = 0, 0
+		b.received = 0
+		b.waited = 0
 	}
 	return n, err
 }

@@ -46,7 +46,8 @@ func (m *moving) Read(b []byte) (int, error) {
 	if !errors.Is(err, os.ErrDeadlineExceeded) {
 		_ = m.c.SetReadDeadline(time.Time{})
 	}
-	m.came, m.spent = m.came+int64(n), m.spent+time.Since(began)
+	m.came = m.came + int64(n)
+	m.spent = m.spent + time.Since(began)
 	if large := (*http.MaxBytesError)(nil); err != nil && err != io.EOF && !errors.As(err, &large) {
 		err = fmt.Errorf("%w: %w", io.ErrUnexpectedEOF, err)
 	}

@@ -112,7 +112,8 @@ func bad(err error) error {
 		}
 		e.Message = "must be of type " + typ.Type.String()
 	case errors.As(err, &large):
-		e.Kind, e.Message = gallery.ErrLimit, "larger than 1 MiB"
+		e.Kind = gallery.ErrLimit
+		e.Message = "larger than 1 MiB"
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
 		e.Message = "must contain one JSON value"
 	}

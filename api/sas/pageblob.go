@@ -88,7 +88,8 @@ type PageBlobs struct {
 func (b PageBlobs) Handler(downloads http.Handler) http.Handler {
 	b.spooled, b.bodiless = admission.New(spoolLimits), admission.New(fileserver.DownloadLimits)
 	buffers := admission.Options{Capacity: bufferedWrites}
-	local, forwarded := admission.New(buffers), admission.New(buffers)
+	local := admission.New(buffers)
+	forwarded := admission.New(buffers)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		ref, access, err := b.Signer.Read(strings.TrimPrefix(r.URL.Path, Path), b.Clock.Now())
 		var route Route
@@ -307,7 +308,8 @@ func writePageList(w http.ResponseWriter, r *http.Request, size int64, extents E
 	}
 	err = extents(from, to-from, func(offset, length int64) (err error) {
 		if first := offset &^ (gallery.PageSize - 1); first > end {
-			err, start = flush(), first
+			err = flush()
+			start = first
 		}
 		end = min(size, (offset+length+gallery.PageSize-1)&^(gallery.PageSize-1))
 		return err

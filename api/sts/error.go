@@ -99,7 +99,8 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 		e = ErrUnavailable
 	}
 	now = now.UTC()
-	trace, correlation := uuid.NewString(), r.Header.Get("client-request-id")
+	trace := uuid.NewString()
+	correlation := r.Header.Get("client-request-id")
 	if uuid.Validate(correlation) != nil {
 		correlation = trace
 	}

@@ -127,7 +127,8 @@ func (g *Grant) basic(authorization string) error {
 	if g.Client != "" && g.Client != id || g.Secret != "" || g.Assertion != "" {
 		return Invalid("Authorization", "must not be combined with another client authentication method")
 	}
-	g.Client, g.Secret = id, secret
+	g.Client = id
+	g.Secret = secret
 	return nil
 }
 

@@ -65,7 +65,8 @@ func FromError(err error) (int, Error) {
 	kind := gallery.KindOf(err)
 	status, ok := statuses[kind]
 	if !ok {
-		kind, status = gallery.ErrInternal, http.StatusInternalServerError
+		kind = gallery.ErrInternal
+		status = http.StatusInternalServerError
 	}
 	e := Error{Code: string(kind), Message: printable.Shorten(failure.Cause(err))}
 	if kind == gallery.ErrInternal {

@@ -46,7 +46,8 @@ type WaveRolloutRequest struct {
 
 // Plan checks and converts the request's settings.
 func (r WaveRolloutRequest) Plan() (p gallery.RolloutPlan, err error) {
-	p.MaxFailed, p.AbortOnFailure = r.MaxFailed, r.OnFailure == "abort"
+	p.MaxFailed = r.MaxFailed
+	p.AbortOnFailure = r.OnFailure == "abort"
 	for _, wave := range r.Waves {
 		p.Waves = append(p.Waves, gallery.Wave(strings.TrimSpace(wave)))
 	}

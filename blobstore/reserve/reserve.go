@@ -105,7 +105,8 @@ func (s *Store) Run(ctx context.Context) error {
 
 // Check polls the store once, with the interval as its timeout, and returns the state.
 func (s *Store) Check(ctx context.Context) State {
-	began, before := s.o.Now(), s.writtenSoFar()
+	began := s.o.Now()
+	before := s.writtenSoFar()
 	bounded, cancel := context.WithTimeout(ctx, s.o.Interval)
 	defer cancel()
 	c, err := s.poll(bounded)
@@ -113,7 +114,8 @@ func (s *Store) Check(ctx context.Context) State {
 		return s.State() // cancellation and throttling say nothing about the store's health
 	}
 	s.update(func() {
-		s.checked, s.err = began, err
+		s.checked = began
+		s.err = err
 		if err == nil {
 			s.capacity = c
 			s.written -= before // writes that finished during this poll still count until the next one
@@ -250,7 +252,8 @@ func (s *Store) refuseLocked(n int64) error {
 	case s.refused != nil:
 		return s.refused
 	case s.capacity.Known && n > s.roomLocked():
-		free, floor := printable.Size(max(0, s.freeLocked())), printable.Size(s.o.Floor)
+		free := printable.Size(max(0, s.freeLocked()))
+		floor := printable.Size(s.o.Floor)
 		return failure.New(fmt.Errorf("%w: %s free, %s reserved", blobstore.ErrFull, free, floor), "")
 	}
 	return nil

@@ -102,7 +102,8 @@ func (r *reader) open() error {
 	for {
 		body, err := r.s.next.Get(r.ctx, r.key, r.off, r.left)
 		if err == nil {
-			r.body, r.opened = body, r.off
+			r.body = body
+			r.opened = r.off
 			return nil
 		}
 		if err := r.budget.again(r.ctx, "get", err); err != nil {

@@ -89,7 +89,8 @@ func (u *upload) left() int {
 func (u *upload) release() {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	u.rest, u.gone = nil, true
+	u.rest = nil
+	u.gone = true
 }
 
 // watch is a stall timer. It cancels a context with errStalled if a transfer makes no progress.

@@ -56,7 +56,8 @@ func (e Encryption) headers() map[string]string {
 
 // advice returns the next step after a write has failed with err, or "".
 func (e Encryption) advice(err error) string {
-	configured, status := e != Encryption{}, statusCode(err)
+	configured := e != Encryption{}
+	status := statusCode(err)
 	switch denied := code(err) == "AccessDenied" && status == http.StatusForbidden; {
 	case denied && !configured:
 		return "if the bucket demands encryption, set s3.sse or s3.sse_kms_key_id"

@@ -79,7 +79,8 @@ func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
 		if all && (noncurrent.NoncurrentDays > 0 && noncurrent.NewerNoncurrentVersions == 0 || rule.Action.Delete != nil) {
 			effects.expiresNoncurrent = true
 		}
-		archive, unknown := slices.IndexFunc(rule.Transitions, needsRestore), slices.IndexFunc(rule.Transitions, unknownClass)
+		archive := slices.IndexFunc(rule.Transitions, needsRestore)
+		unknown := slices.IndexFunc(rule.Transitions, unknownClass)
 		switch {
 		case rule.noncurrentOnly():
 		case rule.deletes():

@@ -210,7 +210,8 @@ func (o Options) roots() (*x509.CertPool, []byte, error) {
 	if err != nil {
 		return nil, nil, fmt.Errorf("s3: CA file: %w", err)
 	}
-	ca, pool := certificates(textinput.Normalize(file)), x509.NewCertPool()
+	ca := certificates(textinput.Normalize(file))
+	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(ca) {
 		return nil, nil, fmt.Errorf("s3: CA file %s contains no certificate", o.CAFile)
 	}

@@ -144,7 +144,8 @@ func (p *roleProvider) RetrieveWithCredContext(cc *credentials.CredContext) (cre
 	}
 	switch {
 	case err == nil:
-		p.keys, p.retryAt = keys, time.Time{}
+		p.keys = keys
+		p.retryAt = time.Time{}
 	case p.now().Before(p.keys.Expiration):
 		p.retryAt = p.now().Add(roleRetryDelay)
 	default:

@@ -83,7 +83,8 @@ func (s *Store) Close() error {
 func (s *Store) secure() bool { return strings.HasPrefix(s.o.Endpoint, "https://") }
 
 func throttledOnly(o retry.Options) retry.Options {
-	o.Unavailable, o.Damaged = retry.Policy{}, retry.Policy{}
+	o.Unavailable = retry.Policy{}
+	o.Damaged = retry.Policy{}
 	return o
 }
 

@@ -45,7 +45,8 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 	case err != nil:
 		return nil, fmt.Errorf("response is not valid XML: %w", err)
 	case root == "Error":
-		resp.StatusCode, resp.Status = http.StatusInternalServerError, "500 error document in a 200 response"
+		resp.StatusCode = http.StatusInternalServerError
+		resp.Status = "500 error document in a 200 response"
 	case root != want:
 		return nil, fmt.Errorf("response has XML root %q, expected %q", root, want)
 	}

@@ -61,7 +61,8 @@ func (m *multipart) request(ctx context.Context, call func() error) error {
 }
 
 func (m *multipart) write(ctx context.Context, body io.Reader, size int64) error {
-	s, buffer := m.s, make([]byte, uploadPartSize)
+	s := m.s
+	buffer := make([]byte, uploadPartSize)
 	for left := size; left > 0; left -= uploadPartSize {
 		data := buffer[:min(left, uploadPartSize)]
 		if _, err := io.ReadFull(body, data); err != nil {
@@ -85,7 +86,8 @@ func (m *multipart) write(ctx context.Context, body io.Reader, size int64) error
 }
 
 func (m *multipart) addPart(ctx context.Context, data []byte) error {
-	s, number := m.s, len(m.parts)+1
+	s := m.s
+	number := len(m.parts) + 1
 	sums := s.encodeChecksum(data, blobstore.ChecksumMD5, blobstore.ChecksumMD5.Sum(data))
 	o := minio.PutObjectPartOptions{Md5Base64: sums.md5, Sha256Hex: sums.sha256, DisableContentSha256: true}
 	return s.send(ctx, data, func(ctx context.Context, body io.Reader) error {

@@ -53,7 +53,8 @@ func (u *usage) bytes(ctx context.Context, s blobstore.Store, now func() time.Ti
 	if l := u.listing; l != nil {
 		deadline := now().Add(countSlice)
 		err := s.List(ctx, "", l.after, func(object blobstore.Info) error {
-			l.after, l.bytes = object.Key, l.bytes+object.Size
+			l.after = object.Key
+			l.bytes = l.bytes + object.Size
 			if now().After(deadline) {
 				return errSliceOver
 			}

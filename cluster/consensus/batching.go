@@ -45,9 +45,11 @@ func (b *batching) pause(ctx context.Context, id raft.ServerID, sent *raft.Appen
 			return
 		}
 	}
-	limit, wakeUp := maxAppendPause, b.channel(id)
+	limit := maxAppendPause
+	wakeUp := b.channel(id)
 	if heartbeat {
-		limit, wakeUp = maxHeartbeatPause, nil
+		limit = maxHeartbeatPause
+		wakeUp = nil
 	}
 	timer := time.NewTimer(min(limit, time.Duration(nonVoters)*pausePerNonVoter))
 	defer timer.Stop()

@@ -30,7 +30,8 @@ func (n *Node) Lead(ctx context.Context, tasks func(context.Context) error) erro
 			ended = now.epoch
 		}
 		n.mu.Lock()
-		same, changed := n.lead == now, n.changed
+		same := n.lead == now
+		changed := n.changed
 		n.mu.Unlock()
 		if !same && ctx.Err() == nil {
 			continue
@@ -75,7 +76,8 @@ func (n *Node) waitToRestart(ctx context.Context) bool {
 func (n *Node) cancelOnLoss(ctx context.Context, since leadership, cancel func()) {
 	for {
 		n.mu.Lock()
-		lost, changed := n.lead.epoch != since.epoch, n.changed
+		lost := n.lead.epoch != since.epoch
+		changed := n.changed
 		n.mu.Unlock()
 		if lost {
 			cancel()

@@ -258,7 +258,8 @@ func (f *logFile) rewrite(after uint64) error {
 }
 
 func (f *logFile) rewriteLocked(after uint64) error {
-	path, first := f.path+".new", max(f.first, after+1)
+	path := f.path + ".new"
+	first := max(f.first, after+1)
 	if err := os.RemoveAll(path); err != nil {
 		return err
 	}
@@ -274,7 +275,8 @@ func (f *logFile) rewriteLocked(after uint64) error {
 	}
 	f.mu.Lock()
 	_ = f.db.Close() // its file is gone
-	f.db, f.first = db, first
+	f.db = db
+	f.first = first
 	if first > f.last {
 		f.first, f.last = 0, 0
 	}

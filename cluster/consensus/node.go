@@ -60,9 +60,12 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	conf.LocalID = raft.ServerID(o.NodeID)
 	conf.NotifyCh = notify
 	conf.Logger = logbridge.HC(o.Logger)
-	conf.MaxAppendEntries, conf.TrailingLogs = maxAppend, trailing
-	conf.SnapshotInterval, conf.SnapshotThreshold = snapshotEvery, snapshotThreshold
-	conf.ShutdownOnRemove, conf.NoLegacyTelemetry = false, true
+	conf.MaxAppendEntries = maxAppend
+	conf.TrailingLogs = trailing
+	conf.SnapshotInterval = snapshotEvery
+	conf.SnapshotThreshold = snapshotThreshold
+	conf.ShutdownOnRemove = false
+	conf.NoLegacyTelemetry = true
 	st, err := openStores(o)
 	if err != nil {
 		return nil, err
@@ -120,7 +123,8 @@ func (n *Node) listen(notify <-chan bool) {
 		select {
 		case leading := <-notify:
 			n.mu.Lock()
-			n.lead, n.failing = leadership{leading, n.lead.epoch + 1}, map[string]bool{}
+			n.lead = leadership{leading, n.lead.epoch + 1}
+			n.failing = map[string]bool{}
 			n.wakeLocked()
 			n.mu.Unlock()
 		case <-n.ctx.Done():

@@ -39,7 +39,8 @@ type follower struct {
 func (n *notifier) commit(term, index uint64) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.term, n.committed = max(n.term, term), max(n.committed, index)
+	n.term = max(n.term, term)
+	n.committed = max(n.committed, index)
 	for id, f := range n.followers {
 		n.notifyLocked(id, f)
 	}
@@ -54,7 +55,8 @@ func (n *notifier) acknowledged(id raft.ServerID, at raft.ServerAddress, args *r
 		f = &follower{}
 		n.followers[id] = f
 	}
-	f.at, f.knownCommit = at, max(f.knownCommit, args.LeaderCommitIndex)
+	f.at = at
+	f.knownCommit = max(f.knownCommit, args.LeaderCommitIndex)
 	if len(args.Entries) == 0 {
 		return
 	}

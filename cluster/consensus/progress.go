@@ -81,7 +81,8 @@ func (p *progress) refusal() error {
 func (n *Node) watchProgress() {
 	var before Stats
 	for yields := 0; backoff.Sleep(n.ctx, progressInterval) == nil; {
-		now, leading := n.Stats(), n.IsLeader()
+		now := n.Stats()
+		leading := n.IsLeader()
 		_, _, hasLeader := n.Leader()
 		current := n.o.progress.update(func(p *progress) {
 			p.commit = now.Commit
@@ -159,7 +160,8 @@ func (t *streamTransport) appendInParts(id raft.ServerID, target raft.ServerAddr
 		if len(rest) == 0 {
 			return nil
 		}
-		part.PrevLogEntry, part.PrevLogTerm = last.Index, last.Term
+		part.PrevLogEntry = last.Index
+		part.PrevLogTerm = last.Term
 	}
 }
 

@@ -203,7 +203,8 @@ func (n *Node) leads(term uint64) bool {
 func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask Ask) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	voters, yes := 0, 0
+	voters := 0
+	yes := 0
 	answers := make(chan bool, len(servers))
 	for _, s := range servers {
 		if !s.Voter {
@@ -219,7 +220,8 @@ func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask 
 			answers <- err == nil && t == term
 		})
 	}
-	need, pending := voters/2+1, voters-yes
+	need := voters/2 + 1
+	pending := voters - yes
 	for yes < need {
 		if pending == 0 {
 			return fmt.Errorf("%w: no quorum: %d of %d voters confirmed term %d", ErrNotLeader, yes, voters, term)

@@ -140,7 +140,8 @@ func (r *Recovery) replay() error {
 	}
 	applied, _, _ := r.stores.applied.load() // only adds to what is reported as lost
 	_, last := r.stores.log.bounds()
-	r.lostThrough, r.lostCommands = max(last, applied.Index), map[uint64][]byte{}
+	r.lostThrough = max(last, applied.Index)
+	r.lostCommands = map[uint64][]byte{}
 	for i, unreadable := r.end.Index+1, 0; i <= last && unreadable < maxUnreadable; i++ {
 		var l raft.Log
 		switch err := r.stores.GetLog(i, &l); {

@@ -160,7 +160,8 @@ func parseSnapshotMeta(id string, text []byte) (*raft.SnapshotMeta, error) {
 			meta.Version, meta.ConfigurationIndex)
 	}
 	for _, server := range meta.Configuration.Servers {
-		prefix, suffrage := string(server.ID)+"@", raft.Nonvoter
+		prefix := string(server.ID) + "@"
+		suffrage := raft.Nonvoter
 		if bytes.Contains(meta.Peers, []byte(prefix)) {
 			suffrage = raft.Voter
 		}

@@ -107,7 +107,8 @@ func openUnverified(o Options) (*stores, error) {
 	c := &checked{fatal: o.OnFatal, hang: writeTimeout}
 	if o.Dir == "" {
 		m := raft.NewInmemStore()
-		c.logs, c.stable = m, m
+		c.logs = m
+		c.stable = m
 		return &stores{checked: c, snapshots: raft.NewInmemSnapshotStore(), close: func() error { return nil }}, nil
 	}
 	if err := mkdirPrivate(o.Dir); err != nil {
@@ -117,7 +118,8 @@ func openUnverified(o Options) (*stores, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.logs, c.stable = log, log
+	c.logs = log
+	c.stable = log
 	files, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, math.MaxInt, logbridge.HC(o.Logger))
 	if err != nil {
 		return nil, errors.Join(err, log.close())

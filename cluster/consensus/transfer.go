@@ -46,7 +46,8 @@ var errTransferBackoff = errors.New("the last leadership transfer timed out; try
 
 // tryTransfer makes one attempt, to a single voter or to the one that Raft picks from all of them.
 func (n *Node) tryTransfer(ctx context.Context, to ...raft.Server) error {
-	start, term := time.Now(), n.raft.CurrentTerm()
+	start := time.Now()
+	term := n.raft.CurrentTerm()
 	n.mu.Lock()
 	waiting := slices.ContainsFunc(to, func(s raft.Server) bool {
 		last := n.timedOut[s.ID]

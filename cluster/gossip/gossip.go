@@ -124,7 +124,8 @@ func Start(o Options) (*Gossip, error) {
 	if o.Transport != nil {
 		conf.Transport = o.Transport
 	}
-	conf.BindPort, conf.AdvertisePort = bind.Port, advertise.Port
+	conf.BindPort = bind.Port
+	conf.AdvertisePort = advertise.Port
 	if bind.IP != nil {
 		conf.BindAddr = bind.IP.String()
 	}

@@ -85,7 +85,8 @@ func (c *batchingConn) flush() {
 		_, c.err = c.Conn.Write(c.buffer[:c.held])
 	}
 	batchBuffers.Put(c.buffer)
-	c.buffer, c.held = nil, 0
+	c.buffer = nil
+	c.held = 0
 }
 
 // Close sends what is held back, unless a write is in progress, which it interrupts.

@@ -162,15 +162,18 @@ func PackHostChanges(changes []HostChange) (packed []*HostReports) {
 			second := *c.Report
 			half := len(c.Report.Images) / 2
 			first.Images, second.Images = first.Images[:half], second.Images[half:]
-			first.After, second.Before = first.After+len(second.Images), second.Before+half
+			first.After = first.After + len(second.Images)
+			second.Before = second.Before + half
 			add(HostChange{c.Host, c.Contact, c.Offline, &first})
 			add(HostChange{c.Host, c.Contact, c.Offline, &second})
 			return
 		case len(encoded) > free:
-			packed, free = append(packed, &HostReports{}), maxHostChanges
+			packed = append(packed, &HostReports{})
+			free = maxHostChanges
 		}
 		last := packed[len(packed)-1]
-		last.Changes, free = append(last.Changes, c), free-len(encoded)
+		last.Changes = append(last.Changes, c)
+		free = free - len(encoded)
 	}
 	for _, c := range changes {
 		if gallery.ValidID(string(c.Host)) && (c.Report == nil || c.Report.Check() == nil) {

@@ -100,7 +100,8 @@ var errOrder = errors.New("the entry is not after the last one")
 // *command.FatalError. The index then stays unchanged, no further entry is applied, and the process must stop (M4).
 func (m *Machine) Apply(index, term uint64, data []byte) any {
 	m.mu.RLock()
-	st, fatal := m.state, m.fatal
+	st := m.state
+	fatal := m.fatal
 	m.mu.RUnlock()
 	if fatal != nil {
 		return fatal

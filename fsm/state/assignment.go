@@ -39,7 +39,8 @@ func Assign(v *View, host *gallery.Host, f Followed, recent []gallery.HostImage)
 		a.offered, a.Held = stoppedOffer(v, r, host, recent)
 	}
 	if a.offered {
-		a.offer, a.Resumed = r.Version, r.Resumed
+		a.offer = r.Version
+		a.Resumed = r.Resumed
 	}
 	return a
 }
@@ -50,7 +51,8 @@ func Assign(v *View, host *gallery.Host, f Followed, recent []gallery.HostImage)
 // the rollout, or if its update has failed. Any other host that has begun gets the offer as held, if its agent supports that
 // and its current version is not revoked: it may then download and check the version, but not switch to it.
 func stoppedOffer(v *View, r *gallery.Rollout, host *gallery.Host, recent []gallery.HostImage) (offered, held bool) {
-	images, version := recent, r.Version.String()
+	images := recent
+	version := r.Version.String()
 	if recent == nil {
 		images = v.HostStatus(host.Ref).Images
 	}
@@ -72,7 +74,8 @@ func pinOf(host *gallery.Host, f Followed) HostAssignment {
 	a := HostAssignment{image: f.Image, selector: f.Selector.String(), audience: f.Audience}
 	if host != nil && f.Audience == Owner {
 		if pin := host.Pin(f.Image); pin != nil && slices.Contains(pin.Selectors, a.selector) {
-			a.pin, a.pinned = pin.Version.Version, true
+			a.pin = pin.Version.Version
+			a.pinned = true
 		}
 	}
 	return a

@@ -41,7 +41,8 @@ func CheckBootHint(v *View, hint *gallery.BootHint) error {
 			growth = len(hint.Order) - len(old.Order)
 		}
 	}
-	inCluster, inSubscription := growth, growth
+	inCluster := growth
+	inSubscription := growth
 	for _, h := range list(v, bootHints, "id", nil) {
 		inCluster += len(h.Order) + bootHintOverhead
 		if h.Version.Subscription == hint.Version.Subscription {

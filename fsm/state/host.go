@@ -34,7 +34,8 @@ func followedKeys(s *gallery.HostStatus) (keys [][]byte) {
 	for _, report := range s.Images {
 		g, image, _ := gallery.SplitFollow(report.Follow)
 		if k := followedKey(s.Host.Subscription, g, image); !seen[string(k)] && !strings.Contains(report.Follow, "\x00") {
-			seen[string(k)], keys = true, append(keys, k)
+			seen[string(k)] = true
+			keys = append(keys, k)
 		}
 	}
 	return keys

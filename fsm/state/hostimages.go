@@ -64,7 +64,8 @@ func (r *Retention) currentOnHost(row *gallery.ImageVersion) bool {
 	if len(followers) == 0 {
 		return false
 	}
-	root, offered := OSRoot(r.view, row), len(r.view.OfferedRegions(row)) > 0
+	root := OSRoot(r.view, row)
+	offered := len(r.view.OfferedRegions(row)) > 0
 	return slices.ContainsFunc(followers, func(f Follower) bool {
 		if f.Report.Retired || !f.Report.CurrentVersion().Is(f.Report.Current, root) {
 			return false

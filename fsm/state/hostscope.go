@@ -13,7 +13,8 @@ func HostGallery(v *View, sub gallery.SubscriptionID, name string) (*gallery.Gal
 	if !shared {
 		return v.Gallery(gallery.GalleryRef{Subscription: sub, Gallery: gallery.GalleryName(name)}), Owner
 	}
-	g, recipient := v.SharedGallery(sharedName), v.Subscription(sub)
+	g := v.SharedGallery(sharedName)
+	recipient := v.Subscription(sub)
 	if g == nil || recipient == nil || !g.Sharing.Public && !slices.Contains(g.Sharing.Subscriptions, sub) &&
 		!slices.Contains(g.Sharing.Tenants, recipient.Tenant) {
 		return nil, Consumer

@@ -141,7 +141,8 @@ func (v *View) Aliases(image gallery.ImageRef, audience Audience) func(*gallery.
 		selector gallery.Selector
 		region   gallery.RegionName
 	}
-	selectors, resolved := []gallery.Selector{{}}, map[lookup]*gallery.ImageVersion{}
+	selectors := []gallery.Selector{{}}
+	resolved := map[lookup]*gallery.ImageVersion{}
 	for _, c := range v.Channels(image) {
 		selectors = append(selectors, gallery.Selector{Channel: c.Name})
 	}

@@ -79,7 +79,8 @@ func (r *Retention) rankingOf(class versionClass) *ranking {
 	if r.rankings[class] != nil {
 		return r.rankings[class]
 	}
-	out, limit := &ranking{}, max(r.policy.Keep, r.policy.MaxVersions)
+	out := &ranking{}
+	limit := max(r.policy.Keep, r.policy.MaxVersions)
 	for next := range r.view.iterate(versions.name, "id", imageKey(r.image), true) {
 		if len(out.healthy) >= limit {
 			break
@@ -139,7 +140,8 @@ func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 	}
 	class := r.rankingOf(r.classOf(row))
 	action, reason := r.rule(row, class.healthy)
-	wanted, wantedReason := action, reason
+	wanted := action
+	wantedReason := reason
 	if action == gallery.RetentionKeep {
 		wanted, wantedReason = r.rule(row, class.all)
 	}
@@ -168,7 +170,8 @@ func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 
 // rule applies the policy's numbers and age to a version, given the highest versions that count.
 func (r *Retention) rule(row *gallery.ImageVersion, newest []*gallery.ImageVersion) (gallery.RetentionAction, string) {
-	p, among := r.policy, ""
+	p := r.policy
+	among := ""
 	if r.classOf(row) == classExcluded {
 		among = " excluded from latest"
 	}

@@ -119,7 +119,8 @@ type RolloutHost struct {
 // Hosts returns the hosts that follow a rollout's channel under the gallery's own name, ordered by name. It only counts the
 // pinned ones. A member stays if its scope lapses, so that it is seen to fail.
 func (q RolloutQueries) Hosts(r *gallery.Rollout) (hosts []RolloutHost, pinned int) {
-	name, followed := r.String(), Followed{Image: r.Image, Selector: gallery.Selector{Channel: r.Channel}}
+	name := r.String()
+	followed := Followed{Image: r.Image, Selector: gallery.Selector{Channel: r.Channel}}
 	var previous *gallery.HostStatus // a host may install one name with several drivers
 	for f := range Followers(q.view, r.Image) {
 		if f.Status == previous || f.Report.Retired || !strings.EqualFold(f.Report.Follow, name) {

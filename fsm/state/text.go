@@ -24,7 +24,8 @@ func withoutText(row any) any {
 	switch row := row.(type) {
 	case *gallery.Operation:
 		out := *row
-		out.Message, out.Details = "", slices.Clone(row.Details)
+		out.Message = ""
+		out.Details = slices.Clone(row.Details)
 		for i := range out.Details {
 			out.Details[i].Message = ""
 		}

@@ -54,7 +54,8 @@ func Evaluate(assignments []Assignment, action string, data bool, resource strin
 			return d
 		}
 		if pattern != "" && d.By == nil {
-			d.By, d.Pattern = a, pattern
+			d.By = a
+			d.Pattern = pattern
 		}
 	}
 	return d
@@ -66,9 +67,11 @@ func (a *Assignment) grants(action string, data bool) (bool, string) {
 	excluded := ""
 	for i := range a.Permissions {
 		p := &a.Permissions[i]
-		give, take := p.Actions, p.NotActions
+		give := p.Actions
+		take := p.NotActions
 		if data {
-			give, take = p.DataActions, p.NotDataActions
+			give = p.DataActions
+			take = p.NotDataActions
 		}
 		by, ok := firstMatch(give, action)
 		if action == ActionCreateVersion {

@@ -33,7 +33,8 @@ func Match(pattern, action string) bool {
 		if at < 0 {
 			return false
 		}
-		action, rest = action[at+len(piece):], after
+		action = action[at+len(piece):]
+		rest = after
 	}
 }
 

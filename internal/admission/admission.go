@@ -226,7 +226,8 @@ func (l *Limiter) evictFor(waiter, previous *Slot) (victim *Slot) {
 	var longest time.Duration
 	for s := range l.holders {
 		if idle := s.request.Client.stallTime(); idle > longest && s.tenant.held >= waiter.tenant.held {
-			victim, longest = s, idle
+			victim = s
+			longest = idle
 		}
 	}
 	if longest < l.o.StallTimeout || !victim.request.Client.evictIfIdle() {

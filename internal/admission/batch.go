@@ -25,7 +25,8 @@ func (b *Batcher[T]) Do(pause time.Duration, call func() T) T {
 		time.AfterFunc(pause-time.Since(b.began), func() {
 			b.mu.Lock()
 			current := b.next
-			b.next, b.began = nil, time.Now()
+			b.next = nil
+			b.began = time.Now()
 			b.mu.Unlock()
 			current.result = call()
 			close(current.done)

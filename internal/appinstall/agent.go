@@ -239,9 +239,11 @@ func (a *Agent) finish(r *Record, outcome error) error {
 	case outcome != nil:
 		r.Last.State, r.Last.Error = Failed, outcome.Error()
 	case r.Last.Action == actionRemove:
-		r.Last.State, r.Installed = Succeeded, nil
+		r.Last.State = Succeeded
+		r.Installed = nil
 	default:
-		r.Last.State, r.Installed = Succeeded, r.Last.Release
+		r.Last.State = Succeeded
+		r.Installed = r.Last.Release
 	}
 	return a.save(r)
 }

@@ -83,7 +83,8 @@ func (s script) run(ctx context.Context, timeout, shutdownWait time.Duration) er
 	} else if !errors.Is(err, context.DeadlineExceeded) {
 		return fmt.Errorf("start the %s script: %w", s.action, err)
 	}
-	reason, timedOut := fmt.Sprintf("exited with code %d", code), limited.Err() != nil
+	reason := fmt.Sprintf("exited with code %d", code)
+	timedOut := limited.Err() != nil
 	if code == exitSignal+int(syscall.SIGTERM) {
 		_ = backoff.Sleep(ctx, shutdownWait) // a shutdown terminates this process too
 	}
@@ -91,7 +92,8 @@ func (s script) run(ctx context.Context, timeout, shutdownWait time.Duration) er
 	case code == 0:
 		return nil
 	case len(ctrlC) > 0:
-		code, reason = exitSignal+int(syscall.SIGINT), "was interrupted"
+		code = exitSignal + int(syscall.SIGINT)
+		reason = "was interrupted"
 	case ctx.Err() != nil:
 		return errTerminated
 	case timedOut:

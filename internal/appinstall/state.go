@@ -58,7 +58,8 @@ func (a *Agent) workDir(name string, r *Release) string { return filepath.Join(a
 
 // load returns an empty record if the directory has none.
 func load(dir string) (*Record, error) {
-	path, record := filepath.Join(dir, stateFile), &Record{}
+	path := filepath.Join(dir, stateFile)
+	record := &Record{}
 	content, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return record, nil

@@ -69,7 +69,8 @@ func ParseList(list []byte) (List, error) {
 	if _, signed, ok := strings.Cut(text, "-----BEGIN PGP SIGNED MESSAGE-----"); ok {
 		text, _, _ = strings.Cut(signed, "\n-----BEGIN PGP SIGNATURE-----")
 	}
-	out, section := List{sums: map[string][]Sum{}}, ""
+	out := List{sums: map[string][]Sum{}}
+	section := ""
 	for line := range strings.Lines(text) {
 		line, escaped := strings.CutPrefix(strings.TrimPrefix(strings.TrimSpace(line), "- "), `\`)
 		var label, name, digits string

@@ -159,7 +159,8 @@ func (c *Cache) locked(ctx context.Context, fn func(usage *os.File) error) error
 // Put stores chunks, evicting the least recently used ones if necessary.
 func (c *Cache) Put(ctx context.Context, chunks []Chunk) error {
 	return c.locked(ctx, func(usage *os.File) error {
-		absent, needed := map[digest.Digest][]byte{}, int64(0)
+		absent := map[digest.Digest][]byte{}
+		needed := int64(0)
 		for _, chunk := range chunks {
 			if absent[chunk.ID] == nil && !c.Has(chunk.ID) {
 				absent[chunk.ID] = chunk.Data

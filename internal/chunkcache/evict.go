@@ -111,7 +111,8 @@ func (c *Cache) Pin(ctx context.Context, chunks map[digest.Digest]uint32) (io.Cl
 
 // pinned returns the chunks that running processes have pinned.
 func (c *Cache) pinned() (map[digest.Digest]uint32, error) {
-	dir, all := filepath.Join(c.dir, "pins"), map[digest.Digest]uint32{}
+	dir := filepath.Join(c.dir, "pins")
+	all := map[digest.Digest]uint32{}
 	entries, err := os.ReadDir(dir)
 	for _, entry := range entries {
 		if filepath.Ext(entry.Name()) != pinSuffix {

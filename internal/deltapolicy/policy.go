@@ -161,12 +161,14 @@ func (p *Policy) review(now time.Time) {
 		p.holdUntil = now.Add(holdFor)
 	}
 	if slower || s.bytes >= reviewBytes {
-		p.deltas, p.sample = false, sample{}
+		p.deltas = false
+		p.sample = sample{}
 	}
 }
 
 func (p *Policy) switchTo(deltas bool) {
-	p.deltas, p.sample = deltas, sample{}
+	p.deltas = deltas
+	p.sample = sample{}
 	for r := range p.open {
 		if r.Deltas != deltas {
 			r.cancel(ErrSwitched)

@@ -182,7 +182,8 @@ func mounts(disk string) (uses Uses) {
 	for line := range strings.Lines(attribute("/proc/self/mountinfo")) {
 		// ID PARENT MAJOR:MINOR ROOT POINT OPTIONS... - TYPE SOURCE OPTIONS. On btrfs, only SOURCE names the device.
 		before, after, _ := strings.Cut(line, " - ")
-		mount, system := strings.Fields(before), strings.Fields(after)
+		mount := strings.Fields(before)
+		system := strings.Fields(after)
 		if len(mount) < 5 || len(system) < 3 || !slices.Contains(aliases, mount[2]) && !slices.Contains(aliases, system[1]) {
 			continue
 		}

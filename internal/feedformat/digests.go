@@ -95,7 +95,8 @@ func (h *Hasher) Advance(ctx context.Context, limit int64) (*Digests, error) {
 	var hashing sync.WaitGroup
 	defer hashing.Wait()
 	length := min(limit, h.size-h.offset)
-	block, spare := make([]byte, min(blockSize, length)), make([]byte, min(blockSize, length))
+	block := make([]byte, min(blockSize, length))
+	spare := make([]byte, min(blockSize, length))
 	for end := h.offset + length; h.offset < end; block, spare = spare, block {
 		if err := ctx.Err(); err != nil {
 			return nil, err

@@ -41,7 +41,8 @@ func Summary(text string) string {
 // ShortenFailure is Shorten for the error of a report. It cuts a check's output before it cuts the verdict.
 func ShortenFailure(text string, limit int) string {
 	const minOutput = 20 // bytes; less would say nothing
-	at, end := checkLabel.FindStringIndex(text), strings.LastIndex(text, LineBreak)
+	at := checkLabel.FindStringIndex(text)
+	end := strings.LastIndex(text, LineBreak)
 	if len(text) <= limit || at == nil || end < at[1] {
 		return Shorten(text, limit)
 	}

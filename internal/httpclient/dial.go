@@ -58,7 +58,8 @@ func dialFirst(ctx context.Context, dial dialFunc, network string, addresses []s
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	results, returned := make(chan result), make(chan struct{})
+	results := make(chan result)
+	returned := make(chan struct{})
 	defer close(returned)
 	try := func(address string) {
 		conn, err := dial(ctx, network, address)

@@ -61,7 +61,8 @@ func (h limited) charge(r slog.Record) slog.Record {
 		h.budgets.Add(r.Message, b)
 	}
 	if !b.Allow() {
-		r.Level, b.lowered = slog.LevelDebug, b.lowered+1
+		r.Level = slog.LevelDebug
+		b.lowered = b.lowered + 1
 	} else if b.lowered > 0 {
 		r.AddAttrs(slog.Int("suppressed", b.lowered))
 		b.lowered = 0

@@ -44,7 +44,8 @@ func (w lines) Write(b []byte) (int, error) {
 
 // split removes a line's first level marker and everything before it, and returns the rest with the level.
 func split(line string) (text string, level slog.Level) {
-	text, level = line, slog.LevelDebug
+	text = line
+	level = slog.LevelDebug
 	first := len(line)
 	for _, m := range marks {
 		if i := strings.Index(line, m.mark); i >= 0 && i < first {

@@ -67,7 +67,8 @@ func (r *repeats) note(key string, own slog.Level, isRoutine bool) (level slog.L
 	defer r.mu.Unlock()
 	now := time.Now()
 	previous, _ := r.seen.Get(key)
-	isNew, sinceLogged := now.Sub(previous.last) >= repeatGap, now.Sub(previous.logged)
+	isNew := now.Sub(previous.last) >= repeatGap
+	sinceLogged := now.Sub(previous.logged)
 	outlasted := previous.excused && sinceLogged >= routineTime && previous.lowered >= routineRepeats
 	switch {
 	case isNew && isRoutine:

@@ -144,7 +144,8 @@ func (s *session) negotiateContexts(option uint32, data []byte) (result uint32, 
 	if !ok || len(rest) < 4 {
 		return repInvalid, "malformed context request"
 	}
-	count, rest := be.Uint32(rest), rest[4:]
+	count := be.Uint32(rest)
+	rest = rest[4:]
 	matched := listing && count == 0
 	for ; count > 0 && ok; count-- {
 		var query string

@@ -57,7 +57,8 @@ func (s *session) transmit(ctx context.Context) error {
 	defer reads.Wait()
 	defer s.out.Close()
 	defer cancel()
-	memory, direct := semaphore.NewWeighted(maxRead), make([]byte, maxDirect)
+	memory := semaphore.NewWeighted(maxRead)
+	direct := make([]byte, maxDirect)
 	for {
 		var r request
 		if err := binary.Read(s.in, be, &r); err != nil {
@@ -140,7 +141,8 @@ func (s *session) sendData(r request, data []byte) {
 }
 
 func (s *session) blockStatus(r request) {
-	payload, limit := encode(allocationID), maxExtents
+	payload := encode(allocationID)
+	limit := maxExtents
 	if r.Flags&flagOneExtent != 0 {
 		limit = 1
 	}

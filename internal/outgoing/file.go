@@ -199,7 +199,8 @@ func (a *watchedBody) Read(p []byte) (int, error) {
 	}
 	switch now := time.Now(); {
 	case a.done-a.mark >= blockSize:
-		a.mark, a.since = a.done, now
+		a.mark = a.done
+		a.since = now
 	case err == nil && now.Sub(a.since) > maxBlockTime:
 		err = errSlow
 	}

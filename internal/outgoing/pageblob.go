@@ -47,12 +47,14 @@ type dataRanges struct {
 // add covers a range. If it comes out of order, everything up to the last range is covered too.
 func (d *dataRanges) add(r dataRange) {
 	for n := len(d.list); n > 0 && r.start-d.list[n-1].end < d.minHole; n-- {
-		r, d.list = dataRange{min(r.start, d.list[n-1].start), max(r.end, d.list[n-1].end)}, d.list[:n-1]
+		r = dataRange{min(r.start, d.list[n-1].start), max(r.end, d.list[n-1].end)}
+		d.list = d.list[:n-1]
 	}
 	d.list = append(d.list, r)
 	if len(d.list) > maxRanges {
 		all := d.list
-		d.list, d.minHole = nil, 2*d.minHole
+		d.list = nil
+		d.minHole = 2 * d.minHole
 		for _, r := range all {
 			d.add(r)
 		}
@@ -140,14 +142,16 @@ func (l *pageLister) listSegment(ctx context.Context, segment dataRange) (err er
 }
 
 func (l *pageLister) listOnce(ctx context.Context, segment dataRange, marker string) (next string, err error) {
-	f, query := l.file, url.Values{"comp": {"pagelist"}}
+	f := l.file
+	query := url.Values{"comp": {"pagelist"}}
 	if !l.unpaged {
 		query.Set("maxresults", "10000")
 	}
 	if marker != "" {
 		query.Set("marker", marker)
 	}
-	at, separator := *f.at.Load(), "?"
+	at := *f.at.Load()
+	separator := "?"
 	if strings.Contains(at, "?") { // a signature must keep its spelling
 		separator = "&"
 	}

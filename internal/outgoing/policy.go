@@ -149,7 +149,8 @@ func (r *rules) allows(urls ...*url.URL) error {
 		ip, literal := literalAddress(u.Hostname())
 		listed := r.lists(u)
 		if !listed {
-			origins, unresolved = append(origins, u.Scheme+"://"+u.Host), unresolved || !literal
+			origins = append(origins, u.Scheme+"://"+u.Host)
+			unresolved = unresolved || !literal
 		}
 		if literal && (!listed || u.Hostname() != "localhost") && r.dials(netip.AddrPortFrom(ip, 0).String()) != nil {
 			networks = append(networks, netip.PrefixFrom(ip, ip.BitLen()).String())

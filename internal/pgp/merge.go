@@ -17,7 +17,8 @@ func mergeExports(exports openpgp.EntityList) (keys openpgp.EntityList) {
 		key := byFingerprint[string(export.PrimaryKey.Fingerprint)]
 		if key == nil {
 			key = &openpgp.Entity{PrimaryKey: export.PrimaryKey, Identities: map[string]*openpgp.Identity{}}
-			byFingerprint[string(export.PrimaryKey.Fingerprint)], keys = key, append(keys, key)
+			byFingerprint[string(export.PrimaryKey.Fingerprint)] = key
+			keys = append(keys, key)
 		}
 		key.Revocations = append(key.Revocations, export.Revocations...)
 		key.Signatures = append(key.Signatures, export.Signatures...)
@@ -39,7 +40,8 @@ func mergeExports(exports openpgp.EntityList) (keys openpgp.EntityList) {
 				continue
 			}
 			old := &key.Subkeys[i]
-			old.Sig, old.Revocations = newer(old.Sig, subkey.Sig), slices.Concat(old.Revocations, subkey.Revocations)
+			old.Sig = newer(old.Sig, subkey.Sig)
+			old.Revocations = slices.Concat(old.Revocations, subkey.Revocations)
 		}
 	}
 	return keys

@@ -12,7 +12,8 @@ func Size(n int64) string {
 	if n < unit {
 		return fmt.Sprintf("%d B", n)
 	}
-	v, i := float64(n), -1
+	v := float64(n)
+	i := -1
 	for v >= unit && i < 4 {
 		v /= unit
 		i++

@@ -131,7 +131,8 @@ func (c *Client) request(ctx context.Context, path string, off, n int64) (*http.
 	if err != nil || rest.Host != "" || rest.Scheme != "" {
 		return nil, fmt.Errorf("%w: invalid URL path", ErrOrigin) // err is omitted because it contains the URL
 	}
-	rest.Scheme, rest.Host = c.origin.Scheme, c.origin.Host
+	rest.Scheme = c.origin.Scheme
+	rest.Host = c.origin.Host
 	req := (&http.Request{Method: http.MethodGet, URL: rest, Host: c.origin.Host, Header: http.Header{}}).WithContext(ctx)
 	req.Header.Set("User-Agent", c.agent)
 	req.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", off, off+n-1))

@@ -44,7 +44,8 @@ func (c *Cmd) writeBatchFile(script string) string {
 		c.Err = errors.Join(c.Err, err)
 		return ""
 	}
-	header, restore := "@echo off\n", func() {}
+	header := "@echo off\n"
+	restore := func() {}
 	if strings.ContainsFunc(script, func(r rune) bool { return r > unicode.MaxASCII }) {
 		// cmd.exe reads a batch file in the code page of the console, which it shares with this process.
 		// If there is no console, ver clears the error level.

@@ -80,7 +80,8 @@ func ParseBundle(text []byte) (Bundle, error) {
 	if err != nil {
 		return Bundle{}, fmt.Errorf("must be a Sigstore bundle in JSON, as written by cosign sign-blob --bundle: %w", err)
 	}
-	key, message := b.Material.PublicKey, b.Message
+	key := b.Material.PublicKey
+	message := b.Message
 	switch {
 	case b.MediaType != MediaType && b.MediaType != "application/vnd.dev.sigstore.bundle+json;version=0.3":
 		return Bundle{}, fmt.Errorf("has the mediaType %.80q, not %s; use cosign 3, or pass it --new-bundle-format",

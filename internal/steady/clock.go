@@ -38,7 +38,8 @@ func New(wall func() time.Time, count func() time.Duration, floor func() time.Ti
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	wall, floor := c.wall().Round(0), c.floor()
+	wall := c.wall().Round(0)
+	floor := c.floor()
 	now := c.count()
 	passed := max(0, now-c.last)
 	c.last = now
@@ -50,7 +51,8 @@ func (c *Clock) Now() time.Time {
 		}
 	}
 	if !floor.Equal(c.heard) {
-		c.heard, c.since = floor, now
+		c.heard = floor
+		c.since = now
 	}
 	if c.confirmed.Before(floor) {
 		c.confirmed = floor

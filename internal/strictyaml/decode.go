@@ -169,7 +169,8 @@ func (d *decoder) decodeMapping(n *yaml.Node, out reflect.Value, path string, do
 		out.Set(reflect.MakeMap(out.Type()))
 	}
 	var merged []*yaml.Node
-	entries, keys := resolve(n).Content, map[string]int{}
+	entries := resolve(n).Content
+	keys := map[string]int{}
 	if len(entries) > 2*maxScannedKeys {
 		d.keys[resolve(n)] = keys
 	}

@@ -123,7 +123,8 @@ func toNode(v reflect.Value) *yaml.Node {
 		}
 		return n
 	case reflect.Slice:
-		n, length := &yaml.Node{Kind: yaml.SequenceNode}, 0
+		n := &yaml.Node{Kind: yaml.SequenceNode}
+		length := 0
 		for _, item := range v.Seq2() {
 			element := toNode(item)
 			n.Content = append(n.Content, element)

@@ -38,10 +38,12 @@ func Fields(t reflect.Type) map[string]reflect.StructField {
 func suggestKey(unknown string, fields map[string]reflect.StructField) string {
 	unknown = strings.ToLower(unknown[:min(len(unknown), maxComparedKey)])
 	keys := slices.Sorted(maps.Keys(fields))
-	suggestion, best := "valid keys are "+strings.Join(keys, ", "), max(2, len(unknown)/3)+1
+	suggestion := "valid keys are " + strings.Join(keys, ", ")
+	best := max(2, len(unknown)/3) + 1
 	consider := func(spelling, text string) {
 		if distance := levenshtein.ComputeDistance(unknown, strings.ToLower(spelling)); distance < best {
-			suggestion, best = fmt.Sprintf("did you mean %s?", text), distance
+			suggestion = fmt.Sprintf("did you mean %s?", text)
+			best = distance
 		}
 	}
 	for _, key := range keys {

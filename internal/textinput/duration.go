@@ -26,9 +26,11 @@ func ParseDuration(text string) (time.Duration, error) {
 		if term == nil {
 			return 0, invalid
 		}
-		unit, factor := term[2], time.Duration(1)
+		unit := term[2]
+		factor := time.Duration(1)
 		if hours, ok := hoursPerUnit[unit]; ok {
-			unit, factor = "h", hours
+			unit = "h"
+			factor = hours
 		}
 		d, err := time.ParseDuration(term[1] + unit)
 		if err != nil {

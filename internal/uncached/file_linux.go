@@ -94,7 +94,8 @@ func (d *directFile) has(at int64) bool { return d.start <= at && at < d.start+i
 // load reads a block that starts at or just before the offset at. It avoids os.File.ReadAt, which follows a short read
 // at the end of the file with an unaligned one.
 func (d *directFile) load(at, end int64) error {
-	d.start, d.block = at-at%alignment, nil
+	d.start = at - at%alignment
+	d.block = nil
 	size := min(blockSize, (end-d.start+alignment-1)/alignment*alignment)
 	for {
 		n, err := unix.Pread(int(d.f.Fd()), d.buf[:size], d.start)
@@ -114,7 +115,8 @@ func (d *directFile) load(at, end int64) error {
 func (d *directFile) Close() error {
 	if d.buf != nil {
 		blocks.Put(d.buf)
-		d.buf, d.block = nil, nil
+		d.buf = nil
+		d.block = nil
 	}
 	return d.f.Close()
 }

@@ -112,7 +112,8 @@ func (c *Counter) save(change uint64) {
 		c.mu.Unlock()
 		return
 	}
-	now, changes := c.clock.Now(), c.changes
+	now := c.clock.Now()
+	changes := c.changes
 	maps.DeleteFunc(c.reserved, func(_ gallery.VersionRef, r reservation) bool { return r.entry.Last.Before(now) })
 	var reserved []command.DownloadEntry
 	for _, r := range c.reserved {
@@ -142,7 +143,8 @@ func (c *Counter) FlushSoon() {
 
 // count notes a use in memory, and returns the change that must be saved before the use may proceed.
 func (c *Counter) count(version *gallery.ImageVersion, use audit.Use) (change uint64) {
-	now, client := c.clock.Now(), audit.Use{Resource: version.Scope(), Client: use.Client}
+	now := c.clock.Now()
+	client := audit.Use{Resource: version.Scope(), Client: use.Client}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	entry := c.pending[version.Ref]

@@ -96,7 +96,8 @@ func (l *Log) Verify(ctx context.Context) (v1.ActivityVerified, error) {
 		for _, e := range events {
 			out.Events++
 			if out.First == 0 {
-				out.First, previous = e.Sequence, e.Previous
+				out.First = e.Sequence
+				previous = e.Previous
 			}
 			intact = intact && e.Previous == previous
 			previous = e.ComputeHash()

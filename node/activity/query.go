@@ -17,7 +17,8 @@ func (l *Log) Query(ctx context.Context, q v1.ActivityQuery, visible []string) (
 	if cutoff := l.Clock.Now().Add(-gallery.ActivityRetention); q.Since.Before(cutoff) {
 		q.Since = cutoff
 	}
-	v, s := l.State.View(), newSearch(q, visible)
+	v := l.State.View()
+	s := newSearch(q, visible)
 	if !q.OldestFirst {
 		s.scanEvents(v.RecentEvents())
 	}
@@ -100,7 +101,8 @@ func (s *search) matches(e *gallery.Event) bool {
 
 func (s *search) consider(e *gallery.Event) {
 	if !s.full() && s.ahead(e.Sequence) && s.matches(e) {
-		s.found, s.Cursor = append(s.found, *e), e.Sequence
+		s.found = append(s.found, *e)
+		s.Cursor = e.Sequence
 	}
 }
 
@@ -127,7 +129,8 @@ func (s *search) scanFile(path string, segment *gallery.ActivitySegment) error {
 		if !s.reader.mayMatch(i, &s.wanted) {
 			continue
 		}
-		sig, sequence := s.reader.signature(i), segment.First+uint64(i)
+		sig := s.reader.signature(i)
+		sequence := segment.First + uint64(i)
 		if !s.ahead(sequence) || !slices.ContainsFunc(s.visibleSignatures, sig.contains) {
 			continue
 		}

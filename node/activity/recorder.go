@@ -107,7 +107,8 @@ func (r *Recorder) save() {
 	}
 	events := slices.Clone(r.queue)
 	for e, t := range r.merged {
-		e.Time, e.Count = t.last, t.count
+		e.Time = t.last
+		e.Count = t.count
 		events = append(events, e)
 	}
 	r.mu.Unlock()
@@ -120,7 +121,8 @@ func (r *Recorder) save() {
 func (r *Recorder) Record(e gallery.Event) {
 	e.Truncate()
 	key := e
-	key.CorrelationID, key.Method = "", ""
+	key.CorrelationID = ""
+	key.Method = ""
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	request := tally{1, r.clock.Now()}
@@ -170,7 +172,8 @@ func (r *Recorder) enqueue(e gallery.Event, t tally) {
 		r.overflow(e, t)
 		return
 	}
-	e.Time, e.Count = t.last, t.count
+	e.Time = t.last
+	e.Count = t.count
 	r.changes++
 	r.queue = append(r.queue, e)
 }
@@ -222,7 +225,8 @@ func (r *Recorder) Stats() (queued, dropped int) {
 
 // Run reports queued events until ctx ends.
 func (r *Recorder) Run(ctx context.Context) error {
-	flushes, windows := time.Tick(flushInterval), time.Tick(window)
+	flushes := time.Tick(flushInterval)
+	windows := time.Tick(window)
 	for {
 		select {
 		case <-flushes:

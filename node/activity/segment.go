@@ -70,7 +70,8 @@ func (r *segmentReader) open(file io.ReaderAt) error {
 		crc32.ChecksumIEEE(r.index[:end]) != binary.BigEndian.Uint32(r.index[end:]) {
 		return fmt.Errorf("%w: invalid segment index", errCorrupt)
 	}
-	r.file, r.count = file, int(count)
+	r.file = file
+	r.count = int(count)
 	return nil
 }
 

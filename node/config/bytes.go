@@ -22,10 +22,12 @@ var units = []struct {
 
 // ParseBytes parses a size in the syntax of Bytes.
 func ParseBytes(s string) (Bytes, error) {
-	number, factor := strings.TrimSuffix(strings.ToLower(strings.TrimSpace(s)), "b"), 1.0
+	number := strings.TrimSuffix(strings.ToLower(strings.TrimSpace(s)), "b")
+	factor := 1.0
 	for _, u := range units {
 		if rest, ok := strings.CutSuffix(number, u.suffix); ok {
-			number, factor = rest, u.factor
+			number = rest
+			factor = u.factor
 			break
 		}
 	}

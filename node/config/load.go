@@ -127,19 +127,22 @@ func Load(file string, env func(string) (string, bool), flags map[string]string)
 func LoadWithWarnings(file string, env func(string) (string, bool), flags map[string]string) (_ Options, warnings []string, err error) {
 	const unset = math.MinInt64
 	o := Defaults()
-	o.Memory.Limit, o.Memory.Buffers = unset, unset
+	o.Memory.Limit = unset
+	o.Memory.Buffers = unset
 	if file != "" {
 		if warnings, err = o.read(file); err != nil {
 			return Options{}, nil, err
 		}
 	}
 	for _, s := range Settings() {
-		v, from := "", ""
+		v := ""
+		from := ""
 		if e, ok := env(s.Env()); ok {
 			v, from = e, s.Env()
 		}
 		if f, ok := flags[s.Flag]; ok {
-			v, from = f, "--"+s.Flag
+			v = f
+			from = "--" + s.Flag
 		}
 		if from == "" {
 			continue

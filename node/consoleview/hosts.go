@@ -77,7 +77,8 @@ func (r *reader) stoppedRollouts(now time.Time) (out []console.StoppedRollout) {
 			Reason:       hostview.StopReason(row),
 		}
 		if why := hostview.Stuck(r.view, row, now); why != "" {
-			stopped.State, stopped.Reason = "stuck", why
+			stopped.State = "stuck"
+			stopped.Reason = why
 		} else if !hostview.NeedsAttention(r.view, row) {
 			continue
 		}

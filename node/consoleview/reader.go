@@ -26,7 +26,8 @@ func (s Views) reader(ctx context.Context) *reader {
 		sub    gallery.SubscriptionID
 		action string
 	}
-	view, reaches := s.State.View(), map[key]rbac.Reach{}
+	view := s.State.View()
+	reaches := map[key]rbac.Reach{}
 	caller, _ := authn.From(ctx)
 	return &reader{
 		view:   view,

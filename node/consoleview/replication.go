@@ -52,7 +52,8 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 	out.Outages = outages.list()
 	out.WithoutLatest = paged(r.imagesWithoutLatest(), 1, same)
 	failing, wait := r.mirrorProblems(time.Now())
-	out.FailingMirrors, out.MirrorsWaiting = paged(failing, 1, same), wait
+	out.FailingMirrors = paged(failing, 1, same)
+	out.MirrorsWaiting = wait
 	out.StoppedRollouts = paged(r.stoppedRollouts(time.Now()), 1, same)
 	out.Hosts, out.AllHosts, err = s.hostProblems(ctx, r)
 	return out, err
@@ -115,7 +116,8 @@ func summarize(v *state.View, row *gallery.ImageVersion, status v1.VersionStatus
 	out.FailedRollout = string(state.Rollouts(v).Outcome(row.Ref).FailedOn)
 	out.Imports = status.Imports
 	use := v.Downloads(row.Ref)
-	out.Downloads, out.LastDownloaded = use.Count, use.Last
+	out.Downloads = use.Count
+	out.LastDownloaded = use.Last
 	for _, region := range status.Regions {
 		cell := summarizeRegion(region)
 		if cell.Unavailable {
@@ -154,10 +156,13 @@ func summarizeRegion(region v1.RegionStatus) console.Cell {
 	cell := console.Cell{Region: region.Region, State: region.State, Percent: region.Progress, Unavailable: region.Unavailable}
 	var total, left int64
 	for _, replica := range region.Replicas {
-		total, left = total+replica.Total, left+replica.Left
-		cell.Rate, cell.ETA = cell.Rate+replica.Rate, max(cell.ETA, replica.ETA)
+		total = total + replica.Total
+		left = left + replica.Left
+		cell.Rate = cell.Rate + replica.Rate
+		cell.ETA = max(cell.ETA, replica.ETA)
 		cell.AtMost = cell.AtMost || replica.UpperBound
-		cell.Step, cell.Note = cmp.Or(cell.Step, replica.Step), cmp.Or(cell.Note, replica.ETANote)
+		cell.Step = cmp.Or(cell.Step, replica.Step)
+		cell.Note = cmp.Or(cell.Note, replica.ETANote)
 		if replica.Reason != "" && replica.Rate == 0 {
 			cell.Error = cmp.Or(cell.Error, replica.LastError, replica.Reason)
 		}

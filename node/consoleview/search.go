@@ -17,7 +17,8 @@ const maxSearchWords = 10
 // description or tags of a result or of its parents. A match hides its children, so "debian" lists no versions.
 // Shared and community images follow the caller's own. Hosts come last.
 func (s Views) Search(ctx context.Context, q console.Query) (console.Page[console.Match], error) {
-	r, words := s.reader(ctx), strings.Fields(q.Search)
+	r := s.reader(ctx)
+	words := strings.Fields(q.Search)
 	if len(words) > maxSearchWords {
 		return console.Page[console.Match]{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "q", Message: "must have at most 10 words"}
 	}
@@ -43,10 +44,12 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 		if err := s.Reads.Fresh(ctx, g.Ref); err != nil {
 			continue // its max_stale forbids reads on this node
 		}
-		sub, name := string(g.Ref.Subscription), string(g.Ref.Gallery)
+		sub := string(g.Ref.Subscription)
+		name := string(g.Ref.Gallery)
 		match := console.Match{Subscription: sub, Names: []string{name}}
 		if r.readsGallery(g) {
-			match.Description, match.Tags = g.Description, g.Tags
+			match.Description = g.Description
+			match.Tags = g.Tags
 		}
 		inGallery := visit(words, match)
 		if len(inGallery) == 0 {
@@ -69,7 +72,8 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 		}
 	}
 	for _, i := range append(s.sharedImages(ctx, r, gallery.SharedDirect), s.sharedImages(ctx, r, gallery.SharedCommunity)...) {
-		name, id := i.Ref.Gallery.String(), i.Definition.Identifier
+		name := i.Ref.Gallery.String()
+		id := i.Definition.Identifier
 		inImage := visit(words, console.Match{Names: []string{name, i.Ref.Image}}, id.Publisher, id.Offer, id.SKU)
 		if len(inImage) == 0 || slices.ContainsFunc(inImage, func(word string) bool { return !strings.ContainsAny(word, "0123456789") }) {
 			continue // consumers see no tags, so only a number can match a version

@@ -56,7 +56,8 @@ func (l *contactLog) now() time.Duration { return time.Since(l.start) }
 func (l *contactLog) add(host gallery.HostID, credential gallery.TokenID, report *command.HostReport, queued time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	arrived, entries := l.now()-queued, l.hosts[host]
+	arrived := l.now() - queued
+	entries := l.hosts[host]
 	for _, e := range entries {
 		if e.Report.Agent.Session != report.Agent.Session {
 			continue

@@ -156,7 +156,8 @@ func (c *valueCache) of(v *state.View, t topic) string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.values == nil || c.index != index || len(c.values) >= maxCachedValues {
-		c.index, c.values = index, map[topic]string{}
+		c.index = index
+		c.values = map[topic]string{}
 	}
 	value, ok := c.values[t]
 	if !ok {

@@ -76,7 +76,8 @@ func (p *poll) offers(v *state.View, host *gallery.Host, names []*state.Followed
 		key := offerKey{host.Ref.Subscription, image.Follow, observation{t, p.fleet.values.of(v, t)}}
 		shared, found := p.barrier.offers.Load(key)
 		if !found {
-			follow, seen := image.Follow, key.release.value
+			follow := image.Follow
+			seen := key.release.value
 			shared, _ = p.barrier.offers.LoadOrStore(key, sync.OnceValue(func() *v1.Offer {
 				offer := p.lookUp(v, follow, t)
 				if t.value(p.fleet.o.State.View()) != seen { // the lookups may have read a later state than v

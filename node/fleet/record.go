@@ -66,7 +66,8 @@ func (r *record) add(c Contact, now time.Duration) {
 	r.sessions.add(agent.Session, c, now)
 	r.machines.add(agent.Machine, c, now)
 	if !r.contacted || c.Last > r.last {
-		r.contacted, r.last = true, c.Last
+		r.contacted = true
+		r.last = c.Last
 	}
 	switch {
 	case r.report != nil && agent.Session == r.report.Agent.Session:
@@ -75,15 +76,18 @@ func (r *record) add(c Contact, now time.Duration) {
 			r.report = c.Report
 		}
 	case r.report == nil || c.Last >= r.reported && !r.competes(agent, now):
-		r.report, r.reported = c.Report, c.Last
+		r.report = c.Report
+		r.reported = c.Last
 	}
 	switch from := r.report.Agent.ServedFrom; {
 	case from == "":
-		r.servedFrom, r.awayDue = "", 0
+		r.servedFrom = ""
+		r.awayDue = 0
 	case r.awayDue == 0:
 		r.awayDue = r.reported + awayAfter
 	case r.reported >= r.awayDue:
-		r.servedFrom, r.awayDue = from, r.reported+awayAfter
+		r.servedFrom = from
+		r.awayDue = r.reported + awayAfter
 	}
 }
 

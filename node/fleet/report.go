@@ -126,7 +126,8 @@ func truncate(text string, limit int) string {
 // sameContent reports whether two reports differ at most in their session and sequence.
 func sameContent(a, b *command.HostReport) bool {
 	agent := a.Agent
-	agent.Session, agent.Sequence = b.Agent.Session, b.Agent.Sequence
+	agent.Session = b.Agent.Session
+	agent.Sequence = b.Agent.Sequence
 	return agent == b.Agent && slices.EqualFunc(a.Images, b.Images, func(x, y gallery.HostImage) bool {
 		return x.Follow == y.Follow && x.Driver == y.Driver && x.Current == y.Current && x.Target == y.Target &&
 			x.Error == y.Error && x.LastError == y.LastError && x.ErrorTime.Equal(y.ErrorTime) &&

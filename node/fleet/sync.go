@@ -174,7 +174,8 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 		return result, nil, errHostGone
 	}
 	names := resolveNames(own, host, report)
-	topics, learns := topicsOf(view, host, report, names), request.Report.Connection != nil
+	topics := topicsOf(view, host, report, names)
+	learns := request.Report.Connection != nil
 	if learns {
 		topics = append(topics, access{report.Agent.Region})
 	}
@@ -198,7 +199,8 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 			wake()
 		}, nil
 	}
-	status, cluster := view.HostStatus(host.Ref), view.Cluster()
+	status := view.HostStatus(host.Ref)
+	cluster := view.Cluster()
 	_, hasLeader := f.leader()
 	if !hasLeader && needsBarrier { // the barrier waits for an election
 		return result, p.awaitBarrier, nil
@@ -237,7 +239,8 @@ type polls struct {
 // enter admits a request. It ends an earlier one of the same session, because a proxy may not have passed on that the
 // agent canceled it.
 func (p *polls) enter(entered *poll) error {
-	host, session := entered.caller.Host, entered.report.Agent.Session
+	host := entered.caller.Host
+	session := entered.report.Agent.Session
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if i := slices.IndexFunc(p.hosts[host], func(other *poll) bool { return other.report.Agent.Session == session }); i >= 0 {

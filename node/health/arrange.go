@@ -71,14 +71,16 @@ func summarize(all []v1.Problem, limit int, owner func(v1.Problem) string) (out 
 
 // summaryOf returns one entry for several problems with the same kind and cause. subscription may be empty.
 func summaryOf(rest []v1.Problem, subscription string) v1.Problem {
-	count, since := 0, rest[0].Since
+	count := 0
+	since := rest[0].Since
 	for _, p := range rest {
 		count += max(p.Count, 1)
 		if p.Since.Before(since) {
 			since = p.Since
 		}
 	}
-	kind, cause := kindOf(rest[0]), rest[0].CausedBy
+	kind := kindOf(rest[0])
+	cause := rest[0].CausedBy
 	subject := "cluster"
 	if subscription != "" {
 		subject = "subscription " + subscription

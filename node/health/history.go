@@ -51,7 +51,8 @@ func (h *history) refresh() []v1.Problem {
 	if h.known == nil {
 		h.known = map[string]episode{}
 	}
-	now, begun := time.Now(), map[string]int{}
+	now := time.Now()
+	begun := map[string]int{}
 	for i, p := range h.current {
 		e, known := h.known[p.ID]
 		if !known {
@@ -59,7 +60,8 @@ func (h *history) refresh() []v1.Problem {
 		}
 		if !e.announced && now.Sub(e.began) >= kindOf(p).logDelay {
 			begun[p.Check]++
-			e.announced, e.logged = true, begun[p.Check] <= maxLogged
+			e.announced = true
+			e.logged = begun[p.Check] <= maxLogged
 			if e.logged {
 				h.logBegin(p)
 			}

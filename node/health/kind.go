@@ -85,8 +85,10 @@ func kindOf(p v1.Problem) *Kind {
 // New completes a problem of this kind. Its subject, subscription and resource identify it, so its detail and advice
 // may change while it lasts. keys tell apart problems that have all three in common.
 func (k *Kind) New(p v1.Problem, keys ...string) v1.Problem {
-	p.Code, p.Check = k.Code, k.Check
-	p.Severity, p.Remedy = k.Severity, k.Remedy
+	p.Code = k.Code
+	p.Check = k.Check
+	p.Severity = k.Severity
+	p.Remedy = k.Remedy
 	p.Runbook = "docs/" + k.Runbook
 	identity := append([]string{k.Code, p.Subject, p.Subscription, p.Resource}, keys...)
 	sum := sha256.Sum256([]byte(strings.Join(identity, "\x00")))

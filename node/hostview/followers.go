@@ -47,7 +47,8 @@ func (f *Fleet) rollouts(sub gallery.SubscriptionID, q Query) []v1.Rollout {
 	if q.selector != nil {
 		rolloutOf(q.Image)
 	}
-	include, newHosts := f.reportFilter(sub, &q), map[string]int{}
+	include := f.reportFilter(sub, &q)
+	newHosts := map[string]int{}
 	for host := range f.view.Hosts(sub) {
 		if !q.matchesHost(host) {
 			continue
@@ -111,7 +112,8 @@ func (f *Fleet) refusedMatches(s summary, include func(*gallery.Host, *gallery.H
 				continue
 			}
 			if e := f.evaluateName(s.host, s.status, r); e.version != "" {
-				e.state, e.refused = v1.HostFailed, true
+				e.state = v1.HostFailed
+				e.refused = true
 				e.obstacle = "its pattern " + pattern.Follow + " cannot take this image; see loggia host show " + s.host.Ref.Name
 				refused = append(refused, e)
 			}

@@ -46,7 +46,8 @@ func invalid(field, format string, args ...any) error {
 // ParseQuery checks a query.
 func ParseQuery(in v1.HostQuery) (Query, error) {
 	q := Query{HostQuery: in}
-	q.Limit, q.Search = cmp.Or(in.Limit, defaultLimit), strings.ToLower(in.Search)
+	q.Limit = cmp.Or(in.Limit, defaultLimit)
+	q.Search = strings.ToLower(in.Search)
 	switch {
 	case q.Limit < 1 || q.Limit > maxLimit:
 		return q, invalid("limit", "%d must be 1 to %d", in.Limit, maxLimit)
@@ -124,7 +125,8 @@ func (f *Fleet) reportFilter(sub gallery.SubscriptionID, q *Query) func(*gallery
 // List returns a page of a subscription's hosts. With an image in the query, hosts have only the reports about it.
 // If restricted is set, they have nothing else about their machines and other galleries either.
 func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.HostList {
-	out, pageBytes := v1.HostList{Value: []v1.Host{}}, 0
+	out := v1.HostList{Value: []v1.Host{}}
+	pageBytes := 0
 	var include func(*gallery.Host, *gallery.HostImage) bool
 	if q.Image != "" {
 		include = f.reportFilter(sub, &q)
@@ -150,7 +152,8 @@ func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.Ho
 				described = f.describe(s)
 			}
 			encoded, _ := json.Marshal(described) // only its size matters
-			out.Value, pageBytes = append(out.Value, described), pageBytes+len(encoded)
+			out.Value = append(out.Value, described)
+			pageBytes = pageBytes + len(encoded)
 		}
 	}
 	return out
@@ -189,14 +192,18 @@ func (f *Fleet) Holders(image gallery.ImageRef, number *gallery.Version) (out v1
 			out.Pinned++
 		}
 	}
-	isCurrent, fails := map[*gallery.HostStatus]bool{}, map[*gallery.HostStatus]bool{}
+	isCurrent := map[*gallery.HostStatus]bool{}
+	fails := map[*gallery.HostStatus]bool{}
 	for follower := range state.Followers(f.view, image) {
-		r, status := follower.Report, follower.Status
-		host, n := f.view.Host(status.Host), f.name(status.Host.Subscription, r.Follow)
+		r := follower.Report
+		status := follower.Status
+		host := f.view.Host(status.Host)
+		n := f.name(status.Host.Subscription, r.Follow)
 		if !n.imageExists || n.followed.Image.Fold() != image.Fold() || !f.reads(host, n) {
 			continue
 		}
-		holds, current := len(r.Held()) > 0, r.Current != ""
+		holds := len(r.Held()) > 0
+		current := r.Current != ""
 		if number != nil {
 			holds, current = r.Holds(version, root), r.CurrentVersion().Is(version, root)
 			e := f.evaluateName(host, status, r)

@@ -80,10 +80,12 @@ func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) 
 		row, _ = f.view.Resolve(image, selector, region, audience)
 	}
 	if pin := assignment.PinnedTo(f.view); pin != nil {
-		row, out.pinned = pin, true
+		row = pin
+		out.pinned = true
 	} else if offered := assignment.Offered(f.view); offered != nil {
 		served, _ := assignment.Resolve(f.view, region)
-		row, out.replicating = offered, served != offered
+		row = offered
+		out.replicating = served != offered
 	} else if selector == (gallery.Selector{}) {
 		out.incoming = f.incomingLatest(n.followed, region, row)
 	}

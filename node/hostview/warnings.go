@@ -33,7 +33,8 @@ func (f *Fleet) PlanWarnings(r *gallery.Rollout) (warnings []string) {
 		warn("%s", text)
 	}
 	hosts, _ := state.Rollouts(f.view).Hosts(r)
-	online, reached := count(hosts, func(h state.RolloutHost) bool { return h.Status.Online }), 0
+	online := count(hosts, func(h state.RolloutHost) bool { return h.Status.Online })
+	reached := 0
 	for i, wave := range r.Plan.Waves {
 		added := state.FillWave(r, i, hosts)
 		reached += len(added)

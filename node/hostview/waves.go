@@ -61,7 +61,8 @@ func (f *Fleet) progress(r *gallery.Rollout) Progress {
 		s := f.summarize(h.Host, func(_ *gallery.Host, i *gallery.HostImage) bool {
 			return !i.Retired && strings.EqualFold(i.Follow, name)
 		})
-		hostState, e := s.state(), s.images[0]
+		hostState := s.state()
+		e := s.images[0]
 		if hostState == v1.HostFailed && !h.Status.Contact.After(r.Waves[h.Member.Wave].Started) && !slices.ContainsFunc(s.images,
 			func(e evaluation) bool {
 				return e.obstacle != "" || e.report.Target == version || e.report.Current == version
@@ -81,7 +82,8 @@ func (f *Fleet) progress(r *gallery.Rollout) Progress {
 		case hostState == v1.HostReady && e.version == version: // a stopped rollout holds some members back
 			p.Ready++
 		default:
-			hostState, p.Updating = v1.HostUpdating, p.Updating+1
+			hostState = v1.HostUpdating
+			p.Updating = p.Updating + 1
 			p.noteWait(e, string(h.Status.Agent.Region), damaged)
 		}
 		if hostState != v1.HostFailed && e.version == version && e.switched() { // it may be withdrawing another version
@@ -294,7 +296,8 @@ func (p Progress) addTo(out *v1.WaveRollout) {
 			}
 			slices.Sort(w.Names)
 		}
-		w.Hosts, w.Names = len(w.Names), w.Names[:min(len(w.Names), maxWaveNames)]
+		w.Hosts = len(w.Names)
+		w.Names = w.Names[:min(len(w.Names), maxWaveNames)]
 	}
 	out.Pinned, out.Offline = p.pinned, len(slices.DeleteFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil }))
 	if out.State == v1.RolloutRunning {

@@ -112,7 +112,8 @@ func (c *Credentials) Update(cluster *gallery.Cluster, hosts []string) error {
 		c.problems.Store(new(c.unusableKeys(cluster.CurrentKeys())))
 	}
 	if cluster != nil && keys.adopts(cluster) {
-		keys.keyring, keys.previous = keyringOf(cluster), nil
+		keys.keyring = keyringOf(cluster)
+		keys.previous = nil
 		if err := c.dir.saveJSON(keyringFile, keys.keyring); err != nil {
 			return err
 		}
@@ -166,7 +167,8 @@ func (c *Credentials) Problems() []v1.Problem { return slices.Clone(*c.problems.
 
 // reissueReason says why the certificate must be replaced, or returns "".
 func (c *Credentials) reissueReason(keys *nodeKeys, hosts []string) string {
-	leaf, now := keys.credentials.Cert.Leaf, c.clock.Now()
+	leaf := keys.credentials.Cert.Leaf
+	now := c.clock.Now()
 	switch {
 	case leaf == nil:
 		return "unusable files"
@@ -197,7 +199,8 @@ func (c *Credentials) reissue(keys *nodeKeys, hosts []string) error {
 	if keys.cert, keys.key, err = c.issue(ca, hosts); err != nil {
 		return err
 	}
-	keys.bundle, keys.previous = keys.keyring.bundle(), nil
+	keys.bundle = keys.keyring.bundle()
+	keys.previous = nil
 	if err := keys.parse(c.id.Cluster); err != nil {
 		return err
 	}
@@ -239,7 +242,8 @@ func (c *Credentials) MarkInstalled() {
 func (c *Credentials) Installed() peer.InstalledKeys {
 	keys := peer.InstalledKeys{CertificateExpires: c.Current().Cert.Leaf.NotAfter}
 	if keyring := c.installed.Load(); keyring != nil {
-		keys.Generation, keys.Serial = keyring.Generation, keyring.Serial
+		keys.Generation = keyring.Generation
+		keys.Serial = keyring.Serial
 		if keyring.Gossip.Active == nil {
 			keys.FirstGossipKey = digest.Of(c.id.Gossip).Short()
 		}

@@ -197,7 +197,8 @@ func (r *Rotation) prepareGossipKey(set gallery.KeySet) (gallery.KeySet, error) 
 func (r *Rotation) pollNodes(ctx context.Context, view *state.View) []v1.NodeKeys {
 	ctx, cancel := context.WithTimeout(ctx, installTimeout)
 	defer cancel()
-	nodes, wanted := view.Nodes(""), keyringOf(view.Cluster())
+	nodes := view.Nodes("")
+	wanted := keyringOf(view.Cluster())
 	reports := make([]v1.NodeKeys, len(nodes))
 	var polls sync.WaitGroup
 	for i, node := range nodes {

@@ -86,7 +86,8 @@ func (p *Proposer) checkReport(from gallery.NodeID, h command.Header, kind comma
 // checkVersion refuses a command that the cluster version does not allow, because an older member would have to stop at
 // it (M4).
 func (p *Proposer) checkVersion(h command.Header, c command.Command) *gallery.Error {
-	need, have := command.Needs(h, c), max(ClusterVersion(p.State), 1)
+	need := command.Needs(h, c)
+	have := max(ClusterVersion(p.State), 1)
 	if need <= have {
 		return nil
 	}

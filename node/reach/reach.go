@@ -36,7 +36,8 @@ func Nodes(v *state.View, home gallery.RegionName) (list []v1.NodeAddress) {
 	slices.SortFunc(nodes, func(a, b *gallery.Node) int {
 		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.Address, b.Address))
 	})
-	rank, count := map[gallery.NodeID]int{}, map[gallery.RegionName]int{}
+	rank := map[gallery.NodeID]int{}
+	count := map[gallery.RegionName]int{}
 	for _, n := range nodes {
 		count[n.Region]++
 		if n.Region != home || count[home] > maxHomeNodes {
@@ -99,7 +100,8 @@ func AssignedRegion(v *state.View, host *gallery.Host, known *v1.KnownConnection
 	if host == nil || len(known.Addresses) == 0 || v.Region(host.Region) == nil {
 		return ""
 	}
-	first, status := known.Addresses[0], v.HostStatus(host.Ref)
+	first := known.Addresses[0]
+	status := v.HostStatus(host.Ref)
 	if len(host.Addresses) > 0 && endpoint(host.Addresses[0]) == endpoint(first) {
 		return host.Region
 	}

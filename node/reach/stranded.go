@@ -72,7 +72,8 @@ func WithoutNodes(v *state.View, node gallery.NodeID, region gallery.RegionName)
 			r.shrinks[n.Region] = true
 			r.removed = append(r.removed, key)
 		} else {
-			r.stays[key], r.served[n.Region] = true, true
+			r.stays[key] = true
+			r.served[n.Region] = true
 		}
 	}
 	return stranded(v, r)

@@ -56,7 +56,8 @@ const (
 // plan checks the lost nodes and regions that the operator has named against the node's state. It returns
 // gallery.ErrInvalid if they do not fit it, and gallery.ErrNotAllowed if the remaining voters still form a quorum.
 func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost []string) (Plan, error) {
-	me, cluster := v.Node(self), v.Cluster()
+	me := v.Node(self)
+	cluster := v.Cluster()
 	if cluster == nil || me == nil {
 		return Plan{}, &gallery.Error{
 			Kind:     gallery.ErrNotAllowed,

@@ -79,7 +79,8 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 	}
 	out = Restored{Cluster: c.ID, Node: id.Node, Written: v.Meta().Time}
 	for _, n := range v.Nodes("") {
-		out.Removed, id.Former = append(out.Removed, n.ID), append(id.Former, n.Address)
+		out.Removed = append(out.Removed, n.ID)
+		id.Former = append(id.Former, n.Address)
 	}
 	if err := keys(l, id, c); err != nil {
 		return out, err
@@ -160,12 +161,14 @@ func replaceMembers(l member.Local, id member.Identity, m *machine.Machine, othe
 		return 0, err
 	}
 	s := &Survivor{id: id, log: log, m: m}
-	generation, steps := s.generation(), s.renewed(false)
+	generation := s.generation()
+	steps := s.renewed(false)
 	for _, n := range others {
 		steps = append(steps, &command.NodeRemove{ID: n})
 	}
 	self := l.Node
-	self.ID, self.Seat = id.Node, gallery.SeatVoter
+	self.ID = id.Node
+	self.Seat = gallery.SeatVoter
 	steps = append(steps, &command.NodeJoin{Node: self}) // the first one needs no join token
 	return generation, errors.Join(s.restartLog(append(steps, last...), l.Node.Address), s.Close())
 }

@@ -34,7 +34,8 @@ type Handlers struct {
 // Handler combines the APIs into the handler of the client port.
 func (rt *Router) Handler(h Handlers) http.Handler {
 	h.V1.RequestState = rt.getRequestState
-	table, current := h.V1.Table(), rt.current(rt.Refuse)
+	table := h.V1.Table()
+	current := rt.current(rt.Refuse)
 	h.Mux.Register(table)
 	guarded := authn.Require(h.Verifier, rt.admitHosts(rt.monotonic(rt.Refuse, rt.caller(rt.track(h.Mux)))), rt.Refuse)
 	mux := http.NewServeMux()
@@ -105,7 +106,8 @@ func (rt *Router) STS(service sts.Service, own func(origin string) bool) http.Ha
 // ARM returns the Resource Manager API. It sets the options that concern routing.
 func (rt *Router) ARM(o azure.Options) http.Handler {
 	refuse := func(w http.ResponseWriter, r *http.Request, err error) { azure.Refuse(rt.o.Log, w, r, err) }
-	o.Router, o.Log = rt, rt.o.Log
+	o.Router = rt
+	o.Log = rt.o.Log
 	return rt.WhenCurrent(refuse, azure.Handler(o))
 }
 

@@ -205,7 +205,8 @@ func (t *attempts) record(body io.Reader) {
 	var e v1.ErrorBody
 	err := json.NewDecoder(io.LimitReader(body, 64<<10)).Decode(&e)
 	if err != nil || e.Error.Code != string(gallery.ErrNoLeader) {
-		t.maybe, t.reason = true, cmp.Or(e.Error.Message, t.reason)
+		t.maybe = true
+		t.reason = cmp.Or(e.Error.Message, t.reason)
 	}
 }
 

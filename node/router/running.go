@@ -43,7 +43,8 @@ func trackKey(r *http.Request, id string) string {
 func (rt *Router) track(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if id := r.URL.Query().Get(v1.TrackParam); id != "" && len(id) <= maxTrackID {
-			key, body := trackKey(r, id), &trackedBody{ReadCloser: r.Body}
+			key := trackKey(r, id)
+			body := &trackedBody{ReadCloser: r.Body}
 			r = r.WithContext(r.Context()) // the server keeps its own request and body
 			r.Body = body
 			rt.running.Store(key, body)

@@ -65,7 +65,8 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 		r := v1.ChannelRegion{Name: string(region.Name), Version: versionNumber(p.Current), Previous: versionNumber(p.Previous)}
 		if p.Target != p.Current {
 			_, targeted := p.Target.Publishing.Target(region.Name)
-			r.Pending, r.NotTargeted = versionNumber(p.Target), !targeted
+			r.Pending = versionNumber(p.Target)
+			r.NotTargeted = !targeted
 		}
 		if stack := c.Stack(region.Name); len(stack) > 0 &&
 			v.Revocation(gallery.VersionRef{ImageRef: c.Image, Version: stack[0].Version}) != nil {
@@ -129,7 +130,8 @@ func (s *Galleries) SetChannel(ctx context.Context, ref resource.ChannelRef, w r
 // checkKeyChange asks for the right to write the definition if a channel's required key would change. Otherwise
 // whoever moves a channel could remove the key that restricts them.
 func (s *Galleries) checkKeyChange(ctx context.Context, ref resource.ChannelRef, key string) error {
-	v, current := s.o.State.View(), ""
+	v := s.o.State.View()
+	current := ""
 	if c := v.Channel(ref.Image, ref.Name); c != nil {
 		current = c.RequiredKey
 	}

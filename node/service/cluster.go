@@ -150,7 +150,8 @@ func (s *Cluster) RaftPeers(context.Context) ([]v1.RaftPeer, error) {
 	for _, srv := range servers {
 		p := v1.RaftPeer{ID: string(srv.ID), Address: srv.Address, Voter: srv.Voter, Leader: srv.ID == leader}
 		if n := v.Node(srv.ID); n != nil {
-			p.Region, p.Address = string(n.Region), n.Address
+			p.Region = string(n.Region)
+			p.Address = n.Address
 		}
 		out = append(out, p)
 	}

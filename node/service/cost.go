@@ -22,7 +22,8 @@ const (
 
 // Cost prices the versions of a subscription for a period. A period that ends in the future assumes no further changes.
 func (s *Usage) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQuery) (v1.Cost, error) {
-	v, now := s.o.State.View(), time.Now().UTC()
+	v := s.o.State.View()
+	now := time.Now().UTC()
 	if applied := v.Meta().Time; !now.After(applied) { // this node's clock may be behind the leader's
 		now = applied.Add(time.Millisecond)
 	}
@@ -106,10 +107,12 @@ type countedWrite struct {
 func (r *costReport) includes(t time.Time) bool { return !t.Before(r.From) && t.Before(r.To) }
 
 func (r *costReport) row(ref gallery.VersionRef, region gallery.RegionName) *v1.CostRow {
-	key, name := costKey{subscription: ref.Subscription}, string(ref.Subscription)
+	key := costKey{subscription: ref.Subscription}
+	name := string(ref.Subscription)
 	switch r.By {
 	case "region":
-		key, name = costKey{name: string(region)}, string(region)
+		key = costKey{name: string(region)}
+		name = string(region)
 	case "gallery":
 		key.name, name = string(ref.Gallery.Fold()), string(ref.Gallery)
 	case "version":
@@ -129,7 +132,8 @@ func (r *costReport) row(ref gallery.VersionRef, region gallery.RegionName) *v1.
 
 // addCharges adds the storage of a record, and egress for each region that the version did not have before it.
 func (r *costReport) addCharges(record *gallery.UsageRecord) {
-	start, reached := record.Created, map[gallery.RegionName]bool{record.Home: true}
+	start := record.Created
+	reached := map[gallery.RegionName]bool{record.Home: true}
 	if before := r.previous[record.Version]; before != nil && before.Created.Equal(record.Created) {
 		start = before.Until
 		for _, set := range before.Sets {
@@ -140,7 +144,8 @@ func (r *costReport) addCharges(record *gallery.UsageRecord) {
 	held := min(record.Until.Sub(r.From), r.To.Sub(r.From)) - max(start.Sub(r.From), 0)
 	for _, set := range record.Sets {
 		if held > 0 {
-			row, bytes := r.row(record.Version, set.Region), record.Occupied*int64(set.ReplicaCount)
+			row := r.row(record.Version, set.Region)
+			bytes := record.Occupied * int64(set.ReplicaCount)
 			price, found := r.prices.StorageIn(set.Region, set.StorageClass)
 			if !found {
 				r.unpriced[fmt.Sprintf("%s in %s", set.StorageClass, set.Region)] = true
@@ -193,7 +198,8 @@ func (r *costReport) result() v1.Cost {
 	for _, key := range slices.SortedFunc(maps.Keys(r.rows), func(a, b costKey) int {
 		return cmp.Or(cmp.Compare(a.subscription, b.subscription), cmp.Compare(a.name, b.name), a.version.Compare(b.version))
 	}) {
-		row, total := r.rows[key], &out.Total
+		row := r.rows[key]
+		total := &out.Total
 		row.Cost = row.StorageCost + row.EgressCost
 		out.Rows = append(out.Rows, *row)
 		total.StorageBytes += row.StorageBytes
@@ -218,7 +224,8 @@ func (s *Usage) PutPrices(ctx context.Context, t gallery.PriceTable) (gallery.Pr
 		name, err := optionalRegion(s.o.State.View(), string(*region), "prices")
 		*region, invalid = name, cmp.Or(invalid, err)
 	}
-	t.Storage, t.Egress = slices.Clone(t.Storage), slices.Clone(t.Egress)
+	t.Storage = slices.Clone(t.Storage)
+	t.Egress = slices.Clone(t.Egress)
 	for i := range t.Storage {
 		resolve(&t.Storage[i].Region)
 	}

@@ -23,7 +23,8 @@ import (
 // CreateDownloadURL implements fileserver.Service.
 func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 	r v1.DownloadURLRequest) (gallery.DownloadURL, error) {
-	v, region := s.o.State.View(), resource.CallerOf(ctx).Region
+	v := s.o.State.View()
+	region := resource.CallerOf(ctx).Region
 	row, err := s.galleries.Find(ctx, v, g, i, number, resource.CallerOf(ctx).NameRegion())
 	if err != nil {
 		return gallery.DownloadURL{}, err
@@ -64,7 +65,8 @@ func vouchedGroups(v *state.View, caller authn.Principal) []gallery.PrincipalID 
 
 // downloadFile returns the requested disk and the path of its file below the version.
 func downloadFile(row *gallery.ImageVersion, r v1.DownloadURLRequest) (gallery.DiskID, string, error) {
-	format, disk := cmp.Or(strings.ToLower(r.Format), "raw"), cmp.Or(r.Disk, "os")
+	format := cmp.Or(strings.ToLower(r.Format), "raw")
+	disk := cmp.Or(r.Disk, "os")
 	if row.App != nil {
 		disk = cmp.Or(r.Disk, fmt.Sprint(gallery.LUNPackage))
 	}
@@ -103,7 +105,8 @@ func (s *Downloads) managesURLs(ctx context.Context, row *gallery.ImageVersion) 
 
 // DownloadURLs implements fileserver.Service.
 func (s *Downloads) DownloadURLs(ctx context.Context, g, i, number string) ([]gallery.DownloadURL, error) {
-	v, caller := s.o.State.View(), resource.CallerOf(ctx)
+	v := s.o.State.View()
+	caller := resource.CallerOf(ctx)
 	row, err := s.galleries.FindMetadata(ctx, v, g, i, number, caller.NameRegion())
 	if err != nil {
 		return nil, err

@@ -21,7 +21,8 @@ const estimateBases = 3
 func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change resource.Change[gallery.ImageVersion],
 	request v1.EstimateRequest) (out v1.Estimate, err error) {
 	v := s.o.State.View()
-	old, row := v.Version(ref), gallery.ImageVersion{Ref: ref, ResourceGroup: gallery.DefaultGroup}
+	old := v.Version(ref)
+	row := gallery.ImageVersion{Ref: ref, ResourceGroup: gallery.DefaultGroup}
 	if old != nil {
 		if row, err = deepCopy(old); err != nil {
 			return out, err
@@ -38,7 +39,8 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 	entry := func(region gallery.RegionName) *v1.RegionEstimate {
 		i := slices.IndexFunc(out.Regions, func(e v1.RegionEstimate) bool { return e.Region == string(region) })
 		if i < 0 {
-			i, out.Regions = len(out.Regions), append(out.Regions, v1.RegionEstimate{Region: string(region)})
+			i = len(out.Regions)
+			out.Regions = append(out.Regions, v1.RegionEstimate{Region: string(region)})
 		}
 		return &out.Regions[i]
 	}
@@ -117,7 +119,8 @@ func checkEstimated(ctx context.Context, v *state.View, row, old *gallery.ImageV
 }
 
 func needsApproval(v *state.View, sub gallery.SubscriptionID, name gallery.RegionName) bool {
-	region, access := v.Region(name), v.RegionAccess(name, sub)
+	region := v.Region(name)
+	access := v.RegionAccess(name, sub)
 	return region != nil && region.Restricted && (access == nil || access.State != gallery.RegionAccessApproved)
 }
 
@@ -127,7 +130,8 @@ func missingBytes(v *state.View, row *gallery.ImageVersion, region gallery.Regio
 	here := func(r *gallery.Replica) bool { return r.Key.Region == region && r.Whole() }
 	for _, d := range row.Disks {
 		if disk := v.Disk(d.Disk); disk != nil && !slices.ContainsFunc(v.ReplicasOfDisk(d.Disk), here) {
-			bytes, complete = bytes+disk.Stored, false
+			bytes = bytes + disk.Stored
+			complete = false
 		}
 	}
 	return bytes, complete

@@ -153,7 +153,8 @@ func (s *Hosts) setScope(ctx context.Context, v *state.View, row *gallery.Host, 
 	if len(names) > gallery.MaxHostScopes {
 		return errorf(gallery.ErrInvalid, "a scope names at most %d galleries or images, got %d", gallery.MaxHostScopes, len(names))
 	}
-	sub, old := row.Ref.Subscription, row.Scope
+	sub := row.Ref.Subscription
+	old := row.Scope
 	row.Scope = nil
 	for _, name := range names {
 		entry, err := gallery.ParseHostScope(name)
@@ -192,7 +193,8 @@ func (s *Hosts) bindScope(ctx context.Context, v *state.View, sub gallery.Subscr
 		if image == nil {
 			return entry, errorf(gallery.ErrNotFound, "image %q does not exist; see loggia image list %s", entry, entry.Gallery)
 		}
-		bound.Image, bound.Created = image.Ref.Image, image.Created
+		bound.Image = image.Ref.Image
+		bound.Created = image.Created
 	}
 	return bound, nil
 }

@@ -110,7 +110,8 @@ func (s *Hosts) JoinHost(ctx context.Context, in v1.HostJoinRequest) (none v1.Ho
 		return none, errorf(gallery.ErrInvalid, "hostSecret must be 32 random bytes, got %d", len(in.HostSecret))
 	}
 	// The id follows from the secret, so that a repeat finds its host and nobody can choose the id of another principal.
-	v, hash := s.o.State.View(), digest.Of(in.HostSecret)
+	v := s.o.State.View()
+	hash := digest.Of(in.HostSecret)
 	id := gallery.HostID(uuid.NewSHA1(uuid.Nil, hash[:]).String())
 	result := v1.HostJoinResult{Token: authn.FormatHostToken(id, [32]byte(in.HostSecret)), CAs: reach.CAs(v)}
 	if old := v.HostByID(id); old != nil && old.Credential.Hash == hash {

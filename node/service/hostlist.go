@@ -72,7 +72,8 @@ func (s *Hosts) visibleImages(ctx context.Context, v *state.View, sub gallery.Su
 	if s.readsHosts(ctx, v, sub) {
 		return func(string) bool { return true }, nil
 	}
-	reads, releases := s.mayAt(ctx, v, sub, readFeedAction), s.mayAt(ctx, v, sub, writeChannelAction)
+	reads := s.mayAt(ctx, v, sub, readFeedAction)
+	releases := s.mayAt(ctx, v, sub, writeChannelAction)
 	row := v.Subscription(sub)
 	hasNoRole := row == nil ||
 		len(s.o.Access.Reach(ctx, row.Tenant, readFeedAction))+len(s.o.Access.Reach(ctx, row.Tenant, writeChannelAction)) == 0

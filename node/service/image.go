@@ -90,7 +90,8 @@ func repeatsCreation(row, old *gallery.ImageVersion) bool {
 		return false
 	}
 	rest := *row
-	rest.Disks, rest.Imports = old.Disks, old.Imports
+	rest.Disks = old.Disks
+	rest.Imports = old.Imports
 	a, errA := command.Marshal(&rest)
 	b, errB := command.Marshal(old)
 	return errA == nil && errB == nil && bytes.Equal(a, b)

@@ -65,7 +65,8 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 		out.GarbageObjects = l.GarbageObjects
 		out.GarbageBytes = l.GarbageBytes
 		out.Unexplained = l.Unaccounted
-		out.Compacted, out.Written = l.Compacted, l.Written
+		out.Compacted = l.Compacted
+		out.Written = l.Written
 	}
 	return out
 }
@@ -154,7 +155,8 @@ func regionCollection(v *state.View, name gallery.RegionName) *v1.RegionCollecti
 func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 	var sum gallery.CheckCounts
 	out := v1.RegionCheck{Percent: 100}
-	told, never := false, false
+	told := false
+	never := false
 	eachRepository(v, name, func(s *gallery.Store, r *gallery.Repository) {
 		if r.Claim != nil && r.Checking {
 			told = true
@@ -175,8 +177,10 @@ func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 		}
 		never = never || c.Whole.IsZero()
 		out.Percent = min(out.Percent, 100*float64(c.Cursor)/(1<<32))
-		out.Packs, out.ReadBytes = out.Packs+c.Packs, out.ReadBytes+c.ReadBytes
-		out.Repaired, out.Repairs = out.Repaired+c.Repaired, out.Repairs+c.Repairs
+		out.Packs = out.Packs + c.Packs
+		out.ReadBytes = out.ReadBytes + c.ReadBytes
+		out.Repaired = out.Repaired + c.Repaired
+		out.Repairs = out.Repairs + c.Repairs
 		sum = sum.Add(c.Found)
 		if c.Failed {
 			out.Failed++
@@ -189,7 +193,8 @@ func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 		return nil
 	}
 	if never {
-		out.Whole, out.Rounds = time.Time{}, 0
+		out.Whole = time.Time{}
+		out.Rounds = 0
 	}
 	out.Lost = sum.Lost
 	out.Damaged = sum.Damaged

@@ -215,7 +215,8 @@ func (s *Mirrors) importOptions(m *gallery.Mirror) gallery.ImportOptions {
 		o.Validator = pending.File.Validator
 	}
 	if pending.File.Signature != "" && m.Keyring != "" {
-		o.Signature, o.Keyring = pending.File.Signature, m.Keyring
+		o.Signature = pending.File.Signature
+		o.Keyring = m.Keyring
 	}
 	return o
 }
@@ -230,7 +231,8 @@ func (s *Mirrors) describe(ctx context.Context, m gallery.Mirror) resource.Mirro
 	if offered := m.Status.Offered; offered != nil {
 		out.OffersRevoked = state.BuildRevoked(v, gallery.VersionRef{ImageRef: m.Image, Version: *offered})
 	}
-	image, sub := v.Image(m.Image), v.Subscription(m.Image.Subscription)
+	image := v.Image(m.Image)
+	sub := v.Subscription(m.Image.Subscription)
 	if image == nil || sub == nil ||
 		!s.o.Access.Reach(ctx, sub.Tenant, "Microsoft.Compute/galleries/images/mirrors/write").Covers(image.Scope()) {
 		out.URL, out.Checksums = printable.URL(m.URL), printable.URL(m.Checksums)

@@ -63,7 +63,8 @@ func (s *Identity) CreatePrincipal(ctx context.Context, p gallery.Principal) (re
 	if err != nil {
 		return resource.Principal{}, err
 	}
-	p.ID, p.Tenant = gallery.PrincipalID(uuid.NewString()), tenant
+	p.ID = gallery.PrincipalID(uuid.NewString())
+	p.Tenant = tenant
 	if p.Kind == gallery.KindServicePrincipal {
 		p.AppID = gallery.AppID(uuid.NewString())
 	}
@@ -248,7 +249,8 @@ func (s *Identity) PutFederatedCredential(ctx context.Context, principal string,
 	if err != nil {
 		return row, err
 	}
-	row.Principal, row.Audience = p.ID, cmp.Or(row.Audience, gallery.DefaultFederatedAudience)
+	row.Principal = p.ID
+	row.Audience = cmp.Or(row.Audience, gallery.DefaultFederatedAudience)
 	if err := tokens.CheckFederated(&row); err != nil {
 		return row, err
 	}

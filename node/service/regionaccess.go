@@ -55,7 +55,8 @@ func (s *Cluster) PutRegionAccess(ctx context.Context, in gallery.RegionAccess) 
 			return resource.RegionAccess{}, err
 		}
 	}
-	in.Region, in.Subscription = gallery.NormalizeRegion(string(in.Region)), sub
+	in.Region = gallery.NormalizeRegion(string(in.Region))
+	in.Subscription = sub
 	row, err := put[gallery.RegionAccess](ctx, s.core, &command.RegionAccessPut{Access: in})
 	return withSubscriptionName(v, &row), err
 }

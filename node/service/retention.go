@@ -46,7 +46,8 @@ func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, propose
 	held := s.o.State.View().ExpiryHold() != nil
 	for _, d := range slices.Backward(s.decideRetention(ctx, ref, policy, &downloadCollector{s: s})) {
 		if held && d.changes() {
-			d.Blocked, d.Reason = d.Action, "blocked: "+d.Reason+", but expiry is held"
+			d.Blocked = d.Action
+			d.Reason = "blocked: " + d.Reason + ", but expiry is held"
 		}
 		out.Versions = append(out.Versions, v1.RetentionDecision{
 			Version:   d.version.Ref.Version.String(),
@@ -78,7 +79,8 @@ func (s *Galleries) decideRetention(ctx context.Context, ref gallery.ImageRef, p
 	downloads *downloadCollector) []retentionDecision {
 	decide := func() (all []retentionDecision) {
 		v := s.o.State.View()
-		retention, servedIn := v.Retention(ref, policy, time.Now()), state.ServedIn(v, downloads.unreported)
+		retention := v.Retention(ref, policy, time.Now())
+		servedIn := state.ServedIn(v, downloads.unreported)
 		for _, row := range v.Versions(ref) {
 			d := retentionDecision{row, retention.Evaluate(row)}
 			if policy.KeepUsed > 0 && d.changes() {
@@ -143,7 +145,8 @@ func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, unch
 // EnforceRetention applies all policies once. It runs on the leader.
 func (s *Galleries) EnforceRetention(ctx context.Context) error {
 	ctx = resource.WithCaller(ctx, resource.Caller{Principal: "retention"})
-	v, downloads := s.o.State.View(), &downloadCollector{s: s}
+	v := s.o.State.View()
+	downloads := &downloadCollector{s: s}
 	var failure error
 	for _, g := range v.Galleries("") {
 		for _, image := range v.Artifacts(g.Ref) {

@@ -102,7 +102,8 @@ func (s *Galleries) Fallbacks(_ context.Context, ref gallery.VersionRef) (out []
 			}
 			at := slices.IndexFunc(out, func(f v1.Fallback) bool { return f.Alias == next.Alias && f.Version == next.Version })
 			if at < 0 {
-				at, out = len(out), append(out, next)
+				at = len(out)
+				out = append(out, next)
 			}
 			out[at].Regions = append(out[at].Regions, string(region))
 		}

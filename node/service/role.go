@@ -267,7 +267,8 @@ func (s *Roles) Unassign(ctx context.Context, id string) error {
 // GalleryAssignments lists the role assignments above, at and below a gallery. Principals of other tenants than the
 // caller's have no name.
 func (s *Roles) GalleryAssignments(ctx context.Context, g *gallery.Gallery) (out []resource.Assignment, err error) {
-	v, scope := s.o.State.View(), g.Scope()
+	v := s.o.State.View()
+	scope := g.Scope()
 	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/read", scope, string(g.Ref.Gallery)); err != nil {
 		return nil, err
 	}

@@ -59,7 +59,8 @@ func (s *Hosts) StopRollout(ctx context.Context, ref resource.ChannelRef, w reso
 // ResumeRollout refuses a halted rollout that would halt again at once.
 func (s *Hosts) ResumeRollout(ctx context.Context, ref resource.ChannelRef, w resource.Write,
 	in v1.RolloutResume) (v1.WaveRollout, error) {
-	v, c := s.o.State.View(), &command.RolloutResume{Of: rolloutTarget(ref, w), MaxFailed: in.MaxFailed}
+	v := s.o.State.View()
+	c := &command.RolloutResume{Of: rolloutTarget(ref, w), MaxFailed: in.MaxFailed}
 	if r := state.Rollouts(v).Of(ref.Image, ref.Name); r.Active() && r.State == gallery.RolloutHalted && c.Check() == nil {
 		p := hostview.New(v).Progress(r)
 		if p.Disproven() {
@@ -85,7 +86,8 @@ func (s *Hosts) PromoteRollout(ctx context.Context, ref resource.ChannelRef, w r
 	}
 	c := &command.RolloutPromote{Of: rolloutTarget(ref, w), All: in.All}
 	if r := state.Rollouts(v).Of(ref.Image, ref.Name); r.Active() {
-		c.ID, c.Wave = r.ID, len(r.Waves)
+		c.ID = r.ID
+		c.Wave = len(r.Waves)
 		c.Obstacle = hostview.New(v).Progress(r).PromotionObstacle()
 	}
 	return s.changeRollout(ctx, ref, c)
@@ -132,7 +134,8 @@ func (s *Hosts) WaveRollouts(ctx context.Context) (out []v1.WaveRollout, _ error
 
 // describeRollout names hosts only to a caller who could list them.
 func (s *Hosts) describeRollout(ctx context.Context, v *state.View, r *gallery.Rollout) v1.WaveRollout {
-	out, sub := hostview.New(v).DescribeRollout(r), r.Image.Subscription
+	out := hostview.New(v).DescribeRollout(r)
+	sub := r.Image.Subscription
 	image := gallery.HostScope{Gallery: string(r.Image.Gallery), Image: r.Image.Image}
 	if !s.readsHosts(ctx, v, sub) && !s.mayAt(ctx, v, sub, writeChannelAction)(image) {
 		for i := range out.Waves {

@@ -85,7 +85,8 @@ func (s *Sharing) DecideReports(ctx context.Context, id string, reason *gallery.
 	c := &command.ReportDecide{Quarantine: reason}
 	for _, m := range v.Moderations() { // these may no longer be public
 		if strings.EqualFold(m.PublicID, ref.ID()) {
-			c.Version, c.PublicID = m.Version, m.PublicID
+			c.Version = m.Version
+			c.PublicID = m.PublicID
 		}
 	}
 	if c.PublicID == "" {

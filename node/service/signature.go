@@ -39,7 +39,8 @@ func (s *Galleries) SharedSignatures(ctx context.Context, ref gallery.SharedRef)
 		if !public && ref.Gallery.Kind == gallery.SharedCommunity {
 			continue
 		}
-		row.Version, row.CreatedBy = (gallery.VersionRef{}), ""
+		row.Version = (gallery.VersionRef{})
+		row.CreatedBy = ""
 		if !public {
 			row.SignedAs = ""
 		}

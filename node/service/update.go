@@ -65,7 +65,8 @@ func update[T any](ctx context.Context, s *core, t target[T], w resource.Write, 
 // prepare applies the change to the row in v and builds the command. It completes the operation of w.
 func (t target[T]) prepare(v *state.View, w *resource.Write, change resource.Change[T]) (T, command.Command, error) {
 	old := t.load(v)
-	row, kind := t.blank, gallery.OperationCreate
+	row := t.blank
+	kind := gallery.OperationCreate
 	if old != nil {
 		var err error
 		if row, err = deepCopy(old); err != nil {
@@ -188,7 +189,8 @@ func versionChange(row, old *gallery.ImageVersion) string {
 			changed = append(changed, name)
 		}
 	}
-	after, before := row.Publishing, old.Publishing
+	after := row.Publishing
+	before := old.Publishing
 	add("regions", !reflect.DeepEqual(after.TargetRegions, before.TargetRegions) || after.ReplicaCount != before.ReplicaCount)
 	add("exclude from latest", after.ExcludeFromLatest && !before.ExcludeFromLatest)
 	add("include in latest", !after.ExcludeFromLatest && before.ExcludeFromLatest)

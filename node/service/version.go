@@ -216,7 +216,8 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 			c.Restore = w.Restore && v.Version(ref) == nil
 			if old != nil && slices.Equal(row.Disks, old.Disks) && slices.Equal(row.Imports, old.Imports) {
 				// An import can finish without changing the etag. Apply keeps the current value of what is omitted.
-				c.Version.Disks, c.Version.Imports = nil, nil
+				c.Version.Disks = nil
+				c.Version.Imports = nil
 			}
 			return c, nil
 		},

@@ -65,7 +65,8 @@ func diskFault(v *state.View, disk gallery.DiskID) DataFault {
 	for _, r := range v.ReplicasOfDisk(disk) {
 		switch reason, _ := v.ReplicaFault(r); {
 		case r.Damaged():
-			f.damaged, f.damagedStore = append(f.damaged, string(r.Key.Region)), r.Store
+			f.damaged = append(f.damaged, string(r.Key.Region))
+			f.damagedStore = r.Store
 		case reason == gallery.ReasonKeyUnavailable:
 			f.withoutKey = r.Key.Region
 		case reason != "":
@@ -75,7 +76,8 @@ func diskFault(v *state.View, disk gallery.DiskID) DataFault {
 		}
 	}
 	if !f.Unreadable {
-		f.downStore, f.withoutKey = "", ""
+		f.downStore = ""
+		f.withoutKey = ""
 	}
 	return f
 }

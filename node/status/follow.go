@@ -107,7 +107,8 @@ func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRe
 		if old, ok := sent[row.Ref]; ok && reflect.DeepEqual(old, s) {
 			continue
 		}
-		sent[row.Ref], emitted = s, true
+		sent[row.Ref] = s
+		emitted = true
 		if err := fn(v1.Event{Type: "version", Key: row.Ref.String(), Version: &s}); err != nil {
 			return busy, emitted, err
 		}

@@ -54,7 +54,8 @@ func (i *Import) Set(step string, done, total int64) {
 	if step != i.step || done < i.done {
 		i.meter = meter{since: now, measured: done}
 	}
-	i.step, i.lastError = step, ""
+	i.step = step
+	i.lastError = ""
 	i.done, i.total = done, total
 	i.meter = i.meter.at(now, done)
 }
@@ -63,7 +64,8 @@ func (i *Import) Set(step string, done, total int64) {
 func (i *Import) Retrying(cause string) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	i.step, i.lastError = v1.ImportRetrying, cause
+	i.step = v1.ImportRetrying
+	i.lastError = cause
 	i.done, i.total = 0, 0
 	i.meter = meter{}
 }
@@ -126,9 +128,11 @@ func (t *Transfers) imports(v *state.View, row *gallery.ImageVersion) (out []v1.
 		s := v1.ImportStatus{LUN: i.LUN, Region: string(row.Location), Step: v1.ImportUnreported}
 		for _, n := range v.Nodes(row.Location) {
 			if l, ok := t.reportedImport(n.ID, i.ID); ok {
-				s.Step, s.LastError = l.Step, l.Error
+				s.Step = l.Step
+				s.LastError = l.Error
 				s.Done, s.Total = l.Sent, l.Total
-				s.Rate, s.ETA = l.Rate, l.ETA
+				s.Rate = l.Rate
+				s.ETA = l.ETA
 				break
 			}
 		}

@@ -90,12 +90,15 @@ func (t *Transfers) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) 
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.polled == nil {
-		t.polled, t.seen = map[gallery.NodeID]time.Time{}, map[gallery.NodeID]sighting{}
+		t.polled = map[gallery.NodeID]time.Time{}
+		t.seen = map[gallery.NodeID]sighting{}
 	}
-	now, interval := t.Clock.Now(), pollInterval(len(workers))
+	now := t.Clock.Now()
+	interval := pollInterval(len(workers))
 	for id := range workers {
 		if id == t.Self || now.Sub(t.polled[id]).Abs() >= interval {
-			t.polled[id], out = now, append(out, id)
+			t.polled[id] = now
+			out = append(out, id)
 		}
 	}
 	return out
@@ -173,7 +176,8 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		Unavailable: resource.Unavailable(p),
 	}
 	if s := v.Store(p.Store); s != nil {
-		out.Store, out.Zone = s.Name, s.Zone
+		out.Store = s.Name
+		out.Zone = s.Zone
 	}
 	if p.Claim != nil {
 		out.Node = string(p.Claim.Node)
@@ -182,7 +186,8 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		out.Left = 0
 		if out.Total == 0 {
 			out.Total = p.Stored // it was uploaded here
-			out.Sent, out.SentLocally = p.Stored, p.Stored
+			out.Sent = p.Stored
+			out.SentLocally = p.Stored
 		}
 		if p.Attempts == 0 { // created by the upload
 			out.SentLocally = out.Sent
@@ -214,7 +219,8 @@ func applyProgress(out *v1.Replica, d detail) {
 	out.Have = d.Have
 	out.Sent = d.Sent
 	out.Left = max(0, d.Total-d.Have-d.Sent)
-	out.Rate, out.ETA = d.Rate, d.ETA
+	out.Rate = d.Rate
+	out.ETA = d.ETA
 	out.Retries = d.Retries
 	out.Wasted = d.Wasted
 	out.SavedByDeltas = d.Saved

@@ -33,7 +33,8 @@ func (s *MemberProblems) Problems() (out []v1.Problem) {
 		return nil
 	}
 	_, hasLeader := s.Raft.Leader()
-	down, firstSeen := map[string]bool{}, map[string]time.Time{}
+	down := map[string]bool{}
+	firstSeen := map[string]time.Time{}
 	for _, m := range members {
 		seen, known := s.firstSeen[m.ID]
 		if !known {

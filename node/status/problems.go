@@ -27,7 +27,8 @@ type StateProblems struct {
 
 // Problems implements health.Source.
 func (s StateProblems) Problems() (out []v1.Problem) {
-	v, now := s.State.View(), s.Clock.Now()
+	v := s.State.View()
+	now := s.Clock.Now()
 	stores, _ := s.Metadata.StoreConditions(context.Background()) // reads only memory
 	members, _ := s.Metadata.Members(context.Background())        // likewise
 	for _, store := range stores {
@@ -99,11 +100,14 @@ func expiryProblems(v *state.View, _ time.Time) []v1.Problem {
 	var cause, first string
 	switch hold.Reason {
 	case gallery.HoldRecovery:
-		cause, first = "the cluster was recovered or restored", "Redo the locks and policy changes that were lost"
+		cause = "the cluster was recovered or restored"
+		first = "Redo the locks and policy changes that were lost"
 	case gallery.HoldClock:
-		cause, first = "the leader's clock jumped "+hold.Detail, "Check the leader's clock and fix it if it is wrong"
+		cause = "the leader's clock jumped " + hold.Detail
+		first = "Check the leader's clock and fix it if it is wrong"
 	default:
-		cause, first = fmt.Sprintf("an operator held it: %q", hold.Detail), "Check that the reason no longer applies"
+		cause = fmt.Sprintf("an operator held it: %q", hold.Detail)
+		first = "Check that the reason no longer applies"
 	}
 	return []v1.Problem{health.ExpiryHeld.New(v1.Problem{
 		Subject: "cluster",
@@ -128,7 +132,8 @@ func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 	for _, sub := range v.Subscriptions("") {
 		counts := hostview.Count(v, sub.ID)
 		add := func(kind *health.Kind, n int, what, hostState string) {
-			subject, scope := "hosts", subscriptionFlag(v, sub.ID)
+			subject := "hosts"
+			scope := subscriptionFlag(v, sub.ID)
 			if scope != "" {
 				subject += " of " + string(sub.ID)
 			}
@@ -151,7 +156,8 @@ func hostProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 func rolloutProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	for _, r := range state.Rollouts(v).All() {
 		add := func(kind *health.Kind, condition, why, remedy string) {
-			name, sub := r.String(), r.Image.Subscription
+			name := r.String()
+			sub := r.Image.Subscription
 			p := kind.New(v1.Problem{
 				Subject:      name,
 				Subscription: string(sub),
@@ -205,7 +211,8 @@ func gcProblems(v *state.View, _ time.Time) []v1.Problem {
 // maintenanceProblems names each store once whose last garbage collection stopped, and once if its last scrub failed.
 func maintenanceProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	for _, s := range v.Stores("") {
-		repos, region := v.RepositoriesOfStore(s.ID), " --region "+string(s.Region)
+		repos := v.RepositoriesOfStore(s.ID)
+		region := " --region " + string(s.Region)
 		if i := slices.IndexFunc(repos, func(r *gallery.Repository) bool { return gcStopped(v, r, now) }); i >= 0 {
 			out = append(out, health.GCStopped.New(v1.Problem{
 				Subject: s.Path(),

@@ -56,7 +56,8 @@ func (q *queues) of(v *state.View, region gallery.RegionName) *queue {
 	if sorted, ok := q.sorted[key]; ok {
 		return sorted
 	}
-	sorted, backlog := &queue{ranks: map[gallery.ReplicaKey]int{}}, NewBacklog(v, region)
+	sorted := &queue{ranks: map[gallery.ReplicaKey]int{}}
+	backlog := NewBacklog(v, region)
 	for _, r := range v.ReplicasOfRegion(region) {
 		switch {
 		case r.Whole() || r.Paused != nil:

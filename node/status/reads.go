@@ -43,7 +43,8 @@ func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
 				for _, c := range counts {
 					for n := range region.Replicas {
 						if r := &region.Replicas[n]; r.Disk == string(c.Disk) && r.Slot == c.Slot {
-							r.Reads, r.BytesRead = r.Reads+c.Reads, r.BytesRead+c.Bytes
+							r.Reads = r.Reads + c.Reads
+							r.BytesRead = r.BytesRead + c.Bytes
 						}
 					}
 				}

@@ -49,7 +49,8 @@ func (c retentionCheck) blocked(image *gallery.Image, held bool) (why string, re
 	for _, row := range c.view.Versions(image.Ref) {
 		switch d := retention.Evaluate(row); {
 		case d.Blocked != "" && (c.now.Sub(d.Since) > retentionGrace || slices.ContainsFunc(d.WaitsFor, isOffline)):
-			waiting, incomplete = waiting+1, append(incomplete, d.WaitsFor...)
+			waiting = waiting + 1
+			incomplete = append(incomplete, d.WaitsFor...)
 		case d.Action == gallery.RetentionKeep:
 		case image.Retention.KeepUsed > 0 && len(c.servedIn(row)) > 0:
 			waiting, unreported = waiting+1, append(unreported, c.servedIn(row)...)
@@ -87,7 +88,8 @@ func retentionProblems(v *state.View, now time.Time, members []v1.Member) (out [
 			if detail == "" {
 				continue
 			}
-			name, sub := image.Ref.String(), image.Ref.Subscription
+			name := image.Ref.String()
+			sub := image.Ref.Subscription
 			advice := health.RetentionBlocked.Remedy + " To list the versions, run: loggia retention show " + name
 			out = append(out, health.RetentionBlocked.New(v1.Problem{
 				Subject:      name,

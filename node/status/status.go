@@ -96,7 +96,8 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 		out.Cluster = string(c.ID)
 		out.Tenant = string(c.Tenant)
 		out.Subscription = string(c.Subscription)
-		out.ClusterVersion, out.MaxClusterVersion = c.Version, command.CurrentVersion
+		out.ClusterVersion = c.Version
+		out.MaxClusterVersion = command.CurrentVersion
 		for _, n := range v.Nodes("") {
 			if b.o.Roster.HeldVersion(n.ID) == c.Version {
 				out.VersionHeldBy = append(out.VersionHeldBy, string(n.ID))
@@ -177,7 +178,8 @@ func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[galle
 		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
 	}
 	if i := slices.IndexFunc(row.Imports, func(i gallery.DiskImport) bool { return i.Failed() }); i >= 0 {
-		out.Reason, out.LastError = string(row.Imports[i].Reason), row.Imports[i].Message
+		out.Reason = string(row.Imports[i].Reason)
+		out.LastError = row.Imports[i].Message
 	}
 	out.Imports = b.o.Transfers.imports(v, row)
 	out.Outage = resource.Outage(row, regions, out.Revocation != nil)

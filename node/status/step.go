@@ -36,7 +36,8 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 		out.Step = stepPaused
 		out.StepAt = p.Paused.Since
 		out.Paused = &v1.Pause{Since: p.Paused.Since, By: p.Paused.By}
-		out.Rate, out.ETA = 0, 0
+		out.Rate = 0
+		out.ETA = 0
 		return
 	}
 	store := v.Store(p.Store)
@@ -55,7 +56,8 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 	case d != nil || p.Claim != nil:
 		out.Step = stepCopying
 	case p.NextRetry.After(t.Clock.Now()):
-		out.Step, out.StepAt = stepRetry, p.NextRetry
+		out.Step = stepRetry
+		out.StepAt = p.NextRetry
 	case p.Reason == gallery.ReasonNoSource:
 		out.Step = stepSource
 	default:
@@ -76,11 +78,13 @@ func assumption(v *state.View, p gallery.Replica, l peer.Live, all map[gallery.R
 		if own <= saturation*l.Rate || smallest != nil && limit.Rate >= smallest.Rate {
 			continue
 		}
-		total, transfers := own, 1
+		total := own
+		transfers := 1
 		for key, other := range all {
 			if row := v.Replica(key); row != nil && key != p.Key {
 				if rate := rateUnder(v, limit.Key, *row, other.Live); rate > 0 {
-					total, transfers = total+rate, transfers+1
+					total = total + rate
+					transfers = transfers + 1
 				}
 			}
 		}

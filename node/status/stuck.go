@@ -39,7 +39,8 @@ type progressMark struct {
 
 // Problems implements health.Source.
 func (s *StuckReplicas) Problems() []v1.Problem {
-	v, running := s.State.View(), map[Key]Detail{}
+	v := s.State.View()
+	running := map[Key]Detail{}
 	transfers, _ := s.Own.All()
 	for _, d := range transfers {
 		running[d.Key] = d

@@ -100,7 +100,8 @@ func (m meter) at(now time.Time, n int64) meter {
 	if n == m.measured && dt > rateTimeout {
 		m.rate = 0
 	}
-	m.measured, m.since = n, now
+	m.measured = n
+	m.since = now
 	return m
 }
 
@@ -168,9 +169,11 @@ func (t *Transfer) End() {
 func (t *Transfer) Set(p Report) {
 	t.r.mu.Lock()
 	defer t.r.mu.Unlock()
-	now, d := t.r.clock.Now(), &t.d
+	now := t.r.clock.Now()
+	d := &t.d
 	if p.Sent > d.Sent {
-		d.Moved, t.partial = now, max(0, t.partial-(p.Sent-d.Sent))
+		d.Moved = now
+		t.partial = max(0, t.partial-(p.Sent-d.Sent))
 	}
 	d.Total = max(d.Total, p.Total)
 	d.Have = max(d.Have, p.Have)
@@ -178,7 +181,8 @@ func (t *Transfer) Set(p Report) {
 	d.Retries = max(d.Retries, p.Retries)
 	d.Wasted = max(d.Wasted, p.Wasted)
 	d.Sources = p.Sources
-	d.Deltas, d.Saved = p.Deltas, max(d.Saved, p.Saved)
+	d.Deltas = p.Deltas
+	d.Saved = max(d.Saved, p.Saved)
 	if p.Source != "" {
 		d.Source = p.Source
 	}
@@ -195,7 +199,8 @@ func (t *Transfer) Set(p Report) {
 func (t *Transfer) Received(bytes int) {
 	t.r.mu.Lock()
 	defer t.r.mu.Unlock()
-	t.d.Moved, t.partial = t.r.clock.Now(), t.partial+int64(bytes)
+	t.d.Moved = t.r.clock.Now()
+	t.partial = t.partial + int64(bytes)
 	t.measure(t.d.Moved)
 }
 
@@ -232,7 +237,8 @@ func (t *Transfer) detail(now time.Time) Detail {
 func apportion(total float64, sources []Source) {
 	var rates, requests float64
 	for _, s := range sources {
-		rates, requests = rates+s.Rate, requests+float64(s.InFlight)
+		rates = rates + s.Rate
+		requests = requests + float64(s.InFlight)
 	}
 	for i := range sources {
 		if s := &sources[i]; rates > 0 {

@@ -64,7 +64,8 @@ func (s *Spare) try(n int) *Buffer {
 	if s == nil || n < 0 {
 		return nil
 	}
-	p, c := s.pool, class(n)
+	p := s.pool
+	c := class(n)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.lent+int64(c) > p.budget {

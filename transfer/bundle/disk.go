@@ -125,7 +125,8 @@ func (d *Disk) readChunks(ctx context.Context, refs []chunk.Ref, dst []byte) err
 	for _, ref := range refs {
 		data, err := d.records.chunk(ref, d.decoder(ctx))
 		if errors.Is(err, errAbsent) && d.base != nil {
-			fromBase, targets = append(fromBase, ref), append(targets, dst[:ref.Length])
+			fromBase = append(fromBase, ref)
+			targets = append(targets, dst[:ref.Length])
 		} else if err != nil {
 			return blameBundle(err)
 		}
@@ -163,7 +164,8 @@ type extent struct {
 func (e extent) end() int64 { return e.offset + int64(e.Length) }
 
 func extentsOf(root manifest.Root, span int64, leaf *manifest.Leaf) []extent {
-	extents, offset := make([]extent, 0, len(leaf.Entries)), span*root.Shape().Span
+	extents := make([]extent, 0, len(leaf.Entries))
+	offset := span * root.Shape().Span
 	for _, e := range leaf.Entries {
 		if !e.Hole() {
 			extents = append(extents, extent{chunk.Ref(e), offset})
@@ -249,7 +251,8 @@ func (d *Disk) ReadAt(b []byte, offset int64) (int, error) {
 			if e.offset >= offset+n {
 				break
 			}
-			overlapping, refs = append(overlapping, e), append(refs, e.Ref)
+			overlapping = append(overlapping, e)
+			refs = append(refs, e.Ref)
 		}
 	}
 	data := make([]byte, totalLength(refs))

@@ -57,7 +57,8 @@ func (d *Disk) Fetch(ctx context.Context, want []pull.Want, _ bool, fn func(stor
 			return err
 		}
 		for len(refs) > 0 {
-			n, size := 1, int(refs[0].Length)
+			n := 1
+			size := int(refs[0].Length)
 			for ; n < len(refs) && size+int(refs[n].Length) <= recordPlain; n++ {
 				size += int(refs[n].Length)
 			}

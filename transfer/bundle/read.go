@@ -112,7 +112,8 @@ func (r *Reader) streamError(err error, offset int64) error {
 }
 
 func (r *Reader) readTrailer() error {
-	want, got := r.in.sum.Sum(nil), make([]byte, sha256.Size)
+	want := r.in.sum.Sum(nil)
+	got := make([]byte, sha256.Size)
 	if _, err := io.ReadFull(r.in, got); err != nil {
 		return truncated(err, fmt.Sprintf("after %d bytes", r.in.offset))
 	}

@@ -45,7 +45,8 @@ func Write(ctx context.Context, w io.Writer, description []byte, inputs []Input,
 		return 0, err
 	}
 	defer compressor.Close()
-	sum, buffered := sha256.New(), bufio.NewWriterSize(w, 256<<10)
+	sum := sha256.New()
+	buffered := bufio.NewWriterSize(w, 256<<10)
 	out := &writer{to: io.MultiWriter(buffered, sum), report: progress, idle: make(chan *encoder, writeWorkers)}
 	for range writeWorkers {
 		out.idle <- &encoder{compressor: compressor}
@@ -136,7 +137,8 @@ func (w *writer) writeDisk(ctx context.Context, in Input) error {
 
 // writeNodes writes the root and one copy of every other node that the base lacks.
 func (in Input) writeNodes(ctx context.Context, stream *wire.Writer) error {
-	root, written := in.Disk.Root(), in.Disk.records.scratch.newTable()
+	root := in.Disk.Root()
+	written := in.Disk.records.scratch.newTable()
 	return manifest.Nodes(ctx, in.Disk.records, in.Disk.root, func(id chunk.ID, node []byte) error {
 		if in.Base != nil && id != root {
 			if _, ok, err := in.Base.records.nodes.get(id); ok || err != nil {
@@ -168,7 +170,8 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 			return err
 		}
 	}
-	b, groupBytes := &batch{ready: make(chan struct{})}, 0
+	b := &batch{ready: make(chan struct{})}
+	groupBytes := 0
 	var index *delta.Index // index of windows[0], built on first use
 	flush := func() (err error) {
 		if in.Base != nil && index == nil && len(b.groups) > 0 {
@@ -177,7 +180,8 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 			}
 		}
 		full := b
-		full.index, b = index, &batch{ready: make(chan struct{})}
+		full.index = index
+		b = &batch{ready: make(chan struct{})}
 		return emit(full)
 	}
 	err = eachChunk(ctx, in.Disk.records, in.Disk.root, func(ref chunk.Ref, offset int64) error {
@@ -185,7 +189,8 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 			if err := flush(); err != nil {
 				return err
 			}
-			windows, index = windows[1:], nil
+			windows = windows[1:]
+			index = nil
 		}
 		b.covers += int64(ref.Length)
 		if isNew, err := in.isNew(ref, offset); !isNew || err != nil {
@@ -197,7 +202,8 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 					return err
 				}
 			}
-			b.groups, groupBytes = append(b.groups, nil), 0
+			b.groups = append(b.groups, nil)
+			groupBytes = 0
 		}
 		last := &b.groups[len(b.groups)-1]
 		*last, groupBytes = append(*last, ref), groupBytes+int(ref.Length)
@@ -241,7 +247,8 @@ type encoder struct {
 
 // encode makes a frame of each group, or a delta if that is smaller.
 func (b *batch) encode(ctx context.Context, in Input) (err error) {
-	e, all := b.encoder, slices.Concat(b.groups...)
+	e := b.encoder
+	all := slices.Concat(b.groups...)
 	e.plain = slices.Grow(e.plain[:0], totalLength(all))[:totalLength(all)]
 	if err := in.Disk.readOnce(ctx, all, e.plain); err != nil {
 		return err

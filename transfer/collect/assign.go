@@ -198,7 +198,8 @@ func (a *assigner) markDead(segment int, packID chunk.ID, p index.Pack, c conten
 	if !c.explained && a.allowance > 0 {
 		a.allowance -= p.Size
 	} else if !c.explained {
-		a.unexplained, a.example = a.unexplained+1, p
+		a.unexplained = a.unexplained + 1
+		a.example = p
 	}
 	a.dead[packID] = &dead{Pack: p, segment: segment, shared: c.shared, garbage: c.dead}
 	return true
@@ -237,7 +238,8 @@ func (a *assigner) assignChunks(d *pack.Directory) (c content, err error) {
 				if v&packMask == a.number {
 					break // the chunk occurs twice in this pack
 				}
-				c.explained, c.shared = true, c.shared || v&packMask > a.written
+				c.explained = true
+				c.shared = c.shared || v&packMask > a.written
 			default:
 				plain += int64(ref.Length)
 				err = a.own(ref.ID, v)

@@ -131,7 +131,8 @@ func (c *compactor) owned(from candidate, f *pack.Frame) (owned []bool, some boo
 		if !known || v&^wantedOnly != c.pass<<passShift|from.number {
 			continue
 		}
-		owned[i], some = true, true
+		owned[i] = true
+		some = true
 		if err := c.marks.live.Add(ref.ID, v&wantedOnly); err != nil { // unassigned until the next pass
 			return nil, false, err
 		}

@@ -34,7 +34,8 @@ func (r *Run) Evict(ctx context.Context, limit int, indexComplete bool) (Condemn
 	if indexComplete {
 		objects = append(objects, r.orphanObjects()...)
 	}
-	r.report.Garbage, r.report.GarbageBytes = 0, 0
+	r.report.Garbage = 0
+	r.report.GarbageBytes = 0
 	for _, o := range objects {
 		if len(out.Keys) == limit {
 			r.report.More = true

@@ -96,7 +96,8 @@ func (m *marks) mark(ctx context.Context, t trees, s State) error {
 		enter := m.enterWanted
 		each := m.want
 		if whole {
-			enter, each = m.enterComplete, m.require
+			enter = m.enterComplete
+			each = m.require
 		}
 		if err := walk(ctx, t.of(d), d, enter, each, nil); err != nil {
 			if ctx.Err() != nil || !repository.Unreadable(err) {

@@ -121,7 +121,8 @@ func (r *Run) Report() Report { return r.report }
 // Survey marks the live chunks of s, compacts if Options.Compact is set, and lists the store. It returns ErrUnaccounted
 // if too much garbage is unexplained. Call it once, before the other methods.
 func (r *Run) Survey(ctx context.Context, s State) error {
-	r.first, r.open = s, make(map[uint64]bool)
+	r.first = s
+	r.open = make(map[uint64]bool)
 	for _, e := range s.Open {
 		r.open[e] = true
 	}
@@ -159,7 +160,8 @@ func (r *Run) Renew(ctx context.Context, s State) error {
 	if r.view != nil {
 		err = r.view.Close()
 	}
-	r.view, r.last = view, s
+	r.view = view
+	r.last = s
 	if err == nil {
 		err = r.marks.mark(ctx, trees{r, view.Avoiding(r.damaged)}, s)
 	}

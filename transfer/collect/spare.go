@@ -85,7 +85,8 @@ func (r *Run) spareOrphans(ctx context.Context) error {
 		}
 		return nil
 	}
-	listed, salvage := r.orphans, r.Purge && r.Compact
+	listed := r.orphans
+	salvage := r.Purge && r.Compact
 	r.orphans = nil
 	err := filter(listed, salvage)
 	if err == nil && salvage && len(spared) > 0 {

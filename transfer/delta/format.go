@@ -62,7 +62,8 @@ func parse(encoded []byte) (plain int, base []chunk.Ref, payload []byte, err err
 	if encoded[4] != version {
 		return 0, nil, nil, fmt.Errorf("%w %d", ErrVersion, encoded[4])
 	}
-	count, length := int(binary.LittleEndian.Uint16(encoded[6:])), binary.LittleEndian.Uint32(encoded[8:])
+	count := int(binary.LittleEndian.Uint16(encoded[6:]))
+	length := binary.LittleEndian.Uint32(encoded[8:])
 	if count > maxBaseChunks || length > MaxPlain {
 		return 0, nil, nil, fmt.Errorf("%w: %d bytes from %d base chunks", ErrLimit, length, count)
 	}

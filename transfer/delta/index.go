@@ -55,7 +55,8 @@ func (x *Index) Step(ctx context.Context, base Reader) error {
 	if x.Complete() {
 		return nil
 	}
-	end, size := x.sketched, 0
+	end := x.sketched
+	size := 0
 	for ; end < len(x.chunks) && size+int(x.chunks[end].Length) <= stepBytes; end++ {
 		size += int(x.chunks[end].Length)
 	}
@@ -133,7 +134,8 @@ func (x *Index) similar(plain []byte) (_ []chunk.Ref, common int) {
 func selectRuns(shared map[uint64]int) {
 	maps.DeleteFunc(shared, func(_ uint64, n int) bool { return n < minMatch })
 	for rest := slices.Sorted(maps.Keys(shared)); len(rest) > 0; {
-		n, sum := 1, shared[rest[0]]
+		n := 1
+		sum := shared[rest[0]]
 		for ; n < len(rest) && rest[n]-rest[n-1] <= maxGap; n++ {
 			sum += shared[rest[n]]
 		}
@@ -169,7 +171,8 @@ func (x *Index) UnmarshalBinary(b []byte) error {
 		return fmt.Errorf("%w: truncated index", ErrCorrupt)
 	}
 	end := 4 + int(binary.LittleEndian.Uint32(b))*refSize
-	chunks, entries := parseRefs(b[4:end]), make([]uint64, (len(b)-end)/8)
+	chunks := parseRefs(b[4:end])
+	entries := make([]uint64, (len(b)-end)/8)
 	for i := range entries {
 		entries[i] = binary.LittleEndian.Uint64(b[end+8*i:])
 		if entries[i]&numberMask >= uint64(len(chunks)) {

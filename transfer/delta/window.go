@@ -41,7 +41,8 @@ func Windows(ctx context.Context, base, target Disk) ([]Window, error) {
 			chunks = 0
 			spans = 0
 		}
-		chunks, spans = chunks+n, spans+1
+		chunks = chunks + n
+		spans = spans + 1
 		return nil
 	})
 	return windows, err

@@ -90,7 +90,8 @@ func ParseHeader(stored []byte) (Header, error) {
 	if stored[4] != FormatVersion {
 		return h, fmt.Errorf("%w %d", ErrVersion, stored[4])
 	}
-	transforms, nonce := int(stored[5]), int(stored[6])
+	transforms := int(stored[5])
+	nonce := int(stored[6])
 	if transforms == 0 || stored[7] != 0 {
 		return h, fmt.Errorf("%w: %d transforms, reserved %#02x", ErrCorrupt, transforms, stored[7])
 	}

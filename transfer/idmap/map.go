@@ -177,7 +177,8 @@ func (m *Map[V]) close(gap int) {
 	mask := len(m.slots) - 1
 	for i := (gap + 1) & mask; m.slots[i] != 0; i = (i + 1) & mask {
 		if home := m.home(m.slots[i] >> 32); (i-home)&mask >= (i-gap)&mask {
-			m.slots[gap], gap = m.slots[i], i
+			m.slots[gap] = m.slots[i]
+			gap = i
 		}
 	}
 	m.slots[gap] = 0
@@ -190,7 +191,8 @@ func (m *Map[V]) Clear() {
 	for _, b := range m.blocks {
 		clear(b)
 	}
-	m.used, m.free = 0, m.free[:0]
+	m.used = 0
+	m.free = m.free[:0]
 }
 
 // All iterates over the entries in no particular order. The map must not be modified during the iteration.

@@ -169,7 +169,8 @@ func (s *Set) Len() int {
 func (s *Set) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.closed, s.memory = true, idmap.Map[uint64]{}
+	s.closed = true
+	s.memory = idmap.Map[uint64]{}
 	sharedReserved.Add(-int64(s.reserved))
 	s.reserved = 0
 	var errs []error

@@ -56,7 +56,8 @@ func gptIsBIOSOnly(disk io.ReaderAt) bool {
 		return false
 	}
 	header, ok := readGPTHeader(start, sector)
-	count, size := int64(le.Uint32(header[80:])), int64(le.Uint32(header[84:]))
+	count := int64(le.Uint32(header[80:]))
+	size := int64(le.Uint32(header[84:]))
 	if !ok || size < 128 || count > maxGPTEntryBytes/size {
 		return false
 	}

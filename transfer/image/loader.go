@@ -120,7 +120,8 @@ func (l *loader) addCompressed(ctx context.Context, f file, kind stream.Kind) er
 	if f.scratch != nil {
 		l.release(f.scratch)
 	}
-	f.Source, f.scratch = s.source(), s
+	f.Source = s.source()
+	f.scratch = s
 	if err := l.add(ctx, f); err != nil {
 		return fmt.Errorf("in %s: %w", kind, err)
 	}

@@ -198,7 +198,8 @@ func (l *loader) openLocal(path string) (diskformat.Source, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.image.Guards, l.image.files = append(l.image.Guards, guard), append(l.image.files, src)
+	l.image.Guards = append(l.image.Guards, guard)
+	l.image.files = append(l.image.files, src)
 	return src, nil
 }
 

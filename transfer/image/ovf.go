@@ -72,7 +72,8 @@ func (e *ovfEnvelope) diskAddresses() map[string][]int {
 	for _, d := range e.Disks {
 		addresses[d.ID] = []int{math.MaxInt}
 	}
-	items, typeRanks := slices.Concat(e.Items, e.StorageItems), map[string]int{}
+	items := slices.Concat(e.Items, e.StorageItems)
+	typeRanks := map[string]int{}
 	number := func(text string) int {
 		n, _ := strconv.Atoi(strings.TrimSpace(text)) // addresses are optional
 		return n

@@ -47,7 +47,8 @@ func (l *loader) checkRaw(f file, head []byte, format diskformat.Format) error {
 			return override(kind.err())
 		}
 	}
-	aligned, extension := f.Size()%diskformat.SectorSize == 0, diskExtension(f.name)
+	aligned := f.Size()%diskformat.SectorSize == 0
+	extension := diskExtension(f.name)
 	switch {
 	case content.end > f.Size():
 		return override(errTruncated("its "+content.name, content.end, f.Size()))

@@ -72,7 +72,8 @@ func (l *loader) spool(r io.Reader) (*scratch, error) {
 	}
 	l.image.files = append(l.image.files, f)
 	hostfs.MakeSparse(f)
-	s, buf := &scratch{file: f}, make([]byte, batch)
+	s := &scratch{file: f}
+	buf := make([]byte, batch)
 	for {
 		n, readErr := fill(r, buf)
 		if readErr != nil && readErr != io.EOF {
@@ -124,7 +125,8 @@ func (l *loader) appendTo(s *scratch, b []byte) error {
 				return err
 			}
 		}
-		b, s.size = b[n:], s.size+int64(n)
+		b = b[n:]
+		s.size = s.size + int64(n)
 	}
 	return nil
 }

@@ -82,7 +82,8 @@ func readMBR(b []byte) (mbr structure, protective bool) {
 // readGPTHeader returns the header in the second sector of b, if it is valid.
 func readGPTHeader(b []byte, sector uint64) ([]byte, bool) {
 	header := bytes.Clone(b[sector : sector+diskformat.SectorSize])
-	length, sum := le.Uint32(header[12:]), le.Uint32(header[16:])
+	length := le.Uint32(header[12:])
+	sum := le.Uint32(header[16:])
 	clear(header[16:20])
 	return header, hasMagic(header, 0, "EFI PART") && length >= 92 && length <= diskformat.SectorSize &&
 		crc32.ChecksumIEEE(header[:length]) == sum

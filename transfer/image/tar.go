@@ -292,7 +292,8 @@ func (t *tarReader) content(e *tarEntry, end int64) (diskformat.Source, error) {
 		if length > 0 {
 			pieces = append(pieces, diskformat.Piece{At: at, Length: length, Source: t.src, Offset: offset})
 		}
-		previousEnd, offset = at+length, offset+length
+		previousEnd = at + length
+		offset = offset + length
 	}
 	if size < 0 || offset != end || len(e.sparseMap)%2 != 0 {
 		return nil, t.damaged("sparse map")

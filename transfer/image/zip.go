@@ -71,7 +71,8 @@ func (z *zipSource) ReadAt(p []byte, off int64) (int, error) {
 		// archive/zip allocates for the member count in the zip64 end record before it reads any member.
 		tooMany := n >= 40 && hasMagic(p, 0, "PK\x06\x06") && le.Uint64(p[32:]) > maxMembers
 		if tooMany || z.directory > maxZipDirectory {
-			n, err = 0, errTooManyMembers
+			n = 0
+			err = errTooManyMembers
 		}
 	}
 	if err != nil && err != io.EOF {

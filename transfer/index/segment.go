@@ -215,7 +215,8 @@ func (s *Segment) locate(r *scratch, id chunk.ID, frame uint32) (Location, bool,
 }
 
 func (s *Segment) findInLastFrame(r *scratch, id chunk.ID) (Location, bool, error) {
-	f, p := r.last.frame, r.last.pack
+	f := r.last.frame
+	p := r.last.pack
 	offset, length, ok := findIn(r.chunks[:int(f.chunks)*chunkSize], id)
 	if !ok {
 		return Location{}, false, nil
@@ -269,7 +270,8 @@ func (s *Segment) scanFollowing(loc Location, fn func(loc Location, refs []chunk
 		}
 		for _, f := range frames {
 			records := b[int(f.first-first.first)*chunkSize:][:int(f.chunks)*chunkSize]
-			refs, plain := decodeChunks(records), uint64(0)
+			refs := decodeChunks(records)
+			plain := uint64(0)
 			for _, ref := range refs {
 				plain += uint64(ref.Length)
 			}
@@ -300,7 +302,8 @@ func (s *Segment) readFrameRecords(r *scratch, at, n, pack uint32) ([]frameRecor
 	if err := readAt(s.r, b, s.head.frameAt()+int64(at)*frameSize); err != nil {
 		return nil, err
 	}
-	frames, chunks := make([]frameRecord, 0, n), uint32(0)
+	frames := make([]frameRecord, 0, n)
+	chunks := uint32(0)
 	for ; len(b) > 0; b = b[frameSize:] {
 		f := decodeFrame(b)
 		if f.pack != pack || f.check(s.head) != nil || len(frames) > 0 && f.first != frames[0].first+chunks {

@@ -106,7 +106,8 @@ func (a *batchLookup) reportFrame(loc Location, refs []chunk.Ref, found func(i i
 	for _, ref := range refs {
 		i, ok := a.lastIndex.Get(ref.ID)
 		for loc.Length = ref.Length; ok && i >= 0 && !a.done[i]; i = a.before[i] {
-			a.done[i], some = true, true
+			a.done[i] = true
+			some = true
 			if err := found(i, loc); err != nil {
 				return some, err
 			}

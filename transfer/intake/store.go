@@ -65,7 +65,8 @@ func (u *uploadStore) owns(id chunk.ID) (bool, error) {
 
 // missingChunks returns the refs that are neither in old nor in a frame of this upload. It needs one lookup per frame.
 func (u *uploadStore) missingChunks(refs []chunk.Ref, old map[chunk.ID]bool) (map[chunk.ID]struct{}, error) {
-	missing, stored := make(map[chunk.ID]struct{}), make(map[chunk.ID]struct{})
+	missing := make(map[chunk.ID]struct{})
+	stored := make(map[chunk.ID]struct{})
 	for _, ref := range refs {
 		if _, ok := stored[ref.ID]; ok || old[ref.ID] {
 			continue

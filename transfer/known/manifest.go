@@ -82,7 +82,8 @@ func parse(file io.ReaderAt, size int64) (*Manifest, error) {
 			return nil, err
 		}
 		at += recordHead
-		id, n := chunk.ID(head[:32]), int64(binary.LittleEndian.Uint32(head[32:]))
+		id := chunk.ID(head[:32])
+		n := int64(binary.LittleEndian.Uint32(head[32:]))
 		switch {
 		case n == 0 && at == size:
 			m.root = id

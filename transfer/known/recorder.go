@@ -42,7 +42,8 @@ func (r *Recorder) Put(_ context.Context, id chunk.ID, node []byte) error {
 		return nil
 	}
 	r.records.file.Close() // does nothing if it is nil
-	r.records, r.nodes = records{}, nil
+	r.records = records{}
+	r.nodes = nil
 	return nil
 }
 
@@ -83,7 +84,8 @@ func (r *records) add(id chunk.ID, node []byte) (err error) {
 		if _, err := r.file.Write(r.tail); err != nil {
 			return err
 		}
-		r.spilled, r.tail = r.size(), r.tail[:0]
+		r.spilled = r.size()
+		r.tail = r.tail[:0]
 	}
 	r.tail = appendRecord(r.tail, id, node)
 	return nil

@@ -37,7 +37,8 @@ func (p *pending) finish(data []byte, err error) bool {
 	case <-p.done:
 		return false
 	default:
-		p.data, p.err = data, err
+		p.data = data
+		p.err = err
 		close(p.done)
 		return true
 	}
@@ -69,7 +70,8 @@ func (d *Disk) track(id chunk.ID) (*pending, bool) {
 func (d *Disk) request(extents []extent, slots chan struct{}) []*pending {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	results, started := make([]*pending, len(extents)), map[chunk.ID]*pending{}
+	results := make([]*pending, len(extents))
+	started := map[chunk.ID]*pending{}
 	var wants []pull.Want
 	for i, e := range extents {
 		var isNew bool
@@ -77,7 +79,8 @@ func (d *Disk) request(extents []extent, slots chan struct{}) []*pending {
 		if !isNew {
 			continue
 		}
-		started[e.ID], results[i].background = results[i], slots == d.backgroundSlots
+		started[e.ID] = results[i]
+		results[i].background = slots == d.backgroundSlots
 		if span := e.at / d.root.Shape().Span; len(wants) == 0 || wants[len(wants)-1].Span != span {
 			wants = append(wants, pull.Want{Span: span})
 		}

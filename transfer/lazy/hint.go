@@ -95,7 +95,8 @@ func decodeHint(hint []byte, chunks int) (order []int, _ error) {
 			if seen[next] {
 				return nil, errBadHint
 			}
-			seen[next], order = true, append(order, next)
+			seen[next] = true
+			order = append(order, next)
 		}
 	}
 	return order, nil

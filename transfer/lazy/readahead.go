@@ -21,10 +21,12 @@ type stream struct{ start, end, prefetched int64 }
 func (r *readAhead) next(start, end int64) (from, to int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s, index := stream{start: start}, len(r.streams)-1
+	s := stream{start: start}
+	index := len(r.streams) - 1
 	for i, earlier := range r.streams {
 		if earlier.end == start {
-			s, index = earlier, i
+			s = earlier
+			index = i
 			break
 		}
 	}

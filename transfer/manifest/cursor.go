@@ -34,7 +34,8 @@ type level struct {
 // only the inner nodes that it needs.
 func (c *cursor) seek(span int64) {
 	if span < c.from {
-		c.started, c.path = false, nil
+		c.started = false
+		c.path = nil
 	}
 	c.from = span
 }
@@ -46,7 +47,8 @@ func (c *cursor) next(ctx context.Context) (SpanRef, error) {
 	case err == nil:
 		c.from = ref.Span + 1
 	case !errors.Is(err, io.EOF):
-		c.started, c.path = false, nil
+		c.started = false
+		c.path = nil
 	}
 	return ref, err
 }

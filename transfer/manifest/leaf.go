@@ -122,7 +122,8 @@ func DecodeLeaf(b []byte, p chunk.Params, length int64) (*Leaf, error) {
 		if v>>1 > uint64(max(length, 0)) {
 			d.fail("entry of %d bytes", v>>1)
 		}
-		l.Entries[i].Length, holes[i] = uint32(v>>1), v&1 == 1
+		l.Entries[i].Length = uint32(v >> 1)
+		holes[i] = v&1 == 1
 	}
 	for i, hole := range holes {
 		if hole {
@@ -144,7 +145,8 @@ func DecodeLeaf(b []byte, p chunk.Params, length int64) (*Leaf, error) {
 
 func (l *Leaf) check(p chunk.Params, length int64) error {
 	var at int64
-	data, hole := false, false
+	data := false
+	hole := false
 	for _, e := range l.Entries {
 		end := at + int64(e.Length)
 		switch {

@@ -18,7 +18,8 @@ func Nodes(ctx context.Context, g Getter, r Root, fn NodeFunc) error {
 		return err
 	}
 	it := Leaves(g, r)
-	it.at.seen, it.at.readAll = fn, true
+	it.at.seen = fn
+	it.at.readAll = true
 	for {
 		ref, err := it.NextRef(ctx)
 		if errors.Is(err, io.EOF) {

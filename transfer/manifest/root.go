@@ -51,7 +51,8 @@ func DecodeRoot(b []byte) (Root, error) {
 	le := binary.LittleEndian
 	d := decoder{b: b}
 	d.header(magicRoot)
-	height, zero := d.byte(), d.take(2)
+	height := d.byte()
+	zero := d.take(2)
 	p := d.take(24)
 	n := d.take(32)
 	top := d.digest()

@@ -30,7 +30,8 @@ func (d *decoder) header(magic string) {
 		return
 	}
 	if d.b[4] != Version {
-		d.err, d.b = fmt.Errorf("%w %d", ErrVersion, d.b[4]), nil
+		d.err = fmt.Errorf("%w %d", ErrVersion, d.b[4])
+		d.b = nil
 		return
 	}
 	d.b = d.b[headerSize:]

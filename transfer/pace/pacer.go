@@ -49,7 +49,8 @@ func (p *Pacer) Set(limits map[Key]int64) {
 		return
 	}
 	p.limits = maps.Clone(limits)
-	now, old := p.clock(), p.table.Load().buckets
+	now := p.clock()
+	old := p.table.Load().buckets
 	next := make(map[Key]*bucket, len(limits))
 	for k, rate := range limits {
 		b := old[k]
@@ -79,11 +80,13 @@ type Use struct {
 func (p *Pacer) Used() map[Key]Use {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	out, now := map[Key]Use{}, p.clock()
+	out := map[Key]Use{}
+	now := p.clock()
 	waits := map[*bucket]bool{}
 	for _, f := range p.waiting {
 		for _, b := range f.pathBuckets(p.table.Load()) {
-			b.used, waits[b] = now, true
+			b.used = now
+			waits[b] = true
 		}
 	}
 	for k, b := range p.table.Load().buckets {
@@ -144,7 +147,8 @@ func (p *Pacer) next(now time.Duration) (best *Flow, at time.Duration) {
 			continue
 		}
 		if d := f.due(t); best == nil || d && !due || d == due && f.before(best, d) {
-			best, due = f, d
+			best = f
+			due = d
 		}
 	}
 	return best, at

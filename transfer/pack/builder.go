@@ -101,7 +101,8 @@ func (b *Builder) Arrange(room []byte) map[digest.Digest]int64 {
 		f := &frames[i]
 		at := int64(len(room))
 		room = append(room, b.buf[f.Offset:f.End()]...)
-		f.Offset, moved[f.ID] = at, at
+		f.Offset = at
+		moved[f.ID] = at
 	}
 	b.buf = room
 	return moved

@@ -81,7 +81,8 @@ func Decode(b []byte) (*Directory, error) {
 	if kind != Data && kind != Nodes || b[6] != 0 || b[7] != 0 {
 		return nil, fmt.Errorf("%w: kind %#02x, reserved %#02x%02x", ErrCorrupt, b[5], b[6], b[7])
 	}
-	frames, chunks := int64(le.Uint32(b[8:])), int64(le.Uint32(b[12:]))
+	frames := int64(le.Uint32(b[8:]))
+	chunks := int64(le.Uint32(b[12:]))
 	if frames > MaxFrames || chunks > MaxChunks {
 		return nil, fmt.Errorf("%w: %d frames, %d chunks", ErrLimit, frames, chunks)
 	}

@@ -25,7 +25,8 @@ func newBatch(mem []byte) *batch {
 }
 
 func (b *batch) reset() {
-	b.buf, b.stored = b.buf[:0], 0
+	b.buf = b.buf[:0]
+	b.stored = 0
 	b.w.Reset(b)
 }
 
@@ -99,4 +100,7 @@ func (p *packer) seal() ([]byte, error) {
 	return stored, err
 }
 
-func (p *packer) reset() { p.refs, p.plain = p.refs[:0], p.plain[:0] }
+func (p *packer) reset() {
+	p.refs = p.refs[:0]
+	p.plain = p.plain[:0]
+}

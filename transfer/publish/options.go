@@ -179,7 +179,8 @@ const usualWorkers = 5
 
 // join takes the run's memory from the budget, and makes a pool of it. The caller must close the share.
 func (r *run) join(ctx context.Context) (*budget.Share, error) {
-	o, send := &r.opts, r.remote != nil
+	o := &r.opts
+	send := r.remote != nil
 	wanted := o.Workers
 	o.Workers = min(wanted, usualWorkers)
 	share, err := o.Budget.Join(ctx, int64(o.memoryNeeded(send)))

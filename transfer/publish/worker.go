@@ -243,7 +243,8 @@ func (w *worker) flush(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	refs, plain := w.packer.refs, len(w.packer.plain)
+	refs := w.packer.refs
+	plain := len(w.packer.plain)
 	if err := w.ensureSpace(ctx, wire.FrameSize(len(refs), len(stored))); err != nil {
 		return err
 	}

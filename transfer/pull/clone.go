@@ -49,7 +49,8 @@ func (p *puller) probeCloning() int64 {
 //
 // The cloned bytes are unverified. They must be hashed from the output, since the seed can change at any time.
 func (l *local) cloneExtent() (cloned clonedRanges) {
-	s, align := &l.seedExtent, l.cloneAlign
+	s := &l.seedExtent
+	align := l.cloneAlign
 	for done := int64(0); align > 0 && done < s.size; {
 		src, n, inSeed := l.o.SeedFile.Locate(s.off+done, s.size-done)
 		dst, n, inOutput := l.out.locate(s.at+done, n)

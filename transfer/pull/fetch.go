@@ -89,7 +89,8 @@ func (f *fetcher) arrived(bytes int, direct bool) {
 // fetch downloads a job. extra is set if it is beyond the floor of the window.
 func (f *fetcher) fetch(ctx context.Context, j *job, extra bool) error {
 	f.begin(j)
-	f.measured, f.began = f.link.Begin(), time.Now()
+	f.measured = f.link.Begin()
+	f.began = time.Now()
 	defer f.measured.End()
 
 	slot := inflight.Slot{Request: f.measured, Extra: extra}

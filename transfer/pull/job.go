@@ -38,7 +38,8 @@ func (w *wanted) place(at int64) {
 		w.others = append(w.others, at)
 		return
 	}
-	w.placed, w.first = true, at
+	w.placed = true
+	w.first = at
 }
 
 func newJob(limit int64) *job { return &job{limit: limit} }

@@ -221,7 +221,8 @@ func (o *output) write(b []byte, at int64) error {
 		if err := o.store(b[:n], off); err != nil {
 			return err
 		}
-		b, at = b[n:], at+n
+		b = b[n:]
+		at = at + n
 	}
 	return nil
 }
@@ -273,7 +274,8 @@ func (o *output) hole(at, n int64) error {
 				return err
 			}
 		}
-		at, n = at+m, n-m
+		at = at + m
+		n = n - m
 	}
 	return nil
 }

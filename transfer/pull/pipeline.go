@@ -28,7 +28,8 @@ func (p *puller) pipeline(ctx context.Context, cancel func(), nodes manifest.Get
 	g, ctx := errgroup.WithContext(ctx)
 	defer context.AfterFunc(ctx, cancel)()
 	spans := make(chan span, p.o.Workers)
-	missing, jobs := make(chan *job), make(chan *job)
+	missing := make(chan *job)
+	jobs := make(chan *job)
 	g.Go(func() error {
 		defer close(spans)
 		return classify(p.readLeaves(ctx, nodes, spans))
@@ -51,7 +52,8 @@ func (p *puller) pipeline(ctx context.Context, cancel func(), nodes manifest.Get
 
 // readLeaves sends the leaves to spans, and writes holes for the spans that have no leaf.
 func (p *puller) readLeaves(ctx context.Context, nodes manifest.Getter, spans chan<- span) error {
-	size, next := p.root.Shape().Span, int64(0)
+	size := p.root.Shape().Span
+	next := int64(0)
 	err := manifest.Walk(ctx, nodes, p.root, func(n int64, leaf *manifest.Leaf) error {
 		if err := p.out.hole(next, n*size-next); err != nil {
 			return err

@@ -92,7 +92,8 @@ func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset
 	if err != nil {
 		return err
 	}
-	size, span := p.o.Seed.Size(), int64(params.Span)
+	size := p.o.Seed.Size()
+	span := int64(params.Span)
 	for {
 		start := (next.Add(1) - 1) * span
 		if start >= size {

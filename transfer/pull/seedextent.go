@@ -36,7 +36,8 @@ func (s *seedExtent) canAppend(c seedChunk, off int64) bool {
 
 func (s *seedExtent) add(c seedChunk, off int64) {
 	if len(s.chunks) == 0 {
-		s.at, s.off = c.at, off
+		s.at = c.at
+		s.off = off
 	}
 	s.chunks = append(s.chunks, c)
 	s.size += int64(c.Length)
@@ -52,7 +53,10 @@ type seedRead struct {
 // readExtent clones and reads the current extent, and starts a new one. Its last chunks stay in l.seedReads.
 func (l *local) readExtent() error {
 	s := &l.seedExtent
-	defer func() { s.chunks, s.size = s.chunks[:0], 0 }()
+	defer func() {
+		s.chunks = s.chunks[:0]
+		s.size = 0
+	}()
 	cloned := l.cloneExtent()
 	for rest := s.chunks; len(rest) > 0; {
 		n := 0
@@ -77,7 +81,8 @@ func (l *local) readChunks(chunks []seedChunk, cloned clonedRanges) {
 	start, end := chunks[0].at, chunks[len(chunks)-1].end()
 	data := l.buf[l.buffered:][:end-start]
 	for part, cloned := range cloned.parts(start, end) {
-		b, n := data[part.start-start:part.end-start], 0
+		b := data[part.start-start : part.end-start]
+		n := 0
 		if !cloned {
 			n, _ = l.o.Seed.ReadAt(b, l.seedExtent.off+part.start-l.seedExtent.at)
 		} else if l.readCloned(b, part.start) {

@@ -175,7 +175,8 @@ func (p *puller) writeWindows(ctx context.Context, w io.Writer, ordered <-chan *
 			if _, err := w.Write(data[:e.length]); err != nil {
 				return err
 			}
-			data, written = data[e.length:], e.at+e.length
+			data = data[e.length:]
+			written = e.at + e.length
 		}
 		buffers.Put(new(win.data))
 		p.window.Release()

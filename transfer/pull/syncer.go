@@ -34,7 +34,8 @@ func (s *syncer) wrote(f *os.File, n int) {
 	if s.fresh < syncInterval || s.busy {
 		return
 	}
-	s.fresh, s.busy = 0, true
+	s.fresh = 0
+	s.busy = true
 	s.work.Go(func() { s.syncOnce(f) })
 }
 

@@ -61,7 +61,8 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 		return chosen, standby
 	}
 	now := d.r.sourceSet.now()
-	chosen, standby = slices.Clone(chosen), slices.Clone(standby)
+	chosen = slices.Clone(chosen)
+	standby = slices.Clone(standby)
 	trial := -1
 	for i, s := range standby {
 		rate, _ := s.speed.get()
@@ -87,7 +88,8 @@ func (d *dispatcher) slowest(list []*sourceState, now time.Time) (at int, least 
 	at = -1
 	for i, s := range list {
 		if rate, observed := d.observedRate(s, now); observed && (at < 0 || rate < least) {
-			at, least = i, rate
+			at = i
+			least = rate
 		}
 	}
 	return at, least
@@ -102,7 +104,8 @@ func (d *dispatcher) observedRate(s *sourceState, now time.Time) (rate float64, 
 	}
 	for f := range d.requests {
 		if took := now.Sub(f.began); f.from == s && took >= trialAfter {
-			rate, observed = max(rate, float64(f.bytes.Load())/took.Seconds()), true
+			rate = max(rate, float64(f.bytes.Load())/took.Seconds())
+			observed = true
 		}
 	}
 	return rate, observed

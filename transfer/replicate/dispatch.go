@@ -227,7 +227,8 @@ func (f *request) lostRace(just []*piece) (by *request) {
 // checkStuck returns an error if no source can supply an open piece. If there is a live peer, which may still get the
 // piece, it first waits for 3 peer timeouts.
 func (d *dispatcher) checkStuck() error {
-	complete, peer := false, false
+	complete := false
+	peer := false
 	for _, s := range d.r.sourceSet.list() {
 		if d.r.sourceSet.usable(s) {
 			complete = complete || s.peer == nil && d.r.sourceSet.worthWaitingFor(s)

@@ -51,7 +51,8 @@ func (m *meter) present(stored int64) {
 func (m *meter) saved(stored int64) {
 	m.change(func(p *Progress) {
 		stored = min(stored, p.Total-p.Sent-p.Have)
-		p.Have, p.Saved = p.Have+stored, p.Saved+stored
+		p.Have = p.Have + stored
+		p.Saved = p.Saved + stored
 	})
 }
 

@@ -19,11 +19,13 @@ type ranked struct {
 // link costs, the nearest come first, unless they are much slower than the fastest. Otherwise the fastest come first.
 func rank(list []*sourceState) {
 	order := make([]ranked, len(list))
-	best, hasCosts := 0.0, false
+	best := 0.0
+	hasCosts := false
 	for i, s := range list {
 		rate, _ := s.speed.get()
 		order[i] = ranked{sourceState: s, rate: rate, cost: s.linkCost.Load()}
-		best, hasCosts = max(best, rate), hasCosts || order[i].cost != 0
+		best = max(best, rate)
+		hasCosts = hasCosts || order[i].cost != 0
 	}
 	for i, r := range order {
 		if r.rate > 0 {
@@ -69,7 +71,8 @@ func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
 			continue
 		}
 		if took := s.speed.responseTime(bytes); took > 0 {
-			known, at = append(known, measured{s, took / (nearRTT / 2)}), append(at, len(healthy))
+			known = append(known, measured{s, took / (nearRTT / 2)})
+			at = append(at, len(healthy))
 		}
 		healthy = append(healthy, s)
 	}

@@ -54,7 +54,8 @@ func (d *dispatcher) updateListener(ctx context.Context, s *sourceState) {
 	switch m := s.peer; {
 	case s.gone && m.stopListening != nil:
 		m.stopListening()
-		m.stopListening, m.responded = nil, false
+		m.stopListening = nil
+		m.responded = false
 		m.serving.Store(false)
 		m.have = map[int64]uint32{}
 	case !s.gone && m.stopListening == nil:
@@ -99,13 +100,15 @@ func (d *dispatcher) handlePoll(h pollResult) {
 		}
 		return
 	}
-	m.failedPolls, m.responded = 0, true
+	m.failedPolls = 0
+	m.responded = true
 	m.serving.Store(h.have.Epoch != 0)
 	now := d.r.sourceSet.now()
 	if h.fresh {
 		d.r.sourceSet.resetFailures(h.from)
 		clear(m.have)
-		m.own, m.from = 0, now
+		m.own = 0
+		m.from = now
 	}
 	hasNew := false
 	for _, s := range h.have.Spans {
@@ -169,7 +172,8 @@ func (d *dispatcher) designee(p Piece, except *peer) *peer {
 			continue
 		}
 		if w := weight(m.Region(), d.r.o.Disk.Root, p); w > best {
-			who, best = m, w
+			who = m
+			best = w
 		}
 	}
 	return who

@@ -241,7 +241,8 @@ func (d *dispatcher) pieceOfLatePeer(s *sourceState) (last *piece) {
 			}
 			left++
 			if w := weight(m.Region(), d.r.o.Disk.Root, p.Piece); w > most && d.designee(p.Piece, m) == nil {
-				theirs, most = p, w
+				theirs = p
+				most = w
 			}
 		}
 		if theirs != nil && d.isLate(m, left) {
@@ -267,7 +268,8 @@ func (d *dispatcher) sparePiece(s *sourceState) (best *piece) {
 			continue
 		}
 		if w := weight(d.r.o.Region, d.r.o.Disk.Root, p.Piece); best == nil || w < least {
-			best, least = p, w
+			best = p
+			least = w
 		}
 	}
 	return best
@@ -391,7 +393,8 @@ func (d *dispatcher) requestSize(s *sourceState) (stored int64, chunks int) {
 			waiting += p.stored
 		}
 	}
-	n, most := parts, int64(maxBatch)
+	n := parts
+	most := int64(maxBatch)
 	switch {
 	case len(d.peers) > 0:
 		n = sharedParts * (1 + len(d.peers))

@@ -168,7 +168,8 @@ func readJob(r io.Reader) (job, error) {
 	}
 	n := head[digest.Size:]
 	j := job{frame: manifest.Frame{ID: chunk.ID(head[:digest.Size]), Stored: binary.LittleEndian.Uint32(n)}}
-	chunks, want := binary.LittleEndian.Uint32(n[4:]), binary.LittleEndian.Uint32(n[8:])
+	chunks := binary.LittleEndian.Uint32(n[4:])
+	want := binary.LittleEndian.Uint32(n[8:])
 	b := make([]byte, int(chunks)*(digest.Size+4)+int(want)*2)
 	if _, err := io.ReadFull(r, b); err != nil {
 		return job{}, err

@@ -123,7 +123,8 @@ func (d *dispatcher) load(p *piece) ([]chunk.Ref, error) {
 	if err != nil {
 		return nil, err
 	}
-	p.want, p.known = make([]chunk.Ref, 0, p.chunks), make(trustedFrames, len(jobs))
+	p.want = make([]chunk.Ref, 0, p.chunks)
+	p.known = make(trustedFrames, len(jobs))
 	for _, j := range jobs {
 		p.known[j.frame.ID] = j.frame.Chunks
 		p.want = append(p.want, j.want...)
@@ -156,7 +157,8 @@ func only(refs []chunk.Ref, ids []chunk.ID) []chunk.Ref {
 	kept := refs[:0]
 	for _, ref := range refs {
 		if len(ids) > 0 && ref.ID == ids[0] {
-			kept, ids = append(kept, ref), ids[1:]
+			kept = append(kept, ref)
+			ids = ids[1:]
 		}
 	}
 	return kept
@@ -190,7 +192,8 @@ func (d *dispatcher) handleResult(l requestResult) error {
 			p.requests--
 		}
 		if last {
-			p.want, p.known = nil, nil
+			p.want = nil
+			p.known = nil
 		}
 	}
 	return nil
@@ -207,7 +210,8 @@ func (d *dispatcher) collectPieces() {
 
 // recordOutcome updates the source's failure count and speed from the result of a request.
 func (d *dispatcher) recordOutcome(l requestResult) {
-	sourceSet, bytes := d.r.sourceSet, l.bytes.Load()
+	sourceSet := d.r.sourceSet
+	bytes := l.bytes.Load()
 	switch {
 	case errors.Is(l.err, deltapolicy.ErrSwitched): // not a retry
 		return

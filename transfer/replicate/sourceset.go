@@ -82,7 +82,8 @@ func linkCostOf(s Source) uint32 {
 func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	listed, order := map[*sourceState]bool{}, map[*sourceState]int{}
+	listed := map[*sourceState]bool{}
+	order := map[*sourceState]int{}
 	p.all = slices.Clone(p.all) // callers of list may still be reading the old slice
 	for i, s := range sources {
 		m, partial := s.(Member)
@@ -97,7 +98,8 @@ func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 			added = append(added, old)
 		}
 		if old != nil {
-			listed[old], order[old] = true, i
+			listed[old] = true
+			order[old] = i
 			old.gone = false
 			old.linkCost.Store(linkCostOf(s))
 		}
@@ -155,7 +157,8 @@ func (p *sourceSet) failureCount(s *sourceState) int {
 func (p *sourceSet) succeeded(s *sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	s.failures, s.lostRaces = 0, 0
+	s.failures = 0
+	s.lostRaces = 0
 }
 
 // failed records a failed request and returns the backoff delay. before is the failure count from before the request,

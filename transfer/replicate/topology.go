@@ -97,7 +97,8 @@ func (d *dispatcher) selectSources(all []Source) []Source {
 	if !t.outer() {
 		t.supplied = now
 	}
-	t.position, t.forming = len(finished)+earlier, false
+	t.position = len(finished) + earlier
+	t.forming = false
 	if t.outer() {
 		d.shuffle(ahead)
 		d.chooseUpstream(append(ahead, started[:earlier]...), now)

@@ -31,7 +31,8 @@ func (r *run) accept(ctx context.Context, s *sourceState, frames []Arrived, d de
 
 // admit verifies a frame and stores it in the target. It discards a frame without any wanted chunk.
 func (r *run) admit(ctx context.Context, s *sourceState, id chunk.ID, f Arrived, d delivery) error {
-	stored, refs := f.Stored, f.Refs
+	stored := f.Stored
+	refs := f.Refs
 	head, err := frame.ParseHeader(stored)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)

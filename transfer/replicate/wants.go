@@ -139,7 +139,9 @@ func (w *wants) notify() {
 func (w *wants) take() (done, freed []*piece) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	done, freed = w.done, w.freed
-	w.done, w.freed = nil, nil
+	done = w.done
+	freed = w.freed
+	w.done = nil
+	w.freed = nil
 	return done, freed
 }

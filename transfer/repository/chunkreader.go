@@ -50,7 +50,8 @@ func (c ChunkReader) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byt
 		if parts[loc.FrameID] == nil {
 			frames = append(frames, loc)
 		}
-		parts[loc.FrameID], dst = append(parts[loc.FrameID], part{loc.PlainOffset, dst[:ref.Length]}), dst[ref.Length:]
+		parts[loc.FrameID] = append(parts[loc.FrameID], part{loc.PlainOffset, dst[:ref.Length]})
+		dst = dst[ref.Length:]
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelFrameReads)

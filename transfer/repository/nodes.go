@@ -79,7 +79,8 @@ func (n *nodeFramer) seal(ctx context.Context) error {
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.plain, n.refs = n.plain[:0], n.refs[:0]
+	n.plain = n.plain[:0]
+	n.refs = n.refs[:0]
 	clear(n.at)
 	return nil
 }

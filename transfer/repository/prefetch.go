@@ -58,14 +58,17 @@ func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 // locatePrefix returns the longest prefix of ids that exists and fits the prefetch limits, with the locations.
 func (v *View) locatePrefix(ids []chunk.ID) ([]chunk.ID, []index.Location) {
 	ids = ids[:min(len(ids), maxPrefetchNodes)]
-	locs, present := make([]index.Location, len(ids)), make([]bool, len(ids))
+	locs := make([]index.Location, len(ids))
+	present := make([]bool, len(ids))
 	if err := v.LookupAll(ids, func(i int, loc index.Location) error {
-		locs[i], present[i] = loc, true
+		locs[i] = loc
+		present[i] = true
 		return nil
 	}); err != nil {
 		return nil, nil
 	}
-	bytes, n := 0, 0
+	bytes := 0
+	n := 0
 	for n < len(ids) && present[n] && bytes+int(locs[n].Length) <= maxPrefetchBytes {
 		bytes += int(locs[n].Length)
 		n++

@@ -144,7 +144,8 @@ type fetched struct {
 // the rest of mem. It releases mem.
 func (r *Repository) readGroups(ctx context.Context, plan readPlan, mem *buffer.Buffer,
 	use func(group frameGroup, buf, room []byte) error) error {
-	n, bufferSize := plan.buffers, plan.bufferSize
+	n := plan.buffers
+	bufferSize := plan.bufferSize
 	defer mem.Release() // after all readers have stopped
 	free := make(chan []byte, n)
 	for i := range n {

@@ -114,7 +114,8 @@ func New(o Options) (*Repository, error) {
 // It has no Observer, so its user must report what it finds.
 func (r *Repository) Over(s blobstore.Store) *Repository {
 	o := r.Options
-	o.Store, o.Nodes = s, nil
+	o.Store = s
+	o.Nodes = nil
 	o.Observer = nil
 	return &Repository{Options: o, local: r.local}
 }

@@ -111,6 +111,7 @@ func (f *Framer) Flush(ctx context.Context) error {
 		return err
 	}
 	err = f.Writer.Add(ctx, f.kind, 0, stored, frame.ID(stored), h.Plain, f.refs)
-	f.plain, f.refs = f.plain[:0], f.refs[:0]
+	f.plain = f.plain[:0]
+	f.refs = f.refs[:0]
 	return err
 }

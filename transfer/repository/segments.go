@@ -150,9 +150,11 @@ func segmentError(key string, err error) error {
 // Prune removes the local files of segments that are not in keep, and temporary files left by an earlier process. Open
 // Views keep working. It does not access the store.
 func (r *Repository) Prune(keep []SegmentRef) error {
-	live, ids := make(map[string]bool, len(keep)), make(map[digest.Digest]bool, len(keep))
+	live := make(map[string]bool, len(keep))
+	ids := make(map[digest.Digest]bool, len(keep))
 	for _, ref := range keep {
-		live[ref.ID.String()], ids[ref.ID] = true, true
+		live[ref.ID.String()] = true
+		ids[ref.ID] = true
 	}
 	r.local.mu.Lock()
 	defer r.local.mu.Unlock()

@@ -113,7 +113,8 @@ func (v *View) Replaces(ctx context.Context, dir *pack.Directory, needed func(ch
 	frameKey := func(loc index.Location) chunk.ID {
 		return digest.Of(fmt.Append(nil, v.packKey(loc), " ", loc.FrameOffset))
 	}
-	found, unread := 0, map[index.Pack][]index.Location{}
+	found := 0
+	unread := map[index.Pack][]index.Location{}
 	err = v.LookupAll(ids, func(_ int, loc index.Location) error {
 		found++
 		_, known, err := verified.Get(frameKey(loc))

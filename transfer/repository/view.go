@@ -43,7 +43,8 @@ func (v *View) Without(bad func(index.Pack) bool) *View {
 		good[i] = s.Without(bad)
 	}
 	out := *v
-	out.set, out.fallback = index.NewSet(good...), nil
+	out.set = index.NewSet(good...)
+	out.fallback = nil
 	return &out
 }
 
@@ -107,7 +108,8 @@ func (v *View) LookupAll(ids []chunk.ID, found func(i int, loc index.Location) e
 	var at []int
 	for i, id := range ids {
 		if !present[i] {
-			left, at = append(left, id), append(at, i)
+			left = append(left, id)
+			at = append(at, i)
 		}
 	}
 	return v.fallback.LookupAll(left, func(i int, loc index.Location) error { return found(at[i], loc) })

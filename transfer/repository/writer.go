@@ -338,7 +338,8 @@ func (w *Writer) Close() error {
 	for _, s := range w.uploaded {
 		errs = append(errs, s.open.Close())
 	}
-	w.local, w.uploaded = nil, nil
+	w.local = nil
+	w.uploaded = nil
 	w.repo.dropWriterDir(w.dir)
 	return errors.Join(errs...)
 }

@@ -65,7 +65,8 @@ func (w *Writer) lookupOwn(ids []chunk.ID, each func(i int, loc index.Location) 
 			return nil, nil, err
 		}
 		if !ok {
-			absent, at = append(absent, id), append(at, i)
+			absent = append(absent, id)
+			at = append(at, i)
 			continue
 		}
 		if err := each(i, loc); err != nil {
@@ -115,7 +116,8 @@ func (w *Writer) readPending(loc index.Location, buf []byte) (stored []byte, dur
 // ReadFrames is like Repository.ReadFrames for locations from LookupAll. Frames in open packs are passed to fn first,
 // one at a time, in a buffer from the Repository's pool and with a nil room argument.
 func (w *Writer) ReadFrames(ctx context.Context, locs []index.Location, o ReadOptions, fn UseFrame) error {
-	durable, most := make([]index.Location, 0, len(locs)), 0
+	durable := make([]index.Location, 0, len(locs))
+	most := 0
 	var pending []index.Location
 	seen := map[digest.Digest]bool{}
 	for _, loc := range locs {

@@ -191,7 +191,8 @@ func (w *Writer) spill(sent []*openPack) error {
 	}
 	iw := index.NewWriter(w.dir, 0)
 	defer iw.Abort()
-	chunks, moved := 0, make(map[index.Pack]bool, len(all))
+	chunks := 0
+	moved := make(map[index.Pack]bool, len(all))
 	for _, p := range all {
 		chunks += p.Directory.Chunks()
 		moved[p.Pack] = true

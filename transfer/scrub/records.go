@@ -29,7 +29,8 @@ func (c *scrubber) records(ctx context.Context) error {
 			return err
 		}
 		if f != nil {
-			f.Disk, f.Record = d.Name, true
+			f.Disk = d.Name
+			f.Record = true
 			if err := c.Found(*f); err != nil {
 				return err
 			}

@@ -130,7 +130,8 @@ func (c *scrubber) run(ctx context.Context) error {
 		}
 	}
 	for _, d := range slices.Concat(c.State.Whole, c.State.Partial) {
-		c.roots[d.Root], c.named[content{d.Root, d.Table}] = true, true
+		c.roots[d.Root] = true
+		c.named[content{d.Root, d.Table}] = true
 		if err := c.disk(ctx, d, flagNeeded); err != nil {
 			return err
 		}
@@ -221,7 +222,8 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error
 			return false, err
 		}
 		if !ok {
-			missing, example = missing+1, id
+			missing = missing + 1
+			example = id
 			return true, nil // for a node, the read that follows fails and is reported too
 		}
 		if flags&flagSuspect != 0 {

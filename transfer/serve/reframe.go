@@ -70,7 +70,8 @@ type memoryPlan struct {
 
 func (s *sender) planMemory(frames []*frameRequest) memoryPlan {
 	n := memoryPlan{slots: min(parallelReads, len(frames))}
-	sum, longest := 0, 0
+	sum := 0
+	longest := 0
 	for _, p := range frames {
 		n.stored = max(n.stored, int(p.loc.FrameStored))
 		if p.refs != nil {
@@ -194,6 +195,7 @@ func (f *framer) flush() error {
 	if err := f.out.Frame(f.refs, stored); err != nil {
 		return err
 	}
-	f.gather, f.refs = f.gather[:0], f.refs[:0]
+	f.gather = f.gather[:0]
+	f.refs = f.refs[:0]
 	return nil
 }

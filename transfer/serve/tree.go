@@ -63,7 +63,8 @@ func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, wan
 		if len(plain)+len(node) > cap(plain) {
 			break
 		}
-		plain, sent[id] = append(plain, node...), true
+		plain = append(plain, node...)
+		sent[id] = true
 		refs = append(refs, chunk.Ref{ID: id, Length: uint32(len(node))})
 	}
 	stored, _, err := frame.Encode(room[:0], plain, o.Encoder)

@@ -40,7 +40,10 @@ type Reader struct {
 func NewReader(r io.Reader, buf []byte) *Reader { return &Reader{r: r, buf: buf, own: buf == nil} }
 
 // SetBuffer makes later calls of Next read into buf. The last record's Data stays in the old buffer.
-func (r *Reader) SetBuffer(buf []byte) { r.buf, r.own = buf, false }
+func (r *Reader) SetBuffer(buf []byte) {
+	r.buf = buf
+	r.own = false
+}
 
 // Next returns the next record. It returns io.EOF after a complete stream, and a *RemoteError if the sender ended it
 // with an error. Other errors are ErrTruncated, ErrCorrupt, ErrVersion, ErrLimit or come from the underlying reader.
@@ -67,7 +70,8 @@ func (r *Reader) next() (Record, error) {
 	if err := r.readFull(r.head[:]); err != nil {
 		return Record{}, err
 	}
-	k, n := Kind(r.head[0]), binary.LittleEndian.Uint32(r.head[4:])
+	k := Kind(r.head[0])
+	n := binary.LittleEndian.Uint32(r.head[4:])
 	if r.head[1]|r.head[2]|r.head[3] != 0 {
 		return Record{}, fmt.Errorf("%w: reserved bytes of a %s record are set", ErrCorrupt, k)
 	}
@@ -144,9 +148,11 @@ func checkLength(k Kind, n int64) error {
 	case KindLeaf:
 		low, high = 8+1, 8+MaxNode
 	case KindChunks, KindMissing:
-		high, unit = MaxIDs*digest.Size, digest.Size
+		high = MaxIDs * digest.Size
+		unit = digest.Size
 	case KindSpans:
-		high, unit = MaxSpans*spanSize, spanSize
+		high = MaxSpans * spanSize
+		unit = spanSize
 	case KindError:
 		low, high = 2, 1+maxCode+MaxText
 	case KindEnd:
@@ -203,7 +209,8 @@ func (r *Reader) frame(b []byte) (Record, error) {
 	if n > MaxRefs {
 		return Record{}, fmt.Errorf("%w: frame of %d chunks", ErrLimit, n)
 	}
-	refs, size := b[4:], int(n)*refSize
+	refs := b[4:]
+	size := int(n) * refSize
 	if len(refs) <= size {
 		return Record{}, fmt.Errorf("%w: frame record of %d bytes holds %d chunks and no frame", ErrCorrupt, len(b), n)
 	}
@@ -247,7 +254,8 @@ func parseError(b []byte) error {
 }
 
 func parseStore(b []byte) (Record, error) {
-	life, n := binary.LittleEndian.Uint32(b), int(binary.LittleEndian.Uint16(b[4:]))
+	life := binary.LittleEndian.Uint32(b)
+	n := int(binary.LittleEndian.Uint16(b[4:]))
 	b = b[storeSize:]
 	originFits := n > 0 && n <= MaxOrigin && n <= len(b)
 	if !originFits || len(b)-n > MaxCA {
@@ -269,7 +277,8 @@ func parseRange(b []byte) (Record, error) {
 		if len(b) < rangeFrameSize {
 			return Record{}, fmt.Errorf("%w: range ends within a frame", ErrCorrupt)
 		}
-		f, refs := RangeFrame{Stored: le.Uint32(b)}, le.Uint32(b[4:])
+		f := RangeFrame{Stored: le.Uint32(b)}
+		refs := le.Uint32(b[4:])
 		b = b[rangeFrameSize:]
 		if f.Stored == 0 || f.Stored > MaxRecord || refs > MaxRefs || int(refs)*refSize > len(b) {
 			return Record{}, fmt.Errorf("%w: frame of %d bytes and %d chunks in a range", ErrCorrupt, f.Stored, refs)
@@ -286,7 +295,8 @@ func parseRange(b []byte) (Record, error) {
 
 // end checks the counts in the end record, and returns io.EOF if they match.
 func (r *Reader) end(b []byte) error {
-	records, bytes := binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:])
+	records := binary.LittleEndian.Uint64(b)
+	bytes := binary.LittleEndian.Uint64(b[8:])
 	if records != r.records || bytes != r.bytes {
 		return fmt.Errorf("%w: %d records of %d bytes, the end says %d of %d", ErrCorrupt, r.records, r.bytes, records, bytes)
 	}

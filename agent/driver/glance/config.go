@@ -105,10 +105,12 @@ func (g *images) Devices(context.Context, driver.Release) driver.Devices {
 
 // createArgs returns the options that describe a disk's image.
 func (g *images) createArgs(o driver.Object, r driver.Release, disk driver.Disk) []string {
-	minDisk, minRAM := (disk.Size+1<<30-1)>>30, int64(0)
+	minDisk := (disk.Size + 1<<30 - 1) >> 30
+	minRAM := int64(0)
 	properties := map[string]string{"loggia_image": r.Gallery + "/" + r.Image, "loggia_version": r.Version}
 	if disk.LUN < 0 {
-		minDisk, minRAM = max(minDisk, g.MinDisk), g.MinRAM
+		minDisk = max(minDisk, g.MinDisk)
+		minRAM = g.MinRAM
 		properties["os_type"] = strings.ToLower(r.OSType)
 		properties["architecture"], properties["hw_firmware_type"] = "x86_64", "bios"
 		switch {

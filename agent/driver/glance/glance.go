@@ -81,7 +81,8 @@ func (g *images) Plan(_ context.Context, r driver.Release) (driver.Object, error
 
 func (g *images) Install(ctx context.Context, o driver.Object, r driver.Release) error {
 	for _, disk := range slices.Backward(r.Disks) {
-		p, options := part{o.ID, g.name}, []string{"--hidden", "--" + g.Visibility}
+		p := part{o.ID, g.name}
+		options := []string{"--hidden", "--" + g.Visibility}
 		if disk.LUN >= 0 {
 			p = part{o.Data[lunKey(disk.LUN)], g.name + "-" + lunKey(disk.LUN)}
 		}
@@ -138,7 +139,8 @@ func (g *images) upload(ctx context.Context, id, path string, options []string) 
 
 // verify compares Glance's digest with that of the file. The client does not.
 func verify(i *image, path string) error {
-	algorithm, stored := i.text("os_hash_algo"), i.text("os_hash_value")
+	algorithm := i.text("os_hash_algo")
+	stored := i.text("os_hash_value")
 	newHash := map[string]func() hash.Hash{"sha256": sha256.New, "sha384": sha512.New384, "sha512": sha512.New}[algorithm]
 	if newHash == nil {
 		return fmt.Errorf("cannot verify image %s: its hash algorithm %q is not sha256, sha384 or sha512", i.ID, algorithm)

@@ -31,7 +31,8 @@ func (d *incus) Find(ctx context.Context, known []driver.Object) (found []driver
 		return nil, err
 	}
 	for _, image := range images {
-		id, fields := d.id(image.Fingerprint), strings.Fields(image.Properties[markerProperty])
+		id := d.id(image.Fingerprint)
+		fields := strings.Fields(image.Properties[markerProperty])
 		marked := len(fields) == 3 && fields[0] == image.Fingerprint
 		i := slices.IndexFunc(known, func(o driver.Object) bool { return o.ID == id })
 		switch {

@@ -43,7 +43,8 @@ type incus struct {
 
 // New checks the configuration. It does not contact Incus.
 func New(c Config, env driver.Env) (driver.Driver, error) {
-	c.Remote, c.Project = cmp.Or(c.Remote, "local"), cmp.Or(c.Project, "default")
+	c.Remote = cmp.Or(c.Remote, "local")
+	c.Project = cmp.Or(c.Project, "default")
 	for _, field := range [][2]string{{"remote", c.Remote}, {"project", c.Project}, {"name", env.Name}, {"channel", env.Channel}} {
 		if !plainName().MatchString(field[1]) {
 			return nil, fmt.Errorf("%s %q: use at most 128 letters, digits, '_', '.' and '-', and do not start with '.' or '-'",
@@ -125,7 +126,8 @@ func (d *incus) Inspect(ctx context.Context, o driver.Object) (driver.State, err
 func (d *incus) Switch(ctx context.Context, to *driver.Object, owned []driver.Object) error {
 	var want string
 	if to != nil {
-		d, want = d.at(*to), to.Data[fingerprintKey]
+		d = d.at(*to)
+		want = to.Data[fingerprintKey]
 	}
 	current, err := d.aliasTarget(ctx)
 	if err != nil {

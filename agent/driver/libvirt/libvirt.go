@@ -43,7 +43,8 @@ type libvirt struct {
 
 // New checks the configuration. It does not contact libvirt.
 func New(c Config, env driver.Env) (driver.Driver, error) {
-	c.Format, c.URI = cmp.Or(c.Format, "qcow2"), cmp.Or(c.URI, "qemu:///system")
+	c.Format = cmp.Or(c.Format, "qcow2")
+	c.URI = cmp.Or(c.URI, "qemu:///system")
 	for _, field := range [][2]string{{"pool", c.Pool}, {"name", env.Name}, {"channel", env.Channel}} {
 		if !plainName().MatchString(field[1]) {
 			return nil, fmt.Errorf("%s %q: use 1 to 128 letters, digits, '_', '.' and '-', and do not start with '.' or '-'",

@@ -112,9 +112,11 @@ func (s usageSearch) checkDefinition(ctx context.Context, text []byte) error {
 	if err := xml.NewDecoder(bytes.NewReader(text)).Decode(&root); err != nil {
 		return fmt.Errorf("the XML of a domain: %w", err)
 	}
-	user, disks := fmt.Sprintf("the domain %q", root.Name), slices.Concat(root.Disks, root.SnapshotDisks)
+	user := fmt.Sprintf("the domain %q", root.Name)
+	disks := slices.Concat(root.Disks, root.SnapshotDisks)
 	for _, domain := range slices.Concat(root.Domain, root.Inactive) {
-		user, disks = fmt.Sprintf("the snapshot %q of the domain %q", root.Name, domain.Name), append(disks, domain.Disks...)
+		user = fmt.Sprintf("the snapshot %q of the domain %q", root.Name, domain.Name)
+		disks = append(disks, domain.Disks...)
 	}
 	for _, d := range disks {
 		switch uses, err := s.diskUses(ctx, &d); {
@@ -137,7 +139,8 @@ func (s usageSearch) diskUses(ctx context.Context, d *disk) (bool, error) {
 			return uses, err
 		}
 	}
-	file, format := cmp.Or(d.Source.File, d.Source.Device), cmp.Or(d.Format.Type, d.Driver.Type, "raw")
+	file := cmp.Or(d.Source.File, d.Source.Device)
+	format := cmp.Or(d.Format.Type, d.Driver.Type, "raw")
 	if d.Source.Volume != "" {
 		out, err := s.virsh(ctx, "vol-path", "--pool="+d.Source.Pool, "--vol="+d.Source.Volume)
 		if err != nil {

@@ -88,7 +88,8 @@ func (t *templates) unknown(ctx context.Context, name, self string, known []driv
 	}
 	for _, g := range guests {
 		number, _ := strconv.Atoi(string(g.VMID))
-		inRange, template := t.MinVMID <= number && number <= t.MaxVMID, g.Template == "1"
+		inRange := t.MinVMID <= number && number <= t.MaxVMID
+		template := g.Template == "1"
 		holder := template && string(g.Name) == name || inRange && slices.Contains(splitTags(string(g.Tags)), name)
 		version := template && strings.HasPrefix(string(g.Name), name+"-") || inRange && (g.Name == "" || g.Name == partialName)
 		remote := self != "" && g.Node != self

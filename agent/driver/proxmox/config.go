@@ -53,7 +53,8 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	if !storagePattern.MatchString(c.Storage) {
 		return nil, fmt.Errorf("storage %q: must be the ID of a Proxmox storage for disk images, such as local-lvm", c.Storage)
 	}
-	c.MinVMID, c.MaxVMID = cmp.Or(c.MinVMID, defaultMinVMID), cmp.Or(c.MaxVMID, defaultMaxVMID)
+	c.MinVMID = cmp.Or(c.MinVMID, defaultMinVMID)
+	c.MaxVMID = cmp.Or(c.MaxVMID, defaultMaxVMID)
 	if c.MinVMID < 100 || c.MaxVMID < c.MinVMID || c.MaxVMID > 999_999_999 {
 		return nil, fmt.Errorf("min_vmid %d and max_vmid %d: must be a range within 100 to 999999999", c.MinVMID, c.MaxVMID)
 	}

@@ -124,7 +124,8 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 		return Report{Error: r.toFault(err)}, ctx.Err()
 	}
 	var reportedAt time.Time
-	reported, began := 0, time.Now()
+	reported := 0
+	began := time.Now()
 	for polls := 0; !r.advance(); polls++ {
 		if err := ctx.Err(); err != nil {
 			return Report{}, err
@@ -136,7 +137,8 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 			if err := progress(r.report()); err != nil {
 				return Report{}, err
 			}
-			reported, reportedAt = r.events, time.Now()
+			reported = r.events
+			reportedAt = time.Now()
 		}
 		if backoff.Sleep(ctx, pollBackoff.Ceiling(polls)) != nil {
 			return Report{}, ctx.Err()

@@ -119,7 +119,8 @@ func (g *graph) advance() bool {
 		g.predicted = false
 		g.outputs, err = g.template.Outputs()
 		if _, waits := errors.AsType[*notReady](err); waits {
-			g.ended, g.blocked = false, err
+			g.ended = false
+			g.blocked = err
 			return false
 		}
 		if err != nil && !g.undecided(err) {
@@ -154,7 +155,8 @@ func (g *graph) step(t *task) {
 			g.blocked = err
 			return
 		}
-		t.after, t.state = append(t.after, needed.task), waiting
+		t.after = append(t.after, needed.task)
+		t.state = waiting
 		g.events++
 		return
 	}
@@ -204,7 +206,8 @@ func (g *graph) work(t *task) (done bool, err error) {
 const maxReportedDependencies = 20
 
 func (g *graph) record(t *task) {
-	t.operation.ID, t.operation.State = t.ID, gallery.DeploymentRunning
+	t.operation.ID = t.ID
+	t.operation.State = gallery.DeploymentRunning
 	for _, dependency := range t.DependsOn {
 		if dependency.Deployed() && len(t.operation.DependsOn) < maxReportedDependencies {
 			t.operation.DependsOn = append(t.operation.DependsOn, dependency.ID)

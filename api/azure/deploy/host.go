@@ -38,7 +38,8 @@ func (g *graph) Reference(r *template.Resource) (Object, error) {
 	}
 	state, known := g.created[id]
 	if t != nil && (g.preview || t.IsDeployment()) {
-		state, known = t.result, true
+		state = t.result
+		known = true
 	}
 	if known {
 		g.predicted = g.preview

@@ -35,7 +35,8 @@ type run struct {
 
 func newRun(ctx context.Context, arm ARM, request Request, internal func(string)) *run {
 	session := template.NewSession(request.Seed, request.Time)
-	session.Reserve, session.Caller = request.Reserve, request.Caller
+	session.Reserve = request.Reserve
+	session.Caller = request.Caller
 	return &run{
 		ctx:      ctx,
 		arm:      arm,
@@ -137,7 +138,8 @@ func bodyPath(target string) string {
 
 // summary combines the failures into the deployment's error.
 func (r *run) summary(invalid bool) *fault.Fault {
-	first, code := r.failures[0], fault.DeploymentFailed
+	first := r.failures[0]
+	code := fault.DeploymentFailed
 	if status := first.Code.Status(); invalid && (status == http.StatusForbidden || status >= http.StatusInternalServerError) {
 		code = first.Code
 	} else if invalid {

@@ -76,7 +76,8 @@ func parse(body []byte) (Tree, error) {
 
 // shallow refuses bodies that are nested too deeply, by counting the brackets outside strings.
 func shallow(body []byte) error {
-	depth, inText := 0, false
+	depth := 0
+	inText := false
 	for i := 0; i < len(body); i++ {
 		switch c := body[i]; {
 		case inText && c == '\\':

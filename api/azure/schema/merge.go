@@ -124,7 +124,8 @@ func clone(v any) any {
 // sameFeatures reports whether a request repeats the stored features. Order, spacing and letter case do not count,
 // and the request may omit the security type that its api-version adds by default.
 func sameFeatures(v Version, stored, requested any) bool {
-	was, now := featureSet(stored), featureSet(requested)
+	was := featureSet(stored)
+	now := featureSet(requested)
 	const security = "securitytype"
 	if _, given := now[security]; !given && v.Knows(securityDefaults) && was[security].value == "trustedlaunchsupported" {
 		delete(was, security)

@@ -10,14 +10,16 @@ import (
 
 // folded returns an object with its names in lower case. Two spellings of one name are an error.
 func (d *decoder) folded(in Tree, at string) Tree {
-	out, spellings := make(Tree, len(in)), make(map[string]string, len(in))
+	out := make(Tree, len(in))
+	spellings := make(map[string]string, len(in))
 	for _, name := range slices.Sorted(maps.Keys(in)) {
 		key := strings.ToLower(name)
 		if other, seen := spellings[key]; seen {
 			d.bad(fault.InvalidRequestContent, at,
 				"'%.64s' and '%.64s' are the same property, because letter case does not count. Remove one.", other, name)
 		}
-		out[key], spellings[key] = in[name], name
+		out[key] = in[name]
+		spellings[key] = name
 	}
 	return out
 }

@@ -188,7 +188,8 @@ func nth(s scope, value any, i int64) any {
 }
 
 func intRange(s scope, a []any) any {
-	start, count := as[int64](s, a[0]), as[int64](s, a[1])
+	start := as[int64](s, a[0])
+	count := as[int64](s, a[1])
 	if count < 0 || count > maxRange || start+count < start {
 		s.fail("The count must be 0 to %d, and the numbers must fit in 64 bits.", maxRange)
 	}
@@ -214,12 +215,14 @@ func union(s scope, a []any) any {
 
 // merge combines objects. Later ones win, except that null replaces nothing in a deep merge.
 func merge(s scope, objects []any, deep bool) Object {
-	out, spelling := Object{}, map[string]string{}
+	out := Object{}
+	spelling := map[string]string{}
 	for _, element := range objects {
 		o := optional[Object](s, element)
 		s.charge(len(o) * elementCost)
 		for _, key := range sortedKeys(o) {
-			value, folded := o[key], strings.ToLower(key)
+			value := o[key]
+			folded := strings.ToLower(key)
 			if earlier, ok := spelling[folded]; ok {
 				if deep && value == nil {
 					continue
@@ -232,7 +235,8 @@ func merge(s scope, objects []any, deep bool) Object {
 					key = earlier
 				}
 			}
-			out[key], spelling[folded] = value, key
+			out[key] = value
+			spelling[folded] = key
 		}
 	}
 	return out

@@ -115,9 +115,11 @@ func (s scope) classified(id string, state any) any {
 }
 
 func copyIndex(s scope, a []any) any {
-	name, offset := "", int64(0)
+	name := ""
+	offset := int64(0)
 	if len(a) == 2 || len(a) == 1 && typeName(a[0]) == "string" {
-		name, a = as[string](s, a[0]), a[1:]
+		name = as[string](s, a[0])
+		a = a[1:]
 	}
 	if len(a) == 1 {
 		offset = as[int64](s, a[0])
@@ -149,7 +151,8 @@ func scopedID(s scope, a []any, layout string, defaults ...any) string {
 // allowEmpty, the name may have empty segments, because templates compute ids from empty parameters and then do not use
 // them. As on Azure, each empty segment shortens the id by one level.
 func (s scope) relativeID(resourceType, name string, allowEmpty bool) string {
-	types, names := strings.Split(strings.Trim(resourceType, "/"), "/"), strings.Split(name, "/")
+	types := strings.Split(strings.Trim(resourceType, "/"), "/")
+	names := strings.Split(name, "/")
 	if len(names) != len(types)-1 || !allowEmpty && slices.Contains(names, "") {
 		s.fail("The name '%.200s' must have %d non-empty segments for the type '%.200s'.", name, len(types)-1, resourceType)
 	}

@@ -64,7 +64,8 @@ func formatTime(s scope, t time.Time, optionalFormat []any, otherwise string) st
 }
 
 func formatTimeField(s scope, t time.Time, field string) string {
-	letter, n := field[0], len(field)
+	letter := field[0]
+	n := len(field)
 	switch letter {
 	case '\\':
 		return field[1:]

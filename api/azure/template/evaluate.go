@@ -100,7 +100,8 @@ func (s scope) expand(raw any) any {
 		return out
 	case Object:
 		s.charge(16 * elementCost) // the smallest map
-		out, secretKey := make(Object, len(v)), false
+		out := make(Object, len(v))
+		secretKey := false
 		for _, key := range sortedKeys(v) {
 			s := s.at(key)
 			if loops, ok := v[key].([]any); ok && strings.EqualFold(key, "copy") {
@@ -144,8 +145,10 @@ func (s scope) loopCount(loop Object) int64 {
 
 // expandLoop evaluates the copy element of a property, variable or output.
 func (s scope) expandLoop(loop Object) []any {
-	name, input := GetText(loop, "name"), s.get(loop, "input")
-	out, inner := make([]any, s.loopCount(loop)), s.at("input")
+	name := GetText(loop, "name")
+	input := s.get(loop, "input")
+	out := make([]any, s.loopCount(loop))
+	inner := s.at("input")
 	for i := range out {
 		inner.loops = &binding{name, int64(i), s.loops}
 		out[i] = inner.expand(input)

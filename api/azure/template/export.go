@@ -89,7 +89,8 @@ func maskValue(value any) any {
 
 // secureDeclarations finds the parameters and definitions whose type has a secure part, as "parameters/name" in lower case.
 func secureDeclarations(document Object) map[string]bool {
-	secure, users := map[string]bool{}, map[string][]string{}
+	secure := map[string]bool{}
+	users := map[string][]string{}
 	var found []string
 	var scan func(owner string, value any)
 	scan = func(owner string, value any) {

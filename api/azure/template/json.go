@@ -60,7 +60,8 @@ func parseJSON(text string) any {
 
 func (p *jsonParser) fail(reason string) {
 	read := p.text[:p.pos]
-	line, column := strings.Count(read, "\n")+1, len(read)-strings.LastIndexByte(read, '\n')
+	line := strings.Count(read, "\n") + 1
+	column := len(read) - strings.LastIndexByte(read, '\n')
 	throw(fault.At(fault.InvalidRequestContent, strings.TrimPrefix(strings.Join(p.path, ""), "."),
 		"Invalid JSON at line %d, column %d: %s.", line, column, reason))
 }
@@ -172,7 +173,8 @@ func (p *jsonParser) word() string {
 
 // quoted reads the string whose opening quote was just accepted. It rewrites it as strict JSON to decode the escapes.
 func (p *jsonParser) quoted() (value string) {
-	quote, strict := p.text[p.pos-1], []byte{'"'}
+	quote := p.text[p.pos-1]
+	strict := []byte{'"'}
 	for i := p.pos; i < len(p.text); i++ {
 		switch c := p.text[i]; {
 		case c == quote:

@@ -171,7 +171,8 @@ func (t *Template) addDeclaration(s scope, raw any, symbol string, parent *Resou
 		return
 	}
 	inLoop := s.at("copy")
-	name, batch := field[string](inLoop, loop, "name"), int64(maxCopies)
+	name := field[string](inLoop, loop, "name")
+	batch := int64(maxCopies)
 	if strings.EqualFold(field[string](inLoop, loop, "mode"), "serial") {
 		batch = max(field[int64](inLoop, loop, "batchSize"), 1)
 	}
@@ -264,7 +265,8 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 	r.Name = text("name", true)
 	r.APIVersion = text("apiVersion", true)
 	if namespace, _, _ := strings.Cut(r.Type, "/"); parent != nil && !strings.Contains(namespace, ".") {
-		r.Type, r.Name = parent.Type+"/"+r.Type, parent.Name+"/"+r.Name
+		r.Type = parent.Type + "/" + r.Type
+		r.Name = parent.Name + "/" + r.Name
 	}
 	r.Target = Target{
 		Subscription: cmp.Or(text("subscriptionId", false), t.target.Subscription),
@@ -312,7 +314,8 @@ func (t *Template) link(r *Resource, deployed map[string]*Resource) {
 	add := func(other *Resource) {
 		r.scope.charge(1)
 		if !seen[other] {
-			seen[other], r.DependsOn = true, append(r.DependsOn, other)
+			seen[other] = true
+			r.DependsOn = append(r.DependsOn, other)
 		}
 	}
 	tracked := r.scope.tracking()

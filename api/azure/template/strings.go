@@ -86,7 +86,8 @@ func affix(has func(text, part string) bool) function {
 
 // like matches a text against a pattern in which * stands for any characters. It ignores letter case.
 func like(s scope, a []any) any {
-	text, parts := strings.ToUpper(as[string](s, a[0])), strings.Split(strings.ToUpper(as[string](s, a[1])), "*")
+	text := strings.ToUpper(as[string](s, a[0]))
+	parts := strings.Split(strings.ToUpper(as[string](s, a[1])), "*")
 	if len(parts) == 1 {
 		return text == parts[0]
 	}
@@ -111,12 +112,15 @@ func replace(s scope, a []any) any {
 }
 
 func split(s scope, a []any) any {
-	text, delimiters := as[string](s, a[0]), allAs[string](s, wrapInArray(a[1]))
+	text := as[string](s, a[0])
+	delimiters := allAs[string](s, wrapInArray(a[1]))
 	s.charge(len(text) * (len(delimiters) + len(strings.Join(delimiters, ""))/elementCost))
-	parts, start := []any{}, 0
+	parts := []any{}
+	start := 0
 	for i := 0; i < len(text); i++ {
 		if n := slices.IndexFunc(delimiters, func(d string) bool { return d != "" && strings.HasPrefix(text[i:], d) }); n >= 0 {
-			parts, start = append(parts, text[start:i]), i+len(delimiters[n])
+			parts = append(parts, text[start:i])
+			start = i + len(delimiters[n])
 			i = start - 1
 			s.checkSize(int64(len(parts)) * elementCost)
 		}
@@ -125,13 +129,15 @@ func split(s scope, a []any) any {
 }
 
 func join(s scope, a []any) any {
-	parts, separator := as[[]any](s, a[0]), as[string](s, a[1])
+	parts := as[[]any](s, a[0])
+	separator := as[string](s, a[1])
 	s.checkSize(int64(len(parts)) * int64(len(separator)))
 	return strings.Join(mapSlice(parts, toText), separator)
 }
 
 func substring(s scope, a []any) any {
-	text, start := []rune(as[string](s, a[0])), as[int64](s, a[1])
+	text := []rune(as[string](s, a[0]))
+	start := as[int64](s, a[1])
 	count := int64(len(text)) - start
 	if len(a) == 3 {
 		count = as[int64](s, a[2])
@@ -143,7 +149,8 @@ func substring(s scope, a []any) any {
 }
 
 func padLeft(s scope, a []any) any {
-	width, fill := as[int64](s, a[1]), " "
+	width := as[int64](s, a[1])
+	fill := " "
 	if len(a) == 3 {
 		fill = as[string](s, a[2])
 	}

@@ -141,7 +141,8 @@ func (s scope) resolve(declarations map[string]*declaration, name string) any {
 		s.fail("'%.100s' is not declared.", name)
 	case !d.started:
 		d.started = true
-		d.value, d.done = d.compute(), true
+		d.value = d.compute()
+		d.done = true
 	case !d.done:
 		s.fail("'%s' depends on itself.", name)
 	}
@@ -149,7 +150,8 @@ func (s scope) resolve(declarations map[string]*declaration, name string) any {
 }
 
 func (t *Template) checkGiven(given Object) {
-	s, declared := t.root().at("parameters"), t.declarations("parameters")
+	s := t.root().at("parameters")
+	declared := t.declarations("parameters")
 	for _, name := range sortedKeys(given) {
 		entry, _ := unwrap(given[name]).(Object)
 		if _, hasValue := lookup(entry, "value"); s.get(declared, name) == nil {
@@ -161,13 +163,16 @@ func (t *Template) checkGiven(given Object) {
 }
 
 func (t *Template) declareParameters(given Object) {
-	s, declared := t.expressions.at("parameters"), t.declarations("parameters")
-	t.parameters, t.Parameters = map[string]*declaration{}, Object{}
+	s := t.expressions.at("parameters")
+	declared := t.declarations("parameters")
+	t.parameters = map[string]*declaration{}
+	t.Parameters = Object{}
 	for _, name := range sortedKeys(declared) {
 		s := s.at(name)
 		parameter := as[Object](s, declared[name])
 		s.declare(t.parameters, name, func() any {
-			value, fallback := Get(given, name, "value"), Get(parameter, "defaultValue")
+			value := Get(given, name, "value")
+			fallback := Get(parameter, "defaultValue")
 			_, isGiven := lookup(given, name)
 			if _, hasDefault := lookup(parameter, "defaultValue"); !isGiven && !hasDefault {
 				if kind := s.resolveType(parameter); s.isAny(kind) && Get(kind, "nullable") != true {
@@ -203,7 +208,8 @@ func (t *Template) declareVariables() {
 // Outputs evaluates the outputs as {type, value} by name, including secrets; see Session.Public.
 func (t *Template) Outputs() (_ Object, err error) {
 	defer catch(&err)
-	out, declared := Object{}, t.declarations("outputs")
+	out := Object{}
+	declared := t.declarations("outputs")
 	for _, name := range sortedKeys(declared) {
 		s := t.expressions.at("outputs").at(name)
 		output := as[Object](s, declared[name])

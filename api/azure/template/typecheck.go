@@ -114,7 +114,8 @@ func (s scope) checkBounds(declared Object, what string, n int64) {
 }
 
 func (s scope) checkItems(declared Object, array []any) []any {
-	prefix, rest := section[[]any](s, declared, "prefixItems"), Get(declared, "items")
+	prefix := section[[]any](s, declared, "prefixItems")
+	rest := Get(declared, "items")
 	if len(array) < len(prefix) {
 		s.fail("The length must be at least %d.", len(prefix))
 	}
@@ -142,7 +143,8 @@ func (s scope) checkProperties(declared, object Object, secretKeys bool) Object 
 		}
 		object = as[Object](s, s.checkMember(variant, whole))
 	}
-	properties, rest := section[Object](s, declared, "properties"), Get(declared, "additionalProperties")
+	properties := section[Object](s, declared, "properties")
+	rest := Get(declared, "additionalProperties")
 	for _, name := range sortedKeys(properties) {
 		if s.get(object, name) == nil {
 			s.at(name).checkMember(properties[name], nil)
@@ -151,7 +153,8 @@ func (s scope) checkProperties(declared, object Object, secretKeys bool) Object 
 	s.charge(16 * elementCost) // the smallest map
 	out := make(Object, len(object))
 	for _, name := range sortedKeys(object) {
-		member, constraint := s.at(name), s.get(properties, name)
+		member := s.at(name)
+		constraint := s.get(properties, name)
 		if constraint == nil {
 			constraint = rest
 			if secretKeys {

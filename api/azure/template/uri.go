@@ -44,7 +44,8 @@ func buildURI(s scope, a []any) any {
 		s.fail("'%.100s' is not a component. Use scheme, host, port, path and query.", others[0])
 	}
 	text := func(name string) string { return optional[string](s, Get(components, name)) }
-	scheme, host := strings.ToLower(text("scheme")), strings.ToLower(text("host"))
+	scheme := strings.ToLower(text("scheme"))
+	host := strings.ToLower(text("host"))
 	if port := Get(components, "port"); port != nil && s.port(port) != defaultPorts[scheme] {
 		host = net.JoinHostPort(strings.Trim(host, "[]"), strconv.FormatInt(s.port(port), 10))
 	}

@@ -36,9 +36,11 @@ func Handler(catalog feed.Catalog, server *fileserver.Server, log *slog.Logger) 
 		address, path, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, feed.FilesPath), "/")
 		password := feed.Password(r)
 		if first, rest, _ := strings.Cut(path, "/"); feed.IsSecret(first) {
-			password, path = first, rest
+			password = first
+			path = rest
 			r = r.Clone(r.Context()) // errors are logged with the path
-			r.URL.Path, r.URL.RawPath = feed.FilesPath+address+"/"+path, ""
+			r.URL.Path = feed.FilesPath + address + "/" + path
+			r.URL.RawPath = ""
 		}
 		w.Header().Set("Cache-Control", "private, no-cache")
 		f, err := catalog.Open(r.Context(), address, password)

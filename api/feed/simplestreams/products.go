@@ -98,7 +98,8 @@ func guestOS(image feed.Image) string {
 
 func newProduct(image feed.Image, v feed.Version, aliases []string) product {
 	directory := "images/" + image.Name + "/" + v.Number() + "/"
-	archive, disk := feedformat.IncusMetadata(v.Identity()), v.Digests.OS()
+	archive := feedformat.IncusMetadata(v.Identity())
+	disk := v.Digests.OS()
 	items := map[string]item{diskFile: {Type: "disk-kvm.img", Path: directory + diskFile, Size: disk.Size, SHA256: disk.SHA256}}
 	for _, fileType := range []string{"incus.tar.xz", "lxd.tar.xz"} { // each client ignores the other's type
 		items[fileType] = item{

@@ -123,9 +123,11 @@ func newReceiver(hook *config.Webhook) (*receiver, error) {
 
 // send makes one request. In the structured mode, batch has one event.
 func (r *receiver) send(ctx context.Context, batch []cloudEvent) (retryAfter time.Duration, err error) {
-	content, mediaType := any(batch), "application/cloudevents-batch+json"
+	content := any(batch)
+	mediaType := "application/cloudevents-batch+json"
 	if r.structured {
-		content, mediaType = batch[0], "application/cloudevents+json"
+		content = batch[0]
+		mediaType = "application/cloudevents+json"
 	}
 	body, err := json.Marshal(content)
 	if err != nil {

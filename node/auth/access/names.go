@@ -48,7 +48,8 @@ func (n Names) Gallery(g string) string {
 	if c == nil {
 		return "/subscriptions/none/galleries/" + g
 	}
-	sub, group := cmp.Or(n.scope.Subscription, c.Subscription), cmp.Or(string(n.scope.Group), gallery.DefaultGroup)
+	sub := cmp.Or(n.scope.Subscription, c.Subscription)
+	group := cmp.Or(string(n.scope.Group), gallery.DefaultGroup)
 	if row := v.Gallery(gallery.GalleryRef{Subscription: sub, Gallery: gallery.GalleryName(g)}); row != nil {
 		group = row.ResourceGroup
 	}

@@ -71,9 +71,11 @@ func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 	v := r.Access.o.State()
 	for _, row := range v.VersionsOfDisk(id) {
 		ref := row.Ref
-		action, segment := actionReadVersion, "/images/"
+		action := actionReadVersion
+		segment := "/images/"
 		if ref.Kind == gallery.ArtifactApplication {
-			action, segment = actionReadApplication, "/applications/"
+			action = actionReadApplication
+			segment = "/applications/"
 		}
 		scope := GroupScope(ref.Subscription, string(row.ResourceGroup)) + "/providers/Microsoft.Compute/galleries/" +
 			string(ref.Gallery) + segment + string(ref.Image) + "/versions/" + ref.Version.String()

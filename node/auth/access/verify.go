@@ -103,7 +103,8 @@ func (a *Access) verify(token string) (authn.Principal, error) {
 	if p.Tenant != b.Tenant {
 		return authn.Principal{}, errGone
 	}
-	p.Until, p.UnmatchedGroup = b.Expires, b.UnmatchedGroup
+	p.Until = b.Expires
+	p.UnmatchedGroup = b.UnmatchedGroup
 	return p, nil
 }
 
@@ -140,7 +141,8 @@ func (a *Access) static(v View, token string) (authn.Principal, error) {
 	if err != nil {
 		return authn.Principal{}, err
 	}
-	p.Token, p.Until = row.ID, row.Expires
+	p.Token = row.ID
+	p.Until = row.Expires
 	return p, nil
 }
 

@@ -129,7 +129,8 @@ func (s *keySet) store(keys []jose.JSONWebKey, err error, now time.Time) {
 	defer s.mu.Unlock()
 	s.fetched = now
 	if err == nil {
-		s.keys, s.got = keys, now
+		s.keys = keys
+		s.got = now
 	}
 }
 

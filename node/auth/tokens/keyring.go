@@ -149,7 +149,8 @@ func Rotation(rows []*gallery.SigningKey, now time.Time) (from time.Time, add bo
 		return now, true, nil
 	}
 	if !signs.Retires.After(now.Add(keyAhead)) && !hasFutureKey(rows, now) {
-		from, add = now.Add(keyAhead), true
+		from = now.Add(keyAhead)
+		add = true
 	}
 	for _, r := range rows {
 		if r.NotBefore.Before(signs.NotBefore) && !signs.NotBefore.Add(keyAfter).After(now) {

@@ -42,7 +42,8 @@ func (s *Scheduler) newestFailed(ctx context.Context) bool {
 // and modification time are unchanged.
 func (s *Scheduler) verify(ctx context.Context, name string) error {
 	last := s.verified
-	s.verified, s.lookedUp = verified{}, time.Now()
+	s.verified = verified{}
+	s.lookedUp = time.Now()
 	info, err := s.destination.stat(ctx, name)
 	if _, again := s.intervals(); err == nil && (info.Key != last.Key || info.Size != last.Size ||
 		!info.Modified.Equal(last.Modified) || time.Since(last.at) >= again) {

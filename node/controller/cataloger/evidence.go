@@ -259,7 +259,8 @@ func readRecord(ctx context.Context, r reading, out *verdict, k catalog.Key) (re
 	cluster := r.view.Cluster()
 	later, certain := laterByLineage(cluster, k)
 	if !certain && k.Generation < out.recovery.Inherited {
-		later, certain = true, true
+		later = true
+		certain = true
 	}
 	rec := record{key: k, later: later || !certain}
 	if !rec.later && k.Kind != catalog.KindDataKey || k.Kind == catalog.KindGallery {

@@ -119,7 +119,8 @@ func (j *judge) planMoves(image gallery.ImageRef, own *gallery.Channel,
 		target, _ := j.served(image, later.In(region))
 		current, previous := j.served(image, numbers(own.Stack(region)))
 		if movedAll {
-			current, previous = common, ""
+			current = common
+			previous = ""
 		}
 		newcomer := j.newcomers[numberKey(image, target)]
 		if target == current && newcomer.Kind == "" || j.movedByOperator(own, region, common) {

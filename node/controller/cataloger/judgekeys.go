@@ -31,7 +31,8 @@ func (j *judge) judgeKeys(ctx context.Context, domain gallery.Domain, records []
 		}
 		_, err := j.keys.Unwrap(ctx, domain, wrappedKey(rec.dataKey))
 		if err == nil || rotated && chosen == nil {
-			chosen, chosenErr = &rec, err
+			chosen = &rec
+			chosenErr = err
 		}
 	}
 	if chosen == nil {

@@ -200,7 +200,10 @@ func (w *worker) examine(ctx context.Context, r *reading, relist bool) (*verdict
 	return found, nil
 }
 
-func (w *worker) forgetListing() { w.objects, w.listedAt = nil, time.Time{} }
+func (w *worker) forgetListing() {
+	w.objects = nil
+	w.listedAt = time.Time{}
+}
 
 func (w *worker) noteSynced(r revision) {
 	w.synced = r

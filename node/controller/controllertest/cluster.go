@@ -203,7 +203,8 @@ func (c *Cluster) OpenUpload(region gallery.RegionName, size int64) *command.Upl
 // AddDisk records disk n as uploaded to region a. No store has its content.
 func (c *Cluster) AddDisk(n int) {
 	c.T.Helper()
-	g, root := c.OpenUpload("a", 1<<20), digest.Of([]byte{byte(n)})
+	g := c.OpenUpload("a", 1<<20)
+	root := digest.Of([]byte{byte(n)})
 	c.Do(Completion(g, Disk(n), root))
 }
 

@@ -99,7 +99,8 @@ func (r *Repository) Remove(n int) {
 func (r *Repository) Objects(prefix string) (keys []string, size int64) {
 	r.T.Helper()
 	r.Must(r.Faults.List(r.T.Context(), r.Repo.Keys.Prefix()+prefix, "", func(i blobstore.Info) error {
-		keys, size = append(keys, i.Key), size+i.Size
+		keys = append(keys, i.Key)
+		size = size + i.Size
 		return nil
 	}))
 	return keys, size

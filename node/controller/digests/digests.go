@@ -95,7 +95,8 @@ func (c *Controller) step(ctx context.Context, v *state.View) time.Duration {
 
 // due returns the versions that this node should read now, and how long to wait if there are none.
 func (c *Controller) due(v *state.View) (due map[gallery.TenantID][]*gallery.ImageVersion, wait time.Duration) {
-	due, wait = map[gallery.TenantID][]*gallery.ImageVersion{}, idleInterval
+	due = map[gallery.TenantID][]*gallery.ImageVersion{}
+	wait = idleInterval
 	for _, feed := range v.Feeds() {
 		tenant := v.Gallery(feed.Gallery).Tenant
 		for row := range v.FeedVersions(feed) {

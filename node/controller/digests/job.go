@@ -65,9 +65,11 @@ func (j *job) advance(ctx context.Context, disks fileserver.Versions, limit int6
 	file.SHA256 = sums.SHA256
 	file.SHA512 = sums.SHA512
 	if file.LUN == gallery.LUNOS {
-		j.digests.Layer, j.digests.Fingerprint = sums.Layer, sums.Incus
+		j.digests.Layer = sums.Layer
+		j.digests.Fingerprint = sums.Incus
 	}
-	j.hasher, j.current = nil, j.current+1
+	j.hasher = nil
+	j.current = j.current + 1
 	return j.current == len(j.digests.Files), nil
 }
 

@@ -55,7 +55,8 @@ func (j *job) run(ctx context.Context) error {
 		}
 		return fmt.Errorf("claim: %w", err)
 	}
-	j.epoch, j.request = got.Claim.Epoch, got.Asked
+	j.epoch = got.Claim.Epoch
+	j.request = got.Asked
 	if got.Condemned != nil {
 		err = j.sweep(ctx, got.Condemned)
 		return errors.Join(err, j.release(j.kept))
@@ -170,7 +171,8 @@ func (j *job) fill(to *gallery.Collection, r collect.Report) {
 	to.GarbageObjects = r.Garbage
 	to.GarbageBytes = r.GarbageBytes
 	to.Unaccounted = r.Unaccounted
-	to.Compacted, to.Written = r.Compacted, r.Written
+	to.Compacted = r.Compacted
+	to.Written = r.Written
 }
 
 // sparedText names packs that stay, as far as a report has room.
@@ -288,7 +290,8 @@ func (j *job) identity(ctx context.Context) error {
 // Identity checks that a store belongs to this cluster and generation, and returns collect.ErrForeign if not. A cluster
 // state that is older than the store must not collect or repair anything (C8).
 func Identity(ctx context.Context, v *state.View, id gallery.StoreID, in blobstore.Store) error {
-	c, s := v.Cluster(), v.Store(id)
+	c := v.Cluster()
+	s := v.Store(id)
 	if c == nil || s == nil {
 		return fmt.Errorf("%w: the store is unknown", collect.ErrForeign)
 	}

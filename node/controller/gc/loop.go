@@ -108,7 +108,8 @@ const upgradeWait = 10 * time.Minute
 // list waits until upgradeWait after this node's start. If the upgrade ends by then, the new cluster version keeps that
 // data until a remaining replica has been read and verified (D13).
 func (l *Loop) sweepTime(r *gallery.Repository) time.Time {
-	at, limit := r.Condemned.Time.Add(l.o.Grace), l.pace.Began.Add(upgradeWait)
+	at := r.Condemned.Time.Add(l.o.Grace)
+	limit := l.pace.Began.Add(upgradeWait)
 	inherited := r.Condemned.Time.Before(l.pace.Began) && raftclient.ClusterVersion(l.o.State) < feature.KeptCopies
 	if !inherited || at.After(limit) {
 		return at

@@ -99,7 +99,8 @@ func ReportDamage(ctx context.Context, state raftclient.State, reports raftclien
 		next = *last
 		next.Repaired = 0 // counts only repairs since the previous report
 	}
-	next.Damaged, next.More = slices.Clone(next.Damaged), true
+	next.Damaged = slices.Clone(next.Damaged)
+	next.More = true
 	for _, id := range ids {
 		if !slices.Contains(next.Damaged, id) && len(next.Damaged) < gallery.MaxDamaged {
 			next.Damaged = append(next.Damaged, id)

@@ -45,7 +45,8 @@ func (l *Loop) mirroredFile(j *job) mirroredFile {
 }
 
 func (l *Loop) currentLimits(sub gallery.SubscriptionID) limits {
-	v, out := l.o.State.View(), limits{fileSize: l.o.Fetch.MaxSize(), storageLeft: math.MaxInt64}
+	v := l.o.State.View()
+	out := limits{fileSize: l.o.Fetch.MaxSize(), storageLeft: math.MaxInt64}
 	out.diskSize, _ = v.QuotaLimit(gallery.QuotaDiskSize, sub, l.o.Region)
 	if limit, _ := v.QuotaLimit(gallery.QuotaStoredBytes, sub, l.o.Region); limit >= 0 {
 		out.storageLeft = limit - v.StoredBytes(sub)[l.o.Region]
@@ -59,7 +60,8 @@ func (l *Loop) withinLimits(j *job, attempt func() error) error {
 		return attempt()
 	}
 	file := l.mirroredFile(j)
-	before, now := l.currentLimits(file.subscription), time.Now()
+	before := l.currentLimits(file.subscription)
+	now := time.Now()
 	l.mu.Lock()
 	maps.DeleteFunc(l.overLimit, func(_ mirroredFile, f limitFailure) bool { return now.After(f.until) })
 	last, failed := l.overLimit[file]

@@ -213,7 +213,8 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 		if s.Staging != nil {
 			staged = s
 		}
-		lun, replaces := gallery.LUNOS, s.Disk != ""
+		lun := gallery.LUNOS
+		replaces := s.Disk != ""
 		if replaces {
 			lun = s.Pending[0].LUN
 			if !hasCompleteReplica(v, s.Import.Source, region) {

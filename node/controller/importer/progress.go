@@ -36,7 +36,8 @@ func (p *passes) fromZero() *passes { return &passes{job: p.job, next: p.next} }
 func (p *passes) report(done, total int64) {
 	if total != p.end {
 		p.start, p.end = p.done, total
-		p.step, p.next = p.next, v1.ImportUnpacking
+		p.step = p.next
+		p.next = v1.ImportUnpacking
 	}
 	p.done = done
 	p.job.live.Set(p.step, done-p.start, p.end-p.start)

@@ -185,7 +185,8 @@ func (s *Streams) leave() {
 // watchSpace returns a progress function that stops a stream when the free space falls below the reserve.
 func (s *Streams) watchSpace(stop context.CancelCauseFunc) func(done, total int64) {
 	s.mu.Lock()
-	reserve, checked := s.reserve, int64(0)
+	reserve := s.reserve
+	checked := int64(0)
 	s.mu.Unlock()
 	return func(done, _ int64) {
 		if done-checked < spaceCheckBytes {

@@ -87,7 +87,8 @@ const pingTimeout = 5 * time.Second
 // keepsQuorum reports whether a quorum would respond if the node without lost its vote, or the node with gained one.
 // Raft uses a new configuration at once, so a change that loses the quorum could not be undone.
 func (l *Leader) keepsQuorum(ctx context.Context, voter map[gallery.NodeID]bool, without, with gallery.NodeID) bool {
-	all, answer := 0, 0
+	all := 0
+	answer := 0
 	for id, votes := range voter {
 		if !votes && id != with || id == without {
 			continue

@@ -30,7 +30,8 @@ func (l *Leader) DriveRollouts(ctx context.Context) error {
 		State:    l.o.State,
 		Throttle: true,
 		Step: func(ctx context.Context, v *state.View) time.Duration {
-			next, fleet := time.Minute, hostview.New(v)
+			next := time.Minute
+			fleet := hostview.New(v)
 			for _, r := range state.Rollouts(v).All() {
 				evidence := v.Cluster().Version >= feature.RolloutEvidence
 				counting := evidence && r.State == gallery.RolloutHalted && r.Cause == gallery.RolloutByFailures

@@ -136,13 +136,15 @@ func compareNatural(a, b string) int {
 	const digits = "0123456789"
 	x, y := a, b
 	for x != "" && y != "" {
-		n, m := len(x)-len(strings.TrimLeft(x, digits)), len(y)-len(strings.TrimLeft(y, digits))
+		n := len(x) - len(strings.TrimLeft(x, digits))
+		m := len(y) - len(strings.TrimLeft(y, digits))
 		order := cmp.Compare(x[0], y[0])
 		if n > 0 && m > 0 {
 			left, right := strings.TrimLeft(x[:n], "0"), strings.TrimLeft(y[:m], "0")
 			order = cmp.Or(cmp.Compare(len(left), len(right)), strings.Compare(left, right))
 		} else {
-			n, m = 1, 1
+			n = 1
+			m = 1
 		}
 		if order != 0 {
 			return order

@@ -107,7 +107,8 @@ func (s *search) findListed(ctx context.Context, file, lists pattern) (out Offer
 				return fmt.Errorf("%w; check both URLs, and use * where the name changes with each build", err)
 			}
 			out = found
-			out.File.URL, out.Checksum = file.url(""), sum.Algorithm+":"+sum.Hex
+			out.File.URL = file.url("")
+			out.Checksum = sum.Algorithm + ":" + sum.Hex
 			return err
 		})
 	})
@@ -126,7 +127,8 @@ func (s *search) walkList(ctx context.Context, file pattern, list checksum.List,
 			parts := strings.Split(name, "/")
 			tail := parts[max(0, len(parts)-depth):]
 			if len(tail) == depth && file.matches(from, tail...) && (best == nil || file.compare(from, tail, best) > 0) {
-				best, bestName = tail, name
+				best = tail
+				bestName = name
 			}
 		}
 		if best != nil {

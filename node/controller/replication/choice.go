@@ -30,10 +30,12 @@ const handoffDelay = 3 * time.Second
 // breaks ties differently, so that they do not all compete for the same replica. It moves next earlier if another replica
 // becomes due before then.
 func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
-	now, rows := l.o.Clock.Now(), v.ReplicasOfRegion(l.o.Region)
+	now := l.o.Clock.Now()
+	rows := v.ReplicasOfRegion(l.o.Region)
 	l.abandon(rows)
 	var out []*gallery.Replica
-	backlog, ranks := status.NewBacklog(v, l.o.Region), map[*gallery.Replica]int{}
+	backlog := status.NewBacklog(v, l.o.Region)
+	ranks := map[*gallery.Replica]int{}
 	for _, row := range rows {
 		l.reconcileJob(v, row)
 		if row.Whole() || row.Paused != nil || !l.o.Repos.Has(row.Store) || row.Claim != nil && row.Claim.Node != l.o.Self {

@@ -107,7 +107,8 @@ func (j *job) run(ctx context.Context) {
 		return
 	}
 	j.mu.Lock()
-	j.claim, j.repositoryEpoch = granted.Replica.Claim.Epoch, granted.RepositoryEpoch
+	j.claim = granted.Replica.Claim.Epoch
+	j.repositoryEpoch = granted.RepositoryEpoch
 	j.mu.Unlock()
 	// A returning node may have chosen this replica from an old state. The claim has brought the state up to date.
 	// An upload may also have given the disk another frame table since then.
@@ -355,7 +356,8 @@ func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) *gallery.Disk {
 // updateProgress records progress for the status registry and the next checkpoint.
 func (j *job) updateProgress(p replicate.Progress) {
 	report := statusReport(p)
-	report.Deltas, report.Saved = j.mayUseDeltas, p.Saved
+	report.Deltas = j.mayUseDeltas
+	report.Saved = p.Saved
 	j.tracked.Set(report)
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -366,7 +368,8 @@ func (j *job) updateProgress(p replicate.Progress) {
 			local += s.Bytes
 		}
 	}
-	j.copiedLocally, j.savedByDeltas = min(local, p.Sent), p.Saved
+	j.copiedLocally = min(local, p.Sent)
+	j.savedByDeltas = p.Saved
 	if p.Source != "" {
 		j.source = p.Source
 	}

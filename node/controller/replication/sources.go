@@ -165,7 +165,8 @@ func (f *Finder) nodesOf(v *state.View, regions []gallery.RegionName, disk galle
 // chunk. If the target is the only one, it becomes its own source: for the first attempt, and again whenever its
 // repository's index has changed, because a repair may have found the chunks that it lacked.
 func (f *Finder) remains(v *state.View, disk *gallery.Disk, target gallery.ReplicaKey) []replicate.Source {
-	out, r := f.Holders(v, disk, target), v.Replica(target)
+	out := f.Holders(v, disk, target)
+	r := v.Replica(target)
 	if len(out) == 0 && r != nil && r.Remains() && (len(r.Tried) == 0 || v.Repository(r.Repository()).Changed > slices.Max(r.Tried)) {
 		return []replicate.Source{f.local(v, r)}
 	}

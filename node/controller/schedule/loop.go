@@ -115,7 +115,8 @@ func (l *Loop) next(v *state.View) (gallery.RepositoryKey, time.Time) {
 				due = p.until
 			}
 			if ok && due.Before(at) {
-				best, at = k, due
+				best = k
+				at = due
 			}
 		}
 	}

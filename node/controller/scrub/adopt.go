@@ -47,7 +47,8 @@ func (a *adopter) step(ctx context.Context, v *state.View) time.Duration {
 	if recovered(v) && !a.searchStores(ctx, v) {
 		wait = adoptDelay
 	}
-	due, lacking := map[gallery.ReplicaKey]time.Time{}, map[adoption]bool{}
+	due := map[gallery.ReplicaKey]time.Time{}
+	lacking := map[adoption]bool{}
 	for _, r := range v.ReplicasOfRegion(a.o.Region) {
 		if !v.Stranded(r) {
 			continue
@@ -61,7 +62,8 @@ func (a *adopter) step(ctx context.Context, v *state.View) time.Duration {
 			a.search(ctx, v, r, lacking)
 		}
 	}
-	a.due, a.lacking = due, lacking
+	a.due = due
+	a.lacking = lacking
 	return wait
 }
 

@@ -248,7 +248,8 @@ func (w *weigher) weight() int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if now := w.o.Clock.Now(); w.last == 0 || now.Sub(w.at) >= weighEvery {
-		w.at, w.last = now, 1
+		w.at = now
+		w.last = 1
 		if w.transfers(now) {
 			w.last = busyWeight
 		}

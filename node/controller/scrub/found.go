@@ -139,7 +139,8 @@ func (a *adopter) storedRepositories(ctx context.Context, store gallery.StoreID,
 		return nil, err
 	}
 	var keys []gallery.RepositoryKey
-	prefix, after := string(domain)+"/", ""
+	prefix := string(domain) + "/"
+	after := ""
 	for {
 		err := first.Store.List(ctx, prefix, after, func(i blobstore.Info) error {
 			name, _, _ := strings.Cut(strings.TrimPrefix(i.Key, prefix), "/")

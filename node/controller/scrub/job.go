@@ -55,7 +55,8 @@ func (j *job) runOnDemand(ctx context.Context, withRepair bool) (err error) {
 		}
 	}
 	suspects, _ := j.o.State.View().Repository(j.key).Suspects()
-	j.part, j.incomplete = &scrub.Part{To: scrub.End, Again: suspects, Reached: func(uint64) error { return nil }}, j.quick
+	j.part = &scrub.Part{To: scrub.End, Again: suspects, Reached: func(uint64) error { return nil }}
+	j.incomplete = j.quick
 	if err := j.scrub(ctx); err != nil {
 		return err
 	}

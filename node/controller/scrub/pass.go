@@ -204,7 +204,8 @@ func (t *pass) markAndRepair(ctx context.Context) error {
 	}
 	treesRestored := t.counts.Unindexed > 0 && t.repaired > 0
 	if treesRestored && len(t.resupplied()) > 0 { // the next pass reads the packs below them
-		t.more, t.incomplete = true, true
+		t.more = true
+		t.incomplete = true
 	}
 	return t.clearRepaired(ctx, t.claim)
 }

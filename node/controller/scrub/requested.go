@@ -34,7 +34,8 @@ func (j *job) queueRepair(ctx context.Context) error {
 // resupplied returns the damaged disks whose content has been uploaded again. A repair reads them in full, so that they
 // have no unknown damage left when the publisher is told that they are cured.
 func (j *job) resupplied() map[gallery.DiskID]bool {
-	v, flagged := j.o.State.View(), j.flagged()
+	v := j.o.State.View()
+	flagged := j.flagged()
 	disks := map[gallery.DiskID]bool{}
 	if len(flagged) == 0 {
 		return disks

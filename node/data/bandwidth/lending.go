@@ -50,7 +50,8 @@ func (l lent) lower(part int, serial uint64, now time.Time) lent {
 		if l.until.After(l.previousUntil) {
 			l.previousUntil = l.until
 		}
-		l.previous, l.announced = n, serial
+		l.previous = n
+		l.announced = serial
 	}
 	l.part = min(l.part, part)
 	return l
@@ -177,7 +178,8 @@ func (s *Limiter) handleResponse(id gallery.NodeID, said peer.Shares, sent time.
 
 // recordMessage records a neighbor's demand, and releases the reductions that it has acknowledged. s.mu is held.
 func (s *Limiter) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
-	n.at, n.wants = now, nil
+	n.at = now
+	n.wants = nil
 	if said.Parts == nil {
 		return
 	}
@@ -191,7 +193,8 @@ func (s *Limiter) recordMessage(n *neighbor, said peer.Shares, now time.Time) {
 	n.unknownLoansUntil = time.Time{}
 	for k, l := range n.lent {
 		if l.announced <= said.Parts.Seen {
-			l.previous, l.previousUntil = 0, time.Time{}
+			l.previous = 0
+			l.previousUntil = time.Time{}
 			n.lent[k] = l
 		}
 	}
@@ -206,7 +209,8 @@ func (n *neighbor) fresh(p *peer.Parts, now time.Time) bool {
 	if p.Serial <= n.seen && now.Sub(n.taken) < lenderTTL {
 		return false
 	}
-	n.seen, n.taken = p.Serial, now
+	n.seen = p.Serial
+	n.taken = now
 	return true
 }
 

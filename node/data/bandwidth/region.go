@@ -83,7 +83,8 @@ const (
 func (s *Limiter) updateDemand() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	now, used := s.o.Clock.Now(), s.pacer.Used()
+	now := s.o.Clock.Now()
+	used := s.pacer.Used()
 	for k := range s.uses {
 		if !used[k].Active {
 			delete(s.uses, k)

@@ -43,7 +43,8 @@ func (e *Engine) split(frame digest.Digest, g group) (parts []group) {
 		for _, ref := range part.refs {
 			part.plain += int(ref.Length)
 			if i := slices.Index(rest, ref); i >= 0 {
-				rest, part.wanted = slices.Delete(rest, i, i+1), append(part.wanted, ref.ID)
+				rest = slices.Delete(rest, i, i+1)
+				part.wanted = append(part.wanted, ref.ID)
 			}
 		}
 		if len(part.wanted) > 0 {

@@ -110,7 +110,8 @@ func (c *cache) putUsing(buf []byte, key digest.Digest, value []byte) {
 		c.order = c.order[1:]
 	}
 	if _, err := c.file.WriteAt(sealed, start%c.size); err == nil {
-		c.entries[key], c.order = extent{start, len(sealed)}, append(c.order, key)
+		c.entries[key] = extent{start, len(sealed)}
+		c.order = append(c.order, key)
 	}
 }
 

@@ -69,7 +69,8 @@ func (e *Engine) Send(ctx context.Context, r Request, w serve.FrameWriter) (sent
 			return sent, err
 		}
 		if n == 0 {
-			plain, plainBytes = append(plain, g.wanted...), plainBytes+g.stored
+			plain = append(plain, g.wanted...)
+			plainBytes = plainBytes + g.stored
 		}
 		if len(plain) > 0 && (s.computes && plainBytes >= plainBatch || time.Since(s.lastWrite) >= maxSilence) {
 			if err := r.SendFrames(plain); err != nil {
@@ -129,11 +130,13 @@ func groupByFrame(r Request) (groups []group, absent []chunk.ID, err error) {
 		slices.SortFunc(f.parts, func(a, b part) int { return cmp.Compare(a.offset, b.offset) })
 		g := group{frame: f.id, span: r.Spans[i]}
 		for _, p := range f.parts {
-			g.refs, g.plain = append(g.refs, chunk.Ref{ID: r.Want[p.position], Length: p.length}), g.plain+int(p.length)
+			g.refs = append(g.refs, chunk.Ref{ID: r.Want[p.position], Length: p.length})
+			g.plain = g.plain + int(p.length)
 			g.wanted = append(g.wanted, r.Want[p.position])
 		}
 		g.stored = int(int64(f.stored) * int64(g.plain) / int64(max(f.plain, 1)))
-		groups, f.parts = append(groups, g), nil
+		groups = append(groups, g)
+		f.parts = nil
 	}
 	return groups, absent, err
 }
@@ -162,7 +165,8 @@ func (s *sending) openManifests(ctx context.Context) (err error) {
 		return err
 	}
 	// Finding the windows walks both trees, which is too much for every request of a large disk.
-	key, indexes := s.key('w', nil), &s.engine.use().indexes
+	key := s.key('w', nil)
+	indexes := &s.engine.use().indexes
 	s.windows = indexes.windowsOf(key)
 	if s.windows != nil {
 		return nil

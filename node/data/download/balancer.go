@@ -69,7 +69,8 @@ func (s *storeLoad) markDown() {
 	if s.down {
 		return
 	}
-	s.down, s.probedAt = true, time.Now()
+	s.down = true
+	s.probedAt = time.Now()
 	for a := range s.attempts {
 		if a.timeout == stallTimeout {
 			a.cancel(errStalled)
@@ -95,7 +96,8 @@ func (b *balancer) refresh(c candidate, now time.Time) {
 	if !s.down && !c.avoided || s.probing || now.Sub(s.probedAt) < probeInterval {
 		return
 	}
-	s.probing, s.probedAt = true, now
+	s.probing = true
+	s.probedAt = now
 	go func() {
 		ctx, cancel := context.WithTimeout(context.Background(), probeInterval)
 		defer cancel()
@@ -130,7 +132,8 @@ func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration
 		b.refresh(c, now)
 	}
 	best := slices.MinFunc(candidates, func(x, y candidate) int {
-		sx, sy := b.stores[x.row.Store], b.stores[y.row.Store]
+		sx := b.stores[x.row.Store]
+		sy := b.stores[y.row.Store]
 		order := cmp.Or(falseFirst(sx.down, sy.down), falseFirst(x.avoided, y.avoided), x.rank-y.rank,
 			falseFirst(x.otherZone, y.otherZone))
 		if d.chunks == 0 {
@@ -147,7 +150,8 @@ func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration
 	}
 	a.store.attempts[a] = true
 	a.store.recent += float64(d.chunks)
-	a.timer, a.checkedAt = time.AfterFunc(stallCheckInterval, a.checkStall), now
+	a.timer = time.AfterFunc(stallCheckInterval, a.checkStall)
+	a.checkedAt = now
 	return a
 }
 

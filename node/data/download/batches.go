@@ -78,19 +78,23 @@ func (c *replica) split(want []chunk.ID) ([][]chunk.ID, error) {
 	if c.view == nil {
 		return [][]chunk.ID{want}, nil
 	}
-	frames, sizes := make([]digest.Digest, len(want)), make([]int, len(want))
+	frames := make([]digest.Digest, len(want))
+	sizes := make([]int, len(want))
 	err := c.view.LookupAll(want, func(i int, loc index.Location) error {
-		frames[i], sizes[i] = loc.FrameID, int(loc.FrameStored)
+		frames[i] = loc.FrameID
+		sizes[i] = int(loc.FrameStored)
 		return nil
 	})
 	var batches [][]chunk.ID
-	batchOf, size := map[digest.Digest]int{}, 0
+	batchOf := map[digest.Digest]int{}
+	size := 0
 	for i, id := range want {
 		n, ok := batchOf[frames[i]]
 		if !ok {
 			size += sizes[i]
 			if size > batchBytes || batches == nil {
-				batches, size = append(batches, nil), sizes[i]
+				batches = append(batches, nil)
+				size = sizes[i]
 			}
 			n = len(batches) - 1
 			batchOf[frames[i]] = n

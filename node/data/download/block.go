@@ -102,9 +102,11 @@ func (s *replicaSet) fill(ctx context.Context, b *block) error {
 
 // fillDamaged reads a block from a replica that lacks some of it. It reports the damage and reads around it.
 func (c *replica) fillDamaged(ctx context.Context, b *block) error {
-	b.length, b.frames = int64(len(b.p)), nil
+	b.length = int64(len(b.p))
+	b.frames = nil
 	var ids []chunk.ID
-	extents, o := map[chunk.ID][]manifest.Extent{}, c.reader.o.Serve
+	extents := map[chunk.ID][]manifest.Extent{}
+	o := c.reader.o.Serve
 	w := &fallback{
 		decoder: o.Decoder,
 		wanted:  map[chunk.ID]bool{},
@@ -122,7 +124,8 @@ func (c *replica) fillDamaged(ctx context.Context, b *block) error {
 			if !w.wanted[id] {
 				ids = append(ids, id)
 			}
-			w.wanted[id], extents[id] = true, append(extents[id], x)
+			w.wanted[id] = true
+			extents[id] = append(extents[id], x)
 		}
 	}
 	o.Encoder = nil // partly wanted frames are decoded right away

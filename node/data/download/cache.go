@@ -83,7 +83,8 @@ func (c *frameCache) entry(key frameKey, store gallery.StoreID) (e *cacheEntry, 
 	c.idle.Reset(cacheIdleTimeout)
 	e = c.entries[key]
 	if e == nil {
-		e, created = &cacheEntry{key: key, store: store, loaded: make(chan struct{})}, true
+		e = &cacheEntry{key: key, store: store, loaded: make(chan struct{})}
+		created = true
 		c.entries[key] = e
 	} else if e.inLRU != nil {
 		c.lru.MoveToFront(e.inLRU)
@@ -204,7 +205,8 @@ func (v cachedView) load(ctx context.Context, locs []index.Location) ([][]byte, 
 		var created bool
 		entries[i], created = cache.entry(frameKey{domain: v.row.Domain, frame: loc.FrameID}, v.row.Store)
 		if created {
-			own[loc.FrameID], misses = entries[i], append(misses, loc)
+			own[loc.FrameID] = entries[i]
+			misses = append(misses, loc)
 		}
 	}
 	err := v.LoadFrames(ctx, misses, func(loc index.Location, stored []byte) { cache.finish(own[loc.FrameID], stored) })

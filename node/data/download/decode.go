@@ -34,7 +34,8 @@ func (r *blockReader) read(ctx context.Context) (err error) {
 	if r.key, err = r.DataKey(ctx); err != nil { // before any cache hit, so that a disabled key ends those too
 		return err
 	}
-	ids, locs := make([]chunk.ID, len(r.extents)), make([]index.Location, len(r.extents))
+	ids := make([]chunk.ID, len(r.extents))
+	locs := make([]index.Location, len(r.extents))
 	for i, x := range r.extents {
 		ids[i] = x.Entry.ID
 	}
@@ -56,7 +57,8 @@ func (r *blockReader) read(ctx context.Context) (err error) {
 			err = r.copyParts(use, e, true)
 		} else if size+int(use.loc.FrameStored) > cacheLoadBytes {
 			err = r.readGroup(ctx, group)
-			group, size = []*frameUse{use}, int(use.loc.FrameStored)
+			group = []*frameUse{use}
+			size = int(use.loc.FrameStored)
 		} else {
 			group = append(group, use)
 			size += int(use.loc.FrameStored)
@@ -98,7 +100,8 @@ func (r *blockReader) readGroup(ctx context.Context, uses []*frameUse) error {
 	used := 0
 	o := repository.ReadOptions{Room: size, Unchecked: func(index.Location) bool { return true }}
 	return r.View.ReadFrames(ctx, locs, o, func(loc index.Location, data, room []byte) error {
-		stored[position[loc.FrameID]], used = append(room[used:used], data...), used+len(data)
+		stored[position[loc.FrameID]] = append(room[used:used], data...)
+		used = used + len(data)
 		left--
 		if left > 0 {
 			return nil

@@ -102,7 +102,8 @@ func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 		disk    *gallery.Disk
 	}
 	var exact, earlier []candidate
-	v, passed := s.reader.o.State.View(), false
+	v := s.reader.o.State.View()
+	passed := false
 	for _, sibling := range slices.Backward(v.Versions(s.version.Ref.ImageRef)) {
 		for _, attached := range sibling.Disks {
 			switch disk := v.Disk(attached.Disk); {

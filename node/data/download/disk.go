@@ -40,7 +40,8 @@ func (d *Disk) ReadAt(p []byte, off int64) (int, error) {
 	defer d.mu.Unlock()
 	if off < d.windowAt || end > d.windowAt+int64(len(d.window)) {
 		n := int(min(windowBytes, d.Size()-off))
-		d.window, d.windowAt = slices.Grow(d.window[:0], n), off
+		d.window = slices.Grow(d.window[:0], n)
+		d.windowAt = off
 		if _, err := d.readAt(d.ctx, d.root, d.window[:n], off); repository.Unreadable(err) {
 			return d.readAt(d.ctx, d.root, p, off) // the damage may be outside p
 		} else if err != nil {

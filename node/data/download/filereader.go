@@ -97,7 +97,8 @@ func (f *fileReader) list(b *block, at, guest, n int64) (int64, error) {
 			break
 		}
 		from := max(x.Offset, guest)
-		x.Skip, x.Length = x.Skip+uint32(from-x.Offset), min(x.Offset+x.Length, end)-from
+		x.Skip = x.Skip + uint32(from-x.Offset)
+		x.Length = min(x.Offset+x.Length, end) - from
 		b.add(x, at+from-guest)
 	}
 	return end - guest, nil

@@ -42,7 +42,8 @@ func (fs *Files) Resolve(ctx context.Context, d chunks.Version, format string) (
 	if local.version.Ref.Kind == gallery.ArtifactApplication && diskformat.Output(format) != diskformat.OutputRaw {
 		return fileserver.Source{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "file", Message: "must end in .raw for an application"}
 	}
-	number, modified := local.version.Ref.Version.String(), local.version.Created
+	number := local.version.Ref.Version.String()
+	modified := local.version.Created
 	if d.Number != number {
 		modified = time.Time{} // an alias can move back to an older version
 	}

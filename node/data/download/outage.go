@@ -38,7 +38,8 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 		}
 		return err
 	}
-	repos, row := s.reader.o.Repos, candidates[0].row
+	repos := s.reader.o.Repos
+	row := candidates[0].row
 	anyUp := slices.ContainsFunc(candidates, func(c candidate) bool { return repos.Down(c.row.Store) == nil })
 	if anyUp {
 		if err = s.withLocalReplica(ctx, demand{chunks: d.chunks, direct: d.direct}, read); !isOutage(ctx, err) {

@@ -37,8 +37,10 @@ type framePart struct {
 // plan groups the extents by frame; locs has their locations. For passthrough, it selects the frames whose chunks the
 // block has in the same order, and moves the block's end so that none of them is split.
 func (b *block) plan(locs []index.Location) (uses []*frameUse) {
-	byFrame, size := map[digest.Digest]*frameUse{}, int64(len(b.p))
-	b.length, b.frames = size, nil
+	byFrame := map[digest.Digest]*frameUse{}
+	size := int64(len(b.p))
+	b.length = size
+	b.frames = nil
 	for i := 0; i < len(locs) && b.extents[i].Offset < size; {
 		x := b.extents[i]
 		loc := locs[i]
@@ -54,10 +56,12 @@ func (b *block) plan(locs []index.Location) (uses []*frameUse) {
 		use := byFrame[loc.FrameID]
 		if use == nil {
 			use = &frameUse{loc: loc}
-			byFrame[loc.FrameID], uses = use, append(uses, use)
+			byFrame[loc.FrameID] = use
+			uses = append(uses, use)
 		}
 		if whole > 0 && fits {
-			use.compressed, b.length = append(use.compressed, x.Offset), max(size, x.Offset+int64(loc.FramePlain))
+			use.compressed = append(use.compressed, x.Offset)
+			b.length = max(size, x.Offset+int64(loc.FramePlain))
 			i += whole
 		} else {
 			x.Length = min(x.Length, size-x.Offset)

@@ -88,7 +88,8 @@ func (r *Reader) sendFromDomain(ctx context.Context, disk *gallery.Disk, want []
 // returns the chunks that none has intact. The error is that of w or ctx.
 func (r *Reader) searchDomain(ctx context.Context, disk *gallery.Disk, but gallery.RepositoryKey, want []chunk.ID,
 	w serve.FrameWriter) ([]chunk.ID, error) {
-	v, out := r.o.State.View(), &watchedFrames{framesOnly: framesOnly{w}}
+	v := r.o.State.View()
+	out := &watchedFrames{framesOnly: framesOnly{w}}
 	send := func(from serve.Holding) bool {
 		missing, err := serve.Frames(ctx, from, want, r.forPeers(), out)
 		if err == nil {

@@ -65,7 +65,8 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 		Check:  func() error { return l.checkRevoked(s, access) },
 		Open: func(ctx context.Context) (fileserver.File, error) {
 			f, err := l.Files.open(ctx, local, format, s.Created)
-			f.Name, f.Modified = string(s.Ref.Name)+"."+string(format), s.Created
+			f.Name = string(s.Ref.Name) + "." + string(format)
+			f.Modified = s.Created
 			f.ReadFrames = nil // Azure's clients rely on Content-Length
 			return f, err
 		},
@@ -100,7 +101,8 @@ func errNotGranted() error {
 // snapshot as it was when the download started. Expiry alone does not stop a download that has started.
 func (l SASDisks) checkRevoked(opened *gallery.Snapshot, access gallery.AccessID) error {
 	v := l.Files.reader.o.State.View()
-	current, now := v.Snapshot(opened.Ref), l.Clock.Now()
+	current := v.Snapshot(opened.Ref)
+	now := l.Clock.Now()
 	// A new grant also drops expired URLs from the list, but only a revocation leaves it empty.
 	if current == nil || len(current.Access) == 0 || opened.Granted(access, now) && !current.Granted(access, now) {
 		return errNotGranted()

@@ -60,7 +60,8 @@ func (r *Seeds) Of(disk gallery.DiskID) *Seed {
 // seed has none.
 func (r *Seeds) Have(ctx context.Context, disk gallery.DiskID, m replicate.Mark) replicate.Have {
 	r.mu.Lock()
-	s, begun := r.seeds[disk], r.begun
+	s := r.seeds[disk]
+	begun := r.begun
 	r.mu.Unlock()
 	if s != nil {
 		return s.share.Since(ctx, m, haveWait)

@@ -19,7 +19,8 @@ import (
 // so it is a repair's last resort.
 func (r *Reader) searchUnindexed(ctx context.Context, domain gallery.Domain, but gallery.RepositoryKey, want []chunk.ID,
 	w serve.FrameWriter) ([]chunk.ID, error) {
-	v, out := r.o.State.View(), &watchedFrames{framesOnly: framesOnly{w}}
+	v := r.o.State.View()
+	out := &watchedFrames{framesOnly: framesOnly{w}}
 	for _, s := range v.Stores(r.o.Region) {
 		for _, k := range v.RepositoryKeys(s.ID) {
 			if k == but || k.Domain != domain || len(want) == 0 {

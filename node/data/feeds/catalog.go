@@ -173,7 +173,8 @@ func (f *view) Source(v feed.Version, lun int, format fileserver.Format, hints c
 // stillAllowed repeats the checks of a request against the current state.
 func (f *view) stillAllowed(listed feed.Version) error {
 	v := f.catalog.o.State.View()
-	row, version := v.Feed(f.row.Address), v.Version(listed.Ref)
+	row := v.Feed(f.row.Address)
+	version := v.Version(listed.Ref)
 	switch {
 	case row == nil || !row.Created.Equal(f.row.Created):
 		return errNoFeed()

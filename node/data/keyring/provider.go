@@ -22,7 +22,8 @@ type provider struct {
 }
 
 func newProvider(c config.Encryption, dataDir string) (p provider, err error) {
-	p.file, p.defaultFile = keyFile(cmp.Or(c.KeyFile, filepath.Join(dataDir, "encryption.key"))), c.KeyFile == ""
+	p.file = keyFile(cmp.Or(c.KeyFile, filepath.Join(dataDir, "encryption.key")))
+	p.defaultFile = c.KeyFile == ""
 	if c.Vault.Address != "" {
 		p.vault, err = newTransit(c.Vault)
 	}

@@ -33,7 +33,8 @@ func (k *Keyring) Run(ctx context.Context) error {
 	return schedule.Reconciler{
 		State: k.o.State,
 		Step: func(ctx context.Context, v *state.View) time.Duration {
-			next, wait := map[task]time.Time{}, k.cacheTTL
+			next := map[task]time.Time{}
+			wait := k.cacheTTL
 			for _, set := range v.EncryptionSets("") {
 				c, err := copyIn(v, set.Domain, k.o.Region)
 				if err != nil {

@@ -71,9 +71,11 @@ func Holdings(v *state.View, k gallery.RepositoryKey) (out []Holding) {
 
 // Assess sets Damage.Affected. An unreadable segment affects everything, because no reader can open the index.
 func (r *Repairer) Assess(ctx context.Context) (err error) {
-	v, d := r.o.State.View(), r.damage
+	v := r.o.State.View()
+	d := r.damage
 	good, unreadable := r.splitSegments(ctx, v.Repository(r.o.Key))
-	d.Affected, d.unaffected = nil, nil
+	d.Affected = nil
+	d.unaffected = nil
 	if len(unreadable) > 0 {
 		d.Affected = Holdings(v, r.o.Key)
 		return nil

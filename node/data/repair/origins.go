@@ -127,7 +127,8 @@ func (n *round) fetchFromSources(ctx context.Context, kind pack.Kind) error {
 			if err := n.fetch(ctx, of, batch, kind); err != nil {
 				return err
 			}
-			of, batch = d, nil
+			of = d
+			batch = nil
 		}
 		batch = append(batch, id)
 		return nil

@@ -156,7 +156,8 @@ func (q *DamageQueue) flush(ctx context.Context) error {
 // known reports whether the cluster state already has everything that the report says.
 func (q *DamageQueue) known(key damaged, packs []digest.Digest) bool {
 	v := q.state.View()
-	r, repo := v.Replica(key.replica), v.Repository(key.repository)
+	r := v.Replica(key.replica)
+	repo := v.Repository(key.repository)
 	if r == nil && (key.replica != gallery.ReplicaKey{} || raftclient.ClusterVersion(q.state) < feature.DamageByReplica) {
 		return true
 	}

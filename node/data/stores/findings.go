@@ -109,7 +109,8 @@ func (q *DamageQueue) note(f finding) {
 // takeFindings turns findings into reports. It holds back those about an unfinished transfer, whose packs no scrub would
 // see yet, and returns whether there are any.
 func (q *DamageQueue) takeFindings() (heldBack bool) {
-	v, now := q.state.View(), q.clock.Now()
+	v := q.state.View()
+	now := q.clock.Now()
 	ready := map[gallery.RepositoryKey][]digest.Digest{}
 	q.mu.Lock()
 	for f, reported := range q.findings {

@@ -25,7 +25,8 @@ type history struct {
 }
 
 func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
-	h, v := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}, m.o.State.View()
+	h := history{missing: map[gallery.RepositoryKey][]gallery.Segment{}}
+	v := m.o.State.View()
 	for _, key := range v.RepositoryKeys(s.id) {
 		keys, err := repository.NewKeys(string(key.Domain), key.Slot)
 		if err != nil {

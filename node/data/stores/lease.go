@@ -104,7 +104,8 @@ func (c *RepositoryCache) borrow(r *repo, ids string) *Lease {
 
 // Release ends the lease. Call it once.
 func (l *Lease) Release() {
-	c, s := l.c, l.s
+	c := l.c
+	s := l.s
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	s.users--

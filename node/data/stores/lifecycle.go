@@ -39,7 +39,8 @@ func (m *Manager) serve(ctx context.Context, c config.Store) {
 	log := m.o.Log.With("store", c.Name)
 	logMissing := rate.Sometimes{Interval: lastPause}
 	for attempt := 0; ctx.Err() == nil; attempt++ {
-		nameTaken, generation := m.o.State.View().StoreNamed(m.o.Region, c.Name) != nil, generationOf(m.o.State.View())
+		nameTaken := m.o.State.View().StoreNamed(m.o.Region, c.Name) != nil
+		generation := generationOf(m.o.State.View())
 		s, err := m.openOrCreate(ctx, c)
 		if err == nil {
 			err = m.operate(ctx, c, s)

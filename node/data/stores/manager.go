@@ -251,7 +251,8 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 	defer t.Stop()
 	var reported command.StoreSetState
 	if row := m.o.State.View().Store(s.id); row != nil {
-		reported.State, reported.Reason = row.State, row.Reason
+		reported.State = row.State
+		reported.Reason = row.Reason
 	}
 	for {
 		select {
@@ -329,7 +330,8 @@ func (m *Manager) dial(c config.Store, known clientOptions) (blobstore.Store, er
 		return m.dirs.open(c)
 	}
 	o := c.S3.Options()
-	o.HealthKey, o.Checksum = repository.IdentityKey, known.checksum
+	o.HealthKey = repository.IdentityKey
+	o.Checksum = known.checksum
 	o.Changed = known.changed
 	s, err := m.s3Clients.open(c.Name, o)
 	if err != nil {

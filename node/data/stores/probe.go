@@ -83,7 +83,8 @@ func (m *Manager) watchSettings(ctx context.Context, c config.Store, s *store) {
 			continue
 		}
 		if !slices.Equal(warnings, seen) {
-			seen, pause = warnings, minTestPause
+			seen = warnings
+			pause = minTestPause
 			continue
 		}
 		if slices.Equal(warnings, s.abilities.Warnings) {
@@ -141,7 +142,8 @@ func (m *Manager) watchWrites(ctx context.Context, name string, s *store) {
 func (m *Manager) awaitWrites(ctx context.Context, name string, s *store) {
 	var logged *writeFailure
 	for began := time.Now(); s.writes.test(ctx) != nil; {
-		failure, limit := s.writes.failed(), maxTestPause
+		failure := s.writes.failed()
+		limit := maxTestPause
 		if failure != nil && failure != logged {
 			m.o.Log.Warn("the store serves only reads", "store", name, "error", failure.cause)
 			logged = failure

@@ -72,7 +72,8 @@ func (g *readGuard) Get(ctx context.Context, key string, off, n int64) (_ io.Rea
 	if path.Dir(key) == "." { // the store's identity is no image data
 		return g.Store.Get(ctx, key, off, n)
 	}
-	r, began := &guardedRead{guard: g, at: objectOffset{key, off}, credit: slowRead}, time.Now()
+	r := &guardedRead{guard: g, at: objectOffset{key, off}, credit: slowRead}
+	began := time.Now()
 	r.timer = time.AfterFunc(r.credit, r.suspect)
 	r.ReadCloser, err = g.Store.Get(ctx, key, off, n)
 	r.account(began, 0, err)
@@ -148,7 +149,8 @@ func (g *readGuard) watch(ctx context.Context) {
 
 // test fails if neither the suspect nor another object can be read in time. One bad object is not the store's fault.
 func (g *readGuard) test(ctx context.Context, suspect objectOffset) error {
-	began, before := time.Now(), g.delivered.Load()
+	began := time.Now()
+	before := g.delivered.Load()
 	err := g.tryRead(ctx, suspect)
 	if err == nil {
 		return nil

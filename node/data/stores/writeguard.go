@@ -91,7 +91,8 @@ func (g *writeGuard) Copy(ctx context.Context, from, to string) error {
 // Delete is attempted even while writes fail, because it may be what ends that.
 func (g *writeGuard) Delete(ctx context.Context, key string) error {
 	g.mu.Lock()
-	failure, outdated := g.failure, g.takeOver != nil
+	failure := g.failure
+	outdated := g.takeOver != nil
 	g.mu.Unlock()
 	if failure != nil && outdated {
 		return failure
@@ -160,7 +161,8 @@ func (g *writeGuard) test(ctx context.Context) (err error) {
 			return ctx.Err()
 		}
 		g.mu.Lock()
-		size, takeOver := max(g.testSize, minTestSize), g.takeOver
+		size := max(g.testSize, minTestSize)
+		takeOver := g.takeOver
 		g.mu.Unlock()
 		err = within(ctx, writeTimeout+time.Duration(size/minTestRate)*time.Second, func(ctx context.Context) error {
 			if takeOver != nil {

@@ -39,7 +39,8 @@ type idleUpload struct {
 func (u *Uploads) WatchIdle(ctx context.Context) error {
 	known := map[gallery.UploadID]idleUpload{}
 	for backoff.Sleep(ctx, idleCheckInterval) == nil {
-		v, idle := u.o.State.View(), map[gallery.UploadID]idleUpload{}
+		v := u.o.State.View()
+		idle := map[gallery.UploadID]idleUpload{}
 		var abandoned []idleUpload
 		for _, row := range u.unfinished(v) {
 			x, found := known[row.ID]
@@ -49,7 +50,8 @@ func (u *Uploads) WatchIdle(ctx context.Context) error {
 			x.Upload = row
 			if !x.measured && u.o.Clock.Now().Sub(x.since) >= abandonedAfter {
 				bytes, err := u.heldBytes(ctx, v, row) // a failing store is reported as such
-				x.bytes, x.measured = bytes, err == nil
+				x.bytes = bytes
+				x.measured = err == nil
 			}
 			idle[row.ID] = x
 			if x.bytes > 0 {
@@ -58,7 +60,8 @@ func (u *Uploads) WatchIdle(ctx context.Context) error {
 		}
 		slices.SortStableFunc(abandoned, func(a, b idleUpload) int { return cmp.Compare(b.bytes, a.bytes) })
 		u.mu.Lock()
-		known, u.abandoned = idle, abandoned
+		known = idle
+		u.abandoned = abandoned
 		u.mu.Unlock()
 	}
 	return nil
@@ -68,7 +71,8 @@ func (u *Uploads) WatchIdle(ctx context.Context) error {
 // lease this node holds, and those of this region whose node has left the cluster. It omits a completed upload while
 // another upload for the same version is open.
 func (u *Uploads) unfinished(v *state.View) []*gallery.Upload {
-	all, open := v.Uploads(), map[string]bool{}
+	all := v.Uploads()
+	open := map[string]bool{}
 	for _, row := range all {
 		open[row.Target] = open[row.Target] || row.State == gallery.UploadOpen
 	}

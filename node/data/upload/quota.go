@@ -31,7 +31,8 @@ type reservation struct {
 func (r *reservation) reset(upload *gallery.Upload, durable int64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.upload, r.received = *upload, durable
+	r.upload = *upload
+	r.received = durable
 }
 
 // reserve accounts for n more bytes of a session. It fails with ErrQuota if they do not fit.
@@ -39,7 +40,8 @@ func (u *Uploads) reserve(ctx context.Context, s *session, n int) error {
 	r := &s.reservation
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	need, v := r.received+int64(n), u.o.State.View()
+	need := r.received + int64(n)
+	v := u.o.State.View()
 	if need > r.upload.Reserved {
 		if _, set := v.QuotaLimit(gallery.QuotaStoredBytes, v.SubscriptionOfUpload(r.upload.Target), r.upload.Region); set {
 			row, err := raftclient.As[gallery.Upload](u.o.Reports.Report(ctx, &command.UploadReserve{

@@ -362,7 +362,8 @@ func (u *Uploads) complete(ctx context.Context, s *session, res intake.Result, f
 		c.Deduplicated = 0 // some members do not know the field yet
 	}
 	return stores.Complete(res.Index, func(add []gallery.Segment, remove []digest.Digest) error {
-		c.Add, c.Remove = add, remove
+		c.Add = add
+		c.Remove = remove
 		return u.tell(ctx, s, c)
 	})
 }

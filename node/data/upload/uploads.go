@@ -180,7 +180,8 @@ func (u *Uploads) renew(ctx context.Context) {
 			continue
 		}
 		u.mu.Lock()
-		s, again := u.sessions[row.ID], u.renewing[row.ID]
+		s := u.sessions[row.ID]
+		again := u.renewing[row.ID]
 		if !again {
 			u.renewing[row.ID] = true
 			u.removeLocked(row.ID)

@@ -87,7 +87,8 @@ func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 		in := newPaddedInput(src)
 		dec, err = zstd.NewReader(in, zstd.WithDecoderConcurrency(1), zstd.WithDecoderLowmem(true), zstd.WithDecoderMaxWindow(maxWindow))
 		if err == nil {
-			out.r, out.zstd = paddedReader{dec, in, zstd.ErrMagicMismatch, 4}, dec
+			out.r = paddedReader{dec, in, zstd.ErrMagicMismatch, 4}
+			out.zstd = dec
 		}
 	default:
 		return nil, fmt.Errorf("unpack: unknown kind %q", kind)

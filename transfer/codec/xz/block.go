@@ -73,7 +73,8 @@ func (b *block) decode(flags byte, f fields, maxDict int) error {
 	if flags&0x80 != 0 {
 		b.plain = f.number()
 	}
-	id, length := f.number(), f.number()
+	id := f.number()
+	length := f.number()
 	switch {
 	case f.bad:
 		return corrupt("block's header is truncated")

@@ -18,7 +18,8 @@ type lengths struct {
 }
 
 func (l *lengths) reset() {
-	l.choice, l.choice2 = probInit, probInit
+	l.choice = probInit
+	l.choice2 = probInit
 	for i := range l.low {
 		resetProbs(l.low[i][:])
 		resetProbs(l.mid[i][:])
@@ -54,8 +55,10 @@ type lzma struct {
 
 // setProperties applies a properties byte and reports whether it is valid in LZMA2.
 func (d *lzma) setProperties(b byte) bool {
-	lc, rest := uint(b%9), uint(b/9)
-	lp, pb := rest%5, rest/5
+	lc := uint(b % 9)
+	rest := uint(b / 9)
+	lp := rest % 5
+	pb := rest / 5
 	if pb > 4 || lc+lp > maxLiteral {
 		return false
 	}
@@ -67,7 +70,8 @@ func (d *lzma) setProperties(b byte) bool {
 
 // reset clears all state except the properties.
 func (d *lzma) reset() {
-	d.state, d.rep = 0, [4]uint32{}
+	d.state = 0
+	d.rep = [4]uint32{}
 	for i := range states {
 		resetProbs(d.isMatch[i][:])
 		resetProbs(d.isRep0Long[i][:])
@@ -165,7 +169,8 @@ func (d *lzma) next(afterLiteral, otherwise uint32) {
 
 // match decodes a match, stores its distance in rep[0] and returns its length.
 func (d *lzma) match(posState int) int {
-	rc, s := &d.rc, d.state
+	rc := &d.rc
+	s := d.state
 	if rc.bit(&d.isRep[s]) == 0 {
 		n := d.matchLen.decode(rc, posState)
 		d.next(7, 10)

@@ -25,9 +25,12 @@ type lzma2 struct {
 
 // start resets the decoder for a new block.
 func (d *lzma2) start(in io.Reader, dict int) {
-	d.in, d.dict = in, dict
-	d.window, d.taken = d.window[:0], 0
-	d.needDict, d.needProps = true, true
+	d.in = in
+	d.dict = dict
+	d.window = d.window[:0]
+	d.taken = 0
+	d.needDict = true
+	d.needProps = true
 }
 
 // read returns the next decompressed bytes, which are valid until the next call, or io.EOF after the last chunk.
@@ -55,8 +58,10 @@ func (d *lzma2) chunk() error {
 	case control > 2 && control < 0x80:
 		return corrupt("chunk of kind %#02x", control)
 	case control == 1 || control >= 0xe0:
-		d.needDict, d.needProps = false, true
-		d.window, d.taken = d.window[:0], 0
+		d.needDict = false
+		d.needProps = true
+		d.window = d.window[:0]
+		d.taken = 0
 	case d.needDict:
 		return corrupt("first chunk keeps a dictionary")
 	}

@@ -85,7 +85,8 @@ func (d *rangeDecoder) direct(n uint32) uint32 {
 // walk decodes bits down a probability tree from node m, most significant first, and returns the first node at or above
 // limit. It inlines bit to keep the state in registers, because this is the hottest loop.
 func (d *rangeDecoder) walk(p []prob, m, limit uint32) uint32 {
-	rng, code := d.rng, d.code
+	rng := d.rng
+	code := d.code
 	for m < limit {
 		q := &p[m]
 		v := uint32(*q)
@@ -101,12 +102,15 @@ func (d *rangeDecoder) walk(p []prob, m, limit uint32) uint32 {
 			m = m<<1 | 1
 		}
 		if rng < topValue {
-			d.rng, d.code = rng, code
+			d.rng = rng
+			d.code = code
 			d.fill()
-			rng, code = d.rng, d.code
+			rng = d.rng
+			code = d.code
 		}
 	}
-	d.rng, d.code = rng, code
+	d.rng = rng
+	d.code = code
 	return m
 }
 
@@ -115,7 +119,8 @@ func (d *rangeDecoder) tree(p []prob, n uint32) uint32 { return d.walk(p, 1, 1<<
 
 // reverse decodes a number of n bits, the lowest first.
 func (d *rangeDecoder) reverse(p []prob, n uint32) uint32 {
-	m, out := uint32(1), uint32(0)
+	m := uint32(1)
+	out := uint32(0)
 	for i := range n {
 		b := d.bit(&p[m])
 		m = m<<1 | b

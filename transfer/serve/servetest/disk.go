@@ -90,7 +90,8 @@ func Change(r *rand.Rand, d Disk, places int) Disk {
 		at := r.IntN(len(out))
 		fill(r, out[at:min(at+200, len(out))])
 	}
-	at, by := r.IntN(len(out)), 1+r.IntN(999)
+	at := r.IntN(len(out))
+	by := 1 + r.IntN(999)
 	if to := min(at+2<<20, len(out)); to-at > by {
 		copy(out[at+by:to], bytes.Clone(out[at:to-by]))
 	}

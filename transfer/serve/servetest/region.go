@@ -201,7 +201,8 @@ func (r remote) Send(ctx context.Context, worker int, batch []byte) error {
 // Check reads a disk and its frame table back from the region, and compares the disk with want.
 func (g *Region) Check(d intake.Result, want Disk) {
 	g.t.Helper()
-	ctx, v := context.Background(), g.View()
+	ctx := context.Background()
+	v := g.View()
 	root, err := manifest.Open(ctx, v, d.Root)
 	g.must(err)
 	table, err := manifest.OpenTable(ctx, v, d.Table, root)

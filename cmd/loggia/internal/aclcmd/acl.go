@@ -89,7 +89,8 @@ func writeEnvironment(w io.Writer, b v1.Bootstrap) error {
 func principalTable(list ...v1.Principal) output.Table {
 	t := output.Table{Head: []string{"ID", "KIND", "NAME", "CLIENT ID", "ISSUER", "STATE"}}
 	for _, p := range list {
-		state, name := "enabled", p.Name
+		state := "enabled"
+		name := p.Name
 		if p.Disabled {
 			state = "disabled"
 		}
@@ -173,7 +174,8 @@ come from an external OIDC provider: --subject is the user's subject, or the gro
 			if err != nil {
 				return err
 			}
-			r.Name, r.Kind = args[0], k
+			r.Name = args[0]
+			r.Kind = k
 			p, err := cl.CreatePrincipal(cmd.Context(), r)
 			if err != nil {
 				return err
@@ -347,7 +349,8 @@ func groupCommand(env *cli.Env) *cobra.Command {
 				if err := cl.Leave(cmd.Context(), args[1], args[0]); err != nil {
 					return err
 				}
-				member, group := checkName(cmd.Context(), env.UI, cl, args[1]), checkName(cmd.Context(), env.UI, cl, args[0])
+				member := checkName(cmd.Context(), env.UI, cl, args[1])
+				group := checkName(cmd.Context(), env.UI, cl, args[0])
 				if group.Issuer != "" && group.Issuer == member.Issuer && !group.IssuerRemoved {
 					env.UI.Warnf("%s stays a member if the group claim of %s says so; remove the member there too", args[1], group.Issuer)
 				}

@@ -95,7 +95,8 @@ func assignmentTable(ctx context.Context, ui *output.Printer, cl *client.Client,
 	directory := describe.Labels(ctx, ui, cl, lookup.Directory)
 	t := output.Table{Head: []string{"ID", "ROLE", "PRINCIPAL", "SUBSCRIPTION", "SCOPE"}}
 	for _, a := range list {
-		subscription, scope := "-", a.Scope
+		subscription := "-"
+		scope := a.Scope
 		if rest, ok := strings.CutPrefix(a.Scope, "/subscriptions/"); ok {
 			subscription, rest, _ = strings.Cut(rest, "/")
 			scope = arm.ShortResource(a.Scope)
@@ -184,7 +185,8 @@ a similar role, run loggia acl role show.`,
 	}
 	var role roleDefinition
 	var permission rolePermission
-	p, f := &role.Properties, cmd.Flags()
+	p := &role.Properties
+	f := cmd.Flags()
 	f.StringSliceVar(&permission.Actions, "actions", nil, "actions that the role allows (required)")
 	f.StringSliceVar(&permission.NotActions, "not-actions", nil, "exceptions to --actions")
 	f.StringVar(&p.Description, "description", "", "free-text description")
@@ -197,7 +199,8 @@ a similar role, run loggia acl role show.`,
 		if err := cmp.Or(cleanActions("--actions", permission.Actions), cleanActions("--not-actions", permission.NotActions)); err != nil {
 			return err
 		}
-		p.RoleName, p.Permissions = args[0], []rolePermission{permission}
+		p.RoleName = args[0]
+		p.Permissions = []rolePermission{permission}
 		for i, value := range p.AssignableScopes {
 			id, err := env.Conn.Scope.IDOfScope(cmd.Context(), cl, value)
 			if err != nil {

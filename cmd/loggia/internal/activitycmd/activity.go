@@ -106,9 +106,11 @@ func parsePastTime(flag, text string, into *time.Time) (err error) {
 
 // newestEvents returns the last q.Limit events, oldest first, and the head of the log when it started.
 func newestEvents(ctx context.Context, cl *client.Client, q v1.ActivityQuery) (v1.ActivityPage, error) {
-	all, wanted := v1.ActivityPage{Value: []gallery.Event{}}, q.Limit
+	all := v1.ActivityPage{Value: []gallery.Event{}}
+	wanted := q.Limit
 	for {
-		q.Cursor, q.Limit = all.Next, min(wanted-len(all.Value), v1.MaxActivityLimit)
+		q.Cursor = all.Next
+		q.Limit = min(wanted-len(all.Value), v1.MaxActivityLimit)
 		page, err := cl.Activity(ctx, q)
 		all = v1.ActivityPage{Value: append(all.Value, page.Value...), Next: page.Next, Head: cmp.Or(all.Head, page.Head)}
 		if err != nil || all.Next == 0 || len(all.Value) >= wanted {

@@ -114,7 +114,8 @@ func run(ctx context.Context, path string, o agent.Options, reload <-chan os.Sig
 			o.Log.Info("reloaded the file", "file", path)
 		case err != nil && previous.Client != nil:
 			o.Log.Error(failed, "error", err)
-			o, previous = previous, agent.Options{}
+			o = previous
+			previous = agent.Options{}
 		default:
 			return err
 		}

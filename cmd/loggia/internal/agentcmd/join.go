@@ -100,10 +100,12 @@ func (j *joiner) run(ctx context.Context) error {
 	if err := gallery.CheckHostName(j.name); err != nil {
 		return err
 	}
-	step, outcome := j.create, "Joined as %s, and wrote %s."
+	step := j.create
+	outcome := "Joined as %s, and wrote %s."
 	_, missing := os.Lstat(j.path)
 	if missing == nil {
-		step, outcome = j.repeat, "Already joined as %s, with %s. The token was not used, so the scope and labels are unchanged."
+		step = j.repeat
+		outcome = "Already joined as %s, with %s. The token was not used, so the scope and labels are unchanged."
 	}
 	if err := step(ctx); err != nil {
 		return err
@@ -155,7 +157,8 @@ func (j *joiner) create(ctx context.Context) error {
 // resume joins with the secret that an earlier run has stored for this name, or appends a new one to the pending file.
 // Each secret is followed by the hash of its name, so that the clones of a machine do not share one.
 func (j *joiner) resume(ctx context.Context, c config, pending *os.File, earlier []byte) error {
-	secret, name := make([]byte, 32), sha256.Sum256([]byte(j.name))
+	secret := make([]byte, 32)
+	name := sha256.Sum256([]byte(j.name))
 	if at := bytes.Index(earlier, name[:]); at >= len(secret) {
 		return j.request(ctx, c, earlier[at-len(secret):at])
 	}

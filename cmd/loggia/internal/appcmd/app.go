@@ -111,7 +111,8 @@ func appCreate(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
-		i.Gallery, i.Name = n[0], n[1]
+		i.Gallery = n[0]
+		i.Name = n[1]
 		if i.Tags, err = input.InitialTags(cmd); err != nil {
 			return err
 		}
@@ -180,7 +181,8 @@ func publishApp(env *cli.Env, cmd *cobra.Command, cl *client.Client, file string
 	if err != nil {
 		return err
 	}
-	request.Version.App, request.Definition = &o.app, v1.Image{OSType: o.osType}
+	request.Version.App = &o.app
+	request.Definition = v1.Image{OSType: o.osType}
 	blobs := []publish.Source{{LUN: gallery.LUNPackage, Path: file}}
 	if o.config != "" {
 		blobs = append(blobs, publish.Source{LUN: gallery.LUNConfig, Path: o.config})

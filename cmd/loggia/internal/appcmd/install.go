@@ -265,7 +265,8 @@ func appStatus(env *cli.Env) *cobra.Command {
 		}
 		t := output.Table{Head: []string{"APPLICATION", "INSTALLED", "LAST ACTION", "STATE", "STARTED", "ERROR"}}
 		for _, r := range records {
-			installed, last := "-", r.Last
+			installed := "-"
+			last := r.Last
 			if r.Installed != nil {
 				installed = r.Installed.Version
 			}
@@ -315,7 +316,8 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 		if f == release.Config {
 			which = gallery.LUNConfig
 		}
-		board, started := progress.NewTransient(ui.Err), time.Now()
+		board := progress.NewTransient(ui.Err)
+		started := time.Now()
 		defer board.Close()
 		o := pull.Options{
 			Root:    root,

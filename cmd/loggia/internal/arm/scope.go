@@ -64,7 +64,8 @@ func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
 			!(strings.EqualFold(s.Subscription, of.Subscription) && strings.EqualFold(s.ResourceGroup, of.ResourceGroup)) {
 			return clierr.Usagef("%q would change the scope of the arguments before it; use one command for each", arg)
 		}
-		args[i], *s = name, of
+		args[i] = name
+		*s = of
 	}
 	return nil
 }
@@ -75,7 +76,8 @@ func IsResourceID(arg string) bool { return strings.HasPrefix(strings.ToLower(ar
 func ParseResourceID(arg string) (string, Scope, error) {
 	id, err := armid.ParseID(arg)
 	if err == nil && !id.Collection() && !id.Extension() && id.Group() != "" {
-		parts, of := slices.Clone(id.Names()), Scope{Subscription: string(id.Subscription()), ResourceGroup: id.Group(), FromID: true}
+		parts := slices.Clone(id.Names())
+		of := Scope{Subscription: string(id.Subscription()), ResourceGroup: id.Group(), FromID: true}
 		switch strings.TrimPrefix(id.Type(), "Microsoft.Compute/") {
 		case "galleries", "galleries/images", "galleries/images/versions", "galleries/images/channels":
 			return strings.Join(parts, "/"), of, nil

@@ -48,7 +48,8 @@ func (b bootHint) save(ctx context.Context, disk *lazy.Disk) error {
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), hintTimeout)
 	defer cancel()
-	v, hint := b.version, v1.BootHint{LUN: b.disk.LUN, Root: b.disk.Root, Order: order}
+	v := b.version
+	hint := v1.BootHint{LUN: b.disk.LUN, Root: b.disk.Root, Order: order}
 	if err := b.client.SaveBootHint(ctx, v.Gallery, v.Image, v.Name, hint); err != nil {
 		return fmt.Errorf("--record: save the boot hint: %w", err)
 	}

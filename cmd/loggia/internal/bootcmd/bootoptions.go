@@ -33,7 +33,8 @@ func (b *bootTest) parseRequirements() error {
 
 func (b *bootTest) parseDevices() error {
 	m := &b.options.Machine
-	m.DiskBus, m.NetworkCard = boot.DiskBus(strings.ToLower(b.diskBus)), strings.ToLower(b.networkCard)
+	m.DiskBus = boot.DiskBus(strings.ToLower(b.diskBus))
+	m.NetworkCard = strings.ToLower(b.networkCard)
 	if m.DiskBus != "" && !slices.Contains(boot.DiskBuses, string(m.DiskBus)) {
 		return clierr.Usagef("--disk-bus %q: must be one of %s", b.diskBus, strings.Join(boot.DiskBuses, ", "))
 	}

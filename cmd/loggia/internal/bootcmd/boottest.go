@@ -173,12 +173,14 @@ func (b *bootTest) useDefaults(m publish.Machine, secureBoot bool) {
 
 // testInstalled tests the version that an agent describes in the environment of a check.
 func (b *bootTest) testInstalled(ctx context.Context) error {
-	file, generation := os.Getenv("LOGGIA_FILE"), map[string]string{"false": gallery.GenerationV1, "true": gallery.GenerationV2}
+	file := os.Getenv("LOGGIA_FILE")
+	generation := map[string]string{"false": gallery.GenerationV1, "true": gallery.GenerationV2}
 	if file == "" {
 		return clierr.Usagef("name GALLERY/IMAGE/VERSION or a FILE; only an agent's check, which has LOGGIA_FILE, needs neither")
 	}
 	// The platform will use the file as it is, so a raw disk that looks like an archive must not be unpacked.
-	b.image.Format, b.image.AsIs = cmp.Or(b.image.Format, strings.TrimSuffix(os.Getenv("LOGGIA_FORMAT"), "-dynamic")), true
+	b.image.Format = cmp.Or(b.image.Format, strings.TrimSuffix(os.Getenv("LOGGIA_FORMAT"), "-dynamic"))
+	b.image.AsIs = true
 	for lun := range strings.FieldsSeq(os.Getenv("LOGGIA_LUNS")) {
 		b.dataDisks = append(b.dataDisks, lun+"="+os.Getenv("LOGGIA_FILE_"+lun))
 	}
@@ -265,7 +267,8 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 			return err
 		}
 		defer disk.Close()
-		disks, b.options.Disks = append(disks, disk), append(b.options.Disks, disk)
+		disks = append(disks, disk)
+		b.options.Disks = append(b.options.Disks, disk)
 	}
 	var prefetch sync.WaitGroup
 	prefetch.Go(func() {

@@ -91,7 +91,8 @@ func isSameFile(a, b string) bool {
 }
 
 func extract(ctx context.Context, ui *output.Printer, file string, o extractOptions) error {
-	started, tempDir := time.Now(), imagefile.TempDirFor(o.out)
+	started := time.Now()
+	tempDir := imagefile.TempDirFor(o.out)
 	if o.out == imagefile.Stdio {
 		tempDir = ""
 	}

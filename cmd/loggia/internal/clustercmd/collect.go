@@ -111,7 +111,8 @@ const collectPollInterval = 200 * time.Millisecond
 // awaitCollection waits until every repository has finished the requested run.
 func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client, r v1.CollectRequest,
 	accepted v1.Collecting) (v1.Collections, error) {
-	told, started := "", time.Now()
+	told := ""
+	started := time.Now()
 	countdown := progress.NewCountdown(ui.Err, "gc", "repositories")
 	defer countdown.Close()
 	countdown.Update(accepted.Repositories, "")
@@ -209,7 +210,8 @@ func collectionTable(all v1.Collections) output.Table {
 	t := output.Table{Head: []string{"REGION", "STORE", "SLOT", "DOMAIN", "STATE", "LAST", "OBJECTS", "BYTES", "LIVE",
 		"GARBAGE", "COMPACTED", "REASON", "ENCRYPTION SET"}}
 	for _, x := range all.Value {
-		state, why := x.State, "-"
+		state := x.State
+		why := "-"
 		if x.Collecting != "" {
 			state += " (running)"
 		}

@@ -59,7 +59,8 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 
 func printFindings(ui *output.Printer, findings []doctor.Finding) error {
 	t := output.Table{Head: []string{"STATUS", "CHECK", "SUBJECT", "DETAIL"}, WrapLast: true}
-	failed, advice := 0, ""
+	failed := 0
+	advice := ""
 	causes := describe.Causes{}
 	for _, f := range findings {
 		marker := ui.Nested(causes.Marker(f.ID, f.CausedBy))

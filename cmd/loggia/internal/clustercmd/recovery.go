@@ -146,7 +146,8 @@ FILE may be - for standard input.
 Restore only if no node survives, or you will have two clusters (split brain). If a node survives, use
 "loggia operator recover".`,
 	}
-	options, hold := servercmd.NodeFlags(cmd), addHoldDownloadsFlag(cmd)
+	options := servercmd.NodeFlags(cmd)
+	hold := addHoldDownloadsFlag(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		o, err := options()
 		if err != nil {

@@ -148,7 +148,8 @@ func regionTable(list ...v1.Region) output.Table {
 			name += " (restricted)"
 		}
 		for _, s := range r.Stores {
-			free, total := "-", "-"
+			free := "-"
+			total := "-"
 			if s.Total > 0 {
 				free, total = printable.Size(s.Free), printable.Size(s.Total)
 			}
@@ -157,7 +158,8 @@ func regionTable(list ...v1.Region) output.Table {
 				state += " (" + s.Reason + ")"
 			}
 			t.Add(name, nodes, s.Name, s.Kind, printable.Dash(s.Zone), s.Class, state, free, total)
-			name, nodes = "", ""
+			name = ""
+			nodes = ""
 		}
 		if len(r.Stores) == 0 {
 			t.Add(name, nodes, "-", "-", "-", "-", "-", "-", "-")

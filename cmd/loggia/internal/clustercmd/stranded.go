@@ -35,7 +35,8 @@ func approve(ui *output.Printer, cmd *cobra.Command, cl *client.Client, change v
 	unknown := errors.Is(err, gallery.ErrForbidden)
 	if errors.Is(err, gallery.ErrNotFound) { // a node that has the route refuses an empty query as invalid
 		if _, probe := cl.StrandedHosts(cmd.Context(), v1.StrandedQuery{}); errors.Is(probe, gallery.ErrNotFound) {
-			unknown, err = true, &gallery.Error{Kind: gallery.ErrNotAllowed, Message: "the node's release does not track what hosts know"}
+			unknown = true
+			err = &gallery.Error{Kind: gallery.ErrNotAllowed, Message: "the node's release does not track what hosts know"}
 		}
 	}
 	if unknown {

@@ -106,7 +106,8 @@ func pathFormOf(cmd *cobra.Command, form string) pathForm {
 	}
 	p.alsoSlash = form == "[GALLERY[/IMAGE]]"
 	if strings.Contains(form, "APP") {
-		p.images, p.bareApps = false, true
+		p.images = false
+		p.bareApps = true
 	}
 	if slices.Contains([]string{"publish", "import", "copy"}, cmd.Name()) && p.max == 3 { // the version is new
 		p.min = 2

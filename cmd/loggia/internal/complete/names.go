@@ -62,7 +62,8 @@ func (p pathForm) children(ctx context.Context, cl *client.Client, parent []stri
 		}
 		return names
 	}
-	g, image := parent[0], parent[1]
+	g := parent[0]
+	image := parent[1]
 	if p.bareApps {
 		image = "@" + strings.TrimPrefix(image, "@")
 	}

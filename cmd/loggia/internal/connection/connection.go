@@ -60,7 +60,8 @@ func (s *Settings) AddFlags(root *cobra.Command) {
 	f.StringVar(&s.CACert, "cacert", input.Getenv("LOGGIA_CACERT", ""), "CA certificate file of the cluster (LOGGIA_CACERT)")
 	f.StringVar(&s.contextName, "context", input.Getenv("LOGGIA_CONTEXT", ""), "saved context to use (LOGGIA_CONTEXT)")
 	_ = root.RegisterFlagCompletionFunc("context", CompleteContexts) // fails only for an unknown flag
-	s.globalFlags, s.clientIDWarning = f, new(sync.Once)
+	s.globalFlags = f
+	s.clientIDWarning = new(sync.Once)
 	s.identity = &identity{}
 }
 

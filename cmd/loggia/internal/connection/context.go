@@ -37,7 +37,8 @@ func (s *Settings) ApplyContext() error {
 		if !given("token-file") {
 			s.tokenFile = ""
 		}
-		tokenVariable, s.ignoreTokenVariable = "", true
+		tokenVariable = ""
+		s.ignoreTokenVariable = true
 	case given("address"):
 		return nil
 	case len(s.Addresses) > 0:
@@ -62,7 +63,8 @@ func (s *Settings) ApplyContext() error {
 	}
 	s.CACert = cmp.Or(s.CACert, saved.CACert)
 	if s.token == "" && s.tokenFile == "" && tokenVariable == "" {
-		s.token, s.tokenFile = saved.Token, saved.TokenFile
+		s.token = saved.Token
+		s.tokenFile = saved.TokenFile
 		s.tokenOfContext = s.token != "" || s.tokenFile != ""
 	}
 	if variablesOfOtherCluster(s.Addresses) {

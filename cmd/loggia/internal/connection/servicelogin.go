@@ -105,9 +105,11 @@ func (s *Settings) warnOfIgnoredClientID(token string) {
 	if id == "" || token == "" || strings.EqualFold(id, claimsOf(token).AppID) {
 		return
 	}
-	source, advice := "the saved login", "run loggia logout"
+	source := "the saved login"
+	advice := "run loggia logout"
 	if s.tokenOfContext {
-		source, advice = "the context's token", "set LOGGIA_ADDRESS and LOGGIA_CACERT in place of the context"
+		source = "the context's token"
+		advice = "set LOGGIA_ADDRESS and LOGGIA_CACERT in place of the context"
 	} else if saved, _ := savedToken(NodeURLs(s.Addresses), time.Now()); saved != token {
 		return
 	} else if s.ignoreTokenVariable {

@@ -169,7 +169,8 @@ func runDeployment(ctx context.Context, env *cli.Env, cl *client.Client, o deplo
 		}
 		body["location"] = cmp.Or(o.location, cl.AwayFrom(), me.Region)
 	}
-	request.Method, request.Body = http.MethodPut, body
+	request.Method = http.MethodPut
+	request.Body = body
 	if o.whatIf {
 		return whatIf(ctx, env, cl, request)
 	}
@@ -217,7 +218,8 @@ func whatIf(ctx context.Context, env *cli.Env, cl *client.Client, request client
 			Diagnostics []template.Warning
 		}
 	}
-	request.Method, request.Path = http.MethodPost, request.Path+"/whatIf"
+	request.Method = http.MethodPost
+	request.Path = request.Path + "/whatIf"
 	if _, err := cl.ARM(ctx, request, &result); err != nil {
 		return err
 	}

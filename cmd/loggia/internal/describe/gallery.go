@@ -31,7 +31,8 @@ func GalleryFeeds(ctx context.Context, cl *client.Client, id string) ([]v1.Feed,
 
 func FeedLines(feeds []v1.Feed) (lines []string) {
 	for _, f := range feeds {
-		readers, images := "whoever has its secret", "all images"
+		readers := "whoever has its secret"
+		images := "all images"
 		if f.Anonymous {
 			readers = "anonymous: anyone who can reach a node"
 		}

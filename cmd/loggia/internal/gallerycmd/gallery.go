@@ -154,7 +154,8 @@ func changedSoftDelete(cmd *cobra.Command) (enabled *bool, days *int, err error)
 		if n < 1 || n > gallery.MaxSoftDeleteDays {
 			return nil, nil, clierr.Usagef("--soft-delete-days: %d: must be 1 to %d", n, gallery.MaxSoftDeleteDays)
 		}
-		enabled, days = new(true), &n
+		enabled = new(true)
+		days = &n
 	}
 	if on, _ := cmd.Flags().GetBool("soft-delete"); cmd.Flags().Changed("soft-delete") {
 		enabled = &on

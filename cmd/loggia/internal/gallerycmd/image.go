@@ -64,7 +64,8 @@ func imageCreate(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			i.Gallery, i.Name = n[0], n[1]
+			i.Gallery = n[0]
+			i.Name = n[1]
 			if i.Tags, err = input.InitialTags(cmd); err != nil {
 				return err
 			}
@@ -73,7 +74,8 @@ func imageCreate(env *cli.Env) *cobra.Command {
 			if err := changedDefaults(env.Conn, cmd, cl, &p); err != nil {
 				return err
 			}
-			i.DefaultEncryptionSet, i.RequireEncryption = p.DefaultEncryptionSet, p.RequireEncryption
+			i.DefaultEncryptionSet = p.DefaultEncryptionSet
+			i.RequireEncryption = p.RequireEncryption
 			if p.DefaultRegions != nil {
 				i.DefaultRegions = *p.DefaultRegions
 			}

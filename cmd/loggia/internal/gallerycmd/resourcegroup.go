@@ -95,7 +95,8 @@ func patchResourceGroup(ctx context.Context, cl *client.Client, id, location str
 		return current.Tags, response.ETag, err
 	}, func(tags *map[string]string, ifMatch string) error {
 		patch := request
-		patch.Method, patch.If.IfMatch = http.MethodPatch, ifMatch
+		patch.Method = http.MethodPatch
+		patch.If.IfMatch = ifMatch
 		patch.Body = struct {
 			Location string             `json:"location,omitempty"`
 			Tags     *map[string]string `json:"tags,omitempty"`

@@ -53,13 +53,15 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 			}
 		}
 		created, err := create(p, func(region string) (v1.HostJoinToken, error) {
-			r.Addresses, r.Region = p.own, region
+			r.Addresses = p.own
+			r.Region = region
 			return cl.CreateHostJoinToken(cmd.Context(), r)
 		})
 		if err != nil {
 			return err
 		}
-		token.Addresses, created.Nodes = p.addresses(created.Region, created.Nodes), nil
+		token.Addresses = p.addresses(created.Region, created.Nodes)
+		created.Nodes = nil
 		return printJoinToken(env.UI, token, created)
 	})
 	cmd.AddCommand(&cobra.Command{

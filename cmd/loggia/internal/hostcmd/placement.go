@@ -36,7 +36,8 @@ func newPlacement(cmd *cobra.Command, env *cli.Env, cl *client.Client) (p placem
 		return p, err
 	}
 	found, _ := env.Conn.Fallbacks(cmd.Context(), cl) // the given addresses are enough
-	p.known, p.firstRegion = slices.Concat(connection.NodeURLs(env.Conn.Addresses), found.Fallbacks), found.Region
+	p.known = slices.Concat(connection.NodeURLs(env.Conn.Addresses), found.Fallbacks)
+	p.firstRegion = found.Region
 	for _, node := range found.Remote {
 		p.known = append(p.known, node.URL)
 	}

@@ -171,7 +171,8 @@ func tableSectors(head []byte) (sizes []int) {
 		return sizes
 	}
 	for entry := range slices.Chunk(head[446:510], 16) {
-		status, kind := entry[0], entry[4]
+		status := entry[0]
+		kind := entry[4]
 		if status&0x7f != 0 { // the boot code of a file system
 			return nil
 		}
@@ -186,7 +187,8 @@ func tableSectors(head []byte) (sizes []int) {
 // bytes will overwrite it.
 func oldBackupGPT(device *os.File, sector int, size int64) int64 {
 	end, err := hostfs.Size(device)
-	at, signature := end-int64(sector), make([]byte, len(gptSignature))
+	at := end - int64(sector)
+	signature := make([]byte, len(gptSignature))
 	if err != nil || at < size {
 		return 0
 	}

@@ -68,7 +68,8 @@ func (o *OutputFlags) Resolve(out string, given bool, warnings io.Writer) error 
 	case o.Format == formatAuto && named:
 		o.Format = extension
 	case o.Format == formatAuto:
-		o.Format, o.implicit = string(diskformat.OutputRaw), true
+		o.Format = string(diskformat.OutputRaw)
+		o.implicit = true
 		if !rawExtension.MatchString(extension) && !IsDevice(out) {
 			fmt.Fprintf(warnings, "warning: --format auto: Loggia does not write .%s files, so %s will be a raw disk; "+
 				"use .raw, .qcow2, .vhd, .vhdx or .vmdk\n", extension, out)

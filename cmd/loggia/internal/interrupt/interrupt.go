@@ -16,7 +16,8 @@ var reloads atomic.Bool
 // SIGTERM ends the process at once. SIGHUP stays ignored under nohup.
 func Context() context.Context {
 	ctx, cancel := context.WithCancel(context.Background())
-	stop, hangup := make(chan os.Signal, 1), make(chan os.Signal, 1)
+	stop := make(chan os.Signal, 1)
+	hangup := make(chan os.Signal, 1)
 	signal.Notify(stop, os.Interrupt, syscall.SIGTERM)
 	if !signal.Ignored(syscall.SIGHUP) {
 		signal.Notify(hangup, syscall.SIGHUP) // never stopped: both the shell and the kernel send one when a terminal closes

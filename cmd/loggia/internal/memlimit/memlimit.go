@@ -29,7 +29,8 @@ const (
 func Needed() int64 {
 	held := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/memory/classes/heap/stacks:bytes"}}
 	metrics.Read(held)
-	live, stacks := int64(held[0].Value.Uint64()), int64(held[1].Value.Uint64())
+	live := int64(held[0].Value.Uint64())
+	stacks := int64(held[1].Value.Uint64())
 	return live + live/4 + 2*stacks
 }
 

@@ -109,7 +109,8 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 	if err := env.Conn.ApplyContext(); err != nil {
 		return err
 	}
-	scope.Subscription, scope.ResourceGroup = cmp.Or(o.toSubscription, scope.Subscription), cmp.Or(o.toGroup, scope.ResourceGroup)
+	scope.Subscription = cmp.Or(o.toSubscription, scope.Subscription)
+	scope.ResourceGroup = cmp.Or(o.toGroup, scope.ResourceGroup)
 	cl, err := env.Conn.Client()
 	if err != nil {
 		return err

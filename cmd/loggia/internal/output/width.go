@@ -68,7 +68,8 @@ func (t Table) layout(limit int) []int {
 		if moved < len(t.Secondary) {
 			i = slices.Index(t.Head, t.Secondary[moved])
 		}
-		total, widths[i] = total-widths[i], 0
+		total = total - widths[i]
+		widths[i] = 0
 	}
 	return widths
 }
@@ -107,7 +108,8 @@ func (p *Printer) Wrap(text string, width int) (lines []string) {
 	if length(text) > width && !p.Redirected() {
 		for _, w := range word.FindAllStringIndex(text, -1) {
 			if end > start && length(text[start:w[1]]) > width {
-				lines, start = append(lines, text[start:end]), w[0]
+				lines = append(lines, text[start:end])
+				start = w[0]
 			}
 			end = w[1]
 		}
@@ -149,8 +151,10 @@ const maxLeadingCell = 24
 // wrapped returns the lines of a table whose last column wraps in place. A row with a cell that is too long for
 // its column has the last column on its next line. Other rows are not affected.
 func (p *Printer) wrapped(t Table) (lines []string) {
-	last, rows := len(t.Head)-1, append([][]string{t.Head}, t.Rows...)
-	widths, start := make([]int, last), 0
+	last := len(t.Head) - 1
+	rows := append([][]string{t.Head}, t.Rows...)
+	widths := make([]int, last)
+	start := 0
 	for i := range widths {
 		for _, row := range rows {
 			if width := length(printable.Line(row[i])); width <= maxLeadingCell {
@@ -165,10 +169,12 @@ func (p *Printer) wrapped(t Table) (lines []string) {
 			line += fmt.Sprintf("%-*s", width-columnGap, printable.Line(row[i])) + strings.Repeat(" ", columnGap)
 		}
 		if length(line) > start {
-			lines, line = append(lines, strings.TrimRight(line, " ")), ""
+			lines = append(lines, strings.TrimRight(line, " "))
+			line = ""
 		}
 		for _, text := range p.wrapHanging(row[last], TableWidth-start) {
-			lines, line = append(lines, fmt.Sprintf("%-*s%s", start, line, text)), ""
+			lines = append(lines, fmt.Sprintf("%-*s%s", start, line, text))
+			line = ""
 		}
 	}
 	return lines

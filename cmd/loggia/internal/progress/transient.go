@@ -97,6 +97,7 @@ func (c *Countdown) Update(left int, note string) {
 		fmt.Fprintln(c, note)
 	}
 	c.bar.Total = max(c.bar.Total, c.bar.Done+int64(left))
-	c.bar.Done, c.bar.Note = c.bar.Total-int64(left), note
+	c.bar.Done = c.bar.Total - int64(left)
+	c.bar.Note = note
 	c.Set(c.bar)
 }

@@ -151,7 +151,8 @@ the new version's home region. The copy remains when the source is unshared or d
 
 // copySource resolves SOURCE to the id of one version. The definition is empty if the caller may not read it.
 func copySource(ctx context.Context, conn *connection.Settings, arg, region string) (id string, definition v1.Image, err error) {
-	of, name := conn.Scope, input.ShortSharedName(arg, "GALLERY/IMAGE/VERSION")
+	of := conn.Scope
+	name := input.ShortSharedName(arg, "GALLERY/IMAGE/VERSION")
 	of.ResourceGroup = "" // --resource-group is that of the copy
 	if arm.IsResourceID(arg) {
 		if name, of, err = arm.ParseResourceID(arg); err != nil {

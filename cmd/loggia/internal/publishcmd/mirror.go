@@ -192,8 +192,10 @@ func mirrorSync(env *cli.Env) *cobra.Command {
 
 // awaitMirror polls until a requested check and its import have ended, and shows the mirror.
 func awaitMirror(ctx context.Context, ui *output.Printer, cl *client.Client, m v1.Mirror, noWait bool) error {
-	name, announced := m.Gallery+"/"+m.Image, ""
-	board, started := progress.NewTransient(ui.Err), time.Now()
+	name := m.Gallery + "/" + m.Image
+	announced := ""
+	board := progress.NewTransient(ui.Err)
+	started := time.Now()
 	defer board.Close()
 	for !noWait && (m.State == v1.MirrorChecking || m.State == v1.MirrorImporting) {
 		if m.Importing != "" && m.Importing != announced {

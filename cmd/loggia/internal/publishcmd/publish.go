@@ -317,7 +317,8 @@ func printEstimate(ui *output.Printer, estimate v1.Estimate) error {
 	output.PrintWarnings(ui.Err, estimate.Warnings)
 	t := output.Table{Head: []string{"REGION", "REPLICAS", "TO SEND", "TIME"}}
 	for _, r := range estimate.Regions {
-		bytes, took := printable.Size(r.Bytes), "no limit set"
+		bytes := printable.Size(r.Bytes)
+		took := "no limit set"
 		switch {
 		case r.Bytes == 0:
 			took = "-"

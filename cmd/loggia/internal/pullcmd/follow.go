@@ -110,7 +110,8 @@ func replaceOutput(ctx context.Context, ui *output.Printer, cl *client.Client, v
 		flags := imagefile.InputFlags{AsIs: true}
 		if current, err := imagefile.OpenSeed(ctx, ui, q.Out, flags, q.Disk); err == nil {
 			current.Close()
-			q.seed, q.seedFlags = q.Out, flags
+			q.seed = q.Out
+			q.seedFlags = flags
 		}
 	}
 	return Download(ctx, ui, cl, v, q)

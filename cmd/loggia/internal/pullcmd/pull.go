@@ -248,7 +248,8 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 		localimage.RememberFile(ctx, nodes, q.Out, root)
 		imagefile.WarnAfterWrite(ui, q.Out)
 	}
-	took, wire := time.Since(started), printable.Size(p.Wire)+" on the wire"
+	took := time.Since(started)
+	wire := printable.Size(p.Wire) + " on the wire"
 	if p.Deltas > 0 {
 		wire += ", " + printable.Size(p.Deltas) + " of it as deltas"
 	}
@@ -326,7 +327,8 @@ func Run(ctx context.Context, ui *output.Printer, src pull.Source, o pull.Option
 
 // pullUnlinked pulls into dir and returns a file without a name, so that a broken pipe leaves nothing behind.
 func pullUnlinked(ctx context.Context, src pull.Source, o pull.Options, dir string) (*os.File, pull.Progress, error) {
-	o.Out, o.NoSync = filepath.Join(dir, "disk"), true
+	o.Out = filepath.Join(dir, "disk")
+	o.NoSync = true
 	p, err := pull.Run(ctx, src, o)
 	if err != nil {
 		return nil, p, err

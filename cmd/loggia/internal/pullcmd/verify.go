@@ -82,7 +82,8 @@ func printRoot(ctx context.Context, ui *output.Printer, file string, flags image
 }
 
 func computeRoot(ctx context.Context, ui *output.Printer, disk transfer.Source) (transfer.Result, error) {
-	board, started := progress.NewTransient(ui.Err), time.Now()
+	board := progress.NewTransient(ui.Err)
+	started := time.Now()
 	defer board.Close()
 	return transfer.Root(ctx, disk, transfer.Options{
 		Budget:  budget.OfProcess(),
@@ -95,7 +96,8 @@ func computeRoot(ctx context.Context, ui *output.Printer, disk transfer.Source) 
 
 // compare verifies the file args[0] against a disk of the version args[1].
 func compare(ctx context.Context, env *cli.Env, args []string, flags imagefile.InputFlags, which string) error {
-	ui, isDevice := env.UI, imagefile.IsDevice(args[0])
+	ui := env.UI
+	isDevice := imagefile.IsDevice(args[0])
 	flags.AsIs = flags.AsIs || isDevice // the end of a device may hold anything
 	local, err := imagefile.Open(ctx, ui, args[0], flags, which)
 	if err != nil {

@@ -142,7 +142,8 @@ func (f *storeFlags) parseStore(text string) (config.Store, error) {
 		return config.Store{}, clierr.Usagef("--store %s: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, "+
 			"or pass --s3-credentials-file", text)
 	default:
-		c.AccessKeyEnv, c.SecretKeyEnv = "AWS_ACCESS_KEY_ID", "AWS_SECRET_ACCESS_KEY"
+		c.AccessKeyEnv = "AWS_ACCESS_KEY_ID"
+		c.SecretKeyEnv = "AWS_SECRET_ACCESS_KEY"
 		if input.Getenv("AWS_SESSION_TOKEN", "") != "" {
 			c.SessionTokenEnv = "AWS_SESSION_TOKEN"
 		}

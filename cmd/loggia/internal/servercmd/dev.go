@@ -70,7 +70,8 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 
 // printEnvironment writes the variables that clients need to envFile, or else to standard output.
 func printEnvironment(ui *output.Printer, cluster dev.Cluster, envFile string) error {
-	names, all := cluster.Regions, cluster.URLs
+	names := cluster.Regions
+	all := cluster.URLs
 	var b strings.Builder
 	assign := func(name, value string) {
 		fmt.Fprintf(&b, "export %s=%s\n", name, output.ShellQuote(value))

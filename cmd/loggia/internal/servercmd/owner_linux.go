@@ -18,7 +18,8 @@ func asOwnerOf(dir string, check func(user string) error) error {
 	if os.Geteuid() != 0 || unix.Stat(dir, &stat) != nil || stat.Uid == 0 {
 		return nil
 	}
-	name, groups := fmt.Sprint(stat.Uid), []int{int(stat.Gid)}
+	name := fmt.Sprint(stat.Uid)
+	groups := []int{int(stat.Gid)}
 	if owner, err := user.LookupId(name); err == nil {
 		name = owner.Username
 		ids, _ := owner.GroupIds()

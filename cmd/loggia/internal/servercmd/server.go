@@ -189,7 +189,8 @@ func memoryBudget(m config.Memory) memlimit.Server {
 	root := os.DirFS("/")
 	s := memlimit.Server{Base: int64(m.Limit), Explicit: m.LimitGiven(), Cgroup: budget.OfCgroup(root)}
 	if env := os.Getenv("GOMEMLIMIT"); !m.LimitGiven() && env != "" && env != "off" {
-		s.Base, s.Explicit = debug.SetMemoryLimit(-1), true
+		s.Base = debug.SetMemoryLimit(-1)
+		s.Explicit = true
 	}
 	if !s.Explicit {
 		s.Base = memlimit.WithinCgroup(s.Base, s.Cgroup)
@@ -223,7 +224,8 @@ func adjustMemoryLimit(ctx context.Context, n *node.Node, memory memlimit.Server
 		debug.SetMemoryLimit(want)
 		n.SetMemoryShort(short)
 		if short != wasShort && time.Since(logged) >= memoryLogInterval {
-			wasShort, logged = short, time.Now()
+			wasShort = short
+			logged = time.Now()
 			log.Warn("effective memory limit changed to fit the cluster state and the open connections; see memory.limit",
 				"enough", !short, "MiB", want>>20)
 		}

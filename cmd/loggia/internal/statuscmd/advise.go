@@ -107,8 +107,10 @@ func advise(r v1.RegionStatus, vms, scaleSets int) regionAdvice {
 	add := func(format string, args ...any) { a.Advice = append(a.Advice, fmt.Sprintf(format, args...)) }
 
 	// A replica is complete when all its disks are, in all its zones.
-	requested, incomplete := map[int]bool{}, map[int]bool{}
-	stores, addsStore := map[string]bool{}, map[int]bool{}
+	requested := map[int]bool{}
+	incomplete := map[int]bool{}
+	stores := map[string]bool{}
+	addsStore := map[int]bool{}
 	firstZonal := gallery.SlotNumbers(gallery.StandardZRS, 1)[0]
 	for _, p := range r.Replicas {
 		slot := p.Slot
@@ -120,10 +122,12 @@ func advise(r v1.RegionStatus, vms, scaleSets int) regionAdvice {
 		if p.State != string(gallery.ReplicaCompleted) {
 			incomplete[slot] = true
 		} else if p.Disk == r.Replicas[0].Disk && !stores[p.Store] {
-			stores[p.Store], addsStore[slot] = true, true
+			stores[p.Store] = true
+			addsStore[slot] = true
 		}
 	}
-	a.Replicas, a.Stores = len(requested)-len(incomplete), len(stores)
+	a.Replicas = len(requested) - len(incomplete)
+	a.Stores = len(stores)
 
 	if len(requested) < a.Recommended {
 		why := "one per 20 VMs and one per scale set"

@@ -106,7 +106,8 @@ func (v statusView) addRegions(t *output.Table, regions []v1.Region, members []v
 	if !v.wide && len(regions) > maxRegionLines {
 		var nodes, stores int
 		for _, r := range regions {
-			nodes, stores = nodes+r.Nodes, stores+len(r.Stores)
+			nodes = nodes + r.Nodes
+			stores = stores + len(r.Stores)
 		}
 		t.Add("regions", fmt.Sprintf("%d with %s and %s (--wide also lists the healthy ones)",
 			len(regions), printable.Count(nodes, "node"), printable.Count(stores, "store")))

@@ -119,7 +119,8 @@ func watchStatus(ctx context.Context, ui *output.Printer, cl *client.Client, ver
 func progressBars(s v1.VersionStatus, age float64) []progress.Bar {
 	bars := statusView{}.versionBars(s)
 	if age > 0 && len(bars) > 0 {
-		bars[0].Note, bars[0].KeepNote = bars[0].Note+"; "+ageText(age), true
+		bars[0].Note = bars[0].Note + "; " + ageText(age)
+		bars[0].KeepNote = true
 	}
 	return bars
 }

@@ -127,7 +127,8 @@ func (t *hostTally) add(r v1.Rollout) (met bool, leftOut int) {
 	for _, c := range r.ByWanted {
 		stranded -= c.Failed
 	}
-	met, leftOut = len(r.ByWanted) > 0, r.Counts.Total-stranded
+	met = len(r.ByWanted) > 0
+	leftOut = r.Counts.Total - stranded
 	for version, c := range r.ByWanted {
 		lacking := c.Offline - c.OfflineReady
 		if absent, known := t.absent[version]; !known || lacking < absent {
@@ -135,7 +136,8 @@ func (t *hostTally) add(r v1.Rollout) (met bool, leftOut int) {
 		}
 		awaited := c.Total - t.absent[version]
 		need := int(math.Ceil(float64(awaited+stranded)*t.percent/100 - 1e-9))
-		met, leftOut = met && c.Ready+c.OfflineReady >= max(need, 1), leftOut-awaited
+		met = met && c.Ready+c.OfflineReady >= max(need, 1)
+		leftOut = leftOut - awaited
 	}
 	t.previous = r
 	return met, leftOut
@@ -203,7 +205,8 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 				}
 				return ui.Print(rollout, output.Table{})
 			default:
-				failures, failingPolls = nil, 0
+				failures = nil
+				failingPolls = 0
 			}
 		} else if retryable(err) && time.Since(heard) < maxHostOutage {
 			cl.Next()
@@ -257,7 +260,8 @@ func pollRollout(ctx context.Context, cl *client.Client, query v1.HostQuery) (v1
 // hostFailures names the first hosts that have failed, with their errors.
 func hostFailures(ctx context.Context, cl *client.Client, query v1.HostQuery, failed int) error {
 	text := fmt.Sprintf("%d of the hosts failed; see loggia host list %s --state failed", failed, query.Image)
-	query.State, query.Limit = v1.HostFailed, maxFailedHosts
+	query.State = v1.HostFailed
+	query.Limit = maxFailedHosts
 	hosts, _ := cl.Hosts(ctx, query) // the count is enough
 	for _, host := range hosts.Value {
 		for _, image := range host.Images {

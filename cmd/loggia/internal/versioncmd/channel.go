@@ -359,7 +359,8 @@ func rollbackWarnings(before, after v1.Channel) (warnings []string) {
 		if i < 0 || was.Version == "" || after.Regions[i].Version != was.Version {
 			continue
 		}
-		now, o := after.Regions[i], outcome{version: was.Version}
+		now := after.Regions[i]
+		o := outcome{version: was.Version}
 		switch {
 		case was.Revoked != "" && now.Revoked != was.Revoked:
 			o.why = "only removed the revoked " + was.Revoked

@@ -66,7 +66,8 @@ func listEach[T any](ctx context.Context, ui *output.Printer, cl *client.Client,
 // deleted meanwhile, and warns of what the caller may not read.
 func gather[T any](ctx context.Context, ui *output.Printer, names []string,
 	list func(ctx context.Context, n int) ([]T, error)) ([]T, error) {
-	results, denied := make([][]T, len(names)), make([]string, len(names))
+	results := make([][]T, len(names))
+	denied := make([]string, len(names))
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxListRequests)
 	for n, name := range names {
@@ -126,7 +127,8 @@ func (s imageSet) galleries(ctx context.Context, cl *client.Client) (names []str
 		}
 		for _, i := range catalog.Value {
 			if key := strings.ToLower(i.Gallery); !listed[key] {
-				names, listed[key] = append(names, i.Gallery), true
+				names = append(names, i.Gallery)
+				listed[key] = true
 			}
 		}
 	}

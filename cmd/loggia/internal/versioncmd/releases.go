@@ -106,7 +106,8 @@ func fetchReleases(ctx context.Context, cl *client.Client, galleryName, image st
 	}
 	r := imageReleases{cl, galleryName, image, versions.Value, map[string]v1.VersionStatus{}}
 	if len(r.versions) > 0 { // the stored spelling
-		r.gallery, r.image = r.versions[0].Gallery, r.versions[0].Image
+		r.gallery = r.versions[0].Gallery
+		r.image = r.versions[0].Image
 	}
 	for _, c := range channels.Value {
 		if c.Rollout != nil {
@@ -147,7 +148,8 @@ func (r imageReleases) latestPositions() (positions []position) {
 		for _, target := range v.TargetRegions {
 			i := slices.IndexFunc(positions, func(p position) bool { return p.region == target.Name })
 			if i < 0 {
-				i, positions = len(positions), append(positions, position{region: target.Name})
+				i = len(positions)
+				positions = append(positions, position{region: target.Name})
 			}
 			switch p := &positions[i]; {
 			case p.served != "":
@@ -180,7 +182,8 @@ func (r imageReleases) rows(ctx context.Context, channel string, positions []pos
 				return row.Version == version && row.State == state && row.Note == note
 			})
 			if i < 0 {
-				i, rows = len(rows), append(rows, release{r.gallery, r.image, channel, version, state, nil, note})
+				i = len(rows)
+				rows = append(rows, release{r.gallery, r.image, channel, version, state, nil, note})
 			}
 			rows[i].Regions = append(rows[i].Regions, p.region)
 		}
@@ -204,7 +207,8 @@ func (r imageReleases) state(ctx context.Context, v v1.Version, p position) (sta
 	case v.Name != p.served && !targets(v, p.region):
 		return "untargeted", ""
 	}
-	complete, obstacle := v.State == "Completed", ""
+	complete := v.State == "Completed"
+	obstacle := ""
 	if !complete {
 		complete, obstacle = statuscmd.RegionOutlook(r.status(ctx, v), p.region)
 	}

@@ -25,7 +25,8 @@ func channelSettings(c v1.Channel) *Channel {
 			version = cmp.Or(version, "none") + " (behind the revoked " + r.Revoked + ")"
 		}
 		staged = staged || i > 0 && version != out.Version
-		out.Version, perRegion = version, append(perRegion, cmp.Or(version, "none")+" in "+r.Name)
+		out.Version = version
+		perRegion = append(perRegion, cmp.Or(version, "none")+" in "+r.Name)
 	}
 	if staged {
 		out.Version = strings.Join(perRegion, ", ")
@@ -186,7 +187,8 @@ func (ch *Channel) checkMove(ctx context.Context, s *session, c *Change) error {
 				"release it again with loggia channel set %s %[1]s", ch.Version, c.title())
 		}
 	}
-	old, want := c.old.(*Channel), ch.versions()[0]
+	old := c.old.(*Channel)
+	want := ch.versions()[0]
 	if strings.Contains(old.Version, " in ") {
 		c.warnf("this ends a staged rollout: all regions get %s", want)
 	}

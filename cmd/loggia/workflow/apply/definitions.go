@@ -82,7 +82,8 @@ func (d *DefinitionSettings) toRow(at address) (gallery.Image, error) {
 	}
 	ref := gallery.ImageRef{GalleryRef: galleryRef("gallery"), Image: gallery.ImageName(at.definition)}
 	if at.kind == kindApplication {
-		ref.Kind, ref.Image = gallery.ArtifactApplication, ref.Image[1:]
+		ref.Kind = gallery.ArtifactApplication
+		ref.Image = ref.Image[1:]
 	}
 	return gallery.Image{
 		Ref:            ref,
@@ -104,7 +105,8 @@ func (d *DefinitionSettings) normalize(at address) error {
 
 func (i *ImageSettings) normalize(at address) error {
 	row, err := i.toRow(at)
-	id, byDefault := i.identifier(at), new(ImageSettings).identifier(at)
+	id := i.identifier(at)
+	byDefault := new(ImageSettings).identifier(at)
 	omitName(&i.Publisher, byDefault.Publisher)
 	omitName(&i.Offer, byDefault.Offer)
 	if i.Offer != "" {
@@ -358,7 +360,8 @@ func (*DefinitionSettings) put(ctx context.Context, s *session, c *Change, old s
 		body.Publisher = id.Publisher
 		body.Offer = id.Offer
 		body.SKU = id.SKU
-		body.OSState, body.HyperVGeneration = cmp.Or(i.OSState, gallery.StateGeneralized), cmp.Or(i.Generation, gallery.GenerationV2)
+		body.OSState = cmp.Or(i.OSState, gallery.StateGeneralized)
+		body.HyperVGeneration = cmp.Or(i.Generation, gallery.GenerationV2)
 		body.Architecture = cmp.Or(i.Architecture, gallery.ArchX64)
 	}
 	if c.changes("defaultRegions") {

@@ -174,7 +174,8 @@ func (s *session) isCaller(label string) bool {
 // exportPrincipals adds the principals that the file's assignments name, and their groups. With all, it adds the others
 // too, except external users that have only logged in.
 func (s *session) exportPrincipals(ctx context.Context, f *File, all bool) error {
-	d, selected := &s.principals, map[string]bool{}
+	d := &s.principals
+	selected := map[string]bool{}
 	assigned := map[string]bool{}
 	for _, r := range flatten(f, strictyaml.Position{}) {
 		if id := d.id(r.principal); r.kind == kindAssignment {

@@ -104,7 +104,8 @@ func (set *SetSettings) put(ctx context.Context, s *session, c *Change, old stor
 	group, name := splitSetName(c.set)
 	was, _ := old.raw.(armSet)
 	body := armSet{armResource: s.armBody(c, set.Location, set.Tags)}
-	body.Properties.ActiveKey, body.Properties.AutoRotate = was.Properties.ActiveKey, set.AutoRotate
+	body.Properties.ActiveKey = was.Properties.ActiveKey
+	body.Properties.AutoRotate = set.AutoRotate
 	newKey := c.Action == Create || c.changes("key")
 	if newKey {
 		origin, _, _ := strings.Cut(cmp.Or(was.Properties.ActiveKey.URL, keyOrigin), "/keys/")

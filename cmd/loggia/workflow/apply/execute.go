@@ -29,7 +29,8 @@ func (p *Plan) Execute(ctx context.Context) error {
 
 func (s *session) run(ctx context.Context, st step) error {
 	err := s.write(ctx, st.write)
-	st.of.Done, st.of.Outputs = err == nil && st.last, st.write.Outputs
+	st.of.Done = err == nil && st.last
+	st.of.Outputs = st.write.Outputs
 	if err != nil {
 		return fmt.Errorf("%s %s: %w", st.of.Action, st.of.address, explain(err))
 	}

@@ -95,7 +95,8 @@ func containsName(names []string, name string) bool {
 
 // keepReferenced drops what is outside the file's galleries, unless they refer to it.
 func keepReferenced(f *File) {
-	f.Access, f.ClusterAssignments = Access{}, nil
+	f.Access = Access{}
+	f.ClusterAssignments = nil
 	used := map[address]bool{}
 	use := func(a address) { used[a.key()] = true }
 	for _, r := range flatten(&File{Galleries: f.Galleries}, strictyaml.Position{}) {

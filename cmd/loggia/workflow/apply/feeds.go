@@ -57,7 +57,8 @@ func (f *Feed) check(_ context.Context, s *session, c *Change) error {
 	if c.Action == Create {
 		return nil
 	}
-	c.Action, c.Destructive = Replace, true
+	c.Action = Replace
+	c.Destructive = true
 	if !c.old.(*Feed).Anonymous {
 		c.warnf("its secret stops working")
 	}

@@ -128,7 +128,8 @@ func (d *Declaration) decode(name string, text []byte) []resource {
 	d.warnings = append(d.warnings, root.Warnings()...)
 	switch at := root.At("subscription"); {
 	case d.Subscription == "":
-		d.Subscription, d.subscriptionAt = f.Subscription, at
+		d.Subscription = f.Subscription
+		d.subscriptionAt = at
 	case f.Subscription != "" && !strings.EqualFold(f.Subscription, d.Subscription):
 		d.problems = append(d.problems, at.Errorf("%.80q differs from the subscription at %s; apply each subscription "+
 			"separately", f.Subscription, d.subscriptionAt))

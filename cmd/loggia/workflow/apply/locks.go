@@ -108,7 +108,8 @@ func (t lockTable) of(id, name string) *plannedLock {
 	key := strings.ToLower(id)
 	i := slices.IndexFunc(t[key], func(l *plannedLock) bool { return strings.EqualFold(l.name, name) })
 	if i < 0 {
-		i, t[key] = len(t[key]), append(t[key], &plannedLock{scope: id, name: name})
+		i = len(t[key])
+		t[key] = append(t[key], &plannedLock{scope: id, name: name})
 	}
 	return t[key][i]
 }
@@ -140,7 +141,8 @@ func (t lockTable) blocking(id string, deleting bool) (before, after []*plannedL
 
 // planLocks refuses the changes that are locked both before and after the plan, even if by different locks.
 func (s *session) planLocks(changes []*Change) lockTable {
-	t, created := lockTable{}, map[string]bool{}
+	t := lockTable{}
+	created := map[string]bool{}
 	for _, stored := range s.locks {
 		l := t.of(stored.scope, stored.name)
 		l.before, l.after = stored.level, stored.level
@@ -153,7 +155,8 @@ func (s *session) planLocks(changes []*Change) lockTable {
 	for _, c := range changes {
 		if c.kind == kindLock && c.Action != "" {
 			l := t.of(s.id(c.scope), c.name)
-			l.after, l.newScope = c.settings.(*Lock).level(), created[strings.ToLower(l.scope)]
+			l.after = c.settings.(*Lock).level()
+			l.newScope = created[strings.ToLower(l.scope)]
 			if c.Action == Delete {
 				l.after = unlocked
 			}
@@ -164,9 +167,11 @@ func (s *session) planLocks(changes []*Change) lockTable {
 		if c.Action == "" || c.problem != nil || c.kind == kindLock || inTenant {
 			continue
 		}
-		id, deleting := s.id(c.scope), c.Action == Delete || c.Action == Replace
+		id := s.id(c.scope)
+		deleting := c.Action == Delete || c.Action == Replace
 		for _, l := range t.covering(id) { // a deletion is a write too: it may have to suspend a policy
-			l.coversWrite, l.coversDeletion = true, l.coversDeletion || deleting
+			l.coversWrite = true
+			l.coversDeletion = l.coversDeletion || deleting
 		}
 		if before, after := t.blocking(id, deleting); len(before) > 0 && len(after) > 0 {
 			l := after[0]
@@ -198,7 +203,8 @@ func (*Lock) get(ctx context.Context, s *session, at address) (stored, error) {
 
 func (l *Lock) put(ctx context.Context, s *session, c *Change, old stored) error {
 	body, _ := old.raw.(armLock) // keeps the owners
-	body.Properties.Level, body.Properties.Notes = cmp.Or(l.Level, string(gallery.LockCanNotDelete)), l.Notes
+	body.Properties.Level = cmp.Or(l.Level, string(gallery.LockCanNotDelete))
+	body.Properties.Notes = l.Notes
 	return s.armWrite(ctx, http.MethodPut, s.lockRequest(c.address), body, old)
 }
 

@@ -216,7 +216,8 @@ func (*Membership) get(ctx context.Context, s *session, at address) (stored, err
 }
 
 func (m *Membership) put(ctx context.Context, s *session, c *Change, old stored) error {
-	id, was := s.principals.id(c.principal), old.settings.(*Membership).Groups
+	id := s.principals.id(c.principal)
+	was := old.settings.(*Membership).Groups
 	for _, group := range m.Groups {
 		if !containsName(was, group) {
 			if _, err := s.Client.Join(ctx, id, s.principals.id(group)); err != nil {

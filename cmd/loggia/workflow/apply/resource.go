@@ -160,7 +160,8 @@ func flatten(f *File, root strictyaml.Position) []resource {
 		l.addAccess(in, g.Access, at)
 	}
 	for name, set := range entries(f.EncryptionSets) {
-		in, at := scope{set: shortSetName(name)}, root.At("encryptionSets", name)
+		in := scope{set: shortSetName(name)}
+		at := root.At("encryptionSets", name)
 		l.add(address{kind: kindSet, scope: in}, &set.SetSettings, at)
 		l.addAccess(in, Access{Assignments: set.Assignments}, at)
 	}

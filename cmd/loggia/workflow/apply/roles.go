@@ -73,7 +73,8 @@ func (s *session) readRoles(ctx context.Context, f *File) error {
 func (s *session) roleSettings(r armRole) *Role {
 	out := &Role{Description: r.Properties.Description, AssignableScopes: s.scopeLabels(r.Properties.AssignableScopes)}
 	if all := r.Properties.Permissions; len(all) > 0 {
-		out.Permission, out.MorePermissions = all[0], all[1:]
+		out.Permission = all[0]
+		out.MorePermissions = all[1:]
 	}
 	return out
 }
@@ -194,7 +195,8 @@ func (r *Role) warnOfLostLimits(c *Change, old *Role) {
 	if c.changes("assignableScopes") && len(r.AssignableScopes) == 0 {
 		c.warnDestructive("the role can be assigned anywhere in the subscription")
 	}
-	was, now := old.permissions(), r.permissions()
+	was := old.permissions()
+	now := r.permissions()
 	for i := range min(len(was), len(now)) {
 		lost := slices.Concat(without(was[i].NotActions, now[i].NotActions), without(was[i].NotDataActions, now[i].NotDataActions))
 		if len(lost) > 0 {

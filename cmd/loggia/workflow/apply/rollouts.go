@@ -42,7 +42,8 @@ func (ch *Channel) supersedes(ctx context.Context, s *session, c *Change) bool {
 		return false
 	}
 	request := ch.rolloutRequest()
-	request.DryRun, request.Supersede = true, true
+	request.DryRun = true
+	request.Supersede = true
 	_, err := s.Client.StartRollout(ctx, c.gallery, c.definition, c.name, request, client.Precondition{})
 	return !errors.Is(err, client.ErrOldNode) && !errors.Is(err, gallery.ErrNotAllowed) && !errors.Is(err, gallery.ErrInvalid)
 }

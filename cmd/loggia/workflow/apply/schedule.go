@@ -68,7 +68,8 @@ func (c *Change) through(stages ...stage) (steps []step) {
 				continue
 			}
 		}
-		steps, from = append(steps, step{phase: to.phase, write: write, of: c}), to.settings
+		steps = append(steps, step{phase: to.phase, write: write, of: c})
+		from = to.settings
 	}
 	steps[len(steps)-1].last = true
 	return steps

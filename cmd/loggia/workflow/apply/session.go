@@ -182,9 +182,11 @@ func (s *session) scopeOf(id string) (in scope, ok bool) {
 	case len(parts) == 9:
 		in.gallery = parts[8]
 	case len(parts) == 11 && strings.EqualFold(parts[9], "applications"):
-		in.gallery, in.definition = parts[8], "@"+parts[10]
+		in.gallery = parts[8]
+		in.definition = "@" + parts[10]
 	case len(parts) == 11:
-		in.gallery, in.definition = parts[8], parts[10]
+		in.gallery = parts[8]
+		in.definition = parts[10]
 	}
 	return in, strings.EqualFold(s.id(in), id)
 }

@@ -91,7 +91,8 @@ func (*Sharing) get(ctx context.Context, s *session, at address) (stored, error)
 	request := galleriesAPI.at(s.id(at.scope))
 	request.Query = url.Values{"$expand": {"SharingProfile/Groups"}}
 	return armGet(ctx, s, request, func(g armSharing) settings {
-		out, profile := &Sharing{}, g.Properties.SharingProfile
+		out := &Sharing{}
+		profile := g.Properties.SharingProfile
 		if info := profile.CommunityGalleryInfo; info.CommunityGalleryEnabled {
 			out.Community = Community(info.CommunityInfo)
 		}
@@ -110,11 +111,13 @@ func (*Sharing) get(ctx context.Context, s *session, at address) (stored, error)
 
 // put takes up to two steps. Recipients that stay are never without access.
 func (sh *Sharing) put(ctx context.Context, s *session, c *Change, old stored) error {
-	was, profile := old.settings.(*Sharing), old.raw.(armSharing).Properties.SharingProfile
+	was := old.settings.(*Sharing)
+	profile := old.raw.(armSharing).Properties.SharingProfile
 	var steps []sharingUpdate
 	if mode := cmp.Or(profile.Permissions, gallery.SharingPrivate); mode != gallery.SharingPrivate &&
 		(mode != sh.mode() || profile.CommunityGalleryInfo.Prefix != sh.Community.Prefix) {
-		steps, was = append(steps, sharingUpdate{Operation: gallery.ShareReset}), &Sharing{}
+		steps = append(steps, sharingUpdate{Operation: gallery.ShareReset})
+		was = &Sharing{}
 	}
 	if removed := was.recipientsWithout(s, sh); len(removed) > 0 {
 		steps = append(steps, sharingUpdate{Operation: gallery.ShareRemove, Groups: removed})

@@ -95,7 +95,8 @@ func (c *console) read(text string, finished bool) {
 func (c *console) readWait(text string) {
 	switch {
 	case rootUnlocked.MatchString(text):
-		c.passphrase, c.job = "", ""
+		c.passphrase = ""
+		c.job = ""
 	case passphrasePrompt.MatchString(text) && !newPassphrase.MatchString(text):
 		c.passphrase = excerpt(text)
 	case jobEnded.MatchString(text):
@@ -115,7 +116,8 @@ func (c *console) waitsFor() string {
 
 func (c *console) readFailedUnit(text string) {
 	var unit string
-	failed, named := failedUnit.FindStringSubmatch(text), failedUnitName.FindStringSubmatch(text)
+	failed := failedUnit.FindStringSubmatch(text)
+	named := failedUnitName.FindStringSubmatch(text)
 	if failed != nil {
 		unit, _, _ = strings.Cut(strings.TrimSuffix(failed[1]+failed[2], "."), " - ")
 	} else if named != nil {

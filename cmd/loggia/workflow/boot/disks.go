@@ -75,7 +75,8 @@ func seedDisk() nbd.Export {
 		return slices.Concat([]byte{byte(33 + len(name)), 0}, bothEndian(at), bothEndian(size), date,
 			[]byte{flags, 0, 0, 1, 0, 0, 1, byte(len(name))}, []byte(name))
 	}
-	iso, self := make([]byte, sectors*sector), record("\x00", root, sector, directory)
+	iso := make([]byte, sectors*sector)
+	self := record("\x00", root, sector, directory)
 	volume := iso[descriptor*sector:]
 	copy(volume, fmt.Sprintf("\x01CD001\x01\x00%32s%-32s", "", "cidata"))
 	copy(volume[80:], bothEndian(sectors))

@@ -58,7 +58,8 @@ type currentBoot struct {
 func (e *evidence) Write(p []byte) (int, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.idle, e.lastWrite = false, time.Now()
+	e.idle = false
+	e.lastWrite = time.Now()
 	for _, c := range p {
 		if c == '\n' || c == '\r' {
 			e.endLine()
@@ -90,7 +91,8 @@ func (e *evidence) match(text string, finished bool) {
 		}
 	}
 	e.matchPanic(text)
-	b, expect := &e.boot, e.options.Expect
+	b := &e.boot
+	expect := e.options.Expect
 	b.read(text, finished)
 	if b.prompt || b.cloudInitEnded {
 		e.sawOSRunning()
@@ -146,7 +148,8 @@ func (e *evidence) sawSign(sign string) {
 	if e.boot.sign != "" {
 		return
 	}
-	e.boot.sign, e.boot.signAt = sign, time.Now()
+	e.boot.sign = sign
+	e.boot.signAt = time.Now()
 	e.boot.lastSSH = time.Time{} // that response may have come from the initramfs
 	e.sawOSRunning()
 }
@@ -154,7 +157,8 @@ func (e *evidence) sawSign(sign string) {
 func (e *evidence) sawLease(address netip.Addr) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	e.boot.lease, e.boot.leasedAt = address, time.Now()
+	e.boot.lease = address
+	e.boot.leasedAt = time.Now()
 	e.sawOSRunning()
 }
 

@@ -35,7 +35,8 @@ type Machine struct {
 }
 
 func (m Machine) String() string {
-	architecture, firmware := "x64", "BIOS"
+	architecture := "x64"
+	firmware := "BIOS"
 	if m.Arm64 {
 		architecture = "Arm64"
 	}
@@ -58,9 +59,11 @@ func (m Machine) String() string {
 }
 
 func (m Machine) withDefaults() Machine {
-	bus, card := BusVirtio, "virtio"
+	bus := BusVirtio
+	card := "virtio"
 	if m.Windows { // it comes without virtio drivers
-		bus, card = BusSATA, "e1000e"
+		bus = BusSATA
+		card = "e1000e"
 	}
 	m.DiskBus = cmp.Or(m.DiskBus, bus)
 	m.NetworkCard = cmp.Or(m.NetworkCard, card)

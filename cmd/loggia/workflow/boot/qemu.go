@@ -128,7 +128,8 @@ func (q qemu) arguments(m Machine, dir string, disks int, services []service) []
 		args = append(args, "-machine", "q35,graphics=off", "-device", "VGA")
 	}
 	if m.UEFI {
-		code, variables := q.firmware.Mapping.Executable, q.firmware.Mapping.Variables
+		code := q.firmware.Mapping.Executable
+		variables := q.firmware.Mapping.Variables
 		add("-drive", "if=pflash,readonly=on,format=%s,file=%s", cmp.Or(code.Format, "raw"), escape(code.Filename))
 		add("-drive", "if=pflash,snapshot=on,format=%s,file=%s", cmp.Or(variables.Format, "raw"), escape(variables.Filename))
 		if slices.Contains(q.firmware.Features, "requires-smm") {
@@ -141,7 +142,8 @@ func (q qemu) arguments(m Machine, dir string, disks int, services []service) []
 	args = append(args, "-serial", "chardev:serial", "-mon", "chardev=monitor,mode=control", "-device", "virtio-rng-pci")
 
 	// With restrict=on, QEMU serves DHCP and lets no packet of the guest out.
-	network, card := "user,id=net,restrict=on,ipv6=off", m.NetworkCard
+	network := "user,id=net,restrict=on,ipv6=off"
+	card := m.NetworkCard
 	for _, s := range services {
 		network += fmt.Sprintf(",hostfwd=tcp:%s-:%d", s.address, s.port)
 	}

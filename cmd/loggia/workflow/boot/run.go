@@ -39,7 +39,8 @@ type vm struct {
 
 // run starts QEMU once, and collects what it sees in e.
 func (q qemu) run(ctx context.Context, t *test, e *evidence) (Result, error) {
-	o, deadline := t.Options, t.deadline
+	o := t.Options
+	deadline := t.deadline
 	dir, err := os.MkdirTemp("", "loggia-boot-")
 	if err != nil {
 		return Result{}, fmt.Errorf("%w; set TMPDIR to a writable directory", err)
@@ -86,7 +87,8 @@ func (q qemu) run(ctx context.Context, t *test, e *evidence) (Result, error) {
 	began := time.Now()
 	result, err := v.awaitVerdict(ctx, deadline)
 	result.KVM, result.Seconds = q.kvm, time.Since(began).Round(100*time.Millisecond).Seconds()
-	result.DiskBus, result.NetworkCard = o.Machine.DiskBus, o.Machine.NetworkCard
+	result.DiskBus = o.Machine.DiskBus
+	result.NetworkCard = o.Machine.NetworkCard
 	result.CPU = cmp.Or(o.Machine.CPU, "host")
 	result.MAC = o.Machine.MAC.String()
 	doubt := e.doubt(result, q.kvm)
@@ -142,7 +144,8 @@ func (v *vm) awaitVerdict(ctx context.Context, deadline time.Time) (Result, erro
 	var waited, stalled time.Duration // for reads: in all, and without a break until now
 	for ticks := time.Tick(tickInterval); ctx.Err() == nil && time.Now().Before(deadline) && !v.evidence.tick(); <-ticks {
 		if v.pendingReads.Load() > 0 {
-			waited, stalled = waited+tickInterval, stalled+tickInterval
+			waited = waited + tickInterval
+			stalled = stalled + tickInterval
 		} else {
 			stalled = 0
 		}

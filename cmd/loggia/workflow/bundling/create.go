@@ -122,7 +122,8 @@ func (e *Export) addSignatures(ctx context.Context, cl *client.Client, o CreateO
 func (e *Export) addDisks(ctx context.Context, cl *client.Client, o CreateOptions) (err error) {
 	e.inputs = make([]bundle.Input, len(e.Disks))
 	for i, disk := range e.Disks {
-		v, in := o.Version, &e.inputs[i]
+		v := o.Version
+		in := &e.inputs[i]
 		if in.Disk, err = e.scratch.Remote(ctx, cl.Disk(v.Gallery, v.Image, v.Name, disk.LUN), disk.Root); err != nil {
 			return err
 		}

@@ -33,7 +33,8 @@ type ImportOptions struct {
 // Import verifies the whole bundle, and then publishes it and attaches its signatures. p.Warn must be set.
 // If the version exists with the same content, Import only repairs it and adds missing signatures.
 func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOptions) (v publish.Result, err error) {
-	cl, r := p.Client, o.Request
+	cl := p.Client
+	r := o.Request
 	target := signing.Name{Gallery: r.Version.Gallery, Image: r.Version.Image, Version: r.Version.Name}
 	if err := b.checkTarget(target, o.DropSignatures); err != nil {
 		return v, err

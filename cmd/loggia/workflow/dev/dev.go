@@ -216,8 +216,10 @@ func nodeConfig(ctx context.Context, o Options, i int, name string, nodes []*nod
 	if err != nil {
 		return conf, clierr.Usagef("%w", err)
 	}
-	conf.Imports.Allow, conf.Imports.Networks = o.ImportOrigins, o.ImportNetworks
-	conf.Imports.Proxy, conf.Imports.NoProxy = o.ImportProxy, o.importNoProxy
+	conf.Imports.Allow = o.ImportOrigins
+	conf.Imports.Networks = o.ImportNetworks
+	conf.Imports.Proxy = o.ImportProxy
+	conf.Imports.NoProxy = o.importNoProxy
 	if conf.Imports.Accounts, err = parseAccounts(o.Accounts); err != nil {
 		return conf, err
 	}

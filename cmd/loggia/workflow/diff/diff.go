@@ -64,15 +64,19 @@ func Compare(ctx context.Context, m Manifests, from, to v1.Version) (Report, err
 		d := Disk{LUN: lun, FromSize: a.Size, ToSize: b.Size}
 		switch {
 		case slices.ContainsFunc(slices.Concat(from.Imports, to.Imports), func(i v1.Import) bool { return i.LUN == lun }):
-			d.Change, d.Note = "importing", "its import is running or has failed"
+			d.Change = "importing"
+			d.Note = "its import is running or has failed"
 		case !inFrom && !inTo:
 			continue
 		case !inFrom:
-			d.Change, d.Bytes = "added", &Bytes{Added: b.Data}
+			d.Change = "added"
+			d.Bytes = &Bytes{Added: b.Data}
 		case !inTo:
-			d.Change, d.Bytes = "removed", &Bytes{Removed: a.Data}
+			d.Change = "removed"
+			d.Bytes = &Bytes{Removed: a.Data}
 		case a.Root == b.Root:
-			d.Change, d.Bytes = "unchanged", &Bytes{Shared: b.Data}
+			d.Change = "unchanged"
+			d.Bytes = &Bytes{Shared: b.Data}
 		default:
 			d.Change = "changed"
 			bytes, err := compareChunks(ctx, m, withDisk(from, a), withDisk(to, b))

@@ -211,7 +211,8 @@ func (d *doctor) checkStores(ctx context.Context, cl *client.Client, status v1.S
 }
 
 func (d *doctor) checkStore(s v1.StoreStatus) {
-	problems, detail := health.StoreProblems(s), health.StoreDetail(s.Store)
+	problems := health.StoreProblems(s)
+	detail := health.StoreDetail(s.Store)
 	if len(problems) == 0 || problems[0].Detail != detail {
 		d.add(OK, "store", s.Region+"/"+s.Name, detail, "")
 	}

@@ -52,7 +52,8 @@ func newProbeClient(caFile string, timeout time.Duration) (*http.Client, error) 
 
 // checkNodes probes nodes in parallel and returns those that responded. The others get the status ifUnreachable.
 func (d *doctor) checkNodes(ctx context.Context, prober *http.Client, urls []string, ifUnreachable string) (reachable []string) {
-	results, responded := make([]doctor, len(urls)), make([]bool, len(urls))
+	results := make([]doctor, len(urls))
+	responded := make([]bool, len(urls))
 	var group errgroup.Group
 	group.SetLimit(32)
 	for i, url := range urls {
@@ -136,13 +137,17 @@ func (d *doctor) checkClock(address, dateHeader string, sent, received time.Time
 		d.add(Skipped, "clock", address, "the response has no Date header", "")
 		return
 	}
-	offset, direction := date.Sub(received), "ahead of"
+	offset := date.Sub(received)
+	direction := "ahead of"
 	if offset < 0 {
-		offset, direction = sent.Sub(date.Add(time.Second)), "behind"
+		offset = sent.Sub(date.Add(time.Second))
+		direction = "behind"
 	}
-	status, detail := Warning, fmt.Sprintf("%v %s this machine", offset.Round(time.Second), direction)
+	status := Warning
+	detail := fmt.Sprintf("%v %s this machine", offset.Round(time.Second), direction)
 	if offset < clockWarning {
-		status, detail = OK, "agrees with this machine"
+		status = OK
+		detail = "agrees with this machine"
 	} else if offset >= tokens.Skew {
 		status = Failed
 	}
@@ -156,7 +161,8 @@ func (d *doctor) checkClusterTime(_ context.Context, _ *client.Client, status v1
 		return
 	}
 	const advice = "Fix the clocks that are wrong, then run: loggia operator expiry resume"
-	offset, shown := time.Until(status.ClusterTime).Round(time.Second), status.ClusterTime.UTC().Format(time.RFC3339)
+	offset := time.Until(status.ClusterTime).Round(time.Second)
+	shown := status.ClusterTime.UTC().Format(time.RFC3339)
 	switch {
 	case offset > 5*time.Minute:
 		d.add(Failed, "clock", "cluster time",

@@ -36,7 +36,8 @@ func (d *doctor) checkConsensus(ctx context.Context, cl *client.Client, status v
 
 // checkQuorum also looks at which nodes sent their key report, because gossip is slow to declare a node dead.
 func (d *doctor) checkQuorum(status v1.Status, peers []v1.RaftPeer, reports []v1.NodeKeys) {
-	down, names := map[string]bool{}, map[string]string{}
+	down := map[string]bool{}
+	names := map[string]string{}
 	for _, m := range status.Members {
 		names[m.ID] = printable.Node(m.Address, m.Region)
 		if m.Alive != "alive" && m.ID != status.Node {

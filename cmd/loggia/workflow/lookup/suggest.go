@@ -69,7 +69,8 @@ func Nearest(name string, candidates []string) (nearest string) {
 			distance = 1
 		}
 		if distance < best {
-			nearest, best = candidate, distance
+			nearest = candidate
+			best = distance
 		}
 	}
 	return nearest

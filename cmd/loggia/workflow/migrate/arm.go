@@ -153,7 +153,8 @@ func (a *Azure) send(ctx context.Context, method, target string, in any) (r resp
 			return r, err
 		}
 	}
-	waits, renewed := backoff.New(backoff.Policy{Base: time.Second, Max: 30 * time.Second}, nil), false
+	waits := backoff.New(backoff.Policy{Base: time.Second, Max: 30 * time.Second}, nil)
+	renewed := false
 	for try, began := 1, time.Now(); ; try++ {
 		r, err = a.sendOnce(ctx, method, u.String(), body)
 		throttled := r.status == http.StatusTooManyRequests || r.status == http.StatusServiceUnavailable
@@ -232,7 +233,8 @@ func list[T any](ctx context.Context, a *Azure, target string) (all []T, err err
 		if err := a.get(ctx, target, &page); err != nil {
 			return nil, err
 		}
-		all, target = append(all, page.Value...), page.NextLink
+		all = append(all, page.Value...)
+		target = page.NextLink
 		if target == "" {
 			return all, nil
 		}

@@ -37,7 +37,8 @@ func runAz(ctx context.Context, out any, args ...string) error {
 	defer cancel()
 	cmd := exec.CommandContext(limited, "az", append(args, "--output", "json")...)
 	var stderr bytes.Buffer
-	cmd.Stderr, cmd.WaitDelay = &stderr, time.Second
+	cmd.Stderr = &stderr
+	cmd.WaitDelay = time.Second
 	stdout, err := cmd.Output()
 	switch command := "az " + strings.Join(args[:2], " "); {
 	case ctx.Err() != nil:

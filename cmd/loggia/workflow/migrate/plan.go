@@ -103,7 +103,8 @@ func (p *Plan) omit(resource, format string, args ...any) {
 	what := fmt.Sprintf(format, args...)
 	i := slices.IndexFunc(p.NotCarried, func(o Omission) bool { return o.What == what })
 	if i < 0 {
-		i, p.NotCarried = len(p.NotCarried), append(p.NotCarried, Omission{What: what})
+		i = len(p.NotCarried)
+		p.NotCarried = append(p.NotCarried, Omission{What: what})
 	}
 	if o := &p.NotCarried[i]; len(o.Resources) == 0 || o.Resources[len(o.Resources)-1] != resource {
 		o.Resources = append(o.Resources, resource)
@@ -212,7 +213,8 @@ func (p *planner) readRegions(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	p.connected, p.regions = cmp.Or(p.client.AwayFrom(), status.Region), status.Regions
+	p.connected = cmp.Or(p.client.AwayFrom(), status.Region)
+	p.regions = status.Regions
 	for _, name := range slices.Concat(slices.Collect(maps.Values(p.Regions))...) {
 		if _, known := p.region(name); !known && len(p.regions) > 0 {
 			return clierr.Usagef("--region: %q is not a region of this cluster; see loggia region list", name)

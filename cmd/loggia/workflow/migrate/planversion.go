@@ -51,7 +51,8 @@ func (p *planner) readStoredImage(ctx context.Context, name string) (s storedIma
 	if err != nil {
 		return s, err
 	}
-	s.versions, s.softDeleted = map[string]v1.Version{}, map[string]bool{}
+	s.versions = map[string]v1.Version{}
+	s.softDeleted = map[string]bool{}
 	for _, v := range versions.Value {
 		s.versions[versionKey(name, storedNumber(v.Name))] = v
 	}
@@ -100,7 +101,8 @@ func (p *planner) planVersions(ctx context.Context, d *definitionPlan) error {
 			}
 		default:
 			v := &versionPlan{Item: p.add(name), source: source, latest: latest[source.Name]}
-			selected, d.versions = selected[1:], append(d.versions, v)
+			selected = selected[1:]
+			d.versions = append(d.versions, v)
 			if err := p.planVersion(ctx, d, v, stored); err != nil {
 				return fmt.Errorf("version %s: %w", source.Name, err)
 			}
@@ -287,10 +289,12 @@ func (p *planner) planExport(ctx context.Context, v *versionPlan) error {
 // placeVersion sets the location and the target regions. If several regions of Azure map to one, that gets the highest
 // replica count, and excludes the version from latest only if they all do.
 func (p *planner) placeVersion(v *versionPlan, image v1.Image) {
-	r, profile := &v.request, v.source.Properties.PublishingProfile
+	r := &v.request
+	profile := v.source.Properties.PublishingProfile
 	excludedEverywhere := true
 	for _, source := range v.source.targets() {
-		excluded, regions := v.source.excludedIn(source), p.mapped(source.Name)
+		excluded := v.source.excludedIn(source)
+		regions := p.mapped(source.Name)
 		excludedEverywhere = excludedEverywhere && excluded
 		if len(regions) == 0 {
 			p.omit(v.Name, "the region %s; map it with --region %[1]s=REGION", regionName(source.Name))
@@ -333,7 +337,8 @@ func (p *planner) storageClass(v *versionPlan, name, class string) string {
 		return ""
 	}
 	region, _ := p.region(name)
-	premium, zones := false, map[string]bool{}
+	premium := false
+	zones := map[string]bool{}
 	for _, s := range region.Stores {
 		switch {
 		case s.Draining:

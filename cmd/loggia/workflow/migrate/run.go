@@ -65,7 +65,8 @@ func (m Migration) finish(ctx context.Context, item *Item, err error) error {
 }
 
 func (m Migration) copyAll(ctx context.Context, p *Plan) error {
-	cl, onlyNew := m.Publisher.Client, client.Precondition{OnlyNew: true}
+	cl := m.Publisher.Client
+	onlyNew := client.Precondition{OnlyNew: true}
 	if p.gallery.Action == Create {
 		g, err := cl.PutGallery(ctx, p.newGallery, onlyNew)
 		if stop := m.finish(ctx, p.gallery, err); err != nil {
@@ -177,7 +178,8 @@ func (m Migration) openDisk(ctx context.Context, p *Plan, t TemporaryDisk, d *de
 // awaitHigherVersions keeps a version from being latest for a while, which would roll back the hosts that follow latest.
 // It waits while a higher version is still on its way to one of the version's regions.
 func (m Migration) awaitHigherVersions(ctx context.Context, d *definitionPlan, v *versionPlan) error {
-	waits, told := backoff.New(backoff.Policy{Base: 200 * time.Millisecond, Max: 10 * time.Second}, nil), ""
+	waits := backoff.New(backoff.Policy{Base: 200 * time.Millisecond, Max: 10 * time.Second}, nil)
+	told := ""
 	for {
 		stored, err := m.Publisher.Client.Versions(ctx, v.request.Gallery, v.request.Image)
 		if err != nil {

@@ -218,7 +218,8 @@ func selectVersions(all []sourceVersion, count int) (selected []sourceVersion, l
 		for _, t := range v.targets() {
 			if region := regionName(t.Name); !resolved[region] && !v.excludedIn(t) {
 				// While a version is being updated, it may not have arrived yet, and the next one may still be latest.
-				resolved[region], latest[v.Name] = strings.EqualFold(v.Properties.ProvisioningState, "Succeeded"), true
+				resolved[region] = strings.EqualFold(v.Properties.ProvisioningState, "Succeeded")
+				latest[v.Name] = true
 			}
 		}
 		if count == 0 || len(selected) < count || latest[v.Name] {

@@ -72,7 +72,8 @@ func ParseDescriptor(text []byte) (m Machine) {
 	}
 	switch firmware = strings.ToLower(firmware); {
 	case armGuest.MatchString(guest):
-		m.Generation, m.Architecture = gallery.GenerationV2, gallery.ArchArm64
+		m.Generation = gallery.GenerationV2
+		m.Architecture = gallery.ArchArm64
 	case strings.Contains(firmware, "efi"):
 		m.Generation = gallery.GenerationV2
 	case firmware == "bios", strings.Contains(s.Type, "vmx-"), strings.Contains(s.Type, "virtualbox"): // BIOS is their default
@@ -105,7 +106,8 @@ func (p Publisher) CheckDescriptor(ctx context.Context, r Request, m Machine) {
 	var declared, defined []string
 	for _, pair := range [][2]string{{m.OSType, d.OSType}, {m.Generation, d.HyperVGeneration}, {m.Architecture, d.Architecture}} {
 		if pair[0] != "" && pair[1] != "" && pair[0] != pair[1] {
-			declared, defined = append(declared, pair[0]), append(defined, pair[1])
+			declared = append(declared, pair[0])
+			defined = append(defined, pair[1])
 		}
 	}
 	if len(declared) > 0 {

@@ -103,7 +103,8 @@ func refineEstimate(ctx context.Context, cl *client.Client, v v1.Version, reques
 				return estimate, err
 			}
 		}
-		measured[key], request.Bytes[r.Region] = bytes, bytes
+		measured[key] = bytes
+		request.Bytes[r.Region] = bytes
 	}
 	return cl.Estimate(ctx, v.Gallery, v.Image, v.Name, request)
 }

@@ -22,7 +22,8 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 	if err != nil {
 		return v, request, err
 	}
-	connected, image := found.connected, found.image
+	connected := found.connected
+	image := found.image
 	v = r.withDefaults(image, cmp.Or(p.Client.AwayFrom(), connected))
 	definition := r.definition()
 	if err := cmp.Or(checkTargets(v, found.regions), checkVersion(v, r.Sources), checkDefinition(definition)); err != nil {
@@ -33,7 +34,8 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 			return v, request, err
 		}
 	}
-	definitionID, created := image.ID, false
+	definitionID := image.ID
+	created := false
 	if definitionID == "" {
 		if definitionID, created, err = p.completeDefinition(ctx, definition, v.Location, image.Name == ""); err != nil {
 			return v, request, err
@@ -85,7 +87,8 @@ func (p Publisher) lookUp(ctx context.Context, v v1.Version) (found lookups, err
 // definition returns the definition to create if the version's is missing.
 func (r Request) definition() v1.Image {
 	d := r.Definition
-	d.Gallery, d.Name = r.Version.Gallery, r.Version.Image
+	d.Gallery = r.Version.Gallery
+	d.Name = r.Version.Image
 	if r.Version.App != nil {
 		return d
 	}
@@ -151,7 +154,8 @@ func (p Publisher) completeDefinition(ctx context.Context, d v1.Image, location 
 // createDefinition creates a definition and, if it is missing, its gallery. A typo would go unnoticed, so it reports both
 // and names a similar one that exists. The result is empty unless it has created the definition.
 func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location string) (v1.Image, error) {
-	cl, onlyNew := p.Client, client.Precondition{OnlyNew: true}
+	cl := p.Client
+	onlyNew := client.Precondition{OnlyNew: true}
 	similar := lookup.Suggest(ctx, cl, d.Gallery, d.Name)
 	report := func(err error, message string) {
 		if err == nil && p.Created != nil {

@@ -62,7 +62,8 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 		id, request.Size = request.ID, u.source.Disk.Size()
 		return request, nil
 	}
-	tracker, nodes := p.Track(u.name, u.source.Path), known.NewRecorder()
+	tracker := p.Track(u.name, u.source.Path)
+	nodes := known.NewRecorder()
 	o := p.transferOptions()
 	o.SHA256 = u.sha256
 	o.Early = earlySpans

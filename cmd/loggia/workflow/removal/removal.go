@@ -41,7 +41,8 @@ func (p Plan) Name() string {
 // Count returns the numbers of live and of soft-deleted versions.
 func (p Plan) Count() (live, softDeleted int) {
 	for _, d := range p.Definitions {
-		live, softDeleted = live+len(d.Versions), softDeleted+len(d.SoftDeleted)
+		live = live + len(d.Versions)
+		softDeleted = softDeleted + len(d.SoftDeleted)
 	}
 	return live, softDeleted
 }

@@ -14,7 +14,8 @@ import (
 func apiGallery(e *catalog.Gallery, location string) v1.Gallery {
 	g := v1.Gallery{Name: e.Name, Location: location, Description: e.Description, Tags: e.Tags, MaxStale: e.MaxStale}
 	if e.SoftDeleteDays > 0 {
-		g.SoftDelete, g.SoftDeleteDays = new(true), new(e.SoftDeleteDays)
+		g.SoftDelete = new(true)
+		g.SoftDeleteDays = new(e.SoftDeleteDays)
 	}
 	return g
 }

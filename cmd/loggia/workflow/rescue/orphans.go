@@ -126,7 +126,8 @@ func (r *Rescue) FindRoot(ctx context.Context, prefix string) (disk catalog.Disk
 			}
 			roots[d.Root] = true
 			if owner == nil || owner.State() != StateOK && v.State() == StateOK {
-				disk, owner = d, v
+				disk = d
+				owner = v
 			}
 		}
 	}

@@ -119,7 +119,8 @@ func (r *repo) list(ctx context.Context, kind byte, fn func(repository.Object, b
 
 // open prepares the repository for reads. ctx applies to the building of its index.
 func (r *repo) open(ctx context.Context, o repository.Options) (err error) {
-	o.Store, o.Keys = r.store.Objects, r.keys
+	o.Store = r.store.Objects
+	o.Keys = r.keys
 	if r.reader, err = repository.New(o); err != nil {
 		return err
 	}

@@ -169,7 +169,8 @@ func (o *Options) render() string {
 		}
 	}
 	host, port, _ := net.SplitHostPort(o.Advertise)
-	listen, gossipPort := "0.0.0.0", fmt.Sprint(o.GossipPort)
+	listen := "0.0.0.0"
+	gossipPort := fmt.Sprint(o.GossipPort)
 	if IsLoopback(o.Advertise) {
 		listen = host
 	} else if strings.Contains(host, ":") {

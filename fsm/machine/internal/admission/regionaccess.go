@@ -20,7 +20,8 @@ func regionRestrict(e *apply.Entry, c *command.RegionRestrict) (*apply.None, err
 
 func regionAccessPut(e *apply.Entry, c *command.RegionAccessPut) (*gallery.RegionAccess, error) {
 	row := c.Access
-	region, old := e.Region(row.Region), e.RegionAccess(row.Region, row.Subscription)
+	region := e.Region(row.Region)
+	old := e.RegionAccess(row.Region, row.Subscription)
 	switch request := row.State == gallery.RegionAccessPending; {
 	case region == nil:
 		return nil, apply.NotFound("region", row.Region)

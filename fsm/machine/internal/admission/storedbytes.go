@@ -23,7 +23,8 @@ func GuardStoredBytes(view *state.View, c command.Command) func() error {
 		sub = c.Snapshot.Ref.Subscription
 	case *command.UploadComplete:
 		if u := view.Upload(c.ID); u != nil {
-			sub, own = view.SubscriptionOfUpload(u.Target), u.ID
+			sub = view.SubscriptionOfUpload(u.Target)
+			own = u.ID
 		}
 	}
 	if sub == "" || !slices.ContainsFunc(view.Regions(), func(r *gallery.Region) bool { return StorageLimit(view, sub, r.Name) >= 0 }) {

@@ -71,7 +71,8 @@ func (e *Entry) WaitForSnapshot(s *gallery.Snapshot) gallery.OperationID {
 	id := e.keepOperationOpen()
 	if id != "" {
 		ref := s.Ref
-		e.Started.Snapshot, e.Started.Targets = &ref, []gallery.RegionName{s.Location}
+		e.Started.Snapshot = &ref
+		e.Started.Targets = []gallery.RegionName{s.Location}
 	}
 	return id
 }

@@ -51,7 +51,8 @@ func diagnosticProgress(e *apply.Entry, c *command.DiagnosticProgress) (*apply.N
 	}
 	row := *old
 	if !c.Failed {
-		row.Delivered, row.FailingSince = max(row.Delivered, c.Delivered), time.Time{}
+		row.Delivered = max(row.Delivered, c.Delivered)
+		row.FailingSince = time.Time{}
 	} else if row.FailingSince.IsZero() {
 		row.FailingSince = e.Now()
 	}

@@ -75,8 +75,10 @@ func nodeReport(e *apply.Entry, c *command.NodeReport) (*apply.None, error) {
 		return nil, apply.NotFound("node", c.ID)
 	}
 	row := *old
-	row.Address, row.GossipAddress = c.Address, c.GossipAddress
-	row.Version, row.MaxClusterVersion = c.Version, c.MaxClusterVersion
+	row.Address = c.Address
+	row.GossipAddress = c.GossipAddress
+	row.Version = c.Version
+	row.MaxClusterVersion = c.MaxClusterVersion
 	if err := row.Validate(); err != nil {
 		return nil, err
 	}

@@ -20,7 +20,8 @@ func regionPut(e *apply.Entry, c *command.RegionPut) (*gallery.Region, error) {
 	row := c.Region
 	row.Created = e.Now()
 	if old := e.Region(row.Name); old != nil {
-		row.Created, row.Restricted = old.Created, old.Restricted
+		row.Created = old.Created
+		row.Restricted = old.Restricted
 		row.Leaving = old.Leaving
 	}
 	state.Put(e.Tx, &row)

@@ -96,7 +96,8 @@ func RevokeConsumerURLs(tx *state.Tx, old *gallery.Gallery, sharing gallery.Shar
 
 func downloadReport(e *apply.Entry, c *command.DownloadReport) (*apply.None, error) {
 	for _, d := range c.Entries {
-		version, row := e.Version(d.Version), e.Downloads(d.Version)
+		version := e.Version(d.Version)
+		row := e.Downloads(d.Version)
 		if deleted := e.DeletedVersion(d.Version); deleted != nil {
 			version = &deleted.Version
 		}

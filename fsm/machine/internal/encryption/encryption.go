@@ -201,7 +201,8 @@ func dataKeyReport(e *apply.Entry, c *command.DataKeyReport) (*apply.None, error
 	if c.Wrapped.Ciphertext != "" {
 		stale = stale || c.Wrapped.Revision != e.EncryptionSet(k.Set).Revision ||
 			!row.Fingerprint.IsZero() && row.Fingerprint != c.Fingerprint
-		row.Fingerprint, k.Wrapped = c.Fingerprint, c.Wrapped
+		row.Fingerprint = c.Fingerprint
+		k.Wrapped = c.Wrapped
 		if c.Previous != "" {
 			k.Rotated = e.Now()
 		}
@@ -209,7 +210,8 @@ func dataKeyReport(e *apply.Entry, c *command.DataKeyReport) (*apply.None, error
 	if stale {
 		return nil, apply.Fail(gallery.ErrConflict, row.Ref.String(), "the data key has changed since the node read it")
 	}
-	k.Error, k.ErrorNode = c.Error, ""
+	k.Error = c.Error
+	k.ErrorNode = ""
 	if c.Error != "" {
 		k.ErrorNode = c.Node
 	}

@@ -108,7 +108,8 @@ func expireDeletedVersions(e *apply.Entry, _ *command.ExpireDeletedVersions) (*c
 // recordPurge logs a purge that is not the entry's own action.
 func recordPurge(e *apply.Entry, ref gallery.VersionRef, caller, why string) {
 	event := e.NewEvent(&command.VersionPurge{Ref: ref})
-	event.Caller, event.Note = caller, why
+	event.Caller = caller
+	event.Note = why
 	apply.AppendEvent(e.Tx, *event)
 }
 
@@ -121,7 +122,8 @@ func purgeWithParent(e *apply.Entry, d *gallery.DeletedVersion, caller, why stri
 }
 
 func retentionApply(e *apply.Entry, c *command.RetentionApply) (*apply.None, error) {
-	image, old := e.Image(c.Ref.ImageRef), e.Version(c.Ref)
+	image := e.Image(c.Ref.ImageRef)
+	old := e.Version(c.Ref)
 	if image == nil || old == nil {
 		return nil, apply.NotFound("version", c.Ref)
 	}

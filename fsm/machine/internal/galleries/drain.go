@@ -30,7 +30,8 @@ func regionDrain(e *apply.Entry, c *command.RegionDrain) (*command.RegionDrained
 		if out.Changed == command.MaxListed {
 			return nil
 		}
-		row, note := *old, "removed from region "+string(c.Region)
+		row := *old
+		note := "removed from region " + string(c.Region)
 		switch e.NextDrainStep(old, c.Region) {
 		case state.DrainDropTarget:
 			dropTarget(&row, c.Region)
@@ -138,7 +139,8 @@ func keepLatest(view *state.View, row *gallery.ImageVersion, region gallery.Regi
 	if latest == nil || row.Ref.Version.Compare(latest.Ref.Version) < 0 || row.Publishing.ExcludedFromLatest(region) {
 		return false
 	}
-	row.Publishing.ExcludeFromLatest, row.ExcludedByDrain = true, true
+	row.Publishing.ExcludeFromLatest = true
+	row.ExcludedByDrain = true
 	for i := range row.Publishing.TargetRegions { // addTarget has cloned them
 		t := &row.Publishing.TargetRegions[i]
 		t.ExcludeFromLatest = nil

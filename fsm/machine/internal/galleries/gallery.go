@@ -40,7 +40,8 @@ func galleryPut(e *apply.Entry, c *command.GalleryPut) (*gallery.Gallery, error)
 		if err := prepareNewGallery(e, &row); err != nil {
 			return nil, err
 		}
-		row.Created, row.CreatedBy = hosts.UnboundTime(e.Tx), e.Principal
+		row.Created = hosts.UnboundTime(e.Tx)
+		row.CreatedBy = e.Principal
 	}
 	row.ETag = e.Index()
 	row.Updated = e.Now()

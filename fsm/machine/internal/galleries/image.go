@@ -33,7 +33,8 @@ func imagePut(e *apply.Entry, c *command.ImagePut) (*gallery.Image, error) {
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
-	row.Ref.GalleryRef, row.ResourceGroup = g.Ref, g.ResourceGroup
+	row.Ref.GalleryRef = g.Ref
+	row.ResourceGroup = g.ResourceGroup
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
 			return nil, apply.WithResource(err, name)
@@ -45,7 +46,8 @@ func imagePut(e *apply.Entry, c *command.ImagePut) (*gallery.Image, error) {
 		if err := checkNewImage(e, &row); err != nil {
 			return nil, err
 		}
-		row.Created, row.CreatedBy = hosts.UnboundTime(e.Tx), e.Principal
+		row.Created = hosts.UnboundTime(e.Tx)
+		row.CreatedBy = e.Principal
 	}
 	if !row.EndOfLife.IsZero() && !row.EndOfLife.After(e.Now()) && (old == nil || !row.EndOfLife.Equal(old.EndOfLife)) {
 		return nil, apply.Invalid(name, "properties.endOfLifeDate", "must be in the future")

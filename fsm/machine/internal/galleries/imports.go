@@ -45,7 +45,8 @@ func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gal
 		return nil, apply.Fail(gallery.ErrConflict, c.Ref.String(), "an import with several disks must be the version's only source")
 	}
 	row := *v
-	row.Disks, row.BIOSOnly = slices.Clone(v.Disks), v.BIOSOnly || c.BIOSOnly
+	row.Disks = slices.Clone(v.Disks)
+	row.BIOSOnly = v.BIOSOnly || c.BIOSOnly
 	domain := e.DiskDomain(v, v.Imports[i].LUN, g.Domain())
 	for n, upload := range c.Uploads {
 		d, err := uploads.ImportedDisk(e.View, upload, domain, v.Location, v.Ref.Content())
@@ -57,7 +58,8 @@ func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gal
 		}
 		disk := gallery.VersionDisk{LUN: n - 1, Disk: d.ID}
 		if n == 0 {
-			disk.LUN, disk.HostCaching = v.Imports[i].LUN, v.Imports[i].HostCaching
+			disk.LUN = v.Imports[i].LUN
+			disk.HostCaching = v.Imports[i].HostCaching
 		}
 		if err := fillDisk(e.View, row.Ref, &disk, domain); err != nil {
 			return nil, apply.WithResource(err, c.Ref.String())
@@ -80,7 +82,8 @@ func versionImportFailed(e *apply.Entry, c *command.VersionImportFailed) (*galle
 	}
 	row := *v
 	row.Imports = slices.Clone(v.Imports)
-	row.Imports[i].Reason, row.Imports[i].Message = c.Reason, c.Message
+	row.Imports[i].Reason = c.Reason
+	row.Imports[i].Message = c.Message
 	putVersion(e.Tx, &row)
 	return &row, nil
 }

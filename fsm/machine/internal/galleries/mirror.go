@@ -64,7 +64,8 @@ func mirrorSync(e *apply.Entry, c *command.MirrorSync) (*gallery.Mirror, error) 
 }
 
 func requestMirrorCheck(tx *state.Tx, row gallery.Mirror) *gallery.Mirror {
-	row.Status.Due, row.Status.Requested = tx.Now(), true
+	row.Status.Due = tx.Now()
+	row.Status.Requested = true
 	return putMirror(tx, row)
 }
 
@@ -99,7 +100,8 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 	if old == nil || old.ETag != c.ETag || old.Status.Pending != nil && c.Error == "" {
 		return nil, apply.Fail(gallery.ErrPrecondition, c.Image.String(), "the mirror has changed")
 	}
-	row, s := *old, &old.Status
+	row := *old
+	s := &old.Status
 	if s.Pending == nil {
 		row.Status.Checked = e.Now()
 		row.Status.Due = e.Now().Add(row.Interval)
@@ -220,7 +222,8 @@ func trackMirror(tx *state.Tx, ref gallery.VersionRef, row *gallery.ImageVersion
 	if old == nil || old.Status.Pending == nil || old.Status.Pending.Version != ref.Version {
 		return
 	}
-	mirror, pending := *old, *old.Status.Pending
+	mirror := *old
+	pending := *old.Status.Pending
 	switch s := &mirror.Status; {
 	case !pending.Started:
 		if row != nil && len(row.Imports) > 0 && row.Imports[0].ID == pending.ID {
@@ -263,7 +266,8 @@ func moveMirror(e *apply.Entry, old *gallery.Mirror, to gallery.RegionName) {
 	if version != nil {
 		rememberRemoved(e.Tx, version) // must run before the mirror forgets the pending file
 	}
-	row.Location, row.Status.Pending = to, nil
+	row.Location = to
+	row.Status.Pending = nil
 	requestMirrorCheck(e.Tx, row)
 	if version != nil {
 		removeVersion(e, version, false)

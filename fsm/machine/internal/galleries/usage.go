@@ -29,7 +29,8 @@ func recordUsage(tx *state.Tx, old, next *gallery.ImageVersion) {
 	record := *tx.UsageOf(old, tx.Now())
 	writes := slices.DeleteFunc(record.Writes, func(w gallery.ReplicaWrite) bool { return w.Replica.In(remaining) })
 	for record.Index = tx.Index(); record.Part == 0 || len(writes) > 0; record.Part++ {
-		part, n := record, min(len(writes), writesPerRecord)
+		part := record
+		n := min(len(writes), writesPerRecord)
 		part.Writes = append([]gallery.ReplicaWrite(nil), writes[:n]...)
 		writes = writes[n:]
 		record.Sets = nil

@@ -44,7 +44,8 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
-	row.Ref.ImageRef, row.ResourceGroup = image.Ref, image.ResourceGroup
+	row.Ref.ImageRef = image.Ref
+	row.ResourceGroup = image.ResourceGroup
 	row.Publishing.EndOfLife = row.Publishing.EndOfLife.UTC()
 	row.Disks = slices.Clone(row.Disks)
 	prepare := func(row *gallery.ImageVersion) error { return prepareNewVersion(e, row, g) }
@@ -109,7 +110,8 @@ func prepareNewVersion(e *apply.Entry, row *gallery.ImageVersion, g *gallery.Gal
 	if len(row.Publishing.TargetRegions) == 0 {
 		row.Publishing.TargetRegions = []gallery.TargetRegion{{Region: row.Location}}
 	}
-	row.Created, row.CreatedBy = e.Now(), e.Principal
+	row.Created = e.Now()
+	row.CreatedBy = e.Principal
 	return e.LateRefusal
 }
 
@@ -158,7 +160,8 @@ func prepareVersionUpdate(view *state.View, row, old *gallery.ImageVersion) erro
 	}
 	row.Imports = slices.Clone(row.Imports)
 	for i := range min(len(row.Disks), len(old.Disks)) {
-		d, was := &row.Disks[i], old.Disks[i]
+		d := &row.Disks[i]
+		was := old.Disks[i]
 		d.SizeBytes = was.SizeBytes
 		if d.HostCaching == "" {
 			d.HostCaching = was.HostCaching

@@ -29,7 +29,8 @@ var Handlers = []apply.Handler{
 
 func hostPut(e *apply.Entry, c *command.HostPut) (*gallery.Host, error) {
 	row := c.Host
-	name, sub := row.Ref.Name, row.Ref.Subscription
+	name := row.Ref.Name
+	sub := row.Ref.Subscription
 	e.AddNote(fmt.Sprintf("scope %s", row.Scope))
 	row.ETag = 0
 	row.Created = e.Now()
@@ -156,7 +157,8 @@ func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
 		contact = tx.Now()
 	}
 	if !contact.Before(row.Contact) || row.Contact.After(tx.Now()) {
-		row.Contact, row.Online = contact, !c.Offline
+		row.Contact = contact
+		row.Online = !c.Offline
 	} else if !c.Offline {
 		row.Online = true
 	}

@@ -18,7 +18,8 @@ func joinTokenPut(e *apply.Entry, c *command.HostJoinTokenPut) (*gallery.HostJoi
 	case state.HostJoinToken(e.View, row.ID) != nil:
 		return nil, apply.Fail(gallery.ErrConflict, string(row.ID), "the token exists already")
 	}
-	others, kept := state.HostJoinTokens(e.View, row.Subscription), 0
+	others := state.HostJoinTokens(e.View, row.Subscription)
+	kept := 0
 	for _, t := range others {
 		// Until it expires or its space is needed, an invalid token stays, so that a join can say what is wrong.
 		if !e.Now().Before(t.Expires) || len(others) >= gallery.MaxHostJoinTokens && state.HostJoinObstacle(e.View, t, e.Now()) != "" {
@@ -56,7 +57,8 @@ func hostJoin(e *apply.Entry, c *command.HostJoin) (*gallery.Host, error) {
 		return nil, apply.Fail(gallery.ErrConflict, c.Ref.Name,
 			"the subscription already has a host of this name; choose another name, or delete that host first")
 	}
-	t, obstacle := state.HostJoinToken(e.View, c.Token), "it was revoked"
+	t := state.HostJoinToken(e.View, c.Token)
+	obstacle := "it was revoked"
 	if t != nil && t.Subscription == c.Ref.Subscription {
 		obstacle = state.HostJoinObstacle(e.View, t, e.Now())
 	}

@@ -26,7 +26,8 @@ func principalPut(e *apply.Entry, c *command.PrincipalPut) (*gallery.Principal, 
 		if err := row.CheckUpdate(old); err != nil {
 			return nil, apply.WithResource(err, name)
 		}
-		row.Secrets, row.Created = old.Secrets, old.Created
+		row.Secrets = old.Secrets
+		row.Created = old.Created
 	}
 	if err := checkPrincipal(e.View, &row, old); err != nil {
 		return nil, err
@@ -268,7 +269,8 @@ func federatedPut(e *apply.Entry, c *command.FederatedPut) (*gallery.FederatedCr
 		return nil, apply.Fail(gallery.ErrQuota, principal.Name,
 			"a service principal can have at most %d federated credentials", gallery.MaxFederatedCredentials)
 	}
-	row.Created, row.CreatedBy = e.Now(), e.Principal
+	row.Created = e.Now()
+	row.CreatedBy = e.Principal
 	state.Put(e.Tx, &row)
 	return &row, nil
 }

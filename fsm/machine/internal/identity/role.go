@@ -25,9 +25,11 @@ func rolePut(e *apply.Entry, c *command.RolePut) (*gallery.RoleDefinition, error
 	if err := checkRole(e.View, &row, old); err != nil {
 		return nil, err
 	}
-	row.Created, row.CreatedBy = e.Now(), e.Principal
+	row.Created = e.Now()
+	row.CreatedBy = e.Principal
 	if old != nil {
-		row.Created, row.CreatedBy = old.Created, old.CreatedBy
+		row.Created = old.Created
+		row.CreatedBy = old.CreatedBy
 	}
 	row.ETag = e.Index()
 	row.Updated = e.Now()
@@ -90,7 +92,8 @@ func assignmentPut(e *apply.Entry, c *command.AssignmentPut) (*gallery.RoleAssig
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
-	row.Created, row.CreatedBy = e.Now(), e.Principal
+	row.Created = e.Now()
+	row.CreatedBy = e.Principal
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
 			return nil, apply.WithResource(err, name)

@@ -43,7 +43,8 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 			trimStacks(e.View, &row)
 			recordChannelMove(e, &row, gallery.ChannelActionSet, *c.Version, regions)
 		} else { // a repeated request must not change which version was set last
-			row.Default, row.Regional = old.Default, old.Regional
+			row.Default = old.Default
+			row.Regional = old.Regional
 		}
 	}
 	if row.RequiredKey != old.RequiredKey {
@@ -161,7 +162,8 @@ func versionsToWithdraw(view *state.View, c *gallery.Channel, regions []gallery.
 		var newest uint64
 		for _, region := range view.Regions() {
 			if stack := c.Stack(region.Name); len(stack) > 0 && stack[0].Index > newest {
-				newest, moves = stack[0].Index, []gallery.ChannelMove{{Version: stack[0].Version}}
+				newest = stack[0].Index
+				moves = []gallery.ChannelMove{{Version: stack[0].Version}}
 			}
 		}
 		return moves
@@ -173,7 +175,8 @@ func versionsToWithdraw(view *state.View, c *gallery.Channel, regions []gallery.
 		}
 		i := slices.IndexFunc(moves, func(m gallery.ChannelMove) bool { return m.Version == stack[0].Version })
 		if i < 0 {
-			i, moves = len(moves), append(moves, gallery.ChannelMove{Version: stack[0].Version})
+			i = len(moves)
+			moves = append(moves, gallery.ChannelMove{Version: stack[0].Version})
 		}
 		moves[i].Regions = append(moves[i].Regions, region)
 	}
@@ -298,7 +301,8 @@ func putChannel(e *apply.Entry, c *gallery.Channel) {
 func inRegions(regions []gallery.RegionName) (text string) {
 	separator := " in "
 	for _, region := range regions {
-		text, separator = fmt.Sprint(text, separator, string(region)), ", "
+		text = fmt.Sprint(text, separator, string(region))
+		separator = ", "
 	}
 	return text
 }

@@ -24,7 +24,8 @@ func hostPin(e *apply.Entry, c *command.HostPin) (*gallery.Host, error) {
 			return old, nil
 		}
 	}
-	pin, event := gallery.HostPin{Version: gallery.VersionRef{ImageRef: c.Image}}, gallery.HostEvent{Kind: "unpinned"}
+	pin := gallery.HostPin{Version: gallery.VersionRef{ImageRef: c.Image}}
+	event := gallery.HostEvent{Kind: "unpinned"}
 	if c.Version != nil {
 		var err error
 		if pin, err = newPin(e.View, old, gallery.VersionRef{ImageRef: c.Image, Version: *c.Version}); err != nil {

@@ -53,7 +53,8 @@ func SetRevocation(tx *state.Tx, ref gallery.VersionRef, r *gallery.Revocation) 
 	if old != nil {
 		row = *old
 	}
-	row.Revocation, row.RevocationUndone = r, 0
+	row.Revocation = r
+	row.RevocationUndone = 0
 	putModeration(tx, &row)
 }
 
@@ -149,7 +150,8 @@ func reportDecide(e *apply.Entry, c *command.ReportDecide) (*apply.None, error) 
 		})
 		return nil, nil
 	}
-	row, reason := moderationOf(e.View, c.Version, c.PublicID), *c.Quarantine
+	row := moderationOf(e.View, c.Version, c.PublicID)
+	reason := *c.Quarantine
 	reason.By, reason.Time = e.Principal, e.Now()
 	row.Quarantine = &reason
 	state.Put(e.Tx, row)

@@ -66,10 +66,12 @@ func checkRolloutVersion(view *state.View, c *gallery.Channel, number gallery.Ve
 		}
 	}
 	var hostRegions []gallery.RegionName
-	empty, moves := true, false
+	empty := true
+	moves := false
 	for _, region := range view.Regions() {
 		stack := c.Stack(region.Name)
-		empty, moves = empty && len(stack) == 0, moves || len(stack) == 0 || stack[0].Version != number
+		empty = empty && len(stack) == 0
+		moves = moves || len(stack) == 0 || stack[0].Version != number
 		if slices.ContainsFunc(hosts, func(h state.RolloutHost) bool { return h.Status.Agent.Region == region.Name }) {
 			hostRegions = append(hostRegions, region.Name)
 		}
@@ -115,7 +117,8 @@ func retryEarlierFailure(e *apply.Entry, r *gallery.Rollout, h state.RolloutHost
 
 // setBusy starts or stops the clock of the current wave.
 func setBusy(e *apply.Entry, r *gallery.Rollout, busy bool) {
-	r.Busy, r.BusySince = r.BusyFor(e.Time), (time.Time{})
+	r.Busy = r.BusyFor(e.Time)
+	r.BusySince = (time.Time{})
 	if busy && e.Knows(feature.RolloutEvidence) {
 		r.BusySince = e.Time.UTC()
 	}
@@ -135,7 +138,8 @@ func rolloutToChange(view *state.View, t command.RolloutTarget, states ...galler
 			"the rollout of %s is %s; start another, or move the channel with loggia channel set or rollback", old.Version, old.State)
 	}
 	r := *old
-	r.Waves, r.Failures = slices.Clone(r.Waves), slices.Clone(r.Failures)
+	r.Waves = slices.Clone(r.Waves)
+	r.Failures = slices.Clone(r.Failures)
 	return &r, nil
 }
 
@@ -151,7 +155,8 @@ func rolloutAdvance(e *apply.Entry, c *command.RolloutAdvance) (*apply.None, err
 // advance stores a rollout in its next wave that adds a host, or else completes it and moves the channel.
 func advance(e *apply.Entry, r *gallery.Rollout) (*apply.None, error) {
 	setBusy(e, r, true)
-	r.SoakEnd, r.Busy = time.Time{}, 0
+	r.SoakEnd = time.Time{}
+	r.Busy = 0
 	hosts, _ := state.Rollouts(e.View).Hosts(r)
 	inWave := !slices.ContainsFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil })
 	if inWave {

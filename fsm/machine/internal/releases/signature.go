@@ -15,7 +15,8 @@ import (
 )
 
 func signatureAdd(e *apply.Entry, c *command.SignatureAdd) (*gallery.Signature, error) {
-	version, name := e.View.Version(c.Version), c.Version.String()
+	version := e.View.Version(c.Version)
+	name := c.Version.String()
 	if version == nil {
 		return nil, apply.NotFound("image version", c.Version)
 	}
@@ -23,7 +24,8 @@ func signatureAdd(e *apply.Entry, c *command.SignatureAdd) (*gallery.Signature, 
 	if !version.Created.Equal(c.Published) || len(version.Imports) > 0 || !slices.EqualFunc(version.Disks, c.Disks, sameDisk) {
 		return nil, apply.Fail(gallery.ErrConflict, name, "the version changed while it was being signed; check it and sign again")
 	}
-	existing, id := e.Signatures(c.Version), c.ID()
+	existing := e.Signatures(c.Version)
+	id := c.ID()
 	if i := slices.IndexFunc(existing, func(s *gallery.Signature) bool { return s.ID == id }); i >= 0 {
 		return existing[i], nil
 	}

@@ -22,7 +22,8 @@ func limitPut(e *apply.Entry, c *command.LimitPut) (*gallery.Limit, error) {
 			return nil, apply.NotFound("node", n)
 		}
 	}
-	row.Updated, row.By = e.Now(), e.Principal
+	row.Updated = e.Now()
+	row.By = e.Principal
 	state.Put(e.Tx, &row)
 	return &row, nil
 }
@@ -78,7 +79,8 @@ func transferResume(e *apply.Entry, c *command.TransferResume) (*command.Steered
 			continue
 		}
 		row := *r
-		row.Paused, row.NextRetry = nil, time.Time{}
+		row.Paused = nil
+		row.NextRetry = time.Time{}
 		state.Put(e.Tx, &row)
 		out.Replicas++
 	}
@@ -118,7 +120,8 @@ func distancePut(e *apply.Entry, c *command.DistancePut) (*gallery.Distance, err
 			return nil, apply.NotFound("region", r)
 		}
 	}
-	row.Updated, row.By = e.Now(), e.Principal
+	row.Updated = e.Now()
+	row.By = e.Principal
 	state.Put(e.Tx, &row)
 	return &row, nil
 }

@@ -86,7 +86,8 @@ func releaseCopies(tx *state.Tx, disk gallery.DiskID, upTo uint64) {
 		}
 		state.Delete(tx, t)
 		row := *t
-		row.Kept, row.Leases = false, nil
+		row.Kept = false
+		row.Leases = nil
 		if !row.Root.IsZero() { // a collection that is under way still keeps the data, and so must not remove the tombstone
 			row.Index, row.Time = tx.Index(), tx.Now()
 		}
@@ -126,7 +127,8 @@ func RecordLease(tx *state.Tx, k gallery.RepositoryKey, collection bool) {
 	}
 	row := *state.Custody(tx.View).Leases(k)
 	if len(row.Leases) >= gallery.MaxLeaseHistory {
-		row.Since, row.Leases = row.Leases[0].Epoch, row.Leases[1:]
+		row.Since = row.Leases[0].Epoch
+		row.Leases = row.Leases[1:]
 	}
 	row.Leases = slices.Concat(row.Leases, []gallery.GrantedLease{{Epoch: tx.Index(), Collection: collection}})
 	state.Put(tx, &row)

@@ -33,7 +33,8 @@ func repositoryClaim(e *apply.Entry, c *command.RepositoryClaim) (*gallery.Repos
 // the committed state.
 func EndRepositoryClaim(tx *state.Tx, r *gallery.Repository) {
 	row := *r
-	row.Claim, row.Checking = nil, false
+	row.Claim = nil
+	row.Checking = false
 	state.Put(tx, &row)
 }
 
@@ -52,7 +53,8 @@ func repositoryRelease(e *apply.Entry, c *command.RepositoryRelease) (*apply.Non
 		return nil, err
 	}
 	row := *old
-	row.Claim, row.Checking = nil, false
+	row.Claim = nil
+	row.Checking = false
 	if c.Report != nil {
 		row.Last = gcReport(c.Report, c.Claim)
 		row.Last.Ended = e.Now()
@@ -125,7 +127,8 @@ func repositorySweep(e *apply.Entry, c *command.RepositorySweep) (*apply.None, e
 	if epoch := olderClaim(e.Tx, c.Repository, c.Epoch); epoch != 0 {
 		return nil, apply.Fail(gallery.ErrUnavailable, name, "claim %d predates the mark phase and is still open", epoch)
 	}
-	row, condemned := *old, *old.Condemned
+	row := *old
+	condemned := *old.Condemned
 	condemned.Sweeping = true
 	row.Condemned = &condemned
 	state.Put(e.Tx, &row)

@@ -81,7 +81,8 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 		Paused:   r.Paused,
 	}
 	if r.Reason == gallery.ReasonNoSource {
-		row.State, row.Reason = r.State, r.Reason
+		row.State = r.State
+		row.Reason = r.Reason
 	}
 	if current != nil {
 		removeReplica(tx, r)
@@ -100,7 +101,8 @@ func awaitStore(tx *state.Tx, r *gallery.Replica) {
 	row.Reason = gallery.ReasonNoStore
 	row.LastError = "the region has no store for it"
 	if s := bestStore(tx.View, r.Key, func(s *gallery.Store) bool { return !s.Draining }); s != nil {
-		row.State, row.Reason = gallery.ReplicaUnknown, gallery.ReasonStoreUnavailable
+		row.State = gallery.ReplicaUnknown
+		row.Reason = gallery.ReasonStoreUnavailable
 		row.LastError = "no node serves store " + s.Path()
 	}
 	if row.State != r.State || row.Reason != r.Reason || row.LastError != r.LastError {

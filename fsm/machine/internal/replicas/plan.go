@@ -119,7 +119,8 @@ func ensureReplica(tx *state.Tx, d *gallery.Disk, k gallery.ReplicaKey, store ga
 	case old != nil && old.Store == store:
 		row.State = gallery.ReplicaCompleted
 	case store == "":
-		row.State, row.Reason = gallery.ReplicaFailed, gallery.ReasonNoStore
+		row.State = gallery.ReplicaFailed
+		row.Reason = gallery.ReasonNoStore
 	case old != nil && old.Store == "":
 		row.Store = store
 		row.State = gallery.ReplicaUnknown
@@ -153,12 +154,14 @@ func reconcileReplicas(tx *state.Tx, disk gallery.DiskID) {
 			setNoSource(tx, r)
 		case anyComplete && r.Reason == gallery.ReasonNoSource:
 			row := *r
-			row.Reason, row.NextRetry = "", time.Time{}
+			row.Reason = ""
+			row.NextRetry = time.Time{}
 			if row.Claim == nil {
 				row.State = gallery.ReplicaUnknown
 			}
 			if row.Store == "" {
-				row.State, row.Reason = gallery.ReplicaFailed, gallery.ReasonNoStore
+				row.State = gallery.ReplicaFailed
+				row.Reason = gallery.ReasonNoStore
 			}
 			state.Put(tx, &row)
 		}

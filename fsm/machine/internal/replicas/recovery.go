@@ -40,7 +40,8 @@ func KeepFoundCopies(tx *state.Tx, c *command.RepositoryFound) (added bool, _ er
 }
 
 func replicaAdopt(e *apply.Entry, c *command.ReplicaAdopt) (*apply.None, error) {
-	old, name := e.Replica(c.Replica), c.Replica.String()
+	old := e.Replica(c.Replica)
+	name := c.Replica.String()
 	if old == nil {
 		return nil, apply.NotFound("replica", c.Replica)
 	}

@@ -34,8 +34,10 @@ func replicaClaim(e *apply.Entry, c *command.ReplicaClaim) (*command.ReplicaGran
 	row := *r
 	row.Tried = endedEpochs(r)
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease), Predecessors: row.Tried}
-	row.State, row.Reason = gallery.ReplicaReplicating, ""
-	row.Progress, row.Source = gallery.Progress{}, c.Source
+	row.State = gallery.ReplicaReplicating
+	row.Reason = ""
+	row.Progress = gallery.Progress{}
+	row.Source = c.Source
 	row.Attempts++
 	row.NextRetry = time.Time{}
 	if row.Started.IsZero() {
@@ -68,7 +70,8 @@ func replicaCheckpoint(e *apply.Entry, c *command.ReplicaCheckpoint) (*command.C
 	}
 	for _, r := range e.ReplicasOfNode(c.Node) {
 		live[r.Claim.Epoch] = true
-		row, claim := *r, *r.Claim
+		row := *r
+		claim := *r.Claim
 		claim.Deadline = deadline
 		row.Claim = &claim
 		if p, ok := reported[claim.Epoch]; ok {
@@ -80,7 +83,8 @@ func replicaCheckpoint(e *apply.Entry, c *command.ReplicaCheckpoint) (*command.C
 		state.Put(e.Tx, &row)
 	}
 	for _, r := range e.RepositoriesOfNode(c.Node) {
-		row, claim := *r, *r.Claim
+		row := *r
+		claim := *r.Claim
 		claim.Deadline = deadline
 		row.Claim = &claim
 		state.Put(e.Tx, &row)

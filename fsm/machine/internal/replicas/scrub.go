@@ -80,11 +80,13 @@ func queueRepair(tx *state.Tx, k gallery.RepositoryKey, packs []digest.Digest) {
 	repo := *tx.Repository(k)
 	repair := gallery.Repair{Index: tx.Index(), Queued: true}
 	if repo.RepairQueued() { // a repeated report must not invalidate the scrub that is running
-		repair.Index, repair.Packs = repo.Repair.Index, slices.Clone(repo.Repair.Packs)
+		repair.Index = repo.Repair.Index
+		repair.Packs = slices.Clone(repo.Repair.Packs)
 	}
 	for _, id := range packs {
 		if len(repair.Packs) < gallery.MaxDamaged && !slices.Contains(repair.Packs, id) {
-			repair.Index, repair.Packs = tx.Index(), append(repair.Packs, id)
+			repair.Index = tx.Index()
+			repair.Packs = append(repair.Packs, id)
 		}
 	}
 	repo.Repair = &repair
@@ -105,7 +107,8 @@ func replicaRepaired(e *apply.Entry, c *command.ReplicaRepaired) (*apply.None, e
 
 // takeTable gives a disk whose complete replicas are all damaged the frame table of a disk with the same content.
 func takeTable(tx *state.Tx, id, from gallery.DiskID) bool {
-	disk, twin := *tx.Disk(id), tx.Disk(from)
+	disk := *tx.Disk(id)
+	twin := tx.Disk(from)
 	all := tx.ReplicasOfDisk(id)
 	if twin == nil || twin.Root != disk.Root || twin.Domain != disk.Domain ||
 		slices.ContainsFunc(all, func(r *gallery.Replica) bool { return r.Whole() && !r.Damaged() }) {

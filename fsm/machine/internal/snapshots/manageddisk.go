@@ -33,7 +33,8 @@ func startStaging(row *gallery.Snapshot) {
 	row.Import = nil
 	row.State = gallery.SnapshotSucceeded
 	if !row.Staging.Upload {
-		row.Import, row.State = &gallery.Import{ID: gallery.ImportID(row.UniqueID)}, gallery.SnapshotCreating
+		row.Import = &gallery.Import{ID: gallery.ImportID(row.UniqueID)}
+		row.State = gallery.SnapshotCreating
 	}
 }
 
@@ -69,7 +70,8 @@ func finishUpload(e *apply.Entry, row *gallery.Snapshot) {
 		return
 	}
 	if staging := *row.Staging; staging.Import != "" {
-		row.Import, row.State = &gallery.Import{ID: staging.Import}, gallery.SnapshotCreating
+		row.Import = &gallery.Import{ID: staging.Import}
+		row.State = gallery.SnapshotCreating
 		staging.Import = ""
 		row.Staging = &staging
 	}
@@ -113,7 +115,8 @@ func applyPendingDisks(tx *state.Tx, row, old *gallery.Snapshot) error {
 // importNextDisk drops the pending disks that need no work and starts the import of the first of the others.
 func importNextDisk(tx *state.Tx, row *gallery.Snapshot) {
 	var pending []gallery.PendingDisk
-	row.Import, row.State = nil, gallery.SnapshotCreating
+	row.Import = nil
+	row.State = gallery.SnapshotCreating
 	for _, d := range row.Disks() {
 		size := row.PendingGiB(d.LUN)
 		if (d.SizeBytes+1<<30-1)>>30 >= size && !row.RepeatsDisk(d.LUN) {
@@ -139,7 +142,8 @@ func completePendingDisk(tx *state.Tx, s *gallery.Snapshot, d *gallery.Disk) {
 	} else {
 		row.DataDisks = slices.Clone(s.DataDisks)
 		i := slices.IndexFunc(row.DataDisks, func(x gallery.VersionDisk) bool { return x.LUN == s.Pending[0].LUN })
-		row.DataDisks[i].Disk, row.DataDisks[i].SizeBytes = d.ID, d.Size
+		row.DataDisks[i].Disk = d.ID
+		row.DataDisks[i].SizeBytes = d.Size
 	}
 	row.ETag = tx.Index() // a put that was based on the previous disk must fail its precondition
 	importNextDisk(tx, &row)

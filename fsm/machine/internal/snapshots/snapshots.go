@@ -87,8 +87,10 @@ func prepareNewSnapshot(e *apply.Entry, row *gallery.Snapshot) error {
 		return e.LateRefusal
 	}
 	row.Ref.GroupRef = g.Ref
-	row.Size, row.Access = 0, nil
-	row.Created, row.CreatedBy = e.Now(), e.Principal
+	row.Size = 0
+	row.Access = nil
+	row.Created = e.Now()
+	row.CreatedBy = e.Principal
 	if row.Staging != nil {
 		startStaging(row)
 		return nil
@@ -97,7 +99,8 @@ func prepareNewSnapshot(e *apply.Entry, row *gallery.Snapshot) error {
 		return err
 	}
 	if row.Import != nil {
-		row.Import, row.State = uploads.UntriedImport(row.Import), gallery.SnapshotCreating
+		row.Import = uploads.UntriedImport(row.Import)
+		row.State = gallery.SnapshotCreating
 		return uploads.CheckImport(e.View, row.Import, gallery.ContentDisk, creationField)
 	}
 	row.State = gallery.SnapshotCreating
@@ -120,7 +123,8 @@ func prepareSnapshotUpdate(view *state.View, row, old *gallery.Snapshot) error {
 	if row.Staging != nil {
 		row.Import = nil // grants and revocations change it without changing the etag
 	}
-	row.Staging, row.DataDisks = old.Staging, old.DataDisks
+	row.Staging = old.Staging
+	row.DataDisks = old.DataDisks
 	given := row.Import
 	if row.Disk == "" {
 		row.Disk = old.Disk
@@ -137,7 +141,8 @@ func prepareSnapshotUpdate(view *state.View, row, old *gallery.Snapshot) error {
 	row.Access = old.Access
 	row.UniqueID = old.UniqueID
 	if uploads.RetriesImport(old.Import, given) {
-		row.Import, row.State = uploads.UntriedImport(given), gallery.SnapshotCreating
+		row.Import = uploads.UntriedImport(given)
+		row.State = gallery.SnapshotCreating
 	}
 	row.Ref = old.Ref
 	row.Created = old.Created
@@ -185,9 +190,12 @@ func snapshotFail(e *apply.Entry, c *command.SnapshotFail) (*gallery.Snapshot, e
 	if err != nil {
 		return nil, err
 	}
-	row, i := *s, *s.Import
-	i.Reason, i.Message = c.Reason, c.Message
-	row.Import, row.State = &i, gallery.SnapshotFailed
+	row := *s
+	i := *s.Import
+	i.Reason = c.Reason
+	i.Message = c.Message
+	row.Import = &i
+	row.State = gallery.SnapshotFailed
 	state.Put(e.Tx, &row)
 	apply.EndOperations(e.Tx, e.OperationsOfSnapshot(row.Ref), func(o *gallery.Operation) {
 		o.Fail(e.Now(), gallery.CodeImportFailed, replicas.ImportText(&i),

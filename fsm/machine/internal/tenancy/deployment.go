@@ -104,7 +104,8 @@ func pruneDeployments(tx *state.Tx, sub gallery.SubscriptionID) {
 	const rowOverhead = 2 << 10
 	all := tx.Deployments(sub)
 	slices.SortStableFunc(all, func(a, b *gallery.Deployment) int { return b.Updated.Compare(a.Updated) })
-	size, counts := 0, map[gallery.GroupRef]int{}
+	size := 0
+	counts := map[gallery.GroupRef]int{}
 	for _, d := range all {
 		size += rowOverhead + len(d.Template) + len(d.Report)
 		counts[d.Ref.Group]++
@@ -132,7 +133,8 @@ func setDeploymentState(tx *state.Tx, row gallery.Deployment, to gallery.Deploym
 	row.State, row.Updated = to, tx.Now()
 	if to != gallery.DeploymentRunning {
 		logDeploymentEnd(tx, &row, to)
-		row.Input, row.Event = nil, nil
+		row.Input = nil
+		row.Event = nil
 	}
 	state.Put(tx, &row)
 }
@@ -143,7 +145,8 @@ func logDeploymentEnd(tx *state.Tx, row *gallery.Deployment, outcome gallery.Dep
 		return
 	}
 	event := *row.Event
-	event.Time, event.Status = tx.Now(), gallery.EventSucceeded
+	event.Time = tx.Now()
+	event.Status = gallery.EventSucceeded
 	if outcome != gallery.DeploymentSucceeded {
 		event.Status, event.Code = gallery.EventFailed, "Deployment"+string(outcome)
 	}

@@ -36,7 +36,8 @@ func tenantPut(e *apply.Entry, c *command.TenantPut) (*gallery.Tenant, error) {
 	row.Created = e.Now()
 	var etag uint64
 	if old := e.Tenant(row.ID); old != nil {
-		etag, row.Created = old.ETag, old.Created
+		etag = old.ETag
+		row.Created = old.Created
 	}
 	if err := apply.CheckPrecondition(c.If, string(row.ID), etag); err != nil {
 		return nil, err
@@ -53,7 +54,8 @@ func subscriptionPut(e *apply.Entry, c *command.SubscriptionPut) (*gallery.Subsc
 	var etag uint64
 	old := e.Subscription(row.ID)
 	if old != nil {
-		etag, row.Created = old.ETag, old.Created
+		etag = old.ETag
+		row.Created = old.Created
 	}
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
@@ -147,7 +149,8 @@ func groupPut(e *apply.Entry, c *command.GroupPut) (*gallery.ResourceGroup, erro
 	if e.Subscription(row.Ref.Subscription) == nil {
 		return nil, apply.NotFound("subscription", row.Ref.Subscription)
 	}
-	row.Deleting, row.Operation = false, ""
+	row.Deleting = false
+	row.Operation = ""
 	if old != nil {
 		if old.Deleting {
 			return nil, apply.GroupDeleting(old)
@@ -162,7 +165,8 @@ func groupPut(e *apply.Entry, c *command.GroupPut) (*gallery.ResourceGroup, erro
 		if err := checkNewGroup(e.View, &row); err != nil {
 			return nil, err
 		}
-		row.Created, row.CreatedBy = e.Now(), e.Principal
+		row.Created = e.Now()
+		row.CreatedBy = e.Principal
 	}
 	row.ETag = e.Index()
 	row.Updated = e.Now()

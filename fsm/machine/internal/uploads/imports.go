@@ -21,7 +21,8 @@ func CheckImport(view *state.View, i *gallery.Import, kind gallery.ContentKind, 
 // UntriedImport returns a copy of an import without the failure of an earlier attempt.
 func UntriedImport(i *gallery.Import) *gallery.Import {
 	c := *i
-	c.Reason, c.Message = "", ""
+	c.Reason = ""
+	c.Message = ""
 	return &c
 }
 

@@ -173,7 +173,8 @@ func discardUpload(tx *state.Tx, u *gallery.Upload) {
 		return
 	}
 	row := *u
-	row.State, row.Disk = gallery.UploadAbandoned, ""
+	row.State = gallery.UploadAbandoned
+	row.Disk = ""
 	state.Put(tx, &row)
 	replicas.ReleaseDisk(tx, u.Disk)
 }
@@ -199,7 +200,8 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 		return nil, apply.WithResource(err, name)
 	}
 	row := *u
-	row.State, row.Disk = gallery.UploadCompleted, c.Disk
+	row.State = gallery.UploadCompleted
+	row.Disk = c.Disk
 	state.Put(e.Tx, &row)
 	state.Put(e.Tx, &gallery.Disk{
 		ID:           c.Disk,
@@ -280,7 +282,8 @@ func uploadReserve(e *apply.Entry, c *command.UploadReserve) (*gallery.Upload, e
 	wanted := *u
 	wanted.Reserved = max(u.Reserved, c.Need, c.Want)
 	state.Put(e.Tx, &wanted)
-	granted, after := wanted, e.StoredBytes(sub)[u.Region]
+	granted := wanted
+	after := e.StoredBytes(sub)[u.Region]
 	if limit := admission.StorageLimit(e.View, sub, u.Region); limit >= 0 {
 		granted.Reserved -= max(after-max(limit, before), 0) // an existing reservation is never reduced
 	}
