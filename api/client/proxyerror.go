@@ -55,7 +55,8 @@ func proxyError(k call, status int) error {
 	case http.StatusTooManyRequests:
 		return busyProxy{&gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy"}}
 	case http.StatusServiceUnavailable:
-		return busyProxy{&gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: response + " from a proxy; check that it can reach a node"}}
+		message := response + " from a proxy; check that it can reach a node"
+		return busyProxy{&gallery.Error{Kind: gallery.ErrUnavailable, Op: op, Message: message}}
 	case http.StatusRequestEntityTooLarge:
 		advice = fmt.Sprintf("a proxy refused a request body of %d bytes; remove its limit (nginx: client_max_body_size 0)", len(k.body))
 	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:

@@ -192,7 +192,8 @@ func MirrorProblems(v *state.View, now time.Time) (out []v1.Problem) {
 				Detail:       problem,
 				Subscription: string(m.Image.Subscription),
 				Resource:     m.Image.String(),
-				Advice:       "Remove the cause, then run loggia mirror sync " + name + " --subscription " + string(m.Image.Subscription) + ".",
+				Advice: "Remove the cause, then run loggia mirror sync " + name +
+					" --subscription " + string(m.Image.Subscription) + ".",
 			}))
 		}
 	}

@@ -106,7 +106,8 @@ func (p Plan) Check(now time.Time) error {
 					Kind:     gallery.ErrNotAllowed,
 					Resource: p.Gallery + "/" + d.Name + "/" + v.Name,
 					Message: fmt.Sprintf(
-						"it cannot be deleted before its end of life on %s, so nothing was deleted", v.EndOfLife.UTC().Format(time.RFC3339)),
+						"it cannot be deleted before its end of life on %s, so nothing was deleted",
+						v.EndOfLife.UTC().Format(time.RFC3339)),
 				}
 			}
 		}
