@@ -72,6 +72,7 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 		Clock:     n.clock,
 		Log:       n.logger("upkeep"),
 	})
+
 	arm := p.arm
 	arm.Log = n.logger("deployments")
 	deployments := leader.Deployer{
@@ -79,15 +80,18 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 		Templates: azure.NewRegistry(arm),
 		Log:       arm.Log,
 	}
+
 	mirrorImports := mirror.Publisher{
 		State:   n.machine,
 		Reports: n.proposer,
 		Creator: mirrorCreator{p.rights.Access, p.services.Mirrors},
 	}
+
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
 		if err := n.dir.Check(n.id, n.machine.View().Cluster()); err != nil { // these tasks seal keys
 			return err
 		}
+
 		g, ctx := errgroup.WithContext(ctx)
 		g.Go(func() error { return tasks.Lead(leader.Since(ctx, n.clock.Now())) })
 		g.Go(func() error { return n.rotator().Run(ctx) })

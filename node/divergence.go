@@ -32,6 +32,7 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 		hash  digest.Digest // a snapshot can change it at the same index
 	}
 	var confirmedCurrent, confirmedCheckpoint point
+
 	check := func(p point, confirmed *point) bool {
 		if p != *confirmed && n.checkStateHash(ctx, p.index, p.hash) {
 			*confirmed = p
@@ -42,6 +43,7 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 		_ = backoff.Sleep(ctx, d)
 		return ctx.Err() == nil
 	}
+
 	// A node whose state was copied from a leader checks without a pause, since its hash does not count until it is
 	// confirmed.
 	for n.raft.raft.IsCopy() || wait(hashCheckInterval) {
@@ -52,6 +54,7 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 		if !wait(hashCheckDelay) {
 			break
 		}
+
 		if index == 0 {
 			continue
 		}
@@ -62,6 +65,7 @@ func (n *Node) checkStateHashes(ctx context.Context) error {
 				n.log.Debug("cannot record that the state is confirmed; retrying", "error", err)
 			}
 		}
+
 		if index, hash, ok := n.machine.LatestHash(); ok {
 			check(point{index, hash}, &confirmedCheckpoint)
 		}
@@ -110,6 +114,7 @@ func (n *Node) pollHashes(ctx context.Context, index uint64, own digest.Digest) 
 	poll.leader, _ = n.raft.Leader()
 	ctx, cancel := context.WithTimeout(ctx, hashCheckTimeout)
 	defer cancel()
+
 	var mu sync.Mutex
 	var calls sync.WaitGroup
 	for _, s := range servers {
@@ -132,6 +137,7 @@ func (n *Node) pollHashes(ctx context.Context, index uint64, own digest.Digest) 
 			poll.copies[id] = hash.Copy
 		})
 	}
+
 	calls.Wait()
 	return poll, err
 }
@@ -203,6 +209,7 @@ type dispute struct {
 func (d *dispute) update(v *state.View, self string, index uint64, own digest.Digest, poll hashPoll) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
 	if d.differed == nil {
 		d.differed = map[gallery.NodeID]uint64{}
 	}
@@ -211,10 +218,12 @@ func (d *dispute) update(v *state.View, self string, index uint64, own digest.Di
 			d.differed[id] = max(d.differed[id], index)
 		}
 	}
+
 	confirmed := poll.verdict(own) == hashConfirmed
 	maps.DeleteFunc(d.differed, func(id gallery.NodeID, at uint64) bool {
 		return index >= at && (confirmed || poll.hashes[id] == own) || v.Cluster() == nil || slices.Contains(v.Cluster().Removed, id)
 	})
+
 	var others []string
 	for _, id := range slices.Sorted(maps.Keys(d.differed)) {
 		name := string(id)
@@ -223,6 +232,7 @@ func (d *dispute) update(v *state.View, self string, index uint64, own digest.Di
 		}
 		others = append(others, name)
 	}
+
 	d.problems = nil
 	if len(others) > 0 {
 		d.problems = []v1.Problem{health.Divergence.New(v1.Problem{

@@ -47,6 +47,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	rt := router.New(router.Options{
 		Self:    n.id.Node,
 		Region:  n.id.Region,
@@ -61,6 +62,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Log:     log,
 	})
 	mux := rt.NewMux(who, p.rights.Names, p.services.Reads)
+
 	server := fileserver.NewServer(n.logger("files"))
 	health := status.Health(p.board)
 	catalog := feeds.New(feeds.Options{
@@ -71,6 +73,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Access:        who,
 		Disks:         p.files,
 	})
+
 	join := &member.JoinHandler{Identity: n.id, State: n.machine, Writer: n.proposer, Log: n.log}
 	rotation := &member.Rotation{
 		Identity:    n.id,
@@ -81,6 +84,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Clock:       n.clock,
 		Log:         n.log,
 	}
+
 	managed := p.services.ForV1()
 	managed.Takeover = r.catalogs
 	all := rt.Handler(router.Handlers{
@@ -195,6 +199,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 			ErrorLog:          slog.NewLogLogger(n.logger(name).Handler(), slog.LevelDebug),
 		}
 		port.ConfigureHTTP(s)
+
 		var serving sync.WaitGroup
 		for _, l := range listeners {
 			serving.Go(func() {
@@ -203,6 +208,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 				}
 			})
 		}
+
 		n.life.onStop(name, func(ctx context.Context) error {
 			ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 			defer cancel()
@@ -215,6 +221,7 @@ func (n *Node) serve(clients, peers http.Handler) {
 			return err
 		})
 	}
+
 	run("peer server", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Date", n.world.Now().UTC().Format(http.TimeFormat)) // a new leader compares its clock with this
 		peers.ServeHTTP(w, r)

@@ -71,6 +71,7 @@ func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...s
 		last := time.Time{}
 		whole := time.Time{}
 		failed := 0
+
 		for i, k := range v.RepositoryKeys(s.ID) {
 			var c gallery.Check
 			if x := v.Repository(k).Checked; x != nil {
@@ -88,6 +89,7 @@ func (g *gauges) checks(v *state.View, emit func(*prometheus.Desc, float64, ...s
 				failed++
 			}
 		}
+
 		emit(descChecked, seconds(last), s.Name)
 		emit(descRead, seconds(whole), s.Name)
 		emit(descRepairs, float64(repairs), s.Name)
@@ -168,12 +170,14 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	emit := func(d *prometheus.Desc, v float64, labels ...string) {
 		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
 	}
+
 	v := g.node.machine.View()
 	emit(descLeading, number(g.node.raft.IsLeader()))
 	emit(descCurrent, number(g.node.reads.CaughtUp()))
 	emit(descApplied, float64(v.Index()))
 	emit(descStateAge, g.node.reads.Age().Seconds())
 	emit(descUploads, float64(g.data.uploads.Active()))
+
 	states := map[gallery.ReplicaState]int{gallery.ReplicaUnknown: 0, gallery.ReplicaReplicating: 0,
 		gallery.ReplicaCompleted: 0, gallery.ReplicaFailed: 0, gallery.ReplicaRetiring: 0}
 	for _, r := range v.ReplicasOfRegion(g.region) {
@@ -186,14 +190,17 @@ func (g *gauges) Collect(ch chan<- prometheus.Metric) {
 	for s, n := range states {
 		emit(descReplicas, float64(n), string(s))
 	}
+
 	for _, s := range v.Stores(g.region) {
 		condition, _ := s.Condition()
 		emit(descStore, float64(s.Capacity.Free), s.Name, string(condition))
 	}
+
 	g.collections(v, emit)
 	g.checks(v, emit)
 	g.health(v, emit)
 	storeMetrics(v, emit)
+
 	left := map[string]int64{}
 	rate := map[string]float64{}
 	all, _ := g.data.live.All()

@@ -153,24 +153,28 @@ func (n *Node) start(ctx context.Context) error {
 	if err := n.loadAPICertificate(n.config.TLS); err != nil {
 		return err
 	}
+
 	if err := n.dir.CheckUser(os.Geteuid()); err != nil {
 		return err
 	}
 	if err := n.dir.Make(); err != nil {
 		return err
 	}
+
 	local := local(n.config, n.version, n.log)
 	local.Dial = n.world.Network.Dial
 	var err error
 	if n.id, err = n.loadIdentity(ctx, local); err != nil {
 		return err
 	}
+
 	if err := n.dir.ClearBootstrap(); err != nil {
 		return err
 	}
 	if err := n.dir.CheckPrivate(); err != nil {
 		n.log.Warn("the data directory holds the cluster's secrets, and is not private", "error", err)
 	}
+
 	n.unlimitedLog = n.log.With("node", string(n.id.Node)[:8], "region", n.config.Region)
 	n.log = logbridge.Limit(n.unlimitedLog)
 	for _, begin := range []func(context.Context) error{n.openDebug, n.openPort, n.openLog, n.renewAtStart, n.openGossip} {
@@ -292,6 +296,7 @@ func (n *Node) openLog(ctx context.Context) error {
 		return n.dial(ctx, port.ProtoRaft, addr, id)
 	}
 	n.clock = steady.New(n.world.Now, n.world.Count, func() time.Time { return n.machine.View().Meta().Time })
+
 	raft, err := consensus.Open(ctx, consensus.Options{
 		NodeID:    string(n.id.Node),
 		Address:   n.config.Advertise,
@@ -309,10 +314,12 @@ func (n *Node) openLog(ctx context.Context) error {
 		return fmt.Errorf("open the Raft log: %w", err)
 	}
 	n.life.onStop("log", raft.Close)
+
 	n.starting.Lock()
 	n.raft = &raftlog{self: n.id.Node, raft: raft, machine: n.machine, peers: n.peers}
 	n.starting.Unlock()
 	n.soleWriterAt = n.soleWriterIndex()
+
 	n.proposer = &raftclient.Proposer{
 		Self:      n.id.Node,
 		Log:       n.raft,
@@ -322,6 +329,7 @@ func (n *Node) openLog(ctx context.Context) error {
 		Guard:     raftclient.NewClockGuard(n.clock, n.machine, n.log),
 		Logger:    n.log,
 	}
+
 	if has, err := raft.HasState(); err != nil || has || !n.id.Bootstrap {
 		return err
 	}
@@ -349,6 +357,7 @@ func (n *Node) openGossip(context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	g, err := gossip.Start(gossip.Options{
 		Node:          string(n.id.Node),
 		Cluster:       string(n.id.Cluster),
@@ -369,6 +378,7 @@ func (n *Node) openGossip(context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	n.starting.Lock()
 	n.gossip = g
 	n.starting.Unlock()
@@ -421,6 +431,7 @@ func (n *Node) Ready() error {
 	if err := n.halt.get(); err != nil {
 		return err
 	}
+
 	v := n.machine.View()
 	switch {
 	case v.Cluster() == nil:
@@ -430,6 +441,7 @@ func (n *Node) Ready() error {
 	case v.Node(n.id.Node) == nil:
 		return errors.New("this node is not a member yet")
 	}
+
 	if _, ok := n.raft.Leader(); !ok {
 		return errors.New("no leader is known")
 	}
@@ -439,6 +451,7 @@ func (n *Node) Ready() error {
 	if !n.reads.CaughtUp() {
 		return errors.New("this node is catching up with the cluster")
 	}
+
 	if command.Allowed(command.KindSigningKeyPut, v.Cluster().Version) && len(v.SigningKeys()) == 0 {
 		return errors.New("the cluster has no token signing key yet")
 	}

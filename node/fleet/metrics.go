@@ -48,12 +48,14 @@ func (f *Fleet) Collect(out chan<- prometheus.Metric) {
 	counter := func(d *prometheus.Desc, value int64) {
 		out <- prometheus.MustNewConstMetric(d, prometheus.CounterValue, float64(value))
 	}
+
 	gauge(descWaiting, f.polls.count())
 	gauge(descBacklog, int(f.o.Intake.Backlog()))
 	counter(descOverflows, f.o.Intake.Overflows())
 	counter(descRequests, f.requests.Load())
 	counter(descChanges, f.changes.Load())
 	counter(descDeferred, f.deferred.Load())
+
 	if f.tracker.Load() == nil { // a partitioned node would export outdated counts
 		return
 	}
@@ -62,12 +64,14 @@ func (f *Fleet) Collect(out chan<- prometheus.Metric) {
 			gauge(d, n, label)
 		}
 	}
+
 	view := f.o.State.View()
 	counts := hostview.Count(view, "")
 	byState(descHosts, map[string]int{v1.HostNew: counts.New, v1.HostOffline: counts.Offline, v1.HostFailed: counts.Failed,
 		v1.HostUpdating: counts.Updating, v1.HostReady: counts.Ready})
 	gauge(descRevoked, counts.Revoked)
 	gauge(descDuplicate, counts.Duplicate)
+
 	rollouts, attention, members := countRollouts(view)
 	byState(descRollouts, rollouts)
 	byState(descAttention, attention)

@@ -69,6 +69,7 @@ func (r *record) add(c Contact, now time.Duration) {
 		r.contacted = true
 		r.last = c.Last
 	}
+
 	switch {
 	case r.report != nil && agent.Session == r.report.Agent.Session:
 		r.reported = max(r.reported, c.Last)
@@ -79,6 +80,7 @@ func (r *record) add(c Contact, now time.Duration) {
 		r.report = c.Report
 		r.reported = c.Last
 	}
+
 	switch from := r.report.Agent.ServedFrom; {
 	case from == "":
 		r.servedFrom = ""

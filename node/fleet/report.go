@@ -35,6 +35,7 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 	if len(in.Patterns) > v1.MaxReportImages {
 		return nil, invalid("report.patterns", "at most %d, got %d", v1.MaxReportImages, len(in.Patterns))
 	}
+
 	for n := len(in.Images); n < len(images); n++ {
 		images[n].Retired = true
 	}
@@ -46,10 +47,12 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 			LastError: in.Overflow.LastError,
 		})
 	}
+
 	region, err := gallery.ParseRegionName(cmp.Or(in.Region, string(defaultRegion)))
 	if err != nil {
 		return nil, invalid("report.region", "%.80q is not the name of a region", in.Region)
 	}
+
 	short := func(text string) string { return truncate(text, v1.MaxReportText) }
 	out := &command.HostReport{Agent: gallery.HostAgent{
 		Machine:  short(in.Machine),
@@ -63,6 +66,7 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 		Retry:    in.Retry,
 	}}
 	out.Agent.Patterns = truncate(strings.Join(in.Patterns, " "), gallery.MaxHostPatterns)
+
 	number := func(text string) string { return truncate(text, maxNumberBytes) }
 	for _, i := range images {
 		image := gallery.HostImage{
@@ -86,6 +90,7 @@ func parseReport(in v1.AgentReport, defaultRegion gallery.RegionName) (*command.
 		}
 		out.Images = append(out.Images, image)
 	}
+
 	shortenErrors(out.Images)
 	return out, out.Check()
 }
@@ -199,6 +204,7 @@ func withinScope(v *state.View, host *gallery.Host, images []gallery.HostImage) 
 		} else if !shared {
 			continue
 		}
+
 		var known []gallery.HeldVersion
 		for _, held := range image.Versions {
 			if source, ok := state.HeldImage(v, host, image.Follow, held); ok {
@@ -211,6 +217,7 @@ func withinScope(v *state.View, host *gallery.Host, images []gallery.HostImage) 
 		if problem == "" {
 			continue
 		}
+
 		image.Versions = known
 		image.Target = ""
 		image.Window = ""

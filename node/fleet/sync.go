@@ -161,10 +161,12 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 	if f.polls.stopped.Load() {
 		return result, nil, errStopping
 	}
+
 	needsBarrier := request.WantOffers && p.barrier == nil
 	if needsBarrier && request.Cursor == "" {
 		return result, p.awaitBarrier, nil
 	}
+
 	// The request's own watch covers only its host and the galleries and images that it names. The groups of its topics
 	// watch the rest.
 	view := f.o.State.View()
@@ -173,6 +175,7 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 	if host == nil || host.Credential.ID != caller.Token {
 		return result, nil, errHostGone
 	}
+
 	names := resolveNames(own, host, report)
 	topics := topicsOf(view, host, report, names)
 	learns := request.Report.Connection != nil
@@ -183,6 +186,7 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 	seen := f.values.observe(view, append(topics, listings...))
 	revoked := f.values.revokedIn(view, own, host, report, names, request.Unlisted)
 	cursor := cursorOf(host, seen, revoked, matches)
+
 	switch changed := cursor != request.Cursor; {
 	case changed && needsBarrier:
 		return result, p.awaitBarrier, nil
@@ -199,12 +203,14 @@ func (p *poll) evaluate() (result v1.AgentSyncResult, wait func(), err error) {
 			wake()
 		}, nil
 	}
+
 	status := view.HostStatus(host.Ref)
 	cluster := view.Cluster()
 	_, hasLeader := f.leader()
 	if !hasLeader && needsBarrier { // the barrier waits for an election
 		return result, p.awaitBarrier, nil
 	}
+
 	result = v1.AgentSyncResult{
 		Host:      host.Ref.Name,
 		Cursor:    cursor,

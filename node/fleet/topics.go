@@ -73,10 +73,12 @@ func (t *topics) watch(ctx context.Context, g *group) {
 			return
 		}
 	}
+
 	t.mu.Lock()
 	t.remove(g)
 	waiters := slices.Collect(maps.Keys(g.waiters))
 	t.mu.Unlock()
+
 	batch := 1 + len(waiters)/int(maxWakeTime/wakeInterval)
 	if batch > 1 { // the reports of the first hosts would take the CPU time that telling the last ones needs
 		defer t.intake.SlowReturns()()

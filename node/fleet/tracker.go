@@ -117,6 +117,7 @@ func (f *Fleet) Lead(ctx context.Context) error {
 	f.tracker.Store(t)
 	defer f.tracker.CompareAndSwap(t, nil)
 	notify(f.contacts.wake)
+
 	for {
 		changes, nextScan := t.collect()
 		for _, batch := range command.PackHostChanges(changes) {
@@ -126,6 +127,7 @@ func (f *Fleet) Lead(ctx context.Context) error {
 			}
 			f.changes.Add(int64(len(batch.Changes)))
 		}
+
 		if backoff.Sleep(ctx, proposalPause) != nil {
 			return nil
 		}
@@ -143,6 +145,7 @@ func (f *Fleet) Lead(ctx context.Context) error {
 func (t *tracker) collect() (changes []command.HostChange, nextScan <-chan time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	if now := t.now(); now-t.scanned >= scanInterval {
 		if now-t.scanned > stallLimit {
 			t.listening = now
@@ -158,6 +161,7 @@ func (t *tracker) collect() (changes []command.HostChange, nextScan <-chan time.
 			}
 		}
 	}
+
 	at := t.moment()
 	for id := range t.touched {
 		host := at.view.HostByID(id)
@@ -175,6 +179,7 @@ func (t *tracker) collect() (changes []command.HostChange, nextScan <-chan time.
 		}
 	}
 	t.touched = map[gallery.HostID]bool{} // clear would keep the size of a scan
+
 	if len(t.records) > 0 {
 		nextScan = time.After(t.scanned + scanInterval - at.now)
 	}

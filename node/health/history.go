@@ -48,6 +48,7 @@ func (h *history) refresh() []v1.Problem {
 	for _, source := range h.sources {
 		h.current = append(h.current, source.Problems()...)
 	}
+
 	if h.known == nil {
 		h.known = map[string]episode{}
 	}
@@ -69,11 +70,13 @@ func (h *history) refresh() []v1.Problem {
 		e.seen = now
 		h.known[p.ID], h.current[i].Since = e, e.began.UTC().Truncate(time.Second)
 	}
+
 	for kind, n := range begun {
 		if n > maxLogged {
 			h.log.Warn("more problems began; see loggia status", "kind", kind, "count", n-maxLogged)
 		}
 	}
+
 	h.forgetEnded(now)
 	return h.current
 }

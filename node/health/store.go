@@ -24,6 +24,7 @@ func StoreProblems(s v1.StoreStatus) (out []v1.Problem) {
 		path := s.Region + "/" + s.Name
 		out = append(out, kind.New(v1.Problem{Subject: path, Store: path, Detail: detail, Advice: advice}, keys...))
 	}
+
 	switch detail := StoreDetail(s.Store); {
 	case s.State == "full" && s.Kind == "s3":
 		add(StoreFull, detail, spaceAdvice+" If it denies writes, fix its permissions. "+
@@ -37,6 +38,7 @@ func StoreProblems(s v1.StoreStatus) (out []v1.Problem) {
 	case s.Free < s.Total/10:
 		add(StoreLow, detail, spaceAdvice)
 	}
+
 	if s.Damaged > 0 {
 		add(StoreDamaged, fmt.Sprintf("damaged replicas: %d", s.Damaged), "Run: loggia verify --region "+s.Region+" --repair")
 	}

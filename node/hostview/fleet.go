@@ -200,6 +200,7 @@ func (f *Fleet) describe(s summary) v1.Host {
 		ETag:    strconv.FormatUint(s.host.ETag, 10),
 		State:   s.state(),
 	}
+
 	for _, entry := range s.host.Scope {
 		out.Scope = append(out.Scope, entry.String())
 		if !f.granted(s.host, entry) {
@@ -212,12 +213,14 @@ func (f *Fleet) describe(s summary) v1.Host {
 		}
 		out.Pins[pin.Version.ImageRef.String()] = pin.Version.Version.String()
 	}
+
 	if s.status == nil {
 		if f.view.Region(s.host.Region) != nil {
 			out.Region = string(s.host.Region)
 		}
 		return out
 	}
+
 	if s.away() {
 		out.ServedFrom = string(s.status.Agent.ServedFrom)
 	}
@@ -228,6 +231,7 @@ func (f *Fleet) describe(s summary) v1.Host {
 	out.Hostname = agent.Hostname
 	out.Agent = agent.Version
 	out.Platform = agent.Platform
+
 	for _, e := range s.images {
 		r := e.report
 		image := v1.HostImage{
@@ -251,6 +255,7 @@ func (f *Fleet) describe(s summary) v1.Host {
 				TargetContent:  r.TargetContent,
 			},
 		}
+
 		image.Pinned = e.pinned
 		if e.name.rollout != nil && !e.pinned && !r.Retired {
 			image.AwaitsRollout = e.awaitedRollout()

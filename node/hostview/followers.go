@@ -44,9 +44,11 @@ func (f *Fleet) rollouts(sub gallery.SubscriptionID, q Query) []v1.Rollout {
 		byName[n] = r
 		return r
 	}
+
 	if q.selector != nil {
 		rolloutOf(q.Image)
 	}
+
 	include := f.reportFilter(sub, &q)
 	newHosts := map[string]int{}
 	for host := range f.view.Hosts(sub) {
@@ -61,6 +63,7 @@ func (f *Fleet) rollouts(sub gallery.SubscriptionID, q Query) []v1.Rollout {
 		if len(s.images) == 0 && q.selector != nil && f.willFollow(s, f.name(sub, q.Image)) {
 			s.images = []evaluation{f.evaluateName(host, s.status, &gallery.HostImage{Follow: q.Image})}
 		}
+
 		var counted []*v1.Rollout
 		for _, e := range s.images {
 			if r := rolloutOf(e.report.Follow); r != nil && !slices.Contains(counted, r) {
@@ -71,6 +74,7 @@ func (f *Fleet) rollouts(sub gallery.SubscriptionID, q Query) []v1.Rollout {
 			}
 		}
 	}
+
 	out := []v1.Rollout{}
 	for _, text := range slices.Sorted(maps.Keys(rollouts)) {
 		r := rollouts[text]
@@ -153,6 +157,7 @@ func (f *Fleet) addToRollout(r *v1.Rollout, s summary) {
 		s.addMarksTo(&r.Counts)
 		return
 	}
+
 	wanted := s.images[0].version                    // the same for all drivers
 	if r.Waves != nil && wanted != r.Waves.Version { // its wave is still to come
 		wanted = r.Waves.Version
@@ -163,6 +168,7 @@ func (f *Fleet) addToRollout(r *v1.Rollout, s summary) {
 		}
 	}
 	s.addTo(&r.Counts)
+
 	awaited := s
 	if incoming := s.images[0].incoming; incoming != "" {
 		wanted, awaited.images = incoming, nil // no host can have it yet
@@ -175,6 +181,7 @@ func (f *Fleet) addToRollout(r *v1.Rollout, s summary) {
 	if region := s.status.Agent.Region; wanted != "" && f.view.Region(region) != nil {
 		r.Regions[string(region)] = wanted
 	}
+
 	for i, e := range s.images {
 		current := e.report.Current
 		_, err := gallery.ParseVersion(current) // readers of the image see no other text from hosts

@@ -131,6 +131,7 @@ func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.Ho
 	if q.Image != "" {
 		include = f.reportFilter(sub, &q)
 	}
+
 	for host := range f.view.Hosts(sub) {
 		if !q.matchesHost(host) {
 			continue
@@ -140,6 +141,7 @@ func (f *Fleet) List(sub gallery.SubscriptionID, q Query, restricted bool) v1.Ho
 		if q.Image != "" && len(s.images) == 0 && (s.status != nil || q.byNumber() || !slices.ContainsFunc(host.Scope, mayFollow)) {
 			continue
 		}
+
 		switch s.addTo(&out.Counts); {
 		case host.Ref.Name <= q.After || !q.matchesState(s):
 		case len(out.Value) == q.Limit || pageBytes >= maxPageBytes:
@@ -187,11 +189,13 @@ func (f *Fleet) Holders(image gallery.ImageRef, number *gallery.Version) (out v1
 	if number != nil {
 		version, root = number.String(), f.root(gallery.VersionRef{ImageRef: image, Version: *number})
 	}
+
 	for _, host := range state.PinnedHosts(f.view, image) {
 		if pin := host.Pin(image).Version; number != nil && pin.Version == *number && f.view.Revocation(pin) == nil {
 			out.Pinned++
 		}
 	}
+
 	isCurrent := map[*gallery.HostStatus]bool{}
 	fails := map[*gallery.HostStatus]bool{}
 	for follower := range state.Followers(f.view, image) {
@@ -202,6 +206,7 @@ func (f *Fleet) Holders(image gallery.ImageRef, number *gallery.Version) (out v1
 		if !n.imageExists || n.followed.Image.Fold() != image.Fold() || !f.reads(host, n) {
 			continue
 		}
+
 		holds := len(r.Held()) > 0
 		current := r.Current != ""
 		if number != nil {
@@ -215,6 +220,7 @@ func (f *Fleet) Holders(image gallery.ImageRef, number *gallery.Version) (out v1
 			isCurrent[status] = isCurrent[status] || current
 		}
 	}
+
 	out.Failed = len(fails)
 	if number != nil {
 		ref := gallery.VersionRef{ImageRef: image, Version: *number}

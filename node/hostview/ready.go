@@ -60,11 +60,13 @@ func (f *Fleet) evaluateName(host *gallery.Host, status *gallery.HostStatus, r *
 	case !readable && follows(host, e.name, r):
 		e.obstacle = "its scope no longer covers the image; set it with loggia host update, or change the agent's file"
 	}
+
 	for _, held := range r.Held() {
 		if !held.Withdrawn && f.isRevoked(host, e.name, r.Follow, held) && !slices.Contains(e.revoked, held.Version) {
 			e.revoked = append(e.revoked, held.Version)
 		}
 	}
+
 	switch {
 	case r.Retired:
 		e.state = v1.HostRetired

@@ -69,6 +69,7 @@ func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) 
 	if known {
 		return out
 	}
+
 	image := n.followed.Image
 	selector := n.followed.Selector
 	audience := n.followed.Audience
@@ -79,6 +80,7 @@ func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) 
 	} else {
 		row, _ = f.view.Resolve(image, selector, region, audience)
 	}
+
 	if pin := assignment.PinnedTo(f.view); pin != nil {
 		row = pin
 		out.pinned = true
@@ -89,6 +91,7 @@ func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) 
 	} else if selector == (gallery.Selector{}) {
 		out.incoming = f.incomingLatest(n.followed, region, row)
 	}
+
 	if row != nil {
 		out.version = row.Ref.Version.String()
 		out.root = state.OSRoot(f.view, row)
@@ -100,6 +103,7 @@ func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) 
 			}
 		}
 	}
+
 	switch {
 	case f.view.Region(region) == nil:
 		out.obstacle = fmt.Sprintf("the cluster has no region %s; correct region in the agent's file", region)
@@ -112,6 +116,7 @@ func (f *Fleet) release(n *name, host *gallery.Host, region gallery.RegionName) 
 	case row.ImportFailed():
 		out.obstacle = fmt.Sprintf("the import of %s failed; import it again, or move the channel", out.version)
 	}
+
 	n.releases[releaseKey{assignment, region}] = out
 	return out
 }

@@ -32,6 +32,7 @@ func (f *Fleet) PlanWarnings(r *gallery.Rollout) (warnings []string) {
 	if text := f.Holders(r.Image, &r.Version).Warning; text != "" {
 		warn("%s", text)
 	}
+
 	hosts, _ := state.Rollouts(f.view).Hosts(r)
 	online := count(hosts, func(h state.RolloutHost) bool { return h.Status.Online })
 	reached := 0
@@ -42,6 +43,7 @@ func (f *Fleet) PlanWarnings(r *gallery.Rollout) (warnings []string) {
 			warn("no host of the first wave reports a check, so a version that does not boot would pass; " +
 				"add check: [loggia, boot-test] to their files, and upgrade agents up to 0.5.0")
 		}
+
 		key, value, byLabel := wave.Label()
 		matches := func(h state.RolloutHost) bool {
 			label, has := h.Labels[key]
@@ -55,6 +57,7 @@ func (f *Fleet) PlanWarnings(r *gallery.Rollout) (warnings []string) {
 				i+1, wave, reached, online, len(hosts)-online)
 		}
 	}
+
 	if n := f.latestFollowers(r); n > 0 {
 		warn("%d of the image's hosts follow latest, and get %s without waves; let them follow a channel, "+
 			"or exclude the version from latest", n, r.Version)

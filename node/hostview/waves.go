@@ -50,6 +50,7 @@ func (f *Fleet) progress(r *gallery.Rollout) Progress {
 	for range r.Waves {
 		p.waves = append(p.waves, map[string][]string{})
 	}
+
 	p.hosts, p.pinned = state.Rollouts(f.view).Hosts(r)
 	name := r.String()
 	version := r.Version.String()
@@ -58,6 +59,7 @@ func (f *Fleet) progress(r *gallery.Rollout) Progress {
 		if h.Member == nil {
 			continue
 		}
+
 		s := f.summarize(h.Host, func(_ *gallery.Host, i *gallery.HostImage) bool {
 			return !i.Retired && strings.EqualFold(i.Follow, name)
 		})
@@ -69,6 +71,7 @@ func (f *Fleet) progress(r *gallery.Rollout) Progress {
 			}) {
 			hostState = v1.HostUpdating // the error is from before its wave, and it has not tried the version yet
 		}
+
 		switch {
 		case hostState == v1.HostFailed || hostState == v1.HostOffline:
 			failure := gallery.RolloutFailure{Host: h.Ref.Name, Reason: s.failure()}
@@ -86,6 +89,7 @@ func (f *Fleet) progress(r *gallery.Rollout) Progress {
 			p.Updating = p.Updating + 1
 			p.noteWait(e, string(h.Status.Agent.Region), damaged)
 		}
+
 		if hostState != v1.HostFailed && e.version == version && e.switched() { // it may be withdrawing another version
 			p.switched++
 		}
@@ -212,6 +216,7 @@ func (f *Fleet) describeRollout(r *gallery.Rollout) v1.WaveRollout {
 		StartedBy: r.CreatedBy,
 		Updated:   r.Updated,
 	}
+
 	if len(r.Waves) == len(r.Plan.Waves) { // after an earlier abort, the count includes the hosts of the later waves
 		out.InNoWave = r.InNoWave
 	}
@@ -220,6 +225,7 @@ func (f *Fleet) describeRollout(r *gallery.Rollout) v1.WaveRollout {
 		out.ID = strconv.FormatUint(r.ID, 10)
 		out.ETag = strconv.FormatUint(r.ETag, 10)
 	}
+
 	if r.Plan.Soak > 0 {
 		out.Soak = textinput.FormatDuration(r.Plan.Soak)
 	}
@@ -229,6 +235,7 @@ func (f *Fleet) describeRollout(r *gallery.Rollout) v1.WaveRollout {
 	if r.Plan.AbortOnFailure {
 		out.OnFailure = "abort"
 	}
+
 	for _, failure := range r.Failures {
 		out.Failures = append(out.Failures, v1.RolloutFailure(failure))
 	}
@@ -238,6 +245,7 @@ func (f *Fleet) describeRollout(r *gallery.Rollout) v1.WaveRollout {
 	for i := range r.Plan.Waves {
 		out.Waves = append(out.Waves, recordedWave(r, i))
 	}
+
 	if r.Active() {
 		p := f.Progress(r)
 		p.addTo(&out)
@@ -278,6 +286,7 @@ func (p Progress) addTo(out *v1.WaveRollout) {
 			out.Failures = append(out.Failures, v1.RolloutFailure(failure))
 		}
 	}
+
 	hosts := slices.Clone(p.hosts)
 	for i := range out.Waves {
 		w := &out.Waves[i]
@@ -299,6 +308,7 @@ func (p Progress) addTo(out *v1.WaveRollout) {
 		w.Hosts = len(w.Names)
 		w.Names = w.Names[:min(len(w.Names), maxWaveNames)]
 	}
+
 	out.Pinned, out.Offline = p.pinned, len(slices.DeleteFunc(hosts, func(h state.RolloutHost) bool { return h.Member != nil }))
 	if out.State == v1.RolloutRunning {
 		out.Waves[len(p.waves)-1].State, out.Note = p.current()

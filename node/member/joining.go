@@ -85,6 +85,7 @@ func Found(l Local) (Identity, error) {
 		Gossip:     random(gossipKeySize),
 		Bootstrap:  true,
 	}
+
 	ca, err := pki.NewCA(string(id.Cluster), time.Now())
 	if err != nil {
 		return id, err
@@ -97,6 +98,7 @@ func Found(l Local) (Identity, error) {
 	if err != nil {
 		return id, err
 	}
+
 	sealed, err := ca.Seal(id.Secret)
 	if err != nil {
 		return id, err
@@ -124,6 +126,7 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 	if err != nil {
 		return Identity{}, err
 	}
+
 	n := l.Node
 	n.ID = gallery.NodeID(NewID())
 	body, err := json.Marshal(JoinRequest{
@@ -137,6 +140,7 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 	if err != nil {
 		return Identity{}, err
 	}
+
 	tr := l.transport(t.CA)
 	defer tr.CloseIdleConnections()
 	client := &http.Client{Transport: tr}
@@ -152,6 +156,7 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 				return Identity{}, err
 			}
 		}
+
 		err := errors.Join(errs...)
 		l.Log.Warn("failed to join the cluster; retrying", "error", err)
 		if backoff.Sleep(ctx, time.Second) != nil {
@@ -263,6 +268,7 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 				"supports only %d: install the same release as the other nodes", v, in.Knows),
 		}
 	}
+
 	ca, err := keyringOf(d.State.View().Cluster()).authority(d.Identity.Secret)
 	if err != nil {
 		return JoinResponse{}, err
@@ -271,6 +277,7 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 	if err != nil {
 		return JoinResponse{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "csr", Err: err}
 	}
+
 	h := command.Header{RequestID: request, Principal: "join token " + in.Token, Time: time.Now()}
 	join := &command.NodeJoin{Node: in.Node, Token: gallery.TokenID(in.Token), Hash: digest.Of(in.Secret)}
 	res, err := d.Writer.Propose(r.Context(), h, join)
@@ -280,6 +287,7 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 	if err != nil {
 		return JoinResponse{}, err
 	}
+
 	d.Log.Info("node joined", "node", in.Node.ID, "region", in.Node.Region, "seat", in.Node.Seat)
 	return JoinResponse{
 		Cluster:    d.Identity.Cluster,

@@ -91,6 +91,7 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 	if err != nil {
 		return v1.ClusterKeys{}, err
 	}
+
 	old := view.Cluster().CurrentKeys()
 	keys := old
 	// Every step of a rotation drops the keys that the cluster secret does not open.
@@ -113,11 +114,13 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 	if keys == old {
 		return r.Status(ctx)
 	}
+
 	if request.Step == v1.RotateActivate || request.Step == v1.RotateRetire {
 		if err := requireCurrent(r.pollNodes(ctx, view)); err != nil {
 			return v1.ClusterKeys{}, err
 		}
 	}
+
 	keys.Serial++
 	result, err := r.Writer.Propose(ctx, command.Header{Principal: principal}, &command.ClusterSetKeys{Keys: keys})
 	if err == nil {
@@ -126,6 +129,7 @@ func (r *Rotation) Rotate(ctx context.Context, principal string, request v1.Rota
 	if err != nil {
 		return v1.ClusterKeys{}, err
 	}
+
 	r.Log.Info("key rotation step committed", "key", request.Key, "step", request.Step, "principal", principal)
 	return r.Status(ctx)
 }
@@ -135,6 +139,7 @@ func advance(set gallery.KeySet, step string, prepare func(gallery.KeySet) (gall
 	conflict := func(message string) (gallery.KeySet, error) {
 		return set, &gallery.Error{Kind: gallery.ErrConflict, Op: step, Message: message}
 	}
+
 	switch step {
 	case v1.RotatePrepare:
 		if set.Previous != nil {

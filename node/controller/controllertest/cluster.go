@@ -74,6 +74,7 @@ func NewCluster(t *testing.T, clock func() time.Time, nodes int, version uint32)
 		Generation:   1,
 		Version:      version,
 	}})
+
 	join := func(n int, region gallery.RegionName, token gallery.TokenID) {
 		c.Do(&command.NodeJoin{
 			Token: token,
@@ -94,6 +95,7 @@ func NewCluster(t *testing.T, clock func() time.Time, nodes int, version uint32)
 		}})
 		join(n, "b", token)
 	}
+
 	for _, region := range []gallery.RegionName{"a", "b"} {
 		c.Do(&command.StorePut{Store: gallery.Store{
 			ID:     storeOf[region],
@@ -103,6 +105,7 @@ func NewCluster(t *testing.T, clock func() time.Time, nodes int, version uint32)
 			Kind:   gallery.KindFilesystem,
 		}})
 	}
+
 	c.Do(&command.GalleryPut{Gallery: gallery.Gallery{
 		Ref:           Image.GalleryRef,
 		Tenant:        Tenant,

@@ -64,6 +64,7 @@ func (c *Controller) step(ctx context.Context, v *state.View) time.Duration {
 			delete(c.jobs, tenant)
 		}
 	}
+
 	due, wait := c.due(v)
 	for tenant, rows := range due {
 		if c.jobs[tenant] == nil {
@@ -73,6 +74,7 @@ func (c *Controller) step(ctx context.Context, v *state.View) time.Duration {
 	if len(c.jobs) == 0 {
 		return wait
 	}
+
 	wait = 0
 	for _, tenant := range slices.Sorted(maps.Keys(c.jobs)) {
 		j := c.jobs[tenant]
@@ -80,6 +82,7 @@ func (c *Controller) step(ctx context.Context, v *state.View) time.Duration {
 		if err == nil && !done {
 			continue
 		}
+
 		j.close()
 		delete(c.jobs, tenant)
 		if err != nil && ctx.Err() == nil {

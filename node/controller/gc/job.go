@@ -48,6 +48,7 @@ func (j *job) run(ctx context.Context) error {
 		return err
 	}
 	j.repo = bare.Over(limit.Pace(bare.Store, j.o.Rates))
+
 	got, err := j.o.Claims.Take(ctx, j.key, false, true)
 	if err != nil {
 		if errors.Is(err, gallery.ErrClaimed) {
@@ -57,10 +58,12 @@ func (j *job) run(ctx context.Context) error {
 	}
 	j.epoch = got.Claim.Epoch
 	j.request = got.Asked
+
 	if got.Condemned != nil {
 		err = j.sweep(ctx, got.Condemned)
 		return errors.Join(err, j.release(j.kept))
 	}
+
 	report, err := j.collect(ctx)
 	if report == nil { // it was committed with the list, or the run was interrupted
 		return errors.Join(err, j.release(nil))
@@ -87,6 +90,7 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	if j.request != nil {
 		report.Asked = j.request.Index
 	}
+
 	counted, condemned, err := j.condemnInAnyMode(ctx, report)
 	if len(counted.Damaged) > 0 || errors.Is(err, collect.ErrUnreadable) {
 		j.reportDamage(ctx, counted.Damaged)
@@ -97,12 +101,14 @@ func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	case errors.Is(err, gallery.ErrStaleClaim), errors.Is(err, gallery.ErrNotAllowed), transient(err):
 		return nil, err
 	}
+
 	j.fill(report, counted)
 	if err != nil {
 		report.State, report.Reason = gallery.CollectionStopped, reason(err)
 		report.Message = gallery.ErrorText(j.explain(err))
 		return report, err
 	}
+
 	j.log.Info("collected", "condemned", condemned, "objects", report.Objects, "bytes", report.Bytes, "live", report.Live,
 		"garbage", report.GarbageBytes, "compacted", report.Compacted, "more", counted.More,
 		"took", j.o.Clock.Now().Sub(started).Round(time.Millisecond))
@@ -247,11 +253,13 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 			return r.Evict(ctx, gallery.MaxInlineKeys, indexed)
 		}
 	}
+
 	for range maxCondemnAttempts {
 		c, err := choose(ctx)
 		if err != nil || c.List.IsZero() {
 			return false, err
 		}
+
 		waiting := *report
 		j.fill(&waiting, r.Report())
 		waiting.State, waiting.Message = gallery.CollectionWaiting, "the grace period is "+j.o.Grace.String()
@@ -271,6 +279,7 @@ func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collec
 		if !errors.Is(err, gallery.ErrStaleRepository) {
 			return err == nil, err
 		}
+
 		if _, _, err := j.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 			return false, err
 		}
@@ -320,9 +329,11 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	if err != nil {
 		return err
 	}
+
 	if err := j.identity(ctx); err != nil {
 		return err
 	}
+
 	live := stores.Refs(j.o.State.View().Repository(j.key).Segments)
 	n, err := j.delete(ctx, collect.SweepOptions{
 		Repository: j.repo,
@@ -343,6 +354,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 		}
 		return err
 	}
+
 	swept := &command.RepositorySwept{Repository: j.key, Epoch: c.Epoch, Claim: j.epoch}
 	if raftclient.ClusterVersion(j.o.State) >= feature.SweepOutcome {
 		swept.Report = kept
@@ -352,6 +364,7 @@ func (j *job) sweep(ctx context.Context, c *gallery.Condemnation) error {
 	}
 	j.kept = kept
 	j.log.Info("garbage collection deleted marked objects", "objects", n)
+
 	if err := collect.DropList(ctx, j.repo, c.Claim, c.List); err != nil {
 		j.log.Info("leaving the deletion list to the next garbage collection", "error", err)
 	}

@@ -48,6 +48,7 @@ func State(v *state.View, k gallery.RepositoryKey) collect.State {
 	row := v.Repository(k)
 	s := collect.State{Index: v.Index(), Segments: stores.Refs(row.Segments)}
 	s.Damaged, _ = row.Suspects()
+
 	for _, r := range v.ReplicasOfStore(k.Store) {
 		d := v.Disk(r.Key.Disk)
 		if r.Repository() != k || d == nil {
@@ -63,11 +64,13 @@ func State(v *state.View, k gallery.RepositoryKey) collect.State {
 		}
 		s.Open = append(s.Open, r.Epochs()...)
 	}
+
 	for _, u := range v.Uploads() {
 		if u.State == gallery.UploadOpen && u.Repository() == k {
 			s.Open = append(append(s.Open, u.Claim.Epoch), u.Claim.Predecessors...)
 		}
 	}
+
 	for _, t := range v.Tombstones(k) {
 		s.Open = append(s.Open, t.Epochs()...)
 		switch x := (collect.Disk{Name: string(t.Disk), Root: t.Root, Table: t.Table, Size: t.Size}); {
@@ -78,6 +81,7 @@ func State(v *state.View, k gallery.RepositoryKey) collect.State {
 			s.Deleted = append(s.Deleted, x)
 		}
 	}
+
 	if history := state.Custody(v).Leases(k); len(history.Leases) > 0 {
 		s.Leases, s.LeasesSince = map[uint64]bool{}, max(history.Since, v.Cluster().LeasesSince)
 		for _, l := range history.Leases {

@@ -88,6 +88,7 @@ func newSources(
 	}
 	o := outgoing.Options{Proxy: proxy, Dial: dial, Policy: outgoing.Policy{Allow: c.Allow, Networks: c.Networks}}
 	w := &sources{accounts: map[string]account{}, max: int64(c.MaxSize), home: home}
+
 	if c.CAFile != "" {
 		pem, err := os.ReadFile(c.CAFile)
 		if err != nil {
@@ -100,6 +101,7 @@ func newSources(
 			return nil, errors.New("imports.ca_file: it contains no certificate")
 		}
 	}
+
 	for name, a := range c.Accounts {
 		made, err := newAccount(a, o)
 		if err != nil {
@@ -107,6 +109,7 @@ func newSources(
 		}
 		w.accounts[strings.ToLower(name)] = made
 	}
+
 	o.Policy.PublicRedirects = c.PublicRedirects // not for accounts, which stay on their origin
 	w.client, err = outgoing.New(o)
 	return w, err

@@ -31,6 +31,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		blob, err := diskformat.Blob(content)
 		return &image.Image{Disks: []image.Disk{{Disk: blob}}}, err
 	}
+
 	passes := j.newPasses(f)
 	if o.Signature != "" {
 		err := verifySigned(f, o, func(done int64) {
@@ -43,6 +44,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 		passes = passes.fromZero()
 		o.Checksum = "" // verified with the signature
 	}
+
 	room, err := outgoing.Room(l.o.TempDir)
 	if err != nil {
 		return nil, err
@@ -51,6 +53,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 	if u, err := url.Parse(j.imp.URI); err == nil {
 		name = path.Base(u.Path)
 	}
+
 	img, err := image.LoadSource(ctx, f, image.Options{
 		Name:     name,
 		Checksum: o.Checksum,
@@ -68,6 +71,7 @@ func (l *Loop) loadImage(ctx context.Context, j *job, f File) (*image.Image, err
 	if err != nil {
 		return nil, err
 	}
+
 	if err := img.RequireSingle(); err != nil && j.completeDisks == nil {
 		return nil, errors.Join(err, img.Close())
 	}

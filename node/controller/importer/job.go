@@ -38,16 +38,19 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 	if j.staged != nil {
 		return l.publishStaged(ctx, j)
 	}
+
 	file, identity, err := l.open(ctx, j)
 	if err != nil {
 		return err
 	}
 	defer file.Close()
+
 	id := l.uploadOf(string(j.imp.ID) + identity)
 	j.uploads = []gallery.UploadID{id} // a changed source gets new uploads; the old ones expire
 	if row := l.o.State.View().Upload(id); row != nil && row.State == gallery.UploadCompleted {
 		return nil
 	}
+
 	img, err := l.loadImage(ctx, j, file)
 	if err != nil {
 		return err
@@ -56,6 +59,7 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 	for _, warning := range img.Warnings {
 		l.o.Log.Warn("import warning", "for", j.target, "warning", warning)
 	}
+
 	j.biosOnly = j.osOf != nil && image.BIOSOnly(img.Disks[0])
 	if j.biosOnly {
 		if d := l.o.State.View().Image(j.osOf.ImageRef); d != nil && d.HyperVGeneration == gallery.GenerationV2 {
@@ -63,6 +67,7 @@ func (l *Loop) once(ctx context.Context, j *job) error {
 				"use one from loggia image create --generation V1", "for", j.target)
 		}
 	}
+
 	j.uploads = nil
 	for n, disk := range img.Disks {
 		if len(img.Disks) > 1 { // other IDs, so that the shortcut above cannot drop data disks
@@ -209,6 +214,7 @@ func reasonOf(err error) (gallery.Reason, bool) {
 		(own.Kind == gallery.ErrUnavailable || own.Kind == gallery.ErrInternal) {
 		return gallery.ReasonStoreUnavailable, false
 	}
+
 	for _, x := range []struct {
 		err    error
 		reason gallery.Reason

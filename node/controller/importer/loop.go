@@ -155,6 +155,7 @@ func (l *Loop) reconcile(ctx context.Context, v *state.View, work *sync.WaitGrou
 			wanted[j.imp.ID] = j
 		}
 	}
+
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for id, stop := range l.running {
@@ -162,6 +163,7 @@ func (l *Loop) reconcile(ctx context.Context, v *state.View, work *sync.WaitGrou
 			stop()
 		}
 	}
+
 	for id, j := range wanted {
 		if l.running[id] != nil {
 			continue
@@ -221,6 +223,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 				continue // replication can take longer than an import waits
 			}
 		}
+
 		out = append(out, job{
 			imp:     *s.Import,
 			content: gallery.ContentDisk,
@@ -236,6 +239,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 			},
 		})
 	}
+
 	for _, row := range v.VersionsImporting(region) {
 		segment := "/images/"
 		if row.Ref.Kind == gallery.ArtifactApplication {
@@ -244,6 +248,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 		target := "/subscriptions/" + string(row.Ref.Subscription) + "/resourceGroups/" + string(row.ResourceGroup) +
 			"/providers/Microsoft.Compute/galleries/" + string(row.Ref.Gallery) + segment + string(row.Ref.Image) +
 			"/versions/" + row.Ref.Version.String()
+
 		for _, i := range row.Imports {
 			if i.Failed() || v.ExpiryHold() != nil && state.ImportedByMirror(v, row) {
 				continue
@@ -258,6 +263,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 			if c := v.Cluster(); c != nil && c.Version >= feature.BIOSOnlyImports && i.LUN == gallery.LUNOS {
 				osOf = &row.Ref
 			}
+
 			out = append(out, job{
 				imp:           i.Import,
 				target:        target,
@@ -283,6 +289,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: time.Minute}, nil)
 	j.retryTimeout = &backoff.ProgressTimeout{Limit: retryTimeout}
 	whole := false
+
 	for {
 		var err error
 		if !whole {
@@ -300,6 +307,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 		case ctx.Err() != nil || !l.wanted(j.imp.ID):
 			return
 		}
+
 		if errors.Is(err, gallery.ErrStaleRepository) { // everything was stored, but garbage collection has removed some of it
 			j.retryTimeout.Progressed()
 		}
@@ -307,6 +315,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 		if reason == gallery.ReasonSourceInvalid && j.exceedsLimit(err) {
 			reason = gallery.ReasonLimitExceeded // so that the mirror does not reject the file
 		}
+
 		if final || j.retryTimeout.Expired(time.Now()) {
 			log.Warn("import failed permanently", "reason", reason, "error", err)
 			if err := l.report(ctx, j.fail(reason, gallery.ErrorText(failure.Cause(err)))); err != nil && ctx.Err() == nil {
@@ -314,6 +323,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 			}
 			return
 		}
+
 		log.Info("import failed; retrying", "error", err)
 		j.live.Retrying(gallery.ErrorText(failure.Cause(err)))
 		if backoff.Sleep(ctx, waits.Next()) != nil {

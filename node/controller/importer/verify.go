@@ -26,11 +26,13 @@ func verifySigned(f File, o gallery.ImportOptions, progress func(done int64)) er
 	if err != nil {
 		return fmt.Errorf("%w: the keyring: %w", pgp.ErrSignature, err)
 	}
+
 	content := &progressReader{Reader: io.NewSectionReader(f, 0, f.Size()), report: progress}
 	if o.Checksum == "" {
 		_, err = keyring.Verify(content, signature)
 		return err
 	}
+
 	want, err := checksum.Parse(o.Checksum)
 	if err != nil {
 		return fmt.Errorf("%w: %w", image.ErrChecksum, err)
@@ -39,6 +41,7 @@ func verifySigned(f File, o gallery.ImportOptions, progress func(done int64)) er
 	if want.Algorithm == "sha512" {
 		hash = sha512.New()
 	}
+
 	if _, err := keyring.Verify(io.TeeReader(content, hash), signature); err != nil {
 		return err
 	}

@@ -40,6 +40,7 @@ func (l *Leader) changeOneServer(ctx context.Context, v *state.View) (bool, erro
 	for _, s := range servers {
 		have[s.ID] = s.Voter
 	}
+
 	voters, kept := 0, false // the voters that stay, and whether a removed voter is still needed for a quorum
 	for _, s := range servers {
 		switch {
@@ -56,6 +57,7 @@ func (l *Leader) changeOneServer(ctx context.Context, v *state.View) (bool, erro
 			return true, l.o.Raft.Remove(ctx, s.ID)
 		}
 	}
+
 	nodes := v.Nodes("")
 	if len(nodes) == 0 { // the first node has not been added yet
 		return false, nil
@@ -64,12 +66,14 @@ func (l *Leader) changeOneServer(ctx context.Context, v *state.View) (bool, erro
 		l.o.Log.Info("this node was removed; transferring leadership")
 		return true, l.o.Raft.Transfer(ctx) // the next leader removes this node from the configuration
 	}
+
 	for _, n := range nodes {
 		if _, in := have[n.ID]; !in {
 			l.o.Log.Info("adding node as a non-voter", "node", n.ID, "region", n.Region)
 			return true, l.o.Raft.AddStandby(ctx, n.ID, n.Address)
 		}
 	}
+
 	for _, n := range promotionCandidates(nodes, have, voters) {
 		if !l.keepsQuorum(ctx, have, "", n.ID) {
 			l.o.Log.Warn("deferring promotion to voter: the reachable voters would not form a quorum", "node", n.ID, "region", n.Region)

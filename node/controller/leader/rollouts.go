@@ -38,6 +38,7 @@ func (l *Leader) DriveRollouts(ctx context.Context) error {
 				if r.State != gallery.RolloutRunning && !counting {
 					continue
 				}
+
 				now := l.o.Clock.Now()
 				soakLeft := max(r.SoakEnd.Sub(now), min(r.Plan.Soak, reportsGrace)-now.Sub(leading))
 				if soakLeft > 0 {
@@ -47,6 +48,7 @@ func (l *Leader) DriveRollouts(ctx context.Context) error {
 				if timeLeft > 0 && !r.BusySince.IsZero() {
 					next = min(next, timeLeft)
 				}
+
 				clock := waveClock{stored: evidence, soaked: soakLeft <= 0, overdue: r.Plan.Deadline > 0 && timeLeft <= 0}
 				err := l.stepRollout(ctx, r, fleet.Progress(r), clock)
 				if err != nil && !errors.Is(err, gallery.ErrPrecondition) && ctx.Err() == nil {
@@ -74,6 +76,7 @@ func (l *Leader) stepRollout(ctx context.Context, r *gallery.Rollout, p hostview
 	busy := clock.stored && !p.AwaitsWindows() && (!soaking || wasSoaking && clock.soaked)
 	failed := p.NewFailures[:min(len(p.NewFailures), failuresPerCommand)]
 	progress := &command.RolloutProgress{Of: target, Failed: failed, Soaking: soaking, Busy: busy}
+
 	switch {
 	case r.State == gallery.RolloutHalted && len(failed) > 0: // checks that were running at the halt
 		return l.propose(ctx, &command.RolloutProgress{Of: target, Failed: failed})
@@ -96,6 +99,7 @@ func (l *Leader) stepRollout(ctx context.Context, r *gallery.Rollout, p hostview
 	default:
 		return nil
 	}
+
 	if r.Plan.AbortOnFailure && stop.Cause.IsFailure() {
 		stop.State = gallery.RolloutAborted
 	}

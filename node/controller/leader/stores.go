@@ -25,11 +25,13 @@ func (l *Leader) monitorStores(ctx context.Context) error {
 		errs := make([]error, len(reports))
 		bounded, cancel := context.WithTimeout(ctx, probeInterval)
 		defer cancel()
+
 		var probes sync.WaitGroup
 		for i, r := range reports {
 			probes.Go(func() { _, errs[i] = l.o.Members.Understands(bounded, r.Node) })
 		}
 		probes.Wait()
+
 		for i, r := range reports {
 			if errs[i] == nil {
 				delete(failures, r.Node)
@@ -39,6 +41,7 @@ func (l *Leader) monitorStores(ctx context.Context) error {
 			if failures[r.Node] < maxFailedProbes {
 				continue
 			}
+
 			if err := l.propose(ctx, r); err != nil {
 				return err
 			}

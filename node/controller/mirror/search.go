@@ -55,6 +55,7 @@ func findOffer(ctx context.Context, web Web, m *gallery.Mirror, imported func(ch
 	if err := web.Check(m.URL, cmp.Or(m.Checksums, m.URL)); err != nil {
 		return out, err
 	}
+
 	s := &search{web: web}
 	if m.Keyring != "" {
 		keyring, err := pgp.ParseKeyring([]byte(m.Keyring))
@@ -63,6 +64,7 @@ func findOffer(ctx context.Context, web Web, m *gallery.Mirror, imported func(ch
 		}
 		s.keyring = &keyring
 	}
+
 	var err error
 	if file := parsePattern(m.URL); m.Checksums == "" {
 		err = s.walk(ctx, file, func(file pattern) error { return s.describe(ctx, file, &out) })
@@ -77,6 +79,7 @@ func findOffer(ctx context.Context, web Web, m *gallery.Mirror, imported func(ch
 			cancel()
 		}
 	}
+
 	if err == nil && s.keyring != nil && out.Signer == "" {
 		err = s.addFileSignature(ctx, &out)
 	}

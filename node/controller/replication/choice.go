@@ -33,6 +33,7 @@ func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 	now := l.o.Clock.Now()
 	rows := v.ReplicasOfRegion(l.o.Region)
 	l.abandon(rows)
+
 	var out []*gallery.Replica
 	backlog := status.NewBacklog(v, l.o.Region)
 	ranks := map[*gallery.Replica]int{}
@@ -54,6 +55,7 @@ func (l *Loop) due(v *state.View, next *time.Time) []*gallery.Replica {
 		}
 		out, ranks[row] = append(out, row), backlog.Rank(row)
 	}
+
 	out = firstReplicas(v, out)
 	slices.SortStableFunc(out, func(a, b *gallery.Replica) int {
 		return cmp.Or(cmp.Compare(ranks[b], ranks[a]), a.Wanted.Compare(b.Wanted), cmp.Compare(l.tieBreaker(a), l.tieBreaker(b)))
@@ -176,6 +178,7 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 	if l.jobs[row.Key] != nil {
 		return
 	}
+
 	var less *job
 	if len(l.jobs) >= maxJobs {
 		less = l.lessUrgent(row)
@@ -183,6 +186,7 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 			return
 		}
 	}
+
 	if row.Claim == nil && len(l.jobs) > 0 && l.hasLessBusyNode(v) {
 		since, seen := l.left[row.Key]
 		if !seen {
@@ -194,10 +198,12 @@ func (l *Loop) start(ctx context.Context, v *state.View, row *gallery.Replica, w
 			return again
 		}
 	}
+
 	if less != nil {
 		less.stop(errPreempted) // the loop runs again when that job has ended
 		return time.Time{}
 	}
+
 	delete(l.left, row.Key)
 	ctx, cancel := context.WithCancelCause(ctx)
 	j := &job{l: l, row: row, cancel: cancel}

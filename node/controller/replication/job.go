@@ -83,11 +83,13 @@ func (j *job) run(ctx context.Context) {
 	if disk == nil {
 		return
 	}
+
 	sources := j.l.o.Sources.Of(v, disk, j.row.Key)
 	if len(sources) == 0 {
 		j.noSource(ctx)
 		return
 	}
+
 	peeked := j.peek(ctx, disk, sources)
 	granted, err := raftclient.As[command.ReplicaGranted](j.l.o.Reports.Report(ctx, &command.ReplicaClaim{
 		Replica: j.row.Key,
@@ -106,10 +108,12 @@ func (j *job) run(ctx context.Context) {
 		}
 		return
 	}
+
 	j.mu.Lock()
 	j.claim = granted.Replica.Claim.Epoch
 	j.repositoryEpoch = granted.RepositoryEpoch
 	j.mu.Unlock()
+
 	// A returning node may have chosen this replica from an old state. The claim has brought the state up to date.
 	// An upload may also have given the disk another frame table since then.
 	v = j.l.o.State.View()
@@ -118,6 +122,7 @@ func (j *job) run(ctx context.Context) {
 		j.release()
 		return
 	}
+
 	started := j.l.o.Clock.Now()
 	err = j.copy(ctx, disk, granted, sources, peeked(peekGrace))
 	switch {
@@ -187,6 +192,7 @@ func (j *job) copy(
 	if err != nil {
 		return err
 	}
+
 	v := o.State.View()
 	row := v.Repository(g.Replica.Repository())
 	view, err := o.Repos.Open(ctx, row)
@@ -194,6 +200,7 @@ func (j *job) copy(
 		return stores.ReportIndex(ctx, o.State, o.Reports, row, err)
 	}
 	defer view.Release()
+
 	// The writer outlives ctx, so that received data can be flushed after a pause.
 	w, err := view.NewWriter(context.WithoutCancel(ctx),
 		repository.WriterOptions{Epoch: g.Replica.Claim.Epoch, View: view.Sound, Pool: o.Pool, Encoder: o.Encoder})
@@ -201,6 +208,7 @@ func (j *job) copy(
 		return err
 	}
 	defer w.Close()
+
 	adopt := g.Replica.Claim.Predecessors
 	var skip func(string) bool
 	if len(adopt) > 0 {
@@ -211,12 +219,15 @@ func (j *job) copy(
 	if _, err := w.Adopt(ctx, adopt, skip); err != nil {
 		return fmt.Errorf("adopt earlier packs: %w", err)
 	}
+
 	j.tracked = o.Live.Begin(status.Key{Disk: string(disk.ID), Slot: j.row.Key.Slot})
 	defer j.tracked.End()
 	ctx = peer.WithArrivals(ctx, j.tracked.Received)
+
 	// Serve pieces to peers until the replica is committed. After that it is a complete source.
 	share := replicate.NewShare(g.Replica.Claim.Epoch)
 	defer o.Seeds.Begin(disk.ID, w, share).End()
+
 	var like replicate.Identity
 	var deltaOptions *replicate.DeltaOptions
 	if view.Sound == view.View { // otherwise a base may have damaged parts
@@ -226,10 +237,12 @@ func (j *job) copy(
 		}
 	}
 	j.mayUseDeltas = deltaOptions != nil
+
 	refresh := func() []replicate.Source { return o.Sources.Of(o.State.View(), disk, j.row.Key) }
 	if now := refresh(); len(now) > 0 {
 		sources = now // the state now includes every earlier lease
 	}
+
 	err = replicate.Run(peer.WithClass(ctx, j.class), replicate.NewTarget(view.Sound, w), replicate.Options{
 		Disk:     identity(disk),
 		Peeked:   peeked,
@@ -251,6 +264,7 @@ func (j *job) copy(
 		j.flushIfSuspended(ctx, w)
 		return err
 	}
+
 	segments, err := w.Finish(ctx, disk.Root, disk.Table, disk.Size)
 	if err != nil {
 		return err
@@ -259,6 +273,7 @@ func (j *job) copy(
 	if err != nil {
 		return err
 	}
+
 	if err := view.Confirm(ctx, o.State, o.Reports, listed, disk.Root, disk.Table); err != nil {
 		return err
 	}
@@ -306,6 +321,7 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 	if cluster := j.l.o.State.View().Cluster(); cluster == nil || command.Needs(command.Header{}, c) > cluster.Version {
 		c.CopiedLocally = 0 // older nodes do not know the field
 	}
+
 	mayHaveCommitted := false // if an earlier attempt was committed, a retry finds no lease
 	for {
 		_, err := j.l.o.Reports.Report(ctx, c)
@@ -318,6 +334,7 @@ func (j *job) complete(ctx context.Context, disk *gallery.Disk, g command.Replic
 		if !transient(err) {
 			return err
 		}
+
 		mayHaveCommitted = mayHaveCommitted || errors.Is(err, gallery.ErrUnknownOutcome)
 		_ = backoff.Sleep(ctx, 500*time.Millisecond)
 		if ctx.Err() != nil {

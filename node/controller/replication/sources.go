@@ -37,9 +37,11 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 	var remote []*sourceNode
 	seen := map[gallery.NodeID]bool{f.Self: true}
 	near := false // another node of this region holds the disk
+
 	rows := slices.Clone(v.ReplicasOfDisk(disk.ID))
 	// Newest replicas first, to keep load off the origin.
 	slices.SortStableFunc(rows, func(a, b *gallery.Replica) int { return b.Finished.Compare(a.Finished) })
+
 	var origin gallery.RegionName
 	for _, r := range rows {
 		if !r.Whole() || r.Key == but {
@@ -55,6 +57,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 			}
 			continue
 		}
+
 		for _, n := range v.Nodes(r.Key.Region) {
 			if !seen[n.ID] {
 				seen[n.ID] = true
@@ -63,6 +66,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 			}
 		}
 	}
+
 	if len(local) > 0 {
 		return local
 	}
@@ -72,6 +76,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 	if len(remote) == 0 {
 		return f.remains(v, disk, but)
 	}
+
 	for _, n := range remote {
 		if n.region != origin {
 			n.order = 1
@@ -80,6 +85,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 	if f.regionCanSupply(v, rows, but) {
 		remote = slices.DeleteFunc(remote, func(n *sourceNode) bool { return n.region != f.Region })
 	}
+
 	out := f.sorted(remote)
 	if near || len(out) == 0 {
 		return out
@@ -207,6 +213,7 @@ func (f *Finder) peerNodes(v *state.View, rows []*gallery.Replica, but map[galle
 	for _, r := range rows {
 		done[r.Key.Region] = done[r.Key.Region] || r.Whole()
 	}
+
 	for _, claimed := range []bool{true, false} {
 		for _, r := range rows {
 			if done[r.Key.Region] || (r.Claim != nil) != claimed || !claimed && r.LastError != "" {
@@ -225,6 +232,7 @@ func (f *Finder) peerNodes(v *state.View, rows []*gallery.Replica, but map[galle
 			}
 		}
 	}
+
 	slices.SortStableFunc(found, func(a, b *peerNode) int { return replicate.CompareDistance(a.far, b.far) })
 	out := make([]replicate.Source, len(found))
 	for i, m := range found {

@@ -104,9 +104,11 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 		c.busy.Store(false)
 		c.Poke() // a repair may have become due meanwhile
 	}()
+
 	if _, _, err := c.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
 		return err
 	}
+
 	found := 0
 	for _, s := range c.o.State.View().Stores(c.o.Region) {
 		if r.Store != "" && r.Store != s.Name {
@@ -120,6 +122,7 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 			}
 			return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "verify", Resource: s.Name, Message: message}
 		}
+
 		if c.o.Catalogs != nil {
 			c.o.Catalogs.Verify(s.ID)
 		}
@@ -127,6 +130,7 @@ func (c *Checker) Check(ctx context.Context, region string, r v1.CheckRequest, e
 			return err
 		}
 	}
+
 	if found == 0 {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Op: "verify", Resource: region + "/" + r.Store, Message: "no such store"}
 	}
@@ -153,12 +157,14 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 			return fmt.Errorf("store %s: %w", s.Name, err)
 		}
 	}
+
 	if paced == nil {
 		return nil
 	}
 	if err := c.identity(ctx, s, paced, emit); err != nil {
 		return err
 	}
+
 	ours := c.prefixes(s.ID)
 	return paced.List(ctx, "", "", func(i blobstore.Info) error {
 		_, inCatalog := catalog.ParseKey(i.Key)
@@ -169,6 +175,7 @@ func (c *Checker) store(ctx context.Context, s *gallery.Store, r v1.CheckRequest
 		if within(ours, i.Key) { // a publish may have created a repository in the meantime
 			return nil
 		}
+
 		return emit(v1.CheckEvent{
 			Type:  "finding",
 			Store: s.Name,

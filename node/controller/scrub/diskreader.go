@@ -83,11 +83,13 @@ func (r *diskReader) flush(ctx context.Context) error {
 		byPack[loc.In()] = append(byPack[loc.In()], loc)
 	}
 	clear(r.unread)
+
 	window := inflight.NewWindow(r.repo.ReadLink(), 1, nil)
 	reading, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	var mu sync.Mutex // guards the findings
 	var readers sync.WaitGroup
+
 	for p, frames := range byPack {
 		if window.Acquire(reading) != nil {
 			break
@@ -106,6 +108,7 @@ func (r *diskReader) flush(ctx context.Context) error {
 			}
 		})
 	}
+
 	readers.Wait()
 	return context.Cause(reading)
 }

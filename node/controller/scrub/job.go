@@ -54,6 +54,7 @@ func (j *job) runOnDemand(ctx context.Context, withRepair bool) (err error) {
 			return err
 		}
 	}
+
 	suspects, _ := j.o.State.View().Repository(j.key).Suspects()
 	j.part = &scrub.Part{To: scrub.End, Again: suspects, Reached: func(uint64) error { return nil }}
 	j.incomplete = j.quick
@@ -63,12 +64,14 @@ func (j *job) runOnDemand(ctx context.Context, withRepair bool) (err error) {
 	if err := j.markAffected(ctx, 0); err != nil {
 		return err
 	}
+
 	if !withRepair {
 		return j.queueRepair(ctx)
 	}
 	if !j.broken && len(j.flagged()) == 0 {
 		return nil
 	}
+
 	return j.claimed(ctx, func(ctx context.Context, claim uint64) error {
 		if err := gc.ReportDamage(ctx, j.o.State, j.o.Reports, j.key, claim, j.damaged()); err != nil {
 			return err
@@ -76,6 +79,7 @@ func (j *job) runOnDemand(ctx context.Context, withRepair bool) (err error) {
 		if err := j.repair(ctx, claim); err != nil {
 			return err
 		}
+
 		for _, h := range j.damage.Affected {
 			finding := &v1.CheckFinding{Kind: string(scrub.Damaged), Disk: string(h.Disk.ID), Detail: "not repaired: " + noSource}
 			if h.Replica != nil {
@@ -117,6 +121,7 @@ func (j *job) acquireLease(ctx context.Context) (*gallery.Repository, error) {
 			}
 			continue // another node was faster
 		}
+
 		// Show the client that the request is still alive.
 		if err := j.emit(v1.CheckEvent{Type: "progress", Progress: &j.latest}); err != nil {
 			return nil, err

@@ -89,6 +89,7 @@ func (c *Checker) pass(ctx context.Context, k gallery.RepositoryKey, log *slog.L
 	if at, ok := c.due(v.Repository(k), schedule.Beginnings(v, k.Store)[k]); !ok || at.After(c.o.Clock.Now()) {
 		return schedule.ErrLater // another node was faster
 	}
+
 	got, err := c.o.Claims.Take(ctx, k, true, true)
 	if errors.Is(err, gallery.ErrClaimed) {
 		return schedule.ErrLater
@@ -96,11 +97,13 @@ func (c *Checker) pass(ctx context.Context, k gallery.RepositoryKey, log *slog.L
 	if err != nil {
 		return err
 	}
+
 	t := &pass{claim: got.Claim.Epoch, began: c.o.Clock.Now(), log: log}
 	if got.Checked != nil {
 		t.before = *got.Checked
 	}
 	defer func() { err = errors.Join(err, c.o.Claims.Release(k, t.claim, nil)) }()
+
 	rates := c.o.Scheduled
 	t.urgent = urgent(c.o.State.View().Repository(k))
 	if t.urgent {
@@ -142,6 +145,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 	t.lastReport = t.began
 	t.onProgress = t.handleProgress
 	t.checkYield = t.yieldError
+
 	if t.o.State.View().Repository(k).Unsure {
 		fast, err := c.repository(k, c.o.Requested) // pulls may fail until it is done
 		if err == nil {
@@ -156,6 +160,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 			return nil
 		}
 	}
+
 	inner, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	t.cancel = cancel
@@ -167,6 +172,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 			t.part.Full = append(t.part.Full, collect.Disk{Name: h.Replica.Key.String(), Root: h.Disk.Root, Table: h.Disk.Table})
 		}
 	}
+
 	err := t.scrub(inner)
 	if cause := context.Cause(inner); cause != nil && ctx.Err() == nil {
 		err = cause
@@ -176,6 +182,7 @@ func (t *pass) run(ctx context.Context, c *Checker, k gallery.RepositoryKey, rep
 		t.incomplete = true
 		err = nil
 	}
+
 	if err == nil {
 		err = t.markAndRepair(ctx)
 	}

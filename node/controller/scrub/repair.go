@@ -72,9 +72,11 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 	if err := gc.Identity(ctx, v, j.key.Store, j.repo.Store); err != nil {
 		return err
 	}
+
 	if err := j.keepUnknownCopies(ctx, claim); err != nil {
 		return err
 	}
+
 	stock, err := scrub.TakeStock(ctx, scrub.Options{
 		Repository: j.repo,
 		State:      gc.State(v, j.key),
@@ -85,11 +87,13 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, stock.Close()) }()
+
 	repairer := j.repairer(claim)
 	packs, err := repairer.Reindex(ctx, stock)
 	if err != nil {
 		return err
 	}
+
 	j.broken = len(j.damage.Packs)+len(j.damage.Affected) > 0
 	if j.broken {
 		err := gc.ReportDamage(ctx, j.o.State, j.o.Reports, j.key, claim, j.damaged())
@@ -97,6 +101,7 @@ func (j *job) reindex(ctx context.Context, claim uint64) (err error) {
 			return err
 		}
 	}
+
 	if err := repairer.TrustIndex(ctx); err != nil {
 		return err
 	}

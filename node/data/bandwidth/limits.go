@@ -34,11 +34,13 @@ func shared(k pace.Key) bool {
 func (s *Limiter) apply() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	v := s.o.State.View()
 	limits := map[pace.Key]int64{}
 	s.syncNeighbors(v)
 	maps.DeleteFunc(s.sharers, func(id gallery.NodeID, n sharer) bool { return n.open == 0 && v.Node(id) == nil })
 	clear(s.rates)
+
 	part := func(k pace.Key, r gallery.Rate) {
 		s.rates[k] = int64(r)
 		limits[k] = int64(float64(r) * float64(s.allowance(k)) / peer.Millionths)
@@ -59,6 +61,7 @@ func (s *Limiter) apply() {
 			s.addReceiverLimits(v, l, limits)
 		}
 	}
+
 	s.inflow = limits[nodeIn]
 	if l := limits[regionIn]; l > 0 && (s.inflow == 0 || l < s.inflow) {
 		s.inflow = l

@@ -134,6 +134,7 @@ func (s *sending) buildIndex(ctx context.Context, span int64, deadline time.Time
 	if s.engine.cache.has(key) {
 		return true, nil
 	}
+
 	indexes := &s.engine.use().indexes
 	h, complete, err := indexes.acquire(key)
 	if err != nil {
@@ -143,6 +144,7 @@ func (s *sending) buildIndex(ctx context.Context, span int64, deadline time.Time
 	if complete != nil {
 		return true, nil
 	}
+
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	unlock, err := s.engine.locks.lock(waiting, key)
@@ -150,6 +152,7 @@ func (s *sending) buildIndex(ctx context.Context, span int64, deadline time.Time
 		return false, ctx.Err()
 	}
 	defer unlock()
+
 	for h.index == nil || !h.index.Complete() {
 		slot, err := s.engine.cpu.Acquire(waiting, s.Admission)
 		if err != nil || waiting.Err() != nil {
@@ -164,6 +167,7 @@ func (s *sending) buildIndex(ctx context.Context, span int64, deadline time.Time
 			return false, err
 		}
 	}
+
 	complete = h.index
 	return true, nil
 }

@@ -60,6 +60,7 @@ func (e *Engine) Send(ctx context.Context, r Request, w serve.FrameWriter) (sent
 	if groups, err = e.align(ctx, r, groups); err != nil {
 		return 0, err
 	}
+
 	s := &sending{Request: r, engine: e, out: w, computes: r.View != nil && r.BaseView != nil, lastWrite: time.Now()}
 	plainBytes := 0
 	for _, g := range groups {
@@ -72,6 +73,7 @@ func (e *Engine) Send(ctx context.Context, r Request, w serve.FrameWriter) (sent
 			plain = append(plain, g.wanted...)
 			plainBytes = plainBytes + g.stored
 		}
+
 		if len(plain) > 0 && (s.computes && plainBytes >= plainBatch || time.Since(s.lastWrite) >= maxSilence) {
 			if err := r.SendFrames(plain); err != nil {
 				return sent, err
@@ -81,6 +83,7 @@ func (e *Engine) Send(ctx context.Context, r Request, w serve.FrameWriter) (sent
 			s.lastWrite = time.Now()
 		}
 	}
+
 	if len(plain) == 0 {
 		return sent, nil
 	}
@@ -109,6 +112,7 @@ func groupByFrame(r Request) (groups []group, absent []chunk.ID, err error) {
 		stored, plain uint32
 		parts         []part
 	}
+
 	byID := map[digest.Digest]*frame{}
 	frameOf := make([]*frame, len(r.Want))
 	err = r.Holding.LookupAll(r.Want, func(i int, loc index.Location) error {
@@ -119,6 +123,7 @@ func groupByFrame(r Request) (groups []group, absent []chunk.ID, err error) {
 		frameOf[i].parts = append(frameOf[i].parts, part{i, loc.PlainOffset, loc.Length})
 		return nil
 	})
+
 	for i, f := range frameOf {
 		if f == nil {
 			absent = append(absent, r.Want[i])
@@ -127,6 +132,7 @@ func groupByFrame(r Request) (groups []group, absent []chunk.ID, err error) {
 		if f.parts == nil {
 			continue
 		}
+
 		slices.SortFunc(f.parts, func(a, b part) int { return cmp.Compare(a.offset, b.offset) })
 		g := group{frame: f.id, span: r.Spans[i]}
 		for _, p := range f.parts {
@@ -239,18 +245,21 @@ func (s *sending) failed(ctx context.Context, err error) {
 func (s *sending) load(ctx context.Context, key digest.Digest, g group) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, computeTimeout)
 	defer cancel()
+
 	e := s.engine
 	unlock, err := e.locks.lock(ctx, key)
 	if err != nil {
 		return nil, err
 	}
 	defer unlock()
+
 	if encoded, ok := e.cache.get(key); ok || !s.computes {
 		if len(encoded) > 0 {
 			e.reused.Add(1)
 		}
 		return encoded, nil
 	}
+
 	if err := s.openManifests(ctx); err != nil {
 		return nil, err
 	}
@@ -259,6 +268,7 @@ func (s *sending) load(ctx context.Context, key digest.Digest, g group) ([]byte,
 		return nil, err
 	}
 	defer slot.Release()
+
 	index, err := s.loadIndex(g.span)
 	if index == nil {
 		return nil, err

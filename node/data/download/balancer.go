@@ -127,10 +127,12 @@ func falseFirst(a, b bool) int {
 func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration, cancel context.CancelCauseFunc) *attempt {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	now := time.Now()
 	for _, c := range candidates {
 		b.refresh(c, now)
 	}
+
 	best := slices.MinFunc(candidates, func(x, y candidate) int {
 		sx := b.stores[x.row.Store]
 		sy := b.stores[y.row.Store]
@@ -144,6 +146,7 @@ func (b *balancer) begin(candidates []candidate, d demand, timeout time.Duration
 		}
 		return cmp.Or(order, cmp.Compare(sx.recent, sy.recent))
 	})
+
 	a := &attempt{mu: &b.mu, row: best.row, store: b.stores[best.row.Store], timeout: timeout, cancel: cancel}
 	if !d.waitForStore {
 		a.repos = b.repos

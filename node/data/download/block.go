@@ -104,6 +104,7 @@ func (s *replicaSet) fill(ctx context.Context, b *block) error {
 func (c *replica) fillDamaged(ctx context.Context, b *block) error {
 	b.length = int64(len(b.p))
 	b.frames = nil
+
 	var ids []chunk.ID
 	extents := map[chunk.ID][]manifest.Extent{}
 	o := c.reader.o.Serve
@@ -119,6 +120,7 @@ func (c *replica) fillDamaged(ctx context.Context, b *block) error {
 			return nil
 		},
 	}
+
 	for _, x := range b.extents {
 		if id := x.Entry.ID; x.Offset < b.length {
 			if !w.wanted[id] {
@@ -128,6 +130,7 @@ func (c *replica) fillDamaged(ctx context.Context, b *block) error {
 			extents[id] = append(extents[id], x)
 		}
 	}
+
 	o.Encoder = nil // partly wanted frames are decoded right away
 	err := c.sendFrames(ctx, ids, false, o, w)
 	if err == nil && len(w.wanted) > 0 {

@@ -34,6 +34,7 @@ func (r *blockReader) read(ctx context.Context) (err error) {
 	if r.key, err = r.DataKey(ctx); err != nil { // before any cache hit, so that a disabled key ends those too
 		return err
 	}
+
 	ids := make([]chunk.ID, len(r.extents))
 	locs := make([]index.Location, len(r.extents))
 	for i, x := range r.extents {
@@ -49,6 +50,7 @@ func (r *blockReader) read(ctx context.Context) (err error) {
 	if slices.ContainsFunc(locs, func(loc index.Location) bool { return loc.FrameID.IsZero() }) {
 		return repository.ErrMissing
 	}
+
 	var group []*frameUse
 	size := 0
 	for _, use := range r.plan(locs) {
@@ -67,6 +69,7 @@ func (r *blockReader) read(ctx context.Context) (err error) {
 			return err
 		}
 	}
+
 	err = r.readGroup(ctx, group)
 	slices.SortFunc(r.frames, func(a, b fileserver.Frame) int { return a.Offset - b.Offset })
 	return err
@@ -87,6 +90,7 @@ func (r *blockReader) readGroup(ctx context.Context, uses []*frameUse) error {
 		position[use.loc.FrameID] = i
 		size = size + int(use.loc.FrameStored)
 	}
+
 	if !r.alone {
 		stored, err := r.load(ctx, locs)
 		if err != nil {
@@ -94,6 +98,7 @@ func (r *blockReader) readGroup(ctx context.Context, uses []*frameUse) error {
 		}
 		return r.useFrames(uses, stored)
 	}
+
 	// The frames are collected, because several are hashed at once and several cores decompress them.
 	stored := make([][]byte, len(uses))
 	left := len(uses)
@@ -106,6 +111,7 @@ func (r *blockReader) readGroup(ctx context.Context, uses []*frameUse) error {
 		if left > 0 {
 			return nil
 		}
+
 		var hasher chunk.Hasher
 		var want []chunk.ID
 		for i, use := range uses {

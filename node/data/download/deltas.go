@@ -59,6 +59,7 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, ask
 	if d.Seed == nil || !r.o.Deltas.Enabled() {
 		return sendFrames(want)
 	}
+
 	base := s.openBase(ctx, d)
 	if base == nil {
 		return sendFrames(want)
@@ -69,6 +70,7 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, ask
 		return sendFrames(want)
 	}
 	defer local.release()
+
 	spans := make([]int64, 0, len(want))
 	for _, ask := range asks { // want is their ids in the same order, without repetitions
 		for _, id := range ask.IDs {
@@ -77,6 +79,7 @@ func (s *replicaSet) sendClientDeltas(ctx context.Context, d chunks.Version, ask
 			}
 		}
 	}
+
 	sent, err := r.o.Deltas.Send(ctx, deltas.Request{
 		Pair:       deltas.Pair{Disk: s.disk, Base: base.disk},
 		Want:       want,
@@ -101,6 +104,7 @@ func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 		version gallery.Version
 		disk    *gallery.Disk
 	}
+
 	var exact, earlier []candidate
 	v := s.reader.o.State.View()
 	passed := false
@@ -116,6 +120,7 @@ func (s *replicaSet) openBase(ctx context.Context, d chunks.Version) *replica {
 		}
 		passed = passed || sibling.Ref == s.version.Ref
 	}
+
 	candidates := append(exact, earlier...)
 	for _, c := range candidates[:min(len(candidates), maxBaseCandidates)] {
 		if !s.reader.mayRead(ctx, v, d.Gallery, d.Image, c.version.String()) {

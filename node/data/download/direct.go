@@ -29,6 +29,7 @@ func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.As
 	if caller, _ := authn.From(ctx); caller.Host != "" { // a presigned URL would outlive the host's credential
 		return v1.Links{}, nil
 	}
+
 	ids, may, err := local.wanted(ctx, asks)
 	if err != nil {
 		return v1.Links{}, err
@@ -37,12 +38,14 @@ func (r *Reader) Presign(ctx context.Context, d chunks.Version, asks []chunks.As
 	if d.Hints.Trial {
 		load.chunks = 1
 	}
+
 	var presigned v1.Links
 	err = local.withReplica(ctx, load, func(ctx context.Context, chosen *replica) (err error) {
 		// Clients never get a data key, so they read encrypted disks through the node.
 		if chosen.view == nil || chosen.row.Domain.Encrypted() || !r.o.Stores.MayPresign(chosen.row.Store, true) {
 			return nil
 		}
+
 		if presigned, err = presignRanges(ctx, chosen.view, ids, may); err != nil {
 			return err
 		}

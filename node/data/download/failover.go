@@ -42,6 +42,7 @@ func (s *replicaSet) candidates() (out []candidate, err error) {
 	v := o.State.View()
 	rows := v.ReplicasOfDisk(s.disk.ID)
 	repairable := slices.ContainsFunc(rows, (*gallery.Replica).Whole)
+
 	for _, row := range rows {
 		if row.Key.Region != o.Region || !row.Whole() && !(repairable && row.Remains()) {
 			continue
@@ -50,6 +51,7 @@ func (s *replicaSet) candidates() (out []candidate, err error) {
 		if store == nil || !o.Repos.Has(row.Store) {
 			continue
 		}
+
 		c := candidate{
 			row:       row,
 			avoided:   slices.Contains(s.hints.AvoidStores, string(row.Store)),
@@ -65,6 +67,7 @@ func (s *replicaSet) candidates() (out []candidate, err error) {
 		}
 		out = append(out, c)
 	}
+
 	if len(out) == 0 {
 		return nil, s.whyUnreadable(v, rows)
 	}

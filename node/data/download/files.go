@@ -107,6 +107,7 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 	if err != nil {
 		return fileserver.File{}, asOutage(damaged(err))
 	}
+
 	d := &Disk{ctx: ctx, replicaSet: local, root: root}
 	f := fileserver.File{
 		Disk:          d.disk.ID,
@@ -114,6 +115,7 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 		Extents:       d.extents,
 		ShareDistance: fs.reader.cache.limit / shareDistances,
 	}
+
 	file := &fileReader{disk: d, size: d.Size(), format: d, identity: fmt.Sprint(f.ETag, " ", created.Unix())}
 	file.locate = func(off int64) (int64, int64) {
 		if off < d.Size() {
@@ -121,6 +123,7 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 		}
 		return -1, file.size - off
 	}
+
 	switch format {
 	case diskformat.OutputVHD:
 		vhd, err := diskformat.NewFixedVHD(d, d.Size(), [16]byte(d.disk.Root[:16]), created)
@@ -138,6 +141,7 @@ func (fs *Files) open(ctx context.Context, local *replicaSet, format diskformat.
 		file.locate = view.Locate
 		f.Extents = nil
 	}
+
 	f.ReaderAt = file
 	f.ReadFrames = file.readFrames
 	f.Size = file.size

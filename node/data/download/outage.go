@@ -38,6 +38,7 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 		}
 		return err
 	}
+
 	repos := s.reader.o.Repos
 	row := candidates[0].row
 	anyUp := slices.ContainsFunc(candidates, func(c candidate) bool { return repos.Down(c.row.Store) == nil })
@@ -46,6 +47,7 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 			return err
 		}
 	}
+
 	if remote := s.withOtherNodes(ctx, row, read); !errors.Is(remote, errNoFallback) {
 		return remote
 	}
@@ -54,6 +56,7 @@ func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(contex
 			return err
 		}
 	}
+
 	what := "the store failed"
 	if down, known := errors.AsType[*gallery.Error](repos.Down(row.Store)); known {
 		what = down.Message

@@ -41,6 +41,7 @@ func (b *block) plan(locs []index.Location) (uses []*frameUse) {
 	size := int64(len(b.p))
 	b.length = size
 	b.frames = nil
+
 	for i := 0; i < len(locs) && b.extents[i].Offset < size; {
 		x := b.extents[i]
 		loc := locs[i]
@@ -53,6 +54,7 @@ func (b *block) plan(locs []index.Location) (uses []*frameUse) {
 			b.length = x.Offset
 			break
 		}
+
 		use := byFrame[loc.FrameID]
 		if use == nil {
 			use = &frameUse{loc: loc}

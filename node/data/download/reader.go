@@ -177,6 +177,7 @@ func (r *Reader) sendToPeer(
 		return err
 	}
 	defer release()
+
 	local, err := r.openComplete(ctx, disk)
 	if err != nil {
 		if seed := r.o.Seeds.Of(id); seed != nil {
@@ -189,6 +190,7 @@ func (r *Reader) sendToPeer(
 		return r.sendFromDomain(ctx, disk, want, w)
 	}
 	defer local.release()
+
 	if want, err = serve.Beginning(ctx, local.view.View, disk.Root, disk.Table, want, r.o.Serve, w); err != nil || len(want) == 0 {
 		return damaged(err)
 	}
@@ -197,6 +199,7 @@ func (r *Reader) sendToPeer(
 			return err
 		}
 	}
+
 	// No fallback here: the other node tries the other replicas itself.
 	sendFrames := func(ids []chunk.ID) error {
 		missing, err := serve.Frames(ctx, local.view.View, ids, r.forPeers(), w)

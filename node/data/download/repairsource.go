@@ -97,11 +97,13 @@ func (r *Reader) searchDomain(ctx context.Context, disk *gallery.Disk, but galle
 		}
 		return err == nil
 	}
+
 	for _, s := range v.Stores(r.o.Region) {
 		for _, k := range v.RepositoryKeys(s.ID) {
 			if k == but || k.Domain != disk.Domain || !r.o.Repos.Has(s.ID) || len(want) == 0 {
 				continue
 			}
+
 			row := v.Repository(k)
 			if view, err := r.o.Repos.Open(ctx, row); err == nil {
 				if send(view.View) {
@@ -111,6 +113,7 @@ func (r *Reader) searchDomain(ctx context.Context, disk *gallery.Disk, but galle
 			} else if repository.Unreadable(err) {
 				r.o.Damage.AddRepository(row, nil, nil)
 			}
+
 			if epochs := unindexedEpochs(v, disk.ID, k); len(epochs) > 0 && len(want) > 0 {
 				r.withUnindexed(ctx, k, epochs, func(packs *repository.Writer) { send(packs) })
 			}

@@ -28,6 +28,7 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 	if _, _, err := r.o.Reads.Barrier(ctx, raftclient.Default); err != nil {
 		return fileserver.Source{}, err
 	}
+
 	v := r.o.State.View()
 	s := v.Snapshot(ref)
 	if s == nil || s.Disk == "" || v.Disk(s.Disk) == nil || !s.Granted(access, l.Clock.Now()) {
@@ -42,6 +43,7 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 	if err := v.ExportWithheld(s); err != nil {
 		return fileserver.Source{}, err
 	}
+
 	local, err := r.readable(ctx, v.Disk(s.Disk), chunks.Hints{})
 	if gallery.KindOf(err) == gallery.ErrNotFound {
 		err = &gallery.Error{
@@ -54,6 +56,7 @@ func (l SASDisks) Resolve(ctx context.Context, ref gallery.SnapshotRef, access g
 	if err != nil {
 		return fileserver.Source{}, asOutage(err)
 	}
+
 	format := diskformat.OutputVHD
 	if raw {
 		format = diskformat.OutputRaw

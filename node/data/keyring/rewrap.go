@@ -29,6 +29,7 @@ func (k *Keyring) Run(ctx context.Context) error {
 		revision uint64
 		wrapped  gallery.WrappedKey
 	}
+
 	due := map[task]time.Time{}
 	return schedule.Reconciler{
 		State: k.o.State,
@@ -40,6 +41,7 @@ func (k *Keyring) Run(ctx context.Context) error {
 				if err != nil {
 					continue // not for this region
 				}
+
 				t := task{set.Domain, c.wrapper.Revision, c.Wrapped}
 				next[t] = due[t]
 				if !time.Now().Before(due[t]) {
@@ -51,6 +53,7 @@ func (k *Keyring) Run(ctx context.Context) error {
 				}
 				wait = min(wait, time.Until(next[t]))
 			}
+
 			due = next
 			k.evictExpired()
 			return wait
@@ -71,6 +74,7 @@ func (k *Keyring) evictExpired() {
 func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
 	attempt, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
+
 	failure := k.renewCached(attempt, c)
 	unreadable := failure != nil
 	if c.outdated() || c.wrapper.AutoRotate && !unreadable {
@@ -79,10 +83,12 @@ func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
 			return true // the report of the new copy has cleared the error
 		}
 	}
+
 	report := k.reportOn(c)
 	report.Unreadable = unreadable && k.o.State.View().Cluster().Version >= feature.KeyHealth
 	mayClear := c.ErrorNode == k.o.Self || k.o.State.View().Node(c.ErrorNode) == nil
 	known := c.Error != "" && (report.Unreadable == c.Unreadable || c.Unreadable && !mayClear)
+
 	switch {
 	case ctx.Err() != nil:
 		return false
@@ -98,6 +104,7 @@ func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
 	case c.Error == "" || !mayClear:
 		return true
 	}
+
 	ctx, cancelReport := context.WithTimeout(ctx, loadTimeout)
 	defer cancelReport()
 	_, err := k.o.Reports.Report(ctx, report)
@@ -165,10 +172,12 @@ func (k *Keyring) obtain(ctx context.Context, c keyCopy) ([]byte, error) {
 	if c.owner.Fingerprint.IsZero() {
 		return newSecret(), nil
 	}
+
 	secret, failure := k.unwrap(ctx, c)
 	if failure == nil || !c.outdated() {
 		return secret, failure
 	}
+
 	wrappedMeanwhile := func() bool {
 		now, err := copyIn(k.o.State.View(), c.owner.Domain, k.o.Region)
 		return err == nil && !now.outdated()

@@ -40,10 +40,12 @@ func newTransit(c config.Vault) (*transit, error) {
 			return nil, fmt.Errorf("encryption.vault.ca_file: %s contains no PEM certificate", c.CAFile)
 		}
 	}
+
 	proxy, err := outgoing.ParseProxy(c.Proxy, nil)
 	if err != nil {
 		return nil, fmt.Errorf("encryption.vault: %w", err)
 	}
+
 	// Not vault.DefaultConfig: it lets the environment change the address or turn off TLS verification.
 	options := &vault.Config{
 		Address:    c.Address,
@@ -58,6 +60,7 @@ func newTransit(c config.Vault) (*transit, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encryption.vault: %w", err)
 	}
+
 	client.ClearNamespace()
 	if c.Namespace != "" {
 		client.SetNamespace(c.Namespace)
@@ -81,6 +84,7 @@ func (t *transit) call(ctx context.Context, operation string, domain gallery.Dom
 	if err != nil {
 		return "", err
 	}
+
 	name = strings.ReplaceAll(t.config.KeyPrefix, "{tenant}", string(domain.Tenant())) + name
 	endpoint := path.Join(cmp.Or(t.config.Mount, "transit"), operation, name)
 	var response *vault.Secret
@@ -89,6 +93,7 @@ func (t *transit) call(ctx context.Context, operation string, domain gallery.Dom
 	} else {
 		response, err = t.client.Logical().WriteWithContext(ctx, endpoint, body)
 	}
+
 	if refused, ok := errors.AsType[*vault.ResponseError](err); ok {
 		reason := strings.Join(strings.Fields(strings.Join(refused.Errors, "; ")), " ")
 		err = failure.New(fmt.Errorf("status %d from Vault", refused.StatusCode), fmt.Sprintf("%s: %.200s", endpoint, reason))
@@ -104,6 +109,7 @@ func (t *transit) call(ctx context.Context, operation string, domain gallery.Dom
 		}
 		return "", err
 	}
+
 	if response == nil {
 		return "", failure.New(fmt.Errorf("no such key %q; create it in Vault", name), endpoint)
 	}

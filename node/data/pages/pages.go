@@ -65,6 +65,7 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 			row, err = s.granted(ref, access)
 		}
 	}
+
 	here := func(r *gallery.Replica) bool { return r.Key.Region == s.Region && r.Whole() }
 	switch {
 	case err != nil:
@@ -77,6 +78,7 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 	case row.Staging.Node != s.Self:
 		return sas.Route{Tenant: row.Tenant, Nodes: []gallery.NodeID{row.Staging.Node}}, nil
 	}
+
 	file := sparseFile{s.path(row), row.Staging.Size + gallery.PageSize}
 	whileGranted := func(change func(*os.File) error) error {
 		s.writes.RLock()
@@ -89,6 +91,7 @@ func (s *Store) Route(ctx context.Context, ref gallery.SnapshotRef, access galle
 		}
 		return file.update(change)
 	}
+
 	return sas.Route{
 		Tenant: row.Tenant,
 		Upload: &sas.Upload{

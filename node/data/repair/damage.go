@@ -80,12 +80,14 @@ func (r *Repairer) Assess(ctx context.Context) (err error) {
 		d.Affected = Holdings(v, r.o.Key)
 		return nil
 	}
+
 	view, err := r.o.Repository.Open(ctx, good)
 	if err != nil {
 		return err
 	}
 	intact := idset.New(r.o.TempDir, idsInMemory)
 	defer func() { err = errors.Join(err, view.Close(), intact.Close()) }()
+
 	sound := view.Without(d.bad)
 	for _, h := range Holdings(v, r.o.Key) {
 		whole, err := isWhole(ctx, sound, h.Disk, intact)

@@ -54,6 +54,7 @@ func (r *Repairer) findMissing(ctx context.Context, stock *scrub.Stock) error {
 		return err
 	}
 	defer v.Close()
+
 	for _, ref := range good {
 		there, err := stock.HasSegment(ctx, ref)
 		if err != nil {
@@ -63,11 +64,13 @@ func (r *Repairer) findMissing(ctx context.Context, stock *scrub.Stock) error {
 			r.damage.Segments[repo.Keys.Segment(ref.Epoch, ref.ID)] = true
 		}
 	}
+
 	return v.Packs(func(_ int, p index.Pack, _ *pack.Directory) error {
 		there, err := stock.Has(ctx, p)
 		if err != nil || there {
 			return err
 		}
+
 		r.damage.Packs[p] = scrub.Lost
 		info, err := repo.Store.Stat(ctx, repo.Keys.Pack(p.Kind, p.Epoch, p.ID))
 		if errors.Is(err, blobstore.ErrNotFound) {

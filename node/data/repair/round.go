@@ -61,6 +61,7 @@ func (r *Repairer) runRound(ctx context.Context, obtain func(*round) error) (fou
 	if err := r.Assess(ctx); err != nil || len(r.damage.Affected)+len(r.damage.Packs) == 0 {
 		return 0, err
 	}
+
 	n := &round{Repairer: r, row: r.row(), needed: idset.New(r.o.TempDir, idsInMemory), left: map[pack.Kind]int{}}
 	defer func() { err = errors.Join(err, n.needed.Close()) }()
 	if n.condemned, err = r.o.Repos.Condemned(ctx, n.row); err != nil {
@@ -70,17 +71,20 @@ func (r *Repairer) runRound(ctx context.Context, obtain func(*round) error) (fou
 		return 0, err
 	}
 	defer n.view.Close()
+
 	if n.w, err = r.newWriter(ctx, n.view.Without(r.damage.bad)); err != nil {
 		return 0, err
 	}
 	defer n.w.Close()
 	n.framer = repository.Framer{Writer: n.w, Encoder: r.o.Encoder}
+
 	if err := obtain(n); err != nil {
 		return 0, err
 	}
 	if err := n.commit(ctx); err != nil {
 		return 0, err
 	}
+
 	drop, damaged, err := n.replacedPacks(ctx)
 	if err != nil {
 		return 0, err
@@ -88,6 +92,7 @@ func (r *Repairer) runRound(ctx context.Context, obtain func(*round) error) (fou
 	if found, err = r.addDamaged(ctx, damaged); err != nil {
 		return 0, err
 	}
+
 	if err := r.rewrite(ctx, drop); err != nil {
 		return 0, err
 	}
@@ -214,6 +219,7 @@ func (n *round) commit(ctx context.Context) error {
 func (n *round) replacedPacks(ctx context.Context) (drop map[index.Pack]bool, damaged []index.Pack, err error) {
 	verified := idset.New(n.o.TempDir, idsInMemory)
 	defer func() { err = errors.Join(err, verified.Close()) }()
+
 	sound := n.view.Without(n.damage.bad)
 	unread := func(id chunk.ID) (bool, error) {
 		if own, err := n.w.HasOwn(id); own || err != nil {
@@ -221,11 +227,13 @@ func (n *round) replacedPacks(ctx context.Context) (drop map[index.Pack]bool, da
 		}
 		return sound.Has(id)
 	}
+
 	drop = map[index.Pack]bool{}
 	err = n.view.Packs(func(_ int, p index.Pack, dir *pack.Directory) error {
 		if !n.damage.bad(p) {
 			return nil
 		}
+
 		ids, err := n.lackingIn(dir)
 		needed := len(ids) > 0 || n.unwalked
 		switch {

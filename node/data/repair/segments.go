@@ -29,6 +29,7 @@ func (r *Repairer) rewriteSome(ctx context.Context, drop map[index.Pack]bool) (c
 		return false, err
 	}
 	defer view.Close()
+
 	listsDropped := map[int]bool{}
 	if err := view.Packs(func(i int, p index.Pack, _ *pack.Directory) error {
 		listsDropped[i] = listsDropped[i] || drop[p]
@@ -36,6 +37,7 @@ func (r *Repairer) rewriteSome(ctx context.Context, drop map[index.Pack]bool) (c
 	}); err != nil {
 		return false, err
 	}
+
 	var which []int
 	for i, ref := range good {
 		key := r.o.Repository.Keys.Segment(ref.Epoch, ref.ID)
@@ -47,6 +49,7 @@ func (r *Repairer) rewriteSome(ctx context.Context, drop map[index.Pack]bool) (c
 	if len(which)+len(unreadable) == 0 {
 		return false, nil
 	}
+
 	w, err := r.newWriter(ctx, nil)
 	if err != nil {
 		return false, err

@@ -37,6 +37,7 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 		if former == "" && nameTaken {
 			return "", m.nameConflict(errOtherStore, c) // write nothing: this may be the mount point of a missing file system
 		}
+
 		want := repository.Identity{
 			Cluster:    string(cluster.ID),
 			Generation: cluster.Generation,
@@ -46,6 +47,7 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 		if err := repository.WriteIdentity(ctx, s, want); err != nil && !errors.Is(err, repository.ErrIdentity) {
 			return "", err
 		}
+
 		// Another node of the region may have written it first, so use what the store has.
 		have, err = repository.ReadIdentity(ctx, s)
 		if err != nil {
@@ -54,6 +56,7 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 	} else if err != nil {
 		return "", err
 	}
+
 	if have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) && have.Generation < cluster.Generation {
 		// The cluster was recovered since. The new generation locks out nodes whose state is from before the recovery
 		// (C8).
@@ -62,6 +65,7 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 			return "", err
 		}
 	}
+
 	if have.Cluster != string(cluster.ID) || have.Region != string(m.o.Region) || have.Generation != cluster.Generation {
 		return "", m.ownerError(have, cluster)
 	}

@@ -54,12 +54,14 @@ func (m *Manager) serve(ctx context.Context, c config.Store) {
 		if ctx.Err() != nil {
 			return
 		}
+
 		if errors.Is(err, errReplaced) || errors.Is(err, errRemounted) {
 			attempt = 0
 		}
 		pause := backoff.Policy{Base: firstPause, Max: lastPause}.Ceiling(attempt)
 		m.note(c.Name, err)
 		m.setServed(c.Name, "")
+
 		if errors.Is(err, errInUse) { // a retry would take the store while its owner restarts
 			log.Error("store is not in service", "error", err)
 			return
@@ -177,6 +179,7 @@ func (m *Manager) monitor(ctx context.Context, name string, s *store, registered
 	tick := time.NewTicker(identityInterval)
 	defer tick.Stop()
 	generation := m.o.State.View().Cluster().Generation
+
 	for {
 		v := m.o.State.View()
 		if registered && v.Store(s.id) == nil {
@@ -185,6 +188,7 @@ func (m *Manager) monitor(ctx context.Context, name string, s *store, registered
 			}
 			return errRemoved
 		}
+
 		select {
 		case <-v.Changed():
 		case <-v.Replaced():
@@ -199,6 +203,7 @@ func (m *Manager) monitor(ctx context.Context, name string, s *store, registered
 			if registered && m.dirs.missing(name) { // the retries of a read would delay the next check
 				continue
 			}
+
 			bounded, cancel := context.WithTimeout(ctx, identityTimeout)
 			have, err := repository.ReadIdentity(bounded, s.store)
 			cancel()

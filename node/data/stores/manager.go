@@ -139,6 +139,7 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 	if cluster == nil {
 		return nil, errors.New("the cluster is not bootstrapped yet")
 	}
+
 	bare, err := m.dial(c, clientOptions{})
 	if err != nil {
 		return nil, err
@@ -148,6 +149,7 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	found, err := m.probeStore(ctx, c.Name, id, writes)
 	if err != nil {
 		return nil, err
@@ -155,17 +157,20 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 	if found.SkewAlarm {
 		m.o.Log.Warn("clock skew detected on the store", "store", c.Name, "milliseconds", found.SkewMillis)
 	}
+
 	changes := &changeDetector{state: m.o.State, store: id}
 	if bare, err = m.dial(c, clientOptions{checksum: found.Checksum, changed: changes.since}); err != nil {
 		return nil, err
 	}
 	writes = writes.on(bare)
+
 	m.mu.Lock()
 	delete(m.presign, id)
 	if found.Links {
 		m.presign[id] = c.Links
 	}
 	m.mu.Unlock()
+
 	s := &store{id: id, writes: writes, changed: schedule.NewTrigger(), generation: cluster.Generation, abilities: found}
 	s.reads = newReadGuard(writes)
 	limiter := limit.New(limit.Options{Budget: m.o.Budget})
@@ -254,6 +259,7 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 		reported.State = row.State
 		reported.Reason = row.Reason
 	}
+
 	for {
 		select {
 		case <-t.C:
@@ -262,6 +268,7 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 		case <-ctx.Done():
 			return
 		}
+
 		row := m.o.State.View().Store(s.id)
 		if row == nil {
 			continue
@@ -272,9 +279,11 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 			s.writes.testDue.Poke()
 			st, reason, capacity = s.health()
 		}
+
 		if st == reported.State && (st != gallery.StoreFull || reason == reported.Reason && row.State != gallery.StoreOK) {
 			continue
 		}
+
 		report := command.StoreSetState{ID: s.id, State: st, Reason: reason, Capacity: capacity}
 		if _, err := m.o.Reports.Report(ctx, &report); err != nil {
 			m.o.Log.Warn("failed to report the store's state", "id", s.id, "state", st, "error", err)

@@ -131,6 +131,7 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 	if r, ok := c.repos[k]; ok {
 		return r, nil
 	}
+
 	s, ok := c.stores[k.Store]
 	if !ok {
 		return nil, &gallery.Error{
@@ -140,6 +141,7 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 			Message:  "the store is not configured on this node",
 		}
 	}
+
 	keys, err := repository.NewKeys(string(k.Domain), k.Slot)
 	if err != nil {
 		return nil, err
@@ -157,6 +159,7 @@ func (c *RepositoryCache) repo(k gallery.RepositoryKey) (*repo, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r := &repo{Repository: made, key: k, openLock: make(chan struct{}, 1)}
 	c.repos[k] = r
 	return r, nil

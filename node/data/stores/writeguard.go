@@ -149,6 +149,7 @@ func (g *writeGuard) test(ctx context.Context) (err error) {
 		if unreadable := within(ctx, writeTimeout, g.tryRead); unreadable != nil {
 			return unreadable
 		}
+
 		limit := writeTimeout
 		if errors.Is(err, blobstore.ErrThrottled) {
 			limit = throttleTimeout
@@ -160,6 +161,7 @@ func (g *writeGuard) test(ctx context.Context) (err error) {
 		if err != nil && backoff.Sleep(ctx, 2*time.Second) != nil {
 			return ctx.Err()
 		}
+
 		g.mu.Lock()
 		size := max(g.testSize, minTestSize)
 		takeOver := g.takeOver
@@ -172,6 +174,7 @@ func (g *writeGuard) test(ctx context.Context) (err error) {
 			}
 			return g.tryWrite(ctx, size)
 		})
+
 		if errors.Is(err, errInUse) {
 			return err
 		}

@@ -147,6 +147,7 @@ func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) 
 			}
 		}
 	}
+
 	var best *gallery.Store
 	var why error
 	for _, s := range v.Stores(u.o.Region) {
@@ -166,6 +167,7 @@ func (u *Uploads) chooseStore(v *state.View, bases []*gallery.Disk, size int64) 
 			best = s
 		}
 	}
+
 	if best != nil {
 		return best.ID, nil
 	}

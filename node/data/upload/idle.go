@@ -42,6 +42,7 @@ func (u *Uploads) WatchIdle(ctx context.Context) error {
 		v := u.o.State.View()
 		idle := map[gallery.UploadID]idleUpload{}
 		var abandoned []idleUpload
+
 		for _, row := range u.unfinished(v) {
 			x, found := known[row.ID]
 			if !found || x.State != row.State || u.usedSince(row.ID, x.since) {
@@ -58,6 +59,7 @@ func (u *Uploads) WatchIdle(ctx context.Context) error {
 				abandoned = append(abandoned, x)
 			}
 		}
+
 		slices.SortStableFunc(abandoned, func(a, b idleUpload) int { return cmp.Compare(b.bytes, a.bytes) })
 		u.mu.Lock()
 		known = idle
@@ -117,6 +119,7 @@ func (u *Uploads) Problems() (out []v1.Problem) {
 	u.mu.Lock()
 	abandoned, v := u.abandoned, u.o.State.View()
 	u.mu.Unlock()
+
 	for i, x := range abandoned {
 		store := v.Store(x.Store)
 		if store == nil || !holdsSpace(v, v.Upload(x.ID)) {
@@ -131,6 +134,7 @@ func (u *Uploads) Problems() (out []v1.Problem) {
 				Advice:  "End the listed ones to see the others.",
 			}, string(u.o.Self)))
 		}
+
 		out = append(out, health.UploadIdle.New(v1.Problem{
 			Subject:      store.Path(),
 			Store:        store.Path(),

@@ -42,6 +42,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 			return u.Get(r.ID)
 		}
 	}
+
 	if _, _, err := u.o.Rights.Upload(ctx, row.Target, r.ID); err != nil {
 		return v1.Upload{}, err
 	}
@@ -57,6 +58,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if _, err := u.o.Repos.DataKey(ctx, row.Domain); err != nil {
 		return v1.Upload{}, err
 	}
+
 	s, err := u.await(ctx, id, row.Created)
 	if err != nil {
 		return v1.Upload{}, err
@@ -67,6 +69,7 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		u.drop(id, s)
 		return u.Get(r.ID)
 	}
+
 	if err := u.begin(ctx, s, r, row); err != nil {
 		u.drop(id, s)
 		return v1.Upload{}, err
@@ -106,6 +109,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	if s.over {
 		return elsewhere(r.ID)
 	}
+
 	if s.in != nil && s.epoch.epoch == row.Claim.Epoch && !u.outdated(s) {
 		err := s.in.Resume(ctx)
 		if err == nil || ctx.Err() != nil {
@@ -113,11 +117,13 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		}
 		u.o.Log.Warn("could not verify the data of a resumed upload; keeping only what is intact", "upload", r.ID, "error", err)
 	}
+
 	if s.in != nil {
 		_ = s.in.Close()
 		s.lease.Release()
 		s.in = nil
 	}
+
 	got, err := u.grant(ctx, row)
 	if err != nil {
 		return err
@@ -130,6 +136,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 			return storeError(err)
 		}
 	}
+
 	view, err := u.o.Repos.Open(ctx, v.Repository(up.Repository()))
 	if err != nil {
 		return storeError(stores.ReportIndex(ctx, u.o.State, u.o.Reports, v.Repository(up.Repository()), err))
@@ -139,6 +146,7 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 		view.Release()
 		return err
 	}
+
 	c := intake.Config{
 		Repository:   view.Repository,
 		View:         view.Sound,
@@ -155,11 +163,13 @@ func (u *Uploads) begin(ctx context.Context, s *session, r v1.UploadRequest, row
 	for _, d := range u.roots(v, bases, &up) {
 		c.Bases = append(c.Bases, d.Root)
 	}
+
 	in, err := intake.Open(ctx, c)
 	if err != nil {
 		view.Release()
 		return storeError(err)
 	}
+
 	s.upload = up
 	s.epoch = grant{up.Claim.Epoch, got.RepositoryEpoch}
 	s.in = in
@@ -272,6 +282,7 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 	if up, err := u.ended(id); err != nil || up.State != string(gallery.UploadOpen) {
 		return up, err
 	}
+
 	root, err := digest.Parse(c.Root)
 	if err != nil {
 		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "root", Message: err.Error()}
@@ -282,6 +293,7 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 			return v1.Upload{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "sha256", Message: err.Error()}
 		}
 	}
+
 	var done *session
 	var stale *session
 	err = u.use(id, func(s *session) error {
@@ -302,6 +314,7 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 		}
 		return err
 	})
+
 	if stale != nil { // the next session sees the current repository
 		u.drop(gallery.UploadID(id), stale)
 	}
@@ -309,6 +322,7 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 		u.abandonOverQuota(ctx, id, err)
 		return v1.Upload{}, err
 	}
+
 	u.drop(gallery.UploadID(id), done)
 	u.startRepairs(ctx, done.upload.Target, root)
 	return u.ended(id)

@@ -259,6 +259,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 		return v1.Upload{}, &gallery.Error{Kind: gallery.ErrInvalid, Field: "id", Message: "must be a UUID in lower case"}
 	}
 	kind := cmp.Or(gallery.ContentKind(r.Kind), gallery.ContentDisk)
+
 	u.refreshState(ctx) // the target and the bases may have been written through another node
 	v := u.o.State.View()
 	target := r.Target
@@ -273,6 +274,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
+
 	domain, err := u.domainFor(ctx, v, tenant, target, r.EncryptionSet)
 	if err != nil {
 		return v1.Upload{}, err
@@ -285,6 +287,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
+
 	open := &command.UploadOpen{
 		ID:        gallery.UploadID(r.ID),
 		Domain:    domain,
@@ -302,6 +305,7 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if cluster := v.Cluster(); cluster == nil || command.Needs(command.Header{}, open) > cluster.Version {
 		open.Home = "" // the rules that need it do not apply yet
 	}
+
 	got, err := raftclient.As[command.UploadGranted](u.o.Reports.Report(ctx, open))
 	if id, _ := armid.ParseID(target); target != "" && refusesTarget(err) { // the target's own write will not follow
 		audit.Attempt(ctx, id.Type()+"/write", target, true)
@@ -309,11 +313,13 @@ func (u *Uploads) Open(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	if err != nil {
 		return v1.Upload{}, err
 	}
+
 	if got.Upload.Target != target { // another request created an upload with this id first
 		if _, _, err := u.o.Rights.Upload(ctx, got.Upload.Target, r.ID); err != nil {
 			return v1.Upload{}, err
 		}
 	}
+
 	// An upload that existed before may have written under its first claim, even if this process has no session for it.
 	if up := got.Upload; row == nil && up.State == gallery.UploadOpen && up.Claim.Node == u.o.Self && len(up.Claim.Predecessors) == 0 {
 		u.mu.Lock()
