@@ -82,6 +82,7 @@ func (s Sharing) WithMode(mode SharingMode, info CommunityInfo, guid string) (Sh
 			Message: fmt.Sprintf("cannot change from %s to %s; reset the gallery's sharing first", s.Mode, mode),
 		}
 	}
+
 	s.Mode = mode
 	if mode != SharingCommunity {
 		if info != (CommunityInfo{}) {
@@ -89,6 +90,7 @@ func (s Sharing) WithMode(mode SharingMode, info CommunityInfo, guid string) (Sh
 		}
 		return s, nil
 	}
+
 	if err := info.Validate(); err != nil {
 		return s, err
 	}
@@ -179,6 +181,7 @@ func (s Sharing) Apply(u SharingUpdate, guid string) (Sharing, error) {
 		s.Subscriptions, s.Tenants = withoutIDs(s.Subscriptions, u.Subscriptions), withoutIDs(s.Tenants, u.Tenants)
 		return s, nil
 	}
+
 	if u.Community == (CommunityInfo{}) {
 		if s.Private() {
 			return s, &Error{

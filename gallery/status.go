@@ -102,6 +102,7 @@ func (s *RegionStatus) sum(want int) {
 		}
 		percent += r.Progress.Percent()
 	}
+
 	switch {
 	case want > 0 && done >= want:
 		s.State = ReplicaCompleted

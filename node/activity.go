@@ -28,6 +28,7 @@ func (n *Node) openActivity() {
 		Clock:   n.clock,
 		Logger:  logger,
 	}
+
 	n.recorder.Open(n.config.Data)
 	n.downloads.Open(n.config.Data)
 	n.life.onStop("activity", func(context.Context) error { // runs after the servers and loops have ended
@@ -35,6 +36,7 @@ func (n *Node) openActivity() {
 		n.downloads.Close()
 		return nil
 	})
+
 	n.metrics.MustRegister(
 		prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: "loggia_activity_queued_events",
 			Help: "Events that this node has not yet committed to the activity log."},

@@ -100,12 +100,14 @@ func (n *Node) finishBootstrap(ctx context.Context) error {
 		n.log.Debug("the cluster is not bootstrapped yet", "error", err)
 		wait()
 	}
+
 	return n.afterBootstrap(func(ctx context.Context) error {
 		id := n.id
 		if err := n.dir.Check(id, n.machine.View().Cluster()); err != nil { // the node may have started without a state
 			n.die(err)
 			return nil
 		}
+
 		id.Bootstrap = false
 		id.Began = true
 		for (n.id.Bootstrap || !n.id.Began) && ctx.Err() == nil {
@@ -116,6 +118,7 @@ func (n *Node) finishBootstrap(ctx context.Context) error {
 			n.log.Warn("failed to save the node identity; retrying", "error", err)
 			wait()
 		}
+
 		n.files.run(ctx, id)
 		return nil
 	})(ctx)
@@ -129,6 +132,7 @@ func (n *Node) bootstrapOnce(ctx context.Context) error {
 	if leader != n.id.Node {
 		return nil // another node leads, so the bootstrap is complete
 	}
+
 	propose := func(c command.Command) error {
 		res, err := n.proposer.Propose(ctx, command.Header{Principal: "founder", Time: time.Now()}, c)
 		if err != nil {
@@ -136,6 +140,7 @@ func (n *Node) bootstrapOnce(ctx context.Context) error {
 		}
 		return res.Failure()
 	}
+
 	if n.machine.View().Cluster() == nil {
 		if err := n.refuseIfDialed(); err != nil {
 			return err
@@ -148,6 +153,7 @@ func (n *Node) bootstrapOnce(ctx context.Context) error {
 			return err
 		}
 	}
+
 	v := n.machine.View()
 	if v.Node(n.id.Node) == nil {
 		self := gallery.Node{
@@ -163,6 +169,7 @@ func (n *Node) bootstrapOnce(ctx context.Context) error {
 			return err
 		}
 	}
+
 	if len(v.AccessTokens()) > 0 {
 		return nil
 	}

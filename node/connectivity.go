@@ -59,6 +59,7 @@ func (n *Node) keepWarm(ctx context.Context) error {
 		if err != nil {
 			n.log.Debug("raft configuration", "error", err)
 		}
+
 		var calls sync.WaitGroup
 		for _, s := range servers {
 			if id := gallery.NodeID(s.ID); s.Voter && id != n.id.Node {
@@ -77,6 +78,7 @@ func (n *Node) keepWarm(ctx context.Context) error {
 			}
 		})
 		calls.Wait()
+
 		changed := n.raft.raft.Changed()
 		select {
 		case <-t.C:
@@ -85,6 +87,7 @@ func (n *Node) keepWarm(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
+
 		// Right after a leader change, leave the open connections to real requests.
 		if backoff.Sleep(ctx, 2*time.Second) != nil {
 			return nil

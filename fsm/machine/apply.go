@@ -86,12 +86,14 @@ func run(at *apply.Entry, e command.Envelope) (any, error) {
 	if !ok {
 		return nil, fmt.Errorf("%w: %d has no handler", command.ErrUnknownKind, e.Kind)
 	}
+
 	if e.RequestID != "" && at.Meta().Requests >= MaxRequests {
 		return nil, &gallery.Error{Kind: gallery.ErrLimit, Message: "too many requests within 24 h"}
 	}
 	if err := e.Body.Check(); err != nil {
 		return nil, err
 	}
+
 	if c, ok := e.Body.(command.UserCommand); ok {
 		if !at.Knows(feature.Admission) {
 			// Older releases had only quotas, and reported them after most of the handler's checks. The kind of a
@@ -101,6 +103,7 @@ func run(at *apply.Entry, e command.Envelope) (any, error) {
 			return nil, err
 		}
 	}
+
 	if err := at.BeginOperation(); err != nil {
 		return nil, err
 	}

@@ -19,6 +19,7 @@ func previousResult(tx *state.Tx, e command.Envelope) (command.Result, bool, err
 	if q == nil || tx.Now().Sub(q.Time) > RequestLife {
 		return command.Result{}, false, nil
 	}
+
 	if q.Kind != uint16(e.Kind) {
 		return command.Result{
 			Kind:  e.Kind,
@@ -30,6 +31,7 @@ func previousResult(tx *state.Tx, e command.Envelope) (command.Result, bool, err
 			},
 		}, true, nil
 	}
+
 	r, err := command.DecodeResult(q.Result)
 	if err != nil {
 		return command.Result{}, false, fmt.Errorf("remembered result of %s: %w", e.Kind, err)

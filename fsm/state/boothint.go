@@ -24,6 +24,7 @@ func CheckBootHint(v *View, hint *gallery.BootHint) error {
 	refuse := func(kind gallery.Kind, format string, args ...any) error {
 		return &gallery.Error{Kind: kind, Resource: hint.Version.String(), Message: fmt.Sprintf(format, args...)}
 	}
+
 	version := v.Version(hint.Version)
 	if version == nil {
 		return refuse(gallery.ErrNotFound, "no such image version")
@@ -35,6 +36,7 @@ func CheckBootHint(v *View, hint *gallery.BootHint) error {
 		return refuse(gallery.ErrConflict, "the version has no disk with LUN %d and root %s; record the boot again",
 			hint.LUN, hint.Root.Short())
 	}
+
 	growth := len(hint.Order) + bootHintOverhead
 	for _, old := range v.BootHints(hint.Version) {
 		if old.LUN == hint.LUN {
@@ -49,6 +51,7 @@ func CheckBootHint(v *View, hint *gallery.BootHint) error {
 			inSubscription += len(h.Order) + bootHintOverhead
 		}
 	}
+
 	const full = "the boot hints of a %s are limited to %d MiB; remove some with loggia version delete-boot-hint"
 	switch {
 	case inSubscription > gallery.MaxSubscriptionBootHints:

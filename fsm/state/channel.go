@@ -86,11 +86,13 @@ func (v *View) channelExemptions(image gallery.ImageRef) map[gallery.Version]str
 			reasons[pin.Version.Version] = "pinned on a host"
 		}
 	}
+
 	for _, r := range Rollouts(v).OfImage(image) {
 		if r.Active() {
 			reasons[r.Version] = "rolling out on channel " + string(r.Channel)
 		}
 	}
+
 	for _, c := range v.Channels(image) {
 		for _, region := range v.Regions() {
 			for _, audience := range []Audience{Consumer, Owner} {

@@ -246,6 +246,7 @@ func ServedIn(v *View, regions []gallery.RegionName) func(*gallery.ImageVersion)
 		}
 		return stays
 	})
+
 	return func(row *gallery.ImageVersion) (served []gallery.RegionName) {
 		for _, region := range regions {
 			holds := func(d gallery.VersionDisk) bool {

@@ -138,6 +138,7 @@ func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 	keep := func(reason string) RetentionDecision {
 		return RetentionDecision{Action: gallery.RetentionKeep, Reason: reason}
 	}
+
 	class := r.rankingOf(r.classOf(row))
 	action, reason := r.rule(row, class.healthy)
 	wanted := action
@@ -148,6 +149,7 @@ func (r *Retention) Evaluate(row *gallery.ImageVersion) RetentionDecision {
 	if wanted == gallery.RetentionKeep {
 		return keep(reason)
 	}
+
 	exemption, arrivesIn := r.exemption(row)
 	switch {
 	case exemption != "":
@@ -232,6 +234,7 @@ func (r *Retention) exemption(row *gallery.ImageVersion) (reason string, arrives
 	case row.ImportFailed():
 		return "", ""
 	}
+
 	for _, t := range row.Publishing.TargetRegions {
 		latest, fallback := r.latestIn(row.Ref.ImageRef, t.Region)
 		switch higher := latest == nil || row.Ref.Version.Compare(latest.Ref.Version) > 0; {

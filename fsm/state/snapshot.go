@@ -53,6 +53,7 @@ type tableCount struct {
 // Write writes the view as a snapshot. Equal states give equal bytes.
 func (v *View) Write(w io.Writer) error {
 	out := &hashingWriter{w: bufio.NewWriterSize(w, 1<<16), h: sha256.New()}
+
 	m := v.Meta()
 	h := snapshotHeader{Index: m.Index, Term: m.Term, Time: m.Time, Sum: m.Sum[:]}
 	for _, t := range inOrder() {
@@ -65,6 +66,7 @@ func (v *View) Write(w io.Writer) error {
 	for n := len(h.Tables); n > firstReleaseTables && h.Tables[n-1].Rows == 0; n-- {
 		h.Tables = h.Tables[:n-1]
 	}
+
 	out.write(binary.BigEndian.AppendUint16([]byte(snapshotMagic), snapshotVersion))
 	out.record(&h)
 	for _, t := range inOrder() {
@@ -72,6 +74,7 @@ func (v *View) Write(w io.Writer) error {
 			return fmt.Errorf("write rows of %s: %w", t.tableName(), err)
 		}
 	}
+
 	if out.err == nil {
 		_, out.err = out.w.Write(out.h.Sum(nil))
 	}

@@ -86,17 +86,20 @@ func scopeShape(scope string) bool {
 	if scope == Root {
 		return true
 	}
+
 	s := strings.Split(scope[1:], "/")
 	if len(s) < 2 || !equalFold(s[0], "subscriptions") || !gallery.ValidID(strings.ToLower(s[1])) {
 		return false
 	}
 	s = s[2:]
+
 	if len(s) >= 2 && equalFold(s[0], "resourceGroups") {
 		if len(s[1]) > gallery.MaxGroupName {
 			return false
 		}
 		s = s[2:]
 	}
+
 	for len(s) > 0 {
 		if len(s) < 4 || !equalFold(s[0], "providers") {
 			return false

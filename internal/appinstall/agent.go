@@ -176,6 +176,7 @@ func (a *Agent) Run(ctx context.Context, name, action string, parameters map[str
 		if r.Installed == nil {
 			return ErrNotInstalled
 		}
+
 		custom, ok := r.Installed.CustomActions[strings.ToLower(action)]
 		if !ok {
 			return fmt.Errorf("%w action %q: version %s has %q", ErrInvalid, action, r.Installed.Version,
@@ -185,6 +186,7 @@ func (a *Agent) Run(ctx context.Context, name, action string, parameters map[str
 		if err != nil {
 			return err
 		}
+
 		s := script{
 			action:  action,
 			command: custom.Script,

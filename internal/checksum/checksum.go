@@ -65,10 +65,12 @@ func ParseList(list []byte) (List, error) {
 	if len(list) > MaxList {
 		return List{}, fmt.Errorf("the checksum list has more than %d bytes", MaxList)
 	}
+
 	text := strings.TrimPrefix(string(list), "\ufeff")
 	if _, signed, ok := strings.Cut(text, "-----BEGIN PGP SIGNED MESSAGE-----"); ok {
 		text, _, _ = strings.Cut(signed, "\n-----BEGIN PGP SIGNATURE-----")
 	}
+
 	out := List{sums: map[string][]Sum{}}
 	section := ""
 	for line := range strings.Lines(text) {
@@ -88,10 +90,12 @@ func ParseList(list []byte) (List, error) {
 			}
 			continue
 		}
+
 		sum := Sum{bySize[len(digits)], strings.ToLower(digits)}
 		if label != "" && spelling.Replace(strings.ToLower(label)) != sum.Algorithm {
 			sum.Algorithm = "" // another algorithm with the same length, such as SHA3-256
 		}
+
 		if escaped {
 			name = unescape.Replace(name)
 		}
@@ -103,6 +107,7 @@ func ParseList(list []byte) (List, error) {
 		}
 		out.sums[name] = append(out.sums[name], sum)
 	}
+
 	if len(out.names) == 0 {
 		return List{}, errors.New("the checksum list has no lines such as `HEX  NAME` or `SHA256 (NAME) = HEX`")
 	}

@@ -32,6 +32,7 @@ func (c *Cache) evict(target int64) (used int64, err error) {
 	if err != nil {
 		return 0, err
 	}
+
 	type candidate struct {
 		id             digest.Digest
 		size, lastUsed int64
@@ -55,6 +56,7 @@ func (c *Cache) evict(target int64) (used int64, err error) {
 		}
 		return nil
 	})
+
 	slices.SortFunc(candidates, func(a, b candidate) int { return cmp.Compare(a.lastUsed, b.lastUsed) })
 	for _, victim := range candidates {
 		if used > target && ignoreMissing(os.Remove(c.path(victim.id))) == nil {
@@ -88,6 +90,7 @@ func (c *Cache) Pin(ctx context.Context, chunks map[digest.Digest]uint32) (io.Cl
 		if total > c.lowWater() {
 			return fmt.Errorf("%w: the disks that it must keep need a size of at least %d MiB", ErrFull, (total+total/9)>>20+1)
 		}
+
 		var records []byte
 		for id, length := range chunks {
 			records = binary.BigEndian.AppendUint32(append(records, id[:]...), length)

@@ -94,6 +94,7 @@ func (h *Hasher) Advance(ctx context.Context, limit int64) (*Digests, error) {
 	// One block is hashed while the next is read.
 	var hashing sync.WaitGroup
 	defer hashing.Wait()
+
 	length := min(limit, h.size-h.offset)
 	block := make([]byte, min(blockSize, length))
 	spare := make([]byte, min(blockSize, length))
@@ -106,6 +107,7 @@ func (h *Hasher) Advance(ctx context.Context, limit int64) (*Digests, error) {
 			return nil, fmt.Errorf("read the qcow2 file at offset %d: %w", h.offset, shortRead(err))
 		}
 		h.offset += int64(len(data))
+
 		hashing.Wait()
 		hashing.Go(func() {
 			digest.WriteAll([]*digest.Stream{h.file256, h.layer, h.incus}, data)
@@ -113,6 +115,7 @@ func (h *Hasher) Advance(ctx context.Context, limit int64) (*Digests, error) {
 		})
 	}
 	hashing.Wait()
+
 	if h.offset < h.size {
 		return nil, nil
 	}

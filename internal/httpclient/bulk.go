@@ -46,6 +46,7 @@ func dialTLS(dial dialFunc, conf *tls.Config, timeout time.Duration) dialFunc {
 		if err != nil {
 			return nil, err
 		}
+
 		own := conf.Clone()
 		own.NextProtos = []string{"http/1.1"}
 		deferrable := IsDeferrable(ctx)
@@ -55,6 +56,7 @@ func dialTLS(dial dialFunc, conf *tls.Config, timeout time.Duration) dialFunc {
 		if own.ServerName == "" {
 			own.ServerName = host
 		}
+
 		t := tls.Client(newBufferedConn(c), own)
 		if err := handshake(ctx, t, timeout); err != nil {
 			c.Close()

@@ -54,11 +54,13 @@ func (s *session) handshake() error {
 	if flags&^(flagFixedNewstyle|flagNoZeroes) != 0 {
 		return fmt.Errorf("unknown client flags %#x", flags)
 	}
+
 	for {
 		option, data, err := s.readOption()
 		if err != nil {
 			return err
 		}
+
 		switch {
 		case option == optExportName && len(data) > 0:
 			return errors.New(unknownExport) // this option has no error reply
@@ -73,6 +75,7 @@ func (s *session) handshake() error {
 			s.replyOption(option, repAck)
 			return io.EOF
 		}
+
 		result, message := s.negotiate(option, data)
 		s.replyOption(option, result, []byte(message))
 		if option == optGo && result == repAck {
@@ -140,6 +143,7 @@ func (s *session) negotiateContexts(option uint32, data []byte) (result uint32, 
 			return repInvalid, "metadata contexts need structured replies"
 		}
 	}
+
 	name, rest, ok := cutString(data)
 	if !ok || len(rest) < 4 {
 		return repInvalid, "malformed context request"
@@ -152,6 +156,7 @@ func (s *session) negotiateContexts(option uint32, data []byte) (result uint32, 
 		query, rest, ok = cutString(rest)
 		matched = matched || query == allocationContext || listing && query == "base:"
 	}
+
 	switch {
 	case !ok || len(rest) > 0:
 		return repInvalid, "malformed context query"

@@ -57,6 +57,7 @@ func (s *session) transmit(ctx context.Context) error {
 	defer reads.Wait()
 	defer s.out.Close()
 	defer cancel()
+
 	memory := semaphore.NewWeighted(maxRead)
 	direct := make([]byte, maxDirect)
 	for {
@@ -72,6 +73,7 @@ func (s *session) transmit(ctx context.Context) error {
 				return err
 			}
 		}
+
 		switch errno, message := s.validate(r); {
 		case errno != 0:
 			s.fail(r, errno, message)

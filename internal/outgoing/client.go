@@ -102,6 +102,7 @@ func (c *Client) request(ctx context.Context, method, text string, from, to int6
 	if err := c.checkTarget(text); err != nil {
 		return nil, err
 	}
+
 	req, err := http.NewRequestWithContext(ctx, method, text, nil)
 	if err != nil {
 		return nil, fmt.Errorf("%w: cannot build a request", ErrInvalid)
@@ -112,6 +113,7 @@ func (c *Client) request(ctx context.Context, method, text string, from, to int6
 	maps.Copy(req.Header, header)
 	req.Header.Set("User-Agent", "loggia-import")
 	req.Header.Set("Accept-Encoding", "identity")
+
 	resp, err := c.http.Do(req)
 	if errors.As(err, new(x509.UnknownAuthorityError)) {
 		err = fmt.Errorf("%w; add its CA to imports.ca_file", refusal(err))
@@ -119,6 +121,7 @@ func (c *Client) request(ctx context.Context, method, text string, from, to int6
 	if err != nil {
 		return nil, fmt.Errorf("fetch from %s: %w", req.URL.Host, refusal(err))
 	}
+
 	err = status(resp)
 	if from < 0 && resp.StatusCode == http.StatusPartialContent {
 		err = fmt.Errorf("%w: the server sent a part of the file when asked for all of it", ErrContent)

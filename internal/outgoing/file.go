@@ -47,6 +47,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 	if err := c.Check(url); err != nil {
 		return nil, err
 	}
+
 	f := &File{ctx: ctx, c: c, url: url, header: http.Header{}}
 	var resp *http.Response
 	getFirstByte := func() (err error) {
@@ -63,9 +64,11 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 		return nil, err
 	}
 	defer resp.Body.Close()
+
 	if etag := resp.Header.Get("ETag"); strings.HasPrefix(etag, `"`) {
 		f.etag = etag
 	}
+
 	if total, ok := total(resp); ok && f.etag != "" && contentCoding(resp) == "" && !c.unstable.contains(url) {
 		f.size, f.validators = total, validators(resp)
 		f.follow(resp)
@@ -80,6 +83,7 @@ func (c *Client) Open(ctx context.Context, url string, max int64, dir string, pr
 		}
 		return f, err
 	}
+
 	if resp.StatusCode == http.StatusPartialContent { // the ranges cannot be combined safely
 		resp.Body.Close()
 		if resp, err = c.get(ctx, url, -1, -1, nil); err != nil {
@@ -132,6 +136,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 	if resp.ContentLength > room {
 		return fmt.Errorf("%w: %d bytes needed, and the limit (half the free space) is %d", ErrNoRoom, resp.ContentLength, room)
 	}
+
 	if f.spool, err = spoolIn(dir); err != nil {
 		return err
 	}
@@ -140,6 +145,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 			err = errors.Join(err, f.Close())
 		}
 	}()
+
 	sum := sha256.New()
 	f.validators = validators(resp)
 	body := bufio.NewReaderSize(&watchedBody{r: resp.Body, progress: progress, length: resp.ContentLength}, peekSize)
@@ -152,6 +158,7 @@ func (f *File) copy(resp *http.Response, max int64, dir string, progress Progres
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, err)
 	}
 	f.sum = hex.EncodeToString(sum.Sum(nil))
+
 	if coding == "" && f.size < resp.ContentLength && f.size <= max {
 		return fmt.Errorf("read from %s: %w", resp.Request.URL.Host, io.ErrUnexpectedEOF)
 	}

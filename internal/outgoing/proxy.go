@@ -29,12 +29,14 @@ func ParseProxy(address string, noProxy []string) (Proxy, error) {
 		}
 		return nil, nil
 	}
+
 	proxy, err := url.Parse(address)
 	if err != nil || proxy.Scheme != "http" && proxy.Scheme != "https" || proxy.Hostname() == "" ||
 		strings.Trim(proxy.Path, "/") != "" || proxy.RawQuery != "" {
 		// The value may contain a password, so it is not repeated.
 		return nil, errors.New("proxy: must be a URL such as http://proxy.example.org:3128")
 	}
+
 	var domains []string
 	var networks []netip.Prefix
 	for i, entry := range noProxy {
@@ -48,6 +50,7 @@ func ParseProxy(address string, noProxy []string) (Proxy, error) {
 			return nil, fmt.Errorf("no_proxy[%d]: %.64q: must be a domain, an IP address or a network, without a port", i, entry)
 		}
 	}
+
 	return func(req *http.Request) (*url.URL, error) {
 		host := strings.ToLower(strings.TrimSuffix(req.URL.Hostname(), "."))
 		ip, _ := netip.ParseAddr(host) // for a name, the zero address, which no network contains

@@ -35,6 +35,7 @@ func newTransport(r *rules, o Options) transport {
 		MaxIdlePerHost:   4,
 		NoCompression:    true,
 	})
+
 	if o.Dial != nil {
 		direct.DialContext = func(ctx context.Context, _, address string) (net.Conn, error) {
 			if host, port, err := net.SplitHostPort(address); err == nil && o.Resolver != nil {
@@ -50,6 +51,7 @@ func newTransport(r *rules, o Options) transport {
 			return o.Dial(ctx, address)
 		}
 	}
+
 	if o.Proxy != nil {
 		return newProxyTransport(direct, r, o)
 	}

@@ -20,9 +20,11 @@ func mergeExports(exports openpgp.EntityList) (keys openpgp.EntityList) {
 			byFingerprint[string(export.PrimaryKey.Fingerprint)] = key
 			keys = append(keys, key)
 		}
+
 		key.Revocations = append(key.Revocations, export.Revocations...)
 		key.Signatures = append(key.Signatures, export.Signatures...)
 		key.SelfSignature = newer(key.SelfSignature, export.SelfSignature)
+
 		for name, identity := range export.Identities {
 			merged := *identity
 			if old := key.Identities[name]; old != nil {
@@ -31,6 +33,7 @@ func mergeExports(exports openpgp.EntityList) (keys openpgp.EntityList) {
 			}
 			key.Identities[name] = &merged
 		}
+
 		for _, subkey := range export.Subkeys {
 			i := slices.IndexFunc(key.Subkeys, func(s openpgp.Subkey) bool {
 				return bytes.Equal(s.PublicKey.Fingerprint, subkey.PublicKey.Fingerprint)

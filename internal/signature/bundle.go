@@ -71,6 +71,7 @@ func ParseBundle(text []byte) (Bundle, error) {
 	if len(text) > MaxBundle {
 		return Bundle{}, fmt.Errorf("must have at most %d bytes", MaxBundle)
 	}
+
 	var b bundleJSON
 	var compact bytes.Buffer
 	err := cmp.Or(json.Unmarshal(text, &b), json.Compact(&compact, text))
@@ -80,6 +81,7 @@ func ParseBundle(text []byte) (Bundle, error) {
 	if err != nil {
 		return Bundle{}, fmt.Errorf("must be a Sigstore bundle in JSON, as written by cosign sign-blob --bundle: %w", err)
 	}
+
 	key := b.Material.PublicKey
 	message := b.Message
 	switch {

@@ -115,6 +115,7 @@ func ParsePrivateKey(text []byte) (PrivateKey, error) {
 	if err != nil {
 		return PrivateKey{}, err
 	}
+
 	var found []any
 	for _, block := range blocks {
 		var key any
@@ -134,6 +135,7 @@ func ParsePrivateKey(text []byte) (PrivateKey, error) {
 		}
 		found = append(found, key)
 	}
+
 	if len(found) != 1 {
 		return PrivateKey{}, fmt.Errorf("must hold 1 private key, not %d; %s", len(found), createKey)
 	}

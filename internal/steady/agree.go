@@ -56,6 +56,7 @@ func (c *Clock) compare(ctx context.Context, others []string, ask Ask) (v Verdic
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	defer cancel()
+
 	results := make(chan *time.Duration, len(others)) // nil: no answer
 	for _, o := range others {
 		asking.Go(func() {
@@ -68,6 +69,7 @@ func (c *Clock) compare(ctx context.Context, others []string, ask Ask) (v Verdic
 			results <- &d
 		})
 	}
+
 	same := 1
 	for range others {
 		d := <-results

@@ -38,12 +38,14 @@ func New(wall func() time.Time, count func() time.Duration, floor func() time.Ti
 func (c *Clock) Now() time.Time {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	wall := c.wall().Round(0)
 	floor := c.floor()
 	now := c.count()
 	passed := max(0, now-c.last)
 	c.last = now
 	c.at, c.confirmed = c.at.Add(passed), c.confirmed.Add(passed)
+
 	if floor.Before(c.heard) { // an operator corrected the time, or the cluster was recovered
 		c.confirmed = floor
 		if c.at.After(wall) {
@@ -57,6 +59,7 @@ func (c *Clock) Now() time.Time {
 	if c.confirmed.Before(floor) {
 		c.confirmed = floor
 	}
+
 	off := wall.Sub(c.at)
 	c.disputed = c.disputed && off.Abs() > Apart
 	if !c.disputed {

@@ -72,12 +72,14 @@ func (d *decoder) decode(n *yaml.Node, out reflect.Value, path string) {
 	}
 	d.depth++
 	defer func() { d.depth-- }()
+
 	if out.Kind() == reflect.Pointer {
 		if out.IsNil() {
 			out.Set(reflect.New(out.Type().Elem()))
 		}
 		out = out.Elem()
 	}
+
 	value := resolve(n)
 	_, isText := out.Addr().Interface().(encoding.TextUnmarshaler)
 	switch kind := out.Kind(); {
@@ -168,6 +170,7 @@ func (d *decoder) decodeMapping(n *yaml.Node, out reflect.Value, path string, do
 	if out.Kind() == reflect.Map && out.IsNil() {
 		out.Set(reflect.MakeMap(out.Type()))
 	}
+
 	var merged []*yaml.Node
 	entries := resolve(n).Content
 	keys := map[string]int{}
@@ -191,6 +194,7 @@ func (d *decoder) decodeMapping(n *yaml.Node, out reflect.Value, path string, do
 		}
 		keys[key.Value] = i
 	}
+
 	d.depth++
 	for _, source := range merged {
 		if d.admit(source) {

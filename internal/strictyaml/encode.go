@@ -138,6 +138,7 @@ func toNode(v reflect.Value) *yaml.Node {
 		}
 		return n
 	}
+
 	value := plain(v)
 	if text, ok := value.(string); ok {
 		return textNode(text)

@@ -58,6 +58,7 @@ func (d *decoder) decodeDocument(text []byte, target any) (Position, error) {
 	if len(text) > textinput.MaxFileSize {
 		return root, root.Errorf("larger than %d bytes", textinput.MaxFileSize)
 	}
+
 	text = textinput.Normalize(text)
 	parser := yaml.NewDecoder(bytes.NewReader(text))
 	var document yaml.Node
@@ -66,6 +67,7 @@ func (d *decoder) decodeDocument(text []byte, target any) (Position, error) {
 	} else if err != nil {
 		return root, syntaxError(file, err, string(text))
 	}
+
 	for {
 		var next yaml.Node
 		err := parser.Decode(&next)
@@ -82,6 +84,7 @@ func (d *decoder) decodeDocument(text []byte, target any) (Position, error) {
 		}
 		break
 	}
+
 	d.root, d.keys = document.Content[0], map[*yaml.Node]map[string]int{}
 	d.decode(d.root, reflect.ValueOf(target).Elem(), "")
 	if len(d.errs) == 0 {

@@ -19,6 +19,7 @@ func ParseDuration(text string) (time.Duration, error) {
 	if d, err := time.ParseDuration(rest); err == nil {
 		return d, nil
 	}
+
 	invalid := fmt.Errorf("%.64q: must be 0 or a duration with a unit (ms, s, m, h, d, w), such as 90s or 30d", text)
 	var total time.Duration
 	for {
@@ -26,6 +27,7 @@ func ParseDuration(text string) (time.Duration, error) {
 		if term == nil {
 			return 0, invalid
 		}
+
 		unit := term[2]
 		factor := time.Duration(1)
 		if hours, ok := hoursPerUnit[unit]; ok {
@@ -36,6 +38,7 @@ func ParseDuration(text string) (time.Duration, error) {
 		if err != nil {
 			return 0, invalid
 		}
+
 		if d > (math.MaxInt64-total)/factor {
 			return 0, fmt.Errorf("%.64q: must be at most 292 years", text)
 		}

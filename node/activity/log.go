@@ -90,6 +90,7 @@ func (l *Log) Verify(ctx context.Context) (v1.ActivityVerified, error) {
 	v := l.State.View()
 	head := v.ActivityHead()
 	out := v1.ActivityVerified{Last: head.Sequence, Hash: head.Hash.String()}
+
 	var previous digest.Digest
 	intact := true
 	follow := func(events []*gallery.Event) {
@@ -103,6 +104,7 @@ func (l *Log) Verify(ctx context.Context) (v1.ActivityVerified, error) {
 			previous = e.ComputeHash()
 		}
 	}
+
 	for _, s := range v.ActivitySegments() {
 		_, events, err := l.load(ctx, s)
 		if ctx.Err() != nil {
@@ -114,6 +116,7 @@ func (l *Log) Verify(ctx context.Context) (v1.ActivityVerified, error) {
 		follow(events)
 	}
 	follow(v.RecentEvents())
+
 	if !intact || out.Events > 0 && previous != head.Hash {
 		return out, &gallery.Error{Kind: gallery.ErrVerification, Message: "the hash chain in the cluster state is broken"}
 	}

@@ -17,6 +17,7 @@ func (l *Log) Query(ctx context.Context, q v1.ActivityQuery, visible []string) (
 	if cutoff := l.Clock.Now().Add(-gallery.ActivityRetention); q.Since.Before(cutoff) {
 		q.Since = cutoff
 	}
+
 	v := l.State.View()
 	s := newSearch(q, visible)
 	if !q.OldestFirst {
@@ -40,6 +41,7 @@ func (l *Log) Query(ctx context.Context, q v1.ActivityQuery, visible []string) (
 	if q.OldestFirst {
 		s.scanEvents(v.RecentEvents())
 	}
+
 	page := v1.ActivityPage{Value: s.found, Head: v.ActivityHead().Sequence}
 	if s.full() {
 		page.Next = s.Cursor
@@ -121,6 +123,7 @@ func (s *search) scanFile(path string, segment *gallery.ActivitySegment) error {
 	if err := s.reader.open(file); err != nil {
 		return err
 	}
+
 	for n := 0; n < s.reader.count && !s.full(); n++ {
 		i := n
 		if !s.OldestFirst {
@@ -134,6 +137,7 @@ func (s *search) scanFile(path string, segment *gallery.ActivitySegment) error {
 		if !s.ahead(sequence) || !slices.ContainsFunc(s.visibleSignatures, sig.contains) {
 			continue
 		}
+
 		e, err := s.reader.event(i)
 		if err != nil || e.Sequence != sequence {
 			return cmp.Or(err, errCorrupt)

@@ -66,6 +66,7 @@ func (m *Mux) Handler(route Route) http.Handler {
 			Hosts:    slices.Contains(openToHosts, route.ID),
 		}, h)
 	}
+
 	serve := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var err error
 		if route.Mode == Read && method == http.MethodGet {
@@ -78,6 +79,7 @@ func (m *Mux) Handler(route Route) http.Handler {
 			m.o.Router.Refuse(w, r, err)
 		}
 	})
+
 	// Reads and writes are authorized against current state, so the barrier and the forwarding come first.
 	switch route.Mode {
 	case Local:

@@ -88,6 +88,7 @@ func (h Handlers) Table() []Route {
 			all = append(all, r)
 		}
 	}
+
 	add("Galleries", h.galleries())
 	add("Images", h.images())
 	add("Images", h.applications())

@@ -47,6 +47,7 @@ func (a *Activity) validate(bad func(string, string, ...any)) {
 				bad(field+".subscriptions", `%q: must be a subscription id or "*"`, sub)
 			}
 		}
+
 		switch {
 		case d.File != "" && d.S3 == nil && d.Webhook == nil:
 			if !filepath.IsAbs(d.File) {

@@ -134,6 +134,7 @@ func LoadWithWarnings(file string, env func(string) (string, bool), flags map[st
 			return Options{}, nil, err
 		}
 	}
+
 	for _, s := range Settings() {
 		v := ""
 		from := ""
@@ -151,6 +152,7 @@ func LoadWithWarnings(file string, env func(string) (string, bool), flags map[st
 			return Options{}, warnings, fmt.Errorf("%s: %w", from, err)
 		}
 	}
+
 	o.Memory.limitGiven = o.Memory.Limit != unset
 	if !o.Memory.limitGiven {
 		o.Memory.Limit = Defaults().Memory.Limit
@@ -159,6 +161,7 @@ func LoadWithWarnings(file string, env func(string) (string, bool), flags map[st
 	if !o.Memory.buffersGiven {
 		o.Memory.Buffers = Defaults().Memory.Buffers
 	}
+
 	o.complete()
 	if err := o.Validate(); err != nil {
 		return Options{}, warnings, err

@@ -234,6 +234,7 @@ func (o *Options) complete() {
 	if o.Gossip.Advertise == "" {
 		o.Gossip.Advertise = o.Gossip.Listen
 	}
+
 	for i := range o.Stores {
 		s := &o.Stores[i]
 		if s.Class == "" {
@@ -261,16 +262,19 @@ func (o *Options) Validate() error {
 	if err := checkSecretReferences("", reflect.ValueOf(o)); err != nil {
 		return err
 	}
+
 	var errs []error
 	bad := func(field, format string, a ...any) {
 		errs = append(errs, fmt.Errorf("%s: %s", field, fmt.Sprintf(format, a...)))
 	}
+
 	if o.Data == "" {
 		bad("data", "a directory is required")
 	}
 	if !regionName().MatchString(o.Region) {
 		bad("region", "%q: must be 1 to 40 of a-z, 0-9 and -, beginning with a letter", o.Region)
 	}
+
 	address := func(field, v string) {
 		if host, port, err := net.SplitHostPort(v); err != nil || port == "" {
 			bad(field, "%q: must be host:port", v)
@@ -285,6 +289,7 @@ func (o *Options) Validate() error {
 	for i, j := range o.Cluster.Join {
 		address(fmt.Sprintf("cluster.join[%d]", i), j)
 	}
+
 	if o.Cluster.Bootstrap && len(o.Cluster.Join) > 0 {
 		bad("cluster", "bootstrap and join cannot be used together")
 	}
@@ -301,6 +306,7 @@ func (o *Options) Validate() error {
 	if o.Cluster.RTT <= 0 || o.Cluster.RTT > 2*time.Second {
 		bad("cluster.rtt", "%v: must be above 0 and at most 2s", o.Cluster.RTT)
 	}
+
 	if o.Memory.Buffers < 32<<20 {
 		bad("memory.buffers", "%d bytes: must be at least 32 MiB", o.Memory.Buffers)
 	}
@@ -310,6 +316,7 @@ func (o *Options) Validate() error {
 	if m := o.Memory; m.ReadCache < 0 || m.ReadCache > m.Limit-m.Buffers {
 		bad("memory.read_cache", "%d bytes: must be from 0 to memory.limit minus memory.buffers", m.ReadCache)
 	}
+
 	switch o.Log.Level {
 	case "debug", "info", "warn", "error":
 	default:
@@ -318,6 +325,7 @@ func (o *Options) Validate() error {
 	if o.Log.Format != "text" && o.Log.Format != "json" {
 		bad("log.format", "%q: must be text or json", o.Log.Format)
 	}
+
 	if u, err := url.Parse(o.API.URL); o.API.URL != "" &&
 		(err != nil || u.Scheme != "https" || u.Host == "" || strings.Trim(u.Path, "/") != "" || u.RawQuery != "" || u.User != nil) {
 		bad("api.url", "%q: must be an origin such as https://gallery.example.org", o.API.URL)
@@ -330,6 +338,7 @@ func (o *Options) Validate() error {
 			bad("debug.listen", "%v", err)
 		}
 	}
+
 	o.Imports.validate(bad)
 	o.Activity.validate(bad)
 	o.Deltas.validate(bad)
@@ -338,12 +347,14 @@ func (o *Options) Validate() error {
 	if _, err := outgoing.ParseProxy(o.Issuers.Proxy, o.Issuers.NoProxy); err != nil {
 		bad("issuers", "%v", err)
 	}
+
 	if c := o.Collection; c.Period < time.Second || c.Grace < 0 || c.Requests < 0 || c.Bytes < 0 {
 		bad("collection", "period must be at least 1s, and no value may be negative")
 	}
 	if c := o.Checks; c.Period != 0 && (c.Quick < time.Second || c.Period < c.Quick) || c.Requests < 0 || c.Bytes < 0 {
 		bad("checks", "quick must be at least 1s, period must be 0 or at least quick, and no value may be negative")
 	}
+
 	names := map[string]bool{}
 	for i := range o.Stores {
 		field := fmt.Sprintf("stores[%d]", i)
@@ -391,6 +402,7 @@ func (s *Store) validate(field string, bad func(string, string, ...any)) {
 	if s.Class != "standard" && s.Class != "premium" {
 		bad(field+".class", "%q: must be standard or premium", s.Class)
 	}
+
 	switch s.Kind {
 	case "filesystem":
 		if !filepath.IsAbs(s.Path) {

@@ -104,6 +104,7 @@ func (s Views) hostProblems(ctx context.Context, r *reader) (out []console.HostP
 			out = append(out, console.HostProblems{Subscription: string(sub), Image: follow, Counts: c})
 		}
 	}
+
 	for _, row := range r.view.Subscriptions("") {
 		switch sub := row.ID; {
 		case r.view.HostCount(sub) == 0:

@@ -108,6 +108,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 	if err := s.Reads.Fresh(ctx, ref.GalleryRef); err != nil {
 		return page, err
 	}
+
 	versions := r.versions(image)
 	page.Summary, page.Retention = r.summary(image, versions), retentionOf(image)
 	if mirror := r.view.Mirror(ref); mirror != nil {
@@ -124,6 +125,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 			return page, err
 		}
 	}
+
 	for _, v := range versions {
 		if v.Encrypted() {
 			page.Encrypted++
@@ -132,6 +134,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 			page.Signed++
 		}
 	}
+
 	versions = slices.DeleteFunc(versions, func(v *gallery.ImageVersion) bool {
 		return q.Search != "" && !matches(q.Search, v.Tags, v.Ref.Version.String(), r.publisher(v))
 	})

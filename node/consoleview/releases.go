@@ -49,6 +49,7 @@ func (s Views) ownReleases(ctx context.Context, r *reader) (out []released) {
 		if len(images) == 0 || s.Reads.Fresh(ctx, g.Ref) != nil {
 			continue
 		}
+
 		for _, image := range images {
 			versions := r.view.Versions(image.Ref)
 			if len(versions) == 0 {
@@ -60,6 +61,7 @@ func (s Views) ownReleases(ctx context.Context, r *reader) (out []released) {
 					changed = c.Updated
 				}
 			}
+
 			match := console.Match{Subscription: string(g.Ref.Subscription), Names: []string{string(g.Ref.Gallery), imageName(image.Ref)}}
 			out = append(out, released{
 				Match:   match,

@@ -19,6 +19,7 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 	describe := s.Board.Describer(ctx, r.view)
 	var problems, running, waiting []console.Version
 	outages := outagesByStore{}
+
 	for row := range r.view.VersionsAfter(nil) {
 		if !r.readsVersion(row) {
 			continue
@@ -32,10 +33,12 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 			out.Healthy++
 			continue
 		}
+
 		outages.add(row, status)
 		if o := status.Outage; o != nil && o.StateOtherwise == string(gallery.AggregatedCompleted) {
 			continue
 		}
+
 		version := summarize(r.view, row, status)
 		hasFailed := func(c console.Cell) bool { return c.Error != "" && !c.Unavailable }
 		failed := version.Error != "" || slices.ContainsFunc(version.Cells, hasFailed)
@@ -48,6 +51,7 @@ func (s Views) Attention(ctx context.Context, q console.Query) (out console.Atte
 			waiting = append(waiting, version)
 		}
 	}
+
 	out.Problems, out.Transfers = paged(problems, 1, same), paged(append(running, waiting...), q.Page, same)
 	out.Outages = outages.list()
 	out.WithoutLatest = paged(r.imagesWithoutLatest(), 1, same)
@@ -118,6 +122,7 @@ func summarize(v *state.View, row *gallery.ImageVersion, status v1.VersionStatus
 	use := v.Downloads(row.Ref)
 	out.Downloads = use.Count
 	out.LastDownloaded = use.Last
+
 	for _, region := range status.Regions {
 		cell := summarizeRegion(region)
 		if cell.Unavailable {
@@ -130,6 +135,7 @@ func summarize(v *state.View, row *gallery.ImageVersion, status v1.VersionStatus
 			out.Complete++
 		}
 	}
+
 	if len(out.Cells) > console.MaxCells {
 		slices.SortStableFunc(out.Cells, func(a, b console.Cell) int { return urgency(b) - urgency(a) })
 		out.Cells = out.Cells[:min(console.MaxCells, out.Regions-out.Complete)]

@@ -25,6 +25,7 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 	if len(words) == 0 {
 		return paged([]console.Match{}, q.Page, same), nil
 	}
+
 	var found [3][]console.Match
 	// visit returns the words that a resource does not match. It is a result if there are none.
 	visit := func(words []string, m console.Match, texts ...string) []string {
@@ -36,6 +37,7 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 		}
 		return left
 	}
+
 	for _, g := range r.view.Galleries("") {
 		images := r.images(g)
 		if len(images) == 0 && !r.readsGallery(g) {
@@ -44,6 +46,7 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 		if err := s.Reads.Fresh(ctx, g.Ref); err != nil {
 			continue // its max_stale forbids reads on this node
 		}
+
 		sub := string(g.Ref.Subscription)
 		name := string(g.Ref.Gallery)
 		match := console.Match{Subscription: sub, Names: []string{name}}
@@ -55,6 +58,7 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 		if len(inGallery) == 0 {
 			continue
 		}
+
 		for _, i := range images {
 			inImage := visit(inGallery, console.Match{
 				Subscription: sub,
@@ -71,6 +75,7 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 			}
 		}
 	}
+
 	for _, i := range append(s.sharedImages(ctx, r, gallery.SharedDirect), s.sharedImages(ctx, r, gallery.SharedCommunity)...) {
 		name := i.Ref.Gallery.String()
 		id := i.Definition.Identifier
@@ -83,6 +88,7 @@ func (s Views) Search(ctx context.Context, q console.Query) (console.Page[consol
 			visit(inImage, console.Match{Names: []string{name, i.Ref.Image, v.Ref.Version}})
 		}
 	}
+
 	return paged(append(slices.Concat(found[:]...), r.searchHosts(words)...), q.Page, same), nil
 }
 

@@ -53,6 +53,7 @@ func post(ctx context.Context, hook *config.Webhook, cluster gallery.ClusterID, 
 		return err
 	}
 	defer r.transport.CloseIdleConnections()
+
 	var all []cloudEvent
 	for _, e := range events {
 		all = append(all, cloudEvent{
@@ -66,6 +67,7 @@ func post(ctx context.Context, hook *config.Webhook, cluster gallery.ClusterID, 
 			Data:        e,
 		})
 	}
+
 	size := len(all)
 	if r.structured {
 		size = 1
@@ -133,6 +135,7 @@ func (r *receiver) send(ctx context.Context, batch []cloudEvent) (retryAfter tim
 	if err != nil {
 		return 0, err
 	}
+
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, r.url, bytes.NewReader(body))
 	if err != nil {
 		return 0, errors.New("webhook.url is invalid")
@@ -141,11 +144,13 @@ func (r *receiver) send(ctx context.Context, batch []cloudEvent) (retryAfter tim
 	if r.token != "" {
 		request.Header.Set("Authorization", "Bearer "+r.token)
 	}
+
 	response, err := r.transport.RoundTrip(request) // follows no redirects
 	if err != nil {
 		return 0, err
 	}
 	defer response.Body.Close()
+
 	switch status := response.StatusCode; {
 	case status/100 == 2:
 		return 0, nil

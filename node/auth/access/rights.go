@@ -84,6 +84,7 @@ func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 			return err
 		}
 	}
+
 	for _, row := range v.SnapshotsOfDisk(id) {
 		err := r.Check(ctx, row.Ref.Kind.Type()+"/read", row.Scope())
 		if err == nil && gallery.ExportPolicyOf(row.Wire).Check() != nil { // a copy does not inherit the policy
@@ -94,6 +95,7 @@ func (r Rights) Disk(ctx context.Context, id gallery.DiskID) error {
 			return err
 		}
 	}
+
 	if u := v.UploadOfDisk(id); u != nil {
 		if _, _, err := r.Upload(ctx, u.Target, string(id)); !errors.Is(err, gallery.ErrForbidden) {
 			return err

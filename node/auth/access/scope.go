@@ -21,6 +21,7 @@ func (n Names) In(ctx context.Context, subscription, group string) (authz.Names,
 	if c == nil {
 		return n, n.scope, &gallery.Error{Kind: gallery.ErrUnavailable, Message: "the cluster is not bootstrapped yet"}
 	}
+
 	scope := resource.Scope{Subscription: c.Subscription}
 	p, _ := authn.From(ctx)
 	var err error
@@ -36,6 +37,7 @@ func (n Names) In(ctx context.Context, subscription, group string) (authz.Names,
 	} else if c.Version >= feature.RequestScopes {
 		scope.Subscription = ownSubscription(v, p)
 	}
+
 	otherGroup := group != "" && scope.Group.Fold() != gallery.DefaultGroup
 	if c.Version < feature.RequestScopes && (scope.Subscription != c.Subscription || otherGroup) {
 		return n, n.scope, &gallery.Error{
@@ -45,6 +47,7 @@ func (n Names) In(ctx context.Context, subscription, group string) (authz.Names,
 				feature.RequestScopes, c.Version),
 		}
 	}
+
 	n.scope = scope
 	return n, scope, nil
 }
@@ -110,6 +113,7 @@ func findSubscription(v View, p authn.Principal, name string) (gallery.Subscript
 	if gallery.ValidID(string(id)) && (!p.Operator() || v.Subscription(id) != nil) {
 		return id, nil
 	}
+
 	var own, granted []string
 	for _, s := range v.Subscriptions("") {
 		switch {
@@ -123,6 +127,7 @@ func findSubscription(v View, p authn.Principal, name string) (gallery.Subscript
 	if len(own) == 0 {
 		own = granted
 	}
+
 	switch len(own) {
 	case 0:
 		return "", &gallery.Error{

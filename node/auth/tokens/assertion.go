@@ -51,6 +51,7 @@ func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	if err != nil {
 		return err
 	}
+
 	now := s.o.Clock.Now()
 	switch {
 	case p == nil || c.Issuer != id || c.Subject != id:
@@ -60,6 +61,7 @@ func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	case c.ID == "" || len(c.ID) > maxJTI:
 		return refused("jti is required and must have at most %d bytes", maxJTI)
 	}
+
 	if err := c.checkTimes(now); err != nil {
 		return err
 	}
@@ -67,6 +69,7 @@ func (s *Service) assertion(_ View, p *gallery.Principal, g sts.Grant) error {
 	if until.After(now.Add(assertionLife + 2*Skew)) {
 		return refused("exp is more than %s in the future", assertionLife)
 	}
+
 	switch first, full := s.used.first(id+"\x00"+c.ID, until, now); {
 	case full:
 		return sts.ErrUnavailable

@@ -39,6 +39,7 @@ func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 	if err != nil {
 		return Minted{}, err
 	}
+
 	p := v.UserByExternal(gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject})
 	if p == nil {
 		if p, err = s.createUser(ctx, who, g.Write); err != nil {
@@ -48,6 +49,7 @@ func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 	if p.Disabled || p.Tenant != who.issuer.Tenant {
 		return Minted{}, sts.ErrNoUser
 	}
+
 	groups := groupsOf(v, who)
 	if len(groups.ids) > MaxGroups {
 		return Minted{}, &sts.Error{
@@ -61,6 +63,7 @@ func (s *Service) exchange(ctx context.Context, g sts.Grant) (Minted, error) {
 		s.o.Logger.Warn("a group path matches no group's subject; check the issuer's group prefix",
 			"issuer", who.issuer.Name, "user", p.ID, "group", groups.unmatchedPath)
 	}
+
 	s.recordLoginName(ctx, v, p, who.login)
 	return s.mint(v, p, groups, "")
 }
@@ -101,10 +104,12 @@ func (s *Service) externalUser(ctx context.Context, v View, g sts.Grant) (extern
 		s.o.Logger.Info("an ID token was refused", "error", err)
 		return externalUser{}, sts.ErrSubjectToken
 	}
+
 	issuer := issuerOf(v, g)
 	if issuer == nil {
 		return refuse(refused("the issuer is not configured"))
 	}
+
 	var fetchErr error
 	payload, err := open(g.SubjectToken, outsideAlgorithms, func(kid string, _ jose.SignatureAlgorithm) []any {
 		var keys []any
@@ -118,6 +123,7 @@ func (s *Service) externalUser(ctx context.Context, v View, g sts.Grant) (extern
 	if err != nil {
 		return refuse(err)
 	}
+
 	c, err := read(payload)
 	if err == nil {
 		err = checkIssuerAndAudience(&c, payload, issuer)
@@ -128,6 +134,7 @@ func (s *Service) externalUser(ctx context.Context, v View, g sts.Grant) (extern
 	if err != nil {
 		return refuse(err)
 	}
+
 	out, err := describe(issuer, payload)
 	if err != nil {
 		return refuse(err)

@@ -39,6 +39,7 @@ func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted,
 	if err := c.checkTimes(s.o.Clock.Now()); err != nil {
 		return Minted{}, clientError(700024, "The federated token was refused: %s. Request a new one.", reason(err))
 	}
+
 	v := s.o.State()
 	p, credential := matchingCredential(v, g, c)
 	if credential == nil {
@@ -51,6 +52,7 @@ func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted,
 	if credential == nil {
 		return Minted{}, mismatch
 	}
+
 	var fetchErr error
 	_, err := open(g.Assertion, outsideAlgorithms, func(kid string, _ jose.SignatureAlgorithm) (keys []any) {
 		keys, fetchErr = s.federatedKeys(ctx, credential, kid)
@@ -67,6 +69,7 @@ func (s *Service) federated(ctx context.Context, g sts.Grant, c claims) (Minted,
 		log.Info("a federated token was refused", "error", err)
 		return Minted{}, mismatch
 	}
+
 	log.Info("a service principal logged in with a federated token", "subject", c.Subject)
 	return s.mint(v, p, claimedGroups{}, byAssertion)
 }

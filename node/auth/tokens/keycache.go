@@ -141,6 +141,7 @@ func fetchKeys(ctx context.Context, i *gallery.Issuer, proxy outgoing.Proxy) ([]
 		return nil, err
 	}
 	defer cl.CloseIdleConnections()
+
 	var doc struct {
 		Issuer string `json:"issuer"`
 		Keys   string `json:"jwks_uri"`
@@ -154,6 +155,7 @@ func fetchKeys(ctx context.Context, i *gallery.Issuer, proxy outgoing.Proxy) ([]
 	if !sameSafety(i.URL, doc.Keys) {
 		return nil, fmt.Errorf("issuer %s: its jwks_uri must be an https URL", i.Name)
 	}
+
 	var set struct {
 		Keys []json.RawMessage `json:"keys"`
 	}
@@ -163,6 +165,7 @@ func fetchKeys(ctx context.Context, i *gallery.Issuer, proxy outgoing.Proxy) ([]
 	if len(set.Keys) > maxIssuerKeys {
 		return nil, fmt.Errorf("issuer %s: has more than %d keys", i.Name, maxIssuerKeys)
 	}
+
 	var out []jose.JSONWebKey
 	for _, raw := range set.Keys {
 		var k jose.JSONWebKey

@@ -57,6 +57,7 @@ func (r *Rotator) step(ctx context.Context, rows []*gallery.SigningKey) error {
 			unusable = append(unusable, row)
 		}
 	}
+
 	from, add, drop := Rotation(usable, time.Now())
 	if add {
 		k, err := NewSigningKey(r.Secret, from)
@@ -68,6 +69,7 @@ func (r *Rotator) step(ctx context.Context, rows []*gallery.SigningKey) error {
 		}
 		r.Log.Info("created a new token signing key", "key", k.ID, "from", from)
 	}
+
 	for _, row := range unusable {
 		if err := commit(ctx, r.Writer, "keys", &command.SigningKeyDelete{ID: row.ID, Force: true}); err != nil {
 			return err
@@ -91,6 +93,7 @@ func (s *Service) createUser(ctx context.Context, who externalUser, write bool) 
 	case !write:
 		return nil, sts.ErrWrite
 	}
+
 	p := gallery.Principal{
 		ID:       gallery.PrincipalID(uuid.NewString()),
 		Tenant:   who.issuer.Tenant,
@@ -99,6 +102,7 @@ func (s *Service) createUser(ctx context.Context, who externalUser, write bool) 
 		UserName: who.login,
 		External: &gallery.ExternalIdentity{Issuer: who.issuer.ID, Subject: who.subject},
 	}
+
 	create := func() error {
 		put := &command.PrincipalPut{Principal: p, If: command.Precondition{Absent: true}}
 		return commit(ctx, s.o.Writer, "issuer "+string(who.issuer.ID), put)
@@ -111,6 +115,7 @@ func (s *Service) createUser(ctx context.Context, who externalUser, write bool) 
 	} else if err != nil && !errors.Is(err, gallery.ErrConflict) {
 		return nil, err
 	}
+
 	made := s.o.State().UserByExternal(*p.External)
 	if made == nil {
 		return nil, sts.ErrUnavailable

@@ -70,6 +70,7 @@ func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how s
 	if err != nil {
 		return Minted{}, err
 	}
+
 	b := body{
 		Audience:       AudienceOf(c.ID),
 		Issuer:         IssuerOf(c.ID),
@@ -94,6 +95,7 @@ func (s *Service) mint(v View, p *gallery.Principal, groups claimedGroups, how s
 	for _, g := range groups.ids {
 		b.Groups = append(b.Groups, string(g))
 	}
+
 	text, err := sign(b, private, row.ID)
 	if err != nil {
 		return Minted{}, err
@@ -191,6 +193,7 @@ func (s *Service) verify(v View, token, issuer, aud string) ([]byte, claims, err
 	if err != nil {
 		return nil, claims{}, err
 	}
+
 	got, err := read(payload)
 	if err != nil {
 		return nil, got, err

@@ -130,6 +130,7 @@ func (s *Scheduler) record(newest file, err error) {
 func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest file, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	names, err := s.destination.list(ctx)
 	if err != nil {
 		return newest, err
@@ -137,6 +138,7 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 	v := s.o.State.View()
 	next := file{fmt.Sprintf("%.8s", v.Cluster().ID), time.Now().Truncate(time.Second), v.Index(), topologyOf(v)}
 	files := slices.DeleteFunc(filesOf(next.cluster, names), func(f file) bool { return s.damaged[f.name()] })
+
 	for ; len(files) > 0; files = files[:len(files)-1] {
 		last := files[len(files)-1]
 		if err = s.verify(ctx, last.name()); err == nil || s.unreadable && !errors.Is(err, errDamaged) {
@@ -149,11 +151,13 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 		s.status.Last = 0
 		s.mu.Unlock()
 	}
+
 	fresh := next.time.Sub(newest.time).Abs() < s.o.Config.Interval && newest.topology == next.topology && newest.index >= minIndex
 	if fresh || newest.index > next.index { // a node that is behind must not push out newer backups
 		s.unreadable = err != nil
 		return newest, readBackError(err)
 	}
+
 	if err := s.destination.write(ctx, next.name(), func(w io.Writer) error { return s.o.Source.Backup(ctx, w) }); err != nil {
 		return newest, err
 	}
@@ -162,6 +166,7 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 			s.o.Log.Warn("the backup holds the cluster's secrets, and is not private", "error", err)
 		}
 	}
+
 	err = s.verify(ctx, next.name())
 	delete(s.damaged, next.name())
 	if errors.Is(err, errDamaged) { // each retry would leave another
@@ -171,6 +176,7 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 	if s.unreadable {
 		return next, readBackError(err)
 	}
+
 	s.o.Log.Info("wrote a backup", "file", next.name())
 	for _, old := range rotationOf(v, s.o.Config.Keep, s.o.Config.Interval).surplus(append(files, next)) {
 		err = errors.Join(err, s.destination.remove(ctx, old.name()))

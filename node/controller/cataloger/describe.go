@@ -58,6 +58,7 @@ func describeDefinition(v *state.View, row *gallery.Image) *catalog.Definition {
 		Tags:         row.Tags,
 		Created:      row.Created,
 	}
+
 	for _, f := range row.Features {
 		d.Features = append(d.Features, catalog.Feature(f))
 	}
@@ -132,6 +133,7 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 		Tags:         row.Tags,
 		Created:      row.Created,
 	}
+
 	for _, t := range row.Publishing.TargetRegions {
 		out.Regions = append(out.Regions, catalog.Region{Name: t.Region, ExcludeFromLatest: t.ExcludeFromLatest})
 	}
@@ -149,6 +151,7 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 		}
 		out.Actions = customActions(row.Wire)
 	}
+
 	for _, s := range v.Signatures(row.Ref) {
 		out.Signatures = append(out.Signatures, catalog.Signature{SignedAs: s.SignedAs, Bundle: s.Bundle})
 	}

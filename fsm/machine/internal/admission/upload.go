@@ -61,12 +61,14 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 	if c.Content != ref.Content() {
 		return apply.Invalid(ref.String(), "kind", "%s: must be %s for this target", c.Content, ref.Content())
 	}
+
 	row := gallery.ImageVersion{Ref: ref, Location: home}
 	if g := view.Gallery(ref.GalleryRef); g == nil || !strings.EqualFold(g.ResourceGroup, string(n.group.Group)) {
 		// The gallery may be created after the upload. A gallery in another group must not be revealed to the caller.
 		return cmp.Or(apply.CheckGroupNotDeleting(view, n.group), checkLocks(view, n.group.Scope(), false),
 			checkRegionalQuota(view, gallery.QuotaVersions, ref.Subscription, home, ref.String(), "versions"))
 	}
+
 	switch old, deleted := view.VersionByNumber(ref), view.DeletedVersion(ref); {
 	case old != nil && old.Ref.Version != ref.Version:
 		return gallery.SecondSpelling(ref, old.Ref.Version)
@@ -79,6 +81,7 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 	case deleted != nil:
 		return NameReserved(ref, deleted)
 	}
+
 	if set := view.EncryptionSetOfDomain(c.Domain); set != nil {
 		row.Encryption = []gallery.DiskEncryption{{Region: home, LUN: gallery.LUNOS, Set: set.Ref}}
 		if err := encryption.CheckSets(view, &row, []int{gallery.LUNOS}); err != nil {

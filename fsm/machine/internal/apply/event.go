@@ -16,6 +16,7 @@ func (e *Entry) NewEvent(c command.UserCommand) *gallery.Event {
 	if !e.Knows(feature.ActivityLog) {
 		return nil
 	}
+
 	action := c.Action(e.Tx)
 	event := &gallery.Event{
 		Time:      e.Now(),
@@ -28,6 +29,7 @@ func (e *Entry) NewEvent(c command.UserCommand) *gallery.Event {
 	if e.Origin != nil {
 		event.Origin = *e.Origin
 	}
+
 	var detail string
 	switch c := c.(type) {
 	case *command.RolePut:

@@ -41,6 +41,7 @@ func regionRemove(e *apply.Entry, c *command.RegionRemove) (*command.RegionRemov
 			replicas.RequestReadBacks(e.Tx, c.Region)
 		}
 	}
+
 	out := &command.RegionRemoved{}
 	galleries.DropTargets(e, c.Region, out)
 	for _, n := range e.Nodes(c.Region) {
@@ -53,16 +54,19 @@ func regionRemove(e *apply.Entry, c *command.RegionRemove) (*command.RegionRemov
 			state.Delete(e.Tx, t)
 		}
 	}
+
 	disks := replicas.DropReplicas(e.Tx, e.ReplicasOfRegion(c.Region), out)
 	for _, s := range e.Stores(c.Region) {
 		replicas.DropStore(e.Tx, s)
 	}
+
 	replicas.DropLimits(e.Tx, func(k gallery.LimitKey) bool { return k.From == c.Region || k.To == c.Region })
 	replicas.DropDistances(e.Tx, c.Region)
 	galleries.ReplaceDefaultRegion(e, c.Region, "")
 	galleries.MoveMirrors(e, c.Region, "")
 	encryption.DropRegionKeys(e.Tx, c.Region)
 	releases.DropChannelRegion(e.Tx, c.Region)
+
 	state.Delete(e.Tx, row)
 	admission.PruneRegionAccess(e.Tx)
 	replicas.ReplanDisks(e.Tx, disks, out)

@@ -35,12 +35,15 @@ func downloadURLCreate(e *apply.Entry, c *command.DownloadURLCreate) (*gallery.D
 	if e.DownloadURL(row.ID) != nil {
 		return nil, apply.Fail(gallery.ErrConflict, string(row.ID), "the download URL already exists")
 	}
+
 	for _, expired := range e.ExpiredDownloadURLs(e.Now(), command.MaxExpired) {
 		state.Delete(e.Tx, expired)
 	}
+
 	row.CreatedBy = e.Header.Principal
 	row.Created = e.Now()
 	row.Expires = e.Now().Add(c.TTL)
+
 	own := e.DownloadURLsBy(row.CreatedBy)
 	active := len(own)
 	if active >= gallery.MaxDownloadURLs {
@@ -55,6 +58,7 @@ func downloadURLCreate(e *apply.Entry, c *command.DownloadURLCreate) (*gallery.D
 		return nil, apply.Fail(gallery.ErrQuota, "",
 			"you have reached the limit of %d unexpired download URLs; reuse one or run loggia url revoke", active)
 	}
+
 	state.Put(e.Tx, &row)
 	return &row, nil
 }

@@ -16,6 +16,7 @@ func feedCreate(e *apply.Entry, c *command.FeedCreate) (*gallery.Feed, error) {
 	if g == nil {
 		return nil, apply.NotFound("gallery", row.Gallery)
 	}
+
 	row.Gallery = g.Ref
 	row.Address = e.FeedAddress(g.Ref.Subscription, row.Name)
 	row.Images = nil
@@ -26,6 +27,7 @@ func feedCreate(e *apply.Entry, c *command.FeedCreate) (*gallery.Feed, error) {
 		return nil, apply.Fail(gallery.ErrQuota, g.Ref.String(), "a gallery has at most %d feeds; delete one first",
 			gallery.MaxFeedsPerGallery)
 	}
+
 	for _, name := range c.Feed.Images {
 		ref := gallery.ImageRef{GalleryRef: g.Ref, Image: name}
 		image := e.Image(ref)
@@ -36,6 +38,7 @@ func feedCreate(e *apply.Entry, c *command.FeedCreate) (*gallery.Feed, error) {
 	}
 	slices.Sort(row.Images)
 	row.Images = slices.Compact(row.Images)
+
 	row.Created = e.Now()
 	row.CreatedBy = e.Principal
 	row.Rotated = time.Time{}

@@ -15,6 +15,7 @@ func AssignKeys(tx *state.Tx, row, old *gallery.ImageVersion) error {
 	if !row.Encrypted() && (old == nil || !old.Encrypted()) {
 		return nil
 	}
+
 	var luns []int
 	for _, d := range row.Disks {
 		luns = append(luns, d.LUN)
@@ -25,6 +26,7 @@ func AssignKeys(tx *state.Tx, row, old *gallery.ImageVersion) error {
 	if err := CheckSets(tx.View, row, luns); err != nil {
 		return err
 	}
+
 	type regionOfDomain struct {
 		domain gallery.Domain
 		region gallery.RegionName
@@ -47,6 +49,7 @@ func AssignKeys(tx *state.Tx, row, old *gallery.ImageVersion) error {
 			if !encrypted {
 				continue
 			}
+
 			owner := tx.EncryptionSet(home)
 			if err := checkDataKeyExists(tx.View, owner); err != nil && old == nil {
 				return err

@@ -30,12 +30,14 @@ func encryptionSetPut(e *apply.Entry, c *command.EncryptionSetPut) (*gallery.Enc
 	} else if err := prepareNewEncryptionSet(e, &row); err != nil {
 		return nil, apply.WithResource(err, name)
 	}
+
 	if err := apply.CheckPrecondition(c.If, name, row.ETag); err != nil {
 		return nil, err
 	}
 	if in.Location != row.Location {
 		return nil, apply.Fail(gallery.ErrImmutable, name, "the location cannot be changed")
 	}
+
 	rotated := in.KeyURL != row.KeyURL
 	row.KeyURL = in.KeyURL
 	row.AutoRotate = in.AutoRotate
@@ -46,6 +48,7 @@ func encryptionSetPut(e *apply.Entry, c *command.EncryptionSetPut) (*gallery.Enc
 		row.Revision = e.Index()
 	}
 	state.Put(e.Tx, &row)
+
 	if rotated {
 		editKeysWrappedBy(e.Tx, row.Ref, func(owner *gallery.EncryptionSet, k *gallery.RegionKey) bool {
 			k.Error = ""
@@ -194,6 +197,7 @@ func dataKeyReport(e *apply.Entry, c *command.DataKeyReport) (*apply.None, error
 	if owner == nil || owner.KeyIn(c.Region) == nil {
 		return nil, apply.NotFound("data key", c.Domain)
 	}
+
 	row := *owner
 	row.Keys = slices.Clone(row.Keys)
 	k := row.KeyIn(c.Region)
@@ -210,6 +214,7 @@ func dataKeyReport(e *apply.Entry, c *command.DataKeyReport) (*apply.None, error
 	if stale {
 		return nil, apply.Fail(gallery.ErrConflict, row.Ref.String(), "the data key has changed since the node read it")
 	}
+
 	k.Error = c.Error
 	k.ErrorNode = ""
 	if c.Error != "" {

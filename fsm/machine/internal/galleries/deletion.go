@@ -234,22 +234,26 @@ func removeVersion(e *apply.Entry, row *gallery.ImageVersion, purge bool) {
 	} else if softDeletePolicy(e.View, row.Ref.GalleryRef).Enabled {
 		recordPurge(e, row.Ref, e.Principal, "the deletion bypassed soft delete")
 	}
+
 	if len(row.Imports) > 0 {
 		uploads.DiscardImports(e.Tx, row.Ref.Subscription, row.Scope())
 	}
 	for _, u := range e.DownloadURLs(row.Ref) {
 		state.Delete(e.Tx, u)
 	}
+
 	state.Delete(e.Tx, row)
 	downloads.DropDownloads(e.Tx, row.Ref)
 	releases.DropSignatures(e.Tx, row.Ref)
 	downloads.DropBootHints(e.Tx, row.Ref)
 	trackMirror(e.Tx, row.Ref, nil)
 	releases.DropFromChannels(e.Tx, row.Ref)
+
 	releases.PassRevocationToDisks(e.Tx, row)
 	if e.DeletedVersion(row.Ref) == nil { // a soft-deleted version stays revoked
 		releases.SetRevocation(e.Tx, row.Ref, nil)
 	}
+
 	for _, d := range row.Disks {
 		replicas.ReleaseDisk(e.Tx, d.Disk)
 	}

@@ -23,13 +23,16 @@ func regionDrain(e *apply.Entry, c *command.RegionDrain) (*command.RegionDrained
 	if _, err := gallery.Slots(standard, replicas.StoresOf(e.View, c.To)); err != nil {
 		return nil, apply.Invalid(string(c.Region), "to", "region %q has no standard store; name another region", c.To)
 	}
+
 	ReplaceDefaultRegion(e, c.Region, c.To)
 	MoveMirrors(e, c.Region, c.To)
+
 	out := &command.RegionDrained{}
 	drain := func(old *gallery.ImageVersion, put func(*gallery.ImageVersion)) error {
 		if out.Changed == command.MaxListed {
 			return nil
 		}
+
 		row := *old
 		note := "removed from region " + string(c.Region)
 		switch e.NextDrainStep(old, c.Region) {
@@ -49,6 +52,7 @@ func regionDrain(e *apply.Entry, c *command.RegionDrain) (*command.RegionDrained
 		default:
 			return nil
 		}
+
 		row.ETag = e.Index()
 		row.Updated = e.Now()
 		row.UpdatedBy = e.Principal
@@ -57,6 +61,7 @@ func regionDrain(e *apply.Entry, c *command.RegionDrain) (*command.RegionDrained
 		out.Changed++
 		return nil
 	}
+
 	rows := e.VersionsOfRegion(c.Region)
 	if e.Knows(feature.DrainKeepsLatest) { // highest version first, so that keepLatest is not misled by a lower one that this drain added
 		slices.SortStableFunc(rows, func(a, b *gallery.ImageVersion) int { return b.Ref.Version.Compare(a.Ref.Version) })
@@ -71,6 +76,7 @@ func regionDrain(e *apply.Entry, c *command.RegionDrain) (*command.RegionDrained
 			return nil, err
 		}
 	}
+
 	for _, listed := range e.SnapshotsOfSubscription("") {
 		if listed.Location != c.Region || listed.Disk == "" || out.Changed == command.MaxListed {
 			continue
@@ -109,12 +115,14 @@ func addTarget(tx *state.Tx, row, old *gallery.ImageVersion, from, to gallery.Re
 			t.Additional = gallery.ReplicaCounts{}
 		}
 	}
+
 	for _, gone := range old.Publishing.TargetRegions { // a soft-deleted version can name regions that were removed
 		if gone.Region != from {
 			dropTarget(row, gone.Region)
 		}
 	}
 	row.Publishing.TargetRegions = append(slices.Clone(row.Publishing.TargetRegions), t)
+
 	if to != row.Location {
 		row.Encryption = slices.DeleteFunc(slices.Clone(row.Encryption), func(d gallery.DiskEncryption) bool { return d.Region == to })
 		for _, d := range old.Encryption {

@@ -21,6 +21,7 @@ func galleryPut(e *apply.Entry, c *command.GalleryPut) (*gallery.Gallery, error)
 	if err := apply.CheckPrecondition(c.If, name, etagOf(old)); err != nil {
 		return nil, err
 	}
+
 	if old != nil {
 		if err := row.CheckUpdate(old); err != nil {
 			return nil, apply.WithResource(err, name)
@@ -43,6 +44,7 @@ func galleryPut(e *apply.Entry, c *command.GalleryPut) (*gallery.Gallery, error)
 		row.Created = hosts.UnboundTime(e.Tx)
 		row.CreatedBy = e.Principal
 	}
+
 	row.ETag = e.Index()
 	row.Updated = e.Now()
 	row.UpdatedBy = e.Principal

@@ -25,6 +25,7 @@ func imagePut(e *apply.Entry, c *command.ImagePut) (*gallery.Image, error) {
 	if err := apply.CheckGroupNotDeleting(e.View, g.Group()); err != nil {
 		return nil, err
 	}
+
 	old := e.Image(row.Ref)
 	var etag uint64
 	if old != nil {
@@ -33,6 +34,7 @@ func imagePut(e *apply.Entry, c *command.ImagePut) (*gallery.Image, error) {
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
+
 	row.Ref.GalleryRef = g.Ref
 	row.ResourceGroup = g.ResourceGroup
 	if old != nil {
@@ -49,17 +51,20 @@ func imagePut(e *apply.Entry, c *command.ImagePut) (*gallery.Image, error) {
 		row.Created = hosts.UnboundTime(e.Tx)
 		row.CreatedBy = e.Principal
 	}
+
 	if !row.EndOfLife.IsZero() && !row.EndOfLife.After(e.Now()) && (old == nil || !row.EndOfLife.Equal(old.EndOfLife)) {
 		return nil, apply.Invalid(name, "properties.endOfLifeDate", "must be in the future")
 	}
 	if err := checkDefaults(e.View, &row, old); err != nil {
 		return nil, err
 	}
+
 	row.EndOfLife = row.EndOfLife.UTC()
 	row.ETag = e.Index()
 	row.Updated = e.Now()
 	row.UpdatedBy = e.Principal
 	state.Put(e.Tx, &row)
+
 	if old != nil {
 		if err := releases.RecheckSignatures(e, row.Ref, old.Wire, row.Wire); err != nil {
 			return nil, err

@@ -44,6 +44,7 @@ func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gal
 	if len(c.Uploads) > 1 && !v.ImportsAllDisks() {
 		return nil, apply.Fail(gallery.ErrConflict, c.Ref.String(), "an import with several disks must be the version's only source")
 	}
+
 	row := *v
 	row.Disks = slices.Clone(v.Disks)
 	row.BIOSOnly = v.BIOSOnly || c.BIOSOnly
@@ -56,6 +57,7 @@ func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gal
 		if slices.ContainsFunc(row.Disks, func(x gallery.VersionDisk) bool { return x.Disk == d.ID }) {
 			return nil, apply.Fail(gallery.ErrConflict, c.Ref.String(), "it has disk %s already", d.ID)
 		}
+
 		disk := gallery.VersionDisk{LUN: n - 1, Disk: d.ID}
 		if n == 0 {
 			disk.LUN = v.Imports[i].LUN
@@ -68,6 +70,7 @@ func versionImportedDisks(e *apply.Entry, c *command.VersionImportedDisks) (*gal
 	}
 	row.Imports = slices.Delete(slices.Clone(v.Imports), i, i+1)
 	slices.SortFunc(row.Disks, func(a, b gallery.VersionDisk) int { return a.LUN - b.LUN })
+
 	if discardKnownBuild(e, v, &row) {
 		return v, nil
 	}

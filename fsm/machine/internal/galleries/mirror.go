@@ -100,6 +100,7 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 	if old == nil || old.ETag != c.ETag || old.Status.Pending != nil && c.Error == "" {
 		return nil, apply.Fail(gallery.ErrPrecondition, c.Image.String(), "the mirror has changed")
 	}
+
 	row := *old
 	s := &old.Status
 	if s.Pending == nil {
@@ -107,6 +108,7 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 		row.Status.Due = e.Now().Add(row.Interval)
 		row.Status.Requested = false
 	}
+
 	version, known := state.MirroredVersion(e.View, old, c.Checksum, c.File)
 	switch rejected := s.Rejected; {
 	case c.Error != "":
@@ -135,6 +137,7 @@ func mirrorReport(e *apply.Entry, c *command.MirrorReport) (*apply.None, error) 
 		}
 		row.Status.Pending = pending
 	}
+
 	putMirror(e.Tx, row)
 	return nil, nil
 }

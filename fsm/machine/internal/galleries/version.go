@@ -30,6 +30,7 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	if err := apply.CheckGroupNotDeleting(e.View, g.Group()); err != nil {
 		return nil, err
 	}
+
 	if err := resolveDeleted(e.Tx, c); err != nil {
 		return nil, err
 	}
@@ -44,6 +45,7 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
+
 	row.Ref.ImageRef = image.Ref
 	row.ResourceGroup = image.ResourceGroup
 	row.Publishing.EndOfLife = row.Publishing.EndOfLife.UTC()
@@ -55,6 +57,7 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	if err := prepare(&row); err != nil {
 		return nil, apply.WithResource(err, name)
 	}
+
 	if old != nil && !c.AllowRemoval {
 		if err := checkDroppedReplicas(e.View, &row, old); err != nil {
 			return nil, apply.WithResource(err, name)
@@ -72,6 +75,7 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	if err := encryption.CheckRequired(image, &row, old, c.Restore); err != nil {
 		return nil, err
 	}
+
 	row.ExcludedByDrain = staysExcludedByDrain(&row, old)
 	row.BIOSOnly = old != nil && old.BIOSOnly
 	row.Operation = e.WaitForVersion(&row)
@@ -79,6 +83,7 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 	row.Updated = e.Now()
 	row.UpdatedBy = e.Principal
 	putVersion(e.Tx, &row)
+
 	if old == nil && c.Revoked != "" {
 		e.AddNote("revoked, reason: " + c.Revoked)
 		releases.SetRevocation(e.Tx, row.Ref, &gallery.Revocation{Reason: c.Revoked, By: e.Principal, Time: e.Now()})
@@ -167,13 +172,16 @@ func prepareVersionUpdate(view *state.View, row, old *gallery.ImageVersion) erro
 			d.HostCaching = was.HostCaching
 		}
 	}
+
 	if len(row.Publishing.TargetRegions) == 0 {
 		row.Publishing.TargetRegions = old.Publishing.TargetRegions
 	}
 	keepPriorities(&row.Publishing, &old.Publishing)
+
 	if err := row.CheckUpdate(old); err != nil {
 		return err
 	}
+
 	for i := range row.Imports {
 		if was := &old.Imports[i]; uploads.RetriesImport(&was.Import, &row.Imports[i].Import) {
 			row.Imports[i].Import = *uploads.UntriedImport(&row.Imports[i].Import)
@@ -184,6 +192,7 @@ func prepareVersionUpdate(view *state.View, row, old *gallery.ImageVersion) erro
 			row.Imports[i] = *was
 		}
 	}
+
 	row.Ref = old.Ref
 	row.Created = old.Created
 	row.CreatedBy = old.CreatedBy

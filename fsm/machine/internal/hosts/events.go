@@ -33,15 +33,18 @@ func addChanges(tx *state.Tx, row, old *gallery.HostStatus) {
 	if !apply.Knows(tx.View, feature.HostEvents) {
 		return
 	}
+
 	if row.Online && !old.Online {
 		addEvent(tx, row, gallery.HostEvent{Kind: "online"})
 	}
+
 	for _, now := range row.Images {
 		var was gallery.HostImage
 		sameName := func(i gallery.HostImage) bool { return i.Follow == now.Follow && i.Driver == now.Driver }
 		if at := slices.IndexFunc(old.Images, sameName); at >= 0 {
 			was = old.Images[at]
 		}
+
 		for _, held := range now.Versions {
 			if held.Withdrawn && !slices.Contains(was.Versions, held) {
 				addEvent(tx, row, gallery.HostEvent{Kind: "withdrew", Follow: now.Follow, Version: held.Version})
@@ -65,6 +68,7 @@ func addChanges(tx *state.Tx, row, old *gallery.HostStatus) {
 			})
 		}
 	}
+
 	if old.Online && !row.Online {
 		addEvent(tx, row, gallery.HostEvent{Kind: "offline"})
 	}

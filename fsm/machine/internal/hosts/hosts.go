@@ -32,6 +32,7 @@ func hostPut(e *apply.Entry, c *command.HostPut) (*gallery.Host, error) {
 	name := row.Ref.Name
 	sub := row.Ref.Subscription
 	e.AddNote(fmt.Sprintf("scope %s", row.Scope))
+
 	row.ETag = 0
 	row.Created = e.Now()
 	row.Pins = nil
@@ -60,6 +61,7 @@ func hostPut(e *apply.Entry, c *command.HostPut) (*gallery.Host, error) {
 	if err := apply.CheckPrecondition(c.If, name, row.ETag); err != nil {
 		return nil, err
 	}
+
 	row.ETag = e.Index()
 	state.Put(e.Tx, &row)
 	return &row, nil
@@ -151,6 +153,7 @@ func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
 		return
 	}
 	before := row
+
 	// A node's clock can be ahead, and a corrected state time can be behind the stored contact.
 	contact := c.Contact.UTC()
 	if contact.After(tx.Now()) {
@@ -162,6 +165,7 @@ func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
 	} else if !c.Offline {
 		row.Online = true
 	}
+
 	if r := c.Report; r != nil {
 		if r.Check() != nil {
 			return
@@ -170,6 +174,7 @@ func changeHostStatus(tx *state.Tx, ref gallery.HostRef, c command.HostChange) {
 			row.Agent, row.Images = r.Agent, mergeHostImages(row.Images, r)
 		}
 	}
+
 	addChanges(tx, &row, &before)
 	state.Put(tx, &row)
 }

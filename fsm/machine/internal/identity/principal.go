@@ -58,6 +58,7 @@ func checkPrincipal(view *state.View, row, old *gallery.Principal) error {
 	if view.Tenant(row.Tenant) == nil {
 		return apply.Invalid(name, "tenant", "no tenant %s", row.Tenant)
 	}
+
 	taken := func(p *gallery.Principal) bool { return p != nil && p.ID != row.ID }
 	if row.AppID != "" && taken(view.PrincipalByApp(row.AppID)) {
 		return apply.Conflict(name, "appId", "already used by another principal")
@@ -65,6 +66,7 @@ func checkPrincipal(view *state.View, row, old *gallery.Principal) error {
 	if row.UserName != "" && taken(view.UserByName(row.Tenant, row.UserName)) {
 		return apply.Conflict(name, "userName", "already used by another user")
 	}
+
 	if x := row.External; x != nil {
 		is := view.Issuer(x.Issuer)
 		if (old == nil || old.External == nil || *old.External != *x) && (is == nil || is.Tenant != row.Tenant) {
@@ -75,6 +77,7 @@ func checkPrincipal(view *state.View, row, old *gallery.Principal) error {
 			return apply.Conflict(name, "external", "already used by another principal")
 		}
 	}
+
 	for _, g := range row.Groups {
 		if old != nil && slices.Contains(old.Groups, g) {
 			continue
@@ -210,6 +213,7 @@ func aclBootstrap(e *apply.Entry, c *command.ACLBootstrap) (*gallery.Principal, 
 		return nil, apply.Fail(gallery.ErrConflict, string(cluster.ID),
 			"the first owner was already created on %s", cluster.Bootstrapped.Format("2006-01-02T15:04:05Z"))
 	}
+
 	row := c.Principal
 	name := string(row.ID)
 	switch {
@@ -223,6 +227,7 @@ func aclBootstrap(e *apply.Entry, c *command.ACLBootstrap) (*gallery.Principal, 
 	if err := checkPrincipal(e.View, &row, nil); err != nil {
 		return nil, err
 	}
+
 	initPrincipal(e.Tx, &row)
 	putPrincipal(e.Tx, &row)
 	state.Put(e.Tx, &gallery.RoleAssignment{
@@ -239,6 +244,7 @@ func aclBootstrap(e *apply.Entry, c *command.ACLBootstrap) (*gallery.Principal, 
 		Updated:       e.Now(),
 		UpdatedBy:     e.Principal,
 	})
+
 	bootstrapped := *cluster
 	bootstrapped.Bootstrapped = e.Now()
 	state.Put(e.Tx, &bootstrapped)

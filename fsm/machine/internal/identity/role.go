@@ -92,6 +92,7 @@ func assignmentPut(e *apply.Entry, c *command.AssignmentPut) (*gallery.RoleAssig
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
+
 	row.Created = e.Now()
 	row.CreatedBy = e.Principal
 	if old != nil {
@@ -105,6 +106,7 @@ func assignmentPut(e *apply.Entry, c *command.AssignmentPut) (*gallery.RoleAssig
 	} else if err := prepareNewAssignment(e.View, &row); err != nil {
 		return nil, err
 	}
+
 	row.ETag = e.Index()
 	row.Updated = e.Now()
 	row.UpdatedBy = e.Principal

@@ -23,11 +23,13 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	row := *old
 	if c.SetKey && c.Key != old.RequiredKey {
 		row.RequiredKey = c.Key
 		e.AddNote("required key changed")
 	}
+
 	if c.Version != nil {
 		if err := checkChannelVersion(e.View, &row, *c.Version, regions); err != nil {
 			return nil, apply.WithResource(err, row.String())
@@ -36,6 +38,7 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 		if len(regions) == 0 {
 			forgetAbort(e.Tx, c.Image, c.Name, *c.Version)
 		}
+
 		moved := changeStacks(&row, regions, func(stack channelStack) channelStack {
 			return append(channelStack{{Version: *c.Version, Index: e.Index()}}, withoutVersion(stack, *c.Version)...)
 		})
@@ -47,6 +50,7 @@ func channelSet(e *apply.Entry, c *command.ChannelSet) (*apply.None, error) {
 			row.Regional = old.Regional
 		}
 	}
+
 	if row.RequiredKey != old.RequiredKey {
 		if _, err := dropUnsigned(e, &row); err != nil {
 			return nil, err
@@ -126,15 +130,18 @@ func channelRollback(e *apply.Entry, c *command.ChannelRollback) (*apply.None, e
 	if err := checkChannelRegions(e.View, regions); err != nil {
 		return nil, apply.WithResource(err, old.String())
 	}
+
 	row := *old
 	if abortRollout(e, state.Rollouts(e.View).Of(c.Image, c.Name), gallery.RolloutByRollback) {
 		putChannel(e, &row) // the rollout was the last release, so the channel's own version stays
 		return nil, nil
 	}
+
 	withdrawn := versionsToWithdraw(e.View, old, regions)
 	if len(withdrawn) == 0 {
 		return nil, apply.Fail(gallery.ErrConflict, old.String(), "it has no version%s; use loggia channel set", inRegions(regions))
 	}
+
 	for _, w := range withdrawn {
 		changeStacks(&row, w.Regions, func(stack channelStack) channelStack {
 			if len(stack) == 0 || stack[0].Version != w.Version {
@@ -149,6 +156,7 @@ func channelRollback(e *apply.Entry, c *command.ChannelRollback) (*apply.None, e
 		recordChannelMove(e, &row, gallery.ChannelActionRollback, w.Version, w.Regions)
 		e.AddNote("rolled back from " + w.Version.String() + inRegions(w.Regions))
 	}
+
 	if err := checkRolledBack(e.View, &row, old); err != nil {
 		return nil, err
 	}

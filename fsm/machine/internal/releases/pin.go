@@ -24,6 +24,7 @@ func hostPin(e *apply.Entry, c *command.HostPin) (*gallery.Host, error) {
 			return old, nil
 		}
 	}
+
 	pin := gallery.HostPin{Version: gallery.VersionRef{ImageRef: c.Image}}
 	event := gallery.HostEvent{Kind: "unpinned"}
 	if c.Version != nil {
@@ -33,9 +34,11 @@ func hostPin(e *apply.Entry, c *command.HostPin) (*gallery.Host, error) {
 		}
 		event = gallery.HostEvent{Kind: "pinned", Version: c.Version.String()}
 	}
+
 	event.Follow = pin.Version.ImageRef.String()
 	e.AddNote(fmt.Sprintf("%s %s %s", event.Kind, event.Follow, event.Version))
 	hosts.RecordEvent(e.Tx, c.Ref, event)
+
 	row := putPin(e.Tx, old, pin)
 	if len(row.Pins) > gallery.MaxHostImages {
 		return nil, apply.Fail(gallery.ErrQuota, c.Ref.Name, "a host has at most %d pins; unpin another image", gallery.MaxHostImages)
@@ -59,9 +62,11 @@ func newPin(view *state.View, host *gallery.Host, ref gallery.VersionRef) (pin g
 			}
 		}
 	}
+
 	if err := checkChannelVersion(view, &gallery.Channel{Image: ref.ImageRef}, ref.Version, regions); err != nil {
 		return pin, err
 	}
+
 	version := view.Version(ref)
 	pin.Version = version.Ref
 	for _, c := range view.Channels(ref.ImageRef) {
@@ -75,6 +80,7 @@ func newPin(view *state.View, host *gallery.Host, ref gallery.VersionRef) (pin g
 	if slices.Contains(follows, "latest") && !slices.ContainsFunc(regions, version.Publishing.ExcludedFromLatest) {
 		pin.Selectors = append(pin.Selectors, "latest")
 	}
+
 	if len(pin.Selectors) == 0 {
 		return pin, apply.Fail(gallery.ErrConflict, "",
 			"the host's channel has not served %s; choose a version from loggia channel history", ref.Version)

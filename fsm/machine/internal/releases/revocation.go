@@ -15,6 +15,7 @@ func versionRevoke(e *apply.Entry, c *command.VersionRevoke) (*apply.None, error
 	if version == nil {
 		return nil, apply.NotFound("version", c.Ref)
 	}
+
 	if c.Undo {
 		e.AddNote("undo")
 		if e.Revocation(version.Ref) != nil {
@@ -31,6 +32,7 @@ func versionRevoke(e *apply.Entry, c *command.VersionRevoke) (*apply.None, error
 		}
 		return nil, nil
 	}
+
 	e.AddNote("reason: " + c.Reason)
 	for _, r := range state.Rollouts(e.View).OfImage(c.Ref.ImageRef) {
 		if r.Version == c.Ref.Version {

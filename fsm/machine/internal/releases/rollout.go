@@ -185,6 +185,7 @@ func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, e
 	if err != nil {
 		return nil, err
 	}
+
 	for _, failure := range c.Failed {
 		host := e.Host(gallery.HostRef{Subscription: r.Image.Subscription, Name: failure.Host})
 		if host == nil {
@@ -198,6 +199,7 @@ func rolloutProgress(e *apply.Entry, c *command.RolloutProgress) (*apply.None, e
 			}
 		}
 	}
+
 	setBusy(e, r, c.Busy)
 	if !c.Soaking {
 		r.SoakEnd = time.Time{}
@@ -228,6 +230,7 @@ func rolloutResume(e *apply.Entry, c *command.RolloutResume) (*apply.None, error
 		return nil, err
 	}
 	e.AddNote(fmt.Sprintf("rollout of %s resumed", r.Version))
+
 	if r.Cause == gallery.RolloutByFailures {
 		apply.Rewrite(e.Tx, state.Rollouts(e.View).Members(r), func(m *gallery.RolloutMember) (changed bool) {
 			changed = m.Failed
@@ -241,6 +244,7 @@ func rolloutResume(e *apply.Entry, c *command.RolloutResume) (*apply.None, error
 		r.Plan.MaxFailed = *c.MaxFailed
 		e.AddNote(fmt.Sprintf("max failed %d", r.Plan.MaxFailed))
 	}
+
 	if r.State != gallery.RolloutRunning {
 		setBusy(e, r, true)
 		if r.Cause != gallery.RolloutByRequest {
@@ -251,6 +255,7 @@ func rolloutResume(e *apply.Entry, c *command.RolloutResume) (*apply.None, error
 		r.Refusal = ""
 		r.Resumed = e.Index()
 	}
+
 	putRollout(e.Tx, r)
 	return nil, nil
 }

@@ -24,6 +24,7 @@ func signatureAdd(e *apply.Entry, c *command.SignatureAdd) (*gallery.Signature, 
 	if !version.Created.Equal(c.Published) || len(version.Imports) > 0 || !slices.EqualFunc(version.Disks, c.Disks, sameDisk) {
 		return nil, apply.Fail(gallery.ErrConflict, name, "the version changed while it was being signed; check it and sign again")
 	}
+
 	existing := e.Signatures(c.Version)
 	id := c.ID()
 	if i := slices.IndexFunc(existing, func(s *gallery.Signature) bool { return s.ID == id }); i >= 0 {
@@ -33,6 +34,7 @@ func signatureAdd(e *apply.Entry, c *command.SignatureAdd) (*gallery.Signature, 
 		return nil, apply.Fail(gallery.ErrQuota, name,
 			"a version can have at most %d signatures; remove one with loggia signature delete", gallery.MaxSignatures)
 	}
+
 	bundle, err := signature.ParseBundle(c.Bundle)
 	if err != nil {
 		return nil, apply.Invalid(name, "bundle", "%v", err)

@@ -64,6 +64,7 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	if r.Remains() && !slices.ContainsFunc(tx.ReplicasOfDisk(r.Key.Disk), healthy) {
 		return // its remaining data may be the only source
 	}
+
 	best := bestStore(tx.View, r.Key, (*gallery.Store).AcceptsReplicas)
 	if best == nil && current == nil {
 		awaitStore(tx, r)
@@ -71,6 +72,7 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 	if best == nil || usable && best.State != gallery.StoreOK {
 		return
 	}
+
 	row := gallery.Replica{
 		Key:      r.Key,
 		Domain:   r.Domain,
@@ -84,6 +86,7 @@ func assignStore(tx *state.Tx, r *gallery.Replica) {
 		row.State = r.State
 		row.Reason = r.Reason
 	}
+
 	if current != nil {
 		removeReplica(tx, r)
 	}
@@ -119,6 +122,7 @@ func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.St
 	if gallery.ClassOfSlot(slot) == gallery.PremiumLRS {
 		class = gallery.ClassPremium
 	}
+
 	perZone := map[string]int{}
 	perStore := map[gallery.StoreID]int{}
 	excluded := map[string]bool{}
@@ -133,12 +137,14 @@ func bestStore(view *state.View, k gallery.ReplicaKey, eligible func(*gallery.St
 			excluded[s.Zone] = excluded[s.Zone] || gallery.NeedDistinctZones(slot, other)
 		}
 	}
+
 	candidates := slices.DeleteFunc(view.Stores(k.Region), func(s *gallery.Store) bool {
 		return s.Class != class || excluded[s.Zone] || !eligible(s)
 	})
 	if len(candidates) == 0 {
 		return nil
 	}
+
 	unhealthy := func(s *gallery.Store) int {
 		if s.State == gallery.StoreOK {
 			return 0

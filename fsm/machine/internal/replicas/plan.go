@@ -101,11 +101,13 @@ func ensureReplica(tx *state.Tx, d *gallery.Disk, k gallery.ReplicaKey, store ga
 	if p == gallery.PriorityNormal {
 		p = ""
 	}
+
 	old := tx.Replica(k)
 	if old != nil && old.Store != store && old.Store != "" {
 		removeReplica(tx, old) // its slot was assigned to another store
 		old = nil
 	}
+
 	row := gallery.Replica{Key: k, Domain: d.Domain, State: gallery.ReplicaUnknown, Wanted: tx.Now()}
 	if old != nil {
 		row = *old

@@ -174,6 +174,7 @@ func updateSnapshotState(tx *state.Tx, s *gallery.Snapshot) {
 	if s.State == gallery.SnapshotSucceeded || s.Disk == "" {
 		return
 	}
+
 	row := *s
 	missing := MissingDisks(tx.View, s)
 	if len(missing) == 0 && len(s.Pending) > 0 { // the import of a pending disk can run now
@@ -183,16 +184,19 @@ func updateSnapshotState(tx *state.Tx, s *gallery.Snapshot) {
 		}
 		return
 	}
+
 	if len(missing) == 0 {
 		row.State = gallery.SnapshotSucceeded
 		state.Put(tx, &row)
 		apply.SucceedOperations(tx, tx.OperationsOfSnapshot(row.Ref))
 		return
 	}
+
 	r := tx.Replica(gallery.ReplicaKey{Disk: missing[0].Disk, Region: s.Location, Slot: gallery.FirstSlot(gallery.ClassStandard)})
 	if r == nil || !failedPermanently(*r) {
 		return
 	}
+
 	if s.State != gallery.SnapshotFailed {
 		row.State = gallery.SnapshotFailed
 		state.Put(tx, &row)

@@ -51,6 +51,7 @@ func replicaAdopt(e *apply.Entry, c *command.ReplicaAdopt) (*apply.None, error) 
 	if bestStore(e.View, old.Key, func(s *gallery.Store) bool { return s.ID == c.Store && s.Readable() }) == nil {
 		return nil, apply.Fail(gallery.ErrConflict, name, "store %s is not in service, or has the wrong class or zone", c.Store)
 	}
+
 	disk := e.Disk(old.Key.Disk)
 	row := gallery.Replica{
 		Key:      old.Key,
@@ -66,6 +67,7 @@ func replicaAdopt(e *apply.Entry, c *command.ReplicaAdopt) (*apply.None, error) 
 	if old.State == gallery.ReplicaRetiring {
 		row.State = old.State
 	}
+
 	if e.Repository(row.Repository()).Unsure {
 		return nil, apply.Fail(gallery.ErrStaleRepository, name, "the store has not been reindexed yet")
 	}
@@ -73,6 +75,7 @@ func replicaAdopt(e *apply.Entry, c *command.ReplicaAdopt) (*apply.None, error) 
 	if err := ChangeSegments(e.Tx, row.Repository(), c.RepositoryEpoch, nil, nil); err != nil {
 		return nil, apply.WithResource(err, name)
 	}
+
 	if old.Store != row.Store {
 		removeReplica(e.Tx, old)
 	}

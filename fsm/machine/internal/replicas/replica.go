@@ -19,6 +19,7 @@ func replicaClaim(e *apply.Entry, c *command.ReplicaClaim) (*command.ReplicaGran
 	if err := apply.CheckNodeInRegion(e.View, c.Node, r.Key.Region); err != nil {
 		return nil, err
 	}
+
 	name := c.Replica.String()
 	switch {
 	case r.Whole():
@@ -31,6 +32,7 @@ func replicaClaim(e *apply.Entry, c *command.ReplicaClaim) (*command.ReplicaGran
 		return nil, apply.Fail(gallery.ErrClaimed, name,
 			"node %s holds a claim until %s", r.Claim.Node, r.Claim.Deadline.Format("15:04:05Z"))
 	}
+
 	row := *r
 	row.Tried = endedEpochs(r)
 	row.Claim = &gallery.Claim{Epoch: e.Index(), Node: c.Node, Deadline: e.Now().Add(c.Lease), Predecessors: row.Tried}
@@ -45,6 +47,7 @@ func replicaClaim(e *apply.Entry, c *command.ReplicaClaim) (*command.ReplicaGran
 	}
 	state.Put(e.Tx, &row)
 	RecordLease(e.Tx, row.Repository(), false)
+
 	if e.Knows(feature.SpareLastReplica) {
 		reconcileDisk(e.Tx, row.Key.Disk) // a replica that is rebuilt from partial data keeps the reason NoSource
 		row = *e.Replica(row.Key)
@@ -56,6 +59,7 @@ func replicaCheckpoint(e *apply.Entry, c *command.ReplicaCheckpoint) (*command.C
 	if e.Node(c.Node) == nil {
 		return nil, apply.NotFound("node", c.Node)
 	}
+
 	deadline := e.Now().Add(c.Lease)
 	live := make(map[uint64]bool)
 	for _, u := range e.OpenUploadsOfNode(c.Node) {
@@ -64,6 +68,7 @@ func replicaCheckpoint(e *apply.Entry, c *command.ReplicaCheckpoint) (*command.C
 		row.Claim.Deadline = deadline
 		state.Put(e.Tx, &row)
 	}
+
 	reported := make(map[uint64]command.ClaimProgress, len(c.Claims))
 	for _, p := range c.Claims {
 		reported[p.Epoch] = p
@@ -82,6 +87,7 @@ func replicaCheckpoint(e *apply.Entry, c *command.ReplicaCheckpoint) (*command.C
 		}
 		state.Put(e.Tx, &row)
 	}
+
 	for _, r := range e.RepositoriesOfNode(c.Node) {
 		row := *r
 		claim := *r.Claim
@@ -89,6 +95,7 @@ func replicaCheckpoint(e *apply.Entry, c *command.ReplicaCheckpoint) (*command.C
 		row.Claim = &claim
 		state.Put(e.Tx, &row)
 	}
+
 	out := &command.Checkpointed{}
 	for _, p := range c.Claims {
 		if !live[p.Epoch] {
@@ -131,9 +138,11 @@ func replicaComplete(e *apply.Entry, c *command.ReplicaComplete) (*gallery.Repli
 	if c.Root != d.Root {
 		return nil, apply.Fail(gallery.ErrVerification, c.Replica.String(), "the content digest does not match the disk")
 	}
+
 	if err := ChangeSegments(e.Tx, r.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
 		return nil, apply.WithResource(err, c.Replica.String())
 	}
+
 	row := *r
 	row.State = gallery.ReplicaCompleted
 	row.Claim = nil
@@ -148,6 +157,7 @@ func replicaComplete(e *apply.Entry, c *command.ReplicaComplete) (*gallery.Repli
 	row.Table = c.Table
 	row.Stored = c.Stored
 	row.CopiedLocally = c.CopiedLocally
+
 	if r.Key.IsMove() {
 		finishMove(e.Tx, r, &row)
 	}
@@ -202,10 +212,12 @@ func replicaMarkLost(e *apply.Entry, c *command.ReplicaMarkLost) (*gallery.Repli
 	if !r.Whole() {
 		return nil, apply.Fail(gallery.ErrConflict, c.Replica.String(), "it is %s", r.State)
 	}
+
 	last := !slices.ContainsFunc(e.ReplicasOfDisk(r.Key.Disk), func(o *gallery.Replica) bool { return o.Key != r.Key && o.Whole() })
 	if last && (c.Spare || e.Knows(feature.SpareLastReplica) && r.State == gallery.ReplicaRetiring) {
 		return nil, apply.Fail(gallery.ErrNotAllowed, c.Replica.String(), "the disk has no other complete replica")
 	}
+
 	row := gallery.Replica{
 		Key:       r.Key,
 		Domain:    r.Domain,
@@ -219,11 +231,13 @@ func replicaMarkLost(e *apply.Entry, c *command.ReplicaMarkLost) (*gallery.Repli
 	if e.Knows(feature.SpareLastReplica) {
 		row.Table = r.Table // a replica that was once complete keeps its frame table
 	}
+
 	state.Put(e.Tx, &row)
 	if r.State == gallery.ReplicaRetiring {
 		removeReplica(e.Tx, &row)
 	}
 	reconcileDisk(e.Tx, c.Replica.Disk)
+
 	if now := e.Replica(c.Replica); now != nil {
 		return now, nil
 	}

@@ -19,6 +19,7 @@ func ChangeSegments(tx *state.Tx, k gallery.RepositoryKey, epoch uint64, add []g
 	if old.Epoch != epoch {
 		return apply.Fail(gallery.ErrStaleRepository, "", "the repository's epoch is %d, not %d", old.Epoch, epoch)
 	}
+
 	kept := make([]gallery.Segment, 0, len(old.Segments)+len(add))
 	gone := 0
 	for _, s := range old.Segments {
@@ -31,6 +32,7 @@ func ChangeSegments(tx *state.Tx, k gallery.RepositoryKey, epoch uint64, add []g
 	if gone != len(remove) {
 		return apply.Fail(gallery.ErrStaleRepository, "", "a segment to remove is not live, or named twice")
 	}
+
 	for _, s := range add {
 		if s.Epoch >= tx.Index() {
 			return apply.Invalid("", "segments.epoch", "that of a claim granted before")
@@ -42,6 +44,7 @@ func ChangeSegments(tx *state.Tx, k gallery.RepositoryKey, epoch uint64, add []g
 	if len(kept) > gallery.MaxSegments {
 		return apply.Fail(gallery.ErrLimit, "", "%d live segments, at most %d: merge them", len(kept), gallery.MaxSegments)
 	}
+
 	if len(add) > 0 || len(remove) > 0 || apply.Knows(tx.View, feature.GarbageCollection) {
 		row := *old
 		row.Segments = kept
@@ -109,6 +112,7 @@ func repositoryCondemn(e *apply.Entry, c *command.RepositoryCondemn) (*gallery.R
 		return nil, apply.Fail(gallery.ErrConflict, repositoryName(c.Repository),
 			"the collection of epoch %d has not ended", old.Condemned.Epoch)
 	}
+
 	if e.Knows(feature.GarbageCollection) {
 		if err := checkCondemn(e.Tx, c, old); err != nil {
 			return nil, err
@@ -117,6 +121,7 @@ func repositoryCondemn(e *apply.Entry, c *command.RepositoryCondemn) (*gallery.R
 			return nil, apply.WithResource(err, repositoryName(c.Repository))
 		}
 	}
+
 	row := *e.Repository(c.Repository)
 	row.Epoch = e.Index()
 	row.Condemned = &gallery.Condemnation{

@@ -18,10 +18,12 @@ func repositoryChecked(e *apply.Entry, c *command.RepositoryChecked) (*apply.Non
 	if err != nil {
 		return nil, err
 	}
+
 	var before gallery.Check
 	if old.Checked != nil {
 		before = *old.Checked
 	}
+
 	now := c.Turn
 	now.Claim = c.Claim
 	now.Began = c.Turn.Began.UTC()
@@ -35,6 +37,7 @@ func repositoryChecked(e *apply.Entry, c *command.RepositoryChecked) (*apply.Non
 	if before.Claim == c.Claim { // not the first report of this pass
 		now.Repaired += before.Repaired
 	}
+
 	if now.Round.IsZero() {
 		now.Round = now.Began
 	}
@@ -45,6 +48,7 @@ func repositoryChecked(e *apply.Entry, c *command.RepositoryChecked) (*apply.Non
 	if now.Found.Bad() > 0 {
 		now.LastBad = e.Now()
 	}
+
 	row := *old
 	row.Checked = &now
 	isNew := func(id digest.Digest) bool { return !slices.Contains(before.Damaged, id) }

@@ -21,6 +21,7 @@ func storePut(e *apply.Entry, c *command.StorePut) (*gallery.Store, error) {
 			return nil, apply.Fail(gallery.ErrConflict, name, "region %q has a store named %q already", row.Region, row.Name)
 		}
 	}
+
 	row.Created, row.Checked = e.Now(), e.Now()
 	if old := e.Store(row.ID); old != nil {
 		if row.Region != old.Region || row.Zone != old.Zone || row.Class != old.Class || row.Kind != old.Kind {
@@ -33,10 +34,12 @@ func storePut(e *apply.Entry, c *command.StorePut) (*gallery.Store, error) {
 	if row.State == "" {
 		row.State = gallery.StoreOK
 	}
+
 	if e.Knows(feature.Adoption) && !e.Cluster().Recovered.IsZero() && e.Store(row.ID) == nil {
 		ReindexUnknownRepositories(e.Tx, &row)
 	}
 	state.Put(e.Tx, &row)
+
 	for _, r := range e.ReplicasOfRegion(row.Region) {
 		if r.Store == "" && !e.Knows(feature.StoreOperations) {
 			PlanDisk(e.Tx, r.Key.Disk)
@@ -71,6 +74,7 @@ func storeRemove(e *apply.Entry, c *command.StoreRemove) (*command.RegionRemoved
 	if row == nil {
 		return nil, apply.NotFound("store", c.ID)
 	}
+
 	rows := e.ReplicasOfStore(c.ID)
 	if !c.Lost {
 		if len(rows) > 0 {
@@ -91,6 +95,7 @@ func storeRemove(e *apply.Entry, c *command.StoreRemove) (*command.RegionRemoved
 			return nil, err
 		}
 	}
+
 	out := &command.RegionRemoved{}
 	disks := DropReplicas(e.Tx, rows, out)
 	DropStore(e.Tx, row)

@@ -36,6 +36,7 @@ func snapshotPut(e *apply.Entry, c *command.SnapshotPut) (*gallery.Snapshot, err
 	if err := apply.CheckPrecondition(c.If, name, etag); err != nil {
 		return nil, err
 	}
+
 	var err error
 	if old != nil {
 		err = prepareSnapshotUpdate(e.View, &row, old)
@@ -48,6 +49,7 @@ func snapshotPut(e *apply.Entry, c *command.SnapshotPut) (*gallery.Snapshot, err
 	if err != nil {
 		return nil, apply.WithResource(err, name)
 	}
+
 	row.Operation = e.OperationID()
 	if row.State == gallery.SnapshotCreating {
 		e.WaitForSnapshot(&row)
@@ -56,6 +58,7 @@ func snapshotPut(e *apply.Entry, c *command.SnapshotPut) (*gallery.Snapshot, err
 	row.Updated = e.Now()
 	row.UpdatedBy = e.Principal
 	state.Put(e.Tx, &row)
+
 	if old == nil {
 		for _, d := range row.Disks() {
 			replicas.PlanDisk(e.Tx, d.Disk)
@@ -79,6 +82,7 @@ func prepareNewSnapshot(e *apply.Entry, row *gallery.Snapshot) error {
 	if _, err := gallery.Slots(row.Target(), replicas.StoresOf(e.View, row.Location)); err != nil {
 		return apply.Invalid("", "location", "region %q has no standard store for it", row.Location)
 	}
+
 	g, err := apply.EnsureGroup(e, row.Ref.GroupRef, row.Location, row.Ref.String())
 	if err != nil {
 		return err
@@ -86,15 +90,18 @@ func prepareNewSnapshot(e *apply.Entry, row *gallery.Snapshot) error {
 	if e.LateRefusal != nil {
 		return e.LateRefusal
 	}
+
 	row.Ref.GroupRef = g.Ref
 	row.Size = 0
 	row.Access = nil
 	row.Created = e.Now()
 	row.CreatedBy = e.Principal
+
 	if row.Staging != nil {
 		startStaging(row)
 		return nil
 	}
+
 	if err := fillDataDisks(e.View, row); err != nil {
 		return err
 	}
@@ -103,6 +110,7 @@ func prepareNewSnapshot(e *apply.Entry, row *gallery.Snapshot) error {
 		row.State = gallery.SnapshotCreating
 		return uploads.CheckImport(e.View, row.Import, gallery.ContentDisk, creationField)
 	}
+
 	row.State = gallery.SnapshotCreating
 	d := e.Disk(row.Disk)
 	if d == nil || d.Domain != row.Domain() || d.Kind != gallery.ContentDisk {
@@ -120,6 +128,7 @@ func prepareSnapshotUpdate(view *state.View, row, old *gallery.Snapshot) error {
 	if err := apply.CheckGroupNotDeleting(view, old.Ref.GroupRef); err != nil {
 		return err
 	}
+
 	if row.Staging != nil {
 		row.Import = nil // grants and revocations change it without changing the etag
 	}
@@ -132,9 +141,11 @@ func prepareSnapshotUpdate(view *state.View, row, old *gallery.Snapshot) error {
 	if row.Import == nil || old.Import == nil && old.Disk != "" {
 		row.Import = old.Import
 	}
+
 	if err := row.CheckUpdate(old); err != nil {
 		return err
 	}
+
 	row.Import = old.Import
 	row.State = old.State
 	row.Size = old.Size

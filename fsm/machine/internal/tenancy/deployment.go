@@ -59,6 +59,7 @@ func deploymentStart(e *apply.Entry, c *command.DeploymentStart) (_ *apply.None,
 	case e.Subscription(ref.Group.Subscription) == nil:
 		return nil, apply.NotFound("subscription", ref.Group.Subscription)
 	}
+
 	if old := e.Deployment(c.Ref); old != nil && old.State == gallery.DeploymentRunning {
 		return nil, stillRunning(old)
 	}
@@ -69,6 +70,7 @@ func deploymentStart(e *apply.Entry, c *command.DeploymentStart) (_ *apply.None,
 		return nil, apply.Fail(gallery.ErrLimit, c.Ref.Name,
 			"the subscription has %d running deployments; wait for one to end", len(running))
 	}
+
 	row := &gallery.Deployment{
 		Ref:     ref,
 		Run:     c.Run,
@@ -85,10 +87,12 @@ func deploymentStart(e *apply.Entry, c *command.DeploymentStart) (_ *apply.None,
 	if row.Report, err = takeDocument(e.Tx, c.Report); err != nil {
 		return nil, err
 	}
+
 	if e.Event != nil {
 		e.Event.Status = gallery.EventAccepted
 		row.Event = new(*e.Event)
 	}
+
 	state.Put(e.Tx, row)
 	pruneStagedDocuments(e.Tx)
 	pruneDeployments(e.Tx, ref.Group.Subscription)

@@ -85,6 +85,7 @@ func subscriptionDelete(e *apply.Entry, c *command.SubscriptionDelete) (*apply.N
 	if err := apply.CheckPrecondition(c.If, name, row.ETag); err != nil {
 		return nil, err
 	}
+
 	if cl := e.Cluster(); cl != nil && cl.Subscription == c.ID {
 		return nil, apply.Fail(gallery.ErrNotAllowed, name, "the default subscription cannot be deleted")
 	}
@@ -98,6 +99,7 @@ func subscriptionDelete(e *apply.Entry, c *command.SubscriptionDelete) (*apply.N
 	if n := e.HostCount(c.ID); n > 0 {
 		return nil, apply.Fail(gallery.ErrInUse, name, "it has hosts (%d); delete them first", n)
 	}
+
 	for _, g := range groups {
 		state.Delete(e.Tx, g)
 	}
@@ -112,6 +114,7 @@ func subscriptionDelete(e *apply.Entry, c *command.SubscriptionDelete) (*apply.N
 	}
 	hosts.TrimRevokedContents(e.Tx, c.ID, 0)
 	identity.DropAssignments(e.Tx, c.ID.Scope())
+
 	state.Delete(e.Tx, row)
 	admission.PruneRegionAccess(e.Tx)
 	return nil, nil
@@ -149,6 +152,7 @@ func groupPut(e *apply.Entry, c *command.GroupPut) (*gallery.ResourceGroup, erro
 	if e.Subscription(row.Ref.Subscription) == nil {
 		return nil, apply.NotFound("subscription", row.Ref.Subscription)
 	}
+
 	row.Deleting = false
 	row.Operation = ""
 	if old != nil {
@@ -168,6 +172,7 @@ func groupPut(e *apply.Entry, c *command.GroupPut) (*gallery.ResourceGroup, erro
 		row.Created = e.Now()
 		row.CreatedBy = e.Principal
 	}
+
 	row.ETag = e.Index()
 	row.Updated = e.Now()
 	row.UpdatedBy = e.Principal

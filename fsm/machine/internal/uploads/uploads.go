@@ -29,6 +29,7 @@ func uploadOpen(e *apply.Entry, c *command.UploadOpen) (*command.UploadGranted, 
 	if err := admission.CheckRegionAccess(e.View, e.SubscriptionOfUpload(c.Target), c.Region); err != nil {
 		return nil, err
 	}
+
 	name := string(c.ID)
 	if u := e.Upload(c.ID); u != nil {
 		if u.Domain != c.Domain || u.Region != c.Region || u.Size != c.Size || u.Kind != c.Content {
@@ -41,12 +42,14 @@ func uploadOpen(e *apply.Entry, c *command.UploadOpen) (*command.UploadGranted, 
 		}
 		return uploadGrant(e.View, u), nil
 	}
+
 	if err := apply.CheckNodeInRegion(e.View, c.Node, c.Region); err != nil {
 		return nil, err
 	}
 	if err := admission.CheckUpload(e.View, c); err != nil {
 		return nil, err
 	}
+
 	s := e.Store(c.Store)
 	if s == nil || s.Region != c.Region {
 		return nil, apply.Invalid(name, "store", "no store %s in region %q", c.Store, c.Region)
@@ -57,9 +60,11 @@ func uploadOpen(e *apply.Entry, c *command.UploadOpen) (*command.UploadGranted, 
 	if s.Draining {
 		return nil, apply.Fail(gallery.ErrUnavailable, name, "store %s is draining", s.Name)
 	}
+
 	if err := encryption.AssignUploadKey(e.Tx, c.Domain, c.Region); err != nil {
 		return nil, err
 	}
+
 	row := &gallery.Upload{
 		ID:        c.ID,
 		Domain:    c.Domain,
@@ -183,6 +188,7 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 	if u := e.Upload(c.ID); u != nil && u.State == gallery.UploadCompleted && u.Disk == c.Disk {
 		return u, nil
 	}
+
 	u, err := claimedUpload(e.View, c.ID, c.Epoch)
 	if err != nil {
 		return nil, err
@@ -196,9 +202,11 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 	case e.Disk(c.Disk) != nil:
 		return nil, apply.Fail(gallery.ErrConflict, name, "disk %s exists already", c.Disk)
 	}
+
 	if err := replicas.ChangeSegments(e.Tx, u.Repository(), c.RepositoryEpoch, c.Add, c.Remove); err != nil {
 		return nil, apply.WithResource(err, name)
 	}
+
 	row := *u
 	row.State = gallery.UploadCompleted
 	row.Disk = c.Disk
@@ -229,6 +237,7 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 		Stored:   c.Stored,
 		Wanted:   e.Now(),
 	})
+
 	replicas.PlaceReplicas(e.Tx, c.Disk) // the store may have started draining during the upload
 	if e.Knows(feature.RevivingUploads) {
 		reviveTarget(e.Tx, &row)
