@@ -133,6 +133,7 @@ func (r *regional) buildStores() error {
 	if err != nil {
 		return err
 	}
+
 	r.damage = stores.NewDamageQueue(n.machine, n.proposer, n.clock, n.logger("stores"))
 	r.repos = stores.NewRepositoryCache(stores.CacheOptions{
 		Damage:  r.damage,
@@ -142,6 +143,7 @@ func (r *regional) buildStores() error {
 		Decoder: r.memory.decoder,
 	})
 	n.life.onStop("stores", func(context.Context) error { return r.repos.Close() })
+
 	r.serving = serve.Options{
 		Pool:    r.memory.reads,
 		Decoder: r.memory.decoder,
@@ -150,6 +152,7 @@ func (r *regional) buildStores() error {
 			n.log.Error("stored data is corrupt or missing", "component", "reading", "error", err)
 		},
 	}
+
 	r.manager = stores.New(stores.Options{
 		Self:         n.id.Node,
 		Region:       n.id.Region,
@@ -241,6 +244,7 @@ func (r *regional) buildClientTransfers(rights access.Rights, galleries *service
 		Clock:    steady.System{},
 		Log:      n.logger("uploads"),
 	})
+
 	r.reader = download.New(download.Options{
 		Region:     n.id.Region,
 		State:      n.machine,
@@ -256,6 +260,7 @@ func (r *regional) buildClientTransfers(rights access.Rights, galleries *service
 		Serve:      r.serving,
 		CacheBytes: int64(n.config.Memory.ReadCache),
 	})
+
 	r.pages = &pages.Store{
 		Dir:    n.dir.Pages(),
 		Self:   n.id.Node,
@@ -278,6 +283,7 @@ func (r *regional) buildMaintenance() {
 		Reports: n.proposer,
 		Lease:   replication.Lease,
 	}
+
 	r.catalogs = cataloger.New(cataloger.Options{
 		Self:   n.id.Node,
 		Region: n.id.Region,
@@ -289,6 +295,7 @@ func (r *regional) buildMaintenance() {
 		Peers:  n.peers,
 		Log:    n.logger("catalog"),
 	})
+
 	collectionRates := limit.Rates{Requests: n.config.Collection.Requests, Bytes: int64(n.config.Collection.Bytes)}
 	r.collector = gc.New(gc.Options{
 		Self:     n.id.Node,
@@ -309,6 +316,7 @@ func (r *regional) buildMaintenance() {
 		Clock:    n.clock,
 		Log:      n.logger("collection"),
 	})
+
 	r.checker = scrub.New(scrub.Options{
 		Self:      n.id.Node,
 		Region:    n.id.Region,

@@ -72,6 +72,7 @@ func checkFiles(o config.Options) error {
 			errs = append(errs, fmt.Errorf("%s: %w", key, err))
 		}
 	}
+
 	for i, store := range o.Stores {
 		if store.Kind == "s3" {
 			_, err := s3.Open(store.S3.Options())
@@ -80,12 +81,14 @@ func checkFiles(o config.Options) error {
 			report(fmt.Sprintf("stores[%d].path", i), fmt.Errorf("%s is not a directory", store.Path))
 		}
 	}
+
 	for _, name := range slices.Sorted(maps.Keys(o.Imports.Accounts)) {
 		if bucket := o.Imports.Accounts[name].S3; bucket != nil {
 			_, err := s3.Open(bucket.Options())
 			report("imports.accounts."+name, err)
 		}
 	}
+
 	if o.Imports.CAFile != "" {
 		text, err := textinput.ReadFile(o.Imports.CAFile)
 		if err == nil && !x509.NewCertPool().AppendCertsFromPEM(text) {
@@ -93,6 +96,7 @@ func checkFiles(o config.Options) error {
 		}
 		report("imports.ca_file", err)
 	}
+
 	return errors.Join(errs...)
 }
 

@@ -135,20 +135,24 @@ func (p *Proposer) Report(ctx context.Context, c command.Command) (command.Resul
 	if err := p.checkVersion(h, c); err != nil {
 		return command.Result{}, err
 	}
+
 	data, err := command.Encode(h, c)
 	if err != nil {
 		return command.Result{}, err
 	}
+
 	leader, err := p.Log.WaitLeader(ctx)
 	if err != nil {
 		return command.Result{}, err
 	}
+
 	var res command.Result
 	if leader == p.Self {
 		res, err = p.Propose(ctx, h, c)
 	} else {
 		res, err = p.send(ctx, leader, data)
 	}
+
 	if errors.Is(err, gallery.ErrForbidden) || errors.Is(err, gallery.ErrInvalid) {
 		p.logRefusal(c.Kind(), err)
 	}

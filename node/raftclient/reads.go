@@ -83,6 +83,7 @@ func (r *Reads) Barrier(ctx context.Context, consistency string) (age time.Durat
 		if _, known := r.log.Leader(); !known && r.timedOut.Load() {
 			return r.Age(), true, ctx.Err()
 		}
+
 		bounded, cancel := context.WithTimeout(ctx, min(max(minReadWait, 2*time.Duration(r.roundTrip.Load())), maxReadWait))
 		defer cancel()
 		if r.retry(bounded) == nil {
@@ -93,6 +94,7 @@ func (r *Reads) Barrier(ctx context.Context, consistency string) (age time.Durat
 		}
 		return r.Age(), true, ctx.Err()
 	}
+
 	return 0, false, &gallery.Error{Kind: gallery.ErrInvalid, Field: "consistency", Message: "must be strong, default or stale"}
 }
 

@@ -127,10 +127,12 @@ func readPreamble(r io.Reader, keepSegment func([]byte) error) (s Secrets, err e
 	if !bytes.HasPrefix(head, []byte(magic)) {
 		return s, fmt.Errorf("%w: the backup header is missing", ErrFormat)
 	}
+
 	layout := binary.BigEndian.Uint16(head[len(magic):])
 	if layout != version && layout != versionWithActivity {
 		return s, fmt.Errorf("%w: it has version %d, and this release reads up to %d", ErrFormat, layout, versionWithActivity)
 	}
+
 	n := binary.BigEndian.Uint32(head[len(magic)+2:])
 	if n > maxSecrets {
 		return s, fmt.Errorf("%w: %d bytes of secrets, at most %d", ErrFormat, n, maxSecrets)
@@ -139,6 +141,7 @@ func readPreamble(r io.Reader, keepSegment func([]byte) error) (s Secrets, err e
 	if _, err := io.ReadFull(r, rest); err != nil {
 		return s, short(err)
 	}
+
 	h := sha256.New()
 	h.Write(head)
 	h.Write(rest[:n])
@@ -148,6 +151,7 @@ func readPreamble(r io.Reader, keepSegment func([]byte) error) (s Secrets, err e
 	if err := json.Unmarshal(rest[:n], &s); err != nil {
 		return s, fmt.Errorf("%w: %w", ErrFormat, err)
 	}
+
 	if layout == versionWithActivity {
 		return s, readSegments(r, keepSegment)
 	}

@@ -65,10 +65,12 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 			Message:  "this node is not a member of its cluster in the entries that it can read; recover another node, or restore a backup",
 		}
 	}
+
 	votes := map[gallery.NodeID]bool{}
 	for _, s := range servers {
 		votes[gallery.NodeID(s.ID)] = s.Voter
 	}
+
 	p := Plan{Written: v.Meta().Time}
 	known := map[string]bool{}
 	left := 0
@@ -89,11 +91,13 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 		}
 		p.Members = append(p.Members, m)
 	}
+
 	for _, l := range lost {
 		if !known[l] {
 			return Plan{}, invalid("%q: not a known node id or region name", l)
 		}
 	}
+
 	// A sole voter recovers from its own damaged or rolled-back log.
 	if all := voters(servers); 2*left > all && (all > 1 || !votes[self]) {
 		return p, &gallery.Error{

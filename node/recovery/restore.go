@@ -51,12 +51,14 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 			err = errors.Join(err, sweep(string(l.Dir)))
 		}
 	}()
+
 	archive := activity.ArchiveIn(string(l.Dir))
 	m := machine.NewWithArchive(archive)
 	secrets, err := readBackup(from, m, archive.Import)
 	if err != nil {
 		return out, err
 	}
+
 	v := m.View()
 	c := v.Cluster()
 	if v.Region(l.Node.Region) == nil {
@@ -66,6 +68,7 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 			Message: fmt.Sprintf("the cluster has no region %q", l.Node.Region),
 		}
 	}
+
 	if err := l.Dir.Make(); err != nil {
 		return out, err
 	}
@@ -77,6 +80,7 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 		Gossip:  secrets.Gossip,
 		Began:   true,
 	}
+
 	out = Restored{Cluster: c.ID, Node: id.Node, Written: v.Meta().Time}
 	for _, n := range v.Nodes("") {
 		out.Removed = append(out.Removed, n.ID)
@@ -85,6 +89,7 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 	if err := keys(l, id, c); err != nil {
 		return out, err
 	}
+
 	token := newAdminToken()
 	last := []command.Command{token.put}
 	if holdDownloads {
@@ -96,6 +101,7 @@ func restore(l member.Local, from io.Reader, holdDownloads bool) (out Restored, 
 	if out.TokenFile, err = l.Dir.TokenFile(), token.save(l.Dir); err != nil {
 		return out, err
 	}
+
 	id.Generation = out.Generation
 	return out, l.Dir.Save(id) // last, because the identity marks the directory as complete
 }

@@ -52,6 +52,7 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 		Updated:     c.Updated,
 		ETag:        strconv.FormatUint(c.ETag, 10),
 	}
+
 	rollout := state.Rollouts(v).Of(c.Image, c.Name)
 	out.Rollout = hostview.Active(rollout)
 	endedByLastChange := rollout != nil && rollout.ETag == c.ETag
@@ -60,6 +61,7 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 	} else if hostview.Undone(c, rollout) {
 		out.UndoneRollout = rollout.Version.String()
 	}
+
 	for _, region := range v.Regions() {
 		p := v.ChannelPosition(c, region.Name, state.Owner)
 		r := v1.ChannelRegion{Name: string(region.Name), Version: versionNumber(p.Current), Previous: versionNumber(p.Previous)}
@@ -74,6 +76,7 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 		}
 		out.Regions = append(out.Regions, r)
 	}
+
 	return out
 }
 

@@ -34,6 +34,7 @@ func (s *Usage) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQ
 	if q.All {
 		sub = ""
 	}
+
 	r := costReport{
 		CostQuery: q,
 		view:      v,
@@ -43,6 +44,7 @@ func (s *Usage) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQ
 		previous:  map[gallery.VersionRef]*gallery.UsageRecord{},
 		counted:   map[countedWrite]bool{},
 	}
+
 	records := v.Usage(sub, q.To)
 	if q.All && !isOperator(ctx) { // a role at the root covers only its own tenant
 		readable := map[gallery.SubscriptionID]bool{}
@@ -51,6 +53,7 @@ func (s *Usage) Cost(ctx context.Context, sub gallery.SubscriptionID, q v1.CostQ
 		}
 		records = slices.DeleteFunc(records, func(u *gallery.UsageRecord) bool { return !readable[u.Version.Subscription] })
 	}
+
 	// Versions can share a disk. Its writes count for the oldest one.
 	slices.SortStableFunc(records, func(a, b *gallery.UsageRecord) int { return a.Created.Compare(b.Created) })
 	for _, record := range records {
@@ -141,6 +144,7 @@ func (r *costReport) addCharges(record *gallery.UsageRecord) {
 		}
 	}
 	r.previous[record.Version] = record
+
 	held := min(record.Until.Sub(r.From), r.To.Sub(r.From)) - max(start.Sub(r.From), 0)
 	for _, set := range record.Sets {
 		if held > 0 {
@@ -157,6 +161,7 @@ func (r *costReport) addCharges(record *gallery.UsageRecord) {
 				row.StorageBytes += bytes
 			}
 		}
+
 		if !reached[set.Region] && r.includes(start) {
 			reached[set.Region] = true
 			row := r.row(record.Version, set.Region)

@@ -29,6 +29,7 @@ func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 	if err != nil {
 		return gallery.DownloadURL{}, err
 	}
+
 	disk, file, err := downloadFile(row, r)
 	if err != nil {
 		return gallery.DownloadURL{}, err
@@ -37,6 +38,7 @@ func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 		return gallery.DownloadURL{}, errorf(gallery.ErrNotFound,
 			"region %s has no complete replica of %s/%s/%s; wait for replication or use a node of another region", region, g, i, number)
 	}
+
 	caller, _ := authn.From(ctx)
 	u := gallery.DownloadURL{
 		ID:           gallery.AccessID(uuid.NewString()),
@@ -48,6 +50,7 @@ func (s *Downloads) CreateDownloadURL(ctx context.Context, g, i, number string,
 		Groups:       vouchedGroups(v, caller),
 		Token:        caller.Token,
 	}
+
 	ttl := time.Duration(max(-1, min(r.TTLSeconds, math.MaxInt32))) * time.Second // clamped against overflow
 	ttl = cmp.Or(ttl, gallery.DefaultDownloadTTL)
 	return put[gallery.DownloadURL](ctx, s.core, &command.DownloadURLCreate{URL: u, TTL: ttl})

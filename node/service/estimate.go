@@ -36,6 +36,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 	if err := checkEstimated(ctx, v, &row, old); err != nil {
 		return out, err
 	}
+
 	entry := func(region gallery.RegionName) *v1.RegionEstimate {
 		i := slices.IndexFunc(out.Regions, func(e v1.RegionEstimate) bool { return e.Region == string(region) })
 		if i < 0 {
@@ -44,6 +45,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 		}
 		return &out.Regions[i]
 	}
+
 	for _, set := range row.Publishing.ReplicaSets() {
 		entry(set.Region).Replicas += set.ReplicaCount
 	}
@@ -54,6 +56,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 			entry(set.Region).ReplicasBefore += set.ReplicaCount
 		}
 	}
+
 	encryptionSet := cmp.Or(row.EncryptionSetID(gallery.LUNOS), request.EncryptionSet)
 	var sources []gallery.RegionName
 	for i := range out.Regions {
@@ -69,6 +72,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 					"leave the region out, or ask an operator to raise the quota StoredBytes", used, region, limit)
 			}
 		}
+
 		missing, complete := missingBytes(v, &row, region)
 		if complete && e.Replicas > 0 || e.Upload { // a removed region loses its replicas at once
 			sources = append(sources, region)
@@ -76,6 +80,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 		if complete || e.Replicas == 0 && !e.Upload {
 			continue
 		}
+
 		e.Bytes = missing
 		e.UpperBound = old != nil
 		e.Bases = s.basesIn(ctx, v, ref.ImageRef, encryptionSet, region)
@@ -85,6 +90,7 @@ func (s *Usage) Estimate(ctx context.Context, ref gallery.VersionRef, change res
 			e.Bytes, e.UpperBound = n, n > 0 && !e.Upload && len(e.Bases) > 0 // deltas against a base may send less
 		}
 	}
+
 	estimateTimes(v, sources, out.Regions)
 	out.Warnings = resource.Warnings(v.LostAliases(ref, &row.Publishing))
 	return out, nil

@@ -57,6 +57,7 @@ func (s *Hosts) PatchHost(ctx context.Context, name string, w resource.Write, pa
 	if err != nil {
 		return v1.Host{}, err
 	}
+
 	ctx, secrets := s.secretSource(ctx)
 	w.MustExist = true
 	t := target[gallery.Host]{
@@ -74,6 +75,7 @@ func (s *Hosts) PatchHost(ctx context.Context, name string, w resource.Write, pa
 			return &command.HostPut{Host: *row, If: unchanged}, row.Validate()
 		},
 	}
+
 	row, err := update(ctx, s.core, t, w, func(*gallery.Host) error { return nil })
 	switch {
 	case err != nil:

@@ -34,6 +34,7 @@ func (s *Hosts) CreateHostJoinToken(ctx context.Context, in v1.HostJoinTokenRequ
 		return out, errorf(gallery.ErrNotAllowed, "join tokens for hosts need cluster version %d, and this cluster has %d; "+
 			"finish the upgrade, or use loggia host add", feature.HostJoins, version)
 	}
+
 	var host gallery.Host
 	if host.Ref.Subscription, err = s.currentSubscription(ctx, v); err != nil {
 		return out, err
@@ -44,6 +45,7 @@ func (s *Hosts) CreateHostJoinToken(ctx context.Context, in v1.HostJoinTokenRequ
 	if err := setHostRegion(v, &host, in.Region); err != nil {
 		return out, err
 	}
+
 	ctx, secrets := s.secretSource(ctx)
 	caller, _ := authn.From(ctx)
 	id := gallery.TokenID(uuid.NewString())
@@ -62,12 +64,14 @@ func (s *Hosts) CreateHostJoinToken(ctx context.Context, in v1.HostJoinTokenRequ
 		Groups:       vouchedGroups(v, caller),
 		Token:        caller.Token,
 	}
+
 	if err := t.Validate(); err != nil {
 		return out, err
 	}
 	if t, err = put[gallery.HostJoinToken](ctx, s.core, &command.HostJoinTokenPut{Token: t}); err != nil {
 		return out, err
 	}
+
 	secret, err := secrets.tokenSecret(t.ID, t.Hash)
 	out = s.describeJoinToken(ctx, v, &t)
 	out.Secret = authn.FormatToken(string(t.ID), secret)
@@ -109,6 +113,7 @@ func (s *Hosts) JoinHost(ctx context.Context, in v1.HostJoinRequest) (none v1.Ho
 	if len(in.HostSecret) != 32 {
 		return none, errorf(gallery.ErrInvalid, "hostSecret must be 32 random bytes, got %d", len(in.HostSecret))
 	}
+
 	// The id follows from the secret, so that a repeat finds its host and nobody can choose the id of another principal.
 	v := s.o.State.View()
 	hash := digest.Of(in.HostSecret)
@@ -120,10 +125,12 @@ func (s *Hosts) JoinHost(ctx context.Context, in v1.HostJoinRequest) (none v1.Ho
 		}
 		return result, nil
 	}
+
 	t, err := s.checkJoinToken(ctx, v, in.Secret)
 	if err != nil {
 		return none, err
 	}
+
 	ctx = authn.With(resource.WithCaller(ctx, resource.Caller{Principal: string(id)}),
 		authn.Principal{ID: gallery.PrincipalID(id), Host: id, Name: "host " + in.Name})
 	if _, err = s.propose(ctx, &command.HostJoin{

@@ -33,6 +33,7 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 	if p.Operator() {
 		out.Kind = "Operator"
 	}
+
 	if cluster := s.o.State.View().Cluster(); cluster != nil {
 		out.ClusterVersion = cluster.Version
 	}
@@ -43,9 +44,11 @@ func (s *Identity) Me(ctx context.Context) (v1.Identity, error) {
 		}
 		out.Nodes = reach.Nodes(s.o.State.View(), resource.CallerOf(ctx).NameRegion())
 	}
+
 	if sub, err := s.currentSubscription(ctx, s.o.State.View()); err == nil && s.o.Access.Sees(ctx, sub) {
 		out.Subscription = string(sub)
 	}
+
 	for _, g := range p.Groups {
 		out.Groups = append(out.Groups, string(g))
 	}
@@ -62,6 +65,7 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
+
 	r.Name = cmp.Or(r.Name, "owner")
 	ctx, secrets := s.secretSource(ctx)
 	row, err := s.newSecret(secrets, r.Secret, "bootstrap", "")
@@ -76,15 +80,18 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 		Name:    r.Name,
 		Secrets: []gallery.Secret{row},
 	}
+
 	p, err := put[gallery.Principal](ctx, s.core,
 		&command.ACLBootstrap{Assignment: gallery.AssignmentID(uuid.NewString()), Role: rbac.Owner, Principal: owner})
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
+
 	_, text, err := secrets.findClientSecret(&p, r.Secret)
 	if err != nil {
 		return v1.Bootstrap{}, err
 	}
+
 	s.awaitKey(ctx)
 	return v1.Bootstrap{
 		Tenant:       string(c.Tenant),

@@ -73,17 +73,20 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 	if err := s.mayControlPrincipals(ctx); err != nil {
 		return gallery.Issuer{}, err
 	}
+
 	old, err := s.issuer(ctx, name)
 	if first, repeated := s.firstResult(ctx, command.KindIssuerPut); err != nil && repeated { // it has renamed the issuer
 		return *first.(*gallery.Issuer), nil
 	} else if err != nil {
 		return gallery.Issuer{}, err
 	}
+
 	row := *old
 	change(&row)
 	if err := cmp.Or(tokens.CheckIssuer(&row), row.Validate()); err != nil {
 		return gallery.Issuer{}, err
 	}
+
 	switch users, groups := countPrincipals(s.o.State.View(), old); {
 	case sameSubjects:
 	case row.URL != old.URL && users+groups > 0:
@@ -103,6 +106,7 @@ func (s *Identity) UpdateIssuer(ctx context.Context, name string, sameSubjects b
 				"or else delete these users first",
 		}
 	}
+
 	return put[gallery.Issuer](ctx, s.core, &command.IssuerPut{Issuer: row, If: command.Precondition{ETag: old.ETag}})
 }
 

@@ -39,6 +39,7 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 		out.EncryptionSet = set.Ref.Scope()
 	}
 	out.SetDeleted = state.SetDeleted(v, k.Domain)
+
 	if r.Claim != nil && !r.Checking {
 		out.Collecting = string(r.Claim.Node)
 	}
@@ -50,6 +51,7 @@ func collection(v *state.View, s *gallery.Store, k gallery.RepositoryKey) v1.Col
 			out.Kept++
 		}
 	}
+
 	if l := r.Last; l != nil {
 		out.Unerased = l.Unerased
 		out.State = string(l.State)
@@ -157,6 +159,7 @@ func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 	out := v1.RegionCheck{Percent: 100}
 	told := false
 	never := false
+
 	eachRepository(v, name, func(s *gallery.Store, r *gallery.Repository) {
 		if r.Claim != nil && r.Checking {
 			told = true
@@ -167,6 +170,7 @@ func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 			never = true
 			return
 		}
+
 		if first := out.Ended.IsZero(); first || c.Finished < out.Rounds {
 			out.Rounds = c.Finished
 		}
@@ -176,6 +180,7 @@ func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 			out.Whole = c.Whole
 		}
 		never = never || c.Whole.IsZero()
+
 		out.Percent = min(out.Percent, 100*float64(c.Cursor)/(1<<32))
 		out.Packs = out.Packs + c.Packs
 		out.ReadBytes = out.ReadBytes + c.ReadBytes
@@ -192,6 +197,7 @@ func regionCheck(v *state.View, name gallery.RegionName) *v1.RegionCheck {
 	if !told {
 		return nil
 	}
+
 	if never {
 		out.Whole = time.Time{}
 		out.Rounds = 0

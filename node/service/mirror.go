@@ -87,12 +87,14 @@ func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror, remove
 	if removeKeyring && m.Keyring != "" {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "removeKeyring", Message: "cannot be combined with keyring"}
 	}
+
 	region := resource.CallerOf(ctx).NameRegion()
 	version := gallery.ImageVersion{Location: m.Location}
 	if image := v.Image(m.Image); image != nil {
 		image.Defaults.Fill(&version, region)
 	}
 	m.Location = cmp.Or(version.Location, region)
+
 	if m.Keyring != "" {
 		keyring, err := pgp.ParseKeyring([]byte(m.Keyring))
 		if err == nil {
@@ -106,6 +108,7 @@ func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror, remove
 			return &gallery.Error{Kind: gallery.ErrInvalid, Field: "keyring", Message: err.Error()}
 		}
 	}
+
 	if err := resource.CheckMirror(*m); err != nil {
 		return err
 	}
@@ -129,12 +132,14 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKey
 	if err := checkRegionExists(v, m.Location); err != nil {
 		return resource.MirrorPreview{}, err
 	}
+
 	if old := v.Mirror(m.Image); old != nil {
 		if !removeKeyring {
 			m.Keyring = cmp.Or(m.Keyring, old.Keyring)
 		}
 		m.InheritStatus(old)
 	}
+
 	slot, err := s.previews.Acquire(ctx, admission.RequestFor(ctx, 1))
 	if err != nil {
 		return resource.MirrorPreview{}, &gallery.Error{
@@ -144,10 +149,12 @@ func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKey
 		}
 	}
 	defer slot.Release()
+
 	out, err := s.o.Mirrors.Preview(ctx, &m)
 	if err != nil {
 		return resource.MirrorPreview{}, &gallery.Error{Kind: gallery.ErrConflict, Op: "preview mirror", Message: failure.Detailed(err)}
 	}
+
 	out.Location = m.Location
 	startsAfresh := v.Mirror(m.Image) == nil && len(v.Versions(m.Image)) == 0
 	if version, known := state.MirroredVersion(v, &m, out.Checksum, out.File); known &&

@@ -60,10 +60,12 @@ func (s *core) principal(ctx context.Context, v *state.View, name string, also .
 	if err != nil {
 		return nil, err
 	}
+
 	id := strings.ToLower(name)
 	if p := cmp.Or(v.Principal(gallery.PrincipalID(id)), v.PrincipalByApp(gallery.AppID(id))); p != nil && visible(ctx, p.Tenant) {
 		return p, nil
 	}
+
 	var preferred, others []gallery.PrincipalID
 	for _, t := range v.Tenants() {
 		switch {
@@ -77,12 +79,14 @@ func (s *core) principal(ctx context.Context, v *state.View, name string, also .
 	if len(preferred) == 0 {
 		preferred = others
 	}
+
 	if len(preferred) == 0 {
 		if users := usersKnownAs(v, own, name, nil); len(users) > 0 {
 			return nil, errorf(gallery.ErrNotFound, "no principal has the user name %.100q; if you mean a user who is "+
 				"called that at an OIDC provider, use the id: %s", name, describeUsers(v, users))
 		}
 	}
+
 	match, err := onlyMatch("principal", name, "loggia acl principal list", preferred)
 	if err != nil {
 		return nil, err

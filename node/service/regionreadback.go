@@ -19,6 +19,7 @@ func (s *Cluster) ReadBackRegion(ctx context.Context, name string) (out v1.Regio
 	if err != nil {
 		return out, err
 	}
+
 	v := s.o.State.View()
 	if v.Cluster().Version < feature.RegionReadBacks {
 		return out, &gallery.Error{
@@ -32,6 +33,7 @@ func (s *Cluster) ReadBackRegion(ctx context.Context, name string) (out v1.Regio
 			return out, err
 		}
 	}
+
 	// Clients poll, so a request that would change nothing stays out of the Raft log.
 	if row := v.Region(region); row == nil || !row.Leaving && len(disksIn(v, region)) > 0 {
 		if _, err := s.propose(ctx, &command.RegionReadBack{Region: region}); err != nil {
@@ -39,6 +41,7 @@ func (s *Cluster) ReadBackRegion(ctx context.Context, name string) (out v1.Regio
 		}
 		v = s.o.State.View()
 	}
+
 	custody := state.Custody(v)
 	requested := custody.ReadBacks()
 	waiting := slices.DeleteFunc(disksIn(v, region), func(id gallery.DiskID) bool { return requested[id] == 0 })
@@ -52,6 +55,7 @@ func (s *Cluster) ReadBackRegion(ctx context.Context, name string) (out v1.Regio
 			}
 		}
 	}
+
 	names := custody.Names(waiting)
 	return v1.RegionReadBack{Waiting: len(names), Names: names[:min(len(names), command.MaxListed)]}, nil
 }

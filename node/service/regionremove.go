@@ -17,13 +17,16 @@ func (s *Cluster) RemoveRegion(ctx context.Context, name string, lost bool) (out
 	if err != nil {
 		return out, err
 	}
+
 	removed, err := put[command.RegionRemoved](ctx, s.core, &command.RegionRemove{Region: region, Lost: lost})
 	if err != nil || !lost {
 		return out, err
 	}
+
 	for _, ref := range removed.NoSource {
 		out.NoSource = append(out.NoSource, ref.String())
 	}
+
 	// From the state, since the lists of a result are truncated.
 	v := s.o.State.View()
 	noSource := func(d gallery.VersionDisk) bool {
@@ -35,6 +38,7 @@ func (s *Cluster) RemoveRegion(ctx context.Context, name string, lost bool) (out
 			out.Resources = append(out.Resources, r)
 		}
 	})
+
 	for _, row := range v.SnapshotsOfSubscription("") {
 		if slices.ContainsFunc(row.Disks(), noSource) || row.Disk == "" && row.Location == region {
 			out.Resources = append(out.Resources, affectedSnapshot(row, v1.AffectedNoSource))
@@ -77,6 +81,7 @@ func drainedAliases(before, after *state.View, from, to gallery.RegionName) (out
 		if row == nil || before.NextDrainStep(old, from) != state.DrainAddTarget || after.NextDrainStep(row, from) == state.DrainAddTarget {
 			continue
 		}
+
 		add := func(alias string, current *gallery.ImageVersion, kept bool) {
 			out = append(out, v1.DrainedAlias{
 				Version: row.Ref.String(),
@@ -86,6 +91,7 @@ func drainedAliases(before, after *state.View, from, to gallery.RegionName) (out
 				Kept:    kept,
 			})
 		}
+
 		image := row.Ref.ImageRef
 		number := row.Ref.Version
 		revoked := after.Revocation(row.Ref) != nil
@@ -95,6 +101,7 @@ func drainedAliases(before, after *state.View, from, to gallery.RegionName) (out
 				add("latest", latest, kept)
 			}
 		}
+
 		for _, channel := range before.Channels(image) {
 			position := func(n gallery.Version) int {
 				return slices.IndexFunc(channel.Stack(to), func(e gallery.ChannelEntry) bool { return e.Version == n })
@@ -117,6 +124,7 @@ func drainStatus(v *state.View, region gallery.RegionName) (out v1.RegionDrain) 
 			out.Resources = append(out.Resources, r)
 		}
 	}
+
 	retiring := map[gallery.DiskID]bool{}
 	for _, r := range v.ReplicasOfRegion(region) {
 		retiring[r.Key.Disk] = r.State == gallery.ReplicaRetiring || retiring[r.Key.Disk]
@@ -125,6 +133,7 @@ func drainStatus(v *state.View, region gallery.RegionName) (out v1.RegionDrain) 
 		retiring[t.Disk] = v.Store(t.Repository.Store).Region == region || retiring[t.Disk]
 	}
 	stillHere := func(d gallery.VersionDisk) bool { return retiring[d.Disk] }
+
 	eachVersion(v, func(row *gallery.ImageVersion, r v1.AffectedResource) {
 		switch v.NextDrainStep(row, region) {
 		case state.DrainAddTarget, state.DrainDropTarget:
@@ -139,6 +148,7 @@ func drainStatus(v *state.View, region gallery.RegionName) (out v1.RegionDrain) 
 			}
 		}
 	})
+
 	for _, row := range v.SnapshotsOfSubscription("") {
 		switch {
 		case row.Location == region && row.Disk == "":
@@ -149,6 +159,7 @@ func drainStatus(v *state.View, region gallery.RegionName) (out v1.RegionDrain) 
 			wait(affectedSnapshot(row, ""), v1.AffectedReplicating)
 		}
 	}
+
 	for _, m := range v.Mirrors("") {
 		if m.Location == region && v.Cluster().Version >= feature.MirrorRegions {
 			out.Pending++

@@ -34,6 +34,7 @@ func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, propose
 	if err != nil {
 		return v1.Retention{}, err
 	}
+
 	out := v1.Retention{
 		Versions: []v1.RetentionDecision{},
 		Policy: v1.RetentionPolicy{
@@ -43,6 +44,7 @@ func (s *Galleries) Retention(ctx context.Context, ref gallery.ImageRef, propose
 			KeepUsedSeconds: int64(policy.KeepUsed / time.Second),
 		},
 	}
+
 	held := s.o.State.View().ExpiryHold() != nil
 	for _, d := range slices.Backward(s.decideRetention(ctx, ref, policy, &downloadCollector{s: s})) {
 		if held && d.changes() {

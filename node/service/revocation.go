@@ -18,12 +18,14 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 	if err := gallery.CheckRevocationReason(reason); err != nil {
 		return resource.Version{}, err
 	}
+
 	lost := s.o.State.View().LostAliases(ref, nil)
 	fallbacks, _ := s.Fallbacks(ctx, ref) // the command reports a missing version
 	result, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Reason: reason})
 	if err != nil {
 		return resource.Version{}, err
 	}
+
 	out, err := s.Version(ctx, ref)
 	out.LostAliases = lost
 	for _, f := range fallbacks {
@@ -31,11 +33,13 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 			out.FallbackWarnings = append(out.FallbackWarnings, f.Warning)
 		}
 	}
+
 	for _, r := range state.Rollouts(s.o.State.View()).OfImage(ref.ImageRef) {
 		if r.ETag == result.Index {
 			out.AbortedRollouts = append(out.AbortedRollouts, string(r.Channel))
 		}
 	}
+
 	if holders := hostview.New(s.o.State.View()).Holders(ref.ImageRef, &ref.Version); holders.Hosts > 0 {
 		out.Holders = &holders
 	}

@@ -123,6 +123,7 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 	if err != nil {
 		return "", "", err
 	}
+
 	if text == "" {
 		selected := resource.ScopeOf(ctx)
 		text = cmp.Or(selected.Subscription, c.Subscription).Scope()
@@ -130,6 +131,7 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 			text = gallery.GroupRef(selected).Scope()
 		}
 	}
+
 	id, err := armid.ParseID(text)
 	onlySlashes := len(text) > 1 && strings.Trim(text, "/") == "" // $GALLERY/$IMAGE/$VERSION with unset variables
 	if err != nil || onlySlashes || rbac.ValidateScope(id.String()) != nil {
@@ -140,6 +142,7 @@ func (s *Roles) scope(ctx context.Context, v *state.View, text string) (string, 
 			Err:     err,
 		}
 	}
+
 	if id.IsRoot() {
 		return rbac.Root, c.Tenant, nil
 	}
@@ -159,6 +162,7 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 	if err := s.o.Access.Allowed(ctx, "Microsoft.Authorization/roleAssignments/write", scope, scope); err != nil {
 		return resource.Assignment{}, err
 	}
+
 	name := string(r.Principal)
 	p, err := s.assignee(ctx, v, name, tenant)
 	if err != nil {
@@ -175,6 +179,7 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 					"assign the role on one of that tenant's subscriptions, or confirm with the object id %s", r.Principal, p.ID),
 		}
 	}
+
 	what, err := role(v, tenant, string(r.Role))
 	if err != nil {
 		return resource.Assignment{}, err
@@ -187,6 +192,7 @@ func (s *Roles) Assign(ctx context.Context, r gallery.RoleAssignment) (resource.
 			Message: fmt.Sprintf("the role %s cannot be assigned at this scope", what.Name),
 		}
 	}
+
 	made, err := put[gallery.RoleAssignment](ctx, s.core, &command.AssignmentPut{If: command.Precondition{Absent: true},
 		Assignment: gallery.RoleAssignment{
 			ID:            gallery.AssignmentID(uuid.NewString()),

@@ -38,6 +38,7 @@ func (s *Snapshots) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef,
 	if err != nil {
 		return resource.Snapshot{}, err
 	}
+
 	row, err := update(ctx, s.core, target[gallery.Snapshot]{
 		subscription: ref.Subscription,
 		name:         ref.String(),
@@ -63,6 +64,7 @@ func (s *Snapshots) UpdateSnapshot(ctx context.Context, ref gallery.SnapshotRef,
 	if err != nil {
 		return resource.Snapshot{}, err
 	}
+
 	return snapshot(s.o.State.View(), &row), nil
 }
 

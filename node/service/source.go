@@ -31,6 +31,7 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 	if _, shared := armid.ParseShared(text); shared {
 		return s.sharing.sharedSource(ctx, into, text)
 	}
+
 	id, err := armid.ParseID(text)
 	if err != nil {
 		return resource.Source{}, errorf(gallery.ErrInvalid, "The id '%.200s' is malformed.", text)
@@ -40,15 +41,18 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 		return resource.Source{}, errorf(gallery.ErrInvalid,
 			"The id '%s' is not a valid disk source. Use a gallery image version, a managed image, a managed disk or a snapshot.", text)
 	}
+
 	if err := s.checkLinked(ctx, id, id.Type()+"/read"); err != nil {
 		return resource.Source{}, err
 	}
+
 	v := s.o.State.View()
 	if id.Type() == versionType {
 		if id, err = readableVersionID(v, id, resource.CallerOf(ctx).NameRegion()); err != nil {
 			return resource.Source{}, err
 		}
 	}
+
 	source := load(v, id)
 	from := v.Subscription(id.Subscription())
 	to := v.Subscription(into)
@@ -59,6 +63,7 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 		return resource.Source{}, errorf(gallery.ErrConflict,
 			"The source '%s' has no disks: its upload, import or resize is still running or has failed.", id)
 	}
+
 	if source.ExportDisabled { // a copy does not inherit the policy
 		if err := s.checkLinked(ctx, id, id.Type()+"/write"); errors.Is(err, gallery.ErrForbidden) {
 			return resource.Source{}, errorf(gallery.ErrForbidden,
@@ -67,6 +72,7 @@ func (s *Sources) Source(ctx context.Context, into gallery.SubscriptionID, text 
 			return resource.Source{}, err
 		}
 	}
+
 	source.Foreign = from.Tenant != to.Tenant
 	source.Encrypted = anyEncrypted(v, source.Disks)
 	audit.Source(ctx, id.Type(), id.String())
@@ -235,8 +241,10 @@ func knownTraits(row *gallery.Snapshot) resource.Traits {
 			}
 		}
 	}
+
 	_ = json.Unmarshal(row.Wire, &wire) // what is missing or unreadable is unknown
 	p := wire.Properties
+
 	known := resource.Traits{
 		OSType:       cmp.Or(p.OSType, p.StorageProfile.OSDisk.OSType),
 		OSState:      p.StorageProfile.OSDisk.OSState,
@@ -248,10 +256,12 @@ func knownTraits(row *gallery.Snapshot) resource.Traits {
 			known.Architecture = architecture
 		}
 	}
+
 	fromUpload := row.Ref.Kind == gallery.PlainSnapshot && cmp.Or(p.CreationData.CreateOption, "Upload") == "Upload"
 	if fromUpload {
 		known.OSType, known.Generation = "", "" // an ARM update by an earlier release has copied the defaults
 	}
+
 	fromDefinition := p.CreationData.CreateOption == "FromImage" && len(p.CreationData.GalleryImageReference) > 0
 	if fromDefinition || row.OSType == gallery.OSWindows {
 		known.OSType = row.OSType

@@ -165,10 +165,12 @@ func storeCondition(v *state.View, s *gallery.Store) v1.StoreStatus {
 	for _, id := range s.Nodes {
 		out.Nodes = append(out.Nodes, string(id))
 	}
+
 	var probe struct{ Warnings []string }
 	if json.Unmarshal(s.Abilities, &probe) == nil {
 		out.Warnings = probe.Warnings
 	}
+
 	for _, r := range v.ReplicasOfStore(s.ID) {
 		out.Replicas++
 		if !r.Whole() {
@@ -183,6 +185,7 @@ func storeCondition(v *state.View, s *gallery.Store) v1.StoreStatus {
 			out.DrainError = string(move.Reason) + ": " + move.LastError
 		}
 	}
+
 	for _, t := range state.Custody(v).KeptInStore(s.ID) {
 		out.Replicas++ // released clients end a drain when none is left
 		out.Kept++

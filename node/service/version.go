@@ -170,6 +170,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 	if c := s.o.State.View().Cluster(); w.AllowRemoval && c != nil && c.Version < feature.AllowRemoval {
 		return s.updateWithStoredAllowance(ctx, ref, w, change)
 	}
+
 	before := s.o.State.View()
 	row, err := update(ctx, s.core, target[gallery.ImageVersion]{
 		subscription: ref.Subscription,
@@ -186,6 +187,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 			if other := v.VersionByNumber(ref); other != nil && other.Ref.Version != ref.Version {
 				return nil, gallery.SecondSpelling(ref, other.Ref.Version) // also in a dry run
 			}
+
 			if w.UseDefaults && old == nil {
 				fillFromDefaults(ctx, v, row)
 			}
@@ -198,6 +200,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 			if err := s.encryption.prepareEncryption(ctx, v, w, row, old); err != nil {
 				return nil, err
 			}
+
 			if w.MaybeCreateOnly && old != nil && (w.Restore || !repeatsCreation(row, old)) {
 				if err := s.o.Access.Allowed(ctx, versionTypeOf(ref.ImageRef)+"/write", old.Scope(), ref.String()); err != nil {
 					return nil, err
@@ -208,6 +211,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 					return nil, err
 				}
 			}
+
 			c := &command.VersionPut{Version: *row, If: unchanged, AllowRemoval: w.AllowRemoval}
 			if err := s.admitRevoked(ctx, w, row, old); err != nil {
 				return nil, err
@@ -225,6 +229,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 	if err != nil {
 		return resource.Version{}, err
 	}
+
 	out := withStatus(s.o.State.View(), &row)
 	out.LostAliases = before.LostAliases(ref, &row.Publishing)
 	return out, nil

@@ -100,6 +100,7 @@ func dataProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 		if store := v.Store(cmp.Or(f.downStore, f.damagedStore)); store != nil {
 			p.Store = store.Path()
 		}
+
 		if regions := slices.Compact(slices.Sorted(slices.Values(f.damaged))); len(regions) > 0 {
 			p.Detail = "it is damaged in " + strings.Join(regions, ", ")
 			if f.Unreadable {
@@ -108,6 +109,7 @@ func dataProblems(v *state.View, _ time.Time) (out []v1.Problem) {
 			p.Advice = "It heals from intact copies of its data. If no store has one, publish the image again. " +
 				"Run: loggia verify --region " + regions[0] + " --repair"
 		}
+
 		kind := health.DataDamaged
 		if f.Unreadable {
 			kind = health.DataUnreadable

@@ -25,6 +25,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 	if err != nil {
 		return err
 	}
+
 	var only *gallery.VersionRef
 	if key != "" {
 		if only, err = b.named(ctx, key, age); err != nil {
@@ -34,6 +35,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 	if err := fn(v1.Event{Type: "hello", StateAge: age}); err != nil {
 		return err
 	}
+
 	sent := map[gallery.VersionRef]v1.VersionStatus{}
 	last := b.o.Clock.Now()
 	for {
@@ -43,6 +45,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 		if err != nil {
 			return err
 		}
+
 		if emitted {
 			last = b.o.Clock.Now()
 		} else if b.o.Clock.Now().Sub(last) > keepAliveInterval {
@@ -54,6 +57,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 			}
 			last = b.o.Clock.Now()
 		}
+
 		wait := keepAliveInterval
 		if busy {
 			wait = tick
@@ -61,6 +65,7 @@ func (b *Board) Follow(ctx context.Context, key string, fn func(v1.Event) error)
 		if err := waitForChange(ctx, watch, wait, looked.Add(b.spacing())); err != nil {
 			return err
 		}
+
 		if age > 0 { // a busy stream is never silent, so the client would not learn that the state is current again
 			if age, err = b.catchUp(ctx); err == nil && age == 0 {
 				err = fn(v1.Event{Type: "hello"})
@@ -93,6 +98,7 @@ func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRe
 	for ref := range sent {
 		gone[ref] = true
 	}
+
 	var rows []*gallery.ImageVersion
 	var live map[gallery.ReplicaKey]detail
 	if only == nil {
@@ -100,6 +106,7 @@ func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRe
 	} else if row := v.Version(*only); row != nil {
 		rows, live = append(rows, row), b.o.Transfers.liveOf(ctx, v, row)
 	}
+
 	for _, row := range rows {
 		delete(gone, row.Ref)
 		s := b.version(v, row, live)
@@ -113,6 +120,7 @@ func (b *Board) emit(ctx context.Context, v *state.View, only *gallery.VersionRe
 			return busy, emitted, err
 		}
 	}
+
 	for ref := range gone {
 		delete(sent, ref)
 		emitted = true

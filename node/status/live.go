@@ -109,6 +109,7 @@ func (t *Transfers) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) 
 func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica, importers []gallery.NodeID) map[gallery.ReplicaKey]detail {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
+
 	workers := map[gallery.NodeID]bool{}
 	for _, r := range claimed {
 		workers[r.Claim.Node] = true
@@ -116,11 +117,13 @@ func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica, impo
 	for _, id := range importers {
 		workers[id] = true
 	}
+
 	var work sync.WaitGroup
 	for _, id := range t.due(workers) {
 		work.Go(func() { t.poll(ctx, id) })
 	}
 	work.Wait()
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	out := map[gallery.ReplicaKey]detail{}
@@ -175,6 +178,7 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		SentLocally: p.CopiedLocally,
 		Unavailable: resource.Unavailable(p),
 	}
+
 	if s := v.Store(p.Store); s != nil {
 		out.Store = s.Name
 		out.Zone = s.Zone
@@ -182,6 +186,7 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 	if p.Claim != nil {
 		out.Node = string(p.Claim.Node)
 	}
+
 	if p.Whole() {
 		out.Left = 0
 		if out.Total == 0 {
@@ -194,6 +199,7 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 		}
 		return out
 	}
+
 	d, ok := live[p.Key]
 	if ok {
 		applyProgress(&out, d)
@@ -205,6 +211,7 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 	} else {
 		t.explain(v, p, nil, &out)
 	}
+
 	if disk := v.Disk(p.Key.Disk); out.Total == 0 && disk != nil {
 		out.Total = disk.Stored // an upper bound, until the transfer has compared the manifests
 		out.Left = max(0, out.Total-out.Have-out.Sent)

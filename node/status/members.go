@@ -32,6 +32,7 @@ func (s *MemberProblems) Problems() (out []v1.Problem) {
 	if len(members) == 0 { // this node has not received the state yet
 		return nil
 	}
+
 	_, hasLeader := s.Raft.Leader()
 	down := map[string]bool{}
 	firstSeen := map[string]time.Time{}
@@ -48,14 +49,17 @@ func (s *MemberProblems) Problems() (out []v1.Problem) {
 		}
 	}
 	s.firstSeen = firstSeen
+
 	if !hasLeader {
 		return append(out, health.LeaderProblem())
 	}
+
 	peers, _ := s.Cluster.RaftPeers(context.Background()) // fails only while the node stops
 	quorum := health.CountVoters(peers, down)
 	if !quorum.AtRisk() {
 		return out
 	}
+
 	missing := slices.IndexFunc(peers, func(p v1.RaftPeer) bool { return p.Voter && down[p.ID] })
 	member := slices.IndexFunc(members, func(m v1.Member) bool { return m.ID == peers[missing].ID })
 	problem := quorum.Problem()

@@ -295,6 +295,7 @@ func backupProblems(v *state.View, now time.Time) (out []v1.Problem) {
 	var last int64
 	var interval time.Duration
 	var expected string // the address of a node whose backup failed, or else of the one that made the newest
+
 	for _, n := range v.Nodes("") {
 		b := n.Health.Backups
 		if b.Error != "" {
@@ -306,6 +307,7 @@ func backupProblems(v *state.View, now time.Time) (out []v1.Problem) {
 				Advice:  advice,
 			}))
 		}
+
 		if b.Error != "" || len(out) == 0 && b.Last > last {
 			expected = n.Address
 		}
@@ -314,6 +316,7 @@ func backupProblems(v *state.View, now time.Time) (out []v1.Problem) {
 			interval = b.Interval
 		}
 	}
+
 	detail := ""
 	switch age := now.Sub(time.Unix(last, 0)); {
 	case last == 0 && len(out) > 0:

@@ -24,6 +24,7 @@ func parseQuery(v *state.View, given v1.StatusQuery) (query, error) {
 	invalid := func(field, value, rule string) (query, error) {
 		return q, &gallery.Error{Kind: gallery.ErrInvalid, Field: field, Message: fmt.Sprintf("%q %s", value, rule)}
 	}
+
 	if !slices.Contains([]string{"", v1.VersionsAll, v1.VersionsUnhealthy, v1.VersionsNone}, q.Versions) {
 		return invalid("versions", q.Versions, "must be all, unhealthy or none")
 	}
@@ -36,12 +37,14 @@ func parseQuery(v *state.View, given v1.StatusQuery) (query, error) {
 	if strings.Contains(q.Image, "/") {
 		return invalid("image", q.Image, "must be a definition name without its gallery")
 	}
+
 	if q.Region != "" {
 		var err error
 		if q.region, err = gallery.ParseRegionName(q.Region); err != nil || v.Region(q.region) == nil {
 			return invalid("region", q.Region, "is not a region of this cluster; see loggia region list")
 		}
 	}
+
 	if q.After != "" {
 		sub, name, _ := strings.Cut(q.After, "/")
 		ref, err := gallery.ParseVersionRef(gallery.SubscriptionID(sub), name)
@@ -78,6 +81,7 @@ func (b *Board) selectVersions(ctx context.Context, v *state.View, q query, out 
 	if q.after == nil {
 		out.Summary = &v1.VersionSummary{}
 	}
+
 	live := b.o.Transfers.live(ctx, v)
 	var page []*gallery.ImageVersion
 	for row := range v.VersionsAfter(q.after) {
@@ -88,6 +92,7 @@ func (b *Board) selectVersions(ctx context.Context, v *state.View, q query, out 
 		if !matches(q.State, status.State) {
 			continue
 		}
+
 		if out.Summary != nil {
 			out.Summary.Add(status)
 		}
@@ -103,6 +108,7 @@ func (b *Board) selectVersions(ctx context.Context, v *state.View, q query, out 
 			break
 		}
 	}
+
 	return func(yield func(v1.VersionStatus) bool) {
 		for _, row := range page {
 			if !yield(b.version(v, row, live)) {

@@ -14,6 +14,7 @@ import (
 func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
+
 	v := b.o.State.View()
 	var mu sync.Mutex
 	var requests sync.WaitGroup
@@ -26,18 +27,21 @@ func (b *Board) AddReads(ctx context.Context, status *v1.VersionStatus) {
 			}
 		}
 		region.Zones = len(zones)
+
 		var disks []gallery.DiskID
 		for _, r := range region.Replicas {
 			if id := gallery.DiskID(r.Disk); !slices.Contains(disks, id) {
 				disks = append(disks, id)
 			}
 		}
+
 		for _, node := range v.Nodes(gallery.RegionName(region.Region)) {
 			requests.Go(func() {
 				counts, err := b.readsOf(ctx, node.ID, disks)
 				if err != nil {
 					return
 				}
+
 				mu.Lock()
 				defer mu.Unlock()
 				for _, c := range counts {

@@ -42,6 +42,7 @@ func (c retentionCheck) blocked(image *gallery.Image, held bool) (why string, re
 	if image.Retention == (gallery.RetentionPolicy{}) {
 		return "", nil
 	}
+
 	var incomplete, unreported []gallery.RegionName
 	var waiting, due int
 	isOffline := func(region gallery.RegionName) bool { return slices.Contains(c.offline, region) }
@@ -58,6 +59,7 @@ func (c retentionCheck) blocked(image *gallery.Image, held bool) (why string, re
 			due++
 		}
 	}
+
 	var causes []string
 	if len(incomplete) > 0 {
 		causes = append(causes, "versions are incomplete in "+listRegions(incomplete))
@@ -68,6 +70,7 @@ func (c retentionCheck) blocked(image *gallery.Image, held bool) (why string, re
 	if due > 0 {
 		causes = append(causes, "expiry is held")
 	}
+
 	if len(causes) == 0 {
 		return "", nil
 	}

@@ -105,16 +105,19 @@ func (b *Board) cluster(ctx context.Context, v *state.View, age float64) (out v1
 		}
 		out.NoBackups = !b.o.MakesBackups && noNodeReportsBackups(v)
 	}
+
 	out.ClusterTime = b.o.Clock.Now().UTC()
 	if l, ok := b.o.Raft.Leader(); ok {
 		out.Leader = string(l)
 	}
+
 	if out.Regions, err = b.o.Metadata.Regions(ctx); err != nil {
 		return out, err
 	}
 	if out.Members, err = b.o.Metadata.Members(ctx); err != nil {
 		return out, err
 	}
+
 	limits, err := b.o.Metadata.Limits(ctx)
 	for _, l := range limits {
 		out.Limits = append(out.Limits, manage.ShowLimit(l))
@@ -174,6 +177,7 @@ func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[galle
 		Regions:    []v1.RegionStatus{},
 		Revocation: (*v1.Revocation)(v.Revocation(row.Ref)),
 	}
+
 	if q := v.Quarantine(row.Ref); q != nil {
 		out.Quarantine = &v1.Violation{Category: q.Category, Details: q.Details, Time: q.Time}
 	}
@@ -183,11 +187,13 @@ func (b *Board) version(v *state.View, row *gallery.ImageVersion, live map[galle
 	}
 	out.Imports = b.o.Transfers.imports(v, row)
 	out.Outage = resource.Outage(row, regions, out.Revocation != nil)
+
 	luns := map[gallery.DiskID]int{}
 	for _, d := range row.Disks {
 		out.Size += d.SizeBytes
 		luns[d.Disk] = d.LUN
 	}
+
 	for _, r := range regions {
 		rs := v1.RegionStatus{Region: string(r.Region), State: string(r.State), Progress: r.Progress, Replicas: []v1.Replica{}}
 		for _, p := range r.Replicas {

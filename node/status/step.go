@@ -40,6 +40,7 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 		out.ETA = 0
 		return
 	}
+
 	store := v.Store(p.Store)
 	wasComplete := !p.Finished.IsZero() // and cannot be read now: see View.ObservedStatus
 	switch {
@@ -78,6 +79,7 @@ func assumption(v *state.View, p gallery.Replica, l peer.Live, all map[gallery.R
 		if own <= saturation*l.Rate || smallest != nil && limit.Rate >= smallest.Rate {
 			continue
 		}
+
 		total := own
 		transfers := 1
 		for key, other := range all {
@@ -91,11 +93,13 @@ func assumption(v *state.View, p gallery.Replica, l peer.Live, all map[gallery.R
 		if total <= saturation*float64(limit.Rate) {
 			continue
 		}
+
 		smallest, text = limit, fmt.Sprintf("limited to %s by %s", limit.Rate, limit.Key)
 		if transfers > 1 {
 			text += fmt.Sprintf(", shared by %d transfers", transfers)
 		}
 	}
+
 	if l.Saved > 0 {
 		text += "; an upper bound, because deltas are in use"
 	}

@@ -45,12 +45,14 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 	for _, d := range transfers {
 		running[d.Key] = d
 	}
+
 	marks := map[gallery.ReplicaKey]progressMark{}
 	var stuck []gallery.ReplicaKey
 	for _, r := range v.ReplicasOfRegion(s.Region) {
 		if r.Whole() || r.Paused != nil || r.Claim == nil && r.LastError == "" {
 			continue
 		}
+
 		d := running[Key{string(r.Key.Disk), r.Key.Slot}]
 		mark, known := s.marks[r.Key]
 		if bytes := max(d.Have+d.Sent, r.Progress.Have+r.Progress.Sent); !known || bytes >= mark.bytes+stuckBytes {
@@ -62,14 +64,17 @@ func (s *StuckReplicas) Problems() []v1.Problem {
 		}
 		mark.retries = d.Retries
 		marks[r.Key] = mark
+
 		if mark.failure != "" && time.Since(mark.reached) >= stuckTimeout {
 			stuck = append(stuck, r.Key)
 		}
 	}
 	s.marks = marks
+
 	if len(stuck) == 0 {
 		return nil
 	}
+
 	p := v1.Problem{
 		Subject: string(s.Region),
 		Region:  string(s.Region),

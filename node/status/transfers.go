@@ -291,6 +291,7 @@ func (r *Registry) Live() []peer.Live {
 			Deltas:  d.Deltas,
 			Saved:   d.Saved,
 		}
+
 		for _, s := range d.Sources {
 			l.Sources = append(l.Sources, peer.LiveSource{
 				Name:     s.Name,
@@ -305,5 +306,6 @@ func (r *Registry) Live() []peer.Live {
 		}
 		out = append(out, l)
 	}
+
 	return append(out, r.liveImports()...)
 }

@@ -239,6 +239,7 @@ func (d *Disk) ReadAt(b []byte, offset int64) (int, error) {
 	if offset < 0 {
 		return 0, fmt.Errorf("negative offset %d", offset)
 	}
+
 	n := max(0, min(int64(len(b)), d.Size()-offset))
 	var overlapping []extent
 	var refs []chunk.Ref
@@ -255,15 +256,18 @@ func (d *Disk) ReadAt(b []byte, offset int64) (int, error) {
 			refs = append(refs, e.Ref)
 		}
 	}
+
 	data := make([]byte, totalLength(refs))
 	if err := d.readChunks(d.ctx, refs, data); err != nil {
 		return 0, err
 	}
+
 	clear(b[:n])
 	for _, e := range overlapping {
 		copy(b[max(0, e.offset-offset):n], data[max(0, offset-e.offset):e.Length])
 		data = data[e.Length:]
 	}
+
 	if n < int64(len(b)) {
 		return int(n), io.EOF
 	}

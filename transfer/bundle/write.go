@@ -40,11 +40,13 @@ func Write(ctx context.Context, w io.Writer, description []byte, inputs []Input,
 	if err != nil {
 		return 0, err
 	}
+
 	compressor, err := codec.NewEncoder(writeWorkers, recordPlain)
 	if err != nil {
 		return 0, err
 	}
 	defer compressor.Close()
+
 	sum := sha256.New()
 	buffered := bufio.NewWriterSize(w, 256<<10)
 	out := &writer{to: io.MultiWriter(buffered, sum), report: progress, idle: make(chan *encoder, writeWorkers)}
@@ -54,17 +56,20 @@ func Write(ctx context.Context, w io.Writer, description []byte, inputs []Input,
 	for _, in := range inputs {
 		out.progress.Total += in.Disk.root.Data
 	}
+
 	if _, err := out.Write(header); err != nil {
 		return 0, err
 	}
 	if err := buffered.Flush(); err != nil { // lets a reader on a pipe reject the bundle early
 		return 0, err
 	}
+
 	for _, in := range inputs {
 		if err := out.writeDisk(ctx, in); err != nil {
 			return 0, err
 		}
 	}
+
 	if _, err := out.Write(sum.Sum(nil)); err != nil {
 		return 0, err
 	}
@@ -97,6 +102,7 @@ func (w *writer) writeDisk(ctx context.Context, in Input) error {
 	if err := in.writeNodes(ctx, stream); err != nil {
 		return err
 	}
+
 	g, ctx := errgroup.WithContext(ctx)
 	queue := make(chan *batch, writeWorkers)
 	g.Go(func() error {
@@ -112,6 +118,7 @@ func (w *writer) writeDisk(ctx context.Context, in Input) error {
 			return nil
 		})
 	})
+
 	g.Go(func() error {
 		for b := range queue {
 			select {
@@ -129,6 +136,7 @@ func (w *writer) writeDisk(ctx context.Context, in Input) error {
 		}
 		return nil
 	})
+
 	if err := g.Wait(); err != nil {
 		return err
 	}
@@ -170,6 +178,7 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 			return err
 		}
 	}
+
 	b := &batch{ready: make(chan struct{})}
 	groupBytes := 0
 	var index *delta.Index // index of windows[0], built on first use
@@ -184,6 +193,7 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 		b = &batch{ready: make(chan struct{})}
 		return emit(full)
 	}
+
 	err = eachChunk(ctx, in.Disk.records, in.Disk.root, func(ref chunk.Ref, offset int64) error {
 		for offset/in.Disk.root.Shape().Span >= windows[0].End {
 			if err := flush(); err != nil {
@@ -192,10 +202,12 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 			windows = windows[1:]
 			index = nil
 		}
+
 		b.covers += int64(ref.Length)
 		if isNew, err := in.isNew(ref, offset); !isNew || err != nil {
 			return err
 		}
+
 		if n := len(b.groups); n == 0 || groupBytes+int(ref.Length) > recordPlain || len(b.groups[n-1]) == wire.MaxRefs {
 			if n == batchRecords {
 				if err := flush(); err != nil {

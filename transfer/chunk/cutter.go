@@ -70,16 +70,19 @@ func (c *Cutter) Span(ctx context.Context, src Source, start, length int64, emit
 	if start < 0 || length < 0 || uint64(start)%c.params.Span != 0 || uint64(length) > c.params.Span {
 		return fmt.Errorf("%w: span at %d of %d bytes", ErrParams, start, length)
 	}
+
 	c.lo = 0
 	c.hi = 0
 	c.begin = 0
 	c.hole = 0
 	c.emit = emit
 	defer func() { c.emit = nil }()
+
 	for pos := int64(0); pos < length; {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
+
 		next, stop, err := c.plan(src, start, pos, length)
 		if err != nil {
 			return err
@@ -91,6 +94,7 @@ func (c *Cutter) Span(ctx context.Context, src Source, start, length int64, emit
 			pos = next
 			continue
 		}
+
 		b := c.readBuffer(stop - pos)
 		if n, err := src.ReadAt(b, start+pos); n < len(b) {
 			if err == nil || errors.Is(err, io.EOF) {
@@ -103,6 +107,7 @@ func (c *Cutter) Span(ctx context.Context, src Source, start, length int64, emit
 		}
 		pos += int64(len(b))
 	}
+
 	return c.finish()
 }
 

@@ -112,8 +112,10 @@ func (r *Run) assignAll(ctx context.Context) (*assignment, error) {
 	for d := range m.unreadable {
 		a.allowance += 2 * d.Size // its packs may hold other garbage too
 	}
+
 	err := r.Writer.Packs(ctx, func(p index.Pack, d *pack.Directory) error { return a.pack(-1, p, d) })
 	a.written = a.number
+
 	skipped := false
 	visit := func(segment int, p index.Pack, d *pack.Directory) error {
 		if r.damaged(p) != a.inDamaged {
@@ -125,10 +127,12 @@ func (r *Run) assignAll(ctx context.Context) (*assignment, error) {
 	if err == nil {
 		err = r.view.Packs(visit)
 	}
+
 	a.inDamaged = true
 	if err == nil && skipped {
 		err = r.view.Packs(visit)
 	}
+
 	if err == nil && a.found < m.required {
 		err = stop(ErrUnreadable, "%d referenced chunks are missing from the index", m.required-a.found)
 	}
@@ -228,6 +232,7 @@ func (a *assigner) assignChunks(d *pack.Directory) (c content, err error) {
 			if err != nil {
 				return c, err
 			}
+
 			switch {
 			case !known:
 				c.dead = true
@@ -248,6 +253,7 @@ func (a *assigner) assignChunks(d *pack.Directory) (c content, err error) {
 				return c, err
 			}
 		}
+
 		c.live += int64(f.Stored) * plain / int64(f.Plain)
 	}
 	return c, nil

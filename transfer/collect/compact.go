@@ -110,6 +110,7 @@ func (c *compactor) pack(from candidate, d *pack.Directory) error {
 			})
 		}
 	}
+
 	frames := make(map[digest.Digest]*pack.Frame, len(d.Frames))
 	for i := range d.Frames {
 		frames[d.Frames[i].ID] = &d.Frames[i]

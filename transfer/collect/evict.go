@@ -23,6 +23,7 @@ func (r *Run) Evict(ctx context.Context, limit int, indexComplete bool) (Condemn
 	if err := r.account(); err != nil {
 		return out, err
 	}
+
 	var objects []repository.Object
 	for _, d := range slices.SortedFunc(maps.Values(r.assigned.dead), func(a, b *dead) int {
 		return cmp.Or(cmp.Compare(b.Size, a.Size), a.ID.Compare(b.ID))
@@ -34,6 +35,7 @@ func (r *Run) Evict(ctx context.Context, limit int, indexComplete bool) (Condemn
 	if indexComplete {
 		objects = append(objects, r.orphanObjects()...)
 	}
+
 	r.report.Garbage = 0
 	r.report.GarbageBytes = 0
 	for _, o := range objects {
@@ -52,6 +54,7 @@ func (r *Run) Evict(ctx context.Context, limit int, indexComplete bool) (Condemn
 		r.report.Garbage++
 		r.report.GarbageBytes += info.Size
 	}
+
 	if len(out.Keys) == 0 {
 		return out, stop(blobstore.ErrFull, "no pack is entirely unreferenced; delete more versions or raise the quota")
 	}

@@ -92,6 +92,7 @@ func (m *marks) mark(ctx context.Context, t trees, s State) error {
 		if m.done[d] {
 			continue
 		}
+
 		whole := i < len(s.Whole)
 		enter := m.enterWanted
 		each := m.want
@@ -107,9 +108,11 @@ func (m *marks) mark(ctx context.Context, t trees, s State) error {
 		}
 		m.done[d] = whole
 	}
+
 	for _, d := range s.Wanted {
 		m.roots[d.Root] = true
 	}
+
 	// Sought disks come first, because a subtree is entered only once and only they can read it elsewhere.
 	if err := m.markForeign(ctx, t, t.of, s.Sought); err != nil {
 		return err

@@ -235,6 +235,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	if err := r.account(); err != nil {
 		return out, err
 	}
+
 	if err := r.spareDuplicates(ctx); err != nil {
 		return out, fmt.Errorf("verify chunks duplicated in unreferenced packs: %w", err)
 	}
@@ -243,11 +244,13 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 			r.reportSpared(c.Pack)
 		}
 	}
+
 	if r.assigned.bounded() || r.marks.lent { // a later run needs the tombstones to explain what stays
 		out.Began = 0
 		r.assigned.keepTrees()
 	}
 	r.count()
+
 	own, err := r.Writer.Segment(ctx)
 	if err != nil {
 		return out, err
@@ -257,11 +260,13 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 	if len(dead)+len(r.orphans)+len(own) == 0 && len(r.assigned.rewrite) < maxSegments {
 		return out, nil
 	}
+
 	var which []int
 	for i := range r.assigned.rewrite {
 		which = append(which, i)
 	}
 	slices.Sort(which)
+
 	var superseded []repository.Object
 	if len(own)+len(which) > 0 {
 		if out.Add, out.Remove, err = r.Writer.Rewrite(ctx, r.view, which, r.keeps); err != nil {
@@ -276,6 +281,7 @@ func (r *Run) Condemn(ctx context.Context) (Condemned, error) {
 			}
 		}
 	}
+
 	keys := r.keys(dead, superseded, r.orphanObjects())
 	if out.List, err = r.Writer.PutCondemned(ctx, NewList(keys).Encode()); err != nil {
 		return out, fmt.Errorf("write deletion list: %w", err)

@@ -85,6 +85,7 @@ func (r *Run) spareOrphans(ctx context.Context) error {
 		}
 		return nil
 	}
+
 	listed := r.orphans
 	salvage := r.Purge && r.Compact
 	r.orphans = nil
@@ -94,6 +95,7 @@ func (r *Run) spareOrphans(ctx context.Context) error {
 			err = filter(spared, false)
 		}
 	}
+
 	for _, o := range spared {
 		r.report.Garbage--
 		r.report.GarbageBytes -= o.size

@@ -46,6 +46,7 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 	if err != nil {
 		return 0, err
 	}
+
 	if o.Spare != nil {
 		list.keys = slices.DeleteFunc(list.keys, func(key string) (spare bool) {
 			if err == nil {
@@ -57,6 +58,7 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 			return 0, err
 		}
 	}
+
 	var n, kept atomic.Int64
 	var first atomic.Pointer[error] // the first permanent error
 	g, gctx := errgroup.WithContext(ctx)
@@ -80,6 +82,7 @@ func Sweep(ctx context.Context, o SweepOptions) (deleted int, err error) {
 			return nil
 		})
 	}
+
 	err = errors.Join(g.Wait(), ctx.Err())
 	if err == nil && kept.Load() > 0 {
 		err = fmt.Errorf("%w: %d of %d: %w", ErrKept, kept.Load(), len(list.keys), *first.Load())

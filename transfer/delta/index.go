@@ -108,6 +108,7 @@ func (x *Index) similar(plain []byte) (_ []chunk.Ref, common int) {
 			found[i] = true
 		}
 	}
+
 	selectRuns(shared)
 	best := slices.SortedFunc(maps.Keys(shared), func(a, b uint64) int {
 		return cmp.Or(cmp.Compare(shared[b], shared[a]), cmp.Compare(a, b))
@@ -120,6 +121,7 @@ func (x *Index) similar(plain []byte) (_ []chunk.Ref, common int) {
 			break
 		}
 	}
+
 	slices.Sort(best)
 	out := make([]chunk.Ref, len(best))
 	for i, number := range best {

@@ -53,6 +53,7 @@ func changedSpans(ctx context.Context, base, target Disk, w Window, fn func(span
 	if base.Root.Params != target.Root.Params {
 		return fmt.Errorf("%w: it was chunked with other parameters", ErrBase)
 	}
+
 	leaves := [2]*manifest.Iterator{manifest.Leaves(base.Nodes, base.Root), manifest.Leaves(target.Nodes, target.Root)}
 	next := [2]manifest.SpanRef{{Span: -1}, {Span: -1}}
 	for span := w.First; ; span++ {
@@ -68,10 +69,12 @@ func changedSpans(ctx context.Context, base, target Disk, w Window, fn func(span
 				return err
 			}
 		}
+
 		span = min(next[0].Span, next[1].Span)
 		if span >= w.End {
 			return nil
 		}
+
 		var here [2]manifest.SpanRef
 		for i, ref := range next {
 			if ref.Span == span {
@@ -109,12 +112,14 @@ func replaced(ctx context.Context, base, target Disk, w Window) (refs []chunk.Re
 		}
 		return nil
 	}
+
 	err = changedSpans(ctx, base, target, w, func(_ int64, _, after manifest.SpanRef) error {
 		return visit(target, after, false)
 	})
 	if err != nil {
 		return nil, err
 	}
+
 	err = changedSpans(ctx, base, target, w, func(_ int64, before, _ manifest.SpanRef) error {
 		return visit(base, before, true)
 	})

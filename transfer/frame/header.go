@@ -90,6 +90,7 @@ func ParseHeader(stored []byte) (Header, error) {
 	if stored[4] != FormatVersion {
 		return h, fmt.Errorf("%w %d", ErrVersion, stored[4])
 	}
+
 	transforms := int(stored[5])
 	nonce := int(stored[6])
 	if transforms == 0 || stored[7] != 0 {
@@ -98,9 +99,11 @@ func ParseHeader(stored []byte) (Header, error) {
 	if transforms > maxTransforms || nonce > maxNonce {
 		return h, fmt.Errorf("%w: %d transforms, nonce of %d bytes", ErrLimit, transforms, nonce)
 	}
+
 	h.KeyID = le.Uint32(stored[8:])
 	h.Plain = le.Uint32(stored[12:])
 	h.Stored = le.Uint32(stored[16:])
+
 	rest := stored[fixedSize:]
 	if len(rest) < transforms+nonce {
 		return Header{}, fmt.Errorf("%w: header is truncated", ErrCorrupt)

@@ -126,6 +126,7 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 	if f.archives > maxArchives {
 		return refuse(diskformat.ErrFormat, "more than %d nested archives; extract the disk first", maxArchives)
 	}
+
 	a := &archive{files: map[string]*member{}}
 	if isTar(head) {
 		err = indexTar(ctx, f.Source, a)
@@ -138,6 +139,7 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 	if err != nil {
 		return err
 	}
+
 	chosen, wanted, err := l.choose(ctx, a, f.wanted)
 	if err != nil {
 		return err
@@ -145,6 +147,7 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 	if err := l.verifyManifests(ctx, a); err != nil {
 		return err
 	}
+
 	for _, m := range chosen {
 		inner := file{
 			name:         m.name,
@@ -164,6 +167,7 @@ func (l *loader) addArchive(ctx context.Context, f file, head []byte) (err error
 			}
 			return l.extract(ctx, extent)
 		}
+
 		if inner.Source, err = l.extract(ctx, m); err != nil {
 			return m.wrap(err)
 		}

@@ -55,16 +55,19 @@ func gptIsBIOSOnly(disk io.ReaderAt) bool {
 	if !ok {
 		return false
 	}
+
 	header, ok := readGPTHeader(start, sector)
 	count := int64(le.Uint32(header[80:]))
 	size := int64(le.Uint32(header[84:]))
 	if !ok || size < 128 || count > maxGPTEntryBytes/size {
 		return false
 	}
+
 	entries, ok := readExactly(disk, byteCount(le.Uint64(header[72:]), sector), count*size)
 	if !ok {
 		return false
 	}
+
 	forBIOS := false
 	var offsets []int64
 	for entry := range slices.Chunk(entries, int(size)) {
@@ -79,6 +82,7 @@ func gptIsBIOSOnly(disk io.ReaderAt) bool {
 			offsets = append(offsets, byteCount(le.Uint64(entry[32:]), sector))
 		}
 	}
+
 	return forBIOS && !slices.ContainsFunc(offsets, func(offset int64) bool { return hasEFIDirectory(disk, offset) })
 }
 

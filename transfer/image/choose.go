@@ -73,6 +73,7 @@ func (a *archive) candidates(ctx context.Context) ([]*member, error) {
 		if slices.Contains(metadataExtensions, strings.ToLower(path.Ext(m.name))) {
 			continue
 		}
+
 		head, err := m.head(headSize)
 		if err = cmp.Or(err, ctx.Err()); err != nil {
 			return nil, m.wrap(err)
@@ -82,10 +83,12 @@ func (a *archive) candidates(ctx context.Context) ([]*member, error) {
 				return nil, m.wrap(err)
 			}
 		}
+
 		format, err := diskformat.Detect(bytes.NewReader(head))
 		if err != nil {
 			return nil, m.wrap(err)
 		}
+
 		_, structured := findStructure(head)
 		_, isForeign := identify(head)
 		extension := diskExtension(m.name)
@@ -101,6 +104,7 @@ func (a *archive) candidates(ctx context.Context) ([]*member, error) {
 			others = append(others, m)
 		}
 	}
+
 	disks = slices.Concat(disks, largerThan(packed, disks), largerThan(unknown, slices.Concat(disks, others)))
 	return slices.DeleteFunc(disks, func(m *member) bool { return extents[m] }), nil
 }

@@ -68,10 +68,12 @@ func (l *loader) add(ctx context.Context, f file) error {
 	if err != nil {
 		return err
 	}
+
 	unpack := !l.o.AsIs || f.wanted != ""
 	if kind := stream.Detect(head); unpack && kind != stream.None {
 		return l.addCompressed(ctx, f, kind)
 	}
+
 	format, err := diskformat.Detect(f)
 	if err != nil {
 		return err
@@ -82,6 +84,7 @@ func (l *loader) add(ctx context.Context, f file) error {
 	if f.wanted != "" {
 		return refuse(diskformat.ErrFormat, "--member %q: the file is not a tar or zip archive", f.wanted)
 	}
+
 	disk, err := l.openDisk(f, head, format)
 	if err != nil {
 		return err
@@ -89,6 +92,7 @@ func (l *loader) add(ctx context.Context, f file) error {
 	if disk, err = l.grow(disk, f.capacity); err != nil {
 		return err
 	}
+
 	l.image.Disks = append(l.image.Disks, Disk{disk, f.member})
 	l.image.Unpacked = f.compressions+f.archives > 0
 	return nil

@@ -22,12 +22,14 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 		return nil, err
 	}
 	l.image.Descriptor = text
+
 	var disks []*member
 	for _, d := range e.Disks {
 		if d.File == "" {
 			l.warn("skipped disk %.80q of the OVA: it is blank and has no file", d.ID)
 			continue
 		}
+
 		i := slices.IndexFunc(e.Files, func(f ovfFile) bool { return f.ID == d.File })
 		if i < 0 {
 			return nil, refuse(diskformat.ErrInconsistent, "disk %.80q refers to the unknown file %.80q", d.ID, d.File)
@@ -36,6 +38,7 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 			return nil, refuse(diskformat.ErrUnsupported, "disk %.80q is a delta disk or is stored in chunks; "+
 				"export it again with ovftool", d.ID)
 		}
+
 		m, err := a.sibling(descriptor, e.Files[i].Href)
 		if unescaped, invalid := url.PathUnescape(e.Files[i].Href); err != nil && invalid == nil {
 			m, err = a.sibling(descriptor, unescaped)
@@ -43,6 +46,7 @@ func (l *loader) ovfDisks(a *archive, descriptor *member) ([]*member, error) {
 		if err != nil {
 			return nil, err
 		}
+
 		var ok bool
 		if m.capacity, ok = d.capacity(); !ok {
 			l.warn("ignored the capacity %.40q (units %.40q) of disk %.80q: it is not a number of bytes", d.Capacity, d.Units, d.ID)
@@ -83,6 +87,7 @@ func (l *loader) verifyManifest(ctx context.Context, a *archive, manifest *membe
 	if err != nil {
 		return err
 	}
+
 	for line := range strings.Lines(string(text)) {
 		line = strings.Trim(line, "\ufeff\x00 \t\r\n")
 		if line == "" {
@@ -92,6 +97,7 @@ func (l *loader) verifyManifest(ctx context.Context, a *archive, manifest *membe
 		if match == nil {
 			return refuse(diskformat.ErrInconsistent, "line %.80q: must be SHA1, SHA256 or SHA512, then (NAME)= HEX", line)
 		}
+
 		m, err := a.sibling(manifest, match[2])
 		if err != nil {
 			return err
@@ -99,10 +105,12 @@ func (l *loader) verifyManifest(ctx context.Context, a *archive, manifest *membe
 		if m == manifest { // a file cannot contain its own checksum, but some exporters list one
 			continue
 		}
+
 		want := checksum.Sum{Algorithm: "sha" + match[1], Hex: strings.ToLower(match[3])}
 		if slices.Contains(m.verified, want) {
 			continue
 		}
+
 		src, err := l.extract(ctx, m)
 		if err == nil {
 			err = l.verify(ctx, src, want)

@@ -72,23 +72,27 @@ func (e *ovfEnvelope) diskAddresses() map[string][]int {
 	for _, d := range e.Disks {
 		addresses[d.ID] = []int{math.MaxInt}
 	}
+
 	items := slices.Concat(e.Items, e.StorageItems)
 	typeRanks := map[string]int{}
 	number := func(text string) int {
 		n, _ := strconv.Atoi(strings.TrimSpace(text)) // addresses are optional
 		return n
 	}
+
 	for position, drive := range items {
 		id := path.Base(strings.TrimSpace(drive.HostResource))
 		if len(addresses[id]) != 1 {
 			continue // not a disk, or a disk that is already attached
 		}
+
 		var controller ovfItem
 		parent := strings.TrimSpace(drive.Parent)
 		index := slices.IndexFunc(items, func(i ovfItem) bool { return parent != "" && strings.TrimSpace(i.InstanceID) == parent })
 		if index >= 0 {
 			controller = items[index]
 		}
+
 		if _, ranked := typeRanks[controller.ResourceType]; !ranked {
 			typeRanks[controller.ResourceType] = position
 		}

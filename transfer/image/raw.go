@@ -34,9 +34,11 @@ func (l *loader) checkRaw(f file, head []byte, format diskformat.Format) error {
 		}
 		return fmt.Errorf("%w (%s)", err, asIsHint)
 	}
+
 	if format != diskformat.Raw {
 		return override(foreign{"a " + string(format) + " image", convertWithQemu}.err())
 	}
+
 	content, recognized := findStructure(head)
 	if !recognized {
 		kind, found, err := identifyFile(f, head)
@@ -47,6 +49,7 @@ func (l *loader) checkRaw(f file, head []byte, format diskformat.Format) error {
 			return override(kind.err())
 		}
 	}
+
 	aligned := f.Size()%diskformat.SectorSize == 0
 	extension := diskExtension(f.name)
 	switch {
@@ -62,6 +65,7 @@ func (l *loader) checkRaw(f file, head []byte, format diskformat.Format) error {
 		return override(fmt.Errorf("%w: the file has %d bytes and no partition table or filesystem",
 			diskformat.ErrUnaligned, f.Size()))
 	}
+
 	flatExtent := strings.HasSuffix(strings.ToLower(f.name), "-flat.vmdk")
 	if slices.Contains(formatExtensions, extension) && !flatExtent && l.o.Format == diskformat.Auto {
 		l.warn("the name says %s, but the content is a raw disk; reading it as raw", extension)

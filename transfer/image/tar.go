@@ -90,6 +90,7 @@ func indexTar(ctx context.Context, src diskformat.Source, a *archive) error {
 		if !isTar(header) {
 			return t.damaged("header")
 		}
+
 		switch header[156] {
 		case 'x', 'X', 'g', 'L', 'K':
 			err = t.readExtension(header, &entry)
@@ -147,6 +148,7 @@ func (t *tarReader) parsePax(records string, e *tarEntry) error {
 		}
 		key, value, _ := strings.Cut(records[len(digits)+1:n-1], "=")
 		records = records[n:]
+
 		switch key {
 		case "path":
 			e.name = value
@@ -194,6 +196,7 @@ func (t *tarReader) readMember(header []byte, e *tarEntry) (*member, error) {
 		name = prefix + "/" + name
 	}
 	m := &member{name: cmp.Or(e.sparseName, e.name, name)}
+
 	switch {
 	case kind >= '1' && kind <= '6': // links, devices, directories and FIFOs have no data
 		return m, nil
@@ -204,6 +207,7 @@ func (t *tarReader) readMember(header []byte, e *tarEntry) (*member, error) {
 			return nil, err
 		}
 	}
+
 	stored := tarNumber(header[124:136])
 	if e.size != "" {
 		stored = parseNumber(e.size, 10)
@@ -215,6 +219,7 @@ func (t *tarReader) readMember(header []byte, e *tarEntry) (*member, error) {
 	if end > t.src.Size() {
 		return nil, errTruncated(fmt.Sprintf("tar member %.200q", m.name), end, t.src.Size())
 	}
+
 	if kind == '0' || kind == 0 || kind == '7' || kind == 'S' {
 		var err error
 		if m.src, err = t.content(e, end); err != nil {

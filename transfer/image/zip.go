@@ -28,18 +28,21 @@ func indexZip(src diskformat.Source, a *archive) error {
 		return in.explain(err)
 	}
 	in.indexing = false
+
 	for method, kind := range zipMethods {
 		r.RegisterDecompressor(method, func(compressed io.Reader) io.ReadCloser {
 			plain, _ := stream.NewReader(kind, compressed) // these kinds report errors from Read
 			return plain
 		})
 	}
+
 	unclaimed := uint64(src.Size())
 	for _, f := range r.File {
 		if f.CompressedSize64 > unclaimed {
 			return refuse(diskformat.ErrInconsistent, "the members of the zip archive overlap, like those of an archive bomb")
 		}
 		unclaimed -= f.CompressedSize64
+
 		m := &member{name: strings.ReplaceAll(f.Name, `\`, "/")}
 		if mode := f.Mode(); mode.IsRegular() || mode.Type() == fs.ModeNamedPipe { // "zip f.zip -" records a pipe
 			m.size = int64(min(f.UncompressedSize64, math.MaxInt64))

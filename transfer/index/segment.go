@@ -59,6 +59,7 @@ func Open(r io.ReaderAt, size int64) (*Segment, error) {
 	if size < headerSize || size > MaxSegment {
 		return nil, damaged("segment of %d bytes", size)
 	}
+
 	b := make([]byte, headerSize)
 	if err := readAt(r, b, 0); err != nil {
 		return nil, err
@@ -67,6 +68,7 @@ func Open(r io.ReaderAt, size int64) (*Segment, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	b = append(b, make([]byte, h.fanout())...)
 	if err := readAt(r, b[headerSize:], headerSize); err != nil {
 		return nil, err
@@ -74,6 +76,7 @@ func Open(r io.ReaderAt, size int64) (*Segment, error) {
 	if binary.LittleEndian.Uint32(b[20:]) != checksum(b) {
 		return nil, damaged("checksum of header and fan-out")
 	}
+
 	s := &Segment{r: r, head: h, fanout: make([]uint32, h.fanout()/4)}
 	last := uint32(0)
 	for i := range s.fanout {
@@ -86,6 +89,7 @@ func Open(r io.ReaderAt, size int64) (*Segment, error) {
 	if last != h.chunks {
 		return nil, damaged("fan-out ends at %d of %d", last, h.chunks)
 	}
+
 	if n := lookupSize * int64(h.chunks); n <= maxCachedTable {
 		s.table = make([]byte, n)
 		if err := readAt(r, s.table, h.lookupAt()); err != nil {
@@ -253,12 +257,14 @@ const (
 func (s *Segment) scanFollowing(loc Location, fn func(loc Location, refs []chunk.Ref) (more bool, err error)) error {
 	r := s.scratch()
 	defer s.scratchPool.Put(r)
+
 	pack := loc.inPack
 	for at, width := loc.frame+1, uint32(2); at < s.head.frames; width = min(2*width, maxWindowFrames) {
 		frames, err := s.readFrameRecords(r, at, min(width, s.head.frames-at), pack)
 		if err != nil || len(frames) == 0 {
 			return err
 		}
+
 		first, last := frames[0], frames[len(frames)-1]
 		n := int(last.first+last.chunks-first.first) * chunkSize
 		if cap(r.window) < n {
@@ -268,6 +274,7 @@ func (s *Segment) scanFollowing(loc Location, fn func(loc Location, refs []chunk
 		if err := readAt(s.r, b, s.head.chunkAt()+int64(first.first)*chunkSize); err != nil {
 			return err
 		}
+
 		for _, f := range frames {
 			records := b[int(f.first-first.first)*chunkSize:][:int(f.chunks)*chunkSize]
 			refs := decodeChunks(records)
@@ -278,6 +285,7 @@ func (s *Segment) scanFollowing(loc Location, fn func(loc Location, refs []chunk
 			if int64(f.offset)+int64(f.stored) > loc.PackSize || plain > uint64(f.plain) {
 				return nil
 			}
+
 			loc.FrameID = f.id
 			loc.FrameOffset = int64(f.offset)
 			loc.FrameStored = f.stored

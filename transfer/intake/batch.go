@@ -37,10 +37,12 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 		return err
 	}
 	defer release()
+
 	b := &intakeBatch{s: s, lane: repository.Lane(source, s.batches.Add(1))}
 	b.extra = s.receiving.Add(1) > usualParallel
 	defer s.receiving.Add(-1)
 	defer b.release()
+
 	limited := &io.LimitedReader{R: r, N: MaxBatch}
 	b.r = wire.NewReader(limited, nil)
 	b.r.Grow = func(n int) ([]byte, error) {
@@ -50,6 +52,7 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 	if err := b.firstBuffer(ctx); err != nil {
 		return err
 	}
+
 	for {
 		rec, err := b.r.Next()
 		if err != nil || rec.Kind != wire.KindFrame {
@@ -57,6 +60,7 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 				return err
 			}
 		}
+
 		if err == io.EOF { // The error of Grow may wrap the io.EOF of a store's broken connection.
 			return s.checkpointIfDue(ctx, checkpointEvery)
 		}
@@ -66,6 +70,7 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 		if err != nil {
 			return fmt.Errorf("read batch: %w", err)
 		}
+
 		if err := b.handleRecord(ctx, rec); err != nil {
 			return errors.Join(err, b.verifyHeld(ctx)) // keep the earlier frames
 		}

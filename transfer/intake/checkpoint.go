@@ -70,6 +70,7 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 	if b[4] != checkpointVersion || b[5]|b[6]|b[7] != 0 {
 		return nil, fmt.Errorf("%w: version %d", ErrCheckpoint, b[4])
 	}
+
 	n := le.Uint32(b[16:])
 	if n > maxCheckpointSpans || len(b) != checkpointHeader+int(n)*checkpointSpan+digest.Size {
 		return nil, fmt.Errorf("%w: %d spans in %d bytes", ErrCheckpoint, n, len(b))
@@ -78,6 +79,7 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 	if digest.Of(body) != digest.Digest(b[len(body):]) {
 		return nil, fmt.Errorf("%w: checksum", ErrCheckpoint)
 	}
+
 	p := body[20:]
 	c := &checkpoint{
 		length: int64(le.Uint64(b[8:])),
@@ -91,6 +93,7 @@ func decodeCheckpoint(b []byte) (*checkpoint, error) {
 		},
 		spans: make([]finished, n),
 	}
+
 	for i := range c.spans {
 		e := body[checkpointHeader+i*checkpointSpan:]
 		span := int64(le.Uint64(e))

@@ -83,6 +83,7 @@ func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error)
 	if got := root.ID(); got != want {
 		return Result{}, &RootError{Want: want, Got: got}
 	}
+
 	if _, err := s.manifest(ctx, spans, s.repo.addNode); err != nil {
 		return Result{}, err
 	}
@@ -90,10 +91,12 @@ func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error)
 	if err != nil {
 		return Result{}, err
 	}
+
 	// Checkpoint the finished spans, so that a later session can adopt them if the Raft command is never committed.
 	if err := s.checkpointIfDue(ctx, 1); err != nil {
 		return Result{}, err
 	}
+
 	segments, err := s.repo.w.Finish(ctx, root.ID(), table.ID(), root.Length)
 	if err != nil {
 		return Result{}, err
@@ -102,6 +105,7 @@ func (s *Session) build(ctx context.Context, want digest.Digest) (Result, error)
 	if err != nil {
 		return Result{}, err
 	}
+
 	return Result{
 		Root:   root.ID(),
 		Table:  table.ID(),

@@ -35,6 +35,7 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	if fresh, err := b.s.anyNew(rec.Refs); err != nil || !fresh {
 		return err
 	}
+
 	h, err := b.s.parse(&rec)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrFrame, err)
@@ -45,11 +46,13 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 			return err
 		}
 	}
+
 	rest := b.freeAfter(&rec)
 	plain, err := frame.Open(rest, rec.Data, b.s.Decoder)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrFrame, err)
 	}
+
 	f := receivedFrame{
 		record: b.free[:len(b.free)-len(rest)],
 		stored: rec.Data,
@@ -57,6 +60,7 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 		length: h.Plain,
 		plain:  plain,
 	}
+
 	full := len(rest) < nextFrameSpace || len(b.held)+1 == maxHeld
 	overwritten := compressed && !full || b.s.Repository.Encryption != nil
 	if overwritten {
@@ -66,6 +70,7 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 		}
 		f.plain = nil
 	}
+
 	b.held = append(b.held, f)
 	if full {
 		return b.verifyHeld(ctx)

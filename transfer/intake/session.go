@@ -115,6 +115,7 @@ func Open(ctx context.Context, c Config) (*Session, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	s := &Session{
 		Config:        c,
 		shape:         manifest.Shape{Length: c.Length, Span: int64(c.Params.Span)},
@@ -126,10 +127,12 @@ func Open(ctx context.Context, c Config) (*Session, error) {
 		pending:       make(map[int64]*pending),
 		waiting:       make(map[chunk.ID][]int64),
 	}
+
 	// NewBuilder validates the length and the parameters.
 	if _, err := manifest.NewBuilder(c.Params, c.Length, nil); err != nil {
 		return nil, err
 	}
+
 	s.lifetime, s.end = context.WithCancel(context.WithoutCancel(ctx))
 	if s.repo, err = newUploadStore(s.lifetime, c); err != nil {
 		s.end()

@@ -72,16 +72,19 @@ func parse(file io.ReaderAt, size int64) (*Manifest, error) {
 	if size > maxManifest {
 		return nil, fmt.Errorf("%w: it is longer than %d bytes", ErrDamaged, maxManifest)
 	}
+
 	var head [recordHead]byte
 	if n, _ := file.ReadAt(head[:len(magic)], 0); string(head[:n]) != magic {
 		return nil, fmt.Errorf("%w: it does not start with the manifest file header", ErrDamaged)
 	}
+
 	m := &Manifest{file: file, nodes: make(map[chunk.ID]extent)}
 	for at, count := int64(len(magic)), 0; size-at >= recordHead; count++ {
 		if n, err := file.ReadAt(head[:], at); n < recordHead {
 			return nil, err
 		}
 		at += recordHead
+
 		id := chunk.ID(head[:32])
 		n := int64(binary.LittleEndian.Uint32(head[32:]))
 		switch {
@@ -93,6 +96,7 @@ func parse(file io.ReaderAt, size int64) (*Manifest, error) {
 		case count == maxNodes:
 			return nil, fmt.Errorf("%w: it has more than %d nodes", ErrDamaged, maxNodes)
 		}
+
 		m.nodes[id] = extent{at, int(n)}
 		at += n
 	}

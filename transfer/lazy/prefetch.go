@@ -23,6 +23,7 @@ func (d *Disk) Prefetch(ctx context.Context, hint []byte) error {
 	if err != nil {
 		return err
 	}
+
 	budget := min(maxHintData, d.cacheSize/2)
 	for i, n := range order {
 		budget -= int64(d.extents[n].Length)
@@ -31,6 +32,7 @@ func (d *Disk) Prefetch(ctx context.Context, hint []byte) error {
 			break
 		}
 	}
+
 	var requests []func() error // each waits for one request; oldest first
 	for failures := d.cacheFailures.Load(); len(order) > 0 || len(requests) > 0; {
 		limit := prefetchRequests
@@ -44,9 +46,11 @@ func (d *Disk) Prefetch(ctx context.Context, hint []byte) error {
 			requests = requests[1:]
 			continue
 		}
+
 		if d.cacheFailures.Load() != failures {
 			return errors.New("the cache is full or cannot be written")
 		}
+
 		var batch []extent
 		for ; len(order) > 0 && len(batch) < prefetchBatch; order = order[1:] {
 			if e := d.extents[order[0]]; !d.cache.Has(e.ID) {
@@ -54,6 +58,7 @@ func (d *Disk) Prefetch(ctx context.Context, hint []byte) error {
 			}
 		}
 		slices.SortFunc(batch, func(a, b extent) int { return cmp.Compare(a.at, b.at) }) // names each span once
+
 		results := d.request(batch, d.backgroundSlots)
 		requests = append(requests, func() error {
 			for i, result := range results {

@@ -70,12 +70,14 @@ func (c *cursor) step(ctx context.Context) (SpanRef, error) {
 			}
 		}
 	}
+
 	for len(c.path) > 0 {
 		l := &c.path[len(c.path)-1]
 		if len(l.children) == 0 {
 			c.path = c.path[:len(c.path)-1]
 			continue
 		}
+
 		left := l.children
 		ch := left[0]
 		l.children = left[1:]
@@ -83,6 +85,7 @@ func (c *cursor) step(ctx context.Context) (SpanRef, error) {
 		if ref.Span+width(l.number-1) <= c.from {
 			continue
 		}
+
 		if l.number == 1 {
 			l.prefetch.next(ctx, left)
 			return ref, nil

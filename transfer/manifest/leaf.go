@@ -115,6 +115,7 @@ func DecodeLeaf(b []byte, p chunk.Params, length int64) (*Leaf, error) {
 		d.fail("%d entries announced in %d bytes", n, len(d.b))
 		return nil, d.err
 	}
+
 	l := &Leaf{Entries: make([]Entry, n)}
 	holes := make([]bool, len(l.Entries))
 	for i := range l.Entries {
@@ -125,6 +126,7 @@ func DecodeLeaf(b []byte, p chunk.Params, length int64) (*Leaf, error) {
 		l.Entries[i].Length = uint32(v >> 1)
 		holes[i] = v&1 == 1
 	}
+
 	for i, hole := range holes {
 		if hole {
 			continue
@@ -134,6 +136,7 @@ func DecodeLeaf(b []byte, p chunk.Params, length int64) (*Leaf, error) {
 			d.fail("chunk without id")
 		}
 	}
+
 	if err := d.end(); err != nil {
 		return nil, err
 	}
@@ -165,6 +168,7 @@ func (l *Leaf) check(p chunk.Params, length int64) error {
 		data = data || !hole
 		at = end
 	}
+
 	if at != length {
 		return invalid("entries are %d bytes, the span is %d", at, length)
 	}

@@ -63,10 +63,12 @@ func ReachTable(ctx context.Context, g Getter, r Root, table chunk.ID, v Visitor
 	if in, err := v.Enter(table); err != nil || !in {
 		return err
 	}
+
 	t, err := OpenTable(ctx, g, table, r)
 	if err != nil {
 		return err
 	}
+
 	w := reach{
 		Visitor: v,
 		get:     g,

@@ -90,6 +90,7 @@ func Extents(ctx context.Context, g Getter, r Root, off, n int64, fn func(Extent
 	if off < 0 || n < 0 || off > r.Length-n {
 		return fmt.Errorf("%w: %d bytes from %d of a disk of %d", ErrLimit, n, off, r.Length)
 	}
+
 	end := off + n
 	it := Leaves(g, r)
 	it.SeekSpan(off / r.Shape().Span)
@@ -98,6 +99,7 @@ func Extents(ctx context.Context, g Getter, r Root, off, n int64, fn func(Extent
 		if err != nil && !errors.Is(err, io.EOF) {
 			return err
 		}
+
 		start := end
 		if err == nil {
 			start = min(end, ref.Span*r.Shape().Span)
@@ -111,6 +113,7 @@ func Extents(ctx context.Context, g Getter, r Root, off, n int64, fn func(Extent
 		if off == end {
 			return nil
 		}
+
 		leaf, err := ReadLeaf(ctx, g, r, ref)
 		if err != nil {
 			return err

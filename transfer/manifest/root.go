@@ -59,6 +59,7 @@ func DecodeRoot(b []byte) (Root, error) {
 	if err := d.end(); err != nil {
 		return Root{}, err
 	}
+
 	length := le.Uint64(n[8:])
 	if length > MaxLength {
 		return Root{}, fmt.Errorf("%w: disk of %d bytes", ErrLimit, length)
@@ -77,6 +78,7 @@ func DecodeRoot(b []byte) (Root, error) {
 		Chunks: int64(le.Uint64(n[24:])),
 		Top:    top,
 	}
+
 	if le.Uint16(zero) != 0 || le.Uint32(p[20:]) != 0 {
 		return Root{}, invalid("reserved bytes of the root are not zero")
 	}

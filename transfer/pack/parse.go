@@ -26,6 +26,7 @@ func ParseDirectory(tail []byte, objectSize int64) (dir *Directory, need int64, 
 	if len(tail) < TrailerSize {
 		return nil, TrailerSize, nil
 	}
+
 	body, trailer := tail[:len(tail)-TrailerSize], tail[len(tail)-TrailerSize:]
 	size, err := parseTrailer(trailer)
 	if err != nil {
@@ -37,10 +38,12 @@ func ParseDirectory(tail []byte, objectSize int64) (dir *Directory, need int64, 
 	if int64(len(body)) < size {
 		return nil, size + TrailerSize, nil
 	}
+
 	body = body[int64(len(body))-size:]
 	if got, want := checksum(body, trailer[:8]), binary.LittleEndian.Uint32(trailer[8:]); got != want {
 		return nil, 0, fmt.Errorf("%w: directory checksum is %08x, trailer says %08x", ErrCorrupt, got, want)
 	}
+
 	dir, err = Decode(body)
 	if err != nil {
 		return nil, 0, err
@@ -81,6 +84,7 @@ func Decode(b []byte) (*Directory, error) {
 	if kind != Data && kind != Nodes || b[6] != 0 || b[7] != 0 {
 		return nil, fmt.Errorf("%w: kind %#02x, reserved %#02x%02x", ErrCorrupt, b[5], b[6], b[7])
 	}
+
 	frames := int64(le.Uint32(b[8:]))
 	chunks := int64(le.Uint32(b[12:]))
 	if frames > MaxFrames || chunks > MaxChunks {
@@ -92,6 +96,7 @@ func Decode(b []byte) (*Directory, error) {
 	if want := directorySize(int(frames), int(chunks)); int64(len(b)) != want {
 		return nil, fmt.Errorf("%w: directory is %d bytes, its counts make %d", ErrCorrupt, len(b), want)
 	}
+
 	split := directoryHeaderSize + int(frames)*frameEntrySize
 	d := &Directory{Kind: kind, Frames: make([]Frame, frames)}
 	if err := d.decodeFrames(b[directoryHeaderSize:split], decodeChunks(b[split:], int(chunks))); err != nil {
@@ -120,6 +125,7 @@ func (d *Directory) decodeFrames(b []byte, refs []chunk.Ref) error {
 		f.ID = digest.Digest(e[:digest.Size])
 		f.Offset = offset
 		f.Stored, f.Plain = le.Uint32(e[digest.Size:]), le.Uint32(e[digest.Size+4:])
+
 		n := int64(le.Uint32(e[digest.Size+8:]))
 		if n > int64(len(refs)) {
 			return fmt.Errorf("%w: frame %s has %d chunks, %d are left", ErrCorrupt, f.ID.Short(), n, len(refs))
@@ -128,6 +134,7 @@ func (d *Directory) decodeFrames(b []byte, refs []chunk.Ref) error {
 		if err := f.check(); err != nil {
 			return err
 		}
+
 		if _, twice := seen[f.ID]; twice {
 			return fmt.Errorf("%w: frame %s twice", ErrCorrupt, f.ID.Short())
 		}
@@ -137,6 +144,7 @@ func (d *Directory) decodeFrames(b []byte, refs []chunk.Ref) error {
 			return fmt.Errorf("%w: frames of more than %d bytes", ErrLimit, MaxObject)
 		}
 	}
+
 	if len(refs) != 0 {
 		return fmt.Errorf("%w: %d chunks belong to no frame", ErrCorrupt, len(refs))
 	}

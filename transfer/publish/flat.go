@@ -18,18 +18,21 @@ func flat(ctx context.Context, src Source, buf []byte) (digest.Digest, error) {
 	h := sha256.New()
 	size := src.Size()
 	zeros := make([]byte, 64<<10)
+
 	for at := int64(0); at < size; {
 		start, end, err := src.NextData(at)
 		if err != nil {
 			return digest.Digest{}, fmt.Errorf("find data at %d: %w", at, err)
 		}
 		start, end = min(max(start, at), size), min(end, size)
+
 		for ; at < start; at += min(int64(len(zeros)), start-at) {
 			if err := ctx.Err(); err != nil {
 				return digest.Digest{}, err
 			}
 			h.Write(zeros[:min(int64(len(zeros)), start-at)])
 		}
+
 		for at < end {
 			if err := ctx.Err(); err != nil {
 				return digest.Digest{}, err
@@ -45,5 +48,6 @@ func flat(ctx context.Context, src Source, buf []byte) (digest.Digest, error) {
 			at += int64(len(b))
 		}
 	}
+
 	return digest.FromBytes(h.Sum(nil))
 }

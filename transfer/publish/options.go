@@ -118,6 +118,7 @@ func (o Options) withDefaults() (Options, error) {
 	set(&o.InFlight, usualBatches)
 	set(&o.Batch, 4<<20)
 	set(&o.Frame, 512<<10)
+
 	if err := o.Params.Validate(); err != nil {
 		return o, err
 	}
@@ -125,6 +126,7 @@ func (o Options) withDefaults() (Options, error) {
 	if o.Workers == 0 {
 		o.Workers = o.defaultWorkers()
 	}
+
 	switch {
 	case o.Pool == nil && o.Budget == nil:
 		return o, fmt.Errorf("publish without a buffer pool")

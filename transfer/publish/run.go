@@ -75,6 +75,7 @@ func newRun(src Source, opts Options) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if opts.Nodes == nil {
 		opts.Nodes = func(context.Context, chunk.ID, []byte) error { return nil }
 	}
@@ -82,6 +83,7 @@ func newRun(src Source, opts Options) (*run, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r := &run{
 		opts:        opts,
 		src:         src,
@@ -94,6 +96,7 @@ func newRun(src Source, opts Options) (*run, error) {
 		meter:       meter{now: Progress{Total: src.Size()}, callback: opts.Progress},
 		result:      Result{Size: src.Size()},
 	}
+
 	if opts.Progress != nil {
 		if err := r.measureAllocation(); err != nil {
 			r.known.Close()

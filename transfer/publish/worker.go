@@ -101,6 +101,7 @@ func (w *worker) span(ctx context.Context, span int64) error {
 			return nil
 		}
 	}
+
 	p := w.begin(span, early)
 	var reported, unreported int64
 	remaining := w.allocated[span]
@@ -112,6 +113,7 @@ func (w *worker) span(ctx context.Context, span int64) error {
 			remaining = remaining - unreported
 			unreported = 0
 		}
+
 		if c.Hole {
 			p.leaf.AddHole(uint32(c.Length))
 			return nil
@@ -122,6 +124,7 @@ func (w *worker) span(ctx context.Context, span int64) error {
 		return fmt.Errorf("span %d: %w", span, err)
 	}
 	w.meter.add(Progress{BytesRead: length - reported, DataBytes: p.leaf.Sums().Bytes, AllocatedRead: remaining})
+
 	if err := w.checkSource(); err != nil {
 		return err
 	}

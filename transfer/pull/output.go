@@ -63,6 +63,7 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 			return nil, fmt.Errorf("output: %w", err)
 		}
 	}
+
 	features, err := hostfs.Probe(filepath.Dir(o.name))
 	if err != nil {
 		return nil, fmt.Errorf("output: %w", err)
@@ -74,6 +75,7 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 	if st == nil {
 		o.mode = features.Mode
 	}
+
 	dir, base := filepath.Split(o.name)
 	prefix := filepath.Join(dir, "."+base+"."+root.Short())
 	if layout != nil {
@@ -350,12 +352,14 @@ func (o *output) close(complete bool) (err error) {
 			err = errors.Join(err, fmt.Errorf("output: %w", failed))
 		}
 	}()
+
 	if complete {
 		err = o.finish()
 	}
 	if complete && o.name != "" {
 		err = errors.Join(err, o.setMode(o.file, o.mode))
 	}
+
 	lost := o.syncer.end(o.file)
 	if lost != nil && o.name != "" {
 		// Data that failed to sync is still correct in the page cache, so the next run would wrongly resume from it.
@@ -364,15 +368,18 @@ func (o *output) close(complete bool) (err error) {
 	if err = errors.Join(err, lost); err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
+
 	if !complete || o.name == "" {
 		return nil
 	}
+
 	if err = hostfs.Flush(o.file); err == nil {
 		err = o.rename()
 	}
 	if err != nil {
 		return fmt.Errorf("output: %w", err)
 	}
+
 	o.removeLeftovers()
 	if o.syncer.off {
 		return nil

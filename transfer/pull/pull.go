@@ -221,6 +221,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 	parent := ctx
 	ctx, cancel := context.WithCancel(ctx) // fill also cancels it
 	defer cancel()                         // aborts the manifest stream
+
 	stream, err := p.tree(ctx)
 	if err != nil {
 		return fmt.Errorf("read manifest: %w", err)
@@ -229,6 +230,7 @@ func (p *puller) run(ctx context.Context) (err error) {
 	if p.root, err = manifest.Open(ctx, p.streamed(stream), p.o.Root); err != nil {
 		return classify(err)
 	}
+
 	layout, err := p.layout()
 	if err != nil {
 		return err
@@ -243,12 +245,14 @@ func (p *puller) run(ctx context.Context) (err error) {
 	if p.o.Repack != nil && p.out.name == "" {
 		return fmt.Errorf("output %s: %w", p.o.Out, errInPlace)
 	}
+
 	if err := p.fill(ctx, cancel, stream); err != nil {
 		return err
 	}
 	if p.o.SeedDone != nil {
 		p.o.SeedDone()
 	}
+
 	if p.o.Repack == nil {
 		return nil
 	}
@@ -265,19 +269,23 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 	if p.seed != nil {
 		defer p.seed.Close()
 	}
+
 	p.cloneAlign = p.probeCloning()
 	if p.cloneAlign > 0 {
 		p.uncached, _ = hostfs.ReopenDirect(p.out.file)
 		defer p.uncached.Close()
 	}
+
 	if p.o.Seed == nil || p.seed != nil {
 		return p.pipeline(ctx, cancel, p.streamed(stream))
 	}
+
 	kept, err := newSpool(p.o.TempDir, p.streamed(stream))
 	if err != nil {
 		return err
 	}
 	defer kept.close()
+
 	if p.deltas != nil {
 		p.deltas.base.Offsets = idset.New(p.o.TempDir, idsInMemory)
 		defer p.deltas.base.Offsets.Close()
@@ -286,6 +294,7 @@ func (p *puller) fill(ctx context.Context, cancel func(), stream NodeReader) (er
 		p.seed = idset.New(p.o.TempDir, idsInMemory)
 		defer p.seed.Close()
 	}
+
 	if err := p.copyFromSeed(ctx, kept); err != nil {
 		return err
 	}

@@ -45,6 +45,7 @@ func (p *puller) loadKnown(ctx context.Context) error {
 func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 	first := idset.New(p.o.TempDir, idsInMemory)
 	defer first.Close()
+
 	err := manifest.Walk(ctx, nodes, p.root, func(n int64, leaf *manifest.Leaf) error {
 		if err := p.add(span{n, leaf}); err != nil {
 			return err
@@ -66,10 +67,12 @@ func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 	if err != nil {
 		return classify(err)
 	}
+
 	var tree *manifest.Builder // computes the seed's root; nil without deltas or if the seed's size is invalid
 	if p.deltas != nil {
 		tree, _ = manifest.NewBuilder(p.root.Params, p.o.Seed.Size(), func(context.Context, chunk.ID, []byte) error { return nil })
 	}
+
 	g, chunkCtx := errgroup.WithContext(ctx)
 	var next atomic.Int64
 	for range p.o.Workers {
@@ -78,6 +81,7 @@ func (p *puller) copyFromSeed(ctx context.Context, nodes *spool) error {
 	if err := g.Wait(); err != nil || tree == nil {
 		return err
 	}
+
 	root, err := tree.Finish(ctx)
 	if err == nil {
 		p.deltas.root = root.ID()
@@ -92,6 +96,7 @@ func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset
 	if err != nil {
 		return err
 	}
+
 	size := p.o.Seed.Size()
 	span := int64(params.Span)
 	for {
@@ -99,6 +104,7 @@ func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset
 		if start >= size {
 			return nil
 		}
+
 		var leaf manifest.Leaf
 		err := cutter.Span(ctx, p.o.Seed, start, min(span, size-start), func(piece chunk.Piece, data []byte) error {
 			if piece.Hole {
@@ -113,6 +119,7 @@ func (p *puller) chunkSeed(ctx context.Context, next *atomic.Int64, first *idset
 			}
 			return p.fromSeed(piece.ID, start+piece.Offset, data, first)
 		})
+
 		if err == nil && tree != nil {
 			_, _ = tree.AddLeaf(ctx, start/span, &leaf) // on error, the root matches no version and the source guesses the base
 		}

@@ -121,6 +121,7 @@ func (p *puller) planWindows(ctx context.Context, nodes manifest.Getter, emit fu
 			if e.Hole() {
 				continue
 			}
+
 			if win == nil {
 				win = &window{job: newJob(windowSize), fetched: make(chan struct{})}
 			}
@@ -136,6 +137,7 @@ func (p *puller) planWindows(ctx context.Context, nodes manifest.Getter, emit fu
 		}
 		return nil
 	})
+
 	if err != nil || win == nil {
 		return err
 	}
@@ -162,11 +164,13 @@ func (p *puller) writeWindows(ctx context.Context, w io.Writer, ordered <-chan *
 		if win == nil {
 			return writeZeros(ctx, w, p.root.Length-written)
 		}
+
 		select {
 		case <-win.fetched:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+
 		data := win.data
 		for _, e := range win.extents {
 			if err := writeZeros(ctx, w, e.at-written); err != nil {
@@ -178,6 +182,7 @@ func (p *puller) writeWindows(ctx context.Context, w io.Writer, ordered <-chan *
 			data = data[e.length:]
 			written = e.at + e.length
 		}
+
 		buffers.Put(new(win.data))
 		p.window.Release()
 	}

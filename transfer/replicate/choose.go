@@ -54,12 +54,14 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 	if d.r.relayed.Load() {
 		return splitUpstream(complete)
 	}
+
 	n := min(maxActiveSources, len(complete))
 	chosen, standby = complete[:n:n], complete[n:]
 	hasCosts := slices.ContainsFunc(complete, (*sourceState).hasLinkCost)
 	if len(standby) == 0 || !hasCosts && len(d.peers) > 0 {
 		return chosen, standby
 	}
+
 	now := d.r.sourceSet.now()
 	chosen = slices.Clone(chosen)
 	standby = slices.Clone(standby)
@@ -77,6 +79,7 @@ func (d *dispatcher) choose(complete []*sourceState) (chosen, standby []*sourceS
 			chosen[at], standby[i] = s, chosen[at]
 		}
 	}
+
 	if trial >= 0 {
 		chosen, standby = append(chosen, standby[trial]), slices.Delete(standby, trial, trial+1)
 	}

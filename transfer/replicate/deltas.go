@@ -80,6 +80,7 @@ func (d *deltas) begin(ctx context.Context, f *request) (_ context.Context, fetc
 	if d.policy == nil || !ok || !source.SendsDeltas() {
 		return ctx, f.from.Fetch, func() {}
 	}
+
 	ctx, request := d.policy.Begin(ctx)
 	f.deltas = request.Deltas
 	return ctx, func(ctx context.Context, want []chunk.ID, fn func([]Arrived) error) (missing []chunk.ID, err error) {
@@ -93,6 +94,7 @@ func (d *deltas) begin(ctx context.Context, f *request) (_ context.Context, fetc
 		if !request.Deltas {
 			return f.from.Fetch(ctx, want, measured)
 		}
+
 		undecoded := map[chunk.ID]bool{}
 		missing, err = source.FetchDeltas(ctx, d.BaseID, want, f.spans, func(frames []Arrived) (err error) {
 			for i := 0; i < len(frames) && err == nil; i++ {
@@ -107,6 +109,7 @@ func (d *deltas) begin(ctx context.Context, f *request) (_ context.Context, fetc
 		if err != nil || len(undecoded) == 0 {
 			return missing, err
 		}
+
 		var again []chunk.ID
 		for _, id := range want {
 			if undecoded[id] {

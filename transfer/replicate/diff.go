@@ -88,6 +88,7 @@ func (s *differ) add(ctx context.Context, p spanLeaves) error {
 func (s *differ) spans(ctx context.Context) error {
 	batch := s.batch
 	s.batch = s.batch[:0]
+
 	ids := make([]chunk.ID, 0, 2*len(batch))
 	for _, b := range batch {
 		ids = append(ids, b.leaf.ID, b.table.ID)
@@ -95,6 +96,7 @@ func (s *differ) spans(ctx context.Context) error {
 	if err := s.get.prefetch(ctx, ids); err != nil {
 		return err
 	}
+
 	var pieces []*piece
 	for _, b := range batch {
 		leaf, err := manifest.ReadLeaf(ctx, s.get, s.root, b.leaf)
@@ -111,6 +113,7 @@ func (s *differ) spans(ctx context.Context) error {
 		}
 	}
 	s.get.forget(ids)
+
 	if len(pieces) == 0 {
 		return nil
 	}

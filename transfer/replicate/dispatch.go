@@ -62,6 +62,7 @@ func (d *dispatcher) run(ctx context.Context, found <-chan []*piece) error {
 	defer d.end(cancel)
 	tick := time.NewTicker(tickInterval)
 	defer tick.Stop()
+
 	for {
 		if err := d.launch(ctx); err != nil {
 			return err
@@ -73,6 +74,7 @@ func (d *dispatcher) run(ctx context.Context, found <-chan []*piece) error {
 		if err := d.checkStuck(); err != nil {
 			return err
 		}
+
 		in := found
 		if len(d.open) >= maxOpen {
 			in = nil

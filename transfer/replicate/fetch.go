@@ -47,6 +47,7 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 	stall := cmp.Or(d.stall, r.o.Stall())
 	stallTimer := &stallTimer{after: stall, timer: time.AfterFunc(stall, func() { cancel(errStalled) })}
 	defer stallTimer.timer.Stop()
+
 	began := r.sourceSet.now()
 	var received atomic.Int64
 	var targetErr atomic.Pointer[error]
@@ -59,9 +60,11 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 	if d.extra {
 		receiving = buffer.WithExtra(watched)
 	}
+
 	_, failed = d.fetch(receiving, ids, func(frames []Arrived) error {
 		stallTimer.pause()
 		defer stallTimer.resume()
+
 		var stored int64
 		for _, f := range frames {
 			stored += int64(len(f.Stored))
@@ -74,12 +77,14 @@ func (r *run) fetchFrom(ctx context.Context, s *sourceState, ids []chunk.ID, lim
 		if all > limit {
 			return fmt.Errorf("%w: response exceeds %d bytes", ErrCorrupt, limit)
 		}
+
 		err := r.accept(watched, s, frames, d)
 		if err != nil && !errors.Is(err, ErrCorrupt) {
 			targetErr.CompareAndSwap(nil, &err)
 		}
 		return err
 	})
+
 	switch {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)

@@ -87,9 +87,11 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 			want = append(want, id)
 		}
 	}
+
 	if err := n.fromUpstream(ctx, want, left); err != nil {
 		return err
 	}
+
 	lacks := map[*sourceState]bool{}
 	for len(left) > 0 {
 		var delay time.Duration // until the next attempt; 0: no source is worth retrying
@@ -106,6 +108,7 @@ func (n *nodes) fetch(ctx context.Context, ids []chunk.ID) error {
 				delay = max(delay, retryDelay)
 			}
 		}
+
 		if len(left) == 0 {
 			return nil
 		}
@@ -128,6 +131,7 @@ func (n *nodes) fetchFromSource(ctx context.Context, s *sourceState, want []chun
 			ids = append(ids, id)
 		}
 	}
+
 	r := n.r
 	failures := r.sourceSet.failureCount(s)
 	limit := (2*int64(len(ids)) + 1) * manifest.MaxNode
@@ -135,11 +139,13 @@ func (n *nodes) fetchFromSource(ctx context.Context, s *sourceState, want []chun
 	defer r.countRequest(s, -1)
 	ctx, end := r.sourceSet.contextFor(ctx, s)
 	defer end()
+
 	d := delivery{kind: pack.Nodes, sink: nodeSink{r, s, left}, each: n.keep}
 	if s.peer != nil {
 		d.stall = minPeerTimeout // give up on a peer early, since a complete source also has the nodes
 	}
 	failed, err := r.fetchFrom(ctx, s, ids, limit, d)
+
 	if errors.Is(err, errGone) {
 		return backoffBase, nil // the next refresh may bring another source
 	}
@@ -150,6 +156,7 @@ func (n *nodes) fetchFromSource(ctx context.Context, s *sourceState, want []chun
 		r.sourceSet.succeeded(s)
 		return 0, nil
 	}
+
 	delay := r.sourceSet.failed(s, failures, len(left) < len(ids), failed)
 	r.retried(s, r.sourceSet.fault(s))
 	if !r.sourceSet.usable(s) {

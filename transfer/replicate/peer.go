@@ -93,6 +93,7 @@ func (d *dispatcher) handlePoll(h pollResult) {
 	if m.stopListening == nil {
 		return
 	}
+
 	if h.err != nil {
 		m.failedPolls++
 		if m.failedPolls == maxFailedPolls {
@@ -100,6 +101,7 @@ func (d *dispatcher) handlePoll(h pollResult) {
 		}
 		return
 	}
+
 	m.failedPolls = 0
 	m.responded = true
 	m.serving.Store(h.have.Epoch != 0)
@@ -110,6 +112,7 @@ func (d *dispatcher) handlePoll(h pollResult) {
 		m.own = 0
 		m.from = now
 	}
+
 	hasNew := false
 	for _, s := range h.have.Spans {
 		was := m.have[s.Span]
@@ -122,6 +125,7 @@ func (d *dispatcher) handlePoll(h pollResult) {
 			m.own += d.owned(m, s.Span, s.Mask&^was)
 		}
 	}
+
 	if hasNew {
 		m.lastAnnounced = now
 	}

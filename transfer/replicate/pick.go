@@ -289,6 +289,7 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 	if !d.planDone {
 		return nil
 	}
+
 	now := d.r.sourceSet.now()
 	for _, p := range slices.Backward(d.open) {
 		if p.requests == 0 || !d.serves(s, p) || s.peer == nil && d.designee(p.Piece, nil) != nil {
@@ -300,6 +301,7 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 			}
 			continue
 		}
+
 		f := d.requestFor(p)
 		if f == nil || f.indexing(now) || len(d.r.wants.remaining(p)) == 0 {
 			continue
@@ -311,6 +313,7 @@ func (d *dispatcher) overdue(s *sourceState) *piece {
 			}
 			continue
 		}
+
 		transferTime, known := s.speed.transferTime(p.stored)
 		if !known {
 			transferTime = unmeasuredTimeout / overdueFactor

@@ -60,6 +60,7 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 		connections: d.connections(s),
 		failures:    d.r.sourceSet.failureCount(s),
 	}
+
 	chunks := 0
 	for _, p := range pieces {
 		chunks += p.chunks
@@ -73,11 +74,13 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 	if len(f.ids) == 0 { // all chunks have already arrived
 		return nil
 	}
+
 	ctx, f.cancel = context.WithCancelCause(ctx)
 	ctx, fetch, end := d.r.deltas.begin(ctx, f)
 	d.requests[f] = true
 	s.inFlight++
 	d.r.countRequest(s, 1)
+
 	extra := len(d.requests) > maxRequests
 	d.work.Go(func() {
 		defer f.cancel(nil)
@@ -172,10 +175,12 @@ func (d *dispatcher) handleResult(l requestResult) error {
 	s.ended = true
 	d.countDelivered(l.request)
 	d.r.countRequest(s, -1)
+
 	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) &&
 		!errors.Is(l.err, errSlow) && !errors.Is(l.err, errDuplicate) && !errors.Is(l.err, errGone) {
 		return l.err
 	}
+
 	d.collectPieces()
 	d.recordOutcome(l)
 	for _, p := range l.pieces {

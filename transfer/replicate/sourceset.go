@@ -82,6 +82,7 @@ func linkCostOf(s Source) uint32 {
 func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	listed := map[*sourceState]bool{}
 	order := map[*sourceState]int{}
 	p.all = slices.Clone(p.all) // callers of list may still be reading the old slice
@@ -104,6 +105,7 @@ func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 			old.linkCost.Store(linkCostOf(s))
 		}
 	}
+
 	for _, s := range p.all {
 		s.gone = !listed[s]
 	}
@@ -112,6 +114,7 @@ func (p *sourceSet) refresh(sources []Source) (added []*sourceState) {
 			cancel(errGone)
 		}
 	}
+
 	slices.SortStableFunc(p.all, func(a, b *sourceState) int { return cmp.Compare(order[a], order[b]) })
 	return added
 }

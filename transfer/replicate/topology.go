@@ -76,6 +76,7 @@ func (d *dispatcher) selectSources(all []Source) []Source {
 		}
 		*t = topology{large: true, lastChosen: map[string]time.Time{}, delivered: map[string]int64{}, rotated: now}
 	}
+
 	var selected, ahead, started []Source
 	finished := map[string]bool{} // by name, since a region may have several nodes
 	for _, s := range all {
@@ -90,10 +91,12 @@ func (d *dispatcher) selectSources(all []Source) []Source {
 		}
 	}
 	pending := len(all) - len(selected) - len(started)
+
 	slices.SortFunc(started, func(a, b Source) int { return cmp.Compare(orderOf(a), orderOf(b)) })
 	earlier, _ := slices.BinarySearchFunc(started, d.r.o.Order, func(s Source, own uint64) int {
 		return cmp.Compare(orderOf(s), own)
 	})
+
 	if !t.outer() {
 		t.supplied = now
 	}
@@ -110,6 +113,7 @@ func (d *dispatcher) selectSources(all []Source) []Source {
 			t.peers = append(t.peers, keyOf(s))
 		}
 	}
+
 	for _, s := range started {
 		if slices.Contains(t.peers, keyOf(s)) {
 			selected = append(selected, s)

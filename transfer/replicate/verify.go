@@ -69,6 +69,7 @@ func (r *run) verifyChunks(ctx context.Context, stored []byte, refs []chunk.Ref,
 	if len(refs) > manifest.MaxFrameChunks {
 		return fmt.Errorf("%w: a frame of %d chunks", ErrCorrupt, len(refs))
 	}
+
 	var room []byte
 	select {
 	case room = <-r.decodeBuffer:
@@ -80,6 +81,7 @@ func (r *run) verifyChunks(ctx context.Context, stored []byte, refs []chunk.Ref,
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
 	}
+
 	var h chunk.Hasher
 	left := plain
 	for _, ref := range refs {
@@ -92,11 +94,13 @@ func (r *run) verifyChunks(ctx context.Context, stored []byte, refs []chunk.Ref,
 	if len(left) > 0 {
 		return fmt.Errorf("%w: a frame is longer than its chunks", ErrCorrupt)
 	}
+
 	for i, id := range h.IDs() {
 		if id != refs[i].ID {
 			return fmt.Errorf("%w: chunk %s", ErrCorrupt, refs[i].ID.Short())
 		}
 	}
+
 	if each == nil {
 		return nil
 	}

@@ -57,6 +57,7 @@ func (w *Writer) adoptPacks(ctx context.Context, kind pack.Kind, epoch uint64, s
 	var found Adopted
 	g, gctx := errgroup.WithContext(ctx)
 	g.SetLimit(w.repo.ReadLink().Requests(parallelAdoptions))
+
 	dir := w.repo.Keys.Packs(kind, epoch)
 	w.repo.requests.Add(1)
 	err := w.repo.Store.List(gctx, dir, "", func(info blobstore.Info) error {
@@ -75,12 +76,14 @@ func (w *Writer) adoptPacks(ctx context.Context, kind pack.Kind, epoch uint64, s
 		})
 		return nil
 	})
+
 	if gerr := g.Wait(); gerr != nil {
 		err = gerr
 	}
 	if err != nil {
 		return found, err
 	}
+
 	if err := w.indexing.Acquire(ctx, 1); err != nil {
 		return found, err
 	}

@@ -37,6 +37,7 @@ func (c ChunkReader) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byt
 		offset uint32
 		dst    []byte
 	}
+
 	var frames []index.Location
 	parts := map[digest.Digest][]part{}
 	for _, ref := range refs {
@@ -53,6 +54,7 @@ func (c ChunkReader) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byt
 		parts[loc.FrameID] = append(parts[loc.FrameID], part{loc.PlainOffset, dst[:ref.Length]})
 		dst = dst[ref.Length:]
 	}
+
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(parallelFrameReads)
 	for _, loc := range frames {

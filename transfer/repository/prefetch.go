@@ -32,9 +32,11 @@ func (v *View) Prefetch(ctx context.Context, ids []chunk.ID) (n int) {
 		}
 		wanted[loc.FrameID] = append(wanted[loc.FrameID], i)
 	}
+
 	if len(read) < 2 { // one frame is read as fast by Node
 		return len(ids)
 	}
+
 	err := v.ReadFrames(ctx, read, ReadOptions{}, func(loc index.Location, stored, _ []byte) error {
 		plain, err := frame.Decode(nil, stored, v.Decoder)
 		if err != nil {

@@ -151,6 +151,7 @@ func (r *Repository) readGroups(ctx context.Context, plan readPlan, mem *buffer.
 	for i := range n {
 		free <- mem.Bytes()[i*bufferSize : (i+1)*bufferSize]
 	}
+
 	g, ctx := errgroup.WithContext(ctx)
 	queue := make(chan fetched, n)
 	g.Go(func() error {
@@ -166,6 +167,7 @@ func (r *Repository) readGroups(ctx context.Context, plan readPlan, mem *buffer.
 		}
 		return nil
 	})
+
 	g.Go(func() error {
 		for f := range queue {
 			select {
@@ -180,6 +182,7 @@ func (r *Repository) readGroups(ctx context.Context, plan readPlan, mem *buffer.
 		}
 		return nil
 	})
+
 	return g.Wait()
 }
 

@@ -32,6 +32,7 @@ func (r *Repository) Salvage(ctx context.Context, p index.Pack, dir *pack.Direct
 		if !slices.Contains(wantedChunks, true) {
 			continue
 		}
+
 		stored := make([]byte, f.Stored)
 		switch err := r.readRange(ctx, frameLocation(p, f), f.Offset, stored); {
 		case err == nil:

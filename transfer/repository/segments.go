@@ -108,12 +108,14 @@ func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path stri
 		return segmentError(key, err)
 	}
 	defer body.Close()
+
 	tmp, err := os.CreateTemp(r.Cache, fetchPrefix)
 	if err != nil {
 		return fmt.Errorf("cache index segment: %w", err)
 	}
 	defer os.Remove(tmp.Name()) // does nothing after the rename
 	defer tmp.Close()
+
 	hash := sha256.New()
 	if _, err := io.Copy(io.MultiWriter(tmp, hash), io.LimitReader(body, index.MaxSegment+1)); err != nil {
 		return segmentError(key, err)
@@ -121,6 +123,7 @@ func (r *Repository) fetchSegment(ctx context.Context, ref SegmentRef, path stri
 	if got := digest.Digest(hash.Sum(nil)); got != ref.ID {
 		return fmt.Errorf("%w: index segment %s has digest %s", ErrDamaged, key, got.Short())
 	}
+
 	if err := errors.Join(tmp.Sync(), tmp.Close()); err != nil {
 		return fmt.Errorf("cache index segment: %w", err)
 	}

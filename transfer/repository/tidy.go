@@ -29,21 +29,25 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 	if len(picked)+len(own) < tidyAt {
 		return Tidy{Own: own, Add: own}, nil
 	}
+
 	if err := w.indexing.Acquire(ctx, 1); err != nil {
 		return Tidy{}, err
 	}
 	defer w.indexing.Release(1)
+
 	w.mu.Lock()
 	var all []*index.Segment
 	for _, s := range w.uploaded {
 		all = append(all, s.open)
 	}
 	w.mu.Unlock()
+
 	out := Tidy{Own: own}
 	for _, i := range picked {
 		all = append(all, live.segments[i])
 		out.Remove = append(out.Remove, live.refs[i].ID)
 	}
+
 	iw := index.NewWriter(w.dir, 0)
 	defer iw.Abort()
 	if err := index.Merge(iw, nil, all...); err != nil {
@@ -53,6 +57,7 @@ func (w *Writer) Tidy(ctx context.Context, live *View, own []SegmentRef) (Tidy, 
 	if err != nil {
 		return Tidy{}, err
 	}
+
 	out.Add, err = w.uploadFiles(ctx, files)
 	return out, err
 }

@@ -110,6 +110,7 @@ func (v *View) Replaces(ctx context.Context, dir *pack.Directory, needed func(ch
 			}
 		}
 	}
+
 	frameKey := func(loc index.Location) chunk.ID {
 		return digest.Of(fmt.Append(nil, v.packKey(loc), " ", loc.FrameOffset))
 	}
@@ -126,6 +127,7 @@ func (v *View) Replaces(ctx context.Context, dir *pack.Directory, needed func(ch
 	if err != nil || found < len(ids) {
 		return false, nil, err
 	}
+
 	for p, locs := range unread {
 		if err := v.VerifyFrames(ctx, locs); v.ObjectFault(ctx, err) {
 			return false, &p, nil
@@ -181,12 +183,14 @@ func (v *View) Confirm(ctx context.Context, t Tidy, root, table chunk.ID) (lost 
 	if err := own.Packs(func(_ int, p index.Pack, _ *pack.Directory) error { isOwn[p] = true; return nil }); err != nil {
 		return nil, err
 	}
+
 	both := *own
 	both.set = v.set.After(own.set)
 	packs, err := both.PacksOf(ctx, root, table)
 	if err != nil {
 		return slices.DeleteFunc(packs, func(p index.Pack) bool { return isOwn[p] }), err
 	}
+
 	var mu sync.Mutex
 	var absent error
 	g, ctx := errgroup.WithContext(ctx)
@@ -204,6 +208,7 @@ func (v *View) Confirm(ctx context.Context, t Tidy, root, table chunk.ID) (lost 
 			return nil
 		})
 	}
+
 	for _, p := range packs {
 		if key := v.Keys.Pack(p.Kind, p.Epoch, p.ID); isOwn[p] {
 			stat(key, p.Size)
@@ -214,6 +219,7 @@ func (v *View) Confirm(ctx context.Context, t Tidy, root, table chunk.ID) (lost 
 	for _, s := range slices.Compact(slices.Concat(t.Own, t.Add)) {
 		stat(v.Keys.Segment(s.Epoch, s.ID), s.Size)
 	}
+
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}

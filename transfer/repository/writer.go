@@ -122,11 +122,13 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 	if o.Pool == nil {
 		return nil, errors.New("repository writer needs a pool")
 	}
+
 	var link *inflight.Link
 	if o.InFlight <= 0 {
 		o.InFlight = defaultInFlight
 		_, link = limit.Links(r.Store)
 	}
+
 	w := &Writer{
 		repo:     r,
 		opts:     o,
@@ -144,6 +146,7 @@ func (r *Repository) NewWriter(ctx context.Context, o WriterOptions) (*Writer, e
 	if w.dir, err = r.writerDir(); err != nil {
 		return nil, err
 	}
+
 	w.ctx, w.cancel = context.WithCancelCause(ctx)
 	w.nodes = newNodeFramer(w)
 	w.work.Go(w.releaseIdle)
@@ -184,6 +187,7 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 	if err := w.failed(); err != nil {
 		return false, err
 	}
+
 	p := w.fillingPack(streamOf(kind, lane))
 	if p == nil {
 		return false, nil
@@ -200,6 +204,7 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 		w.send(p)
 		return false, nil
 	}
+
 	at := p.builder.Len()
 	if err := p.builder.Add(lane, stored, id, plain, refs); err != nil {
 		return false, err
@@ -207,11 +212,13 @@ func (w *Writer) tryAdd(kind pack.Kind, lane uint64, stored []byte, id digest.Di
 	if p.builder.Len() == at {
 		return true, nil // the pack holds it already
 	}
+
 	p.frames = append(p.frames, p.builder.Last())
 	p.last = time.Now()
 	for _, ref := range refs {
 		w.pending.Set(ref.ID, frameRef{p, len(p.frames) - 1})
 	}
+
 	w.stats.frames.Add(1)
 	w.stats.plain.Add(int64(plain))
 	w.stats.stored.Add(int64(len(stored)))

@@ -33,18 +33,21 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	defer context.AfterFunc(w.ctx, func() { cancel(context.Cause(w.ctx)) })()
+
 	select {
 	case w.opening <- struct{}{}:
 		defer func() { <-w.opening }()
 	case <-ctx.Done():
 		return context.Cause(ctx)
 	}
+
 	w.mu.Lock()
 	filling := w.fillingPack(s) != nil
 	w.mu.Unlock()
 	if filling {
 		return nil
 	}
+
 	size := dataBuffer
 	if s.kind == pack.Nodes {
 		size = nodeBuffer
@@ -56,6 +59,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 		}
 		return fmt.Errorf("allocate memory for a pack: %w", err)
 	}
+
 	p := &openPack{
 		stream:  s,
 		extra:   extra,
@@ -64,6 +68,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 		last:    time.Now(),
 		done:    make(chan struct{}),
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if err := w.failed(); err != nil {

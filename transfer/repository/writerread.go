@@ -44,6 +44,7 @@ func (w *Writer) LookupAll(ids []chunk.ID, found func(i int, loc index.Location)
 func (w *Writer) lookupOwn(ids []chunk.ID, each func(i int, loc index.Location) error) (absent []chunk.ID, at []int, err error) {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
+
 	for i, id := range ids {
 		if p, ok := w.pending.Get(id); ok {
 			f := &p.pack.frames[p.frame]
@@ -60,6 +61,7 @@ func (w *Writer) lookupOwn(ids []chunk.ID, each func(i int, loc index.Location) 
 			}
 			continue
 		}
+
 		loc, ok, err := w.ownLocked(id)
 		if err != nil {
 			return nil, nil, err

@@ -23,10 +23,12 @@ func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
 		return nil, err
 	}
 	defer w.indexing.Release(1)
+
 	sent, err := w.sendAll(ctx)
 	if err != nil {
 		return nil, err
 	}
+
 	if err := w.spill(sent); err != nil {
 		return nil, err
 	}
@@ -34,12 +36,14 @@ func (w *Writer) Segment(ctx context.Context) ([]SegmentRef, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if err := w.await(ctx, sent); err != nil {
 		return nil, err
 	}
 	if err := w.uploadLocal(ctx, replaced); err != nil {
 		return nil, err
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	refs := make([]SegmentRef, len(w.uploaded))
@@ -88,6 +92,7 @@ func (w *Writer) merge(local []localSegment, small []ownSegment) error {
 	for _, s := range small {
 		all = append(all, s.open)
 	}
+
 	iw := index.NewWriter(w.dir, 0)
 	defer iw.Abort()
 	if err := index.Merge(iw, nil, all...); err != nil {
@@ -97,13 +102,16 @@ func (w *Writer) merge(local []localSegment, small []ownSegment) error {
 	if err != nil {
 		return err
 	}
+
 	merged, err := openLocal(files)
 	if err != nil {
 		return err
 	}
+
 	w.mu.Lock()
 	w.local = merged // they list every pack that local listed
 	w.mu.Unlock()
+
 	for _, s := range local {
 		s.open.Close()
 		if !slices.ContainsFunc(merged, func(m localSegment) bool { return m.file.ID == s.file.ID }) {
@@ -118,6 +126,7 @@ func (w *Writer) uploadLocal(ctx context.Context, replaced []ownSegment) error {
 	w.mu.Lock()
 	local := w.local
 	w.mu.Unlock()
+
 	var done []ownSegment
 	for _, s := range local {
 		ref := SegmentRef{Epoch: w.opts.Epoch, ID: s.file.ID, Size: s.file.Size, Chunks: int64(s.file.Chunks)}
@@ -129,10 +138,12 @@ func (w *Writer) uploadLocal(ctx context.Context, replaced []ownSegment) error {
 		_ = os.Rename(s.file.Path, w.repo.segmentPath(ref.ID))
 		done = append(done, ownSegment{ref: ref, open: s.open})
 	}
+
 	gone := make(map[digest.Digest]bool)
 	for _, s := range replaced {
 		gone[s.ref.ID] = true
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	kept := make([]ownSegment, 0, len(w.uploaded)+len(done))
@@ -143,6 +154,7 @@ func (w *Writer) uploadLocal(ctx context.Context, replaced []ownSegment) error {
 	}
 	w.uploaded = append(kept, done...)
 	w.local = w.local[len(local):]
+
 	for _, s := range replaced {
 		s.open.Close()
 	}
@@ -189,6 +201,7 @@ func (w *Writer) spill(sent []*openPack) error {
 	if len(all) == 0 {
 		return nil
 	}
+
 	iw := index.NewWriter(w.dir, 0)
 	defer iw.Abort()
 	chunks := 0
@@ -203,6 +216,7 @@ func (w *Writer) spill(sent []*openPack) error {
 			return err
 		}
 	}
+
 	files, err := iw.Finish()
 	if err != nil {
 		return err
@@ -211,12 +225,14 @@ func (w *Writer) spill(sent []*openPack) error {
 	if err != nil {
 		return err
 	}
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.local = append(w.local, local...)
 	for _, p := range sent {
 		p.listed = true
 	}
+
 	// Packs that became durable in the meantime stay in memory.
 	meanwhile := w.recent.All()
 	w.recent = index.NewMemory()

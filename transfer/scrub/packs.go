@@ -43,6 +43,7 @@ func (c *scrubber) listStore(ctx context.Context) error {
 	for _, s := range c.State.Segments {
 		segments[repository.Object{Kind: 'i', Epoch: s.Epoch, ID: s.ID}] = true
 	}
+
 	prefix := c.Repository.Keys.Prefix()
 	err := c.Repository.Store.List(ctx, prefix, "", func(i blobstore.Info) error {
 		o, err := c.Repository.Keys.Parse(i.Key)
@@ -68,6 +69,7 @@ func (c *scrubber) listStore(ctx context.Context) error {
 		}
 		return c.Found(Finding{Kind: Orphaned, Key: i.Key, Size: i.Size})
 	})
+
 	if err != nil {
 		return fmt.Errorf("list the store: %w", err)
 	}

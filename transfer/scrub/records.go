@@ -51,9 +51,11 @@ func (c *scrubber) record(ctx context.Context, root digest.Digest) (*Finding, er
 	if len(c.recorded[root]) == 0 {
 		return &Finding{Kind: Lost, Key: c.Repository.Keys.Prefix() + "v/*/" + root.String(), Detail: "no version record refers to it"}, nil
 	}
+
 	if !c.reads(root) {
 		return nil, nil
 	}
+
 	var bad *Finding
 	for _, epoch := range slices.Backward(c.recorded[root]) { // the newest first
 		v, err := c.Repository.Version(ctx, epoch, root)

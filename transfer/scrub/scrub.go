@@ -119,9 +119,11 @@ func (c *scrubber) run(ctx context.Context) error {
 	}
 	defer view.Close()
 	c.view = view.Avoiding(func(p index.Pack) bool { return c.knownDamaged(p.ID) }) // read trees from intact packs if possible
+
 	if err := c.countPacks(); err != nil {
 		return err
 	}
+
 	if c.Part != nil {
 		for _, d := range c.Part.Full { // first, because each chunk is looked up once
 			if err := c.disk(ctx, d, flagNeeded|flagSuspect); err != nil {
@@ -129,6 +131,7 @@ func (c *scrubber) run(ctx context.Context) error {
 			}
 		}
 	}
+
 	for _, d := range slices.Concat(c.State.Whole, c.State.Partial) {
 		c.roots[d.Root] = true
 		c.named[content{d.Root, d.Table}] = true
@@ -141,6 +144,7 @@ func (c *scrubber) run(ctx context.Context) error {
 	for _, d := range c.State.Wanted {
 		c.roots[d.Root] = true
 	}
+
 	if err := c.loadDeletionList(ctx); err != nil {
 		return err
 	}
@@ -231,6 +235,7 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error
 		}
 		return true, c.flag(loc.In(), flags)
 	}
+
 	faults := 0
 	fault := func(err error) error {
 		if ctx.Err() != nil || !repository.Unreadable(err) {
@@ -242,6 +247,7 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error
 		}
 		return c.Found(Finding{Kind: Unindexed, Disk: d.Name, Detail: "its manifest is not fully readable: " + err.Error()})
 	}
+
 	leaf := func(l *manifest.Leaf) error {
 		for _, e := range l.Entries {
 			if e.Hole() {
@@ -253,12 +259,14 @@ func (c *scrubber) disk(ctx context.Context, d collect.Disk, flags uint64) error
 		}
 		return nil
 	}
+
 	visit := manifest.Visitor{Enter: lookUp, Leaf: leaf, Fault: fault}
 	if err := manifest.ReachDisk(ctx, trees{c.view, c}, d.Root, d.Table, visit); err != nil {
 		if err = fault(err); err != nil {
 			return fmt.Errorf("check disk %s: %w", d.Name, err)
 		}
 	}
+
 	if missing > 0 {
 		return c.Found(Finding{
 			Kind:   Unindexed,

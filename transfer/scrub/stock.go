@@ -97,6 +97,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 	for _, ref := range o.State.Segments {
 		s.known[ref.ID] = false
 	}
+
 	if o.List != nil {
 		var err error
 		s.deletionList, err = o.List.read(ctx, o.Repository)
@@ -104,6 +105,7 @@ func (s *Stock) list(ctx context.Context, o Options) error {
 			return err
 		}
 	}
+
 	prefix := o.Repository.Keys.Prefix()
 	err := o.Repository.Store.List(ctx, prefix, "", func(i blobstore.Info) error {
 		at, err := o.Repository.Keys.Parse(i.Key)

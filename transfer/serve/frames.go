@@ -103,6 +103,7 @@ func (s *sender) sendCoalesced(ctx context.Context, frames []*frameRequest) (lef
 			byFrame[p.loc.FrameID] = p
 		}
 	}
+
 	var writeErr error
 	o := repository.ReadOptions{
 		Room: reframer.scratchSize(),
@@ -121,12 +122,14 @@ func (s *sender) sendCoalesced(ctx context.Context, frames []*frameRequest) (lef
 		p.sent = corrupt == nil && writeErr == nil
 		return writeErr
 	})
+
 	switch {
 	case writeErr != nil:
 		return nil, writeErr
 	case err != nil && !isDamage(err):
 		return nil, err
 	}
+
 	for _, p := range frames {
 		if !p.sent {
 			left = append(left, p)

@@ -42,6 +42,7 @@ func locate(v Holding, want []chunk.ID) (frames []*frameRequest, absent []chunk.
 	if err != nil {
 		return nil, nil, err
 	}
+
 	seen := make(map[chunk.ID]bool)
 	for i, id := range want {
 		if !found[i] && !seen[id] {
@@ -49,6 +50,7 @@ func locate(v Holding, want []chunk.ID) (frames []*frameRequest, absent []chunk.
 			absent = append(absent, id)
 		}
 	}
+
 	slices.SortFunc(frames, compareLocations)
 	for _, p := range frames {
 		slices.SortFunc(p.want, func(a, b wantedChunk) int { return cmp.Compare(a.offset, b.offset) })

@@ -22,12 +22,14 @@ func (s *sender) sendParts(ctx context.Context, frames []*frameRequest) (lost []
 	if len(frames) == 0 {
 		return nil, nil
 	}
+
 	n := s.planMemory(frames)
 	mem, err := s.Pool.Get(ctx, n.total())
 	if err != nil {
 		return nil, fmt.Errorf("allocate memory to frame chunks: %w", err)
 	}
 	defer mem.Release()
+
 	f := n.framer(s, mem.Bytes())
 	for batch := range slices.Chunk(frames, n.slots) {
 		errs, err := f.read(ctx, batch)
@@ -148,10 +150,12 @@ func (f *framer) use(p *frameRequest, stored []byte) error {
 		corrupt, f.writeErr = f.sendWhole(p, stored)
 		return corrupt
 	}
+
 	plain, err := frame.Decode(f.plain[:0], stored, f.Decoder)
 	if err != nil {
 		return fmt.Errorf("%w: frame %s: %w", repository.ErrDamaged, p.loc.FrameID.Short(), err)
 	}
+
 	f.hasher.Reset() // discard input left by a frame that was too short
 	for _, c := range p.want {
 		if uint64(c.offset)+uint64(c.length) > uint64(len(plain)) {
@@ -164,6 +168,7 @@ func (f *framer) use(p *frameRequest, stored []byte) error {
 			return fmt.Errorf("%w: chunk %s of frame %s", repository.ErrDamaged, c.id.Short(), p.loc.FrameID.Short())
 		}
 	}
+
 	for _, c := range p.want {
 		f.writeErr = f.add(c.id, plain[c.offset:c.offset+c.length])
 		if f.writeErr != nil {

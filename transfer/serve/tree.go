@@ -44,11 +44,13 @@ func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, wan
 	if err != nil {
 		return want, ctx.Err()
 	}
+
 	mem, err := o.Pool.Get(ctx, frame.DefaultTarget+frame.Bound(frame.DefaultTarget))
 	if err != nil {
 		return want, fmt.Errorf("allocate memory for the beginning of a disk: %w", err)
 	}
 	defer mem.Release()
+
 	plain, room := mem.Bytes()[:0:frame.DefaultTarget], mem.Bytes()[frame.DefaultTarget:]
 	sent := map[chunk.ID]bool{}
 	var refs []chunk.Ref
@@ -67,6 +69,7 @@ func Beginning(ctx context.Context, g manifest.Getter, root, table chunk.ID, wan
 		sent[id] = true
 		refs = append(refs, chunk.Ref{ID: id, Length: uint32(len(node))})
 	}
+
 	stored, _, err := frame.Encode(room[:0], plain, o.Encoder)
 	if err != nil {
 		return want, err
@@ -97,6 +100,7 @@ func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root,
 	var spans []map[chunk.ID]struct{}
 	var held map[chunk.ID]struct{}
 	last := int64(-1)
+
 	for _, a := range requests {
 		if a.Span != last || held == nil {
 			if held, err = chunksOf(ctx, it, a.Span); err != nil {
@@ -107,6 +111,7 @@ func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root,
 				spans = append(spans, held)
 			}
 		}
+
 		for _, id := range a.IDs {
 			if _, ok := held[id]; !ok {
 				return nil, nil, fmt.Errorf("%w: %s in span %d", ErrNotInDisk, id.Short(), a.Span)
@@ -117,6 +122,7 @@ func Wanted(ctx context.Context, g manifest.Getter, root manifest.Root,
 			}
 		}
 	}
+
 	return ids, func(id chunk.ID) bool {
 		return slices.ContainsFunc(spans, func(span map[chunk.ID]struct{}) bool { _, ok := span[id]; return ok })
 	}, nil

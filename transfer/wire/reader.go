@@ -67,6 +67,7 @@ func (r *Reader) next() (Record, error) {
 	if err := r.begin(); err != nil {
 		return Record{}, err
 	}
+
 	if err := r.readFull(r.head[:]); err != nil {
 		return Record{}, err
 	}
@@ -78,6 +79,7 @@ func (r *Reader) next() (Record, error) {
 	if err := checkLength(k, int64(n)); err != nil {
 		return Record{}, err
 	}
+
 	if err := r.ensureSpace(k, int(n)); err != nil {
 		return Record{}, err
 	}
@@ -85,6 +87,7 @@ func (r *Reader) next() (Record, error) {
 	if err := r.readFull(b); err != nil {
 		return Record{}, err
 	}
+
 	rec, err := r.parse(k, b)
 	r.records++
 	r.bytes += uint64(n)
@@ -164,6 +167,7 @@ func checkLength(k Kind, n int64) error {
 	default:
 		return fmt.Errorf("%w: %s", ErrCorrupt, k)
 	}
+
 	if n > high {
 		return fmt.Errorf("%w: %s record of %d bytes", ErrLimit, k, n)
 	}

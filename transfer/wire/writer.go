@@ -180,6 +180,7 @@ func (w *Writer) write(k Kind, head, tail []byte) error {
 	if w.err != nil {
 		return w.err
 	}
+
 	w.scratch = head
 	payload := len(head) - HeaderSize - recordHeaderSize + len(tail)
 	h := head[HeaderSize:]
@@ -188,12 +189,14 @@ func (w *Writer) write(k Kind, head, tail []byte) error {
 	h[2] = 0
 	h[3] = 0
 	binary.LittleEndian.PutUint32(h[4:], uint32(payload))
+
 	if !w.begun {
 		copy(head, magic)
 		copy(head[len(magic):], []byte{Version, 0, 0, 0})
 		h = head
 		w.begun = true
 	}
+
 	_, w.err = w.w.Write(h)
 	if w.err != nil {
 		return w.err
@@ -204,6 +207,7 @@ func (w *Writer) write(k Kind, head, tail []byte) error {
 			return w.err
 		}
 	}
+
 	w.records++
 	w.bytes += uint64(payload)
 	return nil

@@ -61,6 +61,7 @@ func (g *gzipReader) nextMember() error {
 	if string(magic) == "\x1f\x8b" {
 		return g.startMember()
 	}
+
 	var padding int64
 	for {
 		b, err := g.in.Peek(g.in.Size())
@@ -74,6 +75,7 @@ func (g *gzipReader) nextMember() error {
 			break
 		}
 	}
+
 	tail, err := io.ReadAll(io.LimitReader(g.in, maxFirmware+1))
 	if err != nil {
 		return err

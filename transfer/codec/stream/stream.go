@@ -70,6 +70,7 @@ type Reader struct {
 func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 	src := &source{r: r}
 	out := &Reader{from: src}
+
 	var err error
 	switch kind {
 	case XZ:
@@ -93,6 +94,7 @@ func NewReader(kind Kind, r io.Reader) (*Reader, error) {
 	default:
 		return nil, fmt.Errorf("unpack: unknown kind %q", kind)
 	}
+
 	if err != nil {
 		return nil, out.classify(err)
 	}

@@ -73,6 +73,7 @@ func (b *block) decode(flags byte, f fields, maxDict int) error {
 	if flags&0x80 != 0 {
 		b.plain = f.number()
 	}
+
 	id := f.number()
 	length := f.number()
 	switch {
@@ -83,11 +84,13 @@ func (b *block) decode(flags byte, f fields, maxDict int) error {
 	case length != 1 || len(f.b) < 1 || f.b[0] > 40:
 		return corrupt("properties of LZMA2")
 	}
+
 	dict := dictSize(f.b[0])
 	if dict > int64(maxDict) {
 		return fmt.Errorf("%w: xz: dictionary of %d bytes: must be at most %d", codec.ErrMemory, dict, maxDict)
 	}
 	b.dict = int(dict)
+
 	for _, c := range f.b[1:] {
 		if c != 0 {
 			return corrupt("padding of a block's header")

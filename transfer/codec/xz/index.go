@@ -39,6 +39,7 @@ func (r *records) readIndex(in *counted) (int64, error) {
 	if n := x.number(); x.err == nil && n != r.n {
 		return 0, corrupt("index of %d blocks: there were %d", n, r.n)
 	}
+
 	sum := sha256.New()
 	for i := int64(0); i < r.n && x.err == nil; i++ {
 		addRecord(sum, x.number(), x.number())
@@ -48,12 +49,14 @@ func (r *records) readIndex(in *counted) (int64, error) {
 			return 0, corrupt("padding of the index")
 		}
 	}
+
 	if x.err != nil {
 		return 0, x.err
 	}
 	if [sha256.Size]byte(sum.Sum(nil)) != [sha256.Size]byte(r.sum.Sum(nil)) {
 		return 0, corrupt("index does not match the block sizes")
 	}
+
 	var want [4]byte
 	if _, err := io.ReadFull(in, want[:]); err != nil {
 		return 0, noEOF(err)

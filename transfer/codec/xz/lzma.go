@@ -134,6 +134,7 @@ func (d *lzma) decodeLiteral(w []byte, at int) byte {
 	}
 	context := (uint(at)&(1<<d.lp-1))<<d.lc | before>>(8-d.lc)
 	p := d.literal[literalProbs*context:][:literalProbs]
+
 	symbol := uint32(1)
 	if d.state >= 7 { // after a match, use the predicted byte as context until a bit differs
 		matched := uint32(w[at-int(d.rep[0])-1])
@@ -147,6 +148,7 @@ func (d *lzma) decodeLiteral(w []byte, at int) byte {
 		}
 	}
 	symbol = d.rc.walk(p, symbol, 0x100)
+
 	switch {
 	case d.state < 4:
 		d.state = 0

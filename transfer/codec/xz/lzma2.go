@@ -92,6 +92,7 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 	}
 	n := int(control&0x1f)<<16 + int(binary.BigEndian.Uint16(h)) + 1
 	packed := d.packed[:int(binary.BigEndian.Uint16(h[2:]))+1]
+
 	switch {
 	case control >= 0xc0:
 		if !d.lzma.setProperties(h[4]) {
@@ -104,6 +105,7 @@ func (d *lzma2) compressed(control byte, h []byte) error {
 	if control >= 0xa0 {
 		d.lzma.reset()
 	}
+
 	if _, err := io.ReadFull(d.in, packed); err != nil {
 		return noEOF(err)
 	}

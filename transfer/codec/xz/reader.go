@@ -109,6 +109,7 @@ func (r *Reader) startStream() error {
 			break
 		}
 	}
+
 	if _, err := io.ReadFull(r.in, h[4:]); err != nil {
 		return noEOF(err)
 	}
@@ -120,6 +121,7 @@ func (r *Reader) startStream() error {
 	case h[6] != 0 || h[7]&0xf0 != 0:
 		return fmt.Errorf("%w: xz: stream flags %#02x%02x", codec.ErrFeature, h[6], h[7])
 	}
+
 	r.check = h[7]
 	if checkLength(r.check) < 0 {
 		return fmt.Errorf("%w: xz: check %d: must be none, CRC32, CRC64 or SHA-256", codec.ErrFeature, r.check)
