@@ -66,10 +66,12 @@ func (o *Object) readAt(p []byte, off int64) (int, error) {
 	if len(want) == 0 {
 		return 0, nil
 	}
+
 	var get minio.GetObjectOptions
 	if err := errors.Join(get.SetRange(off, off+int64(len(want))-1), get.SetMatchETag(o.etag)); err != nil {
 		return 0, err
 	}
+
 	ctx, watch := newWatch(o.ctx, o.s.o.StallTimeout)
 	defer watch.end()
 	body, info, _, err := o.s.core.GetObject(ctx, o.s.bucket, o.s.prefix+o.key, get)
@@ -82,6 +84,7 @@ func (o *Object) readAt(p []byte, off int64) (int, error) {
 	if err != nil {
 		return 0, wrap(o.ctx, "read", o.key, stalled(ctx, err))
 	}
+
 	n, err := io.ReadFull(body, want)
 	if err != nil {
 		return n, wrap(o.ctx, "read", o.key, fmt.Errorf("%w: %w", blobstore.ErrUnavailable, stalled(ctx, err))) // the connection broke

@@ -110,6 +110,7 @@ func (o Options) Validate() error {
 	o = o.withDefaults()
 	var errs []error
 	bad := func(format string, args ...any) { errs = append(errs, fmt.Errorf("s3: "+format, args...)) }
+
 	if err := o.checkEndpoint(); err != nil {
 		bad("endpoint: %w", err)
 	}
@@ -122,6 +123,7 @@ func (o Options) Validate() error {
 	if err := o.Encryption.Validate(); err != nil {
 		bad("%w", err)
 	}
+
 	switch o.PathStyle {
 	case StyleAuto, StylePath, StyleVirtual:
 	default:
@@ -132,12 +134,14 @@ func (o Options) Validate() error {
 	default:
 		bad("checksum: %q is unknown", o.Checksum)
 	}
+
 	if o.MaxRetries < 1 || o.MaxRetries > 3 {
 		bad("max retries: %d: must be 1 to 3", o.MaxRetries)
 	}
 	if o.ConnectTimeout < 0 || o.StallTimeout < 0 || o.AnswerTimeout < 0 || o.MaxIdleConns < 0 || o.Quota < 0 {
 		bad("timeouts, idle connections and quota must not be negative")
 	}
+
 	return errors.Join(append(errs, o.Credentials.Validate(), o.Credentials.validateRole(o.Insecure))...)
 }
 

@@ -98,6 +98,7 @@ func (s *Store) put(ctx context.Context, w write, kind blobstore.Checksum, sum f
 	if err := begin(ctx, w.op, w.key); err != nil {
 		return err
 	}
+
 	sums := s.encodeChecksum(w.data, kind, sum())
 	o := s.creationOptions()
 	if sums.crc32c != "" {
@@ -106,6 +107,7 @@ func (s *Store) put(ctx context.Context, w write, kind blobstore.Checksum, sum f
 	if w.ifAbsent {
 		o.SetMatchETagExcept("*")
 	}
+
 	var info minio.UploadInfo
 	err := s.send(ctx, w.data, func(ctx context.Context, body io.Reader) (err error) {
 		info, err = s.core.PutObject(ctx, s.bucket, s.prefix+w.key, body, int64(len(w.data)), sums.md5, sums.sha256, o)
@@ -119,6 +121,7 @@ func (s *Store) put(ctx context.Context, w write, kind blobstore.Checksum, sum f
 	case err != nil:
 		return s.writeError(ctx, w.op, w.key, err)
 	}
+
 	s.usage.written.Add(int64(len(w.data)))
 	if sums.crc32c != "" && info.ChecksumCRC32C != "" && info.ChecksumCRC32C != sums.crc32c {
 		return wrap(ctx, w.op, w.key, fmt.Errorf("%w: the server computed CRC-32C %s, expected %s",

@@ -42,10 +42,12 @@ func Open(o Options) (*Store, error) {
 		return nil, err
 	}
 	o = o.withDefaults()
+
 	transport, ca, err := o.transport()
 	if err != nil {
 		return nil, err
 	}
+
 	s := &Store{o: o, transport: transport, ca: ca, bucket: o.Bucket, retries: retry.Default()}
 	s.usage.changed = o.Changed
 	var requests http.RoundTripper = checked{next: transport}
@@ -55,6 +57,7 @@ func Open(o Options) (*Store, error) {
 	if err := s.SetCredentials(o.Credentials); err != nil {
 		return nil, err
 	}
+
 	scheme, host, _ := strings.Cut(strings.TrimRight(o.Endpoint, "/"), "://")
 	client, err := minio.New(host, &minio.Options{
 		Creds:        credentials.New(&s.keys),
@@ -67,6 +70,7 @@ func Open(o Options) (*Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("s3: %w", err)
 	}
+
 	s.core = minio.Core{Client: client}
 	if o.Prefix != "" {
 		s.prefix = o.Prefix + "/"
@@ -115,17 +119,20 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 	if !blobstore.PossiblePrefix(prefix) {
 		return wrap(ctx, "list", prefix, ctx.Err()) // no valid key has this prefix
 	}
+
 	noOwner := false
 	o := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true, FetchOwner: &noOwner}
 	// Garage and SeaweedFS omit keys unless start-after lies inside the listed folder. Other cases are filtered here.
 	if after != "" && strings.HasPrefix(after, prefix) && (prefix == "" || strings.HasSuffix(prefix, "/")) {
 		o.StartAfter = s.prefix + after
 	}
+
 	last := after
 	for object := range s.core.ListObjectsIter(ctx, s.bucket, o) {
 		if object.Err != nil {
 			return wrap(ctx, "list", prefix, object.Err)
 		}
+
 		key, ours := strings.CutPrefix(object.Key, s.prefix)
 		if !ours || blobstore.CheckKey(key) != nil {
 			continue // not written by this store
@@ -136,6 +143,7 @@ func (s *Store) List(ctx context.Context, prefix, after string, fn func(blobstor
 		if key <= last || !strings.HasPrefix(key, prefix) {
 			return wrap(ctx, "list", prefix, fmt.Errorf("%w: list out of order: %q after %q", blobstore.ErrDamaged, key, last))
 		}
+
 		last = key
 		if err := ctx.Err(); err != nil {
 			break

@@ -21,12 +21,14 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 	if err == nil && resp.StatusCode == http.StatusNotFound && req.Method == http.MethodGet {
 		return checkNotFound(resp)
 	}
+
 	want := document(req)
 	lifecycle, _ := req.Context().Value(rawLifecycleKey{}).(*[]byte)
 	capture := lifecycle != nil && req.URL.Query().Has("lifecycle")
 	if err != nil || resp.StatusCode != http.StatusOK || want == "" && !capture {
 		return resp, err
 	}
+
 	doc, err := io.ReadAll(io.LimitReader(resp.Body, maxDocument+1))
 	if cerr := resp.Body.Close(); err == nil {
 		err = cerr
@@ -38,6 +40,7 @@ func (c checked) RoundTrip(req *http.Request) (*http.Response, error) {
 		return nil, fmt.Errorf("response is longer than %d bytes", maxDocument)
 	}
 	resp.Body = io.NopCloser(bytes.NewReader(doc))
+
 	root, err := rootElement(doc)
 	switch {
 	case capture && root != "Error":

@@ -41,6 +41,7 @@ var errSliceOver = errors.New("time slice is over")
 func (u *usage) bytes(ctx context.Context, s blobstore.Store, now func() time.Time) (int64, error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
+
 	u.outdated = u.changed == nil || u.changed() || u.outdated
 	interval := idleRecountInterval
 	if u.outdated {
@@ -50,6 +51,7 @@ func (u *usage) bytes(ctx context.Context, s blobstore.Store, now func() time.Ti
 		u.outdated = false
 		u.listing = &usageListing{writtenBefore: u.written.Load()}
 	}
+
 	if l := u.listing; l != nil {
 		deadline := now().Add(countSlice)
 		err := s.List(ctx, "", l.after, func(object blobstore.Info) error {
@@ -71,5 +73,6 @@ func (u *usage) bytes(ctx context.Context, s blobstore.Store, now func() time.Ti
 			return 0, err
 		}
 	}
+
 	return u.offset + u.written.Load(), nil
 }

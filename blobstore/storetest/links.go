@@ -103,6 +103,7 @@ func nothingElse(t *testing.T, l blobstore.Linker) {
 			t.Errorf("%s: status %d", name, status)
 		}
 	}
+
 	if status := follow(t, made, func(*http.Request) {}).StatusCode; status != http.StatusPartialContent {
 		t.Errorf("as it is: status %d", status)
 	}

@@ -199,10 +199,12 @@ func testCopy(t *testing.T, s blobstore.Store) {
 		wantError(t, "copy by a store that cannot", blobstore.Copy(within(t), s, "from", "to"), errors.ErrUnsupported)
 		return
 	}
+
 	c := s.(blobstore.Copier)
 	want := content("copy", 3<<20)
 	put(t, s, "from/x", want)
 	put(t, s, "empty", nil)
+
 	for range 2 { // a copy may be repeated
 		if err := c.Copy(within(t), "from/x", "to/y/z"); err != nil {
 			t.Fatal(err)
@@ -216,10 +218,12 @@ func testCopy(t *testing.T, s blobstore.Store) {
 	}
 	wantContent(t, s, "empty-2", nil)
 	wantContent(t, s, "from/x", want)
+
 	if err := s.Delete(within(t), "from/x"); err != nil {
 		t.Fatal(err)
 	}
 	wantContent(t, s, "to/y/z", want)
+
 	wantError(t, "copy of nothing there", c.Copy(within(t), "absent", "other"), blobstore.ErrNotFound)
 	_, err := s.Stat(within(t), "other")
 	wantError(t, "stat after a failed copy", err, blobstore.ErrNotFound)

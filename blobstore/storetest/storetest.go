@@ -37,6 +37,7 @@ func (d Deviations) Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
 	if d.SlowConditions {
 		writers = 3
 	}
+
 	putIfAbsent := func(t *testing.T, s blobstore.Store) { testPutIfAbsent(t, s, writers) }
 	if d.IgnoresConditions {
 		putIfAbsent = func(t *testing.T, s blobstore.Store) {
@@ -46,6 +47,7 @@ func (d Deviations) Run(t *testing.T, open func(t *testing.T) blobstore.Store) {
 			}
 		}
 	}
+
 	for _, part := range []struct {
 		name string
 		run  func(*testing.T, blobstore.Store)

@@ -85,6 +85,7 @@ func testCanceledInFlight(t *testing.T, s blobstore.Store) {
 		if err != nil {
 			wantError(t, "cancelled put", err, context.DeadlineExceeded)
 		}
+
 		got, rerr := read(within(t), s, key, 0, -1)
 		switch {
 		case errors.Is(rerr, blobstore.ErrNotFound) && err != nil:
@@ -94,6 +95,7 @@ func testCanceledInFlight(t *testing.T, s blobstore.Store) {
 			t.Errorf("after a put that said %v: %d bytes that differ from the %d put", err, len(got), len(data))
 		}
 	}
+
 	put(t, s, "whole", data)
 	ctx, cancel := context.WithCancel(t.Context())
 	r, err := s.Get(ctx, "whole", 0, -1)
@@ -104,6 +106,7 @@ func testCanceledInFlight(t *testing.T, s blobstore.Store) {
 	if _, err := io.ReadFull(r, make([]byte, 1000)); err != nil {
 		t.Fatal(err)
 	}
+
 	cancel()
 	_, err = io.Copy(io.Discard, r)
 	wantError(t, "read of a cancelled get", err, context.Canceled)
@@ -123,6 +126,7 @@ func (d Deviations) testAtomic(t *testing.T, s blobstore.Store) {
 		}
 		return nil
 	})
+
 	whole := 0
 	for !done.Load() {
 		got, err := read(within(t), s, "a/b", 0, -1)
@@ -137,6 +141,7 @@ func (d Deviations) testAtomic(t *testing.T, s blobstore.Store) {
 		}
 		whole++
 	}
+
 	if err := g.Wait(); err != nil {
 		t.Fatal(err)
 	}

@@ -70,6 +70,7 @@ func verifyPages(tx *bbolt.Tx) error {
 			return fmt.Errorf("page %d extends beyond the end", page.ID)
 		}
 	}
+
 	err := tx.ForEach(func(_ []byte, bucket *bbolt.Bucket) error {
 		return bucket.ForEach(func(key, value []byte) error {
 			if crc32.Checksum(bucket.Get(key), table) != crc32.Checksum(value, table) { // Get reads the branch keys
@@ -81,6 +82,7 @@ func verifyPages(tx *bbolt.Tx) error {
 	if err != nil {
 		return err
 	}
+
 	for problem := range tx.Check(bbolt.WithKVStringer(lengthsOnly{})) {
 		err = cmp.Or(err, problem)
 	}

@@ -66,6 +66,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	conf.SnapshotThreshold = snapshotThreshold
 	conf.ShutdownOnRemove = false
 	conf.NoLegacyTelemetry = true
+
 	st, err := openStores(o)
 	if err != nil {
 		return nil, err
@@ -80,12 +81,14 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	if err := errors.Join(st.checkNotFenced(), st.checkNothingLost()); err != nil {
 		return nil, errors.Join(err, st.close())
 	}
+
 	machine := &durableFSM{fsm: &fsm{m: o.Machine, fatal: o.OnFatal}, stores: st}
 	resumed, err := machine.replay()
 	if err != nil {
 		return nil, errors.Join(err, st.close())
 	}
 	conf.NoSnapshotRestoreOnStart = true // replay has restored it
+
 	n := &Node{
 		o:        o,
 		stores:   st,
@@ -98,11 +101,13 @@ func Open(_ context.Context, o Options) (*Node, error) {
 	n.o.batching = &batching{raft: st, wakeUp: map[raft.ServerID]chan struct{}{}}
 	n.o.progress = &progress{Progress: Progress{Received: time.Now()}, snapshots: map[raft.ServerID]snapshotMark{}}
 	n.o.status = st
+
 	t, closer, err := o.Transport(n.o)
 	if err != nil {
 		return nil, errors.Join(err, st.close())
 	}
 	n.transport = closer
+
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	n.work.Go(func() { n.listen(notify) })
 	if n.raft, err = raft.NewRaft(conf, machine, st, st, st.snapshots, t); err != nil {
@@ -110,6 +115,7 @@ func Open(_ context.Context, o Options) (*Node, error) {
 		n.work.Wait()
 		return nil, errors.Join(fmt.Errorf("start raft: %w", err), closer.Close(), st.close())
 	}
+
 	st.raft.Store(n.raft)
 	n.work.Go(n.scrubFiles)
 	n.observe()

@@ -99,12 +99,14 @@ func (n *Node) watchProgress() {
 			}
 		})
 		before = now
+
 		if time.Since(current.Yielded) > yieldMemory {
 			yields = 0
 		}
 		if current.Stalled < commitTimeout<<yields || !n.othersHaveQuorum() {
 			continue
 		}
+
 		n.o.Logger.Warn("this leader cannot commit, and gives way to the other voters", "stalled", current.Stalled)
 		yields = min(yields+1, maxYieldDoublings)
 		until := time.Now().Add(sitOutElections * n.raft.ReloadableConfig().ElectionTimeout)
@@ -135,6 +137,7 @@ func (t *streamTransport) appendInParts(id raft.ServerID, target raft.ServerAddr
 		if err := t.progress.refusal(); err != nil {
 			return err
 		}
+
 		n := 0
 		for size := 0; n < len(rest) && size <= maxAppendBytes-MaxCommand; n++ {
 			size += len(rest[n].Data)
@@ -145,9 +148,11 @@ func (t *streamTransport) appendInParts(id raft.ServerID, target raft.ServerAddr
 		if len(rest) > 0 { // beyond this part, the follower's log may still hold conflicting entries
 			part.LeaderCommitIndex = min(args.LeaderCommitIndex, rest[0].Index-1)
 		}
+
 		if err := t.NetworkTransport.AppendEntries(id, target, &part, resp); err != nil || !resp.Success || n == 0 {
 			return err
 		}
+
 		last := part.Entries[n-1]
 		// The next commit may be waiting for a voter that is catching up. Entries that it had already are no progress.
 		if resp.LastLog < last.Index && t.isVoter(id) {
@@ -157,6 +162,7 @@ func (t *streamTransport) appendInParts(id raft.ServerID, target raft.ServerAddr
 				}
 			})
 		}
+
 		if len(rest) == 0 {
 			return nil
 		}

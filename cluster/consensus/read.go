@@ -203,6 +203,7 @@ func (n *Node) leads(term uint64) bool {
 func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask Ask) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+
 	voters := 0
 	yes := 0
 	answers := make(chan bool, len(servers))
@@ -220,6 +221,7 @@ func (n *Node) majority(ctx context.Context, servers []Server, term uint64, ask 
 			answers <- err == nil && t == term
 		})
 	}
+
 	need := voters/2 + 1
 	pending := voters - yes
 	for yes < need {

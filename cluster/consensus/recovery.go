@@ -100,6 +100,7 @@ func (r *Recovery) restoreSnapshot() error {
 	if err != nil {
 		return err
 	}
+
 	first, last := r.stores.log.bounds()
 	var damage error
 	for i, name := range append(names, snapshotName{}) {
@@ -110,6 +111,7 @@ func (r *Recovery) restoreSnapshot() error {
 		if name.Index == 0 {
 			return nil
 		}
+
 		meta, content, err := files.open(name.String())
 		if err == nil {
 			r.servers = meta.Configuration
@@ -119,6 +121,7 @@ func (r *Recovery) restoreSnapshot() error {
 			return err
 		}
 		damage = cmp.Or(damage, err)
+
 		// If only the metadata is damaged, the name has the position. The machine must vouch for the content.
 		if _, verifies := r.o.Machine.(snapshotVerifier); verifies {
 			content, err := os.Open(files.path(name.String(), stateFileName))
@@ -138,10 +141,12 @@ func (r *Recovery) replay() error {
 	if err := r.restoreSnapshot(); err != nil {
 		return err
 	}
+
 	applied, _, _ := r.stores.applied.load() // only adds to what is reported as lost
 	_, last := r.stores.log.bounds()
 	r.lostThrough = max(last, applied.Index)
 	r.lostCommands = map[uint64][]byte{}
+
 	for i, unreadable := r.end.Index+1, 0; i <= last && unreadable < maxUnreadable; i++ {
 		var l raft.Log
 		switch err := r.stores.GetLog(i, &l); {
@@ -163,6 +168,7 @@ func (r *Recovery) replay() error {
 	if r.end.Index == 0 {
 		return fmt.Errorf("%w: %s is empty, or its first entry is damaged", ErrState, r.o.Dir)
 	}
+
 	// An unreadable term does no harm: after derives the next term from the clock, far above any earlier term.
 	voted, _ := r.stores.GetUint64([]byte("CurrentTerm"))
 	r.next = after(Position{r.end.Index, max(r.end.Term, voted)}, time.Now())
@@ -223,15 +229,18 @@ func (r *Recovery) Commit(address string) error {
 	if err := r.keepDamagedLog(); err != nil {
 		return fmt.Errorf("keep a copy of the damaged log: %w", err)
 	}
+
 	// Store the term first, so that the node never starts an election with the old term and the new log.
 	if err := r.stores.SetUint64([]byte("CurrentTerm"), r.next.Term); err != nil {
 		return err
 	}
+
 	state, err := r.fsm.Snapshot()
 	if err != nil {
 		return err
 	}
 	defer state.Release()
+
 	id := raft.ServerID(r.o.NodeID)
 	alone := raft.Configuration{Servers: []raft.Server{{Suffrage: raft.Voter, ID: id, Address: join(r.o.NodeID, address)}}}
 	_, encoder := raft.NewInmemTransport("") // only encodes an address, for versions of raft before 1.0
@@ -242,9 +251,11 @@ func (r *Recovery) Commit(address string) error {
 	if err := state.Persist(sink); err != nil {
 		return fmt.Errorf("write the snapshot: %w", err)
 	}
+
 	if err := r.stores.liftFence(); err != nil {
 		return err
 	}
+
 	// A crash here leaves a log that ends before its snapshot, which the next start drops.
 	first, err := r.stores.FirstIndex()
 	if err != nil || first == 0 {

@@ -55,10 +55,12 @@ func (f *durableFSM) replayRecorded() (complete bool, err error) {
 	if err != nil {
 		return false, err
 	}
+
 	applied, recorded, err := f.stores.applied.load()
 	if err != nil {
 		return false, fmt.Errorf("read the applied index: %w", err)
 	}
+
 	if !recorded {
 		if last, err := f.stores.LastIndex(); err != nil || last > snapshot.Index {
 			return false, err
@@ -68,6 +70,7 @@ func (f *durableFSM) replayRecorded() (complete bool, err error) {
 	if applied.Index <= snapshot.Index {
 		return f.isCurrent(snapshot.Index)
 	}
+
 	for index := snapshot.Index + 1; index <= applied.Index; index++ {
 		var entry raft.Log
 		if err := f.stores.GetLog(index, &entry); err != nil {
@@ -77,6 +80,7 @@ func (f *durableFSM) replayRecorded() (complete bool, err error) {
 			return false, f.failed
 		}
 	}
+
 	f.replayed = applied.Index
 	f.stores.resumedAt.Store(applied.Index)
 	return f.isCurrent(applied.Index)

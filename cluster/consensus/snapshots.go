@@ -225,17 +225,20 @@ func (k *snapshotSink) Close() error {
 		return nil
 	}
 	k.closed = true
+
 	s, id := k.store, k.ID()
 	if !k.own {
 		if err := s.stores.markCopy(s.machine); err != nil {
 			return errors.Join(err, k.Cancel())
 		}
 	}
+
 	s.changing.Lock()
 	defer s.changing.Unlock()
 	if err := k.SnapshotSink.Close(); err != nil {
 		return err
 	}
+
 	text, err := os.ReadFile(s.path(id, metaFileName))
 	if err == nil {
 		err = atomicfile.WriteStrict(s.path(id, metaSumFileName), metaSum(text))
@@ -244,6 +247,7 @@ func (k *snapshotSink) Close() error {
 	if err = cmp.Or(err, damage); err != nil {
 		return errors.Join(err, s.remove(id))
 	}
+
 	if old := s.newest.Load(); old == nil || (Position{meta.Index, meta.Term}).compare(Position{old.Index, old.Term}) >= 0 {
 		s.newest.Store(meta)
 		_ = s.prune(meta) // the next scrub tries again, and reports a failure

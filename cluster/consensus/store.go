@@ -111,6 +111,7 @@ func openUnverified(o Options) (*stores, error) {
 		c.stable = m
 		return &stores{checked: c, snapshots: raft.NewInmemSnapshotStore(), close: func() error { return nil }}, nil
 	}
+
 	if err := mkdirPrivate(o.Dir); err != nil {
 		return nil, fmt.Errorf("create the Raft directory: %w", err)
 	}
@@ -120,6 +121,7 @@ func openUnverified(o Options) (*stores, error) {
 	}
 	c.logs = log
 	c.stable = log
+
 	files, err := raft.NewFileSnapshotStoreWithLogger(o.Dir, math.MaxInt, logbridge.HC(o.Logger))
 	if err != nil {
 		return nil, errors.Join(err, log.close())
@@ -128,6 +130,7 @@ func openUnverified(o Options) (*stores, error) {
 	if err != nil {
 		return nil, errors.Join(err, log.close())
 	}
+
 	closeAll := sync.OnceValue(func() error { return errors.Join(applied.close(), log.close()) })
 	s := &stores{checked: c, log: log, applied: applied, close: closeAll, dir: o.Dir}
 	s.files = &snapshotFiles{files: files, stores: s, machine: o.Machine}

@@ -43,6 +43,7 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 			accepted: accepted{conns: map[*acceptedConn]bool{}},
 		}
 		s.running, s.abort = context.WithCancel(context.Background())
+
 		find := provider{o.Addresses}
 		t := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 			Stream:                s,
@@ -53,6 +54,7 @@ func StreamTransport(l net.Listener, dial Dialer) Transport {
 			ServerAddressProvider: find,
 		})
 		o.notifier.transport = t
+
 		st := &streamTransport{
 			NetworkTransport: t,
 			stream:           s,

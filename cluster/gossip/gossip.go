@@ -93,6 +93,7 @@ func Start(o Options) (*Gossip, error) {
 	if len(meta) > memberlist.MetaMaxSize {
 		return nil, fmt.Errorf("gossip: the node's description has %d bytes, at most %d are allowed", len(meta), memberlist.MetaMaxSize)
 	}
+
 	bind, err := resolve(o.Bind)
 	if err != nil {
 		return nil, fmt.Errorf("gossip.listen: %w", err)
@@ -101,6 +102,7 @@ func Start(o Options) (*Gossip, error) {
 	if err != nil {
 		return nil, fmt.Errorf("gossip.advertise: %w", err)
 	}
+
 	g := &Gossip{
 		meta:    meta,
 		seen:    map[string][]namedMember{},
@@ -112,6 +114,7 @@ func Start(o Options) (*Gossip, error) {
 	if o.NameByAddress {
 		g.self.Name += "@" + g.self.Address
 	}
+
 	conf := memberlist.DefaultWANConfig()
 	conf.Name = g.self.Name
 	conf.Label = o.Cluster
@@ -124,6 +127,7 @@ func Start(o Options) (*Gossip, error) {
 	if o.Transport != nil {
 		conf.Transport = o.Transport
 	}
+
 	conf.BindPort = bind.Port
 	conf.AdvertisePort = advertise.Port
 	if bind.IP != nil {
@@ -132,6 +136,7 @@ func Start(o Options) (*Gossip, error) {
 	if advertise.IP != nil {
 		conf.AdvertiseAddr = advertise.IP.String()
 	}
+
 	if g.list, err = memberlist.Create(conf); err != nil {
 		return nil, fmt.Errorf("start gossip: %w", err)
 	}

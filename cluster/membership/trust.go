@@ -51,6 +51,7 @@ func Trust(ca digest.Digest, now func() time.Time) *tls.Config {
 				return fmt.Errorf("%w: it does not show the CA with hash %s; if the CA was rotated, create a new token",
 					ErrUntrusted, ca.Short())
 			}
+
 			_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{
 				Roots:       roots,
 				CurrentTime: now(),

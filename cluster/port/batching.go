@@ -47,6 +47,7 @@ func (c *batchingConn) enable() {
 func (c *batchingConn) Write(p []byte) (int, error) {
 	c.lock <- struct{}{}
 	defer c.unlock()
+
 	full := len(p) > fullRecord
 	hold := c.enabled && (full || c.afterFull) && len(p) <= 2*fullRecord
 	c.afterFull = full
@@ -57,6 +58,7 @@ func (c *batchingConn) Write(p []byte) (int, error) {
 		}
 		return c.Conn.Write(p)
 	}
+
 	if c.buffer == nil {
 		c.buffer = batchBuffers.Get().(*[batchBytes + 2*fullRecord]byte)
 		c.timer = time.AfterFunc(batchDelay, func() {
@@ -65,6 +67,7 @@ func (c *batchingConn) Write(p []byte) (int, error) {
 			c.flush()
 		})
 	}
+
 	c.held += copy(c.buffer[c.held:], p)
 	if c.held >= batchBytes {
 		c.flush()

@@ -240,6 +240,7 @@ func (p *Port) serverConfig() *tls.Config {
 				Certificates: []tls.Certificate{cr.Cert},
 				NextProtos:   []string{protoH2, protoH1},
 			}
+
 			for _, proto := range h.SupportedProtos {
 				if proto == ProtoRaft || proto == ProtoPeer {
 					if p.o.NodeHello != nil {
@@ -253,12 +254,14 @@ func (p *Port) serverConfig() *tls.Config {
 					return conf, nil
 				}
 			}
+
 			if p.o.Intake != nil {
 				deferrable := slices.Contains(h.SupportedProtos, httpclient.ProtoDeferrable)
 				if err := p.o.Intake.AdmitHandshake(h.Context(), deferrable); err != nil {
 					return nil, err
 				}
 			}
+
 			if p.o.CertificateFor != nil {
 				if cert := p.o.CertificateFor(h); cert != nil {
 					conf.Certificates = []tls.Certificate{*cert}

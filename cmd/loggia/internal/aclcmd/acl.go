@@ -125,6 +125,7 @@ func principalCommand(env *cli.Env) *cobra.Command {
 		Short: "Manage users, groups and service principals",
 		Long:  "Users, groups and service principals. PRINCIPAL is a name, a user name, an object id or a client id.",
 	}
+
 	var kind string
 	list := &cobra.Command{
 		Use:   "list",
@@ -140,6 +141,7 @@ func principalCommand(env *cli.Env) *cobra.Command {
 		}),
 	}
 	list.Flags().StringVar(&kind, "kind", "", "service, user or group")
+
 	cmd.AddCommand(createPrincipalCommand(env), list, showPrincipalCommand(env),
 		switchCommand(env, "disable", "Disable a principal and reject its tokens", true),
 		switchCommand(env, "enable", "Enable a disabled principal", false),
@@ -176,12 +178,14 @@ come from an external OIDC provider: --subject is the user's subject, or the gro
 			}
 			r.Name = args[0]
 			r.Kind = k
+
 			p, err := cl.CreatePrincipal(cmd.Context(), r)
 			if err != nil {
 				return err
 			}
 			found, err := cl.Principal(cmd.Context(), p.Name)
 			warnIfNameTaken(env.UI, "principal", p.Name, p.ID, found.ID, err)
+
 			if k != "ServicePrincipal" || !secret {
 				return env.UI.Print(p, principalTable(p))
 			}
@@ -193,6 +197,7 @@ come from an external OIDC provider: --subject is the user's subject, or the gro
 			return printSecret(env.UI, p, text)
 		}),
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&kind, "kind", "service", "service, user or group")
 	f.StringVar(&r.UserName, "user-name", "", "login name of a user, such as an email address")
@@ -259,6 +264,7 @@ func switchCommand(env *cli.Env, use, short string, off bool) *cobra.Command {
 
 func secretCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "secret", Short: "Manage a service principal's client secrets"}
+
 	var r v1.SecretRequest
 	add := &cobra.Command{
 		Use:   "add PRINCIPAL",
@@ -280,6 +286,7 @@ func secretCommand(env *cli.Env) *cobra.Command {
 	}
 	add.Flags().StringVar(&r.Name, "name", "", "label for the secret")
 	add.Flags().StringVar(&r.TTL, "ttl", "", "lifetime of the secret (default: 1 year)")
+
 	cmd.AddCommand(add, &cobra.Command{
 		Use:   "remove PRINCIPAL SECRET",
 		Short: "Remove a client secret, by name or id",
@@ -349,6 +356,7 @@ func groupCommand(env *cli.Env) *cobra.Command {
 				if err := cl.Leave(cmd.Context(), args[1], args[0]); err != nil {
 					return err
 				}
+
 				member := checkName(cmd.Context(), env.UI, cl, args[1])
 				group := checkName(cmd.Context(), env.UI, cl, args[0])
 				if group.Issuer != "" && group.Issuer == member.Issuer && !group.IssuerRemoved {

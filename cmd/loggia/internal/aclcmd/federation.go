@@ -21,6 +21,7 @@ import (
 
 func federationCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "federation", Short: "Let a service principal log in with a CI system's token"}
+
 	list := &cobra.Command{
 		Use:     "list PRINCIPAL",
 		Aliases: []string{"ls"},
@@ -32,6 +33,7 @@ func federationCommand(env *cli.Env) *cobra.Command {
 		l, err := cl.FederatedCredentials(cmd.Context(), args[0])
 		return output.PrintAll(env.UI, federationTable, l.Value, err)
 	})
+
 	remove := &cobra.Command{
 		Use:     "remove PRINCIPAL NAME",
 		Aliases: []string{"delete"},
@@ -44,6 +46,7 @@ func federationCommand(env *cli.Env) *cobra.Command {
 	remove.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return cl.DeleteFederatedCredential(cmd.Context(), args[0], args[1])
 	})
+
 	for _, sub := range []*cobra.Command{addFederationCommand(env), list, remove} {
 		sub.ValidArgsFunction = completeFederation(env.Conn)
 		cmd.AddCommand(sub)
@@ -62,17 +65,20 @@ func addFederationCommand(env *cli.Env) *cobra.Command {
 provider. Issuer, subject and audience must equal the token's claims. A credential of the same name is replaced.`,
 		Example: `  loggia acl principal federation add ci main-branch --issuer https://gitlab.example.org --subject "$SUBJECT"`,
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&r.Issuer, "issuer", "", "the token's iss claim, a URL (required)")
 	f.StringVar(&r.Subject, "subject", "", "the token's sub claim (required)")
 	f.StringVar(&r.Audience, "audience", gallery.DefaultFederatedAudience, "the token's aud claim")
 	f.StringVar(&ca, "issuer-ca", "", "CA certificate file of the issuer (default: system CAs)")
 	f.StringVar(&jwks, "jwks", "", "file with the issuer's public keys as a JWK set, if nodes cannot fetch them")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) (err error) {
 		r.Name = args[1]
 		if r.Name == "" || r.Issuer == "" || r.Subject == "" {
 			return clierr.Usagef("NAME, --issuer and --subject are required")
 		}
+
 		if ca != "" {
 			r.CACert, err = input.ParseFile("--issuer-ca", ca, func(text []byte) (string, error) {
 				if len(text) == 0 {
@@ -92,6 +98,7 @@ provider. Issuer, subject and audience must equal the token's claims. A credenti
 		if err != nil {
 			return err
 		}
+
 		saved, err := cl.PutFederatedCredential(cmd.Context(), args[0], r)
 		return output.PrintOne(env.UI, federationTable, saved, err)
 	})

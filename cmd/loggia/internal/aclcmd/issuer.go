@@ -123,14 +123,17 @@ func issuerUpdate(env *cli.Env) *cobra.Command {
 		Long: `Change the settings that you give. ` + input.EmptyRestoresDefault + ` Users and groups keep their roles,
 so a new --url or --user-claim needs --same-subjects. For another provider, add another issuer.`,
 	}
+
 	f := cmd.Flags()
 	i.register(f)
 	f.StringVar(&i.Name, "name", "", "new name; gallery files that use the old one must change too")
 	f.BoolVar(&sameSubjects, "same-subjects", false, "confirm that each subject still means the same user or group")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if err := i.readCA(); err != nil {
 			return err
 		}
+
 		patch := v1.IssuerPatch{
 			Name:         ifSet(f, "name", &i.Name),
 			URL:          ifSet(f, "url", &i.URL),
@@ -147,6 +150,7 @@ so a new --url or --user-claim needs --same-subjects. For another provider, add 
 			return clierr.Usagef("nothing to change; give a setting, such as --group-claim")
 		}
 		patch.SameSubjects = sameSubjects
+
 		changed, err := cl.PatchIssuer(cmd.Context(), args[0], patch)
 		if err != nil {
 			return err

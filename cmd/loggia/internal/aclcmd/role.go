@@ -183,6 +183,7 @@ a similar role, run loggia acl role show.`,
 		Example: `  loggia acl role create Cleaner --actions ` +
 			`"Microsoft.Compute/galleries/*/read,Microsoft.Compute/galleries/images/versions/delete"`,
 	}
+
 	var role roleDefinition
 	var permission rolePermission
 	p := &role.Properties
@@ -192,6 +193,7 @@ a similar role, run loggia acl role show.`,
 	f.StringVar(&p.Description, "description", "", "free-text description")
 	f.StringSliceVar(&p.AssignableScopes, "scope", nil,
 		"galleries, images or ARM ids at and below which the role can be assigned (default: the selected subscription)")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if len(permission.Actions) == 0 {
 			return clierr.Usagef("--actions is required; for examples, run loggia acl role show ROLE")
@@ -199,6 +201,7 @@ a similar role, run loggia acl role show.`,
 		if err := cmp.Or(cleanActions("--actions", permission.Actions), cleanActions("--not-actions", permission.NotActions)); err != nil {
 			return err
 		}
+
 		p.RoleName = args[0]
 		p.Permissions = []rolePermission{permission}
 		for i, value := range p.AssignableScopes {
@@ -216,6 +219,7 @@ a similar role, run loggia acl role show.`,
 			}
 			p.AssignableScopes = []string{sub.Scope()}
 		}
+
 		path := strings.TrimSuffix(p.AssignableScopes[0], "/") + roleDefinitionsPath + "/" + uuid.NewString()
 		var made roleDefinition
 		request := client.ARMRequest{Method: http.MethodPut, Path: path, APIVersion: roleAPIVersion, Body: role}

@@ -28,6 +28,7 @@ func tenantCommand(env *cli.Env) *cobra.Command {
 				if err != nil {
 					return err
 				}
+
 				t := output.Table{Head: heads}
 				for _, x := range l.Value {
 					t.Add(x.ID, x.Name, yesOrEmpty(x.Default))
@@ -44,6 +45,7 @@ func tenantCommand(env *cli.Env) *cobra.Command {
 				if err != nil {
 					return err
 				}
+
 				found, err := lookup.Tenant(cmd.Context(), cl, x.Name)
 				warnIfNameTaken(env.UI, "tenant", x.Name, x.ID, found, err)
 				return env.UI.Print(x, output.Table{Head: heads, Rows: [][]string{{x.ID, x.Name, yesOrEmpty(x.Default)}}})
@@ -54,6 +56,7 @@ func tenantCommand(env *cli.Env) *cobra.Command {
 
 func subscriptionCommand(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "subscription", Short: "Manage subscriptions, which contain a tenant's resource groups"}
+
 	s := v1.Subscription{}
 	create := &cobra.Command{
 		Use:   "create NAME",
@@ -70,6 +73,7 @@ func subscriptionCommand(env *cli.Env) *cobra.Command {
 		}),
 	}
 	create.Flags().StringVar(&s.Tenant, "tenant", "", "its tenant, by name or id (default: the default one)")
+
 	cmd.AddCommand(create, &cobra.Command{
 		Use:   "list",
 		Short: "List the subscriptions",

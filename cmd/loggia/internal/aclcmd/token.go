@@ -18,6 +18,7 @@ import (
 
 func Token(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "token", Short: "Manage access tokens"}
+
 	var r v1.TokenRequest
 	create := &cobra.Command{
 		Use:   "create NAME",
@@ -29,6 +30,7 @@ func Token(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			if r.Principal != "" {
 				checkName(cmd.Context(), env.UI, cl, r.Principal)
 			}
@@ -39,6 +41,7 @@ func Token(env *cli.Env) *cobra.Command {
 	}
 	create.Flags().StringVar(&r.Principal, "principal", "", "principal that the token acts as (default: you)")
 	create.Flags().StringVar(&r.TTL, "ttl", "", "lifetime, such as 30d (default: does not expire)")
+
 	cmd.AddCommand(create,
 		&cobra.Command{
 			Use:   "list",
@@ -49,6 +52,7 @@ func Token(env *cli.Env) *cobra.Command {
 				if err != nil {
 					return err
 				}
+
 				t := output.Table{Head: []string{"ID", "NAME", "PRINCIPAL", "CREATED", "EXPIRES"}}
 				principals := describe.Labels(cmd.Context(), env.UI, cl, lookup.Principals)
 				for _, k := range l.Value {

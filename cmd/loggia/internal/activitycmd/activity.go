@@ -42,6 +42,7 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 		Example: `  loggia activity prod/debian --since 7d
   loggia activity --category Security --follow`,
 	}
+
 	var q v1.ActivityQuery
 	f := cmd.Flags()
 	arm.AddScopeFlag(f)
@@ -54,6 +55,7 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 	until := f.String("until", "", "latest time, in the same forms as --since")
 	follow := f.BoolP("follow", "f", false, "keep printing new events; JSON output has one event per line")
 	wide := f.Bool("wide", false, "print each event on one line, with full operation names and ids")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		err := cmp.Or(parsePastTime("since", *since, &q.Since), parsePastTime("until", *until, &q.Until),
 			input.CheckChoice("status", q.Status, gallery.EventSucceeded, gallery.EventFailed, gallery.EventAccepted),
@@ -70,10 +72,12 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 				return err
 			}
 		}
+
 		past, err := newestEvents(cmd.Context(), cl, q)
 		if err != nil {
 			return err
 		}
+
 		layout := wideEventTable
 		if !*wide && env.UI.PrintsTables() {
 			layout = newEventLayout(cmd.Context(), cl).table
@@ -86,6 +90,7 @@ The log has the writes, denied requests and downloads of the last 90 days.`,
 		}
 		return env.UI.Print(past.Value, layout(past.Value))
 	})
+
 	cmd.AddCommand(activityVerify(env), activityExportCommand(env))
 	return cmd
 }

@@ -70,6 +70,7 @@ func activityExportCreate(env *cli.Env) *cobra.Command {
 	}
 	destination := cmd.Flags().String("destination", "", "name of an entry of activity.destinations in the server configuration (required)")
 	categories := cmd.Flags().StringSlice("category", gallery.EventCategories(), "categories to deliver")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if *destination == "" || strings.Contains(*destination, "/") {
 			return clierr.Usagef("--destination must be the name of an entry of activity.destinations")
@@ -81,6 +82,7 @@ func activityExportCreate(env *cli.Env) *cobra.Command {
 			}
 			logs = append(logs, map[string]any{"category": category, "enabled": true})
 		}
+
 		request, err := arm.DiagnosticRequest(cmd, cl, http.MethodPut, args)
 		if err != nil {
 			return err

@@ -103,6 +103,7 @@ func run(ctx context.Context, path string, o agent.Options, reload <-chan os.Sig
 			next = loaded
 			return context.Canceled
 		})
+
 		switch o.Client.Close(); {
 		case next.Client != nil && ctx.Err() != nil:
 			return nil

@@ -101,6 +101,7 @@ func parse(path string, text []byte, version string, log *slog.Logger, board *pr
 	for _, warning := range pos.Warnings() {
 		log.Warn(warning)
 	}
+
 	base, err := filepath.Abs(filepath.Dir(path))
 	if err != nil {
 		return agent.Options{}, err
@@ -111,6 +112,7 @@ func parse(path string, text []byte, version string, log *slog.Logger, board *pr
 	o.Client, clientErr = c.client(pos, version)
 	_, windowErr := parseWindow(pos, c.Window)
 	errs := []error{clientErr, rateErr, windowErr, c.validate(pos)}
+
 	for i, section := range c.Images[:min(len(c.Images), v1.MaxReportImages)] { // validate refuses more
 		env := driver.Env{BaseDir: base, Runner: driver.Runner{Timeout: c.Timeout, Dir: base}}
 		if section.Window == nil && !hasKey(pos.At("images", i), "window") && windowErr == nil {
@@ -126,9 +128,11 @@ func parse(path string, text []byte, version string, log *slog.Logger, board *pr
 	if err := errors.Join(errs...); err != nil {
 		return o, err
 	}
+
 	if info, err := os.Stat(path); err == nil && hostfs.Exposed(info) {
 		log.Warn("other users can read the host's token; restrict the file with chmod 600", "file", path)
 	}
+
 	o.Retired = retiredDrivers{o.State, c.Timeout}
 	o.Downloader = newDownloader(o.Client, o.State, rate, log, board)
 	return o, nil
@@ -154,6 +158,7 @@ func (c config) client(pos strictyaml.Position, version string) (*client.Client,
 	case c.CA != "" && !x509.NewCertPool().AppendCertsFromPEM([]byte(c.CA)):
 		return nil, pos.At("ca").Errorf("must be the text of a certificate in PEM, as loggia host add prints it")
 	}
+
 	stallTimeout, err := connection.StallTimeout()
 	if err != nil {
 		return nil, err
@@ -225,6 +230,7 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 	if image.Image == "*" {
 		return pattern{c, pos, state, env}.open()
 	}
+
 	if image.Window, err = parseWindow(pos, c.Window); err != nil {
 		return image, err
 	}
@@ -239,6 +245,7 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 			return image, pos.At("keep").Errorf("must be at least 1, which is the current version; omit it to keep all versions")
 		}
 	}
+
 	if err := c.loadTrust(pos, env.BaseDir, &image); err != nil {
 		return image, err
 	}
@@ -248,6 +255,7 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 		}
 		env.Runner = env.Runner.With(name + "=" + c.Env[name])
 	}
+
 	chosen := slices.DeleteFunc(c.all(), func(s driverSection) bool { return s.open == nil })
 	if len(chosen) != 1 {
 		return image, pos.Errorf("must have exactly one of the sections %s; write {} for one without settings", driverNames())
@@ -258,12 +266,14 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 	}
 	image.DriverName, image.Settings = chosen[0].name, fingerprint(settings)
 	image.Definition = definition{c.driverSections, env.BaseDir, env.Runner.Env}.String()
+
 	env.Name = image.Name
 	env.Channel = image.Channel
 	env.WorkDir = image.WorkDir(state)
 	if image.Driver, err = chosen[0].open(env); err != nil {
 		return image, pos.At(image.DriverName).Errorf("%v", err)
 	}
+
 	if c.Check == nil && !hasKey(pos, "check") {
 		return image, nil
 	}
@@ -273,6 +283,7 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 	if err := env.Runner.Find(c.Check[0]); err != nil {
 		return image, pos.At("check").Errorf("%v", err)
 	}
+
 	runner := env.Runner.With("LOGGIA_NAME="+image.Name, "LOGGIA_CHANNEL="+image.Channel,
 		"LOGGIA_FORMAT="+string(image.Driver.Staging().Output()))
 	image.Check = func(ctx context.Context, r driver.Release) error {

@@ -57,11 +57,13 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 	if err != nil {
 		return fmt.Errorf("root of the disk: %w", err)
 	}
+
 	nodes := known.NewRecorder()
 	o := pull.Options{Root: root, Out: q.Path, TempDir: filepath.Dir(q.Path), Deltas: pull.DeltasAuto, Nodes: nodes.Put}
 	o.Budget = budget.OfProcess()
 	format := imagefile.OutputFlags{Format: string(q.Format)}
 	format.Apply(&o, q.Version, root)
+
 	log := d.log.With("image", q.Gallery+"/"+q.Image, "version", q.Version.Name, "disk", describe.DiskName(q.Disk.LUN))
 	if q.Seed.Path != "" {
 		if err := d.openSeed(ctx, q.Seed, &o); err != nil {
@@ -70,11 +72,13 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 			defer o.SeedDone()
 		}
 	}
+
 	flow := d.pacer.Flow(q.Path, pace.Normal, bandwidthKey)
 	defer flow.Close()
 	if flow.Limited() {
 		o.InFlight = limitedRequests
 	}
+
 	log.Info("downloading", "data", printable.Size(q.Disk.Data))
 	began := time.Now()
 	if d.board != nil {
@@ -84,6 +88,7 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 			d.board.Set(progress.Bar{Name: name, Done: p.Done(), Total: p.Total}.WithRate(began))
 		}
 	}
+
 	p, err := pull.Run(ctx, pacedDisk{d.client.Disk(q.Gallery, q.Image, q.Version.Name, q.Disk.LUN), flow}, o)
 	if errors.Is(err, pull.ErrVerification) {
 		err = &gallery.Error{Kind: gallery.ErrVerification, Op: "pull", Err: err}
@@ -91,6 +96,7 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 	if err != nil {
 		return err
 	}
+
 	_ = nodes.Keep(ctx, d.manifests, manifestKey(root), root) // without it, the next download chunks its seed
 	log.Info("downloaded", "wire", printable.Size(p.Wire), "deltas", printable.Size(p.Deltas), "reused", printable.Size(p.Seeded+p.Resumed),
 		"shared", printable.Size(p.Shared), "took", time.Since(began).Round(10*time.Millisecond))

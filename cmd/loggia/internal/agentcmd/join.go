@@ -65,6 +65,7 @@ it proves the credential, and fails if the flags disagree with the file.`,
 		Example: "  loggia agent join --token-file token --name berlin-1 --follow 'golden/*/stable' \\\n" +
 			"    --driver directory --set path=/srv/images",
 	}
+
 	f := cmd.Flags()
 	tokenFile := f.String("token-file", "", "file with the join token"+input.RequiredSuffix)
 	f.StringVar(&j.name, "name", "", "name of the host"+input.RequiredSuffix)
@@ -72,6 +73,7 @@ it proves the credential, and fails if the flags disagree with the file.`,
 	driverName := f.String("driver", "", "one of "+driverNames()+input.RequiredSuffix)
 	settings := f.StringArray("set", nil, "KEY=VALUE for the driver or the file, such as path=/srv/images or keep=2")
 	f.StringVar(&j.path, "config", defaultConfig, "the file to write; relative paths of --set start at its directory")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) (err error) {
 		j.log = journal.NewLogger("text", slog.LevelWarn, env.UI.Err)
 		for _, flag := range connectionFlags {
@@ -79,6 +81,7 @@ it proves the credential, and fails if the flags disagree with the file.`,
 				return clierr.Usagef("--%s does not apply, since the join token says where to join; see loggia host join-token", flag)
 			}
 		}
+
 		if j.token, err = input.ParseFile("--token-file", *tokenFile, hosttoken.Parse); err != nil {
 			return err
 		}
@@ -91,6 +94,7 @@ it proves the credential, and fails if the flags disagree with the file.`,
 		if j.path, err = filepath.Abs(j.path); err != nil {
 			return err
 		}
+
 		return j.run(cmd.Context())
 	}
 	return cmd
@@ -134,6 +138,7 @@ func (j *joiner) create(ctx context.Context) error {
 	if err := j.check(ctx, c); err != nil {
 		return err
 	}
+
 	// The host's secret is on disk before the cluster learns it, so a later run can finish an interrupted one.
 	pending, err := filelock.Acquire(ctx, j.path+".pending")
 	if err != nil {
@@ -144,6 +149,7 @@ func (j *joiner) create(ctx context.Context) error {
 		err = j.resume(ctx, c, pending, earlier)
 	}
 	pending.Close()
+
 	refusals := []gallery.Kind{gallery.ErrUnauthenticated, gallery.ErrConflict, gallery.ErrQuota, gallery.ErrLocked}
 	if err != nil && !slices.Contains(refusals, gallery.KindOf(err)) {
 		return fmt.Errorf("%w; it is safe to repeat the command", err)
@@ -198,11 +204,13 @@ func (j *joiner) request(ctx context.Context, c config, secret []byte) error {
 	if _, err := os.Lstat(j.path); err == nil {
 		return j.conflict("was just written by another process")
 	}
+
 	cl, err := j.client(c, "")
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
+
 	joined, err := cl.JoinHost(ctx, v1.HostJoinRequest{Secret: j.token.Secret, Name: j.name, HostSecret: secret})
 	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](err); ok && !errors.Is(err, gallery.ErrUnknownOutcome) {
 		advice := "create a new token after a CA rotation, and with loggia host join-token --agent-ca for a load balancer"
@@ -214,6 +222,7 @@ func (j *joiner) request(ctx context.Context, c config, secret []byte) error {
 	} else if err != nil {
 		return err
 	}
+
 	c.Token = joined.Token
 	if c.CA != "" {
 		c.CA = j.token.OtherCAs
@@ -221,6 +230,7 @@ func (j *joiner) request(ctx context.Context, c config, secret []byte) error {
 			c.CA += ca
 		}
 	}
+
 	text, err := strictyaml.Encode(c)
 	if err != nil {
 		return err
@@ -235,6 +245,7 @@ func (j *joiner) repeat(ctx context.Context) error {
 	if _, err := strictyaml.DecodeFile(j.path, &have); err != nil || have.Token == "" {
 		return j.conflict("exists, but is not the file of a host (%v)", cmp.Or(err, errors.New("it has no token")))
 	}
+
 	o, err := load(j.path, j.env.Version, j.log, nil)
 	if err != nil {
 		return clierr.Usage(err)
@@ -243,11 +254,13 @@ func (j *joiner) repeat(ctx context.Context) error {
 		return err
 	}
 	defer o.Client.Close()
+
 	me, err := agent.Identify(ctx, o)
 	known := slices.Clone(have.Addresses)
 	for _, node := range me.Nodes {
 		known = append(known, node.URL)
 	}
+
 	switch {
 	case errors.Is(err, gallery.ErrUnauthenticated):
 		return &gallery.Error{

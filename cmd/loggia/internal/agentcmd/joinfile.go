@@ -25,10 +25,12 @@ func configOfFlags(follow []string, driverName string, settings []string) (c con
 		return c, fmt.Errorf("--driver %.80q: must be one of %s", driverName, driverNames())
 	}
 	chosen.Set(reflect.New(chosen.Type().Elem()))
+
 	fields := fieldsOf(&entry, &c, chosen.Interface())
 	for _, key := range slices.AppendSeq([]string{"addresses", "ca", "token", "images", "follow"}, maps.Keys(drivers)) {
 		delete(fields, key)
 	}
+
 	seen := map[string]bool{}
 	for _, setting := range settings {
 		key, value, _ := strings.Cut(setting, "=")
@@ -42,6 +44,7 @@ func configOfFlags(follow []string, driverName string, settings []string) (c con
 			return c, fmt.Errorf("--set %.80q: %w", key, withoutLocation(err))
 		}
 	}
+
 	for _, entry.Follow = range follow {
 		if _, _, _, err := parseFollow(entry.Follow); err != nil {
 			return c, fmt.Errorf("--follow %.200q: %v", entry.Follow, err)

@@ -145,6 +145,7 @@ func appPublish(env *cli.Env) *cobra.Command {
 		Long: `Publish a package (any file) and an optional default configuration as an application version, and wait
 for replication. A missing gallery or application is created. Run the same command again to resume.`,
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&o.config, "config", "", "file with the default configuration")
 	f.StringVar(&o.app.Install, "install", "", "command that installs the application")
@@ -163,6 +164,7 @@ for replication. A missing gallery or application is created. Run the same comma
 	f.BoolVar(&o.Fresh, "fresh", false, "start from scratch instead of resuming an interrupted publish")
 	_ = cmd.MarkFlagRequired("install")
 	_ = cmd.MarkFlagRequired("remove")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := appName(args[1], 3)
 		if err != nil {
@@ -206,6 +208,7 @@ func appPull(env *cli.Env) *cobra.Command {
 		Short: "Download and verify an application package; VERSION may be latest or a channel",
 		Args:  cobra.ExactArgs(1),
 	}
+
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "file to write, or - for standard output")
 	f.BoolVar(&config, "config", false, "download the default configuration instead of the package")
@@ -215,6 +218,7 @@ func appPull(env *cli.Env) *cobra.Command {
 	as.AddForce(cmd)
 	var verify trust.Flags
 	verify.Add(cmd)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := appName(args[0], 3)
 		if err != nil {
@@ -223,10 +227,12 @@ func appPull(env *cli.Env) *cobra.Command {
 		if err := verify.Load(); err != nil {
 			return err
 		}
+
 		v, err := verify.Resolve(cmd.Context(), cl, n, region, env.UI.Err)
 		if err != nil {
 			return err
 		}
+
 		which := gallery.LUNPackage
 		if config {
 			which = gallery.LUNConfig

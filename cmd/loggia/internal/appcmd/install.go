@@ -103,6 +103,7 @@ func eachApp(env *cli.Env, o *agentFlags, args []string, parts int, do func(*app
 	case o.dir == "":
 		return clierr.Usagef("--state-dir: must not be empty")
 	}
+
 	agent := &appinstall.Agent{Timeout: o.timeout, Progress: env.UI.Err, ShutdownWait: shutdownWait}
 	if agent.Dir, err = filepath.Abs(o.dir); err == nil {
 		err = os.MkdirAll(agent.Dir, 0o700)
@@ -113,6 +114,7 @@ func eachApp(env *cli.Env, o *agentFlags, args []string, parts int, do func(*app
 	if agent.BootID, err = appinstall.BootID(); err != nil {
 		fmt.Fprintf(env.UI.Err, "warning: cannot detect reboots, so an interrupted script will run again: %v\n", err)
 	}
+
 	var failures error
 	for _, t := range targets {
 		if failures != nil && !o.keepGoing {
@@ -248,11 +250,13 @@ func appStatus(env *cli.Env) *cobra.Command {
 	}
 	var agent appinstall.Agent
 	addStateDirFlag(cmd, &agent.Dir)
+
 	cmd.RunE = func(_ *cobra.Command, args []string) error {
 		targets, err := appTargets(env.Conn, args, 2)
 		if err != nil {
 			return err
 		}
+
 		records, err := agent.Status()
 		if err != nil {
 			return err
@@ -263,6 +267,7 @@ func appStatus(env *cli.Env) *cobra.Command {
 				return fmt.Errorf("%s: %w", only.name(), appinstall.ErrNotInstalled)
 			}
 		}
+
 		t := output.Table{Head: []string{"APPLICATION", "INSTALLED", "LAST ACTION", "STATE", "STARTED", "ERROR"}}
 		for _, r := range records {
 			installed := "-"
@@ -296,6 +301,7 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 			Message:  "its files have not been imported; see loggia status",
 		}
 	}
+
 	actions, err := cl.AppActions(ctx, v.Gallery, v.Image, v.Name)
 	if err != nil {
 		return nil, nil, err
@@ -306,6 +312,7 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 	if (actions.OSType == "Windows") != (runtime.GOOS == "windows") {
 		return nil, nil, clierr.Usagef("%s is for %s, but this machine runs %s", name, actions.OSType, runtime.GOOS)
 	}
+
 	release := newRelease(v, actions.CustomActions)
 	return release, func(ctx context.Context, f appinstall.File, path string) error {
 		root, err := digest.Parse(f.Root)
@@ -316,6 +323,7 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 		if f == release.Config {
 			which = gallery.LUNConfig
 		}
+
 		board := progress.NewTransient(ui.Err)
 		started := time.Now()
 		defer board.Close()
@@ -328,6 +336,7 @@ func resolveRelease(ctx context.Context, ui *output.Printer, cl *client.Client, 
 			},
 		}
 		o.Budget = budget.OfProcess()
+
 		_, err = pull.Run(ctx, cl.Disk(v.Gallery, v.Image, v.Name, which), o)
 		if errors.Is(err, pull.ErrVerification) {
 			return &gallery.Error{Kind: gallery.ErrVerification, Err: err}

@@ -67,6 +67,7 @@ func runApply(env *cli.Env, cmd *cobra.Command, flags applyFlags) error {
 	case cmd.Flags().Changed("resource-group"):
 		return clierr.Usagef("--resource-group: give each gallery's resourceGroup in the file instead")
 	}
+
 	declared, err := apply.Load(flags.files, cmd.InOrStdin())
 	if err != nil {
 		return err
@@ -75,23 +76,27 @@ func runApply(env *cli.Env, cmd *cobra.Command, flags applyFlags) error {
 	if err != nil {
 		return err
 	}
+
 	o, err := connect(env.Conn, subscription)
 	if err != nil {
 		return err
 	}
 	defer o.Client.Close()
+
 	done := progress.Waiting(env.UI.Err, "planning")
 	plan, err := apply.NewPlan(cmd.Context(), o, declared, flags.prune)
 	done()
 	if err != nil {
 		return err
 	}
+
 	if flags.dryRun {
 		env.UI.Notef(output.DryRunNotice)
 	}
 	if env.UI.PrintsTables() {
 		printPlan(env.UI, plan)
 	}
+
 	switch err = plan.Err(); {
 	case err != nil:
 		err = fmt.Errorf("nothing was changed:\n%w", err)
@@ -101,6 +106,7 @@ func runApply(env *cli.Env, cmd *cobra.Command, flags applyFlags) error {
 	case !flags.dryRun:
 		err = execute(env.UI, cmd, plan)
 	}
+
 	if !env.UI.PrintsTables() {
 		return errors.Join(err, env.UI.Print(plan, output.Table{}))
 	}

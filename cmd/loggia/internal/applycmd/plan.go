@@ -38,9 +38,11 @@ func printPlan(ui *output.Printer, plan *apply.Plan) {
 			printLine(ui, "    warning: %s", warning)
 		}
 	}
+
 	for _, note := range plan.Notes {
 		printLine(ui, "note: %s", note)
 	}
+
 	var totals []string
 	for _, action := range []apply.Action{apply.Create, apply.Update, apply.Replace, apply.Delete} {
 		if counts[action] > 0 {

@@ -43,11 +43,13 @@ func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
 	for n := len(placeholders); n > 0 && n < len(args) && repeats(placeholders[n-1]); n++ {
 		placeholders = append(placeholders, placeholders[n-1])
 	}
+
 	for i, arg := range args[:min(len(args), len(placeholders))] {
 		args[i] = input.ShortSharedName(arg, placeholders[i])
 		if !strings.Contains(placeholders[i], "GALLERY") || !IsResourceID(arg) {
 			continue
 		}
+
 		name, of, err := ParseResourceID(arg)
 		if err != nil {
 			return err
@@ -64,6 +66,7 @@ func (s *Scope) ResolveIDs(cmd *cobra.Command, args []string) error {
 			!(strings.EqualFold(s.Subscription, of.Subscription) && strings.EqualFold(s.ResourceGroup, of.ResourceGroup)) {
 			return clierr.Usagef("%q would change the scope of the arguments before it; use one command for each", arg)
 		}
+
 		args[i] = name
 		*s = of
 	}

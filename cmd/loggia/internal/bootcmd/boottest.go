@@ -230,6 +230,7 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 	if err := parseCacheSize(&cache, b.cacheSize); err != nil {
 		return clierr.Usage(err)
 	}
+
 	ctx, cancel := context.WithCancel(cmd.Context())
 	defer cancel()
 	v, err := trust.ResolveForHost(ctx, cl, n, "", b.ui.Err)
@@ -243,6 +244,7 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 	if err != nil {
 		return err
 	}
+
 	definition, err := cl.Image(ctx, n[0], n[1])
 	if err != nil {
 		return err
@@ -252,11 +254,13 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 		Generation:   definition.HyperVGeneration,
 		Architecture: definition.Architecture,
 	}, definition.RequiresSecureBoot(v.Name))
+
 	removeCache, err := chooseCacheDir(&cache, b.ui.Warn)
 	if err != nil {
 		return err
 	}
 	defer removeCache()
+
 	var disks []*lazy.Disk
 	for _, d := range slices.SortedFunc(slices.Values(v.Disks), func(a, b v1.Disk) int { return a.LUN - b.LUN }) {
 		if cache.Root, err = digest.Parse(d.Root); err != nil {
@@ -270,6 +274,7 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 		disks = append(disks, disk)
 		b.options.Disks = append(b.options.Disks, disk)
 	}
+
 	var prefetch sync.WaitGroup
 	prefetch.Go(func() {
 		hint := bootHint{client: cl, version: v, disk: osDisk, log: cache.Log}
@@ -277,6 +282,7 @@ func (b *bootTest) testVersion(cmd *cobra.Command, cl *client.Client, n []string
 			hint.prefetch(ctx, disks[0], order)
 		}
 	})
+
 	name := n[0] + "/" + n[1] + "/" + v.Name
 	result, err := b.boot(ctx, name)
 	cancel()
@@ -294,6 +300,7 @@ func (b *bootTest) boot(ctx context.Context, name string) (result boot.Result, e
 		}
 		return strings.EqualFold(value, other)
 	}
+
 	m := &b.options.Machine
 	m.UEFI = !is("generation", b.machine.Generation, gallery.GenerationV2, gallery.GenerationV1)
 	m.Arm64 = is("architecture", b.machine.Architecture, gallery.ArchX64, gallery.ArchArm64)
@@ -301,6 +308,7 @@ func (b *bootTest) boot(ctx context.Context, name string) (result boot.Result, e
 	if err != nil {
 		return result, err
 	}
+
 	if err := checkCPUFlag(*m); err != nil {
 		return result, err
 	}
@@ -310,6 +318,7 @@ func (b *bootTest) boot(ctx context.Context, name string) (result boot.Result, e
 	if m.Windows && b.options.RequireCloudInit {
 		return result, clierr.Usagef("--require cloud-init: a Windows guest gets no seed for cloud-init; use --expect")
 	}
+
 	if b.serialLog != "" {
 		log, err := os.Create(b.serialLog)
 		if err != nil {
@@ -318,6 +327,7 @@ func (b *bootTest) boot(ctx context.Context, name string) (result boot.Result, e
 		defer log.Close()
 		b.options.SerialLog = log
 	}
+
 	b.ui.Notef("booting %s (%s) for up to %s", printable.Line(name), m, textinput.FormatDuration(b.options.Timeout))
 	result, err = boot.Test(ctx, b.options)
 	mayNeedBIOS := err == nil && !result.Passed && m.UEFI && !m.Arm64

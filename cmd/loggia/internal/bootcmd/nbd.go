@@ -115,6 +115,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	if err := removeStaleSocket(o.socket); err != nil {
 		return clierr.Usagef("--socket %s: %w", o.socket, err)
 	}
+
 	v, err := o.verify.Resolve(ctx, cl, n, "", ui.Err)
 	if err != nil {
 		return err
@@ -129,6 +130,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	if o.lazy.Root, err = digest.Parse(d.Root); err != nil {
 		return fmt.Errorf("root of the disk: %w", err)
 	}
+
 	log := o.lazy.Log
 	hint := bootHint{client: cl, version: v, disk: d, log: log}
 	if o.record {
@@ -142,6 +144,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	} else {
 		go func() { loaded <- hint.load(ctx) }() // while the manifest arrives
 	}
+
 	removeCache, err := chooseCacheDir(&o.lazy, ui.Warn)
 	if err != nil {
 		return err
@@ -152,6 +155,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 		return err
 	}
 	defer disk.Close()
+
 	if o.record {
 		disk.Record()
 	}
@@ -165,6 +169,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 		}
 		defer pin.Close()
 	}
+
 	listener, err := net.Listen("unix", o.socket)
 	if err != nil {
 		return clierr.Usagef("--socket: %w", err)
@@ -173,6 +178,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 		return errors.Join(err, listener.Close())
 	}
 	log.Info("serving", "version", v.Gallery+"/"+v.Image+"/"+v.Name, "size", printable.Size(d.Size), "socket", o.socket)
+
 	var filling sync.WaitGroup
 	filling.Go(func() { markUsed(ctx, cl.Disk(v.Gallery, v.Image, v.Name, d.LUN), log) })
 	filling.Go(func() {
@@ -183,8 +189,10 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 			fillCache(ctx, disk, log)
 		}
 	})
+
 	nbd.Serve(ctx, listener, disk, log)
 	filling.Wait()
+
 	missed, waited := disk.Misses()
 	log.Info("stopped", "fetched_bytes", disk.Fetched(), "missed_reads", missed, "waited", waited.Round(time.Millisecond))
 	if o.record {

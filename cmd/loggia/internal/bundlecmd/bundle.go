@@ -70,6 +70,7 @@ func openBundle(ctx context.Context, ui *output.Printer, path, tempDir string) (
 	if err != nil {
 		return nil, nil, err
 	}
+
 	var shown *progress.Board
 	closeBoard := func() {
 		b.Progress = nil
@@ -78,6 +79,7 @@ func openBundle(ctx context.Context, ui *output.Printer, path, tempDir string) (
 			shown = nil
 		}
 	}
+
 	started := time.Now()
 	b.Progress = func(done, total int64) {
 		if shown == nil && done < total && time.Since(started) > time.Second {
@@ -139,6 +141,7 @@ func bundleTable(d bundling.Description, bytes int64) (t output.Table) {
 	def := d.Definition
 	kind := strings.Join([]string{def.OSType, def.OSState, def.Generation, def.Architecture}, " ")
 	t.Add("Definition", printable.Dash(strings.TrimSpace(kind)))
+
 	if d.Encrypted {
 		t.Add("Encrypted", "in its cluster; this bundle is plaintext")
 	}
@@ -151,6 +154,7 @@ func bundleTable(d bundling.Description, bytes int64) (t output.Table) {
 	for _, key := range slices.Sorted(maps.Keys(d.Settings.Tags)) {
 		t.Add("Tag", key+"="+d.Settings.Tags[key])
 	}
+
 	for _, disk := range d.Disks {
 		text := printable.Size(disk.Size) + ", root " + disk.Root.Short()
 		if disk.Base != nil {

@@ -72,6 +72,7 @@ func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundli
 		return err
 	}
 	defer export.Close()
+
 	var written int64
 	write := func(w io.Writer) (err error) {
 		b := progress.NewBoard(ui.Err)
@@ -87,6 +88,7 @@ func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundli
 		})
 		return err
 	}
+
 	if out == imagefile.Stdio {
 		out, err = "standard output", write(ui.Out)
 	} else {
@@ -99,6 +101,7 @@ func create(ctx context.Context, ui *output.Printer, cl *client.Client, o bundli
 	if err != nil {
 		return err
 	}
+
 	what := export.Name
 	if export.Base != "" {
 		what += " against " + export.Base

@@ -46,6 +46,7 @@ read standard input. A bundle with a base needs --seed: an unmodified copy of th
 		Example: `  loggia bundle extract debian.bundle -o disk.raw --verify-key pub.pem
   loggia bundle extract update.bundle -o new.qcow2 --format qcow2 --seed old.qcow2`,
 	}
+
 	f := cmd.Flags()
 	f.StringVarP(&o.out, "output", "o", "", "file or block device to write, or - for standard output"+input.RequiredSuffix)
 	f.StringVar(&o.seed, "seed", "", "local image of the bundle's base; may be the output file")
@@ -56,6 +57,7 @@ read standard input. A bundle with a base needs --seed: an unmodified copy of th
 	f.BoolVar(&o.noSync, "no-sync", false, "skip fsync; a power failure soon afterwards can silently corrupt the file")
 	o.as.Add(cmd)
 	o.verify.Add(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cmp.Or(o.check(args[0]), o.verify.Load()); err != nil {
 			return err
@@ -101,6 +103,7 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 		return err
 	}
 	defer closeBundle()
+
 	if err := verifyBundle(ui, b, o.verify, b.Source()); err != nil {
 		return err
 	}
@@ -111,6 +114,7 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 	if b.App != nil && !o.as.Is(diskformat.OutputRaw) {
 		return clierr.Usagef("--format %s: the bundle holds an application, whose files are not disks", o.as.Format)
 	}
+
 	var seed transfer.Source
 	var closeSeed func()
 	if o.seed != "" {
@@ -125,10 +129,12 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 			ui.Warn("the bundle holds the whole disk, so --seed is not used")
 		}
 	}
+
 	return b.Extract(ctx, d, seed, func(disk pull.Source) error {
 		if err := o.as.Prepare(ctx, ui, o.out, disk, d.Root, d.Size); err != nil {
 			return err
 		}
+
 		bars := progress.NewBoard(ui.Err)
 		opts := pull.Options{
 			Root:    d.Root,
@@ -141,6 +147,7 @@ func extract(ctx context.Context, ui *output.Printer, file string, o extractOpti
 		}
 		opts.SeedDone = closeSeed
 		o.as.Apply(&opts, v1.Version{Published: b.Published}, d.Root)
+
 		p, err := pullcmd.Run(ctx, ui, disk, opts)
 		bars.Close()
 		if err == nil {

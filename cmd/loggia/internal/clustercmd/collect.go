@@ -116,6 +116,7 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 	countdown := progress.NewCountdown(ui.Err, "gc", "repositories")
 	defer countdown.Close()
 	countdown.Update(accepted.Repositories, "")
+
 	for {
 		all, err := cl.Collections(ctx, r.Region, r.Store)
 		if err != nil {
@@ -128,6 +129,7 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 				Message: "garbage collection is off; turn it on with: loggia operator gc on",
 			}
 		}
+
 		open := slices.DeleteFunc(slices.Clone(all.Value), func(x v1.Collection) bool {
 			ending := x.State == "Done" && x.Collecting != "" // before cluster version 14, refused deletions are reported later
 			running := x.Asked >= accepted.Request && (x.Answered < accepted.Request || x.State == "Waiting" || ending)
@@ -136,6 +138,7 @@ func awaitCollection(ctx context.Context, ui *output.Printer, cl *client.Client,
 		if len(open) == 0 {
 			return all, abortedRuns(all)
 		}
+
 		countdown.Update(len(open), "")
 		if note := collectNote(all, time.Since(started)); note != told && note != "" {
 			told = note
@@ -226,6 +229,7 @@ func collectionTable(all v1.Collections) output.Table {
 		if x.Held {
 			why = "needs operator action: " + why
 		}
+
 		last := "-"
 		if !x.Ended.IsZero() {
 			last = printable.Time(x.Ended)
@@ -234,6 +238,7 @@ func collectionTable(all v1.Collections) output.Table {
 			fmt.Sprint(x.Objects), printable.Size(x.Bytes), printable.Size(x.Live),
 			printable.Size(x.GarbageBytes), printable.Size(x.Compacted), why, setLabel(x))
 	}
+
 	if all.Off {
 		t.Add("", "", "", "", "garbage collection is off", "", "", "", "", "", "", "turn it on: loggia operator gc on", "")
 	}

@@ -29,16 +29,19 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 		Args:    cobra.NoArgs,
 	}
 	cmd.Flags().DurationVar(&timeout, "timeout", 10*time.Second, "time limit of each request")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if timeout <= 0 {
 			return clierr.Usagef("--timeout %v: must be positive", timeout)
 		}
+
 		env.Conn.NoRetry = true
 		anonymous, err := env.Conn.ClientWith("") // resolves and validates the addresses and the CA file
 		if err != nil {
 			return err
 		}
 		anonymous.Close()
+
 		done := progress.Waiting(env.UI.Err, "checking the nodes")
 		findings, err := doctor.Run(cmd.Context(), doctor.Options{
 			Addresses: connection.NodeURLs(env.Conn.Addresses),
@@ -51,6 +54,7 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 		if err != nil {
 			return err
 		}
+
 		env.Conn.Rediscover(cmd.Context()) // it is the usual command after nodes have joined
 		return printFindings(env.UI, append(findings, doctor.Hashing(digest.Kernel())))
 	}

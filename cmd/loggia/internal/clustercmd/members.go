@@ -27,6 +27,7 @@ func Members(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
+
 			t := output.Table{Head: []string{"NODE", "REGION", "ZONE", "ADDRESS", "SEAT", "LEADER", "GOSSIP", "VERSION"},
 				Secondary: []string{"ZONE"}}
 			for _, m := range l.Value {
@@ -38,6 +39,7 @@ func Members(env *cli.Env) *cobra.Command {
 			return err
 		}),
 	}
+
 	cmd := &cobra.Command{
 		Use:   "members",
 		Short: "List and manage the cluster's nodes",

@@ -16,6 +16,7 @@ import (
 
 func Operator(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "operator", Short: "Maintain the cluster: backup, recovery, garbage collection, keys, Raft"}
+
 	raft := &cobra.Command{Use: "raft", Short: "Inspect and manage Raft"}
 	raft.AddCommand(
 		&cobra.Command{
@@ -52,6 +53,7 @@ func Operator(env *cli.Env) *cobra.Command {
 			}),
 		},
 	)
+
 	cmd.AddCommand(caCommand(env), gossipKeyCommand(env), expiryCommand(env), downloadsCommand(env), rescuecmd.Takeover(env))
 	cmd.AddCommand(raft, collectCommand(env), recoverCommand(env.UI), backupCommand(env), verifyBackupCommand(env.UI), restoreCommand(env))
 	return cmd
@@ -64,6 +66,7 @@ func expiryCommand(env *cli.Env) *cobra.Command {
 		Long: `A hold stops retention policies and the expiry of soft-deleted versions, uploads, activity events and usage
 records. A recovery, a restore and an unconfirmed clock jump set it. "loggia status" shows it.`,
 	}
+
 	cmd.AddCommand(
 		&cobra.Command{
 			Use:     "hold REASON",

@@ -116,12 +116,14 @@ writes nothing, needs no cluster and does not read the stores. FILE may be - for
 				return err
 			}
 			defer from.Close()
+
 			board := progress.NewTransient(ui.Err)
 			s, err := recovery.VerifyBackup(board.Reader("verify", from, fileSize(from)))
 			board.Close()
 			if err != nil {
 				return fmt.Errorf("verify %s: %w; check another backup, or make one with `loggia operator backup`", name, err)
 			}
+
 			t := output.Table{Head: []string{"CLUSTER", "INDEX", "VERSIONS", "LAST WRITE"}}
 			t.Add(string(s.Cluster.ID), fmt.Sprint(s.Index), fmt.Sprint(s.Versions), printable.Time(s.Time))
 			return ui.Print(struct {

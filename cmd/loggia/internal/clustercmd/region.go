@@ -176,6 +176,7 @@ func distanceCommand(env *cli.Env) *cobra.Command {
 Replication prefers low-cost sources until it measures that others are faster. A pair without a
 configured cost ranks last.`,
 	}
+
 	cmd.AddCommand(
 		&cobra.Command{
 			Use:     "set REGION REGION N",

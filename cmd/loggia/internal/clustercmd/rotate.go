@@ -79,6 +79,7 @@ func caStepCommand(env *cli.Env, step, short string) *cobra.Command {
 					return err
 				}
 			}
+
 			keys, err := cl.RotateKey(cmd.Context(), v1.RotateRequest{Key: v1.RotateCA, Step: step})
 			if err != nil {
 				return err
@@ -86,6 +87,7 @@ func caStepCommand(env *cli.Env, step, short string) *cobra.Command {
 			return printCAs(env.UI, keys)
 		}),
 	}
+
 	if strands {
 		addStrandingFlags(cmd)
 	}
@@ -122,11 +124,13 @@ func gossipKeyCommand(env *cli.Env) *cobra.Command {
 	show := func(keys v1.ClusterKeys) error {
 		return printKeys(env.UI, keys, output.Table{Rows: [][]string{{"Gossip key rotation: " + keys.GossipPhase}}})
 	}
+
 	rotate := func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		keys, err := cl.ClusterKeys(cmd.Context())
 		if err != nil {
 			return err
 		}
+
 		steps := []string{v1.RotatePrepare, v1.RotateActivate, v1.RotateRetire}
 		if keys.GossipPhase == v1.RotationActivated {
 			steps = []string{v1.RotateRetire}
@@ -138,6 +142,7 @@ func gossipKeyCommand(env *cli.Env) *cobra.Command {
 		}
 		return printKeys(env.UI, keys, output.Table{Rows: [][]string{{"The gossip key was replaced."}}})
 	}
+
 	cmd.AddCommand(
 		keyStatusCommand(env, "status", "Show whether a rotation is in progress", "  loggia operator gossip-key status", show),
 		&cobra.Command{

@@ -76,6 +76,7 @@ has been read back. The drain runs on the servers and survives restarts.`,
 	}
 	wait := cmd.Flags().Bool("wait", false, "wait until the store has no replicas or open uploads")
 	cancel := cmd.Flags().Bool("cancel", false, "stop draining; replicas that have moved do not move back")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		region, name, err := splitStorePath(args[0])
 		switch {
@@ -87,12 +88,14 @@ has been read back. The drain runs on the servers and survives restarts.`,
 		default:
 			err = cl.DrainStore(cmd.Context(), region, name)
 		}
+
 		if err == nil && *wait {
 			err = exit.StoppedWaiting(cmd.Context(), awaitDrain(cmd.Context(), env.UI, cl, region, name), "the drain continues")
 		}
 		if err != nil {
 			return err
 		}
+
 		s, err := cl.Store(cmd.Context(), region, name)
 		return output.PrintOne(env.UI, storeStatusTable, s, err)
 	})
@@ -137,6 +140,7 @@ again, empty, when it restarts.`,
 	}
 	cmd.Flags().BoolVar(&removal.Lost, "lost", false, "the store's data is gone: replicate it again from other copies")
 	cmd.Flags().BoolVar(&removal.Force, "force", false, "with --lost: proceed even if versions lose their last copy")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		region, name, err := splitStorePath(args[0])
 		if err != nil {
@@ -145,10 +149,12 @@ again, empty, when it restarts.`,
 		if removal.Force && !removal.Lost {
 			return clierr.Usagef("--force requires --lost")
 		}
+
 		removed, err := cl.RemoveStore(cmd.Context(), region, name, removal)
 		if err != nil {
 			return err
 		}
+
 		var t output.Table
 		t.Add("removed", args[0])
 		t.Add("replicas dropped", fmt.Sprint(removed.Replicas))

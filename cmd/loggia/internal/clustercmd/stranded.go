@@ -42,6 +42,7 @@ func approve(ui *output.Printer, cmd *cobra.Command, cl *client.Client, change v
 	if unknown {
 		err = fmt.Errorf("cannot tell which hosts would be cut off: %w", err)
 	}
+
 	switch dryRun, _ := cmd.Flags().GetBool("dry-run"); {
 	case dryRun && err == nil:
 		ui.Notef("%s; hosts that may be cut off: %d", output.DryRunNotice, hosts.Total)
@@ -58,12 +59,14 @@ func approve(ui *output.Printer, cmd *cobra.Command, cl *client.Client, change v
 	case err != nil && !errors.Is(err, gallery.ErrConflict) && !errors.Is(err, gallery.ErrNotFound): // the change decides on those
 		return false, err
 	}
+
 	for _, h := range hosts.Value[:min(len(hosts.Value), maxNamedHosts)] {
 		ui.Warnf("host %s may be cut off: %s", h.Name, h.Reason)
 	}
 	if hosts.Total > maxNamedHosts {
 		ui.Warnf("%s may be cut off; --dry-run lists them", printable.Count(hosts.Total-maxNamedHosts, "more host"))
 	}
+
 	if question == "" && (unknown || hosts.Total > 0) {
 		question = "Continue?"
 	}

@@ -62,11 +62,13 @@ func (p pathForm) children(ctx context.Context, cl *client.Client, parent []stri
 		}
 		return names
 	}
+
 	g := parent[0]
 	image := parent[1]
 	if p.bareApps {
 		image = "@" + strings.TrimPrefix(image, "@")
 	}
+
 	if !p.onlyChannels {
 		versions, _ := cl.Versions(ctx, g, image)
 		names = pluck(versions.Value, func(v v1.Version) string { return v.Name })
@@ -74,6 +76,7 @@ func (p pathForm) children(ctx context.Context, cl *client.Client, parent []stri
 			names = append(names, "latest")
 		}
 	}
+
 	channels, _ := cl.Channels(ctx, g, image)
 	return append(names, pluck(channels.Value, func(c v1.Channel) string { return c.Name })...)
 }

@@ -83,6 +83,7 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	if err := s.ApplyContext(); err != nil {
 		return nil, err
 	}
+
 	retryTimeout, err := s.RetryTimeout()
 	if err != nil {
 		return nil, err
@@ -91,6 +92,7 @@ func (s *Settings) ClientWith(token string) (*client.Client, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	var found contexts.Discovery
 	if s.saved != nil {
 		found = s.saved.Discovery

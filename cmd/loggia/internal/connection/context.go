@@ -24,6 +24,7 @@ func (s *Settings) ApplyContext() error {
 	if s.contextApplied || s.contextName == "" && len(NodeURLs(s.Addresses)) > 0 {
 		return nil
 	}
+
 	given := s.globalFlags.Changed
 	tokenVariable := input.Getenv("LOGGIA_TOKEN", "")
 	switch {
@@ -44,6 +45,7 @@ func (s *Settings) ApplyContext() error {
 	case len(s.Addresses) > 0:
 		return clierr.Usagef("LOGGIA_CONTEXT and LOGGIA_ADDRESS are both set; unset one, or pass --context")
 	}
+
 	file, err := contexts.Read()
 	if err != nil {
 		return err
@@ -56,6 +58,7 @@ func (s *Settings) ApplyContext() error {
 	if err != nil {
 		return err
 	}
+
 	if len(s.Addresses) == 0 {
 		s.Addresses = saved.Addresses
 		s.contextName = name
@@ -67,6 +70,7 @@ func (s *Settings) ApplyContext() error {
 		s.tokenFile = saved.TokenFile
 		s.tokenOfContext = s.token != "" || s.tokenFile != ""
 	}
+
 	if variablesOfOtherCluster(s.Addresses) {
 		s.dropScopeVariables()
 	}
@@ -76,6 +80,7 @@ func (s *Settings) ApplyContext() error {
 			s.Scope.ResourceGroup = cmp.Or(s.Scope.ResourceGroup, saved.ResourceGroup)
 		}
 	}
+
 	s.contextApplied = true
 	return nil
 }

@@ -29,6 +29,7 @@ func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (found cont
 	if err != nil {
 		return found, err
 	}
+
 	var nodes []v1.NodeAddress // those of the region, which Nodes may cut short and 0.4.0 lists only here
 	for _, node := range slices.Sorted(slices.Values(NodeURLs(me.RegionNodes))) {
 		nodes = append(nodes, v1.NodeAddress{URL: node, Region: me.Region})
@@ -37,10 +38,12 @@ func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (found cont
 	if len(nodes) == 0 {
 		return found, nil
 	}
+
 	var given []string
 	for _, address := range NodeURLs(s.Addresses) {
 		given = append(given, endpoints(ctx, address)...)
 	}
+
 	found.Region = nodes[0].Region
 	direct := false
 	for i, node := range nodes {
@@ -57,6 +60,7 @@ func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (found cont
 		}
 		direct = direct || s.saved != nil && slices.Contains(s.saved.URLs(), node.URL)
 	}
+
 	if !direct {
 		return contexts.Discovery{}, ctx.Err()
 	}

@@ -50,6 +50,7 @@ The deployment runs in the cluster and continues if the command is interrupted.`
   loggia deploy -g images -f gallery.json -p galleryName=golden
   loggia deploy --subscription-scope -f subscription.json -p team=web`,
 	}
+
 	f := cmd.Flags()
 	f.StringVarP(&o.file, "file", "f", "", "template file, or - for standard input (required)")
 	f.StringArrayVarP(&o.parameters, "parameters", "p", nil, "parameter file or NAME=VALUE; repeatable, and later values win")
@@ -61,11 +62,13 @@ The deployment runs in the cluster and continues if the command is interrupted.`
 	f.StringVar(&o.location, "location", "", "region that deployment().location returns at subscription scope (default: the node's region)")
 	o.addFlag(cmd)
 	output.AddYesFlag(cmd)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
 		body, err := o.body(cmd.InOrStdin())
 		if err != nil {
 			return clierr.Usage(err)
 		}
+
 		if strings.EqualFold(o.mode, deploy.Complete) && !o.whatIf && !o.atSubscription {
 			if err := env.UI.Confirm(cmd, fmt.Sprintf("Permanently delete everything in resource group %s that is not in the template "+
 				"(--what-if lists it)?", cmp.Or(env.Conn.Scope.ResourceGroup, gallery.DefaultGroup))); err != nil {
@@ -169,11 +172,13 @@ func runDeployment(ctx context.Context, env *cli.Env, cl *client.Client, o deplo
 		}
 		body["location"] = cmp.Or(o.location, cl.AwayFrom(), me.Region)
 	}
+
 	request.Method = http.MethodPut
 	request.Body = body
 	if o.whatIf {
 		return whatIf(ctx, env, cl, request)
 	}
+
 	var accepted diagnosed
 	started, err := cl.ARM(ctx, request, &accepted)
 	if errors.Is(err, &fault.Fault{Code: fault.ResourceGroupNotFound}) && env.Conn.Scope.ResourceGroup == "" && !o.atSubscription {
@@ -181,6 +186,7 @@ func runDeployment(ctx context.Context, env *cli.Env, cl *client.Client, o deplo
 			started, err = cl.ARM(ctx, request, &accepted)
 		}
 	}
+
 	if err == nil && !o.noWait {
 		done := progress.Waiting(env.UI.Err, "deploying")
 		err = exit.StoppedWaiting(ctx, cl.WaitARM(ctx, started), "the deployment continues (see loggia deployment list)")

@@ -140,26 +140,31 @@ func showDeployment(ctx context.Context, env *cli.Env, cl *client.Client, id str
 	if err != nil {
 		return err
 	}
+
 	var warnings diagnosed
 	if err := json.Unmarshal(raw, &warnings); err != nil {
 		return err
 	}
 	printWarnings(env, warnings.Properties.Diagnostics)
+
 	operations, err := client.ARMList[template.Object](ctx, cl,
 		client.ARMRequest{Path: id + "/operations", APIVersion: arm.ResourcesAPIVersion})
 	if err != nil {
 		return err
 	}
+
 	t := output.Table{Head: []string{"STEP", "NAME", "RESULT"}}
 	for _, op := range operations {
 		property := func(path ...string) string { return template.GetText(op["properties"], path...) }
 		t.Add(property("changeType"), idInGroup(env.Conn, property("targetResource", "id")),
 			cmp.Or(property("statusMessage", "error", "message"), property("statusMessage", "status"), property("provisioningState")))
 	}
+
 	outputs, _ := template.Get(d, "properties", "outputs").(template.Object)
 	for _, name := range slices.Sorted(maps.Keys(outputs)) {
 		t.Add("Output", name, template.Encode(template.Get(outputs[name], "value")))
 	}
+
 	result := template.GetText(d, "properties", "provisioningState")
 	if failure := template.Get(d, "properties", "error"); failure != nil {
 		result += ": " + template.GetText(failure, "target") + ": " + template.GetText(failure, "message")

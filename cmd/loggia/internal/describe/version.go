@@ -161,6 +161,7 @@ func versionDetails(v v1.Version) (t output.Table) {
 	if o := v.Outage; o != nil {
 		t.Detail("Outage", o.Cause, "the version is "+ServedBy(o))
 	}
+
 	t.Detail("Published", printable.Time(v.Published))
 	t.Detail("Home region", v.Location)
 	t.Detail("Regions", strings.ReplaceAll(TargetText(v.TargetRegions), ",", ", "))
@@ -169,22 +170,26 @@ func versionDetails(v v1.Version) (t output.Table) {
 		latest += " (excluded from latest)"
 	}
 	t.Detail("Latest in", latest)
+
 	var channels []string
 	for _, channel := range v.Channels {
 		channels = append(channels, channel.Name+" in "+strings.Join(channel.Regions, ", "))
 	}
 	t.Detail("Channels", output.OrNone(channels)...)
+
 	if v.DownloadCount > 0 {
 		t.Detail("Downloads", fmt.Sprintf("%d, last at %s", v.DownloadCount, printable.Time(v.LastDownloaded)))
 	} else if arm.IsResourceID(v.ID) {
 		t.Detail("Downloads", "none")
 	}
+
 	end := endOfLifeText(v.EndOfLife)
 	if v.BlockDeletionBeforeEOL && v.EndOfLife != nil && time.Now().Before(*v.EndOfLife) {
 		end += "; deletion is blocked until then"
 	}
 	t.Detail("End of life", end)
 	t.Detail("Tags", output.OrNone(TagLines(v.Tags))...)
+
 	for _, d := range v.Disks {
 		lines := []string{fmt.Sprintf("%s, with %s of data", printable.Size(d.Size), printable.Size(d.Data)), "digest " + d.Root}
 		if v.App != nil {
@@ -198,11 +203,13 @@ func versionDetails(v v1.Version) (t output.Table) {
 	for _, i := range v.Imports {
 		t.Detail(diskLabel(v, i.LUN), "not imported yet; see loggia status")
 	}
+
 	if a := v.App; a != nil {
 		t.Detail("Install", a.Install)
 		t.Detail("Update", cmp.Or(a.Update, "none (remove, then install)"))
 		t.Detail("Remove", a.Remove)
 	}
+
 	encryption := "none"
 	if v.EncryptionSet != "" {
 		encryption = "encryption set " + LastSegment(v.EncryptionSet)

@@ -81,14 +81,17 @@ func deleteTree(ui *output.Printer, cmd *cobra.Command, cl *client.Client, plan 
 			return err
 		}
 	}
+
 	output.PrintWarnings(ui.Err, plan.Warnings())
 	if o.dryRun {
 		fmt.Fprintf(ui.Err, "%s\nthis would delete %s\n", output.DryRunNotice, describePlan(plan))
 		return ui.Print(plan, planTable(plan))
 	}
+
 	if err := ui.Confirm(cmd, "Permanently delete "+describePlan(plan)+"?"); err != nil {
 		return err
 	}
+
 	done := progress.Waiting(ui.Err, "deleting")
 	err = plan.Run(ctx, cl)
 	done()
@@ -100,6 +103,7 @@ func deleteTree(ui *output.Printer, cmd *cobra.Command, cl *client.Client, plan 
 	if err != nil {
 		return err
 	}
+
 	ui.Report("Deleted " + describePlan(plan) + ".")
 	return nil
 }
@@ -193,15 +197,18 @@ func softDeletedIn(ctx context.Context, cl *client.Client, group, scope string) 
 			HardDeletionTargetTime time.Time
 		}
 	}
+
 	resources, err := client.ARMList[resource](ctx, cl, client.ARMRequest{Path: group + "/resources", APIVersion: arm.ResourcesAPIVersion})
 	if err != nil {
 		return nil, err
 	}
+
 	for _, r := range resources {
 		kind, _ := strings.CutPrefix(r.Type, "Microsoft.Compute/galleries/")
 		if kind != "images" && kind != "applications" || !strings.HasPrefix(strings.ToLower(r.ID), strings.ToLower(scope)+"/") {
 			continue
 		}
+
 		at := strings.LastIndex(r.ID, "/"+kind+"/")
 		galleryID, name := r.ID[:at], r.ID[at+len(kind)+2:]
 		versions, err := client.ARMList[deleted](ctx, cl, client.ARMRequest{APIVersion: "2024-03-03",
@@ -209,6 +216,7 @@ func softDeletedIn(ctx context.Context, cl *client.Client, group, scope string) 
 		if err != nil {
 			return nil, err
 		}
+
 		for _, d := range versions {
 			all = append(all, v1.DeletedVersion{
 				Name:    d.Name,

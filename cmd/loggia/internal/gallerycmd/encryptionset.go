@@ -41,12 +41,14 @@ func encryptionSetCreate(env *cli.Env) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		Example: "  loggia encryption-set create prod --key images",
 	}
+
 	var set arm.EncryptionSet
 	f := cmd.Flags()
 	key := f.String("key", "", "name of the key in each region's key provider (default: NAME)")
 	f.StringVar(&set.Location, "location", "", "region that generates the data key (default: the region of the node)")
 	f.BoolVar(&set.Properties.AutoRotate, "auto-rotate", false, "rewrap whenever a provider has a newer key version")
 	tag := f.StringSlice("tag", nil, "tag as KEY=VALUE; may be repeated")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
 		ref, err := env.Conn.Scope.EncryptionSetRef(ctx, cl, args[0])
@@ -59,11 +61,13 @@ func encryptionSetCreate(env *cli.Env) *cobra.Command {
 		if set.Tags, err = input.ParseTags(*tag); err != nil {
 			return err
 		}
+
 		me, err := cl.Me(ctx)
 		if err != nil {
 			return err
 		}
 		set.Location = cmp.Or(set.Location, cl.AwayFrom(), me.Region)
+
 		onlyNew := client.Precondition{OnlyNew: true}
 		if ref.IsDefault() { // created on first use, as by publish
 			if err := publish.IgnoreConflict(cl.ARM(ctx, client.ARMRequest{
@@ -76,6 +80,7 @@ func encryptionSetCreate(env *cli.Env) *cobra.Command {
 				return err
 			}
 		}
+
 		_, err = cl.ARM(ctx, client.ARMRequest{
 			Method:     http.MethodPut,
 			Path:       ref.Scope(),
@@ -93,6 +98,7 @@ func encryptionSetCreate(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		return waitForKeys(ctx, env, cl, ref.Scope())
 	})
 	return cmd

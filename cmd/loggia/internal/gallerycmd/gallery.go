@@ -64,6 +64,7 @@ func galleryCreate(env *cli.Env) *cobra.Command {
 			if g.SoftDelete, g.SoftDeleteDays, err = changedSoftDelete(cmd); err != nil {
 				return err
 			}
+
 			made, err := cl.PutGallery(cmd.Context(), g, client.Precondition{OnlyNew: true})
 			if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
 				return patchGallery(env.UI, cmd, cl, g.Name, UpdateFlags{}, stale)
@@ -74,6 +75,7 @@ func galleryCreate(env *cli.Env) *cobra.Command {
 			return env.UI.Print(made, describe.GalleryDetails(made))
 		}),
 	}
+
 	addSoftDeleteFlags(cmd)
 	f := cmd.Flags()
 	f.StringVar(&g.Location, "location", "", "home region (default: the connected node's region)")
@@ -125,9 +127,11 @@ func patchGallery(ui *output.Printer, cmd *cobra.Command, cl *client.Client, nam
 	if seconds := maxStale.Seconds(); cmd.Flags().Changed("max-stale") {
 		p.MaxStale = &seconds
 	}
+
 	if u.dryRun {
 		return previewGalleryPatch(cmd.Context(), ui, cl, name, p)
 	}
+
 	var g v1.Gallery
 	err = edit.Write(u.ifMatch, func() (map[string]string, string, error) {
 		current, err := cl.Gallery(cmd.Context(), name)

@@ -70,6 +70,7 @@ func imageCreate(env *cli.Env) *cobra.Command {
 				return err
 			}
 			publish.Identify(&i)
+
 			var p v1.ImagePatch
 			if err := changedDefaults(env.Conn, cmd, cl, &p); err != nil {
 				return err
@@ -79,6 +80,7 @@ func imageCreate(env *cli.Env) *cobra.Command {
 			if p.DefaultRegions != nil {
 				i.DefaultRegions = *p.DefaultRegions
 			}
+
 			made, err := cl.PutImage(cmd.Context(), i, client.Precondition{OnlyNew: true})
 			if errors.Is(err, gallery.ErrPrecondition) && !onlyNew {
 				return PatchDefinition(env, cmd, cl, n, UpdateFlags{})
@@ -89,6 +91,7 @@ func imageCreate(env *cli.Env) *cobra.Command {
 			return env.UI.Print(made, describe.DefinitionDetails(made))
 		}),
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&i.Location, "location", "", "home region (default: the gallery's)")
 	f.StringVar(&i.OSType, "os-type", "Linux", "Linux or Windows")
@@ -226,6 +229,7 @@ func PatchDefinition(env *cli.Env, cmd *cobra.Command, cl *client.Client, n []st
 		HyperVGeneration: input.ChangedText(cmd, "generation"),
 		Architecture:     input.ChangedText(cmd, "architecture"),
 	}
+
 	edit, err := input.TagEdit(cmd)
 	if err != nil {
 		return err
@@ -236,6 +240,7 @@ func PatchDefinition(env *cli.Env, cmd *cobra.Command, cl *client.Client, n []st
 	if err := changedDefaults(env.Conn, cmd, cl, &p); err != nil {
 		return err
 	}
+
 	var i v1.Image
 	err = edit.Write(u.ifMatch, func() (map[string]string, string, error) {
 		current, err := cl.Image(cmd.Context(), n[0], n[1])
@@ -248,6 +253,7 @@ func PatchDefinition(env *cli.Env, cmd *cobra.Command, cl *client.Client, n []st
 	if err != nil {
 		return err
 	}
+
 	if p.RequireEncryption != nil && *p.RequireEncryption {
 		warnOfPlaintext(cmd.Context(), env.UI, cl, i)
 	}

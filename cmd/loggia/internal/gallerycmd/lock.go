@@ -71,6 +71,7 @@ func lockCreate(env *cli.Env) *cobra.Command {
 	}
 	level := cmd.Flags().String("level", string(gallery.LockCanNotDelete), "CanNotDelete, or ReadOnly to also forbid changes")
 	notes := cmd.Flags().String("notes", "", "reason for the lock, up to 512 bytes")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if err := input.CheckChoice("level", *level, string(gallery.LockCanNotDelete), string(gallery.LockReadOnly)); err != nil {
 			return err
@@ -79,6 +80,7 @@ func lockCreate(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		body := struct {
 			Properties map[string]any `json:"properties"`
 		}{map[string]any{"level": *level}}
@@ -86,11 +88,13 @@ func lockCreate(env *cli.Env) *cobra.Command {
 		if err != nil && !errors.Is(err, gallery.ErrNotFound) {
 			return err
 		}
+
 		for flag, value := range map[string]string{"level": *level, "notes": *notes} {
 			if cmd.Flags().Changed(flag) {
 				body.Properties[flag] = value
 			}
 		}
+
 		request.Method = http.MethodPut
 		request.Body = body
 		request.If.IfMatch = stored.ETag

@@ -53,9 +53,11 @@ func resourceGroupCreate(env *cli.Env) *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		Example: "  loggia resource-group create images --tag team=platform",
 	}
+
 	var group arm.ResourceGroup
 	cmd.Flags().StringVar(&group.Location, "location", "", "region (default: the region of the node)")
 	input.AddTagFlags(cmd)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
 		id, err := arm.ResourceGroupID(ctx, cl, args[0])
@@ -70,6 +72,7 @@ func resourceGroupCreate(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return err
 		}
+
 		var made arm.ResourceGroup
 		request := client.ARMRequest{
 			Method:     http.MethodPut,
@@ -117,12 +120,14 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 	recursive := cmd.Flags().Bool("recursive", false, "also delete all galleries, versions and snapshots in it")
 	dryRun := cmd.Flags().Bool("dry-run", false, purgePreviewHelp)
 	output.AddYesFlag(cmd)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
 		id, err := arm.ResourceGroupID(ctx, cl, args[0])
 		if err != nil {
 			return err
 		}
+
 		group := client.ARMRequest{Path: id, APIVersion: arm.ResourcesAPIVersion}
 		if !*recursive {
 			var page v1.List[struct{ Name string }]
@@ -140,6 +145,7 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 		} else if _, err := cl.ARM(ctx, group, nil); err != nil && !errors.Is(err, gallery.ErrForbidden) {
 			return err // a repeated deletion cannot tell that the group never existed
 		}
+
 		if *dryRun {
 			deleted, err := softDeletedIn(ctx, cl, id, id)
 			if err != nil {
@@ -147,6 +153,7 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 			}
 			return printPurges(env.UI, deleted, "the deletion would purge these soft-deleted versions, or fail while soft delete is on")
 		}
+
 		question := "Permanently delete resource group " + args[0]
 		if *recursive {
 			question += " with all its galleries, versions, snapshots and encryption sets"
@@ -154,6 +161,7 @@ func resourceGroupDelete(env *cli.Env) *cobra.Command {
 		if err := env.UI.Confirm(cmd, question+"?"); err != nil {
 			return err
 		}
+
 		started, err := cl.ARM(ctx, client.ARMRequest{Method: http.MethodDelete, Path: id, APIVersion: arm.ResourcesAPIVersion}, nil)
 		if err != nil {
 			return err

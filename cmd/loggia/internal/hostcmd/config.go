@@ -51,6 +51,7 @@ func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func
 			return err
 		}
 	}
+
 	host, err := write(p)
 	// An older cluster, a lock or a limit must not keep the host from getting its credential.
 	if refusal := err; p.own != nil &&
@@ -62,11 +63,13 @@ func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func
 	if err != nil {
 		return err
 	}
+
 	config.Addresses = host.Addresses
 	if p.own != nil || len(host.Addresses) == 0 {
 		config.Addresses = p.addresses(host.Region, host.Nodes)
 	}
 	config.Token = host.Token
+
 	env.UI.ProtectOutput()
 	if env.UI.Format == "json" {
 		return env.UI.Print(config, output.Table{})
@@ -75,6 +78,7 @@ func printConfig(cmd *cobra.Command, env *cli.Env, cl *client.Client, write func
 	if err := env.UI.PrintYAML(config); err != nil {
 		return err
 	}
+
 	image := "GALLERY"
 	if len(host.Scope) > 0 {
 		image = host.Scope[0]

@@ -39,14 +39,17 @@ func add(env *cli.Env) *cobra.Command {
 pass the file to loggia agent. The credential is shown once; it reads the scope and reports for this host.`,
 		Example: "  loggia host add berlin-1 --scope golden --region east --label site=berlin > host.yaml",
 	}
+
 	scope := cmd.Flags().StringSlice("scope", nil, scopeHelp+input.RequiredSuffix)
 	cmd.Flags().StringSlice("label", nil, "KEY=VALUE, by which host list and wait select hosts")
 	addPlacementFlags(cmd)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		labels, err := input.Labels(cmd, "label")
 		if err != nil {
 			return err
 		}
+
 		return printConfig(cmd, env, cl, func(p placement) (v1.Host, error) {
 			host, err := create(p, func(region string) (v1.Host, error) {
 				return cl.AddHost(cmd.Context(),
@@ -85,6 +88,7 @@ func update(env *cli.Env) *cobra.Command {
 	f.StringSlice("label", nil, "KEY=VALUE; sets this label and keeps the others")
 	dropped := f.StringSlice("remove-label", nil, "KEY; removes this label")
 	addAddressFlag(cmd, `; "" selects the nodes' again`)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		added, err := input.Labels(cmd, "label")
 		if err != nil {
@@ -93,10 +97,12 @@ func update(env *cli.Env) *cobra.Command {
 		if !f.Changed("scope") && !f.Changed("agent-address") && len(added)+len(*dropped) == 0 {
 			return clierr.Usagef("nothing to change; pass --scope, --label, --remove-label or --agent-address")
 		}
+
 		host, err := cl.Host(cmd.Context(), args[0])
 		if err != nil {
 			return err
 		}
+
 		labels := map[string]string{}
 		maps.Copy(labels, host.Labels)
 		for _, key := range *dropped {
@@ -106,6 +112,7 @@ func update(env *cli.Env) *cobra.Command {
 			delete(labels, key)
 		}
 		maps.Copy(labels, added)
+
 		change := v1.HostPatch{Labels: &labels}
 		if f.Changed("scope") {
 			change.Scope = scope
@@ -117,6 +124,7 @@ func update(env *cli.Env) *cobra.Command {
 			}
 			change.Addresses = new(append([]string{}, addresses...)) // null would change nothing
 		}
+
 		if host, err = cl.PatchHost(cmd.Context(), args[0], change, client.Precondition{IfMatch: host.ETag}); err != nil {
 			return err
 		}

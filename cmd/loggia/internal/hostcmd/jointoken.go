@@ -28,6 +28,7 @@ func joinToken(env *cli.Env) *cobra.Command {
 once. It works only as long as you may add such hosts yourself. On a terminal, the command to paste on the host follows.`,
 		Example: "  loggia host join-token --scope golden --region east --label ring=shop --uses 200 --ttl 7d > token",
 	}
+
 	f := cmd.Flags()
 	f.StringSliceVar(&r.Scope, "scope", nil, scopeHelp+input.RequiredSuffix)
 	f.StringSlice("label", nil, "KEY=VALUE, for each host that joins")
@@ -35,6 +36,7 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token, at most 365d")
 	ca := f.String("agent-ca", "", `file with the CA of a load balancer, or "system" for a public one (default: --cacert)`)
 	addPlacementFlags(cmd)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) (err error) {
 		var token hosttoken.Token
 		if r.Labels, err = input.Labels(cmd, "label"); err != nil {
@@ -44,6 +46,7 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 		if err != nil {
 			return err
 		}
+
 		if path := cmp.Or(*ca, env.Conn.CACert); path != "" && *ca != "system" {
 			if token.OtherCAs, err = input.ParseFile("--agent-ca", path, certificates); err != nil {
 				return err
@@ -52,6 +55,7 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 					path, hosttoken.MaxCAs>>10)
 			}
 		}
+
 		created, err := create(p, func(region string) (v1.HostJoinToken, error) {
 			r.Addresses = p.own
 			r.Region = region
@@ -60,10 +64,12 @@ once. It works only as long as you may add such hosts yourself. On a terminal, t
 		if err != nil {
 			return err
 		}
+
 		token.Addresses = p.addresses(created.Region, created.Nodes)
 		created.Nodes = nil
 		return printJoinToken(env.UI, token, created)
 	})
+
 	cmd.AddCommand(&cobra.Command{
 		Use:     "list",
 		Short:   "List the join tokens of hosts",

@@ -119,6 +119,7 @@ func note(h v1.Host, i v1.HostImage) string {
 	if h.Duplicate {
 		notes = append(notes, "several agents use its credential")
 	}
+
 	if i.State == v1.HostFailed || i.Error != "" {
 		notes = append(notes, shortFailure(i))
 	} else if i.State == v1.HostUpdating && i.Wanted == "" && !i.Retired {
@@ -128,6 +129,7 @@ func note(h v1.Host, i v1.HostImage) string {
 	} else if i.Wanted != "" && i.Wanted != i.Current {
 		notes = append(notes, "needs "+i.Wanted)
 	}
+
 	if i.Pinned {
 		notes = append(notes, "pinned")
 	} else if i.Wave > 0 {
@@ -136,6 +138,7 @@ func note(h v1.Host, i v1.HostImage) string {
 	if i.AwaitsRollout != "" {
 		notes = append(notes, "awaits the rollout of "+i.AwaitsRollout)
 	}
+
 	if h.ServedFrom != "" {
 		notes = append(notes, "downloads from "+h.ServedFrom+" instead of "+h.Region)
 	}
@@ -172,12 +175,14 @@ func details(h v1.Host) (t output.Table) {
 	if h.Duplicate {
 		t.Detail("Warning", "several agents use this credential; add a host for each machine, and run loggia host rotate "+h.Name)
 	}
+
 	t.Detail("Scope", strings.Join(h.Scope, ", "))
 	if len(h.Lapsed) > 0 {
 		t.Detail("Warning", strings.Join(h.Lapsed, ", ")+" was deleted or is no longer shared; set the scope again with loggia host update")
 	}
 	t.Detail("Labels", output.OrNone(describe.TagLines(h.Labels))...)
 	t.Detail("Pinned", describe.TagLines(h.Pins)...)
+
 	contact := printable.Ago(h.LastContact, time.Now())
 	if !h.LastContact.IsZero() {
 		contact = fmt.Sprintf("%s (%s)", printable.Time(h.LastContact), contact)
@@ -187,10 +192,12 @@ func details(h v1.Host) (t output.Table) {
 	if h.ServedFrom != "" {
 		t.Detail("Warning", "it downloads from "+h.ServedFrom+"; check that a node of "+h.Region+" runs, and that the host reaches it")
 	}
+
 	t.Detail("Machine", h.Hostname)
 	t.Detail("Agent", strings.TrimSpace(h.Agent+" "+h.Platform))
 	t.Detail("Addresses", strings.Join(h.Addresses, ", "))
 	t.Detail("Trusted CAs", strings.Join(h.TrustedCAs, ", "))
+
 	for _, i := range h.Images {
 		t.Detail("Follows", fmt.Sprintf("%s (%s): %s", i.Follow, i.Driver, i.State))
 		t.Detail("  Current", cmp.Or(i.Current, "none"))
@@ -209,6 +216,7 @@ func details(h v1.Host) (t output.Table) {
 		if version := h.Pins[path.Dir(i.Follow)]; version != "" && !i.Pinned && !i.Retired {
 			t.Detail("  Warning", "the pin has no effect, since "+version+" is revoked or was pinned for another channel")
 		}
+
 		if i.Check == gallery.HostCheckPassed { // an error below is about another version
 			i.Check += " for " + i.Current
 		}
@@ -218,6 +226,7 @@ func details(h v1.Host) (t output.Table) {
 		t.Detail("  Revoked", strings.Join(i.Revoked, ", "))
 		addError(&t, i)
 	}
+
 	t.Detail("Events", eventLines(h)...)
 	return t
 }

@@ -75,6 +75,7 @@ func (o *OutputFlags) Resolve(out string, given bool, warnings io.Writer) error 
 				"use .raw, .qcow2, .vhd, .vhdx or .vmdk\n", extension, out)
 		}
 	}
+
 	switch {
 	case !slices.Contains(OutputFormats, o.Format):
 		return clierr.Usagef("--format %q: must be one of %s", o.Format, strings.Join(OutputFormats, ", "))

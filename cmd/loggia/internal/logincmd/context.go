@@ -104,6 +104,7 @@ func listContexts(ui *output.Printer) error {
 	if err != nil {
 		return err
 	}
+
 	type entry struct {
 		Name    string `json:"name"`
 		Current bool   `json:"current"`
@@ -124,6 +125,7 @@ func listContexts(ui *output.Printer) error {
 		t.Add(name, output.YesNo(name == file.Current), addresses,
 			cmp.Or(saved.Token, saved.TokenFile, "(login)"), printable.Dash(saved.Subscription), printable.Dash(saved.ResourceGroup))
 	}
+
 	for _, variable := range []string{"LOGGIA_CONTEXT", "LOGGIA_ADDRESS", "LOGGIA_CACERT", "LOGGIA_TOKEN", "LOGGIA_TOKEN_FILE"} {
 		if file.Current != "" && input.Getenv(variable, "") != "" {
 			fmt.Fprintf(ui.Err, "note: %s is set and overrides the current context\n", variable)

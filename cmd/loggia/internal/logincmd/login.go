@@ -102,6 +102,7 @@ func loginUser(env *cli.Env, cmd *cobra.Command, cl *client.Client, o loginOptio
 	if err != nil {
 		return err
 	}
+
 	s, err := login.Begin(ctx, login.Issuer{
 		URL:          where.URL,
 		ClientID:     where.ClientID,
@@ -117,6 +118,7 @@ func loginUser(env *cli.Env, cmd *cobra.Command, cl *client.Client, o loginOptio
 			return clierr.Usagef("--redirect-url: %w", err)
 		}
 	}
+
 	way := s.Device
 	if o.browser {
 		way = s.Browser
@@ -130,6 +132,7 @@ func loginUser(env *cli.Env, cmd *cobra.Command, cl *client.Client, o loginOptio
 	if err != nil {
 		return err
 	}
+
 	token, expires, err := cl.Exchange(ctx, id)
 	if err != nil {
 		return err
@@ -137,6 +140,7 @@ func loginUser(env *cli.Env, cmd *cobra.Command, cl *client.Client, o loginOptio
 	if err := connection.SaveLogin(connection.NodeURLs(env.Conn.Addresses), token, expires); err != nil {
 		return err
 	}
+
 	fmt.Fprintf(env.UI.Err, "logged in at %s until %s\n", where.Name, expires.Format(time.RFC3339))
 	if user, err := env.Conn.ClientWith(token); err == nil {
 		defer user.Close()

@@ -102,6 +102,7 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 	if err := o.parse(cmd); err != nil {
 		return err
 	}
+
 	ctx := cmd.Context()
 	ui := env.UI
 	scope := &env.Conn.Scope
@@ -111,11 +112,13 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 	}
 	scope.Subscription = cmp.Or(o.toSubscription, scope.Subscription)
 	scope.ResourceGroup = cmp.Or(o.toGroup, scope.ResourceGroup)
+
 	cl, err := env.Conn.Client()
 	if err != nil {
 		return err
 	}
 	defer cl.Close()
+
 	if err := checkDestination(ctx, cl, scope); err != nil {
 		return err
 	}
@@ -126,22 +129,26 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 		}
 		o.EncryptionSet = set.ID
 	}
+
 	azure, err := migrate.Connect(ctx, o.subscription, env.Conn.Agent)
 	if err != nil {
 		return err
 	}
 	defer azure.Close()
+
 	m := migrate.Migration{Options: o.Options, Azure: azure, Publisher: publishcmd.NewPublisher(ui, cl), Note: ui.Notef}
 	plan, err := m.Plan(ctx)
 	if err != nil {
 		return err
 	}
+
 	if o.dryRun {
 		ui.Notef("%s", output.DryRunNotice)
 		err := ui.Print(plan, table(plan))
 		describe(ui, plan)
 		return cmp.Or(err, plan.Err())
 	}
+
 	pending := slices.ContainsFunc(plan.Items, func(i *migrate.Item) bool {
 		return i.Action == migrate.Create || i.Action == migrate.Repair
 	})
@@ -154,6 +161,7 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 			return err
 		}
 	}
+
 	err = m.Run(ctx, plan)
 	return cmp.Or(err, ui.Print(plan, table(plan)))
 }

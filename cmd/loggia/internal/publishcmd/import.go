@@ -122,11 +122,13 @@ the new version's home region. The copy remains when the source is unshared or d
 		Args:    cobra.ExactArgs(2),
 		Example: `  loggia version copy "$VERSION_ID" prod/debian/1.0.0 --regions west,east`,
 	}
+
 	var o Options
 	f := cmd.Flags()
 	o.AddFlags(cmd)
 	f.StringVar(&o.Location, "location", "", "home region (default: the connected node's region)")
 	f.StringSliceVar(&o.Tag, "tag", nil, "tag as KEY=VALUE")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := input.SplitName(args[1], 3)
 		if err != nil {
@@ -140,6 +142,7 @@ the new version's home region. The copy remains when the source is unshared or d
 		if err != nil {
 			return err
 		}
+
 		v, err := NewPublisher(env.UI, cl).Copy(cmd.Context(), request, sourceID, like)
 		if err != nil {
 			return err

@@ -197,6 +197,7 @@ func awaitMirror(ctx context.Context, ui *output.Printer, cl *client.Client, m v
 	board := progress.NewTransient(ui.Err)
 	started := time.Now()
 	defer board.Close()
+
 	for !noWait && (m.State == v1.MirrorChecking || m.State == v1.MirrorImporting) {
 		if m.Importing != "" && m.Importing != announced {
 			announced = m.Importing
@@ -205,6 +206,7 @@ func awaitMirror(ctx context.Context, ui *output.Printer, cl *client.Client, m v
 		if output.IsTerminal(ui.Err) {
 			board.Replace(mirrorBars(ctx, cl, m, started))
 		}
+
 		if err := backoff.Sleep(ctx, 250*time.Millisecond); err != nil {
 			fmt.Fprintf(board, "the mirror continues; see loggia mirror show %s\n", name)
 			return err
@@ -215,10 +217,12 @@ func awaitMirror(ctx context.Context, ui *output.Printer, cl *client.Client, m v
 		}
 	}
 	board.Close()
+
 	if m.State == v1.MirrorCurrent && announced != "" && announced != m.Version && m.Offered != "" {
 		fmt.Fprintf(ui.Err, "the file has the content of version %s, so no version was added\n", m.Offered)
 	}
 	NewPublisher(ui, cl).CheckImportedFirmware(ctx, m.Gallery, m.Image, m.Version)
+
 	switch err := showMirror(ui, m); {
 	case err != nil:
 		return err

@@ -165,11 +165,13 @@ func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client
 	if g, err = statuscmd.ParseWait(o.Wait); err != nil {
 		return r, g, err
 	}
+
 	if cmd.Flag("encryption-set") != nil {
 		if v.EncryptionSet, err = encryptionSetFlag(conn, cmd, cl); err != nil {
 			return r, g, err
 		}
 	}
+
 	bases, err := ResolveBases(cmd.Context(), cl, o.base)
 	return publish.Request{
 		Version:    v,
@@ -219,6 +221,7 @@ func OpenSources(ctx context.Context, ui *output.Printer, file string, flags ima
 		}
 		extra = append(extra, publish.Source{LUN: k, Path: path})
 	}
+
 	disks, err := imagefile.OpenDisks(ctx, ui, file, flags)
 	if err != nil {
 		return nil, err
@@ -231,6 +234,7 @@ func OpenSources(ctx context.Context, ui *output.Printer, file string, flags ima
 		fmt.Fprintf(ui.Err, "%s: %q is the data disk at LUN %d\n", file, d.Member, n)
 		list = append(list, publish.Source{LUN: n, Path: file, Disk: d})
 	}
+
 	for _, s := range extra {
 		if s.LUN < len(disks)-1 {
 			err = clierr.Usagef("--data-disk: LUN %d is taken by a disk of %s; use %d or higher", s.LUN, file, len(disks)-1)
@@ -243,6 +247,7 @@ func OpenSources(ctx context.Context, ui *output.Printer, file string, flags ima
 		}
 		list = append(list, s)
 	}
+
 	// A version lists its disks in LUN order, whatever the order of the flags.
 	slices.SortStableFunc(list, func(a, b publish.Source) int { return cmp.Compare(a.LUN, b.LUN) })
 	return list, nil

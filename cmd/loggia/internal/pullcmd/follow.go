@@ -71,6 +71,7 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 	if target.verify.Enabled() {
 		format += " signed" // a file from a run without keys is pulled again
 	}
+
 	o := follow.Options{
 		Client:      cl,
 		Name:        follow.Name{Gallery: n[0], Image: n[1], Version: n[2], Region: region},
@@ -97,6 +98,7 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 				output.ErrorText(err), textinput.FormatDuration(flags.interval))
 		},
 	}
+
 	if flags.hook != "" {
 		o.Hook = follow.ShellHook(flags.hook, target.Out, ui.Out, logqueue.Unwrap(ui.Err)) // a daemon that it starts may keep the file
 	}

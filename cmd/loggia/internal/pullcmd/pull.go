@@ -184,6 +184,7 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	if err != nil {
 		return fmt.Errorf("root of the disk: %w", err)
 	}
+
 	var older *localimage.Disk
 	var closeSeed func()
 	if q.seed != "" {
@@ -198,10 +199,12 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 		}
 		older = &s
 	}
+
 	src := cl.Disk(v.Gallery, v.Image, v.Name, d.LUN)
 	if err := q.Format.Prepare(ctx, ui, q.Out, src, root, d.Size); err != nil {
 		return err
 	}
+
 	b := progress.NewBoard(ui.Err)
 	started := time.Now()
 	nodes := known.NewRecorder()
@@ -222,6 +225,7 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 			}.WithRate(started))
 		},
 	}
+
 	if older != nil {
 		opts.Seed = older
 		opts.SeedDone = closeSeed
@@ -231,11 +235,13 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 		}
 	}
 	q.Format.Apply(&opts, v, root)
+
 	direct := directReader(q.links, src)
 	if direct != nil {
 		defer direct.Close()
 		opts.Direct = direct
 	}
+
 	p, err := Run(ctx, ui, src, opts)
 	b.Close()
 	if errors.Is(err, pull.ErrVerification) {
@@ -244,10 +250,12 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	if err != nil {
 		return err
 	}
+
 	if q.Out != imagefile.Stdio {
 		localimage.RememberFile(ctx, nodes, q.Out, root)
 		imagefile.WarnAfterWrite(ui, q.Out)
 	}
+
 	took := time.Since(started)
 	wire := printable.Size(p.Wire) + " on the wire"
 	if p.Deltas > 0 {
@@ -265,6 +273,7 @@ func Download(ctx context.Context, ui *output.Printer, cl *client.Client, v v1.V
 	if direct != nil && direct.Trouble() != nil {
 		fmt.Fprintf(ui.Err, "direct read failed: %v; the rest came through the node\n", direct.Trouble())
 	}
+
 	if !q.asJSON {
 		return nil
 	}
@@ -299,6 +308,7 @@ func Run(ctx context.Context, ui *output.Printer, src pull.Source, o pull.Option
 	if o.Out != imagefile.Stdio {
 		return pull.Run(ctx, src, o)
 	}
+
 	if output.IsTerminal(ui.Out) {
 		return pull.Progress{}, clierr.Usagef("--output -: standard output is a terminal; redirect it or name a file")
 	}
@@ -306,6 +316,7 @@ func Run(ctx context.Context, ui *output.Printer, src pull.Source, o pull.Option
 	if o.Seed == nil && o.Layout == nil && o.Repack == nil {
 		return pull.Stream(ctx, src, ui.Out, o)
 	}
+
 	dir, err := os.MkdirTemp("", "loggia-pull-")
 	if err != nil {
 		return pull.Progress{}, hostfs.TempDirError(err)
@@ -316,6 +327,7 @@ func Run(ctx context.Context, ui *output.Printer, src pull.Source, o pull.Option
 		return p, err
 	}
 	defer f.Close()
+
 	for err == nil && ctx.Err() == nil {
 		_, err = io.CopyN(ui.Out, f, 4<<20)
 	}

@@ -196,6 +196,7 @@ func checkRegion(ctx context.Context, ui *output.Printer, cl *client.Client, reg
 	b := progress.NewBoard(ui.Err)
 	began := map[string]time.Time{}
 	bad := 0
+
 	err := cl.Check(ctx, region, r, func(e v1.CheckEvent) error {
 		switch {
 		case e.Progress != nil:
@@ -218,6 +219,7 @@ func checkRegion(ctx context.Context, ui *output.Printer, cl *client.Client, reg
 	if err != nil {
 		return err
 	}
+
 	if err := ui.Print(out, checkTable(out)); err != nil {
 		return err
 	}

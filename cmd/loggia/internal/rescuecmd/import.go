@@ -88,15 +88,18 @@ func runImport(cmd *cobra.Command, ui *output.Printer, stores *storeFlags, o res
 	if o.DryRun {
 		ui.Notef(output.DryRunNotice)
 	}
+
 	r, err := stores.open(cmd.Context(), ui, "")
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+
 	steps, failure := r.Import(cmd.Context(), o)
 	if len(steps) == 0 {
 		return failure
 	}
+
 	t := output.Table{Head: []string{"KIND", "NAME", "OUTCOME", "DETAIL"}, Secondary: []string{"DETAIL"}}
 	created := 0
 	for _, step := range steps {
@@ -108,6 +111,7 @@ func runImport(cmd *cobra.Command, ui *output.Printer, stores *storeFlags, o res
 	if err := ui.Print(steps, t); err != nil {
 		return err
 	}
+
 	if created > 0 {
 		ui.Notef("Imported %s. Keep the old stores until loggia status shows all replicas complete and loggia verify has passed.",
 			count(created, "version"))

@@ -61,16 +61,19 @@ stores, the newest entry of each version counts. No image data is read. The exit
   loggia rescue list --config /etc/loggia/loggia.yaml`,
 	}
 	stores.add(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		r, err := stores.open(cmd.Context(), ui, "")
 		if err != nil {
 			return err
 		}
 		defer r.Close()
+
 		l := newListing(r.Inventory, stores.subscription)
 		if l.Orphans, err = r.Orphans(cmd.Context()); err != nil {
 			return err
 		}
+
 		if err := l.print(ui); err != nil || len(l.Damaged) == 0 {
 			return err
 		}
@@ -87,6 +90,7 @@ func newListing(inv *rescue.Inventory, subscription string) listing {
 		if subscription != "" && !strings.EqualFold(subscription, string(v.Subscription)) {
 			continue
 		}
+
 		listed := listedVersion{
 			Subscription: v.Subscription,
 			Name:         v.Name,
@@ -106,6 +110,7 @@ func newListing(inv *rescue.Inventory, subscription string) listing {
 		}
 		l.Versions = append(l.Versions, listed)
 	}
+
 	for _, err := range inv.Damaged {
 		l.Damaged = append(l.Damaged, err.Error())
 	}

@@ -53,6 +53,7 @@ named by its root. Each chunk comes from a store that has it intact. If none has
 		Example: `  loggia rescue pull golden/debian/stable --store /srv/west --store /srv/east -o disk.raw
   loggia rescue pull golden/debian/1.2.0 --config loggia.yaml -o disk.qcow2 --format qcow2 --verify-key pub.pem`,
 	}
+
 	f := cmd.Flags()
 	f.StringVarP(&o.out, "output", "o", "", "file or block device to write, or - for standard output"+input.RequiredSuffix)
 	f.StringVar(&o.disk, "disk", "",
@@ -65,6 +66,7 @@ named by its root. Each chunk comes from a store that has it intact. If none has
 	o.stores.add(cmd)
 	o.as.Add(cmd)
 	o.verify.Add(cmd)
+
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if err := cmp.Or(o.check(args[0]), o.verify.Load()); err != nil {
 			return err
@@ -166,12 +168,14 @@ func (o *pullOptions) admit(ctx context.Context, ui *output.Printer, r *rescue.R
 		ui.Warn("the disk has no entry in a catalog, so it may have been deleted or revoked")
 		return nil
 	}
+
 	if err := v.Check(o.permit); err != nil {
 		return err
 	}
 	if v.IsApp() && !o.as.Is(diskformat.OutputRaw) {
 		return clierr.Usagef("--format %s: %s is an application, whose files are not disks", o.as.Format, v.Name)
 	}
+
 	if doubt := r.InDoubt(v); doubt != "" {
 		ui.Warnf("%s may have been revoked or deleted, because its definition is in doubt: %s", v.Name, doubt)
 	}
@@ -181,6 +185,7 @@ func (o *pullOptions) admit(ctx context.Context, ui *output.Printer, r *rescue.R
 	if !v.EndOfLife.IsZero() && v.EndOfLife.Before(time.Now()) {
 		ui.Warnf("%s reached its end of life on %s", v.Name, v.EndOfLife.Format(time.DateOnly))
 	}
+
 	if !o.verify.Enabled() {
 		return nil
 	}
@@ -207,22 +212,26 @@ func (o *pullOptions) write(ctx context.Context, ui *output.Printer, r *rescue.R
 		bars.Close()
 		return err
 	}
+
 	what := "root " + c.disk.Root.Short()
 	var described v1.Version
 	if c.version != nil {
 		what = fmt.Sprintf("disk %s of %s", rescue.Label(c.disk.LUN), c.version.Name)
 		described.Published = c.version.Created
 	}
+
 	options := pull.Options{Root: c.disk.Root, Out: o.out, TempDir: tempDir, NoSync: o.noSync, Direct: disk.Frames()}
 	options.Progress = func(p pull.Progress) {
 		bars.Set(progress.Bar{Name: "rescue", Done: p.Done(), Total: p.Total, Complete: p.Total == 0}.WithRate(started))
 	}
 	o.as.Apply(&options, described, c.disk.Root)
+
 	p, err := pullcmd.Run(ctx, ui, disk, options)
 	bars.Close()
 	if err != nil {
 		return rescue.Classify(err)
 	}
+
 	imagefile.WarnAfterWrite(ui, o.out)
 	ui.Notef("%s: %s, %s of data verified in %s", o.out, what, printable.Size(p.Total), time.Since(started).Round(10*time.Millisecond))
 	return nil

@@ -58,6 +58,7 @@ func (f *storeFlags) options(ctx context.Context) (o rescue.Options, err error) 
 	if err := f.check(); err != nil {
 		return o, err
 	}
+
 	var locations []config.Store
 	for _, text := range f.stores {
 		location, err := f.parseStore(text)
@@ -66,6 +67,7 @@ func (f *storeFlags) options(ctx context.Context) (o rescue.Options, err error) 
 		}
 		locations = append(locations, location)
 	}
+
 	for _, file := range f.configs {
 		node, err := config.Load(file, os.LookupEnv, nil)
 		if err != nil {
@@ -78,6 +80,7 @@ func (f *storeFlags) options(ctx context.Context) (o rescue.Options, err error) 
 		locations = append(locations, node.Stores...)
 		o.Keys = append(o.Keys, keys)
 	}
+
 	for _, file := range f.keyFiles {
 		keys, err := openKeyFile(file)
 		if err != nil {
@@ -85,6 +88,7 @@ func (f *storeFlags) options(ctx context.Context) (o rescue.Options, err error) 
 		}
 		o.Keys = append(o.Keys, keys)
 	}
+
 	o.Stores, err = openStores(ctx, locations)
 	return o, err
 }
@@ -126,6 +130,7 @@ func (f *storeFlags) parseStore(text string) (config.Store, error) {
 	if !isBucket {
 		return config.Store{Kind: "filesystem", Path: text}, nil
 	}
+
 	c := f.s3
 	c.Bucket, c.Prefix, _ = strings.Cut(strings.TrimRight(path, "/"), "/")
 	c.Endpoint = cmp.Or(c.Endpoint, input.Getenv("AWS_ENDPOINT_URL_S3", ""), input.Getenv("AWS_ENDPOINT_URL", ""))
@@ -135,6 +140,7 @@ func (f *storeFlags) parseStore(text string) (config.Store, error) {
 	if c.Endpoint == "" {
 		return config.Store{}, clierr.Usagef("--store %s: name its service with --s3-endpoint, such as https://s3.amazonaws.com", text)
 	}
+
 	switch {
 	case c.CredentialsFile != "":
 		c.Profile = input.Getenv("AWS_PROFILE", "")
