@@ -77,6 +77,7 @@ func readQCOW2Header(src Source, o Options) (*qcow2Header, error) {
 	if len(fixed) < qcow2V2Length {
 		return nil, refuse(ErrTruncated, "length %d: must be at least %d", len(fixed), qcow2V2Length)
 	}
+
 	h := &qcow2Header{version: be32(fixed, 4)}
 	if h.version != 2 && h.version != 3 {
 		return nil, refuse(ErrUnsupported, "version %d: must be 2 or 3: convert an old qcow image with qemu-img convert", h.version)
@@ -84,6 +85,7 @@ func readQCOW2Header(src Source, o Options) (*qcow2Header, error) {
 	if err := h.readGeometry(fixed, src.Size()); err != nil {
 		return nil, err
 	}
+
 	first := make([]byte, min(h.clusterSize(), src.Size()))
 	if err := readFull(src, first, 0); err != nil {
 		return nil, err
@@ -91,6 +93,7 @@ func readQCOW2Header(src Source, o Options) (*qcow2Header, error) {
 	if err := h.readFeatures(first, o); err != nil {
 		return nil, err
 	}
+
 	if err := checkForeign(fixed); err != nil {
 		return nil, err
 	}
@@ -122,6 +125,7 @@ func (h *qcow2Header) readFeatures(first []byte, o Options) error {
 		_, err := qcow2Extensions(first, qcow2V2Length)
 		return err
 	}
+
 	if len(first) < qcow2V3Length {
 		return refuse(ErrTruncated, "length %d: must be at least %d", len(first), qcow2V3Length)
 	}
@@ -135,10 +139,12 @@ func (h *qcow2Header) readFeatures(first []byte, o Options) error {
 	if order := be32(first, 96); order > 6 {
 		return refuse(ErrInconsistent, "refcount_order %d: must be at most 6", order)
 	}
+
 	names, err := qcow2Extensions(first, int(length))
 	if err != nil {
 		return err
 	}
+
 	if be64(first, 88)&qcow2RawDataFile != 0 {
 		return refuse(ErrExternal, "autoclear_features: bit 1 (raw external data)")
 	}

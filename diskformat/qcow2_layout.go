@@ -140,6 +140,7 @@ func (l *qcow2Layout) writeCounts(w io.WriterAt) (int64, error) {
 		tables = (blocks*8 + writeCluster - 1) / writeCluster
 	}
 	total := used + blocks + tables
+
 	table := make([]byte, tables*writeCluster)
 	block := make([]byte, writeCluster)
 	for i := range blocks {
@@ -156,6 +157,7 @@ func (l *qcow2Layout) writeCounts(w io.WriterAt) (int64, error) {
 	if _, err := w.WriteAt(table, l.next); err != nil {
 		return 0, err
 	}
+
 	h := newQCOW2Header(l.size, l.next, tables, compressedDeflate)
 	if _, err := w.WriteAt(h, 0); err != nil {
 		return 0, err

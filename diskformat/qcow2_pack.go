@@ -183,11 +183,13 @@ func (p *qcow2Packer) finish() (int64, error) {
 	if err := p.endTable(); err != nil {
 		return 0, err
 	}
+
 	clusters := roundUp(int64(len(p.regions)+1)*8, writeCluster) / writeCluster // one more: alloc may begin a region
 	at, err := p.alloc(clusters)
 	if err != nil {
 		return 0, err
 	}
+
 	table := make([]byte, clusters*writeCluster)
 	for i, block := range p.regions {
 		binary.BigEndian.PutUint64(table[8*i:], uint64(block))
@@ -195,6 +197,7 @@ func (p *qcow2Packer) finish() (int64, error) {
 	for i := range clusters {
 		p.count(at + i*writeCluster)
 	}
+
 	for _, part := range []struct {
 		b  []byte
 		at int64

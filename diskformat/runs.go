@@ -93,6 +93,7 @@ func nextRun(m mapper, src Source, off, size int64) (start, end int64, err error
 	if off < 0 {
 		return 0, 0, errNegative(off)
 	}
+
 	start = off
 	for scanned := 0; start < size; scanned++ {
 		r, err := m.run(start)
@@ -114,6 +115,7 @@ func nextRun(m mapper, src Source, off, size int64) (start, end int64, err error
 	if start >= size {
 		return size, size, nil
 	}
+
 	for end < size && end-start < maxRun {
 		r, err := m.run(end)
 		if err == nil {

@@ -48,6 +48,7 @@ func (d *vdi) readHeader(o Options) error {
 	if err := readFull(d.src, b, 0); err != nil {
 		return err
 	}
+
 	d.size, d.blockSize = int64(le64(b, vdiDiskSizeAt)), int64(le32(b, vdiBlockSizeAt))
 	d.mapAt, d.dataAt = int64(le32(b, vdiMapAt)), int64(le32(b, vdiDataAt))
 	switch kind := le32(b, vdiTypeAt); {
@@ -67,12 +68,14 @@ func (d *vdi) readHeader(o Options) error {
 		return refuse(ErrInconsistent, "offset_bmap %d, offset_data %d: must be positive multiples of %d",
 			d.mapAt, d.dataAt, SectorSize)
 	}
+
 	if d.size > 0 && d.size < o.MaxSize { // VBoxManage convertfromraw keeps an odd length
 		d.size = roundUp(d.size, SectorSize)
 	}
 	if err := checkSize("disk_size", d.size, o); err != nil {
 		return err
 	}
+
 	if n := int64(le32(b, vdiBlocksAt)); n < d.blocks() || n > vdiMaxBlocks {
 		return refuse(ErrInconsistent, "blocks_in_image %d: must cover the disk's %d blocks and be at most %d",
 			n, d.blocks(), vdiMaxBlocks)

@@ -47,6 +47,7 @@ func openDynamicVHD(src Source, f vhdFooter, o Options) (Disk, error) {
 	if err := checkVHDCopy(src, f, o); err != nil {
 		return nil, inVHD("footer copy", err)
 	}
+
 	fileSize := src.Size()
 	if f.dataOffset < SectorSize || f.dataOffset%SectorSize != 0 {
 		return nil, inVHD("footer", refuse(ErrInconsistent, "data_offset %d: must be a multiple of %d above 0",
@@ -55,6 +56,7 @@ func openDynamicVHD(src Source, f vhdFooter, o Options) (Disk, error) {
 	if f.dataOffset > fileSize-SectorSize-vhdHeaderLength {
 		return nil, inVHD("footer", refuse(ErrTruncated, "data_offset %d: header ends beyond the file's %d bytes", f.dataOffset, fileSize))
 	}
+
 	b := make([]byte, vhdHeaderLength)
 	if err := readFull(src, b, f.dataOffset); err != nil {
 		return nil, inVHD("header", err)
@@ -63,6 +65,7 @@ func openDynamicVHD(src Source, f vhdFooter, o Options) (Disk, error) {
 	if err != nil {
 		return nil, inVHD("header", err)
 	}
+
 	if h.tableOffset < SectorSize || h.tableOffset%SectorSize != 0 {
 		return nil, inVHD("header", refuse(ErrInconsistent, "table_offset %d: must be a multiple of %d above 0",
 			uint64(h.tableOffset), SectorSize))
@@ -71,6 +74,7 @@ func openDynamicVHD(src Source, f vhdFooter, o Options) (Disk, error) {
 		return nil, inVHD("header", refuse(ErrTruncated, "table_offset %d: %d entries end beyond the file's %d bytes",
 			h.tableOffset, h.entries, fileSize))
 	}
+
 	d := &vhd{vhdHeader: h, src: src, size: f.size, bitmaps: newCache[int64, []byte](vhdBitmaps)}
 	if d.table, err = readVHDTable(src, h, h.blocks(f.size)); err != nil {
 		return nil, inVHD("block allocation table", err)
@@ -109,6 +113,7 @@ func (d *vhd) check(headerOffset int64) error {
 		{headerOffset, headerOffset + vhdHeaderLength},
 		{d.tableOffset, d.tableOffset + d.entries*4},
 	}
+
 	most := d.src.Size()/d.blockSize + 1 // blocks that the file has room for
 	for i, sector := range d.table {
 		if sector == vhdUnused {
@@ -125,6 +130,7 @@ func (d *vhd) check(headerOffset int64) error {
 			return d.errBlock(int64(i), refuse(ErrInconsistent, "blocks overlap: the file can hold only %d", most))
 		}
 	}
+
 	slices.SortFunc(extents, func(a, b extent) int { return cmp.Compare(a.begin, b.begin) })
 	for i := 1; i < len(extents); i++ {
 		if extents[i].begin < extents[i-1].end {

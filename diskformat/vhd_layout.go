@@ -84,10 +84,12 @@ func (l *vhdLayout) Finish(w io.WriterAt) (int64, error) {
 	for i := range bitmap {
 		bitmap[i] = 0xff
 	}
+
 	table := make([]byte, roundUp(int64(len(l.table))*4, SectorSize))
 	for i := range table {
 		table[i] = 0xff
 	}
+
 	end := roundUp(vhdTableAt+int64(len(table)), SectorSize)
 	for i, sector := range l.table {
 		binary.BigEndian.PutUint32(table[4*i:], sector)
@@ -99,6 +101,7 @@ func (l *vhdLayout) Finish(w io.WriterAt) (int64, error) {
 		}
 		end = int64(sector)*SectorSize + SectorSize + vhdWriteBlock
 	}
+
 	for _, part := range []struct {
 		b  []byte
 		at int64

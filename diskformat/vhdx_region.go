@@ -76,6 +76,7 @@ func decodeVHDXRegions(b []byte) (vhdxRegions, error) {
 	if count > vhdxMaxEntries {
 		return out, refuse(ErrInconsistent, "entry_count %d: must be at most %d", count, vhdxMaxEntries)
 	}
+
 	for i := range int(count) {
 		e := b[16+i*32:]
 		id := vhdxGUID(e)
@@ -84,6 +85,7 @@ func decodeVHDXRegions(b []byte) (vhdxRegions, error) {
 		if err := r.check("region " + hex.EncodeToString(id[:])); err != nil {
 			return out, err
 		}
+
 		place := &vhdxRegion{}
 		switch {
 		case id == vhdxBAT:
@@ -100,6 +102,7 @@ func decodeVHDXRegions(b []byte) (vhdxRegions, error) {
 		}
 		*place = r
 	}
+
 	if out.bat == (vhdxRegion{}) || out.metadata == (vhdxRegion{}) {
 		return out, refuse(ErrInconsistent, "the block allocation table or metadata region is missing")
 	}

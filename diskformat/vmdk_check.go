@@ -81,6 +81,7 @@ func (d *vmdk) checkRedundant(c *claims) error {
 	if err != nil {
 		return err
 	}
+
 	one := make([]byte, vmdkTableLength)
 	two := make([]byte, vmdkTableLength)
 	for t, sector := range second {
@@ -90,10 +91,12 @@ func (d *vmdk) checkRedundant(c *claims) error {
 		if sector == 0 {
 			continue
 		}
+
 		at := int64(sector) * SectorSize
 		if err := c.claim(at, vmdkTableLength, vmdkTableLength); err != nil {
 			return fmt.Errorf("entry %d: %w", t, err)
 		}
+
 		if err := readFull(d.src, one, int64(d.directory[t])*SectorSize); err != nil {
 			return err
 		}

@@ -51,6 +51,7 @@ func (d *VMDKDescriptor) parse(src Source) error {
 	if err := readFull(src, b, 0); err != nil {
 		return err
 	}
+
 	text, err := parseVMDKText(b)
 	if err != nil {
 		return err
@@ -61,6 +62,7 @@ func (d *VMDKDescriptor) parse(src Source) error {
 	if n := len(text.extents); n == 0 || n > vmdkMaxExtents {
 		return refuse(ErrInconsistent, "%d extents: must be 1 to %d", n, vmdkMaxExtents)
 	}
+
 	seen := map[string]bool{}
 	for _, line := range text.extents {
 		e, err := parseVMDKExtent(line)
@@ -121,6 +123,7 @@ func (d *VMDKDescriptor) Open(open func(name string) (Source, error), o Options)
 	if o.Format != Auto && o.Format != VMDK {
 		return nil, fmt.Errorf("%w: declared %s, detected %s", ErrFormat, o.Format, VMDK)
 	}
+
 	parsed := newCache[*sparseExtent, Disk](vmdkCachedExtents)
 	var pieces []Piece
 	var size int64
@@ -132,6 +135,7 @@ func (d *VMDKDescriptor) Open(open func(name string) (Source, error), o Options)
 		if e.name == "" {
 			continue
 		}
+
 		src, err := open(e.name)
 		if err == nil && e.sparse {
 			src, err = newSparseExtent(src, parsed, o)
@@ -144,6 +148,7 @@ func (d *VMDKDescriptor) Open(open func(name string) (Source, error), o Options)
 		}
 		pieces = append(pieces, Piece{At: size - e.size, Length: e.size, Source: src, Offset: e.offset})
 	}
+
 	return &raw{src: Assemble(size, pieces...), size: size, format: VMDK}, nil
 }
 

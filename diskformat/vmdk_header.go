@@ -101,6 +101,7 @@ func (h *vmdkHeader) decodePlaces(b []byte, flags uint32, o Options) error {
 		}
 		return int64(v) * SectorSize, nil
 	}
+
 	for _, f := range []struct {
 		name string
 		off  int
@@ -120,6 +121,7 @@ func (h *vmdkHeader) decodePlaces(b []byte, flags uint32, o Options) error {
 			return err
 		}
 	}
+
 	if n := h.grainSize; n < vmdkMinGrain || n > vmdkMaxGrain || n&(n-1) != 0 {
 		return refuse(ErrInconsistent, "grain_size %d bytes: must be a power of two from %d to %d", n, vmdkMinGrain, vmdkMaxGrain)
 	}
@@ -147,12 +149,14 @@ func (h *vmdkHeader) readFooter(src Source, o Options) (*vmdkHeader, error) {
 	if err := readFull(src, b, src.Size()-length); err != nil {
 		return nil, err
 	}
+
 	if n, kind := le64(b, 0), le32(b, 12); n != 1 || le32(b, 8) != 0 || kind != 3 {
 		return nil, refuse(ErrTruncated, "marker of type %d and %d sectors: must be of type 3 (footer) and 1 sector", kind, n)
 	}
 	if n, kind := le64(b, 2*SectorSize), le32(b, 2*SectorSize+12); n != 0 || le32(b, 2*SectorSize+8) != 0 || kind != 0 {
 		return nil, refuse(ErrTruncated, "marker of type %d and %d sectors: must be of type 0 (end of stream)", kind, n)
 	}
+
 	b = b[SectorSize:]
 	if string(b[:4]) != vmdkMagic {
 		return nil, refuse(ErrInconsistent, "magic %q: must be %q", b[:4], vmdkMagic)
@@ -161,6 +165,7 @@ func (h *vmdkHeader) readFooter(src Source, o Options) (*vmdkHeader, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if le64(b, 56) == vmdkAtEnd {
 		return nil, refuse(ErrInconsistent, "gd_offset: must be set in the footer")
 	}
@@ -169,6 +174,7 @@ func (h *vmdkHeader) readFooter(src Source, o Options) (*vmdkHeader, error) {
 		return nil, refuse(ErrInconsistent, "capacity %d, grain_size %d: must be the header's %d, %d, and so must flags and descriptor",
 			f.size, f.grainSize, h.size, h.grainSize)
 	}
+
 	f.footer = true
 	return f, nil
 }

@@ -14,6 +14,7 @@ func zstdFrame(b []byte) (length int, skippable bool, err error) {
 	if len(b) < 8 { // the minimum for both regular and skippable frames
 		return 0, false, errZstdFrame
 	}
+
 	switch magic := binary.LittleEndian.Uint32(b); {
 	case magic&^0xf == skippableMagic:
 		n := int64(binary.LittleEndian.Uint32(b[4:])) + 8
@@ -24,6 +25,7 @@ func zstdFrame(b []byte) (length int, skippable bool, err error) {
 	case magic != frameMagic:
 		return 0, false, errZstdFrame
 	}
+
 	at := 4 + zstdHeader(b[4])
 	for last := false; !last; {
 		if len(b) < at+3 {
@@ -40,6 +42,7 @@ func zstdFrame(b []byte) (length int, skippable bool, err error) {
 		}
 		at += 3 + size
 	}
+
 	if b[4]&4 != 0 { // a checksum follows
 		at += 4
 	}

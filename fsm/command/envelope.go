@@ -98,6 +98,7 @@ func Encode(h Header, body Command) ([]byte, error) {
 			return nil, err
 		}
 	}
+
 	raw, err := Marshal(body)
 	if err != nil {
 		return nil, fmt.Errorf("encode body of %s: %w", d.Name, err)
@@ -106,6 +107,7 @@ func Encode(h Header, body Command) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", d.Name, err)
 	}
+
 	if len(out) > MaxSize {
 		return nil, &gallery.Error{
 			Kind:    gallery.ErrLimit,

@@ -171,10 +171,12 @@ func PackHostChanges(changes []HostChange) (packed []*HostReports) {
 			packed = append(packed, &HostReports{})
 			free = maxHostChanges
 		}
+
 		last := packed[len(packed)-1]
 		last.Changes = append(last.Changes, c)
 		free = free - len(encoded)
 	}
+
 	for _, c := range changes {
 		if gallery.ValidID(string(c.Host)) && (c.Report == nil || c.Report.Check() == nil) {
 			add(c)

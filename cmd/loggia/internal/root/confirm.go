@@ -66,21 +66,25 @@ func addConfirmation(ui *output.Printer, cmd *cobra.Command) {
 	if !listed {
 		d = defaultDeletion(cmd)
 	}
+
 	output.AddYesFlag(cmd)
 	if d.question == "" {
 		cmd.Flag("yes").Hidden = true // accepted, so that scripts can pass it to every deletion
 	}
+
 	run := cmd.RunE
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
 		if dryRun, _ := cmd.Flags().GetBool("dry-run"); dryRun {
 			return run(cmd, args)
 		}
+
 		subject := describeArguments(cmd, args)
 		if d.question != "" {
 			if err := ui.Confirm(cmd, strings.ReplaceAll(d.question, "{}", subject)); err != nil {
 				return err
 			}
 		}
+
 		err := run(cmd, args)
 		if err == nil && d.done != "" {
 			ui.Report(strings.ReplaceAll(d.done, "{}", subject))

@@ -44,6 +44,7 @@ func Explain(cmd *cobra.Command, err error) string {
 	if rejected, ok := errors.AsType[*tls.CertificateVerificationError](apiErr.Err); ok {
 		return explainCertificate(cmd, text, rejected)
 	}
+
 	separator := " "
 	if apiErr.Resource == "" {
 		separator = ": "
@@ -56,12 +57,14 @@ func Explain(cmd *cobra.Command, err error) string {
 	if raftCommandKind.MatchString(op) {
 		text = strings.Replace(text, op+separator, "", 1)
 	}
+
 	if apiErr.Field == "" {
 		return text
 	}
 	if cmd.Flag("allow-removal") != nil {
 		text = strings.ReplaceAll(text, "set safetyProfile.allowDeletionOfReplicatedLocations", "pass --allow-removal")
 	}
+
 	field := apiErr.Field + ": "
 	text = strings.Replace(text, field+field, field, 1) // a list of faults repeats the first field
 	faults := strings.Split(text, "; ")

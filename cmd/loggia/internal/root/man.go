@@ -35,6 +35,7 @@ func writeManPages(cmd *cobra.Command, dir string) error {
 		strings.ToUpper(manName(cmd)), cmd.Root().Version, manName(cmd), escapeRoff(cmd.Short))
 	fmt.Fprintf(&page, ".SH SYNOPSIS\n%s\n.SH DESCRIPTION\n%s\n",
 		escapeRoff(cmd.UseLine()), escapeRoff(cmp.Or(cmd.Long, cmd.Short+".")))
+
 	if flags := cmd.LocalFlags().FlagUsages(); flags != "" {
 		page.WriteString(".SH OPTIONS\n")
 		for line := range strings.Lines(flags) {
@@ -45,6 +46,7 @@ func writeManPages(cmd *cobra.Command, dir string) error {
 	if cmd.Example != "" {
 		fmt.Fprintf(&page, ".SH EXAMPLES\n.nf\n%s\n.fi\n", escapeRoff(cmd.Example))
 	}
+
 	page.WriteString(".SH SEE ALSO\n")
 	link := func(other *cobra.Command) {
 		fmt.Fprintf(&page, ".TP\n.BR %s (1)\n%s\n", manName(other), escapeRoff(other.Short))
@@ -59,6 +61,7 @@ func writeManPages(cmd *cobra.Command, dir string) error {
 			return err
 		}
 	}
+
 	return os.WriteFile(filepath.Join(dir, manName(cmd)+".1"), []byte(page.String()), 0o644)
 }
 

@@ -28,6 +28,7 @@ func Dev(env *cli.Env) *cobra.Command {
 		Long: `Run several regions in one process on loopback. Each has a real node with TLS and a filesystem store.
 State is kept in --data and reused on the next run. Without --data, it is deleted on exit.`,
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&o.Regions, "regions", "3", "number of regions, or their names: west,east")
 	f.IntVar(&o.Zones, "zones", 1, "zones in each region, 1 to 3, with one store each; Standard_ZRS needs 3")
@@ -49,6 +50,7 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 		"private networks that the origins of --imports-allow may be in")
 	f.StringArrayVar(&o.Accounts, "imports-account", nil, "storage account as NAME=URL, for imports from below that URL (repeatable)")
 	f.StringVar(&o.ImportProxy, "imports-proxy", "", "URL of the proxy for imports, or none (default: HTTPS_PROXY, except for NO_PROXY)")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		defer env.BecomeDaemon(cmd)()
 		o.Log = env.UI.Err
@@ -72,6 +74,7 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 func printEnvironment(ui *output.Printer, cluster dev.Cluster, envFile string) error {
 	names := cluster.Regions
 	all := cluster.URLs
+
 	var b strings.Builder
 	assign := func(name, value string) {
 		fmt.Fprintf(&b, "export %s=%s\n", name, output.ShellQuote(value))
@@ -87,6 +90,7 @@ func printEnvironment(ui *output.Printer, cluster dev.Cluster, envFile string) e
 			assign(e[0], e[1])
 		}
 	}
+
 	if envFile == "-" {
 		envFile = ""
 	}
@@ -101,6 +105,7 @@ func printEnvironment(ui *output.Printer, cluster dev.Cluster, envFile string) e
 			ui.Warnf("--env-file holds credentials, and %v", err)
 		}
 	}
+
 	if envFile == "" {
 		ui.ProtectOutput()
 	}

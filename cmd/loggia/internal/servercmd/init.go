@@ -28,6 +28,7 @@ With --join and without --advertise, the node advertises the address from which 
   loggia init --region west --dir ./west`,
 		Args: cobra.NoArgs,
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&o.Region, "region", "", "the node's region (required)")
 	f.StringVar(&o.Zone, "zone", "", "failure domain inside the region")
@@ -50,6 +51,7 @@ With --join and without --advertise, the node advertises the address from which 
 	f.StringVar(&o.S3.SSE, "s3-sse", "", "request server-side encryption: AES256 (SSE-S3) or aws:kms (SSE-KMS)")
 	f.StringVar(&o.S3.SSEKMSKeyID, "s3-sse-kms-key-id", "", "id, alias or ARN of the key for SSE-KMS")
 	f.BoolVar(&o.Force, "force", false, "replace an existing configuration file")
+
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		if !f.Changed("advertise") {
 			if ip := setup.SourceIP(cmd.Context(), o.Join); ip.IsGlobalUnicast() {
@@ -57,10 +59,12 @@ With --join and without --advertise, the node advertises the address from which 
 				ui.Notef("note: the node advertises %s, from which it reaches the cluster; --advertise changes that", ip)
 			}
 		}
+
 		written, err := setup.Run(cmd.Context(), o)
 		if err != nil {
 			return err
 		}
+
 		if err := checkWritten(written.File); err != nil {
 			ui.Warn(err.Error())
 		}
@@ -68,6 +72,7 @@ With --join and without --advertise, the node advertises the address from which 
 		if err := hostfs.CheckPrivate(written.File); err != nil && written.Token != "" && !forService {
 			ui.Warnf("the file holds the join token, and %v", err)
 		}
+
 		return ui.Print(map[string]string{"config": written.File, "data": written.Data, "address": "https://" + written.Advertise},
 			nextSteps(written))
 	}
@@ -106,6 +111,7 @@ connects to nothing. The exit code is 0 for a valid configuration and 2 otherwis
 		Example: example,
 		Args:    cobra.MaximumNArgs(1),
 	}
+
 	load := NodeFlags(validate)
 	validate.RunE = func(cmd *cobra.Command, args []string) error {
 		if len(args) == 1 {
@@ -116,6 +122,7 @@ connects to nothing. The exit code is 0 for a valid configuration and 2 otherwis
 				return err
 			}
 		}
+
 		o, err := load()
 		if err == nil {
 			err = checkConfig(o, cmd.Flag("config").Value.String())
@@ -125,6 +132,7 @@ connects to nothing. The exit code is 0 for a valid configuration and 2 otherwis
 		}
 		return ui.Print(map[string]bool{"valid": true}, output.Table{Rows: [][]string{{"The configuration is valid."}}})
 	}
+
 	cmd := &cobra.Command{Use: "config", Short: "Work with a node's configuration", Example: example}
 	cmd.AddCommand(validate)
 	return cmd

@@ -76,15 +76,18 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 	debug.SetTraceback("crash")
 	hangup, stop := interrupt.Reloads() // one that arrives during startup is handled afterwards
 	defer stop()
+
 	o, err := load()
 	if err != nil {
 		return clierr.Usage(err)
 	}
+
 	memory := memoryBudget(o.Memory)
 	debug.SetMemoryLimit(memory.Base)
 	var level slog.LevelVar
 	level.Set(logLevel(o.Log))
 	log := journal.NewLogger(o.Log.Format, &level, out)
+
 	n, err := node.Start(ctx, o, version, log)
 	if errors.Is(err, fs.ErrPermission) {
 		return fmt.Errorf("%w; if the node was once run as root, give %s and the stores back with chown -R", err, o.Data)
@@ -92,6 +95,7 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 	if err != nil {
 		return err
 	}
+
 	var aside sync.WaitGroup
 	defer aside.Wait()
 	watched, end := context.WithCancel(ctx)
@@ -99,6 +103,7 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 	aside.Go(func() { adjustMemoryLimit(watched, n, memory, log) })
 	aside.Go(func() { notifyWhenReady(watched, n, log) })
 	log.Info("node started", "node", n.ID(), "region", o.Region, "address", o.Advertise, "sha256", digest.Kernel().Name)
+
 	for {
 		select {
 		case <-hangup:

@@ -52,6 +52,7 @@ type sharingProfile struct {
 
 func Share(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "share", Short: "Share galleries with subscriptions, tenants or everyone", GroupID: cli.GroupAccess}
+
 	show := &cobra.Command{
 		Use:     "show GALLERY",
 		Short:   "Show who a gallery is shared with",
@@ -65,6 +66,7 @@ func Share(env *cli.Env) *cobra.Command {
 		}
 		return showSharing(cmd.Context(), env.UI, cl, g.ID)
 	})
+
 	reset := &cobra.Command{
 		Use:     "reset GALLERY",
 		Short:   "Stop sharing a gallery; role assignments and feeds are kept",
@@ -74,6 +76,7 @@ func Share(env *cli.Env) *cobra.Command {
 	reset.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		return updateSharing(cmd.Context(), env, cl, args[0], sharingUpdate{Operation: gallery.ShareReset})
 	})
+
 	cmd.AddCommand(show, reset, shareCommunity(env),
 		shareRecipients(env, gallery.ShareAdd, "Share a gallery with subscriptions or tenants"),
 		shareRecipients(env, gallery.ShareRemove, "Stop sharing a gallery with some subscriptions or tenants"),
@@ -193,12 +196,14 @@ func showSharing(ctx context.Context, ui *output.Printer, cl *client.Client, id 
 	if _, err := cl.ARM(ctx, request, &g); err != nil {
 		return err
 	}
+
 	p := g.Properties.SharingProfile
 	p.Permissions = cmp.Or(p.Permissions, gallery.SharingPrivate)
 	var err error
 	if p.Feeds, err = describe.GalleryFeeds(ctx, cl, id); err != nil {
 		return err
 	}
+
 	var t output.Table
 	t.Add("Permissions:", permissionsText(p.Permissions, p.Feeds))
 	t.Detail("Feeds", describe.FeedLines(p.Feeds)...)
@@ -219,6 +224,7 @@ func showSharing(ctx context.Context, ui *output.Printer, cl *client.Client, id 
 		t.Add("Publisher:", p.Community.PublisherContact+", "+p.Community.PublisherURI)
 		t.Add("Legal agreement:", p.Community.EULA)
 	}
+
 	noID := "none (not shared)"
 	if len(p.Feeds) > 0 {
 		noID = "none (shared only through feeds)"

@@ -93,6 +93,7 @@ func urlRevoke(env *cli.Env) *cobra.Command {
   loggia url revoke prod/debian/1.0.0 --all`,
 	}
 	cmd.Flags().BoolVar(&all, "all", false, "revoke every URL that loggia url list shows")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := input.SplitName(args[0], 3)
 		switch {
@@ -103,6 +104,7 @@ func urlRevoke(env *cli.Env) *cobra.Command {
 		case all:
 			return cl.RevokeDownloadURLs(cmd.Context(), n[0], n[1], n[2])
 		}
+
 		id := args[1]
 		if path, signature, ok := strings.Cut(id, "?"+v1.SignatureParam+"="); ok {
 			id, _, _ = strings.Cut(signature, ".")
@@ -113,6 +115,7 @@ func urlRevoke(env *cli.Env) *cobra.Command {
 		if !gallery.ValidID(id) {
 			return clierr.Usagef("%.80q: must be a download URL or an id from loggia url list", id)
 		}
+
 		return cl.RevokeDownloadURL(cmd.Context(), n[0], n[1], n[2], id)
 	})
 	return cmd

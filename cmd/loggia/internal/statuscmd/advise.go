@@ -47,9 +47,11 @@ the region has 3 zones. The command changes nothing.`,
 		Example: `  loggia advise prod/debian/latest --vms 200
   loggia advise prod/debian/1.0.0 --vms 60 --scale-sets 2 --region west`,
 	}
+
 	cmd.Flags().IntVar(&vms, "vms", 0, "VMs created at the same time in a region, outside scale sets")
 	cmd.Flags().IntVar(&scaleSets, "scale-sets", 0, "scale sets created at the same time in a region")
 	cmd.Flags().StringVar(&region, "region", "", "check only this region (default: all target regions)")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := input.SplitName(args[0], 3)
 		switch {
@@ -62,6 +64,7 @@ the region has 3 zones. The command changes nothing.`,
 		case vms+scaleSets == 0:
 			return clierr.Usagef("set --vms or --scale-sets to the size of the deployment")
 		}
+
 		region := string(gallery.NormalizeRegion(region))
 		v, err := cl.Version(cmd.Context(), n[0], n[1], n[2], region)
 		if err != nil {
@@ -72,6 +75,7 @@ the region has 3 zones. The command changes nothing.`,
 			return err
 		}
 		warnIfStale(env.UI, status.StateAge)
+
 		var all []regionAdvice
 		for _, r := range status.Regions {
 			if region == "" || region == r.Region {

@@ -45,6 +45,7 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 			q.Limit = statusTableLimit
 		}
 	}
+
 	s, err := cl.QueryStatus(ctx, q)
 	if errors.Is(err, gallery.ErrInvalid) { // the message starts with the parameter, which has the flag's name
 		return fmt.Errorf("--%w", err)
@@ -58,12 +59,14 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 	if s.Summary == nil && q.After == "" && len(s.Versions) > 0 && flags != (v1.StatusQuery{}) {
 		return fmt.Errorf("node %s runs a release without status filters; upgrade it or omit the flags", s.Node)
 	}
+
 	warnIfStale(ui, s.StateAge)
 	if ui.PrintsTables() {
 		for i, p := range s.Problems {
 			s.Problems[i].Detail += ui.Since(p.Since)
 		}
 	}
+
 	t := statusTable(s, statusView{wide: wide, region: flags.Region, nodeIDs: ui.Redirected()})
 	if sum := s.Summary; sum != nil {
 		text := fmt.Sprintf("%d healthy, %d unhealthy", sum.Healthy, sum.Unhealthy)
@@ -75,6 +78,7 @@ func clusterStatus(ctx context.Context, ui *output.Printer, cl *client.Client, f
 	if s.Next != "" {
 		t.Add("next page", "--after "+s.Next)
 	}
+
 	if !wide {
 		t = ui.WrapValues(t)
 	}
@@ -115,10 +119,12 @@ func (v statusView) addRegions(t *output.Table, regions []v1.Region, members []v
 			return healthyRegion(r) && !strings.EqualFold(r.Name, v.region)
 		})
 	}
+
 	for _, r := range regions {
 		t.Add("region "+r.Name, printable.Count(r.Nodes, "node")+", "+printable.Count(len(r.Stores), "store"))
 		addStoreProblems(t, r)
 	}
+
 	var pairs []string
 	for _, m := range members {
 		pairs = append(pairs, m.ID, m.Address)

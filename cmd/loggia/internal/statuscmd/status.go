@@ -34,13 +34,16 @@ func Status(env *cli.Env) *cobra.Command {
   loggia status --gallery prod --region west --limit 20
   loggia status prod/debian/1.0.0 --wide
   loggia status prod/debian/1.0.0 --watch`
+
 	addStatusFilters(cmd, &query)
 	cmd.Flags().BoolVar(&watch, "watch", false, "show each change until interrupted")
 	cmd.Flags().BoolVar(&wide, "wide", false, "list every region, and for a version every replica with all columns")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		if (watch || len(args) == 1) && query != (v1.StatusQuery{}) {
 			return clierr.Usagef("filter and paging flags cannot be combined with --watch or a version argument")
 		}
+
 		if len(args) == 1 {
 			n, err := input.SplitName(args[0], 3)
 			if err != nil {
@@ -49,6 +52,7 @@ func Status(env *cli.Env) *cobra.Command {
 			if watch {
 				return watchStatus(cmd.Context(), env.UI, cl, args[0], statusView{wide: wide})
 			}
+
 			s, err := cl.VersionReads(cmd.Context(), n[0], n[1], n[2])
 			if err != nil {
 				return err
@@ -57,6 +61,7 @@ func Status(env *cli.Env) *cobra.Command {
 			if s.StateAge == 0 {
 				defer describe.WarnOfFailingHosts(cmd.Context(), env.UI, cl, n[0], n[1], s.Name)
 			}
+
 			if wide || !env.UI.PrintsTables() {
 				warnIfWithheld(env.UI, s)
 				if s.Outage != nil && env.UI.PrintsTables() {
@@ -66,6 +71,7 @@ func Status(env *cli.Env) *cobra.Command {
 			}
 			return printVersionStatus(env.UI, s)
 		}
+
 		if cmd.Flags().Changed("subscription") || cmd.Flags().Changed("resource-group") {
 			return clierr.Usagef("--subscription and --resource-group need a version argument; the cluster status covers all subscriptions")
 		}
@@ -131,6 +137,7 @@ func replicaTable(list ...v1.VersionStatus) output.Table {
 		Head: []string{"VERSION", "REGION", "STATE", "DISK", "SLOT", "STORE", "TOTAL", "PRESENT",
 			"SENT", "LEFT", "RATE", "ETA", "SOURCE", "STEP", "RETRIES", "PRIORITY", "READ", "ERROR"},
 	}
+
 	for _, v := range list {
 		if v.Reason != "" { // it has no replicas yet
 			row := append([]string{v.Gallery + "/" + v.Image + "/" + v.Name, "-", v.State}, slices.Repeat([]string{"-"}, len(t.Head)-4)...)
@@ -153,6 +160,7 @@ func replicaTable(list ...v1.VersionStatus) output.Table {
 				if p.Reason != "" {
 					fault = p.Reason + ": " + p.LastError
 				}
+
 				t.Add(v.Gallery+"/"+v.Image+"/"+v.Name, r.Region, shownState(p.State, p.Unavailable),
 					describe.DiskName(p.LUN), fmt.Sprint(p.Slot), p.Store,
 					printable.Size(p.Total), printable.Size(p.Have), printable.Size(p.Sent), leftText(p), rate, eta,
@@ -245,6 +253,7 @@ func statusTable(s v1.Status, view statusView) output.Table {
 	t.Add("cluster version", clusterVersionText(s))
 	t.Add("applied index", fmt.Sprint(s.Applied))
 	t.Add("members", fmt.Sprint(members))
+
 	causes := describe.Causes{}
 	for i, p := range s.Problems {
 		marker := causes.Marker(p.ID, p.CausedBy)
@@ -254,8 +263,10 @@ func statusTable(s v1.Status, view statusView) output.Table {
 			t.Add("", strings.Repeat(" ", len(marker))+p.Advice)
 		}
 	}
+
 	view.addRegions(&t, s.Regions, s.Members)
 	view.addLimits(&t, s.Limits)
+
 	noted := map[string]bool{}
 	for _, v := range s.Versions {
 		t.Add("version "+v.Gallery+"/"+v.Image+"/"+v.Name, stateText(v))

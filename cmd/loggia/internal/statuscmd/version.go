@@ -58,6 +58,7 @@ func regionProgressTable(regions []v1.RegionStatus) output.Table {
 				complete++
 			}
 		}
+
 		done := b.Percent()
 		rate := "-"
 		eta := "-"
@@ -70,11 +71,13 @@ func regionProgressTable(regions []v1.RegionStatus) output.Table {
 		if b.ETA > 0 {
 			eta = b.ETA.Round(time.Second).String()
 		}
+
 		p, _ := decisiveReplica(r)
 		t.Add(output.Clip(r.Region, regionNameWidth), shownState(r.State, r.Unavailable),
 			fmt.Sprintf("%d/%d", complete, len(r.Replicas)), fmt.Sprintf("%d%%", done),
 			printable.Size(sent), rate, eta, printable.Dash(activityText(p)))
 	}
+
 	t.ClipLastColumn()
 	return t
 }

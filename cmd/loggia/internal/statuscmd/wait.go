@@ -160,8 +160,10 @@ func waitForGoal(ctx context.Context, ui *output.Printer, cl *client.Client, v v
 	if err := g.Check(v); err != nil {
 		return v1.VersionStatus{}, err
 	}
+
 	b := progress.NewBoard(ui.Err)
 	defer b.Close()
+
 	var last v1.VersionStatus
 	var age float64
 	name := v.Gallery + "/" + v.Image + "/" + v.Name
@@ -174,11 +176,13 @@ func waitForGoal(ctx context.Context, ui *output.Printer, cl *client.Client, v v
 			b.Replace(progressBars(last, age))
 			return nil
 		}
+
 		last = *e.Version
 		if last.Reason != "" { // the import failed and is not retried
 			return importFailure(e.Key, last)
 		}
 		b.Replace(progressBars(last, age))
+
 		done, failed := g.reached(last, v.Location)
 		if done {
 			return errReached
@@ -189,6 +193,7 @@ func waitForGoal(ctx context.Context, ui *output.Printer, cl *client.Client, v v
 		}
 		return nil
 	})
+
 	if errors.Is(err, errReached) {
 		return last, nil
 	}

@@ -148,6 +148,7 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 	tally := hostTally{percent: g.percent, absent: map[string]int{}}
 	var shown string
 	var failures error // what the last polls have shown
+
 	for heard, failingPolls := time.Now(), 0; ; {
 		rollout, err := pollRollout(ctx, cl, query)
 		if waves := rollout.Waves; waves != nil && tally.leftVersion(rollout) == "" {
@@ -161,6 +162,7 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 			heard = time.Now()
 			continue
 		}
+
 		if err == nil && slices.Contains(rollout.Wanted, g.version) {
 			err = checkNotAborted(ctx, cl, rollout.Follow, g.version)
 		}
@@ -171,6 +173,7 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 				shown = line
 				ui.Notef("%s", line)
 			}
+
 			if version := tally.leftVersion(rollout); version != "" {
 				return someFailed(fmt.Sprintf("%s left version %s during the wait; see loggia activity", query.Image, version))
 			}
@@ -178,6 +181,7 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 			if err != nil {
 				return err
 			}
+
 			switch met, leftOut := tally.add(rollout); {
 			case rollout.Counts.Failed > g.maxFailed:
 				failures = hostFailures(ctx, cl, query, rollout.Counts.Failed)
@@ -212,6 +216,7 @@ func waitForHosts(ctx context.Context, ui *output.Printer, cl *client.Client, qu
 			cl.Next()
 			err = backoff.Sleep(ctx, client.RetryAfter(err))
 		}
+
 		if err == nil {
 			err = backoff.Sleep(ctx, hostPollInterval)
 		}

@@ -28,12 +28,14 @@ func WaitForRollout(ctx context.Context, ui *output.Printer, cl *client.Client, 
 		poll, cancel := context.WithTimeout(ctx, hostPollTimeout)
 		r, err := cl.WaveRollout(poll, galleryName, string(image), name)
 		cancel()
+
 		for _, warning := range r.Warnings {
 			if !slices.Contains(warned, warning) {
 				ui.Warn(warning)
 				warned = append(warned, warning)
 			}
 		}
+
 		switch {
 		case retryable(err) && time.Since(heard) < maxHostOutage:
 			cl.Next()
@@ -54,6 +56,7 @@ func WaitForRollout(ctx context.Context, ui *output.Printer, cl *client.Client, 
 				ui.Notef("%s", shown)
 			}
 		}
+
 		if err == nil {
 			err = backoff.Sleep(ctx, hostPollInterval)
 		}

@@ -38,12 +38,14 @@ STORED and SENT are the bytes really written and transferred in the period, afte
 compression. This command also accepts --output csv.`,
 		Example: "  loggia cost --by version\n  loggia cost --by subscription --all-subscriptions --from 2026-11-01 --to 2026-12-01 -o csv",
 	}
+
 	var q v1.CostQuery
 	f := cmd.Flags()
 	f.StringVar(&q.By, "by", "gallery", "group by subscription, gallery, version or region")
 	f.String("from", "", "start of the period: a date (UTC) or an RFC 3339 time (default: the start of its last month)")
 	f.String("to", "", "end of the period, exclusive; a future time gives a forecast (default: now)")
 	f.Bool("all-subscriptions", false, "include all subscriptions instead of the selected one")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) (err error) {
 		if group := input.ChangedText(cmd, "resource-group"); group != nil {
 			return clierr.Usagef("--resource-group %.64q: a cost report covers whole subscriptions; "+
@@ -53,6 +55,7 @@ compression. This command also accepts --output csv.`,
 		if err := cmp.Or(err, readPeriodFlag(cmd, "from", &q.From), readPeriodFlag(cmd, "to", &q.To)); err != nil {
 			return err
 		}
+
 		cost, err := cl.Cost(cmd.Context(), q)
 		if err != nil {
 			return err
@@ -61,6 +64,7 @@ compression. This command also accepts --output csv.`,
 			fmt.Fprintf(env.UI.Err, "warning: no price for %s; counted as 0 (see loggia price set)\n",
 				output.JoinEscaped(cost.Unpriced, ", "))
 		}
+
 		if env.UI.Format == "csv" {
 			return writeCostCSV(env.UI.Out, cost)
 		}

@@ -56,6 +56,7 @@ func quotaValue(name string, n int64) string {
 
 func Quota(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "quota", Short: "Change the limits that loggia usage shows", GroupID: cli.GroupCluster}
+
 	set := &cobra.Command{
 		Use:   "set QUOTA LIMIT",
 		Short: "Override a limit",
@@ -77,6 +78,7 @@ func Quota(env *cli.Env) *cobra.Command {
 			return env.UI.Print(q, quotaTable(cmd.Context(), env.UI, cl, q))
 		}),
 	}
+
 	remove := &cobra.Command{
 		Use:     "remove QUOTA",
 		Short:   "Remove an override",
@@ -90,10 +92,12 @@ func Quota(env *cli.Env) *cobra.Command {
 			return cl.RemoveQuota(cmd.Context(), q)
 		}),
 	}
+
 	for _, sub := range []*cobra.Command{set, remove} {
 		sub.Flags().String("region", "", "apply only in this region (default: in each region)")
 		sub.Flags().Bool("all-subscriptions", false, "apply to each subscription instead of the selected one")
 	}
+
 	cmd.AddCommand(set, remove, &cobra.Command{
 		Use:     "list",
 		Short:   "List the overrides",

@@ -67,10 +67,12 @@ A move aborts the channel's rollout. Without VERSION, only --require-key is chan
 		Example: `  loggia channel set prod/debian/stable 1.2.0 --regions east
   loggia channel set prod/debian/stable 1.2.0`,
 	}
+
 	var request v1.ChannelRequest
 	cmd.Flags().StringSliceVar(&request.Regions, "regions", nil, "move the channel only in these regions (default: all)")
 	keyFile := cmd.Flags().String("require-key", "", "PEM file with the public key that must have signed each version, or none")
 	precondition := addChannelETagFlag(cmd)
+
 	cmd.RunE = onChannel(env, func(cmd *cobra.Command, cl *client.Client, n []string) (err error) {
 		if cmd.Flags().Changed("require-key") {
 			if request.RequiredKey, err = readRequiredKey(*keyFile); err != nil {
@@ -84,11 +86,13 @@ A move aborts the channel's rollout. Without VERSION, only --require-key is chan
 		} else if request.RequiredKey == nil || len(request.Regions) > 0 {
 			return clierr.Usagef("VERSION is required\nUsage: %s", cmd.UseLine())
 		}
+
 		existing, listErr := complete.ChannelNames(cmd.Context(), cl, n[0], n[1])
 		channel, err := cl.SetChannel(cmd.Context(), n[0], n[1], n[2], request, *precondition)
 		if err != nil {
 			return err
 		}
+
 		if listErr == nil { // the caller may be allowed only to move channels
 			reportNewChannel(env.UI, channel, existing)
 		}
@@ -266,6 +270,7 @@ func rollBack(cmd *cobra.Command, ui *output.Printer, cl *client.Client, n []str
 			request.Regions = regions
 		}
 	}
+
 	if from != "" || before.Rollout != nil {
 		p.IfMatch = cmp.Or(p.IfMatch, before.ETag)
 	}
@@ -273,6 +278,7 @@ func rollBack(cmd *cobra.Command, ui *output.Printer, cl *client.Client, n []str
 	if err != nil {
 		return err
 	}
+
 	warnings := rollbackWarnings(before, channel)
 	if channel.AbortedRollout != "" {
 		aborted, _ := cl.WaveRollout(cmd.Context(), n[0], n[1], n[2]) // only for its warnings
@@ -350,6 +356,7 @@ func rollbackWarnings(before, after v1.Channel) (warnings []string) {
 		return []string{"this only aborted the rollout of " + after.AbortedRollout +
 			", in all regions; its hosts return to the channel's version. Roll back again to leave that version too"}
 	}
+
 	type outcome struct{ version, why string }
 	var outcomes []outcome
 	regions := map[outcome][]string{}
@@ -359,6 +366,7 @@ func rollbackWarnings(before, after v1.Channel) (warnings []string) {
 		if i < 0 || was.Version == "" || after.Regions[i].Version != was.Version {
 			continue
 		}
+
 		now := after.Regions[i]
 		o := outcome{version: was.Version}
 		switch {
@@ -374,11 +382,13 @@ func rollbackWarnings(before, after v1.Channel) (warnings []string) {
 		if now.Pending == "" && now.Previous != "" {
 			o.why += "; roll back again to go to " + now.Previous
 		}
+
 		if regions[o] == nil {
 			outcomes = append(outcomes, o)
 		}
 		regions[o] = append(regions[o], was.Name)
 	}
+
 	for _, o := range outcomes {
 		warnings = append(warnings,
 			fmt.Sprintf("hosts in %s still get %s: the rollback %s", output.Abridge(regions[o], 5), o.version, o.why))

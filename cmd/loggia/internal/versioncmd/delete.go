@@ -32,9 +32,11 @@ func versionDelete(env *cli.Env) *cobra.Command {
 the others still are, and the command fails.`,
 		Example: "  loggia version delete prod/debian/1.0.1 1.0.2 1.0.3",
 	}
+
 	dryRun := cmd.Flags().Bool("dry-run", false, dryRunRemovalHelp)
 	ifMatch := cmd.Flags().String("if-match", "", "fail with exit code 5 unless the version has this etag")
 	output.AddYesFlag(cmd)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		ctx := cmd.Context()
 		names, err := versionNames(args)
@@ -46,6 +48,7 @@ the others still are, and the command fails.`,
 		case *dryRun:
 			return dryRunRemoval(env.UI, cmd, cl, names)
 		}
+
 		restorable := make([]bool, len(names))
 		var permanent []string
 		for i, n := range names {
@@ -58,6 +61,7 @@ the others still are, and the command fails.`,
 				permanent = append(permanent, strings.Join(n, "/"))
 			}
 		}
+
 		warned := len(permanent) > 0 && env.UI.Prompts(cmd)
 		if warned {
 			output.PrintWarnings(env.UI.Err, deletionWarnings(ctx, cl, names))
@@ -69,6 +73,7 @@ the others still are, and the command fails.`,
 				return err
 			}
 		}
+
 		var failures []error
 		for i, n := range names {
 			var impact []v1.Warning
@@ -82,6 +87,7 @@ the others still are, and the command fails.`,
 				}
 				continue
 			}
+
 			output.PrintWarnings(env.UI.Err, impact)
 			if name := strings.Join(n, "/"); restorable[i] {
 				env.UI.Report(fmt.Sprintf("Soft-deleted version %s. To undo this: loggia version restore %[1]s", name))

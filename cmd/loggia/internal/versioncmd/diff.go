@@ -27,6 +27,7 @@ versions for that. The exit code is 0 whether or not the versions differ.`,
 		GroupID: cli.GroupImages,
 		Example: "  loggia diff prod/debian/1.0.0 prod/debian/latest",
 	}
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		var versions [2]v1.Version
 		for i, arg := range args {
@@ -38,6 +39,7 @@ versions for that. The exit code is 0 whether or not the versions differ.`,
 				return err
 			}
 		}
+
 		done := progress.Waiting(env.UI.Err, "comparing the manifests")
 		report, err := diff.Compare(cmd.Context(), cl, versions[0], versions[1])
 		done()
@@ -60,6 +62,7 @@ func diffTable(r diff.Report) output.Table {
 		}
 		t.Add(s.Name, printable.Dash(s.From), printable.Dash(s.To), change)
 	}
+
 	for _, d := range r.Disks {
 		from := printable.Size(d.FromSize)
 		to := printable.Size(d.ToSize)

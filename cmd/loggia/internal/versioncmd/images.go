@@ -112,6 +112,7 @@ func (s imageSet) galleries(ctx context.Context, cl *client.Client) (names []str
 	if err != nil && !errors.Is(err, gallery.ErrForbidden) {
 		return nil, err
 	}
+
 	listed := map[string]bool{} // by shared name, because a gallery may be shared with its own tenant
 	for _, g := range own.Value {
 		names = append(names, g.Name)
@@ -120,6 +121,7 @@ func (s imageSet) galleries(ctx context.Context, cl *client.Client) (names []str
 			listed[strings.ToLower(shared.String())] = true
 		}
 	}
+
 	if s.withShared {
 		catalog, err := cl.Catalog(ctx, gallery.SharedDirect, "")
 		if err != nil && !errors.Is(err, gallery.ErrForbidden) {
@@ -132,6 +134,7 @@ func (s imageSet) galleries(ctx context.Context, cl *client.Client) (names []str
 			}
 		}
 	}
+
 	if err != nil && len(names) == 0 {
 		return nil, fmt.Errorf("%w; if you have a role on an image, name its gallery", err)
 	}

@@ -34,6 +34,7 @@ func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, na
 				}
 			}
 		}
+
 		if rolling := rollingOut(channels.Value, n[2]); rolling != "" {
 			return &gallery.Error{
 				Kind:     gallery.ErrInUse,
@@ -41,6 +42,7 @@ func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, na
 				Message:  "it is rolling out on channel " + rolling + "; abort the rollout first",
 			}
 		}
+
 		if holders, _ := cl.VersionHolders(cmd.Context(), n[0], n[1], n[2]); holders.Pinned > 0 { // older nodes have no pins
 			return &gallery.Error{
 				Kind:     gallery.ErrInUse,
@@ -49,6 +51,7 @@ func dryRunRemoval(ui *output.Printer, cmd *cobra.Command, cl *client.Client, na
 			}
 		}
 	}
+
 	return printRemovalImpact(ui, cmd, cl, names)
 }
 

@@ -38,6 +38,7 @@ func versionList(env *cli.Env) *cobra.Command {
 			"  loggia version list prod --last 1\n" +
 			"  loggia version delete $(loggia version list prod/debian --state failed --quiet)",
 	}
+
 	f := cmd.Flags()
 	f.StringVar(&filter.state, "state", "", "only this state: "+strings.Join(complete.VersionStates, ", "))
 	f.StringVar(&filter.region, "region", "", "only versions that target this region")
@@ -47,6 +48,7 @@ func versionList(env *cli.Env) *cobra.Command {
 	f.DurationVar(&filter.unusedFor, "unused-for", 0, "only versions neither published nor downloaded within this time")
 	f.IntVar(&filter.last, "last", 0, "only the N highest versions of each image that match")
 	quiet := f.BoolP("quiet", "q", false, "print only the names; needs an argument")
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		set, err := parseImageSet(env, args)
 		if err != nil {
@@ -65,6 +67,7 @@ func versionList(env *cli.Env) *cobra.Command {
 				return clierr.Usagef("--%s %q: must not be zero or negative; omit the flag to list all", flag, value)
 			}
 		}
+
 		set.withShared = set.withShared && filter.unusedFor == 0
 		list, err := listEach(cmd.Context(), env.UI, cl, set, func(ctx context.Context, g, i string) ([]v1.Version, error) {
 			return filter.fetch(ctx, cl, g, i)
@@ -73,6 +76,7 @@ func versionList(env *cli.Env) *cobra.Command {
 			return err
 		}
 		defer describe.NoteOutages(env.UI, list...)
+
 		switch {
 		case !*quiet && set.image == "":
 			return env.UI.Print(list, describe.VersionOverview(list...))

@@ -104,11 +104,13 @@ func fetchReleases(ctx context.Context, cl *client.Client, galleryName, image st
 	if err != nil {
 		return nil, err
 	}
+
 	r := imageReleases{cl, galleryName, image, versions.Value, map[string]v1.VersionStatus{}}
 	if len(r.versions) > 0 { // the stored spelling
 		r.gallery = r.versions[0].Gallery
 		r.image = r.versions[0].Image
 	}
+
 	for _, c := range channels.Value {
 		if c.Rollout != nil {
 			rows = append(rows, release{

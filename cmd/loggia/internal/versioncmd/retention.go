@@ -55,6 +55,7 @@ a revocation of latest would fall back to. Versions that are excluded from lates
 Name an application as GALLERY/@APP.`,
 		Example: "  loggia retention set prod/debian --keep 3 --max-versions 20 --max-age 90d --keep-used 30d --dry-run",
 	}
+
 	f := cmd.Flags()
 	keep := f.Int("keep", 0, "keep this many of the newest versions in all their regions, and shrink older ones to their home region")
 	maxVersions := f.Int("max-versions", 0, "delete versions beyond this many")
@@ -63,6 +64,7 @@ Name an application as GALLERY/@APP.`,
 		"neither shrink nor delete versions that were downloaded within this time, or are current on a host")
 	dryRun := f.Bool("dry-run", false, "show what the policy would do, without storing it")
 	output.AddYesFlag(cmd)
+
 	cmd.RunE = env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
 		n, err := input.SplitName(args[0], 2)
 		switch {
@@ -75,6 +77,7 @@ Name an application as GALLERY/@APP.`,
 		case gallery.RetentionPolicy{MaxAge: *maxAge}.Validate() != nil:
 			return clierr.Usagef("--max-age %s: must be 0, or 1 hour to 100 years", textinput.FormatDuration(*maxAge))
 		}
+
 		current, err := cl.Retention(cmd.Context(), n[0], n[1])
 		if err != nil {
 			return err
@@ -92,11 +95,13 @@ Name an application as GALLERY/@APP.`,
 		if f.Changed("keep-used") {
 			policy.KeepUsedSeconds = int64(*keepUsed / time.Second)
 		}
+
 		if *dryRun {
 			fmt.Fprintln(env.UI.Err, output.DryRunNotice)
 			retention, err := cl.PreviewRetention(cmd.Context(), n[0], n[1], policy)
 			return printRetention(env.UI, retention, err)
 		}
+
 		if err := confirmRetention(env.UI, cmd, cl, n, policy); err != nil {
 			return err
 		}

@@ -80,6 +80,7 @@ fail, or all of them that have a check, the rollout fails whatever --max-failed 
 VERSION may be latest or another channel, which is resolved once.`,
 		Example: "  loggia rollout start prod/debian/stable 1.2.0 --waves ring=canary,10%,100% --max-failed 2 --soak 30m",
 	}
+
 	var request v1.WaveRolloutRequest
 	f := cmd.Flags()
 	f.StringSliceVar(&request.Waves, "waves", nil, "labels (KEY=VALUE) and percentages, ending with 100%"+input.RequiredSuffix)
@@ -89,6 +90,7 @@ VERSION may be latest or another channel, which is resolved once.`,
 	f.StringVar(&request.OnFailure, "on-failure", "halt", "halt, or abort to return to the old version")
 	f.BoolVar(&request.DryRun, "dry-run", false, "list the waves, and change nothing")
 	precondition := addChannelETagFlag(cmd)
+
 	return runAndWait(env, cmd, func(cl *client.Client, n []string) (r v1.WaveRollout, err error) {
 		if wait, _ := f.GetBool("wait"); wait && request.DryRun {
 			return r, clierr.Usagef("--dry-run and --wait cannot be used together")
@@ -182,6 +184,7 @@ func printRollout(ui *output.Printer, r v1.WaveRollout) error {
 	for _, warning := range r.Warnings {
 		ui.Warn(warning)
 	}
+
 	var t output.Table
 	t.Detail("Channel", r.Channel)
 	t.Detail("Version", r.Version)
@@ -200,6 +203,7 @@ func printRollout(ui *output.Printer, r v1.WaveRollout) error {
 	} else if r.InNoWave > 0 {
 		t.Detail("In no wave", fmt.Sprintf("%d of the channel's hosts", r.InNoWave))
 	}
+
 	if err := ui.Print(r, t); err != nil || !ui.PrintsTables() {
 		return err
 	}

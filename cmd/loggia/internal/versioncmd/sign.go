@@ -90,6 +90,7 @@ func sign(ctx context.Context, ui *output.Printer, cl *client.Client, n signing.
 	if err != nil {
 		return err
 	}
+
 	v, err := cl.Version(ctx, n.Gallery, n.Image, n.Version, "")
 	if err != nil {
 		return err
@@ -98,6 +99,7 @@ func sign(ctx context.Context, ui *output.Printer, cl *client.Client, n signing.
 	if err != nil {
 		return err
 	}
+
 	if o.printStatement {
 		statement, err := signing.Statement(n, o.signedAs, v, actions)
 		if err == nil {
@@ -105,6 +107,7 @@ func sign(ctx context.Context, ui *output.Printer, cl *client.Client, n signing.
 		}
 		return err
 	}
+
 	attach := func(signedAs string) (v1.Signature, error) {
 		s := v1.Signature{SignedAs: signedAs, Bundle: bundle.JSON}
 		statement, err := signing.Statement(n, signedAs, v, actions)
@@ -120,6 +123,7 @@ func sign(ctx context.Context, ui *output.Printer, cl *client.Client, n signing.
 	if err != nil {
 		return err
 	}
+
 	if added.CommunityName != "" && o.signedAs == "" && v.App == nil {
 		public := gallery.SharedName{Kind: gallery.SharedCommunity, Name: added.CommunityName}.String() + "/" + n.Image
 		if o.key == "" {
@@ -143,6 +147,7 @@ func signatureTable(list ...v1.Signature) output.Table {
 
 func Signature(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{Use: "signature", Short: "List, verify, export and delete signatures", GroupID: cli.GroupResources}
+
 	list := &cobra.Command{
 		Use:     "list GALLERY/IMAGE/VERSION",
 		Aliases: []string{"ls"},
@@ -154,6 +159,7 @@ func Signature(env *cli.Env) *cobra.Command {
 		all, err := listSignatures(cmd.Context(), cl, args[0])
 		return output.PrintAll(env.UI, signatureTable, all, err)
 	})
+
 	export := &cobra.Command{
 		Use:     "export GALLERY/IMAGE/VERSION [ID]",
 		Short:   "Write a signature's Sigstore bundle to standard output",
@@ -175,6 +181,7 @@ func Signature(env *cli.Env) *cobra.Command {
 		}
 		return &gallery.Error{Kind: gallery.ErrNotFound, Resource: strings.Join(args, " "), Message: "no such signature"}
 	})
+
 	remove := &cobra.Command{
 		Use:     "delete GALLERY/IMAGE/VERSION ID",
 		Aliases: []string{"remove"},
@@ -189,6 +196,7 @@ func Signature(env *cli.Env) *cobra.Command {
 		}
 		return cl.DeleteSignature(cmd.Context(), n.Gallery, n.Image, n.Version, args[1])
 	})
+
 	for _, sub := range []*cobra.Command{list, verifyCommand(env), export, remove} {
 		sub.ValidArgsFunction = completeVersion(env.Conn)
 		cmd.AddCommand(sub)

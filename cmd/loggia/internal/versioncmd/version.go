@@ -50,6 +50,7 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 		Short: "Change target regions, replica counts, flags, end of life, tags",
 		Args:  cobra.ExactArgs(1),
 	}
+
 	f := cmd.Flags()
 	f.StringSliceVar(&regions, "regions", nil, "replace the target regions: REGION[=COUNT[=CLASS]],...; an omitted count or class is kept")
 	f.BoolVar(&exclude, "exclude-from-latest", false, "skip this version when resolving latest")
@@ -62,11 +63,13 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 	f.StringVar(&ifMatch, "if-match", "", "fail with exit code 5 unless the version has this etag")
 	dryRun := f.Bool("dry-run", false, publishcmd.DryRunHelp)
 	f.StringVar(&wait, "wait", "none", "regions to wait for: local, a number, all or none")
+
 	cmd.RunE = env.CallWithName(3, func(cmd *cobra.Command, cl *client.Client, n []string) error {
 		g, err := statuscmd.ParseWait(wait)
 		if err != nil {
 			return err
 		}
+
 		var p v1.VersionPatch
 		if f.Changed("regions") {
 			t, err := input.ParseRegions(regions)
@@ -86,6 +89,7 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 				return err
 			}
 		}
+
 		if f.Changed("exclude-from-latest") {
 			p.ExcludeFromLatest = &exclude
 		}
@@ -106,9 +110,11 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 		if p.EndOfLife, err = input.ChangedEndOfLife(cmd); err != nil {
 			return err
 		}
+
 		if *dryRun {
 			return publishcmd.DryRunUpdate(cmd.Context(), env.UI, cl, n, p)
 		}
+
 		var v v1.Version
 		err = edit.Write(ifMatch, func() (map[string]string, string, error) {
 			current, err := cl.Version(cmd.Context(), n[0], n[1], n[2], "")
@@ -121,6 +127,7 @@ func versionUpdate(env *cli.Env) *cobra.Command {
 		if err != nil {
 			return explainRemoval(err)
 		}
+
 		output.PrintWarnings(env.UI.Err, v.Warnings)
 		return statuscmd.WaitAndPrint(cmd.Context(), env.UI, cl, v, g)
 	})

@@ -103,6 +103,7 @@ func (ch *Channel) check(ctx context.Context, s *session, c *Change) error {
 			return errNoEmptyChannels
 		}
 	}
+
 	if c.Action == Update {
 		stored, err := s.Client.Channel(ctx, c.gallery, c.definition, c.name)
 		if err != nil {
@@ -113,6 +114,7 @@ func (ch *Channel) check(ctx context.Context, s *session, c *Change) error {
 		}
 		c.rollbackTargets = without(sortedSet(c.rollbackTargets), []string{""})
 	}
+
 	for _, number := range ch.versions() {
 		v, err := s.Client.Version(ctx, c.gallery, c.definition, number.String(), "")
 		switch {
@@ -132,6 +134,7 @@ func (ch *Channel) check(ctx context.Context, s *session, c *Change) error {
 			}
 		}
 	}
+
 	if c.Action == Update && c.changes("version") {
 		return ch.checkMove(ctx, s, c)
 	}
@@ -176,6 +179,7 @@ func (ch *Channel) checkMove(ctx context.Context, s *session, c *Change) error {
 	if err != nil {
 		return err
 	}
+
 	released := false // in all regions
 	for _, move := range history.Value {
 		if action := gallery.ChannelAction(move.Action); move.Version == ch.Version && action == gallery.ChannelActionSet &&
@@ -187,6 +191,7 @@ func (ch *Channel) checkMove(ctx context.Context, s *session, c *Change) error {
 				"release it again with loggia channel set %s %[1]s", ch.Version, c.title())
 		}
 	}
+
 	old := c.old.(*Channel)
 	want := ch.versions()[0]
 	if strings.Contains(old.Version, " in ") {
@@ -199,6 +204,7 @@ func (ch *Channel) checkMove(ctx context.Context, s *session, c *Change) error {
 			c.warnDestructive("this undoes the move back from %s to %s", want, number)
 		}
 	}
+
 	return ch.checkRollout(ctx, s, c)
 }
 

@@ -43,6 +43,7 @@ func imageSettings(i v1.Image) *ImageSettings {
 		PurchasePlan:        PurchasePlan(valueOf(i.PurchasePlan)),
 		RequireEncryption:   valueOf(i.RequireEncryption),
 	}
+
 	if i.EndOfLife != nil {
 		out.EndOfLife = i.EndOfLife.Format(time.RFC3339)
 	}
@@ -288,6 +289,7 @@ func (s *session) checkPropertiesServed(ctx context.Context, collection string, 
 	if len(images) == 0 || slices.ContainsFunc(images, hasProperties) {
 		return nil
 	}
+
 	type armImage struct {
 		Name       string
 		Properties struct {
@@ -299,6 +301,7 @@ func (s *session) checkPropertiesServed(ctx context.Context, collection string, 
 			EULA, PrivacyStatementURI, ReleaseNoteURI string
 		}
 	}
+
 	all, err := client.ARMList[armImage](ctx, s.Client, galleriesAPI.at(collection))
 	for _, i := range all {
 		if p := i.Properties; len(p.Features)+len(p.Disallowed.DiskTypes) > 0 || p.AllowUpdateImage ||
@@ -343,6 +346,7 @@ func (*DefinitionSettings) put(ctx context.Context, s *session, c *Change, old s
 		RequireEncryption:    ifChanged(c, "requireEncryption", i.RequireEncryption),
 		DefaultEncryptionSet: ifChanged(c, "defaultEncryptionSet", ""),
 	}
+
 	if c.changes("features") || c.changes("featuresStartAt") {
 		body.Features = i.features()
 	}
@@ -355,6 +359,7 @@ func (*DefinitionSettings) put(ctx context.Context, s *session, c *Change, old s
 	if was, exists := old.raw.(v1.Image); exists && !c.changes("endOfLife") {
 		body.EndOfLife = was.EndOfLife // may have a fraction of a second
 	}
+
 	if c.kind == kindImage && c.Action == Create {
 		id := i.identifier(c.address)
 		body.Publisher = id.Publisher
@@ -367,6 +372,7 @@ func (*DefinitionSettings) put(ctx context.Context, s *session, c *Change, old s
 	if c.changes("defaultRegions") {
 		body.DefaultRegions, _ = i.defaultRegions()
 	}
+
 	written, err := s.Client.PutImage(ctx, body, old.unchanged())
 	if err == nil && c.changes("defaultRegions") && len(i.DefaultRegions) == 0 { // a PUT cannot send the empty list
 		_, err = s.Client.PatchImage(ctx, c.gallery, c.definition, v1.ImagePatch{DefaultRegions: &body.DefaultRegions},

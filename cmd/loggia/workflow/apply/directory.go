@@ -40,6 +40,7 @@ func (s *session) readDirectory(ctx context.Context, _ *File) error {
 	if err != nil {
 		return s.tolerate(kindPrincipal, scope{}, err)
 	}
+
 	d.listed = true
 	for _, p := range all.Value {
 		insert(&d.byID, p.ID, p)
@@ -51,12 +52,14 @@ func (s *session) readDirectory(ctx context.Context, _ *File) error {
 			d.labels[p.ID] = p.ID // unless it is declared
 		}
 	}
+
 	for _, p := range all.Value { // as in the cluster, a login name selects nobody, but makes a user's name ambiguous
 		if ids := d.ids[strings.ToLower(p.LoginName)]; len(s.declared.resources) > 0 && len(ids) > 0 &&
 			d.byID[ids[0]].Kind == string(gallery.KindUser) {
 			d.addNames(p.ID, p.LoginName)
 		}
 	}
+
 	for _, r := range s.declared.resources {
 		if r.kind == kindPrincipal {
 			d.declare(r.principal, r.settings.(*PrincipalSettings))
@@ -185,6 +188,7 @@ func (s *session) exportPrincipals(ctx context.Context, f *File, all bool) error
 			}
 		}
 	}
+
 	var unlisted []string // the principals whose groups do not concern the file
 	var add func(id string)
 	add = func(id string) {
@@ -199,11 +203,13 @@ func (s *session) exportPrincipals(ctx context.Context, f *File, all bool) error
 			}
 		}
 	}
+
 	for id, p := range d.byID {
 		if assigned[id] || all && (!choseOwnName(p) || p.Disabled || len(p.Groups) > 0) {
 			add(id)
 		}
 	}
+
 	ids := slices.Sorted(maps.Keys(selected))
 	for _, id := range ids {
 		d.addNames(id, d.labels[id])
@@ -213,6 +219,7 @@ func (s *session) exportPrincipals(ctx context.Context, f *File, all bool) error
 			return err
 		}
 	}
+
 	s.relabelAssignments(f)
 	if err := s.readPrincipals(ctx, f, ids); err != nil {
 		return err

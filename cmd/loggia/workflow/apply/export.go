@@ -43,6 +43,7 @@ func Export(ctx context.Context, o Options, selection Selection) (Exported, erro
 	if err != nil {
 		return Exported{}, err
 	}
+
 	for _, name := range selection.Galleries {
 		if _, err := gallery.ParseGalleryName(name); err != nil {
 			return Exported{}, fmt.Errorf("gallery %.100q: %w", name, err)
@@ -51,6 +52,7 @@ func Export(ctx context.Context, o Options, selection Selection) (Exported, erro
 			return Exported{}, err
 		}
 	}
+
 	f, err := s.read(ctx, func(g v1.Gallery) bool {
 		if len(selection.Galleries) > 0 {
 			return containsName(selection.Galleries, g.Name)
@@ -60,6 +62,7 @@ func Export(ctx context.Context, o Options, selection Selection) (Exported, erro
 	if err != nil {
 		return Exported{}, err
 	}
+
 	whole := len(selection.Galleries) == 0 && selection.ResourceGroup == ""
 	if !whole {
 		if len(f.Galleries) == 0 {
@@ -71,6 +74,7 @@ func Export(ctx context.Context, o Options, selection Selection) (Exported, erro
 	if err := s.exportPrincipals(ctx, f, whole); err != nil {
 		return Exported{}, err
 	}
+
 	s.finishExport(f)
 	f.Subscription = s.exportedSubscription()
 	s.noteUnread()
@@ -97,6 +101,7 @@ func containsName(names []string, name string) bool {
 func keepReferenced(f *File) {
 	f.Access = Access{}
 	f.ClusterAssignments = nil
+
 	used := map[address]bool{}
 	use := func(a address) { used[a.key()] = true }
 	for _, r := range flatten(&File{Galleries: f.Galleries}, strictyaml.Position{}) {
@@ -111,6 +116,7 @@ func keepReferenced(f *File) {
 			use(address{name: r.name})
 		}
 	}
+
 	maps.DeleteFunc(f.ResourceGroups, func(name string, g *ResourceGroup) bool {
 		g.Access = Access{}
 		return !used[address{scope: scope{group: name}}.key()] || strings.EqualFold(name, gallery.DefaultGroup)
@@ -118,6 +124,7 @@ func keepReferenced(f *File) {
 	maps.DeleteFunc(f.EncryptionSets, func(name string, _ *EncryptionSet) bool {
 		return !used[address{scope: scope{set: name}}.key()]
 	})
+
 	for _, set := range f.EncryptionSets { // publishers need a role on the set
 		for _, roles := range set.Assignments {
 			for _, role := range roles {

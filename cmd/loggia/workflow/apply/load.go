@@ -41,6 +41,7 @@ func Load(paths []string, stdin io.Reader) (*Declaration, error) {
 	if err != nil {
 		return nil, clierr.Usage(err)
 	}
+
 	var all [][]resource // by file; counted before the costly validation
 	distinct := map[address]bool{}
 	for _, name := range files {
@@ -54,6 +55,7 @@ func Load(paths []string, stdin io.Reader) (*Declaration, error) {
 		if err != nil {
 			return nil, clierr.Usage(err)
 		}
+
 		resources := d.decode(name, text)
 		for _, r := range resources {
 			distinct[r.key()] = true
@@ -63,6 +65,7 @@ func Load(paths []string, stdin io.Reader) (*Declaration, error) {
 		}
 		all = append(all, resources)
 	}
+
 	for _, resources := range all {
 		d.addFile(resources)
 	}
@@ -82,6 +85,7 @@ func (d *Declaration) listFiles(paths []string) (files []string, err error) {
 			files = append(files, root)
 			continue
 		}
+
 		before := len(files)
 		err := fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
 			if err != nil {
@@ -107,6 +111,7 @@ func (d *Declaration) listFiles(paths []string) (files []string, err error) {
 			}
 			return nil
 		})
+
 		if err == nil && len(files) == before {
 			err = errors.New(root + ": contains no .yaml or .yml files")
 		}

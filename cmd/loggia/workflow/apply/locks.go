@@ -147,6 +147,7 @@ func (s *session) planLocks(changes []*Change) lockTable {
 		l := t.of(stored.scope, stored.name)
 		l.before, l.after = stored.level, stored.level
 	}
+
 	for _, c := range changes {
 		if c.Action == Create && (c.kind == kindGroup || c.kind == kindGallery || c.kind == kindImage || c.kind == kindApplication) {
 			created[strings.ToLower(s.id(c.scope))] = true
@@ -162,6 +163,7 @@ func (s *session) planLocks(changes []*Change) lockTable {
 			}
 		}
 	}
+
 	for _, c := range changes {
 		inTenant := c.kind == kindPrincipal || c.kind == kindMembership || c.kind == kindFederated || c.kind == kindRole
 		if c.Action == "" || c.problem != nil || c.kind == kindLock || inTenant {
@@ -173,6 +175,7 @@ func (s *session) planLocks(changes []*Change) lockTable {
 			l.coversWrite = true
 			l.coversDeletion = l.coversDeletion || deleting
 		}
+
 		if before, after := t.blocking(id, deleting); len(before) > 0 && len(after) > 0 {
 			l := after[0]
 			on, _ := s.scopeOf(l.scope)

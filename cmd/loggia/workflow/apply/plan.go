@@ -84,6 +84,7 @@ func NewPlan(ctx context.Context, o Options, d *Declaration, prune bool) (*Plan,
 		return nil, clierr.Usagef("%s is a link whose target cannot be read, and --prune would delete what that declares; "+
 			"repair or remove the link", d.brokenLinks[0])
 	}
+
 	s, err := newSession(ctx, o)
 	if err != nil {
 		return nil, err
@@ -94,23 +95,27 @@ func NewPlan(ctx context.Context, o Options, d *Declaration, prune bool) (*Plan,
 	if err := s.readForPlan(ctx); err != nil {
 		return nil, err
 	}
+
 	changes, wanted := s.resolve()
 	err = forEach(ctx, changes, func(c *Change) error { return s.planChange(ctx, c) })
 	if err != nil {
 		return nil, err
 	}
+
 	deletions, err := s.planDeletions(ctx, wanted)
 	if err != nil {
 		return nil, err
 	}
 	changes = append(changes, deletions...)
 	s.checkIdentifiers(changes)
+
 	steps := s.schedule(changes)
 	finish := map[*Change]int{}
 	for i, step := range steps {
 		finish[step.of] = i
 	}
 	slices.SortStableFunc(changes, func(a, b *Change) int { return cmp.Compare(finish[a], finish[b]) })
+
 	p := s.summarize(changes)
 	p.steps = steps
 	return p, nil
@@ -126,6 +131,7 @@ func (s *session) readForPlan(ctx context.Context) error {
 	if err := s.readPrincipals(ctx, f, s.principals.declaredIDs()); err != nil {
 		return err
 	}
+
 	s.notes, s.current = slices.Clone(s.declared.warnings), map[address]resource{} // the notes so far are for exports
 	for _, r := range flatten(f, strictyaml.Position{}) {
 		_ = normalize(r.address, r.settings)
@@ -136,6 +142,7 @@ func (s *session) readForPlan(ctx context.Context) error {
 			s.galleryGroups[name] = cmp.Or(r.settings.(*GallerySettings).ResourceGroup, gallery.DefaultGroup)
 		}
 	}
+
 	s.status = sync.OnceValue(func() v1.Status {
 		status, _ := s.Client.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone, NoProblems: true})
 		return status
@@ -195,6 +202,7 @@ func (s *session) compareAndCheck(ctx context.Context, c *Change) error {
 			return err
 		}
 	}
+
 	c.Fields = compare(cmp.Or(c.old, blank(c.settings)), c.settings)
 	if c.old != nil && len(c.Fields) == 0 {
 		return nil
@@ -202,6 +210,7 @@ func (s *session) compareAndCheck(ctx context.Context, c *Change) error {
 	if reason := s.unreadable(c.kind, c.scope); reason != nil {
 		return refusef(gallery.KindOf(reason), "", "cannot be compared with the stored %s: %s", c.kind.plural(), rule(reason))
 	}
+
 	c.Action = Update
 	if c.old == nil {
 		c.Action = Create
@@ -217,6 +226,7 @@ func (s *session) compareAndCheck(ctx context.Context, c *Change) error {
 			c.warnDestructive("%s", warning)
 		}
 	}
+
 	if settings, ok := c.settings.(checker); ok {
 		return settings.check(ctx, s, c)
 	}

@@ -27,6 +27,7 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 			outside[r.scope] = append(outside[r.scope], r.name+" for "+r.principal)
 		}
 	}
+
 	for in, roles := range outside {
 		s.notef("roles on %s that are not declared and still apply: %s; remove them with loggia acl role unassign",
 			in, strings.Join(sortedSet(roles), ", "))
@@ -37,6 +38,7 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 		}
 		return nil, nil
 	}
+
 	var kept sync.Map // the keys of definitions, which keep their channels, locks and the rest too
 	err := forEach(ctx, extra, func(r resource) error {
 		if r.kind != kindImage && r.kind != kindApplication {
@@ -49,6 +51,7 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 		}
 		return err
 	})
+
 	slices.SortFunc(extra, func(a, b resource) int { return cmp.Compare(a.title(), b.title()) })
 	for _, r := range extra {
 		if _, isKept := kept.Load(definitionIn(r.scope).key()); isKept {
@@ -69,6 +72,7 @@ func (s *session) planDeletions(ctx context.Context, wanted map[address]bool) (d
 	if err != nil {
 		return nil, err
 	}
+
 	return deletions, forEach(ctx, deletions, func(c *Change) error {
 		if channel, ok := c.settings.(*Channel); ok {
 			return channel.warnOfFollowers(ctx, s, c)

@@ -49,6 +49,7 @@ func (s *session) readGallery(ctx context.Context, name string, g *Gallery) erro
 	if shared.settings != nil {
 		g.Sharing = *shared.settings.(*Sharing)
 	}
+
 	images, err := s.Client.Images(ctx, name)
 	if err == nil {
 		err = s.checkPropertiesServed(ctx, s.id(in)+"/images", images.Value)
@@ -56,6 +57,7 @@ func (s *session) readGallery(ctx context.Context, name string, g *Gallery) erro
 	if err := s.tolerate(kindImage, in, err); err != nil {
 		return err
 	}
+
 	apps, err := s.Client.Applications(ctx, name)
 	if err == nil {
 		err = s.checkPropertiesServed(ctx, s.id(in)+"/applications", apps.Value)
@@ -63,6 +65,7 @@ func (s *session) readGallery(ctx context.Context, name string, g *Gallery) erro
 	if err := s.tolerate(kindApplication, in, err); err != nil {
 		return err
 	}
+
 	releases := map[string]*Releases{}
 	for _, i := range images.Value {
 		insert(&g.Images, i.Name, &Image{ImageSettings: *imageSettings(i)})
@@ -76,6 +79,7 @@ func (s *session) readGallery(ctx context.Context, name string, g *Gallery) erro
 	if err := s.readCustomActions(ctx, in, g.Applications); err != nil {
 		return err
 	}
+
 	return forEach(ctx, slices.Concat(images.Value, apps.Value), func(d v1.Image) error {
 		return s.readReleases(ctx, scope{gallery: name, definition: d.Name}, releases[d.Name])
 	})

@@ -159,12 +159,14 @@ func flatten(f *File, root strictyaml.Position) []resource {
 		l.add(address{kind: kindGroup, scope: in}, &g.GroupSettings, at)
 		l.addAccess(in, g.Access, at)
 	}
+
 	for name, set := range entries(f.EncryptionSets) {
 		in := scope{set: shortSetName(name)}
 		at := root.At("encryptionSets", name)
 		l.add(address{kind: kindSet, scope: in}, &set.SetSettings, at)
 		l.addAccess(in, Access{Assignments: set.Assignments}, at)
 	}
+
 	for name, p := range entries(f.Principals) {
 		at := root.At("principals", name)
 		l.add(address{kind: kindPrincipal, principal: name}, &p.PrincipalSettings, at)
@@ -176,9 +178,11 @@ func flatten(f *File, root strictyaml.Position) []resource {
 	for name, role := range entries(f.Roles) {
 		l.add(address{kind: kindRole, name: name}, role, root.At("roles", name))
 	}
+
 	for name, g := range entries(f.Galleries) {
 		l.addGallery(name, g, root.At("galleries", name))
 	}
+
 	l.addAccess(scope{}, f.Access, root)
 	l.addAssignments(scope{cluster: true}, f.ClusterAssignments, root.At("clusterAssignments"))
 	return l

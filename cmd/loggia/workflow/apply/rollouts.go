@@ -91,12 +91,14 @@ func (ch *Channel) checkRollout(ctx context.Context, s *session, c *Change) erro
 		return refusef(gallery.ErrConflict, "version", "the rollout of %s was aborted; declare another version, or start it again with "+
 			"loggia rollout start %s %[1]s", ch.Version, c.title())
 	}
+
 	if active := c.old.(*Channel).rollingOut(); active != "" {
 		c.warnDestructive("this aborts the rollout of %s", active)
 	}
 	if !ch.rollsOut(c) {
 		return nil
 	}
+
 	c.warnf("this starts a rollout in the waves %s; the channel moves when it is done", strings.Join(ch.Waves, ", "))
 	request := ch.rolloutRequest()
 	request.DryRun, request.Supersede = true, ch.supersedes(ctx, s, c)
@@ -108,6 +110,7 @@ func (ch *Channel) checkRollout(ctx context.Context, s *session, c *Change) erro
 	case gallery.ErrInvalid, gallery.ErrNotAllowed, gallery.ErrNotFound:
 		return refusef(gallery.KindOf(err), "version", "%s", rule(err))
 	}
+
 	if planned.Note != "" {
 		c.warnf("%s", planned.Note)
 	}

@@ -122,6 +122,7 @@ func (sc *scheduler) stages(c *Change) []stage {
 	case c.Action == Delete:
 		return []stage{{sc.deletionPhase(c), nil}}
 	}
+
 	switch want := c.settings.(type) {
 	case *PrincipalSettings:
 		if c.Action == Update && want.disabled() {

@@ -149,6 +149,7 @@ func (e *evidence) summary(r Result) string {
 	default:
 		missing = append(missing, "no address from DHCP")
 	}
+
 	switch {
 	case r.Sign != "":
 		seen = append(seen, r.Sign)
@@ -157,10 +158,12 @@ func (e *evidence) summary(r Result) string {
 	default:
 		missing = append(missing, "no login prompt, SSH, RDP or end of cloud-init")
 	}
+
 	missing = append(missing, e.unmet()...)
 	if r.Failure == waiting {
 		missing = append(missing, fmt.Sprintf("no progress after %q", e.boot.waitsFor()))
 	}
+
 	text := strings.Join(seen, " and ")
 	if len(seen) > 0 && len(missing) > 0 {
 		text += ", but "

@@ -24,10 +24,12 @@ func (b *Bundle) remoteBases(ctx context.Context, cl *client.Client, r *publish.
 	if err != nil {
 		return nil, err
 	}
+
 	for i, d := range b.Disks {
 		if d.Base == nil {
 			continue
 		}
+
 		why := "import that version first, or name a version with the same content with --base"
 		if named != nil {
 			why = fmt.Sprintf("--base %s has other content", nameOf(*named))
@@ -44,12 +46,14 @@ func (b *Bundle) remoteBases(ctx context.Context, cl *client.Client, r *publish.
 			} else if err != nil {
 				return nil, fmt.Errorf("read the base %s: %w", nameOf(v), err)
 			}
+
 			if _, shared := gallery.ParseSharedName(v.Gallery); !shared && !slices.Contains(r.Bases, nameOf(v)) {
 				r.Bases = append(r.Bases, nameOf(v))
 			}
 			bases[i] = base
 			break
 		}
+
 		if bases[i] == nil {
 			return nil, b.missingBase(d, why)
 		}

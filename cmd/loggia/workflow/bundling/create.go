@@ -79,6 +79,7 @@ func checkExportable(ctx context.Context, cl *client.Client, o CreateOptions) er
 			}
 		}
 	}
+
 	v := o.Version
 	if o.Base != nil && o.Base.ID == v.ID {
 		return clierr.Usagef("--base: %s is the version itself; name a version that the receiver already has", nameOf(v))
@@ -90,6 +91,7 @@ func checkExportable(ctx context.Context, cl *client.Client, o CreateOptions) er
 			Message:  "it is encrypted, but a bundle is plaintext; add --allow-plaintext and protect the bundle yourself",
 		}
 	}
+
 	actions, err := signing.Actions(ctx, cl, v)
 	if err == nil && len(actions) > 0 {
 		return &gallery.Error{
@@ -127,6 +129,7 @@ func (e *Export) addDisks(ctx context.Context, cl *client.Client, o CreateOption
 		if in.Disk, err = e.scratch.Remote(ctx, cl.Disk(v.Gallery, v.Image, v.Name, disk.LUN), disk.Root); err != nil {
 			return err
 		}
+
 		if o.Base == nil {
 			continue
 		}
@@ -135,6 +138,7 @@ func (e *Export) addDisks(ctx context.Context, cl *client.Client, o CreateOption
 		if at < 0 {
 			continue
 		}
+
 		root, err := digest.Parse(base.Disks[at].Root)
 		if err == nil {
 			in.Base, err = e.scratch.Remote(ctx, cl.Disk(base.Gallery, base.Image, base.Name, disk.LUN), root)
@@ -144,6 +148,7 @@ func (e *Export) addDisks(ctx context.Context, cl *client.Client, o CreateOption
 		}
 		e.Base, e.Disks[i].Base = nameOf(base), &BaseDisk{Size: base.Disks[at].Size, Root: root}
 	}
+
 	if o.Base != nil && e.Base == "" {
 		return clierr.Usagef("--base: %s has no disk at any LUN of %s; name an earlier version of it", nameOf(*o.Base), e.Name)
 	}
@@ -182,6 +187,7 @@ func WriteFile(path string, private bool, write func(io.Writer) error) error {
 			return err
 		}
 	}
+
 	mode := fs.FileMode(0o666)
 	if private {
 		mode = 0o600
@@ -191,6 +197,7 @@ func WriteFile(path string, private bool, write func(io.Writer) error) error {
 	if err != nil {
 		return fmt.Errorf("create %s: %w", path, errors.Unwrap(err))
 	}
+
 	if err = write(f); err == nil {
 		err = f.Sync()
 	}

@@ -108,6 +108,7 @@ func parseDescription(text []byte, disks int) (d Description, err error) {
 	if err := json.Unmarshal(text, &d); err != nil {
 		return d, fmt.Errorf("its description is not valid: %.200v", err)
 	}
+
 	name, err := parseName(d.Name)
 	if err == nil && d.Base != "" {
 		_, err = parseName(d.Base)
@@ -122,6 +123,7 @@ func parseDescription(text []byte, disks int) (d Description, err error) {
 	case len(d.Signatures) > gallery.MaxSignatures:
 		return d, fmt.Errorf("it has %d signatures; the limit is %d", len(d.Signatures), gallery.MaxSignatures)
 	}
+
 	validSize := func(size int64) bool { return size >= 1 && size <= manifest.MaxLength }
 	for i, disk := range d.Disks {
 		switch {
@@ -133,6 +135,7 @@ func parseDescription(text []byte, disks int) (d Description, err error) {
 			return d, fmt.Errorf("the base of disk %s lacks a name, a valid size or a root", disk.Label())
 		}
 	}
+
 	for _, s := range d.Signatures {
 		if err := d.checkSignature(s); err != nil {
 			return d, err

@@ -39,10 +39,12 @@ func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOption
 	if err := b.checkTarget(target, o.DropSignatures); err != nil {
 		return v, err
 	}
+
 	r.Version.App = b.version(target).App
 	if r.Definition, err = b.definitionFor(ctx, cl, target, p.Warn); err != nil {
 		return v, err
 	}
+
 	have, err := cl.Version(ctx, target.Gallery, target.Image, target.Version, "")
 	if err == nil {
 		err = b.addSourcesOfExisting(ctx, cl, &r, have, o.Base)
@@ -56,6 +58,7 @@ func (b *Bundle) Import(ctx context.Context, p publish.Publisher, o ImportOption
 	if err != nil || o.DropSignatures {
 		return v, classify(b.path, err)
 	}
+
 	if err := b.attachSignatures(ctx, cl, target); err != nil {
 		return v, fmt.Errorf("%s/%s/%s is imported, but lacks signatures; import it again to add them: %w",
 			target.Gallery, target.Image, target.Version, err)
@@ -112,6 +115,7 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 			Message:  "does not exist, and the bundle lacks its settings; create it first",
 		}
 	}
+
 	image := d.image()
 	if b.App != nil && image.OSType == "" {
 		image.OSType = "Linux" // only to pass validation: the application exists
@@ -119,6 +123,7 @@ func (b *Bundle) definitionFor(ctx context.Context, cl *client.Client, target si
 	if err == nil || b.App != nil {
 		return image, nil
 	}
+
 	siblings, _ := cl.Images(ctx, target.Gallery) // the gallery may be missing too
 	if !slices.ContainsFunc(siblings.Value, func(i v1.Image) bool {
 		return strings.EqualFold(i.Publisher, d.Publisher) && strings.EqualFold(i.Offer, d.Offer) && strings.EqualFold(i.SKU, d.SKU)

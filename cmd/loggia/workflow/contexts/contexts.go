@@ -110,6 +110,7 @@ func update(change func(*File) error) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 		return userdir.ConfigError(err)
 	}
+
 	lock, err := os.OpenFile(path+".lock", os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return userdir.ConfigError(err)
@@ -124,6 +125,7 @@ func update(change func(*File) error) error {
 			return fmt.Errorf("lock %s: %w", path, cmp.Or(err, errors.New("another command is changing it")))
 		}
 	}
+
 	file, err := Read()
 	if err != nil {
 		return err
@@ -134,6 +136,7 @@ func update(change func(*File) error) error {
 	if err := change(&file); err != nil {
 		return err
 	}
+
 	content, err := json.MarshalIndent(file, "", "  ")
 	if err != nil {
 		return err

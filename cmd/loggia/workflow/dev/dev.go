@@ -97,6 +97,7 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 	if o.Zones < 1 || o.Zones > 3 {
 		return clierr.Usagef("--zones %d: must be 1 to 3", o.Zones)
 	}
+
 	if o.Data == "" {
 		if o.Data, err = os.MkdirTemp("", "loggia-dev-"); err != nil {
 			return fmt.Errorf("%w, or give --data", hostfs.TempDirError(err))
@@ -107,6 +108,7 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 		return err
 	}
 	debug.SetMemoryLimit(int64(config.Defaults().Memory.Limit) * int64(len(names)))
+
 	var nodes []*node.Node
 	defer func() {
 		// Stop the nodes in reverse order, because the first is usually the leader.
@@ -114,6 +116,7 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 			err = errors.Join(err, nodes[i].Stop())
 		}
 	}()
+
 	fatal := make(chan error, len(names))
 	var token string
 	var running atomic.Bool
@@ -132,6 +135,7 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 			}
 		}
 	}
+
 	for i, n := range nodes {
 		bounded, cancel := context.WithTimeout(ctx, time.Minute)
 		err := WaitReady(bounded, n)
@@ -140,6 +144,7 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 			return fmt.Errorf("region %s is not ready: %w", names[i], err)
 		}
 	}
+
 	owner, err := ensureOwner(ctx, o.Data, nodes[0], token)
 	if err != nil {
 		return err
@@ -148,6 +153,7 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 	for _, n := range nodes {
 		cluster.URLs = append(cluster.URLs, "https://"+n.Addr())
 	}
+
 	running.Store(true)
 	defer running.Store(false)
 	if err := onReady(cluster); err != nil {
@@ -199,6 +205,7 @@ func nodeConfig(ctx context.Context, o Options, i int, name string, nodes []*nod
 	if err != nil {
 		return config.Options{}, err
 	}
+
 	flags := map[string]string{"data": filepath.Join(dir, "node"), "region": name, "listen": listen, "gossip-listen": gossip,
 		"rtt": "10ms", "store-path": filepath.Join(dir, "store"), "log-level": o.LogLevel,
 		"collection-period": o.GCPeriod.String(), "collection-grace": o.GCGrace.String(),
@@ -212,10 +219,12 @@ func nodeConfig(ctx context.Context, o Options, i int, name string, nodes []*nod
 		}
 		flags["join"], flags["token"] = nodes[0].Addr(), join
 	}
+
 	conf, err := config.Load("", func(string) (string, bool) { return "", false }, flags)
 	if err != nil {
 		return conf, clierr.Usagef("%w", err)
 	}
+
 	conf.Imports.Allow = o.ImportOrigins
 	conf.Imports.Networks = o.ImportNetworks
 	conf.Imports.Proxy = o.ImportProxy

@@ -23,6 +23,7 @@ import (
 func ensureOwner(ctx context.Context, dir string, first *node.Node, token string) (v1.Bootstrap, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
+
 	file := filepath.Join(dir, "owner.json")
 	var b v1.Bootstrap
 	raw, err := textinput.ReadFile(file)
@@ -35,17 +36,20 @@ func ensureOwner(ctx context.Context, dir string, first *node.Node, token string
 	if b.ClientID != "" {
 		return b, nil
 	}
+
 	if b.ClientSecret == "" {
 		b.ClientSecret = clientsecret.New()
 		if err := writeOwner(file, b); err != nil {
 			return b, err
 		}
 	}
+
 	cl, err := client.New(client.Options{Addresses: []string{"https://" + first.Addr()}, Token: token, CACert: first.Dir().CAFile()})
 	if err != nil {
 		return b, err
 	}
 	defer cl.Close()
+
 	for {
 		made, err := cl.Bootstrap(ctx, v1.BootstrapRequest{Secret: b.ClientSecret})
 		switch {

@@ -17,6 +17,7 @@ func regionStores(o Options, first config.Store) ([]config.Store, error) {
 		_, err := os.Stat(path)
 		return err == nil
 	}
+
 	// A store's zone cannot change, so the main store is in zone 1 only if it was created with --zones.
 	marker := first.Path + ".zoned"
 	if !exists(first.Path) && o.Zones > 1 {
@@ -27,6 +28,7 @@ func regionStores(o Options, first config.Store) ([]config.Store, error) {
 	if exists(marker) {
 		first.Zone = "1"
 	}
+
 	stores := []config.Store{first}
 	add := func(requested bool, name, zone, class string) {
 		s := first

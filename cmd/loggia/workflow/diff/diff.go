@@ -58,6 +58,7 @@ type Manifests interface {
 func Compare(ctx context.Context, m Manifests, from, to v1.Version) (Report, error) {
 	name := func(v v1.Version) string { return v.Gallery + "/" + v.Image + "/" + v.Name }
 	r := Report{From: name(from), To: name(to), Settings: changedSettings(from, to), Disks: []Disk{}}
+
 	for lun := gallery.LUNOS; lun <= gallery.MaxLUN; lun++ {
 		a, inFrom := diskAt(from, lun)
 		b, inTo := diskAt(to, lun)
@@ -89,6 +90,7 @@ func Compare(ctx context.Context, m Manifests, from, to v1.Version) (Report, err
 				return r, err
 			}
 		}
+
 		r.Disks = append(r.Disks, d)
 	}
 	return r, nil
@@ -163,6 +165,7 @@ func settings(v v1.Version) map[string]string {
 	if v.EndOfLife != nil {
 		s["endOfLifeDate"] = v.EndOfLife.UTC().Format(time.RFC3339)
 	}
+
 	for _, t := range v.TargetRegions {
 		text := fmt.Sprintf("%d x %s", cmp.Or(t.ReplicaCount, v.ReplicaCount, 1),
 			cmp.Or(t.StorageClass, v.StorageClass, string(gallery.StandardLRS)))
@@ -174,6 +177,7 @@ func settings(v v1.Version) map[string]string {
 		}
 		s["regions."+t.Name] = text
 	}
+
 	for key, value := range v.Tags {
 		s["tags."+key] = cmp.Or(value, `""`)
 	}

@@ -75,6 +75,7 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+
 	reachable := d.checkNodes(ctx, prober, o.Addresses, Failed)
 	probed := o.Addresses
 	if len(reachable) == 0 {
@@ -85,12 +86,14 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 		d.add(Skipped, "cluster", "quorum and stores", "no node is reachable", "")
 		return nil
 	}
+
 	cl, err := o.Connect(reachable)
 	if err != nil {
 		d.add(Failed, "cluster", "token", err.Error(), loginAdvice)
 		return nil
 	}
 	defer cl.Close()
+
 	var status v1.Status
 	if !d.fetch(ctx, "cluster", "quorum and stores", func(ctx context.Context) (err error) {
 		status, err = cl.QueryStatus(ctx, v1.StatusQuery{Versions: v1.VersionsNone})
@@ -98,6 +101,7 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 	}) {
 		return nil
 	}
+
 	var others []string
 	for _, m := range status.Members {
 		if url := "https://" + m.Address; !slices.Contains(probed, url) {

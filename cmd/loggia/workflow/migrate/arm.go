@@ -147,12 +147,14 @@ func (a *Azure) send(ctx context.Context, method, target string, in any) (r resp
 		return r, errors.New("unexpected response from Azure: a link is malformed")
 	}
 	u = &url.URL{Scheme: a.endpoint.Scheme, Host: a.endpoint.Host, Path: u.Path, RawPath: u.RawPath, RawQuery: u.RawQuery}
+
 	var body []byte
 	if in != nil {
 		if body, err = json.Marshal(in); err != nil {
 			return r, err
 		}
 	}
+
 	waits := backoff.New(backoff.Policy{Base: time.Second, Max: 30 * time.Second}, nil)
 	renewed := false
 	for try, began := 1, time.Now(); ; try++ {
@@ -247,10 +249,12 @@ func (a *Azure) operate(ctx context.Context, method, target string, in, out any)
 	ctx, cancel := context.WithTimeoutCause(ctx, operationTimeout,
 		fmt.Errorf("the operation in Azure did not end within %v", operationTimeout))
 	defer cancel()
+
 	r, err := a.send(ctx, method, target, in)
 	if err != nil {
 		return err
 	}
+
 	if operation := r.header.Get("Azure-AsyncOperation"); operation != "" {
 		output, err := a.awaitOperation(ctx, operation)
 		if err != nil || out == nil {
@@ -260,6 +264,7 @@ func (a *Azure) operate(ctx context.Context, method, target string, in, out any)
 			return response{body: output}.decode(out)
 		}
 	}
+
 	for location := ""; r.status == http.StatusAccepted; {
 		if location != "" && backoff.Sleep(ctx, r.retryAfter(2*time.Second)) != nil {
 			return context.Cause(ctx)
@@ -272,6 +277,7 @@ func (a *Azure) operate(ctx context.Context, method, target string, in, out any)
 			return err
 		}
 	}
+
 	if out == nil {
 		return nil
 	}

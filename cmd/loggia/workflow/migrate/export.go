@@ -91,6 +91,7 @@ func (b *exportedBlob) renew(refused *outgoing.File) (*outgoing.File, error) {
 	if n := len(b.files); n > 0 && b.files[n-1] != refused {
 		return b.files[n-1], nil
 	}
+
 	var access struct{ AccessSAS string }
 	err := b.azure.operate(b.ctx, http.MethodPost, link(b.id+"/beginGetAccess", diskAPI),
 		object{"access": "Read", "durationInSeconds": int(sasLifetime.Seconds())}, &access)
@@ -101,6 +102,7 @@ func (b *exportedBlob) renew(refused *outgoing.File) (*outgoing.File, error) {
 	if err != nil || sas.Scheme != "https" {
 		return nil, errors.New("unexpected response from Azure: no https SAS URL")
 	}
+
 	web, err := outgoing.New(outgoing.Options{
 		CA:       b.azure.roots,
 		Proxy:    httpclient.EnvironmentProxy,
@@ -111,6 +113,7 @@ func (b *exportedBlob) renew(refused *outgoing.File) (*outgoing.File, error) {
 		return nil, err
 	}
 	b.clients = append(b.clients, web)
+
 	file, err := web.Open(b.ctx, access.AccessSAS, maxExportSize, os.TempDir(), nil)
 	if err != nil {
 		return nil, withCAAdvice(err)
@@ -119,6 +122,7 @@ func (b *exportedBlob) renew(refused *outgoing.File) (*outgoing.File, error) {
 		file.Close()
 		return nil, errors.New("the temporary disk has changed; repeat the command")
 	}
+
 	b.files = append(b.files, file)
 	return file, nil
 }

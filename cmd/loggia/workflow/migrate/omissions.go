@@ -20,6 +20,7 @@ func (p *planner) listGalleryOmissions(ctx context.Context, g sourceGallery) err
 	if g.Properties.SoftDeletePolicy.IsSoftDeleteEnabled {
 		p.omit(name, "soft-deleted versions, and how long they are kept")
 	}
+
 	for _, c := range []struct {
 		path, api, what string
 		named           bool
@@ -36,6 +37,7 @@ func (p *planner) listGalleryOmissions(ctx context.Context, g sourceGallery) err
 		case err != nil && status != http.StatusNotFound && status != http.StatusBadRequest: // not every cloud has each kind
 			return err
 		}
+
 		for _, r := range found {
 			if c.named {
 				p.omit(name+"/"+r.Name, "%s", c.what)

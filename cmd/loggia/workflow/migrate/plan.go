@@ -244,6 +244,7 @@ func (p *planner) planGallery(ctx context.Context) error {
 	if err := p.Azure.get(ctx, link(p.Source, galleryAPI), &source); err != nil {
 		return fmt.Errorf("read gallery %s: %w", p.Gallery, err)
 	}
+
 	p.azureRegions[regionName(source.Location)] = true
 	p.gallery = p.add(cmp.Or(p.ToGallery, source.Name))
 	p.newGallery = v1.Gallery{
@@ -258,12 +259,14 @@ func (p *planner) planGallery(ctx context.Context) error {
 	if err := p.listGalleryOmissions(ctx, source); err != nil {
 		return err
 	}
+
 	existing, err := p.client.Gallery(ctx, p.gallery.Name)
 	if errors.Is(err, gallery.ErrNotFound) {
 		return nil
 	} else if err != nil {
 		return err
 	}
+
 	p.gallery.Action = Exists
 	p.galleryID = existing.ID
 	p.newGallery.Location = existing.Location

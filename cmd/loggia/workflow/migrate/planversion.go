@@ -80,11 +80,13 @@ func (p *planner) planVersions(ctx context.Context, d *definitionPlan) error {
 			return err
 		}
 	}
+
 	selected, latest := selectVersions(all, p.Latest)
 	for _, source := range all {
 		for _, t := range source.targets() {
 			p.azureRegions[regionName(t.Name)] = true
 		}
+
 		name := d.Name + "/" + source.Name
 		switch {
 		case !source.usable():
@@ -108,6 +110,7 @@ func (p *planner) planVersions(ctx context.Context, d *definitionPlan) error {
 			}
 		}
 	}
+
 	highestFirst := func(a, b v1.Version) int { return storedNumber(b.Name).Compare(storedNumber(a.Name)) }
 	p.listDeleted(d.Name, slices.SortedFunc(maps.Values(stored.versions), highestFirst), all)
 	if stored.maxVersions > 0 && len(d.versions) > stored.maxVersions {
@@ -235,6 +238,7 @@ func (p *planner) planCopy(ctx context.Context, d *definitionPlan, v *versionPla
 	v.request.Image = d.source.Name
 	v.request.EncryptionSet = p.EncryptionSet
 	p.placeVersion(v, image)
+
 	plaintext := p.EncryptionSet == "" && *cmp.Or(image.DefaultEncryptionSet, new("")) == ""
 	switch {
 	case len(v.request.TargetRegions) == 0:
@@ -247,10 +251,12 @@ func (p *planner) planCopy(ctx context.Context, d *definitionPlan, v *versionPla
 		v.set(Conflict, "it has a customer-managed key in Azure; add --encryption-set or --allow-plaintext")
 		return nil
 	}
+
 	err := p.planExport(ctx, v)
 	if err != nil || v.Action == Conflict {
 		return err
 	}
+
 	for _, t := range v.request.TargetRegions {
 		v.Regions = append(v.Regions, strings.TrimSuffix(fmt.Sprintf("%s=%d=%s", t.Name, max(t.ReplicaCount, 1), t.StorageClass), "="))
 	}
@@ -299,6 +305,7 @@ func (p *planner) placeVersion(v *versionPlan, image v1.Image) {
 		if len(regions) == 0 {
 			p.omit(v.Name, "the region %s; map it with --region %[1]s=REGION", regionName(source.Name))
 		}
+
 		for _, name := range regions {
 			i := slices.IndexFunc(r.TargetRegions, func(t v1.TargetRegion) bool { return t.Name == name })
 			if i < 0 {
@@ -311,6 +318,7 @@ func (p *planner) placeVersion(v *versionPlan, image v1.Image) {
 			*t.ExcludeFromLatest = *t.ExcludeFromLatest && excluded
 		}
 	}
+
 	if len(r.TargetRegions) == 0 && len(p.Regions) == 0 { // as a publish without --regions
 		r.TargetRegions = slices.Clone(image.DefaultRegions)
 		if len(r.TargetRegions) == 0 {
@@ -320,6 +328,7 @@ func (p *planner) placeVersion(v *versionPlan, image v1.Image) {
 			r.TargetRegions[i].ExcludeFromLatest = &excludedEverywhere
 		}
 	}
+
 	home := append(slices.Clone(p.mapped(v.source.Location)), p.connected)[0]
 	for i, t := range r.TargetRegions {
 		if i == 0 || t.Name == home {

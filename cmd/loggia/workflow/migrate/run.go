@@ -74,6 +74,7 @@ func (m Migration) copyAll(ctx context.Context, p *Plan) error {
 		}
 		p.galleryID = g.ID
 	}
+
 	for _, d := range p.definitions {
 		if d.Action != Create {
 			continue
@@ -89,6 +90,7 @@ func (m Migration) copyAll(ctx context.Context, p *Plan) error {
 			return err
 		}
 	}
+
 	for _, latest := range []bool{true, false} { // every definition is usable before any gets its history
 		for _, d := range p.definitions {
 			for _, v := range d.versions {
@@ -217,11 +219,13 @@ func (d *definitionPlan) pendingHigherVersion(v *versionPlan, stored []v1.Versio
 				pending = other.Name
 			}
 		}
+
 		for _, other := range d.versions[:slices.Index(d.versions, v)] {
 			if (other.Action == Failed || other.Action == Conflict) && canBeLatest(other.request, region) {
 				missing = cmp.Or(missing, other.source.Name)
 			}
 		}
+
 		switch {
 		case covered || !canBeLatest(v.request, region):
 		case pending != "":

@@ -97,6 +97,7 @@ func (a *Azure) createDisk(ctx context.Context, t TemporaryDisk, galleryID strin
 	} else if statusOf(err) != http.StatusNotFound {
 		return err
 	}
+
 	origin := object{"id": v.ID}
 	properties := object{"creationData": object{"createOption": "FromImage", "galleryImageReference": origin},
 		"networkAccessPolicy": "AllowAll", "publicNetworkAccess": "Enabled"}
@@ -109,6 +110,7 @@ func (a *Azure) createDisk(ctx context.Context, t TemporaryDisk, galleryID strin
 			properties["securityProfile"] = object{"securityType": "TrustedLaunch"}
 		}
 	}
+
 	if t.encryptionSet != "" { // the disk keeps the version's key, and Azure decrypts the export
 		var set resource[struct{ EncryptionType string }]
 		if err := a.get(ctx, link(t.encryptionSet, diskAPI), &set); err != nil {
@@ -117,6 +119,7 @@ func (a *Azure) createDisk(ctx context.Context, t TemporaryDisk, galleryID strin
 		properties["encryption"] = object{"diskEncryptionSetId": t.encryptionSet,
 			"type": cmp.Or(set.Properties.EncryptionType, "EncryptionAtRestWithCustomerKey")}
 	}
+
 	return a.operate(ctx, http.MethodPut, link(t.ID, diskAPI), object{"location": t.Location, "properties": properties,
 		"sku": object{"name": "Standard_LRS"}, "tags": object{diskTag: fingerprint(galleryID)}}, nil)
 }

@@ -31,6 +31,7 @@ func (r Request) withDefaults(image v1.Image, connected string) v1.Version {
 	if v.EncryptionSet == "" && image.DefaultEncryptionSet != nil {
 		v.EncryptionSet = *image.DefaultEncryptionSet
 	}
+
 	if len(v.TargetRegions) == 0 && len(image.DefaultRegions) > 0 {
 		var defaults gallery.ImageDefaults
 		for _, t := range image.DefaultRegions {
@@ -48,6 +49,7 @@ func (r Request) withDefaults(image v1.Image, connected string) v1.Version {
 				v1.TargetRegion{Name: string(t.Region), ReplicaCount: t.ReplicaCount, StorageClass: string(t.StorageClass)})
 		}
 	}
+
 	v.Location = cmp.Or(v.Location, connected)
 	if len(v.TargetRegions) == 0 {
 		v.TargetRegions = []v1.TargetRegion{{Name: v.Location}}
@@ -66,6 +68,7 @@ func (p Publisher) review(ctx context.Context, r Request, v v1.Version, image v1
 			Message:  "the image requires encryption, so nothing was sent; add --encryption-set",
 		}
 	}
+
 	if p.Warn == nil || image.Name == "" || v.App != nil {
 		return nil
 	}
@@ -78,6 +81,7 @@ func (p Publisher) review(ctx context.Context, r Request, v v1.Version, image v1
 	if !ok {
 		return nil
 	}
+
 	warn := func(format string, args ...any) { p.Warn(v.Name + " " + fmt.Sprintf(format, args...)) }
 	defaultRegions := len(r.Version.TargetRegions) == 0 && len(image.DefaultRegions) > 0 && !r.NoDefaults
 	if lost := lostRegions(previous, v); len(lost) > 0 && !defaultRegions {

@@ -58,12 +58,14 @@ func ParseDescriptor(text []byte) (m Machine) {
 	if decoder.Decode(&s) != nil {
 		return m
 	}
+
 	guest := strings.ToLower(strings.Join([]string{s.OS.ID, s.OS.VMware, s.OS.VirtualBox, s.OS.Description}, " "))
 	if linuxGuest.MatchString(guest) {
 		m.OSType = "Linux"
 	} else if windowsGuest.MatchString(guest) {
 		m.OSType = "Windows"
 	}
+
 	firmware := s.Firmware.Type
 	for _, setting := range append(s.ExtraConfig, s.Config...) {
 		if setting.Key == "firmware" {
@@ -129,6 +131,7 @@ func FetchDescriptor(ctx context.Context, url string) ([]byte, error) {
 	if err != nil {
 		return nil, errors.Unwrap(err)
 	}
+
 	web := http.Client{
 		Timeout:   descriptorTimeout,
 		Transport: httpclient.Unpooled(httpclient.Options{Proxy: httpclient.EnvironmentProxy}),
@@ -140,6 +143,7 @@ func FetchDescriptor(ctx context.Context, url string) ([]byte, error) {
 			return nil
 		},
 	}
+
 	resp, err := web.Do(req)
 	if err != nil {
 		return nil, errors.Unwrap(err)
@@ -148,6 +152,7 @@ func FetchDescriptor(ctx context.Context, url string) ([]byte, error) {
 	if resp.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("the server responds with status %d", resp.StatusCode)
 	}
+
 	for archive := tar.NewReader(io.LimitReader(resp.Body, maxOVAHead)); ; {
 		file, err := archive.Next()
 		if err != nil {

@@ -28,6 +28,7 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	} else if !errors.Is(err, gallery.ErrNotFound) {
 		return v1.Estimate{}, err
 	}
+
 	image, err := p.storedDefinition(ctx, v)
 	if err != nil {
 		return v1.Estimate{}, err
@@ -36,10 +37,12 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	if err != nil {
 		return v1.Estimate{}, err
 	}
+
 	v = r.withDefaults(image, cmp.Or(p.Client.AwayFrom(), me.Region))
 	if err := p.review(ctx, r, v, image); err != nil {
 		return v1.Estimate{}, err
 	}
+
 	request := v1.EstimateRequest{
 		Location:      v.Location,
 		EncryptionSet: v.EncryptionSet,

@@ -22,6 +22,7 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 	if err != nil {
 		return v, request, err
 	}
+
 	connected := found.connected
 	image := found.image
 	v = r.withDefaults(image, cmp.Or(p.Client.AwayFrom(), connected))
@@ -34,6 +35,7 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 			return v, request, err
 		}
 	}
+
 	definitionID := image.ID
 	created := false
 	if definitionID == "" {
@@ -41,12 +43,14 @@ func (p Publisher) prepare(ctx context.Context, r Request) (v v1.Version, reques
 			return v, request, err
 		}
 	}
+
 	request = v1.UploadRequest{
 		Base:          r.Bases,
 		Target:        definitionID + "/versions/" + v.Name,
 		EncryptionSet: v.EncryptionSet,
 		Location:      otherThan(connected, v.Location),
 	}
+
 	if created { // it has no versions
 		return v, request, p.review(ctx, r, v, image)
 	}
@@ -162,11 +166,13 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 			p.Created(message)
 		}
 	}
+
 	g, err := cl.PutGallery(ctx, v1.Gallery{Name: d.Gallery, Location: location}, onlyNew)
 	report(err, "created gallery "+d.Gallery)
 	if err := IgnoreConflict(g, err); err != nil {
 		return v1.Image{}, err
 	}
+
 	made, err := cl.PutImage(ctx, d, onlyNew)
 	name := d.Gallery + "/" + d.Name
 	if strings.HasPrefix(d.Name, "@") {
@@ -175,6 +181,7 @@ func (p Publisher) createDefinition(ctx context.Context, d v1.Image, location st
 		report(err, fmt.Sprintf("created image %s (%s, %s, %s, %s)", name, made.OSType, made.OSState,
 			made.HyperVGeneration, made.Architecture))
 	}
+
 	if err == nil && similar != "" && p.Warn != nil {
 		p.Warn(fmt.Sprintf("%s did not exist; did you mean %s?", name, similar))
 	}

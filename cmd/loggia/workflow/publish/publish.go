@@ -107,6 +107,7 @@ func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRe
 	if err := p.checkPlacement(ctx, v, request); err != nil {
 		return v, err
 	}
+
 	var uploads []string
 	defer func() { p.discardIfRefused(ctx, err, uploads...) }()
 	if v.App != nil {
@@ -128,10 +129,12 @@ func (p Publisher) create(ctx context.Context, v v1.Version, request v1.UploadRe
 		}
 		v.Disks = append(v.Disks, v1.Disk{LUN: s.LUN, Disk: done.Disk, HostCaching: s.HostCaching})
 	}
+
 	created, err := p.Client.PutVersion(ctx, v, client.Precondition{OnlyNew: true})
 	if !errors.Is(err, gallery.ErrInvalid) || !strings.Contains(err.Error(), `unknown field "hostCaching"`) {
 		return created, err
 	}
+
 	if p.Warn != nil {
 		p.Warn(v.Name + ": hostCaching is not kept, because the cluster runs an earlier release")
 	}

@@ -63,6 +63,7 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 	if err != nil {
 		return v, err
 	}
+
 	type object = map[string]any
 	type target struct {
 		v1.TargetRegion
@@ -75,10 +76,12 @@ func (p Publisher) Copy(ctx context.Context, r Request, sourceID string, like v1
 			regions[i].Encryption = object{"osDiskImage": object{"diskEncryptionSetId": v.EncryptionSet}}
 		}
 	}
+
 	body := object{"location": v.Location, "tags": v.Tags, "properties": object{
 		"publishingProfile": object{"targetRegions": regions, "excludeFromLatest": v.ExcludeFromLatest},
 		"storageProfile":    object{"source": object{"id": sourceID}},
 	}}
+
 	if _, err := cl.ARM(ctx, client.ARMRequest{
 		Method:     http.MethodPut,
 		Path:       upload.Target,

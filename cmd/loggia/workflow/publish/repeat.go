@@ -50,6 +50,7 @@ func (p Publisher) alreadyPublished(ctx context.Context, want v1.Version, source
 	if want.EncryptionSet != "" && want.EncryptionSet != have.EncryptionSet {
 		return have, versionExists(want, "already exists without this --encryption-set")
 	}
+
 	otherContent := versionExists(want, "already exists with different content")
 	sameShape := func(d v1.Disk, s Source) bool { return d.LUN == s.LUN && d.Size == s.Disk.Size() }
 	if !slices.EqualFunc(have.Disks, sources, sameShape) || !reflect.DeepEqual(have.App, want.App) {
@@ -67,6 +68,7 @@ func (p Publisher) alreadyPublished(ctx context.Context, want v1.Version, source
 			return have, otherContent
 		}
 	}
+
 	if flag := unmetFlag(want, have); flag != "" {
 		return have, &gallery.Error{
 			Kind:     gallery.ErrConflict,

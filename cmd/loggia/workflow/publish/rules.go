@@ -22,6 +22,7 @@ func checkTargets(v v1.Version, regions []v1.Region) error {
 	for _, r := range regions {
 		known = append(known, r.Name)
 	}
+
 	home := false
 	for i, t := range v.TargetRegions {
 		field := fmt.Sprintf("targetRegions[%d].name", i)
@@ -39,6 +40,7 @@ func checkTargets(v v1.Version, regions []v1.Region) error {
 		}
 		home = home || name == gallery.NormalizeRegion(v.Location)
 	}
+
 	if !home {
 		return &gallery.Error{
 			Kind:    gallery.ErrInvalid,
@@ -62,6 +64,7 @@ func checkVersion(v v1.Version, sources []Source) (err error) {
 	if row.Ref.ImageRef, err = gallery.ParseImageRef(gallery.SubscriptionID(placeholderID(0)), v.Gallery+"/"+v.Image); err != nil {
 		return err
 	}
+
 	row.ResourceGroup = gallery.DefaultGroup
 	row.Location = gallery.NormalizeRegion(v.Location)
 	row.Tags = v.Tags
@@ -73,6 +76,7 @@ func checkVersion(v v1.Version, sources []Source) (err error) {
 			StorageClass: gallery.StorageClass(t.StorageClass),
 		})
 	}
+
 	for i, s := range sources {
 		row.Disks = append(row.Disks, gallery.VersionDisk{LUN: s.LUN, Disk: gallery.DiskID(placeholderID(i))})
 	}
@@ -85,6 +89,7 @@ func checkVersion(v v1.Version, sources []Source) (err error) {
 			ConfigFile:  a.ConfigFile,
 		}
 	}
+
 	return row.Validate()
 }
 

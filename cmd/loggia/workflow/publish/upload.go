@@ -54,6 +54,7 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 		p.Warn(fmt.Sprintf("the upload of %s cannot resume if this command is interrupted: %v; "+
 			"set XDG_STATE_HOME to a writable directory", u.source.Path, unsaved))
 	}
+
 	var id string
 	open := func(_ context.Context, restart bool) (v1.UploadRequest, error) {
 		if restart {
@@ -62,6 +63,7 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 		id, request.Size = request.ID, u.source.Disk.Size()
 		return request, nil
 	}
+
 	tracker := p.Track(u.name, u.source.Path)
 	nodes := known.NewRecorder()
 	o := p.transferOptions()
@@ -73,11 +75,13 @@ func (p Publisher) sendDisk(ctx context.Context, u upload) (v1.Upload, error) {
 		o.Early = 0 // early spans would be downloaded twice
 		o.Workers = max(remoteWorkers, u.reads)
 	}
+
 	done, result, err := p.Client.PublishDisk(ctx, open, u.source.Disk, o, tracker.Note)
 	tracker.Done(result, err)
 	if err != nil {
 		return v1.Upload{ID: id}, fmt.Errorf("%s %s: %w", u.name, u.source.Path, err)
 	}
+
 	if !result.Root.IsZero() { // zero if an earlier run had completed the upload
 		done.Root = result.Root.String()
 		localimage.Remember(ctx, nodes, u.source.Disk.CacheKey(), result.Root)

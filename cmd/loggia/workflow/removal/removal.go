@@ -61,6 +61,7 @@ func Read(ctx context.Context, cl *client.Client, galleryName, image string) (Pl
 		return p, err
 	}
 	p.softDelete = g.SoftDelete != nil && *g.SoftDelete
+
 	definitions := []v1.Image{{Name: image}}
 	if image == "" {
 		images, imagesErr := cl.Images(ctx, galleryName)
@@ -70,6 +71,7 @@ func Read(ctx context.Context, cl *client.Client, galleryName, image string) (Pl
 		}
 		definitions = slices.Concat(images.Value, apps.Value)
 	}
+
 	for _, d := range definitions {
 		versions, err := cl.Versions(ctx, galleryName, d.Name)
 		if err != nil {
@@ -79,6 +81,7 @@ func Read(ctx context.Context, cl *client.Client, galleryName, image string) (Pl
 		if err != nil {
 			return p, err
 		}
+
 		definition := Definition{Name: d.Name, Versions: versions.Value, SoftDeleted: deleted.Value}
 		if holders, _ := cl.ImageHolders(ctx, galleryName, d.Name); holders.Hosts > 0 { // older nodes lack the route
 			definition.Hosts = &holders

@@ -65,6 +65,7 @@ func (r *Rescue) openDomain(ctx context.Context, domain gallery.Domain) (*chunks
 	if c := r.domains[domain]; c != nil {
 		return c, nil
 	}
+
 	var key repository.KeySource
 	if domain.Encrypted() {
 		if r.dataKeys[domain] == nil {
@@ -72,9 +73,11 @@ func (r *Rescue) openDomain(ctx context.Context, domain gallery.Domain) (*chunks
 		}
 		key = dataKey{r.dataKeys[domain]}
 	}
+
 	if err := errors.Join(r.listRepositories(ctx), r.openScratch(ctx)); err != nil {
 		return nil, err
 	}
+
 	c := &chunks{cache: r.cache, failed: map[*repo]error{}}
 	for i, in := range r.repositories {
 		if in.domain != domain {
@@ -91,6 +94,7 @@ func (r *Rescue) openDomain(ctx context.Context, domain gallery.Domain) (*chunks
 		}
 		c.repos = append(c.repos, in)
 	}
+
 	r.domains[domain] = c
 	return c, nil
 }
@@ -232,6 +236,7 @@ func (c *chunks) readFrame(ctx context.Context, in *repo, loc index.Location, wa
 	if err != nil {
 		return nil, err
 	}
+
 	var plain int64
 	for _, ref := range refs {
 		plain += int64(ref.Length)
@@ -239,6 +244,7 @@ func (c *chunks) readFrame(ctx context.Context, in *repo, loc index.Location, wa
 	if loc.FrameStored > maxStoredFrame || plain != int64(loc.FramePlain) {
 		return nil, nil
 	}
+
 	one := &pack.Directory{Frames: []pack.Frame{{
 		ID:     loc.FrameID,
 		Offset: loc.FrameOffset,
@@ -246,6 +252,7 @@ func (c *chunks) readFrame(ctx context.Context, in *repo, loc index.Location, wa
 		Plain:  loc.FramePlain,
 		Chunks: refs,
 	}}}
+
 	all := func(chunk.ID) (bool, error) { return true, nil }
 	err = in.reader.Salvage(ctx, loc.In(), one, all, func(id chunk.ID, intact []byte) error {
 		intact = bytes.Clone(intact)

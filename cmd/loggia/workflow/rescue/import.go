@@ -175,6 +175,7 @@ func (im *importer) learnCluster(ctx context.Context) (err error) {
 	}
 	im.clusterVersion = me.ClusterVersion
 	im.connected = cmp.Or(im.cl.AwayFrom(), me.Region)
+
 	regions, err := im.cl.Regions(ctx)
 	if errors.Is(err, gallery.ErrForbidden) {
 		return nil
@@ -184,6 +185,7 @@ func (im *importer) learnCluster(ctx context.Context) (err error) {
 			im.regions = append(im.regions, region.Name)
 		}
 	}
+
 	for _, t := range im.Regions {
 		if err == nil && !slices.Contains(im.regions, string(gallery.NormalizeRegion(t.Name))) {
 			return &gallery.Error{
@@ -322,6 +324,7 @@ func (im *importer) ensureGallery(ctx context.Context, ref gallery.GalleryRef) (
 	if !errors.Is(err, gallery.ErrNotFound) {
 		return Exists, err
 	}
+
 	entry := im.galleries[ref.Fold()].entry
 	if entry == nil {
 		im.Observer.Warn("gallery " + ref.String() + " has no readable entry, so it gets the default settings")
@@ -330,6 +333,7 @@ func (im *importer) ensureGallery(ctx context.Context, ref gallery.GalleryRef) (
 	if im.DryRun {
 		return Created, nil
 	}
+
 	location := im.locationLike(entry.Location)
 	group := gallery.GroupRef{Subscription: im.subscription, Group: gallery.GroupName(cmp.Or(im.ResourceGroup, entry.ResourceGroup))}
 	err = publish.IgnoreConflict(im.cl.ARM(ctx, client.ARMRequest{
@@ -342,6 +346,7 @@ func (im *importer) ensureGallery(ctx context.Context, ref gallery.GalleryRef) (
 	if err != nil {
 		return Failed, err
 	}
+
 	cl, err := im.Target.ClientIn(string(group.Group))
 	if err != nil {
 		return Failed, err

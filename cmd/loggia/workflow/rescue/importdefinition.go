@@ -46,6 +46,7 @@ func (im *importer) importDefinition(ctx context.Context, versions []*Version) e
 		}
 		im.Observer.Warn(name + " may lack a version, or have one that was revoked or deleted: " + doubt)
 	}
+
 	d := &definitionImport{
 		importer: im,
 		ref:      versions[0].ref.ImageRef,
@@ -59,11 +60,13 @@ func (im *importer) importDefinition(ctx context.Context, versions []*Version) e
 	if failure != nil {
 		return im.skipAll(ctx, versions, "its definition failed")
 	}
+
 	for _, v := range versions { // oldest first, so that each is deduplicated against its predecessor
 		if err := d.importVersion(ctx, v); err != nil {
 			return err
 		}
 	}
+
 	if d.entry == nil {
 		im.Observer.Warn(d.ref.String() + " has no readable entry, so its channels are lost")
 		return nil
@@ -78,6 +81,7 @@ func (im *importer) importDefinition(ctx context.Context, versions []*Version) e
 			return err
 		}
 	}
+
 	d.restoreEncryptionRules(ctx, outcome == Created)
 	return ctx.Err()
 }
@@ -188,10 +192,12 @@ func (d *definitionImport) importChannel(ctx context.Context, c catalog.Channel,
 	if planErr != nil {
 		return planErr
 	}
+
 	step.Outcome, step.Detail = Created, describeMoves(moves)
 	if d.DryRun {
 		return nil
 	}
+
 	// A channel that is left halfway would name an old version, and a repeat would not change it.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), uninterruptedTimeout)
 	defer cancel()

@@ -46,6 +46,7 @@ func (d *definitionImport) ensureVersion(ctx context.Context, v *Version, step *
 			return stored, err
 		}
 	}
+
 	want := apiVersion(v, entry)
 	stored, err = d.cl.Version(ctx, want.Gallery, want.Image, want.Name, "")
 	switch {
@@ -57,6 +58,7 @@ func (d *definitionImport) ensureVersion(ctx context.Context, v *Version, step *
 		stored, err = d.create(ctx, entry, want)
 		step.Detail = describeVersion(entry, stored)
 	}
+
 	if err == nil && !d.DryRun {
 		err = d.revoke(ctx, v, stored, step)
 	}

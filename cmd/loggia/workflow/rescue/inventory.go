@@ -86,17 +86,20 @@ func readInventory(ctx context.Context, o Options) (*Inventory, error) {
 		images:         map[catalog.Subject]gallery.ImageRef{},
 		galleryIDs:     map[[4]byte]gallery.GalleryRef{},
 	}
+
 	for _, s := range o.Stores {
 		if err := inv.list(ctx, s); err != nil {
 			return nil, storeError(s.Name, err)
 		}
 	}
+
 	copies := map[catalog.Subject][]stored{}
 	for _, c := range inv.Catalogs {
 		for _, k := range c.keys {
 			copies[k.Subject] = append(copies[k.Subject], stored{in: c, key: k})
 		}
 	}
+
 	var readable [][]stored
 	lockedVersions := map[gallery.Domain]int{}
 	for subject, all := range copies {
@@ -106,6 +109,7 @@ func readInventory(ctx context.Context, o Options) (*Inventory, error) {
 			}
 		}
 	}
+
 	for subject, all := range copies {
 		switch {
 		case subject.Kind == catalog.KindHead, subject.Kind == catalog.KindDataKey:
@@ -118,9 +122,11 @@ func readInventory(ctx context.Context, o Options) (*Inventory, error) {
 	if err := each(ctx, readable, inv.addNewest); err != nil {
 		return nil, err
 	}
+
 	for _, domain := range slices.Sorted(maps.Keys(lockedVersions)) {
 		inv.Locked = append(inv.Locked, Locked{domain, lockedVersions[domain], inv.keyError(domain).Error()})
 	}
+
 	inv.choose()
 	inv.findDoubts()
 	slices.SortFunc(inv.Damaged, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })

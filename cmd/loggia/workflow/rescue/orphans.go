@@ -109,6 +109,7 @@ func (r *Rescue) FindRoot(ctx context.Context, prefix string) (disk catalog.Disk
 	if err != nil {
 		return disk, nil, err
 	}
+
 	roots := map[digest.Digest]bool{}
 	for id := range records {
 		if !strings.HasPrefix(id.root.String(), prefix) {
@@ -119,6 +120,7 @@ func (r *Rescue) FindRoot(ctx context.Context, prefix string) (disk catalog.Disk
 			disk = catalog.Disk{Root: id.root, Domain: id.domain}
 		}
 	}
+
 	for _, v := range slices.Concat(r.Versions, r.revokedSuperseded()) {
 		for _, d := range v.Disks {
 			if !strings.HasPrefix(d.Root.String(), prefix) {
@@ -131,6 +133,7 @@ func (r *Rescue) FindRoot(ctx context.Context, prefix string) (disk catalog.Disk
 			}
 		}
 	}
+
 	switch len(roots) {
 	case 0:
 		return disk, nil, &gallery.Error{

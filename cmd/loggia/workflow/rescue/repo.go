@@ -156,6 +156,7 @@ func (r *repo) build(ctx context.Context, walk func(context.Context, addPack) er
 	var mu sync.Mutex
 	w := index.NewWriter(r.reader.Cache, index.MaxSegment)
 	defer w.Abort()
+
 	err := walk(ctx, func(p index.Pack, dir *pack.Directory) error {
 		mu.Lock()
 		defer mu.Unlock()
@@ -168,10 +169,12 @@ func (r *repo) build(ctx context.Context, walk func(context.Context, addPack) er
 	if err != nil {
 		return nil, err
 	}
+
 	files, err := w.Finish()
 	if err != nil {
 		return nil, err
 	}
+
 	first := len(r.opened)
 	for _, f := range files {
 		s, err := index.OpenFile(f.Path)
@@ -239,6 +242,7 @@ func (r *repo) walkSegment(ctx context.Context, ref repository.SegmentRef, add a
 func (r *repo) eachOtherPack(ctx context.Context, add addPack) error {
 	const batchSize = 1024
 	var batch []index.Pack
+
 	flush := func() error {
 		defer func() { batch = nil }()
 		return each(ctx, batch, func(ctx context.Context, p index.Pack) error {
@@ -252,6 +256,7 @@ func (r *repo) eachOtherPack(ctx context.Context, add addPack) error {
 			return err
 		})
 	}
+
 	for _, kind := range []pack.Kind{pack.Nodes, pack.Data} {
 		err := r.list(ctx, byte(kind), func(object repository.Object, info blobstore.Info) error {
 			p := index.Pack{Kind: kind, Epoch: object.Epoch, ID: object.ID, Size: info.Size}

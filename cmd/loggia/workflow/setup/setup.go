@@ -168,6 +168,7 @@ func (o *Options) render() string {
 			fmt.Fprintf(&b, "  - %q\n", textinput.Trim(value))
 		}
 	}
+
 	host, port, _ := net.SplitHostPort(o.Advertise)
 	listen := "0.0.0.0"
 	gossipPort := fmt.Sprint(o.GossipPort)
@@ -176,6 +177,7 @@ func (o *Options) render() string {
 	} else if strings.Contains(host, ":") {
 		listen = "::"
 	}
+
 	b.WriteString("# Written by loggia init. Check your changes with: loggia config validate FILE\n")
 	set("data", o.Data)
 	set("region", o.Region)
@@ -183,6 +185,7 @@ func (o *Options) render() string {
 	set("listen", net.JoinHostPort(listen, port))
 	set("advertise", o.Advertise)
 	setList("hosts", o.Hosts)
+
 	b.WriteString("gossip: # TCP and UDP\n")
 	set("  listen", net.JoinHostPort(listen, gossipPort))
 	set("  advertise", net.JoinHostPort(host, gossipPort))
@@ -191,6 +194,7 @@ func (o *Options) render() string {
 	}
 	setList("  join", o.Join)
 	set("  token", o.Token)
+
 	b.WriteString("stores:\n  - name: main\n")
 	set("    zone", o.Zone)
 	if !o.usesS3() {
@@ -198,6 +202,7 @@ func (o *Options) render() string {
 		set("    path", o.StorePath)
 		return b.String()
 	}
+
 	b.WriteString("    kind: s3\n    s3:\n")
 	set("      endpoint", o.S3.Endpoint)
 	set("      bucket", o.S3.Bucket)
@@ -218,6 +223,7 @@ func (o *Options) write() error {
 		return &gallery.Error{Kind: gallery.ErrConflict,
 			Message: o.Data + " already belongs to a cluster; to join, give an empty directory with --data"}
 	}
+
 	text := o.render()
 	err := validateConfig(text, len(o.Join) == 0, filepath.Dir(o.File))
 	if err != nil && !errors.Is(err, os.ErrPermission) {
@@ -225,6 +231,7 @@ func (o *Options) write() error {
 			"\nstores[0].s3: sse:", "\n--s3-sse:", "\nstores[0].s3: sse_kms_key_id:", "\n--s3-sse-kms-key-id:")
 		return clierr.Usagef("%s", flags.Replace("\n" + err.Error())[1:])
 	}
+
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(o.File), 0o750)
 	}
