@@ -64,6 +64,7 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 	if _, known := w.object(f.ID); known && !f.Current { // this name has left it to another
 		return nil
 	}
+
 	o := &object{
 		Object:   f.Object,
 		Driver:   w.DriverName,
@@ -83,10 +84,12 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 			}
 		}
 	}
+
 	damaged := f.Current && slices.ContainsFunc(o.Disks, func(d diskFile) bool { return d.Path != "" && isDamage(d.verify(ctx)) })
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+
 	w.agent.update(func() {
 		j := &w.agent.journal
 		if known := j.find(w.DriverName, f.ID); known != nil {
@@ -103,6 +106,7 @@ func (w *worker) adopt(ctx context.Context, f driver.Found) error {
 			o.Complete = false
 		}
 	})
+
 	w.log.Info("adopted", "version", o.Release.Version, "object", f.ID)
 	return nil
 }

@@ -94,20 +94,24 @@ func (s *syncer) learn(told v1.Connection, first bool) error {
 		c.Region = told.NodeRegion
 		c.RegionFixed = true
 	}
+
 	chosen := s.Region != "" || told.ServedFrom != ""
 	misled := first && chosen && cmp.Or(told.ServedFrom, told.NodeRegion) != cmp.Or(s.Region, c.Region)
 	c.NodesFirst = !c.Own && (old.NodesFirst || misled || c.lists(c.File[0]))
+
 	for _, ca := range old.CAs {
 		if fingerprint := client.Fingerprint(ca); !slices.Contains(told.CAs, ca) && !slices.Contains(c.Retired, fingerprint) {
 			c.Retired = append(c.Retired[max(0, len(c.Retired)+1-maxRetiredCAs):], fingerprint)
 		}
 	}
+
 	if !reflect.DeepEqual(c, old) {
 		if err := s.use(c); err != nil {
 			return err
 		}
 		s.Log.Info("learned how to reach the cluster", "addresses", len(c.Addresses), "cas", len(c.CAs), "region", s.region())
 	}
+
 	if reflect.DeepEqual(c, s.stored) {
 		return nil
 	}

@@ -74,6 +74,7 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 	if err := os.MkdirAll(w.stagingDir(), 0o755); err != nil {
 		return err
 	}
+
 	for i, file := range wanted {
 		r.Disks[i].Path = file.Path
 		file.Stamp = stampOf(file.Path)
@@ -83,6 +84,7 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		if verified {
 			continue
 		}
+
 		seed := w.seedFor(file)
 		if g.window != "" && seed.Root != file.Root {
 			return fmt.Errorf("version %s %w %s", g.version.Name, errWindowClosed, g.window)
@@ -90,6 +92,7 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		if err := w.requireSpace(g.version.Disks[i:], seed); err != nil {
 			return fmt.Errorf("download version %s: %w", g.version.Name, err)
 		}
+
 		err := w.agent.Downloader.Download(ctx, Download{
 			Gallery: w.Gallery,
 			Image:   w.Image.Image,
@@ -107,10 +110,12 @@ func (w *worker) download(ctx context.Context, g goal, r *driver.Release) error 
 		if err != nil {
 			return fmt.Errorf("download version %s: %w", g.version.Name, err)
 		}
+
 		file.Stamp = stampOf(file.Path)
 		w.agent.update(func() { w.entry.Downloads = append(slices.DeleteFunc(w.entry.Downloads, file.samePath), file) })
 		w.sweep(wanted)
 	}
+
 	w.diskWasFull = false
 	w.freeTried = 0
 	w.agent.update(func() { w.entry.Window = "" })

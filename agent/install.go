@@ -188,18 +188,21 @@ func (w *worker) create(ctx context.Context, g goal, planned driver.Object, r dr
 			return fmt.Errorf("%s %w", old.ID, errOtherContent)
 		}
 	}
+
 	if state, err := w.Driver.Inspect(ctx, planned); err != nil {
 		return err
 	} else if state != driver.Absent {
 		return fmt.Errorf("%s exists, but %s does not list it, so the agent leaves it alone; delete it, or set another name",
 			planned.ID, w.agent.journalPath())
 	}
+
 	if err := w.agent.commit(func() { w.addObject(g, planned) }); err != nil {
 		return err
 	}
 	if err := w.Driver.Install(ctx, planned, r); err != nil {
 		return err
 	}
+
 	if state, err := w.inspect(ctx, planned); err != nil {
 		return err
 	} else if state != driver.Installed {
@@ -253,6 +256,7 @@ func (w *worker) check(ctx context.Context, g goal, h held) error {
 		w.releaseSpace(g, err)
 		return err
 	}
+
 	if err := w.Check(ctx, r); err != nil {
 		failed := checkError{g.version.Name, err}
 		if _, output := hostreport.SplitFailure(failed.withOutput()); len(output) > 0 && ctx.Err() == nil {
@@ -260,6 +264,7 @@ func (w *worker) check(ctx context.Context, g goal, h held) error {
 		}
 		return failed
 	}
+
 	return w.withObject(ctx, h.ID, func(h held) error {
 		if state, err := w.inspect(ctx, h.Object); err != nil {
 			return err

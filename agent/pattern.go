@@ -87,12 +87,14 @@ func (a *agent) expand() (images []Image, patterns []*pattern) {
 		name string
 	}
 	var old, added []match
+
 	a.mu.Lock()
 	for _, image := range a.Images {
 		if image.Matcher == nil {
 			images = append(images, image)
 			continue
 		}
+
 		p := &pattern{Image: image}
 		patterns = append(patterns, p)
 		if names, told := a.journal.Matches[p.Follow()]; a.unsupported {
@@ -100,6 +102,7 @@ func (a *agent) expand() (images []Image, patterns []*pattern) {
 		} else if told && len(names) == 0 {
 			p.err = errNoMatch
 		}
+
 		for _, name := range a.namesOf(image) {
 			if a.follows(image, name) {
 				old = append(old, match{p, name})
@@ -109,6 +112,7 @@ func (a *agent) expand() (images []Image, patterns []*pattern) {
 		}
 	}
 	a.mu.Unlock()
+
 	for _, m := range append(old, added...) {
 		if more, err := a.addMatch(images, m.Image, m.name); err != nil {
 			m.err = cmp.Or(m.err, fmt.Errorf("cannot follow the image %.100q: %w", m.name, err))

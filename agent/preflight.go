@@ -29,12 +29,14 @@ func CheckPlatform(ctx context.Context, state string, image Image) error {
 		return fmt.Errorf("%s: the file system does not support seeks, which downloads need; use another directory, "+
 			"or give an rclone mount `--vfs-cache-mode writes`", staging)
 	}
+
 	disk, err := os.CreateTemp(staging, ".check-")
 	if err != nil {
 		return err
 	}
 	disk.Close()
 	defer os.Remove(disk.Name())
+
 	object, err := image.Driver.Plan(ctx, driver.Release{
 		Gallery:      image.Gallery,
 		Image:        "sample",
@@ -47,6 +49,7 @@ func CheckPlatform(ctx context.Context, state string, image Image) error {
 	if err != nil {
 		return err
 	}
+
 	if finder, ok := image.Driver.(driver.Finder); ok {
 		_, err = finder.Find(ctx, nil)
 	} else {

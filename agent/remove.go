@@ -140,11 +140,13 @@ func (w *worker) tidy(ctx context.Context, g goal, switched bool) (errs error) {
 	} else {
 		w.sweep(w.downloadsOf(g))
 	}
+
 	kept := len(w.objects(func(h held) bool { return h.current }))
 	for _, h := range duplicatesLast(w.objects(func(h held) bool { return h.current || switched || !w.satisfies(h, g) })) {
 		if h.current {
 			continue
 		}
+
 		var state driver.State
 		err := w.withObject(ctx, h.ID, func(h held) (err error) {
 			state, err = w.inspectOrExpire(ctx, h)

@@ -17,6 +17,7 @@ func (a *agent) publishReport() {
 	a.unlisted = nil
 	patterns := a.patternReports()
 	followed := 0
+
 	for _, w := range a.workers { // the retired ones are last
 		r := w.report()
 		if !w.retired {
@@ -28,6 +29,7 @@ func (a *agent) publishReport() {
 		} else {
 			r.Versions = nil
 		}
+
 		for _, h := range w.viewAll() {
 			held := v1.HeldVersion{Version: h.Release.Version, Root: h.Disks[0].Root}
 			if !h.Revoked && !slices.Contains(r.Versions, held) && len(a.unlisted) < v1.MaxSyncUnlisted {
@@ -36,6 +38,7 @@ func (a *agent) publishReport() {
 		}
 	}
 	images = slices.Insert(images, followed, patterns...)
+
 	retry := a.retry
 	if slices.ContainsFunc(a.workers, func(w *worker) bool { return w.delaysRetry }) {
 		retry = a.journal.Retry
@@ -53,6 +56,7 @@ func (a *agent) publishReport() {
 func (a *agent) report() (v1.AgentReport, <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	r := v1.AgentReport{
 		Machine:    a.journal.Machine,
 		Session:    a.session,
@@ -65,6 +69,7 @@ func (a *agent) report() (v1.AgentReport, <-chan struct{}) {
 		Connection: a.known(),
 		Retry:      a.journal.Retry,
 	}
+
 	for i, image := range a.reported {
 		switch {
 		case image.Retired:
@@ -101,12 +106,14 @@ func (w *worker) report() v1.ImageReport {
 		Retired:   w.retired,
 		Check:     gallery.HostCheckNone,
 	}
+
 	if w.Check != nil {
 		r.Check = gallery.HostCheckConfigured
 	}
 	if r.Error != "" {
 		r.ErrorCode = e.ErrorCode
 	}
+
 	all := w.viewAll()
 	slices.SortStableFunc(all, func(a, b held) int {
 		return cmp.Or(trueFirst(a.current, b.current), trueFirst(a.Revoked && !a.Withdrawn, b.Revoked && !b.Withdrawn))
@@ -124,6 +131,7 @@ func (w *worker) report() v1.ImageReport {
 			}
 		}
 	}
+
 	if r.Target == r.Current && r.Error == "" && e.Window == "" && len(all) > 0 && all[0].Release.Same(e.Offered) {
 		r.Target = "" // only pruning is left
 	}

@@ -36,6 +36,7 @@ func (a *agent) addRetiredWorkers() {
 			delete(a.journal.Entries, key)
 			continue
 		}
+
 		image := Image{
 			Gallery:    parts[0],
 			Image:      parts[1],
@@ -49,6 +50,7 @@ func (a *agent) addRetiredWorkers() {
 				image.Definition = other.Definition
 			}
 		}
+
 		err := errors.New("the journal lacks its settings")
 		if image.Definition != "" && a.Retired != nil {
 			image.Driver, err = a.Retired.OpenDriver(image)
@@ -57,6 +59,7 @@ func (a *agent) addRetiredWorkers() {
 			image.Driver = missingDriver{fmt.Errorf("%s is no longer in the agent's file, and %w; add its entry again for one run",
 				image.Follow(), err)}
 		}
+
 		w := newWorker(a, image)
 		w.retired = true
 		e.Retired = true

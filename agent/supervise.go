@@ -17,6 +17,7 @@ func (a *agent) assignWorkers() {
 			a.Log.Warn("not up to date", "follow", p.Follow(), "error", p.err)
 		}
 	}
+
 	var kept []*worker
 	for _, w := range a.workers {
 		if followed := slices.ContainsFunc(images, func(i Image) bool { return i.Key() == w.key }); followed != w.retired {
@@ -25,6 +26,7 @@ func (a *agent) assignWorkers() {
 			w.stop()
 		}
 	}
+
 	a.update(func() {
 		a.workers = kept
 		a.patterns = patterns

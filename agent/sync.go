@@ -31,6 +31,7 @@ func (s *syncer) Apply(result v1.AgentSyncResult, changed, first bool) {
 	if s.logged != "" {
 		s.Log.Info("reporting to the cluster again")
 	}
+
 	if result.Connection != nil && !result.NoLeader { // a node without a leader may have been removed long ago
 		err := s.learn(*result.Connection, first)
 		if err != nil && !s.unstored {
@@ -38,16 +39,19 @@ func (s *syncer) Apply(result v1.AgentSyncResult, changed, first bool) {
 		}
 		s.unstored = err != nil
 	}
+
 	s.mu.Lock()
 	s.revoked = slices.Clone(result.Revoked)
 	workers := s.workers
 	s.mu.Unlock()
+
 	if !s.connected {
 		s.Log.Info("connected", "host", result.Host)
 	}
 	if result.Duplicate && !s.duplicate {
 		s.Log.Warn("another agent uses this host's credential; give each machine its own with loggia host add", "host", result.Host)
 	}
+
 	s.noteMatches(result)
 	s.noteRetry(result.Retry)
 	for _, w := range workers {
@@ -55,6 +59,7 @@ func (s *syncer) Apply(result v1.AgentSyncResult, changed, first bool) {
 			w.wakeUp()
 		}
 	}
+
 	s.connected = true
 	s.logged = ""
 	s.duplicate = result.Duplicate

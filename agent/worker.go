@@ -155,6 +155,7 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 	if !g.unknown() && !g.release.Same(w.release) {
 		w.attempts = attempts{release: g.release}
 	}
+
 	revoked := w.objects(needsWithdrawal)
 	if g.err == nil && len(revoked) == 0 && time.Since(w.audited) < auditInterval {
 		return nil
@@ -162,12 +163,14 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 	if !g.unknown() || len(revoked) > 0 {
 		w.audited = time.Time{}
 	}
+
 	// A failure matters only to the drivers that use the directory, and they report it.
 	_ = os.MkdirAll(w.WorkDir(w.agent.State), 0o700)
 	if g.err == nil {
 		g.window = w.awaitedWindow(g)
 		w.setTarget(g)
 	}
+
 	var withdrawErr, updateErr, tidyErr, fallbackErr error
 	outdated := len(revoked) > 0 &&
 		w.interruptible(ctx, g, revoked, func(ctx context.Context) { withdrawErr = w.withdraw(ctx, g, revoked) })
@@ -186,9 +189,11 @@ func (w *worker) pass(ctx context.Context, g goal) error {
 		outdated = len(w.objects(isAbsentRevoked)) > 0 &&
 			w.interruptible(ctx, g, revoked, func(ctx context.Context) { tidyErr = w.inspectAbsentRevoked(ctx) })
 	}
+
 	if failed := cmp.Or(g.err, updateErr); !outdated && failed != nil && !errors.Is(failed, errOutdated) && w.needsFallback(g) {
 		outdated = w.interruptible(ctx, g, revoked, func(ctx context.Context) { fallbackErr = w.fallBack(ctx, g) })
 	}
+
 	switch {
 	case ctx.Err() != nil:
 		return ctx.Err()
@@ -290,6 +295,7 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 		waiting = updateErr
 		updateErr = nil
 	}
+
 	all := errors.Join(failure, g.err, updateErr)
 	if !g.unknown() && !g.missing() {
 		failure = errors.Join(failure, g.err)
@@ -300,6 +306,7 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 	if g.unknown() && failure == nil {
 		return all
 	}
+
 	w.agent.update(func() {
 		e := w.entry
 		if text := errorText(cmp.Or(failure, all)); text != "" {
@@ -323,6 +330,7 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 			e.Window = window
 		}
 	})
+
 	if errors.Is(waiting, errHeld) {
 		w.log.Info("not switching until the rollout resumes", "version", g.version.Name)
 		return all
@@ -336,6 +344,7 @@ func (w *worker) conclude(g goal, updateErr, failure error) error {
 		w.waitLogged = true
 		return all
 	}
+
 	if g.empty() && failure == nil {
 		w.log.Warn("there is no version to install", "reason", g.err)
 		return nil

@@ -104,6 +104,7 @@ func (m *Memory) Lookup(ctx context.Context, cl *client.Client, name Name, path 
 func (m *Memory) resolve(ctx context.Context, cl *client.Client, name Name, path string) (v1.Version, error) {
 	cl.Require(m.Position)
 	defer func() { m.Position = cl.Position() }()
+
 	v, err := name.version(ctx, cl)
 	if err != nil && !errors.Is(err, gallery.ErrNotFound) && !errors.Is(err, gallery.ErrRevoked) {
 		return v, err
@@ -116,11 +117,13 @@ func (m *Memory) resolve(ctx context.Context, cl *client.Client, name Name, path
 	if err != nil {
 		return v, err
 	}
+
 	offered := ReleaseOf(v)
 	if v.Revocation != nil {
 		m.NoteRevoked(offered, cl.Position())
 		return v, nil
 	}
+
 	if i := slices.IndexFunc(m.Revoked, func(r revocation) bool { return r.Same(offered) }); i >= 0 {
 		undone, err := m.Revoked[i].undone(ctx, cl, name, v)
 		if err != nil {
@@ -137,6 +140,7 @@ func (m *Memory) resolve(ctx context.Context, cl *client.Client, name Name, path
 		}
 		m.Revoked = slices.Delete(m.Revoked, i, i+1)
 	}
+
 	m.Offered = offered
 	return v, nil
 }

@@ -137,6 +137,7 @@ func (u *Uplink) Run(ctx context.Context, err error) {
 	var returning sync.WaitGroup
 	defer returning.Wait()
 	returning.Go(func() { u.returnToPreferred(ctx) })
+
 	retry := backoff.New(retryPolicy, nil)
 	longWait := pollWait
 	for pause, due := time.Duration(0), time.Now().Add(busyInterval); ctx.Err() == nil; {
@@ -151,15 +152,18 @@ func (u *Uplink) Run(ctx context.Context, err error) {
 				pause = Jitter(refusedDelay)
 			}
 		}
+
 		if backoff.Sleep(ctx, pause) != nil {
 			return
 		}
 		if wait > 0 && u.awaitWorkers(ctx, due) {
 			wait = 0
 		}
+
 		began := time.Now()
 		err = u.exchange(ctx, wait)
 		took := time.Since(began)
+
 		pause, due = min(wait, minPollPeriod-took), time.Now().Add(busyInterval)
 		if wait == 0 && u.busyLeft == busyRequests { // the change was noticed late, so its result is reported early
 			due = time.Now().Add(busyInterval / 4)
@@ -167,6 +171,7 @@ func (u *Uplink) Run(ctx context.Context, err error) {
 		if wait == 0 {
 			due = due.Add(2 * min(took, maxSlowdown))
 		}
+
 		switch {
 		case err == nil && wait > 0:
 			retry.Reset()
@@ -203,6 +208,7 @@ func (u *Uplink) exchange(ctx context.Context, wait time.Duration) error {
 	request, outdated := u.host.Report()
 	request.Cursor = u.cursor
 	request.WaitSeconds = int(wait / time.Second)
+
 	poll, cancel := context.WithCancel(ctx)
 	defer cancel()
 	if wait > 0 {
@@ -214,6 +220,7 @@ func (u *Uplink) exchange(ctx context.Context, wait time.Duration) error {
 			}
 		}()
 	}
+
 	address := u.client.Address()
 	got, err := u.roundTrip(poll, request)
 	switch {

@@ -42,6 +42,7 @@ func (g *Guard) Protect(of Rule, h http.Handler) http.Handler {
 	if rule.At == nil {
 		panic(fmt.Sprintf("route %s has no scope to authorize", rule.Path))
 	}
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		names, r, err := g.scoped(rule, r)
 		noteAttempt(rule, names, r)
@@ -52,6 +53,7 @@ func (g *Guard) Protect(of Rule, h http.Handler) http.Handler {
 				Message:  "the credential of a host can only pull the images in its scope; log in with another credential",
 			}
 		}
+
 		if err == nil {
 			r, err = markShared(rule, r)
 		}
@@ -65,6 +67,7 @@ func (g *Guard) Protect(of Rule, h http.Handler) http.Handler {
 			g.refuse(w, r, err)
 			return
 		}
+
 		still := func() error { return g.allowed(rule, names, r) }
 		h.ServeHTTP(w, r.WithContext(context.WithValue(r.Context(), stillKey{}, still)))
 	})

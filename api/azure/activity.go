@@ -36,6 +36,7 @@ func (h *handler) listActivity(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, badSkipToken()
 	}
+
 	events, err := h.o.Services.Activity.Activity(r.Context(), q)
 	if err != nil {
 		return answer{}, err
@@ -44,6 +45,7 @@ func (h *handler) listActivity(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	selected := strings.Fields(strings.ReplaceAll(strings.ToLower(r.URL.Query().Get("$select")), ",", " "))
 	out := page{Value: []any{}}
 	for _, e := range events.Value {
@@ -127,6 +129,7 @@ func showEvent(e gallery.Event, sub gallery.Subscription) map[string]any {
 	localized := func(value string) map[string]string {
 		return map[string]string{"value": value, "localizedValue": value}
 	}
+
 	eventID := uuid.UUID(e.Hash[:16]).String()
 	level := "Informational"
 	if e.Status == gallery.EventFailed {
@@ -136,6 +139,7 @@ func showEvent(e gallery.Event, sub gallery.Subscription) map[string]any {
 	if id, err := armid.ParseID(e.Resource); err == nil { // a refused request can have a malformed id
 		group, resourceType = id.Group(), id.Type()
 	}
+
 	return map[string]any{
 		"id":                   e.Resource + "/events/" + eventID,
 		"eventDataId":          eventID,

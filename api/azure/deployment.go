@@ -72,6 +72,7 @@ func (h *handler) deploymentRoutesAt(collection string, aliases ...string) []rou
 			do:     h.withDeployment(deploymentStatus),
 		},
 	}
+
 	for _, path := range append(aliases, one) {
 		for _, suffix := range []string{"/operations", "/operations/{operation}"} {
 			routes = append(routes, route{
@@ -84,6 +85,7 @@ func (h *handler) deploymentRoutesAt(collection string, aliases ...string) []rou
 			})
 		}
 	}
+
 	for i := range routes {
 		routes[i].action = gallery.DeploymentType + "/" + routes[i].action
 	}
@@ -160,6 +162,7 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 	if filter == nil {
 		return answer{}, fault.At(fault.InvalidFilter, "$filter", "The only supported filter is provisioningState eq 'STATE'.")
 	}
+
 	rows, err := h.o.Services.Deployments.Deployments(r.Context(), r.group())
 	if err != nil {
 		return answer{}, err
@@ -167,11 +170,13 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 	rows = slices.DeleteFunc(rows, func(d gallery.Deployment) bool {
 		return filter[1] != "" && !strings.EqualFold(filter[1], string(d.State))
 	})
+
 	after, err := skipToken(r.URL.Query())
 	if err != nil {
 		return answer{}, err
 	}
 	rows = slices.DeleteFunc(rows, func(d gallery.Deployment) bool { return strings.ToLower(d.Ref.Name) <= after })
+
 	// Reports can be large, so a page is also limited by size.
 	out := page{Value: []any{}}
 	memory := 0
@@ -182,6 +187,7 @@ func (h *handler) listDeployments(r *request) (answer, error) {
 		}
 		memory += reportMemory(row)
 	}
+
 	if err := r.memory.acquire(r.Context(), memory); err != nil {
 		return answer{}, err
 	}
@@ -215,6 +221,7 @@ func decodeDeployment(body template.Object) (in deploy.Request, err error) {
 	refuse := func(name, message string) (deploy.Request, error) {
 		return in, fault.At(fault.InvalidParameter, "properties."+name, "%s", message)
 	}
+
 	for _, name := range []string{"templateLink", "parametersLink"} {
 		if template.Get(properties, name) != nil {
 			return refuse(name, "Links are not supported. Download the file and send its contents.")
@@ -226,6 +233,7 @@ func decodeDeployment(body template.Object) (in deploy.Request, err error) {
 	if level := template.GetText(properties, "debugSetting", "detailLevel"); level != "" && !strings.EqualFold(level, "none") {
 		return refuse("debugSetting", "Request and response contents are never logged. Use the detail level 'none'.")
 	}
+
 	switch strings.ToLower(template.GetText(properties, "mode")) {
 	case "incremental":
 		in.Target.Mode = deploy.Incremental
@@ -234,6 +242,7 @@ func decodeDeployment(body template.Object) (in deploy.Request, err error) {
 	default:
 		return refuse("mode", "The mode must be Incremental or Complete.")
 	}
+
 	var valid bool
 	in.Template, valid = template.Get(properties, "template").(template.Object)
 	if !valid {
@@ -282,6 +291,7 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	if err := p.Ref.Validate(); err != nil {
 		return p, invalidName(err)
 	}
+
 	if p.body, err = template.Parse(data); err != nil {
 		return p, err
 	}
@@ -290,6 +300,7 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	if err != nil {
 		return p, err
 	}
+
 	p.input = deploymentInput{
 		Body:     template.Encode(p.body),
 		Seed:     rand.Text(),
@@ -299,6 +310,7 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 	}
 	p.input.Principal, _ = authn.From(ctx)
 	p.input.Principal.Until = time.Time{} // replication can outlast the token
+
 	in, err := p.input.request(p.Deployment)
 	if err != nil {
 		return p, err
@@ -308,6 +320,7 @@ func (h *handler) planDeployment(ctx context.Context, r *request, data []byte, r
 			return p, err
 		}
 	}
+
 	in.Reserve = reserve
 	p.plan, err = deploy.Preview(ctx, deploymentARM{&Registry{h}}, in, h.logDeploymentError(p.Ref))
 	p.Updated, p.Run = p.Started, gallery.OperationID(uuid.NewString())

@@ -106,6 +106,7 @@ func (d deployment) show() schema.Tree {
 			}
 			entry["dependsOn"], dependencies = on, append(dependencies, entry)
 		}
+
 		// A resource that failed may have existed before, so it is not this deployment's to delete.
 		kind := text(entry, "resourceType")
 		if op.State == gallery.DeploymentSucceeded && op.Change != deploy.Delete && kind != gallery.DeploymentType {
@@ -114,6 +115,7 @@ func (d deployment) show() schema.Tree {
 			types[namespace] = append(types[namespace], name)
 		}
 	}
+
 	providers := []any{}
 	for _, namespace := range slices.Sorted(maps.Keys(types)) {
 		var list []any
@@ -122,6 +124,7 @@ func (d deployment) show() schema.Tree {
 		}
 		providers = append(providers, schema.Tree{"namespace": namespace, "resourceTypes": list})
 	}
+
 	properties := schema.Tree{"provisioningState": d.State, "mode": d.record.Mode, "correlationId": d.record.CorrelationID,
 		"timestamp": stamp(d.Updated), "duration": isoDuration(d.Updated.Sub(d.Started)),
 		"providers": providers, "dependencies": dependencies, "outputResources": resources}

@@ -100,6 +100,7 @@ func (h *handler) getGallery(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	q := r.URL.Query()
 	tree := r.render(schema.Gallery, s)
 	for expand := range strings.SplitSeq(q.Get("$expand"), ",") {
@@ -116,6 +117,7 @@ func (h *handler) getGallery(r *request) (answer, error) {
 				"$expand=%s is not supported. Use SharingProfile/Groups or SharingStatus.", e)
 		}
 	}
+
 	if sel := q.Get("$select"); sel != "" {
 		if !strings.EqualFold(sel, "Permissions") {
 			return answer{}, fault.At(fault.InvalidParameter, "$select", "$select=%s is not supported. Use Permissions.", sel)

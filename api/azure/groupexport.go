@@ -67,6 +67,7 @@ func (h *handler) exportGroup(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	if err := r.memory.acquire(r.Context(), exportMemory); err != nil {
 		return answer{}, err
 	}
@@ -74,6 +75,7 @@ func (h *handler) exportGroup(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	e := &groupExport{exportOptions: options, parameters: schema.Tree{}, byID: map[string]*exportedResource{}}
 	tooLarge := fault.At(fault.InvalidParameter, "resources", "The template would exceed %d MiB or %d parameters. "+
 		"Select fewer resources by their ids.", template.MaxSize>>20, template.MaxDeclarations)
@@ -90,6 +92,7 @@ func (h *handler) exportGroup(r *request) (answer, error) {
 		}
 		e.add(x)
 	}
+
 	out := schema.Tree{"template": e.template()}
 	if len(template.Encode(out)) > template.MaxSize || len(e.parameters) > template.MaxDeclarations {
 		return answer{}, tooLarge
@@ -112,12 +115,14 @@ func (h *handler) selectForExport(r *request, wanted []string) ([]string, error)
 	if len(wanted) == 0 {
 		return nil, fault.At(fault.InvalidParameter, "resources", "List the ids of the resources to export, or '*' for all.")
 	}
+
 	all := slices.Contains(wanted, "*")
 	missing := map[string]bool{}
 	for _, id := range wanted {
 		missing[strings.ToLower(id)] = true
 	}
 	delete(missing, "*")
+
 	var ids []string
 	l := resourceLister{
 		h: h,
@@ -133,6 +138,7 @@ func (h *handler) selectForExport(r *request, wanted []string) ([]string, error)
 	if err := l.walk(); err != nil {
 		return nil, err
 	}
+
 	if len(missing) > 0 {
 		return nil, fault.At(fault.InvalidParameter, "resources", "The group has no resource '%.300s' that can be exported.",
 			slices.Min(slices.Collect(maps.Keys(missing))))
@@ -261,6 +267,7 @@ func (e *groupExport) declaration(x *exportedResource) schema.Tree {
 		always(out, sourcePath, fmt.Sprintf("[if(equals(toLower(%s), %s), null(), %s)]",
 			x.idExpression(), quoteLiteral(strings.ToLower(x.id.String())), source))
 	}
+
 	out["type"] = x.id.Type()
 	out["apiVersion"] = x.apiVersion()
 	out["name"] = strings.Join(x.id.Names(), "/")
@@ -269,6 +276,7 @@ func (e *groupExport) declaration(x *exportedResource) schema.Tree {
 	} else if strings.HasPrefix(first, "parameters") {
 		out["name"] = fmt.Sprintf("[concat(%s, %s)]", first, quoteLiteral("/"+strings.Join(x.id.Names()[1:], "/")))
 	}
+
 	var dependsOn []string
 	for _, other := range c.dependencies {
 		dependsOn = append(dependsOn, "["+other.idExpression()+"]")

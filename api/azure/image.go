@@ -97,6 +97,7 @@ func applyImage(i *gallery.Image, tree schema.Tree) error {
 	if _, err := parse(string(i.Ref.Image)); err != nil {
 		return invalidName(err)
 	}
+
 	p := members(tree, "properties")
 	i.Location = locationOf(tree)
 	i.Tags = tags(tree)
@@ -109,6 +110,7 @@ func applyImage(i *gallery.Image, tree schema.Tree) error {
 		i.OSType = text(p, "supportedOSType")
 		return nil
 	}
+
 	i.OSType, i.OSState = text(p, "osType"), text(p, "osState")
 	i.Identifier = gallery.Identifier{
 		Publisher: text(p, "identifier.publisher"),
@@ -122,6 +124,7 @@ func applyImage(i *gallery.Image, tree schema.Tree) error {
 		i.Features = append(i.Features,
 			gallery.Feature{Name: text(f, "name"), Value: text(f, "value"), StartsAtVersion: text(f, "startsAtVersion")})
 	}
+
 	i.Recommended = gallery.Recommended{VCPUs: boundsOf(p, "recommended.vCPUs"), Memory: boundsOf(p, "recommended.memory")}
 	i.DisallowedTypes = texts(p, "disallowed.diskTypes")
 	i.PurchasePlan = gallery.PurchasePlan{
@@ -173,6 +176,7 @@ func showImage(i gallery.Image) shown {
 		createdBy: i.CreatedBy,
 		updatedBy: i.UpdatedBy,
 	}.on(kept(i.Wire))
+
 	p := made(t, "properties")
 	set(p, "description", i.Description)
 	set(p, "eula", i.EULA)
@@ -183,6 +187,7 @@ func showImage(i gallery.Image) shown {
 		set(p, "supportedOSType", i.OSType)
 		return shown{tree: t, etag: i.ETag, location: i.Location}
 	}
+
 	set(p, "osType", i.OSType)
 	set(p, "osState", i.OSState)
 	p["identifier"] = map[string]any{"publisher": i.Identifier.Publisher, "offer": i.Identifier.Offer, "sku": i.Identifier.SKU}
@@ -192,6 +197,7 @@ func showImage(i gallery.Image) shown {
 	showFeatures(p, i.Features)
 	setBounds(p, "recommended.vCPUs", i.Recommended.VCPUs)
 	setBounds(p, "recommended.memory", i.Recommended.Memory)
+
 	if len(i.DisallowedTypes) > 0 || member(p, "disallowed.diskTypes") != nil {
 		always(p, "disallowed.diskTypes", anys(i.DisallowedTypes))
 	}
@@ -202,6 +208,7 @@ func showImage(i gallery.Image) shown {
 		set(plan, "product", i.PurchasePlan.Product)
 		p["purchasePlan"] = plan
 	}
+
 	p["provisioningState"] = stateSucceeded
 	return shown{tree: t, etag: i.ETag, location: i.Location}
 }

@@ -70,6 +70,7 @@ func (h *handler) managedDiskSource(r *request, p schema.Tree, s *gallery.Snapsh
 				"%s needs the create option %s, not %s.", m.name, m.option, option)
 		}
 	}
+
 	switch option {
 	case "Upload":
 		size := integer(creation, "uploadSizeBytes")

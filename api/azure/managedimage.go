@@ -37,6 +37,7 @@ func (h *handler) applyManagedImage(r *request, s *gallery.Snapshot, tree schema
 			return err
 		}
 	}
+
 	data := objects(tree, dataDisksPath)
 	fixed := fault.At(fault.PropertyChangeNotAllowed, dataDisksPath, "Data disks cannot be added or removed. Create another image.")
 	if len(data) != len(s.DataDisks) {
@@ -51,6 +52,7 @@ func (h *handler) applyManagedImage(r *request, s *gallery.Snapshot, tree schema
 			return err
 		}
 	}
+
 	return applyImageDisk(s, gallery.LUNOS, s.Size, members(tree, osDiskPath), osDiskPath)
 }
 

@@ -122,6 +122,7 @@ func (g *Registry) request(ctx context.Context, c Call) (*request, error) {
 	if !known {
 		return nil, fault.New(fault.AuthenticationFailed, "The call has no principal.")
 	}
+
 	body, err := json.Marshal(c.Body)
 	if err != nil {
 		return nil, err
@@ -134,12 +135,14 @@ func (g *Registry) request(ctx context.Context, c Call) (*request, error) {
 		Header: http.Header{},
 		Body:   io.NopCloser(bytes.NewReader(body)),
 	}
+
 	caller := resource.CallerOf(ctx)
 	caller.Principal, caller.RequestID = principal.Actor(), "" // the key of an enclosing request is not this write's
 	if c.RequestID != "" {
 		caller.RequestID = caller.Principal + "/" + c.RequestID
 		r.Header.Set(v1.RequestIDHeader, c.RequestID)
 	}
+
 	return &request{
 		Request:   r.WithContext(resource.WithCaller(ctx, caller)),
 		w:         noResponse{},

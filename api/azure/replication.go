@@ -83,6 +83,7 @@ func detailsOf(s gallery.RegionStatus, notes map[gallery.ReplicaKey]string, now 
 			parts = append(parts, fmt.Sprintf("replica %d is waiting for a node in the region", rep.Key.Slot))
 		}
 	}
+
 	if s.State == gallery.ReplicaCompleted {
 		return ""
 	}

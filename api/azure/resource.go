@@ -95,6 +95,7 @@ func (k kind) write(r *request) (answer, error) {
 		}
 	}
 	r.bodyLocation = locationOf(in)
+
 	status := http.StatusOK
 	w := r.newWrite(gallery.OperationUpdate, "")
 	method := r.Method
@@ -110,6 +111,7 @@ func (k kind) write(r *request) (answer, error) {
 		w.MustExist = true
 		method = http.MethodPatch // what the body omits comes back unchanged
 	}
+
 	after, err := k.update(r, w, func(before shown) (schema.Tree, error) {
 		if err := cond.check(before.etag); err != nil {
 			return nil, err
@@ -125,6 +127,7 @@ func (k kind) write(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	a := answer{status: status, body: r.render(k.schema, after), warning: w.Operation.Warning}.tagged(after.etag)
 	return r.accepted(a, w.Operation.ID, after.location), nil
 }

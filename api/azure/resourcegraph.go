@@ -36,6 +36,7 @@ func (h *handler) queryResourceGraph(r *request) (answer, error) {
 	if err := decodeBody(r, &in); err != nil {
 		return answer{}, err
 	}
+
 	match := communityQuery.FindStringSubmatch(in.Query)
 	if match == nil {
 		return answer{}, fault.At(fault.InvalidParameter, "query",
@@ -50,10 +51,12 @@ func (h *handler) queryResourceGraph(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	rows, err := h.communityRows(r, gallery.NormalizeRegion(match[1]))
 	if err != nil {
 		return answer{}, err
 	}
+
 	cursor := func(row schema.Tree) string { return text(row, "location") + " " + strings.ToLower(text(row, "name")) }
 	out := schema.Tree{"totalRecords": len(rows), "resultTruncated": "false", "facets": []any{}}
 	for len(rows) > 0 && cursor(rows[0]) <= after {

@@ -153,6 +153,7 @@ func (h *handler) listResources(r *request) (answer, error) {
 	if err != nil || after != "" && !strings.Contains(after, " ") {
 		return answer{}, badSkipToken()
 	}
+
 	l := resourceLister{
 		h:     h,
 		r:     r,
@@ -165,6 +166,7 @@ func (h *handler) listResources(r *request) (answer, error) {
 	if err := l.walk(); err != nil {
 		return answer{}, err
 	}
+
 	return firstPage(r, slices.Values(l.page), func(x keyedResource) string { return x.key },
 		func(x keyedResource) (any, error) { return x.show(), nil })
 }

@@ -183,6 +183,7 @@ func (h *handler) putRole(r *request) (answer, error) {
 	if !gallery.ValidID(id) {
 		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role definition must be a UUID.")
 	}
+
 	d := gallery.RoleDefinition{
 		ID:          gallery.RoleID(id),
 		Tenant:      h.tenantOf(r),
@@ -200,6 +201,7 @@ func (h *handler) putRole(r *request) (answer, error) {
 		}
 		d.AssignableScopes = append(d.AssignableScopes, scope)
 	}
+
 	for _, p := range in.Properties.Permissions {
 		d.Permissions = append(d.Permissions, gallery.Permission{
 			Actions:        p.Actions,
@@ -208,6 +210,7 @@ func (h *handler) putRole(r *request) (answer, error) {
 			NotDataActions: p.NotDataActions,
 		})
 	}
+
 	if _, builtIn := rbac.BuiltInByID(string(d.ID)); builtIn {
 		return answer{}, fault.New(fault.OperationNotAllowed, "The built-in role '%s' cannot be changed.", d.ID)
 	}
@@ -215,6 +218,7 @@ func (h *handler) putRole(r *request) (answer, error) {
 	if err := role.ValidateCustom(); err != nil {
 		return answer{}, err
 	}
+
 	w, _, err := h.writableRole(r, "Microsoft.Authorization/roleDefinitions/write")
 	if err != nil {
 		return answer{}, err
@@ -303,6 +307,7 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	tenant := h.tenantOf(r) // "" at the root, whose readers see all
 	_, exact := f.has("atscope")
 	principal, byPrincipal := f.equal("principalId")
@@ -310,6 +315,7 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 		principal = id
 		byPrincipal = true
 	}
+
 	kept := all[:0:0]
 	for _, a := range all {
 		above := rbac.Covers(a.Scope, r.scope)
@@ -320,6 +326,7 @@ func (h *handler) listAssignments(r *request) (answer, error) {
 		}
 		kept = append(kept, a)
 	}
+
 	return paged(r, kept, func(a gallery.RoleAssignment) string { return string(a.ID) }, func(a gallery.RoleAssignment) (any, error) {
 		out := showAssignment(a)
 		if strings.EqualFold(r.URL.Query().Get("$expand"), "principalName") {
@@ -384,6 +391,7 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 	if !gallery.ValidID(id) {
 		return answer{}, fault.At(fault.InvalidParameter, "name", "The name of a role assignment must be a UUID.")
 	}
+
 	role := gallery.RoleID(strings.ToLower(p.Role[strings.LastIndexByte(p.Role, '/')+1:]))
 	all, _, err := h.roles(r)
 	if err != nil {
@@ -393,6 +401,7 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 		return answer{}, fault.At(fault.RoleDefinitionNotFound, "properties.roleDefinitionId",
 			"The specified role definition with id '%s' does not exist.", role)
 	}
+
 	if err := rbac.ValidateScope(r.scope); err != nil {
 		return answer{}, err
 	}
@@ -401,6 +410,7 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 		return answer{}, fault.At(fault.PrincipalNotFound, "properties.principalId",
 			"The principal '%s' does not exist in this cluster.", p.Principal)
 	}
+
 	was, missing := h.assignment(r)
 	w, err := r.conditional(was.ETag)
 	if err != nil {
@@ -421,6 +431,7 @@ func (h *handler) putAssignment(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	status := http.StatusCreated
 	if missing == nil {
 		status = http.StatusOK

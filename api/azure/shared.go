@@ -70,6 +70,7 @@ func consumerRoute(kind gallery.SharedKind, path string, serve func(consumer) (a
 			if to != "" && !strings.EqualFold(to, "tenant") {
 				return answer{}, fault.At(fault.InvalidParameter, "sharedTo", "The value '%.40s' must be 'tenant' or omitted.", to)
 			}
+
 			name := gallery.SharedName{Kind: kind, Name: r.vars["name"]}
 			c := consumer{
 				request:  r,
@@ -77,6 +78,7 @@ func consumerRoute(kind gallery.SharedKind, path string, serve func(consumer) (a
 				query:    resource.SharedQuery{Region: region, Subscription: r.sub()},
 				ref:      gallery.SharedRef{Gallery: name, Image: r.vars["image"], Version: r.vars["version"]},
 			}
+
 			a, err := serve(c)
 			switch {
 			case !errors.Is(err, gallery.ErrNotFound):

@@ -65,12 +65,14 @@ func decodeSharingUpdate(r *request) (gallery.SharingUpdate, error) {
 	if err := decodeBody(r, &in); err != nil {
 		return gallery.SharingUpdate{}, err
 	}
+
 	u := gallery.SharingUpdate{Operation: in.OperationType, Community: in.CommunityGalleryInfo}
 	for _, op := range []gallery.SharingOperation{gallery.ShareAdd, gallery.ShareRemove, gallery.ShareReset, gallery.ShareEnableCommunity} {
 		if strings.EqualFold(string(op), string(in.OperationType)) {
 			u.Operation = op
 		}
 	}
+
 	for i, group := range in.Groups {
 		for _, id := range group.IDs {
 			switch id = strings.ToLower(id); {
@@ -179,10 +181,12 @@ func (h *handler) updateGallery(r *request, w resource.Write, e edit) (shown, er
 		}
 		return err
 	})
+
 	if r.writeRefusal == nil {
 		g, err := h.o.Services.Galleries.UpdateGallery(r.Context(), r.galleryRef(), w, change)
 		return showGallery(g), err
 	}
+
 	g, err := h.o.Services.Galleries.UpdateGallery(r.Context(), r.galleryRef(), w, func(g *gallery.Gallery) error {
 		if g.ETag == 0 {
 			return r.writeRefusal
@@ -197,6 +201,7 @@ func (h *handler) updateGallery(r *request, w resource.Write, e edit) (shown, er
 		g.Sharing = changed.Sharing
 		return nil
 	})
+
 	s := showGallery(g)
 	s.tree = permissionsOnly(s.tree) // the right to share does not include reading
 	return s, err

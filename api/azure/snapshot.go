@@ -130,6 +130,7 @@ func showSnapshot(s resource.Snapshot) shown {
 	if members(p, "creationData")["createOption"] == nil {
 		always(p, "creationData.createOption", "Upload")
 	}
+
 	sku := made(t, "sku")
 	sku["name"] = orDefault(s.SKU, "Standard_LRS")
 	sku["tier"] = "Standard"
@@ -140,6 +141,7 @@ func showSnapshot(s resource.Snapshot) shown {
 	set(p, "diskSizeBytes", s.Content.Size)
 	setDate(p, "timeCreated", s.Created)
 	set(p, "uniqueId", s.UniqueID)
+
 	p["provisioningState"] = string(s.State)
 	if text(p, "creationData.createOption") == "CopyStart" {
 		p["completionPercent"] = int64(0)
@@ -147,6 +149,7 @@ func showSnapshot(s resource.Snapshot) shown {
 			p["completionPercent"] = int64(100)
 		}
 	}
+
 	p["diskState"] = "Unattached"
 	if len(s.Access) > 0 {
 		p["diskState"] = "ActiveSAS"
@@ -221,6 +224,7 @@ func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, erro
 	if in.GuestState {
 		return answer{}, unsupported("getSecureVMGuestStateSAS", "disks have no VM guest state")
 	}
+
 	grant := h.o.Services.Snapshots.GrantAccess
 	if of == gallery.ManagedDisk && strings.EqualFold(in.Access, "Write") {
 		if err := h.o.Access.Check(r.Context(), diskAction+"/write", r.resource()); err != nil {
@@ -231,11 +235,13 @@ func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, erro
 		return answer{}, fault.At(fault.InvalidParameter, "access",
 			"The access level must be Read, or Write for a managed disk that was created for upload.")
 	}
+
 	life := time.Duration(in.Duration) * time.Second
 	if in.Duration < int64(minAccess/time.Second) || in.Duration > int64(maxAccess/time.Second) {
 		return answer{}, fault.At(fault.InvalidParameter, "durationInSeconds",
 			"The duration must be %d to %d seconds.", int64(minAccess/time.Second), int64(maxAccess/time.Second))
 	}
+
 	s, err := h.o.Services.Snapshots.Snapshot(r.Context(), r.snapshotRef(of))
 	if err != nil {
 		return answer{}, err
@@ -243,6 +249,7 @@ func (h *handler) beginAccess(r *request, of gallery.SnapshotKind) (answer, erro
 	if s.Disk == "" && !s.AwaitsUpload() {
 		return answer{}, fault.New(fault.Conflict, "The %s has no data: its creation is in progress or has failed.", of.Noun())
 	}
+
 	w := resource.Write{Operation: r.started(gallery.OperationAccess, r.path, s.Location)}
 	path, err := grant(r.Context(), r.snapshotRef(of), life, w)
 	if err != nil {

@@ -121,6 +121,7 @@ func (h *handler) softDeletedRoute(a artifact) route {
 				return answer{}, err
 			}
 			all = readable(r, all, func(d gallery.DeletedVersion) string { return d.Version.Scope() })
+
 			cursor := func(d gallery.DeletedVersion) string { return versionCursor(&d.Version) }
 			return paged(r, all, cursor, func(d gallery.DeletedVersion) (any, error) {
 				name := d.Version.Ref.Version.String()

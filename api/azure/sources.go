@@ -28,6 +28,7 @@ func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.I
 	if a.kind == gallery.ArtifactApplication {
 		return h.packageSources(tree, v)
 	}
+
 	storage := members(tree, storagePath)
 	for _, name := range []string{"source.id", "source.communityGalleryImageId"} {
 		if text(storage, name) != "" {
@@ -38,6 +39,7 @@ func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.I
 		return fault.At(fault.InvalidParameter, storagePath+".source.virtualMachineId",
 			"Virtual machines are not supported as a source; use a gallery image version or snapshots.")
 	}
+
 	if err := checkDistinctSources(storage); err != nil {
 		return err
 	}
@@ -51,6 +53,7 @@ func (h *handler) sources(r *request, a artifact, tree schema.Tree, v *gallery.I
 			return err
 		}
 	}
+
 	slices.SortFunc(v.Disks, func(a, b gallery.VersionDisk) int { return a.LUN - b.LUN })
 	slices.SortFunc(v.Imports, func(a, b gallery.DiskImport) int { return a.LUN - b.LUN })
 	return nil
@@ -121,6 +124,7 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 	id := text(disk, "source.id")
 	uri := text(disk, "source.uri")
 	account := text(disk, "source.storageAccountId")
+
 	switch {
 	case uri != "":
 		account = cmp.Or(account, id) // older clients put the account here
@@ -145,6 +149,7 @@ func (h *handler) diskSource(r *request, disk schema.Tree, lun int, at string, v
 			return fault.At(fault.InvalidParameter, at+".id",
 				"The source has %d disks. Set it as storageProfile.source.id, or use a snapshot.", len(src.Disks))
 		}
+
 		// Copies of one resource share a disk, and a version can have each disk once. The import shares the chunks.
 		repeated := slices.ContainsFunc(v.Disks, func(d gallery.VersionDisk) bool { return d.Disk == src.Disks[0].Disk })
 		if src.Foreign || repeated {

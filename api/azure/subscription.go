@@ -115,6 +115,7 @@ func (h *handler) provider(r *request, i int) (map[string]any, error) {
 	for _, region := range regions {
 		locations = append(locations, string(region.Name))
 	}
+
 	p := provided[i]
 	types := []any{}
 	var names []string
@@ -123,6 +124,7 @@ func (h *handler) provider(r *request, i int) (map[string]any, error) {
 			names = append(names, name)
 		}
 	}
+
 	for _, t := range append(names, p.types...) {
 		versions := typeVersions[p.namespace]
 		if t == "snapshots" || t == "diskEncryptionSets" {
@@ -132,6 +134,7 @@ func (h *handler) provider(r *request, i int) (map[string]any, error) {
 		types = append(types, map[string]any{"resourceType": t, "locations": locations, "apiVersions": anys(versions),
 			"defaultApiVersion": min(versions[0], maxDefaultAPIVersion), "capabilities": "SupportsTags, SupportsLocation"})
 	}
+
 	out := map[string]any{"namespace": p.namespace, "resourceTypes": types}
 	if r.sub() != "" { // at the tenant scope, a provider has no registration
 		out["id"] = r.sub().Scope() + "/providers/" + p.namespace

@@ -65,6 +65,7 @@ func (h *handler) changeTags(r *request) (answer, error) {
 	if r.Method == http.MethodPut {
 		in.Operation = "Replace"
 	}
+
 	k, of, err := h.tagged(r)
 	if err != nil {
 		return answer{}, err
@@ -73,6 +74,7 @@ func (h *handler) changeTags(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, err
 	}
+
 	w := of.newWrite(gallery.OperationUpdate, "")
 	w.MustExist = true
 	after, err := k.update(of, w, func(before shown) (schema.Tree, error) {
@@ -84,6 +86,7 @@ func (h *handler) changeTags(r *request) (answer, error) {
 	if err != nil {
 		return answer{}, of.explain(err)
 	}
+
 	if r.Method == http.MethodDelete {
 		return empty(http.StatusOK), nil
 	}

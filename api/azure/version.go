@@ -262,6 +262,7 @@ func showPublishing(p schema.Tree, v resource.Version) {
 	for _, t := range objects(p, "targetRegions") {
 		wire[gallery.NormalizeRegion(text(t, "name"))] = t
 	}
+
 	var targets []any
 	given := map[gallery.RegionName]gallery.TargetRegion{}
 	for _, t := range v.Publishing.TargetRegions {
@@ -283,6 +284,7 @@ func showPublishing(p schema.Tree, v resource.Version) {
 		showEncryption(o, t.Region, v.Encryption)
 		targets = append(targets, map[string]any(o))
 	}
+
 	p["targetRegions"] = targets
 	delete(p, "targetExtendedLocations") // stored without effect by earlier releases
 	p["replicaCount"] = int64(max(v.Publishing.ReplicaCount, 1))
@@ -307,6 +309,7 @@ func showStorage(s schema.Tree, v resource.Version) {
 		wire[int(integer(d, "lun"))] = d
 	}
 	delete(s, "dataDiskImages")
+
 	var data []any
 	for i, d := range v.Disks {
 		size := d.SizeBytes
@@ -327,6 +330,7 @@ func showStorage(s schema.Tree, v resource.Version) {
 		showDisk(o, d, gib)
 		data = append(data, map[string]any(o))
 	}
+
 	for lun, o := range wire { // a disk that is still being imported has only what the client wrote
 		if len(v.Imports) > 0 && !slices.ContainsFunc(v.Disks, func(d gallery.VersionDisk) bool { return d.LUN == lun }) {
 			data = append(data, map[string]any(o))
@@ -335,6 +339,7 @@ func showStorage(s schema.Tree, v resource.Version) {
 	slices.SortFunc(data, func(a, b any) int {
 		return int(integer(a.(map[string]any), "lun") - integer(b.(map[string]any), "lun"))
 	})
+
 	if len(data) > 0 {
 		s["dataDiskImages"] = data
 	}

@@ -109,6 +109,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 		}
 		k.body = b
 	}
+
 	tries := int64(c.Nodes())
 	if k.pin {
 		tries = 1
@@ -121,6 +122,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 		if c.isRemote(start+i) && !c.isRemote(start) && c.onlyBusy(errors.Join(failed.network...)) {
 			continue // downloads would follow to the other region, although this one is only busy
 		}
+
 		base := c.base(start + i)
 		if err := h.paused(base.Host); worthAnotherAddress(err) {
 			failed.responses = append(failed.responses, err)
@@ -128,6 +130,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 		} else if err != nil {
 			return nil, err
 		}
+
 		resp, sent, err := c.try(ctx, base, k)
 		if err != nil {
 			h.note(base.Host, err)
@@ -139,6 +142,7 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 			}
 			continue
 		}
+
 		err = c.checkResponse(ctx, base, k, resp)
 		h.note(base.Host, err)
 		h.lost = h.lost || isWrite && errors.Is(err, gallery.ErrUnknownOutcome)
@@ -181,6 +185,7 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 	if err != nil {
 		return nil, false, err
 	}
+
 	if k.body != nil {
 		req.Body = io.NopCloser(bytes.NewReader(k.body))
 		req.ContentLength = int64(len(k.body))
@@ -191,12 +196,14 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 			req.Header.Set("Content-Type", "application/octet-stream")
 		}
 	}
+
 	for h, v := range k.header {
 		req.Header.Set(h, v)
 	}
 	if httpclient.IsDeferrable(ctx) {
 		req.Header.Set(httpclient.DeferrableHeader, "1")
 	}
+
 	required := c.seen.required(k)
 	req.Header.Set(v1.MinPositionHeader, required.String())
 	if resp, err = c.send(req, k); err == nil {
@@ -211,6 +218,7 @@ func (c *Client) checkResponse(ctx context.Context, base *url.URL, k call, resp 
 		return c.checkSuccess(ctx, base, k, resp)
 	}
 	defer resp.Body.Close()
+
 	var e v1.ErrorBody
 	b, err := io.ReadAll(io.LimitReader(resp.Body, 64<<10))
 	isJSON := strings.HasPrefix(resp.Header.Get("Content-Type"), "application/json")
@@ -220,6 +228,7 @@ func (c *Client) checkResponse(ctx context.Context, base *url.URL, k call, resp 
 	if !isJSON || json.Unmarshal(b, &e) != nil {
 		e = v1.ErrorBody{}
 	}
+
 	old := fromOldNode(resp, e.Error)
 	var arm struct{ Error fault.Fault }
 	switch {
@@ -232,6 +241,7 @@ func (c *Client) checkResponse(ctx context.Context, base *url.URL, k call, resp 
 	default:
 		err = v1.ToGallery(e.Error)
 	}
+
 	if old {
 		return oldNodeError{err}
 	}

@@ -97,12 +97,14 @@ func New(o Options) (*Client, error) {
 	if o.TokenSource == nil {
 		o.TokenSource = func() string { return o.Token }
 	}
+
 	c := &Client{zone: o.Zone, token: o.TokenSource, agent: o.Agent, subscription: o.Subscription, resourceGroup: o.ResourceGroup}
 	c.retrier.timeout = o.RetryTimeout
 	c.retrier.notifier = o.Notifier
 	c.stallTimeout = cmp.Or(max(o.StallTimeout, 0), stallTimeout)
 	c.given = len(o.Addresses)
 	c.region = o.Region
+
 	for _, a := range slices.Concat(o.Addresses, o.Fallbacks) {
 		u, err := parseAddress(a)
 		if err != nil {
@@ -115,6 +117,7 @@ func New(o Options) (*Client, error) {
 		return nil, err
 	}
 	c.addresses.Store(list)
+
 	var roots *x509.CertPool
 	if o.CAPEM != "" {
 		c.ownCAs, roots = []byte(o.CAPEM), x509.NewCertPool()
@@ -130,6 +133,7 @@ func New(o Options) (*Client, error) {
 			return nil, fmt.Errorf("CA certificate %s: contains no certificate", o.CACert)
 		}
 	}
+
 	c.transport.dial = o.Dial
 	c.transport.idleTimeout = o.IdleTimeout
 	c.transport.trust(roots)

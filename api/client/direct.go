@@ -93,10 +93,12 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 	if len(links.Ranges) == 0 {
 		return nil // these chunks cannot be read directly, but others may be
 	}
+
 	store, err := d.stores.Of(links.Origin, links.CA, links.Insecure)
 	if err != nil {
 		return d.recordResult(ctx, err, maxFailures)
 	}
+
 	expires := requested.Add(time.Duration(links.Seconds) * time.Second)
 	for _, r := range links.Ranges {
 		if d.paused() || time.Now().After(expires) {
@@ -106,6 +108,7 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 		if own != nil {
 			return own
 		}
+
 		if ranged.Overloaded(err) {
 			inflight.SlotOf(ctx).Request.Overloaded()
 		}

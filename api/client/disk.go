@@ -80,6 +80,7 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 			if answered && d.c.isRemote(start+i) && !d.c.isRemote(start) {
 				continue
 			}
+
 			err := fn(start + i)
 			d.c.dropConnectionsAfter(err)
 			switch {
@@ -101,12 +102,14 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 				return err
 			}
 		}
+
 		if silent == nil {
 			return lacking
 		}
 		if round > 1 && time.Since(*progress) >= retryTimeout {
 			return silent
 		}
+
 		if notifier := d.c.retrier.notifier; notifier != nil && time.Since(*progress) >= noticeDelay && !d.announced.Swap(true) {
 			notifier.Notef("retrying for up to %v: %v", retryTimeout, silent)
 		}

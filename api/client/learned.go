@@ -124,6 +124,7 @@ func (c *Client) Learn(cluster v1.Connection, retired []string) error {
 	if err != nil {
 		return err
 	}
+
 	roots := x509.NewCertPool()
 	if c.ownCAs == nil {
 		if system, err := x509.SystemCertPool(); err == nil {
@@ -139,6 +140,7 @@ func (c *Client) Learn(cluster v1.Connection, retired []string) error {
 		return errors.New("the cluster's CAs must be certificates in PEM")
 	}
 	c.transport.trust(roots)
+
 	current := c.base(c.current.Load())
 	var home []*url.URL
 	if !cluster.Own {

@@ -182,6 +182,7 @@ func (p *publishing) open(ctx context.Context) (err error) {
 		}
 		p.Remote = p.c.Remote(p.request.ID)
 	}
+
 	if p.upload.State != "Completed" {
 		if p.upload, err = p.c.ResumeUpload(ctx, p.request); err != nil {
 			return err
@@ -195,6 +196,7 @@ func (p *publishing) open(ctx context.Context) (err error) {
 			}
 		}
 	}
+
 	if p.upload.State == "Completed" {
 		return errCompleted
 	}

@@ -43,6 +43,7 @@ func (r *retrier) run(ctx context.Context, op string, attempt func(*history) err
 	maybe := false // an attempt had an unknown outcome; for ARM, that includes reads during an election
 	var outage time.Time
 	stalled := false
+
 	for {
 		err := attempt(&h)
 		if !stalled && errors.Is(err, httpclient.ErrStalled) { // the wait must not use up the time for a new connection
@@ -51,6 +52,7 @@ func (r *retrier) run(ctx context.Context, op string, attempt func(*history) err
 		}
 		unknown := errors.Is(err, gallery.ErrUnknownOutcome)
 		maybe = maybe || unknown
+
 		var deadline time.Time // zero if the call is not repeated
 		switch unavailable := errors.Is(err, gallery.ErrUnavailable); {
 		case maybe && Misconfigured(err):
@@ -70,6 +72,7 @@ func (r *retrier) run(ctx context.Context, op string, attempt func(*history) err
 			}
 			deadline = outage.Add(r.timeout)
 		}
+
 		wait := h.wait()
 		again := time.Until(deadline) > wait
 		if again && !announced && time.Since(began)+wait >= noticeDelay && time.Until(deadline) > time.Second && ctx.Err() == nil {
@@ -79,6 +82,7 @@ func (r *retrier) run(ctx context.Context, op string, attempt func(*history) err
 		if again && backoff.Sleep(ctx, max(wait, retryInterval)) == nil {
 			continue
 		}
+
 		switch {
 		case h.lost && !unknown:
 			return &gallery.Error{

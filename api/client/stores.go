@@ -90,6 +90,7 @@ func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn
 		return err
 	}
 	defer resp.Body.Close()
+
 	s := bufio.NewScanner(resp.Body)
 	s.Buffer(make([]byte, 64<<10), maxEvent)
 	for s.Scan() {
@@ -109,6 +110,7 @@ func (c *Client) Check(ctx context.Context, region string, r v1.CheckRequest, fn
 			return nil
 		}
 	}
+
 	return &gallery.Error{
 		Kind:     gallery.ErrUnavailable,
 		Op:       "verify",

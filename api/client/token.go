@@ -61,6 +61,7 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 	req.Header.Set("Content-Type", "application/x-www-form-urlencoded")
 	req.Body = io.NopCloser(strings.NewReader(form))
 	req.ContentLength = int64(len(form))
+
 	k := call{method: post, path: req.URL.Path, body: []byte(form)}
 	resp, err := c.send(req, k)
 	if err != nil {
@@ -68,6 +69,7 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 	}
 	defer resp.Body.Close()
 	defer func() { err = withRetryAfter(resp, err) }()
+
 	var out struct {
 		Token       string `json:"access_token"`
 		ExpiresIn   int32  `json:"expires_in"`
@@ -79,6 +81,7 @@ func (c *Client) requestTokenFrom(ctx context.Context, node int64, form string) 
 		return "", time.Time{}, brokenResponse(k, err)
 	}
 	err = json.Unmarshal(body, &out)
+
 	switch {
 	case resp.StatusCode/100 == 2 && out.Token == "":
 		return "", time.Time{}, foreignResponse(k, resp)

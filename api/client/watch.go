@@ -129,10 +129,12 @@ func (w *watcher) poll(ctx context.Context) error {
 		return err
 	}
 	w.heard = time.Now()
+
 	var events []v1.Event
 	if w.polled == nil || w.stale != (status.StateAge > 0) {
 		events = append(events, v1.Event{Type: "hello", StateAge: status.StateAge})
 	}
+
 	polled := map[string]bool{}
 	present := map[string]bool{}
 	for _, v := range status.Versions {
@@ -152,6 +154,7 @@ func (w *watcher) poll(ctx context.Context) error {
 			events = append(events, v1.Event{Type: "deleted", Key: key})
 		}
 	}
+
 	w.polled = polled
 	for _, e := range events {
 		if err := w.emit(e); err != nil {
@@ -203,6 +206,7 @@ func (c *Client) Events(ctx context.Context, version string, fn func(v1.Event) e
 		return err
 	}
 	defer resp.Body.Close()
+
 	s := bufio.NewScanner(resp.Body)
 	s.Buffer(make([]byte, 64<<10), maxEvent)
 	for s.Scan() {
@@ -218,6 +222,7 @@ func (c *Client) Events(ctx context.Context, version string, fn func(v1.Event) e
 			return err
 		}
 	}
+
 	if err := errors.Join(s.Err(), ctx.Err()); err != nil {
 		return err
 	}

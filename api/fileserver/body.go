@@ -100,11 +100,13 @@ func (w *bodyWriter) sendBlocks(length int64, read FrameReader, send func(*block
 		}
 		b.length, b.frames, b.err = read(b.buffer[:size], off)
 	}
+
 	var reading sync.WaitGroup
 	defer reading.Wait()
 	defer s.convoys.leave(w)
 	current := new(block)
 	next := new(block)
+
 	for ahead := false; off < end && err == nil; {
 		began := time.Now()
 		reading.Wait()
@@ -117,6 +119,7 @@ func (w *bodyWriter) sendBlocks(length int64, read FrameReader, send func(*block
 		if w.readErr != nil {
 			return w.readErr
 		}
+
 		off += int64(current.length)
 		ahead = off < end && 2*maxBuffer*s.downloads.Held() <= bufferBudget
 		if ahead {
@@ -124,6 +127,7 @@ func (w *bodyWriter) sendBlocks(length int64, read FrameReader, send func(*block
 		} else {
 			next.buffer = nil
 		}
+
 		if err = send(current); s.convoys.advance(w, off) && off < end {
 			time.Sleep(min(time.Since(began)/pauseShare, maxPause))
 		}

@@ -48,6 +48,7 @@ func (h *Handler) content(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	disk := chunks.Version{
 		Gallery: r.PathValue("g"),
 		Image:   r.PathValue("i"),
@@ -59,6 +60,7 @@ func (h *Handler) content(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
+
 	exists := source.Check
 	source.Check = func() error { return cmp.Or(h.stillAllowed(ctx), exists()) }
 	d, err := h.o.Server.Open(w, r, source)
@@ -67,6 +69,7 @@ func (h *Handler) content(w http.ResponseWriter, r *http.Request) error {
 	}
 	defer d.Close()
 	d.Name = name
+
 	if !wantsChecksum {
 		return d.Send()
 	}

@@ -134,6 +134,7 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 	if source.Caller != nil {
 		ctx = authn.With(ctx, *source.Caller)
 	}
+
 	owner := respond.OwnerOf(ctx)
 	limiters := []*admission.Limiter{s.downloads}
 	if source.Anonymous { // anyone can send these, so they must not use up the tenant's share of anything
@@ -142,6 +143,7 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 	} else if _, ok := authn.From(ctx); !ok {
 		owner = admission.Owner{Tenant: string(source.Tenant), User: source.ID}
 	}
+
 	d := &Download{server: s, source: source}
 	d.Writer, d.request = respond.Watch(w, r.WithContext(ctx), owner)
 	ctx = d.request.Context()
@@ -151,6 +153,7 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 			d.Close()
 		}
 	}()
+
 	for _, limiter := range limiters {
 		slot, err := limiter.Acquire(ctx, admission.RequestFor(ctx, 1))
 		if errors.Is(err, admission.ErrBusy) {
@@ -161,6 +164,7 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 		}
 		d.slots = append(d.slots, slot)
 	}
+
 	if err := d.check(); err != nil {
 		return nil, err
 	}
@@ -168,6 +172,7 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 	if err != nil {
 		return nil, err
 	}
+
 	audit.Download(ctx, source.Type, source.ID)
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.Header().Set("Cache-Control", "private, no-cache")
@@ -200,6 +205,7 @@ func (d *Download) Send() error {
 	if d.ReadFrames != nil {
 		header.Add("Vary", "Accept-Encoding, User-Agent")
 	}
+
 	out := &bodyWriter{ResponseWriter: d.Writer, download: d, encoding: d.encoding(), file: io.NewSectionReader(d, 0, d.Size)}
 	http.ServeContent(out, r, "", d.Modified, out.file)
 	if out.readErr != nil && out.held != 0 {
@@ -208,6 +214,7 @@ func (d *Download) Send() error {
 		}
 		return asReadFailure(out.readErr)
 	}
+
 	out.sendHeader()
 	if out.readErr != nil {
 		if r.Context().Err() == nil { // the path is not logged, because it can be a secret

@@ -26,6 +26,7 @@ func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error
 	if s.conf.Endpoint.AuthURL == "" {
 		return "", errors.New("the OIDC provider does not support browser login; use --device")
 	}
+
 	redirect := url.URL{Scheme: "http", Host: "127.0.0.1", Path: callbackPath}
 	if s.redirect != nil {
 		redirect = *s.redirect
@@ -34,11 +35,13 @@ func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error
 	if err != nil {
 		return "", fmt.Errorf("listen for the browser: %w", err)
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, browserTime)
 	defer cancel()
 	redirect.Host = net.JoinHostPort(redirect.Hostname(), strconv.Itoa(l.Addr().(*net.TCPAddr).Port))
 	target, pending := s.Authorize(redirect.String())
 	back := &callback{path: cmp.Or(redirect.Path, "/"), state: pending.State, answer: make(chan answer, 1)}
+
 	srv := &http.Server{Handler: back, ReadHeaderTimeout: 10 * time.Second, MaxHeaderBytes: 32 << 10}
 	done := make(chan struct{})
 	go func() {
@@ -54,6 +57,7 @@ func (s *Session) Browser(ctx context.Context, show func(Prompt)) (string, error
 		}
 		<-done
 	}()
+
 	show(Prompt{URL: target})
 	select {
 	case a := <-back.answer:

@@ -67,6 +67,7 @@ func BeginWithProxy(ctx context.Context, i Issuer, proxy func(*http.Request) (*u
 		return nil, err
 	}
 	s := &Session{issuer: i, http: cl}
+
 	var d document
 	if err := s.get(ctx, strings.TrimRight(i.URL, "/")+"/.well-known/openid-configuration", &d); err != nil {
 		return nil, err
@@ -79,6 +80,7 @@ func BeginWithProxy(ctx context.Context, i Issuer, proxy func(*http.Request) (*u
 			return nil, fmt.Errorf("issuer %s: the discovery document has an endpoint that is not an https URL", i.URL)
 		}
 	}
+
 	s.supportedScopes = d.Scopes
 	s.conf = oauth2.Config{
 		ClientID:     i.ClientID,

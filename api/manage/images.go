@@ -113,6 +113,7 @@ func replaceImage(i *gallery.Image, in v1.Image) error {
 	i.HyperVGeneration = cmp.Or(generation(in.HyperVGeneration), i.HyperVGeneration)
 	i.Architecture = cmp.Or(architecture(in.Architecture), i.Architecture)
 	i.EndOfLife = time.Time{}
+
 	patch := v1.ImagePatch{
 		Description:          &in.Description,
 		EndOfLife:            in.EndOfLife,
@@ -126,6 +127,7 @@ func replaceImage(i *gallery.Image, in v1.Image) error {
 		PrivacyStatementURI:  in.PrivacyStatementURI,
 		ReleaseNoteURI:       in.ReleaseNoteURI,
 	}
+
 	if in.Features != nil {
 		patch.Features = &in.Features
 	}
@@ -186,6 +188,7 @@ func patchDefaults(i *gallery.Image, p v1.ImagePatch) error {
 			})
 		}
 	}
+
 	switch id := p.DefaultEncryptionSet; {
 	case id == nil:
 	case *id == "":

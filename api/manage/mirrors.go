@@ -113,6 +113,7 @@ func toMirror(m resource.Mirror) v1.Mirror {
 		Waiting:        m.Waiting,
 		OfferedRevoked: m.OffersRevoked,
 	}
+
 	if s.Offered != nil {
 		out.Offered = s.Offered.String()
 	}
@@ -120,6 +121,7 @@ func toMirror(m resource.Mirror) v1.Mirror {
 		out.Version = s.Last.Version.String()
 		out.Checksum = s.Last.Checksum
 	}
+
 	switch {
 	case m.Waiting != "":
 		out.State = v1.MirrorWaiting

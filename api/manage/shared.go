@@ -25,12 +25,14 @@ func (h *Handler) ListCatalog(r *http.Request) (out v1.List[v1.CatalogImage], er
 	if kind != gallery.SharedDirect && kind != gallery.SharedCommunity {
 		return out, &gallery.Error{Kind: gallery.ErrNotFound, Resource: r.URL.Path, Message: "the catalogs are shared and community"}
 	}
+
 	_, q, _ := sharedRequest(r)
 	q.Listing = true
 	galleries, err := h.s.Sharing.SharedGalleries(ctx, kind, q)
 	if err != nil {
 		return out, err
 	}
+
 	var all []v1.CatalogImage
 	for _, g := range galleries {
 		images, err := h.s.Sharing.SharedImages(ctx, gallery.SharedRef{Gallery: g.Name}, q)

@@ -42,6 +42,7 @@ func (h *Handler) AddSignature(r *http.Request, in v1.Signature) (out v1.Signatu
 	if err != nil {
 		return out, &gallery.Error{Kind: gallery.ErrInvalid, Field: "bundle", Message: err.Error()}
 	}
+
 	version, err := h.s.Galleries.Version(r.Context(), ref)
 	if err != nil {
 		return out, err
@@ -53,12 +54,14 @@ func (h *Handler) AddSignature(r *http.Request, in v1.Signature) (out v1.Signatu
 			Message:  "its disks have not been imported; run loggia wait, then sign it",
 		}
 	}
+
 	var actions v1.AppActions
 	if version.App != nil {
 		if actions, err = h.GetAppActions(r); err != nil {
 			return out, err
 		}
 	}
+
 	own := strings.ToLower(ref.ImageRef.String())
 	name := cmp.Or(strings.ToLower(in.SignedAs), own)
 	statement, err := toVersion(version).Statement(name, actions.CustomActions)
@@ -74,6 +77,7 @@ func (h *Handler) AddSignature(r *http.Request, in v1.Signature) (out v1.Signatu
 				"sign the exact output of loggia sign --print-statement", name, ref.Version),
 		}
 	}
+
 	if name == own {
 		name = ""
 	}

@@ -55,6 +55,7 @@ func replaceSources(v *gallery.ImageVersion, in v1.Version) error {
 			return gallery.VersionDisk{LUN: d.LUN, Disk: gallery.DiskID(d.Disk), HostCaching: d.HostCaching}
 		})
 	}
+
 	var imports []gallery.DiskImport
 	for n, i := range in.Imports {
 		if strings.Contains(i.Account, "/") {
@@ -74,6 +75,7 @@ func replaceSources(v *gallery.ImageVersion, in v1.Version) error {
 			imports = append(imports, gallery.DiskImport{LUN: i.LUN, Import: source})
 		}
 	}
+
 	if len(imports) > 0 {
 		v.Imports = imports
 	}

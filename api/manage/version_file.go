@@ -69,6 +69,7 @@ func (h *Handler) receiveFile(w http.ResponseWriter, r *http.Request) (v1.Versio
 	if err != nil {
 		return version, nil, err
 	}
+
 	limit := h.o.Files.MaxFileSize()
 	if limit == 0 {
 		limit = math.MaxInt64
@@ -81,6 +82,7 @@ func (h *Handler) receiveFile(w http.ResponseWriter, r *http.Request) (v1.Versio
 				"the file has %d bytes, and imports.max_size allows %d; use loggia publish", r.ContentLength, limit),
 		}
 	}
+
 	if version, err = h.planVersion(r, version); err != nil {
 		return version, nil, err
 	}
@@ -88,6 +90,7 @@ func (h *Handler) receiveFile(w http.ResponseWriter, r *http.Request) (v1.Versio
 	if version.Location != string(resource.CallerOf(r.Context()).Region) {
 		template.Location = version.Location
 	}
+
 	uploads, err := h.o.Files.Ingest(r.Context(), template, options, respond.Body(w, r, limit), r.ContentLength)
 	for n, upload := range uploads {
 		version.Disks = append(version.Disks, v1.Disk{LUN: gallery.LUNOS + n, Disk: upload.Disk})
@@ -109,6 +112,7 @@ func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error
 			Message:  "this route takes disk images; use loggia app publish for an application",
 		}
 	}
+
 	image, err := h.s.Galleries.Image(ctx, ref.ImageRef)
 	if err != nil {
 		return in, err
@@ -125,12 +129,14 @@ func (h *Handler) planVersion(r *http.Request, in v1.Version) (v1.Version, error
 			return in, err
 		}
 	}
+
 	in.Disks = []v1.Disk{{LUN: gallery.LUNOS, Disk: uuid.NewString()}} // a placeholder
 	write := resource.Write{Group: resource.ScopeOf(ctx).Group, DryRun: true, DisksFromSource: true, UseDefaults: true}
 	row, err := h.s.Galleries.UpdateVersion(ctx, ref, write, with(replaceVersion, in))
 	if err != nil {
 		return in, err
 	}
+
 	planned := toVersion(row)
 	in.Disks, in.ID = nil, image.Scope()+"/versions/"+planned.Name
 	in.Location = planned.Location

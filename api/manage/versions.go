@@ -128,6 +128,7 @@ func toVersion(v resource.Version) v1.Version {
 		Updated:                 v.Updated,
 		ETag:                    etag(v.ETag),
 	}
+
 	out.EncryptionSet = v.EncryptionSetID(gallery.LUNOS)
 	out.Encrypted = out.EncryptionSet != ""
 	out.BIOSOnly = v.BIOSOnly
@@ -144,6 +145,7 @@ func toVersion(v resource.Version) v1.Version {
 	out.FailedRollout = string(v.FailedRollout)
 	out.Outage = resource.Outage(&v.ImageVersion, v.Regions, v.Revocation != nil)
 	out.LatestIn, out.Channels = toAliases(v.Aliases)
+
 	if a := v.App; a != nil {
 		out.App = &v1.App{
 			Install:          a.Install,
@@ -154,6 +156,7 @@ func toVersion(v resource.Version) v1.Version {
 			RerunAfterReboot: a.AfterReboot == gallery.AfterRebootRerun,
 		}
 	}
+
 	for n, d := range v.Disks {
 		disk := v1.Disk{LUN: d.LUN, Disk: string(d.Disk), Size: d.SizeBytes}
 		if n < len(v.Contents) {
@@ -170,6 +173,7 @@ func toVersion(v resource.Version) v1.Version {
 	for _, i := range v.Imports {
 		out.Imports = append(out.Imports, v1.Import{LUN: i.LUN, Reason: string(i.Reason), Message: i.Message})
 	}
+
 	for _, t := range p.TargetRegions {
 		out.TargetRegions = append(out.TargetRegions, v1.TargetRegion{
 			Name:              string(t.Region),

@@ -42,6 +42,7 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FramePa
 	if err != nil {
 		return nil, err
 	}
+
 	params.Class = classOf(ctx)
 	params.Sharers = Sharers{Part: Whole, Nodes: 1}
 	params.Links = params.Base == nil && !params.Repair && c.unlimited(node) && c.directReads.allowed(node)
@@ -52,10 +53,12 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FramePa
 		a.params.Sharers, end = c.Limiter.Begin(node)
 		defer end()
 	}
+
 	missing, err := a.send(ctx, want)
 	if err != nil || len(a.ranges) == 0 {
 		return missing, err
 	}
+
 	left := a.ranges
 	if c.directReads.begin(node) {
 		var failed error
@@ -65,6 +68,7 @@ func (c *Client) frames(ctx context.Context, node gallery.NodeID, params FramePa
 	if err != nil || len(left) == 0 {
 		return missing, err
 	}
+
 	// Request the rest through the node.
 	a.params.Links = false
 	more, err := a.send(ctx, wanted(want, left))
@@ -148,6 +152,7 @@ func (a *frameRequest) read(body io.Reader) (missing []chunk.ID, err error) {
 				return missing, err
 			}
 		}
+
 		switch {
 		case errors.Is(err, io.EOF):
 			return missing, nil

@@ -46,6 +46,7 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 	mux.HandleFunc("POST /peer/v1/shares", h.shares)
 	mux.HandleFunc("POST "+problemsPath, h.problems)
 	forward := http.StripPrefix("/forward", s.Forwarded())
+
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		id, err := node(r)
 		if err == nil && !s.Member(id) {
@@ -60,6 +61,7 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 			respond.Error(log, w, r, err)
 			return
 		}
+
 		r = r.WithContext(withNode(r.Context(), id))
 		// The mux would redirect a client's path that has double slashes.
 		if strings.HasPrefix(r.URL.Path, "/forward/") {
@@ -125,12 +127,14 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 	}
 	params := readFrameParams(r)
 	params.Base = readBase(r.Header, len(want))
+
 	way, err := h.s.Outgoing(r.Context(), nodeOf(r.Context()), params, respond.Stream(w))
 	if err != nil {
 		respond.Error(h.log, w, r, err)
 		return
 	}
 	defer way.Done()
+
 	w.Header().Set("Content-Type", wire.ContentType)
 	w.Header().Set("Cache-Control", "no-store")
 	out := wire.NewWriter(way)
@@ -145,6 +149,7 @@ func (h *handler) frames(w http.ResponseWriter, r *http.Request) {
 	if err == nil {
 		err = out.End()
 	}
+
 	var busy *replicate.Busy
 	if errors.As(err, &busy) {
 		_ = out.Error(CodeBusy, busy.After.String())

@@ -51,6 +51,7 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	if err != nil {
 		return a.ranges, err, nil
 	}
+
 	f := &rangeReader{frameRequest: a, from: store, ends: time.Now().Add(a.store.Life)}
 	reading, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
@@ -58,6 +59,7 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	defer idle()
 	f.cancel = cancel
 	f.idle = idle
+
 	var others sync.WaitGroup
 	if a.c.directReads.known(a.node) {
 		for range min(a.planReaders(), len(a.ranges)) - 1 {
@@ -66,6 +68,7 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	}
 	f.read(reading, a.room.Bytes())
 	others.Wait()
+
 	if ctx.Err() != nil {
 		return nil, nil, context.Cause(ctx)
 	}
@@ -156,12 +159,14 @@ func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte,
 	defer body.Close()
 	arriving, done := f.limitRate(ctx, body)
 	defer done()
+
 	for len(x.Frames) > 0 {
 		n, size := fit(x.Frames, most, len(room))
 		in := room
 		if size > len(in) {
 			in = make([]byte, size) // one oversized frame, of at most wire.MaxRecord bytes
 		}
+
 		if !f.c.unlimited(f.node) {
 			return nil, errLimited
 		}
@@ -174,6 +179,7 @@ func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte,
 				return err, nil
 			}
 		}
+
 		for _, frame := range frames {
 			f.c.directReads.received(f.node, len(frame.Stored))
 		}

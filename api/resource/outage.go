@@ -38,6 +38,7 @@ func Outage(row *gallery.ImageVersion, regions []gallery.RegionStatus, revoked b
 	if len(out.Regions) == 0 {
 		return nil
 	}
+
 	var afterwards []gallery.Replica
 	for _, region := range regions {
 		for _, r := range region.Replicas {

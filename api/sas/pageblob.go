@@ -133,11 +133,13 @@ func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *admi
 		return blobErrorf(http.StatusRequestEntityTooLarge, "RequestBodyTooLarge",
 			"the body has %d bytes; upload a page blob in requests of at most 4 MiB", r.ContentLength)
 	}
+
 	slot, err := b.spooled.Acquire(r.Context(), request)
 	if err != nil {
 		return err
 	}
 	defer slot.Release()
+
 	spool, err := hostfs.CreateUnlinked(b.TempDir, "pages-")
 	if err != nil {
 		return err
@@ -148,6 +150,7 @@ func (b PageBlobs) withBody(w http.ResponseWriter, r *http.Request, budget *admi
 	} else if err != nil {
 		return err
 	}
+
 	memory, err := budget.Acquire(r.Context(), request)
 	if err != nil {
 		return err
@@ -182,10 +185,12 @@ func (u *Upload) serve(w http.ResponseWriter, r *http.Request, body []byte) erro
 	if err != nil {
 		return err
 	}
+
 	etag := `"` + u.ETag + `"`
 	w.Header().Set("ETag", etag)
 	w.Header().Set("Last-Modified", u.Modified.UTC().Format(http.TimeFormat))
 	describePageBlob(w, u.Size)
+
 	switch match := r.Header.Get("If-Match"); {
 	case match != "" && match != "*" && match != etag:
 		return blobErrorf(http.StatusPreconditionFailed, "ConditionNotMet", "If-Match does not match the blob's etag")
@@ -206,6 +211,7 @@ func (u *Upload) serve(w http.ResponseWriter, r *http.Request, body []byte) erro
 	default:
 		return blobErrorf(http.StatusBadRequest, "InvalidOperation", "this URL only accepts the upload of a page blob")
 	}
+
 	if err == nil {
 		w.WriteHeader(http.StatusCreated)
 	}
@@ -296,9 +302,11 @@ func writePageList(w http.ResponseWriter, r *http.Request, size int64, extents E
 	if err != nil {
 		return err
 	}
+
 	w.Header().Set("Content-Type", "application/xml")
 	out := bufio.NewWriter(respond.Stream(w))
 	out.WriteString(xml.Header + "<PageList>")
+
 	var start, end int64 // of the range that is not written yet
 	flush := func() (err error) {
 		if end > start {
@@ -306,6 +314,7 @@ func writePageList(w http.ResponseWriter, r *http.Request, size int64, extents E
 		}
 		return err
 	}
+
 	err = extents(from, to-from, func(offset, length int64) (err error) {
 		if first := offset &^ (gallery.PageSize - 1); first > end {
 			err = flush()
@@ -317,6 +326,7 @@ func writePageList(w http.ResponseWriter, r *http.Request, size int64, extents E
 	if err != nil || flush() != nil {
 		panic(http.ErrAbortHandler) // a client must not take a partial list for a complete one
 	}
+
 	out.WriteString("</PageList>")
 	_ = out.Flush() // fails only if the client is gone
 	return nil

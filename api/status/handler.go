@@ -79,12 +79,14 @@ func (h *Handler) WatchEvents(w http.ResponseWriter, r *http.Request) {
 		if err := authz.Still(r.Context()); err != nil {
 			return err
 		}
+
 		if !begun {
 			begun = true
 			w.Header().Set("Content-Type", "text/event-stream")
 			w.Header().Set("Cache-Control", "no-cache")
 			w.WriteHeader(http.StatusOK)
 		}
+
 		b, err := json.Marshal(e)
 		if err != nil {
 			return err

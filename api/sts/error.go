@@ -98,6 +98,7 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 		}
 		e = ErrUnavailable
 	}
+
 	now = now.UTC()
 	trace := uuid.NewString()
 	correlation := r.Header.Get("client-request-id")
@@ -105,6 +106,7 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 		correlation = trace
 	}
 	stamp := now.Format("2006-01-02 15:04:05Z")
+
 	w.Header().Set("x-ms-request-id", trace)
 	if e.RetryAfter > 0 {
 		w.Header().Set("Retry-After", strconv.Itoa(int((e.RetryAfter+time.Second-1)/time.Second)))
@@ -112,6 +114,7 @@ func Refuse(log *slog.Logger, now time.Time, w http.ResponseWriter, r *http.Requ
 	if e.Status == http.StatusUnauthorized && r.Header.Get("Authorization") != "" {
 		w.Header().Set("WWW-Authenticate", `Basic realm="loggia"`)
 	}
+
 	writeUncached(w, e.Status, refusal{
 		Error:         e.Code,
 		Codes:         []int{e.Number},

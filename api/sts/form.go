@@ -87,6 +87,7 @@ func grant(v url.Values, authorization string) (Grant, error) {
 	if err := g.basic(authorization); err != nil {
 		return g, err
 	}
+
 	for _, p := range []struct {
 		name, value string
 		limit       int
@@ -96,6 +97,7 @@ func grant(v url.Values, authorization string) (Grant, error) {
 			return g, Invalid(p.name, "must have at most %d bytes", p.limit)
 		}
 	}
+
 	switch g.Type {
 	case "":
 		return g, Invalid(paramGrant, "is missing")

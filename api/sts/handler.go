@@ -88,6 +88,7 @@ func (h *handler) token(w http.ResponseWriter, r *http.Request, prefix []string)
 		return
 	}
 	g.Tenant, g.Audiences = tenantOf(prefix), h.audiences(r, prefix)
+
 	if wait := h.failures.wait(g.Client, address(r)); wait > 0 {
 		h.refuse(w, r, &Error{
 			Code:        "temporarily_unavailable",
@@ -98,11 +99,13 @@ func (h *handler) token(w http.ResponseWriter, r *http.Request, prefix []string)
 		})
 		return
 	}
+
 	err = h.try(w, r, g)
 	if !errors.Is(err, ErrWrite) {
 		h.finish(w, r, g, err)
 		return
 	}
+
 	g.Write = true
 	r.Body = io.NopCloser(bytes.NewReader(raw))
 	h.o.Router.OnLeader(h.refuse, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -46,6 +46,7 @@ func New(r prometheus.Registerer) (*Metrics, error) {
 		}, []string{"store", "op", "kind"}),
 		windows: newWindows(),
 	}
+
 	var errs []error
 	for _, c := range []prometheus.Collector{m.requests, m.bytes, m.seconds, m.inFlight, m.retries, m.windows} {
 		errs = append(errs, r.Register(c))

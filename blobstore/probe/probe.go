@@ -46,11 +46,13 @@ func Probe(ctx context.Context, s blobstore.Store, o Options) (a Abilities, err 
 	if o.ReadOnly && o.Previous == nil {
 		return a, errors.New("probe: ReadOnly needs the previous results")
 	}
+
 	p := newProber(s, o)
 	p.found = Abilities{Checksum: blobstore.ChecksumNone, ProbedAt: o.Now().UTC()}
 	defer func() {
 		err = errors.Join(err, p.clean(ctx))
 	}()
+
 	for _, step := range []struct {
 		name   string
 		writes bool
@@ -86,6 +88,7 @@ func Probe(ctx context.Context, s blobstore.Store, o Options) (a Abilities, err 
 			break
 		}
 	}
+
 	return p.found, p.found.check()
 }
 

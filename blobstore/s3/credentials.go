@@ -212,6 +212,7 @@ func parseCredentials(b []byte, profile string) (value, error) {
 	if profile == "" {
 		profile = "default"
 	}
+
 	var v value
 	section := profile
 	lines := bufio.NewScanner(bytes.NewReader(textinput.Normalize(b)))
@@ -233,6 +234,7 @@ func parseCredentials(b []byte, profile string) (value, error) {
 			v.set(strings.TrimPrefix(strings.ToLower(strings.TrimSpace(name)), "aws_"), strings.TrimSpace(text))
 		}
 	}
+
 	if v.accessKey == "" || v.secretKey == "" {
 		return value{}, fmt.Errorf("profile %q must set aws_access_key_id and aws_secret_access_key", profile)
 	}

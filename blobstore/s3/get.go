@@ -85,6 +85,7 @@ func checkResponseRange(h http.Header, ranged bool, off, n int64) (int64, error)
 	if !ranged {
 		return length, nil
 	}
+
 	text := h.Get("Content-Range")
 	if text == "" { // the whole object, which is only valid if it was requested
 		switch {
@@ -95,6 +96,7 @@ func checkResponseRange(h http.Header, ranged bool, off, n int64) (int64, error)
 		}
 		return 0, fmt.Errorf("%w: the server ignores Range headers", blobstore.ErrDamaged)
 	}
+
 	first, last, total, err := parseContentRange(text)
 	if err != nil {
 		return 0, err
@@ -102,6 +104,7 @@ func checkResponseRange(h http.Header, ranged bool, off, n int64) (int64, error)
 	if _, err := blobstore.CheckRange(off, n, total); err != nil {
 		return 0, err
 	}
+
 	want := n
 	if n < 0 {
 		want = total - off

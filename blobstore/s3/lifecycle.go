@@ -61,12 +61,14 @@ func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
 	if len(bytes.TrimSpace(doc)) == 0 {
 		return effects, nil
 	}
+
 	var config struct {
 		Rules []lifecycleRule `xml:"Rule"`
 	}
 	if err := xml.Unmarshal(doc, &config); err != nil {
 		return effects, err
 	}
+
 	for i, rule := range config.Rules {
 		all := slices.ContainsFunc(rule.prefixes(), func(p string) bool { return strings.HasPrefix(prefix, p) })
 		some := slices.ContainsFunc(rule.prefixes(), func(p string) bool { return strings.HasPrefix(p, prefix) })
@@ -74,11 +76,13 @@ func parseLifecycle(doc []byte, prefix string) (lifecycleEffects, error) {
 		if strings.EqualFold(rule.Status, "Disabled") || needsTags || !all && !some {
 			continue
 		}
+
 		name := cmp.Or(rule.ID, fmt.Sprintf("#%d", i+1))
 		noncurrent := rule.NoncurrentVersionExpiration
 		if all && (noncurrent.NoncurrentDays > 0 && noncurrent.NewerNoncurrentVersions == 0 || rule.Action.Delete != nil) {
 			effects.expiresNoncurrent = true
 		}
+
 		archive := slices.IndexFunc(rule.Transitions, needsRestore)
 		unknown := slices.IndexFunc(rule.Transitions, unknownClass)
 		switch {

@@ -23,6 +23,7 @@ func (d *directory) record(objects []driver.Object, planned ...driver.Object) (a
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
+
 	byID := map[string]driver.Object{}
 	for _, o := range slices.Concat(parseInventory(old), objects) {
 		if paths, err := ownFiles(o); len(paths) > 0 || err != nil {
@@ -32,11 +33,13 @@ func (d *directory) record(objects []driver.Object, planned ...driver.Object) (a
 	for _, o := range planned {
 		byID[o.ID] = o
 	}
+
 	for _, id := range slices.Sorted(maps.Keys(byID)) {
 		if d.couldHavePlanned(byID[id]) {
 			all = append(all, byID[id])
 		}
 	}
+
 	text, err := json.Marshal(all)
 	switch {
 	case err != nil || bytes.Equal(text, old) || len(all) == 0 && old == nil:
@@ -44,6 +47,7 @@ func (d *directory) record(objects []driver.Object, planned ...driver.Object) (a
 	case len(all) == 0:
 		return nil, os.Remove(d.inventory)
 	}
+
 	if err := os.MkdirAll(filepath.Dir(d.inventory), 0o755); err != nil {
 		return all, err
 	}

@@ -89,6 +89,7 @@ func (g *images) Find(ctx context.Context, known []driver.Object) (found []drive
 	if err != nil {
 		return nil, err
 	}
+
 	project := ""
 	listed = slices.DeleteFunc(listed, func(i image) bool {
 		isKnown := slices.ContainsFunc(known, func(o driver.Object) bool { return o.ID == i.ID })
@@ -97,6 +98,7 @@ func (g *images) Find(ctx context.Context, known []driver.Object) (found []drive
 		}
 		return isKnown
 	})
+
 	if project == "" && slices.ContainsFunc(listed, func(i image) bool { return i.Project != "" }) {
 		var token struct {
 			Project string `json:"project_id"`
@@ -106,6 +108,7 @@ func (g *images) Find(ctx context.Context, known []driver.Object) (found []drive
 		}
 		project = token.Project
 	}
+
 	for _, entry := range listed {
 		i, err := g.show(ctx, entry.ID)
 		if err != nil || i == nil {
@@ -116,6 +119,7 @@ func (g *images) Find(ctx context.Context, known []driver.Object) (found []drive
 			errs = errors.Join(errs, checkRival(entry, project))
 		}
 	}
+
 	if err := g.findOldDataDisks(ctx, found, known, project); err != nil {
 		return nil, errors.Join(errs, err)
 	}

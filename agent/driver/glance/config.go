@@ -62,9 +62,11 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 			return nil, fmt.Errorf("%s %q: must be one of %s", field.key, *field.value, strings.Join(field.allowed, ", "))
 		}
 	}
+
 	if strings.ContainsFunc(c.Cloud, unicode.IsControl) {
 		return nil, fmt.Errorf("cloud %q: must not contain control characters", c.Cloud)
 	}
+
 	for key, value := range c.Properties {
 		switch {
 		case !propertyPattern().MatchString(key):
@@ -79,6 +81,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 			return nil, fmt.Errorf("property %s: %q must not contain control characters", key, value)
 		}
 	}
+
 	for _, tag := range c.Tags {
 		if tag == "" || utf8.RuneCountInString(tag) > 255 || strings.ContainsFunc(tag, unicode.IsControl) {
 			return nil, fmt.Errorf("tag %.300q: must be 1 to 255 characters, without control characters", tag)
@@ -87,6 +90,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	if min(c.MinDisk, c.MinRAM) < 0 || max(c.MinDisk, c.MinRAM) > math.MaxInt32 {
 		return nil, fmt.Errorf("min_disk %d (GiB) and min_ram %d (MiB): must be from 0 to %d", c.MinDisk, c.MinRAM, math.MaxInt32)
 	}
+
 	name := env.Name + "-" + env.Channel
 	if !namePattern().MatchString(name) {
 		return nil, fmt.Errorf("name %q: must be up to 200 letters, digits, dots, dashes and underscores", name)
@@ -108,6 +112,7 @@ func (g *images) createArgs(o driver.Object, r driver.Release, disk driver.Disk)
 	minDisk := (disk.Size + 1<<30 - 1) >> 30
 	minRAM := int64(0)
 	properties := map[string]string{"loggia_image": r.Gallery + "/" + r.Image, "loggia_version": r.Version}
+
 	if disk.LUN < 0 {
 		minDisk = max(minDisk, g.MinDisk)
 		minRAM = g.MinRAM
@@ -126,9 +131,11 @@ func (g *images) createArgs(o driver.Object, r driver.Release, disk driver.Disk)
 		if r.TPM {
 			properties["hw_tpm_version"] = "2.0"
 		}
+
 		maps.Copy(properties, g.Properties)
 		maps.Copy(properties, diskProperties(o, r))
 	}
+
 	args := []string{fmt.Sprint("--min-disk=", minDisk), fmt.Sprint("--min-ram=", minRAM)}
 	for _, key := range slices.Sorted(maps.Keys(properties)) {
 		args = append(args, "--property="+key+"="+properties[key])

@@ -220,6 +220,7 @@ func (g *images) Switch(ctx context.Context, to *driver.Object, owned []driver.O
 					status[i.ID] = i.Status
 				}
 			}
+
 			ours[p.id] = true
 			if to != nil && o.ID == to.ID {
 				next = parts
@@ -231,9 +232,11 @@ func (g *images) Switch(ctx context.Context, to *driver.Object, owned []driver.O
 			}
 		}
 	}
+
 	if err := g.checkNamesFree(ctx, next, ours, visible); err != nil {
 		return err
 	}
+
 	// The old version stays current if the new one is unusable.
 	for _, p := range reveal {
 		i, err := g.show(ctx, p.id)
@@ -248,6 +251,7 @@ func (g *images) Switch(ctx context.Context, to *driver.Object, owned []driver.O
 			return err
 		}
 	}
+
 	for _, p := range slices.Backward(hide) {
 		if err := g.set(ctx, p.id, (*image).hidden, "--hidden"); err != nil {
 			return err
@@ -277,6 +281,7 @@ func (g *images) Remove(ctx context.Context, o driver.Object) error {
 	if err != nil {
 		return err
 	}
+
 	for _, i := range found {
 		if i.Protected {
 			return fmt.Errorf("%w: image %s is protected", driver.ErrInUse, i.ID)
@@ -288,6 +293,7 @@ func (g *images) Remove(ctx context.Context, o driver.Object) error {
 			}
 		}
 	}
+
 	for _, i := range slices.Backward(found) { // the OS disk first, so that its clones in Ceph keep the whole version
 		if err := g.openstack(ctx, nil, "image", "delete", i.ID); err != nil {
 			if strings.Contains(err.Error(), "ConflictException: 409") {
@@ -296,6 +302,7 @@ func (g *images) Remove(ctx context.Context, o driver.Object) error {
 			return err
 		}
 	}
+
 	if len(found) > 0 {
 		if found, err = g.existing(ctx, o); len(found) > 0 {
 			return fmt.Errorf("image %s still exists after openstack image delete", found[0].ID)

@@ -30,6 +30,7 @@ func (d *incus) Find(ctx context.Context, known []driver.Object) (found []driver
 	if err != nil {
 		return nil, err
 	}
+
 	for _, image := range images {
 		id := d.id(image.Fingerprint)
 		fields := strings.Fields(image.Properties[markerProperty])

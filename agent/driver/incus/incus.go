@@ -133,6 +133,7 @@ func (d *incus) Switch(ctx context.Context, to *driver.Object, owned []driver.Ob
 	if err != nil {
 		return err
 	}
+
 	isOwned := slices.ContainsFunc(owned, func(o driver.Object) bool { return o.ID == d.id(current) })
 	aliasURL := d.url("images/aliases/" + url.PathEscape(d.alias))
 	switch {
@@ -150,6 +151,7 @@ func (d *incus) Switch(ctx context.Context, to *driver.Object, owned []driver.Ob
 	if err != nil {
 		return err
 	}
+
 	if current, err = d.aliasTarget(ctx); err == nil && current != want {
 		return fmt.Errorf("after the change, the alias %s names %q instead of %q", d.alias, current, want)
 	}

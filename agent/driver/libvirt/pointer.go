@@ -34,6 +34,7 @@ func variables(r driver.Release, files []string, format string) map[string]strin
 		"IMAGE_FIRMWARE": "bios", "IMAGE_BOOT": "hd",
 		"IMAGE_TPM": "none",
 	}
+
 	if r.OSType == "Windows" {
 		v["IMAGE_OS_TYPE"], v["IMAGE_OSINFO"] = "windows", "win2k19"
 	}
@@ -46,6 +47,7 @@ func variables(r driver.Release, files []string, format string) map[string]strin
 	if r.TPM {
 		v["IMAGE_TPM"] = "default"
 	}
+
 	for i, disk := range r.Disks {
 		name := "IMAGE_DISK"
 		if disk.LUN >= 0 {

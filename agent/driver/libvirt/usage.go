@@ -53,6 +53,7 @@ func (s usageSearch) checkDomains(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+
 	for _, uuid := range domains {
 		domain := "--domain=" + uuid
 		commands := [][]string{{"dumpxml", domain}, {"dumpxml", domain, "--inactive"}}
@@ -66,6 +67,7 @@ func (s usageSearch) checkDomains(ctx context.Context) error {
 		for _, name := range snapshots {
 			commands = append(commands, []string{"snapshot-dumpxml", domain, "--snapshotname=" + name})
 		}
+
 		for _, args := range commands {
 			out, err := s.virsh(ctx, args...)
 			if err != nil {
@@ -139,6 +141,7 @@ func (s usageSearch) diskUses(ctx context.Context, d *disk) (bool, error) {
 			return uses, err
 		}
 	}
+
 	file := cmp.Or(d.Source.File, d.Source.Device)
 	format := cmp.Or(d.Format.Type, d.Driver.Type, "raw")
 	if d.Source.Volume != "" {
@@ -148,6 +151,7 @@ func (s usageSearch) diskUses(ctx context.Context, d *disk) (bool, error) {
 		}
 		file = strings.TrimSpace(string(out))
 	}
+
 	switch {
 	case s.isWanted(file):
 		return true, nil
@@ -158,6 +162,7 @@ func (s usageSearch) diskUses(ctx context.Context, d *disk) (bool, error) {
 	case file == "", s.checked[[2]string{file, format}]:
 		return false, nil
 	}
+
 	s.checked[[2]string{file, format}] = true
 	return s.chainUses(ctx, file, format)
 }

@@ -58,6 +58,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	if c.MinVMID < 100 || c.MaxVMID < c.MinVMID || c.MaxVMID > 999_999_999 {
 		return nil, fmt.Errorf("min_vmid %d and max_vmid %d: must be a range within 100 to 999999999", c.MinVMID, c.MaxVMID)
 	}
+
 	for key, value := range c.Options {
 		if !optionPattern.MatchString(key) {
 			return nil, fmt.Errorf("option %q: must be one of %s", key, strings.ReplaceAll(allowedOptions, "|", ", "))
@@ -66,6 +67,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 			return nil, fmt.Errorf("option %s: %q must not contain control characters", key, value)
 		}
 	}
+
 	c.Bus = cmp.Or(c.Bus, "scsi")
 	if lastSlot[c.Bus] == 0 {
 		return nil, fmt.Errorf("bus %q: must be scsi or sata", c.Bus)
@@ -76,6 +78,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 				key, value, strings.ReplaceAll(allowedDiskOptions, "|", ", "))
 		}
 	}
+
 	if label(env.Name) == "" {
 		return nil, fmt.Errorf("name %q: must contain a letter or digit", env.Name)
 	}

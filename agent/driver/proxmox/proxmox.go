@@ -156,6 +156,7 @@ func (t *templates) Switch(ctx context.Context, to *driver.Object, owned []drive
 		if err := t.checkNameFree(ctx, *to, owned); err != nil {
 			return err
 		}
+
 		if next.value("lock") == withdrawnLock {
 			if next, err = t.set(ctx, *to, next, "--delete=lock"); err != nil {
 				return err
@@ -165,6 +166,7 @@ func (t *templates) Switch(ctx context.Context, to *driver.Object, owned []drive
 			return fmt.Errorf("template %s is locked (%s)", next.id, lock)
 		}
 	}
+
 	for _, o := range owned {
 		if to != nil && o.ID == to.ID {
 			continue
@@ -177,12 +179,14 @@ func (t *templates) Switch(ctx context.Context, to *driver.Object, owned []drive
 			return err
 		}
 	}
+
 	if to == nil || marked(*to, next, true) {
 		return nil
 	}
 	if err := t.mark(ctx, *to, next, true); err != nil {
 		return err
 	}
+
 	// Another entry or agent may have taken the name at the same time. After a failed read, the next switch checks again.
 	err := t.checkNameFree(ctx, *to, owned)
 	if errors.Is(err, errNameTaken) {

@@ -24,6 +24,7 @@ func (t *templates) Remove(ctx context.Context, o driver.Object) error {
 	if v.value("protection") == "1" {
 		return fmt.Errorf("%w: template %s is protected", driver.ErrInUse, v.id)
 	}
+
 	volumes, err := t.volumes(ctx, v.node, v.storages(o)...)
 	if err != nil {
 		return err
@@ -34,12 +35,14 @@ func (t *templates) Remove(ctx context.Context, o driver.Object) error {
 			return fmt.Errorf("%w: VM %s is a linked clone of template %s", driver.ErrInUse, clone.VMID, v.id)
 		}
 	}
+
 	if v.value("name") == partialName {
 		if err := t.freeUnreferenced(ctx, v, own); err != nil {
 			return err
 		}
 		return t.destroy(ctx, o, v)
 	}
+
 	if id := t.missingDisk(ctx, v, volumes); id != "" {
 		return fmt.Errorf("template %s may be %w, and its disk %s cannot be read; if that is lost, run qm destroy %[1]s",
 			v.id, driver.ErrInUse, id)
@@ -47,6 +50,7 @@ func (t *templates) Remove(ctx context.Context, o driver.Object) error {
 	if t.unreadable == o.ID {
 		return fmt.Errorf("template %s may be %w, and its disks can be read again", v.id, driver.ErrInUse)
 	}
+
 	if v, err = t.set(ctx, o, v, "--name="+partialName); err != nil {
 		return err
 	}

@@ -118,11 +118,13 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 			report, err = Report{Error: r.toFault(fmt.Errorf("panic: %v\n%s", cause, debug.Stack()))}, nil
 		}
 	}()
+
 	if err := r.load(); isTemporary(err) {
 		return Report{}, r.toFault(err)
 	} else if err != nil {
 		return Report{Error: r.toFault(err)}, ctx.Err()
 	}
+
 	var reportedAt time.Time
 	reported := 0
 	began := time.Now()
@@ -133,6 +135,7 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 		if r.session.Work() > maxIdleWork && time.Since(began) > maxLargeRunWait {
 			return Report{}, errSuspended
 		}
+
 		if r.events != reported && time.Since(reportedAt) >= reportInterval {
 			if err := progress(r.report()); err != nil {
 				return Report{}, err
@@ -144,6 +147,7 @@ func Run(ctx context.Context, arm ARM, request Request, progress func(Report) er
 			return Report{}, ctx.Err()
 		}
 	}
+
 	report = r.report()
 	if len(r.failures) > 0 {
 		report.Error = r.summary(false)

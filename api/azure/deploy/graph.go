@@ -93,6 +93,7 @@ func (g *graph) advance() bool {
 	if g.ended {
 		return true
 	}
+
 	g.blocked = nil
 	for before := -1; before != g.events; {
 		before = g.events
@@ -106,6 +107,7 @@ func (g *graph) advance() bool {
 	if anyIn(g.tasks, running) != nil {
 		return false
 	}
+
 	if t := anyIn(g.tasks, waiting); t != nil {
 		for range g.tasks { // follow the dependencies into the cycle
 			t = anyIn(t.after, waiting)
@@ -113,6 +115,7 @@ func (g *graph) advance() bool {
 		g.fail(t.Path, fault.At(fault.InvalidTemplate, t.Path, "Circular dependency: '%s' and '%s' wait for each other.",
 			t.Name, anyIn(t.after, waiting).Name))
 	}
+
 	g.ended, g.failed = true, anyIn(g.tasks, waiting, failed) != nil
 	if !g.failed && g.template != nil {
 		var err error
@@ -149,6 +152,7 @@ func (g *graph) step(t *task) {
 		g.setState(t, succeeded)
 		return
 	}
+
 	done, err := g.work(t)
 	if needed, ok := errors.AsType[*notReady](err); ok {
 		if !slices.Contains(g.tasks, needed.task) {
@@ -160,6 +164,7 @@ func (g *graph) step(t *task) {
 		g.events++
 		return
 	}
+
 	if t.operation.ID == "" {
 		g.record(t)
 	}
@@ -171,6 +176,7 @@ func (g *graph) step(t *task) {
 			done, err = false, nil
 		}
 	}
+
 	t.operation.Updated = time.Now()
 	switch {
 	case err != nil:

@@ -81,6 +81,7 @@ func (g *graph) compare(t *task) (Change, error) {
 	if change.Before, err = g.template.Classify(t.ID, before); err != nil || t.body == nil {
 		return change, err
 	}
+
 	change.After, change.Warning, err = g.arm.DryRun(g.ctx, t.ID, t.APIVersion, t.body)
 	if err != nil && !g.lacksSource(t, err) {
 		return change, err
@@ -92,12 +93,14 @@ func (g *graph) compare(t *task) (Change, error) {
 	if g.preview {
 		t.result = change.After
 	}
+
 	if change.After, err = g.template.Classify(t.ID, change.After); err != nil {
 		return change, err
 	}
 	if before == nil || lacksSource {
 		return change, nil
 	}
+
 	// A resource that has failed or is still in progress is written again, which retries it and gives an operation
 	// to wait for. A write with a warning must reach the activity log.
 	idle := cmp.Or(template.GetText(before, "properties", "provisioningState"), "Succeeded") == "Succeeded"

@@ -114,12 +114,14 @@ func oneSource(d *decoder, t Tree) {
 		d.bad(fault.InvalidParameter, at, "The property is required.")
 		return
 	}
+
 	whole, _ := s["source"].(Tree)
 	os, _ := s["osDiskImage"].(Tree)
 	given := 0
 	for range whole {
 		given++
 	}
+
 	disks := 0
 	if sourced(os) {
 		disks++
@@ -130,6 +132,7 @@ func oneSource(d *decoder, t Tree) {
 			disks++
 		}
 	}
+
 	switch {
 	case given > 1:
 		d.bad(fault.InvalidParameter, at+".source", "Specify exactly one source, not %d.", given)

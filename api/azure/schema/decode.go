@@ -253,6 +253,7 @@ func (d *decoder) list(f *field, v any, at string) (any, bool) {
 		d.bad(fault.InvalidParameter, at, "The array has %d elements, at most %d are allowed.", len(in), f.max)
 		return nil, false
 	}
+
 	out := make([]any, 0, len(in))
 	seen := map[string]bool{}
 	for i, x := range in {

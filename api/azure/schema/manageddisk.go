@@ -43,6 +43,7 @@ func managedDiskFields() []field {
 		return members(name, sourceText("id"), sourceText("sharedGalleryImageId"), sourceText("communityGalleryImageId"),
 			integer("lun", 0, 63).fixed()).fixed()
 	}
+
 	properties := []field{
 		members("creationData", oneOf("createOption", "Upload", "Empty", "FromImage", "Copy", "Import").fixed().needed(),
 			long("uploadSizeBytes").fixed(), sourceText("sourceUri"), sourceText("storageAccountId"), sourceText("sourceResourceId"),
@@ -59,11 +60,13 @@ func managedDiskFields() []field {
 		diskEncryption(), opaque("encryptionSettingsCollection").but(notEncrypted),
 		diskSecurity(),
 	}
+
 	for _, f := range []field{long("diskIOPSReadWrite"), long("diskMBpsReadWrite"), long("diskIOPSReadOnly"), long("diskMBpsReadOnly"),
 		integer("maxShares", 0, 100), txt("tier").upTo(64), boolean("burstingEnabled"), boolean("supportsHibernation"),
 		boolean("optimizedForFrequentAttach"), diskPlan(), diskCapabilities()} {
 		properties = append(properties, f.kept().but(forHypervisor))
 	}
+
 	return resource([]field{members("sku", txt("name").upTo(64).but(oneReplica), txt("tier").shown()).kept(),
 		txt("managedBy").shown().but(neverReturned),
 		strs("zones", 3).but("rejected: a disk cannot be pinned to a zone"), opaque("extendedLocation").but(noEdgeZones)}, properties...)

@@ -250,6 +250,7 @@ func (s scope) call(e *expression) any {
 	case f.lazy != nil:
 		return f.lazy(s, e.args)
 	}
+
 	args := mapSlice(e.args, s.evaluate)
 	switch f.effect {
 	case selects:
@@ -258,6 +259,7 @@ func (s scope) call(e *expression) any {
 		s.charge(16 * elementCost) // the smallest map
 		return f.call(s, args)
 	}
+
 	s.measured(args)
 	switch f.effect {
 	case regroups:

@@ -112,12 +112,14 @@ func secureDeclarations(document Object) map[string]bool {
 			}
 		}
 	}
+
 	for _, part := range []string{"parameters", "definitions"} {
 		entries, _ := Get(document, part).(Object)
 		for name, entry := range entries {
 			scan(part+"/"+strings.ToLower(name), entry)
 		}
 	}
+
 	for ; len(found) > 0; found = found[1:] {
 		if name := found[0]; !secure[name] {
 			secure[name], found = true, append(found, users[name]...)

@@ -95,6 +95,7 @@ func (p *expressionParser) expression(depth int) *expression {
 	if p.accept("'") {
 		return &expression{literal: p.quoted()}
 	}
+
 	e := &expression{function: p.word()}
 	if n, err := strconv.ParseInt(e.function, 10, 64); err == nil {
 		return &expression{literal: n}
@@ -102,6 +103,7 @@ func (p *expressionParser) expression(depth int) *expression {
 	if p.accept(".") {
 		e.function += "." + p.word()
 	}
+
 	p.require("(")
 	for !p.accept(")") {
 		if len(e.args) > 0 && !p.accept(",") {
@@ -109,6 +111,7 @@ func (p *expressionParser) expression(depth int) *expression {
 		}
 		e.args = append(e.args, p.expression(depth+1))
 	}
+
 	for {
 		switch {
 		case p.accept("."):

@@ -111,6 +111,7 @@ func (p *jsonParser) value() any {
 	case p.accept('"'), p.accept('\''):
 		return p.quoted()
 	}
+
 	word := p.word()
 	switch {
 	case word == "null":

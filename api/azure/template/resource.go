@@ -85,6 +85,7 @@ func (r *Resource) Nested(host Host) (_ *Template, err error) {
 	if r.owner.nesting == maxNesting {
 		s.fail("Deployments are nested more than %d deep.", maxNesting)
 	}
+
 	document := Get(properties, "template")
 	computed := typeName(document) == "string"
 	if computed {
@@ -93,6 +94,7 @@ func (r *Resource) Nested(host Host) (_ *Template, err error) {
 			s.at("template").fail("The template is computed from a secure value. Pass that value as a parameter instead.")
 		}
 	}
+
 	t := &Template{
 		session:  s.session,
 		document: as[Object](s.at("template"), document),
@@ -105,6 +107,7 @@ func (r *Resource) Nested(host Host) (_ *Template, err error) {
 	if t.target.Group == "" {
 		t.target.Location = field[string](r.scope, r.declaration, "location")
 	}
+
 	parameters := s.at("parameters")
 	given := optional[Object](parameters, s.openContainer(parameters.expand(Get(properties, "parameters"))))
 	// A computed template has been through the parent's scope already.
@@ -261,6 +264,7 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 		}
 		return value
 	}
+
 	r.Type = text("type", true)
 	r.Name = text("name", true)
 	r.APIVersion = text("apiVersion", true)
@@ -268,6 +272,7 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 		r.Type = parent.Type + "/" + r.Type
 		r.Name = parent.Name + "/" + r.Name
 	}
+
 	r.Target = Target{
 		Subscription: cmp.Or(text("subscriptionId", false), t.target.Subscription),
 		Group:        cmp.Or(text("resourceGroup", false), t.target.Group),
@@ -279,6 +284,7 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 	if r.IsDeployment() && Get(r.declaration, "subscriptionId") != nil && Get(r.declaration, "resourceGroup") == nil {
 		r.Target.Group = ""
 	}
+
 	switch {
 	case r.IsDeployment() && base != "":
 		s.at("scope").fail("A nested deployment must target a resource group or a subscription.")
@@ -291,6 +297,7 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 	case base[0] != '/':
 		base = r.Target.Scope() + "/providers/" + base
 	}
+
 	relative := s.at("name").relativeID(r.Type, r.Name, false)
 	full := base + "/providers/" + relative
 	if isGroup {
@@ -300,6 +307,7 @@ func (t *Template) identify(r, parent *Resource) (err error) {
 	if err != nil {
 		s.at("name").fail("'%.200s' does not give a valid resource id: %v.", r.Name, err)
 	}
+
 	names := []string{id.String(), relative, r.Type + "/" + r.Name, r.Name, id.Name()}
 	for _, name := range slices.Compact(names) {
 		t.register(name, r)

@@ -133,6 +133,7 @@ func (s scope) measured(value any) any {
 		size += elementCost
 		s.checkSize(int64(size))
 	}
+
 	walk(value, 0)
 	s.charge(size)
 	return value

@@ -43,6 +43,7 @@ func (s scope) isAny(declared Object) bool {
 func (s scope) checkType(declared Object, value any) (string, any) {
 	defer s.enter()()
 	s.taint = nil
+
 	declared = s.resolveType(declared)
 	name := strings.ToLower(GetText(declared, "type"))
 	base, secure := strings.CutPrefix(name, "secure")
@@ -65,6 +66,7 @@ func (s scope) checkType(declared Object, value any) (string, any) {
 		s.remember(value, true)
 		s.remember(Get(declared, "allowedValues"), true)
 	}
+
 	s.checkAllowed(section[[]any](s, declared, "allowedValues"), value)
 	checked := unwrap(value)
 	switch v := checked.(type) {
@@ -78,6 +80,7 @@ func (s scope) checkType(declared Object, value any) (string, any) {
 	case Object:
 		checked = s.checkProperties(declared, v, isSecret(value))
 	}
+
 	if isSecret(value) {
 		checked = conceal(checked)
 	}
@@ -143,6 +146,7 @@ func (s scope) checkProperties(declared, object Object, secretKeys bool) Object 
 		}
 		object = as[Object](s, s.checkMember(variant, whole))
 	}
+
 	properties := section[Object](s, declared, "properties")
 	rest := Get(declared, "additionalProperties")
 	for _, name := range sortedKeys(properties) {
@@ -150,6 +154,7 @@ func (s scope) checkProperties(declared, object Object, secretKeys bool) Object 
 			s.at(name).checkMember(properties[name], nil)
 		}
 	}
+
 	s.charge(16 * elementCost) // the smallest map
 	out := make(Object, len(object))
 	for _, name := range sortedKeys(object) {

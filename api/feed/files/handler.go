@@ -33,6 +33,7 @@ func Handler(catalog feed.Catalog, server *fileserver.Server, log *slog.Logger) 
 			http.Error(w, "a feed is read-only; use loggia publish", http.StatusMethodNotAllowed)
 			return
 		}
+
 		address, path, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, feed.FilesPath), "/")
 		password := feed.Password(r)
 		if first, rest, _ := strings.Cut(path, "/"); feed.IsSecret(first) {
@@ -42,6 +43,7 @@ func Handler(catalog feed.Catalog, server *fileserver.Server, log *slog.Logger) 
 			r.URL.Path = feed.FilesPath + address + "/" + path
 			r.URL.RawPath = ""
 		}
+
 		w.Header().Set("Cache-Control", "private, no-cache")
 		f, err := catalog.Open(r.Context(), address, password)
 		if err == nil {
@@ -50,6 +52,7 @@ func Handler(catalog feed.Catalog, server *fileserver.Server, log *slog.Logger) 
 		if err == nil {
 			return
 		}
+
 		if gallery.KindOf(err) == gallery.ErrUnauthenticated {
 			w.Header().Set("WWW-Authenticate", `Basic realm="Loggia feed"`)
 		}
@@ -65,11 +68,13 @@ func serve(w http.ResponseWriter, r *http.Request, server *fileserver.Server, f 
 		}
 		return sendLines(w, r, lines)
 	}
+
 	imageName, name, _ := strings.Cut(path, "/")
 	image, err := f.Image(imageName)
 	if err != nil {
 		return err
 	}
+
 	switch name {
 	case "":
 		return sendLines(w, r, directory(image))
@@ -81,6 +86,7 @@ func serve(w http.ResponseWriter, r *http.Request, server *fileserver.Server, f 
 		}
 		return sendLines(w, r, lines)
 	}
+
 	file, err := parseFile(imageName, name)
 	if err != nil {
 		return err

@@ -67,6 +67,7 @@ func serve(w http.ResponseWriter, r *http.Request, server *fileserver.Server, f 
 		respond.JSON(w, http.StatusOK, newProductList(f.Images()))
 		return nil
 	}
+
 	parts := filePattern.FindStringSubmatch(path)
 	if parts == nil {
 		return &gallery.Error{Kind: gallery.ErrNotFound, Message: "no such file; the index is at " + indexPath}
@@ -79,11 +80,13 @@ func serve(w http.ResponseWriter, r *http.Request, server *fileserver.Server, f 
 	if err != nil {
 		return err
 	}
+
 	if parts[3] == metadataFile {
 		w.Header().Set("Content-Type", "application/x-xz")
 		http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(feedformat.IncusMetadata(v.Identity())))
 		return nil
 	}
+
 	d, err := feed.OpenDisk(w, r, server, f, v, gallery.LUNOS, fileserver.QCOW2)
 	if err != nil {
 		return err
