@@ -82,7 +82,7 @@ func (s *Survivor) Plan(lost []string) (p Plan, err error) {
 	p.Generation = s.generation()
 	p.LostEntries = lostEntries
 	for _, index := range slices.Sorted(maps.Keys(commands)) {
-		entry, _ := command.Decode(commands[index]) // one that cannot be decoded is only counted
+		entry, _ := command.Decode(commands[index]) // an entry that cannot be decoded is counted, but not listed
 		if c, ok := entry.Body.(command.UserCommand); ok {
 			action := c.Action(s.m.View())
 			p.LostWrites = append(p.LostWrites, LostWrite{index, entry.Time, entry.Principal, action.Name(), action.ID})
@@ -91,7 +91,8 @@ func (s *Survivor) Plan(lost []string) (p Plan, err error) {
 	return p, err
 }
 
-// servers returns the Raft configuration. If that is damaged, the requested roles stand in for it.
+// servers returns the Raft configuration. If that was lost to damage, servers rebuilds it from the Raft role that the
+// cluster state requests for each node.
 func (s *Survivor) servers() []consensus.Server {
 	servers := s.log.Servers()
 	if len(servers) == 0 {
@@ -102,8 +103,8 @@ func (s *Survivor) servers() []consensus.Server {
 	return servers
 }
 
-// HoldDownloads adds a hold on downloads to a plan. It returns gallery.ErrNotAllowed if the cluster version has none,
-// since the other survivors may not understand it.
+// HoldDownloads makes the plan put downloads on hold. It returns gallery.ErrNotAllowed if the cluster version is too
+// old for download holds, because the other surviving nodes may not understand the command.
 func (s *Survivor) HoldDownloads(p *Plan) error {
 	if version := s.m.View().Cluster().Version; version < feature.DownloadHold {
 		return &gallery.Error{
@@ -140,15 +141,16 @@ func (s *Survivor) Recover(p Plan) error {
 	if _, err := os.Stat(s.dir.TokenFile()); err == nil {
 		return s.restartLog(steps, self.Address)
 	}
-	token := newAdminToken() // only the first node had one, and it may be among the lost
+	token := newAdminToken() // only the first node had an admin token file, and that node may be lost
 	if err := s.restartLog(append(steps, token.put), self.Address); err != nil {
 		return err
 	}
 	return token.save(s.dir)
 }
 
-// renewed returns the commands that record a recovery. A sole node first raises the cluster to the version whose
-// recovery rules it needs. Further raises are left to the leader, which honors cluster.hold_version.
+// renewed returns the commands that record a recovery. others is true if other nodes survive too. A sole survivor first
+// raises the cluster version to the one whose recovery rules it needs. Any further increase is left to the leader,
+// which honors cluster.hold_version.
 func (s *Survivor) renewed(others bool) (steps []command.Command) {
 	if !others && s.m.View().Cluster().Version < command.FirstReleasedVersion {
 		steps = append(steps, &command.ClusterSetVersion{Version: command.FirstReleasedVersion})
@@ -170,7 +172,7 @@ func (s *Survivor) restartLog(steps []command.Command, address string) error {
 	return s.log.Commit(address)
 }
 
-// apply applies a command with the time of the last entry, so that it makes nothing expire.
+// apply applies a command with the timestamp of the last entry. The state's time does not advance, so nothing expires.
 func (s *Survivor) apply(c command.Command) error {
 	data, err := command.Encode(command.Header{Principal: "recovery", Time: s.m.View().Meta().Time}, c)
 	if err != nil {

@@ -57,7 +57,8 @@ func (rt *Router) Handler(h Handlers) http.Handler {
 	return rt.withConsole(h.Console, rt.dispatch(h.STS, h.ARM, sas.AcceptEscaped(mux)))
 }
 
-// dispatch picks out the paths of the token service and of ARM before a ServeMux can redirect their double slashes.
+// dispatch sends requests for the token service and for ARM to their handlers, and all others to rest. It must run
+// before a ServeMux, which would redirect the double slashes in the paths of those two APIs.
 func (rt *Router) dispatch(tokens, arm, rest http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		switch {
@@ -67,7 +68,8 @@ func (rt *Router) dispatch(tokens, arm, rest http.Handler) http.Handler {
 			arm.ServeHTTP(w, r)
 		case r.Method != http.MethodGet && r.Method != http.MethodHead && strings.HasPrefix(r.URL.Path, "/v1/") &&
 			(strings.Contains(r.URL.EscapedPath()+"/", "/../") || strings.Contains(r.URL.EscapedPath()+"/", "/./")):
-			// Clients of earlier releases put any name into the path, and would follow the redirect to another resource.
+			// Older clients put a resource name into the path without checking it. The ServeMux would redirect to the
+			// cleaned path, and the client would then write to a different resource.
 			rt.Refuse(w, r, &gallery.Error{
 				Kind:    gallery.ErrInvalid,
 				Field:   "path",

@@ -60,7 +60,7 @@ type Options struct {
 // Router sends each request to the right API and the right node. It is safe for concurrent use.
 type Router struct {
 	o           Options
-	uploadSlots *admission.Limiter // of requests that are streamed to the holder of an upload
+	uploadSlots *admission.Limiter // limits the requests that are streamed to the node that holds an upload
 	queuedHosts admission.Locks
 	running     sync.Map // trackKey -> *trackedBody
 }
@@ -81,8 +81,8 @@ func (rt *Router) Base(r *http.Request) string {
 	return "https://" + r.Host // the port accepts only TLS
 }
 
-// current returns middleware that refuses requests while this node is catching up. Its state may still lack a valid
-// token or upload.
+// current returns middleware that refuses requests while this node is catching up, because its state may not yet
+// contain a token or an upload that is valid.
 func (rt *Router) current(refuse respond.Refusal) func(next http.Handler) http.Handler {
 	return func(next http.Handler) http.Handler { return rt.WhenCurrent(refuse, next) }
 }

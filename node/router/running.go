@@ -38,8 +38,9 @@ func trackKey(r *http.Request, id string) string {
 	return p.Actor() + "/" + id
 }
 
-// track lists the requests with v1.TrackParam while they run. A commit or a scrub can be silent for minutes, and a proxy
-// can hide the progress of a body, so only the node can tell a client whether its request is alive.
+// track registers each request that has v1.TrackParam in rt.running while it runs, so that its client can poll its
+// state. A commit or a scrub can send nothing for minutes, and a proxy can hide the progress of a request body, so only
+// the node can tell the client whether the request is still alive.
 func (rt *Router) track(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if id := r.URL.Query().Get(v1.TrackParam); id != "" && len(id) <= maxTrackID {
@@ -73,8 +74,9 @@ func (rt *Router) getRequestState(w http.ResponseWriter, r *http.Request) {
 	respond.JSON(w, http.StatusOK, state)
 }
 
-// requestStateElsewhere asks all other nodes at once. It ignores those that it cannot reach. It fails if no node has the
-// request and one cannot tell, as during an upgrade.
+// requestStateElsewhere queries all other live nodes concurrently for the request's state, and ignores those that it
+// cannot reach. It fails if no node is running the request and at least one sent an unusable response, as an older node
+// does during an upgrade.
 func (rt *Router) requestStateElsewhere(r *http.Request) (found v1.RequestState, unsure error) {
 	ctx, cancel := context.WithTimeout(r.Context(), trackTimeout)
 	defer cancel()

@@ -102,8 +102,8 @@ func (s *Identity) Bootstrap(ctx context.Context, r v1.BootstrapRequest) (v1.Boo
 	}, nil
 }
 
-// ReplaceKeys implements manage.Services.Identity. Its commands have no idempotency key, so a repeated request replaces
-// the keys again.
+// ReplaceKeys creates a new token signing key and deletes all earlier ones. It implements manage.Services.Identity. Its
+// commands have no idempotency key, so a repeated request replaces the keys again.
 func (s *Identity) ReplaceKeys(ctx context.Context) error {
 	c := resource.CallerOf(ctx)
 	c.RequestID = ""
@@ -125,7 +125,8 @@ func (s *Identity) ReplaceKeys(ctx context.Context) error {
 	return nil
 }
 
-// awaitKey waits for a limited time until logins work. The leader creates the first signing key right after bootstrap.
+// awaitKey waits, for at most keyPatience, until the cluster has a signing key, without which logins fail. The leader
+// creates the first key right after bootstrap.
 func (s *Identity) awaitKey(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, keyPatience)
 	defer cancel()

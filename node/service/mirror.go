@@ -123,7 +123,7 @@ func prepareMirror(ctx context.Context, v *state.View, m *gallery.Mirror, remove
 	return nil
 }
 
-// PreviewMirror finds the file that a mirror would import, with this node's imports configuration.
+// PreviewMirror finds the file that a mirror would import. It uses the imports section of this node's configuration.
 func (s *Mirrors) PreviewMirror(ctx context.Context, m gallery.Mirror, removeKeyring bool) (resource.MirrorPreview, error) {
 	v := s.o.State.View()
 	if err := prepareMirror(ctx, v, &m, removeKeyring); err != nil {
@@ -228,7 +228,8 @@ func (s *Mirrors) importOptions(m *gallery.Mirror) gallery.ImportOptions {
 	return o
 }
 
-// describe adds a mirror's condition. It hides the queries of its URLs from callers who may not change it.
+// describe returns a mirror together with its current condition. It hides the query strings of the mirror's URLs, which
+// may hold credentials, from callers who may not change the mirror.
 func (s *Mirrors) describe(ctx context.Context, m gallery.Mirror) resource.Mirror {
 	v := s.o.State.View()
 	out := resource.Mirror{Mirror: m, Problem: state.MirrorProblem(v, &m, time.Now()), Waiting: state.MirrorWait(v)}

@@ -20,7 +20,7 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 	}
 
 	lost := s.o.State.View().LostAliases(ref, nil)
-	fallbacks, _ := s.Fallbacks(ctx, ref) // the command reports a missing version
+	fallbacks, _ := s.Fallbacks(ctx, ref) // if the version does not exist, the command below reports that
 	result, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Reason: reason})
 	if err != nil {
 		return resource.Version{}, err
@@ -49,7 +49,8 @@ func (s *Galleries) RevokeVersion(ctx context.Context, ref gallery.VersionRef, r
 	return out, err
 }
 
-// admitRevoked checks a write that creates a version as revoked. It needs the right to revoke the version.
+// admitRevoked validates a write that creates a version in the revoked state. The caller must have the permission to
+// revoke that version.
 func (s *Galleries) admitRevoked(ctx context.Context, w resource.Write, row, old *gallery.ImageVersion) error {
 	if w.Revoked == "" {
 		return nil
@@ -71,7 +72,8 @@ func (s *Galleries) admitRevoked(ctx context.Context, w resource.Write, row, old
 	return s.o.Access.Allowed(ctx, versionTypeOf(row.Ref.ImageRef)+"/revoke/action", scoped.Scope(), row.Ref.String())
 }
 
-// UndoRevocation makes a version readable again. "latest" and its channels return to it, unless they have moved on.
+// UndoRevocation makes a version readable again. "latest" and the version's channels resolve to it again, unless they
+// have advanced to another version in the meantime.
 func (s *Galleries) UndoRevocation(ctx context.Context, ref gallery.VersionRef) (resource.Version, error) {
 	if _, err := s.propose(ctx, &command.VersionRevoke{Ref: ref, Undo: true}); err != nil {
 		return resource.Version{}, err

@@ -8,8 +8,8 @@ import (
 	"loggia/gallery"
 )
 
-// DismissLaterChanges gives up what some stores know of the time after the recovered state. It reads no store, so a store
-// cannot prevent it.
+// DismissLaterChanges gives up the changes that a recovery has lost and that the catalogs of the given stores still
+// record. It does not read the stores, so it also works if one of them is unavailable.
 func (s *Cluster) DismissLaterChanges(ctx context.Context, in v1.DismissRequest) error {
 	if len(in.Stores) == 0 {
 		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "stores", Message: "required; name the ids of the stores"}

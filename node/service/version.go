@@ -57,7 +57,8 @@ func (s *Galleries) find(ctx context.Context, v *state.View, g, i, number string
 	return resolveOwn(ctx, v, image, selector, region)
 }
 
-// resolve is state.View.Resolve for the owner, whose errors may name the image. A host gets its own assignment.
+// resolve resolves a selector to a version, like state.View.Resolve. It is for requests in the owner's scope, so its
+// errors may name the image. If the caller is a host, it gets the version that is assigned to that host.
 func resolve(ctx context.Context, v *state.View, image gallery.ImageRef, s gallery.Selector,
 	region gallery.RegionName) (*gallery.ImageVersion, error) {
 	if err := state.CheckDownloads(v); err != nil {
@@ -91,7 +92,8 @@ func resolveMetadata(ctx context.Context, v *state.View, image gallery.ImageRef,
 	return resolve(ctx, v, image, s, region)
 }
 
-// withResource names the resource in an error of the state, which names none.
+// withResource returns a copy of a gallery.Error with its Resource set to name, because errors from the cluster state
+// leave that field empty. Other errors are returned unchanged.
 func withResource(err error, name string) error {
 	var e *gallery.Error
 	if !errors.As(err, &e) {
@@ -107,7 +109,8 @@ func withStatus(v *state.View, row *gallery.ImageVersion) resource.Version {
 	return statusAdder(v, row.Ref.ImageRef)(row)
 }
 
-// statusAdder returns withStatus for several versions of one definition.
+// statusAdder returns a function that works like withStatus for any version of one image definition. All its calls
+// share one lookup of the definition's aliases.
 func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersion) resource.Version {
 	aliases := v.Aliases(image, state.Owner)
 	return func(row *gallery.ImageVersion) resource.Version {
@@ -130,8 +133,8 @@ func statusAdder(v *state.View, image gallery.ImageRef) func(*gallery.ImageVersi
 	}
 }
 
-// Versions lists the versions of a definition in numeric order. The function adds the status to one of them,
-// so that a page of a long list pays only for its own rows.
+// Versions lists the versions of a definition in numeric order. The returned function adds the status to one version,
+// so that a caller who shows one page of a long list computes the status only for that page.
 func (s *Galleries) Versions(_ context.Context, ref gallery.ImageRef) (
 	[]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error) {
 	v := s.o.State.View()
@@ -185,7 +188,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 				return nil, err
 			}
 			if other := v.VersionByNumber(ref); other != nil && other.Ref.Version != ref.Version {
-				return nil, gallery.SecondSpelling(ref, other.Ref.Version) // also in a dry run
+				return nil, gallery.SecondSpelling(ref, other.Ref.Version) // checked here so that a dry run reports it too
 			}
 
 			if w.UseDefaults && old == nil {
@@ -206,7 +209,7 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 					return nil, err
 				}
 			}
-			if w.DryRun && (old == nil || w.Restore) { // otherwise apply refuses it
+			if w.DryRun && (old == nil || w.Restore) { // in a real write, the state machine makes this check
 				if err := v.Image(ref.ImageRef).CheckEncryption(row); err != nil {
 					return nil, err
 				}
@@ -219,7 +222,8 @@ func (s *Galleries) UpdateVersion(ctx context.Context, ref gallery.VersionRef, w
 			c.Revoked = w.Revoked
 			c.Restore = w.Restore && v.Version(ref) == nil
 			if old != nil && slices.Equal(row.Disks, old.Disks) && slices.Equal(row.Imports, old.Imports) {
-				// An import can finish without changing the etag. Apply keeps the current value of what is omitted.
+				// An import can finish without changing the etag, so these fields may be stale. The state machine keeps
+				// the current value of a field that the command omits.
 				c.Version.Disks = nil
 				c.Version.Imports = nil
 			}
@@ -250,7 +254,7 @@ func (s *Galleries) updateWithStoredAllowance(ctx context.Context, ref gallery.V
 	if err != nil || wasAllowed || w.DryRun {
 		return out, err
 	}
-	ctx = withAttempt(ctx, updateAttempts) // a key that the first write cannot have used
+	ctx = withAttempt(ctx, updateAttempts) // gives an idempotency key that no attempt of the first write has used
 	return s.UpdateVersion(ctx, ref, resource.Write{MustExist: true}, func(row *gallery.ImageVersion) error {
 		row.Safety.AllowDeletionOfReplicatedLocations = false
 		return nil
@@ -288,7 +292,8 @@ func (s *Galleries) DeleteVersion(ctx context.Context, ref gallery.VersionRef, w
 	return s.deleteIn(ctx, ref.GalleryRef, w, c)
 }
 
-// VersionsAfter is Versions from a cursor on. Its cost depends only on the rows that the caller reads.
+// VersionsAfter is like Versions, but iterates over the versions that follow after. Its cost depends only on the rows
+// that the caller reads.
 func (s *Galleries) VersionsAfter(_ context.Context, ref gallery.ImageRef, after *gallery.Version) (
 	iter.Seq[*gallery.ImageVersion], func(*gallery.ImageVersion) resource.Version) {
 	v := s.o.State.View()

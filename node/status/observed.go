@@ -16,9 +16,9 @@ type OwnStores interface {
 	Down(gallery.StoreID) error
 }
 
-// ObservedState is the cluster state for display. Without a leader, nobody can record that a store has failed or
-// returned, so its views then describe the stores as this node sees them. No write is decided on such a view, since a
-// write needs a leader.
+// ObservedState provides the cluster state for display. While there is no leader, no node can record that a store has
+// failed or recovered, so the views then show the stores as this node observes them. Such a view never decides a write,
+// because a write needs a leader.
 type ObservedState struct {
 	Self   gallery.NodeID
 	State  raftclient.State
@@ -57,14 +57,15 @@ func (o *ObservedState) correct(v *state.View) *state.View {
 	return state.WithStores(v, changed)
 }
 
-// observe returns why a store cannot be read, or "" if it can. known is false if that is up to another running node.
+// observe returns why a store cannot be read, or "" if it can. known is false if this node cannot tell, because it
+// cannot read the store itself and another reachable node may be serving it.
 func (o *ObservedState) observe(v *state.View, s *gallery.Store) (fault string, known bool) {
 	open := o.Stores.Has(s.ID)
 	if open && o.Stores.Down(s.ID) == nil {
 		return "", true
 	}
 	servesNow := func(n *gallery.Node) bool {
-		untracked := len(s.Nodes) == 0 // before the cluster version that lists them
+		untracked := len(s.Nodes) == 0 // older cluster versions do not record which nodes serve a store
 		return n.ID != o.Self && (untracked || slices.Contains(s.Nodes, n.ID)) && o.Nodes.Reachable(n.ID)
 	}
 	switch {

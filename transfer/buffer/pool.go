@@ -113,7 +113,7 @@ func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {
 // Try is like Get but does not block. It returns nil if the budget is exhausted or other callers are waiting.
 func (p *Pool) Try(n int) *Buffer { return p.try(context.Background(), n) }
 
-// try is Try in the name of the context's client.
+// try is like Try, but charges the buffer to the client in ctx.
 func (p *Pool) try(ctx context.Context, n int) *Buffer {
 	c := class(n)
 	if n < 0 || int64(c) > p.budget {
@@ -231,7 +231,7 @@ type Buffer struct {
 	slot   *admission.Slot
 	memory []byte // nil once released
 	n      int
-	share  *budget.Share // has paid for class(n) bytes; may be nil
+	share  *budget.Share // was charged class(n) bytes for this buffer; may be nil
 }
 
 // Bytes returns the buffer's memory. Its length and capacity are the requested size. It must not be used after Release.

@@ -8,11 +8,12 @@ import (
 	"loggia/internal/budget"
 )
 
-// Spare is memory that pools can lend beyond their budgets, to transfers on a long link or many cores. Nobody ever waits
-// for it, so it cannot cause a deadlock, and several pools can share it. It is safe for concurrent use.
+// Spare is memory that pools can lend beyond their own budgets, to transfers that have a high-latency network link or
+// many cores. No caller ever waits for spare memory, so it cannot cause a deadlock, and several pools can share it. It
+// is safe for concurrent use.
 type Spare struct {
 	pool  *Pool
-	share *budget.Share // pays for each buffer in use; may be nil
+	share *budget.Share // is charged for each buffer in use; may be nil
 }
 
 // NewSpare returns a Spare of the given size in bytes, which may be 0. It allocates on demand.
@@ -21,7 +22,8 @@ func NewSpare(budget int64) *Spare {
 	return &Spare{pool: &Pool{budget: budget, free: make(map[int][]idleBuffer), shares: unlimited}}
 }
 
-// SpareOf returns a Spare that lends as much as a transfer can add to its share of the process's budget.
+// SpareOf returns a Spare without a size of its own. It charges each buffer to share, a transfer's part of the
+// process's budget, and lends for as long as that share can grow.
 func SpareOf(share *budget.Share) *Spare {
 	s := NewSpare(math.MaxInt64)
 	s.share = share
@@ -86,7 +88,8 @@ func (s *Spare) try(n int) *Buffer {
 // It uses the pool's own budget only while half of that stays free for others, and otherwise the pool's Spare.
 func (p *Pool) TryExtra(n int) *Buffer { return p.TryExtraFor(context.Background(), n) }
 
-// TryExtraFor is TryExtra in the name of the context's client, which can then be evicted if it stalls.
+// TryExtraFor is like TryExtra, but charges a buffer from the pool's own budget to the client in ctx, so that the
+// client can be evicted if it stalls.
 func (p *Pool) TryExtraFor(ctx context.Context, n int) *Buffer {
 	if p.Lent()+int64(class(n)) <= p.budget/2 {
 		if b := p.try(ctx, n); b != nil {

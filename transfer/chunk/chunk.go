@@ -15,9 +15,9 @@ type Ref struct {
 // Hash returns the id of a chunk with these plain bytes.
 func Hash(b []byte) ID { return digest.Of(b) }
 
-// Verified returns the bytes of each chunk of a decompressed frame, which point into plain. They are nil for a chunk that
-// does not match its id or does not fit in plain. If wanted is not nil, they are also nil where it is false, and those
-// chunks are not hashed.
+// Verified splits a decompressed frame into its chunks and checks each against its id. The results point into plain. A
+// result is nil if the chunk does not match its id or does not fit in plain. If wanted is not nil, chunk i is hashed
+// only if wanted[i] is true, and its result is nil otherwise.
 func Verified(plain []byte, refs []Ref, wanted []bool) [][]byte {
 	var h Hasher
 	chunks := make([][]byte, len(refs))

@@ -34,7 +34,7 @@ func (r *Run) compact(ctx context.Context) error {
 			r.report.Compacted += p.Size
 			return err
 		}
-		r.reportDamaged(p) // it stays; chunks that were already moved are stored twice
+		r.reportDamaged(p) // the pack is kept, so the chunks already copied from it are stored twice
 		return c.salvage(p, d)
 	})
 	if err != nil {
@@ -67,7 +67,8 @@ func (c *compactor) finish() error {
 	return c.assign(c.ctx)
 }
 
-// salvage lets a purge erase a damaged or unindexed pack, by copying its intact live chunks that no other pack has.
+// salvage copies the intact live chunks of a damaged or unindexed pack, unless an undamaged pack also has them. This
+// lets a purge erase the pack. It does nothing unless the run is a purge.
 func (c *compactor) salvage(p index.Pack, d *pack.Directory) error {
 	if !c.Purge {
 		return nil

@@ -61,7 +61,7 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 			}
 		}
 
-		if err == io.EOF { // The error of Grow may wrap the io.EOF of a store's broken connection.
+		if err == io.EOF { // Not errors.Is: an error from Grow may wrap the io.EOF of a broken connection to the store.
 			return s.checkpointIfDue(ctx, checkpointEvery)
 		}
 		if errors.Is(err, wire.ErrTruncated) && limited.N == 0 {
@@ -81,7 +81,7 @@ func (s *Session) Batch(ctx context.Context, source int, r io.Reader) error {
 type intakeBatch struct {
 	s      *Session
 	lane   uint64 // keeps this batch's frames adjacent in a pack
-	extra  bool   // it is beyond usualParallel
+	extra  bool   // more than usualParallel batches were running when this one began
 	r      *wire.Reader
 	buf    *buffer.Buffer
 	free   []byte          // the part of buf after the held frames
@@ -89,8 +89,8 @@ type intakeBatch struct {
 	hasher chunk.Hasher
 }
 
-// firstBuffer takes a wide buffer if the CPU gains from it, the client sends few batches at once, and half of the pool
-// stays free. Otherwise it waits for a small one.
+// firstBuffer acquires the batch's initial buffer. It uses wideBuffer if the CPU can hash several frames in parallel,
+// the client sends few batches at once, and half of the pool stays free. Otherwise it waits for a smallBuffer.
 func (b *intakeBatch) firstBuffer(ctx context.Context) error {
 	pool := b.s.Scratch
 	if digest.Kernel().Lanes > 2 && !b.extra && pool.Lent()+wideBuffer <= pool.Budget()/2 {

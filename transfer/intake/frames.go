@@ -13,9 +13,9 @@ import (
 
 // receivedFrame is a frame whose id has not been computed yet. Its slices point into the batch's buffer.
 type receivedFrame struct {
-	record []byte // the space that its record took
+	record []byte // the part of the buffer that the frame's wire record occupies
 	stored []byte
-	final  []byte // what seal has made of stored
+	final  []byte // the bytes to store, set by seal: stored or its encrypted form
 	refs   []chunk.Ref
 	length uint32 // uncompressed
 	plain  []byte // nil once the chunks are verified
@@ -28,9 +28,9 @@ const (
 	maxHeld = 32
 )
 
-// frame decodes one frame, or skips it if all its chunks are already stored. The frame stays in the buffer while there
-// is space for another, because several frames are hashed in the time of the longest. Its chunks are verified at once if
-// the next frame or encryption will overwrite them.
+// frame decodes one frame, or skips it if all its chunks are already stored. The frame is held in the buffer while
+// there is space for another, because hashing several frames together takes only as long as hashing the longest one.
+// Its chunks are verified immediately if the next frame or encryption will overwrite them.
 func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	if fresh, err := b.s.anyNew(rec.Refs); err != nil || !fresh {
 		return err
@@ -79,8 +79,9 @@ func (b *intakeBatch) frame(ctx context.Context, rec wire.Record) error {
 	return nil
 }
 
-// seal encrypts the frame, unless key is nil. The Writer would do that too, but would then hash each result alone. The
-// result replaces the record, whose chunk list is longer than what encryption adds.
+// seal sets f.final to the encrypted frame, or to f.stored if key is nil. The Writer could encrypt the frame too, but
+// it would then hash the encrypted frames one at a time. The result overwrites the wire record. It fits there, because
+// the record's chunk list is longer than the overhead of encryption.
 func (f *receivedFrame) seal(key *frame.Key) error {
 	f.final = f.stored
 	if key == nil {
@@ -101,7 +102,8 @@ func (f receivedFrame) addChunks(h *chunk.Hasher) {
 	}
 }
 
-// checkChunks compares the declared ids of the frame's chunks with the computed ones, with which ids starts (D3).
+// checkChunks compares the ids that the client declared for the frame's chunks with the computed ids, which must be at
+// the start of ids.
 func (f receivedFrame) checkChunks(ids []chunk.ID) error {
 	for i, ref := range f.refs {
 		if got := ids[i]; got != ref.ID {

@@ -57,7 +57,7 @@ type Disk struct {
 	cacheFailures atomic.Int64 // failed writes to the cache
 	recording     recording
 	misses        misses
-	lastRead      atomic.Pointer[chunkcache.Chunk] // a sequential read begins in it
+	lastRead      atomic.Pointer[chunkcache.Chunk] // the last chunk loaded from the cache; a sequential read begins in it
 
 	// ctx is the context of all fetches. Several reads can wait for one fetch, so it ends with Close and not with a read.
 	ctx     context.Context
@@ -197,7 +197,8 @@ func (d *Disk) Read(ctx context.Context, p []byte, off int64) error {
 	return nil
 }
 
-// ReadCached is Read if the cache has all the bytes. Otherwise it returns false, and the content of p is undefined.
+// ReadCached is like Read, but never waits for the network. If the cache lacks any of the bytes, it returns false, and
+// the content of p is undefined.
 func (d *Disk) ReadCached(p []byte, off int64) bool {
 	if off < 0 || off > d.Size()-int64(len(p)) || len(d.readCached(p, off)) > 0 {
 		return false
@@ -206,7 +207,8 @@ func (d *Disk) ReadCached(p []byte, off int64) bool {
 	return true
 }
 
-// readCached records a read and fills p, except for the extents that it returns.
+// readCached adds the read to d.recording and fills p from the cache. It returns the extents that are not cached, and
+// leaves their part of p zeroed.
 func (d *Disk) readCached(p []byte, off int64) (missing []extent) {
 	clear(p)
 	extents := d.overlapping(off, off+int64(len(p)))

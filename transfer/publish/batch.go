@@ -15,7 +15,7 @@ type batch struct {
 	w      *wire.Writer
 	stored int64 // stored bytes of the frames in it
 	worker int   // the worker that fills it
-	target int   // the size at which it is sent, unless it is empty
+	target int   // size limit in bytes; the first record may exceed it
 }
 
 func newBatch(mem []byte) *batch {

@@ -21,7 +21,8 @@ const MaxBatch = 8 << 20
 // meanwhile.
 //
 // An error from Remote ends Run, which wraps it. The caller can reopen the upload on any node and call Run again, which
-// then sends only what is not durable. Only a batch that client.PublishDisk reports as refused is sent again at once.
+// then sends only what is not durable. Run itself resends a batch only if Send returns an inflight.Refusal, as the
+// Remote of client.PublishDisk does when the server refuses a batch.
 type Remote interface {
 	// Known calls fn with the ids of the chunks that need not be sent.
 	Known(ctx context.Context, fn func(chunk.ID) error) error
@@ -64,14 +65,14 @@ type Options struct {
 	// Progress, if set, is called periodically and must return quickly. Calls do not overlap.
 	Progress func(Progress)
 
-	// Budget is that of the process. It sets the cores and the widest window. Without a Pool, it also provides the memory,
-	// and may lower Workers. Optional.
+	// Budget is the resource budget of the process. It sets the number of cores and the maximum number of batches in
+	// flight. If Pool is nil, it also provides the memory, and may lower Workers. Optional.
 	Budget *budget.Budget
 	// Link carries what earlier attempts have learned about the network. It is ignored if InFlight is set. Optional.
 	Link *inflight.Link
 }
 
-// usualBatches is the number of batches in flight until more prove useful.
+// usualBatches is the initial number of batches in flight. A run sends more at once only if that raises the throughput.
 const usualBatches = 3
 
 // NewLink returns a Link for all attempts of one publish.
@@ -176,7 +177,8 @@ func (o Options) memoryNeeded(send bool) int {
 	return n
 }
 
-// usualWorkers is how many workers a run waits for the budget's memory for. It has more only if memory is free.
+// usualWorkers is the largest number of workers whose memory a run will wait for. A run adds workers beyond that only
+// if the budget has free memory.
 const usualWorkers = 5
 
 // join takes the run's memory from the budget, and makes a pool of it. The caller must close the share.
@@ -200,7 +202,7 @@ func (r *run) join(ctx context.Context) (*budget.Share, error) {
 	return share, nil
 }
 
-// memory acquires the memory that a run cannot do without from the pool.
+// memory acquires the run's required memory from the pool, in one allocation. The caller must call release.
 func (r *run) memory(ctx context.Context) (mem *arena, release func(), err error) {
 	b, err := r.opts.Pool.Get(ctx, r.opts.memoryNeeded(r.remote != nil))
 	if err != nil {

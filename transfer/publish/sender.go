@@ -15,14 +15,14 @@ import (
 )
 
 const (
-	// A refused batch is sent again after refusalPause, unless the server asks for a longer one. After maxRefusals, the
-	// attempt fails, so that the caller can try another node.
+	// A refused batch is sent again after refusalPause, unless the server asks for a longer pause. When a batch has
+	// been resent maxRefusals times and is refused again, the attempt fails, so that the caller can try another node.
 	refusalPause = 250 * time.Millisecond
 	maxRefusals  = 8
 )
 
-// sender transmits the workers' batches. It starts with the batches for the narrowest window, and adds more while the
-// window is wider and memory is free. It is safe for concurrent use.
+// sender transmits the workers' batches. Its window limits how many are in flight. It starts with enough batch buffers
+// for the initial window, and adds buffers when the window grows and memory is free. It is safe for concurrent use.
 type sender struct {
 	*run
 	group  *errgroup.Group
@@ -86,7 +86,8 @@ func (s *sender) addBatch() *batch {
 	return b
 }
 
-// recycle offers a batch that has been sent to the workers, or gives its memory back if the window has narrowed.
+// recycle makes a batch that has been sent available to the workers again. If the batch was an added one and the window
+// has since shrunk, it releases the batch's memory instead.
 func (s *sender) recycle(b *batch) {
 	s.extraMu.Lock()
 	defer s.extraMu.Unlock()
@@ -117,8 +118,8 @@ func (s *sender) submit(ctx context.Context, b *batch) error {
 	return nil
 }
 
-// deliver sends a batch for which the caller holds a slot. A refused batch gives up the slot, and waits for one in the
-// narrower window while the other batches continue.
+// deliver sends a batch for which the caller holds a slot of the window. If the server refuses the batch, deliver
+// releases the slot, pauses, and waits for a slot of the now smaller window. The other batches continue meanwhile.
 func (s *sender) deliver(ctx context.Context, b *batch) error {
 	for refusals := 0; ; refusals++ {
 		err := s.sendOnce(ctx, b, refusals == 0 && s.window.Open() > s.opts.InFlight)

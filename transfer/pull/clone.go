@@ -16,8 +16,9 @@ var cloneAlignment, cloneRange = hostfs.CloneAlignment, hostfs.Clone
 // guestRange is the guest bytes from start up to end.
 type guestRange struct{ start, end int64 }
 
-// probeCloning returns the alignment at which the output can share blocks with the seed, or 0 if it cannot. It tries
-// the seed's first block of data, which also rules out other mounts and compressed or unaligned images.
+// probeCloning returns the alignment at which the output can share blocks with the seed, or 0 if it cannot. It clones
+// the seed's first block of data as a test, which also rules out a seed that is on another mount, compressed or
+// unaligned.
 func (p *puller) probeCloning() int64 {
 	if p.o.Seed == nil || p.o.SeedFile == nil || p.o.Repack != nil || p.out.name == "" {
 		return 0

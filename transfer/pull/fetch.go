@@ -40,8 +40,8 @@ type fetcher struct {
 	deltaDecoder delta.Decoder
 }
 
-// fetchJobs starts a fetcher in g for each job. It takes a job only when the window has room, so that small jobs are
-// merged until then.
+// fetchJobs starts a fetcher in g for each job. It receives the next job only when the window has a free slot, so that
+// small jobs can be merged while they wait.
 func (p *puller) fetchJobs(ctx context.Context, g *errgroup.Group, jobs <-chan *job) error {
 	var idle sync.Pool // of *fetcher
 	for {
@@ -70,8 +70,8 @@ func (p *puller) fetchJobs(ctx context.Context, g *errgroup.Group, jobs <-chan *
 	}
 }
 
-// arrived counts the stored bytes of a frame or delta, and lets the window follow the link. direct is set if it
-// comes from the store.
+// arrived counts the stored bytes of a frame or delta, and updates the measurements of the network link that size the
+// window. direct is true if the data was read directly from the object store.
 func (f *fetcher) arrived(bytes int, direct bool) {
 	f.wire.Add(int64(bytes))
 	switch {
@@ -86,7 +86,7 @@ func (f *fetcher) arrived(bytes int, direct bool) {
 	f.window.Refresh()
 }
 
-// fetch downloads a job. extra is set if it is beyond the floor of the window.
+// fetch downloads a job. extra is true if this request exceeds the window's initial number of concurrent requests.
 func (f *fetcher) fetch(ctx context.Context, j *job, extra bool) error {
 	f.begin(j)
 	f.measured = f.link.Begin()

@@ -33,8 +33,8 @@ type output struct {
 	mode    fs.FileMode       // final mode; the file has partialMode until then
 	chmod   bool              // the file system has chmod; otherwise files are created with the final mode
 
-	writeMu  sync.Mutex // held while writing, except by store with many cores
-	parallel bool       // writes take no lock; see store
+	writeMu  sync.Mutex // held while writing to file, except by store if parallel is set
+	parallel bool       // store writes without taking writeMu
 	syncer   syncer
 }
 
@@ -89,8 +89,8 @@ func openOutput(name string, root chunk.ID, size int64, layout diskformat.Layout
 // minSparseSaving is how many bytes of holes an output needs to get the sparse attribute.
 const minSparseSaving = 64 << 20
 
-// wantSparse reports whether an output with that many bytes of holes gets the sparse attribute on Windows. Hyper-V and
-// Mount-DiskImage refuse files that have it, so it is only for raw disks.
+// wantSparse reports whether the output should get the sparse attribute on Windows, given its bytes of holes. Hyper-V
+// and Mount-DiskImage refuse sparse files, so only raw disks get it, and not those with a mountable file extension.
 func wantSparse(name string, layout diskformat.Layout, holes int64) bool {
 	mountable := slices.Contains([]string{".iso", ".vhd", ".vhdx"}, strings.ToLower(filepath.Ext(name)))
 	return layout == nil && !mountable && holes >= minSparseSaving
@@ -230,8 +230,8 @@ func (o *output) write(b []byte, at int64) error {
 }
 
 // store writes bytes at a file offset. It is called concurrently. Many file systems allow one write per file at a time
-// and make other threads spin, so with few cores a mutex saves CPU time. With more, the kernel decides what runs in
-// parallel, as writes to a block device do.
+// and make the other threads spin, so with few cores a mutex saves CPU time. With more cores, store takes no lock and
+// lets the kernel run writes in parallel where it can, as on a block device.
 func (o *output) store(b []byte, off int64) error {
 	if !o.parallel {
 		o.writeMu.Lock()

@@ -6,7 +6,8 @@ import (
 	"loggia/transfer/chunk"
 )
 
-// maxOutputReads also limits a batch of unreadable chunks, so that they are requested soon.
+// maxOutputReads limits the number of chunks in an outputReads batch. Unreadable chunks do not count toward
+// maxBatchBytes, so without this limit they could wait a long time before they are requested from the source.
 const maxOutputReads = 64
 
 // outputReads is a batch of chunks that have been read from the output, but not verified. It allocates on demand.
@@ -25,7 +26,7 @@ func (b *outputReads) fits(c seedChunk) bool {
 	return len(b.reads) == 0 || len(b.reads) < maxOutputReads && len(b.buf)+int(c.Length) <= maxBatchBytes
 }
 
-// add reads a chunk from the guest offset from.
+// add reads a chunk from the output at guest offset from, and appends it to the batch even if the read fails.
 func (b *outputReads) add(out *output, c seedChunk, from int64) {
 	start := len(b.buf)
 	b.buf = slices.Grow(b.buf, int(c.Length))[:start+int(c.Length)]

@@ -18,7 +18,7 @@ type placer struct {
 	hasher chunk.Hasher
 
 	// These fields describe the current frame.
-	length  int // of all its chunks
+	length  int // total bytes of the frame's chunks
 	claimed []claimedChunk
 	runs    []run
 }
@@ -42,7 +42,8 @@ type failedFrame struct {
 	err     error
 }
 
-// fewCores is the most cores that the usual requests keep busy by placing their own frames.
+// fewCores is the number of cores that the default number of concurrent requests keeps busy when each fetcher places
+// its own frames. Frames are placed in the background only if the pull has more cores than this.
 const fewCores = inflight.Usual
 
 func (p *puller) idlePlacer() *placer {
@@ -52,8 +53,9 @@ func (p *puller) idlePlacer() *placer {
 	return &placer{}
 }
 
-// takeCore reports whether the budget has a core and the memory to place a frame in the background, and reserves them. A
-// pull with deltas never does that, because the delta policy measures how long the fetcher takes for each frame.
+// takeCore tries to reserve a core and memory from the budget to place a frame in the background, and reports whether
+// it succeeded. It always fails in a pull with deltas, because the delta policy measures how long the fetcher takes for
+// each frame.
 func (p *puller) takeCore() bool {
 	cores := p.share.Workers()
 	if cores <= fewCores || p.deltas != nil {
@@ -73,8 +75,8 @@ func (p *puller) returnCore(used *placer) {
 	p.placing.Add(-1)
 }
 
-// place decodes a frame, verifies its wanted chunks and writes them to their offsets. After an error, they are all
-// still outstanding. The work may continue in the background, so the caller must settle after the last frame.
+// place decodes a frame, verifies its wanted chunks and writes them to their offsets. If that fails, all those chunks
+// remain outstanding. The work may continue in the background, so the caller must call settle after the last frame.
 func (f *fetcher) place(stored []byte, refs []chunk.Ref) error {
 	if !f.useful(refs) {
 		f.waste += int64(len(stored))
@@ -165,8 +167,8 @@ func (f *fetcher) settle() (err error) {
 	return err
 }
 
-// firstFailure returns a if it is an error, and otherwise b. A verification error never hides another one, because the
-// caller would retry.
+// firstFailure returns a, or b if a is nil. If both are errors and a is a verification error, it returns b: the caller
+// retries after a verification error, so such an error must not hide a different one.
 func firstFailure(a, b error) error {
 	if a == nil || b != nil && errors.Is(a, ErrVerification) {
 		return b

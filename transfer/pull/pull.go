@@ -55,7 +55,7 @@ type Direct interface {
 type Progress struct {
 	Total   int64 // bytes of the disk outside holes
 	Resumed int64 // found intact in the unfinished file of an earlier pull
-	Seeded  int64 // taken from the seed
+	Seeded  int64 // taken from the seed, or copied from another offset of the output
 	Fetched int64 // fetched from the source
 	Wire    int64 // stored bytes that were fetched
 	Direct  int64 // the part of Wire that was read directly from the store
@@ -160,16 +160,16 @@ type puller struct {
 
 // The memory that a pull takes from its budget, in bytes.
 const (
-	requestMemory = 2 << 20 // a frame in both forms, and a connection
-	placerMemory  = 2 << 20 // a frame in both forms, and a decoder
-	workerMemory  = 3 << 20 // batches of the output and of the seed
+	requestMemory = 2 << 20 // a frame in stored and decoded form, and a connection
+	placerMemory  = 2 << 20 // a frame in stored and decoded form, and a decoder
+	workerMemory  = 3 << 20 // batches of chunks read from the output and from the seed
 )
 
 // The default number of workers lies between these. Even with few cores, several are needed to keep a disk busy.
 const minWorkers, maxWorkers = 4, 16
 
-// join waits until the budget has room for one request and one worker, and opens a window that starts at floor requests.
-// The caller must close p.share.
+// join waits until the budget has memory for one request and one worker. It then creates the window that limits
+// concurrent requests, which starts at floor unless Options.InFlight fixes its size. The caller must close p.share.
 func (p *puller) join(ctx context.Context, floor int, perRequest int64) (err error) {
 	if p.share, err = p.o.Budget.Join(ctx, perRequest+workerMemory); err != nil {
 		return err
@@ -182,7 +182,8 @@ func (p *puller) join(ctx context.Context, floor int, perRequest int64) (err err
 	return nil
 }
 
-// widened reports whether the link needs more requests than a near one.
+// widened reports whether the window has grown beyond its initial size, because the network link needs more concurrent
+// requests than a low-latency one.
 func (p *puller) widened() bool { return p.window != nil && p.window.Size() > p.o.InFlight }
 
 // tree requests the manifest, which gives the first measurement of the link.

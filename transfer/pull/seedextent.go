@@ -20,7 +20,7 @@ type seedExtent struct {
 	size    int64
 }
 
-// seedChunk is a chunk of a seedExtent and its guest offset.
+// seedChunk is a chunk to look for in the seed or in the output, with the guest offset at which it belongs.
 type seedChunk struct {
 	chunk.Ref
 	at       int64
@@ -43,14 +43,15 @@ func (s *seedExtent) add(c seedChunk, off int64) {
 	s.size += int64(c.Length)
 }
 
-// seedRead is adjacent chunks of one extent, which have been read but not verified.
+// seedRead holds adjacent chunks of one extent that have been read but not verified.
 type seedRead struct {
 	chunks []seedChunk // those that could be read completely
 	data   []byte
 	cloned clonedRanges
 }
 
-// readExtent clones and reads the current extent, and starts a new one. Its last chunks stay in l.seedReads.
+// readExtent clones and reads the current extent, and starts a new one. It places the chunks whenever l.buf is full, so
+// the last ones stay in l.seedReads until the next call of placeSeedReads.
 func (l *local) readExtent() error {
 	s := &l.seedExtent
 	defer func() {
@@ -76,7 +77,7 @@ func (l *local) readExtent() error {
 }
 
 // readChunks adds adjacent chunks of the current extent to l.seedReads. It reads cloned parts from the output, and the
-// others from the seed. The chunks from a read error on count as missing.
+// others from the seed. If a read fails, the affected chunk and all later ones count as missing.
 func (l *local) readChunks(chunks []seedChunk, cloned clonedRanges) {
 	start, end := chunks[0].at, chunks[len(chunks)-1].end()
 	data := l.buf[l.buffered:][:end-start]
@@ -137,7 +138,8 @@ func (l *local) placeSeedReads() error {
 	return nil
 }
 
-// place writes the parts of adjacent, verified chunks of r that were not cloned.
+// place completes a run of adjacent, verified chunks of r. It writes the parts that were not cloned to the output, and
+// records the chunks as done.
 func (l *local) place(r seedRead, chunks []seedChunk) error {
 	if len(chunks) == 0 {
 		return nil

@@ -17,7 +17,8 @@ import (
 // windowSize is the number of data bytes that Stream fetches with one request.
 const windowSize = 16 << 20
 
-// nearWindows is how many windows Stream holds until more prove useful.
+// nearWindows is the initial number of windows that Stream buffers at once. It uses more only if that raises the
+// throughput.
 const nearWindows = 3
 
 // window is a part of the disk that Stream fetches with one job. data receives its chunks back to back, without the
@@ -73,7 +74,7 @@ func (p *puller) stream(ctx context.Context, w io.Writer) error {
 				return err
 			}
 			win.allocate(&buffers)
-			ordered <- win // it has room for every slot
+			ordered <- win // does not block: the channel has capacity for every slot of p.window
 			extra := p.window.Open() > p.o.InFlight
 			g.Go(func() error { return p.fetchWindow(ctx, win, extra) })
 			return nil

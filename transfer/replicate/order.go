@@ -54,9 +54,10 @@ func byLinkCost(a, b ranked) int {
 	return cmp.Or(cmp.Compare(a.class, b.class), CompareDistance(a.cost, b.cost))
 }
 
-// byResponseTime returns the usable complete sources, ordered by the expected time for a response of this size. Times are
-// rounded down to rttStep to hide noise. Unmeasured sources keep their positions; data requests will measure them.
-// Sources that failed recently come last, because a nearby source that hangs would delay every replication.
+// byResponseTime returns the usable complete sources, ordered by the expected time for a response of this size. Times
+// are rounded down to a multiple of nearRTT/2 to hide noise. Unmeasured sources keep their positions; data requests
+// will measure them. Sources that failed recently come last, because a nearby source that hangs would delay every
+// replication.
 func (p *sourceSet) byResponseTime(bytes int64) []*sourceState {
 	type measured struct {
 		*sourceState

@@ -45,7 +45,8 @@ func (d *dispatcher) readySources() (out []*sourceState) {
 	return out
 }
 
-// needed reports whether s may have a piece that some source lacked, that no active source has, and that is not in flight.
+// needed reports whether s is needed for a piece that the active sources cannot supply. Such a piece is not in flight,
+// was missing from at least one source's response, and may be available from s but from no active source.
 func (d *dispatcher) needed(s *sourceState, active map[*sourceState]bool) bool {
 	return slices.ContainsFunc(d.open, func(p *piece) bool {
 		if p.requests > 0 || len(p.misses) == 0 || !d.serves(s, p) {
@@ -60,7 +61,7 @@ func (d *dispatcher) needed(s *sourceState, active map[*sourceState]bool) bool {
 	})
 }
 
-// connections returns over how many connections the next request to s is read.
+// connections returns the number of connections that the next request to s will use.
 func (d *dispatcher) connections(s *sourceState) int64 {
 	if w := d.wide(s); w != nil {
 		return int64(max(1, w.Connections()))
@@ -82,8 +83,9 @@ func (d *dispatcher) wide(s *sourceState) Wide {
 // can use. Until that is known, requests are less efficient.
 const wideProbeTime = 100 * time.Millisecond
 
-// requestLimit returns how many requests the run may have in flight in total when it starts one to s. Only a sole source on
-// a long link may exceed maxRequests. With several sources, the throughput of their connections already adds up.
+// requestLimit returns the limit on the run's total requests in flight that applies when it starts a request to s. The
+// limit exceeds maxRequests only for a sole source on a high-latency network link. With several sources, the throughput
+// of their connections already adds up.
 func (d *dispatcher) requestLimit(s *sourceState) int {
 	if len(d.peers) > 0 || len(d.activeSources()) > 1 {
 		return maxRequests
@@ -170,7 +172,8 @@ func (d *dispatcher) waiting(s *sourceState) (out []candidate) {
 	return out
 }
 
-// offered returns the pieces that s has and that are not in flight. Their order puts those first that the fewest peers have.
+// offered returns the pieces that s has and that are not in flight. Their order field puts the rarest pieces first,
+// which are those that the fewest peers have.
 func (d *dispatcher) offered(s *sourceState) (out []candidate) {
 	for _, p := range d.open {
 		if p.requests == 0 && d.serves(s, p) {
@@ -191,8 +194,8 @@ func (d *dispatcher) holders(p *piece) (n int) {
 	return n
 }
 
-// designated returns the pieces that this region must download from the complete source s: those whose designee it is,
-// that no peer has, and that are not in flight.
+// designated returns the pieces that this region must download from the complete source s. These are the pieces that
+// this region is responsible for (see designee), that no peer has, and that are not in flight.
 func (d *dispatcher) designated(s *sourceState) (out []candidate) {
 	for _, p := range d.open {
 		if p.requests == 0 && d.serves(s, p) && d.holders(p) == 0 && d.designee(p.Piece, nil) == nil {
@@ -228,8 +231,8 @@ func (d *dispatcher) extraPiece(s *sourceState) []*piece {
 	return nil
 }
 
-// pieceOfLatePeer returns a piece to take over from a late peer, or nil. It considers the pieces whose designee would
-// be this region without that peer, and returns the one that the peer would download last.
+// pieceOfLatePeer returns a piece to take over from a late peer, or nil. It considers the peer's pieces that this
+// region would be responsible for if the peer were absent, and returns the one that the peer would download last.
 func (d *dispatcher) pieceOfLatePeer(s *sourceState) (last *piece) {
 	for _, m := range d.peers {
 		left := 0
@@ -252,7 +255,8 @@ func (d *dispatcher) pieceOfLatePeer(s *sourceState) (last *piece) {
 	return nil
 }
 
-// All regions together may download 1/spareParts of the disk from idle complete sources, beyond their shares.
+// spareParts limits the downloads that sparePiece adds. In addition to their own shares, all regions together may
+// download 1/spareParts of the disk from idle complete sources.
 const spareParts = 12
 
 // sparePiece returns a waiting piece to download from a complete source instead of a peer, or nil. Near the end, peers

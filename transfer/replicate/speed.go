@@ -23,7 +23,8 @@ const maxSpeeds = 1 << 10
 
 func NewSpeeds() *Speeds { return NewSpeedsWithin(nil) }
 
-// NewSpeedsWithin is NewSpeeds for runs whose windows stay within the budget of the process.
+// NewSpeedsWithin is like NewSpeeds, but keeps the number of concurrent requests to each source within what the
+// process's budget b allows.
 func NewSpeedsWithin(b *budget.Budget) *Speeds { return &Speeds{budget: b, by: map[string]*speed{}} }
 
 func (s *Speeds) of(key string) *speed {
@@ -124,7 +125,7 @@ const (
 	// 1 MiB of the pool while it receives.
 	maxRequests = 12
 
-	nearRequests = 3                     // concurrent requests to a source until more prove useful
+	nearRequests = 3                     // initial concurrent requests to a source; grows if throughput does
 	nearRTT      = 40 * time.Millisecond // below this round-trip time, requests may be long
 
 	minBatch   = 4 << 20 // stored bytes per request

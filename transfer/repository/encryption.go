@@ -36,7 +36,8 @@ func (r *Repository) DecoderFor(ctx context.Context, stored []byte) (frame.Decom
 	return frame.WithKey(r.Decoder, key), err
 }
 
-// sealAndAdd encrypts a data frame and adds the result. No unencrypted data frame gets past it into a pack.
+// sealAndAdd encrypts a data frame and adds the result. In an encrypted repository, Add sends every unencrypted data
+// frame through it, so that none reaches a pack.
 func (w *Writer) sealAndAdd(ctx context.Context, lane uint64, stored []byte, plain uint32, refs []chunk.Ref) error {
 	key, err := w.DataKey(ctx)
 	if err != nil {

@@ -29,7 +29,8 @@ const (
 	readShare = 4
 	// readAhead is how many buffers one reader fills or uses at once.
 	readAhead = 4
-	// maxFarRead limits the memory of one reader of a distant store, which uses more buffers if memory is free.
+	// maxFarRead limits the memory of one reader of a high-latency store. Such a reader uses more than readAhead
+	// buffers if memory is free.
 	maxFarRead = 16 << 20
 )
 
@@ -39,8 +40,8 @@ const (
 //
 // ReadFrames acquires all its memory from the pool before the first request: o.Room plus up to readAhead buffers of at
 // most 4 MiB. The buffers use at most 25% of the pool's free memory, but always fit the longest frame. To avoid a
-// deadlock when fn waits for memory, give readers and writers separate pools. For a distant store, it first tries to get
-// 16 MiB with Pool.TryExtra.
+// deadlock when fn waits for memory, give readers and writers separate pools. For a high-latency store, it first tries
+// to get more buffers, of up to 16 MiB in total, with Pool.TryExtraFor.
 //
 // It returns fn's error, ErrDamaged, ErrMissing or a store error.
 func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o ReadOptions, fn UseFrame) error {
@@ -70,8 +71,8 @@ func (r *Repository) ReadFrames(ctx context.Context, locs []index.Location, o Re
 	})
 }
 
-// useVerified hashes frames together, except those that unchecked exempts. It then passes them to fn in order, up to the
-// first corrupt one. unchecked may be nil.
+// useVerified verifies frames against their ids and passes them to fn in order. It stops with an error at the first
+// corrupt frame. All frames are hashed in one batch, except those that unchecked exempts. unchecked may be nil.
 func (r *Repository) useVerified(locs []index.Location, frames [][]byte, unchecked func(index.Location) bool,
 	fn func(loc index.Location, stored []byte) error) error {
 	var hasher chunk.Hasher

@@ -58,7 +58,8 @@ type Options struct {
 	Observer ReadObserver
 }
 
-// ReadObserver learns of every read of a frame or index segment that fails, even if the caller works around that.
+// ReadObserver is notified of every failed read of a frame or an index segment, even if the caller works around the
+// failure.
 type ReadObserver interface {
 	// ReadFailed gets the object's key, the offset of the read, and ErrDamaged, ErrMissing or a store error. It must not
 	// block.

@@ -16,8 +16,9 @@ import (
 // already been retried.
 const maxFailedFrames = 2
 
-// Salvage calls use for each wanted chunk of a damaged pack that is intact, even if its frame is not. data is valid
-// until use returns. The error is that of a callback, of the data key or of the store as a whole.
+// Salvage reads a damaged pack and calls use for each wanted chunk that is intact, even if the chunk's frame is
+// damaged. data is valid until use returns. Salvage returns an error only if a callback fails, the data key is
+// unavailable, or the store as a whole fails.
 func (r *Repository) Salvage(ctx context.Context, p index.Pack, dir *pack.Directory,
 	wanted func(chunk.ID) (bool, error), use func(id chunk.ID, data []byte) error) error {
 	failed := 0
@@ -52,8 +53,8 @@ func (r *Repository) Salvage(ctx context.Context, p index.Pack, dir *pack.Direct
 	return nil
 }
 
-// salvageFrame verifies the candidates among a frame's chunks. It asks wanted again before each use, because the frame
-// may hold a chunk twice.
+// salvageFrame verifies the chunks of a frame that candidates selects, and calls use for the intact ones. It calls
+// wanted again before each use, because the frame may hold a chunk twice.
 func (r *Repository) salvageFrame(ctx context.Context, f pack.Frame, stored []byte, candidates []bool,
 	wanted func(chunk.ID) (bool, error), use func(id chunk.ID, data []byte) error) error {
 	dec, err := r.DecoderFor(ctx, stored)

@@ -30,8 +30,8 @@ const (
 	nodeBuffer    = 5 << 20 // holds a frame of frame.MaxPlain
 	directoryRoom = 256 << 10
 
-	// defaultInFlight is the number of concurrent uploads that a Writer waits for memory for. It runs more only while
-	// they raise the throughput and memory is free.
+	// defaultInFlight is the default number of concurrent uploads. A Writer waits for memory to run this many. It runs
+	// more only while they raise the throughput and memory is free.
 	defaultInFlight = 3
 	// spillChunks is how many chunks of durable packs are indexed in memory (about 10 MB) before
 	// they move to a local segment file.
@@ -62,7 +62,7 @@ type WriterOptions struct {
 }
 
 // Writer fills and uploads packs under one lease. It is safe for concurrent use. A store error is final, and every
-// later call returns it. Data that was not durable is then lost, and a successor adopts the rest.
+// later call returns it. Data that was not durable is then lost, and a later Writer can adopt the durable packs.
 //
 // Objects are written in this order: packs, the segments that list them, the version record.
 type Writer struct {
@@ -71,7 +71,7 @@ type Writer struct {
 	ctx     context.Context // for uploads; canceled by the first error or Close
 	cancel  context.CancelCauseFunc
 	slots   chan struct{}  // semaphore that limits the open packs, except extra ones
-	link    *inflight.Link // the store's uploads; nil if unknown
+	link    *inflight.Link // measurements of the store's uploads; may be nil
 	dropped chan struct{}  // signals that an open pack is gone
 	opening chan struct{}  // held while a pack is opened
 	work    sync.WaitGroup
@@ -250,7 +250,7 @@ func (w *Writer) put(key string, object []byte) error {
 	return nil
 }
 
-// Flush makes everything that was added before the call durable, but lists it in no segment.
+// Flush makes everything that was added before the call durable. It does not write an index segment for that data.
 func (w *Writer) Flush(ctx context.Context) error {
 	sent, err := w.sendAll(ctx)
 	if err != nil {

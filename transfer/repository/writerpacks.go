@@ -14,7 +14,7 @@ import (
 // change once the upload has started.
 type openPack struct {
 	stream
-	extra   bool // it holds no slot
+	extra   bool // the pack was opened beyond Writer.slots and holds no slot
 	buf     *buffer.Buffer
 	builder *pack.Builder
 	frames  []pack.Frame
@@ -80,8 +80,9 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 	return nil
 }
 
-// reserve returns the buffer for a new pack, with a slot unless the pack is extra. A pack is extra if the window has
-// room for it beyond the slots. Nothing ever waits for the memory of such a pack.
+// reserve returns the buffer for a new pack, and takes one of w.slots for it. If all slots are taken but hasRoom allows
+// another pack, it tries to open an extra pack, which holds no slot. It never waits for the pool to supply the memory
+// of an extra pack.
 func (w *Writer) reserve(ctx context.Context, kind pack.Kind, size int) (buf *buffer.Buffer, extra bool, err error) {
 	for {
 		room := w.hasRoom(kind)
@@ -106,8 +107,8 @@ func (w *Writer) reserve(ctx context.Context, kind pack.Kind, size int) (buf *bu
 	}
 }
 
-// hasRoom reports whether the window allows another pack. The open packs are what a commit must wait for, so a slow store
-// gets fewer data packs than there are slots.
+// hasRoom reports whether the store's measured upload speed allows another open pack. A commit must wait for all open
+// packs, so a slow store gets fewer data packs than there are slots.
 func (w *Writer) hasRoom(kind pack.Kind) bool {
 	w.mu.RLock()
 	defer w.mu.RUnlock()
@@ -145,7 +146,7 @@ func (w *Writer) allocate(ctx context.Context, size int) (*buffer.Buffer, error)
 	if buf := w.opts.Pool.Try(size); buf != nil {
 		return buf, nil
 	}
-	if w.link.Distant() && w.link.Requests(cap(w.slots)) > cap(w.slots) { // other Writers may hold the pool for long
+	if w.link.Distant() && w.link.Requests(cap(w.slots)) > cap(w.slots) { // other Writers may hold the pool's memory for a long time
 		if buf := w.opts.Pool.TryExtra(size); buf != nil {
 			return buf, nil
 		}
