@@ -18,8 +18,8 @@ import (
 	"loggia/internal/lazyregexp"
 )
 
-// bucketName matches the names of all services: Google allows underscores and 222 characters, Backblaze capitals, and
-// Ceph 255 characters after an optional tenant.
+// bucketName matches the bucket names that any supported service accepts. Google allows underscores and 222 characters,
+// Backblaze allows capitals, and Ceph allows 255 characters after an optional tenant.
 var bucketName = lazyregexp.New(`^([\w.-]{0,255}:)?[\w.-]{3,255}$`)
 
 func (o Options) checkBucket() error {
@@ -46,7 +46,8 @@ func (o Options) checkBucket() error {
 // maxPrefix leaves room for the longest key in S3's 1,024 bytes.
 const maxPrefix = 1024 - blobstore.MaxKey - 1
 
-// checkPrefix refuses only what a listing cannot carry, and what a server or proxy may read as another path.
+// checkPrefix validates a key prefix. It rejects only a prefix that is too long, that cannot appear in a listing, or
+// that a server or proxy may interpret as another path.
 func checkPrefix(prefix string) error {
 	switch {
 	case prefix == "":

@@ -49,8 +49,8 @@ type Options struct {
 	// bucket responds. Requests for the bucket itself cost more, and some policies allow only a listing.
 	HealthKey string
 
-	// Checksum is the cheapest one that a probe found enforced. Empty means not known yet: then
-	// CRC-32C is sent (MD5 if rejected), and the size is compared after each Put, as for ChecksumNone.
+	// Checksum is the cheapest checksum that the service enforces, as found by a probe. It is empty while that is unknown.
+	// Put then sends CRC-32C (MD5 if that is rejected) and compares the object's size afterwards, as it does for ChecksumNone.
 	Checksum blobstore.Checksum
 
 	MaxRetries     int           // attempts inside minio-go; default 1, because package retry handles retries

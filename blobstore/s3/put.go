@@ -14,8 +14,8 @@ import (
 	"loggia/blobstore"
 )
 
-// Put implements blobstore.Store: one PUT with a checksum that the service is known to enforce,
-// or one with CRC-32C (MD5 if the service rejects that) and a HEAD that compares the size.
+// Put implements blobstore.Store. If the service is known to enforce a checksum, Put sends one PUT with that checksum.
+// Otherwise it sends a PUT with CRC-32C (MD5 if the service rejects that), and then a HEAD to compare the size.
 func (s *Store) Put(ctx context.Context, key string, data []byte) error {
 	return s.putVerified(ctx, write{op: "put", key: key, data: data})
 }
@@ -41,8 +41,9 @@ type write struct {
 	ifAbsent bool
 }
 
-// putVerified chooses the checksum. It changes to MD5 for good once the service has accepted only that: some do not
-// know CRC-32C, and under Object Lock a signed SHA-256 does not count as a checksum.
+// putVerified chooses a checksum and uploads the object with it. Once the service has rejected another checksum and
+// accepted MD5, the store keeps using MD5. Some services do not support CRC-32C, and under Object Lock a signed SHA-256
+// does not count as a checksum.
 func (s *Store) putVerified(ctx context.Context, w write) error {
 	putWith := func(kind blobstore.Checksum) error {
 		return s.put(ctx, w, kind, func() []byte { return kind.Sum(w.data) })
@@ -79,7 +80,8 @@ func rejected(err error) bool {
 	return refusal && codeKind(code(err)) == nil && code(err) != "RequestTimeout"
 }
 
-// unsupportedIfRejected is for optional kinds of request, which are not worth repeating after a rejection.
+// unsupportedIfRejected marks a rejected request as errors.ErrUnsupported. It is used for optional features, whose
+// requests are not worth repeating after a rejection.
 func unsupportedIfRejected(err error) error {
 	if errors.Is(err, errRejected) {
 		return fmt.Errorf("%w: %w", errors.ErrUnsupported, err)
@@ -151,7 +153,8 @@ func (s *Store) send(ctx context.Context, data []byte, request func(context.Cont
 	})
 }
 
-// writeError is wrap for a request that writes. The advice comes before the service's message, since a long error is cut.
+// writeError is like wrap, for a failed write. It adds any advice about the encryption settings, and marks a rejection
+// with errRejected. The advice comes before the service's message, because long errors are truncated.
 func (s *Store) writeError(ctx context.Context, op, key string, err error) error {
 	if advice := s.o.Encryption.advice(err); advice != "" && !errors.Is(classify(err), blobstore.ErrFull) {
 		key += " (" + advice + ")"
@@ -163,8 +166,8 @@ func (s *Store) writeError(ctx context.Context, op, key string, err error) error
 }
 
 // retryFolderRace retries a write that fails with "access denied" or "no such key". MinIO stores a prefix as a folder
-// and removes it with its last object. A write that races with that removal gets one of these errors
-// (minio/minio#15157, #12914). A real denial costs two extra requests.
+// and removes it with its last object. A write that races with that removal gets one of these errors. A real denial
+// costs two extra requests.
 func retryFolderRace(write func() error) error {
 	for again := 2; ; again-- {
 		err := write()
@@ -196,7 +199,8 @@ func (s *Store) encodeChecksum(data []byte, kind blobstore.Checksum, sum []byte)
 	return c
 }
 
-// compareSize retries a throttled HEAD itself, because its caller would send the whole object again.
+// compareSize checks with a HEAD request that the stored object has the expected size. It retries a throttled HEAD
+// itself, because a retry by the caller would upload the whole object again.
 func (s *Store) compareSize(ctx context.Context, op, key string, want int64) error {
 	var info blobstore.Info
 	err := throttledOnly(s.retries.Brief()).Do(ctx, "stat", key, func() (err error) {

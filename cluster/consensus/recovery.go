@@ -92,8 +92,8 @@ func RecoverFromState(o Options) (*Recovery, error) {
 	return r, nil
 }
 
-// restoreSnapshot restores the newest snapshot. If its content is damaged, an older one or the empty state will do,
-// provided that the log spans the difference.
+// restoreSnapshot restores the newest snapshot. If its content is damaged, restoreSnapshot falls back to an older
+// snapshot or to the empty state, provided that the log has all entries from there to the newest snapshot.
 func (r *Recovery) restoreSnapshot() error {
 	files := r.stores.files
 	names, err := files.names()
@@ -122,7 +122,8 @@ func (r *Recovery) restoreSnapshot() error {
 		}
 		damage = cmp.Or(damage, err)
 
-		// If only the metadata is damaged, the name has the position. The machine must vouch for the content.
+		// If only the metadata is damaged, the snapshot is still usable, because its directory name gives the position.
+		// This requires a state machine that verifies the content itself.
 		if _, verifies := r.o.Machine.(snapshotVerifier); verifies {
 			content, err := os.Open(files.path(name.String(), stateFileName))
 			if err == nil && errors.Join(r.o.Machine.Restore(content), content.Close()) == nil {
@@ -133,7 +134,8 @@ func (r *Recovery) restoreSnapshot() error {
 	return fmt.Errorf("%w: %w", cmp.Or(damage, fmt.Errorf("%w: no snapshot reaches entry %d", ErrGap, first)), ErrState)
 }
 
-// maxUnreadable ends the search for further entries, in case the index of the last one is itself damaged.
+// maxUnreadable is the number of unreadable entries after which replay stops searching the log. The limit is needed
+// because the index of the last entry may itself be damaged.
 const maxUnreadable = 1 << 16
 
 // replay applies a snapshot and the log up to its first unreadable entry.
@@ -152,7 +154,7 @@ func (r *Recovery) replay() error {
 		switch err := r.stores.GetLog(i, &l); {
 		case err != nil:
 			unreadable++
-		case l.Type == raft.LogConfiguration: // also after the damage, since those voters may still run
+		case l.Type == raft.LogConfiguration: // applies even after a damaged entry, since those voters may still be running
 			r.servers = raft.DecodeConfiguration(l.Data)
 		case l.Type == raft.LogCommand && unreadable > 0:
 			r.lostCommands[i] = l.Data
@@ -209,7 +211,8 @@ func (r *Recovery) End() Position { return r.end }
 // Next returns the position of the next command. No other recovery of the cluster uses that position.
 func (r *Recovery) Next() Position { return r.next }
 
-// Servers is the newest configuration that the node has. It is empty if that was in damaged snapshot metadata.
+// Servers returns the newest Raft configuration that the node has. The result is empty if that configuration was in the
+// damaged metadata of a snapshot.
 func (r *Recovery) Servers() []Server { return servers(r.servers) }
 
 // Apply applies a command to the recovered state and returns the machine's result. It returns an error only if the

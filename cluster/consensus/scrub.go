@@ -12,7 +12,7 @@ import (
 const (
 	scrubInterval = time.Minute
 	scrubTimeout  = time.Minute
-	scrubPause    = 5 * time.Second // between scrubs that failed reads request
+	scrubPause    = 5 * time.Second // minimum time between scrubs, even if failed reads request more
 
 	repairedMessage = "replaced a damaged Raft file from memory; check this node's disk"
 )
@@ -41,9 +41,11 @@ func (n *Node) scrubFiles() {
 	}
 }
 
-// scrub replaces what is damaged. A new snapshot takes the place of the entries that are no longer in memory.
+// scrub verifies the log and the snapshots, and repairs any damage from memory. If a damaged log entry is no longer in
+// memory, a snapshot must cover it, and scrub takes a new one if necessary.
 func (n *Node) scrub() error {
-	// bbolt keeps a lock if it panics over the file's header. Every later read would then block unnoticed.
+	// If bbolt panics on a damaged file header, it does not release its lock, and every later read blocks silently. The
+	// watchdog turns such a hang into a fatal error.
 	watchdog := time.AfterFunc(scrubTimeout, func() { _ = n.stores.stop(fmt.Errorf("read %s: %w", n.stores.log.path, ErrHung)) })
 	lost, logDamage := n.stores.log.scrub()
 	watchdog.Stop()

@@ -29,8 +29,8 @@ const (
 	metaSumFileName = "meta.sha256"
 )
 
-// snapshotFiles is a raft.SnapshotStore that verifies metadata. Raft's own store believes meta.json: it selects, sends
-// and deletes snapshots by what that file says.
+// snapshotFiles is a raft.SnapshotStore that verifies the metadata of snapshots. Raft's own store trusts meta.json, and
+// uses it unchecked to decide which snapshots to select, send and delete.
 type snapshotFiles struct {
 	files   *raft.FileSnapshotStore // never deletes a snapshot
 	stores  *stores
@@ -219,7 +219,7 @@ type snapshotSink struct {
 	closed bool
 }
 
-// Close reads the snapshot back. Raft drops no log unless it succeeds.
+// Close finishes the snapshot, and verifies it by reading it back. Raft truncates its log only if Close succeeds.
 func (k *snapshotSink) Close() error {
 	if k.closed {
 		return nil
@@ -255,12 +255,13 @@ func (k *snapshotSink) Close() error {
 	return nil
 }
 
-// remove renames a snapshot first, so that a crash does not leave a part of it under its name.
+// remove deletes a snapshot. It renames the directory first, so that a crash cannot leave a partial snapshot under a
+// valid name.
 func (s *snapshotFiles) remove(id string) error {
 	return errors.Join(os.Rename(s.path(id, ""), s.path(id+".tmp", "")), os.RemoveAll(s.path(id+".tmp", "")))
 }
 
-// prune deletes the damaged and the surplus snapshots among those that a verified one replaces.
+// prune deletes the snapshots that precede the verified one, if they are damaged or exceed the number snapshotsKept.
 func (s *snapshotFiles) prune(verified *raft.SnapshotMeta) error {
 	names, err := s.names()
 	kept := 1
@@ -289,7 +290,7 @@ func (s *snapshotFiles) check(id string) error {
 	return content.Close()
 }
 
-// scrub returns the index of the newest snapshot, if that is still intact.
+// scrub checks the newest snapshot against its checksums. If it is intact, scrub prunes the older ones and returns its index.
 func (s *snapshotFiles) scrub() (uint64, error) {
 	s.changing.Lock()
 	defer s.changing.Unlock()

@@ -18,12 +18,14 @@ var batchBuffers = sync.Pool{New: func() any { return new([batchBytes + 2*fullRe
 // batchingConn lies below TLS and joins the records of a bulk response into few system calls. HTTP/2 needs it: a DATA
 // frame of 16 KiB and its header make one full record and one of 9 bytes, and each would become a TCP segment.
 //
-// It holds back only full records and the one that follows, for at most batchDelay. A later Write returns their error.
+// It buffers only full records and the record that follows one, for at most batchDelay. If sending the buffer fails, a
+// later Write returns the error.
 type batchingConn struct {
 	net.Conn
 	crowded bool // see Crowded
 
-	lock      chan struct{} // not a mutex: it is held during writes, and waiting for a mutex stops virtual time
+	// lock is a channel because it is held during writes, and waiting for a sync.Mutex stops synctest's virtual clock.
+	lock      chan struct{}
 	enabled   bool
 	afterFull bool
 	buffer    *[batchBytes + 2*fullRecord]byte // nil if held is 0
@@ -92,7 +94,8 @@ func (c *batchingConn) flush() {
 	c.held = 0
 }
 
-// Close sends what is held back, unless a write is in progress, which it interrupts.
+// Close sends the buffered data and closes the connection. If a write is in progress, Close skips the buffered data and
+// interrupts that write.
 func (c *batchingConn) Close() error {
 	select {
 	case c.lock <- struct{}{}:

@@ -41,7 +41,8 @@ func zoneOf(c net.Conn, limit int) zone {
 	return roomy
 }
 
-// Crowded reports whether a connection of Clients or Peers has one of the last descriptors that the port uses.
+// Crowded reports whether a connection from the Clients or Peers listener was accepted while the process was close to
+// its limit on open files. The caller should serve such a connection, but not keep it open.
 func Crowded(c net.Conn) bool {
 	if peer, ok := c.(*PeerConn); ok {
 		c = peer.Conn

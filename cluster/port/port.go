@@ -34,7 +34,7 @@ const (
 // Limits for connections that have not completed the handshake.
 const (
 	handshakeTimeout = 10 * time.Second
-	maxPending       = 2048 // more than the Intake queues, so that the handshakes that it admits can finish
+	maxPending       = 2048 // larger than the Intake's queues, so that admitted handshakes can finish
 )
 
 // Credentials are a node's certificate and trusted CAs. They may change while the port is open.
@@ -57,17 +57,19 @@ type Options struct {
 	CertificateFor func(*tls.ClientHelloInfo) *tls.Certificate
 	// NodeHello, if set, is called when a client asks for a node protocol, before it has proven who it is.
 	NodeHello func(from net.Addr)
-	// TrustedProxy, if set, enables the PROXY protocol. It reports whether a peer's header counts or is ignored.
+	// TrustedProxy, if set, enables the PROXY protocol. It reports whether a peer is a trusted proxy. The header of any
+	// other peer is ignored.
 	TrustedProxy func(peer net.Addr) bool
-	// Intake, if set, paces the handshakes of HTTP clients. Those of nodes never wait.
+	// Intake, if set, limits the rate of TLS handshakes with HTTP clients. Handshakes with other nodes never wait.
 	Intake Intake
-	// Descriptors, if set, is the process's limit on open files. The port then leaves the last of them to the node's own
-	// files, and calls OnCrowded for each connection that it accepts close to that point. OnCrowded must not block.
+	// Descriptors, if set, is the process's limit on open files. The port then reserves the last descriptors for the node's own
+	// files, and calls OnCrowded for each connection that arrives in or near that reserve. OnCrowded must not block.
 	Descriptors int
 	OnCrowded   func()
 }
 
-// Intake delays a handshake before its key exchange, or refuses it. A deferrable one is for an agent's poll.
+// Intake is the admission control for TLS handshakes. It can delay a handshake before its key exchange, or refuse it. A
+// handshake is deferrable if the client will try again after a refusal, as an agent that polls does.
 type Intake interface {
 	AdmitHandshake(ctx context.Context, deferrable bool) error
 }
@@ -293,7 +295,8 @@ func (p *Port) verify(cr Credentials, usage x509.ExtKeyUsage, want string) func(
 	}
 }
 
-// Dial connects to a node with one of the node protocols and verifies its identity (S7). It returns a *tls.Conn.
+// Dial connects to a node with one of the node protocols and verifies its identity (invariant S7 in
+// docs/development/invariants.md). It returns a *tls.Conn.
 func (p *Port) Dial(ctx context.Context, proto, addr, node string) (net.Conn, error) {
 	cr := p.o.Credentials()
 	return p.dial(ctx, proto, addr, node, cr, p.verify(cr, x509.ExtKeyUsageServerAuth, node))

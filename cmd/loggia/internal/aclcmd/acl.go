@@ -390,14 +390,16 @@ func roleCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// checkName looks a principal up for warnIfStale. It returns the zero value if the caller may not read principals.
+// checkName looks up a principal by name, passes it to warnIfStale and returns it. It returns the zero value if the
+// lookup fails, for example because the caller may not read principals.
 func checkName(ctx context.Context, ui *output.Printer, cl *client.Client, name string) v1.Principal {
 	p, _ := cl.Principal(ctx, name)
 	warnIfStale(ui, name, p)
 	return p
 }
 
-// warnIfStale warns if a name has selected a principal that is probably not the one in use under that name.
+// warnIfStale warns if name has resolved to a principal that the caller probably did not mean: one whose issuer was
+// removed, or a user who last logged in under another name.
 func warnIfStale(ui *output.Printer, name string, p v1.Principal) {
 	switch {
 	case p.IssuerRemoved:

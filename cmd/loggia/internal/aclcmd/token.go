@@ -80,7 +80,8 @@ func Token(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// warnIfNameTaken takes the result of looking up a new object by its name, which need not be unique.
+// warnIfNameTaken warns if another object already has the name of a newly created one, since names need not be unique.
+// foundID and lookupErr are the result of looking up that name.
 func warnIfNameTaken(ui *output.Printer, noun, name, newID, foundID string, lookupErr error) {
 	if errors.Is(lookupErr, gallery.ErrConflict) || lookupErr == nil && foundID != newID {
 		ui.Warnf("another %s named %q already exists; refer to the new one by its id, %s", noun, name, newID)

@@ -108,7 +108,7 @@ func run(ctx context.Context, path string, o agent.Options, reload <-chan os.Sig
 		case next.Client != nil && ctx.Err() != nil:
 			return nil
 		case next.Client != nil:
-			if err == nil { // it had started
+			if err == nil { // the agent did start with o, so it can fall back to it
 				previous = o
 			}
 			o = next

@@ -91,7 +91,7 @@ func load(path, version string, log *slog.Logger, board *progress.Board) (agent.
 	return parse(path, text, version, log, board)
 }
 
-// parse is load for a file that need not exist yet.
+// parse is like load, but takes the file's content as text, so the file need not exist yet.
 func parse(path string, text []byte, version string, log *slog.Logger, board *progress.Board) (agent.Options, error) {
 	c := config{Timeout: driver.DefaultTimeout}
 	pos, err := strictyaml.Decode(path, text, &c)
@@ -189,7 +189,7 @@ func (c config) rate(pos strictyaml.Position) (gallery.Rate, error) {
 	return rate, nil
 }
 
-// parseWindow reads the window of the file or the entry at pos.
+// parseWindow parses the download window of the whole file or of one image entry, whichever pos refers to.
 func parseWindow(pos strictyaml.Position, text *string) (w agent.Window, err error) {
 	if text == nil && !hasKey(pos, "window") {
 		return w, nil
@@ -293,7 +293,8 @@ func (c imageConfig) open(pos strictyaml.Position, state string, env driver.Env)
 	return image, nil
 }
 
-// fingerprint identifies a driver's settings. It skips those that are not set, so that a release can add more.
+// fingerprint returns a hash of a driver's settings. It skips the settings that are not set, so that the hash stays the
+// same when a later release adds new ones.
 func fingerprint(settings []byte) string {
 	var fields map[string]json.RawMessage
 	_ = json.Unmarshal(settings, &fields)
@@ -303,7 +304,8 @@ func fingerprint(settings []byte) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s", fields)))
 }
 
-// hasKey finds a key without a value, as a template leaves it. That must not turn a safeguard off.
+// hasKey reports whether the YAML mapping at pos contains key, even without a value. A template can leave a value
+// empty, and that must not silently turn off a safeguard such as verify_key.
 func hasKey(pos strictyaml.Position, key string) bool { return pos.At(key).Line() != pos.Line() }
 
 func parseFollow(text string) (galleryName, image, channel string, err error) {
@@ -346,13 +348,13 @@ func (c imageConfig) loadTrust(pos strictyaml.Position, base string, image *agen
 	return nil
 }
 
-// checkConflicts refuses an image whose objects could not be told from those of an earlier one.
+// checkConflicts rejects an image entry if its objects on the platform could be confused with those of an earlier entry.
 func checkConflicts(pos strictyaml.Position, image agent.Image, earlier []agent.Image) error {
 	for _, other := range earlier {
 		if other.DriverName != image.DriverName || !strings.EqualFold(other.Name, image.Name) {
 			continue
 		}
-		if image.Matcher != nil { // Match checks each of its names
+		if image.Matcher != nil { // a wildcard entry; Match checks each image that it matches for conflicts
 			if image.Key() == other.Key() {
 				return pos.Errorf("follows %s with the driver %s, like an earlier entry; remove one of them",
 					image.Follow(), image.DriverName)
@@ -362,7 +364,8 @@ func checkConflicts(pos strictyaml.Position, image agent.Image, earlier []agent.
 		dir := image.Driver.Staging().Dir
 		samePlace := other.Settings == image.Settings || dir != "" && dir == other.Driver.Staging().Dir
 		sameImage := strings.EqualFold(other.Gallery+"/"+other.Image, image.Gallery+"/"+image.Image)
-		// The IDs of exec do not say which platform they are on.
+		// The object IDs of the exec driver do not identify the platform, so exec entries with the same name also
+		// conflict if they install to different places.
 		if sameImage && other.Channel == image.Channel || !sameImage && samePlace || image.DriverName == "exec" && !samePlace {
 			return pos.Errorf("has the name %q and the driver %s, like the entry for %s; set another name for one of them",
 				image.Name, image.DriverName, other.Follow())

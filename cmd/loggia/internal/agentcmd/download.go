@@ -29,7 +29,8 @@ import (
 
 const bandwidthKey pace.Key = "host"
 
-// downloader pulls disks through the nodes, which offer hosts no presigned URLs. Its downloads share one limit.
+// downloader pulls disks through the nodes, because hosts get no presigned URLs for direct reads. All its downloads
+// share one bandwidth limit.
 type downloader struct {
 	client    *client.Client
 	manifests known.Folder // of earlier downloads, which tell a node the base for its deltas
@@ -97,7 +98,8 @@ func (d *downloader) Download(ctx context.Context, q agent.Download) error {
 		return err
 	}
 
-	_ = nodes.Keep(ctx, d.manifests, manifestKey(root), root) // without it, the next download chunks its seed
+	// If the manifest cannot be saved, the next download only has to chunk its seed again.
+	_ = nodes.Keep(ctx, d.manifests, manifestKey(root), root)
 	log.Info("downloaded", "wire", printable.Size(p.Wire), "deltas", printable.Size(p.Deltas), "reused", printable.Size(p.Seeded+p.Resumed),
 		"shared", printable.Size(p.Shared), "took", time.Since(began).Round(10*time.Millisecond))
 	return nil
@@ -127,17 +129,18 @@ func (d *downloader) openSeed(ctx context.Context, seed agent.Seed, o *pull.Opti
 	return nil
 }
 
-// manifestKey files a manifest under its root. A file's own stamp would change when a driver links or moves the file.
+// manifestKey derives the key under which a manifest is cached from the disk's root digest. The usual key, the stamp of
+// the disk's file, would change when a driver links or moves that file.
 func manifestKey(root digest.Digest) diskformat.Stamp {
 	return diskformat.Stamp{Device: binary.BigEndian.Uint64(root[:]), Inode: binary.BigEndian.Uint64(root[8:]), Size: 1}
 }
 
-// limitedRequests is the fixed number of requests under a bandwidth limit. Each fills its socket's buffer before the
-// limit applies.
+// limitedRequests is the fixed number of concurrent requests under a bandwidth limit. It is low because each request
+// fills its socket's buffer before the limit takes effect.
 const limitedRequests = 4
 
-// pacedDisk waits before it accepts each frame, so that TCP slows the node down, and so that a pull sees a slow link
-// and requests deltas.
+// pacedDisk applies the bandwidth limit by waiting before it accepts each frame. TCP flow control then slows down the
+// sending node, and the pull measures a slow network link and requests deltas.
 type pacedDisk struct {
 	*client.Disk
 	flow *pace.Flow

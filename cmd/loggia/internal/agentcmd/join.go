@@ -125,7 +125,7 @@ func (j *joiner) run(ctx context.Context) error {
 		output.Table{Wide: true, Rows: [][]string{{fmt.Sprintf(outcome, j.name, j.path)}, {"Start the agent with: " + start}}})
 }
 
-// create joins for the first time. All that can fail on this machine comes before the request.
+// create joins the cluster for the first time. It runs all local checks before it sends the request.
 func (j *joiner) create(ctx context.Context) error {
 	c := j.wanted
 	c.Addresses = j.token.Addresses
@@ -160,15 +160,16 @@ func (j *joiner) create(ctx context.Context) error {
 	return err
 }
 
-// resume joins with the secret that an earlier run has stored for this name, or appends a new one to the pending file.
-// Each secret is followed by the hash of its name, so that the clones of a machine do not share one.
+// resume joins with the secret that an earlier run has stored for this host name, or else appends a new secret to the pending
+// file. In that file, each secret is followed by the hash of the host name, so that clones of a machine do not share a secret.
 func (j *joiner) resume(ctx context.Context, c config, pending *os.File, earlier []byte) error {
 	secret := make([]byte, 32)
 	name := sha256.Sum256([]byte(j.name))
 	if at := bytes.Index(earlier, name[:]); at >= len(secret) {
 		return j.request(ctx, c, earlier[at-len(secret):at])
 	}
-	if len(earlier) == len(secret) && slices.Max(earlier) > 0 { // release 0.5.0 stored no name; a power failure can leave zeros
+	// A pending file of release 0.5.0 holds only the secret. If it is all zeros, it is the remains of a power failure.
+	if len(earlier) == len(secret) && slices.Max(earlier) > 0 {
 		if err := j.request(ctx, c, earlier); !errors.Is(err, gallery.ErrConflict) {
 			return err
 		}
@@ -199,7 +200,7 @@ func (j *joiner) client(c config, token string) (*client.Client, error) {
 	})
 }
 
-// request adds the host and writes its file. The caller holds the lock.
+// request asks the cluster to add the host, and writes the agent's file. The caller holds the lock on the pending file.
 func (j *joiner) request(ctx context.Context, c config, secret []byte) error {
 	if _, err := os.Lstat(j.path); err == nil {
 		return j.conflict("was just written by another process")
@@ -239,7 +240,8 @@ func (j *joiner) request(ctx context.Context, c config, secret []byte) error {
 	return atomicfile.Write(j.path, fmt.Appendf(nil, header, j.name, text), 0o600)
 }
 
-// repeat checks an existing file against the flags, and proves its credential.
+// repeat handles a join when the agent's file already exists. It checks that the cluster accepts the file's credential,
+// and that the file agrees with the flags.
 func (j *joiner) repeat(ctx context.Context) error {
 	var have config
 	if _, err := strictyaml.DecodeFile(j.path, &have); err != nil || have.Token == "" {

@@ -163,7 +163,8 @@ If a script fails, the command prints its output and exits with its exit code (1
 	return cmd
 }
 
-// appUpdate updates this machine if the arguments have versions, and a definition otherwise.
+// appUpdate returns loggia app update. If the arguments include versions, the command updates the applications on this
+// machine. Otherwise it changes an application's definition in the gallery.
 func appUpdate(env *cli.Env) *cobra.Command {
 	cmd := gallerycmd.DefinitionUpdate(env, "app", appName)
 	updateDefinition := cmd.RunE
@@ -179,7 +180,8 @@ Without a VERSION: change the given settings of the definition in the gallery.`
 	o := addAgentFlags(cmd)
 	o.verify.Add(cmd)
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		given := map[bool]string{} // a flag for the definition, and one for the machine
+		// given[true] names a flag that was set for the definition, and given[false] one that was set for this machine.
+		given := map[bool]string{}
 		cmd.LocalNonPersistentFlags().VisitAll(func(f *pflag.Flag) {
 			if f.Changed {
 				given[isDefinitionFlag[f.Name]] = f.Name

@@ -56,7 +56,7 @@ func (b *bootTest) parseDevices() error {
 	return nil
 }
 
-// checkCPUFlag is called before any disk is opened, and again once the architecture is known.
+// checkCPUFlag validates --cpu. It is called before any disk is opened, and again once the architecture is known.
 func checkCPUFlag(m boot.Machine) error {
 	if err := boot.CheckCPU(m.CPU, m.Arm64); err != nil && m.CPU != "" {
 		return clierr.Usagef("--cpu %v", err)
@@ -64,7 +64,8 @@ func checkCPUFlag(m boot.Machine) error {
 	return nil
 }
 
-// useDriverDevices takes the devices that no flag has chosen from the environment of an agent's check.
+// useDriverDevices sets the disk bus, network card and CPU model from the environment variables that an agent passes to
+// its check command. Flags take precedence.
 func (b *bootTest) useDriverDevices() {
 	m := &b.options.Machine
 	if m.DiskBus == "" {
@@ -82,7 +83,8 @@ func (b *bootTest) useDriverDevices() {
 	}
 }
 
-// driverDevice returns "" for a device that the test lacks, which is no reason to fail an image.
+// driverDevice returns the device that an environment variable names. If the boot test does not support that device, it
+// warns and returns "" for the default, since that is no reason to fail the image.
 func (b *bootTest) driverDevice(variable, flag string, known []string) string {
 	device := strings.ToLower(os.Getenv(variable))
 	if device != "" && !slices.Contains(known, device) {

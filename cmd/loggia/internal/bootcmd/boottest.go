@@ -52,7 +52,7 @@ type bootTest struct {
 	require                   []string
 }
 
-// bootFailure is the verdict that a guest does not boot. No other error of the command has its exit code.
+// bootFailure is the error for a guest that did not boot. No other error of the command has the same exit code.
 type bootFailure string
 
 func (f bootFailure) Error() string { return string(f) }
@@ -118,7 +118,7 @@ The exit code is 0 for a pass and 9 for a failure. Any other code means that the
 			return err
 		case cmd.Context().Err() != nil:
 			return exit.Interruption("could not test: interrupted")
-		case exit.Code(err) == exit.Verification: // damaged data is no verdict on the guest
+		case exit.Code(err) == exit.Verification: // damaged data must not get the exit code of a boot failure
 			return fmt.Errorf("could not test: %v", err)
 		}
 		return fmt.Errorf("could not test: %w", err)
@@ -159,7 +159,7 @@ func (b *bootTest) parseFlags(cmd *cobra.Command) error {
 	return input.CheckParentDirectory(b.options.Screenshot)
 }
 
-// useDefaults fills in the settings that are still open.
+// useDefaults fills in the machine settings that no flag or earlier call has set.
 func (b *bootTest) useDefaults(m publish.Machine, secureBoot bool) {
 	b.machine = publish.Machine{
 		OSType:       cmp.Or(b.machine.OSType, m.OSType),
@@ -171,7 +171,8 @@ func (b *bootTest) useDefaults(m publish.Machine, secureBoot bool) {
 	}
 }
 
-// testInstalled tests the version that an agent describes in the environment of a check.
+// testInstalled tests the version that an agent is installing. The agent describes it in the environment variables of
+// its check command.
 func (b *bootTest) testInstalled(ctx context.Context) error {
 	file := os.Getenv("LOGGIA_FILE")
 	generation := map[string]string{"false": gallery.GenerationV1, "true": gallery.GenerationV2}

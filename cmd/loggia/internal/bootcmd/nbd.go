@@ -236,7 +236,8 @@ func fillCache(ctx context.Context, disk *lazy.Disk, log *slog.Logger) {
 	}
 }
 
-// retryingSource waits through outages and expired tokens. A guest recovers from a stall, but rarely from an I/O error.
+// retryingSource is a pull.Source that retries fetches during an outage, or until an expired token is replaced. A guest
+// recovers from a stall, but rarely from an I/O error.
 type retryingSource struct {
 	pull.Source
 	client  *client.Client
@@ -299,7 +300,8 @@ func (s *retryingSource) deleted(ctx context.Context) bool {
 // markUsedInterval is well below gallery.MinRetentionAge.
 const markUsedInterval = 15 * time.Minute
 
-// markUsed keeps the version's last download current until ctx ends, because a guest can run from the cache for weeks.
+// markUsed periodically tells the cluster that the version is in use, until ctx ends. This updates the time of its last
+// download, so that retention does not delete it while a guest runs from the cache for weeks.
 func markUsed(ctx context.Context, disk interface{ MarkUsed(context.Context) error }, log *slog.Logger) {
 	for backoff.Sleep(ctx, markUsedInterval) == nil {
 		if err := disk.MarkUsed(ctx); err != nil && ctx.Err() == nil {

@@ -55,7 +55,8 @@ The exit code is 1 if a check failed. Warnings and skipped checks leave it at 0.
 			return err
 		}
 
-		env.Conn.Rediscover(cmd.Context()) // it is the usual command after nodes have joined
+		// Operators usually run doctor after nodes have joined, so this is a good time to update the context's fallbacks.
+		env.Conn.Rediscover(cmd.Context())
 		return printFindings(env.UI, append(findings, doctor.Hashing(digest.Kernel())))
 	}
 	return cmd

@@ -122,7 +122,8 @@ func joinTokenCommand(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// initArguments names the nodes' own addresses, since a node cannot join through a load balancer that ends TLS.
+// initArguments returns the arguments of the loggia init command to run on the new node. They use the nodes' own
+// addresses, since a node cannot join through a load balancer that terminates TLS.
 func initArguments(ctx context.Context, cl *client.Client, r v1.JoinTokenRequest) string {
 	arguments := "init --region " + output.ShellQuote(string(gallery.NormalizeRegion(r.Region)))
 	if r.Zone != "" {

@@ -258,7 +258,8 @@ func printRecovery(ui *output.Printer, p recovery.Plan, done bool, dir member.Di
 	return nil
 }
 
-// afterRecovery takes the path of the operator token.
+// afterRecovery is the format of the instructions that follow a recovery or restore. Its argument is the path of the
+// operator token.
 const afterRecovery = `done: start the node. An operator token is in %s
 The stores may know of later versions, revocations and keys. List them with: loggia operator takeover
 Retention and expiry are on hold. Repeat any lost locks, then run: loggia operator expiry resume
@@ -270,7 +271,7 @@ func addHoldDownloadsFlag(cmd *cobra.Command) *bool {
 		`serve no version to hosts until "loggia operator downloads resume", so that you can repeat lost revocations first`)
 }
 
-// printNextSteps ends a recovery or restore.
+// printNextSteps tells the operator what to do after a recovery or restore.
 func printNextSteps(ui *output.Printer, tokenFile string, downloadsHeld bool) {
 	fmt.Fprintf(ui.Err, afterRecovery, tokenFile)
 	if downloadsHeld {

@@ -186,8 +186,8 @@ func parseToken(text []byte) (string, error) {
 	return token, nil
 }
 
-// renewing lets a long-running command pick up a new token file, or a new login of the same principal.
-// It keeps the last token that it could read.
+// renewing returns a token source that reloads the token at most once a second, so that a long-running command picks up
+// a new token file, or a new login of the same principal. If a reload fails, the source keeps the last token.
 func (s *Settings) renewing(token string) func() string {
 	if token == "" {
 		return nil

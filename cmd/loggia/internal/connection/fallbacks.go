@@ -15,13 +15,14 @@ import (
 
 const (
 	discoveryTimeout  = 2 * time.Second
-	discoveryInterval = time.Hour // of a context
+	discoveryInterval = time.Hour // how often a context's fallbacks are refreshed
 	maxFallbacks      = 16
 )
 
-// Fallbacks returns the nodes that are not among the addresses. If none of the addresses is a node's own, they lead to a
-// load balancer or through NAT, and it returns none. Saved fallbacks count too, since the node of a context's address may
-// have been removed.
+// Fallbacks asks the cluster for the nodes that are not among s.Addresses, so that a client can fail over to them. If
+// none of s.Addresses belongs to a node, the client connects through a load balancer or NAT, and Fallbacks returns no
+// nodes. A saved fallback that belongs to a node also counts as a direct connection, since the node at the context's
+// address may have been removed.
 func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (found contexts.Discovery, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, discoveryTimeout)
 	defer cancel()
@@ -30,7 +31,8 @@ func (s *Settings) Fallbacks(ctx context.Context, cl *client.Client) (found cont
 		return found, err
 	}
 
-	var nodes []v1.NodeAddress // those of the region, which Nodes may cut short and 0.4.0 lists only here
+	// Add the nodes of the region, because me.Nodes may be truncated, and release 0.4.0 sends only me.RegionNodes.
+	var nodes []v1.NodeAddress
 	for _, node := range slices.Sorted(slices.Values(NodeURLs(me.RegionNodes))) {
 		nodes = append(nodes, v1.NodeAddress{URL: node, Region: me.Region})
 	}
@@ -104,8 +106,9 @@ func (s *Settings) Rediscover(ctx context.Context) {
 	}
 }
 
-// RefreshContext updates the fallbacks of the context in use, if they are old. A failure waits for the next interval.
-// The context of a cluster's only node checks each time, so that it knows the second before the first can fail.
+// RefreshContext updates the fallbacks of the context in use once per discoveryInterval. After a failure, it waits for
+// the next interval. While the cluster has only one node, it checks on every call, so that the context learns of a
+// second node before the first one can fail.
 func (s *Settings) RefreshContext(ctx context.Context, cl *client.Client) {
 	if s.saved == nil || ctx.Err() != nil {
 		return
@@ -135,7 +138,8 @@ func (s *Settings) SavedFallbacks() []string {
 	return s.saved.URLs()
 }
 
-// ClientAt is like Client, but tries other addresses first. It has the login that is saved for the usual ones.
+// ClientAt is like Client, but connects to the given addresses. If it finds no token for them, it uses the login that
+// is saved for s.Addresses.
 func (s *Settings) ClientAt(addresses []string) (*client.Client, error) {
 	if err := s.ApplyContext(); err != nil {
 		return nil, err

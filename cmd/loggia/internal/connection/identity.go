@@ -8,7 +8,8 @@ import (
 	"time"
 )
 
-// identity is the login with which a command began. Other jobs of the same user may log in and out while it runs.
+// identity remembers the principal as which a command started. The command keeps that principal, although other jobs of
+// the same user may log in and out while it runs.
 type identity struct {
 	mu     sync.Mutex
 	token  string // the newest token of that principal
@@ -48,7 +49,7 @@ func (s *Settings) loginToken() (string, error) {
 	return token, err
 }
 
-// claims say whose an access token is.
+// claims are the JWT claims that identify the principal of an access token.
 type claims struct {
 	Object string `json:"oid"`
 	AppID  string `json:"appid"` // the client id of a service principal

@@ -20,7 +20,8 @@ const (
 	maxFederatedToken   = 64 << 10
 )
 
-// ServiceCredentials identify a service principal. If both are set, the federated token is used.
+// ServiceCredentials identify a service principal. If both a secret and a TokenFile are set, the federated token in
+// TokenFile is used.
 type ServiceCredentials struct {
 	ClientID, secret string
 	TokenFile        string
@@ -38,7 +39,8 @@ func ServiceCredentialsFromEnv() ServiceCredentials {
 
 func (s ServiceCredentials) given() bool { return s.secret != "" || s.TokenFile != "" }
 
-// Login reads the token file each time, since Kubernetes replaces it.
+// Login logs in as the service principal, and returns an access token and its expiry time. It reads the token file on
+// every call, since Kubernetes replaces that file.
 func (s ServiceCredentials) Login(ctx context.Context, cl *client.Client) (string, time.Time, error) {
 	if s.ClientID == "" {
 		return "", time.Time{}, clierr.Usagef("LOGGIA_CLIENT_ID is required with a client secret or federated token; " +

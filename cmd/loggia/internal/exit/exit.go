@@ -37,7 +37,8 @@ var codes = []struct {
 }{
 	{clierr.ErrUsage, Usage},
 	{clierr.ErrSomeFailed, SomeFailed},
-	{gallery.ErrUnknownOutcome, NoLeader}, // these two also match the kind of a response
+	// These two errors also match the kind of the response that caused them, so they must precede those kinds.
+	{gallery.ErrUnknownOutcome, NoLeader},
 	{client.ErrOldNode, Conflict},
 	{gallery.ErrVerification, Verification},
 	{gallery.ErrNotFound, NotFound},
@@ -87,8 +88,9 @@ func Code(err error) int {
 	return Failed
 }
 
-// AfterSignal returns the error with which a command ends if ctx is its context. Whatever fails once a signal has
-// canceled that context, such as a request, has failed because of the interruption. A script keeps its own exit code.
+// AfterSignal returns the error that a command exits with, given its context and the error that it returned. Once a
+// signal has canceled ctx, any failure, such as that of a request, counts as an interruption. Only the failure of an
+// application's script keeps its own exit code.
 func AfterSignal(ctx context.Context, err error) error {
 	_, isScript := errors.AsType[*appinstall.ScriptError](err)
 	switch {

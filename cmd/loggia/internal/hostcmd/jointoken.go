@@ -113,7 +113,8 @@ func printJoinToken(ui *output.Printer, token hosttoken.Token, created v1.HostJo
 	return err
 }
 
-// joinArguments names the host after its machine, and follows the channel stable of the whole scope.
+// joinArguments returns the arguments of the suggested loggia agent join command. That command names the host after its
+// machine, and follows the channel "stable" of every image in the scope.
 func joinArguments(scope []string) string {
 	arguments := `agent join --name "$(uname -n | tr A-Z a-z)"`
 	for _, entry := range scope {

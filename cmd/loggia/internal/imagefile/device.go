@@ -27,7 +27,7 @@ func (o *OutputFlags) AddForce(cmd *cobra.Command) {
 		"write to a device that a VM or another program is using, or create a regular file in /dev")
 }
 
-// CheckOutput refuses an output that a pull cannot write, or could write only by doing harm.
+// CheckOutput rejects an output that a pull cannot write, or should not write, such as a device that is in use.
 func (o *OutputFlags) CheckOutput(out string) error {
 	if out == Stdio || !IsDevice(out) {
 		return CheckReplaceable(out, o.Force)
@@ -42,7 +42,8 @@ func (o *OutputFlags) CheckOutput(out string) error {
 	return nil
 }
 
-// CheckReplaceable refuses a name that a new file cannot be renamed to, or that was meant to be a device.
+// CheckReplaceable rejects an output path that a rename cannot replace because it is a mount point. Unless allowInDev
+// is set, it also rejects a regular or missing file in /dev, which was probably meant to be a device.
 func CheckReplaceable(out string, allowInDev bool) error {
 	info, err := os.Stat(out)
 	if out == Stdio || err == nil && !info.Mode().IsRegular() {
@@ -94,7 +95,8 @@ func sameFileSystem(a, b string) bool {
 	return device(a) == device(b)
 }
 
-// Prepare checks the output just before a disk of size bytes is written to it, and warns of what will be wrong then.
+// Prepare checks the output just before a disk of size bytes is written to it. It also warns of problems that the
+// result will have, such as a mismatched sector size or a stale backup GPT.
 func (o *OutputFlags) Prepare(ctx context.Context, ui *output.Printer, out string, disk pull.Source, root digest.Digest, size int64) error {
 	o.warnAboutSize(size, ui.Err)
 	if err := o.CheckOutput(out); err != nil || out == Stdio {
@@ -124,7 +126,7 @@ func (o *OutputFlags) Prepare(ctx context.Context, ui *output.Printer, out strin
 	return nil
 }
 
-// WarnAfterWrite warns if a device with the usual sectors has received a disk that was made for larger ones.
+// WarnAfterWrite warns if a device with 512-byte sectors has received a disk that is partitioned for 4096-byte sectors.
 func WarnAfterWrite(ui *output.Printer, out string) {
 	device, err := openBlockDevice(out)
 	if err != nil {
@@ -173,7 +175,7 @@ func tableSectors(head []byte) (sizes []int) {
 	for entry := range slices.Chunk(head[446:510], 16) {
 		status := entry[0]
 		kind := entry[4]
-		if status&0x7f != 0 { // the boot code of a file system
+		if status&0x7f != 0 { // not a partition entry, but the boot code of a file system
 			return nil
 		}
 		if kind != 0 {

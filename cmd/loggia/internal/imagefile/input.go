@@ -34,7 +34,7 @@ type InputFlags struct {
 	Checksum       checksumValue
 	AsIs           bool
 
-	isSeed bool // every byte that is taken from it is verified, so it may be in use
+	isSeed bool // the image is a seed; it may be in use, since a pull verifies every byte taken from it
 }
 
 func (i *InputFlags) Add(cmd *cobra.Command) {
@@ -49,7 +49,7 @@ func (i *InputFlags) AddForImport(cmd *cobra.Command) {
 	f.Var(&i.Checksum, "checksum", "verify the file as downloaded: its SHA-256 or SHA-512, or a file that lists it, such as SHA256SUMS")
 }
 
-// Open opens one disk of a local image. See localimage.Select for which.
+// Open opens one disk of a local image. The argument which selects the disk, as in localimage.Select.
 func Open(ctx context.Context, ui *output.Printer, path string, flags InputFlags, which string) (localimage.Disk, error) {
 	disks, err := OpenDisks(ctx, ui, path, flags)
 	if err != nil {

@@ -32,7 +32,8 @@ const (
 
 var OutputFormats = []string{"raw", "qcow2", "vhd", "vhd-dynamic", "vhdx", "vmdk", formatAuto}
 
-// rawExtension matches the extensions that promise no other format than raw, including the end of a version number.
+// rawExtension matches the file extensions that suit a raw disk. These include no extension, and the digits at the end
+// of a name such as debian-1.2.
 var rawExtension = regexp.MustCompile(`^(img|bin|dd|iso|\d*)$`)
 
 // OutputFlags select the format in which a disk is written.
@@ -137,7 +138,8 @@ func (o *OutputFlags) Apply(opts *pull.Options, v v1.Version, root digest.Digest
 	}
 }
 
-// roundedLayout has its own name, so that it never resumes from a partial file with a footer in the padding.
+// roundedLayout is the layout of a VHD that --round-up has padded. It has its own name, so that a pull never resumes
+// from the partial file of an unpadded VHD, whose footer would lie in the padding.
 type roundedLayout struct{ diskformat.Layout }
 
 func (l roundedLayout) Name() string { return l.Layout.Name() + "-rounded" }

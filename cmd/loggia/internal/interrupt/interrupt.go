@@ -9,7 +9,7 @@ import (
 	"syscall"
 )
 
-// reloads is set once a daemon has taken SIGHUP for itself.
+// reloads is set once a daemon has called Reloads. From then on, SIGHUP no longer cancels the command.
 var reloads atomic.Bool
 
 // Context returns a context that ends at SIGINT, SIGTERM or SIGHUP, so that the command can clean up. A further SIGINT or
@@ -46,8 +46,8 @@ func Reloads() (requests <-chan os.Signal, stop func()) {
 	return hangup, func() { signal.Stop(hangup) }
 }
 
-// SurviveBrokenPipes makes a write to a closed standard output or standard error fail, where it would end the process.
-// The signal is caught and not ignored, since child processes would inherit that.
+// SurviveBrokenPipes makes a write to a closed standard output or standard error return an error instead of ending the
+// process. It catches SIGPIPE rather than ignoring it, because child processes would inherit an ignored signal.
 func SurviveBrokenPipes() { signal.Notify(brokenPipes, syscall.SIGPIPE) }
 
 var brokenPipes = make(chan os.Signal, 1) // never read

@@ -25,7 +25,7 @@ func NewLogger(format string, level slog.Leveler, out io.Writer) *slog.Logger {
 		queue.ReportWith(func(lines int64) {
 			record := slog.NewRecord(time.Now(), slog.LevelWarn, "dropped log lines, because the log's reader did not take them", 0)
 			record.Add("lines", lines)
-			_ = handler.Handle(context.Background(), record) // at any level; a queue never fails
+			_ = handler.Handle(context.Background(), record) // bypasses the log level; a write to a queue never fails
 		})
 	}
 	return slog.New(handler)

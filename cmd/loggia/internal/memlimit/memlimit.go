@@ -34,8 +34,9 @@ func Needed() int64 {
 	return live + live/4 + 2*stacks
 }
 
-// ServerNeeds is Needed for a process with many connections. It counts all that a collection cannot free, including
-// the runtime's own memory. The headroom grows with the work of a collection, to which buffers add nothing.
+// ServerNeeds is like Needed, for a process with many connections. It counts all memory that a garbage collection
+// cannot free, including the runtime's own. The headroom grows with the memory that a collection must scan, which does
+// not include byte buffers.
 func ServerNeeds() int64 {
 	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"},
 		{Name: "/memory/classes/heap/free:bytes"}, {Name: "/memory/classes/heap/objects:bytes"},
@@ -54,7 +55,8 @@ func LimitClient(ctx context.Context) {
 	limitClient(ctx, WithinCgroup(clientLimit, budget.OfCgroup(os.DirFS("/"))), debug.SetMemoryLimit, Needed)
 }
 
-// limitClient takes debug.SetMemoryLimit as set, which only returns the current limit for a negative argument.
+// limitClient implements LimitClient. set must behave like debug.SetMemoryLimit: given a negative argument, it returns
+// the current limit and changes nothing.
 func limitClient(ctx context.Context, usual int64, set func(int64) int64, needed func() int64) {
 	if set(-1) != math.MaxInt64 {
 		return

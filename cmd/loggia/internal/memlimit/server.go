@@ -37,8 +37,8 @@ func (s Server) Spare(hosts int) int64 {
 	return budget.Spare(s.Most)
 }
 
-// WithSpare returns the budget of a node that holds that many bytes of spare buffers. They raise it by as much again, for
-// garbage, up to Most.
+// WithSpare returns the budget of a node that has allocated held bytes of spare buffers. The budget grows by twice that amount,
+// to leave room for garbage, but only as far as Most allows. A budget that the operator has chosen does not grow.
 func (s Server) WithSpare(held int64) Server {
 	if !s.Explicit {
 		s.Base += min(2*held, max(0, s.Most-budget.Usual))

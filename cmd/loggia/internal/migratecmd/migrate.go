@@ -106,7 +106,8 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 	ctx := cmd.Context()
 	ui := env.UI
 	scope := &env.Conn.Scope
-	scope.Subscription = cmp.Or(o.toSubscription, scope.Subscription) // keeps the context's resource group out
+	// Set the subscription before ApplyContext, which would otherwise also adopt the context's resource group.
+	scope.Subscription = cmp.Or(o.toSubscription, scope.Subscription)
 	if err := env.Conn.ApplyContext(); err != nil {
 		return err
 	}
@@ -166,7 +167,8 @@ func (o *azureFlags) run(cmd *cobra.Command, env *cli.Env) error {
 	return cmp.Or(err, ui.Print(plan, table(plan)))
 }
 
-// checkDestination fails early for a missing scope. The cluster's own errors would name the flags of the source.
+// checkDestination fails early if the destination's subscription or resource group is missing. The cluster's own errors
+// would mention --subscription and --resource-group, which in this command name the source in Azure.
 func checkDestination(ctx context.Context, cl *client.Client, scope *arm.Scope) error {
 	group, err := scope.GroupID(ctx, cl)
 	if errors.Is(err, gallery.ErrNotFound) || errors.Is(err, gallery.ErrForbidden) {

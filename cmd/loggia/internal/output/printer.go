@@ -89,7 +89,7 @@ func JoinEscaped(texts []string, separator string) string {
 	return strings.Join(escaped, separator)
 }
 
-// PrintYAML goes through JSON, so that both formats have the same names.
+// PrintYAML writes v as YAML. It converts v to JSON first, so that both formats have the same field names.
 func (p *Printer) PrintYAML(v any) error {
 	b, err := json.Marshal(v)
 	if err != nil {

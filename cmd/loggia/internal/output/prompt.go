@@ -31,7 +31,8 @@ func IsTerminal(streams ...any) bool {
 	})
 }
 
-// Prompts reports whether confirm would prompt. CI systems often allocate a terminal at which nobody types.
+// Prompts reports whether Confirm would prompt. It never prompts if the variable CI is set, because CI systems often
+// allocate a terminal at which nobody types.
 func (p *Printer) Prompts(cmd *cobra.Command) bool {
 	yes, _ := cmd.Flags().GetBool("yes")
 	return !yes && input.Getenv("LOGGIA_NO_PROMPT", "") == "" && input.Getenv("CI", "") == "" && IsTerminal(cmd.InOrStdin(), p.Out, p.Err)
@@ -68,7 +69,7 @@ func (p *Printer) Confirm(cmd *cobra.Command, question string) error {
 	}
 }
 
-// promptInterrupted reads like errDeclined and has the exit code of its cause.
+// promptInterrupted is the error of an interrupted prompt. It has the text of errDeclined and the exit code of its cause.
 type promptInterrupted struct{ cause error }
 
 func (promptInterrupted) Error() string { return errDeclined.Error() }

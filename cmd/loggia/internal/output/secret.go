@@ -13,11 +13,12 @@ func (p *Printer) PrintSecret(v any, t Table) error {
 	return p.Print(v, t)
 }
 
-// ProtectOutput must be called before a secret is written to Out. If the shell has opened a new file for the output, other
-// users lose their access to it. A file that has content already keeps its mode, and causes a warning.
+// ProtectOutput must be called before a secret is written to Out. If Out is an empty file, such as one that the shell
+// has just created, ProtectOutput removes the access of other users. A file that already has content keeps its mode,
+// and causes a warning.
 //
-// A group that is not the user's own stays able to read the file. Somebody has chosen it, as in /etc/loggia, where the
-// service reads its files through the group.
+// If the file's group is not the user's own, that group keeps its read access. Such a group was chosen on purpose, as
+// in /etc/loggia, where the service reads its files through the group.
 func (p *Printer) ProtectOutput() {
 	file, ok := p.Out.(*os.File)
 	if !ok {
@@ -45,8 +46,10 @@ func (p *Printer) ProtectOutput() {
 	}
 }
 
-// OfferJoin shows on a terminal the command that passes a join token to loggia with these arguments, which must be quoted,
-// and starts a service. The shell's echo keeps the token out of the process list. A token that was redirected is not shown.
+// OfferJoin prints a shell command that joins another machine: it passes the join token to loggia with the given
+// arguments, which must already be quoted, and starts the service. The command uses the shell's echo to keep the token
+// out of the process list. OfferJoin prints nothing unless standard error is a terminal, and leaves out the token if
+// standard output is redirected.
 func (p *Printer) OfferJoin(intro, token, arguments, service string) {
 	if !IsTerminal(p.Err) {
 		return

@@ -7,7 +7,7 @@ import (
 	"loggia/internal/textinput"
 )
 
-// StaleText says that a node responds from a state of some age.
+// StaleText returns the message that the connected node has no leader, and that its cluster state has the given age.
 func StaleText(age time.Duration) string {
 	return fmt.Sprintf("the connected node has no leader; its state is %s old", textinput.FormatDuration(age.Round(time.Second)))
 }

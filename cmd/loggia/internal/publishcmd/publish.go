@@ -149,7 +149,8 @@ func NewPublisher(ui *output.Printer, cl *client.Client) publish.Publisher {
 	}
 }
 
-// NewRequest turns the flags into a request for the version n, without sources, and the goal of --wait.
+// NewRequest turns the flags into a publish request for the version n (gallery, image and version name). The caller
+// adds the sources. NewRequest also returns the replication goal that --wait selects.
 func NewRequest(conn *connection.Settings, cmd *cobra.Command, cl *client.Client, n []string,
 	o Options) (r publish.Request, g statuscmd.Goal, err error) {
 	v := v1.Version{Gallery: n[0], Image: n[1], Name: n[2], Location: o.Location, ExcludeFromLatest: o.Exclude, Priority: o.Priority}
@@ -192,7 +193,8 @@ func PublishAndWait(ctx context.Context, ui *output.Printer, cl *client.Client, 
 	return statuscmd.WaitAndPrint(ctx, ui, cl, v.Version, g)
 }
 
-// ReportDurable says where a version is stored. After a failover or the loss of a region, that is not its home region.
+// ReportDurable prints where a published version is stored. That is usually its home region, but may be another one
+// after a failover or the loss of a region.
 func ReportDurable(ui *output.Printer, cl *client.Client, name string, v publish.Result) {
 	if v.Cured {
 		ui.Notef("%s is repaired", name)

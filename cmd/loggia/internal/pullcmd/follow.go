@@ -63,7 +63,7 @@ func (o *followFlags) check(cmd *cobra.Command, number, out string) error {
 	return nil
 }
 
-// followVersion keeps the output of a pull at the latest version of an image until ctx ends.
+// followVersion keeps the output of a pull at the version that latest or a channel resolves to, until ctx ends.
 func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n []string, region string,
 	target Target, flags followFlags) error {
 	as := target.Format
@@ -100,7 +100,8 @@ func followVersion(ctx context.Context, ui *output.Printer, cl *client.Client, n
 	}
 
 	if flags.hook != "" {
-		o.Hook = follow.ShellHook(flags.hook, target.Out, ui.Out, logqueue.Unwrap(ui.Err)) // a daemon that it starts may keep the file
+		// The hook gets the real standard error instead of the queue, because a daemon that it starts may keep that open.
+		o.Hook = follow.ShellHook(flags.hook, target.Out, ui.Out, logqueue.Unwrap(ui.Err))
 	}
 	return follow.Run(ctx, o)
 }

@@ -19,7 +19,7 @@ import (
 	"loggia/internal/clierr"
 )
 
-// onlyFromBackup ends every import.
+// onlyFromBackup is the note, printed after an import, that lists what an import cannot restore.
 const onlyFromBackup = "Only a backup restores tenants, principals, roles, tokens, the CA, hosts, sharing, feeds, locks, quotas, " +
 	"retention policies, mirrors, rollouts, snapshots, soft-deleted versions, dates of publication and the activity log."
 
@@ -71,13 +71,13 @@ An encrypted version needs the key of its store's region, and an encryption set 
 		o.Galleries = args
 		o.Policy = verify.Policy
 		o.Publisher = publishcmd.NewPublisher(env.UI, cl)
-		o.Publisher.Warn = nil // its warnings are for a new build
+		o.Publisher.Warn = nil // the publisher's warnings are meant for newly built images
 		o.Target = target{env.Conn, env.Conn.Scope.Subscription}
 		o.ResourceGroup = env.Conn.Scope.ResourceGroup
 		o.Observer = observer{env.UI}
 		err = runImport(cmd, env.UI, &stores, o)
 		if !errors.Is(err, clierr.ErrUsage) && !errors.Is(err, gallery.ErrUnavailable) {
-			_ = WarnOfLaterChanges(ctx, env.UI, cl) // only an operator may ask
+			_ = WarnOfLaterChanges(ctx, env.UI, cl) // fails unless the caller is an operator
 		}
 		return err
 	})

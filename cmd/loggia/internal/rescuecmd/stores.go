@@ -120,8 +120,8 @@ func openKeyFile(file string) (keyring.Offline, error) {
 	return keyring.NewOffline(settings, "")
 }
 
-// parseStore reads a value of --store. For a bucket, it takes what the flags leave open from AWS's variables. It never
-// asks a metadata service for credentials.
+// parseStore parses a value of --store. For a bucket, settings that no flag has set come from the AWS environment
+// variables. It never asks a metadata service for credentials.
 func (f *storeFlags) parseStore(text string) (config.Store, error) {
 	path, isBucket := strings.CutPrefix(text, "s3://")
 	if text == "" || !isBucket && strings.Contains(text, "://") {
@@ -157,7 +157,8 @@ func (f *storeFlags) parseStore(text string) (config.Store, error) {
 	return config.Store{Kind: "s3", S3: c}, nil
 }
 
-// openStores opens each location once. It fails if one cannot be read, since that one may know of a revocation.
+// openStores opens each location once. It fails if any store cannot be read, since that store's catalog may record a
+// revocation that the others lack.
 func openStores(ctx context.Context, locations []config.Store) (stores []rescue.Store, err error) {
 	opened := map[string]bool{}
 	for _, c := range locations {

@@ -23,7 +23,7 @@ import (
 	"loggia/internal/printable"
 )
 
-// maxChangesWarned limits the later changes that another command names in its warning.
+// maxChangesWarned limits the number of changes that WarnOfLaterChanges lists individually.
 const maxChangesWarned = 10
 
 type takeoverOptions struct {
@@ -179,7 +179,7 @@ func (o *takeoverOptions) applyChanges(ctx context.Context, env *cli.Env, cl *cl
 	return cmp.Or(ui.Print(append([]rescue.TakeoverStep{}, steps...), t), failure)
 }
 
-// takeoverObserver leaves the failures of an import to the takeover's table.
+// takeoverObserver does not warn of failed import steps, because the takeover's final table shows them.
 type takeoverObserver struct{ observer }
 
 func (takeoverObserver) Finished(rescue.Step) {}
@@ -193,12 +193,13 @@ func (s subscriptions) Connect(subscription string) (publish.Publisher, rescue.T
 		return publish.Publisher{}, nil, err
 	}
 	publisher := publishcmd.NewPublisher(s.env.UI, cl)
-	publisher.Warn = nil // its warnings are for a new build
+	publisher.Warn = nil // the publisher's warnings are meant for newly built images
 	return publisher, target{s.env.Conn, subscription}, nil
 }
 
-// WarnOfLaterChanges names the changes that a recovered cluster has not taken over, and the stores that it could not ask.
-// It returns the error of the request, which needs the rights of an operator and a node of this release.
+// WarnOfLaterChanges warns of the changes in the stores' catalogs that a recovered cluster has not taken over, and of
+// the stores that could not be read. It returns an error if the request fails. The request needs an operator's rights
+// and a node whose release supports it.
 func WarnOfLaterChanges(ctx context.Context, ui *output.Printer, cl *client.Client) error {
 	list, err := cl.LaterChanges(ctx)
 	if err != nil {
