@@ -88,7 +88,7 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 	}
 
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
-		if err := n.dir.Check(n.id, n.machine.View().Cluster()); err != nil { // these tasks seal keys
+		if err := n.dir.Check(n.id, n.machine.View().Cluster()); err != nil { // the tasks seal keys with the cluster secret
 			return err
 		}
 

@@ -16,9 +16,11 @@ import (
 )
 
 const (
-	// minIdleTime keeps a connection open whose client is probably about to send its next request.
+	// minIdleTime is how long a connection must have been idle before it may be closed. Until then, its client is
+	// probably about to send another request.
 	minIdleTime = time.Second
-	// closedAtOnce is how many idle connections are closed for each new one that finds descriptors scarce.
+	// closedAtOnce is how many idle connections are closed for each connection that is accepted while file descriptors
+	// are scarce.
 	closedAtOnce = 16
 )
 
@@ -35,7 +37,7 @@ type idleConn struct {
 	since time.Time
 }
 
-// track is an http.Server's ConnState.
+// track records which connections are idle. It is the ConnState callback of an http.Server.
 func (c *idleConns) track(conn net.Conn, state http.ConnState) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -78,8 +80,9 @@ func withCrowding(ctx context.Context, c net.Conn) context.Context {
 	return ctx
 }
 
-// sparingDescriptors closes a crowded connection after its response, and refuses the requests on it that the client
-// has marked as extra.
+// sparingDescriptors wraps a handler to save file descriptors. A connection that was accepted while descriptors were
+// scarce is closed after one response. A request on such a connection is refused if the client has marked it as beyond
+// its usual parallelism (v1.ExtraHeader).
 func sparingDescriptors(next http.Handler, log *slog.Logger) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Context().Value(crowdedKey{}) == nil {

@@ -16,7 +16,8 @@ type memory struct {
 	decoder               *codec.Decoder
 }
 
-// The pools' shares of the budget, and the codec workers. There is one per core, as far as the budget justifies it.
+// The pools' shares of the budget, and the number of codec workers. There is one worker per core, but no more than one
+// per budgetPerCodec bytes of the budget, and never fewer than minCodecWorkers.
 const (
 	packShare       = 0.5
 	readShare       = 0.3
@@ -41,8 +42,9 @@ func newMemory(budget int64, cores int, spare *buffer.Spare) (*memory, error) {
 	return m, err
 }
 
-// SetSpareMemory sets the bytes of buffers that transfers may use beyond memory.buffers, on a long link or many cores.
-// The default is 0. It returns how many of them exist.
+// SetSpareMemory sets how many bytes of buffers transfers may use beyond memory.buffers, which helps on a link with a
+// high round-trip time or on many cores. The default is 0. It returns the bytes of spare buffers that are allocated
+// now.
 func (n *Node) SetSpareMemory(budget int64) (held int64) {
 	n.spare.SetBudget(budget)
 	return n.spare.Held()

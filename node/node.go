@@ -57,7 +57,7 @@ type Node struct {
 	fatal  chan error
 	halt   halted
 
-	unlimitedLog *slog.Logger // for a component that limits its repeats itself
+	unlimitedLog *slog.Logger // log without the limit on repeated messages, for components that apply their own
 
 	reloaded reloadable
 	proxies  atomic.Pointer[trustedproxy.List]
@@ -396,7 +396,7 @@ func (n *Node) die(err error) {
 	}
 }
 
-// Fatal delivers the error after which the node must not continue.
+// Fatal returns a channel that receives an error when the node must not continue.
 func (n *Node) Fatal() <-chan error { return n.fatal }
 
 // transferTimeout limits the wait for another leader during a planned stop.

@@ -18,7 +18,8 @@ import (
 	"loggia/node/status"
 )
 
-// newMonitor lists the sources of problems. Those that follow from the cluster state are in package status.
+// newMonitor returns the node's health monitor with all sources of problems. The problems that are derived from the
+// cluster state are implemented in package status.
 func (n *Node) newMonitor(p *parts) *health.Monitor {
 	return health.New(health.Options{
 		Self: n.id.Node,
@@ -51,20 +52,23 @@ func (n *Node) problem(kind *health.Kind, detail, advice string) v1.Problem {
 const (
 	// followerTimeout is how long a follower may be behind without receiving anything.
 	followerTimeout = time.Minute
-	// commitWarning is how long a leader may be unable to commit before that is a problem. It yields later.
+	// commitWarning is how long a leader may be unable to commit before that is reported as a problem. If the stall
+	// lasts longer, the leader eventually gives up its leadership.
 	commitWarning   = 20 * time.Second
 	linkTestTimeout = 10 * time.Second
 
 	linkAdvice = "Check the network between the nodes for a wrong MTU, or a firewall or proxy that drops large packets."
 )
 
-// raftProgress judges this node's part in Raft by the entries that move, and not by heartbeats.
+// raftProgress detects a stalled leader or follower. It checks whether Raft entries are received and committed, because
+// heartbeats can still pass a link that drops larger messages.
 type raftProgress struct {
 	n        *Node
-	badLinks atomic.Value // string: the voters that have failed a link test since this node yielded
+	badLinks atomic.Value // string: the voters that failed the last link test; see testLinks
 }
 
-// Stalled fails if the node hears from a leader, but can neither confirm its state nor advance it.
+// Stalled returns an error if this node is a follower that knows a leader, but for followerTimeout has neither received
+// Raft entries nor had its state confirmed as current.
 func (r *raftProgress) Stalled() error {
 	leader, known := r.n.raft.Leader()
 	idle := min(r.n.reads.Age(), time.Since(r.n.raft.raft.Progress().Received))
@@ -75,7 +79,8 @@ func (r *raftProgress) Stalled() error {
 		r.n.id.Region, idle.Round(time.Second))
 }
 
-// Leader implements fleet.Raft. A stalled node counts as one without a leader, which agents of all releases leave.
+// Leader implements fleet.Raft. A stalled node reports that it has no leader, because agents of all releases then
+// switch to another node.
 func (r *raftProgress) Leader() (gallery.NodeID, bool) {
 	leader, known := r.n.raft.Leader()
 	return leader, known && r.Stalled() == nil
@@ -99,8 +104,9 @@ func (r *raftProgress) Problems() (out []v1.Problem) {
 	return out
 }
 
-// testLinks tests this node's links to the voters after it has yielded, until they work. A follower sends them nothing
-// large, so the fault would otherwise stay hidden until the node leads again.
+// testLinks tests this node's network links to the other voters after it has given up leadership because it could not
+// commit. It repeats the test until all links work. A follower sends the voters no large messages, so the fault would
+// otherwise stay hidden until the node leads again.
 func (r *raftProgress) testLinks(ctx context.Context) error {
 	var cleared time.Time
 	for backoff.Sleep(ctx, healthInterval) == nil {

@@ -14,7 +14,7 @@ const (
 	nodes      = "operations/nodes.md#"
 	stores     = "operations/stores.md#"
 
-	// restartTime is how long a node, and with it the leader, may be away in a healthy restart.
+	// restartTime is how long a node may be unreachable, and the cluster without a leader, during a normal restart.
 	restartTime = time.Minute
 )
 
@@ -284,7 +284,7 @@ var (
 	})
 )
 
-// The holds that only an operator ends.
+// The problems that last until an operator ends them.
 var (
 	LaterChanges = register(Kind{
 		Code:     "later-changes",

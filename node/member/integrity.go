@@ -16,16 +16,18 @@ import (
 	"loggia/internal/failure"
 )
 
-// checksumField protects a JSON file. Releases up to 0.5.0 ignore it, and drop it when they write the file.
+// checksumField is the name of the field that holds a JSON file's checksum. Releases up to 0.5.0 ignore it, and drop it
+// when they write the file.
 const checksumField = "checksum"
 
-// checksumOf ignores the order of the fields and white space, and covers fields that this release does not know.
+// checksumOf returns the checksum of a JSON object as a JSON string. It does not depend on white space or the order of
+// the fields, and it covers fields that this release does not know.
 func checksumOf(fields map[string]json.RawMessage) json.RawMessage {
-	canonical, _ := json.Marshal(fields) // they were parsed
+	canonical, _ := json.Marshal(fields) // cannot fail, because the values are valid JSON
 	return fmt.Appendf(nil, `"%x"`, sha256.Sum256(canonical))
 }
 
-// encodeChecked encodes an Identity or a Keyring, which cannot fail.
+// encodeChecked encodes an Identity or a Keyring as JSON with a checksum. Encoding these types cannot fail.
 func encodeChecked(value any) []byte {
 	fields := map[string]json.RawMessage{}
 	text, _ := json.Marshal(value)
@@ -35,7 +37,8 @@ func encodeChecked(value any) []byte {
 	return text
 }
 
-// decodeChecked also accepts a file without a checksum. That is from an earlier release, so all its fields are known.
+// decodeChecked verifies a JSON file's checksum and decodes the file. It also accepts a file without a checksum. Such a
+// file comes from an earlier release, so an unknown field in it is an error.
 func decodeChecked(text []byte, value any) (hasChecksum bool, err error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(text, &fields); err != nil {
@@ -58,7 +61,8 @@ func (d Dir) damagedIdentity(cause error) error {
 		"or restore a backup if it is the only one", d.path(file), cause)
 }
 
-// checkCertificate compares the ids with those in the node's certificate, unless that is unusable itself.
+// checkCertificate verifies that id has the same node and cluster ids as the node's certificate. It skips the check if
+// the certificate itself is unusable.
 func (d Dir) checkCertificate(id Identity) error {
 	var keys nodeKeys
 	keys.cert, keys.key, keys.bundle, _ = d.Keys()
@@ -98,7 +102,8 @@ func (id Identity) opens(key *gallery.SealedKey) bool {
 	return err == nil
 }
 
-// usable returns a set without the keys that the secret does not open. The previous key stands in for the active one.
+// usable returns set without the keys that the cluster secret cannot unseal. If the active key is one of them, the
+// result has only the previous key, as its active key.
 func (id Identity) usable(set gallery.KeySet) gallery.KeySet {
 	for _, key := range []**gallery.SealedKey{&set.Active, &set.Next, &set.Previous} {
 		if *key != nil && !id.opens(*key) {
@@ -111,8 +116,8 @@ func (id Identity) usable(set gallery.KeySet) gallery.KeySet {
 	return set
 }
 
-// Rewrite writes the identity and key files that differ from what the node has in memory, and returns their paths.
-// It gives id a checksum, so the cluster state must have confirmed id.
+// Rewrite writes the identity and key files that differ from what the node has in memory, and returns their paths. It
+// saves id with a valid checksum, so the caller must first have verified id against the cluster state.
 func (c *Credentials) Rewrite(id Identity) (written []string, err error) {
 	c.updating.Lock()
 	defer c.updating.Unlock()

@@ -301,8 +301,8 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 	}, nil
 }
 
-// admit returns the Raft role that a join token grants. Nothing is proposed or signed unless it succeeds, and apply
-// checks the token again. A wrong secret and an unknown token give the same error.
+// admit checks a join token and returns the Raft role that it grants. Nothing is proposed or signed unless admit
+// succeeds, and the state machine checks the token again. A wrong secret and an unknown token give the same error.
 func (d *JoinHandler) admit(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
 	v := d.State.View()
 	if t := v.JoinToken(id); t != nil && t.Hash == secret && time.Now().Before(t.Expires) {

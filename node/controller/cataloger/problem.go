@@ -13,16 +13,17 @@ import (
 	"loggia/node/health"
 )
 
-// maxExamples limits the names that the problem gives for each kind of change.
+// maxExamples is how many resource names the LaterChanges problem shows for each kind of change.
 const maxExamples = 2
 
-// changeSummary describes the later changes that one store knows.
+// changeSummary describes the changes that one store's catalog records and that the recovered cluster state lacks.
 type changeSummary struct {
 	index uint64 // of the cluster state with which they were compared
 	text  string // empty if there are none
 }
 
-// noteChanges records a verdict for the problem, unless one of a newer cluster state is recorded.
+// noteChanges saves a summary of the changes in found, which laterChangesProblem reports. It keeps the existing summary
+// if that was computed from a newer cluster state.
 func (w *worker) noteChanges(v *state.View, found *verdict) {
 	next := &changeSummary{v.Index(), summarize(v, found)}
 	for {
@@ -33,8 +34,8 @@ func (w *worker) noteChanges(v *state.View, found *verdict) {
 	}
 }
 
-// summarize counts the changes by kind. Its examples are of the default tenant, since the readers of the cluster's problems
-// may not see the others.
+// summarize counts the changes by kind, and names a few examples of each. The examples come only from the default
+// tenant, because users who can read the cluster's problems may have no access to other tenants.
 func summarize(v *state.View, found *verdict) string {
 	nouns := map[string]string{v1.LaterKey: "rotated key", v1.LaterChannel: "channel move", v1.LaterUnreadable: "unreadable part"}
 	counts := map[string]int{}
@@ -66,7 +67,8 @@ func summarize(v *state.View, found *verdict) string {
 	return strings.Join(parts, ", ")
 }
 
-// laterChangesProblem returns at most one problem. It has the same id on every node, so the cluster lists it once.
+// laterChangesProblem returns a problem if a store's catalog records changes that the recovered cluster lacks. It
+// returns at most one. The problem has the same id on every node, so the cluster lists it once.
 func (c *Controller) laterChangesProblem(v *state.View) []v1.Problem {
 	for _, s := range c.stores(v) {
 		found, running := c.workers.Load(s.ID)

@@ -53,8 +53,9 @@ func (c *Controller) GiveUp(ctx context.Context, v *state.View, repo gallery.Rep
 	return deleteAll(ctx, s, found.unknown[repo.Domain])
 }
 
-// Retire deletes the entries of the versions that a store no longer holds. Garbage collection calls it before it deletes
-// data of a repository, so that no entry outlives its data (D14). It needs no space, and it fails like CheckKnown.
+// Retire deletes the catalog entries of the versions that a store no longer holds. Garbage collection calls it before
+// it deletes data of a repository, so that no entry outlives its data (D14). Retire needs no free space in the store.
+// It returns ErrLaterVersions in the same cases as CheckKnown.
 func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.RepositoryKey, s blobstore.Store) error {
 	cluster := v.Cluster()
 	if cluster.Version < feature.StoreCatalogs {
@@ -88,8 +89,9 @@ func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.Rep
 	return deleteAll(ctx, s, current)
 }
 
-// splitByGeneration separates the entries of earlier generations from the others. Those of a deleted version must go
-// first, because only the entry of this generation shows that the cluster has known the version.
+// splitByGeneration separates the entries of earlier generations from the others. For a deleted version, the earlier
+// entries must be deleted first, because only the entry of the current generation shows that the cluster has known the
+// version.
 func splitByGeneration(keys []catalog.Key, generation uint64) (earlier, current []catalog.Key) {
 	for _, k := range keys {
 		if k.Generation < generation {

@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// maxFindings limits the findings of one store in a response, and the changes that are listed for all stores.
+	// maxFindings limits both the findings that a node returns for one store and the combined list of changes that
+	// LaterChanges returns.
 	maxFindings = 5000
 	// askTimeout is how long one node may take to read a store's catalog. It remembers the entries that it has read.
 	askTimeout = 20 * time.Second
@@ -29,7 +30,8 @@ type Peers interface {
 	AdoptKey(context.Context, gallery.NodeID, gallery.StoreID, gallery.Domain) error
 }
 
-// LaterChanges asks a node of each store what its catalog knows of the time after the recovered state.
+// LaterChanges lists the changes that were made after the state from which the cluster was recovered, as far as the
+// stores' catalogs record them. It queries one node of each store that the operator has not dismissed.
 func (c *Controller) LaterChanges(ctx context.Context) (v1.LaterChanges, error) {
 	out := v1.LaterChanges{Value: []v1.LaterChange{}, Stores: []string{}}
 	v := c.o.State.View()
@@ -99,7 +101,8 @@ func (c *Controller) askNodesOf(ctx context.Context, s *gallery.Store, ask func(
 	return err
 }
 
-// StoreEvidence returns what a store of this node knows. It reflects every write that the cluster has acknowledged.
+// StoreEvidence compares the catalog of one of this node's stores with the cluster state, and returns the findings. The
+// comparison reflects every write that the cluster has acknowledged.
 func (c *Controller) StoreEvidence(ctx context.Context, id gallery.StoreID) (out resource.Evidence, _ error) {
 	found, err := c.examineNow(ctx, id)
 	if err != nil || found.recovery == nil {
@@ -132,14 +135,16 @@ func (c *Controller) examineNow(ctx context.Context, id gallery.StoreID) (*verdi
 		return nil, &gallery.Error{Kind: gallery.ErrUnavailable, Err: err}
 	}
 
-	// The worker would notice a takeover only at its next step, and the problem should end with the command.
+	// Update the LaterChanges problem now, so that it is gone when the operator's takeover command returns. The worker
+	// would notice the takeover only at its next step.
 	if w, running := c.workers.Load(id); running {
 		w.(*worker).noteChanges(v, found)
 	}
 	return found, nil
 }
 
-// examine lists a store's catalog and judges it. It also returns the reading.
+// examine lists a store's catalog, and compares the entries of earlier generations with the cluster state. It also
+// returns the reading, which holds the listed keys and the entries that the catalog should have.
 func (c *Controller) examine(ctx context.Context, v *state.View, id gallery.StoreID, store blobstore.Store) (*verdict, reading, error) {
 	r := reading{view: v, storeID: id, store: store, keys: c.o.Keys, want: derive(v, id)}
 	if r.want == nil {
@@ -154,7 +159,8 @@ func (c *Controller) examine(ctx context.Context, v *state.View, id gallery.Stor
 	return found, r, err
 }
 
-// AdoptKey makes a region use the wrapped data key that one of its stores has from after the recovered state.
+// AdoptKey makes a region use the wrapped data key in the catalog of one of its stores. It applies to a key that was
+// wrapped after the state from which the cluster was recovered.
 func (c *Controller) AdoptKey(ctx context.Context, id gallery.StoreID, domain gallery.Domain) error {
 	s := c.o.State.View().Store(id)
 	if s == nil {

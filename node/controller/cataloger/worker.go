@@ -19,7 +19,8 @@ import (
 )
 
 const (
-	// The state is scanned at most once per minPause, and for at most 1/scanShare of the time, up to maxPause.
+	// After each scan of the cluster state, a worker pauses for scanShare times as long as the scan took. The pause is
+	// at least minPause and at most maxPause.
 	minPause  = time.Second
 	maxPause  = 20 * time.Second
 	scanShare = 100
@@ -29,7 +30,8 @@ const (
 	// An idle node reads one entry per auditInterval, and lists the catalog once per listInterval.
 	auditInterval = 20 * time.Second
 	listInterval  = time.Hour
-	// While a store has entries of earlier generations, other nodes and garbage collection may delete some of them.
+	// recoveryListInterval is how often the catalog is listed while it has entries of earlier generations, because
+	// other nodes and garbage collection may delete some of them.
 	recoveryListInterval = time.Minute
 )
 
@@ -42,14 +44,14 @@ type worker struct {
 	earlier *evidence
 
 	changes   atomic.Pointer[changeSummary] // what the store knows and the recovered cluster does not
-	verifyAll atomic.Bool                   // every entry is to be read
+	verifyAll atomic.Bool                   // the next audit must read every entry
 	lag       atomic.Pointer[lag]           // nil unless the catalog is known to be behind
 
 	synced   revision      // what the catalog was last seen to hold
 	objects  []catalog.Key // the store's keys after the last pass; valid if listedAt is set
 	listedAt time.Time
-	// recovering is true until the store is known to have nothing left from before a recovery. Until then, a change of
-	// the state can concern the catalog although it leaves the revision as it is.
+	// recovering is true until the catalog is known to have no entries left from before a recovery. Until then, a
+	// change of the cluster state may require work on the catalog even if the revision stays the same.
 	recovering bool
 	failures   int // in a row
 	audited    int // counts the entries that audits have read
@@ -93,7 +95,7 @@ func (w *worker) step(ctx context.Context, v *state.View) time.Duration {
 	return max(wait, pause)
 }
 
-// reconcile does what is due, and returns the time until more is.
+// reconcile updates and audits the catalog if either is due. It returns how long to wait before the next call.
 func (w *worker) reconcile(ctx context.Context, r reading) (time.Duration, error) {
 	cluster := r.view.Cluster()
 	if w.synced.generation != cluster.Generation {
@@ -142,8 +144,9 @@ func (w *worker) isFirst(v *state.View) bool {
 	})
 }
 
-// sync brings the catalog to a cluster state. It lists the whole catalog only if relist is set, after a failure, or if
-// another node has written an outdated head.
+// sync updates the catalog to match the cluster state in r. To save requests, it reuses the keys of its last pass. It
+// lists the whole catalog if relist is set, if it has no listing (as after a failure), or if another node has written
+// an outdated head.
 func (w *worker) sync(ctx context.Context, r reading, target revision, relist bool) error {
 	if !relist && w.failures == 0 && w.synced != target {
 		heads, err := catalog.List(ctx, r.store, catalog.KindPrefix(r.want.head.Cluster, catalog.KindHead))
@@ -179,7 +182,8 @@ func (w *worker) sync(ctx context.Context, r reading, target revision, relist bo
 	return nil
 }
 
-// examine completes a reading with the store's keys, and judges the entries of earlier generations.
+// examine sets r.listed to the catalog's keys, which it lists again if relist is set or no listing is cached. It then
+// compares the entries of earlier generations with the cluster state.
 func (w *worker) examine(ctx context.Context, r *reading, relist bool) (*verdict, error) {
 	if relist || w.listedAt.IsZero() {
 		listed, err := catalog.List(ctx, r.store, catalog.ClusterPrefix(r.want.head.Cluster))
@@ -210,7 +214,7 @@ func (w *worker) noteSynced(r revision) {
 	w.lag.Store(nil)
 }
 
-// noteLag records that the catalog is behind, unless that is known.
+// noteLag records that the catalog is behind the cluster state, and returns the record. An existing record is kept.
 func (w *worker) noteLag(cause string) *lag {
 	w.lag.CompareAndSwap(nil, &lag{time.Now(), cause})
 	return w.lag.Load()
@@ -263,7 +267,9 @@ func (w *worker) audit(ctx context.Context, r reading, first bool) error {
 	return errors.Join(errBadEntries, err)
 }
 
-// ownObjects returns the entries that this generation can write again. Even a damaged entry of an earlier one is evidence.
+// ownObjects returns the keys of the current generation's entries, which the worker can write again if they are
+// damaged. It leaves out earlier generations, because even a damaged entry of theirs is evidence of changes that the
+// recovered state may lack.
 func (w *worker) ownObjects(r reading) []catalog.Key {
 	_, current := splitByGeneration(w.objects, r.view.Cluster().Generation)
 	return current
@@ -275,7 +281,7 @@ func isBad(err error) bool {
 	return errors.Is(err, catalog.ErrDamaged) || errors.Is(err, blobstore.ErrDamaged) || errors.Is(err, blobstore.ErrNotFound)
 }
 
-// purge reads objects, deletes the damaged ones, and counts those with the missing ones.
+// purge reads the given catalog objects and deletes the damaged ones. It returns how many were damaged or missing.
 func purge(ctx context.Context, store blobstore.Store, keys []catalog.Key) (int64, error) {
 	var bad atomic.Int64
 	err := each(ctx, keys, func(ctx context.Context, k catalog.Key) error {

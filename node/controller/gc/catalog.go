@@ -18,8 +18,9 @@ type Catalogs interface {
 	Retire(context.Context, *state.View, gallery.RepositoryKey, blobstore.Store) error
 }
 
-// checkCatalog stops a run if the store's catalog names versions from after the recovered state, however small they are.
-// If the operator has accepted unexplained garbage, it gives those versions up instead.
+// checkCatalog stops a run if the store's catalog lists versions that were created after the recovered state, however
+// little data they have. If the operator has accepted unexplained garbage, it deletes the catalog entries of those
+// versions instead, except in a dry run.
 func (j *job) checkCatalog(ctx context.Context, accepted, dryRun bool) error {
 	v := j.o.State.View()
 	switch {

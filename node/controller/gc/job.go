@@ -83,7 +83,8 @@ func (j *job) release(report *gallery.Collection) error {
 	return j.o.Claims.Release(j.key, j.epoch, report)
 }
 
-// collect performs a run. It returns the report to commit with the lease's release, if any.
+// collect performs a garbage collection run, up to committing its deletion list. It returns the report to commit when
+// the lease is released. The report is nil if it was already committed with the list, or if the run was interrupted.
 func (j *job) collect(ctx context.Context) (*gallery.Collection, error) {
 	started := j.o.Clock.Now()
 	report := &gallery.Collection{Began: started}
@@ -127,7 +128,7 @@ const (
 	noWrites
 )
 
-// condemnInAnyMode falls back to modes that write less while the store is full.
+// condemnInAnyMode calls condemn. If that fails because the store is full, it tries again in modes that write less.
 func (j *job) condemnInAnyMode(ctx context.Context, report *gallery.Collection) (collect.Report, bool, error) {
 	if j.o.State.View().Repository(j.key).Unsure { // the reindex is failing: see Loop.due
 		return j.condemn(ctx, report, noWrites)
@@ -181,7 +182,7 @@ func (j *job) fill(to *gallery.Collection, r collect.Report) {
 	to.Written = r.Written
 }
 
-// sparedText names packs that stay, as far as a report has room.
+// sparedText returns a message that lists the packs that could not be deleted. It is truncated to fit into a report.
 func sparedText(keys []string) string {
 	const why = "these packs stay until the data that versions need from them is intact elsewhere: "
 	return gallery.ErrorText(why + strings.Join(keys, ", "))
@@ -244,7 +245,8 @@ func (j *job) lastHandledRequest() uint64 {
 	return 0
 }
 
-// commit proposes the run's deletion list. If a replica was completed in the meantime, it marks that and retries.
+// commit proposes the run's deletion list, and reports whether one was committed. If a replica was completed in the
+// meantime, it marks that replica's data as live and tries again.
 func (j *job) commit(ctx context.Context, r *collect.Run, report *gallery.Collection, m mode) (bool, error) {
 	choose := r.Condemn
 	if m == noWrites {

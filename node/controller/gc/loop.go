@@ -74,7 +74,8 @@ const firstRunDivisor = 24
 
 // due returns when this node should run a repository's next step, if at all.
 func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.Time, bool) {
-	// A full store can keep a reindex from ending. An operator may then ask for a run that writes nothing.
+	// Garbage collection normally waits for a pending reindex, but the reindex may keep failing because the store is
+	// full. An operator can then request a run that frees space without writing anything.
 	unblocking := r.Condemned == nil && r.Due() && !r.Asked.Purge && r.Checked != nil && r.Checked.Failed &&
 		raftclient.ClusterVersion(l.o.State) >= feature.InlineDeletionList
 	switch {
@@ -98,7 +99,7 @@ func (l *Loop) due(r *gallery.Repository, b schedule.Beginning, off bool) (time.
 	return l.pace.Due(r.Key, r.Last.Ended, l.o.Period), true
 }
 
-// upgradeWait is how long after its start a node waits for the cluster version that keeps removed replicas.
+// upgradeWait is how long after its start a node waits for the cluster to reach feature.KeptCopies. See sweepTime.
 const upgradeWait = 10 * time.Minute
 
 // sweepTime returns when the objects on a repository's deletion list may be deleted, which is normally the end of the

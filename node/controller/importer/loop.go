@@ -220,7 +220,7 @@ func jobs(v *state.View, region gallery.RegionName) []job {
 		if replaces {
 			lun = s.Pending[0].LUN
 			if !hasCompleteReplica(v, s.Import.Source, region) {
-				continue // replication can take longer than an import waits
+				continue // wait for the replica first; replication can outlast the import's timeout
 			}
 		}
 
@@ -298,7 +298,7 @@ func (l *Loop) do(ctx context.Context, j job) {
 		}
 		if err == nil {
 			err = l.report(ctx, j.completion())
-			whole = !errors.Is(err, gallery.ErrNotFound) // one disk's upload may have expired during the next
+			whole = !errors.Is(err, gallery.ErrNotFound) // an earlier disk's upload may have expired, so upload again
 		}
 		switch {
 		case err == nil:

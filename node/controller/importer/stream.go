@@ -34,8 +34,8 @@ const (
 	spaceCheckBytes = 16 << 20
 )
 
-// Streams makes disks from files that clients send. It decodes and stores them like the Loop does, but in the caller's
-// name and during the caller's request. It is safe for concurrent use.
+// Streams creates disks from files that clients send. It decodes and stores them as Loop does, but with the caller's
+// permissions and within the caller's request. It is safe for concurrent use.
 type Streams struct {
 	l                   *Loop
 	receiving, decoding *admission.Limiter
@@ -113,7 +113,7 @@ func (s *Streams) Ingest(ctx context.Context, template v1.UploadRequest, o galle
 	return done, nil
 }
 
-// Discard frees uploads that no version will use, also after the client has left.
+// Discard abandons uploads that no version will use. It works even if ctx is canceled, as after the client disconnects.
 func (s *Streams) Discard(ctx context.Context, uploads []v1.Upload) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 10*time.Second)
 	defer cancel()
@@ -124,8 +124,8 @@ func (s *Streams) Discard(ctx context.Context, uploads []v1.Upload) {
 	}
 }
 
-// probe opens and abandons an upload of one sector. A lock, a quota, a missing store or a missing leader then refuses
-// the request before the file is sent.
+// probe opens and abandons an upload of one sector. If a lock, a quota, a missing store or a missing leader would
+// reject the real upload, the request thus fails before the client sends the file.
 func (s *Streams) probe(ctx context.Context, request v1.UploadRequest) error {
 	request.ID = uuid.NewString()
 	request.Size = 512
@@ -160,8 +160,8 @@ func isTransient(err error) bool {
 	return false
 }
 
-// enter returns the scratch space that is left for a new stream. Together, streams use at most half of the space that
-// was free when the first of them began.
+// enter registers a new stream and returns the scratch space that it may use, in bytes. Together, the streams use at
+// most half of the space that was free when the first of them began.
 func (s *Streams) enter() (room int64, err error) {
 	half, err := outgoing.Room(s.l.o.TempDir)
 	if err != nil {
@@ -199,7 +199,8 @@ func (s *Streams) watchSpace(stop context.CancelCauseFunc) func(done, total int6
 	}
 }
 
-// decodeGate delays the end of a body until a decoding slot is free, so that slow senders hold none.
+// decodeGate wraps a request body, and holds back its io.EOF until it has acquired a decoding slot. A slow sender thus
+// holds no such slot while its file is still arriving.
 type decodeGate struct {
 	ctx     context.Context
 	body    io.Reader
@@ -225,7 +226,7 @@ func (g *decodeGate) release() {
 	}
 }
 
-// streamError gives the errors of decoding a kind, so that the client gets their text.
+// streamError converts an error from decoding a file to a gallery.Error, so that the client receives its message.
 func streamError(err error) error {
 	reason, _ := reasonOf(err)
 	var own *gallery.Error

@@ -1,11 +1,12 @@
-// Package mirror keeps images in step with files on other servers.
+// Package mirror keeps images up to date with files on other servers.
 //
-// A Checker in the mirror's region finds the file and its checksum, and reports them. For an unknown file, apply
-// reserves a version number. The Publisher on the leader creates that version as an ordinary import. Apply ends the
-// reservation in the entry that completes the import, so no step is repeated after a crash or a change of leader. That
-// entry removes the version instead if the image has or had its content (gallery.BuildHistory).
+// A Checker in the mirror's region finds the file and its checksum, and reports them. If the file is new, the state
+// machine reserves a version number. The Publisher on the leader creates that version as an ordinary import. The Raft
+// entry that completes the import also ends the reservation, so no step is repeated after a crash or a change of
+// leader. If the image has or once had the same content, that entry removes the version instead (see
+// gallery.BuildHistory).
 //
-// Nothing is checked or imported while expiry is held, because a restored state may lack revocations.
+// Nothing is checked or imported while expiry is on hold, because a restored state may lack revocations.
 package mirror
 
 import (
@@ -38,7 +39,8 @@ import (
 const (
 	checkTimeout = 2 * time.Minute
 	maxChecks    = 8 // at once on a node
-	// takeOver is how long each further node of the region waits for the one before it.
+	// takeOver is the delay between the nodes of a region: each starts a due check this much later than the previous
+	// one.
 	takeOver = 10 * time.Second
 )
 
@@ -96,7 +98,8 @@ func (c Checker) Run(ctx context.Context) error {
 	}.Run(ctx)
 }
 
-// waitUntilDue staggers the region's nodes. The first report ends the others' wait, and a second one is refused.
+// waitUntilDue waits until the mirror's next check is due, plus a delay that differs for each node of the region. The
+// first node's report cancels the wait on the other nodes. If two nodes report anyway, the second report is rejected.
 func (c Checker) waitUntilDue(ctx context.Context, m *gallery.Mirror) error {
 	rank := slices.IndexFunc(c.State.View().Nodes(c.Region), func(n *gallery.Node) bool { return n.ID == c.Self })
 	wait := min(max(m.Status.Due.Sub(c.Clock.Now()), 0), m.Interval)
@@ -127,7 +130,7 @@ func (c Checker) check(ctx context.Context, m *gallery.Mirror) *command.MirrorRe
 	return report
 }
 
-// Preview is Find for the API.
+// Preview calls Find and converts the result to its API type.
 func (c Finder) Preview(ctx context.Context, m *gallery.Mirror) (resource.MirrorPreview, error) {
 	offer, err := c.Find(ctx, m)
 	return resource.MirrorPreview{

@@ -17,13 +17,14 @@ type Publisher struct {
 	Creator Creator
 }
 
-// task is a version to create, or with failed set, an import to give up.
+// task is a mirror whose pending version must be created. If failed is set, the import has failed with that message,
+// and the failure must be reported instead.
 type task struct {
 	*gallery.Mirror
 	failed string
 }
 
-// Run works until ctx ends, which it must when the node loses leadership.
+// Run processes tasks until ctx ends. The caller must cancel ctx when the node loses leadership.
 func (p Publisher) Run(ctx context.Context) error {
 	return schedule.Workers[revision, task]{
 		State: p.State,

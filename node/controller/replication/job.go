@@ -114,8 +114,9 @@ func (j *job) run(ctx context.Context) {
 	j.repositoryEpoch = granted.RepositoryEpoch
 	j.mu.Unlock()
 
-	// A returning node may have chosen this replica from an old state. The claim has brought the state up to date.
-	// An upload may also have given the disk another frame table since then.
+	// A node that was offline may have chosen this replica from an outdated state, so check again now that acquiring
+	// the lease has brought the state up to date. An upload may also have given the disk another frame table in the
+	// meantime.
 	v = j.l.o.State.View()
 	if now := v.Disk(disk.ID); now == nil || now.Table != disk.Table || status.NewBacklog(v, j.l.o.Region).Superseded(&granted.Replica) {
 		peeked(0)
@@ -148,8 +149,9 @@ func (j *job) run(ctx context.Context) {
 // peekGrace is how long a job that has its lease waits for the peek to finish.
 const peekGrace = time.Second
 
-// peek reads the top of the disk's trees in the background, while the lease is requested. The caller must call take
-// exactly once, which stops the peek and returns its result.
+// peek downloads the top nodes of the disk's manifest and frame table in the background, while the lease is requested.
+// The caller must call take exactly once. It waits at most the given time, stops the download and returns what has
+// arrived.
 func (j *job) peek(ctx context.Context, disk *gallery.Disk, sources []replicate.Source) (take func(wait time.Duration) *replicate.Peeked) {
 	o := j.l.o
 	ctx, cancel := context.WithCancel(peer.WithClass(ctx, j.class))
@@ -282,7 +284,8 @@ func (j *job) copy(
 	})
 }
 
-// swarmOrder returns replicate.Options.Order for a claim.
+// swarmOrder returns this region's position among the swarm's peers (replicate.Options.Order), which is the epoch of
+// its lease. It returns 0, for no order, if the cluster version does not support bounded swarms.
 func swarmOrder(v *state.View, claim *gallery.Claim) uint64 {
 	if c := v.Cluster(); c == nil || c.Version < feature.BoundedSwarms {
 		return 0

@@ -17,14 +17,14 @@ import (
 	"loggia/transfer/repository"
 )
 
-// readBatch is how many frames a read-back collects before it reads them, so that neighbors share a request.
+// readBatch is how many frames a diskReader collects before it reads them, so that adjacent frames share a request.
 const readBatch = 1024
 
-// directoryOffset stands for a pack's directory in diskReader.intact.
+// directoryOffset is the pseudo frame offset under which diskReader.intact records a pack's directory.
 const directoryOffset = -1
 
-// diskReader verifies what one disk needs of a store: the frames with its chunks and tree nodes, and the directories of
-// their packs, from which a lost index is rebuilt.
+// diskReader verifies all stored data that one disk depends on: the frames that contain its chunks and tree nodes, and
+// the directories of their packs, from which a lost index is rebuilt.
 type diskReader struct {
 	state  raftclient.State
 	key    gallery.RepositoryKey
@@ -40,7 +40,7 @@ type diskReader struct {
 }
 
 func (r *diskReader) read(ctx context.Context, disk *gallery.Disk) error {
-	// The walk may take tree nodes from a cache, since add has their frames read from the store.
+	// It is safe for the walk to take tree nodes from a cache, because add also verifies their frames in the store.
 	walk := repository.Walk{Holder: r.view}
 	walk.Found = func(_ chunk.ID, loc index.Location) error { return r.add(ctx, loc) }
 	gaps, err := walk.Run(ctx, disk.Root, disk.Table)
@@ -151,7 +151,7 @@ func (r *diskReader) wasRead(key digest.Digest) (bool, error) {
 	return ok && began >= r.since, err
 }
 
-// partKey identifies the frame at an offset of a pack among all of this node's stores.
+// partKey returns a key for the frame at an offset of a pack. The key is unique across all of this node's stores.
 func (r *diskReader) partKey(p index.Pack, offset int64) digest.Digest {
 	name := string(r.key.Store) + "/" + r.repo.Keys.Pack(p.Kind, p.Epoch, p.ID)
 	return digest.Of(binary.BigEndian.AppendUint64([]byte(name), uint64(offset)))

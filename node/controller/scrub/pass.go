@@ -65,8 +65,9 @@ func (c *Checker) due(r *gallery.Repository, b schedule.Beginning) (time.Time, b
 	return c.pace.Due(r.Key, last.Ended, c.o.Quick), true
 }
 
-// nextRange returns the positions that this pass reads. It goes as far as the cycle must be when the next pass begins, in
-// order to finish within Period.
+// nextRange returns the range of positions (see scrub.Position) that this pass reads. The range starts at the last
+// pass's cursor. It ends where the full scrub cycle must be at the start of the next pass in order to finish within
+// Period.
 func (c *Checker) nextRange(last *gallery.Check, now time.Time) (from, to uint64) {
 	var under time.Duration
 	if last != nil {
@@ -309,7 +310,8 @@ func (t *pass) end(ctx context.Context, failed error) error {
 	return t.commitReport(ctx, r, wrapped)
 }
 
-// unread returns the known damaged objects that this pass has not reached yet.
+// unread returns the objects that the previous report lists as damaged and that this pass has not reached yet, except
+// those in found.
 func (t *pass) unread(found []digest.Digest) (out []digest.Digest) {
 	for _, id := range t.before.Damaged {
 		if at := scrub.Position(id); (t.listedAt.IsZero() || at >= t.reached && at < t.to) && !slices.Contains(found, id) {
@@ -364,8 +366,8 @@ func (t *pass) report(failed error) gallery.Check {
 	return out
 }
 
-// whyDamageRemains returns the message of a pass that leaves disks affected, or "" if it leaves none. afterRepair is the
-// reason if the pass has tried to repair them.
+// whyDamageRemains returns the report's explanation of why disks are still damaged after the pass, or "" if none are.
+// If repairs are enabled, the explanation is afterRepair.
 func (t *pass) whyDamageRemains(afterRepair string) string {
 	switch {
 	case len(t.damage.Affected) == 0:

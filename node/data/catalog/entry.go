@@ -10,8 +10,9 @@ import (
 	"loggia/internal/digest"
 )
 
-// Entry is the content of a catalog object. The field of its kind is set, and no other.
-// Its types are its own, so that a change to the API or to a row does not change the format or add a secret to it.
+// Entry is the content of a catalog object. Of Gallery, Definition, Version, DataKey and Head, only the field for the
+// object's kind is set. The catalog defines its own types, so that a change to the API or the cluster state cannot
+// change the stored format or add a secret to it.
 type Entry struct {
 	Time time.Time `json:"time,omitzero"` // of the cluster state from which it was written
 	// Recovered is the time of the state from which the writer's generation was recovered, if it was.

@@ -18,7 +18,7 @@ const (
 	MaxDropped = 10_000
 )
 
-// Head says whose catalog this is, and what the catalog must contain to be complete.
+// Head identifies the store that a catalog belongs to, and records what the catalog must contain to be complete.
 type Head struct {
 	Store  gallery.StoreID    `json:"store"`
 	Region gallery.RegionName `json:"region"`
@@ -64,14 +64,15 @@ func (r *Recovery) descendsFrom(w Writer) bool {
 	return w.Recovered.IsZero() || slices.Contains(r.Ancestors, w.Generation)
 }
 
-// Witnessed reports whether the writer of an earlier entry knew of something that the recovered state has from the given
-// time. Only then does the entry say anything by lacking it.
+// Witnessed reports whether w, the writer of an earlier generation's entry, knew of a change that the recovered state
+// has and that was made at the given time. Only then is it significant that the entry lacks the change.
 func (r *Recovery) Witnessed(w Writer, at time.Time) bool {
 	return !at.After(w.Time) && (r.descendsFrom(w) || !at.After(w.Recovered))
 }
 
-// Outdated reports whether an earlier entry has something from the given time only because an abandoned generation took it
-// from its backup. The recovered state knows what became of it.
+// Outdated reports whether an earlier generation's entry has a change from the given time only because its writer w, an
+// abandoned generation, inherited the change from its backup. The recovered state covers that time too, and knows
+// whether the change still applies.
 func (r *Recovery) Outdated(w Writer, at time.Time) bool {
 	return !r.descendsFrom(w) && !at.After(w.Recovered) && !at.After(r.Time)
 }
@@ -133,8 +134,8 @@ func UnpackGroups(packed []byte) (groups []Group) {
 	return groups
 }
 
-// Covers reports whether the keys of one cluster's catalog are the ones that a head was written for. It ignores the
-// entries of generations before the head's.
+// Covers reports whether a catalog matches its head: the newest keys of one cluster must be exactly those that the head
+// was written for. It ignores the entries of generations before the head's.
 func Covers(head Key, newest map[Subject]Key) bool {
 	var sums []Hash
 	for _, k := range newest {

@@ -14,8 +14,8 @@ import (
 // maxWrapped limits a wrapped data key, in bytes. Both providers need about 100.
 const maxWrapped = 4096
 
-// validate checks what a reader uses without a cluster, and bounds what it keeps in memory. A cluster validates the other
-// settings when they are imported.
+// validate checks the fields that a reader uses without a cluster, and limits the size of what the reader keeps in
+// memory. The other settings are validated by the cluster that imports them.
 func (e Entry) validate(k Key) error {
 	present := map[Kind]bool{KindGallery: e.Gallery != nil, KindDefinition: e.Definition != nil,
 		KindVersion: e.Version != nil, KindDataKey: e.DataKey != nil, KindHead: e.Head != nil}
@@ -52,7 +52,8 @@ func validateRegion(name gallery.RegionName) error {
 	return nil
 }
 
-// validate keeps the key's name from choosing another path in Vault.
+// validate checks the key's name and the size of the wrapped key. The name becomes part of a Vault path, so it must not
+// be able to select another path.
 func (d *DataKey) validate() error {
 	if d.KeyName == "" || gallery.KeyName("https://host/keys/"+d.KeyName) != d.KeyName {
 		return fmt.Errorf("%.140q is not the name of a key", d.KeyName)

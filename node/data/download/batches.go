@@ -16,15 +16,18 @@ import (
 )
 
 const (
-	// batchBytes is the stored size of the parts in which a busy node serves requests, round-robin.
+	// batchBytes is the stored size of one batch. A busy node splits each request into batches, and serves the batches
+	// of different requests round-robin.
 	batchBytes = 1 << 20
-	// uncontendedRequests is the number of parallel requests of one pull from a near store. Up to it, requests are not
-	// split.
+	// uncontendedRequests is how many requests one pull from a nearby store sends in parallel. While the node serves no
+	// more than this, it does not split requests.
 	uncontendedRequests = inflight.Usual
-	// streamingBatches is the size above which an uncontended request for a disk that is larger than the cache
-	// bypasses it. That saves a hash and a copy of every byte.
+	// streamingBatches is the most batches that are read together through the frame cache, if the disk is larger than
+	// the cache. A larger read bypasses the cache, which saves a hash and a copy of every byte. It is also how many
+	// batches a busy node reads together from a distant store.
 	streamingBatches = 4
-	// wideMemory is the spare memory that must be free for a wide request, in bytes. It covers several reads.
+	// wideMemory is the spare memory that must be free for a wide request (see share), in bytes. It covers several
+	// reads.
 	wideMemory = 32 << 20
 )
 
@@ -104,8 +107,9 @@ func (c *replica) split(want []chunk.ID) ([][]chunk.ID, error) {
 	return batches, err
 }
 
-// sendBatch waits for a slot, and only then picks a replica, so that the choice reflects current load. It does not wait
-// for slots whose holders are blocked by their clients. The pool then still limits its memory.
+// sendBatch sends the wanted chunks. Unless the request is wide, it first waits for a slot. It picks a replica only
+// afterwards, so that the choice reflects the current load. If too many slots are held for clients that have stopped
+// responding, it continues without a slot. The buffer pool still limits its memory in that case.
 func (s *replicaSet) sendBatch(ctx context.Context, wide bool, want []chunk.ID, cached bool,
 	o serve.Options, w serve.FrameWriter) error {
 	if wide {

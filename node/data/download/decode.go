@@ -18,7 +18,8 @@ import (
 const (
 	// maxDecoding limits the frames that a node decompresses and hashes at once.
 	maxDecoding = 8
-	// minRemembered is the smallest chunk that is hashed only once per cache entry. It bounds the entry's list.
+	// minRemembered is the size from which a cache entry remembers that a chunk was verified. Smaller chunks are hashed
+	// on every read, which keeps the entry's list of verified chunks short.
 	minRemembered = 4 << 10
 )
 
@@ -29,9 +30,9 @@ type blockReader struct {
 	key *frame.Key // nil if the repository is not encrypted
 }
 
-// read stops at the first missing or corrupt frame.
+// read fills the block from the replica. It stops at the first missing or corrupt frame.
 func (r *blockReader) read(ctx context.Context) (err error) {
-	if r.key, err = r.DataKey(ctx); err != nil { // before any cache hit, so that a disabled key ends those too
+	if r.key, err = r.DataKey(ctx); err != nil { // first, so that a disabled key also stops reads from the cache
 		return err
 	}
 
@@ -99,7 +100,7 @@ func (r *blockReader) readGroup(ctx context.Context, uses []*frameUse) error {
 		return r.useFrames(uses, stored)
 	}
 
-	// The frames are collected, because several are hashed at once and several cores decompress them.
+	// Collect all frames before using them, so that they can be hashed together and decompressed on several cores.
 	stored := make([][]byte, len(uses))
 	left := len(uses)
 	used := 0
@@ -145,7 +146,8 @@ func (r *blockReader) useFrames(uses []*frameUse, stored [][]byte) (err error) {
 	return errors.Join(err, decoding.Wait())
 }
 
-// decode leaves the entry of a frame that does not decompress empty, which copyParts reports.
+// decode decompresses a frame, through the cache if the frame is to be cached, and copies the wanted chunks into the
+// block. If the frame does not decompress, its entry stays empty, and copyParts reports it as damaged.
 func (r *blockReader) decode(use *frameUse, stored []byte) error {
 	decoder := frame.WithKey(r.Decoder, r.key)
 	if !r.caches(use) {

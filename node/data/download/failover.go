@@ -14,7 +14,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// maxStallTimeout ends the rounds over a disk's replicas: it takes 5 rounds to get there.
+// maxStallTimeout is the stall timeout at which withLocalReplica gives up. The timeout doubles after each pass over a
+// disk's replicas, so this allows 5 passes.
 const maxStallTimeout = 16 * stallTimeout
 
 // replicaSet reads a disk from all replicas that this node can reach. It holds nothing open between reads and is
@@ -36,7 +37,8 @@ func (r *Reader) replicas(disk *gallery.Disk, hints chunks.Hints) (*replicaSet, 
 	return s, nil
 }
 
-// candidates lists the replicas by rank. One under repair counts while some region has a complete one.
+// candidates lists the replicas that this node can read, healthiest first. A replica that is being repaired is included
+// as long as some region has a complete one.
 func (s *replicaSet) candidates() (out []candidate, err error) {
 	o := &s.reader.o
 	v := o.State.View()

@@ -18,7 +18,8 @@ import (
 // maxLayouts is the number of qcow2 layouts in memory. Each takes about 256 KiB plus 2 KiB per GiB of data.
 const maxLayouts = 32
 
-// shareDistances divides the cache. It holds frames both stored and decoded, often for several groups of readers.
+// shareDistances determines how far apart two downloads can be and still share cached frames: the size of the cache
+// divided by this value. The cache holds frames in both stored and decoded form, often for several groups of readers.
 const shareDistances = 8
 
 // Files opens the disks of versions as raw, qcow2 or VHD files, with the same bytes that a pull writes.

@@ -16,8 +16,8 @@ import (
 const (
 	// downTimeout is how long a read waits for a store that is known to be down. It may have returned.
 	downTimeout = 2 * time.Second
-	// fallbackPause is how long other regions are not asked for a disk that they could not supply. Each unreachable one
-	// would delay every error message by fallbackStall.
+	// fallbackPause is how long the node stops requesting a disk from other regions after they failed to supply it.
+	// Without the pause, each unreachable region would delay every error response by fallbackStall.
 	fallbackPause = 10 * time.Second
 )
 
@@ -26,8 +26,8 @@ var (
 	errLost       = errors.New("no other region has one; publish the same image again")
 )
 
-// withReplica calls read with a replica of this node. If their stores are down, it calls read with one that gets
-// everything from other nodes, as a replica with corrupt packs does.
+// withReplica calls read with one of this node's replicas of the disk. If all of their stores are down, it calls read
+// with a stand-in that fetches every chunk from other nodes, in the same way that a replica replaces corrupt data.
 func (s *replicaSet) withReplica(ctx context.Context, d demand, read func(context.Context, *replica) error) error {
 	candidates, err := s.candidates()
 	if err != nil {
@@ -85,7 +85,7 @@ func (s *replicaSet) withOtherNodes(ctx context.Context, row *gallery.Replica, r
 }
 
 // whyUnreadable returns the error for a disk of which this node can open no replica. It is ErrNotFound only if the
-// region has no record of having had the disk, because clients take that answer for final.
+// region has no record of ever having had the disk, because clients do not retry that error.
 func (s *replicaSet) whyUnreadable(v *state.View, rows []*gallery.Replica) error {
 	region := s.reader.o.Region
 	err := s.reader.noReplica(s.disk)
@@ -117,8 +117,9 @@ func errNoIntactReplica(region gallery.RegionName) error {
 	}
 }
 
-// checkIntact fails if the only copy of a disk is known to be damaged. A file would break off at the damage, long after
-// its response has claimed success. Several damaged copies may complete each other.
+// checkIntact fails if a disk has only one replica and that replica is known to be damaged. A file download would
+// otherwise break off at the damage, long after its status has reported success. Several damaged replicas pass the
+// check, because together they may have all the data.
 func (s *replicaSet) checkIntact() error {
 	copies := slices.DeleteFunc(s.reader.o.State.View().ReplicasOfDisk(s.disk.ID), func(row *gallery.Replica) bool {
 		return !state.WasComplete(row)
@@ -129,8 +130,8 @@ func (s *replicaSet) checkIntact() error {
 	return nil
 }
 
-// asOutage turns damage and loss into ErrUnavailable, for the clients of files. They know no status for damage,
-// and a repair ends both.
+// asOutage converts errors about damaged or lost data to ErrUnavailable. Clients that download files understand no
+// status for damage, and both conditions end with a repair.
 func asOutage(err error) error {
 	if gallery.KindOf(err) != gallery.ErrVerification && !errors.Is(err, errLost) {
 		return err

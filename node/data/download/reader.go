@@ -65,7 +65,8 @@ type Options struct {
 	CacheBytes int64 // of the cache that concurrent clients share; 0 turns it off
 }
 
-// maxSending limits the responses to other nodes, which regions share. Each reads through some MiB of the pool.
+// maxSending limits the concurrent responses to other nodes. All requesting regions share this limit. Each response
+// uses a few MiB of the buffer pool.
 const maxSending = 24
 
 // busyRetryAfter is how long a node that got no slot should wait before it retries.
@@ -153,9 +154,10 @@ func (s *replicaSet) wanted(ctx context.Context, asks []chunks.Ask) ([]chunk.ID,
 	return ids, may, damaged(err)
 }
 
-// DiskFrames writes frames for a node in the region to. A node may read the whole domain. From an incomplete or damaged
-// replica, DiskFrames sends the chunks that exist. With presign, it sends presigned URLs for what the node can read
-// from the store. If all slots are taken, it writes nothing and returns a *replicate.Busy.
+// DiskFrames writes the frames with the wanted chunks for another node, whose region is given by to. A node may read
+// the whole domain. From an incomplete or damaged replica, DiskFrames sends the chunks that exist. With presign, it
+// sends presigned URLs for what the node can read from the store. If all slots are taken, it writes nothing and returns
+// a *replicate.Busy.
 func (r *Reader) DiskFrames(
 	ctx context.Context, to gallery.RegionName, id gallery.DiskID, want []chunk.ID, presign bool, w *wire.Writer,
 ) error {
@@ -231,8 +233,8 @@ func (r *Reader) sendSeed(ctx context.Context, seed *Seed, want []chunk.ID, w *w
 	return damaged(err)
 }
 
-// open finds a disk of a version and this node's replicas of it. A stale state may lack the version or be too old for
-// its gallery, so open waits for a read barrier before it refuses for these reasons.
+// open finds a disk of a version and this node's replicas of it. If the node's state is stale, it may lack the version
+// or exceed the gallery's staleness limit. In those cases, open waits for a strong read barrier and tries again.
 func (r *Reader) open(ctx context.Context, d chunks.Version) (*replicaSet, error) {
 	age, _, err := r.o.Reads.Barrier(ctx, raftclient.Default)
 	if err != nil {
@@ -297,8 +299,8 @@ func damaged(err error) error {
 	return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "read disk", Err: err}
 }
 
-// readable returns the replicas of a disk. It fails for an unavailable key, so that readers learn of it before they
-// send response headers.
+// readable returns the replicas of a disk. It also fails if the disk's data key is unavailable, so that callers learn
+// of that before they send response headers.
 func (r *Reader) readable(ctx context.Context, disk *gallery.Disk, hints chunks.Hints) (*replicaSet, error) {
 	set, err := r.replicas(disk, hints)
 	if err == nil {

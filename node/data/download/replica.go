@@ -16,8 +16,8 @@ import (
 
 var errNoIndex = fmt.Errorf("%w: the repository's index is unreadable", repository.ErrDamaged)
 
-// replica is an open replica of this node. Its methods report what is corrupt or missing for repair and
-// read that from other replicas.
+// replica is an open replica of this node. When its methods find corrupt or missing data, they queue a repair and read
+// that data from other replicas.
 type replica struct {
 	reader *Reader
 	disk   *gallery.Disk
@@ -51,7 +51,7 @@ func (r *Reader) openReplica(ctx context.Context, disk *gallery.Disk, row *galle
 
 // openComplete opens a complete replica with a readable index, for another node.
 func (r *Reader) openComplete(ctx context.Context, disk *gallery.Disk) (*replica, error) {
-	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates() // without any, the other node must not wait for this one
+	candidates, _ := (&replicaSet{reader: r, disk: disk}).candidates() // if there are none, fail at once
 	var err error
 	for _, c := range candidates {
 		if !c.row.Whole() {
@@ -126,7 +126,7 @@ func (c *replica) sendFrames(ctx context.Context, want []chunk.ID, cached bool, 
 	return w.Missing(want)
 }
 
-// framesOnly suppresses the record of missing chunks.
+// framesOnly is a serve.FrameWriter that passes frames on, but drops the list of missing chunks.
 type framesOnly struct{ serve.FrameWriter }
 
 // Missing implements serve.FrameWriter.

@@ -159,7 +159,7 @@ func (f *view) readable(image *gallery.Image) bool {
 // Source implements feed.Feed.
 func (f *view) Source(v feed.Version, lun int, format fileserver.Format, hints chunks.Hints) (fileserver.Source, error) {
 	source, err := f.catalog.o.Disks.Source(f.ctx, f.state.Version(v.Ref), lun, format, hints)
-	if gallery.KindOf(err) == gallery.ErrKeyUnavailable { // the clients of feeds would not retry its status
+	if gallery.KindOf(err) == gallery.ErrKeyUnavailable { // feed clients would not retry after this error's HTTP status
 		err = &gallery.Error{Kind: gallery.ErrUnavailable, Message: failure.Detailed(err)}
 	}
 	source.Anonymous = f.row.Anonymous()

@@ -64,7 +64,8 @@ func parseKeys(text string) (keys [][]byte, err error) {
 	return keys, nil
 }
 
-// ciphertextPrefix identifies a key of the file.
+// ciphertextPrefix returns the prefix that marks a ciphertext as wrapped with this master key. unwrap uses it to find
+// the right key in the file.
 func ciphertextPrefix(master []byte) string {
 	return filePrefix + fingerprint(master).String()[:16] + ":"
 }

@@ -69,8 +69,9 @@ func (k *Keyring) evictExpired() {
 	}
 }
 
-// check refreshes a copy and records a change of its health. Only the node that reported an error clears it, so that
-// one misconfigured node does not make the status flap.
+// check verifies that the region's copy of a data key can be unwrapped, rewraps it if necessary, and reports any change
+// of its health to the cluster. Only the node that reported an error clears it, unless that node has left the cluster.
+// This keeps one misconfigured node from making the status flap.
 func (k *Keyring) check(ctx context.Context, c keyCopy) (healthy bool) {
 	attempt, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
@@ -167,7 +168,8 @@ func (k *Keyring) refresh(ctx context.Context, c keyCopy) error {
 	return nil
 }
 
-// obtain returns the data key: a new one, the region's own copy, or another region's if this one must wrap it.
+// obtain returns the plaintext data key. It generates one if the encryption set has none yet, and otherwise unwraps the
+// region's copy. If that fails and the copy is due to be replaced, it fetches the key from another region.
 func (k *Keyring) obtain(ctx context.Context, c keyCopy) ([]byte, error) {
 	if c.owner.Fingerprint.IsZero() {
 		return newSecret(), nil
@@ -218,7 +220,8 @@ func (k *Keyring) fetchFrom(ctx context.Context, node gallery.NodeID, domain gal
 	}
 }
 
-// fetchError tells a missing key from an unreachable region, which callers retry.
+// fetchError returns the error for a failed request to another region. It passes ErrKeyUnavailable on, and converts
+// everything else, such as an unreachable region, to ErrUnavailable, which callers retry.
 func fetchError(c keyCopy, from gallery.RegionName, err error) error {
 	if errors.Is(err, gallery.ErrKeyUnavailable) {
 		return err

@@ -121,7 +121,8 @@ func (t *transit) call(ctx context.Context, operation string, domain gallery.Dom
 }
 
 func (t *transit) wrap(ctx context.Context, domain gallery.Domain, name string, secret []byte) (string, error) {
-	// Encrypting would create a missing key if the token may, and so undo a revocation or hide a typing error.
+	// Check first that the key exists. If the token permits it, Vault creates a missing key on encryption, which would
+	// undo a revocation or hide a typing error in the name.
 	if _, err := t.call(ctx, "keys", domain, name, nil, "name"); err != nil {
 		return "", err
 	}

@@ -20,7 +20,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// withBriefRetries is for requests whose failure must show soon, and which the manager repeats anyway.
+// withBriefRetries wraps a store with a short retry policy. It is for requests that must fail quickly, and that the
+// manager repeats anyway.
 func withBriefRetries(bare blobstore.Store) blobstore.Store {
 	return compose.Direct(bare, retry.Default().Brief())
 }
@@ -58,8 +59,8 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 	}
 
 	if have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) && have.Generation < cluster.Generation {
-		// The cluster was recovered since. The new generation locks out nodes whose state is from before the recovery
-		// (C8).
+		// The cluster was recovered after the identity was written. Writing the new generation locks out nodes whose
+		// state is from before the recovery (C8).
 		have.Generation = cluster.Generation
 		if err := m.takeOver(ctx, c.Name, s, have); err != nil {
 			return "", err
@@ -72,7 +73,8 @@ func (m *Manager) identify(ctx context.Context, c config.Store, s blobstore.Stor
 	return gallery.StoreID(have.Store), nil
 }
 
-// ownerError explains an identity that is not this node's, in at most gallery.MaxLastError bytes.
+// ownerError returns the error for a store whose identity names another cluster, generation or region. The message has
+// at most gallery.MaxLastError bytes.
 func (m *Manager) ownerError(have repository.Identity, cluster *gallery.Cluster) error {
 	if have.Cluster == string(cluster.ID) && have.Region == string(m.o.Region) {
 		cause := fmt.Errorf("%w: a restored or recovered copy of this cluster has taken it over", repository.ErrIdentity)

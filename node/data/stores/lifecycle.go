@@ -107,7 +107,7 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	if other := m.setServed(c.Name, s.id); other != "" {
 		return fmt.Errorf("it has the same %s as store %q; each store needs its own location", repository.IdentityKey, other)
 	}
-	m.inUse.Store(s.id, compose.Direct(s.writes.Store, retry.Default())) // an answer must not queue behind transfers
+	m.inUse.Store(s.id, compose.Direct(s.writes.Store, retry.Default())) // SeesProbe must not queue behind transfers
 	defer func() {
 		m.inUse.Delete(s.id)
 		if ctx.Err() == nil {
@@ -173,8 +173,10 @@ func (m *Manager) nameConflict(cause error, c config.Store) error {
 		"another name, or run `loggia store remove %[2]s/%[3]s --lost` if the data is gone", location(c), m.o.Region, c.Name))
 }
 
-// monitor returns errReplaced when the location no longer holds the store. For a registered store, it also returns
-// errRemoved when the store leaves the cluster state, errRemounted, and the reason when it turns out to have another owner.
+// monitor watches an open store until it can no longer be used, and returns the reason. It returns errReplaced if the
+// location no longer holds the store. For a registered store, it also returns errRemoved if the store leaves the
+// cluster state, errRemounted if its directory was mounted again, and a descriptive error if it turns out to have
+// another owner.
 func (m *Manager) monitor(ctx context.Context, name string, s *store, registered bool) error {
 	tick := time.NewTicker(identityInterval)
 	defer tick.Stop()

@@ -45,8 +45,8 @@ type Options struct {
 	Fence func(error)
 	// SoleWriterAt is the applied index at startup if this node was the only voter and its region's only node, or else 0.
 	SoleWriterAt uint64
-	// RestoredAt is the generation with which the cluster was restored from a backup, or 0. Former is asked before this
-	// node takes over a store of an earlier generation.
+	// RestoredAt is the generation with which the cluster was restored from a backup, or 0. Before this node takes over
+	// a store of a generation below that, it checks through Former that the original cluster no longer uses the store.
 	RestoredAt uint64
 	Former     FormerMembers
 	// Dial opens a configured store. If it is nil, the real store is opened.
@@ -80,15 +80,16 @@ func New(o Options) *Manager {
 	return m
 }
 
-// Faults returns the stores that are not in service, with the reasons in their form for operators.
+// Faults maps the name of each store that is not in service to the reason, with the details that operators may see.
 func (m *Manager) Faults() map[string]string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return maps.Clone(m.faults)
 }
 
-// MayPresign reports whether presigned URLs of a store may be given to clients, or else to other regions. The
-// configuration must allow it, and the probe must have shown that such a URL grants nothing beyond its range.
+// MayPresign reports whether presigned URLs of a store may be given to clients or, if clients is false, to other
+// regions. The configuration must allow it, and the probe must have shown that such a URL grants nothing beyond its
+// range.
 func (m *Manager) MayPresign(id gallery.StoreID, clients bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -295,7 +296,8 @@ func (m *Manager) reportHealth(ctx context.Context, s *store) {
 	}
 }
 
-// health returns a store's state for the cluster. One that can be read but not written is full.
+// health returns the store's state as it is reported to the cluster. A store that can be read but not written counts as
+// full.
 func (s *store) health() (gallery.StoreState, string, gallery.Capacity) {
 	st, reason, capacity := health(s.store.Space.State())
 	if err := s.writes.failed(); err != nil && (st == gallery.StoreOK || st == gallery.StoreFull) {

@@ -70,8 +70,9 @@ func (m *Manager) Problems() (out []v1.Problem) {
 	return out
 }
 
-// unopened returns a problem for each store that this node has failed to open, unless the state says that it is down. The
-// state lacks a store that has never opened, and calls one healthy that another node serves.
+// unopened returns a problem for each store that this node has failed to open, unless the cluster state already shows
+// the store as down. The cluster state misses 2 cases: it has no record of a store that has never been opened, and it
+// shows a store as healthy if another node serves it.
 func (m *Manager) unopened(v *state.View, node string) (out []v1.Problem) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

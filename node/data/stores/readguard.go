@@ -20,14 +20,15 @@ const (
 	// A read is slow if its wait for the store exceeds, by slowRead, the time that its bytes would take at minReadRate.
 	slowRead    = 3 * time.Second
 	minReadRate = 100 << 10 // bytes per second
-	// A store that delivers busyRate to all readers together is only busy.
+	// busyRate is in bytes per second. A store that delivers this much to all readers together counts as busy, and not
+	// as faulty.
 	busyRate     = 1 << 20
 	testReadSize = 512 << 10
 	// readFaultDelay is how long test reads must fail before the store has a fault.
 	readFaultDelay = 10 * time.Second
 	// abandonedRead is the wait after which a canceled read counts as failed: its caller has moved to another replica.
 	abandonedRead = 500 * time.Millisecond
-	// maxTestCandidates limits the listing in which a second object to test is sought.
+	// maxTestCandidates limits how many objects similarObject lists to find a second object for a test read.
 	maxTestCandidates = 100
 )
 
@@ -36,8 +37,9 @@ var (
 	errListed    = errors.New("enough objects are listed")
 )
 
-// readGuard finds out whether a store fails to deliver data, or trickles it, although small requests work. It repeats a
-// real read that went wrong until that works. It wraps the bare store, and is safe for concurrent use.
+// readGuard detects a store that fails to deliver data, or delivers it very slowly, although small requests work. After
+// a read has failed or was slow, the guard repeats it as a test until it succeeds. It wraps the bare store, and is safe
+// for concurrent use.
 type readGuard struct {
 	blobstore.Store
 	suspects  chan objectOffset
@@ -117,8 +119,8 @@ func (r *guardedRead) suspect() {
 	}
 }
 
-// blamesStore is false for success, and for a missing or corrupt object, which is a matter for repair. It is also false
-// if this node has run out of file descriptors or memory.
+// blamesStore reports whether err points to a fault of the store. It is false for nil, and for a missing or corrupt
+// object, which a repair handles. It is also false if this node has run out of file descriptors or memory.
 func blamesStore(err error) bool {
 	switch blobstore.KindOf(err) {
 	case blobstore.KindOK, blobstore.KindNotFound, blobstore.KindRange, blobstore.KindDamaged, blobstore.KindInvalidKey:

@@ -14,7 +14,8 @@ import (
 
 // FormerMembers reaches the members of the cluster from whose backup this one was restored.
 type FormerMembers interface {
-	// WhoSees describes a member for which Manager.SeesProbe is true, or returns "" if none says so within seconds.
+	// WhoSees returns a description of a former member that finds the probe object in the store (see
+	// Manager.SeesProbe). It returns "" if no member confirms that within a few seconds.
 	WhoSees(ctx context.Context, store gallery.StoreID, nonce string) string
 }
 
@@ -40,8 +41,9 @@ func (m *Manager) takeOver(ctx context.Context, name string, s blobstore.Store, 
 	return repository.WriteIdentity(ctx, s, want)
 }
 
-// checkUnused asks the former members whether they see a new object in the store. Ids and locations prove nothing: a
-// copy of a store has the same id and perhaps the same path, and one bucket can have several URLs.
+// checkUnused returns errInUse if the original cluster still uses the store. It writes a probe object, and asks the
+// former members whether they see it. Comparing ids or locations would prove nothing: a copy of a store has the same id
+// and perhaps the same path, and one bucket can have several URLs.
 func (m *Manager) checkUnused(ctx context.Context, name string, s blobstore.Store, id gallery.StoreID) error {
 	nonce := uuid.NewString()
 	key := probeKey(m.o.Self, nonce)

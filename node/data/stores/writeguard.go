@@ -18,11 +18,13 @@ import (
 const (
 	// slowWrite is how long a write may take before a test write checks whether the store still accepts any.
 	slowWrite = 10 * time.Second
-	// How long test writes must go without a response or fail, and how long they must be throttled, to count as failed.
+	// A store's writes count as failed once test writes have failed or gone without a response for writeTimeout, or
+	// have been throttled for throttleTimeout.
 	writeTimeout    = 30 * time.Second
 	throttleTimeout = 2 * time.Minute
 
-	// The size of a test write. After a rejection it is that of the rejected object, which a quota may have no room for.
+	// The bounds of a test write's size. After the store has rejected an object, the test uses that object's size,
+	// because a quota may have room for small objects only.
 	minTestSize = 1 << 10
 	maxTestSize = 8 << 20
 	minTestRate = 128 << 10 // bytes per second; extends writeTimeout
@@ -48,8 +50,9 @@ func (f *writeFailure) Unwrap() error { return blobstore.ErrFull }
 
 func (f *writeFailure) blocked() bool { return errors.Is(f.cause, errNoResponse) }
 
-// writeGuard finds out whether a store's writes fail while its reads work, and then ends the writes that would hang.
-// It wraps the bare store, so that its test writes do not queue behind those. It is safe for concurrent use.
+// writeGuard detects a store whose writes fail while its reads work. If writes get no response, it cancels those in
+// progress. It wraps the bare store, so that its test writes do not queue behind hanging writes. It is safe for
+// concurrent use.
 type writeGuard struct {
 	blobstore.Store
 	key     string           // of the test object
@@ -88,7 +91,8 @@ func (g *writeGuard) Copy(ctx context.Context, from, to string) error {
 	return g.write(ctx, 0, func(ctx context.Context) error { return blobstore.Copy(ctx, g.Store, from, to) })
 }
 
-// Delete is attempted even while writes fail, because it may be what ends that.
+// Delete is attempted even while writes fail, because freeing space may make them work again. It is refused only if the
+// store also lacks the current cluster generation (see takeOver).
 func (g *writeGuard) Delete(ctx context.Context, key string) error {
 	g.mu.Lock()
 	failure := g.failure
@@ -100,7 +104,9 @@ func (g *writeGuard) Delete(ctx context.Context, key string) error {
 	return g.Store.Delete(ctx, key)
 }
 
-// write is attempted if the store only rejects writes: a quota may have room for the small objects of a GC run.
+// write runs call, and triggers a test write if call fails or is slow. It fails at once if writes are known to hang, or
+// if they fail and the store lacks the current cluster generation. If the store merely rejects writes, call still runs,
+// because a quota may have room for the small objects of a GC run.
 func (g *writeGuard) write(parent context.Context, size int, call func(context.Context) error) error {
 	ctx, cancel := context.WithCancelCause(parent)
 	defer cancel(nil)
@@ -142,8 +148,8 @@ func (g *writeGuard) failed() *writeFailure {
 	return g.failure
 }
 
-// test updates the guard's state with test writes, and returns their error. If the store cannot be read either, that is
-// an outage: the state stays, and the error is that of the read.
+// test makes test writes, records in the guard whether they work, and returns their error. If the store cannot be read
+// either, it has an outage: test then leaves the guard's state unchanged and returns the read error.
 func (g *writeGuard) test(ctx context.Context) (err error) {
 	for began := time.Now(); ; {
 		if unreadable := within(ctx, writeTimeout, g.tryRead); unreadable != nil {

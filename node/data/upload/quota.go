@@ -14,7 +14,8 @@ import (
 	"loggia/node/raftclient"
 )
 
-// A reservation doubles within these bounds, so a small upload holds little and a large one needs few Raft entries.
+// Each time an upload extends its reservation, it doubles it, by a step within these bounds. A small upload thus holds
+// little quota, and a large one needs few Raft entries.
 const (
 	minReserveStep = 1 << 20
 	maxReserveStep = 256 << 20

@@ -78,7 +78,8 @@ func (u *Uploads) Take(ctx context.Context, r v1.UploadRequest) (v1.Upload, erro
 	return u.Get(r.ID)
 }
 
-// checkRegion refuses an upload of another region. Its client may also know a node there.
+// checkRegion returns ErrElsewhere for an upload that belongs to another region. The client may know a node in that
+// region and continue there.
 func (u *Uploads) checkRegion(row *gallery.Upload) error {
 	if row.Region == u.o.Region {
 		return nil
@@ -184,7 +185,8 @@ func (u *Uploads) outdated(s *session) bool {
 	return u.o.State.View().Repository(s.upload.Repository()).Epoch > s.epoch.repository
 }
 
-// grant returns this process's unused claim on the upload, or else takes a new claim that supersedes the current one.
+// grant returns a lease on the upload. It uses the lease that this process got when it created the upload, if that is
+// unused and still current. Otherwise it acquires a new lease, which supersedes the current one.
 func (u *Uploads) grant(ctx context.Context, row *gallery.Upload) (command.UploadGranted, error) {
 	u.mu.Lock()
 	g, fresh := u.granted[row.ID]
@@ -251,7 +253,7 @@ func (u *Uploads) Batch(ctx context.Context, id string, worker int, body io.Read
 		if metered.timedOut {
 			u.o.Log.Warn("a client stopped sending in the middle of a batch; it can resume the upload", "upload", id)
 		}
-		return cmp.Or(metered.refusal, err) // to the intake, a refusal is a truncated batch
+		return cmp.Or(metered.refusal, err) // the ingest session reports a refusal only as a truncated batch
 	})
 }
 
@@ -328,7 +330,8 @@ func (u *Uploads) Commit(ctx context.Context, id string, c v1.UploadCommit) (v1.
 	return u.ended(id)
 }
 
-// maxLosses is how often a client may send data that the store then lacks, before it gets a final error (D12).
+// maxLosses is how many commits of an upload may fail because the store has lost data, before the client gets an error
+// that it does not retry (D12).
 const maxLosses = 5
 
 var errKeepsLosing = errors.New("the store keeps losing data that it has acknowledged; check it, then run the same command again")
@@ -348,7 +351,7 @@ func (u *Uploads) limitLosses(s *session, err error) error {
 	return err
 }
 
-// ended is Get for a caller that needs the disk. It fails if the upload was abandoned.
+// ended returns the upload as Get does, but fails if it was abandoned. It is for callers that need the upload's disk.
 func (u *Uploads) ended(id string) (v1.Upload, error) {
 	up, err := u.Get(id)
 	if err == nil && up.State == string(gallery.UploadAbandoned) {
