@@ -71,7 +71,7 @@ func stampAt(path string) (Stamp, error) {
 	return Stamp{Device: id.Device, Inode: id.Inode, Size: fi.Size(), Modified: fi.ModTime().UTC(), Changed: id.Changed}, nil
 }
 
-// compare names the first field in which now differs.
+// compare returns an ErrChanged that names the first field in which now differs from s, or nil if they are equal.
 func (s Stamp) compare(now Stamp) error {
 	clock := func(t time.Time) string { return t.Format(time.RFC3339Nano) }
 	switch {

@@ -28,7 +28,8 @@ func main() {
 	memlimit.LimitClient(ctx)
 	cmd, err := root.New(version, os.Stdout, os.Stderr).ExecuteContextC(ctx)
 	if err = exit.AfterSignal(ctx, err); err != nil {
-		stderr := cmd.ErrOrStderr() // a daemon's is a queue, so that a stalled reader cannot prevent the exit
+		// In a daemon, standard error is a queue, so that a stalled reader cannot keep the process from exiting.
+		stderr := cmd.ErrOrStderr()
 		fmt.Fprintln(stderr, journal.Prefix(stderr, slog.LevelError)+"loggia: "+root.Explain(cmd, err))
 		if queue, ok := stderr.(*logqueue.Queue); ok {
 			queue.Flush()

@@ -90,7 +90,8 @@ func (c *ClusterSetKeys) Check() error { return c.Keys.Validate() }
 // Action names the command's target and verb.
 func (*ClusterSetKeys) Action(Resolver) Action { return clusterTarget("keys", "all").action("rotate") }
 
-// DownloadHold sets or clears gallery.Cluster.DownloadsHeld.
+// DownloadHold sets or clears gallery.Cluster.DownloadsHeld, which blocks all downloads after a recovery until an
+// operator has repeated the lost revocations.
 type DownloadHold struct {
 	Held bool `cbor:"1,keyasint,omitempty"`
 }
@@ -106,7 +107,8 @@ func (c *DownloadHold) Action(Resolver) Action {
 	return clusterTarget("downloads", "all").action("resume")
 }
 
-// EvidenceDismiss adds stores to gallery.Cluster.Dismissed. It ignores those that the cluster does not have.
+// EvidenceDismiss records that an operator has given up the catalog entries from before the last recovery in some
+// stores. It adds the stores to gallery.Cluster.Dismissed, and ignores those that the cluster does not have.
 type EvidenceDismiss struct {
 	Stores []gallery.StoreID `cbor:"1,keyasint"`
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// Def describes a kind.
+// Def describes one kind of command.
 type Def struct {
 	Kind    Kind
 	Name    string // family.verb
@@ -20,7 +20,7 @@ type Def struct {
 	result        func() any // nil: no value
 }
 
-// defs holds every kind. Each family declares its kinds at the top of its own file.
+// defs holds the description of every kind of command. Each family of commands declares its kinds at the top of its own file.
 var defs = join(
 	activityDefs, bandwidthDefs, channelDefs, clusterDefs, deploymentDefs, downloadDefs, encryptionSetDefs,
 	expireDefs, feedDefs, galleryDefs, hostDefs, mirrorDefs, nodeDefs, principalDefs,
@@ -81,11 +81,11 @@ type sender uint8
 const (
 	byUser    sender = 1 << iota // the leader proposes it for a user's request; the body is a UserCommand
 	byLeader                     // only the leader's own tasks propose it
-	byAnyNode                    // a report, which followers may send too; apply must tolerate it late or twice
+	byAnyNode                    // any node may send it as a report; apply must tolerate late and duplicate reports
 )
 
-// declare describes the kind with body B and result R. since is the constant in package feature that introduced it.
-// Fields that existed by then belong to version 1 of the body.
+// declare returns the Def of the command with the body type B and the result type R. since is the constant in package
+// feature that introduced the command. The fields that existed in that cluster version form version 1 of the body.
 func declare[B, R any, P interface {
 	*B
 	Command

@@ -32,9 +32,9 @@ const (
 	MaxUploadLife = 30 * 24 * time.Hour
 )
 
-// UploadOpen starts the upload of one disk and grants its lease, whose epoch is the entry's index. Opening it again
-// with the same id, domain, region, size and kind returns the existing upload and lease. A different upload with the
-// same id fails with ErrConflict. Its result is *UploadGranted.
+// UploadOpen starts the upload of one disk and grants its lease. The lease's epoch is the index of the Raft log entry.
+// Opening the upload again with the same id, domain, region, size and kind returns the existing upload and lease. A
+// different upload with the same id fails with ErrConflict. Its result is *UploadGranted.
 type UploadOpen struct {
 	ID      gallery.UploadID    `cbor:"1,keyasint"`
 	Domain  gallery.Domain      `cbor:"2,keyasint"`
@@ -43,7 +43,7 @@ type UploadOpen struct {
 	Node    gallery.NodeID      `cbor:"5,keyasint"`
 	Content gallery.ContentKind `cbor:"6,keyasint"`
 	Size    int64               `cbor:"7,keyasint"` // guest bytes
-	Lease   time.Duration       `cbor:"8,keyasint"` // of the claim
+	Lease   time.Duration       `cbor:"8,keyasint"` // duration of the lease
 	Life    time.Duration       `cbor:"9,keyasint"` // of the upload
 	// Principal is the caller, and Target is the canonical id of the resource that will use the disk. Opening the
 	// upload again changes neither.
@@ -95,9 +95,9 @@ type UploadAbandon struct {
 }
 
 // UploadComplete creates the disk, and its first Completed replica in the store of the upload. It fails with
-// ErrStaleClaim or ErrStaleRepository if an epoch is outdated (D5). Its result is the *gallery.Upload.
-// From cluster version 16 on, it also gives that replica to each disk of the upload's target that has the same content
-// and is complete nowhere.
+// ErrStaleClaim or ErrStaleRepository if an epoch is outdated (D5). Its result is the *gallery.Upload. From cluster
+// version 16 on, it also repairs lost disks: each disk of the upload's target that has the same content and no complete
+// replica gets the new replica too.
 type UploadComplete struct {
 	ID              gallery.UploadID  `cbor:"1,keyasint"`
 	Epoch           uint64            `cbor:"2,keyasint"`

@@ -8,7 +8,8 @@ import (
 	"loggia/internal/digest"
 )
 
-// selectHashKernel applies LOGGIA_SHA256, and warns if the kernel fails its self-test.
+// selectHashKernel selects the SHA-256 implementation (the kernel) that LOGGIA_SHA256 names, and warns if it fails its
+// self-test.
 func selectHashKernel(ui *output.Printer) error {
 	if err := digest.SelectKernel(os.Getenv(digest.KernelVariable)); err != nil {
 		return clierr.Usagef("%v", err)

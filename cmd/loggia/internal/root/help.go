@@ -25,8 +25,9 @@ var helpGroups = []struct {
 var dailyCommands = strings.Fields(`boot-test channel import ls mirror publish rollout sign agent host pull apply gallery image version
 	status wait acl context login ui dev doctor init members server`)
 
-// shortenRootHelp leaves the other commands to "loggia help all". They stay visible to completion and suggestions.
-// It also makes "loggia help" look up a word that is not a command.
+// shortenRootHelp makes the help of the root command list only dailyCommands. The other commands appear in "loggia help
+// all", and stay visible to completion and suggestions. It also makes "loggia help WORD" search for the word as a topic
+// if no command has that name.
 func shortenRootHelp(root *cobra.Command) {
 	show := root.HelpFunc()
 	root.SetHelpFunc(func(cmd *cobra.Command, args []string) {

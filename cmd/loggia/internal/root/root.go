@@ -183,7 +183,8 @@ func unknownCommand(parent *cobra.Command, name string) error {
 	return clierr.Usagef("unknown command %.80q for %q; %s", name, parent.CommandPath(), next)
 }
 
-// flagError blames an unknown subcommand, if one comes first, for a flag that cmd does not have.
+// flagError turns a flag parsing error into a usage error. If an unknown subcommand comes before the flag, it reports
+// that subcommand instead, since the flag was probably meant for it.
 func flagError(cmd *cobra.Command, err error) error {
 	if args := cmd.Flags().Args(); cmd.HasSubCommands() && len(args) > 0 {
 		return unknownCommand(cmd, args[0])

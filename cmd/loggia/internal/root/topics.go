@@ -21,7 +21,7 @@ var topicIndex string
 // maxTopicMatches limits the commands and the pages that are named for a topic.
 const maxTopicMatches = 12
 
-// explainTopic names the commands and the pages of the manual that concern all of some words. It reports whether it has
+// explainTopic prints the commands and the pages of the manual that match every word of topic. It reports whether it
 // found any.
 func explainTopic(out io.Writer, root *cobra.Command, topic []string) (found bool) {
 	wanted := stems(strings.Join(topic, " "))

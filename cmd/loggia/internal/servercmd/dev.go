@@ -95,7 +95,8 @@ func printEnvironment(ui *output.Printer, cluster dev.Cluster, envFile string) e
 		envFile = ""
 	}
 	if envFile != "" {
-		if err := input.CheckParentDirectory(envFile); err != nil { // not earlier, because it may be in --data
+		// The directory is checked only now, because it may be inside --data, which the cluster creates at startup.
+		if err := input.CheckParentDirectory(envFile); err != nil {
 			return err
 		}
 		if err := atomicfile.Write(envFile, []byte(b.String()), 0o600); err != nil {

@@ -72,9 +72,10 @@ func NodeFlags(cmd *cobra.Command) func() (config.Options, error) {
 
 // serve runs a node until ctx ends or the node must stop.
 func serve(ctx context.Context, version string, load func() (config.Options, error), out io.Writer) error {
-	// Go exits with 2 after a panic, which the systemd unit takes for invalid configuration. This ends it with SIGABRT.
+	// By default, Go exits with code 2 after a panic, which the systemd unit treats as invalid configuration. With this
+	// setting, a panic ends the process with SIGABRT instead.
 	debug.SetTraceback("crash")
-	hangup, stop := interrupt.Reloads() // one that arrives during startup is handled afterwards
+	hangup, stop := interrupt.Reloads() // a SIGHUP that arrives during startup is handled afterwards
 	defer stop()
 
 	o, err := load()
@@ -189,7 +190,8 @@ const (
 	memoryLogInterval   = time.Minute
 )
 
-// memoryBudget starts from memory.limit, else from GOMEMLIMIT, else from the default.
+// memoryBudget returns the node's memory budget. Its base is memory.limit if that is set, otherwise GOMEMLIMIT, and
+// otherwise the default limit, lowered to fit the cgroup.
 func memoryBudget(m config.Memory) memlimit.Server {
 	root := os.DirFS("/")
 	s := memlimit.Server{Base: int64(m.Limit), Explicit: m.LimitGiven(), Cgroup: budget.OfCgroup(root)}
@@ -202,7 +204,7 @@ func memoryBudget(m config.Memory) memlimit.Server {
 	}
 
 	switch {
-	case m.BuffersGiven(): // it limits all buffers
+	case m.BuffersGiven(): // memory.buffers limits all buffers, so there are no spare ones
 	case s.Explicit:
 		s.Most = min(s.Base, s.Cgroup) - int64(max(0, m.ReadCache-config.Defaults().Memory.ReadCache))
 	default:
@@ -211,8 +213,9 @@ func memoryBudget(m config.Memory) memlimit.Server {
 	return s
 }
 
-// adjustMemoryLimit slows the node's intake while it needs more than the limit. It also raises the runtime's soft limit
-// to that need, because more collections would free nothing.
+// adjustMemoryLimit compares the memory that the node needs with its limit until ctx ends. While the node needs more,
+// it accepts connections more slowly and gets no spare buffers. The Go runtime's soft limit is then raised toward that
+// need, because running the garbage collector more often would free nothing.
 func adjustMemoryLimit(ctx context.Context, n *node.Node, memory memlimit.Server, log *slog.Logger) {
 	var logged time.Time
 	spare := memory.Spare(n.HostCount())
@@ -237,15 +240,15 @@ func adjustMemoryLimit(ctx context.Context, n *node.Node, memory memlimit.Server
 	}
 }
 
-// checkConfig checks the options that were loaded from a file. Root can read every file, so it repeats the check as the
-// user that runs the node.
+// checkConfig checks the options that were loaded from a file. Root can read every file, so when it runs as root on
+// Linux, it repeats the check as the user that runs the node, which is the owner of the data directory.
 func checkConfig(o config.Options, file string) error {
 	if err := node.CheckConfig(o); err != nil {
 		return err
 	}
 	return asOwnerOf(o.Data, func(user string) error {
 		err := node.CheckConfig(o)
-		if file == setup.SystemConfig { // any other may be a draft
+		if file == setup.SystemConfig { // any other file may be a draft, which the node does not have to read
 			_, unreadable := os.ReadFile(file)
 			err = errors.Join(unreadable, err)
 		}

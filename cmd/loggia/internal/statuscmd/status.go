@@ -83,10 +83,10 @@ func Status(env *cli.Env) *cobra.Command {
 	return cmd
 }
 
-// ageText warns that the node's state, which is age seconds old, may be stale.
+// ageText returns the warning that the node's state, which is age seconds old, may be stale.
 func ageText(age float64) string { return output.StaleText(time.Duration(age * float64(time.Second))) }
 
-// warnIfStale takes the StateAge of a response, in seconds.
+// warnIfStale warns if a response came from a node whose state may be stale. age is the response's StateAge, in seconds.
 func warnIfStale(ui *output.Printer, age float64) {
 	ui.WarnIfStale(time.Duration(age * float64(time.Second)))
 }
@@ -187,7 +187,8 @@ func leftText(p v1.Replica) string {
 	return printable.Size(p.Left)
 }
 
-// stateText is a version's state, why it is withheld, and why a disk of it could not be imported.
+// stateText describes a version's state in one line. It includes any outage, revocation or quarantine, and the reason
+// why a disk could not be imported.
 func stateText(v v1.VersionStatus) string {
 	text := describe.StateWithOutage(v.State, v.Outage)
 	if v.Outage != nil && v.Revocation == nil {
@@ -246,7 +247,7 @@ func statusTable(s v1.Status, view statusView) output.Table {
 	servedBy := nodeName(s.Members, s.Node)
 	if view.nodeIDs {
 		servedBy = s.Node + " in " + s.Region
-		s.Members = nil // nodeName then keeps each ID
+		s.Members = nil // without members, nodeName returns IDs instead of addresses
 	}
 	t.Add("served by", servedBy)
 	t.Add("leader", printable.Dash(nodeName(s.Members, s.Leader)))
@@ -326,7 +327,8 @@ func withheldText(s v1.VersionStatus) string {
 	return strings.Join(parts, ", ")
 }
 
-// warnIfWithheld accompanies output that would otherwise present a withheld version as ready.
+// warnIfWithheld warns if a version is revoked or quarantined. It is for output that would otherwise present such a
+// version as ready.
 func warnIfWithheld(ui *output.Printer, s v1.VersionStatus) {
 	if text := withheldText(s); text != "" {
 		ui.Warnf("%s/%s/%s: %s", s.Gallery, s.Image, s.Name, text)

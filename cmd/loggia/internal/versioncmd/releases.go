@@ -79,7 +79,7 @@ func releaseTable(rows ...release) output.Table {
 	return t
 }
 
-// position is what a channel, or latest, stands at in one region. Each version may be empty.
+// position holds the versions that a channel, or latest, points to in one region. Each of them may be empty.
 type position struct {
 	region  string
 	revoked string // would be served if it were not revoked
@@ -106,7 +106,7 @@ func fetchReleases(ctx context.Context, cl *client.Client, galleryName, image st
 	}
 
 	r := imageReleases{cl, galleryName, image, versions.Value, map[string]v1.VersionStatus{}}
-	if len(r.versions) > 0 { // the stored spelling
+	if len(r.versions) > 0 { // use the names as the cluster spells them, not as the user typed them
 		r.gallery = r.versions[0].Gallery
 		r.image = r.versions[0].Image
 	}
@@ -128,7 +128,9 @@ func fetchReleases(ctx context.Context, cl *client.Client, galleryName, image st
 	return append(rows, r.rows(ctx, "latest", r.latestPositions())...), ctx.Err()
 }
 
-// channelPositions leaves out the regions that serve nothing and that the channel's version is not meant for.
+// channelPositions returns a channel's position in each region. For a region that serves nothing, it omits a revoked or
+// pending version that does not target the region. The exception is a complete pending version of a channel that no
+// region serves, which is shown as untargeted.
 func (r imageReleases) channelPositions(c v1.Channel) (positions []position) {
 	servedSomewhere := slices.ContainsFunc(c.Regions, func(at v1.ChannelRegion) bool { return at.Version != "" })
 	for _, at := range c.Regions {
@@ -240,8 +242,8 @@ func unreadableIn(s v1.VersionStatus, region string) bool {
 	return slices.Contains(slices.Collect(maps.Values(usable)), false)
 }
 
-// status returns the state of a version's replicas. If that cannot be read, it gives the error as the reason, so that
-// the version does not look fine.
+// status returns the state of a version's replicas, and caches it. If the request fails, the result has the error as
+// its failure reason, so that the version does not look healthy.
 func (r imageReleases) status(ctx context.Context, v v1.Version) v1.VersionStatus {
 	s, ok := r.statuses[v.Name]
 	if !ok {
@@ -258,7 +260,8 @@ func (r imageReleases) index(version string) int {
 	return slices.IndexFunc(r.versions, func(v v1.Version) bool { return v.Name == version })
 }
 
-// version returns only the name of a version that is not in the list, because it was just deleted.
+// version returns the version with the given name. If it is not in the list, because it was just deleted, only the Name
+// of the result is set.
 func (r imageReleases) version(name string) v1.Version {
 	if i := r.index(name); i >= 0 {
 		return r.versions[i]

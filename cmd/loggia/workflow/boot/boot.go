@@ -28,7 +28,7 @@ type Options struct {
 	Warn             func(string)   // for events during the test; see also Result.Warnings
 }
 
-// Result is the verdict on a guest. Its texts are bounded and free of control characters.
+// Result is the outcome of a boot test. Its texts are limited in length and free of control characters.
 type Result struct {
 	Passed      bool     `json:"passed"`
 	Address     bool     `json:"address"`           // the OS has obtained one, and still has it
@@ -46,7 +46,8 @@ type Result struct {
 	Serial      []string `json:"serial,omitempty"` // the last lines
 }
 
-// Test boots a guest. An error means that there is no verdict. QEMU has ended when Test returns.
+// Test boots a guest and reports whether its operating system came up. An error means that the test could not decide; a
+// guest that fails to boot is reported in the Result. QEMU has exited when Test returns.
 func Test(ctx context.Context, o Options) (Result, error) {
 	q, err := findQEMU(o.Machine)
 	if err != nil {

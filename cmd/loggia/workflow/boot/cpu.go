@@ -13,7 +13,8 @@ const (
 	level4 = level3 + ",+avx512f,+avx512bw,+avx512cd,+avx512dq,+avx512vl"
 )
 
-// cpuLevels has the models that QEMU does not know by name. The keys are in lower case.
+// cpuLevels maps the CPU models that QEMU does not know by name to the features that they add to qemu64. The keys are
+// in lower case.
 var cpuLevels = map[string]string{
 	"x86-64-v1":     "",
 	"x86-64-v2":     level2,
@@ -22,10 +23,11 @@ var cpuLevels = map[string]string{
 	"x86-64-v4":     level4,
 }
 
-// cpuName admits no comma, which would begin another option of QEMU.
+// cpuName matches a valid name of a CPU model. It allows no comma, which QEMU would read as the start of another option.
 var cpuName = regexp.MustCompile(`^[A-Za-z0-9][\w.-]{0,63}$`)
 
-// CheckCPU fails if a name cannot be a CPU model for the machine. Only QEMU can tell whether it has any other model.
+// CheckCPU rejects a name that cannot be a CPU model for the machine. It does not check that the model exists, because
+// only QEMU knows its own models.
 func CheckCPU(name string, arm64 bool) error {
 	_, isLevel := cpuLevels[strings.ToLower(name)]
 	switch {

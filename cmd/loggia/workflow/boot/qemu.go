@@ -106,8 +106,8 @@ func escape(path string) string { return strings.ReplaceAll(path, ",", ",,") }
 
 func diskSocket(i int) string { return fmt.Sprint("disk", i) }
 
-// arguments returns the command line of a paused machine whose sockets are in dir. Unless the machine is for Windows,
-// the last disk is the seed.
+// arguments returns QEMU's command line for a machine that starts paused and whose sockets are in dir. Unless the
+// machine is for Windows, the last disk is the cloud-init seed.
 func (q qemu) arguments(m Machine, dir string, disks int, services []service) []string {
 	args := []string{"-S", "-nodefaults", "-no-user-config", "-no-shutdown", "-display", "none", "-boot", "strict=on"}
 	add := func(option, format string, values ...any) {
@@ -159,7 +159,8 @@ func (q qemu) arguments(m Machine, dir string, disks int, services []service) []
 		add("-drive", "if=none,id=disk%d,format=raw,snapshot=on,rerror=stop,werror=stop,file.driver=nbd,"+
 			"file.server.type=unix,file.server.path=%s", i, escape(filepath.Join(dir, diskSocket(i))))
 		slot := fmt.Sprintf("addr=%x.%d,multifunction=on", 8+i/8, i%8) // a version can have more disks than a bus has slots
-		// Like a platform's, the seed is a CD where the bus has those, so that it cannot take the name of a disk.
+		// As on virtualization platforms, the cloud-init seed is a CD if the bus supports CDs, so that it cannot take
+		// the device name of a disk.
 		medium := "hd"
 		if i == disks-1 && !m.Windows {
 			medium = "cd"

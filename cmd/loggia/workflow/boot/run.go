@@ -80,7 +80,7 @@ func (q qemu) run(ctx context.Context, t *test, e *evidence) (Result, error) {
 	case <-ctx.Done():
 		return Result{}, context.Cause(ctx)
 	}
-	_ = os.RemoveAll(dir) // QEMU is connected, and now a killed test leaves nothing behind
+	_ = os.RemoveAll(dir) // QEMU has connected, so remove the sockets now in case this process is killed
 	for _, s := range services {
 		v.tasks.Go(func() { s.await(ctx, v.evidence) })
 	}
@@ -92,7 +92,7 @@ func (q qemu) run(ctx context.Context, t *test, e *evidence) (Result, error) {
 	result.CPU = cmp.Or(o.Machine.CPU, "host")
 	result.MAC = o.Machine.MAC.String()
 	doubt := e.doubt(result, q.kvm)
-	if doubt != nil && q.kvm { // the screenshot is left to the emulated run
+	if doubt != nil && q.kvm { // the caller falls back to an emulated run, which takes the screenshot
 		return Result{}, doubt
 	}
 	if o.Screenshot != "" && ctx.Err() == nil {
@@ -138,10 +138,11 @@ func (v *vm) listen(ctx context.Context, disks []nbd.Export) error {
 	return nil
 }
 
-// awaitVerdict waits for enough evidence. A timeout is the guest's fault only if it was not waiting for its disks.
+// awaitVerdict waits until the evidence decides the test or the deadline passes. A timeout counts as a failed boot only
+// if the guest was not held up by slow disk reads; otherwise it is returned as an error.
 func (v *vm) awaitVerdict(ctx context.Context, deadline time.Time) (Result, error) {
 	const longStall = 10 * time.Second
-	var waited, stalled time.Duration // for reads: in all, and without a break until now
+	var waited, stalled time.Duration // time spent waiting for disk reads: in total, and in the current stall
 	for ticks := time.Tick(tickInterval); ctx.Err() == nil && time.Now().Before(deadline) && !v.evidence.tick(); <-ticks {
 		if v.pendingReads.Load() > 0 {
 			waited = waited + tickInterval
@@ -195,7 +196,7 @@ func (v *vm) watchMonitor(conn net.Conn) {
 	}
 }
 
-// saveScreenshot returns why it failed, or "".
+// saveScreenshot has QEMU write a PNG of the guest's screen to path. It returns the reason for a failure, or "".
 func (v *vm) saveScreenshot(ctx context.Context, monitor io.Writer, path string) string {
 	if err := json.NewEncoder(monitor).Encode(map[string]any{"execute": "screendump", "id": "screenshot",
 		"arguments": map[string]string{"filename": path, "format": "png"}}); err != nil {

@@ -19,8 +19,8 @@ import (
 	"loggia/transfer/manifest"
 )
 
-// Description is the JSON in a bundle's header. docs/reference/formats/wire.md specifies it. Its types are its own, so that
-// a change to the API does not change the format.
+// Description is the JSON in a bundle's header, as specified in docs/reference/formats/wire.md. It does not reuse the
+// API's types, so that a change to the API does not change the file format.
 type Description struct {
 	Name       string      `json:"name"`           // GALLERY/IMAGE/VERSION
 	Base       string      `json:"base,omitempty"` // GALLERY/IMAGE/VERSION
@@ -103,7 +103,8 @@ func (d Description) Source() signing.Name {
 	return n
 }
 
-// parseDescription checks what the commands rely on. A cluster validates the settings when they are imported.
+// parseDescription decodes a description and validates the fields that the commands rely on. disks is the number of
+// disks in the bundle. The settings are left to the cluster, which validates them during an import.
 func parseDescription(text []byte, disks int) (d Description, err error) {
 	if err := json.Unmarshal(text, &d); err != nil {
 		return d, fmt.Errorf("its description is not valid: %.200v", err)
@@ -144,7 +145,8 @@ func parseDescription(text []byte, disks int) (d Description, err error) {
 	return d, nil
 }
 
-// checkSignature checks that a signature claims to sign this version. It needs no key, and proves nothing.
+// checkSignature checks that the digest in a signature is that of this version's statement. It uses no key, so it does
+// not prove that the signature is authentic; Verify does that.
 func (d Description) checkSignature(s Signature) error {
 	parsed, err := signature.ParseBundle(s.Bundle)
 	if err != nil {
@@ -157,7 +159,7 @@ func (d Description) checkSignature(s Signature) error {
 	return err
 }
 
-// version returns what a signature covers, under the name n.
+// version returns a v1.Version named n that has the fields that a signature covers.
 func (d Description) version(n signing.Name) v1.Version {
 	v := v1.Version{Gallery: n.Gallery, Image: n.Image, Name: n.Version, Published: d.Published}
 	if a := d.App; a != nil {
@@ -193,8 +195,8 @@ func (d Description) Verify(policy signing.Policy, n signing.Name) (signature.Pu
 	return policy.VerifyList(n, d.version(n), nil, d.signaturesAs(n))
 }
 
-// CheckOwnName refuses the bundle's name as a destination if Verify would not cover it. Anyone can change that name,
-// and with policy.SignedAs it is not part of the statement.
+// CheckOwnName fails if the bundle's own name must not be used as the destination of an import, because Verify would not
+// cover it. Anyone can change that name, and if policy.SignedAs names another image, it is not part of the signed statement.
 func (d Description) CheckOwnName(policy signing.Policy) error {
 	if policy.SignedAs == "" || strings.EqualFold(policy.SignedAs, d.Source().SignedImage()) {
 		return nil

@@ -183,8 +183,8 @@ func (b *Bundle) addSources(ctx context.Context, cl *client.Client, r *publish.R
 	return nil
 }
 
-// addSourcesOfExisting is addSources for a version that exists. Unless that lacks data, Publish compares only the roots,
-// so no base is needed.
+// addSourcesOfExisting is addSources for a version that already exists. Unless the version has damaged or lost disks,
+// Publish only compares the roots of the disks, so the bundle's base is not needed.
 func (b *Bundle) addSourcesOfExisting(ctx context.Context, cl *client.Client, r *publish.Request, have v1.Version,
 	base *v1.Version) error {
 	lacking, err := publish.DisksToCure(ctx, cl, have)
@@ -204,7 +204,8 @@ func (b *Bundle) source(d Disk, disk diskformat.Disk) publish.Source {
 	return publish.Source{LUN: d.LUN, Path: b.path, Root: d.Root.String(), Disk: localimage.Disk{Disk: disk}}
 }
 
-// attachSignatures writes nothing for signatures that the version has, so that a repeat also works under a lock.
+// attachSignatures adds the bundle's signatures to the version. It skips those that the version already has, so that a
+// repeated import also succeeds if the version is locked.
 func (b *Bundle) attachSignatures(ctx context.Context, cl *client.Client, target signing.Name) error {
 	if len(b.Signatures) == 0 {
 		return nil
@@ -235,7 +236,8 @@ type rawDisk struct{ transfer.Source }
 func (rawDisk) Format() diskformat.Format { return diskformat.Raw }
 func (rawDisk) Close() error              { return nil }
 
-// unreadDisk is a disk of that size whose version exists. It is read only if the version is deleted during the import.
+// unreadDisk stands in for a disk of a version that already exists. Its value is the disk's size. It is read only if
+// the version is deleted during the import, and every read fails.
 type unreadDisk int64
 
 var errDeleted = errors.New("the version was deleted during the import; import it again")

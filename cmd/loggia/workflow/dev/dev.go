@@ -167,7 +167,8 @@ func Run(ctx context.Context, o Options, onReady func(Cluster) error) (err error
 	}
 }
 
-// startNode starts one region. With --port 0, it replaces a gossip port that was taken after it was picked.
+// startNode starts the node of one region. With --port 0, it retries with a new gossip port if another process has
+// taken the port since it was picked.
 func startNode(ctx context.Context, o Options, i int, name string, nodes []*node.Node,
 	token string, running *atomic.Bool) (*node.Node, error) {
 	for retries := 3; ; retries-- {
@@ -311,7 +312,7 @@ type logFilter struct {
 	raft    bool
 }
 
-// Enabled hides nothing if the log level is below warn.
+// Enabled drops Raft's warnings while the cluster starts or stops, unless the log level is info or debug.
 func (f logFilter) Enabled(ctx context.Context, level slog.Level) bool {
 	if f.raft && level == slog.LevelWarn && !f.running.Load() && !f.Handler.Enabled(ctx, slog.LevelInfo) {
 		return false

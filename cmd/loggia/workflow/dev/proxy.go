@@ -16,8 +16,8 @@ import (
 // NoProxy is the value of Options.ImportProxy that ignores the environment.
 const NoProxy = "none"
 
-// importProxy returns imports.proxy and imports.no_proxy. Unlike a server, the development cluster follows the
-// environment by default, as the user's other tools do.
+// importProxy returns the values for the settings imports.proxy and imports.no_proxy. Unlike a server, the development
+// cluster uses the proxy environment variables by default, as the user's other tools do.
 func importProxy(o Options) (proxy string, noProxy []string, err error) {
 	bypassed := textinput.List(cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy")))
 	proxy = o.ImportProxy
@@ -43,7 +43,8 @@ func importProxy(o Options) (proxy string, noProxy []string, err error) {
 	return proxy, noProxy, nil
 }
 
-// environmentProxy returns the proxy for the allowed origins, or "". It warns of a variable that nodes cannot use.
+// environmentProxy returns the proxy that the environment sets for the allowed import origins, or "". It prints a
+// warning if the variable has a value that nodes cannot use.
 func environmentProxy(o Options) string {
 	if len(o.ImportOrigins)+len(o.Accounts) == 0 {
 		return ""

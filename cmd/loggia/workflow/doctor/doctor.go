@@ -156,7 +156,8 @@ func (d *doctor) fetch(ctx context.Context, check, subject string, request func(
 	return false
 }
 
-// publicCIIssuers give a token with any audience to everybody who runs a job there.
+// publicCIIssuers are the OIDC issuers of public CI services. Anyone who runs a job on one of them can get a token with
+// any audience.
 var publicCIIssuers = []string{
 	"https://token.actions.githubusercontent.com",
 	"https://gitlab.com",
@@ -164,7 +165,8 @@ var publicCIIssuers = []string{
 	"https://app.terraform.io",
 }
 
-// OpenIssuer returns a warning if an issuer makes a user of any stranger's CI job.
+// OpenIssuer reports whether an issuer automatically creates a user for anyone's job on a public CI service. The
+// Finding is the warning to show in that case.
 func OpenIssuer(i v1.Issuer) (Finding, bool) {
 	return Finding{
 			Status:  Warning,
@@ -242,7 +244,8 @@ func findingOf(p v1.Problem) Finding {
 
 func (d *doctor) addProblem(p v1.Problem) { d.findings = append(d.findings, findingOf(p)) }
 
-// prependProblems puts the cluster's list first, in its order. It drops what the doctor has found too.
+// prependProblems puts the problems that the cluster reports before the doctor's own findings, in the cluster's order.
+// It removes the doctor's findings that duplicate one of them.
 func (d *doctor) prependProblems(problems []v1.Problem) {
 	var listed []Finding
 	for _, p := range problems {

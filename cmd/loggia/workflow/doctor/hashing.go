@@ -6,7 +6,8 @@ import (
 	"loggia/internal/digest"
 )
 
-// Hashing names the SHA-256 kernel of this process. Each node logs its own when it starts.
+// Hashing returns a finding that names the SHA-256 implementation (the kernel) that this process uses. It does not
+// cover the nodes, which log theirs when they start.
 func Hashing(kernel digest.Selection) Finding {
 	f := Finding{
 		Status:  OK,

@@ -130,7 +130,8 @@ func (d *doctor) checkExpiry(subject string, expires time.Time, warningDays int,
 	d.add(status, "certificate", subject, "valid until "+printable.Time(expires), advice)
 }
 
-// checkClock reports a node's clock offset, less the latency and the 1 s resolution of the Date header.
+// checkClock reports how far a node's clock is from this machine's. It counts only the offset that the request's
+// latency and the 1 s resolution of the Date header cannot explain.
 func (d *doctor) checkClock(address, dateHeader string, sent, received time.Time) {
 	date, err := http.ParseTime(dateHeader)
 	if err != nil {

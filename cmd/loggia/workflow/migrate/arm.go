@@ -47,7 +47,8 @@ type Azure struct {
 	agent    string
 }
 
-// Connect asks az for its active cloud. agent is the User-Agent.
+// Connect returns a client for a subscription in the cloud that is active in the Azure CLI (az). agent is the
+// User-Agent of its requests.
 func Connect(ctx context.Context, subscription, agent string) (*Azure, error) {
 	id, err := uuid.Parse(subscription)
 	if err != nil {
@@ -72,7 +73,8 @@ func Connect(ctx context.Context, subscription, agent string) (*Azure, error) {
 	return a, nil
 }
 
-// newHTTPClient follows no redirects, so that the token stays with the endpoint.
+// newHTTPClient returns a client that follows no redirects, so that the access token is sent only to the Resource
+// Manager endpoint.
 func newHTTPClient(transport http.RoundTripper) *http.Client {
 	return &http.Client{Transport: transport, Timeout: requestTimeout, CheckRedirect: httpclient.NoRedirects}
 }
@@ -97,7 +99,8 @@ func trustedRoots(file string) (*x509.CertPool, error) {
 
 func (a *Azure) Close() { a.http.CloseIdleConnections() }
 
-// azureError is an error response or a failed operation. It has no gallery.Kind, which would blame the destination.
+// azureError is an error response or a failed operation in Azure. It has no gallery.Kind, so that it is not mistaken
+// for an error of the destination cluster.
 type azureError struct {
 	Code, Message string
 	status        int // 0 for an operation
@@ -187,7 +190,8 @@ func (a *Azure) sendOnce(ctx context.Context, method, target string, body []byte
 	if err != nil {
 		return r, err
 	}
-	if method == http.MethodPut && ctx.Err() == nil { // a cleanup must not overtake the creation of a disk
+	// A PUT is not canceled once it has started. Otherwise the cleanup could run before Azure has created the disk.
+	if method == http.MethodPut && ctx.Err() == nil {
 		ctx = context.WithoutCancel(ctx)
 	}
 	req, err := http.NewRequestWithContext(ctx, method, target, bytes.NewReader(body))

@@ -1,7 +1,7 @@
 // Package migrate copies a gallery from Azure. Plan reads both sides and changes nothing; Run carries the plan out.
 //
-// The disks pass through this process, so the nodes need no access to Azure and never see a SAS URL. Progress is kept in
-// tags at both ends, so a run can follow any other.
+// The disks pass through this process, so the nodes need no access to Azure and never see a SAS URL. Progress is kept
+// in tags in Azure and in the cluster, so a run can resume the work of any earlier run.
 package migrate
 
 import (
@@ -28,7 +28,7 @@ type Options struct {
 	ToGallery              string // default: Gallery
 
 	Latest         int                 // how many versions of each definition; 0 means all
-	Regions        map[string][]string // the regions here for a region of Azure, all normalized
+	Regions        map[string][]string // maps a region of Azure to regions of the cluster; all names are normalized
 	EncryptionSet  string              // ARM id; default: that of each definition
 	AllowPlaintext bool                // copy versions with customer-managed keys without an encryption set
 	CopyDeleted    bool                // copy versions that were permanently deleted here
@@ -183,7 +183,8 @@ func (m Migration) Plan(ctx context.Context) (*Plan, error) {
 	return p.Plan, nil
 }
 
-// withKind gives an error of Azure the exit code of the same error of Loggia.
+// withKind adds the matching gallery.Kind to an Azure error, so that the command exits with the same code as it would
+// for the same error from Loggia.
 func withKind(err error) error {
 	kind, ok := map[int]gallery.Kind{http.StatusNotFound: gallery.ErrNotFound, http.StatusForbidden: gallery.ErrForbidden,
 		http.StatusUnauthorized: gallery.ErrUnauthenticated}[statusOf(err)]
@@ -230,7 +231,8 @@ func (p *planner) region(name string) (v1.Region, bool) {
 	return v1.Region{}, false
 }
 
-// mapped returns the regions here for a region of Azure. Without a mapping, that is a region of the same name.
+// mapped returns the cluster's regions that a region of Azure maps to. Without an explicit mapping, that is the region
+// of the same name, if the cluster has one.
 func (p *planner) mapped(azure string) []string {
 	azure = regionName(azure)
 	if _, known := p.region(azure); p.Regions[azure] == nil && (known || azure == p.connected) {
@@ -305,12 +307,13 @@ func (p *planner) readDeletedVersions(ctx context.Context, g v1.Gallery) error {
 	return nil
 }
 
-// versionKey ignores the case of the definition's name and the leading zeros of the number.
+// versionKey returns the map key of a version. It ignores the case of the definition's name and leading zeros in the number.
 func versionKey(definition string, v gallery.Version) string {
 	return fmt.Sprintf("%s/%d.%d.%d", strings.ToLower(definition), v.Major, v.Minor, v.Patch)
 }
 
-// planDisks finds the disks of earlier runs, and checks that new ones can be deleted again.
+// planDisks finds the temporary disks that earlier runs left in Azure. If the plan needs new ones, it also checks that
+// no lock would prevent their deletion.
 func (p *planner) planDisks(ctx context.Context) (err error) {
 	group := p.temporaryGroupID()
 	if p.Leftovers, err = p.Azure.findLeftovers(ctx, group, p.Source); err != nil {

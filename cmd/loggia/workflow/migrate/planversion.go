@@ -147,7 +147,8 @@ func (p *planner) planVersion(ctx context.Context, d *definitionPlan, v *version
 	return nil
 }
 
-// compareVersion handles the copy that an earlier run made.
+// compareVersion plans a version that an earlier run has already copied. It records the settings that differ from
+// Azure, and plans to add the UEFI settings if the copy lacks them.
 func (p *planner) compareVersion(ctx context.Context, d *definitionPlan, v *versionPlan, existing v1.Version) (err error) {
 	v.Action = Exists
 	p.compareSettings(v, existing)
@@ -207,7 +208,8 @@ func (p *planner) readUEFISettings(ctx context.Context, d *definitionPlan, v *ve
 	return nil, err
 }
 
-// settings returns what a copy keeps apart from disks and regions, and the tags that had to make room for versionTag.
+// settings returns the settings that the migrated version keeps, without disks and regions. droppedTags names the tags
+// that were left out to make room for versionTag.
 func (v sourceVersion) settings() (out v1.Version, droppedTags []string) {
 	safety := v.Properties.SafetyProfile
 	out = v1.Version{
@@ -292,8 +294,8 @@ func (p *planner) planExport(ctx context.Context, v *versionPlan) error {
 	return nil
 }
 
-// placeVersion sets the location and the target regions. If several regions of Azure map to one, that gets the highest
-// replica count, and excludes the version from latest only if they all do.
+// placeVersion sets a version's location and target regions. If several regions of Azure map to the same region, that
+// region gets the highest of their replica counts, and excludes the version from latest only if they all do.
 func (p *planner) placeVersion(v *versionPlan, image v1.Image) {
 	r := &v.request
 	profile := v.source.Properties.PublishingProfile

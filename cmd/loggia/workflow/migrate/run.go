@@ -91,7 +91,8 @@ func (m Migration) copyAll(ctx context.Context, p *Plan) error {
 		}
 	}
 
-	for _, latest := range []bool{true, false} { // every definition is usable before any gets its history
+	// Copy the latest versions first, so that every definition is usable before the older versions are copied.
+	for _, latest := range []bool{true, false} {
 		for _, d := range p.definitions {
 			for _, v := range d.versions {
 				if v.latest != latest {
@@ -177,8 +178,8 @@ func (m Migration) openDisk(ctx context.Context, p *Plan, t TemporaryDisk, d *de
 	return exportedDisk{disk, remove}, nil
 }
 
-// awaitHigherVersions keeps a version from being latest for a while, which would roll back the hosts that follow latest.
-// It waits while a higher version is still on its way to one of the version's regions.
+// awaitHigherVersions waits while a higher version is still being replicated to one of v's regions. Otherwise v would
+// be latest there for a while, which would roll back the hosts that follow latest.
 func (m Migration) awaitHigherVersions(ctx context.Context, d *definitionPlan, v *versionPlan) error {
 	waits := backoff.New(backoff.Policy{Base: 200 * time.Millisecond, Max: 10 * time.Second}, nil)
 	told := ""

@@ -16,7 +16,8 @@ import (
 )
 
 const (
-	// A cure waits for the repair or the replication that follows its uploads, which reads the disks in full.
+	// After its uploads, Cure waits for the repair or replication that follows. That reads the disks in full, so the
+	// timeout grows with their size.
 	cureTimeout       = 2 * time.Minute
 	cureTimeoutPerGiB = time.Minute // of stored data
 	cureInterval      = 250 * time.Millisecond
@@ -78,7 +79,8 @@ func (p Publisher) addRegions(ctx context.Context, v v1.Version, regions []v1.Ta
 	return current, nil
 }
 
-// supply uploads the lacking disks of v, and returns v's health once all of its disks are readable.
+// supply uploads the damaged or lost disks of v, which lacking lists. It waits until all disks of v are readable, and
+// returns their health.
 func (p Publisher) supply(ctx context.Context, v v1.Version, r Request, lacking []v1.Disk, before versionHealth) (versionHealth, error) {
 	if len(lacking) > 0 {
 		p.warn(nameOf(v) + " exists but is damaged or lost; uploading its data again to repair it")
@@ -134,7 +136,8 @@ func (p Publisher) uploadAgain(ctx context.Context, v v1.Version, d v1.Disk, r R
 		return done.ID, err
 	}
 
-	// The cluster gives a lost disk its replica at the moment when the upload completes, so a repeat must upload it again.
+	// The cluster gives a lost disk its replica only at the moment when the upload completes. The upload's id is
+	// therefore forgotten, so that a repeated command starts a new upload instead of finding the completed one.
 	if lost || done.Root != d.Root {
 		forgetUpload(source, v.ID+v.EncryptionSet+curePurpose)
 	}

@@ -20,7 +20,8 @@ import (
 	"loggia/internal/httpclient"
 )
 
-// Machine is what an OVF descriptor declares, in the terms of a definition. A field is empty if it does not say.
+// Machine holds the settings of an image definition that an OVF descriptor declares. A field is empty if the descriptor
+// does not declare it.
 type Machine struct{ OSType, Generation, Architecture string }
 
 type ovfSetting struct {
@@ -159,7 +160,7 @@ func FetchDescriptor(ctx context.Context, url string) ([]byte, error) {
 			return nil, fmt.Errorf("not an uncompressed OVA that starts with its descriptor (%w)", err)
 		}
 		if name := path.Base(file.Name); strings.EqualFold(path.Ext(name), ".ovf") && !strings.HasPrefix(name, ".") {
-			return io.ReadAll(io.LimitReader(archive, maxOVAHead)) // a sparse file expands
+			return io.ReadAll(io.LimitReader(archive, maxOVAHead)) // a sparse tar entry can be larger than the archive
 		}
 	}
 }

@@ -60,7 +60,8 @@ func (p Publisher) Estimate(ctx context.Context, r Request) (v1.Estimate, error)
 	})
 }
 
-// EstimateUpdate compares manifests, and assumes that the missing chunks compress like the whole version.
+// EstimateUpdate estimates the transfers that applying patch to an existing version would cause. It compares manifests
+// to find the chunks that each region lacks, and assumes that they compress as well as the whole version.
 func (p Publisher) EstimateUpdate(ctx context.Context, v v1.Version, patch v1.VersionPatch) (v1.Estimate, error) {
 	cl := p.Client
 	return refineEstimate(ctx, cl, v, v1.EstimateRequest{VersionPatch: patch}, nil, func(known *idset.Set, whole int64) (int64, error) {
@@ -80,8 +81,9 @@ func (p Publisher) EstimateUpdate(ctx context.Context, v v1.Version, patch v1.Ve
 // missingFunc returns the compressed bytes that a region with the known chunks lacks. whole is the server's upper bound.
 type missingFunc func(known *idset.Set, whole int64) (int64, error)
 
-// refineEstimate requests the versions that each region has, measures the missing bytes, and requests the transfer
-// times. uploadBases is the value of --base.
+// refineEstimate improves the server's estimate in 3 steps. It requests the base versions that each region has,
+// measures with missing how many bytes each region lacks, and requests the transfer times for those sizes. uploadBases
+// is the value of --base.
 func refineEstimate(ctx context.Context, cl *client.Client, v v1.Version, request v1.EstimateRequest, uploadBases []string,
 	missing missingFunc) (v1.Estimate, error) {
 	estimate, err := cl.Estimate(ctx, v.Gallery, v.Image, v.Name, request)

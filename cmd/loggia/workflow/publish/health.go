@@ -18,7 +18,7 @@ type diskHealth struct {
 	readable []string // the regions with a complete replica that has no known fault
 	damaged  bool     // a replica has corrupt or missing data
 	noSource bool     // the cluster says that no region has the disk
-	pending  bool     // a replica is on its way
+	pending  bool     // a replica is neither complete nor failed yet
 	outage   bool     // a complete replica lacks its store or its key
 	failure  string   // why a replica has failed
 	stored   int64    // bytes
@@ -48,7 +48,7 @@ func (h diskHealth) lost() bool { return h.replicas == 0 || h.noSource && len(h.
 // lacksData reports whether another upload of the disk would help.
 func (h diskHealth) lacksData() bool { return h.damaged || h.lost() }
 
-// blocked reports whether the cluster has the disk's data, but can neither read it nor expects to soon.
+// blocked reports whether the cluster has the disk's data, but cannot read it and does not expect to be able to soon.
 func (h diskHealth) blocked() bool {
 	return len(h.readable) == 0 && !h.lacksData() && (h.outage || !h.pending)
 }

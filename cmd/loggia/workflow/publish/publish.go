@@ -18,12 +18,13 @@ import (
 // Publisher writes to one cluster.
 type Publisher struct {
 	Client *client.Client
-	// Budget is that of the process. If it is nil, each upload assumes that it is the only transfer.
+	// Budget is the resource budget that the process's transfers share. If it is nil, each upload assumes that it is
+	// the only transfer.
 	Budget *budget.Budget
 	// Track is called before each disk is uploaded. name is "upload", or "publish" and the disk's LUN.
 	Track func(name, path string) Tracker
-	// Warn, if set, is told before the upload what the new version lacks compared with the previous one, and if
-	// the upload cannot resume.
+	// Warn, if set, receives warnings, such as that the new version lacks something that the previous one has, or that
+	// the upload cannot be resumed.
 	Warn func(message string)
 	// Created, if set, is told of each gallery and definition that is created because it was missing.
 	Created func(message string)
@@ -56,7 +57,7 @@ type Source struct {
 	Root string // if known, the manifest root that Disk must have
 
 	HostCaching string      // default: None
-	Remote      *RemoteDisk // in place of Disk, for Publish only; Path is then only a label
+	Remote      *RemoteDisk // replaces Disk, only for Publish and Cure; Path is then only a label
 }
 
 func (s Source) uploadName() string {
@@ -71,7 +72,8 @@ type Result struct {
 	v1.Version
 	Existed bool
 	Cured   bool // it existed, but was damaged or lost
-	// ReadableIn has the regions that can read a version that existed. It is empty while the first is still receiving it.
+	// ReadableIn lists the regions that can read the version, if it already existed. It is empty while the first region
+	// is still receiving the version.
 	ReadableIn []string
 }
 

@@ -21,7 +21,8 @@ import (
 // copyAPIVersion is an ARM api-version that accepts shared and community versions as sources.
 const copyAPIVersion = "2024-03-03"
 
-// Import creates a version whose disk a node downloads. If the version exists as an import, it is retried if it failed.
+// Import creates a version whose disk a node downloads. If the version already exists as an import, the request is sent
+// again, which retries an import that has failed.
 func (p Publisher) Import(ctx context.Context, r Request, from v1.Import) (v1.Version, error) {
 	v, _, err := p.prepare(ctx, r)
 	if errors.Is(err, errVersionExists) {
@@ -155,8 +156,8 @@ func (p Publisher) sendRemote(ctx context.Context, u upload) (v1.Upload, error) 
 	return p.sendDisk(ctx, u)
 }
 
-// probe opens and abandons an upload, so that a lock or a quota refuses the version before a disk is opened. The upload
-// has one sector unless the disk's size is known.
+// probe opens an upload and abandons it at once, so that a lock or a quota refuses the version before the costly remote
+// disk is opened. The upload has the size of 1 sector unless the disk's size is known.
 func (p Publisher) probe(ctx context.Context, request v1.UploadRequest) error {
 	request.ID = uuid.NewString()
 	request.Size = cmp.Or(request.Size, diskformat.SectorSize)

@@ -28,7 +28,7 @@ type upload struct {
 	request v1.UploadRequest // without id and size
 	fresh   bool
 	sha256  bool
-	purpose string // sets it apart from other uploads of this file to this target, when it is resumed
+	purpose string // keeps it from resuming other uploads of the same file to the same target
 	reads   int    // how many concurrent reads a remote disk needs, if it knows
 }
 

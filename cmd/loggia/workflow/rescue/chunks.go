@@ -28,11 +28,13 @@ import (
 )
 
 const (
-	// cacheBytes holds the other chunks of the frames that were read last. A disk usually needs them next.
+	// cacheBytes is the size of the chunk cache. The cache keeps all chunks of the most recently read frames, because a
+	// disk usually needs them next.
 	cacheBytes = 32 << 20
 	// maxStoredFrame is more than the largest frame that a node writes.
 	maxStoredFrame = 2 * frame.MaxPlain
-	// readMemory is for the requests to one repository. Those to a distant store may also use spare memory.
+	// readMemory is the buffer memory for the requests to one repository. Requests to a store with a long round-trip
+	// time may also use spare memory.
 	readMemory = 32 << 20
 )
 
@@ -53,7 +55,8 @@ func (r *Rescue) OpenDisk(ctx context.Context, d catalog.Disk) (*Disk, error) {
 	return &Disk{Disk: disk, chunks: from}, nil
 }
 
-// Classify marks a manifest that is intact but invalid as damage.
+// Classify gives the kind ErrVerification to an error that is caused by missing or invalid data, such as a manifest
+// that is intact but invalid. It returns other errors unchanged.
 func Classify(err error) error {
 	if repository.Unreadable(err) || errors.Is(err, manifest.ErrVersion) {
 		return &gallery.Error{Kind: gallery.ErrVerification, Err: err}
@@ -131,7 +134,7 @@ type chunks struct {
 	cache *cache
 
 	mu     sync.Mutex
-	failed map[*repo]error // its store is down, so waiting for it again would only take time
+	failed map[*repo]error // repositories whose store is down; they are skipped, since a retry would only take time
 }
 
 func (c *chunks) Node(ctx context.Context, id chunk.ID) ([]byte, error) { return c.read(ctx, id) }
@@ -151,7 +154,8 @@ func (c *chunks) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byte) e
 	return nil
 }
 
-// read returns a verified chunk. It calls a chunk lost only if every store could be searched.
+// read returns a verified chunk. It reports the chunk as lost only if every store could be searched; otherwise it
+// returns the error of a store.
 func (c *chunks) read(ctx context.Context, id chunk.ID) ([]byte, error) {
 	if data, ok := c.cache.get(id); ok {
 		return data, nil

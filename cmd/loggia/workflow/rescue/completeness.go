@@ -8,8 +8,8 @@ import (
 	"loggia/node/data/catalog"
 )
 
-// This file finds the definitions that a catalog may describe wrongly. A copy of a store lacks entries if the tool stopped
-// halfway, and has surplus ones if the tool never deletes. Either can hide a revocation or a deletion.
+// This file finds the definitions that a catalog may describe wrongly. A copy of a store lacks entries if the tool that
+// copied it stopped halfway, and has outdated entries if that tool never deletes. Either can hide a revocation or a deletion.
 
 // gap is a definition that a catalog's head lists, but of which no store has a readable entry.
 type gap struct {
@@ -57,8 +57,9 @@ func (inv *Inventory) affectedDefinitions(c *Catalog) map[gallery.ImageRef]bool 
 	case c.head != nil && len(c.head.Groups) > 0:
 		inv.compareGroups(c, affected)
 	default:
-		// The head of release 0.7.0 has only one sum. Entries that are newer than the head explain a difference: a node
-		// has stopped while it changed those. Without such entries, any definition may be the cause.
+		// A head written by release 0.7.0 has only one checksum for the whole catalog. If some entries are newer than
+		// the head, they explain the mismatch: a node stopped while it was changing them. Without such entries, any
+		// definition may be the cause.
 		newer := func(k catalog.Key) bool { return c.head != nil && k.Compare(c.Position) > 0 }
 		interrupted := slices.ContainsFunc(c.keys, newer)
 		for _, k := range c.keys {
@@ -71,7 +72,7 @@ func (inv *Inventory) affectedDefinitions(c *Catalog) map[gallery.ImageRef]bool 
 		}
 	}
 
-	// Entries from before a recovery that the recovered cluster has removed may come back in a copy.
+	// A copy of a store may still have entries from before a recovery that the recovered cluster has since removed.
 	if c.recovery() != nil && !c.keptIntact {
 		for _, v := range inv.versions {
 			if _, has := c.newest[v.from.key.Subject]; has && v.from.key.Generation < c.Generation {
@@ -90,7 +91,8 @@ func (inv *Inventory) affectedDefinitions(c *Catalog) map[gallery.ImageRef]bool 
 	return affected
 }
 
-// checkKept compares the entries of earlier generations with those that the writer of the head has kept.
+// checkKept sets keptIntact and lacksKept. It compares the catalog's entries of earlier generations with the checksum
+// and the count that the head recorded for them.
 func (c *Catalog) checkKept() {
 	earlier := slices.DeleteFunc(slices.Clone(c.keys), func(k catalog.Key) bool {
 		return k.Generation >= c.Generation || k.Kind == catalog.KindHead
@@ -101,7 +103,8 @@ func (c *Catalog) checkKept() {
 
 // compareGroups adds the definitions whose entries do not match their group in the head.
 func (inv *Inventory) compareGroups(c *Catalog, affected map[gallery.ImageRef]bool) {
-	// A node that has stopped during its first pass after a recovery leaves the head's own generation untouched.
+	// Only entries of the head's generation are compared. A node that stopped during its first catalog update after a
+	// recovery has left those entries untouched.
 	ofAnotherGeneration := func(k catalog.Key) bool { return k.Generation != c.Generation }
 	sums := map[definitionIn][]catalog.Hash{}
 	for subject, k := range catalog.Newest(slices.DeleteFunc(slices.Clone(c.keys), ofAnotherGeneration)) {
@@ -134,7 +137,7 @@ func (inv *Inventory) compareGroups(c *Catalog, affected map[gallery.ImageRef]bo
 
 	for subject := range c.newest {
 		if subject.Kind == catalog.KindDefinition && inv.isLocked(subject.Domain) {
-			delete(listed, [8]byte(subject.ID[:])) // Locked reports those
+			delete(listed, [8]byte(subject.ID[:])) // Inventory.Locked already reports these definitions
 		}
 	}
 	for _, g := range listed {
@@ -142,8 +145,8 @@ func (inv *Inventory) compareGroups(c *Catalog, affected map[gallery.ImageRef]bo
 	}
 }
 
-// supersedes reports whether another catalog settles the doubts about a definition in the catalog c. It must be at least
-// as new, and its store must hold, or have held, each version that c lists.
+// supersedes reports whether the catalog other can be trusted for a definition that is in doubt in the catalog c. For
+// that, other must be at least as new as c, and its store must hold, or have held, each version that c lists.
 func (inv *Inventory) supersedes(other, c *Catalog, image gallery.ImageRef) bool {
 	if other == c || other.Cluster != c.Cluster || other.head == nil || other.Compare(c.Position) < 0 {
 		return false
@@ -169,7 +172,7 @@ func doubtError(resource, doubt, advice string) error {
 		"add a complete store with --store, %s", doubt, advice)
 }
 
-// gapIn returns a catalog that may lack a whole definition of a gallery, or nil. The zero gallery stands for any.
+// gapIn returns a catalog that may lack a whole definition of a gallery, or nil. A zero ref matches every gallery.
 func (inv *Inventory) gapIn(ref gallery.GalleryRef) *Catalog {
 	for _, g := range inv.gaps {
 		if ref == (gallery.GalleryRef{}) || g.gallery == ref.Fold() || g.anywhere {

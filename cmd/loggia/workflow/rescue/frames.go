@@ -16,16 +16,17 @@ import (
 // How many parts of a disk an import reads at once. More than maxReads would evict each other from the cache.
 const nearReads, maxReads = 4, 16
 
-// Disk is a disk of the stores. Its own methods search every store for each chunk, and work around damage.
+// Disk is a disk that is read from the stores. Its read methods search every store for each chunk, so they work around
+// damage in one store.
 type Disk struct {
 	*bundle.Disk
 	chunks *chunks
 }
 
-// Frames returns the fast way to pull the disk, which reads adjacent frames in one request and skips what is damaged.
+// Frames returns a faster source for pulling the disk. It reads adjacent frames in one request, and skips damaged frames.
 func (d *Disk) Frames() pull.Direct { return storedFrames{d.chunks} }
 
-// ConcurrentReads returns how many reads at once fill the link to the first store.
+// ConcurrentReads returns how many concurrent reads it takes to saturate the network link to the first store.
 func (d *Disk) ConcurrentReads() int {
 	if len(d.chunks.repos) == 0 {
 		return nearReads
@@ -101,7 +102,7 @@ func (c *chunks) readFrames(ctx context.Context, ids []chunk.ID, fn useFrame) er
 	return nil
 }
 
-// locate returns a location for each chunk that the repository's segments list, and the other chunks.
+// locate returns the location of each chunk that the repository's segments list. absent has the remaining chunks.
 func (r *repo) locate(ids []chunk.ID) (locs []index.Location, absent []chunk.ID) {
 	segments, err := r.parts[0]()
 	if err != nil {

@@ -8,8 +8,9 @@ import (
 	"loggia/node/data/catalog"
 )
 
-// This file chooses among the entries that have the same name. Within a generation, the newest entry counts. A recovered
-// cluster writes newer entries from an older state, so the entries of earlier generations can still know better.
+// This file chooses among the catalog entries that have the same name. Within a generation, the newest entry wins. A
+// recovered cluster starts a new generation from an older state, so the entries of earlier generations can still record
+// changes that the newer entries lack.
 
 // chooseVersion returns the version that a name stands for, and the other versions that have had that name.
 func (inv *Inventory) chooseVersion(candidates []*Version) (chosen *Version, superseded []*Version) {
@@ -42,8 +43,8 @@ func sameGeneration(a, b catalog.Key) bool {
 	return a.Cluster == b.Cluster && a.Generation == b.Generation
 }
 
-// laterThan returns the record of the recovery that began one entry's generation, if an entry of an earlier generation is
-// newer than the recovered state. Otherwise it returns nil.
+// laterThan checks whether the entry earlier, from an earlier generation, was written after the state from which the
+// generation of newer was recovered. If so, it returns the record of that recovery. Otherwise it returns nil.
 func (inv *Inventory) laterThan(earlier, newer stored) *catalog.Recovery {
 	if earlier.key.Cluster != newer.key.Cluster || earlier.key.Generation >= newer.key.Generation {
 		return nil
@@ -52,7 +53,8 @@ func (inv *Inventory) laterThan(earlier, newer stored) *catalog.Recovery {
 		if c.Cluster != newer.key.Cluster || c.Generation != newer.key.Generation || c.recovery() == nil {
 			continue
 		}
-		// The times can mislead after a second recovery, but a node keeps an entry beside its own only if it is later.
+		// The times can mislead after a second recovery. But a node keeps an entry of an earlier generation beside its
+		// own entry only if the kept one is later than the recovered state, so a kept entry is also proof.
 		if !earlier.writer.Time.Before(c.recovery().Time) || c == earlier.in && c.keptIntact {
 			return c.recovery()
 		}
@@ -60,9 +62,10 @@ func (inv *Inventory) laterThan(earlier, newer stored) *catalog.Recovery {
 	return nil
 }
 
-// inherit adds to a version what an entry of another generation or cluster knows about the same content.
+// inherit copies a revocation, a deletion or signatures that v lacks from other, which is an entry for the same content
+// from another generation or cluster.
 func (inv *Inventory) inherit(v, other *Version) {
-	// Raft indexes grow across recoveries. Those of two clusters say nothing about each other.
+	// Raft indexes keep growing across recoveries, so they can be compared within one cluster, but not between two.
 	undone := v.RevocationUndone > other.from.key.Index || v.RevocationUndone > 0 && v.from.key.Cluster != other.from.key.Cluster
 	if v.Revocation == nil && other.Revocation != nil && !undone {
 		v.Revocation = other.Revocation
@@ -84,7 +87,8 @@ func (inv *Inventory) inherit(v, other *Version) {
 }
 
 // droppedAfterBackup returns a reason to believe that a version was deleted after the state from which its cluster was
-// recovered, or "". A store that had only lost its replica is no reason, and another entry of the version shows that.
+// recovered, or "". The evidence is a store whose catalog had dropped the version. That does not count if another entry
+// of the version shows that the store had only lost its replica.
 func (inv *Inventory) droppedAfterBackup(v *Version, candidates []*Version) string {
 	for _, c := range inv.Catalogs {
 		recovery := c.recovery()

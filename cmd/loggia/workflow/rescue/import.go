@@ -17,7 +17,7 @@ import (
 	"loggia/node/data/catalog"
 )
 
-// The ARM api-versions of what /v1 cannot create.
+// The ARM api-versions for the resources and properties that the /v1 API cannot create.
 const (
 	groupsAPI         = "2021-04-01"
 	galleriesAPI      = "2024-03-03"
@@ -94,9 +94,10 @@ type importer struct {
 	failed      map[string]error // by the lower-case name of the step
 }
 
-// Import recreates one subscription's galleries in a cluster. It changes nothing that exists, except that it adds missing
-// signatures and revocations to a version with the same content, so it can be repeated after any interruption. It goes on
-// after a failure that concerns one resource, and then returns an error with the steps.
+// Import recreates one subscription's galleries in a cluster. It can be repeated after any interruption, because it
+// leaves existing resources alone. The exception is a version that exists with the same content: Import adds its
+// missing signatures and revocation, and repairs its damaged or lost disks. After a failure that concerns only one
+// resource, Import continues with the others, and finally returns an error together with the steps.
 func (r *Rescue) Import(ctx context.Context, o ImportOptions) ([]Step, error) {
 	versions, err := r.selectVersions(o)
 	if err != nil {
@@ -131,7 +132,7 @@ func (im *importer) run(ctx context.Context, versions []*Version) error {
 	return nil
 }
 
-// runs splits a sorted list where two neighbors do not belong together.
+// runs splits a sorted list into groups of consecutive items that belong together.
 func runs[T any](items []T, together func(a, b T) bool) (out [][]T) {
 	start := 0
 	for i := 1; i <= len(items); i++ {
@@ -164,7 +165,8 @@ func (r *Rescue) selectVersions(o ImportOptions) ([]*Version, error) {
 	return versions, nil
 }
 
-// learnCluster also refuses regions that the cluster lacks, before anything is created.
+// learnCluster reads the subscription, the cluster version and the regions of the destination cluster. It fails if a
+// requested region has no store there, so that the mistake is found before anything is created.
 func (im *importer) learnCluster(ctx context.Context) (err error) {
 	if im.subscription, err = im.cl.SubscriptionID(ctx); err != nil {
 		return err
@@ -297,7 +299,8 @@ func (im *importer) importGallery(ctx context.Context, versions []*Version) erro
 	return nil
 }
 
-// importable reports whether a version belongs in the cluster. A revoked one does, and is revoked there too.
+// importable reports whether a version should be imported. A revoked version is imported too, and is then also revoked
+// in the cluster.
 func importable(v *Version) bool { return v.Deleted.IsZero() && v.Doubt == "" }
 
 // skipAll records versions as skipped. why applies to those that have no reason of their own.

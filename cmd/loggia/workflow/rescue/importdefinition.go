@@ -144,8 +144,9 @@ func (im *importer) patch(ctx context.Context, id string, properties any) error 
 	return err
 }
 
-// restoreEncryptionRules comes last, because the rules would refuse or change the versions that are older than they are.
-// For a definition that this run has not created, it only warns.
+// restoreEncryptionRules restores a definition's encryption requirement and default encryption set. It runs after the
+// versions are imported, because these rules would refuse or change the versions that predate them. If this run did not
+// create the definition, it only warns.
 func (d *definitionImport) restoreEncryptionRules(ctx context.Context, created bool) {
 	var change v1.ImagePatch
 	var missing []string
@@ -198,7 +199,8 @@ func (d *definitionImport) importChannel(ctx context.Context, c catalog.Channel,
 		return nil
 	}
 
-	// A channel that is left halfway would name an old version, and a repeat would not change it.
+	// The following requests ignore an interrupt. A half-built channel would point to an old version, and a repeated
+	// import would not correct it, because it leaves existing channels alone.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), uninterruptedTimeout)
 	defer cancel()
 	if _, err := d.cl.SetChannel(ctx, galleryName, image, c.Name, v1.ChannelRequest{RequiredKey: &c.RequiredKey}, onlyNew); err != nil {
@@ -212,8 +214,8 @@ func (d *definitionImport) importChannel(ctx context.Context, c catalog.Channel,
 	return nil
 }
 
-// planMoves returns the requests that rebuild a channel, oldest version first. A version is set in all regions unless
-// some had moved separately.
+// planMoves returns the requests that rebuild a channel, oldest version first. The requests apply to all regions, and
+// further ones follow for each region in which the channel had been moved separately.
 func (d *definitionImport) planMoves(c catalog.Channel) (moves []v1.ChannelRequest, err error) {
 	if doubt := d.definitions[d.ref.Fold()].doubt; doubt != "" {
 		return nil, damageError("", "it may have moved: %s", doubt)
@@ -239,8 +241,9 @@ func (d *definitionImport) planMoves(c catalog.Channel) (moves []v1.ChannelReque
 	return moves, nil
 }
 
-// usable returns the versions of a stack to which the channel can be set. It fails if the current one has failed, since
-// the channel would then name an older one. region is empty for all regions.
+// usable filters stack, a channel's versions from newest to oldest, to those that the channel can be set to. It fails
+// if the import of the current version has failed, since the channel would then point to an older one. An empty region
+// means all regions.
 func (d *definitionImport) usable(channel string, stack []string, region string) (usable []string, err error) {
 	inRegion := func(t v1.TargetRegion) bool { return region == "" || t.Name == region }
 	for _, number := range stack {

@@ -37,8 +37,9 @@ func sameRoots(have v1.Version, disks []catalog.Disk) bool {
 	return slices.EqualFunc(have.Disks, disks, func(a v1.Disk, b catalog.Disk) bool { return a.LUN == b.LUN && a.Root == b.Root.String() })
 }
 
-// lacksRevocation reports whether a version of the cluster must be revoked. It must not if someone has undone that
-// revocation. In the cluster that wrote the entry, an undo from before the entry was about an earlier revocation.
+// lacksRevocation reports whether the catalog's revocation of v must be applied to stored, the cluster's version. It
+// must not be if someone has undone it in the cluster. In the cluster that wrote the entry, an undo that is older than
+// the entry does not count, because it concerned an earlier revocation.
 func (im *importer) lacksRevocation(v *Version, stored v1.Version) bool {
 	if v.Revocation == nil || stored.Revocation != nil {
 		return false
@@ -49,8 +50,9 @@ func (im *importer) lacksRevocation(v *Version, stored v1.Version) bool {
 	return stored.RevocationUndone == 0
 }
 
-// prepareRevoked makes a new version revoked from its first moment, so that it is never readable, however the import ends.
-// A cluster below version 16 cannot do that. The version is then kept from being latest, and revoke does the rest.
+// prepareRevoked changes want so that the version is created already revoked, and is never readable even if the import
+// is interrupted. A cluster below version 16 cannot do that. There, the version is created excluded from latest, and
+// revoke revokes it afterwards.
 func (d *definitionImport) prepareRevoked(revocation *catalog.Revocation, want *v1.Version) {
 	if d.clusterVersion >= feature.CreateRevoked {
 		want.CreateRevoked = usableReason(revocation.Reason)
@@ -64,7 +66,8 @@ func (d *definitionImport) prepareRevoked(revocation *catalog.Revocation, want *
 	}
 }
 
-// revoke repeats a revocation that the cluster lacks.
+// revoke revokes a version in the cluster if the catalog has a revocation that the cluster lacks. For a new version, it
+// then removes the exclusion from latest that prepareRevoked has added.
 func (d *definitionImport) revoke(ctx context.Context, v *Version, stored v1.Version, step *Step) error {
 	const added = "its revocation was added"
 	if d.revokedFirst[v] {

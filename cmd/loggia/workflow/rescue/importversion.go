@@ -71,7 +71,7 @@ func (d *definitionImport) ensureVersion(ctx context.Context, v *Version, step *
 	return stored, d.sign(ctx, entry, stored)
 }
 
-// cure makes sure that a version that the cluster has is readable, and supplies its damaged or lost disks from the stores.
+// cure makes sure that an existing version is readable. It uploads the version's damaged or lost disks from the stores.
 func (d *definitionImport) cure(ctx context.Context, entry *catalog.Version, want, stored v1.Version, step *Step) (v1.Version, error) {
 	if d.DryRun {
 		lacking, err := publish.DisksToCure(ctx, d.cl, stored)
@@ -178,7 +178,8 @@ func (d *definitionImport) place(entry *catalog.Version, want *v1.Version) {
 	}
 }
 
-// source describes a disk to the publisher, which compares the root of what it has uploaded.
+// source returns a disk of the stores as a source for the publisher, which verifies the uploaded data against the
+// disk's root.
 func (d *definitionImport) source(ctx context.Context, entry *catalog.Version, disk catalog.Disk) publish.Source {
 	open := func(context.Context) (diskformat.Disk, error) {
 		opened, err := d.OpenDisk(ctx, disk)
@@ -199,8 +200,8 @@ type rawDisk struct{ *Disk }
 func (rawDisk) Format() diskformat.Format { return diskformat.Raw }
 func (rawDisk) Close() error              { return nil }
 
-// sign adds the custom actions that signatures cover, and then the signatures. It writes nothing that the version has, so
-// that a repeat also works under a lock.
+// sign adds a version's custom actions, which its signatures cover, and then the signatures. It skips what the version
+// already has, so that a repeated import also succeeds if the version is locked.
 func (d *definitionImport) sign(ctx context.Context, entry *catalog.Version, stored v1.Version) error {
 	if len(entry.Signatures)+len(entry.Actions) == 0 {
 		return nil

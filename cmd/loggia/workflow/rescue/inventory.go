@@ -18,7 +18,8 @@ import (
 	"loggia/transfer/repository"
 )
 
-// Inventory is the newest entry of each name in some catalogs.
+// Inventory is the merged content of the stores' catalogs. It holds the newest entry for each gallery, definition and
+// version.
 type Inventory struct {
 	Catalogs []*Catalog
 	Versions []*Version // by subscription, definition and number
@@ -36,7 +37,7 @@ type Inventory struct {
 	superseded  []*Version                      // by a newer version of the same name
 	dataKeys    map[gallery.Domain]*frame.Key
 	keyErrors   map[gallery.Domain]error
-	lostIn      map[gallery.TenantID]bool   // has a version whose entry is unreadable
+	lostIn      map[gallery.TenantID]bool   // the tenants that have a version whose entry is unreadable
 	doubtful    map[gallery.ImageRef]string // by folded name; see InDoubt
 	gaps        []gap
 
@@ -47,7 +48,7 @@ type Inventory struct {
 	galleryIDs     map[[4]byte]gallery.GalleryRef       // see catalog.Group
 
 	mu       sync.Mutex  // guards the inventory while it is read
-	changing atomic.Bool // a listed entry was gone
+	changing atomic.Bool // a listed entry had disappeared when it was read
 }
 
 // Locked is an encrypted domain without its data key.
@@ -57,14 +58,14 @@ type Locked struct {
 	Reason   string         `json:"reason"`
 }
 
-// stored is one catalog's object.
+// stored identifies one copy of an entry: the catalog that holds it, and its key there.
 type stored struct {
 	in     *Catalog
 	key    catalog.Key
 	writer catalog.Writer // set once its entry has been read
 }
 
-// named is an entry that has won among those of its name.
+// named is a gallery or definition entry with its origin. The inventory keeps one for each name.
 type named[T any] struct {
 	entry T
 	from  stored
@@ -137,7 +138,7 @@ func (inv *Inventory) isLocked(domain gallery.Domain) bool {
 	return domain.Encrypted() && inv.dataKeys[domain] == nil
 }
 
-// choose decides what each name stands for.
+// choose selects one entry for each definition and version name, and fills in the sorted lists of versions.
 func (inv *Inventory) choose() {
 	for name, candidates := range inv.allDefinitions {
 		inv.definitions[name] = inv.chooseDefinition(candidates)
@@ -162,7 +163,8 @@ func compareVersions(a, b *Version) int {
 		cmp.Compare(strings.ToLower(a.Parent()), strings.ToLower(b.Parent())), a.ref.Version.Compare(b.ref.Version))
 }
 
-// list adds a store's catalogs. It has several only if a new cluster was put on the store of a lost one.
+// list adds a store's catalogs to the inventory. A store has several only if a new cluster has reused the store of a
+// lost one.
 func (inv *Inventory) list(ctx context.Context, s Store) error {
 	keys, err := catalog.List(ctx, s.Objects, catalog.Prefix)
 	if err != nil {
@@ -188,7 +190,8 @@ func (inv *Inventory) list(ctx context.Context, s Store) error {
 	return nil
 }
 
-// readHead finds a catalog's store and age. Without an intact head, the catalog counts as incomplete.
+// readHead reads a catalog's head, which tells the store and region of the catalog and when it was last updated.
+// Without an intact head, the catalog counts as incomplete.
 func (inv *Inventory) readHead(ctx context.Context, c *Catalog) error {
 	key, found := c.newest[catalog.Subject{Cluster: c.Cluster, Kind: catalog.KindHead, Domain: gallery.Domain(c.Cluster)}]
 	if !found {
@@ -319,8 +322,8 @@ func (inv *Inventory) addNewest(ctx context.Context, copies []stored) error {
 	return nil
 }
 
-// readNewest reads the first intact one of some copies, which are ordered from newest to oldest. damage is set if the
-// newest copy is unreadable, and no other has the same content.
+// readNewest returns the first intact entry among copies, which are ordered from newest to oldest. damage is set if the
+// newest copy is unreadable and the returned one, if any, has different content.
 func (inv *Inventory) readNewest(ctx context.Context, copies []stored) (_ *candidate, damage, err error) {
 	for _, s := range copies {
 		e, err := inv.read(ctx, s)
@@ -372,7 +375,7 @@ func keepNewer[K comparable, T any](all map[K]named[T], name K, n named[T]) {
 	}
 }
 
-// nameKey ignores case and leading zeros, as a cluster does.
+// nameKey returns the map key of a version. It ignores case and leading zeros, as a cluster does.
 func nameKey(ref gallery.VersionRef) gallery.VersionRef {
 	ref.Version.Zeros = 0
 	return ref.Fold()

@@ -35,13 +35,13 @@ const (
 	relistDelay = 500 * time.Millisecond
 )
 
-// Store is a store to read, with its retries.
+// Store is an object store to read from. The caller adds any retries to Objects.
 type Store struct {
 	Name    string // for messages
 	Objects blobstore.Store
 }
 
-// CheckUsed fails for a location that holds nothing of Loggia's, as after a mistake in its name.
+// CheckUsed fails if the store holds no Loggia data, which usually means that its location was mistyped.
 func (s Store) CheckUsed(ctx context.Context) error {
 	_, err := repository.ReadIdentity(ctx, s.Objects)
 	if err == nil || errors.Is(err, repository.ErrIdentityFormat) {
@@ -85,7 +85,7 @@ type Rescue struct {
 	decoder      *codec.Decoder
 	cache        *cache
 	spare        *buffer.Spare
-	share        *budget.Share // pays for spare
+	share        *budget.Share // the part of the process's budget that spare uses
 }
 
 // Open reads the catalogs. The result must be closed.
@@ -163,7 +163,7 @@ func (c *Catalog) recovery() *catalog.Recovery {
 	return c.head.Recovery
 }
 
-// storeError gives a store's failure the kind that selects its exit code.
+// storeError wraps a store's error with the store's name and with the gallery.Kind that selects the exit code.
 func storeError(store string, err error) error {
 	if err == nil || errors.Is(err, context.Canceled) {
 		return err

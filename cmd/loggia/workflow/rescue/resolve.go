@@ -175,7 +175,8 @@ func (inv *Inventory) mayHide(tenant gallery.TenantID) bool {
 	return inv.lostIn[tenant] || slices.ContainsFunc(inv.Locked, func(l Locked) bool { return l.Domain.Tenant() == tenant })
 }
 
-// notFound claims that something is absent only if every entry was read.
+// notFound returns the error for a name that was not found. Its kind is ErrNotFound only if every entry could be read.
+// Otherwise the error says that the entry may be encrypted, damaged or missing from an incomplete catalog.
 func (inv *Inventory) notFound(name, message string) error {
 	switch {
 	case len(inv.Locked) > 0:

@@ -23,7 +23,8 @@ const (
 	Obsolete = "obsolete"
 )
 
-// deletedReason is the revocation that stands in for a deletion. A store is untrusted, so its word must not delete data.
+// deletedReason is the reason of the revocation that a takeover makes in place of a deletion. Stores are not trusted,
+// so a catalog entry must never cause data to be deleted.
 const deletedReason = "it was deleted after the state from which the cluster was recovered"
 
 // Subscriptions connects a takeover to the subscriptions that its changes belong to.
@@ -32,8 +33,9 @@ type Subscriptions interface {
 	Connect(subscription string) (publish.Publisher, Target, error)
 }
 
-// Takeover repeats in a recovered cluster the changes that its stores know from after the recovered state. The nodes find
-// the changes, and the takeover makes them with ordinary requests, so that locks, quotas and the activity log apply.
+// Takeover applies to a recovered cluster the changes that were made after the recovered state, as the stores' catalogs
+// record them. The nodes find the changes, and the takeover makes them with ordinary requests, so that locks, quotas
+// and the activity log apply.
 type Takeover struct {
 	Client        *client.Client // of an operator
 	Subscriptions Subscriptions
@@ -84,7 +86,8 @@ func (t *Takeover) Apply(ctx context.Context) ([]TakeoverStep, error) {
 		}
 	}
 
-	// What stops a version from being served comes first. What a channel must become depends on the earlier phases.
+	// Changes that stop a version from being served come first. Channels come last, because their target state depends
+	// on the earlier phases.
 	phases := [][]string{{v1.LaterKey, v1.LaterRevocation, v1.LaterDeletion}, {v1.LaterVersion}, {v1.LaterChannel}}
 	for _, kinds := range phases {
 		due := t.due(list, kinds...)
@@ -159,7 +162,8 @@ func (t *Takeover) applyOne(ctx context.Context, cl *client.Client, c v1.LaterCh
 	return err
 }
 
-// usableReason keeps a malformed reason in a store from preventing a revocation.
+// usableReason returns reason, or a substitute if it is invalid, so that a malformed reason in a store cannot prevent a
+// revocation.
 func usableReason(reason string) string {
 	if gallery.CheckRevocationReason(reason) != nil {
 		return "it was revoked, but the store's catalog has no valid reason"
@@ -181,7 +185,7 @@ func moveChannel(ctx context.Context, cl *client.Client, galleryName, image, nam
 
 	for _, move := range later.Moves {
 		regions := strings.Fields(move.Region)
-		if move.Rollback { // unlike a move, it keeps the channel from falling back to the version that it leaves
+		if move.Rollback { // unlike a move, a rollback removes the version that it leaves from the fallbacks
 			_, err := cl.RollbackChannel(ctx, galleryName, image, name, v1.ChannelRollback{Regions: regions}, client.Precondition{})
 			if isFatal(err) {
 				return err
@@ -205,7 +209,7 @@ func (t *Takeover) importVersions(ctx context.Context, changes []v1.LaterChange,
 			t.record(c, Failed, err)
 			continue
 		}
-		if v.Revocation == nil && c.Reason != "" { // a store that the operator has not named knows of it
+		if v.Revocation == nil && c.Reason != "" { // the revocation is in a store that the operator has not named
 			v.Revocation = &catalog.Revocation{Reason: c.Reason}
 		}
 		found[v] = c
@@ -331,15 +335,16 @@ func (t *Takeover) finish(ctx context.Context, list v1.LaterChanges) error {
 		}
 	}
 
-	// One store cannot see that its change is obsolete, and would go on reporting it.
+	// If only obsolete changes remain, dismiss them. A store's own catalog does not show that its change is obsolete,
+	// so the change would otherwise be reported again and again.
 	if len(list.Value) == 0 || slices.ContainsFunc(list.Value, func(c v1.LaterChange) bool { return !c.Obsolete }) {
 		return nil
 	}
 	return Dismiss(ctx, t.Client, list)
 }
 
-// Dismiss gives up the later changes of the stores that are in service, even of one that its node cannot read. A store
-// without a running node is left out, because nobody has seen what it knows.
+// Dismiss tells the cluster to disregard the later changes in the stores that are in service, including a store that its node
+// cannot read. It skips a store without a running node, because nobody has seen which changes that store holds.
 func Dismiss(ctx context.Context, cl *client.Client, list v1.LaterChanges) error {
 	const perRequest = 100
 	stores := slices.Clone(list.Stores)

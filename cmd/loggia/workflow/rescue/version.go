@@ -54,7 +54,7 @@ const (
 	StateDoubtful    = "doubtful"
 )
 
-// State returns StateOK, or why the version is not handed out unless the user insists.
+// State returns StateOK, or the state that makes Check refuse the version unless the user permits it.
 func (v *Version) State() string {
 	switch {
 	case v.Revocation != nil:
@@ -75,10 +75,10 @@ func (v *Version) heldBy(store gallery.StoreID) bool {
 	return slices.ContainsFunc(v.Disks, func(d catalog.Disk) bool { return slices.Contains(d.Stores, store) })
 }
 
-// Permit names what a user insists on.
+// Permit says whether the user accepts revoked versions (--allow-revoked) and deleted ones (--allow-deleted).
 type Permit struct{ Revoked, Deleted bool }
 
-// Check refuses a version that is revoked or deleted, or may be.
+// Check returns an error if the version is or may be revoked or deleted, unless p permits that.
 func (v *Version) Check(p Permit) error {
 	switch {
 	case v.Revocation != nil && !p.Revoked:
@@ -129,8 +129,8 @@ func Label(lun int) string {
 	return fmt.Sprint(lun)
 }
 
-// Entry reads a version's whole entry again. It fails if that has changed, so that a store cannot show one content to the
-// check of a signature and another to a pull.
+// Entry reads a version's full catalog entry again. It fails if the name or the disks have changed since the first
+// read, so that a store cannot present one content to the signature check and another to a pull.
 func (inv *Inventory) Entry(ctx context.Context, v *Version) (*catalog.Version, error) {
 	entry, err := inv.reread(ctx, v, v.from)
 	if err != nil {
@@ -180,7 +180,7 @@ func (inv *Inventory) Verify(v *Version, e *catalog.Version, policy signing.Poli
 	return policy.VerifyList(name, signed, apiActions(actions), apiSignatures(e))
 }
 
-// definition returns nil if no catalog has a readable entry of the version's definition.
+// definition returns the entry of a version's definition, or nil if no catalog has a readable one.
 func (inv *Inventory) definition(v *Version) *catalog.Definition {
 	return inv.definitions[v.ref.ImageRef.Fold()].entry
 }
