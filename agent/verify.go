@@ -17,8 +17,9 @@ import (
 // verifyWorkers limits the cores that read one file, so that guests keep most of a large host.
 const verifyWorkers = 16
 
-// examine is inspect for an object that is about to become current. It also reads the object's local files, because a
-// damaged one keeps its size and time, and then returns Partial. The caller has the object's lock.
+// examine returns the state of an object that is about to become current. Unlike inspect, it also verifies the content
+// of the object's local files, because damage need not change a file's size or modification time. If a file is damaged,
+// examine records that in the journal and returns Partial. The caller must hold the object's lock.
 func (w *worker) examine(ctx context.Context, h held) (driver.State, error) {
 	state, err := w.inspect(ctx, h.Object)
 	if err != nil || state != driver.Installed || h.current {
@@ -44,7 +45,8 @@ func (w *worker) examine(ctx context.Context, h held) (driver.State, error) {
 	return state, nil
 }
 
-// isDamage reports whether an error of verify is the file's fault, and not that of a limit, a permission or a mount.
+// isDamage reports whether an error of verify means that the file is damaged. System errors other than EIO do not
+// count, because they come from a resource limit, a permission or a mount.
 func isDamage(err error) bool {
 	errno, fromSystem := errors.AsType[syscall.Errno](err)
 	return err != nil && (!fromSystem || errno == syscall.EIO)
@@ -60,7 +62,7 @@ func (w *worker) usable(ctx context.Context, id string) (usable bool) {
 	return usable
 }
 
-// verify compares the guest bytes of a file with its root.
+// verify hashes the disk in the file, as a guest would see it, and compares the result with the expected root digest.
 func (f diskFile) verify(ctx context.Context) error {
 	root, err := f.contentRoot(ctx)
 	if err == nil && root != f.Root {
@@ -83,7 +85,8 @@ func (f diskFile) contentRoot(ctx context.Context) (string, error) {
 
 // Open opens the disk in the file.
 func (s Seed) Open(ctx context.Context) (localimage.Disk, error) {
-	if s.Format == diskformat.Raw { // its guest decides what it looks like
+	// A guest can write any header into a raw disk, so the content must not be parsed as an image format.
+	if s.Format == diskformat.Raw {
 		return localimage.OpenBlob(s.Path)
 	}
 	disks, err := localimage.Open(ctx, s.Path, image.Options{Format: s.Format, AsIs: true})

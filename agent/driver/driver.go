@@ -17,7 +17,7 @@ var ErrInUse = errors.New("in use")
 
 // Driver installs the versions of one followed name. Its methods are not called concurrently.
 type Driver interface {
-	// Staging says how the agent must download disks for Install.
+	// Staging returns the format and the directory in which the agent must download disks for Install.
 	Staging() Staging
 	// Plan chooses the object for a release, and changes nothing. The agent checks that the object is Absent and writes it
 	// to its journal before it calls Install. Followed names whose drivers plan the same ID share the object.
@@ -26,16 +26,17 @@ type Driver interface {
 	Install(ctx context.Context, o Object, r Release) error
 	// Inspect returns the state of an object on the platform.
 	Inspect(ctx context.Context, o Object) (State, error)
-	// Switch makes an object the current one, and ends its withdrawal. If to is nil, none is current. owned lists the
-	// objects installed for this name, including to and those of a gallery that it followed earlier. Switch changes nothing
-	// if the platform is in that state already. It never makes a second holder of the current name: if something that is
-	// not owned has the name, a switch to an object fails, and a switch to nil leaves it alone.
+	// Switch makes an object the current one, and undoes its withdrawal. If to is nil, no object is current afterwards.
+	// owned lists the objects installed for this name, including to and those of a gallery that the name followed
+	// earlier. Switch changes nothing if the platform is in that state already. It never gives the current name to a
+	// second object: if an object that is not owned has the name, a switch to an object fails, and a switch to nil
+	// leaves the foreign object alone.
 	Switch(ctx context.Context, to *Object, owned []Object) error
 	// Withdraw keeps new VMs from using an object that is not current, as far as the platform allows and without harming
 	// running VMs. It may delete the object. It can be repeated.
 	Withdraw(ctx context.Context, o Object) error
-	// Remove deletes an object that is not current, or what there is of a Partial one. It fails with ErrInUse if that could
-	// harm a VM. It can be repeated.
+	// Remove deletes an object that is not current, or the remains of a Partial one. It fails with ErrInUse if that
+	// could harm a VM. It can be repeated.
 	Remove(ctx context.Context, o Object) error
 }
 
@@ -55,8 +56,9 @@ type Finder interface {
 	Find(ctx context.Context, known []Object) ([]Found, error)
 }
 
-// Locator is a Driver that cannot tell its objects from others, but knows where a version would be. After each start,
-// the agent fails if it finds a revoked version there that the journal lacks.
+// Locator is a Driver that cannot tell its own objects from foreign ones, but can compute which object would hold a
+// version. After each start, the agent looks up the revoked versions in this way. It reports an error if one of them
+// exists on the platform and is not in the journal.
 type Locator interface {
 	Locate(version string) Object
 }
@@ -73,15 +75,16 @@ type Devices struct {
 	NetworkCard string // such as virtio or e1000
 }
 
-// Found is an object that the journal lacks, with all that Plan and the agent had set.
+// Found is an object that exists on the platform but is not in the journal. It has all the fields that Plan and the
+// agent had set.
 type Found struct {
 	Object
-	Current bool // it has the current name; several may, and the next Switch corrects that
+	Current bool // the object has the current name; if several have it, the next Switch corrects that
 }
 
 // Env is what the agent gives to the constructor of a driver: func New(Config, Env) (Driver, error).
 type Env struct {
-	Name    string // begins the names of objects; by default the image's name
+	Name    string // the prefix of object names; by default the image's name
 	Channel string // a channel, or latest
 	WorkDir string // a private directory, for small temporary files
 	BaseDir string // the configuration file's directory, to which paths in it are relative
@@ -100,8 +103,8 @@ type Staging struct {
 // Release is a verified version, with the settings of its definition.
 type Release struct {
 	Gallery, Image string
-	// Version names objects. It is the number, with a suffix as in 1.2.0-1a2b3c4d if the host holds other content under
-	// that number.
+	// Version is used in the names of objects. It is the version number, with a suffix as in 1.2.0-1a2b3c4d if the host
+	// holds other content under that number.
 	Version         string
 	Published       time.Time
 	OSType          string // Linux or Windows
@@ -135,7 +138,7 @@ type Object struct {
 	Roots []string `json:"roots,omitempty"`
 }
 
-// State is what a platform has of an object.
+// State says whether an object exists on the platform, and whether it is complete.
 type State int
 
 const (

@@ -36,7 +36,8 @@ func Number(version string) string {
 	return number
 }
 
-// Variables describes a release to a command of the operator's, as NAME=VALUE.
+// Variables returns the environment variables, as NAME=VALUE, that describe a release to a command that the operator
+// has configured.
 func (r Release) Variables() []string {
 	variables := []string{
 		"LOGGIA_IMAGE=" + r.Gallery + "/" + r.Image,
@@ -59,7 +60,8 @@ func (r Release) Variables() []string {
 	return append(variables, "LOGGIA_LUNS="+strings.Join(luns, " "))
 }
 
-// DeviceVariables describes the devices of a driver's VMs to a check, as NAME=VALUE. It leaves out unknown ones.
+// DeviceVariables returns the environment variables, as NAME=VALUE, that tell a check command which virtual devices the
+// driver's VMs have. It leaves out unknown devices.
 func DeviceVariables(ctx context.Context, d Driver, r Release) (variables []string) {
 	attacher, ok := d.(Attacher)
 	if !ok {

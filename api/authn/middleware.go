@@ -78,8 +78,8 @@ func Require(v Verifier, next http.Handler, refuse func(http.ResponseWriter, *ht
 
 type operatorKey struct{}
 
-// HasOperatorToken reports whether Require has found the operator's token in the request. A download URL acts as its
-// creator, but anybody may hold it, so it does not count.
+// HasOperatorToken reports whether Require has found the operator's token in the request. A download URL that the
+// operator has created does not count: it acts with its creator's rights, but anybody may hold it.
 func HasOperatorToken(ctx context.Context) bool {
 	found, _ := ctx.Value(operatorKey{}).(bool)
 	return found

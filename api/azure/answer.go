@@ -22,8 +22,8 @@ type answer struct {
 	body      any
 	etag      uint64
 	header    http.Header
-	operation gallery.OperationID // that a write started
-	warning   string              // of that operation
+	operation gallery.OperationID // the operation that a write has started, if any
+	warning   string              // the warning of that operation
 }
 
 func ok(body any) answer { return answer{status: http.StatusOK, body: body} }
@@ -75,7 +75,7 @@ func (h *handler) refuse(w http.ResponseWriter, r *http.Request, err error) {
 	Refuse(h.o.Log, w, r, err)
 }
 
-// Refuse writes an error in ARM's format. It hides and logs what respond.Error does.
+// Refuse writes an error in ARM's format. It hides and logs the same details as respond.Error.
 func Refuse(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) {
 	f := toFault(err).Shortened()
 	if f.Code != fault.InternalServerError {
@@ -164,7 +164,8 @@ func fieldOf(err error) string {
 	return ""
 }
 
-// sourceURLs are the members that may hold a signed URL. A path passes through every element of a list.
+// sourceURLs are the paths of the JSON members that may hold a signed URL. If a path leads through a list, it applies
+// to every element.
 var sourceURLs = []string{
 	"properties.creationData.sourceUri",
 	"properties.storageProfile.osDisk.blobUri",

@@ -124,7 +124,8 @@ func (h *handler) listEncryptionSetUsers(r *request) (answer, error) {
 	return paged(r, ids, func(id string) string { return id }, func(id string) (any, error) { return id, nil })
 }
 
-// encryptionSets must run first: its keys sort before those of all other kinds.
+// encryptionSets adds the subscription's disk encryption sets to the listing. It must run before the other resource
+// kinds are added, because its paging keys sort before theirs.
 func (l *resourceLister) encryptionSets() error {
 	sets, err := l.h.o.Services.Encryption.EncryptionSets(l.r.Context(), l.r.sub())
 	for _, s := range sets {

@@ -79,8 +79,8 @@ type operationBody struct {
 	Regions  []map[string]any `json:"regions,omitempty"` // an extension: the replicas, as in $expand=ReplicationStatus
 }
 
-// getOperation returns an operation, on any node. The caller must have started it, or be allowed to read operations or
-// its resource.
+// getOperation returns an operation. Any node can serve it. The caller must have started the operation, or have the
+// right to read the subscription's operations.
 func (h *handler) getOperation(r *request) (answer, error) {
 	op, err := h.o.Services.Resources.Operation(r.Context(), r.sub(), gallery.OperationID(r.vars["operation"]))
 	if err != nil {
@@ -149,7 +149,8 @@ func operationFault(op gallery.Operation) *fault.Fault {
 	return f
 }
 
-// retryAfter grows with the operation's age, from 1 s for metadata to 5 s for long replications.
+// retryAfter returns the Retry-After value for a client that polls an operation. It grows with the operation's age,
+// from 1 s for metadata writes to 5 s for long replications.
 func retryAfter(o resource.Operation, now time.Time) string {
 	switch age := now.Sub(o.Started); {
 	case age < 20*time.Second:

@@ -29,7 +29,7 @@ func New(u Uploads, d Disks, log *slog.Logger) *Handler {
 	return h
 }
 
-// Handler serves the /v1 routes that carry bytes.
+// Handler serves the /v1 routes that upload and download disk content.
 type Handler struct {
 	u   Uploads
 	d   Disks
@@ -163,8 +163,8 @@ func (h *Handler) ListUploadedSpans(w http.ResponseWriter, r *http.Request) {
 	})
 }
 
-// stream responds with records. An error before the first record gives an error response, and a later one ends the
-// stream.
+// stream responds with the wire records that fill writes. If fill fails before the first record is sent, the client
+// gets an HTTP error response. A later failure ends the stream with an error record.
 func (h *Handler) stream(w http.ResponseWriter, r *http.Request, fill func(*wire.Writer) error) {
 	late := &lateWriter{w: w, out: respond.Stream(w)}
 	out := wire.NewWriter(late)
@@ -198,7 +198,7 @@ func (l *lateWriter) Write(b []byte) (int, error) {
 	return l.out.Write(b)
 }
 
-// version reads the disk that a request's path names.
+// version parses the request's path to find out which disk of which version it names.
 func version(r *http.Request) (Version, error) {
 	v := Version{Gallery: r.PathValue("g"), Image: r.PathValue("i"), Number: r.PathValue("v"), LUN: gallery.LUNOS, Hints: HintsOf(r)}
 	if s := r.PathValue("lun"); s != "os" {
@@ -224,7 +224,7 @@ func (h *Handler) GetManifest(w http.ResponseWriter, r *http.Request) {
 	h.stream(w, r, func(out *wire.Writer) error { return h.d.Tree(r.Context(), v, out) })
 }
 
-// readRequest reads the disk and the chunks that a request names.
+// readRequest parses a request for frames or presigned URLs. The path names the disk, and the body lists the chunks.
 func readRequest(w http.ResponseWriter, r *http.Request) (Version, []Ask, error) {
 	audit.Content(r.Context())
 	v, err := version(r)
@@ -304,8 +304,8 @@ func readAsks(body io.Reader) ([]Ask, error) {
 	}
 }
 
-// readLimits apply to each route that reads image data. A queued request costs only its connection: its body is not
-// read yet. Clients time out after 1 minute of silence.
+// readLimits are the admission limits of each route that reads image data. A queued request costs only its connection,
+// because its body is not read yet. MaxWait is below the 1 minute of silence after which clients time out.
 var readLimits = admission.Options{
 	Capacity:     192,
 	Headroom:     true,

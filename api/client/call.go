@@ -120,7 +120,8 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 	start := c.current.Load()
 	for i := range tries {
 		if c.isRemote(start+i) && !c.isRemote(start) && c.onlyBusy(errors.Join(failed.network...)) {
-			continue // downloads would follow to the other region, although this one is only busy
+			// The home region is only busy. Failing over would move the downloads to the other region as well.
+			continue
 		}
 
 		base := c.base(start + i)
@@ -159,8 +160,8 @@ func (c *Client) open(ctx context.Context, k call) (*http.Response, error) {
 	return nil, failed.err(k)
 }
 
-// onlyBusy reports whether a node has deferred a handshake. After retryTimeout that counts as an outage, since a broken
-// server may send the same alert.
+// onlyBusy reports whether err means that a node has deferred the TLS handshake because it is busy. Once that has
+// lasted for retryTimeout, it counts as an outage instead, since a broken server may send the same TLS alert.
 func (c *Client) onlyBusy(err error) bool {
 	if !errors.Is(err, httpclient.ErrDeferred) {
 		return false
@@ -170,8 +171,8 @@ func (c *Client) onlyBusy(err error) bool {
 	return since == nil || time.Since(*since) < retryTimeout
 }
 
-// unreachable reports whether a call may be retried on another node. Either it had no effect, or repeating it is
-// harmless because every write has an idempotency key.
+// unreachable reports whether err is a transport error, after which the call may be retried on another node. Either the
+// call had no effect, or repeating it is harmless because every write has an idempotency key.
 func unreachable(err error) bool {
 	var u *url.Error
 	return errors.As(err, &u)
@@ -212,7 +213,8 @@ func (c *Client) try(ctx context.Context, base *url.URL, k call) (resp *http.Res
 	return resp, wrote.Load(), err
 }
 
-// checkResponse converts a response to its error, unless it is a node's 2xx. After an error, the body is closed.
+// checkResponse returns nil for a 2xx response that comes from a node, and converts any other response to an error. If
+// it returns an error, it has closed the body.
 func (c *Client) checkResponse(ctx context.Context, base *url.URL, k call, resp *http.Response) error {
 	if resp.StatusCode/100 == 2 {
 		return c.checkSuccess(ctx, base, k, resp)

@@ -50,8 +50,9 @@ type Options struct {
 	Fallbacks []string
 	// CAPEM is the cluster's CA in PEM. If it is set, CACert is not read.
 	CAPEM string
-	// Nodes are tried after Fallbacks, and may be in other regions than Region, which is that of Addresses. Those resolve
-	// latest and channels in Region, and serve downloads only if its nodes cannot. Optional.
+	// Nodes are further addresses, tried after Fallbacks. Region is the region of Addresses. Nodes of other regions
+	// resolve latest and channels as of Region, and are used for downloads only if the nodes of Region cannot serve
+	// them. Optional.
 	Nodes  []v1.NodeAddress
 	Region string
 	// IdleTimeout is how long an unused connection stays open. Default: 90 seconds.
@@ -75,11 +76,11 @@ type Client struct {
 	stallTimeout time.Duration
 	unmarked     sync.Map // has the URL.Host of each address whose responses lack v1.PositionHeader
 
-	deferredSince atomic.Pointer[time.Time] // nil after a response
+	deferredSince atomic.Pointer[time.Time] // when nodes began to defer handshakes; nil after a response
 
 	addresses atomic.Pointer[addressList] // bases, and those of Options.Nodes or Learn
 	region    string
-	ownCAs    []byte // in PEM; nil for the system's
+	ownCAs    []byte // the configured CAs in PEM; nil if the system's are used
 	transport trustingTransport
 
 	subscription, resourceGroup string

@@ -53,7 +53,7 @@ func (c *Client) RemoveMember(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "members", id)})
 }
 
-// ForceRemoveMember is RemoveMember, even if the node may have the only usable encryption key.
+// ForceRemoveMember is like RemoveMember, but removes the node even if it may have the only usable encryption key.
 func (c *Client) ForceRemoveMember(ctx context.Context, id string) error {
 	return c.do(ctx, call{method: remove, path: escape("v1", "members", id), query: url.Values{"force": {"true"}}})
 }

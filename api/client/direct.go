@@ -34,8 +34,8 @@ func (d *Disk) Direct() *Direct {
 	return &Direct{disk: d, stores: &ranged.Clients{Options: ranged.Options{Agent: d.c.agent}, Max: maxStores}}
 }
 
-// IfReachable is Direct for callers that do not know whether the store is reachable. One request tests that in the
-// background, and reads wait at most 100 ms for its result. It uses only HTTPS URLs.
+// IfReachable is like Direct, for callers that do not know whether the store is reachable. The reader tests that with
+// one request in the background, and reads wait at most 100 ms for the result. It uses only HTTPS URLs.
 func (d *Disk) IfReachable() *Direct {
 	way := d.Direct()
 	way.trial = newTrial()
@@ -123,7 +123,8 @@ func (d *Direct) fetch(ctx context.Context, want []pull.Want, fn func(stored []b
 	return nil
 }
 
-// read reads the frames of a range. own is an error of fn.
+// read reads the frames of a range from the store and passes each to fn. It returns an error of fn as own, and a
+// failure of the store or the network as err.
 func (d *Direct) read(ctx context.Context, store *ranged.Client, r v1.LinkRange, failover bool,
 	fn func(stored []byte, refs []chunk.Ref) error) (own, err error) {
 	body, err := openRange(ctx, store, r, failover)

@@ -62,20 +62,23 @@ func (d *Disk) Tree(ctx context.Context) (pull.NodeReader, error) {
 	return t, d.retry(ctx, t.open)
 }
 
-// retry calls fn with each node in turn until it succeeds or fails permanently. Another region may have what one lacks,
-// so all addresses are tried. The round is repeated after a pause as long as some node did not respond.
+// retry calls fn with each node in turn until it succeeds or fails permanently. If one region lacks the disk, another
+// may have it, so retry continues with the other addresses. As long as some node did not respond, it starts over after
+// a pause.
 func (d *Disk) retry(ctx context.Context, fn func(node int64) error) error {
 	return d.retrySince(ctx, new(time.Now()), fn)
 }
 
-// retrySince is retry for work that advances in parts. retryTimeout counts from *progress, which fn updates.
+// retrySince is like retry, but retryTimeout counts from *progress. fn updates *progress whenever it completes a part
+// of its work.
 func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node int64) error) error {
 	for round := 1; ; round++ {
 		var lacking, silent error
 		overload := overloadError{wait: pause}
 		start := d.c.current.Load()
 		for i := range int64(d.c.Nodes()) {
-			// A busy region, or one that the version does not target, is no outage that would justify the other's bandwidth.
+			// Skip the nodes of other regions if the home region is only busy, or is not a target of the version.
+			// Neither is an outage, so neither justifies using another region's bandwidth.
 			answered := errors.As(silent, &overload) || silent == nil && errors.Is(lacking, gallery.ErrNotFound)
 			if answered && d.c.isRemote(start+i) && !d.c.isRemote(start) {
 				continue
@@ -119,8 +122,8 @@ func (d *Disk) retrySince(ctx context.Context, progress *time.Time, fn func(node
 	}
 }
 
-// moreTelling chooses between the errors of two regions that cannot supply a disk. An unavailable key says more than
-// damage, and damage says more than a region that never had the disk.
+// moreTelling returns the more informative error of two regions that cannot supply a disk. It prefers an unavailable
+// key to missing chunks, and missing chunks to a region that never had the disk.
 func moreTelling(earlier, later error) error {
 	for _, kind := range []error{gallery.ErrKeyUnavailable, errLacks} {
 		if errors.Is(earlier, kind) {

@@ -18,8 +18,8 @@ import (
 // checkSuccess fails unless a 2xx response comes from a node. Firewalls and captive portals answer with 200 too. Unless
 // the call is a stream, checkSuccess reads the body and replaces it with a copy.
 //
-// A node sets v1.PositionHeader, but releases up to 0.3.0 do not, and a proxy may drop it. A response without it must
-// have the form that a node's would have.
+// A node sets v1.PositionHeader, but releases up to 0.3.0 do not, and a proxy may drop it. A response without the
+// header is accepted only if its status and body look like those of a node.
 func (c *Client) checkSuccess(ctx context.Context, base *url.URL, k call, resp *http.Response) error {
 	media, _, _ := mime.ParseMediaType(resp.Header.Get("Content-Type"))
 	marked := resp.Header.Get(v1.PositionHeader) != ""
@@ -105,8 +105,8 @@ type ignored struct{}
 
 func (*ignored) UnmarshalJSON([]byte) error { return nil }
 
-// expectedMembers returns the names of which a node's response to a call has at least one. It leaves out the names that
-// block pages use as well.
+// expectedMembers returns the JSON member names by which a node's response to a call is recognized: it has at least one
+// of them. Names that the block pages of firewalls also use are left out.
 func expectedMembers(k call) (names []string) {
 	if k.arm != nil {
 		return []string{"value", "properties", "location", "startTime"}
@@ -123,8 +123,9 @@ func expectedMembers(k call) (names []string) {
 	return names
 }
 
-// dropsMark reports whether a node's responses through an address may lack v1.PositionHeader. It is false if a read of
-// the caller's identity has the header, or gets a block page.
+// dropsMark reports whether a node's responses through an address may lack v1.PositionHeader. To find out, it requests
+// the caller's identity from that address. It returns false if that request fails, or if the response has the header or
+// is a firewall's block page.
 func (c *Client) dropsMark(ctx context.Context, base *url.URL) bool {
 	if _, known := c.unmarked.Load(base.Host); known {
 		return true

@@ -56,15 +56,16 @@ func (c *Client) DeleteHost(ctx context.Context, name string, p Precondition) er
 	return c.do(ctx, call{method: remove, path: hostPath(name), header: p.header()})
 }
 
-// Rollouts returns the progress of each name that hosts follow. Only the query's Image and Labels apply.
-// It is a strong read, because a node that has missed a move would report the previous rollout as complete.
+// Rollouts returns the rollout progress of each name that hosts follow. Only the query's Image and Labels apply. It is
+// a strong read, because a node that has not seen a channel move yet would report the previous rollout as complete.
 func (c *Client) Rollouts(ctx context.Context, q v1.HostQuery) (v1.List[v1.Rollout], error) {
 	values := hostQuery(v1.HostQuery{Image: q.Image, Labels: q.Labels})
 	values.Set("consistency", "strong")
 	return fetch[v1.List[v1.Rollout]](ctx, c, "/v1/rollouts", values)
 }
 
-// StrandedHosts lists the hosts of all subscriptions that a change of the cluster would or might cut off.
+// StrandedHosts lists the hosts of all subscriptions that would or might lose their connection to the cluster after the
+// change that q describes: a step of a CA rotation, or the removal of a node or region.
 func (c *Client) StrandedHosts(ctx context.Context, q v1.StrandedQuery) (v1.StrandedHosts, error) {
 	return fetch[v1.StrandedHosts](ctx, c, "/v1/stranded-hosts",
 		url.Values{"ca": {q.CA}, "node": {q.Node}, "region": {q.Region}, "consistency": {"strong"}})
@@ -80,8 +81,9 @@ func (c *Client) VersionHolders(ctx context.Context, g, i, v string) (v1.Holders
 	return fetch[v1.Holders](ctx, c, versionPath(g, i, v, "hosts"), nil)
 }
 
-// SyncAgent reports for the host whose credential the client has, and may wait for a change. After a response from
-// a node without a leader, the client uses its next address.
+// SyncAgent sends the report of the host whose credential the client uses. The node may hold the request until
+// something changes for that host. After a response from a node without a leader, the client switches to its next
+// address.
 func (c *Client) SyncAgent(ctx context.Context, r v1.AgentSync) (v1.AgentSyncResult, error) {
 	var out v1.AgentSyncResult
 	held := time.Duration(max(r.WaitSeconds, 0)) * time.Second

@@ -34,7 +34,8 @@ func parseAddress(address string) (*url.URL, error) {
 	return u, nil
 }
 
-// extend returns the client's own addresses, followed by those of the nodes that are not among them.
+// extend returns the client's configured addresses, followed by the addresses in nodes that are not among them. It
+// marks the nodes outside the region home as remote.
 func (c *Client) extend(nodes []v1.NodeAddress, home string) (*addressList, error) {
 	list := &addressList{urls: slices.Clone(c.bases), remote: map[string]bool{}}
 	for _, node := range nodes {
@@ -59,7 +60,8 @@ func (l *addressList) isHome(u *url.URL) bool {
 	return listed && !remote
 }
 
-// sortByRegion orders a list that is not in use yet, and returns the addresses of the home region.
+// sortByRegion puts the addresses of the home region first, those of unknown regions next, and remote ones last. It
+// returns the addresses of the home region. The list must not be in use yet.
 func (l *addressList) sortByRegion() (home []*url.URL) {
 	var unlisted, remote []*url.URL
 	for _, u := range l.urls {
@@ -97,8 +99,8 @@ func (c *Client) AwayFrom() string {
 	return ""
 }
 
-// ReturnToPreferred switches to the first address before the current one whose node reaches a leader, if there is one.
-// It delays no other call.
+// ReturnToPreferred undoes a failover. It tries the addresses before the current one in order, and switches to the
+// first whose node can reach a leader, if there is one. It does not block other calls.
 func (c *Client) ReturnToPreferred(ctx context.Context) {
 	start := c.current.Load()
 	for i := range start % int64(c.Nodes()) {

@@ -10,7 +10,8 @@ import (
 	"loggia/api/v1"
 )
 
-// positions is what a client has seen of the cluster's history. Nodes enforce it: see v1.MinPositionHeader.
+// positions records the newest cluster state that a client has seen. The client sends it with its reads, so that a node
+// that lags behind does not serve older state; see v1.MinPositionHeader.
 type positions struct {
 	mu      sync.Mutex
 	newest  v1.Position
@@ -19,23 +20,24 @@ type positions struct {
 	stale staleReads
 }
 
-// required returns the position that a node needs to serve a call.
+// required returns the position that a node must have reached to serve a call.
 //
-// Writes and uploads need none, since the leader decides them. A disk's content is verified against its root, so only
-// a known revocation excludes a node: a running guest must not stall because a site lacks an unrelated entry.
+// Writes and uploads require no position, since the leader decides them. A disk's content is verified against its root,
+// so a read of content only requires the node to know the last revocation that the client has seen. A running guest
+// must not stall because a site lacks an unrelated Raft log entry.
 func (p *positions) required(k call) v1.Position {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
 	case k.content:
 		return p.revoked
-	case k.method == get && !k.pin, k.path == "/v1/agent/sync": // its cursor is a read
+	case k.method == get && !k.pin, k.path == "/v1/agent/sync": // a sync is a POST, but its response reads the state
 		return p.newest
 	}
 	return v1.Position{}
 }
 
-// note records the position of a response to a call that required the given one.
+// note records the position that a response reports. required is the position that the request demanded.
 func (p *positions) note(k call, required v1.Position, resp *http.Response) {
 	p.stale.note(k, resp)
 	var got v1.Position
@@ -45,7 +47,9 @@ func (p *positions) note(k call, required v1.Position, resp *http.Response) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !got.Includes(required) && p.newest == required { // a leader has confirmed this node, so the history was replaced
+	// A node serves a request without the required position only if a leader has confirmed its state as current. The
+	// cluster's history was therefore replaced, and the positions seen so far no longer apply.
+	if !got.Includes(required) && p.newest == required {
 		p.newest = got
 		p.revoked = v1.Position{}
 	}
@@ -57,16 +61,17 @@ func (p *positions) note(k call, required v1.Position, resp *http.Response) {
 	}
 }
 
-// Position returns the newest state that the client has seen. It reads no older state from any node, unless a leader
-// confirms that state as current, as in a cluster that was built again. Nodes of releases up to 0.3.0 take no part.
+// Position returns the newest cluster state that the client has seen. The client reads no older state from any node,
+// unless a leader confirms that state as current, as in a cluster that was rebuilt. Nodes of releases up to 0.3.0
+// neither report nor enforce positions.
 func (c *Client) Position() v1.Position {
 	c.seen.mu.Lock()
 	defer c.seen.mu.Unlock()
 	return c.seen.newest
 }
 
-// Require makes the client continue from the Position of an earlier one, unless it has seen a newer state or another
-// cluster.
+// Require makes the client demand at least the state p, which is the Position of an earlier client. It does nothing if
+// this client has already seen a newer state or another cluster.
 func (c *Client) Require(p v1.Position) {
 	c.seen.mu.Lock()
 	defer c.seen.mu.Unlock()

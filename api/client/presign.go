@@ -17,7 +17,7 @@ import (
 	"loggia/transfer/wire"
 )
 
-// Limits of a response with presigned URLs. It cannot have more chunks than the requested spans.
+// These constants limit a response with presigned URLs. A response cannot list more chunks than the requested spans have.
 const (
 	maxLinks     = 32 << 20 // bytes of JSON
 	maxLinkRange = 16 << 20 // bytes of one range

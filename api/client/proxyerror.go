@@ -38,7 +38,7 @@ type busyProxy struct{ error }
 
 func (b busyProxy) Unwrap() error { return b.error }
 
-// refused reports whether a node or a proxy has turned a request away because it has too many.
+// refused reports whether a node or a proxy has rejected a request because it is overloaded.
 func refused(err error) bool {
 	return errors.As(err, new(busyProxy)) || errors.As(err, new(overloadError))
 }

@@ -80,7 +80,7 @@ type publishing struct {
 	request  v1.UploadRequest
 	*Remote  // nil until the upload was opened for the first time
 	upload   v1.Upload
-	closed   error // why the last attempt could not open it
+	closed   error // why the last attempt could not open the upload
 	moved    atomic.Bool
 	progress backoff.ProgressTimeout
 
@@ -91,7 +91,8 @@ type publishing struct {
 // minTimeLimit is how long a batch must have run for its failure to count as a timeout.
 const minTimeLimit = 2 * time.Second
 
-// timeLimit reports whether the last 2 attempts both broke off about equally long after a batch began.
+// timeLimit detects a proxy that limits the duration of requests. It reports whether, in each of the last 2 attempts, a
+// batch failed after about the same time, and returns that time. Call it once after each failed attempt.
 func (p *publishing) timeLimit() (limit time.Duration, found bool) {
 	previous := p.lastCutAfter
 	limit = time.Duration(p.cutAfter.Swap(0))
@@ -131,7 +132,7 @@ func (p *publishing) Known(ctx context.Context, fn func(chunk.ID) error) error {
 	return p.Remote.Known(ctx, fn)
 }
 
-// Send implements publish.Remote. It tells the window of refusals and timeouts.
+// Send implements publish.Remote. It reports overload and timeouts to the window that limits the concurrent requests.
 func (p *publishing) Send(ctx context.Context, worker int, batch []byte) error {
 	began := time.Now()
 	err := p.Remote.Send(ctx, worker, batch)

@@ -11,7 +11,7 @@ import (
 	"loggia/internal/ranged"
 )
 
-// failoverTimeout is how long a store may be silent when another one holds a replica.
+// failoverTimeout is how long a direct read waits for data from a store if another store also holds a replica.
 const failoverTimeout = time.Second
 
 // VersionReads is VersionStatus with the reads of each replica and the number of zones in each region.

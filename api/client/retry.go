@@ -26,12 +26,13 @@ type Notifier interface {
 	Notef(format string, args ...any)
 }
 
-// retrier repeats calls while nodes restart or elect a leader. A write keeps its idempotency key, so that is safe.
+// retrier repeats calls while nodes restart or elect a leader. Repeating a write is safe, because every attempt has the
+// same idempotency key.
 type retrier struct {
 	timeout  time.Duration // Options.RetryTimeout
 	notifier Notifier
-	// outage is when calls began to find the cluster unavailable, or nil. They share one timeout, so that a program
-	// with many calls does not wait for each.
+	// outage is when calls began to find the cluster unavailable, or nil. The timeout of all calls counts from then, so
+	// that a program with many calls does not wait the full timeout for each.
 	outage atomic.Pointer[time.Time]
 }
 
@@ -46,7 +47,8 @@ func (r *retrier) run(ctx context.Context, op string, attempt func(*history) err
 
 	for {
 		err := attempt(&h)
-		if !stalled && errors.Is(err, httpclient.ErrStalled) { // the wait must not use up the time for a new connection
+		// The first stall restarts the retry timeout. Otherwise it would leave no time to try a new connection.
+		if !stalled && errors.Is(err, httpclient.ErrStalled) {
 			stalled = true
 			began = time.Now()
 		}
@@ -139,7 +141,7 @@ func eachAddress(err error, test func(error) bool) bool {
 	return test(err)
 }
 
-// openRetrying is open for a call that is safe to repeat until its response begins.
+// openRetrying is like open, but retries the call. The call must be safe to repeat until its response begins.
 func (c *Client) openRetrying(ctx context.Context, k call) (resp *http.Response, err error) {
 	err = c.retrier.run(ctx, k.method+" "+k.path, func(h *history) error {
 		k.history = h
@@ -149,7 +151,7 @@ func (c *Client) openRetrying(ctx context.Context, k call) (resp *http.Response,
 	return resp, err
 }
 
-// failures collects why the addresses that one call has tried did not serve it.
+// failures collects the errors of the addresses that one call has tried.
 type failures struct {
 	responses []error // error responses that another address may not repeat
 	network   []error
@@ -163,8 +165,8 @@ func worthAnotherAddress(err error) bool {
 		errors.Is(err, gallery.ErrUnknownOutcome) || errors.Is(err, ErrRejected))
 }
 
-// err returns the failure that decides what the caller does next: an unknown outcome comes first, and a temporary
-// failure before a permanent one. A response says more than a network error.
+// err returns the failure that decides what the caller does next. It prefers an unknown outcome to all others, a
+// temporary failure to a permanent one, and an error response to a network error.
 func (f *failures) err(k call) error {
 	op := k.method + " " + k.path
 	if f.maybe {

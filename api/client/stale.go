@@ -9,7 +9,8 @@ import (
 	"loggia/api/v1"
 )
 
-// staleMemory is how long a stale response counts. A command that waits for longer has read newer ones since.
+// staleMemory is how long StateAge reports a stale response. A command that runs for longer has read newer responses in
+// the meantime.
 const staleMemory = 10 * time.Second
 
 // staleReads remembers the last response that a node gave without a leader.

@@ -18,8 +18,8 @@ import (
 // stallTimeout is the default of Options.StallTimeout. It is long because the node's store may be slow.
 const stallTimeout = time.Minute
 
-// The values of call.slow: how many stall timeouts a call waits if the nodes respond but cannot tell whether they are
-// working on it. Releases up to 0.7.0 cannot.
+// These are the values of call.slow. Each is the number of stall timeouts for which a silent call is kept open if the
+// node responds but cannot tell whether it is working on the call. Releases up to 0.7.0 cannot tell.
 const (
 	slowCall     = 15
 	verySlowCall = 24 * 60
@@ -52,16 +52,17 @@ func (c *Client) send(req *http.Request, k call) (*http.Response, error) {
 	return resp, err
 }
 
-// dropConnectionsAfter closes the idle connections after a stall. Whatever silenced one, such as a firewall that has
-// lost its state, has probably silenced them too.
+// dropConnectionsAfter closes the idle connections if err is a stall. Whatever made one connection stall, such as a
+// firewall that has lost its state, has probably broken the idle ones too.
 func (c *Client) dropConnectionsAfter(err error) {
 	if errors.Is(err, httpclient.ErrStalled) {
 		c.http.CloseIdleConnections()
 	}
 }
 
-// working asks on a new connection whether a node is receiving or serving the request with an id. known is false if the
-// address responds without an answer.
+// working asks a node on a new connection whether it is receiving or serving the request with the given id. known is
+// false if the address responds, but not with the state of the request. An address that does not respond counts as
+// known not to be working.
 func (c *Client) working(ctx context.Context, base *url.URL, id string) (working, known bool) {
 	ctx, cancel := context.WithTimeout(ctx, c.stallTimeout/2)
 	defer cancel()

@@ -15,7 +15,7 @@ import (
 	"loggia/gallery"
 )
 
-// Stores lists the stores of a region, or of all regions if it is empty.
+// Stores lists the stores of a region, or of all regions if region is empty.
 func (c *Client) Stores(ctx context.Context, region string) (v1.List[v1.StoreStatus], error) {
 	return fetch[v1.List[v1.StoreStatus]](ctx, c, "/v1/stores", url.Values{"region": {region}})
 }
@@ -50,7 +50,7 @@ func (c *Client) DrainRegion(ctx context.Context, name, to string) (v1.RegionDra
 	return out, err
 }
 
-// Collections returns the state of garbage collection in a region's store. An empty name means all.
+// Collections returns the state of garbage collection in a region's store. An empty region or store selects all of them.
 func (c *Client) Collections(ctx context.Context, region, store string) (v1.Collections, error) {
 	q := url.Values{}
 	for name, v := range map[string]string{"region": region, "store": store} {

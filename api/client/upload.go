@@ -50,7 +50,7 @@ type Remote struct {
 	id string
 }
 
-// Remote returns the upload with an id. Its calls use only the current node and do not fail over.
+// Remote returns a handle for the upload with the given id. Its calls use only the current node and do not fail over.
 func (c *Client) Remote(id string) *Remote { return &Remote{c, id} }
 
 // Known calls fn for every chunk that need not be sent.

@@ -28,8 +28,8 @@ const (
 	maxWatchOutage    = time.Minute
 )
 
-// Watch is Events that survives failures. When the stream breaks or stays silent, as behind a buffering proxy, it polls
-// the status and derives the same events. It ends when ctx ends, fn fails, the request is refused, or no node has
+// Watch is like Events, but survives failures. When the stream breaks or stays silent, as behind a buffering proxy, it
+// polls the status and derives the same events. It ends when ctx ends, fn fails, the request is refused, or no node has
 // responded for a minute. After an interruption, fn may get the same status again.
 func (c *Client) Watch(ctx context.Context, version string, fn func(v1.Event) error) error {
 	w := &watcher{c: c, version: version, fn: fn, heard: time.Now(), shown: map[string]bool{}}
@@ -60,7 +60,7 @@ type watcher struct {
 	heard  time.Time       // when a node last responded
 	shown  map[string]bool // keys of the versions that fn knows
 	polled map[string]bool // the statuses of the previous poll, as JSON
-	stale  bool            // the last hello had an age
+	stale  bool            // the last hello event reported stale state
 }
 
 func (w *watcher) emit(e v1.Event) error {
@@ -187,8 +187,8 @@ func (w *watcher) status(ctx context.Context) (v1.Status, error) {
 // maxEvent bounds one event, in bytes.
 const maxEvent = 4 << 20
 
-// Events calls fn for each event until ctx ends, fn fails, or the stream breaks, which is an error
-// of the kind gallery.ErrUnavailable. version "" means all versions.
+// Events calls fn for each event until ctx ends, fn fails, or the stream breaks. It always returns an error, which is
+// io.ErrUnexpectedEOF if the node has ended the stream. An empty version selects all versions.
 func (c *Client) Events(ctx context.Context, version string, fn func(v1.Event) error) error {
 	q := url.Values{}
 	if version != "" {

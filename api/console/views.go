@@ -109,7 +109,7 @@ type Release struct {
 	Rollout *v1.Rollout `json:"rollout,omitempty"` // nil if no host follows it
 }
 
-// Served is a version with a number of regions.
+// Served is a version that "latest" or a channel resolves to, and the number of regions in which it does.
 type Served struct {
 	Version string `json:"version"`
 	Regions int    `json:"regions"`
@@ -130,8 +130,8 @@ type SharedVersion struct {
 	RegionNames []gallery.RegionName `json:"regionNames"` // at most MaxCells
 }
 
-// Match is a result of the search. It names a gallery, an image, a version or a host.
-// What is shared with the caller has no subscription, and its gallery is shared:NAME or community:NAME.
+// Match is a result of the search. It names a gallery, an image, a version or a host. For a resource that is shared
+// with the caller, Subscription is empty and the gallery is named shared:NAME or community:NAME.
 type Match struct {
 	Subscription string            `json:"subscription"`
 	Names        []string          `json:"names"`
@@ -160,7 +160,7 @@ type Image struct {
 	Summary
 }
 
-// Version is a row of an image's matrix.
+// Version is a row of the table that shows the replication of an image's versions by region.
 type Version struct {
 	Subscription string    `json:"subscription"`
 	Gallery      string    `json:"gallery"`
@@ -233,7 +233,7 @@ type Attention struct {
 	StoppedRollouts Page[StoppedRollout] `json:"stoppedRollouts"` // always the first page
 }
 
-// Outage counts the caller's versions that have complete replicas in a store, which cannot be read now.
+// Outage counts the caller's versions that have complete replicas in a store that cannot be read at the moment.
 type Outage struct {
 	Region   string `json:"region"`
 	Store    string `json:"store"`
@@ -252,7 +252,7 @@ type StoppedRollout struct {
 	Reason       string `json:"reason"`
 }
 
-// HostProblems counts hosts of which some have failed, hold a revoked version or share a credential.
+// HostProblems has the counts for a group of hosts in which some have failed, hold a revoked version or share a credential.
 type HostProblems struct {
 	Subscription string        `json:"subscription"`
 	Image        string        `json:"image,omitempty"` // GALLERY/IMAGE/CHANNEL; empty for all hosts of the subscription
@@ -307,7 +307,8 @@ func view[T any](load func(context.Context, Query) (T, error)) endpoint {
 	}
 }
 
-// afterBarrier brings the state up to date, or reports its age as /v1 does.
+// afterBarrier runs a read barrier before next, to bring the node's state up to date. If the state remains stale, the
+// response reports its age in v1.AgeHeader, as the /v1 routes do.
 func (h *handler) afterBarrier(next http.Handler) http.Handler {
 	return h.serve(func(w http.ResponseWriter, r *http.Request) (any, error) {
 		age, stale, err := h.o.Views.Barrier(r.Context(), "")

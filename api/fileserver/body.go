@@ -11,14 +11,15 @@ import (
 	"loggia/api/respond"
 )
 
-// bodyWriter makes http.ServeContent copy in large reads, with a check before each, and applies the content coding.
+// bodyWriter is the response writer for http.ServeContent. It copies the file in large blocks, checks before it sends
+// each block that the caller still has access, and applies the content encoding.
 type bodyWriter struct {
 	http.ResponseWriter
 	download *Download
 	encoding string
 	file     *io.SectionReader // http.ServeContent seeks to the start of the range
 	readErr  error
-	held     int // the status of a response with a body, until the first bytes have been read
+	held     int // a 200 or 206 status that is held back until the first bytes have been read; otherwise 0
 }
 
 // WriteHeader implements http.ResponseWriter. Compressed bytes differ between replicas, so their ETag is weak.
@@ -86,8 +87,8 @@ type block struct {
 	err    error
 }
 
-// sendBlocks reads length bytes and calls send for each block, after it has checked the access. If the buffer budget
-// allows it, the next block is read meanwhile.
+// sendBlocks reads length bytes in blocks. For each block, it checks that the caller still has access and then calls
+// send. If the buffer budget allows it, the next block is read while the current one is sent.
 func (w *bodyWriter) sendBlocks(length int64, read FrameReader, send func(*block) error) error {
 	s := w.download.server
 	off, err := w.file.Seek(0, io.SeekCurrent)

@@ -56,7 +56,7 @@ const (
 
 // Versions presents the disks of resolved versions as files.
 type Versions interface {
-	// Source checks no rights and leaves Source.Check to the caller.
+	// Source returns the Source for one disk of a version. It checks no permissions, and the caller must set Source.Check.
 	Source(ctx context.Context, version *gallery.ImageVersion, lun int, format Format, hints chunks.Hints) (Source, error)
 }
 
@@ -65,7 +65,7 @@ type Versions interface {
 type Source struct {
 	Type, ID, Note string           // for the activity log: the ARM resource, and how it was reached
 	Caller         *authn.Principal // if the protocol has its own authentication
-	Tenant         gallery.TenantID // charged if the caller is no principal
+	Tenant         gallery.TenantID // is charged for the download if the caller is not a principal
 	Anonymous      bool             // the request needs no credentials at all
 	Gzip           bool             // offers gzip to clients that do not accept zstd
 	Check          func() error     // fails once access has ended
@@ -80,7 +80,7 @@ type File struct {
 	Size     int64
 	Disk     gallery.DiskID
 	ETag     string    // without quotes; equal tags mean equal bytes
-	Modified time.Time // zero if the URL can go back to older content
+	Modified time.Time // zero if the URL may later serve older content
 	// Extents calls add, in order, for the parts of a range that may hold data. It is nil for qcow2.
 	Extents func(offset, length int64, add func(offset, length int64) error) error
 	// ReadFrames reads the same bytes as ReadAt, partly compressed. If it is nil, responses are never compressed.
@@ -124,8 +124,9 @@ type Download struct {
 	slots   []*admission.Slot
 }
 
-// Open admits a request, checks the access again, opens the file and records the download. The caller closes the
-// result, and writes an error in the form of its protocol. Overload is a gallery.ErrLimit.
+// Open waits for a download slot, checks the caller's access again, opens the file and records the download in the
+// activity log. The caller must close the result. If Open fails, the caller writes the error in the format of its
+// protocol. An overloaded node gives a gallery.ErrLimit.
 func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*Download, error) {
 	ctx := r.Context()
 	if source.Note != "" {
@@ -137,7 +138,8 @@ func (s *Server) Open(w http.ResponseWriter, r *http.Request, source Source) (*D
 
 	owner := respond.OwnerOf(ctx)
 	limiters := []*admission.Limiter{s.downloads}
-	if source.Anonymous { // anyone can send these, so they must not use up the tenant's share of anything
+	// Anyone can send anonymous requests, so they are charged to a separate owner and cannot use up the tenant's share.
+	if source.Anonymous {
 		owner = admission.Owner{Tenant: "anonymous " + string(source.Tenant), User: source.ID}
 		limiters = []*admission.Limiter{s.anonymous, s.downloads}
 	} else if _, ok := authn.From(ctx); !ok {
@@ -229,7 +231,8 @@ func (d *Download) Send() error {
 var fileHeaders = []string{"Accept-Ranges", "Content-Disposition", "Content-Encoding", "Content-Length", "Content-Range", "ETag",
 	"Last-Modified"}
 
-// asReadFailure returns the error for a file that cannot be read. Unless access has ended, that is an outage.
+// asReadFailure returns the error to report for a file that cannot be read. Internal and verification errors become
+// gallery.ErrUnavailable. Others, such as the loss of access, are returned unchanged.
 func asReadFailure(err error) error {
 	if kind := gallery.KindOf(err); kind != gallery.ErrInternal && kind != gallery.ErrVerification {
 		return err

@@ -99,7 +99,8 @@ func BeginWithProxy(ctx context.Context, i Issuer, proxy func(*http.Request) (*u
 // Scopes requests further scopes, such as one that makes the provider include groups.
 func (s *Session) Scopes(more ...string) { s.conf.Scopes = append(s.conf.Scopes, more...) }
 
-// safe reports whether an endpoint is empty, uses HTTPS, or uses plain HTTP on the host of an issuer that does so too.
+// safe reports whether an endpoint URL is acceptable: it is empty or uses HTTPS. Plain HTTP is allowed only if the
+// issuer uses it too, on the same host.
 func safe(issuer, endpoint string) bool {
 	if endpoint == "" {
 		return true

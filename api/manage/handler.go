@@ -69,8 +69,8 @@ func list[T any](v []T) v1.List[T] {
 
 func etag(n uint64) string { return strconv.FormatUint(n, 10) }
 
-// Services is what the handlers need from node/service, by subject. Reads use the node's state as of the last read
-// barrier. A write has been applied on this node when it returns.
+// Services holds the interfaces that the handlers need from node/service, grouped by subject. Reads use the node's
+// state as of the last read barrier. A write has been applied on this node when it returns.
 type Services struct {
 	Reads     resource.Reads
 	Galleries interface {

@@ -48,9 +48,10 @@ func (h *Handler) RemoveStore(r *http.Request) (out v1.StoreRemoved, err error) 
 	return h.s.Cluster.RemoveStore(r.Context(), r.PathValue("region"), r.PathValue("name"), removal)
 }
 
-// Collecting is what the routes of garbage collection and expiry need.
+// Collecting is the service behind the routes for garbage collection and expiry. It also resumes downloads and
+// dismisses lost changes after a recovery.
 type Collecting interface {
-	// Collections returns the state of garbage collection in a region's store. An empty name means all.
+	// Collections returns the state of garbage collection in a region's store. An empty region or store selects all of them.
 	Collections(ctx context.Context, region, store string) (v1.Collections, error)
 	Collect(ctx context.Context, r v1.CollectRequest) (v1.Collecting, error)
 	SwitchCollection(ctx context.Context, off bool) error

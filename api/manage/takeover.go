@@ -8,7 +8,7 @@ import (
 	"loggia/gallery"
 )
 
-// TakeoverService is what the routes need by which an operator takes over the changes that a recovery has lost.
+// TakeoverService lets an operator list and take over the changes that a recovery has lost, but that the stores still record.
 type TakeoverService interface {
 	LaterChanges(ctx context.Context) (v1.LaterChanges, error)
 	AdoptKey(ctx context.Context, store gallery.StoreID, domain gallery.Domain) error

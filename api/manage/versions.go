@@ -16,7 +16,7 @@ import (
 type VersionService interface {
 	Image(context.Context, gallery.ImageRef) (gallery.Image, error)
 	SelectVersion(context.Context, gallery.ImageRef, gallery.Selector, gallery.RegionName) (resource.Version, error)
-	// Versions lists in numeric order; the function adds the status to one row.
+	// Versions lists an image's versions in numeric order. The function that it returns adds the status to one of them.
 	Versions(context.Context, gallery.ImageRef) ([]*gallery.ImageVersion, func(*gallery.ImageVersion) resource.Version, error)
 	Version(context.Context, gallery.VersionRef) (resource.Version, error)
 	UpdateVersion(context.Context, gallery.VersionRef, resource.Write, resource.Change[gallery.ImageVersion]) (resource.Version, error)
@@ -194,7 +194,8 @@ func artifactName(r gallery.ImageRef) string {
 	return string(r.Image)
 }
 
-// GetAppActions includes the definition's custom actions, so that a role on the version is enough to install it.
+// GetAppActions returns the custom actions of an application version. It includes those of the application's
+// definition, so that a role on the version is enough to install it.
 func (h *Handler) GetAppActions(r *http.Request) (out v1.AppActions, err error) {
 	ref, err := versionRef(r)
 	if err != nil {
@@ -209,7 +210,7 @@ func (h *Handler) GetAppActions(r *http.Request) (out v1.AppActions, err error) 
 		CustomActions: append(customActions(definition.Wire), customActions(version.Wire)...)}, err
 }
 
-// customActions reads the stored ARM body of a definition or version.
+// customActions extracts the custom actions from the stored ARM body of a definition or version.
 func customActions(wire []byte) []v1.CustomAction {
 	var body struct {
 		Properties struct {

@@ -22,7 +22,8 @@ type Catalogs interface {
 	AdoptKeyHere(context.Context, gallery.StoreID, gallery.Domain) error
 }
 
-// StoreEvidence asks a node what one of its stores knows of the time after the recovered state.
+// StoreEvidence asks a node which changes one of its stores records that were made after the state from which the
+// cluster was recovered.
 func (c *Client) StoreEvidence(ctx context.Context, node gallery.NodeID, store gallery.StoreID) (out resource.Evidence, err error) {
 	err = c.json(ctx, http.MethodGet, node, evidencePath+"?"+url.Values{"store": {string(store)}}.Encode(), &out)
 	return out, err

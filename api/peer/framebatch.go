@@ -9,7 +9,8 @@ import (
 	"loggia/transfer/wire"
 )
 
-// maxBatchTime is how long a frameBatch collects frames. On a link that needs longer for one frame, they arrive one by one.
+// maxBatchTime is how long a frameBatch collects frames. If the network link needs longer than that for one frame, the
+// frames are delivered one by one.
 const maxBatchTime = 20 * time.Millisecond
 
 // frameBatch keeps the frames of a node's response in the request's buffer, so that the receiver can hash several at once.
@@ -20,8 +21,8 @@ type frameBatch struct {
 	free   []byte // the part of room that the reader fills next
 
 	frames []replicate.Arrived
-	began  time.Time // It is zero at first, so the first frame comes alone and shows the source's latency.
-	err    error     // of fn
+	began  time.Time // time of the last delivery; zero at first, so the first frame is delivered alone to measure latency
+	err    error     // the error that fn has returned
 }
 
 func newFrameBatch(body io.Reader, room []byte, fn UseFrames) *frameBatch {
@@ -53,8 +54,8 @@ func (b *frameBatch) due() bool {
 	return len(b.frames) >= maxFrameBatch || time.Since(b.began) >= maxBatchTime
 }
 
-// deliver passes on the frames, if there are any. Afterwards the whole buffer is free. Once fn has failed, it
-// returns that error.
+// deliver passes the collected frames to fn, if there are any. Afterwards the whole buffer is free. Once fn has failed,
+// deliver returns that error.
 func (b *frameBatch) deliver() error {
 	if len(b.frames) > 0 {
 		b.err = b.fn(b.frames)

@@ -29,8 +29,8 @@ func (c *Client) Frames(ctx context.Context, node gallery.NodeID, disk gallery.D
 	return c.frames(ctx, node, FrameParams{Disk: disk}, pool, want, fn)
 }
 
-// RepairFrames is like Frames, but the node searches everything that it stores in the disk's domain. An older release
-// searches only its replica.
+// RepairFrames is like Frames, but the node searches everything that it stores in the disk's deduplication domain. A
+// node of an older release searches only its replica of the disk.
 func (c *Client) RepairFrames(ctx context.Context, node gallery.NodeID, disk gallery.DiskID, pool *buffer.Pool,
 	want []chunk.ID, fn UseFrames) ([]chunk.ID, error) {
 	return c.frames(ctx, node, FrameParams{Disk: disk, Repair: true}, pool, want, fn)
@@ -142,7 +142,8 @@ func (a *frameRequest) limitRate(ctx context.Context, body io.Reader) (paced io.
 // maxRanges limits the presigned ranges of one response. Each range holds many chunks.
 const maxRanges = 1 << 12
 
-// read reads a stream and returns the ids that it says are missing.
+// read reads the records of a response, delivers its frames and collects its presigned ranges. It returns the ids of
+// the chunks that the node reports as missing.
 func (a *frameRequest) read(body io.Reader) (missing []chunk.ID, err error) {
 	batch := newFrameBatch(body, a.room.Bytes(), a.fn)
 	for {
@@ -160,7 +161,8 @@ func (a *frameRequest) read(body io.Reader) (missing []chunk.ID, err error) {
 			return missing, err
 		case rec.Kind == wire.KindFrame:
 			batch.add(rec)
-			if a.params.Base == nil && !batch.due() { // The delta policy times each frame and delta, so those come alone.
+			// With a delta base, each frame is delivered alone, because the delta policy times each frame and delta.
+			if a.params.Base == nil && !batch.due() {
 				continue
 			}
 			if err := batch.deliver(); err != nil {
@@ -188,8 +190,8 @@ func wanted(want []chunk.ID, ranges []wire.Range) []chunk.ID {
 
 type arrivalsKey struct{}
 
-// WithArrivals reports the bytes of the context's frame requests as they arrive. On a slow link, a whole frame can take
-// a minute. count must be safe for concurrent use.
+// WithArrivals returns a context whose frame requests call count as their bytes arrive. That shows progress on a slow
+// network link, where a whole frame can take a minute. count must be safe for concurrent use.
 func WithArrivals(ctx context.Context, count func(bytes int)) context.Context {
 	return context.WithValue(ctx, arrivalsKey{}, count)
 }

@@ -21,7 +21,8 @@ import (
 // maxCommand limits the size of a proposed command, in bytes.
 const maxCommand = 32 << 10
 
-// Handler serves the routes of this package. The port has verified the caller's certificate, and node returns its id.
+// Handler serves the routes of this package. The listener must have verified the caller's certificate. The function
+// node returns the id of the calling node.
 func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *slog.Logger) http.Handler {
 	h := &handler{s: s, log: log}
 	mux := http.NewServeMux()
@@ -63,7 +64,7 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 		}
 
 		r = r.WithContext(withNode(r.Context(), id))
-		// The mux would redirect a client's path that has double slashes.
+		// Forwarded requests bypass the mux, which would redirect a client's path that has double slashes.
 		if strings.HasPrefix(r.URL.Path, "/forward/") {
 			forward.ServeHTTP(w, r)
 			return

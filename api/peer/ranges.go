@@ -21,7 +21,8 @@ const (
 	// maxFrameBatch is how many frames are delivered at once, so that the receiver can hash them together (ADR 32).
 	maxFrameBatch = 32
 
-	// A response of more than longResponse bytes comes only from a nearby source. Up to fewCores, CPU time limits it.
+	// Only a nearby source sends a response of more than longResponse bytes. On a machine with at most fewCores cores,
+	// CPU time limits how fast such a response is read; see planReaders.
 	longResponse = 16 << 20
 	fewCores     = 4
 )
@@ -80,8 +81,9 @@ func (a *frameRequest) readRanges(ctx context.Context) (left []wire.Range, faile
 	return left, f.failed, f.own
 }
 
-// planReaders returns how many ranges to read at once, each into a buffer as large as a.room. The frames of a usual buffer
-// fill only 3 of 8 lanes of SHA-256. So where CPU time is the limit, half as many readers get twice the buffer.
+// planReaders returns how many ranges to read at once, each into a buffer as large as a.room. The frames that fit in a
+// buffer of the usual size fill only 3 of the 8 lanes that SHA-256 hashes in parallel. If CPU time is the limit,
+// planReaders therefore replaces a.room by a buffer of twice the size, and halves the number of readers.
 func (a *frameRequest) planReaders() int {
 	var size int64
 	for _, x := range a.ranges {
@@ -112,7 +114,7 @@ func (f *rangeReader) readInParallel(reading, waiting context.Context) {
 
 // read reads ranges until none is left or reading is stopped.
 func (f *rangeReader) read(ctx context.Context, room []byte) {
-	most := 1 // The first frame comes alone, to show the store's latency and whether it is readable.
+	most := 1 // The first frame is delivered alone, to measure the store's latency and test that it is readable.
 	for x := f.nextRange(ctx); x != nil; x = f.nextRange(ctx) {
 		if own, failed := f.readRange(ctx, x, room, most); own != nil || failed != nil {
 			f.stop(own, failed)
@@ -150,7 +152,7 @@ func (f *rangeReader) stop(own, failed error) {
 }
 
 // readRange reads a range in batches of frames, and leaves the unread frames in x. Corrupt data counts as a failure of
-// the store. Its whole batch stays in x, so some good frames may be delivered twice.
+// the store. The whole batch with the corrupt frame then stays in x, so some good frames may be delivered twice.
 func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte, most int) (own, failed error) {
 	body, err := f.from.Get(ctx, x.Path, x.Offset, x.Length())
 	if err != nil {
@@ -192,8 +194,8 @@ func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte,
 	return nil, nil
 }
 
-// fit returns the number and total size of the leading frames that fit in room bytes. The number is at least 1 and at
-// most most.
+// fit returns the number and total size of the leading frames that fit in room bytes. The number does not exceed most.
+// It is at least 1, even if the first frame does not fit.
 func fit(frames []wire.RangeFrame, most, room int) (n, size int) {
 	n = 1
 	size = int(frames[0].Stored)

@@ -5,7 +5,8 @@ import (
 	"loggia/gallery"
 )
 
-// Evidence is what one store knows of the time after the recovered state. Nodes send it to each other.
+// Evidence lists the changes that one store records and that were made after the state from which the cluster was
+// recovered. Nodes send it to each other.
 type Evidence struct {
 	// Generation and Index are the position that the store's catalog had reached before the recovery, or zero.
 	Generation uint64    `json:"generation"`
@@ -14,7 +15,8 @@ type Evidence struct {
 	More       int       `json:"more,omitempty"` // counts the findings that were left out
 }
 
-// Finding is a change as one store knows it, with what is needed to compare it with the findings of other stores.
+// Finding is one change as a single store records it. It carries the data needed to compare it with the findings of
+// other stores.
 type Finding struct {
 	v1.LaterChange
 	// Generation and Index are the position of the catalog entry.

@@ -12,7 +12,7 @@ import (
 	"loggia/internal/admission"
 )
 
-// progressBytes is how much of a body a client must move within the stall timeout.
+// progressBytes is how many bytes of a body a client must transfer within the stall timeout.
 const progressBytes = 64 << 10
 
 var errEvicted = errors.New("the client stalled while other requests were waiting")
@@ -57,7 +57,8 @@ func (w *watchedWriter) Write(p []byte) (sent int, err error) {
 	return sent, err
 }
 
-// watchedBody adds up the waits for a body, so that single bytes do not count as progress.
+// watchedBody reports to the admission client how long a request body has been stalled. It adds up the time spent in
+// reads until progressBytes have arrived, so that a trickle of single bytes does not count as progress.
 type watchedBody struct {
 	io.ReadCloser
 	client   *admission.Client

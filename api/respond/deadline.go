@@ -37,9 +37,10 @@ func (m *moving) left() time.Duration {
 }
 
 func (m *moving) Read(b []byte) (int, error) {
-	// Setting a deadline fails only without a connection, as in tests. It is cleared right after the read, because the
-	// server keeps reading to detect a closed connection, and a timeout there would cancel the request. After a
-	// timeout it stays, so that the server closes the connection: it has canceled the context of all later requests on it.
+	// Setting a deadline fails only without a connection, as in tests. The deadline is cleared right after the read,
+	// because the server keeps reading to detect a closed connection, and a timeout there would cancel the request.
+	// After a timeout, the deadline stays set so that the server closes the connection. The connection is unusable by
+	// then, because the server has canceled the context of all later requests on it.
 	began := time.Now()
 	_ = m.c.SetReadDeadline(began.Add(m.left()))
 	n, err := m.r.Read(b)

@@ -51,7 +51,8 @@ func Error(log *slog.Logger, w http.ResponseWriter, r *http.Request, err error) 
 	JSON(w, status, v1.ErrorBody{Error: e})
 }
 
-// MessageFor returns the public message of an error, unless the error has details and the operator has sent the request.
+// MessageFor returns the error message for a response. That is the detailed text of err if it has details and the
+// operator has sent the request, and otherwise public.
 func MessageFor(r *http.Request, public string, err error) string {
 	if !authn.HasOperatorToken(r.Context()) || !failure.HasDetails(err) {
 		return public
@@ -70,8 +71,8 @@ func LogFailure(log *slog.Logger, r *http.Request, status int, err error) {
 	}
 }
 
-// Decode reads the JSON body into v, strictly: an unknown field is an error that names it. So is an empty value
-// whose default would grant more; see guardedFields.
+// Decode reads the JSON body into v. An unknown field gives an error that names it. So does an empty string in a field
+// whose default would grant more than an explicit value; see guardedFields.
 func Decode(w http.ResponseWriter, r *http.Request, v any) error {
 	var body io.Reader = http.MaxBytesReader(w, r.Body, maxBody)
 	guarded := guardedFields(v)

@@ -27,7 +27,7 @@ type Service interface {
 	// Follow calls fn for the versions as they are now and then for each change, until ctx ends
 	// or fn fails. key "" means all versions.
 	Follow(ctx context.Context, key string, fn func(v1.Event) error) error
-	// AddReads fills in the reads of each replica, which takes a request to each node of the target regions.
+	// AddReads fills in the read statistics of each replica. It sends a request to each node of the target regions.
 	AddReads(ctx context.Context, status *v1.VersionStatus)
 }
 

@@ -45,7 +45,7 @@ type Store struct {
 	mode    os.FileMode
 	dirMode os.FileMode
 	root    os.FileInfo // the objects directory at the time of Open
-	pin     *os.File    // objects, held open because a FUSE mount may renumber a directory that nothing uses
+	pin     *os.File    // the objects directory, held open because a FUSE mount may change the inode number of an unused one
 	lock    *os.File    // shared lock on .tmp, which marks this process as a writer
 	dirs    *dirs
 }
@@ -117,7 +117,8 @@ func (s *Store) path(key string) string {
 // Check returns ErrReplaced if the directory was replaced since Open, and another ErrUnavailable if it is gone.
 func (s *Store) Check() error { return s.mounted() }
 
-// mounted guards the operations, because a store that fails Check must neither appear empty nor accept writes.
+// mounted implements Check. The operations call it too, because a store whose directory is gone or replaced must
+// neither appear empty nor accept writes.
 func (s *Store) mounted() error {
 	now, err := os.Stat(s.objects)
 	if err != nil {

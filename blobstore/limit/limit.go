@@ -17,7 +17,8 @@ type Options struct {
 	Requests int   // maximum concurrent reads, and maximum concurrent writes; 0 means 64
 	Upload   int64 // bytes per second; 0 means unlimited
 	Download int64 // bytes per second; 0 means unlimited
-	// Budget is that of the process. It may lower Requests, and tells the windows whether cores are idle. Optional.
+	// Budget is the resource budget of the process. It may lower Requests, and it tells the concurrency windows whether
+	// CPU cores are idle. Optional.
 	Budget *budget.Budget
 }
 
@@ -61,7 +62,7 @@ func New(o Options) *Limiter {
 	return l
 }
 
-// acquire waits for the request rate, and then for a slot of w. The slot is nil if w is.
+// acquire waits until the request rate allows another request, and then for a slot of w. If w is nil, it returns a nil slot.
 func (l *Limiter) acquire(ctx context.Context, w *window) (*slot, error) {
 	if err := l.requests.wait(ctx, 1); err != nil {
 		return nil, err
@@ -98,7 +99,8 @@ func (l *Limiter) Windows() (reads, writes int) {
 	return reads, writes
 }
 
-// The capacities of the byte buckets of New and of Pace. They are also the largest units that are waited for.
+// burst and pacedBurst are the capacities, in bytes, of the token buckets that New and Pace create. A larger transfer
+// waits for its tokens in parts of that size.
 const (
 	burst      = 64 << 10
 	pacedBurst = 256 << 10

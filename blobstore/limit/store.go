@@ -42,7 +42,8 @@ func Pace(next blobstore.Store, r Rates) blobstore.Store {
 // Unwrap returns the store below.
 func (s *Store) Unwrap() blobstore.Store { return s.next }
 
-// Links returns the measurements of the reads and writes of the Limiter below a store. Both are nil if there is none.
+// Links returns the network measurements for reads and for writes of the Limiter that limits the concurrency of s, or
+// of a store that s wraps. Both are nil if there is no such Limiter.
 func Links(s blobstore.Store) (reads, writes *inflight.Link) {
 	for {
 		if limited, ok := s.(*Store); ok && limited.l.reads != nil {
@@ -57,14 +58,16 @@ func Links(s blobstore.Store) (reads, writes *inflight.Link) {
 }
 
 const (
-	// readCost is what each response counts as, in bytes, so that the effect of small reads can be measured too.
+	// readCost is the number of bytes that each response adds to the measured throughput, so that the effect of small
+	// reads can be measured too.
 	readCost = 1 << 20
-	// minBulkWrite is the size from which a write says something about the throughput.
+	// minBulkWrite is the smallest write, in bytes, that counts toward the measured throughput.
 	minBulkWrite = 256 << 10
 )
 
-// observe tells the link how a request has fared up to its response headers. Writes take the same path as reads, but have
-// no such point, so they use the latency of reads.
+// observe records the outcome of a request once its response headers have arrived: overload, a timeout, or the latency
+// of a read. The latency of a write cannot be measured apart from its transfer. Writes take the same network path as
+// reads, so they use the latency of reads.
 func (l *Limiter) observe(s *slot, err error) {
 	s.failed(err)
 	responded := err == nil || errors.Is(err, blobstore.ErrNotFound)

@@ -12,14 +12,14 @@ import (
 )
 
 const (
-	// minWindow lets a small request pass while a large one is open.
+	// minWindow is the size below which a window does not shrink, so that a small request can run while a large one is open.
 	minWindow = 2
 	// timeoutAfter is how long a request must have run for its failure to count as a timeout.
 	timeoutAfter = 10 * time.Second
 )
 
-// window queues the reads or the writes that exceed what a store accepts. Its link decides how many that are. It is safe
-// for concurrent use.
+// window limits the concurrent reads or writes of a store, and queues the excess requests. Its link estimates how many
+// requests the store accepts at once. A window is safe for concurrent use.
 type window struct {
 	most int
 	link *inflight.Link
@@ -108,14 +108,14 @@ func (s *slot) release() {
 	w.serve()
 }
 
-// delivered tells the link of bytes that the request has moved.
+// delivered adds the bytes that the request has transferred to the link's throughput measurement.
 func (s *slot) delivered(bytes int) {
 	if s != nil && bytes > 0 {
 		s.request.Add(bytes)
 	}
 }
 
-// failed tells the link if the error means that the store has too many requests.
+// failed reports err to the link if it is a sign of an overloaded store: throttling, or a timeout.
 func (s *slot) failed(err error) {
 	switch {
 	case s == nil:

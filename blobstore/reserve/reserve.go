@@ -64,14 +64,14 @@ type Store struct {
 	polling chan struct{} // semaphore: one Capacity request at a time
 
 	mu       sync.Mutex
-	capacity blobstore.Capacity // as of checked
+	capacity blobstore.Capacity // the result of the last successful poll
 	checked  time.Time
 	pending  int64 // bytes of puts in progress, which capacity may or may not include
-	written  int64 // bytes of puts that ended since checked
+	written  int64 // bytes of puts that have ended since that poll began
 	reserved int64 // >= 0
 	denied   int64 // size of the last write that the floor refused; 0 once it would fit
 	refused  error // an ErrFull that the store returned since the last poll
-	err      error // of the last poll
+	err      error // the error of the last poll
 	status   Status
 }
 
@@ -220,7 +220,7 @@ func (s *Store) stateLocked() State {
 	return st
 }
 
-// State returns what is known now.
+// State returns the last known state of the store, without polling it.
 func (s *Store) State() State {
 	s.mu.Lock()
 	defer s.mu.Unlock()

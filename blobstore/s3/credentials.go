@@ -130,11 +130,11 @@ type fileProvider struct {
 	path, profile string
 
 	mu   sync.Mutex
-	seen stamp // of the file that was read last, good or not
+	seen stamp // the stamp of the file when it was last read, whether it was valid or not
 	good *value
 }
 
-// stamp tells whether a file changed.
+// stamp holds the file attributes that are compared to detect a change.
 type stamp struct {
 	mod  time.Time
 	size int64

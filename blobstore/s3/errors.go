@@ -97,7 +97,8 @@ func codeKind(code string) error {
 	if kind, ok := codes[code]; ok {
 		return kind
 	}
-	// AWS and MinIO pass on the errors of a key that is disabled, deleted or denied. The object itself is intact.
+	// AWS and MinIO return these codes if the KMS key is disabled or deleted, or access to it is denied. The object
+	// itself is intact.
 	if strings.HasPrefix(code, "KMS.") || strings.HasPrefix(code, "kms:") {
 		return blobstore.ErrForbidden
 	}

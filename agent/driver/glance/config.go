@@ -31,7 +31,7 @@ type Config struct {
 }
 
 var (
-	// Without a colon or comma, a name cannot be read as a filter expression.
+	// namePattern excludes colons and commas, so that a name cannot be mistaken for a filter expression.
 	namePattern     = lazyregexp.New(`^[A-Za-z0-9][\w.-]{0,199}$`)
 	propertyPattern = lazyregexp.New(`^[A-Za-z][\w.:-]{0,254}$`)
 	derivedProperty = regexp.MustCompile(`^(architecture|hw_(architecture|firmware_type|tpm_version)|loggia_.*|` +
@@ -98,7 +98,7 @@ func New(c Config, env driver.Env) (driver.Driver, error) {
 	return &images{Config: c, runner: env.Runner, name: name, poll: 5 * time.Second}, nil
 }
 
-// Devices returns what Nova gives a KVM server for the images' properties.
+// Devices returns the disk bus and network card that Nova gives a KVM server, given the configured image properties.
 func (g *images) Devices(context.Context, driver.Release) driver.Devices {
 	bus := cmp.Or(g.Properties["hw_disk_bus"], "virtio")
 	if bus == "scsi" && g.Properties["hw_scsi_model"] != "virtio-scsi" {

@@ -97,7 +97,8 @@ func (d *incus) Install(ctx context.Context, o driver.Object, r driver.Release) 
 		return err
 	}
 	defer os.Remove(archive)
-	// The command fails if the import of a killed agent has finished meanwhile, so the listing decides.
+	// The command fails if an import that a killed agent had started has finished in the meantime. Install therefore
+	// succeeds whenever Incus lists the image, even after an error.
 	_, importErr := d.run(ctx, "image", "import", "--quiet", "--project="+d.Project, "--", archive, r.Disks[0].Path, d.Remote+":",
 		markerProperty+"="+marker(o))
 	state, err := d.Inspect(ctx, o)
@@ -236,7 +237,8 @@ func (d *incus) aliasTarget(ctx context.Context) (string, error) {
 	return "", err
 }
 
-// url returns the argument of incus query, which does not take --project.
+// url returns an API path as the argument for incus query. The project is part of the URL, because that command does
+// not take --project.
 func (d *incus) url(path string) string { return d.Remote + ":/1.0/" + path + "?project=" + d.Project }
 
 func (d *incus) get(ctx context.Context, url string, into any) error {

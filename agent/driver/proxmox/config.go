@@ -32,7 +32,8 @@ const (
 	defaultMinVMID = 900_000
 	defaultMaxVMID = 999_999
 
-	// allowedOptions leaves out what the driver sets, and what would start, restore or overwrite a VM.
+	// allowedOptions lists the options of qm create that the configuration may set. It leaves out those that the driver
+	// sets itself, and those that would start, restore or overwrite a VM.
 	allowedOptions = `agent|balloon|cicustom|citype|ciupgrade|ciuser|cores|cpu|hotplug|ipconfig[0-9]|localtime|memory|` +
 		`nameserver|net[0-9]|numa|pool|rng0|searchdomain|serial0|sockets|sshkeys|tablet|vga`
 	allowedDiskOptions = `aio|backup|cache|discard|format|iothread|replicate|ssd`
@@ -44,7 +45,8 @@ var (
 	diskOption     = regexp.MustCompile(`^(` + allowedDiskOptions + `)=\w+$`)
 	notInLabel     = regexp.MustCompile(`[^a-z0-9]+`)
 
-	// lastSlot of each bus holds the cloud-init drive, so that a clone can add disks after those of the version.
+	// lastSlot is the highest slot number of each bus. The cloud-init drive uses that slot, so that a clone can add
+	// disks directly after those of the version.
 	lastSlot = map[string]int{"scsi": 30, "sata": 5}
 )
 
