@@ -30,15 +30,16 @@ type Cluster struct {
 	ExpiryHold *ExpiryHold `cbor:"13,keyasint,omitempty" since:"11"`
 	// DownloadsHeld means that no client gets a version until an operator has repeated the revocations that a recovery lost.
 	DownloadsHeld bool `cbor:"14,keyasint,omitempty" since:"12"`
-	// LeasesSince is the log index of the last recovery, or of the upgrade to cluster version 14. No LeaseHistory covers
-	// the epochs up to it.
+	// LeasesSince is the Raft index of the last recovery, or of the upgrade to cluster version 14. Leases with an epoch
+	// up to this index are not covered by any LeaseHistory.
 	LeasesSince uint64 `cbor:"15,keyasint,omitempty" since:"14"`
 	// Keys is nil until the first key rotation; see CurrentKeys. CACert and CAKey always hold the active CA.
 	Keys *ClusterKeys `cbor:"20,keyasint,omitempty" since:"10"`
 	// Lineage lists the earlier generations whose history this state continues, oldest first and up to MaxLineage. It
 	// lacks the recoveries that happened below cluster version 16.
 	Lineage []Ancestor `cbor:"21,keyasint,omitempty" since:"16"`
-	// Dismissed lists the stores whose catalog entries from before the last recovery an operator has given up.
+	// Dismissed lists the stores for which an operator has chosen to discard the changes that the last recovery lost.
+	// Their catalog entries from before the recovery are no longer reported as changes.
 	Dismissed []StoreID `cbor:"22,keyasint,omitempty" since:"16"`
 }
 
@@ -103,8 +104,8 @@ func (t *AccessToken) Expired(now time.Time) bool {
 	return !t.Expires.IsZero() && !now.Before(t.Expires)
 }
 
-// ExpiredTokenHistory is how long an access or join token stays after its expiry, so that lists and errors can say why
-// it no longer works.
+// ExpiredTokenHistory is how long an expired access or join token is kept in the cluster state, so that lists and error
+// messages can say why it no longer works.
 const ExpiredTokenHistory = 30 * 24 * time.Hour
 
 // JoinToken lets nodes of one region join. Only the hash of its secret is kept.
@@ -119,7 +120,8 @@ type JoinToken struct {
 	Uses    int           `cbor:"8,keyasint"` // how many nodes may still join with it
 }
 
-// ClusterKeys holds the cluster's CA and gossip key, with the keys that overlap them during a rotation.
+// ClusterKeys holds the cluster's CA and gossip key, together with the next or previous keys that nodes also accept
+// during a rotation.
 type ClusterKeys struct {
 	Serial uint64 `cbor:"1,keyasint" json:"serial"` // counts rotation steps
 	CA     KeySet `cbor:"2,keyasint" json:"ca"`
@@ -194,7 +196,7 @@ type ExpiryHold struct {
 
 // NodeHealth is what a node reports about its own machine.
 type NodeHealth struct {
-	LowDisk Capacity     `cbor:"1,keyasint,omitzero"` // of the data directory's file system; zero while it has room
+	LowDisk Capacity     `cbor:"1,keyasint,omitzero"` // of the data directory's file system; zero while it has enough free space
 	Backups BackupStatus `cbor:"2,keyasint,omitzero"` // zero if the node makes none
 }
 

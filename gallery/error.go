@@ -102,7 +102,7 @@ func (e *Error) Error() string {
 	return strings.Join(parts, ": ")
 }
 
-// Explains reports whether the error has a message of its own, and does not only name the operation that has failed.
+// Explains reports whether the error has a message or names a field. Otherwise it only says which operation has failed.
 func (e *Error) Explains() bool { return e.Message != "" || e.Field != "" }
 
 // Unwrap returns the cause.
@@ -175,8 +175,8 @@ func invalid(field, rule string, args ...any) *Error {
 	return &Error{Kind: ErrInvalid, Field: field, Message: fmt.Sprintf(rule, args...)}
 }
 
-// TooLarge reports whether err refuses a request for its size: ErrLimit on the field "body". Unlike other limits, a retry
-// cannot succeed.
+// TooLarge reports whether err rejects a request because of its size, which is an ErrLimit on the field "body". A retry
+// cannot succeed, unlike with other limits.
 func TooLarge(err error) bool {
 	var e *Error
 	return errors.As(err, &e) && e.Kind == ErrLimit && e.Field == "body"

@@ -38,7 +38,7 @@ type parts struct {
 	backups      *backup.Scheduler
 }
 
-// assemble builds everything that runs on top of Raft, the port and gossip, and starts it.
+// assemble builds and starts all components that depend on Raft, the node's listener and gossip.
 func (n *Node) assemble() error {
 	p, err := n.newParts()
 	if err != nil {
@@ -132,7 +132,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 	if p.region, err = n.newRegional(p.rights, p.services, keys, live); err != nil {
 		return nil, err
 	}
-	p.observed.Stores = p.region.repos // which need the services
+	p.observed.Stores = p.region.repos // set late, because the repositories depend on the services
 	n.stores, p.files = p.region.manager, download.NewFiles(p.region.reader)
 	n.monitor = n.newMonitor(p)
 	p.board = status.New(status.Options{

@@ -39,8 +39,9 @@ func (n *Node) bootstrap(ctx context.Context, local member.Local) (member.Identi
 // notePeer remembers that a node has dialed this one.
 func (n *Node) notePeer(from net.Addr) { n.dialedBy.CompareAndSwap(nil, &from) }
 
-// refuseIfDialed stops a node that is about to bootstrap if another node has dialed it. That node belongs to a cluster
-// that has a member at this address. Its leader retries faster than this node can elect itself.
+// refuseIfDialed stops a node that is about to bootstrap if another node has dialed it. The other node then belongs to
+// an existing cluster that has a member at this address. The leader of such a cluster redials faster than this node can
+// elect itself, so its connection arrives before this check.
 func (n *Node) refuseIfDialed() error {
 	from := n.dialedBy.Load()
 	if from == nil {
@@ -60,8 +61,9 @@ func secondClusterError(cause error, toStartOver string) error {
 		"Without a backup, `loggia rescue` reads the versions from the old stores, so keep those unchanged", cause, toStartOver)
 }
 
-// soleWriterIndex returns the applied index if this node is the only voter and its region's only node, or else 0.
-// Right after the log is opened, nothing in its stores can be newer than that.
+// soleWriterIndex returns the applied index if this node is the only voter, is its region's only node, and has restored
+// everything that it had applied before it stopped. Otherwise it returns 0. Right after the Raft log is opened, nothing
+// in the stores of such a node can be newer than that index.
 func (n *Node) soleWriterIndex() uint64 {
 	v := n.machine.View()
 	servers, err := n.raft.servers()
@@ -226,8 +228,8 @@ func withPendingBootstrap(o config.Options) config.Options {
 	return o
 }
 
-// RestoreHeld is Restore for a cluster that serves no downloads until an operator resumes them. It raises the cluster
-// version to one that has this hold, and returns gallery.ErrInvalid if the options forbid that.
+// RestoreHeld is like Restore, but the restored cluster serves no downloads until an operator resumes them. It raises
+// the cluster version to one that supports this hold, and returns gallery.ErrInvalid if cluster.hold_version forbids that.
 func RestoreHeld(o config.Options, version string, from io.Reader, log *slog.Logger) (recovery.Restored, error) {
 	if limit := o.Cluster.HoldVersion; limit != 0 && limit < feature.DownloadHold {
 		return recovery.Restored{}, &gallery.Error{

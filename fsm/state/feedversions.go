@@ -17,16 +17,19 @@ func audienceOf(feed *gallery.Feed) Audience {
 
 func (a Audience) isFeed() bool { return a == privateFeed || a == anonymousFeed }
 
-// InFeed reports whether a version of the feed's gallery belongs in the feed. It is listed once it has digests, in the
-// regions that have it. A quarantine applies to private feeds too, since their secrets go to people outside the tenant.
+// InFeed reports whether a version of the feed's gallery belongs in the feed. The feed lists such a version once its
+// digests are computed, and only in the regions that have it. A quarantine hides a version from private feeds too,
+// because their secrets are given to people outside the tenant.
 func (v *View) InFeed(feed *gallery.Feed, row *gallery.ImageVersion) bool {
 	return feed.Includes(row.Ref.Image) && feed.Offers(row) && v.Withheld(row.Ref, audienceOf(feed)) == nil
 }
 
 // ResolveInFeed is Resolve for the readers of a feed that includes the image. It returns only versions that the feed
-// lists in the region. A version stays listed when the region loses its data. The error is ErrRevoked, ErrUnavailable
-// while digests are pending or an alias has only such versions, or ErrNotFound. ErrNotFound always has the same message,
-// so that hidden versions and their channels look like missing ones.
+// lists in the region. A version stays listed when the region loses its data.
+//
+// The error is ErrRevoked, ErrUnavailable or ErrNotFound. ErrUnavailable means that the version's digests are not
+// computed yet, or that "latest" or a channel does not resolve because the region has lost the data. ErrNotFound always
+// has the same message, so that hidden versions and their channels look like missing ones.
 func ResolveInFeed(v *View, feed *gallery.Feed, image gallery.ImageRef, s gallery.Selector,
 	region gallery.RegionName) (*gallery.ImageVersion, error) {
 	row, err := v.Resolve(image, s, region, audienceOf(feed))

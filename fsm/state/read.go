@@ -43,7 +43,8 @@ func (v *View) Stores(region gallery.RegionName) []*gallery.Store {
 	return rows
 }
 
-// WithStores returns a view for display, in which rows replace the stores with the same IDs. Derive ignores them.
+// WithStores returns a view for display, in which the given rows replace the stores with the same IDs. Values that are
+// computed through Derive do not see these replacements.
 func WithStores(v *View, rows []*gallery.Store) *View {
 	overrides := map[gallery.StoreID]*gallery.Store{}
 	for _, row := range rows {
@@ -186,7 +187,7 @@ func (v *View) DefinitionsIn(sub gallery.SubscriptionID, at gallery.RegionName) 
 	return count(v, images, key(sub), func(i *gallery.Image) bool { return i.Location == at })
 }
 
-// count counts the rows whose key begins with prefix and for which is returns true.
+// count returns the number of rows that have a key with the given prefix and satisfy the predicate.
 func count[T Row](v *View, t *table[T], prefix []byte, is func(*T) bool) int {
 	n := 0
 	for r := range v.iterate(t.name, "id", prefix, false) {
@@ -238,8 +239,8 @@ func seek[T Row](v *View, t *table[T], prefix, after []byte) iter.Seq[*T] {
 	}
 }
 
-// SnapshotsAfter yields the snapshots that follow after in its subscription. If after has no group and no name, it
-// yields all of the subscription's snapshots.
+// SnapshotsAfter yields the snapshots of one subscription in key order, starting after the given reference. If the
+// reference has no group and no name, it yields all of the subscription's snapshots.
 func (v *View) SnapshotsAfter(after gallery.SnapshotRef) iter.Seq[*gallery.Snapshot] {
 	return seek(v, snapshots, key(after.Subscription), snapshotKey(after))
 }

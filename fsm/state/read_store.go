@@ -113,8 +113,8 @@ func (v *View) CheckNoLastCopies(s *gallery.Store) error {
 	}
 }
 
-// pullStatus is VersionStatus in which a replica under repair counts as complete, because reads of it fall back to
-// another replica. Otherwise "latest" would resolve to an older version during a repair.
+// pullStatus is like VersionStatus, but it counts a replica under repair as complete if the disk has another complete
+// replica, because reads fall back to that one. Otherwise "latest" would resolve to an older version during a repair.
 func (v *View) pullStatus(version *gallery.ImageVersion) []gallery.RegionStatus {
 	var rows []gallery.Replica
 	for _, d := range version.Disks {
@@ -133,8 +133,9 @@ func (v *View) pullStatus(version *gallery.ImageVersion) []gallery.RegionStatus 
 // WasComplete reports whether a replica is complete, or was so before it was damaged or its store was lost.
 func WasComplete(r *gallery.Replica) bool { return r.Whole() || !r.Table.IsZero() }
 
-// hadEveryDisk reports whether a version targets a region, and the region has or had every disk of it. A disk that
-// no region has counts too, because the removal of a lost store leaves no record of its replicas.
+// hadEveryDisk reports whether a version targets a region, and that region has or once had a complete replica of each
+// of its disks. A disk without a complete replica in any region is assumed to have been there, because the removal of a
+// lost store leaves no record of the store's replicas.
 func (v *View) hadEveryDisk(row *gallery.ImageVersion, region gallery.RegionName) bool {
 	had := func(r *gallery.Replica) bool { return r.Key.Region == region && WasComplete(r) }
 	lacks := func(d gallery.VersionDisk) bool {
@@ -145,8 +146,8 @@ func (v *View) hadEveryDisk(row *gallery.ImageVersion, region gallery.RegionName
 	return targeted && len(row.Disks) > 0 && len(row.Imports) == 0 && !slices.ContainsFunc(row.Disks, lacks)
 }
 
-// Stranded reports whether a replica may be on a different store than the recovered state records. That is possible if
-// its store has not been seen since the recovery, lacks its data or was removed.
+// Stranded reports whether a replica's data may be on a different store than the recovered cluster state says. That is
+// possible if the recorded store has not been seen since the recovery, lacks the data, or was removed.
 func (v *View) Stranded(r *gallery.Replica) bool {
 	disk := v.Disk(r.Key.Disk)
 	store := v.Store(r.Store)

@@ -14,7 +14,8 @@ import (
 // View reads the state as it was at one index. It is safe for concurrent use. The rows that it returns are shared, so
 // copy one before changing it. Getters return nil for a missing row, and lists are in key order.
 //
-// View gets no new methods. A new query belongs to a type of its subject that wraps a view; see ../DESIGN.md.
+// Do not add methods to View. Put a new query on a type that wraps a view and covers one subject, such as
+// CustodyQueries; see ../DESIGN.md.
 type View struct {
 	txn       *memdb.Txn
 	abandoned <-chan struct{}
@@ -33,7 +34,8 @@ type Watch struct {
 	abandoned <-chan struct{}
 }
 
-// maxWatched limits the channels of one Watch. Beyond the limit, a read makes it watch the whole table.
+// maxWatched limits the channels of one Watch. Once a Watch has that many, each further read watches the whole table
+// instead of the rows that it returned.
 const maxWatched = 256
 
 // Watched returns a view of the same state, and a Watch that records everything read through that view.
@@ -145,7 +147,8 @@ func (v *View) noteTable(table string) {
 	}
 }
 
-// revision returns the channel of a whole table. A write to the table closes it, and gives later views another.
+// revision returns the watch channel of a whole table. A write to the table closes the channel, and later views get a
+// new one.
 func (v *View) revision(table string) <-chan struct{} {
 	it, err := v.txn.Get(table, "id")
 	if err != nil {

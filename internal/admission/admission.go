@@ -28,8 +28,8 @@ const (
 	headroomFactor = 8
 	// evictInterval is how often a waiting request looks for a stalled holder.
 	evictInterval = time.Second
-	// blockedTime is the idle time after which a holder's slot is not expected back soon. A request with a Bypass looks for
-	// such holders every bypassInterval.
+	// blockedTime is how long a client must be idle before its slot is no longer expected to be released soon. A
+	// waiting request that has a Bypass function checks for such slots every bypassInterval.
 	blockedTime    = time.Second
 	bypassInterval = 250 * time.Millisecond
 )
@@ -215,8 +215,9 @@ func (l *Limiter) blocked() bool {
 	return 2*weight >= l.o.Capacity
 }
 
-// evictFor evicts the holder that has been stalled longest, unless the previous victim has yet to release its slot.
-// A tenant never evicts one that holds less.
+// evictFor makes room for a waiting request by evicting the holder that has been stalled longest, if that holder has
+// reached the stall timeout. It evicts nobody while the previous victim still holds its slot. It never evicts a holder
+// whose tenant holds less capacity than the waiter's tenant.
 func (l *Limiter) evictFor(waiter, previous *Slot) (victim *Slot) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -257,7 +258,7 @@ func (l *Limiter) dispatch() {
 
 func (l *Limiter) fits(held, weight int64) bool {
 	left := l.free - weight
-	factor := min(headroomFactor, l.o.Capacity/2) // so that the last of a few slots stays free too
+	factor := min(headroomFactor, l.o.Capacity/2) // a lower factor keeps the last slot of a small limiter free
 	return left >= 0 && (!l.o.Headroom || held == 0 || held+weight <= factor*(left+1))
 }
 
@@ -305,8 +306,8 @@ func (s *Slot) Release() {
 	l.dispatch()
 }
 
-// Resize changes the weight of a held slot and reports whether that was possible. Shrinking always is. Growing does not
-// wait, because holders that wait for each other's capacity would deadlock.
+// Resize changes the weight of a held slot and reports whether that was possible. Shrinking always succeeds. Growing
+// fails instead of waiting, because holders that wait for each other's capacity would deadlock.
 func (s *Slot) Resize(weight int64) bool {
 	l := s.l
 	l.mu.Lock()

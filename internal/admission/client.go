@@ -9,12 +9,14 @@ import (
 // StallTimeout is the usual Options.StallTimeout for transfers.
 const StallTimeout = 20 * time.Second
 
-// Client is the remote side for which slots are held, possibly of several limiters. It starts out active.
+// Client represents the remote peer on whose behalf slots are held. It may hold slots of several limiters. A new Client
+// is active, not idle.
 type Client struct {
 	// Evict must make the holder release the client's slots soon. It is called at most once, and only while the client
 	// is idle. It must not block or call a Limiter or the Client.
 	Evict func()
-	// Extra is set for a request that the client can easily do without. It is evicted after 1/8 of the stall timeout.
+	// Extra marks an optional request that the client can easily do without. Such a request can be evicted after 1/8 of
+	// the stall timeout.
 	Extra bool
 
 	mu        sync.Mutex
@@ -37,7 +39,7 @@ func (c *Client) MarkActive() bool {
 	return !c.evicted
 }
 
-// idleTime is 0 for a client that cannot be evicted.
+// idleTime returns how long the client has been idle. It returns 0 if the client is nil, active or already evicted.
 func (c *Client) idleTime() time.Duration {
 	if c == nil {
 		return 0
@@ -76,7 +78,8 @@ func WithClient(ctx context.Context, owner Owner, c *Client) context.Context {
 	return context.WithValue(ctx, requestKey{}, Request{Owner: owner, Client: c})
 }
 
-// RequestFor returns a request in the name of the context's client. Work without one shares the zero Owner.
+// RequestFor returns a request for the owner and client that WithClient has stored in ctx. All requests whose context
+// has none are charged to the zero Owner.
 func RequestFor(ctx context.Context, weight int64) Request {
 	r, _ := ctx.Value(requestKey{}).(Request)
 	r.Weight = weight

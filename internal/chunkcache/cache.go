@@ -32,7 +32,7 @@ var (
 const (
 	blockSize     = 4096
 	touchInterval = time.Minute // resolution of the last use
-	fullBackoff   = time.Minute // between scans that cannot free enough
+	fullBackoff   = time.Minute // pause after an eviction scan that could not free enough space
 	lockTimeout   = time.Minute
 )
 
@@ -85,8 +85,8 @@ type Ref struct {
 	Length int
 }
 
-// Get returns the verified bytes of each chunk, or nil for one that is absent, unreadable or corrupt. The error reports
-// the last two, and leaves the other results valid. A corrupt chunk is removed.
+// Get returns the verified bytes of each chunk, or nil for a chunk that is absent, unreadable or corrupt. The error
+// lists the unreadable and corrupt chunks, and the other results are valid despite it. A corrupt chunk is removed.
 func (c *Cache) Get(refs []Ref) ([][]byte, error) {
 	var failures []error
 	chunks := make([][]byte, len(refs))
@@ -145,7 +145,7 @@ func (c *Cache) locked(ctx context.Context, fn func(usage *os.File) error) error
 	defer cancel()
 	c.writing.Lock()
 	defer c.writing.Unlock()
-	if err := os.MkdirAll(filepath.Join(c.dir, "pins"), 0o700); err != nil { // users delete caches
+	if err := os.MkdirAll(filepath.Join(c.dir, "pins"), 0o700); err != nil { // a user may have deleted the cache directory
 		return err
 	}
 	usage, err := filelock.Acquire(ctx, filepath.Join(c.dir, "usage"))
@@ -179,7 +179,8 @@ func (c *Cache) Put(ctx context.Context, chunks []Chunk) error {
 	})
 }
 
-// reserve counts bytes before they are written, so a crash can only overstate the usage. A scan corrects that.
+// reserve adds the needed bytes to the usage file, and first evicts chunks if they would not fit. It runs before the
+// chunks are written, so a crash can only overstate the usage. The next eviction scan corrects the count.
 func (c *Cache) reserve(usage *os.File, needed int64) error {
 	var record [2]int64 // the count and its complement
 	err := binary.Read(usage, binary.BigEndian, &record)

@@ -14,7 +14,8 @@ const KernelVariable = "LOGGIA_SHA256"
 const (
 	blockSize = 64 // of SHA-256, in bytes
 	maxLanes  = 8
-	// maxBlocks limits one call of a kernel, which cannot be preempted, to less than 0.5 ms.
+	// maxBlocks limits the blocks per lane in one call of a kernel. The Go scheduler cannot preempt a kernel, and this
+	// limit keeps a call below 0.5 ms.
 	maxBlocks = 512
 )
 
@@ -37,7 +38,8 @@ type kernel struct {
 	blocks func(state *laneState, messages *[maxLanes]*byte, n int)
 }
 
-// scalar leaves every message to crypto/sha256, because it never has enough lanes.
+// scalar is the fallback kernel, which leaves all hashing to crypto/sha256. Its minLanes exceeds its lanes, so gains
+// always returns false.
 var scalar = &kernel{
 	name:      "scalar",
 	supported: true,

@@ -45,8 +45,8 @@ func (k *kernel) writeAll(streams []*Stream, data []byte) {
 	}
 }
 
-// writeInLanes gives each stream a lane. crypto/sha256 first completes the stream's current block, and takes the bytes
-// that remain at the end.
+// writeInLanes hashes data into all streams at once, with one lane for each stream. The kernel handles only whole
+// blocks, so crypto/sha256 hashes the bytes that complete a stream's current block, and those left over at the end.
 func (k *kernel) writeInLanes(streams []*Stream, data []byte) {
 	var state laneState
 	var starts [maxLanes]int

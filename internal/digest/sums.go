@@ -65,7 +65,8 @@ type lane struct {
 	end     [2 * blockSize]byte
 }
 
-// pad continues with the bytes after the message's last whole block, the padding and the length (FIPS 180-4, 5.1.1).
+// pad switches the lane to the padded end of its message, which consists of the bytes after the last whole block, the
+// padding and the length (FIPS 180-4, 5.1.1).
 func (l *lane) pad(message []byte) {
 	clear(l.end[:])
 	rest := copy(l.end[:], message[len(message)/blockSize*blockSize:])
@@ -105,7 +106,8 @@ func (b *batch) begin(i, index int) {
 	}
 }
 
-// advance hashes the same number of blocks in all busy lanes, up to the first end of a part.
+// advance hashes the same number of blocks in all busy lanes. It stops after maxBlocks, or as soon as one lane reaches
+// the end of its current part (its whole blocks or its padded end).
 func (b *batch) advance() {
 	size := maxBlocks * blockSize
 	var anyBlock *byte

@@ -1,7 +1,8 @@
 // Package diskuse finds out what else on this machine uses a disk image or a block device.
 //
-// It works on Linux and finds nothing elsewhere. It cannot see the open files of another user's processes unless it runs
-// as root, nor those of another container. It does see QEMU's locks and the kernel's claims on a device in both cases.
+// It works on Linux and finds nothing elsewhere. It cannot see the files that processes in another container have open,
+// nor those of another user's processes unless it runs as root. Even then, it does see QEMU's locks and whether a
+// device is held exclusively.
 package diskuse
 
 import "strings"

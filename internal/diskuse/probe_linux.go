@@ -61,7 +61,7 @@ func deviceNumber(info fs.FileInfo) string {
 	return fmt.Sprintf("%d:%d", unix.Major(number), unix.Minor(number))
 }
 
-// is also recognizes another node of the same device.
+// is reports whether other is the same file as the target, or another device node for the same block device.
 func (t target) is(other fs.FileInfo) bool {
 	if isBlockDevice(t.info) && isBlockDevice(other) {
 		return deviceNumber(t.info) == deviceNumber(other)
@@ -170,7 +170,7 @@ func (t target) kernelUses() Uses {
 	}}
 }
 
-// mounts returns the mounts of the device with a sysfs directory, and those of its partitions.
+// mounts returns the mounts of a block device and of its partitions. disk is the device's sysfs directory.
 func mounts(disk string) (uses Uses) {
 	if disk == "" {
 		return nil
@@ -216,8 +216,8 @@ func loops(targets []target) (uses Uses) {
 	return uses
 }
 
-// refersTo reports whether path, which leads to a file with the given name, is one of the targets. It looks at no file
-// whose name rules that out, because a stat on a dead network mount never returns.
+// refersTo reports whether path leads to one of the targets. name is the file name that path resolves to. If the name
+// already rules out a match, refersTo skips the stat call, because a stat on a dead network mount never returns.
 func refersTo(path, name string, targets []target) bool {
 	return slices.ContainsFunc(targets, func(t target) bool {
 		if filepath.Base(name) != filepath.Base(t.path) && (!isBlockDevice(t.info) || !strings.HasPrefix(name, "/dev/")) {
@@ -231,8 +231,8 @@ func refersTo(path, name string, targets []target) bool {
 // scanLimit bounds the search of /proc, on a machine with millions of open files.
 const scanLimit = 3 * time.Second
 
-// writers returns the processes that have a target open for writing. If this process is one, it has inherited the file
-// from a script that means it to be used, and writers returns none.
+// writers returns the processes that have a target open for writing. It returns none if this process is among them,
+// because the process has then inherited the descriptor from a script that intends it to use the file.
 func writers(targets []target) (uses Uses) {
 	if opensForWriting("/proc/self", targets) {
 		return nil

@@ -1,8 +1,8 @@
-// Package failure gives a failure two forms: its cause, which everybody may learn, and the cause with its details, which
-// are for operators and the log. The details say where a store, a key provider, a proxy or a node's file is.
+// Package failure gives an error two forms: the cause alone, which anyone may see, and the cause with details, which is
+// for operators and the server log. The details reveal the location of a store, a key provider, a proxy or a file on a node.
 //
-// Code that knows a location returns the error of New or Wrap. Code that shows an error to a client, or records it in a
-// row that a tenant can read, calls Cause.
+// Code whose errors would reveal a location builds them with New or Wrap. Code that shows an error to a client, or
+// records it in a row that a tenant can read, calls Cause.
 package failure
 
 import (
@@ -19,7 +19,7 @@ import (
 	"loggia/internal/failure/failuretext"
 )
 
-// detailed is a failure whose cause names no location.
+// detailed is an error that keeps its cause, which names no location, separate from its details.
 type detailed struct {
 	cause   error
 	details string
@@ -43,7 +43,8 @@ func Wrap(cause, err error) error {
 	return &detailed{cause: Explain(cause, err), details: err.Error(), wrapped: err}
 }
 
-// Explain adds to cause why the system call or connection in err has failed, if it can tell. It does not wrap err.
+// Explain appends to cause the reason why the system call or connection in err has failed. If it cannot tell the
+// reason, it returns cause unchanged. The result does not wrap err.
 func Explain(cause, err error) error {
 	if why := reason(err); why != "" {
 		return fmt.Errorf("%w: %s", cause, why)
@@ -82,8 +83,9 @@ func HasDetails(err error) bool { return Cause(err) != Detailed(err) }
 
 // Detailed returns the form of an error for operators.
 //
-// If the error comes from New or Wrap, the text starts with that cause, and omits the steps that led to it. An Explainer
-// on the way keeps its text. The paths and addresses in errors of the standard library become details too.
+// If the chain contains an error from New or Wrap, the text starts with that error's cause, and omits the prefixes that
+// callers have added while wrapping it. If one of the wrappers is an Explainer with a message, the text starts at the
+// outermost such wrapper instead. The paths and addresses in errors of the standard library are marked as details too.
 func Detailed(err error) string {
 	text := err.Error()
 	if start := firstExplanation(err); start != nil {
@@ -106,7 +108,9 @@ type Explainer interface {
 	Explains() bool
 }
 
-// firstExplanation returns the outermost error in a chain that is more than the name of a step, or nil.
+// firstExplanation returns the error at which the text of Detailed starts. That is the first error from New or Wrap in
+// the chain, or the outermost Explainer with a message that wraps it. It returns nil if the chain has no error from New
+// or Wrap.
 func firstExplanation(err error) error {
 	var outer error
 	for ; err != nil; err = errors.Unwrap(err) {
@@ -122,7 +126,8 @@ func firstExplanation(err error) error {
 	return nil
 }
 
-// markLocations rewrites the parts of text that come from the file and network errors within err.
+// markLocations finds the file and network errors within err, and marks their messages in text as details, so that
+// Cause removes their paths and addresses.
 func markLocations(text string, err error) string {
 	if cause := withoutLocation(err); cause != "" {
 		return strings.ReplaceAll(text, err.Error(), failuretext.Join(cause, err.Error()))

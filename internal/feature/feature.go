@@ -52,14 +52,14 @@ const (
 // Cluster version 11, release 0.3.0.
 const (
 	Adoption                = 11 // a recovered cluster finds replicas that have moved to another store
-	BoundedSwarms           = 11 // large swarms have a core
+	BoundedSwarms           = 11 // in a large swarm, only a core group of regions downloads from the origin
 	Channels                = 11
 	DownloadCounts          = 11
 	ExpiryHold              = 11 // the hold is stored in the cluster row
 	Federation              = 11 // federated credentials
 	Feeds                   = 11
 	GroupDeleter            = 11 // a resource group records who is deleting it
-	ImagePublisher          = 11 // the built-in role
+	ImagePublisher          = 11 // the built-in role for image publishers
 	InlineDeletionList      = 11 // garbage collection works without writing to the store
 	KeyHealth               = 11 // regions report whether they can unwrap their data keys
 	Mirrors                 = 11
@@ -68,7 +68,7 @@ const (
 	RegionDrain             = 11 // versions may leave their home region
 	Revocations             = 11
 	Signatures              = 11
-	StoredBytes             = 11 // the quota
+	StoredBytes             = 11 // the quota on stored bytes
 	SubscriptionDeployments = 11 // a deployment may lack a resource group
 	UnhashedText            = 11 // the state hash omits the messages in rows
 	UploadAdmission         = 11 // an upload is admitted by the rules of the write that will create its target
@@ -78,7 +78,7 @@ const (
 // Cluster version 12, release 0.4.0.
 const (
 	BootHints                 = 12 // a version stores the order in which a boot reads its disks
-	CurrentSignatures         = 12 // a channel's key needs a signature of an application's current custom actions
+	CurrentSignatures         = 12 // a channel that requires a key needs an application's current custom actions signed
 	DownloadHold              = 12 // a recovery can hold downloads
 	EmptyChannels             = 12 // a channel can be created without a version
 	Hosts                     = 12 // hosts, their credentials and their reports
@@ -87,9 +87,9 @@ const (
 	MirrorRegions             = 12 // mirrors leave a region that is drained or removed
 	MirrorSources             = 12 // wildcards, keyrings and mirrors without a checksum list
 	RevokedDisks              = 12 // a disk remembers that its deleted version was revoked
-	DrainKeepsLatest          = 12 // a drain excludes from latest what would replace the destination's latest
+	DrainKeepsLatest          = 12 // a drain excludes a version from latest if it would replace the latest in the destination
 	RetentionProtectsReleases = 12 // retention counts excluded versions separately and spares the fallback of latest
-	RecordedUndo              = 12 // the undo of a revocation records its index
+	RecordedUndo              = 12 // undoing a revocation records the Raft index of the undo
 )
 
 // Cluster version 13, release 0.5.0.
@@ -107,8 +107,8 @@ const (
 
 // Cluster version 14, release 0.6.0.
 const (
-	DamageByReplica = 14 // a scrub clears single replicas, and damage can be reported without naming one
-	HostRegions     = 14 // hosts and their join tokens have a region, and a host that uses another one is marked
+	DamageByReplica = 14 // a scrub marks single replicas as repaired, and a damage report need not name a replica
+	HostRegions     = 14 // hosts and their join tokens have a region, and a host that another region serves is marked
 	KeptCopies      = 14 // the data of a removed replica stays until a remaining one has been read back
 	LeaseHistory    = 14 // repositories remember their leases, so that garbage collection recognizes other writers
 	LongSASURLs     = 14 // a SAS URL may last 60 days instead of 24 hours
@@ -134,7 +134,7 @@ const (
 // Cluster version 16.
 const (
 	RecoveryLineage   = 16 // a recovery records the last index of the state that it continues from
-	EvidenceDismissal = 16 // an operator can dismiss what stores know of the time after a recovered state
+	EvidenceDismissal = 16 // an operator can dismiss the changes that a recovery has lost and a store's catalog still shows
 	CreateRevoked     = 16 // one entry can create a version and revoke it
-	RevivingUploads   = 16 // an upload gives its replica to a disk of its target that is complete nowhere
+	RevivingUploads   = 16 // an upload repairs a disk of its target version that has no complete replica
 )

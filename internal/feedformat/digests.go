@@ -64,8 +64,8 @@ type Digests struct {
 	Incus  digest.Digest     // of the Incus metadata followed by the qcow2 file
 }
 
-// Hasher reads the qcow2 file of a version once, from start to end. It holds no buffers between calls of Advance, so
-// many can take turns.
+// Hasher computes the Digests of a version by reading its qcow2 file once, from start to end. It holds no buffers
+// between calls of Advance, so a caller can interleave many Hashers with little memory.
 type Hasher struct {
 	qcow2                 io.ReaderAt
 	offset, size          int64

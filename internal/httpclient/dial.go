@@ -11,7 +11,7 @@ import (
 const (
 	// lookupTimeout lets the resolver wait for a dead name server once for each of several search domains.
 	lookupTimeout = 45 * time.Second
-	// nextAddressDelay is the head start of each address of a name over the next one, as in RFC 8305.
+	// nextAddressDelay is how long a connection attempt runs before the host's next address is tried too, as in RFC 8305.
 	nextAddressDelay = 300 * time.Millisecond
 )
 
@@ -23,8 +23,9 @@ func WithNetwork(ctx context.Context, dial func(ctx context.Context, network, ad
 	return context.WithValue(ctx, networkKey{}, dialFunc(dial))
 }
 
-// Dial is d.DialContext for TCP, except that d.Timeout applies to each address of a name, and does not include the
-// lookup. A dead first name server would otherwise use it up.
+// Dial returns a function like d.DialContext for TCP, except that d.Timeout applies to each address of a host
+// separately, and does not include the DNS lookup. Otherwise an unresponsive first name server could use up the whole
+// timeout.
 func Dial(d *net.Dialer) func(ctx context.Context, network, address string) (net.Conn, error) {
 	return func(ctx context.Context, network, address string) (net.Conn, error) {
 		if dial, ok := ctx.Value(networkKey{}).(dialFunc); ok {

@@ -17,8 +17,8 @@ import (
 var ErrProxyVariable = errors.New("must be a URL such as http://proxy.example.org:3128, " +
 	"in which the special characters of a user name or password are percent-encoded")
 
-// EnvironmentProxy is http.ProxyFromEnvironment, except that it fails where that would take a part of a malformed
-// variable, such as the password, for the proxy's address.
+// EnvironmentProxy is like http.ProxyFromEnvironment, but it returns an error if the proxy variable is malformed. The
+// standard function could mistake a part of such a value, such as the password, for the proxy's address.
 func EnvironmentProxy(req *http.Request) (*url.URL, error) {
 	proxy, err := http.ProxyFromEnvironment(req)
 	if proxy == nil {
@@ -84,8 +84,8 @@ func CheckTunnel(_ context.Context, proxy *url.URL, req *http.Request, resp *htt
 	return &TunnelError{Proxy: proxy.Host, Target: req.Host, Status: resp.StatusCode}
 }
 
-// ExplainProxy adds the proxy that a failed request went through to its error, or says why a variable was ignored.
-// It is for transports that use EnvironmentProxy.
+// ExplainProxy extends the error of a failed request with the proxy that the request went through, or with the reason
+// why the proxy variable was ignored. It is for transports that use EnvironmentProxy.
 func ExplainProxy(req *http.Request, err error) error {
 	name, malformed := ProxyVariable(req.URL.Scheme)
 	if name == "" || errors.Is(err, ErrProxyVariable) || errors.Is(err, context.Canceled) {

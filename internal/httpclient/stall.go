@@ -14,7 +14,8 @@ import (
 // ErrStalled matches the error of a request that has made no progress for its timeout.
 var ErrStalled = errors.New("the connection stalled")
 
-// stallError is an ErrStalled and a net.Error. It is not a context error, which callers would mistake for their own.
+// stallError matches ErrStalled and implements net.Error. It deliberately matches no context error, because callers
+// would conclude that their own context has ended.
 type stallError struct{ timeout time.Duration }
 
 func (e stallError) Error() string {
@@ -117,7 +118,7 @@ func (w *watchdog) expire() {
 	}
 }
 
-// explain replaces an error that the timeout has caused.
+// explain returns the stall error if the watchdog has canceled the request, and otherwise err.
 func (w *watchdog) explain(err error) error {
 	if cause := context.Cause(w.ctx); errors.Is(cause, ErrStalled) {
 		return cause
@@ -125,10 +126,11 @@ func (w *watchdog) explain(err error) error {
 	return err
 }
 
-// progressStep is how many bytes of a request count as progress.
+// progressStep is the largest part of a request body that a progressWriter writes before it reports progress.
 const progressStep = 64 << 10
 
-// watchRequestBody leaves a small body alone, so that net/http still sends it in one packet with the header.
+// watchRequestBody wraps the request body so that sending it counts as progress. It does not wrap a small body, so that
+// net/http still sends that in one packet with the header.
 func (w *watchdog) watchRequestBody(req *http.Request) {
 	if req.ContentLength <= progressStep {
 		return
@@ -152,7 +154,7 @@ func (b *watchedRequest) Read(p []byte) (int, error) {
 	return b.ReadCloser.Read(p)
 }
 
-// WriteTo lets the connections of Bulk send a body from its own memory.
+// WriteTo lets the connections of a Bulk transport write the body directly from the body's memory, without a copy.
 func (b *watchedRequest) WriteTo(to io.Writer) (int64, error) {
 	return io.Copy(progressWriter{to, b.watchdog}, b.ReadCloser)
 }

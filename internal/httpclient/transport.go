@@ -49,12 +49,13 @@ func Unpooled(o Options) *http.Transport {
 	return t
 }
 
-// Bulk returns a pooled transport for large bodies. It needs Dial, and so uses HTTP/1.1: transfers do not share one
-// connection's window. Without TLS in o, it is for connections that Dial has already secured.
+// Bulk returns a pooled transport for large bodies. It requires o.Dial and therefore uses HTTP/1.1, so that concurrent
+// transfers do not share the window of one connection. If o.TLS is nil, o.Dial must return connections that are already
+// secured.
 func Bulk(o Options) *http.Transport {
 	t := Pooled(o)
 	t.IdleConnTimeout = cmp.Or(o.IdleTimeout, 90*time.Second)
-	t.DisableCompression = true // else the transport would change lengths
+	t.DisableCompression = true // transparent decompression would change the lengths of bodies
 	t.ReadBufferSize = 32 << 10 // a TLS record is 16 KiB, and larger reads bypass the buffer
 	if o.TLS != nil {
 		t.DialTLSContext = dialTLS(o.Dial, o.TLS, o.HandshakeTimeout) // not used behind a proxy

@@ -13,7 +13,8 @@ import (
 const (
 	// Capacity is how many bytes may wait for the reader.
 	Capacity = 1 << 20
-	// writeWait is how long a line waits for a reader that has kept up so far. A healthy log thus loses nothing in a crash.
+	// writeWait is how long Write waits for its line to be written, if the queue was empty. As long as the reader keeps
+	// up, no line stays in the queue, so a crash loses none.
 	writeWait = 50 * time.Millisecond
 	// flushWait is how long an exit waits for the reader.
 	flushWait = 2 * time.Second
@@ -32,7 +33,7 @@ type Queue struct {
 	mu         sync.Mutex
 	lines      [][]byte
 	size       int           // of lines, and of the one that is being written
-	drained    chan struct{} // closed when the queue is empty; nil while it is
+	drained    chan struct{} // closed when the queue becomes empty; nil while the queue is empty
 	unreported int64
 	report     func(lines int64)
 }
@@ -54,7 +55,8 @@ func Unwrap(w io.Writer) io.Writer {
 	return w
 }
 
-// ReportWith replaces the plain line that reports dropped lines.
+// ReportWith sets the function that reports how many lines were dropped. By default, the queue writes a plain-text
+// warning.
 func (q *Queue) ReportWith(report func(lines int64)) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

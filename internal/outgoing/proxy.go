@@ -62,8 +62,8 @@ func ParseProxy(address string, noProxy []string) (Proxy, error) {
 	}, nil
 }
 
-// proxyTransport has a separate transport for the proxy. The proxy may then have a private address without
-// that address becoming a valid source.
+// proxyTransport uses separate transports for direct and proxied requests. Only the direct one restricts the addresses
+// that it dials. The proxy can therefore have a private address without that address becoming an allowed source.
 type proxyTransport struct {
 	direct, proxied *http.Transport
 	rules           *rules
@@ -92,8 +92,9 @@ func (t proxyTransport) RoundTrip(req *http.Request) (*http.Response, error) {
 	if proxy == nil {
 		return t.direct.RoundTrip(req)
 	}
-	// The proxy dials, so the address can only be checked in advance. Nodes behind a proxy often cannot resolve
-	// external names; those are left to the list of origins and to the proxy.
+	// The proxy opens the connection, so the target's address can only be checked in advance. Nodes behind a proxy
+	// often cannot resolve external names. For such a name, only the list of allowed origins and the proxy restrict the
+	// request.
 	timeout := lookupTimeout
 	if t.rules.publicOnly { // no list of origins covers this host, so the lookup must succeed
 		timeout = dialTimeout

@@ -19,7 +19,7 @@ type transport interface {
 
 // newTransport returns a transport that connects only to the addresses that r permits.
 func newTransport(r *rules, o Options) transport {
-	// The check is on the address that is dialed, whatever the name resolved to before.
+	// Check the address that is actually dialed, because the name may have resolved to another one earlier.
 	dialer := &net.Dialer{
 		Timeout:        dialTimeout,
 		Resolver:       o.Resolver,

@@ -21,7 +21,7 @@ func (c *Client) Get(ctx context.Context, path string, off, n int64) (io.ReadClo
 	return c.GetWithin(ctx, c.stall, path, off, n)
 }
 
-// GetWithin is Get with another timeout than Options.Stall.
+// GetWithin is like Get, but uses the given stall timeout instead of Options.Stall.
 func (c *Client) GetWithin(ctx context.Context, stall time.Duration, path string, off, n int64) (io.ReadCloser, error) {
 	if off < 0 || n < 1 || off+n < off {
 		return nil, fmt.Errorf("%w: %d bytes at %d", ErrAnswer, n, off)
@@ -83,7 +83,7 @@ type body struct {
 	left int64
 }
 
-// Read implements io.Reader. The time that the caller takes between two calls does not count.
+// Read implements io.Reader. The time that the caller spends between two calls does not count toward the stall timeout.
 func (b *body) Read(p []byte) (int, error) {
 	if b.left == 0 {
 		return 0, io.EOF

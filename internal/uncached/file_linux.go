@@ -34,9 +34,9 @@ type directFile struct {
 	start int64            // offset of block in the file
 }
 
-// Wrap returns a File that reads f with direct I/O, which leaves the cache as it is for other readers. If the file system
-// refuses direct I/O, or may only pretend to use it, Wrap asks the kernel to drop the file's cached pages. The File reads
-// ahead up to the offset end, is not safe for concurrent use, and closes f.
+// Wrap returns a File that reads f with direct I/O, which leaves the page cache intact for other readers. If the file
+// system refuses direct I/O, or may serve it from the cache anyway, Wrap asks the kernel to drop the file's cached
+// pages. The File reads ahead no further than the offset end, and is not safe for concurrent use. Closing it closes f.
 func Wrap(f *os.File, end int64) File {
 	d := &directFile{f: f, end: end, direct: true, buf: blocks.Get().(*[blockSize]byte)}
 	if _, err := unix.FcntlInt(f.Fd(), unix.F_SETFL, unix.O_DIRECT); err != nil {
@@ -61,9 +61,9 @@ func (d *directFile) evict() {
 	d.dropPages()
 }
 
-// dropPages drops the whole file from the page cache, because the kernel keeps a large page that a range covers in part.
-// The kernel also keeps a page that has so far reached only the journal, so dropPages first has it written to its place.
-// A file system that refuses these calls offers no other way.
+// dropPages drops the file from the page cache. It drops the whole file, because the kernel keeps a large page that a
+// range covers only in part. The kernel also keeps a page that has so far been written only to the journal, so
+// dropPages first writes all pages back to the file. Errors are ignored, because there is no other way to drop the pages.
 func (d *directFile) dropPages() {
 	_ = unix.SyncFileRange(int(d.f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
 	_ = unix.Fadvise(int(d.f.Fd()), 0, 0, unix.FADV_DONTNEED)

@@ -281,7 +281,7 @@ func (h Handlers) stores() []Route {
 			At:      authz.Root,
 			Handler: noBody(h.Manage.ResumeDownloads),
 		},
-		// The list names the versions of all tenants, as a backup does.
+		// This route needs the permission for backups, because the list names the versions of all tenants, as a backup does.
 		{
 			Pattern: "POST /v1/takeover/list",
 			ID:      "listLaterChanges",
@@ -430,7 +430,7 @@ func (h Handlers) status() []Route {
 			Params:  "version subscription",
 			Handler: custom(h.Status.WatchEvents, nil, events),
 		},
-		// Checked for each event.
+		// The handler returns only the events at scopes where the caller has this permission.
 		{
 			Pattern: "GET /v1/activity",
 			ID:      "listActivity",

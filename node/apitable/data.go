@@ -41,7 +41,7 @@ func (h Handlers) downloads() []Route {
 			Shared:  true,
 			Handler: custom(h.Files.CreateDownloadURL, v1.DownloadURLRequest{}, v1.DownloadURL{}),
 		},
-		// Other creators' URLs need write.
+		// Revoking a URL that someone else has created also needs the permission to write the version.
 		{
 			Pattern: "DELETE " + versionPath + "/urls",
 			ID:      "revokeDownloadURLs",
@@ -207,7 +207,7 @@ func (h Handlers) uploads() []Route {
 
 const feedPath = "/v1/feeds/{feed}"
 
-// feeds are authorized by the service, at the gallery that each belongs to.
+// feeds returns the routes of feeds. The service authorizes each request at the scope of the feed's gallery.
 func (h Handlers) feeds() []Route {
 	return []Route{
 		{

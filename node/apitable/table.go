@@ -20,21 +20,21 @@ type Route struct {
 	Mode    Mode
 	Auth    Auth
 
-	// The caller needs Action at the scope At. See authz.Rule for these five.
+	// The caller needs the permission Action at the scope At. These five fields are documented in authz.Rule.
 	Action   string
 	At       authz.Scope
 	Shared   bool
 	NoChange bool
 	Filtered bool
 
-	// Params lists keys of Parameters, separated by spaces. Path parameters, the scope of a gallery, and the parameter
-	// of Read and Write are implied.
+	// Params lists keys of Parameters, separated by spaces. Some parameters are implied and need not be listed: path
+	// parameters, those that select a gallery's scope, consistency in mode Read, and requestId in mode Write.
 	Params  string
 	Handler Handler
 	Tag     string // OpenAPI tag; set by Table
 }
 
-// Mode says which node serves a route, and from how current a state.
+// Mode specifies which node serves a route, and how current that node's cluster state must be.
 type Mode int
 
 // The modes.
@@ -42,7 +42,7 @@ const (
 	Local    Mode = iota + 1 // the node that received the request, from its state as it is
 	Read                     // the same node, after a read barrier; takes the consistency parameter
 	Write                    // the leader; takes an idempotency key
-	Leader                   // the leader, for what is not one Raft command
+	Leader                   // the leader, for operations that are not a single Raft command
 	Regional                 // a node of the region in the path
 	Holder                   // the node that holds the upload in the path
 )
@@ -72,7 +72,8 @@ type Handlers struct {
 	RequestState  http.HandlerFunc // set by the router
 }
 
-// slowRoutes can be silent for minutes, so their documentation offers v1.TrackParam.
+// slowRoutes lists the routes that can run for minutes without sending anything. Their documentation includes
+// v1.TrackParam, which lets a client check whether its request is still running.
 var slowRoutes = []string{"createUpload", "resumeUpload", "listKnownChunks", "listUploadedSpans", "sendBatch", "commitUpload",
 	"scrubRegion", "createBackup", "rotateClusterKey", "listActivity", "verifyActivity"}
 

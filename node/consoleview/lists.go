@@ -114,7 +114,7 @@ func (s Views) Versions(ctx context.Context, q console.Query) (page console.Vers
 	if mirror := r.view.Mirror(ref); mirror != nil {
 		page.MirrorProblem = state.MirrorProblem(r.view, mirror, time.Now())
 	}
-	if len(versions) > 0 { // the caller may read some
+	if len(versions) > 0 { // only if the caller may read at least one version
 		if page.RetentionBlocked, err = s.Board.RetentionBlocked(ctx, r.view, image); err != nil {
 			return page, err
 		}
@@ -203,7 +203,7 @@ func matches(search string, tags map[string]string, texts ...string) bool {
 	return slices.ContainsFunc(texts, func(text string) bool { return strings.Contains(strings.ToLower(text), search) })
 }
 
-// paged converts only the rows of the requested page.
+// paged returns one page of a list. It calls convert only for the rows on that page.
 func paged[In, Out any](all []In, number int, convert func(In) Out) console.Page[Out] {
 	return pagedBy(console.PageSize, all, number, convert)
 }

@@ -1,11 +1,11 @@
 // Package failuretext separates the cause of a failure from its details in a message.
 //
-// A message holds its details in brackets, so that the distinction survives any wrapping, a response of another node and
-// the Raft log:
+// A message holds its details in brackets. They can therefore still be told from the cause after the error has been
+// wrapped, sent to another node or stored in the Raft log:
 //
 //	store is unavailable: connection refused [details: Get "https://s3.example.org/images/loggia.json": ...]
 //
-// Package failure builds such messages from errors. This package imports no network code, so that the state can use it.
+// Package failure builds such messages from errors. This package imports no network code, so that package state can use it.
 package failuretext
 
 import (
@@ -61,8 +61,9 @@ func closingBracket(text string) int {
 var locationPattern = lazyregexp.New(`(^|[\s"'(])/\S|://|\barn:|\b\d+(\.\d+){3}\b|` +
 	`(\b[A-Za-z][\w.-]*|\]):\d{2,5}\b|\b(lookup|vault) \S|\bx509\b`)
 
-// RecordedCause is Cause for the failure of a store or a key provider in the cluster state. Release 0.7 and earlier did
-// not mark the details of those, so the message also ends before the first clause that looks like a location.
+// RecordedCause is like Cause, for a store or key provider error that is recorded in the cluster state. Release 0.7 and
+// earlier recorded these errors without marking their details, so RecordedCause also cuts the message before the first
+// clause that looks like a location.
 func RecordedCause(message string) string {
 	message = Cause(message)
 	found := locationPattern().FindStringIndex(message)

@@ -12,20 +12,22 @@ import (
 	"loggia/internal/digest"
 )
 
-// Tenants can withdraw access as often as they like, so these backups have a rate limit.
+// Each withdrawal triggers an extra backup. Tenants can withdraw access as often as they like, so these backups have a
+// rate limit.
 const (
 	withdrawalBurst    = 5
 	withdrawalInterval = time.Minute
 )
 
-// withdrawals finds the changes that a restore must not undo, by following the activity log. A rotation of a key is
-// one of them: once the old key is retired, no earlier backup can decrypt the encryption set.
+// withdrawals follows the activity log to detect withdrawals: changes that a restore must not undo, such as a
+// revocation or the removal of a role. A key rotation counts as one too, because once the old key is retired, no
+// earlier backup can decrypt the encryption set.
 type withdrawals struct {
 	limiter *rate.Limiter
 	seen    uint64        // sequence number of the last event that was examined
 	keys    digest.Digest // of the wrapped data keys that were last examined
 	pending bool
-	index   uint64 // a backup from this Raft index on has every withdrawal that poll has reported
+	index   uint64 // a backup at or after this Raft index includes every withdrawal that poll has reported
 }
 
 // newWithdrawals starts with a pending withdrawal, because one may have happened while the node was stopped.
@@ -33,7 +35,8 @@ func newWithdrawals() *withdrawals {
 	return &withdrawals{limiter: rate.NewLimiter(rate.Every(withdrawalInterval), withdrawalBurst), pending: true}
 }
 
-// poll reports whether a backup is due for a withdrawal. One that exceeds the rate limit is reported later.
+// poll reports whether a backup is due because of a withdrawal. A withdrawal that exceeds the rate limit stays pending,
+// and a later call reports it.
 func (w *withdrawals) poll(v *state.View) bool {
 	if head := v.ActivityHead().Sequence; head != w.seen {
 		for _, event := range v.RecentEvents() {
@@ -41,7 +44,7 @@ func (w *withdrawals) poll(v *state.View) bool {
 				w.seen, w.pending = event.Sequence, w.pending || mayWithdraw(event)
 			}
 		}
-		w.seen, w.pending = head, w.pending || w.seen != head // events that were archived unseen could be anything
+		w.seen, w.pending = head, w.pending || w.seen != head // an event that was archived unseen may be a withdrawal
 	}
 	if keys := wrappedKeys(v); keys != w.keys {
 		w.keys = keys
@@ -64,7 +67,7 @@ func mayWithdraw(e *gallery.Event) bool {
 	case "delete", "purge", "revoke", "revokeDownloadUrl", "endGetAccess", "quarantine", "share", "rotate", "restrict",
 		"deny", "removeSecret", "setMembership":
 		return true
-	case "write": // of the types whose update can narrow access
+	case "write": // only for the resource types whose update can reduce access
 		switch path.Base(parent) {
 		case "principals", "federatedCredentials", "issuers", "roleDefinitions", "roleAssignments", "locks",
 			"galleries", "channels", "disks", "snapshots":

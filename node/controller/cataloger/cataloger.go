@@ -1,12 +1,13 @@
 // Package cataloger keeps the catalog of each store in step with the cluster state.
 //
-// The catalog is derived: a node compares the keys in a store with the entries that the state calls for. There is no lease.
-// Nodes that share a store derive equal entries, and none touches a catalog that is newer than its own state, so a second
-// writer only wastes requests.
+// The catalog is derived from the cluster state: a node compares the object keys in a store with the entries that the
+// state requires. This needs no lease. Nodes that share a store derive the same entries, and no node changes a catalog
+// that is newer than its own state, so a second writer only wastes requests.
 //
-// After a recovery, the entries of earlier generations may be newer than the recovered state. They are evidence: they stay
-// in the store, raise a problem and stop garbage collection, until an operator has taken their changes over or dismissed
-// them. They never change the cluster state by themselves.
+// Each recovery starts a new generation of the cluster. The entries that earlier generations wrote may be newer than
+// the recovered state, and are then evidence of lost changes. Such entries stay in the store, raise a health problem
+// and block garbage collection, until an operator has applied their changes (a takeover) or dismissed them. They never
+// change the cluster state by themselves.
 package cataloger
 
 import (
@@ -101,7 +102,7 @@ func (c *Controller) evidenceOf(id gallery.StoreID) *evidence {
 	return found.(*evidence)
 }
 
-// Verify makes this node read a store's whole catalog soon, and write again what is damaged or gone.
+// Verify makes this node read a store's whole catalog soon, and rewrite the entries that are damaged or missing.
 func (c *Controller) Verify(id gallery.StoreID) {
 	if found, ok := c.workers.Load(id); ok {
 		w := found.(*worker)

@@ -11,9 +11,10 @@ import (
 	"loggia/transfer/frame"
 )
 
-// dataKeys supplies the keys that seal a catalog's entries, for one reading. After a recovery, the cluster's wrapped key
-// may be one that the region has retired, or the cluster may not know the encryption set at all. The catalog's own wrapped
-// key is used then. It is safe for concurrent use.
+// dataKeys supplies the keys that encrypt a catalog's entries, and caches them for one examination of the catalog.
+// After a recovery, the cluster state's data key may be wrapped with a key that the region has retired, or the state
+// may lack the encryption set altogether. dataKeys then uses a wrapped key from the catalog itself. It is safe for
+// concurrent use.
 type dataKeys struct {
 	reading reading
 
@@ -29,7 +30,7 @@ type unwrapped struct {
 
 var errNoWrappedKey = errors.New("neither the cluster nor the store has its data key")
 
-// offer adds the wrapped keys among some records, which are ordered from oldest to newest.
+// offer remembers the wrapped data keys in records as fallbacks for DataKey. The records must be ordered from oldest to newest.
 func (d *dataKeys) offer(records []record) {
 	d.offered = map[gallery.Domain][]*catalog.DataKey{}
 	for _, rec := range slices.Backward(records) {

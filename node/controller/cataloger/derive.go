@@ -10,8 +10,8 @@ import (
 	"loggia/node/data/catalog"
 )
 
-// source names the row that an entry describes. One row is set. Entries are built again when they are written, because
-// 10,000 of them would take much memory.
+// source refers to the row that a catalog entry describes. Only one of the rows is set. An entry is rebuilt from its
+// source when it is written, because keeping 10,000 entries would take too much memory.
 type source struct {
 	gallery    *gallery.Gallery
 	definition *gallery.Image
@@ -75,7 +75,8 @@ func derive(v *state.View, id gallery.StoreID) *desired {
 		for _, deleted := range v.AllDeletedVersions() {
 			d.addVersion(&deleted.Version)
 		}
-		// A set without versions in this store has its key here too, so that it stays usable if an old backup is restored.
+		// Add the key of every encryption set, even one without versions in this store, so that the set stays usable if
+		// an old backup is restored.
 		for _, set := range v.EncryptionSets("") {
 			d.addDataKey(set)
 		}
@@ -142,8 +143,8 @@ func (d *deriver) addVersion(row *gallery.ImageVersion) {
 	d.groups[subject].sums = append(d.groups[subject].sums, d.entries[version].sum)
 }
 
-// versionSubject makes a version that is published again under its name another subject, since its old entry must go
-// with its old data.
+// versionSubject returns the catalog subject of a version. It includes the creation time, so a version that is deleted
+// and published again under the same name gets a new subject. The old entry must be deleted together with the old data.
 func (d *deriver) versionSubject(row *gallery.ImageVersion, domain gallery.Domain) catalog.Subject {
 	return d.subject(catalog.KindVersion, domain, row.Ref.Subscription, row.Ref.Fold().String(), row.Created.UnixNano())
 }
@@ -164,8 +165,9 @@ func (d *deriver) subject(kind catalog.Kind, domain gallery.Domain, subscription
 	return catalog.Subject{Cluster: d.cluster.ID, Kind: kind, Domain: domain, ID: id}
 }
 
-// salt keeps a reader of the store from testing guesses of an encrypted entry against the hashes in its key. The
-// fingerprint of the data key is in no store, and a node knows it even while its key provider is down.
+// salt returns the salt for the hashes in an entry's object key, or "" for an unencrypted domain. Without it, someone
+// who can read the store could test guesses of an encrypted entry against those hashes. The salt is the fingerprint of
+// the data key, because no store contains it and a node knows it even while its key provider is down.
 func (d *deriver) salt(domain gallery.Domain) string {
 	if !domain.Encrypted() {
 		return ""
@@ -184,7 +186,8 @@ func (d *deriver) add(subject catalog.Subject, from source) {
 	}
 }
 
-// put makes the generation a part of the sum, so that a recovered cluster writes all entries that it knows again.
+// put records the desired entry of a subject with its checksum. The checksum includes the cluster's generation, so that
+// a recovered cluster rewrites all entries that it knows.
 func (d *deriver) put(subject catalog.Subject, from source, e catalog.Entry) {
 	text, _ := json.Marshal(e) // if it fails, so does the entry's write, which reports it
 	generation := strconv.FormatUint(d.cluster.Generation, 10)

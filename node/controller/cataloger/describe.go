@@ -165,7 +165,7 @@ func describeVersion(v *state.View, row *gallery.ImageVersion, disks []catalog.D
 	return out
 }
 
-// describeDisks returns nil for a version that still lacks a disk.
+// describeDisks returns the catalog's description of a version's disks, or nil if the version still lacks a disk.
 func describeDisks(v *state.View, row *gallery.ImageVersion) (disks []catalog.Disk) {
 	if len(row.Imports) > 0 {
 		return nil
@@ -188,8 +188,8 @@ func describeDisks(v *state.View, row *gallery.ImageVersion) (disks []catalog.Di
 	return disks
 }
 
-// holders returns the stores that have held a whole disk and still keep its data. That includes a damaged replica and a
-// removed one that is kept for repairs, because each may have the last intact copy of a chunk.
+// holders returns the stores that have had a complete replica of a disk and still keep its data. That includes a
+// damaged replica and a removed one that is kept for repairs, because either may have the last intact copy of a chunk.
 func holders(v *state.View, disk gallery.DiskID) (stores []gallery.StoreID) {
 	for _, r := range v.ReplicasOfDisk(disk) {
 		if r.Whole() || r.Remains() {

@@ -17,7 +17,7 @@ import (
 // evidence remembers what a node has read of one store's catalog: the newest head, and the entries that earlier
 // generations of the cluster have written. An object never changes under its key, so each is read once.
 type evidence struct {
-	busy chan struct{} // has an element while a goroutine uses the other fields
+	busy chan struct{} // guards the other fields; a channel, so that waiting for it can be canceled
 
 	generation uint64
 	headKey    catalog.Key
@@ -29,11 +29,11 @@ type evidence struct {
 
 func newEvidence() *evidence { return &evidence{busy: make(chan struct{}, 1)} }
 
-// record is an entry of an earlier generation, without the fields that would only take memory.
+// record holds the parts of an earlier generation's entry that the judge needs. The rest is dropped to save memory.
 type record struct {
 	key catalog.Key
-	// later means that the entry was written from a state that the recovered one does not include, or that this cannot
-	// be ruled out.
+	// later is true if the entry was written from a cluster state that the recovered state does not include, or if that
+	// cannot be ruled out. Comments in this package call such an entry a "later entry".
 	later  bool
 	writer catalog.Writer
 	fault  error // why a later entry cannot be read
@@ -44,7 +44,8 @@ type record struct {
 	dataKey    *catalog.DataKey
 }
 
-// reading is one look at a store's catalog from one cluster state.
+// reading holds the inputs for examining one store's catalog: a view of the cluster state, the catalog that this state
+// requires, and the keys that the store has listed.
 type reading struct {
 	view    *state.View
 	storeID gallery.StoreID
@@ -134,8 +135,9 @@ func (e *evidence) forgetHead() {
 	<-e.busy
 }
 
-// summarize returns the facts that must outlive the catalog of the earlier generations. If this generation has written
-// the head, they are in it. Otherwise that catalog is still untouched, and they are derived from it.
+// summarize returns the facts about the earlier generations' catalog that are still needed after that catalog has been
+// removed. If the current generation wrote the newest head, the facts are recorded in that head. Otherwise the earlier
+// catalog is still untouched, and summarize derives them from it.
 func (e *evidence) summarize(r reading) *catalog.Recovery {
 	var out catalog.Recovery
 	if recorded := e.head.Head.Recovery; recorded != nil {
@@ -146,7 +148,8 @@ func (e *evidence) summarize(r reading) *catalog.Recovery {
 	}
 	out.Inherited = e.headKey.Generation
 
-	// A head of the recovered state's own time may be a little older than that state, and lack its newest version.
+	// Look for dropped versions only if the head is newer than the recovered state. A head with the same time as that
+	// state may be slightly older, and lack the newest version for that reason.
 	cluster := r.view.Cluster()
 	later, certain := laterByLineage(cluster, e.headKey)
 	if !later && (certain || !e.head.Time.After(cluster.Recovered)) {
@@ -247,14 +250,16 @@ func (e *evidence) readEarlier(ctx context.Context, r reading, out *verdict) ([]
 
 	e.records = make(map[catalog.Key]record, len(records))
 	for _, rec := range records {
-		if rec.fault == nil || errors.Is(rec.fault, catalog.ErrFormat) { // a key or an intact copy may come back
+		if rec.fault == nil || errors.Is(rec.fault, catalog.ErrFormat) { // retry other faults: a key or an intact copy may reappear
 			e.records[rec.key] = rec
 		}
 	}
 	return records, nil
 }
 
-// readRecord reads an entry, unless its key shows that the recovered state includes it. It fails only if the store does.
+// readRecord reads an entry into a record. It skips gallery entries, and entries whose key shows that the recovered
+// state includes them, except for data keys. It returns an error only if the store fails or ctx ends. An entry that
+// cannot be read or decrypted gets a fault in its record instead.
 func readRecord(ctx context.Context, r reading, out *verdict, k catalog.Key) (record, error) {
 	cluster := r.view.Cluster()
 	later, certain := laterByLineage(cluster, k)
@@ -325,5 +330,6 @@ func read(ctx context.Context, s blobstore.Store, k catalog.Key, dataKey *frame.
 // isUnreadable reports whether an error is due to one object, and not to its store.
 func isUnreadable(err error) bool { return isBad(err) || errors.Is(err, catalog.ErrFormat) }
 
-// afterRecovery reports whether something happened in the recovered cluster, and not in the state that it continues.
+// afterRecovery reports whether a time is after that of the recovered state, which means that an event with this time
+// happened since the recovery.
 func afterRecovery(v *state.View, at time.Time) bool { return at.After(v.Cluster().Recovered) }

@@ -23,10 +23,11 @@ type verdict struct {
 	// The remaining fields are empty unless the cluster has been recovered.
 	recovery *catalog.Recovery // for the next head
 	findings []resource.Finding
-	// keep has the entries of earlier generations that stay in the store. The value is true for one that stands for a
-	// change, which not even garbage collection may remove.
+	// keep contains the entries of earlier generations that stay in the store. The value is true if the entry is
+	// evidence of a lost change. Not even garbage collection may remove such an entry.
 	keep map[catalog.Key]bool
-	// unknown has, for each domain, the entries of the versions whose data the cluster state would take for garbage.
+	// unknown lists, for each domain, the entries of versions whose data the cluster state does not account for.
+	// Garbage collection would delete that data, so it must not run in these domains.
 	unknown map[gallery.Domain][]catalog.Key
 	// laterKeys has the wrapped keys that the cluster can adopt.
 	laterKeys map[gallery.Domain]*catalog.DataKey
@@ -38,14 +39,15 @@ func (v *verdict) changes() []resource.Finding {
 }
 
 // judge decides which entries of earlier generations are evidence of changes that the cluster state lacks. An entry
-// stops being evidence when the state has caught up with it, or when an operator has decided otherwise since the recovery.
+// stops being evidence once the state includes its change, or once an operator has made a different decision since the
+// recovery.
 type judge struct {
 	reading
 	*verdict
 	cluster   *gallery.Cluster
 	dismissed bool
 
-	current    map[catalog.Subject]bool // has an entry of this generation
+	current    map[catalog.Subject]bool // the subjects that have an entry of the current generation
 	revoked    map[gallery.VersionRef]bool
 	newcomers  map[gallery.VersionRef]resource.Finding // later versions that the state lacks, or has with other content
 	confirmed  map[gallery.VersionRef]bool             // versions of the cluster that were published again later, with the same content
@@ -141,13 +143,15 @@ func finding(kind string, subscription gallery.SubscriptionID, name, format stri
 	}}
 }
 
-// nameKey ignores case and leading zeros, as the cluster does when it looks up a version.
+// nameKey normalizes a version reference for use as a map key. It ignores case and leading zeros, as the cluster does
+// when it looks up a version.
 func nameKey(ref gallery.VersionRef) gallery.VersionRef {
 	ref.Version.Zeros = 0
 	return ref.Fold()
 }
 
-// judgeUnreadable treats the entries that cannot be read as changes, since each may be that of a version or a revocation.
+// judgeUnreadable reports the later entries that cannot be read as changes, because any of them may record a version or
+// a revocation that the cluster lacks.
 func (j *judge) judgeUnreadable() {
 	for _, domain := range slices.Sorted(maps.Keys(j.unreadable)) {
 		records := j.unreadable[domain]
@@ -167,8 +171,10 @@ func (j *judge) judgeUnreadable() {
 	}
 }
 
-// keepWhatVersionsNeed keeps the gallery, definition and key entries of each domain in which an entry stays, unless this
-// generation writes its own. loggia rescue needs them to read and import the versions.
+// keepWhatVersionsNeed keeps the entries that loggia rescue needs in order to read and import versions. These are the
+// gallery and definition entries of each domain with a kept version that this generation does not describe, and the
+// data key entries of each domain that a kept or desired entry uses. An entry is not kept if this generation writes its
+// own for the same subject.
 func (j *judge) keepWhatVersionsNeed(records []record) {
 	hasVersions := map[gallery.Domain]bool{}
 	needsKey := map[gallery.Domain]bool{}

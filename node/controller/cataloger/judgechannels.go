@@ -45,7 +45,7 @@ func (j *judge) hasNewcomer(image gallery.ImageRef) bool {
 
 func (j *judge) judgeChannel(rec record, image gallery.ImageRef, later catalog.Channel) {
 	own := j.view.Channel(image, gallery.ChannelName(later.Name))
-	moved := cmp.Or(later.Moved, rec.writer.Time) // an entry of release 0.7.0 has only this upper bound
+	moved := cmp.Or(later.Moved, rec.writer.Time) // release 0.7.0 did not record Moved; the entry's time is an upper bound
 	if j.recovery.Outdated(rec.writer, moved) {
 		return
 	}
@@ -102,8 +102,9 @@ func (j *judge) lastRecoveredMove(c *gallery.Channel) time.Time {
 	return time.Time{}
 }
 
-// planMoves returns the moves after which a channel serves what it did according to a later entry. The first is for all
-// regions, and the others for those that had moved separately.
+// planMoves returns the moves that make the cluster's channel serve the same versions as the channel in a later entry.
+// A move for all regions comes first, followed by the moves for regions that had been moved separately. If the moves
+// cannot be applied, conflict explains why or what to do.
 func (j *judge) planMoves(image gallery.ImageRef, own *gallery.Channel,
 	later catalog.Channel) (moves []v1.LaterChannelMove, conflict string) {
 	separate := slices.Collect(maps.Keys(later.Regional))
@@ -162,15 +163,15 @@ func (j *judge) served(image gallery.ImageRef, stack []string) (current, previou
 
 func numberKey(image gallery.ImageRef, number string) gallery.VersionRef {
 	version, err := gallery.ParseVersion(number)
-	if err != nil { // it is empty
+	if err != nil { // the number is empty, because the channel serves no version
 		return gallery.VersionRef{}
 	}
 	return nameKey(gallery.VersionRef{ImageRef: image, Version: version})
 }
 
-// movedByOperator reports whether a channel has been moved in a region since the recovery, which is a newer decision than
-// any entry. A move of all regions to the version common does not count for a single region, because a takeover begins
-// with that move and may have been interrupted.
+// movedByOperator reports whether a channel has been moved in a region since the recovery. Such a move is a newer
+// decision than any catalog entry. When checking a single region, it ignores a rollback of all regions and a move of
+// all regions to the version common, because a takeover begins with such a move and may have been interrupted after it.
 func (j *judge) movedByOperator(c *gallery.Channel, region gallery.RegionName, common string) bool {
 	return slices.ContainsFunc(c.History, func(move gallery.ChannelMove) bool {
 		concerns := len(move.Regions) == 0 || slices.Contains(move.Regions, region)
@@ -182,7 +183,8 @@ func (j *judge) movedByOperator(c *gallery.Channel, region gallery.RegionName, c
 	})
 }
 
-// isMove reports whether an item of a channel's history is a decision about the channel, and not about a version.
+// isMove reports whether an item of a channel's history sets the channel or rolls it back. The other items record
+// decisions about a version, such as its revocation.
 func isMove(move gallery.ChannelMove) bool {
 	return move.Action == gallery.ChannelActionSet || move.Action == gallery.ChannelActionRollback
 }

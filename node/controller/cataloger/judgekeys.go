@@ -7,8 +7,9 @@ import (
 	"loggia/gallery"
 )
 
-// judgeKeys compares the region's wrapped key of a domain with those of earlier generations, which are ordered from newest
-// to oldest. It reports at most one, and prefers one that the region can unwrap.
+// judgeKeys compares the wrapped data key that the cluster state has for a domain in this region with the wrapped keys
+// that earlier generations wrote to the catalog. The records are ordered from newest to oldest. It reports at most one
+// of them, and prefers one that the region can unwrap.
 func (j *judge) judgeKeys(ctx context.Context, domain gallery.Domain, records []record) {
 	own := j.dataKeys.regionKey(domain)
 	if own == nil {
@@ -23,7 +24,7 @@ func (j *judge) judgeKeys(ctx context.Context, domain gallery.Domain, records []
 			continue
 		}
 		if ownErr != nil {
-			j.keep[rec.key] = true // even after a dismissal: without it, nothing may decrypt the domain again
+			j.keep[rec.key] = true // even after a dismissal, because this may be the only key that can decrypt the domain
 		}
 		rotated := j.rotatedSince(rec, own)
 		if ownErr == nil && !rotated || chosen != nil && chosenErr == nil {
@@ -52,8 +53,9 @@ func (j *judge) judgeKeys(ctx context.Context, domain gallery.Domain, records []
 	j.report(*chosen, f)
 }
 
-// rotatedSince reports whether an entry's wrapped key was made with another key than the cluster's, and after it. An entry
-// of release 0.7.0 does not say when it was rotated, so its own time is the upper bound.
+// rotatedSince reports whether an entry shows a key rotation that the cluster state lacks: its data key was wrapped
+// with a different key than the cluster's, and no earlier. An entry of release 0.7.0 does not record the time of the
+// rotation, so the time of the entry serves as an upper bound.
 func (j *judge) rotatedSince(rec record, own *gallery.RegionKey) bool {
 	sameKey := rec.dataKey.KeyName == own.Wrapped.KeyName && wrappedKey(rec.dataKey).KeyVersion() == own.Wrapped.KeyVersion()
 	rotated := rec.dataKey.Rotated

@@ -127,7 +127,8 @@ func (j *judge) judgeKnownVersion(rec record, row *gallery.ImageVersion, deleted
 		j.report(rec, versionFinding(entry, "it has a signature that the cluster lacks"))
 	}
 
-	// Another store that has dropped the version cannot tell a deletion from a move. This entry can.
+	// If a store's catalog lacks the version, that store cannot tell whether the version was deleted or only moved
+	// away. This entry shows that the version still existed and which stores held it, so report that for mergeDeletion.
 	later := holdersOf(entry.Disks)
 	gone := func(id gallery.StoreID) bool { return id != j.storeID && !slices.Contains(later, id) }
 	if slices.ContainsFunc(holdersOf(disks), gone) && !afterRecovery(j.view, row.Created) {
@@ -137,8 +138,8 @@ func (j *judge) judgeKnownVersion(rec record, row *gallery.ImageVersion, deleted
 		j.report(rec, f)
 	}
 
-	// The version came to this store after the recovered state. Its entry stays until this generation writes one or
-	// withdraws the version, or until garbage collection may delete the data.
+	// The version was replicated to this store after the recovered state. Keep its entry until this generation writes
+	// its own or withdraws the version, or until garbage collection may delete the data.
 	_, described := j.want.entries[rec.key.Subject]
 	_, kept := j.keep[rec.key]
 	if !imported && !described && !kept && !j.current[rec.key.Subject] && j.view.Revocation(row.Ref) == nil {
@@ -169,8 +170,9 @@ func (j *judge) judgeRevocation(rec record, row *gallery.ImageVersion, deleted *
 	}
 }
 
-// needsWithdrawal reports whether a version that was deleted after the recovered state is still served. It is not if the
-// cluster has revoked it, and an undo of that revocation is the operator's decision to keep it.
+// needsWithdrawal reports whether the cluster must still stop serving a version whose deletion the recovery has lost.
+// It returns false if the cluster has deleted or revoked the version. It also returns false if an operator has undone a
+// revocation since the recovery, which is a decision to keep the version.
 func (j *judge) needsWithdrawal(row *gallery.ImageVersion) bool {
 	return j.view.Version(row.Ref) != nil && j.view.Revocation(row.Ref) == nil &&
 		state.RevocationUndone(j.view, row.Ref) < j.cluster.Generation

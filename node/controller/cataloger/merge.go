@@ -17,13 +17,14 @@ type storeReport struct {
 	err   error
 }
 
-// witness is a finding with the store that has it.
+// witness is a finding together with the store that reported it.
 type witness struct {
 	resource.Finding
 	store *gallery.Store
 }
 
-// kindOrder puts first what stops a version from being served, and puts versions before the channels that name them.
+// kindOrder is the order in which changes are listed. Changes that stop a version from being served come first, and
+// versions come before the channels that refer to them.
 var kindOrder = []string{v1.LaterKey, v1.LaterRevocation, v1.LaterDeletion, v1.LaterVersion, v1.LaterChannel, v1.LaterUnreadable}
 
 // compareChanges returns 0 for two findings about the same change.
@@ -36,7 +37,8 @@ func compareChanges(a, b v1.LaterChange) int {
 		cmp.Compare(a.StoreID, b.StoreID))
 }
 
-// merge lists each change once. Stores can disagree, because some may have been offline before the cluster was lost.
+// merge combines the reports of all stores into a list that has each change once. Stores can disagree, because some may
+// have been offline before the cluster was lost.
 func merge(reports []storeReport) (changes []v1.LaterChange) {
 	var all []witness
 	for _, r := range reports {
@@ -110,8 +112,9 @@ func markObsolete(change *v1.LaterChange, why string) {
 	change.Channel = nil
 }
 
-// mergeDeletion makes a deletion obsolete if each store that has dropped the version is known to have merely lost its
-// replica: another store's entry shows the version without that store among its holders.
+// mergeDeletion decides whether a version that is missing from some catalogs was really deleted. It marks the deletion
+// as obsolete if each of those stores is known to have only lost its replica. That is known when another store's entry
+// still has the version, and does not list the store among its holders.
 func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []storeReport) {
 	explained := func(w witness) bool {
 		return len(w.Holders) > 0 && slices.ContainsFunc(same, func(other witness) bool {
@@ -127,7 +130,8 @@ func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []
 	change.Detail = unexplained[max(certain, 0)].Detail
 	change.Conflict = unexplained[max(certain, 0)].Conflict
 
-	// Hosts remove a revoked version, so a mere move must not be taken for a deletion.
+	// A takeover revokes a deleted version, and hosts then remove it, so a move must not be mistaken for a deletion.
+	// Report a conflict if a store that could show a move was not read.
 	for _, r := range reports {
 		mayExplain := func(w witness) bool { return slices.Contains(w.Holders, r.store.ID) }
 		if r.err != nil && change.Conflict == "" && !slices.ContainsFunc(unexplained, func(w witness) bool { return !mayExplain(w) }) {
@@ -137,8 +141,9 @@ func mergeDeletion(change *v1.LaterChange, same, differing []witness, reports []
 	}
 }
 
-// droppedBy returns a store that held a later version, and whose catalog lacks it although it is newer than the catalogs
-// that have it. It returns nil if there is none.
+// droppedBy looks for a sign that a version which the cluster lacks was deleted again. It returns a store that once
+// held the version, and whose catalog lacks it although that catalog is newer than all those that have it. It returns
+// nil if there is no such store.
 func droppedBy(differing []witness, reports []storeReport) *gallery.Store {
 	newest := differing[0]
 	if !newest.Missing {

@@ -25,8 +25,8 @@ const parallelRequests = 16
 // errAhead means that the store has an entry from a later state than this node's.
 var errAhead = errors.New("it was written from a newer cluster state than this node has")
 
-// pass brings one store's catalog to one cluster state. It can be interrupted anywhere: an outdated entry goes only after
-// its replacement was read back, and the head is written after the entries that it covers.
+// pass updates one store's catalog to match one cluster state. It can safely be interrupted at any point: an outdated
+// entry is deleted only after its replacement has been read back, and the head is written after the entries that it covers.
 type pass struct {
 	reading
 	*verdict
@@ -35,7 +35,7 @@ type pass struct {
 	mu      sync.Mutex
 	written []catalog.Key
 	deleted map[catalog.Key]bool
-	skipped error // of the first entry that could not be encoded, which holds up no other
+	skipped error // the first encoding error; the other entries are still written, but the head is not
 }
 
 // run returns the keys that the store has afterwards.
@@ -88,7 +88,7 @@ func (p *pass) run(ctx context.Context) ([]catalog.Key, error) {
 	return append(slices.DeleteFunc(slices.Clone(p.listed), gone), p.written...), nil
 }
 
-// wantedHead adds to the head what the store must remember of a recovery.
+// wantedHead returns the head to write: the derived head, plus the facts about the last recovery that the store must keep.
 func (p *pass) wantedHead() wanted {
 	w := p.want.summary
 	head := *w.head
@@ -115,11 +115,13 @@ func (p *pass) checkOwner(ctx context.Context) error {
 	})
 }
 
-// surplus returns the entries to delete. The obsolete ones describe something that the store no longer holds. The
-// replaced ones are of earlier generations, and go only after this generation's entries and head have been read back.
+// surplus returns the entries to delete. The obsolete entries describe something that the store no longer holds. The
+// replaced entries belong to earlier generations, and are deleted only after this generation's entries and head have
+// been read back.
 func (p *pass) surplus() (obsolete, replaced []catalog.Key) {
 	generation := p.view.Cluster().Generation
-	// Until a new head lists the dropped versions, only the untouched catalog of the earlier generation shows them.
+	// The dropped versions can be derived only from the unchanged catalog of the earlier generation, so that catalog
+	// must stay until a new head lists them.
 	untouchable := p.recovery != nil && len(p.recovery.Dropped) > 0 && p.headKey.Generation < generation
 	for _, k := range p.listed {
 		_, described := p.want.entries[k.Subject]
@@ -136,8 +138,8 @@ func (p *pass) surplus() (obsolete, replaced []catalog.Key) {
 	return obsolete, replaced
 }
 
-// deleteInOrder deletes heads first, so that no reader takes a half-deleted catalog of an earlier generation for one from
-// which versions were dropped. It deletes this generation's entries last; see splitByGeneration.
+// deleteInOrder deletes the heads of earlier generations first. Otherwise a reader could mistake a partly deleted
+// catalog for one from which versions were dropped. It deletes this generation's entries last; see splitByGeneration.
 func (p *pass) deleteInOrder(ctx context.Context, keys []catalog.Key) error {
 	earlier, current := splitByGeneration(keys, p.view.Cluster().Generation)
 	heads := slices.DeleteFunc(slices.Clone(earlier), func(k catalog.Key) bool { return k.Kind != catalog.KindHead })
@@ -197,7 +199,8 @@ func (p *pass) write(ctx context.Context, subject catalog.Subject, w wanted) err
 	return nil
 }
 
-// readBack deletes an entry that it finds damaged, which a listing would otherwise show as current.
+// readBack verifies an entry that was just written. It deletes the entry if it is damaged, because the next listing
+// would otherwise show it as current.
 func (p *pass) readBack(ctx context.Context, key catalog.Key) error {
 	err := verify(uncached.Require(ctx), p.store, key)
 	if isBad(err) {

@@ -56,7 +56,7 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 		return n.badVersion
 	}
 	if image := view.Image(ref.ImageRef); image != nil {
-		ref.ImageRef = image.Ref // the stored spelling
+		ref.ImageRef = image.Ref // use the capitalization of the stored name
 	}
 	if c.Content != ref.Content() {
 		return apply.Invalid(ref.String(), "kind", "%s: must be %s for this target", c.Content, ref.Content())
@@ -73,9 +73,9 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 	case old != nil && old.Ref.Version != ref.Version:
 		return gallery.SecondSpelling(ref, old.Ref.Version)
 	case old != nil && old.Importing():
-		return nil // admitted when it was created
+		return nil // the version passed admission when it was created
 	case old != nil && mayCure(view, old, c):
-		return nil // it changes nothing about the version, so locks and the number of versions do not matter
+		return nil // a repair does not change the version, so locks and the version quota do not apply
 	case old != nil:
 		return apply.Fail(gallery.ErrPrecondition, ref.String(), "the version exists and its disks cannot change; use a new version number")
 	case deleted != nil:
@@ -91,7 +91,8 @@ func admitVersionUpload(view *state.View, n scopeNames, home gallery.RegionName,
 	return cmp.Or(view.Image(ref.ImageRef).CheckEncryption(&row), Check(view, &command.VersionPut{Version: row}))
 }
 
-// mayCure reports whether an upload may hold the data that a damaged or lost disk of a version lacks.
+// mayCure reports whether an upload could repair a damaged or lost disk of a version, because it has the same domain
+// and size as that disk. Its content is not known yet.
 func mayCure(view *state.View, version *gallery.ImageVersion, c *command.UploadOpen) bool {
 	alike := func(d *gallery.Disk) bool { return d.Domain == c.Domain && d.Size == c.Size }
 	if apply.Knows(view, feature.RevivingUploads) && slices.ContainsFunc(state.Custody(view).LostDisks(version), alike) {
@@ -120,7 +121,7 @@ func admitSnapshotUpload(view *state.View, ref gallery.SnapshotRef, home gallery
 	case c.Domain.Encrypted():
 		return apply.Invalid(ref.String(), "encryptionSet", "a %s cannot be encrypted; publish the disk as a version", ref.Kind.Noun())
 	case old != nil && old.Importing():
-		return nil // admitted when it was created
+		return nil // the snapshot passed admission when it was created
 	case old != nil:
 		return apply.Fail(gallery.ErrImmutable, ref.String(),
 			"the %s exists and its disk cannot change; use another name, or delete it", ref.Kind.Noun())
@@ -141,6 +142,7 @@ type scopeNames struct {
 }
 
 func parseScope(scope string) (n scopeNames) {
+	// In this pattern, each name is replaced by its index in part:
 	// /subscriptions/2/resourceGroups/4/providers/Microsoft.Compute/galleries/8/images/10/versions/12
 	var part [14]string
 	n.depth = copy(part[:], strings.Split(gallery.FoldScope(scope), "/")) - 1

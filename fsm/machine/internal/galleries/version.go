@@ -120,8 +120,8 @@ func prepareNewVersion(e *apply.Entry, row *gallery.ImageVersion, g *gallery.Gal
 	return e.LateRefusal
 }
 
-// fillDisk copies the size from the disk's row and sets the default caching. A disk of another domain gets the same
-// error as a missing one (S2).
+// fillDisk copies the size from the disk's row and sets the default host caching. A disk of another domain gets the
+// same error as a missing disk, so that the caller cannot learn that it exists (S2).
 func fillDisk(view *state.View, ref gallery.VersionRef, d *gallery.VersionDisk, domain gallery.Domain) error {
 	field := ref.DiskField(d.LUN)
 	disk := view.Disk(d.Disk)

@@ -5,17 +5,17 @@ import (
 	"loggia/gallery"
 )
 
-// ReviveDisk gives a disk that is complete nowhere the data of another replica, which an upload of the same content has
-// just created. Both disks then have a replica in that repository, and share its chunks. The disk's other replicas are
-// replicated from there.
+// ReviveDisk repairs a disk that has no complete replica, using the replica that an upload of the same content has just
+// created. The repaired disk gets a replica in the same repository, where it shares the chunks of the uploaded disk.
+// Its other replicas are then replicated from there.
 //
-// A frame table depends on what the store held during the upload, so the disk takes over the upload's table. The leases
-// of its replicas end, because their holders work on the old table.
+// A frame table depends on what the store held during the upload, so the repaired disk switches to the upload's table.
+// The leases on its replicas are ended, because the nodes that hold them still use the old table.
 func ReviveDisk(tx *state.Tx, id gallery.DiskID, uploaded *gallery.Replica) {
 	key := uploaded.Key
 	key.Disk = id
 	if old := tx.Replica(key); old != nil {
-		removeReplica(tx, old) // its tombstone keeps any remains until the new replica has been read back
+		removeReplica(tx, old) // a tombstone keeps any data that is left until the new replica has been read back
 	}
 	for _, r := range tx.ReplicasOfDisk(id) {
 		row := *r

@@ -245,7 +245,8 @@ func uploadComplete(e *apply.Entry, c *command.UploadComplete) (*gallery.Upload,
 	return &row, nil
 }
 
-// reviveTarget gives the data of a completed upload to the lost disks of its target that have the same content.
+// reviveTarget uses a completed upload to repair its target version. It repairs each disk of that version that has no
+// complete replica and has the same content as the upload.
 func reviveTarget(tx *state.Tx, u *gallery.Upload) {
 	version := admission.ExistingTarget(tx.View, u.Target)
 	if version == nil {
