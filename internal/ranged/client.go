@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -108,6 +109,9 @@ func transport(conf *tls.Config, connect time.Duration) *http.Transport {
 	return t
 }
 
+// metadataServices are the metadata addresses that are not link-local: that of AWS for IPv6, and that of Alibaba Cloud.
+var metadataServices = []netip.Addr{netip.MustParseAddr("fd00:ec2::254"), netip.MustParseAddr("100.100.100.200")}
+
 // allowed checks the address being dialed. A presigned URL must never reach the cloud metadata or credential services
 // of this machine.
 func allowed(_, address string, _ syscall.RawConn) error {
@@ -116,7 +120,7 @@ func allowed(_, address string, _ syscall.RawConn) error {
 		return fmt.Errorf("%w: address %s", ErrOrigin, address)
 	}
 	ip := a.Addr().Unmap()
-	if ip.IsLinkLocalUnicast() || ip.IsMulticast() || ip.IsUnspecified() {
+	if ip.IsLinkLocalUnicast() || ip.IsMulticast() || ip.IsUnspecified() || slices.Contains(metadataServices, ip.WithZone("")) {
 		return fmt.Errorf("%w: %s is not a valid store address", ErrOrigin, ip)
 	}
 	return nil
@@ -157,7 +161,7 @@ type Clients struct {
 func (c *Clients) Of(origin, ca string, insecure bool) (*Client, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	key := origin + "\n" + ca
+	key := fmt.Sprintln(origin, insecure, ca)
 	if got := c.of[key]; got != nil {
 		return got, nil
 	}

@@ -184,7 +184,7 @@ func TestCertificate(t *testing.T) {
 
 // Presigned URLs must not reach link-local or metadata addresses.
 func TestAddresses(t *testing.T) {
-	for _, host := range []string{"169.254.169.254", "[fe80::1]", "[::ffff:169.254.169.254]", "0.0.0.0", "224.0.0.1"} {
+	for _, host := range []string{"[fd00:ec2::254]", "100.100.100.200", "169.254.169.254", "[fe80::1]", "[::ffff:169.254.169.254]", "0.0.0.0", "224.0.0.1"} {
 		if err := allowed("tcp", host+":80", nil); !errors.Is(err, ErrOrigin) { // nothing is dialed
 			t.Errorf("%s: %v, want %v", host, err, ErrOrigin)
 		}
@@ -195,5 +195,16 @@ func TestAddresses(t *testing.T) {
 	unspecified := strings.Replace(server.Listener.Addr().String(), "127.0.0.1", "0.0.0.0", 1)
 	if _, err := transport(nil, stall).DialContext(t.Context(), "tcp", unspecified); !errors.Is(err, ErrOrigin) {
 		t.Errorf("%s: %v, want %v", unspecified, err, ErrOrigin)
+	}
+}
+
+func TestCachedClientDoesNotAllowPlainHTTP(t *testing.T) {
+	clients := &Clients{Max: 2}
+	defer clients.Close()
+	if _, err := clients.Of("http://127.0.0.1:1", "", true); err != nil { // nothing is dialed
+		t.Fatal(err)
+	}
+	if _, err := clients.Of("http://127.0.0.1:1", "", false); !errors.Is(err, ErrOrigin) {
+		t.Errorf("plain HTTP without insecure: %v", err)
 	}
 }
