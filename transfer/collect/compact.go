@@ -1,6 +1,7 @@
 package collect
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 
@@ -168,7 +169,8 @@ func (c *compactor) reframe(f *pack.Frame, owned []bool, stored []byte) error {
 	}
 	plain, err := frame.Decode(nil, stored, dec)
 	if err != nil || len(plain) != int(f.Plain) {
-		return fmt.Errorf("%w: frame %s: %d of %d bytes: %w", repository.ErrDamaged, f.ID.Short(), len(plain), f.Plain, err)
+		return fmt.Errorf("%w: frame %s: %d of %d bytes: %w", repository.ErrDamaged, f.ID.Short(), len(plain), f.Plain,
+			cmp.Or(err, frame.ErrCorrupt))
 	}
 	chunks := chunk.Verified(plain, f.Chunks, owned)
 	for i, ref := range f.Chunks {
