@@ -272,7 +272,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 		Expelled:       n.expelled,
 		NodeHello:      n.notePeer,
 		Intake:         n.intake,
-		Descriptors:    n.world.budget.Descriptors(),
+		Descriptors:    n.world.budget.Descriptors,
 		OnCrowded:      n.idleConns.closeOldest,
 		Now:            time.Now,
 		Log:            n.logger("port"),

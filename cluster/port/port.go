@@ -62,9 +62,10 @@ type Options struct {
 	TrustedProxy func(peer net.Addr) bool
 	// Intake, if set, limits the rate of TLS handshakes with HTTP clients. Handshakes with other nodes never wait.
 	Intake Intake
-	// Descriptors, if set, is the process's limit on open files. The port then reserves the last descriptors for the node's own
-	// files, and calls OnCrowded for each connection that arrives in or near that reserve. OnCrowded must not block.
-	Descriptors int
+	// Descriptors, if set, returns the process's current limit on open files, or 0. The port then reserves the last
+	// descriptors for the node's own files, and calls OnCrowded for each connection that arrives in or near that reserve.
+	// OnCrowded must not block.
+	Descriptors func() int
 	OnCrowded   func()
 }
 
@@ -177,7 +178,10 @@ func (p *Port) accept(ctx context.Context) {
 			continue
 		}
 
-		zone := zoneOf(c, p.o.Descriptors)
+		zone := roomy
+		if p.o.Descriptors != nil {
+			zone = zoneOf(c, p.o.Descriptors())
+		}
 		if zone != roomy && p.o.OnCrowded != nil {
 			p.o.OnCrowded()
 		}
@@ -200,7 +204,7 @@ func (p *Port) accept(ctx context.Context) {
 func (p *Port) refuse(c net.Conn) {
 	c.Close()
 	if p.AcceptError() == nil {
-		p.o.Log.Warn("refusing connections to keep descriptors for the node's files; raise LimitNOFILE", "limit", p.o.Descriptors)
+		p.o.Log.Warn("refusing connections to keep descriptors for the node's files; raise LimitNOFILE", "limit", p.o.Descriptors())
 	}
 	p.acceptFailure.Store(&acceptFailure{fmt.Errorf("accept: %w", syscall.EMFILE), time.Now()})
 }

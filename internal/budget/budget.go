@@ -34,6 +34,7 @@ type Limits struct {
 // Budget hands out shares of its Limits. It is safe for concurrent use. A nil Budget stands for Alone.
 type Budget struct {
 	limits Limits
+	live   bool // the limit on open files is read for each use, because prlimit can change it
 	memory *admission.Limiter
 
 	mu        sync.Mutex
@@ -49,7 +50,9 @@ func New(l Limits) *Budget {
 var OfProcess = sync.OnceValue(func() *Budget {
 	l := machineLimits()
 	l.CPU = machineCPU()
-	return New(l)
+	b := New(l)
+	b.live = true
+	return b
 })
 
 // Alone returns a budget for a transfer that has the machine to itself. It does not watch the CPU load.
@@ -71,6 +74,9 @@ func (b *Budget) Cores() int {
 func (b *Budget) Descriptors() int {
 	if b == nil {
 		return 0
+	}
+	if b.live {
+		return descriptorLimit()
 	}
 	return b.limits.Descriptors
 }
