@@ -59,7 +59,7 @@ func routesPage() string {
 func rolesPage() string {
 	var b strings.Builder
 	b.WriteString("# Roles\n\nThese roles are built in. [Access control](../guide/14-access.md#roles) explains how to " +
-		"assign them and how to create others.\n")
+		"assign them, and [Custom roles](access.md#custom-roles) how to create others.\n")
 	for _, role := range rbac.BuiltIns() {
 		fmt.Fprintf(&b, "\n## %s\n\n%s Its id is `%s`.\n\n", role.Name, role.Description, role.ID)
 		list := func(prefix string, actions []string) {

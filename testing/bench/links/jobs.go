@@ -14,20 +14,8 @@ import (
 	"loggia/testing/harness/s3servers"
 )
 
-// The jobs of Loggia, and those of s5cmd.
-const (
-	publishToNode   = "publish to a far node"
-	pullFromNode    = "pull from a far node"
-	replicate       = "replicate from a far node"
-	publishToBucket = "publish to a far bucket"
-	pullFromBucket  = "pull from a far bucket"
-	pullThroughNode = "pull through a node from a far bucket"
-
-	upload   = "upload"
-	download = "download"
-	piped    = "cat piped to pipe"
-	single   = "download on one connection"
-)
+// single is a job of s5cmd that shows the rate of one connection.
+const single = "download on one connection"
 
 const version = "bench/disk/1.0.0"
 
@@ -78,15 +66,15 @@ func (r round) withCluster(ctx context.Context, o clusterlab.Options, jobs func(
 
 func (r round) farNode(ctx context.Context, c *clusterlab.Cluster) error {
 	probe := measure.Probe{Servers: map[string]int{"west": c.Node("west").PID(), "east": c.Node("east").PID()}}
-	if err := r.time(ctx, probe, r.program, publishToNode, c.CLI(ctx, "client", "publish", r.image, version)); err != nil {
+	if err := r.time(ctx, probe, r.program, measure.PublishToNode, c.CLI(ctx, "client", "publish", r.image, version)); err != nil {
 		return err
 	}
 	pull := c.CLI(ctx, "client", "pull", version, "-o", r.copy, "--links=never")
-	if err := r.fetch(ctx, probe, r.program, pullFromNode, pull); err != nil {
+	if err := r.fetch(ctx, probe, r.program, measure.PullFromNode, pull); err != nil {
 		return err
 	}
 	update := c.CLI(ctx, "west", "version", "update", version, "--regions", "west,east", "--wait", "all")
-	if err := r.time(ctx, probe, r.program, replicate, update); err != nil || r.program != current {
+	if err := r.time(ctx, probe, r.program, measure.Replicate, update); err != nil || r.program != current {
 		return err
 	}
 	return r.pipe(ctx, c)
@@ -109,7 +97,7 @@ func (r round) pipe(ctx context.Context, c *clusterlab.Cluster) error {
 	if err := from.Start(); err != nil {
 		return err
 	}
-	err = r.time(ctx, measure.Probe{}, s5cmd, piped, to)
+	err = r.time(ctx, measure.Probe{}, s5cmd, measure.Piped, to)
 	data.Close() // ends the reader if the writer has failed
 	return errors.Join(err, from.Wait())
 }
@@ -132,13 +120,13 @@ func (r round) farBucket(ctx context.Context, c *clusterlab.Cluster) error {
 	pull := func(job, links string) error {
 		return r.fetch(ctx, probe, r.program, job, c.CLI(ctx, "south", "pull", version, "-o", r.copy, "--links="+links))
 	}
-	if err := r.time(ctx, probe, r.program, publishToBucket, c.CLI(ctx, "south", "publish", r.image, version)); err != nil {
+	if err := r.time(ctx, probe, r.program, measure.PublishToBucket, c.CLI(ctx, "south", "publish", r.image, version)); err != nil {
 		return err
 	}
-	if err := pull(pullFromBucket, "always"); err != nil {
+	if err := pull(measure.PullFromBucket, "always"); err != nil {
 		return err
 	}
-	if err := pull(pullThroughNode, "never"); err != nil || r.program != current {
+	if err := pull(measure.PullThroughNode, "never"); err != nil || r.program != current {
 		return err
 	}
 
@@ -146,10 +134,10 @@ func (r round) farBucket(ctx context.Context, c *clusterlab.Cluster) error {
 	cp := func(from, to, connections, partMiB string) *exec.Cmd {
 		return r.s5cmdAt(ctx, c, "south", "south", "cp", "--concurrency", connections, "--part-size", partMiB, from, to)
 	}
-	if err := r.time(ctx, measure.Probe{}, s5cmd, upload, cp(r.image, object, "16", "16")); err != nil {
+	if err := r.time(ctx, measure.Probe{}, s5cmd, measure.Upload, cp(r.image, object, "16", "16")); err != nil {
 		return err
 	}
-	if err := r.fetch(ctx, measure.Probe{}, s5cmd, download, cp(object, r.copy, "16", "16")); err != nil || r.link.tcpBuffer == 0 {
+	if err := r.fetch(ctx, measure.Probe{}, s5cmd, measure.Download, cp(object, r.copy, "16", "16")); err != nil || r.link.tcpBuffer == 0 {
 		return err
 	}
 	return r.fetch(ctx, measure.Probe{}, s5cmd, single, cp(object, r.copy, "1", fmt.Sprint(r.link.mib)))

@@ -15,12 +15,6 @@ const (
 	maxNearMiB      = 256
 )
 
-// jobs lists each job with that of s5cmd which moves the same data.
-var jobs = []struct{ name, peer string }{
-	{publishToNode, upload}, {pullFromNode, download}, {replicate, piped},
-	{publishToBucket, upload}, {pullFromBucket, download}, {pullThroughNode, download},
-}
-
 func seconds(r result) float64    { return r.Cost.Wall.Seconds() }
 func cpuSeconds(r result) float64 { return r.Cost.AllCPU().Seconds() }
 func commandMiB(r result) float64 { return float64(r.Cost.RSS) / (1 << 20) }
@@ -44,8 +38,8 @@ func (b *bench) values(l link, program, job string, number func(result) float64)
 
 // allCPU lists the CPU times of all jobs and repetitions.
 func (b *bench) allCPU(l link, program string) (all []float64) {
-	for _, j := range jobs {
-		all = append(all, b.values(l, program, j.name, cpuSeconds)...)
+	for _, j := range measure.LinkJobs {
+		all = append(all, b.values(l, program, j.Name, cpuSeconds)...)
 	}
 	return all
 }
@@ -58,21 +52,21 @@ func (b *bench) report(l link, verdicts *measure.Verdicts) error {
 	}
 
 	var peak float64
-	for _, j := range jobs {
-		peer := b.spread(l, s5cmd, j.peer, seconds).Median
-		took, tookBefore := b.spread(l, current, j.name, seconds).Median, b.spread(l, release, j.name, seconds).Median
-		used, usedBefore := b.spread(l, current, j.name, cpuSeconds).Median, b.spread(l, release, j.name, cpuSeconds).Median
-		command, node := b.spread(l, current, j.name, commandMiB).Max, b.spread(l, current, j.name, nodeMiB).Max
-		row := []any{j.name, fmt.Sprintf("%.1f", took), fmt.Sprintf("%.2f", took/peer), fmt.Sprintf("%.1f", tookBefore),
+	for _, j := range measure.LinkJobs {
+		peer := b.spread(l, s5cmd, j.Peer, seconds).Median
+		took, tookBefore := b.spread(l, current, j.Name, seconds).Median, b.spread(l, release, j.Name, seconds).Median
+		used, usedBefore := b.spread(l, current, j.Name, cpuSeconds).Median, b.spread(l, release, j.Name, cpuSeconds).Median
+		command, node := b.spread(l, current, j.Name, commandMiB).Max, b.spread(l, current, j.Name, nodeMiB).Max
+		row := []any{j.Name, fmt.Sprintf("%.1f", took), fmt.Sprintf("%.2f", took/peer), fmt.Sprintf("%.1f", tookBefore),
 			fmt.Sprintf("%.2f", tookBefore/peer), fmt.Sprintf("%.2f", used), fmt.Sprintf("%.2f", usedBefore), int(command), int(node)}
 		for _, other := range b.others {
-			row = append(row, fmt.Sprintf("%.1f", b.spread(l, other, j.name, seconds).Median))
+			row = append(row, fmt.Sprintf("%.1f", b.spread(l, other, j.Name, seconds).Median))
 		}
 		table.Row(row...)
 
 		peak = max(peak, command, node)
-		name := l.name + " link, " + j.name
-		times, timesBefore := b.values(l, current, j.name, seconds), b.values(l, release, j.name, seconds)
+		name := l.name + " link, " + j.Name
+		times, timesBefore := b.values(l, current, j.Name, seconds), b.values(l, release, j.Name, seconds)
 		switch {
 		case l.loss > 0:
 			verdicts.OfRelease(name+": time", times, timesBefore, measure.Steady, measure.Seconds)
@@ -81,7 +75,7 @@ func (b *bench) report(l link, verdicts *measure.Verdicts) error {
 			verdicts.Goal(name+": time relative to s5cmd", took/peer, goalOfS5cmd, "")
 		}
 	}
-	for _, job := range []string{upload, download, piped} {
+	for _, job := range []string{measure.Upload, measure.Download, measure.Piped} {
 		table.Row("s5cmd: "+job, fmt.Sprintf("%.1f", b.spread(l, s5cmd, job, seconds).Median))
 	}
 	if l.tcpBuffer > 0 {
