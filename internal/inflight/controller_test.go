@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"loggia/internal/inflight"
-	"loggia/testing/harness/bubble"
 )
 
 var (
@@ -66,16 +65,15 @@ func TestWindowsFollowTheirEffect(t *testing.T) {
 	} {
 		for _, upload := range []bool{false, true} {
 			t.Run(fmt.Sprintf("%s, upload %v", name, upload), func(t *testing.T) {
-				bubble.Test(t, func(t *testing.T) { c.run(t, upload) })
+				m := &machine{path: cmp.Or(c.before, c.path), cores: c.cores, foreign: c.foreign, upload: upload}
+				m.simulate(t, cmp.Or(c.memory, 640<<20), func(t *testing.T) { c.run(t, m) })
 			})
 		}
 	}
 }
 
-func (c scenario) run(t *testing.T, upload bool) {
+func (c scenario) run(t *testing.T, m *machine) {
 	memory := cmp.Or(c.memory, 640<<20)
-	m := &machine{path: cmp.Or(c.before, c.path), cores: c.cores, foreign: c.foreign, upload: upload}
-	m.boot(memory)
 	for range max(1, c.transfers) {
 		m.join(t)
 		m.run(5 * time.Second)
@@ -113,9 +111,8 @@ func (c scenario) run(t *testing.T, upload bool) {
 // Most images take less than a minute, so a window must open within seconds.
 func TestWindowOpensQuickly(t *testing.T) {
 	for upload, want := range map[bool]float64{false: 130e6, true: 110e6} {
-		bubble.Test(t, func(t *testing.T) {
-			m := &machine{path: long, cores: 2, upload: upload}
-			m.boot(640 << 20)
+		m := &machine{path: long, cores: 2, upload: upload}
+		m.simulate(t, 640<<20, func(t *testing.T) {
 			m.join(t)
 			rates, requests := m.measure(10 * time.Second)
 			t.Logf("upload %v: %.0f MB/s with %.1f requests in the first 10 s at 200 ms", upload, rates[0]/1e6, requests[0])
@@ -136,9 +133,8 @@ func TestSlowLinkNarrowsBelowTheFloor(t *testing.T) {
 		"shared":         {path{rtt: ms, rate: 250e3, tcpWindow: 4 << 20}, 1},
 		"per connection": {path{rtt: 200 * ms, rate: 125e6, tcpWindow: 12 << 10}, inflight.Usual},
 	} {
-		bubble.Test(t, func(t *testing.T) {
-			m := &machine{path: c.path, cores: 64, upload: true}
-			m.boot(640 << 20)
+		m := &machine{path: c.path, cores: 64, upload: true}
+		m.simulate(t, 640<<20, func(t *testing.T) {
 			m.join(t)
 			m.run(6 * time.Minute)
 			link := m.transfers[0].link

@@ -8,6 +8,7 @@ import (
 
 	"loggia/internal/budget"
 	"loggia/internal/inflight"
+	"loggia/testing/harness/bubble"
 )
 
 const (
@@ -78,10 +79,13 @@ func (m *machine) Watch() func() float64 {
 
 const requestMemory = 2 << 20
 
-// boot gives the machine a budget with that much memory.
-func (m *machine) boot(memory int64) {
-	m.budget = budget.New(budget.Limits{Memory: memory, Cores: m.cores, CPU: m})
-	m.random = rand.New(rand.NewPCG(1, 2))
+// simulate gives the machine a budget with that much memory, and runs a test in virtual time.
+func (m *machine) simulate(t *testing.T, memory int64, test func(*testing.T)) {
+	bubble.Test(t, func(t *testing.T) {
+		m.budget = budget.New(budget.Limits{Memory: memory, Cores: m.cores, CPU: m})
+		m.random = rand.New(rand.NewPCG(1, 2))
+		test(t)
+	})
 }
 
 func (m *machine) join(t *testing.T) {
