@@ -33,8 +33,8 @@ func (o Options) Validate() error {
 // defaultRequests allows 512 MiB in flight with packs of 8 MiB, far above any link's bandwidth-delay product.
 const defaultRequests = 64
 
-// usualWrites is how many packs one upload or replication has open at first.
-const usualWrites = 5
+// usualWrites is how many packs one upload or replication sends at once at first, while it fills another.
+const usualWrites = 4
 
 // Limiter enforces joint limits on the stores that share it. It allows Options.Requests at once, and fewer after the
 // store has refused requests or let them time out. Reads and writes have separate windows, so that a caller with an open

@@ -13,8 +13,9 @@ const (
 	minUsefulShare  = 0.7
 	minUsefulFloors = 1.25
 
-	// busyIdle is the idle share of the cores below which a window narrows, by at most 10% in each round.
-	busyIdle = 0.05
+	// busyIdle is the idle share of the cores below which a window narrows, by at most 12% in each round. From an idle share
+	// of 28% on, it may double.
+	busyIdle = 0.03
 
 	// Each request beyond the floor needs every connection to carry ratePerExtra bytes per second, or tripBytesPerExtra in
 	// each round trip. Transfers that compete for a link see the same rate, so they stop at the same window instead of
@@ -140,7 +141,7 @@ func (c *controller) justified(floor, useful float64, m measurement, latency tim
 }
 
 // growth returns the share by which a window may change in one round, given the idle share of the cores.
-func growth(idle float64) float64 { return min(gain-1, 2*(idle-busyIdle)) }
+func growth(idle float64) float64 { return min(gain-1, 4*(idle-busyIdle)) }
 
 // follow widens the window to wanted at once, and narrows it after hold. forCPU is how many requests the idle
 // cores allow it to add, or a negative number if they are busy.

@@ -43,7 +43,7 @@ func TestWindowsFollowTheirEffect(t *testing.T) {
 		"near, 16 cores":             {path: nearPath, cores: 16, rate: 1100, requests: 36},
 		"near, 64 cores":             {path: nearPath, cores: 64, rate: 1100, requests: 36},
 		"near, busy cores":           {path: nearPath, cores: 16, foreign: 1, rate: 90, requests: 4},
-		"40 ms, 2 cores":             {path: cloud, cores: 2, rate: 180, requests: 8},
+		"40 ms, 2 cores":             {path: cloud, cores: 2, rate: 180, requests: 10},
 		"40 ms, 16 cores":            {path: cloud, cores: 16, rate: 1100, requests: 48},
 		"40 ms, busy cores":          {path: cloud, cores: 64, foreign: 1, rate: 90, requests: 4},
 		"200 ms, 2 cores":            {path: long, cores: 2, rate: 170, requests: 24},

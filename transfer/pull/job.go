@@ -44,14 +44,21 @@ func (w *wanted) place(at int64) {
 
 func newJob(limit int64) *job { return &job{limit: limit} }
 
-// jobLimit returns the size at which a job is full. Jobs are larger while direct reads work. Such a job takes several
-// requests anyway, and fewer job boundaries let more adjacent frames share a request. A wide window needs more jobs.
+// jobLimit returns the size at which a job is full.
+//
+// Jobs are larger while direct reads from a near store work. Such a job takes several requests anyway, and fewer job
+// boundaries let more adjacent frames share a request. On a long link, jobs shrink toward the end, so that the pull does
+// not wait for a few connections while the others are idle.
 func (p *puller) jobLimit() int64 {
-	direct := p.o.Direct != nil && (p.direct.Load() > 0 || p.wire.Load() == 0)
-	if direct && !p.widened() {
+	limit := sourceLimit(p.wire.Load(), p.fetched.Load())
+	switch distant := p.link.Distant(); {
+	case distant && p.widened():
+		left := p.root.Data - p.progress().Done()
+		return max(limit/4, min(limit, left/int64(2*p.window.Size())))
+	case !distant && p.direct.Load() > 0:
 		return jobDirect
 	}
-	return sourceLimit(p.wire.Load(), p.fetched.Load())
+	return limit
 }
 
 // sourceLimit returns the uncompressed size of a full request to the source, given the stored and uncompressed bytes
