@@ -25,10 +25,8 @@ func BenchmarkStages(b *testing.B) {
 		b.Fatal(err)
 	}
 	copy(plain, self[len(self)/4:])
-	enc, _ := codec.NewEncoder(1, len(plain)) // both fail only for sizes out of range
-	dec, _ := codec.NewDecoder(1)
+	enc, _ := codec.NewEncoder(1, len(plain)) // it fails only for sizes out of range
 	defer enc.Close()
-	defer dec.Close()
 	stored, _, err := frame.Encode(nil, plain, enc)
 	if err != nil {
 		b.Fatal(err)
@@ -53,7 +51,7 @@ func BenchmarkStages(b *testing.B) {
 			return err
 		}},
 		{"decompress", func() error {
-			_, err := p.decode(stored, dec)
+			_, err := p.decode(stored)
 			return err
 		}},
 		{"hash", func() error {

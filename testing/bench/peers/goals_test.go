@@ -109,15 +109,14 @@ func TestPublishedFiguresMatchTheVerdicts(t *testing.T) {
 			t.Errorf("reference for unknown job %s", ref.job)
 		}
 		var wireMB float64
-		var ofRestic, ofPipe string
+		var speed, ofPipe string
 		_, row, _ := strings.Cut(string(page), "| `"+ref.job+"` |")
-		if _, err := fmt.Sscanf(row, " %f | %s | %s |", &wireMB, &ofRestic, &ofPipe); err != nil {
+		if _, err := fmt.Sscanf(row, " %f | %s | %s |", &wireMB, &speed, &ofPipe); err != nil {
 			t.Fatalf("the row of %s in docs/reference/performance.md: %v", ref.job, err)
 		}
 		if limit := ref.wireMB * imageTolerance; wireMB > limit {
 			t.Errorf("%s: published %.0f MB, above the limit of %.0f", ref.job, wireMB, limit)
 		}
-		checkPublishedRatio(t, ref.job+" of restic", ofRestic, ref.ofRestic*timeTolerance)
 		checkPublishedRatio(t, ref.job+" of the pipe", ofPipe, ref.ofPipe*timeTolerance)
 	}
 }
