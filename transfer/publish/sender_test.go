@@ -3,7 +3,6 @@ package publish
 import (
 	"context"
 	"errors"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -67,7 +66,6 @@ func (n *distantNode) count(by int) {
 
 func TestBatchesFollowTheLinkWithinMemory(t *testing.T) {
 	const ms = time.Millisecond
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(2))
 	for name, c := range map[string]struct {
 		rtt, perBatch time.Duration
 		inFlight      int
@@ -82,7 +80,8 @@ func TestBatchesFollowTheLinkWithinMemory(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			bubble.Test(t, func(t *testing.T) {
 				pool := buffer.NewSpare(c.spare).NewPool(32 << 20)
-				r, err := newRun(&memory{make([]byte, 512)}, Options{Pool: pool, Workers: 1, InFlight: c.inFlight, TempDir: t.TempDir()})
+				o := Options{Pool: pool, Workers: 1, InFlight: c.inFlight, TempDir: t.TempDir(), Budget: budget.New(budget.Limits{Cores: 2})}
+				r, err := newRun(&memory{make([]byte, 512)}, o)
 				if err != nil {
 					t.Fatal(err)
 				}
