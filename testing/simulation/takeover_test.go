@@ -92,6 +92,36 @@ func restoreAnyAge(t *testing.T, seed uint64) {
 	})
 }
 
+// TestTakeoverAfterADrain restores a backup from before a drain, and collects garbage before the takeover, which must not
+// take the moved versions for deleted ones.
+func TestTakeoverAfterADrain(t *testing.T) {
+	seed := seeded.Seed(t)
+	bubble.Test(t, func(t *testing.T) {
+		<-time.After(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC)))
+		s := &sim{rand: rand.New(rand.NewPCG(seed, 2)), model: model{}, sessions: map[sessionKey]*session{}}
+		s.cluster = found(t, seed, nodes...)
+		defer s.disconnect()
+		s.createTenants()
+		from, to, _ := s.prepareDrain()
+		backup, saved := s.takeBackup(), maps.Clone(s.model)
+		s.awaitDrain(from, to)
+		<-time.After(time.Minute) // the catalogs catch up
+
+		s.loseAllNodes(backup, saved, node.Restore)
+		s.must(s.operator, "turn GC on", func(ctx context.Context, c *session) error { return c.SwitchCollection(ctx, false) })
+		for range 3 {
+			<-time.After(time.Minute)
+			s.must(s.operator, "accept unexplained garbage", func(ctx context.Context, c *session) error {
+				_, err := c.Collect(ctx, v1.CollectRequest{Region: to, Accept: true})
+				return err
+			})
+			<-time.After(sweepTime)
+		}
+		s.takeOver()
+		s.audit()
+	})
+}
+
 // liveHistory runs random operations, and returns the backups that it has taken on the way. Each history ends with a
 // change of every kind that a restore can lose, so that each backup lacks them.
 func (s *sim) liveHistory() (backups [][]byte) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"loggia/api/resource"
 	"loggia/blobstore"
 	"loggia/blobstore/memory"
 	"loggia/fsm/command"
@@ -28,6 +29,7 @@ type harness struct {
 	*ct.Cluster
 	objects *memory.Store
 	store   *faults.Store
+	remote  *resource.Evidence // what the node in region a reports; nil if it does not answer
 }
 
 func (h *harness) Store(gallery.StoreID) (blobstore.Store, bool) { return h.store, true }
@@ -127,7 +129,9 @@ func (h *harness) settle(want string) {
 }
 
 func (h *harness) retire(domain gallery.Domain) error {
-	return New(Options{State: h.Machine}).Retire(h.T.Context(), h.View(), gallery.RepositoryKey{Store: ct.Store(2), Slot: 1, Domain: domain}, h.store)
+	c := New(Options{Self: ct.Node(1), State: h.Machine, Reads: h, Stores: h, Peers: h,
+		Nodes: ct.Liveness(func(gallery.NodeID) bool { return true })})
+	return c.Retire(h.T.Context(), h.View(), gallery.RepositoryKey{Store: ct.Store(2), Slot: 1, Domain: domain}, h.store)
 }
 
 func TestCatalogFollowsTheState(t *testing.T) {

@@ -29,6 +29,8 @@ type verdict struct {
 	// unknown lists, for each domain, the entries of versions whose data the cluster state does not account for.
 	// Garbage collection would delete that data, so it must not run in these domains.
 	unknown map[gallery.Domain][]catalog.Key
+	// moves has the entries which show that a version has left another store, and the version of each.
+	moves map[catalog.Key]v1.LaterChange
 	// laterKeys has the wrapped keys that the cluster can adopt.
 	laterKeys map[gallery.Domain]*catalog.DataKey
 }
@@ -72,6 +74,7 @@ func newJudge(r reading, out *verdict) *judge {
 		}
 	}
 	out.unknown = map[gallery.Domain][]catalog.Key{}
+	out.moves = map[catalog.Key]v1.LaterChange{}
 	out.laterKeys = map[gallery.Domain]*catalog.DataKey{}
 	return j
 }
@@ -121,6 +124,9 @@ func (j *judge) report(rec record, f resource.Finding) {
 	f.Index = rec.key.Index
 	j.findings = append(j.findings, f)
 	j.keep[rec.key] = j.keep[rec.key] || !f.Agrees
+	if f.Agrees && f.Kind == v1.LaterDeletion {
+		j.moves[rec.key] = f.LaterChange
+	}
 }
 
 // protect stops garbage collection in the domains of a version that the cluster does not know.

@@ -304,7 +304,30 @@ func TestLostEntryIsNoCertainDeletion(t *testing.T) {
 	})
 }
 
-// Version 2 came to this store after the backup, so the restored state has it only in region a.
+// restoreBeforeReplica restores a state that has version 2 only in region a. This store has a later entry of it, which
+// names some holders.
+func (h *recovered) restoreBeforeReplica(holders ...gallery.StoreID) {
+	h.publish(1)
+	h.Do(ct.Completion(h.OpenUpload("a", 1<<20), ct.Disk(2), digest.Of([]byte("2"))))
+	h.Do(&command.VersionPut{Version: ct.Version(2, "a")})
+	backup := h.backup()
+	h.AddDisk(9)
+	<-time.After(maxLag)
+	h.stop()
+	for subject, w := range derive(h.View(), ct.Store(1)).entries {
+		key := catalog.Key{Subject: subject, Position: positionOf(h.View()), Sum: w.sum}
+		entry := w.entry(h.View())
+		entry.Time = time.Now()
+		if entry.Version != nil {
+			entry.Version.Disks[0].Stores = holders
+		}
+		object, err := catalog.Encode(key, entry, nil)
+		h.Must(err)
+		h.Must(h.objects.Put(h.T.Context(), key.String(), object))
+	}
+	h.restoreStopped(backup)
+}
+
 func TestEntryOfALaterReplicaStaysUntilItsVersionIsWithdrawn(t *testing.T) {
 	for name, withdraw := range map[string]func(*recovered){
 		"revoked":   func(h *recovered) { h.revoke(2) },
@@ -312,26 +335,43 @@ func TestEntryOfALaterReplicaStaysUntilItsVersionIsWithdrawn(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			afterRestore(t, func(t *testing.T, h *recovered) {
-				h.publish(1)
-				h.Do(ct.Completion(h.OpenUpload("a", 1<<20), ct.Disk(2), digest.Of([]byte("2"))))
-				h.Do(&command.VersionPut{Version: ct.Version(2, "a")})
-				backup := h.backup()
-				h.AddDisk(9)
-				<-time.After(maxLag)
-				h.stop()
-				for subject, w := range derive(h.View(), ct.Store(1)).entries {
-					key := catalog.Key{Subject: subject, Position: positionOf(h.View()), Sum: w.sum}
-					entry := w.entry(h.View())
-					entry.Time = time.Now()
-					object, err := catalog.Encode(key, entry, nil)
-					h.Must(err)
-					h.Must(h.objects.Put(t.Context(), key.String(), object))
-				}
-				h.restoreStopped(backup)
+				h.restoreBeforeReplica(ct.Store(1), ct.Store(2))
 				h.lists("")
 				h.expect("1 2")
 
 				withdraw(h)
+				h.settle("1")
+			})
+		})
+	}
+}
+
+func TestGarbageCollectionKeepsTheEntryThatExplainsAMove(t *testing.T) {
+	deletion := resource.Finding{
+		LaterChange: v1.LaterChange{Kind: v1.LaterDeletion, Subscription: string(ct.Subscription), Name: "g/i/0.0.2"},
+		Holders:     []gallery.StoreID{ct.Store(1)},
+	}
+	for name, c := range map[string]struct {
+		remote *resource.Evidence
+		kept   bool
+	}{
+		"the other store reports a deletion": {&resource.Evidence{Findings: []resource.Finding{deletion}}, true},
+		"the other store is not read":        {nil, true},
+		"the other store reports nothing":    {&resource.Evidence{}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			afterRestore(t, func(t *testing.T, h *recovered) {
+				h.Do(&command.StoresServed{Node: ct.Node(100), Stores: []gallery.StoreID{ct.Store(1)}})
+				h.remote = c.remote
+				h.restoreBeforeReplica(ct.Store(2))
+				if c.kept {
+					if err := h.retire(plain); !errors.Is(err, errExplainsMove) {
+						t.Fatalf("got %v", err)
+					}
+					h.settle("1 2")
+					h.dismiss()
+				}
+				h.Must(h.retire(plain))
 				h.settle("1")
 			})
 		})
@@ -392,9 +432,11 @@ func TestStoresCorrectEachOther(t *testing.T) {
 	}
 }
 
-// The harness has no node in region a.
 func (h *harness) StoreEvidence(context.Context, gallery.NodeID, gallery.StoreID) (resource.Evidence, error) {
-	return resource.Evidence{}, gallery.ErrUnavailable
+	if h.remote == nil {
+		return resource.Evidence{}, gallery.ErrUnavailable
+	}
+	return *h.remote, nil
 }
 
 func (h *harness) AdoptKey(context.Context, gallery.NodeID, gallery.StoreID, gallery.Domain) error {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	v1 "loggia/api/v1"
 	"loggia/blobstore"
 	"loggia/fsm/state"
 	"loggia/gallery"
@@ -55,7 +56,7 @@ func (c *Controller) GiveUp(ctx context.Context, v *state.View, repo gallery.Rep
 
 // Retire deletes the catalog entries of the versions that a store no longer holds. Garbage collection calls it before
 // it deletes data of a repository, so that no entry outlives its data (D14). Retire needs no free space in the store.
-// It returns ErrLaterVersions in the same cases as CheckKnown.
+// It returns ErrLaterVersions in the same cases as CheckKnown, and errExplainsMove if a takeover still needs an entry.
 func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.RepositoryKey, s blobstore.Store) error {
 	cluster := v.Cluster()
 	if cluster.Version < feature.StoreCatalogs {
@@ -79,6 +80,10 @@ func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.Rep
 		stays := isChange || kept && k.Domain != repo.Domain
 		return k.Kind != catalog.KindVersion || held || stays || k.Compare(position) > 0
 	})
+	if err := c.checkMoves(ctx, found, unwanted); err != nil {
+		return err
+	}
+
 	earlier, current := splitByGeneration(unwanted, cluster.Generation)
 	if len(earlier) > 0 {
 		defer c.Verify(repo.Store) // so that the worker lists the catalog again
@@ -87,6 +92,37 @@ func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.Rep
 		return err
 	}
 	return deleteAll(ctx, s, current)
+}
+
+var errExplainsMove = errors.New("the catalog shows that a version has only moved after the recovered state")
+
+// checkMoves returns errExplainsMove if one of some entries shows that a version has left another store, and that store
+// reports it as deleted or cannot be read. Without the entry, a takeover would revoke the version.
+func (c *Controller) checkMoves(ctx context.Context, found *verdict, keys []catalog.Key) error {
+	var moved []v1.LaterChange
+	for _, k := range keys {
+		if version, ok := found.moves[k]; ok {
+			moved = append(moved, version)
+		}
+	}
+	if len(moved) == 0 {
+		return nil
+	}
+
+	list, err := c.LaterChanges(ctx)
+	if err != nil {
+		return err
+	}
+	for _, version := range moved {
+		if _, listed := slices.BinarySearchFunc(list.Value, version, compareChanges); listed || list.More > 0 {
+			return fmt.Errorf("%w; run loggia operator takeover --apply first", errExplainsMove)
+		}
+	}
+	if len(list.Unread) > 0 {
+		return fmt.Errorf("%w, and store %s was not read; start its node or remove it, and run loggia operator takeover",
+			errExplainsMove, list.Unread[0].Store)
+	}
+	return nil
 }
 
 // splitByGeneration separates the entries of earlier generations from the others. For a deleted version, the earlier
