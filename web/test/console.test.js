@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { createServer } from 'node:http';
 import {
-  check, cluster, command, createDisk, createUser, dialog, follow, heading, HOSTILE, logIn, open, page, press, row, see, step, story, submit,
-  table,
+  check, cluster, command, createDisk, createUser, dialog, follow, heading, HOSTILE, logIn, open, page, press, row, see, seeProblem, step, story,
+  submit, table,
 } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
@@ -245,7 +245,7 @@ story('console', () => cluster.start('--premium', '--imports-allow', mirrorURL()
   step('a failed import is a problem on the overview', async () => {
     await cluster.api('PUT', '/galleries/ci/images/nightly/versions/2.0.0', { imports: [{ lun: -1, uri: `${mirrorURL()}/disk.raw` }] });
     await open('/');
-    await see('could not be imported');
+    await seeProblem('could not be imported');
     await follow('ci/nightly/2.0.0');
     await see('The import failed');
     await check('failed-import');

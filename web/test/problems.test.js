@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { check, cluster, createDisk, createUser, follow, gone, logIn, open, page, row, see, step, story, table } from './story.js';
 
 const IMAGE = '/galleries/prod/images/debian';
+const LOW_SPACE = /: ok, .* free/; // depends on the disk of the machine that runs the test
 const problems = () => page.getByRole('region', { name: 'Problems', exact: true });
 const effects = (within = problems()) => within.getByRole('group', { name: 'Problems that follow from it' }).first();
 
@@ -30,7 +31,7 @@ story('a stopped region', () => cluster.start(), () => {
     await see('2 of 3 voters are alive', effects());
     await see('2 versions with an unavailable replica in asia/main', effects(effects()));
     await see('it has no readable replica', effects(effects()));
-    assert.equal(await problems().locator('> .notice').count(), 1);
+    assert.equal(await problems().locator('> .notice', { hasNotText: LOW_SPACE }).count(), 1);
     assert.doesNotMatch(await problems().innerText(), /loggia (members|status)|with errors/);
     await check('outage-overview');
     await follow('asia/main', problems());

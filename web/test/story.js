@@ -23,6 +23,15 @@ export const tick = (name) => dialog().getByRole('checkbox', { name }).check();
 export const command = () => dialog().locator('.copyable code').first().textContent();
 export const check = async (name) => faults.push(...await inspect(page, name));
 
+/** Waits for a problem, and unfolds the list if necessary. On a nearly full disk, each store has a problem that comes first. */
+export async function seeProblem(text) {
+  const problems = page.getByRole('region', { name: 'Problems', exact: true });
+  const problem = problems.getByText(text).first();
+  await problem.waitFor({ state: 'attached' });
+  if (!await problem.isVisible()) await problems.locator('> details > summary').click();
+  await problem.waitFor();
+}
+
 export async function fill(fields) {
   await dialog().waitFor();
   for (const [label, value] of Object.entries(fields)) await dialog().getByLabel(label).first().fill(value);
