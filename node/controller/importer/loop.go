@@ -201,7 +201,7 @@ func (l *Loop) mine(v *state.View, id gallery.ImportID) bool {
 	}
 	h := fnv.New32a()
 	_, _ = h.Write([]byte(id)) // never fails
-	return len(nodes) == 0 || nodes[int(h.Sum32())%len(nodes)] == l.o.Self
+	return len(nodes) == 0 || nodes[h.Sum32()%uint32(len(nodes))] == l.o.Self
 }
 
 func hasCompleteReplica(v *state.View, disk gallery.DiskID, region gallery.RegionName) bool {
