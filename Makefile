@@ -147,8 +147,8 @@ test: ## quick tests: need only Go and Git, no root; each test's time is in bin/
 
 test-repeat: ## the quick tests many times with new seeds, to find flaky ones (ROUNDS=20 PROCESS_ROUNDS=5 QUICK_TESTS=./...)
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport
-	@set -o pipefail; env -u LOGGIA_IMAGES GO=$(GO) scripts/test-repeat.sh $(QUICK_JOBS) '$(QUICK_TESTS)' $(TEST_FLAGS) -parallel $(QUICK_JOBS) 2>&1 | \
-		$(BIN)/testreport
+	@set -o pipefail; env -u LOGGIA_IMAGES GO=$(GO) scripts/test-repeat.sh $(QUICK_JOBS) '$(QUICK_TESTS)' \
+		-test.timeout 20m -test.parallel $(QUICK_JOBS) 2>&1 | $(BIN)/testreport
 
 cover: ## statement coverage of the quick tests per shipped package; fails below 75%
 	@$(GO) build -o $(BIN)/testreport ./scripts/testreport

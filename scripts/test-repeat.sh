@@ -2,7 +2,7 @@
 # Runs the quick tests several times, without Go's test cache and with new random seeds. It prints the events of go test -json,
 # from which scripts/testreport finds the tests that do not always give the same result.
 #
-#   test-repeat.sh JOBS 'PACKAGE...' [FLAG...]
+#   test-repeat.sh JOBS 'PACKAGE...' [FLAG OF A TEST PROGRAM...]
 #
 # ROUNDS (20) applies to the packages that cannot start another program, and PROCESS_ROUNDS (5) to the slower ones that can.
 # Every second round shares each CPU with a busy loop, because some tests fail only on a slow machine.
@@ -31,7 +31,24 @@ stop_loops() {
   ((${#loops[@]} == 0)) || kill "${loops[@]}"
   loops=()
 }
-trap stop_loops EXIT
+export work
+work=$(mktemp -d)
+trap 'stop_loops; rm -rf "$work"' EXIT
+
+# run_package PACKAGE [FLAG...] runs a package's tests in its folder, and keeps the events in a file so that lines stay whole.
+# It links the test program only in the first round, because linking takes about as long as a round.
+run_package() {
+  local package=$1 program=$work/${1//\//_}.test
+  shift
+  if [[ ! -e $program ]]; then
+    "$go" list -f '{{.Dir}}' "$package" >"$program.dir" && "$go" test -c -vet=off -ldflags=-s -o "$program" "$package" || return 1
+  fi
+  cd "$(<"$program.dir")" || return 1
+  "$go" tool test2json -t -p "$package" "$program" -test.v=test2json -test.paniconexit0 "$@" >"$program.json" 2>&1 || return 1
+}
+export -f run_package
+export go
+"$go" list -export -test "${packages[@]}" >/dev/null # compiles what the programs share, so that they do not each compile it
 
 status=0
 for ((round = 1; round <= rounds || round <= process_rounds; round++)); do
@@ -49,7 +66,8 @@ for ((round = 1; round <= rounds || round <= process_rounds; round++)); do
     start_loops
   fi
   echo "round $round: ${#selected[@]} packages$load"
-  "$go" test -count=1 -p "$jobs" "$@" "${selected[@]}" || status=1
+  printf '%s\n' "${selected[@]}" | xargs -P "$jobs" -I PACKAGE bash -c 'run_package "$@"' - PACKAGE "$@" || status=1
   stop_loops
+  find "$work" -name '*.json' -exec cat {} \; -delete
 done
 exit "$status"

@@ -31,7 +31,7 @@ func TestRepeatedRuns(t *testing.T) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(script, "2", "./...", "-json", "-vet=off")
+	cmd := exec.Command(script, "2", "./...", "-test.timeout", "1m")
 	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), "GOFLAGS=-trimpath", "CGO_ENABLED=0", "ROUNDS=2", "PROCESS_ROUNDS=1", "LOGGIA_SUITE_SEED=1")
 	events, err := cmd.CombinedOutput()
