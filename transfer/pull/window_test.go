@@ -103,11 +103,12 @@ func TestPullsShareOneBudget(t *testing.T) {
 	g := scaledRig(t, 2<<20, 4<<20)
 	var pulls errgroup.Group
 	for i := range 6 {
+		source := newNode(g.g, g.d)
 		pulls.Go(func() error {
 			o := g.options()
 			o.Budget = process
 			o.Out += strings.Repeat("+", i)
-			_, err := Run(t.Context(), newNode(g.g, g.d), o)
+			_, err := Run(t.Context(), source, o)
 			return err
 		})
 	}
