@@ -147,6 +147,7 @@ func (e *evidence) summarize(r reading) *catalog.Recovery {
 		return &out
 	}
 	out.Inherited = e.headKey.Generation
+	out.Included = includedUntil(out, r)
 
 	// Look for dropped versions only if the head is newer than the recovered state. A head with the same time as that
 	// state may be slightly older, and lack the newest version for that reason.
@@ -174,6 +175,24 @@ func (e *evidence) summarize(r reading) *catalog.Recovery {
 	}
 	out.Dropped = dropped[:min(len(dropped), catalog.MaxDropped)]
 	return &out
+}
+
+// includedUntil returns Recovery.Included after the cluster's last recovery. A backup that is older than those restored
+// before lowers the times.
+func includedUntil(before catalog.Recovery, r reading) map[uint64]time.Time {
+	cluster := r.view.Cluster()
+	included := map[uint64]time.Time{}
+	for _, k := range r.listed {
+		until, recorded := before.Included[k.Generation]
+		switch {
+		case k.Generation >= cluster.Generation:
+		case k.Generation >= before.Inherited, recorded && cluster.Recovered.Before(until):
+			included[k.Generation] = cluster.Recovered.UTC()
+		case recorded:
+			included[k.Generation] = until
+		}
+	}
+	return included
 }
 
 func ancestorsOf(cluster *gallery.Cluster) (generations []uint64) {

@@ -465,3 +465,15 @@ func TestNewerBackupAfterOneThatWasTooOld(t *testing.T) {
 		h.lists("version:4 channel:other>1")
 	})
 }
+
+// The entry is two generations old, but each recovered state had the version.
+func TestVersionDeletedAfterASecondRestoreIsNotImportedAgain(t *testing.T) {
+	afterRestore(t, func(t *testing.T, h *recovered) {
+		h.restoreBeforeReplica(ct.Store(1), ct.Store(2))
+		h.AddDisk(10)
+		h.restore(h.backup())
+		h.remove(2)
+		h.restart()
+		h.lists("version:2?")
+	})
+}

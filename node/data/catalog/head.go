@@ -39,6 +39,9 @@ type Recovery struct {
 	Last Position `json:"last,omitzero"`
 	// Inherited is the generation of the earlier catalog. It had itself kept any entries of generations below that.
 	Inherited uint64 `json:"inherited,omitempty"`
+	// Included has a time for each earlier generation with entries in the store. All states that were recovered since
+	// that generation include its history up to that time.
+	Included map[uint64]time.Time `json:"included,omitempty"`
 	// Kept is the KeptSum of the entries of earlier generations that stay in the store, and KeptCount is their number.
 	Kept      Hash `json:"kept"`
 	KeptCount int  `json:"keptCount,omitempty"`
