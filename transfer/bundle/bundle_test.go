@@ -16,6 +16,7 @@ import (
 
 	"loggia/internal/digest"
 	"loggia/transfer/chunk"
+	"loggia/transfer/delta"
 	"loggia/transfer/frame"
 	"loggia/transfer/publish"
 	"loggia/transfer/pull"
@@ -285,6 +286,48 @@ func TestDiskNeedsItsBase(t *testing.T) {
 	}
 }
 
+// withBaseLength adds change to the length that the first delta of a bundle states for its first base chunk.
+func withBaseLength(bundle []byte, change int) []byte {
+	const deltaHeaderSize = 12
+	bundle = bytes.Clone(bundle)
+	length := bundle[bytes.Index(bundle, []byte("LgDl"))+deltaHeaderSize+digest.Size:]
+	binary.LittleEndian.PutUint32(length, binary.LittleEndian.Uint32(length)+uint32(change))
+	return reseal(bundle)
+}
+
+func TestWrongLengthOfABaseChunkBlamesTheBundle(t *testing.T) {
+	s, old := newScratch(t), noise(1, 300<<10)
+	disk := local(t, s, patched(old))
+	for name, base := range map[string]*Source{"local": local(t, s, old), "remote": remote(t, s, old)} {
+		bundle := write(t, Input{disk, base})
+		for _, change := range []int{-1000, -1, 1, 1000} {
+			_, err := open(t.Context(), s, withBaseLength(bundle, change), true, 0, disk.Root(), base)
+			if !errors.Is(err, ErrCorrupt) || strings.Contains(err.Error(), delta.ErrBase.Error()) {
+				t.Errorf("%s base, length changed by %d: %v", name, change, err)
+			}
+		}
+	}
+}
+
+func TestFaultOfTheBaseDoesNotBlameTheBundle(t *testing.T) {
+	ctx, s, old := t.Context(), newScratch(t), noise(1, 30<<10)
+	file, disk := local(t, s, old), local(t, s, patched(old))
+	bundle := write(t, Input{disk, file})
+	from, root := served(t, s, old)
+	old[1000]++
+
+	for name, base := range map[string]*Source{
+		"changed file":   file,
+		"damaged frames": must(s.Remote(ctx, tampering{from, func(b []byte) []byte { b[0]++; return b }}, root)),
+		"dropped frames": must(s.Remote(ctx, tampering{from, func([]byte) []byte { return nil }}, root)),
+	} {
+		_, err := open(ctx, s, bundle, true, 0, disk.Root(), base)
+		if !errors.Is(err, delta.ErrBase) || errors.Is(err, ErrCorrupt) {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
 func TestLimits(t *testing.T) {
 	header := func(disks uint16, description uint32) []byte {
 		return binary.LittleEndian.AppendUint32(binary.LittleEndian.AppendUint16([]byte("LgBn\x01\x00"), disks), description)
@@ -381,6 +424,7 @@ func FuzzReader(f *testing.F) {
 	bundle, disk, _ := small(f, newScratch(f))
 	f.Add(bundle, true)
 	f.Add(bundle[:len(bundle)/2], false)
+	f.Add(withBaseLength(bundle, -1), true)
 	dir, old := f.TempDir(), noise(1, 30<<10)
 	f.Fuzz(func(t *testing.T, data []byte, asFile bool) {
 		s := must(NewScratch(dir))

@@ -108,7 +108,9 @@ func (d *Disk) decoder(ctx context.Context) decodeFunc {
 		switch {
 		case err == nil:
 			return split(bytes.Clone(plain), refs), nil
-		case ctx.Err() != nil, errors.Is(err, delta.ErrBase) && !errors.Is(err, errAbsent):
+		case errors.Is(err, errAbsent):
+			return nil, corrupt("a delta refers to a chunk that is not part of the base")
+		case ctx.Err() != nil, errors.Is(err, delta.ErrBase):
 			return nil, err
 		}
 		return nil, corrupt("%v", err)

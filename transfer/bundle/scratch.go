@@ -93,6 +93,28 @@ func (t table) get(id chunk.ID) (offset int64, ok bool, err error) {
 	return int64(value), ok, err
 }
 
+// refTable maps chunks to offsets. It finds a chunk only if both its id and its length match.
+type refTable struct{ table table }
+
+func (s *Scratch) newRefTable() refTable { return refTable{s.newTable()} }
+
+// key mixes the length into the id. The factor is odd, so that different lengths give different keys, and random, so
+// that a wrong id in a bundle cannot cancel out a wrong length.
+func (t refTable) key(ref chunk.Ref) chunk.ID {
+	factor := t.table.mask | 1
+	word := ref.ID[8:16]
+	binary.LittleEndian.PutUint64(word, binary.LittleEndian.Uint64(word)^uint64(ref.Length)*factor)
+	return ref.ID
+}
+
+func (t refTable) add(ref chunk.Ref, offset int64) (bool, error) {
+	return t.table.add(t.key(ref), offset)
+}
+
+func (t refTable) get(ref chunk.Ref) (offset int64, ok bool, err error) {
+	return t.table.get(t.key(ref))
+}
+
 type cacheKey struct {
 	owner    any
 	position int64

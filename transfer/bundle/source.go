@@ -24,7 +24,7 @@ const chunkingMemory = 32 << 20
 type Source struct {
 	root    manifest.Root
 	records *records // its manifest, and the frames fetched from remote
-	offsets table    // offset of each chunk's first use in the disk
+	offsets refTable // offset of each chunk's first use in the disk
 
 	// Exactly one of remote and local is set, and supplies the chunks.
 	remote pull.Source
@@ -38,7 +38,7 @@ func (s *Scratch) Remote(ctx context.Context, from pull.Source, root chunk.ID) (
 		return nil, err
 	}
 	defer tree.Close()
-	src := &Source{records: s.newRecords(nil), offsets: s.newTable(), remote: from}
+	src := &Source{records: s.newRecords(nil), offsets: s.newRefTable(), remote: from}
 	nodes := nodeStream{tree, src.records}
 	if src.root, err = manifest.Open(ctx, nodes, root); err == nil {
 		err = src.index(ctx, nodes)
@@ -51,7 +51,7 @@ func (s *Scratch) Remote(ctx context.Context, from pull.Source, root chunk.ID) (
 
 // Local chunks a local disk to compute its manifest. The caller must check that Root is the one that it expects.
 func (s *Scratch) Local(ctx context.Context, disk publish.Source) (*Source, error) {
-	src := &Source{records: s.newRecords(nil), offsets: s.newTable(), local: disk}
+	src := &Source{records: s.newRecords(nil), offsets: s.newRefTable(), local: disk}
 	result, err := publish.Root(ctx, disk,
 		publish.Options{Pool: buffer.New(chunkingMemory), TempDir: s.dir, Nodes: src.records.putNode})
 	if err != nil {
@@ -66,7 +66,7 @@ func (s *Source) Root() chunk.ID { return s.root.ID() }
 
 func (s *Source) index(ctx context.Context, nodes manifest.Getter) error {
 	return eachChunk(ctx, nodes, s.root, func(ref chunk.Ref, offset int64) error {
-		_, err := s.offsets.add(ref.ID, offset)
+		_, err := s.offsets.add(ref, offset)
 		return err
 	})
 }
@@ -106,10 +106,10 @@ func (s nodeStream) Node(ctx context.Context, id chunk.ID) ([]byte, error) {
 	return node, s.keep.putNode(ctx, id, node)
 }
 
-// locate returns the offset of a chunk in the disk, or errAbsent.
+// locate returns the offset of a chunk in the disk. It returns errAbsent if no chunk has that id and that length.
 func (s *Source) locate(ref chunk.Ref) (int64, error) {
-	offset, ok, err := s.offsets.get(ref.ID)
-	if err == nil && (!ok || offset+int64(ref.Length) > s.root.Length) {
+	offset, ok, err := s.offsets.get(ref)
+	if err == nil && !ok {
 		err = fmt.Errorf("chunk %s is %w", ref.ID.Short(), errAbsent)
 	}
 	return offset, err
@@ -137,12 +137,24 @@ func (s *Source) ReadChunks(ctx context.Context, refs []chunk.Ref, dst []byte) e
 	}
 	for _, ref := range refs {
 		data, err := s.records.chunk(ref, s.decodeFetched)
+		if errors.Is(err, errAbsent) {
+			return s.explainAbsent(ref)
+		}
 		if err != nil {
 			return err
 		}
 		dst = dst[copy(dst, data):]
 	}
 	return nil
+}
+
+// explainAbsent returns the error for a chunk that the fetched frames lack. The remote source is at fault if the disk's
+// manifest lists the chunk. Otherwise the request was wrong, and the error is errAbsent.
+func (s *Source) explainAbsent(ref chunk.Ref) error {
+	if _, err := s.locate(ref); err != nil {
+		return err
+	}
+	return fmt.Errorf("%w: the source left out chunk %s", pull.ErrVerification, ref.ID.Short())
 }
 
 // readOnce is like ReadChunks, but does not keep the fetched frames in the Scratch. refs must not repeat a chunk.

@@ -230,7 +230,7 @@ func (in Input) plan(ctx context.Context, emit func(*batch) error) (err error) {
 // isNew reports whether this is the first use of a chunk that the base lacks.
 func (in Input) isNew(ref chunk.Ref, offset int64) (bool, error) {
 	if in.Base != nil {
-		if _, ok, err := in.Base.offsets.get(ref.ID); ok || err != nil {
+		if _, ok, err := in.Base.offsets.get(ref); ok || err != nil {
 			return false, err
 		}
 	}
