@@ -23,6 +23,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/journal"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/trust"
@@ -196,7 +197,7 @@ func serveNBD(ctx context.Context, ui *output.Printer, cl *client.Client, n []st
 	missed, waited := disk.Misses()
 	log.Info("stopped", "fetched_bytes", disk.Fetched(), "missed_reads", missed, "waited", waited.Round(time.Millisecond))
 	if o.record {
-		return hint.save(ctx, disk)
+		return exit.Shutdown(hint.save(ctx, disk))
 	}
 	return nil
 }

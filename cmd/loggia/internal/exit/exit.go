@@ -90,11 +90,12 @@ func Code(err error) int {
 
 // AfterSignal returns the error that a command exits with, given its context and the error that it returned. Once a
 // signal has canceled ctx, any failure, such as that of a request, counts as an interruption. Only the failure of an
-// application's script keeps its own exit code.
+// application's script and an error from Shutdown keep their own exit codes.
 func AfterSignal(ctx context.Context, err error) error {
 	_, isScript := errors.AsType[*appinstall.ScriptError](err)
+	_, isShutdown := errors.AsType[shutdownError](err)
 	switch {
-	case err == nil || ctx.Err() == nil || isScript:
+	case err == nil || ctx.Err() == nil || isScript || isShutdown:
 		return err
 	case errors.As(err, new(Interruption)):
 		return Interruption(err.Error())
@@ -105,6 +106,19 @@ func AfterSignal(ctx context.Context, err error) error {
 	}
 	return Interruption("interrupted: " + err.Error())
 }
+
+// Shutdown marks the result of the last steps of a command that normally runs until it gets a signal. The signal started
+// those steps and did not interrupt them, so their failure keeps its exit code. Shutdown returns nil if err is nil.
+func Shutdown(err error) error {
+	if err == nil {
+		return nil
+	}
+	return shutdownError{err}
+}
+
+type shutdownError struct{ error }
+
+func (e shutdownError) Unwrap() error { return e.error }
 
 // Interruption is the error of a wait that the user ended. It has the exit code of a canceled context.
 type Interruption string

@@ -10,6 +10,7 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/describe"
+	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/workflow/dev"
@@ -54,7 +55,9 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
 		defer env.BecomeDaemon(cmd)()
 		o.Log = env.UI.Err
-		return dev.Run(cmd.Context(), o, func(cluster dev.Cluster) error {
+		started := false
+		err := dev.Run(cmd.Context(), o, func(cluster dev.Cluster) error {
+			started = true
 			if err := printEnvironment(env.UI, cluster, envFile); err != nil {
 				return err
 			}
@@ -66,6 +69,10 @@ State is kept in --data and reused on the next run. Without --data, it is delete
 			printConsoleLink(cmd.Context(), env.UI, cluster)
 			return nil
 		})
+		if started {
+			return exit.Shutdown(err)
+		}
+		return err
 	}
 	return cmd
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"loggia/cmd/loggia/internal/cli"
+	"loggia/cmd/loggia/internal/exit"
 	"loggia/cmd/loggia/internal/input"
 	"loggia/cmd/loggia/internal/interrupt"
 	"loggia/cmd/loggia/internal/journal"
@@ -112,7 +113,7 @@ func serve(ctx context.Context, version string, load func() (config.Options, err
 		case <-ctx.Done():
 			log.Info("stopping: transferring leadership and releasing claims")
 			notifySystemd("STOPPING=1", log)
-			return n.Stop()
+			return exit.Shutdown(n.Stop())
 		case err := <-n.Fatal():
 			// The state on disk may differ from what the node has acknowledged, so exit without writing more.
 			return fmt.Errorf("the node stopped after a fatal error: %w", err)
