@@ -42,6 +42,7 @@ func TestQEMUSectors(t *testing.T) {
 	}{
 		{"panic and fallback", noRoot + "\x01", prompt, "", 0, "restarted after a kernel panic"},
 		{"panic at every start", noRoot + "\x01", noRoot + "\x01", "", 9, "the kernel panicked"},
+		{"endless restarts", "\x01", "\x01", "", 9, "the guest keeps restarting"},
 		{"panic without a restart", noRoot, "", "", 9, "the kernel panicked"},
 		{"timer panic", timer, timer, "", 1, "could not test: this machine may be at fault"},
 		{"automatic login", "\r\nlocalhost login: core (automatic login)\r\n", "", "", 0, "a login prompt"},

@@ -131,13 +131,15 @@ func (unreadable) ReadCached([]byte, int64) bool             { return false }
 func (unreadable) Read(context.Context, []byte, int64) error { return errors.New("bad chunk") }
 
 func TestRun(t *testing.T) {
+	const offAfterRestart = "the guest powered off; saw no address from DHCP and no login prompt, SSH, RDP or end of cloud-init " +
+		"since the last restart"
 	q := qemu{program: filepath.Join(fakeqemu.Install(t), "qemu-system-x86_64"), kvm: true}
 	guest := func(steps ...string) nbd.Export { return LocalDisk{bytes.NewReader(fakeqemu.Disk(steps...))} }
 	for want, disk := range map[string]nbd.Export{
 		"saw an address from DHCP and a login prompt":      guest("crash -accel kvm", "dhcp", "print a login: "),
 		"saw an address from DHCP and a response from SSH": guest("crash -accel kvm", "dhcp", "ssh"),
 		"the guest powered off":                            guest("event SHUTDOWN", "event STOP"),
-		"the guest keeps restarting":                       guest(slices.Repeat([]string{"event RESET"}, maxResets)...),
+		offAfterRestart:                                    guest("event RESET", "event SHUTDOWN", "event STOP"),
 		"error: QEMU failed: crashed":                      guest("crash"),
 		"error: QEMU failed: it paused":                    guest("event STOP"),
 		"error: QEMU cannot store":                         guest("event BLOCK_IO_ERROR", "event STOP"),

@@ -11,6 +11,10 @@ import (
 const (
 	maxResets = 10 // a first boot may restart, and the BIOS resets twice for each restart
 	maxPanics = 3  // a boot loader may fall back after a panic, and again after the restart of a first boot
+
+	// resetInterval is the shortest time between two resets that count. On a busy host, QEMU can report a single restart
+	// as a burst of many resets.
+	resetInterval = time.Second
 )
 
 // evidence collects what is seen of a guest in one run of QEMU. It is the writer of the serial console, and safe for
@@ -26,6 +30,7 @@ type evidence struct {
 	failure   string // final
 	osRan     bool   // in any boot
 	resets    int
+	lastReset time.Time // the last one that counted
 	panics    int
 	hostPanic string // the line of a panic that the host may have caused
 	crashed   bool   // see kernelCrash
@@ -226,7 +231,10 @@ func (e *evidence) sawReset() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.endLine()
-	e.resets++
+	if time.Since(e.lastReset) >= resetInterval {
+		e.resets++
+		e.lastReset = time.Now()
+	}
 	if e.resets >= maxResets {
 		e.fail(restarting)
 	}

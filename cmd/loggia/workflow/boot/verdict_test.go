@@ -92,6 +92,10 @@ func TestBoots(t *testing.T) {
 		{"panic after the prompt", Options{}, []string{"lease", prompt + noRoot}, "^the kernel panicked", early},
 		{"panic at every start", Options{}, slices.Repeat([]string{noRoot, "restart", "2s"}, 5),
 			"^the kernel panicked", 5 * time.Second},
+		{"one restart with a burst of resets", Options{}, append(slices.Repeat([]string{"restart"}, 50), "3s", "lease", prompt),
+			byPrompt, early},
+		{"endless restarts", Options{}, slices.Repeat([]string{"restart", "restart", "1s"}, 50),
+			"^the guest keeps restarting", 10 * time.Second},
 
 		{"lease of the initramfs", Options{}, []string{"lease", "2s", "link down", prompt},
 			"but no answer at the address", limit},
