@@ -1,10 +1,15 @@
 package diskuse
 
 import (
+	"errors"
+	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
+	"syscall"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -82,4 +87,71 @@ func TestOpenFiles(t *testing.T) {
 	expect(t, namesake, "", false)
 	open(t, image, os.O_RDWR) // as if a script had passed it on
 	expect(t, image, "", false)
+}
+
+func TestLocksOfOtherPrograms(t *testing.T) {
+	image := newImage(t)
+	f := open(t, image, os.O_RDWR)
+	lockWholeFile := func(kind int16) {
+		if err := unix.FcntlFlock(f.Fd(), unix.F_OFD_SETLK, &unix.Flock_t{Type: kind}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	lockWholeFile(unix.F_RDLCK) // this covers the bytes that QEMU locks, but it is not QEMU's lock
+	expect(t, image, "", false)
+	lockWholeFile(unix.F_WRLCK)
+	expect(t, image, "locked for writing by another program", true)
+}
+
+// Mounting needs root, so the test describes a disk whose partition has the device number of a mount that always exists.
+func TestMountedPartitionOccupiesItsDisk(t *testing.T) {
+	disk := filepath.Join(t.TempDir(), "testdisk")
+	describe := func(name, value string) {
+		path := filepath.Join(disk, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(value+"\n"), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	describe("dev", "4095:0")
+	describe("testdisk1/partition", "1")
+	describe("testdisk1/dev", "4095:1")
+	if uses := mounts(disk); len(uses) > 0 {
+		t.Errorf("a disk without mounts is %s", uses)
+	}
+
+	var proc unix.Stat_t
+	if err := unix.Stat("/proc", &proc); err != nil {
+		t.Fatal(err)
+	}
+	describe("testdisk2/partition", "2")
+	describe("testdisk2/dev", fmt.Sprintf("%d:%d", unix.Major(uint64(proc.Dev)), unix.Minor(uint64(proc.Dev))))
+	if uses := mounts(disk); !slices.Contains(uses, Use{By: "mounted at /proc", Writes: true, Exclusive: true}) {
+		t.Errorf("got %+v, want the mount of the second partition", uses)
+	}
+}
+
+// deviceNode describes a block device, which only root can create.
+type deviceNode struct {
+	fs.FileInfo
+	stat syscall.Stat_t
+}
+
+func (deviceNode) Mode() fs.FileMode { return fs.ModeDevice }
+func (d deviceNode) Sys() any        { return &d.stat }
+
+// A container has its own node for a device of the host.
+func TestNodesOfOneDeviceAreTheSameDisk(t *testing.T) {
+	disk := target{info: deviceNode{stat: syscall.Stat_t{Ino: 1, Rdev: 0x801}}}
+	if !disk.is(deviceNode{stat: syscall.Stat_t{Ino: 2, Rdev: 0x801}}) {
+		t.Error("a second node of the device counts as another disk")
+	}
+	if disk.is(deviceNode{stat: syscall.Stat_t{Ino: 1, Rdev: 0x802}}) {
+		t.Error("another device counts as the same disk")
+	}
+}
+
+func TestFileHasNoSectorSize(t *testing.T) {
+	if size := SectorSize(open(t, newImage(t), os.O_RDONLY)); size != 0 {
+		t.Errorf("got sectors of %d bytes", size)
+	}
 }
