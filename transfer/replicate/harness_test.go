@@ -242,3 +242,15 @@ func check(t testing.TB, w *fixture, out *repository.Writer) {
 		t.Fatal("the target holds another disk")
 	}
 }
+
+// downloadSize returns the bytes of frames that an empty region downloads for a disk. That is less than d.Stored if
+// the disk repeats data, because d.Stored counts a frame once for each span that lists it.
+func downloadSize(t testing.TB, from *servetest.Region, d intake.Result) int64 {
+	t.Helper()
+	empty := servetest.New(t, servetest.Memory())
+	h := newRegionSource("a", from, empty)
+	if _, err := copyTo(t, empty, d, Identity{}, nil, h); err != nil {
+		t.Fatal(err)
+	}
+	return h.stored.Load()
+}

@@ -145,18 +145,22 @@ func TestTargetErrorsAreNotBlamedOnSources(t *testing.T) {
 }
 
 // The next lease adopts the durable packs of an interrupted run, and downloads only the rest.
-func TestResume(t *testing.T) {
+func TestResume(t *testing.T) { bubble.Test(t, resumeAfterCrashes) }
+
+func resumeAfterCrashes(t *testing.T) {
 	w := newFixture(t, scale.Of(32<<20, 64<<20))
+	needed := downloadSize(t, w.from, w.v2)
 	var adopt []uint64
 	total := int64(0)
 	const crashes = 4
 	for range crashes {
 		ctx, cancel := context.WithCancel(t.Context())
 		var left atomic.Int64
-		left.Store(w.r.Int64N(w.v2.Stored / crashes))
+		left.Store(w.r.Int64N(needed / crashes))
 		h := newRegionSource("a", w.from, w.to)
 		dying := altered(h, func(_ int, stored []byte, refs []chunk.Ref, pass pass) error {
 			if left.Add(-int64(len(stored))) < 0 {
+				time.Sleep(time.Millisecond) // in virtual time, so that the earlier frames are stored however busy the machine is
 				cancel()
 				return ctx.Err()
 			}
@@ -167,7 +171,7 @@ func TestResume(t *testing.T) {
 		o := optionsFor(t, w.to, w.v2, &progressChecker{t: t}, dying)
 		o.Streams = 1
 		if err := Run(ctx, NewTarget(v, out), o); !errors.Is(err, context.Canceled) {
-			t.Fatal(err)
+			t.Fatalf("the copy was not interrupted: %v", err)
 		}
 		if err := out.Flush(t.Context()); err != nil { // so that only the frames in flight are lost
 			t.Fatal(err)
@@ -183,8 +187,8 @@ func TestResume(t *testing.T) {
 	}
 	w.to.Check(w.v2, w.d2)
 	total += h.stored.Load()
-	again := total - w.v2.Stored
-	t.Logf("%d bytes sent for %d stored: %d again for each of %d ends", total, w.v2.Stored, again/crashes, crashes)
+	again := total - needed
+	t.Logf("%d bytes sent for %d needed: %d again for each of %d ends", total, needed, again/crashes, crashes)
 	if again > crashes<<20 {
 		t.Errorf("%d bytes were sent again", again)
 	}

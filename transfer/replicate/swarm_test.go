@@ -319,7 +319,7 @@ func TestARegionDiesAndOneJoins(t *testing.T) {
 		dying, joining := s.sites[2], s.sites[4]
 		s.sites = s.sites[:4]
 		live := []*site{s.sites[1], s.sites[3]}
-		half := time.Duration(float64(s.v.Stored) / swarmRate / 2 * float64(time.Second))
+		half := time.Duration(float64(downloadSize(t, s.sites[0].Region, s.v)) / swarmRate / 2 * float64(time.Second))
 		var work sync.WaitGroup
 		work.Go(func() {
 			ctx, cancel := context.WithTimeout(t.Context(), half)
@@ -339,8 +339,8 @@ func TestARegionDiesAndOneJoins(t *testing.T) {
 		live = append(live, joining)
 		sent, took := s.figures(live...)
 		t.Logf("origin sent %.2f copies, all was done after %.2f of a copy's time", sent, took)
-		// Pieces that only the dead region had must be sent again, and the new region starts late. Over 7 seeds this gave
-		// 1.25 to 1.38 copies and a relative duration of 1.69 to 2.00.
+		// Pieces that only the dead region had must be sent again, and the new region starts late. Over 15 seeds this gave
+		// 1.12 to 1.36 copies and a relative duration of 1.64 to 2.03.
 		if sent > 1.6 || took > 2.5 {
 			t.Errorf("want at most 1.6 and 2.5")
 		}
