@@ -162,7 +162,7 @@ func TestTwoNodes(t *testing.T) {
 		worker.signal(t, syscall.SIGCONT)
 		for name, u := range map[string]user{"one": s.at("b"), "two": b2} { // the resumed node responds only after it has caught up
 			out := filepath.Join(dir, name)
-			u.ok(t, "pull", "g/paused/1.0.0", "-o", out)
+			u.okOnceAvailable(t, "pull", "g/paused/1.0.0", "-o", out)
 			same(t, out, file)
 		}
 		now := replicas(read[v1.VersionStatus](t, s.user, "status", "g/paused/1.0.0"), "b")
@@ -192,6 +192,23 @@ func TestTwoNodes(t *testing.T) {
 		out := filepath.Join(dir, "big.out")
 		other.ok(t, "pull", "g/big/1.0.0", "-o", out)
 		same(t, out, file)
+	})
+}
+
+// okOnceAvailable is ok for a node that has just resumed. Such a node first works through the connections that arrived
+// during its pause, so on a busy machine a client may time out. Any other failure, such as an outdated answer, ends the test.
+func (u user) okOnceAvailable(t *testing.T, args ...string) {
+	t.Helper()
+	const unavailable = 8
+	eventually(t, "the resumed node to respond", func() error {
+		r := u.run(t, args...)
+		if r.code == unavailable && strings.Contains(r.err, "TLS handshake") {
+			return errors.New(r.err)
+		}
+		if r.code != 0 {
+			t.Fatalf("%s: exit %d\n%s%s", r.name(), r.code, r.out, r.err)
+		}
+		return nil
 	})
 }
 
