@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-release=${LOGGIA_RELEASE:-c412509a} # 0.7.0
+release=${LOGGIA_RELEASE:-2db24aa6} # 0.8.0
 commit=$(git rev-parse --quiet --verify "$release^{commit}") || {
   echo "release $release is not in this checkout: use a full clone, or run git fetch --unshallow" >&2
   exit 1

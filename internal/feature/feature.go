@@ -131,10 +131,15 @@ const (
 	RepositoryRemoval = 15 // the empty repositories of a deleted encryption set are removed, and lease histories with their store
 )
 
-// Cluster version 16.
+// Cluster version 16, release 0.8.0.
 const (
 	RecoveryLineage   = 16 // a recovery records the last index of the state that it continues from
 	EvidenceDismissal = 16 // an operator can dismiss the changes that a recovery has lost and a store's catalog still shows
 	CreateRevoked     = 16 // one entry can create a version and revoke it
 	RevivingUploads   = 16 // an upload repairs a disk of its target version that has no complete replica
+)
+
+// Cluster version 17.
+const (
+	HistoryMarks = 17 // the state identifies its history, and the heads of catalogs prove from which one they were written
 )
