@@ -40,6 +40,7 @@ import (
 	"loggia/node/discovery"
 	"loggia/node/fleet"
 	"loggia/node/health"
+	"loggia/node/links"
 	"loggia/node/member"
 	"loggia/node/raftclient"
 	"loggia/node/recovery"
@@ -76,6 +77,7 @@ type Node struct {
 
 	directory *discovery.Directory
 	peers     *peer.Client
+	links     *links.Table
 	roster    member.Roster
 	proposer  *raftclient.Proposer
 	clock     *steady.Clock // cluster time, which timestamps Raft entries
@@ -283,6 +285,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 	}
 	n.life.onStop("port", func(context.Context) error { return n.port.Close() })
 	n.polls = longpoll.NewPool(n.port.Addr(), n.intake, n.logger("port"))
+	n.links = links.New(n.id.Node, &n.roster)
 	n.peers = peer.NewClient(n.dialPeer)
 	n.directory = n.newDirectory()
 	n.peers.Log(n.logger("sources"))
