@@ -39,6 +39,8 @@ type Rule struct {
 	Count    int    // number of failing calls from then on; 0 means all
 
 	Delay time.Duration // applied first; interrupted by the context
+	// Thaw ends the Delay early when it is closed, also for calls that are waiting.
+	Thaw <-chan struct{}
 	// Err is returned instead of the result. With Late, the call takes effect first, as if the response were lost.
 	Err  error
 	Late bool
@@ -121,6 +123,7 @@ func (s *Store) rule(ctx context.Context, op Op, key string) (Rule, error) {
 		defer timer.Stop()
 		select {
 		case <-timer.C:
+		case <-r.Thaw:
 		case <-ctx.Done():
 			return r, fmt.Errorf("%s %s: %w", op, key, ctx.Err())
 		}

@@ -17,6 +17,7 @@ type pipe struct {
 	net     *Network
 	link    link
 	way     [2]string // sender and receiver
+	dialed  [2]string // the host that opened the stream, and its peer
 	stalled bool      // see Shape.Burst
 	sent    time.Time // when the last segment has left, at Shape.Rate
 	segs    []segment // in the order of their arrival
@@ -115,6 +116,9 @@ func (p *pipe) readLocked(b []byte) (n int, again time.Time, err error) {
 	if since, cut := p.net.cuts[p.link]; cut && first.at.After(since) {
 		return 0, again, nil
 	}
+	if f := p.net.filters[p.dialed]; f.DropStreams && first.at.After(f.since) {
+		return 0, again, nil
+	}
 	if first.at.After(time.Now()) {
 		return 0, first.at, nil
 	}
@@ -164,8 +168,8 @@ func connect(n *Network, l link, from, to address) (*conn, *conn) {
 	if a != string(from) {
 		a, b = b, a
 	}
-	there := &pipe{net: n, link: l, way: [2]string{a, b}, changed: make(chan struct{})}
-	back := &pipe{net: n, link: l, way: [2]string{b, a}, changed: make(chan struct{})}
+	there := &pipe{net: n, link: l, way: [2]string{a, b}, dialed: [2]string{a, b}, changed: make(chan struct{})}
+	back := &pipe{net: n, link: l, way: [2]string{b, a}, dialed: there.dialed, changed: make(chan struct{})}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.pipes[there], n.pipes[back] = true, true

@@ -112,7 +112,7 @@ func (h *Host) dial(ctx context.Context, addr string) (net.Conn, error) {
 		if err := sleep(ctx, h.net.nextDelay(l)); err != nil {
 			return nil, err
 		}
-		for h.net.cut(l) {
+		for h.net.cut(l) || h.net.filter(h.name, name).DropStreams {
 			if err := sleep(ctx, handshakeRetry); err != nil {
 				return nil, err
 			}
@@ -125,7 +125,7 @@ func (h *Host) dial(ctx context.Context, addr string) (net.Conn, error) {
 	peer.mu.Lock()
 	to := peer.ports[port]
 	peer.mu.Unlock()
-	if to == nil {
+	if to == nil || h.net.filter(h.name, name).RejectStreams {
 		return nil, syscall.ECONNREFUSED
 	}
 	mine, theirs := connect(h.net, l, address(h.name), address(addr))
@@ -171,7 +171,7 @@ func (h *Host) Send(addr string, data []byte) {
 	name, port, err := net.SplitHostPort(addr)
 	peer := h.net.host(name)
 	l := between(h.name, name)
-	if err != nil || peer == nil || h.net.drops(l) {
+	if err != nil || peer == nil || h.net.drops(l) || h.net.filter(h.name, name).DropDatagrams {
 		return
 	}
 	p := Packet{From: h.name, Data: append([]byte(nil), data...)}

@@ -21,6 +21,8 @@ type Network struct {
 	pipes  map[*pipe]bool
 	loss   float64
 	shapes map[[2]string]Shape // by sender and receiver
+
+	filters map[[2]string]activeFilter // by the host that dials or sends, and its peer
 }
 
 // link is a pair of host names, in sorted order.
@@ -35,7 +37,8 @@ func between(a, b string) link {
 
 // New returns a network whose links have the given round-trip time, with 10% jitter determined by the seed.
 func New(seed uint64, rtt time.Duration) *Network {
-	return &Network{delay: rtt / 2, rand: rand.New(rand.NewPCG(seed, 0)), hosts: map[string]*Host{}, cuts: map[link]time.Time{}, pipes: map[*pipe]bool{}, shapes: map[[2]string]Shape{}}
+	return &Network{delay: rtt / 2, rand: rand.New(rand.NewPCG(seed, 0)), hosts: map[string]*Host{}, cuts: map[link]time.Time{},
+		pipes: map[*pipe]bool{}, shapes: map[[2]string]Shape{}, filters: map[[2]string]activeFilter{}}
 }
 
 // Host adds a host.
