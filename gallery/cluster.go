@@ -69,6 +69,9 @@ const (
 // Valid reports whether s is a known role.
 func (s Seat) Valid() bool { return s == SeatVoter || s == SeatStandby || s == SeatWitness }
 
+// Votes reports whether a node with this role should be a Raft voter.
+func (s Seat) Votes() bool { return s == SeatVoter || s == SeatWitness }
+
 // Node is one daemon of a region.
 type Node struct {
 	ID            NodeID     `cbor:"1,keyasint"`
@@ -85,6 +88,9 @@ type Node struct {
 
 	Health NodeHealth `cbor:"10,keyasint,omitzero" json:"-" since:"11"`
 }
+
+// IsWitness reports whether the node only votes: it has no store, and should not stay the leader. A nil node is none.
+func (n *Node) IsWitness() bool { return n != nil && n.Seat == SeatWitness }
 
 // AccessToken is a static bearer token. Only the hash of its secret is stored.
 type AccessToken struct {

@@ -42,6 +42,11 @@ func (c *Client) HoldExpiry(ctx context.Context, reason string) error {
 	return c.do(ctx, call{method: post, path: "/v1/expiry/hold", in: v1.HoldExpiryRequest{Reason: reason}})
 }
 
+// DueExpiry returns what retention and expiry would remove now if expiry were not held.
+func (c *Client) DueExpiry(ctx context.Context) (v1.DueExpiry, error) {
+	return fetch[v1.DueExpiry](ctx, c, "/v1/expiry/due", nil)
+}
+
 // ResumeExpiry releases the hold and sets cluster time to the leader's clock, which must agree with now.
 func (c *Client) ResumeExpiry(ctx context.Context, now time.Time) error {
 	return c.do(ctx, call{method: post, path: "/v1/expiry/resume", in: v1.ResumeExpiryRequest{Now: now}})

@@ -8,7 +8,7 @@ type Member struct {
 	Region  string    `json:"region"`
 	Zone    string    `json:"zone,omitempty"`
 	Address string    `json:"address"` // host:port of its TLS port
-	Seat    string    `json:"seat"`    // voter, standby
+	Seat    string    `json:"seat"`    // voter, standby, witness
 	Leader  bool      `json:"leader"`
 	Alive   string    `json:"gossip"` // alive, dead or unknown: a hint
 	Version string    `json:"version"`
@@ -33,7 +33,7 @@ type PromoteRequest struct {
 type JoinTokenRequest struct {
 	Region string `json:"region"`
 	Zone   string `json:"zone,omitempty"`
-	Seat   string `json:"seat"`                                 // voter, standby
+	Seat   string `json:"seat"`                                 // voter, standby, witness
 	TTL    string `json:"ttl,omitempty" omitted:"for 24 hours"` // Go duration, default 24h
 }
 

@@ -152,6 +152,7 @@ type Region struct {
 	Check      *RegionCheck      `json:"check,omitempty"`      // absent until a scheduled scrub has first started
 
 	Restricted bool `json:"restricted,omitempty"` // subscriptions need approval to store data here
+	Witness    bool `json:"witness,omitempty"`    // it has only witnesses, so it stores no images
 }
 
 // Store is one bucket or directory of a region.

@@ -37,6 +37,24 @@ type ResumeExpiryRequest struct {
 	Now time.Time `json:"now"` // the caller's time; the leader's clock must be within 5 minutes of it
 }
 
+// DueExpiry is what retention and expiry remove next, unless expiry is held.
+type DueExpiry struct {
+	Held     bool         `json:"held"`
+	Versions []DueVersion `json:"versions"`
+	Uploads  int          `json:"uploads"` // expired uploads whose data nothing uses
+	Tokens   int          `json:"tokens"`  // access and join tokens that expired long ago
+	Events   int          `json:"events"`  // of the activity log
+}
+
+// DueVersion is a version that a retention policy or the end of its soft deletion affects.
+type DueVersion struct {
+	Subscription string `json:"subscription"`
+	Name         string `json:"name"`   // GALLERY/DEFINITION/VERSION
+	Action       string `json:"action"` // delete, soft-delete, shrink or purge
+	Reason       string `json:"reason"`
+	Blocked      bool   `json:"blocked,omitempty"` // the action waits until the cause in Reason ends
+}
+
 // DeletedVersion is a soft-deleted version, which can be restored until it expires.
 type DeletedVersion struct {
 	Name      string    `json:"name"`

@@ -34,6 +34,8 @@ type Machine struct {
 	state  *state.State
 	hashes *hashes
 	fatal  *command.FatalError // once set, no further entry is applied
+
+	lastUserChange uint64
 }
 
 // New returns a machine with an empty state.
@@ -49,6 +51,14 @@ func (m *Machine) Watched() (*state.View, *state.Watch) { return m.View().Watche
 func (m *Machine) Applied() (index, term uint64) {
 	meta := m.View().Meta()
 	return meta.Index, meta.Term
+}
+
+// LastUserChange returns the index of the last command.UserCommand that succeeded. Reports of nodes and hosts do not
+// count. It is not part of the state, so after Restore it is the snapshot's index, which is an upper bound.
+func (m *Machine) LastUserChange() uint64 {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	return m.lastUserChange
 }
 
 // WaitApplied blocks until the applied index is at least index, or ctx ends. Pass only the index of a command: other
@@ -124,6 +134,9 @@ func (m *Machine) Apply(index, term uint64, data []byte) any {
 	after := st.View()
 	m.mu.Lock()
 	m.hashes.record(before, after)
+	if _, ok := e.Body.(command.UserCommand); ok && r.Err == nil {
+		m.lastUserChange = index
+	}
 	m.mu.Unlock()
 	return r
 }
@@ -166,6 +179,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	old := m.state
 	m.state = next
 	m.fatal = nil
+	m.lastUserChange = next.View().Index()
 	m.hashes = &hashes{recent: []hashPoint{{next.View().Index(), next.View().Hash()}}}
 	m.mu.Unlock()
 	old.Abandon()

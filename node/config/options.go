@@ -32,6 +32,7 @@ type Options struct {
 	Gossip    Gossip   `yaml:"gossip"`
 	Cluster   Cluster  `yaml:"cluster"`
 	Stores    []Store  `yaml:"stores"`
+	Witness   bool     `yaml:"witness"` // the node only votes: it has no stores, and passes the leadership on
 	Memory    Memory   `yaml:"memory"`
 	API       API      `yaml:"api"`
 	Imports   Imports  `yaml:"imports"`
@@ -355,6 +356,9 @@ func (o *Options) Validate() error {
 		bad("checks", "quick must be at least 1s, period must be 0 or at least quick, and no value may be negative")
 	}
 
+	if o.Witness && len(o.Stores) > 0 {
+		bad("witness", "a witness has no store; remove either this setting or the stores")
+	}
 	names := map[string]bool{}
 	for i := range o.Stores {
 		field := fmt.Sprintf("stores[%d]", i)
