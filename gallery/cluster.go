@@ -41,6 +41,8 @@ type Cluster struct {
 	// Dismissed lists the stores for which an operator has chosen to discard the changes that the last recovery lost.
 	// Their catalog entries from before the recovery are no longer reported as changes.
 	Dismissed []StoreID `cbor:"22,keyasint,omitempty" since:"16"`
+	// Marks lists the start of each Raft term that had a command, oldest first and up to MaxHistoryMarks.
+	Marks []HistoryMark `cbor:"30,keyasint,omitempty" json:"-" since:"17"`
 }
 
 // Ancestor is an earlier generation of a cluster. The recovered state has that generation's Raft entries up to Index, and
@@ -49,6 +51,17 @@ type Ancestor struct {
 	Generation uint64 `cbor:"1,keyasint"`
 	Index      uint64 `cbor:"2,keyasint"`
 }
+
+// HistoryMark records where a leader began to write. A cluster that returns to earlier files uses its indexes and terms
+// a second time, but not the nanosecond at which a term began. The marks therefore identify a history.
+type HistoryMark struct {
+	Index uint64    `cbor:"1,keyasint" json:"index"` // of the last command before the term
+	Time  time.Time `cbor:"2,keyasint" json:"time"`  // of the state at Index
+	Began time.Time `cbor:"3,keyasint" json:"began"` // the timestamp of the term's first command
+}
+
+// MaxHistoryMarks limits Cluster.Marks.
+const MaxHistoryMarks = 256
 
 // MaxLineage limits Cluster.Lineage.
 const MaxLineage = 64

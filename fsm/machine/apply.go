@@ -48,6 +48,7 @@ func byKind(subjects ...[]apply.Handler) map[command.Kind]apply.Handler {
 func applyEntry(st *state.State, archive Archive, index, term uint64, e command.Envelope) (command.Result, error) {
 	tx := st.Begin(index, term, e.Time)
 	if r, seen, err := previousResult(tx, e); seen || err != nil {
+		cluster.MarkTerm(tx, term, e.Time)
 		return r, commit(tx, err)
 	}
 	r := command.Result{Kind: e.Kind, Index: index}
@@ -65,6 +66,7 @@ func applyEntry(st *state.State, archive Archive, index, term uint64, e command.
 		recordOperation(at)
 	}
 	at.RecordEvent(r.Err)
+	cluster.MarkTerm(at.Tx, term, e.Time)
 	err := sealSegments(at.Tx, archive, lastEvent)
 	if err == nil {
 		err = storeResult(at.Tx, e.RequestID, r)

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"slices"
+	"time"
 
 	"loggia/fsm/state"
 	"loggia/internal/digest"
@@ -20,7 +21,10 @@ const recentHashes = 1024
 type hashPoint struct {
 	index uint64
 	hash  digest.Digest
+	time  time.Time // of the state; only recent points have it
 }
+
+func pointOf(v *state.View) hashPoint { return hashPoint{v.Index(), v.Hash(), v.Meta().Time} }
 
 // hashes keeps the state hashes at multiples of HashInterval and after recent commands. Raft entries that are not
 // commands never reach the machine, so the hash at an index is the one after the last command at or before it.
@@ -33,7 +37,7 @@ type hashes struct {
 
 // record records the hash after an entry, and at the last multiple of HashInterval that the entry reached or skipped.
 func (h *hashes) record(before, after *state.View) {
-	h.recent = append(h.recent[max(0, len(h.recent)+1-recentHashes):], hashPoint{after.Index(), after.Hash()})
+	h.recent = append(h.recent[max(0, len(h.recent)+1-recentHashes):], pointOf(after))
 	if last := (after.Index() - 1) / HashInterval * HashInterval; last > before.Index() {
 		h.put(last, before.Hash())
 	}
@@ -43,7 +47,7 @@ func (h *hashes) record(before, after *state.View) {
 }
 
 func (h *hashes) put(index uint64, hash digest.Digest) {
-	h.ring[h.next] = hashPoint{index, hash}
+	h.ring[h.next] = hashPoint{index: index, hash: hash}
 	h.next = (h.next + 1) % keptHashes
 }
 
@@ -53,14 +57,19 @@ func (h *hashes) at(index uint64) (digest.Digest, bool) {
 			return p.hash, true
 		}
 	}
+	p, ok := h.recentAt(index)
+	return p.hash, ok
+}
+
+func (h *hashes) recentAt(index uint64) (hashPoint, bool) {
 	after := slices.IndexFunc(h.recent, func(p hashPoint) bool { return p.index >= index })
 	switch {
 	case after >= 0 && h.recent[after].index == index:
-		return h.recent[after].hash, true
+		return h.recent[after], true
 	case after > 0:
-		return h.recent[after-1].hash, true
+		return h.recent[after-1], true
 	}
-	return digest.Digest{}, false
+	return hashPoint{}, false
 }
 
 func (h *hashes) latest() (uint64, digest.Digest, bool) {

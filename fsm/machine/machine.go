@@ -91,6 +91,14 @@ func (m *Machine) HashAt(index uint64) (digest.Digest, bool) {
 	return m.hashes.at(index)
 }
 
+// TimeAt returns the state's time at a recent index.
+func (m *Machine) TimeAt(index uint64) (time.Time, bool) {
+	m.mu.RLock()
+	defer m.mu.RUnlock()
+	p, ok := m.hashes.recentAt(index)
+	return p.time, ok
+}
+
 // LatestHash returns the newest multiple of HashInterval that HashAt knows, and its hash.
 func (m *Machine) LatestHash() (index uint64, hash digest.Digest, ok bool) {
 	m.mu.RLock()
@@ -180,7 +188,7 @@ func (m *Machine) Restore(r io.Reader) error {
 	m.state = next
 	m.fatal = nil
 	m.lastUserChange = next.View().Index()
-	m.hashes = &hashes{recent: []hashPoint{{next.View().Index(), next.View().Hash()}}}
+	m.hashes = &hashes{recent: []hashPoint{pointOf(next.View())}}
 	m.mu.Unlock()
 	old.Abandon()
 	return nil

@@ -58,6 +58,7 @@ func clusterInit(e *apply.Entry, c *command.ClusterInit) (*gallery.Cluster, erro
 	row.Recovered = time.Time{}
 	row.ExpiryHold = nil
 	row.Lineage = nil
+	row.Marks = nil
 	row.Dismissed = nil
 	state.Put(e.Tx, &row)
 	if row.Version >= feature.Tenancy {
@@ -122,6 +123,21 @@ func clusterSetGeneration(e *apply.Entry, c *command.ClusterSetGeneration) (*app
 		}
 		return nil
 	})
+}
+
+// MarkTerm adds a history mark if the entry, which has the given term and timestamp, is the first command of its term.
+func MarkTerm(tx *state.Tx, term uint64, began time.Time) {
+	if !apply.Knows(tx.View, feature.HistoryMarks) {
+		return
+	}
+	before := tx.View.Meta()
+	if before.Term == term && len(tx.Cluster().Marks) > 0 {
+		return
+	}
+	row := *tx.Cluster()
+	newest := row.Marks[max(0, len(row.Marks)+1-gallery.MaxHistoryMarks):]
+	row.Marks = append(slices.Clone(newest), gallery.HistoryMark{Index: before.Index, Time: before.Time, Began: began})
+	state.Put(tx, &row)
 }
 
 func evidenceDismiss(e *apply.Entry, c *command.EvidenceDismiss) (*apply.None, error) {
