@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/hashicorp/raft"
+
 	"loggia/internal/atomicfile"
 )
 
@@ -16,7 +18,7 @@ import (
 const fenceFileName = "fenced"
 
 // Fence stops the node through Options.OnFatal and makes every later Open fail with the same reason, which should
-// name the operator's next step. Only a Recovery lifts it.
+// name the operator's next step. A Recovery or LiftFence lifts it.
 func (n *Node) Fence(reason error) { n.stores.fence(reason) }
 
 func (s *stores) fence(reason error) {
@@ -48,10 +50,27 @@ func (s *stores) liftFence() error {
 	if s.dir == "" {
 		return nil
 	}
-	if err := os.Remove(filepath.Join(s.dir, fenceFileName)); !errors.Is(err, fs.ErrNotExist) {
+	return LiftFence(s.dir)
+}
+
+// Fenced reports whether the node with this Options.Dir has been fenced.
+func Fenced(dir string) bool {
+	_, err := os.Stat(filepath.Join(dir, fenceFileName))
+	return err == nil
+}
+
+// LiftFence lets the stopped node with this Options.Dir start again.
+func LiftFence(dir string) error {
+	if err := os.Remove(filepath.Join(dir, fenceFileName)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
+}
+
+// Lacks reports whether this node's log ends before an entry, or has one of another term in its place.
+func (n *Node) Lacks(p Position) bool {
+	var entry raft.Log
+	return p.Index > n.raft.LastIndex() || n.stores.GetLog(p.Index, &entry) == nil && entry.Term != p.Term
 }
 
 // DeleteRange implements raft.LogStore. Raft deletes a prefix that a snapshot covers, or a suffix that conflicts with

@@ -27,8 +27,11 @@ import (
 const (
 	ProtoRaft = "loggia-raft"
 	ProtoPeer = "loggia-peer"
-	protoH1   = "http/1.1"
-	protoH2   = "h2"
+	// ProtoHistory is for nodes that may no longer accept each other's certificates. See Options.ServeHistory.
+	ProtoHistory = "loggia-history"
+
+	protoH1 = "http/1.1"
+	protoH2 = "h2"
 )
 
 // Limits for connections that have not completed the handshake.
@@ -67,6 +70,9 @@ type Options struct {
 	// OnCrowded must not block.
 	Descriptors func() int
 	OnCrowded   func()
+	// ServeHistory, if set, serves a connection of ProtoHistory, and must authenticate the client. The connection counts
+	// as a pending handshake, and is closed when the function returns or its context ends.
+	ServeHistory func(context.Context, *tls.Conn)
 }
 
 // Intake is the admission control for TLS handshakes. It can delay a handshake before its key exchange, or refuse it. A
@@ -96,6 +102,20 @@ func (n Network) dial(ctx context.Context, addr string) (net.Conn, error) {
 		return n.Dial(ctx, addr)
 	}
 	return (&net.Dialer{KeepAliveConfig: keepAlive}).DialContext(ctx, "tcp", addr)
+}
+
+// DialHistory opens a connection of ProtoHistory. It verifies no certificate, so the caller must authenticate the server.
+func (n Network) DialHistory(ctx context.Context, addr string) (*tls.Conn, error) {
+	c, err := n.dial(ctx, addr)
+	if err != nil {
+		return nil, err
+	}
+	t := tls.Client(c, &tls.Config{MinVersion: tls.VersionTLS13, NextProtos: []string{ProtoHistory}, InsecureSkipVerify: true})
+	if err := t.HandshakeContext(ctx); err != nil {
+		c.Close()
+		return nil, err
+	}
+	return t, nil
 }
 
 // Port is an open port. It is safe for concurrent use.
@@ -227,6 +247,11 @@ func (p *Port) dispatch(ctx context.Context, c net.Conn, crowded bool) {
 		q = p.raft
 	case ProtoPeer:
 		q = p.peers
+	case ProtoHistory:
+		defer c.Close()
+		defer context.AfterFunc(ctx, func() { c.Close() })()
+		p.o.ServeHistory(ctx, t)
+		return
 	case protoH2:
 		batching.enable()
 	}
@@ -259,6 +284,13 @@ func (p *Port) serverConfig() *tls.Config {
 					conf.VerifyConnection = p.verify(cr, x509.ExtKeyUsageClientAuth, "")
 					return conf, nil
 				}
+			}
+
+			if p.o.ServeHistory != nil && slices.Contains(h.SupportedProtos, ProtoHistory) {
+				conf.NextProtos = []string{ProtoHistory}
+				conf.MinVersion = tls.VersionTLS13
+				conf.SessionTicketsDisabled = true
+				return conf, nil
 			}
 
 			if p.o.Intake != nil {

@@ -17,6 +17,8 @@ type Entry struct {
 	Time time.Time `json:"time,omitzero"` // of the cluster state from which it was written
 	// Recovered is the time of the state from which the writer's generation was recovered, if it was.
 	Recovered time.Time `json:"recovered,omitzero"`
+	// History is the signed stamp of the writer's state (node/history). Only a head has it. Release 0.8.0 does not write it.
+	History string `json:"history,omitempty"`
 
 	Gallery    *Gallery    `json:"gallery,omitempty"`
 	Definition *Definition `json:"definition,omitempty"`

@@ -42,6 +42,9 @@ type Recovery struct {
 	// Included has a time for each earlier generation with entries in the store. All states that were recovered since
 	// that generation include its history up to that time.
 	Included map[uint64]time.Time `json:"included,omitempty"`
+	// Forks has an index for each earlier generation whose catalog was written from another history than the recovered
+	// state, as after a revert to a VM snapshot. Both histories have the Raft entries up to that index.
+	Forks map[uint64]uint64 `json:"forks,omitempty"`
 	// Kept is the KeptSum of the entries of earlier generations that stay in the store, and KeptCount is their number.
 	Kept      Hash `json:"kept"`
 	KeptCount int  `json:"keptCount,omitempty"`
