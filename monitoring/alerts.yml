@@ -27,6 +27,14 @@ groups:
           summary: "{{ $labels.instance }} has no Raft leader and cannot accept writes."
           runbook_url: docs/operations/monitoring.md#no-leader
 
+      - alert: LoggiaLinkDown
+        expr: loggia_link_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach {{ $labels.peer }} in {{ $labels.peer_region }}."
+          runbook_url: docs/operations/monitoring.md#a-link-between-nodes-is-down
+
       # These two cover every kind of problem that has no rule of its own, and so also each new kind.
       # `make docs` generates their exclusions from node/health/registry.go.
       - alert: LoggiaFailure
@@ -40,7 +48,7 @@ groups:
       - alert: LoggiaProblem
         expr: |
           max by (job, kind, subject) (
-            loggia_problems{level="warning", kind!~"data|disk|expiry|feeds|gc-stopped|gossip|hosts|latest|mirror|replication|rollout|upload"}
+            loggia_problems{level="warning", kind!~"data|disk|expiry|feeds|gc-stopped|gossip|hosts|latest|mirror|network|replication|rollout|upload"}
           )
         for: 15m
         labels: {severity: warning}

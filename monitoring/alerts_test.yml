@@ -35,6 +35,22 @@ tests:
               runbook_url: docs/operations/monitoring.md#a-node-is-down
       - {alertname: LoggiaClusterDown, eval_time: 11m, exp_alerts: []}
 
+  - name: LoggiaLinkDown ignores a short outage
+    interval: 1m
+    input_series:
+      - {series: 'loggia_link_up{job="loggia", instance="a", peer="b:7443", peer_region="south"}', values: '0x9 1x9'}
+      - {series: 'loggia_link_up{job="loggia", instance="a", peer="c:7443", peer_region="east"}', values: '1x3 0x3 1x12'}
+    alert_rule_test:
+      - {alertname: LoggiaLinkDown, eval_time: 4m, exp_alerts: []}
+      - alertname: LoggiaLinkDown
+        eval_time: 6m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: loggia, instance: a, peer: 'b:7443', peer_region: south}
+            exp_annotations:
+              summary: a cannot reach b:7443 in south.
+              runbook_url: docs/operations/monitoring.md#a-link-between-nodes-is-down
+      - {alertname: LoggiaLinkDown, eval_time: 11m, exp_alerts: []}
+
   - name: LoggiaNoLeader ignores an election
     interval: 1m
     input_series:

@@ -15,6 +15,7 @@ import (
 	"loggia/node/controller/importer"
 	"loggia/node/controller/mirror"
 	"loggia/node/data/download"
+	"loggia/node/links"
 	"loggia/node/member"
 	"loggia/node/raftclient"
 	"loggia/node/recovery"
@@ -57,6 +58,7 @@ func (n *Node) assemble() error {
 		"gossip":            n.maintainGossip,
 		"discovery":         n.directory.Run,
 		"warm":              n.keepWarm,
+		"pings":             links.Pinger{Table: n.links, Cluster: leadership{n}, Peers: n.peers, RTT: n.config.Cluster.RTT}.Run,
 		"hash":              n.checkStateHashes,
 		"report":            n.reportSelf,
 		"health":            machineHealth{node: n, backups: p.backups}.report,
@@ -81,8 +83,7 @@ func (n *Node) assemble() error {
 func (n *Node) newParts() (_ *parts, err error) {
 	p := &parts{}
 	n.reads = raftclient.NewReads(n.id.Node, n.raft, n.peers, n.machine.View().Meta().Time)
-	n.progress = &raftProgress{n: n}
-	n.roster = member.Roster{State: n.machine, Gossip: n.gossip}
+	n.roster = member.Roster{State: n.machine, Gossip: n.gossip, Links: n.links}
 	p.rights, p.tokens = n.access()
 	if p.signer, err = sas.NewSigner(n.id.Secret); err != nil {
 		return nil, err
@@ -117,7 +118,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		State:         p.observed,
 		Reads:         n.reads,
 		Log:           n.proposer,
-		Cluster:       clusterControl{log: n.raft, gossip: n.gossip},
+		Cluster:       clusterControl{log: n.raft, gossip: n.gossip, links: n.links},
 		Access:        p.rights,
 		ClusterSecret: n.id.Secret,
 		Signer:        p.signer,

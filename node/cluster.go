@@ -12,6 +12,7 @@ import (
 	"loggia/cluster/pki"
 	"loggia/gallery"
 	"loggia/internal/backoff"
+	"loggia/node/links"
 	"loggia/node/service"
 )
 
@@ -19,6 +20,7 @@ import (
 type clusterControl struct {
 	log    *raftlog
 	gossip *gossip.Gossip
+	links  *links.Table
 }
 
 func (c clusterControl) Leader() (gallery.NodeID, bool) { return c.log.Leader() }
@@ -32,14 +34,9 @@ func (c clusterControl) Servers() ([]service.Server, error) {
 	return out, err
 }
 
-func (c clusterControl) TransferLeadership(ctx context.Context) error {
-	if err := c.log.raft.TransferLeadership(ctx); err != nil {
-		return &gallery.Error{Kind: gallery.ErrUnavailable, Op: "transfer leadership", Err: err}
-	}
-	return nil
-}
-
 func (c clusterControl) Alive(id gallery.NodeID) string { return string(c.gossip.State(string(id))) }
+
+func (c clusterControl) Reaches(id gallery.NodeID) bool { return c.links.Reachable(id) }
 
 func (c clusterControl) JoinToken(id gallery.TokenID, secret [32]byte) (string, error) {
 	cluster := c.log.machine.View().Cluster()
@@ -83,7 +80,7 @@ func (c clusterControl) UnconfirmedRegions(ctx context.Context) (regions []galle
 // hasApplied waits until a node has applied a recent index. A node of any release knows the state's hash at that
 // index once it has.
 func (c clusterControl) hasApplied(ctx context.Context, id gallery.NodeID, index uint64) bool {
-	if c.Alive(id) == "dead" {
+	if c.Alive(id) == "dead" && !c.Reaches(id) { // either may be out of date
 		return false
 	}
 	c.log.raft.Expedite(string(id))

@@ -3,10 +3,8 @@ package node
 import (
 	"context"
 	"math/rand/v2"
-	"sync"
 	"time"
 
-	"loggia/gallery"
 	"loggia/internal/backoff"
 )
 
@@ -46,38 +44,17 @@ func (n *Node) maintainGossip(ctx context.Context) error {
 	}
 }
 
-// warmInterval is how often every voter is pinged. The connection to a new leader is then already open, which saves two
-// round trips during a failover.
+// warmInterval is how often the spare connections are checked. Each saves two round trips during a failover.
 const warmInterval = 5 * time.Second
 
-// keepWarm keeps connections to all voters open.
+// keepWarm keeps spare Raft connections to all voters open. links.Pinger does the same for peer connections.
 func (n *Node) keepWarm(ctx context.Context) error {
 	t := time.NewTicker(warmInterval)
 	defer t.Stop()
 	for {
-		servers, err := n.raft.servers()
-		if err != nil {
-			n.log.Debug("raft configuration", "error", err)
+		if err := n.raft.raft.Warm(ctx); err != nil {
+			n.log.Debug("no spare connection to a voter", "error", err)
 		}
-
-		var calls sync.WaitGroup
-		for _, s := range servers {
-			if id := gallery.NodeID(s.ID); s.Voter && id != n.id.Node {
-				calls.Go(func() {
-					bounded, cancel := context.WithTimeout(ctx, 5*time.Second)
-					defer cancel()
-					if _, err := n.peers.Term(bounded, id); err != nil {
-						n.log.Debug("voter is not responding", "peer", id, "error", err)
-					}
-				})
-			}
-		}
-		calls.Go(func() {
-			if err := n.raft.raft.Warm(ctx); err != nil {
-				n.log.Debug("no spare connection to a voter", "error", err)
-			}
-		})
-		calls.Wait()
 
 		changed := n.raft.raft.Changed()
 		select {

@@ -14,6 +14,7 @@ import (
 	"loggia/node/controller/leader"
 	"loggia/node/controller/mirror"
 	"loggia/node/controller/replication"
+	"loggia/node/links"
 	"loggia/node/service"
 )
 
@@ -87,6 +88,8 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 		Creator: mirrorCreator{p.rights.Access, p.services.Mirrors},
 	}
 
+	handover := &links.Handover{Table: n.links, Raft: leadership{n}, Log: n.logger("raft")}
+
 	return n.raft.raft.Lead(ctx, func(ctx context.Context) error {
 		if err := n.dir.Check(n.id, n.machine.View().Cluster()); err != nil { // the tasks seal keys with the cluster secret
 			return err
@@ -99,6 +102,7 @@ func (n *Node) lead(ctx context.Context, p *parts) error {
 		g.Go(func() error { return deployments.Run(ctx) })
 		g.Go(func() error { return mirrorImports.Run(ctx) })
 		g.Go(func() error { return n.fleet.Lead(ctx) })
+		g.Go(func() error { return handover.Lead(ctx) })
 		return g.Wait()
 	})
 }

@@ -21,6 +21,7 @@ func (n *Node) registerMetrics(p *parts) {
 		directReadBytes(n.peers.DirectBytes),
 		droppedLogLines(),
 		&gauges{node: n, region: n.id.Region, data: p.region},
+		linkMetrics{n},
 		n.fleet,
 		n.monitor,
 	)

@@ -287,6 +287,7 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 	n.polls = longpoll.NewPool(n.port.Addr(), n.intake, n.logger("port"))
 	n.links = links.New(n.id.Node, &n.roster)
 	n.peers = peer.NewClient(n.dialPeer)
+	n.peers.Observe(n.links)
 	n.directory = n.newDirectory()
 	n.peers.Log(n.logger("sources"))
 	n.life.onStop("peer connections", func(context.Context) error { n.peers.Close(); return nil })
@@ -312,6 +313,8 @@ func (n *Node) openLog(ctx context.Context) error {
 		Addresses: n.address,
 		Begin:     n.setClock,
 		Began:     n.id.Began,
+
+		Successors: n.preferredSuccessors,
 	})
 	if err != nil {
 		return fmt.Errorf("open the Raft log: %w", err)
@@ -321,6 +324,7 @@ func (n *Node) openLog(ctx context.Context) error {
 	n.starting.Lock()
 	n.raft = &raftlog{self: n.id.Node, raft: raft, machine: n.machine, peers: n.peers}
 	n.starting.Unlock()
+	n.progress = &raftProgress{n: n}
 	n.soleWriterAt = n.soleWriterIndex()
 
 	n.proposer = &raftclient.Proposer{
@@ -440,7 +444,7 @@ func (n *Node) Ready() error {
 	case v.Cluster() == nil:
 		return errors.New("the cluster is not bootstrapped yet, or this node has not reached it")
 	case slices.Contains(v.Cluster().Removed, n.id.Node):
-		return errors.New("this node was removed from the cluster; stop it and delete its data directory")
+		return n.removalAdvice()
 	case v.Node(n.id.Node) == nil:
 		return errors.New("this node is not a member yet")
 	}

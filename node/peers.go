@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"loggia/gallery"
 	"loggia/node/data/bandwidth"
 	"loggia/node/data/download"
+	"loggia/node/links"
 	"loggia/node/raftclient"
 	"loggia/node/status"
 	"loggia/transfer/chunk"
@@ -62,7 +64,16 @@ func (p *peerService) Propose(ctx context.Context, from gallery.NodeID, data []b
 // expedite sends the caller its pending Raft entries, because it will wait for them when it has the response.
 func (p *peerService) expedite(ctx context.Context) { p.n.raft.raft.Expedite(string(peer.Caller(ctx))) }
 
-func (p *peerService) Term() uint64 { return p.n.raft.raft.CurrentTerm() }
+func (p *peerService) Pong() peer.Pong {
+	_, hasLeader := p.n.raft.Leader()
+	return peer.Pong{Term: p.n.raft.raft.CurrentTerm(), Cursor: p.n.links.Cursor(), NoLeader: !hasLeader}
+}
+
+func (p *peerService) OwnLinks() []peer.Link { return links.Encode(p.n.links.From(p.n.id.Node)) }
+
+func (p *peerService) ExchangeLinks(from gallery.NodeID, in peer.LinkExchange) peer.LinkExchange {
+	return p.n.links.Exchange(from, in)
+}
 
 func (p *peerService) Understands() uint32 { return p.n.versionLimit() }
 
@@ -140,4 +151,15 @@ func (r *regional) exportDataKey(request *http.Request, domain gallery.Domain) (
 		return nil, err
 	}
 	return r.keys.Export(request.Context(), caller, domain)
+}
+
+// removalAdvice says what to do with this node after its removal. The leader lets a voter go only when the others form
+// a quorum without it.
+func (n *Node) removalAdvice() error {
+	servers, err := n.raft.servers()
+	if err != nil || slices.ContainsFunc(servers, func(s consensus.Server) bool { return s.ID == string(n.id.Node) && s.Voter }) {
+		return errors.New("this node was removed from the cluster, but the quorum may still need its vote; keep it running " +
+			"until `loggia operator raft list-peers` on another node no longer lists it")
+	}
+	return errors.New("this node was removed from the cluster; stop it and delete its data directory")
 }

@@ -33,8 +33,8 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			p.region.catalogs,
 			&status.StuckReplicas{Region: n.id.Region, State: n.machine, Own: p.region.live},
 		},
-		Members: &status.MemberProblems{Self: n.id.Node, Raft: n.raft, Cluster: p.services.Cluster},
-		Cluster: status.StateProblems{State: p.observed, Metadata: p.services.Cluster, Clock: n.clock},
+		Members: &status.MemberProblems{Self: n.id.Node, Raft: n.raft, Links: n.links, Cluster: p.services.Cluster},
+		Cluster: status.StateProblems{State: p.observed, Metadata: p.services.Cluster, Links: n.links, Clock: n.clock},
 		Reads:   n.reads,
 		Raft:    n.raft,
 		Roster:  n.roster,
@@ -116,7 +116,7 @@ func (r *raftProgress) testLinks(ctx context.Context) error {
 		}
 		var bad []string
 		for _, row := range r.n.machine.View().Nodes("") {
-			if row.Seat != gallery.SeatVoter || row.ID == r.n.id.Node {
+			if !row.Seat.Votes() || row.ID == r.n.id.Node {
 				continue
 			}
 			bounded, cancel := context.WithTimeout(ctx, linkTestTimeout)

@@ -84,6 +84,10 @@ interface Wave {
 
 interface Identity { name: string; kind: string; region: string; subscription?: string }
 interface Subscription { subscriptionId: string; displayName: string }
+interface RegionLink {
+  region: string; peer: string; state: string; since?: string; rttSeconds?: number; backlogReplicas: number; backlogBytes: number;
+  failures?: { from: string; to: string; error: string }[];
+}
 interface Member {
   id: string; region: string; zone?: string; address: string; leader: boolean; gossip: string; version: string; seat: string;
 }

@@ -2,11 +2,13 @@ package client
 
 import (
 	"context"
+	"errors"
 	"io"
 	"net/http"
 	"net/url"
 
 	"loggia/api/v1"
+	"loggia/gallery"
 )
 
 // Status returns an overview of the cluster.
@@ -87,7 +89,33 @@ func (c *Client) RaftPeers(ctx context.Context) (v1.List[v1.RaftPeer], error) {
 
 // TransferLeadership asks the leader to transfer its role to another voter.
 func (c *Client) TransferLeadership(ctx context.Context) error {
-	return c.do(ctx, call{method: post, path: "/v1/raft/transfer", in: struct{}{}})
+	// Naming the leader makes a retry harmless. The caller may lack the permission to look it up.
+	peers, err := c.RaftPeers(ctx)
+	if err != nil && !errors.Is(err, gallery.ErrForbidden) {
+		return err
+	}
+	query := url.Values{}
+	for _, p := range peers.Value {
+		if p.Leader {
+			query.Set("from", p.ID)
+		}
+	}
+	return c.do(ctx, call{method: post, path: "/v1/raft/transfer", query: query, in: struct{}{}})
+}
+
+// TransferLeadershipTo makes a voter the leader. node is its ID, its address, or its region if it is alone there.
+func (c *Client) TransferLeadershipTo(ctx context.Context, node string) error {
+	return c.do(ctx, call{method: post, path: escape("v1", "raft", "transfer", node), in: struct{}{}})
+}
+
+// RegionLinks lists the network links that are in use or down, the failed ones first. If region is not empty, only
+// those with an end in it are listed.
+func (c *Client) RegionLinks(ctx context.Context, region string) (v1.List[v1.RegionLink], error) {
+	query := url.Values{}
+	if region != "" {
+		query.Set("region", region)
+	}
+	return fetch[v1.List[v1.RegionLink]](ctx, c, "/v1/region-links", query)
 }
 
 // Promote promotes a non-voter to a voter.

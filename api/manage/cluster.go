@@ -59,7 +59,7 @@ func (h *Handler) ListRaftPeers(r *http.Request) (v1.List[v1.RaftPeer], error) {
 }
 
 func (h *Handler) TransferLeadership(r *http.Request) error {
-	return h.s.Cluster.TransferLeadership(r.Context())
+	return h.s.Cluster.TransferLeadership(r.Context(), r.URL.Query().Get("from"), r.PathValue("id"))
 }
 
 func (h *Handler) PromoteMember(r *http.Request, in v1.PromoteRequest) error {

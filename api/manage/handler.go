@@ -122,7 +122,7 @@ type ClusterService interface {
 	ForceRemoveMember(ctx context.Context, id string) error
 	CreateJoinToken(ctx context.Context, t gallery.JoinToken, ttl string) (gallery.JoinToken, string, error)
 	RaftPeers(ctx context.Context) ([]v1.RaftPeer, error)
-	TransferLeadership(ctx context.Context) error
+	TransferLeadership(ctx context.Context, from, target string) error
 	Promote(ctx context.Context, node string) error
 }
 

@@ -29,7 +29,8 @@ type Dial func(ctx context.Context, node gallery.NodeID) (net.Conn, error)
 
 // Client sends requests to other nodes over pooled connections. It is safe for concurrent use.
 type Client struct {
-	http *http.Client
+	http      *http.Client
+	transport *observedTransport
 	// Limiter enforces bandwidth limits on responses, and may be nil. Set it before the first request for frames.
 	Limiter     Limiter
 	directReads *directReads
@@ -42,21 +43,27 @@ func (c *Client) Log(l *slog.Logger) { c.directReads.log = l }
 func (c *Client) DirectBytes() int64 { return c.directReads.bytes.Load() }
 
 func NewClient(dial Dial) *Client {
+	t := &observedTransport{}
 	connect := func(ctx context.Context, _, addr string) (net.Conn, error) {
 		host, _, err := net.SplitHostPort(addr)
 		if err != nil {
 			return nil, err
 		}
-		return dial(ctx, gallery.NodeID(host))
+		began := time.Now()
+		conn, err := dial(ctx, gallery.NodeID(host))
+		if err != nil && ctx.Err() == nil && t.observer != nil {
+			t.observer.FailedSince(gallery.NodeID(host), began, err)
+		}
+		return conn, err
 	}
-	t := httpclient.Bulk(httpclient.Options{
+	t.Transport = httpclient.Bulk(httpclient.Options{
 		Dial:           connect,      // the scheme below is http: dial has done TLS
 		MaxIdlePerHost: inflight.Max, // enough for all requests of a replication on a long link
 		MaxIdle:        256,          // one to each of 100 regions for status, and those of transfers
 		IdleTimeout:    5 * time.Minute,
 	})
 	t.WriteBufferSize = 64 << 10
-	return &Client{http: &http.Client{Transport: t}, directReads: newDirectReads()}
+	return &Client{http: &http.Client{Transport: t}, transport: t, directReads: newDirectReads()}
 }
 
 // CloseIdleConnections drops pooled connections to nodes, which may lead to an address that a node has left.
@@ -131,12 +138,12 @@ func (c *Client) Propose(ctx context.Context, leader gallery.NodeID, data []byte
 // Term asks a node for its Raft term.
 func (c *Client) Term(ctx context.Context, node gallery.NodeID) (uint64, error) {
 	var n number
-	return n.N, c.json(ctx, http.MethodGet, node, "/peer/v1/term", &n)
+	return n.N, c.json(ctx, http.MethodGet, node, termPath, &n)
 }
 
 // Time returns a node's system time from the Date header of a response, so it is exact to the second.
 func (c *Client) Time(ctx context.Context, node gallery.NodeID) (time.Time, error) {
-	resp, err := c.request(ctx, http.MethodGet, node, "/peer/v1/term", nil)
+	resp, err := c.request(ctx, http.MethodGet, node, termPath, nil)
 	if err != nil {
 		return time.Time{}, err
 	}

@@ -27,9 +27,13 @@ func Handler(s Service, node func(*http.Request) (gallery.NodeID, error), log *s
 	h := &handler{s: s, log: log}
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /peer/v1/propose", h.propose)
-	mux.HandleFunc("GET /peer/v1/term", func(w http.ResponseWriter, _ *http.Request) {
-		respond.JSON(w, http.StatusOK, number{s.Term()})
+	mux.HandleFunc("GET "+termPath, func(w http.ResponseWriter, _ *http.Request) {
+		respond.JSON(w, http.StatusOK, s.Pong())
 	})
+	mux.HandleFunc("GET "+linksPath, func(w http.ResponseWriter, _ *http.Request) {
+		respond.JSON(w, http.StatusOK, s.OwnLinks())
+	})
+	mux.HandleFunc("POST "+linksPath, h.exchangeLinks)
 	mux.HandleFunc("GET /peer/v1/understands", func(w http.ResponseWriter, _ *http.Request) {
 		respond.JSON(w, http.StatusOK, number{uint64(s.Understands())})
 	})

@@ -79,7 +79,7 @@ func get(h http.Handler, method, path string) *httptest.ResponseRecorder {
 	return w
 }
 
-func (s *service) Term() uint64 { return 7 }
+func (s *service) Pong() Pong { return Pong{Term: 7} }
 
 // Nodes of every release report their system time.
 func TestTime(t *testing.T) {

@@ -27,7 +27,7 @@ func (c *Client) SendProblems(ctx context.Context, node gallery.NodeID, problems
 
 // TestLink sends a node of any release a request that is larger than a Raft entry.
 func (c *Client) TestLink(ctx context.Context, node gallery.NodeID) error {
-	return c.send(ctx, http.MethodGet, node, "/peer/v1/term", make([]byte, linkTestSize))
+	return c.send(ctx, http.MethodGet, node, termPath, make([]byte, linkTestSize))
 }
 
 func (c *Client) send(ctx context.Context, method string, node gallery.NodeID, path string, body []byte) error {

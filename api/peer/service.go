@@ -18,7 +18,9 @@ type Service interface {
 	Member(node gallery.NodeID) bool
 	// Propose commits a node's own report. This node must be the leader. Other command kinds give gallery.ErrForbidden.
 	Propose(ctx context.Context, from gallery.NodeID, data []byte) ([]byte, error)
-	Term() uint64
+	Pong() Pong
+	OwnLinks() []Link
+	ExchangeLinks(from gallery.NodeID, in LinkExchange) LinkExchange
 	// Understands returns the newest cluster version that the node's binary understands.
 	Understands() uint32
 	// InstalledKeys says which CA and gossip keys the node uses.

@@ -27,6 +27,8 @@ type Service interface {
 	// Follow calls fn for the versions as they are now and then for each change, until ctx ends
 	// or fn fails. key "" means all versions.
 	Follow(ctx context.Context, key string, fn func(v1.Event) error) error
+	// Links returns the network links between regions, or those with an end in one.
+	Links(ctx context.Context, region string) ([]v1.RegionLink, error)
 	// AddReads fills in the read statistics of each replica. It sends a request to each node of the target regions.
 	AddReads(ctx context.Context, status *v1.VersionStatus)
 }
@@ -66,6 +68,12 @@ func (h *Handler) GetVersionStatus(r *http.Request) (v1.VersionStatus, error) {
 		h.s.AddReads(r.Context(), &v)
 	}
 	return v, err
+}
+
+// ListLinks serves GET /v1/region-links.
+func (h *Handler) ListLinks(r *http.Request) (v1.List[v1.RegionLink], error) {
+	links, err := h.s.Links(r.Context(), r.URL.Query().Get("region"))
+	return v1.List[v1.RegionLink]{Value: links}, err
 }
 
 // writeTimeout is how long a client may take to read one event.

@@ -53,6 +53,8 @@ type Options struct {
 	// concurrently with the term's first barrier, and its context is canceled if the barrier fails. Settle and the
 	// tasks of Lead wait until it returns.
 	Begin func(ctx context.Context, voters []string)
+	// Successors, if set, returns the IDs of the voters that TransferLeadership tries first.
+	Successors func() []string
 	// RollbackPossible is ignored. Open always checks whether the recorded applied index is outdated.
 	RollbackPossible func() bool
 

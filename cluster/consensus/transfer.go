@@ -3,14 +3,16 @@ package consensus
 import (
 	"context"
 	"errors"
+	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// TransferLeadership transfers leadership to the voter with the most complete log or, if that voter does not respond,
-// to any other. Raft accepts no writes during each attempt.
+// TransferLeadership transfers leadership to one of Options.Successors, or else to the voter with the most complete log.
+// If that voter does not respond, it tries any other. Raft accepts no writes during each attempt.
 func (n *Node) TransferLeadership(ctx context.Context) error {
 	if !n.IsLeader() {
 		return ErrNotLeader
@@ -19,12 +21,13 @@ func (n *Node) TransferLeadership(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if len(silent) == 0 {
+	preferred, others := n.splitByPreference(answering)
+	if len(silent) == 0 && (len(preferred) == 0 || len(others) == 0) {
 		if err = n.tryTransfer(ctx, answering...); err == nil {
 			return nil
 		}
 	}
-	for _, s := range append(answering, silent...) {
+	for _, s := range slices.Concat(preferred, others, silent) {
 		if !n.IsLeader() || ctx.Err() != nil {
 			break
 		}
@@ -35,6 +38,46 @@ func (n *Node) TransferLeadership(ctx context.Context) error {
 		err = errors.Join(err, e)
 	}
 	return err
+}
+
+func (n *Node) splitByPreference(voters []raft.Server) (preferred, others []raft.Server) {
+	var ids []string
+	if n.o.Successors != nil {
+		ids = n.o.Successors()
+	}
+	for _, s := range voters {
+		if slices.Contains(ids, string(s.ID)) {
+			preferred = append(preferred, s)
+		} else {
+			others = append(others, s)
+		}
+	}
+	return preferred, others
+}
+
+// TransferLeadershipTo makes one attempt to transfer leadership to another voter. It returns nil when this node has
+// stepped down, which does not prove that the voter wins the election.
+func (n *Node) TransferLeadershipTo(ctx context.Context, nodeID string) error {
+	answering, silent, err := n.transferCandidates()
+	if err != nil {
+		return err
+	}
+	for _, s := range append(answering, silent...) {
+		if string(s.ID) == nodeID {
+			return n.tryTransfer(ctx, s)
+		}
+	}
+	return fmt.Errorf("%w has the ID %s", ErrNoOtherVoter, nodeID)
+}
+
+// Unresponsive returns the IDs of the nodes that do not respond to this leader's heartbeats.
+func (n *Node) Unresponsive() []string {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !n.lead.leading {
+		return nil
+	}
+	return slices.Collect(maps.Keys(n.failing))
 }
 
 // transferBackoff is how long a voter gets no further attempt after one that timed out. Raft queues an attempt for the

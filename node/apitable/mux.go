@@ -26,6 +26,8 @@ type Router interface {
 	ToLeader(http.Handler) http.Handler
 	ToRegion(http.Handler) http.Handler
 	ToHolder(http.Handler) http.Handler
+	// ToOutgoingLeader is ToLeader for a request that must not be repeated with the next leader.
+	ToOutgoingLeader(http.Handler) http.Handler
 	// FindHolder brings the row of the upload in the path up to date.
 	FindHolder(http.Handler) http.Handler
 	Refuse(http.ResponseWriter, *http.Request, error)
@@ -88,6 +90,8 @@ func (m *Mux) Handler(route Route) http.Handler {
 		return m.afterBarrier(guard(serve))
 	case Write, Leader:
 		return m.o.Router.ToLeader(guard(serve))
+	case Handover:
+		return m.o.Router.ToOutgoingLeader(guard(serve))
 	case Regional:
 		return guard(m.o.Router.ToRegion(serve))
 	case Holder:

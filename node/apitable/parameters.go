@@ -106,6 +106,7 @@ var Parameters = map[string]Parameter{
 
 	"cost.all":        query("all", boolean, "Include all subscriptions"),
 	"status.versions": query("versions", oneOf("all", "unhealthy", "none"), "Versions to list"),
+	"transfer.from":   query("from", text, "ID of the leader to replace; if another node leads, nothing changes"),
 	"status.state":    query("state", oneOf("Unknown", "InProgress", "Completed", "Failed"), "Version state"),
 	"status.limit":    query("limit", integer, "Page size; default: unlimited"),
 	"status.after":    query("after", text, "The previous page's next"),

@@ -45,6 +45,7 @@ const (
 	Leader                   // the leader, for operations that are not a single Raft command
 	Regional                 // a node of the region in the path
 	Holder                   // the node that holds the upload in the path
+	Handover                 // the current leader, and never its successor
 )
 
 // Auth says how a route authenticates its caller.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	v1 "loggia/api/v1"
+	"loggia/gallery"
 )
 
 // The doctor also calls the functions in this file, because nodes of earlier releases do not.
@@ -11,7 +12,7 @@ import (
 // NodeProblem describes a member that gossip does not report as alive.
 func NodeProblem(m v1.Member) v1.Problem {
 	role := "non-voter"
-	if m.Seat == "voter" {
+	if gallery.Seat(m.Seat).Votes() {
 		role = "voter"
 	}
 	return NodeDown.New(v1.Problem{

@@ -34,7 +34,7 @@ type Source interface {
 // Roster lists the nodes of a region, or of all regions for "". member.Roster implements it.
 type Roster interface {
 	NodesIn(gallery.RegionName) []gallery.NodeID
-	Alive(gallery.NodeID) bool
+	Reaches(gallery.NodeID) bool
 }
 
 // Peers passes problems to another node's Receive. *peer.Client implements it.
@@ -105,7 +105,7 @@ func (m *Monitor) send(ctx context.Context, own []v1.Problem) {
 	defer cancel()
 	var calls sync.WaitGroup
 	for _, id := range m.o.Roster.NodesIn("") {
-		if id != m.o.Self && m.o.Roster.Alive(id) {
+		if id != m.o.Self && m.o.Roster.Reaches(id) {
 			calls.Go(func() { _ = m.o.Peers.SendProblems(ctx, id, own) }) // reports are repeated, and they expire
 		}
 	}

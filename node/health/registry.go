@@ -43,13 +43,25 @@ var (
 		first:    true,
 		logDelay: restartTime,
 	})
+	LinkDown = register(Kind{
+		Code:     "link-down",
+		Check:    "network",
+		Severity: warning,
+		Meaning:  "A running node cannot reach the TLS port of another",
+		Runbook:  monitoring + "a-link-between-nodes-is-down",
+		Alert:    "LoggiaLinkDown",
+		Remedy:   "Check the routes and firewalls between the two nodes.",
+		reach:    sameNode,
+		logDelay: restartTime,
+		plural:   "links are down",
+	})
 	QuorumAtRisk = register(Kind{
 		Code:     "quorum-at-risk",
 		Check:    "quorum",
 		Severity: warning,
 		Meaning:  "A voter is unreachable, and the loss of another would stop writes",
 		Runbook:  monitoring + "the-quorum-is-at-risk",
-		Follows:  []*Kind{NodeDown},
+		Follows:  []*Kind{NodeDown, LinkDown},
 		first:    true,
 		logDelay: restartTime,
 	})
@@ -139,7 +151,7 @@ var (
 		Meaning:  "A store is unavailable or denies access",
 		Runbook:  monitoring + "a-store-is-down",
 		Alert:    "LoggiaStoreDown",
-		Follows:  []*Kind{NodeDown},
+		Follows:  []*Kind{NodeDown, LinkDown},
 		reach:    sameStore,
 	})
 	StoreUnopened = register(Kind{

@@ -3,10 +3,17 @@
 package links
 
 import (
+	"cmp"
+	"context"
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"net"
 	"slices"
 	"sync"
 	"time"
 
+	"loggia/api/peer"
 	"loggia/gallery"
 )
 
@@ -51,34 +58,104 @@ type Table struct {
 	self   gallery.NodeID
 	gossip Gossip
 
-	mu      sync.Mutex
-	own     map[gallery.NodeID]*ownLink
-	changed chan struct{}
+	wake chan struct{} // a ping is due
+
+	mu       sync.Mutex
+	own      map[gallery.NodeID]*ownLink
+	rows     map[gallery.NodeID]row // including what this node shares
+	cursor   uint64
+	members  []Member // at the last plan
+	isMember map[gallery.NodeID]bool
+	declines bool
+	changed  chan struct{}
 }
 
 // ownLink is a link from this node, with the observations behind it.
 type ownLink struct {
 	Link
 	responded time.Time
+	needed    time.Time // when a real request last had trouble
 	samples   []time.Duration
+
+	watched      bool // it is pinged in every interval, and shared
+	due, pinging bool
+	pinged       time.Time
+	pong         peer.Pong
+	cursor, sent uint64 // of the last exchange: the node's cursor, and the version of this node's row
 }
 
 // New returns the empty table of the node self.
 func New(self gallery.NodeID, gossip Gossip) *Table {
-	return &Table{self: self, gossip: gossip, own: map[gallery.NodeID]*ownLink{}, changed: make(chan struct{})}
+	t := &Table{
+		self:    self,
+		gossip:  gossip,
+		wake:    make(chan struct{}, 1),
+		own:     map[gallery.NodeID]*ownLink{},
+		rows:    map[gallery.NodeID]row{},
+		cursor:  rand.Uint64N(1 << 40), // far from the cursors that peers have from an earlier process
+		changed: make(chan struct{}),
+	}
+	t.storeLocked(self, row{version: uint64(max(1, time.Now().UnixMicro()))})
+	return t
 }
 
-// Link returns what is known about the requests of one node to another. A node always reaches itself.
+// Link returns what is known about the requests of one node to another. A node always reaches itself. Other nodes
+// share their links to voters and their failed links, and those entries stay as they are while the node is down.
 func (t *Table) Link(from, to gallery.NodeID) Link {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if from == to {
+	return t.linkLocked(from, to)
+}
+
+func (t *Table) linkLocked(from, to gallery.NodeID) Link {
+	switch {
+	case from == to:
 		return Link{State: Up}
-	}
-	if l := t.own[to]; l != nil && from == t.self {
-		return l.current()
+	case from != t.self:
+		return t.rows[from].links[to]
+	case t.own[to] != nil:
+		return t.own[to].current()
 	}
 	return Link{}
+}
+
+// From returns the links of a node that are up or down, by their targets.
+func (t *Table) From(node gallery.NodeID) map[gallery.NodeID]Link {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if node != t.self {
+		return maps.Clone(t.rows[node].links)
+	}
+	out := map[gallery.NodeID]Link{}
+	for to, l := range t.own {
+		if to != t.self && l.current().State != Unknown {
+			out[to] = l.Link
+		}
+	}
+	return out
+}
+
+// Ends identifies a link.
+type Ends struct{ From, To gallery.NodeID }
+
+// Failures returns all links that are down, in a stable order.
+func (t *Table) Failures() (out []Ends) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for to, l := range t.own {
+		if l.State == Down && to != t.self {
+			out = append(out, Ends{t.self, to})
+		}
+	}
+	for from, r := range t.rows {
+		for to, l := range r.links {
+			if l.State == Down && from != t.self {
+				out = append(out, Ends{from, to})
+			}
+		}
+	}
+	slices.SortFunc(out, func(a, b Ends) int { return cmp.Or(cmp.Compare(a.From, b.From), cmp.Compare(a.To, b.To)) })
+	return out
 }
 
 func (l *ownLink) current() Link {
@@ -94,6 +171,21 @@ func (t *Table) Reachable(to gallery.NodeID) bool {
 		return state == Up
 	}
 	return t.gossip.Alive(to)
+}
+
+// Responds reports whether a node is reachable from this one, or responds to one that does.
+func (t *Table) Responds(node gallery.NodeID) bool {
+	if t.Reachable(node) {
+		return true
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for via, r := range t.rows {
+		if via != t.self && r.links[node].State == Up && t.linkLocked(t.self, via).State == Up {
+			return true
+		}
+	}
+	return false
 }
 
 // Succeeded records a response from a node. rtt is 0 if the request does not measure the round-trip time.
@@ -112,11 +204,40 @@ func (t *Table) Succeeded(to gallery.NodeID, rtt time.Duration) {
 
 // Failed records that a node did not respond. The link is down until its next response.
 func (t *Table) Failed(to gallery.NodeID, err error) {
+	t.update(to, func(l *ownLink) {
+		l.needed, l.Error = time.Now(), reason(err)
+		t.enterLocked(l, Down)
+	})
+}
+
+// FailedSince is Failed for an attempt that started at began. It does nothing if the node has responded meanwhile.
+func (t *Table) FailedSince(to gallery.NodeID, began time.Time, err error) {
+	t.update(to, func(l *ownLink) {
+		if l.responded.Before(began) {
+			l.Error = reason(err)
+			t.enterLocked(l, Down)
+		}
+	})
+}
+
+// reason returns the innermost cause of an error, because the outer ones repeat the ends of the link.
+func reason(err error) string {
+	if errors.Is(err, context.DeadlineExceeded) {
+		return "no response"
+	}
+	if network, ok := errors.AsType[*net.OpError](err); ok {
+		err = network
+	}
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	return gallery.ErrorText(err.Error())
+}
+
+func (t *Table) update(to gallery.NodeID, change func(*ownLink)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	l := t.ownLocked(to)
-	l.Error = gallery.ErrorText(err.Error())
-	t.enterLocked(l, Down)
+	change(t.ownLocked(to))
 }
 
 // Changed returns a channel that is closed when a link next goes up or down.

@@ -20,9 +20,12 @@ import (
 type Consensus interface {
 	Leader() (gallery.NodeID, bool)
 	Servers() ([]Server, error)
-	TransferLeadership(ctx context.Context) error
+	// TransferLeadership succeeds once to leads, or any node but from if to is empty.
+	TransferLeadership(ctx context.Context, from, to gallery.NodeID) error
 	// Alive returns a node's gossip state: alive, dead or unknown.
 	Alive(gallery.NodeID) string
+	// Reaches reports whether a node is likely to respond to this one.
+	Reaches(gallery.NodeID) bool
 	// UnconfirmedRegions returns the regions that do not confirm in time that they have this node's state.
 	UnconfirmedRegions(ctx context.Context) []gallery.RegionName
 	// JoinToken returns the text of a join token, which includes the hash of the cluster's CA.
@@ -158,8 +161,32 @@ func (s *Cluster) RaftPeers(context.Context) ([]v1.RaftPeer, error) {
 	return out, nil
 }
 
-func (s *Cluster) TransferLeadership(ctx context.Context) error {
-	return s.o.Cluster.TransferLeadership(ctx)
+// TransferLeadership moves the leadership away from the node with the ID from. target names a voter, or is empty.
+func (s *Cluster) TransferLeadership(ctx context.Context, from, target string) error {
+	const op = "transfer leadership"
+	v := s.o.State.View()
+	to, err := findNode(v, target)
+	if err != nil {
+		return err
+	}
+	servers, err := s.o.Cluster.Servers()
+	switch {
+	case err != nil:
+		return err
+	case !slices.ContainsFunc(servers, func(srv Server) bool { return string(srv.ID) == from }):
+		return &gallery.Error{Kind: gallery.ErrInvalid, Field: "from", Message: fmt.Sprintf("%.80q must be the ID of a Raft peer", from)}
+	case to == "":
+	case v.Node(to) == nil:
+		return notFound(op, target)
+	case !slices.ContainsFunc(servers, func(srv Server) bool { return srv.ID == to && srv.Voter }):
+		return &gallery.Error{
+			Kind:     gallery.ErrNotAllowed,
+			Op:       op,
+			Resource: target,
+			Message:  "only a voter can lead; choose one from loggia operator raft list-peers",
+		}
+	}
+	return s.o.Cluster.TransferLeadership(ctx, gallery.NodeID(from), to)
 }
 
 // Promote implements manage.Services.Cluster. It commits the desired Raft role, which a leader task then applies.

@@ -112,7 +112,7 @@ func (s *Snapshots) GrantWriteAccess(ctx context.Context, ref gallery.SnapshotRe
 	var nodes []gallery.NodeID
 	for _, store := range v.Stores(row.Location) {
 		for _, id := range store.Nodes {
-			if store.Class == gallery.ClassStandard && !store.Draining && s.o.Cluster.Alive(id) != "dead" {
+			if store.Class == gallery.ClassStandard && !store.Draining && s.o.Cluster.Reaches(id) {
 				nodes = append(nodes, id)
 			}
 		}

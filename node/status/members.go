@@ -8,22 +8,25 @@ import (
 	v1 "loggia/api/v1"
 	"loggia/gallery"
 	"loggia/node/health"
+	"loggia/node/links"
 )
 
 // gossipDelay is how long gossip may take to hear of a member after it has joined, or after this node has started.
 const gossipDelay = 30 * time.Second
 
-// MemberProblems is the health.Source of unreachable nodes, a missing leader and a quorum at risk, as this node sees
-// them. It is not safe for concurrent use.
+// MemberProblems is the health.Source of unreachable nodes, failed links, a missing leader and a quorum at risk, as
+// this node sees them. It is not safe for concurrent use.
 type MemberProblems struct {
 	Self    gallery.NodeID
 	Raft    interface{ Leader() (gallery.NodeID, bool) }
+	Links   LinkTable
 	Cluster interface { // both read only memory
 		Members(context.Context) ([]v1.Member, error)
 		RaftPeers(context.Context) ([]v1.RaftPeer, error)
 	}
 
-	firstSeen map[string]time.Time // of each member, by ID
+	firstSeen map[string]time.Time     // of each member, by ID
+	linkSeen  map[links.Ends]time.Time // since when each pair of running nodes has had a failed link
 }
 
 // Problems implements health.Source.
@@ -50,11 +53,16 @@ func (s *MemberProblems) Problems() (out []v1.Problem) {
 	}
 	s.firstSeen = firstSeen
 
+	failedLinks, stranded := s.linkProblems(members)
+	out = append(out, failedLinks...)
+	peers, _ := s.Cluster.RaftPeers(context.Background()) // fails only while the node stops
 	if !hasLeader {
-		return append(out, health.LeaderProblem())
+		return append(out, s.leaderProblem(peers))
 	}
 
-	peers, _ := s.Cluster.RaftPeers(context.Background()) // fails only while the node stops
+	for _, id := range stranded {
+		down[id] = true
+	}
 	quorum := health.CountVoters(peers, down)
 	if !quorum.AtRisk() {
 		return out

@@ -22,6 +22,7 @@ import (
 type StateProblems struct {
 	State    raftclient.State
 	Metadata Metadata
+	Links    LinkTable
 	Clock    steady.Source
 }
 
@@ -32,7 +33,7 @@ func (s StateProblems) Problems() (out []v1.Problem) {
 	stores, _ := s.Metadata.StoreConditions(context.Background()) // reads only memory
 	members, _ := s.Metadata.Members(context.Background())        // likewise
 	for _, store := range stores {
-		out = append(out, storeProblems(store, members)...)
+		out = append(out, blameLinks(s.Links, members, store.Region, storeProblems(store, members))...)
 	}
 	return slices.Concat(out, Problems(v, now), retentionProblems(v, now, members))
 }

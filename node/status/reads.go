@@ -63,7 +63,7 @@ func (b *Board) readsOf(ctx context.Context, node gallery.NodeID, disks []galler
 	switch {
 	case node == b.o.Self:
 		return b.o.Reader.Reads(disks), nil
-	case !b.o.Roster.Alive(node):
+	case !b.o.Roster.Reaches(node):
 		return nil, gallery.ErrUnavailable
 	}
 	return b.o.Peers.Reads(ctx, node, disks)

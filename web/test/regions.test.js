@@ -48,6 +48,8 @@ story(`${COUNT} regions`, () => cluster.start(), () => {
     await follow('Cluster');
     await table('Nodes').waitFor();
     assert.deepEqual(await Promise.all(['Stores', 'Nodes'].map((name) => row('', table(name)).count())), [MAX_ROWS, MAX_ROWS]);
+    await see('up', table('Links'));
+    assert.equal(await row('', table('Links')).count(), MAX_ROWS);
     await check('many-cluster');
     await page.getByLabel('Search nodes').fill('site13');
     await gone(row('west', table('Nodes')));

@@ -201,10 +201,11 @@ func (Idle) OfferedTo(string) []string                                          
 // Here is an apitable.Router that serves every request on this node.
 type Here struct{}
 
-func (Here) ToLeader(h http.Handler) http.Handler   { return h }
-func (Here) ToRegion(h http.Handler) http.Handler   { return h }
-func (Here) ToHolder(h http.Handler) http.Handler   { return h }
-func (Here) FindHolder(h http.Handler) http.Handler { return h }
+func (Here) ToLeader(h http.Handler) http.Handler         { return h }
+func (Here) ToOutgoingLeader(h http.Handler) http.Handler { return h }
+func (Here) ToRegion(h http.Handler) http.Handler         { return h }
+func (Here) ToHolder(h http.Handler) http.Handler         { return h }
+func (Here) FindHolder(h http.Handler) http.Handler       { return h }
 
 func (Here) Refuse(w http.ResponseWriter, r *http.Request, err error) {
 	respond.Error(slog.New(slog.DiscardHandler), w, r, err)

@@ -1,7 +1,7 @@
-// The nodes and stores of the cluster, and their problems. They need a role at the scope /.
-import { v1 } from '../lib/api.js';
+// The nodes, stores and network links of the cluster, and their problems. They need a role at the scope /.
+import { ApiError, v1 } from '../lib/api.js';
 import { h } from '../lib/dom.js';
-import { bytes, count, sum } from '../lib/format.js';
+import { ago, bytes, count, sum } from '../lib/format.js';
 import { listCard } from '../lib/paging.js';
 import { permissions } from '../lib/permissions.js';
 import { badge, bar, detail, empty, heading, link, notAllowed, notice, problemList, prose, tiles } from '../lib/widgets.js';
@@ -21,7 +21,7 @@ export default async function clusterView() {
       heading('Cluster', ''),
       cluster
         ? [problemList(clusterProblems(cluster, ({ check }) => !['latest', 'mirror'].includes(check)), 'No problems with nodes or stores'),
-          summary(cluster), stores(cluster), nodes(cluster)]
+          summary(cluster), stores(cluster), nodes(cluster), await links()]
         : h('div.card', {}, notAllowed(`${READ_STATUS} at the scope /`)),
     ],
   };
@@ -99,6 +99,31 @@ function nodes({ members, voters, node }) {
       member.region, [member.address, ' ', member.id === node && badge('plain', 'this node')], member.zone ?? '–',
       [voters.includes(member.id) ? 'voter ' : 'non-voter ', member.leader && badge('info', 'leader')],
       member.gossip === 'alive' ? badge('ok', 'alive') : badge('bad', 'unreachable'), member.version,
+    ],
+  });
+}
+
+/** @type {Record<string, Tone>} */
+const LINK_TONES = { up: 'ok', degraded: 'warn', down: 'bad' };
+
+/** The server puts failed links first, then those with a backlog. */
+async function links() {
+  /** @type {List<RegionLink>} */
+  const { value } = await v1('/region-links').catch((error) => {
+    if (error instanceof ApiError && error.status === 404) return { value: [] }; // an older node behind the load balancer
+    throw error;
+  });
+  return value.length > 0 && listCard({
+    title: 'Links',
+    columns: ['Region', 'Connects to', 'State', 'Round trip', 'Backlog to fetch'],
+    items: value,
+    texts: ({ region, peer, state }) => [region, peer, state],
+    row: ({ region, peer, state, since, rttSeconds, backlogBytes, backlogReplicas, failures = [] }) => [
+      region, peer,
+      [badge(LINK_TONES[state] ?? 'plain', state), failures.length > 0 && since && ` ${ago(since)}`,
+        failures.slice(0, 3).map(({ from, to, error }) => prose(detail(`${from} to ${to}: ${error}`)))],
+      rttSeconds ? `${(1000 * rttSeconds).toFixed(1)} ms` : '–',
+      backlogReplicas ? `${bytes(backlogBytes)} in ${count(backlogReplicas, 'replica')}` : '–',
     ],
   });
 }

@@ -37,10 +37,17 @@ func Operator(env *cli.Env) *cobra.Command {
 			}),
 		},
 		&cobra.Command{
-			Use:   "transfer-leader",
+			Use:   "transfer-leader [NODE]",
 			Short: "Transfer leadership to another voter",
-			Args:  cobra.NoArgs,
-			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
+			Long: `Transfer leadership to NODE, or else to the voter that most nodes reach. NODE is an ID, an address, or a region
+with one node. The command succeeds once the new leader is elected.
+
+A witness passes the leadership on, and so does a voter that fewer nodes reach than another.`,
+			Args: cobra.MaximumNArgs(1),
+			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, args []string) error {
+				if len(args) > 0 {
+					return cl.TransferLeadershipTo(cmd.Context(), args[0])
+				}
 				return cl.TransferLeadership(cmd.Context())
 			}),
 		},

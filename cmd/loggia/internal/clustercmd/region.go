@@ -87,7 +87,7 @@ Run the same command again to continue after an interruption.`,
 				return printRegion(env.UI, r)
 			}),
 		},
-		del, regionDrain(env), distanceCommand(env),
+		del, regionDrain(env), distanceCommand(env), linksCommand(env),
 	)
 	return cmd
 }

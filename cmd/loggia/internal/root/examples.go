@@ -63,6 +63,7 @@ loggia operator gc on
 loggia operator gc off
 loggia operator raft list-peers
 loggia operator raft transfer-leader
+loggia operator raft transfer-leader east
 loggia operator raft promote "$NODE_ID"
 loggia pause prod/debian/1.0.0 --region east
 loggia publish disk.qcow2 prod/debian/1.0.0 --regions west,east=2

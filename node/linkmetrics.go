@@ -1,0 +1,43 @@
+package node
+
+import (
+	"github.com/prometheus/client_golang/prometheus"
+
+	"loggia/node/links"
+)
+
+var (
+	descLinkUp = desc("link_up", "1 if this node's requests to a running peer get responses, else 0. Idle links have no value.",
+		"peer", "peer_region")
+	descLinkRTT = desc("link_rtt_seconds", "Round-trip time from this node to a peer.", "peer", "peer_region")
+)
+
+// linkMetrics exports this node's own links. It leaves out the nodes that are down, which have an alert of their own.
+type linkMetrics struct{ n *Node }
+
+func (linkMetrics) Describe(out chan<- *prometheus.Desc) {
+	out <- descLinkUp
+	out <- descLinkRTT
+}
+
+func (m linkMetrics) Collect(out chan<- prometheus.Metric) {
+	exported := map[string]bool{} // a new node may have the address of one that is not removed yet
+	for _, row := range m.n.machine.View().Nodes("") {
+		l := m.n.links.Link(m.n.id.Node, row.ID)
+		if row.ID == m.n.id.Node || l.State == links.Unknown || exported[row.Address] {
+			continue
+		}
+		gauge := func(d *prometheus.Desc, value float64) {
+			exported[row.Address] = true
+			out <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, value, row.Address, string(row.Region))
+		}
+		if l.State == links.Up {
+			gauge(descLinkUp, 1)
+		} else if m.n.roster.Reachable(row.ID) || m.n.links.Responds(row.ID) {
+			gauge(descLinkUp, 0)
+		}
+		if l.State == links.Up && l.RTT > 0 {
+			gauge(descLinkRTT, l.RTT.Seconds())
+		}
+	}
+}
