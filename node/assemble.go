@@ -111,7 +111,7 @@ func (n *Node) newParts() (_ *parts, err error) {
 		State: p.observed,
 		Own:   live,
 		Peers: n.peers,
-		Nodes: n.roster,
+		Links: n.links,
 		Clock: n.clock,
 	}
 	p.services = service.New(service.Options{

@@ -159,7 +159,7 @@ func (f *rangeReader) readRange(ctx context.Context, x *wire.Range, room []byte,
 		return nil, err
 	}
 	defer body.Close()
-	arriving, done := f.limitRate(ctx, body)
+	arriving, done := f.limitRate(ctx, countArrivals(ctx, body))
 	defer done()
 
 	for len(x.Frames) > 0 {

@@ -82,6 +82,11 @@ type Live struct {
 	Import gallery.ImportID `json:"import,omitempty"`
 	Step   string           `json:"step,omitempty"`
 	Error  string           `json:"error,omitempty"` // of its last attempt
+
+	// A replica that waits has its disk in Waiting, where older nodes do not look. Slot, Step and Note describe it.
+	Waiting   gallery.DiskID `json:"waiting,omitempty"`
+	Note      string         `json:"note,omitempty"`
+	Tentative bool           `json:"tentative,omitempty"` // the reason of another node of the region takes precedence
 }
 
 // Left returns the bytes still to come.

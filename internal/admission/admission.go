@@ -128,6 +128,13 @@ func (l *Limiter) Held() int64 {
 	return l.o.Capacity - l.free
 }
 
+// Queued returns the number of requests that wait.
+func (l *Limiter) Queued() int {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.queue)
+}
+
 func (l *Limiter) enqueue(r Request, mayWait bool) (*Slot, error) {
 	r.Weight = max(r.Weight, 1)
 	if r.Weight > l.o.Capacity {

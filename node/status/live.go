@@ -27,10 +27,8 @@ type Transfers struct {
 	State raftclient.State
 	Own   *Registry // the transfers of this node
 	Peers Peers
-	Nodes interface{ Alive(gallery.NodeID) bool }
+	Links interface{ Reachable(gallery.NodeID) bool }
 	Clock steady.Source
-
-	queues queues
 
 	mu     sync.Mutex
 	seen   map[gallery.NodeID]sighting // the last response of each node
@@ -61,20 +59,34 @@ const (
 
 // live gathers the transfers of all nodes that hold a claim, and all imports.
 func (t *Transfers) live(ctx context.Context, v *state.View) map[gallery.ReplicaKey]detail {
-	return t.gather(ctx, v.ClaimedReplicas(), t.importers(v, importingVersions(v)...))
+	return t.gather(ctx, v, v.ClaimedReplicas(), t.importers(v, importingVersions(v)...))
 }
 
-// liveOf gathers the transfers of one version, and those that may share a bandwidth limit with them.
+// liveOf gathers the transfers of one version, and those that may share a bandwidth limit with them. Where a
+// replica waits, it adds the transfers of that region, whose nodes know the reason.
 func (t *Transfers) liveOf(ctx context.Context, v *state.View, row *gallery.ImageVersion) map[gallery.ReplicaKey]detail {
 	var replicas []*gallery.Replica
 	for _, d := range row.Disks {
 		replicas = append(replicas, v.ReplicasOfDisk(d.Disk)...)
 	}
+	waiting := map[gallery.RegionName]bool{}
+	for _, r := range replicas {
+		if !r.Whole() && r.Claim == nil && r.Paused == nil {
+			waiting[r.Key.Region] = true
+		}
+	}
 	replicas = slices.DeleteFunc(replicas, func(r *gallery.Replica) bool { return r.Claim == nil })
 	if len(replicas) > 0 && len(v.Limits()) > 0 {
 		return t.live(ctx, v)
 	}
-	return t.gather(ctx, replicas, t.importers(v, row))
+	if len(waiting) > 0 {
+		for _, r := range v.ClaimedReplicas() {
+			if waiting[r.Key.Region] {
+				replicas = append(replicas, r)
+			}
+		}
+	}
+	return t.gather(ctx, v, replicas, t.importers(v, row))
 }
 
 // pollInterval is the least time between two polls of one of so many nodes.
@@ -105,8 +117,11 @@ func (t *Transfers) due(workers map[gallery.NodeID]bool) (out []gallery.NodeID) 
 }
 
 // gather returns the transfers of claimed replicas. For each it uses only the report of the node that holds the claim,
-// because another node's report may be from an earlier attempt. It also polls importers, for Transfers.imports.
-func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica, importers []gallery.NodeID) map[gallery.ReplicaKey]detail {
+// because another node's report may be from an earlier attempt. It adds the waits that those nodes report, and also polls
+// importers, for Transfers.imports.
+func (t *Transfers) gather(
+	ctx context.Context, v *state.View, claimed []*gallery.Replica, importers []gallery.NodeID,
+) map[gallery.ReplicaKey]detail {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 
@@ -128,12 +143,18 @@ func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica, impo
 	defer t.mu.Unlock()
 	out := map[gallery.ReplicaKey]detail{}
 	now := t.Clock.Now()
+	added := map[gallery.NodeID]bool{}
 	for _, r := range claimed {
 		s := t.seen[r.Claim.Node]
+		current := now.Sub(s.at) <= pollInterval(len(workers))+pollTimeout // the node has not missed a poll
+		if current && !added[r.Claim.Node] {
+			added[r.Claim.Node] = true
+			addWaits(out, v, r.Key.Region, s.live)
+		}
 		if i := slices.IndexFunc(s.live, func(l peer.Live) bool { return l.Disk == r.Key.Disk && l.Slot == r.Key.Slot }); i >= 0 {
 			d := detail{s.live[i], now.Sub(s.at)}
-			if d.age <= pollInterval(len(workers))+pollTimeout {
-				d.age = 0 // the node has not missed a poll
+			if current {
+				d.age = 0
 			}
 			out[r.Key] = d
 		}
@@ -144,10 +165,13 @@ func (t *Transfers) gather(ctx context.Context, claimed []*gallery.Replica, impo
 func (t *Transfers) poll(ctx context.Context, id gallery.NodeID) {
 	var live []peer.Live
 	var err error
-	if id == t.Self {
+	switch {
+	case id == t.Self:
 		live = t.Own.Live()
-	} else {
+	case t.Links.Reachable(id):
 		live, err = t.Peers.Live(ctx, id)
+	default:
+		return
 	}
 	if err != nil {
 		return
@@ -201,14 +225,17 @@ func (t *Transfers) replica(v *state.View, p gallery.Replica, lun int, live map[
 	}
 
 	d, ok := live[p.Key]
-	if ok {
+	switch {
+	case d.Waiting != "":
+		t.explain(v, p, &d, &out)
+	case ok:
 		applyProgress(&out, d)
 		out.SentLocally = sentLocally(p.Key.Region, d.Live)
 		t.explain(v, p, &d, &out)
 		if out.Rate > 0 {
 			out.ETANote = assumption(v, p, d.Live, live)
 		}
-	} else {
+	default:
 		t.explain(v, p, nil, &out)
 	}
 

@@ -9,7 +9,6 @@ import (
 	"loggia/api/v1"
 	"loggia/fsm/state"
 	"loggia/gallery"
-	"loggia/internal/printable"
 	"loggia/internal/textinput"
 )
 
@@ -19,11 +18,11 @@ const (
 	stepCopying   = "copying"
 	stepComparing = "comparing"          // finding the chunks that the region lacks
 	stepRetry     = "retry"              // at StepAt
-	stepSource    = "waiting for source" // no data is arriving
-	stepStore     = "waiting for a store"
+	StepSource    = "waiting for source" // no data is arriving
+	StepStore     = "waiting for a store"
 	stepKey       = "waiting for a key"
 	stepRepair    = "waiting for repair"
-	stepSlot      = "waiting for a slot" // on a node of the region
+	StepSlot      = "waiting for a slot" // on a node of the region
 )
 
 // sourceStallTime is how long a transfer may receive nothing before it is shown as waiting for its source.
@@ -49,23 +48,23 @@ func (t *Transfers) explain(v *state.View, p gallery.Replica, d *detail, out *v1
 	case wasComplete && p.Reason == gallery.ReasonKeyUnavailable:
 		out.Step = stepKey
 	case wasComplete, p.Store == "", store != nil && store.Unserved != "" && d == nil:
-		out.Step = stepStore
-	case d != nil && d.Total == 0:
+		out.Step = StepStore
+	case d != nil && d.Waiting != "":
+		out.Step = d.Step
+		out.ETANote = d.Note
+	case d != nil && d.Total == 0 && d.Still <= sourceStallTime.Seconds():
 		out.Step = stepComparing
-	case d != nil && d.Left() > 0 && d.Still > sourceStallTime.Seconds():
-		out.Step = stepSource
+	case d != nil && (d.Left() > 0 || d.Total == 0) && d.Still > sourceStallTime.Seconds():
+		out.Step = StepSource
 	case d != nil || p.Claim != nil:
 		out.Step = stepCopying
 	case p.NextRetry.After(t.Clock.Now()):
 		out.Step = stepRetry
 		out.StepAt = p.NextRetry
 	case p.Reason == gallery.ReasonNoSource:
-		out.Step = stepSource
+		out.Step = StepSource
 	default:
-		out.Step = stepSlot
-		if n := t.queues.ahead(v, p); n > 0 {
-			out.ETANote = "behind " + printable.Count(n, "transfer")
-		}
+		out.Step = StepSlot
 	}
 }
 
@@ -83,6 +82,9 @@ func assumption(v *state.View, p gallery.Replica, l peer.Live, all map[gallery.R
 		total := own
 		transfers := 1
 		for key, other := range all {
+			if other.Waiting != "" {
+				continue
+			}
 			if row := v.Replica(key); row != nil && key != p.Key {
 				if rate := rateUnder(v, limit.Key, *row, other.Live); rate > 0 {
 					total = total + rate
@@ -158,8 +160,10 @@ func note(r v1.Replica) string {
 	case r.Step == stepCopying && r.Total > 0:
 		text = fmt.Sprintf("copying: %d of %d bytes", r.Have+r.Sent, r.Total)
 		if r.Rate >= 1 {
-			text += fmt.Sprintf(", %s from %s, %s left", gallery.Rate(r.Rate), r.Source,
-				textinput.FormatDuration(time.Duration(r.ETA)*time.Second))
+			text += fmt.Sprintf(", %s from %s", gallery.Rate(r.Rate), r.Source)
+		}
+		if r.ETA > 0 {
+			text += ", " + textinput.FormatDuration(time.Duration(r.ETA)*time.Second) + " left"
 		}
 	}
 	if r.ETANote != "" {

@@ -42,13 +42,14 @@ func TestSteps(t *testing.T) {
 		step string
 		note []string
 	}{
-		"waits":           {gallery.Replica{Store: "s", State: gallery.ReplicaUnknown, Wanted: now}, nil, "waiting for a slot", []string{"behind 2 transfers"}},
-		"urgent waits":    {gallery.Replica{Store: "s", State: gallery.ReplicaUnknown, Wanted: now, Priority: gallery.PriorityHigh}, nil, "waiting for a slot", nil},
+		"waits":           {gallery.Replica{Store: "s", State: gallery.ReplicaUnknown, Wanted: now}, busy(peer.Live{Waiting: "d", Step: StepSlot, Note: "behind 2 transfers"}), "waiting for a slot", []string{"behind 2 transfers"}},
+		"no reason known": {gallery.Replica{Store: "s", State: gallery.ReplicaUnknown, Wanted: now, Priority: gallery.PriorityHigh}, nil, "waiting for a slot", nil},
 		"has no store":    {gallery.Replica{State: gallery.ReplicaFailed, Reason: gallery.ReasonNoStore}, nil, "waiting for a store", nil},
 		"failed":          {gallery.Replica{Store: "s", State: gallery.ReplicaFailed, Reason: gallery.ReasonUnreachable, LastError: "no answer", NextRetry: now.Add(time.Minute)}, nil, "retry", []string{"retry at 2026-01-02T03:05:05Z", "Unreachable: no answer"}},
 		"nobody has it":   {gallery.Replica{Store: "s", State: gallery.ReplicaFailed, Reason: gallery.ReasonNoSource}, nil, "waiting for source", nil},
 		"paused":          {gallery.Replica{Store: "s", Claim: claim, Paused: &gallery.Pause{Since: now, By: "ops"}}, busy(peer.Live{Total: 9, Rate: 5, ETA: 1}), "paused", []string{"paused since 2026-01-02T03:04:05Z by ops"}},
 		"compares":        {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{}), "comparing", nil},
+		"no manifest":     {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Still: 11}), "waiting for source", nil},
 		"copies":          {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Total: 100, Sent: 40, Rate: 5, ETA: 12, Source: "c"}), "copying", []string{"40 of 100 bytes", "5 B/s from c, 12s left", "at the rate of the last 10 s"}},
 		"hears nothing":   {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Total: 100, Sent: 40, Still: 11}), "waiting for source", nil},
 		"has come whole":  {gallery.Replica{Store: "s", Claim: claim}, busy(peer.Live{Total: 100, Sent: 100, Still: 11}), "copying", nil},
@@ -62,11 +63,6 @@ func TestSteps(t *testing.T) {
 			x.row.Key = keyOf("d")
 			v := stateWith(t, func(tx *state.Tx) {
 				state.Put(tx, &x.row)
-				state.Put(tx, &gallery.Replica{Key: keyOf("running"), Store: "s", Claim: &gallery.Claim{Epoch: 3, Node: worker1}, Wanted: now.Add(time.Hour)})
-				state.Put(tx, &gallery.Replica{Key: keyOf("before"), Store: "s", Wanted: now.Add(-time.Hour)})
-				state.Put(tx, &gallery.Replica{Key: keyOf("resting"), Store: "s", Wanted: now.Add(-time.Hour), Paused: &gallery.Pause{Since: now}})
-				state.Put(tx, &gallery.Replica{Key: keyOf("less urgent"), Store: "s", Wanted: now.Add(-time.Hour), Priority: gallery.PriorityLow})
-				state.Put(tx, &gallery.Replica{Key: keyOf("whole"), Store: "s", State: gallery.ReplicaCompleted})
 				state.Put(tx, &gallery.Node{ID: "of a", Region: "a"})
 				state.Put(tx, &gallery.Limit{Key: gallery.LimitKey{From: "a", To: "b"}, Rate: 12_500_000})
 				state.Put(tx, &gallery.Limit{Key: gallery.LimitKey{To: "elsewhere"}, Rate: 1_000_000})

@@ -44,7 +44,7 @@ type Report struct {
 type Detail struct {
 	Key
 	Report
-	Rate    float64 // bytes per second, averaged exponentially over about RateWindow; 0 when stalled
+	Rate    float64 // bytes per second, averaged exponentially over about RateWindow; 0 at first and when stalled
 	Started time.Time
 	Moved   time.Time // when the last byte arrived
 	At      time.Time // when this was read
@@ -53,9 +53,9 @@ type Detail struct {
 // Left returns the bytes still to come.
 func (d Detail) Left() int64 { return max(0, d.Total-d.Have-d.Sent) }
 
-// ETA returns the remaining time at the current rate, or false if the rate is 0.
+// ETA returns the remaining time at the current rate, or false if there is no rate or the data has stopped.
 func (d Detail) ETA() (time.Duration, bool) {
-	if d.Rate < 1 {
+	if d.Rate < 1 || d.At.Sub(d.Moved) > sourceStallTime {
 		return 0, false
 	}
 	seconds := float64(d.Left()) / d.Rate
@@ -120,6 +120,7 @@ type Registry struct {
 	mu      sync.Mutex
 	table   map[Key]*Transfer
 	imports map[gallery.ImportID]*Import
+	waits   []Wait
 	moved   chan struct{} // closed and replaced at each change of table
 }
 
@@ -134,6 +135,7 @@ type Transfer struct {
 	// Guarded by r.mu. Have+Sent <= Total once Total is known.
 	d       Detail
 	meter   meter
+	hasRate bool    // enough data has arrived for a first sample
 	sources []meter // as d.Sources
 	partial int64   // bytes received that d.Sent does not count yet
 }
@@ -171,8 +173,9 @@ func (t *Transfer) Set(p Report) {
 	defer t.r.mu.Unlock()
 	now := t.r.clock.Now()
 	d := &t.d
-	if p.Sent > d.Sent {
-		d.Moved = now
+	arrived := p.Sent > d.Sent
+	if arrived {
+		t.arrive(now)
 		t.partial = max(0, t.partial-(p.Sent-d.Sent))
 	}
 	d.Total = max(d.Total, p.Total)
@@ -192,20 +195,44 @@ func (t *Transfer) Set(p Report) {
 		}
 		t.sources[i] = t.sources[i].at(now, s.Bytes)
 	}
-	t.measure(now)
+	if arrived || t.hasRate {
+		t.measure(now)
+	}
 }
 
 // Received counts bytes as they arrive. Set counts whole frames, which on a slow link come in bursts far apart.
 func (t *Transfer) Received(bytes int) {
 	t.r.mu.Lock()
 	defer t.r.mu.Unlock()
-	t.d.Moved = t.r.clock.Now()
+	t.arrive(t.r.clock.Now())
 	t.partial = t.partial + int64(bytes)
 	t.measure(t.d.Moved)
 }
 
+// A transfer begins with its manifest and with round trips, which say nothing about its rate. The first sample therefore
+// needs firstSampleBytes and firstSampleTime, or fastSampleBytes.
+const (
+	firstSampleTime  = time.Second
+	firstSampleBytes = 32 << 10
+	fastSampleBytes  = 1 << 20
+)
+
+// arrive records that bytes are about to be counted. A pause before the first frame restarts the first sample. t.r.mu is held.
+func (t *Transfer) arrive(now time.Time) {
+	if !t.hasRate && t.d.Sent == 0 && now.Sub(t.d.Moved) > firstSampleTime {
+		t.meter = meter{since: now, measured: t.partial}
+	}
+	t.d.Moved = now
+}
+
 // measure updates the rate; t.r.mu is held.
 func (t *Transfer) measure(now time.Time) {
+	bytes, took := t.d.Sent+t.partial-t.meter.measured, now.Sub(t.meter.since)
+	enough := bytes >= fastSampleBytes && took >= sample || bytes >= firstSampleBytes && took >= firstSampleTime
+	t.hasRate = t.hasRate || enough
+	if !t.hasRate {
+		return
+	}
 	if m := t.meter.at(now, t.d.Sent+t.partial); m != t.meter {
 		t.meter = m
 		t.r.wake()
@@ -216,7 +243,7 @@ func (t *Transfer) measure(now time.Time) {
 func (t *Transfer) detail(now time.Time) Detail {
 	d := t.d
 	d.At, d.Rate = now, t.meter.seen(now, d.Sent+t.partial)
-	if now.Sub(d.Moved) > rateTimeout {
+	if !t.hasRate || now.Sub(d.Moved) > rateTimeout {
 		d.Rate = 0
 	}
 	d.Sources = slices.Clone(d.Sources)
@@ -271,7 +298,7 @@ func (r *Registry) All() ([]Detail, <-chan struct{}) {
 	return out, r.moved
 }
 
-// Live returns the progress of all transfers and imports, as other nodes receive it.
+// Live returns the progress of all transfers and imports, and the waits, as other nodes receive it.
 func (r *Registry) Live() []peer.Live {
 	all, _ := r.All()
 	out := make([]peer.Live, 0, len(all))
@@ -307,5 +334,5 @@ func (r *Registry) Live() []peer.Live {
 		out = append(out, l)
 	}
 
-	return append(out, r.liveImports()...)
+	return slices.Concat(out, r.liveImports(), r.liveWaits())
 }

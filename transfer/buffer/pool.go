@@ -73,6 +73,9 @@ func (p *Pool) Lent() int64 {
 	return p.lent
 }
 
+// Contended reports whether a caller of Get is waiting.
+func (p *Pool) Contended() bool { return p.shares.Queued() > 0 }
+
 // Get returns a buffer of n bytes, which is not cleared. It blocks until the budget allows it, or returns ctx's error.
 // It returns ErrTooLarge without blocking. While stalled clients hold the budget, it lends spare memory instead.
 func (p *Pool) Get(ctx context.Context, n int) (*Buffer, error) {

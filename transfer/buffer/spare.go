@@ -110,6 +110,16 @@ func (p *Pool) HasSpare(n int64) bool {
 	return spare.lent+n <= spare.budget
 }
 
+// SpareBudget returns the size of the pool's Spare, or 0 if it has none.
+func (p *Pool) SpareBudget() int64 {
+	if p.spare == nil {
+		return 0
+	}
+	p.spare.pool.mu.Lock()
+	defer p.spare.pool.mu.Unlock()
+	return p.spare.pool.budget
+}
+
 type extraKey struct{}
 
 // WithExtra returns a context in which Get tries TryExtra before it waits. It is for requests beyond the usual number.

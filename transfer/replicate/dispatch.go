@@ -95,6 +95,7 @@ func (d *dispatcher) run(ctx context.Context, found <-chan []*piece) error {
 			d.collectPieces()
 		case <-tick.C:
 			d.refreshIfDue()
+			d.shed()
 		case <-ctx.Done():
 			return ctx.Err()
 		}

@@ -35,6 +35,10 @@ const maxNodeCache = 16 << 20
 // usualNode is the typical size of a node in bytes, from which the duration of a request is estimated.
 const usualNode = 90 << 10
 
+// earlyStallDivisor shortens the stall timeout of a request for nodes, from 1 minute to 10 s, if another source could
+// supply them. No data is requested until they arrive.
+const earlyStallDivisor = 6
+
 func newNodes(r *run) *nodes { return &nodes{r: r, cache: map[chunk.ID][]byte{}} }
 
 // Node implements manifest.Getter.
@@ -143,6 +147,8 @@ func (n *nodes) fetchFromSource(ctx context.Context, s *sourceState, want []chun
 	d := delivery{kind: pack.Nodes, sink: nodeSink{r, s, left}, each: n.keep}
 	if s.peer != nil {
 		d.stall = minPeerTimeout // give up on a peer early, since a complete source also has the nodes
+	} else if r.sourceSet.hasAlternative(s) {
+		d.stall = r.o.Stall() / earlyStallDivisor
 	}
 	failed, err := r.fetchFrom(ctx, s, ids, limit, d)
 

@@ -15,7 +15,7 @@ func (d *dispatcher) launch(ctx context.Context) error {
 	for {
 		started := false
 		for _, s := range d.readySources() {
-			if len(d.requests) >= d.requestLimit(s) || s.inFlight >= d.streams(s) {
+			if len(d.requests) >= min(d.requestLimit(s), d.affordableRequests()) || s.inFlight >= d.streams(s) {
 				continue
 			}
 			pieces := d.pick(s)
@@ -98,7 +98,7 @@ func (d *dispatcher) requestLimit(s *sourceState) int {
 func (d *dispatcher) streams(s *sourceState) int {
 	w := d.wide(s)
 	unknown := !s.ended && w != nil && w.Connections() == 0
-	limit := d.requestLimit(s) / max(1, len(d.activeSources()))
+	limit := min(d.requestLimit(s), d.affordableRequests()) / max(1, len(d.activeSources()))
 	for f := range d.requests {
 		if f.from == s && f.deltas {
 			limit = min(limit, deltaRequests)

@@ -58,6 +58,9 @@ type Options struct {
 	// may use the same pool.
 	Pool    *buffer.Pool
 	Decoder frame.Decompressor
+	// PoolShare, if set, returns the bytes of Pool that the run may hold now. Further requests need spare memory. It is called
+	// often and must be fast.
+	PoolShare func() int64
 	// Stall returns how long a source may send nothing before it fails. It is called for each request. The default is 1
 	// minute.
 	Stall func() time.Duration

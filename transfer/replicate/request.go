@@ -81,7 +81,7 @@ func (d *dispatcher) start(ctx context.Context, s *sourceState, pieces []*piece)
 	s.inFlight++
 	d.r.countRequest(s, 1)
 
-	extra := len(d.requests) > maxRequests
+	extra := len(d.requests) > min(maxRequests, d.sharedRequests())
 	d.work.Go(func() {
 		defer f.cancel(nil)
 		failed, err := d.r.fetchFrom(ctx, s, f.ids, f.limit,
@@ -176,7 +176,7 @@ func (d *dispatcher) handleResult(l requestResult) error {
 	d.countDelivered(l.request)
 	d.r.countRequest(s, -1)
 
-	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) &&
+	if l.err != nil && !errors.Is(l.err, deltapolicy.ErrSwitched) && !errors.Is(l.err, errShed) &&
 		!errors.Is(l.err, errSlow) && !errors.Is(l.err, errDuplicate) && !errors.Is(l.err, errGone) {
 		return l.err
 	}
@@ -218,7 +218,7 @@ func (d *dispatcher) recordOutcome(l requestResult) {
 	sourceSet := d.r.sourceSet
 	bytes := l.bytes.Load()
 	switch {
-	case errors.Is(l.err, deltapolicy.ErrSwitched): // not a retry
+	case errors.Is(l.err, deltapolicy.ErrSwitched), errors.Is(l.err, errShed): // not a retry
 		return
 	case errors.Is(l.err, errGone), errors.Is(l.err, errDuplicate):
 	case errors.Is(l.err, errSlow):

@@ -148,6 +148,13 @@ func (p *sourceSet) complete() (out []*sourceState) {
 	return out
 }
 
+// hasAlternative reports whether s and another complete source both have no recent failure. A source that is only slow
+// therefore gets its full timeout at the second attempt.
+func (p *sourceSet) hasAlternative(s *sourceState) bool {
+	sound := func(o *sourceState) bool { return !o.speed.hasRecentFailure(p.now()) }
+	return sound(s) && slices.ContainsFunc(p.complete(), func(o *sourceState) bool { return o != s && sound(o) })
+}
+
 // failureCount returns the source's consecutive failures. Read it before a request and pass it to failed, so that
 // concurrent requests that fail together count once.
 func (p *sourceSet) failureCount(s *sourceState) int {

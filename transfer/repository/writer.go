@@ -59,6 +59,10 @@ type WriterOptions struct {
 	// AdoptUnverified makes Adopt accept a pack without reading its frames. It is for a Writer that commits nothing,
 	// and reads the intact frames of damaged packs.
 	AdoptUnverified bool
+	// Yield uploads a pack that fills slowly before it is full, if others wait for the pool.
+	Yield bool
+	// PreferSpare leaves half of the pool to others for as long as there is spare memory.
+	PreferSpare bool
 }
 
 // Writer fills and uploads packs under one lease. It is safe for concurrent use. A store error is final, and every

@@ -18,6 +18,7 @@ type openPack struct {
 	buf     *buffer.Buffer
 	builder *pack.Builder
 	frames  []pack.Frame
+	opened  time.Time
 	last    time.Time     // time of the last Add
 	done    chan struct{} // closed when it is durable or has failed
 
@@ -65,6 +66,7 @@ func (w *Writer) openPack(ctx context.Context, s stream) error {
 		extra:   extra,
 		buf:     buf,
 		builder: pack.New(buf.Bytes(), s.kind, size-directoryRoom),
+		opened:  time.Now(),
 		last:    time.Now(),
 		done:    make(chan struct{}),
 	}
@@ -143,6 +145,11 @@ func (w *Writer) release(p *openPack) {
 // allocate returns a buffer for a pack. Before blocking, it uploads all partly filled packs, so that the Writer does
 // not hold memory that others are waiting for.
 func (w *Writer) allocate(ctx context.Context, size int) (*buffer.Buffer, error) {
+	if w.opts.PreferSpare {
+		if buf := w.opts.Pool.TryExtra(size); buf != nil {
+			return buf, nil
+		}
+	}
 	if buf := w.opts.Pool.Try(size); buf != nil {
 		return buf, nil
 	}
@@ -250,9 +257,11 @@ func (w *Writer) releaseIdle() {
 			if w.opts.Pool.Budget()-w.opts.Pool.Lent() >= index.DefaultSegment { // the largest allocation fits, so nobody waits
 				continue
 			}
+			yield := w.opts.Yield && w.opts.Pool.Contended()
 			w.mu.Lock()
 			for _, p := range w.filling {
-				if len(p.frames) > 0 && now.Sub(p.last) >= idlePack {
+				due := now.Sub(p.last) >= idlePack || yield && now.Sub(p.opened) >= idlePack
+				if len(p.frames) > 0 && due {
 					w.send(p)
 				}
 			}

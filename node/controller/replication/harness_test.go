@@ -12,12 +12,14 @@ import (
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
+	"loggia/internal/backoff"
 	"loggia/internal/steady"
 	"loggia/node/controller/controllertest"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
+	"loggia/node/links"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
@@ -28,7 +30,7 @@ import (
 var node, disk = controllertest.Node, controllertest.Disk
 
 // harness runs a real state machine under synctest. Region a has published, and the nodes of region b, numbered from 1,
-// replicate from a source that sends nothing.
+// replicate from a source that never completes a request.
 type harness struct {
 	*controllertest.Cluster
 	repos        *stores.RepositoryCache
@@ -36,6 +38,8 @@ type harness struct {
 	openRequests atomic.Int64
 	fault        error       // returned for every request; nil: requests hang
 	alone        atomic.Bool // there is no source
+	silent       atomic.Bool // hanging requests receive no bytes
+	probes       atomic.Int64
 	dead         map[gallery.NodeID]bool
 	log          slog.Handler
 	loops        []*Loop
@@ -89,10 +93,13 @@ func (r *harness) wantClaims(n int, versions ...int) {
 // start runs the loop of a node of region b.
 func (r *harness) start(n int) {
 	dir := r.T.TempDir()
-	l := New(Options{Self: node(n), Region: "b", State: r.Machine, Reports: r, Sources: silent{r}, Seeds: download.NewSeeds(), Repos: r.repos,
+	alive := controllertest.Liveness(func(id gallery.NodeID) bool { return !r.dead[id] })
+	source := &endless{r: r}
+	l := New(Options{Self: node(n), Region: "b", State: r.Machine, Reports: r, Sources: source, Seeds: download.NewSeeds(), Repos: r.repos,
 		Live: status.NewRegistry(steady.System{}), Pool: buffer.New(64 << 20), Scratch: buffer.New(8 << 20), Decoder: r.dec, TempDir: dir,
 		Claims: &schedule.Claims{Self: node(n), State: r.Machine, Reports: r}, Uploads: upload.New(upload.Options{}),
-		Limits: r, Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return !r.dead[id] }), Clock: steady.System{}, Log: slog.New(r.log)})
+		Limits: r, Nodes: alive, Links: links.New(node(n), alive), Clock: steady.System{}, Log: slog.New(r.log)})
+	source.loop = l
 	r.loops = append(r.loops, l)
 	r.end = append(r.end, r.Start(l.Run))
 }
@@ -111,11 +118,19 @@ func (r *harness) stop() {
 	r.dec.Close()
 }
 
-// silent is a source that hangs until it is canceled, or fails immediately.
-type silent struct{ r *harness }
+// endless is a source that trickles until it is canceled, or fails immediately.
+type endless struct {
+	r      *harness
+	loop   *Loop
+	target gallery.ReplicaKey
+}
+
+// Probe implements Sources.
+func (s endless) Probe(context.Context, *state.View, []gallery.RegionName) { s.r.probes.Add(1) }
 
 // Of implements Sources.
-func (s silent) Of(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.Source {
+func (s endless) Of(_ *state.View, _ *gallery.Disk, target gallery.ReplicaKey) []replicate.Source {
+	s.target = target
 	if s.r.alone.Load() {
 		return nil
 	}
@@ -123,15 +138,22 @@ func (s silent) Of(*state.View, *gallery.Disk, gallery.ReplicaKey) []replicate.S
 }
 
 // Name implements replicate.Source.
-func (silent) Name() string { return "a" }
+func (endless) Name() string { return "a" }
 
 // Fetch implements replicate.Source.
-func (s silent) Fetch(ctx context.Context, _ []chunk.ID, _ func([]replicate.Arrived) error) ([]chunk.ID, error) {
+func (s endless) Fetch(ctx context.Context, _ []chunk.ID, _ func([]replicate.Arrived) error) ([]chunk.ID, error) {
 	s.r.openRequests.Add(1)
 	defer s.r.openRequests.Add(-1)
 	if s.r.fault != nil {
 		return nil, s.r.fault
 	}
-	<-ctx.Done()
+	s.loop.mu.Lock()
+	j := s.loop.jobs[s.target]
+	s.loop.mu.Unlock()
+	for backoff.Sleep(ctx, stallTime/4) == nil {
+		if !s.r.silent.Load() {
+			j.advance()
+		}
+	}
 	return nil, ctx.Err()
 }

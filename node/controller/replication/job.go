@@ -12,13 +12,11 @@ import (
 	"time"
 
 	"loggia/api/peer"
-	"loggia/blobstore"
 	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/digest"
-	"loggia/internal/failure"
 	"loggia/internal/feature"
 	"loggia/node/data/deltas"
 	"loggia/node/data/stores"
@@ -41,14 +39,21 @@ type job struct {
 	l       *Loop
 	row     *gallery.Replica
 	cancel  context.CancelCauseFunc
-	rank    atomic.Int64 // the replica's current priority
-	stopped bool         // guarded by l.mu
+	rank    atomic.Int64 // the replica's current demand.rank
+	stopped error        // why; guarded by l.mu
+	probed  time.Time    // when its links were last tested; guarded by l.mu
+
+	startedBlocked bool // its links or its store were down
+	overtakes      bool // it was started although a newer release is incomplete
+	extra          bool // it prefers spare memory
 
 	mayUseDeltas bool // set before the transfer starts
 
 	mu              sync.Mutex
-	claim           uint64 // lease epoch; 0 until it is granted
-	repositoryEpoch uint64 // when the lease was granted
+	claim           uint64    // lease epoch; 0 until it is granted
+	repositoryEpoch uint64    // when the lease was granted
+	advanced        time.Time // when it got its lease, or last made progress
+	done            int64     // the bytes that it had compared and received by then
 	last            gallery.Progress
 	copiedLocally   int64 // the part of last.Sent that came from this region
 	savedByDeltas   int64
@@ -112,13 +117,15 @@ func (j *job) run(ctx context.Context) {
 	j.mu.Lock()
 	j.claim = granted.Replica.Claim.Epoch
 	j.repositoryEpoch = granted.RepositoryEpoch
+	j.advanced = time.Now()
 	j.mu.Unlock()
 
 	// A node that was offline may have chosen this replica from an outdated state, so check again now that acquiring
 	// the lease has brought the state up to date. An upload may also have given the disk another frame table in the
 	// meantime.
 	v = j.l.o.State.View()
-	if now := v.Disk(disk.ID); now == nil || now.Table != disk.Table || status.NewBacklog(v, j.l.o.Region).Superseded(&granted.Replica) {
+	superseded := !j.overtakes && len(newBacklog(v, j.l.o.Region).newerReleases(&granted.Replica)) > 0
+	if now := v.Disk(disk.ID); now == nil || now.Table != disk.Table || superseded {
 		peeked(0)
 		j.release()
 		return
@@ -204,8 +211,14 @@ func (j *job) copy(
 	defer view.Release()
 
 	// The writer outlives ctx, so that received data can be flushed after a pause.
-	w, err := view.NewWriter(context.WithoutCancel(ctx),
-		repository.WriterOptions{Epoch: g.Replica.Claim.Epoch, View: view.Sound, Pool: o.Pool, Encoder: o.Encoder})
+	w, err := view.NewWriter(context.WithoutCancel(ctx), repository.WriterOptions{
+		Epoch:       g.Replica.Claim.Epoch,
+		View:        view.Sound,
+		Pool:        o.Pool,
+		Encoder:     o.Encoder,
+		Yield:       true,
+		PreferSpare: j.extra,
+	})
 	if err != nil {
 		return err
 	}
@@ -224,7 +237,10 @@ func (j *job) copy(
 
 	j.tracked = o.Live.Begin(status.Key{Disk: string(disk.ID), Slot: j.row.Key.Slot})
 	defer j.tracked.End()
-	ctx = peer.WithArrivals(ctx, j.tracked.Received)
+	ctx = peer.WithArrivals(ctx, func(bytes int) {
+		j.tracked.Received(bytes)
+		j.advance()
+	})
 
 	// Serve pieces to peers until the replica is committed. After that it is a complete source.
 	share := replicate.NewShare(g.Replica.Claim.Epoch)
@@ -246,21 +262,22 @@ func (j *job) copy(
 	}
 
 	err = replicate.Run(peer.WithClass(ctx, j.class), replicate.NewTarget(view.Sound, w), replicate.Options{
-		Disk:     identity(disk),
-		Peeked:   peeked,
-		Base:     like,
-		Deltas:   deltaOptions,
-		Sources:  sources,
-		Refresh:  refresh,
-		Order:    swarmOrder(v, g.Replica.Claim),
-		Region:   string(o.Region),
-		Share:    share,
-		Speeds:   o.Speeds,
-		TempDir:  o.TempDir,
-		Pool:     o.Scratch,
-		Decoder:  frame.WithKey(o.Decoder, key),
-		Progress: j.updateProgress,
-		Stall:    func() time.Duration { return usualStall + o.Limits.ExtraStallTimeout() },
+		Disk:      identity(disk),
+		Peeked:    peeked,
+		Base:      like,
+		Deltas:    deltaOptions,
+		Sources:   sources,
+		Refresh:   refresh,
+		Order:     swarmOrder(v, g.Replica.Claim),
+		Region:    string(o.Region),
+		Share:     share,
+		Speeds:    o.Speeds,
+		TempDir:   o.TempDir,
+		Pool:      o.Scratch,
+		Decoder:   frame.WithKey(o.Decoder, key),
+		PoolShare: j.l.scratchShare,
+		Progress:  j.updateProgress,
+		Stall:     func() time.Duration { return usualStall + o.Limits.ExtraStallTimeout() },
 	})
 	if err != nil {
 		j.flushIfSuspended(ctx, w)
@@ -296,9 +313,9 @@ func swarmOrder(v *state.View, claim *gallery.Claim) uint64 {
 // flushTimeout limits the flush of a suspended job, which writes at most one pack per stream.
 const flushTimeout = 20 * time.Second
 
-// flushIfSuspended makes the data of a paused or preempted job durable, so that the next lease can adopt it.
+// flushIfSuspended makes the data of a paused, preempted or stalled job durable, so that the next lease can adopt it.
 func (j *job) flushIfSuspended(ctx context.Context, w *repository.Writer) {
-	if why := context.Cause(ctx); !errors.Is(why, errPaused) && !errors.Is(why, errPreempted) {
+	if why := context.Cause(ctx); !errors.Is(why, errPaused) && !errors.Is(why, errPreempted) && !errors.Is(why, errStalled) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
@@ -373,6 +390,13 @@ func base(v *state.View, disk *gallery.Disk, r *gallery.Replica) *gallery.Disk {
 	return nil
 }
 
+// advance records that the job has made progress.
+func (j *job) advance() {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.advanced = time.Now()
+}
+
 // updateProgress records progress for the status registry and the next checkpoint.
 func (j *job) updateProgress(p replicate.Progress) {
 	report := statusReport(p)
@@ -382,6 +406,9 @@ func (j *job) updateProgress(p replicate.Progress) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.last = gallery.Progress{Total: p.Total, Have: p.Have, Sent: p.Sent, Left: p.Total - p.Have - p.Sent}
+	if done := p.Have + p.Wire; done > j.done {
+		j.done, j.advanced = done, time.Now()
+	}
 	var local int64
 	for _, s := range p.Sources {
 		if region, _, _ := strings.Cut(s.Name, " "); region == string(j.row.Key.Region) {
@@ -416,77 +443,4 @@ func (j *job) release() {
 	if _, err := j.l.o.Reports.Report(ctx, c); err != nil {
 		j.l.o.Log.Info("failed to release the claim; it will expire", "error", err)
 	}
-}
-
-// noSource commits that the replica has no source. The loop keeps polling for one.
-func (j *job) noSource(ctx context.Context) {
-	if j.row.Claim != nil {
-		j.mu.Lock()
-		j.claim = j.row.Claim.Epoch
-		j.mu.Unlock()
-		j.fail(ctx, replicate.ErrNoSource)
-		return
-	}
-	c := &command.ReplicaFail{
-		Replica:   j.row.Key,
-		Final:     true,
-		Reason:    j.reason(replicate.ErrNoSource),
-		Error:     "no reachable region has a complete replica",
-		NextRetry: j.l.o.Clock.Now().Add(sourcePollInterval),
-	}
-	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
-		j.l.o.Log.Warn("could not report the replication failure", "error", err)
-		_ = backoff.Sleep(ctx, time.Second)
-	}
-}
-
-func (j *job) fail(ctx context.Context, err error) {
-	c := &command.ReplicaFail{
-		Replica:   j.row.Key,
-		Epoch:     j.epoch(),
-		Reason:    j.reason(err),
-		Error:     gallery.ErrorText(failure.Cause(err)),
-		NextRetry: retry(j.l.o.Clock.Now(), j.row.Attempts),
-		Progress:  j.last,
-	}
-	if _, err := j.l.o.Reports.Report(ctx, c); err != nil && ctx.Err() == nil {
-		j.l.o.Log.Warn("could not report the replication failure", "error", err)
-		_ = backoff.Sleep(ctx, time.Second)
-	}
-}
-
-// reasons maps errors to the reasons that operators see. The first match wins.
-var reasons = []struct {
-	err    error
-	reason gallery.Reason
-}{
-	{gallery.ErrKeyUnavailable, gallery.ReasonKeyUnavailable},
-	{blobstore.ErrFull, gallery.ReasonStoreFull},
-	{blobstore.ErrForbidden, gallery.ReasonStoreForbidden},
-	{repository.ErrDamaged, gallery.ReasonDamaged},
-	{repository.ErrMissing, gallery.ReasonDamaged},
-	{replicate.ErrCorrupt, gallery.ReasonVerification},
-	{blobstore.ErrUnavailable, gallery.ReasonStoreUnavailable},
-	{blobstore.ErrThrottled, gallery.ReasonStoreUnavailable},
-	{gallery.ErrUnavailable, gallery.ReasonUnreachable},
-	{replicate.ErrNoSource, gallery.ReasonNoSource},
-}
-
-// reason classifies a failure. NoSource means that no region has a complete replica. If one exists but cannot be read,
-// the reason is Unreachable.
-func (j *job) reason(err error) gallery.Reason {
-	why := reason(err)
-	if why == gallery.ReasonNoSource && slices.ContainsFunc(j.l.o.State.View().ReplicasOfDisk(j.row.Key.Disk), (*gallery.Replica).Whole) {
-		return gallery.ReasonUnreachable
-	}
-	return why
-}
-
-func reason(err error) gallery.Reason {
-	for _, r := range reasons {
-		if errors.Is(err, r.err) {
-			return r.reason
-		}
-	}
-	return gallery.ReasonInternal
 }

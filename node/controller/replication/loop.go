@@ -4,10 +4,9 @@ package replication
 import (
 	"context"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
-	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"loggia/fsm/command"
@@ -20,6 +19,7 @@ import (
 	"loggia/node/data/download"
 	"loggia/node/data/stores"
 	"loggia/node/data/upload"
+	"loggia/node/links"
 	"loggia/node/raftclient"
 	"loggia/node/status"
 	"loggia/transfer/buffer"
@@ -28,9 +28,12 @@ import (
 	"loggia/transfer/replicate"
 )
 
-// Sources finds the sources of a disk, nearest first, excluding the replica but.
+// Sources finds and tests sources. *Finder implements it.
 type Sources interface {
+	// Of returns the sources of a disk, nearest first, excluding the replica but.
 	Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) []replicate.Source
+	// Probe makes the table of links show whether the nodes of some regions respond.
+	Probe(ctx context.Context, v *state.View, regions []gallery.RegionName)
 }
 
 // Limits says how much bandwidth limits add to a source's stall timeout. *bandwidth.Limiter implements it.
@@ -56,6 +59,7 @@ type Options struct {
 	TempDir string
 	Limits  Limits
 	Nodes   schedule.Liveness
+	Links   *links.Table
 	// A checkpoint also renews the leases that Claims and Uploads hold.
 	Claims  *schedule.Claims
 	Uploads *upload.Uploads
@@ -69,29 +73,21 @@ const (
 	Lease = 2 * time.Minute
 	// Beat is how often a node renews its leases and reports progress, in a single checkpoint (M8).
 	Beat = 30 * time.Second
-	// maxJobs limits concurrent replications on one node. Each uses up to 40 MiB of the pool while it transfers data.
-	maxJobs = 2
 )
 
 // Loop runs this node's share of the region's replications.
 type Loop struct {
-	o Options
+	o        Options
+	wake     schedule.Trigger
+	jobCount atomic.Int64 // len(jobs), for transfers, which must not wait for a step
 
-	mu            sync.Mutex
-	jobs          map[gallery.ReplicaKey]*job
-	left          map[gallery.ReplicaKey]time.Time // replicas left to other nodes, and since when
-	noSourceUntil map[gallery.ReplicaKey]time.Time // replicas without a source, and when to recheck
-	wake          schedule.Trigger
+	mu        sync.Mutex
+	jobs      map[gallery.ReplicaKey]*job
+	histories map[gallery.ReplicaKey]*history
 }
 
 func New(o Options) *Loop {
-	return &Loop{
-		o:             o,
-		wake:          schedule.NewTrigger(),
-		jobs:          map[gallery.ReplicaKey]*job{},
-		left:          map[gallery.ReplicaKey]time.Time{},
-		noSourceUntil: map[gallery.ReplicaKey]time.Time{},
-	}
+	return &Loop{o: o, wake: schedule.NewTrigger(), jobs: map[gallery.ReplicaKey]*job{}}
 }
 
 // Run works until ctx ends. It then releases its leases, so that another node of the region can take over immediately.
@@ -99,6 +95,7 @@ func (l *Loop) Run(ctx context.Context) error {
 	var work sync.WaitGroup
 	defer work.Wait()
 	work.Go(func() { l.renewLeases(ctx) })
+	work.Go(func() { l.watchLinks(ctx) })
 	step := func(ctx context.Context, v *state.View) time.Duration {
 		next := l.step(ctx, v, &work)
 		return max(0, next.Sub(l.o.Clock.Now())) + 10*time.Millisecond // just after it is due
@@ -106,29 +103,29 @@ func (l *Loop) Run(ctx context.Context) error {
 	return schedule.Reconciler{State: l.o.State, Step: step, Trigger: l.wake, Throttle: true}.Run(ctx)
 }
 
-// step starts jobs for the replicas that are due, and returns when to run again.
-func (l *Loop) step(ctx context.Context, v *state.View, work *sync.WaitGroup) time.Time {
-	next := l.o.Clock.Now().Add(time.Minute)
-	due := l.due(v, &next)
-	for _, row := range due {
-		if again := l.start(ctx, v, row, work); !again.IsZero() {
-			earliest(&next, again)
+// watchLinks requests a step when a link goes up or down while replicas are incomplete, at most once a second.
+func (l *Loop) watchLinks(ctx context.Context) {
+	changed := l.o.Links.Changed()
+	for {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return
 		}
+		changed = l.o.Links.Changed()
+		l.mu.Lock()
+		if len(l.histories) > 0 {
+			l.Poke()
+		}
+		l.mu.Unlock()
+		_ = backoff.Sleep(ctx, time.Second)
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	maps.DeleteFunc(l.left, func(k gallery.ReplicaKey, _ time.Time) bool {
-		return !slices.ContainsFunc(due, func(r *gallery.Replica) bool { return r.Key == k })
-	})
-	maps.DeleteFunc(l.noSourceUntil, func(_ gallery.ReplicaKey, again time.Time) bool { return again.Before(l.o.Clock.Now()) })
-	return next
 }
 
-func (l *Loop) end(j *job) {
+func (l *Loop) busy(k gallery.ReplicaKey) bool {
 	l.mu.Lock()
-	delete(l.jobs, j.row.Key)
-	l.mu.Unlock()
-	l.Poke()
+	defer l.mu.Unlock()
+	return l.jobs[k] != nil
 }
 
 // Poke makes the loop check for work, for example after a store has opened.

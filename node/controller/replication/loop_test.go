@@ -285,8 +285,8 @@ func TestLeaseWithoutJobIsReleased(t *testing.T) {
 				claimed++
 			}
 		}
-		if claimed != maxJobs {
-			t.Errorf("%d claims, %d copies are made", claimed, maxJobs)
+		if claimed != linkSlots {
+			t.Errorf("%d claims, %d copies are made", claimed, linkSlots)
 		}
 		r.stop()
 	})

@@ -5,12 +5,15 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
+	"time"
 
 	"loggia/api/peer"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/stores"
+	"loggia/node/links"
 	"loggia/transfer/buffer"
 	"loggia/transfer/chunk"
 	"loggia/transfer/replicate"
@@ -27,6 +30,7 @@ type Finder struct {
 	Serve   serve.Options
 	Damage  *stores.DamageQueue
 	Nodes   schedule.Liveness // nodes that seem dead are used only as a last resort
+	Links   *links.Table
 }
 
 // Of implements Sources. It prefers this node's other readable repositories, and then the region's other nodes. Otherwise
@@ -58,7 +62,7 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 			continue
 		}
 
-		for _, n := range v.Nodes(r.Key.Region) {
+		for _, n := range storageNodes(v, r.Key.Region) {
 			if !seen[n.ID] {
 				seen[n.ID] = true
 				remote = append(remote, &sourceNode{f: f, id: n.ID, region: n.Region, disk: disk.ID, far: f.far(v, n.Region)})
@@ -86,11 +90,34 @@ func (f *Finder) Of(v *state.View, disk *gallery.Disk, but gallery.ReplicaKey) [
 		remote = slices.DeleteFunc(remote, func(n *sourceNode) bool { return n.region != f.Region })
 	}
 
+	if reached := slices.DeleteFunc(slices.Clone(remote), (*sourceNode).unreachable); len(reached) > 0 {
+		remote = reached
+	}
 	out := f.sorted(remote)
 	if near || len(out) == 0 {
 		return out
 	}
 	return append(out, f.peerNodes(v, rows, seen)...)
+}
+
+// storageNodes returns the nodes of a region except witnesses, which have no store.
+func storageNodes(v *state.View, region gallery.RegionName) []*gallery.Node {
+	return slices.DeleteFunc(v.Nodes(region), func(n *gallery.Node) bool { return n.Seat == gallery.SeatWitness })
+}
+
+// probeTimeout is long enough for the client of the peer API to notice a missing response.
+const probeTimeout = 5 * time.Second
+
+// Probe implements Sources. A stalled stream alone does not show that its link is down, since the source's store or a
+// bandwidth limit may be the cause. A small request does, and its client records the outcome.
+func (f *Finder) Probe(ctx context.Context, v *state.View, regions []gallery.RegionName) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var work sync.WaitGroup
+	for _, n := range f.nodesOf(v, regions, "") {
+		work.Go(func() { _, _ = f.Peers.Term(ctx, n.id) })
+	}
+	work.Wait()
 }
 
 // regionCanSupply reports whether another node of this region has a healthy replica, so that nothing needs to come
@@ -102,8 +129,8 @@ func (f *Finder) regionCanSupply(v *state.View, rows []*gallery.Replica, target 
 	healthy := func(r *gallery.Replica) bool {
 		return r.Key != target && r.Key.Region == f.Region && r.Whole() && v.Readable(r) && r.Reason != gallery.ReasonDamaged
 	}
-	livePeer := func(n *gallery.Node) bool { return n.ID != f.Self && f.Nodes.Alive(n.ID) }
-	return slices.ContainsFunc(rows, healthy) && slices.ContainsFunc(v.Nodes(f.Region), livePeer)
+	livePeer := func(n *gallery.Node) bool { return n.ID != f.Self && f.Links.Reachable(n.ID) }
+	return slices.ContainsFunc(rows, healthy) && slices.ContainsFunc(storageNodes(v, f.Region), livePeer)
 }
 
 // Holders returns every source that has, or once had, a complete replica of the disk, nearest first. That includes kept
@@ -157,7 +184,7 @@ func (f *Finder) Repairers(v *state.View, disk *gallery.Disk) []replicate.Source
 func (f *Finder) nodesOf(v *state.View, regions []gallery.RegionName, disk gallery.DiskID) (out []*sourceNode) {
 	seen := map[gallery.NodeID]bool{f.Self: true}
 	for _, region := range regions {
-		for _, n := range v.Nodes(region) {
+		for _, n := range storageNodes(v, region) {
 			if !seen[n.ID] {
 				seen[n.ID] = true
 				out = append(out, &sourceNode{f: f, id: n.ID, region: n.Region, disk: disk, far: f.far(v, n.Region)})
@@ -179,14 +206,14 @@ func (f *Finder) remains(v *state.View, disk *gallery.Disk, target gallery.Repli
 	return out
 }
 
-// sorted orders nodes by liveness, then with this region's first, then by link cost.
+// sorted orders nodes by whether this node reaches them, then with this region's first, then by link cost.
 func (f *Finder) sorted(remote []*sourceNode) (out []replicate.Source) {
 	rank := func(n *sourceNode) int {
 		rank := 0
 		if n.region != f.Region {
 			rank++
 		}
-		if !f.Nodes.Alive(n.id) {
+		if n.unreachable() {
 			rank += 2
 		}
 		return rank
@@ -196,8 +223,8 @@ func (f *Finder) sorted(remote []*sourceNode) (out []replicate.Source) {
 	})
 	for _, n := range remote {
 		// Use a node that seems dead only if there is no other.
-		if len(out) > 0 && !f.Nodes.Alive(n.id) {
-			break
+		if len(out) > 0 && n.unreachable() && !f.Nodes.Alive(n.id) {
+			continue
 		}
 		out = append(out, n)
 	}
@@ -219,8 +246,8 @@ func (f *Finder) peerNodes(v *state.View, rows []*gallery.Replica, but map[galle
 			if done[r.Key.Region] || (r.Claim != nil) != claimed || !claimed && r.LastError != "" {
 				continue
 			}
-			for _, n := range v.Nodes(r.Key.Region) {
-				if (!claimed || r.Claim.Node == n.ID) && !but[n.ID] && f.Nodes.Alive(n.ID) {
+			for _, n := range storageNodes(v, r.Key.Region) {
+				if (!claimed || r.Claim.Node == n.ID) && !but[n.ID] && f.Links.Reachable(n.ID) {
 					done[r.Key.Region] = true
 					m := &peerNode{sourceNode{f: f, id: n.ID, region: n.Region, disk: r.Key.Disk, far: f.far(v, n.Region)}}
 					if claimed {
@@ -264,6 +291,8 @@ type sourceNode struct {
 	order  uint64
 	repair bool // it is asked for chunks from its whole domain
 }
+
+func (n *sourceNode) unreachable() bool { return !n.f.Links.Reachable(n.id) }
 
 // Order implements replicate.Ordered.
 func (n *sourceNode) Order() uint64 { return n.order }

@@ -13,6 +13,7 @@ import (
 	"loggia/internal/digest"
 	"loggia/node/controller/controllertest"
 	"loggia/node/data/stores"
+	"loggia/node/links"
 	"loggia/transfer/replicate"
 )
 
@@ -45,6 +46,9 @@ func TestSourceSelection(t *testing.T) {
 			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "failed", 0}, {"here", 0, "claimed", 0}}, "", "a1", nil},
 		"dead nodes are skipped while there are others": {
 			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "whole", 2}, {"c", 0, "claimed", 0}, {"here", 0, "claimed", 0}}, "a1 a2 c1 c2", "b1", nil},
+		"so are live nodes whose link is down": {
+			[]copyOf{{"a", 0, "whole", 1}, {"b", 0, "whole", 2}, {"c", 0, "claimed", 0}}, "cut:a1 cut:a2 cut:b1 cut:c1", "b2", nil},
+		"a link that is down is the last resort": {[]copyOf{{"a", 0, "whole", 1}}, "cut:a1 cut:a2", "a1", nil},
 		"peers alone are not enough": {
 			[]copyOf{{"b", 0, "claimed", 0}, {"here", 0, "claimed", 0}}, "", "", nil},
 		"without a complete replica, the remains of lost ones": {
@@ -86,7 +90,13 @@ func TestSourceSelection(t *testing.T) {
 				t.Fatal(err)
 			}
 			f := &Finder{Self: "here1", Region: "here", Repos: stores.NewRepositoryCache(stores.CacheOptions{}),
-				Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return !strings.Contains(c.dead, string(id)) })}
+				Nodes: controllertest.Liveness(func(id gallery.NodeID) bool { return !slices.Contains(strings.Fields(c.dead), string(id)) })}
+			f.Links = links.New(f.Self, f.Nodes)
+			for id := range strings.FieldsSeq(c.dead) {
+				if cut, ok := strings.CutPrefix(id, "cut:"); ok {
+					f.Links.Failed(gallery.NodeID(cut), gallery.ErrUnavailable)
+				}
+			}
 			var got []string
 			seen := map[gallery.RegionName]bool{} // one node of each region is enough to compare
 			for _, s := range f.Of(s.View(), &gallery.Disk{ID: disk}, gallery.ReplicaKey{Disk: disk, Region: "here"}) {

@@ -1,4 +1,4 @@
-package status
+package replication
 
 import (
 	"slices"
@@ -7,9 +7,9 @@ import (
 	"loggia/gallery"
 )
 
-// Backlog orders the pending replicas of one region by what "latest" and the channels will name there.
+// backlog orders the pending replicas of one region by what "latest" and the channels will name there.
 // It caches its lookups, and is not safe for concurrent use.
-type Backlog struct {
+type backlog struct {
 	view   *state.View
 	region gallery.RegionName
 	seen   map[gallery.ImageRef]bool
@@ -19,9 +19,8 @@ type Backlog struct {
 	steps map[gallery.DiskID][]*gallery.ImageVersion
 }
 
-// NewBacklog returns the backlog of a region.
-func NewBacklog(v *state.View, region gallery.RegionName) *Backlog {
-	return &Backlog{
+func newBacklog(v *state.View, region gallery.RegionName) *backlog {
+	return &backlog{
 		view:    v,
 		region:  region,
 		seen:    map[gallery.ImageRef]bool{},
@@ -30,25 +29,30 @@ func NewBacklog(v *state.View, region gallery.RegionName) *Backlog {
 	}
 }
 
-// Rank is higher for a replica that starts earlier: by priority, and within a priority first what an alias is moving to.
-func (b *Backlog) Rank(r *gallery.Replica) int {
-	b.load(r.Key.Disk)
-	return rank(r.Priority, b.targets[r.Key.Disk])
-}
-
-func rank(p gallery.Priority, first bool) int {
-	if first {
-		return 2*p.Rank() + 1
+// rank returns the rank of a replica's priority, or withdrawnRank.
+func (b *backlog) rank(r *gallery.Replica) int {
+	offered := func(row *gallery.ImageVersion) bool {
+		_, targeted := row.Publishing.Target(b.region)
+		return targeted && b.view.Revocation(row.Ref) == nil
 	}
-	return 2 * p.Rank()
+	located := func(row *gallery.Snapshot) bool { return row.Location == b.region }
+	if slices.ContainsFunc(b.view.VersionsOfDisk(r.Key.Disk), offered) || slices.ContainsFunc(b.view.SnapshotsOfDisk(r.Key.Disk), located) {
+		return r.Priority.Rank()
+	}
+	return withdrawnRank
 }
 
-// Superseded reports whether a replica must wait for a newer version. If it arrived first, the hosts that follow an
-// alias would install it, and the newer one right afterwards. A paused or failing replication holds nothing back.
-func (b *Backlog) Superseded(r *gallery.Replica) bool {
+// isRelease reports whether an alias is moving to a version with the replica's disk.
+func (b *backlog) isRelease(r *gallery.Replica) bool {
 	b.load(r.Key.Disk)
-	if b.targets[r.Key.Disk] {
-		return false
+	return b.targets[r.Key.Disk]
+}
+
+// newerReleases returns the replicas that r should wait for. If it arrived first, the hosts that follow an alias would
+// install it, and the newer version right afterwards. A paused or failing replication holds nothing back.
+func (b *backlog) newerReleases(r *gallery.Replica) (out []gallery.ReplicaKey) {
+	if b.isRelease(r) {
+		return nil
 	}
 	underWay := func(target *gallery.Replica) bool {
 		if target.Key.Region != b.region || target.Whole() || target.Paused != nil || target.Priority.Rank() < r.Priority.Rank() {
@@ -58,15 +62,20 @@ func (b *Backlog) Superseded(r *gallery.Replica) bool {
 		return target.Claim != nil || target.NextRetry.IsZero() && target.Reason != gallery.ReasonNoSource &&
 			(b.view.Readable(target) || !b.view.Readable(r))
 	}
-	return slices.ContainsFunc(b.steps[r.Key.Disk], func(target *gallery.ImageVersion) bool {
-		return slices.ContainsFunc(target.Disks, func(d gallery.VersionDisk) bool {
-			return slices.ContainsFunc(b.view.ReplicasOfDisk(d.Disk), underWay)
-		})
-	})
+	for _, target := range b.steps[r.Key.Disk] {
+		for _, d := range target.Disks {
+			for _, row := range b.view.ReplicasOfDisk(d.Disk) {
+				if underWay(row) {
+					out = append(out, row.Key)
+				}
+			}
+		}
+	}
+	return out
 }
 
 // load evaluates the aliases of the definitions that use a disk.
-func (b *Backlog) load(disk gallery.DiskID) {
+func (b *backlog) load(disk gallery.DiskID) {
 	for _, user := range b.view.VersionsOfDisk(disk) {
 		image := user.Ref.ImageRef
 		if b.seen[image] {
@@ -89,7 +98,7 @@ func (b *Backlog) load(disk gallery.DiskID) {
 }
 
 // addAlias takes the versions that an alias prefers, best first, and the one that it names in the region.
-func (b *Backlog) addAlias(candidates []*gallery.ImageVersion, current *gallery.ImageVersion) {
+func (b *backlog) addAlias(candidates []*gallery.ImageVersion, current *gallery.ImageVersion) {
 	var target *gallery.ImageVersion
 	for _, row := range candidates {
 		if row == nil {

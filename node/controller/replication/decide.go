@@ -1,0 +1,311 @@
+package replication
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"loggia/gallery"
+)
+
+const (
+	// linkSlots is how many jobs that make progress may use one link. The second keeps the link busy while the first compares
+	// or commits. As many stalled jobs may stay beside them, since most stalls end by themselves.
+	linkSlots = 2
+	// handoffDelay is how long a node leaves a replica to a less busy node of its region.
+	handoffDelay = 3 * time.Second
+	// blockedHandoffDelay is how long it leaves a replica that it probably cannot copy to an idle node.
+	blockedHandoffDelay = 10 * time.Second
+)
+
+// situation is the input of decide.
+type situation struct {
+	demands      []*demand
+	maxJobs      int   // that fit into the node's memory
+	inboundLimit bool  // one bandwidth limit covers all links from other regions
+	otherNodes   []int // the number of leases of each other live node of the region
+}
+
+// decision is the output of decide. Each waiting replica is in either start or waits, in the order of the queue.
+type decision struct {
+	start []*demand
+	stop  map[gallery.ReplicaKey]error
+	waits []wait
+}
+
+// decide chooses the jobs that this node starts and stops, and says why the other replicas wait. It is a pure function.
+// It visits the replicas from the most to the least urgent, and gives each what those before it have left.
+func decide(s situation) decision {
+	p := &planner{
+		situation:   s,
+		decision:    decision{stop: map[gallery.ReplicaKey]error{}},
+		byKey:       make(map[gallery.ReplicaKey]*demand, len(s.demands)),
+		firstOfDisk: map[gallery.DiskID]*demand{},
+		queued:      map[gallery.RegionName]int{},
+	}
+	queue := slices.SortedFunc(slices.Values(s.demands), compareUrgency)
+	for _, r := range queue {
+		p.index(r)
+	}
+
+	for _, r := range queue {
+		switch r.phase {
+		case waiting:
+			p.visitWaiting(r)
+		case running:
+			p.visitRunning(r)
+		case elsewhere:
+			p.ahead = append(p.ahead, r)
+		}
+	}
+	return p.decision
+}
+
+// compareUrgency orders the queue. Within a rank, jobs come first, so that equals never interrupt each other.
+func compareUrgency(a, b *demand) int {
+	return cmp.Or(
+		trueFirst(!a.deferred(), !b.deferred()),
+		cmp.Compare(b.rank, a.rank),
+		trueFirst(a.active(), b.active()),
+		cmp.Compare(a.epoch, b.epoch),
+		trueFirst(a.release, b.release),
+		a.wanted.Compare(b.wanted),
+		cmp.Compare(a.tieBreak, b.tieBreak),
+	)
+}
+
+func trueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+// planner is the working state of one call of decide.
+type planner struct {
+	situation
+	decision
+
+	byKey       map[gallery.ReplicaKey]*demand
+	firstOfDisk map[gallery.DiskID]*demand // the one replica that fetches the disk from other regions
+	jobs        []*demand                  // of this node, after the decisions so far
+	ahead       []*demand                  // the visited replicas that have a job on any node
+	queued      map[gallery.RegionName]int // the visited replicas that wait for a slot, by link
+}
+
+func (p *planner) index(r *demand) {
+	p.byKey[r.key] = r
+	if r.phase == running {
+		p.jobs = append(p.jobs, r)
+	}
+	if !r.worthWaitingFor() {
+		return
+	}
+	first := p.firstOfDisk[r.key.Disk]
+	if first == nil || cmp.Or(trueFirst(r.active(), first.active()), cmp.Compare(r.key.Slot, first.key.Slot)) < 0 {
+		p.firstOfDisk[r.key.Disk] = r
+	}
+}
+
+func (p *planner) visitRunning(r *demand) {
+	startsOnItsLink := func(other *demand) bool { return other.phase == waiting && other.competesWith(r) }
+	switch {
+	case p.stop[r.key] != nil:
+	case r.finishing:
+		p.ahead = append(p.ahead, r)
+	case r.blocked() && r.idle >= stallTime && (r.handOver || p.isProbed(r)):
+		p.stopJob(r, errStalled)
+	case p.givesWay(r) != noWait, !p.hasSlot(r) && slices.ContainsFunc(p.ahead, startsOnItsLink):
+		p.stopJob(r, errPreempted)
+	default:
+		p.ahead = append(p.ahead, r)
+	}
+}
+
+func (p *planner) visitWaiting(r *demand) {
+	why := p.obstacle(r)
+	var victim *demand
+	if why == noWait {
+		victim, why = p.findRoom(r)
+	}
+	if why == noWait && p.leavesToOthers(r) {
+		why = waitOtherNode
+	}
+	if why != noWait {
+		p.addWait(r, why)
+		return
+	}
+
+	if victim != nil && victim.stalled() {
+		p.stopJob(victim, errStalled)
+	} else if victim != nil {
+		p.stopJob(victim, errPreempted)
+	}
+	p.start = append(p.start, r)
+	p.jobs = append(p.jobs, r)
+	p.ahead = append(p.ahead, r)
+}
+
+// obstacle returns why a replica cannot start, however much memory is free.
+func (p *planner) obstacle(r *demand) waitReason {
+	if r.blocked() && p.isProbed(r) {
+		if r.storeDown {
+			return waitStore
+		}
+		return waitSource
+	}
+	if first := p.firstOfDisk[r.key.Disk]; first != nil && first != r && !r.local() {
+		return waitFirstReplica
+	}
+	for _, key := range r.after {
+		newer := p.byKey[key]
+		if newer != nil && newer.worthWaitingFor() && (!newer.stalled() || r.ownLinks(newer) == 0) {
+			return waitNewerRelease
+		}
+	}
+	why := p.givesWay(r)
+	if why == noWait && !p.hasSlot(r) {
+		return waitSlot
+	}
+	return why
+}
+
+// isProbed reports whether another job already tries the link or the store that blocks r. One does, because the table of
+// links may be wrong, and so that the failure is recorded.
+func (p *planner) isProbed(r *demand) bool {
+	return p.countAhead(func(other *demand) bool {
+		if r.storeDown {
+			return other.build.target.Store == r.build.target.Store
+		}
+		return other.linksDown && other.competesWith(r)
+	}) > 0
+}
+
+// givesWay returns why a replica must not run beside the more urgent jobs, even with a free slot.
+func (p *planner) givesWay(r *demand) waitReason {
+	sameLimit := func(other *demand) bool { return p.inboundLimit && !r.local() && !other.local() }
+	for _, other := range p.ahead {
+		switch {
+		case !other.worthWaitingFor():
+		case r.rank == withdrawnRank && other.rank > r.rank && (r.competesWith(other) || sameLimit(other)):
+			return waitWithdrawn
+		case r.follows(other):
+			return waitSharedData
+		}
+	}
+	// Senders divide an inbound limit equally, whatever the priorities of their transfers.
+	if p.countAhead(func(other *demand) bool { return other.rank > r.rank && sameLimit(other) && !other.stalled() }) >= linkSlots {
+		return waitPriority
+	}
+	return noWait
+}
+
+// hasSlot reports whether the more urgent jobs leave a slot on any link of r.
+func (p *planner) hasSlot(r *demand) bool {
+	return len(r.links) == 0 || slices.ContainsFunc(r.slotLinks(), func(link gallery.RegionName) bool { return p.taken(link) < linkSlots })
+}
+
+func (p *planner) taken(link gallery.RegionName) int {
+	return p.countAhead(func(other *demand) bool { return other.uses(link) && !other.stalled() })
+}
+
+// countAhead counts among the visited jobs of this node.
+func (p *planner) countAhead(match func(*demand) bool) int {
+	return count(p.ahead, func(other *demand) bool { return other.phase != elsewhere && match(other) })
+}
+
+func count(list []*demand, match func(*demand) bool) (n int) {
+	for _, r := range list {
+		if match(r) {
+			n++
+		}
+	}
+	return n
+}
+
+// findRoom returns the job that must stop so that r can start, if any, or else why r cannot start.
+func (p *planner) findRoom(r *demand) (victim *demand, why waitReason) {
+	stalledOnLink := func(j *demand) bool { return j.stalled() && j.competesWith(r) }
+	if count(p.jobs, r.competesWith) >= 2*linkSlots && slices.ContainsFunc(p.jobs, stalledOnLink) {
+		if r.deferred() {
+			return nil, waitStalled
+		}
+		if stalled := p.leastUrgent(stalledOnLink); stalled != nil {
+			return stalled, noWait
+		}
+	}
+	if len(p.jobs) < p.maxJobs {
+		return nil, noWait
+	}
+	if r.deferred() {
+		return nil, waitMemory
+	}
+
+	// An idle link gets its first job before another link keeps its second.
+	idleLink := p.isAloneOnALink(r)
+	victim = cmp.Or(
+		p.leastUrgent((*demand).stalled),
+		p.leastUrgent(func(j *demand) bool { return j.rank < r.rank }),
+		p.leastUrgent(func(j *demand) bool { return idleLink && j.rank == r.rank && !j.manyTries && !p.isAloneOnALink(j) }),
+	)
+	if victim == nil {
+		return nil, waitMemory
+	}
+	return victim, noWait
+}
+
+// isAloneOnALink reports whether r has a link that no other job of this node uses.
+func (p *planner) isAloneOnALink(r *demand) bool {
+	return slices.ContainsFunc(r.slotLinks(), func(link gallery.RegionName) bool {
+		return !slices.ContainsFunc(p.jobs, func(j *demand) bool { return j != r && j.uses(link) })
+	})
+}
+
+// leastUrgent returns the last matching job that may be stopped, or nil.
+func (p *planner) leastUrgent(match func(*demand) bool) (last *demand) {
+	for _, j := range p.jobs {
+		if !j.finishing && match(j) && (last == nil || compareUrgency(j, last) > 0) {
+			last = j
+		}
+	}
+	return last
+}
+
+// leavesToOthers reports whether another node of the region should get the chance to start r.
+func (p *planner) leavesToOthers(r *demand) bool {
+	switch {
+	case r.leased || len(p.otherNodes) == 0:
+		return false
+	case r.handOver:
+		return r.offered < blockedHandoffDelay || slices.Max(p.otherNodes) > 0
+	}
+	return r.offered < handoffDelay && slices.Min(p.otherNodes) < len(p.jobs)
+}
+
+// stopJob stops a job, or takes back its start if that is part of this decision.
+func (p *planner) stopJob(r *demand, why error) {
+	same := func(other *demand) bool { return other == r }
+	p.jobs = slices.DeleteFunc(p.jobs, same)
+	p.ahead = slices.DeleteFunc(p.ahead, same)
+	if r.phase == running {
+		p.stop[r.key] = why
+		return
+	}
+	p.start = slices.DeleteFunc(p.start, same)
+	p.addWait(r, waitMemory)
+}
+
+func (p *planner) addWait(r *demand, why waitReason) {
+	w := wait{key: r.key, reason: why}
+	if len(r.links) > 0 {
+		w.link = r.links[0]
+	}
+	if why == waitSlot {
+		w.behind = p.taken(w.link) + p.queued[w.link]
+		p.queued[w.link]++
+	}
+	p.waits = append(p.waits, w)
+}

@@ -1,0 +1,248 @@
+package replication
+
+import (
+	"cmp"
+	"hash/fnv"
+	"math"
+	"slices"
+	"time"
+
+	"loggia/fsm/state"
+	"loggia/gallery"
+	"loggia/node/links"
+	"loggia/node/status"
+)
+
+const (
+	// sourcePollInterval is how often a replica without a source is rechecked, since a region may come back.
+	sourcePollInterval = 30 * time.Second
+	// evictionTime is how long a replica stays at the end of the queue after its job was stopped for making no progress.
+	evictionTime = 2 * time.Minute
+)
+
+// history is what the loop remembers about an incomplete replica between steps.
+type history struct {
+	offered       time.Time // since when it is left to other nodes
+	evictedUntil  time.Time
+	noSourceUntil time.Time // when to look for a source again
+	linksDown     bool      // at the last step
+	linkReturned  bool      // since its last job started
+}
+
+// observer collects the input of one decision from the cluster state, the table of links and the jobs. Loop.mu is held.
+type observer struct {
+	*Loop
+	v       *state.View
+	now     time.Time
+	next    time.Time // when the decision can change without an event
+	backlog *backlog
+	others  []gallery.NodeID // the region's other live nodes
+	reached map[gallery.RegionName]bool
+}
+
+// observe returns the input of decide, and when it must be collected again at the latest.
+func (l *Loop) observe(v *state.View, now time.Time) (situation, time.Time) {
+	o := &observer{Loop: l, v: v, now: now, next: now.Add(time.Minute)}
+	o.backlog = newBacklog(v, l.o.Region)
+	o.reached = map[gallery.RegionName]bool{}
+	s := situation{maxJobs: maxJobs(l.o.Pool), inboundLimit: slices.ContainsFunc(v.Limits(), l.limitsAllLinks)}
+	for _, n := range v.Nodes(l.o.Region) {
+		if n.ID != l.o.Self && n.Seat != gallery.SeatWitness && l.o.Nodes.Alive(n.ID) {
+			o.others = append(o.others, n.ID)
+			s.otherNodes = append(s.otherNodes, len(v.ReplicasOfNode(n.ID)))
+		}
+	}
+
+	histories := map[gallery.ReplicaKey]*history{}
+	for _, row := range v.ReplicasOfRegion(l.o.Region) {
+		if row.Whole() || row.Paused != nil {
+			continue
+		}
+		histories[row.Key] = cmp.Or(l.histories[row.Key], &history{})
+		if r := o.demand(row, histories[row.Key]); r != nil {
+			s.demands = append(s.demands, r)
+		}
+	}
+	l.histories = histories
+	return s, o.next
+}
+
+func (l *Loop) limitsAllLinks(limit *gallery.Limit) bool {
+	return limit.Key == gallery.LimitKey{To: l.o.Region} || limit.Key == gallery.LimitKey{ToNode: l.o.Self}
+}
+
+// demand describes a replica. It returns nil for one that has no job, and that this node cannot start now.
+func (o *observer) demand(row *gallery.Replica, h *history) *demand {
+	r := &demand{key: row.Key, wanted: row.Wanted, tieBreak: o.tieBreaker(row), storeDown: o.o.Repos.Down(row.Store) != nil}
+	complete := status.CompleteReplicas(o.v, row.Key.Disk, o.o.Region)
+	r.links, r.linksDown = o.links(complete)
+	r.handOver = r.storeDown && len(o.others) > 0 || r.linksDown && slices.ContainsFunc(r.links, o.othersMayReach)
+	if h.linksDown && !r.linksDown {
+		*h = history{linkReturned: true}
+	}
+	h.linksDown = r.linksDown
+
+	switch j := o.jobs[row.Key]; {
+	case row.Claim != nil && row.Claim.Node != o.o.Self:
+		r.phase = elsewhere
+		r.epoch = row.Claim.Epoch
+		r.linksDown = r.linksDown || !slices.Contains(o.others, row.Claim.Node)
+		h.offered = time.Time{}
+	case j != nil:
+		o.describeJob(r, j)
+	case o.isDue(row, h):
+		r.leased = row.Claim != nil
+		r.evicted = h.evictedUntil.After(o.now)
+		r.after = o.backlog.newerReleases(row)
+		if !h.offered.IsZero() {
+			r.offered = o.now.Sub(h.offered).Abs()
+		}
+	default:
+		return nil
+	}
+
+	r.rank = o.backlog.rank(row)
+	r.release = o.backlog.isRelease(row)
+	r.build = buildOf(o.v, row, complete)
+	return r
+}
+
+func (o *observer) describeJob(r *demand, j *job) {
+	r.phase = running
+	if j.stopped != nil && j.stopped != errMoved { // after errMoved it starts again at once, and keeps its slots until then
+		r.phase = stopping
+	}
+	r.manyTries = len(j.row.Tried) >= gallery.MaxPredecessors/2
+	r.handOver = r.handOver && !j.startedBlocked // the other nodes have had their chance
+
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	r.epoch = cmp.Or(j.claim, math.MaxUint64)
+	r.finishing = j.last.Total > 0 && j.last.Left == 0
+	if !j.advanced.IsZero() {
+		r.idle = time.Since(j.advanced)
+	}
+	if r.idle >= stallTime {
+		earliest(&o.next, o.now.Add(stallTime/2))
+		return
+	}
+	earliest(&o.next, o.now.Add(stallTime-r.idle))
+	if j.last.Sent > 0 { // data is arriving, whatever the table says
+		r.linksDown = false
+		r.storeDown = false
+	}
+}
+
+// isDue reports whether this node may start a replica now. The return of a link ends the backoff that its failure caused.
+func (o *observer) isDue(row *gallery.Replica, h *history) bool {
+	lackedSource := row.Reason == gallery.ReasonNoSource || row.Reason == gallery.ReasonUnreachable
+	switch {
+	case !o.o.Repos.Has(row.Store):
+		return false
+	case row.Claim != nil:
+		return true
+	case row.NextRetry.After(o.now) && !(lackedSource && h.linkReturned):
+		earliest(&o.next, row.NextRetry)
+		return false
+	case !lackedSource:
+		return true
+	}
+
+	// Without a source, a job would only commit the same failure again.
+	if !h.noSourceUntil.After(o.now) {
+		if disk := o.v.Disk(row.Key.Disk); disk == nil || len(o.o.Sources.Of(o.v, disk, row.Key)) > 0 {
+			return true
+		}
+		h.noSourceUntil = o.now.Add(sourcePollInterval)
+	}
+	earliest(&o.next, h.noSourceUntil)
+	return false
+}
+
+// links returns the regions that can supply a disk, given its complete replicas. If this node reaches none, it returns all.
+func (o *observer) links(complete []*gallery.Replica) (regions []gallery.RegionName, down bool) {
+	var healthy, reached, all []gallery.RegionName
+	add := func(list *[]gallery.RegionName, region gallery.RegionName) {
+		if !slices.Contains(*list, region) {
+			*list = append(*list, region)
+		}
+	}
+	for _, r := range complete {
+		region := r.Key.Region
+		switch {
+		case !o.o.Repos.Has(r.Store) && !o.reaches(region):
+			add(&all, region)
+		case !o.v.Readable(r) || r.Reason == gallery.ReasonDamaged:
+			add(&reached, region)
+		case region == o.o.Region:
+			return []gallery.RegionName{region}, false
+		default:
+			add(&healthy, region)
+		}
+	}
+	switch {
+	case len(healthy) > 0:
+		return healthy, false
+	case len(reached) > 0:
+		return reached, false
+	}
+	return all, true
+}
+
+// reaches reports whether this node reaches another node in a region.
+func (o *observer) reaches(region gallery.RegionName) bool {
+	reached, known := o.reached[region]
+	if !known {
+		reached = slices.ContainsFunc(storageNodes(o.v, region), func(n *gallery.Node) bool {
+			return n.ID != o.o.Self && o.o.Links.Reachable(n.ID)
+		})
+		o.reached[region] = reached
+	}
+	return reached
+}
+
+// othersMayReach reports whether another node of this region has a link to a region that is not known to be down.
+func (o *observer) othersMayReach(region gallery.RegionName) bool {
+	return slices.ContainsFunc(o.others, func(from gallery.NodeID) bool {
+		return slices.ContainsFunc(storageNodes(o.v, region), func(to *gallery.Node) bool {
+			return o.o.Nodes.Alive(to.ID) && o.o.Links.Link(from, to.ID).State != links.Down
+		})
+	})
+}
+
+func buildOf(v *state.View, row *gallery.Replica, complete []*gallery.Replica) build {
+	b := build{target: row.Repository()}
+	disk := v.Disk(row.Key.Disk)
+	if disk == nil {
+		return b
+	}
+	b.stored = disk.Stored
+	b.deduplicated = disk.Deduplicated
+	for _, version := range v.VersionsOfDisk(disk.ID) {
+		for _, d := range version.Disks {
+			if s := (series{version.Ref.ImageRef, d.LUN}); d.Disk == disk.ID && !slices.Contains(b.series, s) {
+				b.series = append(b.series, s)
+			}
+		}
+	}
+	for _, r := range complete {
+		if r.Attempts == 0 && r.Finished.Equal(disk.Created) {
+			b.origin = r.Repository()
+			b.began, b.ended = r.Started, r.Finished
+		}
+	}
+	return b
+}
+
+// tieBreaker orders replicas differently on each node, so that the nodes do not all compete for the same one.
+func (l *Loop) tieBreaker(r *gallery.Replica) uint64 {
+	h := fnv.New64a()
+	_, _ = h.Write([]byte(string(l.o.Self) + r.Key.String())) // never fails
+	return h.Sum64()
+}
+
+func earliest(next *time.Time, t time.Time) {
+	if t.Before(*next) {
+		*next = t
+	}
+}
