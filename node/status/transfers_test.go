@@ -125,3 +125,25 @@ func TestThrottledTransferIsSteady(t *testing.T) {
 		}
 	}
 }
+
+// The manifest and the pause after it must not give an ETA of days for a copy of 25 s.
+func TestNoETABeforeARate(t *testing.T) {
+	const rate, total = 320 << 10, 25 * 320 << 10
+	for _, manifest := range []int{300, 90 << 10} {
+		for _, pause := range []time.Duration{300 * time.Millisecond, 8 * time.Second} {
+			now := time.Unix(1e9, 0)
+			tr := NewRegistry(nodetest.Clock(func() time.Time { return now })).Begin(Key{"d", 1})
+			now = now.Add(300 * time.Millisecond)
+			tr.Received(manifest)
+			now = now.Add(pause)
+			tr.Set(Report{Total: total})
+			for i := range 30 {
+				if eta, ok := tr.Detail().ETA(); i == 0 && ok || i > 15 && !ok || eta > 3*25*time.Second {
+					t.Fatalf("a manifest of %d bytes, a pause of %v, read %d: ETA %v, %v", manifest, pause, i, eta, ok)
+				}
+				tr.Received(rate / 10)
+				now = now.Add(100 * time.Millisecond)
+			}
+		}
+	}
+}

@@ -3,9 +3,13 @@ package repository
 import (
 	"bytes"
 	"runtime"
+	"sync/atomic"
 	"testing"
+	"time"
 	"weak"
 
+	"loggia/testing/harness/bubble"
+	"loggia/transfer/buffer"
 	"loggia/transfer/frame"
 	"loggia/transfer/pack"
 )
@@ -57,5 +61,37 @@ func TestFrameCacheCountsWholeBuffers(t *testing.T) {
 	}
 	if n := reader.Frames.recent.Len(); n > 3 {
 		t.Errorf("the cache keeps %d buffers, but has room for 3", n)
+	}
+}
+
+// A Writer on a slow link is never idle, and would keep its buffer until the pack is full.
+func TestSlowWriterLeavesMemoryToOthers(t *testing.T) {
+	for name, c := range map[string]struct {
+		options WriterOptions
+		packs   int64 // uploaded before they were full
+	}{"it yields": {WriterOptions{Yield: true}, 1}, "it prefers spare memory": {WriterOptions{PreferSpare: true}, 0}} {
+		bubble.Test(t, func(t *testing.T) {
+			g := newRig(t)
+			pool := buffer.NewSpare(dataBuffer).NewPool(dataBuffer)
+			c.options.Epoch, c.options.Pool = 1, pool
+			w, err := g.repo.NewWriter(t.Context(), c.options)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer w.Close()
+			var served atomic.Bool
+			time.AfterFunc(7*time.Second, func() {
+				b, err := pool.Get(t.Context(), dataBuffer)
+				served.Store(err == nil)
+				b.Release()
+			})
+			for _, m := range g.frames(t, 10, 1, 100) {
+				m.add(t, w, pack.Data)
+				time.Sleep(time.Second)
+			}
+			if !served.Load() || w.Stats().Packs != c.packs {
+				t.Errorf("%s: another caller was served: %v, after %d packs", name, served.Load(), w.Stats().Packs)
+			}
+		})
 	}
 }

@@ -1,0 +1,227 @@
+package replication
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"loggia/gallery"
+	"loggia/testing/harness/seeded"
+	"loggia/transfer/buffer"
+)
+
+// traits are the words that describe a demand in a test.
+var traits = map[string]func(*demand){
+	"runs":      func(r *demand) { r.phase = running },
+	"stalls":    func(r *demand) { r.phase, r.idle = running, stallTime },
+	"hangs":     func(r *demand) { r.phase, r.idle = running, dependencyTimeout },
+	"finishes":  func(r *demand) { r.phase, r.finishing = running, true },
+	"elsewhere": func(r *demand) { r.phase = elsewhere },
+	"stops":     func(r *demand) { r.phase = stopping },
+	"high":      func(r *demand) { r.rank = 2 },
+	"low":       func(r *demand) { r.rank = 0 },
+	"withdrawn": func(r *demand) { r.rank = withdrawnRank },
+	"release":   func(r *demand) { r.release = true },
+	"down":      func(r *demand) { r.linksDown = true },
+	"nostore":   func(r *demand) { r.storeDown = true },
+	"handover":  func(r *demand) { r.handOver = true },
+	"offered":   func(r *demand) { r.offered = time.Minute },
+	"evicted":   func(r *demand) { r.evicted = true },
+	"retried":   func(r *demand) { r.manyTries = true },
+	"twin":      func(r *demand) { r.build = build{series: []series{{}}, stored: 100} },
+	"slot2":     func(r *demand) { r.key.Slot = 2 },
+	"older":     func(r *demand) { r.after = []gallery.ReplicaKey{{Disk: "a", Region: "here"}} },
+}
+
+// parseDemands reads "DISK LINK+LINK TRAIT..., ...", oldest first.
+func parseDemands(text string) (out []*demand) {
+	for i, item := range strings.Split(text, ",") {
+		words := strings.Fields(item)
+		r := &demand{key: gallery.ReplicaKey{Disk: gallery.DiskID(words[0]), Region: "here"}, rank: 1, wanted: time.Unix(int64(i), 0)}
+		for link := range strings.SplitSeq(words[1], "+") {
+			r.links = append(r.links, gallery.RegionName(link))
+		}
+		for _, word := range words[2:] {
+			traits[word](r)
+		}
+		out = append(out, r)
+	}
+	return out
+}
+
+func describeDecision(d decision) string {
+	var out []string
+	for key, why := range d.stop {
+		out = append(out, map[error]string{errStalled: "evict ", errPreempted: "stop "}[why]+string(key.Disk))
+	}
+	slices.Sort(out)
+	for _, r := range d.start {
+		out = append(out, "start "+string(r.key.Disk))
+	}
+	for _, w := range d.waits {
+		out = append(out, string(w.key.Disk)+": "+w.describe().Note)
+	}
+	return strings.Join(out, "; ")
+}
+
+func TestDecide(t *testing.T) {
+	const (
+		memory    = ": other transfers use all of the node's buffers"
+		shared    = ": after another build that shares its data"
+		withdrawn = ": revoked or deleted, so other transfers go first"
+		left      = ": left to another node of the region"
+		first     = ": after the region's first replica, to copy it locally"
+	)
+	usual, small, limited := situation{}, situation{maxJobs: 2}, situation{inboundLimit: true}
+	idleNode, busyNode := situation{otherNodes: []int{0}}, situation{otherNodes: []int{2}}
+	for _, c := range []struct {
+		name          string
+		situation     situation
+		demands, want string
+	}{
+		{"a link has two slots", usual, "a w, b w, c w, d w", "start a; start b; c: behind 2 transfers from w; d: behind 3 transfers from w"},
+		{"a busy link delays no other", usual, "a s runs, b s runs, c w, d here", "start c; start d"},
+		{"local copies have two slots", usual, "a here runs, b here runs, c here", "c: behind 2 transfers inside the region"},
+		{"one free link is enough", usual, "a s runs, b s runs, c s+w", "start c"},
+		{"a job counts on all its links", usual, "a s+w runs, b s+w runs, c w", "c: behind 2 transfers from w"},
+		{"but not on a standby source", usual, "a p+q+s+w runs, b p+q+s+w runs, c w", "start c"},
+		{"other nodes have their own slots", usual, "a w elsewhere, b w elsewhere, c w", "start c"},
+		{"a stopping job has no slot", small, "a w runs, b w stops, c w", "start c"},
+
+		{"a release goes first", usual, "a w runs, b w, c w release", "start c; b: behind 2 transfers from w"},
+		{"but interrupts nothing", usual, "a w runs, b w runs, c w release", "c: behind 2 transfers from w"},
+		{"a priority interrupts the least urgent", usual, "a w runs low, b w runs, c w high", "stop a; start c"},
+		{"but not on another link", usual, "a s runs low, b s runs low, c w high", "start c"},
+		{"nor a finishing job", usual, "a w finishes low, b w runs, c w high", "start c"},
+		{"priorities hold under an inbound limit", limited, "a s runs, b w high, c w high, d here, e n",
+			"stop a; start b; start c; start d; e: higher priorities use the inbound limit"},
+
+		{"a stalled job has no slot", usual, "a w stalls, b w stalls, c w, d w", "start c; start d"},
+		{"nor memory", small, "a s stalls high, b s stalls high, c w low", "evict b; start c"},
+		{"stalled jobs do not pile up", usual, "a w stalls, b w stalls, c w stalls, d w stalls, e w", "evict d; start e"},
+		{"nor take turns", usual, "a w stalls, b w stalls, c w stalls, d w stalls, e w evicted", "e: transfers from w make no progress"},
+		{"an evicted replica evicts none", small, "a s stalls, b s runs, c w evicted high", "c" + memory},
+		{"a job that recovers stops none", usual, "a w runs, b w runs, c w runs", ""},
+		{"one job tries a dead link", usual, "a s down high, b s down, c w", "start c; start a; b: s does not respond"},
+		{"and the others release their leases", usual, "a s stalls down, b s stalls down", "evict b"},
+		{"one job tries a dead store", usual, "a s nostore, b w nostore", "start a; b: the node cannot read the store"},
+
+		{"an idle link takes another's second job", small, "a s runs, b s runs, c w", "stop b; start c"},
+		{"also at the start", small, "a s, b s, c w", "start a; start c; b" + memory},
+		{"but not its only one", small, "a s runs, b n runs, c w", "c" + memory},
+		{"nor a higher priority", small, "a s runs high, b s runs high, c w", "c" + memory},
+		{"nor one that was often interrupted", small, "a s runs retried, b s runs retried, c w", "c" + memory},
+		{"a priority takes memory from any link", small, "a s runs low, b n runs, c w", "stop a; start c"},
+
+		{"a withdrawn version leaves the link", usual, "a w runs withdrawn, b w runs withdrawn, c w low", "stop a; stop b; start c"},
+		{"also to another node", usual, "a w withdrawn, b w elsewhere", "a" + withdrawn},
+		{"it uses an idle link", usual, "a s withdrawn, b w runs", "start a"},
+		{"unless one limit covers both", limited, "a s withdrawn, b w runs", "a" + withdrawn},
+
+		{"builds go one after another", usual, "a w twin, b w twin, c w", "start a; start c; b" + shared},
+		{"also on two nodes", usual, "a w twin elsewhere, b w twin", "b" + shared},
+		{"even if both have started", usual, "a w twin elsewhere, b w twin runs", "stop b"},
+		{"and through a short stall", usual, "a w twin stalls, b w twin", "b" + shared},
+		{"but not a long one", usual, "a w twin hangs, b w twin", "start b"},
+		{"the more urgent build goes first", usual, "a w twin runs, b w twin high", "stop a; start b"},
+		{"a build on another link does not wait", usual, "a s twin runs, b w twin", "start b"},
+		{"one with a further link does", usual, "a s twin runs, b s+w twin", "b" + shared},
+		{"unless it is a release", usual, "a s twin runs, b s+w twin release", "start b"},
+
+		{"an older release waits", usual, "a s runs, b w older", "b: after a newer release"},
+		{"but not for a stalled link", usual, "a s stalls, b w older", "start b"},
+		{"nor for a dead one", usual, "a s down, b w older", "start b; start a"},
+		{"a disk crosses the link once", usual, "a w slot2, a w", "start a; a" + first},
+		{"whichever slot has started", usual, "a w slot2 elsewhere, a w", "a" + first},
+		{"unless that one hangs", usual, "a w hangs, a w slot2", "start a"},
+		{"local copies start together", usual, "a here, a here slot2", "start a; start a"},
+
+		{"a less busy node gets its chance", idleNode, "a w, b w, c w offered", "start a; start c; b" + left},
+		{"a blocked node releases its lease", idleNode, "a s stalls down handover", "evict a"},
+		{"it waits for a busy node", busyNode, "a s down handover offered", "a" + left},
+		{"but not for one that does nothing", idleNode, "a s down handover offered", "start a"},
+	} {
+		s := c.situation
+		s.demands, s.maxJobs = parseDemands(c.demands), cmp.Or(s.maxJobs, 8)
+		if got := describeDecision(decide(s)); got != c.want {
+			t.Errorf("%s: %s\n got %q\nwant %q", c.name, c.demands, got, c.want)
+		}
+	}
+}
+
+// Whatever the situation, repeated decisions stay within the memory, explain each wait and come to rest with a job running.
+func TestDecisionsSettle(t *testing.T) {
+	random := seeded.Rand(t)
+	pick := func(words ...string) string { return words[random.IntN(len(words))] }
+	for range 5000 {
+		s := situation{maxJobs: 2 + random.IntN(4), inboundLimit: random.IntN(3) == 0}
+		var items []string
+		for i := range 1 + random.IntN(9) {
+			phase := ""
+			if i < s.maxJobs {
+				phase = pick("", "runs", "runs", "stalls", "hangs")
+			}
+			items = append(items, fmt.Sprintln(i, pick("w", "s", "n", "w+s", "s+n", "here", "x down"), phase,
+				pick("", "", "high", "low", "withdrawn"), pick("", "twin"), pick("", "release")))
+		}
+		s.demands = parseDemands(strings.Join(items, ","))
+		epoch := uint64(0)
+		for step := 0; ; step++ {
+			d := decide(s)
+			slices.Reverse(s.demands)
+			if !reflect.DeepEqual(d, decide(s)) || len(d.start)+len(d.waits) != count(s.demands, func(r *demand) bool { return !r.active() }) {
+				t.Fatalf("%q: the decision depends on the order, or omits a replica: %s", items, describeDecision(d))
+			}
+			for _, r := range s.demands {
+				if why := d.stop[r.key]; why != nil {
+					r.phase, r.idle, r.epoch, r.evicted = waiting, 0, 0, why == errStalled
+				}
+			}
+			for _, r := range d.start {
+				epoch++
+				r.phase, r.epoch, r.evicted = running, epoch, false
+			}
+			if jobs := count(s.demands, (*demand).active); jobs == 0 || jobs > s.maxJobs || step > 8 {
+				t.Fatalf("%q: %d of %d jobs after step %d: %s", items, jobs, s.maxJobs, step, describeDecision(d))
+			}
+			if len(d.start)+len(d.stop) == 0 {
+				break
+			}
+		}
+	}
+}
+
+func TestWhichBuildsShareData(t *testing.T) {
+	for name, c := range map[string]struct {
+		change func(*build)
+		want   bool
+	}{
+		"a rebuild":            {func(*build) {}, true},
+		"nothing deduplicated": {func(b *build) { b.deduplicated = 0 }, false},
+		"uploaded together":    {func(b *build) { b.deduplicated, b.began = 0, time.Unix(1, 0) }, true},
+		"uploaded elsewhere":   {func(b *build) { b.deduplicated, b.origin.Store = 0, "other" }, true},
+		"much smaller":         {func(b *build) { b.stored, b.deduplicated = 3, 3 }, false},
+		"another LUN":          {func(b *build) { b.series = []series{{lun: 1}} }, false},
+		"another repository":   {func(b *build) { b.target.Domain = "other" }, false},
+	} {
+		a := build{series: []series{{}}, stored: 100, origin: gallery.RepositoryKey{Store: "s"}, began: time.Unix(1, 0), ended: time.Unix(2, 0)}
+		b := a
+		b.began, b.ended, b.deduplicated = time.Unix(3, 0), time.Unix(4, 0), 90
+		c.change(&b)
+		if a.sharesDataWith(b) != c.want || b.sharesDataWith(a) != c.want {
+			t.Errorf("%s: want %v", name, c.want)
+		}
+	}
+}
+
+func TestJobsFollowTheMemory(t *testing.T) {
+	for _, c := range []struct{ packs, spare, want int64 }{{16, 0, 2}, {40, 0, 4}, {40, 576, 13}, {4096, 0, mostJobs}} {
+		if got := maxJobs(buffer.NewSpare(c.spare << 20).NewPool(c.packs << 20)); int64(got) != c.want {
+			t.Errorf("%+v: got %d", c, got)
+		}
+	}
+}

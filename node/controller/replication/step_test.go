@@ -1,0 +1,79 @@
+package replication
+
+import (
+	"testing"
+	"time"
+
+	"loggia/fsm/command"
+	"loggia/gallery"
+	"loggia/testing/harness/bubble"
+)
+
+func TestSilentSourceKeepsOneLease(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r := newHarness(t, 1)
+		defer r.stop()
+		r.silent.Store(true)
+		r.start(1)
+		for n := range 4 {
+			r.publish(n+1, "")
+			time.Sleep(time.Second)
+		}
+		r.wantClaims(1, 1, 2)
+		time.Sleep(stallTime)
+		r.wantClaims(1, 1, 2, 3, 4)
+		if r.probes.Load() == 0 {
+			t.Error("the link of the stalled jobs was not tested")
+		}
+
+		r.loops[0].o.Links.Failed(node(100), gallery.ErrUnavailable)
+		time.Sleep(stallTime)
+		r.wantClaims(1, 1)
+		before := r.Entries()
+		time.Sleep(20 * Beat)
+		if n := r.Entries() - before; n > 20 {
+			t.Errorf("%d entries, want only the 20 checkpoints", n)
+		}
+
+		r.loops[0].o.Links.Succeeded(node(100), 0)
+		time.Sleep(time.Second)
+		r.wantClaims(1, 1, 2, 3)
+	})
+}
+
+func TestLeaseMovesToTheNodeThatReachesTheSource(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		r := newHarness(t, 2)
+		defer r.stop()
+		r.silent.Store(true)
+		r.publish(1, "")
+		r.start(1)
+		time.Sleep(time.Second)
+		r.start(2)
+		r.wantClaims(1, 1)
+		r.loops[0].o.Links.Failed(node(100), gallery.ErrUnavailable)
+		time.Sleep(stallTime)
+		r.publish(2, "")
+		time.Sleep(2 * handoffDelay)
+		r.wantClaims(2, 1, 2)
+	})
+}
+
+func TestReturningLinkEndsTheBackoff(t *testing.T) {
+	for reason, want := range map[gallery.Reason][]int{gallery.ReasonUnreachable: {1}, gallery.ReasonStoreFull: nil} {
+		bubble.Test(t, func(t *testing.T) {
+			r := newHarness(t, 1)
+			defer r.stop()
+			r.publish(1, "")
+			r.Do(&command.ReplicaFail{Replica: r.Replica(1).Key, Final: true, Reason: reason, Error: "no", NextRetry: time.Now().Add(time.Hour)})
+			r.start(1)
+			time.Sleep(time.Second)
+			r.loops[0].o.Links.Failed(node(100), gallery.ErrUnavailable)
+			time.Sleep(5 * time.Second)
+			r.wantClaims(1)
+			r.loops[0].o.Links.Succeeded(node(100), 0)
+			time.Sleep(time.Second)
+			r.wantClaims(1, want...)
+		})
+	}
+}

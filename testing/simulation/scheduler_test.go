@@ -1,0 +1,137 @@
+package simulation
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"loggia/api/client"
+	v1 "loggia/api/v1"
+	"loggia/internal/deltapolicy"
+	"loggia/testing/harness/bubble"
+	"loggia/testing/harness/faults"
+	"loggia/testing/harness/seeded"
+)
+
+// withoutSpareMemory runs a test on nodes whose transfers must share the default pools. Region b is the target.
+func withoutSpareMemory(t *testing.T, names []string, test func(c *deltaCluster)) {
+	seed := seeded.Seed(t)
+	bubble.Test(t, func(t *testing.T) {
+		noDeltas := func(m *machine, _ *region) { m.conf.Deltas.Mode = deltapolicy.Never }
+		c := &deltaCluster{cluster: foundWith(t, seed, noDeltas, names...), rand: rand.New(rand.NewPCG(seed, 1))}
+		for _, m := range c.nodes {
+			m.SetSpareMemory(0)
+		}
+		c.prepare()
+		c.cl = c.client("a")
+		defer c.cl.Close()
+		test(c)
+	})
+}
+
+func (c *deltaCluster) smallDisk() []byte { return c.newDisk(1)[:64<<10] }
+
+func (c *deltaCluster) slowLinkToB(from string) {
+	_, err := c.cl.PutLimit(c.t.Context(), v1.LimitRequest{From: from, To: "b", Rate: "64KiB/s"})
+	c.check(err)
+}
+
+// backfillB adds region b to a version, which does not become its latest.
+func (c *deltaCluster) backfillB(e *entry) *entry {
+	v, err := c.cl.Version(c.t.Context(), "g", "i", e.name, "")
+	c.check(err)
+	v.ExcludeFromLatest = true
+	v.TargetRegions = append(v.TargetRegions, v1.TargetRegion{Name: "b"})
+	_, err = c.cl.PutVersion(c.t.Context(), v, client.Precondition{})
+	c.check(err)
+	e.targets = append(e.targets, "b")
+	return e
+}
+
+// awaitWait waits until region a shows why a replica waits in region b.
+func (c *deltaCluster) awaitWait(limit time.Duration, e *entry, note string) {
+	c.t.Helper()
+	c.await(limit, "the reason for the wait", func() error {
+		if r := c.replica(e, "b"); r.ETANote != note || r.ETA != 0 || r.Node != "" {
+			return fmt.Errorf("want %q: %+v", note, r)
+		}
+		return nil
+	})
+}
+
+func TestSchedulerPassesASilentSource(t *testing.T) {
+	withoutSpareMemory(t, []string{"a1", "b1", "c1"}, func(c *deltaCluster) {
+		var far []*entry
+		for range 18 {
+			far = append(far, c.begin(c.smallDisk(), "c"))
+		}
+		c.net.Cut(c.nodes[1].ip, c.nodes[2].ip)
+		for _, e := range far {
+			c.backfillB(e)
+		}
+		for range 4 { // before and after the jobs stall
+			c.awaitReplica(5*time.Second, c.begin(c.smallDisk(), "a", "b"), "b", "Completed", "")
+			<-time.After(8 * time.Second)
+		}
+		c.net.HealAll()
+		for _, e := range far {
+			c.awaitReplica(time.Minute, e, "b", "Completed", "")
+		}
+	})
+}
+
+func TestSchedulerPassesAFrozenSourceStore(t *testing.T) {
+	withoutSpareMemory(t, []string{"a1", "b1", "c1"}, func(c *deltaCluster) {
+		e := c.publish(c.smallDisk(), "a", "c")
+		c.regions["c"].store.Add(faults.Rule{Op: faults.Get, Delay: 5 * time.Minute})
+		defer c.regions["c"].store.Heal()
+		c.awaitReplica(15*time.Second, c.backfillB(e), "b", "Completed", "")
+	})
+}
+
+func TestSchedulerPassesASlowLink(t *testing.T) {
+	withoutSpareMemory(t, []string{"a1", "b1", "c1"}, func(c *deltaCluster) {
+		c.slowLinkToB("c")
+		c.backfillB(c.begin(c.newDisk(2), "c"))
+		c.backfillB(c.begin(c.newDisk(2), "c"))
+		third := c.backfillB(c.begin(c.smallDisk(), "c"))
+		<-time.After(20 * time.Second)
+		c.awaitReplica(3*time.Second, c.begin(c.smallDisk(), "a", "b"), "b", "Completed", "")
+		c.awaitWait(0, third, "behind 2 transfers from c")
+		c.finish(third)
+	})
+}
+
+func TestSchedulerLetsAFixOvertakeAWithdrawnVersion(t *testing.T) {
+	withoutSpareMemory(t, []string{"a1", "b1"}, func(c *deltaCluster) {
+		_, err := c.cl.PutGallery(c.t.Context(), v1.Gallery{Name: "g", Location: "a", SoftDelete: new(true)}, client.Precondition{})
+		c.check(err)
+		c.slowLinkToB("a")
+		revoked, deleted := c.backfillB(c.begin(c.newDisk(2), "a")), c.backfillB(c.begin(c.newDisk(2), "a"))
+		<-time.After(25 * time.Second)
+		_, err = c.cl.RevokeVersion(c.t.Context(), "g", "i", revoked.name, "broken")
+		c.check(err)
+		c.check(c.cl.DeleteVersion(c.t.Context(), "g", "i", deleted.name, client.Precondition{}))
+
+		fix := c.begin(c.newDisk(1), "a", "b")
+		c.awaitWait(3*time.Second, revoked, "revoked or deleted, so other transfers go first")
+		c.awaitReplica(20*time.Second, fix, "b", "Completed", "") // it needs the whole link for 16.5 s
+		c.awaitReplica(2*time.Minute, revoked, "b", "Completed", "")
+		c.wantSent("the resumed transfer", revoked, "b", 1, 90)
+	})
+}
+
+func TestSchedulerSendsSharedDataOnce(t *testing.T) {
+	for _, names := range [][]string{{"a1", "b1"}, {"a1", "b1", "b2"}} {
+		withoutSpareMemory(t, names, func(c *deltaCluster) {
+			c.slowLinkToB("a")
+			shared := c.newDisk(2)
+			first, second := c.begin(slices.Concat(shared, c.smallDisk()), "a"), c.begin(slices.Concat(shared, c.smallDisk()), "a")
+			c.backfillB(first)
+			c.awaitWait(5*time.Second, c.backfillB(second), "after another build that shares its data")
+			c.wantSent("the second build", c.finish(second), "b", 1, 13)
+		})
+	}
+}
