@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"slices"
+	"time"
 
 	"loggia/gallery"
 	"loggia/internal/digest"
@@ -198,18 +199,32 @@ func WithArrivals(ctx context.Context, count func(bytes int)) context.Context {
 
 func countArrivals(ctx context.Context, body io.Reader) io.Reader {
 	if count, ok := ctx.Value(arrivalsKey{}).(func(int)); ok {
-		return countingReader{body, count}
+		return &countingReader{Reader: body, count: count, limit: minCountedRead}
 	}
 	return body
 }
 
+// A Read of a chunked HTTP body may block until its buffer is full. Reads are therefore small, unless they return quickly.
+const (
+	minCountedRead = 4 << 10
+	maxCountedRead = 128 << 10
+	quickRead      = 100 * time.Millisecond
+)
+
 type countingReader struct {
 	io.Reader
 	count func(int)
+	limit int // of the next Read
 }
 
-func (r countingReader) Read(p []byte) (int, error) {
-	n, err := r.Reader.Read(p)
+func (r *countingReader) Read(p []byte) (int, error) {
+	began := time.Now()
+	n, err := r.Reader.Read(p[:min(len(p), r.limit)])
+	if time.Since(began) > quickRead {
+		r.limit = minCountedRead
+	} else if n == r.limit {
+		r.limit = min(2*n, maxCountedRead)
+	}
 	if n > 0 {
 		r.count(n)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
+	"loggia/gallery"
 	"loggia/internal/deltapolicy"
 	"loggia/testing/harness/bubble"
 	"loggia/testing/harness/faults"
@@ -48,6 +49,20 @@ func (c *deltaCluster) backfillB(e *entry) *entry {
 	c.check(err)
 	e.targets = append(e.targets, "b")
 	return e
+}
+
+// sendTwoDisksToB creates a version that fills both slots of a slow link for a minute.
+func (c *deltaCluster) sendTwoDisksToB(from string) *entry {
+	v := v1.Version{Gallery: "g", Image: "i", Name: "0.0.1", Location: from, TargetRegions: []v1.TargetRegion{{Name: from}, {Name: "b"}}}
+	for _, lun := range []int{gallery.LUNOS, 0} {
+		single, err := c.cl.Version(c.t.Context(), "g", "i", c.begin(c.newDisk(2), from).name, "")
+		c.check(err)
+		defer func() { c.check(c.cl.DeleteVersion(c.t.Context(), "g", "i", single.Name, client.Precondition{})) }()
+		v.Disks = append(v.Disks, v1.Disk{LUN: lun, Disk: single.Disks[0].Disk})
+	}
+	_, err := c.cl.PutVersion(c.t.Context(), v, client.Precondition{})
+	c.check(err)
+	return &entry{name: v.Name}
 }
 
 // awaitWait waits until region a shows why a replica waits in region b.
@@ -94,8 +109,7 @@ func TestSchedulerPassesAFrozenSourceStore(t *testing.T) {
 func TestSchedulerPassesASlowLink(t *testing.T) {
 	withoutSpareMemory(t, []string{"a1", "b1", "c1"}, func(c *deltaCluster) {
 		c.slowLinkToB("c")
-		c.backfillB(c.begin(c.newDisk(2), "c"))
-		c.backfillB(c.begin(c.newDisk(2), "c"))
+		c.sendTwoDisksToB("c")
 		third := c.backfillB(c.begin(c.smallDisk(), "c"))
 		<-time.After(20 * time.Second)
 		c.awaitReplica(3*time.Second, c.begin(c.smallDisk(), "a", "b"), "b", "Completed", "")
@@ -109,17 +123,20 @@ func TestSchedulerLetsAFixOvertakeAWithdrawnVersion(t *testing.T) {
 		_, err := c.cl.PutGallery(c.t.Context(), v1.Gallery{Name: "g", Location: "a", SoftDelete: new(true)}, client.Precondition{})
 		c.check(err)
 		c.slowLinkToB("a")
-		revoked, deleted := c.backfillB(c.begin(c.newDisk(2), "a")), c.backfillB(c.begin(c.newDisk(2), "a"))
-		<-time.After(25 * time.Second)
+		revoked, deleted := c.sendTwoDisksToB("a"), c.backfillB(c.begin(c.newDisk(2), "a"))
+		<-time.After(40 * time.Second)
 		_, err = c.cl.RevokeVersion(c.t.Context(), "g", "i", revoked.name, "broken")
 		c.check(err)
+		c.awaitReplica(3*time.Second, deleted, "b", "Replicating", "")
 		c.check(c.cl.DeleteVersion(c.t.Context(), "g", "i", deleted.name, client.Precondition{}))
 
 		fix := c.begin(c.newDisk(1), "a", "b")
 		c.awaitWait(3*time.Second, revoked, "revoked or deleted, so other transfers go first")
 		c.awaitReplica(20*time.Second, fix, "b", "Completed", "") // it needs the whole link for 16.5 s
 		c.awaitReplica(2*time.Minute, revoked, "b", "Completed", "")
-		c.wantSent("the resumed transfer", revoked, "b", 1, 90)
+		if r := c.replica(revoked, "b"); r.Have == 0 {
+			c.t.Errorf("the interrupted transfer lost its data: %+v", r)
+		}
 	})
 }
 

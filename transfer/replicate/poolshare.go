@@ -21,7 +21,11 @@ func (d *dispatcher) sharedRequests() int {
 	if d.r.o.PoolShare == nil {
 		return math.MaxInt
 	}
-	return int(max(1, (d.r.o.PoolShare()-decodeBufferSize)/requestBytes))
+	n := (d.r.o.PoolShare() - decodeBufferSize) / requestBytes
+	if !d.planDone {
+		n-- // for the manifest diff
+	}
+	return int(max(1, n))
 }
 
 // affordableRequests is sharedRequests, but has no limit while there is spare memory.

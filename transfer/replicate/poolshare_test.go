@@ -15,7 +15,7 @@ import (
 func TestSlowRunReturnsMemoryBeyondItsShare(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := smallFixture(t, 16<<20)
-		pool := buffer.New(decodeBufferSize + 2*requestBytes)
+		pool := buffer.New(decodeBufferSize + 3*requestBytes)
 		from := newRegionSource("a", w.from, w.to)
 		slow := &source{Source: from, fetch: func(ctx context.Context, want []chunk.ID, fn pass) ([]chunk.ID, error) {
 			room, err := pool.Get(ctx, requestBytes)
@@ -34,7 +34,7 @@ func TestSlowRunReturnsMemoryBeyondItsShare(t *testing.T) {
 		var share atomic.Int64
 		share.Store(pool.Budget())
 		o := optionsFor(t, w.to, w.v2, progress, slow)
-		o.Pool, o.PoolShare, o.Streams = pool, share.Load, 2
+		o.Pool, o.PoolShare, o.Streams = pool, share.Load, 3
 		done := make(chan error, 1)
 		go func() { done <- Run(t.Context(), NewTarget(view, out), o) }()
 		for pool.Lent() < pool.Budget() {
@@ -62,7 +62,8 @@ func TestHangingSourceDelaysTheManifestOnlyBriefly(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		w := smallFixture(t, 16<<20)
 		hanging := &source{Source: newRegionSource("a", w.from, w.to), fetch: func(ctx context.Context, _ []chunk.ID, _ pass) ([]chunk.ID, error) {
-			return nil, stall(ctx)
+			<-ctx.Done()
+			return nil, ctx.Err()
 		}}
 		began := time.Now()
 		if _, err := copyTo(t, w.to, w.v2, Identity{}, nil, hanging, newRegionSource("b", w.from, w.to)); err != nil {

@@ -32,7 +32,7 @@ var traits = map[string]func(*demand){
 	"offered":   func(r *demand) { r.offered = time.Minute },
 	"evicted":   func(r *demand) { r.evicted = true },
 	"retried":   func(r *demand) { r.manyTries = true },
-	"twin":      func(r *demand) { r.build = build{series: []series{{}}, stored: 100} },
+	"twin":      func(r *demand) { r.build = build{series: []series{{}}, stored: 1 << 30} },
 	"slot2":     func(r *demand) { r.key.Slot = 2 },
 	"older":     func(r *demand) { r.after = []gallery.ReplicaKey{{Disk: "a", Region: "here"}} },
 }
@@ -200,17 +200,13 @@ func TestWhichBuildsShareData(t *testing.T) {
 		change func(*build)
 		want   bool
 	}{
-		"a rebuild":            {func(*build) {}, true},
-		"nothing deduplicated": {func(b *build) { b.deduplicated = 0 }, false},
-		"uploaded together":    {func(b *build) { b.deduplicated, b.began = 0, time.Unix(1, 0) }, true},
-		"uploaded elsewhere":   {func(b *build) { b.deduplicated, b.origin.Store = 0, "other" }, true},
-		"much smaller":         {func(b *build) { b.stored, b.deduplicated = 3, 3 }, false},
-		"another LUN":          {func(b *build) { b.series = []series{{lun: 1}} }, false},
-		"another repository":   {func(b *build) { b.target.Domain = "other" }, false},
+		"a rebuild":          {func(*build) {}, true},
+		"much smaller":       {func(b *build) { b.stored /= 10 }, false},
+		"another LUN":        {func(b *build) { b.series = []series{{lun: 1}} }, false},
+		"another repository": {func(b *build) { b.target.Domain = "other" }, false},
 	} {
-		a := build{series: []series{{}}, stored: 100, origin: gallery.RepositoryKey{Store: "s"}, began: time.Unix(1, 0), ended: time.Unix(2, 0)}
+		a := build{series: []series{{}}, stored: 1 << 30}
 		b := a
-		b.began, b.ended, b.deduplicated = time.Unix(3, 0), time.Unix(4, 0), 90
 		c.change(&b)
 		if a.sharesDataWith(b) != c.want || b.sharesDataWith(a) != c.want {
 			t.Errorf("%s: want %v", name, c.want)

@@ -108,11 +108,6 @@ type build struct {
 	target gallery.RepositoryKey
 	series []series
 	stored int64
-
-	// The upload that created the disk. origin is zero if its replica is gone.
-	origin       gallery.RepositoryKey
-	began, ended time.Time
-	deduplicated int64 // bytes that origin already had
 }
 
 // series identifies the disks with one LUN in the versions of one definition.
@@ -121,19 +116,15 @@ type series struct {
 	lun   int
 }
 
-// sharesDataWith reports whether two builds may have more than 5% of the larger one in common, in the same repository.
+// minSharedBytes is the least data whose second transfer costs more than the round trips of waiting for it.
+const minSharedBytes = 128 << 10
+
+// sharesDataWith reports whether two builds go to one repository, and may have more than 10% of the larger one in common.
+// Disk.Deduplicated cannot tell, because it is 0 after an import or an upload without a base.
 func (b build) sharesDataWith(other build) bool {
-	if b.target != other.target || !slices.ContainsFunc(b.series, func(s series) bool { return slices.Contains(other.series, s) }) {
+	most := min(b.stored, other.stored)
+	if b.target != other.target || most < minSharedBytes || 10*most <= max(b.stored, other.stored) {
 		return false
 	}
-	return 20*min(b.mostSharedWith(other), other.mostSharedWith(b)) > max(b.stored, other.stored)
-}
-
-// mostSharedWith returns an upper bound. If b was uploaded after the other build and next to it, the upload found all that
-// they share.
-func (b build) mostSharedWith(other build) int64 {
-	if b.origin.Store != "" && b.origin == other.origin && !b.began.Before(other.ended) {
-		return b.deduplicated
-	}
-	return b.stored
+	return slices.ContainsFunc(b.series, func(s series) bool { return slices.Contains(other.series, s) })
 }

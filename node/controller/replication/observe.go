@@ -103,7 +103,7 @@ func (o *observer) demand(row *gallery.Replica, h *history) *demand {
 
 	r.rank = o.backlog.rank(row)
 	r.release = o.backlog.isRelease(row)
-	r.build = buildOf(o.v, row, complete)
+	r.build = buildOf(o.v, row)
 	return r
 }
 
@@ -210,25 +210,18 @@ func (o *observer) othersMayReach(region gallery.RegionName) bool {
 	})
 }
 
-func buildOf(v *state.View, row *gallery.Replica, complete []*gallery.Replica) build {
+func buildOf(v *state.View, row *gallery.Replica) build {
 	b := build{target: row.Repository()}
 	disk := v.Disk(row.Key.Disk)
 	if disk == nil {
 		return b
 	}
 	b.stored = disk.Stored
-	b.deduplicated = disk.Deduplicated
 	for _, version := range v.VersionsOfDisk(disk.ID) {
 		for _, d := range version.Disks {
 			if s := (series{version.Ref.ImageRef, d.LUN}); d.Disk == disk.ID && !slices.Contains(b.series, s) {
 				b.series = append(b.series, s)
 			}
-		}
-	}
-	for _, r := range complete {
-		if r.Attempts == 0 && r.Finished.Equal(disk.Created) {
-			b.origin = r.Repository()
-			b.began, b.ended = r.Started, r.Finished
 		}
 	}
 	return b
