@@ -262,7 +262,7 @@ simulate-model:
 
 simulate-stores:
 	@LOGGIA_SEEDS=$(or $(N),300) $(SIMULATE) -run '^TestSilentFaults$$'
-	@LOGGIA_SEEDS=$(or $(N),10) $(SIMULATE) -run '^Test(NoFalseAlarms|RestoreOfAnyAge)$$'
+	@LOGGIA_SEEDS=$(or $(N),10) $(SIMULATE) -run '^Test(NoFalseAlarms|RestoreOfAnyAge|RevertOfAnyNodes)$$'
 	@LOGGIA_TROUBLES=12 $(SIMULATE) -count=$(or $(N),10) -run '^TestWholeSystem$$'
 
 # The seeds are fixed, so that a failure is most likely due to the change under test.

@@ -145,7 +145,9 @@ func (n *Node) dialPeer(ctx context.Context, id gallery.NodeID) (net.Conn, error
 			Message:  "its address is unknown",
 		}
 	}
-	return n.dial(ctx, port.ProtoPeer, address, string(id))
+	return n.history.DialPeer(ctx, id, address, func(ctx context.Context) (net.Conn, error) {
+		return n.dial(ctx, port.ProtoPeer, address, string(id))
+	})
 }
 
 // dial connects to a node at address, or at another one known for it. The certificate proves which node it is.

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"log/slog"
-	"maps"
 
 	"loggia/api/azure"
 	"loggia/api/sas"
@@ -17,7 +16,6 @@ import (
 	"loggia/node/data/download"
 	"loggia/node/links"
 	"loggia/node/member"
-	"loggia/node/raftclient"
 	"loggia/node/recovery"
 	"loggia/node/service"
 	"loggia/node/status"
@@ -71,7 +69,9 @@ func (n *Node) assemble() error {
 		"uploads":           p.region.uploads.Run,
 		"hosts":             n.fleet.Run,
 	}
-	maps.Copy(loops, n.controllers(p))
+	for name, loop := range n.controllers(p) {
+		loops[name] = n.afterHistoryCheck(loop)
+	}
 	for name, loop := range p.region.loops() {
 		loops[name] = n.afterBootstrap(loop)
 	}
@@ -82,7 +82,6 @@ func (n *Node) assemble() error {
 // newParts builds the components in the order of their dependencies. Nothing runs yet.
 func (n *Node) newParts() (_ *parts, err error) {
 	p := &parts{}
-	n.reads = raftclient.NewReads(n.id.Node, n.raft, n.peers, n.machine.View().Meta().Time)
 	n.roster = member.Roster{State: n.machine, Gossip: n.gossip, Links: n.links}
 	p.rights, p.tokens = n.access()
 	if p.signer, err = sas.NewSigner(n.id.Secret); err != nil {

@@ -102,6 +102,9 @@ func (n *Node) checkStateHash(ctx context.Context, index uint64, own digest.Dige
 	case hashConfirmed:
 		return true
 	case hashOutvoted:
+		if n.history.VoterHasLeft(ctx) || ctx.Err() != nil {
+			return false
+		}
 		n.raft.raft.Fence(fmt.Errorf("this node's state differs from the other voters' at index %d (%v). Keep a copy of this data "+
 			"directory, remove the node with `loggia members remove`, and join it again with an empty one", index, poll))
 	}

@@ -58,6 +58,7 @@ func (n *Node) clientAPI(p *parts) (http.Handler, error) {
 		Roster:  n.roster,
 		State:   n.machine,
 		Reads:   n.reads,
+		Hold:    n.history,
 		Intake:  n.intake,
 		Log:     log,
 	})

@@ -40,6 +40,7 @@ import (
 	"loggia/node/discovery"
 	"loggia/node/fleet"
 	"loggia/node/health"
+	"loggia/node/history"
 	"loggia/node/links"
 	"loggia/node/member"
 	"loggia/node/raftclient"
@@ -69,6 +70,7 @@ type Node struct {
 	spare       *buffer.Spare // see SetSpareMemory
 	polls       *longpoll.Pool
 	machine     *machine.Machine
+	history     *history.Guard
 
 	// Raft looks up addresses as soon as it is opened, while the node is still starting.
 	starting sync.RWMutex // guards the assignment of raft and gossip
@@ -179,7 +181,8 @@ func (n *Node) start(ctx context.Context) error {
 
 	n.unlimitedLog = n.log.With("node", string(n.id.Node)[:8], "region", n.config.Region)
 	n.log = logbridge.Limit(n.unlimitedLog)
-	for _, begin := range []func(context.Context) error{n.openDebug, n.openPort, n.openLog, n.renewAtStart, n.openGossip} {
+	steps := []func(context.Context) error{n.openDebug, n.openPort, n.openLog, n.renewAtStart, n.checkHistory, n.openGossip}
+	for _, begin := range steps {
 		if err := begin(ctx); err != nil {
 			return err
 		}
@@ -267,12 +270,14 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 	if n.credentials, err = member.OpenCredentials(n.dir, n.id, n.log); err != nil {
 		return err
 	}
+	n.history = n.newHistoryGuard()
 	n.port, err = port.Listen(ctx, n.config.Listen, port.Options{
 		Credentials:    n.credentials.Current,
 		CertificateFor: n.certificateFor,
 		TrustedProxy:   n.trustsProxy,
 		Expelled:       n.expelled,
 		NodeHello:      n.notePeer,
+		ServeHistory:   n.history.Serve,
 		Intake:         n.intake,
 		Descriptors:    n.world.budget.Descriptors,
 		OnCrowded:      n.idleConns.closeOldest,
@@ -296,8 +301,11 @@ func (n *Node) openPort(ctx context.Context) (err error) {
 
 // openLog starts Raft. A node that bootstraps a cluster becomes its first voter.
 func (n *Node) openLog(ctx context.Context) error {
+	if err := n.history.LiftIfRecovered(ctx); err != nil {
+		return err
+	}
 	dial := func(ctx context.Context, addr, id string) (net.Conn, error) {
-		return n.dial(ctx, port.ProtoRaft, addr, id)
+		return n.history.DialRaft(ctx, addr, func(ctx context.Context) (net.Conn, error) { return n.dial(ctx, port.ProtoRaft, addr, id) })
 	}
 	n.clock = steady.New(n.world.Now, n.world.Count, func() time.Time { return n.machine.View().Meta().Time })
 
@@ -449,6 +457,9 @@ func (n *Node) Ready() error {
 		return errors.New("this node is not a member yet")
 	}
 
+	if err := n.history.Held(); err != nil {
+		return err
+	}
 	if _, ok := n.raft.Leader(); !ok {
 		return errors.New("no leader is known")
 	}

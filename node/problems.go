@@ -28,6 +28,7 @@ func (n *Node) newMonitor(p *parts) *health.Monitor {
 			openFiles{n},
 			&n.files,
 			&n.dispute,
+			heldState{n},
 			p.region.manager,
 			p.region.uploads,
 			p.region.catalogs,

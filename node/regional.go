@@ -162,7 +162,7 @@ func (r *regional) buildStores() error {
 		Reports:      n.proposer,
 		Ready:        r.storeReady,
 		Withdraw:     r.repos.Remove,
-		Fence:        n.raft.raft.Fence,
+		History:      n.history,
 		SoleWriterAt: n.soleWriterAt,
 		Former:       formerMembers{n},
 		RestoredAt:   n.restoredAt(),
@@ -286,15 +286,16 @@ func (r *regional) buildMaintenance() {
 	}
 
 	r.catalogs = cataloger.New(cataloger.Options{
-		Self:   n.id.Node,
-		Region: n.id.Region,
-		State:  n.machine,
-		Reads:  n.reads,
-		Nodes:  n.roster,
-		Stores: r.repos,
-		Keys:   r.keys,
-		Peers:  n.peers,
-		Log:    n.logger("catalog"),
+		Self:    n.id.Node,
+		Region:  n.id.Region,
+		State:   n.machine,
+		Reads:   n.reads,
+		Nodes:   n.roster,
+		Stores:  r.repos,
+		History: n.history,
+		Keys:    r.keys,
+		Peers:   n.peers,
+		Log:     n.logger("catalog"),
 	})
 
 	collectionRates := limit.Rates{Requests: n.config.Collection.Requests, Bytes: int64(n.config.Collection.Bytes)}

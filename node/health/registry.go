@@ -94,6 +94,13 @@ var (
 		Meaning:  "Nodes disagree about the state",
 		Runbook:  nodes + "nodes-disagree-about-the-state",
 	})
+	OutdatedState = register(Kind{
+		Code:     "outdated-state",
+		Check:    "history",
+		Severity: failed,
+		Meaning:  "A node holds downloads and writes, because it has proof of a newer history",
+		Runbook:  nodes + "a-node-has-an-outdated-state",
+	})
 	OpenFiles = register(Kind{
 		Code:     "open-files",
 		Check:    "files",

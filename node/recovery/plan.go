@@ -54,8 +54,9 @@ const (
 )
 
 // plan checks the lost nodes and regions that the operator has named against the node's state. It returns
-// gallery.ErrInvalid if they do not fit it, and gallery.ErrNotAllowed if the remaining voters still form a quorum.
-func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost []string) (Plan, error) {
+// gallery.ErrInvalid if they do not fit it, and gallery.ErrNotAllowed if the remaining voters still form a quorum. A quorum
+// is of no use if its history is outdated.
+func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost []string, outdated bool) (Plan, error) {
 	me := v.Node(self)
 	cluster := v.Cluster()
 	if cluster == nil || me == nil {
@@ -99,7 +100,9 @@ func plan(v *state.View, self gallery.NodeID, servers []consensus.Server, lost [
 	}
 
 	// A sole voter recovers from its own damaged or rolled-back log.
-	if all := voters(servers); 2*left > all && (all > 1 || !votes[self]) {
+	all := voters(servers)
+	sole := all == 1 && votes[self]
+	if 2*left > all && !sole && !outdated {
 		return p, &gallery.Error{
 			Kind: gallery.ErrNotAllowed,
 			Message: fmt.Sprintf(

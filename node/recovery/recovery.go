@@ -19,6 +19,7 @@ import (
 	"loggia/internal/feature"
 	"loggia/internal/hostfs"
 	"loggia/node/activity"
+	"loggia/node/history"
 	"loggia/node/member"
 )
 
@@ -28,6 +29,8 @@ type Survivor struct {
 	id  member.Identity
 	log *consensus.Recovery
 	m   *machine.Machine
+
+	lapse *history.Lapse // nil unless the node has stopped because its history is outdated
 }
 
 // Open reads the node in dir. The process must run as the directory's owner, so that the node can read what the
@@ -45,7 +48,7 @@ func Open(dir member.Dir, log *slog.Logger) (*Survivor, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Survivor{dir: dir, id: id, log: r, m: m}, nil
+	return &Survivor{dir: dir, id: id, log: r, m: m, lapse: history.ReadLapse(dir.Raft())}, nil
 }
 
 func owned(dir string) error {
@@ -75,7 +78,7 @@ func (s *Survivor) Plan(lost []string) (p Plan, err error) {
 			return p, err
 		}
 	}
-	p, err = plan(s.m.View(), s.id.Node, s.servers(), lost)
+	p, err = plan(s.m.View(), s.id.Node, s.servers(), lost, s.lapse != nil)
 	end := s.log.End()
 	p.Index = end.Index
 	p.Term = end.Term
@@ -97,7 +100,7 @@ func (s *Survivor) servers() []consensus.Server {
 	servers := s.log.Servers()
 	if len(servers) == 0 {
 		for _, n := range s.m.View().Nodes("") {
-			servers = append(servers, consensus.Server{ID: string(n.ID), Address: n.Address, Voter: n.Seat == gallery.SeatVoter})
+			servers = append(servers, consensus.Server{ID: string(n.ID), Address: n.Address, Voter: n.Seat.Votes()})
 		}
 	}
 	return servers
@@ -158,6 +161,9 @@ func (s *Survivor) renewed(others bool) (steps []command.Command) {
 	renewal := &command.ClusterSetGeneration{Generation: s.generation()}
 	if v := s.m.View(); v.Cluster().Version >= feature.RecoveryLineage {
 		renewal.From = v.Index()
+		if s.lapse != nil {
+			renewal.From = min(renewal.From, max(s.lapse.Shared, 1))
+		}
 	}
 	return append(steps, renewal)
 }

@@ -70,7 +70,7 @@ func TestPlan(t *testing.T) {
 		if c.lost != "" {
 			lost = strings.Split(c.lost, ",")
 		}
-		p, err := plan(s.View(), c.self, c.servers, lost)
+		p, err := plan(s.View(), c.self, c.servers, lost, false)
 		if !errors.Is(err, c.err) {
 			t.Errorf("%s: %v, want %v", c.name, err, c.err)
 		}

@@ -54,7 +54,7 @@ func (rt *Router) Handler(h Handlers) http.Handler {
 	}
 	mux.Handle(sas.Path, current(h.SAS))
 	mux.Handle("/", current(guarded))
-	return rt.withConsole(h.Console, rt.dispatch(h.STS, h.ARM, sas.AcceptEscaped(mux)))
+	return rt.withConsole(h.Console, rt.unlessHeld(rt.dispatch(h.STS, h.ARM, sas.AcceptEscaped(mux))))
 }
 
 // dispatch sends requests for the token service and for ARM to their handlers, and all others to rest. It must run

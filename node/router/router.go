@@ -53,6 +53,7 @@ type Options struct {
 	Roster  member.Roster
 	State   raftclient.State
 	Reads   Freshness
+	Hold    Hold // may be nil
 	Intake  *admission.Intake
 	Log     *slog.Logger
 }

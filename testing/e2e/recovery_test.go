@@ -5,12 +5,10 @@ package e2e
 import (
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"loggia/api/v1"
 	"loggia/testing/harness/seeded"
@@ -88,18 +86,12 @@ func TestRecovery(t *testing.T) {
 	})
 	t.Run("a lost node comes back", func(t *testing.T) {
 		s.begin("a")
-		eventually(t, "its port", func() error {
-			conn, err := net.DialTimeout("tcp", strings.TrimPrefix(s.address("a"), "https://"), time.Second)
-			if err == nil {
-				conn.Close()
-			}
-			return err
-		})
-		s.at("a").fails(t, 8, []string{"catching up"}, "gallery", "create", "of-the-past")
+		if code, log := s.daemons["a"].ended(t); code != 1 || !strings.Contains(log, "was removed from the cluster, as the node at") {
+			t.Errorf("exit %d:\n%s", code, log)
+		}
 		if all := read[[]v1.Member](t, d, "members"); len(all) != 2 {
 			t.Errorf("members: %+v", all)
 		}
-		s.daemons["a"].kill(t)
 	})
 	t.Run("a new node takes its store over", func(t *testing.T) {
 		if err := os.RemoveAll(filepath.Join(s.home("a"), "node")); err != nil {
@@ -113,6 +105,17 @@ func TestRecovery(t *testing.T) {
 		s.regions = []string{"a", "d", "e"}
 		s.user = d
 		s.awaitVoters(t)
+	})
+	t.Run("the lost nodes have a leader", func(t *testing.T) {
+		s.daemons["e"].stop(t)
+		eventually(t, "the plan's warning", func() error {
+			if r := d.run(t, recover("e", "--lost", "a,d")...); r.code != 0 || !strings.Contains(r.err, "still has a leader") {
+				return fmt.Errorf("exit %d: %s", r.code, r.err)
+			}
+			return nil
+		})
+		d.fails(t, 5, []string{"still has a leader", "--force"}, recover("e", "--lost", "a,d", "--yes")...)
+		d.ok(t, recover("e", "--lost", "a,d", "--yes", "--force")...)
 	})
 }
 

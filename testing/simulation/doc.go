@@ -10,6 +10,8 @@
 //
 // TestRestoreOfAnyAge restores a backup from a random moment of a history, and takes the later changes over.
 //
+// TestRevertOfAnyNodes returns a random set of nodes to earlier files. The cluster must heal or stop, and lose nothing.
+//
 // To cover a new feature, add one op_SUBJECT_test.go file (op_locks_test.go is a short one):
 //
 //   - Declare what the cluster acknowledges as a fact, keep it in sim.model, and verify it in its check method.

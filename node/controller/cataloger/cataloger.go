@@ -2,7 +2,7 @@
 //
 // The catalog is derived from the cluster state: a node compares the object keys in a store with the entries that the
 // state requires. This needs no lease. Nodes that share a store derive the same entries, and no node changes a catalog
-// that is newer than its own state, so a second writer only wastes requests.
+// that its own history does not include, so a second writer only wastes requests.
 //
 // Each recovery starts a new generation of the cluster. The entries that earlier generations wrote may be newer than
 // the recovered state, and are then evidence of lost changes. Such entries stay in the store, raise a health problem
@@ -50,15 +50,16 @@ type Reads interface {
 }
 
 type Options struct {
-	Self   gallery.NodeID
-	Region gallery.RegionName
-	State  raftclient.State
-	Reads  Reads
-	Nodes  schedule.Liveness
-	Stores Stores
-	Keys   Keyring
-	Peers  Peers
-	Log    *slog.Logger
+	Self    gallery.NodeID
+	Region  gallery.RegionName
+	State   raftclient.State
+	Reads   Reads
+	Nodes   schedule.Liveness
+	Stores  Stores
+	History History // may be nil
+	Keys    Keyring
+	Peers   Peers
+	Log     *slog.Logger
 }
 
 // Controller runs one worker for each store of the node's region. It is safe for concurrent use.
@@ -126,11 +127,16 @@ func (c *Controller) Problems() (out []v1.Problem) {
 		}
 		detail := fmt.Sprintf("the store's catalog is behind the cluster state, so loggia rescue may miss versions "+
 			"and revocations: %s", behind.cause)
+		advice := "Let the node list, read, write and delete the objects under catalog/, and check the store's free space."
+		if behind.foreign {
+			advice = "Stop any copy of a node that uses the store, and compare loggia rescue list with the cluster. " +
+				"To give up what only the catalog has, move catalog/ out of the store."
+		}
 		out = append(out, health.CatalogBehind.New(v1.Problem{
 			Subject: s.Path(),
 			Store:   s.Path(),
 			Detail:  gallery.ErrorText(detail),
-			Advice:  "Let the node list, read, write and delete the objects under catalog/, and check the store's free space.",
+			Advice:  advice,
 		}))
 	}
 	return out

@@ -51,6 +51,7 @@ type reading struct {
 	storeID gallery.StoreID
 	store   blobstore.Store
 	keys    Keyring
+	history History
 	want    *desired
 	listed  []catalog.Key
 }
@@ -148,11 +149,12 @@ func (e *evidence) summarize(r reading) *catalog.Recovery {
 	}
 	out.Inherited = e.headKey.Generation
 	out.Included = includedUntil(out, r)
+	e.noteFork(&out, r)
 
 	// Look for dropped versions only if the head is newer than the recovered state. A head with the same time as that
 	// state may be slightly older, and lack the newest version for that reason.
 	cluster := r.view.Cluster()
-	later, certain := laterByLineage(cluster, e.headKey)
+	later, certain := laterByLineage(withForks(cluster, &out), e.headKey)
 	if !later && (certain || !e.head.Time.After(cluster.Recovered)) {
 		return &out
 	}
@@ -168,7 +170,7 @@ func (e *evidence) summarize(r reading) *catalog.Recovery {
 		if _, listed := present[subject]; listed || w.version == nil {
 			continue
 		}
-		if since, held := heldAtRecovery(r.view, w.version, r.storeID); held {
+		if since, held := heldAtRecovery(r.view, w.version, r.storeID); held && !sinceFork(&out, writer, since) {
 			dropped = append(dropped, subject.ID)
 			out.Incomplete = out.Incomplete || !complete || !out.Witnessed(writer, since)
 		}
@@ -281,7 +283,7 @@ func (e *evidence) readEarlier(ctx context.Context, r reading, out *verdict) ([]
 // cannot be read or decrypted gets a fault in its record instead.
 func readRecord(ctx context.Context, r reading, out *verdict, k catalog.Key) (record, error) {
 	cluster := r.view.Cluster()
-	later, certain := laterByLineage(cluster, k)
+	later, certain := laterByLineage(withForks(cluster, out.recovery), k)
 	if !certain && k.Generation < out.recovery.Inherited {
 		later = true
 		certain = true

@@ -88,7 +88,7 @@ func (j *judge) judgeUnknownVersion(rec record, ref gallery.VersionRef, row *gal
 		f.Conflict = "the cluster is still importing it; wait for that, or delete the cluster's version and repeat the takeover"
 	case row != nil:
 		f.Conflict = "its number was used again; delete the cluster's version with other content, and repeat the takeover"
-	case entry.Created.Before(j.cluster.Recovered) && rec.key.Generation >= j.recovery.Inherited,
+	case entry.Created.Before(j.cluster.Recovered) && rec.key.Generation >= j.recovery.Inherited && !j.hasTimeOf(rec),
 		!entry.Created.After(j.recovery.Included[rec.key.Generation]):
 		f.Conflict = "the cluster had it, and has deleted it since; dismiss it, or get it back with loggia rescue import"
 	}

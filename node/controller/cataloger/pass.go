@@ -15,15 +15,13 @@ import (
 	"loggia/blobstore/reserve"
 	"loggia/internal/uncached"
 	"loggia/node/data/catalog"
+	"loggia/node/history"
 	"loggia/transfer/frame"
 	"loggia/transfer/repository"
 )
 
 // parallelRequests lets 10,000 entries reach a store with a latency of 50 ms within a minute.
 const parallelRequests = 16
-
-// errAhead means that the store has an entry from a later state than this node's.
-var errAhead = errors.New("it was written from a newer cluster state than this node has")
 
 // pass updates one store's catalog to match one cluster state. It can safely be interrupted at any point: an outdated
 // entry is deleted only after its replacement has been read back, and the head is written after the entries that it covers.
@@ -46,7 +44,7 @@ func (p *pass) run(ctx context.Context) ([]catalog.Key, error) {
 	p.deleted = map[catalog.Key]bool{}
 	for _, k := range p.listed {
 		if k.Compare(position) > 0 {
-			return nil, errAhead
+			return nil, history.ErrBehind
 		}
 		if k.Generation == position.Generation {
 			p.have[k.Subject] = append(p.have[k.Subject], k)
@@ -71,6 +69,7 @@ func (p *pass) run(ctx context.Context) ([]catalog.Key, error) {
 		return p.write(ctx, subject, p.want.entries[subject])
 	})
 	if err := errors.Join(deleteErr, writeErr, p.skipped); err != nil {
+		_ = p.restamp(ctx) // it fails for the same reason if the store is at fault
 		return nil, err
 	}
 	if !headCurrent {
@@ -223,6 +222,9 @@ func (p *pass) encode(ctx context.Context, key catalog.Key, w wanted) (object []
 	entry := w.entry(p.view)
 	entry.Time = p.view.Meta().Time
 	entry.Recovered = p.view.Cluster().Recovered
+	if key.Kind == catalog.KindHead && p.history != nil {
+		entry.History = p.history.Stamp(p.view)
+	}
 	object, err = catalog.Encode(key, entry, dataKey)
 	if err != nil {
 		return nil, fmt.Errorf("encode %s: %w", key, err)

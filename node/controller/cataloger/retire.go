@@ -67,6 +67,9 @@ func (c *Controller) Retire(ctx context.Context, v *state.View, repo gallery.Rep
 	}
 	found, r, err := c.examine(ctx, v, repo.Store, s)
 	if err == nil {
+		err = c.awaitHistory(ctx, r)
+	}
+	if err == nil {
 		err = found.checkKnown(repo.Domain)
 	}
 	if err != nil {

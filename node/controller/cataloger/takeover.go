@@ -146,7 +146,7 @@ func (c *Controller) examineNow(ctx context.Context, id gallery.StoreID) (*verdi
 // examine lists a store's catalog, and compares the entries of earlier generations with the cluster state. It also
 // returns the reading, which holds the listed keys and the entries that the catalog should have.
 func (c *Controller) examine(ctx context.Context, v *state.View, id gallery.StoreID, store blobstore.Store) (*verdict, reading, error) {
-	r := reading{view: v, storeID: id, store: store, keys: c.o.Keys, want: derive(v, id)}
+	r := reading{view: v, storeID: id, store: store, keys: c.o.Keys, history: c.o.History, want: derive(v, id)}
 	if r.want == nil {
 		return nil, r, fmt.Errorf("the cluster has no store %.40q", id)
 	}

@@ -15,6 +15,7 @@ import (
 	"loggia/internal/feature"
 	"loggia/node/controller/schedule"
 	"loggia/node/data/catalog"
+	"loggia/node/history"
 	"loggia/node/raftclient"
 )
 
@@ -50,6 +51,7 @@ type worker struct {
 	synced   revision      // what the catalog was last seen to hold
 	objects  []catalog.Key // the store's keys after the last pass; valid if listedAt is set
 	listedAt time.Time
+	head     catalog.Key // the newest that the worker has seen
 	// recovering is true until the catalog is known to have no entries left from before a recovery. Until then, a
 	// change of the cluster state may require work on the catalog even if the revision stays the same.
 	recovering bool
@@ -66,8 +68,9 @@ type revision struct {
 }
 
 type lag struct {
-	since time.Time
-	cause string
+	since   time.Time
+	cause   string
+	foreign bool // the catalog is from another history
 }
 
 func (w *worker) step(ctx context.Context, v *state.View) time.Duration {
@@ -86,7 +89,7 @@ func (w *worker) step(ctx context.Context, v *state.View) time.Duration {
 		return auditInterval
 	}
 	pause := min(max(minPause, scanShare*time.Since(began)), maxPause)
-	wait, err := w.reconcile(ctx, reading{view: v, storeID: w.id, store: store, keys: w.o.Keys, want: want})
+	wait, err := w.reconcile(ctx, reading{view: v, storeID: w.id, store: store, keys: w.o.Keys, history: w.o.History, want: want})
 	if err != nil {
 		wait = w.fail(ctx, err)
 		pause = max(pause, wait)
@@ -149,7 +152,7 @@ func (w *worker) isFirst(v *state.View) bool {
 // an outdated head.
 func (w *worker) sync(ctx context.Context, r reading, target revision, relist bool) error {
 	if !relist && w.failures == 0 && w.synced != target {
-		heads, err := catalog.List(ctx, r.store, catalog.KindPrefix(r.want.head.Cluster, catalog.KindHead))
+		heads, err := w.listHeads(ctx, r)
 		if err != nil {
 			return err
 		}
@@ -168,6 +171,9 @@ func (w *worker) sync(ctx context.Context, r reading, target revision, relist bo
 	if err != nil {
 		return err
 	}
+	if err := r.checkHistory(ctx, r.listed); err != nil {
+		return err
+	}
 	p := &pass{reading: r, verdict: found}
 	objects, err := p.run(ctx)
 	if slices.Contains(p.written, found.headKey) {
@@ -178,6 +184,7 @@ func (w *worker) sync(ctx context.Context, r reading, target revision, relist bo
 		return err
 	}
 	w.objects = objects
+	w.noteHead(objects)
 	w.noteSynced(target)
 	return nil
 }
@@ -216,7 +223,7 @@ func (w *worker) noteSynced(r revision) {
 
 // noteLag records that the catalog is behind the cluster state, and returns the record. An existing record is kept.
 func (w *worker) noteLag(cause string) *lag {
-	w.lag.CompareAndSwap(nil, &lag{time.Now(), cause})
+	w.lag.CompareAndSwap(nil, &lag{since: time.Now(), cause: cause})
 	return w.lag.Load()
 }
 
@@ -224,7 +231,11 @@ func (w *worker) noteLag(cause string) *lag {
 func (w *worker) fail(ctx context.Context, err error) time.Duration {
 	w.forgetListing()
 	w.failures++
-	if errors.Is(err, errAhead) {
+	foreign := errors.Is(err, history.ErrForeign)
+	if foreign {
+		w.noteLag("")
+	}
+	if errors.Is(err, history.ErrBehind) {
 		// Usually another node has just applied a Raft entry that this node is about to apply, and the read barrier
 		// waits for it. Without a leader this node cannot catch up, so the catalog is not reported as behind.
 		if _, _, noLeader := w.o.Reads.Barrier(ctx, raftclient.Strong); noLeader != nil {
@@ -232,7 +243,7 @@ func (w *worker) fail(ctx context.Context, err error) time.Duration {
 		}
 	}
 	if behind := w.lag.Load(); behind != nil {
-		w.lag.Store(&lag{behind.since, failure.Detailed(err)})
+		w.lag.Store(&lag{behind.since, failure.Detailed(err), foreign})
 	}
 	w.o.Log.Debug("failed to update the store's catalog; retrying", "store", w.path, "error", err)
 	return backoff.Policy{Base: minPause, Max: maxPause}.Ceiling(w.failures - 1)
@@ -243,6 +254,9 @@ func (w *worker) fail(ctx context.Context, err error) time.Duration {
 func (w *worker) audit(ctx context.Context, r reading, first bool) error {
 	if !time.Now().Before(w.nextAudit) {
 		w.nextAudit = time.Now().Add(auditInterval)
+		if err := w.watchHead(ctx, r); err != nil {
+			return err
+		}
 		if own := w.ownObjects(r); first && len(own) > 0 {
 			w.audited++
 			err := verify(ctx, r.store, own[w.audited%len(own)])

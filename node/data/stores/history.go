@@ -1,6 +1,7 @@
 package stores
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,6 +17,24 @@ import (
 	"loggia/node/raftclient"
 	"loggia/transfer/repository"
 )
+
+// History decides what a store that is newer than the node's state means. *history.Guard implements it.
+type History interface {
+	AdmitStore(ctx context.Context, name string, s blobstore.Store) error
+	NewerSegment(name string, finding error) error
+}
+
+// dialAdmitted opens a store, and lets History read it before anything is written to it.
+func (m *Manager) dialAdmitted(ctx context.Context, c config.Store) (blobstore.Store, error) {
+	bare, err := m.dial(c, clientOptions{})
+	switch {
+	case m.o.History == nil:
+		return bare, err
+	case err != nil:
+		return nil, cmp.Or(m.o.History.AdmitStore(ctx, c.Name, nil), err)
+	}
+	return bare, m.o.History.AdmitStore(ctx, c.Name, withBriefRetries(bare))
+}
 
 // history is what a store's index segments say about the Raft log. A segment's key holds the index of the entry
 // under which it was written, and garbage collection deletes only segments that the log has dropped.
@@ -53,26 +72,31 @@ func (m *Manager) readHistory(ctx context.Context, s *store) (history, error) {
 	return h, nil
 }
 
-// checkAgainstStart stops a sole writer that was rolled back. It needs no leader, and it is exact where
+// checkAgainstStart detects a sole writer that was rolled back. It needs no leader, and it is exact where
 // checkAgainstCluster is not, because every start adds entries to the log.
 func (m *Manager) checkAgainstStart(c config.Store, s *store, h history) error {
+	if found, ok := m.newerSegments.Load(s.id); ok {
+		if known := found.(*newerSegment); known.generation == s.generation && h.newest >= known.index {
+			return known.err
+		}
+	}
 	_, servedBefore := m.everServed.Load(s.id)
 	if at := m.o.SoleWriterAt; at > 0 && h.newest > at && !servedBefore && len(m.o.State.View().Nodes(m.o.Region)) == 1 {
-		return m.storeIsNewer(c, h, at)
+		return m.storeIsNewer(c, s, h, at)
 	}
 	m.everServed.Store(s.id, true)
 	return nil
 }
 
 // checkAgainstCluster waits for a leader if the local state does not explain the store, since it may just be behind.
-func (m *Manager) checkAgainstCluster(ctx context.Context, c config.Store, h history) error {
+func (m *Manager) checkAgainstCluster(ctx context.Context, c config.Store, s *store, h history) error {
 	if h.newest <= m.o.State.View().Index() && len(h.missing) == 0 {
 		return nil
 	}
 	for {
 		_, _, err := m.o.Reads.Barrier(ctx, raftclient.Strong)
 		if index := m.o.State.View().Index(); err == nil && h.newest > index {
-			return m.storeIsNewer(c, h, index)
+			return m.storeIsNewer(c, s, h, index)
 		}
 		if err == nil {
 			err = m.reportMissing(ctx, c, h)
@@ -109,10 +133,19 @@ func (m *Manager) reportMissing(ctx context.Context, c config.Store, h history) 
 	return nil
 }
 
-func (m *Manager) storeIsNewer(c config.Store, h history, index uint64) error {
-	err := fmt.Errorf("store %s/%s was written at Raft index %d, but the cluster state ends at %d: the data directory was rolled back, "+
-		"for example from a VM snapshot. Put the newest data directory back, or accept the loss of the later writes with "+
-		"`loggia operator recover`", m.o.Region, c.Name, h.newest, index)
-	m.o.Fence(err)
+// newerSegment keeps a store out of service even after the log has passed the segment's index.
+type newerSegment struct {
+	generation, index uint64
+	err               error
+}
+
+func (m *Manager) storeIsNewer(c config.Store, s *store, h history, index uint64) error {
+	err := fmt.Errorf("store %s/%s was written at Raft index %d, but the cluster state ends at %d", m.o.Region, c.Name, h.newest, index)
+	if m.o.History != nil {
+		err = m.o.History.NewerSegment(c.Name, err)
+	}
+	if err != nil {
+		m.newerSegments.Store(s.id, &newerSegment{s.generation, h.newest, err})
+	}
 	return err
 }

@@ -21,6 +21,15 @@ import (
 	"loggia/transfer/repository"
 )
 
+type onNewerSegment func(error)
+
+func (onNewerSegment) AdmitStore(context.Context, string, blobstore.Store) error { return nil }
+
+func (f onNewerSegment) NewerSegment(_ string, finding error) error {
+	f(finding)
+	return finding
+}
+
 func TestStoreIsComparedWithTheLog(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
 		const self = "00000001-0000-4000-8000-000000000001"
@@ -40,7 +49,7 @@ func TestStoreIsComparedWithTheLog(t *testing.T) {
 		run := func(soleWriterAt uint64) (fenced error) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			o.SoleWriterAt, o.Fence = soleWriterAt, func(err error) { fenced = err; cancel() }
+			o.SoleWriterAt, o.History = soleWriterAt, onNewerSegment(func(err error) { fenced = err; cancel() })
 			must(nil, New(o).Run(ctx))
 			return fenced
 		}
@@ -58,7 +67,7 @@ func TestStoreIsComparedWithTheLog(t *testing.T) {
 		must(nil, s.Put(t.Context(), keys.Segment(epoch, digest.Of(nil)), []byte("x")))
 		must(nil, run(epoch))
 		must(nil, run(0))
-		if err := run(epoch - 1); err == nil || !strings.Contains(err.Error(), "operator recover") {
+		if err := run(epoch - 1); err == nil || !strings.Contains(err.Error(), "was written at Raft index") {
 			t.Errorf("a rolled-back sole writer: %v", err)
 		}
 

@@ -134,7 +134,7 @@ func (m *Manager) operate(ctx context.Context, c config.Store, s *store) error {
 	if known { // reads must not wait for a leader
 		m.o.Ready(s.id, monitored)
 	}
-	if err := m.checkAgainstCluster(ctx, c, written); err != nil {
+	if err := m.checkAgainstCluster(ctx, c, s, written); err != nil {
 		return err
 	}
 	if err := m.registerWithRetry(ctx, c, s); err != nil {

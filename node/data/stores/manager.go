@@ -41,8 +41,7 @@ type Options struct {
 	Metrics  *metrics.Metrics
 	Log      *slog.Logger
 	Budget   *budget.Budget // may be nil
-	// Fence stops the node for good. It is called if a store is newer than the cluster state.
-	Fence func(error)
+	History  History        // may be nil
 	// SoleWriterAt is the applied index at startup if this node was the only voter and its region's only node, or else 0.
 	SoleWriterAt uint64
 	// RestoredAt is the generation with which the cluster was restored from a backup, or 0. Before this node takes over
@@ -66,6 +65,7 @@ type Manager struct {
 
 	servedChanged schedule.Trigger
 	everServed    sync.Map // of store ids, since the process started
+	newerSegments sync.Map // store id to *newerSegment
 	inUse         sync.Map // store id to blobstore.Store, for SeesProbe
 	readGuards    sync.Map // store id to *readGuard, while it is in service
 	refusals      sync.Map // store name to the error that keeps it out of service until the process ends
@@ -141,7 +141,7 @@ func (m *Manager) open(ctx context.Context, c config.Store) (*store, error) {
 		return nil, errors.New("the cluster is not bootstrapped yet")
 	}
 
-	bare, err := m.dial(c, clientOptions{})
+	bare, err := m.dialAdmitted(ctx, c)
 	if err != nil {
 		return nil, err
 	}

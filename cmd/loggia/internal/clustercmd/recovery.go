@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"loggia/api/client"
+	"loggia/cluster/port"
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/imagefile"
 	"loggia/cmd/loggia/internal/input"
@@ -184,14 +185,17 @@ Restore only if no node survives, or you will have two clusters (split brain). I
 func recoverCommand(ui *output.Printer) *cobra.Command {
 	var data string
 	var lost []string
-	var sure bool
+	var sure, force bool
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Recover the cluster from one node after a permanent loss of quorum",
 		Args:  cobra.NoArgs,
 		Long: `A cluster without a quorum cannot accept writes. This command restarts it from one surviving node's state.
-Other survivors follow that node once it runs. Lost nodes are removed: never start them again with their
-old data directories, or you will have two clusters (split brain).
+Other survivors follow that node once it runs. Lost nodes are removed, and stop when they reach a survivor.
+Until then they can form a second cluster, so never start them with their old data directories. The command
+also continues a cluster whose nodes have stopped because they were reverted to a VM snapshot.
+
+The command first dials all members, and refuses if one of them has a leader.
 
 Stop the node and run this on its machine, as its user. Without --yes, the command only prints its plan and
 the node's last Raft entry. Recover the survivor with the highest term, then the highest index.
@@ -202,6 +206,7 @@ before the damage, and the plan lists the later writes.`,
 	f.StringVar(&data, "data", input.Getenv("LOGGIA_SERVER_DATA", ""), "the node's data directory (LOGGIA_SERVER_DATA)")
 	f.StringSliceVar(&lost, "lost", nil, "ids of permanently lost nodes, or names of regions that lost all their nodes")
 	f.BoolVar(&sure, "yes", false, "apply the recovery instead of printing the plan")
+	f.BoolVar(&force, "force", false, "recover even if another member responds and has a leader; its later writes are lost")
 	hold := addHoldDownloadsFlag(cmd)
 	cmd.RunE = func(*cobra.Command, []string) (err error) {
 		if data == "" {
@@ -221,12 +226,22 @@ before the damage, and the plan lists the later writes.`,
 		if err != nil {
 			return err
 		}
+		var refusal error
+		if !force {
+			refusal = s.CheckLeaderless(cmd.Context(), port.Network{}, p)
+		}
 		if sure {
+			if refusal != nil {
+				return refusal
+			}
 			if err := s.Recover(p); err != nil {
 				return fmt.Errorf("recover: %w", err)
 			}
 		}
 		done()
+		if refusal != nil {
+			ui.Warnf("%v", refusal)
+		}
 		return printRecovery(ui, p, sure, member.Dir(data))
 	}
 	return cmd

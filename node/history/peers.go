@@ -1,0 +1,288 @@
+package history
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	mathrand "math/rand/v2"
+	"net"
+	"slices"
+	"sync"
+	"time"
+
+	"loggia/gallery"
+	"loggia/internal/backoff"
+)
+
+const (
+	// contactInterval is the least time between two exchanges with an address. New connections trigger them, so a cluster
+	// whose connections stay open has none.
+	contactInterval = 10 * time.Second
+	// sampledNonVoters limits the non-voters that a node asks at once.
+	sampledNonVoters = 8
+)
+
+// contact is the latest exchange with an address.
+type contact struct {
+	began time.Time
+	done  chan struct{}
+	// These fields are guarded by Guard.mu.
+	failed    bool
+	responded bool // to this exchange or an earlier one
+}
+
+// contact starts an exchange with an address, unless one has begun since the given time.
+func (g *Guard) contact(address string, since time.Time) *contact {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	last := g.contacts[address]
+	if last != nil && !last.began.Before(since) {
+		return last
+	}
+	c := &contact{began: time.Now(), done: make(chan struct{}), responded: last != nil && last.responded}
+	g.contacts[address] = c
+	r := request{Generation: g.generation(), Nonce: rand.Text(), DialBack: !g.unique && !c.responded}
+	g.nonces[r.Nonce] = true
+	g.spawnLocked(func() {
+		defer close(c.done)
+		out, err := g.o.ask(g.ctx, address, r)
+		if err == nil {
+			g.learn(address, out)
+		} else {
+			g.o.Log.Debug("could not compare histories", "address", address, "error", err)
+		}
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		delete(g.nonces, r.Nonce)
+		g.unique = g.unique || out.Unique
+		c.failed = err != nil
+		c.responded = c.responded || err == nil
+	})
+	return c
+}
+
+func recently() time.Time { return time.Now().Add(-contactInterval) }
+
+func peerEvidence(address string, s stamp) *evidence {
+	from := source{kind: fromPeer, name: address}
+	return &evidence{source: from, stamp: s, witness: "the node at " + address, proof: true, verdict: behind}
+}
+
+// learn acts on the response from an address. A node believes only the responses to its own requests, so a drill or a copy
+// cannot stop it by dialing it.
+func (g *Guard) learn(address string, r response) {
+	v := g.o.State.View()
+	self := v.Node(g.o.Self)
+	if self == nil || r.Own || r.State.Generation < v.Cluster().Generation {
+		return
+	}
+	ownAddress := func(a string) bool { return a == g.o.Address || a == self.Address }
+	member := v.Node(r.State.Node) != nil
+	recovered := r.State.Generation > v.Cluster().Generation
+	e := peerEvidence(address, r.State)
+
+	switch {
+	case r.State.Node == g.o.Self:
+		if ownAddress(address) {
+			g.stopCopy(address)
+		}
+	case r.Twin != "" && member && (ownAddress(r.Twin) || r.State.Index > v.Index()): // a lagging peer may know a former address
+		g.stopCopy(r.Twin)
+	case r.Removed && recovered && !member:
+		if slices.ContainsFunc(v.Nodes(""), func(n *gallery.Node) bool { return n.Address == address }) {
+			e.kind = fromRestored
+			e.Time = r.Resumed
+			g.add(e)
+		}
+	case r.Removed && (recovered || g.standpoint(r.State, false).judgePeer(r.State) == behind):
+		g.stopRemoved(address)
+	case member:
+		g.add(e)
+	}
+}
+
+func (g *Guard) voters() (ids []gallery.NodeID) {
+	servers, _ := g.raft.Servers() // fails only during shutdown
+	for _, s := range servers {
+		if s.Voter {
+			ids = append(ids, gallery.NodeID(s.ID))
+		}
+	}
+	return ids
+}
+
+func (g *Guard) isVoter(id gallery.NodeID) bool { return slices.Contains(g.voters(), id) }
+
+// sample returns the addresses of the other voters, and of some of the remaining members.
+func (g *Guard) sample() []string {
+	var voters, others []string
+	for _, n := range g.o.State.View().Nodes("") {
+		switch {
+		case n.ID == g.o.Self:
+		case g.isVoter(n.ID):
+			voters = append(voters, n.Address)
+		default:
+			others = append(others, n.Address)
+		}
+	}
+	mathrand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	return append(voters, others[:min(len(others), sampledNonVoters)]...)
+}
+
+func (g *Guard) askAtStart(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, g.o.Timeout)
+	defer cancel()
+	addresses := append(g.sample(), g.o.Address)
+	if self := g.o.State.View().Node(g.o.Self); self != nil {
+		addresses = append(addresses, self.Address)
+	}
+	var contacts []*contact
+	for _, address := range addresses {
+		contacts = append(contacts, g.contact(address, recently()))
+	}
+	for _, c := range contacts {
+		_ = g.wait(ctx, c.done) // a late response still counts
+	}
+}
+
+// askWithoutLeader asks the other nodes while this one has no leader, since that is how a removal looks to a node that
+// has missed it. The seeds cover a cluster that has replaced all nodes that this one knows.
+func (g *Guard) askWithoutLeader() {
+	for backoff.Sleep(g.ctx, contactInterval/2) == nil {
+		if _, _, known := g.raft.Leader(); known || g.o.State.View().Node(g.o.Self) == nil {
+			continue
+		}
+		for _, address := range append(g.sample(), g.o.Seeds...) {
+			g.contact(address, recently())
+		}
+	}
+}
+
+// Dial opens a connection to another node.
+type Dial func(context.Context) (net.Conn, error)
+
+// DialRaft compares histories with the node at an address while it opens a Raft connection. It returns the connection only
+// if this node cannot overwrite what the other has applied.
+func (g *Guard) DialRaft(ctx context.Context, address string, dial Dial) (net.Conn, error) {
+	conn, err := g.dialAndAsk(ctx, address, dial, true)
+	if err != nil {
+		return nil, err
+	}
+	if err := g.raftRefusal(address); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// DialPeer opens a connection for requests. It compares histories only with voters, and waits for the result only until
+// any has responded. A copy whose network comes up late therefore reports nothing in the name of its original.
+func (g *Guard) DialPeer(ctx context.Context, id gallery.NodeID, address string, dial Dial) (net.Conn, error) {
+	if err := g.wait(ctx, g.attached); err != nil {
+		return nil, err
+	}
+	if !g.isVoter(id) {
+		return dial(ctx)
+	}
+	g.mu.Lock()
+	known := g.unique || g.contacts[address] != nil && g.contacts[address].responded
+	g.mu.Unlock()
+	return g.dialAndAsk(ctx, address, dial, !known)
+}
+
+func (g *Guard) dialAndAsk(ctx context.Context, address string, dial Dial, await bool) (net.Conn, error) {
+	if err := g.wait(ctx, g.checked); err != nil {
+		return nil, err
+	}
+	began := time.Now()
+	c := g.contact(address, recently())
+	conn, err := dial(ctx)
+	if err != nil || !await {
+		return conn, err
+	}
+	if !g.succeeded(c) { // the link may have been down when an earlier exchange began
+		c = g.contact(address, began)
+	}
+	bounded, cancel := context.WithTimeout(ctx, 2*g.o.Timeout)
+	defer cancel()
+	_ = g.wait(bounded, c.done) // a missing response is no proof
+
+	g.mu.Lock()
+	stopped := g.stopped
+	g.mu.Unlock()
+	if stopped != nil {
+		conn.Close()
+		return nil, stopped
+	}
+	return conn, nil
+}
+
+func (g *Guard) succeeded(c *contact) bool {
+	select {
+	case <-c.done:
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return !c.failed
+	default:
+		return false
+	}
+}
+
+// raftRefusal returns an error if this node must not send Raft requests to an address. A log that lacks a committed entry
+// can win an election only if other voters have forgotten that entry too. The node therefore leaves the election to a voter
+// that has it, for as long as that voter responds.
+func (g *Guard) raftRefusal(address string) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, e := range g.openLocked() {
+		silent := g.contacts[e.name] != nil && g.contacts[e.name].failed
+		if e.kind != fromPeer || silent || !g.raft.Lacks(e.position()) {
+			continue
+		}
+		if e.name == address || g.isVoter(e.Node) && !g.raft.IsLeader() {
+			return fmt.Errorf("this node's log lacks entry %d, which %s has applied", e.Index, e.witness)
+		}
+	}
+	return g.stopped
+}
+
+// VoterHasLeft reports whether a voter has abandoned this node's history. The two then have different states, but it is
+// the voter that must stop.
+func (g *Guard) VoterHasLeft(ctx context.Context) bool {
+	contacts := map[string]*contact{}
+	for _, n := range g.o.State.View().Nodes("") {
+		if n.ID != g.o.Self && g.isVoter(n.ID) {
+			contacts[n.Address] = g.contact(n.Address, time.Now())
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, 2*g.o.Timeout)
+	defer cancel()
+	for address, c := range contacts {
+		_ = g.wait(ctx, c.done) // the voter's previous response counts instead
+		g.mu.Lock()
+		e := g.evidence[source{kind: fromPeer, name: address}]
+		left := e != nil && e.verdict == foreign
+		g.mu.Unlock()
+		if left {
+			return true
+		}
+	}
+	return false
+}
+
+// relay passes the head of one of this node's stores on to all members, whose own stores may not show the lost changes.
+// Each judges it for itself.
+func (g *Guard) relay(e *evidence) {
+	if e == nil || e.kind != fromStore {
+		return
+	}
+	ctx, cancel := context.WithTimeout(g.ctx, g.o.Timeout)
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, n := range g.o.State.View().Nodes("") {
+		if n.ID != g.o.Self {
+			calls.Go(func() { _, _ = g.o.ask(ctx, n.Address, request{Head: &e.stamp, Witness: e.witness}) })
+		}
+	}
+	calls.Wait()
+}

@@ -1,0 +1,74 @@
+package recovery
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"net"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"loggia/cluster/port"
+	"loggia/gallery"
+	"loggia/internal/httpclient"
+	"loggia/node/history"
+)
+
+// askTimeout limits the wait for the members of a plan. Lost ones usually stay silent.
+const askTimeout = 5 * time.Second
+
+// CheckLeaderless dials the members of a plan. It returns gallery.ErrNotAllowed if one of them responds and has a leader,
+// because the recovery would then split a working cluster.
+func (s *Survivor) CheckLeaderless(ctx context.Context, network port.Network, p Plan) error {
+	bounded, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	client := history.Client{Self: s.id.Node, Secret: s.id.Secret, Network: network}
+	running := make([]string, len(p.Members))
+	var calls sync.WaitGroup
+	for i, m := range p.Members {
+		calls.Go(func() {
+			hasLeader, err := client.HasLeader(bounded, m.ID, m.Address)
+			if hasLeader || err != nil && m.Fate == Removed && s.isReady(bounded, network, m) {
+				running[i] = fmt.Sprintf("%s (%s)", m.Address, m.Region)
+				cancel()
+			}
+		})
+	}
+	calls.Wait()
+	running = slices.DeleteFunc(running, func(name string) bool { return name == "" })
+	if len(running) == 0 {
+		return ctx.Err()
+	}
+	return &gallery.Error{
+		Kind: gallery.ErrNotAllowed,
+		Message: fmt.Sprintf("the cluster still has a leader, according to %s, and a recovery would discard its writes. Start this "+
+			"node again, and run `loggia doctor` against that one. To give that cluster up, stop its nodes or add --force",
+			strings.Join(running, ", ")),
+	}
+}
+
+// isReady asks a member through /readyz, which implies a leader. It is for releases up to 0.8.0.
+func (s *Survivor) isReady(ctx context.Context, network port.Network, m Member) bool {
+	roots := x509.NewCertPool()
+	for _, ca := range s.m.View().Cluster().CurrentKeys().CA.All() {
+		roots.AppendCertsFromPEM(ca.Cert)
+	}
+	o := httpclient.Options{TLS: &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots, ServerName: string(m.ID)}}
+	if network.Dial != nil {
+		o.Dial = func(_ context.Context, _, address string) (net.Conn, error) { return network.Dial(ctx, address) }
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "https://"+m.Address+"/readyz", nil)
+	if err != nil {
+		return false
+	}
+	response, err := httpclient.Unpooled(o).RoundTrip(request)
+	if err != nil {
+		return false
+	}
+	defer response.Body.Close()
+	return response.StatusCode == http.StatusOK
+}

@@ -1,0 +1,42 @@
+package router
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"loggia/api/azure"
+	"loggia/api/sts"
+)
+
+// Hold decides whether the node may act on its state. *history.Guard implements it.
+type Hold interface {
+	Admit(context.Context) error
+}
+
+// diagnosticPaths can be read during a hold, so that an operator can find its cause.
+var diagnosticPaths = []string{"/livez", "/readyz", "/metrics", "/v1/status", "/v1/members", "/v1/raft/peers"}
+
+// unlessHeld refuses the requests of all APIs while the node has proof that its state is outdated.
+func (rt *Router) unlessHeld(next http.Handler) http.Handler {
+	if rt.o.Hold == nil {
+		return next
+	}
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		var err error
+		if read := r.Method == http.MethodGet || r.Method == http.MethodHead; !read || !slices.Contains(diagnosticPaths, r.URL.Path) {
+			err = rt.o.Hold.Admit(r.Context())
+		}
+		switch {
+		case err == nil:
+			next.ServeHTTP(w, r)
+		case sts.Owns(r.URL.Path):
+			sts.Refuse(rt.o.Log, time.Now(), w, r, err)
+		case azure.Owns(r.URL.EscapedPath()):
+			azure.Refuse(rt.o.Log, w, r, err)
+		default:
+			rt.Refuse(w, r, err)
+		}
+	})
+}
