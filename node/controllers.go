@@ -28,6 +28,7 @@ func (n *Node) newBackups(p *parts) (*backup.Scheduler, error) {
 		Config:  n.config.Backups,
 		TempDir: n.dir.Temp(),
 		State:   n.machine,
+		Reads:   n.reads,
 		Source:  p.backupSource,
 		Log:     n.logger("backups"),
 	})

@@ -15,6 +15,7 @@ import (
 type RetentionService interface {
 	Retention(context.Context, gallery.ImageRef, *gallery.RetentionPolicy) (v1.Retention, error)
 	PutRetention(context.Context, gallery.ImageRef, resource.Condition, gallery.RetentionPolicy) (v1.Retention, error)
+	DueExpiry(context.Context) (v1.DueExpiry, error)
 }
 
 // GetRetention serves GET .../{i}/retention.
@@ -74,6 +75,10 @@ func parseRetention(r *http.Request, in v1.RetentionPolicy) (gallery.ImageRef, g
 
 func (h *Handler) HoldExpiry(r *http.Request, in v1.HoldExpiryRequest) error {
 	return h.s.Cluster.HoldExpiry(r.Context(), in)
+}
+
+func (h *Handler) DueExpiry(r *http.Request) (v1.DueExpiry, error) {
+	return h.s.Galleries.DueExpiry(r.Context())
 }
 
 func (h *Handler) ResumeExpiry(r *http.Request, in v1.ResumeExpiryRequest) error {

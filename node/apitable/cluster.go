@@ -264,6 +264,15 @@ func (h Handlers) stores() []Route {
 			Handler: jsonIn(h.Manage.HoldExpiry),
 		},
 		{
+			Pattern: "GET /v1/expiry/due",
+			ID:      "getDueExpiry",
+			Summary: "List what resuming expiry would delete",
+			Mode:    Leader,
+			Action:  "Loggia.Cluster/expiry/resume/action",
+			At:      authz.Root,
+			Handler: jsonOut(h.Manage.DueExpiry),
+		},
+		{
 			Pattern: "POST /v1/expiry/resume",
 			ID:      "resumeExpiry",
 			Summary: "Resume expiry and set cluster time",

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"errors"
+	"iter"
 	"slices"
 	"time"
 
@@ -144,30 +145,41 @@ func (s *Galleries) PutRetention(ctx context.Context, ref gallery.ImageRef, unch
 	return s.Retention(ctx, ref, nil)
 }
 
+// retentionDecisions evaluates all policies, each just before its decisions are yielded.
+func (s *Galleries) retentionDecisions(ctx context.Context) iter.Seq2[*gallery.Gallery, retentionDecision] {
+	return func(yield func(*gallery.Gallery, retentionDecision) bool) {
+		v := s.o.State.View()
+		downloads := &downloadCollector{s: s}
+		for _, g := range v.Galleries("") {
+			for _, image := range v.Artifacts(g.Ref) {
+				if image.Retention == (gallery.RetentionPolicy{}) {
+					continue
+				}
+				for _, d := range s.decideRetention(ctx, image.Ref, image.Retention, downloads) {
+					if !yield(g, d) {
+						return
+					}
+				}
+			}
+		}
+	}
+}
+
 // EnforceRetention applies all policies once. It runs on the leader.
 func (s *Galleries) EnforceRetention(ctx context.Context) error {
 	ctx = resource.WithCaller(ctx, resource.Caller{Principal: "retention"})
-	v := s.o.State.View()
-	downloads := &downloadCollector{s: s}
 	var failure error
-	for _, g := range v.Galleries("") {
-		for _, image := range v.Artifacts(g.Ref) {
-			if image.Retention == (gallery.RetentionPolicy{}) {
-				continue
-			}
-			for _, d := range s.decideRetention(ctx, image.Ref, image.Retention, downloads) {
-				if !d.changes() {
-					continue
-				}
-				_, err := s.propose(audit.WithNote(ctx, "retention policy: "+d.Reason),
-					&command.RetentionApply{Ref: d.version.Ref, Do: d.Action})
-				if ctx.Err() != nil {
-					return ctx.Err()
-				}
-				if err != nil && !errors.Is(err, gallery.ErrPrecondition) && !errors.Is(err, gallery.ErrNotFound) {
-					failure = err // one version must not hold up the others
-				}
-			}
+	for _, d := range s.retentionDecisions(ctx) {
+		if !d.changes() {
+			continue
+		}
+		_, err := s.propose(audit.WithNote(ctx, "retention policy: "+d.Reason),
+			&command.RetentionApply{Ref: d.version.Ref, Do: d.Action})
+		if ctx.Err() != nil {
+			return ctx.Err()
+		}
+		if err != nil && !errors.Is(err, gallery.ErrPrecondition) && !errors.Is(err, gallery.ErrNotFound) {
+			failure = err // one version must not hold up the others
 		}
 	}
 	return failure

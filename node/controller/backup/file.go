@@ -48,8 +48,8 @@ func filesOf(cluster string, names []string) (files []file) {
 	return files
 }
 
-// topologyOf hashes what a restore must know about the machines. Tenants cannot change it, so they cannot push older
-// backups out.
+// topologyOf hashes what a restore must know about the machines. Tenants cannot change it, so the backups that follow
+// its changes need no rate limit.
 func topologyOf(v *state.View) string {
 	h := sha256.New()
 	fmt.Fprintln(h, v.Cluster().Generation, v.Cluster().CACert)

@@ -30,3 +30,24 @@ func TestRotation(t *testing.T) {
 		}
 	}
 }
+
+func TestBusyDaysKeepTheWeek(t *testing.T) {
+	r := rotation{keep: 28, interval: 6 * time.Hour}
+	var files []file
+	now := time.Unix(0, 0)
+	write := func(after time.Duration) {
+		now = now.Add(after)
+		files = append(files, file{index: uint64(now.Unix()), time: now})
+		surplus := r.surplus(files)
+		files = slices.DeleteFunc(files, func(f file) bool { return slices.Contains(surplus, f) })
+	}
+	for range r.keep {
+		write(r.interval)
+	}
+	for range 8 * 24 * time.Hour / changeInterval {
+		write(changeInterval)
+		if len(files) != r.keep || files[r.keep-1].time != now || now.Sub(files[0].time) < time.Duration(r.keep-2)*r.interval {
+			t.Fatalf("at %v: kept %v", now, files)
+		}
+	}
+}

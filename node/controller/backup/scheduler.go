@@ -1,5 +1,5 @@
-// Package backup writes backups of the cluster state to a directory or a bucket, at an interval and after changes of
-// the topology and withdrawals of access.
+// Package backup writes backups of the cluster state to a directory or a bucket, at an interval and after every
+// change that a principal makes.
 package backup
 
 import (
@@ -13,6 +13,7 @@ import (
 	"sync"
 	"time"
 
+	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/internal/hostfs"
@@ -34,11 +35,18 @@ type Source interface {
 	Verify(io.Reader) error
 }
 
+// State is the node's cluster state. *machine.Machine implements it.
+type State interface {
+	View() *state.View
+	LastUserChange() uint64
+}
+
 type Options struct {
 	Self    gallery.NodeID
 	Config  config.Backups
 	TempDir string
-	State   raftclient.State
+	State   State
+	Reads   raftclient.ReadBarrier
 	Source  Source
 	Log     *slog.Logger
 }
@@ -54,8 +62,9 @@ type Scheduler struct {
 	damaged    map[string]bool // by name; these files are neither counted nor deleted
 	unreadable bool            // the last backup could not be read back, so writing another would not help
 
-	mu     sync.Mutex
-	status gallery.BackupStatus
+	mu       sync.Mutex
+	status   gallery.BackupStatus
+	deadline time.Time // of the running access to the destination; zero if there is none
 }
 
 // New returns a scheduler, which does nothing if no destination is configured. It opens no connection.
@@ -75,23 +84,42 @@ func New(o Options) (*Scheduler, error) {
 func (s *Scheduler) Status() gallery.BackupStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.status
+	status := s.status
+	if !s.deadline.IsZero() && time.Now().After(s.deadline) {
+		status.Error = fmt.Sprintf("the destination has not responded for more than %.0f minutes", timeout.Minutes())
+	}
+	return status
+}
+
+// withTimeout limits an access to the destination. Status reports one that ignores the limit, as a hung mount does.
+func (s *Scheduler) withTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	setDeadline := func(t time.Time) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.deadline = t
+	}
+	setDeadline(time.Now().Add(timeout))
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	return ctx, func() {
+		cancel()
+		setDeadline(time.Time{})
+	}
 }
 
 // Run makes backups until ctx ends.
 func (s *Scheduler) Run(ctx context.Context) error {
 	var next time.Time
 	var topology string
-	withdrawn := newWithdrawals()
+	changed := newChanges()
 	for s.destination != nil && backoff.Sleep(ctx, min(pollInterval, s.o.Config.Interval)) == nil {
 		current := topologyOf(s.o.State.View())
-		if !withdrawn.poll(s.o.State.View()) && current == topology && time.Now().Before(next) && !s.newestFailed(ctx) {
+		if !changed.poll(s.o.State) && current == topology && time.Now().Before(next) && !s.newestFailed(ctx) {
 			continue
 		}
 		if backoff.Sleep(ctx, s.delay()) != nil {
 			break
 		}
-		newest, err := s.backUpIfDue(ctx, withdrawn.index)
+		newest, err := s.backUpIfDue(ctx, changed.index)
 		if ctx.Err() != nil {
 			break
 		}
@@ -116,8 +144,9 @@ func (s *Scheduler) delay() (d time.Duration) {
 func (s *Scheduler) record(newest file, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.status.Error = ""
-	if err != nil {
+	if err == nil {
+		s.status.Error = ""
+	} else if !errors.Is(err, errMayLag) {
 		s.o.Log.Error("the scheduled backup failed; retrying", "destination", s.status.Destination, "error", err)
 		s.status.Error = gallery.ErrorText(err.Error())
 	}
@@ -128,7 +157,7 @@ func (s *Scheduler) record(newest file, err error) {
 
 // backUpIfDue returns the newest backup in the destination, also with an error. Backups below minIndex are outdated.
 func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest file, err error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 
 	names, err := s.destination.list(ctx)
@@ -152,8 +181,14 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 		s.mu.Unlock()
 	}
 
+	if newest.index > next.index { // a node that is behind must not push out newer backups
+		if known, err := s.checkHistory(ctx, files); err != nil {
+			return known, err
+		}
+	}
+
 	fresh := next.time.Sub(newest.time).Abs() < s.o.Config.Interval && newest.topology == next.topology && newest.index >= minIndex
-	if fresh || newest.index > next.index { // a node that is behind must not push out newer backups
+	if fresh || newest.index > next.index {
 		s.unreadable = err != nil
 		return newest, readBackError(err)
 	}
@@ -182,4 +217,29 @@ func (s *Scheduler) backUpIfDue(ctx context.Context, minIndex uint64) (newest fi
 		err = errors.Join(err, s.destination.remove(ctx, old.name()))
 	}
 	return next, err
+}
+
+// errMayLag means that a backup is ahead of this node, which cannot ask a leader whether it only lags.
+var errMayLag = errors.New("the node may lag behind the cluster")
+
+// checkHistory fails if some of the files are ahead of the whole cluster, so that none of its nodes can have written
+// them. The node cannot tell a drill's backups from those of a real successor, so an operator must decide. It also
+// returns the newest file that may be the cluster's own.
+func (s *Scheduler) checkHistory(ctx context.Context, files []file) (own file, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, retryInterval)
+	defer cancel()
+	newest := files[len(files)-1]
+	if _, _, err := s.o.Reads.Barrier(ctx, raftclient.Strong); err != nil {
+		return newest, errMayLag
+	}
+	index := s.o.State.View().Index()
+	first := slices.IndexFunc(files, func(f file) bool { return f.index > index })
+	if first < 0 {
+		return newest, nil
+	}
+	if first > 0 {
+		own = files[first-1]
+	}
+	return own, fmt.Errorf("%s is ahead of this cluster, so the node writes no backups; if a restore drill wrote it, "+
+		"move it and the files with a higher index elsewhere; if not, this cluster's state is outdated", files[first].name())
 }

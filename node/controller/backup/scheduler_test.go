@@ -7,12 +7,12 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"loggia/fsm/command"
 	"loggia/fsm/state"
 	"loggia/gallery"
 	"loggia/node/config"
@@ -22,7 +22,7 @@ import (
 
 func TestSchedule(t *testing.T) {
 	bubble.Test(t, func(t *testing.T) {
-		s, dir := state.New(), t.TempDir()
+		s, dir := newState(), t.TempDir()
 		tx := s.Begin(1, 1, time.Now())
 		state.Put(tx, &gallery.Cluster{ID: "0123abcd-0000"})
 		foreign := filepath.Join(dir, file{"ffffffff", time.Now(), 1, "00000000"}.name())
@@ -32,7 +32,7 @@ func TestSchedule(t *testing.T) {
 		var written atomic.Int32
 		var failing atomic.Bool
 		start := func() *Scheduler {
-			b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 2}, State: nodetest.State(s.View),
+			b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 2}, State: s,
 				Log: slog.New(slog.DiscardHandler), Source: source(func() error {
 					if failing.Load() {
 						return errors.New("broken")
@@ -73,14 +73,8 @@ func TestSchedule(t *testing.T) {
 		if after(2*time.Minute, "a retry", 4, 2); b.Status().Error != "" {
 			t.Errorf("status after a retry: %+v", b.Status())
 		}
-		tx, revocation := s.Begin(3, 1, time.Now()), eventOf(&command.VersionRevoke{})
-		revocation.Sequence = 1
-		state.Put(tx, revocation)
-		state.Put(tx, &gallery.ActivityHead{Sequence: 1})
-		if err := tx.Commit(); err != nil {
-			t.Fatal(err)
-		}
-		after(pollInterval+time.Second, "a revocation", 5, 2)
+		s.change(t)
+		after(pollInterval+time.Second, "a user's change", 5, 2)
 		if _, err := os.Stat(foreign); err != nil {
 			t.Errorf("another cluster's backup: %v", err)
 		}
@@ -116,6 +110,17 @@ type faultyDirectory struct {
 	damages, writeOnly atomic.Bool
 }
 
+// hungDirectory ignores its context, and lists nothing until it is released.
+type hungDirectory struct {
+	directory
+	released chan struct{}
+}
+
+func (d hungDirectory) list(ctx context.Context) ([]string, error) {
+	<-d.released
+	return d.directory.list(ctx)
+}
+
 func (d *faultyDirectory) write(_ context.Context, name string, _ func(io.Writer) error) error {
 	var content []byte
 	if d.damages.Load() {
@@ -139,11 +144,11 @@ func TestUnusableBackupIsReplaced(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		s, dir := state.New(), t.TempDir()
+		s, dir := newState(), t.TempDir()
 		tx := s.Begin(1, 1, time.Now())
 		state.Put(tx, &gallery.Cluster{ID: "0123abcd-0000"})
 		must(tx.Commit())
-		b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 1}, State: nodetest.State(s.View),
+		b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 1}, State: s,
 			Log: slog.New(slog.DiscardHandler), Source: source(nil)})
 		must(err)
 		d := &faultyDirectory{directory: directory(dir)}
@@ -172,5 +177,67 @@ func TestUnusableBackupIsReplaced(t *testing.T) {
 		after(30*time.Minute, "no right to read", 3, true)
 		d.writeOnly.Store(false)
 		after(2*time.Minute, "the right is back", 3, false)
+	})
+}
+
+func newScheduler(t *testing.T, s *fakeState, dir string, reads nodetest.Barrier) *Scheduler {
+	s.commit(t, func(tx *state.Tx) { state.Put(tx, &gallery.Cluster{ID: "0123abcd-0000"}) })
+	b, err := New(Options{Config: config.Backups{Directory: dir, Interval: time.Hour, Keep: 9}, State: s, Reads: reads,
+		Log: slog.New(slog.DiscardHandler), Source: source(func() error { return nil })})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return b
+}
+
+func TestBackupAheadOfTheNode(t *testing.T) {
+	for _, cause := range []string{"lag", "partition", "drill"} {
+		bubble.Test(t, func(t *testing.T) {
+			s, dir := newState(), t.TempDir()
+			b := newScheduler(t, s, dir, func(context.Context) error {
+				if cause == "partition" {
+					return gallery.ErrUnavailable
+				}
+				if cause == "lag" {
+					s.change(t)
+				}
+				return nil
+			})
+			go b.Run(t.Context())
+			<-time.After(time.Minute + time.Second)
+			own := b.Status().Last
+			s.change(t)
+			ahead := file{"0123abcd", time.Now(), s.View().Index() + 1, topologyOf(s.View())}.name()
+			if err := os.WriteFile(filepath.Join(dir, ahead), nil, 0o600); err != nil {
+				t.Fatal(err)
+			}
+			<-time.After(pollInterval)
+			files, _ := os.ReadDir(dir)
+			status := b.Status()
+			if len(files) != 2 || (status.Error != "") != (cause == "drill") {
+				t.Fatalf("%s: files %v, status %+v", cause, files, status)
+			}
+			if cause == "drill" && (!strings.Contains(status.Error, ahead) || !strings.HasSuffix(status.Error, "outdated") || status.Last != own) {
+				t.Errorf("the status must name the drill's backup, and not count it: %+v", status)
+			}
+		})
+	}
+}
+
+func TestHungDestinationIsReported(t *testing.T) {
+	bubble.Test(t, func(t *testing.T) {
+		d := hungDirectory{directory(t.TempDir()), make(chan struct{})}
+		b := newScheduler(t, newState(), string(d.directory), nil)
+		b.destination = d
+		go b.Run(t.Context())
+		<-time.After(timeout - time.Minute)
+		slow := b.Status().Error
+		<-time.After(2 * time.Minute)
+		hung := b.Status().Error
+		close(d.released)
+		<-time.After(2 * timeout)
+		if back := b.Status().Error; slow != "" || hung == "" || back != "" {
+			t.Errorf("errors while slow: %q, while hung: %q, afterwards: %q", slow, hung, back)
+		}
 	})
 }

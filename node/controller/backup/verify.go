@@ -33,7 +33,7 @@ func (s *Scheduler) newestFailed(ctx context.Context) bool {
 	if lookUp, _ := s.intervals(); s.verified.Key == "" || time.Since(s.lookedUp) < lookUp {
 		return false
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := s.withTimeout(ctx)
 	defer cancel()
 	return s.verify(ctx, s.verified.Key) != nil
 }

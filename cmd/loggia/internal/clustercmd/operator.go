@@ -3,7 +3,6 @@ package clustercmd
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -11,7 +10,6 @@ import (
 	"loggia/cmd/loggia/internal/cli"
 	"loggia/cmd/loggia/internal/output"
 	"loggia/cmd/loggia/internal/rescuecmd"
-	"loggia/internal/printable"
 )
 
 func Operator(env *cli.Env) *cobra.Command {
@@ -84,21 +82,7 @@ records. A recovery, a restore and an unconfirmed clock jump set it. "loggia sta
 				return cl.HoldExpiry(cmd.Context(), args[0])
 			}),
 		},
-		&cobra.Command{
-			Use:   "resume",
-			Short: "Release the hold and set cluster time to the leader's clock",
-			Args:  cobra.NoArgs,
-			Long: `Everything that is due is deleted within a minute. The command is refused if the leader's clock is more than
-5 minutes from this machine's. If cluster time was ahead, the deadlines of URLs, tokens and leases move back with it.`,
-			Example: "  loggia operator expiry resume",
-			RunE: env.Call(func(cmd *cobra.Command, cl *client.Client, _ []string) error {
-				if err := cl.ResumeExpiry(cmd.Context(), time.Now()); err != nil {
-					return err
-				}
-				fmt.Fprintln(env.UI.Err, "expiry resumed; cluster time is", printable.Time(time.Now()))
-				return nil
-			}),
-		})
+		resumeExpiryCommand(env))
 	return cmd
 }
 
