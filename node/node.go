@@ -196,6 +196,7 @@ func local(o config.Options, version string, log *slog.Logger) member.Local {
 		Dir:     member.Dir(o.Data),
 		Hosts:   hosts(o),
 		Version: version,
+		Witness: o.Witness,
 		Log:     log,
 		Node: gallery.Node{
 			Region:        gallery.RegionName(o.Region),

@@ -7,16 +7,22 @@ import (
 
 	"loggia/fsm/command"
 	"loggia/fsm/state"
+	"loggia/gallery"
 	"loggia/internal/backoff"
 	"loggia/node/raftclient"
 )
 
 const reportInterval = time.Second
 
-// reportSelf keeps this node's addresses and build version current in the cluster state.
+// reportSelf keeps this node's addresses, build version and role as a witness current in the cluster state.
 func (n *Node) reportSelf(ctx context.Context) error {
+	mustVote := n.config.Witness
 	for ctx.Err() == nil {
 		view, watch := n.machine.Watched()
+		if row := view.Node(n.id.Node); mustVote && row != nil && !row.Seat.Votes() {
+			n.log.Warn("this witness is a non-voter; to let it vote, run `loggia operator raft promote " + string(row.ID) + "`")
+			mustVote = false // one warning is enough
+		}
 		if n.pendingReport(view) == nil {
 			_ = watch.Wait(ctx) // fails only when ctx ends
 			continue
@@ -55,10 +61,25 @@ func (n *Node) pendingReport(view *state.View) command.Command {
 			MaxClusterVersion: actual.MaxClusterVersion,
 		}
 	}
-	if actual == *stored {
-		return nil
+	if actual != *stored {
+		return report
 	}
-	return report
+	actual.Seat = n.configuredSeat(stored.Seat)
+	if actual != *stored {
+		return &command.NodeUpdate{Node: actual}
+	}
+	return nil
+}
+
+// configuredSeat returns the role that fits this node's configuration. Only an operator decides whether it votes (C5).
+func (n *Node) configuredSeat(granted gallery.Seat) gallery.Seat {
+	switch {
+	case granted.Votes() && n.config.Witness:
+		return gallery.SeatWitness
+	case granted.Votes() && len(n.config.Stores) > 0:
+		return gallery.SeatVoter
+	}
+	return granted
 }
 
 // versionLimit is the highest cluster version that this node accepts a raise to.

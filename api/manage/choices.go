@@ -27,7 +27,9 @@ func priority(s string) gallery.Priority {
 	return textinput.Choice(s, gallery.PriorityHigh, gallery.PriorityNormal, gallery.PriorityLow)
 }
 
-func seat(s string) gallery.Seat { return textinput.Choice(s, gallery.SeatVoter, gallery.SeatStandby) }
+func seat(s string) gallery.Seat {
+	return textinput.Choice(s, gallery.SeatVoter, gallery.SeatStandby, gallery.SeatWitness)
+}
 
 func principalKind(s string) gallery.PrincipalKind {
 	return textinput.Choice(s, gallery.KindUser, gallery.KindGroup, gallery.KindServicePrincipal)

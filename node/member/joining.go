@@ -55,6 +55,7 @@ type Local struct {
 	Node    gallery.Node // without its id
 	Hosts   []string
 	Version string
+	Witness bool
 	Log     *slog.Logger
 	Dial    func(ctx context.Context, addr string) (net.Conn, error) // connects to the cluster; nil uses the system's network
 }
@@ -129,6 +130,9 @@ func Join(ctx context.Context, l Local, token string, addrs []string) (Identity,
 
 	n := l.Node
 	n.ID = gallery.NodeID(NewID())
+	if l.Witness {
+		n.Seat = gallery.SeatWitness // the token decides the role, but one without a vote is refused
+	}
 	body, err := json.Marshal(JoinRequest{
 		Token:  t.ID,
 		Secret: t.Secret[:],
@@ -257,7 +261,7 @@ func (in JoinRequest) id() string {
 
 func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err error) {
 	request := in.id()
-	if in.Node.Seat, err = d.admit(gallery.TokenID(in.Token), digest.Of(in.Secret), request); err != nil {
+	if in.Node.Seat, err = d.admit(in, request); err != nil {
 		return JoinResponse{}, err
 	}
 	if v := raftclient.ClusterVersion(d.State); in.Knows < v { // the node would stop at the first entry that it does not understand
@@ -303,9 +307,17 @@ func (d *JoinHandler) join(r *http.Request, in JoinRequest) (_ JoinResponse, err
 
 // admit checks a join token and returns the Raft role that it grants. Nothing is proposed or signed unless admit
 // succeeds, and the state machine checks the token again. A wrong secret and an unknown token give the same error.
-func (d *JoinHandler) admit(id gallery.TokenID, secret digest.Digest, request string) (gallery.Seat, error) {
+func (d *JoinHandler) admit(in JoinRequest, request string) (gallery.Seat, error) {
 	v := d.State.View()
-	if t := v.JoinToken(id); t != nil && t.Hash == secret && time.Now().Before(t.Expires) {
+	if t := v.JoinToken(gallery.TokenID(in.Token)); t != nil && t.Hash == digest.Of(in.Secret) && time.Now().Before(t.Expires) {
+		if in.Node.IsWitness() && !t.Seat.Votes() {
+			return "", &gallery.Error{
+				Kind: gallery.ErrNotAllowed,
+				Op:   "join",
+				Message: "a witness must vote, but the join token is for a non-voter; set cluster.token to one from: " +
+					"loggia members join-token --seat witness --region " + string(t.Region),
+			}
+		}
 		return t.Seat, nil
 	}
 	if v.Request(request) != nil { // the node has joined, and retries because the response was lost

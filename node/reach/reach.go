@@ -28,10 +28,11 @@ const (
 )
 
 // Nodes returns the addresses that a client of a region should try: those of the region, then one of each other region
-// in turn. It omits other regions' nodes of releases that would resolve the client's names in their own region.
+// in turn. It omits witnesses, and other regions' nodes of releases that would resolve the client's names in their own
+// region.
 func Nodes(v *state.View, home gallery.RegionName) (list []v1.NodeAddress) {
 	nodes := slices.DeleteFunc(slices.Clone(v.Nodes("")), func(n *gallery.Node) bool {
-		return n.Region != home && max(n.MaxClusterVersion, v.Cluster().Version) < feature.HostConnections
+		return n.IsWitness() || n.Region != home && max(n.MaxClusterVersion, v.Cluster().Version) < feature.HostConnections
 	})
 	slices.SortFunc(nodes, func(a, b *gallery.Node) int {
 		return cmp.Or(cmp.Compare(a.Region, b.Region), cmp.Compare(a.Address, b.Address))

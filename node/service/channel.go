@@ -63,6 +63,9 @@ func describeChannel(v *state.View, c *gallery.Channel) v1.Channel {
 	}
 
 	for _, region := range v.Regions() {
+		if state.WitnessRegion(v, region.Name) {
+			continue
+		}
 		p := v.ChannelPosition(c, region.Name, state.Owner)
 		r := v1.ChannelRegion{Name: string(region.Name), Version: versionNumber(p.Current), Previous: versionNumber(p.Previous)}
 		if p.Target != p.Current {

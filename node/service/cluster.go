@@ -65,6 +65,7 @@ func region(v *state.View, r *gallery.Region) v1.Region {
 	out := v1.Region{
 		Name:       string(r.Name),
 		Restricted: r.Restricted,
+		Witness:    state.WitnessRegion(v, r.Name),
 		Nodes:      len(v.Nodes(r.Name)),
 		Stores:     []v1.Store{},
 		Limits:     limitsOf(v, r.Name),
@@ -200,7 +201,9 @@ func (s *Cluster) Promote(ctx context.Context, name string) error {
 		return notFound("promote", name)
 	}
 	n := *row
-	n.Seat = gallery.SeatVoter
+	if !n.Seat.Votes() {
+		n.Seat = gallery.SeatVoter
+	}
 	_, err = s.propose(ctx, &command.NodeUpdate{Node: n})
 	return err
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"cmp"
 	"context"
+	"slices"
 
 	"github.com/google/uuid"
 
@@ -26,9 +27,10 @@ func (s *Directory) Subscription(_ context.Context, id gallery.SubscriptionID) (
 	return found(s.o.State.View().Subscription(id), "get subscription", string(id))
 }
 
-// RegionRows lists the regions without their stores and status.
+// RegionRows lists the regions without their stores and status. A region of witnesses is no location for resources.
 func (s *Directory) RegionRows(context.Context) ([]gallery.Region, error) {
-	return values(s.o.State.View().Regions()), nil
+	v := s.o.State.View()
+	return slices.DeleteFunc(values(v.Regions()), func(r gallery.Region) bool { return state.WitnessRegion(v, r.Name) }), nil
 }
 
 // currentSubscription returns the subscription of the request's scope, or else the cluster's default.

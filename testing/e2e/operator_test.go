@@ -14,6 +14,9 @@ func TestOperatorSafeguards(t *testing.T) {
 
 	t.Run("expiry hold", func(t *testing.T) {
 		a.ok(t, "operator", "expiry", "hold", "audit in progress")
+		if due := read[v1.DueExpiry](t, s.at("b"), "operator", "expiry", "resume", "--dry-run"); !due.Held || len(due.Versions) > 0 {
+			t.Errorf("the dry run lists %+v", due)
+		}
 		if out := a.ok(t, "status"); !strings.Contains(out, "audit in progress") || !strings.Contains(out, "operator expiry resume") {
 			t.Errorf("status does not show the hold:\n%s", out)
 		}

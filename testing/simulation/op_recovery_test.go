@@ -49,6 +49,14 @@ func (s *sim) restoreBackup(g galleryState) {
 	<-time.After(retentionPass)
 	s.audit()
 	s.setRetention(g, v1.RetentionPolicy{})
+	s.must(s.operator, "preview expiry", func(ctx context.Context, c *session) error {
+		due, err := c.DueExpiry(ctx)
+		byPolicy := func(v v1.DueVersion) bool { return v.Action != "purge" }
+		if err == nil && (!due.Held || slices.ContainsFunc(due.Versions, byPolicy)) {
+			s.violate(documented, "during the hold and without a policy, this is due: %+v", due)
+		}
+		return err
+	})
 	s.acceptRestore()
 }
 

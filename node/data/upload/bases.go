@@ -197,6 +197,10 @@ func (u *Uploads) roots(v *state.View, bases []*gallery.Disk, in *gallery.Upload
 
 // noStoreError explains why none of this node's stores can take an upload.
 func (u *Uploads) noStoreError(v *state.View) error {
+	if v.Node(u.o.Self).IsWitness() {
+		return &gallery.Error{Kind: gallery.ErrNotAllowed, Op: "publish",
+			Message: "this node is a witness, which stores no images; use the address of a node with a store"}
+	}
 	var causes []string
 	for name, fault := range u.o.Stores.Faults() {
 		causes = append(causes, "store "+name+" is not in service: "+fault)

@@ -36,7 +36,7 @@ export async function loadCluster() {
   /** @type {List<{id: string, voter: boolean}>} */
   const peers = can('Loggia.Cluster/raft/peers/read')
     ? await v1('/raft/peers')
-    : { value: status.members.map(({ id, seat }) => ({ id, voter: seat === 'voter' })) }; // a promotion may be pending
+    : { value: status.members.map(({ id, seat }) => ({ id, voter: seat !== 'standby' })) }; // a promotion may be pending
   const voters = peers.value.filter((peer) => peer.voter).map((peer) => peer.id);
   const reachable = status.members.filter((member) => voters.includes(member.id) && member.gossip === 'alive').length;
   return { ...status, voters, reachable, quorum: Math.floor(voters.length / 2) + 1 };
@@ -97,7 +97,8 @@ function nodes({ members, voters, node }) {
     texts: (member) => [member.region, member.address, member.zone, member.version],
     row: (member) => [
       member.region, [member.address, ' ', member.id === node && badge('plain', 'this node')], member.zone ?? '–',
-      [voters.includes(member.id) ? 'voter ' : 'non-voter ', member.leader && badge('info', 'leader')],
+      [voters.includes(member.id) ? 'voter ' : 'non-voter ', member.seat === 'witness' && badge('plain', 'witness'),
+        member.leader && badge('info', 'leader')],
       member.gossip === 'alive' ? badge('ok', 'alive') : badge('bad', 'unreachable'), member.version,
     ],
   });

@@ -60,7 +60,7 @@ func noteWaitingVoters(ctx context.Context, ui *output.Printer, cl *client.Clien
 	peers, err := cl.RaftPeers(ctx)
 	for _, m := range members {
 		votes := func(p v1.RaftPeer) bool { return p.ID == m.ID && p.Voter }
-		if err == nil && m.Seat == "voter" && !slices.ContainsFunc(peers.Value, votes) {
+		if err == nil && gallery.Seat(m.Seat).Votes() && !slices.ContainsFunc(peers.Value, votes) {
 			ui.Notef("note: node %s does not vote yet; a node votes once it has caught up and the number of votes stays odd",
 				printable.Node(m.Address, m.Region))
 		}
@@ -117,7 +117,7 @@ func joinTokenCommand(env *cli.Env) *cobra.Command {
 	f := cmd.Flags()
 	f.StringVar(&r.Region, "region", "", "region of the node (required)")
 	f.StringVar(&r.Zone, "zone", "", "zone of the node")
-	f.StringVar(&r.Seat, "seat", "standby", "Raft role: voter or standby (non-voter)")
+	f.StringVar(&r.Seat, "seat", "standby", "Raft role: voter, standby (non-voter) or witness (voter without a store)")
 	f.StringVar(&r.TTL, "ttl", "24h", "lifetime of the token")
 	return cmd
 }
@@ -128,6 +128,9 @@ func initArguments(ctx context.Context, cl *client.Client, r v1.JoinTokenRequest
 	arguments := "init --region " + output.ShellQuote(string(gallery.NormalizeRegion(r.Region)))
 	if r.Zone != "" {
 		arguments += " --zone " + output.ShellQuote(r.Zone)
+	}
+	if strings.EqualFold(r.Seat, string(gallery.SeatWitness)) {
+		arguments += " --witness"
 	}
 	me, _ := cl.Me(ctx)
 	if len(me.Nodes) == 0 {

@@ -161,7 +161,9 @@ func regionTable(list ...v1.Region) output.Table {
 			name = ""
 			nodes = ""
 		}
-		if len(r.Stores) == 0 {
+		if r.Witness {
+			t.Add(name, nodes, "-", "witness", "-", "-", "-", "-", "-")
+		} else if len(r.Stores) == 0 {
 			t.Add(name, nodes, "-", "-", "-", "-", "-", "-", "-")
 		}
 	}

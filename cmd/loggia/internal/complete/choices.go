@@ -30,7 +30,7 @@ var commonChoices = map[string][]string{
 	"os-state":           {gallery.StateGeneralized, gallery.StateSpecialized},
 	"os-type":            {gallery.OSLinux, gallery.OSWindows},
 	"priority":           {"high", "normal", "low"},
-	"seat":               {"voter", "standby"},
+	"seat":               {"voter", "standby", "witness"},
 	"state":              {"Unknown", "InProgress", "Completed", "Failed"},
 	"status":             {gallery.EventSucceeded, gallery.EventFailed, gallery.EventAccepted},
 	"versions":           {"all", "unhealthy", "none"},

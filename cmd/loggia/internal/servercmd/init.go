@@ -25,6 +25,7 @@ The default paths are those of the deb and rpm packages; --dir keeps everything 
 With --join and without --advertise, the node advertises the address from which it reaches that node.`,
 		Example: `  loggia init --region west --advertise 192.0.2.10
   loggia init --region east --advertise 192.0.2.20 --join 192.0.2.10 --token-file east.token
+  loggia init --region third --witness --join 192.0.2.10 --token-file third.token
   loggia init --region west --dir ./west`,
 		Args: cobra.NoArgs,
 	}
@@ -50,6 +51,7 @@ With --join and without --advertise, the node advertises the address from which 
 	f.StringVar(&o.S3.CredentialsFile, "s3-credentials-file", "", "S3 keys, in the AWS shared credentials format")
 	f.StringVar(&o.S3.SSE, "s3-sse", "", "request server-side encryption: AES256 (SSE-S3) or aws:kms (SSE-KMS)")
 	f.StringVar(&o.S3.SSEKMSKeyID, "s3-sse-kms-key-id", "", "id, alias or ARN of the key for SSE-KMS")
+	f.BoolVar(&o.Witness, "witness", false, "the node only votes and stores no images; needs --join")
 	f.BoolVar(&o.Force, "force", false, "replace an existing configuration file")
 
 	cmd.RunE = func(cmd *cobra.Command, _ []string) error {
@@ -85,7 +87,7 @@ func nextSteps(o setup.Options) (t output.Table) {
 		t.Add(fmt.Sprintf("  loggia server --config %q", o.File))
 	} else {
 		t.Add("  systemctl enable --now loggia")
-		if o.Data != setup.SystemData || o.StorePath != setup.SystemStore {
+		if o.Data != setup.SystemData || o.StorePath != setup.SystemStore && !o.Witness {
 			t.Add(`Your own directories must belong to the user loggia and be in ReadWritePaths= ("systemctl edit loggia").`)
 		}
 	}
@@ -93,6 +95,9 @@ func nextSteps(o setup.Options) (t output.Table) {
 		t.Add("Then connect to it:")
 		t.Add(fmt.Sprintf("  loggia context add %s --address %q --cacert %q --token-file %q",
 			o.Region, o.Advertise, dir.CAFile(), dir.TokenFile()))
+	}
+	if o.Witness {
+		t.Add("A witness holds the secrets that control the cluster. Protect it like any other node.")
 	}
 	if setup.IsLoopback(o.Advertise) {
 		t.Add("Only this machine can reach the node; --advertise changes that.")

@@ -121,7 +121,11 @@ func (v statusView) addRegions(t *output.Table, regions []v1.Region, members []v
 	}
 
 	for _, r := range regions {
-		t.Add("region "+r.Name, printable.Count(r.Nodes, "node")+", "+printable.Count(len(r.Stores), "store"))
+		stores := printable.Count(len(r.Stores), "store")
+		if r.Witness {
+			stores = "witness"
+		}
+		t.Add("region "+r.Name, printable.Count(r.Nodes, "node")+", "+stores)
 		addStoreProblems(t, r)
 	}
 
@@ -147,7 +151,7 @@ func healthyRegion(r v1.Region) bool {
 	if c := r.Check; c != nil && (c.Lost+c.Damaged+c.Unindexed+c.Unknown > 0 || c.Failed > 0 || c.Message != "") {
 		return false
 	}
-	return r.Nodes > 0 && len(r.Stores) > 0 && len(problems.Rows) == 0 &&
+	return r.Nodes > 0 && (len(r.Stores) > 0 || r.Witness) && len(problems.Rows) == 0 &&
 		(r.Collection == nil || len(r.Collection.Stopped)+len(r.Collection.Kept) == 0)
 }
 

@@ -209,9 +209,9 @@ func (d *doctor) checkStores(ctx context.Context, cl *client.Client, status v1.S
 	})
 	for _, region := range status.Regions {
 		configured := func(p v1.Problem) bool { return p.Code == health.StoreUnopened.Code && p.Region == region.Name }
-		if len(region.Stores) == 0 && !slices.ContainsFunc(status.Problems, configured) {
+		if len(region.Stores) == 0 && !region.Witness && !slices.ContainsFunc(status.Problems, configured) {
 			d.add(Warning, "store", region.Name, "the region has no store",
-				"To keep images there, add one under stores in its nodes' configuration.")
+				"To keep images there, add one under stores in its nodes' configuration. If they only vote, set witness: true.")
 		}
 	}
 }

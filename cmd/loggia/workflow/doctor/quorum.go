@@ -29,6 +29,7 @@ func (d *doctor) checkConsensus(ctx context.Context, cl *client.Client, status v
 		peers, err := cl.RaftPeers(ctx)
 		if err == nil {
 			d.checkQuorum(status, peers.Value, reports)
+			d.checkLayout(peers.Value)
 		}
 		return err
 	})

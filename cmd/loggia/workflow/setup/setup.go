@@ -39,19 +39,29 @@ type Options struct {
 	Token, TokenFile           string
 	Dir, File, Data, StorePath string
 	S3                         config.S3
-	Force                      bool
+	Witness, Force             bool
 }
 
 // Run validates the options and writes the configuration. It returns them with defaults, absolute paths and ports.
 func Run(ctx context.Context, o Options) (Options, error) {
 	o.Join = slices.Clone(o.Join)
-	if err := errors.Join(o.resolvePaths(), o.resolveToken(), o.resolveAddresses(ctx)); err != nil {
+	if err := errors.Join(o.checkWitness(), o.resolvePaths(), o.resolveToken(), o.resolveAddresses(ctx)); err != nil {
 		return o, clierr.Usagef("%w", err)
 	}
 	return o, o.write()
 }
 
 func (o *Options) usesS3() bool { return o.S3 != config.S3{} }
+
+func (o *Options) checkWitness() error {
+	switch {
+	case o.Witness && (o.usesS3() || o.StorePath != ""):
+		return errors.New("--witness: a witness has no store; leave out --store-path and the --s3 flags")
+	case o.Witness && len(o.Join) == 0:
+		return errors.New(`--witness needs --join, and a token from "loggia members join-token --seat witness"`)
+	}
+	return nil
+}
 
 func (o *Options) resolvePaths() (err error) {
 	if o.usesS3() && (o.StorePath != "" || o.S3.Endpoint == "" || o.S3.Bucket == "" || o.S3.CredentialsFile == "") {
@@ -195,6 +205,11 @@ func (o *Options) render() string {
 	setList("  join", o.Join)
 	set("  token", o.Token)
 
+	if o.Witness {
+		b.WriteString("witness: true\n")
+		return b.String()
+	}
+
 	b.WriteString("stores:\n  - name: main\n")
 	set("    zone", o.Zone)
 	if !o.usesS3() {
@@ -301,7 +316,7 @@ func (o *Options) makeDirectories() error {
 	if err := makeDirectory(o.Data, uid, gid); err != nil {
 		return err
 	}
-	if !o.usesS3() {
+	if !o.usesS3() && !o.Witness {
 		if err := makeDirectory(o.StorePath, uid, gid); err != nil {
 			return err
 		}

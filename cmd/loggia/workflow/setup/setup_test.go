@@ -37,13 +37,15 @@ func TestFirstNodeBootstrapsOnce(t *testing.T) {
 
 func TestInvalidOptionsWriteNothing(t *testing.T) {
 	for want, change := range map[string]func(*Options){
-		"--region":      func(o *Options) { o.Region = "West" },
-		"65535":         func(o *Options) { o.Advertise = "127.0.0.1:70000" },
-		"--gossip-port": func(o *Options) { o.GossipPort = 7443 },
-		"join-token":    func(o *Options) { o.Join = []string{"127.0.0.2"} },
-		"token":         func(o *Options) { o.Join, o.Token = []string{"127.0.0.2"}, "broken" },
-		"--token-file":  func(o *Options) { o.Join, o.TokenFile = []string{"127.0.0.2"}, "missing" },
-		"--s3-endpoint": func(o *Options) { o.S3.Bucket = "images" },
+		"--region":        func(o *Options) { o.Region = "West" },
+		"65535":           func(o *Options) { o.Advertise = "127.0.0.1:70000" },
+		"--gossip-port":   func(o *Options) { o.GossipPort = 7443 },
+		"join-token":      func(o *Options) { o.Join = []string{"127.0.0.2"} },
+		"token":           func(o *Options) { o.Join, o.Token = []string{"127.0.0.2"}, "broken" },
+		"--token-file":    func(o *Options) { o.Join, o.TokenFile = []string{"127.0.0.2"}, "missing" },
+		"--witness needs": func(o *Options) { o.Witness = true },
+		"has no store":    func(o *Options) { o.Witness, o.StorePath = true, "images" },
+		"--s3-endpoint":   func(o *Options) { o.S3.Bucket = "images" },
 	} {
 		o := Options{Region: "west", Advertise: "127.0.0.1", GossipPort: 7946, Dir: t.TempDir()}
 		change(&o)
