@@ -7,7 +7,7 @@
 #   log/       a Raft log that starts at bootstrap
 #   snapshot/  a Raft snapshot (written by "operator restore") and the log entries after it
 # A release also gets the resources of features.sh from cluster version 10 on, of releases.sh from 11, of hosts.sh
-# from 12, of rollouts.sh from 13, of copies.sh from 14, and of catalogs.sh from 15.
+# from 12, of rollouts.sh from 13, of copies.sh from 14, of catalogs.sh from 15, and of takeover.sh from 16.
 set -euo pipefail
 loggia=$(realpath "$1") archive=$(realpath "$2") port=${PORT:-24710} pid= vendor= releases= east=
 vendor_url=http://127.0.0.1:$((port + 2))
@@ -108,6 +108,11 @@ if [ -n "$copies" ]; then
 fi
 catalogs=$("$loggia" status -o json | jq 'select(.clusterVersion >= 15) | true')
 [ -z "$catalogs" ] || . "$here/catalogs.sh"
+takeover=$("$loggia" status -o json | jq 'select(.clusterVersion >= 16) | true')
+if [ -n "$takeover" ]; then
+	. "$here/takeover.sh"
+	publish_revoked
+fi
 "$loggia" operator collect --region west
 save log
 
@@ -118,6 +123,7 @@ cp log/data/admin.token data
 start
 publish 2.0.0
 [ -z "$copies" ] || add_repository
+[ -z "$takeover" ] || take_over
 save snapshot
 
 tar --owner=0 --group=0 --sort=name -czf "$archive" log snapshot
