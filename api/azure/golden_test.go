@@ -139,6 +139,8 @@ func TestGolden(t *testing.T) {
 // golden is a service that has only regions.
 type golden struct{ nothing }
 
+func (g golden) Locations(ctx context.Context) ([]gallery.Region, error) { return g.RegionRows(ctx) }
+
 func (golden) RegionRows(context.Context) ([]gallery.Region, error) {
 	return []gallery.Region{{Name: "north"}, {Name: "westus"}}, nil
 }

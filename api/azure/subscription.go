@@ -13,6 +13,7 @@ type directoryService interface {
 	Tenants(context.Context) ([]gallery.Tenant, error)
 	Subscriptions(context.Context) ([]gallery.Subscription, error)
 	RegionRows(context.Context) ([]gallery.Region, error)
+	Locations(context.Context) ([]gallery.Region, error)
 	Subscription(context.Context, gallery.SubscriptionID) (gallery.Subscription, error)
 }
 
@@ -73,7 +74,7 @@ func (h *handler) listTenants(r *request) (answer, error) {
 }
 
 func (h *handler) listLocations(r *request) (answer, error) {
-	all, err := h.o.Services.Directory.RegionRows(r.Context())
+	all, err := h.o.Services.Directory.Locations(r.Context())
 	if err != nil {
 		return answer{}, err
 	}
@@ -107,7 +108,7 @@ var typeVersions = map[string][]string{
 }
 
 func (h *handler) provider(r *request, i int) (map[string]any, error) {
-	regions, err := h.o.Services.Directory.RegionRows(r.Context())
+	regions, err := h.o.Services.Directory.Locations(r.Context())
 	if err != nil {
 		return nil, err
 	}

@@ -58,6 +58,7 @@ func (nothing) Subscription(context.Context, gallery.SubscriptionID) (gallery.Su
 func (nothing) Tenants(context.Context) ([]gallery.Tenant, error) {
 	return []gallery.Tenant{{ID: "secret"}}, nil
 }
+func (nothing) Locations(context.Context) ([]gallery.Region, error)  { return nil, nil }
 func (nothing) RegionRows(context.Context) ([]gallery.Region, error) { return nil, nil }
 func (nothing) Operation(context.Context, gallery.SubscriptionID, gallery.OperationID) (resource.Operation, error) {
 	return resource.Operation{Operation: gallery.Operation{ID: "o", Resource: "secret", Principal: "another"}}, nil

@@ -27,8 +27,13 @@ func (s *Directory) Subscription(_ context.Context, id gallery.SubscriptionID) (
 	return found(s.o.State.View().Subscription(id), "get subscription", string(id))
 }
 
-// RegionRows lists the regions without their stores and status. A region of witnesses is no location for resources.
+// RegionRows lists the regions without their stores and status.
 func (s *Directory) RegionRows(context.Context) ([]gallery.Region, error) {
+	return values(s.o.State.View().Regions()), nil
+}
+
+// Locations lists the regions to offer for new resources, which are all but those of witnesses.
+func (s *Directory) Locations(context.Context) ([]gallery.Region, error) {
 	v := s.o.State.View()
 	return slices.DeleteFunc(values(v.Regions()), func(r gallery.Region) bool { return state.WitnessRegion(v, r.Name) }), nil
 }

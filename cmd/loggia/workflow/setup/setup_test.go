@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"loggia/cluster/membership"
 	"loggia/internal/clierr"
 	"loggia/node"
 	"loggia/node/config"
@@ -62,5 +63,24 @@ func TestS3PrefixAndCAAreWritten(t *testing.T) {
 		if _, stores, _ := strings.Cut(o.render(), "stores:"); !strings.Contains(stores, want) {
 			t.Errorf("%s lacks %q", stores, want)
 		}
+	}
+}
+
+func TestWitnessGetsNoStore(t *testing.T) {
+	token, err := membership.Token{ID: "00000000-0000-4000-8000-000000000001"}.Format()
+	if err != nil {
+		t.Fatal(err)
+	}
+	o, err := Run(t.Context(), Options{Region: "third", Advertise: "127.0.0.1", GossipPort: 7946, Dir: t.TempDir(),
+		Witness: true, Join: []string{"127.0.0.2"}, Token: token})
+	if _, missing := os.Stat(o.StorePath); err != nil || missing == nil {
+		t.Fatalf("init: %v; store directory: %v", err, missing)
+	}
+	noEnv := func(string) (string, bool) { return "", false }
+	if conf, err := config.Load(o.File, noEnv, nil); err != nil || !conf.Witness || len(conf.Stores) > 0 {
+		t.Errorf("got %+v, %v", conf, err)
+	}
+	if _, err := config.Load(o.File, noEnv, map[string]string{"store-path": o.StorePath}); err == nil || !strings.Contains(err.Error(), "witness") {
+		t.Errorf("a witness with a store: %v", err)
 	}
 }
