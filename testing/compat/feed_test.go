@@ -20,6 +20,7 @@ var pinnedIndexes = map[uint32]string{
 	13: "816df1f0690aaff1fa0112b4439b8172108ccf8bab5eaf91d963cdcc737e1815",
 	14: "e32e5783a5b075da4c01cba14bfdf1db1145254f4474563993de83c6bac7346b",
 	15: "ad89e7f55bd37a8085ed92043da931a4cf386418759ce9fd33423296b9f6f6c8",
+	16: "fbbad734f5490e926f9fe0ea9d6fd163b03fe4b8c0bf63ec347796c1e95f5b97",
 }
 
 func TestFeedDigestsOfReleasedVersions(t *testing.T) {
