@@ -268,7 +268,7 @@ func (h Handlers) stores() []Route {
 			ID:      "getDueExpiry",
 			Summary: "List what resuming expiry would delete",
 			Mode:    Leader,
-			Action:  "Loggia.Cluster/expiry/resume/action",
+			Action:  "Loggia.Cluster/expiry/read",
 			At:      authz.Root,
 			Handler: jsonOut(h.Manage.DueExpiry),
 		},

@@ -36,6 +36,8 @@ this machine's. If cluster time was ahead, the deadlines of URLs, tokens and lea
 			return &gallery.Error{Kind: gallery.ErrNotAllowed, Message: tooOld}
 		case unsupported:
 			env.UI.Warn(tooOld)
+		case errors.Is(err, gallery.ErrForbidden) && !*dryRun: // the right to resume does not include the right to read
+			env.UI.Warnf("cannot list what is due: %v", err)
 		case err != nil:
 			return err
 		case *dryRun:
