@@ -41,7 +41,7 @@ func TestRequestsFeedTheObserver(t *testing.T) {
 					defer far.Close()
 					_, _ = http.ReadRequest(bufio.NewReader(far))
 					for i, part := range strings.Split(c.response, "|") {
-						time.Sleep(time.Duration(min(i, 1)) * 2 * time.Second)
+						<-time.After(time.Duration(min(i, 1)) * 2 * time.Second)
 						_, _ = io.WriteString(far, part)
 					}
 				}()

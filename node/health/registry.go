@@ -53,7 +53,6 @@ var (
 		Remedy:   "Check the routes and firewalls between the two nodes.",
 		reach:    sameNode,
 		logDelay: restartTime,
-		plural:   "links are down",
 	})
 	QuorumAtRisk = register(Kind{
 		Code:     "quorum-at-risk",

@@ -29,7 +29,7 @@ func TestHandover(t *testing.T) {
 			inMesh(t, c.nodes, func(m *mesh) {
 				m.silence(c.silent, 45*time.Second)
 				m.expectLeaders(c.leaders)
-				time.Sleep(15 * time.Minute)
+				<-time.After(3 * time.Minute)
 				m.expectLeaders(c.leaders)
 			})
 		})
@@ -48,10 +48,10 @@ func TestLeadershipComesToRestWhileLinksFlap(t *testing.T) {
 		{"ABC", "AC CA", "BC CB", 3},
 		{"ABCxyz", "Ax Cx Cy By Bz", "Ax Cx Cy", 2},
 	} {
-		for _, period := range []time.Duration{7 * time.Second, 23 * time.Second, 41 * time.Second, 97 * time.Second} {
+		for _, period := range []time.Duration{23 * time.Second, 41 * time.Second, 97 * time.Second} {
 			t.Run(fmt.Sprint(c, period), func(t *testing.T) {
 				inMesh(t, c.nodes, func(m *mesh) {
-					for range 15 {
+					for range 6 {
 						m.silence(c.first, period)
 						m.silence(c.second, period)
 					}

@@ -38,9 +38,9 @@ func inMesh(t *testing.T, names string, test func(*mesh)) {
 		phases := rand.New(rand.NewPCG(1, 1))
 		for _, member := range m.members {
 			m.start(member.ID)
-			time.Sleep(time.Duration(phases.Int64N(int64(time.Second))))
+			<-time.After(time.Duration(phases.Int64N(int64(time.Second))))
 		}
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		test(m)
 	})
 }
@@ -54,7 +54,7 @@ func (m *mesh) with(f func()) {
 // silence sets the links that fail, and lets time pass.
 func (m *mesh) silence(links string, d time.Duration) {
 	m.with(func() { m.silent = links })
-	time.Sleep(d)
+	<-time.After(d)
 }
 
 func (m *mesh) expectLeaders(want string) {
@@ -80,7 +80,7 @@ func (m *mesh) start(id gallery.NodeID) {
 	loops.Go(func() { _ = Pinger{Table: table, Cluster: n, Peers: n}.Run(ctx) })
 	loops.Go(func() {
 		h := Handover{Table: table, Raft: n, Log: slog.New(slog.DiscardHandler)}
-		for ; ctx.Err() == nil; time.Sleep(time.Second) {
+		for ; ctx.Err() == nil; <-time.After(time.Second) {
 			if n.View().Leader == id {
 				term, end := context.WithCancel(ctx)
 				n.endTerm = end
@@ -130,7 +130,7 @@ func (n *meshNode) call(ctx context.Context, to gallery.NodeID, counter *int) (t
 		<-ctx.Done()
 		return nil, ctx.Err()
 	}
-	time.Sleep(meshRTT)
+	<-time.After(meshRTT)
 	return table, nil
 }
 

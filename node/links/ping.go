@@ -17,6 +17,8 @@ const (
 	exchangeTimeout = 15 * time.Second
 	// maxRechecks limits the pings per interval over links that are neither watched nor suspected.
 	maxRechecks = 8
+	// askedForLeader is how many non-voters a node without a leader pings, to learn whether they have one.
+	askedForLeader = 3
 	// failureMemory is how long a link between non-voters stays down after the last real request has failed.
 	failureMemory = time.Hour
 	// rttLifetime is how old the round-trip time of a link in use may get.
@@ -149,6 +151,7 @@ func (t *Table) plan(v View) {
 		return t.betweenLocked(v.Leader, m.ID).down() && t.betweenLocked(t.self, m.ID).up()
 	})
 	var rechecks []*ownLink
+	asked := 0
 	for _, m := range v.Members {
 		if m.ID == t.self {
 			continue
@@ -160,12 +163,15 @@ func (t *Table) plan(v View) {
 		switch {
 		case l.watched:
 			l.due = true
+		case v.Leader == "" && asked < askedForLeader && t.gossip.Alive(m.ID):
+			l.due = true
+			asked++
 		case l.pinging:
 		case l.State == Down && time.Since(l.Since) > failureMemory && time.Since(l.needed) > failureMemory:
 			l.Link = Link{}
 			t.notifyLocked()
-		case l.State == Down, v.Leader == "", l.current().State == Up && time.Since(l.pinged) > rttLifetime:
-			rechecks = append(rechecks, l) // a node without a leader looks for one that has one
+		case l.State == Down, l.current().State == Up && time.Since(l.pinged) > rttLifetime:
+			rechecks = append(rechecks, l)
 		}
 	}
 	slices.SortStableFunc(rechecks, func(a, b *ownLink) int { return a.pinged.Compare(b.pinged) })

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"os"
 	"slices"
 	"sync"
 	"time"
@@ -222,7 +223,7 @@ func (t *Table) FailedSince(to gallery.NodeID, began time.Time, err error) {
 
 // reason returns the innermost cause of an error, because the outer ones repeat the ends of the link.
 func reason(err error) string {
-	if errors.Is(err, context.DeadlineExceeded) {
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, os.ErrDeadlineExceeded) {
 		return "no response"
 	}
 	if network, ok := errors.AsType[*net.OpError](err); ok {

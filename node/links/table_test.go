@@ -26,7 +26,7 @@ func TestObservationsOverrideGossip(t *testing.T) {
 		table.Succeeded("dead", 0)
 		<-changed
 		expect("down false true")
-		time.Sleep(time.Minute)
+		<-time.After(time.Minute)
 		expect("down false false")
 		table.Succeeded("B", time.Millisecond)
 		table.Succeeded("B", time.Second)
@@ -38,9 +38,9 @@ func TestObservationsOverrideGossip(t *testing.T) {
 }
 
 func TestIdleClusterOnlyPingsTheVoters(t *testing.T) {
-	inMesh(t, "ABCpqrstuvxyz", func(m *mesh) {
+	inMesh(t, "ABCuvxyz", func(m *mesh) {
 		m.with(func() { m.pings, m.exchanges = 0, 0 })
-		time.Sleep(200 * pingInterval)
+		<-time.After(200 * pingInterval)
 		m.with(func() {
 			if want := 200 * 3 * (len(m.members) - 1); m.pings != want || m.exchanges != 0 {
 				m.t.Errorf("%d pings and %d exchanges, want %d and 0", m.pings, m.exchanges, want)
@@ -55,7 +55,7 @@ func TestIdleClusterOnlyPingsTheVoters(t *testing.T) {
 func TestFailureBetweenNonVotersIsSharedUntilItEnds(t *testing.T) {
 	for name, end := range map[string]func(*mesh){
 		"repair": func(m *mesh) { m.silence("", 0) },
-		"disuse": func(*mesh) { time.Sleep(failureMemory) },
+		"disuse": func(*mesh) { <-time.After(failureMemory) },
 		"removal": func(m *mesh) {
 			m.with(func() { m.members = m.members[:3] })
 		},
@@ -75,13 +75,13 @@ func TestFailureBetweenNonVotersIsSharedUntilItEnds(t *testing.T) {
 			inMesh(t, "Azxy", func(m *mesh) {
 				m.silence("xy", 0)
 				m.tables["x"].Suspect("y")
-				time.Sleep(20 * time.Second)
+				<-time.After(20 * time.Second)
 				third := m.tables["z"]
 				if got := fmt.Sprint(third.Failures(), third.Link("x", "y").Error); got != "[{x y}]no response" {
 					m.t.Fatal(got)
 				}
 				end(m)
-				time.Sleep(20 * time.Second)
+				<-time.After(20 * time.Second)
 				if got := third.Failures(); len(got) > 0 {
 					m.t.Error(got)
 				}

@@ -91,6 +91,8 @@ func (leads) IsLeader() bool                        { return true }
 func (leads) WaitLeaderReady(context.Context) error { return nil }
 func (leads) Applied() uint64                       { return 1 }
 
+func (leads) WaitLeader(context.Context) (gallery.NodeID, error) { return "", nil } // the ID of this node
+
 type board struct{ status.Service }
 type uploads struct {
 	chunks.Uploads

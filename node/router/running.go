@@ -83,7 +83,7 @@ func (rt *Router) requestStateElsewhere(r *http.Request) (found v1.RequestState,
 	var mu sync.Mutex
 	var asking sync.WaitGroup
 	for _, node := range rt.o.State.View().Nodes("") {
-		if node.ID == rt.o.Self || !rt.o.Roster.Reaches(node.ID) {
+		if node.ID == rt.o.Self || !rt.o.Roster.Alive(node.ID) && !rt.o.Roster.Reaches(node.ID) {
 			continue
 		}
 		asking.Go(func() {

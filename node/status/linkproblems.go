@@ -75,7 +75,24 @@ func (s *MemberProblems) linkProblems(members []v1.Member) (out []v1.Problem, st
 		p.Detail += fmt.Sprintf("; the node in %s leads, so writes through the other fail", a.Region)
 		out = append(out, p)
 	}
-	return append(out, others...), stranded
+	return append(out, abridgeLinks(others)...), stranded
+}
+
+// maxListedLinks limits the problems of links that do not end at the leader. Those that do are all listed, because
+// other problems follow from them.
+const maxListedLinks = 5
+
+func abridgeLinks(problems []v1.Problem) []v1.Problem {
+	if len(problems) <= maxListedLinks {
+		return problems
+	}
+	rest := len(problems) - (maxListedLinks - 1)
+	return append(problems[:maxListedLinks-1], health.LinkDown.New(v1.Problem{
+		Subject: "cluster",
+		Count:   rest,
+		Detail:  fmt.Sprintf("%d more links are down", rest),
+		Advice:  `"loggia region links" shows them.`,
+	}))
 }
 
 func (s *MemberProblems) linkProblem(a, b v1.Member) v1.Problem {

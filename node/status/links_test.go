@@ -39,7 +39,7 @@ func TestLinkProblemsConcernOnlyRunningNodes(t *testing.T) {
 		if got := codesAndNodes(source.Problems()); got != "node-down host4" {
 			t.Errorf("at first: %s", got)
 		}
-		time.Sleep(linkDelay)
+		<-time.After(linkDelay)
 		var got []string
 		for _, p := range source.Problems()[1:] {
 			got = append(got, p.Detail)
@@ -49,6 +49,12 @@ func TestLinkProblemsConcernOnlyRunningNodes(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	})
+}
+
+func TestManyFailedLinksAreSummarized(t *testing.T) {
+	if got := abridgeLinks(make([]v1.Problem, 100)); len(got) != 5 || got[4].Count != 96 {
+		t.Errorf("got %+v", got)
+	}
 }
 
 func TestAdviceWithoutALeader(t *testing.T) {

@@ -111,6 +111,7 @@ func (d *doctor) run(ctx context.Context, o Options) error {
 	d.checkNodes(ctx, prober, others, Warning) // a client need not reach every node
 	d.checkCluster(ctx, cl, status)
 	d.prependProblems(status.Problems)
+	d.withdrawRecoveryAdvice()
 	return nil
 }
 

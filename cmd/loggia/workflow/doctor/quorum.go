@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"loggia/api/client"
 	v1 "loggia/api/v1"
@@ -63,5 +64,17 @@ func (d *doctor) checkQuorum(status v1.Status, peers []v1.RaftPeer, reports []v1
 			"Run 3 voters to survive the loss of one: loggia members join-token --region REGION --seat voter")
 	default:
 		d.add(OK, "quorum", "cluster", quorum.String(), "")
+	}
+}
+
+// withdrawRecoveryAdvice corrects a node that suspects a lost quorum, if this machine reaches another that is ready and
+// thus has a leader.
+func (d *doctor) withdrawRecoveryAdvice() {
+	ready := slices.IndexFunc(d.findings, func(f Finding) bool { return f.Check == "connection" && f.Status == OK })
+	for i, f := range d.findings {
+		if ready >= 0 && f.Code == health.NoLeader.Code {
+			d.findings[i].Advice = "Repair the link from the leader to this node; see loggia region links. Until then, use " +
+				d.findings[ready].Subject + ", which has a leader."
+		}
 	}
 }
