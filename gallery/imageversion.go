@@ -103,6 +103,10 @@ type ImageVersion struct {
 	// BIOSOnly means that the OS disk was imported, and is partitioned for a BIOS, without an EFI partition. Only apply
 	// sets it.
 	BIOSOnly bool `cbor:"45,keyasint,omitempty" since:"13"`
+
+	// Restored is the index of the entry that last undid a soft deletion of the version in a recovered cluster. A takeover
+	// does not delete it again. Only apply sets it.
+	Restored uint64 `cbor:"46,keyasint,omitempty" since:"17"`
 }
 
 // DiskImport is a version's disk that is still to be imported. It moves to Disks when the import completes.

@@ -47,6 +47,8 @@ const (
 const (
 	DefaultSoftDeleteDays = 7
 	MaxSoftDeleteDays     = 365
+	// WithdrawalDays is the shortest retention of a version whose deletion a takeover has repeated.
+	WithdrawalDays = 30
 )
 
 // SoftDeletePolicy keeps a gallery's deleted versions restorable. The JSON names are ARM's.

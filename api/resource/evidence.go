@@ -13,6 +13,8 @@ type Evidence struct {
 	Index      uint64    `json:"index"`
 	Findings   []Finding `json:"findings"`
 	More       int       `json:"more,omitempty"` // counts the findings that were left out
+	// Settings is true if the node compares settings, which release 0.8.0 does not.
+	Settings bool `json:"settings,omitempty"`
 }
 
 // Finding is one change as a single store records it. It carries the data needed to compare it with the findings of
@@ -23,7 +25,8 @@ type Finding struct {
 	Generation uint64 `json:"generation"`
 	Index      uint64 `json:"index"`
 	// Holders lists the stores that held the version at that position. If the store has dropped the version, it lists
-	// those that hold it according to the cluster state.
+	// those that hold it according to the cluster state. For settings and channels, it lists the stores whose catalogs
+	// described the same resource.
 	Holders []gallery.StoreID `json:"holders,omitempty"`
 	// Missing marks a version whose content the cluster does not have under its name.
 	Missing bool `json:"missing,omitempty"`

@@ -22,7 +22,7 @@ type Def struct {
 
 // defs holds the description of every kind of command. Each family of commands declares its kinds at the top of its own file.
 var defs = join(
-	activityDefs, bandwidthDefs, channelDefs, clusterDefs, deploymentDefs, downloadDefs, encryptionSetDefs,
+	activityDefs, bandwidthDefs, channelDefs, takeoverDefs, clusterDefs, deploymentDefs, downloadDefs, encryptionSetDefs,
 	expireDefs, feedDefs, galleryDefs, hostDefs, mirrorDefs, nodeDefs, principalDefs,
 	protectionDefs, regionDefs, replicaDefs, repositoryDefs, roleDefs, rolloutDefs, sharingDefs, snapshotDefs,
 	storeDefs, tenancyDefs, tokenDefs, uploadDefs, usageDefs,

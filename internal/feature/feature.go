@@ -141,5 +141,7 @@ const (
 
 // Cluster version 17.
 const (
+	FullTakeover = 17 // a takeover soft-deletes a deleted version, and restores the fallbacks of a channel
+
 	HistoryMarks = 17 // the state identifies its history, and the heads of catalogs prove from which one they were written
 )

@@ -1,7 +1,9 @@
 package galleries
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"loggia/fsm/command"
 	"loggia/fsm/machine/internal/admission"
@@ -27,13 +29,12 @@ func softDeletePolicy(view *state.View, ref gallery.GalleryRef) gallery.SoftDele
 // imported.
 func retainDeleted(e *apply.Entry, row *gallery.ImageVersion) {
 	if policy := softDeletePolicy(e.View, row.Ref.GalleryRef); policy.Enabled && len(row.Imports) == 0 {
-		state.Put(e.Tx, &gallery.DeletedVersion{
-			Version:   *row,
-			Deleted:   e.Now(),
-			DeletedBy: e.Principal,
-			Expires:   e.Now().Add(policy.Retention()),
-		})
+		retainFor(e, row, policy.Retention())
 	}
+}
+
+func retainFor(e *apply.Entry, row *gallery.ImageVersion, retention time.Duration) {
+	state.Put(e.Tx, &gallery.DeletedVersion{Version: *row, Deleted: e.Now(), DeletedBy: e.Principal, Expires: e.Now().Add(retention)})
 }
 
 // resolveDeleted runs before a version is written. A restore moves the row back, so the rest of the write is an update.
@@ -208,6 +209,44 @@ func versionDelete(e *apply.Entry, c *command.VersionDelete) (*apply.None, error
 	return nil, nil
 }
 
+func versionWithdraw(e *apply.Entry, c *command.VersionWithdraw) (*apply.None, error) {
+	e.AddNote("soft-deleted by a takeover")
+	row := e.Version(c.Ref)
+	if row == nil {
+		return nil, apply.NotFound("image version", c.Ref)
+	}
+	if len(row.Imports) > 0 {
+		return nil, apply.Fail(gallery.ErrConflict, c.Ref.String(), "an unfinished import cannot be restored; use loggia version delete")
+	}
+	if c.LeaveChannels {
+		releases.LeaveRecoveredChannels(e.Tx, row.Ref)
+	}
+	if err := cmp.Or(checkVersionDeletable(e.Tx, row), releases.CheckNotOnChannel(e.View, row.Ref)); err != nil {
+		return nil, err
+	}
+
+	retention := gallery.SoftDeletePolicy{Days: gallery.WithdrawalDays}.Retention()
+	if policy := softDeletePolicy(e.View, row.Ref.GalleryRef); policy.Enabled {
+		retention = max(retention, policy.Retention())
+	}
+	recordUsage(e.Tx, row, nil)
+	rememberRemoved(e.Tx, row)
+	retainFor(e, row, retention)
+	dropVersion(e, row)
+	return nil, nil
+}
+
+// restoredAt returns the value of ImageVersion.Restored after a write. old may be nil.
+func restoredAt(e *apply.Entry, c *command.VersionPut, old *gallery.ImageVersion) uint64 {
+	switch {
+	case old == nil:
+		return 0
+	case c.Restore && e.Knows(feature.FullTakeover) && !e.Cluster().Recovered.IsZero():
+		return e.Index()
+	}
+	return old.Restored
+}
+
 // checkVersionDeletable refuses to delete a version that is protected until its end of life.
 func checkVersionDeletable(tx *state.Tx, row *gallery.ImageVersion) error {
 	kind := gallery.ErrNotAllowed
@@ -234,7 +273,11 @@ func removeVersion(e *apply.Entry, row *gallery.ImageVersion, purge bool) {
 	} else if softDeletePolicy(e.View, row.Ref.GalleryRef).Enabled {
 		recordPurge(e, row.Ref, e.Principal, "the deletion bypassed soft delete")
 	}
+	dropVersion(e, row)
+}
 
+// dropVersion deletes a version's row, and what its soft-deleted row does not need, if it has one.
+func dropVersion(e *apply.Entry, row *gallery.ImageVersion) {
 	if len(row.Imports) > 0 {
 		uploads.DiscardImports(e.Tx, row.Ref.Subscription, row.Scope())
 	}

@@ -10,6 +10,7 @@ var Handlers = []apply.Handler{
 	apply.Handle(expireDeletedVersions),
 	apply.Handle(retentionApply),
 	apply.Handle(versionDelete),
+	apply.Handle(versionWithdraw),
 
 	apply.Handle(regionDrain),
 

@@ -78,6 +78,7 @@ func versionPut(e *apply.Entry, c *command.VersionPut) (*gallery.ImageVersion, e
 
 	row.ExcludedByDrain = staysExcludedByDrain(&row, old)
 	row.BIOSOnly = old != nil && old.BIOSOnly
+	row.Restored = restoredAt(e, c, old)
 	row.Operation = e.WaitForVersion(&row)
 	row.ETag = e.Index()
 	row.Updated = e.Now()

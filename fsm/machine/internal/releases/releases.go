@@ -9,6 +9,7 @@ var Handlers = []apply.Handler{
 	apply.Handle(channelSet),
 	apply.Handle(channelRollback),
 	apply.Handle(channelDelete),
+	apply.Handle(channelRestore),
 
 	apply.Handle(rolloutStart),
 	apply.Handle(rolloutStop),
